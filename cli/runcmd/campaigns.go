@@ -32,20 +32,26 @@ func (p *project) campaignsOf(experiment string) []string {
 	return []string{pair.Control, pair.Campaign}
 }
 
+// allCampaigns returns the campaigns of all the run's seeds, in the order in which they are trained.
+func (r *run) allCampaigns() (names []string) {
+	for seed := range r.seeds {
+		names = append(names, r.campaignsOf(comparison.SeedName(r.entry.Name, seed))...)
+	}
+	return names
+}
+
 // documents returns the documents of the campaigns that campaignsOf names. Each arm learns from the model line of its
 // own name, and never from an evaluation set that the project does not name: any other set is held out. seed numbers
 // the repetitions of the experiment from 0.
 func (r *run) documents(name string, seed int) ([][]byte, error) {
 	base := r.baseCampaign
 	base.Seed += uint64(seed)
-	keys := []yaml.MapItem{{Key: "name", Value: name}, {Key: "seed", Value: base.Seed}}
-	if r.pinnedGenerator != "" {
-		keys = append(keys, yaml.MapItem{Key: "generator", Value: r.pinnedGenerator})
+	text, err := r.commonDocument(name, base.Seed)
+	if err != nil {
+		return nil, err
 	}
-
-	const replaceExisting = true
-	text, err := withKeys(r.campaignFile.text, replaceExisting, keys...)
-	if err != nil || r.Train == "" {
+	if r.Train == "" {
+		text, err = withKeys(text, replaceExisting, r.likeKeys()...)
 		return [][]byte{text}, err
 	}
 
@@ -58,15 +64,51 @@ func (r *run) documents(name string, seed int) ([][]byte, error) {
 		from.EvalSet = cmp.Or(from.EvalSet, loop.EvaluationSet(base.Name))
 	}
 
-	controlArm := spec.Arm{Experiment: name, Name: comparison.ArmControl, Policy: r.controlPolicy()}
-	control, err := controlArm.Document(text, &base)
+	armDocument := func(arm, policy string, keys ...yaml.MapItem) ([]byte, error) {
+		if r.plansOneTraining(arm) {
+			keys = append(keys, yaml.MapItem{Key: "advance", Value: loop.AdvancePublished})
+		}
+		document, err := withKeys(text, replaceExisting, keys...)
+		if err != nil {
+			return nil, err
+		}
+		return spec.Arm{Experiment: name, Name: arm, Policy: policy}.Document(document, &base)
+	}
+	control, controlErr := armDocument(comparison.ArmControl, r.controlPolicy())
+	steered, err := armDocument(comparison.ArmHone, r.honePolicy(), r.likeKeys()...)
+	return [][]byte{control, steered}, cmp.Or(controlErr, err)
+}
+
+// replaceExisting is the argument of withKeys that overrides the user's keys.
+const replaceExisting = true
+
+// commonDocument returns the project's campaign with the keys that the run sets in both arms.
+func (r *run) commonDocument(name string, seed uint64) ([]byte, error) {
+	base := &r.baseCampaign
+	keys := []yaml.MapItem{{Key: "name", Value: name}, {Key: "seed", Value: seed}}
+	if r.pinnedGenerator != "" {
+		keys = append(keys, yaml.MapItem{Key: "generator", Value: r.pinnedGenerator})
+	}
+
+	samples := r.entry.firstCount(base.Samples) - base.SearchSamples // the key leaves out those of a search
+	if len(r.entry.Counts) > 1 {
+		keys = append(keys, yaml.MapItem{Key: "samples", Value: samples})
+	}
+	rounds, err := r.likeRounds(samples)
 	if err != nil {
 		return nil, err
 	}
 
-	honeArm := spec.Arm{Experiment: name, Name: comparison.ArmHone, Policy: r.honePolicy()}
-	treatment, err := honeArm.Document(text, &base)
-	return [][]byte{control, treatment}, err
+	// An average round gets a unit for each slot, unless the project has chosen the size.
+	if r.slots > 1 && base.UnitSize == loop.DefaultUnitSize {
+		roundCount := base.Rounds
+		if rounds != nil {
+			roundCount = rounds[0].Value.(int)
+		}
+		size := min(max(1, samples/uint64(roundCount*r.slots)), loop.DefaultUnitSize)
+		keys = append(keys, yaml.MapItem{Key: "unit_size", Value: size})
+	}
+	return withKeys(r.campaignFile.text, replaceExisting, append(keys, rounds...)...)
 }
 
 // findCampaign returns a campaign, if it exists. A deleted campaign is an error, because its name cannot be reused.
@@ -78,6 +120,16 @@ func (r *run) findCampaign(ctx context.Context, name string) (c api.Campaign, fo
 	return c, err == nil, err
 }
 
+// runSetup runs the project's setup command, once in a run.
+func (r *run) runSetup(ctx context.Context) error {
+	if r.Setup == "" || r.setupRan {
+		return nil
+	}
+	r.setupRan = true
+	defer r.sources.afterSetup() // so that the files it wrote count as outputs, not as the user's edits
+	return runCommand(ctx, "the setup", r.Setup, r.jobEnvironment(), r.stderr)
+}
+
 // setUp runs the project's setup, and submits its space and policy. It does so once in a run.
 func (r *run) setUp(ctx context.Context) error {
 	if r.setupDone {
@@ -85,12 +137,8 @@ func (r *run) setUp(ctx context.Context) error {
 	}
 
 	r.setupDone = true
-	if r.Setup != "" {
-		err := runCommand(ctx, "the setup", r.Setup, r.jobEnvironment(), r.stderr)
-		r.sources.afterSetup() // so that the files it wrote count as outputs, not as the user's edits
-		if err != nil {
-			return err
-		}
+	if err := r.runSetup(ctx); err != nil {
+		return err
 	}
 
 	if _, err := r.client.PutSpace(ctx, r.space.text); err != nil {
@@ -114,7 +162,7 @@ func (r *run) setUp(ctx context.Context) error {
 	return r.putArmPolicies(ctx)
 }
 
-// createCampaigns creates the campaigns of one seed, and resumes those that an earlier run has left paused.
+// createCampaigns creates the campaigns of one seed, unless they exist.
 func (r *run) createCampaigns(ctx context.Context, name string, seed int) error {
 	documents, err := r.documents(name, seed)
 	if err != nil {
@@ -122,33 +170,34 @@ func (r *run) createCampaigns(ctx context.Context, name string, seed int) error 
 	}
 
 	for i, campaign := range slices.Backward(r.campaignsOf(name)) { // the control last, so that it never runs alone
-		c, found, err := r.findCampaign(ctx, campaign)
-		if err != nil {
+		if err := r.createCampaign(ctx, campaign, documents[i]); err != nil {
 			return err
-		}
-
-		if err := r.checkGeneratorVersion(campaign, &c); err != nil {
-			return err
-		}
-
-		pausedByRun := c.State == api.CampaignPaused && c.Steered != nil && c.Steered.Author == author
-		switch {
-		case !found:
-			if err := r.setUp(ctx); err != nil {
-				return err
-			}
-			if _, err := r.client.CreateCampaign(ctx, documents[i]); err != nil {
-				return r.explainCreateError(err)
-			}
-			r.created = true
-		case request.Halted(&c), pausedByRun:
-			if _, err := r.client.ResumeCampaign(ctx, campaign, api.Steer{Author: author}); err != nil {
-				return err
-			}
 		}
 	}
-
 	return nil
+}
+
+// createCampaign creates a campaign, or resumes it if an earlier run has left it paused.
+func (r *run) createCampaign(ctx context.Context, name string, document []byte) error {
+	c, found, err := r.findCampaign(ctx, name)
+	if err != nil {
+		return err
+	}
+	if err := r.checkGeneratorVersion(name, &c); err != nil {
+		return err
+	}
+
+	pausedByRun := c.State == api.CampaignPaused && c.Steered != nil && c.Steered.Author == author
+	switch {
+	case !found:
+		if _, err := r.client.CreateCampaign(ctx, document); err != nil {
+			return r.explainCreateError(err)
+		}
+		r.created = true
+	case request.Halted(&c), pausedByRun:
+		_, err = r.client.ResumeCampaign(ctx, name, api.Steer{Author: author})
+	}
+	return err
 }
 
 // checkGeneratorVersion rejects an unfinished campaign that needs another version of the generator than the project's

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -19,6 +20,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
+	"hone/cli/like"
 	"hone/cli/worker"
 	"hone/examples/shapes"
 	"hone/internal/usage"
@@ -34,23 +36,25 @@ func Command() *cli.Command {
 		Name:      "run",
 		Usage:     "run a project's campaign beside an unsteered control, and compare the two models",
 		ArgsUsage: "[DIR]",
-		Description: `A project is a folder with space.yaml, campaign.yaml, generator.py and train.py; hone init creates
-one. DIR defaults to the current folder. An optional hone.yaml gives other commands, which may be
-unchanged scripts with placeholders such as {dir} and {data}. See docs/projects.md.
+		Description: `A project is a folder with space.yaml, campaign.yaml and hone.yaml; hone init creates one. DIR
+defaults to the current folder. hone.yaml has the commands of the generator and the training job, which
+may be unchanged scripts with placeholders such as {dir} and {data}, and default to generator.py and
+train.py. Its key like names the photographs to steer by. See docs/projects.md.
 
-The command starts a server and a worker, and runs the training job twice for each seed: on samples
-from the space's target, and on those that Hone chooses. It ends with a verdict on held-out examples:
-better, worse or undecided, which it is with fewer than 3 seeds. It writes report.html into DIR and,
-if the campaign was tilted, the fitted space into DIR/hone-results. With --server or HONE_SERVER it
-uses that server, and starts a worker only for the project's own generator.
+The command starts a server and a worker, and trains two arms for each seed: on samples from the space's
+target, and on those that Hone chooses. It ends with a verdict on held-out examples: better, worse or
+undecided, which it is with fewer than 3 seeds. It writes report.html into DIR and, if the campaign was
+tilted, the fitted space into DIR/hone-results. With --server or HONE_SERVER it uses that server, and
+starts a worker only for the project's own generator.
 
 Ctrl-C stops everything, and the same command resumes. After an edit of the project's code or
-configuration it starts new campaigns. All data are in DIR/.hone.
+configuration it starts new campaigns, which reuse the samples unless the edit may affect the
+generator. All data are in DIR/.hone.
 
 Examples:
    hone run my-task
    hone run --keep
-   hone run --seeds 5 --output json`,
+   hone run --seeds 5 --jobs 4 --slots 8 --output json`,
 		Flags: []cli.Flag{
 			&cli.IntFlag{
 				Name:        "seeds",
@@ -58,7 +62,9 @@ Examples:
 				Usage:       "compare `N` seeds, and reuse those that are finished",
 				DefaultText: "as many as are finished, or 1",
 			},
-			flags.Bool("fresh", "run again with the same seeds, although the project is unchanged"),
+			&cli.IntFlag{Name: "jobs", Value: 1, Usage: "run `N` trainings at a time; each gets its number as {slot} and HONE_SLOT"},
+			flags.OptionalInt("slots", "run `N` generator processes", "the key slots, or 1"),
+			flags.Bool("fresh", "generate and train again with the same seeds, although the project is unchanged"),
 			flags.Bool("keep", "keep the server, its web UI and the worker running after the verdict, until Ctrl-C"),
 			flags.Bool("resume", "continue the last campaigns although the project was edited"),
 			flags.Bool("external-training",
@@ -87,14 +93,20 @@ type run struct {
 	serverURL     string // for the worker and child processes; may have a password; startServer sets it too
 	seeds         int
 	allSeeds      bool // set without --seeds: every finished seed counts
+	jobs          int  // the most training jobs at a time
+	slots         int  // the generator's processes; 0 if the user has not chosen
 	resume, fresh bool
 	external      bool // set if the user runs the training jobs
 	hosting       bool // set if another command uses the services: see Host
 	passEnv       []string
 
+	cli    *cli.Context // for the parts that other commands share; see useServer
+	began  time.Time
 	stderr io.Writer
 	logger *slog.Logger
-	fail   context.CancelCauseFunc // stops the whole run, with the cause as its error
+	fail   context.CancelCauseFunc // stops the run, with the cause as its error
+	// untilInterrupt ends only with Ctrl-C, and not with a failure. It is for the trainings that have all they need.
+	untilInterrupt context.Context //nolint:containedctx // the jobs need it beside the run's own context
 
 	client *api.Client
 	// history maps each version of the project's files to its campaigns, so that a repeated command can resume.
@@ -110,9 +122,21 @@ type run struct {
 	// startWorker sets these two if the project has a generator command.
 	pinnedGenerator string // as the campaigns name it: NAME or NAME@VERSION
 	programVersion  string // empty if the program reports none
-	// These record whether this run has run the project's setup, created a campaign, and run a training job.
-	setupDone, created, trained bool
-	warnings                    []string
+	// These record whether this run has run the setup command, submitted the documents, and created a campaign.
+	setupRan, setupDone, created bool
+
+	photographs like.Images // those of the key like
+	store       sampleStore
+	busyUnits   atomic.Int64 // the units that the generator program has
+	known       knownExamples
+
+	// While training jobs run, mu guards the fields below, and also entry and sources.
+	mu                sync.Mutex
+	trained           bool          // whether this run has started a training job
+	trainingTime      time.Duration // summed over the jobs
+	finishedArms      map[int]int   // by seed
+	firstModelChecked bool          // see warnOfFirstModel
+	warnings          []string
 }
 
 // syncWriter serialises the writes of the progress report and of child processes.
@@ -135,17 +159,22 @@ func (r *run) notef(format string, args ...any) { fmt.Fprintf(r.stderr, format+"
 // action validates the flags, opens the project, and runs it.
 func action(c *cli.Context) (err error) {
 	r := &run{
-		remoteURL:  c.String("server"),
-		serverURL:  c.String("server"),
-		listen:     c.String("listen"),
-		seeds:      c.Int("seeds"),
-		resume:     c.Bool("resume"),
-		passEnv:    c.StringSlice("pass-env"),
-		fresh:      c.Bool("fresh"),
-		external:   c.Bool("external-training"),
-		allSeeds:   !c.IsSet("seeds"),
-		invocation: rand.Text(),
-		stderr:     &syncWriter{out: c.App.ErrWriter},
+		remoteURL:    c.String("server"),
+		serverURL:    c.String("server"),
+		listen:       c.String("listen"),
+		seeds:        c.Int("seeds"),
+		jobs:         c.Int("jobs"),
+		slots:        c.Int("slots"),
+		cli:          c,
+		began:        time.Now(),
+		finishedArms: map[int]int{},
+		resume:       c.Bool("resume"),
+		passEnv:      c.StringSlice("pass-env"),
+		fresh:        c.Bool("fresh"),
+		external:     c.Bool("external-training"),
+		allSeeds:     !c.IsSet("seeds"),
+		invocation:   rand.Text(),
+		stderr:       &syncWriter{out: c.App.ErrWriter},
 	}
 
 	switch {
@@ -155,6 +184,10 @@ func action(c *cli.Context) (err error) {
 		return usage.Errorf("run takes one folder, got %d arguments; quote a path that has spaces", c.NArg())
 	case r.seeds < 1 || r.seeds > comparison.MaxSeeds:
 		return usage.Errorf("--seeds %d: 1 to %d", r.seeds, comparison.MaxSeeds)
+	case r.jobs < 1 || r.jobs > 2*comparison.MaxSeeds:
+		return usage.Errorf("--jobs %d: 1 to %d", r.jobs, 2*comparison.MaxSeeds)
+	case c.IsSet("slots") && (r.slots < 1 || r.slots > maxSlots):
+		return usage.Errorf("--slots %d: 1 to %d", r.slots, maxSlots)
 	case !r.isEmbedded() && r.listen != "":
 		return usage.Errorf(
 			"--listen is for the server that hone run starts, but --server or HONE_SERVER names another")
@@ -174,6 +207,7 @@ func action(c *cli.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	r.slots = cmp.Or(r.slots, r.Slots)
 	if r.external {
 		r.Train = cmp.Or(r.Train, "python3 train.py")
 		r.Ignore = append(r.Ignore, "*.ipynb") // a running notebook saves its outputs
@@ -231,11 +265,13 @@ func (r *run) withProjectLocked(parent context.Context, binary string, body func
 	ctx, fail := context.WithCancelCause(parent)
 	defer fail(nil)
 	r.fail = fail
+	r.untilInterrupt = parent
 
 	r.sources, err = r.openSources()
 	if err != nil {
 		return err
 	}
+	r.sources.parallel = r.jobs
 	err = body(ctx)
 	if closeErr := r.sources.close(); err == nil {
 		err = closeErr
@@ -255,13 +291,7 @@ func (r *run) withProjectLocked(parent context.Context, binary string, body func
 	return r.withRemedy(cmp.Or(context.Cause(ctx), err))
 }
 
-// runExperiment starts the services, completes the campaigns, and shows the result. Each step needs the earlier ones:
-//
-//	startServer   sets client and serverURL
-//	chooseEntry   sets entry, with a provisional name, and previous
-//	setUp         runs the project's setup, which the generator may need
-//	startWorker   sets pinnedGenerator, which is part of the campaigns' documents
-//	settleName    compares those documents with the previous run's, and makes the name final
+// runExperiment starts the services, completes the campaigns, and shows the result.
 func (r *run) runExperiment(ctx context.Context, show func(*Result) error, keep bool) (failure error) {
 	if r.isEmbedded() {
 		isFirstRun := !exists(serverDir) && !exists(historyFile)
@@ -279,19 +309,13 @@ func (r *run) runExperiment(ctx context.Context, show func(*Result) error, keep 
 			}
 		}()
 	}
-	if err := os.Setenv("HONE_SERVER", r.serverURL); err != nil {
+	if err := r.useServer(ctx); err != nil {
 		return err
 	}
-
-	if err := r.chooseEntry(ctx); err != nil {
+	if err := r.prepare(ctx); err != nil {
 		return err
 	}
-
-	// If the first campaign does not exist yet, this run is not resuming, and the project's setup command is due.
-	_, started, err := r.findCampaign(ctx, r.campaignsOf(r.entry.Name)[0])
-	if err == nil && !started {
-		err = r.setUp(ctx)
-	}
+	earlierCost, err := r.totalCost(ctx)
 	if err != nil {
 		return err
 	}
@@ -300,23 +324,27 @@ func (r *run) runExperiment(ctx context.Context, show func(*Result) error, keep 
 	if err != nil {
 		return err
 	}
-	defer stop()
+	defer func() {
+		stop()
+		// With --keep, the user may have erased samples. If this fails, the next run tries again.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopGrace)
+		defer cancel()
+		_ = r.dropDeletedSamples(ctx)
+	}()
 
-	if err := r.settleName(ctx); err != nil {
+	if err := r.createFirstSeed(ctx); err != nil {
 		return err
 	}
-
-	name := r.entry.Name
-	campaigns := r.campaignsOf(name)
+	campaigns := r.campaignsOf(r.entry.Name)
 	steered := campaigns[len(campaigns)-1] // the control, if there is one, comes first
 	server := r.client.Servers.Turn()[0]   // the one that responded last
 	page := fmt.Sprintf("%s/campaigns/%s", server, steered)
-	if err := r.createCampaigns(ctx, name, 0); err != nil { // those of the first seed
-		return err
-	}
 	r.notef("Web UI: %s", page)
 
-	result, err := r.complete(ctx, name)
+	result, err := r.complete(ctx, r.entry.Name)
+	if err == nil {
+		result.Cost, err = r.costSince(ctx, earlierCost)
+	}
 	if err == nil {
 		err = show(result)
 	}
@@ -331,4 +359,60 @@ func (r *run) runExperiment(ctx context.Context, show func(*Result) error, keep 
 	r.notef("\nThe web UI stays at %s until Ctrl-C.", page)
 	<-ctx.Done()
 	return errComplete
+}
+
+// prepare chooses the run's entry in the history, with a provisional name, and its number of seeds. It runs the
+// project's setup if a campaign is to be created, because the generator may need it.
+func (r *run) prepare(ctx context.Context) error {
+	if err := r.findPhotographs(ctx); err != nil {
+		return err
+	}
+	foundAfterSetup := r.setupRan
+	if err := r.chooseEntry(ctx); err != nil {
+		return err
+	}
+
+	// Without --seeds, the verdict includes every seed that an earlier run has finished. Seeds are numbered from 0, so
+	// r.seeds is the first that is not included yet.
+	for r.allSeeds && r.isFinished(ctx, comparison.SeedPair(r.entry.Name, r.seeds)) {
+		r.seeds++
+	}
+
+	// The last seed's control is the last campaign to be created.
+	_, isCreated, err := r.findCampaign(ctx, r.campaignsOf(comparison.SeedName(r.entry.Name, r.seeds-1))[0])
+	if err == nil && !isCreated {
+		err = r.setUp(ctx)
+	}
+	if err == nil && r.entry.Photographs == "" && r.setupRan && !foundAfterSetup { // the setup may have changed them
+		err = r.findPhotographs(ctx)
+	}
+	r.entry.Photographs = cmp.Or(r.entry.Photographs, r.photographs.Dataset)
+	return err
+}
+
+// createFirstSeed makes the run's name final, says what the run needs, and creates the first campaigns. The worker
+// must have started, because the documents name its generator's version.
+func (r *run) createFirstSeed(ctx context.Context) error {
+	r.planCounts()
+	r.reuseCamera()
+
+	// Each step runs only if the earlier ones succeeded.
+	err := r.saveEntry()
+	if err == nil {
+		err = r.settleName(ctx)
+	}
+	if err == nil {
+		err = r.printPlan(ctx)
+	}
+	if err == nil && r.Train != "" {
+		r.warnOfDocuments()
+		err = r.readKnownExamples(ctx)
+	}
+	if err == nil {
+		err = r.prepareLike(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return r.createCampaigns(ctx, r.entry.Name, 0)
 }

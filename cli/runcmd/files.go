@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -26,12 +27,14 @@ var (
 		`.py .pyx .sh .bash .r .jl .lua .js .mjs .ts .go .rs .c .cc .cpp .cu .h .hpp .java .m`)
 	// configExtensions mark configuration, which programs often find without naming it.
 	configExtensions = strings.Fields(`.yaml .yml .toml .ini .cfg .conf .env .gin`)
-	// otherExtensions mark files that are neither code nor configuration: images, sound, arrays, checkpoints, archives,
-	// logs and editors' files.
-	otherExtensions = strings.Fields(
-		`.png .jpg .jpeg .jfif .gif .bmp .tif .tiff .webp .exr .hdr .dcm .wav .flac .mp3 .mp4 .pdf
-		.npy .npz .h5 .parquet .arrow .tfrecord .pt .pth .ckpt .safetensors .onnx .zip .tar .gz .zst
-		.log .out .err .pyc .swp .swo .tmp .bak .orig`)
+	imageExtensions  = strings.Fields(`.png .jpg .jpeg .jfif .gif .bmp .tif .tiff .webp`)
+	// scratchExtensions mark logs, and the files of editors and compilers.
+	scratchExtensions = strings.Fields(`.log .out .err .pyc .swp .swo .tmp .bak .orig`)
+	// otherExtensions mark files that are neither code nor configuration: those above, and sound, arrays, checkpoints
+	// and archives.
+	otherExtensions = slices.Concat(imageExtensions, scratchExtensions, strings.Fields(
+		`.exr .hdr .dcm .wav .flac .mp3 .mp4 .pdf
+		.npy .npz .h5 .parquet .arrow .tfrecord .pt .pth .ckpt .safetensors .onnx .zip .tar .gz .zst`))
 	// otherNames are patterns for the names of files and folders that are neither code nor configuration.
 	otherNames = strings.Fields(`.hone hone-results report.html .git* .hg .svn .dvc .idea .vscode .ipynb_checkpoints
 		.*cache __pycache__ node_modules wandb mlruns lightning_logs .DS_Store ._* .#* #*# *~ README*`)
@@ -71,8 +74,14 @@ func digestOf(name string) string {
 	if err != nil {
 		return ""
 	}
+	if name == "hone.yaml" || name == "hone.yml" {
+		text = slotsLine.ReplaceAll(text, nil)
+	}
 	return fmt.Sprintf("%x", sha256.Sum256(text))
 }
+
+// slotsLine matches the key slots, which changes no result. Setting it is no edit, so that a run resumes with it.
+var slotsLine = regexp.MustCompile(`(?m)^slots:.*\n?`)
 
 // commandLines returns all of the project's commands as one text.
 func (p *project) commandLines() string {
@@ -146,14 +155,18 @@ func sourceEntries(dir string) []string {
 
 // ignores reports whether changes to a file or folder do not count as edits of the project.
 func (p *project) ignores(name string) bool {
+	return hasExtension(name, otherExtensions) || p.ignoresName(name)
+}
+
+// ignoresName reports whether a name matches one of otherNames, or a pattern of the key ignore.
+func (p *project) ignoresName(name string) bool {
 	matches := func(pattern string) bool {
 		pattern = filepath.Clean(pattern)
 		matchesPath, _ := filepath.Match(pattern, name) // the patterns are valid
 		matchesBase, _ := filepath.Match(pattern, filepath.Base(name))
 		return matchesPath || matchesBase
 	}
-	return hasExtension(name, otherExtensions) || slices.ContainsFunc(otherNames, matches) ||
-		slices.ContainsFunc(p.Ignore, matches)
+	return slices.ContainsFunc(otherNames, matches) || slices.ContainsFunc(p.Ignore, matches)
 }
 
 // isOwnStream reports whether file is this process's standard output or error, as in `hone run > notes.txt`.

@@ -1,6 +1,7 @@
 package runcmd
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -9,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,6 +20,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/like"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -57,6 +60,62 @@ type historyEntry struct {
 	// Invocations lists, by campaign, the IDs of the executions of hone run whose training job may have contributed to
 	// its models.
 	Invocations map[string][]string `json:"invocations,omitempty"`
+	// Described lists the campaigns whose last model describeModel has described.
+	Described []string `json:"described,omitempty"`
+
+	// Photographs is the dataset of the key like, and Camera the camera that is fitted to it.
+	Photographs string       `json:"photographs,omitempty"`
+	Camera      fittedCamera `json:"camera,omitzero"`
+
+	// Inputs has the digests of the generator's inputs. Entries share their stored samples if they have the same Inputs
+	// and Generation, which --fresh changes. Entries of earlier releases have neither.
+	Inputs     map[string]string `json:"inputs,omitempty"`
+	Generation string            `json:"generation,omitempty"`
+	// Counts has the numbers of samples through which the campaigns grow, if both arms train once: see planCounts.
+	Counts []uint64 `json:"counts,omitempty"`
+}
+
+// firstCount returns the number of samples with which the campaigns are created, given the number in the project.
+func (e *historyEntry) firstCount(samples uint64) uint64 {
+	if len(e.Counts) == 0 {
+		return samples
+	}
+	return e.Counts[0]
+}
+
+// nextCount returns the number of samples to which a campaign that has the given number is extended, or 0.
+func (e *historyEntry) nextCount(samples uint64) uint64 {
+	if i := slices.Index(e.Counts, samples); i >= 0 && i+1 < len(e.Counts) {
+		return e.Counts[i+1]
+	}
+	return 0
+}
+
+// maxGrowth is the factor by which one more round may raise the number of samples. Beyond it, reuse saves little, and a
+// new plan of rounds steers better.
+const maxGrowth = 4
+
+// planCounts lets a new entry with a larger count keep the samples of the previous one. Larger rounds would change the
+// tilt, and with it every later scenario. So the campaigns repeat the previous rounds, and then get one more.
+func (r *run) planCounts() {
+	c := &r.baseCampaign
+	isSteeredByGate := r.Like != "" || c.TiltBy != ""
+	waitsForModels := r.Train != "" && r.TrainOnce != trainOnceBoth
+	if r.entry.Counts != nil || !isSteeredByGate || waitsForModels || !r.store.isEnabled() {
+		return
+	}
+
+	var earlier []uint64
+	previous := &r.previous
+	if previous.Generation == r.entry.Generation && previous.Photographs == r.entry.Photographs &&
+		maps.Equal(previous.Inputs, r.entry.Inputs) {
+		earlier = lists.Filter(previous.Counts, func(count uint64) bool { return count < c.Samples })
+	}
+	isRepeated := slices.Contains(previous.Counts, c.Samples)
+	if len(earlier) > 0 && !isRepeated && c.Samples > maxGrowth*slices.Max(earlier) {
+		earlier = nil
+	}
+	r.entry.Counts = append(earlier, c.Samples)
 }
 
 // readState reads a JSON file of the state folder, if it exists.
@@ -83,6 +142,7 @@ func writeState(name string, value any) error {
 //
 //	--resume, and the server has an entry     the server's last entry
 //	no --fresh, and an entry has the sources  the last such entry
+//	and the photographs
 //	otherwise                                 a new entry, with an unused name
 func (r *run) chooseEntry(ctx context.Context) (err error) {
 	if err := r.readState(historyFile, &r.history); err != nil {
@@ -93,6 +153,10 @@ func (r *run) chooseEntry(ctx context.Context) (err error) {
 	// the same sources, r.entry stays a new entry without a name.
 	var previous historyEntry
 	r.entry = historyEntry{Files: r.sources.digests(), Server: r.remoteURL, Suffix: strings.ToLower(rand.Text()[:6])}
+	r.entry.Generation = r.entry.Suffix
+	if len(r.history) > 0 && !r.fresh {
+		r.entry.Generation = cmp.Or(r.history[len(r.history)-1].Generation, r.entry.Suffix)
+	}
 	for _, entry := range r.history {
 		if entry.Server != r.remoteURL { // r.remoteURL is "" for the embedded server too
 			continue
@@ -101,7 +165,9 @@ func (r *run) chooseEntry(ctx context.Context) (err error) {
 			entry.Files = r.sources.digests()
 		}
 		previous = entry
-		if !r.fresh && r.sources.firstChangedFile(entry.Files) == "" {
+		// hone make neither reads nor records the key like.
+		hasPhotographs := r.hosting || entry.Photographs == "" || entry.Photographs == r.photographs.Dataset
+		if !r.fresh && hasPhotographs && r.sources.firstChangedFile(entry.Files) == "" {
 			r.entry = entry
 		}
 	}
@@ -120,7 +186,7 @@ func (r *run) chooseEntry(ctx context.Context) (err error) {
 	if previous.Name != "" && previous.Name != r.entry.Name {
 		// Retire the previous run's work: an edited generator must not continue its campaigns.
 		r.previous = previous
-		if err := r.pause(ctx, previous.Name); err != nil {
+		if err := r.pause(ctx, &previous); err != nil {
 			return err
 		}
 		if err := os.RemoveAll(workerDir); err != nil { // it may hold undelivered samples of the other sources
@@ -181,13 +247,15 @@ func (r *run) settleName(ctx context.Context) error {
 
 	if changed := r.sources.firstChangedFile(r.previous.Files); changed != "" && r.previous.Files != nil {
 		r.notef("The project has changed: %s.", humanize.Printable(r.path(changed)))
+	} else if r.previous.Photographs != r.entry.Photographs {
+		r.notef("The photographs have changed.")
 	}
 	r.notef("It runs as %s. The data of %s are kept.", r.entry.Name, r.previous.Name)
 	return nil
 }
 
 // canReuse reports whether each campaign of an experiment is missing, or has no samples and is what this run would
-// create. The first seed suffices: a later one starts only after the first has been trained.
+// create. The first seed suffices: a later one starts only after the first has samples.
 func (r *run) canReuse(ctx context.Context, name string) (bool, error) {
 	documents, err := r.documents(name, 0) // of the first seed, in the order of campaignsOf
 	if err != nil {
@@ -223,7 +291,8 @@ func (r *run) serverHasNoSamples(ctx context.Context) bool {
 
 // discardState undoes a project's first run, so that the next is free to change any document under the same names.
 func discardState() error {
-	return errors.Join(os.RemoveAll(serverDir), os.RemoveAll(workerDir), os.RemoveAll(historyFile))
+	return errors.Join(os.RemoveAll(serverDir), os.RemoveAll(workerDir), os.RemoveAll(historyFile),
+		os.RemoveAll(samplesDir))
 }
 
 // recordJob notes that this run starts a campaign's training job. fromScratch says that no round has a model yet.
@@ -293,12 +362,14 @@ func (r *run) unusedName(ctx context.Context) (string, error) {
 	}
 }
 
-// pause pauses the running campaigns of a run, for all of its seeds.
-func (r *run) pause(ctx context.Context, name string) error {
+// pause pauses the running campaigns of an entry: those of all its seeds, and the camera's renders.
+func (r *run) pause(ctx context.Context, entry *historyEntry) error {
+	renders := []string{like.RendersName(r.baseCampaign.Space, entry.Suffix)}
+
 	// The number of seeds is not recorded, so go on until a seed has no campaigns.
 	for seed, found := 0, true; found; seed++ {
 		found = false
-		for _, campaign := range r.campaignsOf(comparison.SeedName(name, seed)) {
+		for _, campaign := range append(r.campaignsOf(comparison.SeedName(entry.Name, seed)), renders...) {
 			c, exists, err := r.findCampaign(ctx, campaign)
 			found = found || exists
 			if exists && c.State == api.CampaignRunning {
@@ -312,6 +383,7 @@ func (r *run) pause(ctx context.Context, name string) error {
 				return err
 			}
 		}
+		renders = nil
 	}
 
 	return nil

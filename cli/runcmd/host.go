@@ -3,7 +3,6 @@ package runcmd
 import (
 	"cmp"
 	"context"
-	"os"
 	"slices"
 
 	"github.com/urfave/cli/v2"
@@ -25,12 +24,14 @@ func Serve(c *cli.Context, action cli.ActionFunc) error {
 
 // serve opens the project in the working directory, starts its server, points c at that server and calls action.
 func serve(c *cli.Context, action func(*run) error) error {
-	r := &run{hosting: true, listen: anyFreePort, stderr: &syncWriter{out: c.App.ErrWriter}}
+	r := &run{cli: c, hosting: true, listen: anyFreePort, stderr: &syncWriter{out: c.App.ErrWriter}}
 	var err error
 	r.project, err = openProject(c, ".")
 	if err != nil {
 		return err
 	}
+
+	r.slots = r.Slots
 
 	return r.withProjectLocked(c.Context, binaryPath(), func(ctx context.Context) error {
 		stopServer, err := r.startServer(ctx)
@@ -39,10 +40,9 @@ func serve(c *cli.Context, action func(*run) error) error {
 		}
 		defer stopServer()
 
-		if err := cmp.Or(os.Setenv("HONE_SERVER", r.serverURL), c.Set("server", r.serverURL)); err != nil {
+		if err := r.useServer(ctx); err != nil {
 			return err
 		}
-		c.Context = ctx
 		return action(r)
 	})
 }

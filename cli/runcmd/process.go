@@ -84,3 +84,32 @@ func (w *tailWriter) lastLine() string {
 	text := bytes.TrimSpace(w.tail)
 	return humanize.Optional(": %s", string(text[bytes.LastIndexAny(text, "\r\n")+1:]))
 }
+
+// labelWriter puts a label before each line, and writes only whole lines, so that parallel jobs stay readable.
+type labelWriter struct {
+	out     io.Writer
+	label   string
+	pending []byte
+}
+
+func (w *labelWriter) Write(p []byte) (int, error) {
+	const maxLine = 64 << 10
+	for _, b := range p {
+		isEnd := b == '\n' || b == '\r' // a progress bar ends its lines with the latter
+		if !isEnd {
+			w.pending = append(w.pending, b)
+		}
+		if isEnd || len(w.pending) >= maxLine {
+			w.flush()
+		}
+	}
+	return len(p), nil
+}
+
+// flush writes the pending line, unless it is empty.
+func (w *labelWriter) flush() {
+	if len(w.pending) > 0 {
+		fmt.Fprintf(w.out, "%s%s\n", w.label, w.pending)
+		w.pending = w.pending[:0]
+	}
+}

@@ -2,6 +2,7 @@ package runcmd
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -30,6 +31,14 @@ type commands struct {
 	// Ignore has patterns for the files and folders whose changes do not count as edits.
 	Ignore []string `yaml:"ignore"`
 
+	// Like names the real images that steer Hone's arm, and Camera says whether that arm gets a camera.
+	Like   string    `yaml:"like"`
+	Camera cameraKey `yaml:"camera"`
+	// TrainOnce names the arms that train only on their last round.
+	TrainOnce string `yaml:"train_once"`
+	// Slots is the number of generator processes, or 0 for the default.
+	Slots int `yaml:"slots"`
+
 	// Script has the keys for a training command with placeholders, which is called once for each round.
 	Script trainingScript `yaml:",inline"`
 }
@@ -45,6 +54,8 @@ type project struct {
 	commands
 	dir                         string // as the user wrote it, for messages
 	space, policy, campaignFile document
+	settings                    document      // hone.yaml
+	parsedPolicy                loop.Policy   // zero without a policy.yaml
 	baseCampaign                loop.Campaign // the parsed campaign
 	parsedSpace                 loop.Space
 	evenTarget                  bool // whether the space's target gives all levels of a factor the same share
@@ -58,12 +69,11 @@ func openProject(c *cli.Context, dir string) (*project, error) {
 	}
 
 	p := &project{dir: dir}
-	var settings document
 	documents := map[string]*document{
 		"space":    &p.space,
 		"policy":   &p.policy,
 		"campaign": &p.campaignFile,
-		"hone":     &settings,
+		"hone":     &p.settings,
 	}
 	for name, doc := range documents {
 		*doc = document{name: name + ".yaml"}
@@ -86,10 +96,10 @@ func openProject(c *cli.Context, dir string) (*project, error) {
 		}
 	}
 
-	if err := yaml.UnmarshalWithOptions(settings.text, &p.commands, yaml.Strict()); err != nil {
+	if err := yaml.UnmarshalWithOptions(p.settings.text, &p.commands, yaml.Strict()); err != nil {
 		return nil, fmt.Errorf(
-			"%s: %s; its keys are setup, generator, train, gates, ignore, format, validation, outcomes and rename",
-			p.path(settings.name), yaml.FormatError(err, false, false))
+			"%s: %s; its keys are generator, train, format, like, camera, validation, outcomes, rename, train_once, slots, setup, gates and ignore",
+			p.path(p.settings.name), yaml.FormatError(err, false, false))
 	}
 
 	// Without a command in hone.yaml, a script with the conventional name is used.
@@ -102,8 +112,11 @@ func openProject(c *cli.Context, dir string) (*project, error) {
 
 	for _, pattern := range p.Ignore {
 		if _, err := filepath.Match(pattern, ""); err != nil {
-			return nil, fmt.Errorf("%s: ignore: %q: %w", p.path(settings.name), pattern, err)
+			return nil, fmt.Errorf("%s: ignore: %q: %w", p.path(p.settings.name), pattern, err)
 		}
+	}
+	if p.Slots < 0 || p.Slots > maxSlots {
+		return nil, fmt.Errorf("%s: slots: write a number of processes from 1 to %d", p.path(p.settings.name), maxSlots)
 	}
 	return p, p.parse()
 }
@@ -149,13 +162,13 @@ func (p *project) parse() error {
 	}
 
 	if p.policy.text != nil {
-		policy, err := spec.ParsePolicy(p.policy.text)
+		p.parsedPolicy, err = spec.ParsePolicy(p.policy.text)
 		if err != nil {
 			return cmdutil.InFile(p.path(p.policy.name), err)
 		}
-		if policy.Name != p.baseCampaign.Policy {
+		if p.parsedPolicy.Name != p.baseCampaign.Policy {
 			return fmt.Errorf("%s does not use the policy in %s: add the line \"policy: %s\", or remove that file",
-				campaign, p.policy.name, policy.Name)
+				campaign, p.policy.name, p.parsedPolicy.Name)
 		}
 	}
 	return nil
@@ -163,6 +176,10 @@ func (p *project) parse() error {
 
 // checkTraining checks that the campaign fits the training job, or the lack of one.
 func (p *project) checkTraining() error {
+	if err := cmp.Or(p.checkSteering(), p.checkCamera()); err != nil {
+		return err
+	}
+
 	campaign := p.path(p.campaignFile.name)
 	modelLines := map[string]bool{}
 	for _, from := range p.baseCampaign.LearnFrom {

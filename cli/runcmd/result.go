@@ -14,6 +14,7 @@ import (
 	"hone/cli/results"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/server/comparison"
 	"hone/server/report"
 )
@@ -37,6 +38,7 @@ type Result struct {
 	// FittedSpace is the path of the space with the latest tilt, if any round is tilted.
 	FittedSpace string      `json:"fitted_space,omitempty"`
 	Advice      *api.Advice `json:"advice,omitempty"`
+	Cost        *Cost       `json:"cost"`
 	// Warnings includes those of the comparison.
 	Warnings []string `json:"warnings"`
 }
@@ -63,7 +65,7 @@ func (r *run) complete(ctx context.Context, name string) (*Result, error) {
 	if err := r.recordEdits(); err != nil {
 		return nil, err
 	}
-	if err := r.warnOfShortfalls(ctx, name); err != nil {
+	if err := r.warnOfShortfalls(ctx); err != nil {
 		return nil, err
 	}
 
@@ -107,28 +109,19 @@ func (r *run) generate(ctx context.Context, name string) (*Result, error) {
 		return nil, err
 	}
 	result := &Result{Campaign: name, Reused: c.Ended() && !r.created}
-	return result, r.watch(ctx, name, true) // until the campaign ends
+	return result, r.awaitSamples(ctx, name)
 }
 
 // compare trains both arms of every seed, and computes the verdict.
 func (r *run) compare(ctx context.Context, name string) (*Result, error) {
-	// Without --seeds, the verdict includes every seed that an earlier run has finished. Seeds are numbered from 0, so
-	// r.seeds is the first that is not included yet. Later steps, such as warnOfShortfalls, use the raised count.
-	for r.allSeeds && r.isFinished(ctx, comparison.SeedPair(name, r.seeds)) {
-		r.seeds++
+	if err := r.trainAll(ctx, name); err != nil {
+		return nil, err
 	}
 
 	var pairs []comparison.Pair
 	var separate []string // the seeds whose arms were trained by different runs
 	for seed := range r.seeds {
 		pair := comparison.SeedPair(name, seed)
-		if err := r.createCampaigns(ctx, comparison.SeedName(name, seed), seed); err != nil {
-			return nil, err
-		}
-		if err := r.trainPair(ctx, pair, seed); err != nil {
-			return nil, err
-		}
-
 		pairs = append(pairs, pair)
 		if !r.entry.trainedTogether(pair) {
 			separate = append(separate, comparison.SeedName(name, seed))
@@ -157,37 +150,17 @@ func (r *run) compare(ctx context.Context, name string) (*Result, error) {
 	return result, r.warnOfUnequalStarts(ctx, pairs[0])
 }
 
-// isFinished reports whether earlier runs have trained both arms of a seed. Hone's arm is trained last.
+// isFinished reports whether earlier runs have trained both arms of a seed.
 func (r *run) isFinished(ctx context.Context, pair comparison.Pair) bool {
-	if len(r.entry.Invocations[pair.Campaign]) == 0 { // no run has trained it
-		return false
+	for _, campaign := range []string{pair.Control, pair.Campaign} {
+		if len(r.entry.Invocations[campaign]) == 0 { // no run has trained it
+			return false
+		}
+		if missing, err := r.missingRound(ctx, campaign); err != nil || missing > 0 {
+			return false
+		}
 	}
-	missing, err := r.missingRound(ctx, pair.Campaign)
-	return err == nil && missing == 0 // every round has a sealed model version
-}
-
-// trainPair runs the training job for both arms of a seed. It fails as early as it is clear that there is no verdict.
-func (r *run) trainPair(ctx context.Context, pair comparison.Pair, seed int) error {
-	if err := r.train(ctx, pair.Control, comparison.ArmControl, seed); err != nil {
-		return err
-	}
-	if err := r.requireOutcomes(ctx, pair.Control); err != nil {
-		return err
-	}
-	if err := r.train(ctx, pair.Campaign, comparison.ArmHone, seed); err != nil {
-		return err
-	}
-	if r.seeds == 1 || !r.trained { // a single seed's figures, or reused ones, can wait for the final result
-		return nil
-	}
-
-	// With several seeds, report each seed's figures as soon as they are known.
-	result, err := comparison.Campaigns(ctx, r.client, []comparison.Pair{pair}, "")
-	if err != nil {
-		return noVerdictError(err)
-	}
-	r.notef("Seed %d of %d: %s", seed+1, r.seeds, result.Figures("Hone", comparison.ArmControl))
-	return nil
+	return true
 }
 
 // noVerdictError wraps an error of the comparison, and adds a remedy for the training job if its outcomes are at fault.
@@ -241,7 +214,8 @@ func (r *run) warnOfUnequalStarts(ctx context.Context, pair comparison.Pair) err
 	}
 
 	withinOnePoint := func(a, b float64) bool { return math.Abs(a-b) < 0.01 }
-	if !slices.EqualFunc(shares[0], shares[1], withinOnePoint) {
+	// The factors of a camera, which only Hone's arm has, come last.
+	if !slices.EqualFunc(shares[0], lists.Head(shares[1], len(shares[0])), withinOnePoint) {
 		r.warnf(`The arms differ from their first round on, so the gain is not that of steering alone. `+
 			`With "floor: 0" in the policy %s, both start from the space's target.`, r.baseCampaign.Policy)
 	}
@@ -251,7 +225,8 @@ func (r *run) warnOfUnequalStarts(ctx context.Context, pair comparison.Pair) err
 // writeResult prints the result, with the verdict as its last line.
 func writeResult(w io.Writer, result *Result) {
 	fmt.Fprintln(w)
-	cmdutil.WriteFields(w, "dataset", result.Dataset, "report", result.Report, "fitted space", result.FittedSpace)
+	cmdutil.WriteFields(w, "dataset", result.Dataset, "report", result.Report, "fitted space", result.FittedSpace,
+		"took", result.Cost.String())
 	results.WriteTilt(w, result.Tilt)
 	cmdutil.WriteAdvice(w, result.Advice)
 	for _, warning := range result.Warnings {

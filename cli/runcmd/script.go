@@ -1,6 +1,7 @@
 package runcmd
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"hone/api"
@@ -35,6 +37,9 @@ func (p *project) trainsByScript() bool {
 	return placeholder.Parse(p.Train).Passes("data", "results")
 }
 
+// readsSamples reports whether a training command with placeholders is told where the samples are.
+func (p *project) readsSamples() bool { return strings.Contains(p.Train, "{data}") }
+
 // checkScript validates a training command with placeholders, and its keys.
 func (p *project) checkScript() error {
 	if !slices.Contains(export.FolderFormats, p.Script.Format) {
@@ -55,11 +60,13 @@ func (p *project) scriptCommand(j job, round int, data, results string) (string,
 		"results": results,
 		"round":   strconv.Itoa(round),
 		"seed":    j.Seed,
+		"slot":    j.Slot,
 	})
 }
 
-// runScript runs the training command on each round that has no model yet, and posts what it leaves.
-func (r *run) runScript(ctx context.Context, j job) error {
+// runScript runs the training command on each round that has no model yet, and posts what it leaves. Once ctx ends,
+// it starts no further round, but finishes the one that has begun.
+func (r *run) runScript(ctx context.Context, j job) (err error) {
 	dir, err := filepath.Abs(results.Dir(j.Campaign))
 	if err != nil {
 		return err
@@ -74,7 +81,12 @@ func (r *run) runScript(ctx context.Context, j job) error {
 	}
 
 	// Erasing a sample on the server would not remove its exported copy, so the copies do not outlive the job.
-	defer func() { _ = folder.Remove() }()
+	// A job that the user has started may outlive an interrupted run, and so keeps them until the run is resumed.
+	defer func() {
+		if err == nil || !r.external {
+			_ = folder.Remove()
+		}
+	}()
 
 	for {
 		number, err := r.missingRound(ctx, j.Campaign)
@@ -90,7 +102,10 @@ func (r *run) runScript(ctx context.Context, j job) error {
 			continue
 		}
 		if err == nil {
-			err = r.trainRound(ctx, j, number, round.Dataset, folder)
+			err = r.trainRound(r.untilInterrupt, j, number, round.Dataset, folder)
+		}
+		if err == nil {
+			err = r.warnOfFirstModel(r.untilInterrupt, j)
 		}
 		if err != nil {
 			return err
@@ -98,29 +113,33 @@ func (r *run) runScript(ctx context.Context, j job) error {
 	}
 }
 
-// trainRound exports a round, runs the training command on it, and seals the model.
+// trainRound exports a round, runs the training command on it, and seals the model. If an earlier run was stopped after
+// the command had succeeded, it only posts that command's results.
 func (r *run) trainRound(ctx context.Context, j job, round int, dataset string, folder *export.Folder) error {
-	if err := folder.Update(ctx, r.client, dataset, export.Progress{Note: r.notef}); err != nil {
-		return fmt.Errorf("export round %d of %s: %w", round, j.Campaign, err)
-	}
-
-	// Empty the folder {results}, so that the tables of an interrupted call are not mistaken for this call's.
 	dir := filepath.Join(filepath.Dir(folder.Dir), fmt.Sprint("round-", round))
-	if err := cmp.Or(os.RemoveAll(dir), os.MkdirAll(dir, 0o755)); err != nil {
-		return err
-	}
+	marker := filepath.Join(dir, "hone-done-"+r.entry.Suffix) // another history may have used the same folder
 	command, err := r.scriptCommand(j, round, folder.Dir, dir)
 	if err != nil {
 		return err
 	}
 
-	if r.external { // the user runs the command
-		err = r.awaitScript(ctx, j, command, dir)
-	} else {
-		err = r.runJob(ctx, j, command)
+	// The job that the user has started for an earlier run may still be using both folders.
+	script, _ := os.ReadFile(filepath.Join(dir, externalScript))
+	mayBeRunning := r.external && bytes.Contains(script, []byte(filepath.Base(marker))) && exists(folder.Dir)
+	if mayBeRunning && !exists(marker) {
+		if err := r.awaitScript(ctx, j, command, marker); err != nil {
+			return err
+		}
 	}
-	if err != nil {
-		return err
+
+	// Scores name the files of the export, so even a finished command needs it.
+	if err := folder.Update(ctx, r.client, dataset, export.Progress{Note: r.notef}); err != nil {
+		return fmt.Errorf("export round %d of %s: %w", round, j.Campaign, err)
+	}
+	if !exists(marker) {
+		if err := r.callScript(ctx, j, command, marker); err != nil {
+			return err
+		}
 	}
 
 	outputs := scriptResults{
@@ -130,5 +149,26 @@ func (r *run) trainRound(ctx context.Context, j job, round int, dataset string, 
 		modelLine:    j.Campaign,
 		modelVersion: strconv.Itoa(round),
 	}
-	return outputs.post(ctx, dataset)
+	err = outputs.post(ctx, dataset)
+	if ctx.Err() == nil { // the results are either posted or unusable
+		_ = os.Remove(marker)
+	}
+	return err
+}
+
+// callScript runs a round's training command, and creates the file marker in {results} if the command succeeds.
+func (r *run) callScript(ctx context.Context, j job, command, marker string) error {
+	// Empty the folder {results}, so that the tables of an interrupted call are not mistaken for this call's.
+	dir := filepath.Dir(marker)
+	if err := cmp.Or(os.RemoveAll(dir), os.MkdirAll(dir, 0o755)); err != nil {
+		return err
+	}
+
+	if r.external { // the user runs the command
+		return r.awaitScript(ctx, j, command, marker)
+	}
+	if err := r.runJob(ctx, j, command); err != nil {
+		return err
+	}
+	return os.WriteFile(marker, nil, 0o644)
 }

@@ -18,12 +18,8 @@ import (
 	"hone/internal/placeholder"
 )
 
-const (
-	// embeddingsFile is the file in {results} from which Hone computes the scores.
-	embeddingsFile = "embeddings.npz"
-	// rowsFile has the table that is being posted.
-	rowsFile = stateDir + "/rows.ndjson"
-)
+// embeddingsFile is the file in {results} from which Hone computes the scores.
+const embeddingsFile = "embeddings.npz"
 
 // scriptResults is what a call of the user's training command has left in the folder {results}. In that command, the
 // placeholder {data} is the folder of exported samples to train on, and {results} the folder to write tables to.
@@ -35,6 +31,9 @@ type scriptResults struct {
 	// examples counts the distinct examples that were posted: see countExamples.
 	examples int64
 }
+
+// rowsFile has the table that is being posted.
+func (s *scriptResults) rowsFile() string { return filepath.Join(stateDir, s.modelLine+".ndjson") }
 
 // post posts the outcomes and scores of a model that was trained on a dataset version, and seals the model.
 func (s *scriptResults) post(ctx context.Context, dataset string) error {
@@ -62,13 +61,8 @@ func (s *scriptResults) post(ctx context.Context, dataset string) error {
 		}
 	}
 
-	// Scores rate training samples, and steer the campaign. If neither they nor tilt_by do, say so once, for the first
-	// model.
-	scores := s.find("scores.*")
-	if scores == nil && s.baseCampaign.TiltBy == "" && s.modelVersion == "1" {
-		s.notef("%s has neither scores.* nor %s, so no scores steer the campaign.", s.resultsDir, embeddingsFile)
-	}
-	for _, path := range scores {
+	// Scores rate training samples, and steer the campaign.
+	for _, path := range s.find("scores.*") {
 		if err := s.postTable(ctx, path, asScores); err != nil {
 			return err
 		}
@@ -117,8 +111,8 @@ func (s *scriptResults) postTable(ctx context.Context, path, set string) error {
 		IgnoreUnmatched: true,
 		Scored:          set == asScores,
 	}
-	defer os.Remove(rowsFile)
-	fields, err := table.WriteOutcomes(ctx, rowsFile, names)
+	defer os.Remove(s.rowsFile())
+	fields, err := table.WriteOutcomes(ctx, s.rowsFile(), names)
 	if err != nil {
 		return fmt.Errorf(
 			"%w\nIn place of a flag, use the key rename in hone.yaml, as in rename: {pred: prediction, file: sample}", err)
@@ -130,7 +124,7 @@ func (s *scriptResults) postTable(ctx context.Context, path, set string) error {
 		send, prepare = converted.PostScores, s.replaceFileNames
 	}
 
-	lines, err := os.ReadFile(rowsFile)
+	lines, err := os.ReadFile(s.rowsFile())
 	if err != nil {
 		return err
 	}
@@ -139,7 +133,7 @@ func (s *scriptResults) postTable(ctx context.Context, path, set string) error {
 	}
 	tableinput.PrintFieldNotes(s.stderr, table, fields)
 
-	converted.NDJSON, err = os.Open(rowsFile)
+	converted.NDJSON, err = os.Open(s.rowsFile())
 	if err != nil {
 		return err
 	}
@@ -200,7 +194,7 @@ func (s *scriptResults) replaceFileNames(rows *json.Decoder, table *tablefile.Ta
 		_ = json.NewEncoder(&rewritten).Encode(row) // the row was decoded from JSON
 	}
 
-	return os.WriteFile(rowsFile, rewritten.Bytes(), 0o600)
+	return os.WriteFile(s.rowsFile(), rewritten.Bytes(), 0o600)
 }
 
 func (r *run) printWarning(warning string) {

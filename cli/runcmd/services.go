@@ -139,3 +139,9 @@ func (r *run) startServer(ctx context.Context) (stop func(), err error) {
 		return stop, err
 	}
 }
+
+// useServer points child processes and the command's own clients at the run's server.
+func (r *run) useServer(ctx context.Context) error {
+	r.cli.Context = ctx
+	return errors.Join(os.Setenv("HONE_SERVER", r.serverURL), r.cli.Set("server", r.serverURL))
+}

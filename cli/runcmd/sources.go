@@ -20,8 +20,8 @@ const outputsFile = stateDir + "/outputs.json"
 // it appears during a run, or if the setup or every training job rewrites it. It becomes a source again when it is
 // changed between runs, so a wrong guess hides no later edit.
 //
-// A run calls openSources at its start, afterSetup and afterJob after the project's commands, and close at its end.
-// Each compares the files' stamps (size and modification time) with the last ones seen. Whether a source was edited is
+// A run calls openSources at its start, afterSetup, beforeJob and afterJob around the project's commands, and close at
+// its end. Each compares the files' stamps (size and modification time) with the last ones seen. Whether a source was edited is
 // decided by its digest, so touching a file is no edit.
 //
 //	step          file                                                      becomes
@@ -40,6 +40,7 @@ type sources struct {
 	// They count as outputs, but may be a person's; see appearedDuringJobs. Their digests are not set.
 	appeared map[string]source
 	jobs     int    // the number of training jobs that this run has finished
+	parallel int    // the most jobs that run at a time
 	text     string // the text that mentions searches; empty until its first call
 }
 
@@ -209,11 +210,26 @@ func (s *sources) afterSetup() {
 	}
 }
 
+// beforeJob returns the last stamps that were seen, for afterJob. Jobs may overlap, so each keeps its own.
+func (s *sources) beforeJob() map[string]stamp {
+	stamps := map[string]stamp{}
+	for name, file := range s.files {
+		stamps[name] = file.stamp
+	}
+	for name, file := range s.appeared {
+		stamps[name] = file.stamp
+	}
+	return stamps
+}
+
 // afterJob notes which sources were written during a training job.
-func (s *sources) afterJob() {
+func (s *sources) afterJob(before map[string]stamp) {
 	s.jobs++
-	for _, name := range s.refreshStamps() {
-		s.files[name].writes++
+	s.refreshStamps()
+	for name, file := range s.files {
+		if file.stamp != before[name] {
+			file.writes++
+		}
 	}
 
 	// Count the jobs that wrote each new configuration file. A file that some job did not write may be the user's.
@@ -222,7 +238,7 @@ func (s *sources) afterJob() {
 		isConfig := hasExtension(name, configExtensions) || filepath.Ext(name) == ".json"
 		isNew := s.files[name] == nil && !wasOutput
 		file := s.appeared[name]
-		isWritten := file.stamp != stampOf(info) // a file that is not in appeared yet has a zero stamp
+		isWritten := before[name] != stampOf(info) // a file that had not appeared yet has a zero stamp
 		if isNew && isConfig && isWritten && s.mentions(name) {
 			s.appeared[name] = source{stamp: stampOf(info), writes: file.writes + 1}
 		}
@@ -231,7 +247,7 @@ func (s *sources) afterJob() {
 
 // isWrittenByJobs reports whether a file that existed before the run has turned out to be an output: every job wrote
 // it, or it is named after an arm and the other arm's was written too, as with hone.json and control.json. A person's
-// edit falls into a single job, so one job alone proves nothing.
+// edit falls into the jobs that are running, so those alone prove nothing.
 func (s *sources) isWrittenByJobs(name string) bool {
 	file := s.files[name]
 	if isCode(name) || file.writes == 0 {
@@ -239,7 +255,7 @@ func (s *sources) isWrittenByJobs(name string) bool {
 	}
 	other := s.files[swapArms.Replace(name)]
 	isPerArm := other != nil && other != file && other.writes > 0
-	return isPerArm || (file.writes == s.jobs && s.jobs > 1)
+	return isPerArm || (file.writes == s.jobs && s.jobs > max(1, s.parallel))
 }
 
 // swapArms turns the name of one arm's file into that of the other's. The arms are the run's two campaigns.

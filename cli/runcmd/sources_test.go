@@ -50,7 +50,7 @@ func (f *folder) start(jobs ...[]string) *sources {
 	f.must(err)
 	for _, written := range jobs {
 		f.write(written...)
-		s.afterJob()
+		s.afterJob(s.beforeJob())
 	}
 	return s
 }

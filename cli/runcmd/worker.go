@@ -25,6 +25,9 @@ import (
 // generatorLog receives the generator's standard error.
 const generatorLog = stateDir + "/generator.log"
 
+// maxSlots limits the generator's processes.
+const maxSlots = 1024
+
 // needsWorker reports whether the run starts a worker, or leaves all samples to the fleet of a shared server.
 func (r *run) needsWorker(ctx context.Context) (bool, error) {
 	if r.isEmbedded() { // the embedded server has no other workers
@@ -67,7 +70,7 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 		Token:       r.client.Token,
 		Name:        "local",
 		Type:        "cpu",
-		Slots:       1,
+		Slots:       max(1, r.slots),
 		Dir:         dir,
 		Logger:      r.logger,
 		Generators:  []gpuworker.Generator{shapes.Generator{}},
@@ -99,6 +102,7 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 			Logger:      r.logger,
 			Credentials: worker.ProgramCredentials(r.client, r.passEnv),
 			StopWithin:  options.Grace,
+			Processes:   options.Slots,
 		})
 		if err != nil {
 			return nil, r.generatorFailed(err)
@@ -108,7 +112,16 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 		r.programVersion = generator.Describe().Version
 		r.pinnedGenerator = name + humanize.Optional("@%s", cmp.Or(r.baseCampaign.GeneratorVersion, r.programVersion))
 		closeGenerator = func() { _ = generator.Close() } // the run's result does not depend on how the generator exits
-		options.Generators = []gpuworker.Generator{strictGenerator{worker.Program{Generator: generator}, r}}
+		strict := strictGenerator{worker.Program{Generator: generator}, r}
+		options.Generators = []gpuworker.Generator{strict}
+
+		if err := cmp.Or(r.openStore(), r.dropDeletedSamples(ctx)); err != nil {
+			closeGenerator()
+			return nil, err
+		}
+		if r.store.isEnabled() {
+			options.Generators[0] = reusingGenerator{strict, &r.store}
+		}
 	}
 
 	agent, err := gpuworker.NewAgent(options)
@@ -118,7 +131,14 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 	}
 
 	stopAgent := r.background(ctx, "worker", agent.Run)
+	if r.slots == 0 && !r.hosting {
+		go r.suggestSlots(ctx)
+	}
+
+	// After a failure, the run may wait for training jobs. The worker must not go on meanwhile.
+	cancelEarlyStop := context.AfterFunc(ctx, stopAgent)
 	return func() {
+		cancelEarlyStop()
 		stopAgent()
 		closeGenerator()
 	}, nil
@@ -136,6 +156,9 @@ func (strictGenerator) Ahead() {}
 
 // Make generates a unit with the program.
 func (g strictGenerator) Make(ctx context.Context, work gpuworker.Work, emit func(uint64, []loop.Member) error) error {
+	g.run.busyUnits.Add(1)
+	defer g.run.busyUnits.Add(-1)
+
 	var emitted atomic.Int64
 	err := g.Program.Make(ctx, work, func(index uint64, members []loop.Member) error {
 		emitted.Add(1)

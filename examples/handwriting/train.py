@@ -26,26 +26,28 @@ def follow(budget: int, seed: int, steered: bool) -> None:
     for round in hone.Client().rounds():
         data = hone.dataset(round.dataset)
         inputs, labels = read(data)
+        if not steered:  # random labels need no earlier model, so the control can skip to its last round
+            rows = np.random.default_rng(seed).permutation(POOL)[: allowed(budget, round.number - 1)].tolist()
+            known[rows] = digits[rows]
         labelled = np.flatnonzero(known >= 0)
         model = Model((inputs, labels), (pool[labelled], known[labelled]), seed)
-
-        # The labels that may exist after this round. The budget is spent before the last round trains.
-        total = min(budget, budget * round.number // (ROUNDS - 1))
 
         with round.run(eval_set=f"{held_out.name}@{held_out.version}") as run:
             accuracy = evaluate(model, test_samples, test, run)
 
             if steered:
-                rows = hone.to_label(*model(pool), total - len(labelled), labelled=labelled)
-            else:
-                rows = np.random.default_rng(seed).permutation(POOL)[:total].tolist()
-            known[rows] = digits[rows]  # here, people would label them
+                rows = hone.to_label(*model(pool), allowed(budget, round.number) - len(labelled), labelled=labelled)
+                known[rows] = digits[rows]  # here, people would label them
 
-            if steered:
                 # Each call of the model gives two arguments: the embeddings and the probabilities.
                 scores = hone.usefulness(*model(inputs), labels, *model(pool), known)
                 run.log_scores(data, scores)
         print(f"{len(data):,} samples, {len(labelled)} labels: accuracy {accuracy:.1%}")
+
+
+def allowed(budget: int, rounds: int) -> int:
+    """The labels that may exist after some rounds. The budget is spent before the last round trains."""
+    return min(budget, budget * rounds // (ROUNDS - 1))
 
 
 def evaluate(model: Model, samples: list[hone.Sample], test: Data, run: hone.Run) -> float:

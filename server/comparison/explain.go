@@ -110,7 +110,8 @@ func (r *Request) warnOfUnsteered(ctx context.Context, out *Result) error {
 		reason = "there were no sample scores, and " + counted(first.Outcomes, "outcome") +
 			" showed no slice to boost" + details
 	default:
-		reason = "there were no sample scores (run.log_scores), and no outcomes on a set that the campaign learns from"
+		reason = "there were no sample scores (run.log_scores), no outcomes on a set that the campaign learns from, " +
+			"and no photographs to steer by (the key like)"
 	}
 
 	warning := "No round was steered: " + reason + ". Any difference between the arms has another cause."

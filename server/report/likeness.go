@@ -38,6 +38,9 @@ type GateTilt struct {
 	Advice *api.Advice `json:"advice,omitempty"`
 	// Likeness is set if the gate likeness tilts the campaign.
 	Likeness *Likeness `json:"likeness,omitempty"`
+
+	// modelsCompared is set if the report has a verdict.
+	modelsCompared bool
 }
 
 // MovedLevel is a level's share without a tilt, as in the first round, and in the later rounds; before constraints.
@@ -445,8 +448,10 @@ func (t *GateTilt) Sentences() (out []string) {
 	} else {
 		out = append(out,
 			fmt.Sprintf("On %s that did not steer, the mean distance to the nearest sample went from %.2f (first round) to %.2f (whole dataset); to other real images it is %.2f. %s",
-				plural(likeness.HeldOut, "real image"), gap.Untilted, gap.Dataset, gap.Floor, gap.verdict()),
-			appearanceOnly)
+				plural(likeness.HeldOut, "real image"), gap.Untilted, gap.Dataset, gap.Floor, gap.verdict()))
+		if !t.modelsCompared {
+			out = append(out, appearanceOnly)
+		}
 	}
 
 	if len(likeness.Far) > 0 {
@@ -463,7 +468,7 @@ func (t *GateTilt) Sentences() (out []string) {
 	return out
 }
 
-// appearanceOnly follows every measured distance, because a closer appearance often brings no gain.
+// appearanceOnly follows a measured distance unless models were compared, because a closer appearance often brings no gain.
 const appearanceOnly = "This compares appearance only, and does not show that a model gains. To measure a gain, " +
 	"train on these samples and on uniform ones, and test both models on real examples, as hone run does."
 

@@ -235,6 +235,9 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 	if err != nil {
 		return nil, err
 	}
+	if n.GateTilt != nil {
+		n.GateTilt.modelsCompared = n.Comparison != nil
+	}
 	if err := q.addTiltStrips(ctx, n); err != nil {
 		return nil, err
 	}

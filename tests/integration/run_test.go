@@ -17,6 +17,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/runcmd"
 )
 
 // smallJob is a training job whose model is right on 60 of 100 held-out examples in the control, and on 80 otherwise.
@@ -100,19 +101,20 @@ func runProject(t *testing.T, dir string, args ...string) (code int, stdout, std
 
 // runResult is what scripts read from `hone run --output json`.
 type runResult struct {
-	Conclusion string     `json:"conclusion"`
-	Metric     string     `json:"metric"`
-	Reused     bool       `json:"reused"`
-	Findings   []string   `json:"findings"`
-	Gain       float64    `json:"gain"`
-	Interval   [2]float64 `json:"interval"`
-	EvalSet    string     `json:"eval_set"`
-	HeldOut    bool       `json:"held_out"`
-	Seeds      int        `json:"seeds"`
-	Campaign   string     `json:"campaign"`
-	Dataset    string     `json:"dataset"`
-	Report     string     `json:"report"`
-	Warnings   []string   `json:"warnings"`
+	Conclusion string      `json:"conclusion"`
+	Metric     string      `json:"metric"`
+	Reused     bool        `json:"reused"`
+	Findings   []string    `json:"findings"`
+	Gain       float64     `json:"gain"`
+	Interval   [2]float64  `json:"interval"`
+	EvalSet    string      `json:"eval_set"`
+	HeldOut    bool        `json:"held_out"`
+	Seeds      int         `json:"seeds"`
+	Campaign   string      `json:"campaign"`
+	Dataset    string      `json:"dataset"`
+	Report     string      `json:"report"`
+	Warnings   []string    `json:"warnings"`
+	Cost       runcmd.Cost `json:"cost"`
 }
 
 func verdictOf(t *testing.T, dir string, args ...string) (result runResult, stderr string) {
@@ -124,20 +126,22 @@ func verdictOf(t *testing.T, dir string, args ...string) (result runResult, stde
 	return result, stderr
 }
 
-// TestRunStarter: the unchanged starter shows a gain on held-out examples, and the report shows the tilt behind it.
-func TestRunStarter(t *testing.T) {
+// The unchanged starter and the Python example each show a gain on held-out examples, and the tilt behind it.
+func TestRunExamplesWithoutPackages(t *testing.T) {
 	t.Parallel()
-	dir := smallProject(t, map[string]string{"space.yaml": "", "campaign.yaml": "", "generator.py": "", "train.py": ""})
-	if code, _, stderr := hone(t, "", "init", dir); code != cmdutil.ExitOK {
-		t.Fatal(stderr)
-	}
+	for _, flags := range [][]string{nil, {"--example", "python"}} {
+		dir := smallProject(t, map[string]string{"space.yaml": "", "campaign.yaml": "", "generator.py": "", "train.py": ""})
+		if code, _, stderr := hone(t, "", slices.Concat([]string{"init"}, flags, []string{dir})...); code != cmdutil.ExitOK {
+			t.Fatal(stderr)
+		}
 
-	result, _ := verdictOf(t, dir)
-	if result.EvalSet != "held-out" || !result.HeldOut || result.Gain < .02 || len(result.Warnings) > 0 {
-		t.Errorf("%+v", result)
-	}
-	if page, err := os.ReadFile(result.Report); err != nil || !strings.Contains(string(page), `id="tilt"`) {
-		t.Errorf("the report has no tilt (%v)", err)
+		result, stderr := verdictOf(t, dir)
+		if !result.HeldOut || result.Gain < .02 || len(result.Warnings) > 0 || strings.Contains(stderr, "Warning") {
+			t.Errorf("%v: %+v\n%s", flags, result, stderr)
+		}
+		if page, err := os.ReadFile(result.Report); err != nil || !strings.Contains(string(page), `id="tilt"`) {
+			t.Errorf("%v: the report has no tilt (%v)", flags, err)
+		}
 	}
 }
 

@@ -337,12 +337,15 @@ class Client(Transport):
 
         Under ``hone run``, omit ``campaign``: it is taken from ``HONE_CAMPAIGN``. A job that then asks for the next
         round without having posted this one gets a :class:`HoneError`, because the campaign would wait for ever.
+        An arm that trains only once gets only its last round, which ``HONE_FIRST_ROUND`` names.
         """
         name = os.environ.get("HONE_CAMPAIGN", "") if campaign is None else campaign
         if not name:
             raise HoneError("no campaign is named: start this job with hone run, or pass a campaign to rounds()")
 
         number = start
+        if name == os.environ.get("HONE_CAMPAIGN"):
+            number = max(start, int(os.environ.get("HONE_FIRST_ROUND", start)))
         while (round := self._await_round(name, number, None)) is not None:
             yield round
             if campaign is None and here().of == 1:  # under `hone run`, in a job of a single process

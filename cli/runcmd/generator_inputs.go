@@ -1,0 +1,211 @@
+package runcmd
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"hone/internal/lists"
+)
+
+// This file finds what the generator's samples may depend on, so that they can be reused while that is unchanged. It
+// reads the commands and the code, and errs towards generating again. The inputs are:
+//
+//   - the commands of the generator and of the setup;
+//   - every source, except the run's own documents and the files that only the training job or a gate refers to;
+//   - the other files and folders that the generator's code names, such as textures or weights;
+//   - the environment variables that it names.
+
+// programText is the text of some commands and of the code that they refer to, directly or through other code.
+type programText struct {
+	text  string
+	files map[string]bool
+}
+
+// comment matches a comment of Python, YAML and shells.
+var comment = regexp.MustCompile(`(?m)(^|\s)#\s.*$`)
+
+// readProgram follows the references from some commands to any of the candidate files.
+func readProgram(commands string, candidates []string) *programText {
+	p := &programText{text: commands, files: map[string]bool{}}
+	for unread := []string{commands}; len(unread) > 0; unread = unread[1:] {
+		refers := referencesIn(unread[0])
+		for _, name := range candidates {
+			if p.files[name] || !refers(name) {
+				continue
+			}
+			p.files[name] = true
+
+			// A project may have a copy of the package hone, whose messages name the files of any project.
+			isText := isCode(name) || hasExtension(name, configExtensions) || slices.Contains([]string{"", ".json"}, filepath.Ext(name))
+			if info, err := os.Stat(name); err == nil && info.Size() <= maxRead && isText && !strings.HasPrefix(name, "hone/") {
+				content, _ := os.ReadFile(name) // the program cannot read it either
+				text := comment.ReplaceAllString(string(content), "")
+				p.text += "\n" + text
+				unread = append(unread, text)
+			}
+		}
+	}
+	return p
+}
+
+var (
+	// loadsModule matches the lines that may load a module by its name: those of Python, JavaScript, Lua, R and others.
+	loadsModule = regexp.MustCompile(`(?m)^.*(\bimport\s*\([^)]*\)|\b(import|require|source|include|use|using)\b|\s-m\s).*$`)
+	// loadsAnyModule matches code that computes the name of a module.
+	loadsAnyModule = regexp.MustCompile(`\b(importlib|__import__|runpy|hydra)\b`)
+	word           = regexp.MustCompile(`\w+`)
+	// pathWord matches a run of characters that may be a path.
+	pathWord = regexp.MustCompile(`[\pL\pN_./~$@+-]+`)
+	// quotedWords matches a short quoted text, which may be a path with spaces.
+	quotedWords = regexp.MustCompile(`"[^"\n]{1,200}"|'[^'\n]{1,200}'`)
+)
+
+// referencesIn returns a function that reports whether a text refers to a file: by its name, by a pattern such as
+// *.csv, or by importing it or the package that it is in.
+func referencesIn(text string) func(name string) bool {
+	imports := strings.Join(loadsModule.FindAllString(text, -1), "\n")
+	if loadsAnyModule.MatchString(text) {
+		imports = text
+	}
+	modules := lists.Set(word.FindAllString(imports, -1))
+
+	return func(name string) bool {
+		extension := filepath.Ext(name)
+		if strings.Contains(text, filepath.Base(name)) || (extension != "" && strings.Contains(text, "*"+extension)) {
+			return true
+		}
+		path := strings.Split(strings.TrimSuffix(name, extension), "/")
+		return hasExtension(name, codeExtensions) && slices.ContainsFunc(path, func(part string) bool { return modules[part] })
+	}
+}
+
+// paths returns the existing files and folders that the program names, except those that contain the project.
+func (p *programText) paths() []string {
+	project, _ := os.Getwd() // without it, no folder is left out
+	home, _ := os.UserHomeDir()
+	words := pathWord.FindAllString(p.text, -1)
+	for _, quoted := range quotedWords.FindAllString(p.text, -1) {
+		words = append(words, quoted[1:len(quoted)-1])
+	}
+
+	var found []string
+	for text := range lists.Set(words) {
+		if rest, ok := strings.CutPrefix(text, "~/"); ok {
+			text = filepath.Join(home, rest)
+		}
+		name := filepath.Clean(os.ExpandEnv(text))
+		absolute, _ := filepath.Abs(name)
+
+		isGeneral := strings.HasPrefix(project+"/", absolute+"/") || absolute == home || filepath.Dir(absolute) == "/"
+		isSystem := strings.HasPrefix(absolute, "/dev/") || strings.HasPrefix(absolute, "/proc/")
+		if !isGeneral && !isSystem && exists(name) {
+			found = append(found, name)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(found)))
+}
+
+// candidates returns the files that a program may refer to: the sources, and the code beside those outside the project.
+func (s *sources) candidates() []string {
+	names := s.names()
+	for _, name := range s.names() {
+		if filepath.IsLocal(name) || !hasExtension(name, codeExtensions) {
+			continue
+		}
+		for _, pattern := range []string{"*", "*/*"} {
+			beside, _ := filepath.Glob(filepath.Join(filepath.Dir(name), pattern+filepath.Ext(name))) // the pattern is valid
+			names = append(names, beside...)
+		}
+	}
+	return names
+}
+
+// generatorInputs returns a digest of each input of the generator, by a name for the user.
+func (s *sources) generatorInputs() map[string]string {
+	p := s.project
+	commands := p.Generator + "\n" + p.Setup
+	generator := readProgram(commands, s.candidates())
+	others := readProgram(strings.Join(append(slices.Collect(maps.Values(p.Gates)), p.Train), "\n"), s.names())
+
+	inputs := map[string]string{"the command of the generator or the setup": commands}
+	for name := range generator.files {
+		inputs[name] = digestOf(name)
+	}
+	ownDocuments := []string{p.campaignFile.name, p.policy.name, p.settings.name}
+	for name, file := range s.files {
+		isOfOthers := others.files[name] && name != p.space.name
+		if !isOfOthers && !slices.Contains(ownDocuments, name) {
+			inputs[name] = file.digest
+		}
+	}
+
+	for name := range lists.Set(word.FindAllString(generator.text, -1)) {
+		// The shell sets _ for each command, and the run sets Hone's variables.
+		if value, isSet := os.LookupEnv(name); isSet && name != "_" && !strings.HasPrefix(name, "HONE_") {
+			inputs["the variable "+name] = value
+			generator.text += "\n$" + name // its value may be a path
+		}
+	}
+
+	budget := int64(maxHashedBytes)
+	for _, path := range generator.paths() {
+		if digest := p.digestOfData(path, &budget); digest != "" {
+			inputs[path] = digest
+		}
+	}
+
+	// The history must not hold a secret, such as the value of an API key.
+	for name, value := range inputs {
+		inputs[name] = fmt.Sprintf("%.8x", sha256.Sum256([]byte(value)))
+	}
+	return inputs
+}
+
+// maxHashedBytes limits the generator's data that are identified by their content. Further files are identified by their
+// stamps.
+const maxHashedBytes = 256 << 20
+
+// digestOfData identifies a file, or the files below a folder. It returns "" if there are only files that a program
+// writes: logs, caches, and those without an extension.
+func (p *project) digestOfData(path string, budget *int64) string {
+	var listing strings.Builder
+	visited := map[string]bool{} // the resolved folders, so that a cycle of links ends
+
+	var add func(name string)
+	add = func(name string) {
+		info, err := os.Stat(name)
+		switch {
+		case err != nil, p.ignoresName(name), strings.HasPrefix(name, stateDir+"/"):
+		case info.IsDir():
+			resolved, _ := filepath.EvalSymlinks(name)
+			entries, _ := os.ReadDir(name) // the generator cannot list it either
+			if !visited[resolved] {
+				visited[resolved] = true
+				for _, entry := range entries {
+					add(filepath.Join(name, entry.Name()))
+				}
+			}
+		case isData(name, info):
+			*budget -= min(info.Size(), maxRead)
+			if *budget < 0 {
+				fmt.Fprintln(&listing, name, stampOf(info))
+			} else {
+				fmt.Fprintln(&listing, name, digestOf(name))
+			}
+		}
+	}
+
+	add(path)
+	return listing.String()
+}
+
+func isData(name string, info fs.FileInfo) bool {
+	return info.Mode().IsRegular() && filepath.Ext(name) != "" && !hasExtension(name, scratchExtensions)
+}
