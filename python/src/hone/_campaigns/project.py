@@ -33,7 +33,7 @@ class Project:
     'better'
 
     The block runs ``hone run --external-training``, and needs the ``hone`` binary. Hone cannot see edits of a notebook,
-    so each block starts new campaigns, unless ``resume`` is set. ``listen`` is the address of the server and its web
+    so each block generates and trains again, unless ``resume`` is set. ``listen`` is the address of the server and its web
     UI; the default is 127.0.0.1:7070, or a free port.
     """
 
