@@ -324,13 +324,8 @@ func (r *run) runExperiment(ctx context.Context, show func(*Result) error, keep 
 	if err != nil {
 		return err
 	}
-	defer func() {
-		stop()
-		// With --keep, the user may have erased samples. If this fails, the next run tries again.
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopGrace)
-		defer cancel()
-		_ = r.dropDeletedSamples(ctx)
-	}()
+	defer r.closeStore(ctx)
+	defer stop()
 
 	if err := r.createFirstSeed(ctx); err != nil {
 		return err
@@ -406,7 +401,7 @@ func (r *run) createFirstSeed(ctx context.Context) error {
 	}
 	if err == nil && r.Train != "" {
 		r.warnOfDocuments()
-		err = r.readKnownExamples(ctx)
+		r.readKnownExamples(ctx)
 	}
 	if err == nil {
 		err = r.prepareLike(ctx)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"os"
-	"path/filepath"
 	"runtime"
 	"time"
 
@@ -134,6 +133,9 @@ func (r *run) printPlan(ctx context.Context) error {
 	}
 
 	plan := humanize.Thousands(samples) + " samples"
+	if r.baseCampaign.ByMoney {
+		plan = "as many samples as its money buys"
+	}
 	if r.Train != "" {
 		plan += fmt.Sprintf(" and %s, %d at a time, for %s", cmdutil.CountNoun(trainings, "training"), r.jobs,
 			cmdutil.CountNoun(r.seeds, "seed"))
@@ -141,7 +143,7 @@ func (r *run) printPlan(ctx context.Context) error {
 	if samples > 0 || (r.Train != "" && trainings > 0) {
 		r.notef("This run needs %s.", plan)
 	}
-	if samples > 0 && r.store.isEnabled() && exists(filepath.Join(samplesDir, r.store.id)) {
+	if samples > 0 && r.store.isEnabled() && exists(r.store.dir()) {
 		r.notef("Samples of earlier runs are reused where they fit. If the generator's packages have changed, pass --fresh.")
 	}
 	return nil

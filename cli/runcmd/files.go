@@ -155,18 +155,17 @@ func sourceEntries(dir string) []string {
 
 // ignores reports whether changes to a file or folder do not count as edits of the project.
 func (p *project) ignores(name string) bool {
-	return hasExtension(name, otherExtensions) || p.ignoresName(name)
+	return hasExtension(name, otherExtensions) || matchesAny(name, otherNames) || matchesAny(name, p.Ignore)
 }
 
-// ignoresName reports whether a name matches one of otherNames, or a pattern of the key ignore.
-func (p *project) ignoresName(name string) bool {
-	matches := func(pattern string) bool {
+// matchesAny reports whether a pattern matches a path, or its last element.
+func matchesAny(name string, patterns []string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool {
 		pattern = filepath.Clean(pattern)
 		matchesPath, _ := filepath.Match(pattern, name) // the patterns are valid
 		matchesBase, _ := filepath.Match(pattern, filepath.Base(name))
 		return matchesPath || matchesBase
-	}
-	return slices.ContainsFunc(otherNames, matches) || slices.ContainsFunc(p.Ignore, matches)
+	})
 }
 
 // isOwnStream reports whether file is this process's standard output or error, as in `hone run > notes.txt`.

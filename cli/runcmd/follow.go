@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	pollEvery = 100 * time.Millisecond
+	pollEvery = 200 * time.Millisecond
 	// reportEvery is the time after which the progress of a long round is printed again.
 	reportEvery = 30 * time.Second
 )
@@ -63,29 +63,24 @@ func (r *run) watch(ctx context.Context, name string, poll func(*api.Campaign) (
 // no models, that is its last round.
 func (r *run) awaitSamples(ctx context.Context, name string) error {
 	return r.watch(ctx, name, func(c *api.Campaign) (bool, error) {
-		first := 1
-		if trainsOnce(c) || len(c.ModelLines) == 0 {
-			if !c.Ended() {
+		if !c.Ended() {
+			if trainsOnce(c) || len(c.ModelLines) == 0 {
 				return false, nil
 			}
-			first = c.Round
-		}
-
-		round, err := r.client.Round(ctx, name, first, pollEvery)
-		if errors.Is(err, loop.ErrNotFound) { // it is not decided yet
-			return c.Ended(), nil
-		}
-		if err != nil || (round.State != api.RoundPublished && c.Committed > 0) {
-			return false, err
+			round, err := r.client.Round(ctx, name, 1, pollEvery)
+			if errors.Is(err, loop.ErrNotFound) { // it is not decided yet
+				return false, nil
+			}
+			return round.State == api.RoundPublished, err
 		}
 
 		next := r.entry.nextCount(c.Samples)
 		if next == 0 {
-			return round.State == api.RoundPublished || c.Ended(), nil
+			return true, nil
 		}
 		extension := api.Extend{Samples: &next, Rounds: new(c.Rounds + 1), Version: c.Version}
 		extension.Author = author
-		_, err = r.client.ExtendCampaign(ctx, name, extension)
+		_, err := r.client.ExtendCampaign(ctx, name, extension)
 		return false, err
 	})
 }
@@ -139,9 +134,10 @@ func (r *run) warnOfShortfalls(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if c.Abandoned > 0 {
+		ranOutOfMoney := c.Money > 0 && !r.baseCampaign.ByMoney && c.Committed < r.baseCampaign.Samples
+		if c.Abandoned > 0 || ranOutOfMoney {
 			r.warnf("Campaign %s has only %s of %s samples: %s", c.Name, humanize.Thousands(c.Committed),
-				humanize.Thousands(c.Requested), strings.Join(c.Reasons, "; "))
+				humanize.Thousands(max(c.Requested, r.baseCampaign.Samples)), strings.Join(c.Reasons, "; "))
 		}
 	}
 	return nil

@@ -1,7 +1,6 @@
 package runcmd
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -86,30 +85,52 @@ func referencesIn(text string) func(name string) bool {
 	}
 }
 
-// paths returns the existing files and folders that the program names, except those that contain the project.
+var (
+	// writtenFile matches where a command or a Python program names a file in order to write it.
+	writtenFile = regexp.MustCompile(`>>? ?[\w./-]+\.\w+|open\(["'][^"']+["'], ["'][aw]`)
+	// formatted matches the fields of a format such as "sky_{n}.hdr", which begins with some text.
+	formatted = regexp.MustCompile(`\b(\{[^}]*\}|%\w+)`)
+	// systemPath matches the folders that hold no particular program's data.
+	systemPath = regexp.MustCompile(`^/((dev|proc|sys)(/.*)?|bin|etc|home|lib|opt|run|tmp|usr|var)$`)
+)
+
+// paths returns the existing files and folders that the program names, from the project's folder or from that of any of
+// its files. It leaves out the folders that contain the project.
 func (p *programText) paths() []string {
 	project, _ := os.Getwd() // without it, no folder is left out
 	home, _ := os.UserHomeDir()
-	words := pathWord.FindAllString(p.text, -1)
-	for _, quoted := range quotedWords.FindAllString(p.text, -1) {
-		words = append(words, quoted[1:len(quoted)-1])
-	}
 
-	var found []string
-	for text := range lists.Set(words) {
-		if rest, ok := strings.CutPrefix(text, "~/"); ok {
-			text = filepath.Join(home, rest)
-		}
-		name := filepath.Clean(os.ExpandEnv(text))
-		absolute, _ := filepath.Abs(name)
+	text := writtenFile.ReplaceAllString(p.text, "")
+	words := pathWord.FindAllString(text, -1)
+	for _, quoted := range quotedWords.FindAllString(text, -1) {
+		quoted = quoted[1 : len(quoted)-1]
+		words = append(words, quoted)
 
-		isGeneral := strings.HasPrefix(project+"/", absolute+"/") || absolute == home || filepath.Dir(absolute) == "/"
-		isSystem := strings.HasPrefix(absolute, "/dev/") || strings.HasPrefix(absolute, "/proc/")
-		if !isGeneral && !isSystem && exists(name) {
-			found = append(found, name)
+		// A pattern counts only with an extension, because a star alone is more often an operator.
+		if pattern := formatted.ReplaceAllString(quoted, "*"); filepath.Ext(pattern) != "" {
+			matches, _ := filepath.Glob(pattern) // a malformed pattern matches nothing
+			words = append(words, matches...)
 		}
 	}
-	return slices.Compact(slices.Sorted(slices.Values(found)))
+
+	folders := lists.Set(append(lists.Map(lists.SortedKeys(p.files), filepath.Dir), "."))
+	found := map[string]bool{}
+	for word := range lists.Set(words) {
+		word = os.ExpandEnv(strings.Replace(word, "~/", home+"/", 1))
+		for folder := range folders {
+			name := filepath.Clean(word)
+			if !filepath.IsAbs(word) {
+				name = filepath.Join(folder, word)
+			}
+
+			absolute, _ := filepath.Abs(name)
+			containsProject := strings.HasPrefix(project+"/", strings.TrimSuffix(absolute, "/")+"/")
+			if !containsProject && name != folder && absolute != home && !systemPath.MatchString(absolute) && exists(name) {
+				found[name] = true
+			}
+		}
+	}
+	return lists.SortedKeys(found)
 }
 
 // candidates returns the files that a program may refer to: the sources, and the code beside those outside the project.
@@ -127,23 +148,25 @@ func (s *sources) candidates() []string {
 	return names
 }
 
-// generatorInputs returns a digest of each input of the generator, by a name for the user.
-func (s *sources) generatorInputs() map[string]string {
+// generatorInputs returns a digest of each input of the generator, by a name for the user. A file that was no input in
+// the earlier entry, such as a gate that the project has since replaced, becomes one only if the generator refers to it.
+func (s *sources) generatorInputs(earlier *historyEntry) map[string]string {
 	p := s.project
 	commands := p.Generator + "\n" + p.Setup
 	generator := readProgram(commands, s.candidates())
 	others := readProgram(strings.Join(append(slices.Collect(maps.Values(p.Gates)), p.Train), "\n"), s.names())
 
 	inputs := map[string]string{"the command of the generator or the setup": commands}
-	for name := range generator.files {
-		inputs[name] = digestOf(name)
-	}
 	ownDocuments := []string{p.campaignFile.name, p.policy.name, p.settings.name}
 	for name, file := range s.files {
-		isOfOthers := others.files[name] && name != p.space.name
-		if !isOfOthers && !slices.Contains(ownDocuments, name) {
+		wasExcluded := earlier.Files[name] != "" && earlier.Inputs[name] == ""
+		isExcluded := others.files[name] || wasExcluded || slices.Contains(ownDocuments, name) || !s.mayBeRead(name, nil)
+		if !isExcluded || name == p.space.name {
 			inputs[name] = file.digest
 		}
+	}
+	for name := range generator.files {
+		inputs[name] = digestOf(name)
 	}
 
 	for name := range lists.Set(word.FindAllString(generator.text, -1)) {
@@ -154,6 +177,9 @@ func (s *sources) generatorInputs() map[string]string {
 		}
 	}
 
+	// Levels and settings may be paths too.
+	generator.text += fmt.Sprintln("", comment.ReplaceAllString(string(p.space.text), ""),
+		p.baseCampaign.Settings, p.baseCampaign.SettingsFor)
 	budget := int64(maxHashedBytes)
 	for _, path := range generator.paths() {
 		if digest := p.digestOfData(path, &budget); digest != "" {
@@ -163,7 +189,7 @@ func (s *sources) generatorInputs() map[string]string {
 
 	// The history must not hold a secret, such as the value of an API key.
 	for name, value := range inputs {
-		inputs[name] = fmt.Sprintf("%.8x", sha256.Sum256([]byte(value)))
+		inputs[name] = digestOfValues(value)
 	}
 	return inputs
 }
@@ -182,7 +208,8 @@ func (p *project) digestOfData(path string, budget *int64) string {
 	add = func(name string) {
 		info, err := os.Stat(name)
 		switch {
-		case err != nil, p.ignoresName(name), strings.HasPrefix(name, stateDir+"/"):
+		// A pattern of the key ignore may cover data by accident, so only a whole name counts.
+		case err != nil, matchesAny(name, otherNames), slices.Contains(p.Ignore, name), strings.HasPrefix(name, stateDir+"/"):
 		case info.IsDir():
 			resolved, _ := filepath.EvalSymlinks(name)
 			entries, _ := os.ReadDir(name) // the generator cannot list it either
@@ -207,5 +234,5 @@ func (p *project) digestOfData(path string, budget *int64) string {
 }
 
 func isData(name string, info fs.FileInfo) bool {
-	return info.Mode().IsRegular() && filepath.Ext(name) != "" && !hasExtension(name, scratchExtensions)
+	return info.Mode().IsRegular() && !hasExtension(name, append([]string{"", ".cache"}, scratchExtensions...))
 }

@@ -26,7 +26,7 @@ func inputsAfter(t *testing.T, p *project, files map[string]string) map[string]s
 	if err := s.close(); err != nil {
 		t.Fatal(err)
 	}
-	return s.generatorInputs()
+	return s.generatorInputs(&historyEntry{})
 }
 
 func TestSamplesAreReusedOnlyIfAnEditCannotReachTheGenerator(t *testing.T) {
@@ -44,6 +44,12 @@ func TestSamplesAreReusedOnlyIfAnEditCannotReachTheGenerator(t *testing.T) {
 		"a script whose name is a word":      {`split = "train"`, "train.py", reused},
 		"images that nothing names":          {"", "textures/1.png", reused},
 		"the generator's log":                {`open("run.log", "a")`, "run.log", reused},
+		"a table that the generator writes":  {`open("../calls.csv", "a")`, "../calls.csv", reused},
+		"notes that nothing names":           {"", "notes.txt", reused},
+		"an ignored table that it reads":     {`open("prompts.csv")`, "prompts.csv", generated},
+		"images that a format names":         {`f"sky_{n}.png"`, "sky_1.png", generated},
+		"data beside a script elsewhere":     {"", "../tools/lenses/1.npy", generated},
+		"a level that is a path":             {"", "bg/beach.jpg", generated},
 		"the generator":                      {"", "render.py", generated},
 		"the space":                          {"", "space.yaml", generated},
 		"a file that nothing names":          {"", "helper.py", generated},
@@ -69,11 +75,13 @@ func TestSamplesAreReusedOnlyIfAnEditCannotReachTheGenerator(t *testing.T) {
 			p := &project{space: document{name: "space.yaml"}, campaignFile: document{name: "campaign.yaml"}}
 			p.Generator = "python3 render.py {dir} && python3 ../tools/finish.py {dir}"
 			p.Train = "python3 train.py --config fit.json --space space.yaml"
+			p.space.text = []byte("levels: [bg/beach.jpg]")
+			p.Ignore = []string{"*.csv"}
 			p.Gates = map[string]string{"sharp": "python3 gate.py"}
 			files := map[string]string{
 				"render.py":          c.render,
 				"train.py":           "import model",
-				"../tools/finish.py": "import scene",
+				"../tools/finish.py": `import scene; Path(__file__).parent / "lenses"`,
 			}
 			files[c.edited] += "\n1"
 

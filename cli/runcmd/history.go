@@ -1,7 +1,6 @@
 package runcmd
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -10,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -67,12 +65,14 @@ type historyEntry struct {
 	Photographs string       `json:"photographs,omitempty"`
 	Camera      fittedCamera `json:"camera,omitzero"`
 
-	// Inputs has the digests of the generator's inputs. Entries share their stored samples if they have the same Inputs
-	// and Generation, which --fresh changes. Entries of earlier releases have neither.
-	Inputs     map[string]string `json:"inputs,omitempty"`
-	Generation string            `json:"generation,omitempty"`
-	// Counts has the numbers of samples through which the campaigns grow, if both arms train once: see planCounts.
+	// Inputs has the digests of the generator's inputs.
+	Inputs map[string]string `json:"inputs,omitempty"`
+	// Counts has the numbers of samples through which the campaigns grow, and Design identifies what else decides their
+	// scenarios: see planCounts.
 	Counts []uint64 `json:"counts,omitempty"`
+	Design string   `json:"design,omitempty"`
+	// PlansSeeds is set unless an earlier release began the entry, and may have shown results without recording a plan.
+	PlansSeeds bool `json:"plans_seeds,omitempty"`
 }
 
 // firstCount returns the number of samples with which the campaigns are created, given the number in the project.
@@ -95,8 +95,8 @@ func (e *historyEntry) nextCount(samples uint64) uint64 {
 // new plan of rounds steers better.
 const maxGrowth = 4
 
-// planCounts lets a new entry with a larger count keep the samples of the previous one. Larger rounds would change the
-// tilt, and with it every later scenario. So the campaigns repeat the previous rounds, and then get one more.
+// planCounts lets a new entry with a larger count keep the samples of an earlier one. Larger rounds would change the
+// tilt, and with it every later scenario. So the campaigns repeat the earlier rounds, and then get one more.
 func (r *run) planCounts() {
 	c := &r.baseCampaign
 	isSteeredByGate := r.Like != "" || c.TiltBy != ""
@@ -105,17 +105,29 @@ func (r *run) planCounts() {
 		return
 	}
 
+	design := *c
+	design.Samples = 0
+	design.Gates = nil
+	design.GateSetups = nil
+	r.entry.Design = digestOfValues(design, r.store.id, r.entry.Photographs, r.Camera.values)
+
 	var earlier []uint64
-	previous := &r.previous
-	if previous.Generation == r.entry.Generation && previous.Photographs == r.entry.Photographs &&
-		maps.Equal(previous.Inputs, r.entry.Inputs) {
-		earlier = lists.Filter(previous.Counts, func(count uint64) bool { return count < c.Samples })
+	for _, entry := range r.history {
+		if entry.Design == r.entry.Design && !r.fresh {
+			earlier = entry.Counts
+		}
 	}
-	isRepeated := slices.Contains(previous.Counts, c.Samples)
-	if len(earlier) > 0 && !isRepeated && c.Samples > maxGrowth*slices.Max(earlier) {
-		earlier = nil
+	kept := lists.Filter(earlier, func(count uint64) bool { return count < c.Samples })
+	if len(kept) > 0 && c.Samples > maxGrowth*slices.Max(kept) {
+		kept = nil
 	}
-	r.entry.Counts = append(earlier, c.Samples)
+	r.entry.Counts = append(kept, c.Samples)
+}
+
+// digestOfValues identifies some values, which must be encodable as JSON.
+func digestOfValues(values ...any) string {
+	text, _ := json.Marshal(values)
+	return fmt.Sprintf("%.16x", sha256.Sum256(text))
 }
 
 // readState reads a JSON file of the state folder, if it exists.
@@ -153,10 +165,7 @@ func (r *run) chooseEntry(ctx context.Context) (err error) {
 	// the same sources, r.entry stays a new entry without a name.
 	var previous historyEntry
 	r.entry = historyEntry{Files: r.sources.digests(), Server: r.remoteURL, Suffix: strings.ToLower(rand.Text()[:6])}
-	r.entry.Generation = r.entry.Suffix
-	if len(r.history) > 0 && !r.fresh {
-		r.entry.Generation = cmp.Or(r.history[len(r.history)-1].Generation, r.entry.Suffix)
-	}
+	r.entry.PlansSeeds = true
 	for _, entry := range r.history {
 		if entry.Server != r.remoteURL { // r.remoteURL is "" for the embedded server too
 			continue

@@ -142,10 +142,19 @@ type knownExamples struct {
 }
 
 // readKnownExamples fills in r.known, and warns before any training if the validation images steer.
-func (r *run) readKnownExamples(ctx context.Context) (err error) {
+func (r *run) readKnownExamples(ctx context.Context) {
 	r.known = knownExamples{steering: contents{}, validation: contents{}, tested: map[string]contents{}}
-	r.known.folders = append(readProgram(r.Train, r.sources.names()).paths(), ".")
+	isUndescribed := func(campaign string) bool { return !slices.Contains(r.entry.Described, campaign) }
+	if !slices.ContainsFunc(r.allCampaigns(), isUndescribed) {
+		return
+	}
 
+	// Code may have a variable of the same name as the folder of photographs, so only the command can name that one.
+	r.known.folders = slices.DeleteFunc(readProgram(r.Train, r.sources.names()).paths(), func(path string) bool {
+		return path == filepath.Clean(r.Like) && !strings.Contains(r.Train, path)
+	})
+
+	var err error
 	var likeness struct{ Reference string }
 	if r.baseCampaign.TiltBy == loop.LikenessGate {
 		_ = json.Unmarshal(r.baseCampaign.GateSetups[loop.LikenessGate].Parameters, &likeness) // the server checks them
@@ -165,7 +174,9 @@ func (r *run) readKnownExamples(ctx context.Context) (err error) {
 		r.notef("Warning: images under validation also steer the samples, and so are not held out (%s). "+
 			"For a valid verdict, press Ctrl-C, and keep each image in only one of the two.", overlap)
 	}
-	return err
+	if err != nil {
+		r.warnf("It is unknown whether the test examples are held out: %v.", err)
+	}
 }
 
 // testedExample is a row of the query tested_examples.
@@ -183,20 +194,33 @@ func (r *run) overlappingSets(ctx context.Context, model *api.Model, datasets []
 		bySet[example.EvalSet] = append(bySet[example.EvalSet], example)
 	}
 
-	var trained contents // read only if there is something to compare it with
-	for _, set := range lists.SortedKeys(bySet) {
-		tested, err := r.testedContents(ctx, set, bySet[set])
-		if err == nil && len(tested) > 0 && trained == nil {
-			trained = contents{}
-			for _, dataset := range datasets {
-				err = errors.Join(err, trained.addDataset(ctx, r.client, dataset))
+	// The sets that the campaign learns from steer too. The server knows that they are not held out themselves.
+	used := maps.Clone(r.known.steering)
+	hasOneSet := len(bySet) == 1
+	for set, examples := range bySet {
+		name, _, _ := strings.Cut(set, "@")
+		if slices.ContainsFunc(r.baseCampaign.LearnFrom, func(l loop.LearnFrom) bool { return l.EvalSet == name }) {
+			learned, err := r.testedContents(ctx, set, examples, false)
+			if err != nil {
+				return nil, err
 			}
+			maps.Copy(used, learned)
+			delete(bySet, set)
+		}
+	}
+
+	for _, set := range lists.SortedKeys(bySet) {
+		tested, err := r.testedContents(ctx, set, bySet[set], hasOneSet)
+
+		// The training data are read once, and only if there is something to compare them with.
+		for ; err == nil && len(tested) > 0 && len(datasets) > 0; datasets = datasets[1:] {
+			err = used.addDataset(ctx, r.client, datasets[0])
 		}
 		if err != nil {
 			return nil, err
 		}
 
-		if overlap := cmp.Or(tested.describeOverlap(r.known.steering), tested.describeOverlap(trained)); overlap != "" {
+		if overlap := tested.describeOverlap(used); overlap != "" {
 			r.notef("Warning: test examples of %s also train or steer, and so are not held out (%s).",
 				model.ModelLine, overlap)
 			sets = append(sets, cmp.Or(set, loop.NoEvalSet))
@@ -205,30 +229,41 @@ func (r *run) overlappingSets(ctx context.Context, model *api.Model, datasets []
 	return sets, nil
 }
 
-// testedContents returns what is known of an evaluation set's examples: the validation images, the dataset of the set's
-// name, the samples that its outcomes name, and the files that they name.
-func (r *run) testedContents(ctx context.Context, set string, examples []testedExample) (contents, error) {
+// testedContents returns an evaluation set's examples, from the first of these that is known:
+//
+//   - the samples that its outcomes name, or the dataset of its name;
+//   - the validation images, if it is the model's only set;
+//   - the files that its outcomes name.
+func (r *run) testedContents(ctx context.Context, set string, examples []testedExample, isOnlySet bool) (contents, error) {
 	r.known.mu.Lock()
 	defer r.known.mu.Unlock()
 	if tested, ok := r.known.tested[set]; ok {
 		return tested, nil
 	}
 
-	tested := maps.Clone(r.known.validation)
 	samples := map[loop.Digest]string{}
 	for _, example := range examples {
 		if digest, err := loop.ParseDigest(example.Sample); err == nil {
 			samples[digest] = example.Example
 		}
-		tested.addNamedFile(cmp.Or(strings.TrimPrefix(example.URI, "file://"), example.Example), r.known.folders)
 	}
-
+	tested := contents{}
 	err := tested.addSamples(ctx, r.client, samples)
-	if err == nil && len(samples) == 0 && set != "" {
+	if len(samples) == 0 && set != "" {
 		err = tested.addDataset(ctx, r.client, set)
 	}
 	if err != nil && !errors.Is(err, loop.ErrNotFound) { // most sets are no datasets
 		return nil, err
+	}
+
+	if len(tested) == 0 && isOnlySet {
+		maps.Copy(tested, r.known.validation)
+	}
+	if len(tested) == 0 {
+		folders := append([]string{".", r.Script.Validation}, r.known.folders...)
+		for _, example := range examples {
+			tested.addNamedFile(cmp.Or(strings.TrimPrefix(example.URI, "file://"), example.Example), folders)
+		}
 	}
 	r.known.tested[set] = tested
 	return tested, nil

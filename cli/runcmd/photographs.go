@@ -2,7 +2,6 @@ package runcmd
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
@@ -45,6 +44,9 @@ func (p *project) checkCamera() error {
 	_, err := like.PlanCamera(&p.parsedSpace, "camera", p.Camera.values)
 	if err == nil && p.Camera.enabled && space.HasCamera(&p.parsedSpace) {
 		err = errors.New("camera: the space has camera factors already, which both arms get; remove this key")
+	}
+	if err == nil && p.Camera.enabled && p.baseCampaign.Evaluation.Samples() > 0 {
+		err = errors.New("camera: it would also change the evaluation samples of one arm; remove evaluation from the campaign")
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", p.path("hone.yaml"), err)
@@ -136,11 +138,11 @@ func (r *run) reuseCamera() {
 	}
 
 	c := r.firstCampaign()
-	inputs := fmt.Sprint(r.store.id, r.entry.Photographs, r.Camera.values, like.RenderCount(&c), c.Seed, c.Hold, c.Settings)
-	r.entry.Camera.Inputs = fmt.Sprintf("%x", sha256.Sum256([]byte(inputs)))
+	r.entry.Camera.Inputs = digestOfValues(
+		r.store.id, r.entry.Photographs, r.Camera.values, like.RenderCount(&c), c.Seed, c.Hold, c.Settings)
 	for _, earlier := range slices.Backward(r.history) {
 		isSame := earlier.Server == r.remoteURL && earlier.Camera.Inputs == r.entry.Camera.Inputs
-		if isSame && r.store.isEnabled() && earlier.Camera.Space != "" {
+		if isSame && r.store.isEnabled() && !r.fresh && earlier.Camera.Space != "" {
 			r.entry.Camera = earlier.Camera
 			return
 		}

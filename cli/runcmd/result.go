@@ -114,7 +114,7 @@ func (r *run) generate(ctx context.Context, name string) (*Result, error) {
 
 // compare trains both arms of every seed, and computes the verdict.
 func (r *run) compare(ctx context.Context, name string) (*Result, error) {
-	if err := r.trainAll(ctx, name); err != nil {
+	if err := r.trainAll(ctx); err != nil {
 		return nil, err
 	}
 

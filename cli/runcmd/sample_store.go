@@ -3,10 +3,7 @@ package runcmd
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"sync/atomic"
@@ -41,27 +38,55 @@ type sampleStore struct {
 
 func (s *sampleStore) isEnabled() bool { return s.id != "" }
 
+func (s *sampleStore) dir() string { return filepath.Join(samplesDir, s.id) }
+
 // openStore chooses the store for the generator's present inputs, and says which of them rules out an earlier one.
 func (r *run) openStore() error {
+	if r.fresh {
+		if err := os.RemoveAll(samplesDir); err != nil {
+			return err
+		}
+	}
+
 	// A campaign that plans by the time or the cost of its samples would plan differently with free ones.
 	if r.hosting || r.baseCampaign.ByMoney || r.parsedPolicy.Value.Time {
 		return nil
 	}
 
-	inputs := r.sources.generatorInputs()
-	inputs["the generator's version"] = r.programVersion
+	var earlier historyEntry // the last that has used a store
+	for _, entry := range r.history {
+		if entry.Inputs != nil {
+			earlier = entry
+		}
+	}
+	inputs := r.sources.generatorInputs(&earlier)
 	r.entry.Inputs = inputs
-	r.store.id = fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, inputs, r.entry.Generation)))
+	r.store.id = digestOfValues(inputs, r.programVersion)
 	r.store.maxAttempts = r.baseCampaign.MaxAttempts
 
-	changed, _ := lists.First(lists.SortedKeys(inputs), func(name string) bool {
-		return inputs[name] != r.previous.Inputs[name]
-	})
-	hasSamples := exists(filepath.Join(samplesDir, r.store.id))
-	if !hasSamples && !r.fresh && r.previous.Inputs != nil && changed != "" {
+	changed := firstChangedInput(inputs, earlier.Inputs)
+	if changed != "" && earlier.Inputs != nil && !exists(r.store.dir()) {
 		r.notef("The samples are generated again, because they may depend on %s.", humanize.Printable(changed))
 	}
 	return r.saveEntry()
+}
+
+// firstChangedInput names one of the inputs that is missing or different among the others, or returns "".
+func firstChangedInput(inputs, others map[string]string) string {
+	name, _ := lists.First(lists.SortedKeys(inputs), func(name string) bool { return inputs[name] != others[name] })
+	return name
+}
+
+// closeStore empties the store if the generator's inputs have changed during the run: it may then hold samples of both
+// versions. With --keep, the user may also have erased samples; if that check fails, the next run repeats it.
+func (r *run) closeStore(ctx context.Context) {
+	if r.store.isEnabled() && firstChangedInput(r.entry.Inputs, r.sources.generatorInputs(&r.entry)) != "" {
+		_ = os.RemoveAll(r.store.dir())
+	}
+
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopGrace)
+	defer cancel()
+	_ = r.dropDeletedSamples(ctx)
 }
 
 // dropDeletedSamples empties all stores if the server has deleted any samples since the last call. A store does not
@@ -102,10 +127,9 @@ func (s *sampleStore) path(work *gpuworker.Work, sample *gpuworker.Sample, attem
 		assets[factor] = asset
 	}
 
-	// These values can all be encoded. The space's content is among the generator's inputs.
-	key, _ := json.Marshal([]any{work.Space.Name, arm, work.Seed, work.Settings, name, sample.Scenario, assets})
-	digest := fmt.Sprintf("%x", sha256.Sum256(key))
-	return filepath.Join(samplesDir, s.id, digest[:2], digest[2:32])
+	// The space's content is among the generator's inputs.
+	digest := digestOfValues(work.Space.Name, arm, work.Seed, work.Settings, name, sample.Scenario, assets)
+	return filepath.Join(s.dir(), digest[:2], digest[2:])
 }
 
 // hasLaterAttempt reports whether the store has a later attempt at a sample.

@@ -1,6 +1,7 @@
 package runcmd
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strconv"
@@ -21,7 +22,8 @@ import (
 
 // trainAll trains both arms of every seed. After a failure it starts no further training, but lets those finish that
 // have their samples: they may have run for hours.
-func (r *run) trainAll(ctx context.Context, name string) error {
+func (r *run) trainAll(ctx context.Context) error {
+	name := r.entry.Name
 	starting, stopStarting := context.WithCancelCause(ctx)
 	defer stopStarting(nil)
 
@@ -135,14 +137,15 @@ func (r *run) describeModel(ctx context.Context, j job) error {
 	if model.TrainedOn != "" {
 		training.Datasets = strings.Split(model.TrainedOn, ", ")
 	}
-	if r.entry.Generation != "" { // an earlier release may have shown this model's result before the number was chosen
+	if r.entry.PlansSeeds {
 		training.PlannedSeeds = r.seeds
 	}
 
-	training.Overlapping, err = r.overlappingSets(ctx, &model, training.Datasets)
-	if err == nil {
-		_, err = r.client.DescribeTraining(ctx, model.ModelLine, model.Version, training)
-	}
+	// The plan is recorded even if the overlaps are unknown.
+	var overlapErr error
+	training.Overlapping, overlapErr = r.overlappingSets(ctx, &model, training.Datasets)
+	_, err = r.client.DescribeTraining(ctx, model.ModelLine, model.Version, training)
+	err = cmp.Or(overlapErr, err)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}

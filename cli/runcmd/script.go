@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"hone/api"
@@ -36,9 +35,6 @@ type trainingScript struct {
 func (p *project) trainsByScript() bool {
 	return placeholder.Parse(p.Train).Passes("data", "results")
 }
-
-// readsSamples reports whether a training command with placeholders is told where the samples are.
-func (p *project) readsSamples() bool { return strings.Contains(p.Train, "{data}") }
 
 // checkScript validates a training command with placeholders, and its keys.
 func (p *project) checkScript() error {
@@ -149,11 +145,10 @@ func (r *run) trainRound(ctx context.Context, j job, round int, dataset string, 
 		modelLine:    j.Campaign,
 		modelVersion: strconv.Itoa(round),
 	}
-	err = outputs.post(ctx, dataset)
-	if ctx.Err() == nil { // the results are either posted or unusable
-		_ = os.Remove(marker)
+	if err := outputs.post(ctx, dataset); err != nil {
+		return fmt.Errorf("%w\nThe next run posts the same results. To train again instead, delete %s", err, dir)
 	}
-	return err
+	return os.Remove(marker)
 }
 
 // callScript runs a round's training command, and creates the file marker in {results} if the command succeeds.

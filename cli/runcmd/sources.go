@@ -310,8 +310,8 @@ func (s *sources) close() error {
 	for name, info := range s.project.listFiles() {
 		_, isSource := s.files[name]
 		recorded, wasOutput := s.outputs.Stamps[name]
-		matchesAny := wasOutput && recorded == anyStamp
-		if !matchesAny && (!isSource || s.isWrittenByJobs(name)) {
+		isStream := wasOutput && recorded == anyStamp
+		if !isStream && (!isSource || s.isWrittenByJobs(name)) {
 			s.outputs.Stamps[name] = stampOf(info)
 		}
 	}

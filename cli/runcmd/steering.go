@@ -83,7 +83,7 @@ func (r *run) warnOfDocuments() {
 			"and the campaign has one. %s", likeRemedy)
 		r.firstModelChecked = true
 	}
-	if r.trainsByScript() && !r.readsSamples() {
+	if r.trainsByScript() && !strings.Contains(r.Train, "{data}") {
 		r.notef("Warning: the training command lacks the placeholder {data}, so it does not read the samples.")
 	}
 }

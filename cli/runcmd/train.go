@@ -41,7 +41,12 @@ func (r *run) train(ctx, starting context.Context, j job) error {
 
 	// Report progress during the job, and stop the run if the campaign halts.
 	stop := r.background(ctx, "campaign", func(ctx context.Context) error {
-		return r.watch(ctx, j.Campaign, func(*api.Campaign) (bool, error) { return false, r.warnOfFirstModel(ctx, j) })
+		return r.watch(ctx, j.Campaign, func(c *api.Campaign) (bool, error) {
+			if c.Round != 2 || trainsOnce(c) { // the second round follows the first model
+				return false, nil
+			}
+			return false, r.warnOfFirstModel(ctx, j)
+		})
 	})
 	defer stop()
 

@@ -42,12 +42,13 @@ func TestLooksFollowThePlansThatPrecededTheSeeds(t *testing.T) {
 func TestSeedsThatDoNotVaryProveNothingAboutAWholeSet(t *testing.T) {
 	for name, values := range map[string][][2]float64{
 		"one image in a hundred":           slices.Repeat([][2]float64{{.98, .99}}, 20),
+		"ties":                             slices.Repeat([][2]float64{{1, 1}}, 5),
 		"one seed with two images":         append(slices.Repeat([][2]float64{{.98, .99}}, 19), [2]float64{.97, .99}),
 		"values that differ in their bits": {{.5, .6}, {.5, float64(float32(.6))}, {.5, .6}},
 	} {
 		r := resultOf(values, 0)
 		r.summariseWholeSet()
-		if r.Conclusion != Undecided {
+		if r.Conclusion != Undecided || r.Interval[1]-r.Interval[0] < .01 {
 			t.Errorf("%s: %s", name, r.Sentence("Hone", "control"))
 		}
 	}

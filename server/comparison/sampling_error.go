@@ -51,6 +51,9 @@ func (r *Result) summariseWholeSet() {
 
 	slices.Sort(values)
 	step := values[len(values)-1] - values[0]
+	if step == 0 { // nothing hints at the set's size, so assume a hundred examples
+		step = max(1, math.Abs(values[0])) / 100
+	}
 	for i := range values[1:] {
 		// Equal values can differ in their last bits, if a job has summed them in single precision.
 		if difference := values[i+1] - values[i]; difference > 1e-6*math.Abs(values[i]) {
@@ -59,7 +62,7 @@ func (r *Result) summariseWholeSet() {
 	}
 
 	r.wholeSet = true
-	r.summariseRuns(z95 * math.Sqrt(math.Abs(gain)*step))
+	r.summariseRuns(z95 * math.Sqrt(max(math.Abs(gain), step)*step))
 }
 
 // worstValues returns both sides' values in their worst slices, keyed by the omitted fold or noFold. The cells are those

@@ -271,6 +271,20 @@ func TestRunWaitsForAnExternalJobOfAnEarlierRun(t *testing.T) {
 	}
 }
 
+func TestRunKeepsATrainingWhoseResultsItCannotPost(t *testing.T) {
+	t.Parallel()
+	dir := likeProject(t, map[string]string{"hone.yaml": likeSettings + "outcomes: {test: misspelt.csv}"})
+	if code, _, stderr := runProject(t, dir); code == cmdutil.ExitOK {
+		t.Fatal(stderr)
+	}
+
+	writeProjectFile(t, dir, "hone.yaml", likeSettings)
+	verdictOf(t, dir, "--resume")
+	if trained := takeLog(t, dir, "trained.log"); len(trained) != 2 {
+		t.Errorf("the two runs trained %q, want each arm once", trained)
+	}
+}
+
 func TestRunTrainsTheControlOnce(t *testing.T) {
 	t.Parallel()
 	dir := smallProject(t, map[string]string{"hone.yaml": "train_once: control"})
@@ -320,6 +334,13 @@ like: photos
 setup: hone space put space.yaml && hone import test --space s --name mine
 outcomes: {mine@1: outcomes.csv}`},
 		"the script tests on the photographs": {"true", strings.Replace(likeSettings, "{slot}", "photos", 1)},
+		"a set that steers has copies of the test images": {
+			copies + "; cp -r test dev; sed -i 's/}$/, learn_from: [{model_line: m, eval_set: dev}]}/' campaign.yaml",
+			`generator: python3 -S render.py {scenarios}
+train: for set in dev test; do (echo example,correct; ls $set/a/* | sed 's/$/,true/') > {results}/$set.csv; done
+format: imagefolder
+outcomes: {dev: dev.csv, test: test.csv}`,
+		},
 		"the generator copies test images": {
 			"mkdir -p test/a; mv photos/0.png test/a",
 			strings.Replace(likeSettings, "python3 -S render.py {scenarios}", "cp test/a/0.png {dir}", 1) + "validation: test",

@@ -76,23 +76,25 @@ func (c *routes) accuracy(ctx context.Context, in *accuracyRequest) (api.Accurac
 	return result, err
 }
 
-// seedsRevision returns a text that changes whenever a repetition of the campaign's experiment seals a model version.
-// An experiment repeats a campaign and its control with several seeds. Each has a model line of its own name.
+// seedsRevision returns a text that changes whenever a repetition of the campaign's experiment seals a model version, or
+// describes its training. An experiment repeats a campaign and its control with several seeds. Each has a model line of its own name.
 func seedsRevision(s *state.State, campaign string) string {
 	experiment := comparison.ExperimentOf(campaign)
 	if experiment == "" {
 		return ""
 	}
 
-	sealed := 0
+	changes := 0 // these counts only grow
 	for seed := range comparison.MaxSeeds {
 		pair := comparison.SeedPair(experiment, seed)
 		for _, name := range []string{pair.Control, pair.Campaign} {
 			line, _ := s.ModelLine(name)
-			sealed += len(line.Sealed)
+			for _, v := range line.Sealed {
+				changes += 1 + v.PlannedSeeds + len(v.Overlapping)
+			}
 		}
 	}
-	return strconv.Itoa(sealed)
+	return strconv.Itoa(changes)
 }
 
 // curves adds the accuracy curves and the comparison with the control to out. control may be nil.
