@@ -117,7 +117,7 @@ func (d *Describer) Framing(ctx context.Context, samples, real Set) (neighbours.
 		views, sampleErr = d.Views(ctx, samples, whole)
 		return lists.Filter(views, isReadable)
 	}
-	framing := neighbours.ChooseFramingBySize(sampleSize, realSize, describeSamples, real.Images(&realErr))
+	framing := neighbours.ChooseFraming(sampleSize, realSize, describeSamples, real.Images(&realErr))
 	return framing, cmp.Or(sampleErr, realErr)
 }
 

@@ -43,7 +43,7 @@ func fabrics(random *rand.Rand, n, side int, period float64) []image.Image {
 }
 
 func compareImages(samples, real []image.Image) []Comparison {
-	framing := ChooseFraming(slices.Values(samples), slices.Values(real))
+	framing := framingOf(samples, real)
 	return Compare(lists.Map(samples, framing.Describe), lists.Map(real, framing.Describe))
 }
 
@@ -117,9 +117,17 @@ func TestLargePhotographsAreTiledOnlyIfSamplesShowTiles(t *testing.T) {
 		"a whole surface":       {fabrics(random, 40, 32, 6), fabrics(random, 20, 128, 24), 0},
 		"a surface, seen close": {fabrics(random, 40, 32, 12), fabrics(random, 20, 192, 24), 64},
 	} {
-		framing := ChooseFraming(slices.Values(c.samples), slices.Values(c.real))
+		framing := framingOf(c.samples, c.real)
 		if framing.Tile != image.Pt(c.tile, c.tile) {
 			t.Errorf("%s: tiles of %v, want %d", name, framing.Tile, c.tile)
 		}
 	}
+}
+
+func framingOf(samples, real []image.Image) Framing {
+	medianSize := func(images []image.Image) image.Point {
+		return MedianSize(lists.Map(images, func(img image.Image) image.Point { return img.Bounds().Size() }))
+	}
+	describe := func(whole Framing) []*Views { return lists.Map(samples, whole.Describe) }
+	return ChooseFraming(medianSize(samples), medianSize(real), describe, slices.Values(real))
 }

@@ -37,27 +37,16 @@ type Framing struct {
 	side  int // the resolution: images are compared at side x side pixels
 }
 
-// ChooseFraming decides whether samples show what whole real images show, or only a tile of one, at its resolution or
-// half or a quarter of it. Wide ranges often cover several of these, so it departs from the expected framing only on
-// clear evidence. It may iterate over each set twice.
-func ChooseFraming(samples, real iter.Seq[image.Image]) Framing {
-	describeSamples := func(whole Framing) (views []*Views) {
-		for img := range samples {
-			views = append(views, whole.Describe(img))
-		}
-		return views
-	}
-	return ChooseFramingBySize(medianSize(samples), medianSize(real), describeSamples, real)
-}
-
 // WholeFraming returns the framing that compares whole images, for samples and real images of those median sizes.
 func WholeFraming(sampleSize, realSize image.Point) Framing {
 	return Framing{side: max(minSide, min(maxSide, sampleSize.X, sampleSize.Y, realSize.X, realSize.Y))}
 }
 
-// ChooseFramingBySize is [ChooseFraming] for a caller that knows the [MedianSize] of each set. Only if those leave a
-// choice does it call describeSamples, and iterate over the real images, once each.
-func ChooseFramingBySize(
+// ChooseFraming decides whether samples show what whole real images show, or only a tile of one, at its resolution or
+// half or a quarter of it. Wide ranges often cover several of these, so it departs from the expected framing only on
+// clear evidence. The sizes are the [MedianSize] of each set. Only if those leave a choice does it call
+// describeSamples, and iterate over the real images, once each.
+func ChooseFraming(
 	sampleSize, realSize image.Point, describeSamples func(whole Framing) []*Views, real iter.Seq[image.Image],
 ) Framing {
 	whole := WholeFraming(sampleSize, realSize)
@@ -114,14 +103,6 @@ func unevenness(img image.Image) float64 {
 	edgeStrength, _, _ := plane{side, NewThumbnail(img, side).luma}.edges()
 	mean, variance := moments(edgeStrength.shrink(4).values)
 	return math.Sqrt(variance) / mean
-}
-
-func medianSize(images iter.Seq[image.Image]) image.Point {
-	var sizes []image.Point
-	for img := range images {
-		sizes = append(sizes, img.Bounds().Size())
-	}
-	return MedianSize(sizes)
 }
 
 // MedianSize sorts sizes by area, and returns the median, or zero if there are none.
