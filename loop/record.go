@@ -79,8 +79,8 @@ type ModelRecord struct {
 	Sequence *uint64    `json:"sequence"`
 	// TrainedOn are dataset versions, NAME@VERSION.
 	TrainedOn []string `json:"trained_on"`
-	// PlannedSeeds is the number of seeds that the model's experiment was to have, or 0. Overlapping names the evaluation
-	// sets that share examples with data that trained or steered the model.
+	// PlannedSeeds is the number of seeds that the model's experiment was to have, or 0. Overlapping names the
+	// evaluation sets that share examples with data that trained or steered the model.
 	PlannedSeeds int      `json:"planned_seeds"`
 	Overlapping  []string `json:"overlapping"`
 }

@@ -62,7 +62,11 @@ Examples:
 				Usage:       "compare `N` seeds, and reuse those that are finished",
 				DefaultText: "as many as are finished, or 1",
 			},
-			&cli.IntFlag{Name: "jobs", Value: 1, Usage: "run `N` trainings at a time; each gets its number as {slot} and HONE_SLOT"},
+			&cli.IntFlag{
+				Name:  "jobs",
+				Value: 1,
+				Usage: "run `N` trainings at a time; each gets its number as {slot} and HONE_SLOT",
+			},
 			flags.OptionalInt("slots", "run `N` generator processes", "the key slots, or 1"),
 			flags.Bool("fresh", "generate and train again with the same seeds, although the project is unchanged"),
 			flags.Bool("keep", "keep the server, its web UI and the worker running after the verdict, until Ctrl-C"),

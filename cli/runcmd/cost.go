@@ -44,7 +44,7 @@ func (c *Cost) String() string {
 		text += fmt.Sprintf(", and %s reused", humanize.Thousands(c.Reused))
 	}
 	if c.Trainings > 0 {
-		text += fmt.Sprintf("; %s in %s", cmdutil.CountNoun(c.Trainings, "training"), humanize.Seconds(c.TrainingSeconds))
+		text += "; " + cmdutil.CountNoun(c.Trainings, "training") + " in " + humanize.Seconds(c.TrainingSeconds)
 	}
 	return text
 }
@@ -144,7 +144,7 @@ func (r *run) printPlan(ctx context.Context) error {
 		r.notef("This run needs %s.", plan)
 	}
 	if samples > 0 && r.store.isEnabled() && exists(r.store.dir()) {
-		r.notef("Samples of earlier runs are reused where they fit. If the generator's packages have changed, pass --fresh.")
+		r.notef("Samples of earlier runs are reused where they fit. If the generator's packages changed, use --fresh.")
 	}
 	return nil
 }
@@ -169,7 +169,8 @@ func (r *run) suggestSlots(ctx context.Context) {
 	slots := min(1+int(math.Round(idleSeconds/enoughSeconds)), runtime.GOMAXPROCS(0))
 	if slots > 1 {
 		r.notef("Cores are idle while the generator runs in one process. Unless it waits for a GPU or a rate limit, "+
-			`--slots %d or "slots: %[1]d" in hone.yaml makes it faster. After Ctrl-C, the run resumes with either.`, slots)
+			`--slots %d or "slots: %[1]d" in hone.yaml makes it faster. After Ctrl-C, the run resumes with either.`,
+			slots)
 	}
 }
 

@@ -41,22 +41,30 @@ func readProgram(commands string, candidates []string) *programText {
 			}
 			p.files[name] = true
 
-			// A project may have a copy of the package hone, whose messages name the files of any project.
-			isText := isCode(name) || hasExtension(name, configExtensions) || slices.Contains([]string{"", ".json"}, filepath.Ext(name))
-			if info, err := os.Stat(name); err == nil && info.Size() <= maxRead && isText && !strings.HasPrefix(name, "hone/") {
-				content, _ := os.ReadFile(name) // the program cannot read it either
-				text := comment.ReplaceAllString(string(content), "")
-				p.text += "\n" + text
-				unread = append(unread, text)
-			}
+			text := textOf(name)
+			p.text += "\n" + text
+			unread = append(unread, text)
 		}
 	}
 	return p
 }
 
+// textOf returns a file's code or configuration without comments, or "" for any other file.
+func textOf(name string) string {
+	isText := hasExtension(name, slices.Concat(codeExtensions, configExtensions, []string{"", ".json"}))
+	// A project may have a copy of the package hone, whose messages name the files of any project.
+	isHone := strings.HasPrefix(name, "hone/")
+	if info, err := os.Stat(name); err != nil || info.Size() > maxRead || !isText || isHone {
+		return ""
+	}
+	content, _ := os.ReadFile(name) // the program cannot read it either
+	return comment.ReplaceAllString(string(content), "")
+}
+
 var (
 	// loadsModule matches the lines that may load a module by its name: those of Python, JavaScript, Lua, R and others.
-	loadsModule = regexp.MustCompile(`(?m)^.*(\bimport\s*\([^)]*\)|\b(import|require|source|include|use|using)\b|\s-m\s).*$`)
+	loadsModule = regexp.MustCompile(
+		`(?m)^.*(\bimport\s*\([^)]*\)|\b(import|require|source|include|use|using)\b|\s-m\s).*$`)
 	// loadsAnyModule matches code that computes the name of a module.
 	loadsAnyModule = regexp.MustCompile(`\b(importlib|__import__|runpy|hydra)\b`)
 	word           = regexp.MustCompile(`\w+`)
@@ -81,7 +89,8 @@ func referencesIn(text string) func(name string) bool {
 			return true
 		}
 		path := strings.Split(strings.TrimSuffix(name, extension), "/")
-		return hasExtension(name, codeExtensions) && slices.ContainsFunc(path, func(part string) bool { return modules[part] })
+		isImported := slices.ContainsFunc(path, func(part string) bool { return modules[part] })
+		return isImported && hasExtension(name, codeExtensions)
 	}
 }
 
@@ -125,7 +134,8 @@ func (p *programText) paths() []string {
 
 			absolute, _ := filepath.Abs(name)
 			containsProject := strings.HasPrefix(project+"/", strings.TrimSuffix(absolute, "/")+"/")
-			if !containsProject && name != folder && absolute != home && !systemPath.MatchString(absolute) && exists(name) {
+			isGeneral := containsProject || name == folder || absolute == home || systemPath.MatchString(absolute)
+			if !isGeneral && exists(name) {
 				found[name] = true
 			}
 		}
@@ -141,7 +151,7 @@ func (s *sources) candidates() []string {
 			continue
 		}
 		for _, pattern := range []string{"*", "*/*"} {
-			beside, _ := filepath.Glob(filepath.Join(filepath.Dir(name), pattern+filepath.Ext(name))) // the pattern is valid
+			beside, _ := filepath.Glob(filepath.Join(filepath.Dir(name), pattern+filepath.Ext(name)))
 			names = append(names, beside...)
 		}
 	}
@@ -149,7 +159,8 @@ func (s *sources) candidates() []string {
 }
 
 // generatorInputs returns a digest of each input of the generator, by a name for the user. A file that was no input in
-// the earlier entry, such as a gate that the project has since replaced, becomes one only if the generator refers to it.
+// the earlier entry, such as a gate that the project has since replaced, becomes one only if the generator refers to
+// it.
 func (s *sources) generatorInputs(earlier *historyEntry) map[string]string {
 	p := s.project
 	commands := p.Generator + "\n" + p.Setup
@@ -194,8 +205,8 @@ func (s *sources) generatorInputs(earlier *historyEntry) map[string]string {
 	return inputs
 }
 
-// maxHashedBytes limits the generator's data that are identified by their content. Further files are identified by their
-// stamps.
+// maxHashedBytes limits the generator's data that are identified by their content. Further files are identified by
+// their stamps.
 const maxHashedBytes = 256 << 20
 
 // digestOfData identifies a file, or the files below a folder. It returns "" if there are only files that a program
@@ -207,9 +218,10 @@ func (p *project) digestOfData(path string, budget *int64) string {
 	var add func(name string)
 	add = func(name string) {
 		info, err := os.Stat(name)
-		switch {
 		// A pattern of the key ignore may cover data by accident, so only a whole name counts.
-		case err != nil, matchesAny(name, otherNames), slices.Contains(p.Ignore, name), strings.HasPrefix(name, stateDir+"/"):
+		isIgnored := matchesAny(name, otherNames) || slices.Contains(p.Ignore, name)
+		switch {
+		case err != nil, isIgnored, strings.HasPrefix(name, stateDir+"/"):
 		case info.IsDir():
 			resolved, _ := filepath.EvalSymlinks(name)
 			entries, _ := os.ReadDir(name) // the generator cannot list it either

@@ -46,7 +46,7 @@ func (p *project) checkCamera() error {
 		err = errors.New("camera: the space has camera factors already, which both arms get; remove this key")
 	}
 	if err == nil && p.Camera.enabled && p.baseCampaign.Evaluation.Samples() > 0 {
-		err = errors.New("camera: it would also change the evaluation samples of one arm; remove evaluation from the campaign")
+		err = errors.New("camera: it would change the evaluation samples of one arm; remove the key evaluation")
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", p.path("hone.yaml"), err)

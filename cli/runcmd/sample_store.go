@@ -24,8 +24,8 @@ const (
 )
 
 // sampleStore keeps what the generator has made, before the camera and the gates, so that the campaigns of a later run
-// need not generate it again. A campaign draws the same scenarios and seeds for as long as its evidence is the same. The
-// zero value keeps nothing.
+// need not generate it again. A campaign draws the same scenarios and seeds for as long as its evidence is the same.
+// The zero value keeps nothing.
 //
 // The store is only a cache: a sample that cannot be written or read is generated again.
 type sampleStore struct {
@@ -170,8 +170,8 @@ type reusingGenerator struct {
 	store *sampleStore
 }
 
-// errFailedBefore is the error of an attempt that failed in the run that filled the store. If the attempt succeeded now,
-// the campaign would get other evidence, and so draw other scenarios than those that are stored.
+// errFailedBefore is the error of an attempt that failed in the run that filled the store. If the attempt succeeded
+// now, the campaign would get other evidence, and so draw other scenarios than those that are stored.
 var errFailedBefore = errors.New("the attempt failed in an earlier run")
 
 // Make emits a unit's stored samples, and has the program generate the others.

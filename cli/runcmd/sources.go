@@ -21,8 +21,8 @@ const outputsFile = stateDir + "/outputs.json"
 // changed between runs, so a wrong guess hides no later edit.
 //
 // A run calls openSources at its start, afterSetup, beforeJob and afterJob around the project's commands, and close at
-// its end. Each compares the files' stamps (size and modification time) with the last ones seen. Whether a source was edited is
-// decided by its digest, so touching a file is no edit.
+// its end. Each compares the files' stamps (size and modification time) with the last ones seen. Whether a source was
+// edited is decided by its digest, so touching a file is no edit.
 //
 //	step          file                                                      becomes
 //	openSources   receives the run's standard output or error               an output

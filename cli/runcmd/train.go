@@ -31,7 +31,7 @@ func (r *run) train(ctx, starting context.Context, j job) error {
 	if trainsOnce(&c) {
 		j.FirstRound = strconv.Itoa(missing)
 		jobCtx = r.untilInterrupt
-		r.notef("%s: training on %s samples", j.Campaign, humanize.Thousands(c.Committed-min(c.Committed, c.SearchSamples)))
+		r.notef("%s: the samples are complete, and the training starts", j.Campaign)
 	}
 
 	before, err := r.beginJob(j.Campaign, missing == 1 || trainsOnce(&c))
@@ -110,8 +110,8 @@ func (r *run) lastModel(ctx context.Context, campaign string) (api.Model, error)
 	return api.Model{}, noVerdictError(invalid.Errorf("", "the training job of %s posted no outcomes", campaign))
 }
 
-// missingRound returns the first round of a campaign that needs a model and has no sealed one, or 0 if there is none and
-// no further round will come.
+// missingRound returns the first round of a campaign that needs a model and has no sealed one, or 0 if there is none
+// and no further round will come.
 func (r *run) missingRound(ctx context.Context, campaign string) (int, error) {
 	c, err := r.liveCampaign(ctx, campaign)
 	if err != nil {

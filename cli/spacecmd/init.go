@@ -98,7 +98,9 @@ type starterFile struct {
 }
 
 // examples are the projects of --example, and starter is the default one. Each is a folder of [root.Examples].
-var examples = []string{packageExample, "handwriting", "detection", "blender", "diffusion", "text", "reasoning", "surrogate"}
+var examples = []string{
+	packageExample, "handwriting", "detection", "blender", "diffusion", "text", "reasoning", "surrogate",
+}
 
 const starter = "starter"
 

@@ -225,8 +225,8 @@ type ModelVersion struct {
 	// is shared and must not be modified.
 	Posted []SpaceRows `cbor:"11,keyasint,omitempty"`
 	// PlannedSeeds is the number of seeds that the version's experiment was to have when it was trained, or 0.
-	// Overlapping names, sorted, the evaluation sets that share examples with data that trained or steered it; the slice
-	// is shared and must not be modified. Both were added in encoding version TrainingConditions.
+	// Overlapping names, sorted, the evaluation sets that share examples with data that trained or steered it; the
+	// slice is shared and must not be modified. Both were added in encoding version TrainingConditions.
 	PlannedSeeds int      `cbor:"12,keyasint,omitempty"`
 	Overlapping  []string `cbor:"13,keyasint,omitempty"`
 }

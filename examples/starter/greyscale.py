@@ -10,10 +10,11 @@ def write(path: str, rows: list[list[float]]) -> None:
     """Writes brightnesses from 0 to 1."""
     header = struct.pack(">IIBBBBB", len(rows[0]), len(rows), 8, 0, 0, 0, 0)
     pixels = b"".join(b"\0" + bytes(round(255 * min(1, max(0, value))) for value in row) for row in rows)
+    content = b"\x89PNG\r\n\x1a\n"
+    for chunk in b"IHDR" + header, b"IDAT" + zlib.compress(pixels), b"IEND":
+        content += struct.pack(">I", len(chunk) - 4) + chunk + struct.pack(">I", zlib.crc32(chunk))
     with open(path, "wb") as file:
-        file.write(b"\x89PNG\r\n\x1a\n")
-        for chunk in b"IHDR" + header, b"IDAT" + zlib.compress(pixels), b"IEND":
-            file.write(struct.pack(">I", len(chunk) - 4) + chunk + struct.pack(">I", zlib.crc32(chunk)))
+        file.write(content)
 
 
 def read(path: str) -> list[float]:

@@ -1,4 +1,4 @@
-"""Simulates photographs, which stand in for real ones: the parts are small, dim and off centre, and the sensor is noisy."""
+"""Simulates photographs: the parts are small, dim and off centre, and the sensor is noisy."""
 
 from __future__ import annotations
 

@@ -75,7 +75,8 @@ type Result struct {
 	// examples alone would give it.
 	hasInterval   bool
 	exampleMargin float64
-	// looks are the planned looks at the result. wholeSet is set for a metric of the whole set: see [Result.summariseWholeSet].
+	// looks are the planned looks at the result. wholeSet is set for a metric of the whole set: see
+	// [Result.summariseWholeSet].
 	looks    looks
 	wholeSet bool
 	// unpaired counts the examples that one side lacks. offTarget says that some counted examples were not drawn from

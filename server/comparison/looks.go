@@ -3,8 +3,8 @@ package comparison
 import "slices"
 
 // Users add seeds until a comparison is decided, and each look at the result is another chance of a false conclusion.
-// As in a group sequential trial, the looks therefore share a budget: 5 % up to the first planned look, and 10 % for all
-// looks up to 20 seeds. A look is planned if its number of seeds was declared before those seeds were trained.
+// As in a group sequential trial, the looks therefore share a budget: 5 % up to the first planned look, and 10 % for
+// all looks up to 20 seeds. A look is planned if its number of seeds was declared before those seeds were trained.
 //
 //	look                                    significance level
 //	the first planned one                   4.5 %
@@ -23,7 +23,8 @@ type looks []int
 // plannedLooks returns the looks that were planned for one side's models, which are in the order of their seeds. A plan
 // counts from the first seed beyond the previous look, so a user who has seen some seeds cannot plan a look at those.
 func plannedLooks(models []Model) (planned looks) {
-	// covered counts the seeds that the looks so far include. The first ones give no conclusion, so their plans may change.
+	// covered counts the seeds that the looks so far include. The first ones give no conclusion, so their plans may
+	// change.
 	covered := minSeeds - 1
 	for seed, m := range models {
 		switch {

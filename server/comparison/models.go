@@ -35,8 +35,8 @@ type Model struct {
 	Sealed bool
 	// PlannedSeeds is the number of seeds that its experiment was to have when it was trained, or 0 if that is unknown.
 	PlannedSeeds int
-	// failureSQL, if set, is the entry's definition of a failure. It is NULL for an outcome that does not count. The SQL
-	// view "examined" has this as a column, but takes too much memory to be read once for each of many models.
+	// failureSQL, if set, is the entry's definition of a failure. It is NULL for an outcome that does not count. The
+	// SQL view "examined" has this as a column, but takes too much memory to be read once for each of many models.
 	failureSQL string
 }
 

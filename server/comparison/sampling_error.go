@@ -65,8 +65,8 @@ func (r *Result) summariseWholeSet() {
 	r.summariseRuns(z95 * math.Sqrt(max(math.Abs(gain), step)*step))
 }
 
-// worstValues returns both sides' values in their worst slices, keyed by the omitted fold or noFold. The cells are those
-// of one seed.
+// worstValues returns both sides' values in their worst slices, keyed by the omitted fold or noFold. The cells are
+// those of one seed.
 func worstValues(cells []cell, direction loop.Direction) map[int][2]float64 {
 	sign := 1.0 // turns the worst value into the lowest
 	if direction == loop.Lower {
@@ -88,7 +88,8 @@ func worstValues(cells []cell, direction loop.Direction) map[int][2]float64 {
 
 		estimates := map[int][]estimate{} // by omitted fold
 		for _, c := range cells {
-			estimates[c.Omitted] = append(estimates[c.Omitted], estimate{sign * c.values()[side], standardErrors[c.Slice]})
+			ofSlice := estimate{sign * c.values()[side], standardErrors[c.Slice]}
+			estimates[c.Omitted] = append(estimates[c.Omitted], ofSlice)
 		}
 		for omitted, ofSlices := range estimates {
 			both := values[omitted]
@@ -109,9 +110,10 @@ const softness = 0.35
 // lowest estimates the lowest of several true values.
 //
 // The lowest measured value is too low, because chance decides which of several similar values is lowest. So this takes
-// a soft minimum, whose weights fall with the distance from the lowest value. The weights depend smoothly on the values,
-// and so Stein's lemma gives the bias of their weighted mean: the sum of each variance times its weight's derivative.
-// Equal true values thus get no penalty for their number, and a value far below the others is returned as it is.
+// a soft minimum, whose weights fall with the distance from the lowest value. The weights depend smoothly on the
+// values, and so Stein's lemma gives the bias of their weighted mean: the sum of each variance times its weight's
+// derivative. Equal true values thus get no penalty for their number, and a value far below the others is returned as
+// it is.
 func lowest(estimates []estimate) float64 {
 	values := lists.Map(estimates, func(e estimate) float64 { return e.value })
 	variances := lists.Map(estimates, func(e estimate) float64 { return e.standardError * e.standardError })

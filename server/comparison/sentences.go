@@ -97,7 +97,7 @@ func (r *Result) Scope() string {
 		examples = "and an assumed error from the choice of that set's examples, which only their outcomes could measure"
 	}
 	if strings.Contains(r.Metric, ofTheWorst) {
-		text += "The lowest of many measured values is too low by chance, so each model's worst value is corrected for that. "
+		text += "The lowest of many measured values is too low by chance, so each model's worst is corrected for that. "
 	}
 
 	if r.hasInterval {

@@ -252,8 +252,8 @@ func accuracies(control, hone []float64) func(side, class int, difficulty float6
 	}
 }
 
-// losses is the value of examples with an exponential loss, of which Hone's model has a share. The models find different
-// examples difficult.
+// losses is the value of examples with an exponential loss, of which Hone's model has a share. The models find
+// different examples difficult.
 func losses(share float64) func(side, class int, difficulty float64) float64 {
 	return func(side, _ int, difficulty float64) float64 {
 		if side == 0 {
@@ -320,7 +320,13 @@ func (c *examples) cells(slice string, outcomes [][2]float64, order []int) (cell
 				figures[side] = stat.Quantile(q, stat.LinInterp, kept, nil)
 			}
 		}
-		cells = append(cells, cell{Slice: slice, Omitted: omitted, Control: figures[0], Model: figures[1], Groups: len(kept)})
+		cells = append(cells, cell{
+			Slice:   slice,
+			Omitted: omitted,
+			Control: figures[0],
+			Model:   figures[1],
+			Groups:  len(kept),
+		})
 	}
 	return cells
 }

@@ -468,7 +468,8 @@ func (t *GateTilt) Sentences() (out []string) {
 	return out
 }
 
-// appearanceOnly follows a measured distance unless models were compared, because a closer appearance often brings no gain.
+// appearanceOnly follows a measured distance unless models were compared, because a closer appearance often brings no
+// gain.
 const appearanceOnly = "This compares appearance only, and does not show that a model gains. To measure a gain, " +
 	"train on these samples and on uniform ones, and test both models on real examples, as hone run does."
 

@@ -129,9 +129,14 @@ func verdictOf(t *testing.T, dir string, args ...string) (result runResult, stde
 // The unchanged starter and the Python example each show a gain on held-out examples, and the tilt behind it.
 func TestRunExamplesWithoutPackages(t *testing.T) {
 	t.Parallel()
+	if _, err := exec.LookPath("python3"); err != nil {
+		t.Skip("python3 is not installed")
+	}
+
 	for _, flags := range [][]string{nil, {"--example", "python"}} {
-		dir := smallProject(t, map[string]string{"space.yaml": "", "campaign.yaml": "", "generator.py": "", "train.py": ""})
-		if code, _, stderr := hone(t, "", slices.Concat([]string{"init"}, flags, []string{dir})...); code != cmdutil.ExitOK {
+		dir := filepath.Join(t.TempDir(), "my task")
+		command := slices.Concat([]string{"init"}, flags, []string{dir})
+		if code, _, stderr := hone(t, "", command...); code != cmdutil.ExitOK {
 			t.Fatal(stderr)
 		}
 
@@ -225,8 +230,8 @@ func awaitExit(t *testing.T, pid int) {
 	t.Fatalf("process %d outlives the run", pid)
 }
 
-// TestRunOnASharedServer: two projects of the same name get their own campaigns and generators. A project without a training job ends
-// with its dataset, after its setup has run against the server.
+// TestRunOnASharedServer: two projects of the same name get their own campaigns and generators. A project without a
+// training job ends with its dataset, after its setup has run against the server.
 func TestRunOnASharedServer(t *testing.T) {
 	t.Parallel()
 	address := freeAddress(t)

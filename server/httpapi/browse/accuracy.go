@@ -76,8 +76,9 @@ func (c *routes) accuracy(ctx context.Context, in *accuracyRequest) (api.Accurac
 	return result, err
 }
 
-// seedsRevision returns a text that changes whenever a repetition of the campaign's experiment seals a model version, or
-// describes its training. An experiment repeats a campaign and its control with several seeds. Each has a model line of its own name.
+// seedsRevision returns a text that changes whenever a repetition of the campaign's experiment seals a model version,
+// or describes its training. An experiment repeats a campaign and its control with several seeds. Each has a model line
+// of its own name.
 func seedsRevision(s *state.State, campaign string) string {
 	experiment := comparison.ExperimentOf(campaign)
 	if experiment == "" {

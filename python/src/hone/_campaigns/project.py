@@ -33,8 +33,8 @@ class Project:
     'better'
 
     The block runs ``hone run --external-training``, and needs the ``hone`` binary. Hone cannot see edits of a notebook,
-    so each block generates and trains again, unless ``resume`` is set. ``listen`` is the address of the server and its web
-    UI; the default is 127.0.0.1:7070, or a free port.
+    so each block generates and trains again, unless ``resume`` is set. ``listen`` is the address of the server and its
+    web UI; the default is 127.0.0.1:7070, or a free port.
     """
 
     def __init__(
