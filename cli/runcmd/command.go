@@ -119,6 +119,8 @@ type run struct {
 	entry historyEntry
 	// previous is the entry of the last run, if that is not this run's.
 	previous historyEntry
+	// changedData names data that have changed since the last run, if any.
+	changedData string
 	// sources watches the project's files, and tells the user's edits from what the training job writes.
 	sources *sources
 	// invocation identifies this run in the history.
@@ -277,7 +279,7 @@ func (r *run) withProjectLocked(parent context.Context, binary string, body func
 	}
 	r.sources.parallel = r.jobs
 	err = body(ctx)
-	if closeErr := r.sources.close(); err == nil {
+	if closeErr := r.recordFiles(); err == nil {
 		err = closeErr
 	}
 
@@ -352,7 +354,7 @@ func (r *run) runExperiment(ctx context.Context, show func(*Result) error, keep 
 	}
 
 	// With --keep, the services stay up until the user interrupts.
-	if err := r.sources.close(); err != nil { // files that appear from now on are the user's
+	if err := r.recordFiles(); err != nil { // files that change from now on are the user's
 		return err
 	}
 	r.notef("\nThe web UI stays at %s until Ctrl-C.", page)

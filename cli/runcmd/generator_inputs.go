@@ -97,8 +97,8 @@ func referencesIn(text string) func(name string) bool {
 var (
 	// writtenFile matches where a command or a Python program names a file in order to write it.
 	writtenFile = regexp.MustCompile(`>>? ?[\w./-]+\.\w+|open\(["'][^"']+["'], ["'][aw]`)
-	// formatted matches the fields of a format such as "sky_{n}.hdr", which begins with some text.
-	formatted = regexp.MustCompile(`\b(\{[^}]*\}|%\w+)`)
+	// format matches the text before the first field of a format, such as "sky_{n}.hdr".
+	format = regexp.MustCompile(`^([\w/-]*\w)[{%]`)
 	// systemPath matches the folders that hold no particular program's data.
 	systemPath = regexp.MustCompile(`^/((dev|proc|sys)(/.*)?|bin|etc|home|lib|opt|run|tmp|usr|var)$`)
 )
@@ -115,8 +115,12 @@ func (p *programText) paths() []string {
 		quoted = quoted[1 : len(quoted)-1]
 		words = append(words, quoted)
 
-		// A pattern counts only with an extension, because a star alone is more often an operator.
-		if pattern := formatted.ReplaceAllString(quoted, "*"); filepath.Ext(pattern) != "" {
+		// A star without an extension is more often an operator than a pattern.
+		pattern := quoted
+		if start := format.FindStringSubmatch(quoted); start != nil {
+			pattern = start[1] + "*"
+		}
+		if pattern != quoted || filepath.Ext(pattern) != "" {
 			matches, _ := filepath.Glob(pattern) // a malformed pattern matches nothing
 			words = append(words, matches...)
 		}
@@ -191,9 +195,10 @@ func (s *sources) generatorInputs(earlier *historyEntry) map[string]string {
 	// Levels and settings may be paths too.
 	generator.text += fmt.Sprintln("", comment.ReplaceAllString(string(p.space.text), ""),
 		p.baseCampaign.Settings, p.baseCampaign.SettingsFor)
-	budget := int64(maxHashedBytes)
+	budget := new(int64(maxHashedBytes))
 	for _, path := range generator.paths() {
-		if digest := p.digestOfData(path, &budget); digest != "" {
+		// A source is an input already if the generator refers to it. Otherwise its name only begins like a format.
+		if digest := p.digestOfData(path, budget); digest != "" && s.files[path] == nil {
 			inputs[path] = digest
 		}
 	}
@@ -203,6 +208,17 @@ func (s *sources) generatorInputs(earlier *historyEntry) map[string]string {
 		inputs[name] = digestOfValues(value)
 	}
 	return inputs
+}
+
+// dataDigests identifies the data that are no sources, but whose change outdates a result: the files and folders among
+// the generator's inputs, and the validation data.
+func (s *sources) dataDigests() map[string]string {
+	digests := s.generatorInputs(&historyEntry{})
+	maps.DeleteFunc(digests, func(name, _ string) bool { return s.files[name] != nil || !exists(name) })
+	if folder := s.project.Script.Validation; exists(folder) {
+		digests[folder] = digestOfValues(s.project.digestOfData(folder, new(int64(maxHashedBytes))))
+	}
+	return digests
 }
 
 // maxHashedBytes limits the generator's data that are identified by their content. Further files are identified by

@@ -48,6 +48,8 @@ func TestSamplesAreReusedOnlyIfAnEditCannotReachTheGenerator(t *testing.T) {
 		"notes that nothing names":           {"", "notes.txt", reused},
 		"an ignored table that it reads":     {`open("prompts.csv")`, "prompts.csv", generated},
 		"images that a format names":         {`f"sky_{n}.png"`, "sky_1.png", generated},
+		"a folder that a format names":       {`f"art_v{n}/{kind}.png"`, "art_v2/nut.png", generated},
+		"a format that begins like a script": {`f"train{n}"`, "train.py", reused},
 		"data beside a script elsewhere":     {"", "../tools/lenses/1.npy", generated},
 		"a level that is a path":             {"", "bg/beach.jpg", generated},
 		"the generator":                      {"", "render.py", generated},

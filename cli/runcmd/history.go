@@ -1,6 +1,7 @@
 package runcmd
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -67,6 +68,9 @@ type historyEntry struct {
 
 	// Inputs has the digests of the generator's inputs.
 	Inputs map[string]string `json:"inputs,omitempty"`
+	// Data has the result of [sources.dataDigests] at the end of the entry's last run. It is nil during a run, whose
+	// programs may write to those files.
+	Data map[string]string `json:"data,omitempty"`
 	// Counts has the numbers of samples through which the campaigns grow, and Design identifies what else decides their
 	// scenarios: see planCounts.
 	Counts []uint64 `json:"counts,omitempty"`
@@ -105,7 +109,7 @@ func writeState(name string, value any) error {
 //
 //	--resume, and the server has an entry     the server's last entry
 //	no --fresh, and an entry has the sources  the last such entry
-//	and the photographs
+//	and the same photographs and data
 //	otherwise                                 a new entry, with an unused name
 func (r *run) chooseEntry(ctx context.Context) (err error) {
 	if err := r.readState(historyFile, &r.history); err != nil {
@@ -117,6 +121,7 @@ func (r *run) chooseEntry(ctx context.Context) (err error) {
 	var previous historyEntry
 	r.entry = historyEntry{Files: r.sources.digests(), Server: r.remoteURL, Suffix: strings.ToLower(rand.Text()[:6])}
 	r.entry.PlansSeeds = true
+	data := r.sources.dataDigests()
 	for _, entry := range r.history {
 		if entry.Server != r.remoteURL { // r.remoteURL is "" for the embedded server too
 			continue
@@ -127,7 +132,10 @@ func (r *run) chooseEntry(ctx context.Context) (err error) {
 		previous = entry
 		// hone make neither reads nor records the key like.
 		hasPhotographs := r.hosting || entry.Photographs == "" || entry.Photographs == r.photographs.Dataset
-		if !r.fresh && hasPhotographs && r.sources.firstChangedFile(entry.Files) == "" {
+		r.changedData, _ = lists.First(lists.SortedKeys(entry.Data), func(name string) bool {
+			return data[name] != "" && data[name] != entry.Data[name]
+		})
+		if !r.fresh && hasPhotographs && r.changedData == "" && r.sources.firstChangedFile(entry.Files) == "" {
 			r.entry = entry
 		}
 	}
@@ -142,6 +150,8 @@ func (r *run) chooseEntry(ctx context.Context) (err error) {
 			return err
 		}
 	}
+
+	r.entry.Data = nil
 
 	if previous.Name != "" && previous.Name != r.entry.Name {
 		// Retire the previous run's work: an edited generator must not continue its campaigns.
@@ -205,10 +215,12 @@ func (r *run) settleName(ctx context.Context) error {
 		return r.saveEntry()
 	}
 
-	if changed := r.sources.firstChangedFile(r.previous.Files); changed != "" && r.previous.Files != nil {
+	changed := cmp.Or(r.sources.firstChangedFile(r.previous.Files), r.changedData)
+	if r.previous.Photographs != r.entry.Photographs {
+		changed = cmp.Or(changed, r.Like)
+	}
+	if changed != "" && r.previous.Files != nil {
 		r.notef("The project has changed: %s.", humanize.Printable(r.path(changed)))
-	} else if r.previous.Photographs != r.entry.Photographs {
-		r.notef("The photographs have changed.")
 	}
 	r.notef("It runs as %s. The data of %s are kept.", r.entry.Name, r.previous.Name)
 	return nil
@@ -281,6 +293,17 @@ func (r *run) saveEntry() error {
 	})
 	r.history = append(r.history, r.entry)
 	return writeState(historyFile, r.history)
+}
+
+// recordFiles notes the state in which the run leaves the project's files, so that the next can tell the user's changes
+// from the run's own. Later calls do nothing.
+func (r *run) recordFiles() error {
+	var err error
+	if r.entry.Name != "" && r.entry.Data == nil && exists(historyFile) { // a failed first run discards the history
+		r.entry.Data = r.sources.dataDigests()
+		err = r.saveEntry()
+	}
+	return cmp.Or(err, r.sources.close())
 }
 
 // checkSources stops a run whose code was edited while it ran: the next training job would differ from the last.

@@ -65,7 +65,7 @@ func (r *run) openStore() error {
 	r.store.maxAttempts = r.baseCampaign.MaxAttempts
 
 	changed := firstChangedInput(inputs, earlier.Inputs)
-	if changed != "" && earlier.Inputs != nil && !exists(r.store.dir()) {
+	if changed != "" && earlier.Inputs != nil && r.previous.Name != "" && !exists(r.store.dir()) {
 		r.notef("The samples are generated again, because they may depend on %s.", humanize.Printable(changed))
 	}
 	return r.saveEntry()

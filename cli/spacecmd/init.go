@@ -73,12 +73,12 @@ Examples:
 			if err := writeStarter(out.Dir, files); err != nil {
 				return err
 			}
-			return cmdutil.Show(c, out, func(w io.Writer) { writeNextSteps(w, &out) })
+			return cmdutil.Show(c, out, func(w io.Writer) { writeNextSteps(w, &out, example) })
 		},
 	}
 }
 
-func writeNextSteps(w io.Writer, out *initResult) {
+func writeNextSteps(w io.Writer, out *initResult, example string) {
 	fmt.Fprintf(w, "Wrote %d files; %s explains them. Next:\n\n", len(out.Files), filepath.Join(out.Dir, "README.md"))
 	if out.Dir != "." {
 		fmt.Fprintf(w, "   cd %s\n", humanize.ShellQuote(out.Dir))
@@ -88,7 +88,9 @@ func writeNextSteps(w io.Writer, out *initResult) {
 	} else {
 		fmt.Fprintln(w, "   hone space check space.yaml")
 	}
-	fmt.Fprintln(w, "   hone run")
+	if example != packageExample { // whose README starts a server and a worker instead
+		fmt.Fprintln(w, "   hone run")
+	}
 }
 
 // starterFile is one file of a new project. Its name is slash-separated.

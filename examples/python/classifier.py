@@ -52,7 +52,7 @@ def read(sample: hone.Sample) -> tuple[Picture, int]:
     return centred(from_png(sample.members["image.png"])), PARTS.index(sample.scenario["part"])
 
 
-def train(model: Model, samples: list[hone.Sample], *, temper: float = 0.0, seed: int = 0) -> None:
+def train(model: Model, samples: list[hone.Sample], *, temper: float = 0.0) -> None:
     """Adds samples to those that the model has seen, and goes on training on all of them and the real examples.
 
     ``temper`` is the power of the importance weights: 0 ignores them, and 1 would undo Hone's choice of samples.
@@ -64,9 +64,7 @@ def train(model: Model, samples: list[hone.Sample], *, temper: float = 0.0, seed
 
     # A batch has one index into the examples. The learning rate decays linearly with each pass.
     examples = model.seen + model.real
-    batches = hone.mixed_batches(
-        model.seen, model.real, 1, len(examples), real_share=REAL_SHARE, seed=len(examples) + seed
-    )
+    batches = hone.mixed_batches(model.seen, model.real, 1, len(examples), real_share=REAL_SHARE, seed=len(examples))
     for number in range(PASSES):
         for (index,) in batches:
             picture, part, weight = examples[index]

@@ -1,55 +1,98 @@
-"""The training job that `hone run` starts: it trains on each round, scores the samples, and tests on held-out photos.
+"""A training job that needs no real images: it posts which generated samples the model gets wrong.
 
-With a campaign as its argument, it runs failures.py instead, which learns from failures on generated samples.
+    python3 examples/python/train.py parts-first
+
+It tests each new sample before it trains on it, so evaluation needs almost no samples of its own. It may be killed at
+any row and started again: versions that are sealed are left alone, and each example counts once, as it was logged last.
 """
 
 from __future__ import annotations
 
+import argparse
 import math
-import os
-import sys
-from statistics import median
 
-import failures
 import hone
-from camera import photos
-from classifier import Model, centred, read, train
-from picture import PARTS, Picture
+from classifier import Model, read, train
+from picture import PARTS
+
+CHUNKS = 5  # of a round: each is tested, then trained on
+TEMPER = 0.25  # the power of the importance weights: 1 would undo the boosts, 0 costs some mean accuracy
+
+
+def evaluate(model: Model, samples: list[hone.Sample]) -> list[dict[str, object]]:
+    """How the model does on each sample, as outcomes."""
+    outcomes: list[dict[str, object]] = []
+    for sample in samples:
+        picture, part = read(sample)
+        chances = model.chances(picture)
+        outcomes.append(
+            {
+                "sample": sample,
+                "label": PARTS[part],
+                "prediction": PARTS[chances.index(max(chances))],
+                "correct": chances[part] == max(chances),
+                "loss": -math.log(max(chances[part], 1e-12)),
+            }
+        )
+    return outcomes
+
+
+def test_then_train(model: Model, samples: list[hone.Sample]) -> list[dict[str, object]]:
+    """Trains on new samples, chunk by chunk, and returns the outcomes from before the model had seen each."""
+    outcomes: list[dict[str, object]] = []
+    for chunk in range(min(CHUNKS, len(samples))):
+        if model.seen:  # the samples trained on so far: an untrained model is not tested
+            outcomes += [{**outcome, "unseen": True} for outcome in evaluate(model, samples[chunk::CHUNKS])]
+        train(model, samples[chunk::CHUNKS], temper=TEMPER)
+    return outcomes
 
 
 def main() -> None:
-    pool = [centred(picture) for picture, _ in photos(200, seed=1)]  # their labels are not used
-    held_out = [(sample, *read(sample)) for sample in hone.dataset("parts-test")]  # imported by hone.yaml
+    parser = argparse.ArgumentParser(description="Trains on a campaign's rounds until it ends.")
+    parser.add_argument("campaign")
+    parser.add_argument("--line", default="parts-classifier", help="the model line that the campaign learns from")
+    parser.add_argument("--real", metavar="DATASET", help="imported real examples, to train on as well")
+    arguments = parser.parse_args()
 
-    for round in hone.Client().rounds():
-        data = hone.dataset(round.dataset)  # the samples of all rounds so far
-        samples = list(data)
-        model = Model([])
-        train(model, samples, seed=int(os.environ["HONE_SEED"]))
-
-        outcomes = [
-            {"sample": sample, "label": PARTS[part], "prediction": PARTS[model.predict(picture)]}
-            for sample, picture, part in held_out
-        ]
-        correct = [outcome["label"] == outcome["prediction"] for outcome in outcomes]
-
-        with round.run() as run:  # when the block ends, Hone decides the next round
-            run.log_scores(data, likeness([read(sample) for sample in samples], pool))
-            run.log(outcomes, eval_set="held-out")
-        print(f"{len(data)} samples: accuracy {sum(correct) / len(correct):.1%}")
+    try:
+        follow(arguments.campaign, arguments.line, arguments.real)
+    except hone.HoneError as error:  # the message is enough, as for an unknown campaign or an unreachable server
+        raise SystemExit(f"train.py: {error}") from None
+    except KeyboardInterrupt:  # an unsealed version is trained again after a restart
+        raise SystemExit(130) from None
 
 
-def likeness(samples: list[tuple[Picture, int]], pool: list[Picture]) -> list[float]:
-    """Scores how near each sample is to a photo, relative to its class. With numpy, use hone.usefulness instead."""
-    distances = [(min(math.dist(picture, photo) for photo in pool), part) for picture, part in samples]
-    typical = {}
-    for part in {part for _, part in samples}:
-        typical[part] = median(distance for distance, other in distances if other == part)
-    return [typical[part] - distance for distance, part in distances]
+def follow(campaign: str, line: str, real_name: str | None) -> None:
+    """Trains on each round of the campaign as it is published."""
+    client = hone.Client()  # connects to HONE_SERVER
+    space = client.campaign(campaign)["space"].partition("@")[0]
+    real = [hone.dataset(real_name, client=client)] if real_name else []
+    model = Model([(*read(example), 1.0) for examples in real for example in examples])  # picture, part and weight
+
+    previous = None
+    for round in client.rounds(campaign):
+        data = hone.dataset(round.dataset, client=client)  # it holds the earlier rounds, too
+        unseen = test_then_train(model, list(data.since(previous)))
+        previous = data
+
+        # After a restart, the training above has rebuilt the model, but a sealed version takes no more outcomes.
+        version = f"{line}@{campaign}.{round.number}"  # another campaign may train the same line
+        if client.sealed(version):
+            continue
+
+        exam = []  # outcomes on the round's evaluation samples, if it has any
+        if round.eval_dataset:
+            exam = evaluate(model, list(hone.dataset(round.eval_dataset, client=client)))
+
+        # Leaving the block seals the version, and the next round is decided.
+        with hone.Run(space=space, model=version, trained_on=[data, *real], client=client) as run:
+            run.log(unseen, eval_set=round.dataset)
+            run.log(exam, eval_set=round.eval_dataset)
+
+        correct = [bool(outcome["correct"]) for outcome in unseen + exam]
+        accuracy = sum(correct) / max(1, len(correct))
+        print(f"round {round.number}: {len(data)} samples, accuracy {accuracy:.3f} on {len(correct)} tests", flush=True)
 
 
 if __name__ == "__main__":
-    if sys.argv[1:]:
-        failures.main()
-    else:
-        main()
+    main()

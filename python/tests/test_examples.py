@@ -12,7 +12,7 @@ from collections.abc import Iterator
 import pytest
 
 import classifier
-import failures
+import train
 import gate
 import generator
 import hone
@@ -95,7 +95,7 @@ def test_real_examples_get_half_of_the_steps(served: Server, tmp_path, monkeypat
     monkeypatch.setattr(classifier.Model, "learn", lambda _, image, *__: uniform.append(len(set(image)) == 1))
     monkeypatch.setattr(hone.Client, "rounds", lambda client, name: [client.wait_for_round(name, 1, timeout=60)])
     monkeypatch.setenv("HONE_SERVER", served.url)
-    failures.follow("parts-first", "with-real", "real")
+    train.follow("parts-first", "with-real", "real")
     assert sum(uniform) / len(uniform) == pytest.approx(0.5, abs=0.01)
 
 

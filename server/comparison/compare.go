@@ -243,7 +243,7 @@ func (r *Request) warn(out *Result) {
 	}
 }
 
-const notHeldOut = "The evaluation set is not held out: %s, so results on it may be too good. Post outcomes on a second set, whose examples neither train nor steer; name only the first as eval_set in learn_from."
+const notHeldOut = "The evaluation set is not held out: %s, so results on it may be too good. Test on examples that neither train nor steer, in a set that learn_from does not name."
 
 // Caveats names a set on which accuracy is shown without a comparison, and warns if it is not held out.
 func (s *Set) Caveats() []string {

@@ -24,7 +24,7 @@ func init() {
 		"PrivateDataChangesNoResponseC39", "PrivateSpaceC39",
 		"ProposedRounds", "ProvenanceOutlastsRevocation", "ReleasedData",
 		"ReplacementsAndProvenance", "ReportOfAServer", "Restore", "RestoreLatest", "RetargetFollowsDependence",
-		"ReviewC32", "RunFailures", "RunOnASharedServer", "RunResumesAndRepeats", "RunExamplesWithoutPackages",
+		"ReviewC32", "RunFailures", "RunOnASharedServer", "RunResumesAndRepeats", "RunStarter",
 		"RunLikeTrainsOnceAndReusesSamples", "RunWithACamera", "RunResumesParallelJobs",
 		"RunLetsJobsFinishAfterAFailure",
 		"RunTrainsTheControlOnce", "RunRecognisesExamplesThatAreNotHeldOut", "RunSaysEarlyThatNothingSteers",

@@ -117,7 +117,9 @@ func TestRunLikeTrainsOnceAndReusesSamples(t *testing.T) {
 		{"another gate", withCampaign("samples: 200, gates: [blank]"), nil, 0, 2},
 		{"a larger count", withCampaign("samples: 260, gates: [blank]"), nil, 120, 2},
 		{"an edit after the larger count", shell("echo 'pass' >> fit.py"), nil, 0, 2},
-		{"an edit of the generator", shell("echo 'pass' >> render.py"), nil, 520, 2},
+		{"an edit of the generator", shell("mkdir textures; echo 1 > textures/1.png; echo 'textures = 1' >> render.py"),
+			nil, 520, 2},
+		{"another texture, and nothing else", shell("echo 2 > textures/1.png"), nil, 520, 2},
 		{"--fresh", func() {}, []string{"--fresh"}, 520, 2},
 	} {
 		step.edit()

@@ -126,27 +126,20 @@ func verdictOf(t *testing.T, dir string, args ...string) (result runResult, stde
 	return result, stderr
 }
 
-// The unchanged starter and the Python example each show a gain on held-out examples, and the tilt behind it.
-func TestRunExamplesWithoutPackages(t *testing.T) {
+// TestRunStarter: the unchanged starter shows a gain on held-out examples, and the report shows the tilt behind it.
+func TestRunStarter(t *testing.T) {
 	t.Parallel()
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("python3 is not installed")
+	dir := smallProject(t, map[string]string{"space.yaml": "", "campaign.yaml": "", "generator.py": "", "train.py": ""})
+	if code, _, stderr := hone(t, "", "init", dir); code != cmdutil.ExitOK {
+		t.Fatal(stderr)
 	}
 
-	for _, flags := range [][]string{nil, {"--example", "python"}} {
-		dir := filepath.Join(t.TempDir(), "my task")
-		command := slices.Concat([]string{"init"}, flags, []string{dir})
-		if code, _, stderr := hone(t, "", command...); code != cmdutil.ExitOK {
-			t.Fatal(stderr)
-		}
-
-		result, stderr := verdictOf(t, dir)
-		if !result.HeldOut || result.Gain < .02 || len(result.Warnings) > 0 || strings.Contains(stderr, "Warning") {
-			t.Errorf("%v: %+v\n%s", flags, result, stderr)
-		}
-		if page, err := os.ReadFile(result.Report); err != nil || !strings.Contains(string(page), `id="tilt"`) {
-			t.Errorf("%v: the report has no tilt (%v)", flags, err)
-		}
+	result, stderr := verdictOf(t, dir)
+	if result.EvalSet != "held-out" || !result.HeldOut || result.Gain < .02 || strings.Contains(stderr, "Warning") {
+		t.Errorf("%+v\n%s", result, stderr)
+	}
+	if page, err := os.ReadFile(result.Report); err != nil || !strings.Contains(string(page), `id="tilt"`) {
+		t.Errorf("the report has no tilt (%v)", err)
 	}
 }
 
