@@ -10,9 +10,9 @@ from render import render
 
 
 def photograph(path: str, part: str, rng: random.Random) -> None:
-    rows = render(part, rng.uniform(4, 5), rng.uniform(1.5, 2.5), rng.uniform(0.25, 0.4), rng)
+    rows = render(part, rng.uniform(4, 5), rng.uniform(2.5, 3.5), rng.uniform(0.25, 0.4), rng)
     os.makedirs(os.path.dirname(path), exist_ok=True)
-    greyscale.write(path, [[value + rng.gauss(0, 0.08) for value in row] for row in rows])
+    greyscale.write(path, [[value + rng.gauss(0, 0.05) for value in row] for row in rows])
 
 
 if __name__ == "__main__":

@@ -13,7 +13,7 @@ from statistics import fmean, pstdev
 import greyscale
 
 EPOCHS = 8
-RATE = 0.01
+RATE = 0.003
 
 
 def features(path: Path) -> list[float]:
