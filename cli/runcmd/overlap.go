@@ -76,7 +76,9 @@ type testedExample struct{ EvalSet, Example, Sample, URI string }
 // overlappingSets returns the evaluation sets of a model that share examples with the datasets that it was trained on,
 // or with the images that steer.
 func (r *run) overlappingSets(ctx context.Context, model *api.Model, datasets []string) (sets []string, _ error) {
-	examples, err := queryRows[testedExample](ctx, r, model.Sequence, "tested_examples", model.ModelLine, model.Version)
+	examples, err := queryRows[testedExample](ctx, r, model.Sequence, func(schema string) string {
+		return queries.Text("tested_examples", schema, model.ModelLine, model.Version)
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -14,13 +14,12 @@ var sqlFiles embed.FS
 
 var queries = sqlfile.MustParse(sqlFiles)
 
-// queryRows runs a query on the tables of the project's space, as of a sequence. The schema is the query's first
-// parameter.
-func queryRows[T any](ctx context.Context, r *run, sequence uint64, name string, arguments ...any) ([]T, error) {
+// queryRows runs a query on the tables of the project's space, as of a sequence. query gets the space's schema.
+func queryRows[T any](ctx context.Context, r *run, sequence uint64, query func(schema string) string) ([]T, error) {
 	schema, err := api.Schema(ctx, r.client.OwnSQL, r.baseCampaign.Space, sequence)
 	if err != nil {
 		return nil, err
 	}
 	source := comparison.Source{Query: r.client.OwnSQL, Sequence: sequence}
-	return comparison.Rows[T](ctx, &source, queries.Text(name, append([]any{schema}, arguments...)...))
+	return comparison.Rows[T](ctx, &source, query(schema))
 }

@@ -116,7 +116,9 @@ func (r *run) warnOfFirstModel(ctx context.Context, j job) error {
 		return nil
 	}
 
-	counts, err := queryRows[int](ctx, r, models[0].Sequence, "steering_outcomes", j.Campaign)
+	counts, err := queryRows[int](ctx, r, models[0].Sequence, func(schema string) string {
+		return queries.Text("steering_outcomes", schema, j.Campaign)
+	})
 	if err == nil && counts[0] == 0 {
 		r.notef("Warning: nothing steers Hone's arm, so both arms will train on the same samples. The first model has "+
 			"no sample scores (scores.* or run.log_scores), and no outcomes that the campaign learns from. %s",

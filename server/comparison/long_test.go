@@ -1,0 +1,7 @@
+package comparison
+
+import "hone/tests/long"
+
+func init() {
+	long.Tests("EqualArmsAreRarelyCalledDifferent", "IntervalsCoverTheGainOfEveryKindOfMetric")
+}
