@@ -12,11 +12,11 @@ from collections.abc import Iterator
 import pytest
 
 import classifier
-import train
 import gate
 import generator
 import hone
 import picture
+import train
 from servers import ROOT, Server
 
 PYTHON = shlex.quote(sys.executable)
