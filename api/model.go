@@ -22,9 +22,13 @@ type Seal struct {
 // so far.
 type Training struct {
 	Datasets []string `json:"datasets" minItems:"1" maxItems:"1024" example:"[\"loop@3\"]" doc:"The datasets that the model version was trained on, as NAME@VERSION, or NAME for the latest version. They are added to those already recorded"`
-	// PlannedSeeds and Overlapping are the conditions that a verdict depends on.
-	PlannedSeeds int      `json:"planned_seeds,omitempty" minimum:"0" maximum:"100" doc:"The number of seeds that the model's experiment was to have when the model was trained. A verdict counts its looks at the results by these numbers. The first that is recorded stays"`
-	Overlapping  []string `json:"overlapping,omitempty" maxItems:"1024" doc:"The evaluation sets, by name, that share examples with data that trained or steered the model, and so are not held out. They are added to those already recorded"`
+
+	// PlannedSeeds is the number of seeds that the model's experiment was to have when the model was trained. A verdict
+	// counts its looks at the results by these numbers.
+	PlannedSeeds int `json:"planned_seeds,omitempty" minimum:"0" maximum:"100" doc:"The experiment's planned seeds. The first number stays"`
+	// Overlapping names the evaluation sets that share examples with data that trained or steered the model. They are
+	// added to those already recorded.
+	Overlapping []string `json:"overlapping,omitempty" maxItems:"1024" doc:"Evaluation sets that overlap its training or steering data"`
 }
 
 // Model is one model version.

@@ -92,7 +92,8 @@ func (r *run) overlappingSets(ctx context.Context, model *api.Model, datasets []
 	hasOneSet := len(bySet) == 1
 	for set, examples := range bySet {
 		name, _, _ := strings.Cut(set, "@")
-		if slices.ContainsFunc(r.baseCampaign.LearnFrom, func(l loop.LearnFrom) bool { return l.EvalSet == name }) {
+		namesSet := func(l loop.LearnFrom) bool { return strings.HasPrefix(l.EvalSet+"@", name+"@") }
+		if name != "" && slices.ContainsFunc(r.baseCampaign.LearnFrom, namesSet) {
 			learned, err := r.testedContents(ctx, set, examples, false)
 			if err != nil {
 				return nil, err

@@ -72,7 +72,8 @@ func (r *run) train(ctx, starting context.Context, j job) error {
 		return err
 	}
 	return fmt.Errorf(
-		`the training job (%s) exited without posting a model for round %d of %s. It must take the placeholders {data} and {results}, or follow every round:
+		`the training job (%s) exited without posting a model for round %d of %s.
+It must take the placeholders {data} and {results}, or follow every round:
    for round in hone.Client().rounds():
        with round.run() as run:
            run.log(outcomes, eval_set="held-out")`, r.Train, missing, j.Campaign)

@@ -243,7 +243,8 @@ func (r *Request) warn(out *Result) {
 	}
 }
 
-const notHeldOut = "The evaluation set is not held out: %s, so results on it may be too good. Test on examples that neither train nor steer, in a set that learn_from does not name."
+const notHeldOut = "The evaluation set is not held out: %s, so results on it may be too good. " +
+	"Test on examples that neither train nor steer, in a set that learn_from does not name."
 
 // Caveats names a set on which accuracy is shown without a comparison, and warns if it is not held out.
 func (s *Set) Caveats() []string {

@@ -345,6 +345,16 @@ train: for set in dev test; do (echo example,correct; ls $set/a/* | sed 's/$/,tr
 format: imagefolder
 outcomes: {dev: dev.csv, test: test.csv}`,
 		},
+		"learn_from names a version of such a set": {
+			copies + "; cp -r test dev; sed -i 's/}$/, learn_from: [{model_line: m, eval_set: dev@1}]}/' campaign.yaml",
+			`generator: python3 -S render.py {scenarios}
+train: |
+  printf 'example,correct\na/other-1,true\na/other-2,false\n' > {results}/dev.csv
+  (echo example,correct; ls test/a/* | sed 's/$/,true/') > {results}/test.csv
+format: imagefolder
+setup: hone space put space.yaml && hone import dev --space s --name dev
+outcomes: {dev@1: dev.csv, test: test.csv}`,
+		},
 		"the generator copies test images": {
 			"mkdir -p test/a; mv photos/0.png test/a",
 			strings.Replace(likeSettings, "python3 -S render.py {scenarios}", "cp test/a/0.png {dir}", 1) +
