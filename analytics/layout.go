@@ -355,7 +355,7 @@ func (l *layout) levelSQL(f *loop.Factor) string {
 	s.WriteString("(CASE WHEN " + value + " IS NULL THEN " + level + "::VARCHAR")
 	for i, bin := range f.Levels {
 		upperOp := " < "
-		if i == len(f.Levels)-1 { // as loop.Factor.Code
+		if i == len(f.Levels)-1 && !f.Integer { // as loop.Factor.Code
 			upperOp = " <= "
 		}
 		s.WriteString(" WHEN " + value + " >= " + number(bin.Low) +

@@ -154,9 +154,16 @@ func (r *evidenceReader) positionedFactors() []int {
 func (r *evidenceReader) setPositions(s *loop.SampleScores, values [][]float64) {
 	for f := range values {
 		positions := slices.Repeat([]uint8{evidence.MidPosition}, len(s.Values))
+		factor := &r.space.Factors[f]
 		for row, value := range values[f] {
+			// An integer was drawn from the interval up to the next one. Its rows are spread evenly over that interval,
+			// since the parts of a bin would otherwise differ only in whether they contain a whole number.
+			if factor.Integer {
+				_, offset := math.Modf(float64(row+1) * math.Phi)
+				value += offset
+			}
 			if !math.IsNaN(value) {
-				positions[row] = evidence.Position(r.space.Factors[f].Fraction(s.Codes[f][row], value))
+				positions[row] = evidence.Position(factor.Fraction(s.Codes[f][row], value))
 			}
 		}
 		s.Positions = append(s.Positions, positions)

@@ -10,6 +10,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/ranges"
+	spaces "hone/loop/space"
 )
 
 // Terms in this file: the base is the part of a round that is drawn from the whole space, rather than from a boosted
@@ -220,12 +221,13 @@ func wideRanges(space *loop.Space, round *loop.Round) (out []WideRange) {
 	factors, _ := ranges.Fit(space, round) // an invalid round gets no advice
 	for _, f := range factors {
 		if low, high, narrowed := f.Range(); narrowed {
+			presentLow, presentHigh := spaces.Extent(f.Factor)
 			out = append(out, WideRange{
 				Factor:      f.Name,
-				PresentLow:  f.Levels[0].Low,
-				PresentHigh: f.Levels[len(f.Levels)-1].High,
+				PresentLow:  presentLow,
+				PresentHigh: presentHigh,
 				Low:         low.Value,
-				High:        high.Value,
+				High:        spaces.Inclusive(f.Factor, high.Value),
 				Share:       math.Round(100*f.Tilted.Mass(low.Position, high.Position)) / 100,
 			})
 		}

@@ -57,7 +57,7 @@ type Worker struct {
 	Shapes bool `json:"shapes,omitempty"`
 	// Assets is set if the worker's build fetches assets.
 	Assets bool `json:"assets,omitempty"`
-	// Camera is set if the worker's build applies the factors that have Factor.Camera.
+	// Camera is set if the worker's build applies the factors that have Factor.Camera, and knows Factor.Integer.
 	Camera bool `json:"camera,omitempty"`
 	// SettingsFor is set if the worker's build applies [SettingsRules].
 	SettingsFor bool `json:"settings_for,omitempty"`

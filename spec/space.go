@@ -83,6 +83,9 @@ func (d *document) readWeightedSlice(
 	return slice, reason
 }
 
+// integerKind is how a document declares a numeric factor with [loop.Factor.Integer].
+const integerKind loop.Kind = "integer"
+
 // readFactor reads a factor. s holds the preceding factors, which its condition may refer to.
 func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor {
 	f := loop.Factor{Kind: loop.Categorical}
@@ -100,7 +103,11 @@ func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor 
 	if o.get("edges") != nil || o.get("range") != nil {
 		f.Kind = loop.Numeric
 	}
-	choose(o, "kind", "a kind", &f.Kind, loop.Categorical, loop.Ordinal, loop.Numeric)
+	choose(o, "kind", "a kind", &f.Kind, loop.Categorical, loop.Ordinal, loop.Numeric, integerKind)
+	if f.Kind == integerKind {
+		f.Kind = loop.Numeric
+		f.Integer = true
+	}
 
 	choose(o, "scale", "a scale", &f.Scale, loop.Linear, loop.Log, loop.Circular)
 	o.smallCount("sticky", &f.Sticky)
@@ -148,13 +155,16 @@ func (d *document) readFactorLevels(o object, f *loop.Factor) {
 	case bounds != nil && f.Kind != loop.Numeric:
 		d.reject(bounds, o.path("range"), "set kind: numeric, or name levels", "only a numeric factor has a range")
 	case bounds != nil:
-		f.Levels = d.readRange(o, bounds, f.Scale)
+		f.Levels = d.readRange(o, bounds, f)
 	case levels != nil && edges != nil:
 		d.reject(edges, o.path("edges"), "give either levels or edges", "the factor has levels already")
 	case edges != nil && f.Kind != loop.Numeric:
 		d.reject(edges, o.path("edges"), "set kind: numeric, or name levels", "only a numeric factor has edges")
 	case edges != nil:
 		f.Levels = d.readBins(o, edges)
+	case levels != nil && f.Integer && len(levels.items) > 0 && levels.items[0].isScalar():
+		d.reject(levels, o.path("levels"), "give it a range, or set kind: ordinal to keep these values",
+			"an integer factor has no list of values")
 	case levels != nil:
 		if target := o.get("target"); target != nil {
 			d.reject(target, o.path("target"), "give each level its share", "a list of shares goes with edges")

@@ -15,6 +15,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/ranges"
+	"hone/loop/space"
 	"hone/loop/tilting"
 )
 
@@ -47,9 +48,11 @@ func fitHeader(s *loop.Space, r *loop.Round) []string {
 // bins for the factor.
 func (x *fitting) rangeNotes(f *ranges.Factor, rebinned bool) (notes []string) {
 	if low, high, narrowed := f.Range(); narrowed {
-		former := humanize.Edge(f.Levels[0].Low) + " to " + humanize.Edge(f.Levels[len(f.Levels)-1].High)
+		formerLow, formerHigh := space.Extent(f.Factor)
+		former := humanize.Edge(formerLow) + " to " + humanize.Edge(formerHigh)
 		reason := fmt.Sprintf("the tilt puts %.0f%% of its values between %s and %s.",
-			100*f.Tilted.Mass(low.Position, high.Position), humanize.Edge(low.Value), humanize.Edge(high.Value))
+			100*f.Tilted.Mass(low.Position, high.Position),
+			humanize.Edge(low.Value), humanize.Edge(space.Inclusive(f.Factor, high.Value)))
 		if rebinned {
 			notes = append(notes, "was "+former+", but "+reason)
 		} else {

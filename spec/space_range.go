@@ -2,9 +2,11 @@ package spec
 
 import (
 	"math"
+	"slices"
 	"strconv"
 
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -14,8 +16,9 @@ const rangeBins = 5
 
 // readRange makes the levels of a numeric factor from its range. Unless the factor has a target, its values are uniform
 // on the scale. o is the factor's mapping, and n the value of its key range. After an error, the result is nil.
-func (d *document) readRange(o object, n *node, scale loop.Scale) []loop.Level {
+func (d *document) readRange(o object, n *node, f *loop.Factor) []loop.Level {
 	field := o.path("range")
+	scale := f.Scale
 	if n.kind != sequence || len(n.items) != 2 {
 		d.reject(n, field, "for example [0, 10]; to choose the bins, use edges", "a list of two numbers is expected")
 		return nil
@@ -24,6 +27,13 @@ func (d *document) readRange(o object, n *node, scale loop.Scale) []loop.Level {
 	var low, high float64
 	if !d.readNumber(n.items[0], indexPath(field, 0), &low) || !d.readNumber(n.items[1], indexPath(field, 1), &high) {
 		return nil
+	}
+	if f.Integer {
+		if low != math.Trunc(low) || high != math.Trunc(high) {
+			d.reject(n, field, "write whole numbers, or remove kind: integer", "the range has a fraction")
+			return nil
+		}
+		high++ // the upper edge, since the range includes its end
 	}
 	if high <= low {
 		d.reject(n, field, "write [low, high]", "%s is not above %s", n.items[1].text, n.items[0].text)
@@ -36,6 +46,9 @@ func (d *document) readRange(o object, n *node, scale loop.Scale) []loop.Level {
 
 	// The bins are read as if the document had their edges in the place of the range.
 	edges := rangeEdges(low, high, scale)
+	if f.Integer { // a short range gets a bin for each number
+		edges = slices.Compact(lists.Map(edges, func(edge float64) float64 { return math.Floor(edge + 0.5) }))
+	}
 	list := &node{kind: sequence, line: n.line, column: n.column}
 	for i, edge := range edges {
 		ascends := i == 0 || edge > edges[i-1]

@@ -7,6 +7,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/ranges"
+	"hone/loop/space"
 )
 
 // Limits of the edits that a user can be asked to make.
@@ -48,6 +49,9 @@ func widen(doc []byte, factor string, low, high float64) ([]loop.SpaceEdit, []by
 	}
 
 	w := &widening{editor: e, space: &s, factor: &s.Factors[f]}
+	if w.factor.Integer { // its upper edge lies above the highest value
+		high++
+	}
 	w.addLevels(low, high)
 	if ranges.CanRebin(&s, f) {
 		w.cutLevels(low, high)
@@ -132,7 +136,8 @@ func (w *widening) extendRange(factor *node) ([]loop.SpaceEdit, []byte) {
 		return nil, nil
 	}
 
-	bounds := []string{humanize.Edge(w.levels[0].Low), humanize.Edge(w.levels[len(w.levels)-1].High)}
+	high := space.Inclusive(w.factor, w.levels[len(w.levels)-1].High)
+	bounds := []string{humanize.Edge(w.levels[0].Low), humanize.Edge(high)}
 	change := w.rewriteEntry(factor, "range", "range", flowList(bounds))
 	edited := applyEdits(w.text, []textEdit{change})
 	if _, err := ParseSpace(edited); err != nil { // for example, the document names a bin that no longer exists

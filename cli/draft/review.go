@@ -67,6 +67,9 @@ func ReviewSpace(s *loop.Space, census *loop.Census) Review {
 	for f := range s.Factors {
 		declared := &s.Factors[f]
 		factor := Factor{Name: declared.Name, Kind: declared.Kind, Scale: declared.Scale, Sticky: declared.Sticky}
+		if declared.Integer {
+			factor.Kind = "integer" // as documents write it
+		}
 		if pin := declared.Pin; pin != nil {
 			factor.Pin = declared.Levels[*pin].Name
 		}

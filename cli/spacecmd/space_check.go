@@ -180,10 +180,14 @@ func approximate(n float64) string {
 
 // scenarioText formats one factor of a scenario: its number if it has one, and otherwise the name of its level.
 func scenarioText(s *loop.Space, scenario loop.Scenario, factor int) string {
-	if v, ok := s.Value(factor, scenario); ok {
-		return strconv.FormatFloat(rounded(v), 'g', -1, 64)
+	v, isNumber := s.Value(factor, scenario)
+	switch {
+	case !isNumber:
+		return s.Text(factor, scenario.Codes[factor])
+	case s.Factors[factor].Integer:
+		return humanize.Decimal(v)
 	}
-	return s.Text(factor, scenario.Codes[factor])
+	return strconv.FormatFloat(rounded(v), 'g', -1, 64)
 }
 
 // rounded rounds v to four significant digits.

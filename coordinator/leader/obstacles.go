@@ -65,7 +65,7 @@ var workerFeatures = []workerFeature{
 	{
 		supportedBy: func(w *loop.Worker) bool { return w.Camera },
 		neededBy:    func(p *place) bool { return p.run.Camera },
-		problem:     "its space has camera factors, and all workers that have its generator run a release without the camera (upgrade them)",
+		problem:     "its space has camera or integer factors, and all workers that have its generator run a release without them (upgrade them)",
 	},
 	{
 		supportedBy: func(w *loop.Worker) bool { return w.Usage },

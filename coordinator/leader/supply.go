@@ -223,7 +223,8 @@ func (l *Leader) scanPlace(
 		}}
 		if v, ok := s.Space(campaign.Space, decided.SpaceVersion); ok {
 			p.run.Assets = v.Space.Assets != nil
-			p.run.Camera = space.HasCamera(v.Space)
+			isInteger := func(f loop.Factor) bool { return f.Integer }
+			p.run.Camera = space.HasCamera(v.Space) || slices.ContainsFunc(v.Space.Factors, isInteger)
 		}
 
 		if inherit && !fault.Planted("lease below reserved too early") {

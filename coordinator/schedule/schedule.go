@@ -63,7 +63,8 @@ type Run struct {
 	Shaped bool
 	// Assets means that the samples contain assets: only workers that fetch them are leased the run.
 	Assets bool
-	// Camera means that the space has camera factors: only workers that apply the camera are leased the run.
+	// Camera means that the space has camera or integer factors. One release added both, so only workers that apply
+	// the camera are leased the run.
 	Camera bool
 	// Usage means that the campaign prices usage: only workers that report it are leased the run.
 	Usage bool

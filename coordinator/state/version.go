@@ -104,6 +104,8 @@ const (
 	BalancedQuotas = 8
 	// FactorLimits adds the key limits of factors.
 	FactorLimits = 8
+	// IntegerFactors adds Factor.Integer.
+	IntegerFactors = 8
 	// AdvancingWithoutModels adds the value published of Campaign.Advance. An older leader would wait for a model.
 	AdvancingWithoutModels = 8
 	// TrainingConditions adds the planned seeds and the overlapping evaluation sets of a model version.
@@ -405,6 +407,8 @@ func (c *PutSpace) requiredVersion() int {
 		return Camera
 	case slices.ContainsFunc(s.Factors, func(f loop.Factor) bool { return f.Limits != nil }):
 		return FactorLimits
+	case slices.ContainsFunc(s.Factors, func(f loop.Factor) bool { return f.Integer }):
+		return IntegerFactors
 	case slices.ContainsFunc(s.Factors, func(f loop.Factor) bool { return f.Tilt != nil }):
 		return Accumulating
 	case space.VerdictTask(s) != nil:

@@ -110,6 +110,7 @@ type Hello struct {
 	// Assets: it fetches assets (it would run the generator without them).
 	Assets bool `cbor:"70,keyasint,omitempty"`
 	// Camera: it applies the camera (it would pass the camera's factors to the generator, and deliver raw images).
+	// It also knows integer factors (it would draw fractions).
 	Camera bool `cbor:"15,keyasint,omitempty"`
 	// Usage: it reports its generators' usage (they would seem to cost nothing).
 	Usage bool `cbor:"75,keyasint,omitempty"`

@@ -118,19 +118,21 @@ func piledRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
 			continue
 		}
 
-		from := f.Levels[0].Low
-		to := f.Levels[len(f.Levels)-1].High
+		from, to := space.Extent(f.Factor)
 		low, high := widerRange(f.Factor)
 		if f.Scale == space.Log { // a wide range would otherwise grow by orders of magnitude
 			low = max(low, from/maxEdgeRatio)
 			high = min(high, to*maxEdgeRatio)
+		}
+		if f.Integer {
+			low = math.Ceil(low)
 		}
 
 		// The other end is cut as in the fitted space.
 		advice := NarrowRange{Factor: f.Name, Low: from, High: to}
 		if cutLow, cutHigh, _ := f.Range(); ranges.CanRebin(s, f.Index) {
 			advice.Low = cutLow.Value
-			advice.High = cutHigh.Value
+			advice.High = space.Inclusive(f.Factor, cutHigh.Value)
 		}
 
 		switch {
@@ -191,7 +193,8 @@ func (e *levelEffects) odds(stratum int) []float64 { return e.Odds[min(stratum, 
 func (e *levelEffects) advise() (NarrowRange, bool) {
 	f := &e.space.Factors[e.Factor]
 	last := len(f.Levels) - 1
-	advice := NarrowRange{Factor: f.Name, Low: f.Levels[0].Low, High: f.Levels[last].High}
+	advice := NarrowRange{Factor: f.Name}
+	advice.Low, advice.High = space.Extent(f)
 	low, high := widerRange(f)
 
 	// For each end, edge points to the field of the advice that is set to wider if the scores favour that end.
@@ -333,8 +336,7 @@ func (e *levelEffects) scoredSamples(level int) []float64 {
 // the present range. It stays within the factor's hard limits or, if it declares none, within likelyLimits. If all
 // edges are integers, so are the new ones.
 func widerRange(f *space.Factor) (low, high float64) {
-	from := f.Levels[0].Low
-	to := f.Levels[len(f.Levels)-1].High
+	from, to := space.Extent(f)
 
 	// Rounding at the width's twelfth digit removes the noise of the subtraction, as in 0.35 - -0.1.
 	unit := math.Pow(10, 11-math.Floor(math.Log10(to-from)))

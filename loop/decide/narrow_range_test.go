@@ -200,3 +200,12 @@ func TestWiderRangeKeepsNaturalBounds(t *testing.T) {
 		}
 	}
 }
+
+func TestAdviceOnAnIntegerFactorNamesIncludedWholeNumbers(t *testing.T) {
+	f := binned("x", 1, 3, 5)
+	f.Integer = true
+
+	if low, high := widerRange(&f); low != 1 || high != 7 {
+		t.Errorf("the values 1 to 4 widen to %v to %v", low, high)
+	}
+}

@@ -58,6 +58,13 @@ func (f *Factor) Range() (low, high Edge, narrowed bool) {
 		to = max(to, f.In(i).quantile(1-stratumTail))
 	}
 
+	if f.Integer { // the range keeps every number that it touches
+		below, _ := f.wholeEdges(from)
+		_, above := f.wholeEdges(to)
+		from = below.Position
+		to = above.Position
+	}
+
 	tolerance := maxRounding * (to - from)
 	if f.Untilted.Mass(0, from) >= minCut {
 		low = f.edgeNear(from, tolerance)
@@ -91,11 +98,35 @@ func (f *Factor) Edges() []Edge {
 		}
 		edges = append(edges, end)
 	}
-	return edges
+	return slices.Compact(edges) // the edges of an integer factor may round to the same number
+}
+
+// wholeEdges returns the edges of an integer factor between which a position lies.
+func (f *Factor) wholeEdges(position float64) (below, above Edge) {
+	level := min(int(position), len(f.Levels)-1)
+	edgeAt := func(value float64) Edge {
+		if value == f.Levels[level].High {
+			return Edge{Value: value, Position: float64(level + 1)}
+		}
+		return Edge{Value: value, Position: float64(level) + float64(f.Fraction(space.Code(level), value))/space.Whole}
+	}
+
+	offset := min((position-float64(level))*space.Whole, space.Whole-1)
+	value, _ := f.Value(space.Code(level), uint32(offset))
+	return edgeAt(value), edgeAt(value + 1)
 }
 
 // edgeNear returns a present edge within a tolerance of a position, or else the value with the fewest digits there.
+// For an integer factor, it returns the nearest whole number.
 func (f *Factor) edgeNear(position, tolerance float64) Edge {
+	if f.Integer {
+		below, above := f.wholeEdges(position)
+		if position-below.Position <= above.Position-position {
+			return below
+		}
+		return above
+	}
+
 	level := min(int(position), len(f.Levels)-1)
 	bin := f.Levels[level]
 	switch {

@@ -130,7 +130,7 @@ func (s *Space) validateCamera(i int, field string) error {
 			WithRemedy("write levels: [%s, %s]", CameraOff, CameraOn)
 	case p.Switch:
 		return nil
-	case f.Kind != Numeric || f.Levels[0].Low < p.Min || f.Levels[len(f.Levels)-1].High > p.Max:
+	case f.Kind != Numeric || f.Levels[0].Low < p.Min || Inclusive(f, f.Levels[len(f.Levels)-1].High) > p.Max:
 		return invalid.Errorf(field, "the camera's %s is a number from %g to %g", p.Name, p.Min, p.Max).
 			WithRemedy("give the factor a range within those limits")
 	}

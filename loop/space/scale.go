@@ -46,7 +46,24 @@ func (f *Factor) Value(code Code, fraction uint32) (value float64, ok bool) {
 	if value >= level.High { // by rounding
 		value = math.Nextafter(level.High, level.Low)
 	}
+	if f.Integer {
+		value = math.Floor(value)
+	}
 	return max(value, level.Low), true
+}
+
+// Inclusive converts an upper edge of a numeric factor to the end of a range, as users write it. The two differ only
+// for an integer factor, whose range ends with the number below the edge.
+func Inclusive(f *Factor, upperEdge float64) float64 {
+	if f.Integer {
+		return upperEdge - 1
+	}
+	return upperEdge
+}
+
+// Extent returns both ends of a numeric factor's range: see [Inclusive].
+func Extent(f *Factor) (low, high float64) {
+	return f.Levels[0].Low, Inclusive(f, f.Levels[len(f.Levels)-1].High)
 }
 
 // Fraction is the inverse of Value: it returns a value's position in a level's bin. If the edges are so close
@@ -104,15 +121,16 @@ func (f *Factor) Beyond(value float64) string {
 	if ok || f.Kind != Numeric || math.IsNaN(value) || math.IsInf(value, 0) {
 		return ""
 	}
-	if low := f.Levels[0].Low; value < low {
+	low, high := Extent(f)
+	if value < low {
 		return "below " + strconv.FormatFloat(low, 'g', -1, 64)
 	}
-	return "above " + strconv.FormatFloat(f.Levels[len(f.Levels)-1].High, 'g', -1, 64)
+	return "above " + strconv.FormatFloat(high, 'g', -1, 64)
 }
 
 // Code is the level that an observed value of a numeric factor falls into, after Wrap. A
 // bin contains its lower edge. The last bin also contains its upper edge, because values
-// such as a score of 1.0 are common. ok is false if no bin contains the value.
+// such as a score of 1.0 are common, unless the factor is an integer. ok is false if no bin contains the value.
 func (f *Factor) Code(value float64) (code Code, ok bool) {
 	if f.Kind != Numeric {
 		return Unknown, false
@@ -120,7 +138,7 @@ func (f *Factor) Code(value float64) (code Code, ok bool) {
 
 	value = f.Wrap(value)
 	l := sort.Search(len(f.Levels), func(l int) bool { return value < f.Levels[l].High })
-	if l > 0 && l == len(f.Levels) && value == f.Levels[l-1].High {
+	if l > 0 && l == len(f.Levels) && value == f.Levels[l-1].High && !f.Integer {
 		l-- // the upper edge of the last bin
 	}
 	if l == len(f.Levels) || !(value >= f.Levels[l].Low) { // above all bins, NaN, or below the bin

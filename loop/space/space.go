@@ -78,6 +78,9 @@ type Factor struct {
 	// Scale determines how a numeric value is drawn inside its bin, and whether the range wraps around. Empty
 	// means Linear.
 	Scale Scale `json:"scale,omitempty"`
+	// Integer makes a numeric factor's values whole numbers: each drawn value is rounded down. Its edges are whole too,
+	// so the values 1 to 4 have edges from 1 to 5. Documents write this as kind: integer.
+	Integer bool `json:"integer,omitempty"`
 	// Limits bound the range of a numeric factor, and advice on it. Nil means that none are declared.
 	Limits *Limits `json:"limits,omitempty"`
 	// Pin is the index of the level at which the factor is fixed in all generated samples. The other levels

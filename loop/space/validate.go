@@ -246,6 +246,9 @@ func (f *Factor) validateScale(field string) error {
 	}
 
 	if f.Kind != Numeric {
+		if f.Integer {
+			return invalid.Errorf(field+".kind", "factor %q is %s, and so cannot be an integer", f.Name, f.Kind)
+		}
 		if f.Scale != "" {
 			return invalid.Errorf(field+".scale", "factor %q is %s; only a numeric factor has a scale", f.Name, f.Kind).
 				WithRemedy("give it edges, or remove the scale")
@@ -259,6 +262,11 @@ func (f *Factor) validateScale(field string) error {
 		if !(level.Low < level.High) || math.IsInf(level.High-level.Low, 0) {
 			return invalid.Errorf(levelField, "the edges %v and %v do not make a bin", level.Low, level.High).
 				WithRemedy("low < high, both finite")
+		}
+
+		if f.Integer && !(isSmallInteger(level.Low) && isSmallInteger(level.High)) {
+			return invalid.Errorf(levelField, "the edges %v and %v do not suit an integer factor", level.Low, level.High).
+				WithRemedy("whole numbers from -2^31 to 2^31")
 		}
 
 		if f.Scale == Log && !(level.Low >= minLog && level.High <= maxLog) {
@@ -291,6 +299,9 @@ func (f *Factor) validateScale(field string) error {
 	return nil
 }
 
+// isSmallInteger reports whether an edge is whole, and so small that the 2^32 positions in a bin reach every number.
+func isSmallInteger(edge float64) bool { return edge == math.Trunc(edge) && math.Abs(edge) <= Whole/2 }
+
 // validateLimits checks that the limits hold the factor's range. Its edges must already be validated.
 func (f *Factor) validateLimits(field string) error {
 	if f.Limits == nil {
@@ -304,11 +315,12 @@ func (f *Factor) validateLimits(field string) error {
 
 	// The negated comparisons also reject NaN.
 	const remedy = "narrow the range, or change the limit; null leaves an end open"
-	if limit, start := f.Limits.Low, f.Levels[0].Low; limit != nil && !(*limit <= start) {
+	start, end := Extent(f)
+	if limit := f.Limits.Low; limit != nil && !(*limit <= start) {
 		return invalid.Errorf(field, "factor %q starts at %v, below its lower limit %v", f.Name, start, *limit).
 			WithRemedy(remedy)
 	}
-	if limit, end := f.Limits.High, f.Levels[len(f.Levels)-1].High; limit != nil && !(*limit >= end) {
+	if limit := f.Limits.High; limit != nil && !(*limit >= end) {
 		return invalid.Errorf(field, "factor %q ends at %v, above its upper limit %v", f.Name, end, *limit).
 			WithRemedy(remedy)
 	}

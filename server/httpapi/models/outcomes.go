@@ -13,6 +13,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
+	spaces "hone/loop/space"
 	"hone/server/httpapi/route"
 )
 
@@ -109,8 +110,9 @@ func factorSummary(f loop.Factor) string {
 	above := "false"
 	if f.Kind == loop.Numeric {
 		valueWithoutLevel := level + " IS NULL AND " + api.SQLName(f.Name)
-		below = fmt.Sprintf("%s < %v", valueWithoutLevel, f.Levels[0].Low)
-		above = fmt.Sprintf("%s > %v", valueWithoutLevel, f.Levels[len(f.Levels)-1].High)
+		low, high := spaces.Extent(&f)
+		below = fmt.Sprintf("%s < %v", valueWithoutLevel, low)
+		above = fmt.Sprintf("%s > %v", valueWithoutLevel, high)
 	}
 	return queries.Text("factorSummary", f.Name, level, loop.AbsentName, below, above)
 }

@@ -13,6 +13,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/invalid"
 	"hone/loop"
+	spaces "hone/loop/space"
 	"hone/server/httpapi/route"
 )
 
@@ -113,8 +114,9 @@ func beyondEdges(space *loop.Space) string {
 			whenNumber := " WHEN factor = " + api.SQLText(f.Name) + " AND TRY_CAST(value AS DOUBLE)"
 			below := api.SQLText(f.Beyond(-math.MaxFloat64))
 			above := api.SQLText(f.Beyond(math.MaxFloat64))
-			cases += fmt.Sprintf("%s < %v::DOUBLE THEN %s", whenNumber, f.Levels[0].Low, below)
-			cases += fmt.Sprintf("%s > %v::DOUBLE THEN %s", whenNumber, f.Levels[len(f.Levels)-1].High, above)
+			low, high := spaces.Extent(f)
+			cases += fmt.Sprintf("%s < %v::DOUBLE THEN %s", whenNumber, low, below)
+			cases += fmt.Sprintf("%s > %v::DOUBLE THEN %s", whenNumber, high, above)
 		}
 	}
 	return cases + " ELSE value END"
