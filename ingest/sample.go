@@ -8,9 +8,12 @@ import (
 	"maps"
 	"math"
 	"net/http"
+	"path"
 	"slices"
+	"strings"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -90,6 +93,9 @@ func (in *Ingest) lookUpSamples(ctx context.Context, b *builder, evalSet string)
 
 	if len(exampleNames) > 0 {
 		found.byExample, found.imported, err = in.Samples.ResolveExamples(ctx, b.space.Name, evalSet, exampleNames)
+		if err == nil && found.imported {
+			err = in.resolvePaths(ctx, b, evalSet, found.byExample)
+		}
 		if err != nil {
 			return found, err
 		}
@@ -113,6 +119,59 @@ func (in *Ingest) lookUpSamples(ctx context.Context, b *builder, evalSet string)
 	return found, nil
 }
 
+// resolvePaths renames the rows that name an example by its file's path, such as /data/test/cat/7.png for cat/7, and
+// adds those examples to known. If several paths lead to one example, only the first is renamed, so the others fail.
+func (in *Ingest) resolvePaths(ctx context.Context, b *builder, evalSet string, known map[string]loop.Resolved) error {
+	candidates := map[string][]string{} // by path
+	for i := range b.outcomes {
+		name := b.outcomes[i].Example
+		if _, isKnown := known[name]; !isKnown && !hasOnlyDigest(&b.outcomes[i]) {
+			candidates[name] = namesOfPath(name)
+		}
+	}
+	if len(candidates) == 0 {
+		return nil
+	}
+
+	names := lists.SortedKeys(lists.Set(slices.Concat(slices.Collect(maps.Values(candidates))...)))
+	found, _, err := in.Samples.ResolveExamples(ctx, b.space.Name, evalSet, names)
+	if err != nil {
+		return err
+	}
+	maps.Copy(known, found)
+
+	pathOf := map[string]string{} // by example
+	for i := range b.outcomes {
+		out := &b.outcomes[i]
+		name, ok := lists.First(candidates[out.Example], func(name string) bool { return found[name].Example == name })
+		if !ok || cmp.Or(pathOf[name], out.Example) != out.Example {
+			continue
+		}
+
+		pathOf[name] = out.Example
+		if out.Group == out.Example { // the default
+			out.Group = name
+		}
+		out.Example = name
+	}
+	return nil
+}
+
+// namesOfPath returns the names that an import may have given to a file, the longest first: the path's last few parts,
+// with and without the extension.
+func namesOfPath(file string) (names []string) {
+	const maxParts = 8
+	parts := strings.FieldsFunc(file, func(r rune) bool { return r == '/' || r == '\\' })
+	for first := max(0, len(parts)-maxParts); first < len(parts); first++ {
+		name := strings.Join(parts[first:], "/")
+		names = append(names, name)
+		if stem := strings.TrimSuffix(name, path.Ext(name)); stem != "" {
+			names = append(names, stem)
+		}
+	}
+	return names
+}
+
 // resolveRow applies the most specific match to a row, or records why there is none.
 func (b *builder) resolveRow(out *loop.Outcome, found *foundSamples, evalSet string) {
 	sample, ok := found.byDigest[out.Sample]
@@ -130,7 +189,9 @@ func (b *builder) resolveRow(out *loop.Outcome, found *foundSamples, evalSet str
 	case namesImportedExample:
 		sample, ok = found.byExample[out.Example]
 		if !ok {
-			b.addError(exampleColumn, out.Example, "eval set %s has no example %s", evalSet, quote(out.Example))
+			b.addError(exampleColumn, out.Example, "eval set %s has no example %s "+
+				"(write its path with all folders below the imported one, such as cat/7.png, in one way only)",
+				evalSet, quote(out.Example))
 			return
 		}
 		if !out.Sample.IsZero() && out.Sample != sample.Digest {
