@@ -12,6 +12,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/internal/usage"
 	"hone/loop/statistics"
 )
@@ -98,11 +99,7 @@ func rank(c *cli.Context, client *api.Client, name string) (*Ranking, error) {
 		return nil, err
 	}
 
-	// The built-in column score is renamed if a factor or metric of the space has its name.
-	score := "score"
-	if space.HasColumn(score) {
-		score += "_2"
-	}
+	score := sqlfile.FreeName("score", space.HasColumn)
 
 	// effects averages the values of samples by asset. Both arguments are SQL: campaigns names the campaigns that
 	// generated the samples, and values is a query for each sample's value and expected value.

@@ -74,6 +74,15 @@ func UnionAll(parts []string) string {
 	return "FROM (" + strings.Join(parts, ")\nUNION ALL FROM (") + ")"
 }
 
+// FreeName returns the name of a built-in column, which gets the suffix _2, _3 and so on if a user's column has taken it.
+func FreeName(column string, isTaken func(name string) bool) string {
+	name := column
+	for n := 2; isTaken(name); n++ {
+		name = fmt.Sprintf("%s_%d", column, n)
+	}
+	return name
+}
+
 // Identifier quotes a schema, table or column name.
 func Identifier(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 

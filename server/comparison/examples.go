@@ -185,7 +185,7 @@ func (s *Source) sortValue(sort, scorers string) (sortValue, scoreJoin string, _
 	case key == "loss":
 		return "_loss", "", nil
 	case key == "score":
-		return "_found", queries.Text("join_scores", s.Schema, scorers), nil
+		return "_found", queries.Text("join_scores", s.Schema, sqlfile.FreeName("score", s.Space.HasColumn), scorers), nil
 	case isGate:
 		return "_found", queries.Text("join_gate_scores", s.Schema, gate), nil
 	}

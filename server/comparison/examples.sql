@@ -142,11 +142,12 @@ FROM (SELECT MAP {'': count(*)} AS counts FROM chosen)
 LEFT JOIN shown ON true
 ORDER BY {order}
 
--- name: join_scores(schema, condition)
+-- name: join_scores(schema, score, condition)
 -- Adds the column _found: the latest score of the sample among those that meet a condition.
 -- within: FROM s.samples {}
+-- example: score = score
 LEFT JOIN (
-	SELECT _digest, arg_max(score, _sequence << 32 | _row) AS _found
+	SELECT _digest, arg_max("$score", _sequence << 32 | _row) AS _found
 	FROM "$schema".scores
 	WHERE {condition}
 	GROUP BY _digest

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/loop"
 	"hone/loop/space"
 )
@@ -87,7 +88,7 @@ func (r *Request) warnOfUnsteered(ctx context.Context, out *Result) error {
 		return nil
 	}
 
-	query := queries.Text("earlier_scores", r.Schema, model.Line, model.Version)
+	query := queries.Text("earlier_scores", r.Schema, sqlfile.FreeName("score", r.Space.HasColumn), model.Line, model.Version)
 	scores, err := Rows[scoreSummary](ctx, &r.Source, query)
 	if err != nil {
 		return err

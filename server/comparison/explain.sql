@@ -14,9 +14,10 @@ GROUP BY campaign
 HAVING NOT bool_or(round > 1 AND kl > 1e-9)
 ORDER BY campaign
 
--- name: earlier_scores(schema, line, version)
+-- name: earlier_scores(schema, score, line, version)
 -- The number of sample scores of a model line's other versions, and whether the scores differ.
-SELECT count(*) AS count, min(score) < max(score) AS differ
+-- example: score = score
+SELECT count(*) AS count, min("$score") < max("$score") AS differ
 FROM "$schema".scores
 WHERE model_line = $line AND model_version <> $version
 

@@ -12,6 +12,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -129,10 +130,7 @@ func (c *routes) scoresOf(ctx context.Context, campaign string, digest loop.Dige
 		return nil, err
 	}
 
-	column := "score"
-	for n := 2; space.HasColumn(column); n++ { // the column is renamed if a factor or metric has its name
-		column = fmt.Sprintf("score_%d", n)
-	}
+	column := sqlfile.FreeName("score", space.HasColumn)
 
 	// The first 64 bits of the digest are the lookup column _digest, which is faster to search than the whole text.
 	query := queries.Text("scores", schema, column, binary.BigEndian.Uint64(digest[:]), digest.String())
