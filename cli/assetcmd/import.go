@@ -1,6 +1,7 @@
 package assetcmd
 
 import (
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -26,6 +27,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/license"
+	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
 )
@@ -37,7 +39,7 @@ func importCommand() *cli.Command {
 		ArgsUsage: "FOLDER|ARCHIVE|TABLE|FILE",
 		Description: `An asset must open, have a licence and a plausible size, and be no duplicate. The others are imported
 even if some are rejected; the exit code is then 1, unless all of those are duplicates.
-A table has a column path or url, and optionally name, sha256, kind, tags, source, license and
+A table has a column path, url or text, and optionally name, sha256, kind, tags, source, license and
 attribution; its other columns become attributes. This command downloads the URLs, never the server.
 Repeating an import resumes it, and updates what has changed.
 
@@ -251,8 +253,13 @@ func readTable(c *cli.Context, path, scratch string) (items []source.Item, err e
 		})
 	}
 
+	// A table without files has the assets' texts.
+	textColumn := ""
 	if !source.HasFiles(names) {
-		return nil, invalid.Errorf(path, "the table has no column path or url").
+		textColumn, _ = lists.First(names, func(name string) bool { return strings.EqualFold(name, "text") })
+	}
+	if !source.HasFiles(names) && textColumn == "" {
+		return nil, invalid.Errorf(path, "the table has no column path, url or text").
 			WithRemedy("its columns are %s", humanize.Printable(humanize.List(names)))
 	}
 
@@ -285,10 +292,28 @@ func readTable(c *cli.Context, path, scratch string) (items []source.Item, err e
 				row[name] = text
 			}
 		}
-		items = append(items, source.Row(filepath.Dir(path), len(items)+1, row))
+
+		dir := filepath.Dir(path)
+		if textColumn != "" {
+			dir = scratch
+			if err := moveTextToFile(row, textColumn, dir); err != nil {
+				return nil, err
+			}
+		}
+		items = append(items, source.Row(dir, len(items)+1, row))
 	}
 
 	return items, nil
+}
+
+// moveTextToFile replaces a row's text by the path of a file in dir. The file is named after its content, so that an
+// asset without a name keeps its identity when the table is reordered.
+func moveTextToFile(row map[string]string, column, dir string) error {
+	text := []byte(row[column])
+	digest := sha256.Sum256(text)
+	delete(row, column)
+	row["path"] = fmt.Sprintf("text-%x.txt", digest[:8])
+	return os.WriteFile(filepath.Join(dir, row["path"]), text, 0o600)
 }
 
 // shownRejections bounds the rejections that are printed for each gate.

@@ -36,3 +36,20 @@ func TestTablesKeepTheirValues(t *testing.T) {
 		}
 	}
 }
+
+func TestTableMayHoldTheTextsThemselves(t *testing.T) {
+	table := filepath.Join(t.TempDir(), "seeds.jsonl")
+	if err := os.WriteFile(table, []byte(`{"Text": "Grüße,\nWelt", "topic": "letters"}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	items, err := readTable(&cli.Context{Context: t.Context()}, table, t.TempDir())
+	if err != nil || len(items) != 1 {
+		t.Fatal(items, err)
+	}
+
+	text, err := os.ReadFile(filepath.Join(items[0].Root, items[0].Path))
+	if string(text) != "Grüße,\nWelt" || fmt.Sprint(items[0].Declared.Attributes) != "map[topic:letters]" {
+		t.Errorf("got %q, %v, %v", text, items[0].Declared.Attributes, err)
+	}
+}
