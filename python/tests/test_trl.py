@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import runpy
+import statistics
 import sys
 from collections.abc import Callable
 from importlib.util import find_spec
@@ -26,7 +27,7 @@ hone.serve(make)
 
 # What the page leaves to its reader. Each step has four problems.
 PREAMBLE = """
-import itertools, tokenizers, transformers
+import datasets, itertools, tokenizers, transformers
 
 transformers.set_seed(0)
 model = "model"
@@ -38,11 +39,14 @@ transformers.LlamaForCausalLM(transformers.LlamaConfig(eos_token_id=1, **shape))
 
 verdicts = itertools.cycle([0.0, 1.0, None])
 def verify(completion, entry):
-    return next(verdicts)
+    return 7.0 if "answer" in entry else next(verdicts)
+
+held_out = datasets.Dataset.from_list([{"prompt": "0 1", "entry": {"answer": "1"}}] * 2)
 
 options = dict(
     output_dir="out", max_steps=6, save_steps=6, per_device_train_batch_size=12, num_generations=3,
     max_completion_length=2, use_cpu=True, bf16=False, report_to="none",
+    eval_strategy="steps", eval_steps=3, per_device_eval_batch_size=3,
 )
 """
 
@@ -86,4 +90,8 @@ def test_grpo_steers_a_campaign_and_resumes(
     query = "select example, reward, reward_spread from shapes.outcomes"
     rows = server.client.sql(query, at_least=server.client.status()["sequence"])
     assert len(rows) == len({row["example"] for row in rows}) == 48
-    assert {(row["reward"], row["reward_spread"]) for row in rows} == {(0.5, 0.5)}
+
+    # The rollouts' rewards are 0, 1 and None, each plus 0.1 for brevity. Those of the evaluation are not reported.
+    for row in rows:
+        assert row["reward"] == pytest.approx(statistics.mean([0.1, 1.1, 0.1]))
+        assert row["reward_spread"] == pytest.approx(statistics.pstdev([0.1, 1.1, 0.1]))

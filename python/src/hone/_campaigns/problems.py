@@ -14,7 +14,7 @@ import math
 import os
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, wait
-from itertools import chain, cycle, islice
+from itertools import chain, cycle, islice, zip_longest
 from threading import Lock, Thread
 from typing import Any
 
@@ -28,7 +28,8 @@ from .client import Client
 CONFLICT = 409  # the HTTP status of a seal whose row count differs from the server's
 LONG_WAIT = 30  # seconds that a job waits for a round before the reason is logged
 
-Rewards = dict[Row, list[float]]
+Rewards = dict[Row, dict[str, list[float]]]
+"""The rewards of each problem's rollouts, by part."""
 Task = Future[Any]
 
 
@@ -115,12 +116,15 @@ class Problems:
             self._samples = None
             raise
 
-    def report(self, problem: Sample | Row, rewards: Any) -> None:
+    def report(self, problem: Sample | Row, rewards: Any, *, part: str = "") -> None:
         """Records the reward of one rollout, or a list, array or tensor of them, from before training on the problem.
 
         ``problem`` is a sample or its ``row``. Reports may come late, in any order, or never; those on one problem are
         combined until a version is sealed. None, NaN and infinite rewards are left out with a warning.
         This method never waits for the server.
+
+        With several reward functions, give each a ``part`` of its own. A rollout's reward is then the sum of its parts,
+        which must report a problem's rollouts in the same order.
 
         >>> problems.report(problem, [1, 0, None, 1])                           # doctest: +SKIP
         """
@@ -136,7 +140,7 @@ class Problems:
 
         rewards = [math.nan if reward is None else float(reward) for reward in rewards]
         with self._lock:
-            self._rewards.setdefault(row, []).extend(rewards)
+            self._rewards.setdefault(row, {}).setdefault(part, []).extend(rewards)
 
     def state_dict(self) -> dict[str, Any]:
         """The position after the last problem taken, for a checkpoint. Ranks in lockstep have the same.
@@ -275,11 +279,12 @@ class _RewardRun(Run):
             return
 
         missing = 0
-        for row, reported in rewards.items():
-            finite = list(filter(math.isfinite, reported))
-            missing += len(reported) - len(finite)
-            if finite:
-                self.log(_outcome(row, finite))
+        for row, parts in rewards.items():
+            rollouts = [list(filter(math.isfinite, each)) for each in zip_longest(*parts.values(), fillvalue=math.nan)]
+            missing += rollouts.count([])
+            sums = [sum(finite) for finite in rollouts if finite]
+            if sums:
+                self.log(_outcome(row, sums))
 
         if missing:
             log.warning("%s omits %d None, NaN or infinite rewards", model, missing)
