@@ -10,7 +10,7 @@ var Python embed.FS
 
 // Examples are the projects that hone init writes, at examples/NAME. The default is examples/starter.
 //
-//go:embed examples/*/*.py examples/*/*.md examples/*/requirements.txt examples/*/*.yaml examples/python/*.csv examples/text/seeds
+//go:embed examples/*/*.py examples/*/*.md examples/*/requirements.txt examples/*/*.yaml examples/python/*.csv examples/text/*.csv
 var Examples embed.FS
 
 // Tagger is the code that hone tag runs on top of Python, at python/src/hone/tag. It needs numpy and other packages,

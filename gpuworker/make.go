@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"hone/internal/decline"
 	"hone/loop"
 )
 
@@ -297,7 +298,7 @@ func (a *Agent) callGenerator(ctx context.Context, t task, d *draft, timer *unit
 	health := &t.expander.health
 	work.onFail = func(index uint64, err error) error {
 		isRetry := t.unit.Attempt > 0
-		generatorWorks := health.sampleFailed(isRetry)
+		generatorWorks := decline.Is(err) || health.sampleFailed(isRetry)
 		return d.fail(index, err, generatorWorks)
 	}
 	emit := func(index uint64, members []loop.Member) error {

@@ -78,7 +78,7 @@ func (l *Leader) recordUnjudged(
 ) (giveUp bool) {
 	campaign := u.Campaign
 	l.recordFailure(u, cause.Error(), now)
-	l.pauseIfQuotaSpent(campaign, cause.Error())
+	l.pauseIfUserMustAct(campaign, cause.Error())
 	b := l.breakers[campaign]
 	if b == nil {
 		b = new(breaker)

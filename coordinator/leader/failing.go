@@ -37,23 +37,34 @@ func (l *Leader) extendFailureStreak(sess *session, campaign string, now time.Ti
 	info.failureStreak.sessions[sess.id] = true
 }
 
-// quotaMarker begins the error with which a generator or gate reports that a service refuses all calls until a user
-// pays. It is part of the program protocol, and is text so that workers and gate machines of any release pass it on.
-const quotaMarker = "API quota exhausted"
+// pauseMarkers begin the errors with which a generator or gate reports that no call can succeed until a user acts, and
+// have the remedy of each. They are part of the program protocol, and are text so that workers and gate machines of any
+// release pass them on.
+var pauseMarkers = []struct{ text, remedy string }{
+	{"API quota exhausted", "add credit or raise the limit"},
+	{"Misconfigured:", "correct the program or its settings"},
+}
 
-// pauseIfQuotaSpent reports whether a problem is an exhausted quota of an outside service, and if so marks the campaign
-// for [Leader.PauseCommands].
-func (l *Leader) pauseIfQuotaSpent(campaign, problem string) bool {
-	_, detail, found := strings.Cut(problem, quotaMarker)
-	if info := l.campaignInfos[campaign]; found && info != nil {
-		detail, _, _ = strings.Cut(detail, "\n") // the program's standard error follows
-		info.pauseReason = summarise(quotaMarker+detail) + "; add credit or raise the limit, then resume the campaign"
+// pauseIfUserMustAct reports whether a problem has one of the pauseMarkers, and if so marks the campaign for
+// [Leader.PauseCommands].
+func (l *Leader) pauseIfUserMustAct(campaign, problem string) bool {
+	for _, marker := range pauseMarkers {
+		_, detail, found := strings.Cut(problem, marker.text)
+		if !found {
+			continue
+		}
+
+		if info := l.campaignInfos[campaign]; info != nil {
+			detail, _, _ = strings.Cut(detail, "\n") // the program's standard error follows
+			info.pauseReason = summarise(marker.text+detail) + "; " + marker.remedy + ", then resume the campaign"
+		}
+		return true
 	}
-	return found
+	return false
 }
 
 // PauseCommands returns commands that pause each campaign
-//   - whose generator or gate has exhausted a quota,
+//   - whose generator or gate has exhausted a quota, or is misconfigured,
 //   - whose field tilt_by is invalid (see [Leader.StepFailed]), or
 //   - whose generator has failed every unit for Timeouts.FailureTimeout, or for a fifth of that if the campaign has no
 //     sample yet.

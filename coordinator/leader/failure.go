@@ -31,8 +31,8 @@ func (l *Leader) Fail(
 	}
 
 	l.wants.Dispatch = true
-	// If the worker is stopping, or an API quota is exhausted, neither the unit nor the worker is at fault.
-	if problem == "" || l.pauseIfQuotaSpent(u.Campaign, problem) {
+	// If the worker is stopping, or a user must act, neither the unit nor the worker is at fault.
+	if problem == "" || l.pauseIfUserMustAct(u.Campaign, problem) {
 		delete(sess.leased, u)
 		l.schedule.Returned(u, sess.worker.Name, now)
 		return nil, true

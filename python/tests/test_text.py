@@ -6,6 +6,7 @@ import csv
 import json
 import os
 import random
+import re
 import shlex
 import subprocess
 import sys
@@ -13,7 +14,7 @@ import threading
 import time
 import urllib.request
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -40,6 +41,8 @@ class Endpoint(ThreadingHTTPServer):
         self.lock, self.seen, self.billed = threading.Lock(), Counter[str](), Counter[str]()
         self.unpaid: str | None = None
         """Whose quota is exhausted: "" for the generator, or "judge."."""
+        self.fault: Callable[[dict[str, Any]], tuple[int, dict[str, Any]] | None] = lambda _: None
+        """May give a request another status and body."""
 
     def answer(self, request: dict[str, Any]) -> dict[str, Any]:
         who = "judge." if "response_format" in request else ""
@@ -64,8 +67,10 @@ class Handler(BaseHTTPRequestHandler):
     server: Endpoint
 
     def do_POST(self) -> None:
-        answer = self.server.answer(json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
-        self.send_response(429 if "error" in answer else 200)
+        request = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        status, answer = self.server.fault(request) or (None, self.server.answer(request))
+        self.send_response(status or (429 if "error" in answer else 200))
+        self.send_header("Retry-After-Ms", "1")  # shortens the client's own retries
         self.send_header("Content-Type", "application/json")
         self.end_headers()
         self.wfile.write(json.dumps(answer).encode())
@@ -100,7 +105,7 @@ def served(binary: str, endpoint: Endpoint, tmp_path_factory: pytest.TempPathFac
         server = Server(binary, tmp_path_factory.mktemp("text"), "--gate-cmd", f"judge={PYTHON} examples/text/judge.py")
         try:
             server.start()
-            server.hone("asset", "import", "examples/text/seeds/seeds.csv")
+            server.hone("asset", "import", "examples/text/seeds.csv")
             server.hone("space", "put", "examples/text/space.yaml")
             server.work("--generator-cmd", f"writer={PYTHON} examples/text/generator.py")
             server.hone("campaign", "create", "examples/text/campaign.yaml")
@@ -110,14 +115,62 @@ def served(binary: str, endpoint: Endpoint, tmp_path_factory: pytest.TempPathFac
             server.stop()
 
 
-def test_the_project_ends_with_judged_conversations(binary: str, tmp_path: Path) -> None:
-    project = Project("text", binary, tmp_path)
+def run_project(
+    binary: str, folder: Path, fault: Callable[[dict[str, Any]], Any] = lambda _: None
+) -> tuple[subprocess.CompletedProcess[str], Endpoint]:
     with mock_api() as mock:
         mock.seen.update({"": 20, "judge.": 20})  # past its rate limit and its bad answers
-        done = project.run(OPENAI_BASE_URL=f"http://127.0.0.1:{mock.server_port}", OPENAI_API_KEY="none")
+        mock.fault = fault
+        project = Project("text", binary, folder)
+        return project.run(OPENAI_BASE_URL=f"http://127.0.0.1:{mock.server_port}", OPENAI_API_KEY="none"), mock
+
+
+def test_the_project_ends_with_judged_conversations_despite_server_errors(binary: str, tmp_path: Path) -> None:
+    statuses = iter([500, *80 * [504]])  # more than the client retries by itself
+
+    def outage(_: dict[str, Any]) -> Any:
+        status = next(statuses, None)
+        return status and (status, {"error": {"message": "The model is unreachable."}})
+
+    done, mock = run_project(binary, tmp_path, outage)
+
     assert done.returncode == 0, done.stderr
     assert json.loads(done.stdout)["dataset"] == "chats@1"
     assert (mock.billed["calls"], mock.billed["judge.calls"]) == (24, 12)
+
+
+@pytest.mark.parametrize(
+    "refusal",
+    [
+        (200, {"choices": [{"finish_reason": "content_filter", "message": {"content": "Dear"}}]}),
+        (400, {"error": {"message": "The prompt was filtered.", "code": "content_filter"}}),
+    ],
+    ids=["filtered answer", "filtered prompt"],
+)
+def test_a_refused_level_shortens_the_dataset_and_is_named(binary: str, tmp_path: Path, refusal: Any) -> None:
+    done, _ = run_project(binary, tmp_path, lambda request: refusal if "this travel company" in str(request) else None)
+
+    assert done.returncode == 0, done.stderr
+    result = json.loads(done.stdout)
+    assert result["dataset"] == "chats@1"
+    assert re.search(r"most of all at domain=travel \((\d+) of \1\)", " ".join(result["warnings"]))
+
+
+@pytest.mark.parametrize("is_judge", [False, True], ids=["generator", "gate"])
+def test_a_rejected_setting_ends_the_run_without_retries(binary: str, tmp_path: Path, is_judge: bool) -> None:
+    rejected = []
+
+    def reject(request: dict[str, Any]) -> Any:
+        if ("response_format" in request) != is_judge:
+            return None
+        rejected.append(request)
+        return 400, {"error": {"message": "This model has no temperature."}}
+
+    done, _ = run_project(binary, tmp_path, reject)
+
+    assert done.returncode == 1
+    assert "This model has no temperature." in done.stdout + done.stderr
+    assert len(rejected) <= 2 * 12
 
 
 def test_a_missing_endpoint_is_named() -> None:
@@ -134,7 +187,7 @@ def test_only_bad_answers_cost_attempts(served: Server) -> None:
     assert (state["committed"], state["abandoned"]) == (12, 0)
     rows = served.client.sql("select reason from support.verdicts", at_least=served.client.status()["sequence"])
     reasons = sorted(row["reason"].partition(" (")[0] for row in rows)
-    assert reasons == ["the generator failed: ValueError: the answer is cut off", *2 * ["the judge rated it 1"]]
+    assert reasons == ["the generator failed: Declined: the answer is cut off", *2 * ["the judge rated it 1"]]
 
 
 def test_usage_is_what_the_endpoint_billed(served: Server, endpoint: Endpoint) -> None:
@@ -170,9 +223,8 @@ def test_factors_have_the_names_of_built_in_columns(served: Server) -> None:
 
 
 def test_each_conversation_has_a_seed_document_of_its_domain(served: Server) -> None:
-    seeds = ROOT / "examples" / "text" / "seeds"
-    with open(seeds / "seeds.csv") as table:
-        domains = {(seeds / row["path"]).read_text().strip(): row["domain"] for row in csv.DictReader(table)}
+    with open(ROOT / "examples" / "text" / "seeds.csv") as table:
+        domains = {row["text"]: row["domain"] for row in csv.DictReader(table)}
     for sample in hone.dataset("chats@1", server=served.url):
         system = json.loads(sample.members["messages.json"])[0]["content"]
         assert [domain for facts, domain in domains.items() if facts in system] == [sample.scenario["domain"]]

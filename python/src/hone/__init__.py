@@ -58,9 +58,10 @@ from ._outcomes.rows import Outcome
 from ._outcomes.run import Run
 from ._outcomes.slices import Finding, Findings, slices
 from ._programs.asset import Asset
-from ._programs.ratelimit import RateLimited
+from ._programs.ratelimit import Misconfigured, RateLimited
 from ._scores.labelling import to_label
 from ._scores.scores import ScoreCheck, check_scores, sample_weights, usefulness
+from .blame import Declined
 from .collate import collate
 from .dataset import Dataset, Sample, dataset
 from .errors import HoneError, Mistake, Unavailable
@@ -110,6 +111,7 @@ __all__ = [
     "Check",
     "Client",
     "Dataset",
+    "Declined",
     "Draft",
     "Finding",
     "Findings",
@@ -118,6 +120,7 @@ __all__ = [
     "HoneError",
     "MaskMatches",
     "Matches",
+    "Misconfigured",
     "Mistake",
     "Outcome",
     "Problems",

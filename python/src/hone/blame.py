@@ -19,6 +19,15 @@ class Blamed(Exception):
         self.reason = reason
 
 
+class Declined(Exception):
+    """Raise it in a generator for a sample that cannot be made although nothing is broken, as after a model's refusal.
+
+    The sample is retried with other seeds, and then abandoned. Unlike other errors, that does not stop ``hone run``.
+
+    >>> raise hone.Declined("the model refused the prompt")                     # doctest: +SKIP
+    """
+
+
 class Misshapen(Blamed):
     """The function's result for a batch is not one sample per draft. No single sample is at fault."""
 
@@ -34,11 +43,17 @@ def blaming(what: str, fn: Callable[[Any], Any], kind: type[Blamed] = Blamed) ->
         raise kind(what, _summary(error) + _source_location(error, fn)) from error
 
 
+def is_declined(error: BaseException) -> bool:
+    """Whether an error, which :func:`blaming` may have wrapped, is :class:`Declined`."""
+    return isinstance(error.__cause__ if isinstance(error, Blamed) else error, Declined)
+
+
 def explained(error: BaseException) -> dict[str, Any]:
     """The "failed" message for a unit or a verdict. Prints the traceback to standard error."""
     cause = error.__cause__ if isinstance(error, Blamed) and error.__cause__ else error
-    traceback.print_exception(type(cause), cause, cause.__traceback__, file=sys.stderr)
-    sys.stderr.flush()
+    if not is_declined(error):
+        traceback.print_exception(type(cause), cause, cause.__traceback__, file=sys.stderr)
+        sys.stderr.flush()
 
     message = str(error) if isinstance(error, Blamed) else _summary(error)
     return {"type": "failed", "error": message}
@@ -62,4 +77,10 @@ def _source_location(error: BaseException, fn: Callable[[Any], Any]) -> str:
 
 
 def _summary(error: BaseException) -> str:
+    if isinstance(error, Declined):  # Hone knows this prefix
+        return f"Declined: {error}"
     return f"{type(error).__name__}: {error}" if str(error) else type(error).__name__
+
+
+# Tracebacks then show the public name.
+Declined.__module__ = "hone"

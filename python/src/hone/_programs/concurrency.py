@@ -19,8 +19,11 @@ from typing import Any
 from ..blame import Blamed, blaming, explained
 from . import ratelimit
 from .notices import Send, report_waiting
-from .ratelimit import Backoff, requested_delay
+from .ratelimit import Backoff, Misconfigured, StillLimited, misconfigured, requested_delay
 from .requests import Questions
+
+PAUSE_DELAY = 10.0
+"""The seconds for which a misconfigured function is not called again. Hone retries until it has paused the campaign."""
 
 
 @dataclass(eq=False)
@@ -57,6 +60,8 @@ class Concurrent:
         self._slots = asyncio.Semaphore(concurrency)
         self._requests: set[Request] = set()
         self._accounted_until = time.monotonic()  # the working time up to here is apportioned to requests
+        self._lasting_error: StillLimited | None = None
+        self._fails_until = 0.0  # until then, calls fail with _lasting_error
 
     def run(self, questions: Questions, read: Callable[[bytes], Request | None]) -> None:
         """Handles requests until the input has ended and all are answered. ``read`` answers other lines itself."""
@@ -132,12 +137,18 @@ class Concurrent:
     async def _call_with_retry(self, sample: Any, backoff: Backoff) -> Any:
         """The function's result, or its error if that is not a rate limit."""
         while True:
+            if self._lasting_error and time.monotonic() < self._fails_until:
+                raise self._lasting_error
+
             try:
                 with blaming(f"sample {sample.index}", self._fn):
                     return await self._call(replace(sample))  # a copy has a fresh rng
             except Blamed as error:
                 if requested_delay(error) is None:
                     return error
+                if isinstance(error.__cause__, Misconfigured):
+                    self._lasting_error = misconfigured(error.__cause__)
+                    self._fails_until = time.monotonic() + PAUSE_DELAY
                 await asyncio.sleep(backoff.delay(error))
 
     async def _call(self, sample: Any) -> Any:

@@ -24,7 +24,7 @@ from threading import Condition, Thread
 from typing import Any
 
 from .._data.serialize import writer
-from ..blame import Blamed, Misshapen, blaming, explained, explained_sample
+from ..blame import Blamed, Misshapen, blaming, explained, explained_sample, is_declined
 from .notices import Send, supported
 from .ratelimit import StillLimited
 
@@ -273,7 +273,7 @@ class Units:
 
             members = members_of(self._fn, draft.index, sample)
             if isinstance(members, Exception):
-                if not unit.has_success:
+                if not unit.has_success and not is_declined(members):
                     unit.failures.append(members)
                 if not self._per_sample_errors:
                     unit.fail(members)

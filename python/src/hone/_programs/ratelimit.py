@@ -46,12 +46,26 @@ class RateLimited(Exception):
         self.retry_after = retry_after
 
 
+class Misconfigured(Exception):
+    """Raise it in a generator or gate if no call can succeed, as with a wrong key or model name.
+
+    Hone pauses the campaign instead of retrying, and ``hone run`` ends with the message.
+
+    >>> raise hone.Misconfigured("there is no model gpt-0")                     # doctest: +SKIP
+    """
+
+
 class StillLimited(Blamed):
-    """A rate limit has outlasted the patience, or a quota is exhausted. No sample is at fault."""
+    """A rate limit has outlasted the patience, or a user must act. No sample is at fault."""
+
+
+def misconfigured(cause: Misconfigured) -> StillLimited:
+    """The error that fails a request, with the word by which the server knows the cause."""
+    return StillLimited("Misconfigured", str(cause))
 
 
 def requested_delay(error: object) -> float | None:
-    """The delay that a rate limit asks for: 0 if it names none, and infinity for an exhausted quota.
+    """The delay that a rate limit asks for: 0 if it names none, and infinity if waiting will not help.
 
     None if neither the error nor a cause is a rate limit.
     """
@@ -60,6 +74,8 @@ def requested_delay(error: object) -> float | None:
             break
         if isinstance(error, RateLimited):
             return float(error.retry_after)
+        if isinstance(error, Misconfigured):
+            return math.inf
 
         # openai, anthropic, aiohttp and urllib have these on the error; httpx and requests on its response.
         for source in (error, getattr(error, "response", None)):
@@ -105,6 +121,8 @@ class Backoff:
 
     def delay(self, error: Blamed) -> float:
         """How long to wait after a rate limit. Raises :class:`StillLimited` if waiting is of no use."""
+        if isinstance(error.__cause__, Misconfigured):
+            raise misconfigured(error.__cause__) from error.__cause__
         if requested_delay(error) == math.inf:
             raise StillLimited("API quota exhausted", error.reason) from error.__cause__  # the server knows these words
 
@@ -138,3 +156,4 @@ class Backoff:
 
 # Tracebacks then show the public name.
 RateLimited.__module__ = "hone"
+Misconfigured.__module__ = "hone"
