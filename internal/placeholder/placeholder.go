@@ -12,60 +12,48 @@ import (
 
 // Command is a shell command with placeholders.
 type Command struct {
-	// text has the variable hone_N in the place of names[N].
-	text  string
-	names []string
-	// arguments are the placeholders that do not stand in the middle of quoted text.
-	arguments []string
+	// Files maps kinds of files, such as image, to the patterns that the command gives for them.
+	Files map[string]string
+
+	line string // without the placeholders of Files
 }
 
-// token matches what Parse interprets: an escaped character, a quote, a shell variable in braces, a placeholder in
-// double braces, or a placeholder.
-var token = regexp.MustCompile(`(?s)\\[^']|\\?'|"|\$\{|\{\{\pL[\pL\d_.-]*\}\}|\{\pL[\pL\d_.-]*\}`)
+var (
+	// token matches what replace interprets: an escaped character, a quote, a shell variable in braces, a placeholder
+	// in double braces, or a placeholder.
+	token = regexp.MustCompile(`(?s)\\[^']|\\?'|"|\$\{|\{\{\pL[\pL\d_.-]*\}\}|\{\pL[\pL\d_.-]*\}`)
+	// conditional matches {name?TEXT}, and the shell's ${name?TEXT}. The text may have placeholders.
+	conditional = regexp.MustCompile(`\$?\{(\pL\w*)\?((?:[^{}]|\{\pL\w*\})+)\}`)
+	// fileMapping matches {KIND=FILE} as a word of its own.
+	fileMapping = regexp.MustCompile(`\s\{(image|mask|depth|boxes|keypoints|class)=([^{}]+)\}`)
+)
 
-// Parse finds the placeholders of a command. {{name}} stands for the text {name}; all other braces are left alone.
-//
-// It replaces each placeholder by a shell variable, and tracks the shell's quoting to do so correctly. For example,
-//
-//	render --out {dir}
-//
-// becomes render --out "${hone_0}", and [Command.Fill] puts the assignment of hone_0 in front.
+// Parse reads a command.
 func Parse(line string) *Command {
-	c := &Command{}
-	var text strings.Builder
-	quote := ""     // the open quote
-	quotedFrom := 0 // the position after it
-	position := 0
+	c := &Command{Files: map[string]string{}, line: fileMapping.ReplaceAllString(line, "")}
+	for _, match := range fileMapping.FindAllStringSubmatch(line, -1) {
+		c.Files[match[1]] = strings.Trim(match[2], `'"`)
+	}
+	return c
+}
 
-	for _, match := range token.FindAllStringIndex(line, -1) {
-		text.WriteString(line[position:match[0]])
-		position = match[1]
-		word := line[match[0]:position]
-		last := word[len(word)-1:]
-
+// replace returns a shell command in which each placeholder is replaced by the result of by. quote is the quote that is
+// open at the placeholder, or empty.
+func replace(line string, by func(name, quote string) string) string {
+	quote := ""
+	return token.ReplaceAllStringFunc(line, func(word string) string {
 		switch {
 		case strings.HasPrefix(word, "{{"): // escaped braces
-			word = word[1 : len(word)-1]
-		case word[0] == '{': // a placeholder
-			name := word[1 : len(word)-1]
-			// It is in the middle of quoted text if a space or another quote precedes it inside the quotes.
-			isInQuotedText := quote != "" && strings.ContainsAny(line[quotedFrom:match[0]], " \t\n'\"")
-			if !isInQuotedText {
-				c.arguments = append(c.arguments, name)
-			}
-			word = reference(len(c.names), quote)
-			c.names = append(c.names, name)
-		case word == quote, quote == "'" && last == "'": // a closing quote; in single quotes, \' is one too
+			return word[1 : len(word)-1]
+		case word[0] == '{':
+			return by(word[1:len(word)-1], quote)
+		case word == quote, quote == "'" && strings.HasSuffix(word, "'"): // in single quotes, \' closes them too
 			quote = ""
-		case quote == "" && (word == "'" || word == `"`): // an opening quote
+		case quote == "" && (word == "'" || word == `"`):
 			quote = word
-			quotedFrom = position
 		}
-		text.WriteString(word)
-	}
-
-	c.text = text.String() + line[position:]
-	return c
+		return word
+	})
 }
 
 // reference returns the text that expands a variable to a single word, inside the given quotes.
@@ -78,25 +66,67 @@ func reference(variable int, quote string) string {
 	return fmt.Sprintf(`%s"${hone_%d}"%[1]s`, quote, variable)
 }
 
-// Passes reports whether the command passes one of the placeholders as an argument. Braces in the middle of quoted
-// text do not count: they may belong to a program that is written on the command line.
+// Passes reports whether the command has one of the placeholders. Braces that may be syntax of a program on the command
+// line, such as those of a Python f-string, do not count.
 func (c *Command) Passes(names ...string) bool {
-	return slices.ContainsFunc(c.arguments, func(name string) bool { return slices.Contains(names, name) })
+	return slices.ContainsFunc(analyse(c.line).uses, func(u use) bool {
+		return slices.Contains(names, u.name) && !u.mayBeSyntax
+	})
 }
 
-// Fill returns a shell script that runs the command with the given values. A placeholder without a value is an error.
+// Fill returns a shell script that runs the command with the given values, and fails as [Strict] does. A placeholder
+// without a value is an error. For example,
+//
+//	render --out {dir}
+//
+// becomes hone_0=VALUE; render --out "${hone_0}".
 func (c *Command) Fill(values map[string]string) (string, error) {
-	var script strings.Builder
-	for i, name := range c.names {
-		value, ok := values[name]
+	line := resolveConditions(c.line, values)
+
+	var assignments strings.Builder
+	for i, u := range analyse(line).uses {
+		value, ok := values[u.name]
 		if !ok {
 			known := strings.Join(lists.SortedKeys(values), "}, {")
-			return "", invalid.Errorf("command", "unknown placeholder {%s}", name).
-				WithRemedy("use {%s}, or write {{%s}} to pass the braces on", known, name)
+			return "", invalid.Errorf("command", "unknown placeholder {%s}", u.name).
+				WithRemedy("use {%s}, or write {{%s}} to pass the braces on", known, u.name)
 		}
-		fmt.Fprintf(&script, "hone_%d=%s; ", i, Quote(value))
+		value, err := u.escape(value)
+		if err != nil {
+			return "", err
+		}
+		fmt.Fprintf(&assignments, "hone_%d=%s; ", i, Quote(value))
 	}
-	return script.String() + c.text, nil
+
+	variable := -1
+	return assignments.String() + Strict(replace(line, func(_, quote string) string {
+		variable++
+		return reference(variable, quote)
+	})), nil
+}
+
+// resolveConditions replaces each {name?TEXT} by its text or by nothing.
+func resolveConditions(line string, values map[string]string) string {
+	return conditional.ReplaceAllStringFunc(line, func(whole string) string {
+		match := conditional.FindStringSubmatch(whole)
+		plain := "{" + match[1] + "}"
+		text := match[2]
+
+		value, isKnown := values[match[1]]
+		isOff := slices.Contains([]string{"", "false", "no", "off", "none"}, strings.ToLower(value))
+		isZeroSwitch := value == "0" && !strings.Contains(text, plain) // a flag that takes the value gets 0 too
+		switch {
+		case whole[0] == '$':
+			return whole
+		case !isKnown && text[0] == '-': // a misspelled name, which Fill reports
+			return plain
+		case !isKnown: // another language's conditional expression
+			return whole
+		case isOff || isZeroSwitch:
+			return ""
+		}
+		return text
+	})
 }
 
 // plainWord matches the text that needs no quotes in a shell.

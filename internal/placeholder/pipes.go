@@ -1,0 +1,79 @@
+package placeholder
+
+import (
+	"slices"
+	"strings"
+
+	"mvdan.cc/sh/v3/syntax"
+)
+
+// A shell reports only the exit status of a pipeline's last command, and dash lacks the option pipefail. So each
+// earlier command runs in a subshell that signals its failure to the main shell, which exits once the pipeline has
+// ended. The status 141 means that the reader has stopped reading, as head does.
+const (
+	exitOnSignal    = `trap 'exit 1' USR1; `
+	signalOnFailure = `(trap 'case $? in 0|141) ;; *) kill -s USR1 $$;; esac' EXIT; `
+)
+
+// Strict returns a script that fails if a command on the left of a pipe fails, as in "train | tee log".
+func Strict(script string) string {
+	stages := pipeStages(script)
+	if len(stages) == 0 {
+		return script
+	}
+
+	for _, s := range slices.Backward(stages) {
+		script = script[:s.from] + signalOnFailure + script[s.from:s.to] + ")" + script[s.to:]
+	}
+	return exitOnSignal + script
+}
+
+// HidesFailures reports whether a shell that a command starts, as with sh -c, runs a pipeline. [Strict] does not reach
+// into that shell.
+func HidesFailures(line string) bool { return analyse(line).hasNestedPipe }
+
+// stage is the position of a command on the left of a pipe.
+type stage struct{ from, to uint }
+
+// pipeStages lists, in order, the commands on the left of a pipe whose failure is the script's. It omits pipelines
+// whose status the script tests, and grep, which fails whenever it selects nothing.
+func pipeStages(script string) (stages []stage) {
+	var visit func(node syntax.Node) bool
+	visit = func(node syntax.Node) bool {
+		switch node := node.(type) {
+		case *syntax.Word, *syntax.WhileClause:
+			return false
+		case *syntax.Stmt:
+			return !node.Negated && !node.Background
+		case *syntax.IfClause:
+			for clause := node; clause != nil; clause = clause.Else {
+				syntax.Walk(&syntax.File{Stmts: clause.Then}, visit)
+			}
+			return false
+		case *syntax.BinaryCmd:
+			if node.Op == syntax.Pipe {
+				stages = append(stages, stagesOf(script, node)...)
+				return false
+			}
+			return node.Op == syntax.AndStmt || strings.HasPrefix(script[node.Y.Pos().Offset():], "exit")
+		}
+		return true
+	}
+	syntax.Walk(parse(script), visit)
+	return stages
+}
+
+// stagesOf returns the commands of a pipeline before its last. The tree of a | b | c is (a | b) | c.
+func stagesOf(script string, pipe *syntax.BinaryCmd) (stages []stage) {
+	left := pipe.X
+	if earlier, ok := left.Cmd.(*syntax.BinaryCmd); ok {
+		stages = stagesOf(script, earlier)
+		left = earlier.Y
+	}
+
+	from := left.Pos().Offset()
+	if strings.HasPrefix(script[from:], "grep ") {
+		return stages
+	}
+	return append(stages, stage{from, pipe.OpPos.Offset()})
+}

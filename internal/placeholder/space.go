@@ -1,0 +1,112 @@
+package placeholder
+
+import (
+	"fmt"
+	"maps"
+
+	"hone/internal/humanize"
+	"hone/loop"
+)
+
+// PerUnit reports whether a generator's command reads its scenarios from a file.
+func (c *Command) PerUnit() bool { return c.Passes("scenarios", "scenarios.csv", "scenarios.json") }
+
+// CheckSpace fills a generator's command with every level of a space, and returns the first error. It also returns a
+// warning if the command is the same at all levels of some factors. dir is the value of {dir}.
+func (c *Command) CheckSpace(space *loop.Space, dir string) (warning string, _ error) {
+	if c.PerUnit() || !c.Passes("dir") { // the generator gets all factors
+		return "", nil
+	}
+
+	// levels has the values of each placeholder. Two stand for all numbers, and for all paths of assets.
+	levels := map[string][]string{"dir": {dir}, "seed": {"1"}}
+	for _, column := range space.Columns() {
+		f := &space.Factors[column.Factor]
+		switch {
+		case f.Camera != "":
+		case f.Kind == loop.Numeric || f.Assets != nil:
+			levels[f.Name] = []string{"0", "1"}
+		default:
+			levels[f.Name] = column.Levels
+		}
+	}
+	for _, label := range space.Derived {
+		levels[label.Name] = label.Levels
+	}
+
+	isUsed, err := c.usedPlaceholders(levels)
+	if err != nil {
+		return "", err
+	}
+	markSources(space, isUsed)
+
+	var unused []string
+	for _, f := range space.Factors {
+		if len(levels[f.Name]) > 1 && !isUsed[f.Name] {
+			unused = append(unused, f.Name)
+		}
+	}
+	if len(unused) == 0 {
+		return "", nil
+	}
+	return fmt.Sprintf("the generator's command does not depend on %s. Pass a factor as {%s}. "+
+		"The switch {%[2]s?--flag} is off at the levels false, no, off, none and 0.", humanize.List(unused), unused[0]), nil
+}
+
+// usedPlaceholders returns the names whose levels change the filled command.
+func (c *Command) usedPlaceholders(levels map[string][]string) (map[string]bool, error) {
+	// A placeholder inside {name?TEXT} counts only if name is on, so the others keep a value that is on.
+	base := map[string]string{}
+	for name := range levels {
+		base[name] = "1"
+	}
+
+	isUsed := map[string]bool{}
+	for name, choices := range levels {
+		values := maps.Clone(base)
+		scripts := map[string]bool{}
+		for _, level := range choices {
+			values[name] = level
+			script, err := c.Fill(values)
+			if err != nil {
+				return nil, err
+			}
+			scripts[script] = true
+		}
+		isUsed[name] = len(scripts) > 1
+	}
+	return isUsed, nil
+}
+
+// markSources marks the factors as used from which used labels or factors follow.
+func markSources(space *loop.Space, isUsed map[string]bool) {
+	mark := func(factor int, dependant string) {
+		if factor >= 0 && isUsed[dependant] {
+			isUsed[space.Factors[factor].Name] = true
+		}
+	}
+
+	for _, label := range space.Derived {
+		for _, rule := range label.Rules {
+			for _, set := range rule.When {
+				mark(set.Factor, label.Name)
+			}
+		}
+	}
+
+	// A factor depends only on earlier ones.
+	for i := len(space.Factors) - 1; i >= 0; i-- {
+		f := &space.Factors[i]
+		if f.When != nil {
+			mark(f.When.Factor, f.Name)
+		}
+		if f.Given != nil {
+			mark(f.Given.Factor, f.Name)
+		}
+		if f.Assets != nil {
+			for _, match := range f.Assets.Match {
+				mark(match.Factor, f.Name)
+			}
+		}
+	}
+}
