@@ -1,6 +1,7 @@
 package program
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,9 +12,11 @@ import (
 	"time"
 
 	"hone/internal/annotation"
+	"hone/internal/decline"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/internal/placeholder"
 	"hone/loop"
 	spaces "hone/loop/space"
 )
@@ -81,6 +84,8 @@ type checker struct {
 	// whose content does not match the format that its name declares.
 	annotatedSamples int // at most testUnitSize
 	annotationErr    error
+	// imageErr describes a sample with images of which none is known to be the colour image.
+	imageErr *loop.Error
 	// names maps each rule to the name of its check. It starts as a copy of checkOf.
 	names map[Rule]string
 	// space is the name of the space that the scenarios come from.
@@ -189,7 +194,16 @@ func newChecker(ctx context.Context) *checker {
 // the error is only that of ctx, or of closing the generator.
 func CheckGenerator(ctx context.Context, o Options, space *loop.Space) ([]Finding, error) {
 	x := newChecker(ctx)
-	o.noSampleErrors = true
+	x.space = space.Name
+
+	const check = "uses the factors"
+	if warning, err := placeholder.Parse(o.Command).CheckSpace(space, "dir"); err != nil {
+		x.fail(check, "placeholders that can be filled", err.Error(), x.hint(RuleMade, ""))
+		return x.findings, nil
+	} else if warning != "" && space.Name != CheckSpace().Name {
+		x.warn(check, "a placeholder for each factor", warning, "")
+	}
+
 	generator, err := OpenGenerator(ctx, o)
 	if err != nil {
 		return notStarted(err), ctx.Err()
@@ -294,6 +308,13 @@ type digests map[uint64]loop.Digest
 func (x *checker) makeUnit(m Maker, u Unit) (digests, bool) {
 	out := digests{}
 	var mu sync.Mutex // the generator may emit from any goroutine
+	u.Failed = func(index uint64, cause error) error {
+		if decline.Is(cause) {
+			return nil
+		}
+		return fmt.Errorf("sample %d: %w", index, cause)
+	}
+
 	err := m.Make(x.ctx, u, func(index uint64, members []loop.Member) error {
 		digest, err := loop.SampleDigest(members)
 		if err != nil {
@@ -304,6 +325,10 @@ func (x *checker) makeUnit(m Maker, u Unit) (digests, bool) {
 		defer mu.Unlock()
 
 		out[index] = digest
+		if annotation.HasImages(members) {
+			x.imageErr = cmp.Or(x.imageErr, annotation.RequireImage(members))
+		}
+
 		hasAnnotations := slices.ContainsFunc(members, func(m loop.Member) bool {
 			return annotation.KindOf(m.Ext) != ""
 		})
@@ -365,6 +390,9 @@ func (x *checker) checkGeneration(
 	}
 
 	x.reportAnnotations()
+	if x.imageErr != nil {
+		x.warn("has one colour image", "an image for gates, reports and exports", x.imageErr.Problem, x.imageErr.Remedy)
+	}
 	if hasAbsentFactor {
 		x.pass("takes absent factors", "samples also where a conditional factor is absent", "samples with and without")
 	}
@@ -457,7 +485,8 @@ func (x *checker) checkSeeds(u Unit, first, reseededRun digests) {
 	const check = "another seed, other bytes"
 	const expected = "another sample of the same scenario"
 	for i := range u.Samples {
-		if index := u.Samples[i].Index; first[index] == reseededRun[index] {
+		index := u.Samples[i].Index
+		if digest, isMade := first[index]; isMade && digest == reseededRun[index] {
 			x.warn(check, expected, fmt.Sprintf("sample %d with the same bytes", index),
 				"seed all randomness with the sample's seed; otherwise all samples of a scenario are duplicates")
 			return

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -188,6 +189,30 @@ func TestCheckOfLabels(t *testing.T) {
 		}
 		if f := found(findings, "files are what their names declare"); f == nil || !f.OK || f.Warning != warns || warns && f.Remedy == "" {
 			t.Errorf("%s: %s", content, listed(findings))
+		}
+	}
+}
+
+func TestCheckWarnsOfAScriptsProblems(t *testing.T) {
+	space := CheckSpace()
+	space.Name = "mine"
+	options := Options{
+		Name:    "script",
+		Dir:     t.TempDir(),
+		Command: `test {light} = day || exit 77; echo {seed} > {dir}/left.png; : > {dir}/right.png`,
+	}
+
+	findings, err := CheckGenerator(t.Context(), options, space)
+
+	if err != nil || !Complete(findings) {
+		t.Fatalf("declined samples must not end the check: %v\n%s", err, listed(findings))
+	}
+	for check, want := range map[string]string{
+		"uses the factors":     "does not depend on distance, glove, glove_colour",
+		"has one colour image": "the files are left.png, right.png",
+	} {
+		if f := found(findings, check); f == nil || !f.Warning || !strings.Contains(f.Got, want) {
+			t.Errorf("%s: got %+v, want %q", check, f, want)
 		}
 	}
 }

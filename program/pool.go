@@ -58,8 +58,6 @@ type Options struct {
 	maxBackoff time.Duration
 	// isGenerator enables pipelining: a generator may request its next unit before it finishes the current one.
 	isGenerator bool
-	// noSampleErrors makes a failed sample fail its unit, so that a check sees every error.
-	noSampleErrors bool
 }
 
 // Bounds of the exponential backoff before a failed program is restarted.
@@ -461,7 +459,7 @@ func (p *pool) startInSlot(slot int) (*process, error) {
 	}
 
 	environment := []string{fmt.Sprint("HONE_SLOT=", slot), "HONE_EXTENSIONS=" + extensions}
-	if p.o.isGenerator && !p.o.noSampleErrors {
+	if p.o.isGenerator {
 		environment = append(environment, "HONE_SAMPLE_ERRORS=1")
 	}
 	if p.o.Places != nil {

@@ -51,7 +51,7 @@ func parseScript(line string) (*script, string) {
 	prefix := redirection.FindString(line)
 	command := line[len(prefix):] // the user's command
 	s := &script{command: placeholder.Parse(command)}
-	s.perUnit = s.command.Passes("scenarios", "scenarios.csv", "scenarios.json")
+	s.perUnit = s.command.PerUnit()
 
 	switch {
 	case s.perUnit:

@@ -1,9 +1,11 @@
 package program
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -12,6 +14,8 @@ import (
 	"strings"
 
 	"hone/internal/annotation"
+	"hone/internal/decline"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 )
 
@@ -35,10 +39,12 @@ func (s *script) collect(dir string, u *Unit, response *sample) error {
 	status := *response.Error
 	response.Error = nil
 
-	var err error
-	if status != "0" {
-		err = fmt.Errorf("the command exited with status %s%s", status, lastLineOf(filepath.Join(dir, s.logOf(row))))
-	} else if s.perUnit && row == 0 { // one call has made all rows, so sort its files once
+	values, err := scriptValues(u, row, "")
+	switch {
+	case err != nil:
+	case status != "0":
+		err = exitError(status, lastLineOf(filepath.Join(dir, s.logOf(row))), values)
+	case s.perUnit && row == 0: // one call has made all rows, so sort its files once
 		err = sortIntoRows(dir, u.Samples)
 	}
 
@@ -48,12 +54,38 @@ func (s *script) collect(dir string, u *Unit, response *sample) error {
 	}
 
 	if err == nil {
-		response.Files, err = membersOf(dir, row, scriptSeed(u.Samples[row].Seed))
+		response.Files, err = s.membersOf(dir, row, scriptSeed(u.Samples[row].Seed), values)
 	}
 	if err != nil {
 		response.Error = new(err.Error())
 	}
 	return nil
+}
+
+// declinedStatus is the exit status with which a script declines a sample. Test harnesses use it for a skipped test.
+const declinedStatus = "77"
+
+// exitError describes a call that has failed. If the last line of its output repeats one of the row's values, the
+// error says how to pass that value in another form.
+func exitError(status, lastLine string, values map[string]any) error {
+	if status == declinedStatus {
+		return errors.New(decline.Prefix + cmp.Or(strings.TrimPrefix(lastLine, ":"), " without a reason"))
+	}
+
+	words := strings.FieldsFunc(lastLine, func(r rune) bool { return strings.ContainsRune(` '"=:,\`, r) })
+	texts := asText(values)
+	hint := ""
+	for _, name := range lists.SortedKeys(texts) {
+		_, isNumber := values[name].(float64)
+		switch {
+		case !slices.Contains(words, texts[name]):
+		case isNumber && strings.Contains(texts[name], "."):
+			hint = fmt.Sprintf("; if %s must be a whole number, give that factor kind: integer", name)
+		case slices.Contains([]string{"true", "false", "yes", "no", "on", "off"}, strings.ToLower(texts[name])):
+			hint = fmt.Sprintf("; for a flag that takes no value, write {%s?--%[1]s}", name)
+		}
+	}
+	return fmt.Errorf("the command exited with status %s%s%s", status, lastLine, hint)
 }
 
 // lastLineOf returns ": " and the last line of a log, or "" if it is empty.
@@ -120,8 +152,8 @@ func sortIntoRows(dir string, samples []Sample) error {
 }
 
 // membersOf maps member names to the files of a row. All samples get the same names, even if the script names its
-// files after the seed. A sample's only image gets the standard name, by which gates and exports find it.
-func membersOf(dir string, row int, seed uint64) (map[string]string, error) {
+// files after the seed. values are the row's, by placeholder.
+func (s *script) membersOf(dir string, row int, seed uint64, values map[string]any) (map[string]string, error) {
 	paths, err := listFiles(filepath.Join(dir, outputDir(row)))
 	if err != nil {
 		return nil, err
@@ -132,13 +164,24 @@ func membersOf(dir string, row int, seed uint64) (map[string]string, error) {
 
 	names := lists.Map(paths, func(path string) string { return memberName(path, seed) })
 
-	// A file is an image if its name says so, or if it has an image's extension and no other known kind's name.
-	isImage := func(name string) bool {
-		kind := annotation.KindOf(name)
-		return kind == annotation.Image || (kind == "" && annotation.KindOf("image"+filepath.Ext(name)) != "")
+	// The files that the command maps, and the colour image, get the standard names by which gates and exports find them.
+	for _, kind := range lists.SortedKeys(s.command.Files) {
+		pattern := s.command.Files[kind]
+		matching := lists.Filter(lists.Indices(len(paths)), func(i int) bool {
+			byPath, _ := filepath.Match(pattern, paths[i]) // a malformed pattern matches nothing
+			byName, _ := filepath.Match(strings.ToLower(pattern), names[i])
+			return byPath || byName
+		})
+		if len(matching) != 1 {
+			return nil, fmt.Errorf("%d files match {%s=%s}, among %s", len(matching), kind, pattern, humanize.List(paths))
+		}
+		names[matching[0]] = kind + filepath.Ext(names[matching[0]])
 	}
-	if lists.Count(names, isImage) == 1 {
-		i := slices.IndexFunc(names, isImage)
+
+	levels := lists.Map(slices.Collect(maps.Values(asText(values))), func(level string) string {
+		return notInName.ReplaceAllString(strings.ToLower(level), "_")
+	})
+	if i := slices.Index(names, annotation.ColourImage(names, levels)); i >= 0 && s.command.Files["image"] == "" {
 		names[i] = "image" + filepath.Ext(names[i])
 	}
 

@@ -54,6 +54,18 @@ func TestScriptMakesSamplesOfItsFiles(t *testing.T) {
 			`: > {dir}/left.png; : > {dir}/right.png`,
 			slices.Repeat([]string{"left.png=;right.png=;"}, 2),
 		},
+		"the colour image is one of several passes": {
+			`cd {dir}; mkdir rgb; : > rgb/0001.jpg; : > Normal0001.png`,
+			slices.Repeat([]string{"image.jpg=;normal0001.png=;"}, 2),
+		},
+		"the command maps files to standard names": {
+			`cd {dir}; printf l > left_{seed}.png; : > rgb.png; printf m > Ids.png {image=left_*} {mask=Ids.png}`,
+			slices.Repeat([]string{"image.png=l;mask.png=m;rgb.png=;"}, 2),
+		},
+		"flags are optional": {
+			`echo {visible?--lit} {glove_colour?--colour {glove_colour}} > {dir}/a.txt`,
+			[]string{"a.txt=--colour blue\n;", "a.txt=--lit\n;"},
+		},
 		"output and input are not the protocol's": {
 			`echo '{"type":"failed"}'; cat > {dir}/a.txt; exit 0`,
 			[]string{"a.txt=;", "a.txt=;"},
@@ -97,6 +109,10 @@ func TestScriptFailuresNameTheirCause(t *testing.T) {
 		`true {scenarios} {light}`:                                        "unknown placeholder {light}",
 		`true {dir}`:                                                      "left no file",
 		`: > {dir}/a.txt; echo no lamp >&2; exit 3`:                       `status 3: "no lamp"`,
+		`false | tee {dir}/a.txt`:                                         "status 1",
+		`: > {dir}/a.png {image=b*}`:                                      "0 files match {image=b*}, among a.png",
+		`echo "bad count: '{distance}'"; test -f {dir}`:                   "if distance must be a whole number, give that factor kind: integer",
+		`echo unexpected {visible}; test -f {dir}`:                        "write {visible?--visible}",
 		`false; : > {dir}/a.txt`:                                          "status 1",
 		`: > {dir}/A.txt; : > {dir}/a.txt`:                                "both be named a.txt",
 		`echo no scene; test -d {scenarios}`:                              `status 1: "no scene"`,

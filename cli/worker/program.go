@@ -26,6 +26,11 @@ type Program struct{ *program.Generator }
 func (g Program) Make(
 	ctx context.Context, work gpuworker.Work, emit func(index uint64, members []loop.Member) error,
 ) error {
+	return g.Generator.Make(ctx, UnitOf(work), emit)
+}
+
+// UnitOf converts an agent's work to a program's unit.
+func UnitOf(work gpuworker.Work) program.Unit {
 	// The fields from Taken on are callbacks, through which the program reports on the unit to the agent.
 	u := program.Unit{
 		ID:           work.Unit.ID(),
@@ -49,7 +54,7 @@ func (g Program) Make(
 			Assets:   s.Assets,
 		})
 	}
-	return g.Generator.Make(ctx, u, emit)
+	return u
 }
 
 // prefetchingProgram is a program that may receive units ahead of time, because it limits its own concurrency to the

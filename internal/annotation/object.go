@@ -163,6 +163,8 @@ func readBoxes(name string, content []byte) ([]Object, error) {
 	var list []struct {
 		Class string `json:"class"`
 		Box   *Box   `json:"box"`
+		// Extra fields belong to the generator, so a segmentation in another format than COCO's polygons is no error.
+		Segmentation json.RawMessage `json:"segmentation"`
 	}
 	if err := readList(content, &list); err != nil {
 		return nil, fileError(name, err.Error(), boxesForm)
@@ -177,7 +179,10 @@ func readBoxes(name string, content []byte) ([]Object, error) {
 			return nil, fileError(name, fmt.Sprintf("the box of object %d, %s, has a size of %g x %g",
 				i+1, o.Class, o.Box.Width, o.Box.Height), "omit objects that are not visible")
 		}
-		out[i] = Object{Class: o.Class, Box: *o.Box}
+		out[i] = Object{Class: o.Class, Box: *o.Box, Segmentation: o.Segmentation}
+		if out[i].Segmentation != nil && len(out[i].Polygons()) == 0 {
+			out[i].Segmentation = nil
+		}
 	}
 	return out, nil
 }

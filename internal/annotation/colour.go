@@ -1,0 +1,94 @@
+package annotation
+
+import (
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"hone/internal/humanize"
+	"hone/internal/invalid"
+	"hone/internal/lists"
+	"hone/loop"
+)
+
+// This file finds the colour image among the passes that a renderer writes, by the names that Blender, BlenderProc,
+// Kubric and similar tools use.
+
+// wordPattern returns a pattern that matches a lower-case file name with one of the words, in the singular or plural.
+func wordPattern(words string) *regexp.Regexp {
+	return regexp.MustCompile(`(^|[^a-z])(` + strings.Join(strings.Fields(words), "|") + `)s?[^a-z]`)
+}
+
+var (
+	// labelPass matches the images that are never the colour image, and otherPass those that are not if there are others.
+	labelPass = wordPattern(`mask seg segmap segmentation semantic depth depthmap disparity index(ob|ma) labelmap`)
+	otherPass = wordPattern(`albedo alpha ao base_?colou?r coordinate crypto[a-z]* diff(use|col|dir|ind) distance flow gt
+		id index instance label mist nocs normal position roughness shadow stencil uv vector z`)
+	colourPass = wordPattern(`beauty colou?r combined composite frame image img photo render rendered rgb rgba`)
+)
+
+// otherImageFormats are the extensions of images that are not of the kind [Image].
+var otherImageFormats = strings.Fields(".avif .bmp .exr .hdr .jp2 .pbm .pfm .pgm .pnm .ppm .tga")
+
+func isReadableImage(name string) bool { return KindOf("image"+path.Ext(name)) == Image }
+
+func isAnyImage(name string) bool {
+	return isReadableImage(name) || slices.Contains(otherImageFormats, path.Ext(name))
+}
+
+// ColourImage returns the name of the colour image among a sample's files, or "" if the names do not single out a
+// readable one. levels are the sample's levels: in a name such as with_mask.png, they do not denote a pass.
+func ColourImage(names, levels []string) string {
+	matches := func(pass *regexp.Regexp, name string) bool {
+		if KindOf(name) == "" {
+			for _, level := range lists.Filter(levels, func(level string) bool { return pass.MatchString(level + ".") }) {
+				name = strings.ReplaceAll(name, level, "")
+			}
+		}
+		return pass.MatchString(name)
+	}
+
+	images := lists.Filter(names, isAnyImage)
+	candidates := lists.Filter(images, func(name string) bool {
+		return !matches(labelPass, name) && (len(images) == 1 || !matches(otherPass, name))
+	})
+
+	// Each preference narrows the candidates, unless it leaves none.
+	for _, isPreferred := range []func(name string) bool{
+		func(name string) bool { return KindOf(name) == Image },
+		colourPass.MatchString,
+		isReadableImage,
+	} {
+		if preferred := lists.Filter(candidates, isPreferred); len(preferred) > 0 {
+			candidates = preferred
+		}
+	}
+
+	if len(candidates) != 1 || !isReadableImage(candidates[0]) {
+		return ""
+	}
+	return candidates[0]
+}
+
+// HasImages reports whether any of a sample's files is an image, of whichever format and content.
+func HasImages(members []loop.Member) bool {
+	return slices.ContainsFunc(members, func(m loop.Member) bool { return isAnyImage(m.Ext) })
+}
+
+// RequireImage returns an error that lists a sample's files, unless one is of the kind [Image].
+func RequireImage(members []loop.Member) *loop.Error {
+	names := lists.Map(members, func(m loop.Member) string { return m.Ext })
+	if slices.ContainsFunc(names, func(name string) bool { return KindOf(name) == Image }) {
+		return nil
+	}
+
+	example := "FILE"
+	if i := slices.IndexFunc(names, isReadableImage); i >= 0 && !labelPass.MatchString(names[i]) {
+		example = names[i]
+	}
+	return invalid.Errorf("", "no single file is known to be the colour image; the files are %s",
+		humanize.List(lists.Head(names, 20))).
+		WithRemedy("write it as PNG, JPEG, WebP or TIFF, and name it image.png or the like, "+
+			"or add {image=%s} to a script's command", example)
+}

@@ -1,0 +1,30 @@
+package annotation
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestColourImageIsFoundByItsName(t *testing.T) {
+	for name, c := range map[string]struct{ files, want string }{
+		"the only image":             {"normal.png notes.txt", "normal.png"},
+		"Blender's File Output node": {"depth0001.exr image0001.png indexob0001.png normal0001.png", "image0001.png"},
+		"Blender's frame":            {"0001.png mist0001.png", "0001.png"},
+		"BlenderProc":                {"0_colors.png 0_depth.png 0_instance_segmaps.png 0_normals.png", "0_colors.png"},
+		"BOP":                        {"depth_000000.png mask_visib_000000.png rgb_000000.jpg", "rgb_000000.jpg"},
+		"Kubric":                     {"forward_flow_00000.png object_coordinates_00000.png rgba_00000.png", "rgba_00000.png"},
+		"a coloured segmentation":    {"seg_color.png view.png", "view.png"},
+		"a second format":            {"render.exr render.png", "render.png"},
+		"a standard name":            {"image.jpg rgb.png", "image.jpg"},
+		"a level in the name":        {"with_mask.png", "with_mask.png"},
+
+		"a stereo pair":              {"left.png right.png", ""},
+		"two frames":                 {"rgba_00000.png rgba_00001.png", ""},
+		"only a depth map":           {"depth_map.png 0.hdf5", ""},
+		"an unreadable colour image": {"render.exr regions.png", ""},
+	} {
+		if got := ColourImage(strings.Fields(c.files), []string{"with_mask", "a"}); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
