@@ -21,7 +21,7 @@ func exportFlags() []cli.Flag {
 	return []cli.Flag{
 		flags.String("to",
 			"write to `DIR` (new, or holding an earlier attempt of the same export) or to s3://BUCKET/PREFIX"),
-		flags.StringWithDefault("format", "webdataset", "the `LAYOUT`: webdataset, parquet, jsonl, coco or yolo"),
+		flags.StringWithDefault("format", "webdataset", "the `LAYOUT`: webdataset, parquet, jsonl, coco, yolo or yolo-seg"),
 		flags.StringWithDefault("order", export.OrderShuffled,
 			"the sample `ORDER`: shuffled, or made (by round and component)"),
 		&cli.Int64Flag{Name: "order-seed", Usage: "shuffle with the seed `N`"},
@@ -54,8 +54,8 @@ jsonl: NAME-000000.jsonl, ... for samples of text, as TRL and datasets read them
 under messages, any other file under its name (prompt.txt becomes prompt), and the metadata under hone.
 
 coco: images/KEY.png, ... and annotations.json, built from boxes.json, keypoints.json and mask.png,
-or from imported COCO and YOLO labels. yolo: images/, labels/ and data.yaml, without masks. Class
-IDs are the same in all exports of a space.
+or from imported COCO and YOLO labels. yolo: images/, labels/ and data.yaml; yolo-seg has polygons
+in place of boxes. Class IDs are the same in all exports of a space.
 
 The export's metadata is written next to DIR, in DIR.about.
 

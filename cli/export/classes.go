@@ -22,9 +22,11 @@ type classIndex struct {
 	// index in classes.
 	classes []loop.ObjectClass
 	number  map[string]int
-	// allSinglePolygons means that every object but crowds has exactly one polygon and no keypoints. Only then does yolo
-	// write polygons instead of boxes.
-	anyKeypoints, allSinglePolygons bool
+	// ids has the number by which the files refer to each class.
+	ids []int
+	// allPolygons means that every object but crowds has a polygon, and no keypoints. Only then does yolo write polygons
+	// instead of boxes.
+	anyKeypoints, allPolygons bool
 	// Counts of objects that have a mask or polygons, that are crowds, and that have zero area.
 	segmented, crowds, empty int
 	// Counts of images that have an EXIF orientation, that have no labels, and that are GIFs.
@@ -34,10 +36,10 @@ type classIndex struct {
 }
 
 // indexClasses scans the export's images and registers their classes with the server. Class numbers belong to the
-// space, so all versions, splits and subsets agree on them, whichever classes they lack. Set clip if the format needs
-// imported labels to be clipped to the image too.
-func (e *Export) indexClasses(ctx context.Context, clip bool) (*classIndex, error) {
-	index := &classIndex{allSinglePolygons: true}
+// space, so all versions, splits and subsets agree on them, whichever classes they lack. firstID is the number of the first
+// class. Set clip if the format needs imported labels to be clipped to the image too.
+func (e *Export) indexClasses(ctx context.Context, firstID int, clip bool) (*classIndex, error) {
+	index := &classIndex{allPolygons: true}
 	found := make(map[string]*loop.ObjectClass)
 	images := 0
 	for record, err := range e.target.imageRecords(e.target.shards...) {
@@ -61,8 +63,8 @@ func (e *Export) indexClasses(ctx context.Context, clip bool) (*classIndex, erro
 			}
 			mergeClass(found[object.Class], object)
 			index.anyKeypoints = index.anyKeypoints || len(object.Points) > 0
-			if index.allSinglePolygons && !object.Crowd {
-				index.allSinglePolygons = len(object.Points) == 0 && len(object.Polygons()) == 1
+			if index.allPolygons && !object.Crowd {
+				index.allPolygons = len(object.Points) == 0 && e.hasPolygon(&record, object)
 			}
 			index.segmented += boolToInt(object.Runs != nil || object.Segmentation != nil) // Runs is a run-length mask
 			index.crowds += boolToInt(object.Crowd)
@@ -89,6 +91,17 @@ func (e *Export) indexClasses(ctx context.Context, clip bool) (*classIndex, erro
 		return nil, err
 	}
 
+	index.ids = lists.Tabulate(len(index.classes), func(i int) int { return firstID + i })
+	if v := e.validation; v != nil && v.file != "" {
+		warning, err := index.renumber(v, lists.SortedKeys(found))
+		if err != nil {
+			return nil, err
+		}
+		if warning != "" {
+			e.warn(warning)
+		}
+	}
+
 	index.number = make(map[string]int, len(index.classes))
 	for i := range index.classes {
 		index.number[index.classes[i].Name] = i
@@ -96,6 +109,14 @@ func (e *Export) indexClasses(ctx context.Context, clip bool) (*classIndex, erro
 
 	e.noteLabelChanges(index)
 	return index, nil
+}
+
+// hasPolygon reports whether a YOLO label can be an object's polygon. The plain format has only those that were imported.
+func (e *Export) hasPolygon(record *imageRecord, o *annotation.Object) bool {
+	if e.target.format.polygons {
+		return o.Runs != nil || len(o.Polygons()) > 0
+	}
+	return record.Generator == "" && len(o.Polygons()) == 1
 }
 
 // noteLabelChanges tells the user which labels are missing, or are not exported as they are.

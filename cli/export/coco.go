@@ -57,7 +57,7 @@ type (
 // finishCOCO writes the annotations of all images as one JSON document. It streams them, because the annotations of a
 // million images do not fit in memory.
 func finishCOCO(ctx context.Context, e *Export) error {
-	index, err := e.indexClasses(ctx, false) // false: imported labels are not clipped to the image
+	index, err := e.indexClasses(ctx, 1 /* firstID */, false /* clip */)
 	if err != nil {
 		return err
 	}
@@ -140,7 +140,7 @@ func finishCOCO(ctx context.Context, e *Export) error {
 	fmt.Fprint(out, "\n],\"categories\":[")
 	separator = "\n"
 	for i, class := range index.classes {
-		category := cocoCategory{ID: i + 1, Name: class.Name}
+		category := cocoCategory{ID: index.ids[i], Name: class.Name}
 		if index.anyKeypoints && len(class.Keypoints) > 0 {
 			category.Keypoints = class.Keypoints
 			category.Skeleton = new(skeleton(&class))
@@ -158,12 +158,12 @@ func finishCOCO(ctx context.Context, e *Export) error {
 	return err
 }
 
-// toCOCO converts an object of an image to an annotation. COCO numbers categories from 1.
+// toCOCO converts an object of an image to an annotation.
 func (c *classIndex) toCOCO(id, image int64, record *imageRecord, o *annotation.Object) cocoAnnotation {
 	a := cocoAnnotation{
 		ID:       id,
 		Image:    image,
-		Category: c.number[o.Class] + 1,
+		Category: c.ids[c.number[o.Class]],
 		Box:      o.Box,
 		Area:     cmp.Or(o.Area, o.Box.Width*o.Box.Height),
 		Crowd:    boolToInt(o.Crowd),

@@ -27,7 +27,7 @@ type Options struct {
 	// Remote is the store to write to when Dir is s3://BUCKET/PREFIX. It is rooted at the parent of the prefix, so that
 	// it also reaches the sibling PREFIX.about.
 	Remote Remote
-	// Format is the layout: webdataset, parquet, jsonl, coco or yolo.
+	// Format is the layout: webdataset, parquet, jsonl, coco, yolo or yolo-seg.
 	Format string
 	// ShardSamples limits the samples per shard; with 0, Open picks a limit that lets [Readers] readers share the
 	// shards evenly. ShardBytes limits the total size of a shard's members and is at least 1 MiB; a larger sample gets
@@ -52,7 +52,7 @@ func (e *Export) metadataLocation() string {
 // Validate returns a *loop.Error for invalid options. The message names the command-line flags.
 func (o *Options) Validate() error {
 	if _, ok := formats[o.Format]; !ok {
-		return invalid.Errorf("", "--format is webdataset, parquet, jsonl, coco or yolo, not %q", o.Format)
+		return invalid.Errorf("", "--format is webdataset, parquet, jsonl, coco, yolo or yolo-seg, not %q", o.Format)
 	}
 
 	scheme, location, isURL := strings.Cut(o.Dir, "://")
@@ -124,8 +124,9 @@ type Export struct {
 	assets []api.UsedAsset
 	// notedSurrogate is set once the user has been told of a text with a lone surrogate: half of a UTF-16 pair.
 	notedSurrogate bool
-	// validation is the folder that YOLO's data.yaml names for validation, if that is not the export's own.
-	validation string
+	// validation and warn are set only for a [Folder].
+	validation *validationSet
+	warn       func(warning string)
 }
 
 // Open creates and locks the directory and reads the state of any earlier attempt. It queries the server only for

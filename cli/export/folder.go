@@ -37,11 +37,17 @@ type Folder struct {
 	Dir, Format string
 	// ClassFactor names the factor that gives an image's class, unless the sample has a file class.txt.
 	ClassFactor string
+	// Levels are that factor's levels, sorted. Each gets a folder, even while it has no sample.
+	Levels []string
+	// Warn is told if the classes of the samples and of the validation data differ.
+	Warn func(warning string)
 	// Validation, if set, is the absolute path of the user's own data, to which the link val leads.
 	Validation string
 
 	// samples has the samples in the folder, by key. It is nil before the first Update or Remove.
 	samples map[string]folderSample
+	// classes has the classes of the samples that were written in the format imagefolder.
+	classes map[string]bool
 }
 
 // folderSample is a sample that has been written.
@@ -67,6 +73,7 @@ func keyOfFile(path string) string {
 // Remove deletes the folder.
 func (f *Folder) Remove() error {
 	f.samples = map[string]folderSample{}
+	f.classes = map[string]bool{}
 	return errors.Join(os.RemoveAll(f.Dir), os.RemoveAll(f.Dir+aboutSuffix))
 }
 
@@ -118,7 +125,7 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 	}
 	f.samples = kept
 
-	if err := f.removeOtherFiles(); err != nil {
+	if err := cmp.Or(f.removeValidation(), f.removeOtherFiles()); err != nil {
 		return err
 	}
 	for rows := range slices.Chunk(added, api.MaxWanted) {
@@ -126,17 +133,26 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 			return err
 		}
 	}
-	if f.Validation != "" {
-		if err := os.Symlink(f.Validation, filepath.Join(f.Dir, validationDir)); err != nil {
-			return err
-		}
+	if f.Format == imageFolder {
+		return f.completeClassFolders()
+	}
+	if err := f.linkValidation(); err != nil {
+		return err
 	}
 	return f.writeIndex(ctx, e, keys)
 }
 
+// removeValidation deletes val, but nothing that it links to. Without validation data, val may be a class.
+func (f *Folder) removeValidation() error {
+	if f.Validation == "" {
+		return nil
+	}
+	return os.RemoveAll(filepath.Join(f.Dir, validationDir))
+}
+
 // removeOtherFiles deletes the files that belong to none of the folder's samples: those of samples that the version no
-// longer has (withdrawn ones, and those of a campaign's search rounds), the index files of the last version, the link
-// val, and the caches that training scripts leave.
+// longer has (withdrawn ones, and those of a campaign's search rounds), the index files of the last version, and the
+// caches that training scripts leave.
 func (f *Folder) removeOtherFiles() error {
 	return filepath.WalkDir(f.Dir, func(path string, entry fs.DirEntry, err error) error {
 		_, isKept := f.Digest(path)
@@ -193,26 +209,32 @@ func (f *Folder) writeByClass(row *api.Row, members []loop.Member) error {
 	if class == "" {
 		return fmt.Errorf("%s has no class: name the class factor in quota_by, or write class.txt", row.Key)
 	}
-	if strings.HasPrefix(class, ".") || strings.Contains(class, "/") {
+	if !canNameFolder(class) {
 		return fmt.Errorf("the class %q cannot name a folder: rename it", class)
 	}
 
-	dir := filepath.Join(f.Dir, class)
-	if f.Validation != "" {
-		dir = filepath.Join(f.Dir, "train", class) // beside val, which would otherwise look like a class
-	}
+	f.classes[class] = true
+	dir := f.classDir(class)
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return err
 	}
 	return os.WriteFile(filepath.Join(dir, row.Key+filepath.Ext(image.Name)), image.Content, 0o666)
 }
 
+func canNameFolder(class string) bool {
+	return !strings.HasPrefix(class, ".") && !strings.Contains(class, "/")
+}
+
+// classDir returns the folder of a class's samples.
+func (f *Folder) classDir(class string) string {
+	if f.Validation != "" {
+		return filepath.Join(f.Dir, "train", class) // beside val, which would otherwise look like a class
+	}
+	return filepath.Join(f.Dir, class)
+}
+
 // writeIndex writes the files that list all samples, shuffled as in an export.
 func (f *Folder) writeIndex(ctx context.Context, e *Export, keys []string) error {
-	if f.Format == imageFolder {
-		return nil
-	}
-
 	var lines []byte
 	for _, i := range shuffled(int64(len(keys)), 0, nil) { // with the seed 0, and no rows that must come first
 		lines = append(lines, f.samples[keys[i]].line...)
@@ -223,6 +245,17 @@ func (f *Folder) writeIndex(ctx context.Context, e *Export, keys []string) error
 
 	// coco and yolo derive their annotation files from the lines, which serve as the only shard.
 	e.target.shards = []Shard{{File: indexFile, Samples: int64(len(keys))}}
-	e.validation = validationDir
+	validation, err := f.readValidation()
+	if err != nil {
+		return err
+	}
+	if f.Validation != "" && validation.file == "" {
+		f.Warn("The validation folder has no data.yaml, classes.txt or COCO file, " +
+			"so its labels may number the classes differently from the samples. Add one that lists them.")
+	}
+
+	e.validation = validation
+	e.warn = f.Warn
+	e.target.format.polygons = !validation.hasBoxes
 	return e.target.format.finish(ctx, e)
 }

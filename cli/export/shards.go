@@ -21,6 +21,7 @@ var formats = map[string]format{
 	"jsonl":      {ext: "jsonl", begin: beginJSONLines},
 	"coco":       {ext: "ndjson", begin: beginImages, finish: finishCOCO},
 	"yolo":       {ext: "ndjson", begin: beginImages, finish: finishYOLO},
+	"yolo-seg":   {ext: "ndjson", begin: beginImages, finish: finishYOLO, polygons: true},
 }
 
 // format describes how the shards of an export format are written.
@@ -28,6 +29,8 @@ type format struct {
 	ext string
 	// table is set if every shard has a column for each member that any sample has.
 	table bool
+	// polygons is set if YOLO labels have the outlines of masks.
+	polygons bool
 	// begin returns the writer for a new shard.
 	begin func(out io.Writer, e *Export) shardWriter
 	// finish is set for formats that store one file per sample and whose shards only list those files. It writes the

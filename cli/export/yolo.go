@@ -2,7 +2,6 @@ package export
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -22,11 +21,14 @@ const (
 // finishYOLO writes a label file for each image, and data.yaml with the class names. If any object has keypoints, every
 // line has the keypoints of all classes.
 func finishYOLO(ctx context.Context, e *Export) error {
-	index, err := e.indexClasses(ctx, true) // true: YOLO needs imported labels clipped to the image too
+	index, err := e.indexClasses(ctx, 0 /* firstID */, true /* clip */)
 	if err != nil {
 		return err
 	}
 
+	if e.validation != nil && e.validation.hasBoxes { // the masks are not wanted
+		index.segmented = 0
+	}
 	index.warnUnsupportedByYOLO(e.progress)
 	labels := filepath.Join(e.target.dir, labelsDir)
 	if err := os.MkdirAll(labels, 0o777); err != nil {
@@ -51,9 +53,15 @@ func finishYOLO(ctx context.Context, e *Export) error {
 		record.clip()
 		var lines bytes.Buffer
 		for i := range record.Objects {
-			if object := &record.Objects[i]; object.HasArea() && !object.Crowd {
-				coordinates := index.yoloCoordinates(object, points, float64(record.Width), float64(record.Height))
-				fmt.Fprintf(&lines, "%d%s\n", index.number[object.Class], coordinates)
+			object := &record.Objects[i]
+			if !object.HasArea() || object.Crowd {
+				continue
+			}
+
+			// An object that is hidden entirely has no polygon.
+			coordinates := index.yoloCoordinates(object, points, float64(record.Width), float64(record.Height))
+			if coordinates != "" {
+				fmt.Fprintf(&lines, "%d%s\n", index.ids[index.number[object.Class]], coordinates)
 			}
 		}
 
@@ -63,16 +71,17 @@ func finishYOLO(ctx context.Context, e *Export) error {
 		}
 	}
 
-	return writeAtomic(filepath.Join(e.target.dir, dataFile),
-		index.dataYAML(e.target.head.Dataset, cmp.Or(e.validation, imagesDir), points))
+	validation := imagesDir
+	if e.validation != nil {
+		validation = e.validation.images
+	}
+	return writeAtomic(filepath.Join(e.target.dir, dataFile), index.dataYAML(e.target.head.Dataset, validation, points))
 }
 
 // warnUnsupportedByYOLO warns about annotations and images that YOLO does not support.
 func (c *classIndex) warnUnsupportedByYOLO(p Progress) {
-	// segmented counts the objects with a mask or polygons. polygons is set if the export writes polygons instead of
-	// boxes, which requires every object to have exactly one.
-	if c.segmented > 0 && !c.allSinglePolygons {
-		p.note("The masks of %d objects are written as boxes: YOLO holds one polygon for each object, or none. --format coco keeps them.",
+	if c.segmented > 0 && !c.allPolygons {
+		p.note("The masks of %d objects are written as boxes. The format yolo-seg has polygons, if every object has a mask and no keypoints.",
 			c.segmented)
 	}
 	if c.crowds > 0 {
@@ -102,13 +111,13 @@ func (c *classIndex) dataYAML(dataset, validation string, points []string) []byt
 		}
 		fmt.Fprint(&data, "kpt_names:\n")
 		for i := range c.classes {
-			fmt.Fprintf(&data, "  %d: %s\n", i, flowYAML(points))
+			fmt.Fprintf(&data, "  %d: %s\n", c.ids[i], flowYAML(points))
 		}
 	}
 
 	fmt.Fprint(&data, "names:\n")
 	for i := range c.classes {
-		fmt.Fprintf(&data, "  %d: %s\n", i, flowYAML(c.classes[i].Name))
+		fmt.Fprintf(&data, "  %d: %s\n", c.ids[i], flowYAML(c.classes[i].Name))
 	}
 	return data.Bytes()
 }
@@ -118,13 +127,9 @@ func (c *classIndex) dataYAML(dataset, validation string, points []string) []byt
 func (c *classIndex) yoloCoordinates(o *annotation.Object, points []string, width, height float64) string {
 	var line strings.Builder
 	clip := func(x, size float64) float64 { return min(max(x, 0), size) / size }
-	if c.allSinglePolygons {
-		for i, x := range o.Polygons()[0] {
-			size := width
-			if i%2 == 1 { // the coordinates alternate between x and y
-				size = height
-			}
-			fmt.Fprintf(&line, " %.6g", clip(x, size))
+	if c.allPolygons {
+		for _, p := range o.Outline(int(height)) {
+			fmt.Fprintf(&line, " %.6g %.6g", clip(p.X, width), clip(p.Y, height))
 		}
 		return line.String()
 	}

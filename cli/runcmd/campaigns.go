@@ -13,6 +13,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/request"
 	"hone/internal/humanize"
+	"hone/internal/placeholder"
 	"hone/loop"
 	"hone/server/comparison"
 	"hone/spec"
@@ -127,7 +128,7 @@ func (r *run) runSetup(ctx context.Context) error {
 	}
 	r.setupRan = true
 	defer r.sources.afterSetup() // so that the files it wrote count as outputs, not as the user's edits
-	return runCommand(ctx, "the setup", r.Setup, r.jobEnvironment(), r.stderr)
+	return runCommand(ctx, "the setup", placeholder.Strict(r.Setup), r.jobEnvironment(), r.stderr)
 }
 
 // setUp runs the project's setup, and submits its space and policy. It does so once in a run.

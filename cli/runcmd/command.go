@@ -251,6 +251,10 @@ func (r *run) withProjectLocked(parent context.Context, binary string, body func
 			r.path("generator.py"))
 	}
 
+	if err := r.checkGenerator(); err != nil {
+		return err
+	}
+
 	lock, err := r.lock()
 	if err != nil {
 		return err

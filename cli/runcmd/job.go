@@ -123,7 +123,7 @@ func (r *run) awaitScript(ctx context.Context, j job, command, marker string) er
 		"set -e",
 		"cd " + placeholder.Quote(project),
 		j.exports(),
-		"(", command, ")",
+		"/bin/sh -ec " + placeholder.Quote(command),
 		"touch " + placeholder.Quote(marker),
 		"",
 	}

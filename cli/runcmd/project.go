@@ -18,6 +18,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/internal/placeholder"
 	"hone/loop"
 	"hone/spec"
 )
@@ -59,6 +60,8 @@ type project struct {
 	baseCampaign                loop.Campaign // the parsed campaign
 	parsedSpace                 loop.Space
 	evenTarget                  bool // whether the space's target gives all levels of a factor the same share
+	// isScript is set if the training command runs once for each round, instead of following the rounds itself.
+	isScript bool
 }
 
 // openProject makes dir the working directory, and reads and validates the project in it.
@@ -109,6 +112,10 @@ func openProject(c *cli.Context, dir string) (*project, error) {
 	if p.Train == "" && exists("train.py") {
 		p.Train = "python3 train.py"
 	}
+
+	// With the key format, even braces that may belong to a program on the command line are placeholders.
+	namesFolder := strings.Contains(p.Train, "{data}") || strings.Contains(p.Train, "{results}")
+	p.isScript = placeholder.Parse(p.Train).Passes("data", "results") || (namesFolder && p.Script.Format != "")
 
 	for _, pattern := range p.Ignore {
 		if _, err := filepath.Match(pattern, ""); err != nil {
@@ -197,7 +204,7 @@ func (p *project) checkTraining() error {
 	case len(modelLines) > 1:
 		return fmt.Errorf("%s learns from %d model lines, but hone run trains one: keep one in learn_from",
 			campaign, len(modelLines))
-	case p.trainsByScript():
+	case p.isScript:
 		return p.checkScript()
 	}
 

@@ -14,3 +14,20 @@ FROM "$schema".outcomes
 WHERE model_line = $line AND model_version = $version AND split_part(eval_set, '@', 1) NOT IN ($line, $line || '.eval')
 ORDER BY hash(example)
 LIMIT 10000
+
+-- name: declined_levels(schema, campaign, columns, prefix, last_attempt)
+-- The levels at which the share of declined samples is at least the campaign's, the highest shares first.
+-- example: columns = 'a' AS kind
+-- example: last_attempt = 2
+WITH drawn AS (
+	SELECT {columns}, false AS _declined FROM "$schema".samples WHERE campaign = $campaign
+	UNION ALL
+	SELECT {columns}, true FROM "$schema".verdicts
+	WHERE campaign = $campaign AND attempt = $last_attempt AND contains(reason, ': ' || $prefix)
+)
+SELECT factor, level, count_if(_declined)::INTEGER AS declined, count(*)::INTEGER AS requested
+FROM (UNPIVOT drawn ON COLUMNS(* EXCLUDE (_declined)) INTO NAME factor VALUE level)
+GROUP BY ALL
+HAVING declined > 0 AND declined / requested >= (SELECT avg(_declined::INTEGER) FROM drawn)
+ORDER BY declined / requested DESC, declined DESC, factor, level
+LIMIT 5

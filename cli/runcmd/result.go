@@ -47,6 +47,16 @@ func (r *run) warnf(format string, args ...any) {
 	r.warnings = append(r.warnings, fmt.Sprintf(format, args...))
 }
 
+// warnNow prints a warning, unless the run has it already, and keeps it for the result. Training jobs may call it.
+func (r *run) warnNow(warning string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !slices.Contains(r.warnings, warning) {
+		r.warnings = append(r.warnings, warning)
+		r.printWarning(warning)
+	}
+}
+
 // complete runs the campaigns of every seed to their end, and writes the report.
 func (r *run) complete(ctx context.Context, name string) (*Result, error) {
 	finish := r.compare
@@ -133,7 +143,7 @@ func (r *run) compare(ctx context.Context, name string) (*Result, error) {
 		err = verdict.Explain(ctx)
 	}
 	if err != nil {
-		return nil, noVerdictError(err)
+		return nil, r.noVerdictError(err)
 	}
 
 	r.warnings = append(r.warnings, verdict.Warnings...)
@@ -164,13 +174,15 @@ func (r *run) isFinished(ctx context.Context, pair comparison.Pair) bool {
 }
 
 // noVerdictError wraps an error of the comparison, and adds a remedy for the training job if its outcomes are at fault.
-func noVerdictError(err error) error {
+func (p *project) noVerdictError(err error) error {
 	problem, ok := invalid.As(err)
 	switch {
 	case !ok:
 		return fmt.Errorf("compare the models: %w", err)
 	case problem.Field == "verdict": // it has a remedy of its own
 		return fmt.Errorf("there is no verdict: %s; %s", problem.Problem, problem.Remedy)
+	case p.isScript:
+		return fmt.Errorf("there is no verdict: %s. In both arms, the script must list the same examples", problem.Problem)
 	}
 	return fmt.Errorf(`there is no verdict: %s. In both arms, the job must log the same examples: `+
 		`run.log(outcomes, eval_set="held-out")`, problem.Problem)

@@ -113,7 +113,7 @@ func (r *run) finishJob(ctx, starting context.Context, j job) error {
 	pair := comparison.SeedPair(r.entry.Name, j.seed)
 	result, err := comparison.Campaigns(ctx, r.client, []comparison.Pair{pair}, "")
 	if err != nil {
-		return noVerdictError(err)
+		return r.noVerdictError(err)
 	}
 	r.notef("Seed %d of %d: %s", j.seed+1, r.seeds, result.Figures("Hone", comparison.ArmControl))
 	return nil

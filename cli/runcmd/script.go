@@ -16,6 +16,7 @@ import (
 	"hone/cli/export"
 	"hone/cli/results"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/internal/placeholder"
 	"hone/loop"
 )
@@ -31,11 +32,6 @@ type trainingScript struct {
 	Rename   map[string]string `yaml:"rename"`
 }
 
-// trainsByScript reports whether the training command runs once for each round, instead of following the rounds itself.
-func (p *project) trainsByScript() bool {
-	return placeholder.Parse(p.Train).Passes("data", "results")
-}
-
 // checkScript validates a training command with placeholders, and its keys.
 func (p *project) checkScript() error {
 	if !slices.Contains(export.FolderFormats, p.Script.Format) {
@@ -45,8 +41,13 @@ func (p *project) checkScript() error {
 	if p.Script.Validation != "" && !exists(p.Script.Validation) && p.Setup == "" { // a setup may yet create it
 		return fmt.Errorf("%s: validation: %s does not exist", p.path("hone.yaml"), p.Script.Validation)
 	}
-	_, err := p.scriptCommand(job{}, 0, "", "") // filling in dummy values checks the placeholders
-	return err
+
+	// Only the project's path can make a value unsafe, so this checks the placeholders for all rounds.
+	dir, _ := filepath.Abs(".") // the project has been opened there
+	if _, err := p.scriptCommand(job{}, 0, dir, dir); err != nil {
+		return fmt.Errorf("%s: train: %w", p.path("hone.yaml"), err)
+	}
+	return nil
 }
 
 // scriptCommand returns the shell command that trains on a round.
@@ -71,7 +72,9 @@ func (r *run) runScript(ctx context.Context, j job) (err error) {
 		Dir:         filepath.Join(dir, "data"),
 		Format:      r.Script.Format,
 		ClassFactor: cmp.Or(r.baseCampaign.QuotaBy, "label"), // the campaign's quota_by is taken to be the class
+		Warn:        r.warnNow,
 	}
+	folder.Levels = drawnLevels(&r.parsedSpace, folder.ClassFactor)
 	if r.Script.Validation != "" {
 		folder.Validation, _ = filepath.Abs(r.Script.Validation) // the working directory was found above
 	}
@@ -107,6 +110,25 @@ func (r *run) runScript(ctx context.Context, j job) (err error) {
 			return err
 		}
 	}
+}
+
+// drawnLevels returns the levels of a factor or derived label that occur in samples, sorted. It omits those that the
+// space forbids or retires, and perhaps very rare ones.
+func drawnLevels(space *loop.Space, name string) []string {
+	const draws = 10_000
+	factor := space.Factor(name)
+	label := slices.IndexFunc(space.Derived, func(d loop.Derived) bool { return d.Name == name })
+	scenarios, _ := space.Draw(nil, draws, 1) // without levels, the samples' own classes count
+
+	levels := map[string]bool{}
+	for _, scenario := range scenarios {
+		if label >= 0 {
+			levels[space.Derived[label].Levels[space.Derive(scenario.Codes)[label]]] = true
+		} else if factor >= 0 && scenario.Codes[factor].IsLevel() {
+			levels[space.Text(factor, scenario.Codes[factor])] = true
+		}
+	}
+	return lists.SortedKeys(levels)
 }
 
 // trainRound exports a round, runs the training command on it, and seals the model. If an earlier run was stopped after

@@ -4,18 +4,26 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
 
 	"hone/api"
 	"hone/cli/export"
 	"hone/cli/outcomes"
 	"hone/cli/tablefile"
 	"hone/cli/tableinput"
+	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/internal/placeholder"
+	"hone/loop"
 )
 
 // embeddingsFile is the file in {results} from which Hone computes the scores.
@@ -28,7 +36,7 @@ type scriptResults struct {
 	resultsDir              string         // {results}
 	dataFolder              *export.Folder // {data}
 	modelLine, modelVersion string
-	// examples counts the distinct examples that were posted: see countExamples.
+	// examples counts the distinct examples that were posted: see checkExamples.
 	examples int64
 }
 
@@ -43,10 +51,11 @@ func (s *scriptResults) post(ctx context.Context, dataset string) error {
 		tables = map[string]string{"held-out": "outcomes.*"}
 	}
 	for _, set := range lists.SortedKeys(tables) {
-		paths := s.find(tables[set])
+		paths := lastCheckpoint(s.find(tables[set]))
 		if len(paths) != 1 {
 			return fmt.Errorf("the training command left %d files that match %s in %s: name the table of its results "+
-				"in hone.yaml, as in outcomes: {held-out: predictions.csv}", len(paths), tables[set], s.resultsDir)
+				"in hone.yaml, as in outcomes: {held-out: predictions.csv}%s", len(paths), tables[set], s.resultsDir,
+				humanize.Optional(". The tables there are %s", humanize.List(lists.Head(s.listTables(), 12))))
 		}
 		if err := s.postTable(ctx, paths[0], set); err != nil {
 			return err
@@ -89,49 +98,104 @@ func (s *scriptResults) find(pattern string) (paths []string) {
 	return paths
 }
 
+// listTables returns the files in and below the folder that may be tables, relative to it.
+func (s *scriptResults) listTables() (names []string) {
+	extensions := strings.Fields(".csv .tsv .json .jsonl .ndjson .parquet .xlsx")
+	_ = fs.WalkDir(os.DirFS(s.resultsDir), ".", func(name string, _ fs.DirEntry, _ error) error { // it serves only a hint
+		if slices.Contains(extensions, filepath.Ext(name)) {
+			names = append(names, name)
+		}
+		return nil
+	})
+	return names
+}
+
 // asScores takes the place of the evaluation set for a table of sample scores, which belongs to none.
 const asScores = ""
 
-// postTable posts a table as the outcomes on an evaluation set, or asScores.
-func (s *scriptResults) postTable(ctx context.Context, path, set string) error {
-	// Convert the table to NDJSON in rowsFile.
-	var read tablefile.ReadOptions
+// openTable opens a table, with the columns that the key rename gives it. keep has words that are not missing values.
+func (s *scriptResults) openTable(ctx context.Context, path string, keep []string) (*tablefile.TableFile, error) {
+	read := tablefile.ReadOptions{Keep: keep, RenameReplaces: true}
 	for _, column := range lists.SortedKeys(s.Script.Rename) {
 		read.Rename = append(read.Rename, column+"="+s.Script.Rename[column])
 	}
 	table, err := tableinput.OpenRows(ctx, path, nil, "", &s.parsedSpace, read) // nil and "" are for standard input
 	if err != nil {
-		return err
+		return nil, errors.New(withoutFlags(err.Error()))
 	}
-	defer table.Close()
+	return table, nil
+}
 
-	names := tablefile.OutcomeNames{
+// flagClause matches a part of a table reader's message that recommends a flag of another command.
+var flagClause = regexp.MustCompile(`(;|\.) [^;.]*\B--[a-z][^;]*`)
+
+func withoutFlags(message string) string { return flagClause.ReplaceAllString(message, "") }
+
+func columnsOf(table *tablefile.TableFile) string {
+	names := lists.Map(table.Columns, func(c tablefile.FileColumn) string { return c.Name })
+	return humanize.Printable(humanize.List(lists.Head(names, 40)))
+}
+
+// convertRows writes a table of examples or scores to rowsFile.
+func (s *scriptResults) convertRows(ctx context.Context, table *tablefile.TableFile, isScores bool) error {
+	fields, err := table.WriteOutcomes(ctx, s.rowsFile(), tablefile.OutcomeNames{
 		Space:           &s.parsedSpace,
 		Metrics:         s.parsedSpace.Metrics(),
 		IgnoreUnmatched: true,
-		Scored:          set == asScores,
+		KeepClasses:     true,
+		Scored:          isScores,
+	})
+	if problem, ok := invalid.As(err); ok {
+		remedy := "rename: {file: example, pred: prediction, target: label}; " + logRemedy
+		if isScores {
+			remedy = "rename: {file: sample, weight: score}"
+		}
+		return fmt.Errorf("%s: %s. Its columns are %s. Give them Hone's names in hone.yaml, as in %s",
+			table.Name, problem.Problem, columnsOf(table), remedy)
 	}
-	defer os.Remove(s.rowsFile())
-	fields, err := table.WriteOutcomes(ctx, s.rowsFile(), names)
-	if err != nil {
-		return fmt.Errorf(
-			"%w\nIn place of a flag, use the key rename in hone.yaml, as in rename: {pred: prediction, file: sample}", err)
-	}
-
-	converted := outcomes.OutcomeTable{Name: path, Rows: table.Rows, Position: table.Position}
-	send, prepare := converted.Post, s.countExamples
-	if names.Scored {
-		send, prepare = converted.PostScores, s.replaceFileNames
-	}
-
-	lines, err := os.ReadFile(s.rowsFile())
 	if err != nil {
 		return err
 	}
-	if err := prepare(json.NewDecoder(bytes.NewReader(lines)), table); err != nil {
-		return fmt.Errorf("%s, %w", path, err)
+
+	for _, note := range table.NotesOf(fields) {
+		s.notef("%s", withoutFlags(note))
 	}
-	tableinput.PrintFieldNotes(s.stderr, table, fields)
+	if isScores {
+		return s.rewriteRows(table, s.replaceFileName)
+	}
+	return s.checkExamples(table)
+}
+
+// postTable posts a table as the outcomes on an evaluation set, or asScores.
+func (s *scriptResults) postTable(ctx context.Context, path, set string) error {
+	table, err := s.openTable(ctx, path, nil)
+	if err != nil {
+		return err
+	}
+	defer table.Close()
+	defer os.Remove(s.rowsFile())
+
+	converted := outcomes.OutcomeTable{Name: path, Rows: table.Rows, Position: table.Position}
+	send := converted.PostScores
+	metric := ""
+	if set != asScores {
+		send = converted.Post
+		metric, err = s.loggedMetric(table)
+	}
+
+	switch {
+	case err != nil:
+	case metric != "":
+		converted.Rows = 1
+		converted.Position = func(int64) string { return "the last evaluation" }
+		s.examples++
+		err = s.writeLastEvaluation(ctx, path, metric)
+	default:
+		err = s.convertRows(ctx, table, set == asScores)
+	}
+	if err != nil {
+		return err
+	}
 
 	converted.NDJSON, err = os.Open(s.rowsFile())
 	if err != nil {
@@ -154,47 +218,68 @@ func (s *scriptResults) postTable(ctx context.Context, path, set string) error {
 	return nil
 }
 
-// countExamples adds a table's outcomes to s.examples. Rows that name no example hold metrics of the whole set, perhaps
-// one row for each epoch, and count once. Any other repetition is an error, because its rows may be of different
-// examples.
-func (s *scriptResults) countExamples(rows *json.Decoder, table *tablefile.TableFile) error {
-	type key struct{ Example, Object, Sample string }
-	seen := map[key]bool{}
-	for number := range table.Rows {
-		var row key
-		if err := rows.Decode(&row); err != nil {
-			return err
-		}
-		if seen[row] && row != (key{}) {
-			return fmt.Errorf("%s: the example %q is repeated: give each its own name, such as its whole path",
-				table.Position(number+1), row.Example)
-		}
-		seen[row] = true
+// row is a line of rowsFile.
+type row = map[string]any
+
+// rewriteRows lets edit change each row of rowsFile, which has those of a table.
+func (s *scriptResults) rewriteRows(table *tablefile.TableFile, edit func(row) error) error {
+	lines, err := os.ReadFile(s.rowsFile())
+	if err != nil {
+		return err
 	}
+	rows := json.NewDecoder(bytes.NewReader(lines))
+	rows.UseNumber()
 
-	s.examples += int64(len(seen))
-	return nil
-}
-
-// replaceFileNames rewrites the rows of a table of scores, which name files of {data}, to have the samples' digests.
-func (s *scriptResults) replaceFileNames(rows *json.Decoder, table *tablefile.TableFile) error {
 	var rewritten bytes.Buffer
 	for number := range table.Rows {
-		var row map[string]any
-		if err := rows.Decode(&row); err != nil {
-			return err
+		var r row
+		err := rows.Decode(&r)
+		if err == nil {
+			err = edit(r)
 		}
-
-		name := fmt.Sprint(row["sample"])
-		digest, ok := s.dataFolder.Digest(name)
-		if !ok {
-			return fmt.Errorf("%s: the sample %q is no file of {data}", table.Position(number+1), name)
+		if err != nil {
+			return fmt.Errorf("%s, %s: %w", table.Name, table.Position(number+1), err)
 		}
-		row["sample"] = digest
-		_ = json.NewEncoder(&rewritten).Encode(row) // the row was decoded from JSON
+		_ = json.NewEncoder(&rewritten).Encode(r) // the row was decoded from JSON
 	}
-
 	return os.WriteFile(s.rowsFile(), rewritten.Bytes(), 0o600)
+}
+
+// checkExamples adds a table's outcomes to s.examples. Rows that name no example hold metrics of the whole set, perhaps
+// one row for each epoch, and count once. Any other repetition is an error, because its rows may be of different
+// examples.
+func (s *scriptResults) checkExamples(table *tablefile.TableFile) error {
+	type key struct{ example, object, sample any }
+	seen := map[key]bool{}
+	defer func() { s.examples += int64(len(seen)) }()
+
+	return s.rewriteRows(table, func(r row) error {
+		// Beside correct, these are optional. A text that is no class, such as a model's whole answer, is left out.
+		for _, column := range []string{"label", "prediction"} {
+			text, _ := r[column].(string)
+			if r["correct"] != nil && (len(text) > loop.MaxOutcomeName || strings.ContainsFunc(text, unicode.IsControl)) {
+				delete(r, column)
+			}
+		}
+
+		example := key{r["example"], r["object"], r["sample"]}
+		if seen[example] && example != (key{}) {
+			return fmt.Errorf("the example %q is repeated: give each its own name, such as its whole path", r["example"])
+		}
+		seen[example] = true
+		return nil
+	})
+}
+
+// replaceFileName changes a row of scores, which names a file of {data}, to have the sample's digest.
+func (s *scriptResults) replaceFileName(r row) error {
+	name := fmt.Sprint(r["sample"])
+	digest, ok := s.dataFolder.Digest(name)
+	if !ok {
+		return fmt.Errorf("the sample %q is no file of {data}", name)
+	}
+	r["sample"] = digest
+	return nil
 }
 
 func (r *run) printWarning(warning string) {

@@ -83,8 +83,8 @@ func (r *run) warnOfDocuments() {
 			"and the campaign has one. %s", likeRemedy)
 		r.firstModelChecked = true
 	}
-	if r.trainsByScript() && !strings.Contains(r.Train, "{data}") {
-		r.notef("Warning: the training command lacks the placeholder {data}, so it does not read the samples.")
+	if r.Script.Format != "" && !strings.Contains(r.Train, "{data}") {
+		r.warnNow("The training command lacks the placeholder {data}, so it does not read the samples.")
 	}
 }
 
@@ -95,7 +95,7 @@ func (r *run) warnOfFirstModel(ctx context.Context, j job) error {
 	defer r.mu.Unlock()
 
 	// A program that follows the rounds may spare the control the scores, which its policy would ignore.
-	mayScoreInOtherArm := j.Arm == comparison.ArmControl && !r.trainsByScript() && r.sources.mentions("HONE_ARM") &&
+	mayScoreInOtherArm := j.Arm == comparison.ArmControl && !r.isScript && r.sources.mentions("HONE_ARM") &&
 		r.sources.mentions("log_scores")
 	if r.firstModelChecked || mayScoreInOtherArm {
 		return nil

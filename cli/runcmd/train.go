@@ -12,6 +12,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/internal/placeholder"
 )
 
 // train runs the training job for an arm, unless an earlier run has completed it. ctx ends if a service fails, and
@@ -51,12 +52,12 @@ func (r *run) train(ctx, starting context.Context, j job) error {
 	defer stop()
 
 	switch {
-	case r.trainsByScript(): // one command for each round
+	case r.isScript: // one command for each round
 		err = r.runScript(starting, j)
 	case r.external: // the user starts the job
 		err = r.awaitJob(jobCtx, j)
 	default:
-		err = r.runJob(jobCtx, j, r.Train)
+		err = r.runJob(jobCtx, j, placeholder.Strict(r.Train))
 	}
 
 	r.mu.Lock()
@@ -108,7 +109,7 @@ func (r *run) lastModel(ctx context.Context, campaign string) (api.Model, error)
 			return model, nil
 		}
 	}
-	return api.Model{}, noVerdictError(invalid.Errorf("", "the training job of %s posted no outcomes", campaign))
+	return api.Model{}, r.noVerdictError(invalid.Errorf("", "the training job of %s posted no outcomes", campaign))
 }
 
 // missingRound returns the first round of a campaign that needs a model and has no sealed one, or 0 if there is none

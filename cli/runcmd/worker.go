@@ -10,14 +10,16 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"sync/atomic"
 	"time"
 
 	"hone/api"
 	"hone/cli/worker"
 	"hone/examples/shapes"
 	"hone/gpuworker"
+	"hone/internal/annotation"
+	"hone/internal/decline"
 	"hone/internal/humanize"
+	"hone/internal/placeholder"
 	"hone/loop"
 	"hone/program"
 )
@@ -145,7 +147,8 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 }
 
 // strictGenerator ends the run where a fleet would retry or go on without a sample: if the program fails a whole unit,
-// or the last attempt of a sample. hone make goes on after the latter, since its tilt learns to avoid such scenarios.
+// or the last attempt of a sample that it does not decline. hone make goes on after the latter, since its tilt learns
+// to avoid such scenarios.
 type strictGenerator struct {
 	worker.Program
 	run *run
@@ -159,23 +162,58 @@ func (g strictGenerator) Make(ctx context.Context, work gpuworker.Work, emit fun
 	g.run.busyUnits.Add(1)
 	defer g.run.busyUnits.Add(-1)
 
-	var emitted atomic.Int64
-	err := g.Program.Make(ctx, work, func(index uint64, members []loop.Member) error {
-		emitted.Add(1)
+	var failure error // of the last sample that was not declined
+	unit := worker.UnitOf(work)
+	unit.Failed = func(index uint64, cause error) error {
+		if !decline.Is(cause) {
+			failure = cause
+		}
+		return work.Fail(index, cause)
+	}
+
+	err := g.Generator.Make(ctx, unit, func(index uint64, members []loop.Member) error {
+		if err := g.run.checkImage(members); err != nil {
+			return err
+		}
 		return emit(index, members)
 	})
 
-	isIncomplete := emitted.Load() < int64(len(work.Samples))
 	isLastAttempt := work.Unit.Attempt+1 >= g.run.baseCampaign.MaxAttempts // attempts are numbered from 0
 	switch {
 	case ctx.Err() != nil: // the agent has given up the unit
 	case err != nil:
 		g.run.fail(g.run.generatorFailed(err))
-	case isIncomplete && isLastAttempt && !g.run.hosting:
-		g.run.fail(g.run.generatorFailed(fmt.Errorf("the generator failed the last of %d attempts at a sample of %s",
-			g.run.baseCampaign.MaxAttempts, work.Unit.Campaign)))
+	case failure != nil && isLastAttempt && !g.run.hosting:
+		g.run.fail(g.run.generatorFailed(fmt.Errorf("the generator failed the last of %d attempts at a sample of %s: %w",
+			g.run.baseCampaign.MaxAttempts, work.Unit.Campaign, failure)))
 	}
 	return err
+}
+
+// checkImage returns an error if a sample lacks the image that the training script's format or the key like needs.
+func (p *project) checkImage(members []loop.Member) error {
+	_, hasImage := annotation.MainImage(members)
+	needsImage := (p.isScript && p.Script.Format != "jsonl") || (p.Like != "" && !hasImage)
+	if problem := annotation.RequireImage(members); needsImage && problem != nil {
+		return problem
+	}
+	return nil
+}
+
+// checkGenerator checks a generator command's placeholders before anything runs.
+func (r *run) checkGenerator() error {
+	dir, _ := filepath.Abs(workerDir) // the working directory is the project's
+	warning, err := placeholder.Parse(r.Generator).CheckSpace(&r.parsedSpace, dir)
+	if err != nil {
+		return fmt.Errorf("%s: generator: %w", r.path(r.settings.name), err)
+	}
+	r.printWarning(warning)
+
+	if placeholder.HidesFailures(r.Generator) || placeholder.HidesFailures(r.Train) {
+		r.warnNow(`A pipe inside quotes hides a crash of the command before it. Move the pipe outside the quotes, ` +
+			`or use bash -o pipefail -c.`)
+	}
+	return nil
 }
 
 // completeTraceback matches a Python traceback up to its exception. The generator may still be writing the log's last

@@ -29,6 +29,8 @@ type ReadOptions struct {
 	Columns []string
 	// Rename has entries OLD=NEW. Columns and Ignore use the old names, everything else the new ones.
 	Rename []string
+	// RenameReplaces drops a column whose name another gets from Rename. That is otherwise an error.
+	RenameReplaces bool
 	// Keep lists missing-value markers, such as NA or None, that are ordinary values in this file.
 	Keep []string
 	// Ignore names columns that are left out.

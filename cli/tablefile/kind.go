@@ -142,7 +142,7 @@ func (f *TableFile) inferColumns(ctx context.Context, r ReadOptions) error {
 	if len(f.Columns) == 0 {
 		return invalid.Errorf(f.Name, "the table has no usable column")
 	}
-	return f.rename(r.Rename, r.AllowMissingColumns)
+	return f.rename(r)
 }
 
 // declarations parses the user's declarations, keyed by the column names in the file.

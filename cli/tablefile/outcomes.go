@@ -44,6 +44,8 @@ type OutcomeNames struct {
 	Named map[string]string
 	// IgnoreUnmatched ignores the columns that match no field of an outcome.
 	IgnoreUnmatched bool
+	// KeepClasses sends the columns label and prediction even with IgnoreUnmatched: see ignoresAnswers.
+	KeepClasses bool
 	// Observed means that the rows are observations, with the columns of [loop.ObservationColumns].
 	Observed bool
 	// Scored means that the rows are sample scores, with the columns of [loop.ScoreColumns]. Other columns of
@@ -185,7 +187,8 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 		field, matched := o.matchByName(c)
 		if matched && o.isAnswer(field) {
 			// A label, prediction or reward is not sent if it is not scalar, is mapped to another field, or is ignored.
-			matched = c.Kind != KindOther && !isMapped[c.Name] && !o.ignoresAnswers(f)
+			isKept := o.KeepClasses && (field.Name == labelField || field.Name == predictionField)
+			matched = c.Kind != KindOther && !isMapped[c.Name] && (isKept || !o.ignoresAnswers(f))
 		}
 
 		// A list of tags may provide the values of several boolean factors.

@@ -10,12 +10,14 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/spec"
 )
 
 // rename renames columns according to the user's OLD=NEW pairs.
-func (f *TableFile) rename(pairs []string, ignoreUnknown bool) error {
+func (f *TableFile) rename(r ReadOptions) error {
 	names := f.names()
-	for _, text := range pairs {
+	renamedTo := map[string]string{} // the former name of the column that has each new name
+	for _, text := range r.Rename {
 		at := strings.LastIndex(text, "=")
 		from := strings.TrimSpace(text[:max(at, 0)])
 		to := strings.TrimSpace(text[at+1:])
@@ -24,17 +26,21 @@ func (f *TableFile) rename(pairs []string, ignoreUnknown bool) error {
 		}
 
 		name, err := resolveColumn("--rename", from, names)
-		if err != nil && ignoreUnknown {
+		if err != nil && r.AllowMissingColumns {
 			continue
 		}
 		if err != nil {
 			return err
 		}
-		if other := f.Column(to); other != nil && other.Name != name {
+		if other := renamedTo[to]; other != "" && r.RenameReplaces {
+			return invalid.Errorf(f.Name, "both %q and %q are renamed to %q", other, name, to)
+		}
+		if other := f.Column(to); other != nil && other.Name != name && !r.RenameReplaces {
 			return invalid.Errorf("--rename", "there is a column %q already", other.Name).
 				WithRemedy("leave one of the two out with --ignore")
 		}
 
+		renamedTo[to] = name
 		f.Columns[slices.Index(names, name)].Name = to
 		if words := f.markerCounts[name]; words != nil {
 			delete(f.markerCounts, name)
@@ -42,6 +48,15 @@ func (f *TableFile) rename(pairs []string, ignoreUnknown bool) error {
 		}
 	}
 
+	if r.RenameReplaces {
+		var kept []FileColumn
+		for i, c := range f.Columns {
+			if renamedTo[c.Name] == names[i] || spec.Alike(c.Name, lists.SortedKeys(renamedTo)) < 0 {
+				kept = append(kept, c)
+			}
+		}
+		f.Columns = kept
+	}
 	return nil
 }
 

@@ -101,6 +101,7 @@ func runProject(t *testing.T, dir string, args ...string) (code int, stdout, std
 
 // runResult is what scripts read from `hone run --output json`.
 type runResult struct {
+	Accuracy   float64
 	Conclusion string      `json:"conclusion"`
 	Metric     string      `json:"metric"`
 	Reused     bool        `json:"reused"`

@@ -1,0 +1,239 @@
+package export
+
+import (
+	"cmp"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/goccy/go-yaml"
+
+	"hone/cli/importing/folder"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop"
+)
+
+// This file makes the classes of a [Folder] mean the same as those of the user's validation data.
+
+// validationSet describes the user's validation data in the format yolo or coco.
+type validationSet struct {
+	// images is the folder that YOLO's data.yaml names for validation.
+	images string
+	// file declares the classes, and ids has the number of each. file is empty if there is none.
+	file    string
+	classes []loop.ObjectClass
+	ids     []string
+	// hasBoxes is set if its YOLO labels are boxes, and not polygons.
+	hasBoxes bool
+}
+
+// readValidation reads what the annotation files must agree with.
+func (f *Folder) readValidation() (*validationSet, error) {
+	v := &validationSet{images: validationDir}
+	switch {
+	case f.Validation == "":
+		return v, nil
+	case f.Format == "coco":
+		return v, v.readCOCO(f.Validation)
+	}
+
+	names, file, err := folder.ReadYOLO(f.Validation)
+	if names != nil && len(names.Names) > 0 {
+		v.file = file
+		v.classes, v.ids = folder.YOLOClasses(names)
+	}
+
+	// The folder may be a whole dataset, whose data.yaml names the validation split. Roboflow prefixes that with ../.
+	var splits struct{ Val string }
+	text, _ := os.ReadFile(file) // without the key, the whole folder counts
+	_ = yaml.Unmarshal(text, &splits)
+	split := strings.TrimPrefix(splits.Val, "../")
+	if info, err := os.Stat(filepath.Join(f.Validation, split)); err == nil && info.IsDir() && filepath.IsLocal(split) {
+		v.images = filepath.Join(validationDir, split)
+	}
+
+	v.hasBoxes = hasBoxLabels(f.Validation)
+	return v, err
+}
+
+// readCOCO reads the categories of the first COCO file in a folder, in its folder annotations, or beside it.
+func (v *validationSet) readCOCO(dir string) error {
+	for _, parent := range []string{dir, filepath.Join(dir, "annotations"), filepath.Join(dir, "..", "annotations")} {
+		names, _ := fs.Glob(os.DirFS(parent), "*.json") // the pattern is valid
+		for _, name := range names {
+			file, err := os.Open(filepath.Join(parent, name))
+			if err != nil {
+				return err
+			}
+			coco, err := folder.ReadCOCO(file)
+			_ = file.Close()
+
+			if err == nil && len(coco.Classes) > 0 { // other JSON files are skipped
+				v.file = file.Name()
+				v.classes = coco.Classes
+				v.ids = coco.IDs
+				return nil
+			}
+		}
+	}
+	return nil
+}
+
+// hasBoxLabels reports whether the first YOLO label that it finds below a folder is a box.
+func hasBoxLabels(dir string) (isBox bool) {
+	const boxFields = 5 // the class, the centre and the size
+	files := os.DirFS(dir)
+	_ = fs.WalkDir(files, ".", func(path string, _ fs.DirEntry, _ error) error { // what cannot be read is skipped
+		if filepath.Ext(path) != ".txt" || !strings.Contains(path, labelsDir+"/") {
+			return nil
+		}
+
+		text, _ := fs.ReadFile(files, path)
+		line, _, _ := strings.Cut(string(text), "\n")
+		if fields := strings.Fields(line); len(fields) >= boxFields {
+			isBox = len(fields) == boxFields
+			return fs.SkipAll
+		}
+		return nil
+	})
+	return isBox
+}
+
+// renumber gives the index the classes of the validation data, with their numbers, followed by any others that the
+// samples have. generated lists the samples' classes. It returns a warning if the two differ.
+func (c *classIndex) renumber(v *validationSet, generated []string) (warning string, _ error) {
+	own := map[string]loop.ObjectClass{} // with the samples' keypoints
+	for _, class := range c.classes {
+		own[class.Name] = class
+	}
+	c.classes = nil
+	c.ids = nil
+
+	names := respell(lists.Map(v.classes, func(class loop.ObjectClass) string { return class.Name }), generated)
+	for i, class := range v.classes {
+		id, err := strconv.Atoi(v.ids[i])
+		if err != nil {
+			return "", fmt.Errorf("%s: the class %q needs a whole number as its ID", v.file, class.Name)
+		}
+		if slices.Contains(generated, names[i]) {
+			class = own[names[i]]
+		}
+		c.classes = append(c.classes, class)
+		c.ids = append(c.ids, id)
+	}
+
+	for _, name := range missingFrom(names, generated) {
+		c.classes = append(c.classes, own[name])
+		c.ids = append(c.ids, slices.Max(c.ids)+1)
+	}
+	return compareClasses(generated, names), nil
+}
+
+var separators = strings.NewReplacer("_", " ", "-", " ")
+
+// respell returns the validation classes in the samples' spelling, where the two differ only in case or separators.
+func respell(validation, generated []string) []string {
+	unmatched := missingFrom(validation, generated)
+	names := slices.Clone(validation)
+	for i, name := range names {
+		match := slices.IndexFunc(unmatched, func(class string) bool {
+			return strings.EqualFold(separators.Replace(class), separators.Replace(name))
+		})
+		if match >= 0 && !slices.Contains(generated, name) {
+			names[i] = unmatched[match]
+			unmatched = slices.Delete(unmatched, match, match+1)
+		}
+	}
+	return names
+}
+
+// missingFrom returns those of the others that are not among the classes.
+func missingFrom(classes, others []string) []string {
+	isKnown := lists.Set(classes)
+	return lists.Filter(others, func(class string) bool { return !isKnown[class] })
+}
+
+// compareClasses returns a warning if the samples and the validation data have different classes.
+func compareClasses(generated, validation []string) string {
+	sentence := func(subject string, classes []string) string {
+		return humanize.Optional(" Only the "+subject+" have %s.", humanize.List(lists.Head(classes, 12)))
+	}
+	differences := sentence("samples", missingFrom(validation, generated)) +
+		sentence("validation data", missingFrom(generated, validation))
+	return humanize.Optional("The samples and the validation data have different classes.%s", differences)
+}
+
+// completeClassFolders gives every class a folder in both splits of an image folder, because readers number the classes
+// by each split's sorted folders. It creates val.
+func (f *Folder) completeClassFolders() error {
+	// The levels are the classes, unless the samples name others in class.txt.
+	generated := lists.SortedKeys(f.classes)
+	if slices.ContainsFunc(f.Levels, func(level string) bool { return f.classes[level] }) {
+		generated = sortedUnion(generated, lists.Filter(f.Levels, canNameFolder))
+	}
+
+	// A validation class takes the samples' spelling, so that both splits sort alike.
+	folders := subfolders(f.Validation)
+	validation := respell(folders, generated)
+	links := map[string]string{}
+	for i, class := range validation {
+		links[class] = filepath.Join(f.Validation, folders[i])
+	}
+
+	// Folders such as images and labels are no classes, and are left as they are.
+	sharesClass := slices.ContainsFunc(generated, func(class string) bool { return links[class] != "" })
+	all := generated
+	if sharesClass {
+		all = sortedUnion(generated, validation)
+	}
+	if warning := compareClasses(generated, validation); warning != "" && len(validation) > 1 {
+		f.Warn(warning + " A reader that skips empty folders, or finds none in common, numbers them differently.")
+	}
+
+	for _, class := range all {
+		if err := os.MkdirAll(f.classDir(class), 0o777); err != nil {
+			return err
+		}
+	}
+	if !sharesClass || slices.Equal(folders, all) {
+		return f.linkValidation()
+	}
+
+	val := filepath.Join(f.Dir, validationDir)
+	err := os.Mkdir(val, 0o777)
+	for _, class := range all {
+		if links[class] == "" {
+			err = cmp.Or(err, os.Mkdir(filepath.Join(val, class), 0o777))
+		} else {
+			err = cmp.Or(err, os.Symlink(links[class], filepath.Join(val, class)))
+		}
+	}
+	return err
+}
+
+func sortedUnion(a, b []string) []string { return lists.SortedKeys(lists.Set(slices.Concat(a, b))) }
+
+// subfolders lists the folders in dir, sorted, except hidden ones. It returns nil if dir is no folder.
+func subfolders(dir string) (names []string) {
+	entries, _ := os.ReadDir(dir)
+	for _, entry := range entries {
+		info, err := os.Stat(filepath.Join(dir, entry.Name())) // follows links
+		if err == nil && info.IsDir() && !strings.HasPrefix(entry.Name(), ".") && entry.Name() != "__MACOSX" {
+			names = append(names, entry.Name())
+		}
+	}
+	return names
+}
+
+// linkValidation makes val a link to the user's validation data, if there are any.
+func (f *Folder) linkValidation() error {
+	if f.Validation == "" {
+		return nil
+	}
+	return os.Symlink(f.Validation, filepath.Join(f.Dir, validationDir))
+}

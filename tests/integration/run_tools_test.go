@@ -1,0 +1,229 @@
+package integration
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"hone/cli/cmdutil"
+)
+
+// These tests connect `hone run` to commands and files as other tools have them.
+
+const (
+	oneRound     = "{name: c, space: s, generator: g, samples: 4, rounds: 1, quota_by: kind}"
+	twoKinds     = "{name: s, factors: [{name: kind, levels: [big_cat, dog]}]}"
+	writeOutcome = `printf 'example,correct\na,true\nb,false\n' > {results}/outcomes.csv`
+)
+
+// toolProject returns a project of one round with the given files, which may be in folders.
+func toolProject(t *testing.T, files map[string]string) string {
+	t.Helper()
+	dir := smallProject(t, map[string]string{
+		"space.yaml":    twoKinds,
+		"campaign.yaml": oneRound,
+		"generator.py":  "",
+		"train.py":      "",
+		"render.py":     flagRenderer,
+	})
+	for name, text := range files {
+		if err := os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		writeProjectFile(t, dir, name, text)
+	}
+	return dir
+}
+
+func requireOutput(t *testing.T, output string, wants ...string) {
+	t.Helper()
+	for _, want := range wants {
+		if !strings.Contains(output, want) {
+			t.Errorf("no %q in\n%s", want, output)
+		}
+	}
+}
+
+// logProject returns a project whose training copies the folder logs, and whose verdict is the metric score.
+func logProject(t *testing.T, keys string, files map[string]string) string {
+	t.Helper()
+	files["space.yaml"] = `{name: s, factors: [{name: kind, levels: [a, b]}, {name: time, range: [5, 6]}],
+  tasks: [{name: t, metrics: [{name: score, better: higher}], verdict: {metric: score, whole_set: true}}]}`
+	files["hone.yaml"] = "generator: echo {kind} {time} > {dir}/a.txt\nformat: jsonl\n" +
+		"train: test -d {data} && cp -r logs/* {results}\n" + keys
+	return toolProject(t, files)
+}
+
+func TestRunTakesTheLastEvaluationOfATrainersLog(t *testing.T) {
+	t.Parallel()
+	for trainer, c := range map[string]struct {
+		keys  string
+		files map[string]string
+	}{
+		"MMEngine": {
+			"outcomes: {test: '*/vis_data/scalars.json'}\nrename: {accuracy/top1: score}",
+			map[string]string{"logs/20260101_120000/vis_data/scalars.json": `{"lr": 0.1, "loss": NaN, "time": 0.2, "step": 10}
+{"accuracy/top1": 0.9, "time": 0.1, "step": 1}
+{"accuracy/top1": 0.75, "time": 0.1, "step": 2}
+{"lr": 0.1, "loss": 0.4, "time": 0.2, "step": 30}
+`},
+		},
+		"Hugging Face": {
+			"outcomes: {test: 'checkpoint-*/trainer_state.json'}\nrename: {eval_score: score}",
+			map[string]string{
+				"logs/checkpoint-90/trainer_state.json": `{"log_history": [{"eval_score": 0.1, "step": 90}]}`,
+				"logs/checkpoint-180/trainer_state.json": `{"best_metric": null, "log_history": [
+					{"eval_score": NaN, "step": 90}, {"eval_score": 0.75, "eval_loss": 1, "step": 180}, {"loss": 0.3, "step": 180}]}`,
+			},
+		},
+		"Keras": {
+			"rename: {val_score: score}",
+			map[string]string{"logs/outcomes.csv": "epoch,Score,val_score\r\n0,0.5,NA\r\n1,0.8,0.75\r\n2,0.9,NA\r\n"},
+		},
+	} {
+		t.Run(trainer, func(t *testing.T) {
+			t.Parallel()
+
+			result, stderr := verdictOf(t, logProject(t, c.keys, c.files))
+
+			if result.Accuracy != 0.75 || strings.Contains(stderr, "--rename") {
+				t.Errorf("got %v\n%s", result.Accuracy, stderr)
+			}
+		})
+	}
+}
+
+func TestRunRefusesALogThatWouldGiveAWrongFigure(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ file, log, want string }{
+		"a training metric":  {"outcomes.csv", "epoch,score,val_score\n0,0.9,0.5\n", "rename: {val_score: score}"},
+		"no metric":          {"outcomes.csv", "epoch,val_acc\n0,0.5\n", "Its columns are epoch, val_acc"},
+		"NaN in a CSV file":  {"outcomes.csv", "epoch,score\n0,0.5\n1,nan\n", "no finite score"},
+		"NaN in JSON lines":  {"outcomes.json", "{\"score\": 0.5}\n{\"score\": NaN}\n", "no finite score"},
+		"NaN in a JSON list": {"outcomes.json", `{"log_history": [{"score": 0.5}, {"score": NaN}]}`, "no finite score"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			code, _, stderr := runProject(t, logProject(t, "", map[string]string{"logs/" + c.file: c.log}))
+
+			if code == cmdutil.ExitOK {
+				t.Error("the run succeeded")
+			}
+			requireOutput(t, stderr, c.want)
+		})
+	}
+}
+
+func TestRunGivesEveryClassAFolderInBothSplits(t *testing.T) {
+	t.Parallel()
+	dir := toolProject(t, map[string]string{
+		"real/Big Cat/1.txt": "a",
+		"real/ant/1.txt":     "b",
+		"hone.yaml": scriptGenerator + "format: imagefolder\nvalidation: real\n" +
+			"train: (cd {data}; echo train/* val/* val/*/*); " + writeOutcome,
+	})
+
+	result, stderr := verdictOf(t, dir)
+
+	requireOutput(t, stderr, "train/ant train/big_cat train/dog val/ant val/big_cat val/dog val/ant/1.txt val/big_cat/1.txt")
+	requireOutput(t, fmt.Sprint(result.Warnings), "Only the samples have dog. Only the validation data have ant.")
+	if !exists(filepath.Join(dir, "real/ant/1.txt")) {
+		t.Error("the user's validation data are gone")
+	}
+}
+
+func TestRunNumbersClassesAsTheValidationDataDo(t *testing.T) {
+	t.Parallel()
+	const polygon = `[{"class": "dog", "box": [2, 2, 4, 4], "segmentation": [[2, 2, 6, 2, 6, 6]]}]`
+	for name, c := range map[string]struct {
+		format, file, content, label string
+		want                         []string
+	}{
+		"YOLO with polygons": {
+			"yolo", "data.yaml", "val: ../valid/images\nnames: ['ant', 'Dog']\n", "1 0 0 1 0 1 1",
+			[]string{"val: val/valid/images", `1: "dog"`, "1 0.25 0.25 0.75 0.25 0.75 0.75\n", "validation data have ant"},
+		},
+		"YOLO with boxes": {
+			"yolo", "classes.txt", "ant\r\nbee\r\n", "1 0.5 0.5 1 1",
+			[]string{"2 0.5 0.5 0.5 0.5\n", "Only the samples have dog"},
+		},
+		"COCO": {
+			"coco", "_annotations.coco.json",
+			`{"images": [], "annotations": [], "categories": [{"id": 0, "name": "all"}, {"id": 18, "name": "dog"}]}`, "",
+			[]string{`"category_id":18`, `{"id":18,"name":"dog"`},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dir := toolProject(t, map[string]string{
+				"real/" + c.file:          c.content,
+				"real/valid/images/a.txt": "an image",
+				"real/valid/labels/a.txt": c.label,
+				"objects.json":            polygon,
+				"hone.yaml": "generator: python3 -S render.py {dir} {seed} {kind}; cp objects.json {dir}/boxes.json\n" +
+					"validation: real\nformat: " + c.format + "\n" +
+					"train: (cd {data}; cat data.yaml labels/* annotations.json || true); " + writeOutcome,
+			})
+
+			_, stderr := verdictOf(t, dir)
+
+			requireOutput(t, stderr, c.want...)
+		})
+	}
+}
+
+func TestRunKeepsLabelsAndDropsLongAnswers(t *testing.T) {
+	t.Parallel()
+	rows := strings.Repeat("cat,cat,true\ndog,cat,false\ndog,dog,true\n", 20) + "cat,\"two\nlines\",false\n"
+	dir := toolProject(t, map[string]string{
+		"space.yaml": "{name: s, factors: [{name: kind, levels: [a, b]}], tasks: [{name: t, verdict: {worst_of: [label]}}]}",
+		"table.csv":  "target,output,correct\n" + rows,
+		"hone.yaml": scriptGenerator + "format: coco\nrename: {target: label, output: prediction}\n" +
+			"train: test -d {data} && cp table.csv {results}/outcomes.csv",
+	})
+
+	result, stderr := verdictOf(t, dir)
+
+	// The worst class is dog, of which half are right.
+	if result.Accuracy < 0.45 || result.Accuracy > 0.6 || strings.Contains(stderr, "--example") {
+		t.Errorf("got %v\n%s", result.Accuracy, stderr)
+	}
+}
+
+func TestRunPassesValuesThroughALauncher(t *testing.T) {
+	t.Parallel()
+	dir := toolProject(t, map[string]string{
+		"space.yaml": `{name: s, factors: [{name: kind, levels: ["it's $5", "a; b"]}, {name: unused, range: [0, 1]}]}`,
+		"hone.yaml": `generator: sh -c "python3 -S render.py {dir} {seed} {kind}"
+format: imagefolder
+train: |
+  sh -c 'ls {data} && printf "example,correct\na,true\nb,false\n" > "{results}/outcomes.csv"'
+`})
+
+	_, stderr := verdictOf(t, dir)
+
+	requireOutput(t, stderr, "it's $5\n", "a; b\n", "does not depend on unused.")
+}
+
+func TestRunEndsShortIfAScriptDeclinesALevel(t *testing.T) {
+	t.Parallel()
+	dir := toolProject(t, map[string]string{
+		"campaign.yaml": "{name: c, space: s, generator: g, samples: 40, quota_by: kind}",
+		"hone.yaml":     "generator: test {kind} = dog || exit 77; echo {seed} > {dir}/a.txt",
+	})
+
+	code, stdout, stderr := runProject(t, dir)
+
+	if code != cmdutil.ExitOK {
+		t.Fatal(stderr)
+	}
+	requireOutput(t, strings.Join(strings.Fields(stdout), " "), "has only 20 of 40 samples", "kind=big_cat (20 of 20)")
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
