@@ -59,7 +59,7 @@ func NewAPIWithBudget(
 	routes := humago.New(mux, config)
 	routes.UseMiddleware(first...)
 	routes.UseMiddleware(withIdleTimeout, newBodyLimiter(memory).limit)
-	apidocs.Register(mux, routes)
+	apidocs.Register(mux)
 	mux.Handle("/", unmatchedHandler(mux))
 	return routes
 }

@@ -11,7 +11,7 @@
 // This package has the middleware and assembles the API. The routes are in the resource packages, which [Register]
 // calls: assets, attention, browse, budgets, campaigns, cluster, datasets, deletions, labels, models, reviews and
 // spaces. They share package route, and never import this package.
-// Package apidocs renders /docs. Tests that send requests to a whole node are here.
+// Package apidocs serves /docs. Tests that send requests to a whole node are here.
 //
 // A handler parses the request, calls its dependencies, and responds with types from package api. State changes are
 // commands in the Raft log, and actions that need the leader are methods of the coordinator.

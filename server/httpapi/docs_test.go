@@ -3,92 +3,67 @@ package httpapi_test
 import (
 	"encoding/json"
 	"net/http"
-	"net/http/httptest"
-	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"hone/coordinator"
 )
 
-// The page shows every route and every type, loads nothing from elsewhere, and
-// may run nothing.
+// The page loads only files of this server, and may run no inline script. server/web/browser/docs.test.js tests what
+// it shows.
 func TestDocs(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
-		answer := w.Request("GET", "/docs", "")
-		page := answer.Body.String()
-		if kind := answer.Header().Get("Content-Type"); answer.Code != 200 || kind != "text/html; charset=utf-8" {
-			t.Fatalf("%d %s", answer.Code, kind)
-		}
+		for path, contentType := range map[string]string{
+			"/docs":               "text/html",
+			"/docs/style.css":     "text/css",
+			"/docs/docs.js":       "application/javascript",
+			"/docs/swagger-ui.js": "application/javascript",
+		} {
+			answer := w.Request("GET", path, "")
+			header := answer.Header()
+			if answer.Code != 200 || !strings.HasPrefix(header.Get("Content-Type"), contentType) {
+				t.Errorf("%s: %d %v", path, answer.Code, header)
+			}
+			if !utf8.Valid(answer.Body.Bytes()) {
+				t.Errorf("%s is not text, although the request accepts no compression", path)
+			}
 
-		policy := answer.Header().Get("Content-Security-Policy")
-		if !strings.HasPrefix(policy, "default-src 'self';") || strings.Contains(policy, "unsafe") {
-			t.Errorf("the policy is %q", policy)
-		}
-
-		// Find everything that a browser would load or run.
-		for _, m := range regexp.MustCompile(`(?i)(?:src|srcset|action)="?|<link[^>]*href="([^"]*)"|<script|style="|\son[a-z]+="|url\(`).FindAllStringSubmatch(page, -1) {
-			if m[1] != "docs/style.css" {
-				t.Errorf("the page has %s", m[0])
+			policy := header.Get("Content-Security-Policy")
+			if !strings.HasPrefix(policy, "default-src 'self';") || strings.Contains(policy, "unsafe") {
+				t.Errorf("the policy of %s is %q", path, policy)
 			}
 		}
 
-		var described struct {
-			Paths      map[string]map[string]struct{ OperationID, Summary string }
-			Components struct{ Schemas map[string]any }
+		page := w.Must("GET", "/docs", "")
+		for _, link := range regexp.MustCompile(`(?:src|href)="([^"]*)"`).FindAllStringSubmatch(page, -1) {
+			if !strings.HasPrefix(link[1], "data:") {
+				w.Must("GET", "/"+link[1], "")
+			}
 		}
-		if err := json.Unmarshal([]byte(w.Must("GET", "/openapi.json", "")), &described); err != nil {
+	})
+}
+
+// The page groups the routes by their tags.
+func TestEveryRouteHasADeclaredTag(t *testing.T) {
+	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
+		type tag struct{ Name string }
+		var document struct {
+			Tags  []tag
+			Paths map[string]map[string]struct{ Tags []string }
+		}
+		if err := json.Unmarshal([]byte(w.Must("GET", "/openapi.json", "")), &document); err != nil {
 			t.Fatal(err)
 		}
 
-		for path, methods := range described.Paths {
+		for path, methods := range document.Paths {
 			for method, o := range methods {
-				if !strings.Contains(page, `<article id="`+o.OperationID+`">`) || !strings.Contains(page, "<code>"+path+"</code>") {
-					t.Errorf("%s %s is not on the page", method, path)
+				if len(o.Tags) == 0 || !slices.Contains(document.Tags, tag{o.Tags[0]}) {
+					t.Errorf("%s %s has the tags %q", method, path, o.Tags)
 				}
 			}
-		}
-
-		for name := range described.Components.Schemas {
-			if !strings.Contains(page, `<article id="type-`+name+`">`) {
-				t.Errorf("type %s is not on the page", name)
-			}
-		}
-
-		// Each link leads somewhere.
-		for _, m := range regexp.MustCompile(`href="#([^"]*)"`).FindAllStringSubmatch(page, -1) {
-			if id, err := url.PathUnescape(m[1]); err != nil || !strings.Contains(page, `id="`+id+`"`) {
-				t.Errorf("#%s leads nowhere", m[1])
-			}
-		}
-
-		if strings.Contains(page, "<h2>Other</h2>") {
-			t.Error("a route has no tag, or one that is not among the tags")
-		}
-		css := w.Request("GET", "/docs/style.css", "")
-		if css.Code != 200 || !strings.HasPrefix(css.Header().Get("Content-Type"), "text/css") || regexp.MustCompile(`@import|url\(|//`).MatchString(css.Body.String()) {
-			t.Errorf("the style: %d %v", css.Code, css.Header())
-		}
-
-		// The examples use the scheme that the caller used, also through a proxy.
-		proxied := httptest.NewRequestWithContext(t.Context(), "GET", "http://hone.test/docs", nil)
-		proxied.Header.Set("X-Forwarded-Proto", "https")
-		for _, r := range []*http.Request{httptest.NewRequestWithContext(t.Context(), "GET", "https://hone.test/docs", nil), proxied} {
-			secure := httptest.NewRecorder()
-			w.Mux.ServeHTTP(secure, r)
-			if body := secure.Body.String(); !strings.Contains(body, "https://hone.test/") || strings.Contains(body, "http://hone.test") {
-				t.Errorf("the examples at %s do not use HTTPS", r.URL)
-			}
-		}
-
-		// The caller's name for this server is shown as text, not as markup.
-		hostile := httptest.NewRequestWithContext(t.Context(), "GET", "/docs", nil)
-		hostile.Host = "<script>alert(1)</script>"
-		shown := httptest.NewRecorder()
-		w.Mux.ServeHTTP(shown, hostile)
-		if strings.Contains(shown.Body.String(), "<script") {
-			t.Error("the host's name is markup")
 		}
 	})
 }

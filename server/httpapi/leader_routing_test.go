@@ -68,6 +68,7 @@ func TestLeaderRouting(t *testing.T) {
 			{"POST", "/v1/spaces?consistency=stale", 307, false}, // it changes something
 			{"GET", "/v1/node", 200, false},
 			{"GET", "/docs", 200, false},
+			{"GET", "/docs/swagger-ui.js", 200, false},
 			{"GET", "/docsomething", 307, false},
 		} {
 			a := ask(t.Context(), follower, x.method, x.target)
