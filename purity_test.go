@@ -12,7 +12,8 @@ import (
 func pure(folder string) bool {
 	return !strings.HasSuffix(folder, "test") && under(folder, "loop", "gate/gatepool/audit", "tests/simulation",
 		"coordinator/budget", "coordinator/fleet", "coordinator/health", "coordinator/leader", "coordinator/schedule", "coordinator/state",
-		"internal/chat", "internal/flatbuffer", "internal/imagefile", "internal/invalid", "internal/lists", "internal/quality")
+		"internal/chat", "internal/flatbuffer", "internal/imagefile", "internal/invalid", "internal/keytag",
+		"internal/lists", "internal/quality")
 }
 
 // impure are the packages that do I/O, wait or are nondeterministic. math/rand/v2 is checked by name instead.
