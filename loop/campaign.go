@@ -17,28 +17,27 @@ import (
 // decides the mixture of scenarios. Workers generate the round in batches called units, and gates are the quality
 // checks on their output. Numbers such as C30 refer to docs/rules.md.
 type Campaign struct {
-	Name  string `json:"name"`
-	Owner string `json:"owner,omitempty"`
-	Space string `json:"space"`
+	Name  string `json:"name" required:"true" ref:"name" doc:"The name of the campaign, and of the dataset that its rounds are published as."`
+	Owner string `json:"owner,omitempty" doc:"The person or team responsible, whose budget the campaign counts towards."`
+	Space string `json:"space" required:"true" schema:"pattern: '^[a-zA-Z][a-zA-Z0-9_.-]{0,62}(@[1-9][0-9]*)?$'" doc:"The space to draw from. NAME@VERSION pins a version; otherwise the campaign uses the one that is the latest when it is created."`
 	// Policy names the policy that turns evidence into a mixture. It is empty if Make is set.
-	Policy    string `json:"policy"`
-	Generator string `json:"generator"`
+	Policy    string `json:"policy" ref:"name" schema:"default: hone" doc:"The policy that turns evidence into a mixture. The policies hone and uniform are built in. A campaign with make has none."`
+	Generator string `json:"generator" required:"true" schema:"pattern: '^[a-zA-Z][a-zA-Z0-9_.-]{0,62}(@.{1,128})?$'" doc:"The generator that makes the samples, by the name under which workers offer it. NAME@VERSION pins the version: workers with another version get no leases for this campaign."`
 	// GeneratorVersion pins the generator: only workers with that version receive leases. If it is empty, any
 	// version will do.
 	GeneratorVersion string `json:"generator_version,omitempty"`
 	// Settings are named options of the generator, such as fidelity: draft. They go to it with every unit.
-	Settings Settings `json:"settings,omitempty"`
+	Settings Settings `json:"settings,omitempty" example:"{fidelity: draft}" schema:"maxProperties: 32, propertyNames: {$ref: '#/$defs/name'}" doc:"Generator settings by name, such as fidelity: draft. Omitted settings keep the generator's defaults; unknown ones are rejected. The view lineage shows all settings for each sample."`
 	// SettingsFor changes Settings for some splits and slices.
-	SettingsFor SettingsRules `json:"settings_for,omitempty"`
-	// Hold fixes factors at one level each in the training samples. Evaluation samples still follow the target.
-	Hold Slice  `json:"hold,omitempty"`
-	Seed uint64 `json:"seed"`
+	SettingsFor SettingsRules `json:"settings_for,omitempty" schema:"maxItems: 32" doc:"Other settings for some samples. An entry needs a split, a slice or both; later entries override earlier ones."`
+	Hold        Slice         `json:"hold,omitempty" read:"predicates" doc:"Factors to keep at one level in all training samples, such as light: day. Evaluation samples still follow the target."`
+	Seed        uint64        `json:"seed" limit:"18446744073709551615" schema:"minimum: 0, maximum: 18446744073709551615" doc:"Default: derived from the campaign's name by SHA-256."`
 
 	// Samples is the number of training samples over all rounds, and Rounds the number of rounds. Rounds are
 	// of equal size unless FirstSamples sets the size of the first; then they grow geometrically.
-	Samples      uint64 `json:"samples"`
-	Rounds       int    `json:"rounds"`
-	FirstSamples uint64 `json:"first_samples,omitempty"`
+	Samples      uint64 `json:"samples" ref:"count" doc:"The number of training samples over all rounds; with money, an upper limit. If omitted with money: as many as the money pays for."`
+	Rounds       int    `json:"rounds" default:"1" schema:"minimum: 1, maximum: 10000" doc:"The number of rounds. The mixture is decided again for each."`
+	FirstSamples uint64 `json:"first_samples,omitempty" ref:"count" doc:"The size of the first round. Later rounds grow by a constant factor, so that all rounds add up to samples. Default: equal rounds."`
 	// A campaign may begin with a search: SearchRounds small rounds, which share SearchSamples equally, and whose
 	// purpose is to fit the [Tilt] to sample scores. Their results inform later decisions like those of any round, but
 	// the dataset versions of later rounds omit their samples. Samples and Rounds include the search, unlike the keys
@@ -47,58 +46,54 @@ type Campaign struct {
 	SearchRounds  int    `json:"search_rounds,omitempty"`
 	// Make is the explicit scenario list of a single-round campaign without a policy; Samples is then the sum
 	// of its counts. If Make is empty, a policy decides.
-	Make []Request `json:"make,omitempty"`
+	Make []Request `json:"make,omitempty" schema:"minItems: 1, maxItems: 10000" doc:"An explicit list of samples to make, in place of a policy, for a campaign without a feedback loop. Factors that an entry omits are drawn from the target distribution."`
 
 	// Evaluation gives each round's evaluation samples, which Samples does not include.
-	Evaluation EvaluationPlan `json:"evaluation,omitempty"`
-	LearnFrom  []LearnFrom    `json:"learn_from,omitempty"`
-	Gates      []string       `json:"gates,omitempty"`
+	Evaluation EvaluationPlan `json:"evaluation,omitempty" doc:"Evaluation samples to make in each round. They are never used for training."`
+	LearnFrom  []LearnFrom    `json:"learn_from,omitempty" doc:"The model lines whose outcomes steer the campaign."`
+	Gates      []string       `json:"gates,omitempty" read:"custom" items:"oneOf: [{$ref: '#/$defs/name'}, {type: object, minProperties: 1, maxProperties: 1, propertyNames: {$ref: '#/$defs/name'}, additionalProperties: {type: [object, 'null']}}]" doc:"The checks that every sample must pass, in this order: format (has a readable image, such as image.png or image.jpg, and label.json, and every .png and .json parses), blank (the image has more than one colour), labels (boxes.json, mask.png and similar files are valid and lie within the image), artifacts (the image has no more noise, checkerboard pattern or banding than a reference), duplicates (is no exact or near copy of another sample of the campaign), alignment (the image resembles real images of its class), privacy (the image is no copy of a protected record), likeness (has a readable image; it holds the real images for tilt_by), and those of hone serve --gate-cmd. A generator whose declared files lack one that a gate needs is rejected; hone gate list names the files and parameters. An entry is NAME, or {NAME: {PARAMETER: VALUE}}."`
 	// GateSetups holds the gates' parameters and references. FalseRejections is the share of valid samples of any
 	// stratum that the calibrated gates may reject together; 0 means DefaultFalseRejections (C30).
 	GateSetups      GateSetups `json:"gate_setups,omitempty"`
-	FalseRejections float64    `json:"false_rejections,omitempty"`
+	FalseRejections float64    `json:"false_rejections,omitempty" positive:"a share such as 0.001, for 0.1%" schema:"minimum: 0.000001, maximum: 0.5, default: 0.001" doc:"The share of valid samples, in any stratum, that all calibrated gates together may reject."`
 	// TiltBy names a gate's score that stands in for a model's sample scores, so that later rounds draw more samples
 	// like the high-scoring ones. It is GATE.SCORE, -GATE.SCORE if low scores are better, or LikenessGate. A campaign
 	// without LearnFrom then waits for no model, and decides each round once the last is published.
-	TiltBy string `json:"tilt_by,omitempty"`
-	// ForbidLicenses lists SPDX identifiers, in which * matches any text. No asset of the campaign's samples may
-	// need one of them.
-	ForbidLicenses []string `json:"forbid_licenses,omitempty"`
+	TiltBy         string   `json:"tilt_by,omitempty" after:"money" doc:"Tilts each round by a gate's scores of the earlier samples, without a training job: likeness (towards the real images of that gate), GATE.SCORE, or -GATE.SCORE if low scores are better. It needs several rounds, and the strategy hone."`
+	ForbidLicenses []string `json:"forbid_licenses,omitempty" limit:"256" items:"minLength: 1" doc:"SPDX identifiers, in which * matches any text, that no asset of the campaign's samples may need. The campaign is rejected if its space has such an asset, and so is an export."`
 
 	// UnitSize is the number of samples per unit, 1..MaxUnit.
-	UnitSize int `json:"unit_size"`
+	UnitSize int `json:"unit_size" default:"50" schema:"minimum: 1, maximum: 512" doc:"Samples per unit of work."`
 	// MaxAttempts is the number of gate rejections after which an index, one planned sample, is abandoned (C4).
-	MaxAttempts int `json:"max_attempts"`
+	MaxAttempts int `json:"max_attempts" default:"3" schema:"minimum: 1, maximum: 100" doc:"The number of gate rejections after which a sample's index is abandoned."`
 	// QuotaBy names a factor by whose levels every training component is split, so that
 	// the counts of each level are exact too (C6). Empty: no split.
-	QuotaBy string `json:"quota_by,omitempty"`
+	QuotaBy string `json:"quota_by,omitempty" after:"tilt_by" doc:"A factor whose per-level sample counts are also met exactly."`
 	// Advance says when a round is decided (C8). With "sealed", the round before it must be published, and the model
 	// version trained on that must be sealed, which declares that all its outcomes have been posted. With "published",
 	// the campaign waits for no model.
-	Advance string `json:"advance"`
+	Advance string `json:"advance" after:"deadline" default:"sealed" schema:"enum: [sealed, published]" doc:"When a round is decided. sealed: when the previous round is published, and a model version trained on it is sealed. published: without waiting for a model, from whichever versions are sealed by then."`
 
 	// Until lists early stopping conditions. They are checked before each round is decided, and the first
 	// that holds ends the campaign.
-	Until []Until `json:"until,omitempty"`
+	Until []Until `json:"until,omitempty" after:"follow_target" items:"minProperties: 1, maxProperties: 1" schema:"maxItems: 32" doc:"Stopping conditions, checked before each round. The campaign ends early as soon as one of them holds."`
 	// Price is the optional cost of generation. Money is the spending limit at that price, or 0 for no limit;
 	// before each round is decided, Afford computes how much the remainder buys. ByMoney is set if the user
 	// gave no number of samples, so that Samples is only a plan.
-	Price   Price   `json:"price,omitzero"`
-	Money   float64 `json:"money,omitempty"`
+	Price   Price   `json:"price,omitzero" schema:"anyOf: [{required: [gpu_hour]}, {required: [per_million]}]" doc:"The cost of generation: gpu_hour, per_million, or both."`
+	Money   float64 `json:"money,omitempty" positive:"an amount above 0; leave it out for no bound" schema:"maximum: 1e12" doc:"The campaign's budget, at its price. Before each round, the number of affordable samples is estimated from what samples have cost so far. The first round measures that cost; it has 1000 training samples unless samples or first_samples is given. If samples get dearer, the last round may slightly exceed the budget."`
 	ByMoney bool    `json:"by_money,omitempty"`
 
 	// Decide is "auto" if the leader opens each round as soon as it is decided, or "propose" if it waits for
 	// a user to approve, amend or reject the round (C8).
-	Decide string `json:"decide"`
+	Decide string `json:"decide" after:"advance" default:"auto" schema:"enum: [auto, propose]" doc:"auto: a round opens as soon as it is decided; propose: it waits for approval."`
 	// A canary is a new version of a policy that is tried on a share of each round. Canaries is empty to take part, or
 	// CanariesNone to opt out, as an arm of an experiment must in order to follow one policy.
-	Canaries string `json:"canaries,omitempty"`
-	// FollowTarget makes each round use the latest version of the space, if that version differs from the
-	// campaign's only in its target.
-	FollowTarget bool `json:"follow_target,omitempty"`
+	Canaries     string `json:"canaries,omitempty" schema:"enum: [try, none], default: try" doc:"Whether a canary of the policy gets its share of the campaign's rounds: try or none. The arms of an experiment use none."`
+	FollowTarget bool   `json:"follow_target,omitempty" default:"false" doc:"Whether each round uses the space's latest target. This applies if the latest version differs from the campaign's only in its target, as after hone space retarget."`
 	// Priority and Deadline affect scheduling only, never the content of the samples.
-	Priority Priority `json:"priority,omitempty"`
-	Deadline Deadline `json:"deadline,omitzero"`
+	Priority Priority `json:"priority,omitempty" schema:"enum: [low, normal, high], default: normal" doc:"The scheduling priority: workers serve campaigns of higher priority first. hone campaign prioritize changes it."`
+	Deadline Deadline `json:"deadline,omitzero" schema:"pattern: '^([0-9]{4}-[0-9]{2}-[0-9]{2}[T ][0-9]{2}:[0-9]{2}(:[0-9]{2}([.][0-9]+)?)?(Z|[+-][0-9]{2}:[0-9]{2})|[0-9]+d([0-9.]+[hms])*|([0-9.]+[hms])+)$'" doc:"When all samples are due: a timestamp with a zone (2027-01-31T18:00Z, or +01:00 in place of Z), or a duration from the campaign's creation (2h, 1h30m, 3d). A late campaign continues. hone campaign deadline changes it."`
 }
 
 // TriesCanaries reports whether a canary of the policy gets a share of the campaign's
@@ -109,14 +104,14 @@ func (c *Campaign) TriesCanaries() bool { return c.Canaries == "" }
 // optionally, of one eval set (any version of it) and one task. An outcome that several
 // entries match counts for each of them.
 type LearnFrom struct {
-	ModelLine string `json:"model_line"`
-	EvalSet   string `json:"eval_set,omitempty"`
-	Task      string `json:"task,omitempty"`
+	ModelLine string `json:"model_line" required:"true" ref:"name" doc:"The LINE in LINE@VERSION, by which outcomes name a model."`
+	EvalSet   string `json:"eval_set,omitempty" doc:"Use only outcomes on this eval set, in any version."`
+	Task      string `json:"task,omitempty" doc:"Use only outcomes of this task."`
 	// Metric determines how outcomes are scored: a metric of the task, or MetricLoss for the posted loss.
 	// Outcomes without a value for it are ignored. If it is empty, the posted correct column is used.
-	Metric string `json:"metric,omitempty"`
+	Metric string `json:"metric,omitempty" doc:"The metric to optimize: a metric of the task, or the posted loss. Default: the posted value of correct."`
 	// Importance weights the entry against the others; 0 means 1.
-	Importance float64 `json:"importance,omitempty"`
+	Importance float64 `json:"importance,omitempty" positive:"a number above 0; 1 if it is left out" schema:"maximum: 1000000, default: 1" doc:"The weight of this entry relative to the others."`
 }
 
 // MetricLoss is the metric that stands for the posted loss. No metric of a space has

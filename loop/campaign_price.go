@@ -12,12 +12,12 @@ import (
 // Price is the user-supplied cost of generation. Hours of generator time are counted per slot, so if several
 // slots share a GPU, GPUHour is the price of one slot.
 type Price struct {
-	GPUHour float64 `json:"gpu_hour"`
+	GPUHour float64 `json:"gpu_hour" positive:"what an hour of a generator's work costs" schema:"maximum: 1e6" doc:"The cost of running a generator in one slot for an hour. If several slots share a GPU, give the price of one slot."`
 	// Currency is the unit shown with amounts. It may be empty.
-	Currency string `json:"currency,omitempty"`
+	Currency string `json:"currency,omitempty" after:"per_million" schema:"pattern: '^[A-Za-z$€£¥]{1,8}$'" doc:"A currency code or symbol, for example EUR."`
 	// PerMillion prices the usage that generators and gates report; nil if none is priced. It is a pointer so that
 	// Price stays comparable.
-	PerMillion *UsagePrices `json:"per_million,omitempty"`
+	PerMillion *UsagePrices `json:"per_million,omitempty" schema:"minProperties: 1, maxProperties: 64, additionalProperties: {type: number, minimum: 0, maximum: 1e9}" doc:"The cost of a million units of the usage that generators and gates report, by name, for example {input_tokens: 0.15, output_tokens: 0.60}. GATE.NAME gives a gate a price of its own."`
 }
 
 // Bounds of prices and amounts.

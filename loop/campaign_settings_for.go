@@ -13,10 +13,10 @@ import (
 // SettingsRule changes generator settings for the samples of a split, of a slice, or of both.
 type SettingsRule struct {
 	// Split is "train", "evaluation", or empty for both.
-	Split string `json:"split,omitempty"`
+	Split string `json:"split,omitempty" schema:"enum: [train, evaluation]" doc:"Only the samples of this split."`
 	// Slice selects samples by their scenario, whichever component they belong to. It is empty for all.
-	Slice    Slice    `json:"slice,omitempty"`
-	Settings Settings `json:"settings"`
+	Slice    Slice    `json:"slice,omitempty" ref:"slice" doc:"Only the samples whose scenario is in this slice, whether or not it is boosted."`
+	Settings Settings `json:"settings" required:"true" example:"{fidelity: final}" schema:"minProperties: 1, maxProperties: 32, propertyNames: {$ref: '#/$defs/name'}" doc:"The settings to change."`
 }
 
 // SettingsRules are applied in order to a campaign's settings, so that a later rule overrides an earlier one. A

@@ -15,41 +15,40 @@ import (
 
 // Until is an early stopping condition of a campaign. Exactly one of its fields is set.
 type Until struct {
-	Failure *UntilFailure `json:"failure,omitempty"`
-	Gain    *UntilGain    `json:"gain,omitempty"`
-	Plateau *UntilPlateau `json:"plateau,omitempty"`
-	Spend   *UntilSpend   `json:"spend,omitempty"`
-	// Date is the last day on which a round is decided, as YYYY-MM-DD in UTC.
-	Date string `json:"date,omitempty"`
+	Failure *UntilFailure `json:"failure,omitempty" doc:"Stop when a slice's failure rate in deployment is at most at_most, with the given confidence."`
+	Gain    *UntilGain    `json:"gain,omitempty" schema:"minProperties: 2, maxProperties: 2" doc:"Stop when further samples, GPU hours or money are expected to lower the failure rate by less than the value of below."`
+	Plateau *UntilPlateau `json:"plateau,omitempty" doc:"Stop when none of the newest model versions beats the best earlier one by a standard error."`
+	Spend   *UntilSpend   `json:"spend,omitempty" schema:"minProperties: 1, maxProperties: 1" doc:"Stop when the campaign has used this much generator time or money."`
+	Date    string        `json:"date,omitempty" schema:"pattern: '^[0-9]{4}-[0-9]{2}-[0-9]{2}$'" doc:"The last day on which a round is decided, in UTC."`
 }
 
 // UntilFailure holds if the newest version's failure rate on a slice in deployment is at most AtMost, at the
 // given confidence level. The empty slice matches all scenarios.
 type UntilFailure struct {
-	Slice      Slice   `json:"slice,omitempty"`
-	AtMost     float64 `json:"at_most"`
-	Confidence float64 `json:"confidence"`
+	Slice      Slice   `json:"slice,omitempty" ref:"slice" doc:"The slice. Default: the whole space."`
+	AtMost     float64 `json:"at_most" required:"true" schema:"exclusiveMinimum: 0, exclusiveMaximum: 1" doc:"The highest acceptable failure rate."`
+	Confidence float64 `json:"confidence" default:"0.95" schema:"minimum: 0.5, exclusiveMaximum: 1" doc:"The required confidence level."`
 }
 
 // UntilGain holds if a further investment is expected to lower the failure rate in deployment by less than Below, an
 // absolute difference. Exactly one of Samples, GPUHours and Money gives the investment.
 type UntilGain struct {
-	Samples  uint64  `json:"samples,omitempty"`
-	GPUHours float64 `json:"gpu_hours,omitempty"`
-	Money    float64 `json:"money,omitempty"`
-	Below    float64 `json:"below"`
+	Samples  uint64  `json:"samples,omitempty" schema:"minimum: 1" doc:"The number of further samples."`
+	GPUHours float64 `json:"gpu_hours,omitempty" schema:"exclusiveMinimum: 0, maximum: 1e9" doc:"The number of further GPU hours."`
+	Money    float64 `json:"money,omitempty" schema:"exclusiveMinimum: 0, maximum: 1e12" doc:"The amount of further money; needs a price."`
+	Below    float64 `json:"below" required:"true" schema:"exclusiveMinimum: 0, exclusiveMaximum: 1" doc:"The smallest drop in the failure rate that is worthwhile."`
 }
 
 // UntilPlateau holds if none of the newest Versions improved on the best one before them
 // by a standard error.
 type UntilPlateau struct {
-	Versions int `json:"versions"`
+	Versions int `json:"versions" required:"true" schema:"minimum: 1, maximum: 100" doc:"The number of newest versions to compare."`
 }
 
 // UntilSpend holds once the campaign has used the given generator time or money.
 type UntilSpend struct {
-	GPUHours float64 `json:"gpu_hours,omitempty"`
-	Money    float64 `json:"money,omitempty"`
+	GPUHours float64 `json:"gpu_hours,omitempty" schema:"exclusiveMinimum: 0, maximum: 1e9" doc:"The limit in GPU hours."`
+	Money    float64 `json:"money,omitempty" schema:"exclusiveMinimum: 0, maximum: 1e12" doc:"The limit in money; needs a price."`
 }
 
 // Bounds and defaults of conditions.

@@ -14,14 +14,10 @@ import (
 // Samples training samples, as far as the constraints allow and as fast as Share permits. It provides a
 // guarantee and exposes broken constraints and renderers. It does not make a model more accurate.
 type Coverage struct {
-	// Order is the number of factors per combination, 1 to 3; 0 disables coverage.
-	Order int `json:"order"`
-	// Samples is the number of samples needed to cover a combination.
-	Samples int `json:"samples"`
-	// Share is the maximum fraction of a round's training samples spent on uncovered combinations.
-	Share float64 `json:"share"`
-	// Factors lists the factors to combine; empty means all.
-	Factors []string `json:"factors,omitempty"`
+	Order   int      `json:"order" default:"0" schema:"minimum: 0, maximum: 3" doc:"The number of factors per combination; 0 disables coverage."`
+	Samples int      `json:"samples" default:"5" schema:"minimum: 1, maximum: 14" doc:"The number of training samples at which a combination counts as covered."`
+	Share   float64  `json:"share" default:"0.05" schema:"exclusiveMinimum: 0, maximum: 0.5" doc:"The maximum fraction of a round's training samples spent on uncovered combinations."`
+	Factors []string `json:"factors,omitempty" doc:"The factors to combine. Default: all."`
 }
 
 // A row is a slice that covers several combinations at once; one sample is made of each row (see covering_rows.go).

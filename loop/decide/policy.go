@@ -2,45 +2,46 @@ package decide
 
 import (
 	"math"
+	"reflect"
 
 	"hone/internal/invalid"
+	"hone/internal/keytag"
 	"hone/loop/evidence"
 	"hone/loop/sample"
 	"hone/loop/space"
 )
 
 // Policy holds the versioned settings that turn evidence into a mixture. Every share is a fraction of the
-// training mixture.
+// training mixture. The struct tags declare the keys of a policy document, with their bounds and defaults.
 type Policy struct {
-	Name    string `json:"name"`
+	Name    string `json:"name" required:"true" schema:"pattern: '^[a-zA-Z][a-zA-Z0-9_.-]{0,62}$'" doc:"A letter, then up to 62 letters, digits, '_', '.' or '-'."`
 	Version int    `json:"version"`
-	Owner   string `json:"owner,omitempty"`
+	Owner   string `json:"owner,omitempty" doc:"The person or team responsible."`
 	// Strategy names the algorithm that proposes the mixture: one of [Strategies].
-	Strategy string `json:"strategy"`
+	Strategy string `json:"strategy" default:"hone" schema:"enum: [doremi, failure, hone, learnability, odm, stratified, target, uniform]" doc:"The sampling strategy. hone: failing slices, levels whose samples score high, and scenarios near real failures; learnability: pairs of levels that fail half of the time; failure, doremi, odm: failing levels; stratified, target, uniform: ignore the evidence."`
 	// Objective is reward or tail, which steer by rewards or losses (see focus.go), or empty for accuracy.
-	Objective string `json:"objective,omitempty"`
+	Objective string `json:"objective,omitempty" after:"owner" read:"custom" schema:"enum: [accuracy, reward, tail], default: accuracy" doc:"What to improve. reward: generate problems whose rollouts disagree; tail: lower the worst losses. Both change the defaults of floor, memory, window and shares.base."`
 
 	// Floor is the weight of the uniform distribution in the base, 0 to 1: base = (1-floor)·target +
 	// floor/levels.
-	Floor float64 `json:"floor"`
+	Floor float64 `json:"floor" minimum:"0" maximum:"1" default:"0.2" doc:"How far the base distribution is shifted from the target towards uniform; 1 is uniform."`
 	// MinimumRows is the minimum number of evidence rows of the newest model version. With fewer, a round
 	// uses only the base.
-	MinimumRows int `json:"minimum_rows"`
+	MinimumRows int `json:"minimum_rows" minimum:"1" maximum:"1e12" default:"2000" schema:"maximum: 2147483647" doc:"The minimum number of outcomes before any slice is boosted. Sample scores and replay are exempt."`
 	// Memory discounts evidence by Memory^age, where age is 0 for the newest model version. Window is the number of
 	// model versions that are used.
-	Memory float64 `json:"memory"`
-	Window int     `json:"window"`
+	Memory float64 `json:"memory" minimum:"0" maximum:"1" default:"0.5" doc:"The decay of old evidence: evidence of age a has weight memory^a."`
+	Window int     `json:"window" minimum:"1" maximum:"100" default:"3" doc:"The number of recent model versions whose evidence is used."`
 
-	Search  evidence.Search `json:"search"`
-	Shares  Shares          `json:"shares"`
-	Damping Damping         `json:"damping"`
-	Value   Value           `json:"value,omitzero"`
-	// Coverage guarantees samples of every combination of levels.
-	Coverage Coverage `json:"coverage,omitzero"`
+	Search   evidence.Search `json:"search" doc:"Slice discovery: which conjunctions count as failing slices."`
+	Shares   Shares          `json:"shares" doc:"How the mixture is divided among its components."`
+	Damping  Damping         `json:"damping" doc:"Reduces the share of slices that do not improve, and eventually quarantines them."`
+	Value    Value           `json:"value,omitzero" doc:"What a slice's value depends on, besides risk, prevalence and failures."`
+	Coverage Coverage        `json:"coverage,omitzero" after:"curriculum" doc:"Guarantees samples for every combination of levels that the constraints allow."`
 
-	Probes     Probes             `json:"probes,omitzero"`
-	Curriculum CurriculumSettings `json:"curriculum,omitzero"`
-	SignOff    SignOff            `json:"sign_off,omitzero"`
+	Probes     Probes             `json:"probes,omitzero" doc:"Evaluation samples from slices suspected of failing; a campaign's evaluation.probe sets their number."`
+	Curriculum CurriculumSettings `json:"curriculum,omitzero" doc:"How the mixture moves from the base to the one that the evidence calls for."`
+	SignOff    SignOff            `json:"sign_off,omitzero" after:"probes" doc:"Makes the campaign wait for reviewers' verdicts on each newly boosted slice before it opens the next round. Without this key, nothing waits."`
 
 	// Pins and Bans are manual overrides for slices.
 	Pins []space.Override `json:"pins,omitempty"`
@@ -50,50 +51,38 @@ type Policy struct {
 // Shares controls how the mixture is allocated. Protected slices are allocated first; a policy's shares are
 // fractions of the remainder.
 type Shares struct {
-	// Boosted is the maximum total share of all boosted slices.
-	Boosted float64 `json:"boosted"`
-	// Cap is the maximum share of one slice.
-	Cap float64 `json:"cap"`
-	// Base is the minimum share of the base.
-	Base float64 `json:"base"`
+	Boosted float64 `json:"boosted" minimum:"0" maximum:"1" default:"0.5" doc:"The maximum total share of all slices and the replay of real failures. boosted plus base must be at most 1."`
+	Cap     float64 `json:"cap" minimum:"0" maximum:"1" default:"0.15" doc:"The maximum share of one slice."`
+	Base    float64 `json:"base" minimum:"0.001" maximum:"1" default:"0.35" doc:"The minimum share of the base."`
 	// Prevalence is b in a slice's value, v = risk·π(s)^(1-b)·excess·damping, where π(s) is the slice's share of
 	// deployment, excess is its failure rate above that of deployment, and risk is the space's weight for its failures.
 	// Boosted slices get shares in proportion to their values. With 1 only the worst slices count, with 0 only the
 	// mean failure rate.
-	Prevalence float64 `json:"prevalence"`
-	// Smallest is the share below which a slice is dropped.
-	Smallest float64 `json:"smallest"`
+	Prevalence float64 `json:"prevalence" minimum:"0" maximum:"1" default:"0.7" doc:"1 optimizes only the worst slice, 0 only the mean."`
+	Smallest   float64 `json:"smallest" minimum:"1e-6" maximum:"1" default:"0.001" doc:"A slice with a smaller share is dropped."`
 	// TrustRegion limits how far the mixture moves in one round: it bounds KL(new || previous), in nats.
-	TrustRegion float64 `json:"trust_region"`
+	TrustRegion float64 `json:"trust_region" minimum:"1e-3" maximum:"100" default:"1" doc:"Bounds the divergence of a mixture from the previous one, in nats; the tilt and the replay are exempt."`
 }
 
 // Value selects the terms of a slice's value other than risk, prevalence and failures.
 type Value struct {
-	// Cost divides the value by the number of attempts that an accepted sample of the
-	// slice takes.
-	Cost bool `json:"cost"`
-	// Time also divides the value by generation time. That depends on the machines, so a rerun of the
-	// campaign may decide differently.
-	Time bool `json:"time,omitempty"`
+	Cost bool `json:"cost" default:"true" doc:"Divide the value by the cost of an accepted sample of the slice, measured in attempts."`
+	Time bool `json:"time,omitempty" default:"false" doc:"Include generation time in the cost. Time depends on the machines, so a rerun of the campaign may decide differently."`
 }
 
 // Probes configures evaluation samples of slices that are suspected of failing. The campaign's evaluation
 // plan sets their number per round.
 type Probes struct {
-	// Slices is the number of slices that share the probe samples.
-	Slices int `json:"slices"`
+	Slices int `json:"slices" minimum:"0" maximum:"1000" default:"10" doc:"The number of slices that share the probes."`
 }
 
 // CurriculumSettings control how fast a strategy moves from the base to the mixture that the evidence
 // suggests.
 type CurriculumSettings struct {
 	// Schedule is one of the schedules; empty is ScheduleEvidence.
-	Schedule string `json:"schedule"`
-	// Share is the fraction of the mixture, outside the boosted slices, that goes to levels that fail more
-	// often or, under ScheduleProgress, whose failure rate changes.
-	Share float64 `json:"share"`
-	// Rounds is the length in rounds of the linear and competence schedules.
-	Rounds int `json:"rounds"`
+	Schedule string  `json:"schedule" default:"evidence" schema:"enum: [evidence, linear, competence, learning-progress, easy-to-hard]" doc:"evidence: immediately; linear, competence: over several rounds; learning-progress: towards the levels whose failure rate is changing; easy-to-hard: through the levels of ordinal factors."`
+	Share    float64 `json:"share" minimum:"0" maximum:"1" default:"0" doc:"The fraction of the share outside slices that goes to levels with a higher failure rate than others (evidence) or a changing one (learning-progress)."`
+	Rounds   int     `json:"rounds" minimum:"0" maximum:"10000" default:"6" doc:"The number of rounds that the linear and competence schedules take, and easy-to-hard at most."`
 }
 
 // The schedules of a curriculum.
@@ -116,55 +105,24 @@ const (
 type Damping struct {
 	// A slice's progress is assessed only after Samples samples of its own component and Rows new evaluation
 	// rows.
-	Samples uint64  `json:"samples"`
-	Rows    float64 `json:"rows"`
+	Samples uint64  `json:"samples" limit:"9007199254740992" minimum:"1" maximum:"1000000000000" default:"100" doc:"The samples from a slice's own component needed before its progress is assessed."`
+	Rows    float64 `json:"rows" minimum:"1" maximum:"1e12" default:"15" doc:"The new evaluation rows needed before its progress is assessed."`
 	// A slice has made progress if its failure rate has fallen since it was first boosted: by Progress, or by half if
 	// that is less, and by Errors standard errors.
-	Progress float64 `json:"progress"`
-	Errors   float64 `json:"errors"`
+	Progress float64 `json:"progress" minimum:"0" maximum:"1" default:"0.08" doc:"The minimum drop in the failure rate that counts as progress."`
+	Errors   float64 `json:"errors" minimum:"0" maximum:"100" default:"2" doc:"The minimum drop, in standard errors, that counts as progress."`
 	// A slice's damping factor multiplies its value. It starts at 1, and is halved by each assessment without progress,
 	// down to Least. At or below Quarantine, the slice's rows are excluded from the slice search.
-	Least      float64 `json:"least"`
-	Quarantine float64 `json:"quarantine"`
+	Least      float64 `json:"least" minimum:"1e-6" maximum:"1" default:"0.05" doc:"The smallest damping factor."`
+	Quarantine float64 `json:"quarantine" minimum:"0" maximum:"1" default:"0.25" doc:"At or below this damping factor, a slice's rows are excluded from the search. Must not be below least."`
 	// Reopen is the number of rounds after which a quarantined slice is tried again, with its earlier
 	// damping; 0 means never. Until then it gets the fraction Trickle of its normal share.
-	Reopen  int     `json:"reopen,omitempty"`
-	Trickle float64 `json:"trickle,omitempty"`
+	Reopen  int     `json:"reopen,omitempty" minimum:"0" maximum:"10000" default:"5" doc:"The number of rounds after which a quarantined slice is tried again; 0 is never."`
+	Trickle float64 `json:"trickle,omitempty" minimum:"0" maximum:"1" default:"0.02" doc:"The fraction of its normal share that a quarantined slice keeps."`
 }
 
 // DefaultPolicy is what an empty policy document means.
-func DefaultPolicy() Policy {
-	return Policy{
-		Strategy:    StrategyHone,
-		Floor:       .2,
-		MinimumRows: 2000,
-		Memory:      .5,
-		Window:      3,
-		Search:      evidence.DefaultPolicySearch(),
-		Shares: Shares{
-			Boosted:     .5,
-			Cap:         .15,
-			Base:        .35,
-			Prevalence:  .7,
-			Smallest:    .001,
-			TrustRegion: 1,
-		},
-		Damping: Damping{
-			Samples:    100,
-			Rows:       15,
-			Progress:   .08,
-			Errors:     2,
-			Least:      .05,
-			Quarantine: .25,
-			Reopen:     5,
-			Trickle:    .02,
-		},
-		Value:      Value{Cost: true},
-		Probes:     Probes{Slices: 10},
-		Curriculum: CurriculumSettings{Schedule: ScheduleEvidence, Rounds: 6},
-		Coverage:   Coverage{Samples: 5, Share: .05},
-	}
-}
+func DefaultPolicy() Policy { return keytag.Defaults[Policy]() }
 
 // Validate checks that the policy's settings are in range and consistent.
 func (p *Policy) Validate() error {
@@ -174,47 +132,8 @@ func (p *Policy) Validate() error {
 	if strategies[p.Strategy] == nil {
 		return invalid.Errorf("strategy", "%q is not a strategy", p.Strategy).WithRemedy("one of %s", strategyNames())
 	}
-
-	// Check each number against its inclusive bounds.
-	for _, c := range []struct {
-		field     string
-		value     float64
-		low, high float64
-	}{
-		{"floor", p.Floor, 0, 1},
-		{"minimum_rows", float64(p.MinimumRows), 1, 1e12},
-		{"memory", p.Memory, 0, 1},
-		{"window", float64(p.Window), 1, 100},
-		{"search.order", float64(p.Search.Order), 1, space.MaxOrder},
-		{"search.false_discovery", p.Search.FalseDiscovery, 1e-9, .5},
-		{"search.minimum_support", p.Search.MinimumSupport, 1, 1e12},
-		{"search.minimum_z", p.Search.MinimumZ, 0, 100},
-		{"search.descent", p.Search.Descent, 0, 1},
-		{"search.slices", float64(p.Search.Slices), 0, 1000},
-		{"search.runs", float64(p.Search.Runs), 0, evidence.MaxPairedLevels},
-		{"shares.boosted", p.Shares.Boosted, 0, 1},
-		{"shares.cap", p.Shares.Cap, 0, 1},
-		{"shares.base", p.Shares.Base, 1e-3, 1},
-		{"shares.prevalence", p.Shares.Prevalence, 0, 1},
-		{"shares.smallest", p.Shares.Smallest, space.MinShare, 1},
-		{"shares.trust_region", p.Shares.TrustRegion, 1e-3, 100},
-		{"damping.samples", float64(p.Damping.Samples), 1, 1e12},
-		{"damping.rows", p.Damping.Rows, 1, 1e12},
-		{"damping.progress", p.Damping.Progress, 0, 1},
-		{"damping.errors", p.Damping.Errors, 0, 100},
-		{"damping.least", p.Damping.Least, 1e-6, 1},
-		{"damping.quarantine", p.Damping.Quarantine, 0, 1},
-		{"damping.reopen", float64(p.Damping.Reopen), 0, 10_000},
-		{"damping.trickle", p.Damping.Trickle, 0, 1},
-		{"probes.slices", float64(p.Probes.Slices), 0, 1000},
-		{"sign_off.samples", float64(p.SignOff.Samples), 0, 512},
-		{"sign_off.accepted", p.SignOff.Accepted, 0, 1},
-		{"curriculum.share", p.Curriculum.Share, 0, 1},
-		{"curriculum.rounds", float64(p.Curriculum.Rounds), 0, space.MaxRounds},
-	} {
-		if math.IsNaN(c.value) || c.value < c.low || c.value > c.high {
-			return invalid.Errorf(c.field, "%v is out of bounds", c.value).WithRemedy("%v to %v", c.low, c.high)
-		}
+	if err := checkBounds("", reflect.ValueOf(p).Elem()); err != nil {
+		return err
 	}
 
 	switch p.Curriculum.Schedule {
@@ -250,4 +169,23 @@ func (p *Policy) Validate() error {
 			p.Damping.Quarantine, p.Damping.Least)
 	}
 	return p.validateOverrides()
+}
+
+// checkBounds checks the numbers of a struct, and of the structs in it, against the bounds in their tags. prefix is the
+// struct's path in a document.
+func checkBounds(prefix string, settings reflect.Value) error {
+	for _, key := range keytag.Keys(settings.Type()) {
+		field := settings.FieldByIndex(key.Index)
+		if field.Kind() == reflect.Struct {
+			if err := checkBounds(prefix+key.Name+".", field); err != nil {
+				return err
+			}
+		} else if low, high, ok := key.Bounds(); ok {
+			value := field.Convert(reflect.TypeFor[float64]()).Float()
+			if math.IsNaN(value) || value < low || value > high {
+				return invalid.Errorf(prefix+key.Name, "%v is out of bounds", value).WithRemedy("%v to %v", low, high)
+			}
+		}
+	}
+	return nil
 }

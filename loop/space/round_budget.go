@@ -73,13 +73,12 @@ const (
 
 // EvaluationPlan gives the number of evaluation samples per round for each source.
 type EvaluationPlan struct {
-	// Target samples are drawn as in deployment, and Mixture samples as the round's training samples are.
-	Target  uint64 `json:"target,omitempty"`
-	Mixture uint64 `json:"mixture,omitempty"`
+	Target  uint64 `json:"target,omitempty" ref:"count" doc:"Samples per round from the target distribution."`
+	Mixture uint64 `json:"mixture,omitempty" ref:"count" doc:"Samples per round from the round's own mixture."`
 	// Probe is the number of samples drawn from slices suspected of failing, to confirm the suspicion. If no
 	// slice is suspected they are drawn from the target, so that the plan's total is always exact.
-	Probe  uint64   `json:"probe,omitempty"`
-	Pinned []Pinned `json:"pinned,omitempty"`
+	Probe  uint64   `json:"probe,omitempty" ref:"count" doc:"Samples per round from slices suspected of failing, to confirm the suspicion; from the target if there are none."`
+	Pinned []Pinned `json:"pinned,omitempty" doc:"Samples per round from slices named here."`
 }
 
 // Samples returns the number of samples that the plan requests in each round.
@@ -137,15 +136,15 @@ func ValidateEvaluationPlan(e *EvaluationPlan, s *Space) error {
 
 // Pinned asks for Count evaluation samples of a slice, distributed as in deployment.
 type Pinned struct {
-	Slice Slice  `json:"slice"`
-	Count uint64 `json:"count"`
+	Slice Slice  `json:"slice" required:"true" ref:"slice" doc:"The slice."`
+	Count uint64 `json:"count" required:"true" schema:"minimum: 1, maximum: 4294967295" doc:"The number of samples per round."`
 }
 
 // Request asks for Count samples of a slice, in a campaign with an explicit scenario list. The slice may fix
 // any number of factors, or none; the others are drawn from the target.
 type Request struct {
-	Slice Slice  `json:"slice,omitempty"`
-	Count uint64 `json:"count"`
+	Slice Slice  `json:"slice,omitempty" key:"where" read:"predicates" doc:"The levels to fix, for any number of factors. low..high is a range of ordered levels."`
+	Count uint64 `json:"count" required:"true" schema:"minimum: 1, maximum: 4294967295" doc:"The number of samples."`
 }
 
 // MaxRequests bounds the requests of a campaign, and its components after quota_by has
