@@ -5,15 +5,28 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
-	"math"
 	"strings"
 
 	"hone/internal/invalid"
+	"hone/internal/keytag"
 	"hone/loop"
 )
 
 // defaultPolicy is the policy of a campaign that names none. Servers have it built in.
 const defaultPolicy = "hone"
+
+// campaignDocument declares the keys of a campaign.
+type campaignDocument struct {
+	loop.Campaign
+	Search *searchSection `key:"search" after:"first_samples" doc:"Additional rounds that come first, and steer as any round does. The dataset versions of the later rounds omit their samples."`
+}
+
+// searchSection declares the keys of a campaign's search: a series of small rounds at its start that fit the tilt, the
+// weights of the levels, to the sample scores.
+type searchSection struct {
+	Samples uint64 `key:"samples" required:"true" limit:"4294967295" ref:"count" doc:"The number of samples in the search, in addition to the campaign's samples."`
+	Rounds  int    `key:"rounds" schema:"minimum: 1, maximum: 9999" doc:"The number of equal rounds in the search, in addition to the campaign's rounds. Default: one per 100 samples, at most 8."`
+}
 
 // ParseCampaign parses a campaign document. Slices refer to factors by name, so it calls lookup for the space. For an
 // unknown space, lookup returns a *loop.Error, or nil and no error. Any other error is the caller's failure, and is
@@ -30,156 +43,81 @@ const defaultPolicy = "hone"
 // Defaults: the policy "hone", one round, units of loop.DefaultUnitSize, loop.DefaultMaxAttempts
 // attempts, no gates, advance "sealed", decide "auto", and DefaultSeed.
 func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (loop.Campaign, error) {
-	d, root, err := openDocument(doc,
-		"name", "owner", "space", "policy", "generator", "settings", "settings_for", "hold", "seed",
-		"samples", "rounds", "first_samples", "search", "make", "evaluation", "learn_from",
-		"gates", "tilt_by", "false_rejections", "forbid_licenses", "unit_size", "max_attempts", "quota_by",
-		"price", "money", "until", "advance", "decide", "canaries", "priority", "deadline", "follow_target")
+	d, root, err := openDeclared[campaignDocument](doc)
 	if err != nil {
 		return loop.Campaign{}, err
 	}
 
-	c := loop.Campaign{
-		Rounds:      1,
-		UnitSize:    loop.DefaultUnitSize,
-		MaxAttempts: loop.DefaultMaxAttempts,
-		Advance:     loop.AdvanceSealed,
-		Decide:      loop.DecideAuto,
+	// Slices name factors and levels, so the space comes first.
+	d.space, err = d.findSpace(root, lookup)
+	if err != nil {
+		return loop.Campaign{}, err
 	}
 
-	makeList := root.get("make")
-	if makeList == nil {
+	keys := keytag.Defaults[campaignDocument]()
+	c := &keys.Campaign
+	if root.get("make") == nil {
 		c.Policy = defaultPolicy
 	}
+	root.readKeys(&keys)
+	c.Gates, c.GateSetups = d.readGates(root)
 
-	// Each accessor sets its field if the key is present. Errors are collected in d, and returned at the end.
-	root.required().text("name", &c.Name)
-	root.text("owner", &c.Owner)
-	root.required().text("space", &c.Space)
-	root.text("policy", &c.Policy)
-	root.required().text("generator", &c.Generator)
+	// A price needs gpu_hour, per_million or both.
+	price := root.get("price")
+	if price != nil && child(price, "per_million") == nil {
+		object{document: d, node: price, field: "price"}.getRequired("gpu_hour") // records an error if it is missing
+	}
+
+	toStoredForm(root, c)
+	planSamples(root, c)
+	if keys.Search != nil {
+		addSearch(root, c, keys.Search)
+	}
+
+	// Validate a copy with a placeholder for a missing price, because the server's budget may still supply one.
+	priced := *c
+	priced.Price.GPUHour = cmp.Or(c.Price.GPUHour, 1)
+	if err := d.validated(func() error { return priced.Validate(d.space) }); err != nil {
+		return loop.Campaign{}, err
+	}
+	return *c, nil
+}
+
+// toStoredForm converts the values that a campaign stores differently from its document.
+func toStoredForm(root object, c *loop.Campaign) {
+	c.Space, _, _ = strings.Cut(c.Space, "@") // only the lookup needs the version
 	if name, version, _ := strings.Cut(c.Generator, "@"); version != "" {
 		c.Generator = name
 		c.GeneratorVersion = version
 	}
-	if n := root.get("settings"); n != nil {
-		c.Settings = d.readTexts(n, "settings", "for example {fidelity: draft}", "setting to value", "a value")
-	}
-
-	if !root.count("seed", math.MaxUint64, &c.Seed) {
+	if root.get("seed") == nil {
 		c.Seed = DefaultSeed(c.Name)
 	}
-
-	root.count("samples", math.MaxInt64, &c.Samples)
-	root.smallCount("rounds", &c.Rounds)
-	root.count("first_samples", math.MaxInt64, &c.FirstSamples)
-
-	// A price needs gpu_hour, per_million or both.
-	price := root.section("price", "gpu_hour", "per_million", "currency")
-	if n := price.get("per_million"); n != nil {
-		c.Price.PerMillion = d.readUsagePrices(n)
-	} else {
-		price.getRequired("gpu_hour") // records an error if the key is missing
-	}
-
-	price.positive("gpu_hour", "what an hour of a generator's work costs", &c.Price.GPUHour)
-	price.text("currency", &c.Price.Currency)
-	readMoney(root, &c)
-
-	for path, n := range root.items("forbid_licenses", 256) {
-		var id string
-		if d.readText(n, path, &id) {
-			c.ForbidLicenses = append(c.ForbidLicenses, id)
-		}
-	}
-
-	root.smallCount("unit_size", &c.UnitSize)
-	root.smallCount("max_attempts", &c.MaxAttempts)
-	root.text("quota_by", &c.QuotaBy)
-	root.text("advance", &c.Advance)
-	root.text("decide", &c.Decide)
-	root.text("canaries", &c.Canaries)
 	if c.Canaries == loop.CanariesTry {
 		c.Canaries = "" // the default is stored as empty
 	}
-
-	root.bool("follow_target", &c.FollowTarget)
-	root.parse("priority", func(text string) (err error) {
-		c.Priority, err = loop.ParsePriority(text)
-		return err
-	})
-	root.parse("deadline", func(text string) (err error) {
-		c.Deadline, err = loop.ParseDeadline(text)
-		return err
-	})
-
-	c.Gates, c.GateSetups = d.readGates(root)
-	root.text("tilt_by", &c.TiltBy)
-	root.positive("false_rejections", "a share such as 0.001, for 0.1%", &c.FalseRejections)
-	for path, n := range root.allItems("learn_from") {
-		c.LearnFrom = append(c.LearnFrom, d.readLearnFrom(n, path))
+	if root.get("until") != nil && c.Until == nil {
+		c.Until = []loop.Until{}
 	}
-
-	// The remaining keys name factors and levels, so they need the space.
-	space, err := d.findSpace(root, c.Space, lookup)
-	if err != nil {
-		return loop.Campaign{}, err
-	}
-	c.Space, _, _ = strings.Cut(c.Space, "@") // only lookup needs the version
-
-	if makeList != nil {
-		c.Make = d.readMake(space, root)
-		if root.get("samples") == nil {
-			c.Samples = loop.Requested(c.Make)
-		}
-	}
-
-	for path, n := range root.allItems("settings_for") {
-		c.SettingsFor = append(c.SettingsFor, d.readSettingsRule(space, n, path))
-	}
-
-	c.Hold = root.predicates("hold", space)
-	if root.get("until") != nil {
-		c.Until = d.readUntil(space, root)
-	}
-
-	d.readEvaluation(space, root.section("evaluation", "target", "mixture", "probe", "pinned"), &c.Evaluation)
-	readSearch(root, &c)
-
-	// Validate a copy with a placeholder for a missing price, because the server's budget may still supply one.
-	priced := c
-	priced.Price.GPUHour = cmp.Or(c.Price.GPUHour, 1)
-	if err := d.validated(func() error { return priced.Validate(space) }); err != nil {
-		return loop.Campaign{}, err
-	}
-	return c, nil
 }
 
-// readMoney reads the key money. It needs c's rounds and first samples.
-func readMoney(root object, c *loop.Campaign) {
-	if root.get("money") == nil {
-		return
+// planSamples rejects an empty list under make, and derives the number of samples if the document has none.
+func planSamples(root object, c *loop.Campaign) {
+	makeList := root.get("make")
+	if makeList != nil && makeList.kind == sequence && len(c.Make) == 0 {
+		root.reject(makeList, "make", "for example [{where: {light: low}, count: 100}]", "nothing is listed")
 	}
-	root.positive("money", "an amount above 0; leave it out for no bound", &c.Money)
 
-	// With only money as its limit, the campaign's number of samples is a first plan, which it revises as it learns
-	// what a sample costs. Each round is planned with first_samples or PilotSamples, whichever is more.
-	c.ByMoney = root.get("samples") == nil && root.get("make") == nil
-	if c.ByMoney {
+	switch {
+	case root.get("samples") != nil:
+	case makeList != nil:
+		c.Samples = loop.Requested(c.Make)
+	case root.get("money") != nil:
+		// With only money as its limit, the campaign's number of samples is a first plan, which it revises as it learns
+		// what a sample costs. Each round is planned with first_samples or PilotSamples, whichever is more.
+		c.ByMoney = true
 		c.Samples = uint64(c.Rounds) * max(loop.PilotSamples, min(c.FirstSamples, loop.MaxQuota))
 	}
-}
-
-// readLearnFrom reads an entry of learn_from.
-func (d *document) readLearnFrom(n *node, field string) loop.LearnFrom {
-	var l loop.LearnFrom
-	o := d.object(n, field, "model_line", "eval_set", "task", "metric", "importance")
-	o.required().text("model_line", &l.ModelLine)
-	o.text("eval_set", &l.EvalSet)
-	o.text("task", &l.Task)
-	o.text("metric", &l.Metric)
-	o.positive("importance", "a number above 0; 1 if it is left out", &l.Importance)
-	return l
 }
 
 // By default, a search has as many rounds as possible within these bounds. Each round is one step of the tilt, which
@@ -189,31 +127,28 @@ const (
 	minSearchRoundSamples = 100
 )
 
-// readSearch reads the key search, and adds its samples and rounds to the campaign's totals. A search is a series of
-// small rounds at the start of a campaign that fit the tilt, the weights of the levels, to the sample scores.
-func readSearch(root object, c *loop.Campaign) {
-	search := root.section("search", "samples", "rounds")
-	if !search.present() {
-		return
+// addSearch adds a search's samples and rounds to the campaign's totals.
+func addSearch(root object, c *loop.Campaign, search *searchSection) {
+	c.SearchSamples = search.Samples
+	c.SearchRounds = search.Rounds
+	if child(root.get("search"), "rounds") == nil {
+		c.SearchRounds = int(max(1, min(maxSearchRounds, c.SearchSamples/minSearchRoundSamples)))
 	}
-
-	search.required().count("samples", loop.MaxQuota-1, &c.SearchSamples)
-	c.SearchRounds = int(max(1, min(maxSearchRounds, c.SearchSamples/minSearchRoundSamples)))
-	search.smallCount("rounds", &c.SearchRounds)
 
 	c.Samples += c.SearchSamples
 	c.Rounds += c.SearchRounds
 }
 
 // findSpace looks up the campaign's space. If the name is missing or unknown it returns nil and no error: a validation
-// error has been recorded in d, and parsing goes on to find others. Only a failure of lookup itself is returned.
-func (d *document) findSpace(root object, name string, lookup func(string) (*loop.Space, error)) (*loop.Space, error) {
+// error is recorded in d, and parsing goes on to find others. Only a failure of lookup itself is returned.
+func (d *document) findSpace(root object, lookup func(string) (*loop.Space, error)) (*loop.Space, error) {
 	n := root.get("space")
-	if n == nil || name == "" {
-		// A missing key, or a value of the wrong kind, was reported when the key was read.
-		if n != nil && n.kind == text {
-			d.reject(n, "space", "", "the space has no name")
-		}
+	if n == nil || n.kind != text {
+		return nil, nil // reported when the key is read
+	}
+	name := n.text
+	if name == "" {
+		d.reject(n, "space", "", "the space has no name")
 		return nil, nil
 	}
 
@@ -233,47 +168,6 @@ func (d *document) findSpace(root object, name string, lookup func(string) (*loo
 		d.reject(n, "space", "put the space first", "there is no space %q", name)
 	}
 	return space, nil
-}
-
-// readMake reads the requests of a campaign without a feedback loop. If space is nil, their slices are skipped.
-func (d *document) readMake(space *loop.Space, root object) []loop.Request {
-	items := root.list("make")
-	if n := root.get("make"); n.kind == sequence && len(items) == 0 {
-		d.reject(n, "make", "for example [{where: {light: low}, count: 100}]", "nothing is listed")
-	}
-
-	requests := make([]loop.Request, len(items))
-	for i, n := range items {
-		o := d.object(n, indexPath("make", i), "where", "count")
-		requests[i].Slice = o.predicates("where", space)
-		o.required().count("count", math.MaxInt64, &requests[i].Count)
-	}
-	return requests
-}
-
-// readSettingsRule reads an entry of settings_for. If space is nil, its slice is skipped.
-func (d *document) readSettingsRule(space *loop.Space, n *node, field string) (r loop.SettingsRule) {
-	o := d.object(n, field, "split", "slice", "settings")
-	o.text("split", &r.Split)
-	r.Slice = o.slice("slice", space)
-	if settings := o.getRequired("settings"); settings != nil {
-		r.Settings = d.readTexts(settings, o.path("settings"),
-			"for example {fidelity: final}", "setting to value", "a value")
-	}
-	return r
-}
-
-// readEvaluation reads the evaluation plan. If space is nil, its slices are skipped.
-func (d *document) readEvaluation(space *loop.Space, o object, plan *loop.EvaluationPlan) {
-	o.count("target", math.MaxInt64, &plan.Target)
-	o.count("mixture", math.MaxInt64, &plan.Mixture)
-	o.count("probe", math.MaxInt64, &plan.Probe)
-	for path, n := range o.allItems("pinned") {
-		p := d.object(n, path, "slice", "count")
-		pinned := loop.Pinned{Slice: p.required().slice("slice", space)}
-		p.required().count("count", math.MaxInt64, &pinned.Count)
-		plan.Pinned = append(plan.Pinned, pinned)
-	}
 }
 
 // DefaultSeed is the seed of a campaign that names none: the first 8 bytes,

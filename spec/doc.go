@@ -23,6 +23,9 @@
 // reject(node, field path, remedy, problem), where the remedy may be "". nodeByPath maps the field paths of package
 // loop to nodes, so that its errors get a position too.
 //
+// The keys of policies, campaigns and fleets are declared once, in the struct tags that package keytag describes.
+// declared.go reads them with those methods, and schema.go derives their schemas.
+//
 // Other functions, such as [SetTarget] and [SetOverride], change a document's text in place, to keep its comments and
 // layout. They must handle both of YAML's styles: flow style has brackets, as JSON does, and block style indentation.
 //

@@ -12,11 +12,11 @@ import (
 
 // Fleet describes a hypothetical GPU fleet and its workload, for capacity planning.
 type Fleet struct {
-	Pools      []FleetPool
-	Generators []FleetGenerator
-	Campaigns  []FleetCampaign
-	Gates      FleetGates
-	WhatIf     []FleetChange
+	Pools      []FleetPool      `key:"pools" required:"true" read:"custom" schema:"minItems: 1, maxItems: 100" doc:"Groups of identical GPUs."`
+	Generators []FleetGenerator `key:"generators" required:"true" read:"custom" schema:"minItems: 1, maxItems: 100" doc:"The generators that make samples."`
+	Campaigns  []FleetCampaign  `key:"campaigns" required:"true" read:"custom" schema:"minItems: 1, maxItems: 10000" doc:"The workload."`
+	Gates      FleetGates       `key:"gates" doc:"The gates that check samples. Default: they take no time and reject nothing."`
+	WhatIf     []FleetChange    `key:"what_if" read:"custom" schema:"maxItems: 100" doc:"Variants of the fleet to compare with it."`
 }
 
 // FleetPool is a group of identical GPUs.
@@ -32,35 +32,37 @@ type FleetPool struct {
 
 // FleetGenerator describes the speed and memory use of a generator.
 type FleetGenerator struct {
-	Name string
+	Name string `key:"name" required:"true" read:"name" ref:"name" doc:"The generator's name."`
 	// Seconds is the time per sample, by GPU type.
-	Seconds map[string]float64
-	// Loading is the model's load time in seconds, and Memory its GPU memory in GB.
-	Loading, Memory float64
+	Seconds map[string]float64 `key:"seconds" required:"true" read:"custom" schema:"oneOf: [{type: number, exclusiveMinimum: 0}, {type: object, additionalProperties: {type: number, exclusiveMinimum: 0}}]" doc:"Seconds per sample: one number for all GPUs, or one per type. An omitted type cannot run the generator."`
+	Loading float64            `key:"loading" read:"bounded" minimum:"0" maximum:"86400" default:"0" doc:"How many seconds its model takes to load."`
+	Memory  float64            `key:"memory" read:"bounded" minimum:"0" maximum:"1000000" default:"0" doc:"The GPU memory that its model needs, in GB. A GPU keeps as many models loaded as fit."`
 }
 
 // FleetCampaign is one campaign of the workload.
 type FleetCampaign struct {
-	Name, Generator string
-	Samples         uint64
-	UnitSize        int
-	Priority        loop.Priority
+	Name      string        `key:"name" required:"true" read:"name" ref:"name" doc:"The campaign's name."`
+	Generator string        `key:"generator" required:"true" read:"custom" doc:"The generator that makes its samples."`
+	Samples   uint64        `key:"samples" required:"true" read:"custom" schema:"minimum: 1, maximum: 1000000000" doc:"The number of samples."`
+	UnitSize  int           `key:"unit_size" default:"50" schema:"minimum: 1, maximum: 512" doc:"Samples per unit of work."`
+	Priority  loop.Priority `key:"priority" schema:"enum: [low, normal, high], default: normal" doc:"Campaigns of higher priority are served first."`
 	// Starts is the campaign's arrival time. Deadline is relative to it; 0 means none.
-	Starts, Deadline time.Duration
+	Starts   time.Duration `key:"starts" doc:"Its arrival time, from the start of the simulation: 2h, 1h30m or 3d. Default: immediately."`
+	Deadline time.Duration `key:"deadline" doc:"The time allowed from its arrival. Default: no deadline."`
 }
 
 // FleetGates describes the gates: checking a sample takes Seconds on one of Cores, and the fraction Rejects of samples
 // is generated again. 0 cores means unlimited.
 type FleetGates struct {
-	Seconds, Rejects float64
-	Cores            int
+	Seconds float64 `key:"seconds" read:"bounded" minimum:"0" maximum:"3600" default:"0" doc:"Seconds per sample on one CPU core."`
+	Rejects float64 `key:"rejects" after:"cores" read:"bounded" minimum:"0" maximum:"0.9" default:"0" doc:"The fraction of samples that are rejected and made again."`
+	Cores   int     `key:"cores" schema:"minimum: 0" doc:"The number of CPU cores for gates. Default: unlimited."`
 }
 
 // FleetChange is a what-if variant of the fleet, with GPUs added to or removed from some pools.
 type FleetChange struct {
-	Name string
-	// More is the number of GPUs to add, by pool name. A negative number removes GPUs.
-	More map[string]int
+	Name string         `key:"name" required:"true" doc:"The variant's name in the output."`
+	More map[string]int `key:"more" required:"true" read:"custom" schema:"additionalProperties: {type: integer, minimum: -100000, maximum: 100000}" doc:"The number of GPUs to add, by pool; a negative number removes GPUs."`
 }
 
 const (

@@ -1,25 +1,33 @@
 package spec
 
 import (
-	"fmt"
+	"cmp"
 	"math"
 	"slices"
 	"time"
 
-	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 )
 
 // A fleet document is the input of capacity planning: pools of GPUs, the generators and campaigns that run on them, and
-// changes to compare (what_if). [Fleet] documents the fields and their units. The accessors are those of object.go:
-// they record errors in the document, and leave a field unchanged if its key is missing.
+// changes to compare (what_if). [Fleet] declares the keys. Its lists are read here, one after the other, because the
+// entries of one refer to those of another.
 
-var fleetKeys = []string{"pools", "generators", "campaigns", "gates", "what_if"}
+// poolEntry declares the keys of a pool. [FleetPool] cannot, because it embeds a type of the HTTP API.
+type poolEntry struct {
+	Name        string  `key:"name" required:"true" read:"name" ref:"name" doc:"The pool's name."`
+	Type        string  `key:"type" read:"custom" doc:"The GPU type. Default: the pool's name."`
+	Count       int     `key:"count" required:"true" limit:"100000" schema:"minimum: 0, maximum: 100000" doc:"The number of GPUs. Use 0 for a pool that only what_if fills."`
+	Memory      float64 `key:"memory" read:"bounded" minimum:"1" maximum:"1000000" doc:"The memory per GPU, in GB. Default: enough for all models."`
+	Price       float64 `key:"price" default:"0" schema:"minimum: 0, maximum: 1000000" doc:"The cost per GPU hour, busy or idle."`
+	Preemptions float64 `key:"preemptions" default:"0" schema:"minimum: 0, maximum: 60" doc:"Preemptions per GPU and hour, as with spot instances: 0.05 is once in twenty hours. A replacement arrives about ten minutes later."`
+	Rented      bool    `key:"rented" default:"false" doc:"Autoscaling: up to count GPUs are added when there is enough work to justify their cost, and released when there is none. Work without a deadline may then take an hour."`
+}
 
 // ParseFleet reads a fleet document.
 func ParseFleet(doc []byte) (Fleet, error) {
-	d, root, err := openDocument(doc, fleetKeys...)
+	d, root, err := openDeclared[Fleet](doc)
 	if err != nil {
 		return Fleet{}, err
 	}
@@ -34,10 +42,7 @@ func ParseFleet(doc []byte) (Fleet, error) {
 		f.Campaigns = append(f.Campaigns, d.readFleetCampaign(&f, n, path))
 	}
 
-	gates := root.section("gates", "seconds", "cores", "rejects")
-	gates.numberIn("seconds", 0, 3600, &f.Gates.Seconds)
-	gates.numberIn("rejects", 0, .9, &f.Gates.Rejects)
-	gates.smallCount("cores", &f.Gates.Cores)
+	root.readKeys(&f)
 	for path, n := range root.items("what_if", maxFleetEntries) {
 		f.WhatIf = append(f.WhatIf, d.readChange(&f, n, path))
 	}
@@ -76,62 +81,33 @@ func (d *document) checkListedNames(list string, names []string) {
 	}
 }
 
-// readName reads the required name of an entry.
-func (o object) readName(to *string) {
-	n := o.getRequired("name")
-	if n == nil || !o.readText(n, o.path("name"), to) {
-		return
+// parseDuration parses a duration such as 2h or 3d.
+func parseDuration(text string) (time.Duration, error) {
+	// A deadline is a timestamp or a duration. Only a duration sets Within, in microseconds.
+	deadline, err := loop.ParseDeadline(text)
+	if err == nil && deadline.Within == 0 {
+		err = &loop.Error{Problem: "a duration is expected, not a timestamp", Remedy: "for example 2h, 1h30m, 3d"}
 	}
-	if !loop.ValidName(*to) {
-		o.reject(n, o.path("name"), invalid.NameRule, "%q is not a name", *to)
-	}
+	return time.Duration(deadline.Within) * time.Microsecond, err
 }
 
-// numberIn is like number, and checks that the value is in range.
-func (o object) numberIn(key string, low, high float64, to *float64) {
-	n := o.get(key)
-	if n != nil && o.readNumber(n, o.path(key), to) && !(*to >= low && *to <= high) {
-		o.reject(n, o.path(key), fmt.Sprintf("%g to %g", low, high), "%s is out of bounds", n.text)
-	}
-}
-
-// duration reads a duration such as 2h or 3d.
-func (o object) duration(key string, to *time.Duration) {
-	o.parse(key, func(text string) error {
-		// A deadline is a timestamp or a duration. Only a duration sets Within, in microseconds.
-		deadline, err := loop.ParseDeadline(text)
-		if err == nil && deadline.Within == 0 {
-			err = &loop.Error{Problem: "a duration is expected, not a timestamp", Remedy: "for example 2h, 1h30m, 3d"}
-		}
-		*to = time.Duration(deadline.Within) * time.Microsecond
-		return err
-	})
-}
-
-func (d *document) readPool(n *node, field string) (p FleetPool) {
-	o := d.object(n, field, "name", "type", "count", "memory", "price", "preemptions", "rented")
-	o.readName(&p.Name)
-
-	// By default a pool's GPU type is its name, and its memory is unlimited.
+// readPool reads a pool. By default its GPU type is its name, and its memory is unlimited.
+func (d *document) readPool(n *node, field string) FleetPool {
+	p, o := readEntry[poolEntry](d, n, field)
 	p.Type = p.Name
-	p.Memory = math.Inf(1)
 	o.text("type", &p.Type)
-	var count uint64
-	o.required().count("count", maxGPUs, &count)
-	p.Count = int(count)
-	o.numberIn("memory", 1, 1e6, &p.Memory)
-	o.number("price", &p.Price)
-	o.number("preemptions", &p.Preemptions)
-	o.bool("rented", &p.Rented)
-	return p
+	return FleetPool{
+		Pool:   loop.Pool{Name: p.Name, Price: p.Price, Preemptions: p.Preemptions},
+		Type:   p.Type,
+		Count:  p.Count,
+		Rented: p.Rented,
+		Memory: cmp.Or(p.Memory, math.Inf(1)),
+	}
 }
 
 // readFleetGenerator reads a generator. f must already have its pools, which define the GPU types.
-func (d *document) readFleetGenerator(f *Fleet, n *node, field string) (g FleetGenerator) {
-	o := d.object(n, field, "name", "seconds", "loading", "memory")
-	o.readName(&g.Name)
-	o.numberIn("loading", 0, 86400, &g.Loading)
-	o.numberIn("memory", 0, 1e6, &g.Memory)
+func (d *document) readFleetGenerator(f *Fleet, n *node, field string) FleetGenerator {
+	g, o := readEntry[FleetGenerator](d, n, field)
 	types := make(map[string]bool)
 	for i := range f.Pools {
 		types[f.Pools[i].Type] = true
@@ -161,9 +137,8 @@ func (d *document) readFleetGenerator(f *Fleet, n *node, field string) (g FleetG
 }
 
 // readFleetCampaign reads a campaign. f must already have its generators.
-func (d *document) readFleetCampaign(f *Fleet, n *node, field string) (c FleetCampaign) {
-	o := d.object(n, field, "name", "generator", "samples", "unit_size", "priority", "starts", "deadline")
-	o.readName(&c.Name)
+func (d *document) readFleetCampaign(f *Fleet, n *node, field string) FleetCampaign {
+	c, o := readEntry[FleetCampaign](d, n, field)
 	if g := o.getRequired("generator"); g != nil && d.readText(g, o.path("generator"), &c.Generator) {
 		known := lists.Map(f.Generators, func(g FleetGenerator) string { return g.Name })
 		if !slices.Contains(known, c.Generator) {
@@ -175,23 +150,12 @@ func (d *document) readFleetCampaign(f *Fleet, n *node, field string) (c FleetCa
 	if s != nil && o.count("samples", maxFleetSamples, &c.Samples) && c.Samples == 0 {
 		d.reject(s, o.path("samples"), "", "a campaign needs at least one sample")
 	}
-
-	c.UnitSize = loop.DefaultUnitSize
-	o.smallCount("unit_size", &c.UnitSize)
-	o.parse("priority", func(text string) (err error) {
-		c.Priority, err = loop.ParsePriority(text)
-		return err
-	})
-	o.duration("starts", &c.Starts)
-	o.duration("deadline", &c.Deadline)
 	return c
 }
 
 // readChange reads an entry of what_if: a name, and the GPUs to add to each pool.
-func (d *document) readChange(f *Fleet, n *node, field string) (c FleetChange) {
-	o := d.object(n, field, "name", "more")
-	o.required().text("name", &c.Name)
-
+func (d *document) readChange(f *Fleet, n *node, field string) FleetChange {
+	c, o := readEntry[FleetChange](d, n, field)
 	byPool := o.required().section("more", f.poolNames()...)
 	c.More = make(map[string]int, len(byPool.node.keys))
 	for _, k := range byPool.node.keys {

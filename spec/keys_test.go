@@ -1,6 +1,7 @@
 package spec_test
 
 import (
+	"bytes"
 	"flag"
 	"fmt"
 	"os"
@@ -15,13 +16,17 @@ import (
 	"github.com/goccy/go-yaml"
 )
 
-var update = flag.Bool("update", false, "write the tables of keys in docs/ anew")
+var update = flag.Bool("update", false, "write the tables of keys in docs/, and the derived files in schemas/, anew")
 
-// TestKeys: the pages list every key of a document as in its schema, and every column of an outcome. After changing
-// either, regenerate the tables:
+// TestKeys: the pages list every key of a document as in its schema, and every column of an outcome; the files for
+// editors have the derived schemas. After changing a key or a column, regenerate both:
 //
 //	go test ./spec -run TestKeys -update
 func TestKeys(t *testing.T) {
+	copied(t, "schemas/policy.json", spec.PolicySchema())
+	copied(t, "schemas/campaign.json", spec.CampaignSchema())
+	copied(t, "schemas/fleet.json", spec.FleetSchema())
+
 	listed(t, "../docs/spaces.md", "keys of a space", tableOf(t, spec.SpaceSchema()))
 	listed(t, "../docs/policies.md", "keys of a policy", tableOf(t, spec.PolicySchema()))
 	listed(t, "../docs/campaigns.md", "keys of a campaign", tableOf(t, spec.CampaignSchema()))
@@ -35,6 +40,18 @@ func TestKeys(t *testing.T) {
 		}
 	}
 	listed(t, "../docs/outcomes.md", "columns of outcomes", columns.rows.String()+"\n")
+}
+
+// copied compares a derived schema with its file, or writes it there.
+func copied(t *testing.T, path string, derived []byte) {
+	t.Helper()
+	if *update {
+		if err := os.WriteFile(path, derived, 0o644); err != nil {
+			t.Fatal(err)
+		}
+	} else if !bytes.Equal(read(t, path), derived) {
+		t.Errorf("%s differs from the struct tags: go test ./spec -run TestKeys -update", path)
+	}
 }
 
 // listed compares a table with that between two comments of a page, or writes it there.

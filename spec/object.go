@@ -11,15 +11,16 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/loop"
 )
 
 // This file has the accessors with which the parsers read a tree of nodes. An accessor stores a value through a
 // pointer, and leaves it unchanged if the key is missing, so the caller sets defaults first. It records errors in the
 // document instead of returning them, so that one pass reports them all:
 //
-//	shares := root.section("shares", "cap", "base") // the known keys
-//	shares.number("cap", &p.Shares.Cap)             // optional
-//	shares.required().number("base", &p.Shares.Base)
+//	o := task.section("verdict", "metric", "whole_set") // the known keys
+//	o.bool("whole_set", &c.WholeSet)                    // optional
+//	o.required().text("metric", &c.Metric)
 //
 // reject(node, field, remedy, format, ...) records an error at the node's position. A field is a path such as
 // shares.cap, and a remedy is advice to the user, or "". full reports that no more errors will be kept, so that callers
@@ -34,6 +35,8 @@ type document struct {
 	nodeByPath map[string]*node
 	// levels indexes each factor's levels by name. It is built lazily.
 	levels map[int]map[string]int
+	// space resolves the slices of a campaign. While it is nil, they are skipped.
+	space *loop.Space
 }
 
 // failed reports whether an error has been recorded.
@@ -132,14 +135,17 @@ func (o object) text(key string, to *string) {
 	}
 }
 
-// parse passes the key's string value, if present, to read, and records read's error at the value's position.
-func (o object) parse(key string, read func(string) error) {
+// parseText sets *to to the result of convert for the key's text, and records convert's error at the value's position.
+func parseText[T any](o object, key string, to *T, convert func(string) (T, error)) {
 	n := o.get(key)
 	var value string
 	if n == nil || !o.readText(n, o.path(key), &value) {
 		return
 	}
-	if fieldErr, ok := invalid.As(read(value)); ok {
+
+	var err error
+	*to, err = convert(value)
+	if fieldErr, ok := invalid.As(err); ok {
 		positioned := *fieldErr
 		positioned.Field = o.path(key)
 		o.add(n, &positioned)

@@ -1,122 +1,65 @@
 package spec
 
 import (
-	"math"
-
 	"hone/loop"
 	"hone/loop/decide"
 )
 
+// policyDocument declares the keys of a policy. Pins and bans have different keys, although both are overrides.
+type policyDocument struct {
+	loop.Policy
+	Pins []pinEntry `key:"pins" limit:"100" doc:"Slices that get a fixed share of every training mixture, as their own component, regardless of the evidence. Their shares plus shares.base must be at most 1."`
+	Bans []banEntry `key:"bans" limit:"100" doc:"Slices that are never boosted or probed, including any slice inside them; sample scores do not raise the levels that they name. Their rows still count as evidence."`
+}
+
+// banEntry declares the keys of a ban.
+type banEntry struct {
+	Slice   map[string]string `key:"slice" required:"true" ref:"slice" doc:"The slice."`
+	Author  string            `key:"author" ref:"author"`
+	Reason  string            `key:"reason" ref:"reason"`
+	Expires string            `key:"expires" ref:"expires"`
+}
+
+// pinEntry declares the keys of a pin.
+type pinEntry struct {
+	banEntry
+	Share float64 `key:"share" required:"true" after:"slice" schema:"minimum: 0.000001, exclusiveMaximum: 1" doc:"Its share of every training mixture."`
+}
+
+// override returns the entry as a pin with the given share, or as a ban if that is 0.
+func (e banEntry) override(share float64) loop.Override {
+	return loop.Override{Slice: e.Slice, Share: share, Author: e.Author, Reason: e.Reason, Expires: e.Expires}
+}
+
 // ParsePolicy parses a policy document. Omitted settings keep their values from loop.DefaultPolicy.
 func ParsePolicy(doc []byte) (loop.Policy, error) {
-	d, root, err := openDocument(doc,
-		"name", "owner", "objective", "strategy", "floor", "minimum_rows", "memory", "window",
-		"search", "shares", "damping", "value", "probes", "curriculum", "coverage", "sign_off", "pins", "bans")
+	d, root, err := openDeclared[policyDocument](doc)
 	if err != nil {
 		return loop.Policy{}, err
 	}
 
-	// Each accessor sets its field if the key is present. Errors are collected in d, and returned at the end.
-	p := loop.DefaultPolicy()
-	root.required().text("name", &p.Name)
-	root.text("owner", &p.Owner)
-
-	// The objective changes some defaults, so it must be applied before the other keys are read.
+	// The objective and the presence of sign_off change defaults, so they are applied before the other keys are read.
+	keys := policyDocument{Policy: loop.DefaultPolicy()}
+	p := &keys.Policy
 	objective := "accuracy"
 	root.text("objective", &objective)
-	decide.SetObjective(&p, objective)
-
-	root.text("strategy", &p.Strategy)
-	root.number("floor", &p.Floor)
-	root.smallCount("minimum_rows", &p.MinimumRows)
-	root.number("memory", &p.Memory)
-	root.smallCount("window", &p.Window)
-
-	search := root.section("search", "order", "false_discovery",
-		"minimum_support", "minimum_z", "descent", "slices", "runs")
-	search.smallCount("order", &p.Search.Order)
-	search.number("false_discovery", &p.Search.FalseDiscovery)
-	search.number("minimum_support", &p.Search.MinimumSupport)
-	search.number("minimum_z", &p.Search.MinimumZ)
-	search.number("descent", &p.Search.Descent)
-	search.smallCount("slices", &p.Search.Slices)
-	search.smallCount("runs", &p.Search.Runs)
-
-	shares := root.section("shares", "boosted", "cap", "base", "prevalence", "smallest", "trust_region")
-	shares.number("boosted", &p.Shares.Boosted)
-	shares.number("cap", &p.Shares.Cap)
-	shares.number("base", &p.Shares.Base)
-	shares.number("prevalence", &p.Shares.Prevalence)
-	shares.number("smallest", &p.Shares.Smallest)
-	shares.number("trust_region", &p.Shares.TrustRegion)
-
-	damping := root.section("damping", "samples", "rows", "progress",
-		"errors", "least", "quarantine", "reopen", "trickle")
-	damping.count("samples", 1<<53, &p.Damping.Samples)
-	damping.number("rows", &p.Damping.Rows)
-	damping.number("progress", &p.Damping.Progress)
-	damping.number("errors", &p.Damping.Errors)
-	damping.number("least", &p.Damping.Least)
-	damping.number("quarantine", &p.Damping.Quarantine)
-	damping.smallCount("reopen", &p.Damping.Reopen)
-	damping.number("trickle", &p.Damping.Trickle)
-
-	value := root.section("value", "cost", "time")
-	value.bool("cost", &p.Value.Cost)
-	value.bool("time", &p.Value.Time)
-
-	root.section("probes", "slices").smallCount("slices", &p.Probes.Slices)
-
-	curriculum := root.section("curriculum", "schedule", "share", "rounds")
-	curriculum.text("schedule", &p.Curriculum.Schedule)
-	curriculum.number("share", &p.Curriculum.Share)
-	curriculum.smallCount("rounds", &p.Curriculum.Rounds)
-
-	coverage := root.section("coverage", "order", "samples", "share", "factors")
-	coverage.smallCount("order", &p.Coverage.Order)
-	coverage.smallCount("samples", &p.Coverage.Samples)
-	coverage.number("share", &p.Coverage.Share)
-	p.Coverage.Factors = coverage.texts("factors", math.MaxInt)
-
-	if signOff := root.section("sign_off", "samples", "accepted"); signOff.present() {
+	decide.SetObjective(p, objective)
+	if root.get("sign_off") != nil {
 		p.SignOff = loop.DefaultSignOff()
-		signOff.smallCount("samples", &p.SignOff.Samples)
-		signOff.number("accepted", &p.SignOff.Accepted)
 	}
 
-	for path, n := range root.items("pins", loop.MaxOverrides) {
-		p.Pins = append(p.Pins, d.readOverride(n, path, true))
+	root.readKeys(&keys)
+	for _, pin := range keys.Pins {
+		p.Pins = append(p.Pins, pin.override(pin.Share))
 	}
-	for path, n := range root.items("bans", loop.MaxOverrides) {
-		p.Bans = append(p.Bans, d.readOverride(n, path, false))
+	for _, ban := range keys.Bans {
+		p.Bans = append(p.Bans, ban.override(0))
 	}
 
 	if err := d.validated(p.Validate); err != nil {
 		return loop.Policy{}, err
 	}
-	return p, nil
-}
-
-// readOverride reads a pin, or a ban, which has no share.
-func (d *document) readOverride(n *node, field string, pin bool) (out loop.Override) {
-	known := []string{"slice", "author", "reason", "expires"}
-	if pin {
-		known = append(known, "share")
-	}
-
-	o := d.object(n, field, known...)
-	if n := o.getRequired("slice"); n != nil {
-		out.Slice = d.readTexts(n, o.path("slice"),
-			"for example {light: low, glove: yes}", "factor to level", "the name of a level")
-	}
-	if pin {
-		o.required().number("share", &out.Share)
-	}
-
-	o.text("author", &out.Author)
-	o.text("reason", &out.Reason)
-	o.text("expires", &out.Expires)
-	return out
+	return *p, nil
 }
 
 // readTexts reads a mapping from any key to a scalar, as it was written. example, mappingDesc and valueDesc are phrases

@@ -8,7 +8,7 @@ import (
 
 // ParsePools parses only the pools of a fleet document.
 func ParsePools(doc []byte) ([]FleetPool, error) {
-	d, root, err := openDocument(doc, fleetKeys...)
+	d, root, err := openDeclared[Fleet](doc)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,149 @@
+package spec
+
+import (
+	"fmt"
+	"math"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"hone/internal/invalid"
+	"hone/internal/keytag"
+	"hone/loop"
+)
+
+// This file reads the keys that a struct declares in its tags, which package keytag describes. A field's type selects
+// one of the accessors of object.go.
+
+// messageOrder has the order in which error messages list a struct's keys, if it differs from that of the schema. Keys
+// that it omits come last, so a new key needs no entry.
+var messageOrder = map[reflect.Type]string{
+	reflect.TypeFor[pinEntry](): "slice author reason expires",
+	reflect.TypeFor[policyDocument](): "name owner objective strategy floor minimum_rows memory window " +
+		"search shares damping value probes curriculum coverage",
+	reflect.TypeFor[campaignDocument](): "name owner space policy generator settings settings_for hold seed " +
+		"samples rounds first_samples search make evaluation learn_from gates tilt_by false_rejections " +
+		"forbid_licenses unit_size max_attempts quota_by price money until advance decide canaries priority deadline",
+}
+
+// keyNames returns the names of the keys that a struct type declares.
+func keyNames(t reflect.Type) []string {
+	names := strings.Fields(messageOrder[t])
+	for _, key := range keytag.Keys(t) {
+		if !slices.Contains(names, key.Name) {
+			names = append(names, key.Name)
+		}
+	}
+	return names
+}
+
+// openDeclared parses a document whose root has the keys that T declares.
+func openDeclared[T any](doc []byte) (*document, object, error) {
+	return openDocument(doc, keyNames(reflect.TypeFor[T]())...)
+}
+
+// readEntry reads an entry of a list into a struct with T's defaults. The object gives access to the custom keys.
+func readEntry[T any](d *document, n *node, field string) (T, object) {
+	entry := keytag.Defaults[T]()
+	o := d.object(n, field, keyNames(reflect.TypeFor[T]())...)
+	o.readKeys(&entry)
+	return entry, o
+}
+
+// readKeys reads the object into the struct that to points at, except for its custom keys.
+func (o object) readKeys(to any) {
+	v := reflect.ValueOf(to).Elem()
+	for _, key := range keytag.Keys(v.Type()) {
+		o.missingIsError = key.Tag.Get("required") != ""
+		if key.Tag.Get("read") == "custom" {
+			continue
+		}
+		if n := o.get(key.Name); n != nil {
+			o.readKey(key, n, v.FieldByIndex(key.Index))
+		}
+	}
+}
+
+// readKey reads n, the value of a key, into the key's field.
+func (o object) readKey(key keytag.Key, n *node, field reflect.Value) {
+	path := o.path(key.Name)
+	reader := key.Tag.Get("read")
+	switch to := field.Addr().Interface().(type) {
+	case *bool:
+		o.bool(key.Name, to)
+	case *string:
+		if o.readText(n, path, to) && reader == "name" && !loop.ValidName(*to) {
+			o.reject(n, path, invalid.NameRule, "%q is not a name", *to)
+		}
+	case *float64:
+		if remedy := key.Tag.Get("positive"); remedy != "" {
+			o.positive(key.Name, remedy, to)
+		} else if o.readNumber(n, path, to) && reader == "bounded" {
+			if low, high, _ := key.Bounds(); *to < low || *to > high {
+				o.reject(n, path, fmt.Sprintf("%g to %g", low, high), "%s is out of bounds", n.text)
+			}
+		}
+	case *int:
+		var count uint64
+		if o.count(key.Name, limitOf[uint64](key, math.MaxInt32), &count) {
+			*to = int(count)
+		}
+	case *uint64:
+		o.count(key.Name, limitOf[uint64](key, math.MaxInt64), to)
+	case *loop.Priority:
+		parseText(o, key.Name, to, loop.ParsePriority)
+	case *loop.Deadline:
+		parseText(o, key.Name, to, loop.ParseDeadline)
+	case *time.Duration:
+		parseText(o, key.Name, to, parseDuration)
+	case *loop.Slice:
+		if reader == "predicates" {
+			*to = o.predicates(key.Name, o.space)
+		} else {
+			*to = o.slice(key.Name, o.space)
+		}
+	case *map[string]string: // a slice of a policy, which has no space
+		*to = o.readTexts(n, path, "for example {light: low, glove: yes}", "factor to level", "the name of a level")
+	case *loop.Settings:
+		*to = o.readTexts(n, path, "for example "+key.Tag.Get("example"), "setting to value", "a value")
+	case **loop.UsagePrices:
+		*to = o.readUsagePrices(n)
+	default:
+		if field.Kind() != reflect.Slice {
+			o.readInto(n, path, field)
+			return
+		}
+		for itemPath, item := range o.items(key.Name, limitOf(key, math.MaxInt)) {
+			entry := newWithDefaults(field.Type().Elem()).Elem()
+			o.readInto(item, itemPath, entry)
+			field.Set(reflect.Append(field, entry))
+		}
+	}
+}
+
+// readInto reads a node into a string, a struct, or a pointer to a struct that it allocates.
+func (d *document) readInto(n *node, field string, v reflect.Value) {
+	switch v.Kind() {
+	case reflect.String:
+		d.readText(n, field, v.Addr().Interface().(*string))
+	case reflect.Pointer:
+		v.Set(newWithDefaults(v.Type().Elem()))
+		d.readInto(n, field, v.Elem())
+	default:
+		d.object(n, field, keyNames(v.Type())...).readKeys(v.Addr().Interface())
+	}
+}
+
+// newWithDefaults returns a pointer to a new value whose keys have their defaults.
+func newWithDefaults(t reflect.Type) reflect.Value {
+	pointer := reflect.New(t)
+	keytag.SetDefaults(pointer.Elem())
+	return pointer
+}
+
+// limitOf returns the key's tag limit, or the given limit if it has none.
+func limitOf[T int | uint64](key keytag.Key, limit T) T {
+	key.Decode("limit", &limit)
+	return limit
+}
