@@ -10,6 +10,7 @@ import (
 
 	"hone/internal/invalid"
 	"hone/loop"
+	spaces "hone/loop/space"
 )
 
 // ReadScenario parses a scenario in the form that Describe produces: a level name for each factor, a number
@@ -50,8 +51,8 @@ func ReadScenario(space *loop.Space, described map[string]any) (s loop.Scenario,
 		case isBeyondEdges(factor, value):
 		// The number is accepted, but no bin holds it, so the code stays Unknown.
 		case factor.Kind == loop.Numeric:
-			remedy := fmt.Sprintf("a number from %v to %v, or null",
-				factor.Levels[0].Low, factor.Levels[len(factor.Levels)-1].High)
+			low, high := spaces.Extent(factor)
+			remedy := fmt.Sprintf("a number from %v to %v, or null", low, high)
 			reject(f, remedy, "%v lies in no bin", value)
 		default:
 			reject(f, "a level's name, or null", "%v is not a level", quoted(value))

@@ -14,6 +14,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // This file validates rows, whatever their encoding. For each row a decoder calls builder.begin, fills the draft with
@@ -313,9 +314,10 @@ func (b *builder) setLevel(f int, name string) {
 	}
 
 	if factor := &b.space.Factors[f]; factor.Kind == loop.Numeric {
+		low, high := space.Extent(factor)
 		b.addError(b.factorNames[f], name,
 			"%s is neither a number nor a bin of %q (%v to %v, or null where it is not known)",
-			quote(name), b.factorNames[f], factor.Levels[0].Low, factor.Levels[len(factor.Levels)-1].High)
+			quote(name), b.factorNames[f], low, high)
 		return
 	}
 	names := lists.Map(b.space.Factors[f].Levels, func(l loop.Level) string { return l.Name })

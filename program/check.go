@@ -373,6 +373,10 @@ func (x *checker) checkGeneration(
 
 	runs, ok := x.runTrials(maker, testUnit, openFresh)
 
+	if ok && len(runs.first)+len(runs.reseeded) == 0 {
+		ok = !x.recordError(errors.New("it declined every sample"))
+	}
+
 	// Measure the throughput.
 	units := trialCount
 	samples := 0
@@ -492,7 +496,7 @@ func (x *checker) checkSeeds(u Unit, first, reseededRun digests) {
 			return
 		}
 	}
-	x.pass(check, expected, fmt.Sprintf("%d of %d differ", len(u.Samples), len(u.Samples)))
+	x.pass(check, expected, fmt.Sprintf("%d of %d differ", len(first), len(first)))
 }
 
 // checkShutdown checks that an idle program shuts down cleanly when Hone stops it.

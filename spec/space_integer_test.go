@@ -116,3 +116,17 @@ func TestWideningAnIntegerFactorIncludesTheNewEnd(t *testing.T) {
 		}
 	}
 }
+
+func TestSliceOfAnIntegerFactorIncludesBothNumbers(t *testing.T) {
+	s, err := ParseSpace(spaceWithFactor("kind: integer, range: [1, 4]"))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for text, want := range map[string]string{"3..4": "[3,5)", "2": "[2,3)", "[1,3)": "[1,3)"} {
+		p, err := s.Predicate("slice", 1, text)
+		if err != nil || s.Factors[1].Spell(p) != want {
+			t.Errorf("%s: got %v, %v; want %s", text, p, err, want)
+		}
+	}
+}

@@ -1,7 +1,6 @@
 package export
 
 import (
-	"cmp"
 	"fmt"
 	"io/fs"
 	"os"
@@ -49,12 +48,16 @@ func (f *Folder) readValidation() (*validationSet, error) {
 	}
 
 	// The folder may be a whole dataset, whose data.yaml names the validation split. Roboflow prefixes that with ../.
-	var splits struct{ Val string }
+	var splits struct{ Val any }
 	text, _ := os.ReadFile(file) // without the key, the whole folder counts
 	_ = yaml.Unmarshal(text, &splits)
-	split := strings.TrimPrefix(splits.Val, "../")
-	if info, err := os.Stat(filepath.Join(f.Validation, split)); err == nil && info.IsDir() && filepath.IsLocal(split) {
+
+	split := strings.Trim(fmt.Sprint(splits.Val), "[]") // a list may have a single entry
+	split = strings.TrimPrefix(strings.TrimPrefix(split, "../"), f.Validation+"/")
+	if _, err := os.Stat(filepath.Join(f.Validation, split)); err == nil && filepath.IsLocal(split) {
 		v.images = filepath.Join(validationDir, split)
+	} else if splits.Val != nil && filepath.Dir(file) == f.Validation {
+		f.Warn(fmt.Sprintf("The key val of %s is no single path in its folder, so all images there validate.", file))
 	}
 
 	v.hasBoxes = hasBoxLabels(f.Validation)
@@ -204,16 +207,29 @@ func (f *Folder) completeClassFolders() error {
 		return f.linkValidation()
 	}
 
-	val := filepath.Join(f.Dir, validationDir)
-	err := os.Mkdir(val, 0o777)
 	for _, class := range all {
-		if links[class] == "" {
-			err = cmp.Or(err, os.Mkdir(filepath.Join(val, class), 0o777))
-		} else {
-			err = cmp.Or(err, os.Symlink(links[class], filepath.Join(val, class)))
+		if err := linkFiles(links[class], filepath.Join(f.Dir, validationDir, class)); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
+}
+
+// linkFiles creates the folder to, with a link to each file below from, which may be "". Many readers do not follow a
+// link to a folder.
+func linkFiles(from, to string) error {
+	if err := os.MkdirAll(to, 0o777); err != nil || from == "" {
+		return err
+	}
+	return fs.WalkDir(os.DirFS(from), ".", func(path string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if entry.IsDir() {
+			return os.MkdirAll(filepath.Join(to, path), 0o777)
+		}
+		return os.Symlink(filepath.Join(from, path), filepath.Join(to, path))
+	})
 }
 
 func sortedUnion(a, b []string) []string { return lists.SortedKeys(lists.Set(slices.Concat(a, b))) }

@@ -49,8 +49,8 @@ func (s *scriptResults) loggedMetric(table *tablefile.TableFile) (string, error)
 	return "", nil
 }
 
-// validationPrefix matches how trainers mark the metrics that are not those of the training data.
-var validationPrefix = regexp.MustCompile(`(?i)^(val|valid|validation|eval|test)[_/.]`)
+// validationMark matches how trainers mark the metrics that are not those of the training data.
+var validationMark = regexp.MustCompile(`(?i)^(val|valid|validation|eval|test)[_/.]|[_/.](val|valid|validation|eval|test)$`)
 
 // writeLastEvaluation writes rowsFile with one row: the metrics of a log's last row that has the verdict's metric.
 func (s *scriptResults) writeLastEvaluation(ctx context.Context, path, metric string) error {
@@ -71,7 +71,7 @@ func (s *scriptResults) writeLastEvaluation(ctx context.Context, path, metric st
 		return s.Script.Rename[from] == column
 	})
 	for _, other := range table.Columns {
-		if !isChosen && other.Name != column && validationPrefix.ReplaceAllString(other.Name, "") == column {
+		if !isChosen && other.Name != column && validationMark.ReplaceAllString(other.Name, "") == column {
 			return fmt.Errorf("%s has both %s and %s: say in hone.yaml which one counts, as in rename: {%[3]s: %[2]s}",
 				path, column, other.Name)
 		}

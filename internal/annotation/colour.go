@@ -22,10 +22,12 @@ func wordPattern(words string) *regexp.Regexp {
 
 var (
 	// labelPass matches the images that are never the colour image, and otherPass those that are not if there are others.
-	labelPass = wordPattern(`mask seg segmap segmentation semantic depth depthmap disparity index(ob|ma) labelmap`)
-	otherPass = wordPattern(`albedo alpha ao base_?colou?r coordinate crypto[a-z]* diff(use|col|dir|ind) distance flow gt
-		id index instance label mist nocs normal position roughness shadow stencil uv vector z`)
-	colourPass = wordPattern(`beauty colou?r combined composite frame image img photo render rendered rgb rgba`)
+	labelPass = wordPattern(`mask seg segmap segment[a-z]+ semantic depth depthmap disparity index(ob|ma) labelmap`)
+	otherPass = wordPattern(`albedo alpha annot[a-z]* ao base_?colou?r class coordinate crypto[a-z]* diff(use|col|dir|ind)
+		distance flow gt[a-z]* id index instance label mist nocs normal position roughness shadow stencil uv vector z`)
+	// colourPass matches a name that says nothing but that it is the colour image. parts_color.png may be any map.
+	colourPass = regexp.MustCompile(
+		`^[^a-z]*((beauty|colou?r|combined|composite|frame|image|img|photo|render|rendered|rgba?)s?[^a-z]*)+\.\w+$`)
 )
 
 // otherImageFormats are the extensions of images that are not of the kind [Image].

@@ -14,10 +14,12 @@ func TestColourImageIsFoundByItsName(t *testing.T) {
 		"BOP":                        {"depth_000000.png mask_visib_000000.png rgb_000000.jpg", "rgb_000000.jpg"},
 		"Kubric":                     {"forward_flow_00000.png object_coordinates_00000.png rgba_00000.png", "rgba_00000.png"},
 		"a coloured segmentation":    {"seg_color.png view.png", "view.png"},
+		"Cityscapes":                 {"gtfine_color.png leftimg8bit.png", "leftimg8bit.png"},
 		"a second format":            {"render.exr render.png", "render.png"},
 		"a standard name":            {"image.jpg rgb.png", "image.jpg"},
 		"a level in the name":        {"with_mask.png", "with_mask.png"},
 
+		"a map of unknown content":   {"parts_color.png scene.png", ""},
 		"a stereo pair":              {"left.png right.png", ""},
 		"two frames":                 {"rgba_00000.png rgba_00001.png", ""},
 		"only a depth map":           {"depth_map.png 0.hdf5", ""},

@@ -2,13 +2,11 @@ package placeholder
 
 import (
 	"fmt"
-	"io"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
 
-	"mvdan.cc/sh/v3/expand"
 	"mvdan.cc/sh/v3/syntax"
 
 	"hone/internal/invalid"
@@ -38,10 +36,11 @@ type analysis struct {
 
 var (
 	// shellLauncher matches the words before an argument that a shell runs.
-	shellLauncher = regexp.MustCompile(`(\b(ba|da|k|z)?sh( [-+]\S+| pipefail)* -\w*c|\bsu .*-c| --wrap)$`)
+	shellLauncher = regexp.MustCompile(
+		`(^|[ /])((ba|da|k|z)?sh( [-+]\S+| pipefail)* -[a-z]*c[a-z]*( [-+]\S+| pipefail)*|su .*-c|sbatch( .*)? --wrap)$`)
 	// interpreter matches the words before an argument that is a program in another language.
 	interpreter = regexp.MustCompile(
-		`(\b(python[\d.]*|perl|ruby|node|Rscript|julia|lua|php) (-\S+ )*-\w*[cer]|\b([gm]?awk|jq)( -\S+)*| --eval|-expr)$`)
+		`(^|[ /])((python[\d.]*|perl|ruby|node|Rscript|julia|lua|php) (-\S+ )*(-\w*[cer]|--eval)|([gm]?awk|jq)( -\S+)*|--python-expr)$`)
 	formatString = regexp.MustCompile(`(^|[\s(=,])f['"]`) // of Python
 	// hydraOverride matches an argument such as data.root="PATH", whose quotes are for Hydra.
 	hydraOverride = regexp.MustCompile(`^[+~]*[\w.@/]+=.*['"]`)
@@ -67,34 +66,58 @@ func analyse(line string) *analysis {
 
 // parse returns the syntax tree of a shell command. That of an invalid one is empty: the shell reports the error.
 func parse(script string) *syntax.File {
-	file, err := syntax.NewParser().Parse(strings.NewReader(script), "")
-	if err != nil {
-		return &syntax.File{}
+	for _, dialect := range []syntax.LangVariant{syntax.LangPOSIX, syntax.LangBash} {
+		if file, err := syntax.NewParser(syntax.Variant(dialect)).Parse(strings.NewReader(script), ""); err == nil {
+			return file
+		}
 	}
-	return file
+	return &syntax.File{}
 }
 
 // visit examines the arguments of all commands in a script with markers.
 func (a *analysis) visit(script string) {
 	syntax.Walk(parse(script), func(node syntax.Node) bool {
 		if call, ok := node.(*syntax.CallExpr); ok {
-			a.visitArguments(lists.Map(call.Args, unquote))
+			a.visitArguments(lists.Map(call.Args, func(word *syntax.Word) string {
+				return unquote(script, word.Parts, escapedAnywhere)
+			}))
 		}
 		return true
 	})
 }
 
-// unquote returns a word as its command receives it. Variables and command substitutions are empty.
-func unquote(word *syntax.Word) string {
-	config := &expand.Config{CmdSubst: func(io.Writer, *syntax.CmdSubst) error { return nil }}
-	fields, _ := expand.Fields(config, word) // a word that cannot be expanded is taken for text
-	return strings.Join(fields, " ")
+// The characters that a backslash escapes outside quotes, and inside double quotes.
+var (
+	escapedAnywhere = regexp.MustCompile(`\\(?s:(.))`)
+	escapedInQuotes = regexp.MustCompile("\\\\([$`\"\\\\])")
+)
+
+// unquote returns the parts of a script's word as their command receives them, except that expansions are not evaluated.
+func unquote(script string, parts []syntax.WordPart, escaped *regexp.Regexp) string {
+	var text strings.Builder
+	for _, part := range parts {
+		switch part := part.(type) {
+		case *syntax.Lit:
+			text.WriteString(escaped.ReplaceAllString(part.Value, "$1"))
+		case *syntax.SglQuoted:
+			text.WriteString(part.Value)
+		case *syntax.DblQuoted:
+			text.WriteString(unquote(script, part.Parts, escapedInQuotes))
+		default: // the result of an expansion may contain the value of any placeholder in it
+			if source := script[part.Pos().Offset():part.End().Offset()]; strings.Contains(source, "{hone_") {
+				text.WriteString("$(" + source + ")")
+			}
+		}
+	}
+	return text.String()
 }
 
 func (a *analysis) visitArguments(words []string) {
 	for i, word := range words {
 		before := strings.Join(words[:i], " ")
-		isOptionValue := i > 0 && strings.HasPrefix(words[i-1], "-")
+		joinsArguments := (path.Base(word) == "ssh" && !strings.Contains(before, "rsync")) || (i == 0 && word == "eval")
+		isWrapped := strings.HasPrefix(word, "--wrap=") && strings.Contains(before, "sbatch")
+		hasSyntax := strings.ContainsAny(word, ` ('"`) // and so is no plain argument of an interpreter
 
 		// Text with spaces is usually a prompt or a caption. With a path in it, it is a command for some launcher.
 		hasPath := false
@@ -104,12 +127,12 @@ func (a *analysis) visitArguments(words []string) {
 		mayBeCommand := hasPath && strings.Contains(word, " ") && !strings.HasPrefix(word, "{")
 
 		switch {
-		case path.Base(word) == "ssh" && !isOptionValue: // ssh joins its arguments to one command
+		case joinsArguments:
 			a.visitShell(strings.Join(words[i+1:], " "), before)
 			return
-		case shellLauncher.MatchString(before), strings.HasPrefix(word, "--wrap="):
+		case shellLauncher.MatchString(before), isWrapped:
 			a.visitShell(strings.TrimPrefix(word, "--wrap="), before)
-		case interpreter.MatchString(before), formatString.MatchString(word):
+		case hasSyntax && interpreter.MatchString(before), formatString.MatchString(word):
 			a.markCode(word, true /* isProgram */)
 		case hydraOverride.MatchString(word), mayBeCommand:
 			a.markCode(word, false /* isProgram */)

@@ -9,10 +9,12 @@ import (
 
 // A shell reports only the exit status of a pipeline's last command, and dash lacks the option pipefail. So each
 // earlier command runs in a subshell that signals its failure to the main shell, which exits once the pipeline has
-// ended. The status 141 means that the reader has stopped reading, as head does.
+// ended. The status 141 means that the reader has stopped reading, as head does. The command has a subshell
+// of its own, because exec would discard the trap.
 const (
 	exitOnSignal    = `trap 'exit 1' USR1; `
-	signalOnFailure = `(trap 'case $? in 0|141) ;; *) kill -s USR1 $$;; esac' EXIT; `
+	signalOnFailure = `(trap 'case $? in 0|141) ;; ` +
+		`*) echo "a command before a pipe exited with status $?" >&2; kill -s USR1 $$;; esac' EXIT; ( `
 )
 
 // Strict returns a script that fails if a command on the left of a pipe fails, as in "train | tee log".
@@ -23,7 +25,7 @@ func Strict(script string) string {
 	}
 
 	for _, s := range slices.Backward(stages) {
-		script = script[:s.from] + signalOnFailure + script[s.from:s.to] + ")" + script[s.to:]
+		script = script[:s.from] + signalOnFailure + script[s.from:s.to] + ") )" + script[s.to:]
 	}
 	return exitOnSignal + script
 }

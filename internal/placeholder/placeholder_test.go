@@ -87,6 +87,8 @@ func TestValueIsTextInNestedShells(t *testing.T) {
 		`timeout 9 /bin/sh -e -c 'printf "[%s]" {x} "a {x}" b\ {x}'`,
 		`ssh node printf "'[%s]'" {x} "'a {x}'" '"b {x}"'`,
 		`ssh node "cd . && sh -c 'printf \"[%s]\" {x} \"a {x}\" b\\ {x}'"`,
+		`sh -ce "cd ${HOME:?} && printf '[%s]' {x} 'a {x}' \"b {x}\""`,
+		`eval printf "'[%s]'" {x} "'a {x}'" '"b {x}"'`,
 		`sbatch --wrap="printf '[%s]' {x} 'a {x}' \"b {x}\""`,
 	}
 	pieces := []string{" ", "'", `"`, `\`, "$HOME", "$(echo no)", "`echo no`", "*", ";", "\n", "{x}", "~", "é", "#"}
@@ -101,6 +103,21 @@ func TestValueIsTextInNestedShells(t *testing.T) {
 			t.Fatalf("got %s, %v; want %s", got, err, want)
 		}
 	})
+}
+
+func TestOrdinaryArgumentsAreNotTakenForCode(t *testing.T) {
+	for _, line := range []string{
+		`./render.sh -c {x}`,
+		`render --wrap {x} --expr {x} --eval {x}/val`,
+		`awk -v name={x} 'BEGIN { print name }'`,
+		`bash -c "cat <(date)" {x}`,
+	} {
+		script, err := Parse(line).Fill(map[string]string{"x": "dark red"})
+
+		if err != nil || !strings.HasPrefix(script, "hone_0='dark red'; ") {
+			t.Errorf("%s: got %s, %v", line, script, err)
+		}
+	}
 }
 
 func TestValueThatWouldChangeOtherCodeIsRefused(t *testing.T) {
@@ -154,6 +171,7 @@ func TestFailureBeforeAPipeFailsTheCommand(t *testing.T) {
 		`echo y | sh -c 'exit 3' 2>&1 | cat; true`:  true,
 		`(echo a; false) | cat && true`:             true,
 		`if true; then false | cat; fi`:             true,
+		`exec false | cat`:                          true,
 		`false | cat || exit 1`:                     true,
 		"sh <<END | cat\nexit 4\nEND":               true,
 		`true | cat`:                                false,

@@ -73,6 +73,15 @@ func (s *Space) Predicate(field string, factor int, text string) (Predicate, err
 		return Predicate{Factor: factor, Level: low, Run: high - low}, nil
 	}
 
+	// An integer factor's "first..last" includes both numbers, and one number is such a run too.
+	first, last, isRun := strings.Cut(text, runMark)
+	if !isRun {
+		last = first
+	}
+	if end, err := strconv.Atoi(strings.TrimSpace(last)); err == nil && f.Integer {
+		return s.Predicate(field, factor, "["+first+","+strconv.Itoa(end+1)+")")
+	}
+
 	// A run written as "first..last". missing is what the error names if nothing matches: the end that is unknown, if
 	// the other is known, or else the whole text.
 	missing := text

@@ -123,7 +123,7 @@ func TestRunGivesEveryClassAFolderInBothSplits(t *testing.T) {
 		"real/Big Cat/1.txt": "a",
 		"real/ant/1.txt":     "b",
 		"hone.yaml": scriptGenerator + "format: imagefolder\nvalidation: real\n" +
-			"train: (cd {data}; echo train/* val/* val/*/*); " + writeOutcome,
+			"train: (cd {data}; echo train/* val/* $(find val -name '*.txt' | sort)); " + writeOutcome,
 	})
 
 	result, stderr := verdictOf(t, dir)
