@@ -27,8 +27,8 @@ type validationSet struct {
 	file    string
 	classes []loop.ObjectClass
 	ids     []string
-	// hasBoxes is set if its YOLO labels are boxes, and not polygons.
-	hasBoxes bool
+	// hasBoxes and hasPolygons say what its YOLO labels are. Neither is set if that is unknown.
+	hasBoxes, hasPolygons bool
 }
 
 // readValidation reads what the annotation files must agree with.
@@ -60,7 +60,9 @@ func (f *Folder) readValidation() (*validationSet, error) {
 		f.Warn(fmt.Sprintf("The key val of %s is no single path in its folder, so all images there validate.", file))
 	}
 
-	v.hasBoxes = hasBoxLabels(f.Validation)
+	fields := labelFields(f.Validation)
+	v.hasBoxes = fields == boxFields
+	v.hasPolygons = fields > boxFields && (names == nil || names.Shape[0] == 0) // Shape counts the keypoints
 	return v, err
 }
 
@@ -87,9 +89,11 @@ func (v *validationSet) readCOCO(dir string) error {
 	return nil
 }
 
-// hasBoxLabels reports whether the first YOLO label that it finds below a folder is a box.
-func hasBoxLabels(dir string) (isBox bool) {
-	const boxFields = 5 // the class, the centre and the size
+// boxFields is the length of a YOLO label of a box: the class, the centre and the size.
+const boxFields = 5
+
+// labelFields returns the length of the first YOLO label that it finds below a folder, or 0.
+func labelFields(dir string) (count int) {
 	files := os.DirFS(dir)
 	_ = fs.WalkDir(files, ".", func(path string, _ fs.DirEntry, _ error) error { // what cannot be read is skipped
 		if filepath.Ext(path) != ".txt" || !strings.Contains(path, labelsDir+"/") {
@@ -99,12 +103,12 @@ func hasBoxLabels(dir string) (isBox bool) {
 		text, _ := fs.ReadFile(files, path)
 		line, _, _ := strings.Cut(string(text), "\n")
 		if fields := strings.Fields(line); len(fields) >= boxFields {
-			isBox = len(fields) == boxFields
+			count = len(fields)
 			return fs.SkipAll
 		}
 		return nil
 	})
-	return isBox
+	return count
 }
 
 // renumber gives the index the classes of the validation data, with their numbers, followed by any others that the
@@ -134,7 +138,12 @@ func (c *classIndex) renumber(v *validationSet, generated []string) (warning str
 		c.classes = append(c.classes, own[name])
 		c.ids = append(c.ids, slices.Max(c.ids)+1)
 	}
-	return compareClasses(generated, names), nil
+
+	warning = compareClasses(generated, names)
+	if warning != "" && slices.Equal(generated, []string{"object"}) { // the class of a mask alone
+		warning += " The generator can name its objects' classes in boxes.json."
+	}
+	return warning, nil
 }
 
 var separators = strings.NewReplacer("_", " ", "-", " ")
@@ -194,8 +203,9 @@ func (f *Folder) completeClassFolders() error {
 	if sharesClass {
 		all = sortedUnion(generated, validation)
 	}
-	if warning := compareClasses(generated, validation); warning != "" && len(validation) > 1 {
-		f.Warn(warning + " A reader that skips empty folders, or finds none in common, numbers them differently.")
+	if warning := compareClasses(generated, validation); warning != "" && (sharesClass || len(validation) > 1) {
+		f.Warn(warning + " Add the missing images, or remove the class: its folder is empty, " +
+			"so torchvision fails, and timm numbers the other classes wrongly.")
 	}
 
 	for _, class := range all {

@@ -26,8 +26,11 @@ func finishYOLO(ctx context.Context, e *Export) error {
 		return err
 	}
 
-	if e.validation != nil && e.validation.hasBoxes { // the masks are not wanted
+	if v := e.validation; v != nil && v.hasBoxes { // the masks are not wanted
 		index.segmented = 0
+	} else if v != nil && v.hasPolygons && !index.allPolygons {
+		e.warn("The validation labels are polygons, but not all of the samples' objects have a mask. " +
+			"Have the generator write mask.png, or add {mask=FILE} to its command.")
 	}
 	index.warnUnsupportedByYOLO(e.progress)
 	labels := filepath.Join(e.target.dir, labelsDir)

@@ -168,7 +168,7 @@ func (r *run) trainRound(ctx context.Context, j job, round int, dataset string, 
 		modelVersion: strconv.Itoa(round),
 	}
 	if err := outputs.post(ctx, dataset); err != nil {
-		return fmt.Errorf("%w\nThe next run posts the same results. To train again instead, delete %s", err, dir)
+		return fmt.Errorf("%w\nUnless you edit the project, the next run posts the same results. To train again instead, delete %s", err, dir)
 	}
 	return os.Remove(marker)
 }

@@ -22,7 +22,7 @@ const (
 )
 
 // likeRemedy ends the messages about a project that nothing steers.
-const likeRemedy = `To steer by unlabelled photographs, add "like: FOLDER" to hone.yaml.`
+const likeRemedy = `To steer by 20 or more unlabelled photographs, add "like: FOLDER" to hone.yaml, and ask for 200 samples or more.`
 
 // checkSteering validates the keys like, camera and train_once, and sets the default of train_once.
 func (p *project) checkSteering() error {

@@ -39,12 +39,16 @@ func (s *scriptResults) loggedMetric(table *tablefile.TableFile) (string, error)
 	}
 
 	task := space.VerdictTask(&s.parsedSpace)
-	if task != nil && task.Verdict.WholeSet && columnLike(table, task.Verdict.Metric) != "" {
+	isOfWholeSet := task != nil && task.Verdict.WholeSet
+	isLog := columnLike(table, "epoch", "step") != "" && columnLike(table, "correct", "prediction") == ""
+	switch {
+	case isOfWholeSet && columnLike(table, task.Verdict.Metric) != "":
 		return task.Verdict.Metric, nil
-	}
-	if columnLike(table, "epoch", "step") != "" && columnLike(table, "correct", "prediction") == "" {
-		return "", fmt.Errorf("%s: it is a log without the verdict's metric of the whole set; %s. Its columns are %s",
-			table.Name, logRemedy, columnsOf(table))
+	case isOfWholeSet && isLog:
+		return "", fmt.Errorf("%s has no column %s. Its columns are %s. Name one in hone.yaml, as in rename: {COLUMN: %[2]s}",
+			table.Name, task.Verdict.Metric, columnsOf(table))
+	case isLog:
+		return "", fmt.Errorf("%s has no examples; %s. Its columns are %s", table.Name, logRemedy, columnsOf(table))
 	}
 	return "", nil
 }

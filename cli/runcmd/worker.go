@@ -190,12 +190,19 @@ func (g strictGenerator) Make(ctx context.Context, work gpuworker.Work, emit fun
 	return err
 }
 
-// checkImage returns an error if a sample lacks the image that the training script's format or the key like needs.
+// checkImage returns an error if a sample lacks the image that the training script's format or the key like needs, or has
+// invalid labels.
 func (p *project) checkImage(members []loop.Member) error {
 	_, hasImage := annotation.MainImage(members)
 	needsImage := (p.isScript && p.Script.Format != "jsonl") || (p.Like != "" && !hasImage)
 	if problem := annotation.RequireImage(members); needsImage && problem != nil {
 		return problem
+	}
+
+	// The export would fail at an invalid label, unless a gate rejects its sample.
+	if needsImage && len(p.baseCampaign.Gates) == 0 {
+		_, err := annotation.Read(members)
+		return err
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package placeholder
 import (
 	"fmt"
 	"maps"
+	"strings"
 
 	"hone/internal/humanize"
 	"hone/loop"
@@ -49,8 +50,12 @@ func (c *Command) CheckSpace(space *loop.Space, dir string) (warning string, _ e
 	if len(unused) == 0 {
 		return "", nil
 	}
-	return fmt.Sprintf("the generator's command does not depend on %s. Pass a factor as {%s}. "+
-		"The switch {%[2]s?--flag} is off at the levels false, no, off, none and 0.", humanize.List(unused), unused[0]), nil
+
+	remedy := fmt.Sprintf("Pass a factor as {%s}.", unused[0])
+	if strings.Contains(c.line, "{"+unused[0]+"?") {
+		remedy = "A switch is off only at the levels false, no, off, none and 0."
+	}
+	return fmt.Sprintf("the generator's command does not depend on %s. %s", humanize.List(unused), remedy), nil
 }
 
 // usedPlaceholders returns the names whose levels change the filled command.
