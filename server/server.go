@@ -75,6 +75,8 @@ type Options struct {
 	Programs program.Options
 	// PassEnv lists the credentials that gate programs inherit even on a secure server.
 	PassEnv []string
+	// Project is set if the server is that of one project: see [web.Options].
+	Project bool
 	// Ready is called with the server's URL once it can serve requests.
 	Ready func(url string)
 }
@@ -381,7 +383,11 @@ func (p *process) serve(
 	intake.Register(routes)
 	RegisterWorkers(routes, hub)
 	RegisterGateMachines(routes, pool)
-	ui := web.New(web.Options{API: httpapi.RouteToLeaderTLS(coord, p.secure.clientConfig(), mux), Logger: o.Logger})
+	ui := web.New(web.Options{
+		API:     httpapi.RouteToLeaderTLS(coord, p.secure.clientConfig(), mux),
+		Logger:  o.Logger,
+		Project: o.Project,
+	})
 
 	// A request passes the log, Drain, the TLS check, the Host and Origin check and access control, in that order.
 	handler := requests.Wrap(httpapi.Drain(p.secure.guard(p.hostCheck.Wrap(guard.Filter(ui)))))

@@ -12,6 +12,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/export"
 	"hone/cli/flags"
+	"hone/cli/runcmd"
 	"hone/internal/humanize"
 	"hone/internal/usage"
 	"hone/lake"
@@ -21,7 +22,8 @@ func exportFlags() []cli.Flag {
 	return []cli.Flag{
 		flags.String("to",
 			"write to `DIR` (new, or holding an earlier attempt of the same export) or to s3://BUCKET/PREFIX"),
-		flags.StringWithDefault("format", "webdataset", "the `LAYOUT`: webdataset, parquet, jsonl, coco, yolo or yolo-seg"),
+		flags.StringWithDefault("format", "webdataset",
+			"the `LAYOUT`: webdataset, parquet, jsonl, imagefolder, coco, yolo or yolo-seg"),
 		flags.StringWithDefault("order", export.OrderShuffled,
 			"the sample `ORDER`: shuffled, or made (by round and component)"),
 		&cli.Int64Flag{Name: "order-seed", Usage: "shuffle with the seed `N`"},
@@ -36,7 +38,7 @@ func exportFlags() []cli.Flag {
 func exportCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "export",
-		Usage:     "export a dataset version as WebDataset, Parquet, JSON Lines, COCO or YOLO files",
+		Usage:     "export a dataset version as WebDataset, Parquet, JSON Lines, image folders, COCO or YOLO",
 		ArgsUsage: "NAME[@VERSION]",
 		Description: `All data is checked against the version's manifest during the export. Files get their final name
 only when complete, and dataset.json is written last. After a crash or a full disk, the same command
@@ -57,7 +59,10 @@ coco: images/KEY.png, ... and annotations.json, built from boxes.json, keypoints
 or from imported COCO and YOLO labels. yolo: images/, labels/ and data.yaml; yolo-seg has polygons
 in place of boxes. Class IDs are the same in all exports of a space.
 
-The export's metadata is written next to DIR, in DIR.about.
+imagefolder: CLASS/KEY.png, ... by class.txt, the campaign's quota_by, or the factor label.
+
+The export's metadata is written next to DIR, in DIR.about. In a project folder, the command starts
+the project's server if none is running.
 
 Examples:
    hone dataset export loop@12 --to ./loop-12
@@ -65,22 +70,29 @@ Examples:
    hone dataset export loop --to s3://sets/loop`,
 		Flags: exportFlags(),
 		Action: func(c *cli.Context) error {
-			options, err := readExportOptions(c)
-			if err != nil {
-				return err
+			if runcmd.IsProject() && runcmd.DefaultAddressIsFree(c.Context) {
+				return runcmd.WithServer(runExport)(c)
 			}
-
-			dataset, err := namedDataset(c)
-			if err != nil {
-				return err
-			}
-			description, err := exportDataset(c.Context, cmdutil.RetryingClient(c), dataset, options, c.App.ErrWriter)
-			if err != nil {
-				return err
-			}
-			return cmdutil.Show(c, description, func(w io.Writer) { writeExported(w, description) })
+			return runExport(c)
 		},
 	}
+}
+
+func runExport(c *cli.Context) error {
+	options, err := readExportOptions(c)
+	if err != nil {
+		return err
+	}
+
+	dataset, err := namedDataset(c)
+	if err != nil {
+		return err
+	}
+	description, err := exportDataset(c.Context, cmdutil.RetryingClient(c), dataset, options, c.App.ErrWriter)
+	if err != nil {
+		return err
+	}
+	return cmdutil.Show(c, description, func(w io.Writer) { writeExported(w, description) })
 }
 
 func readExportOptions(c *cli.Context) (export.Options, error) {

@@ -76,7 +76,8 @@ and generates in the space SPACE_camera, which has those ranges as factors. See 
 
 In a project folder, --like and --tilt-by need no server and no other flag: the command starts the
 project's server and worker, takes its defaults from campaign.yaml, and exports the samples into
-hone-results/CAMPAIGN/samples. See docs/projects.md.
+hone-results/CAMPAIGN/samples. The same holds if --space names a file, such as a run's fitted space.
+See docs/projects.md.
 
 --scenarios takes a list (YAML, JSON or NDJSON) or a table of partial scenarios. Each entry has a
 level per factor and a count (default 1). Empty rows are ignored. Supported table formats:
@@ -94,7 +95,8 @@ Examples:
    hone make --space shapes --like ./real-photos --quota-by shape -n 10000 --generator shapes --to ./data
    hone make --space shapes --scenarios wanted.csv --generator shapes --gates blank,format --to ./wanted --format parquet`,
 		Flags: append([]cli.Flag{
-			flags.OptionalString("space", "the space's `NAME`; its latest version is used", "the only space"),
+			flags.OptionalString("space", "the space's `NAME`, whose latest version is used, or in a project its file",
+				"the only space"),
 			flags.String("where",
 				"draw from this `SLICE`, such as 'light=low & glove=yes', with any number of conditions (default: the whole space)"),
 			&cli.Int64Flag{

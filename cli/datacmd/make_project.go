@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,20 +18,46 @@ import (
 	"hone/cli/runcmd"
 	"hone/internal/usage"
 	"hone/loop"
+	"hone/spec"
 )
 
 // This file lets hone make run in a project folder of hone run, on the project's own server and worker. The project's
 // campaign document then supplies the defaults of the flags. That applies only to a tilted request: one whose later
-// rounds shift towards the samples that score well (--like or --tilt-by).
+// rounds shift towards the samples that score well (--like or --tilt-by), and to one whose --space is a file.
 
 // usesProject reports whether a tilted request is for the project in the working directory. It is not if a flag, a
 // variable or a token names a server, or if --generator is set and a server listens at the default address.
 func usesProject(c *cli.Context) bool {
 	tilted := c.IsSet("like") || c.IsSet("tilt-by")
-	if !tilted || cmdutil.NamesServer(c) || !runcmd.IsProject() {
+	if !(tilted || namesSpaceFile(c)) || cmdutil.NamesServer(c) || !runcmd.IsProject() {
 		return false
 	}
 	return !c.IsSet("generator") || runcmd.DefaultAddressIsFree(c.Context)
+}
+
+// namesSpaceFile reports whether --space is a document, such as a run's fitted space.
+func namesSpaceFile(c *cli.Context) bool {
+	extension := filepath.Ext(c.String("space"))
+	_, err := os.Stat(c.String("space"))
+	return err == nil && (extension == ".yaml" || extension == ".yml")
+}
+
+// putSpaceFile stores the document that --space names, and changes the flag to its name. That is not the name of the
+// project's space, whose runs would otherwise be compared on this version.
+func putSpaceFile(c *cli.Context, project *loop.Campaign) error {
+	path := c.String("space")
+	document, err := cmdutil.ReadDocument(c, path)
+	if err != nil {
+		return err
+	}
+
+	name := fmt.Sprintf("%.56s_fitted", project.Space)
+	document, err = spec.ExtendSpace(document, name, "The space in "+path+".", nil)
+	if err != nil {
+		return cmdutil.InFile(path, err)
+	}
+	_, err = cmdutil.NewClient(c).PutSpace(c.Context, document)
+	return cmp.Or(err, c.Set("space", name))
 }
 
 // applyProject sets the flags that the user has omitted from the project's campaign. generator is the name under which
@@ -53,6 +80,11 @@ func applyProject(c *cli.Context, project *loop.Campaign, generator string) erro
 	defaults, err := projectFlags(c, project)
 	if err != nil {
 		return err
+	}
+
+	if namesSpaceFile(c) {
+		delete(defaults, "seed") // the samples are to differ from the run's
+		err = putSpaceFile(c, project)
 	}
 
 	// Flags and settings from the command line take precedence. err keeps the first failure.

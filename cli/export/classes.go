@@ -78,6 +78,10 @@ func (e *Export) indexClasses(ctx context.Context, firstID int, clip bool) (*cla
 
 	// The server numbers the classes. If it rejects the request, fall back to the local order.
 	local := e.orderClasses(found)
+	if v := e.validation; v != nil { // so that later exports number the classes like the user's data
+		names := respell(v.names(), lists.SortedKeys(found))
+		lists.SortBy(local, func(class loop.ObjectClass) uint { return uint(slices.Index(names, class.Name)) })
+	}
 	space, _, _ := strings.Cut(e.header.Space, "@")
 	var err error
 	index.classes, err = e.client.RegisterClasses(ctx, space, local)

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/goccy/go-yaml"
+
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
@@ -27,7 +29,7 @@ type Options struct {
 	// Remote is the store to write to when Dir is s3://BUCKET/PREFIX. It is rooted at the parent of the prefix, so that
 	// it also reaches the sibling PREFIX.about.
 	Remote Remote
-	// Format is the layout: webdataset, parquet, jsonl, coco, yolo or yolo-seg.
+	// Format is the layout: webdataset, parquet, jsonl, imagefolder, coco, yolo or yolo-seg.
 	Format string
 	// ShardSamples limits the samples per shard; with 0, Open picks a limit that lets [Readers] readers share the
 	// shards evenly. ShardBytes limits the total size of a shard's members and is at least 1 MiB; a larger sample gets
@@ -52,7 +54,7 @@ func (e *Export) metadataLocation() string {
 // Validate returns a *loop.Error for invalid options. The message names the command-line flags.
 func (o *Options) Validate() error {
 	if _, ok := formats[o.Format]; !ok {
-		return invalid.Errorf("", "--format is webdataset, parquet, jsonl, coco, yolo or yolo-seg, not %q", o.Format)
+		return invalid.Errorf("", "--format is webdataset, parquet, jsonl, imagefolder, coco, yolo or yolo-seg, not %q", o.Format)
 	}
 
 	scheme, location, isURL := strings.Cut(o.Dir, "://")
@@ -61,7 +63,7 @@ func (o *Options) Validate() error {
 		return invalid.Errorf("", "--to is a directory, or s3://BUCKET/PREFIX, not %q", o.Dir)
 	}
 
-	hasFilePerSample := formats[o.Format].finish != nil // coco and yolo
+	hasFilePerSample := formats[o.Format].finish != nil
 	if isURL && hasFilePerSample {
 		return invalid.Errorf("",
 			"--format %s is written into a directory, not into a bucket: it has a file for each sample", o.Format)
@@ -124,6 +126,10 @@ type Export struct {
 	assets []api.UsedAsset
 	// notedSurrogate is set once the user has been told of a text with a lone surrogate: half of a UTF-16 pair.
 	notedSurrogate bool
+	// wrotePolygons is set once YOLO labels have been written as polygons.
+	wrotePolygons bool
+	// classFactor names the factor that gives an image's class, if that is not the factor label.
+	classFactor string
 	// validation and warn are set only for a [Folder].
 	validation *validationSet
 	warn       func(warning string)
@@ -239,6 +245,17 @@ func (e *Export) run(ctx context.Context) (*Description, error) {
 
 	if err := e.fetchManifest(ctx); err != nil {
 		return nil, err
+	}
+
+	if e.options.Format == imageFolder && e.dataset.Campaign != "" {
+		campaign, err := e.client.Campaign(ctx, e.dataset.Campaign)
+		var keys struct {
+			QuotaBy string `yaml:"quota_by"`
+		}
+		if err := cmp.Or(err, yaml.Unmarshal([]byte(campaign.Document), &keys)); err != nil {
+			return nil, err
+		}
+		e.classFactor = keys.QuotaBy
 	}
 
 	wasComplete := e.target.done && len(damaged) == 0

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -13,7 +12,6 @@ import (
 	"strings"
 
 	"hone/api"
-	"hone/internal/annotation"
 	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
@@ -22,7 +20,7 @@ import (
 // FolderFormats are the layouts of a [Folder].
 var FolderFormats = []string{imageFolder, "yolo", "coco", "jsonl"}
 
-// imageFolder is the format with a folder of images for each class. It has no format writer and no index.
+// imageFolder is the format with a folder of images for each class.
 const imageFolder = "imagefolder"
 
 // Names within a [Folder].
@@ -44,17 +42,18 @@ type Folder struct {
 	// Validation, if set, is the absolute path of the user's own data, to which the link val leads.
 	Validation string
 
+	// HasPolygons is set once Update has written YOLO labels that are polygons.
+	HasPolygons bool
+
 	// samples has the samples in the folder, by key. It is nil before the first Update or Remove.
 	samples map[string]folderSample
-	// classes has the classes of the samples that were written in the format imagefolder.
-	classes map[string]bool
 }
 
 // folderSample is a sample that has been written.
 type folderSample struct {
 	digest loop.Digest
-	// line is the sample's line in the index (indexFile): its JSON object for jsonl, its [imageRecord] for coco and
-	// yolo, and empty for imagefolder.
+	// line is the sample's line in the index (indexFile): its JSON object for jsonl, and otherwise its
+	// [imageRecord].
 	line []byte
 }
 
@@ -73,7 +72,6 @@ func keyOfFile(path string) string {
 // Remove deletes the folder.
 func (f *Folder) Remove() error {
 	f.samples = map[string]folderSample{}
-	f.classes = map[string]bool{}
 	return errors.Join(os.RemoveAll(f.Dir), os.RemoveAll(f.Dir+aboutSuffix))
 }
 
@@ -99,10 +97,15 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 	}
 
 	// The format writers take an Export. They use its client, header, progress and format, and its target's two
-	// directories and dataset name; writeIndex adds the shards and validation. imageFolder gets the zero format.
+	// directories and dataset name; writeIndex adds the shards and validation.
 	e := &Export{client: client, header: header, progress: progress, options: Options{Format: f.Format}}
 	e.target = &target{dir: f.Dir, metadataDir: f.Dir + aboutSuffix, format: formats[f.Format]}
 	e.target.head.Dataset = header.Dataset
+	e.target.head.Format = f.Format
+	e.classFactor = f.ClassFactor
+	if f.Format == imageFolder {
+		e.target.dir = f.classDir("")
+	}
 
 	// Keep the samples that the version still has, and note the new ones.
 	var keys []string
@@ -167,10 +170,7 @@ func (f *Folder) removeOtherFiles() error {
 func (f *Folder) download(ctx context.Context, e *Export, rows []api.Row) error {
 	// A writer's output for one sample is that sample's line in the index.
 	var line bytes.Buffer
-	var writer shardWriter
-	if f.Format != imageFolder {
-		writer = e.target.format.begin(&line, e)
-	}
+	writer := e.target.format.begin(&line, e)
 
 	digests := lists.Map(rows, func(row api.Row) loop.Digest { return row.Digest })
 	for sample, err := range e.client.Samples(ctx, digests) {
@@ -181,44 +181,12 @@ func (f *Folder) download(ctx context.Context, e *Export, rows []api.Row) error 
 		rows = rows[1:]
 
 		line.Reset()
-		if f.Format == imageFolder {
-			err = f.writeByClass(row, sample.Members)
-		} else {
-			err = writer.write([]entry{{row: row, sample: &sample}}, nil)
-		}
-		if err != nil {
+		if err := writer.write([]entry{{row: row, sample: &sample}}, nil); err != nil {
 			return err
 		}
 		f.samples[row.Key] = folderSample{digest: row.Digest, line: bytes.Clone(line.Bytes())}
 	}
 	return nil
-}
-
-// writeByClass writes a sample's image into the folder of its class.
-func (f *Folder) writeByClass(row *api.Row, members []loop.Member) error {
-	image, err := annotation.Read(members)
-	if err != nil {
-		return fmt.Errorf("%s: %w", row.Key, err)
-	}
-	if image == nil {
-		return fmt.Errorf("%s has no image, such as image.png: choose another format", row.Key)
-	}
-
-	level, _ := row.Scenario[f.ClassFactor].(string)
-	class := cmp.Or(image.Class, row.Labels[f.ClassFactor], level)
-	if class == "" {
-		return fmt.Errorf("%s has no class: name the class factor in quota_by, or write class.txt", row.Key)
-	}
-	if !canNameFolder(class) {
-		return fmt.Errorf("the class %q cannot name a folder: rename it", class)
-	}
-
-	f.classes[class] = true
-	dir := f.classDir(class)
-	if err := os.MkdirAll(dir, 0o777); err != nil {
-		return err
-	}
-	return os.WriteFile(filepath.Join(dir, row.Key+filepath.Ext(image.Name)), image.Content, 0o666)
 }
 
 func canNameFolder(class string) bool {
@@ -257,5 +225,7 @@ func (f *Folder) writeIndex(ctx context.Context, e *Export, keys []string) error
 	e.validation = validation
 	e.warn = f.Warn
 	e.target.format.polygons = !validation.hasBoxes
-	return e.target.format.finish(ctx, e)
+	err = e.target.format.finish(ctx, e)
+	f.HasPolygons = e.wrotePolygons
+	return err
 }

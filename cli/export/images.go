@@ -2,6 +2,7 @@ package export
 
 import (
 	"bufio"
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -27,7 +28,7 @@ const imagesDir = "images"
 // imageRecord is one line of a shard that lists images. SHA256 is the digest of the image file, and Sample that of the
 // whole sample.
 type imageRecord struct {
-	File    string              `json:"file"` // in imagesDir
+	File    string              `json:"file"` // relative to target.imageRoot
 	SHA256  loop.Digest         `json:"sha256"`
 	Width   int                 `json:"width"`
 	Height  int                 `json:"height"`
@@ -65,10 +66,6 @@ func beginImages(out io.Writer, e *Export) shardWriter {
 
 // write writes each sample's image file, and its line of the shard.
 func (w *imageWriter) write(group []entry, _ []string) error {
-	if err := os.MkdirAll(filepath.Join(w.e.target.dir, imagesDir), 0o777); err != nil {
-		return err
-	}
-
 	for _, item := range group {
 		reader := annotation.Read
 		imported := item.row.Example != "" && item.row.Generator == "" // the user's own data, not a generator's
@@ -90,8 +87,14 @@ func (w *imageWriter) write(group []entry, _ []string) error {
 		// A sample is labelled if it has boxes, keypoints or a mask. An imported image may lack them, because YOLO has
 		// no label file for an image without objects.
 		labelled := annotated != nil && slices.ContainsFunc(annotated.Kinds, annotation.Kind.Locates)
-		if annotated == nil || (!labelled && !imported) {
-			return fmt.Errorf("%s: %w", item.row.Key, w.e.unlabelledError())
+		class := ""
+		if w.e.options.Format == imageFolder {
+			class, err = w.e.classOf(item.row, annotated)
+		} else if annotated == nil || (!labelled && !imported) {
+			err = w.e.unlabelledError()
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", item.row.Key, err)
 		}
 
 		_, ext, _ := strings.Cut(annotated.Name, ".")
@@ -100,7 +103,7 @@ func (w *imageWriter) write(group []entry, _ []string) error {
 		}
 
 		record := imageRecord{
-			File:       item.row.Key + "." + ext,
+			File:       filepath.Join(class, item.row.Key+"."+ext),
 			SHA256:     sha256.Sum256(annotated.Content),
 			Width:      annotated.Width,
 			Height:     annotated.Height,
@@ -115,7 +118,8 @@ func (w *imageWriter) write(group []entry, _ []string) error {
 		}
 
 		// Images are not synced individually: a rerun detects a file lost in a power failure by its digest.
-		if err := writeAtomic(filepath.Join(w.e.target.dir, imagesDir, record.File), annotated.Content); err != nil {
+		path := filepath.Join(w.e.target.imageRoot(), record.File)
+		if err := cmp.Or(os.MkdirAll(filepath.Dir(path), 0o777), writeAtomic(path, annotated.Content)); err != nil {
 			return err
 		}
 		w.bytes += int64(len(annotated.Content))
@@ -125,6 +129,32 @@ func (w *imageWriter) write(group []entry, _ []string) error {
 	}
 
 	return nil
+}
+
+// imageRoot returns the folder of the images, or in the format imagefolder that of the classes.
+func (t *target) imageRoot() string {
+	if t.head.Format == imageFolder {
+		return t.dir
+	}
+	return filepath.Join(t.dir, imagesDir)
+}
+
+// classOf returns the folder of a sample's image, which is nil if it has none.
+func (e *Export) classOf(row *api.Row, image *annotation.Picture) (string, error) {
+	if image == nil {
+		return "", errors.New("it has no image, such as image.png: choose another format")
+	}
+
+	factor := cmp.Or(e.classFactor, "label")
+	level, _ := row.Scenario[factor].(string)
+	class := cmp.Or(image.Class, row.Labels[factor], level)
+	switch {
+	case class == "":
+		return "", errors.New("it has no class: name the class factor in quota_by, or write class.txt")
+	case !canNameFolder(class):
+		return "", fmt.Errorf("the class %q cannot name a folder: rename it", class)
+	}
+	return class, nil
 }
 
 func (e *Export) unlabelledError() error {
@@ -155,7 +185,7 @@ func (t *target) imagesIntact(shard Shard) (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		digest, err := hashFile(filepath.Join(t.dir, imagesDir, record.File))
+		digest, err := hashFile(filepath.Join(t.imageRoot(), record.File))
 		if errors.Is(err, fs.ErrNotExist) || (err == nil && digest != record.SHA256) {
 			return false, nil
 		}

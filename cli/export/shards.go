@@ -19,6 +19,7 @@ var formats = map[string]format{
 	"webdataset": {ext: "tar", begin: beginWebDataset},
 	"parquet":    {ext: "parquet", table: true, begin: beginParquet},
 	"jsonl":      {ext: "jsonl", begin: beginJSONLines},
+	imageFolder:  {ext: "ndjson", begin: beginImages, finish: func(context.Context, *Export) error { return nil }},
 	"coco":       {ext: "ndjson", begin: beginImages, finish: finishCOCO},
 	"yolo":       {ext: "ndjson", begin: beginImages, finish: finishYOLO},
 	"yolo-seg":   {ext: "ndjson", begin: beginImages, finish: finishYOLO, polygons: true},

@@ -146,8 +146,8 @@ func (t *target) rejectForeignDir() error {
 	return nil
 }
 
-// hasFilePerSample reports whether the format is coco or yolo, in which each sample is an image file and the shards
-// only list those files.
+// hasFilePerSample reports whether the format is one in which each sample is an image file and the shards only
+// list those files.
 func (t *target) hasFilePerSample() bool { return t.format.finish != nil }
 
 // shardPath returns a shard's path. Shards that only list files are stored in the metadata directory.

@@ -1,6 +1,7 @@
 package export
 
 import (
+	"encoding/json"
 	"fmt"
 	"io/fs"
 	"os"
@@ -29,6 +30,10 @@ type validationSet struct {
 	ids     []string
 	// hasBoxes and hasPolygons say what its YOLO labels are. Neither is set if that is unknown.
 	hasBoxes, hasPolygons bool
+}
+
+func (v *validationSet) names() []string {
+	return lists.Map(v.classes, func(class loop.ObjectClass) string { return class.Name })
 }
 
 // readValidation reads what the annotation files must agree with.
@@ -121,7 +126,7 @@ func (c *classIndex) renumber(v *validationSet, generated []string) (warning str
 	c.classes = nil
 	c.ids = nil
 
-	names := respell(lists.Map(v.classes, func(class loop.ObjectClass) string { return class.Name }), generated)
+	names := respell(v.names(), generated)
 	for i, class := range v.classes {
 		id, err := strconv.Atoi(v.ids[i])
 		if err != nil {
@@ -184,8 +189,14 @@ func compareClasses(generated, validation []string) string {
 // by each split's sorted folders. It creates val.
 func (f *Folder) completeClassFolders() error {
 	// The levels are the classes, unless the samples name others in class.txt.
-	generated := lists.SortedKeys(f.classes)
-	if slices.ContainsFunc(f.Levels, func(level string) bool { return f.classes[level] }) {
+	hasSamples := map[string]bool{}
+	for _, sample := range f.samples {
+		var record struct{ File string }
+		_ = json.Unmarshal(sample.line, &record) // the image writer has encoded it
+		hasSamples[filepath.Dir(record.File)] = true
+	}
+	generated := lists.SortedKeys(hasSamples)
+	if slices.ContainsFunc(f.Levels, func(level string) bool { return hasSamples[level] }) {
 		generated = sortedUnion(generated, lists.Filter(f.Levels, canNameFolder))
 	}
 

@@ -33,6 +33,7 @@ func finishYOLO(ctx context.Context, e *Export) error {
 			"Have the generator write mask.png, or add {mask=FILE} to its command.")
 	}
 	index.warnUnsupportedByYOLO(e.progress)
+	e.wrotePolygons = index.allPolygons
 	labels := filepath.Join(e.target.dir, labelsDir)
 	if err := os.MkdirAll(labels, 0o777); err != nil {
 		return err

@@ -13,12 +13,12 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/results"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/internal/usage"
+	"hone/loop"
 )
-
-// noneOfThese is the answer for an example of no class, in tables and in Label Studio.
-const noneOfThese = "none of these"
 
 // export writes the examples of a request that have no label yet, in the format that the file's extension implies.
 func export(c *cli.Context, request *api.LabelRequest, file string) error {
@@ -34,7 +34,8 @@ func export(c *cli.Context, request *api.LabelRequest, file string) error {
 	case hasExtension(file, ".json"):
 		err = writeTasks(c, request, names, file)
 	case hasExtension(file, ".csv"):
-		err = writeTable(names, file)
+		rows := lists.Map(names, func(name string) []string { return []string{name, ""} })
+		err = writeTable(results.Table("example,label", rows), file)
 	default:
 		err = usage.Errorf("FILE must end in .csv, or in .json for Label Studio")
 	}
@@ -42,25 +43,31 @@ func export(c *cli.Context, request *api.LabelRequest, file string) error {
 	if err == nil {
 		classes := cmp.Or(humanize.List(request.Classes), "any class")
 		cmdutil.Notef(c, "Wrote %s. Label each with %s, or %q.",
-			cmdutil.CountNoun(request.Open, "example"), classes, noneOfThese)
+			cmdutil.CountNoun(request.Open, "example"), classes, results.NoneOfThese)
 	}
 	return err
 }
 
+// exportFinished writes the labels of some requests.
+func exportFinished(c *cli.Context, requests []api.LabelRequest, file string) error {
+	if !hasExtension(file, ".csv") {
+		return usage.Errorf("with --finished, FILE must end in .csv")
+	}
+	table, err := results.Labels(c.Context, cmdutil.NewClient(c), requests)
+	if table == nil {
+		return cmp.Or(err, error(loop.NotFound("", "no example has a label yet")))
+	}
+	return writeTable(table, file)
+}
+
 // writeTable writes a CSV file. It never replaces one, which may have answers that are not imported yet.
-func writeTable(names []string, file string) error {
+func writeTable(table []byte, file string) error {
 	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if err != nil {
 		return fmt.Errorf("%w: choose another name", err)
 	}
 
-	table := []string{"\ufeffexample,label\n"} // without the byte order mark, Excel does not read UTF-8
-	for _, name := range names {
-		// Every name is quoted, because a spreadsheet may split at semicolons too. asText adds an apostrophe to a name
-		// that a spreadsheet would convert.
-		table = append(table, `"`+strings.ReplaceAll(asText(name), `"`, `""`)+"\",\n")
-	}
-	_, err = f.WriteString(strings.Join(table, ""))
+	_, err = f.Write(table)
 	return cmp.Or(err, f.Close())
 }
 
@@ -77,9 +84,9 @@ func writeTasks(c *cli.Context, request *api.LabelRequest, names []string, file 
 		return xml
 	}
 
-	// The classes are labels of regions, or choices for the whole image. noneOfThese is always a choice.
+	// The classes are labels of regions, or choices for the whole image. results.NoneOfThese is always a choice.
 	regions := ""
-	choices := elements("Choice", noneOfThese)
+	choices := elements("Choice", results.NoneOfThese)
 	tag := regionTags[c.String("tool")]
 	switch {
 	case len(request.Classes) == 0:

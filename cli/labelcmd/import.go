@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/results"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
@@ -69,7 +70,7 @@ func resolve(request *api.LabelRequest, answers []answer) error {
 	// returns "" for an unknown or ambiguous text.
 	names := lists.Map(request.Examples, func(item api.LabelledItem) string { return item.Example })
 	examples := spellingsOf(names)
-	offered := append(request.Classes, noneOfThese)
+	offered := append(request.Classes, results.NoneOfThese)
 	classes := spellingsOf(offered)
 	earlier := map[string]*answer{}
 
@@ -101,7 +102,7 @@ func resolve(request *api.LabelRequest, answers []answer) error {
 			}
 			a.Class = cmp.Or(class, a.Class)
 		}
-		if a.Class == noneOfThese {
+		if a.Class == results.NoneOfThese {
 			a.Label = api.Label{Example: name, None: true}
 		}
 

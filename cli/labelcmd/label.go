@@ -26,19 +26,21 @@ func Command() *cli.Command {
 				Name:        "list",
 				Usage:       "list the label requests",
 				Description: "Example:\n   hone label list",
-				Action:      withServer(cmdutil.NoArgs(list)),
+				Action:      runcmd.WithServer(cmdutil.NoArgs(list)),
 			},
 			{
 				Name:      "export",
-				Usage:     "write the unlabelled examples as CSV, or as Label Studio tasks",
+				Usage:     "write the unlabelled examples as CSV or as Label Studio tasks, or the finished labels",
 				ArgsUsage: "[REQUEST] FILE",
 				Description: `FILE ends in .csv, or in .json for Label Studio, whose configuration is written as .xml.
 See docs/labelling.md.
 
 Examples:
    hone label export labels.csv
+   hone label export --finished done.csv
    hone label export tasks.json --tool rectangle`,
 				Flags: []cli.Flag{
+					flags.Bool("finished", "write the examples that have a label, of REQUEST or of all requests"),
 					flags.StringWithDefault("tool", "choices",
 						"Label Studio's `TOOL`: choices, rectangle, polygon or brush"),
 					flags.StringWithDefault("url-prefix", "/data/local-files/?d=",
@@ -64,21 +66,10 @@ Example:
 	}
 }
 
-// withServer runs an action on the server of the project in the working directory, unless another is named. So labels
-// can be exported and imported while hone run is stopped.
-func withServer(action cli.ActionFunc) cli.ActionFunc {
-	return func(c *cli.Context) error {
-		if cmdutil.NamesServer(c) || !runcmd.HasStoppedServer() {
-			return action(c)
-		}
-		return runcmd.Serve(c, action)
-	}
-}
-
 // onRequest returns an action that takes [REQUEST] FILE. REQUEST is NAME or SPACE/NAME, and defaults to the only open
 // request.
 func onRequest(action func(c *cli.Context, r *api.LabelRequest, file string) error) cli.ActionFunc {
-	return withServer(func(c *cli.Context) error {
+	return runcmd.WithServer(func(c *cli.Context) error {
 		name := ""
 		if c.NArg() != 1 {
 			if _, err := cmdutil.Arguments(c, "REQUEST", "FILE"); err != nil {
@@ -88,7 +79,7 @@ func onRequest(action func(c *cli.Context, r *api.LabelRequest, file string) err
 		}
 
 		client := cmdutil.NewClient(c)
-		onlyOpen := name == ""
+		onlyOpen := name == "" && !c.Bool("finished")
 		requests, err := client.LabelRequests(c.Context, "", onlyOpen)
 		if err != nil {
 			return err
@@ -100,6 +91,8 @@ func onRequest(action func(c *cli.Context, r *api.LabelRequest, file string) err
 		switch {
 		case len(requests) == 0 && name != "":
 			return loop.NotFound("", "there is no label request %q: see hone label list", name)
+		case c.Bool("finished"):
+			return exportFinished(c, requests, c.Args().Get(c.NArg()-1))
 		case len(requests) != 1:
 			return usage.Errorf("%d open requests match: pass one from hone label list, as NAME or SPACE/NAME",
 				len(requests))

@@ -5,6 +5,8 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,6 +17,7 @@ import (
 	"github.com/xuri/excelize/v2"
 
 	"hone/api"
+	"hone/cli/results"
 	"hone/internal/lists"
 )
 
@@ -117,10 +120,11 @@ func TestExportedNamesStayTextAndComeBack(t *testing.T) {
 	plain := []string{"0001.png", "a,b", `a"b`, "a;=1+1", "猫", "NA"}
 	names := append(quoted, plain...)
 	file := filepath.Join(t.TempDir(), "labels.csv")
-	if err := writeTable(names, file); err != nil {
+	table := results.Table("example,label", lists.Map(names, func(name string) []string { return []string{name, ""} }))
+	if err := writeTable(table, file); err != nil {
 		t.Fatal(err)
 	}
-	if writeTable(names, file) == nil {
+	if writeTable(table, file) == nil {
 		t.Error("a table was replaced, with any answers in it")
 	}
 
@@ -176,5 +180,24 @@ func TestBatchesHaveOneAuthorAndFitIntoRequests(t *testing.T) {
 	}
 	if count != len(answers) {
 		t.Errorf("the batches have %d of %d labels", count, len(answers))
+	}
+}
+
+func TestFinishedLabelsAreListedOnceAndStayText(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(api.LabelRequest{Space: "s", Examples: []api.LabelledItem{
+			{Label: api.Label{Example: "a.png", Class: "=cat"}, Author: "web", At: "2026-01-01T00:00:00Z"},
+			{Label: api.Label{Example: "b.png", None: true}, At: "2026-01-01T00:00:00Z"},
+			{Label: api.Label{Example: "open.png"}},
+		}})
+	}))
+	defer server.Close()
+	request := api.LabelRequest{Space: "s", LabelQuestion: api.LabelQuestion{Name: "r"}}
+
+	table, err := results.Labels(t.Context(), api.New(server.URL), []api.LabelRequest{request, request})
+
+	want := "\ufeffexample,label,author,annotation\n" + `"a.png","'=cat","web",` + "\n" + `"b.png","none of these",,` + "\n"
+	if string(table) != want || err != nil {
+		t.Errorf("got %s, %v", table, err)
 	}
 }

@@ -2,7 +2,6 @@ package labelcmd
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 
@@ -11,25 +10,12 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/results"
 	"hone/cli/tablefile"
 )
 
-// Labellers edit the exported table in a spreadsheet, which may alter the names of examples and classes. asText
+// Labellers edit the exported table in a spreadsheet, which may alter the names of examples and classes. results.AsText
 // protects a name on the way out, and spellings recognises it on the way back.
-
-// convertible matches what a spreadsheet would run as a formula, or convert to a number, a date, a time or a boolean:
-// a text that starts with one of -=+@' or a space, or whose only letters are an exponent's e, am or pm, true or false,
-// or a month. \PL is any character but a letter.
-var convertible = regexp.MustCompile(
-	`(?i)^[-=+@'\s]|^\PL*(e|[ap]m|true|false|(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)\pL{0,6})?\PL*$`)
-
-// asText prefixes an apostrophe to a name that a spreadsheet would not keep as it is.
-func asText(name string) string {
-	if convertible.MatchString(name) {
-		return "'" + name
-	}
-	return name
-}
 
 // spellings maps the texts that may stand for a name in a table to that name, or to "" if they are ambiguous.
 type spellings map[string]string
@@ -51,7 +37,7 @@ func spellingsOf(names []string) spellings {
 		s[name] = name
 	}
 	for _, name := range names {
-		s[strings.TrimSpace(asText(name))] = name
+		s[strings.TrimSpace(results.AsText(name))] = name
 	}
 	return s
 }

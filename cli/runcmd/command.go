@@ -43,8 +43,8 @@ train.py. Its key like names the photographs to steer by. See docs/projects.md.
 
 The command starts a server and a worker, and trains two arms for each seed: on samples from the space's
 target, and on those that Hone chooses. It ends with a verdict on held-out examples: better, worse or
-undecided, which it is with fewer than 3 seeds. It writes report.html into DIR and, if the campaign was
-tilted, the fitted space into DIR/hone-results. With --server or HONE_SERVER it uses that server, and
+undecided, which it is with fewer than 3 seeds. Each run keeps a folder in DIR/hone-results, with its
+report, its verdict and the fitted space; DIR/report.html is the latest report. With --server or HONE_SERVER it uses that server, and
 starts a worker only for the project's own generator.
 
 Ctrl-C stops everything, and the same command resumes. After an edit of the project's code or
@@ -131,10 +131,11 @@ type run struct {
 	// These record whether this run has run the setup command, submitted the documents, and created a campaign.
 	setupRan, setupDone, created bool
 
-	photographs like.Images // those of the key like
-	store       sampleStore
-	busyUnits   atomic.Int64 // the units that the generator program has
-	known       knownExamples
+	photographs   like.Images // those of the key like
+	store         sampleStore
+	busyUnits     atomic.Int64 // the units that the generator program has
+	known         knownExamples
+	wrotePolygons atomic.Bool // whether {data} had YOLO labels with polygons
 
 	// While training jobs run, mu guards the fields below, and also entry and sources.
 	mu                sync.Mutex
@@ -340,15 +341,19 @@ func (r *run) runExperiment(ctx context.Context, show func(*Result) error, keep 
 	if err := r.createFirstSeed(ctx); err != nil {
 		return err
 	}
-	campaigns := r.campaignsOf(r.entry.Name)
-	steered := campaigns[len(campaigns)-1] // the control, if there is one, comes first
-	server := r.client.Servers.Turn()[0]   // the one that responded last
-	page := fmt.Sprintf("%s/campaigns/%s", server, steered)
+	server := r.client.Servers.Turn()[0] // the one that responded last
+	page := server + "/experiments/" + r.entry.Name
+	if r.Train == "" {
+		page = server + "/campaigns/" + r.entry.Name
+	}
 	r.notef("Web UI: %s", page)
 
-	result, err := r.complete(ctx, r.entry.Name)
+	result, figures, err := r.complete(ctx, r.entry.Name)
 	if err == nil {
 		result.Cost, err = r.costSince(ctx, earlierCost)
+	}
+	if err == nil {
+		err = r.saveFolder(ctx, result, figures)
 	}
 	if err == nil {
 		err = show(result)

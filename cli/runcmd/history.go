@@ -358,7 +358,7 @@ func (r *run) pause(ctx context.Context, entry *historyEntry) error {
 			if exists && c.State == api.CampaignRunning {
 				_, err = r.client.PauseCampaign(ctx, campaign, api.Steer{
 					Author: author,
-					Reason: "the project was edited",
+					Reason: comparison.AbandonReason,
 				})
 			}
 

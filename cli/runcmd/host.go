@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hone/cli/cmdutil"
 	"hone/loop"
 )
 
@@ -16,10 +17,15 @@ func IsProject() bool {
 	return hasScripts || slices.ContainsFunc([]string{"hone.yaml", "hone.yml"}, exists)
 }
 
-// Serve runs another command's action with the server of the project in the working directory, and points c at it.
-// Unlike [Host], it runs none of the project's commands and leaves its history alone.
-func Serve(c *cli.Context, action cli.ActionFunc) error {
-	return serve(c, func(*run) error { return action(c) })
+// WithServer returns an action that runs on the server of the project in the working directory, if that is stopped and no
+// other is named. Unlike [Host], it runs none of the project's commands and leaves its history alone.
+func WithServer(action cli.ActionFunc) cli.ActionFunc {
+	return func(c *cli.Context) error {
+		if cmdutil.NamesServer(c) || !hasStoppedServer() {
+			return action(c)
+		}
+		return serve(c, func(*run) error { return action(c) })
+	}
 }
 
 // serve opens the project in the working directory, starts its server, points c at that server and calls action.

@@ -11,8 +11,8 @@ import (
 	"hone/internal/lists"
 )
 
-// HasStoppedServer reports whether the working directory has the data of a project's server, and no run is using it.
-func HasStoppedServer() bool {
+// hasStoppedServer reports whether the working directory has the data of a project's server, and no run is using it.
+func hasStoppedServer() bool {
 	f, err := os.Open(stateDir)
 	if err != nil {
 		return false

@@ -33,6 +33,12 @@ type Result struct {
 	ControlCampaign string `json:"control_campaign,omitempty"`
 	Dataset         string `json:"dataset"`
 	Report          string `json:"report"`
+	// Folder has the run's files, and Training the results of the last training in Hone's arm, if it left any.
+	Folder   string `json:"folder"`
+	Training string `json:"training,omitempty"`
+	// ExportCommand exports the dataset in the training format, and MakeCommand generates more from the fitted space.
+	ExportCommand string `json:"export_command"`
+	MakeCommand   string `json:"make_command,omitempty"`
 	// Tilt is set if the campaign has tilt_by, which steers it by the scores that a gate gives to training samples.
 	Tilt *report.GateTilt `json:"tilt,omitempty"`
 	// FittedSpace is the path of the space with the latest tilt, if any round is tilted.
@@ -57,15 +63,15 @@ func (r *run) warnNow(warning string) {
 	}
 }
 
-// complete runs the campaigns of every seed to their end, and writes the report.
-func (r *run) complete(ctx context.Context, name string) (*Result, error) {
+// complete runs the campaigns of every seed to their end, and gathers the report.
+func (r *run) complete(ctx context.Context, name string) (*Result, *report.Numbers, error) {
 	finish := r.compare
 	if r.Train == "" {
 		finish = r.generate // there are no models to compare
 	}
 	result, err := finish(ctx, name)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if result.Reused {
 		r.notef("This is the earlier result. After a change of data or of the environment, --fresh runs again.")
@@ -73,10 +79,10 @@ func (r *run) complete(ctx context.Context, name string) (*Result, error) {
 
 	// Collect all warnings before writing the report, which shows those of the comparison.
 	if err := r.recordEdits(); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if err := r.warnOfShortfalls(ctx); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 
 	fitted, err := results.SaveSpace(ctx, r.client, result.Campaign, results.Dir(result.Campaign))
@@ -93,7 +99,7 @@ func (r *run) complete(ctx context.Context, name string) (*Result, error) {
 
 	dataset, err := r.client.Dataset(ctx, result.Campaign, 0) // the latest version
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	result.Dataset = humanize.Versioned(dataset.Name, dataset.Version)
 
@@ -104,12 +110,12 @@ func (r *run) complete(ctx context.Context, name string) (*Result, error) {
 		Now:        time.Now(),
 	})
 	if err != nil {
-		return nil, fmt.Errorf("report: %w", err)
+		return nil, nil, fmt.Errorf("report: %w", err)
 	}
 	result.Report = r.path(reportFile)
 	result.Tilt = figures.GateTilt
 	result.Advice = figures.Advice
-	return result, report.Save(reportFile, figures)
+	return result, figures, nil
 }
 
 // generate waits for the campaign of a project without a training job.
@@ -236,15 +242,26 @@ func (r *run) warnOfUnequalStarts(ctx context.Context, pair comparison.Pair) err
 
 // writeResult prints the result, with the verdict as its last line.
 func writeResult(w io.Writer, result *Result) {
-	fmt.Fprintln(w)
-	cmdutil.WriteFields(w, "dataset", result.Dataset, "report", result.Report, "fitted space", result.FittedSpace,
-		"took", result.Cost.String())
+	writeFiles := func() {
+		fmt.Fprintln(w)
+		cmdutil.WriteFields(w,
+			"took", result.Cost.String(),
+			"dataset", result.Dataset,
+			"report", result.Report,
+			"folder", result.Folder,
+			"last training", result.Training,
+			"fitted space", result.FittedSpace,
+			"to export", result.ExportCommand,
+			"to make more", result.MakeCommand)
+	}
+
 	results.WriteTilt(w, result.Tilt)
 	cmdutil.WriteAdvice(w, result.Advice)
 	for _, warning := range result.Warnings {
 		cmdutil.NewParagraph(w, "Warning: "+humanize.Printable(warning))
 	}
 	if result.Result == nil {
+		writeFiles()
 		cmdutil.NewParagraph(w, "The project has no training job, so there is no verdict.")
 		return
 	}
@@ -257,5 +274,6 @@ func writeResult(w io.Writer, result *Result) {
 		cmdutil.WriteTable(w, []string{"seed", "Hone", comparison.ArmControl, "gain"}, rows)
 	}
 	cmdutil.NewParagraph(w, humanize.Printable(result.Scope()+" "+result.Outlook()))
+	writeFiles()
 	fmt.Fprintf(w, "\n%s\n", result.Sentence("Hone", comparison.ArmControl))
 }

@@ -154,6 +154,7 @@ func (r *run) trainRound(ctx context.Context, j job, round int, dataset string, 
 	if err := folder.Update(ctx, r.client, dataset, export.Progress{Note: r.notef}); err != nil {
 		return fmt.Errorf("export round %d of %s: %w", round, j.Campaign, err)
 	}
+	r.wrotePolygons.Store(folder.HasPolygons)
 	if !exists(marker) {
 		if err := r.callScript(ctx, j, command, marker); err != nil {
 			return err

@@ -113,6 +113,7 @@ func (r *run) startServer(ctx context.Context) (stop func(), err error) {
 			Logger:  r.logger,
 			Gates:   r.gateFlags(),
 			PassEnv: r.passEnv,
+			Project: true,
 			Ready:   func(url string) { ready <- url },
 		}
 		err := server.Run(ctx, options)

@@ -66,6 +66,11 @@ type Result struct {
 	// Findings say what to look at; see [Result.Explain].
 	Findings []string `json:"findings,omitempty"`
 	Warnings []string `json:"warnings"`
+	// Changes and Shifts have the figures of the findings. ChangeMetric describes the values of the former, and is empty if
+	// no class or level could be measured.
+	Changes      []Change `json:"changes,omitempty"`
+	ChangeMetric string   `json:"change_metric,omitempty"`
+	Shifts       []Shift  `json:"shifts,omitempty"`
 
 	// The remaining fields are not sent.
 

@@ -21,9 +21,9 @@ SELECT count(*) AS count, min("$score") < max("$score") AS differ
 FROM "$schema".scores
 WHERE model_line = $line AND model_version <> $version
 
--- name: moved_levels(schema, controls, campaigns, levels)
--- For each factor, the level whose share of the training samples differs most between the controls and the campaigns.
--- levels is the list of a sample's levels, and factor is an index into it.
+-- name: shifts(schema, controls, campaigns, levels, limit)
+-- For each factor that differs between the training samples of the controls and of the campaigns, the levels whose shares
+-- differ most. levels is the list of a sample's levels, and factor is an index into it.
 -- example: controls = 'a'
 -- example: campaigns = 'b'
 -- example: levels = [weather::VARCHAR]
@@ -47,8 +47,9 @@ WITH chosen AS (
 	FROM counted
 	WINDOW same_factor AS (PARTITION BY factor)
 )
-SELECT *, round(abs(after - before), 9) AS move
+SELECT factor, coalesce(level, 'unknown') AS level, before AS control, after AS share,
+	round(sum(abs(after - before)) OVER (PARTITION BY factor) / 2, 9) AS distance
 FROM shares
-WHERE move BETWEEN 0.02 AND 1
-QUALIFY row_number() OVER (PARTITION BY factor ORDER BY move DESC, after DESC, level) = 1
-ORDER BY move DESC, factor
+QUALIFY distance BETWEEN 0.02 AND 1
+	AND row_number() OVER (PARTITION BY factor ORDER BY abs(after - before) DESC, level) <= $limit
+ORDER BY distance DESC, factor, round(abs(after - before), 9) DESC, after DESC, level

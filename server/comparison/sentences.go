@@ -16,16 +16,16 @@ func counted(n int, noun string) string {
 	return humanize.Thousands(n) + " " + humanize.Plural(n, noun)
 }
 
-// formatValue formats a value of a [Result].Metric.
-func formatValue(metric string, x float64) string {
+// FormatValue formats a value of a [Result].Metric.
+func FormatValue(metric string, x float64) string {
 	if isShare(metric) {
 		return fmt.Sprintf("%.1f %%", 100*x)
 	}
 	return fmt.Sprintf("%.4g", x)
 }
 
-// formatGain formats a difference of such values, that of shares in percentage points.
-func formatGain(metric string, x float64) string {
+// FormatGain formats a difference of such values, that of shares in percentage points.
+func FormatGain(metric string, x float64) string {
 	if isShare(metric) {
 		return fmt.Sprintf("%+.1f", math.Round(1000*x)/10+0) // adding 0 turns -0 into 0
 	}
@@ -38,17 +38,20 @@ func RunRows(metric string, runs []api.PairedRun) (rows [][]string) {
 		return nil
 	}
 	for _, run := range runs {
-		value := formatValue(metric, run.Value)
-		control := formatValue(metric, run.Control)
-		rows = append(rows, []string{run.Campaign, value, control, formatGain(metric, run.Gain)})
+		value := FormatValue(metric, run.Value)
+		control := FormatValue(metric, run.Control)
+		rows = append(rows, []string{run.Campaign, value, control, FormatGain(metric, run.Gain)})
 	}
 	return rows
 }
 
+// HasInterval reports whether there are enough runs for Interval to mean anything.
+func (r *Result) HasInterval() bool { return r.hasInterval }
+
 // Figures states both sides' values and the gain, given the names of the sides.
 func (r *Result) Figures(name, control string) string {
 	text := fmt.Sprintf("%s %s, %s %s",
-		name, formatValue(r.Metric, r.Accuracy), control, formatValue(r.Metric, r.Control))
+		name, FormatValue(r.Metric, r.Accuracy), control, FormatValue(r.Metric, r.Control))
 	if r.Metric != accuracyMetric {
 		text += " in " + r.Metric
 	}
@@ -57,13 +60,13 @@ func (r *Result) Figures(name, control string) string {
 	}
 
 	if isShare(r.Metric) {
-		text += ": " + formatGain(r.Metric, r.Gain) + " points"
+		text += ": " + FormatGain(r.Metric, r.Gain) + " points"
 	} else {
-		text += ": a gain of " + formatGain(r.Metric, r.Gain)
+		text += ": a gain of " + FormatGain(r.Metric, r.Gain)
 	}
 	if r.hasInterval {
 		text += fmt.Sprintf(" (95 %% interval %s to %s)",
-			formatGain(r.Metric, r.Interval[0]), formatGain(r.Metric, r.Interval[1]))
+			FormatGain(r.Metric, r.Interval[0]), FormatGain(r.Metric, r.Interval[1]))
 	}
 
 	text += " on "

@@ -138,14 +138,6 @@ func (b *Basis) describeComparison(campaign, control string) {
 	}
 }
 
-// RunRows returns the table of the comparison's seeds, if it has several.
-func (b *Basis) RunRows() [][]string {
-	if b.Comparison == nil {
-		return nil
-	}
-	return comparison.RunRows(b.Comparison.Metric, b.Comparison.Runs)
-}
-
 // addCurves adds the arms' curves of accuracy by model version to the wanted slices, of which the first is the whole
 // space.
 //

@@ -82,6 +82,7 @@ type Numbers struct {
 	// Sequence is the sequence at which the campaign was read; every query waits for the view to reach it.
 	Sequence uint64 `json:"sequence"`
 
+	experiment *Experiment    // nil unless the campaign is the steered arm of one, and has a verdict
 	latest     *api.Decision  // the latest round's decision; nil before the first round
 	pictures   []sliceGallery // samples of the boosted slices
 	failures   []sliceGallery // failures in slices that appear unlearnable
@@ -216,6 +217,12 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 	n.Basis, err = chooseBasis(ctx, client.OwnSQL, arms, o.Exam, o.Comparison)
 	if err != nil {
 		return nil, err
+	}
+	if n.Comparison != nil && n.Comparison.Experiment() != "" {
+		n.experiment, err = DescribeExperiment(ctx, client, n.Comparison)
+		if err != nil {
+			return nil, err
+		}
 	}
 	if err := n.chooseSlices(ctx, client, campaign, n.Exam); err != nil {
 		return nil, err
@@ -371,6 +378,9 @@ func last(points []AccuracyPoint) (p AccuracyPoint, ok bool) {
 	}
 	return points[len(points)-1], true
 }
+
+// Experiment returns the description with which the page begins, or nil.
+func (n *Numbers) Experiment() *Experiment { return n.experiment }
 
 // ShownNotes returns the latest round's notes as the page shows them.
 func (n *Numbers) ShownNotes() []string { return RoundNotes(n.Notes, n.Tilt != nil, n.Control != nil) }

@@ -107,7 +107,7 @@ type forecastRow struct {
 func newPage(n *Numbers) *page {
 	p := &page{
 		Numbers:     n,
-		Style:       template.CSS(pageStyle),
+		Style:       template.CSS(pageStyle + ExperimentStyle),
 		BudgetChart: newBudgetChart(n.Budget),
 		Pictures:    n.pictures,
 		Failures:    n.failures,

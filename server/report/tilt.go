@@ -56,49 +56,55 @@ func (q *querier) tiltedRounds(ctx context.Context) (count, latest int, _ error)
 }
 
 // addTiltStrips adds three rows of thumbnails to the report of a tilted campaign: real images of its space, and samples
-// of its first and its last round. It adds none if the section on likeness, n.GateTilt.Likeness, shows such images.
+// of its first and its last round. It adds none if the experiment's description or the section on likeness has such images.
 func (q *querier) addTiltStrips(ctx context.Context, n *Numbers) error {
-	if n.GateTilt != nil && n.GateTilt.Likeness != nil {
+	if n.experiment != nil || (n.GateTilt != nil && n.GateTilt.Likeness != nil) {
 		return nil
 	}
 	count, _, err := q.tiltedRounds(ctx)
 	if err != nil || count == 0 {
 		return err
 	}
+	n.tiltStrips, err = q.strips(ctx,
+		stripSource{title: "Samples of the first round", campaign: q.arm.Name, round: 1},
+		stripSource{title: fmt.Sprintf("Samples of round %d", q.arm.Round), campaign: q.arm.Name, round: q.arm.Round})
+	return err
+}
+
+// stripSource selects the training samples of a campaign's round, or with 0 of all rounds. The view stores an imported
+// dataset like a campaign, with its versions as rounds; anySplit is set for such a one.
+type stripSource struct {
+	title, campaign string
+	round           int
+	anySplit        bool
+}
+
+// strips returns a row of thumbnails of the space's real images, and one for each source. It omits empty rows.
+func (q *querier) strips(ctx context.Context, sources ...stripSource) (strips []sliceGallery, _ error) {
 	reference, err := q.realDataset(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
+	photographs := stripSource{title: "Real images (" + reference.Name + ")", campaign: reference.Name, round: reference.Version, anySplit: true}
 
-	// The view stores an imported dataset like a campaign, with its versions as rounds. So source names either. Without
-	// anySplit, only training samples are shown.
 	budget := maxThumbnailBytes
-	sets := []struct {
-		title, source string
-		round         int
-		anySplit      bool
-	}{
-		{"Real images of " + reference.Name, reference.Name, reference.Version, true},
-		{"Samples of the first round", q.arm.Name, 1, false},
-		{fmt.Sprintf("Samples of round %d", q.arm.Round), q.arm.Name, q.arm.Round, false},
-	}
-	for _, set := range sets {
+	for _, source := range append([]stripSource{photographs}, sources...) {
 		digests, err := queryRows[string](ctx, q, queries.Text("strip_samples",
-			q.arm.schema, set.source, set.round, set.anySplit, maxSampleBytes, imagesPerSlice))
+			q.arm.schema, source.campaign, source.round, source.anySplit, maxSampleBytes, imagesPerSlice))
 		if err != nil {
-			return err
+			return nil, err
 		}
-		requests := lists.Map(digests, func(digest string) imageRequest { return imageRequest{digest, set.title} })
+		requests := lists.Map(digests, func(digest string) imageRequest { return imageRequest{digest, source.title} })
 
-		strip := sliceGallery{Name: set.title, noLabels: true}
+		strip := sliceGallery{Name: source.title, noLabels: true}
 		if err := q.fetchThumbnails(ctx, &strip, requests, &budget); failsReport(err) {
-			return err
+			return nil, err
 		}
-		if len(strip.Pictures) > 0 {
-			n.tiltStrips = append(n.tiltStrips, strip)
+		if len(strip.Pictures)+len(strip.Texts) > 0 {
+			strips = append(strips, strip)
 		}
 	}
-	return nil
+	return strips, nil
 }
 
 // realDataset returns the space's largest imported dataset of real examples that a report may show, or the zero value.

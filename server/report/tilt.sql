@@ -5,11 +5,11 @@ FROM main.tilts
 WHERE campaign = $campaign
 
 -- name: strip_samples(schema, source, round, any_split, max_bytes, limit)
--- A random subset of a round's training samples or, with any_split, of all its samples. An imported dataset is stored
+-- A random subset of the training samples of a round, or of all if it is 0, or, with any_split, of all its samples. An imported dataset is stored
 -- like a campaign, with its versions as rounds.
 SELECT digest
 FROM "$schema".samples
-WHERE campaign = $source AND round = $round AND ($any_split OR split = 'train') AND _length <= $max_bytes
+WHERE campaign = $source AND $round IN (0, round) AND ($any_split OR split = 'train') AND _length <= $max_bytes
 ORDER BY digest
 LIMIT $limit
 
@@ -20,3 +20,7 @@ FROM "$schema".samples
 WHERE (campaign, round) IN (SELECT (dataset, version) FROM main.datasets WHERE origin = 'real')
 GROUP BY campaign, round
 ORDER BY count(*) DESC, campaign, round
+
+-- name: trainings(campaigns)
+-- example: campaigns = ['a', 'b']
+SELECT count(DISTINCT (model_line, model_version)) FROM main.campaign_models WHERE list_contains($campaigns, campaign)

@@ -31,6 +31,7 @@ type accuracyCharts struct {
 	Key report.Figures
 	// VerdictURL leads to the examples on which the verdict's models differ. The verdict is the result of comparing the
 	// campaign's model with that of its control, another campaign that serves as the baseline.
+	// In an experiment, it leads to the experiment's page instead, which has the notes too.
 	VerdictURL string
 	// Main is the whole space, or the slice in the request's URL. It has no chart if no model was evaluated on it.
 	Main accuracyChart
@@ -41,9 +42,6 @@ type accuracyCharts struct {
 	Origins []originComparison
 	Filters filters
 }
-
-// RunRows returns the table of the verdict's seeds, if it has several.
-func (a *accuracyCharts) RunRows() [][]string { return comparison.RunRows(a.Metric, a.Runs) }
 
 type accuracyChart struct {
 	// Figure is nil if there is no chart.
@@ -124,6 +122,12 @@ func (f *campaignFrame) accuracy(ctx context.Context) (charts accuracyCharts, _ 
 			"set": {cmp.Or(curves.Exam, loop.NoEvalSet)},
 			"vs":  curves.Compared[1:],
 		})
+	}
+
+	experiment := comparison.ExperimentOf(f.Name)
+	if experiment != "" && curves.Verdict != "" && comparison.ExperimentOf(curves.Control) == experiment && options.Exam == "" {
+		charts.VerdictURL = experimentURL(experiment)
+		curves.Notes = []string{"The figures below are those of this campaign alone."}
 	}
 
 	// Chart the curves, and tabulate the main one, newest first. The first curve is the whole space's. If the URL names

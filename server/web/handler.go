@@ -13,13 +13,16 @@ import (
 )
 
 // contentSecurityPolicy lets pages load only this server's files, and forbids inline scripts and styles.
-const contentSecurityPolicy = "default-src 'self'; object-src 'none'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
+const contentSecurityPolicy = "default-src 'self'; img-src 'self' data:; object-src 'none'; base-uri 'none'; " +
+	"form-action 'self'; frame-ancestors 'none'"
 
 // Options holds the dependencies of the UI.
 type Options struct {
 	// API serves the HTTP API, including authentication and leader routing.
 	API    http.Handler
 	Logger *slog.Logger
+	// Project is set on the server of one project. The UI then hides what only shared servers need.
+	Project bool
 }
 
 // Handler serves the UI, and passes all other requests to the API.

@@ -44,8 +44,10 @@ type modelSummary struct {
 	comparison.Result
 	// Verdict is empty without a control. If Obstacle is set, it is the only field.
 	Verdict, Obstacle string
-	Notes             []string
-	Slices            []modelSlice
+	// ExperimentURL is set if the two models are of one experiment.
+	ExperimentURL string
+	Notes         []string
+	Slices        []modelSlice
 	// Omitted counts the levels that are not shown.
 	Omitted int
 }
@@ -272,6 +274,12 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 		out.Verdict = out.Figures(v.Name, v.Control.Name)
 		out.Notes = append([]string{out.Scope()}, out.Warnings...)
 		query.Set("vs", v.Control.Name)
+
+		// The experiment's verdict may have more seeds than these two models.
+		if name := comparison.ExperimentOf(v.Campaign); name != "" && name == comparison.ExperimentOf(out.Sides[0][0].Campaign) {
+			out.Notes = out.Warnings
+			out.ExperimentURL = experimentURL(name)
+		}
 	}
 
 	overall, bySlice := request.BySlice(&out.Result)

@@ -26,11 +26,12 @@ func (r *request) listQuery(defaultSort string) api.ListQuery {
 
 // overview is the start page: what needs attention, the fleet's totals, and a page of the campaigns.
 type overview struct {
-	Attention attentionView
-	Totals    *api.CampaignTotals
-	Fleet     api.FleetTotals
-	States    []link
-	Campaigns []campaignRow
+	Attention   attentionView
+	Experiments deferred[fragment]
+	Totals      *api.CampaignTotals
+	Fleet       api.FleetTotals
+	States      []link
+	Campaigns   []campaignRow
 	// All counts the campaigns, whatever the filter.
 	All   int
 	Pager pager
@@ -82,14 +83,16 @@ func loadOverview(r *request) (page, error) {
 		link{Text: "Ended", URL: api.CampaignEnded, Count: totals.Ended})
 
 	v.Campaigns = lists.Map(list.Campaigns, newCampaignRow)
-	r.loadAccuracies(v.Campaigns)
+	loader := r.deferredLoader()
+	v.Experiments.load(loader, r.experiments)
+	r.loadAccuracies(loader, v.Campaigns)
+	loader.wait()
 	return page{Title: "Overview", JSON: "/v1/campaigns?progress=true", Command: command("status"), Data: v}, nil
 }
 
 // loadAccuracies fills in the rows' accuracy, without a chart. It makes the same request as a campaign's page, so the
 // two share the route's cached result.
-func (r *request) loadAccuracies(rows []campaignRow) {
-	loader := r.deferredLoader()
+func (r *request) loadAccuracies(loader *deferredLoader, rows []campaignRow) {
 	semaphore := make(chan struct{}, overviewQueries)
 	for i := range rows {
 		rows[i].Accuracy.load(loader, func(ctx context.Context) (c accuracyChart, _ error) {
@@ -107,7 +110,6 @@ func (r *request) loadAccuracies(rows []campaignRow) {
 			return c, err
 		})
 	}
-	loader.wait()
 }
 
 // newCampaignRow prepares a campaign for display. c.Halt says why it is stalled, if it is. The row's Progress and

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -72,12 +73,16 @@ func (p *page) Age() time.Duration {
 	return time.Duration(max(0, p.request.node.ContactMillis)) * time.Millisecond
 }
 
+// IsProject reports whether the server is that of one project.
+func (p *page) IsProject() bool { return p.request.isProject }
+
 // Sections returns the navigation bar.
 func (p *page) Sections() []link {
 	if p.Script == loginScript {
 		return nil
 	}
-	return lists.Map(sections, func(s link) link {
+	shown := lists.Filter(sections, func(s link) bool { return !p.IsProject() || !slices.Contains(sharedSections, s.Text) })
+	return lists.Map(shown, func(s link) link {
 		return link{Text: s.Text, URL: s.URL, Current: s.Text == p.section}
 	})
 }

@@ -26,6 +26,7 @@ type request struct {
 	transport *transport
 	results   *resultcache.Cache
 	node      api.Node
+	isProject bool // see Options.Project
 }
 
 // requestTimeout bounds the API calls of one page or action.
@@ -43,7 +44,7 @@ func (h *Handler) newRequest(r *http.Request, t *tick) (*request, context.Cancel
 	// Do not retry, not even during an election: a page reports a failure at once, and its next update tries again.
 	client.Patience = 0
 	client.Election = 0
-	return &request{Request: r.WithContext(ctx), API: &client, transport: tr, results: &h.results}, cancel
+	return &request{Request: r.WithContext(ctx), API: &client, transport: tr, results: &h.results, isProject: h.Project}, cancel
 }
 
 // credentials returns a key that is equal for requests that the API cannot tell apart.

@@ -6,6 +6,7 @@ import "hone/api"
 var views = []view{
 	{pattern: "/{$}", template: "overview", section: "Overview", load: loadOverview},
 	{pattern: "/attention", template: "attention", section: "Overview", load: loadAttention},
+	{pattern: "/experiments/{name}", template: "experiment", section: "Overview", load: loadExperiment},
 	{pattern: "/fleet", template: "fleet", section: "Fleet", load: loadFleet},
 	{pattern: "/fleet/{name}", template: "worker", section: "Fleet", load: loadWorker},
 	{pattern: "/datasets", template: "datasets", section: "Datasets", load: loadDatasets},
@@ -75,3 +76,6 @@ var sections = []link{
 	{Text: "Budgets", URL: "/budgets"},
 	{Text: "Cluster", URL: "/cluster"},
 }
+
+// sharedSections are those that the server of a project omits.
+var sharedSections = []string{"Budgets", "Cluster"}

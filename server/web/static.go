@@ -9,6 +9,8 @@ import (
 	"path"
 	"strings"
 	"sync"
+
+	"hone/server/report"
 )
 
 //go:embed static styles templates
@@ -17,8 +19,9 @@ var files embed.FS
 // staticFiles are the files under /static/VERSION/, by name. version is a digest of them all, so browsers can cache
 // them forever.
 var staticFiles = sync.OnceValues(func() (content map[string][]byte, version string) {
-	content = map[string][]byte{}
+	content = map[string][]byte{"hone.css": []byte(report.ExperimentStyle)}
 	digest := sha256.New()
+	digest.Write(content["hone.css"])
 
 	// Reading an embedded file system does not fail.
 	_ = fs.WalkDir(files, ".", func(name string, entry fs.DirEntry, _ error) error {

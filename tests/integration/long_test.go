@@ -13,6 +13,7 @@ func init() {
 		"RunUnchangedScripts", "RunScriptFormats", "RunScriptFailures", "RunExternalTraining",
 		"RunTakesTheLastEvaluationOfATrainersLog", "RunGivesEveryClassAFolderInBothSplits",
 		"RunNumbersClassesAsTheValidationDataDo", "RunKeepsLabelsAndDropsLongAnswers", "RunPassesValuesThroughALauncher",
+		"RunKeepsAFolderAndPrintsCommandsThatWork",
 		"RunRefusesALogThatWouldGiveAWrongFigure", "RunEndsShortIfAScriptDeclinesALevel",
 		"DemoInterrupted", "DemoQuick", "DirectUploads", "EraseBehindASlowGateC35", "ErasedPersonIsInNoFileC35",
 		"ErasureReachesEveryStateC35", "EveryBodyIsLimited", "EveryRouteWithEveryRoleC33", "Experiment",

@@ -13,6 +13,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/server/comparison"
 	"hone/server/httpapi/route"
 )
 
@@ -134,6 +135,10 @@ func (c *Campaign) items(now time.Time) (items []api.Attention) {
 			Summary:  "Campaign " + name + " " + summary,
 		})
 		return &items[len(items)-1]
+	}
+
+	if c.State == state.Paused && c.Steered.Reason == comparison.AbandonReason { // a later run has replaced it
+		return nil
 	}
 
 	if c.State == state.Paused {

@@ -94,11 +94,16 @@ describe("examples and models", () => {
     await audit(page);
   });
 
-  test("the verdict leads to the examples that were fixed and broken, and both pages give the same figures", async (t) => {
+  test("the campaign, its experiment and its model give the same figures, and list the fixed and broken examples", async (t) => {
     const page = await visit(t, "/campaigns/e.hone");
     const verdict = page.locator("#comparison .verdict").getByRole("link").first();
     const figures = (await verdict.innerText()).match(/\+17\.7 points on 130 /)[0];
     await verdict.click();
+    await page.locator("#method", { hasText: figures }).waitFor();
+    await drawn(page.locator("#pictures img").first());
+    await audit(page);
+
+    await page.goto(`${cluster.url}/models/e.hone@1?vs=e.control@1`);
     await page.locator("#summary", { hasText: figures }).waitFor();
     await page.getByRole("link", { name: "Broken 2" }).click();
     await shows(page, named(71, 70));

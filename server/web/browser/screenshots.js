@@ -43,7 +43,7 @@ const scenes = {
   },
   starter: {
     start: starter,
-    views: { starter: "/campaigns/parts.hone" },
+    views: { starter: "/experiments/parts" },
     pictures: { "docs/web-starter.png": ["starter", "light"] },
   },
   belt: {
@@ -63,8 +63,8 @@ const scenes = {
   },
   handwriting: {
     start: handwriting,
-    views: { digits: "/campaigns/digits.hone", fixed },
-    pictures: { "docs/web-fixed.png": ["fixed", "light"] },
+    views: { experiment: "/experiments/digits", digits: "/campaigns/digits.hone", fixed },
+    pictures: { "docs/web-experiment.png": ["experiment", "light"], "docs/web-fixed.png": ["fixed", "light"] },
   },
 };
 
@@ -103,8 +103,8 @@ async function demo() {
 }
 
 // project runs the project in the cluster's folder "task" until its verdict.
-async function project(cluster) {
-  const process = cluster.spawn(["run", "task", "--seeds", "5", "--keep", "--listen", "127.0.0.1:0"]);
+async function project(cluster, seeds = "5") {
+  const process = cluster.spawn(["run", "task", "--seeds", seeds, "--keep", "--listen", "127.0.0.1:0"]);
   const [, url] = await process.prints(/stays at (http:\/\/[^/]+)/, 900_000);
   cluster.nodes.push({ url, process });
   cluster.environment.HONE_SERVER = url;
@@ -122,7 +122,7 @@ async function starter() {
 function handwriting() {
   const cluster = new Cluster();
   cpSync("examples/handwriting", join(cluster.dir, "task"), { recursive: true, filter: (path) => !basename(path).startsWith(".") });
-  return project(cluster);
+  return project(cluster, "7"); // as in the README
 }
 
 // fixed is the page of the digits that the control's last model gets wrong, and Hone's gets right.

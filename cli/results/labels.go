@@ -1,0 +1,71 @@
+package results
+
+import (
+	"context"
+	"regexp"
+	"strings"
+
+	"hone/api"
+)
+
+// NoneOfThese is the answer for an example of no class, in tables and in Label Studio.
+const NoneOfThese = "none of these"
+
+// convertible matches what a spreadsheet would run as a formula, or convert to a number, a date, a time or a boolean:
+// a text that starts with one of -=+@' or a space, or whose only letters are an exponent's e, am or pm, true or false,
+// or a month. \PL is any character but a letter.
+var convertible = regexp.MustCompile(
+	`(?i)^[-=+@'\s]|^\PL*(e|[ap]m|true|false|(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)\pL{0,6})?\PL*$`)
+
+// AsText prefixes an apostrophe to a name that a spreadsheet would not keep as it is.
+func AsText(name string) string {
+	if convertible.MatchString(name) {
+		return "'" + name
+	}
+	return name
+}
+
+// Table returns a CSV file for a spreadsheet. Every cell that is not empty is quoted, because a spreadsheet may split at
+// semicolons too.
+func Table(header string, rows [][]string) []byte {
+	text := []byte("\ufeff" + header + "\n") // without the byte order mark, Excel does not read UTF-8
+	for _, row := range rows {
+		cells := make([]string, len(row))
+		for i, cell := range row {
+			if cell != "" {
+				cells[i] = `"` + strings.ReplaceAll(AsText(cell), `"`, `""`) + `"`
+			}
+		}
+		text = append(text, strings.Join(cells, ",")+"\n"...)
+	}
+	return text
+}
+
+// Labels returns a table of the examples of some requests that have a label, each once, or nil if there is none.
+func Labels(ctx context.Context, client *api.Client, requests []api.LabelRequest) ([]byte, error) {
+	var rows [][]string
+	isListed := map[[2]string]bool{} // by space and example
+	for _, listed := range requests {
+		request, err := client.LabelRequest(ctx, listed.Space, listed.Name) // a list omits the examples
+		if err != nil {
+			return nil, err
+		}
+
+		for _, item := range request.Examples {
+			key := [2]string{request.Space, item.Example}
+			if item.At == "" || isListed[key] {
+				continue
+			}
+			if item.None {
+				item.Class = NoneOfThese
+			}
+			isListed[key] = true
+			rows = append(rows, []string{item.Example, item.Class, item.Author, string(item.Annotation)})
+		}
+	}
+
+	if rows == nil {
+		return nil, nil
+	}
+	return Table("example,label,author,annotation", rows), nil
+}

@@ -1,0 +1,70 @@
+package runcmd
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/google/renameio/v2"
+
+	"hone/cli/results"
+	"hone/internal/humanize"
+	"hone/server/report"
+)
+
+// This file fills the folder that a run keeps. It is that of Hone's first campaign, and so already has the fitted space
+// and the results of that campaign's trainings.
+
+// saveFolder writes the report, the result and the space's labels into the run's folder, and the report into the project.
+func (r *run) saveFolder(ctx context.Context, result *Result, figures *report.Numbers) error {
+	dir := results.Dir(result.Campaign)
+	result.Folder = r.path(dir)
+	if last := filepath.Join(dir, fmt.Sprint("round-", figures.Campaign.Round)); exists(last) {
+		result.Training = r.path(last)
+	}
+	r.addCommands(result)
+
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	if err := cmp.Or(report.Save(reportFile, figures), report.Save(filepath.Join(dir, reportFile), figures)); err != nil {
+		return err
+	}
+
+	// The error is ignored: an older server has no label requests.
+	requests, _ := r.client.LabelRequests(ctx, r.baseCampaign.Space, false)
+	labels, err := results.Labels(ctx, r.client, requests)
+	if labels != nil {
+		err = renameio.WriteFile(filepath.Join(dir, "labels.csv"), labels, 0o644)
+	}
+	if err != nil {
+		return err
+	}
+
+	verdict, err := json.MarshalIndent(result, "", "  ")
+	return cmp.Or(err, renameio.WriteFile(filepath.Join(dir, "verdict.json"), append(verdict, '\n'), 0o644))
+}
+
+// addCommands adds the commands that export the run's samples, and that generate more.
+func (r *run) addCommands(result *Result) {
+	prefix := ""
+	if r.dir != "." {
+		prefix = "cd " + humanize.ShellQuote(r.dir) + " && "
+	}
+	dir := results.Dir(result.Campaign)
+	format := humanize.Optional(" --format %s", r.Script.Format)
+	if r.wrotePolygons.Load() {
+		format = " --format yolo-seg"
+	}
+
+	result.ExportCommand = prefix + "hone dataset export " + result.Dataset + format + " --to " + dir + "/samples"
+	if !r.isEmbedded() {
+		result.ExportCommand += " --server " + humanize.ShellQuote(r.remoteURL)
+	} else if result.FittedSpace != "" {
+		fitted := filepath.Join(dir, filepath.Base(result.FittedSpace))
+		result.MakeCommand = fmt.Sprintf("%shone make --space %s -n %d%s", prefix, fitted, r.baseCampaign.Samples, format)
+	}
+}

@@ -1,0 +1,189 @@
+package comparison
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/loop/space"
+)
+
+// This file finds where the two sides differ: their models by class and level, and their training samples by factor.
+
+// maxChanges limits the slices of each direction in [Result].Changes, and the levels of a [Shift].
+const maxChanges = 12
+
+// Change is a class or level in which the sides' models differ. It is a lead, and is not tested.
+type Change struct {
+	// Slice is FACTOR=LEVEL, or label=CLASS.
+	Slice string `json:"slice"`
+	// Value and Control are the means over the seeds. Gain is positive if side 1 is the better one.
+	Value   float64 `json:"value"`
+	Control float64 `json:"control"`
+	Gain    float64 `json:"gain"`
+	// Agreeing counts those of the Seeds whose gain has the same sign.
+	Agreeing int `json:"agreeing_seeds"`
+	Seeds    int `json:"seeds"`
+
+	gains []float64 // by seed
+	// weight ranks the changes. It sums each seed's gain times the square root of its groups of examples, so that the
+	// noise of small slices does not lead.
+	weight float64
+}
+
+// Changed returns the changes for the worse, and those for the better.
+func (r *Result) Changed() (worse, better []Change) {
+	return lists.Filter(r.Changes, func(c Change) bool { return c.Gain < 0 }),
+		lists.Filter(r.Changes, func(c Change) bool { return c.Gain > 0 })
+}
+
+// findChanges lists the classes and levels in which the sides differ most.
+func (r *Request) findChanges(ctx context.Context, out *Result) error {
+	// A criterion is the measure that replaces accuracy. Each slice is measured by its metric alone: the worst of
+	// several slices (WorstOf) and a figure of the whole set (WholeSet) say nothing about one slice.
+	request := *r
+	if c := r.Criterion; c != nil {
+		request.Criterion = &loop.Criterion{Metric: c.Metric, Quantile: c.Quantile}
+		if c.WholeSet {
+			request.Criterion = nil // the outcomes of single examples, if there are any, show their accuracy
+		}
+	}
+	var figure Result // holds only the metric and its direction
+	figure.Metric, figure.Direction = request.describeFigure()
+	out.ChangeMetric = figure.Metric
+
+	changes, err := request.measureSlices(ctx, &out.Set, &figure)
+	if err != nil {
+		return err
+	}
+	if len(changes) == 0 {
+		out.Findings = append(out.Findings,
+			"To see which classes and slices changed, post each example's outcome with its label or scenario.")
+		out.ChangeMetric = ""
+	}
+
+	listed := map[bool]int{} // by whether the gain is positive
+	for i, c := range changes {
+		// A class is often both the label and a factor's level, and is named once.
+		_, level, _ := strings.Cut(c.Slice, "=")
+		isRepeated := i > 0 && strings.HasSuffix(changes[i-1].Slice, "="+level) &&
+			slices.Equal(changes[i-1].gains, c.gains)
+
+		c.Seeds = len(c.gains)
+		c.Control /= float64(c.Seeds)
+		c.Value /= float64(c.Seeds)
+		c.Gain = figure.gainOf([2]float64{c.Control, c.Value})
+		c.Agreeing = lists.Count(c.gains, func(gain float64) bool { return gain*c.Gain > 0 })
+
+		isVisible := FormatValue(figure.Metric, c.Control) != FormatValue(figure.Metric, c.Value)
+		if isVisible && !isRepeated && listed[c.Gain > 0] < maxChanges {
+			listed[c.Gain > 0]++
+			out.Changes = append(out.Changes, c)
+		}
+	}
+
+	describe := func(c Change) string {
+		text := fmt.Sprintf("%s, %s against %s",
+			c.Slice, FormatValue(figure.Metric, c.Value), FormatValue(figure.Metric, c.Control))
+		if c.Seeds > 1 {
+			text += fmt.Sprintf(" (%d of %d seeds)", c.Agreeing, c.Seeds)
+		}
+		return text
+	}
+	worse, better := out.Changed()
+	out.addFinding("Furthest behind the control in "+figure.Metric+", perhaps by chance: %s.", lists.Map(worse, describe)...)
+	out.addFinding("Furthest ahead of the control in "+figure.Metric+", perhaps by chance: %s.", lists.Map(better, describe)...)
+	return nil
+}
+
+// measureSlices sums the seeds' figures in each label and level that has enough examples. The largest changes come first.
+func (r *Request) measureSlices(ctx context.Context, set *Set, figure *Result) ([]Change, error) {
+	factors := lists.Map(r.Space.Factors, func(f loop.Factor) string { return f.Name })
+	if !slices.Contains(factors, space.CriterionLabel) {
+		factors = append(factors, space.CriterionLabel)
+	}
+
+	byName := map[string]Change{}
+	// Measure several factors per query, but fewer for a larger set, so that the rows stay within maxMeasuredRows.
+	for batch := range slices.Chunk(factors, max(1, maxMeasuredRows/set.Rows)) {
+		bySeed, err := r.measure(ctx, set, batch, 0) // no folds: there is no interval
+		// Factors with too many levels to measure are left out.
+		if _, fatal := Obstacle(err); fatal != nil {
+			return nil, fatal
+		}
+
+		for _, cell := range slices.Concat(bySeed...) {
+			// A cell has both sides' values for one slice and one seed.
+			if cell.Slice == allExamples || cell.Groups < minSliceGroups {
+				continue
+			}
+
+			gain := figure.gainOf(cell.values())
+			c := byName[cell.Slice]
+			c.Slice = cell.Slice
+			c.Control += cell.Control
+			c.Value += cell.Model
+			c.gains = append(c.gains, gain)
+			c.weight += gain * math.Sqrt(float64(cell.Groups))
+			byName[cell.Slice] = c
+		}
+	}
+	return slices.SortedFunc(maps.Values(byName), func(a, b Change) int {
+		return cmp.Or(cmp.Compare(math.Abs(b.weight), math.Abs(a.weight)), cmp.Compare(a.Slice, b.Slice))
+	}), nil
+}
+
+// Shift compares a factor's distribution in the training samples of the two sides, over all rounds and seeds.
+type Shift struct {
+	Factor string `json:"factor"`
+	// Distance is the share of the samples that would have to change their level to make both sides equal.
+	Distance float64 `json:"distance"`
+	// Levels has the levels that moved most, in the space's order.
+	Levels []LevelShares `json:"levels"`
+}
+
+// LevelShares has a level's share of the control's samples, and of the other side's.
+type LevelShares struct {
+	Level   string  `json:"level"`
+	Control float64 `json:"control"`
+	Share   float64 `json:"share"`
+}
+
+// findShifts lists the factors whose distribution differs between the sides' samples, the largest difference first. It
+// omits the factors of a camera, which the control lacks.
+func (r *Request) findShifts(ctx context.Context, out *Result) error {
+	type row struct {
+		LevelShares
+		Factor   int
+		Distance float64
+	}
+	query := queries.Text("shifts", r.Schema, r.campaignList(0), r.campaignList(1), r.levels(), maxChanges)
+	rows, err := Rows[row](ctx, &r.Source, query)
+
+	// The rows of a factor are adjacent, and begin with the level that moved most.
+	var largest []string
+	for i, level := range rows {
+		factor := &r.Space.Factors[level.Factor]
+		if factor.Camera != "" {
+			continue
+		}
+		if i == 0 || rows[i-1].Factor != level.Factor {
+			out.Shifts = append(out.Shifts, Shift{Factor: factor.Name, Distance: level.Distance})
+			largest = append(largest, fmt.Sprintf("%s=%s, %.0f %% against %.0f %%",
+				factor.Name, level.Level, 100*level.Share, 100*level.Control))
+		}
+
+		shift := &out.Shifts[len(out.Shifts)-1]
+		shift.Levels = append(shift.Levels, level.LevelShares)
+		lists.SortBy(shift.Levels, func(l LevelShares) int { return factor.Level(l.Level) })
+	}
+
+	out.addFinding("The levels whose share of the samples moved most from the control's: %s.", largest...)
+	return err
+}
