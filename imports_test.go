@@ -82,7 +82,7 @@ var prohibitions = []struct {
 		reason:       "users' programs and honeworker build without a C compiler, and each test binary that links DuckDB is slow to build",
 	},
 	{
-		folders:      []string{"server/web", "server/report"},
+		folders:      []string{"server/web", "server/report", "server/describe"},
 		dependencies: []string{"hone/coordinator", "hone/lake", "hone/server/httpapi"},
 		reason:       "pages read only the HTTP API, which enforces the caller's permissions",
 	},

@@ -10,6 +10,7 @@
 //   - [hone/server/httpapi]: the HTTP API: middleware, leader routing, and a subpackage of routes for each resource
 //   - [hone/server/web]: the web UI, on top of the HTTP API
 //   - [hone/server/report]: HTML campaign reports and contact sheets
+//   - [hone/server/describe]: the wording of tilts, advice, gaps, drift and forecasts, for commands and pages
 //   - [hone/server/htmltable]: template functions for the headers and cells of tables
 //   - [hone/server/flight]: the Arrow Flight SQL server
 //   - [hone/server/ca]: a secure cluster's CA: node certificates, derived keys and the TLS listener
