@@ -200,27 +200,6 @@ func describeCanary(c *api.Campaign) string {
 	return fmt.Sprintf("%s on %s of each round", c.Canary.Policy, humanize.Percent(c.Canary.Share))
 }
 
-// writeCanaryArm prints what is particular to a decision's canary arm, except its components: the tilt (the levels that
-// sample scores made more or less frequent), the memory (the slices that are damped or quarantined), and the notes.
-func writeCanaryArm(w io.Writer, arm *api.CanaryArm) {
-	if arm == nil {
-		return
-	}
-	writeTilt(w, "Tilt of the canary's arm", arm.Tilt)
-	writeMemory(w, "Damped or quarantined in the canary's arm", arm.Memory)
-	writeNotes(w, "Notes on the canary's arm", humanize.Notes(arm.Notes, arm.Tilt != nil))
-}
-
-func writeNotes(w io.Writer, heading string, notes []string) {
-	if len(notes) == 0 {
-		return
-	}
-	fmt.Fprintf(w, "\n%s:\n", heading)
-	for _, n := range notes {
-		cmdutil.Paragraph(w, "  ", n)
-	}
-}
-
 // describeCanaryQuota describes the canary's share of a round.
 func describeCanaryQuota(arm *api.CanaryArm) string {
 	if arm == nil {

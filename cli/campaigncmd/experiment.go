@@ -15,6 +15,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
+	"hone/server/describe"
 	"hone/spec"
 )
 
@@ -364,9 +365,9 @@ func writeArmModels(w io.Writer, experiment *api.Experiment) {
 				joinWords(model.Model, model.Task, model.Metric),
 				model.EvalSet,
 				humanize.Thousands(model.Rows),
-				formatInterval(model.Accuracy),
+				describe.Interval(model.Accuracy),
 				gain,
-				formatInterval(model.Yield),
+				describe.Interval(model.Yield),
 			})
 
 			if model.Verdict != "" {
@@ -388,14 +389,6 @@ func writeArmModels(w io.Writer, experiment *api.Experiment) {
 	if verdicts != "" {
 		fmt.Fprintln(w, verdicts)
 	}
-}
-
-// formatInterval formats an estimate with its bounds, or returns "" if there is no estimate.
-func formatInterval(estimate *loop.Interval) string {
-	if estimate == nil {
-		return ""
-	}
-	return cmdutil.Interval(estimate.Expected, estimate.Lower, estimate.Upper)
 }
 
 // joinWords joins the words of all parts with single spaces, so that an empty part leaves no gap.

@@ -10,6 +10,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/server/describe"
 )
 
 // A round's decision is a mixture of components, each with a share and a quota of samples. The base is the component
@@ -121,12 +122,31 @@ func writeBoosts(w io.Writer, d *api.Decision) {
 
 // writeDetails prints what a decision has besides its mixture.
 func writeDetails(w io.Writer, d *api.Decision) {
-	writeTilt(w, "Tilt", d.Tilt)
-	writeAdvice(w, d.Advice)
-	writeTwins(w, d.Twins)
-	writeMemory(w, "Damped or quarantined", d.Memory)
-	writeNotes(w, "Notes", humanize.Notes(d.Notes, d.Tilt != nil))
-	writeCanaryArm(w, d.Canary)
+	tiltOptions := describe.TiltOptions{Round: "this round", MaxStrata: describe.FewStrata}
+	cmdutil.WriteSection(w, describe.Tilt(d.Tilt, tiltOptions))
+	cmdutil.WriteSection(w, describe.Advice(d.Advice, cmdutil.MaxExplainedRanges))
+	cmdutil.WriteSection(w, describe.Twins(d.Twins))
+	cmdutil.WriteSection(w, describe.Damped(d.Memory))
+	cmdutil.WriteSection(w, describeNotes(d.Notes, d.Tilt))
+
+	arm := d.Canary
+	if arm == nil {
+		return
+	}
+	for _, section := range []*describe.Document{
+		describe.Tilt(arm.Tilt, tiltOptions),
+		describe.Damped(arm.Memory),
+		describeNotes(arm.Notes, arm.Tilt),
+	} {
+		if section != nil {
+			section.Title += " in the canary's arm"
+			cmdutil.WriteSection(w, section)
+		}
+	}
+}
+
+func describeNotes(notes []string, tilt *api.Tilt) *describe.Document {
+	return describe.List("notes", "Notes", humanize.Notes(notes, tilt != nil))
 }
 
 // explainFixedRequest explains a round of a fixed request (hone make).
@@ -238,24 +258,5 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 		})
 		fmt.Fprintf(w, "For evaluation, never for training: %s.\n",
 			humanize.Printable(humanize.List(humanize.Abbreviate(counted, 6))))
-	}
-}
-
-// writeMemory lists the slices whose boost is reduced (damped) or suspended (quarantined). A decision's memory has all
-// slices that were boosted at some time; one that is not quarantined is damped if it has a Sentence.
-func writeMemory(w io.Writer, heading string, memory []api.Memory) {
-	memory = lists.Filter(memory, func(m api.Memory) bool { return m.Sentence != "" || m.Quarantined })
-	if len(memory) > 0 {
-		fmt.Fprintf(w, "\n%s:\n", heading)
-	}
-
-	for _, m := range memory {
-		state := "damped to " + humanize.Percent(m.Damping)
-		if m.Quarantined {
-			state = "quarantined"
-		}
-		fmt.Fprintf(w, "  %s: %s; since round %[4]d it has received %[3]s samples, including this round's\n",
-			humanize.Printable(m.Name), state, humanize.Thousands(m.Samples), m.Since)
-		cmdutil.Paragraph(w, "    ", m.Sentence)
 	}
 }

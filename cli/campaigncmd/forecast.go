@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"slices"
 
 	"github.com/urfave/cli/v2"
 
@@ -16,6 +15,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
+	"hone/server/describe"
 )
 
 func campaignForecastCommand() *cli.Command {
@@ -72,22 +72,11 @@ func writeForecast(w io.Writer, f *api.Forecast) {
 		return
 	}
 
-	fmt.Fprintf(w, "Expected gain from the next %s if current trends continue (extrapolation, 90%% intervals).\n\n",
-		horizonText(f))
-	writeForecastTable(w, f.Slices)
-	writeExpectedGain(w, f)
+	d := describe.Forecast(f, f.Slices)
+	fmt.Fprintln(w, humanize.Printable(d.Title)+":")
+	cmdutil.WriteDocument(w, d)
 	writePlateaus(w, f.Flat)
 	writeUnlearnable(w, f.Slices, math.MaxInt) // the server limits the examples
-}
-
-// horizonText describes how far a forecast looks ahead: the number of further samples and, if known, their cost. The
-// cost is set off by commas on both sides, for the middle of a sentence: "1,000 samples, about COST,".
-func horizonText(f *api.Forecast) string {
-	text := humanize.Thousands(f.More) + " samples"
-	if f.Cost != nil {
-		text += ", about " + f.Cost.Text() + ","
-	}
-	return text
 }
 
 // spentText describes what a campaign has spent, and whether money or samples limit it.
@@ -117,20 +106,6 @@ func spentText(spent *api.Spent) string {
 			humanize.Thousands(*affordable), humanize.Thousands(*requested), map[string]string{"money": "money is the limit", "samples": "the sample count is the limit"}[spent.Binds])
 	}
 	return text + "."
-}
-
-// writeExpectedGain prints the overall gain that the money is expected to buy, for each model line.
-func writeExpectedGain(w io.Writer, f *api.Forecast) {
-	for _, s := range f.Slices {
-		// Only the entry without conditions covers the whole space, and the sentence needs all of its estimates.
-		if len(s.Slice) > 0 || s.Gain == nil || s.Now == nil || s.Then == nil || f.Cost == nil {
-			continue
-		}
-		cmdutil.NewParagraph(w, fmt.Sprintf(
-			"The next %s buy about %.2f points: from %s to %s failures of %s (%.2f to %.2f points less).",
-			f.Cost.Text(), 100*s.Gain.Expected, humanize.Percent(s.Now.Expected), humanize.Percent(s.Then.Expected),
-			s.Learned(), 100*s.Gain.Lower, 100*s.Gain.Upper))
-	}
 }
 
 // writePlateaus lists the slices that have plateaued, with their past cost and the saving per round.
@@ -167,37 +142,6 @@ func writeUnlearnable(w io.Writer, list []api.SliceForecast, maxExamples int) {
 	}
 }
 
-// writeForecastTable prints each slice's failure rate: now, after its part of the further samples (Then), and after
-// 1,000 samples of that slice alone (Best).
-func writeForecastTable(w io.Writer, list []api.SliceForecast) {
-	// If the slices belong to several models, each row names its model. Learned gives the model line, task and metric.
-	severalModels := slices.ContainsFunc(list, func(s api.SliceForecast) bool { return s.Learned() != list[0].Learned() })
-	rows := make([][]string, len(list))
-	for i, s := range list {
-		name := s.Name
-		if severalModels {
-			name += " (" + s.Learned() + ")"
-		}
-
-		// The failure rates stay empty for a slice without a learning curve.
-		var now, then, targeted string
-		if s.Now != nil && s.Then != nil && s.Best != nil {
-			now = humanize.Percent(s.Now.Expected)
-			then = humanize.Percent(s.Then.Expected)
-			targeted = formatInterval(s.Best)
-		}
-
-		rows[i] = cmdutil.Row(name, s.Samples, now, "+"+cmdutil.Digits(s.More), then, targeted, string(s.Outlook))
-		if s.Estimated {
-			rows[i][1] = "about " + rows[i][1] // the column SAMPLES
-		}
-	}
-
-	cmdutil.WriteTable(w, []string{
-		"SLICE", "SAMPLES", "FAILS NOW", "MORE", "THEN", "AFTER 1,000 TARGETED", "OUTLOOK",
-	}, rows)
-}
-
 // Limits for `campaign show`: the number of slices, and the number of failures per unlearnable slice.
 const (
 	shownOutlooks = 8
@@ -217,10 +161,9 @@ func writeOutlook(w io.Writer, f *api.Forecast) {
 		}
 	}
 
-	if len(shown) > 0 {
-		fmt.Fprintf(w, "\nExpected gain from the next %s (extrapolation; details: hone campaign forecast %s):\n\n",
-			horizonText(f), f.Campaign)
-		writeForecastTable(w, shown)
+	if d := describe.Forecast(f, shown); d != nil {
+		d.Add(describe.Paragraph, "Details: hone campaign forecast "+f.Campaign)
+		cmdutil.WriteSection(w, d)
 	}
 	writePlateaus(w, f.Flat)
 	writeUnlearnable(w, shown, shownFailures)

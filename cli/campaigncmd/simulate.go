@@ -16,6 +16,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
+	"hone/server/describe"
 )
 
 func policySimulateCommand() *cli.Command {
@@ -187,7 +188,7 @@ func formatYield(y *api.Yield) string {
 	if y == nil {
 		return "not known"
 	}
-	return cmdutil.Interval(y.Expected, y.Lower, y.Upper)
+	return describe.Interval(&loop.Interval{Lower: y.Lower, Expected: y.Expected, Upper: y.Upper})
 }
 
 // writeSimulatedRounds prints one line per round.

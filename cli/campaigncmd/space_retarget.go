@@ -13,6 +13,7 @@ import (
 	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/usage"
+	"hone/server/describe"
 )
 
 // SpaceRetargetCommand returns `hone space retarget`.
@@ -54,7 +55,8 @@ Example:
 					cmdutil.Paragraph(w, "", out.Note)
 				}
 
-				writeNotes(w, "Not followed", slices.Collect(strings.Lines(out.Unfitted)))
+				unfitted := slices.Collect(strings.Lines(out.Unfitted))
+				cmdutil.WriteSection(w, describe.List("unfitted", "Not followed", unfitted))
 				fmt.Fprintln(w)
 				if out.Waits {
 					fmt.Fprintf(w,

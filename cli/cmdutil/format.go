@@ -63,11 +63,6 @@ func Share(x *float64) string {
 // FormatRounded rounds x to an integer and formats it with thousands separators.
 func FormatRounded(x float64) string { return humanize.Thousands(int64(math.Round(x))) }
 
-// Interval formats a rate and its interval as percentages.
-func Interval(expected, lower, upper float64) string {
-	return fmt.Sprintf("%s (%s to %s)", humanize.Percent(expected), humanize.Percent(lower), humanize.Percent(upper))
-}
-
 // Points formats a difference of two shares in percentage points.
 func Points(x float64) string {
 	if math.Abs(x) < .0005 { // it rounds to zero, which needs no sign
@@ -81,14 +76,6 @@ func Points(x float64) string {
 func Gain(failureDiff loop.Interval) string {
 	return fmt.Sprintf("%s (%+.1f to %+.1f)",
 		Points(-failureDiff.Expected), -100*failureDiff.Upper, -100*failureDiff.Lower)
-}
-
-// Difference formats a difference of two shares, or returns "" if it rounds to zero.
-func Difference(x float64) string {
-	if text := fmt.Sprintf("%+.1f points", 100*x); text != "+0.0 points" && text != "-0.0 points" {
-		return text
-	}
-	return ""
 }
 
 // NewParagraph writes an empty line, and then text as a [Paragraph].

@@ -13,6 +13,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/usage"
 	"hone/loop"
+	"hone/server/describe"
 )
 
 func datasetDiffCommand() *cli.Command {
@@ -88,7 +89,7 @@ func writeDatasetDiff(w io.Writer, d *api.DatasetDiff) {
 	writeSection := func(name string, shares []api.ShareDiff) {
 		var rows [][]string
 		for _, share := range shares {
-			if change := cmdutil.Difference(share.B - share.A); change != "" {
+			if change := describe.Difference(share.B - share.A); change != "" {
 				rows = append(rows, []string{share.Name, humanize.Percent(share.A), humanize.Percent(share.B), change})
 			}
 		}

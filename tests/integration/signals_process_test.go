@@ -293,7 +293,7 @@ func TestRetargetFollowsDependence(t *testing.T) {
 	}
 
 	s.expect("observe push "+field+" --space shapes --source line", 0)
-	s.expect("space drift shapes", 1, "how background and light depend on each other", "Follow it: hone space retarget shapes")
+	s.expect("space drift shapes", 1, "The dependence between background and light differs", "Follow it: hone space retarget shapes")
 	s.expect("space retarget shapes", 0, "space shapes@2 created")
 	s.expect("space drift shapes", 0)
 	s.seal(1, s.push(1, "example,light,correct", "a,low,true", "--eval-set field", 0))
