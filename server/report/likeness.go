@@ -19,6 +19,7 @@ import (
 	"hone/loop"
 	"hone/loop/statistics"
 	"hone/loop/tilting"
+	"hone/server/describe"
 )
 
 // GateTilt is the section of a report for a campaign that is tilted by a gate: its later rounds draw more samples from
@@ -422,7 +423,8 @@ func (t *GateTilt) Sentences() (out []string) {
 	case len(movedLevels) == 0:
 		out = append(out, "No level's overall share changed by as much as a point.")
 	default:
-		out = append(out, "Levels that moved most after the first round: "+strings.Join(movedLevels, "; ")+".")
+		out = append(out, "Levels that moved most after the first round: "+strings.Join(movedLevels, "; ")+
+			". These are drawing probabilities, averaged over the later rounds. "+describe.DrawingProbability)
 	}
 
 	out = append(out, t.Notes...)

@@ -381,6 +381,3 @@ func last(points []AccuracyPoint) (p AccuracyPoint, ok bool) {
 
 // Experiment returns the description with which the page begins, or nil.
 func (n *Numbers) Experiment() *Experiment { return n.experiment }
-
-// ShownNotes returns the latest round's notes as the page shows them.
-func (n *Numbers) ShownNotes() []string { return RoundNotes(n.Notes, n.Tilt != nil, n.Control != nil) }

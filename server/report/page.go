@@ -7,12 +7,9 @@ import (
 	"html/template"
 	"io"
 	"math"
-	"slices"
 
 	"hone/api"
 	"hone/internal/humanize"
-	"hone/internal/lists"
-	"hone/loop"
 	"hone/server/htmltable"
 )
 
@@ -28,39 +25,11 @@ var (
 var pageLayout = template.Must(template.New("report").Funcs(htmltable.Functions).Funcs(template.FuncMap{
 	"percent":   humanize.Percent,
 	"state":     humanize.CampaignState,
-	"thousands": thousandsOf,
+	"thousands": humanize.Thousands[int64],
 	"plural":    pluralOf,
-	"duration":  humanize.Seconds,
-	"money":     moneyText,
 	"heat":      HeatClass,
 	"times":     ratioText,
-	"outlook":   outlookClass,
 	"link":      webLink,
-	"moment":    humanize.UTC,
-	"join":      humanize.List,
-	"drifted": func(d api.Drift, drifted bool) []api.FactorDrift {
-		return lists.Filter(d.Factors, func(f api.FactorDrift) bool { return f.Drifted == drifted })
-	},
-	"share": func(x *float64) string {
-		if x == nil {
-			return ""
-		}
-		return humanize.Percent(*x)
-	},
-	"part": func(n, of float64) float64 { return n / max(n, of) }, // n as a fraction of a whole, at most 1
-	"rates": func(caption, head string, rows []PassRate) any {
-		return struct {
-			Caption, Head string
-			Rows          []PassRate
-		}{caption, head, lists.Head(rows, maxRows)}
-	},
-	"costs": func(caption, head string, rows []CostShare, cost Cost) any {
-		return struct {
-			Caption, Head string
-			Rows          []CostShare
-			Cost          Cost
-		}{caption, head, rows, cost}
-	},
 }).Parse(pageTemplate))
 
 // WriteHTML writes the report as a self-contained HTML page. All input from users and servers is escaped. Errors come
@@ -77,32 +46,19 @@ func (n *Numbers) WriteHTML(w io.Writer) error {
 // page is the data for the report template.
 type page struct {
 	*Numbers
-	Style        template.CSS
-	Headline     string
-	Tiles        []tile
-	Overall      *lineChart  // the accuracy on the whole space; nil if there is no curve
-	Charts       []lineChart // the accuracy on each other slice
-	BudgetChart  budgetChart
-	Pictures     []sliceGallery
-	Failures     []sliceGallery
-	ForecastRows []forecastRow // the forecast table
-	Latest       *api.Decision
+	Style       template.CSS
+	Headline    string
+	Tiles       []tile
+	Overall     *lineChart  // the accuracy on the whole space; nil if there is no curve
+	Charts      []lineChart // the accuracy on each other slice
+	BudgetChart budgetChart
+	Pictures    []sliceGallery
+	Failures    []sliceGallery
+	Latest      *api.Decision
 }
 
 // tile is a key figure at the top of the page: a value, its name, and a note.
 type tile struct{ Value, Name, Note string }
-
-// forecastRow is one row of the forecast table.
-type forecastRow struct {
-	Name, Line string
-	// Samples is what the slice has had, and More the further samples that the forecast assumes.
-	Samples, More uint64
-	// Now is the slice's accuracy, Then that after More samples, and Best its limit, which lies within Interval. Gain
-	// is in percentage points. All are empty if there are too few outcomes.
-	Now, Then, Best, Gain string
-	Interval              string
-	Outlook               loop.Outlook
-}
 
 func newPage(n *Numbers) *page {
 	p := &page{
@@ -134,37 +90,12 @@ func newPage(n *Numbers) *page {
 
 	p.addAccuracySummary(control)
 	p.addSampleTiles()
-
-	for _, s := range n.Forecast.Slices {
-		row := forecastRow{
-			Name:    s.Name,
-			Line:    s.Learned(),
-			Samples: s.Samples,
-			More:    s.More,
-			Outlook: s.Outlook,
-		}
-
-		if s.Now != nil && s.Then != nil && s.Best != nil && s.Gain != nil {
-			row.Now = humanize.Percent(s.Now.Expected)
-			row.Then = humanize.Percent(s.Then.Expected)
-			row.Best = humanize.Percent(s.Best.Expected)
-			row.Interval = humanize.Percent(s.Best.Lower) + " to " + humanize.Percent(s.Best.Upper)
-			row.Gain = fmt.Sprintf("%.2f (%.2f to %.2f)", 100*s.Gain.Expected, 100*s.Gain.Lower, 100*s.Gain.Upper)
-		}
-		p.ForecastRows = append(p.ForecastRows, row)
-	}
-
 	return p
 }
 
 // OnlyBase reports whether every training sample was drawn from the whole space, so that no boost needs explaining.
 func (p *page) OnlyBase() bool {
 	return len(p.BudgetChart.Legend) == 1 && p.BudgetChart.Legend[0].Name == "everything"
-}
-
-// HasForecast reports whether any slice has enough outcomes for a forecast.
-func (p *page) HasForecast() bool {
-	return slices.ContainsFunc(p.ForecastRows, func(row forecastRow) bool { return row.Now != "" })
 }
 
 func (p *page) addTile(value, name, note string) { p.Tiles = append(p.Tiles, tile{value, name, note}) }
@@ -291,19 +222,5 @@ func HeatClass(c CoverageCell) string {
 		return "h2"
 	default:
 		return "h3"
-	}
-}
-
-// outlookClass returns the CSS class for a forecast of whether more samples help a slice.
-func outlookClass(o loop.Outlook) string {
-	switch o {
-	case loop.Pays:
-		return "good"
-	case loop.Unlearnable:
-		return "bad"
-	case loop.NoLongerPays:
-		return "done"
-	default:
-		return "open"
 	}
 }

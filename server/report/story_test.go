@@ -57,6 +57,21 @@ func TestAReportOmitsSectionsWithoutContent(t *testing.T) {
 	}
 }
 
+func TestATiltedReportListsNoUnderrepresentedSlices(t *testing.T) {
+	n := tiltedNumbers()
+	n.Gaps.Underrepresented = []api.Underrepresented{{Name: "light=rare", Deployment: .25}}
+	tilted := rendered(t, n)
+	n.Tilt = nil
+	untilted := rendered(t, n)
+
+	if strings.Contains(tilted, "light=rare") || !strings.Contains(tilted, "rare on purpose") {
+		t.Error("the tilted report must have a sentence instead of the slice")
+	}
+	if !strings.Contains(untilted, "light=rare") {
+		t.Error("the untilted report lacks the slice")
+	}
+}
+
 func TestAReportWithAControlHasNoBandsAndAdvisesNoComparison(t *testing.T) {
 	n := tiltedNumbers()
 	compared := rendered(t, n)

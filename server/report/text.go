@@ -1,14 +1,13 @@
 package report
 
 import (
-	"fmt"
 	"net/url"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
 
 	"hone/internal/humanize"
-	"hone/loop"
 )
 
 // RoundNotes is [humanize.Notes], without the advice to compare with a control if the campaign has one.
@@ -32,31 +31,9 @@ func ratioText(c CoverageCell) string {
 	return strconv.FormatFloat(c.Ratio, 'f', 1, 64)
 }
 
-// moneyText formats an amount in the campaign's currency, or without a currency if the reader supplied the price.
-func moneyText(x float64, c Cost) string {
-	price := loop.Price{Currency: c.Currency}
-	return price.Amount(x)
-}
-
-// thousandsOf is humanize.Thousands for the untyped integers that templates pass.
-func thousandsOf(n any) string {
-	switch n := n.(type) {
-	case int:
-		return humanize.Thousands(n)
-	case int64:
-		return humanize.Thousands(n)
-	case uint64:
-		return humanize.Thousands(n)
-	}
-	return fmt.Sprint(n)
-}
-
-// pluralOf is [plural] for templates, whose integers have any type.
+// pluralOf is [plural] for templates, whose signed integers have any size.
 func pluralOf(n any, noun string) string {
-	if fmt.Sprint(n) != "1" {
-		noun += "s"
-	}
-	return thousandsOf(n) + " " + noun
+	return plural(reflect.ValueOf(n).Int(), noun)
 }
 
 // plural formats a count and a noun in singular or plural.
