@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
+	"hone/server/describe"
 )
 
 // Bounds of what is shown of a drift: the factors that drifted most, and their levels that moved most.
@@ -20,9 +21,8 @@ const (
 // drift compares deployment with the latest target of a campaign's space.
 type drift struct {
 	api.Drift
-	// Shown are the factors that have drifted, and Steady names the other observed ones.
-	Shown  []api.FactorDrift
-	Steady []string
+	// Document is nil if there are no observations.
+	Document *describe.Document
 	// Retarget makes the next version of the space. Adopt switches the campaign to the latest, if it is Behind.
 	Retarget, Adopt *form
 	Behind          bool
@@ -46,29 +46,8 @@ func (f *campaignFrame) drift(ctx context.Context) (drift, error) {
 		return d, err
 	}
 
-	// Retargeting is offered if a pair of factors has drifted, or a factor has drifted by more than gaining new levels.
-	canRetarget := len(d.Pairs) > 0
-	for _, factor := range d.Factors {
-		if !factor.Drifted {
-			d.Steady = append(d.Steady, factor.Factor)
-			continue
-		}
-
-		if len(factor.Levels) > maxDriftLevels {
-			levels := slices.Clone(factor.Levels) // the cached result must not be modified
-			lists.SortByDescending(levels, func(l api.LevelDrift) float64 { return math.Abs(l.Observed - l.Target) })
-			factor.Levels = levels[:maxDriftLevels]
-		}
-		factor.New = lists.Head(factor.New, maxDriftLevels)
-		d.Shown = append(d.Shown, factor)
-		canRetarget = canRetarget || !factor.OnlyNew
-	}
-
-	lists.SortByDescending(d.Shown, func(f api.FactorDrift) float64 { return f.Effect })
-	d.Shown = lists.Head(d.Shown, maxDriftFactors)
-	d.Pairs = lists.Head(d.Pairs, maxDriftFactors)
-
-	if canRetarget && r.can(api.RoleTuner) && r.owns("space", name, latest.Owner) {
+	d.Document = describe.Drift(abridged(d.Drift), false /* all */)
+	if describe.CanRetarget(&d.Drift) && r.can(api.RoleTuner) && r.owns("space", name, latest.Owner) {
 		d.Retarget = &form{
 			ID:     "retarget",
 			Label:  "Retarget",
@@ -88,6 +67,24 @@ func (f *campaignFrame) drift(ctx context.Context) (drift, error) {
 		d.Adopt = f.adoptionForm("space", name, latest.Version)
 	}
 	return d, nil
+}
+
+// abridged returns the part of a drift that fits a page. It does not modify the lists of d, which are cached.
+func abridged(d api.Drift) *api.Drift {
+	drifted := lists.Filter(d.Factors, func(f api.FactorDrift) bool { return f.Drifted })
+	lists.SortByDescending(drifted, func(f api.FactorDrift) float64 { return f.Effect })
+	d.Factors = lists.Filter(d.Factors, func(f api.FactorDrift) bool { return !f.Drifted })
+	d.Pairs = lists.Head(d.Pairs, maxDriftFactors)
+
+	for _, factor := range lists.Head(drifted, maxDriftFactors) {
+		if len(factor.Levels) > maxDriftLevels {
+			levels := slices.Clone(factor.Levels)
+			lists.SortByDescending(levels, func(l api.LevelDrift) float64 { return math.Abs(l.Observed - l.Target) })
+			factor.Levels = levels[:maxDriftLevels]
+		}
+		d.Factors = append(d.Factors, factor)
+	}
+	return &d
 }
 
 // retargetSpace handles the form Retarget: it creates a version of the space whose target fits the observations.

@@ -2,6 +2,7 @@ package web
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/server/describe"
 	"hone/server/report"
 )
 
@@ -74,6 +76,9 @@ func (f *campaignFrame) mixture() (*mixture, error) {
 	}
 	return m, nil
 }
+
+// Ranges describes the advice on the ranges of the space, or returns nil if there is none.
+func (m *mixture) Ranges() *describe.Document { return describe.Advice(m.Advice, math.MaxInt) }
 
 // OnlyTilted reports whether the round is a tilted base and nothing else, so that its parts say nothing.
 func (m *mixture) OnlyTilted() bool {

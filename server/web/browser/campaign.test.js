@@ -201,7 +201,7 @@ describe("campaign views", { concurrency: 2 }, () => {
 
     const observed = table("observed.csv", "light,count\nlow,800\nday,200\n");
     await cluster.hone("observations", "push", observed, "--space", "steered", "--source", "line-2");
-    await page.getByRole("row", { name: /low.*30%.*80%/ }).waitFor();
+    await page.getByRole("row", { name: /low.*30\.0%.*80\.0%/ }).waitFor();
     await act("Retarget", "Space steered is now at version 2");
     await page.locator("#drift").getByRole("button", { name: "Switch to steered@2" }).click();
     await page.keyboard.press("Enter");

@@ -59,8 +59,10 @@ describe("tilt and coverage", { concurrency: 2 }, () => {
     const page = await visit(t, "tilted");
     const { tilt } = (await cluster.get("/v1/campaigns/tilted/rounds/2")).decision;
     const bolts = tilt.within.find(({ stratum }) => stratum === "part=bolt");
-    const row = page.locator("#classes").getByRole("row", { name: /part=bolt/ });
-    assert.match(await row.innerText(), new RegExp(`light=low\\s+${Math.round(100 * bolts.from)}%\\s+${Math.round(100 * bolts.to)}%`));
+    const row = page.locator("#tilt").getByRole("row", { name: /part=bolt/ });
+    const shown = (await row.getByRole("cell").allInnerTexts()).slice(1).map(Number.parseFloat);
+    for (const [i, probability] of [bolts.from, bolts.to].entries()) assert.ok(Math.abs(shown[i] - 100 * probability) < 0.06, `${shown}`);
+    await page.getByText("Drawing probabilities in round 2, within each level of part").waitFor();
     for (const [id, level] of Object.entries({ rose: "glare", fell: "day" })) {
       const examples = page.locator(`#${id} > div`, { hasText: `light=${level}` }).locator(".tiles li");
       assert.equal(await examples.filter({ hasText: level }).locator("img").count(), 5);
