@@ -48,12 +48,12 @@ func Drift(drift *api.Drift, all bool) *Document {
 			steady = append(steady, fmt.Sprintf("%s (%s observed)", f.Factor, countText(f.Things)))
 		}
 	}
-	d.Add(Paragraph,
-		humanize.Optional("No drift detected: %s", humanize.List(steady)),
-		humanize.Optional("Not observed, so drift cannot be detected: %s", humanize.List(drift.Unobserved)))
+	d.Add(Paragraph, humanize.Optional("No drift detected: %s", humanize.List(steady)))
 	for _, f := range drift.Factors {
 		d.Add(Paragraph, unmatchedValues(&f))
 	}
+	unobserved := humanize.List(drift.Unobserved)
+	d.Add(Paragraph, humanize.Optional("Not observed, so drift cannot be detected: %s", unobserved))
 
 	if all || drift.Any() {
 		d.Add(Note, "Drift is a significant difference, by an anytime-valid test. Where known, the tables also give "+
