@@ -19,9 +19,9 @@ import (
 	"hone/loop"
 )
 
-// search times exact slice discovery on ten million rows, from scratch and incrementally. It also times the SliceLine
-// objective on Adult, and compares it with the sliceline package if a Python is given. SliceLine is a published method
-// that ranks slices by their errors and size, and Adult is the UCI census data set.
+// search times exact slice discovery on ten million rows. It also times the SliceLine objective on Adult, and compares
+// it with the sliceline package if a Python is given. SliceLine is a published method that ranks slices by their errors
+// and size, and Adult is the UCI census data set.
 type search struct{}
 
 func (search) name() string { return "search" }
@@ -58,10 +58,10 @@ func parallel(n int, do func(i int)) {
 
 // The synthetic table: 5 % of its rows fail, 20 % of those in four planted slices.
 const (
-	largeRows      = 10_000_000
-	largeIncrement = 10_000
-	largeFactors   = 20
-	largeLevels    = 20
+	largeRows    = 10_000_000
+	quickRows    = 10_000
+	largeFactors = 20
+	largeLevels  = 20
 )
 
 var largePlanted = []loop.Slice{
@@ -71,8 +71,8 @@ var largePlanted = []loop.Slice{
 	{{Factor: 11, Level: 4}, {Factor: 12, Level: 4}, {Factor: 19, Level: 5}},
 }
 
-// largeTable draws the n rows from number from on. Each is a hash of its number, by integer arithmetic alone.
-func largeTable(space *loop.Space, from, n int) *loop.Rows {
+// largeTable draws n rows. Each is a hash of its number, by integer arithmetic alone.
+func largeTable(space *loop.Space, n int) *loop.Rows {
 	r := &loop.Rows{Space: space, Codes: make([][]loop.Code, largeFactors), Error: make([]float64, n), Each: parallel}
 
 	// draw is the SplitMix64 hash, and below maps a hash evenly to the numbers below limit.
@@ -86,7 +86,7 @@ func largeTable(space *loop.Space, from, n int) *loop.Rows {
 	parallel(largeFactors, func(f int) {
 		r.Codes[f] = make([]loop.Code, n)
 		for i := range r.Codes[f] {
-			r.Codes[f][i] = loop.Code(below(draw(from+i, f+1), largeLevels))
+			r.Codes[f][i] = loop.Code(below(draw(i, f+1), largeLevels))
 		}
 	})
 
@@ -102,7 +102,7 @@ func largeTable(space *loop.Space, from, n int) *loop.Rows {
 			}
 		}
 
-		if below(draw(from+i, 0), 100) < failingPercent {
+		if below(draw(i, 0), 100) < failingPercent {
 			r.Error[i] = 1
 		}
 	}
@@ -110,7 +110,7 @@ func largeTable(space *loop.Space, from, n int) *loop.Rows {
 	return r
 }
 
-// searchLarge times slice discovery on the synthetic table, first from scratch and then after adding rows.
+// searchLarge times slice discovery on the synthetic table.
 func searchLarge(ctx context.Context, o *options) ([]measure.Measure, error) {
 	space := &loop.Space{Name: "many"}
 	for f := range largeFactors {
@@ -121,19 +121,18 @@ func searchLarge(ctx context.Context, o *options) ([]measure.Measure, error) {
 		space.Factors = append(space.Factors, factor)
 	}
 
-	size := measure.OrQuick(largeRows, largeIncrement)
-	rows := largeTable(space, 0, size)
+	size := measure.OrQuick(largeRows, quickRows)
+	rows := largeTable(space, size)
 	runtime.GC()
 	var base runtime.MemStats
 	runtime.ReadMemStats(&base)
 	peak := watchHeap(ctx)
 	start := time.Now()
-	counted, err := rows.Count(loop.DefaultSearch())
+	survey, err := rows.Survey(loop.DefaultSearch())
 	if err != nil {
 		return nil, err
 	}
 
-	survey := counted.Survey()
 	fromScratch := time.Since(start)
 
 	found := 0
@@ -146,22 +145,6 @@ func searchLarge(ctx context.Context, o *options) ([]measure.Measure, error) {
 	fmt.Fprintf(o.log, "search: %d of %d planted slices, %d found, tested %v (%.1f s)\n",
 		found, len(largePlanted), len(survey.Findings), survey.Tested, fromScratch.Seconds())
 
-	// One update is too noisy, so time several.
-	var durations []float64
-	for i := range measure.OrQuick(5, 1) {
-		if err := ctx.Err(); err != nil {
-			return nil, err
-		}
-		more := largeTable(space, size+i*largeIncrement, largeIncrement)
-		start := time.Now()
-		if err := counted.Add(more); err != nil {
-			return nil, err
-		}
-		survey = counted.Survey()
-		durations = append(durations, time.Since(start).Seconds()*1000)
-	}
-
-	mean, lower, upper := measure.Interval(durations)
 	heap := float64(peak()) / (1 << 30)
 	setup := fmt.Sprintf("%s rows, %d factors of %d levels, up to 3 conditions; %d cores",
 		humanize.Thousands(size), largeFactors, largeLevels, runtime.GOMAXPROCS(0))
@@ -172,13 +155,6 @@ func searchLarge(ctx context.Context, o *options) ([]measure.Measure, error) {
 			Unit:  "s",
 			Note:  setup,
 		}.WithGoal(fromScratch <= 8*time.Second, "<= 8"),
-		measure.Measure{
-			Name:  "search/many/after more rows",
-			Value: mean,
-			Unit:  "ms",
-			Note:  fmt.Sprintf("after %s new rows", humanize.Thousands(largeIncrement)),
-		}.
-			Within(lower, upper).WithGoal(mean <= 250, "<= 250"),
 		measure.Measure{
 			Name:  "search/many/memory",
 			Value: heap,

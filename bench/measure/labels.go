@@ -56,11 +56,10 @@ var elementLabels = map[string]string{
 	"stability:noise":   "change on pure noise",
 	"move":              "change per round",
 
-	"adult":           "UCI Adult",
-	"many":            "synthetic table",
-	"from nothing":    "full search",
-	"after more rows": "incremental search",
-	"planted found":   "share of planted slices found",
+	"adult":         "UCI Adult",
+	"many":          "synthetic table",
+	"from nothing":  "full search",
+	"planted found": "share of planted slices found",
 
 	"known truth":          "simulated errors",
 	"models":               "trained models",

@@ -30,7 +30,7 @@
 // # Terms of the search
 //
 //   - A line is one entry of the search's input. It stands for one row, or for several rows with the same scenario,
-//     weight, group and stratum. A batch is a set of lines that were added together.
+//     weight, group and stratum. A batch holds lines in columns.
 //   - A table is the contingency table of a set of factors, and a cell holds the sums of one slice in it. The order of
 //     a table is its number of factors, and its prefix is the table without its last factor.
 //   - A lane is one of the 64-bit integer sums of a cell, such as the weight of its rows, or a line's term of that sum.

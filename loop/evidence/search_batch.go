@@ -9,7 +9,7 @@ import (
 
 // This file converts the input of the slice search to the integer columns that counting reads.
 //
-//   - A line is one entry of the input: one or more identical rows. A batch is the lines that were added together.
+//   - A line is one entry of the input: one or more identical rows. A batch holds lines in columns.
 //   - A stratum is a set of rows that were drawn together, and whose sums are kept apart from the others.
 //   - A lane is a fixed-point sum, such as the weight of a slice's rows. Each line has a term for each lane, so
 //     counting a slice is integer addition. A stratum has four lanes (rows, weight, errors, squared weight) or, if its
@@ -203,17 +203,13 @@ func (sc *SliceCounts) gather(batch *lineBatch, positions []uint32) *lineBatch {
 		places: make([][]uint16, len(batch.places)),
 	}
 
-	for lane := range batch.lanes {
-		compact.lanes[lane] = make([]uint64, len(positions))
+	for lane, values := range batch.lanes {
+		compact.lanes[lane] = atPositions(values, positions)
 	}
 
-	compact.copyLanes(batch, positions)
 	sc.executor.run(len(batch.places), func(f int) {
 		if batch.places[f] != nil {
-			compact.places[f] = make([]uint16, len(positions))
-			for i, position := range positions {
-				compact.places[f][i] = batch.places[f][position]
-			}
+			compact.places[f] = atPositions(batch.places[f], positions)
 		}
 	})
 
@@ -223,13 +219,13 @@ func (sc *SliceCounts) gather(batch *lineBatch, positions []uint32) *lineBatch {
 	return compact
 }
 
-// copyLanes copies the current lane values of the given lines from another batch.
-func (batch *lineBatch) copyLanes(from *lineBatch, positions []uint32) {
-	for lane, values := range from.lanes {
-		for i, position := range positions {
-			batch.lanes[lane][i] = values[position]
-		}
+// atPositions copies the given positions of a column.
+func atPositions[T any](column []T, positions []uint32) []T {
+	out := make([]T, len(positions))
+	for i, position := range positions {
+		out[i] = column[position]
 	}
+	return out
 }
 
 // scanChunkLines is the number of lines that one executor task scans.

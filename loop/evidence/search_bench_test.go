@@ -8,8 +8,8 @@ import (
 	"hone/loop/space"
 )
 
-// BenchmarkCover searches a table of 30,000 rows and 13 factors from counted slices, as
-// decisions pick them and as surveys do.
+// BenchmarkCover searches a table of 30,000 rows and 13 factors, ranking slices as
+// decisions do and as surveys do.
 func BenchmarkCover(b *testing.B) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	effects := make([]float64, 13*8)
@@ -28,17 +28,11 @@ func BenchmarkCover(b *testing.B) {
 
 	for name, shrinks := range map[string]bool{"by standard score": false, "by what to expect": true} {
 		b.Run(name, func(b *testing.B) {
-			c, err := r.Count(DefaultSearch())
-			if err != nil {
-				b.Fatal(err)
-			}
-
-			c.counter.shrinks, c.counter.restorable = shrinks, true
-			found := len(c.counter.Cover(restFailsLess, nil))
-			c.counter.restore()
+			found := 0
 			for b.Loop() {
-				c.counter.Cover(restFailsLess, nil)
-				c.counter.restore()
+				counts := r.newSliceCounts(&Survey{}, DefaultSearch())
+				counts.shrinks = shrinks
+				found = len(counts.Cover(restFailsLess, nil))
 			}
 			b.ReportMetric(float64(found), "findings")
 		})

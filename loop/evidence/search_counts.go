@@ -18,7 +18,7 @@ import (
 // has m rows in the cell, the effective size is divided by the design effect 1+(m-1)ρ.
 //
 // Each sum is kept in an integer accumulator, called a lane. The sums therefore do not depend on row order,
-// and rows can be added and removed exactly.
+// and rows can be removed exactly.
 type SliceCounts struct {
 	Settings Search
 	space    *space.Space
@@ -35,18 +35,16 @@ type SliceCounts struct {
 
 	// The input. A line is one or more identical rows, and a batch holds lines in columns (search_batch.go).
 
-	// batches holds the counted lines: the initial batch, and one for each call of tryAdd.
-	batches []*lineBatch
-	// linesByGroup lists the lines sorted by group, if they have groups. groupTerms is at most one batch,
-	// from which cubes compute group sizes: see makeGroupTerms. mixedGroups is set if some group contains several
-	// scenarios.
+	// batch holds the counted lines.
+	batch *lineBatch
+	// linesByGroup lists the lines sorted by group, if they have groups. Cubes compute group sizes from groupTerms,
+	// which may be nil: see makeGroupTerms. mixedGroups is set if some group contains several scenarios.
 	linesByGroup []uint32
-	groupTerms   []*lineBatch
+	groupTerms   *lineBatch
 	mixedGroups  bool
-	// sparse is set if most lines are a single row without an error. corrections holds copies of the other
+	// corrections is nil unless most lines are a single row without an error. It holds copies of the other
 	// lines, with their difference from such a row.
-	sparse      bool
-	corrections []*lineBatch
+	corrections *lineBatch
 	// total holds the sum of each lane over the remaining rows, and squaredErrors their sum of squared errors per
 	// stratum.
 	total, squaredErrors []uint64
@@ -76,12 +74,8 @@ type SliceCounts struct {
 	// Widens makes a search of grouped rows prefer a wider slice: see widen.
 	Widens bool
 
-	// removed lists the lines that Remove has subtracted, and restorable is set if they will be restored.
-	removed    []removedLines
-	restorable bool
-	// cachedLines holds the lines of the slices that the previous search removed, because the next search usually finds
-	// the same slices. nextCachedLines collects them during the current search.
-	cachedLines, nextCachedLines []*sliceLines
+	// hasRemoved is set once Remove has been called.
+	hasRemoved bool
 
 	// Rate computes these over the remaining rows: their number, the variance of an error relative to the Bernoulli
 	// variance at the same rate, and the variance between and within groups.
@@ -148,10 +142,10 @@ func CountSlices(space *space.Space, settings Search, input *WeightedLines, exec
 	sc.layOutStrata(input)
 	sc.total = make([]uint64, sc.lanesPerCell)
 	sc.squaredErrors = make([]uint64, len(sc.strata))
-	sc.batches = []*lineBatch{sc.newBatch(input)}
-	sc.addToTotals(sc.batches[0])
+	sc.batch = sc.newBatch(input)
+	sc.addToTotals(sc.batch)
 	if sc.grouped {
-		sc.linesByGroup = sc.batches[0].byGroup()
+		sc.linesByGroup = sc.batch.byGroup()
 	}
 
 	for sc.Settings.Order > 1 && !sc.searchable(sc.Settings.Order) {

@@ -1,8 +1,7 @@
 package evidence
 
 import (
-	"slices"
-
+	"hone/internal/lists"
 	"hone/loop/statistics"
 )
 
@@ -25,7 +24,7 @@ const (
 // searchable reports whether the tables of the given order fit within the limits.
 func (sc *SliceCounts) searchable(order int) bool {
 	factors := 0
-	lines := float64(sc.batches[0].len())
+	lines := float64(sc.batch.len())
 	// No table has more than maxCells cells with the minimum support.
 	maxCells := sc.rowsLeft() / max(1, sc.Settings.MinimumSupport)
 
@@ -80,7 +79,7 @@ const (
 // dense reports whether a table with the given number of cells is counted in a dense array. The lines are counted as
 // 256 more than they are, so that a small table is dense however few they are.
 func (sc *SliceCounts) dense(cells int) bool {
-	return cells <= maxDense && cells <= denseCells*(sc.batches[0].len()+256)
+	return cells <= maxDense && cells <= denseCells*(sc.batch.len()+256)
 }
 
 // tablesOfOrder returns the tables of an order, counting them on first use.
@@ -91,7 +90,7 @@ func (sc *SliceCounts) tablesOfOrder(order int) []*cellTable {
 
 	// Before the first table, and only if no rows have been removed, prepare two optimisations. Each builds a batch of
 	// auxiliary lines that are counted with the input: sc.corrections and sc.groupTerms.
-	if sc.tables == nil && len(sc.removed) == 0 {
+	if sc.tables == nil && !sc.hasRemoved {
 		if sc.allStrataPacked() {
 			sc.splitCorrections()
 		}
@@ -122,11 +121,12 @@ func (sc *SliceCounts) countNext() {
 	}
 
 	sc.markWanted(prefixes)
-	batches := slices.Concat(sc.batches, sc.corrections, sc.groupTerms)
+	batches := lists.Filter([]*lineBatch{sc.batch, sc.corrections, sc.groupTerms},
+		func(batch *lineBatch) bool { return batch != nil })
 
 	// With groups, cubes need the group terms, and those do not reflect removed rows.
-	if !sc.grouped || (sc.groupTerms != nil && len(sc.removed) == 0) {
-		cubes := sc.planCubes(prefixes, batches)
+	if !sc.grouped || (sc.groupTerms != nil && !sc.hasRemoved) {
+		cubes := sc.planCubes(prefixes, batches...)
 		sc.executor.run(len(cubes), func(i int) { sc.tabulateCube(&cubes[i]) })
 	}
 
@@ -218,10 +218,10 @@ func (sc *SliceCounts) tableWithout(prefix, skip *cellTable) *cellTable {
 }
 
 // splitCorrections exploits that most lines are usually plain: a single row without an error. If fewer than a quarter
-// are exceptions, it sets sc.sparse. Tables then count every line as plain, which needs half the memory, and add
-// sc.corrections to make up for the exceptions.
+// are exceptions, it sets sc.corrections. Tables then count every line as plain, which needs half the memory, and add
+// the corrections to make up for the exceptions.
 func (sc *SliceCounts) splitCorrections() {
-	batch := sc.batches[0]
+	batch := sc.batch
 	numLines := 0
 	var exceptions []uint32
 	for _, r := range batch.ranges {
@@ -245,8 +245,7 @@ func (sc *SliceCounts) splitCorrections() {
 	for i := range corrections.lanes[0] {
 		corrections.lanes[0][i] -= plainRow
 	}
-	sc.sparse = true
-	sc.corrections = []*lineBatch{corrections}
+	sc.corrections = corrections
 }
 
 // fillRanks writes to out the rank of each line's cell in prefix, starting at line from of the batch. A rank is

@@ -47,7 +47,7 @@ const (
 // cube covers yet, and greedily adds the factors that cover the most other tables, up to the size limit. The
 // tables that it covers are no longer marked as wanted. A cube for a single table saves nothing, and is
 // skipped unless rows have groups: without a cube, the group sizes would take another pass over the lines.
-func (sc *SliceCounts) planCubes(prefixes []*cellTable, batches []*lineBatch) (out []cube) {
+func (sc *SliceCounts) planCubes(prefixes []*cellTable, batches ...*lineBatch) (out []cube) {
 	// The first batch is the initial input. Each cell has sc.lanesPerCell sums.
 	maxCells := min(maxCube, batches[0].len()/cubeLines/max(1, sc.lanesPerCell))
 	tuples := sc.partitionIntoTuples(maxCells)
@@ -284,19 +284,15 @@ func (sc *SliceCounts) columns(batch *lineBatch, c *cube) (columns []cubeColumn,
 	return columns, offset
 }
 
-// forEachBlock calls f with ranges of the batches' lines and their cells in a cube.
-func (sc *SliceCounts) forEachBlock(
-	batches []*lineBatch, c *cube, f func(batch *lineBatch, r lineRange, cells []uint32),
-) {
+// forEachBlock calls f with ranges of a batch's lines and their cells in a cube.
+func (sc *SliceCounts) forEachBlock(batch *lineBatch, c *cube, f func(r lineRange, cells []uint32)) {
 	cells := make([]uint32, cubeBlock)
-	for _, batch := range batches {
-		columns, offset := sc.columns(batch, c)
-		for _, r := range batch.ranges {
-			for from := r.from; from < r.to; from += cubeBlock {
-				to := min(r.to, from+cubeBlock)
-				locate(cells[:to-from], columns, from, offset)
-				f(batch, lineRange{r.stratum, from, to}, cells[:to-from])
-			}
+	columns, offset := sc.columns(batch, c)
+	for _, r := range batch.ranges {
+		for from := r.from; from < r.to; from += cubeBlock {
+			to := min(r.to, from+cubeBlock)
+			locate(cells[:to-from], columns, from, offset)
+			f(lineRange{r.stratum, from, to}, cells[:to-from])
 		}
 	}
 }

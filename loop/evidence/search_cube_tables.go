@@ -14,19 +14,19 @@ import (
 // tabulateCube counts a cube and derives its tables.
 func (sc *SliceCounts) tabulateCube(c *cube) {
 	sums := sc.newSums(c.cells)
-	if sc.sparse && len(sc.removed) == 0 {
+	if sc.corrections != nil && !sc.hasRemoved {
 		sc.sumAsPlainRows(sums, c)
 		sc.sumCells(sums, sc.corrections, c)
 	} else {
-		sc.sumCells(sums, sc.batches, c)
+		sc.sumCells(sums, sc.batch, c)
 	}
 
 	// Grouped rows need an extra lane, from which the group sizes follow: see makeGroupTerms.
 	groupTermLane := len(sums)
 	if sc.grouped {
 		groupTerms := make([]uint64, c.cells)
-		sc.forEachBlock(sc.groupTerms, c, func(batch *lineBatch, r lineRange, cells []uint32) {
-			addTo(groupTerms, cells, batch.lanes[0][r.from:r.to])
+		sc.forEachBlock(sc.groupTerms, c, func(r lineRange, cells []uint32) {
+			addTo(groupTerms, cells, sc.groupTerms.lanes[0][r.from:r.to])
 		})
 		sums = append(sums, groupTerms)
 	}
@@ -47,12 +47,12 @@ func (sc *SliceCounts) tabulateCube(c *cube) {
 	})
 }
 
-// sumAsPlainRows sets the sums of a cube as if every line were a plainRow. It requires sc.sparse, which implies that
-// every stratum has one packed lane. It does not read the lines' lanes, so it would also count removed lines.
+// sumAsPlainRows sets the sums of a cube as if every line were a plainRow. It requires sc.corrections, which implies
+// that every stratum has one packed lane. It does not read the lines' lanes, so it would also count removed lines.
 func (sc *SliceCounts) sumAsPlainRows(sums [][]uint64, c *cube) {
 	// rows holds 32-bit counters, lane after lane.
 	rows := make([]uint32, c.cells*sc.lanesPerCell)
-	sc.forEachBlock(sc.batches, c, func(_ *lineBatch, r lineRange, cells []uint32) {
+	sc.forEachBlock(sc.batch, c, func(r lineRange, cells []uint32) {
 		stratumRows := rows[sc.strata[r.stratum].lane*c.cells:][:c.cells]
 		for _, cell := range cells {
 			stratumRows[cell]++
@@ -67,8 +67,8 @@ func (sc *SliceCounts) sumAsPlainRows(sums [][]uint64, c *cube) {
 }
 
 // sumCells adds the lines' lane values to the cells of a cube.
-func (sc *SliceCounts) sumCells(sums [][]uint64, batches []*lineBatch, c *cube) {
-	sc.forEachBlock(batches, c, func(batch *lineBatch, r lineRange, cells []uint32) {
+func (sc *SliceCounts) sumCells(sums [][]uint64, batch *lineBatch, c *cube) {
+	sc.forEachBlock(batch, c, func(r lineRange, cells []uint32) {
 		for lane, values := range sc.lanesOf(batch, r.stratum) {
 			addTo(sums[sc.strata[r.stratum].lane+lane], cells, values[r.from:r.to])
 		}
@@ -101,12 +101,9 @@ func (sc *SliceCounts) readCube(c *cube, sums [][]uint64, visit func(w wantedTab
 // subtractCube removes lines from the tables of a cube.
 func (sc *SliceCounts) subtractCube(batch *lineBatch, c *cube) {
 	sums := sc.newSums(c.cells)
-	sc.sumCells(sums, []*lineBatch{batch}, c)
+	sc.sumCells(sums, batch, c)
 	sc.readCube(c, sums, func(w wantedTable, sums [][]uint64) {
 		table := w.prefix.next[w.factor]
-		if sc.restorable {
-			table.save()
-		}
 
 		// The table keeps only some of the cube's cells, and stores the lanes of each cell together.
 		for i := range table.keys {

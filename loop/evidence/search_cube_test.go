@@ -80,8 +80,8 @@ func TestCubesEqualTheirTwin(t *testing.T) {
 			}
 		}
 
-		for _, c := range again.planCubes(prefixes, again.batches) {
-			read, _ := again.columns(again.batches[0], &c)
+		for _, c := range again.planCubes(prefixes, again.batch) {
+			read, _ := again.columns(again.batch, &c)
 			columns[min(5, len(read))]++
 			tuples += len(c.factors) - len(read)
 			if wanted -= len(c.tables); len(c.tables) < 2 || c.cells > n/cubeLines || !slices.IsSorted(c.factors) {
@@ -121,7 +121,7 @@ func TestManyLevelsGetNoCube(t *testing.T) {
 		for f := max(0, test.factors-2); f < test.factors; f++ {
 			prefix.wanted[f] = true
 		}
-		if got := c.planCubes([]*cellTable{prefix}, []*lineBatch{lines}); len(got) > 0 {
+		if got := c.planCubes([]*cellTable{prefix}, lines); len(got) > 0 {
 			t.Errorf("%d factors of %d levels: %+v", test.factors, test.levels, got)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 // A line is one or more identical input rows, a batch holds lines in columns, and a cell holds the counts of a slice.
 // The codes Absent and Unknown exceed every level, so a code is a level if it is below the number of levels.
 
-// indexLevels finds the frequent levels of each factor and encodes the columns of every batch. It also creates the
+// indexLevels finds the frequent levels of each factor and encodes their columns. It also creates the
 // root of the tree of tables, whose only cell is the slice of all rows.
 func (sc *SliceCounts) indexLevels() {
 	factors := len(sc.space.Factors)
@@ -22,18 +22,14 @@ func (sc *SliceCounts) indexLevels() {
 	sc.levels = make([][]int, factors)
 	sc.unknown = make([]bool, factors)
 	sc.hasOther = make([]bool, factors)
-	for _, batch := range sc.batches {
-		batch.places = make([][]uint16, factors)
-	}
+	sc.batch.places = make([][]uint16, factors)
 
 	sc.executor.run(factors, func(factor int) {
 		if sc.space.Factors[factor].Pin != nil {
 			return // every generated sample has the pinned level, so slicing on it is uninformative
 		}
 		sc.levels[factor] = sc.frequentLevels(factor)
-		for _, batch := range sc.batches {
-			sc.encodeColumn(batch, factor)
-		}
+		sc.encodeColumn(factor)
 	})
 }
 
@@ -58,15 +54,14 @@ func (sc *SliceCounts) minRows() uint64 { return uint64(max(1, sc.Settings.Minim
 // rowsByLevel returns the number of remaining rows at each level of a factor.
 func (sc *SliceCounts) rowsByLevel(factor int) []uint64 {
 	rows := make([]uint64, len(sc.space.Factors[factor].Levels))
-	for _, batch := range sc.batches {
-		codes := batch.column(factor)
-		for _, span := range batch.ranges {
-			// A line's first lane holds its row count, above its errors if the stratum packs both into one integer.
-			shift := sc.rowCountShift(span.stratum)
-			for i, lane := range batch.lanes[laneRows][span.from:span.to] {
-				if code := codes[span.from+i]; int(code) < len(rows) {
-					rows[code] += lane >> shift
-				}
+	batch := sc.batch
+	codes := batch.column(factor)
+	for _, span := range batch.ranges {
+		// A line's first lane holds its row count, above its errors if the stratum packs both into one integer.
+		shift := sc.rowCountShift(span.stratum)
+		for i, lane := range batch.lanes[laneRows][span.from:span.to] {
+			if code := codes[span.from+i]; int(code) < len(rows) {
+				rows[code] += lane >> shift
 			}
 		}
 	}
@@ -76,8 +71,7 @@ func (sc *SliceCounts) rowsByLevel(factor int) []uint64 {
 // levelsInEnoughGroups returns the candidate levels that occur in at least minSliceGroups groups. It visits the lines
 // group by group, and stops as soon as every candidate has qualified, which is usually after a few groups.
 func (sc *SliceCounts) levelsInEnoughGroups(factor int, candidates []int) []int {
-	// Grouped rows are always in one batch.
-	batch := sc.batches[0]
+	batch := sc.batch
 	levels := len(sc.space.Factors[factor].Levels)
 	codes := batch.column(factor)
 
@@ -111,13 +105,14 @@ func (sc *SliceCounts) placesByLevel(factor int) []uint16 {
 	return places
 }
 
-// encodeColumn stores the place of each line of a batch for one factor. It also records whether some line has no
+// encodeColumn stores the place of each line for one factor. It also records whether some line has no
 // level of the factor (sc.unknown), and whether some line has place 0 (sc.hasOther).
-func (sc *SliceCounts) encodeColumn(batch *lineBatch, factor int) {
+func (sc *SliceCounts) encodeColumn(factor int) {
+	batch := sc.batch
 	placeOf := sc.placesByLevel(factor)
 	places := make([]uint16, batch.len())
-	unknown := sc.unknown[factor]
-	hasOther := sc.hasOther[factor]
+	unknown := false
+	hasOther := false
 	for line, code := range batch.column(factor) {
 		if int(code) < len(placeOf) {
 			places[line] = placeOf[code]

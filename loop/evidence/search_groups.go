@@ -35,7 +35,7 @@ func (sc *SliceCounts) groupANOVA(rate float64, effectiveRowsPerWeight []float64
 	totalSumOfSquares := 0.0
 	squaredGroupWeights := 0.0
 
-	batch := sc.batches[0]
+	batch := sc.batch
 	lanes := make([]uint64, sc.lanesPerCell)
 	squaredErrors := make([]uint64, len(sc.strata))
 	for i := 0; i < batch.len(); {
@@ -219,7 +219,7 @@ func (batch *lineBatch) byGroup() []uint32 {
 // countGroupSizes counts the group sizes in each cell of the tables that add one of factors to a prefix. counts[j] is
 // the table of factors[j], indexed by key (see cellTable).
 func (sc *SliceCounts) countGroupSizes(prefix *cellTable, factors []int, counts []rawTable) {
-	batch := sc.batches[0]
+	batch := sc.batch
 	ranks := make([]uint32, batch.len())
 	keys := make([]uint32, batch.len())
 	sc.fillRanks(ranks, prefix, batch, 0)
@@ -259,7 +259,7 @@ type groupScenario struct {
 // It leaves sc.groupTerms nil, so that tables are counted without cubes, if there would be too many terms, or if
 // their sums could overflow.
 func (sc *SliceCounts) makeGroupTerms() {
-	batch := sc.batches[0]
+	batch := sc.batch
 	codes := sc.packScenarios()
 	var linePairs [][2]uint32 // a scenario's line twice, or the lines of a pair
 	var values []uint64
@@ -320,11 +320,11 @@ func (sc *SliceCounts) makeGroupTerms() {
 		}
 	}
 
-	sc.groupTerms = []*lineBatch{{
+	sc.groupTerms = &lineBatch{
 		lanes:  [][]uint64{values},
 		places: sc.sharedPlaces(batch, linePairs),
 		ranges: []lineRange{{to: len(values)}},
-	}}
+	}
 	sc.mixedGroups = pairs > 0
 }
 
@@ -354,7 +354,7 @@ func (sc *SliceCounts) sharedPlaces(batch *lineBatch, pairs [][2]uint32) [][]uin
 // packScenarios packs the codes of each line into as few words as possible, so that scenarios are quick to compare.
 // The result is indexed by word, then by line.
 func (sc *SliceCounts) packScenarios() [][]uint64 {
-	batch := sc.batches[0]
+	batch := sc.batch
 	numCodes := lists.Map(sc.space.Factors, func(f space.Factor) int { return len(f.Levels) + 2 }) // Absent, Unknown
 	layout, numWords := PlaceCodes(numCodes)
 	words := make([][]uint64, numWords)

@@ -69,7 +69,7 @@ func TestGroupsInCubesEqualTheirTwin(t *testing.T) {
 		}
 
 		slice := space.Slice{{Factor: 0}}
-		if n := len(tally.linesIn(slice)[0].positions); n >= minCubeRemovalLines*len(s.Factors) {
+		if n := len(tally.batch.linesInSlice(slice, nil)); n >= minCubeRemovalLines*len(s.Factors) {
 			removed++
 		}
 

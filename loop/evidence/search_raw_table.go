@@ -67,17 +67,13 @@ func (sc *SliceCounts) newSums(cells int) [][]uint64 {
 
 // forEachRankBlock splits the lines into blocks that fit the CPU cache, and calls visit with each block and with the
 // ranks of its lines in prefix. The lines of a block belong to one stratum, a set of rows with lanes of its own.
-func (sc *SliceCounts) forEachRankBlock(
-	batches []*lineBatch, prefix *cellTable, visit func(batch *lineBatch, r lineRange, ranks []uint32),
-) {
+func (sc *SliceCounts) forEachRankBlock(batch *lineBatch, prefix *cellTable, visit func(r lineRange, ranks []uint32)) {
 	ranks := make([]uint32, countBlockLines)
-	for _, batch := range batches {
-		for _, r := range batch.ranges {
-			for from := r.from; from < r.to; from += countBlockLines {
-				to := min(r.to, from+countBlockLines)
-				sc.fillRanks(ranks[:to-from], prefix, batch, from)
-				visit(batch, lineRange{r.stratum, from, to}, ranks[:to-from])
-			}
+	for _, r := range batch.ranges {
+		for from := r.from; from < r.to; from += countBlockLines {
+			to := min(r.to, from+countBlockLines)
+			sc.fillRanks(ranks[:to-from], prefix, batch, from)
+			visit(lineRange{r.stratum, from, to}, ranks[:to-from])
 		}
 	}
 }
@@ -87,7 +83,7 @@ func (sc *SliceCounts) forEachRankBlock(
 func (sc *SliceCounts) tabulate(prefix *cellTable, factors []int) {
 	counts := lists.Map(factors, func(f int) rawTable { return sc.newRaw(sc.numKeys(prefix, f)) })
 	// The fast path counts every line as a row, so it does not apply once lines have been removed.
-	if sc.sparse && sc.lanesPerCell == 1 && len(sc.removed) == 0 {
+	if sc.corrections != nil && sc.lanesPerCell == 1 && !sc.hasRemoved {
 		sc.tabulateSparse(prefix, factors, counts)
 	} else {
 		sc.tabulateLanes(prefix, factors, counts)
@@ -103,12 +99,12 @@ func (sc *SliceCounts) tabulate(prefix *cellTable, factors []int) {
 
 // tabulateLanes is the general path of tabulate: it adds each lane of each line to counts[j], the table of factors[j].
 func (sc *SliceCounts) tabulateLanes(prefix *cellTable, factors []int, counts []rawTable) {
-	sc.forEachRankBlock(sc.batches, prefix, func(batch *lineBatch, block lineRange, ranks []uint32) {
+	sc.forEachRankBlock(sc.batch, prefix, func(block lineRange, ranks []uint32) {
 		firstLane := sc.strata[block.stratum].lane
 		for j, factor := range factors {
 			width := uint32(sc.width(factor))
-			places := batch.places[factor][block.from:block.to]
-			for lane, values := range sc.lanesOf(batch, block.stratum) {
+			places := sc.batch.places[factor][block.from:block.to]
+			for lane, values := range sc.lanesOf(sc.batch, block.stratum) {
 				addToCells(counts[j].sums[firstLane+lane], ranks, width, places, values[block.from:block.to])
 			}
 		}
@@ -120,9 +116,9 @@ func (sc *SliceCounts) tabulateLanes(prefix *cellTable, factors []int, counts []
 func (sc *SliceCounts) tabulateSparse(prefix *cellTable, factors []int, counts []rawTable) {
 	// Count every line as one row without an error.
 	rows := lists.Map(counts, func(c rawTable) []uint32 { return make([]uint32, len(c.sums[0])) })
-	sc.forEachRankBlock(sc.batches, prefix, func(batch *lineBatch, block lineRange, ranks []uint32) {
+	sc.forEachRankBlock(sc.batch, prefix, func(block lineRange, ranks []uint32) {
 		for j, factor := range factors {
-			incrementCells(rows[j], ranks, uint32(sc.width(factor)), batch.places[factor][block.from:block.to])
+			incrementCells(rows[j], ranks, uint32(sc.width(factor)), sc.batch.places[factor][block.from:block.to])
 		}
 	})
 
@@ -134,10 +130,10 @@ func (sc *SliceCounts) tabulateSparse(prefix *cellTable, factors []int, counts [
 	}
 
 	// Add the difference for each line that has errors or another number of rows.
-	sc.forEachRankBlock(sc.corrections, prefix, func(batch *lineBatch, block lineRange, ranks []uint32) {
+	sc.forEachRankBlock(sc.corrections, prefix, func(block lineRange, ranks []uint32) {
 		for j, factor := range factors {
 			addToCells(counts[j].sums[0], ranks, uint32(sc.width(factor)),
-				batch.places[factor][block.from:block.to], batch.lanes[0][block.from:block.to])
+				sc.corrections.places[factor][block.from:block.to], sc.corrections.lanes[0][block.from:block.to])
 		}
 	})
 }
@@ -156,20 +152,18 @@ func (sc *SliceCounts) tabulateBySorting(prefix *cellTable, factor int) rawTable
 		key     uint32
 		line    uint32
 		stratum int
-		batch   *lineBatch
 	}
 
 	// List the lines that belong to a cell. A line whose first lane is zero has no rows, or was removed.
 	width := uint32(sc.width(factor))
 	var entries []entry
-	sc.forEachRankBlock(sc.batches, prefix, func(batch *lineBatch, block lineRange, ranks []uint32) {
-		for i, place := range batch.places[factor][block.from:block.to] {
-			if ranks[i] > 0 && place > 0 && batch.lanes[0][block.from+i] > 0 {
+	sc.forEachRankBlock(sc.batch, prefix, func(block lineRange, ranks []uint32) {
+		for i, place := range sc.batch.places[factor][block.from:block.to] {
+			if ranks[i] > 0 && place > 0 && sc.batch.lanes[0][block.from+i] > 0 {
 				entries = append(entries, entry{
 					key:     ranks[i]*width + uint32(place),
 					line:    uint32(block.from + i),
 					stratum: block.stratum,
-					batch:   batch,
 				})
 			}
 		}
@@ -178,7 +172,7 @@ func (sc *SliceCounts) tabulateBySorting(prefix *cellTable, factor int) rawTable
 	// Sort by cell and, within a cell, by group, as addGroupRows requires.
 	slices.SortStableFunc(entries, func(a, b entry) int {
 		if a.key == b.key && sc.grouped {
-			return cmp.Compare(a.batch.group[a.line], b.batch.group[b.line])
+			return cmp.Compare(sc.batch.group[a.line], sc.batch.group[b.line])
 		}
 		return cmp.Compare(a.key, b.key)
 	})
@@ -197,11 +191,11 @@ func (sc *SliceCounts) tabulateBySorting(prefix *cellTable, factor int) rawTable
 		}
 
 		cell := len(raw.keys) - 1
-		for lane, values := range sc.lanesOf(e.batch, e.stratum) {
+		for lane, values := range sc.lanesOf(sc.batch, e.stratum) {
 			raw.sums[sc.strata[e.stratum].lane+lane][cell] += values[e.line]
 		}
 		if sc.grouped {
-			sc.addGroupRows(&raw.spreads[cell], e.batch, int(e.line))
+			sc.addGroupRows(&raw.spreads[cell], sc.batch, int(e.line))
 		}
 	}
 

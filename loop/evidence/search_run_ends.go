@@ -233,21 +233,20 @@ func (sc *SliceCounts) CountSlice(slice space.Slice) Cell {
 	lanes := make([]uint64, sc.lanesPerCell)
 	spread := groupSpread{}
 	rows := uint64(0)
-	for _, batch := range sc.batches {
-		lines := batch.linesInSlice(slice, sc.executor)
-		if sc.grouped {
-			slices.SortStableFunc(lines, func(a, b uint32) int { return cmp.Compare(batch.group[a], batch.group[b]) })
-		}
+	batch := sc.batch
+	lines := batch.linesInSlice(slice, sc.executor)
+	if sc.grouped {
+		slices.SortStableFunc(lines, func(a, b uint32) int { return cmp.Compare(batch.group[a], batch.group[b]) })
+	}
 
-		for _, i := range lines {
-			stratum := batch.stratumAt(i)
-			for lane, values := range sc.lanesOf(batch, stratum) {
-				lanes[sc.strata[stratum].lane+lane] += values[i]
-			}
-			rows += sc.rowsOf(batch, int(i))
-			if sc.grouped {
-				sc.addGroupRows(&spread, batch, int(i))
-			}
+	for _, i := range lines {
+		stratum := batch.stratumAt(i)
+		for lane, values := range sc.lanesOf(batch, stratum) {
+			lanes[sc.strata[stratum].lane+lane] += values[i]
+		}
+		rows += sc.rowsOf(batch, int(i))
+		if sc.grouped {
+			sc.addGroupRows(&spread, batch, int(i))
 		}
 	}
 

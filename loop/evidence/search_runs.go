@@ -45,9 +45,9 @@ type runTable struct {
 	// second factor: slot 0 for codes that are not levels, then one per level.
 	maxRun              int
 	numFirst, numSecond int
-	// sums is indexed by lane and slot. saved is a snapshot from before rows were removed, if they will be restored.
-	sums, saved [][]uint64
-	boxes       []box
+	// sums is indexed by lane and slot.
+	sums  [][]uint64
+	boxes []box
 }
 
 // box is an inclusive range of slots for each factor.
@@ -105,9 +105,7 @@ func (sc *SliceCounts) countRuns() *runCounts {
 		}
 	}
 
-	for _, batch := range sc.batches {
-		runs.addOrSubtract(batch, nil, false) // add all lines
-	}
+	runs.addOrSubtract(sc.batch, nil, false) // add all lines
 	sc.executor.run(len(runs.tables), func(i int) { sc.listBoxes(runs.tables[i]) })
 	return runs
 }
@@ -130,7 +128,7 @@ func (sc *SliceCounts) countable(sets [][]int, maxRun int) bool {
 			containing = 1
 		}
 		totalBoxes += boxes
-		work += containing * float64(sc.batches[0].len())
+		work += containing * float64(sc.batch.len())
 	}
 
 	return totalBoxes <= maxBoxes && work <= maxRunWork
@@ -355,7 +353,7 @@ func (sc *SliceCounts) countBoxGroups(table *runTable) {
 
 	// Add each line, group by group, to the boxes that contain it.
 	spreads := make([]groupSpread, len(table.boxes))
-	batch := sc.batches[0]
+	batch := sc.batch
 	for _, line := range sc.linesByGroup {
 		secondSlot := 1 // of the dummy factor
 		if len(table.factors) > 1 {
@@ -472,46 +470,4 @@ func (sc *SliceCounts) TestRuns(order int, rate, minRows float64) (found []Cell,
 	counts := make([]int, len(tables))
 	sc.executor.run(len(tables), func(i int) { cells[i], counts[i] = tables[i].testBoxes(sc, rate, minRows) })
 	return slices.Concat(cells...), lists.Sum(counts)
-}
-
-// remove subtracts the given lines of a batch. Like restore and extend, it does nothing if runs is nil, as it is until
-// TestRuns first needs it.
-func (runs *runCounts) remove(batch *lineBatch, lines []uint32) {
-	if runs == nil {
-		return
-	}
-
-	for _, table := range runs.tables {
-		if runs.counter.restorable && table.saved == nil {
-			table.saved = lists.Map(table.sums, slices.Clone)
-		}
-	}
-	if len(lines) > 0 { // addOrSubtract would take nil to mean all lines
-		runs.addOrSubtract(batch, lines, true)
-	}
-}
-
-// restore puts back all removed lines.
-func (runs *runCounts) restore() {
-	if runs == nil {
-		return
-	}
-	for _, table := range runs.tables {
-		if table.saved != nil {
-			table.sums = table.saved
-			table.saved = nil
-		}
-	}
-}
-
-// extend counts the lines of another batch.
-func (runs *runCounts) extend(batch *lineBatch) {
-	if runs == nil {
-		return
-	}
-	runs.addOrSubtract(batch, nil, false) // add all lines
-	runs.counter.executor.run(len(runs.tables), func(i int) {
-		runs.tables[i].boxes = nil
-		runs.counter.listBoxes(runs.tables[i])
-	})
 }

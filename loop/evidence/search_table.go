@@ -24,7 +24,7 @@ import (
 //
 //	key         9        rank·width + place
 //	index       4        in keys, rowCounts and groupSize; its rank is index + 1
-//	position    9 or 4   in sums and redundantAt: the key if indexedByKey, otherwise the index
+//	position    9 or 4   in sums: the key if indexedByKey, otherwise the index
 //	coordinate           in a cube over the same factors
 type cellTable struct {
 	prefix *cellTable
@@ -47,15 +47,6 @@ type cellTable struct {
 	rowCounts []uint32
 	groupSize []float32
 
-	// These two serve to add lines to a counted table, which is valid only while it keeps the same cells. redundantAt
-	// is the row count at which a cell would become redundant. It is 0 for a missing cell, which no line may reach, and
-	// MaxUint32 for a key with rank or place 0, which any number may. It is nil if lines cannot be added.
-	redundantAt []uint32
-	dropped     bool
-	// saved is a snapshot of sums from before rows were removed, taken only if they will be restored. hasSaved
-	// is set while it is valid.
-	saved    []uint64
-	hasSaved bool
 	// rankByKey maps keys to ranks, with 0 for no cell. It is nil if it would need too much memory.
 	rankByKey []uint32
 }
@@ -137,9 +128,8 @@ type cellFilter struct {
 	prefixRanks      []uint32
 	cachedPrefixRank uint32
 	cachedPrefixRows uint64
-	// rawIndices holds each kept cell's index in the raw table; redundantAt is as in cellTable.
-	rawIndices  []int
-	redundantAt []uint32
+	// rawIndices holds each kept cell's index in the raw table.
+	rawIndices []int
 }
 
 // keepIfValid keeps the raw cell at index i if it passes the filters.
@@ -153,7 +143,6 @@ func (filter *cellFilter) keepIfValid(i int, key uint32) {
 
 	// Drop the cell if it is redundant with its smallest parent. A cell of one factor has none.
 	table := filter.table
-	parentRows := uint64(math.MaxUint64)
 	if table.order > 1 {
 		// Keys arrive in order, so the prefix cell seldom changes.
 		if rank != filter.cachedPrefixRank {
@@ -164,10 +153,9 @@ func (filter *cellFilter) keepIfValid(i int, key uint32) {
 			}
 		}
 
-		parentRows = filter.sc.minParentRows(
+		parentRows := filter.sc.minParentRows(
 			filter.cachedPrefixRows, filter.parents, filter.prefixRanks, filter.width, place)
 		if redundant(rows, parentRows) {
-			table.dropped = true
 			return
 		}
 	}
@@ -185,9 +173,6 @@ func (filter *cellFilter) keepIfValid(i int, key uint32) {
 	filter.rawIndices = append(filter.rawIndices, i)
 	if table.order < filter.sc.Settings.Order { // the table will be a prefix or a parent
 		table.rowCounts = append(table.rowCounts, uint32(min(rows, math.MaxUint32)))
-	}
-	if filter.sc.extendable() {
-		filter.redundantAt = append(filter.redundantAt, minRedundantRows(parentRows))
 	}
 }
 
@@ -214,26 +199,10 @@ func (table *cellTable) layOut(filter *cellFilter, sc *SliceCounts) {
 	}
 
 	table.sums = make([]uint64, size*sc.lanesPerCell)
-	if sc.extendable() {
-		table.redundantAt = make([]uint32, size)
-	}
-
 	for i := range table.keys {
 		at := table.position(i)
 		for lane, sums := range filter.raw.sums {
 			table.sums[at*sc.lanesPerCell+lane] = sums[filter.rawIndices[i]]
-		}
-		if table.redundantAt != nil {
-			table.redundantAt[at] = filter.redundantAt[i]
-		}
-	}
-
-	// Lines with an unknown or rare level belong to no cell, so their keys have no limit.
-	if table.indexedByKey && table.redundantAt != nil {
-		for key := range uint32(numKeys) {
-			if key < filter.width || key%filter.width == 0 { // rank 0 or place 0
-				table.redundantAt[key] = math.MaxUint32
-			}
 		}
 	}
 }
@@ -259,15 +228,6 @@ func (sc *SliceCounts) coordinate(table *cellTable, cell int) uint32 {
 
 // redundant reports whether a cell holds nearly all the rows of a wider one.
 func redundant(rows, wider uint64) bool { return float64(rows) >= redundantShare*float64(wider) }
-
-// minRedundantRows returns the smallest row count that is redundant with a wider cell.
-func minRedundantRows(wider uint64) uint32 {
-	rows := uint64(redundantShare * float64(wider))
-	for !redundant(rows, wider) {
-		rows++
-	}
-	return uint32(min(rows, math.MaxUint32))
-}
 
 // minParentRows returns the smallest row count among a cell's parent cells, or fewest if that is smaller. It returns 0
 // if a parent was dropped as redundant, which makes the cell redundant too. See cellFilter for parents and prefixRanks.

@@ -81,7 +81,7 @@ func (r *Rows) Survey(search Search) (Survey, error) {
 	if err != nil {
 		return Survey{}, err
 	}
-	return c.runSurvey(), nil
+	return c.Survey(), nil
 }
 
 // newSliceCounts prepares the rows for counting. It scales losses to 0..1, and records their limit in s.Cap. It numbers

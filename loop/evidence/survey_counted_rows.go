@@ -7,18 +7,15 @@ import (
 	"hone/internal/invalid"
 )
 
-// CountedRows holds rows together with their slice counts, so that rows can be added incrementally and
-// surveyed again quickly.
+// CountedRows holds validated rows and their totals, so that more rows can be added between surveys.
 type CountedRows struct {
-	search  Search
-	rows    *Rows
-	added   []*Rows // rows added to the counts but not yet merged into rows
-	counter *SliceCounts
-	header  Survey  // the fields of a survey that are known before the search
-	total   float64 // the sum of all errors
+	search Search
+	rows   *Rows
+	header Survey  // the fields of a survey that are known before the search
+	total  float64 // the sum of all errors
 }
 
-// Count counts the slices of the rows for surveys with the given settings. It retains the rows, which the
+// Count prepares the rows for surveys with the given settings. It retains the rows, which the
 // caller must not modify afterwards.
 func (r *Rows) Count(search Search) (*CountedRows, error) {
 	if err := search.Validate(); err != nil {
@@ -38,14 +35,10 @@ func (r *Rows) Count(search Search) (*CountedRows, error) {
 	if err := c.admit(r); err != nil {
 		return nil, err
 	}
-	if len(r.Error) > 0 {
-		c.counter = clone.newSliceCounts(&c.header, search)
-	}
 	return c, nil
 }
 
-// Add counts more rows of the same space. It is fast if errors are binary, rows have no groups, and no rare
-// level becomes frequent. Otherwise it recounts all rows.
+// Add appends more rows of the same space.
 func (c *CountedRows) Add(added *Rows) error {
 	groupingDiffers := c.header.Rows > 0 && (added.Group == nil) != (c.rows.Group == nil)
 	if len(added.Codes) != len(c.rows.Codes) || groupingDiffers {
@@ -58,27 +51,13 @@ func (c *CountedRows) Add(added *Rows) error {
 		return err
 	}
 
-	c.added = append(c.added, added)
-	lines := &WeightedLines{codes: added.Codes, errors: added.Error, group: added.Group}
-	counted := c.counter != nil && !c.header.Loss && c.counter.tryAdd(lines)
-	if !counted {
-		c.mergeAdded()
-		c.counter = c.rows.newSliceCounts(&c.header, c.search)
+	r := c.rows
+	r.Error = append(r.Error, added.Error...)
+	r.Group = append(r.Group, added.Group...)
+	for f := range r.Codes {
+		r.Codes[f] = append(r.Codes[f], added.Codes[f]...)
 	}
 	return nil
-}
-
-// mergeAdded merges the added rows into c.rows.
-func (c *CountedRows) mergeAdded() {
-	r := c.rows
-	for _, added := range c.added {
-		r.Error = append(r.Error, added.Error...)
-		r.Group = append(r.Group, added.Group...)
-		for f := range r.Codes {
-			r.Codes[f] = append(r.Codes[f], added.Codes[f]...)
-		}
-	}
-	c.added = nil
 }
 
 // admit validates new rows and, if they are valid, adds them to the totals. Call it once for each table.
@@ -121,28 +100,18 @@ func (c *CountedRows) admit(r *Rows) error {
 	return nil
 }
 
-// Survey surveys all rows so far.
+// Survey surveys all rows so far. Each call counts their slices again.
 func (c *CountedRows) Survey() Survey {
-	// The search removes the rows of each slice that it finds. They must be put back for later calls.
-	if c.counter != nil {
-		c.counter.restorable = true
-	}
-	return c.runSurvey()
-}
-
-// runSurvey surveys all rows. It removes the rows of its findings from the counts, so it may be called again only if
-// the counts are restorable. The single survey of a table (survey.go) calls it directly, and saves the cost of that.
-func (c *CountedRows) runSurvey() Survey {
 	survey := c.header
-	counts := c.counter
 	if survey.Rows == 0 {
 		return survey
 	}
 
+	counts := c.rows.newSliceCounts(&survey, c.search)
 	survey.Order = counts.Settings.Order
 	if counts.grouped {
-		// Count the distinct groups. Grouped rows are always recounted as a whole, so they are all in the first batch.
-		group := counts.batches[0].group
+		// Count the distinct groups.
+		group := counts.batch.group
 		for i, line := range counts.linesByGroup {
 			if i == 0 || group[line] != group[counts.linesByGroup[i-1]] {
 				survey.Groups++
@@ -152,7 +121,7 @@ func (c *CountedRows) runSurvey() Survey {
 
 	// Search. Cover calls back once, before it removes any rows, with the overall rate and the number of slices tested.
 	// restFailsLess vetoes narrowing a slice if the rows that this would leave out fail nearly as much.
-	builder := findingBuilder{CountedRows: c, survey: &survey}
+	builder := findingBuilder{CountedRows: c, counter: counts, survey: &survey}
 	cells := counts.Cover(restFailsLess, func(rate float64, tested []int) {
 		builder.rate = rate
 		survey.Tested = tested
@@ -161,9 +130,6 @@ func (c *CountedRows) runSurvey() Survey {
 
 	counts.Rate()                                          // updates counts.clusters for the remaining rows
 	survey.Correlation = counts.clusters.correlation(0, 0) // no slice explains any of the remaining variance
-	if counts.restorable {
-		counts.restore()
-	}
 
 	// Drop a slice that is not expected to fail more than the rest, and set apart one that may not replicate.
 	for i := range cells {

@@ -7,7 +7,6 @@ import (
 
 	"pgregory.net/rapid"
 
-	"hone/loop/internal/looptest"
 	"hone/loop/space"
 )
 
@@ -15,8 +14,7 @@ import (
 // whatever they bring, and a survey leaves nothing behind.
 func TestAddedRowsAreCounted(t *testing.T) {
 	t.Parallel()
-	quick := 0
-	property := func(t *rapid.T) {
+	rapid.Check(t, func(t *rapid.T) {
 		r := drawRows(t)
 		if rapid.Bool().Draw(t, "plain") {
 			r.Group = nil
@@ -61,12 +59,8 @@ func TestAddedRowsAreCounted(t *testing.T) {
 			t.Fatalf("%+v, then %+v", before, again)
 		}
 
-		tally := counted.counter
 		if err := counted.Add(second); err != nil {
 			t.Fatal(err)
-		}
-		if tally == counted.counter && n > from {
-			quick++
 		}
 
 		all := &Rows{Space: r.Space, Error: r.Error, Codes: r.Codes}
@@ -77,68 +71,7 @@ func TestAddedRowsAreCounted(t *testing.T) {
 		if got := counted.Survey(); err != nil || !reflect.DeepEqual(got, want) {
 			t.Fatalf("%v: %+v, want %+v", err, got, want)
 		}
-	}
-
-	for repetition := range 10 { // one check may draw no rows that can be added incrementally
-		looptest.CheckAgain(t, repetition, property)
-		if quick > 0 {
-			return
-		}
-	}
-	t.Error("all rows were counted again each time")
-}
-
-// That also holds for rows with the first unknown value, after a survey that removed large slices and cached their
-// rows.
-func TestAddedRowsWithTheFirstUnknownValue(t *testing.T) {
-	rng := rand.New(rand.NewPCG(1, 0))
-	s := &space.Space{}
-	for _, levels := range []int{2, 2, 4, 2, 4, 2, 4, 2} {
-		s.Factors = append(s.Factors, space.Factor{Kind: space.Categorical, Levels: make([]space.Level, levels)})
-	}
-
-	all := &Rows{Space: s, Codes: make([][]space.Code, len(s.Factors))}
-	const first, more = 40_000, 10
-	for i := range first + more {
-		for f := range s.Factors {
-			all.Codes[f] = append(all.Codes[f], space.Code(rng.IntN(len(s.Factors[f].Levels))))
-		}
-		rate := .05
-		if all.Codes[7][i] == 1 {
-			rate = .25
-		}
-		all.Error = append(all.Error, bernoulli(rng, rate))
-	}
-
-	all.Codes[1][first] = space.Unknown
-	part := func(from, to int) *Rows {
-		p := &Rows{Space: s, Error: all.Error[from:to]}
-		for _, column := range all.Codes {
-			p.Codes = append(p.Codes, column[from:to])
-		}
-		return p
-	}
-
-	search := DefaultSearch()
-	search.Runs = 0
-	counted, err := part(0, first).Count(search)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	counted.Survey()
-	tally := counted.counter
-	if err := counted.Add(part(first, first+more)); err != nil || counted.counter != tally {
-		t.Fatal(err, "or all rows were counted again")
-	}
-	if len(tally.cachedLines) == 0 || len(tally.cachedLines[0].positions) < minCubeRemovalLines*len(s.Factors) {
-		t.Fatal("no large slice was taken away")
-	}
-
-	want, err := all.Survey(search)
-	if got := counted.Survey(); err != nil || !reflect.DeepEqual(got, want) {
-		t.Errorf("%v: %+v, want %+v", err, got, want)
-	}
+	})
 }
 
 // A survey does not depend on the order of the rows.

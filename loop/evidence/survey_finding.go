@@ -48,7 +48,8 @@ type Finding struct {
 // groupSizes, it adds the slice's rows to it, by group.
 type findingBuilder struct {
 	*CountedRows
-	survey *Survey
+	counter *SliceCounts
+	survey  *Survey
 	// rate is the overall failure rate or, for losses, the mean as a fraction of the cap.
 	rate float64
 	// earlierCells holds the cells converted so far, and earlierFindings those of them that became findings.
@@ -96,7 +97,8 @@ func (counts *findingRows) add(other *findingRows) {
 }
 
 // addRow counts a row of the slice.
-func (f *findingBuilder) addRow(counts *findingRows, r *Rows, row int, groupSizes []float64) {
+func (f *findingBuilder) addRow(counts *findingRows, row int, groupSizes []float64) {
+	r := f.rows
 	e := r.Error[row]
 	counts.rows++
 	counts.failures += e
@@ -131,7 +133,8 @@ func (f *findingBuilder) addRow(counts *findingRows, r *Rows, row int, groupSize
 }
 
 // scan counts a range of rows.
-func (f *findingBuilder) scan(r *Rows, slice space.Slice, from, to int, groupSizes []float64) findingRows {
+func (f *findingBuilder) scan(slice space.Slice, from, to int, groupSizes []float64) findingRows {
+	r := f.rows
 	counts := f.newCounts()
 	for i := from; i < to; i++ {
 		// A row is in the slice if all predicates hold, and out of it if one is known not to. It may be neither.
@@ -147,7 +150,7 @@ func (f *findingBuilder) scan(r *Rows, slice space.Slice, from, to int, groupSiz
 		}
 
 		if inside {
-			f.addRow(&counts, r, i, groupSizes)
+			f.addRow(&counts, i, groupSizes)
 		} else if outside {
 			counts.outsideRows++
 			counts.outsideFailures += r.Error[i]
@@ -164,15 +167,11 @@ func (f *findingBuilder) scan(r *Rows, slice space.Slice, from, to int, groupSiz
 // a direct count of the table.
 func (f *findingBuilder) count(slice space.Slice, groupSizes []float64) findingRows {
 	counts := f.newCounts()
-
-	// The rows are the original table and those added since. The search has a batch for each, in the same order.
-	tables := append([]*Rows{f.rows}, f.added...)
 	if !f.survey.Loss && f.counter.fullyKnown(slice) {
 		// All levels are known and errors are binary, so the counts outside follow by subtraction.
-		for batch, found := range f.counter.linesIn(slice) {
-			for _, line := range found.positions {
-				f.addRow(&counts, tables[batch], found.batch.inputIndex(int(line)), groupSizes)
-			}
+		batch := f.counter.batch
+		for _, line := range batch.linesInSlice(slice, f.rows.Each) {
+			f.addRow(&counts, batch.inputIndex(int(line)), groupSizes)
 		}
 		counts.outsideFailures = f.total - counts.failures
 		counts.outsideRows = f.survey.Rows - counts.rows
@@ -186,14 +185,13 @@ func (f *findingBuilder) count(slice space.Slice, groupSizes []float64) findingR
 		executor = nil // run sequentially: the chunks share groupSizes
 	}
 
-	for _, rows := range tables {
-		chunks := make([]findingRows, (len(rows.Error)+scanChunkLines-1)/scanChunkLines)
-		executor.run(len(chunks), func(i int) {
-			chunks[i] = f.scan(rows, slice, i*scanChunkLines, min(len(rows.Error), (i+1)*scanChunkLines), groupSizes)
-		})
-		for i := range chunks {
-			counts.add(&chunks[i])
-		}
+	numRows := len(f.rows.Error)
+	chunks := make([]findingRows, (numRows+scanChunkLines-1)/scanChunkLines)
+	executor.run(len(chunks), func(i int) {
+		chunks[i] = f.scan(slice, i*scanChunkLines, min(numRows, (i+1)*scanChunkLines), groupSizes)
+	})
+	for i := range chunks {
+		counts.add(&chunks[i])
 	}
 	return counts
 }

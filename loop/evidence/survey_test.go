@@ -424,7 +424,7 @@ func TestUncertainSlicesAreListedApart(t *testing.T) {
 func TestExpectationWithoutVariance(t *testing.T) {
 	prior := statistics.FitPrior([]statistics.Cells{{Count: 9, N: 4, K: 1}}, .3, 0, nil)
 	first := &Cell{prior: prior, expected: .4, variance: .01}
-	f := findingBuilder{CountedRows: &CountedRows{counter: &SliceCounts{}}, earlierCells: []*Cell{first}}
+	f := findingBuilder{counter: &SliceCounts{}, earlierCells: []*Cell{first}}
 	n := findingRows{rows: 6, byEarlierCell: []statistics.Cells{{N: 4, K: 2}, {N: 2, K: 1}}}
 	if mean, deviation, _ := f.posterior(first, &n, 1); !(mean > 0 && mean < 1 && deviation > 0) {
 		t.Errorf("expect %v ± %v", mean, deviation)
