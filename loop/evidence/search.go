@@ -346,16 +346,6 @@ func (sc *SliceCounts) promisingCells(table *cellTable, rate float64) (hits []pr
 
 // countTestable counts the cells of a table that have the minimum support and an effective size of minRows or more.
 func (sc *SliceCounts) countTestable(table *cellTable, minRows float64) (n int) {
-	if sc.unweighted() { // a cell is then one packed lane, whose upper bits hold its row count
-		for i := range table.keys {
-			rows := float64(table.sums[table.position(i)] >> rowShift)
-			if rows >= sc.Settings.MinimumSupport && rows/sc.dispersion >= minRows {
-				n++
-			}
-		}
-		return n
-	}
-
 	for i := range table.keys {
 		if c := sc.cell(table, i); c.Effective >= sc.Settings.MinimumSupport && c.N/c.designBeforeTest >= minRows {
 			n++

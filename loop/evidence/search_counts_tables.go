@@ -218,7 +218,7 @@ func (sc *SliceCounts) tableWithout(prefix, skip *cellTable) *cellTable {
 }
 
 // splitCorrections exploits that most lines are usually plain: a single row without an error. If fewer than a quarter
-// are exceptions, it sets sc.corrections. Tables then count every line as plain, which needs half the memory, and add
+// are exceptions, it sets sc.corrections. Cubes then count every line as plain, which needs half the memory, and add
 // the corrections to make up for the exceptions.
 func (sc *SliceCounts) splitCorrections() {
 	batch := sc.batch

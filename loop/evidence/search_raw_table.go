@@ -67,12 +67,12 @@ func (sc *SliceCounts) newSums(cells int) [][]uint64 {
 
 // forEachRankBlock splits the lines into blocks that fit the CPU cache, and calls visit with each block and with the
 // ranks of its lines in prefix. The lines of a block belong to one stratum, a set of rows with lanes of its own.
-func (sc *SliceCounts) forEachRankBlock(batch *lineBatch, prefix *cellTable, visit func(r lineRange, ranks []uint32)) {
+func (sc *SliceCounts) forEachRankBlock(prefix *cellTable, visit func(r lineRange, ranks []uint32)) {
 	ranks := make([]uint32, countBlockLines)
-	for _, r := range batch.ranges {
+	for _, r := range sc.batch.ranges {
 		for from := r.from; from < r.to; from += countBlockLines {
 			to := min(r.to, from+countBlockLines)
-			sc.fillRanks(ranks[:to-from], prefix, batch, from)
+			sc.fillRanks(ranks[:to-from], prefix, sc.batch, from)
 			visit(lineRange{r.stratum, from, to}, ranks[:to-from])
 		}
 	}
@@ -82,67 +82,23 @@ func (sc *SliceCounts) forEachRankBlock(batch *lineBatch, prefix *cellTable, vis
 // computing the ranks again for each.
 func (sc *SliceCounts) tabulate(prefix *cellTable, factors []int) {
 	counts := lists.Map(factors, func(f int) rawTable { return sc.newRaw(sc.numKeys(prefix, f)) })
-	// The fast path counts every line as a row, so it does not apply once lines have been removed.
-	if sc.corrections != nil && sc.lanesPerCell == 1 && !sc.hasRemoved {
-		sc.tabulateSparse(prefix, factors, counts)
-	} else {
-		sc.tabulateLanes(prefix, factors, counts)
-	}
+	batch := sc.batch
+	sc.forEachRankBlock(prefix, func(block lineRange, ranks []uint32) {
+		firstLane := sc.strata[block.stratum].lane
+		for j, factor := range factors {
+			width := uint32(sc.width(factor))
+			places := batch.places[factor][block.from:block.to]
+			for lane, values := range sc.lanesOf(batch, block.stratum) {
+				addToCells(counts[j].sums[firstLane+lane], ranks, width, places, values[block.from:block.to])
+			}
+		}
+	})
 
 	if sc.grouped {
 		sc.countGroupSizes(prefix, factors, counts)
 	}
 	for j, f := range factors {
 		prefix.next[f] = sc.buildTable(prefix, f, counts[j])
-	}
-}
-
-// tabulateLanes is the general path of tabulate: it adds each lane of each line to counts[j], the table of factors[j].
-func (sc *SliceCounts) tabulateLanes(prefix *cellTable, factors []int, counts []rawTable) {
-	sc.forEachRankBlock(sc.batch, prefix, func(block lineRange, ranks []uint32) {
-		firstLane := sc.strata[block.stratum].lane
-		for j, factor := range factors {
-			width := uint32(sc.width(factor))
-			places := sc.batch.places[factor][block.from:block.to]
-			for lane, values := range sc.lanesOf(sc.batch, block.stratum) {
-				addToCells(counts[j].sums[firstLane+lane], ranks, width, places, values[block.from:block.to])
-			}
-		}
-	})
-}
-
-// tabulateSparse is the fast path of tabulate for when most lines are a single row without an error. It needs only
-// 32-bit counters, and reads the values of the other lines alone.
-func (sc *SliceCounts) tabulateSparse(prefix *cellTable, factors []int, counts []rawTable) {
-	// Count every line as one row without an error.
-	rows := lists.Map(counts, func(c rawTable) []uint32 { return make([]uint32, len(c.sums[0])) })
-	sc.forEachRankBlock(sc.batch, prefix, func(block lineRange, ranks []uint32) {
-		for j, factor := range factors {
-			incrementCells(rows[j], ranks, uint32(sc.width(factor)), sc.batch.places[factor][block.from:block.to])
-		}
-	})
-
-	// Convert the counters to the format of the only lane: rows<<rowShift | errors.
-	for j := range rows {
-		for key, n := range rows[j] {
-			counts[j].sums[0][key] = uint64(n) << rowShift
-		}
-	}
-
-	// Add the difference for each line that has errors or another number of rows.
-	sc.forEachRankBlock(sc.corrections, prefix, func(block lineRange, ranks []uint32) {
-		for j, factor := range factors {
-			addToCells(counts[j].sums[0], ranks, uint32(sc.width(factor)),
-				sc.corrections.places[factor][block.from:block.to], sc.corrections.lanes[0][block.from:block.to])
-		}
-	})
-}
-
-// incrementCells adds one row to the cell of each line.
-func incrementCells(rows, ranks []uint32, width uint32, places []uint16) {
-	places = places[:len(ranks)]
-	for i, rank := range ranks {
-		rows[rank*width+uint32(places[i])]++
 	}
 }
 
@@ -157,7 +113,7 @@ func (sc *SliceCounts) tabulateBySorting(prefix *cellTable, factor int) rawTable
 	// List the lines that belong to a cell. A line whose first lane is zero has no rows, or was removed.
 	width := uint32(sc.width(factor))
 	var entries []entry
-	sc.forEachRankBlock(sc.batch, prefix, func(block lineRange, ranks []uint32) {
+	sc.forEachRankBlock(prefix, func(block lineRange, ranks []uint32) {
 		for i, place := range sc.batch.places[factor][block.from:block.to] {
 			if ranks[i] > 0 && place > 0 && sc.batch.lanes[0][block.from+i] > 0 {
 				entries = append(entries, entry{

@@ -4,37 +4,26 @@ import "math"
 
 // scoreFilter is the fast path for finding promising cells, the slices that may reach the minimum z-score, among
 // unweighted rows. A slice of n rows has z = excess/√(n·variance), where excess = errors - n·rate. The filter compares
-// squares to avoid the root, and costs little more than one comparison per cell.
+// squares to avoid the root.
 type scoreFilter struct {
 	sc      *SliceCounts
 	rate    float64
 	support uint64
 	// variance is that of a row's error. A cell is promising if z²·variance reaches threshold.
 	variance, threshold float64
-	// minErrors is a lookup table by row count: the minimum errors of a promising cell, or one or two fewer.
-	// It rejects most of the many small cells at once.
-	minErrors []uint64
 }
-
-// filterTableRows is the length of scoreFilter.minErrors.
-const filterTableRows = 1 << 12
 
 // newScoreFilter returns a filter for the given failure rate.
 func (sc *SliceCounts) newScoreFilter(rate float64) *scoreFilter {
 	s := &scoreFilter{
-		sc:        sc,
-		rate:      rate,
-		support:   uint64(math.Ceil(max(1, sc.Settings.MinimumSupport))),
-		variance:  sc.dispersion * rate * (1 - rate),
-		minErrors: make([]uint64, filterTableRows),
+		sc:       sc,
+		rate:     rate,
+		support:  uint64(math.Ceil(max(1, sc.Settings.MinimumSupport))),
+		variance: sc.dispersion * rate * (1 - rate),
 	}
 
 	// The threshold is slightly low, so that rounding cannot reject a cell that the exact test accepts.
 	s.threshold = sc.Settings.MinimumZ * sc.Settings.MinimumZ * s.variance * (1 - 1e-9)
-	for rows := range s.minErrors {
-		n := float64(rows)
-		s.minErrors[rows] = uint64(max(0, (n*rate+math.Sqrt(s.threshold*n))*sc.packedErrorScale-1))
-	}
 	return s
 }
 
@@ -47,7 +36,6 @@ func (sc *SliceCounts) unweighted() bool {
 func (s *scoreFilter) hits(table *cellTable) (hits []promisingCell, supported int) {
 	// Local copies keep these fields in registers.
 	sums := table.sums
-	minErrors := s.minErrors
 	support := s.support
 	direct := table.indexedByKey
 	for i, key := range table.keys {
@@ -64,10 +52,6 @@ func (s *scoreFilter) hits(table *cellTable) (hits []promisingCell, supported in
 		}
 
 		supported++
-		if rows < uint64(len(minErrors)) && errors < minErrors[rows] {
-			continue
-		}
-
 		n := float64(rows)
 		excess := float64(errors)/s.sc.packedErrorScale - n*s.rate
 		if excess >= 0 && excess*excess >= s.threshold*n {
