@@ -257,7 +257,7 @@ func (d *evidenceDecoder) readLines(e *Evidence) {
 	}
 }
 
-// uvarint reads a number of at most limit. Like varint, it rejects a number that is padded with a final zero byte,
+// uvarint reads a number of at most limit. It rejects a number that is padded with a final zero byte,
 // because Encode never writes one.
 func (d *evidenceDecoder) uvarint(limit uint64) uint64 {
 	v, n := binary.Uvarint(d.rest)
@@ -270,15 +270,10 @@ func (d *evidenceDecoder) uvarint(limit uint64) uint64 {
 	return v
 }
 
+// varint reads a signed number in zigzag encoding, as binary.AppendVarint writes it.
 func (d *evidenceDecoder) varint() int64 {
-	v, n := binary.Varint(d.rest)
-	isPadded := n > 1 && d.rest[n-1] == 0
-	if d.failed || n <= 0 || isPadded {
-		d.failed = true
-		return 0
-	}
-	d.rest = d.rest[n:]
-	return v
+	zigzag := d.uvarint(math.MaxUint64)
+	return int64(zigzag>>1) ^ -int64(zigzag&1)
 }
 
 func (d *evidenceDecoder) byte(limit byte) byte {

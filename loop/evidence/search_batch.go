@@ -47,17 +47,23 @@ type lineRange struct{ stratum, from, to int }
 
 func (batch *lineBatch) len() int { return len(batch.lanes[0]) }
 
+// blocks splits the ranges of the batch into blocks of at most size lines.
+func (batch *lineBatch) blocks(size int) (blocks []lineRange) {
+	for _, r := range batch.ranges {
+		for from := r.from; from < r.to; from += size {
+			blocks = append(blocks, lineRange{r.stratum, from, min(r.to, from+size)})
+		}
+	}
+	return blocks
+}
+
 // column returns the codes of a factor in batch order.
 func (batch *lineBatch) column(factor int) []space.Code {
 	codes := batch.input.codes[factor]
 	if batch.order == nil {
 		return codes
 	}
-	out := make([]space.Code, batch.len())
-	for position, index := range batch.order {
-		out[position] = codes[index]
-	}
-	return out
+	return atPositions(codes, batch.order)
 }
 
 // inputIndex maps a position in the batch to an index into batch.input.
@@ -99,10 +105,7 @@ func (sc *SliceCounts) newBatch(input *WeightedLines) *lineBatch {
 
 	batch.group = input.group
 	if input.group != nil && batch.order != nil {
-		batch.group = make([]uint32, n)
-		for position, index := range batch.order {
-			batch.group[position] = input.group[index]
-		}
+		batch.group = atPositions(input.group, batch.order)
 	}
 
 	// One lane suffices unless some stratum is not packed.
@@ -182,8 +185,8 @@ func (sc *SliceCounts) lanesOf(batch *lineBatch, stratum int) [][]uint64 {
 }
 
 // rowsOf returns the number of rows in the line at a position, or 0 if the line has been removed.
-func (sc *SliceCounts) rowsOf(batch *lineBatch, position int) uint64 {
-	return batch.lanes[laneRows][position] >> sc.rowCountShift(batch.stratumAt(uint32(position)))
+func (sc *SliceCounts) rowsOf(position int) uint64 {
+	return sc.batch.lanes[laneRows][position] >> sc.rowCountShift(sc.batch.stratumAt(uint32(position)))
 }
 
 // rowCountShift returns the bit offset of the row count in a stratum's first lane.

@@ -288,12 +288,10 @@ func (sc *SliceCounts) columns(batch *lineBatch, c *cube) (columns []cubeColumn,
 func (sc *SliceCounts) forEachBlock(batch *lineBatch, c *cube, f func(r lineRange, cells []uint32)) {
 	cells := make([]uint32, cubeBlock)
 	columns, offset := sc.columns(batch, c)
-	for _, r := range batch.ranges {
-		for from := r.from; from < r.to; from += cubeBlock {
-			to := min(r.to, from+cubeBlock)
-			locate(cells[:to-from], columns, from, offset)
-			f(lineRange{r.stratum, from, to}, cells[:to-from])
-		}
+	for _, block := range batch.blocks(cubeBlock) {
+		blockCells := cells[:block.to-block.from]
+		locate(blockCells, columns, block.from, offset)
+		f(block, blockCells)
 	}
 }
 

@@ -86,7 +86,7 @@ func (sc *SliceCounts) levelsInEnoughGroups(factor int, candidates []int) []int 
 	for i := 0; i < len(sc.linesByGroup) && numPending > 0; i++ {
 		line := int(sc.linesByGroup[i])
 		if code := codes[line]; int(code) < levels && pending[code] {
-			sc.addGroupRows(&spreads[code], batch, line)
+			sc.addGroupRows(&spreads[code], line)
 			if spreads[code].groups >= minSliceGroups {
 				pending[code] = false
 				numPending--

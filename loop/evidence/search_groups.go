@@ -180,9 +180,9 @@ func (spread *groupSpread) add(group uint32, rows uint64) {
 }
 
 // addGroupRows adds a line's remaining rows to spread.
-func (sc *SliceCounts) addGroupRows(spread *groupSpread, batch *lineBatch, line int) {
-	if rows := sc.rowsOf(batch, line); rows > 0 {
-		spread.add(batch.group[line], rows)
+func (sc *SliceCounts) addGroupRows(spread *groupSpread, line int) {
+	if rows := sc.rowsOf(line); rows > 0 {
+		spread.add(sc.batch.group[line], rows)
 	}
 }
 
@@ -231,7 +231,7 @@ func (sc *SliceCounts) countGroupSizes(prefix *cellTable, factors []int, counts 
 			keys[i] = rank*width + uint32(places[i])
 		}
 		for _, line := range sc.linesByGroup {
-			sc.addGroupRows(&counts[j].spreads[keys[line]], batch, int(line))
+			sc.addGroupRows(&counts[j].spreads[keys[line]], int(line))
 		}
 	}
 }
@@ -280,7 +280,7 @@ func (sc *SliceCounts) makeGroupTerms() {
 		scenarios = scenarios[:0]
 		for to = from; to < len(sc.linesByGroup) && batch.group[sc.linesByGroup[to]] == group; to++ {
 			line := sc.linesByGroup[to]
-			rows := sc.rowsOf(batch, int(line))
+			rows := sc.rowsOf(int(line))
 			if rows == 0 {
 				continue
 			}

@@ -69,12 +69,10 @@ func (sc *SliceCounts) newSums(cells int) [][]uint64 {
 // ranks of its lines in prefix. The lines of a block belong to one stratum, a set of rows with lanes of its own.
 func (sc *SliceCounts) forEachRankBlock(prefix *cellTable, visit func(r lineRange, ranks []uint32)) {
 	ranks := make([]uint32, countBlockLines)
-	for _, r := range sc.batch.ranges {
-		for from := r.from; from < r.to; from += countBlockLines {
-			to := min(r.to, from+countBlockLines)
-			sc.fillRanks(ranks[:to-from], prefix, sc.batch, from)
-			visit(lineRange{r.stratum, from, to}, ranks[:to-from])
-		}
+	for _, block := range sc.batch.blocks(countBlockLines) {
+		blockRanks := ranks[:block.to-block.from]
+		sc.fillRanks(blockRanks, prefix, sc.batch, block.from)
+		visit(block, blockRanks)
 	}
 }
 
@@ -151,7 +149,7 @@ func (sc *SliceCounts) tabulateBySorting(prefix *cellTable, factor int) rawTable
 			raw.sums[sc.strata[e.stratum].lane+lane][cell] += values[e.line]
 		}
 		if sc.grouped {
-			sc.addGroupRows(&raw.spreads[cell], sc.batch, int(e.line))
+			sc.addGroupRows(&raw.spreads[cell], int(e.line))
 		}
 	}
 

@@ -244,9 +244,9 @@ func (sc *SliceCounts) CountSlice(slice space.Slice) Cell {
 		for lane, values := range sc.lanesOf(batch, stratum) {
 			lanes[sc.strata[stratum].lane+lane] += values[i]
 		}
-		rows += sc.rowsOf(batch, int(i))
+		rows += sc.rowsOf(int(i))
 		if sc.grouped {
-			sc.addGroupRows(&spread, batch, int(i))
+			sc.addGroupRows(&spread, int(i))
 		}
 	}
 

@@ -141,15 +141,12 @@ func (sc *SliceCounts) newRunTable(factors []int, maxRun int) *runTable {
 		maxRun:    maxRun,
 		numFirst:  len(sc.space.Factors[factors[0]].Levels) + 1,
 		numSecond: 2,
-		sums:      make([][]uint64, sc.lanesPerCell),
 	}
 	if len(factors) > 1 {
 		table.numSecond = len(sc.space.Factors[factors[1]].Levels) + 1
 	}
 
-	for lane := range table.sums {
-		table.sums[lane] = make([]uint64, table.numFirst*table.numSecond)
-	}
+	table.sums = sc.newSums(table.numFirst * table.numSecond)
 	return table
 }
 
@@ -182,10 +179,7 @@ func (runs *runCounts) addOrSubtract(batch *lineBatch, selected []uint32, subtra
 
 		firstSlots := make([]uint32, countBlockLines)
 		secondSlots := make([]uint16, countBlockLines)
-		values := make([][]uint64, laneCount)
-		for lane := range values {
-			values[lane] = make([]uint64, countBlockLines)
-		}
+		values := lists.Tabulate(laneCount, func(int) []uint64 { return make([]uint64, countBlockLines) })
 
 		runs.counter.forEachChunk(batch, selected, func(stratum int, lines []uint32) {
 			// Gather the lines' values. Negated values subtract, because unsigned sums wrap around.
@@ -234,14 +228,12 @@ func (sc *SliceCounts) forEachChunk(batch *lineBatch, selected []uint32, f func(
 	}
 
 	lines := make([]uint32, countBlockLines)
-	for _, r := range batch.ranges {
-		for from := r.from; from < r.to; from += countBlockLines {
-			n := min(countBlockLines, r.to-from)
-			for i := range n {
-				lines[i] = uint32(from + i)
-			}
-			f(r.stratum, lines[:n])
+	for _, block := range batch.blocks(countBlockLines) {
+		blockLines := lines[:block.to-block.from]
+		for i := range blockLines {
+			blockLines[i] = uint32(block.from + i)
 		}
+		f(block.stratum, blockLines)
 	}
 }
 
@@ -361,7 +353,7 @@ func (sc *SliceCounts) countBoxGroups(table *runTable) {
 		}
 		at := int(batch.slot(table.factors[0], int(line)))*table.numSecond + secondSlot
 		for _, i := range containing[at] {
-			sc.addGroupRows(&spreads[i], batch, int(line))
+			sc.addGroupRows(&spreads[i], int(line))
 		}
 	}
 
