@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"hone/loop/sample"
 )
 
 // blocky returns an image of 23 x 19 blocks with colours that depend only on the seed.
@@ -17,7 +19,7 @@ func blocky(width, height int, seed uint64) *image.NRGBA {
 	img := image.NewNRGBA(image.Rect(3, 5, 3+width, 5+height))
 	for y := range height {
 		for x := range width {
-			v := mix(seed<<16 + uint64(x*23/width*19+y*19/height))
+			v := sample.Mix64(seed<<16 + uint64(x*23/width*19+y*19/height))
 			img.Set(3+x, 5+y, color.NRGBA{uint8(v), uint8(v >> 8), uint8(v >> 16), 255})
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"encoding/binary"
 	"math/bits"
+
+	"hone/loop/sample"
 )
 
 // Index is a set of fingerprints, each with an ID that the caller chooses. The zero value is empty. It is not safe for
@@ -108,7 +110,7 @@ func (x *Index) removed(e *entry) bool { return x.Removed != nil && x.Removed(e.
 func (x *Index) slot(d *Digest) *uint32 {
 	// Linear probing. The table's size is a power of two, and it is never full.
 	// The digest has 12 bytes, so two overlapping words cover it.
-	start := mix(binary.BigEndian.Uint64(d[:]) ^ binary.BigEndian.Uint64(d[4:])<<1)
+	start := sample.Mix64(binary.BigEndian.Uint64(d[:]) ^ binary.BigEndian.Uint64(d[4:])<<1)
 	for i := start; ; i++ {
 		slot := &x.digests[i&uint64(len(x.digests)-1)]
 		if *slot == 0 || x.entries.at(*slot).digest == *d {

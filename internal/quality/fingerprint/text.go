@@ -6,6 +6,8 @@ import (
 	"unicode"
 
 	"golang.org/x/text/unicode/norm"
+
+	"hone/loop/sample"
 )
 
 // This file computes the similarity hash of a text. The text is treated as the set of its shingles: all overlapping
@@ -130,7 +132,7 @@ func minHash(characters []rune, salt uint64) (h Hash) {
 	shingles := make([]uint64, len(characters)-length+1)
 	for i := range shingles {
 		for _, c := range characters[i : i+length] {
-			shingles[i] = mix(shingles[i] + uint64(c))
+			shingles[i] = sample.Mix64(shingles[i] + uint64(c))
 		}
 	}
 
@@ -141,7 +143,7 @@ func minHash(characters []rune, salt uint64) (h Hash) {
 	for firstBit := uint64(0); firstBit < HashBits; firstBit += lanes {
 		var values [lanes]uint64
 		for i := range values {
-			values[i] = mix(salt*HashBits + firstBit + uint64(i))
+			values[i] = sample.Mix64(salt*HashBits + firstBit + uint64(i))
 		}
 		minima(shingles, &values)
 		for i, minimum := range values {
@@ -159,7 +161,7 @@ func minimaGeneric(shingles []uint64, seeds *[lanes]uint64) {
 	for i, seed := range seeds {
 		minimum := uint64(math.MaxUint64)
 		for _, s := range shingles {
-			minimum = min(minimum, mix(s^seed))
+			minimum = min(minimum, sample.Mix64(s^seed))
 		}
 		seeds[i] = minimum
 	}
@@ -180,12 +182,4 @@ func normalise(text string) (characters []rune) {
 		characters = append(characters, unicode.ToLower(c))
 	}
 	return characters
-}
-
-// mix is one step of SplitMix64 (Steele, Lea and Flood, OOPSLA 2014).
-func mix(x uint64) uint64 {
-	x += 0x9e3779b97f4a7c15
-	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
-	x = (x ^ x>>27) * 0x94d049bb133111eb
-	return x ^ x>>31
 }
