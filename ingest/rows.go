@@ -24,7 +24,6 @@ import (
 // The columns that this package treats specially.
 const (
 	exampleColumn    = "example"
-	groupColumn      = "group"
 	sampleColumn     = "sample"
 	correctColumn    = "correct"
 	originColumn     = "origin"
