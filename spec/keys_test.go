@@ -23,6 +23,7 @@ var update = flag.Bool("update", false, "write the tables of keys in docs/, and 
 //
 //	go test ./spec -run TestKeys -update
 func TestKeys(t *testing.T) {
+	copied(t, "schemas/space.json", spec.SpaceSchema())
 	copied(t, "schemas/policy.json", spec.PolicySchema())
 	copied(t, "schemas/campaign.json", spec.CampaignSchema())
 	copied(t, "schemas/fleet.json", spec.FleetSchema())

@@ -8,24 +8,31 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
-	"slices"
 	"strings"
 	"time"
+
+	"github.com/goccy/go-yaml"
 
 	"hone/internal/keytag"
 	"hone/internal/lists"
 	"hone/loop"
 )
 
-// The schema of a space is written by hand. The others are derived from the struct tags that package keytag describes;
-// their files in schemas/ are copies for editors, which TestKeys writes.
+// The schema of a space is written by hand. The others are derived from the struct tags that package keytag describes.
+// The files in schemas/ are copies for editors, which TestKeys writes.
 
-//go:embed schemas/space.json
+//go:embed space_schema.yaml
 var spaceSchema []byte
 
 // SpaceSchema is the JSON Schema (2020-12) of a space document. A schema checks only the structure; ParseSpace also
 // checks sums, references and feasibility.
-func SpaceSchema() []byte { return slices.Clone(spaceSchema) }
+func SpaceSchema() []byte {
+	// TestKeys shows that the embedded file converts.
+	encoded, _ := yaml.YAMLToJSON(spaceSchema)
+	var indented bytes.Buffer
+	_ = json.Indent(&indented, encoded, "", "  ")
+	return append(bytes.TrimSpace(indented.Bytes()), '\n')
+}
 
 // PolicySchema is the JSON Schema (2020-12) of a policy document.
 func PolicySchema() []byte {

@@ -73,6 +73,9 @@ func (p *page) Checks() []*describe.Document {
 }
 
 func (p *page) describeGates() *describe.Document {
+	if p.experiment != nil && p.Campaign.Rejected == 0 {
+		return nil
+	}
 	d := describe.New("gates", "Gates")
 	d.Add(describe.Note,
 		"All attempts, for training and evaluation. A rejected sample is generated again with a different seed.")

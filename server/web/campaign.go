@@ -9,6 +9,7 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/server/describe"
 )
 
 // campaignView is the data of a campaign's progress page. campaignFrame has what all pages of a campaign share, and
@@ -21,7 +22,7 @@ type campaignView struct {
 	Coverage   deferred[coverageMap]
 	Accuracy   deferred[accuracyCharts]
 	Mixture    *mixture
-	Tilt       *tilt
+	Tilt       *describe.Document
 	// ControlOf is the campaign of "hone run" whose control this one is, if any.
 	ControlOf string
 	// Filters has the choices of each panel that has loaded. The API's response says which values are the defaults.
@@ -57,7 +58,7 @@ func loadCampaign(r *request, f *campaignFrame) (page, error) {
 	})
 	v.Coverage.load(loader, f.coverage)
 	v.Accuracy.load(loader, f.accuracy)
-	v.Tilt = f.tilt(v.Mixture, loader)
+	v.Tilt = f.tilt(v.Mixture)
 	loader.wait()
 
 	v.addFilters(space)

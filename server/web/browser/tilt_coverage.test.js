@@ -55,7 +55,7 @@ describe("tilt and coverage", { concurrency: 2 }, () => {
   });
   after(() => Promise.all([browser?.close(), cluster?.stop()]));
 
-  test("the tilt is shown by class, with examples, and each level leads to its samples", async (t) => {
+  test("the tilt is shown by class, and each level leads to its samples", async (t) => {
     const page = await visit(t, "tilted");
     const { tilt } = (await cluster.get("/v1/campaigns/tilted/rounds/2")).decision;
     const bolts = tilt.within.find(({ stratum }) => stratum === "part=bolt");
@@ -63,10 +63,6 @@ describe("tilt and coverage", { concurrency: 2 }, () => {
     const shown = (await row.getByRole("cell").allInnerTexts()).slice(1).map(Number.parseFloat);
     for (const [i, probability] of [bolts.from, bolts.to].entries()) assert.ok(Math.abs(shown[i] - 100 * probability) < 0.06, `${shown}`);
     await page.getByText("Drawing probabilities in round 2, within each level of part").waitFor();
-    for (const [id, level] of Object.entries({ rose: "glare", fell: "day" })) {
-      const examples = page.locator(`#${id} > div`, { hasText: `light=${level}` }).locator(".tiles li");
-      assert.equal(await examples.filter({ hasText: level }).locator("img").count(), 5);
-    }
     await audit(page);
     await row.getByRole("link", { name: "light=low" }).click();
     await page.waitForURL(/samples/);
