@@ -117,7 +117,7 @@ func coreNode(c *cli.Context) error {
 	hub := gpuworker.NewHub(gpuworker.HubOptions{Dispatcher: coord, Receiver: coord, Logger: options.Logger})
 
 	mux := http.NewServeMux()
-	httpapi.Register(httpapi.NewAPI(mux, "bench"), httpapi.Options{
+	httpapi.Register(httpapi.NewAPI(mux, "bench", httpapi.BodyMemory{Shared: 512 << 20, Single: 1 << 30}), httpapi.Options{
 		Coordinator: coord,
 		Gates:       acceptAll{},
 		Staging:     noStaging{store},
@@ -131,7 +131,7 @@ func coreNode(c *cli.Context) error {
 	mux.Handle("GET /v1/workers", hub)
 
 	group, ctx := errgroup.WithContext(c.Context)
-	server := &http.Server{Handler: httpapi.RouteToLeader(coord, mux)}
+	server := &http.Server{Handler: httpapi.RouteToLeader(coord, nil, mux)}
 	group.Go(func() error { return coordinator.TuneGC(ctx) })
 	group.Go(func() error { return hub.Run(ctx) })
 	group.Go(func() error { return coord.Run(ctx) })

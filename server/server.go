@@ -349,7 +349,7 @@ func (p *process) serve(
 	requests := httpapi.NewRequestLog(o.Logger)
 	guard := newGuard(coord, p.secure, o.Dir, o.AuditLog, o.Logger)
 	operatorToken := newFirstToken(p.secure, coord, o.Dir, p.url, o.Logger)
-	routes := httpapi.NewAPIWithBudget(mux, buildinfo.Version(), memory.bodyMemory(), guard.Authorise)
+	routes := httpapi.NewAPI(mux, buildinfo.Version(), memory.bodyMemory(), guard.Authorise)
 
 	attentionItems := attention.NewSource(route.NewServer(route.Options{
 		Coordinator: coord,
@@ -384,7 +384,7 @@ func (p *process) serve(
 	RegisterWorkers(routes, hub)
 	RegisterGateMachines(routes, pool)
 	ui := web.New(web.Options{
-		API:     httpapi.RouteToLeaderTLS(coord, p.secure.clientConfig(), mux),
+		API:     httpapi.RouteToLeader(coord, p.secure.clientConfig(), mux),
 		Logger:  o.Logger,
 		Project: o.Project,
 	})

@@ -4,38 +4,20 @@ import (
 	"fmt"
 	"math"
 	"reflect"
-	"slices"
-	"strings"
 	"time"
 
 	"hone/internal/invalid"
 	"hone/internal/keytag"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
 // This file reads the keys that a struct declares in its tags, which package keytag describes. A field's type selects
 // one of the accessors of object.go.
 
-// messageOrder has the order in which error messages list a struct's keys, if it differs from that of the schema. Keys
-// that it omits come last, so a new key needs no entry.
-var messageOrder = map[reflect.Type]string{
-	reflect.TypeFor[pinEntry](): "slice author reason expires",
-	reflect.TypeFor[policyDocument](): "name owner objective strategy floor minimum_rows memory window " +
-		"search shares damping value probes curriculum coverage",
-	reflect.TypeFor[campaignDocument](): "name owner space policy generator settings settings_for hold seed " +
-		"samples rounds first_samples search make evaluation learn_from gates tilt_by false_rejections " +
-		"forbid_licenses unit_size max_attempts quota_by price money until advance decide canaries priority deadline",
-}
-
 // keyNames returns the names of the keys that a struct type declares.
 func keyNames(t reflect.Type) []string {
-	names := strings.Fields(messageOrder[t])
-	for _, key := range keytag.Keys(t) {
-		if !slices.Contains(names, key.Name) {
-			names = append(names, key.Name)
-		}
-	}
-	return names
+	return lists.Map(keytag.Keys(t), func(key keytag.Key) string { return key.Name })
 }
 
 // openDeclared parses a document whose root has the keys that T declares.

@@ -29,15 +29,9 @@ import (
 )
 
 // NewAPI returns the HTTP API on mux, without any routes yet. It is described at /openapi.json and, as HTML, at
-// /docs. Every error is a problem document (RFC 9457), including that for an unknown path. The memory budget for
-// request bodies is that of a server with 4 GiB.
-func NewAPI(mux *http.ServeMux, version string) huma.API {
-	return NewAPIWithBudget(mux, version, BodyMemory{Shared: 512 << 20, Single: 1 << 30})
-}
-
-// NewAPIWithBudget is like [NewAPI], with the given memory budget for the request bodies of all routes. The
-// middleware in first runs before a body is read.
-func NewAPIWithBudget(
+// /docs. Every error is a problem document (RFC 9457), including that for an unknown path. memory is the budget for the
+// request bodies of all routes. The middleware in first runs before a body is read.
+func NewAPI(
 	mux *http.ServeMux, version string, memory BodyMemory, first ...func(huma.Context, func(huma.Context)),
 ) huma.API {
 	config := huma.DefaultConfig("Hone", version)

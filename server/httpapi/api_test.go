@@ -396,7 +396,7 @@ func TestStreaming(t *testing.T) {
 	gates := &coordinatortest.Gates{Lake: store}
 	coord := coordinator.New(coordinator.Options{Node: node, Gates: gates, Parts: store, Staging: store, View: view})
 	mux := http.NewServeMux()
-	httpapi.Register(httpapi.NewAPI(mux, "test"), httpapi.Options{Coordinator: coord, Gates: gates, Staging: store, Objects: store, Samples: view, Queries: view, Version: "test", Started: time.Now()})
+	httpapi.Register(httpapi.NewAPI(mux, "test", bodyMemory), httpapi.Options{Coordinator: coord, Gates: gates, Staging: store, Objects: store, Samples: view, Queries: view, Version: "test", Started: time.Now()})
 	handler = mux
 	done := make(chan error, 1)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -468,3 +468,6 @@ func TestStreaming(t *testing.T) {
 type brokenReader struct{}
 
 func (brokenReader) Read([]byte) (int, error) { return 0, errors.New("broken") }
+
+// bodyMemory is the budget for request bodies of a server with 4 GiB.
+var bodyMemory = httpapi.BodyMemory{Shared: 512 << 20, Single: 1 << 30}

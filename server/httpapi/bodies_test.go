@@ -20,7 +20,7 @@ import (
 func TestBodiesShareMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mux := http.NewServeMux()
-		to := NewAPIWithBudget(mux, "test", BodyMemory{Shared: 32 << 20, Single: 100 << 20})
+		to := NewAPI(mux, "test", BodyMemory{Shared: 32 << 20, Single: 100 << 20})
 		finish := make(chan struct{})
 		huma.Register(to, route.Operation(http.MethodPost, "/hold", "hold", "Hold a document", "Status", api.RoleViewer),
 			func(_ context.Context, in *route.Document) (*route.Body[int], error) {

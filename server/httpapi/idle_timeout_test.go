@@ -36,7 +36,7 @@ func (o one) Addr() net.Addr { return &net.UnixAddr{} }
 func TestBodies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mux := http.NewServeMux()
-		to := NewAPI(mux, "test")
+		to := NewAPI(mux, "test", BodyMemory{Shared: 512 << 20, Single: 1 << 30})
 		huma.Register(to, route.Operation(http.MethodPost, "/long", "long", "Take an hour", "Status", api.RoleViewer),
 			func(ctx context.Context, in *struct{ Body struct{ Name string } }) (*route.Body[string], error) {
 				select {

@@ -34,13 +34,9 @@ const (
 // the basis of stale state. Any other node redirects clients to the leader, or forwards the requests of those that
 // could not follow. Every node serves two kinds of request locally: those about the node itself, and reads with
 // ?consistency=stale, whose responses carry the sequence up to which they are current.
-func RouteToLeader(c *coordinator.Coordinator, next http.Handler) http.Handler {
-	return RouteToLeaderTLS(c, nil, next)
-}
-
-// RouteToLeaderTLS is RouteToLeader for a secure cluster: it forwards requests to the leader with this TLS
-// configuration.
-func RouteToLeaderTLS(c *coordinator.Coordinator, config *tls.Config, next http.Handler) http.Handler {
+//
+// config is the TLS configuration for forwarding in a secure cluster, or nil.
+func RouteToLeader(c *coordinator.Coordinator, config *tls.Config, next http.Handler) http.Handler {
 	router := &leaderRouter{
 		coordinator: c,
 		node:        c.Node(),

@@ -28,7 +28,7 @@ func fronts(c *replicatest.Cluster) func(ctx context.Context, node, method, targ
 	}
 	return func(ctx context.Context, node, method, target string) *httptest.ResponseRecorder {
 		answer := httptest.NewRecorder()
-		httpapi.RouteToLeader(coords[node], http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		httpapi.RouteToLeader(coords[node], nil, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			switch r.URL.Path {
 			case "/wait":
 				<-r.Context().Done()
@@ -163,7 +163,7 @@ func TestLeaderRoutingOnStoppingNode(t *testing.T) {
 		}
 
 		unborn, answer := coordinator.New(coordinator.Options{Node: c.Follower().Node}), httptest.NewRecorder()
-		httpapi.RouteToLeader(unborn, http.NotFoundHandler()).ServeHTTP(answer, httptest.NewRequestWithContext(stopped, "POST", "/v1/spaces", nil))
+		httpapi.RouteToLeader(unborn, nil, http.NotFoundHandler()).ServeHTTP(answer, httptest.NewRequestWithContext(stopped, "POST", "/v1/spaces", nil))
 		if answer.Code != 503 {
 			t.Errorf("while it starts: %d %s", answer.Code, answer.Body)
 		}
@@ -223,7 +223,7 @@ func TestClockIsConfirmedBeforeATerm(t *testing.T) {
 			}
 
 			coord := coordinator.New(coordinator.Options{Node: n})
-			front := httpapi.RouteToLeader(coord, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { n.ConfirmClock() }))
+			front := httpapi.RouteToLeader(coord, nil, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { n.ConfirmClock() }))
 			ctx, end := context.WithCancel(context.Background())
 			done := make(chan error, 1)
 			led := make(chan struct{})

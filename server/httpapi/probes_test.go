@@ -28,8 +28,8 @@ func TestProbes(t *testing.T) {
 		nodes := map[string]http.Handler{}
 		c.Run = func(n *replica.Node) func(context.Context) error {
 			coord, mux := coordinator.New(coordinator.Options{Node: n}), http.NewServeMux()
-			httpapi.Register(httpapi.NewAPI(mux, "test"), httpapi.Options{Coordinator: coord, Queries: nothingSeen{}})
-			nodes[n.Name()] = httpapi.RouteToLeader(coord, mux)
+			httpapi.Register(httpapi.NewAPI(mux, "test", bodyMemory), httpapi.Options{Coordinator: coord, Queries: nothingSeen{}})
+			nodes[n.Name()] = httpapi.RouteToLeader(coord, nil, mux)
 			return coord.Run
 		}
 

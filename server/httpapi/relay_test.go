@@ -29,7 +29,7 @@ func TestRelay(t *testing.T) {
 		nodes := map[string]http.Handler{}
 		c.Run = func(n *replica.Node) func(context.Context) error {
 			coord := coordinator.New(coordinator.Options{Node: n})
-			nodes[n.Name()] = httpapi.RouteToLeader(coord, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			nodes[n.Name()] = httpapi.RouteToLeader(coord, nil, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				body, _ := io.ReadAll(r.Body)
 				w.Write([]byte(n.Name() + " " + r.URL.RequestURI() + " " + string(body) + r.Header.Get("Origin")))
 			}))

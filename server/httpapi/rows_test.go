@@ -38,7 +38,7 @@ func TestRowsBreakOff(t *testing.T) {
 		defer end()
 
 		mux := http.NewServeMux()
-		httpapi.Register(httpapi.NewAPI(mux, "test"), httpapi.Options{Coordinator: w.Coord, Objects: ending{end: end}})
+		httpapi.Register(httpapi.NewAPI(mux, "test", bodyMemory), httpapi.Options{Coordinator: w.Coord, Objects: ending{end: end}})
 		defer func() {
 			if broken, _ := recover().(error); !errors.Is(broken, http.ErrAbortHandler) {
 				t.Errorf("it ended by %v", broken)

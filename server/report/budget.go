@@ -5,33 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"hone/internal/humanize"
 )
-
-// budgetChart is a stacked bar chart of each round's samples by slice.
-type budgetChart struct {
-	Width, Height int
-	Bottom, Left  float64 // the edges of the plot area, in SVG coordinates: y grows downwards
-	Bars          []roundLabel
-	Segments      []budgetSegment
-	Legend        []budgetLegend
-	YTicks        []chartTick
-	Label         string
-}
-
-// roundLabel is a round's label on the x axis. X is the bar's centre, and Text is empty if there is no room for it.
-type roundLabel struct {
-	X    float64
-	Text string
-}
-
-// budgetSegment is the rectangle of one slice in one round. Class is a CSS class, and Title the tooltip.
-type budgetSegment struct {
-	X, Y, Width, Height float64
-	Class, Title        string
-}
 
 // budgetLegend is a row of the legend: a slice's totals over all rounds.
 type budgetLegend struct {
@@ -105,62 +81,6 @@ func newLegend(rounds []RoundBudget) (legend []budgetLegend, class map[string]st
 	}
 
 	return legend, class
-}
-
-// newBudgetChart stacks each round's base (the samples drawn from the whole space) and its boosted slices (those that
-// got extra samples), and colours the largest boosts.
-func newBudgetChart(rounds []RoundBudget) budgetChart {
-	legend, class := newLegend(rounds)
-	chart := budgetChart{Width: 900, Height: 240, Left: 50, Bottom: 216, Legend: legend}
-	plotHeight := chart.Bottom - 10 // leaves a margin at the top
-	for _, v := range []float64{0, .5, 1} {
-		chart.YTicks = append(chart.YTicks, chartTick{
-			chart.Bottom - v*plotHeight,
-			strconv.Itoa(int(100*v)) + "%",
-		})
-	}
-
-	// Lay out one bar per round, in pixels. A bar fills most of its step, and at most 16 bars have a label.
-	const rightMargin, maxBarWidth = 8, 56
-	step := (float64(chart.Width) - chart.Left - rightMargin) / float64(max(1, len(rounds)))
-	width := min(step*.8, maxBarWidth)
-	for i, r := range rounds {
-		x := chart.Left + step*(float64(i)+.5) - width/2
-		y := chart.Bottom
-		labelEvery := 1 + len(rounds)/16
-		bar := roundLabel{X: x + width/2}
-		if i%labelEvery == 0 {
-			bar.Text = strconv.Itoa(r.Round)
-		}
-
-		chart.Bars = append(chart.Bars, bar)
-
-		// Stack from the bottom: the base, the slices with their own colour, and then the rest.
-		for _, classPrefix := range []string{"base", "c", "more"} {
-			for _, p := range r.Parts {
-				partClass := class[p.Name]
-				if !strings.HasPrefix(partClass, classPrefix) {
-					continue
-				}
-
-				height := plotHeight * float64(p.Samples) / float64(max(1, r.Samples))
-				y -= height
-				chart.Segments = append(chart.Segments, budgetSegment{
-					X:      x,
-					Y:      y,
-					Width:  width,
-					Height: height,
-					Class:  partClass,
-					Title: fmt.Sprintf("round %d: %s, %s samples (%s)", r.Round, p.Name,
-						humanize.Thousands(p.Samples), humanize.Percent(float64(p.Samples)/float64(max(1, r.Samples)))),
-				})
-			}
-		}
-	}
-
-	chart.Label = fmt.Sprintf("The training samples of %d rounds by component; the table below has the same data.",
-		len(rounds))
-	return chart
 }
 
 // sortLegend puts the base first, then the slices by descending sample count.

@@ -155,11 +155,10 @@ func (c *lineChart) summarise(s *SliceAccuracy, control string) {
 			c.Start = humanize.Percent(sameExamples[0].Accuracy)
 		}
 
-		clause, _ := describeChange(s.Campaign)
 		c.Now = humanize.Percent(newest.Accuracy)
 		c.Rows = newest.Rows
-		c.Label = fmt.Sprintf("%s: accuracy %s after %s samples",
-			s.Name, clause, humanize.Thousands(newest.Samples))
+		c.Label = fmt.Sprintf("%s: accuracy %s (%s) after %s samples",
+			s.Name, c.Now, describeChange(s.Campaign), humanize.Thousands(newest.Samples))
 		if controlPoint := Counterpart(s.Control, &newest); controlPoint != nil {
 			c.Control = humanize.Percent(controlPoint.Accuracy)
 			c.Label += fmt.Sprintf("; %s reached %s", control, c.Control)

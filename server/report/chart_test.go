@@ -51,12 +51,12 @@ func TestChartsStayInside(t *testing.T) {
 func TestNoTrendAcrossExamples(t *testing.T) {
 	for examples, want := range map[string]struct {
 		segments int
-		headline string
+		note     string
 	}{
-		"aaa": {1, "Accuracy went from 90.0% to 70.0% over 3 model versions."},
-		"abb": {2, "Accuracy went from 80.0% to 70.0% over 2 model versions."},
-		"aba": {3, "Accuracy went from 90.0% to 70.0% over 2 model versions."},
-		"aab": {2, "Accuracy is 70.0% in 100 outcomes."},
+		"aaa": {1, "from 90.0%"},
+		"abb": {2, "from 80.0%"},
+		"aba": {3, "from 90.0%"},
+		"aab": {2, "in 100 outcomes"},
 	} {
 		s := SliceAccuracy{Name: "s"}
 		for i, hash := range examples {
@@ -64,11 +64,11 @@ func TestNoTrendAcrossExamples(t *testing.T) {
 		}
 
 		p := newPage(&Numbers{Accuracy: []SliceAccuracy{s, s}})
-		if len(p.Overall.Segments) != want.segments || !strings.HasPrefix(p.Headline, want.headline) {
-			t.Errorf("%s: %d segments, %q; want %+v", examples, len(p.Overall.Segments), p.Headline, want)
+		if len(p.Overall.Segments) != want.segments || p.Tiles[0].Note != want.note {
+			t.Errorf("%s: %d segments, %q; want %+v", examples, len(p.Overall.Segments), p.Tiles[0].Note, want)
 		}
-		if examples == "aab" && strings.Contains(p.Headline+p.Charts[0].Label+p.Charts[0].Start+p.Tiles[0].Note+p.Tiles[1].Note, "90.0") {
-			t.Errorf("the page compares with other examples: %q, %+v", p.Headline, p.Tiles)
+		if examples == "aab" && strings.Contains(p.Charts[0].Label+p.Charts[0].Start+p.Tiles[0].Note+p.Tiles[1].Note, "90.0") {
+			t.Errorf("the page compares with other examples: %+v", p.Tiles)
 		}
 	}
 }

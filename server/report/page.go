@@ -46,15 +46,15 @@ func (n *Numbers) WriteHTML(w io.Writer) error {
 // page is the data for the report template.
 type page struct {
 	*Numbers
-	Style       template.CSS
-	Headline    string
-	Tiles       []tile
-	Overall     *lineChart  // the accuracy on the whole space; nil if there is no curve
-	Charts      []lineChart // the accuracy on each other slice
-	BudgetChart budgetChart
-	Pictures    []sliceGallery
-	Failures    []sliceGallery
-	Latest      *api.Decision
+	Style    template.CSS
+	Tiles    []tile
+	Overall  *lineChart  // the accuracy on the whole space; nil if there is no curve
+	Charts   []lineChart // the accuracy on each other slice
+	Legend   []budgetLegend
+	Classes  map[string]string // the CSS class of each slice in the legend
+	Pictures []sliceGallery
+	Failures []sliceGallery
+	Latest   *api.Decision
 }
 
 // tile is a key figure at the top of the page: a value, its name, and a note.
@@ -62,13 +62,14 @@ type tile struct{ Value, Name, Note string }
 
 func newPage(n *Numbers) *page {
 	p := &page{
-		Numbers:     n,
-		Style:       template.CSS(pageStyle + ExperimentStyle),
-		BudgetChart: newBudgetChart(n.Budget),
-		Pictures:    n.pictures,
-		Failures:    n.failures,
-		Latest:      n.latest,
+		Numbers:  n,
+		Style:    template.CSS(pageStyle + ExperimentStyle),
+		Pictures: n.pictures,
+		Failures: n.failures,
+		Latest:   n.latest,
 	}
+
+	p.Legend, p.Classes = newLegend(n.Budget)
 
 	control := ""
 	if n.Control != nil {
@@ -88,50 +89,50 @@ func newPage(n *Numbers) *page {
 		p.Charts = append(p.Charts, newLineChart(s, 300, 150, 0, 1, control))
 	}
 
-	p.addAccuracySummary(control)
+	p.addAccuracyTiles(control)
 	p.addSampleTiles()
 	return p
 }
 
 // OnlyBase reports whether every training sample was drawn from the whole space, so that no boost needs explaining.
 func (p *page) OnlyBase() bool {
-	return len(p.BudgetChart.Legend) == 1 && p.BudgetChart.Legend[0].Name == "everything"
+	return len(p.Legend) == 1 && p.Legend[0].Name == "everything"
 }
 
 func (p *page) addTile(value, name, note string) { p.Tiles = append(p.Tiles, tile{value, name, note}) }
 
-// addAccuracySummary fills in the headline and the tiles of accuracy. control is the control campaign's name, or "".
-// An example of a headline: "Accuracy went from 80% to 90% over 3 model versions."
-func (p *page) addAccuracySummary(control string) {
-	n := p.Numbers
+// Headline returns the verdict, or else the reason why there is no accuracy. It is empty if the tiles say all.
+func (p *page) Headline() string {
+	switch {
+	case p.Verdict != "":
+		return p.Verdict + "."
+	case p.Overall != nil && p.Overall.Now != "":
+		return ""
+	case p.GateTilt != nil && p.Exam == "":
+		return fmt.Sprintf("The scores of %s tilted %d of %s. No model version has been evaluated.",
+			p.GateTilt.By, p.GateTilt.Tilted, plural(p.Campaign.Round, "round"))
+	}
+	return "No model version has been evaluated" + humanize.Optional(" on %s", p.Exam) + " yet."
+}
 
-	p.Headline = humanize.Optional("%s. ", n.Verdict)
-
-	// The overall accuracy, or the reason why there is none.
-	key := KeyFigures(curvesOf(n.Accuracy))
+// addAccuracyTiles adds the tiles of the overall accuracy and of the worst slice. control is the control campaign's
+// name, or "".
+func (p *page) addAccuracyTiles(control string) {
+	key := KeyFigures(curvesOf(p.Accuracy))
 	if overall := key.Overall; overall != nil {
-		clause, tileNote := describeChange(overall.Campaign)
-		if versions := len(trend(overall.Campaign)); versions > 1 {
-			clause += " over " + plural(versions, "model version")
+		note := describeChange(overall.Campaign)
+		if overall.Other != nil {
+			note += ", " + control + " " + humanize.Percent(overall.Other.Accuracy) + ", one run each"
 		}
-		if controlPoint := overall.Other; controlPoint != nil {
-			tileNote += ", " + control + " " + humanize.Percent(controlPoint.Accuracy) + ", one run each"
-		}
-		p.Headline += "Accuracy " + clause + "."
-		p.addTile(humanize.Percent(overall.Now.Accuracy), "accuracy now", tileNote)
-	} else if n.Verdict != "" { // the models were compared by a metric instead of accuracy
-		p.Headline = n.Verdict + "."
-	} else if n.GateTilt != nil && n.Exam == "" {
-		p.Headline += fmt.Sprintf("The scores of %s tilted %d of %s. No model version has been evaluated.",
-			n.GateTilt.By, n.GateTilt.Tilted, plural(n.Campaign.Round, "round"))
-	} else if n.Exam != "" {
-		p.Headline += "No model version has been evaluated on " + n.Exam + "."
-	} else {
-		p.Headline += "No model version has been evaluated yet."
+		p.addTile(humanize.Percent(overall.Now.Accuracy), "accuracy now", note)
 	}
 
-	if key.Worst != nil {
-		p.addWorstSlice(&key, control)
+	if worst := key.Worst; worst != nil {
+		note := worst.Name + ", " + describeChange(worst.Campaign)
+		if key.ControlWorst != nil {
+			note += ", " + control + "'s worst " + humanize.Percent(key.ControlWorst.Other.Accuracy)
+		}
+		p.addTile(humanize.Percent(worst.Now.Accuracy), "worst slice now", note)
 	}
 }
 
@@ -153,45 +154,14 @@ func (p *page) addSampleTiles() {
 	}
 }
 
-// addWorstSlice adds a sentence and a tile for key.Worst, beside the control's worst slice.
-func (p *page) addWorstSlice(key *Figures, control string) {
-	worst := key.Worst
-	clause, tileNote := describeChange(worst.Campaign)
-	if len(trend(worst.Campaign)) == 1 {
-		clause = "comes to " + humanize.Percent(worst.Now.Accuracy) + " accuracy " + tileNote
-	}
-
-	sliceKind := "its boosted slices"
-	if worst.Pinned {
-		sliceKind = "the slices sampled for evaluation"
-	}
-
-	sentence := fmt.Sprintf(" The worst of %s, %s, %s", sliceKind, worst.Name, clause)
-	if key.ControlWorst != nil {
-		controlAccuracy := humanize.Percent(key.ControlWorst.Other.Accuracy)
-		tileNote += ", " + control + "'s worst " + controlAccuracy
-		sentence += "; the control's worst slice is at " + controlAccuracy
-	}
-	p.Headline += sentence + "."
-	p.addTile(humanize.Percent(worst.Now.Accuracy), "worst slice now", tileNote)
-}
-
-// describeChange describes a curve's last point, as a predicate and as a tile's note. It names an earlier accuracy only
-// if that was measured on the same examples:
-//
-//	predicate                   note
-//	"is 90% in 50 outcomes"     "in 50 outcomes"
-//	"went from 80% to 90%"      "from 80%"
-func describeChange(points []AccuracyPoint) (predicate, note string) {
+// describeChange returns a note on a curve's last point, such as "from 80%" or "in 50 outcomes". It names an earlier
+// accuracy only if that was measured on the same examples.
+func describeChange(points []AccuracyPoint) string {
 	sameExamples := trend(points)
-	start := sameExamples[0]
-	newest := sameExamples[len(sameExamples)-1]
 	if len(sameExamples) == 1 {
-		note = "in " + plural(newest.Rows, "outcome")
-		return "is " + humanize.Percent(newest.Accuracy) + " " + note, note
+		return "in " + plural(sameExamples[0].Rows, "outcome")
 	}
-	note = "from " + humanize.Percent(start.Accuracy)
-	return "went " + note + " to " + humanize.Percent(newest.Accuracy), note
+	return "from " + humanize.Percent(sameExamples[0].Accuracy)
 }
 
 // HeatClass returns the CSS class of a heat map cell, by how under- or over-represented it is relative to the target:

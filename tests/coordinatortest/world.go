@@ -106,7 +106,7 @@ func (w *World) Start() {
 	w.Coord = coordinator.New(options)
 
 	w.Mux = http.NewServeMux()
-	httpapi.Register(httpapi.NewAPI(w.Mux, "test"), httpapi.Options{
+	httpapi.Register(httpapi.NewAPI(w.Mux, "test", httpapi.BodyMemory{Shared: 512 << 20, Single: 1 << 30}), httpapi.Options{
 		Coordinator: w.Coord,
 		Gates:       w.Gates,
 		Staging:     w.Lake,

@@ -334,7 +334,7 @@ func TestOneVerdictEverywhere(t *testing.T) {
 	c.expect("dataset impact x.control@2 x.hone@2 --all", cmdutil.ExitOK, "evaluation set test", "x.hone@2 80.0 %, x.control@2"+loss, "light=low 50 84.0% 80.0% -4.0 points")
 	c.expect("dataset impact x.control@2 x.hone@2 --eval-set pool", cmdutil.ExitOK, gain, warned)
 	c.expect("dataset impact x.control@2 x.hone@2 --eval-set tset", cmdutil.ExitFailure)
-	c.expect("report x.hone --control x.control --to -", cmdutil.ExitOK, `"headline">x.hone 80.0 %, x.control`+loss+". Verdict after 1 seed: undecided. Accuracy went from 70.0% to 80.0% over 2 model versions.", "evaluated on different examples")
+	c.expect("report x.hone --control x.control --to -", cmdutil.ExitOK, "80.0 %, control"+loss, "from 70.0%", "evaluated on different examples")
 	c.expect("report x.hone --control x.control --eval-set pool --output json", cmdutil.ExitOK, gain, `"eval_set":"pool"`, `"held_out":false`, warned)
 	c.expect("report x.hone --output json", cmdutil.ExitOK, `"exam":"test"`, "x.hone 80.0 %, x.control"+loss)
 	c.expect("report x.hone --control= --output json", cmdutil.ExitOK, `"exam":"test"`, "which is held out")
@@ -351,7 +351,7 @@ func TestOneVerdictEverywhere(t *testing.T) {
 	c.scoreSamples("own.hone@2", "own.hone.eval", 2, 20, "")
 	c.seal("own.hone@2")
 	c.expect("experiment show own", cmdutil.ExitOK, "own.hone@2 count own.hone.eval 40 50.0%", "No comparison: own.hone@2 and own.control@1 share fewer")
-	c.expect("report own.hone --control own.control --to -", cmdutil.ExitOK, `"headline">Accuracy is 50.0% in 40 outcomes.`, "No comparison")
+	c.expect("report own.hone --control own.control --to -", cmdutil.ExitOK, "in 40 outcomes", "No comparison")
 	for _, model := range []string{"own.hone@2", "own.hone@1"} {
 		if _, err := c.client.NoteTraining(c.ctx, "own.hone", model[len(model)-1:], model); err != nil {
 			t.Fatal(err)

@@ -66,12 +66,12 @@ func (h *house) lead() {
 		Parts: parts{h.store}, Staging: h.store, Collection: h.store, View: blank{node: node}, Logger: log})
 	hub := gpuworker.NewHub(gpuworker.HubOptions{Dispatcher: coord, Receiver: coord, Logger: log, Grace: time.Millisecond})
 	mux := http.NewServeMux()
-	routes := httpapi.NewAPI(mux, "test")
+	routes := httpapi.NewAPI(mux, "test", httpapi.BodyMemory{Shared: 512 << 20, Single: 1 << 30})
 	httpapi.Register(routes, httpapi.Options{Coordinator: coord, Gates: judges, Staging: h.store, Objects: h.store, Samples: blank{node: node},
 		Queries: blank{node: node}, Logger: log, Version: "test", Started: time.Now()})
 	server.RegisterWorkers(routes, hub)
 	ctx, cancel := context.WithCancel(context.Background())
-	server := &http.Server{Handler: httpapi.RouteToLeader(coord, mux)}
+	server := &http.Server{Handler: httpapi.RouteToLeader(coord, nil, mux)}
 	var wg sync.WaitGroup
 	wg.Go(func() { _ = server.Serve(newExchange(h.calls)) })
 

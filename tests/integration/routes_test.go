@@ -168,7 +168,7 @@ var programRoutes = []string{
 // openAPI is the document by which a server describes its routes.
 func openAPI(t *testing.T) []byte {
 	mux := http.NewServeMux()
-	routes := httpapi.NewAPI(mux, "test")
+	routes := httpapi.NewAPI(mux, "test", httpapi.BodyMemory{Shared: 512 << 20, Single: 1 << 30})
 	httpapi.Register(routes, httpapi.Options{Coordinator: coordinator.New(coordinator.Options{})})
 	access.New(access.Options{Coordinator: coordinator.New(coordinator.Options{})}).Register(routes)
 	ingest.New(ingest.Options{}).Register(routes)

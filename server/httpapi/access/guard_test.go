@@ -41,10 +41,10 @@ func guardedTest(t *testing.T, logOnly bool, test func(*testing.T, *fixture)) {
 
 		f, mux, dir := &fixture{World: w}, http.NewServeMux(), t.TempDir()
 		f.guard = New(Options{Coordinator: w.Coord, Authority: authority, LogOnly: logOnly, AuditLog: dir + "/audit.jsonl", AuditPosition: dir + "/audit.position", Logger: slog.New(slog.NewTextHandler(f, nil))})
-		routes := httpapi.NewAPIWithBudget(mux, "test", httpapi.BodyMemory{Shared: 1 << 28, Single: 1 << 28}, f.guard.Authorise)
+		routes := httpapi.NewAPI(mux, "test", httpapi.BodyMemory{Shared: 1 << 28, Single: 1 << 28}, f.guard.Authorise)
 		httpapi.Register(routes, httpapi.Options{Coordinator: w.Coord, Gates: w.Gates, Queries: w.View, Staging: w.Lake})
 		f.guard.Register(routes)
-		f.handler = f.guard.Filter(httpapi.RouteToLeader(w.Coord, mux))
+		f.handler = f.guard.Filter(httpapi.RouteToLeader(w.Coord, nil, mux))
 		ctx, stop := context.WithCancel(t.Context())
 		var running sync.WaitGroup
 		running.Go(func() { _ = f.guard.Run(ctx) })
