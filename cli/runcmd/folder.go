@@ -12,6 +12,7 @@ import (
 
 	"hone/cli/results"
 	"hone/internal/humanize"
+	"hone/server/comparison"
 	"hone/server/report"
 )
 
@@ -26,6 +27,9 @@ func (r *run) saveFolder(ctx context.Context, result *Result, figures *report.Nu
 		result.Training = r.path(last)
 	}
 	r.addCommands(result)
+	if e := figures.Experiment(); e != nil {
+		e.ExportCommand = result.ExportCommand
+	}
 
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
@@ -60,10 +64,19 @@ func (r *run) addCommands(result *Result) {
 		format = " --format yolo-seg"
 	}
 
-	result.ExportCommand = prefix + "hone dataset export " + result.Dataset + format + " --to " + dir + "/samples"
-	if !r.isEmbedded() {
-		result.ExportCommand += " --server " + humanize.ShellQuote(r.remoteURL)
-	} else if result.FittedSpace != "" {
+	dataset := result.Dataset
+	isWorse := result.Result != nil && result.Conclusion == comparison.Worse
+	if isWorse {
+		dataset = result.ControlCampaign
+	}
+	result.ExportCommand = prefix + "hone dataset export " + dataset + format + " --to " + dir + "/samples"
+
+	// Under --keep the project's server stays up, and other commands find it only at the default address.
+	isElsewhere := r.cli.Bool("keep") && r.serverURL != "http://"+defaultAddress
+	if !r.isEmbedded() || isElsewhere {
+		result.ExportCommand += " --server " + humanize.ShellQuote(cmp.Or(r.remoteURL, r.serverURL))
+	}
+	if r.isEmbedded() && result.FittedSpace != "" && !isWorse {
 		fitted := filepath.Join(dir, filepath.Base(result.FittedSpace))
 		result.MakeCommand = fmt.Sprintf("%shone make --space %s -n %d%s", prefix, fitted, r.baseCampaign.Samples, format)
 	}

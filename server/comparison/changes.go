@@ -37,6 +37,14 @@ type Change struct {
 	weight float64
 }
 
+// Preferred returns the first seed's campaign whose samples to train on: the control after the verdict worse.
+func (r *Result) Preferred() string {
+	if r.Conclusion == Worse {
+		return r.Sides[0][0].Campaign
+	}
+	return r.Sides[1][0].Campaign
+}
+
 // Changed returns the changes for the worse, and those for the better.
 func (r *Result) Changed() (worse, better []Change) {
 	return lists.Filter(r.Changes, func(c Change) bool { return c.Gain < 0 }),

@@ -106,7 +106,7 @@ func (r *Request) warnOfUnsteered(ctx context.Context, out *Result) error {
 			" showed no slice to boost" + details
 	default:
 		reason = "there were no sample scores (run.log_scores), no outcomes on a set that the campaign learns from, " +
-			"and no photographs to steer by (the key like)"
+			"and no photographs (the key like) that differ from the samples"
 	}
 
 	warning := "No round was steered: " + reason + ". Any difference between the arms has another cause."

@@ -52,6 +52,10 @@ type Experiment struct {
 	History []Run
 	// Linked is set if the page may link to others of the web UI.
 	Linked bool
+	// ByLikeness is set if Hone steers the samples towards photographs.
+	ByLikeness bool
+	// ExportCommand exports the samples of the arm that did better. hone run sets it to one with the project's format.
+	ExportCommand string
 
 	space *loop.Space
 }
@@ -102,7 +106,16 @@ func DescribeExperiment(ctx context.Context, client *api.Client, verdict *compar
 		return nil, err
 	}
 
+	e.ByLikeness = steered.config.TiltBy == loop.LikenessGate
+	e.ExportCommand = "hone dataset export " + verdict.Preferred() + " --to samples"
+
+	// The verdict has the order of the space's latest version, which may have other levels.
 	e.space = steered.space
+	for _, shift := range e.Shifts {
+		if f := e.space.Factor(shift.Factor); f >= 0 {
+			lists.SortBy(shift.Levels, func(l comparison.LevelShares) int { return e.space.Factors[f].Level(l.Level) })
+		}
+	}
 	for _, f := range e.space.Factors {
 		if f.Camera != "" {
 			e.Camera = append(e.Camera, f.Camera)
@@ -146,7 +159,10 @@ func (e *Experiment) addCost(ctx context.Context, q *querier) error {
 	if err != nil {
 		return err
 	}
-	e.Cost = fmt.Sprintf("%s, generated in %s", plural(samples, "sample"), humanize.Seconds(seconds))
+	e.Cost = plural(samples, "sample")
+	if seconds > 0 { // samples that an earlier run generated take no time
+		e.Cost += ", generated in " + humanize.Seconds(seconds)
+	}
 	if money > 0 {
 		e.Cost += " for " + q.arm.config.Price.Amount(money)
 	}
@@ -274,16 +290,17 @@ type step struct{ Text, Command string }
 
 // Next returns the one step that the verdict suggests.
 func (e *Experiment) Next() step {
+	isUnchanged := len(e.Shifts)+len(e.Camera) == 0
 	switch {
 	case e.Conclusion == comparison.Better:
-		return step{
-			Text:    "Train your model on the steered samples. This command exports them; --format chooses the layout.",
-			Command: "hone dataset export " + e.Sides[1][0].Campaign + " --to samples",
-		}
+		return step{"Train your model on the steered samples. This command exports them; --format chooses the layout.", e.ExportCommand}
 	case e.Conclusion == comparison.Worse:
-		return step{Text: "Keep the unsteered samples. Before you steer again, check that the photographs or scores " +
-			"that steered are typical of the test examples."}
-	case len(e.Shifts)+len(e.Camera) == 0:
+		return step{"Train your model on the unsteered samples, which this command exports. Before you steer again, " +
+			"check that the photographs or scores that steered are typical of the test examples.", e.ExportCommand}
+	case isUnchanged && e.ByLikeness:
+		return step{Text: "Hone found no setting that brings the samples closer to the photographs. " +
+			"To gain more, let the generator vary something new, or add photographs of other conditions."}
+	case isUnchanged:
 		return step{Text: "Both models got nearly the same samples. To steer, add a folder of real photographs to hone.yaml:",
 			Command: "like: FOLDER"}
 	case e.MoreSeeds > 0:

@@ -85,7 +85,7 @@ func (q *querier) strips(ctx context.Context, sources ...stripSource) (strips []
 	if err != nil {
 		return nil, err
 	}
-	photographs := stripSource{title: "Real images (" + reference.Name + ")", campaign: reference.Name, round: reference.Version, anySplit: true}
+	photographs := stripSource{title: "Real images", campaign: reference.Name, round: reference.Version, anySplit: true}
 
 	budget := maxThumbnailBytes
 	for _, source := range append([]stripSource{photographs}, sources...) {

@@ -56,7 +56,8 @@ train_once: control`,
   test("the page and the kept report have the same text, from the verdict to the next step", async (t) => {
     const page = await open(t, browser, `${url}/experiments/parts-2?wait=1`);
     const report = await open(t, browser, `file://${join(cluster.dir, "task/hone-results/parts-2.hone/report.html")}`);
-    const text = async (page) => (await page.locator("#experiment").textContent()).trim();
+    // Only the run knows the project's format, so the commands differ.
+    const text = async (page) => (await page.locator("#experiment").textContent()).replace(/.*hone dataset export.*/, "").trim();
 
     assert.deepEqual(await headings(page), [
       "Steering the generator made the model worse.",
@@ -67,6 +68,8 @@ train_once: control`,
       "All runs of this project",
     ]);
     assert.equal(await text(report), await text(page));
+    assert.match(await report.locator("#next code").innerText(), /export parts-2\.control --format jsonl .* --server http/);
+    assert.match(await page.locator("#next code").innerText(), /export parts-2\.control /);
     assert.equal(await page.locator("#verdict circle").count(), 3 + 1);
     assert.match(await page.locator("#progress").innerText(), /first run, parts, the control had 60\.0 % and Hone 90\.0 %/);
     await audit(page);
