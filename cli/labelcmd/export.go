@@ -55,7 +55,7 @@ func exportFinished(c *cli.Context, requests []api.LabelRequest, file string) er
 	}
 	table, err := results.Labels(c.Context, cmdutil.NewClient(c), requests)
 	if table == nil {
-		return cmp.Or(err, error(loop.NotFound("", "no example has a label yet")))
+		return cmp.Or(err, loop.NotFound("", "no example has a label yet"))
 	}
 	return writeTable(table, file)
 }
