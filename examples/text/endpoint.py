@@ -6,26 +6,21 @@ import os
 import re
 from typing import Any
 
-import hone
 import openai
+
+import hone
 
 CONCURRENCY = int(os.environ.get("CONCURRENCY", "64"))
 """The requests in flight from one process. A local server wants about as many as it has slots."""
 
 if not (os.environ.get("OPENAI_BASE_URL") or os.environ.get("OPENAI_API_KEY")):
-    raise SystemExit(
-        "there is no endpoint: set OPENAI_BASE_URL, and OPENAI_API_KEY for a hosted API"
-    )
+    raise SystemExit("there is no endpoint: set OPENAI_BASE_URL, and OPENAI_API_KEY for a hosted API")
 
-# The client retries after a server error or a lost connection, for a few seconds. Hone waits out longer outages and rate
-# limits. A local server needs no key, but the client insists on one.
-client = openai.AsyncOpenAI(
-    api_key=os.environ.get("OPENAI_API_KEY", "none"), max_retries=4
-)
+# The client retries after a server error or a lost connection, for a few seconds. Hone waits out longer outages and
+# rate limits. A local server needs no key, but the client insists on one.
+client = openai.AsyncOpenAI(api_key=os.environ.get("OPENAI_API_KEY", "none"), max_retries=4)
 
-ABOUT_THE_PROMPT = re.compile(
-    r"content.(filter|policy)|invalid_prompt|context.(length|size|window)"
-)
+ABOUT_THE_PROMPT = re.compile(r"content.(filter|policy)|invalid_prompt|context.(length|size|window)")
 """How services say that a request with the status 400 is refused for its text, and not for its settings."""
 
 
@@ -46,9 +41,7 @@ async def complete(sample: hone.Draft | hone.Candidate, **request: Any) -> str:
     used = answer.usage
     if used:
         # Reasoning is billed as output. Some services count it only in the total.
-        output = max(
-            used.completion_tokens or 0, (used.total_tokens or 0) - used.prompt_tokens
-        )
+        output = max(used.completion_tokens or 0, (used.total_tokens or 0) - used.prompt_tokens)
         sample.report_usage(input_tokens=used.prompt_tokens, output_tokens=output)
 
     choice = answer.choices[0]

@@ -30,9 +30,7 @@ async def write(draft: hone.Draft) -> dict[str, Any]:
 
     facts = draft.assets["source"].path.read_text(encoding="utf-8").strip()
     brief = f"{facts}\n\nYou are a customer of this {domain} company. Write your {task} to it, in {length}."
-    request = await complete(
-        draft, messages=[{"role": "user", "content": brief}], **options
-    )
+    request = await complete(draft, messages=[{"role": "user", "content": brief}], **options)
 
     messages = [
         {

@@ -7,9 +7,7 @@ import json
 import hone
 from endpoint import CONCURRENCY, complete
 
-QUESTION = (
-    "Rate how well the assistant answers the user, from 1 (useless) to 5 (excellent)."
-)
+QUESTION = "Rate how well the assistant answers the user, from 1 (useless) to 5 (excellent)."
 RATING = {
     "type": "object",
     "properties": {"rating": {"type": "integer", "enum": [1, 2, 3, 4, 5]}},
@@ -28,9 +26,7 @@ RATING = {
 async def judge(candidate: hone.Candidate) -> hone.Verdict:
     """Accepts a rating of at least ``least``. After an exception, Hone judges the sample again later."""
     messages = json.loads(candidate.members["messages.json"])
-    transcript = "\n\n".join(
-        f"{message['role']}: {message['content']}" for message in messages
-    )
+    transcript = "\n\n".join(f"{message['role']}: {message['content']}" for message in messages)
     try:
         answer = await complete(
             candidate,
