@@ -226,7 +226,8 @@ func TestFiguresAgreeEverywhere(t *testing.T) {
 		t.Errorf("the accuracy as JSON: %+v, %v", curves, err)
 	}
 	const verdict = "tilted 82.5 %, uniform 70.0 %"
-	c.states("report", c.report("tilted --control uniform"), verdict, "accuracy now 82.5% in 40 outcomes, uniform 70.0%", "worst slice now 70.0% in 20 outcomes, uniform's worst 55.0%")
+	c.states("report", c.report("tilted --control uniform"), verdict, "accuracy now 82.5% in 40 outcomes, uniform 70.0%",
+		"worst slice now 70.0% light=low, in 20 outcomes, uniform's worst 55.0%")
 	c.states("page", c.web("/campaigns/tilted"), verdict, "Accuracy 82.5% uniform 70.0%", "Worst boosted slice 70.0% of 20 outcomes uniform's worst 55.0%")
 	c.states("overview", overview, "82.5% control 70.0%")
 	c.expect("report tilted --control uniform -o json", cmdutil.ExitOK, verdict, `"accuracy":0.825`)

@@ -71,7 +71,7 @@ func TestMakeLike(t *testing.T) {
 	}
 	s.expect("make --space shapes --generator shapes --like night -n 400", 0, "light=low from", "real images that did not steer")
 	s.expect("make --space shapes --generator shapes --gates artifacts --tilt-by artifacts.noise -n 400 --seed 1 --name noisy", 0)
-	s.expect("report noisy --to -", 0, "<h3>Real images of like-shapes-")
+	s.expect("report noisy --to -", 0, "<h3>Real images</h3>")
 	refused := func(says string, args ...string) {
 		t.Helper()
 		if code, _, stderr := hone(t, "", append([]string{"--server", s.server, "make", "--space", "shapes", "--generator", "shapes", "--like", dir, "-n", "200"}, args...)...); code != cmdutil.ExitConflict || !strings.Contains(stderr, says) {
