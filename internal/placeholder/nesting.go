@@ -47,6 +47,8 @@ var (
 	// unusualQuoting matches the shell syntax in which [replace] does not track quotes.
 	unusualQuoting = regexp.MustCompile("\\$[(']|`|<<")
 
+	markers = regexp.MustCompile(`\{hone_\d+\}`)
+
 	safeInCode   = regexp.MustCompile(`^[\pL\pN_+./:=,@%-]*$`)
 	safeInString = regexp.MustCompile("^[^'\"`\\\\${}\\n]*$")
 )
@@ -104,8 +106,8 @@ func unquote(script string, parts []syntax.WordPart, escaped *regexp.Regexp) str
 		case *syntax.DblQuoted:
 			text.WriteString(unquote(script, part.Parts, escapedInQuotes))
 		default: // the result of an expansion may contain the value of any placeholder in it
-			if source := script[part.Pos().Offset():part.End().Offset()]; strings.Contains(source, "{hone_") {
-				text.WriteString("$(" + source + ")")
+			for _, name := range markers.FindAllString(script[part.Pos().Offset():part.End().Offset()], -1) {
+				text.WriteString("$(" + name + ")")
 			}
 		}
 	}
@@ -120,9 +122,11 @@ func (a *analysis) visitArguments(words []string) {
 		hasSyntax := strings.ContainsAny(word, ` ('"`) // and so is no plain argument of an interpreter
 
 		// Text with spaces is usually a prompt or a caption. With a path in it, it is a command for some launcher.
+		// A path in a command substitution is an argument of that command, which is visited on its own.
 		hasPath := false
-		a.eachUse(word, func(u *use, _, _ string) {
-			hasPath = hasPath || slices.Contains([]string{"dir", "data", "results"}, u.name)
+		a.eachUse(word, func(u *use, _, before string) {
+			isPath := slices.Contains([]string{"dir", "data", "results"}, u.name)
+			hasPath = hasPath || (isPath && !strings.HasSuffix(before, "$("))
 		})
 		mayBeCommand := hasPath && strings.Contains(word, " ") && !strings.HasPrefix(word, "{")
 

@@ -58,12 +58,12 @@ func replace(line string, by func(name, quote string) string) string {
 
 // reference returns the text that expands a variable to a single word, inside the given quotes.
 func reference(variable int, quote string) string {
-	if quote == `"` {
-		return fmt.Sprintf("${hone_%d}", variable)
+	// This form is one word both inside and outside double quotes, which a command substitution may have reopened.
+	word := fmt.Sprintf(`${hone_%d+"$hone_%[1]d"}`, variable)
+	if quote == "'" { // single quotes expand nothing, so they are closed around the variable
+		return "'" + word + "'"
 	}
-
-	// Single quotes expand nothing, so they are closed before the variable and reopened after it.
-	return fmt.Sprintf(`%s"${hone_%d}"%[1]s`, quote, variable)
+	return word
 }
 
 // Passes reports whether the command has one of the placeholders. Braces that may be syntax of a program on the command
@@ -79,7 +79,7 @@ func (c *Command) Passes(names ...string) bool {
 //
 //	render --out {dir}
 //
-// becomes hone_0=VALUE; render --out "${hone_0}".
+// becomes hone_0=VALUE; render --out ${hone_0+"$hone_0"}.
 func (c *Command) Fill(values map[string]string) (string, error) {
 	line := resolveConditions(c.line, values)
 

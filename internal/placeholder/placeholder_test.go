@@ -140,6 +140,18 @@ func TestValueThatWouldChangeOtherCodeIsRefused(t *testing.T) {
 	}
 }
 
+func TestPathInACommandSubstitutionIsAnArgument(t *testing.T) {
+	for line, want := range map[string]string{
+		`echo $(basename {data} | cat)`:         "it's here\n",
+		`echo "named $(basename {data} | cat)"`: "named it's here\n",
+		`echo name="$(basename "{data}")"`:      "name=it's here\n",
+	} {
+		if got, err := execute(t, line, map[string]string{"data": "/a b/it's here"}); got != want {
+			t.Errorf("%s: got %q, %v", line, got, err)
+		}
+	}
+}
+
 func TestConditionalTextIsOmittedWhileTheValueIsOff(t *testing.T) {
 	for value, want := range map[string]string{
 		"true":    "[--on][--size][true][end]",

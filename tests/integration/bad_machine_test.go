@@ -73,7 +73,7 @@ func TestBadMachine(t *testing.T) {
 	for _, x := range []struct{ command, want string }{
 		{"worker show bad", why},
 		{"sql SELECT+worker,reason,clean_at<held_at+FROM+holds", why},
-		{"report grey --to -", `<th scope="row">bad</th><td>20`},
+		{"report grey --to -", `<th scope="row">bad</th><td class="n">20`},
 	} {
 		words := strings.Fields(x.command)
 		for i := range words {

@@ -338,7 +338,8 @@ func TestOneVerdictEverywhere(t *testing.T) {
 	c.expect("report x.hone --control x.control --eval-set pool --output json", cmdutil.ExitOK, gain, `"eval_set":"pool"`, `"held_out":false`, warned)
 	c.expect("report x.hone --output json", cmdutil.ExitOK, `"exam":"test"`, "x.hone 80.0 %, x.control"+loss)
 	c.expect("report x.hone --control= --output json", cmdutil.ExitOK, `"exam":"test"`, "which is held out")
-	c.page("/campaigns/x.hone?wait=1", "x.hone 80.0 %, x.control"+loss, scope)
+	c.page("/campaigns/x.hone?wait=1", "x.hone 80.0 %, x.control"+loss)
+	c.page("/experiments/x?wait=1", "Hone 80.0 %, control"+loss, scope)
 	c.page("/campaigns/x.hone?wait=1&exam=pool", gain, warned)
 
 	// Every round's evaluation samples are new, so the arms can be compared only in the same round.

@@ -76,9 +76,11 @@ func TestVerdictFollowsTheCriterion(t *testing.T) {
 			t.Errorf("the interval of the mean loss is %v, want a margin near %.3f", r.Interval, want)
 		}
 
-		shown := []string{x.text, "Verdict after 3 seeds: " + x.conclusion, x.name + "-seed3.hone<"}
-		c.page("/campaigns/"+x.name+"-seed2.hone?wait=1", shown...)
-		c.expect("report "+x.name+".hone --to -", cmdutil.ExitOK, shown...)
+		verdict := "Verdict after 3 seeds: " + x.conclusion
+		lastSeed := x.name + "-seed3.hone<"
+		c.page("/campaigns/"+x.name+"-seed2.hone?wait=1", verdict, `/experiments/`+x.name+`"`)
+		c.page("/experiments/"+x.name+"?wait=1", verdict, lastSeed)
+		c.expect("report "+x.name+".hone --to -", cmdutil.ExitOK, x.text, verdict, lastSeed)
 		c.expect("experiment show "+x.name, cmdutil.ExitOK, r.Metric, "undecided")
 	}
 
