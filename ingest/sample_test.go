@@ -15,9 +15,10 @@ import (
 func TestImportedExamples(t *testing.T) {
 	digest := loop.Digest{7, 7}.String()
 	for name, x := range map[string]struct{ row, set, want string }{
-		"by example":          {`{"example":"img/1","correct":false}`, importedSet, "img/1 img/1 real target light=low size=12.1"},
-		"by path":             {`{"example":"/data/test/img/1.JPEG","correct":false}`, importedSet, "img/1 img/1 real target light=low size=12.1"},
-		"by Windows path":     {`{"example":"C:\\test\\img\\1.png","group":"clip","correct":false}`, importedSet, "img/1 clip real target light=low size=12.1"},
+		"by example": {`{"example":"img/1","correct":false}`, importedSet, "img/1 img/1 real target light=low size=12.1"},
+		"by path":    {`{"example":"/data/test/img/1.JPEG","correct":false}`, importedSet, "img/1 img/1 real target light=low size=12.1"},
+		"by Windows path": {`{"example":"C:\\test\\img\\1.png","group":"clip","correct":false}`, importedSet,
+			"img/1 clip real target light=low size=12.1"},
 		"by digest":           {`{"sample":"` + digest + `","correct":false}`, importedSet, "img/1 img/1 real target light=low size=12.1"},
 		"by both":             {`{"example":"img/1","sample":"` + digest + `","correct":false}`, importedSet, "img/1 img/1 real target light=low size=12.1"},
 		"in another eval set": {`{"sample":"` + digest + `","correct":false}`, "field@1", "img/1 img/1 real target light=low size=12.1"},
@@ -27,11 +28,16 @@ func TestImportedExamples(t *testing.T) {
 		"one that was made":   {`{"sample":"` + sampleDigest.String() + `","correct":false}`, importedSet, sampleDigest.String() + " " + sampleDigest.String() + " synthetic probe light=low pose=right size=15 glove=no glove_colour=absent glove_tint=absent"},
 		"no import":           {`{"example":"img/1","correct":false}`, "photos@2", "img/1 img/1 real target"},
 
-		"another example":          {`{"example":"img/2","correct":false}`, importedSet, `422 row 1, column example: eval set photos@1 has no example "img/2"`},
-		"two paths of one example": {`{"example":"a/img/1.png","correct":false}` + "\n" + `{"example":"b/img/1.png","correct":true}`, importedSet, `422 row 2, column example: eval set photos@1 has no example "b/img/1.png"`},
-		"another scenario":         {`{"example":"img/1","scenario":{"light":"high"},"correct":false}`, importedSet, "422 row 1, column light: the example was imported with light=low"},
-		"another sample":           {`{"example":"img/1","sample":"` + sampleDigest.String() + `","correct":false}`, importedSet, "422 row 1, column sample: the sample of the example"},
-		"another origin":           {`{"example":"img/1","origin":"synthetic","correct":false}`, importedSet, "422 row 1, column origin: the sample is real"},
+		"another example": {`{"example":"img/2","correct":false}`, importedSet,
+			`422 row 1, column example: eval set photos@1 has no example "img/2"`},
+		"two paths of one example": {`{"example":"a/img/1.png","correct":false}` + "\n" + `{"example":"b/img/1.png","correct":true}`, importedSet,
+			`422 row 2, column example: eval set photos@1 has no example "b/img/1.png"`},
+		"another scenario": {`{"example":"img/1","scenario":{"light":"high"},"correct":false}`, importedSet,
+			"422 row 1, column light: the example was imported with light=low"},
+		"another sample": {`{"example":"img/1","sample":"` + sampleDigest.String() + `","correct":false}`, importedSet,
+			"422 row 1, column sample: the sample of the example"},
+		"another origin": {`{"example":"img/1","origin":"synthetic","correct":false}`, importedSet,
+			"422 row 1, column origin: the sample is real"},
 	} {
 		w := newWorld()
 		server, _ := serve(t, w, Options{})

@@ -396,7 +396,10 @@ func TestStreaming(t *testing.T) {
 	gates := &coordinatortest.Gates{Lake: store}
 	coord := coordinator.New(coordinator.Options{Node: node, Gates: gates, Parts: store, Staging: store, View: view})
 	mux := http.NewServeMux()
-	httpapi.Register(httpapi.NewAPI(mux, "test", bodyMemory), httpapi.Options{Coordinator: coord, Gates: gates, Staging: store, Objects: store, Samples: view, Queries: view, Version: "test", Started: time.Now()})
+	httpapi.Register(httpapi.NewAPI(mux, "test", bodyMemory), httpapi.Options{
+		Coordinator: coord, Gates: gates, Staging: store, Objects: store,
+		Samples: view, Queries: view, Version: "test", Started: time.Now(),
+	})
 	handler = mux
 	done := make(chan error, 1)
 	ctx, cancel := context.WithCancel(t.Context())

@@ -163,7 +163,8 @@ func TestLeaderRoutingOnStoppingNode(t *testing.T) {
 		}
 
 		unborn, answer := coordinator.New(coordinator.Options{Node: c.Follower().Node}), httptest.NewRecorder()
-		httpapi.RouteToLeader(unborn, nil, http.NotFoundHandler()).ServeHTTP(answer, httptest.NewRequestWithContext(stopped, "POST", "/v1/spaces", nil))
+		httpapi.RouteToLeader(unborn, nil, http.NotFoundHandler()).
+			ServeHTTP(answer, httptest.NewRequestWithContext(stopped, "POST", "/v1/spaces", nil))
 		if answer.Code != 503 {
 			t.Errorf("while it starts: %d %s", answer.Code, answer.Body)
 		}

@@ -166,7 +166,10 @@ func opened(c *replicatest.Cluster) *open {
 		gates := &coordinatortest.Gates{Lake: store}
 		coord := coordinator.New(coordinator.Options{Node: n, Gates: gates, Parts: store, Staging: store, Collection: store, View: view})
 		mux := http.NewServeMux()
-		httpapi.Register(httpapi.NewAPI(mux, "test", bodyMemory), httpapi.Options{Coordinator: coord, Gates: gates, Staging: store, Objects: store, Samples: view, Queries: view, Version: "test", Started: time.Now()})
+		httpapi.Register(httpapi.NewAPI(mux, "test", bodyMemory), httpapi.Options{
+			Coordinator: coord, Gates: gates, Staging: store, Objects: store,
+			Samples: view, Queries: view, Version: "test", Started: time.Now(),
+		})
 		mux.HandleFunc("POST /posts/{key}/{body}", func(w http.ResponseWriter, r *http.Request) { post(w, r, coord, store) })
 		o.routes[n.Name()] = httpapi.RouteToLeader(coord, nil, mux)
 		return coord.Run

@@ -225,7 +225,8 @@ func TestTheControlIsComparedAtTheSameRound(t *testing.T) {
 		Campaign: []api.AccuracyPoint{{Round: 1, Accuracy: 0.6}},
 		Control:  []api.AccuracyPoint{{Round: 1, Accuracy: 0.5}, {Round: 2, Accuracy: 0.9}},
 	}}})
-	expect(t, visit(h, "/campaigns/c?wait=1", nil), http.StatusOK, `ahead <a class="figure" href="../models/@?result=wrong">50.0%`, "level-0 <b>3.0</b>", "rejected <b>0.20</b>", `20.0%</td><td class="n">71</td>`)
+	expect(t, visit(h, "/campaigns/c?wait=1", nil), http.StatusOK, `ahead <a class="figure" href="../models/@?result=wrong">50.0%`,
+		"level-0 <b>3.0</b>", "rejected <b>0.20</b>", `20.0%</td><td class="n">71</td>`)
 }
 
 func TestQuotaByKeepsAReplayApartFromTheBase(t *testing.T) {

@@ -51,7 +51,8 @@ func TestNextRoundFollowsDeployment(t *testing.T) {
 	hone("space drift shapes --field "+field, 1, "light low 13.0% 78.0% +65.0 points", "No drift detected: blur (2,000 observed)", "lacks: light=fog (20)")
 	hone("observe push "+field+" --space shapes --source line-2 --until 2025-01-31", 0, "8 rows accepted")
 	hone("observe push "+field+" --space shapes --source line-2 --until 2025-01-31", 0, "duplicate")
-	hone("space drift shapes --source line-2", 1, "Observed by line-2", "light low 13.0% 78.0% +65.0 points", "Follow it: hone space retarget shapes --source line-2")
+	hone("space drift shapes --source line-2", 1, "Observed by line-2", "light low 13.0% 78.0% +65.0 points",
+		"Follow it: hone space retarget shapes --source line-2")
 	hone("space retarget shapes --source line-3", 1)
 	hone("space retarget shapes", 0, "+ levels: {low: 0.7", "the space requires approval")
 	hone("space show shapes@2", 3)
