@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"time"
 
+	"hone/internal/roundnote"
 	"hone/loop"
 )
 
@@ -58,6 +59,7 @@ type Decision struct {
 	Twins         []Twin       `json:"twins,omitempty" doc:"Slices that fail on real examples, compared with synthetic samples of the same slices"`
 	Memory        []Memory     `json:"memory,omitempty" doc:"The damping state of previously boosted slices"`
 	Notes         []string     `json:"notes,omitempty" doc:"What was not boosted, and why"`
+	CodedNotes    []RoundNote  `json:"coded_notes,omitempty" doc:"The notes that the round stores, as codes with arguments. Rounds of earlier releases have none"`
 	Moved         []TargetMove `json:"moved,omitempty" doc:"Target shares that changed by more than half a percentage point since the previous round"`
 	Canary        *CanaryArm   `json:"canary,omitempty" doc:"The canary arm, if the round has one. strategy, step, kl, base, memory and notes above then describe the stable arm"`
 }
@@ -65,16 +67,20 @@ type Decision struct {
 // CanaryArm is the canary's part of a decision, apart from its components. A canary is a new policy version that is
 // tried on a share of each round. The stable arm, with the campaign's current version, decides the rest.
 type CanaryArm struct {
-	PolicyVersion int      `json:"policy_version"`
-	Strategy      string   `json:"strategy"`
-	Share         float64  `json:"share" doc:"The requested fraction of the round's training samples"`
-	Quota         uint64   `json:"quota" doc:"The resulting number of training samples"`
-	Step          float64  `json:"step"`
-	KL            float64  `json:"kl" doc:"The KL divergence from the arm's previous mixture, or from the stable arm's if the canary is new, in nats"`
-	Tilt          *Tilt    `json:"tilt,omitempty"`
-	Memory        []Memory `json:"memory,omitempty"`
-	Notes         []string `json:"notes,omitempty"`
+	PolicyVersion int         `json:"policy_version"`
+	Strategy      string      `json:"strategy"`
+	Share         float64     `json:"share" doc:"The requested fraction of the round's training samples"`
+	Quota         uint64      `json:"quota" doc:"The resulting number of training samples"`
+	Step          float64     `json:"step"`
+	KL            float64     `json:"kl" doc:"The KL divergence from the arm's previous mixture, or from the stable arm's if the canary is new, in nats"`
+	Tilt          *Tilt       `json:"tilt,omitempty"`
+	Memory        []Memory    `json:"memory,omitempty"`
+	Notes         []string    `json:"notes,omitempty"`
+	CodedNotes    []RoundNote `json:"coded_notes,omitempty"`
 }
+
+// RoundNote is a note of a round: a code, and the values that its sentence names.
+type RoundNote = roundnote.Note
 
 // Twin compares a slice that fails on real examples with synthetic samples of the same slice.
 type Twin struct {
@@ -199,6 +205,7 @@ func NewDecision(space *loop.Space, round *loop.Round) *Decision {
 		Effective:     round.Effective,
 		Components:    components,
 		Notes:         round.Notes,
+		CodedNotes:    round.CodedNotes,
 		Base:          newMarginals(space, round),
 		Memory:        newMemory(space, round.Memory.Slices),
 		Tilt:          newTilt(space, round),
@@ -244,6 +251,7 @@ func newCanaryArm(space *loop.Space, round *loop.Round) *CanaryArm {
 		KL:            canary.KL,
 		Memory:        newMemory(space, canary.Memory.Slices),
 		Notes:         canary.Notes,
+		CodedNotes:    canary.CodedNotes,
 		Tilt:          newTilt(space, canaryArm),
 	}
 }

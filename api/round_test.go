@@ -28,8 +28,9 @@ func TestNewDecision(t *testing.T) {
 			{Domain: loop.Train, Number: 1, Over: loop.OverBase, Slice: low, By: &by, Share: half, Quota: 5, Reason: &loop.Reason{Sentence: "why"}},
 			{Domain: loop.Evaluation, Over: loop.OverTarget, Share: all, Quota: 7, Source: loop.SourceTarget},
 		},
-		Memory: loop.Memory{Slices: []loop.Remembered{{Slice: low, Round: 1, Samples: 9, Damping: .5, Quarantined: true, Sentence: "no use"}}},
-		Notes:  []string{"note"},
+		Memory:     loop.Memory{Slices: []loop.Remembered{{Slice: low, Round: 1, Samples: 9, Damping: .5, Quarantined: true, Sentence: "no use"}}},
+		Notes:      []string{"note"},
+		CodedNotes: []RoundNote{{Code: "code"}},
 	}
 
 	want := &Decision{
@@ -44,8 +45,9 @@ func TestNewDecision(t *testing.T) {
 			{Factor: "light", Levels: []MarginalLevel{{"low", .5, .25}, {"high", .5, .75}}},
 			{Factor: "glove", Levels: []MarginalLevel{{"yes", .25, .5}, {"no", .75, .5}}},
 		},
-		Memory: []Memory{{Name: "light=low", Slice: map[string]string{"light": "low"}, Since: 1, Samples: 9, Damping: .5, Quarantined: true, Sentence: "no use"}},
-		Notes:  []string{"note"},
+		Memory:     []Memory{{Name: "light=low", Slice: map[string]string{"light": "low"}, Since: 1, Samples: 9, Damping: .5, Quarantined: true, Sentence: "no use"}},
+		Notes:      []string{"note"},
+		CodedNotes: []RoundNote{{Code: "code"}},
 	}
 	if got := NewDecision(space, round); !reflect.DeepEqual(got, want) {
 		a, _ := json.MarshalIndent(got, "", " ")

@@ -13,10 +13,10 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/internal/roundnote"
 	"hone/loop"
 	"hone/loop/ranges"
 	"hone/loop/space"
-	"hone/loop/tilting"
 )
 
 // This file writes the comments of a document that FitSpace returns: a header, and notes above each changed factor.
@@ -41,7 +41,7 @@ func fitHeader(s *loop.Space, r *loop.Round) []string {
 		"not measured frequencies: give the space another name if its target must stay.",
 		"To use it, run hone space put FILE or replace a project's space.yaml, and start a new campaign.",
 	}
-	return lists.Map(append(header, tilting.Protections(r.Notes)...), fitComment)
+	return lists.Map(append(header, roundnote.Protections(r.Notes, r.CodedNotes)...), fitComment)
 }
 
 // rangeNotes describes what the tilt says about a factor's range. rebinned says whether the fitted document has new

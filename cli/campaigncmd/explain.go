@@ -9,6 +9,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/roundnote"
 	"hone/loop"
 	"hone/server/describe"
 )
@@ -126,7 +127,7 @@ func writeDetails(w io.Writer, d *api.Decision) {
 	cmdutil.WriteSection(w, describe.Advice(d.Advice, cmdutil.MaxExplainedRanges))
 	cmdutil.WriteSection(w, describe.Twins(d.Twins))
 	cmdutil.WriteSection(w, describe.Damped(d.Memory))
-	cmdutil.WriteSection(w, describeNotes(d.Notes, d.Tilt))
+	cmdutil.WriteSection(w, describeNotes(d.Notes, d.CodedNotes, d.Tilt))
 
 	arm := d.Canary
 	if arm == nil {
@@ -135,7 +136,7 @@ func writeDetails(w io.Writer, d *api.Decision) {
 	for _, section := range []*describe.Document{
 		describe.Tilt(arm.Tilt, tiltOptions),
 		describe.Damped(arm.Memory),
-		describeNotes(arm.Notes, arm.Tilt),
+		describeNotes(arm.Notes, arm.CodedNotes, arm.Tilt),
 	} {
 		if section != nil {
 			section.Title += " in the canary's arm"
@@ -144,8 +145,9 @@ func writeDetails(w io.Writer, d *api.Decision) {
 	}
 }
 
-func describeNotes(notes []string, tilt *api.Tilt) *describe.Document {
-	return describe.List("notes", "Notes", humanize.Notes(notes, tilt != nil))
+func describeNotes(sentences []string, coded []api.RoundNote, tilt *api.Tilt) *describe.Document {
+	notes := roundnote.Show(sentences, coded, roundnote.Context{Tilted: tilt != nil})
+	return describe.List("notes", "Notes", notes)
 }
 
 // explainFixedRequest explains a round of a fixed request (hone make).

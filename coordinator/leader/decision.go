@@ -39,6 +39,7 @@ func Decide(s *state.State, campaign *state.Campaign, previous *state.Round, mod
 	d.Budget.Day = Day(now)
 	d.Budget.Revision = s.Revision()
 	d.Budget.Accumulate = s.Accumulates(c.Name)
+	d.Budget.CodedNotes = s.Version() >= state.CodedNotes
 	if s.Version() >= state.BalancedQuotas {
 		balanceQuotas(&d.Budget, c, d.Space, func(number int) *loop.DecidedRound {
 			round, _ := s.Round(c.Name, number)

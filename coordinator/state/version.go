@@ -116,6 +116,8 @@ const (
 	ProtectingLabels = 8
 	// KroneckerDraws adds the KroneckerStart of budgets and components.
 	KroneckerDraws = 8
+	// CodedNotes adds the CodedNotes of budgets, rounds and canaries.
+	CodedNotes = 8
 
 	// LatestVersion is the latest version that this build supports.
 	LatestVersion = 8
@@ -474,6 +476,8 @@ func (c *OpenRound) requiredVersion() int {
 	}
 
 	switch {
+	case budget.CodedNotes, hasCodedNotes(&c.Round):
+		return CodedNotes
 	case budget.KroneckerStart > 0, space.UsesKronecker(&c.Round):
 		return KroneckerDraws
 	case len(budget.Deficits) > 0, budget.TargetQuotas:
@@ -552,6 +556,12 @@ func hasAccumulatedTilt(r *loop.Round) bool {
 	accumulated := func(t *loop.Tilt) bool { return t != nil && t.Steps != 0 }
 	inCanary := r.Canary != nil && accumulated(r.Canary.Tilt)
 	return space.Shaped(r) || accumulated(r.Tilt) || inCanary
+}
+
+// hasCodedNotes reports whether a round, or its canary, stores notes as codes.
+func hasCodedNotes(r *loop.Round) bool {
+	inCanary := r.Canary != nil && len(r.Canary.CodedNotes) > 0
+	return len(r.CodedNotes) > 0 || inCanary
 }
 
 // hasFormerNames reports whether a space gives a former name for a factor or level.

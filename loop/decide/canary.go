@@ -206,6 +206,7 @@ func joinArms(r *space.Round, canary *space.Round, share uint32) error {
 		KL:            canary.KL,
 		Memory:        canary.Memory,
 		Notes:         canary.Notes,
+		CodedNotes:    canary.CodedNotes,
 	}
 
 	// The canary's base is stored only if it differs from the stable arm's.

@@ -6,6 +6,7 @@ import (
 
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/internal/roundnote"
 	"hone/loop/sample"
 	"hone/loop/space"
 )
@@ -78,8 +79,7 @@ func (d *decision) addCoverage(mixture []mixturePart) ([]mixturePart, error) {
 	d.round.Memory.Covered = counts.pack()
 
 	if numBanned := counts.ban(d.protected.bans, settings.Samples); numBanned > 0 {
-		d.note("%d combinations of %d levels lie inside what is banned: they are not completed.",
-			numBanned, settings.Order)
+		d.note(roundnote.CoverageBanned, numBanned, settings.Order)
 	}
 
 	// Build as many rows as the share allows. coveringArray adds each row to counts.

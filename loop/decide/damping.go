@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"hone/internal/lists"
+	"hone/internal/roundnote"
 	"hone/loop/evidence"
 	"hone/loop/internal/display"
 	"hone/loop/sample"
@@ -216,7 +217,7 @@ func (d *decision) resetIfForgotten(entry *space.Remembered, cell *evidence.Cell
 
 	*entry = newMemoryEntry(cell, objective, d.budget.Number)
 	entry.Of = objective.memoryName(d.objectives())
-	d.note("%s had been fixed and fails again: it is boosted as if it were new.", d.space.Describe(cell.Slice))
+	d.note(roundnote.FailsAgain, d.space.Describe(cell.Slice))
 }
 
 // recordSamples records that a slice got samples in this round. Samples of narrower slices do not count towards it;
@@ -257,7 +258,7 @@ func (d *decision) finishMemory() {
 		before := d.previousEntry(entry.Slice)
 		changed := before == nil || before.Sentence != entry.Sentence
 		if entry.Sentence != "" && (entry.Quarantined || changed) {
-			d.note("%s", entry.Sentence)
+			d.note(roundnote.Damped, entry.Sentence)
 		}
 
 		switch {

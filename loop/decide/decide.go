@@ -1,9 +1,9 @@
 package decide
 
 import (
-	"fmt"
-
 	"hone/internal/invalid"
+	"hone/internal/lists"
+	"hone/internal/roundnote"
 	"hone/loop/evidence"
 	"hone/loop/sample"
 	"hone/loop/space"
@@ -229,7 +229,7 @@ func (d *decision) decideMixture() error {
 		return err
 	}
 
-	d.round.Notes = append(d.round.Notes, d.protected.notes(mixture, shares(mixture))...)
+	d.record(d.protected.notes(mixture, shares(mixture))...)
 	d.addTrainingComponents(mixture)
 	if err := d.splitByQuotaFactor(); err != nil {
 		return err
@@ -245,7 +245,7 @@ func (d *decision) complete() (space.Round, error) {
 		// Evaluation samples and importance weights refer to the whole target.
 		d.space = d.unheld
 		d.round.Target = space.TargetMarginals(d.unheld)
-		d.note("The campaign holds %s in all training samples.", d.space.Describe(hold))
+		d.note(roundnote.LevelsHeld, d.space.Describe(hold))
 	}
 
 	d.balanceQuotas()
@@ -265,7 +265,13 @@ func (d *decision) complete() (space.Round, error) {
 	return *d.round, nil
 }
 
-// note adds a sentence to the round's notes.
-func (d *decision) note(format string, args ...any) {
-	d.round.Notes = append(d.round.Notes, fmt.Sprintf(format, args...))
+// note adds a note of the given kind to the round.
+func (d *decision) note(kind *roundnote.Kind, args ...any) { d.record(kind.With(args...)) }
+
+// record adds the sentences of notes to the round, and their codes if the budget asks for them.
+func (d *decision) record(notes ...roundnote.Note) {
+	d.round.Notes = append(d.round.Notes, lists.Map(notes, roundnote.Sentence)...)
+	if d.budget.CodedNotes {
+		d.round.CodedNotes = append(d.round.CodedNotes, notes...)
+	}
 }

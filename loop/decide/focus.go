@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 
 	"hone/internal/lists"
+	"hone/internal/roundnote"
 	"hone/loop/focusing"
 	"hone/loop/space"
 )
@@ -21,7 +22,7 @@ const (
 )
 
 // focusRules holds the function that fits a focus for each objective. It also returns notes for the round.
-var focusRules = map[string]func(*focusing.Problem) (*space.Focus, []string){
+var focusRules = map[string]func(*focusing.Problem) (*space.Focus, []roundnote.Note){
 	ObjectiveReward: focusing.Reward,
 	ObjectiveTail:   focusing.Tail,
 }
@@ -53,11 +54,10 @@ func (d *decision) proposeFocus() (proposal, error) {
 	case d.previous == nil && len(rows) == 0: // the first round is expected to have no outcomes, so it needs no note
 		return proposal{}, nil
 	case len(rows) == 0:
-		d.note("Nothing is steered: no outcome that counts has a value for objective %s. "+
-			"Post each training sample's reward or loss with unseen: true.", d.policy.Objective)
+		d.note(roundnote.NoObjectiveValues, d.policy.Objective)
 		return proposal{}, nil
 	case d.budget.WholeBins: // set if some machine runs an older release, which cannot draw from a focus either
-		d.note("Nothing is steered: a worker or gate machine runs a release that has no objectives. Upgrade it.")
+		d.note(roundnote.ObjectivesUnsupported)
 		return proposal{}, nil
 	}
 
@@ -74,7 +74,7 @@ func (d *decision) proposeFocus() (proposal, error) {
 		Random:    rand.New(rand.NewPCG(d.round.Seed, uint64(d.round.Number))),
 	})
 	d.round.Focus = focus
-	d.round.Notes = append(d.round.Notes, notes...)
+	d.record(notes...)
 	d.round.EvidenceRows = int64(len(rows))
 	if focus == nil {
 		return proposal{}, nil

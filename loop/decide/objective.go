@@ -255,12 +255,10 @@ func (objective *learningObjective) rowsText(c *sliceEvidence) string {
 	return fmt.Sprintf("%d of %d rows", c.failures, c.rows)
 }
 
-// describeObjectives returns a note that explains how several objectives are weighted.
+// describeObjectives lists several objectives with their weights.
 func describeObjectives(objectives []*learningObjective) string {
 	parts := lists.Map(objectives, func(l *learningObjective) string {
 		return fmt.Sprintf("%s (importance %g)", l.name(), l.definition.Importance)
 	})
-	return fmt.Sprintf(
-		"The round combines %s: each is searched by itself, and a slice is worth the mean of what it is worth to each, weighed by importance.",
-		display.Join(parts))
+	return display.Join(parts)
 }

@@ -5,6 +5,7 @@ import (
 
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/internal/roundnote"
 	"hone/loop/internal/display"
 	"hone/loop/space"
 )
@@ -28,7 +29,7 @@ func (d *decision) resolveOverrides() (pins []pinnedSlice, bans []space.Slice, e
 			return nil, nil, err
 		}
 		if pin.Expired(d.budget.Day) {
-			d.note("The pin of %s is over, and holds no more.", pin.Describe())
+			d.note(roundnote.PinExpired, pin.Describe())
 			continue
 		}
 
@@ -66,13 +67,12 @@ func (d *decision) resolveOverrides() (pins []pinnedSlice, bans []space.Slice, e
 			return nil, nil, err
 		}
 		if ban.Expired(d.budget.Day) {
-			d.note("The ban of %s is over, and holds no more.", ban.Describe())
+			d.note(roundnote.BanExpired, ban.Describe())
 			continue
 		}
 
 		bans = append(bans, slice)
-		d.note("%s is banned%s: neither it nor anything inside it is boosted or probed.",
-			d.space.Describe(slice), space.Attribution(ban))
+		d.note(roundnote.Banned, d.space.Describe(slice), space.Attribution(ban))
 	}
 
 	return pins, bans, d.checkOverrides(pins, bans)

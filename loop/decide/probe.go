@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"hone/internal/roundnote"
 	"hone/loop/evidence"
 	"hone/loop/internal/display"
 	"hone/loop/space"
@@ -127,12 +128,12 @@ func (d *decision) chooseProbes(found []suspect) error {
 				Slice: s.cell.Slice,
 				Of:    s.objective.memoryName(d.objectives()),
 			})
-			d.note("%s: evaluation samples of it are made to tell.", finding)
+			d.note(roundnote.SuspectProbed, finding)
 			continue
 		}
 
 		noted++
-		d.note("%s: it is not boosted.", finding)
+		d.note(roundnote.SuspectNotProbed, finding)
 	}
 
 	return nil
@@ -210,10 +211,10 @@ func (d *decision) confirmProbed(objective *learningObjective) []evidence.Cell {
 		}
 
 		if cell.Q <= d.policy.Search.FalseDiscovery && cell.Excess(objective.overallRate) > 0 {
-			d.note("%s is confirmed by its probes: %s.", d.space.Describe(probe.Slice), result)
+			d.note(roundnote.ProbeConfirmed, d.space.Describe(probe.Slice), result)
 			out = append(out, cell)
 		} else {
-			d.note("%s is not confirmed by its probes: %s.", d.space.Describe(probe.Slice), result)
+			d.note(roundnote.ProbeNotConfirmed, d.space.Describe(probe.Slice), result)
 		}
 	}
 

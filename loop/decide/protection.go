@@ -1,11 +1,11 @@
 package decide
 
 import (
-	"fmt"
 	"slices"
 
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/internal/roundnote"
 	"hone/loop/evidence"
 	"hone/loop/internal/display"
 	"hone/loop/space"
@@ -283,12 +283,11 @@ func (g *protection) hasFixedShare(part *mixturePart) bool {
 }
 
 // notes returns a note for each protected slice that needs no component of its own.
-func (g *protection) notes(parts []mixturePart, shares []float64) []string {
-	var notes []string
+func (g *protection) notes(parts []mixturePart, shares []float64) []roundnote.Note {
+	var notes []roundnote.Note
 	for _, p := range g.slices {
 		if findPart(parts, p.Slice) < 0 {
-			notes = append(notes, fmt.Sprintf(
-				"%s is protected, and has %s of the mixture without a component of its own; at least %s is asked for.",
+			notes = append(notes, roundnote.ProtectedWithoutComponent.With(
 				g.space.Describe(p.Slice), display.Percent(p.shareIn(parts, shares)), display.Percent(p.Share)))
 		}
 	}

@@ -5,6 +5,7 @@ import (
 
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/internal/roundnote"
 	"hone/loop/evidence"
 	"hone/loop/internal/display"
 	"hone/loop/space"
@@ -46,8 +47,7 @@ func (d *decision) applySchedule(objectives []*learningObjective, boosts []mixtu
 	}
 
 	if fraction < 1 {
-		d.note("The schedule %q has come to %s of what the evidence asks for.",
-			settings.Schedule, display.Percent(fraction))
+		d.note(roundnote.ScheduleProgress, settings.Schedule, display.Percent(fraction))
 	}
 
 	// The curriculum is a part that draws from the tilted base. It gets a fraction of what the boosts leave.
@@ -118,7 +118,7 @@ func (d *decision) proposeEasyToHard() (proposal, error) {
 			"easy-to-hard needs an ordinal factor, with its easiest level first")
 	}
 
-	d.note("By the success rates and curriculum.rounds, the easy-to-hard order has reached %s.", display.Join(limits))
+	d.note(roundnote.EasyToHardProgress, display.Join(limits))
 	reason := untestedReason("Drawn where the easy-to-hard order allows.")
 	return proposal{curriculum: 1, tilt: tilt, reason: reason}, nil
 }

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"hone/internal/lists"
+	"hone/internal/roundnote"
 	"hone/loop/evidence"
 	"hone/loop/space"
 	"hone/loop/statistics"
@@ -88,8 +89,7 @@ func (d *decision) reweightToDeployment() *deploymentEvidence {
 	case newestRows == 0:
 		return nil
 	case newestRows < int64(d.policy.MinimumRows):
-		d.note("The newest model has %d rows of evidence, fewer than the policy's minimum of %d: the round moves towards the base.",
-			newestRows, d.policy.MinimumRows)
+		d.note(roundnote.TooFewRowsForDeployment, newestRows, d.policy.MinimumRows)
 		return nil
 	}
 	return out

@@ -3,6 +3,7 @@ package decide
 import (
 	"math"
 
+	"hone/internal/roundnote"
 	"hone/loop/space"
 )
 
@@ -66,7 +67,6 @@ func (doremiStrategy) propose(d *decision) (proposal, error) {
 		}
 	}
 
-	d.note("Levels that fail more than the rest are drawn more often from round to round (exponentiated gradient): %s.",
-		d.mostTilted(tilt))
+	d.note(roundnote.StrategyDoReMi, d.mostTilted(tilt))
 	return proposal{curriculum: 1, tilt: tilt}, nil
 }

@@ -1,5 +1,7 @@
 package decide
 
+import "hone/internal/roundnote"
+
 // failureStrategy tilts every factor towards the levels that fail more than the rest:
 // u(l) ∝ m(l)·clip(p(l)/p, 1/2, 2). p(l) is the level's failure rate in deployment, shrunk towards the
 // overall rate p by 20 pseudo-rows. This mimics manual tuning from a table of failures per level. It cannot
@@ -27,7 +29,6 @@ func (failureStrategy) propose(d *decision) (proposal, error) {
 			tilt[f][l] = min(max(minLevelTilt, levels[l].smoothed(e.rate, levelSmoothing)/e.rate), maxLevelTilt)
 		}
 	}
-	d.note("Levels are drawn as often as they fail, %g to %g times as often as in the base: %s.",
-		minLevelTilt, float64(maxLevelTilt), d.mostTilted(tilt))
+	d.note(roundnote.StrategyFailure, minLevelTilt, float64(maxLevelTilt), d.mostTilted(tilt))
 	return proposal{curriculum: 1, tilt: tilt}, nil
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"hone/internal/lists"
+	"hone/internal/roundnote"
 	"hone/loop/evidence"
 	"hone/loop/internal/display"
 	"hone/loop/space"
@@ -38,7 +39,7 @@ func (honeStrategy) propose(d *decision) (proposal, error) {
 	// Warn of each factor for which the rows with a missing value fail at a different rate from the others.
 	for _, known := range d.evidence.Known(d.space) {
 		if known.Differs {
-			d.note("%s", known.Sentence)
+			d.record(evidence.KnownNote(d.evidence, d.space, &known))
 		}
 	}
 
@@ -75,20 +76,17 @@ func (d *decision) searchable(objectives []*learningObjective) []*learningObject
 
 		switch {
 		case len(objectives) > 1:
-			d.note("Of %s the newest model has %d rows of evidence, fewer than the policy's minimum of %d: it was not searched.",
-				objective.name(), objective.newestRows, d.policy.MinimumRows)
+			d.note(roundnote.TooFewRowsOfObjective, objective.name(), objective.newestRows, d.policy.MinimumRows)
 		case objective.newestRows == 0: // a campaign without outcomes needs no note
 		case d.round.Tilt != nil:
-			d.note("The newest model has %d rows of evidence, fewer than the policy's minimum of %d: no slices were searched. The tilt has no such minimum.",
-				objective.newestRows, d.policy.MinimumRows)
+			d.note(roundnote.TooFewRowsButTilted, objective.newestRows, d.policy.MinimumRows)
 		default:
-			d.note("The newest model has %d rows of evidence, fewer than the policy's minimum of %d: nothing was searched, and the round moves towards the base.",
-				objective.newestRows, d.policy.MinimumRows)
+			d.note(roundnote.TooFewRows, objective.newestRows, d.policy.MinimumRows)
 		}
 	}
 
 	if len(out) > 1 {
-		d.note("%s", describeObjectives(out))
+		d.note(roundnote.ObjectivesCombined, describeObjectives(out))
 	}
 	return out
 }
@@ -122,7 +120,7 @@ func (d *decision) boosts(objectives []*learningObjective) ([]mixturePart, error
 		if b.share >= d.policy.Shares.Smallest {
 			kept = append(kept, b)
 		} else {
-			d.note("%s fails more than the rest, but is worth %s of the mixture only: the policy drops what is below %s.",
+			d.note(roundnote.ShareTooSmall,
 				d.space.Describe(b.cell.Slice), display.Percent(b.share), display.Percent(d.policy.Shares.Smallest))
 		}
 	}
@@ -216,8 +214,7 @@ func (d *decision) searchObjectives(objectives []*learningObjective, totalImport
 func (d *decision) searchObjective(objective *learningObjective) ([]evidence.Cell, []suspect) {
 	counts := d.countSlices(objective.evidence)
 	if counts.Settings.Order < d.policy.Search.Order {
-		d.note("Slices of up to %d predicates were searched for, not the policy's %d: there are too many factors and rows for more.",
-			counts.Settings.Order, d.policy.Search.Order)
+		d.note(roundnote.OrderReduced, counts.Settings.Order, d.policy.Search.Order)
 	}
 
 	found := d.findFailing(counts)
@@ -263,14 +260,12 @@ func (d *decision) noteUnboosted(part *mixturePart, objective *learningObjective
 	slice := d.space.Describe(part.cell.Slice)
 	switch reason := part.reason; {
 	case reason.Prevalence == 0:
-		d.note("%s %s, but deployment never shows it: it is not boosted.", slice, objective.failsText(reason.Measured))
+		d.note(roundnote.AbsentFromDeployment, slice, objective.failsText(reason.Measured))
 	case banned(d.protected.bans, part.cell.Slice): // the ban has a note of its own
 	case part.undampedValue == 0 && reason.Rate > objective.targetRate:
-		d.note("%s %s, but the constraints or the base all but forbid to draw it: it is not boosted.",
-			slice, objective.failsText(reason.Measured))
+		d.note(roundnote.SliceForbidden, slice, objective.failsText(reason.Measured))
 	case part.undampedValue == 0:
-		d.note("%s fails more than what is left of the evidence, but no more than deployment as a whole: it is not boosted.",
-			slice)
+		d.note(roundnote.NoWorseThanDeployment, slice)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"hone/internal/lists"
+	"hone/internal/roundnote"
 	"hone/loop/evidence"
 	"hone/loop/space"
 )
@@ -161,8 +162,7 @@ func (d *decision) replayPairs(pairs []pair, rate float64) ([]mixturePart, error
 	}
 
 	if len(kept) > 0 {
-		d.note("%d pairs of levels are replayed that the model gets right about as often as not, the one of the highest score most: %s.",
-			len(kept), d.space.Describe(kept[0].cell.Slice))
+		d.note(roundnote.StrategyLearnability, len(kept), d.space.Describe(kept[0].cell.Slice))
 	}
 	return kept, nil
 }

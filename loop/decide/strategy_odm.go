@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"hone/internal/lists"
+	"hone/internal/roundnote"
 	"hone/loop/space"
 )
 
@@ -60,7 +61,7 @@ func (odmStrategy) propose(d *decision) (proposal, error) {
 		}
 	}
 
-	d.note("Levels are drawn as a bandit plays them that is paid for failures: %s.", d.mostTilted(tilt))
+	d.note(roundnote.StrategyODM, d.mostTilted(tilt))
 	return proposal{curriculum: 1, tilt: tilt}, nil
 }
 

@@ -1,6 +1,9 @@
 package decide
 
-import "hone/loop/space"
+import (
+	"hone/internal/roundnote"
+	"hone/loop/space"
+)
 
 // stratifiedStrategy draws half of the samples from the deployment distribution. In the other half, all
 // levels that occur in deployment are equally frequent, so that no level is rare. This combines proportional
@@ -28,6 +31,6 @@ func (stratifiedStrategy) propose(d *decision) (proposal, error) {
 		}
 	}
 
-	d.note("Half of the round is drawn as in deployment, and half with all levels that occur there equally often.")
+	d.note(roundnote.StrategyStratified)
 	return proposal{curriculum: .5, tilt: tilt}, nil
 }

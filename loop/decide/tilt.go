@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"hone/internal/lists"
+	"hone/internal/roundnote"
 	"hone/loop/evidence"
 	"hone/loop/internal/display"
 	"hone/loop/sample"
@@ -46,15 +47,14 @@ const (
 func (d *decision) setTilt(bans, needed []space.Slice) error {
 	if d.policy.Objective != "" {
 		if d.signals.HasScores() {
-			d.note("Nothing is tilted: objective %s ignores sample scores.", d.policy.Objective)
+			d.note(roundnote.ObjectiveIgnoresScores, d.policy.Objective)
 		}
 		return nil
 	}
 
 	if d.policy.Strategy != StrategyHone {
 		if d.signals.HasScores() {
-			d.note("Nothing is tilted: strategy %s ignores sample scores; strategy %s uses them.",
-				d.policy.Strategy, StrategyHone)
+			d.note(roundnote.StrategyIgnoresScores, d.policy.Strategy, StrategyHone)
 		}
 		return nil
 	}
@@ -78,7 +78,7 @@ func (d *decision) setTilt(bans, needed []space.Slice) error {
 
 	obstacle, err := d.tryTilt(t, needed)
 	if obstacle != "" {
-		d.note("Nothing is tilted: the scores favour levels that the constraints all but forbid in %s.", obstacle)
+		d.note(roundnote.TiltForbidden, obstacle)
 	}
 	return err
 }
@@ -117,14 +117,13 @@ func (d *decision) tryTilt(t *space.Tilt, needed []space.Slice) (obstacle string
 func (d *decision) noteScores(usesStale bool) {
 	for _, s := range d.signals.AllScores() {
 		if s.Age > 0 && usesStale {
-			d.note("The newest model version posted no sample scores: those of %s are used.", s.Source)
+			d.note(roundnote.StaleScores, s.Source)
 		}
 		if s.Unscored > 0 {
-			d.note("%s scored %d samples, but not %d of the campaign's training samples. The tilt assumes that the scored samples are representative.",
-				s.Source, s.Scored, s.Unscored)
+			d.note(roundnote.PartialScores, s.Source, s.Scored, s.Unscored)
 		}
 		if s.Withdrawn > 0 {
-			d.note("%d scores of %s are ignored: their samples were withdrawn.", s.Withdrawn, s.Source)
+			d.note(roundnote.WithdrawnScores, s.Withdrawn, s.Source)
 		}
 	}
 }
@@ -154,17 +153,14 @@ func (d *decision) scoresAreHarmful(consequence string) bool {
 			rows := earlier.rows / math.Pow(d.policy.Memory, float64(age)) // without the discount
 			standardError := math.Sqrt(earlierRate*(1-earlierRate)/rows + newestRate*(1-newestRate)/now.rows)
 			if newestRate-earlierRate > minZ*standardError {
-				d.note("%s: on real examples an earlier model %s, and the newest, trained on tilted rounds, %s. "+
-					"The scores may be harmful: check that higher means more useful (hone.check_scores).",
+				d.note(roundnote.ScoresHarmful,
 					consequence, objective.failedText(earlierRate), objective.failsText(newestRate))
 				return true
 			}
 
 			// A lack of improvement since the previous version only deserves a warning.
 			if age == 1 && newestRate >= earlierRate && d.previous.Tilt != nil {
-				d.note("The last tilted round did not help on real examples: the model %s before it, and %s now. "+
-					"Check that higher scores mean more useful (hone.check_scores).",
-					objective.failedText(earlierRate), objective.failsText(newestRate))
+				d.note(roundnote.ScoresUnhelpful, objective.failedText(earlierRate), objective.failsText(newestRate))
 			}
 		}
 	}
@@ -172,8 +168,7 @@ func (d *decision) scoresAreHarmful(consequence string) bool {
 	// A gate's scores come without a training job, which could post outcomes or test the scores.
 	fromModel := func(s evidence.Scores) bool { return s.FromModel }
 	if !verified && slices.ContainsFunc(d.signals.Scores, fromModel) {
-		d.note("No outcomes on real examples verify that the scores help, and scores with the wrong sign would harm the model: " +
-			"post such outcomes, or test the scores with hone.check_scores.")
+		d.note(roundnote.ScoresUnverified)
 	}
 	return false
 }
@@ -197,20 +192,19 @@ func (d *decision) fitTilt(bans []space.Slice) *space.Tilt {
 	tiltable = slices.DeleteFunc(tiltable, func(f int) bool { return f == ranked.by })
 	switch {
 	case len(ranked.ranks) == 0 && ranked.by >= 0:
-		d.note("Nothing is tilted: within each level of %s, all sample scores are equal.", s.Factors[ranked.by].Name)
+		d.note(roundnote.EqualScoresInStrata, s.Factors[ranked.by].Name)
 		return nil
 	case len(ranked.ranks) == 0:
-		d.note("Nothing is tilted: all sample scores are equal.")
+		d.note(roundnote.EqualScores)
 		return nil
 	case d.policy.Floor == 1:
-		d.note("Nothing is tilted: the policy's floor is 1, which holds every level at its uniform share.")
+		d.note(roundnote.FloorIsOne)
 		return nil
 	}
 
 	terms, interactions := d.terms(ranked, tiltable)
 	if !ranked.significant(terms, sample.HashInts("hone/shuffles/1", d.round.Seed, uint64(d.budget.Number))) {
-		d.note("Nothing is tilted: the factors predict the %d sample scores no better than they predict shuffled scores (permutation test, %d shuffles).",
-			len(ranked.ranks), numShuffles)
+		d.note(roundnote.ScoresUnpredictable, len(ranked.ranks), numShuffles)
 		return nil
 	}
 
@@ -245,7 +239,7 @@ func (d *decision) fitTilt(bans []space.Slice) *space.Tilt {
 
 	d.exponentiate(tilt, bans)
 	if len(tilt.Factors) == 0 {
-		d.note("Nothing is tilted: the effects of the factors on the sample scores are negligible.")
+		d.note(roundnote.TiltNegligible)
 		return nil
 	}
 	d.noteStrata(ranked.by, ranked.informative)
@@ -372,7 +366,7 @@ func (d *decision) noteStrata(by int, strata []bool) {
 		}
 	}
 	if len(uninformative) > 0 {
-		d.note("For %s=%s the scores are missing or all equal, as for a class without real examples: these levels get the tilt that the others have in common.",
+		d.note(roundnote.StrataWithoutScores,
 			d.space.Factors[by].Name, display.List(len(uninformative), func(i int) string { return uninformative[i] }))
 	}
 }

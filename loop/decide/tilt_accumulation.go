@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"hone/internal/lists"
+	"hone/internal/roundnote"
 	"hone/loop/space"
 	"hone/loop/tilting"
 )
@@ -19,7 +20,7 @@ import (
 func (d *decision) accumulateTilt(bans, needed []space.Slice) error {
 	if d.policy.Floor == 1 {
 		if d.signals.HasScores() {
-			d.note("Nothing is tilted: the policy's floor is 1, which holds every level at its uniform share.")
+			d.note(roundnote.FloorIsOne)
 		}
 		return nil
 	}
@@ -43,7 +44,7 @@ func (d *decision) accumulateTilt(bans, needed []space.Slice) error {
 		}
 	}
 	if next != nil && len(next.Factors) == 0 {
-		d.note("Nothing is tilted: the factors that may be tilted have negligible effects on the sample scores.")
+		d.note(roundnote.TiltStepNegligible)
 		return nil
 	}
 
@@ -59,8 +60,7 @@ func (d *decision) accumulateTilt(bans, needed []space.Slice) error {
 		if err != nil || obstacle == "" {
 			return err
 		}
-		d.note("The tilt does not follow the scores: they favour levels that the constraints all but forbid in %s.",
-			obstacle)
+		d.note(roundnote.TiltStepForbidden, obstacle)
 	}
 	return nil
 }
@@ -118,7 +118,7 @@ func (d *decision) stepTilt(previous *space.Tilt) *space.Tilt {
 		Floor:       d.policy.Floor,
 		GuessClass:  d.guessClass,
 	})
-	d.round.Notes = append(d.round.Notes, result.Notes...)
+	d.record(result.Notes...)
 	if t := result.Tilt; t != nil && t.By != nil {
 		d.noteStrata(*t.By, result.Informative)
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"hone/internal/lists"
+	"hone/internal/roundnote"
 	"hone/loop/evidence"
 	"hone/loop/sample"
 	"hone/loop/space"
@@ -89,8 +90,7 @@ func (d *decision) proposalParts(desired proposal) (parts []mixturePart, curricu
 			return nil, nil, err
 		}
 		if acceptance < space.MinAcceptance {
-			d.note("The constraints leave %.2g of the curriculum, too little to draw from: its share stays with the base.",
-				acceptance)
+			d.note(roundnote.CurriculumForbidden, acceptance)
 			curriculum = nil
 		}
 	}

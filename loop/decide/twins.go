@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"hone/internal/roundnote"
 	"hone/loop/evidence"
 	"hone/loop/space"
 )
@@ -68,8 +69,7 @@ func (d *decision) dropUnreproduced(objective *learningObjective, found []eviden
 		d.round.Twins = append(d.round.Twins, twin)
 
 		if twin.Verdict == space.TwinNotReproduced {
-			d.note("%s %s on real examples and %s on synthetic samples: the generator does not reproduce this failure, so the slice is not boosted.",
-				d.space.Describe(cell.Slice),
+			d.note(roundnote.FailureNotReproduced, d.space.Describe(cell.Slice),
 				objective.failsText(twin.RealRate), objective.failsText(twin.SyntheticRate))
 		} else if foundByMainSearch || twin.Verdict == space.TwinReproduced {
 			kept = append(kept, cell)
@@ -167,8 +167,7 @@ func (d *decision) probeTwins(objective *learningObjective) error {
 	}
 
 	if untested > 0 && d.budget.Evaluation.Probe == 0 {
-		d.note("No synthetic samples show whether the generator reproduces the failures on real examples (slices: %d). "+
-			"Set evaluation.probe in the campaign, or post outcomes on unseen training samples.", untested)
+		d.note(roundnote.ReproductionUntested, untested)
 	}
 	return nil
 }

@@ -2,10 +2,10 @@ package evidence
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"slices"
 
+	"hone/internal/roundnote"
 	"hone/loop/internal/display"
 	"hone/loop/space"
 	"hone/loop/statistics"
@@ -78,7 +78,7 @@ func (e *Evidence) Known(s *space.Space) []Known {
 		k := &results[i]
 		k.Differs = k.P*float64(max(1, numTests)) < knownSignificance
 		if k.Differs {
-			k.Sentence = e.knownSentence(s, k)
+			k.Sentence = roundnote.Sentence(KnownNote(e, s, k))
 		}
 	}
 	return results
@@ -203,10 +203,10 @@ func (e *Evidence) squaredSeveritySum(line int) float64 {
 	return float64(e.Failures[line])
 }
 
-// knownSentence explains that slices on the factor omit rows with a different failure rate.
+// KnownNote explains that slices on the factor omit rows with a different failure rate.
 // The comparison reads "Of these 5% fail, of the others 20% fail" or, for a graded objective, "Of these it is 0.1 on
 // average, of the others 0.4". The objective is named if it is graded, or one of several.
-func (e *Evidence) knownSentence(s *space.Space, k *Known) string {
+func KnownNote(e *Evidence, s *space.Space, k *Known) roundnote.Note {
 	name := s.Factors[k.Factor].Name
 	ofObjective := ""
 	knownOutcome := display.Percent(k.Rate) + " fail"
@@ -223,7 +223,6 @@ func (e *Evidence) knownSentence(s *space.Space, k *Known) string {
 		}
 	}
 
-	return fmt.Sprintf(
-		"%s is known of %s of the rows%s. Of these %s, of the others %s: what slices with %s say does not hold for all.",
+	return roundnote.MissingValuesDiffer.With(
 		name, display.Percent(statistics.Ratio(k.Known, k.Rows)), ofObjective, knownOutcome, unknownOutcome, name)
 }

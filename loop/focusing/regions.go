@@ -1,9 +1,8 @@
 package focusing
 
 import (
-	"fmt"
-
 	"hone/internal/lists"
+	"hone/internal/roundnote"
 	"hone/loop/internal/display"
 	"hone/loop/space"
 )
@@ -18,8 +17,8 @@ const (
 	cannotLearn = "cannot learn yet"
 )
 
-// describe returns a sentence for each state that the model is in. states has one for each draw.
-func (p *Problem) describe(focus *space.Focus, states []string) (sentences []string) {
+// describe returns a note for each state that the model is in. states has one for each draw.
+func (p *Problem) describe(focus *space.Focus, states []string) (notes []roundnote.Note) {
 	for _, state := range lists.SortedKeys(lists.Set(states)) {
 		// Measure the state's share of the draws, before and after the focus has filtered them.
 		var targetShare, focusShare mean
@@ -32,19 +31,19 @@ func (p *Problem) describe(focus *space.Focus, states []string) (sentences []str
 			focusShare.add(member[i], float64(focus.Kept(p.Space, draw)))
 		}
 
-		sentence := fmt.Sprintf("The model %s on %s of the target, which gets %s of the curriculum",
-			state, display.Percent(targetShare.value()), display.Percent(focusShare.value()))
-
 		// Describe the members by up to two predicates.
 		slice := p.narrow(nil, member)
 		slice = p.narrow(slice, member)
+		where := ""
 		if slice != nil {
-			sentence += ", above all at " + p.Space.Describe(slice)
+			where = ", above all at " + p.Space.Describe(slice)
 		}
-		sentences = append(sentences, sentence+".")
+
+		notes = append(notes, roundnote.LearningState.With(
+			state, display.Percent(targetShare.value()), display.Percent(focusShare.value()), where))
 	}
 
-	return sentences
+	return notes
 }
 
 // narrow adds to a slice the predicate that has the greatest excess of members among the slice's draws, unless that

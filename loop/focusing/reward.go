@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"hone/internal/lists"
+	"hone/internal/roundnote"
 	"hone/loop/space"
 )
 
@@ -21,14 +22,12 @@ const (
 // since only those give a policy gradient. It weights their spread by the reward that is still missing, for two
 // reasons: a rare success teaches more than a rare failure, and the model will have improved by the time that it trains
 // on the problems. bench/CURRICULA.md gives the reasons.
-func Reward(p *Problem) (*space.Focus, []string) {
+func Reward(p *Problem) (*space.Focus, []roundnote.Note) {
 	// Scale the rewards to lie between 0 and 1.
 	low := slices.Min(p.column(func(r Row) float64 { return r.Value - max(0, r.Spread)/4 }))
 	high := slices.Max(p.column(func(r Row) float64 { return r.Value + max(0, r.Spread)/4 }))
 	if low == high {
-		return nil, []string{
-			"All rewards are equal, so nothing is steered: check the verifier, or widen the range of difficulty.",
-		}
+		return nil, []roundnote.Note{roundnote.EqualRewards.With()}
 	}
 	rewards := p.column(func(r Row) float64 { return (r.Value - low) / (high - low) })
 	successForest := p.fit(rewards, rewardLeaves)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"hone/internal/lists"
+	"hone/internal/roundnote"
 	"hone/loop/space"
 )
 
@@ -29,12 +30,10 @@ const (
 // Each row gets a severity from the rank of its loss, and a forest learns to predict the severity from the scenario.
 // Regions in which the loss has stalled are left out, because more samples would not help there. bench/CURRICULA.md
 // gives the reasons.
-func Tail(p *Problem) (*space.Focus, []string) {
+func Tail(p *Problem) (*space.Focus, []roundnote.Note) {
 	losses := p.column(func(r Row) float64 { return r.Value })
 	if slices.Min(losses) == slices.Max(losses) {
-		return nil, []string{
-			"All losses are equal, so nothing is steered. The column loss keeps six decimals: scale smaller losses up.",
-		}
+		return nil, []roundnote.Note{roundnote.EqualLosses.With()}
 	}
 
 	// A severity is the square root of a rarity: about 1 for the lowest loss, and about 9 for one in a hundred.

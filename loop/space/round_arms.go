@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"hone/internal/lists"
+	"hone/internal/roundnote"
 	"hone/loop/sample"
 )
 
@@ -17,13 +18,14 @@ type CanaryArm struct {
 	// Base and Curriculum are the marginals of the canary's components. Base is nil if it equals the round's.
 	Base       []Marginal `json:"base,omitempty"`
 	Curriculum []Marginal `json:"curriculum,omitempty"`
-	// Tilt, Focus, Step, KL, Memory and Notes mean the same as in a round.
-	Tilt   *Tilt    `json:"tilt,omitempty"`
-	Focus  *Focus   `json:"focus,omitempty"`
-	Step   float64  `json:"step"`
-	KL     float64  `json:"kl"`
-	Memory Memory   `json:"memory"`
-	Notes  []string `json:"notes,omitempty"`
+	// Tilt, Focus, Step, KL, Memory, Notes and CodedNotes mean the same as in a round.
+	Tilt       *Tilt            `json:"tilt,omitempty"`
+	Focus      *Focus           `json:"focus,omitempty"`
+	Step       float64          `json:"step"`
+	KL         float64          `json:"kl"`
+	Memory     Memory           `json:"memory"`
+	Notes      []string         `json:"notes,omitempty"`
+	CodedNotes []roundnote.Note `json:"coded_notes,omitempty"`
 }
 
 // marginals returns every tree of marginals that the round's components may be drawn over.
@@ -105,6 +107,7 @@ func (r *Round) Arm(canary bool) *Round {
 		arm.KL = own.KL
 		arm.Memory = own.Memory
 		arm.Notes = own.Notes
+		arm.CodedNotes = own.CodedNotes
 		arm.Focus = own.Focus
 		arm.Memory.Probed = r.Memory.Probed // both arms learn from the same probes
 		if own.Base != nil {

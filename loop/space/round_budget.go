@@ -59,6 +59,8 @@ type Budget struct {
 	// KroneckerStart is 1 plus the training quotas of all earlier rounds, or 0 in a campaign that draws each factor
 	// separately: see Component.KroneckerStart.
 	KroneckerStart uint64 `json:"kronecker_start,omitempty"`
+	// CodedNotes makes the round store its notes as codes too: see Round.CodedNotes.
+	CodedNotes bool `json:"coded_notes,omitempty"`
 }
 
 // The revisions of the decision procedure after 0.

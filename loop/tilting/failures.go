@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"hone/internal/lists"
+	"hone/internal/roundnote"
 	"hone/loop/evidence"
 	"hone/loop/internal/display"
 	"hone/loop/space"
@@ -87,7 +88,7 @@ func (x *stepper) avoidFailures() map[*grid]table {
 		} else {
 			action = "That factor is not tilted, so its share stays."
 		}
-		x.notef("With %s, %s of %.0f samples failed or were rejected at their first attempt, and %s of the others. %s",
+		x.note(roundnote.FailingRegion,
 			r.describe(), display.Percent(r.inside.rate()), r.inside.samples, display.Percent(r.outside.rate()), action)
 	}
 	return penalties

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
 	"hone/internal/lists"
+	"hone/internal/roundnote"
 	"hone/loop/evidence"
 	"hone/loop/ranges"
 	"hone/loop/space"
@@ -54,23 +54,6 @@ const (
 	maxCheckedCells = 2000
 )
 
-// overrideHint ends each note on a protected factor: one that is not tilted, because that would distort the labels.
-const overrideHint = "To tilt such a factor nevertheless, give it tilt: true in the space."
-
-// Protections returns those of a round's notes that name protected factors, followed by one overrideHint.
-// A round stores its notes only as text, so they are recognised by that ending.
-func Protections(notes []string) (sentences []string) {
-	for _, note := range notes {
-		if sentence, ok := strings.CutSuffix(note, " "+overrideHint); ok {
-			sentences = append(sentences, sentence)
-		}
-	}
-	if len(sentences) == 0 {
-		return nil
-	}
-	return append(sentences, overrideHint)
-}
-
 // Input is what a step depends on.
 type Input struct {
 	Space       *space.Space
@@ -92,8 +75,8 @@ type Result struct {
 	Tilt *space.Tilt
 	// Informative marks the strata that have unequal scores.
 	Informative []bool
-	// Notes are sentences for the round.
-	Notes []string
+	// Notes explain the step, or why there is none.
+	Notes []roundnote.Note
 }
 
 // stepper holds the state of one call of Step.
@@ -171,8 +154,8 @@ func Step(in Input) Result {
 
 func spread(values []float64) float64 { return slices.Max(values) - slices.Min(values) }
 
-func (x *stepper) notef(format string, args ...any) {
-	x.Notes = append(x.Notes, fmt.Sprintf(format, args...))
+func (x *stepper) note(kind *roundnote.Kind, args ...any) {
+	x.Notes = append(x.Notes, kind.With(args...))
 }
 
 // chooseFactors sets by, grids, stratified and labels.
@@ -299,7 +282,7 @@ func (x *stepper) noteNoStep(reasons []string) {
 	}
 	slices.Sort(reasons)
 	for _, reason := range slices.Compact(reasons) {
-		x.notef("%s: %s.", outcome, reason)
+		x.note(roundnote.NoTiltStep, outcome, reason)
 	}
 }
 
@@ -344,15 +327,14 @@ func (x *stepper) move(g *grid, fits []fit) table {
 	}
 
 	if reason := x.fixedBecause(g); reason != "" {
-		x.notef("Factor %s is not tilted, because %s. %s", g.Name, reason, overrideHint)
+		x.note(roundnote.FactorFixed, g.Name, reason)
 		return g.newTable()
 	}
 	for _, effect := range x.labels[g] {
 		if !effect.minimises(g, after) {
 			continue
 		}
-		x.notef("Factor %s does not follow the scores, which would minimise the %s of the labelled objects. %s",
-			g.Name, effect.property, overrideHint)
+		x.note(roundnote.FactorRestrained, g.Name, effect.property)
 
 		// Refuse the step. If the previous odds do the same harm, the effect was not yet known: undo those too.
 		if effect.minimises(g, before) {

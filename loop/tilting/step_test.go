@@ -12,12 +12,12 @@ import (
 	"gonum.org/v1/gonum/stat"
 
 	"hone/internal/lists"
+	"hone/internal/roundnote"
 	"hone/loop/decide"
 	"hone/loop/evidence"
 	"hone/loop/internal/looptest"
 	"hone/loop/sample"
 	"hone/loop/space"
-	"hone/loop/tilting"
 )
 
 // The factors of the tests' space. The class has two levels, and the others range from 0 to 1 in two bins.
@@ -301,7 +301,7 @@ func TestViewsSpareSmallObjectsButNotTheExposure(t *testing.T) {
 	c.expect("the share of large objects", 0.23, 0.27, between(size, 0.75, 1))
 	c.expect("the light", 0, 0.2, value(light))
 
-	if notes := tilting.Protections(c.round.Notes); len(notes) != 2 || !strings.HasPrefix(notes[0], "Factor size") {
+	if notes := roundnote.Protections(c.round.Notes, nil); len(notes) != 2 || !strings.HasPrefix(notes[0], "Factor size") {
 		t.Errorf("protections: %q", notes)
 	}
 }

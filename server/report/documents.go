@@ -8,6 +8,7 @@ import (
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/internal/roundnote"
 	"hone/loop"
 	"hone/server/describe"
 )
@@ -54,7 +55,7 @@ func (p *page) DampedSlices() *describe.Document { return describe.Damped(p.Damp
 
 // Outlook returns the latest round's notes, and the forecast if any slice has enough outcomes for one.
 func (p *page) Outlook() []*describe.Document {
-	notes := RoundNotes(p.Notes, p.Tilt != nil, p.Control != nil)
+	notes := roundnote.Show(p.Notes, p.codedNotes, roundnote.Context{Tilted: p.Tilt != nil, HasControl: p.Control != nil})
 	documents := []*describe.Document{describe.List("notes", "Notes on the latest round", notes)}
 	if slices.ContainsFunc(p.Forecast.Slices, func(s api.SliceForecast) bool { return s.Now != nil }) {
 		documents = append(documents, describe.Forecast(&p.Forecast, p.Forecast.Slices))

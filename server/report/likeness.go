@@ -16,9 +16,9 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/quality/neighbours"
+	"hone/internal/roundnote"
 	"hone/loop"
 	"hone/loop/statistics"
-	"hone/loop/tilting"
 	"hone/server/describe"
 )
 
@@ -109,7 +109,8 @@ func (q *querier) gateTilt(ctx context.Context) (*GateTilt, error) {
 	// Of a tilted round's notes, show those on protected factors. Without a tilt, show all: they say why there is none.
 	if round.Decision != nil && count > 0 {
 		out.Advice = round.Decision.Advice
-		if protections := tilting.Protections(round.Decision.Notes); protections != nil {
+		protections := roundnote.Protections(round.Decision.Notes, round.Decision.CodedNotes)
+		if protections != nil {
 			out.Notes = append(out.Notes, strings.Join(protections, " "))
 		}
 	} else if round.Decision != nil {

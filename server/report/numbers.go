@@ -49,8 +49,9 @@ type Numbers struct {
 	Accuracy []SliceAccuracy `json:"accuracy"` // overall first, then by slice
 	Budget   []RoundBudget   `json:"budget"`   // the latest rounds, ascending
 	// Damped has the slices whose boost the latest round damps or quarantines.
-	Damped []api.Memory `json:"damped"`
-	Notes  []string     `json:"notes"` // from the latest round
+	Damped     []api.Memory `json:"damped"`
+	Notes      []string     `json:"notes"` // from the latest round
+	codedNotes []api.RoundNote
 	// Tilt, Advice and Twins are those of the latest round's [api.Decision]. A tilt shifts generation towards the
 	// scenarios of high-scoring samples. A twin compares a slice that fails on real examples with its synthetic ones.
 	Tilt     *api.Tilt      `json:"tilt,omitempty"`
@@ -344,6 +345,7 @@ func (n *Numbers) addLatestRound(ctx context.Context, client *api.Client, a *arm
 	}
 
 	n.Notes = append(n.Notes, n.latest.Notes...)
+	n.codedNotes = n.latest.CodedNotes
 	n.Tilt = n.latest.Tilt
 	n.Advice = n.latest.Advice
 	n.Twins = n.latest.Twins

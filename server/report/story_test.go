@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/internal/roundnote"
 	"hone/server/report/reporttest"
 )
 
@@ -21,7 +22,7 @@ func tiltedNumbers() *Numbers {
 		Advice:   &api.Advice{},
 		Gaps:     api.Gaps{Campaign: "e.hone"},
 		Forecast: api.Forecast{Slices: []api.SliceForecast{{Name: "everything"}}},
-		Notes:    []string{"No outcomes on real examples verify that the scores help, so compare."},
+		Notes:    []string{roundnote.Sentence(roundnote.ScoresUnverified.With())},
 	}
 }
 

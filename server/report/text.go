@@ -3,20 +3,10 @@ package report
 import (
 	"net/url"
 	"reflect"
-	"slices"
 	"strconv"
-	"strings"
 
 	"hone/internal/humanize"
 )
-
-// RoundNotes is [humanize.Notes], without the advice to compare with a control if the campaign has one.
-func RoundNotes(stored []string, tilted, hasControl bool) []string {
-	relevant := slices.DeleteFunc(slices.Clone(stored), func(note string) bool {
-		return hasControl && strings.HasPrefix(note, "No outcomes on real examples verify that the scores help")
-	})
-	return humanize.Notes(relevant, tilted)
-}
 
 // ratioText formats the ratio of a heat map cell.
 func ratioText(c CoverageCell) string {

@@ -9,9 +9,9 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
+	"hone/internal/roundnote"
 	"hone/loop"
 	"hone/server/describe"
-	"hone/server/report"
 )
 
 // Bounds of a decision's lists.
@@ -164,7 +164,7 @@ func sliceName(slice map[string]string) string {
 // remarks returns what a decision did not boost, or damped (boosted less), and why. The latter is in d.Memory, which is
 // what the policy remembers of each slice from earlier rounds.
 func remarks(d *api.Decision, hasControl bool) (out []string) {
-	out = report.RoundNotes(d.Notes, d.Tilt != nil, hasControl)
+	out = roundnote.Show(d.Notes, d.CodedNotes, roundnote.Context{Tilted: d.Tilt != nil, HasControl: hasControl})
 	for _, m := range d.Memory {
 		repeatsIt := func(note string) bool { return strings.Contains(note, m.Sentence) }
 		if m.Sentence != "" && !slices.ContainsFunc(out, repeatsIt) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/internal/roundnote"
 )
 
 const (
@@ -23,7 +24,7 @@ func newExperimentUI(state string) (*Handler, *fakeAPI, *api.Decision) {
 		Components: base,
 		Tilt:       &api.Tilt{Scores: 600},
 		Advice:     &api.Advice{},
-		Notes:      []string{"No outcomes on real examples verify that the scores help, so compare.", "Another note."},
+		Notes:      []string{roundnote.Sentence(roundnote.ScoresUnverified.With()), "Another note."},
 	}
 
 	var list api.CampaignList
