@@ -337,7 +337,7 @@ func (t *LoadedTable) buildFactors(
 			if err := t.exec(ctx, "CREATE TYPE "+name+" AS "+coded.enum); err != nil {
 				return nil, nil, fmt.Errorf("levels of %s: %w", p.Name, err)
 			}
-			coded.code = strings.Replace(coded.code, "%s", name, 1)
+			coded.code = strings.Replace(coded.code, enumNameSlot, name, 1)
 		}
 
 		// Describe the two levels of a tag column, as in "weather has rain".

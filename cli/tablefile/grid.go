@@ -115,7 +115,17 @@ func (g *grid) readHeader() error {
 			WithRemedy("write a first line that names them")
 	}
 
-	cells := header.cells
+	g.rawHeader = g.alignHeader(header.cells, width)
+	g.names = g.uniqueNames(g.rawHeader)
+	if len(g.lookahead) > 1 && isUnitsLine(g.lookahead[0], g.lookahead[1:]) {
+		g.notef("Line %d has the units of the columns, and is skipped.", g.lookahead[0].number)
+		g.lookahead = g.lookahead[1:]
+	}
+	return nil
+}
+
+// alignHeader trims the header's cells, and adds or drops blank ones so that they match the rows' columns.
+func (g *grid) alignHeader(cells []string, width int) []string {
 	for i, c := range cells {
 		cells[i] = strings.TrimSpace(c)
 	}
@@ -133,13 +143,7 @@ func (g *grid) readHeader() error {
 		cells = cells[:len(cells)-1]
 	}
 
-	g.rawHeader = cells
-	g.names = g.uniqueNames(g.rawHeader)
-	if len(g.lookahead) > 1 && isUnitsLine(g.lookahead[0], g.lookahead[1:]) {
-		g.notef("Line %d has the units of the columns, and is skipped.", g.lookahead[0].number)
-		g.lookahead = g.lookahead[1:]
-	}
-	return nil
+	return cells
 }
 
 // width returns the most common number of cells per line, and the larger number in a tie.

@@ -66,14 +66,15 @@ func (f *TableFile) readHead(ctx context.Context, scans []columnScan) error {
 		}
 	}
 
-	// A column votes for a sign that is certain in over a quarter of its first 200 values. In a tie the loader's
-	// guess stands: semicolons as separators imply commas.
+	// A column votes for a sign that is certain in over a quarter of its first values. In a tie the loader's guess
+	// stands: semicolons as separators imply commas.
+	const votingRows = 200
 	var commas, points int
 	for _, col := range texts {
 		if versionName.MatchString(col.Name) {
 			continue
 		}
-		head := lists.Head(col.head, 200)
+		head := lists.Head(col.head, votingRows)
 		if lists.Count(head, certainComma.MatchString)*4 > len(head) {
 			commas++
 		} else if lists.Count(head, certainPoint.MatchString)*4 > len(head) {

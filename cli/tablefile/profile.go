@@ -33,13 +33,16 @@ type codedColumn struct {
 	factor loop.Factor
 	// code is the SQL that gives the level's position, or NULL where it is unknown.
 	code string
-	// enum is the ENUM type that code needs, if any; code then has a %s, which buildFactors replaces by its name.
+	// enum is the ENUM type that code needs, if any; code then has enumNameSlot for the type's name.
 	enum string
 	// condition is the SQL of a predicate on the factor, over the table's columns.
 	condition func(loop.Predicate) string
 	// trueText and falseText describe the levels true and false of a derived factor; empty for others.
 	trueText, falseText string
 }
+
+// enumNameSlot stands for the name of the ENUM type in codedColumn.code until buildFactors has created the type.
+const enumNameSlot = "%s"
 
 // profile has the summary statistics of a column.
 type profile struct {
@@ -387,7 +390,7 @@ func levelsFromValues(c codedColumn, p *profile, values []valueCount) (codedColu
 	}
 	c.condition = p.levelCondition(c.factor.Levels, values)
 	c.enum = "ENUM (" + humanize.List(quoted) + ")"
-	c.code = "enum_code(TRY_CAST((" + p.valueSQL + ")::VARCHAR AS %s))"
+	c.code = "enum_code(TRY_CAST((" + p.valueSQL + ")::VARCHAR AS " + enumNameSlot + "))"
 	return c, "", nil
 }
 

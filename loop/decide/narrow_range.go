@@ -292,7 +292,8 @@ func (e *levelEffects) zScore(a, b int, strata []int) float64 {
 
 	// The ranks have variance 1. The lower bound keeps a perfect fit from giving a standard error of 0.
 	residualVariance := max(.01, 1-explained)
-	return weightedEffects / math.Sqrt(weights*residualVariance) // divided by its standard error
+	standardError := math.Sqrt(weights * residualVariance) // of weightedEffects
+	return weightedEffects / standardError
 }
 
 // scoredSamples estimates the number of independently scored samples of a level in each stratum, and errs on the low

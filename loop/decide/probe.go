@@ -187,8 +187,8 @@ func (d *decision) confirmProbed(objective *learningObjective) []evidence.Cell {
 		}
 
 		// Count the probes' rows that lie in this probed slice and in no other.
-		// A window of 1 admits only the newest version, and a memory of 1 discounts nothing.
-		fresh := objective.ofProbes(1, 1).count(probe.Slice, func(line int) bool {
+		const noDiscount, newestOnly = 1, 1
+		fresh := objective.ofProbes(noDiscount, newestOnly).count(probe.Slice, func(line int) bool {
 			for j, other := range probed {
 				if j != i && evidence.MatchesLine(objective.probes, other.Slice, line) {
 					return false

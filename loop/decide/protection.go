@@ -171,7 +171,7 @@ func (g *protection) enforce(parts []mixturePart, shares []float64) []float64 {
 	pinned, _ := g.reservedShares()
 	free := 1 - pinned // the total share that can shrink
 	for i := range parts {
-		if len(parts[i].rows) > 0 { // a coverage or replay part, which lists what it draws
+		if isCoverageOrReplay := len(parts[i].rows) > 0; isCoverageOrReplay {
 			free -= shares[i]
 		}
 	}
@@ -182,7 +182,7 @@ func (g *protection) enforce(parts []mixturePart, shares []float64) []float64 {
 	adjusted := make([]float64, len(shares))
 	for i := range shares {
 		adjusted[i] = shares[i]
-		if i == 0 || !g.hasFixedShare(&parts[i]) { // part 0 is the base
+		if isBase := i == 0; isBase || !g.hasFixedShare(&parts[i]) {
 			adjusted[i] *= 1 - taken/free
 		}
 	}

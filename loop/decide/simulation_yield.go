@@ -89,8 +89,8 @@ func (o *OffPolicy) Yield(from int, mixture *space.Sampler, heldOut ...*space.Sa
 		y.estimateOptimism(heldOut)
 	}
 
-	// An empty Yield is exactly 0, with no parts and no variance, so this is y's own interval.
-	y.Rate = y.intervalAbove(&Yield{}, y.uncorrected-y.Optimism)
+	exactlyZero := &Yield{} // has no parts and no variance
+	y.Rate = y.intervalAbove(exactlyZero, y.uncorrected-y.Optimism)
 
 	// So far the parts without rows count as never failing. Their true rate could be anywhere from 0 to 1, so the upper
 	// limit grows by their share. The expected rate assumes that they fail like the other parts.

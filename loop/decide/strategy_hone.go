@@ -238,7 +238,8 @@ func (d *decision) countSlices(e *evidence.Evidence) *evidence.SliceCounts {
 func (d *decision) findFailing(counts *evidence.SliceCounts) []evidence.Cell {
 	for _, entry := range d.round.Memory.Slices {
 		if entry.Quarantined {
-			counts.Remove(entry.Slice, d.improvingInside(entry.Slice)...) // all its rows except those
+			exceptions := d.improvingInside(entry.Slice)
+			counts.Remove(entry.Slice, exceptions...)
 		} else {
 			counts.Remembered = append(counts.Remembered, entry.Slice)
 		}
