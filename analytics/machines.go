@@ -41,7 +41,7 @@ var (
 				"The generator that the hold applies to; NULL for a manual hold, which applies to all, and for a gate machine.").
 				nullIfEmpty(),
 			varcharColumn("gate",
-				"The gate that gave a wrong verdict, if the worker is a gate machine; otherwise NULL.").
+				"The gate that gave a wrong judgement, if the worker is a gate machine; otherwise NULL.").
 				nullIfEmpty(),
 			varcharColumn("author", "The author of a manual hold, if given.").nullIfEmpty(),
 			varcharColumn("reason", "The reason for the hold."),

@@ -17,7 +17,7 @@ import (
 
 var reviewsTable = sqlTable{
 	name:    "reviews",
-	comment: "Reviewers' verdicts on samples. A sample has a second row if its acceptance was overruled.",
+	comment: "Reviewers' judgements on samples. A sample has a second row if its acceptance was overruled.",
 	columns: []sqlColumn{
 		campaignColumn,
 		varcharColumn("sample", "The sample's name, as hone review lists it."),
@@ -40,8 +40,8 @@ var reviewsTable = sqlTable{
 		varcharColumn("rejected_by", "The gate that had rejected it; NULL for a committed sample.").
 			nullIfEmpty(),
 		booleanColumn("calibrates", "Whether its scores are passed to the gates for calibration."),
-		booleanColumn("overruled", "Whether a later verdict replaced this one."),
-		timestampColumn("reviewed_at", "When the verdict was recorded."),
+		booleanColumn("overruled", "Whether a later judgement replaced this one."),
+		timestampColumn("reviewed_at", "When the judgement was recorded."),
 	},
 }
 

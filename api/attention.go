@@ -19,7 +19,7 @@ const (
 // Attention is something that needs a person.
 type Attention struct {
 	ID       string `json:"id" example:"proposal/night-shift/2/0" doc:"Stays the same until the matter is resolved, even if its figures change"`
-	Kind     string `json:"kind" enum:"budget,paused,stalled,deadline,proposal,review,worker" doc:"budget: 80% or all of one is spent. paused: a campaign is paused. stalled: a campaign makes no progress or, without a campaign, the leader's disk is full or its view fails. deadline: one is at risk or missed. proposal: a round awaits approval. review: samples await verdicts, or examples await labels. worker: a worker or gate machine is held"`
+	Kind     string `json:"kind" enum:"budget,paused,stalled,deadline,proposal,review,worker" doc:"budget: 80% or all of one is spent. paused: a campaign is paused. stalled: a campaign makes no progress or, without a campaign, the leader's disk is full or its view fails. deadline: one is at risk or missed. proposal: a round awaits approval. review: samples await judgements, or examples await labels. worker: a worker or gate machine is held"`
 	Summary  string `json:"summary" doc:"One sentence of plain text"`
 	Command  string `json:"command" example:"hone round preview night-shift" doc:"The command to start with"`
 	Campaign string `json:"campaign,omitempty"`

@@ -107,13 +107,13 @@ type Campaign struct {
 
 	// How current and complete this status is.
 	Sequence uint64 `json:"sequence,omitempty" doc:"The sequence up to which the counts are current"`
-	Verdicts int    `json:"verdicts,omitempty" doc:"The number of verdicts that reviewers have recorded. An acceptance does not advance the sequence"`
+	Verdicts int    `json:"verdicts,omitempty" doc:"The number of judgements that reviewers have recorded. An acceptance does not advance the sequence"`
 	Partial  string `json:"partial,omitempty" doc:"The newest model versions that the campaign learns from and that were evaluated on only part of their evaluation set"`
 }
 
 // Staging is a campaign's use of staging space. No unit is leased while Staged and Leased together reach Limit.
 type Staging struct {
-	Staged int64 `json:"staged_bytes" doc:"Size of the delivered samples that await a verdict"`
+	Staged int64 `json:"staged_bytes" doc:"Size of the delivered samples that await a judgement"`
 	Leased int64 `json:"leased_bytes" doc:"Expected size of the leased samples, from the mean of recent ones"`
 	Limit  int64 `json:"limit_bytes" doc:"The server's --staging-limit"`
 }

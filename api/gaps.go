@@ -11,7 +11,7 @@ type Gaps struct {
 	Models   []string `json:"models" doc:"The newest model versions that the campaign learns from"`
 	Samples  int64    `json:"samples" doc:"Committed training samples"`
 	Boosted  float64  `json:"boosted" doc:"The fraction of those samples spent on failing slices, which reduces the share of all others"`
-	Examples int64    `json:"examples" doc:"The number of outcomes of these models that were searched"`
+	Examples int64    `json:"examples" doc:"The number of outcomes of these models that were examined"`
 
 	Underrepresented []Underrepresented `json:"underrepresented" doc:"Slices with less than half of their deployment share, largest deficit first"`
 	Breaking         []BreakingSlice    `json:"breaking" doc:"Slices with a significantly higher failure rate, as found by hone slices"`

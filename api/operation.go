@@ -38,7 +38,7 @@ type Operation struct {
 	Request string     `json:"request,omitempty" example:"erase-samples" doc:"The ID of the route that started a deletion or a withdrawal of assets"`
 	Dataset string     `json:"dataset,omitempty" doc:"The dataset being published or imported"`
 	State   string     `json:"state" enum:"running,done,failed"`
-	Done    int64      `json:"done" doc:"Samples processed, lake objects scanned, or queries of a deletion's search"`
+	Done    int64      `json:"done" doc:"Samples processed, lake objects scanned, or queries of a deletion"`
 	Of      int64      `json:"of,omitempty" doc:"The total, once it is known"`
 	Began   time.Time  `json:"began_at"`
 	Ended   *time.Time `json:"ended_at,omitempty"`

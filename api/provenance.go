@@ -69,7 +69,7 @@ type Made struct {
 
 	Assets []string `json:"assets,omitempty" example:"item=bottles/green" doc:"The asset that each factor drew"`
 
-	Review     *Review `json:"review,omitempty" doc:"A reviewer's verdict on it"`
+	Review     *Review `json:"review,omitempty" doc:"A reviewer's judgement on it"`
 	RejectedBy string  `json:"rejected_by,omitempty" doc:"For a reviewed attempt that was never committed: the gate that rejected it"`
 
 	GeneratorVersion string      `json:"generator_version,omitempty"`

@@ -36,7 +36,7 @@ const (
 
 // ReviewFilter selects a page of a review queue. Zero values select the first 50 pending samples of all queues.
 type ReviewFilter struct {
-	Status string `query:"status" enum:"pending,reviewed,all" default:"pending" doc:"Whether the samples have a verdict"`
+	Status string `query:"status" enum:"pending,reviewed,all" default:"pending" doc:"Whether the samples have a judgement"`
 	Queue  string `query:"queue" enum:"slice,tilt,uncalibrated,suspected_label,rejected" doc:"Only the samples that are queued for this reason. Default: all queues but tilt"`
 	After  string `query:"after" example:"r3-t2-i17-a0" doc:"The previous page's next"`
 	Limit  int    `query:"limit" minimum:"1" maximum:"512" default:"50"`
@@ -45,9 +45,9 @@ type ReviewFilter struct {
 // ReviewQueue is a page of a campaign's review queue, with totals that ignore the filter.
 type ReviewQueue struct {
 	Campaign string         `json:"campaign"`
-	Pending  int            `json:"pending" doc:"The number of queued samples without a verdict, except those of the queue tilt"`
+	Pending  int            `json:"pending" doc:"The number of queued samples without a judgement, except those of the queue tilt"`
 	Queues   map[string]int `json:"queues" doc:"The pending samples by queue. A sample may be in several"`
-	Reviewed int            `json:"reviewed" doc:"The number of samples with a verdict"`
+	Reviewed int            `json:"reviewed" doc:"The number of samples with a judgement"`
 	Slices   []SliceReview  `json:"slices" doc:"The slices that the campaign has boosted, by their first round"`
 	Matching int            `json:"matching" doc:"The number of samples that match the filter, on all pages"`
 	Items    []ReviewItem   `json:"items" doc:"Ordered by round, split, component, index and attempt"`
@@ -74,7 +74,7 @@ type ReviewItem struct {
 	Scores     map[string]float64 `json:"scores,omitempty" doc:"The gates' scores, named GATE.SCORE"`
 	RejectedBy string             `json:"rejected_by,omitempty" doc:"The gate that rejected it; omitted for a committed sample"`
 	Withdrawn  bool               `json:"withdrawn,omitempty" doc:"It was withdrawn, so its scores and files are no longer available"`
-	Review     *Review            `json:"review,omitempty" doc:"Its verdict; omitted while it is pending"`
+	Review     *Review            `json:"review,omitempty" doc:"Its judgement; omitted while it is pending"`
 	Files      []ReviewFile       `json:"files,omitempty" doc:"Its members. Only the route for one sample lists them"`
 }
 
@@ -106,14 +106,14 @@ type Verdicts struct {
 	Samples  []string           `json:"samples" minItems:"1" maxItems:"512" example:"[\"r3-t2-i17-a0\"]"`
 	Verdict  loop.ReviewVerdict `json:"verdict" enum:"accept,reject,wrong_label" doc:"reject and wrong_label withdraw a committed sample, and are final"`
 	Author   string             `json:"author" minLength:"1" maxLength:"128" example:"ann"`
-	Reason   string             `json:"reason,omitempty" maxLength:"1024" example:"the glove is missing" doc:"Required unless the verdict is accept"`
+	Reason   string             `json:"reason,omitempty" maxLength:"1024" example:"the glove is missing" doc:"Required unless the judgement is accept"`
 	Overrule bool               `json:"overrule,omitempty" doc:"Replace earlier acceptances of these samples"`
 }
 
 // VerdictsRecorded is the result of [Verdicts].
 type VerdictsRecorded struct {
-	Recorded   int      `json:"recorded" doc:"The number of new verdicts"`
-	Duplicates int      `json:"duplicates" doc:"The number of samples that already had this verdict"`
+	Recorded   int      `json:"recorded" doc:"The number of new judgements"`
+	Duplicates int      `json:"duplicates" doc:"The number of samples that already had this judgement"`
 	Withdrawn  int      `json:"withdrawn" doc:"The number of committed samples that were withdrawn"`
 	Versions   []string `json:"versions" doc:"The dataset versions that contain a withdrawn sample, and now have an advisory"`
 }

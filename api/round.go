@@ -347,7 +347,7 @@ type Replay struct {
 	// Digest and Replayed are equal if and only if the bytes are.
 	Digest        loop.Digest       `json:"digest" doc:"Digest of the original round's canonical bytes"`
 	Replayed      *loop.Digest      `json:"replayed,omitempty" doc:"Digest of the recomputed round. Omitted if it could not be recomputed"`
-	Evidence      string            `json:"evidence" enum:"none,intact,altered,missing" doc:"The state of the evidence object in the lake. It is intact if its hash matches the round's record. Altered or missing evidence prevents the replay"`
+	Evidence      string            `json:"evidence" enum:"none,intact,altered,missing" doc:"The state of the evidence object in the lake. It is intact if its hash matches the round's record. Altered or missing evidence prevents recomputing the round"`
 	Sequence      uint64            `json:"sequence" doc:"The sequence of the evidence"`
 	Differences   []loop.Difference `json:"differences,omitempty" doc:"The first differences between the two rounds"`
 	ShareDistance float64           `json:"share_distance,omitempty" doc:"The largest difference of a training component's share, as a fraction"`

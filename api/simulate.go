@@ -33,8 +33,8 @@ type Simulation struct {
 	Candidate   string            `json:"candidate" example:"bolder" doc:"The policy that was simulated"`
 	Current     string            `json:"current" example:"follow@2" doc:"The policy that it is compared with"`
 	Replay      bool              `json:"replay" doc:"Whether these are past rounds"`
-	Evidence    loop.Digest       `json:"evidence" doc:"The digest of the evidence that all rounds are decided from; all zero for a replay, where each has its own"`
-	Rows        int64             `json:"rows" doc:"The number of evidence rows; in a replay, those of the last round"`
+	Evidence    loop.Digest       `json:"evidence" doc:"The digest of the evidence that all rounds are decided from; all zero for past rounds, where each has its own"`
+	Rows        int64             `json:"rows" doc:"The number of evidence rows; for past rounds, those of the last"`
 	Models      []string          `json:"models" doc:"The sealed model versions that the evidence comes from, newest first"`
 	Rounds      []SimulatedRound  `json:"rounds"`
 	Total       SimulatedTotal    `json:"total"`

@@ -51,7 +51,7 @@ damping:
   progress: 0.08        # its failure rate must fall by this much ...
   errors: 2             # ... and by this many standard errors
   least: 0.05           # the smallest damping factor
-  quarantine: 0.25      # at or below this factor, its rows are excluded from the search
+  quarantine: 0.25      # at or below this factor, its rows are excluded from slice discovery
   reopen: 5             # ... for this many rounds; then it is tried again
   trickle: 0.02         # the fraction of its share that it keeps in quarantine
 

@@ -124,7 +124,7 @@ func safeJudgeBatch(ctx context.Context, g Batched, samples []*Sample) (verdicts
 	defer recoverAs(&err)
 	verdicts, err = g.JudgeBatch(ctx, samples)
 	if err == nil && len(verdicts) != len(samples) {
-		err = fmt.Errorf("%d verdicts for %d samples", len(verdicts), len(samples))
+		err = fmt.Errorf("%d judgements for %d samples", len(verdicts), len(samples))
 	}
 	return verdicts, err
 }

@@ -111,7 +111,7 @@ func (s *Stage) excerpt(ctx context.Context, e *Excerpt) ([]loop.Delivery, error
 func (s *Stage) Verify(definition *loop.Definition, gates []string, j *loop.Judged) error {
 	d := &j.Delivery
 	if len(j.Verdicts) != len(d.Samples) || len(j.Samples)+len(j.Rejected) != len(d.Samples) {
-		return fmt.Errorf("%d verdicts and %d rows for the %d samples of %s",
+		return fmt.Errorf("%d judgements and %d rows for the %d samples of %s",
 			len(j.Verdicts), len(j.Samples)+len(j.Rejected), len(d.Samples), d.Unit.ID())
 	}
 
@@ -140,9 +140,9 @@ func (s *Stage) Verify(definition *loop.Definition, gates []string, j *loop.Judg
 		var err error
 		switch {
 		case v.Index != name.Index:
-			err = fmt.Errorf("the verdict is for index %d", v.Index)
+			err = fmt.Errorf("the judgement is for index %d", v.Index)
 		case lacksRow, v.Accepted && !generated:
-			err = errors.New("the verdict contradicts the rows or the delivery")
+			err = errors.New("the judgement contradicts the rows or the delivery")
 		case v.Accepted:
 			err = judge.verifyRow(i, &accepted[0])
 			if err == nil {

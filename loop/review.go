@@ -27,7 +27,7 @@ const (
 // Validate rejects an unknown verdict.
 func (v ReviewVerdict) Validate() error {
 	if v != ReviewAccept && v != ReviewReject && v != ReviewWrongLabel {
-		return invalid.Errorf("verdict", "%q is not a verdict", string(v)).WithRemedy("accept, reject or wrong_label")
+		return invalid.Errorf("verdict", "%q is not a judgement", string(v)).WithRemedy("accept, reject or wrong_label")
 	}
 	return nil
 }

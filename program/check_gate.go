@@ -166,7 +166,7 @@ func (x *checker) checkRepeatable(
 	samples []TestSample, first verdictsByIndex, reruns map[string]verdictsByIndex,
 ) {
 	const check = "same sample, same verdict"
-	const expected = "the same verdict and scores whenever a sample is judged again"
+	const expected = "the same judgement and scores whenever a sample is judged again"
 	for _, where := range lists.SortedKeys(reruns) {
 		for _, s := range samples {
 			a := first[s.Index]

@@ -33,7 +33,7 @@ func RegisterGateMachines(routes huma.API, pool http.Handler) {
 		Path:        gatepool.Path,
 		OperationID: "gate-work",
 		Summary:     "Connect as a gate machine",
-		Description: "A WebSocket over which \"hone gate work\" receives batches and returns verdicts. Its frames are not part of this API and change between versions: " +
+		Description: "A WebSocket over which \"hone gate work\" receives batches and returns judgements. Its frames are not part of this API and change between versions: " +
 			"to connect your own gate, implement the gate protocol instead.",
 	}, "gate machines connect by WebSocket: hone gate work --server URL")
 }

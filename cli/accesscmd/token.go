@@ -47,7 +47,7 @@ operator.token, in the first node's --data.`,
 				Description: `NAME is recorded as the author of the token's changes. To replace a token without downtime, create
 another with the same name, role and owners, and then revoke the first by its ID.
 
-Every role may read. A reviewer also records verdicts; a trainer posts outcomes and seals models;
+Every role may read. A reviewer also records judgements; a trainer posts outcomes and seals models;
 a tuner does both, and manages spaces, policies, campaigns and datasets. worker, gate and node are
 for hone work, hone gate work and hone serve --join. An operator may do everything.
 

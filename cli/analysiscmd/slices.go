@@ -34,7 +34,7 @@ func SlicesCommand() *cli.Command {
 		Flags: slices.Concat(tableinput.SelectionFlags(), []cli.Flag{
 			&cli.IntFlag{
 				Name:        "order",
-				Usage:       "search for conjunctions of up to `N` conditions",
+				Usage:       "test conjunctions of up to `N` conditions",
 				Value:       search.Order,
 				DefaultText: fmt.Sprintf("%d; unlimited with sliceline", search.Order),
 			},

@@ -137,7 +137,7 @@ func writeSlices(w io.Writer, encoded *tablefile.Encoded, result *findings.Resul
 	}
 
 	if reasons := unsearched(encoded, result.Searched); len(reasons) > 0 {
-		fmt.Fprintf(w, "%s among the columns that were searched. The cause may be in these columns:\n", noFindings)
+		fmt.Fprintf(w, "%s among the columns that were examined. The cause may be in these columns:\n", noFindings)
 		for _, reason := range reasons {
 			fmt.Fprintln(w, "  "+humanize.Printable(reason))
 		}
@@ -186,7 +186,7 @@ func notes(encoded *tablefile.Encoded, result *findings.Result, search loop.Sear
 		strings.TrimSuffix(cmdutil.CountNoun(len(rows.Codes), "factor")+": "+factorNames(rows.Space), ": "))
 	leftOutNotes(encoded, add)
 	if survey.Order < search.Order { // the order is the most conditions that a slice may have
-		add("Searched up to %d conditions only: %d factors make too many triples for %d rows. Select the ones that matter with --factors.",
+		add("Tested up to %d conditions only: %d factors make too many triples for %d rows. Select the ones that matter with --factors.",
 			survey.Order, len(rows.Codes), survey.Rows)
 	}
 

@@ -19,7 +19,7 @@ func replayCommand() *cli.Command {
 		Usage:     "recompute past rounds from their inputs and check that the results are identical",
 		ArgsUsage: "[CAMPAIGN] [N]",
 		Description: `Given a round's evidence, space and policy versions, previous round, budget and seed, the same build
-must produce the same bytes. Without N, replays every round. If a round differs, shows the first
+must produce the same bytes. Without N, recomputes every round. If a round differs, shows the first
 differences and exits with 1. Changes nothing.
 
 Examples:
@@ -54,7 +54,7 @@ Examples:
 
 			mismatches := lists.Count(replays, func(r api.Replay) bool { return !r.Identical })
 			if mismatches > 0 {
-				return fmt.Errorf("%s of %d did not replay identically",
+				return fmt.Errorf("%s of %d could not be reproduced",
 					cmdutil.CountNoun(mismatches, "round"), len(replays))
 			}
 			return nil
@@ -68,7 +68,7 @@ func writeReplays(w io.Writer, replays []api.Replay) {
 		result := "identical"
 		switch {
 		case r.Problem != "":
-			result = "not replayed"
+			result = "not recomputed"
 		case !r.Identical:
 			result = "DIFFERENT"
 		}
@@ -82,7 +82,7 @@ func writeReplays(w io.Writer, replays []api.Replay) {
 
 		fmt.Fprintf(w, "\nRound %d", r.Round)
 		if decider := r.DecidedBy; decider != nil && *decider != r.ReplayedBy {
-			fmt.Fprintf(w, ", decided by %s on %s and replayed by %s on %s",
+			fmt.Fprintf(w, ", decided by %s on %s and recomputed by %s on %s",
 				decider.Version, decider.Architecture, r.ReplayedBy.Version, r.ReplayedBy.Architecture)
 		}
 		if r.Problem != "" {

@@ -73,7 +73,7 @@ func OutcomesCommand() *cli.Command {
 			flags.StringWithDefault("table", string(loop.OutcomeParts),
 				"the `TABLE`: outcomes, scores, observations or labels")),
 		Description: `Rows of sealed model versions can be deleted too. Rounds that learned from those versions stay, but
-their evidence is deleted, so they can no longer be replayed. hone lake gc then removes the rows from
+their evidence is deleted, so they can no longer be recomputed. hone lake gc then removes the rows from
 the lake's files and from every node.
 
 Example:
@@ -106,7 +106,7 @@ func EraseCommand() *cli.Command {
 			flags.String("where",
 				"erase the samples that match this SQL `CONDITION` on the tables samples and verdicts; it is not stored")),
 		Description: `Every sample with the same content is erased, whether it is committed, withdrawn or rejected, with its
-verdicts and the outcomes, scores and labels that name it. Versions keep their manifests and record what
+judgements and the outcomes, scores and labels that name it. Versions keep their manifests and record what
 is gone, and readers skip it. Campaigns generate replacements, as after hone sample withdraw. hone lake gc then
 removes the bytes.
 

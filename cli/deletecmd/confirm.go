@@ -101,7 +101,7 @@ func writeDeletion(w io.Writer, d *api.Deletion) {
 		rows = humanize.Thousands(d.Rows)
 	}
 	if d.Evidence > 0 {
-		evidence = cmdutil.CountNoun(d.Evidence, "object") + "; their rounds can no longer be replayed"
+		evidence = cmdutil.CountNoun(d.Evidence, "object") + "; their rounds can no longer be recomputed"
 	}
 
 	cmdutil.WriteFields(w,

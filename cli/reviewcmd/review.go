@@ -31,13 +31,13 @@ const maxPage = 512
 func Command() *cli.Command {
 	return &cli.Command{
 		Name:      "review",
-		Usage:     "list the samples that need human review, or record verdicts on them",
+		Usage:     "list the samples that need human review, or record judgements on them",
 		ArgsUsage: "list [CAMPAIGN] | show [CAMPAIGN] SAMPLE... | CAMPAIGN SAMPLE... --verdict VERDICT",
 		Description: `list prints the campaign's queue, and show prints the named samples with their scores.
 The queue holds a sample of each newly boosted slice and of each tilted round, samples that a gate
 had no threshold for, suspected label errors, and some rejected samples.
 
-With --verdict, records the verdict on all named samples, or on none if one of them has another
+With --verdict, records the judgement on all named samples, or on none if one of them has another
 verdict (exit code 4). reject and wrong_label withdraw a committed sample, and are final.
 
 Examples:
@@ -53,7 +53,7 @@ Examples:
 			flags.String("sheet", "write a contact sheet of the listed samples to `FILE`, which ends in .html or .png"),
 			flags.String("save", "write the files of the listed samples to `DIR`, as SAMPLE.MEMBER"),
 			flags.String("verdict", "record the `VERDICT` accept, reject or wrong_label"),
-			flags.Bool("overrule", "let the verdict replace earlier acceptances"),
+			flags.Bool("overrule", "let the judgement replace earlier acceptances"),
 		),
 		Action: func(c *cli.Context) error {
 			campaign, samples, err := arguments(c)
@@ -133,14 +133,14 @@ func recordVerdicts(c *cli.Context, campaign string, samples []string) error {
 		return usage.Errorf(
 			"--verdict needs 1 to %d samples after the campaign, named as hone review list prints them", maxPage)
 	case request.Reason == "" && request.Verdict != loop.ReviewAccept:
-		return usage.Errorf("the verdict %s needs a --reason", request.Verdict)
+		return usage.Errorf("the judgement %s needs a --reason", request.Verdict)
 	}
 
 	out, err := cmdutil.NewClient(c).RecordVerdicts(c.Context, campaign, request)
 	return cmdutil.ShowResult(c, out, err, func(w io.Writer, out *api.VerdictsRecorded) {
 		fmt.Fprintf(w, "Recorded %s for %s", request.Verdict, cmdutil.CountNoun(out.Recorded, "sample"))
 		if out.Duplicates > 0 {
-			fmt.Fprintf(w, "; %d already had that verdict", out.Duplicates)
+			fmt.Fprintf(w, "; %d already had that judgement", out.Duplicates)
 		}
 		if out.Withdrawn > 0 {
 			fmt.Fprintf(w, "; %d withdrawn", out.Withdrawn)

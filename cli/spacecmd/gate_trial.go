@@ -28,14 +28,14 @@ import (
 func gateTestCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "test",
-		Usage:     "show the scores, thresholds and verdicts of gates on existing samples, without a campaign",
+		Usage:     "show the scores, thresholds and judgements of gates on existing samples, without a campaign",
 		ArgsUsage: "DATASET|PATH",
 		Description: `Runs gates on this machine, and stores nothing. The samples are a dataset version, a folder or table as
 for hone import, or a few from --generator-cmd. Every gate judges every sample. Thresholds are those
 that a campaign with the same gates would start with; references are datasets on the server.
 
 --threshold and --minimum show what another threshold would change. The other checks of a calibrated
-gate still apply. For a gate program, the threshold replaces the program's verdict.
+gate still apply. For a gate program, the threshold replaces the program's judgement.
 
 Exits with 1 if a gate rejects every sample.
 

@@ -192,9 +192,9 @@ func (s *State) checkReviews(c *RecordReviews) (fresh []Review, r *Refused) {
 	case err != nil:
 		return nil, invalid(err)
 	case c.Author == "":
-		return nil, refused(Invalid, "author", "a verdict needs an author")
+		return nil, refused(Invalid, "author", "a judgement needs an author")
 	case c.Reason == "" && c.Verdict != loop.ReviewAccept:
-		return nil, refused(Invalid, "reason", "the verdict %s needs a reason", c.Verdict).
+		return nil, refused(Invalid, "reason", "the judgement %s needs a reason", c.Verdict).
 			remedy("say what is wrong with the samples")
 	case len(c.Samples) == 0 || len(c.Samples) > MaxReviewBatch:
 		return nil, refused(Invalid, "samples", "%d samples; 1 to %d are allowed", len(c.Samples), MaxReviewBatch)
@@ -240,7 +240,7 @@ func (s *State) checkReviews(c *RecordReviews) (fresh []Review, r *Refused) {
 	}
 
 	if len(campaign.review.verdicts)+len(fresh) > MaxReviews {
-		return nil, refused(Conflict, "samples", "campaign %q would have more than %d verdicts",
+		return nil, refused(Conflict, "samples", "campaign %q would have more than %d judgements",
 			c.Campaign, MaxReviews).
 			remedy("withdraw bad samples with hone sample withdraw; to continue without sign-off, adopt a policy without it")
 	}
@@ -249,12 +249,12 @@ func (s *State) checkReviews(c *RecordReviews) (fresh []Review, r *Refused) {
 
 // verdictConflict rejects a verdict that differs from an earlier one.
 func verdictConflict(field string, previous *Review) *Refused {
-	r := refused(Conflict, field, "%s already has the verdict %s by %s (%s); nothing was recorded",
+	r := refused(Conflict, field, "%s already has the judgement %s by %s (%s); nothing was recorded",
 		previous.Sample.Name.Key(), previous.Verdict, previous.Author, cmp.Or(previous.Reason, "no reason given"))
 	if previous.Verdict == loop.ReviewAccept {
 		return r.remedy("leave the sample out, or overrule the acceptance with --overrule")
 	}
-	return r.remedy("that verdict is final: leave the sample out")
+	return r.remedy("that judgement is final: leave the sample out")
 }
 
 // checkReviewed rejects a sample that is not what the proposer read.
@@ -360,7 +360,7 @@ func (b *builder) addReviewing(r *reviewRecord) error {
 
 	for _, v := range r.Verdicts {
 		if n := v.Sample.Name; b.s.componentOf(b.campaign.spec.Name, n) == nil {
-			return errors.New("it has a verdict on a sample of no round")
+			return errors.New("it has a judgement on a sample of no round")
 		}
 	}
 

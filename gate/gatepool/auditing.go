@@ -33,7 +33,7 @@ const (
 )
 
 // errUndecided marks the error of a batch whose judges disagree.
-var errUndecided = errors.New("the verdicts are disputed")
+var errUndecided = errors.New("the judgements are disputed")
 
 // batchAudit runs the audit of one batch.
 type batchAudit struct {
@@ -236,7 +236,7 @@ func (p *Pool) recheck(ctx context.Context, s *session, j *job) ([]loop.Verdict,
 		}
 	}
 	if !slices.EqualFunc(r.Verdicts, indices, func(v loop.Verdict, index uint64) bool { return v.Index == index }) {
-		return nil, errors.New("invalid response: the verdicts are for other samples")
+		return nil, errors.New("invalid response: the judgements are for other samples")
 	}
 	return r.Verdicts, nil
 }

@@ -38,7 +38,7 @@ func (p *Pool) verify(ctx context.Context, s *session, j *job, r *response) ([]l
 		if j.repack {
 			sameVerdict := func(a, b loop.Verdict) bool { return a.Accepted == b.Accepted }
 			if !slices.EqualFunc(result.Verdicts, sent.Judged.Judged.Verdicts, sameVerdict) {
-				return nil, fmt.Errorf("invalid response: repacking changed the verdicts of %s",
+				return nil, fmt.Errorf("invalid response: repacking changed the judgements of %s",
 					sent.Delivery.Unit.ID())
 			}
 			continue

@@ -41,7 +41,7 @@ type Policy struct {
 
 	Probes     Probes             `json:"probes,omitzero" doc:"Evaluation samples from slices suspected of failing; a campaign's evaluation.probe sets their number."`
 	Curriculum CurriculumSettings `json:"curriculum,omitzero" doc:"How the mixture moves from the base to the one that the evidence calls for."`
-	SignOff    SignOff            `json:"sign_off,omitzero" after:"probes" doc:"Makes the campaign wait for reviewers' verdicts on each newly boosted slice before it opens the next round. Without this key, nothing waits."`
+	SignOff    SignOff            `json:"sign_off,omitzero" after:"probes" doc:"Makes the campaign wait for reviewers' judgements on each newly boosted slice before it opens the next round. Without this key, nothing waits."`
 
 	// Pins and Bans are manual overrides for slices.
 	Pins []space.Override `json:"pins,omitempty"`
@@ -114,7 +114,7 @@ type Damping struct {
 	// A slice's damping factor multiplies its value. It starts at 1, and is halved by each assessment without progress,
 	// down to Least. At or below Quarantine, the slice's rows are excluded from the slice search.
 	Least      float64 `json:"least" minimum:"1e-6" maximum:"1" default:"0.05" doc:"The smallest damping factor."`
-	Quarantine float64 `json:"quarantine" minimum:"0" maximum:"1" default:"0.25" doc:"At or below this damping factor, a slice's rows are excluded from the search. Must not be below least."`
+	Quarantine float64 `json:"quarantine" minimum:"0" maximum:"1" default:"0.25" doc:"At or below this damping factor, a slice's rows are excluded from slice discovery. Must not be below least."`
 	// Reopen is the number of rounds after which a quarantined slice is tried again, with its earlier
 	// damping; 0 means never. Until then it gets the fraction Trickle of its normal share.
 	Reopen  int     `json:"reopen,omitempty" minimum:"0" maximum:"10000" default:"5" doc:"The number of rounds after which a quarantined slice is tried again; 0 is never."`

@@ -64,7 +64,7 @@ func (c *CountedRows) Add(added *Rows) error {
 func (c *CountedRows) admit(r *Rows) error {
 	rows := c.header.Rows + len(r.Error)
 	if rows > maxPackedRows {
-		return invalid.Errorf("rows", "%d rows; at most %d are searched", rows, maxPackedRows).
+		return invalid.Errorf("rows", "%d rows; at most %d can be examined", rows, maxPackedRows).
 			WithRemedy("take a sample of them")
 	}
 

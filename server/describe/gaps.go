@@ -44,7 +44,7 @@ func Gaps(gaps *api.Gaps, tilted bool) *Document {
 
 	d.Add(Heading, "Which combinations break the model?")
 	if gaps.Examples == 0 {
-		d.Add(Item, "Not known: only the outcomes of sealed models that the campaign learns from are searched "+
+		d.Add(Item, "Not known: only the outcomes of sealed models that the campaign learns from are examined "+
 			"for failing and costly slices, and it has none.")
 		return d
 	}

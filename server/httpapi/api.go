@@ -96,7 +96,7 @@ var tags = []*huma.Tag{
 	{Name: "Rounds", Description: "The decisions of a campaign, each with its reasons."},
 	{Name: "Datasets", Description: "Immutable, published versions of committed samples."},
 	{Name: "Samples", Description: "Download, trace and withdraw samples."},
-	{Name: "Review", Description: "Queue samples for human review, and record verdicts."},
+	{Name: "Review", Description: "Queue samples for human review, and record judgements."},
 	{Name: "Labels", Description: "Requests for labels, and their answers."},
 	{Name: "Outcomes", Description: "Per-example evaluation results of models."},
 	{

@@ -65,7 +65,7 @@ make: [{where: {light: low}, count: 100}, {where: {light: day}, count: 100}], ga
 	const chosen = "r1-t0-i90-a0"
 	s.expect("review d "+chosen+" --verdict accept --author ann", 0, "Recorded accept for 1 sample")
 	s.expect("review d --verdict accept --author ann "+strings.Join(unjudged, " "), 0, "Recorded accept for 38 samples")
-	s.expect("review d --verdict accept --author bob "+unjudged[0], 0, "1 already had that verdict")
+	s.expect("review d --verdict accept --author bob "+unjudged[0], 0, "1 already had that judgement")
 	s.holds("count(*) FILTER (calibrates) = 38 AND count(*) = 39 AND max(author) = 'ann' FROM reviews")
 	if status := s.look("d").GateStatus[0]; status.Calibrated != 2 {
 		t.Errorf("after the review: %+v", status)
@@ -73,7 +73,7 @@ make: [{where: {light: low}, count: 100}, {where: {light: day}, count: 100}], ga
 
 	// A disagreement records nothing, not even for the other sample.
 	_, err := s.client.RecordVerdicts(s.ctx, "d", api.Verdicts{Samples: []string{"r1-t0-i91-a0", chosen}, Verdict: loop.ReviewReject, Author: "bob", Reason: "blurred"})
-	if !errors.Is(err, loop.ErrConflict) || !strings.Contains(err.Error(), chosen+" already has the verdict accept by ann") {
+	if !errors.Is(err, loop.ErrConflict) || !strings.Contains(err.Error(), chosen+" already has the judgement accept by ann") {
 		t.Errorf("a disagreement: %v", err)
 	}
 	digest := s.query("SELECT digest FROM reviews WHERE sample = '%s'", chosen)

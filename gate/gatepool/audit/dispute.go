@@ -84,7 +84,7 @@ func (a *Auditor) settle(d *dispute, ask JudgeFunc, now time.Time, o *Outcome) {
 
 		firstAccepted := map[string]bool{b.Machine: first.Accepted, d.other: second.Accepted}
 		if judge, ok := contradicts(requests[:firstJuror], responses, i, firstAccepted); ok {
-			o.Unstable = fmt.Sprintf("gate %s gave different verdicts on the sample with index %d on %s",
+			o.Unstable = fmt.Sprintf("gate %s gave different judgements on the sample with index %d on %s",
 				rejection.Gate, first.Index, displayName(judge))
 			continue
 		}

@@ -17,7 +17,7 @@ func (c *routes) registerGates(to huma.API) {
 		route.Post("/v1/campaigns/{name}/gates", "change-gates",
 			"Replace a campaign's gates", "Campaigns", api.RoleTuner),
 		"The new gates apply to all uncommitted samples, including those being checked. Samples that earlier gates",
-		"rejected keep their verdict.")
+		"rejected keep their judgement.")
 
 	route.Add(to, c, c.listGates,
 		route.Get("/v1/gates", "list-gates",

@@ -246,7 +246,7 @@ func (c *routes) simulatePast(ctx context.Context, sim *simulationInputs, rounds
 	rounds = cmp.Or(rounds, api.MaxSimulated)
 	if len(sim.rounds) == 0 {
 		return api.Simulation{}, loop.Conflict("campaign",
-			"campaign %q has decided no round yet: there is nothing to replay", sim.campaign.Campaign.Name)
+			"campaign %q has decided no round yet: there is nothing to recompute", sim.campaign.Campaign.Name)
 	}
 
 	_, generationTimes, err := c.currentEvidence(ctx, sim.query)

@@ -52,7 +52,7 @@ var (
 	samplesRejectedMetric = leaderOnly.counter("hone_samples_rejected_total",
 		"Total number of samples that gates rejected.")
 	stagedBytesMetric = leaderOnly.gauge("hone_staged_bytes",
-		"Size of the delivered samples that await a verdict, for each running campaign.", "campaign")
+		"Size of the delivered samples that await a judgement, for each running campaign.", "campaign")
 	stagingFullMetric = leaderOnly.gauge("hone_campaigns_staging_full",
 		"Number of campaigns that lease no units because they have reached --staging-limit.")
 	deliveredBytesMetric = leaderOnly.counter("hone_delivered_bytes_total",

@@ -79,7 +79,7 @@ func (c *routes) unexamined(space string) string {
 		})
 		if len(protected) > 0 {
 			notes = append(notes, fmt.Sprintf(
-				"Protected datasets were searched only for identical samples: %s; erase their other samples by digest.",
+				"Protected datasets were checked only for identical samples: %s; erase their other samples by digest.",
 				humanize.List(protected)))
 		}
 	})

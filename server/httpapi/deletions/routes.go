@@ -40,7 +40,7 @@ func Register(to huma.API, s *route.Server) {
 	route.RegisterLong(to, s, c.deleteCampaign, result,
 		route.Post("/v1/campaigns/{name}/delete", "delete-campaign",
 			"Delete a finished campaign", tag, api.RoleTuner),
-		"Deletes its rounds, samples, verdicts and datasets. Outcomes and scores stay, and so does its cost. The name",
+		"Deletes its rounds, samples, judgements and datasets. Outcomes and scores stay, and so does its cost. The name",
 		"is never used again.")
 
 	route.RegisterLong(to, s, c.deleteRows, result,

@@ -48,9 +48,9 @@ func Register(to huma.API, s *route.Server) {
 
 	route.Add(to, c, c.record,
 		route.Post("/v1/campaigns/{name}/review", "record-verdicts",
-			"Record a verdict on samples", tag, api.RoleReviewer),
-		"All verdicts and withdrawals take effect together, or none does. Repeating a verdict changes nothing. If a",
-		"sample has another verdict, or was withdrawn meanwhile, the status is 409, and the problem names the sample",
+			"Record a judgement on samples", tag, api.RoleReviewer),
+		"All judgements and withdrawals take effect together, or none does. Repeating a judgement changes nothing. If a",
+		"sample has another judgement, or was withdrawn meanwhile, the status is 409, and the problem names the sample",
 		"and the other reviewer.")
 
 	route.Add(to, c, c.show,

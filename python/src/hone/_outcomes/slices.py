@@ -118,7 +118,7 @@ class Findings(Sequence[Finding]):
         return ax
 
 
-_NO_FINDINGS = "No slice was found among the columns that were searched; the notes name those that were not."
+_NO_FINDINGS = "No slice was found among the columns that were examined; the notes name those that were not."
 
 
 def slices(
