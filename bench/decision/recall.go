@@ -57,40 +57,40 @@ type trial struct {
 
 // nullOf returns the same trial without planted slices.
 func nullOf(t trial) trial {
-	t.name += "-null"
+	t.name += ", no planted slice"
 	t.null = true
 	t.minRecall = 0
 	t.maxFalseSlices = .05
 	return t
 }
 
-// trials are all configurations. survey runs slice discovery alone, and decide takes the slices that a round boosts.
+// trials are all configurations. Findings are those of slice discovery alone, and boosts the slices that a round boosts.
 var trials = func() []trial {
 	var all []trial
 	for _, finder := range []struct {
 		name string
 		find func(t *table) ([]loop.Slice, error)
-	}{{"survey", (*table).survey}, {"decide", (*table).decide}} {
+	}{{"findings", (*table).survey}, {"boosts", (*table).decide}} {
 		for _, t := range []trial{
-			{name: "3k", rows: 3000},
-			{name: "10k", rows: 10_000, minRecall: .95},
-			{name: "30k", rows: 30_000},
-			{name: "10k-half-missing", rows: 10_000, missing: .5},
+			{name: "3,000 rows", rows: 3000},
+			{name: "10,000 rows", rows: 10_000, minRecall: .95},
+			{name: "30,000 rows", rows: 30_000},
+			{name: "10,000 rows, half of the values missing", rows: 10_000, missing: .5},
 		} {
-			t.name = finder.name + "/" + t.name
+			t.name = finder.name + " in " + t.name
 			t.find = finder.find
 			all = append(all, t, nullOf(t))
 		}
 
 		for _, correlation := range []float64{.05, .2} {
-			name := fmt.Sprintf("%s/8k-clips-%g", finder.name, correlation)
+			name := fmt.Sprintf("%s in 8,000 rows, clips with correlation %g", finder.name, correlation)
 			all = append(all,
 				nullOf(trial{name: name, rows: 8000, clip: 40, correlation: correlation, find: finder.find}))
 		}
 	}
 
-	probes := trial{name: "decide/3k-probes", rows: 3000, find: (*table).probe, minRecall: .5}
-	loss := trial{name: "survey/10k-loss", rows: 10_000, find: (*table).survey, loss: true}
+	probes := trial{name: "boosts in 3,000 rows, with probes", rows: 3000, find: (*table).probe, minRecall: .5}
+	loss := trial{name: "findings in 10,000 rows, heavy-tailed loss", rows: 10_000, find: (*table).survey, loss: true}
 	all = append(all, probes, nullOf(probes), loss, nullOf(loss))
 	return append(all, rangeTrials()...)
 }()
@@ -146,22 +146,22 @@ func (t *trial) scoreTables(ctx context.Context, seeds []uint64) (*trialScores, 
 
 func (s *trialScores) measures(t *trial, seeds []uint64) []measure.Measure {
 	note := fmt.Sprintf("%d tables", len(s.recalled))
-	meanOf := func(values []float64, suffix, unit string) (m measure.Measure, lower, upper float64) {
-		m = measure.Measure{Name: "recall/" + t.name + suffix, Unit: unit, Seeds: seeds, Note: note}
+	meanOf := func(values []float64, unit string) (m measure.Measure, lower, upper float64) {
+		m = measure.Measure{Name: "recall/" + t.name + "/" + unit, Unit: unit, Seeds: seeds, Note: note}
 		m.Value, lower, upper = measure.Interval(values)
 		return m, lower, upper
 	}
 
 	if t.null { // there is nothing to recall, so only the false findings count
-		m, lower, upper := meanOf(s.falseCounts, "", "false slices a run")
+		m, lower, upper := meanOf(s.falseCounts, "false slices a run")
 		return []measure.Measure{
 			m.Within(max(0, lower), upper).WithGoal(m.Value <= t.maxFalseSlices, "<= %v", t.maxFalseSlices),
 		}
 	}
 
-	recalled, lower, upper := meanOf(s.recalled, "", "recall")
+	recalled, lower, upper := meanOf(s.recalled, "recall")
 	recalled = recalled.Share(lower, upper)
-	falseRate, lower, upper := meanOf(s.falseRates, "-fdr", "false discovery rate")
+	falseRate, lower, upper := meanOf(s.falseRates, "false discovery rate")
 	falseRate = falseRate.Share(lower, upper)
 	if t.minRecall > 0 {
 		recalled = recalled.WithGoal(recalled.Value >= t.minRecall, ">= %v", t.minRecall)

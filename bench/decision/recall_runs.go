@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"hone/bench/measure"
+	"hone/internal/humanize"
 	"hone/loop"
 )
 
@@ -37,83 +38,55 @@ const (
 // plantedKinds are the kinds of the slices that plantRuns plants, in order.
 var plantedKinds = [plantedSlices]int{kindRun, kindRunAndLevel, kindRunAndLevel, kindLevels}
 
-// rangeTrials are tables of ordinal factors, each searched with runs and without. A name says first what is planted,
-// then what is searched for: "planted-runs-levels" plants runs, and searches for single levels.
+// rangeTrials are tables of ordinal factors. Each is examined once with runs, and once for single levels alone.
 func rangeTrials() []trial {
 	var all []trial
 	for _, variant := range []struct {
 		name    string
 		longest int
-	}{{"runs", searchedRun}, {"levels", 1}} {
-		// add adds a trial in this variant of the search.
-		add := func(t trial) {
-			t.name = t.name + "-" + variant.name
+	}{{"ranges considered", searchedRun}, {"ranges not considered", 1}} {
+		// add adds a trial in this variant. details complete its name.
+		add := func(t trial, details string) {
+			t.name = fmt.Sprintf("%s in %s rows, %s, %s", t.name, humanize.Thousands(t.rows), details, variant.name)
 			t.ordinal = orderedFactors
 			t.longestRange = variant.longest
 			all = append(all, t)
 		}
 
-		// At each size: planted runs, planted single levels, and two tables without planted slices.
-		for _, rows := range []int{3000, 10_000, 30_000} {
-			k := fmt.Sprintf("%dk", rows/1000)
-			add(trial{
-				name:        "survey/" + k + "-planted-runs",
-				rows:        rows,
-				find:        (*table).survey,
-				levels:      orderedLevels,
-				plantRanges: true,
-			})
-
-			add(trial{name: "survey/" + k + "-planted-levels", rows: rows, find: (*table).survey, levels: tableLevels})
-			add(trial{
-				name:           "survey/" + k + "-ordered-null",
-				rows:           rows,
-				find:           (*table).survey,
-				levels:         orderedLevels,
-				null:           true,
-				maxFalseSlices: .05,
-			})
-
-			add(trial{
-				name:           "survey/" + k + "-long-null",
-				rows:           rows,
-				find:           (*table).survey,
-				levels:         longLevels,
-				null:           true,
-				maxFalseSlices: .05,
-			})
+		// addNull adds a trial without planted slices.
+		addNull := func(t trial, levels []int, details string) {
+			t.levels = levels
+			t.null = true
+			t.maxFalseSlices = .05
+			add(t, fmt.Sprintf("%sno planted slice, up to %d ordered levels", details, levels[0]))
 		}
 
-		add(trial{
-			name:        "decide/10k-planted-runs",
-			rows:        10_000,
-			find:        (*table).decide,
-			levels:      orderedLevels,
-			plantRanges: true,
-		})
+		// addPlanted adds a trial with planted runs, and one with planted single levels.
+		addPlanted := func(t trial) {
+			runs := t
+			runs.levels = orderedLevels
+			runs.plantRanges = true
+			add(runs, "planted ranges")
 
-		add(trial{name: "decide/10k-planted-levels", rows: 10_000, find: (*table).decide, levels: tableLevels})
-		add(trial{
-			name:           "decide/10k-long-null",
-			rows:           10_000,
-			find:           (*table).decide,
-			levels:         longLevels,
-			null:           true,
-			maxFalseSlices: .05,
-		})
+			t.levels = tableLevels
+			add(t, "planted single levels")
+		}
 
-		// Null tables whose rows come in clips of 40, within which failures are correlated.
+		for _, rows := range []int{3000, 10_000, 30_000} {
+			findings := trial{name: "findings", rows: rows, find: (*table).survey}
+			addPlanted(findings)
+			addNull(findings, orderedLevels, "")
+			addNull(findings, longLevels, "")
+		}
+
+		boosts := trial{name: "boosts", rows: 10_000, find: (*table).decide}
+		addPlanted(boosts)
+		addNull(boosts, longLevels, "")
+
+		// The rows of these tables come in clips of 40, within which failures are correlated.
 		for _, correlation := range []float64{.05, .2} {
-			add(trial{
-				name:           fmt.Sprintf("survey/8k-clips-%g-long-null", correlation),
-				rows:           8000,
-				find:           (*table).survey,
-				levels:         longLevels,
-				clip:           40,
-				correlation:    correlation,
-				null:           true,
-				maxFalseSlices: .05,
-			})
+			clips := trial{name: "findings", rows: 8000, find: (*table).survey, clip: 40, correlation: correlation}
+			addNull(clips, longLevels, fmt.Sprintf("clips with correlation %g, ", correlation))
 		}
 	}
 
@@ -220,7 +193,7 @@ func (t *table) overlap(a, b loop.Slice) float64 {
 // recalledKinds is the recall per kind of planted slice: for exact matches, and for an overlap of at least .7.
 type recalledKinds struct{ exact, near [3][]float64 }
 
-var kindNames = [3]string{"run", "run-and-level", "levels"}
+var kindNames = [3]string{"ranges", "ranges with a level", "pairs of levels"}
 
 func kindOf(planted loop.Slice) int {
 	switch {
@@ -266,7 +239,7 @@ func (k *recalledKinds) measures(t *trial, seeds []uint64, note string) []measur
 
 		m, lower, upper := measure.Interval(values)
 		out = append(out, measure.Measure{
-			Name:  "recall/" + t.name + "-of-" + name,
+			Name:  "recall/" + t.name + "/" + unit + " of " + name,
 			Value: m,
 			Unit:  unit,
 			Seeds: seeds,
@@ -276,7 +249,7 @@ func (k *recalledKinds) measures(t *trial, seeds []uint64, note string) []measur
 
 	for kind, name := range kindNames {
 		add(name, "recall", k.exact[kind])
-		add(name+"-near", "recall at 70 % overlap", k.near[kind])
+		add(name, "recall at 70 % overlap", k.near[kind])
 	}
 
 	return out

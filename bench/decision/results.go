@@ -69,7 +69,10 @@ func writeResults(to string, byPart map[string][]measure.Measure, o *options) er
 func writeCSV(to string, measures []measure.Measure) error {
 	rows := [][]string{measure.Header}
 	for i := range measures {
-		rows = append(rows, measures[i].Row())
+		row := measures[i].Row()
+		_, name, _ := strings.Cut(measures[i].Name, "/") // the file is named after the part
+		row[0] = strings.ReplaceAll(name, "/", ": ")
+		rows = append(rows, row)
 	}
 	var b bytes.Buffer
 	if err := csv.NewWriter(&b).WriteAll(rows); err != nil {
