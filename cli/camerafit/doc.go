@@ -14,6 +14,8 @@
 // Large images are fitted twice: thumbnails give the framing, tone and colour, and crops at full resolution give the
 // blur, noise and compression.
 //
+// Related work: Sensor Transfer (Carlson et al., arXiv 1809.06256) trains a network to fit such effects to real images.
+//
 //   - parameters.go: the starting ranges, the user's options, and the factors of the result
 //   - fit.go: [Fit] and its steps
 //   - checks.go: when the camera, or its framing, is left out

@@ -21,8 +21,10 @@
 // pending, its disk is hung. Heartbeats would continue and prevent a failover, so the leader transfers leadership or
 // exits. Heartbeats are handled in raft's main loop, never on its fast path.
 //
-// A follower starts a pre-vote when the leader has been silent for its lease of 500 ms. The candidates then take turns
-// by name, so that the first election succeeds.
+// The leader sends each follower a heartbeat at least every 100 ms. After 200 ms without one, a follower stops
+// forwarding requests to it. A follower starts a pre-vote when the leader has been silent for its lease of 500 ms. The
+// candidates then take turns by name, about 75 ms apart, so that the first election usually succeeds. Otherwise the
+// next follows after 0.75 to 1.5 s.
 //
 // # Failures
 //
