@@ -85,7 +85,7 @@ Example:
 						"the images show `N` independent things, such as the clips that they are frames of",
 						"one per image"),
 				},
-				Description: `Requires at least 20 checked images. At most one in ten of the assigned tags is wrong.
+				Description: `Requires at least 20 checked images. At most one in ten of the assigned tags should be wrong.
 
 Example:
    hone tag apply field-pictures --tags tags.csv --observations field.csv

@@ -84,7 +84,7 @@ func steerWorkerCommand(
 		Name:      verb,
 		Usage:     summary,
 		ArgsUsage: "NAME",
-		Description: fmt.Sprintf(`The worker finishes its current units, and they are counted.
+		Description: fmt.Sprintf(`Units in progress are finished and counted.
 
 Example:
    hone worker %s gpu-7 --reason "its fan is loud"`, verb),

@@ -38,7 +38,7 @@ The queue holds a sample of each newly boosted slice and of each tilted round, s
 had no threshold for, suspected label errors, and some rejected samples.
 
 With --verdict, records the judgement on all named samples, or on none if one of them has another
-verdict (exit code 4). reject and wrong_label withdraw a committed sample, and are final.
+judgement (exit code 4). reject and wrong_label withdraw a committed sample, and are final.
 
 Examples:
    hone review list loop --sheet queue.html
