@@ -65,7 +65,7 @@ target distribution.
 --like generates in up to 8 growing rounds instead, and tilts each towards the levels whose samples
 resemble real images. It takes a dataset, or a folder with at least 20 JPEG, PNG, WebP, TIFF or BMP images,
 of which up to 3,000 are imported, with up to 1,024 pixels a side. They need no labels. Samples need an
-an image. Pass the class factor as --quota-by, so that the classes keep their shares.
+image. Pass the class factor as --quota-by, so that the classes keep their shares.
 At the end it says which ranges are too wide or too narrow, and how similar the samples look, and
 writes a report and the fitted space into hone-results/CAMPAIGN. --tilt-by does the same with the
 score of any gate in --gates.
