@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"syscall"
@@ -16,142 +14,149 @@ import (
 	"hone/loop"
 )
 
-// A lake is one cluster's: of several that found it at once one gets it, and keeps it.
-func TestClaim(t *testing.T) {
+func claimedLake(t *testing.T, cluster string) *Lake {
+	t.Helper()
 	l := openLake(t)
+	must(t, l.Claim(t.Context(), cluster))
+	return l
+}
+
+func checkOwnedBy(t *testing.T, l *Lake, want string) {
+	t.Helper()
+	got, err := l.Owner(t.Context())
+	if err != nil || got != want {
+		t.Errorf("got the owner %q (%v), want %q", got, err, want)
+	}
+}
+
+func checkConflictMentions(t *testing.T, action string, err error, text string) {
+	t.Helper()
+	if !errors.Is(err, loop.ErrConflict) || !strings.Contains(err.Error(), text) {
+		t.Errorf("%s: got %v, want a conflict that mentions %q", action, err, text)
+	}
+}
+
+func TestANewLakeHasNoOwner(t *testing.T) {
+	checkOwnedBy(t, openLake(t), "")
+}
+
+func TestOneOfSeveralConcurrentClustersGetsTheLakeAndKeepsIt(t *testing.T) {
+	l := openLake(t)
+	clusterOf := func(node int) string { return fmt.Sprint("cluster-", node%4) }
+
+	errs := make([]error, 8) // two nodes of each cluster
 	var claims sync.WaitGroup
-	errs := make([]error, 8)
-	for i := range errs {
-		claims.Go(func() { errs[i] = l.Claim(t.Context(), fmt.Sprint("cluster-", i%4)) })
+	for node := range errs {
+		claims.Go(func() { errs[node] = l.Claim(t.Context(), clusterOf(node)) })
 	}
-
 	claims.Wait()
-	owners := 0
-	for i, err := range errs {
-		if err == nil {
-			owners++
-			for _, again := range []string{fmt.Sprint("cluster-", i%4)} {
-				if err := l.Claim(t.Context(), again); err != nil {
-					t.Error(err)
-				}
-			}
-		} else if !errors.Is(err, loop.ErrConflict) {
-			t.Error(err)
+
+	granted := 0
+	for node, err := range errs {
+		if err != nil {
+			checkErrorIs(t, "a losing claim", err, loop.ErrConflict)
+			continue
 		}
+		granted++
+		must(t, l.Claim(t.Context(), clusterOf(node)))
 	}
-
-	if owners != 2 {
-		t.Errorf("%d claims were granted, of the two of one cluster", owners)
+	if granted != 2 {
+		t.Errorf("got %d granted claims, want the 2 of one cluster", granted)
 	}
-	if names := drafts(t, l); len(names) != 0 {
-		t.Errorf("drafts are left: %v", names)
-	}
+	checkNoDrafts(t, l)
 }
 
-func TestDamagedClaim(t *testing.T) {
+func TestALakeWithAnEmptyOwnerFileCannotBeClaimed(t *testing.T) {
 	l := openLake(t)
-	if err := os.WriteFile(filepath.Join(l.dir, claimPath), nil, 0o644); err != nil {
-		t.Fatal(err)
-	}
+	writeFile(t, localPath(l, claimPath), "")
+
 	if err := l.Claim(t.Context(), "cluster-0"); err == nil {
-		t.Error("a claim that was damaged is taken for none")
+		t.Error("the damaged owner file was treated as a missing one")
 	}
 }
 
-// A cluster that has a lake does not take an empty folder for it, as there is where
-// something is not mounted (I1).
-func TestConfirm(t *testing.T) {
+// I1: the empty folder is probably a volume that is not mounted.
+func TestCheckOwnerRejectsAnEmptyLakeWithoutClaimingIt(t *testing.T) {
 	l := openLake(t)
-	if err := l.CheckOwner(t.Context(), "one"); !errors.Is(err, loop.ErrConflict) || !strings.Contains(err.Error(), "mounted") {
-		t.Errorf("nobody's lake: %v", err)
-	}
-	if owner, err := l.Owner(t.Context()); owner != "" || err != nil {
-		t.Errorf("it is that of %q now, %v", owner, err)
-	}
 
+	err := l.CheckOwner(t.Context(), "one")
+
+	checkConflictMentions(t, "check the owner", err, "mounted")
+	checkOwnedBy(t, l, "")
+}
+
+func TestCheckOwnerAcceptsOnlyTheOwner(t *testing.T) {
+	l := claimedLake(t, "one")
+
+	checkErrorIs(t, "check the owner", l.CheckOwner(t.Context(), "one"), nil)
+	checkErrorIs(t, "check another cluster", l.CheckOwner(t.Context(), "two"), loop.ErrConflict)
+}
+
+func TestALakeWithObjectsButNoOwnerIsRejected(t *testing.T) {
+	l := openLake(t)
 	object := put(t, l, Pack, 1, []byte("a"))
-	if err := l.CheckOwner(t.Context(), "one"); !errors.Is(err, loop.ErrConflict) || !strings.Contains(err.Error(), object.Key) {
-		t.Errorf("a lake that has lost its claim: %v", err)
-	}
-	if err := l.Claim(t.Context(), "one"); !errors.Is(err, loop.ErrConflict) || !strings.Contains(err.Error(), object.Key) {
-		t.Errorf("claimed by a cluster that knows none of its objects: %v", err)
-	}
-	if err := l.Delete(t.Context(), object.Key); err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(l.Claim(t.Context(), "one"), l.CheckOwner(t.Context(), "one")); err != nil {
-		t.Error(err)
-	}
-	if err := l.CheckOwner(t.Context(), "two"); !errors.Is(err, loop.ErrConflict) {
-		t.Errorf("another's lake: %v", err)
-	}
+
+	checkConflictMentions(t, "check the owner", l.CheckOwner(t.Context(), "one"), object.Key)
+	checkConflictMentions(t, "claim", l.Claim(t.Context(), "one"), object.Key)
 }
 
-// A cluster that loses the lake to its successor releases it, and then finds it taken.
-func TestPass(t *testing.T) {
+func TestALakeCanBeClaimedOnceItsObjectsAreDeleted(t *testing.T) {
 	l := openLake(t)
-	if owner, err := l.Owner(t.Context()); owner != "" || err != nil {
-		t.Errorf("a new lake is that of %q, %v", owner, err)
-	}
-	if err := l.Claim(t.Context(), "old"); err != nil {
-		t.Fatal(err)
-	}
+	object := put(t, l, Pack, 1, []byte("a"))
+	must(t, l.Delete(t.Context(), object.Key))
+
+	must(t, l.Claim(t.Context(), "one"))
+
+	checkOwnedBy(t, l, "one")
+}
+
+func TestATransferEndsOnlyThePreviousOwnersWatch(t *testing.T) {
+	l := claimedLake(t, "previous")
 
 	synctest.Test(t, func(t *testing.T) {
-		ctx, end := context.WithCancel(t.Context())
-		defer end()
-
-		old, heir := make(chan error, 1), make(chan error, 1)
-		go func() { old <- l.WatchOwnership(ctx, "old") }()
-		time.Sleep(time.Minute)
-		if err := l.Transfer(t.Context(), "heir"); err != nil {
-			t.Fatal(err)
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		watchForAMinute := func(cluster string) <-chan error {
+			result := make(chan error, 1)
+			go func() { result <- l.WatchOwnership(ctx, cluster) }()
+			time.Sleep(time.Minute)
+			return result
 		}
+		previous := watchForAMinute("previous")
 
-		go func() { heir <- l.WatchOwnership(ctx, "heir") }()
-		time.Sleep(time.Minute)
+		must(t, l.Transfer(t.Context(), "successor"))
+		successor := watchForAMinute("successor")
+
 		select {
-		case err := <-old:
-			if !errors.Is(err, loop.ErrConflict) {
-				t.Error(err)
-			}
+		case err := <-previous:
+			checkErrorIs(t, "the previous owner's watch", err, loop.ErrConflict)
 		default:
-			t.Error("the old cluster stays")
+			t.Error("the previous owner has not noticed the transfer")
 		}
-
-		end()
-		if err := <-heir; !errors.Is(err, context.Canceled) {
-			t.Errorf("the new one does not: %v", err)
-		}
+		cancel()
+		checkErrorIs(t, "the successor's watch", <-successor, context.Canceled)
 	})
-
-	if err := l.Claim(t.Context(), "old"); !errors.Is(err, loop.ErrConflict) {
-		t.Errorf("the old cluster comes back: %v", err)
-	}
-	if names := drafts(t, l); len(names) != 0 {
-		t.Errorf("drafts are left: %v", names)
-	}
 }
 
-type linkless struct{ rootDisk }
+func TestThePreviousOwnerCannotClaimATransferredLake(t *testing.T) {
+	l := claimedLake(t, "previous")
 
-func (linkless) link(string, string) error { return syscall.EPERM } // as vfat and some network file systems
+	must(t, l.Transfer(t.Context(), "successor"))
 
-// A lake may lie where files have one name only.
-func TestClaimWithoutLinks(t *testing.T) {
-	l, err := open(Options{Dir: t.TempDir()}, func(root *os.Root) disk { return linkless{rootDisk{root}} })
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
+	checkErrorIs(t, "claim", l.Claim(t.Context(), "previous"), loop.ErrConflict)
+	checkNoDrafts(t, l)
+}
 
-	if err := l.Claim(t.Context(), "one"); err != nil {
-		t.Error(err)
-	}
-	if err := l.Claim(t.Context(), "two"); !errors.Is(err, loop.ErrConflict) {
-		t.Errorf("another cluster's claim: %v", err)
-	}
-	if owner, err := l.Owner(t.Context()); owner != "one" || err != nil {
-		t.Errorf("it is %q's, %v", owner, err)
-	}
+// diskWithoutLinks has no hard links, like vfat and some network file systems.
+type diskWithoutLinks struct{ rootDisk }
+
+func (diskWithoutLinks) link(string, string) error { return syscall.EPERM }
+
+func TestALakeCanBeClaimedWithoutHardLinks(t *testing.T) {
+	l := openOnDisk(t, func(d rootDisk) disk { return diskWithoutLinks{d} })
+
+	must(t, l.Claim(t.Context(), "one"))
+
+	checkErrorIs(t, "another cluster's claim", l.Claim(t.Context(), "two"), loop.ErrConflict)
+	checkOwnedBy(t, l, "one")
 }

@@ -2,175 +2,210 @@ package lake
 
 import (
 	"context"
-	"errors"
 	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
-// list is the keys of a folder's objects up to an epoch, in order.
-func list(t *testing.T, l *Lake, folder string, last uint64) (keys []string) {
+// checkListing checks the keys of a folder's objects up to an epoch. Every object must have one byte.
+func checkListing(t *testing.T, l *Lake, folder string, lastEpoch uint64, want ...string) {
 	t.Helper()
-	for o, err := range l.Objects(context.Background(), folder, last) {
-		if err != nil {
-			t.Fatal(err)
+	var got []string
+	for object, err := range l.Objects(t.Context(), folder, lastEpoch) {
+		must(t, err)
+		key, err := ParseKey(object.Key)
+		if err != nil || key.Digest != object.Digest || object.Bytes != 1 {
+			t.Errorf("got %+v (%v), want the digest of its key and 1 byte", object, err)
 		}
-		if k, err := ParseKey(o.Key); err != nil || k.Digest != o.Digest || o.Bytes != 1 {
-			t.Errorf("%+v", o)
-		}
-		keys = append(keys, o.Key)
+		got = append(got, object.Key)
 	}
 
-	slices.Sort(keys)
-	return keys
+	slices.Sort(got)
+	if !slices.Equal(got, slices.Sorted(slices.Values(want))) {
+		t.Errorf("%s up to epoch %d: got\n%v\nwant\n%v", folder, lastEpoch, got, want)
+	}
 }
 
-// The lister finds every object of a kind, of the epochs that are asked for, and
-// nothing that is none; however many there are.
-func TestObjects(t *testing.T) {
-	l, ctx := openLake(t), context.Background()
-	var want []string
+// listingError returns the error with which a listing ends. It fails the test if an object is listed.
+func listingError(ctx context.Context, t *testing.T, l *Lake, folder string) error {
+	t.Helper()
+	var last error
+	for object, err := range l.Objects(ctx, folder, 9) {
+		if err == nil {
+			t.Errorf("list %q: got %s, want only an error", folder, object.Key)
+		}
+		last = err
+	}
+	return last
+}
+
+// The subtests share the packs, which are slow to write.
+func TestManyObjectsAreListed(t *testing.T) {
+	l := openLake(t)
+	var all, ofTwoEpochs []string
 	for i := range 300 {
-		o := put(t, l, Pack, uint64(1+i%3), []byte{byte(i)})
-		if i%3 < 2 {
-			want = append(want, o.Key)
+		epoch := uint64(1 + i%3)
+		key := put(t, l, Pack, epoch, []byte{byte(i)}).Key
+		all = append(all, key)
+		if epoch <= 2 {
+			ofTwoEpochs = append(ofTwoEpochs, key)
 		}
 	}
 
-	slices.Sort(want)
-	want = slices.Compact(want)
-	manifest, addresses := put(t, l, Manifest, 1, []byte("m")), put(t, l, Addresses, 1, []byte("a"))
+	t.Run("up to the given epoch", func(t *testing.T) {
+		checkListing(t, l, "packs", 2, ofTwoEpochs...)
+		checkListing(t, l, "packs", 0)
+	})
 
-	// Files that Hone did not write.
-	for _, path := range []string{"packs/readme", "packs/1/notes", "packs/1/ab/notes.tar", "packs/x/ab/notes.tar", "packs/2/sub/ab/notes.tar"} {
-		path = filepath.Join(l.dir, path)
-		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte("x"), 0o644)); err != nil {
-			t.Fatal(err)
+	t.Run("by a caller that deletes them and stops early", func(t *testing.T) {
+		var deleted []string
+		for object, err := range l.Objects(t.Context(), "packs", 3) {
+			must(t, err)
+			if len(deleted) == 6 {
+				break
+			}
+			must(t, l.Delete(t.Context(), object.Key))
+			deleted = append(deleted, object.Key)
 		}
+
+		remaining := lists.Filter(all, func(key string) bool { return !slices.Contains(deleted, key) })
+		if len(remaining) != 300-6 {
+			t.Errorf("got %d remaining packs, want %d", len(remaining), 300-6)
+		}
+		checkListing(t, l, "packs", 3, remaining...)
+	})
+}
+
+func TestAListingHasAllKindsOfItsFolderAndNoOthers(t *testing.T) {
+	l := openLake(t)
+	pack := put(t, l, Pack, 1, []byte("p"))
+	manifest := put(t, l, Manifest, 1, []byte("m"))
+	addresses := put(t, l, Addresses, 1, []byte("a"))
+
+	checkListing(t, l, "packs", 9, pack.Key)
+	checkListing(t, l, "manifests", 9, manifest.Key, addresses.Key)
+	checkListing(t, l, "evidence", 9)
+}
+
+func TestAListingSkipsFilesThatHoneDidNotWrite(t *testing.T) {
+	l := openLake(t)
+	pack := put(t, l, Pack, 1, []byte("p"))
+
+	for _, path := range []string{
+		"packs/readme",
+		"packs/1/notes",
+		"packs/1/ab/notes.tar",
+		"packs/x/ab/notes.tar",
+		"packs/2/sub/ab/notes.tar",
+	} {
+		writeFile(t, localPath(l, path), "x")
 	}
 
-	if got := list(t, l, "packs", 2); !slices.Equal(got, want) {
-		t.Errorf("%d packs, want %d", len(got), len(want))
-	}
-	if got := list(t, l, "packs", 0); len(got) != 0 {
-		t.Errorf("%v before the first epoch", got)
-	}
-	if got := list(t, l, "manifests", 9); len(got) != 2 || !slices.Contains(got, manifest.Key) || !slices.Contains(got, addresses.Key) {
-		t.Errorf("%v", got)
-	}
-	if got := list(t, l, "evidence", 9); len(got) != 0 {
-		t.Errorf("%v", got)
-	}
+	checkListing(t, l, "packs", 2, pack.Key)
+}
+
+func TestOnlyAFolderOfObjectsCanBeListed(t *testing.T) {
+	l := openLake(t)
 
 	for _, folder := range []string{"staging", "..", ""} {
-		for _, err := range l.Objects(ctx, folder, 9) {
-			if err == nil {
-				t.Errorf("%q was listed", folder)
-			}
+		checkRejected(t, "list "+folder, listingError(t.Context(), t, l, folder))
+	}
+}
+
+func TestAListingFailsOnceItsContextIsCancelled(t *testing.T) {
+	l := openLake(t)
+	put(t, l, Pack, 1, []byte("p"))
+
+	err := listingError(cancelledContext(t), t, l, "packs")
+
+	checkErrorIs(t, "list", err, context.Canceled)
+}
+
+// C18
+func TestAnObjectMayBeDeletedTwiceAndIsThenMissing(t *testing.T) {
+	l := openLake(t)
+	object := put(t, l, Pack, 1, []byte("p"))
+
+	must(t, l.Delete(t.Context(), object.Key))
+	must(t, l.Delete(t.Context(), object.Key))
+
+	_, _, err := l.OpenObject(t.Context(), object.Key)
+	checkErrorIs(t, "open", err, fs.ErrNotExist)
+}
+
+func TestDeleteRejectsAPathThatIsNotAKey(t *testing.T) {
+	l := openLake(t)
+
+	for _, path := range []string{"staging/w/u/x", "packs/1/ab/../../x", "", "tmp/x"} {
+		checkRejected(t, "delete "+path, l.Delete(t.Context(), path))
+	}
+}
+
+// writePartOfThreePacks writes 1,000 samples. Only the last is in the third pack.
+func writePartOfThreePacks(t *testing.T, l *Lake) loop.Object {
+	t.Helper()
+	rows := sampleRows(0, 1000)
+	for i := range rows {
+		rows[i].Address.Key = "packs/2/b"
+		if i%3 == 0 {
+			rows[i].Address.Key = "packs/1/a"
 		}
 	}
+	rows[999].Address.Key = "packs/9/last"
+	return writeSamples(t, l, gloveSpace(t), rows...)
+}
 
-	// Deleting while listing, twice over; and a reader that has enough.
-	n := 0
-	for o := range l.Objects(ctx, "packs", 3) {
-		if n++; n == 7 {
-			break
-		}
+func TestPacksReturnsEachPackOfAPartOnce(t *testing.T) {
+	l := openLake(t)
+	part := writePartOfThreePacks(t, l)
 
-		for range 2 {
-			if err := l.Delete(ctx, o.Key); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if _, _, err := l.OpenObject(ctx, o.Key); !errors.Is(err, fs.ErrNotExist) {
-			t.Errorf("%s: %v", o.Key, err)
-		}
+	got, err := l.Packs(t.Context(), part.Key, nil)
+
+	slices.Sort(got)
+	want := []string{"packs/1/a", "packs/2/b", "packs/9/last"}
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %v (%v), want %v", got, err, want)
 	}
+}
 
-	if got := list(t, l, "packs", 3); len(got) != 256-6 && len(got) != 300-6 {
-		t.Errorf("%d packs are left", len(got))
+func TestPacksReturnsEachPackOfAnAddressObjectOnce(t *testing.T) {
+	l := openLake(t)
+	addresses := writeVersion(t, l, threeEntries()).addresses
+
+	got, err := l.Packs(t.Context(), addresses.Key, nil)
+
+	want := []string{packKey(2), packKey(1)}
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %v (%v), want %v", got, err, want)
 	}
+}
 
-	for _, key := range []string{"staging/w/u/x", "packs/1/ab/../../x", "", "tmp/x"} {
-		if l.Delete(ctx, key) == nil {
-			t.Errorf("%q was deleted", key)
-		}
-	}
+func TestPacksFailsForAnObjectWithoutAddresses(t *testing.T) {
+	l := openLake(t)
+	verdict := loop.VerdictRow{Campaign: "c", Name: sampleRow(0).Name, Scenario: sampleRow(0).Scenario}
 
-	ended, cancel := context.WithCancel(ctx)
-	cancel()
-	for _, err := range l.Objects(ended, "packs", 3) {
-		if !errors.Is(err, context.Canceled) {
-			t.Errorf("%v", err)
+	for name, object := range map[string]loop.Object{
+		"a part of verdicts": writeVerdicts(t, l, gloveSpace(t), verdict),
+		"a manifest":         writeVersion(t, l, threeEntries()).manifest,
+	} {
+		if got, err := l.Packs(t.Context(), object.Key, nil); err == nil {
+			t.Errorf("%s: got the packs %v, want an error", name, got)
 		}
 	}
 }
 
-// All packs that a part names are found, and all that the addresses of a version name;
-// in what is damaged none is overlooked.
-func TestPacks(t *testing.T) {
-	l, ctx, space := openLake(t), context.Background(), glove(t)
-	var rows []loop.SampleRow
-	for i := range 1000 {
-		r := sampleRow(i)
-		r.Address.Key = []string{"packs/1/a", "packs/2/b", "packs/1/c"}[i*i%3]
-		rows = append(rows, r)
-	}
+// Otherwise, garbage collection would overlook references.
+func TestPacksFailsForACorruptOrMissingObject(t *testing.T) {
+	l := openLake(t)
 
-	rows[999].Address.Key = "packs/9/last"
-	part, err := l.WriteSamples(ctx, 1, space, rows)
-	if err != nil {
-		t.Fatal(err)
-	}
+	for _, object := range []loop.Object{writePartOfThreePacks(t, l), writeVersion(t, l, threeEntries()).addresses} {
+		flipBit(t, localPath(l, object.Key), object.Bytes/2)
+		checkErrorIs(t, "corrupt "+object.Key, errorOf(l.Packs(t.Context(), object.Key, nil)), ErrCorrupt)
 
-	packs, err := l.Packs(ctx, part.Key, nil)
-	slices.Sort(packs)
-	if err != nil || !slices.Equal(packs, []string{"packs/1/a", "packs/2/b", "packs/9/last"}) {
-		t.Errorf("%v, %v", packs, err)
-	}
-
-	verdicts, err := l.WriteVerdicts(ctx, 1, space, []loop.VerdictRow{{Campaign: "c", Name: rows[0].Name, Scenario: rows[0].Scenario}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := l.Packs(ctx, verdicts.Key, nil); err == nil {
-		t.Error("verdicts have packs")
-	}
-
-	manifest, addresses, err := l.WriteManifest(ctx, 1, "loop.eval", 3, pairs(threeEntries()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if packs, err := l.Packs(ctx, addresses.Key, nil); err != nil || !slices.Equal(packs, []string{packKey(2), packKey(1)}) {
-		t.Errorf("%v, %v", packs, err)
-	}
-	if _, err := l.Packs(ctx, manifest.Key, nil); err == nil {
-		t.Error("a manifest has packs")
-	}
-
-	for _, key := range []string{part.Key, addresses.Key} {
-		path := filepath.Join(l.dir, key)
-		bytes, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-
-		bytes[len(bytes)/2] ^= 1
-		if err := os.WriteFile(path, bytes, 0o644); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := l.Packs(ctx, key, nil); !errors.Is(err, ErrCorrupt) {
-			t.Errorf("%v", err)
-		}
-		if err := l.Delete(ctx, key); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := l.Packs(ctx, key, nil); !errors.Is(err, fs.ErrNotExist) {
-			t.Errorf("%v", err)
-		}
+		must(t, l.Delete(t.Context(), object.Key))
+		checkErrorIs(t, "missing "+object.Key, errorOf(l.Packs(t.Context(), object.Key, nil)), fs.ErrNotExist)
 	}
 }

@@ -2,344 +2,308 @@ package lake
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
 )
 
-// brittle is the real disk, with a model of what a power loss would leave, and a
-// call that fails. The model: bytes are durable once their file is synced; a
-// name is durable once its directory is synced.
-type brittle struct {
+// faultyDisk is the real disk, with one call that fails and a model of what a power loss would leave. In the model,
+// bytes are durable once their file is synced, and a name is durable once its directory is synced.
+//
+// A remove never fails: the file that it would leave is never under a final name.
+type faultyDisk struct {
 	rootDisk
-	mu sync.Mutex
-	// calls counts; failAt is the number of the call that fails, from 1.
-	calls, failAt int
-	// synced tells of each path whether its bytes are durable; volatile holds the
-	// names that a power loss would take.
-	synced   map[string]bool
-	volatile map[string]bool
-	// forget makes the disk lie about one sort of call, to test the test.
-	forget string
-	faults []string
+	// ignoredCall is "sync" or "syncDir" if that call has no effect, to test the model itself.
+	ignoredCall string
+
+	mu          sync.Mutex
+	calls       int
+	failingCall int // counts from 1; 0 if no call fails
+	// syncedFiles has the paths whose bytes are durable, and unsyncedNames those that a power loss would remove.
+	syncedFiles   map[string]bool
+	unsyncedNames map[string]bool
+	violations    []string
 }
 
 var errDiskFull = errors.New("no space left on device")
 
-func (d *brittle) call(name string) error {
+func openOnFaultyDisk(t *testing.T) (*Lake, *faultyDisk) {
+	t.Helper()
+	d := &faultyDisk{syncedFiles: map[string]bool{}, unsyncedNames: map[string]bool{}}
+	l := openOnDisk(t, func(root rootDisk) disk {
+		d.rootDisk = root
+		return d
+	})
+	return l, d
+}
+
+// failCall makes the nth call from now fail.
+func (d *faultyDisk) failCall(n int) { d.failingCall = d.calls + n }
+
+// countCall returns an error if this is the call that fails.
+func (d *faultyDisk) countCall(name string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	d.calls++
-	if d.calls == d.failAt {
+	if d.calls == d.failingCall {
 		return fmt.Errorf("%s: %w", name, errDiskFull)
 	}
 	return nil
 }
 
-func (d *brittle) create(path string) (file, error) {
-	if err := d.call("create"); err != nil {
+func (d *faultyDisk) create(path string) (file, error) {
+	if err := d.countCall("create"); err != nil {
 		return nil, err
 	}
 	f, err := d.rootDisk.create(path)
-	return &brittleFile{file: f, disk: d, path: path}, err
+	return &faultyFile{file: f, disk: d, path: path}, err
 }
 
-func (d *brittle) rename(from, to string) error {
-	if err := d.call("rename"); err != nil {
+func (d *faultyDisk) rename(from, to string) error {
+	if err := d.countCall("rename"); err != nil {
 		return err
 	}
 
 	d.mu.Lock()
-	if !d.synced[from] {
-		d.faults = append(d.faults, to+" was named before its bytes were durable")
+	defer d.mu.Unlock()
+	if !d.syncedFiles[from] {
+		d.violations = append(d.violations, to+" was named before its bytes were durable")
 	}
-	d.synced[to] = d.synced[from]
-	d.volatile[to] = true
-	d.mu.Unlock()
+	d.syncedFiles[to] = d.syncedFiles[from]
+	d.unsyncedNames[to] = true
 	return d.rootDisk.rename(from, to)
 }
 
-func (d *brittle) mkdir(path string) error {
-	if err := d.call("mkdir"); err != nil {
+func (d *faultyDisk) mkdir(path string) error {
+	if err := d.countCall("mkdir"); err != nil {
 		return err
 	}
-	err := d.rootDisk.mkdir(path)
-	if err == nil {
-		d.mu.Lock()
-		d.volatile[path] = true
-		d.mu.Unlock()
+	if err := d.rootDisk.mkdir(path); err != nil {
+		return err
 	}
-	return err
+
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.unsyncedNames[path] = true
+	return nil
 }
 
-func (d *brittle) syncDir(path string) error {
-	if err := d.call("syncDir"); err != nil {
+func (d *faultyDisk) syncDir(path string) error {
+	if err := d.countCall("syncDir"); err != nil {
 		return err
 	}
-	if d.forget == "syncDir" {
+	if d.ignoredCall == "syncDir" {
 		return nil
 	}
 
 	d.mu.Lock()
-	for name := range d.volatile {
+	defer d.mu.Unlock()
+	for name := range d.unsyncedNames {
 		if filepath.Dir(name) == path {
-			delete(d.volatile, name)
+			delete(d.unsyncedNames, name)
 		}
 	}
-	d.mu.Unlock()
 	return d.rootDisk.syncDir(path)
 }
 
-func (d *brittle) remove(path string) error {
-	// Not made to fail: what a remove leaves is never under a final name.
-	return d.rootDisk.remove(path)
-}
-
-// lost says what a power loss would take of an object or staged file now.
-func (d *brittle) lost(path string) []string {
+// lostInPowerLoss describes what an object or a staged file would lose if the power failed now.
+func (d *faultyDisk) lostInPowerLoss(path string) []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 
-	lost := append([]string(nil), d.faults...)
-	if !d.synced[path] {
+	lost := slices.Clone(d.violations)
+	if !d.syncedFiles[path] {
 		lost = append(lost, "the bytes of "+path)
 	}
-
-	for p := path; p != "."; p = filepath.Dir(p) {
-		if d.volatile[p] {
-			lost = append(lost, "the name of "+p)
+	for name := path; name != "."; name = filepath.Dir(name) {
+		if d.unsyncedNames[name] {
+			lost = append(lost, "the name of "+name)
 		}
 	}
 	return lost
 }
 
-type brittleFile struct {
+func (d *faultyDisk) checkDurable(t *testing.T, path string) {
+	t.Helper()
+	if lost := d.lostInPowerLoss(path); len(lost) != 0 {
+		t.Errorf("a power loss would lose %q", lost)
+	}
+}
+
+type faultyFile struct {
 	file
-	disk *brittle
+	disk *faultyDisk
 	path string
 }
 
-// Write fails half way, as a full disk does.
-func (f *brittleFile) Write(p []byte) (int, error) {
-	if err := f.disk.call("write"); err != nil {
-		n, _ := f.file.Write(p[:len(p)/2])
-		return n, err
+// Write fails halfway, as it does on a full disk.
+func (f *faultyFile) Write(p []byte) (int, error) {
+	if err := f.disk.countCall("write"); err != nil {
+		n, writeErr := f.file.Write(p[:len(p)/2])
+		return n, errors.Join(err, writeErr)
 	}
 	return f.file.Write(p)
 }
 
-func (f *brittleFile) Sync() error {
-	if err := f.disk.call("sync"); err != nil {
+func (f *faultyFile) Sync() error {
+	if err := f.disk.countCall("sync"); err != nil {
 		return err
 	}
-	if f.disk.forget == "sync" {
+	if f.disk.ignoredCall == "sync" {
 		return nil
 	}
+
 	f.disk.mu.Lock()
-	f.disk.synced[f.path] = true
-	f.disk.mu.Unlock()
+	defer f.disk.mu.Unlock()
+	f.disk.syncedFiles[f.path] = true
 	return f.file.Sync()
 }
 
-func openBrittle(t *testing.T, failAt int, forget string) (*Lake, *brittle) {
-	t.Helper()
-	d := &brittle{synced: map[string]bool{}, volatile: map[string]bool{}, forget: forget}
-	l, err := open(Options{Dir: t.TempDir()}, func(root *os.Root) disk { d.rootDisk = rootDisk{root}; return d })
-	if err != nil {
-		t.Fatal(err)
-	}
+// I1, C17
+func TestAnObjectIsDurableWhenPutReturns(t *testing.T) {
+	l, d := openOnFaultyDisk(t)
+	content := bytes.Repeat([]byte("x"), 200_000)
 
-	t.Cleanup(func() { _ = l.Close() })
-	if failAt > 0 {
-		d.failAt = d.calls + failAt
+	for _, epoch := range []uint64{1, 1, 2, 2} { // the second put of an epoch finds the object
+		object := put(t, l, Pack, epoch, content)
+
+		d.checkDurable(t, object.Key)
 	}
-	return l, d
 }
 
-// I1, C17: when a put or a stage returns, a power loss takes nothing of it.
-func TestDurableWhenReturned(t *testing.T) {
-	ctx := context.Background()
-	l, d := openBrittle(t, 0, "")
-	body := bytes.Repeat([]byte("x"), 200_000)
-	for epoch := uint64(1); epoch <= 2; epoch++ {
-		for range 2 { // the second finds the object there
-			o, err := l.Put(ctx, Pack, epoch, 0, writes(body))
-			if err != nil {
-				t.Fatal(err)
-			}
-			if lost := d.lost(o.Key); lost != nil {
-				t.Errorf("a power loss would take %v", lost)
-			}
-		}
-	}
+// I1, C17
+func TestAStagedFileIsDurableWhenStageReturns(t *testing.T) {
+	l, d := openOnFaultyDisk(t)
+	content := string(bytes.Repeat([]byte("x"), 200_000))
 
-	for _, unit := range []string{unitA, unitB, unitA} {
-		if _, err := l.Stage(ctx, "w", unit, "samples.tar", bytes.NewReader(body)); err != nil {
-			t.Fatal(err)
-		}
-		if lost := d.lost("staging/w/" + unit + "/samples.tar"); lost != nil {
-			t.Errorf("a power loss would take %v", lost)
-		}
-		if err := l.Sweep(ctx, "w", unit); err != nil {
-			t.Fatal(err)
-		}
-	}
+	for _, unit := range []string{unitA, unitB, unitA} { // the folder of unitA is created again after its sweep
+		stage(t, l, "w", unit, content)
 
-	for _, forget := range []string{"sync", "syncDir"} {
-		l, d := openBrittle(t, 0, forget)
-		o, err := l.Put(ctx, Pack, 1, 0, writes(body))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if d.lost(o.Key) == nil {
-			t.Errorf("the model does not notice a missing %s", forget)
+		d.checkDurable(t, "staging/w/"+unit+"/"+stagedFile)
+		must(t, l.Sweep(t.Context(), "w", unit))
+	}
+}
+
+func TestThePowerLossModelDetectsAMissingSync(t *testing.T) {
+	for _, call := range []string{"sync", "syncDir"} {
+		l, d := openOnFaultyDisk(t)
+		d.ignoredCall = call
+
+		object := put(t, l, Pack, 1, bytes.Repeat([]byte("x"), 200_000))
+
+		if len(d.lostInPowerLoss(object.Key)) == 0 {
+			t.Errorf("the model does not detect a missing %s", call)
 		}
 	}
 }
 
-// C17: whatever call fails, no final key holds a part of an object, no draft is
-// left, and the same put succeeds when the disk does.
-func TestFailingDiskLeavesNothingPartial(t *testing.T) {
-	ctx := context.Background()
-	body := bytes.Repeat([]byte("0123456789abcdef"), 20_000)
-	digests := map[string]func(l *Lake) (string, error){
+// C17: each call to the disk fails in turn.
+func TestAFailedWriteLeavesNoPartialFileAndCanBeRetried(t *testing.T) {
+	content := bytes.Repeat([]byte("0123456789abcdef"), 20_000)
+
+	for name, write := range map[string]func(l *Lake) (path string, err error){
 		"put": func(l *Lake) (string, error) {
-			o, err := l.Put(ctx, Pack, 1, 0, writes(body))
-			return o.Key, err
+			object, err := l.Put(t.Context(), Pack, 1, 0, writing(content))
+			return object.Key, err
 		},
 		"stage": func(l *Lake) (string, error) {
-			_, err := l.Stage(ctx, "w", unitA, "samples.tar", bytes.NewReader(body))
-			return "staging/w/" + unitA + "/samples.tar", err
+			_, err := l.Stage(t.Context(), "w", unitA, stagedFile, bytes.NewReader(content))
+			return "staging/w/" + unitA + "/" + stagedFile, err
 		},
-	}
+	} {
+		t.Run(name, func(t *testing.T) {
+			failures := 0
+			for {
+				l, d := openOnFaultyDisk(t)
+				d.failCall(failures + 1)
 
-	for name, do := range digests {
-		failures := 0
-		for failAt := 1; ; failAt++ {
-			l, d := openBrittle(t, failAt, "")
-			_, err := do(l)
-			if err == nil {
-				break // it has fewer calls than that
-			}
+				_, err := write(l)
+				if err == nil {
+					break // every call has failed once
+				}
+				failures++
 
-			failures++
-			if !errors.Is(err, errDiskFull) {
-				t.Fatalf("%s: call %d: %v", name, failAt, err)
-			}
-			if names := drafts(t, l); len(names) != 0 {
-				t.Errorf("%s: call %d left drafts %v", name, failAt, names)
-			}
+				t.Logf("call %d failed: %v", failures, err)
+				if !errors.Is(err, errDiskFull) {
+					t.Fatalf("got %v, want %v", err, errDiskFull)
+				}
+				checkNoDrafts(t, l)
+				checkEveryFileIsComplete(t, l, content)
 
-			for _, folder := range []string{"packs", "staging"} {
-				walk(t, filepath.Join(l.dir, folder), func(path string) {
-					if b, err := os.ReadFile(path); err != nil || !bytes.Equal(b, body) {
-						t.Errorf("%s: call %d left %d bytes under %s", name, failAt, len(b), path)
-					}
-				})
+				path, err := write(l)
+				must(t, err)
+				d.checkDurable(t, path)
 			}
 
-			path, err := do(l)
-			if err != nil {
-				t.Errorf("%s: tried again after call %d: %v", name, failAt, err)
+			if failures < 8 {
+				t.Errorf("got %d failing calls, want at least 8", failures)
 			}
-			if lost := d.lost(path); lost != nil {
-				t.Errorf("%s: tried again after call %d, a power loss would take %v", name, failAt, lost)
-			}
-		}
-
-		if failures < 8 {
-			t.Errorf("%s: only %d calls failed", name, failures)
-		}
+		})
 	}
 }
 
-func walk(t *testing.T, dir string, each func(path string)) {
+func checkEveryFileIsComplete(t *testing.T, l *Lake, want []byte) {
 	t.Helper()
-	err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil
+	for _, folder := range []string{"packs", "staging"} {
+		for _, path := range filesUnder(t, localPath(l, folder)) {
+			if got := readFile(t, path); !bytes.Equal(got, want) {
+				t.Errorf("%s: got %d bytes, want the %d that were written", path, len(got), len(want))
+			}
 		}
-		if err == nil && !e.IsDir() {
-			each(path)
-		}
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
 }
 
-// A writer that fails after some bytes puts nothing.
-func TestFailingWriterPutsNothing(t *testing.T) {
-	l := openLake(t)
-	broken := errors.New("broken")
-	_, err := l.Put(context.Background(), Pack, 1, 0, func(w io.Writer) error {
-		if _, err := w.Write(make([]byte, 100_000)); err != nil {
-			return err
-		}
-		return broken
-	})
-	if !errors.Is(err, broken) {
-		t.Errorf("put: %v", err)
-	}
-	walk(t, l.dir, func(path string) { t.Errorf("%s is left", path) })
-}
-
-// held is a disk whose directory syncs wait to be let go.
-type held struct {
+// blockingDisk is a disk on which each sync of a directory waits for a value from release.
+type blockingDisk struct {
 	rootDisk
-	let   chan struct{}
-	calls atomic.Int32
+	release chan struct{}
+	syncs   atomic.Int32
 }
 
-func (d *held) syncDir(string) error {
-	d.calls.Add(1)
-	<-d.let
+func (d *blockingDisk) syncDir(string) error {
+	d.syncs.Add(1)
+	<-d.release
 	return nil
 }
 
-// Writers who come while a sync is under way share the next one: theirs may have
-// been named too late for the one under way.
-func TestDirectorySyncsCoalesce(t *testing.T) {
-	d := &held{let: make(chan struct{})}
+// They cannot share the sync in progress: their files may have been named too late for it.
+func TestWritersThatArriveDuringADirectorySyncShareTheNext(t *testing.T) {
+	const folder = "packs/1/ab"
+	d := &blockingDisk{release: make(chan struct{})}
 	dirs := &directories{disk: d, durable: map[string]bool{}, syncStates: map[string]*syncState{}}
-	var writers sync.WaitGroup
-	start := func(n int) {
-		for range n {
-			writers.Go(func() {
-				if err := dirs.sync("packs/1/ab"); err != nil {
-					t.Error(err)
-				}
-			})
-		}
+	syncFolder := func() { checkErrorIs(t, "sync", dirs.sync(folder), nil) }
+	waitingWriters := func() int {
+		dirs.mu.Lock()
+		defer dirs.mu.Unlock()
+		return dirs.syncStates[folder].users
 	}
-	start(1)
-	for d.calls.Load() != 1 {
+
+	var writers sync.WaitGroup
+	writers.Go(syncFolder)
+	for d.syncs.Load() != 1 {
 		runtime.Gosched()
 	}
 
-	start(20)
-	for waiting := 0; waiting != 21; runtime.Gosched() {
-		dirs.mu.Lock()
-		waiting = dirs.syncStates["packs/1/ab"].users
-		dirs.mu.Unlock()
+	for range 20 {
+		writers.Go(syncFolder)
 	}
-
-	d.let <- struct{}{}
-	d.let <- struct{}{}
+	for waitingWriters() != 21 {
+		runtime.Gosched()
+	}
+	d.release <- struct{}{}
+	d.release <- struct{}{}
 	writers.Wait()
-	if n := d.calls.Load(); n != 2 {
-		t.Errorf("%d syncs for 21 writers", n)
+
+	if got := d.syncs.Load(); got != 2 {
+		t.Errorf("got %d syncs for 21 writers, want 2", got)
 	}
-	if len(dirs.syncStates) != 0 {
-		t.Errorf("%d turns are left", len(dirs.syncStates))
+	if got := len(dirs.syncStates); got != 0 {
+		t.Errorf("got %d sync states after the last writer, want 0", got)
 	}
 }

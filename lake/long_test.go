@@ -4,6 +4,10 @@ import "hone/tests/long"
 
 func init() {
 	long.Tests(
-		"AllOfItInABucket", "Authorities", "BucketInTrouble", "BucketSettings", "Plants",
+		"AFailingRequestIsRetriedUntilItsContextEnds",
+		"ALakeInABucketBehavesLikeOneInADirectory",
+		"AnInvalidBucketSettingIsReportedAtTheStartWithARemedy",
+		"AnUntrustedStoreIsReportedAndNotRetriedForever",
+		"Plants",
 	)
 }

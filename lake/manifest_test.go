@@ -1,13 +1,13 @@
 package lake
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"iter"
+	"maps"
 	"math"
 	"runtime"
 	"slices"
@@ -17,15 +17,17 @@ import (
 	"pgregory.net/rapid"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
+// entry is one sample of a dataset version.
 type entry struct {
 	row     loop.ManifestRow
 	address loop.Address
 }
 
-func pairs(entries []entry) iter.Seq2[loop.ManifestRow, loop.Address] {
+func sequenceOf(entries []entry) iter.Seq2[loop.ManifestRow, loop.Address] {
 	return func(yield func(loop.ManifestRow, loop.Address) bool) {
 		for _, e := range entries {
 			if !yield(e.row, e.address) {
@@ -36,20 +38,42 @@ func pairs(entries []entry) iter.Seq2[loop.ManifestRow, loop.Address] {
 }
 
 func manifestRow(domain loop.Domain, round, component int, index uint64) loop.ManifestRow {
-	return loop.ManifestRow{Name: loop.Name{Domain: domain, Round: round, Component: component, Index: index},
-		Digest: loop.Digest{0xab}, Weight: 1.5, Split: domain.String()}
+	return loop.ManifestRow{
+		Name:   loop.Name{Domain: domain, Round: round, Component: component, Index: index},
+		Digest: loop.Digest{0xab},
+		Weight: 1.5,
+		Split:  domain.String(),
+	}
 }
 
 func packKey(n byte) string { return Key{Kind: Pack, Epoch: 1, Digest: loop.Digest{n}}.String() }
 
+// threeEntries returns the samples of goldenManifest and goldenAddresses.
 func threeEntries() []entry {
 	entries := []entry{
 		{manifestRow(loop.Train, 1, 0, 0), loop.Address{Key: packKey(2), Offset: 0, Length: 1024}},
 		{manifestRow(loop.Train, 1, 0, 3), loop.Address{Key: packKey(1), Offset: 512, Length: 1024}},
 		{manifestRow(loop.Evaluation, 1, 0, 0), loop.Address{Key: packKey(2), Offset: 1024, Length: 1536}},
 	}
-	entries[0].row.Weight, entries[1].row.Weight, entries[1].row.Name.Attempt = 1.0/3, 1e-7, 2
+	entries[0].row.Weight = 1.0 / 3
+	entries[1].row.Weight = 1e-7
+	entries[1].row.Name.Attempt = 2
 	return entries
+}
+
+// version is a stored version of the dataset "loop".
+type version struct {
+	manifest, addresses loop.Object
+	entries             []entry
+}
+
+// writeVersion stores a version in full.
+func writeVersion(t rapid.TB, l *Lake, entries []entry) version {
+	t.Helper()
+	manifest, addresses, err := l.WriteManifest(
+		context.Background(), 1, "loop", int64(len(entries)), sequenceOf(entries))
+	must(t, err)
+	return version{manifest, addresses, entries}
 }
 
 const goldenManifest = `{"hone":"manifest/1","name":"loop.eval","rows":3}
@@ -58,309 +82,302 @@ const goldenManifest = `{"hone":"manifest/1","name":"loop.eval","rows":3}
 {"round":1,"component":0,"index":0,"attempt":0,"digest":"sha256:ab00000000000000000000000000000000000000000000000000000000000000","importance_weight":1.5,"split":"evaluation"}
 `
 
-const goldenAddresses = `{"hone":"addresses/1","rows":3}
-{"pack":"packs/1/02/0200000000000000000000000000000000000000000000000000000000000000.tar"}
-[0,0,1024]
-{"pack":"packs/1/01/0100000000000000000000000000000000000000000000000000000000000000.tar"}
-[1,512,1024]
-[0,1024,1536]
-`
+// C26: the bytes are a contract, because a manifest's digest identifies a dataset version.
+func TestAManifestAndItsAddressesHaveTheGoldenBytes(t *testing.T) {
+	l := openLake(t)
 
-// C26: the bytes of a manifest are a contract: its digest names a version.
-func TestManifestGolden(t *testing.T) {
-	l, ctx := openLake(t), context.Background()
-	manifest, addresses, err := l.WriteManifest(ctx, 2, "loop.eval", 3, pairs(threeEntries()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	manifest, addresses, err := l.WriteManifest(t.Context(), 2, "loop.eval", 3, sequenceOf(threeEntries()))
+	must(t, err)
 
-	for _, c := range []struct {
-		o    loop.Object
-		want string
-	}{{manifest, goldenManifest}, {addresses, goldenAddresses}} {
-		if b, err := l.Read(ctx, c.o.Key); err != nil || string(b) != c.want {
-			t.Errorf("%s holds\n%s, want\n%s (%v)", c.o.Key, b, c.want, err)
+	for object, want := range map[loop.Object]string{manifest: goldenManifest, addresses: goldenAddresses} {
+		checkContent(t, l, object.Key, []byte(want))
+		if object.Rows != 3 || object.Bytes != int64(len(want)) {
+			t.Errorf("got %+v, want 3 rows and %d bytes", object, len(want))
 		}
-		if c.o.Rows != 3 || c.o.Bytes != int64(len(c.want)) {
-			t.Errorf("the object is %+v", c.o)
-		}
-	}
-
-	// Equal content has an equal digest, regardless of the bytes' location and their worker.
-	moved := threeEntries()
-	for i := range moved {
-		moved[i].address = loop.Address{Key: packKey(9), Offset: int64(i) * 512, Length: 512}
-	}
-	again, elsewhere, err := l.WriteManifest(ctx, 2, "loop.eval", 3, pairs(moved))
-	if err != nil || again != manifest || elsewhere == addresses {
-		t.Errorf("moved samples gave %+v and %+v (%v)", again, elsewhere, err)
 	}
 }
 
-// The twin of the line written by hand is encoding/json.
-func TestManifestRowIsJSON(t *testing.T) {
+// C26
+func TestAManifestDoesNotDependOnWhereItsSamplesAreStored(t *testing.T) {
+	l := openLake(t)
+	original := writeVersion(t, l, threeEntries())
+	entries := threeEntries()
+	for i := range entries {
+		entries[i].address = loop.Address{Key: packKey(9), Offset: int64(i) * 512, Length: 512}
+	}
+
+	moved := writeVersion(t, l, entries)
+
+	if moved.manifest != original.manifest {
+		t.Errorf("got the manifest %+v, want %+v", moved.manifest, original.manifest)
+	}
+	if moved.addresses == original.addresses {
+		t.Errorf("the address object is still %+v", moved.addresses)
+	}
+}
+
+func TestAManifestRowIsEncodedAsByEncodingJSON(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		r := loop.ManifestRow{Weight: math.Abs(rapid.Float64().Draw(t, "weight")), Split: rapid.SampledFrom([]string{"train", "probe", "evaluation"}).Draw(t, "split"),
-			Name: loop.Name{Round: rapid.IntRange(1, 1e9).Draw(t, "round"), Component: rapid.IntRange(0, 1e9).Draw(t, "component"),
-				Index: rapid.Uint64Range(0, loop.MaxQuota-1).Draw(t, "index"), Attempt: rapid.IntRange(0, loop.MaxAttempt).Draw(t, "attempt")}}
-		want, err := json.Marshal(api.ManifestRow{Round: r.Name.Round, Component: r.Name.Component, Index: r.Name.Index, Attempt: r.Name.Attempt, Digest: r.Digest, Weight: r.Weight, Split: r.Split})
-		if err != nil {
-			t.Fatal(err)
+		row := loop.ManifestRow{
+			Weight: math.Abs(rapid.Float64().Draw(t, "weight")),
+			Split:  rapid.SampledFrom([]string{"train", "probe", "evaluation"}).Draw(t, "split"),
+			Name: loop.Name{
+				Round:     rapid.IntRange(1, 1e9).Draw(t, "round"),
+				Component: rapid.IntRange(0, 1e9).Draw(t, "component"),
+				Index:     rapid.Uint64Range(0, loop.MaxQuota-1).Draw(t, "index"),
+				Attempt:   rapid.IntRange(0, loop.MaxAttempt).Draw(t, "attempt"),
+			},
 		}
-		if got := appendManifestRow(nil, r); string(got) != string(want)+"\n" {
-			t.Fatalf("got %s want %s", got, want)
+		want, err := json.Marshal(api.ManifestRow{
+			Round:     row.Name.Round,
+			Component: row.Name.Component,
+			Index:     row.Name.Index,
+			Attempt:   row.Name.Attempt,
+			Digest:    row.Digest,
+			Weight:    row.Weight,
+			Split:     row.Split,
+		})
+		must(t, err)
+
+		got := appendManifestRow(nil, row)
+
+		if string(got) != string(want)+"\n" {
+			t.Fatalf("got %s, want %s", got, want)
 		}
 	})
 }
 
-func readAll(b string) (ManifestHeader, []loop.ManifestRow, error) {
-	header, rows, err := ReadManifest(strings.NewReader(b))
+// collect returns the values of a sequence, up to its first error.
+func collect[T any](sequence iter.Seq2[T, error]) (values []T, _ error) {
+	for value, err := range sequence {
+		if err != nil {
+			return values, err
+		}
+		values = append(values, value)
+	}
+	return values, nil
+}
+
+func parseManifest(text string) (ManifestHeader, []loop.ManifestRow, error) {
+	header, sequence, err := ReadManifest(strings.NewReader(text))
 	if err != nil {
 		return header, nil, err
 	}
-
-	var got []loop.ManifestRow
-	for row, err := range rows {
-		if err != nil {
-			return header, got, err
-		}
-		got = append(got, row)
-	}
-	return header, got, nil
+	rows, err := collect(sequence)
+	return header, rows, err
 }
 
-func allAddresses(b string) (int64, []loop.Address, error) {
-	n, rows, err := ReadAddresses(strings.NewReader(b))
-	if err != nil {
-		return n, nil, err
-	}
+func TestTheGoldenManifestIsReadBack(t *testing.T) {
+	header, got, err := parseManifest(goldenManifest)
+	must(t, err)
 
-	var got []loop.Address
-	for a, err := range rows {
-		if err != nil {
-			return n, got, err
-		}
-		got = append(got, a)
+	if header.Name != "loop.eval" || header.Rows != 3 {
+		t.Errorf("got the header %+v, want loop.eval with 3 rows", header)
 	}
-	return n, got, nil
-}
-
-func TestReadManifestAndAddresses(t *testing.T) {
-	header, rows, err := readAll(goldenManifest)
-	if err != nil || header.Name != "loop.eval" || header.Rows != 3 || len(rows) != 3 {
-		t.Fatalf("%+v, %d rows, %v", header, len(rows), err)
-	}
-
-	n, addresses, err := allAddresses(goldenAddresses)
-	if err != nil || n != 3 || len(addresses) != 3 {
-		t.Fatalf("%d, %d addresses, %v", n, len(addresses), err)
-	}
-
-	for i, e := range threeEntries() {
-		if rows[i] != e.row || addresses[i] != e.address {
-			t.Errorf("row %d is %+v at %+v, want %+v", i, rows[i], addresses[i], e)
-		}
+	want := lists.Map(threeEntries(), func(e entry) loop.ManifestRow { return e.row })
+	if !slices.Equal(got, want) {
+		t.Errorf("got the rows %+v, want %+v", got, want)
 	}
 }
 
-func hostileManifests() []string {
+// malformedManifests returns texts that differ from a canonical manifest, by the name of their defect.
+func malformedManifests() map[string]string {
+	const weight = `0.3333333333333333`
 	lines := strings.SplitAfter(goldenManifest, "\n")
-	swap := func(old, new string) string { return strings.Replace(goldenManifest, old, new, 1) }
-	return []string{
-		"", "\n", "{}\n", "null\n", "[]", goldenAddresses,
-		goldenManifest[:len(goldenManifest)-1], // no end of line
-		lines[0] + lines[1] + lines[2],         // truncated
-		goldenManifest + lines[3],              // trailing
-		goldenManifest + "\n",
-		lines[0] + lines[2] + lines[1] + lines[3],                    // order
-		strings.Replace(goldenManifest, `"index":3`, `"index":0`, 1), // an index twice (I2)
-		swap(`manifest/1`, `manifest/2`), swap(`loop.eval`, `../x`), swap(`"rows":3`, `"rows":-3`), swap(`"rows":3`, `"rows": 3`),
-		swap(`"rows":3`, `"rows":9223372036854775807`),
-		swap(`"round":1`, `"round":01`), swap(`"round":1`, `"round":0`), swap(`"round":1`, `"Round":1`), swap(`"round":1`, `"round":1e0`),
-		swap(`0.3333333333333333`, `0.33333333333333331`), swap(`0.3333333333333333`, `-1`), swap(`0.3333333333333333`, `0`), swap(`0.3333333333333333`, `1e999`),
-		swap(`1e-7`, `0.0000001`), swap(`sha256:ab`, `sha256:AB`), swap(`sha256:ab`, `sha256:00`), swap(`"train"`, `"test"`), swap(`"train"`, `"evaluation"`),
-		swap(`"split"`, `"worker":"w","split"`), swap("}\n{", "}\r\n{"), swap(`"index":0`, `"index":4294967296`), swap(`"attempt":0`, `"attempt":-1`),
-		swap(`"split":"train"`, `"split":"`+strings.Repeat("t", 1<<17)+`"`),
+	replace := func(old, new string) string { return strings.Replace(goldenManifest, old, new, 1) }
+
+	return map[string]string{
+		"no bytes":          "",
+		"an empty line":     "\n",
+		"an empty header":   "{}\n",
+		"null":              "null\n",
+		"an array":          "[]",
+		"an address object": goldenAddresses,
+
+		"no final newline":      strings.TrimSuffix(goldenManifest, "\n"),
+		"a missing row":         lines[0] + lines[1] + lines[2],
+		"an extra row":          goldenManifest + lines[3],
+		"a trailing empty line": goldenManifest + "\n",
+		"rows out of order":     lines[0] + lines[2] + lines[1] + lines[3],
+		"an index twice (I2)":   replace(`"index":3`, `"index":0`),
+		"a carriage return":     replace("}\n{", "}\r\n{"),
+
+		"another format":        replace(`manifest/1`, `manifest/2`),
+		"a path as the name":    replace(`loop.eval`, `../x`),
+		"a negative row count":  replace(`"rows":3`, `"rows":-3`),
+		"a space in the header": replace(`"rows":3`, `"rows": 3`),
+		"a huge row count":      replace(`"rows":3`, `"rows":9223372036854775807`),
+
+		"a leading zero":               replace(`"round":1`, `"round":01`),
+		"round 0":                      replace(`"round":1`, `"round":0`),
+		"a field in upper case":        replace(`"round":1`, `"Round":1`),
+		"an integer with an exponent":  replace(`"round":1`, `"round":1e0`),
+		"an index that is too large":   replace(`"index":0`, `"index":4294967296`),
+		"a negative attempt":           replace(`"attempt":0`, `"attempt":-1`),
+		"a weight with an extra digit": replace(weight, `0.33333333333333331`),
+		"a negative weight":            replace(weight, `-1`),
+		"a weight of zero":             replace(weight, `0`),
+		"an infinite weight":           replace(weight, `1e999`),
+		"a weight without an exponent": replace(`1e-7`, `0.0000001`),
+		"a digest in upper case":       replace(`sha256:ab`, `sha256:AB`),
+		"a digest of zero":             replace(`sha256:ab`, `sha256:00`),
+		"an unknown split":             replace(`"train"`, `"test"`),
+		"splits out of order":          replace(`"train"`, `"evaluation"`),
+		"an unknown field":             replace(`"split"`, `"worker":"w","split"`),
+		"a line that is too long":      replace(`"split":"train"`, `"split":"`+strings.Repeat("t", 1<<17)+`"`),
 	}
 }
 
-func hostileAddresses() []string {
-	lines := strings.SplitAfter(goldenAddresses, "\n")
-	swap := func(old, new string) string { return strings.Replace(goldenAddresses, old, new, 1) }
-	return []string{
-		"", goldenManifest, lines[0] + lines[2], goldenAddresses[:len(goldenAddresses)-1], goldenAddresses + lines[2], goldenAddresses + lines[1],
-		lines[0] + lines[1] + lines[2] + lines[1] + lines[2] + lines[2], // a pack twice
-		swap("[1,", "[0,"), swap("[1,", "[2,"), swap("[0,0,1024]", "[0,0]"), swap("[0,0,1024]", "[0,0,1024,1]"), swap("[0,0,1024]", "null"), swap("[0,0,1024]", "[0, 0,1024]"),
-		swap(",512,", ",-512,"), swap(",512,", ",9223372036854775807,"), swap(",1024]", ",0]"), swap(",1024]", ",99999999999]"), swap("packs/1/02/02", "packs/1/02/03"),
-		swap("packs/1", "../1"), swap(".tar", ".parquet"), swap("addresses/1", "manifest/1"), swap(`{"pack"`, `{"Pack"`),
+func checkRejectedOrTruncated(t *testing.T, defect string, err error) {
+	t.Helper()
+	if !isRejection(err) && !errors.Is(err, io.ErrUnexpectedEOF) {
+		t.Errorf("%s: got %v, want a validation error or an unexpected EOF", defect, err)
 	}
 }
 
-func TestReadManifestRefuses(t *testing.T) {
-	for i, b := range hostileManifests() {
-		if _, rows, err := readAll(b); err == nil {
-			t.Errorf("manifest %d was read to %d rows: %.300s", i, len(rows), b)
-		} else if !refused(err) && !errors.Is(err, io.ErrUnexpectedEOF) {
-			t.Errorf("manifest %d: %v", i, err)
-		}
-	}
+func TestAMalformedManifestIsRejected(t *testing.T) {
+	for defect, text := range malformedManifests() {
+		_, _, err := parseManifest(text)
 
-	for i, b := range hostileAddresses() {
-		if _, rows, err := allAddresses(b); err == nil {
-			t.Errorf("addresses %d were read to %d rows: %.300s", i, len(rows), b)
-		} else if !refused(err) && !errors.Is(err, io.ErrUnexpectedEOF) {
-			t.Errorf("addresses %d: %v", i, err)
-		}
+		checkRejectedOrTruncated(t, defect, err)
 	}
 }
 
-func TestWriteManifestRefuses(t *testing.T) {
-	l, ctx := openLake(t), context.Background()
-	for name, spoil := range map[string]func(e []entry) []entry{
-		"too few":       func(e []entry) []entry { return e[:2] },
-		"too many":      func(e []entry) []entry { return append(e, entry{manifestRow(loop.Evaluation, 1, 0, 9), e[0].address}) },
-		"out of order":  func(e []entry) []entry { e[0], e[1] = e[1], e[0]; return e },
-		"index twice":   func(e []entry) []entry { e[1].row.Name.Index = 0; return e }, // also at another attempt (I2)
-		"wrong split":   func(e []entry) []entry { e[1].row.Split = "probe"; return e },
-		"no digest":     func(e []entry) []entry { e[1].row.Digest = loop.Digest{}; return e },
-		"NaN weight":    func(e []entry) []entry { e[1].row.Weight = math.NaN(); return e },
-		"zero weight":   func(e []entry) []entry { e[1].row.Weight = 0; return e },
-		"no pack":       func(e []entry) []entry { e[1].address.Key = "packs/x"; return e },
-		"no such bytes": func(e []entry) []entry { e[1].address.Length = 0; return e },
+// I2: an index cannot occur twice, even with another attempt.
+func TestAManifestOfInvalidRowsIsNotWritten(t *testing.T) {
+	edited := func(edit func(second *entry)) []entry {
+		entries := threeEntries()
+		edit(&entries[1])
+		return entries
+	}
+	valid := threeEntries()
+	extra := entry{manifestRow(loop.Evaluation, 1, 0, 9), valid[0].address}
+	l := openLake(t)
+
+	for defect, entries := range map[string][]entry{
+		"too few rows":        valid[:2],
+		"too many rows":       append(threeEntries(), extra),
+		"rows out of order":   {valid[1], valid[0], valid[2]},
+		"an index twice":      edited(func(e *entry) { e.row.Name.Index = 0 }),
+		"the wrong split":     edited(func(e *entry) { e.row.Split = "probe" }),
+		"no digest":           edited(func(e *entry) { e.row.Digest = loop.Digest{} }),
+		"a weight of NaN":     edited(func(e *entry) { e.row.Weight = math.NaN() }),
+		"a weight of zero":    edited(func(e *entry) { e.row.Weight = 0 }),
+		"an invalid pack key": edited(func(e *entry) { e.address.Key = "packs/x" }),
+		"a length of zero":    edited(func(e *entry) { e.address.Length = 0 }),
 	} {
-		if m, a, err := l.WriteManifest(ctx, 1, "loop", 3, pairs(spoil(threeEntries()))); !refused(err) || m.Key != "" || a.Key != "" {
-			t.Errorf("%s: %+v %+v %v", name, m, a, err)
+		manifest, addresses, err := l.WriteManifest(t.Context(), 1, "loop", 3, sequenceOf(entries))
+
+		checkRejected(t, defect, err)
+		if manifest.Key != "" || addresses.Key != "" {
+			t.Errorf("%s: got %+v and %+v, want no objects", defect, manifest, addresses)
 		}
 	}
-
-	if _, _, err := l.WriteManifest(ctx, 1, "../loop", 3, pairs(threeEntries())); !refused(err) {
-		t.Errorf("a path as name: %v", err)
-	}
-	walk(t, l.dir, func(path string) { t.Errorf("%s is left", path) })
+	checkNoFiles(t, l)
 }
 
-// A large manifest passes through: neither writing nor reading holds its rows.
-func TestManifestStreams(t *testing.T) {
-	l, ctx := openLake(t), context.Background()
-	const rows = 200_000
-	var top uint64
-	watch := func(i int) {
-		if i%20_000 == 0 {
-			var m runtime.MemStats
-			runtime.GC()
-			runtime.ReadMemStats(&m)
-			top = max(top, m.HeapAlloc)
+func TestAManifestWithAnInvalidNameIsNotWritten(t *testing.T) {
+	l := openLake(t)
+
+	_, _, err := l.WriteManifest(t.Context(), 1, "../loop", 3, sequenceOf(threeEntries()))
+
+	checkRejected(t, "write the manifest of ../loop", err)
+	checkNoFiles(t, l)
+}
+
+func liveHeapBytes() int64 {
+	var stats runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&stats)
+	return int64(stats.HeapAlloc)
+}
+
+// openObject opens an object until the test ends.
+func openObject(t *testing.T, l *Lake, key string) io.Reader {
+	t.Helper()
+	reader, _, err := l.OpenObject(t.Context(), key)
+	must(t, err)
+	t.Cleanup(func() { must(t, reader.Close()) })
+	return reader
+}
+
+func TestALargeManifestIsWrittenAndReadInBoundedMemory(t *testing.T) {
+	const rowCount = 200_000
+	const maxBytes = 8 << 20
+	l := openLake(t)
+	var peak int64
+	measureAt := func(row int) {
+		if row%20_000 == 0 {
+			peak = max(peak, liveHeapBytes())
 		}
 	}
-
-	var before runtime.MemStats
-	runtime.GC()
-	runtime.ReadMemStats(&before)
-	manifest, addresses, err := l.WriteManifest(ctx, 1, "loop", rows, func(yield func(loop.ManifestRow, loop.Address) bool) {
-		for i := range rows {
-			watch(i)
-			if !yield(manifestRow(loop.Train, 1+i/1000, i/100%10, uint64(i%100)), loop.Address{Key: packKey(byte(i / 512)), Offset: int64(i%512) * 1024, Length: 1024}) {
+	samples := func(yield func(loop.ManifestRow, loop.Address) bool) {
+		for i := range rowCount {
+			measureAt(i)
+			row := manifestRow(loop.Train, 1+i/1000, i/100%10, uint64(i%100))
+			address := loop.Address{Key: packKey(byte(i / 512)), Offset: int64(i%512) * 1024, Length: 1024}
+			if !yield(row, address) {
 				return
 			}
 		}
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
+	baseline := liveHeapBytes()
 
-	in, _, err := l.OpenObject(ctx, manifest.Key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer in.Close()
-
-	places, _, err := l.OpenObject(ctx, addresses.Key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer places.Close()
-
-	_, lines, err := ReadManifest(in)
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, where, err := ReadAddresses(places)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	next, stop := iter.Pull2(where)
+	manifest, addressObject, err := l.WriteManifest(t.Context(), 1, "loop", rowCount, samples)
+	must(t, err)
+	_, rows, err := ReadManifest(openObject(t, l, manifest.Key))
+	must(t, err)
+	_, addresses, err := ReadAddresses(openObject(t, l, addressObject.Key))
+	must(t, err)
+	nextAddress, stop := iter.Pull2(addresses)
 	defer stop()
 
-	n := 0
-	for row, err := range lines {
-		if err != nil {
-			t.Fatal(err)
+	read := 0
+	for row, rowErr := range rows {
+		measureAt(read)
+		address, addressErr, hasAddress := nextAddress()
+		if rowErr != nil || addressErr != nil || !hasAddress {
+			t.Fatalf("row %d: got the errors %v and %v, or no address", read, rowErr, addressErr)
 		}
-		watch(n)
-		a, err, ok := next()
-		if err != nil || !ok || a.Offset != int64(n%512)*1024 || row.Name.Index != uint64(n%100) {
-			t.Fatalf("row %d: %+v at %+v, %v", n, row, a, err)
+		if address.Offset != int64(read%512)*1024 || row.Name.Index != uint64(read%100) {
+			t.Fatalf("row %d: got %+v at %+v, which is not what was written", read, row, address)
 		}
-		n++
+		read++
 	}
 
-	if n != rows {
-		t.Errorf("%d rows", n)
+	if read != rowCount {
+		t.Errorf("got %d rows, want %d", read, rowCount)
 	}
-	if used := int64(top) - int64(before.HeapAlloc); used > 8<<20 {
-		t.Errorf("%d bytes are held for a manifest of %d", used, manifest.Bytes)
+	if used := peak - baseline; used > maxBytes {
+		t.Errorf("got %d live bytes for a manifest of %d, want at most %d", used, manifest.Bytes, maxBytes)
 	}
 }
 
-// Every manifest that reads to its end is canonical: writing it again gives the same bytes.
+// A manifest that is read without an error is canonical: writing it again gives the same bytes.
 func FuzzReadManifest(f *testing.F) {
 	f.Add(goldenManifest)
-	for _, b := range hostileManifests() {
-		if len(b) < 1<<16 {
-			f.Add(b)
+	for _, text := range slices.Sorted(maps.Values(malformedManifests())) {
+		if len(text) < 1<<16 {
+			f.Add(text)
 		}
 	}
 
-	f.Fuzz(func(t *testing.T, b string) {
-		header, rows, err := readAll(b)
+	f.Fuzz(func(t *testing.T, text string) {
+		header, rows, err := parseManifest(text)
 		if err != nil {
 			return
 		}
 
-		again := fmt.Appendf(nil, "{\"hone\":%q,\"name\":%q,\"rows\":%d}\n", header.Hone, header.Name, header.Rows)
-		for _, r := range rows {
-			again = appendManifestRow(again, r)
+		rewritten := fmt.Appendf(nil, `{"hone":%q,"name":%q,"rows":%d}`+"\n", header.Hone, header.Name, header.Rows)
+		for _, row := range rows {
+			rewritten = appendManifestRow(rewritten, row)
 		}
 
-		if string(again) != b {
-			t.Fatalf("read\n%q\nwritten\n%q", b, again)
+		if string(rewritten) != text {
+			t.Errorf("got\n%q\nwant\n%q", rewritten, text)
 		}
 		if !slices.IsSortedFunc(rows, func(a, b loop.ManifestRow) int { return compareNames(a.Name, b.Name) }) {
-			t.Fatal("rows out of order")
-		}
-	})
-}
-
-func FuzzReadAddresses(f *testing.F) {
-	f.Add(goldenAddresses)
-	for _, b := range hostileAddresses() {
-		f.Add(b)
-	}
-
-	f.Fuzz(func(t *testing.T, b string) {
-		n, addresses, err := allAddresses(b)
-		if err != nil {
-			return
-		}
-
-		var again bytes.Buffer
-		w, err := newAddressWriter(&again, n)
-		for _, a := range addresses {
-			err = errors.Join(err, w.write(a))
-		}
-		if err != nil || again.String() != b {
-			t.Fatalf("read\n%q\nwritten\n%q (%v)", b, again.String(), err)
+			t.Error("the rows are out of order")
 		}
 	})
 }

@@ -1,304 +1,318 @@
 package lake
 
 import (
-	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
-	"github.com/apache/arrow-go/v18/arrow/memory"
-	"github.com/apache/arrow-go/v18/parquet/pqarrow"
 
 	"hone/loop"
 )
 
-// told is every row of a part as text, column by name, and null for what is null or
-// not there.
-func told(t testing.TB, l *Lake, key string, columns ...string) (rows []string) {
+// addedPart returns the state's record of a part of samples, which the change with the given sequence added.
+func addedPart(object loop.Object, sequence uint64, voidRows ...uint32) loop.Added {
+	return loop.Added{
+		Reference: sequence,
+		First:     sequence,
+		Last:      sequence,
+		At:        int64(sequence) * 1000,
+		Part:      loop.Part{Kind: loop.SampleParts, Space: "glove", Object: object, Void: voidRows},
+	}
+}
+
+// mergeAll merges parts that must all be compatible.
+func mergeAll(t testing.TB, l *Lake, parts ...loop.Added) loop.Object {
 	t.Helper()
-	b, err := l.Read(context.Background(), key)
-	if err != nil {
-		t.Fatal(err)
+	object, taken, err := l.Merge(t.Context(), 2, parts)
+	if err != nil || taken != len(parts) {
+		t.Fatalf("got %d merged parts (%v), want %d", taken, err, len(parts))
 	}
-
-	table, err := pqarrow.ReadTable(context.Background(), bytes.NewReader(b), nil, pqarrow.ArrowReadProperties{}, memory.DefaultAllocator)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer table.Release()
-
-	batches := array.NewTableReader(table, 1<<20)
-	defer batches.Release()
-
-	for batches.Next() {
-		batch := batches.RecordBatch()
-		for i := range int(batch.NumRows()) {
-			row := ""
-			for _, name := range columns {
-				text := "(null)"
-				if at := batch.Schema().FieldIndices(name); len(at) > 0 {
-					text = batch.Column(at[0]).ValueStr(i)
-				}
-				row += name + "=" + text + " "
-			}
-			rows = append(rows, row)
-		}
-	}
-
-	return rows
+	return object
 }
 
-func part(object loop.Object, reference uint64, void ...uint32) loop.Added {
-	return loop.Added{Reference: reference, First: reference, Last: reference, At: int64(reference) * 1000,
-		Part: loop.Part{Kind: loop.SampleParts, Space: "glove", Object: object, Void: void}}
+// sampleColumns are all columns of a sample, including the factor that only spaceWithMood has.
+var sampleColumns = strings.Fields(`digest campaign round component domain index attempt seed importance_weight
+	worker generator millis pack offset length scores light glove colour distance distance__level mood`)
+
+// spaceWithMood is a second version of gloveSpace, with one more factor.
+func spaceWithMood(t *testing.T) *loop.Space {
+	space := gloveSpace(t)
+	space.Version = 2
+	space.Factors = append(space.Factors, evenFactor("mood", "glad", "sad"))
+	return space
 }
 
-// everything is what is told of a sample: all columns, with those of the second version
-// of the space.
-var everything = []string{"digest", "campaign", "round", "component", "domain", "index", "attempt", "seed", "importance_weight", "worker",
-	"generator", "millis", "pack", "offset", "length", "scores", "light", "glove", "colour", "distance", "distance__level", "mood"}
+// mergeInput is a list of parts, and the rows that each must contribute to a merge, as formatted by rowsAsText.
+type mergeInput struct {
+	parts    []loop.Added
+	liveRows [][]string
+}
 
-// The merged part has the live rows of its inputs, unchanged and in order, each with the change that added it. This
-// also holds when parts are merged again, and when one has an extra column.
-func TestMerge(t *testing.T) {
-	l, ctx := openLake(t), context.Background()
-	space, wider := glove(t), glove(t)
-	wider.Version = 2
-	wider.Factors = append(wider.Factors, loop.Factor{Name: "mood", Kind: loop.Categorical, Levels: []loop.Level{{Name: "glad", Target: .5}, {Name: "sad", Target: .5}}})
-
-	for seed := range uint64(10) {
-		random := rand.New(rand.NewPCG(seed, 21))
-		var want []string
-		var parts []loop.Added
-		for n := range 2 + random.IntN(5) {
-			of := space
-			if random.IntN(2) == 0 {
-				of = wider
-			}
-
-			var rows []loop.SampleRow
-			for i := range 1 + random.IntN(20) {
-				r := sampleRow(100*n + i)
-				if of == wider {
-					r.Scenario.Codes = append(slices.Clone(r.Scenario.Codes), loop.Code(i%2))
-					r.Scenario.Fractions = append(slices.Clone(r.Scenario.Fractions), 0)
-				}
-				rows = append(rows, r)
-			}
-
-			object, err := l.WriteSamples(ctx, 1, of, rows)
-			if err != nil {
-				t.Fatal(err)
-			}
-
-			p := part(object, uint64(10*n+3))
+// writeRandomParts writes two to six parts, each of either version of the space and with some void rows.
+func writeRandomParts(t *testing.T, l *Lake, seed uint64) (input mergeInput) {
+	t.Helper()
+	random := rand.New(rand.NewPCG(seed, 21))
+	for n := range 2 + random.IntN(5) {
+		hasMood := random.IntN(2) == 0
+		rows := sampleRows(100*n, 1+random.IntN(20))
+		space := gloveSpace(t)
+		if hasMood {
+			space = spaceWithMood(t)
 			for i := range rows {
-				if random.IntN(4) == 0 && i > 0 { // one at least counts
-					p.Part.Void = append(p.Part.Void, uint32(i))
-				}
+				scenario := &rows[i].Scenario
+				scenario.Codes = append(scenario.Codes, loop.Code(i%2))
+				scenario.Fractions = append(scenario.Fractions, 0)
 			}
+		}
+		part := addedPart(writeSamples(t, l, space, rows...), uint64(10*n+3))
 
-			parts = append(parts, p)
-			for i, row := range told(t, l, object.Key, everything...) {
-				if !slices.Contains(p.Part.Void, uint32(i)) {
-					want = append(want, row+fmt.Sprintf("_sequence=%d _at=%d ", p.Reference, p.At))
-				}
+		var live []string
+		for i, row := range rowsAsText(t, l, part.Part.Object.Key, sampleColumns) {
+			isVoid := random.IntN(4) == 0 && i > 0 // at least one row is live
+			if isVoid {
+				part.Part.Void = append(part.Part.Void, uint32(i))
+			} else {
+				live = append(live, fmt.Sprintf("%s%d|%d|", row, part.Reference, part.At))
 			}
 		}
+		input.parts = append(input.parts, part)
+		input.liveRows = append(input.liveRows, live)
+	}
+	return input
+}
 
-		merge := func(parts []loop.Added) loop.Added {
-			object, taken, err := l.Merge(ctx, 2, parts)
-			if err != nil || taken != len(parts) {
-				t.Fatalf("%d of %d parts: %v", taken, len(parts), err)
-			}
-			if again, _, err := l.Merge(ctx, 2, parts); err != nil || again != object {
-				t.Fatalf("merged again: %+v, %v; want %+v", again, err, object)
-			}
-			return part(object, 999)
-		}
-		merged := merge(parts)
-		columns := append(slices.Clone(everything), loop.SequenceColumn, loop.AtColumn)
-		if got := told(t, l, merged.Part.Object.Key, columns...); !slices.Equal(got, want) || merged.Part.Object.Rows != int64(len(want)) {
-			t.Fatalf("%d rows of %d\n%v\nwant\n%v", len(got), merged.Part.Object.Rows, got, want)
-		}
-
-		// In two steps it is the same.
-		if len(parts) > 2 {
-			merged = merge([]loop.Added{merge(parts[:2]), merge(parts[1:])})
-			want = append(slices.Clone(want[:rowsOf(parts[:2])]), want[rowsOf(parts[:1]):]...)
-			if got := told(t, l, merged.Part.Object.Key, columns...); !slices.Equal(got, want) {
-				t.Fatalf("in two steps\n%v\nwant\n%v", got, want)
-			}
-		}
+func checkMergedRows(t *testing.T, l *Lake, merged loop.Object, want []string) {
+	t.Helper()
+	got := rowsAsText(t, l, merged.Key, slices.Concat(sampleColumns, []string{"_sequence", "_at"}))
+	if !slices.Equal(got, want) || merged.Rows != int64(len(want)) {
+		t.Errorf("got an object of %d rows:\n%q\nwant %d rows:\n%q", merged.Rows, got, len(want), want)
 	}
 }
 
-func rowsOf(parts []loop.Added) (n int) {
-	for _, p := range parts {
-		n += int(p.Part.Object.Rows) - len(p.Part.Void)
+// The rows are unchanged and in order, and each has the sequence and time of the change that added it. The subtests
+// share the parts, which are slow to write.
+func TestAMergedPartHasTheLiveRowsOfItsInputs(t *testing.T) {
+	l := openLake(t)
+	var inputs []mergeInput
+	for seed := range uint64(10) {
+		inputs = append(inputs, writeRandomParts(t, l, seed))
 	}
-	return n
-}
-
-// Parts that do not go together are left, and nothing is put that has no rows; what is
-// missing or damaged is no reason to leave rows out.
-func TestMergeRefuses(t *testing.T) {
-	l, ctx, space := openLake(t), context.Background(), glove(t)
-	write := func(first, n int, change func(*loop.SampleRow)) loop.Object {
+	mergeTwice := func(t *testing.T, parts ...loop.Added) loop.Object {
 		t.Helper()
-		var rows []loop.SampleRow
-		for i := range n {
-			r := sampleRow(first + i)
-			change(&r)
-			rows = append(rows, r)
+		first := mergeAll(t, l, parts...)
+		if second := mergeAll(t, l, parts...); second != first {
+			t.Errorf("the merge is not deterministic: got %+v, and then %+v", first, second)
 		}
-
-		object, err := l.WriteSamples(ctx, 1, space, rows)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return object
+		return first
 	}
-	made := func(first int) loop.Object { return write(first, 3, func(*loop.SampleRow) {}) }
-	a, b, imported := made(0), made(10), write(20, 3, func(r *loop.SampleRow) { r.Example, r.Origin = "x", loop.Real })
-	other := glove(t)
-	other.Factors[3] = loop.Factor{Name: "distance", Kind: loop.Categorical, Levels: []loop.Level{{Name: "near", Target: .5}, {Name: "far", Target: .5}}}
+
+	t.Run("after one merge", func(t *testing.T) {
+		for _, input := range inputs {
+			merged := mergeTwice(t, input.parts...)
+
+			checkMergedRows(t, l, merged, slices.Concat(input.liveRows...))
+		}
+	})
+
+	t.Run("after a merge of merged parts", func(t *testing.T) {
+		for _, input := range inputs {
+			if len(input.parts) <= 2 {
+				continue
+			}
+			firstTwo := mergeTwice(t, input.parts[:2]...)
+			allButFirst := mergeTwice(t, input.parts[1:]...)
+
+			merged := mergeTwice(t, addedPart(firstTwo, 999), addedPart(allButFirst, 999))
+
+			want := append(slices.Concat(input.liveRows[:2]...), slices.Concat(input.liveRows[1:]...)...)
+			checkMergedRows(t, l, merged, want)
+		}
+	})
+}
+
+// checkMerge checks how many parts a merge takes, and how many rows it stores. Without rows, it must store no object.
+func checkMerge(t *testing.T, l *Lake, parts []loop.Added, wantTaken int, wantRows int64) {
+	t.Helper()
+	object, taken, err := l.Merge(t.Context(), 1, parts)
+	must(t, err)
+
+	if taken != wantTaken || object.Rows != wantRows {
+		t.Errorf("got %d rows of %d parts, want %d rows of %d", object.Rows, taken, wantRows, wantTaken)
+	}
+	if isStored := object.Key != ""; isStored != (wantRows > 0) {
+		t.Errorf("got the key %q for %d rows", object.Key, wantRows)
+	}
+	checkNoDrafts(t, l)
+}
+
+// writeTwoParts writes two compatible parts of three samples.
+func writeTwoParts(t *testing.T, l *Lake) (a, b loop.Object) {
+	t.Helper()
+	space := gloveSpace(t)
+	return writeSamples(t, l, space, sampleRows(0, 3)...), writeSamples(t, l, space, sampleRows(10, 3)...)
+}
+
+func TestAMergeStopsAtTheFirstIncompatiblePart(t *testing.T) {
+	l := openLake(t)
+	a, b := writeTwoParts(t, l)
+
+	realRows := sampleRows(20, 3)
+	for i := range realRows {
+		realRows[i].Example = "x"
+		realRows[i].Origin = loop.Real
+	}
+	imported := writeSamples(t, l, gloveSpace(t), realRows...)
+
+	space := gloveSpace(t)
+	space.Factors[distanceFactor] = evenFactor("distance", "near", "far")
 	row := sampleRow(30)
-	row.Scenario.Codes[3], row.Scenario.Fractions[3] = 0, 0
-	categorical, err := l.WriteSamples(ctx, 1, other, []loop.SampleRow{row})
-	if err != nil {
-		t.Fatal(err)
-	}
+	row.Scenario.Codes[distanceFactor] = 0
+	row.Scenario.Fractions[distanceFactor] = 0
+	categorical := writeSamples(t, l, space, row)
 
-	renamed := glove(t)
-	renamed.Factors[0].Name = "Light"
-	capital, err := l.WriteSamples(ctx, 1, renamed, []loop.SampleRow{sampleRow(31)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	space = gloveSpace(t)
+	space.Factors[0].Name = "Light"
+	capitalised := writeSamples(t, l, space, sampleRow(31))
 
-	for name, x := range map[string]struct {
-		parts []loop.Added
-		taken int
-		rows  int64
+	for name, c := range map[string]struct {
+		objects   []loop.Object
+		wantTaken int
+		wantRows  int64
 	}{
-		"a name in other letters":  {[]loop.Added{part(a, 1), part(b, 2), part(capital, 3)}, 2, 6},
-		"an imported one behind":   {[]loop.Added{part(a, 1), part(b, 2), part(imported, 3)}, 2, 6},
-		"an imported one first":    {[]loop.Added{part(imported, 1), part(a, 2)}, 1, 0},
-		"a factor of another kind": {[]loop.Added{part(a, 1), part(b, 2), part(categorical, 3), part(a, 4)}, 2, 6},
-		"one alone":                {[]loop.Added{part(a, 1, 1)}, 1, 2},
-		"no rows":                  {[]loop.Added{part(a, 1, 0, 1, 2), part(b, 2, 0, 1, 2)}, 2, 0},
-		"one twice":                {[]loop.Added{part(a, 1, 1), part(a, 2, 0, 2)}, 2, 3},
+		"a name that differs only in case": {[]loop.Object{a, b, capitalised}, 2, 6},
+		"imported after generated samples": {[]loop.Object{a, b, imported}, 2, 6},
+		"generated after imported samples": {[]loop.Object{imported, a}, 1, 0},
+		"a factor of another kind":         {[]loop.Object{a, b, categorical, a}, 2, 6},
 	} {
 		t.Run(name, func(t *testing.T) {
-			object, taken, err := l.Merge(ctx, 1, x.parts)
-			if err != nil || taken != x.taken || object.Rows != x.rows || (object.Key == "") != (x.rows == 0) {
-				t.Errorf("%+v of %d parts, %v", object, taken, err)
+			var parts []loop.Added
+			for i, object := range c.objects {
+				parts = append(parts, addedPart(object, uint64(1+i)))
 			}
+
+			checkMerge(t, l, parts, c.wantTaken, c.wantRows)
 		})
 	}
-
-	if err := l.Delete(ctx, b.Key); err != nil {
-		t.Fatal(err)
-	}
-	if _, _, err := l.Merge(ctx, 1, []loop.Added{part(a, 1), part(b, 2)}); !errors.Is(err, fs.ErrNotExist) || !damaged(err, b.Key) {
-		t.Errorf("%v", err)
-	}
-	if names := drafts(t, l); len(names) != 0 {
-		t.Errorf("drafts are left: %v", names)
-	}
 }
 
-// A part that is damaged anywhere is named, and not read.
-func TestMergeRefusesDamage(t *testing.T) {
-	l, ctx, space := openLake(t), t.Context(), glove(t)
-	var objects [2]loop.Object
-	for i := range objects {
-		var err error
-		if objects[i], err = l.WriteSamples(ctx, 1, space, []loop.SampleRow{sampleRow(i)}); err != nil {
-			t.Fatal(err)
-		}
-	}
+func TestAMergeDropsVoidRows(t *testing.T) {
+	l := openLake(t)
+	a, b := writeTwoParts(t, l)
 
-	path := filepath.Join(l.dir, objects[1].Key)
-	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	for _, at := range []int{20, len(text) - 20} { // the latter among what says where the rows are
-		bad := slices.Clone(text)
-		bad[at] ^= 1
-		if err := os.WriteFile(path, bad, 0o644); err != nil {
-			t.Fatal(err)
-		}
-		if _, _, err := l.Merge(ctx, 1, []loop.Added{part(objects[0], 1), part(objects[1], 2)}); !errors.Is(err, ErrCorrupt) || !damaged(err, objects[1].Key) {
-			t.Errorf("%v", err)
-		}
-	}
-
-	if names := drafts(t, l); len(names) != 0 {
-		t.Errorf("drafts are left: %v", names)
-	}
-}
-
-// damaged reports whether an error says that this object is missing or damaged.
-func damaged(err error, key string) bool {
-	d, ok := errors.AsType[*loop.Damage](err)
-	return ok && d.Key == key
-}
-
-// A metric of the name that a numeric factor had is a column of numbers as well, and is none
-// of the factor's.
-func TestUnitedByMeaning(t *testing.T) {
-	number, level := field{name: "size", kind: arrow.PrimitiveTypes.Float64, nullable: true}, field{name: "size__level", kind: arrow.BinaryTypes.String, nullable: true}
-	for _, x := range []struct {
-		a, b []field
-		ok   bool
+	for name, c := range map[string]struct {
+		parts    []loop.Added
+		wantRows int64
 	}{
-		{[]field{number, level}, []field{number, level}, true},
-		{[]field{number, level}, []field{number}, false},
-		{[]field{number}, []field{number, level}, false},
-		{[]field{number}, []field{number}, true},
-		{[]field{number, level}, nil, true},
+		"of a single part":                   {[]loop.Added{addedPart(a, 1, 1)}, 2},
+		"of an object that was added twice":  {[]loop.Added{addedPart(a, 1, 1), addedPart(a, 2, 0, 2)}, 3},
+		"and stores nothing if all are void": {[]loop.Added{addedPart(a, 1, 0, 1, 2), addedPart(b, 2, 0, 1, 2)}, 0},
 	} {
-		if x.b == nil {
-			x.b = []field{{name: "other", kind: arrow.PrimitiveTypes.Float64, nullable: true}}
-		}
-		if _, ok := unionFields(x.a, x.b); ok != x.ok {
-			t.Errorf("%v and %v: %v", x.a, x.b, ok)
+		t.Run(name, func(t *testing.T) {
+			checkMerge(t, l, c.parts, len(c.parts), c.wantRows)
+		})
+	}
+}
+
+// checkDamage checks that err has the given cause, and names the damaged object.
+func checkDamage(t *testing.T, err, cause error, key string) {
+	t.Helper()
+	damage, ok := errors.AsType[*loop.Damage](err)
+	if !errors.Is(err, cause) || !ok || damage.Key != key {
+		t.Errorf("got %v, want a *loop.Damage of %s that wraps %v", err, key, cause)
+	}
+}
+
+// Skipping the part would lose its rows.
+func TestAMergeFailsAndNamesAMissingPart(t *testing.T) {
+	l := openLake(t)
+	a, b := writeTwoParts(t, l)
+	must(t, l.Delete(t.Context(), b.Key))
+
+	_, _, err := l.Merge(t.Context(), 1, []loop.Added{addedPart(a, 1), addedPart(b, 2)})
+
+	checkDamage(t, err, fs.ErrNotExist, b.Key)
+	checkNoDrafts(t, l)
+}
+
+func TestAMergeFailsAndNamesACorruptPart(t *testing.T) {
+	for name, offsetIn := range map[string]func(size int64) int64{
+		"in its rows":   func(int64) int64 { return 20 },
+		"in its footer": func(size int64) int64 { return size - 20 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := openLake(t)
+			intact := writeSamples(t, l, gloveSpace(t), sampleRow(0))
+			corrupt := writeSamples(t, l, gloveSpace(t), sampleRow(1))
+			flipBit(t, localPath(l, corrupt.Key), offsetIn(corrupt.Bytes))
+
+			_, _, err := l.Merge(t.Context(), 1, []loop.Added{addedPart(intact, 1), addedPart(corrupt, 2)})
+
+			checkDamage(t, err, ErrCorrupt, corrupt.Key)
+			checkNoDrafts(t, l)
+		})
+	}
+}
+
+func TestFingerprintsSurviveAMergeWithAPartThatHasNone(t *testing.T) {
+	l := openLake(t)
+	rows := sampleRows(0, 3)
+	rows[1].Fingerprint = []byte{1, 0, 0xff}
+	without := writeSamples(t, l, gloveSpace(t), rows[:1]...)
+	with := writeSamples(t, l, gloveSpace(t), rows[1:]...)
+
+	merged := mergeAll(t, l, addedPart(without, 1), addedPart(with, 2))
+
+	const want = `[(null) "\x01\x00\xff" (null)]`
+	if got := columnOf(t, readTable(t, l, merged.Key), fingerprintColumn).String(); got != want {
+		t.Errorf("got the fingerprints %s, want %s", got, want)
+	}
+}
+
+// Both are columns of numbers. Only the column of levels shows that one is a factor.
+func TestAMetricIsNotMergedWithANumericFactorOfTheSameName(t *testing.T) {
+	number := field{name: "size", kind: arrow.PrimitiveTypes.Float64, nullable: true}
+	level := field{name: "size__level", kind: arrow.BinaryTypes.String, nullable: true}
+	factor := []field{number, level}
+	metric := []field{number}
+	otherMetric := []field{{name: "other", kind: arrow.PrimitiveTypes.Float64, nullable: true}}
+
+	for name, c := range map[string]struct {
+		first, second  []field
+		wantCompatible bool
+	}{
+		"a factor and the factor":     {factor, factor, true},
+		"a factor and the metric":     {factor, metric, false},
+		"a metric and the factor":     {metric, factor, false},
+		"a metric and the metric":     {metric, metric, true},
+		"a factor and another metric": {factor, otherMetric, true},
+	} {
+		if _, got := unionFields(c.first, c.second); got != c.wantCompatible {
+			t.Errorf("%s: got compatible = %t, want %t", name, got, c.wantCompatible)
 		}
 	}
 }
 
-// BenchmarkMerge merges sixteen parts, as small posts leave them.
+// BenchmarkMerge merges sixteen parts of the size that small posts produce.
 func BenchmarkMerge(b *testing.B) {
-	l, space := openLake(b), glove(b)
+	l := openLake(b)
+	space := gloveSpace(b)
 	parts := make([]loop.Added, 16)
 	for i := range parts {
-		rows := make([]loop.SampleRow, 10)
-		for j := range rows {
-			rows[j] = sampleRow(10*i + j)
+		object := writeSamples(b, l, space, sampleRows(10*i, 10)...)
+		parts[i] = loop.Added{
+			Reference: uint64(i) + 1,
+			At:        5,
+			Part:      loop.Part{Kind: loop.SampleParts, Space: space.Name, Object: object},
 		}
-		o, err := l.WriteSamples(b.Context(), 1, space, rows)
-		if err != nil {
-			b.Fatal(err)
-		}
-		parts[i] = loop.Added{Reference: uint64(i) + 1, At: 5, Part: loop.Part{Kind: loop.SampleParts, Space: space.Name, Object: o}}
 	}
 
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, n, err := l.Merge(b.Context(), 1, parts); err != nil || n != len(parts) {
-			b.Fatal(n, err)
-		}
+		mergeAll(b, l, parts...)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"hone/internal/fault/faulttest"
 )
 
-// The tests of this package notice the bugs that are planted for them.
+// The tests of this package detect the bugs that are injected into it.
 func TestPlants(t *testing.T) {
 	t.Parallel()
 	faulttest.Noticed(t, "lake")

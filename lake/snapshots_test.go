@@ -1,53 +1,78 @@
 package lake
 
 import (
-	"errors"
 	"io"
 	"io/fs"
-	"os"
 	"slices"
 	"testing"
 	"time"
-
-	"hone/api"
 )
 
-func TestSnapshots(t *testing.T) {
-	l, ctx := opened(t, os.Getenv(bucketVariable), t.TempDir(), 0), t.Context()
-	early, late := time.UnixMicro(1_700_000_000_000_001), time.UnixMicro(1_700_000_000_000_002)
-	for _, at := range []time.Time{late, early} {
-		if err := l.PutSnapshot(ctx, at, func(w io.Writer) error { _, err := io.WriteString(w, SnapshotPath(at)); return err }); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := l.PutSnapshot(ctx, late.Add(time.Hour), func(io.Writer) error { return io.ErrShortWrite }); !errors.Is(err, io.ErrShortWrite) {
-		t.Errorf("a failed write: %v", err)
-	}
-	if stored, err := l.Snapshots(ctx); err != nil || !slices.EqualFunc(stored, []time.Time{late, early}, time.Time.Equal) {
-		t.Errorf("listed %v, %v", stored, err)
-	}
-	if err := errors.Join(l.DeleteSnapshot(ctx, early), l.DeleteSnapshot(ctx, early)); err != nil {
-		t.Error(err)
-	}
-	if _, err := l.OpenSnapshot(ctx, early); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("a deleted snapshot: %v", err)
-	}
-	r, err := l.OpenSnapshot(ctx, late)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer r.Close()
-	content, err := io.ReadAll(r)
-	if err != nil || string(content) != "snapshots/20231114T221320.000002Z.snapshot" {
-		t.Errorf("read %q, %v", content, err)
-	}
+// Two times that differ by the resolution of a snapshot's name.
+var (
+	earlier = time.UnixMicro(1_700_000_000_000_001)
+	later   = time.UnixMicro(1_700_000_000_000_002)
+)
 
-	if _, err := l.Put(ctx, Pack, 1, 1, func(w io.Writer) error { _, err := io.WriteString(w, "12345"); return err }); err != nil {
-		t.Fatal(err)
+// lakeWithSnapshots returns a lake with a snapshot for each time. A snapshot's content is its path.
+func lakeWithSnapshots(t *testing.T, times ...time.Time) *Lake {
+	t.Helper()
+	l := openLake(t)
+	for _, at := range times {
+		must(t, l.PutSnapshot(t.Context(), at, writing([]byte(SnapshotPath(at)))))
 	}
-	usage, err := l.Usage(ctx)
-	usage = slices.DeleteFunc(usage, func(u api.DiskUse) bool { return u.Files == 0 })
-	if want := []api.DiskUse{{Kind: "packs", Files: 1, Bytes: 5}, {Kind: "snapshots", Files: 1, Bytes: int64(len(content))}}; err != nil || !slices.Equal(usage, want) {
-		t.Errorf("usage %v, %v", usage, err)
+	return l
+}
+
+func checkSnapshots(t *testing.T, l *Lake, want ...time.Time) {
+	t.Helper()
+	got, err := l.Snapshots(t.Context())
+	if err != nil || !slices.EqualFunc(got, want, time.Time.Equal) {
+		t.Errorf("got the snapshots %v (%v), want %v", got, err, want)
+	}
+}
+
+func TestASnapshotIsNamedAndOpenedByItsTime(t *testing.T) {
+	l := lakeWithSnapshots(t, later, earlier)
+
+	reader, err := l.OpenSnapshot(t.Context(), later)
+	must(t, err)
+
+	const want = "snapshots/20231114T221320.000002Z.snapshot"
+	if got := readAndClose(t, reader); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestSnapshotsAreListedNewestFirst(t *testing.T) {
+	l := lakeWithSnapshots(t, later, earlier)
+
+	checkSnapshots(t, l, later, earlier)
+}
+
+func TestASnapshotWhoseWriterFailsIsNotStored(t *testing.T) {
+	l := lakeWithSnapshots(t, earlier)
+
+	err := l.PutSnapshot(t.Context(), later, func(io.Writer) error { return io.ErrShortWrite })
+
+	checkErrorIs(t, "put the snapshot", err, io.ErrShortWrite)
+	checkSnapshots(t, l, earlier)
+}
+
+func TestADeletedSnapshotCannotBeOpened(t *testing.T) {
+	l := lakeWithSnapshots(t, later, earlier)
+
+	must(t, l.DeleteSnapshot(t.Context(), earlier))
+
+	checkErrorIs(t, "open the snapshot", errorOf(l.OpenSnapshot(t.Context(), earlier)), fs.ErrNotExist)
+	checkSnapshots(t, l, later)
+}
+
+func TestDeletingASnapshotTwiceSucceeds(t *testing.T) {
+	l := lakeWithSnapshots(t, earlier)
+	must(t, l.DeleteSnapshot(t.Context(), earlier))
+
+	if err := l.DeleteSnapshot(t.Context(), earlier); err != nil {
+		t.Errorf("got %v, want no error", err)
 	}
 }

@@ -1,9 +1,8 @@
 package lake
 
 import (
-	"bytes"
-	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -12,187 +11,262 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+
+	"hone/internal/lists"
+	"hone/loop"
 )
 
 const (
-	unitA = "loop.1-t0-0-0-50"
-	unitB = "loop.1-t0-0-50-50"
+	unitA      = "loop.1-t0-0-0-50"
+	unitB      = "loop.1-t0-0-50-50"
+	stagedFile = loop.Bundle
 )
 
-func TestStagingC19(t *testing.T) {
-	l, ctx := openLake(t), context.Background()
-	if units, err := l.StagedUnits(ctx, "w1"); err != nil || len(units) != 0 {
-		t.Errorf("an unknown worker has %v, %v", units, err)
+// stage stages a unit's stagedFile, and checks the size that is returned.
+func stage(t *testing.T, l *Lake, worker, unit, content string) {
+	t.Helper()
+	size, err := l.Stage(t.Context(), worker, unit, stagedFile, strings.NewReader(content))
+	if err != nil || size != int64(len(content)) {
+		t.Fatalf("stage: got the size %d (%v), want %d", size, err, len(content))
 	}
+}
 
-	for _, c := range []struct{ worker, unit, body string }{
-		{"w1", unitB, "b"}, {"w1", unitA, "first"}, {"w1", unitA, "second"}, {"w2", unitA, "other"},
-	} {
-		if n, err := l.Stage(ctx, c.worker, c.unit, "samples.tar", strings.NewReader(c.body)); err != nil || n != int64(len(c.body)) {
-			t.Fatalf("stage: %d, %v", n, err)
-		}
+// checkStaged checks the content and the size of a unit's stagedFile.
+func checkStaged(t *testing.T, l *Lake, worker, unit, want string) {
+	t.Helper()
+	reader, size, err := l.OpenStaged(t.Context(), worker, unit, stagedFile)
+	must(t, err)
+	if got := readAndClose(t, reader); got != want || size != int64(len(want)) {
+		t.Errorf("%s/%s: got %.50q and the size %d, want %.50q and %d", worker, unit, got, size, want, len(want))
 	}
+}
 
-	check := func(worker, unit, want string) {
-		t.Helper()
-		r, size, err := l.OpenStaged(ctx, worker, unit, "samples.tar")
-		if err != nil {
-			t.Errorf("open: %v", err)
-			return
-		}
-		defer r.Close()
-		if b, err := io.ReadAll(r); err != nil || string(b) != want || size != int64(len(want)) {
-			t.Errorf("%s/%s holds %q (%d), %v; want %q", worker, unit, b, size, err, want)
-		}
-	}
-	check("w1", unitA, "second")
-	check("w2", unitA, "other")
+func checkNotStaged(t *testing.T, l *Lake, worker, unit string) {
+	t.Helper()
+	_, _, err := l.OpenStaged(t.Context(), worker, unit, stagedFile)
+	checkErrorIs(t, "open the staged file", err, fs.ErrNotExist)
+}
 
-	// Something that is no unit is not listed, and not touched.
-	if err := os.Mkdir(filepath.Join(l.dir, "staging/w1/lost+found"), 0o755); err != nil {
-		t.Fatal(err)
+func checkStagedUnits(t *testing.T, l *Lake, worker string, want ...string) {
+	t.Helper()
+	units, err := l.StagedUnits(t.Context(), worker)
+	got := lists.Map(units, func(u loop.Unit) string { return u.ID() })
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("got the staged units %v (%v), want %v", got, err, want)
 	}
-	units, err := l.StagedUnits(ctx, "w1")
-	if err != nil || len(units) != 2 || units[0].ID() != unitA || units[1].ID() != unitB {
-		t.Errorf("listed %v, %v", units, err)
+}
+
+// C19
+func TestEachWorkerHasItsOwnStagingArea(t *testing.T) {
+	l := openLake(t)
+
+	stage(t, l, "w1", unitA, "first")
+	stage(t, l, "w2", unitA, "other")
+
+	checkStaged(t, l, "w1", unitA, "first")
+	checkStaged(t, l, "w2", unitA, "other")
+}
+
+func TestStagingAFileAgainReplacesIt(t *testing.T) {
+	l := openLake(t)
+	stage(t, l, "w1", unitA, "first")
+
+	stage(t, l, "w1", unitA, "second")
+
+	checkStaged(t, l, "w1", unitA, "second")
+}
+
+func TestAnUnknownWorkerHasNoStagedUnits(t *testing.T) {
+	checkStagedUnits(t, openLake(t), "w1")
+}
+
+func TestStagedUnitsAreListedInOrderWithoutOtherFolders(t *testing.T) {
+	l := openLake(t)
+	stage(t, l, "w1", unitB, "b")
+	stage(t, l, "w1", unitA, "a")
+	must(t, os.Mkdir(localPath(l, "staging/w1/lost+found"), 0o755))
+
+	checkStagedUnits(t, l, "w1", unitA, unitB)
+}
+
+func TestStagingWorkersAreListedWithoutOtherFolders(t *testing.T) {
+	l := openLake(t)
+	stage(t, l, "w1", unitA, "first")
+	stage(t, l, "w2", unitA, "other")
+	must(t, os.Mkdir(localPath(l, "staging/.snapshot"), 0o755))
+
+	got, err := l.StagingWorkers(t.Context())
+
+	want := []string{"w1", "w2"}
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %v (%v), want %v", got, err, want)
 	}
-	if err := os.Mkdir(filepath.Join(l.dir, "staging/.snapshot"), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if workers, err := l.StagingWorkers(ctx); err != nil || !slices.Equal(workers, []string{"w1", "w2"}) {
-		t.Errorf("workers %v, %v", workers, err)
-	}
+}
+
+// C9, C19
+func TestASweepRemovesOneWorkersUnitAndMayBeRepeated(t *testing.T) {
+	l := openLake(t)
+	stage(t, l, "w1", unitA, "first")
+	stage(t, l, "w2", unitA, "other")
 
 	for range 2 {
-		if err := l.Sweep(ctx, "w1", unitA); err != nil {
-			t.Errorf("sweep: %v", err)
-		}
-		if _, _, err := l.OpenStaged(ctx, "w1", unitA, "samples.tar"); !errors.Is(err, fs.ErrNotExist) {
-			t.Errorf("open after the sweep: %v (C9)", err)
-		}
-	}
+		must(t, l.Sweep(t.Context(), "w1", unitA))
 
-	check("w2", unitA, "other")
-
-	// A swept area may be filled again.
-	if _, err := l.Stage(ctx, "w1", unitA, "samples.tar", strings.NewReader("third")); err != nil {
-		t.Fatal(err)
-	}
-	check("w1", unitA, "third")
-}
-
-func TestStageLimit(t *testing.T) {
-	ctx := context.Background()
-	l, err := Open(Options{Dir: t.TempDir(), StageLimit: 1000})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-
-	if n, err := l.Stage(ctx, "w", unitA, "samples.tar", bytes.NewReader(make([]byte, 1000))); err != nil || n != 1000 {
-		t.Errorf("at the limit: %d, %v", n, err)
-	}
-	if _, err := l.Stage(ctx, "w", unitA, "samples.tar", bytes.NewReader(make([]byte, 1001))); !refused(err) {
-		t.Errorf("above the limit: %v", err)
-	}
-
-	// An upload that breaks off leaves what was there before.
-	broken := io.MultiReader(strings.NewReader("half"), iotest.ErrReader(io.ErrUnexpectedEOF))
-	if _, err := l.Stage(ctx, "w", unitA, "samples.tar", broken); !errors.Is(err, io.ErrUnexpectedEOF) {
-		t.Errorf("a broken upload: %v", err)
-	}
-	if _, size, err := l.OpenStaged(ctx, "w", unitA, "samples.tar"); err != nil || size != 1000 {
-		t.Errorf("afterwards %d bytes are staged, %v", size, err)
-	}
-	if names := drafts(t, l); len(names) != 0 {
-		t.Errorf("drafts are left: %v", names)
+		checkNotStaged(t, l, "w1", unitA)
+		checkStaged(t, l, "w2", unitA, "other")
 	}
 }
 
-func TestStagingRefusesPaths(t *testing.T) {
-	l, ctx := openLake(t), context.Background()
-	if err := os.WriteFile(filepath.Join(filepath.Dir(l.dir), "secret"), []byte("s"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+func TestASweptUnitCanBeStagedAgain(t *testing.T) {
+	l := openLake(t)
+	stage(t, l, "w1", unitA, "first")
+	must(t, l.Sweep(t.Context(), "w1", unitA))
 
-	for _, c := range [][3]string{
-		{"", unitA, "samples.tar"}, {"..", unitA, "samples.tar"}, {"a/b", unitA, "samples.tar"}, {".", unitA, "x"}, {"w\x00", unitA, "x"},
-		{"w", "", "samples.tar"}, {"w", "..", "samples.tar"}, {"w", unitA + "/..", "x"}, {"w", "../" + unitA, "x"},
-		{"w", unitA, ""}, {"w", unitA, "."}, {"w", unitA, ".."}, {"w", unitA, "../x"}, {"w", unitA, "a/b"}, {"w", unitA, ".hidden"}, {"w", unitA, "a\\b\x00"},
+	stage(t, l, "w1", unitA, "second")
+
+	checkStaged(t, l, "w1", unitA, "second")
+}
+
+func TestAStagedFileMayReachTheLimitButNotExceedIt(t *testing.T) {
+	l := openWith(t, Options{Dir: t.TempDir(), StageLimit: 1000})
+	atLimit := strings.Repeat("x", 1000)
+	stage(t, l, "w", unitA, atLimit)
+
+	_, err := l.Stage(t.Context(), "w", unitA, stagedFile, strings.NewReader(atLimit+"x"))
+
+	checkRejected(t, "stage 1,001 bytes", err)
+	checkStaged(t, l, "w", unitA, atLimit)
+	checkNoDrafts(t, l)
+}
+
+func TestAnInterruptedUploadLeavesThePreviousFile(t *testing.T) {
+	l := openLake(t)
+	stage(t, l, "w", unitA, "previous")
+	interrupted := io.MultiReader(strings.NewReader("half"), iotest.ErrReader(io.ErrUnexpectedEOF))
+
+	_, err := l.Stage(t.Context(), "w", unitA, stagedFile, interrupted)
+
+	checkErrorIs(t, "stage", err, io.ErrUnexpectedEOF)
+	checkStaged(t, l, "w", unitA, "previous")
+	checkNoDrafts(t, l)
+}
+
+// writeFileBesideLake creates the file "secret" in the parent of the lake's directory, and returns its path.
+func writeFileBesideLake(t *testing.T, l *Lake) string {
+	t.Helper()
+	path := filepath.Join(filepath.Dir(l.dir), "secret")
+	writeFile(t, path, "s")
+	return path
+}
+
+// C16
+func TestAStagedFileNeedsAValidWorkerUnitAndName(t *testing.T) {
+	l := openLake(t)
+	writeFileBesideLake(t, l)
+
+	for _, c := range []struct{ worker, unit, name string }{
+		{"", unitA, stagedFile},
+		{"..", unitA, stagedFile},
+		{"a/b", unitA, stagedFile},
+		{".", unitA, "x"},
+		{"w\x00", unitA, "x"},
+
+		{"w", "", stagedFile},
+		{"w", "..", stagedFile},
+		{"w", unitA + "/..", "x"},
+		{"w", "../" + unitA, "x"},
+
+		{"w", unitA, ""},
+		{"w", unitA, "."},
+		{"w", unitA, ".."},
+		{"w", unitA, "../x"},
+		{"w", unitA, "a/b"},
+		{"w", unitA, ".hidden"},
+		{"w", unitA, "a\\b\x00"},
 	} {
-		if _, err := l.Stage(ctx, c[0], c[1], c[2], strings.NewReader("x")); !refused(err) {
-			t.Errorf("stage %q: %v", c, err)
-		}
-		if _, _, err := l.OpenStaged(ctx, c[0], c[1], c[2]); !refused(err) {
-			t.Errorf("open %q: %v", c, err)
-		}
-	}
+		_, stageErr := l.Stage(t.Context(), c.worker, c.unit, c.name, strings.NewReader("x"))
+		_, _, openErr := l.OpenStaged(t.Context(), c.worker, c.unit, c.name)
 
-	for _, c := range [][2]string{{"..", unitA}, {"", unitA}, {"w", ".."}, {"w", ""}} {
-		if err := l.Sweep(ctx, c[0], c[1]); !refused(err) {
-			t.Errorf("sweep %q: %v", c, err)
-		}
-	}
-	if _, err := l.StagedUnits(ctx, ".."); !refused(err) {
-		t.Errorf("list ..: %v", err)
+		checkRejected(t, fmt.Sprintf("stage %q", c), stageErr)
+		checkRejected(t, fmt.Sprintf("open %q", c), openErr)
 	}
 }
 
-// With a shared directory a worker could leave a link instead of a file.
-func TestStagedLinksAreNotFollowed(t *testing.T) {
-	l, ctx := openLake(t), context.Background()
-	if _, err := l.Stage(ctx, "w", unitA, "samples.tar", strings.NewReader("x")); err != nil {
-		t.Fatal(err)
-	}
+func TestASweepNeedsAValidWorkerAndUnit(t *testing.T) {
+	l := openLake(t)
 
-	secret := filepath.Join(filepath.Dir(l.dir), "secret")
-	if err := os.WriteFile(secret, []byte("s"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-
-	for name, target := range map[string]string{"outside": secret, "up": "../../../../secret", "inside": "samples.tar"} {
-		if err := os.Symlink(target, filepath.Join(l.dir, "staging/w", unitA, name)); err != nil {
-			t.Skip(err)
-		}
-		if _, _, err := l.OpenStaged(ctx, "w", unitA, name); err == nil || errors.Is(err, fs.ErrNotExist) {
-			t.Errorf("link %s: %v", name, err)
-		}
-	}
-
-	// Nor does a linked staging area lead out.
-	if err := os.Symlink(filepath.Dir(l.dir), filepath.Join(l.dir, "staging/x")); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := l.Stage(ctx, "x", unitA, "samples.tar", strings.NewReader("x")); err == nil {
-		t.Error("staged through a link that leads out")
+	for _, c := range []struct{ worker, unit string }{{"..", unitA}, {"", unitA}, {"w", ".."}, {"w", ""}} {
+		checkRejected(t, fmt.Sprintf("sweep %q", c), l.Sweep(t.Context(), c.worker, c.unit))
 	}
 }
 
-// sweeper is a disk on which a unit is swept just before a file of it is named.
-type sweeper struct {
+func TestListingStagedUnitsNeedsAValidWorker(t *testing.T) {
+	_, err := openLake(t).StagedUnits(t.Context(), "..")
+
+	checkRejected(t, "list the units of ..", err)
+}
+
+// A worker that shares the directory could leave a link instead of a file.
+func TestAStagedLinkIsNotFollowed(t *testing.T) {
+	l := openLake(t)
+	stage(t, l, "w", unitA, "x")
+	outside := writeFileBesideLake(t, l)
+
+	for name, target := range map[string]string{"outside": outside, "up": "../../../../secret", "inside": stagedFile} {
+		symlinkOrSkip(t, target, filepath.Join(l.dir, "staging/w", unitA, name))
+
+		_, _, err := l.OpenStaged(t.Context(), "w", unitA, name)
+
+		if err == nil || errors.Is(err, fs.ErrNotExist) {
+			t.Errorf("the link %s: got %v, want an error other than ErrNotExist", name, err)
+		}
+	}
+}
+
+func TestNothingIsStagedThroughALinkOutOfTheLake(t *testing.T) {
+	l := openLake(t)
+	symlinkOrSkip(t, filepath.Dir(l.dir), localPath(l, "staging/x"))
+
+	_, err := l.Stage(t.Context(), "x", unitA, stagedFile, strings.NewReader("x"))
+
+	if err == nil {
+		t.Error("a file was staged outside the lake")
+	}
+}
+
+func symlinkOrSkip(t *testing.T, target, link string) {
+	t.Helper()
+	if err := os.Symlink(target, link); err != nil {
+		t.Skip(err)
+	}
+}
+
+// sweepingDisk removes a file's folder just before each of its first renames.
+type sweepingDisk struct {
 	disk
 	sweeps int
-	sweep  func()
 }
 
-func (d *sweeper) rename(from, to string) error {
+func (d *sweepingDisk) rename(from, to string) error {
 	if d.sweeps > 0 {
 		d.sweeps--
-		d.sweep()
+		if err := d.removeAll(filepath.Dir(to)); err != nil {
+			return err
+		}
 	}
 	return d.disk.rename(from, to)
 }
 
-// A worker that delivers again while its first delivery is settled stages what it
-// promised all the same.
-func TestStageWhileSwept(t *testing.T) {
-	for _, sweeps := range []int{1, 2, stageTries} {
-		l, ctx := openLake(t), context.Background()
-		real := l.disk
-		l.disk = &sweeper{disk: real, sweeps: sweeps, sweep: func() { real.removeAll("staging/w1/" + unitA) }}
-		_, err := l.Stage(ctx, "w1", unitA, "samples.tar", strings.NewReader("bytes"))
-		if (err == nil) != (sweeps < stageTries) {
-			t.Errorf("swept %d times: %v", sweeps, err)
+// A worker may deliver a unit again while its first delivery is being settled and swept.
+func TestStageRetriesAFewTimesIfItsUnitIsSweptMeanwhile(t *testing.T) {
+	for sweeps, wantSuccess := range map[int]bool{1: true, 2: true, stageTries: false} {
+		l := openLake(t)
+		l.disk = &sweepingDisk{disk: l.disk, sweeps: sweeps}
+
+		_, err := l.Stage(t.Context(), "w1", unitA, stagedFile, strings.NewReader("bytes"))
+
+		if (err == nil) != wantSuccess {
+			t.Errorf("%d sweeps: got the error %v, want success = %t", sweeps, err, wantSuccess)
 		}
 	}
 }

@@ -3,68 +3,128 @@ package lake
 import (
 	"bytes"
 	"fmt"
-	"reflect"
+	"slices"
 	"testing"
 
 	"hone/loop"
 )
 
-// C35: the samples of a pack to which no live row and no version refers are found, whether their rows are void, as that
-// of a second copy is, or were dropped by a compaction. Erasing them leaves the others in place, and nothing unused.
-func TestUnusedSamplesAreErasedC35(t *testing.T) {
-	l, ctx := openLake(t), t.Context()
-	kinds := []string{"dropped", "live", "second copy", "published and withdrawn", "live too", "last"}
-	var pack []byte
-	var rows []loop.SampleRow
-	for i, kind := range kinds {
-		row, before := sampleRow(i), len(pack)
-		var err error
-		if pack, _, err = loop.AppendSample(pack, row.Name.Key(), []loop.Member{{Ext: "txt", Bytes: fmt.Appendf(nil, "<%s>", kind)}}); err != nil {
-			t.Fatal(err)
-		}
-		row.Address = loop.Address{Offset: int64(before), Length: int64(len(pack) - before)}
-		rows = append(rows, row)
-	}
+// The samples of a partlyUsedPack, in order.
+const (
+	droppedByMerge = iota
+	liveFirst
+	secondCopy            // its row is void
+	publishedAndWithdrawn // its row is void, but a version refers to it
+	liveSecond
+	droppedAtEnd
+	samplesInPack
+)
 
-	key := put(t, l, Pack, 1, loop.AppendEnd(pack)).Key
+// partlyUsedPack is a pack of epoch 1, with the objects that refer to some of its samples.
+type partlyUsedPack struct {
+	lake      *Lake
+	key       string
+	addresses []loop.Address // by sample
+	referrers []loop.Part
+}
+
+func sampleContent(sample int) []byte { return fmt.Appendf(nil, "<sample %d>", sample) }
+
+func writePartlyUsedPack(t *testing.T) partlyUsedPack {
+	t.Helper()
+	p := partlyUsedPack{lake: openLake(t)}
+	rows := sampleRows(0, samplesInPack)
+
+	var archive []byte
 	for i := range rows {
-		rows[i].Address.Key = key
+		offset := len(archive)
+		members := []loop.Member{{Ext: "txt", Bytes: sampleContent(i)}}
+		var err error
+		archive, _, err = loop.AppendSample(archive, rows[i].Name.Key(), members)
+		must(t, err)
+		rows[i].Address = loop.Address{Offset: int64(offset), Length: int64(len(archive) - offset)}
 	}
-	part, err := l.WriteSamples(ctx, 1, glove(t), rows[1:5])
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	_, addresses, err := l.WriteManifest(ctx, 1, "loop", 1, func(yield func(loop.ManifestRow, loop.Address) bool) {
-		yield(loop.ManifestRow{Name: rows[3].Name, Digest: rows[3].Digest, Weight: 1, Split: rows[3].Name.Domain.String()}, rows[3].Address)
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	lists := []loop.Part{{Object: part, Void: []uint32{1, 2}}, {Object: addresses}}
-	if unused, err := l.UnusedRanges(ctx, lists, 0, true); err != nil || len(unused) > 0 {
-		t.Errorf("a pack of the open epoch may get more rows, but has the unused samples %v: %v", unused, err)
-	}
-	unused, err := l.UnusedRanges(ctx, lists, 1, false)
-	if want := []loop.Address{rows[0].Address, rows[2].Address, rows[5].Address}; err != nil || !reflect.DeepEqual(unused["loop"], want) {
-		t.Fatalf("unused: %v, %v; want %v", unused, err, want)
+	p.key = put(t, p.lake, Pack, 1, loop.AppendEnd(archive)).Key
+	for i := range rows {
+		rows[i].Address.Key = p.key
+		p.addresses = append(p.addresses, rows[i].Address)
 	}
 
-	rewritten, err := l.Erase(ctx, 2, key, append(unused["loop"], rows[2].Address)) // an erased sample is unused too
-	if err != nil {
-		t.Fatal(err)
+	part := writeSamples(t, p.lake, gloveSpace(t), rows[liveFirst:droppedAtEnd]...)
+	published := rows[publishedAndWithdrawn]
+	row := loop.ManifestRow{
+		Name:   published.Name,
+		Digest: published.Digest,
+		Weight: 1,
+		Split:  published.Name.Domain.String(),
 	}
+	p.referrers = []loop.Part{
+		{Object: part, Void: []uint32{secondCopy - liveFirst, publishedAndWithdrawn - liveFirst}},
+		{Object: writeVersion(t, p.lake, []entry{{row, published.Address}}).addresses},
+	}
+	return p
+}
 
-	l.SetForwarding(func(string) string { return rewritten.Key })
-	for i, kind := range kinds {
-		b, err := l.ReadRange(ctx, key, rows[i].Address.Offset, rows[i].Address.Length)
-		if want := i == 1 || i == 3 || i == 4; err != nil || bytes.Contains(b, []byte("<"+kind+">")) != want {
-			t.Errorf("the sample %q must stay: %t; %v", kind, want, err)
+func (p partlyUsedPack) checkNothingIsUnused(t *testing.T, lastEpoch uint64) {
+	t.Helper()
+	got, err := p.lake.UnusedRanges(t.Context(), p.referrers, lastEpoch, true /* includeUnusedPacks */)
+	if err != nil || len(got) > 0 {
+		t.Errorf("got the unused ranges %v (%v), want none", got, err)
+	}
+}
+
+// eraseUnused rewrites the pack in epoch 2 without its unused samples.
+func (p partlyUsedPack) eraseUnused(t *testing.T) {
+	t.Helper()
+	unused, err := p.lake.UnusedRanges(t.Context(), p.referrers, 1, false /* includeUnusedPacks */)
+	must(t, err)
+
+	// A sample that the user erases is unused too, so the caller may name it twice.
+	rewritten, err := p.lake.Erase(t.Context(), 2, p.key, append(unused["loop"], p.addresses[secondCopy]))
+	must(t, err)
+	p.lake.SetForwarding(func(string) string { return rewritten.Key })
+}
+
+// C35
+func TestASampleIsUnusedIfNoLiveRowAndNoVersionRefersToIt(t *testing.T) {
+	p := writePartlyUsedPack(t)
+
+	got, err := p.lake.UnusedRanges(t.Context(), p.referrers, 1, false /* includeUnusedPacks */)
+
+	want := []loop.Address{p.addresses[droppedByMerge], p.addresses[secondCopy], p.addresses[droppedAtEnd]}
+	if err != nil || !slices.Equal(got["loop"], want) {
+		t.Errorf("got %v (%v), want %v", got, err, want)
+	}
+}
+
+// More rows may still come to refer to such a pack.
+func TestAPackOfTheOpenEpochHasNoUnusedSamples(t *testing.T) {
+	p := writePartlyUsedPack(t)
+
+	p.checkNothingIsUnused(t, 0)
+}
+
+// C35
+func TestErasingUnusedSamplesLeavesTheOthersInPlace(t *testing.T) {
+	p := writePartlyUsedPack(t)
+
+	p.eraseUnused(t)
+
+	for sample, address := range p.addresses {
+		content, err := p.lake.ReadRange(t.Context(), p.key, address.Offset, address.Length)
+		must(t, err)
+		got := bytes.Contains(content, sampleContent(sample))
+		want := slices.Contains([]int{liveFirst, publishedAndWithdrawn, liveSecond}, sample)
+		if got != want {
+			t.Errorf("sample %d: got present = %t, want %t", sample, got, want)
 		}
 	}
+}
 
-	if unused, err := l.UnusedRanges(ctx, lists, 2, true); err != nil || len(unused) > 0 {
-		t.Errorf("after the erasure, unused: %v, %v", unused, err)
-	}
+func TestErasedSamplesAreNotReportedAsUnusedAgain(t *testing.T) {
+	p := writePartlyUsedPack(t)
+
+	p.eraseUnused(t)
+
+	p.checkNothingIsUnused(t, 2)
 }

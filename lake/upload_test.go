@@ -2,7 +2,8 @@ package lake
 
 import (
 	"bytes"
-	"errors"
+	"crypto/rand"
+	"fmt"
 	"io"
 	"io/fs"
 	"net/http"
@@ -17,169 +18,223 @@ import (
 	"hone/loop"
 )
 
-// putTo uploads without credentials, and returns the status.
-func putTo(t *testing.T, presigned string, body []byte) int {
-	t.Helper()
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodPut, presigned, bytes.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
+// uploadedUnit is the unit that the worker w1 uploads in these tests.
+var uploadedUnit = loop.Unit{Campaign: "c", Round: 1, Count: 4}
 
+func uploadTarget(t *testing.T, l *Lake, size int) loop.UploadTarget {
+	t.Helper()
+	target, err := l.UploadTarget(t.Context(), "w1", uploadedUnit.ID(), int64(size))
+	must(t, err)
+	return target
+}
+
+// checkUpload sends a PUT without credentials, as a worker does, and checks the status of the response.
+func checkUpload(t *testing.T, presignedURL, content string, wantStatus int) {
+	t.Helper()
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodPut, presignedURL, strings.NewReader(content))
+	must(t, err)
 	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	defer response.Body.Close()
-	return response.StatusCode
+
+	if response.StatusCode != wantStatus {
+		t.Errorf("upload %d bytes to %s: got the status %d, want %d",
+			len(content), request.URL.Path, response.StatusCode, wantStatus)
+	}
 }
 
-func readBundle(t *testing.T, l *Lake, worker string, u loop.Unit) ([]byte, error) {
+// checkUploaded checks the units that are listed in the bucket. Only w1 may have any.
+func checkUploaded(t *testing.T, l *Lake, units ...loop.Unit) {
 	t.Helper()
-	in, size, err := l.OpenStaged(t.Context(), worker, u.ID(), loop.Bundle)
-	if err != nil {
-		return nil, err
+	want := map[string][]loop.Unit{}
+	if len(units) > 0 {
+		want["w1"] = units
 	}
-	defer in.Close()
 
-	b, err := io.ReadAll(in)
-	if int64(len(b)) != size {
-		t.Errorf("read %d bytes of a bundle of %d", len(b), size)
+	got, err := l.Uploaded(t.Context())
+	if err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got the uploads %v (%v), want %v", got, err, want)
 	}
-	return b, err
 }
 
-// A presigned URL admits one key and one size, and every machine with the bucket reads and sweeps the upload.
-func TestPresignedUploadC19(t *testing.T) {
-	bucket, _ := laketest.Bucket(t)
-	ctx, u, body := t.Context(), loop.Unit{Campaign: "c", Round: 1, Count: 4}, bytes.Repeat([]byte("0123456789"), 100_000)
-	leader, other := opened(t, bucket+"/some/lake", t.TempDir(), 0), opened(t, bucket+"/some/lake", t.TempDir(), 0)
-	small, err := leader.UploadTarget(ctx, "w1", u.ID(), 10)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if parsed, err := url.Parse(small.URL); err != nil || parsed.Query().Get("X-Amz-Expires") != "300" || strings.Contains(small.URL, os.Getenv("AWS_SECRET_ACCESS_KEY")) {
-		t.Errorf("the URL is %s, %v", small.URL, err)
-	}
-	for what, status := range map[string]int{
-		"more bytes":     putTo(t, small.URL, body[:11]),
-		"fewer bytes":    putTo(t, small.URL, body[:9]),
-		"another worker": putTo(t, strings.Replace(small.URL, "/w1/", "/w2/", 1), body[:10]),
-	} {
-		if status != http.StatusForbidden {
-			t.Errorf("%s: status %d", what, status)
-		}
-	}
-	if _, err := readBundle(t, other, "w1", u); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("before the upload: %v", err)
-	}
-	target, err := leader.UploadTarget(ctx, "w1", u.ID(), int64(len(body)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	// The second upload arrives after the sweep.
-	for range 2 {
-		if status := putTo(t, target.URL, body); status != http.StatusOK {
-			t.Fatalf("status %d", status)
-		}
-		if got, err := readBundle(t, other, "w1", u); err != nil || !bytes.Equal(got, body) {
-			t.Errorf("another machine reads %d bytes, %v", len(got), err)
-		}
-		if got, err := other.Uploaded(ctx); err != nil || !reflect.DeepEqual(got, map[string][]loop.Unit{"w1": {u}}) {
-			t.Errorf("listed %v, %v", got, err)
-		}
-		if err := leader.Claim(ctx, "one"); err != nil {
-			t.Errorf("an upload counts as an object: %v", err)
-		}
+// C19
+func TestAPresignedURLAdmitsOneKeyAndSizeForFiveMinutes(t *testing.T) {
+	bucketURL, _ := laketest.Bucket(t)
+	l := openNode(t, bucketURL+"/some/lake")
 
-		if err := errors.Join(leader.SweepUploaded(ctx, "w1", u.ID()), leader.SweepUploaded(ctx, "w1", u.ID())); err != nil {
-			t.Error(err)
-		}
-		if got, err := other.Uploaded(ctx); err != nil || len(got) > 0 {
-			t.Errorf("listed %v after the sweep, %v", got, err)
-		}
+	presigned := uploadTarget(t, l, len(digits)).URL
+
+	parsed, err := url.Parse(presigned)
+	must(t, err)
+	if got := parsed.Query().Get("X-Amz-Expires"); got != "300" {
+		t.Errorf("got an expiry of %s seconds, want 300", got)
+	}
+	if strings.Contains(presigned, os.Getenv("AWS_SECRET_ACCESS_KEY")) {
+		t.Errorf("%s contains the secret key", presigned)
 	}
 
-	t.Run("a download seeks", func(t *testing.T) {
-		putTo(t, target.URL, body)
-		in, _, err := other.OpenStaged(ctx, "w1", u.ID(), loop.Bundle)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer in.Close()
+	checkUpload(t, presigned, digits+"0", http.StatusForbidden)
+	checkUpload(t, presigned, digits[:9], http.StatusForbidden)
+	checkUpload(t, strings.Replace(presigned, "/w1/", "/w2/", 1), digits, http.StatusForbidden)
+	checkNotStaged(t, l, "w1", uploadedUnit.ID())
+}
 
-		if _, err := in.(io.Seeker).Seek(999_993, io.SeekStart); err != nil {
-			t.Fatal(err)
-		}
-		if rest, err := io.ReadAll(in); err != nil || string(rest) != "3456789" {
-			t.Errorf("%d bytes, %v", len(rest), err)
-		}
+// bucketUpload is a bundle that a worker has uploaded to a lake of two nodes, with a URL from the leader.
+type bucketUpload struct {
+	leader, other *Lake
+	url           string
+	content       string
+}
+
+// uploadToNewLake uploads a bundle under a new prefix of the bucket.
+func uploadToNewLake(t *testing.T, bucketURL string) bucketUpload {
+	t.Helper()
+	lakeURL := bucketURL + "/some/" + rand.Text()
+	u := bucketUpload{
+		leader:  openNode(t, lakeURL),
+		other:   openNode(t, lakeURL),
+		content: strings.Repeat(digits, 100_000),
+	}
+	u.url = uploadTarget(t, u.leader, len(u.content)).URL
+	checkUpload(t, u.url, u.content, http.StatusOK)
+	return u
+}
+
+func (u bucketUpload) sweep(t *testing.T) {
+	t.Helper()
+	must(t, u.leader.SweepUploaded(t.Context(), "w1", uploadedUnit.ID()))
+}
+
+// startDownload opens the bundle on the node that is not the leader, until the test ends.
+func (u bucketUpload) startDownload(t *testing.T) *download {
+	t.Helper()
+	reader, _, err := u.other.OpenStaged(t.Context(), "w1", uploadedUnit.ID(), loop.Bundle)
+	must(t, err)
+	t.Cleanup(func() { must(t, reader.Close()) })
+	return reader.(*download)
+}
+
+func checkReadFrom(t *testing.T, reader io.ReadSeeker, offset int, want string) {
+	t.Helper()
+	must(t, errorOf(reader.Seek(int64(offset), io.SeekStart)))
+	got, err := io.ReadAll(reader)
+	if err != nil || string(got) != want {
+		t.Errorf("from offset %d: got %.50q (%v), want %q", offset, got, err, want)
+	}
+}
+
+// C19
+func TestAnUploadToABucketIsStagedForEveryNode(t *testing.T) {
+	bucketURL, _ := laketest.Bucket(t)
+
+	t.Run("another node lists and reads it", func(t *testing.T) {
+		u := uploadToNewLake(t, bucketURL)
+
+		checkUploaded(t, u.other, uploadedUnit)
+		checkStaged(t, u.other, "w1", uploadedUnit.ID(), u.content)
 	})
 
-	t.Run("a broken download resumes", func(t *testing.T) {
-		putTo(t, target.URL, body)
-		in, _, err := other.OpenStaged(ctx, "w1", u.ID(), loop.Bundle)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer in.Close()
+	t.Run("it does not count as an object when the lake is claimed", func(t *testing.T) {
+		u := uploadToNewLake(t, bucketURL)
+
+		checkErrorIs(t, "claim", u.leader.Claim(t.Context(), "one"), nil)
+	})
+
+	t.Run("a sweep removes it and may be repeated", func(t *testing.T) {
+		u := uploadToNewLake(t, bucketURL)
+
+		u.sweep(t)
+		u.sweep(t)
+
+		checkUploaded(t, u.other)
+	})
+
+	t.Run("a late upload after the sweep is found and swept again", func(t *testing.T) {
+		u := uploadToNewLake(t, bucketURL)
+		u.sweep(t)
+
+		checkUpload(t, u.url, u.content, http.StatusOK)
+
+		checkUploaded(t, u.other, uploadedUnit)
+		checkStaged(t, u.other, "w1", uploadedUnit.ID(), u.content)
+		u.sweep(t)
+		checkUploaded(t, u.other)
+	})
+
+	t.Run("a download can seek", func(t *testing.T) {
+		u := uploadToNewLake(t, bucketURL)
+
+		checkReadFrom(t, u.startDownload(t), 999_993, "3456789")
+	})
+
+	t.Run("a download resumes after broken connections", func(t *testing.T) {
+		u := uploadToNewLake(t, bucketURL)
+		reader := u.startDownload(t)
 
 		var got bytes.Buffer
 		for range 5 {
-			if _, err := io.CopyN(&got, in, 100_001); err != nil {
-				t.Fatal(err)
-			}
-			_ = in.(*download).body.Close()
+			must(t, errorOf(io.CopyN(&got, reader, 100_001)))
+			must(t, reader.body.Close())
 		}
+		must(t, errorOf(io.Copy(&got, reader)))
 
-		if _, err := io.Copy(&got, in); err != nil || !bytes.Equal(got.Bytes(), body) {
-			t.Errorf("read %d bytes, %v", got.Len(), err)
+		if got.String() != u.content {
+			t.Errorf("got %d bytes that differ from the %d that were uploaded", got.Len(), len(u.content))
 		}
-		if _, err := in.(io.Seeker).Seek(int64(len(body)-3), io.SeekStart); err != nil {
-			t.Fatal(err)
-		}
-		if end, err := io.ReadAll(in); err != nil || string(end) != "789" {
-			t.Errorf("after a seek: %q, %v", end, err)
-		}
+		checkReadFrom(t, reader, len(u.content)-3, "789")
 	})
-	t.Run("a bundle that came through the leader wins", func(t *testing.T) {
-		if _, err := leader.Stage(ctx, "w1", u.ID(), loop.Bundle, strings.NewReader("second")); err != nil {
-			t.Fatal(err)
-		}
-		if got, err := readBundle(t, leader, "w1", u); err != nil || string(got) != "second" {
-			t.Errorf("read %d bytes, %v", len(got), err)
-		}
+
+	t.Run("a bundle that is staged through the leader takes precedence", func(t *testing.T) {
+		u := uploadToNewLake(t, bucketURL)
+
+		stage(t, u.leader, "w1", uploadedUnit.ID(), "second")
+
+		checkStaged(t, u.leader, "w1", uploadedUnit.ID(), "second")
 	})
 }
 
-// In a directory, the target is an empty file that no reader sees, and that is swept with its unit.
-func TestUploadTargetInADirectory(t *testing.T) {
-	l, ctx, u := openLake(t), t.Context(), loop.Unit{Campaign: "c", Round: 1, Count: 4}
+func TestAnUploadOfAnInvalidSizeGetsNoTarget(t *testing.T) {
+	l := openLake(t)
+
 	for _, size := range []int64{-1, 0, DefaultStageLimit + 1} {
-		if _, err := l.UploadTarget(ctx, "w1", u.ID(), size); !errors.As(err, new(*loop.Error)) {
-			t.Errorf("%d bytes: %v", size, err)
-		}
-	}
+		_, err := l.UploadTarget(t.Context(), "w1", uploadedUnit.ID(), size)
 
-	first, err1 := l.UploadTarget(ctx, "w1", u.ID(), 10)
-	second, err2 := l.UploadTarget(ctx, "w1", u.ID(), 10)
-	if err := errors.Join(err1, err2); err != nil || first.Draft == second.Draft || first.URL != "" {
-		t.Fatalf("%+v and %+v, %v", first, second, err)
+		checkRejected(t, fmt.Sprintf("upload %d bytes", size), err)
 	}
+}
 
-	draft := filepath.Join(first.Dir, "staging", "w1", u.ID(), first.Draft)
-	if info, err := os.Stat(draft); err != nil || info.Size() != 0 {
-		t.Fatalf("the draft: %v", err)
+func draftOf(target loop.UploadTarget) string {
+	return filepath.Join(target.Dir, "staging", "w1", uploadedUnit.ID(), target.Draft)
+}
+
+func TestEachUploadToADirectoryGetsItsOwnEmptyDraft(t *testing.T) {
+	l := openLake(t)
+
+	first := uploadTarget(t, l, 10)
+	second := uploadTarget(t, l, 10)
+
+	if first.Draft == second.Draft || first.URL != "" {
+		t.Errorf("got %+v and %+v, want two drafts and no URL", first, second)
 	}
-	if _, err := readBundle(t, l, "w1", u); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("before the upload: %v", err)
+	if got := readFile(t, draftOf(first)); len(got) != 0 {
+		t.Errorf("got %q in the draft, want it empty", got)
 	}
-	if units, err := l.StagedUnits(ctx, "w1"); err != nil || len(units) != 1 {
-		t.Errorf("listed %v, %v", units, err)
-	}
-	if err := l.Sweep(ctx, "w1", u.ID()); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := os.Stat(draft); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("after the sweep: %v", err)
-	}
+}
+
+func TestAnUploadsDraftIsNotReadAsItsBundle(t *testing.T) {
+	l := openLake(t)
+
+	uploadTarget(t, l, 10)
+
+	checkNotStaged(t, l, "w1", uploadedUnit.ID())
+}
+
+func TestAnUploadsDraftIsListedAndSweptWithItsUnit(t *testing.T) {
+	l := openLake(t)
+	target := uploadTarget(t, l, 10)
+	checkStagedUnits(t, l, "w1", uploadedUnit.ID())
+
+	must(t, l.Sweep(t.Context(), "w1", uploadedUnit.ID()))
+
+	checkErrorIs(t, "find the draft", errorOf(os.Stat(draftOf(target))), fs.ErrNotExist)
 }
