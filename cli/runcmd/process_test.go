@@ -7,19 +7,31 @@ import (
 	"hone/api"
 )
 
-// C34: on a secure server, a project's jobs keep the user's token, and lose the lake's credentials.
-func TestJobsKeepOnlyTheTokenC34(t *testing.T) {
+// checkJobVariables checks what a job sees of the user's token, the lake's secret key, and a variable that the user
+// passes on explicitly.
+func checkJobVariables(t *testing.T, token, want string) {
+	t.Helper()
+	t.Setenv("HONE_TOKEN", token)
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "key")
 	t.Setenv("AWS_REGION", "region")
+	r := &run{client: api.FromEnv(""), passEnv: []string{"AWS_REGION"}}
 
-	secure := api.GenerateToken().Encode()
-	for token, want := range map[string]string{secure: secure + ",,region", "": ",key,region"} {
-		t.Setenv("HONE_TOKEN", token)
-		r := &run{client: api.FromEnv(""), passEnv: []string{"AWS_REGION"}}
-		var got strings.Builder
-		err := runCommand(t.Context(), "the job", `printf %s "$HONE_TOKEN,$AWS_SECRET_ACCESS_KEY,$AWS_REGION"`, r.jobEnvironment(), &got)
-		if err != nil || got.String() != want {
-			t.Errorf("%s, %v; want %s", &got, err, want)
-		}
+	const command = `printf %s "$HONE_TOKEN,$AWS_SECRET_ACCESS_KEY,$AWS_REGION"`
+	var got strings.Builder
+	must(t, runCommand(t.Context(), "the job", command, r.jobEnvironment(), &got))
+
+	if got.String() != want {
+		t.Errorf("got the token, key and region %q, want %q", &got, want)
 	}
+}
+
+// C34
+func TestOnASecureServerAJobGetsTheTokenButNoLakeCredentials(t *testing.T) {
+	token := api.GenerateToken().Encode()
+
+	checkJobVariables(t, token, token+",,region")
+}
+
+func TestWithoutATokenAJobGetsTheWholeEnvironment(t *testing.T) {
+	checkJobVariables(t, "", ",key,region")
 }

@@ -3,178 +3,233 @@ package runcmd
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"testing"
+	"time"
 )
 
-// folder is a project in the working directory.
-type folder struct {
-	project
-	t *testing.T
-}
-
-func newFolder(t *testing.T, names ...string) *folder {
+// checkChangedFile completes another run, and checks which file it finds changed since an earlier run.
+func checkChangedFile(t *testing.T, p *project, earlier *sources, want string) {
 	t.Helper()
-	dir := filepath.Join(t.TempDir(), "project")
-	f := &folder{t: t}
-	f.must(os.MkdirAll(filepath.Join(dir, stateDir), 0o755))
-	t.Chdir(dir)
-
-	f.Train = "Rscript fit.R --config=../common.json --override local.json --to metrics.json --prompts prompts/"
-	f.Ignore = []string{"scratch/", "*.tsv"}
-	f.write(append(names, "fit.R")...)
-	return f
-}
-
-func (f *folder) must(err error) {
-	f.t.Helper()
-	if err != nil {
-		f.t.Fatal(err)
+	if got := completeRun(t, p).firstChangedFile(earlier.digests()); got != want {
+		t.Errorf("got the changed file %q, want %q", got, want)
 	}
 }
 
-// write creates files, or appends to them.
-func (f *folder) write(names ...string) {
-	f.t.Helper()
-	for _, name := range names {
-		f.must(os.MkdirAll(filepath.Dir(name), 0o755))
-		text, _ := os.ReadFile(name)
-		f.must(os.WriteFile(name, append(text, 'x'), 0o644))
+func checkUnchanged(t *testing.T, p *project, earlier *sources) {
+	t.Helper()
+	checkChangedFile(t, p, earlier, "")
+}
+
+func TestAnEditIsDetectedAtAnyDepthAndInAnyFormat(t *testing.T) {
+	files := []string{
+		"a/b/c/d/net.py",
+		"conf/model/small.jsonnet",
+		"params.json",
+		"scene.blend",
+		"Makefile",
+		".env",
+		"prompts/system.md",
+		"../common.json",
+	}
+	p := newProject(t, append(files, "../shared/layers.py")...)
+	must(t, os.Symlink("../shared", "lib"))
+	must(t, os.Symlink("..", "a/cycle"))
+
+	for _, name := range append(files, "lib/layers.py") {
+		before := completeRun(t, p)
+
+		edit(t, name)
+
+		checkChangedFile(t, p, before, name)
 	}
 }
 
-// start begins a run, with a training job for each list of files that are written meanwhile.
-func (f *folder) start(jobs ...[]string) *sources {
-	f.t.Helper()
-	s, err := f.openSources()
-	f.must(err)
-	for _, written := range jobs {
-		f.write(written...)
-		s.afterJob(s.beforeJob())
-	}
-	return s
+func TestTouchingAFileIsNotAnEdit(t *testing.T) {
+	p := newProject(t)
+	before := completeRun(t, p)
+
+	later := time.Now().Add(time.Hour)
+	must(t, os.Chtimes("fit.R", later, later))
+
+	checkUnchanged(t, p, before)
 }
 
-// run completes such a run.
-func (f *folder) run(jobs ...[]string) *sources {
-	f.t.Helper()
-	s := f.start(jobs...)
-	f.must(s.close())
-	return s
+// filesThatCodeMayRead are files of a project that also has conf/base.json, by the reason why its code may read them.
+var filesThatCodeMayRead = map[string]string{
+	"it is code":                   "deep/er/new.py",
+	"the command names it":         "local.json",
+	"its folder has other sources": "conf/extra.json",
+	"the command names its folder": "prompts/new.txt",
 }
 
-func (f *folder) expectEdit(since *sources, want string) {
-	f.t.Helper()
-	if got := f.run().firstChangedFile(since.digests()); got != want {
-		f.t.Errorf("the edited file is %q, want %q", got, want)
-	}
-}
+func TestAddingAFileThatCodeMayReadIsAChange(t *testing.T) {
+	for reason, name := range filesThatCodeMayRead {
+		t.Run(reason, func(t *testing.T) {
+			p := newProject(t, "conf/base.json")
+			before := completeRun(t, p)
 
-func TestEditsAreNoticedAtAnyDepthAndInAnyFormat(t *testing.T) {
-	names := []string{"a/b/c/d/net.py", "conf/model/small.jsonnet", "params.json", "scene.blend", "Makefile", ".env",
-		"prompts/system.md", "../common.json"}
-	f := newFolder(t, append(names, "../shared/layers.py")...)
-	f.must(os.Symlink("../shared", "lib"))
-	f.must(os.Symlink("..", "a/cycle"))
+			edit(t, name)
 
-	for _, name := range append(names, "lib/layers.py") {
-		before := f.run()
-		f.write(name)
-		f.expectEdit(before, name)
+			checkChangedFile(t, p, before, name)
+		})
 	}
 }
 
-func TestAddedAndRemovedFilesCountIfTheCodeMayReadThem(t *testing.T) {
-	for name, counts := range map[string]bool{
-		"deep/er/new.py": true, "local.json": true, "conf/extra.json": true, "prompts/new.txt": true,
-		"notes.txt": false, "exported/labels.json": false,
-	} {
-		f := newFolder(t, "conf/base.json")
-		without := f.run()
-		f.write(name)
-		if !counts {
-			f.expectEdit(without, "")
-			continue
-		}
-		f.expectEdit(without, name)
+func TestEmptyingOrRemovingAFileThatCodeMayReadIsAChange(t *testing.T) {
+	for reason, name := range filesThatCodeMayRead {
+		t.Run(reason, func(t *testing.T) {
+			p := newProject(t, "conf/base.json")
+			withoutFile := completeRun(t, p)
+			edit(t, name)
+			withFile := completeRun(t, p)
 
-		with := f.run()
-		f.must(os.Truncate(name, 0))
-		f.expectEdit(with, name)
-		f.must(os.Remove(name))
-		f.expectEdit(with, name)
-		f.expectEdit(without, "")
+			must(t, os.Truncate(name, 0))
+			checkChangedFile(t, p, withFile, name)
+
+			must(t, os.Remove(name))
+			checkChangedFile(t, p, withFile, name)
+			checkUnchanged(t, p, withoutFile)
+		})
 	}
 }
 
-func TestDataAndToolsAreNoSources(t *testing.T) {
-	names := []string{"._fit.R", "README.md", "report.html", "env/pyvenv.cfg", "env/site.py", ".git/index", "photos/1.JPG",
-		"wandb/run/train.py", "scratch/try.py", "deep/table.tsv"}
-	for n := range maxEntries + 1 {
-		names = append(names, fmt.Sprintf("labels/%d.txt", n))
-	}
-	f := newFolder(t, names...)
-	before := f.run()
-	f.write(names...)
-	f.expectEdit(before, "")
+func TestAddingAnEmptyFileThatTheCommandNamesIsAChange(t *testing.T) {
+	p := newProject(t)
+	before := completeRun(t, p)
+
+	must(t, os.WriteFile("local.json", nil, 0o644))
+
+	checkChangedFile(t, p, before, "local.json")
 }
 
-func TestFilesThatJobsWriteAreNoEdits(t *testing.T) {
-	f := newFolder(t, "metrics.json", "out/c.hone.json", "out/c.control.json")
-	first := f.run(
-		[]string{"metrics.json", "out/0/hparams.yaml", "out/0/code.py", "out/c.control.json", "local.json"},
-		[]string{"metrics.json", "out/c.hone.json"},
+func TestAddingAFileThatNoCodeReadsIsNotAChange(t *testing.T) {
+	for _, name := range []string{"notes.txt", "exported/labels.json"} {
+		p := newProject(t, "conf/base.json")
+		before := completeRun(t, p)
+
+		edit(t, name)
+
+		checkUnchanged(t, p, before)
+	}
+}
+
+func TestDataToolsAndIgnoredFilesAreNotSources(t *testing.T) {
+	files := []string{
+		"._fit.R",
+		"README.md",
+		"report.html",
+		"env/pyvenv.cfg",
+		"env/site.py",
+		".git/index",
+		"photos/1.JPG",
+		"wandb/run/train.py",
+		"scratch/try.py",
+		"deep/table.tsv",
+	}
+	for n := range maxEntries + 1 { // so many files make a folder data
+		files = append(files, fmt.Sprintf("labels/%d.txt", n))
+	}
+	p := newProject(t, files...)
+	before := completeRun(t, p)
+
+	edit(t, files...)
+
+	checkUnchanged(t, p, before)
+}
+
+// projectWithOutputs returns a project and its first run. Of the existing files, the jobs rewrote metrics.json each
+// time, and one file for each arm. The first job also created files, including code and the default configuration.
+func projectWithOutputs(t *testing.T) (*project, *sources) {
+	t.Helper()
+	p := newProject(t, "metrics.json", "out/c.hone.json", "out/c.control.json")
+	return p, completeRun(t, p,
+		writtenDuringJob{"metrics.json", "out/0/hparams.yaml", "out/0/code.py", "out/c.control.json", "local.json"},
+		writtenDuringJob{"metrics.json", "out/c.hone.json"},
 	)
-	if name := first.editedDuringJobs(); name != "" {
-		t.Errorf("%s counts as edited", name)
-	}
-	f.expectEdit(first, "")
-
-	f.start([]string{"metrics.json", "out/1/hparams.yaml"}) // this run is killed
-	f.expectEdit(first, "")
-
-	f.write("local.json") // the job wrote the defaults, and the user changes them
-	f.expectEdit(first, "local.json")
 }
 
-func TestNewConfigurationIsNoticed(t *testing.T) {
-	s := newFolder(t).run([]string{"metrics.json", "0/metrics.json"}, []string{"metrics.json"})
-	if name := s.appearedDuringJobs(); name != "" {
-		t.Errorf("the output %s is suspected", name)
-	}
-	if newFolder(t).run([]string{"local.json"}, nil).appearedDuringJobs() != "local.json" {
-		t.Error("a file that the command names appeared unnoticed")
-	}
+func TestFilesThatJobsWriteAreNotEdits(t *testing.T) {
+	p, first := projectWithOutputs(t)
 
-	f := newFolder(t)
-	before := f.run()
-	f.must(os.WriteFile("local.json", nil, 0o644))
-	f.expectEdit(before, "local.json")
+	if got := first.editedDuringJobs(); got != "" {
+		t.Errorf("got the edited file %q, want none", got)
+	}
+	checkUnchanged(t, p, first)
 }
 
-func TestEditsDuringARunAreNoticed(t *testing.T) {
-	for name, code := range map[string]string{"conf/train.json": "", "conf/control.txt": "", "lib/net.py": "lib/net.py"} {
-		for _, jobs := range [][][]string{{{name}, nil}, {nil, {name}}} {
-			f := newFolder(t, name)
-			s := f.run(jobs...)
-			if s.editedDuringJobs() != name || s.editedCode() != code {
-				t.Errorf("%q: the edited file is %q, and the edited code %q", jobs, s.editedDuringJobs(), s.editedCode())
+func TestFilesThatTheJobsOfAKilledRunWroteAreNotEdits(t *testing.T) {
+	p, first := projectWithOutputs(t)
+
+	startRun(t, p, writtenDuringJob{"metrics.json", "out/1/hparams.yaml"}) // and never close it
+
+	checkUnchanged(t, p, first)
+}
+
+// A job may write a file of defaults, which the user then edits.
+func TestAnOutputThatIsEditedBetweenRunsBecomesASource(t *testing.T) {
+	p, first := projectWithOutputs(t)
+
+	edit(t, "local.json")
+
+	checkChangedFile(t, p, first, "local.json")
+}
+
+func TestANewFileThatTheCommandNamesIsSuspectUnlessEveryJobWroteIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		jobs []writtenDuringJob
+		want string
+	}{
+		"every job wrote it": {[]writtenDuringJob{{"metrics.json", "0/metrics.json"}, {"metrics.json"}}, ""},
+		"one job wrote it":   {[]writtenDuringJob{{"local.json"}, nil}, "local.json"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := completeRun(t, newProject(t), c.jobs...)
+
+			if got := s.appearedDuringJobs(); got != c.want {
+				t.Errorf("got the suspect file %q, want %q", got, c.want)
 			}
-			f.expectEdit(s, name)
+		})
+	}
+}
+
+func TestAnEditDuringAnyJobIsDetected(t *testing.T) {
+	for file, wantCode := range map[string]string{
+		"conf/train.json":  "",
+		"conf/control.txt": "", // named after an arm, but the other arm has no such file
+		"lib/net.py":       "lib/net.py",
+	} {
+		for when, jobs := range map[string][]writtenDuringJob{"first": {{file}, nil}, "second": {nil, {file}}} {
+			t.Run(file+" during the "+when+" job", func(t *testing.T) {
+				p := newProject(t, file)
+
+				s := completeRun(t, p, jobs...)
+
+				if got := s.editedDuringJobs(); got != file {
+					t.Errorf("got the edited file %q, want %q", got, file)
+				}
+				if got := s.editedCode(); got != wantCode {
+					t.Errorf("got the edited code %q, want %q", got, wantCode)
+				}
+				checkChangedFile(t, p, s, file)
+			})
 		}
 	}
 }
 
-func TestFillingInANewTableThatNothingReadsIsNoEdit(t *testing.T) {
-	for name, want := range map[string]string{"labels.csv": "", "local.json": "local.json"} {
-		f := newFolder(t)
-		version := f.run().digests()
-		f.write(name)
+// A person may fill in a table of labels while the run waits.
+func TestEditingANewFileDuringAJobCountsOnlyIfCodeMayReadIt(t *testing.T) {
+	for file, want := range map[string]string{"labels.csv": "", "local.json": "local.json"} {
+		t.Run(file, func(t *testing.T) {
+			p := newProject(t)
+			version := completeRun(t, p).digests()
+			edit(t, file)
+			s := completeRun(t, p, writtenDuringJob{file}, nil)
 
-		s := f.run([]string{name}, nil)
-		s.forgetUnreadEdits(version)
-		if got := s.editedDuringJobs(); got != want {
-			t.Errorf("after an edit of %s, the edited file is %q", name, got)
-		}
+			s.forgetUnreadEdits(version)
+
+			if got := s.editedDuringJobs(); got != want {
+				t.Errorf("got the edited file %q, want %q", got, want)
+			}
+		})
 	}
 }
