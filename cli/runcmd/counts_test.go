@@ -1,0 +1,53 @@
+package runcmd
+
+import (
+	"slices"
+	"testing"
+
+	"hone/loop"
+)
+
+// runSteeredByPhotographs returns a run that stores its samples, and whose rounds wait for no model.
+func runSteeredByPhotographs(samples uint64) *run {
+	return &run{
+		project: &project{commands: commands{Like: "photos"}, baseCampaign: loop.Campaign{Samples: samples}},
+		store:   sampleStore{id: "inputs"},
+	}
+}
+
+func TestALargerSampleCountExtendsTheEarlierRounds(t *testing.T) {
+	earlier := runSteeredByPhotographs(100)
+	earlier.planCounts()
+
+	for name, c := range map[string]struct {
+		samples uint64
+		change  func(*run)
+		want    []uint64
+	}{
+		"up to four times as many": {samples: 400, want: []uint64{100, 400}},
+		"not for more than that":   {samples: 401, want: []uint64{401}},
+		"not for fewer":            {samples: 50, want: []uint64{50}},
+		"not with --fresh": {
+			samples: 200,
+			change:  func(r *run) { r.fresh = true },
+			want:    []uint64{200},
+		},
+		"not with another generator": {
+			samples: 200,
+			change:  func(r *run) { r.store.id = "other inputs" },
+			want:    []uint64{200},
+		},
+	} {
+		r := runSteeredByPhotographs(c.samples)
+		r.history = []historyEntry{earlier.entry}
+		if c.change != nil {
+			c.change(r)
+		}
+
+		r.planCounts()
+
+		if !slices.Equal(r.entry.Counts, c.want) {
+			t.Errorf("%s: got the counts %v, want %v", name, r.entry.Counts, c.want)
+		}
+	}
+}

@@ -1,0 +1,86 @@
+package runcmd
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"hone/loop"
+	"hone/server/comparison"
+)
+
+// newRun begins a run of the project with its present sources. The run has no server.
+func newRun(t *testing.T, p *project) *run {
+	t.Helper()
+	return &run{project: p, sources: completeRun(t, p)}
+}
+
+// recordEntry adds the project's present sources to its history, under a name.
+func recordEntry(t *testing.T, p *project, name, server string) {
+	t.Helper()
+	r := newRun(t, p)
+	r.remoteURL = server
+	r.entry = historyEntry{Name: name, Server: server, Files: r.sources.digests()}
+	must(t, r.readState(historyFile, &r.history))
+	must(t, r.saveEntry())
+}
+
+func TestAnUnchangedProjectContinuesItsCampaignsOnTheSameServer(t *testing.T) {
+	p := newProject(t)
+	recordEntry(t, p, "embedded", "")
+	recordEntry(t, p, "remote", "http://other.test")
+	r := newRun(t, p)
+
+	must(t, r.chooseEntry(t.Context()))
+
+	if r.entry.Name != "embedded" || r.entry.EditedMidway {
+		t.Errorf("got the entry %+v, want the embedded server's, unedited", r.entry)
+	}
+}
+
+func TestResumeContinuesTheLastCampaignsDespiteAnEdit(t *testing.T) {
+	p := newProject(t)
+	recordEntry(t, p, "parts", "")
+	edit(t, "fit.R")
+	r := newRun(t, p)
+	r.resume = true
+
+	must(t, r.chooseEntry(t.Context()))
+
+	if r.entry.Name != "parts" || !r.entry.EditedMidway {
+		t.Errorf("got the entry %+v, want parts, marked as edited midway", r.entry)
+	}
+}
+
+// Otherwise, the verdict would compare models that different programs have trained.
+func TestEditingCodeStopsARun(t *testing.T) {
+	r := newRun(t, newProject(t))
+	must(t, r.checkSources())
+
+	edit(t, "fit.R")
+	err := r.checkSources()
+
+	if !errors.Is(err, loop.ErrConflict) || !strings.Contains(err.Error(), "fit.R") {
+		t.Errorf("got %v, want a conflict that names fit.R", err)
+	}
+}
+
+func TestArmsAreTrainedTogetherOnlyIfOneInvocationTrainedBoth(t *testing.T) {
+	pair := comparison.SeedPair("parts", 0)
+
+	for name, c := range map[string]struct {
+		control, hone []string
+		want          bool
+	}{
+		"one invocation":           {[]string{"a"}, []string{"a"}, true},
+		"none is recorded":         {nil, nil, true},
+		"one for each arm":         {[]string{"a"}, []string{"b"}, false},
+		"both arms were continued": {[]string{"a", "b"}, []string{"a", "b"}, false},
+	} {
+		entry := historyEntry{Invocations: map[string][]string{pair.Control: c.control, pair.Campaign: c.hone}}
+
+		if got := entry.trainedTogether(pair); got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,88 @@
+package runcmd
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/server/comparison"
+)
+
+func TestAnArmTrainsOnlyOnceIfNoModelSteersItOrTheProjectSaysSo(t *testing.T) {
+	bothArms := []string{comparison.ArmControl, comparison.ArmHone}
+
+	for name, c := range map[string]struct {
+		keys     commands
+		campaign loop.Campaign
+		want     []string
+	}{
+		"models steer by default": {},
+		"only photographs steer": {
+			keys: commands{Like: "photos"},
+			want: bothArms,
+		},
+		"photographs and an evaluation set steer": {
+			keys:     commands{Like: "photos"},
+			campaign: loop.Campaign{LearnFrom: []loop.LearnFrom{{EvalSet: "field"}}},
+		},
+		"a stopping condition needs every model": {
+			keys:     commands{Like: "photos"},
+			campaign: loop.Campaign{Until: []loop.Until{{}}},
+		},
+		"train_once names the control": {
+			keys: commands{TrainOnce: trainOnceControl},
+			want: []string{comparison.ArmControl},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := &project{commands: c.keys, baseCampaign: c.campaign}
+
+			must(t, p.checkSteering())
+
+			if got := lists.Filter(bothArms, p.plansOneTraining); !slices.Equal(got, c.want) {
+				t.Errorf("got %q as the arms that train once, want %q", got, c.want)
+			}
+		})
+	}
+}
+
+func TestContradictorySteeringKeysAreRejected(t *testing.T) {
+	for name, c := range map[string]struct {
+		keys     commands
+		campaign loop.Campaign
+		want     string
+	}{
+		"an unknown value of train_once": {
+			keys: commands{TrainOnce: "hone"},
+			want: "both, control or none",
+		},
+		"one training and a stopping condition": {
+			keys:     commands{TrainOnce: trainOnceControl},
+			campaign: loop.Campaign{Until: []loop.Until{{}}},
+			want:     "needs a model in every round",
+		},
+		"one training and nothing else that steers": {
+			keys: commands{TrainOnce: trainOnceBoth},
+			want: "nothing can steer",
+		},
+		"a camera without photographs": {
+			keys: commands{Camera: cameraKey{enabled: true}},
+			want: "fitted to photographs",
+		},
+		"photographs and another tilt": {
+			keys:     commands{Like: "photos"},
+			campaign: loop.Campaign{TiltBy: "sharp"},
+			want:     "remove tilt_by",
+		},
+	} {
+		p := &project{commands: c.keys, baseCampaign: c.campaign}
+
+		err := p.checkSteering()
+
+		if err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s: got %v, want an error with %q", name, err, c.want)
+		}
+	}
+}
