@@ -19,7 +19,7 @@ var detectingTests = map[string]test{
 	"count duplicates":                           {"coordinator/state", "TestTraceReferencesByDigest"},
 	"delete a key of the open epoch":             {"coordinator", "TestCommitWhileCollecting"},
 	"forget a committed index's attempt":         {"coordinator/state", "TestTraceRevokedSampleRevived"},
-	"forget a sync":                              {"lake", "TestDurableWhenReturned"},
+	"forget a sync":                              {"lake", "TestAnObjectIsDurableWhenPutReturns"},
 	"forget keys on restart":                     {"coordinator/state", "TestTraceIdempotencyKeys"},
 	"forget what a worker held that left":        simulation,
 	"go on making what cannot be judged":         simulation,
