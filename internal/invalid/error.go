@@ -45,6 +45,14 @@ func Index(field string, i int) string { return field + "[" + strconv.Itoa(i) + 
 // As returns the first [Error] in err's tree, if there is one.
 func As(err error) (*Error, bool) { return errors.AsType[*Error](err) }
 
+// At returns the first [Error] in err's tree as an error of another field. It returns any other error unchanged.
+func At(field string, err error) error {
+	if e, ok := As(err); ok {
+		return &Error{Field: field, Problem: e.Problem, Remedy: e.Remedy}
+	}
+	return err
+}
+
 // TooMany returns the error for a field that has n things, which is more than its limit. things is a plural noun.
 func TooMany[N int | int64 | uint64](field string, n N, things string, limit N) *Error {
 	return Errorf(field, "%d %s; at most %d are allowed", n, things, limit)
