@@ -202,8 +202,7 @@ func (a *acceptanceSum) tooComplexError() error {
 // that row applies to all classes.
 func (a *acceptanceSum) dependsOnClass() bool {
 	for i, f := range a.group.factors {
-		given := a.space.Factors[f].Given
-		if given != nil && given.Factor == Hidden && len(a.masses[i]) > 1 {
+		if dependsOnClass(a.space.Factors[f]) && len(a.masses[i]) > 1 {
 			return true
 		}
 	}
@@ -384,16 +383,29 @@ func (x *Feasibility) ConstrainedFactors() []bool {
 	}
 
 	for f := range x.space.Factors {
-		if when := x.space.Factors[f].When; when != nil {
+		if x.space.Factors[f].Given != nil {
 			constrained[f] = true
-			constrained[when.Factor] = true
 		}
-		if given := x.space.Factors[f].Given; given != nil {
+		for _, parent := range x.space.parents(f) {
 			constrained[f] = true
-			if given.Factor != Hidden {
-				constrained[given.Factor] = true
-			}
+			constrained[parent] = true
 		}
 	}
+
 	return constrained
+}
+
+// groupedNodes marks the nodes that some constraint involves. A group is a set of factors that constraints couple, and
+// it has variants if it depends on the hidden class.
+func (x *Feasibility) groupedNodes() []bool {
+	grouped := make([]bool, NumNodes(x.space))
+	for _, group := range x.groups {
+		for _, f := range group.factors {
+			grouped[f] = true
+		}
+		if group.variant != nil {
+			grouped[x.space.hidden()] = true
+		}
+	}
+	return grouped
 }

@@ -119,14 +119,7 @@ func (s *Space) AssetCells(f int) int {
 func (s *Space) EmptyAssetCell(f int) (Slice, error) {
 	// The policy's floor gives every level a share, whatever its target. So a round could draw exactly the combinations
 	// that have mass under the uniform distribution, with pins and constraints applied.
-	uniform := make([]Marginal, NumNodes(s))
-	for node := range uniform {
-		uniform[node] = Quantise(Ones(NumLevels(s, node)))
-		if node < len(s.Factors) && s.Factors[node].Pin != nil {
-			uniform[node] = pointMass(NumLevels(s, node), *s.Factors[node].Pin)
-		}
-	}
-
+	uniform := BaseMarginals(s, 1)
 	feasibility := NewFeasibility(s)
 	query := s.Factors[f].Assets
 	for cell := range s.AssetCells(f) {
@@ -155,15 +148,14 @@ func (s *Space) EmptyAssetCell(f int) (Slice, error) {
 
 // Unfrozen returns a copy of the space without the results of its asset queries, as its document describes it.
 func (s *Space) Unfrozen() *Space {
-	out := *s
+	out := s.clone()
 	out.Assets = nil
-	out.Factors = slices.Clone(s.Factors)
 	for f := range out.Factors {
 		if q := out.Factors[f].Assets; q != nil {
 			out.Factors[f].Assets = &AssetQuery{Where: q.Where, Match: q.Match}
 		}
 	}
-	return &out
+	return out
 }
 
 // validateAssets checks the query of factor i. Earlier factors must already be validated.

@@ -33,17 +33,7 @@ func (s *Space) Census() (Census, error) {
 		return Census{}, err
 	}
 
-	// Mark the nodes that some constraint involves. A group is a set of factors that constraints couple, and it has
-	// variants if it depends on the hidden class.
-	constrained := make([]bool, NumNodes(s))
-	for i := range feasibility.groups {
-		for _, f := range feasibility.groups[i].factors {
-			constrained[f] = true
-		}
-		if feasibility.groups[i].variant != nil {
-			constrained[s.hidden()] = true
-		}
-	}
+	constrained := feasibility.groupedNodes()
 
 	shares := s.Shares(target)
 	for f := range s.Factors {

@@ -48,7 +48,7 @@ func (s *Space) classDependence() *classDependence {
 	}
 
 	for f := range s.Factors {
-		x.dependent[f] = s.parentNode(f) == s.hidden()
+		x.dependent[f] = dependsOnClass(s.Factors[f])
 		if x.dependent[f] {
 			x.factors = append(x.factors, f)
 		}

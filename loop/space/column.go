@@ -32,7 +32,7 @@ func (s *Space) Columns() []Column {
 			Name:   f.Name,
 			Factor: i,
 			Kind:   f.Kind,
-			Levels: lists.Map(f.Levels, func(l Level) string { return l.Name }),
+			Levels: LevelNames(&f),
 		}
 	}
 	return columns
@@ -111,4 +111,9 @@ var ReservedColumns = map[string]bool{
 // FactorNames returns the names of a space's factors, in order.
 func FactorNames(s *Space) []string {
 	return lists.Map(s.Factors, func(f Factor) string { return f.Name })
+}
+
+// LevelNames returns the names of a factor's levels, in order.
+func LevelNames(f *Factor) []string {
+	return lists.Map(f.Levels, func(l Level) string { return l.Name })
 }

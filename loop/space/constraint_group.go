@@ -155,22 +155,27 @@ func (g *constraintGroup) groupLevels(s *Space) {
 
 	// Number the distinct signatures. The first level with a signature represents its level group.
 	for _, f := range g.factors {
-		groupOfLevel := make([]int, len(s.Factors[f].Levels))
-		var reps []int
-		groupOfSignature := make(map[string]int)
-		for l, signature := range signatures[f] {
-			levelGroup, ok := groupOfSignature[string(signature)]
-			if !ok {
-				levelGroup = len(reps)
-				groupOfSignature[string(signature)] = levelGroup
-				reps = append(reps, l)
-			}
-			groupOfLevel[l] = levelGroup
-		}
+		groupOfLevel, reps := groupEqual(signatures[f])
 
 		g.levelGroupOf = append(g.levelGroupOf, groupOfLevel)
 		g.representatives = append(g.representatives, reps)
 	}
+}
+
+// groupEqual numbers the distinct signatures in order of appearance. It returns the number of each signature, and for
+// each number the index of the first signature that has it.
+func groupEqual(signatures [][]byte) (groupOf, representatives []int) {
+	groupOfSignature := make(map[string]int)
+	for i, signature := range signatures {
+		group, ok := groupOfSignature[string(signature)]
+		if !ok {
+			group = len(representatives)
+			groupOfSignature[string(signature)] = group
+			representatives = append(representatives, i)
+		}
+		groupOf = append(groupOf, group)
+	}
+	return groupOf, representatives
 }
 
 // orderFactors chooses the variable elimination order. It greedily picks the factor that leaves the fewest
@@ -301,8 +306,8 @@ func (g *constraintGroup) indexDependencies(s *Space) {
 func (g *constraintGroup) findVariants(s *Space) {
 	var rows [][]int
 	for _, f := range g.factors {
-		if given := s.Factors[f].Given; given != nil && given.Factor == Hidden {
-			rows = append(rows, given.Of)
+		if dependsOnClass(s.Factors[f]) {
+			rows = append(rows, s.Factors[f].Given.Of)
 		}
 	}
 
@@ -310,19 +315,11 @@ func (g *constraintGroup) findVariants(s *Space) {
 		return
 	}
 
-	variantOf := make(map[string]int)
-	for class := range s.Classes {
-		var key []byte
-		for _, rowOfClass := range rows {
-			key = append(key, byte(rowOfClass[class]), byte(rowOfClass[class]>>8))
+	signatures := make([][]byte, len(s.Classes))
+	for _, rowOfClass := range rows {
+		for class := range signatures {
+			signatures[class] = append(signatures[class], byte(rowOfClass[class]), byte(rowOfClass[class]>>8))
 		}
-
-		v, ok := variantOf[string(key)]
-		if !ok {
-			v = len(g.variantReps)
-			variantOf[string(key)] = v
-			g.variantReps = append(g.variantReps, class)
-		}
-		g.variant = append(g.variant, v)
 	}
+	g.variant, g.variantReps = groupEqual(signatures)
 }

@@ -76,8 +76,7 @@ func (p *PairDrift) divergence() (nats float64) {
 func (s *Space) withDependence(pair *PairDrift) (*Space, error) {
 	parent := pair.Factors[0]
 	child := pair.Factors[1]
-	next := *s
-	next.Factors = slices.Clone(s.Factors)
+	next := s.clone()
 	f := &next.Factors[child]
 	f.Levels = slices.Clone(f.Levels)
 	f.Given = &Given{Factor: parent}
@@ -111,7 +110,7 @@ func (s *Space) withDependence(pair *PairDrift) (*Space, error) {
 
 	// Store the rows, except at levels of the parent where the child is absent.
 	for l, row := range rows {
-		if f.When != nil && f.When.Factor == parent && !f.When.Contains(l) {
+		if AbsentAt(f.When, parent, l) {
 			f.Given.Of = append(f.Given.Of, None)
 			continue
 		}
@@ -127,21 +126,20 @@ func (s *Space) withDependence(pair *PairDrift) (*Space, error) {
 	for l := range f.Levels {
 		f.Levels[l].Target = 0
 	}
-	return &next, nil
+	return next, nil
 }
 
 // SameButDependence is like SameButTarget, but also ignores which factors are conditional on another factor
 // (Given).
 func (s *Space) SameButDependence(other *Space) bool {
 	independent := func(s *Space) *Space {
-		stripped := *s
-		stripped.Factors = slices.Clone(s.Factors)
+		stripped := s.clone()
 		for f := range stripped.Factors {
 			if g := stripped.Factors[f].Given; g != nil && g.Factor != Hidden {
 				stripped.Factors[f].Given = nil
 			}
 		}
-		return &stripped
+		return stripped
 	}
 	return independent(s).SameButTarget(independent(other))
 }

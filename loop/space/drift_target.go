@@ -26,8 +26,7 @@ func (s *Space) Retarget(d *Drift) (*Space, error) {
 		}
 	}
 
-	next := *s
-	next.Factors = slices.Clone(s.Factors)
+	next := s.clone()
 	next.Classes = append([]float64(nil), s.Classes...)
 	var refitted []*FactorDrift
 	hasConditional := false
@@ -35,7 +34,7 @@ func (s *Space) Retarget(d *Drift) (*Space, error) {
 	// changed marks the nodes whose shares move. The hidden class does if a factor that depends on it has drifted.
 	changed := make([]bool, s.hidden()+1)
 	for i := range d.Factors {
-		if f := &d.Factors[i]; f.Drifted && s.parentNode(f.Factor) == s.hidden() {
+		if f := &d.Factors[i]; f.Drifted && dependsOnClass(s.Factors[f.Factor]) {
 			changed[s.hidden()] = true
 		}
 	}
@@ -89,7 +88,7 @@ func (s *Space) Retarget(d *Drift) (*Space, error) {
 	for _, f := range refitted {
 		factor := &next.Factors[f.Factor]
 		factor.eachRow(roundShares)
-		if s.parentNode(f.Factor) == s.hidden() {
+		if dependsOnClass(s.Factors[f.Factor]) {
 			factor.Given.deduplicate()
 		}
 	}
@@ -97,7 +96,7 @@ func (s *Space) Retarget(d *Drift) (*Space, error) {
 	if changed[s.hidden()] {
 		roundShares(next.Classes)
 	}
-	return &next, next.Validate()
+	return next, next.Validate()
 }
 
 // fitProportionally adjusts the target in place until the factors' marginals match their new shares. Setting the shares
@@ -130,7 +129,8 @@ func (s *Space) fitProportionally(refitted []*FactorDrift) error {
 // scaleTarget multiplies the shares of factor f's levels by the entries of scale. If the factor depends on the
 // hidden class, the class shares are reweighted accordingly.
 func (s *Space) scaleTarget(f int, scale []float64) {
-	if g := s.Factors[f].Given; g != nil && g.Factor == Hidden {
+	if dependsOnClass(s.Factors[f]) {
+		g := s.Factors[f].Given
 		// By Bayes' rule, a class's share is multiplied by the total of its row after scaling. g.Of gives the row of
 		// each class, and is None (-1) for a class in which the factor is absent.
 		sum := 0.0
@@ -226,14 +226,13 @@ func roundShares(shares []float64) {
 // SameButTarget reports whether two versions of a space differ at most in their target shares and metadata.
 // If so, a scenario has the same codes in both.
 func (s *Space) SameButTarget(other *Space) bool {
-	stripped := func(s *Space) Space {
-		bare := *s
+	stripped := func(s *Space) *Space {
+		bare := s.clone()
 		bare.Version = 0
 		bare.Owner = ""
 		bare.Description = ""
 		bare.Approve = ""
 		bare.Visibility = ""
-		bare.Factors = slices.Clone(s.Factors)
 		bare.Classes = make([]float64, len(s.Classes))
 
 		for f := range bare.Factors {

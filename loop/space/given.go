@@ -69,6 +69,9 @@ func (s *Space) parentNode(f int) int {
 	}
 }
 
+// dependsOnClass reports whether the factor's shares are given by the hidden class.
+func dependsOnClass(f Factor) bool { return f.Given != nil && f.Given.Factor == Hidden }
+
 // parents returns the factors that determine factor f's presence or distribution.
 func (s *Space) parents(f int) []int {
 	var parents []int
@@ -93,7 +96,7 @@ func (s *Space) validateClasses() error {
 	if err := validateShares("classes", "the classes", s.Classes); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(s.Factors, func(f Factor) bool { return f.Given != nil && f.Given.Factor == Hidden }) {
+	if slices.ContainsFunc(s.Factors, dependsOnClass) {
 		return nil
 	}
 	return invalid.Errorf("classes", "no factor depends on the class").
@@ -174,7 +177,7 @@ func (s *Space) validateGiven(i int, field string) error {
 
 	// Every level of the parent needs a row, unless the factor is absent at that level.
 	for l, r := range g.Of {
-		absent := f.When != nil && f.When.Factor == g.Factor && !f.When.Contains(l)
+		absent := AbsentAt(f.When, g.Factor, l)
 		hasRow := r >= 0 && r < len(g.Rows)
 		rightlyOmitted := r == None && absent
 		if !hasRow && !rightlyOmitted {
@@ -211,6 +214,11 @@ func PresentWith(s *Space, g int, f *Factor) bool {
 		}
 	}
 	return false
+}
+
+// AbsentAt reports whether the condition when, which may be nil, makes its factor absent at this level of parent.
+func AbsentAt(when *LevelSet, parent, level int) bool {
+	return when != nil && when.Factor == parent && !when.Contains(level)
 }
 
 // validateSticky rejects a sticky factor, which keeps its value over a block of consecutive samples, if its parent may

@@ -13,6 +13,9 @@ import (
 // runMark separates the first and last level of a run, an inclusive range of adjacent levels.
 const runMark = ".."
 
+// unorderedRemedy is the remedy for a range of levels of a categorical factor.
+const unorderedRemedy = "name one level; or make the factor ordinal, if its levels are in order"
+
 // Spell formats a predicate's levels: the name of a single level, "first..last" for a run of levels, or the
 // interval "[low,high)" for a run of numeric bins.
 func (f *Factor) Spell(p Predicate) string {
@@ -99,7 +102,7 @@ func (s *Space) Predicate(field string, factor int, text string) (Predicate, err
 		case low >= 0 && high >= 0 && f.Kind == Categorical:
 			return p, invalid.Errorf(field,
 				"the levels of factor %q have no order, so that none lie between %q and %q", f.Name, first, last).
-				WithRemedy("name one level; or make the factor ordinal, if its levels are in order")
+				WithRemedy(unorderedRemedy)
 		case low > high && high >= 0:
 			return p, invalid.Errorf(field, "%q is not below %q in factor %q", first, last, f.Name).
 				WithRemedy("write the lower end first")
@@ -152,7 +155,7 @@ func (f *Factor) validateRun(field string, p Predicate) error {
 		return invalid.Errorf(field, "factor %q does not have %d levels starting at level %d", f.Name, p.Run+1, p.Level)
 	case f.Kind == Categorical:
 		return invalid.Errorf(field, "the levels of factor %q have no order, so they cannot form a range", f.Name).
-			WithRemedy("name one level; or make the factor ordinal, if its levels are in order")
+			WithRemedy(unorderedRemedy)
 	case p.Run == len(f.Levels)-1:
 		return invalid.Errorf(field, "%s is every level of factor %q", f.Spell(p), f.Name).
 			WithRemedy("leave the factor out")

@@ -1,8 +1,6 @@
 package space
 
 import (
-	"slices"
-
 	"hone/internal/invalid"
 )
 
@@ -29,12 +27,11 @@ func ContradictedPin(s *Space, slice Slice) *Predicate {
 
 // unpinned returns a copy of the space without pins.
 func (s *Space) unpinned() *Space {
-	free := *s
-	free.Factors = slices.Clone(s.Factors)
+	free := s.clone()
 	for f := range free.Factors {
 		free.Factors[f].Pin = nil
 	}
-	return &free
+	return free
 }
 
 // Holding returns the space with the factors of a valid hold pinned. A hold is a campaign's request to keep some
@@ -43,12 +40,11 @@ func Holding(s *Space, hold Slice) *Space {
 	if len(hold) == 0 {
 		return s
 	}
-	held := *s
-	held.Factors = slices.Clone(s.Factors)
+	held := s.clone()
 	for _, p := range hold {
 		held.Factors[p.Factor].Pin = new(p.Level)
 	}
-	return &held
+	return held
 }
 
 // ValidateHold rejects a hold that names a run of levels, or with which no sample can be generated.

@@ -6,9 +6,9 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop/sample"
 )
@@ -82,7 +82,7 @@ func (w *jsonDifferences) walk(field string, before, after any) {
 				if i < len(after) {
 					b = after[i]
 				}
-				w.walk(field+"["+strconv.Itoa(i)+"]", a, b)
+				w.walk(invalid.Index(field, i), a, b)
 			}
 			return
 		}

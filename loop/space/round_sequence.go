@@ -142,6 +142,7 @@ type StickyBlock struct {
 // sticky returns the StickyBlock of every factor and of the class, or nil if no factor is sticky.
 func (x *Feasibility) sticky() []StickyBlock {
 	var sticky []StickyBlock
+	grouped := x.groupedNodes()
 	for node := range NumNodes(x.space) {
 		size := Stickiness(x.space, node)
 		if size <= 1 {
@@ -150,22 +151,9 @@ func (x *Feasibility) sticky() []StickyBlock {
 		if sticky == nil {
 			sticky = slices.Repeat([]StickyBlock{{size: 1}}, NumNodes(x.space))
 		}
-		sticky[node] = StickyBlock{size: uint32(size), unconstrained: true}
+		sticky[node] = StickyBlock{size: uint32(size), unconstrained: !grouped[node]}
 	}
 
-	if sticky == nil {
-		return nil
-	}
-
-	// Unmark the nodes that some constraint involves. A group has variants if it depends on the hidden class.
-	for i := range x.groups {
-		for _, f := range x.groups[i].factors {
-			sticky[f].unconstrained = false
-		}
-		if x.groups[i].variant != nil {
-			sticky[x.space.hidden()].unconstrained = false
-		}
-	}
 	return sticky
 }
 

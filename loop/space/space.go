@@ -179,6 +179,13 @@ func (s *Space) Factor(name string) int {
 	return -1
 }
 
+// clone returns a copy of the space whose factors may be changed. It shares what the factors point to.
+func (s *Space) clone() *Space {
+	c := *s
+	c.Factors = slices.Clone(s.Factors)
+	return &c
+}
+
 // Level returns the position of the named level, or -1.
 func (f *Factor) Level(name string) int {
 	for i := range f.Levels {

@@ -1,6 +1,7 @@
 package space
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strings"
@@ -48,7 +49,7 @@ func (s *Space) Validate() error {
 		{"tasks", "tasks", len(s.Tasks), MaxTasks},
 	} {
 		if c.count > c.limit {
-			return invalid.Errorf(c.field, "%d %s; at most %d are allowed", c.count, c.noun, c.limit)
+			return invalid.TooMany(c.field, c.count, c.noun, c.limit)
 		}
 	}
 
@@ -182,10 +183,7 @@ func (s *Space) validateFactor(i int, columns columnNames) error {
 		return invalid.Errorf(field+".levels", "the target shares of factor %q sum to %v", f.Name, sum).
 			WithRemedy("they must sum to 1")
 	}
-	if err := f.validateScale(field); err != nil {
-		return err
-	}
-	if err := f.validateLimits(field); err != nil {
+	if err := cmp.Or(f.validateScale(field), f.validateLimits(field)); err != nil {
 		return err
 	}
 
@@ -211,13 +209,7 @@ func (s *Space) validateFactor(i int, columns columnNames) error {
 		}
 	}
 
-	if err := s.validateAssets(i, field); err != nil {
-		return err
-	}
-	if err := s.validateCamera(i, field); err != nil {
-		return err
-	}
-	return s.validateGiven(i, field)
+	return cmp.Or(s.validateAssets(i, field), s.validateCamera(i, field), s.validateGiven(i, field))
 }
 
 // validateLevelName checks the name of a level of a factor or derived label.
