@@ -1,6 +1,7 @@
 package evidence
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
 	"math"
@@ -33,16 +34,16 @@ func (e *Evidence) Encode() []byte {
 
 // appendLearned appends the number of objectives, and then each of them.
 func (e *Evidence) appendLearned(b []byte) []byte {
-	b = binary.AppendUvarint(b, uint64(len(e.Learned)))
+	b = appendCount(b, len(e.Learned))
 	for i := range e.Learned {
 		l := &e.Learned[i]
 		for _, text := range []string{l.ModelLine, l.EvalSet, l.Task, l.Metric, l.Unit} {
 			b = appendText(b, text)
 		}
 		b = append(b, byte(slices.Index(evidenceDirections, l.Better)))
-		b = binary.BigEndian.AppendUint64(b, math.Float64bits(l.Best))
-		b = binary.BigEndian.AppendUint64(b, math.Float64bits(l.Cap))
-		b = binary.BigEndian.AppendUint64(b, math.Float64bits(l.Importance))
+		b = appendFloat(b, l.Best)
+		b = appendFloat(b, l.Cap)
+		b = appendFloat(b, l.Importance)
 	}
 	return b
 }
@@ -50,10 +51,10 @@ func (e *Evidence) appendLearned(b []byte) []byte {
 // appendMade appends the number of entries of Made, and then each one's slice and counts.
 func (e *Evidence) appendMade(b []byte) []byte {
 
-	b = binary.AppendUvarint(b, uint64(len(e.Made)))
+	b = appendCount(b, len(e.Made))
 	for i := range e.Made {
 		m := &e.Made[i]
-		b = binary.AppendUvarint(b, uint64(len(m.Slice)))
+		b = appendCount(b, len(m.Slice))
 		for _, p := range m.Slice {
 			// Run is encoded in the high part of the level. Releases that predate runs then reject the object
 			// as corrupt instead of misreading it.
@@ -72,8 +73,8 @@ func (e *Evidence) appendMade(b []byte) []byte {
 // columns in turn. The four columns of single bytes are interleaved.
 func (e *Evidence) appendLineColumns(b []byte) []byte {
 
-	b = binary.AppendUvarint(b, uint64(len(e.Codes)))
-	b = binary.AppendUvarint(b, uint64(e.Len()))
+	b = appendCount(b, len(e.Codes))
+	b = appendCount(b, e.Len())
 	graded := byte(0)
 	if e.Graded() {
 		graded = 1
@@ -115,8 +116,16 @@ func (e *Evidence) appendLineColumns(b []byte) []byte {
 
 // appendText appends a string, preceded by its length.
 func appendText(b []byte, text string) []byte {
-	b = binary.AppendUvarint(b, uint64(len(text)))
+	b = appendCount(b, len(text))
 	return append(b, text...)
+}
+
+// appendCount appends the number of elements that follow.
+func appendCount(b []byte, n int) []byte { return binary.AppendUvarint(b, uint64(n)) }
+
+// appendFloat appends the bits of x, big-endian.
+func appendFloat(b []byte, x float64) []byte {
+	return binary.BigEndian.AppendUint64(b, math.Float64bits(x))
 }
 
 // appendSmall is binary.AppendUvarint with a fast path for one-byte values, of which there may be 300
@@ -134,11 +143,12 @@ func (e *Evidence) Digest() sample.Digest { return sha256.Sum256(e.Encode()) }
 // DecodeEvidence is the inverse of Encode and accepts only its output. The caller must still Validate the
 // evidence against a space.
 func DecodeEvidence(b []byte) (Evidence, error) {
-	if len(b) < len(evidenceMagic) || string(b[:len(evidenceMagic)]) != evidenceMagic {
+	rest, isEvidence := bytes.CutPrefix(b, []byte(evidenceMagic))
+	if !isEvidence {
 		return Evidence{}, invalid.Errorf("evidence", "this is not an evidence object")
 	}
 
-	d := evidenceDecoder{rest: b[len(evidenceMagic):]}
+	d := evidenceDecoder{rest: rest}
 	var e Evidence
 	d.readLearned(&e)
 	d.readMade(&e)

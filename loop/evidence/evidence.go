@@ -234,13 +234,7 @@ func (e *Evidence) Validate(s *space.Space) error {
 		}
 	}
 
-	if err := e.validateLearned(); err != nil {
-		return err
-	}
-	if err := e.validateMade(s); err != nil {
-		return err
-	}
-	if err := e.validateScores(s); err != nil {
+	if err := cmp.Or(e.validateLearned(), e.validateMade(s), e.validateScores(s)); err != nil {
 		return err
 	}
 

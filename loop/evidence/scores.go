@@ -186,8 +186,8 @@ func (e *Evidence) appendScores(b []byte) []byte {
 	b = appendScoreSets(b, e.Labels)
 	for _, s := range slices.Concat(e.Scores, e.Labels) {
 		b = appendText(b, s.View)
-		b = binary.BigEndian.AppendUint64(b, math.Float64bits(s.Gap))
-		b = binary.AppendUvarint(b, uint64(len(s.Positions)))
+		b = appendFloat(b, s.Gap)
+		b = appendCount(b, len(s.Positions))
 		for _, column := range s.Positions {
 			b = append(b, column...)
 		}
@@ -208,7 +208,7 @@ const codeOffset = 2
 
 // appendScoreSets writes score sets without their details: View, Gap and Positions.
 func appendScoreSets(b []byte, sets []SampleScores) []byte {
-	b = binary.AppendUvarint(b, uint64(len(sets)))
+	b = appendCount(b, len(sets))
 	for i := range sets {
 		s := &sets[i]
 		b = appendText(b, s.Model)
@@ -223,7 +223,7 @@ func appendScoreSets(b []byte, sets []SampleScores) []byte {
 			}
 		}
 		for _, v := range s.Values {
-			b = binary.BigEndian.AppendUint64(b, math.Float64bits(v))
+			b = appendFloat(b, v)
 		}
 	}
 

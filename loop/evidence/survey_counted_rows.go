@@ -74,8 +74,7 @@ func (c *CountedRows) admit(r *Rows) error {
 
 	for _, e := range r.Error {
 		if !(e >= 0) || math.IsInf(e, 0) {
-			return invalid.Errorf("error", "%v is not a valid error value", e).
-				WithRemedy("0 or 1, or a finite loss of 0 or more")
+			return invalidErrorValue(e)
 		}
 		total += e
 		loss = loss || (e != 0 && e != 1)
@@ -98,6 +97,12 @@ func (c *CountedRows) admit(r *Rows) error {
 		c.header.Rate = total / float64(rows)
 	}
 	return nil
+}
+
+// invalidErrorValue returns the error for a row whose error e is negative or not finite.
+func invalidErrorValue(e float64) error {
+	return invalid.Errorf("error", "%v is not a valid error value", e).
+		WithRemedy("0 or 1, or a finite loss of 0 or more")
 }
 
 // Survey surveys all rows so far. Each call counts their slices again.

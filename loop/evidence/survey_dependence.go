@@ -1,7 +1,6 @@
 package evidence
 
 import (
-	"cmp"
 	"math"
 	"slices"
 
@@ -70,7 +69,7 @@ func (r *Rows) Tree(draft *Draft) (tree []*Dependence, order []int) {
 		}
 	}
 
-	slices.SortStableFunc(edges, func(a, b factorEdge) int { return -cmp.Compare(a.information, b.information) })
+	lists.SortByDescending(edges, func(e factorEdge) float64 { return e.information })
 	chosen := r.spanningForest(edges, draft.When)
 	order = draft.topologicalOrder(chosen)
 
@@ -327,7 +326,7 @@ func (r *Rows) dependence(f int, e *factorEdge, when *space.LevelSet) *Dependenc
 
 	prior := priorStrength(counts, totals, marginal)
 	for l := range counts {
-		if when != nil && when.Factor == parent && !when.Contains(l) {
+		if space.AbsentAt(when, parent, l) {
 			d.Rows = append(d.Rows, nil) // f is absent at this level of its parent
 			continue
 		}

@@ -1,9 +1,7 @@
 package evidence
 
 import (
-	"cmp"
 	"math"
-	"slices"
 	"strings"
 
 	"hone/internal/lists"
@@ -56,9 +54,7 @@ func (r *Rows) Draft() Draft {
 	d := Draft{Unknown: make([]float64, factors), When: make([]*space.LevelSet, factors)}
 	for f, column := range r.Codes {
 		n := lists.Count(column, func(code space.Code) bool { return !code.IsLevel() })
-		if len(column) > 0 {
-			d.Unknown[f] = float64(n) / float64(len(column))
-		}
+		d.Unknown[f] = statistics.Ratio(float64(n), float64(len(column)))
 	}
 
 	// Only a factor that is sometimes unknown can have a condition. Order lists the unconditional factors first.
@@ -89,8 +85,8 @@ func (r *Rows) Draft() Draft {
 		}
 	}
 
-	slices.SortStableFunc(d.Associations, func(a, b Association) int { return -cmp.Compare(a.Strength, b.Strength) })
-	slices.SortStableFunc(d.Gaps, func(a, b Gap) int { return -cmp.Compare(a.Expected, b.Expected) })
+	lists.SortByDescending(d.Associations, func(a Association) float64 { return a.Strength })
+	lists.SortByDescending(d.Gaps, func(g Gap) float64 { return g.Expected })
 	d.Associations = lists.Head(d.Associations, maxSuggested)
 	d.Gaps = lists.Head(d.Gaps, maxSuggested)
 	return d
@@ -222,7 +218,7 @@ func millionths(counts []float64) []float64 {
 		rest[l] = remainder{l, exact - parts[l]}
 	}
 
-	slices.SortStableFunc(rest, func(a, b remainder) int { return -cmp.Compare(a.part, b.part) })
+	lists.SortByDescending(rest, func(r remainder) float64 { return r.part })
 	for _, r := range lists.Head(rest, max(unassigned, 0)) {
 		parts[r.level]++
 	}

@@ -60,8 +60,7 @@ func (r *Rows) Best(o Objective) ([]ScoredSlice, error) {
 	total := 0.0
 	for _, e := range r.Error {
 		if !(e >= 0) || math.IsInf(e, 0) {
-			return nil, invalid.Errorf("error", "%v is not a valid error value", e).
-				WithRemedy("0 or 1, or a finite loss of 0 or more")
+			return nil, invalidErrorValue(e)
 		}
 		total += e
 	}
@@ -110,7 +109,7 @@ type conjunct struct {
 func newBoundedSearch(r *Rows, o Objective) *boundedSearch {
 	b := &boundedSearch{Objective: o, rows: float64(len(r.Error)), binary: true}
 	order := lists.Indices(len(r.Error))
-	slices.SortStableFunc(order, func(i, j int) int { return -cmp.Compare(r.Error[i], r.Error[j]) })
+	lists.SortByDescending(order, func(i int) float64 { return r.Error[i] })
 
 	for _, i := range order {
 		if e := r.Error[i]; e > 0 {
@@ -298,9 +297,7 @@ func (b *boundedSearch) allocSet() []uint64 {
 // columns and repeatedly adds the best predicate.
 func (b *boundedSearch) greedy() {
 	start := slices.Clone(b.singles)
-	slices.SortStableFunc(start, func(x, y conjunct) int {
-		return -cmp.Compare(b.score(x.rows, x.errors), b.score(y.rows, y.errors))
-	})
+	lists.SortByDescending(start, func(c conjunct) float64 { return b.score(c.rows, c.errors) })
 
 	for _, current := range lists.Head(start, 8) {
 		for depth := 1; depth < b.Depth; depth++ {
