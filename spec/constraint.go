@@ -23,7 +23,7 @@ func (d *document) readConstraint(s *loop.Space, n *node, field string) loop.Con
 			return nil
 		}
 		if n.kind == mapping && len(n.keys) == 0 {
-			d.reject(n, o.path(key), "name a factor and its levels", "the mapping is empty")
+			o.rejectKey(key, "name a factor and its levels", "the mapping is empty")
 		}
 		return d.readSets(s, n, o.path(key))
 	}
@@ -58,12 +58,9 @@ func (d *document) readSets(s *loop.Space, n *node, field string) []loop.LevelSe
 			continue
 		}
 
-		levelNodes := []*node{n.items[i]}
-		if n.items[i].kind == sequence {
-			levelNodes = n.items[i].items
-			if len(levelNodes) == 0 {
-				d.reject(n.items[i], subfield, "name at least one", "no level of factor %q is named", key.text)
-			}
+		levelNodes := n.items[i].asList()
+		if len(levelNodes) == 0 {
+			d.reject(n.items[i], subfield, "name at least one", "no level of factor %q is named", key.text)
 		}
 
 		set := loop.LevelSet{Factor: f}

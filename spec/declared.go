@@ -67,10 +67,7 @@ func (o object) readKey(key keytag.Key, n *node, field reflect.Value) {
 			}
 		}
 	case *int:
-		var count uint64
-		if o.count(key.Name, limitOf[uint64](key, math.MaxInt32), &count) {
-			*to = int(count)
-		}
+		o.smallCount(key.Name, limitOf[uint64](key, math.MaxInt32), to)
 	case *uint64:
 		o.count(key.Name, limitOf[uint64](key, math.MaxInt64), to)
 	case *loop.Priority:
@@ -80,8 +77,8 @@ func (o object) readKey(key keytag.Key, n *node, field reflect.Value) {
 	case *time.Duration:
 		parseText(o, key.Name, to, parseDuration)
 	case *loop.Slice:
-		if reader == "predicates" {
-			*to = o.predicates(key.Name, o.space)
+		if reader == "predicates" && o.space != nil {
+			*to = o.readPredicates(o.space, n, path)
 		} else {
 			*to = o.slice(key.Name, o.space)
 		}

@@ -36,7 +36,7 @@ func (d *document) readDerived(s *loop.Space, n *node, field string) loop.Derive
 		case known:
 		case explicitLevels:
 			if !d.full() {
-				d.reject(n, o.path(key), Suggest(n.text, out.Levels), "%q is not one of the levels", n.text)
+				o.rejectKey(key, Suggest(n.text, out.Levels), "%q is not one of the levels", n.text)
 			}
 		default:
 			l = len(out.Levels)

@@ -73,6 +73,14 @@ func (n *node) keyIndex(key string) int {
 	return slices.IndexFunc(n.keys, func(k *node) bool { return k.text == key })
 }
 
+// asList returns the items of a list. Any other node stands for the list that has only that node.
+func (n *node) asList() []*node {
+	if n.kind == sequence {
+		return n.items
+	}
+	return []*node{n}
+}
+
 // items returns the items of the list under a key, which may be missing.
 func items(mapping *node, key string) []*node {
 	if n := child(mapping, key); n != nil {
@@ -226,7 +234,7 @@ func (e *editor) addEntry(mapping *node, entry string) []textEdit {
 // rewriteEntry returns the change that replaces a mapping's entry with newKey and value.
 func (e *editor) rewriteEntry(mapping *node, key, newKey, value string) textEdit {
 	i := mapping.keyIndex(key)
-	return textEdit{e.offset(mapping.keys[i]), e.endOffset(mapping.items[i]), e.quoteIfNeeded(newKey) + ": " + value}
+	return textEdit{e.offset(mapping.keys[i]), e.endOffset(mapping.items[i]), e.entry(newKey, value)}
 }
 
 // removeEntry deletes an entry from a mapping, unless it is the only one.
@@ -259,6 +267,9 @@ func (e *editor) quoteIfNeeded(name string) string {
 	}
 	return jsonString(name)
 }
+
+// entry returns the source text of a mapping's entry. value is source text already.
+func (e *editor) entry(key, value string) string { return e.quoteIfNeeded(key) + ": " + value }
 
 // jsonString returns text as a JSON string, which is also valid YAML.
 func jsonString(text string) string {

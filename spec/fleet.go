@@ -104,9 +104,7 @@ func (f *Fleet) Validate() error {
 
 // prefixField returns a copy of the error with field prepended to its path.
 func prefixField(field string, fieldErr *loop.Error) error {
-	prefixed := *fieldErr
-	prefixed.Field = field + "." + prefixed.Field
-	return &prefixed
+	return invalid.At(field+"."+fieldErr.Field, fieldErr)
 }
 
 // With returns the fleet after a change. The error is a *loop.Error about the field "more".
@@ -142,12 +140,11 @@ func (f *Fleet) poolNames() []string {
 
 // whyUnrunnable says why no pool can run a generator, or returns "" if one can.
 func (f *Fleet) whyUnrunnable(generator string) string {
-	i := slices.IndexFunc(f.Generators, func(g FleetGenerator) bool { return g.Name == generator })
-	if i < 0 {
+	g := lists.Find(f.Generators, func(g *FleetGenerator) bool { return g.Name == generator })
+	if g == nil {
 		return fmt.Sprintf("there is no generator %q", generator)
 	}
 
-	g := &f.Generators[i]
 	reason := "no pool has a GPU type that it lists"
 	for j := range f.Pools {
 		p := &f.Pools[j]

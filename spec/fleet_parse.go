@@ -139,16 +139,15 @@ func (d *document) readFleetGenerator(f *Fleet, n *node, field string) FleetGene
 // readFleetCampaign reads a campaign. f must already have its generators.
 func (d *document) readFleetCampaign(f *Fleet, n *node, field string) FleetCampaign {
 	c, o := readEntry[FleetCampaign](d, n, field)
-	if g := o.getRequired("generator"); g != nil && d.readText(g, o.path("generator"), &c.Generator) {
+	if o.required().text("generator", &c.Generator) {
 		known := lists.Map(f.Generators, func(g FleetGenerator) string { return g.Name })
 		if !slices.Contains(known, c.Generator) {
-			d.reject(g, o.path("generator"), Suggest(c.Generator, known), "there is no generator %q", c.Generator)
+			o.rejectKey("generator", Suggest(c.Generator, known), "there is no generator %q", c.Generator)
 		}
 	}
 
-	s := o.getRequired("samples")
-	if s != nil && o.count("samples", maxFleetSamples, &c.Samples) && c.Samples == 0 {
-		d.reject(s, o.path("samples"), "", "a campaign needs at least one sample")
+	if o.required().count("samples", maxFleetSamples, &c.Samples) && c.Samples == 0 {
+		o.rejectKey("samples", "", "a campaign needs at least one sample")
 	}
 	return c
 }

@@ -7,6 +7,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // This file reads the three ways in which a space's document makes factors depend on each other:
@@ -73,7 +74,7 @@ func (d *document) readGiven(s *loop.Space, i int, n *node) {
 		if l < 0 {
 			continue
 		}
-		if isAbsentAt(f, g.Factor, l) {
+		if space.AbsentAt(f.When, g.Factor, l) {
 			d.reject(key, subfield, "remove it", "factor %q is absent where %s is %s", f.Name, parent.Name, key.text)
 			continue
 		}
@@ -86,7 +87,7 @@ func (d *document) readGiven(s *loop.Space, i int, n *node) {
 	// Every level of the parent needs a row, unless the factor is absent there. After any other error this is not
 	// reported, because that error may be why the row is missing.
 	for l, r := range g.Of {
-		if r != loop.None || d.failed() || isAbsentAt(f, g.Factor, l) {
+		if r != loop.None || d.failed() || space.AbsentAt(f.When, g.Factor, l) {
 			continue
 		}
 		d.reject(table, field, "every level needs its shares", "no shares are given for factor %q where %s is %s",
@@ -193,12 +194,12 @@ func (d *document) readTarget(s *loop.Space, n *node) {
 	joint := o.get("joint")
 	switch {
 	case mixture != nil && joint != nil:
-		d.reject(joint, "target.joint", "give one of them", "the target is a mixture already")
+		o.rejectKey("joint", "give one of them", "the target is a mixture already")
 	case mixture != nil:
 		d.nodeByPath["classes"] = mixture
 		classes := o.boundedList("mixture", loop.MaxClasses)
 		if mixture.kind == sequence && len(classes) == 0 {
-			d.reject(mixture, "target.mixture", "name at least one, or leave target out", "there are no classes")
+			o.rejectKey("mixture", "name at least one, or leave target out", "there are no classes")
 		}
 		d.readMixture(s, classes)
 	case joint != nil:
@@ -228,7 +229,7 @@ func (d *document) readMixture(s *loop.Space, classes []*node) {
 		}
 
 		if levels.kind != mapping || len(levels.keys) == 0 {
-			d.reject(levels, o.path("levels"), "for example levels: {light: {low: 0.6, day: 0.4}}",
+			o.rejectKey("levels", "for example levels: {light: {low: 0.6, day: 0.4}}",
 				"factors and the shares of their levels are expected")
 			continue
 		}
@@ -261,7 +262,7 @@ func (d *document) readMixture(s *loop.Space, classes []*node) {
 		for f := range s.Factors {
 			r := rows[f]
 			if r != nil && len(r.given.Of) <= class && !d.failed() {
-				d.reject(levels, o.path("levels"), "list the same factors in every class",
+				o.rejectKey("levels", "list the same factors in every class",
 					"factor %q is missing here, but other classes list it", s.Factors[f].Name)
 			}
 		}
@@ -311,7 +312,7 @@ func (d *document) readJoint(s *loop.Space, n *node) {
 
 	list := o.get("factors")
 	if list != nil && list.kind == sequence && len(factors) == 0 {
-		d.reject(list, o.path("factors"), "list the correlated factors", "the table has no factors")
+		o.rejectKey("factors", "list the correlated factors", "the table has no factors")
 	}
 
 	d.nodeByPath["classes"] = o.node
@@ -350,9 +351,4 @@ func (d *document) readJoint(s *loop.Space, n *node) {
 	if rows := o.get("rows"); rows != nil && rows.kind == sequence {
 		d.checkSum(rows, o.path("rows"), s.Classes)
 	}
-}
-
-// isAbsentAt reports whether f's condition excludes a level of the factor parent.
-func isAbsentAt(f *loop.Factor, parent, level int) bool {
-	return f.When != nil && f.When.Factor == parent && !f.When.Contains(level)
 }

@@ -104,14 +104,10 @@ func (r *jsonReader) value(depth int) (*node, error) {
 
 		for r.decoder.More() {
 			if n.kind == mapping {
-				r.skipToToken()
-				key := r.position()
-				name, err := r.decoder.Token()
+				key, err := r.value(depth + 1)
 				if err != nil {
 					return nil, err
 				}
-				key.kind = text
-				key.text, _ = name.(string) // the decoder admits nothing else here
 				n.keys = append(n.keys, key)
 			}
 

@@ -1,7 +1,6 @@
 package spec
 
 import (
-	"hone/internal/lists"
 	"hone/loop"
 	spaces "hone/loop/space"
 )
@@ -53,11 +52,7 @@ func (d *document) findLevel(f *loop.Factor, n *node, field string, lookup func(
 	}
 	l := lookup(n.text)
 	if l < 0 && len(f.Levels) > 0 && !d.full() { // a factor without levels already has an error
-		d.reject(n, field, Suggest(n.text, levelNames(f)), "factor %q has no level %q", f.Name, n.text)
+		d.reject(n, field, Suggest(n.text, spaces.LevelNames(f)), "factor %q has no level %q", f.Name, n.text)
 	}
 	return l
-}
-
-func levelNames(f *loop.Factor) []string {
-	return lists.Map(f.Levels, func(l loop.Level) string { return l.Name })
 }

@@ -129,27 +129,28 @@ func (o object) get(key string) *node {
 // getRequired is like get, for a required key.
 func (o object) getRequired(key string) *node { return o.required().get(key) }
 
-// text sets *to if the key is there.
-func (o object) text(key string, to *string) {
-	if n := o.get(key); n != nil {
-		o.readText(n, o.path(key), to)
-	}
+// rejectKey reports a problem with the value of a key that the object has.
+func (o object) rejectKey(key, remedy, format string, args ...any) {
+	o.reject(child(o.node, key), o.path(key), remedy, format, args...)
+}
+
+// text reads the text of a key, and reports whether the key has one.
+func (o object) text(key string, to *string) bool {
+	n := o.get(key)
+	return n != nil && o.readText(n, o.path(key), to)
 }
 
 // parseText sets *to to the result of convert for the key's text, and records convert's error at the value's position.
 func parseText[T any](o object, key string, to *T, convert func(string) (T, error)) {
-	n := o.get(key)
 	var value string
-	if n == nil || !o.readText(n, o.path(key), &value) {
+	if !o.text(key, &value) {
 		return
 	}
 
 	var err error
 	*to, err = convert(value)
 	if fieldErr, ok := invalid.As(err); ok {
-		positioned := *fieldErr
-		positioned.Field = o.path(key)
-		o.add(n, &positioned)
+		o.rejectKey(key, fieldErr.Remedy, "%s", fieldErr.Problem)
 	}
 }
 
@@ -178,7 +179,7 @@ func (o object) number(key string, to *float64) {
 func (o object) positive(key, remedy string, to *float64) {
 	n := o.get(key)
 	if n != nil && o.readNumber(n, o.path(key), to) && *to <= 0 {
-		o.reject(n, o.path(key), remedy, "%s is not above 0", n.text)
+		o.rejectKey(key, remedy, "%s is not above 0", n.text)
 	}
 }
 
@@ -216,7 +217,7 @@ func (o object) bool(key string, to *bool) {
 		return
 	}
 	if n.kind != boolean {
-		o.reject(n, o.path(key), "", "true or false is expected, not %s", describe(n))
+		o.rejectKey(key, "", "true or false is expected, not %s", describe(n))
 		return
 	}
 	*to = strings.EqualFold(n.text, "true")
@@ -230,9 +231,8 @@ func (o object) count(key string, limit uint64, to *uint64) bool {
 		return false
 	}
 
-	field := o.path(key)
 	if n.kind != number {
-		o.reject(n, field, "", "a whole number is expected, not %s", describe(n))
+		o.rejectKey(key, "", "a whole number is expected, not %s", describe(n))
 		return false
 	}
 
@@ -240,18 +240,18 @@ func (o object) count(key string, limit uint64, to *uint64) bool {
 	if err != nil {
 		f, floatErr := strconv.ParseFloat(n.text, 64)
 		if floatErr != nil || f != math.Trunc(f) || math.Abs(f) > 1<<53 { // a float64 is exact up to 2^53
-			o.reject(n, field, "", "%s is not a whole number, or too large", n.text)
+			o.rejectKey(key, "", "%s is not a whole number, or too large", n.text)
 			return false
 		}
 		if f < 0 {
-			o.reject(n, field, "", "%s is negative", n.text)
+			o.rejectKey(key, "", "%s is negative", n.text)
 			return false
 		}
 		v = uint64(f)
 	}
 
 	if v > limit {
-		o.reject(n, field, "", "%s is too large; at most %d is allowed", n.text, limit)
+		o.rejectKey(key, "", "%s is too large; at most %d is allowed", n.text, limit)
 		return false
 	}
 	*to = v
@@ -259,9 +259,9 @@ func (o object) count(key string, limit uint64, to *uint64) bool {
 }
 
 // smallCount is like count, for an int.
-func (o object) smallCount(key string, to *int) {
+func (o object) smallCount(key string, limit uint64, to *int) {
 	var v uint64
-	if o.count(key, math.MaxInt32, &v) {
+	if o.count(key, limit, &v) {
 		*to = int(v)
 	}
 }
@@ -332,15 +332,14 @@ func (d *document) expectLevelName(n *node, field string) bool {
 // choose sets *to if the key is there, and records an error unless it names one of the values. noun describes them in
 // that error, as in "a scale".
 func choose[T ~string](o object, key, noun string, to *T, values ...T) {
-	n := o.get(key)
 	var name string
-	if n == nil || !o.readText(n, o.path(key), &name) {
+	if !o.text(key, &name) {
 		return
 	}
 	*to = T(name)
 	if !slices.Contains(values, *to) {
 		known := lists.Map(values, func(v T) string { return string(v) })
-		o.reject(n, o.path(key), Suggest(name, known), "%q is not %s", name, noun)
+		o.rejectKey(key, Suggest(name, known), "%q is not %s", name, noun)
 	}
 }
 

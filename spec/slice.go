@@ -86,14 +86,6 @@ func (o object) slice(key string, space *loop.Space) loop.Slice {
 	return nil
 }
 
-// predicates is like slice, but allows any number of predicates.
-func (o object) predicates(key string, space *loop.Space) loop.Slice {
-	if n := o.get(key); n != nil && space != nil {
-		return o.readPredicates(space, n, o.path(key))
-	}
-	return nil
-}
-
 // readSlice reads a mapping from factor to level or range of levels. The caller must run ValidateSlice, directly or by
 // validating the enclosing value.
 func (d *document) readSlice(space *loop.Space, n *node, field string) loop.Slice {

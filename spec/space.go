@@ -110,7 +110,7 @@ func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor 
 	}
 
 	choose(o, "scale", "a scale", &f.Scale, loop.Linear, loop.Log, loop.Circular)
-	o.smallCount("sticky", &f.Sticky)
+	o.smallCount("sticky", math.MaxInt32, &f.Sticky)
 	if o.get("tilt") != nil { // nil, the default, differs from both true and false
 		f.Tilt = new(bool)
 		o.bool("tilt", f.Tilt)
@@ -136,7 +136,7 @@ func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor 
 		if len(sets) == 1 {
 			f.When = &sets[0]
 		} else if when.kind == mapping && len(when.keys) != 1 {
-			d.reject(when, o.path("when"), "name one factor and its levels", "a condition is on one factor, not %d",
+			o.rejectKey("when", "name one factor and its levels", "a condition is on one factor, not %d",
 				len(when.keys))
 		}
 	}
@@ -151,23 +151,23 @@ func (d *document) readFactorLevels(o object, f *loop.Factor) {
 	bounds := o.get("range")
 	switch {
 	case bounds != nil && (levels != nil || edges != nil):
-		d.reject(bounds, o.path("range"), "give only one of levels, edges and range", "the factor has levels already")
+		o.rejectKey("range", "give only one of levels, edges and range", "the factor has levels already")
 	case bounds != nil && f.Kind != loop.Numeric:
-		d.reject(bounds, o.path("range"), "set kind: numeric, or name levels", "only a numeric factor has a range")
+		o.rejectKey("range", "set kind: numeric, or name levels", "only a numeric factor has a range")
 	case bounds != nil:
 		f.Levels = d.readRange(o, bounds, f)
 	case levels != nil && edges != nil:
-		d.reject(edges, o.path("edges"), "give either levels or edges", "the factor has levels already")
+		o.rejectKey("edges", "give either levels or edges", "the factor has levels already")
 	case edges != nil && f.Kind != loop.Numeric:
-		d.reject(edges, o.path("edges"), "set kind: numeric, or name levels", "only a numeric factor has edges")
+		o.rejectKey("edges", "set kind: numeric, or name levels", "only a numeric factor has edges")
 	case edges != nil:
 		f.Levels = d.readBins(o, edges)
 	case levels != nil && f.Integer && len(levels.items) > 0 && levels.items[0].isScalar():
-		d.reject(levels, o.path("levels"), "give it a range, or set kind: ordinal to keep these values",
+		o.rejectKey("levels", "give it a range, or set kind: ordinal to keep these values",
 			"an integer factor has no list of values")
 	case levels != nil:
 		if target := o.get("target"); target != nil {
-			d.reject(target, o.path("target"), "give each level its share", "a list of shares goes with edges")
+			o.rejectKey("target", "give each level its share", "a list of shares goes with edges")
 		}
 		f.Levels = d.readLevels(o, levels)
 	case o.get("assets") != nil:
@@ -193,8 +193,8 @@ func (d *document) readRetired(s *loop.Space, i int, n *node) {
 	set := loop.LevelSet{Factor: i}
 	for l, item := range retired.items {
 		level := d.resolveLevelOf(&s.Factors[i], item, indexPath(field, l))
-		if level >= 0 && !slices.Contains(set.Levels, level) {
-			set.Levels = append(set.Levels, level)
+		if level >= 0 {
+			set.Levels = lists.AppendUnique(set.Levels, level)
 		}
 	}
 
@@ -315,7 +315,7 @@ func (d *document) readBins(o object, n *node) []loop.Level {
 
 	if target := o.get("target"); target != nil {
 		if target.kind != sequence || len(target.items) != len(levels) {
-			d.reject(target, o.path("target"), "one share per bin", "a list of %d shares is expected for %d edges",
+			o.rejectKey("target", "one share per bin", "a list of %d shares is expected for %d edges",
 				len(levels), len(edges))
 			return levels
 		}

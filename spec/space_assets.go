@@ -7,6 +7,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // readAssets reads a factor's query: an SQL condition, or a mapping with one. s holds the preceding factors.
@@ -28,7 +29,7 @@ func (d *document) readAssets(s *loop.Space, n *node, field string) *loop.AssetQ
 	}
 
 	if match.kind != sequence && match.kind != mapping {
-		d.reject(match, o.path("match"), "for example [material]",
+		o.rejectKey("match", "for example [material]",
 			"a list of factors is expected, or a mapping from factor to SQL expression")
 		return q
 	}
@@ -87,7 +88,7 @@ func setAssetLevels(doc []byte, factor int, names []string) (edited []byte, ok b
 	} {
 		lines[key.line-1] = string(line[:key.column-1]) + entry + string(line[key.column-1:])
 		edited = []byte(strings.Join(lines, ""))
-		if s, err := ParseSpace(edited); err == nil && slices.Equal(levelNames(&s.Factors[factor]), names) {
+		if s, err := ParseSpace(edited); err == nil && slices.Equal(space.LevelNames(&s.Factors[factor]), names) {
 			return edited, true
 		}
 	}

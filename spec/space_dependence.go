@@ -34,7 +34,7 @@ func restructure(doc []byte, current, next *loop.Space) ([]byte, bool) {
 				if child(factor, "levels") != nil || child(factor, "target") != nil {
 					return nil
 				}
-				return e.addEntry(factor, e.quoteIfNeeded("target")+": "+shareList(targetShares(newFactor.Levels)))
+				return e.addEntry(factor, e.entry("target", shareList(targetShares(newFactor.Levels))))
 			})
 		}
 
@@ -90,13 +90,13 @@ func (e *editor) addGiven(factor *node, next *loop.Space, f int) []textEdit {
 	var rows []string
 	for l, r := range g.Of {
 		if r != loop.None {
-			rows = append(rows, e.quoteIfNeeded(parent.Levels[l].Name)+": "+shareList(g.Rows[r]))
+			rows = append(rows, e.entry(parent.Levels[l].Name, shareList(g.Rows[r])))
 		}
 	}
 
 	if e.isFlow(factor) {
-		table := flowMapping(e.quoteIfNeeded(parent.Name) + ": " + flowMapping(rows...))
-		return e.addEntry(factor, e.quoteIfNeeded("given")+": "+table)
+		table := flowMapping(e.entry(parent.Name, flowMapping(rows...)))
+		return e.addEntry(factor, e.entry("given", table))
 	}
 	return e.addEntry(factor, "given:\n  "+e.quoteIfNeeded(parent.Name)+":\n    "+strings.Join(rows, "\n    "))
 }

@@ -43,7 +43,7 @@ func ExtendSpace(doc []byte, name, description string, factors []string) ([]byte
 
 // setText returns the document with a top-level key set to a string.
 func (e *editor) setText(key, value string) []byte {
-	entry := e.quoteIfNeeded(key) + ": " + jsonString(value)
+	entry := e.entry(key, jsonString(value))
 	first := e.offset(e.root.keys[0])
 	indent := strings.Repeat(" ", e.root.keys[0].column-1)
 

@@ -167,7 +167,7 @@ func (x *fitting) sharesByStratum(f *ranges.Factor, positions []float64) *loop.G
 	rows := rowSet{given: given}
 	for stratum := range x.original.Factors[given.Factor].Levels {
 		row := loop.None
-		if !isAbsentAt(f.Factor, given.Factor, stratum) {
+		if !space.AbsentAt(f.When, given.Factor, stratum) {
 			row = rows.add(x.flooredShares(f.In(stratum), positions))
 		}
 		given.Of = append(given.Of, row)

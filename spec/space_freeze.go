@@ -60,14 +60,7 @@ func FreezeAssets(doc []byte, run func(query string) ([]byte, error)) (*FrozenSp
 
 	// locate reports a validation error at the key assets of factor f.
 	locate := func(f int, err error) error {
-		if fieldErr, ok := invalid.As(err); ok {
-			return Locate(doc, &loop.Error{
-				Field:   indexPath("factors", f) + ".assets",
-				Problem: fieldErr.Problem,
-				Remedy:  fieldErr.Remedy,
-			})
-		}
-		return err
+		return Locate(doc, invalid.At(indexPath("factors", f)+".assets", err))
 	}
 
 	// Run the queries, and add a level for each asset to the document where that applies.

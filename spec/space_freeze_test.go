@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // catalogue answers every query with n assets. levels gives their levels of the matched factors.
@@ -50,7 +51,7 @@ func TestFewAssetsBecomeLevels(t *testing.T) {
 		}
 
 		parsed, err := ParseSpace(frozen.Document)
-		if err != nil || !reflect.DeepEqual(&parsed, frozen.Space.Unfrozen()) || !slices.Equal(levelNames(&parsed.Factors[0]), []string{"é: a0", "é: a1"}) {
+		if err != nil || !reflect.DeepEqual(&parsed, frozen.Space.Unfrozen()) || !slices.Equal(space.LevelNames(&parsed.Factors[0]), []string{"é: a0", "é: a1"}) {
 			t.Errorf("%v: the document is\n%s", err, frozen.Document)
 		}
 		many, err := FreezeAssets([]byte(doc), catalogue(MaxAssetLevels+1))

@@ -20,7 +20,7 @@ func TestIntegerRangeHasWholeEdgesAndIncludesBothEnds(t *testing.T) {
 	} {
 		f := parseFactor(t, "kind: integer, "+keys)
 
-		if got := strings.Join(levelNames(f), " "); got != want {
+		if got := strings.Join(space.LevelNames(f), " "); got != want {
 			t.Errorf("%s: bins %s, want %s", keys, got, want)
 		}
 	}

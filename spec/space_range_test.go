@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/loop/space"
 )
 
 func spaceWithFactor(keys string) []byte {
@@ -31,7 +32,7 @@ func TestRangeHasReadableBinsAndAUniformTarget(t *testing.T) {
 		"range: [0.001, 100], scale: log":  "[0.001,0.01) [0.01,0.1) [0.1,1) [1,10) [10,100)",
 	} {
 		f := parseFactor(t, keys)
-		if got := strings.Join(levelNames(f), " "); got != want {
+		if got := strings.Join(space.LevelNames(f), " "); got != want {
 			t.Errorf("%s: bins %s, want %s", keys, got, want)
 		}
 

@@ -84,36 +84,38 @@ type widening struct {
 	*editor
 	space  *loop.Space
 	factor *loop.Factor
-	// levels are the factor's levels with the new ones. origin holds, for each, the existing level that it is or
-	// extends.
-	levels  []loop.Level
-	origin  []int
+	// levels are the factor's levels with the new ones.
+	levels  []widenedLevel
 	changes []textEdit
 }
 
-// addLevels fills in levels and origin. An end of the range that does not move outwards gets no new level.
+// widenedLevel is a level of the widened factor. origin is the existing level that it is or extends.
+type widenedLevel struct {
+	loop.Level
+	origin int
+}
+
+// addLevels fills in levels. An end of the range that does not move outwards gets no new level.
 func (w *widening) addLevels(low, high float64) {
 	add := func(origin int, low, high float64) {
 		if low < high {
-			w.levels = append(w.levels, loop.Level{Name: binName(low, high), Low: low, High: high})
-			w.origin = append(w.origin, origin)
+			level := loop.Level{Name: binName(low, high), Low: low, High: high}
+			w.levels = append(w.levels, widenedLevel{level, origin})
 		}
 	}
 
 	existing := w.factor.Levels
 	add(0, low, existing[0].Low)
 	for l := range existing {
-		w.levels = append(w.levels, existing[l])
-		w.origin = append(w.origin, l)
+		w.levels = append(w.levels, widenedLevel{existing[l], l})
 	}
 	add(len(existing)-1, existing[len(existing)-1].High, high)
 }
 
 // cutLevels drops the levels outside the range from low to high, and shortens those that cross its ends.
 func (w *widening) cutLevels(low, high float64) {
-	var levels []loop.Level
-	var origin []int
-	for i, level := range w.levels {
+	var levels []widenedLevel
+	for _, level := range w.levels {
 		hasDefaultName := level.Name == binName(level.Low, level.High)
 		level.Low = max(level.Low, low)
 		level.High = min(level.High, high)
@@ -122,11 +124,9 @@ func (w *widening) cutLevels(low, high float64) {
 		}
 		if level.Low < level.High {
 			levels = append(levels, level)
-			origin = append(origin, w.origin[i])
 		}
 	}
 	w.levels = levels
-	w.origin = origin
 }
 
 // extendRange edits only the key range, which moves all bins. It returns nil if the factor lacks that key, or if the
@@ -180,9 +180,9 @@ func (w *widening) replaceValue(mapping *node, key, value string) {
 // successors returns the quoted names of an existing level and of the levels that extend it. For example, if the range
 // grows from 10 to 20, the successors of the last bin [5,10) are that bin and [10,20). An inner bin has only itself.
 func (w *widening) successors(name string) (names []string) {
-	for l, origin := range w.origin {
-		if w.factor.Levels[origin].Name == name {
-			names = append(names, w.quoteIfNeeded(w.levels[l].Name))
+	for _, l := range w.levels {
+		if w.factor.Levels[l.origin].Name == name {
+			names = append(names, w.quoteIfNeeded(l.Name))
 		}
 	}
 	return names
@@ -191,14 +191,10 @@ func (w *widening) successors(name string) (names []string) {
 // splitShares divides the share of each existing level equally among its successors.
 func (w *widening) splitShares(shares []float64) []float64 {
 	counts := make([]float64, len(shares))
-	out := make([]float64, len(w.origin))
-	for _, origin := range w.origin {
-		counts[origin]++
+	for _, l := range w.levels {
+		counts[l.origin]++
 	}
-	for l, origin := range w.origin {
-		out[l] = shares[origin] / counts[origin]
-	}
-	return out
+	return lists.Map(w.levels, func(l widenedLevel) float64 { return shares[l.origin] / counts[l.origin] })
 }
 
 // rewriteBins rewrites the factor's edges and target, or its list of levels.
@@ -229,15 +225,15 @@ func (w *widening) rewriteBins(factor *node) {
 	var levels []string
 	for i, l := range w.levels {
 		entries := []string{
-			w.quoteIfNeeded("name") + ": " + w.quoteIfNeeded(l.Name),
-			w.quoteIfNeeded("low") + ": " + humanize.Edge(l.Low),
-			w.quoteIfNeeded("high") + ": " + humanize.Edge(l.High),
+			w.entry("name", w.quoteIfNeeded(l.Name)),
+			w.entry("low", humanize.Edge(l.Low)),
+			w.entry("high", humanize.Edge(l.High)),
 		}
 		if child(items(factor, "levels")[0], "target") != nil {
-			entries = append(entries, w.quoteIfNeeded("target")+": "+humanize.Decimal(shares[i]))
+			entries = append(entries, w.entry("target", humanize.Decimal(shares[i])))
 		}
 		if l.Was != "" {
-			entries = append(entries, w.quoteIfNeeded("was")+": "+w.quoteIfNeeded(l.Was))
+			entries = append(entries, w.entry("was", w.quoteIfNeeded(l.Was)))
 		}
 		levels = append(levels, flowMapping(entries...))
 	}
@@ -255,14 +251,14 @@ func (w *widening) rewriteGiven(n *node, f *loop.Factor) {
 		switch {
 		case r == loop.None: // f is absent at this level
 		case f == w.factor: // each row gets entries for the new levels
-			rows = append(rows, w.quoteIfNeeded(name)+": "+shareList(w.splitShares(f.Given.Rows[r])))
+			rows = append(rows, w.entry(name, shareList(w.splitShares(f.Given.Rows[r]))))
 		default: // each new level of the parent gets a copy of its neighbour's row
 			for _, successor := range w.successors(name) {
 				rows = append(rows, successor+": "+shareList(f.Given.Rows[r]))
 			}
 		}
 	}
-	w.replaceValue(n, "given", flowMapping(w.quoteIfNeeded(parent.Name)+": "+flowMapping(rows...)))
+	w.replaceValue(n, "given", flowMapping(w.entry(parent.Name, flowMapping(rows...))))
 }
 
 // rewriteSets adds the new levels to the level sets under the given keys that name an end level. The value of each key
@@ -274,10 +270,7 @@ func (w *widening) rewriteSets(mapping *node, keys ...string) {
 			continue
 		}
 
-		levelNodes := []*node{child(sets, w.factor.Name)}
-		if levelNodes[0].kind == sequence {
-			levelNodes = levelNodes[0].items
-		}
+		levelNodes := child(sets, w.factor.Name).asList()
 
 		var names []string
 		for _, level := range levelNodes {
