@@ -46,7 +46,7 @@ func (m *messageReader) Retain() {}
 func (m *messageReader) Release() {}
 
 func (m *messageReader) malformed(format string, args ...any) error {
-	return malformedf(fmt.Sprintf("message %d", m.count), "%s", fmt.Sprintf(format, args...))
+	return malformedf(fmt.Sprintf("message %d", m.count), format, args...)
 }
 
 // Message reads the next message. It returns io.EOF at the end-of-stream marker.

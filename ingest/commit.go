@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"sync"
 	"time"
 
@@ -36,14 +35,7 @@ type commitResult struct {
 // There is one lane per space version and kind of row. A lane commits one group at a time, and the posts that arrive
 // meanwhile form the next group, so groups grow with the load.
 type committer struct {
-	parts        Parts
-	log          Log
-	logger       *slog.Logger
-	linger       time.Duration // how long the first group of a lane waits for more posts
-	timeout      time.Duration // of one commit, before timeoutPerRow is added
-	maxGroupRows int           // only a single post may have more
-	// joinTraces, if set, links the context of a commit to those of its posts' requests.
-	joinTraces func(context.Context, []context.Context) context.Context
+	*Options
 
 	mu        sync.Mutex      // guards all below
 	open      bool            // posts are accepted only while run is running
@@ -123,16 +115,16 @@ func (c *committer) enqueue(space *loop.Space, p *pendingPost) error {
 
 // wakeIfFull wakes a lane that has enough rows queued for a full group.
 func (c *committer) wakeIfFull(l *lane) {
-	if l.waitingRows < c.maxGroupRows {
+	if l.waitingRows < c.MaxGroup {
 		return
 	}
 	wait.Signal(l.full)
 }
 
 // drain commits a lane's groups until it is empty, and then removes the lane. To collect more posts, the first group
-// waits for c.linger and each later one for groupSpacing, unless it is full.
+// waits for c.Linger and each later one for groupSpacing, unless it is full.
 func (c *committer) drain(key laneKey, l *lane) {
-	timer := time.NewTimer(c.linger)
+	timer := time.NewTimer(c.Linger)
 	defer timer.Stop()
 
 	for {
@@ -169,10 +161,10 @@ func (c *committer) nextGroup(key laneKey, l *lane) []*pendingPost {
 		return nil
 	}
 
-	// Take as many posts as fit into maxGroupRows, but at least one.
+	// Take as many posts as fit into MaxGroup, but at least one.
 	n := 0
 	rows := 0
-	for n < len(l.waiting) && (n == 0 || rows+len(l.waiting[n].post.Rows) <= c.maxGroupRows) {
+	for n < len(l.waiting) && (n == 0 || rows+len(l.waiting[n].post.Rows) <= c.MaxGroup) {
 		rows += len(l.waiting[n].post.Rows)
 		n++
 	}
@@ -199,11 +191,11 @@ func (c *committer) commit(space *loop.Space, group []*pendingPost) {
 		rows += len(p.post.Rows)
 	}
 
-	ctx, cancel := context.WithTimeout(c.commitCtx, c.timeout+time.Duration(rows)*timeoutPerRow)
+	ctx, cancel := context.WithTimeout(c.commitCtx, c.CommitTimeout+time.Duration(rows)*timeoutPerRow)
 	defer cancel()
 
-	if c.joinTraces != nil {
-		ctx = c.joinTraces(ctx, requests)
+	if c.Join != nil {
+		ctx = c.Join(ctx, requests)
 	}
 
 	receipts, resent, err := c.write(ctx, space, posts)
@@ -234,7 +226,7 @@ func (c *committer) write(
 	written := false
 	for backoff := 20 * time.Millisecond; ; backoff = min(2*backoff, time.Second) {
 		if !written {
-			object, err = c.parts.WriteOutcomes(ctx, space, posts)
+			object, err = c.Parts.WriteOutcomes(ctx, space, posts)
 			written = err == nil
 		}
 
@@ -244,7 +236,7 @@ func (c *committer) write(
 		}
 
 		if written {
-			receipts, err = c.log.Append(ctx, posts, object)
+			receipts, err = c.Log.Append(ctx, posts, object)
 			if err == nil && len(receipts) != len(posts) {
 				err = fmt.Errorf("%d receipts for %d posts", len(receipts), len(posts))
 			}
@@ -262,7 +254,7 @@ func (c *committer) write(
 			return nil, resent, err
 		}
 
-		c.logger.Warn("outcomes not committed yet", "space", space.Name, "posts", len(posts), "error", err)
+		c.Logger.Warn("outcomes not committed yet", "space", space.Name, "posts", len(posts), "error", err)
 		if !wait.Sleep(ctx, backoff) {
 			return nil, resent, fmt.Errorf("commit outcomes: %w: %w", loop.ErrUnavailable, err)
 		}

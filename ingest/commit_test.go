@@ -14,8 +14,15 @@ import (
 )
 
 func newCommitter(w *world, maxGroup int) *committer {
-	return &committer{parts: w, log: w, logger: slog.New(slog.DiscardHandler), linger: 5 * time.Millisecond,
-		timeout: 20 * time.Second, maxGroupRows: maxGroup, lanes: map[laneKey]*lane{}}
+	options := &Options{
+		Parts:         w,
+		Log:           w,
+		Logger:        slog.New(slog.DiscardHandler),
+		Linger:        5 * time.Millisecond,
+		CommitTimeout: 20 * time.Second,
+		MaxGroup:      maxGroup,
+	}
+	return &committer{Options: options, lanes: map[laneKey]*lane{}}
 }
 
 func rowsOf(key string, n int) *pendingPost {
@@ -339,7 +346,7 @@ func (p slowParts) WriteOutcomes(ctx context.Context, space *loop.Space, posts [
 func TestLargePostOnASlowMachine(t *testing.T) {
 	w := newWorld()
 	inBubble(t, w, 10, func(t *testing.T, c *committer, _ func()) {
-		c.parts = slowParts{w, c.timeout + 5*time.Second}
+		c.Parts = slowParts{w, c.CommitTimeout + 5*time.Second}
 		if _, err := c.submit(t.Context(), w.space, rowsOf("small", 1)); !errors.Is(err, loop.ErrUnavailable) {
 			t.Errorf("a small post whose writing hangs: %v", err)
 		}

@@ -96,16 +96,7 @@ func New(o Options) *Ingest {
 	o.CommitTimeout = cmp.Or(o.CommitTimeout, 20*time.Second)
 
 	in := &Ingest{Options: o, limiter: newMemoryLimiter(&o)}
-	in.committer = committer{
-		parts:        o.Parts,
-		log:          o.Log,
-		logger:       o.Logger,
-		joinTraces:   o.Join,
-		linger:       o.Linger,
-		timeout:      o.CommitTimeout,
-		maxGroupRows: o.MaxGroup,
-		lanes:        map[laneKey]*lane{},
-	}
+	in.committer = committer{Options: &o, lanes: map[laneKey]*lane{}}
 
 	return in
 }

@@ -23,9 +23,8 @@ var (
 // share the limit, so every post eventually makes progress. A large post is not admitted until its estimated memory is
 // available. A post that waits too long fails with errBusy.
 type memoryLimiter struct {
-	// limit is the total for all posts but the oldest, and perPost the maximum for one post, in bytes.
-	limit, perPost int64
-	timeout        time.Duration
+	// MaxInFlight is the total for all posts but the oldest, and MaxMemory the maximum for one post.
+	*Options
 
 	mu    sync.Mutex
 	posts []*body       // in order of arrival
@@ -33,12 +32,7 @@ type memoryLimiter struct {
 }
 
 func newMemoryLimiter(o *Options) memoryLimiter {
-	return memoryLimiter{
-		limit:   o.MaxInFlight,
-		perPost: o.MaxMemory,
-		timeout: o.CommitTimeout,
-		freed:   make(chan struct{}),
-	}
+	return memoryLimiter{Options: o, freed: make(chan struct{})}
 }
 
 // expansion is the typical ratio of the memory of decoded rows to their encoded size.
@@ -53,7 +47,7 @@ func (m *memoryLimiter) open(ctx context.Context, r io.Reader, limit, length int
 		remaining: limit,
 		limiter:   m,
 		ctx:       ctx,
-		timeout:   m.timeout,
+		timeout:   m.CommitTimeout,
 	}
 	if length > 1<<20 { // smaller posts finish too quickly to matter
 		b.expected = expansion * length
@@ -91,7 +85,7 @@ func (m *memoryLimiter) tryCharge(b *body, n int64) (freed <-chan struct{}, err 
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	if b.charged+n > m.perPost {
+	if b.charged+n > m.MaxMemory {
 		return nil, errMemoryLimit
 	}
 
@@ -103,7 +97,7 @@ func (m *memoryLimiter) tryCharge(b *body, n int64) (freed <-chan struct{}, err 
 				used += max(other.charged, other.expected)
 			}
 		}
-		if used+max(b.charged+n, b.expected) > m.limit {
+		if used+max(b.charged+n, b.expected) > m.MaxInFlight {
 			return m.freed, nil
 		}
 	}

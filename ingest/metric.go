@@ -3,7 +3,6 @@ package ingest
 import (
 	"fmt"
 	"math"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -39,10 +38,7 @@ func taskOf(space *loop.Space, name string) (*loop.Task, *api.Problem) {
 		errs.add("query.task", name, "%s is not a task of space %q%s", quote(name), space.Name, suggest(name, names))
 	}
 
-	p := errs.problem()
-	p.Status = http.StatusUnprocessableEntity
-	p.Title = http.StatusText(http.StatusUnprocessableEntity)
-	return nil, p
+	return nil, errs.problem()
 }
 
 // metricSet holds a space's metrics, and which of them the rows of one task may have.

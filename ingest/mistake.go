@@ -92,7 +92,7 @@ func shorten(value any) any {
 	return value
 }
 
-func quote(s string) string { return fmt.Sprintf("%q", humanize.Truncate(s, 80, "...")) }
+func quote(s string) string { return fmt.Sprintf("%q", shorten(s)) }
 
 // suggest returns a parenthesized hint for an unknown name.
 func suggest(name string, names []string) string {

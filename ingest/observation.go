@@ -36,8 +36,7 @@ const (
 
 // registerObservations adds POST /v1/observations.
 func (in *Ingest) registerObservations(server huma.API) {
-	schemas := server.OpenAPI().Components.Schemas
-	row := rowSchema[api.ObservationRow](schemas, loop.ObservationColumns)
+	row := rowSchema[api.ObservationRow](server, loop.ObservationColumns)
 	weight := &huma.Param{
 		Name:        "weight",
 		In:          "query",

@@ -47,6 +47,7 @@ func (z exactZstd) DecodeWithError(dst, src []byte) ([]byte, error) {
 // decodeParquet reads a Parquet file, whose columns mean what they do in an Arrow stream. Its
 // errors are those of decodeArrow.
 func decodeParquet(r io.Reader, b *builder) (err error) {
+	malformed := func(cause any) error { return malformedf("body", "not a valid Parquet file: %v", cause) }
 	allocator := &limitedAllocator{budget: allocationFactor * b.maxDecompressed(), charge: b.charge}
 
 	// The library may panic on a malformed file.
@@ -56,7 +57,7 @@ func decodeParquet(r io.Reader, b *builder) (err error) {
 		case allocator.err != nil: // takes precedence over the library's error
 			err = allocator.err
 		case recovered != nil:
-			err = malformedf("body", "not a valid Parquet file: %v", recovered)
+			err = malformed(recovered)
 		}
 	}()
 
@@ -76,7 +77,6 @@ func decodeParquet(r io.Reader, b *builder) (err error) {
 		}
 	}
 
-	malformed := func(err error) error { return malformedf("body", "not a valid Parquet file: %v", err) }
 	f, err := file.NewParquetReader(bytes.NewReader(content),
 		file.WithReadProps(parquet.NewReaderProperties(allocator)))
 	if err != nil {

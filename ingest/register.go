@@ -19,8 +19,7 @@ const Path = "/v1/outcomes"
 // as a stream, which huma's typed operations cannot do, so the operation is
 // described by hand and served through the adapter.
 func (in *Ingest) Register(server huma.API) {
-	schemas := server.OpenAPI().Components.Schemas
-	row := rowSchema[api.OutcomeRow](schemas, loop.OutcomeColumns)
+	row := rowSchema[api.OutcomeRow](server, loop.OutcomeColumns)
 	// Metrics are declared per space, so the schema cannot list them by name.
 	row.AdditionalProperties = &huma.Schema{
 		Type:        huma.TypeNumber,
@@ -67,8 +66,8 @@ func (in *Ingest) Register(server huma.API) {
 }
 
 // rowSchema returns the schema of a row of type T, whose properties are described as the columns are.
-func rowSchema[T any](schemas huma.Registry, columns []loop.OutcomeColumn) *huma.Schema {
-	row := huma.SchemaFromType(schemas, reflect.TypeFor[T]())
+func rowSchema[T any](server huma.API, columns []loop.OutcomeColumn) *huma.Schema {
+	row := huma.SchemaFromType(server.OpenAPI().Components.Schemas, reflect.TypeFor[T]())
 	for _, c := range columns {
 		if property := row.Properties[c.Name]; property != nil {
 			property.Description = c.Doc

@@ -12,7 +12,6 @@ import (
 	"unsafe"
 
 	"hone/internal/humanize"
-	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
 	"hone/loop/statistics"
@@ -320,7 +319,7 @@ func (b *builder) setLevel(f int, name string) {
 			quote(name), b.factorNames[f], low, high)
 		return
 	}
-	names := lists.Map(b.space.Factors[f].Levels, func(l loop.Level) string { return l.Name })
+	names := space.LevelNames(&b.space.Factors[f])
 	b.addError(b.factorNames[f], name, "%s is not a level of %q%s", quote(name), b.factorNames[f], suggest(name, names))
 }
 

@@ -27,8 +27,7 @@ var (
 
 // registerScores adds POST /v1/scores.
 func (in *Ingest) registerScores(server huma.API) {
-	schemas := server.OpenAPI().Components.Schemas
-	row := rowSchema[api.ScoreRow](schemas, loop.ScoreColumns)
+	row := rowSchema[api.ScoreRow](server, loop.ScoreColumns)
 	const digest = "sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"
 	in.addRoute(server, &huma.Operation{
 		OperationID: "post-scores",
