@@ -181,7 +181,7 @@ func (c *configuredGate) reviewedScores(
 			scores = appealed
 		}
 		if values != nil {
-			scores.add(c.reviewedStratum(space, r.Reviewed), values)
+			scores.add(c.stratumAt(space, r.Levels), values)
 		}
 	}
 
@@ -200,9 +200,9 @@ func (c *configuredGate) storedScores(r *loop.Reviewed) []float64 {
 	})
 }
 
-// reviewedStratum names the stratum of a reviewed sample.
-func (c *configuredGate) reviewedStratum(space *loop.Space, r *loop.Reviewed) string {
-	return stratumOf(space, c.strata, func(f int) string { return r.Levels[space.Factors[f].Name] })
+// stratumAt returns the stratum of a sample that has these levels, by factor.
+func (c *configuredGate) stratumAt(space *loop.Space, levels map[string]string) string {
+	return stratumOf(space, c.strata, func(f int) string { return levels[space.Factors[f].Name] })
 }
 
 // Threshold is the threshold of one check in one stratum.

@@ -239,10 +239,8 @@ func (dj *deliveryJudge) deriveRow(i int) (result, error) {
 func (dj *deliveryJudge) parseAndVerify(i int, b []byte) ([]loop.Member, loop.Digest, error) {
 	field := invalid.Index("samples", i)
 	key, members, digest, err := loop.ReadSample(b, loop.MaxSampleBytes)
-	if problem, ok := invalid.As(err); ok {
-		return nil, digest, &loop.Error{Field: field, Problem: problem.Problem, Remedy: problem.Remedy}
-	} else if err != nil {
-		return nil, digest, err
+	if err != nil {
+		return nil, digest, invalid.At(field, err)
 	}
 
 	if want := dj.delivery.Unit.Name(i).Key(); key != want {

@@ -92,14 +92,7 @@ func isLikelyCompared(s *Sample) bool {
 	if s.judge == nil || s.Name.Domain != loop.Train {
 		return false
 	}
-
-	samples := uint64(0)
-	for _, component := range s.judge.definition.Round.Components {
-		if component.Domain == loop.Train {
-			samples += component.Quota
-		}
-	}
-	return samples <= maxDescribedRound
+	return s.judge.definition.Round.Quota(loop.Train) <= maxDescribedRound
 }
 
 // steeringSamples thins the reference to about limit images, by digest, and yields those that are not held out.

@@ -25,13 +25,13 @@ func (s *Stage) Recheck(ctx context.Context, lookup Lookup, excerpts []Excerpt) 
 	for i := range excerpts {
 		singles, err := s.excerpt(ctx, &excerpts[i])
 		if err != nil {
-			return nil, fmt.Errorf("gate: recheck %s: %w", excerpts[i].Delivery.Unit.ID(), err)
+			return nil, recheckError(excerpts[i].Delivery.Unit, err)
 		}
 
 		for j := range singles {
 			judge, err := s.prepare(ctx, lookup, &singles[j])
 			if err != nil {
-				return nil, fmt.Errorf("gate: recheck %s: %w", singles[j].Unit.ID(), err)
+				return nil, recheckError(singles[j].Unit, err)
 			}
 			judges = append(judges, judge)
 		}
@@ -43,13 +43,18 @@ func (s *Stage) Recheck(ctx context.Context, lookup Lookup, excerpts []Excerpt) 
 		group.Go(func() error {
 			results, err := judge.run(ctx)
 			if err != nil {
-				return fmt.Errorf("gate: recheck %s: %w", judge.delivery.Unit.ID(), err)
+				return recheckError(judge.delivery.Unit, err)
 			}
 			verdicts[i] = results[0].verdict
 			return nil
 		})
 	}
 	return verdicts, group.Wait()
+}
+
+// recheckError wraps an error of the recheck of a unit.
+func recheckError(u loop.Unit, err error) error {
+	return fmt.Errorf("gate: recheck %s: %w", u.ID(), err)
 }
 
 // seekAbove is the distance in bytes above which seeking, which may cost a request, is cheaper than reading.

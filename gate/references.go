@@ -270,10 +270,8 @@ func (s *Stage) pin(
 			err = s.probe(ctx, space, c, p.Name, r)
 		}
 
-		if fieldErr, ok := invalid.As(err); ok {
-			return &loop.Error{Field: p.Name, Problem: fieldErr.Problem, Remedy: fieldErr.Remedy}
-		} else if err != nil {
-			return err
+		if err != nil {
+			return invalid.At(p.Name, err)
 		}
 
 		if c.setup.References == nil {

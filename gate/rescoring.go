@@ -200,7 +200,7 @@ func (c *Calibrated) formerScores(
 		}
 
 		addedChecks = max(addedChecks, added)
-		former.add(c.reviewedStratum(space, r.Reviewed), values)
+		former.add(c.stratumAt(space, r.Levels), values)
 	}
 
 	return former, addedChecks

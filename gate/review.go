@@ -114,8 +114,7 @@ func (s *Stage) Strata(space *loop.Space, names []string, gating *loop.Gating) m
 			Label:  c.label(),
 			Needed: needed,
 			Missing: func(levels map[string]string) int {
-				stratum := stratumOf(space, c.strata, func(f int) string { return levels[space.Factors[f].Name] })
-				return missingScores(g.Thresholds(stratum))
+				return missingScores(g.Thresholds(c.stratumAt(space, levels)))
 			},
 		}
 

@@ -226,8 +226,7 @@ func (p *Pool) Describe(queues []loop.GateQueue) api.GateList {
 		out.Gates = append(out.Gates, g)
 	}
 
-	for _, name := range lists.SortedKeys(p.sessions) {
-		s := p.sessions[name]
+	for _, s := range lists.SortedValues(p.sessions) {
 		m := p.describeMachine(s, now)
 		out.Pool.Machines = append(out.Pool.Machines, m)
 

@@ -146,12 +146,7 @@ func (p *Pool) run(ctx context.Context, j *job) []loop.Judged {
 		})
 	}
 
-	var failed []int
-	for i := range first.judged {
-		if first.judged[i].Err != nil {
-			failed = append(failed, i)
-		}
-	}
+	failed := lists.Filter(lists.Indices(len(first.judged)), func(i int) bool { return first.judged[i].Err != nil })
 
 	if len(failed) == 0 || first.judge == serverJudge { // the server's errors are final
 		return first.judged
