@@ -20,14 +20,10 @@ import (
 // no worker supports its settings, no GPU has enough memory, or a gate would reject every sample. It returns nil if no
 // such problem is known.
 func (l *Leader) Incompatibility(spec *loop.Campaign) *loop.Error {
-	if err := l.checkSettings(spec); err != nil {
-		return err
-	}
-	err := l.checkMemory(spec.Generator, (*session).totalMemory)
-	if err != nil {
-		return err
-	}
-	return l.checkOutputs(spec.Generator, spec.Gates)
+	return cmp.Or(
+		l.checkSettings(spec),
+		l.checkMemory(spec.Generator, (*session).totalMemory),
+		l.checkOutputs(spec.Generator, spec.Gates))
 }
 
 // checkSettings returns an error if no worker with the campaign's generator supports its settings. The error is that
@@ -128,10 +124,7 @@ func (l *Leader) checkFit(s *state.State, name string) *loop.Error {
 		return nil
 	}
 
-	err := l.checkFreeMemory(spec.Generator)
-	if err == nil {
-		err = l.Incompatibility(spec)
-	}
+	err := cmp.Or(l.checkFreeMemory(spec.Generator), l.Incompatibility(spec))
 
 	// Remember the reason, and log it when it changes.
 	text := ""

@@ -142,7 +142,8 @@ func (l *Leader) otherVersions(campaign *loop.Campaign) (versions []string) {
 // outdated reports whether a campaign has a round open that needs a feature which no worker of its generator has.
 func (l *Leader) outdated(s *state.State, campaign *loop.Campaign, feature workerFeature) bool {
 	// The places are checked first, because a listing calls this for every campaign, and there may be many workers.
-	if !l.anyPlace(s, campaign.Name, feature.neededBy) {
+	needsFeature := func(at schedule.Place) bool { return l.places[at] != nil && feature.neededBy(l.places[at]) }
+	if !slices.ContainsFunc(l.openPlaces(s, campaign.Name), needsFeature) {
 		return false
 	}
 	for _, sess := range l.sessions {
@@ -153,44 +154,32 @@ func (l *Leader) outdated(s *state.State, campaign *loop.Campaign, feature worke
 	return true
 }
 
-// anyPlace reports whether a component of a campaign's open rounds matches.
-func (l *Leader) anyPlace(s *state.State, campaign string, matches func(*place) bool) bool {
+// openPlaces returns the components of the campaign's open rounds.
+func (l *Leader) openPlaces(s *state.State, campaign string) (all []schedule.Place) {
 	info := l.campaignInfos[campaign]
 	if info == nil {
-		return false
+		return nil
 	}
 
 	for _, number := range info.open {
 		round, _ := s.Round(campaign, number)
-		for i := range round.Components {
-			c := &round.Components[i]
-			p := l.places[schedule.Place{Campaign: campaign, Round: number, Domain: c.Domain, Component: c.Component}]
-			if p != nil && matches(p) {
-				return true
-			}
+		for _, c := range round.Components {
+			all = append(all, schedule.Place{
+				Campaign:  campaign,
+				Round:     number,
+				Domain:    c.Domain,
+				Component: c.Component,
+			})
 		}
 	}
-	return false
+	return all
 }
 
 // InFlight counts a campaign's leased or staged samples, by domain.
 func (l *Leader) InFlight(s *state.State, name string) (counts [3]uint64) {
-	info := l.campaignInfos[name]
-	if info == nil {
-		return counts
-	}
-
-	for _, number := range info.open {
-		round, _ := s.Round(name, number)
-		for _, p := range round.Components {
-			n, _ := l.schedule.InFlight(schedule.Place{
-				Campaign:  name,
-				Round:     number,
-				Domain:    p.Domain,
-				Component: p.Component,
-			})
-			counts[p.Domain] += n
-		}
+	for _, at := range l.openPlaces(s, name) {
+		n, _ := l.schedule.InFlight(at)
+		counts[at.Domain] += n
 	}
 	return counts
 }

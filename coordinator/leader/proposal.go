@@ -1,10 +1,9 @@
 package leader
 
 import (
-	"reflect"
+	"slices"
 
 	"hone/coordinator/state"
-	"hone/loop"
 )
 
 // Proposed returns the last proposal for a campaign's next round, if any, and what has changed since it was decided.
@@ -23,15 +22,12 @@ func Proposed(
 		changed = "the campaign was extended, or follows another policy"
 	case last.Canary != campaign.Canary:
 		changed = "a canary of its policy began or ended"
-	case !sameModels(last.Models, EvidenceQuery(s, campaign, CoveringPolicy(arms.Stable, arms.Canary), models).Models):
+	case !slices.Equal(last.Models,
+		EvidenceQuery(s, campaign, CoveringPolicy(arms.Stable, arms.Canary), models).Models):
+		// Equal models select the same outcomes, because sealed model versions never get more.
 		changed = "there is new evidence"
 	case invalid != nil:
 		changed = "the one before could not open any more: " + invalid.Problem
 	}
 	return last, true, changed
-}
-
-// sameModels reports whether two queries select the same outcomes. Sealed model versions never get more outcomes.
-func sameModels(a, b []loop.EvidenceModel) bool {
-	return len(a) == len(b) && (len(a) == 0 || reflect.DeepEqual(a, b))
 }

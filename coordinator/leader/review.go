@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -193,16 +194,16 @@ func signOffOf(s *state.State, campaign *state.Campaign) (required loop.SignOff,
 	today := Day(time.UnixMicro(s.Time()))
 	for _, policy := range []*loop.Policy{arms.Stable, arms.Canary} {
 		if policy != nil {
-			exempt = append(exempt, pinnedSlices(space.Space, policy.Pins, today)...)
+			exempt = append(exempt, activeSlices(space.Space, policy.Pins, today)...)
 		}
 	}
 	return arms.Stable.SignOff, exempt
 }
 
-// pinnedSlices resolves the pins that have not expired. It skips invalid ones, which the decision reports.
-func pinnedSlices(space *loop.Space, pins []loop.Override, day int) (all []loop.Slice) {
-	for i := range pins {
-		if slice, err := pins[i].Resolve(space, "pins"); err == nil && !pins[i].Expired(day) {
+// activeSlices resolves the pins or bans that have not expired. It skips invalid ones, which the decision reports.
+func activeSlices(space *loop.Space, overrides []loop.Override, day int) (all []loop.Slice) {
+	for _, o := range overrides {
+		if slice, err := o.Resolve(space, ""); err == nil && !o.Expired(day) {
 			all = append(all, slice)
 		}
 	}
@@ -252,19 +253,11 @@ func IsSignOffBan(ban loop.Override) bool {
 // contains none of the pins. The round's budget records them, so a replay needs no verdicts (I4).
 func (d *Decision) Override(pins, bans []loop.Override) {
 	d.Budget.Pins = pins
-	d.Budget.Bans = nil
-	var banned []loop.Slice
-	for _, ban := range bans {
-		if IsSignOffBan(ban) { // from an earlier proposal; such bans are derived anew below
-			continue
-		}
-		d.Budget.Bans = append(d.Budget.Bans, ban)
-		if slice, err := ban.Resolve(d.Space, "bans"); err == nil && !ban.Expired(d.Budget.Day) {
-			banned = append(banned, slice)
-		}
-	}
+	// Sign-off bans come from an earlier proposal, and are derived anew below.
+	d.Budget.Bans = lists.Filter(bans, func(ban loop.Override) bool { return !IsSignOffBan(ban) })
 
-	exempt := pinnedSlices(d.Space, pins, d.Budget.Day)
+	banned := activeSlices(d.Space, d.Budget.Bans, d.Budget.Day)
+	exempt := activeSlices(d.Space, pins, d.Budget.Day)
 	for _, n := range d.signOffs {
 		containsPin := containsAny(n.Slice, exempt)
 		alreadyBanned := slices.ContainsFunc(banned, n.Slice.Within)
