@@ -323,12 +323,10 @@ func (a *copyManager) acquire(ctx context.Context, scope *Scope, atLeast uint64,
 		return ref, err
 	}
 
-	select {
-	case a.refreshLock <- struct{}{}:
-		defer func() { <-a.refreshLock }()
-	case <-ctx.Done():
+	if !wait.Send(ctx, a.refreshLock, struct{}{}) {
 		return nil, ctx.Err()
 	}
+	defer func() { <-a.refreshLock }()
 
 	// During the wait for the lock, the scope may have changed, and another query may have refreshed the copy. Read
 	// both again: an outdated scope would rebuild the file.
@@ -551,12 +549,10 @@ func (v *View) follow(ctx context.Context, f *follower, sequence uint64) (uint64
 // numbers in the rows keep their Go types. One query runs at a time, because it shares the view's memory with
 // decisions.
 func (v *View) TrustedQuery(ctx context.Context, query string, atLeast uint64) (result Result, err error) {
-	select {
-	case v.ownQueryLock <- struct{}{}:
-		defer func() { <-v.ownQueryLock }()
-	case <-ctx.Done():
+	if !wait.Send(ctx, v.ownQueryLock, struct{}{}) {
 		return Result{}, ctx.Err()
 	}
+	defer func() { <-v.ownQueryLock }()
 
 	result.Sequence, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, _ map[string]*layout) error {
 		ctx, cancel := context.WithTimeout(ctx, v.o.Queries.Time)

@@ -163,7 +163,7 @@ func (b *batch) applySpace(ctx context.Context, c *loop.Change) error {
 	}
 
 	next := old.withVersion(c.Space)
-	if err := b.migrate(ctx, old, next); err != nil {
+	if err := execAll(ctx, b.conn, migrationSQL(old, next)); err != nil {
 		return fmt.Errorf("space %q: %w", name, err)
 	}
 
@@ -178,9 +178,9 @@ func (b *batch) applySpace(ctx context.Context, c *loop.Change) error {
 		name, c.Space.Version, next.schema, string(document), c.Sequence)
 }
 
-// migrate creates the tables of the next layout and copies the rows of the old layout into them. For a new space, the
-// old layout has no versions and no tables.
-func (b *batch) migrate(ctx context.Context, old, next *layout) error {
+// migrationSQL returns the statements that create the tables of the next layout and copy the rows of the old layout
+// into them. For a new space, the old layout has no versions and no tables.
+func migrationSQL(old, next *layout) (statements []string) {
 	isNewSpace := len(old.versions) == 0
 
 	// If the space has tables already, keep them when their columns are unchanged. Otherwise drop the macro and the
@@ -192,51 +192,34 @@ func (b *batch) migrate(ctx context.Context, old, next *layout) error {
 			}
 
 			// Only the risk weights changed, which the view gaps contains.
-			if err := b.exec(ctx, "DROP VIEW "+old.table(gapsView.name)); err != nil {
-				return err
-			}
-			return b.exec(ctx, next.gapsDDL())
+			return []string{"DROP VIEW " + old.table(gapsView.name), next.gapsDDL()}
 		}
 
-		if err := b.exec(ctx, "DROP MACRO TABLE "+old.table("lineage_of")); err != nil {
-			return err
-		}
+		statements = append(statements, "DROP MACRO TABLE "+old.table("lineage_of"))
 
 		// These must be all the views that viewsDDL creates.
 		views := []string{"gaps", "_things", "drift", "observed", "lineage", "sample_assets", "judged", "examined"}
 		for _, view := range views {
-			if err := b.exec(ctx, "DROP VIEW "+old.table(view)); err != nil {
-				return err
-			}
+			statements = append(statements, "DROP VIEW "+old.table(view))
 		}
 	}
 
 	// Create each table. An existing one is copied into _next, which then takes its name.
 	for _, kind := range partKinds {
 		table := string(kind)
-		statements := []string{next.createSQL(kind, table)}
-		if !isNewSpace {
-			statements = []string{
-				next.createSQL(kind, "_next"),
-				old.migrateSQL(kind, next, "_next"),
-				"DROP TABLE " + old.table(table),
-				"ALTER TABLE " + next.table("_next") + " RENAME TO " + ident(table),
-			}
+		if isNewSpace {
+			statements = append(statements, next.createSQL(kind, table))
+			continue
 		}
 
-		for _, statement := range statements {
-			if err := b.exec(ctx, statement); err != nil {
-				return err
-			}
-		}
+		statements = append(statements,
+			next.createSQL(kind, "_next"),
+			old.migrateSQL(kind, next, "_next"),
+			"DROP TABLE "+old.table(table),
+			"ALTER TABLE "+next.table("_next")+" RENAME TO "+ident(table))
 	}
 
-	for _, view := range next.viewsDDL() {
-		if err := b.exec(ctx, view); err != nil {
-			return err
-		}
-	}
-	return nil
+	return append(statements, next.viewsDDL()...)
 }
 
 // roundTables have rows for each round of a campaign.

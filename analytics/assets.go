@@ -13,7 +13,6 @@ import (
 	"strings"
 
 	"hone/api"
-	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
 )
@@ -30,13 +29,10 @@ var assetColumns = []sqlColumn{
 	varcharColumn("file", "The file that generators open."),
 	integerColumn("files", "The number of files, including those that it refers to."),
 	bigintColumn("bytes", "The size of its content."),
-	{name: "tags", sqlType: "VARCHAR[]", selectExpr: "coalesce(tags, [])", comment: "Its tags: 'glass' IN tags."},
-	{
-		name:       "attributes",
-		sqlType:    "MAP(VARCHAR, VARCHAR)",
-		selectExpr: "coalesce(attributes, MAP {})",
-		comment:    "What the import was told and has measured: attributes['material'], attributes['extent']::DOUBLE.",
-	},
+	textListColumn("tags", "Its tags: 'glass' IN tags.").from("coalesce(tags, [])"),
+	textMapColumn("attributes",
+		"What the import was told and has measured: attributes['material'], attributes['extent']::DOUBLE.").
+		from("coalesce(attributes, MAP {})"),
 	varcharColumn("source", "Where it came from; NULL if unknown."),
 	varcharColumn("license", "Its licence, as an SPDX expression."),
 	varcharColumn("attribution", "The credit that exports carry; NULL without one."),
@@ -69,7 +65,7 @@ var assetTables = []sqlTable{
 		name:    "asset_withdrawals",
 		comment: "The withdrawals of assets.",
 		columns: []sqlColumn{
-			varcharColumn("digest", "The asset's digest."),
+			assetDigestColumn,
 			booleanColumn("samples", "Whether its samples were withdrawn too."),
 			varcharColumn("author", "Who withdrew it."),
 			varcharColumn("reason", "The reason."),
@@ -84,7 +80,7 @@ var assetTables = []sqlTable{
 			versionColumn,
 			varcharColumn("factor", "The factor that draws the asset."),
 			varcharColumn("name", "The asset's name."),
-			varcharColumn("digest", "The asset's digest."),
+			assetDigestColumn,
 			integerColumn("_slot", "Internal: the asset's position in the version's list."),
 		},
 	},
@@ -111,7 +107,7 @@ var sampleAssetsView = sqlTable{
 		viewColumn("attempt", "The number of earlier attempts at this index."),
 		viewColumn("factor", "The factor that drew the asset."),
 		viewColumn("name", "The asset's name. With digest, it joins asset_versions."),
-		viewColumn("digest", "The asset's digest."),
+		viewColumn("digest", assetDigestColumn.comment),
 	},
 }
 
@@ -191,7 +187,6 @@ func (v *View) Assets(
 	}
 	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, _ map[string]*layout) error {
 		rows, err := sqlfile.Scan[assetRow](conn.QueryContext(ctx, queries.Text("stored_assets", condition), arg))
-		found = nil
 		for _, row := range rows {
 			// The thumbnail lies in the same object as the content.
 			thumbnail := loop.Address{Key: row.Key, Offset: row.ThumbnailOffset, Length: row.ThumbnailLength}
@@ -241,37 +236,29 @@ func (v *View) AssetPage(ctx context.Context, q api.ListQuery, atLeast uint64) (
 func (v *View) SamplesContaining(
 	ctx context.Context, assets []loop.Digest, campaign string, limit int, atLeast uint64,
 ) (samples []loop.KeptSample, total int64, err error) {
-	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
-		samples = nil
-		total = 0
-		for _, l := range lists.SortedValues(spaces) {
-			usesAssets := false
-			for _, s := range l.versions {
-				usesAssets = usesAssets || s.Assets != nil
-			}
-			if !usesAssets {
-				continue
-			}
-
-			query := queries.Text("samples_containing", l.keptQuery(), l.schema)
-			args := []any{digestStrings(assets), campaign}
-			var n int64
-			if err := conn.QueryRowContext(ctx, queries.Text("count_rows", query), args...).Scan(&n); err != nil {
-				return err
-			}
-			if n == 0 {
-				continue
-			}
-			total += n
-
-			// Once the list is full, the limit is 0, and later spaces add only to the total.
-			query += fmt.Sprintf(` ORDER BY campaign, round, split, component, "index" LIMIT %d`, limit-len(samples))
-			if err := appendKept(ctx, conn, &samples, query, args...); err != nil {
-				return err
-			}
+	err = v.readEachSpace(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
+		usesAssets := false
+		for _, s := range l.versions {
+			usesAssets = usesAssets || s.Assets != nil
+		}
+		if !usesAssets {
+			return nil
 		}
 
-		return nil
+		query := queries.Text("samples_containing", l.keptQuery(), l.schema)
+		args := []any{digestStrings(assets), campaign}
+		var n int64
+		if err := conn.QueryRowContext(ctx, queries.Text("count_rows", query), args...).Scan(&n); err != nil {
+			return err
+		}
+		if n == 0 {
+			return nil
+		}
+		total += n
+
+		// Once the list is full, the limit is 0, and later spaces add only to the total.
+		query += fmt.Sprintf(` ORDER BY campaign, round, split, component, "index" LIMIT %d`, limit-len(samples))
+		return appendKept(ctx, conn, &samples, query, args...)
 	})
 	if err != nil {
 		return nil, 0, fmt.Errorf("find the samples of assets: %w", err)

@@ -26,6 +26,7 @@ import (
 
 	"hone/internal/duck"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
 )
@@ -65,6 +66,11 @@ type request struct {
 	// tables. Comments requests their SQL comments.
 	Live     liveRows `json:"live,omitempty"`
 	Comments bool     `json:"comments,omitempty"`
+	streamOptions
+}
+
+// streamOptions are the fields of a request whose result is streamed.
+type streamOptions struct {
 	// Format is a media type. If set, all rows are streamed in it, after a response that carries only an error, if any.
 	Format string `json:"format,omitempty"`
 	// Parameters are the values of the query's placeholders: an Arrow stream of one row.
@@ -483,7 +489,7 @@ type cappedBuffer struct {
 }
 
 func (b *cappedBuffer) Write(p []byte) (int, error) {
-	b.kept = append(b.kept, p[:min(len(p), b.limit-len(b.kept))]...)
+	b.kept = append(b.kept, lists.Head(p, b.limit-len(b.kept))...)
 	return len(p), nil
 }
 

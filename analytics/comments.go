@@ -29,8 +29,8 @@ func (s *statement) wantsComments() bool {
 // writeComments writes the comments of all tables, views and columns, unless the file already has the current ones.
 func (s *store) writeComments(ctx context.Context) error {
 	tables := append([]sqlTable{viewTable, campaignModelsView, assetsView}, sharedTables...)
-	for _, name := range lists.SortedKeys(s.spaces) {
-		tables = append(tables, s.spaces[name].tablesAndViews()...)
+	for _, l := range lists.SortedValues(s.spaces) {
+		tables = append(tables, l.tablesAndViews()...)
 	}
 
 	// The comment on _view, which is tables[0], ends in a checksum of all comments. If that comment is stored, all are.

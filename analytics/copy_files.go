@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"hone/internal/wait"
 )
 
 // This file manages the files of the copies that analysts query (see copyManager): it takes a file back from the
@@ -73,12 +75,10 @@ func (a *copyManager) detachQueries(ctx context.Context, old *frozenCopy, path s
 		}
 	}
 
-	select {
-	case <-old.drained:
-		return nil
-	case <-ctx.Done():
+	if !wait.For(ctx, old.drained) {
 		return fmt.Errorf("waiting for queries on an older copy: %w", ctx.Err())
 	}
+	return nil
 }
 
 // copyFile atomically replaces the file at path with a copy of source. If drained is closed first, it changes nothing.
@@ -126,12 +126,10 @@ func (v *View) discardCopies(ctx context.Context) error {
 
 	// Hold every refresh lock until the files are gone, so that no refresh writes a copy meanwhile.
 	for _, a := range analysts {
-		select {
-		case a.refreshLock <- struct{}{}:
-			defer func() { <-a.refreshLock }()
-		case <-ctx.Done():
+		if !wait.Send(ctx, a.refreshLock, struct{}{}) {
 			return ctx.Err()
 		}
+		defer func() { <-a.refreshLock }()
 		a.mu.Lock()
 		a.current = nil
 		a.copies = [2]*frozenCopy{}

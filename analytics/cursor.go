@@ -62,10 +62,9 @@ func (c *cursor) close() {
 // ExecContext runs a statement and discards its rows, like [sql.Conn.ExecContext]. The result is always nil, and
 // arguments are bound as strings.
 func (c *cursor) ExecContext(_ context.Context, text string, args ...any) (sql.Result, error) {
-	var r bindings.Result
-	defer bindings.DestroyResult(&r)
-
 	if len(args) == 0 {
+		var r bindings.Result
+		defer bindings.DestroyResult(&r)
 		if bindings.Query(c.conn, text, &r) == bindings.StateError {
 			return nil, duckError(bindings.ResultError(&r))
 		}
@@ -82,10 +81,7 @@ func (c *cursor) ExecContext(_ context.Context, text string, args ...any) (sql.R
 		s := fmt.Sprint(a)
 		bindings.BindVarcharLength(q.statement, bindings.IdxT(i+1), s, bindings.IdxT(len(s)))
 	}
-	if bindings.ExecutePrepared(q.statement, &r) == bindings.StateError {
-		return nil, duckError(bindings.ResultError(&r))
-	}
-	return nil, nil
+	return nil, q.execute()
 }
 
 // duckError wraps a DuckDB message in the driver's error type.
@@ -124,13 +120,10 @@ func (c *cursor) prepare(text string) (*prepared, error) {
 			return q, nil
 		}
 
-		// Run an earlier statement. Its message must be read before the result is destroyed.
-		var r bindings.Result
-		state := bindings.ExecutePrepared(q.statement, &r)
-		err := duckError(bindings.ResultError(&r))
-		bindings.DestroyResult(&r)
+		// Run an earlier statement.
+		err := q.execute()
 		q.close()
-		if state == bindings.StateError {
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -138,6 +131,16 @@ func (c *cursor) prepare(text string) (*prepared, error) {
 }
 
 func (q *prepared) close() { bindings.DestroyPrepare(&q.statement) }
+
+// execute runs the statement, and discards its result.
+func (q *prepared) execute() error {
+	var r bindings.Result
+	defer bindings.DestroyResult(&r)
+	if bindings.ExecutePrepared(q.statement, &r) == bindings.StateError {
+		return duckError(bindings.ResultError(&r))
+	}
+	return nil
+}
 
 // castExpressions returns REPLACE expressions that convert the result columns whose types the client cannot read. casts
 // maps such a type to an SQL template, in which %s stands for the column. If ENUMs are cast, so are nested ENUMs.

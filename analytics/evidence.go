@@ -160,10 +160,7 @@ func (r *evidenceReader) readEntries(ctx context.Context, q *loop.EvidenceQuery)
 	}
 
 	r.codes.recode(r.rows.Codes)
-	levels := make([]int, len(r.space.Factors))
-	for f := range levels {
-		levels[f] = len(r.space.Factors[f].Levels)
-	}
+	levels := lists.Map(r.space.Factors, func(f loop.Factor) int { return len(f.Levels) })
 
 	r.evidence = r.rows.Evidence(levels, r.executor)
 	if len(q.Learn) > 0 {

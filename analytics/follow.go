@@ -243,7 +243,7 @@ func (f *follower) next(ctx context.Context, after uint64, limit int) ([]loop.Ch
 func limitRows(changes []loop.Change) []loop.Change {
 	rows := int64(0)
 	for i := range changes {
-		rows += rowsOf(&changes[i])
+		rows += rowsOf(changes[i])
 		if rows > 1_000_000 {
 			return changes[:max(1, i)]
 		}

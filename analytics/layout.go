@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"hone/internal/lists"
+	"hone/internal/sqlfile"
 	"hone/loop"
 )
 
@@ -145,8 +146,8 @@ func (l *layout) mergedFactor(merged column, was string) column {
 	if old := l.column(merged.name); old != nil {
 		merged.merge(old)
 	}
-	if was != "" && !slices.Contains(merged.formerNames, was) {
-		merged.formerNames = append(merged.formerNames, was)
+	if was != "" {
+		merged.formerNames = lists.AppendUnique(merged.formerNames, was)
 	}
 
 	for _, name := range merged.formerNames {
@@ -256,10 +257,9 @@ func newUsedNames() usedNames {
 // reserve reserves the column names that columnsOf derives from a base name, and returns that base. It appends a number
 // to name if any of them is in use.
 func (n usedNames) reserve(name string, columnsOf func(base string) []string) string {
-	base := name
-	for i := 2; slices.ContainsFunc(columnsOf(base), func(s string) bool { return n[strings.ToLower(s)] }); i++ {
-		base = name + "_" + strconv.Itoa(i)
-	}
+	base := sqlfile.FreeName(name, func(base string) bool {
+		return slices.ContainsFunc(columnsOf(base), func(s string) bool { return n[strings.ToLower(s)] })
+	})
 	for _, s := range columnsOf(base) {
 		n[strings.ToLower(s)] = true
 	}

@@ -195,11 +195,7 @@ func (l *queryLimiter) protectSlow(now time.Time) {
 
 // admit assigns the free slots, and returns the queries that still wait, shortest first.
 func (l *queryLimiter) admit() (waiting []*ticket) {
-	for _, t := range l.tickets {
-		if !t.admitted {
-			waiting = append(waiting, t)
-		}
-	}
+	waiting = lists.Filter(l.tickets, func(t *ticket) bool { return !t.admitted })
 
 	lists.SortBy(waiting, (*ticket).preemptThreshold)
 	admitted, protected := l.count()

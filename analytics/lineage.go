@@ -3,7 +3,6 @@
 package analytics
 
 import (
-	"slices"
 	"strings"
 
 	"hone/api"
@@ -22,14 +21,14 @@ func (l *layout) lineageColumns() []sqlColumn {
 	// addColumns adds the named columns of a table, which has the given alias in the query.
 	addColumns := func(alias string, from []sqlColumn, names ...string) {
 		for _, name := range names {
-			c := from[slices.IndexFunc(from, func(c sqlColumn) bool { return c.name == name })]
+			c := *lists.Find(from, func(c *sqlColumn) bool { return c.name == name })
 			c.selectExpr = alias + "." + ident(name)
 			columns = append(columns, c)
 		}
 	}
 
 	sharedColumns := func(name string) []sqlColumn {
-		return sharedTables[slices.IndexFunc(sharedTables, func(t sqlTable) bool { return t.name == name })].columns
+		return lists.Find(sharedTables, func(t *sqlTable) bool { return t.name == name }).columns
 	}
 
 	addColumns("samples", samplesTable.columns,
@@ -39,7 +38,7 @@ func (l *layout) lineageColumns() []sqlColumn {
 		"evidence", "evidence_key", "evidence_sequence", "decided_at")
 
 	// A sample's settings are those of its round, overridden by the rules for its split and slice.
-	settings := &columns[slices.IndexFunc(columns, func(c sqlColumn) bool { return c.name == "settings" })]
+	settings := lists.Find(columns, func(c *sqlColumn) bool { return c.name == "settings" })
 	settings.selectExpr = queries.Text("sample_settings", l.inSliceSQL("_rule", "samples"))
 	settings.comment = "The sample's generator settings: settings['fidelity']."
 

@@ -57,14 +57,8 @@ var (
 		comment: "Telemetry of the workers' GPUs (hone work --gpus): one reading per GPU and minute, and one whenever a GPU is throttled or has errors. The leader keeps the latest 32,768 since its election; other servers have none.",
 		columns: []sqlColumn{
 			varcharColumn("worker", "The worker that has the GPU."),
-			{name: "card", sqlType: "VARCHAR", selectExpr: "p.id", partColumn: "id", comment: "The GPU's UUID."},
-			{
-				name:       "model",
-				sqlType:    "VARCHAR",
-				selectExpr: "p.name",
-				partColumn: "name",
-				comment:    "The GPU model, such as NVIDIA L4.",
-			},
+			varcharColumn("card", "The GPU's UUID.").fromField("id"),
+			varcharColumn("model", "The GPU model, such as NVIDIA L4.").fromField("name"),
 			timestampColumn("read_at", "The time of the reading."),
 			integerColumn("busy",
 				"Utilization, in percent. This and the other numbers are NULL if the GPU does not report them.").
@@ -105,10 +99,10 @@ var (
 		comment: "Suspect samples: those that a worker made, and gates passed, between the time it was last known to be healthy and its automatic hold.",
 		columns: []sqlColumn{
 			viewColumn("worker", "The worker."),
-			viewColumn("generator", "The generator, as NAME@VERSION."),
+			generatorViewColumn,
 			viewColumn("space", "The schema that has the sample."),
 			viewColumn("campaign", "The campaign that it was made for."),
-			viewColumn("round", "The campaign's round, from 1."),
+			viewColumn("round", roundColumn.comment),
 			viewColumn("split", splitColumn.comment),
 			viewColumn("digest", "The digest of the sample's bytes."),
 			viewColumn("committed_at", "When it was committed."),

@@ -101,11 +101,7 @@ func (q *prepared) bindValue(i bindings.IdxT, column arrow.Array, row int) bindi
 		return bindings.BindFloat(q.statement, i, c.Value(row))
 	case *array.Float64:
 		return bindings.BindDouble(q.statement, i, c.Value(row))
-	case *array.String:
-		return bindText(c.Value(row))
-	case *array.LargeString:
-		return bindText(c.Value(row))
-	case *array.StringView:
+	case array.StringLike:
 		return bindText(c.Value(row))
 	case *array.Binary:
 		return bindings.BindBlob(q.statement, i, c.Value(row))

@@ -24,55 +24,53 @@ import (
 // same task and evaluation set that agree in the key columns of [loop.OutcomeColumns] and in the level of every factor.
 func (v *View) CountPosted(ctx context.Context, line, version string, atLeast uint64) (loop.Posted, error) {
 	var posted loop.Posted
-	_, err := v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
-		posted = loop.Posted{} // the read may be retried
-		voids := map[uint64]*loop.Void{}
-		scoreVoids := map[uint64]*loop.Void{}
-		for _, l := range lists.SortedValues(spaces) {
-			if err := l.postedScores(ctx, conn, line, version, &posted, scoreVoids); err != nil {
-				return err
-			}
+	voids := map[uint64]*loop.Void{}
+	scoreVoids := map[uint64]*loop.Void{}
+	err := v.readEachSpace(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
+		if err := l.postedScores(ctx, conn, line, version, &posted, scoreVoids); err != nil {
+			return err
+		}
 
-			sets, err := l.postedSets(ctx, conn, line, version)
-			if err != nil {
-				return err
-			}
+		sets, err := l.postedSets(ctx, conn, line, version)
+		if err != nil {
+			return err
+		}
 
-			for i := range sets {
-				set := &sets[i]
-				set.Space = l.space
-				outcomes := queries.Text("set_outcomes", l.schema)
-				args := []any{line, version, set.Task, set.EvalSet}
+		for i := range sets {
+			set := &sets[i]
+			set.Space = l.space
+			outcomes := queries.Text("set_outcomes", l.schema)
+			args := []any{line, version, set.Task, set.EvalSet}
 
-				// Normally each distinct outcome is one example. Otherwise the examples need a query of their own.
-				set.Examples = set.Distinct
-				if set.UsesOtherKeys {
-					query := queries.Text("count_examples", l.keySQL(ident), outcomes)
-					if err := sqlfile.ScanRow(ctx, conn, set, query, args...); err != nil {
-						return err
-					}
-				}
-				posted.Sets = append(posted.Sets, set.PostedSet)
-				if set.Rows == set.Distinct {
-					continue
-				}
-
-				// Some rows are duplicates: void all but the latest of each key.
-				// Partition by MD5 digests, because a window over ten million long names would not fit in memory.
-				key := l.keySQL(func(column string) string { return "md5_number(" + ident(column) + ")" })
-				if err := voidSuperseded(ctx, conn, outcomes, key, args, voids); err != nil {
+			// Normally each distinct outcome is one example. Otherwise the examples need a query of their own.
+			set.Examples = set.Distinct
+			if set.UsesOtherKeys {
+				query := queries.Text("count_examples", l.keySQL(ident), outcomes)
+				if err := sqlfile.ScanRow(ctx, conn, set, query, args...); err != nil {
 					return err
 				}
 			}
+			posted.Sets = append(posted.Sets, set.PostedSet)
+			if set.Rows == set.Distinct {
+				continue
+			}
+
+			// Some rows are duplicates: void all but the latest of each key.
+			// Partition by MD5 digests, because a window over ten million long names would not fit in memory.
+			key := l.keySQL(func(column string) string { return "md5_number(" + ident(column) + ")" })
+			if err := voidSuperseded(ctx, conn, outcomes, key, args, voids); err != nil {
+				return err
+			}
 		}
 
-		posted.Repeated = byReference(voids)
-		posted.RepeatedScores = byReference(scoreVoids)
 		return nil
 	})
 	if err != nil {
 		return loop.Posted{}, fmt.Errorf("posted: %w", err)
 	}
+
+	posted.Repeated = byReference(voids)
+	posted.RepeatedScores = byReference(scoreVoids)
 	return posted, nil
 }
 

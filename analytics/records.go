@@ -25,12 +25,7 @@ var (
 			varcharColumn("policy", "Its policy, as NAME@VERSION; NULL for a campaign that lists its scenarios.").
 				nullIfEmpty(),
 			varcharColumn("generator", "The generator of its samples."),
-			{
-				name:       "gates",
-				sqlType:    "VARCHAR[]",
-				selectExpr: "coalesce(p.gates, [])",
-				comment:    "The gates that each sample must pass.",
-			},
+			textListColumn("gates", "The gates that each sample must pass.").emptyIfNull(),
 			ubigintColumn("samples", "The total number of training samples requested."),
 			ubigintColumn("committed", "The number of training samples committed."),
 			ubigintColumn("rejected",
@@ -76,7 +71,7 @@ var (
 			integerColumn("version", "Its version."),
 			varcharColumn("campaign", "The campaign that made the samples."),
 			roundColumn,
-			varcharColumn("split", splitColumn.comment),
+			splitNameColumn,
 			componentColumn,
 			ubigintColumn("samples", "The number of the component's samples in the version."),
 		},
@@ -92,19 +87,13 @@ var (
 			timestampColumn("sealed_at", "When the version was sealed."),
 			ubigintColumn("sequence",
 				"The catalogue sequence that includes all its outcomes; NULL until it is sealed."),
-			{
-				name:       "trained_on",
-				sqlType:    "VARCHAR[]",
-				selectExpr: "coalesce(p.trained_on, [])",
-				comment:    "The dataset versions that it was trained on, as reported by its training job: list_contains(trained_on, 'loop@3').",
-			},
+			textListColumn("trained_on",
+				"The dataset versions that it was trained on, as reported by its training job: list_contains(trained_on, 'loop@3').").
+				emptyIfNull(),
 			integerColumn("planned_seeds", "The number of seeds that its experiment was to have when it was trained; 0 if unknown."),
-			{
-				name:       "overlapping",
-				sqlType:    "VARCHAR[]",
-				selectExpr: "coalesce(p.overlapping, [])",
-				comment:    "The evaluation sets that are known to share examples with data that trained or steered it.",
-			},
+			textListColumn("overlapping",
+				"The evaluation sets that are known to share examples with data that trained or steered it.").
+				emptyIfNull(),
 		},
 	}
 	policiesTable = sqlTable{
@@ -118,7 +107,7 @@ var (
 				"The share of each round on which it was tried; NULL if the version is not a canary.").
 				from("nullif(p.canary, 0)"),
 			varcharColumn("author", "The author of the version.").nullIfEmpty(),
-			varcharColumn("reason", "The reason given for the change.").nullIfEmpty(),
+			changeReasonColumn,
 			varcharColumn("document", "The policy's document."),
 			timestampColumn("put_at", "When the version was submitted."),
 		},
@@ -167,7 +156,7 @@ var (
 				"The kind of resource, such as campaign, space, policy, model, dataset or token; NULL if only the path names it.").
 				nullIfEmpty(),
 			varcharColumn("name", "The resource's name.").nullIfEmpty(),
-			varcharColumn("reason", "The reason given for the change.").nullIfEmpty(),
+			changeReasonColumn,
 			varcharColumn("path", "The request's path."),
 			varcharColumn("command", "The command in the Raft log. A request that takes several has a row for each."),
 		},
@@ -183,8 +172,8 @@ var (
 			viewColumn("slice", "The slice, as text; everything for the base."),
 			viewColumn("samples", "The number of samples."),
 			viewColumn("seconds", "Their generator time."),
-			viewColumn("money", "Their cost; NULL if the campaign sets no price for generation."),
-			viewColumn("currency", "The currency of money."),
+			moneyColumn,
+			currencyColumn,
 		},
 	}
 	gatesView = sqlTable{
@@ -193,13 +182,13 @@ var (
 		comment: "The samples that each gate passed and the attempts that it rejected, by campaign and generator.",
 		columns: []sqlColumn{
 			campaignViewColumn,
-			viewColumn("generator", "The generator, as NAME@VERSION."),
+			generatorViewColumn,
 			viewColumn("gate", "The gate."),
 			viewColumn("passed", "The number of committed samples, which passed this gate and all others."),
 			viewColumn("rejected", "The number of attempts that the gate rejected."),
 			viewColumn("seconds", "The generator time of the rejected attempts; NULL if unknown."),
-			viewColumn("money", "Their cost; NULL if the campaign sets no price for generation."),
-			viewColumn("currency", "The currency of money."),
+			moneyColumn,
+			currencyColumn,
 		},
 	}
 )

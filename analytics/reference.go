@@ -36,12 +36,16 @@ var (
 	doubleColumn    = columnOfType("DOUBLE")
 	booleanColumn   = columnOfType("BOOLEAN")
 	timestampColumn = columnOfType("TIMESTAMPTZ")
+	textListColumn  = columnOfType("VARCHAR[]")
+	textMapColumn   = columnOfType("MAP(VARCHAR, VARCHAR)")
+	jsonColumn      = columnOfType("JSON")
 	// viewColumn has no type of its own: the view's query determines it.
 	viewColumn = columnOfType("")
 )
 
-// Comments of the columns that say how failure is defined.
+// Comments of the columns that name an entry's task, and say how failure is defined.
 const (
+	taskComment      = "The task that the entry names; empty if none."
 	metricComment    = "The metric that defines failure; empty if the column correct does."
 	betterComment    = "Whether lower or higher values of the metric are better; empty if it has no threshold."
 	thresholdComment = "The value beyond which an outcome has failed; NULL if the column correct decides."
@@ -56,7 +60,13 @@ var (
 	modelLineColumn     = varcharColumn("model_line", "The model's line.")
 	levelNameColumn     = varcharColumn("level", "The level.")
 	factorColumn        = varcharColumn("factor", "The factor.")
+	splitNameColumn     = varcharColumn("split", splitColumn.comment)
+	assetDigestColumn   = varcharColumn("digest", "The asset's digest.")
+	changeReasonColumn  = varcharColumn("reason", "The reason given for the change.").nullIfEmpty()
 	campaignViewColumn  = viewColumn("campaign", "The campaign.")
+	generatorViewColumn = viewColumn("generator", "The generator, as NAME@VERSION.")
+	moneyColumn         = viewColumn("money", "Their cost; NULL if the campaign sets no price for generation.")
+	currencyColumn      = viewColumn("currency", "The currency of money.")
 )
 
 func columnOfType(kind string) func(name, comment string) sqlColumn {
@@ -73,6 +83,21 @@ func (c sqlColumn) optionalInPart() sqlColumn {
 
 // nullIfEmpty returns the column with NULL in place of an empty text.
 func (c sqlColumn) nullIfEmpty() sqlColumn { return c.from("nullif(p." + c.name + ", '')") }
+
+// emptyIfNull returns the list column c, with an empty list in place of NULL.
+func (c sqlColumn) emptyIfNull() sqlColumn { return c.from("coalesce(p." + c.name + ", [])") }
+
+// fromField returns c as the copy of a part's column that has another name.
+func (c sqlColumn) fromField(partColumn string) sqlColumn {
+	c.partColumn = partColumn
+	return c.from("p." + partColumn)
+}
+
+// asRenamable returns c as a renamable column.
+func (c sqlColumn) asRenamable() sqlColumn {
+	c.renamable = true
+	return c
+}
 
 // from returns the column with an expression that computes its value from a row p of a part.
 func (c sqlColumn) from(source string) sqlColumn {
@@ -114,26 +139,16 @@ const changeTime = "$at"
 
 // Columns that several tables have.
 var (
-	campaignColumn = varcharColumn("campaign", "The campaign.")
-	roundColumn    = integerColumn("round", "The campaign's round, from 1.")
-	splitColumn    = sqlColumn{
-		name:       "split",
-		sqlType:    "VARCHAR",
-		selectExpr: "p.domain",
-		partColumn: "domain",
-		comment:    "The split: train or evaluation.",
-	}
+	campaignColumn  = varcharColumn("campaign", "The campaign.")
+	roundColumn     = integerColumn("round", "The campaign's round, from 1.")
+	splitColumn     = varcharColumn("split", "The split: train or evaluation.").fromField("domain")
 	componentColumn = integerColumn("component", "The component of the round's mixture, from 0 in each split.")
 	indexColumn     = ubigintColumn("index", "The sample's index in its component, from 0. It determines the scenario.")
 	workerColumn    = varcharColumn("worker", "The worker that made it.")
 	generatorColumn = varcharColumn("generator", "The generator that made it, as NAME@VERSION.")
-	scoresColumn    = sqlColumn{
-		name:       "scores",
-		sqlType:    "JSON",
-		selectExpr: "try_cast(p.scores AS JSON)",
-		optional:   true,
-		comment:    "The gates' measurements, keyed by gate.score: scores->>'sharp.variance'. NULL if there are none.",
-	}
+	scoresColumn    = jsonColumn("scores",
+		"The gates' measurements, keyed by gate.score: scores->>'sharp.variance'. NULL if there are none.").
+		from("try_cast(p.scores AS JSON)").optionalInPart()
 )
 
 // groupHash replaces the group name when outcomes are counted. Names are long: reading ten million takes as long as
@@ -196,21 +211,15 @@ var (
 			timestampColumn("committed_at", "When it was committed.").from(changeTime),
 			varcharColumn("pack", "The tar object in the lake that holds its bytes."),
 			bigintColumn("offset", "The sample's byte offset in the pack."),
-			{name: "length", sqlType: "BIGINT", renamable: true, comment: "The sample's length in bytes."},
+			bigintColumn("length", "The sample's length in bytes.").asRenamable(),
 			doubleColumn("millis", "Generation time, in milliseconds.").optionalInPart(),
 			scoresColumn,
 			varcharColumn("example", "The name of an imported sample; NULL for a generated one.").optionalInPart(),
 			varcharColumn("origin", "Whether an imported sample is real or synthetic; NULL for a generated one.").
 				optionalInPart(),
-			{
-				name:       "gates",
-				sqlType:    "VARCHAR",
-				partColumn: "_gates",
-				selectExpr: "p._gates",
-				optional:   true,
-				renamable:  true,
-				comment:    "The gates that it passed, as NAME@VERSION joined by commas; NULL without gates, and for samples of releases that did not store them.",
-			},
+			varcharColumn("gates",
+				"The gates that it passed, as NAME@VERSION joined by commas; NULL without gates, and for samples of releases that did not store them.").
+				fromField("_gates").optionalInPart().asRenamable(),
 			judgeColumn,
 			varcharColumn("_content", "Internal: the digest of an imported sample's input, without its labels.").
 				optionalInPart(),
@@ -248,7 +257,7 @@ var (
 				"The tar object in the lake that holds the kept bytes. It holds only rejected attempts.").
 				optionalInPart(),
 			bigintColumn("offset", "The byte offset of the kept bytes in the pack.").optionalInPart(),
-			{name: "length", sqlType: "BIGINT", optional: true, renamable: true, comment: "The length of the kept bytes."},
+			bigintColumn("length", "The length of the kept bytes.").optionalInPart().asRenamable(),
 			varcharColumn("_gates", "Internal: the versions of the campaign's gates, for a kept attempt.").
 				optionalInPart(),
 			timestampColumn("judged_at", "When the rejection was recorded.").from(changeTime),
@@ -279,15 +288,8 @@ func copyOf(c sqlColumn) sqlColumn {
 
 var lengthCopy = copyOf(sqlColumn{name: "length", sqlType: "BIGINT", selectExpr: "p.length", optional: true})
 
-var judgeColumn = sqlColumn{
-	name:       "judge",
-	sqlType:    "VARCHAR",
-	partColumn: "_judge",
-	selectExpr: "p._judge",
-	optional:   true,
-	renamable:  true,
-	comment:    "The gate machine that judged it; NULL if the server did.",
-}
+var judgeColumn = varcharColumn("judge", "The gate machine that judged it; NULL if the server did.").
+	fromField("_judge").optionalInPart().asRenamable()
 
 // partTables are the tables that the rows of parts go into, by the kind of part.
 var partTables = map[loop.PartKind]*sqlTable{
@@ -390,7 +392,7 @@ var sharedTables = append([]sqlTable{
 			versionColumn,
 			varcharColumn("schema",
 				"The schema of the space's tables: the space's name, unless that name is already taken in SQL."),
-			{name: "document", sqlType: "JSON", comment: "The version's definition: factors, levels, constraints, tasks."},
+			jsonColumn("document", "The version's definition: factors, levels, constraints, tasks."),
 			ubigintColumn("sequence", "The change that added the version."),
 		},
 	},
@@ -417,11 +419,7 @@ var sharedTables = append([]sqlTable{
 			varcharColumn("policy", "The policy that turned evidence into the round's mixture."),
 			integerColumn("policy_version", "Its version."),
 			varcharColumn("strategy", "The strategy that the policy names."),
-			{
-				name:    "settings",
-				sqlType: "MAP(VARCHAR, VARCHAR)",
-				comment: "The campaign's generator settings: settings['fidelity'].",
-			},
+			textMapColumn("settings", "The campaign's generator settings: settings['fidelity']."),
 			{
 				name:    "settings_for",
 				sqlType: settingsRulesType,
@@ -446,7 +444,7 @@ var sharedTables = append([]sqlTable{
 		comment: "The components of each round's mixture: the base, and the slices with samples of their own, with the reason.",
 		columns: []sqlColumn{
 			campaignColumn, roundColumn,
-			varcharColumn("split", splitColumn.comment), componentColumn,
+			splitNameColumn, componentColumn,
 			varcharColumn("slice", "The slice of its samples, as text; everything for the base."),
 			doubleColumn("share", "Its share of the split's samples, from 0 to 1."),
 			ubigintColumn("quota", "The number of samples allotted to it."),
@@ -460,11 +458,7 @@ var sharedTables = append([]sqlTable{
 			doubleColumn("q",
 				"The q-value: the false discovery rate at which the slice is significant (Benjamini-Hochberg)."),
 			varcharColumn("sentence", "The reason, in one sentence."),
-			{
-				name:    "fixed",
-				sqlType: "MAP(VARCHAR, VARCHAR)",
-				comment: "The level, or range of levels, by factor: fixed['light'].",
-			},
+			textMapColumn("fixed", "The level, or range of levels, by factor: fixed['light']."),
 			{
 				name:    "levels",
 				sqlType: "MAP(VARCHAR, VARCHAR[])",
@@ -488,11 +482,8 @@ var sharedTables = append([]sqlTable{
 		comment: "How sample scores moved the share of each level in the base of each tilted round.",
 		columns: []sqlColumn{
 			campaignColumn, roundColumn,
-			{
-				name:    "models",
-				sqlType: "VARCHAR[]",
-				comment: "The model versions whose scores were used, as LINE@VERSION: their rows are in the table scores. Also the campaign's tilt_by, if it has one.",
-			},
+			textListColumn("models",
+				"The model versions whose scores were used, as LINE@VERSION: their rows are in the table scores. Also the campaign's tilt_by, if it has one."),
 			varcharColumn("stratum",
 				"The stratum that the shares apply to: everything, or one level of the stratifying factor, such as digit=4."),
 			factorColumn,
@@ -524,7 +515,7 @@ var sharedTables = append([]sqlTable{
 			campaignSpaceColumn,
 			varcharColumn("model_line", "The model line whose outcomes count."),
 			varcharColumn("eval_set", "The evaluation set that the entry names; empty if none."),
-			varcharColumn("task", "The task that the entry names; empty if none."),
+			varcharColumn("task", taskComment),
 			varcharColumn("metric", metricComment),
 			varcharColumn("better", betterComment),
 			doubleColumn("threshold", thresholdComment),
@@ -572,7 +563,7 @@ var campaignModelsView = sqlTable{
 		viewColumn("model_version", "Its version."),
 		viewColumn("eval_set",
 			"A set that the version was evaluated on, as NAME or NAME@VERSION; empty for outcomes without a set."),
-		viewColumn("task", "The task that the entry names; empty if none."),
+		viewColumn("task", taskComment),
 		viewColumn("metric", metricComment),
 		viewColumn("better", betterComment),
 		viewColumn("threshold", thresholdComment),

@@ -75,11 +75,7 @@ func (v *View) resolveRemaining(
 	}
 
 	found := make(map[loop.Digest]loop.Resolved, len(unresolved))
-	var campaignOf map[loop.Digest]string
-	reset := func() {
-		clear(found)
-		campaignOf = make(map[loop.Digest]string, len(unresolved))
-	}
+	campaignOf := make(map[loop.Digest]string, len(unresolved))
 
 	// Samples arrive in order of preference, so the first with a digest wins.
 	onSample := func(sample *loop.Resolved, campaign string) {
@@ -95,7 +91,7 @@ func (v *View) resolveRemaining(
 	samples := func(schema string) string { return queries.Text("samples_with_digests", schema, condition) }
 	args = append(args, digestPrefixes(unresolved), digestStrings(unresolved))
 	args = append(args, preferSetArgs(evalSet)...)
-	err := v.resolve(ctx, space, samples, queries.Text("prefer_set"), args, onSample, reset)
+	err := v.resolve(ctx, space, samples, queries.Text("prefer_set"), args, onSample)
 	maps.Copy(resolved, found)
 	return err
 }
@@ -157,7 +153,7 @@ func (v *View) ResolvePlaced(
 			found[key] = *sample
 		}
 	}
-	err := v.resolve(ctx, space, placed, queries.Text("prefer_set"), args, keepFirst, func() { clear(found) })
+	err := v.resolve(ctx, space, placed, queries.Text("prefer_set"), args, keepFirst)
 	if err != nil {
 		return nil, fmt.Errorf("resolve by place: %w", err)
 	}
@@ -175,7 +171,7 @@ func (v *View) ResolveExamples(
 
 	samples := func(schema string) string { return queries.Text("samples_of_examples", schema) }
 	err := v.resolve(ctx, space, samples, "", []any{examples, set, version},
-		func(sample *loop.Resolved, _ string) { resolved[sample.Example] = *sample }, func() { clear(resolved) })
+		func(sample *loop.Resolved, _ string) { resolved[sample.Example] = *sample })
 	if err != nil {
 		return nil, fmt.Errorf("examples: %w", err)
 	}
@@ -183,14 +179,13 @@ func (v *View) ResolveExamples(
 }
 
 // resolve calls onSample with the rows of the query that queryFor returns for the space's schema, sorted by order and
-// then by name. It calls reset first, and again if the read is retried.
+// then by name.
 func (v *View) resolve(
 	ctx context.Context, space string, queryFor func(schema string) string, order string, args []any,
-	onSample func(sample *loop.Resolved, campaign string), reset func(),
+	onSample func(sample *loop.Resolved, campaign string),
 ) error {
 	_, err := v.readSpace(ctx, space, 0, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		r := newResolver(l)
-		reset()
 		return eachRow(ctx, conn, r.query(queryFor(l.schema), order), args, func(rows *sql.Rows) error {
 			sample, err := r.scan(rows)
 			if err == nil {

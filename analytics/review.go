@@ -23,7 +23,7 @@ var reviewsTable = sqlTable{
 		varcharColumn("sample", "The sample's name, as hone review lists it."),
 		varcharColumn("digest", "The digest of the sample's bytes."),
 		roundColumn,
-		varcharColumn("split", splitColumn.comment),
+		splitNameColumn,
 		componentColumn,
 		ubigintColumn("index", "The sample's index in its component."),
 		integerColumn("attempt", "The attempt that was reviewed, from 0."),
@@ -31,12 +31,9 @@ var reviewsTable = sqlTable{
 			"accept, reject or wrong_label. The last two withdrew the sample, unless a gate had rejected it."),
 		varcharColumn("author", "The reviewer."),
 		varcharColumn("reason", "The reviewer's reason.").nullIfEmpty(),
-		{
-			name:       "queues",
-			sqlType:    "VARCHAR[]",
-			selectExpr: "coalesce(p.queues, [])",
-			comment:    "Why it was queued: slice, tilt, uncalibrated, suspected_label or rejected. Empty if the reviewer chose it.",
-		},
+		textListColumn("queues",
+			"Why it was queued: slice, tilt, uncalibrated, suspected_label or rejected. Empty if the reviewer chose it.").
+			emptyIfNull(),
 		varcharColumn("rejected_by", "The gate that had rejected it; NULL for a committed sample.").
 			nullIfEmpty(),
 		booleanColumn("calibrates", "Whether its scores are passed to the gates for calibration."),
@@ -58,8 +55,6 @@ var reviewsTable = sqlTable{
 //	kept rejections  all, if q.Rejected               the named ones, if q.Rejected
 func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop.ReviewRow, err error) {
 	_, err = v.readSpace(ctx, q.Space, q.AtLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
-		found = nil // the read may be retried
-
 		// read appends a query's rows to found. flag is the index in q.Flags that selected them, or noFlag.
 		const noFlag = -1
 		read := func(flag int, query string, args ...any) error {

@@ -177,7 +177,6 @@ func (v *View) ImportedSamples(
 ) (current *loop.Space, samples []loop.ImportedSample, err error) {
 	_, err = v.readSpace(ctx, space, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		current = l.current
-		samples = nil
 		r := newResolver(l)
 		query := r.query(queries.Text("imported_page", l.schema), "")
 		return eachRow(ctx, conn, query, []any{set, version, from, limit}, func(rows *sql.Rows) error {
@@ -216,30 +215,26 @@ func (v *View) Locate(ctx context.Context, digests []loop.Digest) (map[loop.Dige
 		Digest loop.Digest
 		loop.Address
 	}
-	_, err := v.read(ctx, 0, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
-		clear(located)
-		for _, l := range lists.SortedValues(spaces) {
-			query := queries.Text("addresses", l.schema, digestPrefixes(digests))
-			args := []any{digestStrings(digests)}
+	err := v.readEachSpace(ctx, 0, func(ctx context.Context, conn *sql.Conn, l *layout) error {
+		query := queries.Text("addresses", l.schema, digestPrefixes(digests))
+		args := []any{digestStrings(digests)}
 
-			// For a single digest, as for each thumbnail of a page, planning the join would take longer than the
-			// lookup.
-			if len(digests) == 1 {
-				query = queries.Text("address", l.schema, digestPrefixes(digests), digests[0].String())
-				args = nil
-			}
-
-			rows, err := sqlfile.Scan[addressRow](conn.QueryContext(ctx, query, args...))
-			if err != nil {
-				return err
-			}
-			for _, row := range rows {
-				if _, seen := located[row.Digest]; !seen {
-					located[row.Digest] = row.Address
-				}
-			}
+		// For a single digest, as for each thumbnail of a page, planning the join would take longer than the
+		// lookup.
+		if len(digests) == 1 {
+			query = queries.Text("address", l.schema, digestPrefixes(digests), digests[0].String())
+			args = nil
 		}
 
+		rows, err := sqlfile.Scan[addressRow](conn.QueryContext(ctx, query, args...))
+		if err != nil {
+			return err
+		}
+		for _, row := range rows {
+			if _, seen := located[row.Digest]; !seen {
+				located[row.Digest] = row.Address
+			}
+		}
 		return nil
 	})
 	if err != nil {
@@ -252,15 +247,9 @@ func (v *View) Locate(ctx context.Context, digests []loop.Digest) (map[loop.Dige
 func (v *View) SamplesByDigest(
 	ctx context.Context, digests []loop.Digest, atLeast uint64,
 ) (samples []loop.KeptSample, err error) {
-	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
-		samples = nil
-		for _, l := range lists.SortedValues(spaces) {
-			query := queries.Text("samples_by_digest", l.keptQuery(), digestPrefixes(digests))
-			if err := appendKept(ctx, conn, &samples, query, digestStrings(digests)); err != nil {
-				return err
-			}
-		}
-		return nil
+	err = v.readEachSpace(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
+		query := queries.Text("samples_by_digest", l.keptQuery(), digestPrefixes(digests))
+		return appendKept(ctx, conn, &samples, query, digestStrings(digests))
 	})
 	if err != nil {
 		return nil, fmt.Errorf("find samples: %w", err)
@@ -307,17 +296,10 @@ func digestStrings(digests []loop.Digest) []string {
 func (v *View) PassedBy(
 	ctx context.Context, machine string, since, until time.Time, limit int, atLeast uint64,
 ) (passed []loop.KeptSample, err error) {
-	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
-		passed = nil
-		for _, l := range lists.SortedValues(spaces) {
-			query := queries.Text("samples_passed_by", l.keptQuery(), l.builtinName("judge"))
-			err := appendKept(ctx, conn, &passed, query,
-				machine, since.UnixMicro(), until.UnixMicro(), loop.MaxAttempt, limit-len(passed))
-			if err != nil {
-				return err
-			}
-		}
-		return nil
+	err = v.readEachSpace(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
+		query := queries.Text("samples_passed_by", l.keptQuery(), l.builtinName("judge"))
+		return appendKept(ctx, conn, &passed, query,
+			machine, since.UnixMicro(), until.UnixMicro(), loop.MaxAttempt, limit-len(passed))
 	})
 	if err != nil {
 		return nil, fmt.Errorf("find the samples of gate machine %s: %w", machine, err)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 
@@ -56,20 +55,16 @@ var reservedSchemas = []string{"main", "temp", "system", "information_schema", "
 // schemaName returns the schema name for a new space: the space's name, with a numeric suffix if that is taken. SQL
 // names are case-insensitive, so Shapes collides with shapes.
 func schemaName(space string, taken map[string]*layout) string {
-	isFree := func(name string) bool {
+	isTaken := func(name string) bool {
 		for _, l := range taken {
 			if strings.EqualFold(l.schema, name) {
-				return false
+				return true
 			}
 		}
-		return !slices.Contains(reservedSchemas, strings.ToLower(name))
+		return slices.Contains(reservedSchemas, strings.ToLower(name))
 	}
 
-	name := space
-	for n := 2; !isFree(name); n++ {
-		name = space + "_" + strconv.Itoa(n)
-	}
-	return name
+	return sqlfile.FreeName(space, isTaken)
 }
 
 // The columns with the sequence and time of the change that added a row. Only merged parts store them; other parts take
@@ -214,9 +209,9 @@ func (l *layout) migrateSQL(kind loop.PartKind, next *layout, table string) stri
 	for _, c := range partTables[kind].columns {
 		m.add(next.builtinName(c.name), ident(l.builtinName(c.name)))
 	}
-	m.add("_reference", "_reference")
-	m.add("_row", "_row")
-	m.add(sequenceColumn, sequenceColumn)
+	for _, c := range internalColumns {
+		m.add(c.name, c.name)
+	}
 	return m.insertSQL(next.table(table), l.table(string(kind)))
 }
 

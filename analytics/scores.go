@@ -29,7 +29,7 @@ import (
 // any.
 func (r *evidenceReader) readLatestScores(ctx context.Context, q *loop.EvidenceQuery) error {
 	models := slices.Clone(q.Models)
-	slices.SortStableFunc(models, func(a, b loop.EvidenceModel) int { return int(a.Age) - int(b.Age) })
+	lists.SortBy(models, func(m loop.EvidenceModel) uint8 { return m.Age })
 
 	found := map[string]bool{} // by model line
 	tried := map[string]bool{} // by LINE@VERSION, since several entries may list a version

@@ -147,14 +147,17 @@ func (s *store) create(ctx context.Context, cluster string) error {
 
 // execAll runs statements in one transaction.
 func (s *store) execAll(ctx context.Context, statements []string) error {
-	return s.transact(ctx, func(conn *sql.Conn) error {
-		for _, statement := range statements {
-			if _, err := conn.ExecContext(ctx, statement); err != nil {
-				return err
-			}
+	return s.transact(ctx, func(conn *sql.Conn) error { return execAll(ctx, conn, statements) })
+}
+
+// execAll runs the statements in order, up to the first that fails.
+func execAll(ctx context.Context, conn *sql.Conn, statements []string) error {
+	for _, statement := range statements {
+		if _, err := conn.ExecContext(ctx, statement); err != nil {
+			return err
 		}
-		return nil
-	})
+	}
+	return nil
 }
 
 // viewState is the row of the table _view. Whole is the stored name of store.completeAt.

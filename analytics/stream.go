@@ -39,18 +39,14 @@ const streamTimeoutFactor = 10
 // Stream runs a query like Query, and writes all its rows in a format: api.Arrow, api.CSV, api.NDJSON or api.Parquet.
 // An invalid query fails before anything is written; a later error means that the output is incomplete.
 func (v *View) Stream(ctx context.Context, query string, atLeast uint64, format string, w io.Writer) error {
-	return v.stream(ctx, query, atLeast, func(q *request) { q.Format = format }, w)
+	return v.stream(ctx, query, atLeast, streamOptions{Format: format}, w)
 }
 
 // Records is Stream in the format api.Arrow, with types that database drivers can read: levels are strings, and
 // timestamps are in UTC without a time zone. parameters is an Arrow stream of one row, with one column per placeholder
 // in order, or nil if the query has none.
 func (v *View) Records(ctx context.Context, query string, parameters []byte, atLeast uint64, w io.Writer) error {
-	return v.stream(ctx, query, atLeast, func(q *request) {
-		q.Format = api.Arrow
-		q.Parameters = parameters
-		q.ForDrivers = true
-	}, w)
+	return v.stream(ctx, query, atLeast, streamOptions{Format: api.Arrow, Parameters: parameters, ForDrivers: true}, w)
 }
 
 // Schemas returns the result and parameter schemas that queries have in Records, without running them.
@@ -67,10 +63,7 @@ func (v *View) Schemas(
 	combined := statement{text: strings.Join(queries, "\n")}
 	var streams bytes.Buffer
 	err = v.whenReached(ctx, atLeast, func(ctx context.Context) error {
-		return v.streamStatement(ctx, combined, atLeast, func(q *request) {
-			q.Shapes = queries
-			q.ForDrivers = true
-		}, &streams)
+		return v.streamStatement(ctx, combined, atLeast, streamOptions{Shapes: queries, ForDrivers: true}, &streams)
 	})
 
 	// The child has written two streams per query (see sendShapes): the schema of its result, and then that of its
@@ -99,21 +92,20 @@ func readSchema(stream io.Reader) (*arrow.Schema, error) {
 }
 
 // stream parses a query, and calls streamStatement once the view has applied atLeast.
-func (v *View) stream(ctx context.Context, query string, atLeast uint64, configure func(*request), w io.Writer) error {
+func (v *View) stream(ctx context.Context, query string, atLeast uint64, options streamOptions, w io.Writer) error {
 	return v.withStatement(ctx, query, atLeast, func(ctx context.Context, s statement) error {
-		return v.streamStatement(ctx, s, atLeast, configure, w)
+		return v.streamStatement(ctx, s, atLeast, options, w)
 	})
 }
 
-// streamStatement runs the statement in a query process, with the request adjusted by configure, and copies its output
-// to w.
+// streamStatement runs the statement in a query process, and copies its output to w.
 func (v *View) streamStatement(
-	ctx context.Context, s statement, atLeast uint64, configure func(*request), w io.Writer,
+	ctx context.Context, s statement, atLeast uint64, options streamOptions, w io.Writer,
 ) error {
 	var out deferredWriter
 	err := v.runAdmitted(ctx, s, atLeast, streamTimeoutFactor*v.o.Queries.Time,
 		func(ctx context.Context, ticket *ticket, q request, _ uint64) error {
-			configure(&q)
+			q.streamOptions = options
 			// Each attempt starts with an empty buffer, which drops the output of a preempted one.
 			out = deferredWriter{w: w, protect: func() error { return ticket.protect(ctx) }}
 			_, err := runChild(ctx, q, &out)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -41,19 +42,14 @@ func (t *threads) useAll(ctx context.Context, instance *sql.DB) (done func()) {
 // hasLargeChange reports whether a change has enough rows to be applied with all threads. DuckDB parallelizes a part by
 // row groups of 122,880 rows, and an idle thread costs as much CPU as a busy one.
 func hasLargeChange(changes []loop.Change) bool {
-	return slices.ContainsFunc(changes, func(c loop.Change) bool { return rowsOf(&c) >= 500_000 })
+	return slices.ContainsFunc(changes, func(c loop.Change) bool { return rowsOf(c) >= 500_000 })
 }
 
 // rowsIn returns the total number of rows that the changes add.
-func rowsIn(changes []loop.Change) (rows int64) {
-	for i := range changes {
-		rows += rowsOf(&changes[i])
-	}
-	return rows
-}
+func rowsIn(changes []loop.Change) int64 { return lists.SumOf(changes, rowsOf) }
 
 // rowsOf returns the number of rows that a change adds.
-func rowsOf(c *loop.Change) int64 {
+func rowsOf(c loop.Change) int64 {
 	switch {
 	case c.Part != nil:
 		return c.Part.Object.Rows

@@ -21,6 +21,7 @@ import (
 
 	"hone/api"
 	"hone/internal/cleanup"
+	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/internal/wait"
 	"hone/loop"
@@ -151,9 +152,7 @@ func New(o Options) (*View, error) {
 	o.Batch = cmp.Or(o.Batch, 256)
 	o.BatchDelay = cmp.Or(o.BatchDelay, 100*time.Millisecond)
 	o.Backoff = cmp.Or(o.Backoff, 250*time.Millisecond)
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 
 	q := &o.Queries
 	q.Memory = cmp.Or(q.Memory, 200<<20)
@@ -284,10 +283,7 @@ func (v *View) Run(ctx context.Context) (err error) {
 		}
 
 		v.o.Logger.Error("the view cannot follow the catalogue", "at", sequence, "again_in", backoff, "error", err)
-		select {
-		case <-ctx.Done():
-		case <-time.After(backoff):
-		}
+		wait.Sleep(ctx, backoff)
 		backoff = min(2*backoff, 64*v.o.Backoff)
 	}
 	return nil
@@ -580,8 +576,9 @@ func (v *View) beginRead(ctx context.Context) (context.Context, func(), error) {
 	}, nil
 }
 
-// read runs f on one connection, in a snapshot that has applied atLeast, and returns the snapshot's sequence. f must
-// not call read: a writer waiting for the lock in between would cause a deadlock.
+// read runs f on one connection, in a snapshot that has applied atLeast, and returns the snapshot's sequence. f runs
+// at most once, because a stale snapshot is detected before it. f must not call read: a writer waiting for the lock in
+// between would cause a deadlock.
 func (v *View) read(
 	ctx context.Context, atLeast uint64, f func(context.Context, *sql.Conn, map[string]*layout) error,
 ) (uint64, error) {
@@ -607,6 +604,21 @@ func (v *View) readSpace(
 		}
 		return f(ctx, conn, spaces[space])
 	})
+}
+
+// readEachSpace is like read, but runs f for each space in order of name, up to the first error.
+func (v *View) readEachSpace(
+	ctx context.Context, atLeast uint64, f func(context.Context, *sql.Conn, *layout) error,
+) error {
+	_, err := v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
+		for _, l := range lists.SortedValues(spaces) {
+			if err := f(ctx, conn, l); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return err
 }
 
 // errStaleSnapshot means that the view is being rebuilt, and a snapshot would be older than an earlier one.
