@@ -234,7 +234,13 @@ func (e *Evidence) Validate(s *space.Space) error {
 		}
 	}
 
-	if err := cmp.Or(e.validateLearned(), e.validateMade(s), e.validateScores(s)); err != nil {
+	if err := e.validateLearned(); err != nil {
+		return err
+	}
+	if err := e.validateMade(s); err != nil {
+		return err
+	}
+	if err := e.validateScores(s); err != nil {
 		return err
 	}
 

@@ -1,7 +1,6 @@
 package space
 
 import (
-	"cmp"
 	"math"
 	"slices"
 	"strings"
@@ -183,7 +182,10 @@ func (s *Space) validateFactor(i int, columns columnNames) error {
 		return invalid.Errorf(field+".levels", "the target shares of factor %q sum to %v", f.Name, sum).
 			WithRemedy("they must sum to 1")
 	}
-	if err := cmp.Or(f.validateScale(field), f.validateLimits(field)); err != nil {
+	if err := f.validateScale(field); err != nil {
+		return err
+	}
+	if err := f.validateLimits(field); err != nil {
 		return err
 	}
 
@@ -209,7 +211,13 @@ func (s *Space) validateFactor(i int, columns columnNames) error {
 		}
 	}
 
-	return cmp.Or(s.validateAssets(i, field), s.validateCamera(i, field), s.validateGiven(i, field))
+	if err := s.validateAssets(i, field); err != nil {
+		return err
+	}
+	if err := s.validateCamera(i, field); err != nil {
+		return err
+	}
+	return s.validateGiven(i, field)
 }
 
 // validateLevelName checks the name of a level of a factor or derived label.
