@@ -1,144 +1,167 @@
 package decide
 
 import (
-	"errors"
+	"fmt"
 	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
 
-	"hone/internal/invalid"
 	"hone/loop/internal/looptest"
-	"hone/loop/sample"
 	"hone/loop/space"
 )
 
-// For any constraints and conditions, every combination of levels that can be drawn has the requested number of rows,
-// and every row can be drawn.
-func TestCoverage(t *testing.T) {
+const unlimitedRows = 1 << 20
+
+func mustCountCombinations(t rapid.TB, s *space.Space, order int) *combinationCounts {
+	t.Helper()
+	counts, err := newCombinationCounts(s, order, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return counts
+}
+
+// mustCover returns up to maxRows rows that give each combination the wanted number of samples, and counts them.
+func mustCover(
+	t rapid.TB, s *space.Space, counts *combinationCounts, base []space.Marginal, wanted, maxRows int,
+) []space.Slice {
+	t.Helper()
+	rows, err := counts.coveringArray(space.NewFeasibility(s), base, wanted, maxRows, -1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return rows
+}
+
+func TestACoveringArrayCoversExactlyTheDrawableCombinations(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := looptest.DrawSpace(t, 5, 4)
 		order := rapid.IntRange(1, 3).Draw(t, "order")
-		least := rapid.IntRange(1, 3).Draw(t, "least")
-		x, base := space.NewFeasibility(s), space.BaseMarginals(s, .2)
-		c, err := newCombinationCounts(s, order, nil)
-		if err != nil {
-			t.Fatal(err)
+		wanted := rapid.IntRange(1, 3).Draw(t, "samples")
+		base := space.BaseMarginals(s, .2)
+		counts := mustCountCombinations(t, s, order)
+		feasibility := space.NewFeasibility(s)
+		isDrawable := func(slice space.Slice) bool {
+			drawable, err := feasibility.Drawable(base, slice)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return drawable
 		}
 
-		rows, err := c.coveringArray(x, base, least, 1<<20, -1)
-		if err != nil {
-			t.Fatal(err)
-		}
+		rows := mustCover(t, s, counts, base, wanted, unlimitedRows)
 
-		counts := map[string]int{}
 		for _, row := range rows {
-			if ok, err := x.Drawable(base, row); err != nil || !ok {
-				t.Fatalf("%s cannot be drawn: %v", s.Describe(row), err)
-			}
-
-			for _, set := range c.sets {
-				var cell space.Slice
-				for _, p := range set {
-					if l := row.Level(p.Factor); l >= 0 {
-						cell = append(cell, space.Predicate{Factor: p.Factor, Level: l})
-					}
-				}
-				if len(cell) == order {
-					counts[s.Describe(cell)]++
-				}
+			if !isDrawable(row) {
+				t.Fatalf("row %s cannot be drawn", s.Describe(row))
 			}
 		}
-
-		for set := range c.sets {
-			for cell := c.firstCell[set]; cell < len(c.count) && (set+1 == len(c.firstCell) || cell < c.firstCell[set+1]); cell++ {
-				slice := c.slice(set, cell)
-				ok, err := x.Drawable(base, slice)
-				if err != nil {
-					t.Fatal(err)
-				}
-				n := counts[s.Describe(slice)]
-				if ok && n < least || !ok && n > 0 || ok != (c.count[cell] != uncoverable) {
-					t.Fatalf("%s has %d rows of %d, counts %d, drawable %v", s.Describe(slice), n, least, c.count[cell], ok)
-				}
+		rowsOf := rowsByCombination(s, counts, rows, order)
+		for cell, combination := range combinationsOf(counts) {
+			name := s.Describe(combination)
+			drawable := isDrawable(combination)
+			checkEqual(t, name+" is marked as uncoverable", counts.count[cell] == uncoverable, !drawable)
+			if drawable {
+				checkAtLeast(t, "rows of "+name, float64(rowsOf[name]), float64(wanted))
+			} else {
+				checkEqual(t, "rows of "+name, rowsOf[name], 0)
 			}
 		}
-
-		if c.numUncovered(least) != 0 {
-			t.Fatalf("%d cells are said to lack samples", c.numUncovered(least))
-		}
-		if more, err := c.coveringArray(x, base, least, 1<<20, -1); err != nil || len(more) > 0 {
-			t.Fatalf("%d rows more, though all is covered: %v", len(more), err)
-		}
+		checkEqual(t, "combinations that lack samples", counts.numUncovered(wanted), 0)
+		checkEqual(t, "rows of a second array", len(mustCover(t, s, counts, base, wanted, unlimitedRows)), 0)
 	})
 }
 
-// Only what is missing is asked for: cells that samples have already are none of
-// the rows' business.
-func TestCoverageKnowsWhatIsThere(t *testing.T) {
-	s := looptest.Shapes()
-	c, err := newCombinationCounts(s, 2, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	r := &space.Round{Number: 1, Seed: 7, Base: space.BaseMarginals(s, .2), Target: space.TargetMarginals(s), Components: []space.Component{{Share: space.Whole, Over: space.OverBase}}}
-	sampler, err := space.NewSampler(s, r)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	for i := range uint64(400) {
-		x, err := sampler.Scenario(sample.Train, 0, i)
-		if err != nil {
-			t.Fatal(err)
+// combinationsOf returns the combination of levels that each cell of counts stands for.
+func combinationsOf(counts *combinationCounts) (combinations []space.Slice) {
+	for set, first := range counts.firstCell {
+		end := len(counts.count)
+		if set+1 < len(counts.firstCell) {
+			end = counts.firstCell[set+1]
 		}
-		c.add(x.Codes)
+		for cell := first; cell < end; cell++ {
+			combinations = append(combinations, counts.slice(set, cell))
+		}
 	}
+	return combinations
+}
 
-	lacking := c.numUncovered(5)
-	rows, err := c.coveringArray(space.NewFeasibility(s), r.Base, 5, 75, -1)
-	if err != nil {
-		t.Fatal(err)
+// rowsByCombination counts the rows that have each combination of levels, by its description.
+func rowsByCombination(s *space.Space, counts *combinationCounts, rows []space.Slice, order int) map[string]int {
+	rowsOf := map[string]int{}
+	for _, row := range rows {
+		for _, set := range counts.sets {
+			var combination space.Slice
+			for _, p := range set {
+				if level := row.Level(p.Factor); level >= 0 {
+					combination = append(combination, space.Predicate{Factor: p.Factor, Level: level})
+				}
+			}
+			if len(combination) == order {
+				rowsOf[s.Describe(combination)]++
+			}
+		}
 	}
-	t.Logf("400 samples leave %d of %d pairs with fewer than 5; %d rows more leave %d", lacking, len(c.count), len(rows), c.numUncovered(5))
-	if lacking < 20 || len(rows) == 0 || len(rows) >= lacking*2 || c.numUncovered(5) != 0 {
-		t.Errorf("%d cells lacked something; after %d rows %d do", lacking, len(rows), c.numUncovered(5))
+	return rowsOf
+}
+
+func TestACoveringArrayAddsOnlyWhatExistingSamplesLack(t *testing.T) {
+	s := looptest.Shapes()
+	r := &space.Round{
+		Number:     1,
+		Seed:       7,
+		Base:       space.BaseMarginals(s, .2),
+		Target:     space.TargetMarginals(s),
+		Components: []space.Component{{Share: space.Whole, Over: space.OverBase}},
+	}
+	counts := mustCountCombinations(t, s, 2)
+	for _, x := range firstScenarios(t, newSampler(t, s, r), r.Components[0], 400) {
+		counts.add(x.Codes)
+	}
+	lacking := float64(counts.numUncovered(5))
+
+	rows := mustCover(t, s, counts, r.Base, 5, 75)
+
+	checkAtLeast(t, "pairs that lacked samples", lacking, 20)
+	checkBetween(t, "rows", float64(len(rows)), 1, 2*lacking-1)
+	checkEqual(t, "pairs that still lack samples", counts.numUncovered(5), 0)
+}
+
+// twentyByTwenty returns a space of the factors fa to ft, with 20 levels each.
+func twentyByTwenty() *space.Space {
+	s := &space.Space{Name: "wide"}
+	for f := range 20 {
+		s.Factors = append(s.Factors, uniformFactor(fmt.Sprintf("f%c", 'a'+f), 20))
+	}
+	return s
+}
+
+// The pairs of any two of the factors already need 400 rows.
+func TestACoveringArrayIsNotMuchLargerThanNecessary(t *testing.T) {
+	s := twentyByTwenty()
+	counts := mustCountCombinations(t, s, 2)
+
+	rows := mustCover(t, s, counts, space.BaseMarginals(s, 1), 1, unlimitedRows)
+
+	checkAtMost(t, "rows", float64(len(rows)), 1000)
+	checkEqual(t, "some pair has no row", slices.Contains(counts.count, 0), false)
+}
+
+func TestNineMillionCombinationsAreTooManyToCover(t *testing.T) {
+	_, err := newCombinationCounts(twentyByTwenty(), 3, nil)
+
+	checkRejected(t, err, "coverage.order")
+}
+
+func TestOnlyTheCombinationsOfTheNamedFactorsCountTowardsTheLimit(t *testing.T) {
+	if _, err := newCombinationCounts(twentyByTwenty(), 3, []string{"fa", "fb", "fc"}); err != nil {
+		t.Error(err)
 	}
 }
 
-// The array from nothing has few more rows than there can be at least.
-func TestCoverageIsSmall(t *testing.T) {
-	s := &space.Space{Name: "wide", Factors: nil}
-	for f := range 20 {
-		factor := space.Factor{Name: "f" + string(rune('a'+f)), Kind: space.Categorical}
-		for l := range 20 {
-			factor.Levels = append(factor.Levels, space.Level{Name: "l" + string(rune('a'+l)), Target: .05})
-		}
-		s.Factors = append(s.Factors, factor)
-	}
+func TestCombinationsOfAnUnknownFactorAreRejected(t *testing.T) {
+	_, err := newCombinationCounts(twentyByTwenty(), 2, []string{"nowhere"})
 
-	c, err := newCombinationCounts(s, 2, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	rows, err := c.coveringArray(space.NewFeasibility(s), space.BaseMarginals(s, 1), 1, 1<<20, -1)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	t.Logf("%d rows have all %d pairs of 20 factors of 20 levels, at least 400 are needed", len(rows), len(c.count))
-	if len(rows) > 1000 || slices.Contains(c.count, 0) {
-		t.Errorf("%d rows", len(rows))
-	}
-	var refused *invalid.Error
-	if _, err := newCombinationCounts(s, 3, nil); !errors.As(err, &refused) || refused.Field != "coverage.order" {
-		t.Errorf("nine million triples: %v", err)
-	}
-	if _, err := newCombinationCounts(s, 3, []string{"fa", "fb", "fc"}); err != nil {
-		t.Errorf("eight thousand triples: %v", err)
-	}
-	if _, err := newCombinationCounts(s, 2, []string{"nowhere"}); !errors.As(err, &refused) {
-		t.Errorf("no such factor: %v", err)
-	}
+	checkRejected(t, err, "coverage.factors")
 }

@@ -1,6 +1,8 @@
 package decide
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -9,298 +11,391 @@ import (
 	"hone/loop/space"
 )
 
-// playDamping plays rounds of a campaign in which a slice fails as often as rate says
-// in each round.
-func playDamping(t *testing.T, rounds int, rate func(round int) float64) (last space.Round, shares []float64) {
+// A slice's anchor is its failure rate when it was first boosted. Progress is measured against it.
+
+// glareCampaign is a campaign in looptest.Shapes in which only nearGlare fails often.
+type glareCampaign struct {
+	t    *testing.T
+	last *space.Round
+	// shares holds the share of nearGlare's component, by round number.
+	shares map[int]float64
+}
+
+// newGlareCampaign decides round 1, which has no evidence.
+func newGlareCampaign(t *testing.T) *glareCampaign {
+	return &glareCampaign{t: t, last: decideFirstRound(t, nil), shares: map[int]float64{}}
+}
+
+// run decides one more round for each failure rate of nearGlare.
+func (c *glareCampaign) run(rates ...float64) {
+	c.t.Helper()
+	s := looptest.Shapes()
+	for _, rate := range rates {
+		e := plantedEvidence(c.t, s, 6000, .04, sliceRates{"light=glare scale=near": rate})
+		c.last = mustDecide(c.t, s, newPolicy(), c.last, e, newBudget(c.last.Number+1, 1500))
+		c.shares[c.last.Number] = componentShare(c.last, nearGlare(c.t))
+	}
+}
+
+// runWithoutProgress decides rounds up to the given number, in all of which nearGlare fails in 80% of its rows.
+func (c *glareCampaign) runWithoutProgress(lastRound int) {
+	c.t.Helper()
+	c.run(slices.Repeat([]float64{.8}, lastRound-c.last.Number)...)
+}
+
+func (c *glareCampaign) memory() *space.Remembered {
+	c.t.Helper()
+	return mustRemember(c.t, c.last, nearGlare(c.t))
+}
+
+func mustRemember(t testing.TB, r *space.Round, slice space.Slice) *space.Remembered {
 	t.Helper()
-	s := looptest.Shapes()
-	slice := looptest.Slice(t, s, "light", "glare", "scale", "near")
-	var previous *space.Round
-	for number := 1; number <= rounds; number++ {
-		var e *evidence.Evidence
-		if number > 1 {
-			e = sized(t, s, 6000, .04, map[string]float64{"light=glare scale=near": rate(number)})
-		}
-
-		r, err := Decide(s, policy(), previous, e, space.Budget{Campaign: "c", Number: number, Train: 1500}, 1)
-		if err != nil {
-			t.Fatal(err)
-		}
-
-		share := 0.0
-		if c := boostOf(&r, slice); c != nil {
-			share = float64(c.Share) / space.Whole
-		}
-		shares = append(shares, share)
-		previous, last = &r, r
+	entry := findMemoryEntry(&r.Memory, slice)
+	if entry == nil {
+		t.Fatalf("round %d does not remember %v: %+v", r.Number, slice, r.Memory)
 	}
-
-	return last, shares
+	return entry
 }
 
-// A slice that learns slowly, ten points over several rounds, keeps its boost:
-// its anchor stays where it was first boosted.
-func TestSlowLearnerIsNotQuarantined(t *testing.T) {
+// No single round's improvement counts as progress, but their sum since the anchor does.
+func TestASliceThatImprovesSlowlyKeepsItsBoost(t *testing.T) {
 	t.Parallel()
-	last, shares := playDamping(t, 10, func(round int) float64 { return .85 - .07*float64(round-2) })
-	if m := findMemoryEntry(&last.Memory, looptest.Slice(t, looptest.Shapes(), "light", "glare", "scale", "near")); m == nil || m.Quarantined || m.Round != 2 {
-		t.Errorf("memory %+v", m)
+	c := newGlareCampaign(t)
+
+	for i := range 9 {
+		c.run(.85 - .07*float64(i))
 	}
-	for i, share := range shares[1:6] {
-		if share < .03 {
-			t.Errorf("round %d: share %v of %v", i+2, share, shares)
+
+	checkEqual(t, "quarantined", c.memory().Quarantined, false)
+	checkEqual(t, "round of the anchor", c.memory().Round, 2)
+	for number := 2; number <= 6; number++ {
+		checkAtLeast(t, fmt.Sprint("share in round ", number), c.shares[number], .03)
+	}
+}
+
+func TestASliceThatNeverImprovesIsQuarantined(t *testing.T) {
+	t.Parallel()
+	c := newGlareCampaign(t)
+
+	c.runWithoutProgress(8)
+
+	checkEqual(t, "quarantined", c.memory().Quarantined, true)
+	checkAtMost(t, "damping factor", c.memory().Damping, .25)
+	checkNote(t, c.last, "light=glare ∧ scale=near failed")
+	checkNote(t, c.last, "it is quarantined")
+	t.Run("it keeps a trickle of 2% of its share", func(t *testing.T) {
+		checkAtLeast(t, "share when first boosted", c.shares[2], .1)
+		checkBetween(t, "share in quarantine", c.shares[8], .002, .0031)
+		reason := mustHaveComponent(t, c.last, nearGlare(t)).Reason
+		checkContains(t, reason.Sentence, "is in quarantine until round 9; a trickle of")
+	})
+	t.Run("its rows leave the search, so no wider or narrower slice replaces it", func(t *testing.T) {
+		checkNoOtherSlice(t, c.last, nearGlare(t))
+	})
+}
+
+// checkNoOtherSlice checks that no slice but the given one has a training component.
+func checkNoOtherSlice(t *testing.T, r *space.Round, slice space.Slice) {
+	t.Helper()
+	for _, c := range sliceComponents(r) {
+		if !c.Slice.Equal(slice) {
+			t.Errorf("got a component of %v, want only %v", c.Slice, slice)
 		}
 	}
 }
 
-// A slice that never gets better is damped, then quarantined with a sentence;
-// its share goes back, and neither its children nor its parents come in its
-// place, because its rows leave the search.
-func TestHopelessSliceIsQuarantined(t *testing.T) {
+func TestASliceThatStillFailsAfterQuarantineReturnsToIt(t *testing.T) {
 	t.Parallel()
-	s := looptest.Shapes()
-	last, shares := playDamping(t, 8, func(int) float64 { return .8 })
-	slice := looptest.Slice(t, s, "light", "glare", "scale", "near")
-	m := findMemoryEntry(&last.Memory, slice)
-	if m == nil || !m.Quarantined || m.Damping > .25 {
-		t.Fatalf("memory %+v", m)
-	}
-	if !strings.Contains(strings.Join(last.Notes, "\n"), "light=glare ∧ scale=near failed") ||
-		!strings.Contains(strings.Join(last.Notes, "\n"), "it is quarantined") {
-		t.Errorf("notes %q", last.Notes)
-	}
+	c := newGlareCampaign(t)
 
-	// A fiftieth of what it would have is left.
-	if trickle := shares[len(shares)-1]; shares[1] < .1 || trickle < .002 || trickle > .0031 {
-		t.Errorf("shares %v", shares)
-	}
-	if c := boostOf(&last, slice); c == nil || !strings.Contains(c.Reason.Sentence, "is in quarantine until round 9; a trickle of") {
-		t.Errorf("the trickle is %+v", c)
-	}
+	c.runWithoutProgress(11)
 
-	for _, c := range last.Components {
-		if len(c.Slice) > 0 && !c.Slice.Equal(slice) {
-			t.Errorf("boosts %s still", s.Describe(c.Slice))
-		}
-	}
+	checkBetween(t, "damped share when the quarantine ends", c.shares[9], .02, .045)
+	checkAtMost(t, "share two rounds later", c.shares[11], .0076)
+	checkEqual(t, "quarantined", c.memory().Quarantined, true)
 }
 
-// After its time in quarantine a slice gets another chance, damped as it was: one
-// that has become learnable is boosted again, the other goes back.
-func TestQuarantineEnds(t *testing.T) {
+func TestASliceThatImprovesAfterQuarantineIsBoostedAgain(t *testing.T) {
 	t.Parallel()
-	s := looptest.Shapes()
-	slice := looptest.Slice(t, s, "light", "glare", "scale", "near")
-	hopeless, shares := playDamping(t, 11, func(int) float64 { return .8 })
-	if m := findMemoryEntry(&hopeless.Memory, slice); m == nil || !m.Quarantined || shares[8] < .02 || shares[8] > .045 || shares[10] > .0076 {
-		t.Errorf("memory %+v, shares %v", m, shares)
-	}
+	c := newGlareCampaign(t)
+	c.runWithoutProgress(8)
 
-	improved, shares := playDamping(t, 11, func(round int) float64 { return map[bool]float64{true: .8, false: .3}[round < 9] })
-	if m := findMemoryEntry(&improved.Memory, slice); m == nil || m.Quarantined || !m.Improved || m.Damping < .5 || shares[10] <= shares[8] {
-		t.Errorf("memory %+v, shares %v", m, shares)
-	}
-	if text := strings.Join(improved.Notes, "\n"); strings.Contains(text, "quarantine") {
-		t.Errorf("notes %q", text)
-	}
+	c.run(.3, .3, .3)
+
+	checkEqual(t, "quarantined", c.memory().Quarantined, false)
+	checkEqual(t, "improved", c.memory().Improved, true)
+	checkAtLeast(t, "damping factor", c.memory().Damping, .5)
+	checkIncreasing(t, "shares in rounds 9 and 11", c.shares[9], c.shares[11])
+	checkNoNote(t, c.last, "quarantine")
 }
 
-// A slice that was fixed and given back comes again undamped when it fails again.
-func TestForgottenSliceComesBack(t *testing.T) {
+func TestAFixedSliceThatFailsAgainIsBoostedWithANewAnchor(t *testing.T) {
 	t.Parallel()
-	s := looptest.Shapes()
-	slice := looptest.Slice(t, s, "light", "glare", "scale", "near")
-	rates := []float64{0, 0, .8, .3, .04, .04, .04, .7}
-	last, shares := playDamping(t, 7, func(round int) float64 { return rates[round] })
-	m := findMemoryEntry(&last.Memory, slice)
-	if m == nil || m.Round != 7 || m.Damping != 1 || m.AnchorFailures/m.AnchorRows < .3 || shares[5] != 0 || shares[6] < .05 {
-		t.Errorf("memory %+v, shares %v", m, shares)
-	}
-	if text := strings.Join(last.Notes, "\n"); !strings.Contains(text, "had been fixed and fails again") {
-		t.Errorf("notes %q", text)
-	}
+	c := newGlareCampaign(t)
+	c.run(.8, .3, .04, .04, .04)
+
+	c.run(.7)
+
+	checkEqual(t, "share while fixed", c.shares[6], 0)
+	checkAtLeast(t, "share when it fails again", c.shares[7], .05)
+	checkEqual(t, "damping factor", c.memory().Damping, 1)
+	checkEqual(t, "round of the anchor", c.memory().Round, 7)
+	checkAtLeast(t, "failure rate of the anchor", c.memory().AnchorFailures/c.memory().AnchorRows, .3)
+	checkNote(t, c.last, "had been fixed and fails again")
 }
 
-// Real rows, where there are enough, say what progress is; what synthetic rows
-// alone show is told apart.
-func TestDampingFollowsRealRows(t *testing.T) {
-	s := looptest.OneFactor(2)
-	slice := space.Slice{{Factor: 0, Level: 0}}
-	for name, test := range map[string]struct {
-		real, made int64 // failures of 100 now; 80 of 100 at the anchor
-		realRows   float64
-		want       float64
-		says       string
+// assessProgress runs the progress check of round 9 on the entries, which it updates in place.
+func assessProgress(s *space.Space, e *evidence.Evidence, entries []space.Remembered) *decision {
+	d := &decision{
+		space:    s,
+		policy:   newPolicy(),
+		evidence: e,
+		round:    &space.Round{Memory: space.Memory{Slices: entries}},
+		budget:   space.Budget{Number: 9},
+	}
+	d.checkProgress(d.objectives())
+	return d
+}
+
+func TestProgressDoublesTheDampingFactorAndItsAbsenceHalvesIt(t *testing.T) {
+	type counts struct{ failures, rows int64 }
+	for name, c := range map[string]struct {
+		anchor, now counts
+		// samples counts the slice's samples, and judged those that it had at its last assessment.
+		samples, judged uint64
+		before, want    float64
+		quarantined     bool
 	}{
-		"both better":    {40, 40, 100, 1, ""},
-		"real alone":     {40, 80, 100, 1, ""},
-		"made alone":     {80, 40, 100, .25, "is fixed in synthetic and unchanged in real rows, which failed 80% in round 1 and 80% in round 9, after 200 samples"},
-		"neither":        {80, 80, 100, .25, "failed 80% when first boosted"},
-		"no real anchor": {80, 20, 0, 1, ""},
+		"progress":                     {counts{80, 100}, counts{40, 100}, 200, 0, .5, 1, false},
+		"never above 1":                {counts{80, 100}, counts{40, 100}, 200, 0, 1, 1, false},
+		"no progress":                  {counts{80, 100}, counts{80, 100}, 200, 0, 1, .5, false},
+		"worse":                        {counts{20, 100}, counts{80, 100}, 200, 0, 1, .5, false},
+		"no progress twice":            {counts{80, 100}, counts{80, 100}, 200, 150, .5, .25, true},
+		"never below damping.least":    {counts{80, 100}, counts{80, 100}, 200, 150, .06, .05, true},
+		"a drop of under eight points": {counts{8e5, 1e6}, counts{730_000, 1e6}, 200, 0, 1, .5, false},
+		"a low rate that has halved":   {counts{70, 1000}, counts{30, 1000}, 200, 0, .5, 1, false},
+		"within two standard errors":   {counts{16, 20}, counts{12, 20}, 200, 0, 1, .5, false},
+		"too few samples to assess":    {counts{80, 100}, counts{80, 100}, 99, 0, 1, 1, false},
+		"too few rows to assess":       {counts{80, 100}, counts{14, 14}, 200, 0, 1, 1, false},
+		"no new samples to assess":     {counts{80, 100}, counts{80, 100}, 200, 200, 1, 1, false},
+		"no anchor":                    {counts{0, 0}, counts{80, 100}, 200, 0, 1, 1, false},
 	} {
-		m := space.Memory{Slices: []space.Remembered{{Slice: slice, Round: 1, AnchorRows: 100 + test.realRows, AnchorFailures: .8 * (100 + test.realRows),
-			RealRows: test.realRows, RealFailures: .8 * test.realRows, Samples: 200, Damping: .5}}}
-		e := &evidence.Evidence{}
-		e.Append(evidence.Line{Codes: []space.Code{0}, Source: space.SourceTarget, Origin: evidence.Real, Rows: 100, Failures: test.real})
-		e.Append(evidence.Line{Codes: []space.Code{0}, Source: space.SourceTarget, Origin: evidence.Synthetic, Rows: 100, Failures: test.made})
-		e.Sort()
-		d := &decision{space: s, policy: policy(), evidence: e, round: &space.Round{Memory: m}, budget: space.Budget{Number: 9}}
-		d.checkProgress(d.objectives())
-		got := m.Slices[0]
-		if got.Damping != test.want || !strings.Contains(got.Sentence, test.says) || (test.says == "") != (got.Sentence == "") {
-			t.Errorf("%s: %+v", name, got)
-		}
+		t.Run(name, func(t *testing.T) {
+			entries := []space.Remembered{{
+				Slice:          levelSlice(0, 0),
+				Round:          1,
+				AnchorRows:     float64(c.anchor.rows),
+				AnchorFailures: float64(c.anchor.failures),
+				Samples:        c.samples,
+				Judged:         c.judged,
+				Damping:        c.before,
+			}}
+			e := sortedEvidence(
+				realLine(c.now.rows, c.now.failures, 0),
+				realLine(1000, 1000, 1),         // another slice does not count
+				aged(1, realLine(1000, 500, 0)), // nor does an earlier model version
+			)
 
-		if test.realRows == 0 && (got.RealRows != 100 || got.RealFailures != 80) {
-			t.Errorf("%s: the real anchor is %v of %v", name, got.RealFailures, got.RealRows)
-		}
-		if strings.Contains(got.Sentence, "does not transfer") != (name == "made alone") {
-			t.Errorf("%s: %q", name, got.Sentence)
-		}
+			assessProgress(looptest.OneFactor(2), e, entries)
+			got := entries[0]
+			assessProgress(looptest.OneFactor(2), e, entries)
+
+			checkEqual(t, "damping factor", got.Damping, c.want)
+			checkEqual(t, "quarantined", got.Quarantined, c.quarantined)
+			checkEqual(t, "has a sentence", got.Sentence != "", c.want < c.before || c.quarantined)
+			checkEqual(t, "rows of the anchor", got.AnchorRows, float64(c.anchor.rows))
+			checkEqual(t, "failures of the anchor", got.AnchorFailures, float64(c.anchor.failures))
+			checkEqual(t, "damping factor after assessing the same samples again", entries[0].Damping, got.Damping)
+		})
 	}
 }
 
-// Judgement, case by case: what counts as progress and what does not.
-func TestJudge(t *testing.T) {
+// assessRealAndSynthetic assesses a slice with a damping factor of 0.5, which failed in 80% of 100 synthetic rows and
+// of realAnchorRows real ones. Now it has 100 rows of each kind, with the given failures.
+func assessRealAndSynthetic(realAnchorRows float64, realFailures, syntheticFailures int64) space.Remembered {
+	entries := []space.Remembered{{
+		Slice:          levelSlice(0, 0),
+		Round:          1,
+		AnchorRows:     100 + realAnchorRows,
+		AnchorFailures: .8 * (100 + realAnchorRows),
+		RealRows:       realAnchorRows,
+		RealFailures:   .8 * realAnchorRows,
+		Samples:        200,
+		Damping:        .5,
+	}}
+	e := sortedEvidence(realLine(100, realFailures, 0), syntheticLine(100, syntheticFailures, 0))
+	assessProgress(looptest.OneFactor(2), e, entries)
+	return entries[0]
+}
+
+func TestProgressOnRealRowsCountsWhateverSyntheticRowsShow(t *testing.T) {
+	for name, syntheticFailures := range map[string]int64{"synthetic rows improve": 40, "synthetic rows do not": 80} {
+		t.Run(name, func(t *testing.T) {
+			got := assessRealAndSynthetic(100, 40, syntheticFailures)
+
+			checkEqual(t, "damping factor", got.Damping, 1)
+			checkEqual(t, "sentence", got.Sentence, "")
+		})
+	}
+}
+
+func TestProgressOnSyntheticRowsAloneIsReportedAsNotTransferring(t *testing.T) {
+	got := assessRealAndSynthetic(100, 80, 40)
+
+	checkEqual(t, "damping factor", got.Damping, .25)
+	checkContains(t, got.Sentence, "does not transfer",
+		"is fixed in synthetic and unchanged in real rows, "+
+			"which failed 80% in round 1 and 80% in round 9, after 200 samples")
+}
+
+func TestALackOfProgressOnAllRowsIsNotBlamedOnTransfer(t *testing.T) {
+	got := assessRealAndSynthetic(100, 80, 80)
+
+	checkEqual(t, "damping factor", got.Damping, .25)
+	checkContains(t, got.Sentence, "failed 80% when first boosted")
+	checkEqual(t, "the sentence blames transfer", strings.Contains(got.Sentence, "does not transfer"), false)
+}
+
+func TestWithoutARealAnchorAllRowsShowProgress(t *testing.T) {
+	got := assessRealAndSynthetic(0, 80, 20)
+
+	checkEqual(t, "damping factor", got.Damping, 1)
+	checkEqual(t, "sentence", got.Sentence, "")
+}
+
+func TestTheFirstRealRowsOfASliceBecomeItsRealAnchor(t *testing.T) {
+	got := assessRealAndSynthetic(0, 80, 20)
+
+	checkEqual(t, "rows of the real anchor", got.RealRows, 100)
+	checkEqual(t, "failures of the real anchor", got.RealFailures, 80)
+}
+
+func TestQuarantineLeavesTheRowsOfAnImprovingSubSliceInTheSearch(t *testing.T) {
 	s := looptest.OneFactor(2)
-	slice := space.Slice{{Factor: 0, Level: 0}}
-	settings := DefaultPolicy().Damping
-	for name, test := range map[string]struct {
-		anchorRows, anchorFailures float64
-		samples, judged            uint64
-		rows, failures             int64
-		before, want               float64
-		quarantined                bool
+	s.Factors = append(s.Factors, looptest.Categorical("g", "a", .5, "b", .5))
+	wide := levelSlice(0, 0)
+	narrow := wide.With(space.Predicate{Factor: 1, Level: 0})
+	overlapping := levelSlice(1, 0)
+
+	for name, c := range map[string]struct {
+		other      space.Remembered
+		narrowRows float64 // that stay in the search
 	}{
-		"progress":               {100, 80, 200, 0, 100, 40, .5, 1, false},
-		"damping never above 1":  {100, 80, 200, 0, 100, 40, 1, 1, false},
-		"no progress":            {100, 80, 200, 0, 100, 80, 1, .5, false},
-		"worse":                  {100, 20, 200, 0, 100, 80, 1, .5, false},
-		"twice no progress":      {100, 80, 200, 150, 100, 80, .5, .25, true},
-		"never below the least":  {100, 80, 200, 150, 100, 80, .06, .05, true},
-		"less than eight points": {1e6, 8e5, 200, 0, 1e6, 730_000, 1, .5, false},
-		"half, of few":           {1000, 70, 200, 0, 1000, 30, .5, 1, false},
-		"within two errors":      {20, 16, 200, 0, 20, 12, 1, .5, false},
-		"too few samples":        {100, 80, 99, 0, 100, 80, 1, 1, false},
-		"too few rows":           {100, 80, 200, 0, 14, 14, 1, 1, false},
-		"nothing new since":      {100, 80, 200, 200, 100, 80, 1, 1, false},
-		"no anchor":              {0, 0, 200, 0, 100, 80, 1, 1, false},
+		"the sub-slice improves":         {space.Remembered{Slice: narrow, Improved: true}, 100},
+		"the sub-slice does not improve": {space.Remembered{Slice: narrow}, 0},
+		"the sub-slice is quarantined":   {space.Remembered{Slice: narrow, Improved: true, Quarantined: true}, 0},
+		"an overlapping slice improves":  {space.Remembered{Slice: overlapping, Improved: true}, 0},
 	} {
-		m := space.Memory{Slices: []space.Remembered{{Slice: slice, Round: 1, AnchorRows: test.anchorRows, AnchorFailures: test.anchorFailures,
-			Samples: test.samples, Judged: test.judged, Damping: test.before}}}
-		e := &evidence.Evidence{}
+		t.Run(name, func(t *testing.T) {
+			stalled := space.Remembered{
+				Slice:          wide,
+				Round:          1,
+				AnchorRows:     100,
+				AnchorFailures: 40,
+				Samples:        200,
+				Judged:         150,
+				Damping:        .5,
+				Improved:       true,
+			}
+			entries := []space.Remembered{stalled, c.other}
+			e := sortedEvidence(
+				syntheticLine(100, 40, 0, 0),
+				syntheticLine(100, 40, 0, 1),
+				syntheticLine(100, 40, 1, 0),
+			)
 
-		// Older versions and other slices do not count.
-		e.Append(evidence.Line{Codes: []space.Code{0}, Source: space.SourceTarget, Origin: evidence.Real, Rows: test.rows, Failures: test.failures})
-		e.Append(evidence.Line{Codes: []space.Code{1}, Source: space.SourceTarget, Origin: evidence.Real, Rows: 1000, Failures: 1000})
-		e.Append(evidence.Line{Codes: []space.Code{0}, Age: 1, Source: space.SourceTarget, Origin: evidence.Real, Rows: 1000, Failures: 500})
-		e.Sort()
-		judge := func() {
-			p := policy()
-			p.Damping = settings
-			d := &decision{space: s, policy: p, evidence: e, round: &space.Round{Memory: m}, budget: space.Budget{Number: 9}}
-			d.checkProgress(d.objectives())
-		}
-		judge()
-		got := m.Slices[0]
-		if got.Damping != test.want || got.Quarantined != test.quarantined {
-			t.Errorf("%s: damping %v, quarantined %v; want %v, %v", name, got.Damping, got.Quarantined, test.want, test.quarantined)
-		}
+			d := assessProgress(s, e, entries)
 
-		if (got.Sentence != "") != (test.want < test.before || test.quarantined) {
-			t.Errorf("%s: sentence %q", name, got.Sentence)
-		}
-		if judge(); m.Slices[0].Damping != got.Damping {
-			t.Errorf("%s: judged again on the same samples, damping %v", name, m.Slices[0].Damping)
-		}
-		if got.AnchorRows != test.anchorRows || got.AnchorFailures != test.anchorFailures {
-			t.Errorf("%s: the anchor moved", name)
-		}
+			if got := entries[0]; !got.Quarantined || got.Damping != .25 || got.Sentence == "" {
+				t.Errorf("got %+v, want quarantine with a damping factor of 0.25 and a sentence", got)
+			}
+			for _, afterSearch := range []bool{false, true} {
+				lines := evidence.NewWeightedLines(d.objectives()[0].evidence, 1, 1)
+				tally := evidence.CountSlices(s, d.policy.Search, lines, nil)
+				if afterSearch {
+					tally.Significant(.4, 0)
+				}
+				tally.Remove(wide, d.improvingInside(wide)...)
+				checkEqual(t, "rows left in the sub-slice", tally.CountSlice(narrow).N, c.narrowRows)
+				checkEqual(t, "rows left in all", tally.CountSlice(nil).N, 100+c.narrowRows)
+			}
+		})
 	}
 }
 
-// A slice in quarantine leaves the rows of a narrower one that makes progress in the
-// search.
-func TestQuarantineSparesImprovingSubSlices(t *testing.T) {
-	s := looptest.OneFactor(2)
-	s.Factors = append(s.Factors, space.Factor{Name: "g", Kind: space.Categorical, Levels: []space.Level{{Name: "a", Target: .5}, {Name: "b", Target: .5}}})
-
-	wide := space.Slice{{Factor: 0, Level: 0}}
-	narrow, beside := wide.With(space.Predicate{Factor: 1, Level: 0}), space.Slice{{Factor: 1, Level: 0}}
-	for name, test := range map[string]struct {
-		other space.Remembered
-		left  float64 // of 300 rows
-	}{
-		"progress within":   {space.Remembered{Slice: narrow, Improved: true}, 200},
-		"none within":       {space.Remembered{Slice: narrow}, 100},
-		"quarantined since": {space.Remembered{Slice: narrow, Improved: true, Quarantined: true}, 100},
-		"progress beside":   {space.Remembered{Slice: beside, Improved: true}, 100},
-	} {
-		m := space.Memory{Slices: []space.Remembered{{Slice: wide, Round: 1, AnchorRows: 100, AnchorFailures: 40, Samples: 200, Judged: 150, Damping: .5, Improved: true}, test.other}}
-		e := &evidence.Evidence{}
-		for _, codes := range [][]space.Code{{0, 0}, {0, 1}, {1, 0}} {
-			e.Append(evidence.Line{Codes: codes, Source: space.SourceTarget, Origin: evidence.Synthetic, Rows: 100, Failures: 40})
-		}
-
-		e.Sort()
-		d := &decision{space: s, policy: policy(), evidence: e, round: &space.Round{Memory: m}, budget: space.Budget{Number: 9}}
-		objectives := d.objectives()
-		d.checkProgress(objectives)
-		if got := m.Slices[0]; !got.Quarantined || got.Damping != .25 || got.Sentence == "" {
-			t.Errorf("%s: %+v", name, got)
-		}
-
-		for _, counted := range []bool{false, true} {
-			tally := evidence.CountSlices(s, d.policy.Search, evidence.NewWeightedLines(objectives[0].evidence, 1, 1), nil)
-			if counted {
-				tally.Significant(.4, 0)
-			}
-
-			tally.Remove(wide, d.improvingInside(wide)...)
-			if all := tally.CountSlice(nil); all.N != test.left {
-				t.Errorf("%s, counted %v: %v rows are left, want %v", name, counted, all.N, test.left)
-			}
-			if c := tally.CountSlice(narrow); c.N != test.left-100 {
-				t.Errorf("%s, counted %v: %v rows within are left, want %v", name, counted, c.N, test.left-100)
-			}
-		}
-	}
-}
-
-// A slice that has had no samples for long is forgotten, so that a memory does not
-// grow with every slice that was ever boosted; one in quarantine is not, and none is
-// while its evidence counts.
-func TestIdleSlicesAreForgotten(t *testing.T) {
+// runIdleRounds returns rounds 2 to maxIdleRounds+3 of a campaign without evidence, whose policy never ends a
+// quarantine. Round 1 damped nearGlare and quarantined light=low.
+func runIdleRounds(t *testing.T) (p *Policy, rounds []*space.Round) {
 	s := looptest.Shapes()
-	glare, low := looptest.Slice(t, s, "light", "glare", "scale", "near"), looptest.Slice(t, s, "light", "low")
-	p := policy()
+	p = newPolicy()
 	p.Damping.Reopen = 0
+	damped := space.Remembered{
+		Slice:          nearGlare(t),
+		Round:          1,
+		AnchorRows:     100,
+		AnchorFailures: 50,
+		Samples:        500,
+		Judged:         500,
+		Damping:        .5,
+		Sentence:       "it was damped in round 1",
+	}
+	quarantined := damped
+	quarantined.Slice = looptest.Slice(t, s, "light", "low")
+	quarantined.Damping = .25
+	quarantined.Quarantined = true
+	quarantined.Sentence = "it is quarantined"
 
-	previous := &space.Round{Campaign: "c", Number: 1, SpaceVersion: s.Version, Memory: space.Memory{Slices: []space.Remembered{
-		{Slice: low, Round: 1, AnchorRows: 100, AnchorFailures: 50, Samples: 500, Judged: 500, Damping: .25, Quarantined: true, Sentence: "it is quarantined"},
-		{Slice: glare, Round: 1, AnchorRows: 100, AnchorFailures: 50, Samples: 500, Judged: 500, Damping: .5, Sentence: "it was damped in round 1"}}}}
+	r := &space.Round{Campaign: "c", Number: 1, SpaceVersion: s.Version}
+	r.Memory.Slices = []space.Remembered{quarantined, damped}
 	for number := 2; number <= maxIdleRounds+3; number++ {
-		r, err := Decide(s, p, previous, nil, space.Budget{Campaign: "c", Number: number, Train: 1500}, 1)
-		if err != nil {
-			t.Fatal(err)
-		}
+		r = mustDecide(t, s, p, r, nil, newBudget(number, 1500))
+		rounds = append(rounds, r)
+	}
+	return p, rounds
+}
 
-		m := findMemoryEntry(&r.Memory, glare)
-		if kept := number-1 <= maxIdleRounds; (m != nil) != kept || kept && (m.Idle != number-1 || m.Damping != .5) {
-			t.Fatalf("round %d remembers %+v", number, m)
-		}
-		if findMemoryEntry(&r.Memory, low) == nil {
-			t.Fatalf("round %d has forgotten what is in quarantine", number)
-		}
+// Otherwise the memory would grow with every slice that was ever boosted.
+func TestASliceWithoutSamplesIsEventuallyForgotten(t *testing.T) {
+	_, rounds := runIdleRounds(t)
 
-		// A measure in force is noted in every round, and an action only once.
-		if text := strings.Join(r.Notes, "\n"); text != "it is quarantined" {
-			t.Errorf("round %d notes %q", number, text)
+	for _, r := range rounds[:maxIdleRounds] {
+		entry := mustRemember(t, r, nearGlare(t))
+		checkEqual(t, "idle rounds", entry.Idle, r.Number-1)
+		checkEqual(t, "damping factor", entry.Damping, .5)
+	}
+	for _, r := range rounds[maxIdleRounds:] {
+		checkEqual(t, fmt.Sprint("entry in round ", r.Number), findMemoryEntry(&r.Memory, nearGlare(t)), nil)
+	}
+}
+
+func TestAQuarantinedSliceIsNeverForgotten(t *testing.T) {
+	_, rounds := runIdleRounds(t)
+
+	for _, r := range rounds {
+		mustRemember(t, r, looptest.Slice(t, looptest.Shapes(), "light", "low"))
+	}
+}
+
+func TestLaterRoundsRepeatTheNoteOfAQuarantineButNotThatOfDamping(t *testing.T) {
+	_, rounds := runIdleRounds(t)
+
+	for _, r := range rounds {
+		if got := notesWith(r); !slices.Equal(got, []string{"it is quarantined"}) {
+			t.Errorf("round %d: got notes %q, want only that of the quarantine", r.Number, got)
 		}
-		evaluated, err := Decide(s, p, &r, nil, space.Budget{Campaign: "c", Number: number + 1, Evaluation: space.EvaluationPlan{Target: 10}}, 1)
-		if again := findMemoryEntry(&evaluated.Memory, glare); err != nil || m != nil && again.Idle != m.Idle {
-			t.Errorf("a round without training samples counts: %+v (%v)", again, err)
+	}
+}
+
+func TestARoundWithoutTrainingSamplesDoesNotCountAsIdle(t *testing.T) {
+	p, rounds := runIdleRounds(t)
+
+	for _, previous := range rounds {
+		b := newBudget(previous.Number+1, 0)
+		b.Evaluation.Target = 10
+		r := mustDecide(t, looptest.Shapes(), p, previous, nil, b)
+
+		if before := findMemoryEntry(&previous.Memory, nearGlare(t)); before != nil {
+			checkEqual(t, "idle rounds", mustRemember(t, r, nearGlare(t)).Idle, before.Idle)
 		}
-		previous = &r
 	}
 }

@@ -5,85 +5,140 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
 
+	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
 	"hone/loop/evidence"
 	"hone/spec"
 )
 
-// course is a campaign in a space of x and y from 0 to 1, whose model is a function.
-type course struct {
-	t       *testing.T
-	space   loop.Space
-	policy  loop.Policy
-	budget  loop.Budget
-	round   *loop.Round
-	sampler *loop.Sampler
-	drawn   []drawnPoint
-	// evidence is what the next round is decided from.
-	evidence loop.Evidence
-}
+// These tests parse their policies, because an objective changes the defaults of other keys.
 
-type drawnPoint struct {
+// squareSpace has x and y from 0 to 1, and an ordinal size. y has only one bin.
+const squareSpace = `{name: s, factors: [
+	{name: x, edges: [0, 0.25, 0.5, 0.75, 1]},
+	{name: y, edges: [0, 1]},
+	{name: size, kind: ordinal, levels: [s, m, l, xl]}]}`
+
+// Levels of size.
+const (
+	smallest = 0
+	largest  = 3
+)
+
+// noSpread is the spread of a sample that was measured only once.
+const noSpread = -1
+
+// point is a training sample in squareSpace.
+type point struct {
 	loop.Scenario
 	x, y, weight float64
 }
 
-func newCourse(t *testing.T, policy string, samples uint64) *course {
-	s, err := spec.ParseSpace([]byte(`{name: s, factors: [{name: x, edges: [0, 0.25, 0.5, 0.75, 1]}, {name: y, edges: [0, 1]},
-		{name: size, kind: ordinal, levels: [s, m, l, xl]}]}`))
+func (p point) size() loop.Code { return p.Codes[2] }
+
+// model returns the loss or mean reward on a sample, and the standard deviation of its rollouts.
+type model func(point) (value, spread float64)
+
+// campaign is a campaign in squareSpace.
+type campaign struct {
+	t      *testing.T
+	space  loop.Space
+	policy loop.Policy
+	budget loop.Budget
+	// evidence is what the next round is decided from.
+	evidence loop.Evidence
+	// round is the latest round, and points are its samples.
+	round  *loop.Round
+	points []point
+}
+
+// newCampaign decides the first round of a policy with the given keys.
+func newCampaign(t *testing.T, policyKeys string, samples uint64) *campaign {
+	t.Helper()
+	s, err := spec.ParseSpace([]byte(squareSpace))
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := spec.ParsePolicy([]byte("{name: p, " + policyKeys + "}"))
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	p, err := spec.ParsePolicy([]byte("{name: p, " + policy + "}"))
-	if err != nil {
-		t.Fatal(err)
+	c := &campaign{t: t, space: s, policy: p}
+	c.budget = loop.Budget{
+		Campaign:       "c",
+		Train:          samples,
+		Revision:       loop.MainEffects,
+		Accumulate:     true,
+		KroneckerStart: 1,
 	}
-	c := &course{t: t, space: s, policy: p, budget: loop.Budget{Campaign: "c", Train: samples, Revision: loop.MainEffects, Accumulate: true}}
-	c.budget.KroneckerStart = 1
 	c.decide()
 	return c
 }
 
 // decide decides the next round, twice (I4), and draws its samples.
-func (c *course) decide() {
+func (c *campaign) decide() {
 	c.t.Helper()
 	c.budget.Number++
-	round, err := loop.Decide(&c.space, &c.policy, c.round, &c.evidence, c.budget, 7)
-	again, _ := loop.Decide(&c.space, &c.policy, c.round, &c.evidence, c.budget, 7)
-	if err != nil || !bytes.Equal(round.Canonical(), again.Canonical()) {
-		c.t.Fatalf("the decision fails, or is not repeatable: %v", err)
-	}
-	c.round = &round
-	c.budget.KroneckerStart += c.budget.Train
-	c.sampler, _ = loop.NewSampler(&c.space, c.round)
-
-	c.drawn = nil
-	for _, component := range round.Components {
-		for index := range component.Quota {
-			var p drawnPoint
-			p.Scenario, _ = c.sampler.Scenario(loop.Train, component.Number, index)
-			p.x, _ = c.space.Value(0, p.Scenario)
-			p.y, _ = c.space.Value(1, p.Scenario)
-			p.weight = c.sampler.ScenarioWeight(loop.Train, component.Number, p.Scenario)
-			c.drawn = append(c.drawn, p)
+	decideOnce := func() *loop.Round {
+		round, err := loop.Decide(&c.space, &c.policy, c.round, &c.evidence, c.budget, 7)
+		if err != nil {
+			c.t.Fatal(err)
 		}
+		return &round
 	}
+
+	round := decideOnce()
+	if !bytes.Equal(round.Canonical(), decideOnce().Canonical()) {
+		c.t.Fatalf("round %d differs when it is decided again", round.Number)
+	}
+
+	c.round = round
+	c.budget.KroneckerStart += c.budget.Train
+	c.points = c.drawPoints()
 }
 
-// test measures the model on the last round's samples, and decides the next round.
-func (c *course) test(model func(drawnPoint) (value, spread float64)) {
+func (c *campaign) drawPoints() (points []point) {
 	c.t.Helper()
-	columns := make([]loop.SampleScores, evidence.MeasuredColumns)
-	for i := range columns {
-		columns[i] = loop.SampleScores{Model: c.policy.Objective, View: evidence.Measured, Codes: make([][]loop.Code, 3), Positions: make([][]uint8, 3)}
+	sampler, err := loop.NewSampler(&c.space, c.round)
+	if err != nil {
+		c.t.Fatal(err)
 	}
 
-	for _, p := range c.drawn {
-		value, spread := model(p)
+	for _, component := range c.round.Components {
+		for index := range component.Quota {
+			scenario, err := sampler.Scenario(loop.Train, component.Number, index)
+			if err != nil {
+				c.t.Fatal(err)
+			}
+			p := point{Scenario: scenario, weight: sampler.ScenarioWeight(loop.Train, component.Number, scenario)}
+			p.x, _ = c.space.Value(0, scenario)
+			p.y, _ = c.space.Value(1, scenario)
+			points = append(points, p)
+		}
+	}
+	return points
+}
+
+// measureAndDecide adds the model's results on the latest samples to the evidence, and decides the next round.
+func (c *campaign) measureAndDecide(m model) {
+	c.t.Helper()
+	const ageColumn = 3 // after the value, the spread and the importance weight
+	columns := make([]loop.SampleScores, evidence.MeasuredColumns)
+	for i := range columns {
+		columns[i] = loop.SampleScores{
+			Model:     c.policy.Objective,
+			View:      evidence.Measured,
+			Codes:     make([][]loop.Code, 3),
+			Positions: make([][]uint8, 3),
+		}
+	}
+
+	for _, p := range c.points {
+		value, spread := m(p)
 		for i, v := range []float64{value, spread, p.weight, 0} {
 			columns[i].Values = append(columns[i].Values, v)
 			for f, code := range p.Codes {
@@ -93,9 +148,13 @@ func (c *course) test(model func(drawnPoint) (value, spread float64)) {
 		}
 	}
 
+	// Earlier measurements stay in the evidence, one round older.
 	for i, older := range c.evidence.Scores {
 		for _, v := range older.Values {
-			columns[i].Values = append(columns[i].Values, v+float64(i/3)) // the last column is the age
+			if i == ageColumn {
+				v++
+			}
+			columns[i].Values = append(columns[i].Values, v)
 		}
 		for f := range older.Codes {
 			columns[i].Codes[f] = append(columns[i].Codes[f], older.Codes[f]...)
@@ -107,25 +166,16 @@ func (c *course) test(model func(drawnPoint) (value, spread float64)) {
 	c.decide()
 }
 
-// expectShare checks the share of the last round's samples that lie in a region.
-func (c *course) expectShare(region string, low, high float64, inside func(drawnPoint) bool) {
+// checkShare checks the fraction of the latest round's samples that lie in a region.
+func (c *campaign) checkShare(region string, low, high float64, isInside func(point) bool) {
 	c.t.Helper()
-	outside := len(slices.DeleteFunc(slices.Clone(c.drawn), inside))
-	if share := 1 - float64(outside)/float64(len(c.drawn)); share < low || share > high {
-		c.t.Errorf("%s gets %.2f of round %d, want %v to %v: %q", region, share, c.round.Number, low, high, c.round.Notes)
+	got := float64(lists.Count(c.points, isInside)) / float64(len(c.points))
+	if !(low <= got && got <= high) {
+		c.t.Errorf("share of %s in round %d: got %.2f, want %v to %v", region, c.round.Number, got, low, high)
 	}
 }
 
-func (c *course) expectNote(parts ...string) {
-	c.t.Helper()
-	if !slices.ContainsFunc(c.round.Notes, func(note string) bool {
-		return !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(note, part) })
-	}) {
-		c.t.Errorf("no note says %q: %q", parts, c.round.Notes)
-	}
-}
-
-// rollouts returns the mean and spread of n rewards, each of them 1 with a probability and otherwise 0.
+// rollouts returns the mean and spread of n rewards, each of which is 1 with a probability and otherwise 0.
 func rollouts(random *rand.Rand, n int, probability float64) (mean, spread float64) {
 	for range n {
 		if random.Float64() < probability {
@@ -133,162 +183,242 @@ func rollouts(random *rand.Rand, n int, probability float64) (mean, spread float
 		}
 	}
 	if n == 1 {
-		return mean, -1
+		return mean, noSpread
 	}
 	return mean, math.Sqrt(mean * (1 - mean))
 }
 
-func TestRewardFindsWhereRolloutsDisagree(t *testing.T) {
-	for name, k := range map[string]struct {
+func lossFallsWithY(p point) (loss, spread float64) { return math.Exp(-4 * p.y), noSpread }
+
+func TestRewardFocusesOnTheRegionWhereRolloutsDisagree(t *testing.T) {
+	for name, rewards := range map[string]struct {
 		rollouts      int
 		scale, offset float64
-	}{"binary": {8, 1, 0}, "graded": {8, 40, -100}, "one rollout": {1, 1, 0}} {
+	}{
+		"binary rewards": {8, 1, 0},
+		"graded rewards": {8, 40, -100},
+		"one rollout":    {1, 1, 0},
+	} {
 		t.Run(name, func(t *testing.T) {
-			c, random := newCourse(t, "objective: reward", 1000), rand.New(rand.NewPCG(1, 2))
-			c.test(func(p drawnPoint) (float64, float64) {
-				mean, spread := rollouts(random, k.rollouts, 1/(1+math.Exp(25*(p.x+p.y-1))))
-				return mean*k.scale + k.offset, spread * k.scale
+			c := newCampaign(t, "objective: reward", 1000)
+			random := rand.New(rand.NewPCG(1, 2))
+
+			c.measureAndDecide(func(p point) (float64, float64) {
+				mean, spread := rollouts(random, rewards.rollouts, 1/(1+math.Exp(25*(p.x+p.y-1))))
+				return mean*rewards.scale + rewards.offset, spread * rewards.scale
 			})
-			// No single factor describes the diagonal, which is 28 % of the space; y has only one bin.
-			c.expectShare("the diagonal", 0.6, 1, func(p drawnPoint) bool { return math.Abs(p.x+p.y-1) < 0.15 })
-			c.expectNote("is done", "x=[0,")
-			c.expectNote("cannot learn yet", ",1)")
-			c.expectNote("is learning")
+
+			// No single factor describes the diagonal, which is 28% of the space.
+			c.checkShare("the diagonal", 0.6, 1, func(p point) bool { return math.Abs(p.x+p.y-1) < 0.15 })
+			decide.CheckNote(t, c.round, "is done", "x=[0,")
+			decide.CheckNote(t, c.round, "cannot learn yet", ",1)")
+			decide.CheckNote(t, c.round, "is learning")
 		})
 	}
 }
 
 func TestRewardPrefersRareSuccessesToRareFailures(t *testing.T) {
-	c := newCourse(t, "objective: reward", 400)
-	isHard := func(p drawnPoint) bool { return p.x >= 0.5 }
-	c.test(func(p drawnPoint) (float64, float64) {
+	c := newCampaign(t, "objective: reward", 400)
+	isHard := func(p point) bool { return p.x >= 0.5 }
+
+	c.measureAndDecide(func(p point) (float64, float64) {
 		if isHard(p) {
 			return 0.2, 0.4
 		}
 		return 0.8, 0.4
 	})
-	c.expectShare("the hard half", 0.8, 1, isHard)
+
+	c.checkShare("the hard half", 0.8, 1, isHard)
 }
 
-func highAtLowY(p drawnPoint) (loss, spread float64) { return math.Exp(-4 * p.y), -1 }
+func TestRewardDoesNotFocusOnRolloutsThatDisagreeOnlyByChance(t *testing.T) {
+	c := newCampaign(t, "objective: reward", 600)
+	random := rand.New(rand.NewPCG(3, 4))
+	isNoisy := func(p point) bool { return p.x >= 0.75 }
 
-func TestTailSteersSmallRounds(t *testing.T) {
-	c := newCourse(t, "objective: tail", 20)
+	for round := 1; round <= 6; round++ {
+		c.measureAndDecide(func(p point) (float64, float64) {
+			if isNoisy(p) {
+				return rollouts(random, 8, 0.5)
+			}
+			return rollouts(random, 8, 1/(1+math.Exp(20*(p.y-0.1*float64(round)))))
+		})
+	}
+
+	c.checkShare("the noisy quarter", 0, 0.35, isNoisy)
+}
+
+func TestTailSteersByAsFewAsTwentyLosses(t *testing.T) {
+	c := newCampaign(t, "objective: tail", 20)
 	c.budget.Train = 1000
-	c.test(highAtLowY)
-	c.expectShare("the worst quarter", 0.4, 0.95, func(p drawnPoint) bool { return p.y < 0.25 })
+
+	c.measureAndDecide(lossFallsWithY)
+
+	c.checkShare("the worst quarter", 0.4, 0.95, func(p point) bool { return p.y < 0.25 })
 }
 
 func TestTailDependsOnlyOnTheOrderOfLosses(t *testing.T) {
-	var rounds [][]drawnPoint
-	for _, transform := range []func(float64) float64{math.Abs, math.Log, func(x float64) float64 { return x * x }} {
-		c := newCourse(t, "objective: tail", 200)
-		c.test(func(p drawnPoint) (float64, float64) { return transform(p.x + p.y), -1 })
-		rounds = append(rounds, c.drawn)
-		if !slices.EqualFunc(rounds[0], c.drawn, func(a, b drawnPoint) bool { return a.x == b.x }) {
-			t.Errorf("transform %d changes the samples", len(rounds))
+	xAfter := func(transform func(float64) float64) []float64 {
+		c := newCampaign(t, "objective: tail", 200)
+		c.measureAndDecide(func(p point) (float64, float64) { return transform(p.x + p.y), noSpread })
+		return lists.Map(c.points, func(p point) float64 { return p.x })
+	}
+	want := xAfter(func(loss float64) float64 { return loss })
+
+	for name, transform := range map[string]func(float64) float64{
+		"logarithm": math.Log,
+		"square":    func(loss float64) float64 { return loss * loss },
+	} {
+		if !slices.Equal(xAfter(transform), want) {
+			t.Errorf("the %s of the losses gives other samples", name)
 		}
 	}
 }
 
 func TestTailKeepsSamplingEasyScenarios(t *testing.T) {
-	c := newCourse(t, "objective: tail", 1000)
-	c.test(highAtLowY)
-	c.expectShare("the best half", 0.22, 0.35, func(p drawnPoint) bool { return p.y > 0.5 })
+	c := newCampaign(t, "objective: tail", 1000)
+
+	c.measureAndDecide(lossFallsWithY)
+
+	c.checkShare("the best half", 0.22, 0.35, func(p point) bool { return p.y > 0.5 })
 }
 
-func TestWeightsUndoTheFocus(t *testing.T) {
-	for _, quotaBy := range []string{"", "size"} {
-		c := newCourse(t, "objective: tail", 200)
-		c.budget.Train = 10_000
-		c.budget.QuotaBy = quotaBy
-		c.test(highAtLowY)
-		var total, mean float64
-		for _, p := range c.drawn {
-			total += p.weight / 10_000
-			mean += p.weight * p.y / 10_000
-		}
+func TestTailDoesNotFocusOnLossesThatNeverFall(t *testing.T) {
+	c := newCampaign(t, "objective: tail", 600)
+	random := rand.New(rand.NewPCG(3, 4))
+	isNoisy := func(p point) bool { return p.x >= 0.75 }
 
-		if math.Abs(total-1) > 0.04 || math.Abs(mean-0.5) > 0.03 {
-			t.Errorf("quota_by %q: the mean weight is %v, and the weighted mean of y %v", quotaBy, total, mean)
-		}
-	}
-}
-
-func TestNoiseDoesNotAbsorbTheBudget(t *testing.T) {
-	noisy := func(p drawnPoint) bool { return p.x >= 0.75 }
-	for _, objective := range []string{"tail", "reward"} {
-		c, random := newCourse(t, "objective: "+objective, 600), rand.New(rand.NewPCG(3, 4))
-		for round := range 6 {
-			c.test(func(p drawnPoint) (float64, float64) {
-				switch {
-				case objective == "tail" && noisy(p):
-					return 5 * random.ExpFloat64(), -1
-				case objective == "tail":
-					return (0.2 + p.y) * random.ExpFloat64() / float64(round+1), -1
-				case noisy(p):
-					return rollouts(random, 8, 0.5)
-				}
-				return rollouts(random, 8, 1/(1+math.Exp(20*(p.y-0.1*float64(round+1)))))
-			})
-		}
-		c.expectShare(objective+": the noisy quarter", 0, 0.35, noisy)
-	}
-}
-
-func TestTailRecognisesANoisyLevelInSmallRounds(t *testing.T) {
-	noisy := func(p drawnPoint) bool { return p.Codes[2] == 3 }
-	c, random := newCourse(t, "objective: tail", 150), rand.New(rand.NewPCG(5, 6))
-	for round := range 6 {
-		c.test(func(p drawnPoint) (float64, float64) {
-			if noisy(p) {
-				return 4 * random.Float64(), -1
+	for round := 1; round <= 6; round++ {
+		c.measureAndDecide(func(p point) (float64, float64) {
+			if isNoisy(p) {
+				return 5 * random.ExpFloat64(), noSpread
 			}
-			return (0.05 + p.y) / float64(round+1), -1
+			return (0.2 + p.y) * random.ExpFloat64() / float64(round), noSpread
 		})
 	}
 
-	c.expectShare("the noisy quarter", 0, 0.3, noisy)
-	c.expectNote("cannot learn yet", "size=xl")
+	c.checkShare("the noisy quarter", 0, 0.35, isNoisy)
 }
 
-func TestFocusObeysPinsAndBans(t *testing.T) {
-	c := newCourse(t, "objective: tail, bans: [{slice: {size: xl}}], pins: [{slice: {size: s}, share: 0.3}]", 1000)
-	c.test(func(p drawnPoint) (float64, float64) { return math.Pow(3, float64(p.Codes[2])), -1 })
-	c.expectShare("the ban", 0, 0.25, func(p drawnPoint) bool { return p.Codes[2] == 3 })
-	c.expectShare("the pin", 0.3, 0.5, func(p drawnPoint) bool { return p.Codes[2] == 0 })
-}
+func TestTailRecognisesANoisyLevelInSmallRounds(t *testing.T) {
+	c := newCampaign(t, "objective: tail", 150)
+	random := rand.New(rand.NewPCG(5, 6))
+	isNoisy := func(p point) bool { return p.size() == largest }
 
-func TestObjectivesSayWhyTheyDoNotSteer(t *testing.T) {
-	for _, objective := range []string{"tail", "reward"} {
-		c := newCourse(t, "objective: "+objective, 50)
-		c.decide()
-		c.expectNote("unseen: true")
-		c.test(func(drawnPoint) (float64, float64) { return 0, 0 })
-		c.expectNote("are equal")
-		c.budget.WholeBins = true
-		c.test(highAtLowY)
-		c.expectNote("Upgrade")
-		if c.round.Focus != nil {
-			t.Error("a round for older workers has a focus")
-		}
-	}
-}
-
-func TestEasyToHardAdvancesWithSuccess(t *testing.T) {
-	c := newCourse(t, "curriculum: {schedule: easy-to-hard, rounds: 100}", 1000)
-	c.expectShare("the easiest level", 0.7, 0.8, func(p drawnPoint) bool { return p.Codes[2] == 0 })
-
-	for mastered, want := range []string{"size=s.", "size=m.", "size=l."} {
-		c.evidence = loop.Evidence{}
-		for level := range 4 {
-			line := evidence.Line{Codes: []loop.Code{0, 0, loop.Code(level)}, Rows: 20, Weight: loop.MicroUnits, Source: loop.SourceMixture, Origin: loop.Synthetic}
-			if level >= mastered {
-				line.Failures = 15
+	for round := 1; round <= 6; round++ {
+		c.measureAndDecide(func(p point) (float64, float64) {
+			if isNoisy(p) {
+				return 4 * random.Float64(), noSpread
 			}
-			c.evidence.Append(line)
-		}
-		c.decide()
-		c.expectNote(want)
+			return (0.05 + p.y) / float64(round), noSpread
+		})
 	}
+
+	c.checkShare("the noisy quarter", 0, 0.3, isNoisy)
+	decide.CheckNote(t, c.round, "cannot learn yet", "size=xl")
+}
+
+func TestImportanceWeightsUndoTheFocus(t *testing.T) {
+	const samples = 10_000
+	for name, quotaBy := range map[string]string{"no quota_by": "", "quota_by size": "size"} {
+		t.Run(name, func(t *testing.T) {
+			c := newCampaign(t, "objective: tail", 200)
+			c.budget.Train = samples
+			c.budget.QuotaBy = quotaBy
+
+			c.measureAndDecide(lossFallsWithY)
+
+			meanWeight := lists.SumOf(c.points, func(p point) float64 { return p.weight }) / samples
+			meanY := lists.SumOf(c.points, func(p point) float64 { return p.weight * p.y }) / samples
+			if math.Abs(meanWeight-1) > 0.04 {
+				t.Errorf("mean weight: got %v, want 1", meanWeight)
+			}
+			if math.Abs(meanY-0.5) > 0.03 {
+				t.Errorf("weighted mean of y: got %v, want 0.5", meanY)
+			}
+		})
+	}
+}
+
+func TestTheFocusObeysPinsAndBans(t *testing.T) {
+	c := newCampaign(t, "objective: tail, bans: [{slice: {size: xl}}], pins: [{slice: {size: s}, share: 0.3}]", 1000)
+	lossRisesWithSize := func(p point) (float64, float64) { return math.Pow(3, float64(p.size())), noSpread }
+
+	c.measureAndDecide(lossRisesWithSize)
+
+	c.checkShare("the banned level", 0, 0.25, func(p point) bool { return p.size() == largest })
+	c.checkShare("the pinned level", 0.3, 0.5, func(p point) bool { return p.size() == smallest })
+}
+
+// forEachObjective runs a test on a campaign of each objective that has a focus.
+func forEachObjective(t *testing.T, test func(*testing.T, *campaign)) {
+	for _, objective := range []string{"tail", "reward"} {
+		t.Run(objective, func(t *testing.T) { test(t, newCampaign(t, "objective: "+objective, 50)) })
+	}
+}
+
+func TestARoundWithoutMeasurementsSaysHowToPostThem(t *testing.T) {
+	forEachObjective(t, func(t *testing.T, c *campaign) {
+		c.decide()
+
+		decide.CheckNote(t, c.round, "unseen: true")
+	})
+}
+
+func TestARoundSaysThatEqualMeasurementsCannotSteerIt(t *testing.T) {
+	forEachObjective(t, func(t *testing.T, c *campaign) {
+		c.measureAndDecide(func(point) (float64, float64) { return 0, 0 })
+
+		decide.CheckNote(t, c.round, "are equal")
+	})
+}
+
+func TestARoundForOlderWorkersHasNoFocusAndAsksForAnUpgrade(t *testing.T) {
+	forEachObjective(t, func(t *testing.T, c *campaign) {
+		c.budget.WholeBins = true
+
+		c.measureAndDecide(lossFallsWithY)
+
+		decide.CheckNote(t, c.round, "Upgrade")
+		if c.round.Focus != nil {
+			t.Errorf("got focus %+v, want none", c.round.Focus)
+		}
+	})
+}
+
+const easyToHard = "curriculum: {schedule: easy-to-hard, rounds: 100}"
+
+func TestEasyToHardStartsWithTheEasiestLevel(t *testing.T) {
+	c := newCampaign(t, easyToHard, 1000)
+
+	c.checkShare("the easiest level", 0.7, 0.8, func(p point) bool { return p.size() == smallest })
+}
+
+func TestEasyToHardAdmitsTheNextLevelOnceTheModelMastersTheLast(t *testing.T) {
+	c := newCampaign(t, easyToHard, 1000)
+
+	for mastered, hardestAdmitted := range []string{"size=s.", "size=m.", "size=l."} {
+		c.evidence = outcomesBySize(mastered)
+		c.decide()
+
+		decide.CheckNote(t, c.round, hardestAdmitted)
+	}
+}
+
+// outcomesBySize returns the outcomes of a model that has mastered the given number of sizes, from the smallest.
+func outcomesBySize(mastered int) (e loop.Evidence) {
+	for level := range 4 {
+		line := evidence.Line{
+			Codes:  []loop.Code{0, 0, loop.Code(level)},
+			Rows:   20,
+			Weight: loop.MicroUnits,
+			Source: loop.SourceMixture,
+			Origin: loop.Synthetic,
+		}
+		if level >= mastered {
+			line.Failures = 15
+		}
+		e.Append(line)
+	}
+	return e
 }

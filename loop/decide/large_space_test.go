@@ -2,191 +2,148 @@ package decide
 
 import (
 	"fmt"
-	"math"
 	"testing"
-	"time"
 
+	"hone/internal/lists"
 	"hone/loop/internal/looptest"
 	"hone/loop/sample"
 	"hone/loop/space"
 )
 
-// woven is a space of 20 factors of 20 levels, under constraints between
-// neighbours and each next factor given the one before, or all but a few given
-// one of so many hidden classes.
-func woven(classes int) *space.Space {
-	s := looptest.Chained(20, 20, func(i int) (int, int) { return i, i + 1 })
+// These spaces are too large to enumerate, so a test that ends has shown that Decide does not enumerate them.
+
+// dependentSpace returns a space of 20 factors of 20 levels, with constraints between neighbours. Without hidden
+// classes, the shares of each factor depend on the factor before it. With them, those of every fourth factor depend on
+// the class.
+func dependentSpace(classes int) *space.Space {
+	const levels = 20
+	s := looptest.Chained(20, levels, func(i int) (int, int) { return i, i + 1 })
 	s.Constraints = s.Constraints[:20]
-	shares := func(seed uint64, n int) []float64 {
-		row, sum := make([]float64, n), 0.0
-		for l := range row {
-			row[l] = float64(1 + sample.Mix64(seed+uint64(l))%16)
-			sum += row[l]
-		}
-		for l := range row {
-			row[l] /= sum
-		}
-		return row
-	}
 	if classes > 0 {
-		s.Classes = shares(7, classes)
+		s.Classes = arbitraryShares(7, classes)
 	}
 
-	for f := 1; f < len(s.Factors); f++ {
-		g := &space.Given{Factor: f - 1}
-		rows := 20
-		if classes > 0 {
-			if f%4 != 1 {
-				continue
-			}
-			g.Factor, rows = space.Hidden, min(classes, 100)
+	makeDependent := func(f, parent, parentLevels, rows int) {
+		sharesOf := func(row int) []float64 { return arbitraryShares(uint64(1000*f+row), levels) }
+		s.Factors[f].Given = &space.Given{
+			Factor: parent,
+			Rows:   lists.Tabulate(rows, sharesOf),
+			Of:     lists.Tabulate(parentLevels, func(level int) int { return level % rows }),
 		}
-
-		for r := range rows {
-			g.Rows = append(g.Rows, shares(uint64(1000*f+r), 20))
-		}
-
-		for l := range max(20, classes) {
-			if g.Factor != space.Hidden && l == 20 || g.Factor == space.Hidden && l == classes {
-				break
-			}
-			g.Of = append(g.Of, l%rows)
-		}
-		s.Factors[f].Given = g
 		for l := range s.Factors[f].Levels {
 			s.Factors[f].Levels[l].Target = 0
 		}
 	}
-
+	for f := 1; f < len(s.Factors); f++ {
+		switch {
+		case classes == 0:
+			makeDependent(f, f-1, levels, levels)
+		case f%4 == 1:
+			makeDependent(f, space.Hidden, classes, min(classes, 100))
+		}
+	}
 	return s
 }
 
-// A space of 1e26 scenarios costs no more than its factors, with given tables and
-// with a mixture, too.
-func TestWovenSpacesAreCheap(t *testing.T) {
+// arbitraryShares returns n positive shares that sum to 1.
+func arbitraryShares(seed uint64, n int) []float64 {
+	weights := lists.Tabulate(n, func(i int) float64 { return float64(1 + sample.Mix64(seed+uint64(i))%16) })
+	sum := lists.Sum(weights)
+	return lists.Map(weights, func(weight float64) float64 { return weight / sum })
+}
+
+func TestASpaceOfTwentyDependentFactorsCanBeDecided(t *testing.T) {
 	t.Parallel()
 	for _, classes := range []int{0, 10, 1000} {
-		s := woven(classes)
-		start := time.Now()
-		if err := s.Validate(); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := Decide(s, policy(), nil, sized(t, s, 3000, .1, map[string]float64{"f3=l1 f9=l2": .9}), space.Budget{Campaign: "c", Number: 1, Train: 1500}, 1); err != nil {
-			t.Fatal(err)
-		}
-		t.Logf("%d classes: %v", classes, time.Since(start)) // scenario by scenario it would not end
+		t.Run(fmt.Sprint(classes, " hidden classes"), func(t *testing.T) {
+			s := dependentSpace(classes)
+			mustBeValid(t, s)
+			e := plantedEvidence(t, s, 3000, .1, sliceRates{"f3=l1 f9=l2": .9})
+
+			r := mustDecide(t, s, newPolicy(), nil, e, newBudget(1, 1500))
+
+			checkEqual(t, "training samples", r.Quota(sample.Train), 1500)
+		})
 	}
 }
 
-// BenchmarkDecideWoven: Decide's cost is in proportion to the factors and classes.
-func BenchmarkDecideWoven(b *testing.B) {
-	for _, classes := range []int{0, 10, 1000} {
-		b.Run(fmt.Sprintf("classes=%d", classes), func(b *testing.B) {
-			s := woven(classes)
-			e := sized(b, s, 3000, .1, map[string]float64{"f3=l1 f9=l2": .9})
-			for b.Loop() {
-				if _, err := Decide(s, policy(), nil, e, space.Budget{Campaign: "c", Number: 1, Train: 1500}, 1); err != nil {
-					b.Fatal(err)
-				}
+func TestASpaceWithTheLargestJointTableCanBeDecided(t *testing.T) {
+	t.Parallel()
+	largest := looptest.Joint(space.MaxClasses)
+	mustBeValid(t, largest)
+	if _, err := largest.Census(); err != nil {
+		t.Fatal(err)
+	}
+
+	for name, c := range map[string]struct {
+		space      *space.Space
+		curriculum float64
+	}{
+		"without a curriculum": {largest, 0},
+		// This takes longer, because a curriculum's density is computed at thousands of points.
+		"with a curriculum": {looptest.Joint(looptest.Effort(space.MaxClasses/10, space.MaxClasses)), .5},
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := plantedEvidence(t, c.space, 3000, .1, sliceRates{"f3=l1 f6=l2": .9})
+			p := newPolicy()
+			p.Shares.TrustRegion = .01 // so that the second round searches for its step
+
+			var r *space.Round
+			for number := 1; number <= 2; number++ {
+				p.Curriculum.Share = c.curriculum * float64(number)
+				r = mustDecide(t, c.space, p, r, e, newBudget(number, 1500))
+
+				checkAtLeast(t, "components", float64(len(r.Components)), 2)
 			}
 		})
 	}
 }
 
-// A table of 10,000 cells, the most there may be, costs next to nothing to check
-// and to decide over.
-func TestLargeTablesAreCheap(t *testing.T) {
+// The probability of a scenario of 256 factors is below the smallest float64.
+func TestAPinCanEndInASpaceWhoseProbabilitiesUnderflow(t *testing.T) {
 	t.Parallel()
-	s := looptest.Joint(space.MaxClasses)
-	start := time.Now()
-	if err := s.Validate(); err != nil {
-		t.Fatal(err)
+	s := &space.Space{Name: "wide", Version: 1}
+	for f := range space.MaxFactors {
+		s.Factors = append(s.Factors, uniformFactor(fmt.Sprint("f", f), 20))
 	}
-	if _, err := s.Census(); err != nil {
-		t.Fatal(err)
-	}
+	withPin := newPolicy()
+	withPin.Pins = []space.Override{pinOf(.2, "f0", "l0")}
 
-	p := policy()
-	p.Shares.TrustRegion = .01 // the steps are compared with one another
-	for _, share := range []float64{0, .5} {
-		if share > 0 {
-			// A curriculum has a density at each of thousands of points.
-			s = looptest.Joint(looptest.Effort(space.MaxClasses/10, space.MaxClasses))
-		}
+	first := mustDecide(t, s, withPin, nil, nil, newBudget(1, 1500))
+	second := mustDecide(t, s, newPolicy(), first, nil, newBudget(2, 1500))
 
-		var previous *space.Round
-		for number := 1; number <= 2; number++ {
-			p.Curriculum.Share = share * float64(number)
-			r, err := Decide(s, p, previous, sized(t, s, 3000, .1, map[string]float64{"f3=l1 f6=l2": .9}), space.Budget{Campaign: "c", Number: number, Train: 1500}, 1)
-			if err != nil || len(r.Components) < 2 {
-				t.Fatalf("%v, %d components", err, len(r.Components))
-			}
-			previous = &r
-		}
-	}
-	t.Log(time.Since(start))
+	checkFinite(t, first)
+	checkFinite(t, second)
 }
 
-// A scenario of 256 factors is less likely than the least number there is. Its weight
-// is a number all the same, the trust region holds (I9), and an estimate has as many
-// rows as it has of a space of few factors.
-func TestScenariosTooRareForANumber(t *testing.T) {
+func TestRatiosOfProbabilitiesStayAccurateWhenTheProbabilitiesUnderflow(t *testing.T) {
 	t.Parallel()
 	for _, classes := range []int{0, 4} {
-		s, p := looptest.Wide(space.MaxFactors, classes), policy()
-		if err := s.Validate(); err != nil {
-			t.Fatal(err)
-		}
+		t.Run(fmt.Sprint(classes, " hidden classes"), func(t *testing.T) {
+			s := looptest.Wide(space.MaxFactors, classes)
+			mustBeValid(t, s)
+			p := newPolicy()
+			p.Shares.TrustRegion = .05
+			p.Search.Order = 1
 
-		p.Shares.TrustRegion, p.Search.Order = .05, 1
-		e := sized(t, s, 2500, .05, map[string]float64{"f0=l19": .9})
-		var previous *space.Round
-		for number := 1; number <= 2; number++ {
-			if number == 2 {
-				e = sized(t, s, 2500, .05, map[string]float64{"f3=l2": .9})
-			}
+			var r *space.Round
+			for i, planted := range []string{"f0=l19", "f3=l2"} {
+				e := plantedEvidence(t, s, 2500, .05, sliceRates{planted: .9})
+				r = mustDecide(t, s, p, r, e, newBudget(i+1, 1500))
 
-			r, err := Decide(s, p, previous, e, space.Budget{Campaign: "c", Number: number, Train: 1500}, 1)
-			if err != nil {
-				t.Fatal(err)
-			}
-
-			r.Canonical() // panics on a NaN
-			sampler, err := space.NewSampler(s, &r)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if !(r.Effective > 1e-4) {
-				t.Errorf("%d classes, round %d: a sample is worth %v", classes, number, r.Effective)
-			}
-			if number > 1 && (r.Step == 1 || math.Abs(r.KL-.05) > .001) {
-				t.Errorf("%d classes, round %d: a step of %v, divergence %v", classes, number, r.Step, r.KL)
-			}
-
-			sum := 0.0
-			for index := range uint64(400) {
-				x, err := sampler.Scenario(sample.Train, 0, index)
-				if err != nil {
-					t.Fatal(err)
+				sampler := newSampler(t, s, r)
+				checkFinite(t, r)
+				checkIncreasing(t, "1e-4 and the effective size of a sample", 1e-4, r.Effective)
+				for _, x := range firstScenarios(t, sampler, r.Components[0], 400) {
+					checkAtMost(t, "density, which should underflow", sampler.Density(x.Codes), 1e-300)
+					checkWeight(t, sampler, 0, x)
 				}
-				if q := sampler.Density(x.Codes); q > 1e-300 {
-					t.Fatalf("a density of %v: the space is not wide enough to tell anything", q)
-				}
-
-				w := sampler.Weight(sample.Train, 0, x.Codes)
-				if sum += w; !(w > 0) || math.IsInf(w, 0) {
-					t.Fatalf("a weight of %v", w)
-				}
+				checkEqual(t, "rows of an estimate", mustNewOffPolicy(t, s, e, sampler).pools[0].rows.Used, 2500)
 			}
 
-			outcomes, err := NewOffPolicy(s, e, []*space.Sampler{sampler})
-			if err != nil {
-				t.Fatal(err)
-			}
-			if rows := outcomes.pools[0].rows; rows.Used != 2500 {
-				t.Errorf("%d classes: %+v", classes, rows)
-			}
-			previous = &r
-		}
+			// I9: the second round's step ends at the edge of the trust region.
+			checkIncreasing(t, "step and 1", r.Step, 1)
+			checkNear(t, "divergence", r.KL, .05, .001)
+		})
 	}
 }

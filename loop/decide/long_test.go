@@ -4,8 +4,16 @@ import "hone/tests/long"
 
 func init() {
 	long.Tests(
-		"ArmsAreTwoRoundsInOne", "CoverageBesideAProtectedSliceOfTheBase", "CoverageBesidePins",
-		"EverythingAtTheExtremes", "LargeTablesAreCheap", "Learnability", "NullEvidenceBoostsNothing",
-		"ScenariosTooRareForANumber", "TiltAndReplayKeepThePromises", "YieldCoverage", "YieldOfWhatTheRowsChose",
+		"AProtectedSliceGetsAComponentIfCoverageLeavesTooLittleOfTheBase",
+		"ARoundWithACanaryCombinesWhatEachPolicyDecidesAlone",
+		"ASpaceWithTheLargestJointTableCanBeDecided",
+		"CoverageAndAPinBothGetTheirExactShares",
+		"EveryStrategyDecidesAndSimulatesFiniteNumbersOnExtremeEvidence",
+		"HeldOutFoldsCorrectTheYieldOfAMixtureThatTheSameRowsSelected",
+		"LearnabilityPrefersPairsThatFailHalfOfTheTime",
+		"RandomFailuresCauseABoostInAtMostOneRoundOfTwenty",
+		"RatiosOfProbabilitiesStayAccurateWhenTheProbabilitiesUnderflow",
+		"RoundsWithATiltOrAReplayAreReproducibleAndKeepTheInvariants",
+		"TheIntervalsOfYieldsContainTheTruthIn95PercentOfRuns",
 	)
 }

@@ -5,7 +5,6 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
 
 	"hone/loop/evidence"
@@ -14,159 +13,189 @@ import (
 	"hone/loop/space"
 )
 
-func binned(name string, edges ...float64) space.Factor {
-	f := space.Factor{Name: name, Kind: space.Numeric}
-	for i, low := range edges[:len(edges)-1] {
-		f.Levels = append(f.Levels, space.Level{Name: fmt.Sprintf("[%g,%g)", low, edges[i+1]), Low: low, High: edges[i+1], Target: 1 / float64(len(edges)-1)})
+// xFactor is the index of the numeric factor x, which follows the class and the font.
+const xFactor = 2
+
+// binnedX returns the factor x with equally likely bins.
+func binnedX(edges ...float64) space.Factor {
+	f := space.Factor{Name: "x", Kind: space.Numeric}
+	bins := len(edges) - 1
+	for i := range bins {
+		f.Levels = append(f.Levels, space.Level{
+			Name:   fmt.Sprintf("[%g,%g)", edges[i], edges[i+1]),
+			Low:    edges[i],
+			High:   edges[i+1],
+			Target: 1 / float64(bins),
+		})
 	}
 	return f
 }
 
-// strokes has a class, a font, and the numeric factor x at index 2.
-func strokes(edges ...float64) *space.Space {
+// spaceWithX returns a space of five classes, six fonts, and x from 10 to 14 in four bins.
+func spaceWithX() *space.Space {
 	s := looptest.UniformSpace("class", 5, "font", 6)
-	s.Factors = append(s.Factors, binned("x", edges...))
+	s.Factors = append(s.Factors, binnedX(10, 11, 12, 13, 14))
 	return s
 }
 
-// adviceByRound plays a campaign of four rounds of 500 samples, all of which are scored anew before each decision, and
-// returns the advice of rounds 2 to 4. A score is the effect, a font's effect, and standard normal noise.
-func adviceByRound(t *testing.T, s *space.Space, p *Policy, seed uint64, effect func(class space.Code, x float64) float64) (out [][]NarrowRange) {
-	t.Helper()
-	random := rand.New(rand.NewPCG(seed, 2))
-	var previous *space.Round
-	var e *evidence.Evidence
-	var made []space.Scenario
-	for number := 1; ; number++ {
-		r, err := Decide(s, p, previous, e, space.Budget{Campaign: "c", Number: number, Train: 500, QuotaBy: "class", Revision: space.LatestRevision}, seed)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if previous = &r; number > 1 {
-			out = append(out, NarrowRanges(s, &r))
-		}
-		if number == 4 {
-			return out
-		}
+// effectOfX is the part of a sample's score that depends on x.
+type effectOfX func(class space.Code, x float64) float64
 
-		sampler, err := space.NewSampler(s, &r)
-		if err != nil {
-			t.Fatal(err)
-		}
-
-		for _, c := range r.Components {
-			for i := range c.Quota {
-				x, err := sampler.Scenario(sample.Train, c.Number, i)
-				if err != nil {
-					t.Fatal(err)
-				}
-				made = append(made, x)
-			}
-		}
-
-		scores := evidence.SampleScores{Model: "m@1", Scored: int64(len(made)), Codes: make([][]space.Code, len(s.Factors))}
-		for _, x := range made {
-			for f, code := range x.Codes {
-				scores.Codes[f] = append(scores.Codes[f], code)
-			}
-			value, _ := s.Value(2, x)
-			scores.Values = append(scores.Values, effect(x.Codes[0], value)+.3*float64(x.Codes[1])+random.NormFloat64())
-		}
-
-		scores.Sort()
-		e = &evidence.Evidence{Scores: []evidence.SampleScores{scores}}
-	}
+func risingBy(slope float64) effectOfX {
+	return func(_ space.Code, x float64) float64 { return slope * x }
 }
 
-func peakAt(best, curvature float64) func(space.Code, float64) float64 {
+func peakAt(best, curvature float64) effectOfX {
 	return func(_ space.Code, x float64) float64 { return -curvature * (x - best) * (x - best) }
 }
 
-// Advice comes in most rounds if the best value lies beyond the range, and hardly ever if it lies inside, or if the
-// factor has no effect. Run with -v for the rates.
-func TestNarrowRangesHaveFewFalseAlarms(t *testing.T) {
+// effectByBin gives the effect of each bin of spaceWithX.
+func effectByBin(effects ...float64) effectOfX {
+	return func(_ space.Code, x float64) float64 { return effects[int(x)-10] }
+}
+
+// adviceByRound runs a campaign of four rounds of 500 samples, and returns the advice of rounds 2 to 4. Before each
+// decision, all samples are scored again: by the effect of x, an effect of the font, and standard normal noise.
+func adviceByRound(t *testing.T, s *space.Space, p *Policy, seed uint64, effect effectOfX) (advice [][]NarrowRange) {
+	t.Helper()
+	random := rand.New(rand.NewPCG(seed, 2))
+	score := func(scenario space.Scenario) float64 {
+		x, _ := s.Value(xFactor, scenario)
+		return effect(scenario.Codes[classFactor], x) + .3*float64(scenario.Codes[fontFactor]) + random.NormFloat64()
+	}
+	decideRound := func(number int, previous *space.Round, e *evidence.Evidence) *space.Round {
+		b := newBudget(number, 500)
+		b.QuotaBy = "class"
+		b.Revision = space.LatestRevision
+		return mustDecideWithSeed(t, s, p, previous, e, b, seed)
+	}
+
+	r := decideRound(1, nil, nil)
+	var generated []space.Scenario
+	for number := 2; number <= 4; number++ {
+		generated = append(generated, scenariosOf(t, s, r, sample.Train)...)
+		r = decideRound(number, r, scoreScenarios(s, generated, score))
+		advice = append(advice, NarrowRanges(s, r))
+	}
+	return advice
+}
+
+// Run with -v for the rates.
+func TestAdviceIsFrequentOnlyIfTheBestValueLiesBeyondTheRange(t *testing.T) {
 	const seeds = 40
+	plateau := func(_ space.Code, x float64) float64 { return min(x, 12) }
+	peakByClass := func(class space.Code, x float64) float64 { return peakAt(11+float64(class)/2, .5)(class, x) }
 	for name, c := range map[string]struct {
-		effect      func(space.Code, float64) float64
-		least, most float64
+		effect    effectOfX
+		low, high float64
 	}{
-		"beyond the range, 0.5 deviations a level":  {func(_ space.Code, x float64) float64 { return .5 * x }, .85, 1},
-		"beyond the range, 0.25 deviations a level": {func(_ space.Code, x float64) float64 { return .25 * x }, .1, 1},
-		"no effect":                   {peakAt(0, 0), 0, .01},
-		"in the middle":               {peakAt(12, .3), 0, 0},
-		"between the last two levels": {peakAt(13, .3), 0, .02},
-		"a plateau up to the end":     {func(_ space.Code, x float64) float64 { return min(x, 12) }, 0, .02},
-		"in the middle, by class":     {func(class space.Code, x float64) float64 { return peakAt(11+float64(class)/2, .5)(class, x) }, 0, .02},
+		"a rise of 0.5 standard deviations a level":  {risingBy(.5), .85, 1},
+		"a rise of 0.25 standard deviations a level": {risingBy(.25), .1, 1},
+		"no effect":                           {risingBy(0), 0, .01},
+		"a peak in the middle":                {peakAt(12, .3), 0, 0},
+		"a peak between the last two levels":  {peakAt(13, .3), 0, .02},
+		"a plateau up to the end":             {plateau, 0, .02},
+		"a peak inside the range, each class": {peakByClass, 0, .02},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+
 			advised := 0
 			for seed := range uint64(seeds) {
-				for _, advice := range adviceByRound(t, strokes(10, 11, 12, 13, 14), policy(), seed, c.effect) {
-					advised += len(advice)
-				}
+				advised += len(slices.Concat(adviceByRound(t, spaceWithX(), newPolicy(), seed, c.effect)...))
 			}
 
 			t.Logf("advice in %d of %d rounds", advised, 3*seeds)
-			if rate := float64(advised) / (3 * seeds); rate < c.least || rate > c.most {
-				t.Errorf("a rate of %.3f, want %v to %v", rate, c.least, c.most)
+			checkBetween(t, "rate of advice", float64(advised)/(3*seeds), c.low, c.high)
+		})
+	}
+}
+
+// setUp changes the space or the policy of a test case.
+type setUp func(*space.Space, *Policy)
+
+func unchanged(*space.Space, *Policy) {}
+
+func withEdges(edges ...float64) setUp {
+	return func(s *space.Space, _ *Policy) { s.Factors[xFactor] = binnedX(edges...) }
+}
+
+func withForbiddenBin(bin int, classes ...int) setUp {
+	return func(s *space.Space, _ *Policy) {
+		s.Constraints = []space.Constraint{forbid(levelSet(classFactor, classes...), levelSet(xFactor, bin))}
+	}
+}
+
+func adviceAfter(t *testing.T, change setUp, effect effectOfX) [][]NarrowRange {
+	t.Helper()
+	s := spaceWithX()
+	p := newPolicy()
+	change(s, p)
+	return adviceByRound(t, s, p, 1, effect)
+}
+
+func TestAdviceExtendsARangeAtTheEndsThatScoreBest(t *testing.T) {
+	risingInClass3 := func(class space.Code, x float64) float64 {
+		if class == 3 {
+			return 2 * x
+		}
+		return peakAt(12, .6)(class, x)
+	}
+	for name, c := range map[string]struct {
+		change    setUp
+		effect    effectOfX
+		low, high float64
+		sentence  string
+	}{
+		"the upper end":            {unchanged, risingBy(1), 10, 18, "its highest level, [13,14). Extend it to 18,"},
+		"the lower end":            {unchanged, peakAt(8, .2), 6, 14, "its lowest level, [10,11). Extend it to 6,"},
+		"both ends":                {unchanged, peakAt(12, -.6), 6, 18, "Extend it to 6 and 18,"},
+		"one end is far better":    {unchanged, effectByBin(1.5, 0, 0, 3), 10, 18, "Extend it to 18,"},
+		"only two levels":          {withEdges(10, 11, 12), risingBy(1), 10, 14, "[11,12)"},
+		"only in one class":        {unchanged, risingInClass3, 10, 18, "[13,14), for class=3."},
+		"one class allows the end": {withForbiddenBin(3, 0, 1, 2, 4), risingBy(2), 10, 18, "[13,14)"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			advice := adviceAfter(t, c.change, c.effect)
+
+			last := advice[len(advice)-1]
+			if len(last) != 1 || last[0].Factor != "x" {
+				t.Fatalf("got advice %+v, want one on x", last)
+			}
+			checkEqual(t, "lower end", last[0].Low, c.low)
+			checkEqual(t, "upper end", last[0].High, c.high)
+			checkContains(t, last[0].Sentence, c.sentence)
+		})
+	}
+}
+
+func TestThereIsNoAdviceIfAWiderRangeWouldNotHelp(t *testing.T) {
+	banThirdBin := func(_ *space.Space, p *Policy) { p.Bans = []space.Override{banOf("x", "[12,13)")} }
+	pinLastBin := func(s *space.Space, _ *Policy) { looptest.PinnedSpace(s, "x", "[13,14)") }
+	makeCircular := func(s *space.Space, _ *Policy) { s.Factors[xFactor].Scale = space.Circular }
+	for name, c := range map[string]struct {
+		change setUp
+		effect effectOfX
+	}{
+		"the end is forbidden":         {withForbiddenBin(3, 0, 1, 2, 3, 4), risingBy(1)},
+		"its neighbour is forbidden":   {withForbiddenBin(2, 0, 1, 2, 3, 4), peakAt(12.8, .6)},
+		"an inner level scores higher": {unchanged, effectByBin(0, 3, 0, 1.5)},
+		"the best level is banned":     {banThirdBin, peakAt(12.8, .6)},
+		"the factor is pinned":         {pinLastBin, risingBy(1)},
+		"the factor is circular":       {makeCircular, risingBy(1)},
+		"the best end is zero":         {withEdges(0, 1, 2, 3), peakAt(-2, .2)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			advice := adviceAfter(t, c.change, c.effect)
+
+			if len(slices.Concat(advice...)) > 0 {
+				t.Errorf("got advice %+v, want none", advice)
 			}
 		})
 	}
 }
 
-func TestNarrowRanges(t *testing.T) {
-	rising := func(_ space.Code, x float64) float64 { return x }
-	forbid := func(level int, classes ...int) func(*space.Space, *Policy) {
-		return func(s *space.Space, _ *Policy) {
-			s.Constraints = []space.Constraint{{When: []space.LevelSet{{Factor: 0, Levels: classes}, {Factor: 2, Levels: []int{level}}}}}
-		}
-	}
-
-	for name, c := range map[string]struct {
-		change    func(*space.Space, *Policy)
-		effect    func(space.Code, float64) float64
-		low, high float64
-		says      string // empty for no advice
-	}{
-		"upper end":             {nil, rising, 10, 18, "its highest level, [13,14). Extend it to 18,"},
-		"lower end":             {nil, peakAt(8, .2), 6, 14, "its lowest level, [10,11). Extend it to 6,"},
-		"both ends":             {nil, peakAt(12, -.6), 6, 18, "Extend it to 6 and 18,"},
-		"one end is far better": {nil, func(_ space.Code, x float64) float64 { return []float64{1.5, 0, 0, 3}[int(x)-10] }, 10, 18, "Extend it to 18,"},
-		"two levels":            {func(s *space.Space, _ *Policy) { s.Factors[2] = binned("x", 10, 11, 12) }, rising, 10, 14, "[11,12)"},
-		"one class": {nil, func(class space.Code, x float64) float64 {
-			if class == 3 {
-				return 2 * x
-			}
-			return peakAt(12, .6)(class, x)
-		}, 10, 18, "[13,14), for class=3."},
-		"the end is allowed for one class": {forbid(3, 0, 1, 2, 4), func(_ space.Code, x float64) float64 { return 2 * x }, 10, 18, "[13,14)"},
-		"the end is retired":               {change: forbid(3, 0, 1, 2, 3, 4), effect: rising},
-		"the neighbour is retired":         {change: forbid(2, 0, 1, 2, 3, 4), effect: peakAt(12.8, .6)},
-		"a higher level inside":            {effect: func(_ space.Code, x float64) float64 { return []float64{0, 3, 0, 1.5}[int(x)-10] }},
-		"the best level is banned": {change: func(_ *space.Space, p *Policy) {
-			p.Bans = []space.Override{{Slice: map[string]string{"x": "[12,13)"}}}
-		}, effect: peakAt(12.8, .6)},
-		"pinned":    {change: func(s *space.Space, _ *Policy) { looptest.PinnedSpace(s, "x", "[13,14)") }, effect: rising},
-		"circular":  {change: func(s *space.Space, _ *Policy) { s.Factors[2].Scale = space.Circular }, effect: rising},
-		"from zero": {change: func(s *space.Space, _ *Policy) { s.Factors[2] = binned("x", 0, 1, 2, 3) }, effect: peakAt(-2, .2)},
-	} {
-		s, p := strokes(10, 11, 12, 13, 14), policy()
-		if c.change != nil {
-			c.change(s, p)
-		}
-
-		rounds := adviceByRound(t, s, p, 1, c.effect)
-		switch got := rounds[len(rounds)-1]; {
-		case c.says == "" && len(slices.Concat(rounds...)) > 0:
-			t.Errorf("%s: %+v", name, rounds)
-		case c.says != "" && (len(got) != 1 || got[0].Factor != "x" || got[0].Low != c.low || got[0].High != c.high || !strings.Contains(got[0].Sentence, c.says)):
-			t.Errorf("%s: %+v, want %v to %v and %q", name, got, c.low, c.high, c.says)
-		}
-	}
-}
-
-func TestWiderRangeKeepsNaturalBounds(t *testing.T) {
+func TestAWiderRangeKeepsNaturalBounds(t *testing.T) {
 	for _, c := range []struct {
 		scale     space.Scale
 		edges     []float64
@@ -193,19 +222,24 @@ func TestWiderRangeKeepsNaturalBounds(t *testing.T) {
 		{space.Log, []float64{.001, .01, .1}, 1e-5, 1},
 		{space.Log, []float64{8, 16, 32}, 2, 100},
 	} {
-		f := binned("x", c.edges...)
+		f := binnedX(c.edges...)
 		f.Scale = c.scale
-		if low, high := widerRange(&f); low != c.low || high != c.high {
-			t.Errorf("%s %v: %v to %v, want %v to %v", c.scale, c.edges, low, high, c.low, c.high)
+
+		low, high := widerRange(&f)
+
+		if low != c.low || high != c.high {
+			t.Errorf("%s %v: got %v to %v, want %v to %v", c.scale, c.edges, low, high, c.low, c.high)
 		}
 	}
 }
 
-func TestAdviceOnAnIntegerFactorNamesIncludedWholeNumbers(t *testing.T) {
-	f := binned("x", 1, 3, 5)
+// The last edge is excluded, so this factor's values are 1 to 4.
+func TestTheWiderRangeOfAnIntegerFactorNamesIncludedWholeNumbers(t *testing.T) {
+	f := binnedX(1, 3, 5)
 	f.Integer = true
 
-	if low, high := widerRange(&f); low != 1 || high != 7 {
-		t.Errorf("the values 1 to 4 widen to %v to %v", low, high)
-	}
+	low, high := widerRange(&f)
+
+	checkEqual(t, "lowest value", low, 1)
+	checkEqual(t, "highest value", high, 7)
 }

@@ -1,7 +1,7 @@
 package decide
 
 import (
-	"math"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -10,235 +10,196 @@ import (
 	"hone/loop/space"
 )
 
-// twoLines is evidence of two things that fail in slices of their own and in one
-// that they share.
-func twoLines(t testing.TB, s *space.Space, importance float64) *evidence.Evidence {
+// twoObjectives returns evidence of the tasks detect and pose. detect fails in darkMetal, pose in nearGlare, and both
+// in occludedAndRotated. The importance of pose is 1, and its error is 6 mm, or 14 mm in a failure.
+func twoObjectives(t testing.TB, importanceOfDetect float64) *evidence.Evidence {
+	s := looptest.Shapes()
+	const shared = "occlusion=strong rotation=r225"
+	detect := plantedEvidence(t, s, 4000, .03, sliceRates{"background=metal light=low": .6, shared: .6})
+	pose := plantedEvidence(t, s, 4000, .1, sliceRates{"light=glare scale=near": .6, shared: .6})
+
 	e := &evidence.Evidence{Learned: []space.Learned{
-		{ModelLine: "m", Task: "detect", Importance: importance},
-		{ModelLine: "m", Task: "pose", Metric: "error", Unit: "mm", Importance: 1}}}
-	for from, worse := range []map[string]float64{
-		{"background=metal light=low": .6, "occlusion=strong rotation=r225": .6},
-		{"light=glare scale=near": .6, "occlusion=strong rotation=r225": .6},
-	} {
-		one := sized(t, s, 4000, []float64{.03, .1}[from], worse)
-		for i := range one.Len() {
-			l := evidence.LineAt(one, i)
-			l.From = uint8(from)
+		{ModelLine: "m", Task: "detect", Importance: importanceOfDetect},
+		{ModelLine: "m", Task: "pose", Metric: "error", Unit: "mm", Importance: 1},
+	}}
+	for objective, own := range []*evidence.Evidence{detect, pose} {
+		for i := range own.Len() {
+			l := evidence.LineAt(own, i)
+			l.From = uint8(objective)
 			l.Loss = 6*evidence.MicroUnits*l.Rows + 8*evidence.MicroUnits*l.Failures
 			e.Append(l)
 		}
 	}
-
 	e.Sort()
 	return e
 }
 
-// Each line is searched by itself, with its own rate; equal slices are merged, and
-// importance weighs between them.
-func TestSeveralLinesAreCombined(t *testing.T) {
-	s := looptest.Shapes()
-	own, other := looptest.Slice(t, s, "background", "metal", "light", "low"), looptest.Slice(t, s, "light", "glare", "scale", "near")
-	both := looptest.Slice(t, s, "occlusion", "strong", "rotation", "r225")
-	values := map[float64][]float64{}
+// decideWithHighCap decides a first round in which the cap does not hide the differences between slices.
+func decideWithHighCap(t *testing.T, e *evidence.Evidence) *space.Round {
+	t.Helper()
+	p := newPolicy()
+	p.Shares.Cap = .5
+	return mustDecide(t, looptest.Shapes(), p, nil, e, newBudget(1, 1500))
+}
+
+func objectivesIn(reason *space.Reason) string { return strings.Join(reason.LearnedFrom, ",") }
+
+func TestARoundBoostsTheFailingSlicesOfEveryObjective(t *testing.T) {
 	for _, importance := range []float64{1, 4} {
-		p := policy()
-		p.Shares.Cap = .5
-		r, err := Decide(s, p, nil, twoLines(t, s, importance), space.Budget{Campaign: "c", Number: 1, Train: 1500}, 1)
-		if err != nil {
-			t.Fatal(err)
-		}
+		r := decideWithHighCap(t, twoObjectives(t, importance))
 
-		for _, slice := range []space.Slice{own, other, both} {
-			c := boostOf(&r, slice)
-			if c == nil {
-				t.Fatalf("%s is not boosted", s.Describe(slice))
+		name := fmt.Sprintf("importance %v: ", importance)
+		t.Run(name+"a slice of one objective has that objective's rate", func(t *testing.T) {
+			reason := mustHaveComponent(t, r, darkMetal(t)).Reason
+			checkNear(t, "failure rate", reason.Rate, .6, .1)
+			checkEqual(t, "loss of an objective without a metric", reason.Loss, nil)
+		})
+		t.Run(name+"a slice of an objective with a metric reports the metric", func(t *testing.T) {
+			reason := mustHaveComponent(t, r, nearGlare(t)).Reason
+			checkEqual(t, "objectives", objectivesIn(reason), "pose by error of m")
+			checkContains(t, reason.Sentence, " mm, against error ")
+			if reason.Loss == nil {
+				t.Fatal("the reason has no loss")
 			}
-			values[importance] = append(values[importance], c.Reason.Value)
-			m := findMemoryEntry(&r.Memory, slice)
-			if m == nil || m.Of == "" {
-				t.Errorf("memory %+v", m)
+			checkNear(t, "mean error", reason.Loss.Slice, 10.8, .5)
+		})
+		t.Run(name+"a slice of both objectives names both", func(t *testing.T) {
+			reason := mustHaveComponent(t, r, occludedAndRotated(t)).Reason
+			checkEqual(t, "objectives", objectivesIn(reason), "detect of m,pose by error of m")
+			checkContains(t, reason.Sentence, "So say detect of m and pose by error of m.")
+		})
+		t.Run(name+"the memory names an objective for each slice", func(t *testing.T) {
+			for _, slice := range []space.Slice{darkMetal(t), nearGlare(t), occludedAndRotated(t)} {
+				checkEqual(t, "the entry names an objective", mustRemember(t, r, slice).Of != "", true)
 			}
-		}
-
-		if c := boostOf(&r, both); strings.Join(c.Reason.LearnedFrom, ",") != "detect of m,pose by error of m" || !strings.Contains(c.Reason.Sentence, "So say detect of m and pose by error of m.") {
-			t.Errorf("reason %+v", c.Reason)
-		}
-		if c := boostOf(&r, other); strings.Join(c.Reason.LearnedFrom, ",") != "pose by error of m" || c.Reason.Loss == nil ||
-			math.Abs(c.Reason.Loss.Slice-10.8) > .5 || !strings.Contains(c.Reason.Sentence, " mm, against error ") {
-			t.Errorf("reason %+v, %+v", c.Reason, c.Reason.Loss)
-		}
-		if c := boostOf(&r, own); c.Reason.Loss != nil || math.Abs(c.Reason.Rate-.6) > .1 {
-			t.Errorf("reason %+v", c.Reason)
-		}
-		if text := strings.Join(r.Notes, "\n"); !strings.Contains(text, "The round combines detect of m (importance "+map[float64]string{1: "1", 4: "4"}[importance]+") and pose by error of m (importance 1)") {
-			t.Errorf("notes %q", text)
-		}
-	}
-
-	// v = Σ importance·v / Σ importance: from 1/2 to 4/5 of it, from 1/2 to 1/5.
-	if !looptest.Near(values[4][0]/values[1][0], 8./5) || !looptest.Near(values[4][1]/values[1][1], 2./5) || values[1][2] < values[1][0] {
-		t.Errorf("values %v", values)
+		})
+		t.Run(name+"a note lists the objectives", func(t *testing.T) {
+			const note = "The round combines detect of m (importance %v) and pose by error of m (importance 1)"
+			checkNote(t, r, fmt.Sprintf(note, importance))
+		})
 	}
 }
 
-// Rows of a group are worth fewer, and mixture rows what deployment has of them.
-func TestCountIsWorthLess(t *testing.T) {
-	e := &evidence.Evidence{}
-	for group := range uint32(20) {
-		l := evidence.Line{Codes: []space.Code{0}, Source: space.SourceTarget, Origin: evidence.Real, Group: group + 1, Rows: 10}
-		if group%4 == 0 {
-			l.Failures = 10 // whole clips fail
-		}
-		e.Append(l)
-	}
+// The value is Σ importance·value / Σ importance. The weight of detect goes from 1/2 to 4/5, and that of pose to 1/5.
+func TestTheValueOfASliceIsWeightedByTheImportanceOfItsObjectives(t *testing.T) {
+	equal := decideWithHighCap(t, twoObjectives(t, 1))
+	unequal := decideWithHighCap(t, twoObjectives(t, 4))
 
-	e.Sort()
-	d := decision{space: looptest.OneFactor(2), policy: policy(), evidence: e, round: &space.Round{}}
-	c := d.objectives()[0].count(space.Slice{{Factor: 0, Level: 0}}, nil)
-	if c.rows != 200 || c.groups != 20 || math.Abs(c.newest.rows-20) > .5 || !looptest.Near(c.newest.rate(), .25) || !looptest.Near(c.allVersions.rows, 20) || !looptest.Near(c.allVersions.failures, 5) {
-		t.Errorf("counted %+v", c)
-	}
+	value := func(r *space.Round, slice space.Slice) float64 { return mustHaveComponent(t, r, slice).Reason.Value }
+	checkAlmostEqual(t, "change for detect", value(unequal, darkMetal(t))/value(equal, darkMetal(t)), 8./5)
+	checkAlmostEqual(t, "change for pose", value(unequal, nearGlare(t))/value(equal, nearGlare(t)), 2./5)
+	checkAtLeast(t, "value of a slice of both", value(equal, occludedAndRotated(t)), value(equal, darkMetal(t)))
 }
 
-// A slice's value is divided by its cost per sample. A few samples have little effect, and the policy may disable this.
-func TestCost(t *testing.T) {
-	slice := space.Slice{{Factor: 0, Level: 0}}
-	made := func(own evidence.Made) []evidence.Made {
-		own.Slice = slice
-		return []evidence.Made{{Accepted: 1000, Rejected: 0, Millis: 100_000}, own}
-	}
-	for name, test := range map[string]struct {
-		made []evidence.Made
-		want float64
-	}{
-		"nothing known":   {nil, 1},
-		"no base":         {made(evidence.Made{})[1:], 1},
-		"never made":      {made(evidence.Made{}), 1},
-		"the same":        {made(evidence.Made{Accepted: 1000, Millis: 100_000}), 1},
-		"slow":            {made(evidence.Made{Accepted: 100_000, Millis: 30_000_000}), 3},
-		"often rejected":  {made(evidence.Made{Accepted: 50_000, Rejected: 50_000, Millis: 5_000_000}), 2},
-		"few":             {made(evidence.Made{Accepted: 50, Millis: 20_000}), 2}, // √4
-		"beyond measure":  {made(evidence.Made{Accepted: 100_000, Millis: 1e9}), 10},
-		"next to nothing": {made(evidence.Made{Accepted: 100_000, Millis: 1}), .1},
-		"never accepted":  {made(evidence.Made{Rejected: 1_000_000}), 10},
+func TestAnObjectiveWithoutEvidenceDoesNotLowerTheFailureRate(t *testing.T) {
+	both := twoObjectives(t, 4)
+	onlyPose := evidence.Filter(both, func(i int) bool { return both.From[i] == 1 })
+
+	r := decideFirstRound(t, onlyPose)
+
+	checkAtLeast(t, "failure rate", r.FailureRate, .1)
+}
+
+// twoEvaluationSets returns twoObjectives, changed so that the objectives differ only in their evaluation sets.
+func twoEvaluationSets(t *testing.T) *evidence.Evidence {
+	e := twoObjectives(t, 1)
+	e.Learned[0] = space.Learned{ModelLine: "m", Task: "detect", EvalSet: "warehouse", Importance: 1}
+	e.Learned[1] = space.Learned{ModelLine: "m", Task: "detect", EvalSet: "street", Importance: 1}
+	return e
+}
+
+func TestObjectivesThatDifferOnlyInTheirEvaluationSetAreNamedByIt(t *testing.T) {
+	r := decideWithHighCap(t, twoEvaluationSets(t))
+
+	for name, slice := range map[string]space.Slice{
+		"detect of m on warehouse": darkMetal(t),
+		"detect of m on street":    nearGlare(t),
 	} {
-		d := decision{policy: policy(), evidence: &evidence.Evidence{Made: test.made}}
-		if got := d.cost(slice); math.Abs(got-test.want) > .01*test.want {
-			t.Errorf("%s: cost %v, want %v", name, got, test.want)
-		}
-		d.policy.Value.Cost = false
-		if got := d.cost(slice); got != 1 {
-			t.Errorf("%s: cost %v though the policy does not ask", name, got)
-		}
+		checkEqual(t, "objective in the reason", objectivesIn(mustHaveComponent(t, r, slice).Reason), name)
+		checkEqual(t, "objective in the memory", mustRemember(t, r, slice).Of, name)
 	}
+	checkNote(t, r, "detect of m on warehouse (importance 1) and detect of m on street (importance 1)")
+}
 
-	s := looptest.Shapes()
-	e := sized(t, s, 4000, .04, map[string]float64{"background=metal light=low": .5})
-	cheap, dear := e, *e
-	metal := looptest.Slice(t, s, "background", "metal", "light", "low")
-	dear.Made = []evidence.Made{{Accepted: 1e6, Millis: 1e8}, {Slice: metal, Accepted: 1e6, Millis: 5e8}}
-	value := func(e *evidence.Evidence) float64 {
-		r, err := Decide(s, policy(), nil, e, space.Budget{Campaign: "c", Number: 1, Train: 1500}, 1)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return boostOf(&r, metal).Reason.Value
-	}
-	if a, b := value(cheap), value(&dear); math.Abs(a/b-5) > .01 {
-		t.Errorf("values %v and %v", a, b)
+func TestASliceIsAssessedByTheObjectiveOfItsAnchor(t *testing.T) {
+	a := &learningObjective{definition: space.Learned{ModelLine: "a"}}
+	b := &learningObjective{definition: space.Learned{ModelLine: "b"}}
+
+	for name, want := range map[string]*learningObjective{"": a, "a": a, "b": b, "c": nil} {
+		got := objectiveOf(&space.Remembered{Of: name}, []*learningObjective{a, b})
+
+		checkEqual(t, fmt.Sprintf("objective of %q", name), got, want)
 	}
 }
 
-// An objective without evidence does not count as a failure rate of 0.
-func TestFailureRateIsOfObjectivesWithEvidence(t *testing.T) {
-	s := looptest.Shapes()
-	e := twoLines(t, s, 4)
-	alone := evidence.Filter(e, func(i int) bool { return e.From[i] == 1 })
-	r, err := Decide(s, policy(), nil, alone, space.Budget{Campaign: "c", Number: 1, Train: 1500}, 1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if r.FailureRate < .1 {
-		t.Errorf("a failure rate of %v, of rows of which more than one in ten fail", r.FailureRate)
+// Older rounds stored the names of objectives without their evaluation sets.
+func TestAnAnchorWithoutAnEvaluationSetBelongsToTheFirstMatchingObjective(t *testing.T) {
+	d := &decision{space: looptest.Shapes(), policy: newPolicy(), evidence: twoEvaluationSets(t)}
+	objectives := d.objectives()
+
+	for name, want := range map[string]*learningObjective{
+		"detect of m on warehouse": objectives[0],
+		"detect of m on street":    objectives[1],
+		"detect of m":              objectives[0],
+		"":                         objectives[0],
+		"pose of m":                nil,
+	} {
+		got := objectiveOf(&space.Remembered{Of: name}, objectives)
+
+		checkEqual(t, fmt.Sprintf("objective of %q", name), got, want)
 	}
 }
 
-// A slice is judged only by the objective that its anchor was measured on.
-func TestAnchorsObjective(t *testing.T) {
-	a, b := &learningObjective{definition: space.Learned{ModelLine: "a"}}, &learningObjective{definition: space.Learned{ModelLine: "b"}}
-	for of, want := range map[string]*learningObjective{"": a, "a": a, "b": b, "c": nil} {
-		if got := objectiveOf((&space.Remembered{Of: of}), []*learningObjective{a, b}); got != want {
-			t.Errorf("of %q: %+v", of, got)
+// groupsOfTen returns groups of ten real rows, such as the frames of a clip. All rows of a group fail, or none does.
+func groupsOfTen(groups uint32, fails func(group uint32) bool) *evidence.Evidence {
+	var lines []evidence.Line
+	for group := range groups {
+		l := realLine(10, 0, 0)
+		l.Group = group + 1
+		if fails(group) {
+			l.Failures = 10
 		}
+		lines = append(lines, l)
 	}
+	return sortedEvidence(lines...)
 }
 
-// Rows of a group count for what they are worth in an anchor, too: that of real
-// rows is compared with that of all.
-func TestAnchorsCountGroups(t *testing.T) {
-	e := &evidence.Evidence{}
-	for group := range uint32(40) {
-		e.Append(evidence.Line{Codes: []space.Code{0}, Source: space.SourceTarget, Origin: evidence.Real, Group: group + 1, Rows: 10, Failures: 10 * int64(group%2)})
-	}
+func TestAGroupWhoseRowsFailTogetherCountsAsOneRow(t *testing.T) {
+	e := groupsOfTen(20, func(group uint32) bool { return group%4 == 0 })
+	d := decision{space: looptest.OneFactor(2), policy: newPolicy(), evidence: e, round: &space.Round{}}
 
-	e.Sort()
-	d := &decision{evidence: e, policy: policy()}
-	l := d.objectives()[0]
-	now := l.count(nil, nil)
-	if math.Abs(now.newest.rows-40) > 2 || math.Abs(now.allVersions.rows-now.newest.rows) > 1e-9 || math.Abs(now.allVersions.failures-now.newest.failures) > 1e-9 {
-		t.Errorf("40 groups of one mind are worth %v rows, %v with memory", now.newest.rows, now.allVersions.rows)
-	}
+	got := d.objectives()[0].count(levelSlice(0, 0), nil)
+
+	checkEqual(t, "rows", got.rows, 200)
+	checkEqual(t, "groups", got.groups, 20)
+	checkNear(t, "effective rows of the newest version", got.newest.rows, 20, .5)
+	checkAlmostEqual(t, "failure rate of the newest version", got.newest.rate(), .25)
+	checkAlmostEqual(t, "effective rows of all versions", got.allVersions.rows, 20)
+	checkAlmostEqual(t, "effective failures of all versions", got.allVersions.failures, 5)
 }
 
-// Rows of a group that are equally severe are one row, whether or not any counts as
-// a failure.
-func TestSeverityCorrelatesInGroups(t *testing.T) {
+// An anchor is taken from one of these counts, and later compared with the other.
+func TestGroupsCountAlikeForTheNewestVersionAndForAllVersions(t *testing.T) {
+	e := groupsOfTen(40, func(group uint32) bool { return group%2 == 1 })
+	d := decision{policy: newPolicy(), evidence: e}
+
+	got := d.objectives()[0].count(nil, nil)
+
+	checkNear(t, "effective rows of the newest version", got.newest.rows, 40, 2)
+	checkNear(t, "effective rows of all versions", got.allVersions.rows, got.newest.rows, 1e-9)
+	checkNear(t, "effective failures of all versions", got.allVersions.failures, got.newest.failures, 1e-9)
+}
+
+func TestEquallySevereRowsOfAGroupAreFullyCorrelatedEvenWithoutFailures(t *testing.T) {
 	e := &evidence.Evidence{Severity: []int64{}, Squares: []int64{}}
 	for group := range uint32(40) {
 		severity := int64(group%4) * evidence.MicroUnits / 4
-		e.Append(evidence.Line{Codes: []space.Code{0}, Source: space.SourceTarget, Origin: evidence.Real, Group: group + 1, Rows: 10,
-			Severity: 10 * severity, Squares: 10 * (severity * severity / evidence.MicroUnits)})
-	}
-	if got := evidence.IntraclassCorrelation(e); math.Abs(got-1) > 1e-6 {
-		t.Errorf("rows of a group correlate by %v", got)
-	}
-}
-
-// Two objectives that differ only in their eval set are distinguished by it, also in the damping state. Older state
-// belongs to the first objective.
-func TestObjectivesOfTwoEvalSets(t *testing.T) {
-	s := looptest.Shapes()
-	e := twoLines(t, s, 1)
-	e.Learned[0] = space.Learned{ModelLine: "m", Task: "detect", EvalSet: "warehouse", Importance: 1}
-	e.Learned[1] = space.Learned{ModelLine: "m", Task: "detect", EvalSet: "street", Importance: 1}
-	p := policy()
-	p.Shares.Cap = .5
-	r, err := Decide(s, p, nil, e, space.Budget{Campaign: "c", Number: 1, Train: 1500}, 1)
-	if err != nil {
-		t.Fatal(err)
+		l := realLine(10, 0, 0)
+		l.Group = group + 1
+		l.Severity = 10 * severity
+		l.Squares = 10 * (severity * severity / evidence.MicroUnits)
+		e.Append(l)
 	}
 
-	own, other := looptest.Slice(t, s, "background", "metal", "light", "low"), looptest.Slice(t, s, "light", "glare", "scale", "near")
-	for name, slice := range map[string]space.Slice{"detect of m on warehouse": own, "detect of m on street": other} {
-		if c := boostOf(&r, slice); c == nil || strings.Join(c.Reason.LearnedFrom, ",") != name {
-			t.Errorf("%s: %+v", name, c)
-		}
-		if m := findMemoryEntry(&r.Memory, slice); m == nil || m.Of != name {
-			t.Errorf("%s: %+v", name, m)
-		}
-	}
-
-	if said := strings.Join(r.Notes, " "); !strings.Contains(said, "detect of m on warehouse (importance 1) and detect of m on street (importance 1)") {
-		t.Errorf("notes: %s", said)
-	}
-
-	objectives := (&decision{space: s, policy: p, evidence: e}).objectives()
-	for of, want := range map[string]int{"detect of m on street": 1, "detect of m on warehouse": 0, "detect of m": 0, "": 0} {
-		if got := objectiveOf((&space.Remembered{Of: of}), objectives); got != objectives[want] {
-			t.Errorf("%q is of %+v", of, got.definition)
-		}
-	}
-	if got := objectiveOf((&space.Remembered{Of: "pose of m"}), objectives); got != nil {
-		t.Errorf("what is of neither is of %+v", got.definition)
-	}
+	checkNear(t, "intraclass correlation", evidence.IntraclassCorrelation(e), 1, 1e-6)
 }

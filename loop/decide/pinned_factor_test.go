@@ -3,140 +3,136 @@ package decide
 import (
 	"testing"
 
+	"hone/internal/lists"
 	"hone/loop/evidence"
 	"hone/loop/internal/looptest"
 	"hone/loop/sample"
 	"hone/loop/space"
 )
 
-// All that is made has the pinned level, whatever floor, strategy, constraint or
-// condition says; and the weights know it.
-func TestPinHolds(t *testing.T) {
+// forEachPinnedSpace runs a test on variants of looptest.Rig that pin different kinds of factor.
+func forEachPinnedSpace(t *testing.T, test func(*testing.T, *space.Space)) {
+	pin := looptest.PinnedSpace
+	neverStriped := looptest.Rig()
+	neverStriped.Factors[3].Levels[0].Target = 1
+	neverStriped.Factors[3].Levels[1].Target = 0
+
 	for name, s := range map[string]*space.Space{
-		"categorical": looptest.PinnedSpace(looptest.Rig(), "glove", "yes"),
-		"parent":      looptest.PinnedSpace(looptest.Rig(), "glove", "no"), // so there is no colour, and no stripe
-		"conditional": looptest.PinnedSpace(looptest.Rig(), "glove_colour", "red"),
-		"numeric":     looptest.PinnedSpace(looptest.Rig(), "distance", "far"),
-		"of no share": func() *space.Space {
-			s := looptest.Rig()
-			s.Factors[3].Levels[0].Target, s.Factors[3].Levels[1].Target = 1, 0
-			return looptest.PinnedSpace(s, "stripe", "on")
-		}(),
-		"two at once":     looptest.PinnedSpace(looptest.PinnedSpace(looptest.Rig(), "glove", "yes"), "tilt", "level"),
-		"many of a level": looptest.PinnedSpace(looptest.Rig(), "tool", "tA"),
+		"a categorical factor":           pin(looptest.Rig(), "glove", "yes"),
+		"a parent of absent factors":     pin(looptest.Rig(), "glove", "no"),
+		"a conditional factor":           pin(looptest.Rig(), "glove_colour", "red"),
+		"a numeric factor":               pin(looptest.Rig(), "distance", "far"),
+		"a factor with many levels":      pin(looptest.Rig(), "tool", "tA"),
+		"a level without a target share": pin(neverStriped, "stripe", "on"),
+		"two factors":                    pin(pin(looptest.Rig(), "glove", "yes"), "tilt", "level"),
 	} {
-		if err := s.Validate(); err != nil {
-			t.Errorf("%s: %v", name, err)
-			continue
-		}
+		t.Run(name, func(t *testing.T) {
+			mustBeValid(t, s)
+			test(t, s)
+		})
+	}
+}
 
+// I9.
+func TestEverySampleHasTheLevelOfAPinnedFactor(t *testing.T) {
+	forEachPinnedSpace(t, func(t *testing.T, s *space.Space) {
+		pins := space.PinnedLevels(s)
+		b := newBudget(1, 300)
+		b.Evaluation = space.EvaluationPlan{Target: 300, Mixture: 300}
 		for _, strategy := range []string{StrategyHone, StrategyUniform} {
-			p := policy()
+			p := newPolicy()
 			p.Strategy = strategy
-			r, err := Decide(s, p, nil, nil, space.Budget{Campaign: "c", Number: 1, Train: 300, Evaluation: space.EvaluationPlan{Target: 300, Mixture: 300}}, 1)
-			if err != nil {
-				t.Fatalf("%s: %v", name, err)
-			}
 
-			sampler, err := space.NewSampler(s, &r)
-			if err != nil {
-				t.Fatal(err)
-			}
+			r := mustDecide(t, s, p, nil, nil, b)
 
-			for _, c := range r.Components {
-				for index := range c.Quota {
-					x, err := sampler.Scenario(c.Domain, c.Number, index)
-					if err != nil {
-						t.Fatal(err)
-					}
-					for _, pin := range space.PinnedLevels(s) {
-						if code := x.Codes[pin.Factor]; code.IsLevel() && int(code) != pin.Level {
-							t.Fatalf("%s, %s: drew %s", name, strategy, s.Text(pin.Factor, code))
-						}
-					}
+			for _, x := range append(scenariosOf(t, s, r, sample.Train), scenariosOf(t, s, r, sample.Evaluation)...) {
+				if violatesAPin(pins, x.Codes) {
+					t.Fatalf("strategy %s drew %v, although the space pins %v", strategy, x.Codes, pins)
 				}
 			}
 		}
+	})
+}
 
-		combinations := 0
-		for _, x := range looptest.Enumerate(s, space.BaseMarginals(s, 1)) {
-			if x.P > 0 {
-				combinations++
+func TestTheSizeOfASpaceCountsOnlyThePinnedLevel(t *testing.T) {
+	forEachPinnedSpace(t, func(t *testing.T, s *space.Space) {
+		all := looptest.Enumerate(s, space.BaseMarginals(s, 1))
+		possible := lists.Count(all, func(x looptest.Weighted) bool { return x.P > 0 })
+
+		checkEqual(t, "size", s.Size(), float64(possible))
+	})
+}
+
+// Failures at other levels concern samples that cannot be generated.
+func TestOnlyEvidenceAtThePinnedLevelAffectsARound(t *testing.T) {
+	s := looptest.PinnedSpace(looptest.Shapes(), "light", "day")
+	light := s.Factor("light")
+	e := plantedEvidence(t, looptest.Shapes(), 12_000, .04, sliceRates{
+		"background=metal light=low":               .7,
+		"occlusion=strong rotation=r225 light=day": .9,
+	})
+
+	r := mustDecide(t, s, newPolicy(), nil, e, newBudget(1, 1500))
+
+	t.Run("a slice that fails there is boosted, without the pinned factor", func(t *testing.T) {
+		mustHaveComponent(t, r, occludedAndRotated(t))
+		for _, c := range r.Components {
+			if c.Slice.Level(light) >= 0 || c.Slice.Level(s.Factor("background")) >= 0 {
+				t.Errorf("%s is boosted", s.Describe(c.Slice))
 			}
 		}
-		if got := s.Size(); got != float64(combinations) {
-			t.Errorf("%s: size %v, want %d", name, got, combinations)
+	})
+	t.Run("the round still records all of its evidence", func(t *testing.T) {
+		checkEqual(t, "rows", r.EvidenceRows, e.TotalRows())
+		checkEqual(t, "digest", r.Evidence, e.Digest())
+	})
+	t.Run("the rows at the pinned level alone give the same round", func(t *testing.T) {
+		var atPin evidence.Evidence
+		for i := range e.Len() {
+			if int(e.Codes[light][i]) == *s.Factors[light].Pin {
+				atPin.Append(evidence.LineAt(e, i))
+			}
+		}
+
+		want := mustDecide(t, s, newPolicy(), nil, &atPin, newBudget(1, 1500))
+		want.Evidence = r.Evidence
+		want.EvidenceRows = r.EvidenceRows
+
+		checkSameRound(t, "round", r, want)
+	})
+}
+
+// decideAfterPinningGlare boosts darkMetal, pins light=glare, and returns the next round, which has quotas by light.
+func decideAfterPinningGlare(t *testing.T) (*space.Space, *space.Round) {
+	t.Helper()
+	e := darkMetalFails(t, 6000)
+	first := decideFirstRound(t, e)
+	mustHaveComponent(t, first, darkMetal(t))
+
+	s := looptest.PinnedSpace(looptest.Shapes(), "light", "glare")
+	b := newBudget(2, 1500)
+	b.QuotaBy = "light"
+	return s, mustDecide(t, s, newPolicy(), first, e, b)
+}
+
+func TestPinningAFactorEndsABoostAtAnotherLevel(t *testing.T) {
+	s, r := decideAfterPinningGlare(t)
+
+	for _, c := range r.Components {
+		if c.Slice.Level(s.Factor("light")) >= 0 {
+			t.Errorf("%s is still boosted", s.Describe(c.Slice))
 		}
 	}
 }
 
-// Failures at another level of a pinned factor concern samples that cannot be generated, so they cause no boost.
-// Failures at the pinned level do, and the boost does not mention the pin.
-func TestPinnedEvidence(t *testing.T) {
-	worse := map[string]float64{"background=metal light=low": .7, "occlusion=strong rotation=r225 light=day": .9}
-	e := sized(t, looptest.Shapes(), 12_000, .04, worse)
-	s := looptest.PinnedSpace(looptest.Shapes(), "light", "day")
-	b := space.Budget{Campaign: "c", Number: 1, Train: 1500}
-	r, err := Decide(s, policy(), nil, e, b, 1)
-	if err != nil {
-		t.Fatal(err)
-	}
+func TestQuotaByAPinnedFactorGivesEverySampleToThePinnedLevel(t *testing.T) {
+	s, r := decideAfterPinningGlare(t)
 
-	found := false
+	glare := *s.Factors[s.Factor("light")].Pin
+	checkEqual(t, "training samples", r.Quota(sample.Train), 1500)
 	for _, c := range r.Components {
-		found = found || c.Slice.Equal(looptest.Slice(t, s, "rotation", "r225", "occlusion", "strong"))
-		if c.Slice.Level(s.Factor("light")) >= 0 || c.Slice.Level(s.Factor("background")) >= 0 {
-			t.Errorf("boosts %s", s.Describe(c.Slice))
+		if c.By == nil || c.By.Level != glare {
+			t.Errorf("component %d: got a quota of %+v, want one of level %d", c.Number, c.By, glare)
 		}
-	}
-
-	if !found {
-		t.Errorf("what fails at the pinned level is not boosted: %s", r.Canonical())
-	}
-	if r.EvidenceRows != e.TotalRows() || r.Evidence != e.Digest() {
-		t.Error("the round does not name all of its evidence")
-	}
-
-	// It is the decision on the rows at the pinned level and no others.
-	var kept evidence.Evidence
-	for i := range e.Len() {
-		if e.Codes[s.Factor("light")][i] == 3 {
-			kept.Append(evidence.LineAt(e, i))
-		}
-	}
-
-	alone, err := Decide(s, policy(), nil, &kept, b, 1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	alone.Evidence, alone.EvidenceRows = r.Evidence, r.EvidenceRows
-	if string(alone.Canonical()) != string(r.Canonical()) {
-		t.Errorf("got  %s\nwant %s", r.Canonical(), alone.Canonical())
-	}
-}
-
-// An earlier boost at another level goes when the factor is pinned; a quota by
-// the pinned factor is the whole quota.
-func TestPinAfterABoost(t *testing.T) {
-	s := looptest.Shapes()
-	e := sized(t, s, 6000, .04, map[string]float64{"background=metal light=low": .7})
-	first, err := Decide(s, policy(), nil, e, space.Budget{Campaign: "c", Number: 1, Train: 1500}, 1)
-	if err != nil || boostOf(&first, looptest.Slice(t, s, "background", "metal", "light", "low")) == nil {
-		t.Fatalf("no boost to begin with (%v)", err)
-	}
-
-	s = looptest.PinnedSpace(looptest.Shapes(), "light", "glare")
-	r, err := Decide(s, policy(), &first, e, space.Budget{Campaign: "c", Number: 2, Train: 1500, QuotaBy: "light"}, 1)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	for _, c := range r.Components {
-		if c.Slice.Level(3) >= 0 || c.By == nil || c.By.Level != 4 {
-			t.Errorf("component %+v", c)
-		}
-	}
-	if r.Quota(sample.Train) != 1500 {
-		t.Errorf("%d samples", r.Quota(sample.Train))
 	}
 }

@@ -1,151 +1,138 @@
 package decide
 
 import (
-	"strings"
+	"slices"
 	"testing"
 
+	"hone/internal/lists"
 	"hone/loop/evidence"
 	"hone/loop/internal/looptest"
 	"hone/loop/sample"
 	"hone/loop/space"
 )
 
-// little is too little evidence to prove anything: a slice is suspected, and others are
-// by chance.
-func little(t testing.TB, s *space.Space, truth map[string]float64) *evidence.Evidence {
-	return sized(t, s, 2400, .06, truth)
+// inconclusiveEvidence has too few rows to prove that occludedAndRotated fails. Other slices are suspected by chance.
+func inconclusiveEvidence(t testing.TB) *evidence.Evidence {
+	return plantedEvidence(t, looptest.Shapes(), 2400, .06, sliceRates{"occlusion=strong rotation=r225": .26})
 }
 
-// probes adds the rows of a round's probes, of which so many fail.
-func probes(t testing.TB, s *space.Space, e *evidence.Evidence, r *space.Round, slice space.Slice, worse, rate float64) *evidence.Evidence {
+// decideWithProbes decides a first round with 305 probe samples from inconclusiveEvidence.
+func decideWithProbes(t *testing.T, p *Policy) *space.Round {
 	t.Helper()
-	sampler, err := space.NewSampler(s, r)
-	if err != nil {
-		t.Fatal(err)
-	}
+	b := newBudget(1, 1500)
+	b.Evaluation = space.EvaluationPlan{Target: 100, Probe: 305}
+	return mustDecide(t, looptest.Shapes(), p, nil, inconclusiveEvidence(t), b)
+}
 
-	out := &evidence.Evidence{}
-	for i := range e.Len() {
-		out.Append(evidence.LineAt(e, i))
-	}
+// decideAfterProbes decides the next round, without new probes. The probe samples of occludedAndRotated have failed at
+// the given rate, and all others at 6%.
+func decideAfterProbes(t *testing.T, rate float64) *space.Round {
+	t.Helper()
+	s := looptest.Shapes()
+	suspect := occludedAndRotated(t)
+	first := decideWithProbes(t, newPolicy())
+	sampler := newSampler(t, s, first)
 
-	for _, c := range r.Components {
-		if c.Source != space.SourceProbe {
-			continue
-		}
-
-		for index := range c.Quota {
-			x, err := sampler.Scenario(sample.Evaluation, c.Number, index)
-			if err != nil {
-				t.Fatal(err)
+	e := inconclusiveEvidence(t)
+	for _, c := range evaluationComponents(first, space.SourceProbe) {
+		for index, x := range firstScenarios(t, sampler, c, c.Quota) {
+			l := syntheticLine(1, 0, x.Codes...)
+			l.Source = space.SourceProbe
+			l.Weight = 1000
+			probability := .06
+			if suspect.Matches(x.Codes) {
+				probability = rate
 			}
-
-			l, p := evidence.Line{Codes: x.Codes, Source: space.SourceProbe, Origin: evidence.Synthetic, Rows: 1, Weight: 1000}, rate
-			if slice.Matches(x.Codes) {
-				p = worse
-			}
-			if float64(sample.Mix64(index<<8^uint64(c.Number))>>11)/(1<<53) < p {
+			uniform := float64(sample.Mix64(uint64(index)<<8^uint64(c.Number))>>11) / (1 << 53)
+			if uniform < probability {
 				l.Failures = 1
 			}
-			out.Append(l)
+			e.Append(l)
 		}
 	}
+	e.Sort()
 
-	out.Sort()
-	return out
+	b := newBudget(2, 1500)
+	b.Evaluation.Target = 100
+	r := mustDecide(t, s, newPolicy(), first, e, b)
+	checkEqual(t, "probed slices of a round without probe samples", len(r.Memory.Probed), 0)
+	return r
 }
 
-// A suspected slice is probed in its own evaluation component. It is boosted in the next round only if its fresh rows
-// fail: the rows that raised the suspicion do not count twice.
-func TestProbesConfirm(t *testing.T) {
+// probeOf returns the evaluation component that probes a slice.
+func probeOf(t *testing.T, r *space.Round, slice space.Slice) space.Component {
+	t.Helper()
+	probes := evaluationComponents(r, space.SourceProbe)
+	probe, ok := lists.First(probes, func(c space.Component) bool { return c.Slice.Equal(slice) })
+	if !ok {
+		t.Fatalf("got probes %+v, want one of %v", probes, slice)
+	}
+	return probe
+}
+
+func TestASuspectedSliceIsProbedInsteadOfBoosted(t *testing.T) {
+	r := decideWithProbes(t, newPolicy())
+
+	probeOf(t, r, occludedAndRotated(t))
+	checkNoComponent(t, r, occludedAndRotated(t))
+	checkNote(t, r, "which may be chance among so many slices: evaluation samples of it are made to tell.")
+}
+
+func TestSuspectedSlicesShareTheProbeSamplesEqually(t *testing.T) {
+	r := decideWithProbes(t, newPolicy())
+
+	quotas := quotasOf(evaluationComponents(r, space.SourceProbe))
+	checkBetween(t, "probed slices", float64(len(r.Memory.Probed)), 2, 10)
+	checkEqual(t, "probe samples", lists.Sum(quotas), 305)
+	checkAtMost(t, "difference between quotas", float64(slices.Max(quotas)-slices.Min(quotas)), 1)
+}
+
+func TestASliceWhoseProbesFailIsBoosted(t *testing.T) {
+	suspect := occludedAndRotated(t)
+
+	r := decideAfterProbes(t, .5)
+
+	reason := mustHaveComponent(t, r, suspect).Reason
+	checkAtMost(t, "q-value", reason.Q, .05)
+	checkIncreasing(t, "0 and the slice's value", 0, reason.Value)
+	checkAtMost(t, "rows, which exclude those that raised the suspicion", float64(reason.Rows), 60)
+	checkNoOtherSlice(t, r, suspect)
+	checkNote(t, r, looptest.Shapes().Describe(suspect)+" is confirmed by its probes")
+	checkNoNote(t, r, looptest.Shapes().Describe(suspect)+" is not confirmed")
+}
+
+func TestASliceWhoseProbesPassIsNotBoosted(t *testing.T) {
+	suspect := looptest.Shapes().Describe(occludedAndRotated(t))
+
+	r := decideAfterProbes(t, .06)
+
+	checkEqual(t, "boosts", len(sliceComponents(r)), 0)
+	checkNote(t, r, suspect+" is not confirmed")
+	checkNoNote(t, r, suspect+" is confirmed by its probes")
+}
+
+func TestABannedSliceIsNotProbed(t *testing.T) {
 	s := looptest.Shapes()
-	slice := looptest.Slice(t, s, "occlusion", "strong", "rotation", "r225")
-	e := little(t, s, map[string]float64{"occlusion=strong rotation=r225": .26})
-	b := space.Budget{Campaign: "c", Number: 1, Train: 1500, Evaluation: space.EvaluationPlan{Target: 100, Probe: 305}}
-	first, err := Decide(s, policy(), nil, e, b, 1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	strong := looptest.Slice(t, s, "occlusion", "strong")[0]
+	p := newPolicy()
+	p.Bans = []space.Override{banOf("occlusion", "strong")}
 
-	var own *space.Component
-	total, most, least := uint64(0), uint64(0), uint64(1000)
-	for i := range first.Components {
-		if c := &first.Components[i]; c.Source == space.SourceProbe {
-			total, most, least = total+c.Quota, max(most, c.Quota), min(least, c.Quota)
-			if c.Slice.Equal(slice) {
-				own = c
-			}
-		}
-	}
+	r := decideWithProbes(t, p)
 
-	if own == nil || total != 305 || most > least+1 || boostOf(&first, slice) != nil {
-		t.Fatalf("%d probes, of it %+v: %s", total, own, first.Canonical())
-	}
-	if n := len(first.Memory.Probed); n < 2 || n > 10 {
-		t.Errorf("%d slices are probed", n)
-	}
-	if text := strings.Join(first.Notes, "\n"); !strings.Contains(text, "which may be chance among so many slices: evaluation samples of it are made to tell.") {
-		t.Errorf("notes %q", text)
-	}
-
-	b.Number, b.Evaluation.Probe = 2, 0
-	for _, test := range []struct {
-		rate  float64
-		boost bool
-	}{{.5, true}, {.06, false}} {
-		r, err := Decide(s, policy(), &first, probes(t, s, e, &first, slice, test.rate, .06), b, 1)
-		if err != nil {
-			t.Fatal(err)
-		}
-
-		c := boostOf(&r, slice)
-		if (c != nil) != test.boost {
-			t.Errorf("at %v: %+v", test.rate, c)
-		}
-		if c != nil && (c.Reason.Q > .05 || c.Reason.Value == 0 || c.Reason.Rows > 60) {
-			t.Errorf("reason %+v", c.Reason)
-		}
-
-		text := strings.Join(r.Notes, "\n")
-		if strings.Contains(text, s.Describe(slice)+" is confirmed by its probes") != test.boost || strings.Contains(text, s.Describe(slice)+" is not confirmed") == test.boost {
-			t.Errorf("notes %q", text)
-		}
-		if len(r.Memory.Probed) > 0 {
-			t.Errorf("a plan without probes has %+v", r.Memory.Probed)
-		}
-
-		for _, c := range r.Components {
-			if c.Domain == sample.Train && len(c.Slice) > 0 && !c.Slice.Equal(slice) {
-				t.Errorf("boosts %s", s.Describe(c.Slice))
-			}
-		}
-	}
-
-	// A ban holds for probes as well.
-	p := policy()
-	p.Bans = []space.Override{{Slice: map[string]string{"occlusion": "strong"}}}
-	b = space.Budget{Campaign: "c", Number: 1, Train: 1500, Evaluation: space.EvaluationPlan{Target: 100, Probe: 305}}
-	banned, err := Decide(s, p, nil, e, b, 1)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	for _, c := range banned.Components {
-		if c.Source == space.SourceProbe && c.Slice.Level(s.Factor("occlusion")) == slice.Level(s.Factor("occlusion")) {
-			t.Errorf("%s is probed though banned", s.Describe(c.Slice))
+	for _, c := range evaluationComponents(r, space.SourceProbe) {
+		if c.Slice.Level(strong.Factor) == strong.Level {
+			t.Errorf("%s is probed", s.Describe(c.Slice))
 		}
 	}
 }
 
-// Where nothing is suspected, the target has the probes.
-func TestProbesWithoutSuspects(t *testing.T) {
-	s := looptest.OneFactor(3)
-	e := uniformEvidence(3, 2000, func(int) int64 { return 100 })
-	r, err := Decide(s, policy(), nil, e, space.Budget{Campaign: "c", Number: 1, Train: 100, Evaluation: space.EvaluationPlan{Probe: 50}}, 1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if c := r.Find(sample.Evaluation, 0); c == nil || c.Source != space.SourceTarget || c.Quota != 50 || len(r.Components) != 2 {
-		t.Errorf("components %+v", r.Components)
-	}
+func TestWithoutSuspectsTheProbeSamplesGoToTheTarget(t *testing.T) {
+	b := newBudget(1, 100)
+	b.Evaluation.Probe = 50
+
+	r := mustDecide(t, looptest.OneFactor(3), newPolicy(), nil, evidenceByLevel(3, 2000, failing(100)), b)
+
+	checkEqual(t, "components", len(r.Components), 2)
+	checkOneEvaluationComponent(t, r, space.SourceTarget, nil, 50)
+	checkEqual(t, "number of the evaluation component", evaluationComponents(r, space.SourceTarget)[0].Number, 0)
 }

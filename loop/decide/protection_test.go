@@ -1,262 +1,236 @@
 package decide
 
 import (
-	"math"
-	"strings"
+	"fmt"
 	"testing"
 
-	"hone/internal/invalid"
 	"hone/loop/evidence"
 	"hone/loop/internal/looptest"
 	"hone/loop/space"
 )
 
-// press is a space with one protected slice that is rare in deployment, under
-// failures elsewhere.
-func press(share float64) (*space.Space, *evidence.Evidence, func(t testing.TB) space.Slice) {
-	s := &space.Space{Name: "press", Version: 1, Factors: []space.Factor{
-		looptest.Categorical("hand", "none", .96, "bare", .04), looptest.Categorical("light", "low", .2, "day", .5, "glare", .3), looptest.Categorical("part", "bolt", .5, "gear", .5)}}
-	s.Protected = []space.Protected{{Slice: space.Slice{{Factor: 0, Level: 1}}, Share: share, Reason: "a hand must be seen before the press closes"}}
-
-	e := &evidence.Evidence{}
-	for hand := range space.Code(2) {
-		for light := range space.Code(3) {
-			for part := range space.Code(2) {
-				l := evidence.Line{Codes: []space.Code{hand, light, part}, Source: space.SourceTarget, Origin: evidence.Real, Rows: 400, Failures: 8}
-				if light == 0 && part == 1 {
-					l.Failures = 300
-				}
-				e.Append(l)
-			}
-		}
-	}
-
-	e.Sort()
-	return s, e, func(t testing.TB) space.Slice { return looptest.Slice(t, s, "hand", "bare") }
+// protectionCase is a strategy, and the protected share of bare hands.
+type protectionCase struct {
+	strategy string
+	share    float64
 }
 
-// A protected slice gets what the mixture lacks of its share, exactly; where the
-// mixture has enough it gets nothing, and the round says so.
-func TestProtectedSliceIsToppedUp(t *testing.T) {
-	for _, strategy := range []string{StrategyHone, StrategyUniform} {
-		for _, share := range []float64{.01, .2, .6, .9} {
-			s, e, named := press(share)
-			hand := named(t)
-			if err := s.Validate(); err != nil {
-				t.Fatal(err)
-			}
+func (c protectionCase) String() string { return fmt.Sprintf("%s, %v protected", c.strategy, c.share) }
 
-			p := policy()
-			p.Strategy = strategy
-			r, err := Decide(s, p, nil, e, space.Budget{Campaign: "c", Number: 1, Train: 10_000}, 1)
-			if err != nil {
-				t.Fatal(err)
-			}
+func (c protectionCase) decide(t *testing.T) *space.Round {
+	t.Helper()
+	s := protectedPressSpace(c.share)
+	mustBeValid(t, s)
+	p := newPolicy()
+	p.Strategy = c.strategy
+	return decideForPress(t, s, p)
+}
 
-			own, boosted, rest := boostOf(&r, hand), 0.0, 0.0
-			for _, c := range r.Components {
-				if len(c.Slice) > 0 && !c.Slice.Equal(hand) {
-					boosted += float64(c.Share) / space.Whole
-				}
-			}
+// bareHandShare returns the share of bare hands in their own component and in the base. Those in boosts do not count.
+func bareHandShare(r *space.Round) float64 {
+	return componentShare(r, bareHand()) + componentShare(r, nil)*space.LevelShare(r.Base[0], 1)
+}
 
-			// The other draws have hands as often as the base has.
-			base := space.LevelShare(r.Base[0], 1)
-			if own != nil {
-				rest = float64(own.Share) / space.Whole
-			}
+// I9.
+func TestAProtectedSliceGetsExactlyWhatTheBaseLacksOfItsShare(t *testing.T) {
+	for _, c := range []protectionCase{
+		{StrategyHone, .2},
+		{StrategyHone, .6},
+		{StrategyHone, .9},
+		{StrategyUniform, .6},
+		{StrategyUniform, .9},
+	} {
+		t.Run(c.String(), func(t *testing.T) {
+			r := c.decide(t)
 
-			got := rest + (1-rest-boosted)*base // what the boosts have of it does not count
-			enough := (1-boosted)*base >= share
-			switch {
-			case enough && (own != nil || len(r.Notes) != 1 || !strings.Contains(r.Notes[0], "hand=bare is protected, and has")):
-				t.Errorf("%s, %v: the base has enough, yet: %s", strategy, share, r.Canonical())
-			case enough:
-			case own == nil:
-				t.Errorf("%s, %v: no component", strategy, share)
-			case math.Abs(got-share) > 1e-8:
-				t.Errorf("%s, %v: the mixture has %v of it", strategy, share, got)
-			case math.Abs(float64(own.Quota)-10_000*rest) >= 1:
-				t.Errorf("%s, %v: %d samples for a share of %v", strategy, share, own.Quota, rest)
-			case !strings.Contains(own.Reason.Sentence, "hand=bare is protected (a hand must be seen before the press closes): whatever the evidence says"):
-				t.Errorf("%s, %v: the sentence is %q", strategy, share, own.Reason.Sentence)
-			case own.Reason.Rows != 2400 || own.Reason.Failures != 340 || own.Reason.Value != 0:
-				t.Errorf("%s, %v: the reason is %+v", strategy, share, own.Reason)
-			}
-
-			if strategy == StrategyHone && share < .9 && boosted == 0 {
-				t.Errorf("%v: nothing is left for what fails: %s", share, r.Canonical())
-			}
-		}
+			own := mustHaveComponent(t, r, bareHand())
+			checkNear(t, "share of the slice", bareHandShare(r), c.share, 1e-8)
+			checkRoundedQuota(t, own.Quota, 10_000*fraction(own.Share))
+			checkContains(t, own.Reason.Sentence,
+				"hand=bare is protected (a hand must be seen before the press closes): whatever the evidence says")
+			checkEqual(t, "rows in the reason", own.Reason.Rows, 2400)
+			checkEqual(t, "failures in the reason", own.Reason.Failures, 340)
+			checkEqual(t, "value in the reason", own.Reason.Value, 0)
+		})
 	}
 }
 
-// Protected slices that nest, cross and lie in boosts each keep their share, with
-// no more taken than that needs.
-func TestProtectedSlicesShare(t *testing.T) {
-	s, e, _ := press(.3)
-	low := looptest.Slice(t, s, "light", "low")
+func TestAProtectedSliceGetsOnlyANoteIfTheBaseHasEnoughOfIt(t *testing.T) {
+	for _, c := range []protectionCase{{StrategyHone, .01}, {StrategyUniform, .01}, {StrategyUniform, .2}} {
+		t.Run(c.String(), func(t *testing.T) {
+			r := c.decide(t)
+
+			checkNoComponent(t, r, bareHand())
+			checkAtLeast(t, "share of the slice", bareHandShare(r), c.share)
+			checkNote(t, r, "hand=bare is protected, and has")
+			checkEqual(t, "notes", len(notesWith(r)), 1)
+		})
+	}
+}
+
+func TestAProtectedSliceLeavesRoomForBoosts(t *testing.T) {
+	for _, c := range []protectionCase{{StrategyHone, .01}, {StrategyHone, .2}, {StrategyHone, .6}} {
+		t.Run(c.String(), func(t *testing.T) {
+			mustHaveComponent(t, c.decide(t), darkGear(t))
+		})
+	}
+}
+
+func darkBareHand(t *testing.T) space.Slice {
+	return looptest.Slice(t, pressSpace(), "hand", "bare", "light", "low")
+}
+
+// overlappingProtectedSlices returns a space whose protected slices nest and overlap.
+func overlappingProtectedSlices(t *testing.T) *space.Space {
+	s := protectedPressSpace(.3)
 	s.Protected = append(s.Protected,
-		space.Protected{Slice: looptest.Slice(t, s, "hand", "bare", "light", "low"), Share: .2}, // inside the first
-		space.Protected{Slice: looptest.Slice(t, s, "light", "low", "part", "gear"), Share: .1}, // boosted anyway
-		space.Protected{Slice: low, Share: .25})                                                 // the two before it lie inside
-	if err := s.Validate(); err != nil {
-		t.Fatal(err)
-	}
-
-	r, err := Decide(s, policy(), nil, e, space.Budget{Campaign: "c", Number: 1, Train: 10_000}, 1)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	checkFloors(t, s, &r, 1e-8)
-	both, first, gear := boostOf(&r, s.Protected[1].Slice), boostOf(&r, s.Protected[0].Slice), boostOf(&r, s.Protected[2].Slice)
-	if both == nil || first == nil || gear == nil {
-		t.Fatalf("components are missing: %s", r.Canonical())
-	}
-
-	// The narrower slice counts towards the wider one; .3 is what both have.
-	if own := float64(first.Share+both.Share) / space.Whole; own > .3 {
-		t.Errorf("hands have %v of their own", own)
-	}
-	if boostOf(&r, low) != nil {
-		t.Error("low light has a component, though two slices inside it have more than it asks for")
-	}
-	if gear.Reason.Value == 0 || !strings.Contains(gear.Reason.Sentence, "fails") || !strings.Contains(gear.Reason.Sentence, "is protected: whatever") {
-		t.Errorf("what is boosted and protected says %q", gear.Reason.Sentence)
-	}
+		space.Protected{Slice: darkBareHand(t), Share: .2},
+		space.Protected{Slice: darkGear(t), Share: .1},
+		space.Protected{Slice: looptest.Slice(t, s, "light", "low"), Share: .25}, // contains the two before it
+	)
+	mustBeValid(t, s)
+	return s
 }
 
-// A protection holds from the round on in which it is new, however small the
-// trust region; and what it gave is handed back when it ends.
-func TestProtectionHoldsAtOnce(t *testing.T) {
-	s, e, named := press(.5)
-	hand := named(t)
-	p := policy()
+// I9.
+func TestOverlappingProtectedSlicesAllKeepTheirShares(t *testing.T) {
+	s := overlappingProtectedSlices(t)
+
+	r := decideForPress(t, s, newPolicy())
+
+	checkProtectedSlicesAndPinnedFactors(t, s, r, 1e-8)
+}
+
+func TestANarrowProtectedSliceCountsTowardsAWiderOne(t *testing.T) {
+	s := overlappingProtectedSlices(t)
+
+	r := decideForPress(t, s, newPolicy())
+
+	wide := mustHaveComponent(t, r, bareHand())
+	narrow := mustHaveComponent(t, r, darkBareHand(t))
+	checkAtMost(t, "share of both components of bare hands", fraction(wide.Share+narrow.Share), .3)
+	checkNoComponent(t, r, looptest.Slice(t, s, "light", "low"))
+}
+
+func TestASliceThatFailsAndIsProtectedGivesBothReasons(t *testing.T) {
+	r := decideForPress(t, overlappingProtectedSlices(t), newPolicy())
+
+	reason := mustHaveComponent(t, r, darkGear(t)).Reason
+	checkIncreasing(t, "0 and the slice's value", 0, reason.Value)
+	checkContains(t, reason.Sentence, "fails", "is protected: whatever")
+}
+
+// Bare hands are protected in rounds 3 to 6 of 12.
+func TestProtectionTakesEffectAtOnceDespiteANarrowTrustRegion(t *testing.T) {
+	protected := protectedPressSpace(.5)
+	p := newPolicy()
 	p.Shares.TrustRegion = .001
 
-	protected := s.Protected
-	s.Protected = nil
-	var previous *space.Round
+	rounds := map[int]*space.Round{}
 	for number := 1; number <= 12; number++ {
-		switch number {
-		case 3:
-			s.Protected = protected
-		case 7:
-			s.Protected = nil
+		s := pressSpace()
+		if number >= 3 && number <= 6 {
+			s = protected
 		}
-
-		r, err := Decide(s, p, previous, e, space.Budget{Campaign: "c", Number: number, Train: 10_000}, 1)
-		if err != nil {
-			t.Fatal(err)
-		}
-
-		own := boostOf(&r, hand)
-		switch {
-		case number < 3 && own != nil:
-			t.Errorf("round %d: %+v", number, own)
-		case number >= 3 && number < 7:
-			checkFloors(t, s, &r, 1e-8)
-			if r.KL > .001 {
-				t.Errorf("round %d: a step of %v", number, r.KL)
-			}
-		case number == 8:
-			if own == nil || !strings.Contains(own.Reason.Sentence, "hand=bare is no longer protected or pinned; its share is being handed back") || own.Reason.Protected != 0 {
-				t.Errorf("round %d: %+v", number, own)
-			}
-		}
-
-		if findMemoryEntry(&r.Memory, hand) != nil {
-			t.Errorf("round %d: damping remembers what never failed", number)
-		}
-		previous = &r
+		rounds[number] = mustDecide(t, s, p, rounds[number-1], darkGearFails(), newBudget(number, 10_000))
 	}
+
+	t.Run("the slice has no component before it is protected", func(t *testing.T) {
+		checkNoComponent(t, rounds[1], bareHand())
+		checkNoComponent(t, rounds[2], bareHand())
+	})
+	t.Run("it has its full share from the first protected round", func(t *testing.T) {
+		for number := 3; number <= 6; number++ {
+			checkProtectedSlicesAndPinnedFactors(t, protected, rounds[number], 1e-8)
+			checkAtMost(t, fmt.Sprint("divergence of round ", number), rounds[number].KL, .001)
+		}
+	})
+	t.Run("afterwards it gives up its share step by step", func(t *testing.T) {
+		reason := mustHaveComponent(t, rounds[8], bareHand()).Reason
+		checkContains(t, reason.Sentence, "hand=bare is no longer protected or pinned; its share is being handed back")
+		checkEqual(t, "protected share in the reason", reason.Protected, 0)
+	})
+	t.Run("damping ignores it, because it never failed", func(t *testing.T) {
+		for number, r := range rounds {
+			checkEqual(t, fmt.Sprint("memory of round ", number), findMemoryEntry(&r.Memory, bareHand()), nil)
+		}
+	})
 }
 
-// Where the base leans so far that a protected slice cannot be drawn, the setting
-// that makes it lean is to blame.
-func TestProtectedSliceThatTheBaseForbids(t *testing.T) {
+// fragileProtectedSlice returns a space whose protected slice is allowed only if 12 other factors have their first
+// level. In the target they always do, but in a uniform base almost never.
+func fragileProtectedSlice(t *testing.T) *space.Space {
 	s := looptest.OneFactor(2)
-	p := policy()
-	p.Strategy = StrategyUniform
-	var forbidden []space.LevelSet
 	for i := range 12 {
-		s.Factors = append(s.Factors, looptest.Categorical("x"+string(rune('a'+i)), "a", 1., "b", 0., "c", 0., "d", 0.))
-		forbidden = append(forbidden, space.LevelSet{Factor: i + 1, Levels: []int{0}})
+		s.Factors = append(s.Factors, looptest.Categorical(fmt.Sprint("x", i), "a", 1., "b", 0., "c", 0., "d", 0.))
+		s.Constraints = append(s.Constraints, implies(levelSet(0, 0), levelSet(i+1, 0)))
 	}
+	s.Protected = []space.Protected{{Slice: levelSlice(0, 0), Share: .1}}
+	mustBeValid(t, s)
+	return s
+}
 
-	for _, set := range forbidden { // level 0 of f only where every x is a
-		s.Constraints = append(s.Constraints, space.Constraint{When: []space.LevelSet{{Factor: 0, Levels: []int{0}}}, Then: []space.LevelSet{set}})
-	}
+func TestAFloorThatMakesAProtectedSliceUndrawableIsRejected(t *testing.T) {
+	p := newPolicy()
+	p.Strategy = StrategyUniform
 
-	s.Protected = []space.Protected{{Slice: space.Slice{{Factor: 0, Level: 0}}, Share: .1}}
-	if err := s.Validate(); err != nil {
-		t.Fatal(err)
-	}
+	_, err := Decide(fragileProtectedSlice(t), p, nil, nil, newBudget(1, 100), 1)
 
-	_, err := Decide(s, p, nil, nil, space.Budget{Campaign: "c", Number: 1, Train: 100}, 1)
-	if refused, ok := err.(*invalid.Error); !ok || refused.Field != "floor" || !strings.Contains(refused.Problem, "the protected slice f=l0") {
-		t.Errorf("got %v", err)
-	}
-	p.Floor, p.Strategy = 0, StrategyHone
-	if _, err := Decide(s, p, nil, nil, space.Budget{Campaign: "c", Number: 1, Train: 100}, 1); err != nil {
-		t.Errorf("without a floor: %v", err)
+	checkRejected(t, err, "floor", "the protected slice f=l0")
+}
+
+func TestAProtectedSliceThatOnlyTheTargetAllowsIsAcceptedWithoutAFloor(t *testing.T) {
+	p := newPolicy()
+	p.Floor = 0
+
+	if _, err := Decide(fragileProtectedSlice(t), p, nil, nil, newBudget(1, 100), 1); err != nil {
+		t.Error(err)
 	}
 }
 
-// A small boost inside a protected slice that fades away is not handed back to
-// the base while the slice needs it.
-func TestSmallSharesOfAProtectedSlice(t *testing.T) {
-	s, _, _ := press(.2)
-	inside := looptest.Slice(t, s, "hand", "bare", "light", "low")
-	evidence := func(failures int64) *evidence.Evidence {
-		e := &evidence.Evidence{}
-		for hand := range space.Code(2) {
-			for light := range space.Code(3) {
-				l := evidence.Line{Codes: []space.Code{hand, light, space.Unknown}, Source: space.SourceTarget, Origin: evidence.Real, Rows: 800, Failures: 16}
-				if hand == 1 && light == 0 {
-					l.Failures = failures
-				}
-				e.Append(l)
-			}
-		}
+// Elsewhere, a boost below shares.smallest is dropped at once.
+func TestAFadingBoostIsKeptWhileTheProtectedSliceAroundItNeedsIt(t *testing.T) {
+	s := protectedPressSpace(.2)
+	p := newPolicy()
+	p.Shares.Smallest = .04
+	p.Shares.TrustRegion = .003
+	p.Damping.Samples = 1e12
 
-		e.Sort()
-		return e
-	}
-
-	p := policy()
-	p.Shares.Smallest, p.Shares.TrustRegion, p.Damping.Samples = .04, .003, 1e12
 	var previous *space.Round
-	small := 0
+	keptBelowSmallest := false
 	for number := 1; number <= 16; number++ {
-		failures := int64(700)
-		if number > 4 {
-			failures = 16
+		e := darkBareHandFails(16)
+		if number <= 4 {
+			e = darkBareHandFails(700)
 		}
 
-		r, err := Decide(s, p, previous, evidence(failures), space.Budget{Campaign: "c", Number: number, Train: 10_000}, 1)
-		if err != nil {
-			t.Fatal(err)
-		}
+		r := mustDecide(t, s, p, previous, e, newBudget(number, 10_000))
 
-		checkFloors(t, s, &r, 1e-8)
-		if c := boostOf(&r, inside); c != nil && float64(c.Share)/space.Whole < p.Shares.Smallest {
-			small++
-		}
-
+		checkProtectedSlicesAndPinnedFactors(t, s, r, 1e-8)
 		if previous != nil {
-			if kl := divergence(t, s, &r, previous); math.Abs(kl-r.KL) > 2e-4 {
-				t.Errorf("round %d: a step of %v, said to be %v", number, kl, r.KL)
-			}
+			checkNear(t, "recorded divergence", r.KL, enumeratedDivergence(t, s, r, previous), 2e-4)
 		}
-		previous = &r
+		if share := componentShare(r, darkBareHand(t)); share > 0 && share < p.Shares.Smallest {
+			keptBelowSmallest = true
+		}
+		previous = r
 	}
 
-	if small == 0 {
-		t.Error("no round kept a small boost for the sake of the slice around it")
+	checkEqual(t, "some round kept the boost below shares.smallest", keptBelowSmallest, true)
+	checkNoComponent(t, previous, darkBareHand(t))
+}
+
+// darkBareHandFails returns 800 rows for each hand and light. darkBareHand has the given failures, and the others 16.
+func darkBareHandFails(failures int64) *evidence.Evidence {
+	var lines []evidence.Line
+	for hand := range space.Code(2) {
+		for light := range space.Code(3) {
+			l := realLine(800, 16, hand, light, space.Unknown)
+			if hand == 1 && light == 0 {
+				l.Failures = failures
+			}
+			lines = append(lines, l)
+		}
 	}
-	if boostOf(previous, inside) != nil {
-		t.Error("the boost is still there")
-	}
+	return sortedEvidence(lines...)
 }

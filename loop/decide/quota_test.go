@@ -1,108 +1,139 @@
 package decide
 
 import (
-	"math"
+	"fmt"
+	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
 
+	"hone/internal/lists"
 	"hone/loop/evidence"
 	"hone/loop/internal/looptest"
 	"hone/loop/sample"
 	"hone/loop/space"
 )
 
-// Quotas sum exactly, and no other allocation of the same sum is nearer: what is
-// left after the whole parts goes to the greatest remainders.
-func TestAllocate(t *testing.T) {
+func quotasOf(components []space.Component) []uint64 {
+	return lists.Map(components, func(c space.Component) uint64 { return c.Quota })
+}
+
+// No other allocation of the same total is nearer to the shares.
+func TestQuotasAreRoundedUpForTheLargestRemainders(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		shares := space.Quantise(looptest.DrawWeights(t))
-		n := rapid.SampledFrom([]uint64{0, 1, 10, 1500, sample.MaxQuota - 1}).Draw(t, "n")
-		var components []space.Component
-		for i := range shares {
-			components = append(components, space.Component{Share: space.LevelMass(shares, i)})
-		}
+		thresholds := space.Quantise(looptest.DrawWeights(t))
+		total := drawOneOf[uint64](t, "total", 0, 1, 10, 1500, sample.MaxQuota-1)
+		components := lists.Tabulate(len(thresholds), func(i int) space.Component {
+			return space.Component{Share: space.LevelMass(thresholds, i)}
+		})
 
-		new(decision).allocate(components, n)
-		sum, leastUp, mostDown := uint64(0), uint64(space.Whole), uint64(0)
+		new(decision).allocate(components, total)
+
+		leastRoundedUp := uint64(space.Whole)
+		mostRoundedDown := uint64(0)
 		for _, c := range components {
-			exact := c.Share * (n % space.Whole)
-			floor, rest := exact/space.Whole, exact%space.Whole
-			if c.Share == space.Whole {
-				floor, rest = n, 0
-			}
-
+			exact := c.Share * total // in units of 2^-32; the total is below 2^32, so this does not overflow
+			remainder := exact % space.Whole
 			switch c.Quota {
-			case floor:
-				mostDown = max(mostDown, rest)
-			case floor + 1:
-				leastUp = min(leastUp, rest)
+			case exact / space.Whole:
+				mostRoundedDown = max(mostRoundedDown, remainder)
+			case exact/space.Whole + 1:
+				leastRoundedUp = min(leastRoundedUp, remainder)
 			default:
-				t.Fatalf("share %d of %d is %d", c.Share, n, c.Quota)
+				t.Fatalf("got quota %d, want %v of %d rounded up or down", c.Quota, fraction(c.Share), total)
 			}
-			sum += c.Quota
 		}
-
-		if sum != n || leastUp < mostDown {
-			t.Fatalf("%d of %d; rounded up from %d, down from %d", sum, n, leastUp, mostDown)
-		}
+		checkEqual(t, "sum of the quotas", totalQuota(components), total)
+		checkAtMost(t, "largest remainder that was rounded down", float64(mostRoundedDown), float64(leastRoundedUp))
 	})
 }
 
-// However small a level, its part of a component split by quota_by has a
-// positive share (I9), and the parts have the component's (C6).
-func TestSplitKeepsSharesPositive(t *testing.T) {
-	s := looptest.OneFactor(4)
-	s.Factors = append(s.Factors, looptest.Categorical("class", "common", 1-2e-10, "rare", 1e-10, "never", 0., "also rare", 1e-10))
-	e := &evidence.Evidence{}
-	for l := range space.Code(4) {
-		e.Append(evidence.Line{Codes: []space.Code{l, space.Unknown}, Source: space.SourceTarget, Origin: evidence.Real, Rows: 1000, Failures: []int64{10, 10, 60, 10}[l]})
-	}
+// C6.
+func TestQuotaByDividesEachComponentExactlyAmongTheLevels(t *testing.T) {
+	s := looptest.Shapes()
+	shape := s.Factor("shape")
+	e := darkMetalFails(t, 4000)
+	unsplit := decideFirstRound(t, e)
+	b := newBudget(1, 1500)
+	b.QuotaBy = "shape"
 
-	p := policy()
-	p.Floor = 0
-	b := space.Budget{Campaign: "c", Number: 1, Train: 1500, QuotaBy: "class"}
-	r, err := Decide(s, p, nil, e, b, 1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	r := mustDecide(t, s, newPolicy(), nil, e, b)
 
-	checkRound(t, s, p, nil, &r, b)
-	if len(r.Components) != 6 {
-		t.Errorf("%d components, want base and one boost by three classes: %+v", len(r.Components), r.Components)
+	sampler := newSampler(t, s, r)
+	for _, whole := range unsplit.Components {
+		parts := lists.Filter(r.Components, func(c space.Component) bool { return c.Slice.Equal(whole.Slice) })
+		checkEqual(t, "samples of "+s.Describe(whole.Slice), totalQuota(parts), whole.Quota)
+		checkEqual(t, "share of "+s.Describe(whole.Slice), totalShare(parts), whole.Share)
+		for _, part := range parts {
+			checkRoundedQuota(t, part.Quota, float64(whole.Quota)*space.LevelShare(r.Base[shape], part.By.Level))
+			for _, x := range firstScenarios(t, sampler, part, part.Quota) {
+				checkEqual(t, "shape of a sample", int(x.Codes[shape]), part.By.Level)
+			}
+		}
 	}
 }
 
-// The least share that a pin may have is enough for the most levels that quota_by may
-// have, beside a coverage, however few or many samples there are: shares and samples
-// sum exactly, and nothing has a share of 0 (C6, I9).
-func TestSplitOfTheLeastShare(t *testing.T) {
+// C6, I9.
+func TestQuotaByGivesEvenTheRarestLevelAPositiveShare(t *testing.T) {
+	s := looptest.OneFactor(4)
+	class := looptest.Categorical("class", "common", 1-2e-10, "rare", 1e-10, "never", 0., "also rare", 1e-10)
+	s.Factors = append(s.Factors, class)
+	e := &evidence.Evidence{}
+	for level, failures := range []int64{10, 10, 60, 10} {
+		e.Append(realLine(1000, failures, space.Code(level), space.Unknown))
+	}
+	p := newPolicy()
+	p.Floor = 0
+	b := newBudget(1, 1500)
+	b.QuotaBy = "class"
+
+	r := mustDecide(t, s, p, nil, e, b)
+
+	checkInvariants(t, s, p, nil, r, b)
+	checkEqual(t, "components of the base and one boost in three classes", len(r.Components), 6)
+}
+
+// C6, I9.
+func TestTheSmallestPinCanBeSplitAmongTheMostLevelsBesideCoverage(t *testing.T) {
 	t.Parallel()
 	s := looptest.OneFactor(3)
-	s.Factors = append(s.Factors, looptest.OneFactor(space.MaxQuotaLevels).Factors[0])
-	s.Factors[1].Name = "class"
-	p := policy()
-	p.Pins = []space.Override{{Slice: map[string]string{"f": "l1"}, Share: space.MinShare}}
+	s.Factors = append(s.Factors, uniformFactor("class", space.MaxQuotaLevels))
+	p := policyWithPins(pinOf(space.MinShare, "f", "l1"))
 	p.Coverage = Coverage{Order: 1, Samples: 1, Share: .5}
 
 	for _, train := range []uint64{1, 100, 1e6, sample.MaxQuota - 1} {
-		r, err := Decide(s, p, nil, nil, space.Budget{Campaign: "c", Number: 1, Train: train, QuotaBy: "class"}, 1)
-		if err != nil {
-			t.Fatal(err)
-		}
+		t.Run(fmt.Sprint(train, " samples"), func(t *testing.T) {
+			b := newBudget(1, train)
+			b.QuotaBy = "class"
 
-		var share, quota, pinned uint64
-		for _, c := range r.Components {
-			if share, quota = share+c.Share, quota+c.Quota; c.Share == 0 || c.Share > space.Whole || len(c.Cover) > 0 && c.Quota != uint64(len(c.Cover)) {
-				t.Fatalf("%d samples: %+v has a share of %d and %d samples", train, c.By, c.Share, c.Quota)
-			}
-			if len(c.Slice) > 0 {
-				pinned += c.Share
-			}
-		}
+			r := mustDecide(t, s, p, nil, nil, b)
 
-		if share != space.Whole || quota != train || math.Abs(float64(pinned)-space.MinShare*space.Whole) > 1 {
-			t.Errorf("%d samples: shares of %d, %d samples, %d of 2^32 pinned", train, share, quota, pinned)
-		}
+			checkEqual(t, "sum of the shares", totalShare(r.Components), space.Whole)
+			checkEqual(t, "sum of the quotas", totalQuota(r.Components), train)
+			pinned := float64(totalShare(sliceComponents(r)))
+			checkNear(t, "share of the pin, in units of 2^-32", pinned, space.MinShare*space.Whole, 1)
+			checkComponentsAreWellFormed(t, s, r)
+			for _, c := range coverageComponents(r) {
+				checkEqual(t, "samples of a coverage component", c.Quota, uint64(len(c.Cover)))
+			}
+		})
 	}
+}
+
+func TestQuotaBySplitsARunOfLevelsIntoExactlyThoseLevels(t *testing.T) {
+	const speed = 2
+	levelsOneToThree := space.Predicate{Factor: speed, Level: 1, Run: 2}
+	b := requestBudget(space.Request{Slice: space.Slice{{Factor: 0, Level: 1}, levelsOneToThree}, Count: 31})
+	b.QuotaBy = "speed"
+
+	r := mustDecide(t, looptest.Weather(), nil, nil, nil, b)
+
+	checkEqual(t, "components", len(r.Components), 3)
+	for i, c := range r.Components {
+		checkEqual(t, "level of the component", c.Fixed().Level(speed), 1+i)
+		checkEqual(t, "level of its quota", c.By.Level, 1+i)
+	}
+	quotas := quotasOf(r.Components)
+	checkEqual(t, "samples", lists.Sum(quotas), 31)
+	checkAtMost(t, "difference between quotas", float64(slices.Max(quotas)-slices.Min(quotas)), 1)
 }

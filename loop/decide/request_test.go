@@ -1,25 +1,51 @@
 package decide
 
 import (
-	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
 
-	"hone/internal/invalid"
 	"hone/loop/internal/looptest"
 	"hone/loop/sample"
 	"hone/loop/space"
 )
 
-// drawRequests asks for slices of any length, overlaps and repetitions included.
-func drawRequests(t *rapid.T, s *space.Space) []space.Request {
-	x, target := space.NewFeasibility(s), space.TargetMarginals(s)
-	var requests []space.Request
+// This file specifies rounds whose budget lists the samples to make. They need no policy.
+
+const requestSeed = 7
+
+func requestBudget(requests ...space.Request) space.Budget {
+	return space.Budget{Campaign: "c", Number: 1, Make: requests}
+}
+
+// forRandomRequests checks a property on rounds of random requests, which may overlap and repeat.
+func forRandomRequests(t *testing.T, property func(*rapid.T, *space.Space, space.Budget, *space.Round)) {
+	rapid.Check(t, func(t *rapid.T) {
+		s := looptest.DrawValid(t, 4, 3)
+		b := requestBudget(drawRequests(t, s)...)
+		b.Evaluation.Target = 3
+		by := rapid.IntRange(-1, len(s.Factors)-1).Draw(t, "quota by")
+		if by >= 0 && s.Factors[by].When == nil {
+			b.QuotaBy = s.Factors[by].Name
+		}
+
+		r, err := Decide(s, nil, nil, nil, b, requestSeed)
+		if isRejectionOf(err, "quota_by") {
+			t.Skip("the constraints almost forbid a level")
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		property(t, s, b, &r)
+	})
+}
+
+func drawRequests(t *rapid.T, s *space.Space) (requests []space.Request) {
+	feasibility := space.NewFeasibility(s)
 	for range rapid.IntRange(1, 6).Draw(t, "requests") {
 		var slice space.Slice
 		for f := range s.Factors {
@@ -28,234 +54,229 @@ func drawRequests(t *rapid.T, s *space.Space) []space.Request {
 			}
 		}
 
-		ok, err := x.Drawable(target, slice)
-		if err != nil || !ok || space.ValidatePredicates(s, "where", slice) != nil {
+		drawable, err := feasibility.Drawable(space.TargetMarginals(s), slice)
+		if err != nil || !drawable || space.ValidatePredicates(s, "where", slice) != nil {
 			slice = nil
 		}
 		requests = append(requests, space.Request{Slice: slice, Count: rapid.Uint64Range(1, 40).Draw(t, "count")})
 	}
-
 	return requests
 }
 
-// Each request gets exactly its count, in any number of parts, in scenarios that match it. The importance weight is
-// that of deployment against all requests together.
-func TestMakeKeepsItsPromises(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		s := looptest.DrawValid(t, 4, 3)
-		b := space.Budget{Campaign: "c", Number: 1, Make: drawRequests(t, s), Evaluation: space.EvaluationPlan{Target: 3}}
-		if by := rapid.IntRange(-1, len(s.Factors)-1).Draw(t, "quota by"); by >= 0 && s.Factors[by].When == nil {
-			b.QuotaBy = s.Factors[by].Name
-		}
-
-		r, err := Decide(s, nil, nil, nil, b, 7)
-		if refusal := new(invalid.Error); errors.As(err, &refusal) && refusal.Field == "quota_by" {
-			t.Skip("the constraints all but forbid a level")
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		if again, err := Decide(s, nil, nil, nil, b, 7); err != nil || again.Digest() != r.Digest() {
-			t.Fatalf("decided again it is another round: %v", err)
-		}
-
-		checkRequests(t, s, &r, b)
-		sampler, err := space.NewSampler(s, &r)
-		if err != nil {
-			t.Fatal(err)
-		}
-
-		var covered, mean float64
-		for _, x := range looptest.Enumerate(s, r.Target) {
-			if !looptest.Allowed(s, x.Codes) {
-				continue
+func TestEachRequestGetsExactlyItsCount(t *testing.T) {
+	forRandomRequests(t, func(t *rapid.T, _ *space.Space, b space.Budget, r *space.Round) {
+		// The components follow the order of the requests. quota_by splits a request, and some parts may be empty.
+		rest := trainingComponents(r)
+		for i, request := range b.Make {
+			made := uint64(0)
+			for len(rest) > 0 && rest[0].Slice.Equal(request.Slice) && made+rest[0].Quota <= request.Count {
+				made += rest[0].Quota
+				rest = rest[1:]
 			}
-
-			pi, q := sampler.Target(x.Codes), sampler.Density(x.Codes)
-			inside := false
-			for _, request := range b.Make {
-				inside = inside || request.Slice.Matches(x.Codes)
-			}
-
-			if inside {
-				covered += pi
-			}
-			if q > 0 && !inside {
-				t.Fatalf("%v is made, and nobody asked for it", x.Codes)
-			}
-			mean += q * sampler.Weight(sample.Train, 0, x.Codes)
+			checkEqual(t, fmt.Sprint("samples of request ", i), made, request.Count)
 		}
+		checkEqual(t, "components of no request", len(rest), 0)
+		checkEqual(t, "evaluation samples", r.Quota(sample.Evaluation), b.Evaluation.Target)
+	})
+}
 
-		if math.Abs(mean-covered) > 1e-9 {
-			t.Fatalf("weights average to %v, the requests cover %v of deployment", mean, covered)
+// I9.
+func TestTheSharesOfRequestsArePositiveAndSumToOne(t *testing.T) {
+	forRandomRequests(t, func(t *rapid.T, _ *space.Space, _ space.Budget, r *space.Round) {
+		checkEqual(t, "sum of the shares", totalShare(trainingComponents(r)), space.Whole)
+		for _, c := range trainingComponents(r) {
+			checkAtLeast(t, "share in units of 2^-32", float64(c.Share), 1)
 		}
 	})
 }
 
-// checkRequests counts the components of each request, and draws some of each.
-func checkRequests(t *rapid.T, s *space.Space, r *space.Round, b space.Budget) {
-	sampler, err := space.NewSampler(s, r)
+func TestTheSamplesOfARequestMatchItAndHaveWeights(t *testing.T) {
+	forRandomRequests(t, func(t *rapid.T, s *space.Space, _ space.Budget, r *space.Round) {
+		sampler := newSampler(t, s, r)
+		for _, c := range trainingComponents(r) {
+			for _, x := range firstScenarios(t, sampler, c, min(c.Quota, 3)) {
+				if !c.Fixed().Matches(x.Codes) || !space.Feasible(s, x.Codes) {
+					t.Fatalf("got %v, want a feasible scenario of %v", x.Codes, c.Fixed())
+				}
+				checkWeight(t, sampler, c.Number, x)
+			}
+		}
+	})
+}
+
+// A weight compares the target with the mixture of all requests together.
+func TestTheMeanWeightIsThePartOfTheTargetThatTheRequestsCover(t *testing.T) {
+	forRandomRequests(t, func(t *rapid.T, s *space.Space, b space.Budget, r *space.Round) {
+		sampler := newSampler(t, s, r)
+		var covered, meanWeight float64
+		for _, x := range allowedScenarios(s, r.Target) {
+			density := sampler.Density(x.Codes)
+			meanWeight += density * sampler.Weight(sample.Train, 0, x.Codes)
+			if slices.ContainsFunc(b.Make, func(request space.Request) bool { return request.Slice.Matches(x.Codes) }) {
+				covered += sampler.Target(x.Codes)
+			} else {
+				checkEqual(t, "density of a scenario that was not requested", density, 0)
+			}
+		}
+		checkNear(t, "mean weight", meanWeight, covered, 1e-9)
+	})
+}
+
+// I4.
+func TestARoundOfRequestsIsReproducible(t *testing.T) {
+	forRandomRequests(t, func(t *rapid.T, s *space.Space, b space.Budget, r *space.Round) {
+		checkSameRound(t, "decided again", mustDecideWithSeed(t, s, nil, nil, nil, b, requestSeed), r)
+	})
+}
+
+func TestInvalidRequestsAreRejected(t *testing.T) {
+	s := looptest.OneFactor(3)
+	s.Factors = append(s.Factors,
+		looptest.Categorical("class", "common", 1., "never", 0.),
+		looptest.Categorical("class2", "a", .5, "b", .25, "c", .25),
+	)
+	for name, c := range map[string]struct {
+		requests []space.Request
+		quotaBy  string
+		prefix   string
+	}{
+		"too many": {
+			requests: slices.Repeat([]space.Request{{Count: 1}}, space.MaxRequests+1),
+			prefix:   "make: 10001 requests",
+		},
+		"too many once they are split": {
+			requests: slices.Repeat([]space.Request{{Count: 1}}, 4000),
+			quotaBy:  "class2",
+			prefix:   "quota_by: 4000 requests by 3 levels",
+		},
+		"no samples": {
+			requests: []space.Request{{Count: 0}},
+			prefix:   "make[0].count: 0 samples of everything",
+		},
+		"a level without a target share": {
+			requests: []space.Request{{Count: 1}, {Slice: levelSlice(1, 1), Count: 1}},
+			prefix:   "make[1].where: class=never has almost no share",
+		},
+		"an unknown level": {
+			requests: []space.Request{{Slice: levelSlice(1, 2), Count: 1}},
+			prefix:   `make[0].where: factor "class" has no level 2`,
+		},
+		"too small a share to split": {
+			requests: []space.Request{{Count: 1}, {Count: 4_200_000_000}},
+			quotaBy:  "class2",
+			prefix:   "make[0].count: too small a part",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := requestBudget(c.requests...)
+			b.QuotaBy = c.quotaBy
+
+			_, err := Decide(s, nil, nil, nil, b, 1)
+
+			if err == nil || !strings.HasPrefix(err.Error(), c.prefix) {
+				t.Errorf("got error %v, want one that starts with %q", err, c.prefix)
+			}
+		})
+	}
+}
+
+// rareLevels returns a space of 40 factors whose second level has a share of 1e-9, and the slice of all those levels.
+func rareLevels(t *testing.T) (s *space.Space, rare space.Slice) {
+	s = &space.Space{Name: "s"}
+	for f := range 40 {
+		s.Factors = append(s.Factors, looptest.Categorical(fmt.Sprint("f", f), "usual", 1-1e-9, "rare", 1e-9))
+		rare = append(rare, space.Predicate{Factor: f, Level: 1})
+	}
+	mustBeValid(t, s)
+	return s, rare
+}
+
+// rareLevelsWithPin is rareLevels with the first factor pinned to its usual level.
+func rareLevelsWithPin(t *testing.T) (s *space.Space, rare space.Slice) {
+	s, rare = rareLevels(t)
+	s.Factors[0].Pin = new(0)
+	mustBeValid(t, s)
+	return s, rare
+}
+
+func TestARequestThatIsTooRareForAMeaningfulWeightIsRejected(t *testing.T) {
+	s, rare := rareLevels(t)
+
+	_, err := Decide(s, nil, nil, nil, requestBudget(space.Request{Slice: rare, Count: 3}), requestSeed)
+
+	checkErrorContains(t, err, "has almost no share")
+}
+
+func TestARequestAtAnotherLevelOfAPinnedFactorIsRejected(t *testing.T) {
+	s, rare := rareLevelsWithPin(t)
+
+	_, err := Decide(s, nil, nil, nil, requestBudget(space.Request{Slice: rare[:1], Count: 3}), requestSeed)
+
+	checkErrorContains(t, err, "never generated: the space pins f0=usual")
+}
+
+func TestAnEvaluationSetAtAnotherLevelOfAPinnedFactorIsRejected(t *testing.T) {
+	s, rare := rareLevelsWithPin(t)
+	plan := space.EvaluationPlan{Pinned: []space.Pinned{{Slice: rare[:1], Count: 3}}}
+
+	err := space.ValidateEvaluationPlan(&plan, s)
+
+	checkErrorContains(t, err, "the space pins f0=usual")
+}
+
+func TestAVeryRareRequestIsGenerated(t *testing.T) {
+	unpinned, rare := rareLevels(t)
+	pinned, _ := rareLevelsWithPin(t)
+	for name, c := range map[string]struct {
+		space *space.Space
+		slice space.Slice
+	}{
+		"nine rare levels":                         {unpinned, rare[:9]},
+		"eight rare levels beside a pinned factor": {pinned, rare[1:9]},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := requestBudget(space.Request{Slice: c.slice, Count: 3})
+
+			r := mustDecideWithSeed(t, c.space, nil, nil, nil, b, requestSeed)
+
+			sampler := newSampler(t, c.space, r)
+			x := firstScenarios(t, sampler, r.Components[0], 1)[0]
+			checkEqual(t, "the sample matches the request", c.slice.Matches(x.Codes), true)
+			checkWeight(t, sampler, 0, x)
+		})
+	}
+}
+
+// requestByWeather requests samples of one light, with quotas by weather. Fog in low light is almost forbidden.
+func requestByWeather(t *testing.T, light string) (space.Round, error) {
+	s := &space.Space{Name: "s", Factors: []space.Factor{
+		looptest.Categorical("light", "low", .5, "day", .5),
+		looptest.Categorical("weather", "dry", .5, "fog", .5),
+		looptest.Categorical("hand", "none", .9995, "bare", .0005),
+	}}
+	s.Constraints = []space.Constraint{{
+		When: []space.LevelSet{levelSet(0, 0), levelSet(1, 1)},
+		Then: []space.LevelSet{levelSet(2, 1)},
+	}}
+	mustBeValid(t, s)
+
+	b := requestBudget(space.Request{Slice: looptest.Slice(t, s, "light", light), Count: 100_000})
+	b.QuotaBy = "weather"
+	return Decide(s, nil, nil, nil, b, requestSeed)
+}
+
+// The level is part of the request, so it must not be dropped silently.
+func TestARequestIsRejectedIfALevelOfQuotaByIsAlmostForbiddenInIt(t *testing.T) {
+	_, err := requestByWeather(t, "low")
+
+	checkErrorContains(t, err, "of light=low ∧ weather=fog")
+}
+
+func TestARequestIsSplitIfALevelOfQuotaByIsAlmostForbiddenOnlyElsewhere(t *testing.T) {
+	r, err := requestByWeather(t, "day")
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	at, made, shares := 0, uint64(0), uint64(0)
-	for i := range r.Components {
-		c := &r.Components[i]
-		if c.Domain != sample.Train {
-			continue
-		}
-		if c.Share == 0 {
-			t.Fatalf("component %d has no share", i)
-		}
-		if made == b.Make[at].Count && (c.Quota > 0 || !c.Slice.Equal(b.Make[at].Slice)) {
-			at, made = at+1, 0
-		}
-		if !c.Slice.Equal(b.Make[at].Slice) {
-			t.Fatalf("component %d is of %v; request %d, of %v, has %d of %d", i, c.Slice, at, b.Make[at].Slice, made, b.Make[at].Count)
-		}
-
-		made += c.Quota
-		shares += c.Share
-		for index := range min(c.Quota, 3) {
-			x, err := sampler.Scenario(sample.Train, c.Number, index)
-			if err != nil || !c.Fixed().Matches(x.Codes) || !space.Feasible(s, x.Codes) {
-				t.Fatalf("component %d, index %d: %v, %v", i, index, x.Codes, err)
-			}
-			if w := sampler.Weight(sample.Train, c.Number, x.Codes); !(w > 0) || math.IsInf(w, 0) {
-				t.Fatalf("importance weight %v", w)
-			}
-		}
-	}
-
-	if at != len(b.Make)-1 || made != b.Make[at].Count || shares != space.Whole {
-		t.Fatalf("%d of request %d made, of %d; shares sum to %d", made, at, b.Make[at].Count, shares)
-	}
-	if r.Quota(sample.Evaluation) != b.Evaluation.Target {
-		t.Fatalf("%d evaluation samples", r.Quota(sample.Evaluation))
-	}
-}
-
-func TestMakeRefusals(t *testing.T) {
-	s := looptest.OneFactor(3)
-	s.Factors = append(s.Factors, looptest.Categorical("class", "common", 1., "never", 0.))
-	many := make([]space.Request, space.MaxRequests+1)
-	for i := range many {
-		many[i].Count = 1
-	}
-
-	for _, c := range []struct {
-		name     string
-		requests []space.Request
-		by       string
-		want     string
-	}{
-		{"too many", many, "", "make: 10001 requests"},
-		{"too many once split", many[:4_000], "class2", "quota_by: 4000 requests by 3 levels"},
-		{"nothing", []space.Request{{Count: 0}}, "", "make[0].count: 0 samples of everything"},
-		{"never in deployment", []space.Request{{Count: 1}, {Slice: space.Slice{{Factor: 1, Level: 1}}, Count: 1}}, "", "make[1].where: class=never has almost no share"},
-		{"no such level", []space.Request{{Slice: space.Slice{{Factor: 1, Level: 2}}, Count: 1}}, "", `make[0].where: factor "class" has no level 2`},
-		{"too small a part", []space.Request{{Count: 1}, {Count: 4_200_000_000}}, "class2", "make[0].count: too small a part"},
-	} {
-		sp := *s
-		sp.Factors = append(sp.Factors, looptest.Categorical("class2", "a", .5, "b", .25, "c", .25))
-		_, err := Decide(&sp, nil, nil, nil, space.Budget{Campaign: "c", Number: 1, Make: c.requests, QuotaBy: c.by}, 1)
-		if err == nil || !strings.HasPrefix(err.Error(), c.want) {
-			t.Errorf("%s: %v, want %s", c.name, err, c.want)
-		}
-	}
-}
-
-// The largest list is decided in well under a second.
-func BenchmarkMake(b *testing.B) {
-	s := looptest.OneFactor(3)
-	for range 9 {
-		s.Factors = append(s.Factors, looptest.Categorical("f"+string(rune('a'+len(s.Factors))), "a", .5, "b", .25, "c", .25))
-	}
-
-	requests := make([]space.Request, space.MaxRequests)
-	for i := range requests {
-		requests[i] = space.Request{Slice: space.Slice{{Factor: 1, Level: i % 3}, {Factor: 2, Level: i / 3 % 3}, {Factor: 3, Level: i / 9 % 3}, {Factor: 4, Level: i / 27 % 3}}, Count: 1}
-	}
-
-	for b.Loop() {
-		if _, err := Decide(s, nil, nil, nil, space.Budget{Campaign: "c", Number: 1, Make: requests}, 1); err != nil {
-			b.Fatal(err)
-		}
-	}
-}
-
-// An infeasible request is rejected at once, with the reason: it is at another level of a pinned factor, or so rare
-// that its importance weight would be meaningless.
-func TestNeverMade(t *testing.T) {
-	s := &space.Space{Name: "s"}
-	var rare space.Slice
-	for f := range 40 {
-		s.Factors = append(s.Factors, space.Factor{Name: fmt.Sprint("f", f), Kind: space.Categorical,
-			Levels: []space.Level{{Name: "usual", Target: 1 - 1e-9}, {Name: "rare", Target: 1e-9}}})
-		rare = append(rare, space.Predicate{Factor: f, Level: 1})
-	}
-
-	pinned := *s
-	pinned.Factors = slices.Clone(s.Factors)
-	pinned.Factors[0].Pin = new(int)
-
-	for _, test := range []struct {
-		space *space.Space
-		slice space.Slice
-		want  string
-	}{
-		{s, rare, "has almost no share"}, {&pinned, rare[:1], "never generated: the space pins f0=usual"},
-		{s, rare[:9], ""}, {&pinned, rare[1:9], ""},
-	} {
-		if err := test.space.Validate(); err != nil {
-			t.Fatal(err)
-		}
-
-		made := space.Budget{Campaign: "c", Number: 1, Make: []space.Request{{Slice: test.slice, Count: 3}}}
-		r, err := Decide(test.space, nil, nil, nil, made, 7)
-		if test.want != "" {
-			if err == nil || !strings.Contains(err.Error(), test.want) {
-				t.Errorf("%d predicates: %v, want %q", len(test.slice), err, test.want)
-			}
-			continue
-		}
-
-		if err != nil {
-			t.Fatal(err)
-		}
-		sampler, err := space.NewSampler(test.space, &r)
-		if err != nil {
-			t.Fatal(err)
-		}
-
-		x, err := sampler.Scenario(sample.Train, 0, 0)
-		if w := sampler.Weight(sample.Train, 0, x.Codes); err != nil || !(w > 0) || !test.slice.Matches(x.Codes) {
-			t.Errorf("%d predicates: weight %v, %v", len(test.slice), w, err)
-		}
-	}
-
-	shown := space.EvaluationPlan{Pinned: []space.Pinned{{Slice: rare[:1], Count: 3}}}
-	if err := space.ValidateEvaluationPlan(&shown, &pinned); err == nil || !strings.Contains(err.Error(), "the space pins f0=usual") {
-		t.Errorf("a pinned set: %v", err)
-	}
-}
-
-// A level that the constraints almost exclude from a request cannot get its own quota. It is part of the request, so
-// it is not silently dropped.
-func TestMakeLosesNoLevel(t *testing.T) {
-	s := &space.Space{Name: "s", Factors: []space.Factor{looptest.Categorical("light", "low", .5, "day", .5), looptest.Categorical("weather", "dry", .5, "fog", .5), looptest.Categorical("hand", "none", .9995, "bare", .0005)}}
-	s.Constraints = []space.Constraint{{When: []space.LevelSet{{Factor: 0, Levels: []int{0}}, {Factor: 1, Levels: []int{1}}}, Then: []space.LevelSet{{Factor: 2, Levels: []int{1}}}}}
-	if err := s.Validate(); err != nil {
-		t.Fatal(err)
-	}
-
-	b := space.Budget{Campaign: "c", Number: 1, QuotaBy: "weather", Make: []space.Request{{Slice: looptest.Slice(t, s, "light", "low"), Count: 100_000}}}
-	if _, err := Decide(s, nil, nil, nil, b, 7); err == nil || !strings.Contains(err.Error(), "of light=low ∧ weather=fog") {
-		t.Errorf("decided: %v", err)
-	}
-	b.Make[0].Slice = looptest.Slice(t, s, "light", "day")
-	if r, err := Decide(s, nil, nil, nil, b, 7); err != nil || len(r.Components) != 2 {
-		t.Errorf("%v: %s", err, r.Canonical())
-	}
+	checkEqual(t, "components", len(r.Components), 2)
 }

@@ -1,331 +1,290 @@
 package decide
 
 import (
+	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
 
-	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop/evidence"
 	"hone/loop/internal/looptest"
 	"hone/loop/space"
 )
 
-// I9 and I4 for every strategy, on any valid evidence: importance weights from the
-// least to the greatest, probes, groups, nothing but failures, none at all. What
-// each decides can be drawn from, is decided again to the byte, and has no NaN.
-func TestStrategiesKeepThePromises(t *testing.T) {
-	t.Parallel()
-	for _, name := range Strategies() {
-		t.Run(name, func(t *testing.T) {
-			rapid.Check(t, func(t *rapid.T) {
-				s, p := looptest.DrawValid(t, 4, 4), drawPolicy(t)
-				p.Strategy = name
+// This file specifies the strategies other than hone. invariants_test.go checks the rules that all of them obey.
 
-				var previous *space.Round
-				for number := 1; number <= 3; number++ {
-					e := drawEvidence(t, s, 200)
-					for i := range e.Len() {
-						e.Weight[i] = rapid.SampledFrom([]int64{evidence.MicroUnits, 1, 7 * evidence.MicroUnits, evidence.MaxLineWeight}).Draw(t, "weight")
-						e.Group[i] = rapid.SampledFrom([]uint32{0, 1, 2}).Draw(t, "group")
-						if rapid.IntRange(0, 9).Draw(t, "probe") == 0 {
-							e.Source[i] = space.SourceProbe
-						}
-					}
+// shareTolerance allows for sampling error in a round of 1,500 samples.
+const shareTolerance = .008
 
-					e.Sort()
-					b := drawBudget(t, s, number)
-					r, err := Decide(s, p, previous, e, b, 42)
-					if err != nil {
-						if refused, ok := err.(*invalid.Error); !ok || refused.Field != "floor" && refused.Field != "quota_by" {
-							t.Fatalf("round %d: %v", number, err)
-						}
-						return
-					}
+// unlimitedPolicy returns a policy whose trust region lets the strategy move as far as it wants.
+func unlimitedPolicy(strategy string) *Policy {
+	p := newPolicy()
+	p.Strategy = strategy
+	p.Shares.TrustRegion = 100
+	return p
+}
 
-					checkRound(t, s, p, previous, &r, b)
-					again, err := Decide(s, p, previous, e, b, 42)
-					if err != nil || again.Digest() != r.Digest() {
-						t.Fatalf("I4: decided again, the round differs (%v)", err)
-					}
-					if b.Train > 0 {
-						previous = &r
-					}
-				}
-			})
+// runStrategy decides n successive rounds in looptest.Shapes from the same evidence.
+func runStrategy(t *testing.T, strategy string, e *evidence.Evidence, n int) (rounds []*space.Round) {
+	t.Helper()
+	var r *space.Round
+	for number := 1; number <= n; number++ {
+		r = mustDecide(t, looptest.Shapes(), unlimitedPolicy(strategy), r, e, newBudget(number, 1500))
+		rounds = append(rounds, r)
+	}
+	return rounds
+}
+
+// lightShare returns the share of a level of light in marginals of looptest.Shapes.
+func lightShare(marginals []space.Marginal, level string) float64 {
+	s := looptest.Shapes()
+	light := s.Factor("light")
+	return s.Shares(marginals)[light][s.Factors[light].Level(level)]
+}
+
+// lightOdds returns by how much a round's curriculum raises one level of light relative to another.
+func lightOdds(r *space.Round, level, other string) float64 {
+	raised := func(name string) float64 { return lightShare(r.Curriculum, name) / lightShare(r.Base, name) }
+	return raised(level) / raised(other)
+}
+
+func TestUniformTargetAndStratifiedIgnoreTheEvidence(t *testing.T) {
+	s := looptest.Shapes()
+	blur := s.Factors[s.Factor("blur")]
+	target := blur.Levels[blur.Level("motion")].Target
+	uniform := 1 / float64(len(blur.Levels))
+	e := plantedEvidence(t, s, 3000, .05, sliceRates{"light=low": .9})
+
+	for strategy, want := range map[string]float64{
+		StrategyUniform:    uniform,
+		StrategyTarget:     target,
+		StrategyStratified: (target + uniform) / 2,
+	} {
+		t.Run(strategy, func(t *testing.T) {
+			for _, r := range runStrategy(t, strategy, e, 2) {
+				checkNear(t, "share of blur=motion", drawnShare(t, s, r, "blur", "motion"), want, shareTolerance)
+			}
 		})
 	}
 }
 
-// by decides a chain of rounds from the same evidence.
-func by(t *testing.T, strategy string, s *space.Space, e *evidence.Evidence, rounds int) []space.Round {
-	t.Helper()
-	p := policy()
-	p.Strategy = strategy
-	p.Shares.TrustRegion = 100 // as far as the strategy wants
+// Strategy failure.
 
-	var out []space.Round
-	var previous *space.Round
-	for number := 1; number <= rounds; number++ {
-		r, err := Decide(s, p, previous, e, space.Budget{Campaign: "c", Number: number, Train: 1500}, 1)
-		if err != nil {
-			t.Fatal(err)
-		}
-		out = append(out, r)
-		previous = &out[len(out)-1]
-	}
-	return out
+func lowLightFailsAndGlareNever(t *testing.T) *evidence.Evidence {
+	return plantedEvidence(t, looptest.Shapes(), 6000, .1, sliceRates{"light=low": .9, "light=glare": 0})
 }
 
-// levelShare is how often a round's training mixture has a level, by what it
-// draws.
-func levelShare(t *testing.T, s *space.Space, r *space.Round, factor, level string) float64 {
-	t.Helper()
-	sampler, err := space.NewSampler(s, r)
-	if err != nil {
-		t.Fatal(err)
-	}
+func TestFailureAtMostDoublesOrHalvesTheShareOfALevel(t *testing.T) {
+	r := runStrategy(t, StrategyFailure, lowLightFailsAndGlareNever(t), 1)[0]
 
-	f := s.Factor(factor)
-	has, total := 0.0, 0.0
-	for _, c := range r.Components {
-		for index := range c.Quota {
-			x, err := sampler.Scenario(c.Domain, c.Number, index)
-			if err != nil {
-				t.Fatal(err)
-			}
-			total++
-			if x.Codes[f] == space.Code(s.Factors[f].Level(level)) {
-				has++
-			}
-		}
-	}
-
-	return has / total
+	checkNear(t, "odds of the worst level against the best", lightOdds(r, "low", "glare"), 4, shareTolerance)
+	checkIncreasing(t, "shares of day and low light", lightShare(r.Curriculum, "day"), lightShare(r.Curriculum, "low"))
+	checkNote(t, r, "light=low is raised most")
 }
 
-func about(t *testing.T, what string, got, want float64) {
-	t.Helper()
-	if math.Abs(got-want) > .008 {
-		t.Errorf("%s: %.4f, want %.4f", what, got, want)
-	}
-}
-
-// These strategies ignore the evidence.
-func TestTargetAndStratified(t *testing.T) {
+// Importance weights turn the observed rates into those of deployment.
+func TestFailureDoesNotDependOnHowOftenALevelWasEvaluated(t *testing.T) {
 	s := looptest.Shapes()
-	factor, level := "blur", "motion"
-	f := s.Factor(factor)
-	target := s.Factors[f].Levels[s.Factors[f].Level(level)].Target
-	e := sized(t, s, 3000, .05, map[string]float64{"light=low": .9})
-	for strategy, want := range map[string]float64{
-		StrategyUniform:    1 / float64(len(s.Factors[f].Levels)),
-		StrategyTarget:     target,
-		StrategyStratified: .5*target + .5/float64(len(s.Factors[f].Levels)),
-	} {
-		for _, r := range by(t, strategy, s, e, 2) {
-			about(t, strategy, levelShare(t, s, &r, factor, level), want)
-		}
-	}
-}
-
-// failure multiplies a level's share by how much more it fails, at most by two; its
-// rates are those of deployment, so that it does not matter what was evaluated.
-func TestFailure(t *testing.T) {
-	s := looptest.Shapes()
-	f := s.Factor("light")
-	e := sized(t, s, 6000, .1, map[string]float64{"light=low": .9, "light=glare": 0})
-	r := by(t, StrategyFailure, s, e, 1)[0]
-	base := s.Shares(r.Base)[f]
-	tilted := s.Shares(r.Curriculum)[f]
-	low, glare, day := s.Factors[f].Level("low"), s.Factors[f].Level("glare"), s.Factors[f].Level("day")
-	about(t, "twice against once", tilted[low]/base[low]/(tilted[glare]/base[glare]), 4)
-	if tilted[day] >= tilted[low] || !strings.Contains(strings.Join(r.Notes, " "), "light=low is raised most") {
-		t.Errorf("day %v, low %v; %q", tilted[day], tilted[low], r.Notes)
-	}
-
-	// The same failures, seen where low light was evaluated four times as often.
-	often := &evidence.Evidence{}
-	for i := range e.Len() {
+	lowLight := looptest.Slice(t, s, "light", "low")
+	e := lowLightFailsAndGlareNever(t)
+	want := s.Shares(runStrategy(t, StrategyFailure, e, 1)[0].Curriculum)
+	oversampled := lists.Tabulate(e.Len(), func(i int) evidence.Line {
 		l := evidence.LineAt(e, i)
-		if l.Codes[f] == space.Code(low) {
-			l.Rows, l.Failures, l.Weight, l.Source = 4*l.Rows, 4*l.Failures, evidence.MicroUnits/4, space.SourceMixture
+		if lowLight.Matches(l.Codes) {
+			l.Source = space.SourceMixture
+			l.Rows *= 4
+			l.Failures *= 4
+			l.Weight = evidence.MicroUnits / 4
 		}
-		often.Append(l)
-	}
+		return l
+	})
 
-	often.Sort()
-	again := by(t, StrategyFailure, s, often, 1)[0]
-	for g := range s.Factors {
-		for l, share := range s.Shares(again.Curriculum)[g] {
-			about(t, s.Factors[g].Name+"="+s.Factors[g].Levels[l].Name, share, s.Shares(r.Curriculum)[g][l])
+	got := s.Shares(runStrategy(t, StrategyFailure, sortedEvidence(oversampled...), 1)[0].Curriculum)
+
+	for f, factor := range s.Factors {
+		for l, level := range factor.Levels {
+			checkNear(t, "share of "+factor.Name+"="+level.Name, got[f][l], want[f][l], shareTolerance)
 		}
 	}
 }
 
-// learnability prefers what fails half of the time to what always fails, and comes
-// back to what it has not drawn for long.
-func TestLearnability(t *testing.T) {
+// Strategy learnability.
+
+func TestLearnabilityPrefersPairsThatFailHalfOfTheTime(t *testing.T) {
 	t.Parallel()
 	s := looptest.Shapes()
-	half := looptest.Slice(t, s, "background", "metal", "light", "low")
-	always := looptest.Slice(t, s, "background", "stripes", "light", "glare")
-	e := sized(t, s, 5000, .02, map[string]float64{"background=metal light=low": .5, "background=stripes light=glare": 1})
+	alwaysFails := looptest.Slice(t, s, "background", "stripes", "light", "glare")
+	e := plantedEvidence(t, s, 5000, .02, sliceRates{
+		"background=metal light=low":     .5,
+		"background=stripes light=glare": 1,
+	})
 
-	rounds := by(t, StrategyLearnability, s, e, 3)
+	rounds := runStrategy(t, StrategyLearnability, e, 3)
+
 	for _, r := range rounds {
-		best, replays := boostOf(&r, half), 0
-		for _, c := range r.Components {
-			if len(c.Slice) == 2 {
-				replays++
-				if c.Share > best.Share {
-					t.Errorf("%s has more than what fails half of the time", s.Describe(c.Slice))
-				}
-			}
+		best := mustHaveComponent(t, r, darkMetal(t))
+		checkAlmostEqual(t, "value", best.Reason.Value, best.Reason.Rate*(1-best.Reason.Rate))
+		if c := componentOf(r, alwaysFails); c != nil {
+			checkAtMost(t, "value of a pair that always fails", c.Reason.Value, best.Reason.Value/4)
 		}
 
-		if replays < 10 || replays > maxReplayedPairs || boostOf(&r, always) != nil && boostOf(&r, always).Reason.Value > best.Reason.Value/4 {
-			t.Errorf("%d pairs are replayed; always failing: %+v", replays, boostOf(&r, always))
+		pairs := lists.Filter(r.Components, func(c space.Component) bool { return len(c.Slice) == 2 })
+		checkBetween(t, "replayed pairs", float64(len(pairs)), 10, maxReplayedPairs)
+		for _, c := range pairs {
+			checkAtMost(t, "share of "+s.Describe(c.Slice), fraction(c.Share), fraction(best.Share))
 		}
-		if want := best.Reason.Rate * (1 - best.Reason.Rate); !looptest.Near(best.Reason.Value, want) {
-			t.Errorf("score %v, want %v", best.Reason.Value, want)
+	}
+	t.Run("it remembers the pairs in order", func(t *testing.T) {
+		memory := rounds[2].Memory.Scores
+		bySlice := func(a, b space.Scored) int { return space.CompareSlices(a.Slice, b.Slice) }
+		if len(memory) == 0 || !slices.IsSortedFunc(memory, bySlice) {
+			t.Errorf("got memory %+v, want pairs sorted by slice", memory)
 		}
-	}
+	})
+	t.Run("it returns to a pair of low rank that it has not drawn for long", func(t *testing.T) {
+		stale := looptest.Slice(t, s, "shape", "disc", "scale", "near")
+		previous := *rounds[2]
+		previous.Memory.Scores = []space.Scored{{Slice: stale, Round: 1}}
 
-	memory := rounds[2].Memory.Scores
-	if len(memory) == 0 || !slices.IsSortedFunc(memory, func(a, b space.Scored) int { return space.CompareSlices(a.Slice, b.Slice) }) {
-		t.Errorf("memory %+v", memory)
-	}
+		r := mustDecide(t, s, unlimitedPolicy(StrategyLearnability), &previous, e, newBudget(1000, 1500))
 
-	// A pair that ranks below all that are replayed, and was drawn 1000 rounds ago.
-	stale := rounds[2]
-	stale.Memory.Scores = []space.Scored{{Slice: looptest.Slice(t, s, "shape", "disc", "scale", "near"), Round: 1}}
-	p := policy()
-	p.Strategy, p.Shares.TrustRegion = StrategyLearnability, 100
-	r, err := Decide(s, p, &stale, e, space.Budget{Campaign: "c", Number: 1000, Train: 1500}, 1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if c := boostOf(&r, stale.Memory.Scores[0].Slice); c == nil || float64(c.Share)/space.Whole < .04 {
-		t.Errorf("a stale pair has %+v", c)
-	}
+		checkAtLeast(t, "share of the stale pair", componentShare(r, stale), .04)
+	})
 }
 
-// The pairs that deployment shows are those of a count by hand, however large
-// their tables are.
-func TestPairs(t *testing.T) {
+// forRandomDeployments checks a property on random evidence, reweighted to deployment.
+func forRandomDeployments(
+	t *testing.T, property func(*rapid.T, *space.Space, *evidence.Evidence, *deploymentEvidence),
+) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := looptest.DrawValid(t, 4, 4)
 		e := drawEvidence(t, s, 60)
-		d := decision{space: s, policy: policy(), evidence: e, round: &space.Round{}}
+		d := decision{space: s, policy: newPolicy(), evidence: e, round: &space.Round{}}
 		d.policy.MinimumRows = 1
-		shown := d.reweightToDeployment()
-		if shown == nil {
-			return
-		}
 
-		want := map[string]float64{}
-		for i := range e.Len() {
-			for f := range s.Factors {
-				for g := f + 1; g < len(s.Factors); g++ {
-					if a, b := e.Codes[f][i], e.Codes[g][i]; a.IsLevel() && b.IsLevel() && e.Age[i] < 3 {
-						want[s.Describe(space.Slice{{Factor: f, Level: int(a)}, {Factor: g, Level: int(b)}})] += math.Pow(.5, float64(e.Age[i])) * float64(e.Rows[i])
-					}
+		if reweighted := d.reweightToDeployment(); reweighted != nil {
+			property(t, s, e, reweighted)
+		}
+	})
+}
+
+func TestTheWeightsOfPairsMatchADirectCount(t *testing.T) {
+	forRandomDeployments(t, func(t *rapid.T, s *space.Space, e *evidence.Evidence, reweighted *deploymentEvidence) {
+		want := weightsByPair(s, e)
+
+		got := reweighted.pairs(s, 0)
+
+		checkEqual(t, "pairs", len(got), len(want))
+		for _, pair := range got {
+			name := s.Describe(pair.slice)
+			checkAlmostEqual(t, "weight of "+name, pair.observed.weight, want[name])
+		}
+	})
+}
+
+// weightsByPair counts the rows of each pair of levels, with the default window of 3 versions and discount of 0.5.
+func weightsByPair(s *space.Space, e *evidence.Evidence) map[string]float64 {
+	weights := map[string]float64{}
+	for i := range e.Len() {
+		l := evidence.LineAt(e, i)
+		if l.Age >= 3 {
+			continue
+		}
+		for g, second := range l.Codes {
+			for f, first := range l.Codes[:g] {
+				if first.IsLevel() && second.IsLevel() {
+					pair := space.Slice{{Factor: f, Level: int(first)}, {Factor: g, Level: int(second)}}
+					weights[s.Describe(pair)] += math.Pow(.5, float64(l.Age)) * float64(l.Rows)
 				}
 			}
 		}
+	}
+	return weights
+}
 
-		got := shown.pairs(s, 0)
-		if len(got) != len(want) {
-			t.Fatalf("%d pairs, want %d", len(got), len(want))
+// Two factors with too many pairs for a dense table are counted by sorting.
+func TestDenseAndSparseCountingVisitTheSamePairs(t *testing.T) {
+	forRandomDeployments(t, func(t *rapid.T, s *space.Space, e *evidence.Evidence, reweighted *deploymentEvidence) {
+		visit := func(f, g, rows int) (visited []int) {
+			record := func(at int, _ weightedRate) { visited = append(visited, at) }
+			reweighted.forEachPair(e.Codes[f], e.Codes[g], rows, len(s.Factors[g].Levels), record)
+			return visited
 		}
 
-		for _, p := range got {
-			if !looptest.Near(p.observed.weight, want[s.Describe(p.slice)]) {
-				t.Fatalf("%s: %v, want %v", s.Describe(p.slice), p.observed.weight, want[s.Describe(p.slice)])
-			}
-		}
-
-		for f := range s.Factors {
-			for g := f + 1; g < len(s.Factors); g++ {
-				columns := len(s.Factors[g].Levels)
-				var dense, sorted []int
-				shown.forEachPair(e.Codes[f], e.Codes[g], len(s.Factors[f].Levels), columns, func(at int, _ weightedRate) { dense = append(dense, at) })
-				shown.forEachPair(e.Codes[f], e.Codes[g], maxDensePairs, columns, func(at int, _ weightedRate) { sorted = append(sorted, at) })
-				if !slices.Equal(dense, sorted) {
-					t.Fatalf("a table has %v, sorted keys %v", dense, sorted)
+		for g := range s.Factors {
+			for f := range g {
+				dense := visit(f, g, len(s.Factors[f].Levels))
+				sparse := visit(f, g, maxDensePairs)
+				if !slices.Equal(sparse, dense) {
+					t.Fatalf("sparse counting visits %v, but dense counting %v", sparse, dense)
 				}
 			}
 		}
 	})
 }
 
-// doremi goes on where it was, round after round; what another strategy has left
-// is none of its.
-func TestDoReMi(t *testing.T) {
-	s := looptest.Shapes()
-	f := s.Factor("light")
-	low := s.Factors[f].Level("low")
-	e := sized(t, s, 6000, .05, map[string]float64{"light=low": .8})
-	rounds := by(t, StrategyDoReMi, s, e, 3)
+// Strategy doremi.
 
-	// exp(η·n·excess) against levels that do not exceed, but for the smoothing.
-	rate := rounds[0].Memory.Scores
-	at := slices.IndexFunc(rate, func(x space.Scored) bool { return x.Slice.Equal(space.Slice{{Factor: f, Level: low}}) })
-	if at < 0 || rate[at].Value < .5 || rate[at].Value > .8 {
-		t.Fatalf("steps %+v", rate)
-	}
+func lowLightFails(t *testing.T) *evidence.Evidence {
+	return plantedEvidence(t, looptest.Shapes(), 6000, .05, sliceRates{"light=low": .8})
+}
 
-	odds := func(r *space.Round) float64 {
-		day := s.Factors[f].Level("day")
-		tilted, base := s.Shares(r.Curriculum)[f], s.Shares(r.Base)[f]
-		return math.Log(tilted[low] / base[low] / (tilted[day] / base[day]))
-	}
+func lowLightLogOdds(r *space.Round) float64 { return math.Log(lightOdds(r, "low", "day")) }
 
-	for i, r := range rounds {
-		if want := rate[at].Value * float64(i+1); math.Abs(odds(&r)-want) > .01 {
-			t.Errorf("round %d: log odds %v, want %v", i+1, odds(&r), want)
-		}
-	}
+// After n rounds the odds are exp(η·n·excess), apart from the smoothing.
+func TestDoReMiAddsALevelsExcessFailuresToItsLogOddsInEachRound(t *testing.T) {
+	lowLight := looptest.Slice(t, looptest.Shapes(), "light", "low")
 
-	other := rounds[2]
-	other.Strategy = StrategyODM
-	p := policy()
-	p.Strategy, p.Shares.TrustRegion = StrategyDoReMi, 100
-	r, err := Decide(s, p, &other, e, space.Budget{Campaign: "c", Number: 4, Train: 1500}, 1)
-	if err != nil {
-		t.Fatal(err)
+	rounds := runStrategy(t, StrategyDoReMi, lowLightFails(t), 3)
+
+	step, ok := lists.First(rounds[0].Memory.Scores, func(x space.Scored) bool { return x.Slice.Equal(lowLight) })
+	if !ok {
+		t.Fatalf("got memory %+v, want an entry of light=low", rounds[0].Memory.Scores)
 	}
-	if math.Abs(odds(&r)-odds(&rounds[0])) > .01 {
-		t.Errorf("after another strategy it starts with %v, want %v", odds(&r), odds(&rounds[0]))
+	checkBetween(t, "first step", step.Value, .5, .8)
+	for _, r := range rounds {
+		checkNear(t, fmt.Sprint("log odds in round ", r.Number), lowLightLogOdds(r), step.Value*float64(r.Number), .01)
 	}
 }
 
-// odm plays evenly for K·ln K turns, and then what pays.
-func TestODM(t *testing.T) {
+func TestDoReMiIgnoresTheMemoryOfAnotherStrategy(t *testing.T) {
+	e := lowLightFails(t)
+	rounds := runStrategy(t, StrategyDoReMi, e, 3)
+	rounds[2].Strategy = StrategyODM
+
+	r := mustDecide(t, looptest.Shapes(), unlimitedPolicy(StrategyDoReMi), rounds[2], e, newBudget(4, 1500))
+
+	checkNear(t, "log odds", lowLightLogOdds(r), lowLightLogOdds(rounds[0]), .01)
+}
+
+// Strategy odm: a bandit with one arm for each of a factor's K levels.
+
+func TestODMStartsUniformAndLaterFavoursTheLevelThatFails(t *testing.T) {
 	t.Parallel()
 	s := looptest.Shapes()
-	f := s.Factor("light")
-	low := s.Factors[f].Level("low")
-	e := sized(t, s, 6000, .05, map[string]float64{"light=low": .8})
-	rounds := by(t, StrategyODM, s, e, 12)
-	levels := float64(len(s.Factors[f].Levels))
-	first, last := s.Shares(rounds[0].Curriculum)[f], s.Shares(rounds[11].Curriculum)[f]
-	about(t, "the first round", first[low], 1/levels)
-	if last[low] < 1.05/levels {
-		t.Errorf("the twelfth round has %v of what pays, the first %v", last[low], first[low])
-	}
+	uniform := 1 / float64(len(s.Factors[s.Factor("light")].Levels))
 
+	rounds := runStrategy(t, StrategyODM, lowLightFails(t), 12)
+
+	checkNear(t, "share in round 1", lightShare(rounds[0].Curriculum, "low"), uniform, shareTolerance)
+	checkAtLeast(t, "share in round 12", lightShare(rounds[11].Curriculum, "low"), 1.05*uniform)
+}
+
+// The rate is min(1/K, √(ln K / (K·turns))), so the first K·ln K turns are uniform.
+func TestODMExploresEveryLevelAtADecayingRate(t *testing.T) {
 	for turns, want := range map[float64]float64{1: .25, 5: .25, 100: math.Sqrt(math.Log(4) / 400)} {
-		arms := odmProbabilities([][]float64{{0, 0, 0, 1e9}}, turns)[0]
-		if !looptest.Near(arms[0], want) || !looptest.Near(arms[0]+arms[1]+arms[2]+arms[3], 1) {
-			t.Errorf("after %v turns the arms are %v, want at least %v each", turns, arms, want)
-		}
+		got := odmProbabilities([][]float64{{0, 0, 0, 1e9}}, turns)[0]
+
+		checkAlmostEqual(t, fmt.Sprintf("a level without rewards after %v turns", turns), got[0], want)
+		checkAlmostEqual(t, "sum of the probabilities", lists.Sum(got), 1)
 	}
-	if arms := odmProbabilities([][]float64{{5}}, 3); arms[0][0] != 1 {
-		t.Errorf("one level is drawn %v of the time", arms[0][0])
-	}
+}
+
+func TestODMAlwaysDrawsTheOnlyLevelOfAFactor(t *testing.T) {
+	got := odmProbabilities([][]float64{{5}}, 3)
+
+	checkEqual(t, "probability", got[0][0], 1)
 }

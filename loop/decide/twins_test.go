@@ -9,13 +9,15 @@ import (
 	"hone/loop/space"
 )
 
-// realFailures is evidence of 2,400 real examples that name class and blur. Class 1 with
-// blur 2 fails in 60 % of them, all others in 10 %.
-func realFailures() *evidence.Evidence {
+// The twin test asks whether a slice that fails on real examples also fails on synthetic samples: its twins.
+
+// blurredOnesFail returns 2,400 real examples of glyphSpace that name only their class and blur. Class 1 with blur 2
+// fails in 60% of its rows, and the rest in 10%.
+func blurredOnesFail() *evidence.Evidence {
 	e := &evidence.Evidence{}
 	for class := range space.Code(4) {
 		for blur := range space.Code(3) {
-			l := evidence.Line{Codes: []space.Code{class, space.Unknown, blur, space.Unknown}, Source: space.SourceTarget, Origin: evidence.Real, Rows: 200, Failures: 20}
+			l := realLine(200, 20, class, space.Unknown, blur, space.Unknown)
 			if class == 1 && blur == 2 {
 				l.Failures = 120
 			}
@@ -25,115 +27,143 @@ func realFailures() *evidence.Evidence {
 	return e
 }
 
-// A slice that fails on real examples is probed and boosted. It stays boosted if its
-// synthetic twins fail too, and gets nothing, not even by replay, if they do not.
-func TestTwinTest(t *testing.T) {
-	s := glyphs()
-	slice := looptest.Slice(t, s, "class", "1", "blur", "2")
-	b := space.Budget{Campaign: "c", Number: 1, Train: 4000, Evaluation: space.EvaluationPlan{Probe: 60}, Revision: space.LatestRevision}
-	first, err := Decide(s, policy(), nil, realFailures(), b, 1)
-	if err != nil {
-		t.Fatal(err)
-	}
+// twinLine returns outcomes on synthetic samples of class 1 with blur 2.
+func twinLine(source space.Source, rows, failures int64) evidence.Line {
+	l := syntheticLine(rows, failures, 1, 0, 2, 0)
+	l.Source = source
+	return l
+}
 
-	probed := slices.ContainsFunc(first.Components, func(c space.Component) bool {
-		return c.Source == space.SourceProbe && c.Slice.Equal(slice) && c.Quota == 60
-	})
-	if len(first.Twins) != 1 || first.Twins[0].Verdict != space.TwinUntested || !probed || boostOf(&first, slice) == nil {
-		t.Fatalf("%s", first.Canonical())
-	}
+// decideWithSixtyProbes decides a first round from blurredOnesFail.
+func decideWithSixtyProbes(t *testing.T, revision int) *space.Round {
+	t.Helper()
+	b := newBudget(1, 4000)
+	b.Evaluation.Probe = 60
+	b.Revision = revision
+	return mustDecide(t, glyphSpace(), newPolicy(), nil, blurredOnesFail(), b)
+}
 
-	for _, c := range []struct {
-		source   space.Source
-		failures int64
-		want     space.TwinVerdict
-	}{{space.SourceProbe, 3, space.TwinNotReproduced}, {space.SourceMixture, 3, space.TwinNotReproduced}, {space.SourceProbe, 30, space.TwinReproduced}} {
-		e := realFailures()
-		e.Append(evidence.Line{Codes: []space.Code{1, 0, 2, 0}, Source: c.source, Origin: evidence.Synthetic, Rows: 60, Failures: c.failures})
-		e.Sort()
-		r := nextRound(t, s, policy(), &first, e, "")
-		if len(r.Twins) != 1 || r.Twins[0].Verdict != c.want || r.Twins[0].RealRate != .6 || r.Twins[0].SyntheticRate != float64(c.failures)/60 {
-			t.Fatalf("%+v: %+v", c, r.Twins)
-		}
+// decideSecondGlyphRound decides a round without probe samples.
+func decideSecondGlyphRound(t *testing.T, previous *space.Round, e *evidence.Evidence) *space.Round {
+	t.Helper()
+	return decideWithoutAccumulating(t, glyphSpace(), newPolicy(), previous, e, "")
+}
 
-		share := drawnShare(t, s, r, slice)
-		if c.want == space.TwinNotReproduced {
-			noted(t, r, "the generator does not reproduce this failure")
-		}
-		if (share > 1./12) != (c.want == space.TwinReproduced) {
-			t.Errorf("%+v: the slice has %v of the round", c, share)
-		}
+// decideAfterTwins decides the round after that of decideWithSixtyProbes, when the twins have been evaluated.
+func decideAfterTwins(t *testing.T, twins evidence.Line) *space.Round {
+	t.Helper()
+	e := blurredOnesFail()
+	e.Append(twins)
+	e.Sort()
+	return decideSecondGlyphRound(t, decideWithSixtyProbes(t, space.LatestRevision), e)
+}
+
+// checkVerdict checks that a round has exactly one twin test, with the given verdict.
+func checkVerdict(t *testing.T, r *space.Round, want space.TwinVerdict) {
+	t.Helper()
+	if len(r.Twins) != 1 || r.Twins[0].Verdict != want {
+		t.Fatalf("got twin tests %+v, want one with verdict %v", r.Twins, want)
 	}
 }
 
-// Many synthetic rows that do not fail hide a slice from the search over all rows, but not
-// from the twin test.
-func TestTwinTestSearchesRealRowsAlone(t *testing.T) {
-	s, e := glyphs(), realFailures()
+func TestASliceThatFailsOnRealExamplesIsBoostedAndProbed(t *testing.T) {
+	slice := looptest.Slice(t, glyphSpace(), "class", "1", "blur", "2")
+
+	r := decideWithSixtyProbes(t, space.LatestRevision)
+
+	checkVerdict(t, r, space.TwinUntested)
+	mustHaveComponent(t, r, slice)
+	checkEqual(t, "probe samples", probeOf(t, r, slice).Quota, 60)
+}
+
+// Without a boost, the slice has 1/12 of the samples.
+func TestASliceWhoseTwinsFailStaysBoosted(t *testing.T) {
+	r := decideAfterTwins(t, twinLine(space.SourceProbe, 60, 30))
+
+	checkVerdict(t, r, space.TwinReproduced)
+	checkEqual(t, "real rate", r.Twins[0].RealRate, .6)
+	checkEqual(t, "synthetic rate", r.Twins[0].SyntheticRate, .5)
+	checkIncreasing(t, "1/12 and the slice's share", 1./12, drawnShare(t, glyphSpace(), r, "class", "1", "blur", "2"))
+}
+
+func TestASliceWhoseTwinsPassIsNeitherBoostedNorReplayed(t *testing.T) {
+	for name, source := range map[string]space.Source{"probe": space.SourceProbe, "mixture": space.SourceMixture} {
+		t.Run("twins from the "+name, func(t *testing.T) {
+			r := decideAfterTwins(t, twinLine(source, 60, 3))
+
+			checkVerdict(t, r, space.TwinNotReproduced)
+			checkEqual(t, "real rate", r.Twins[0].RealRate, .6)
+			checkEqual(t, "synthetic rate", r.Twins[0].SyntheticRate, .05)
+			checkAtMost(t, "share of the slice", drawnShare(t, glyphSpace(), r, "class", "1", "blur", "2"), 1./12)
+			checkNote(t, r, "the generator does not reproduce this failure")
+		})
+	}
+}
+
+// They do hide it from the search over all rows.
+func TestManyPassingSyntheticRowsDoNotHideASliceFromTheTwinTest(t *testing.T) {
+	e := blurredOnesFail()
 	for i := range e.Len() {
 		l := evidence.LineAt(e, i)
-		l.Origin, l.Rows, l.Failures = evidence.Synthetic, 20_000, 2000
+		l.Origin = evidence.Synthetic
+		l.Rows = 20_000
+		l.Failures = 2000
 		e.Append(l)
 	}
 	e.Sort()
-	if r := nextRound(t, s, policy(), nil, e, ""); len(r.Twins) != 1 || r.Twins[0].Verdict != space.TwinNotReproduced {
-		t.Errorf("%+v", r.Twins)
+
+	r := decideSecondGlyphRound(t, nil, e)
+
+	checkVerdict(t, r, space.TwinNotReproduced)
+}
+
+// sliceWasLearned returns evidence in which only the previous model version has real rows, and the newest has learned
+// the twins of the slice that failed.
+func sliceWasLearned() *evidence.Evidence {
+	e := blurredOnesFail()
+	for i := range e.Len() {
+		e.Age[i] = 1
+	}
+	elsewhere := syntheticLine(2400, 240, 0, 0, 0, 0)
+	elsewhere.Source = space.SourceMixture
+	e.Append(elsewhere)
+	e.Append(twinLine(space.SourceMixture, 200, 4))
+	e.Sort()
+	return e
+}
+
+// A model that has learned a slice fails less than its predecessor, which is no gap between real and synthetic data.
+func TestTheTwinTestDoesNotCompareDifferentModelVersions(t *testing.T) {
+	r := decideSecondGlyphRound(t, nil, sliceWasLearned())
+
+	if len(r.Twins) > 0 {
+		t.Errorf("got twin tests %+v, want none", r.Twins)
 	}
 }
 
-// A model that has learned a slice fails less on it than its predecessor did, which is no
-// gap between real and synthetic data.
-func TestTwinTestComparesRowsOfTheSameModel(t *testing.T) {
-	ev := func(synthetic ...evidence.Line) *evidence.Evidence {
-		e := realFailures()
-		for i := range e.Len() {
-			e.Age[i] = 1
-		}
-		for _, l := range append(synthetic, evidence.Line{Codes: []space.Code{0, 0, 0, 0}, Rows: 2400, Failures: 240}) {
-			l.Source, l.Origin = space.SourceMixture, evidence.Synthetic
-			e.Append(l)
-		}
-		e.Sort()
-		return e
-	}
+func TestTheTwinTestUsesAnEarlierVersionThatHasBothKindsOfRows(t *testing.T) {
+	e := sliceWasLearned()
+	e.Append(aged(1, twinLine(space.SourceMixture, 60, 36)))
+	e.Sort()
 
-	learned, before := evidence.Line{Codes: []space.Code{1, 0, 2, 0}, Rows: 200, Failures: 4}, evidence.Line{Codes: []space.Code{1, 0, 2, 0}, Age: 1, Rows: 60, Failures: 36}
-	if r := nextRound(t, glyphs(), policy(), nil, ev(learned), ""); len(r.Twins) > 0 {
-		t.Errorf("no model has both kinds of rows: %+v", r.Twins)
-	}
-	if r := nextRound(t, glyphs(), policy(), nil, ev(learned, before), ""); len(r.Twins) != 1 || r.Twins[0].Verdict != space.TwinReproduced || r.Twins[0].SyntheticRate != .6 {
-		t.Errorf("the earlier model failed on both alike: %+v", r.Twins)
-	}
+	r := decideSecondGlyphRound(t, nil, e)
+
+	checkVerdict(t, r, space.TwinReproduced)
+	checkEqual(t, "synthetic rate", r.Twins[0].SyntheticRate, .6)
 }
 
-// Without probes the round says how to get the twin test.
-func TestTwinTestNeedsSyntheticRows(t *testing.T) {
-	noted(t, nextRound(t, glyphs(), policy(), nil, realFailures(), ""), "Set evaluation.probe")
+func TestARoundWithoutProbesSaysHowToGetTheTwinTest(t *testing.T) {
+	r := decideSecondGlyphRound(t, nil, blurredOnesFail())
+
+	checkNote(t, r, "Set evaluation.probe")
 }
 
-// Failed real examples are replayed, although they are too few for a search; the factors
-// that they do not name follow the tilt.
-func TestFailuresAreReplayed(t *testing.T) {
-	s := glyphs()
-	e := scored(t, s, 2000, 1, ownFont)
-	e.Append(evidence.Line{Codes: []space.Code{1, space.Unknown, 2, space.Unknown}, Source: space.SourceTarget, Origin: evidence.Real, Rows: 100, Failures: 100})
-	e.Append(evidence.Line{Codes: []space.Code{3, space.Unknown, 2, space.Unknown}, Source: space.SourceTarget, Origin: evidence.Real, Rows: 400})
-	e.Append(evidence.Line{Codes: []space.Code{space.Unknown, space.Unknown, space.Unknown, 4}, Source: space.SourceTarget, Origin: evidence.Real, Rows: 50, Failures: 50})
+// I4: the oldest stored rounds have no revision.
+func TestRevisionZeroHasNeitherTwinTestsNorReplay(t *testing.T) {
+	r := decideWithSixtyProbes(t, 0)
 
-	for _, quotaBy := range []string{"class", ""} {
-		r := nextRound(t, s, policy(), nil, e, quotaBy)
-		hard, own := drawnShare(t, s, r, looptest.Slice(t, s, "class", "1", "blur", "2")), drawnShare(t, s, r, looptest.Slice(t, s, "class", "1", "font", "1", "blur", "2"))
-		easy, classless := drawnShare(t, s, r, looptest.Slice(t, s, "class", "3", "blur", "2")), drawnShare(t, s, r, looptest.Slice(t, s, "idle", "4"))
-		if hard < .25 || hard > .3 || own < hard/2 || easy > .03 || classless < .27 {
-			t.Errorf("quota_by %q: hard %v, of which its own font %v; easy %v; without a class %v", quotaBy, hard, own, easy, classless)
-		}
-	}
-}
-
-// I4: a budget without a revision, as stored rounds have it, gets neither twins nor replay.
-func TestRevisionZeroDecidesAsBefore(t *testing.T) {
-	r, err := Decide(glyphs(), policy(), nil, realFailures(), space.Budget{Campaign: "c", Number: 1, Train: 4000, Evaluation: space.EvaluationPlan{Probe: 60}}, 1)
-	if err != nil || r.Twins != nil || r.Memory.Probed != nil || slices.ContainsFunc(r.Components, func(c space.Component) bool { return c.Replay }) {
-		t.Errorf("%v: %s", err, r.Canonical())
+	hasReplay := slices.ContainsFunc(r.Components, func(c space.Component) bool { return c.Replay })
+	if r.Twins != nil || r.Memory.Probed != nil || hasReplay {
+		t.Errorf("got a round with twin tests, probes or replay: %s", r.Canonical())
 	}
 }
