@@ -1,116 +1,131 @@
 package tilting_test
 
 import (
-	"strings"
+	"fmt"
 	"testing"
 
 	"hone/loop/evidence"
 )
 
-// runFailing decides rounds by a score plus noise, while samples fail with a probability that depends on their values.
-func (c *campaign) runFailing(rounds int, score, probability measure) {
+// failureNote is part of every note on a region in which samples fail.
+const failureNote = "at their first attempt"
+
+// runWithFailures is run for a new campaign whose samples fail with a probability that depends on their values.
+func (c *campaign) runWithFailures(steps int, score, failureRate measure) {
 	c.t.Helper()
 	c.decide(nil)
 
-	// attempts collects the rows of all rounds.
-	var attempts evidence.SampleScores
-	for range rounds {
-		latest := c.measured(evidence.FirstAttempts, func(v []float64) float64 {
-			return evidence.AttemptValue(c.round.Number, c.random.Float64() < probability(v))
+	var allAttempts evidence.SampleScores
+	for range steps {
+		attempts := c.measured(evidence.FirstAttempts, func(v []float64) float64 {
+			failed := c.random.Float64() < failureRate(v)
+			return evidence.AttemptValue(c.round.Number, failed)
 		})
-		for f := range attempts.Codes {
-			latest.Codes[f] = append(latest.Codes[f], attempts.Codes[f]...)
-			latest.Positions[f] = append(latest.Positions[f], attempts.Positions[f]...)
-		}
-		latest.Values = append(latest.Values, attempts.Values...)
-		attempts = latest
+		allAttempts = appendRows(attempts, allAttempts)
 
-		scores := c.measured("m@1", func(v []float64) float64 { return score(v) + c.random.NormFloat64() })
-		e := evidence.Evidence{Scores: []evidence.SampleScores{scores}, Labels: []evidence.SampleScores{attempts}}
-		stored, err := evidence.DecodeEvidence(e.Encode())
-		if err != nil {
-			c.t.Fatal(err)
-		}
-		c.decide(&stored)
+		c.decide(c.stored(&evidence.Evidence{
+			Scores: []evidence.SampleScores{c.noisyScores(score)},
+			Labels: []evidence.SampleScores{allAttempts},
+		}))
 	}
 }
 
-func (c *campaign) expectOnlyTilted(factor int) {
+func appendRows(s, more evidence.SampleScores) evidence.SampleScores {
+	for f := range more.Codes {
+		s.Codes[f] = append(s.Codes[f], more.Codes[f]...)
+		s.Positions[f] = append(s.Positions[f], more.Positions[f]...)
+	}
+	s.Values = append(s.Values, more.Values...)
+	return s
+}
+
+func (c *campaign) checkOnlyTilted(factor int) {
 	c.t.Helper()
-	if t := c.round.Tilt; t == nil || len(t.Factors) != 1 || t.Factors[0].Factor != factor {
-		c.t.Errorf("only factor %d should be tilted: %+v", factor, t)
+	tilt := c.round.Tilt
+	if tilt == nil || len(tilt.Factors) != 1 || tilt.Factors[0].Factor != factor {
+		c.t.Errorf("got tilt %+v, want one of factor %d alone", tilt, factor)
 	}
 }
 
-// failureNotes counts the latest round's notes on regions that fail.
-func (c *campaign) failureNotes() int {
-	return strings.Count(strings.Join(c.round.Notes, " "), "at their first attempt")
-}
-
-func times(k float64, m measure) measure { return func(v []float64) float64 { return k * m(v) } }
-
-func TestTiltAvoidsARegionThatFails(t *testing.T) {
-	for name, c := range map[string]struct {
-		region      measure
-		probability float64
-		score       measure
+func TestTheTiltAvoidsARegionInWhichSamplesFail(t *testing.T) {
+	for name, failing := range map[string]struct {
+		region measure
+		rate   float64
+		score  measure
 	}{
-		"above a threshold inside a bin":  {between(light, .7, 1), 1, nothing},
-		"in the middle of the range":      {between(light, .4, .6), 1, nothing},
-		"at random":                       {between(light, .7, 1), .6, nothing},
-		"although the scores point there": {between(light, .7, 1), 1, times(5, value(light))},
+		"above a threshold inside a bin": {between(light, .7, 1), 1, prefersNothing},
+		"in the middle of the range":     {between(light, .4, .6), 1, prefersNothing},
+		"only some of its samples fail":  {between(light, .7, 1), .6, prefersNothing},
+		"although the scores favour it":  {between(light, .7, 1), 1, scaled(5, value(light))},
 	} {
 		t.Run(name, func(t *testing.T) {
-			run := newCampaign(t, 1)
-			run.runFailing(2, c.score, times(c.probability, c.region))
+			c := newCampaign(t, 1)
 
-			run.expect("the region's share", 0, .04, c.region)
-			run.expect("the share of a class", .5, .5, value(class))
-			run.expectOnlyTilted(light)
-			run.expectNote("The tilt lowers its share.")
+			c.runWithFailures(2, failing.score, scaled(failing.rate, failing.region))
+
+			c.checkMean("share of the region", failing.region, 0, .04)
+			c.checkMean("share of a class", value(class), .5, .5)
+			c.checkOnlyTilted(light)
+			c.checkNote("The tilt lowers its share.")
 		})
 	}
 }
 
-func TestTiltAvoidsALevelThatFails(t *testing.T) {
+func TestTheTiltAvoidsALevelInWhichSamplesFail(t *testing.T) {
 	c := newCampaign(t, 1)
 	c.budget.QuotaBy = ""
 	c.space.Factors[class].Tilt = new(true)
-	c.runFailing(1, nothing, value(class))
 
-	c.expect("the level's share", 0, .02, value(class))
-	c.expectOnlyTilted(class)
+	c.runWithFailures(1, prefersNothing, value(class))
+
+	c.checkMean("share of the level", value(class), 0, .02)
+	c.checkOnlyTilted(class)
 }
 
-func TestFailuresDoNotMoveQuotasOrFixedFactors(t *testing.T) {
-	for name, probability := range map[string]measure{"a class": value(class), "tilt: false": between(size, .7, 1)} {
-		c := newCampaign(t, 1)
-		c.space.Factors[size].Tilt = new(false)
-		c.runFailing(2, nothing, probability)
+func TestFailuresDoNotTiltAFactorWhoseSharesAreFixed(t *testing.T) {
+	for name, failureRate := range map[string]measure{
+		"by quota_by":    value(class),
+		"by tilt: false": between(size, .7, 1),
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCampaign(t, 1)
+			c.space.Factors[size].Tilt = new(false)
 
-		if c.round.Tilt != nil {
-			t.Errorf("%s: the round is tilted: %+v", name, c.round.Tilt)
-		}
-		c.expectNote("its share stays")
+			c.runWithFailures(2, prefersNothing, failureRate)
+
+			c.checkTilt(nil)
+			c.checkNote("its share stays")
+		})
 	}
 }
 
-func TestFailuresThatIgnoreTheScenarioAreNotAvoided(t *testing.T) {
+func TestFailuresAtAConstantRateAreNotBlamedOnARegion(t *testing.T) {
 	for seed := range uint64(10) {
-		steady := newCampaign(t, seed)
-		steady.runFailing(3, nothing, func([]float64) float64 { return .3 })
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			c := newCampaign(t, seed)
 
-		// The scores narrow the later rounds, so the outage coincides with the values that only round 1 has.
-		outage := newCampaign(t, seed)
-		outage.runFailing(3, darkAndSmall, func([]float64) float64 {
-			if outage.round.Number == 1 {
-				return .7
-			}
-			return .02
+			c.runWithFailures(3, prefersNothing, func([]float64) float64 { return .3 })
+
+			c.checkNoNote(failureNote)
 		})
+	}
+}
 
-		if steady.failureNotes()+outage.failureNotes() > 0 {
-			t.Errorf("seed %d: %q, %q", seed, steady.round.Notes, outage.round.Notes)
-		}
+// The scores narrow the later rounds, so the outage coincides with the values that only round 1 has.
+func TestAnOutageInOneRoundIsNotBlamedOnARegion(t *testing.T) {
+	for seed := range uint64(10) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			c := newCampaign(t, seed)
+			outageInRound1 := func([]float64) float64 {
+				if c.round.Number == 1 {
+					return .7
+				}
+				return .02
+			}
+
+			c.runWithFailures(3, prefersDarkAndSmall, outageInRound1)
+
+			c.checkNoNote(failureNote)
+		})
 	}
 }
