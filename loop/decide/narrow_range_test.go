@@ -56,7 +56,9 @@ func effectByBin(effects ...float64) effectOfX {
 
 // adviceByRound runs a campaign of four rounds of 500 samples, and returns the advice of rounds 2 to 4. Before each
 // decision, all samples are scored again: by the effect of x, an effect of the font, and standard normal noise.
-func adviceByRound(t *testing.T, s *space.Space, p *Policy, seed uint64, effect effectOfX) (advice [][]NarrowRange) {
+func adviceByRound(
+	t *testing.T, s *space.Space, p *Policy, accumulate bool, seed uint64, effect effectOfX,
+) (advice [][]NarrowRange) {
 	t.Helper()
 	random := rand.New(rand.NewPCG(seed, 2))
 	score := func(scenario space.Scenario) float64 {
@@ -67,6 +69,7 @@ func adviceByRound(t *testing.T, s *space.Space, p *Policy, seed uint64, effect 
 		b := newBudget(number, 500)
 		b.QuotaBy = "class"
 		b.Revision = space.LatestRevision
+		b.Accumulate = accumulate
 		return mustDecideWithSeed(t, s, p, previous, e, b, seed)
 	}
 
@@ -80,15 +83,53 @@ func adviceByRound(t *testing.T, s *space.Space, p *Policy, seed uint64, effect 
 	return advice
 }
 
-// Run with -v for the rates.
-func TestAdviceIsFrequentOnlyIfTheBestValueLiesBeyondTheRange(t *testing.T) {
+func plateau(_ space.Code, x float64) float64 { return min(x, 12) }
+
+func peakByClass(class space.Code, x float64) float64 {
+	return peakAt(11+float64(class)/2, .5)(class, x)
+}
+
+// adviceRate is an effect of x, with bounds on the share of rounds that get advice.
+type adviceRate struct {
+	effect    effectOfX
+	low, high float64
+}
+
+// checkAdviceRates runs 40 campaigns for each case. It logs the rates, which -v shows.
+func checkAdviceRates(t *testing.T, accumulate bool, cases map[string]adviceRate) {
 	const seeds = 40
-	plateau := func(_ space.Code, x float64) float64 { return min(x, 12) }
-	peakByClass := func(class space.Code, x float64) float64 { return peakAt(11+float64(class)/2, .5)(class, x) }
-	for name, c := range map[string]struct {
-		effect    effectOfX
-		low, high float64
-	}{
+	for name, c := range cases {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			advised := 0
+			for seed := range uint64(seeds) {
+				advice := adviceByRound(t, spaceWithX(), newPolicy(), accumulate, seed, c.effect)
+				advised += len(slices.Concat(advice...))
+			}
+
+			t.Logf("advice in %d of %d rounds", advised, 3*seeds)
+			checkBetween(t, "rate of advice", float64(advised)/(3*seeds), c.low, c.high)
+		})
+	}
+}
+
+func TestAdviceIsFrequentOnlyIfTheBestValueLiesBeyondTheRange(t *testing.T) {
+	checkAdviceRates(t, true /* accumulate */, map[string]adviceRate{
+		"a rise of 0.5 standard deviations a level":  {risingBy(.5), .9, 1},
+		"a rise of 0.25 standard deviations a level": {risingBy(.25), .9, 1},
+		"no effect":                           {risingBy(0), 0, .02},
+		"a peak in the middle":                {peakAt(12, .3), 0, .02},
+		"a peak between the last two levels":  {peakAt(13, .3), 0, .02},
+		"a plateau up to the end":             {plateau, 0, .02},
+		"a peak inside the range, each class": {peakByClass, 0, .02},
+	})
+}
+
+// The tests below use the superseded tilt, whose advice compares the effects of an end level and its neighbour.
+
+func TestTheSupersededAdviceIsFrequentOnlyIfTheBestValueLiesBeyondTheRange(t *testing.T) {
+	checkAdviceRates(t, false /* accumulate */, map[string]adviceRate{
 		"a rise of 0.5 standard deviations a level":  {risingBy(.5), .85, 1},
 		"a rise of 0.25 standard deviations a level": {risingBy(.25), .1, 1},
 		"no effect":                           {risingBy(0), 0, .01},
@@ -96,19 +137,7 @@ func TestAdviceIsFrequentOnlyIfTheBestValueLiesBeyondTheRange(t *testing.T) {
 		"a peak between the last two levels":  {peakAt(13, .3), 0, .02},
 		"a plateau up to the end":             {plateau, 0, .02},
 		"a peak inside the range, each class": {peakByClass, 0, .02},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-
-			advised := 0
-			for seed := range uint64(seeds) {
-				advised += len(slices.Concat(adviceByRound(t, spaceWithX(), newPolicy(), seed, c.effect)...))
-			}
-
-			t.Logf("advice in %d of %d rounds", advised, 3*seeds)
-			checkBetween(t, "rate of advice", float64(advised)/(3*seeds), c.low, c.high)
-		})
-	}
+	})
 }
 
 // setUp changes the space or the policy of a test case.
@@ -131,7 +160,7 @@ func adviceAfter(t *testing.T, change setUp, effect effectOfX) [][]NarrowRange {
 	s := spaceWithX()
 	p := newPolicy()
 	change(s, p)
-	return adviceByRound(t, s, p, 1, effect)
+	return adviceByRound(t, s, p, false /* accumulate */, 1, effect)
 }
 
 func TestAdviceExtendsARangeAtTheEndsThatScoreBest(t *testing.T) {

@@ -1,16 +1,17 @@
 package decide
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
 	"hone/internal/lists"
+	"hone/internal/roundnote"
 	"hone/loop/space"
 )
 
-// notesWith returns the round's notes that contain all of the parts: without parts, every note. No other test code
-// reads Round.Notes.
+// notesWith returns the round's notes that contain all of the parts: without parts, every note.
 func notesWith(r *space.Round, parts ...string) []string {
 	return lists.Filter(r.Notes, func(note string) bool {
 		isMissing := func(part string) bool { return !strings.Contains(note, part) }
@@ -35,3 +36,53 @@ func checkNoNote(t testing.TB, r *space.Round, text string) {
 
 // CheckNote is checkNote for the tests in package decide_test.
 var CheckNote = checkNote
+
+// decideWithABan decides a round whose only note is about a ban.
+func decideWithABan(t *testing.T, codedNotes bool) *space.Round {
+	t.Helper()
+	p := newPolicy()
+	p.Bans = []space.Override{banOf("light", "low")}
+	b := newBudget(1, 100)
+	b.CodedNotes = codedNotes
+	return mustDecide(t, pressSpace(), p, nil, nil, b)
+}
+
+func TestARoundStoresItsNotesAsCodesWithArguments(t *testing.T) {
+	r := decideWithABan(t, true /* codedNotes */)
+
+	want := []roundnote.Note{{Code: "banned", Args: []string{"light=low", ""}}}
+	if !reflect.DeepEqual(r.CodedNotes, want) {
+		t.Errorf("got the coded notes %q, want %q", r.CodedNotes, want)
+	}
+}
+
+// I4: the budgets of old rounds do not ask for codes.
+func TestARoundWithoutCodedNotesIsOtherwiseTheSame(t *testing.T) {
+	want := decideWithABan(t, true /* codedNotes */)
+	want.CodedNotes = nil
+
+	got := decideWithABan(t, false /* codedNotes */)
+
+	checkSameRound(t, "the round without codes", got, want)
+	checkNote(t, got, "light=low is banned: neither it nor anything inside it is boosted or probed.")
+}
+
+func TestEachArmHasItsOwnCodedNotes(t *testing.T) {
+	canary := newPolicy()
+	canary.Version = 2
+	canary.Strategy = StrategyStratified
+	arms := Arms{Stable: newPolicy(), Canary: canary, Share: 200_000}
+	b := newBudget(1, 100)
+	b.CodedNotes = true
+
+	r, err := arms.Decide(pressSpace(), nil, nil, b, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	checkEqual(t, "coded notes of the stable arm", len(r.Arm(false).CodedNotes), 0)
+	want := []roundnote.Note{{Code: "strategy_stratified"}}
+	if got := r.Arm(true).CodedNotes; !reflect.DeepEqual(got, want) {
+		t.Errorf("got the canary's coded notes %q, want %q", got, want)
+	}
+}

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"hone/internal/roundnote"
 	"hone/loop/evidence"
 	"hone/loop/space"
-	"hone/loop/tilting"
 )
 
 // protection is a reason not to tilt the factor size.
@@ -108,7 +108,7 @@ func TestAViewTiltsAFactorThatChangesObjectsAndBackgroundAlike(t *testing.T) {
 func TestProtectionsListsTheProtectedFactorsAndOneHint(t *testing.T) {
 	c := steerSmallObjectsByView(t)
 
-	got := tilting.Protections(c.notesWith(""))
+	got := roundnote.Protections(c.notesWith(""), nil)
 
 	if len(got) != 2 || !strings.HasPrefix(got[0], "Factor size") {
 		t.Errorf("got %q, want a sentence on size and a hint", got)

@@ -159,6 +159,10 @@ func TestCampaignAdoptsPolicy(t *testing.T) {
 				t.Errorf("the pin is %+v, %+v", own, own.Reason)
 			}
 
+			isExpiry := func(note api.RoundNote) bool { return note.Code == "pin_expired" }
+			if slices.ContainsFunc(r.Decision.CodedNotes, isExpiry) != (want == 0) {
+				t.Errorf("round %d: %d pins, and the coded notes %q", n+1, pins, r.Decision.CodedNotes)
+			}
 			if replay := w.replay(n + 1); !replay.Identical {
 				t.Errorf("round %d replays otherwise: %+v", n+1, replay)
 			}
