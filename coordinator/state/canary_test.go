@@ -6,129 +6,145 @@ import (
 	"hone/loop"
 )
 
-func putCanary(name string, floor float64, share uint32) Command {
-	c := putPolicy(name, floor)
+func putCanary(name string, share uint32) Command {
+	c := putPolicy(name, .5)
 	c.PutPolicy.Canary = share
 	return c
 }
 
-// tried is a round of two arms.
-func tried(r loop.Round, canary int) Command {
-	r.Canary = &loop.CanaryArm{PolicyVersion: canary, Share: loop.MostCanary}
-	c := openRound(r, nil, nil)
+// canaryRound opens a first round that was decided with a canary version.
+func canaryRound(canary int) Command {
+	c := openRound(testRound("c", 1, 4), nil, nil)
 	c.OpenRound.Canary = canary
+	c.OpenRound.Round.Canary = &loop.CanaryArm{PolicyVersion: canary, Share: loop.MostCanary}
 	return c
 }
 
-// The latest version of a policy is a canary until there is another: campaigns try
-// it beside the version that they follow, which stays the one that others are given.
-// A round that was decided with another canary, or with none, is stale (C15).
-func TestCanary(t *testing.T) {
+// withCanary returns a state whose campaign follows plain@1. Version 2 was a canary, and version 3 is the current one.
+func withCanary(t *testing.T) *State {
+	t.Helper()
 	s := prepared(t, 12, 3, 3)
-	for _, bad := range []struct {
-		c      Command
-		reason Reason
-	}{
-		{putCanary("plain", .5, loop.LeastCanary-1), Invalid}, {putCanary("plain", .5, loop.MostCanary+1), Invalid},
-		{putCanary("new", .5, loop.MostCanary), Conflict}, // there is nothing beside it
-		{tried(testRound("c", 1, 4), 2), Stale},
-	} {
-		refusedAs(t, s, bad.reason, bad.c)
-	}
+	mustApply[PolicyPut](t, s, putCanary("plain", loop.LeastCanary))
+	mustApply[PolicyPut](t, s, putCanary("plain", loop.MostCanary))
+	return s
+}
 
-	for range 2 { // sent again it is that version
-		if got := answer[PolicyPut](t, s, putCanary("plain", .5, loop.LeastCanary)); got.Version != 2 {
-			t.Fatalf("%+v", got)
-		}
-	}
+func stableVersionOf(s *State) int {
+	v, _ := s.Policy("plain", 0)
+	return v.Policy.Version
+}
 
-	if got := answer[PolicyPut](t, s, putCanary("plain", .5, loop.MostCanary)); got.Version != 3 || !got.Created {
-		t.Errorf("of another share it is %+v", got)
-	}
+func TestACanaryNeedsAValidShareAndAStableVersion(t *testing.T) {
+	wantAllRefused(t, prepared(t, 12, 3, 3), []badCommand{
+		{"too small a share", Invalid, putCanary("plain", loop.LeastCanary-1)},
+		{"too large a share", Invalid, putCanary("plain", loop.MostCanary+1)},
+		{"the first version of a policy", Conflict, putCanary("new", loop.MostCanary)},
+	})
+}
 
-	for _, s := range []*State{s, restored(t, s)} {
-		if v, ok := s.Canary("plain"); !ok || v.Policy.Version != 3 || v.Canary != loop.MostCanary {
-			t.Errorf("the canary is %+v", v)
-		}
-		if v, _ := s.Policy("plain", 0); v.Policy.Version != 1 {
-			t.Errorf("the stable version is %+v", v)
-		}
-		if v := s.Policies(); len(v) != 1 || v[0].Policy.Version != 1 {
-			t.Errorf("the policies are %+v", v)
-		}
-		if c := campaignOf(t, s); c.PolicyVersion != 1 || c.Canary != 3 {
-			t.Errorf("%+v", c)
-		}
+func TestOnlyAnotherShareMakesTheSameCanaryANewVersion(t *testing.T) {
+	s := prepared(t, 12, 3, 3)
+	put := func(share uint32) PolicyPut { return mustApply[PolicyPut](t, s, putCanary("plain", share)) }
 
-		refusedAs(t, s, Stale, openRound(testRound("c", 1, 4), nil, nil))
-		refusedAs(t, s, Stale, tried(testRound("c", 1, 4), 2))
-		other := tried(testRound("c", 1, 4), 3)
-		other.OpenRound.Round.Canary.PolicyVersion = 2
-		refusedAs(t, s, Invalid, other)
-		answer[RoundOpened](t, s, tried(testRound("c", 1, 4), 3))
-		restored(t, s)
+	wantEqual(t, "a canary", put(loop.LeastCanary), PolicyPut{"plain", 2, true})
+	wantEqual(t, "its retry", put(loop.LeastCanary), PolicyPut{"plain", 2, false})
+	wantEqual(t, "another share", put(loop.MostCanary), PolicyPut{"plain", 3, true})
+}
 
-		// A campaign that follows the canary tries nothing beside it.
-		answer[PolicyAdopted](t, s, adopt("c", "plain", 3, 1))
-		if c := campaignOf(t, s); c.Canary != 0 {
-			t.Errorf("it tries %d beside itself", c.Canary)
-		}
+func TestACanaryRunsBesideTheStableVersion(t *testing.T) {
+	for _, s := range andRestored(t, withCanary(t)) {
+		canary, ok := s.Canary("plain")
+		wantEqual(t, "there is a canary", ok, true)
+		wantEqual(t, "its version", canary.Policy.Version, 3)
+		wantEqual(t, "its share", canary.Canary, loop.MostCanary)
 
-		answer[PolicyAdopted](t, s, adopt("c", "plain", 1, 2))
-
-		// A policy that is put without a share ends the canary, even if its content is the same.
-		if got := answer[PolicyPut](t, s, putPolicy("plain", .5)); got.Version != 4 {
-			t.Errorf("%+v", got)
-		}
-		if _, ok := s.Canary("plain"); ok || campaignOf(t, s).Canary != 0 {
-			t.Error("there is a canary yet")
-		}
-		if v, _ := s.Policy("plain", 0); v.Policy.Version != 4 {
-			t.Errorf("the stable version is %+v", v)
-		}
-		restored(t, s)
+		wantEqual(t, "stable version", stableVersionOf(s), 1)
+		wantEqual(t, "listed policies", len(s.Policies()), 1)
+		wantEqual(t, "listed version", s.Policies()[0].Policy.Version, 1)
+		wantEqual(t, "the campaign's policy version", campaignOf(t, s).PolicyVersion, 1)
+		wantEqual(t, "the campaign's canary", campaignOf(t, s).Canary, 3)
 	}
 }
 
-// A proposal that was decided before a canary was put, or ended, cannot open (C15).
-func TestCanaryVoidsProposal(t *testing.T) {
-	s := prepared(t, 12, 3, 3)
-	asks := testCampaign("asks", 12, 3)
-	asks.Decide = loop.DecidePropose
-	answer[CampaignCreated](t, s, preparation(asks)[2])
-	open := openRound(testRound("asks", 1, 4), nil, nil).OpenRound
-	answer[RoundProposed](t, s, Command{ProposeRound: &ProposeRound{Open: *open, Serial: 1}})
-	if _, void, ok := s.Proposed("asks"); !ok || void != nil {
-		t.Fatal(void)
-	}
+// C15.
+func TestARoundMustBeDecidedWithTheCurrentCanary(t *testing.T) {
+	inconsistent := canaryRound(3)
+	inconsistent.OpenRound.Round.Canary.PolicyVersion = 2
 
-	answer[PolicyPut](t, s, putCanary("plain", .5, loop.MostCanary))
-	if _, void, _ := s.Proposed("asks"); void == nil || void.Field != "canary" {
-		t.Error(void)
-	}
-
-	refusedAs(t, s, Stale, Command{RuleProposal: &RuleProposal{Campaign: "asks", Serial: 1, Digest: open.Round.Digest(), Approve: true}})
-	answer[RoundProposed](t, s, Command{ProposeRound: &ProposeRound{Open: *tried(testRound("asks", 1, 4), 2).OpenRound, Serial: 2}})
-	answer[PolicyPut](t, s, putPolicy("plain", 0)) // withdrawn
-	if _, void, _ := s.Proposed("asks"); void == nil || void.Field != "canary" {
-		t.Error(void)
-	}
-}
-
-// A snapshot with a canary that was never submitted is rejected.
-func TestRestoreRefusesCanary(t *testing.T) {
-	for name, share := range map[string]uint32{"nothing beside it": loop.MostCanary, "too great a share": loop.MostCanary + 1} {
-		var b builder
-		err := prepared(t, 12, 3, 3).records(func(r *record) error {
-			if r.Policy != nil {
-				own := *r.Policy
-				own.Canary = share
-				r.Policy = &own
-			}
-			return b.add(r)
+	for _, s := range andRestored(t, withCanary(t)) {
+		wantAllRefused(t, s, []badCommand{
+			{"no canary", Stale, openRound(testRound("c", 1, 4), nil, nil)},
+			{"an earlier canary", Stale, canaryRound(2)},
+			{"another canary in the round than in the command", Invalid, inconsistent},
 		})
-		if err == nil {
-			t.Errorf("%s: it was restored", name)
-		}
+		mustApply[RoundOpened](t, s, canaryRound(3))
+		restored(t, s)
+	}
+}
+
+// C15.
+func TestARoundWithACanaryIsStaleIfThePolicyHasNone(t *testing.T) {
+	wantRefused(t, prepared(t, 12, 3, 3), Stale, canaryRound(2))
+}
+
+func TestACampaignThatFollowsTheCanaryRunsNothingBesideIt(t *testing.T) {
+	for _, s := range andRestored(t, withCanary(t)) {
+		mustApply[PolicyAdopted](t, s, adoptPolicy("c", "plain", 3, 1))
+		wantEqual(t, "canary while following version 3", campaignOf(t, s).Canary, 0)
+
+		mustApply[PolicyAdopted](t, s, adoptPolicy("c", "plain", 1, 2))
+		wantEqual(t, "canary after returning to version 1", campaignOf(t, s).Canary, 3)
+	}
+}
+
+func TestAVersionWithoutAShareEndsTheCanaryEvenIfItsContentIsTheSame(t *testing.T) {
+	for _, s := range andRestored(t, withCanary(t)) {
+		mustApply[RoundOpened](t, s, canaryRound(3))
+
+		got := mustApply[PolicyPut](t, s, putPolicy("plain", .5))
+
+		wantEqual(t, "version", got.Version, 4)
+		wantEqual(t, "stable version", stableVersionOf(s), 4)
+		_, ok := s.Canary("plain")
+		wantEqual(t, "there is a canary", ok, false)
+		wantEqual(t, "the campaign's canary", campaignOf(t, s).Canary, 0)
+		restored(t, s)
+	}
+}
+
+// C15.
+func TestStartingOrEndingACanaryInvalidatesAPendingProposal(t *testing.T) {
+	s := needingApproval(t)
+	wantInvalidatedByCanary := func() {
+		t.Helper()
+		_, problem, _ := s.Proposed("c")
+		wantEqual(t, "the proposal is invalid", problem != nil, true)
+		wantEqual(t, "field", problem.Field, "canary")
+	}
+	mustApply[RoundProposed](t, s, proposeRound(t, s, 1, 1, nil, 4))
+	wantValidProposal(t, s)
+
+	mustApply[PolicyPut](t, s, putCanary("plain", loop.MostCanary))
+	wantInvalidatedByCanary()
+	wantRefused(t, s, Stale, approve(s, 1, "ann"))
+
+	mustApply[RoundProposed](t, s, Command{ProposeRound: &ProposeRound{Open: *canaryRound(2).OpenRound, Serial: 2}})
+	mustApply[PolicyPut](t, s, putPolicy("plain", 0))
+	wantInvalidatedByCanary()
+}
+
+func TestASnapshotWithAnImpossibleCanaryIsRejected(t *testing.T) {
+	for name, share := range map[string]uint32{
+		"no stable version": loop.MostCanary,
+		"too large a share": loop.MostCanary + 1,
+	} {
+		t.Run(name, func(t *testing.T) {
+			wantRestoreError(t, prepared(t, 12, 3, 3), func(r *record) {
+				if r.Policy != nil {
+					r.Policy = new(*r.Policy)
+					r.Policy.Canary = share
+				}
+			})
+		})
 	}
 }

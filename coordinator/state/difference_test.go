@@ -1,23 +1,24 @@
 package state
 
 import (
-	"bytes"
 	"maps"
 	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
-// drawNames draws sorted names whose indices cross the words and leaves of a set.
+// drawNames draws sorted names whose indices cross the boundaries of a set's words and leaves.
 func drawNames(t *rapid.T, label string) (names []loop.Name) {
-	for round := range 2 {
+	for round := 1; round <= 2; round++ {
 		for component := range 2 {
 			for _, start := range []uint64{0, 60, leafBits - 4, 3 * leafBits} {
-				for i := range Offsets([]byte{rapid.SampledFrom([]byte{0, 255, 0b11011101, 0b00110010}).Draw(t, label)}).All() {
-					names = append(names, loop.Name{Round: round + 1, Component: component, Index: start + uint64(i)})
+				pattern := drawOne[byte](t, label, 0, 255, 0b11011101, 0b00110010)
+				for offset := range Offsets([]byte{pattern}).All() {
+					names = append(names, loop.Name{Round: round, Component: component, Index: start + uint64(offset)})
 				}
 			}
 		}
@@ -25,51 +26,72 @@ func drawNames(t *rapid.T, label string) (names []loop.Name) {
 	return names
 }
 
-// C26: the copies and the fresh samples of a difference make up the new selection, no withdrawn row is copied, and no
-// other row of the base is read again.
-func TestDifferenceRebuildsTheSelection(t *testing.T) {
+// drawSubset draws sorted names that are all among the given ones.
+func drawSubset(t *rapid.T, label string, of []loop.Name) []loop.Name {
+	return slices.DeleteFunc(drawNames(t, label), func(name loop.Name) bool { return !slices.Contains(of, name) })
+}
+
+func selectionOf(names []loop.Name) []Selected { return withSelected(nil, names) }
+
+// C26: a row is copied from the base unless it is new or withdrawn, and only the other rows are read again.
+func TestTheCopiedAndFreshRowsOfADifferenceMakeUpTheNewSelection(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		old, next := drawNames(t, "base"), drawNames(t, "next")
-		withdrawn := slices.DeleteFunc(drawNames(t, "withdrawn"), func(n loop.Name) bool { return !slices.Contains(old, n) })
-		v := DatasetVersion{Selection: withSelected(nil, old), Advisory: withSelected(nil, withdrawn)}
-		copies, fresh := v.Difference(withSelected(nil, next))
-		copied := map[int]int{}
+		base := drawNames(t, "base")
+		next := drawNames(t, "next")
+		withdrawn := drawSubset(t, "withdrawn", base)
+		v := DatasetVersion{Selection: selectionOf(base), Advisory: selectionOf(withdrawn)}
+
+		copies, fresh := v.Difference(selectionOf(next))
+
+		sourceRows := map[int]int{}
 		for _, run := range copies {
 			for i := range run.Count {
-				copied[int(run.Row+i)] = int(run.From + i)
+				sourceRows[int(run.Row+i)] = int(run.From + i)
 			}
 		}
 		for row, name := range next {
-			from, isCopy := copied[row]
-			if reusable := slices.Contains(old, name) && !slices.Contains(withdrawn, name); isCopy != reusable || isCopy == selectionContains(fresh, name) || isCopy && old[from] != name {
-				t.Fatalf("%s in row %d: copies %v", name.Key(), row, copies)
+			reusable := slices.Contains(base, name) && !slices.Contains(withdrawn, name)
+			source, copied := sourceRows[row]
+			wantEqual(t, "a row is copied", copied, reusable)
+			wantEqual(t, "a row is fresh", selectionContains(fresh, name), !reusable)
+			if copied {
+				wantEqual(t, "source of a copy", base[source], name)
 			}
 		}
-		if len(copied)+int(Count(fresh)) != len(next) {
-			t.Fatalf("%d copied and %d fresh rows for %d", len(copied), Count(fresh), len(next))
-		}
-
-		own, inMixture := map[uint64]loop.Name{}, map[uint64]loop.Name{}
-		for _, name := range withdrawn {
-			row := uint64(slices.Index(old, name))
-			own[row], inMixture[uint64(len(next))+row] = name, loop.Name{Round: 2, Index: row}
-		}
-		mixture := DatasetVersion{Sources: []Mixed{{Source: Source{Selection: withSelected(nil, next)}}, {Source{Selection: v.Selection}, v.Advisory}}}
-		if got, mixed := maps.Collect(v.RevokedRows()), maps.Collect(mixture.RevokedRows()); !maps.Equal(got, own) || !maps.Equal(mixed, inMixture) {
-			t.Fatalf("the withdrawn rows are %v, and %v in a mixture; want %v and %v", got, mixed, own, inMixture)
-		}
+		wantEqual(t, "copied and fresh rows", len(sourceRows)+int(Count(fresh)), len(next))
 	})
 }
 
-// publishRounds commits and publishes rounds of two samples, each version with the latest window rounds.
+func TestRevokedRowsAreThePositionsOfTheWithdrawnSamples(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		samples := drawNames(t, "samples")
+		firstSource := drawNames(t, "first source")
+		withdrawn := drawSubset(t, "withdrawn", samples)
+		v := DatasetVersion{Selection: selectionOf(samples), Advisory: selectionOf(withdrawn)}
+		mix := DatasetVersion{Sources: []Mixed{
+			{Source: Source{Selection: selectionOf(firstSource)}},
+			{Source: Source{Selection: v.Selection}, Advisory: v.Advisory},
+		}}
+
+		want := map[uint64]loop.Name{}
+		wantInMix := map[uint64]loop.Name{}
+		for _, name := range withdrawn {
+			row := uint64(slices.Index(samples, name))
+			want[row] = name
+			wantInMix[uint64(len(firstSource))+row] = loop.Name{Round: 2, Index: row}
+		}
+
+		wantMap(t, "revoked rows", maps.Collect(v.RevokedRows()), want)
+		wantMap(t, "revoked rows of a mixed version", maps.Collect(mix.RevokedRows()), wantInMix)
+	})
+}
+
+// publishRounds commits the rounds first to last, of two samples each. After each, it publishes the latest window
+// rounds, and checks that the command lists only the new one.
 func publishRounds(t *testing.T, s *State, first, last, window int) {
 	t.Helper()
 	s.version = SharedSelections
-	accept := func(command Command) {
-		if refusal, ok := s.Apply(Entry{At: s.Time(), Commands: []Command{command}})[0].(Refused); ok {
-			t.Fatal(refusal)
-		}
-	}
+	accept := func(c Command) { wantNoRefusals(t, []Event{applyDirectly(s, c)}) }
 
 	for round := first; round <= last; round++ {
 		open := openRound(testRound("c", round, 2), []uint64{2}, []uint64{2})
@@ -78,52 +100,45 @@ func publishRounds(t *testing.T, s *State, first, last, window int) {
 			open.OpenRound.Cuts = nil
 		}
 		accept(open)
-		accept(delivered(unit("c", round, 0, 0, 0, 2)))
+		accept(delivered(unitOf(round, 0, 0, 0, 2)))
 
-		command := published(s, "c", round, s.Sequence())
-		command.Publish.Selection = s.Select("c", loop.Train, round-window+1, round)
-		command.Publish.Manifest.Rows = int64(Count(command.Publish.Selection))
-		s.Snapshot().ShareSelection(command.Publish)
-		if n := len(command.Publish.Selection); n != 1 {
-			t.Fatalf("the command of round %d lists %d components, want only the new one", round, n)
-		}
-		accept(command)
+		c := publish(s, "c", round)
+		c.Publish.Selection = s.Select("c", loop.Train, round-window+1, round)
+		c.Publish.Manifest.Rows = int64(Count(c.Publish.Selection))
+		s.Snapshot().ShareSelection(c.Publish)
+		wantEqual(t, "components in the command", len(c.Publish.Selection), 1)
+		accept(c)
 	}
-}
-
-func snapshotSize(t *testing.T, s *State) int {
-	t.Helper()
-	var encoded bytes.Buffer
-	if err := s.Snapshot().Encode(&encoded); err != nil {
-		t.Fatal(err)
-	}
-	return encoded.Len()
 }
 
 func TestLateRoundsAddNoMoreToASnapshotThanEarlyOnes(t *testing.T) {
 	s := prepared(t, 600, 300, 3)
+
 	var sizes []int
 	for first := 1; first < 300; first += 100 {
 		publishRounds(t, s, first, first+99, 300)
-		sizes = append(sizes, snapshotSize(t, s))
+		sizes = append(sizes, len(snapshotOf(t, s)))
 	}
 
-	if early, late := sizes[1]-sizes[0], sizes[2]-sizes[1]; late > early*11/10 {
-		t.Errorf("rounds 101 to 200 add %d bytes, and rounds 201 to 300 add %d", early, late)
+	early := sizes[1] - sizes[0]
+	late := sizes[2] - sizes[1]
+	if late > early*11/10 {
+		t.Errorf("rounds 201 to 300 add %d bytes, want at most 10%% more than the %d of rounds 101 to 200", late, early)
 	}
 }
 
-func TestVersionsShareTheMemoryOfTheirSelectionsAlsoAfterARestore(t *testing.T) {
+func TestVersionsShareTheMemoryOfTheirSelectionsEvenAfterARestore(t *testing.T) {
 	s := prepared(t, 200, 100, 3)
+
 	publishRounds(t, s, 1, 100, 100)
 
-	for _, s := range []*State{s, restored(t, s)} {
+	for _, s := range andRestored(t, s) {
 		arrays := map[*Selected]bool{}
 		for _, v := range s.DatasetVersions("c") {
 			arrays[&v.Selection[0]] = true
 		}
 		if len(arrays) > 10 {
-			t.Errorf("100 versions use %d arrays", len(arrays))
+			t.Errorf("got %d arrays for 100 versions, want at most 10", len(arrays))
 		}
 	}
 }
@@ -131,13 +146,13 @@ func TestVersionsShareTheMemoryOfTheirSelectionsAlsoAfterARestore(t *testing.T) 
 func TestVersionsOfASlidingWindowKeepTheirOwnRounds(t *testing.T) {
 	const window = 3
 	s := prepared(t, 40, 20, 3)
+	roundNumber := func(selected Selected) int { return selected.Round }
+
 	publishRounds(t, s, 1, 20, window)
 
 	for _, v := range restored(t, s).DatasetVersions("c") {
 		want := s.Select("c", loop.Train, v.Version-window+1, v.Version)
-		if !slices.EqualFunc(v.Selection, want, func(a, b Selected) bool { return a.Round == b.Round }) {
-			t.Errorf("version %d selects %+v", v.Version, v.Selection)
-		}
+		wantSlice(t, "selected rounds", lists.Map(v.Selection, roundNumber), lists.Map(want, roundNumber))
 	}
 }
 
@@ -145,20 +160,24 @@ func TestVersionsOfASlidingWindowKeepTheirOwnRounds(t *testing.T) {
 func TestAppendingToASelectionLeavesALongerOneUnchanged(t *testing.T) {
 	first := append(make([]Selected, 0, 4), Selected{Round: 1})
 	deleted := appendSelection(first, []Selected{{Round: 2}})
+
 	appendSelection(first, []Selected{{Round: 3}})
 
-	if deleted[1].Round != 2 {
-		t.Errorf("the earlier selection has become %+v", deleted)
-	}
+	wantEqual(t, "last round of the deleted version", deleted[1].Round, 2)
 }
 
-func TestAReferenceBeyondTheLatestVersionIsRefused(t *testing.T) {
+func TestSharingASelectionThatDoesNotExistIsStale(t *testing.T) {
 	s := prepared(t, 4, 2, 3)
 	publishRounds(t, s, 1, 1, 2)
-
-	for _, shared := range []Shared{{Version: 7, Count: 1}, {Version: 1, Count: 2}, {Version: 1, From: -1, Count: 1}} {
-		command := published(s, "c", 2, s.Sequence())
-		command.Publish.Shared = &shared
-		refusedAs(t, s, Stale, command)
+	sharing := func(shared Shared) Command {
+		c := publish(s, "c", 2)
+		c.Publish.Shared = &shared
+		return c
 	}
+
+	wantAllRefused(t, s, []badCommand{
+		{"an unknown version", Stale, sharing(Shared{Version: 7, Count: 1})},
+		{"beyond its end", Stale, sharing(Shared{Version: 1, Count: 2})},
+		{"before its start", Stale, sharing(Shared{Version: 1, From: -1, Count: 1})},
+	})
 }

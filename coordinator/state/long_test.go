@@ -4,7 +4,12 @@ import "hone/tests/long"
 
 func init() {
 	long.Tests(
-		"AnAuthorDisplacesOnlyItsOwnAuditRowsC33", "ChangedBytes", "MetersAgainstTwin", "Plants", "RestoreRefuses",
-		"Yard",
+		"AChangedByteIsRejectedOrLeavesAUsableState",
+		"AConnectionThatReportsRegularlyCountsOnceWhileOthersAreForgotten",
+		"AnAuthorDisplacesOnlyItsOwnAuditRowsC33",
+		"ASnapshotWithAFlippedBitIsRejected",
+		"BeforeClaimsTheAuditLogIsTrimmedAsByOlderBuildsC33",
+		"CompactionAndGarbageCollectionLoseNoSample",
+		"Plants",
 	)
 }

@@ -2,49 +2,72 @@ package state
 
 import "testing"
 
-// A name belongs to the first instance that took it, and an address to one node. A node's announcement may change. A
-// late ForgetNode for another instance has no effect. All of this survives a snapshot.
-func TestNodes(t *testing.T) {
+var (
+	nodeOne = Node{Name: "n1", Instance: "a", URL: "http://one", Address: "one:1", Version: 1}
+	nodeTwo = Node{Name: "n2", Instance: "b", Address: "two:1", Version: 2}
+)
+
+func registerNode(n Node) Command { return Command{RegisterNode: &RegisterNode{n}} }
+
+func forgetNode(name, instance string) Command {
+	return Command{ForgetNode: &ForgetNode{Name: name, Instance: instance}}
+}
+
+func withNodes(t *testing.T, nodes ...Node) *State {
+	t.Helper()
 	s := New("cluster")
-	n1 := Node{Name: "n1", Instance: "a", URL: "http://one", Address: "one:1", Version: 1}
-	register := func(n Node) Command { return Command{RegisterNode: &RegisterNode{n}} }
-	if got := answer[NodeRegistered](t, s, register(n1)); !got.Changed || got.Node != n1 {
-		t.Errorf("%+v", got)
+	for _, n := range nodes {
+		mustApply[NodeRegistered](t, s, registerNode(n))
 	}
-	if got := answer[NodeRegistered](t, s, register(n1)); got.Changed {
-		t.Error("the same again changed something")
-	}
+	return s
+}
 
-	n1.Address = "one:2"
-	if got := answer[NodeRegistered](t, s, register(n1)); !got.Changed {
-		t.Error("another address is no change")
-	}
+func TestARegistrationReportsWhetherTheNodeChanged(t *testing.T) {
+	s := New("cluster")
+	moved := nodeOne
+	moved.Address = "one:2"
+	register := func(n Node) NodeRegistered { return mustApply[NodeRegistered](t, s, registerNode(n)) }
 
-	refusedAs(t, s, Conflict, register(Node{Name: "n1", Instance: "b", Address: "two:1", Version: 1}))
-	refusedAs(t, s, Conflict, register(Node{Name: "n2", Instance: "b", Address: "one:2", Version: 1}))
-	for _, bad := range []Node{{}, {Name: "a b", Instance: "x", Version: 1}, {Name: "n2", Version: 1}, {Name: "n2", Instance: "x"}} {
-		refusedAs(t, s, Invalid, register(bad))
-	}
+	wantEqual(t, "a new node", register(nodeOne), NodeRegistered{Node: nodeOne, Changed: true})
+	wantEqual(t, "a retry", register(nodeOne), NodeRegistered{Node: nodeOne})
+	wantEqual(t, "another address", register(moved), NodeRegistered{Node: moved, Changed: true})
+	wantSlice(t, "nodes", s.Nodes(), []Node{moved})
+}
 
-	n2 := Node{Name: "n2", Instance: "b", Address: "two:1", Version: 2}
-	answer[NodeRegistered](t, s, register(n2))
-	if got := answer[NodeForgotten](t, s, Command{ForgetNode: &ForgetNode{"n2", "other"}}); got.Forgotten {
-		t.Error("another instance was forgotten")
-	}
+func TestAnInvalidOrConflictingNodeIsRejected(t *testing.T) {
+	wantAllRefused(t, withNodes(t, nodeOne), []badCommand{
+		{"a name in use", Conflict, registerNode(Node{Name: "n1", Instance: "b", Address: "two:1", Version: 1})},
+		{"an address in use", Conflict, registerNode(Node{Name: "n2", Instance: "b", Address: "one:1", Version: 1})},
+		{"an empty node", Invalid, registerNode(Node{})},
+		{"an invalid name", Invalid, registerNode(Node{Name: "a b", Instance: "x", Version: 1})},
+		{"no instance", Invalid, registerNode(Node{Name: "n2", Version: 1})},
+		{"no version", Invalid, registerNode(Node{Name: "n2", Instance: "x"})},
+	})
+}
 
-	restored(t, s)
-	if got := s.Nodes(); len(got) != 2 || got[0] != n1 || got[1] != n2 {
-		t.Errorf("%+v", got)
-	}
-	if got := answer[NodeForgotten](t, s, Command{ForgetNode: &ForgetNode{"n2", "b"}}); !got.Forgotten {
-		t.Error("n2 was not forgotten")
-	}
-	if _, ok := s.Node("n2"); ok {
-		t.Error("n2 is known still")
-	}
+func TestForgettingAnotherInstanceOfANodeHasNoEffect(t *testing.T) {
+	s := withNodes(t, nodeOne, nodeTwo)
 
-	refusedAs(t, s, Conflict, register(n2))
-	restored(t, s)
-	n2.Instance = "c"
-	answer[NodeRegistered](t, s, register(n2))
+	got := mustApply[NodeForgotten](t, s, forgetNode("n2", "other"))
+
+	wantEqual(t, "forgotten", got.Forgotten, false)
+	for _, s := range andRestored(t, s) {
+		wantSlice(t, "nodes", s.Nodes(), []Node{nodeOne, nodeTwo})
+	}
+}
+
+func TestAForgottenNodesNameIsFreeOnlyForAnotherInstance(t *testing.T) {
+	s := withNodes(t, nodeOne, nodeTwo)
+	successor := nodeTwo
+	successor.Instance = "c"
+
+	got := mustApply[NodeForgotten](t, s, forgetNode("n2", "b"))
+
+	wantEqual(t, "forgotten", got.Forgotten, true)
+	for _, s := range andRestored(t, s) {
+		_, registered := s.Node("n2")
+		wantEqual(t, "registered", registered, false)
+		wantRefused(t, s, Conflict, registerNode(nodeTwo))
+		mustApply[NodeRegistered](t, s, registerNode(successor))
+	}
 }

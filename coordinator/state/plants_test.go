@@ -6,7 +6,7 @@ import (
 	"hone/internal/fault/faulttest"
 )
 
-// The tests of this package notice the bugs that are planted for them.
+// Each bug that can be injected into this package must make one of its tests fail.
 func TestPlants(t *testing.T) {
 	t.Parallel()
 	faulttest.Noticed(t, "coordinator/state")

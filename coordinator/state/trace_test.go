@@ -1,312 +1,305 @@
 package state
 
 import (
-	"slices"
 	"testing"
 
 	"hone/loop"
 )
 
-// Each test in this file plays a sequence of entries by which a model checker broke the
-// rules when one of them was left out. With all of them in force it is harmless.
+// The tests in this file replay a model checker's counterexamples: sequences of entries that broke an invariant when
+// one rule was left out. With all rules enforced, they are harmless.
 
-// An extension slips in between the computing of a round and its opening
-// (C3, I3).
-func TestTraceExtensionBetweenDecisionAndOpening(t *testing.T) {
+// withOneOfThreeReserved returns a state whose first of two rounds has a quota of all 3 samples, and has reserved 1.
+func withOneOfThreeReserved(t *testing.T) *State {
+	t.Helper()
 	s := prepared(t, 3, 2, 2)
-	answer[RoundOpened](t, s, openRound(testRound("c", 1, 3), nil, []uint64{1}))
-	second := openRound(testRound("c", 2, 2), []uint64{1}, []uint64{1})
-	answer[Committed](t, s, extension(1, 2))
-	refusedAs(t, s, Stale, second)
-	answer[RoundOpened](t, s, openRound(testRound("c", 2, 1), []uint64{2}, []uint64{1}))
-	if got := counts(t, s).Quota; got != 3 {
-		t.Fatalf("the quotas sum to %d of 3 requested", got)
-	}
-
-	// With both in one entry, each sees the one before (C10).
-	s = prepared(t, 3, 2, 2)
-	answer[RoundOpened](t, s, openRound(testRound("c", 1, 3), nil, []uint64{1}))
-	answer[Refused](t, s, extension(1, 2), second)
+	mustApply[RoundOpened](t, s, firstRound(3, 1))
+	return s
 }
 
-// A late extension after a round was superseded; and a resent, older one
-// (C2, C3).
-func TestTraceLateExtension(t *testing.T) {
-	s := prepared(t, 3, 2, 2)
-	answer[RoundOpened](t, s, openRound(testRound("c", 1, 3), nil, []uint64{1}))
-	answer[RoundOpened](t, s, openRound(testRound("c", 2, 2), []uint64{1}, []uint64{2}))
-	answer[Committed](t, s, extension(1, 2))
-	if r, _ := s.Round("c", 1); r.Components[0].Reserved != 1 || r.Components[0].Quota != 1 {
-		t.Fatalf("a late extension reopened a superseded round: %+v", r.Components[0])
-	}
+// C3, I3.
+func TestARoundDecidedBeforeMoreIndicesWereReservedIsStale(t *testing.T) {
+	s := withOneOfThreeReserved(t)
+	decided := secondRound(2, 1, 1)
 
-	got := answer[Committed](t, s, delivered(unit("c", 1, 0, 0, 1, 1)))
-	if got.Deliveries[0] != (loop.Standing{Closed: 1}) || got.Samples != 0 {
-		t.Fatalf("index 1 is above the cut, but stood %+v", got)
-	}
+	mustApply[Committed](t, s, extension(1, 2))
 
-	// Indices below the cut are still owed.
-	got = answer[Committed](t, s, delivered(unit("c", 1, 0, 0, 0, 1)))
-	if got.Deliveries[0].Fresh != 1 {
-		t.Fatalf("a superseded round is closed below its cut: %+v", got)
-	}
-	answer[Committed](t, s, extension(2, 1)) // older than the first reserve
-	if r, _ := s.Round("c", 2); r.Components[0].Reserved != 2 {
-		t.Fatalf("an older extension lowered reserved to %d", r.Components[0].Reserved)
+	wantRefused(t, s, Stale, decided)
+	mustApply[RoundOpened](t, s, secondRound(1, 2, 1))
+	wantEqual(t, "sum of the quotas", campaignOf(t, s).Total.Quota, 3)
+}
+
+// C10.
+func TestARoundSeesAReservationEarlierInItsEntry(t *testing.T) {
+	s := withOneOfThreeReserved(t)
+
+	mustApply[Refused](t, s, extension(1, 2), secondRound(2, 1, 1))
+}
+
+// withSupersededRound returns a state whose round 1 is cut to 1 index, and whose round 2 has reserved 2.
+func withSupersededRound(t *testing.T) *State {
+	t.Helper()
+	s := withOneOfThreeReserved(t)
+	mustApply[RoundOpened](t, s, secondRound(2, 1, 2))
+	return s
+}
+
+// C2, C3.
+func TestALateExtensionDoesNotReopenASupersededRound(t *testing.T) {
+	s := withSupersededRound(t)
+
+	mustApply[Committed](t, s, extension(1, 2))
+
+	k := roundOf(t, s, 1).Components[0]
+	wantEqual(t, "reserved", k.Reserved, 1)
+	wantEqual(t, "quota", k.Quota, 1)
+}
+
+// C3.
+func TestASupersededRoundAcceptsSamplesOnlyBelowItsCut(t *testing.T) {
+	s := withSupersededRound(t)
+	mustApply[Committed](t, s, extension(1, 2))
+
+	above := mustApply[Committed](t, s, delivered(unit(1, 1)))
+	below := mustApply[Committed](t, s, delivered(unit(0, 1)))
+
+	wantEqual(t, "status above the cut", above.Deliveries[0], loop.Standing{Closed: 1})
+	wantEqual(t, "reference of its part", above.Samples, 0)
+	wantEqual(t, "status below the cut", below.Deliveries[0], loop.Standing{Fresh: 1})
+}
+
+// C2.
+func TestAnOlderExtensionDoesNotLowerTheReservation(t *testing.T) {
+	s := withSupersededRound(t)
+
+	mustApply[Committed](t, s, extension(2, 1))
+
+	wantEqual(t, "reserved", roundOf(t, s, 2).Components[0].Reserved, 2)
+}
+
+// C1, I7.
+func TestARetriedCommitDoesNotReviveARevokedSample(t *testing.T) {
+	s := withOpenRound(t, 1, 3)
+	mustApply[Committed](t, s, rejectedUnit(unit(0, 1)))
+	commit := delivered(retry(1, 0, 1))
+	first := mustApply[Committed](t, s, commit)
+	wantEqual(t, "fresh samples", first.Deliveries[0].Fresh, 1)
+
+	for _, s := range andRestored(t, s) {
+		mustApply[Revoked](t, s, revoke(first.Samples, 0, sampleName(0, 1)))
+
+		again := mustApply[Committed](t, s, commit)
+
+		wantEqual(t, "stale samples", again.Deliveries[0].Stale, 1)
+		wantEqual(t, "committed samples", campaignOf(t, s).Total.Committed, 0)
+		wantSlice(t, "open units", openUnits(s, 9), []loop.Unit{retry(2, 0, 1)})
 	}
 }
 
-// A resent commit must not revive a revoked sample (C1, I7).
-func TestTraceRevokedSampleRevived(t *testing.T) {
-	s := prepared(t, 1, 1, 3)
-	answer[RoundOpened](t, s, openRound(testRound("c", 1, 1), nil, []uint64{1}))
-	answer[Committed](t, s, rejectedUnit(unit("c", 1, 0, 0, 0, 1)))
-	commit := delivered(unit("c", 1, 0, 1, 0, 1))
-	added := answer[Committed](t, s, commit)
-	if added.Deliveries[0].Fresh != 1 {
-		t.Fatalf("attempt 1: %+v", added)
-	}
+// C13.
+func TestARetriedRevokeSparesTheReplacement(t *testing.T) {
+	s, reference := withCommittedSamples(t, 1)
+	c := revoke(reference, 0, sampleName(0, 0))
+	wantEqual(t, "reopened samples", len(mustApply[Revoked](t, s, c).Reopened), 1)
+	mustApply[Committed](t, s, delivered(retry(1, 0, 1)))
 
-	for _, s := range []*State{s, restored(t, s)} {
-		answer[Revoked](t, s, revoked(added.Samples, 0, sampleName(1, 0, 0, 1)))
-		again := answer[Committed](t, s, commit)
-		if again.Deliveries[0].Stale != 1 || counts(t, s).Committed != 0 {
-			t.Fatalf("the revoked bytes count again: %+v", again)
-		}
-		if runs := s.OpenRuns("c", 1, loop.Train, 0, 0, 9); len(runs) != 1 || runs[0].Attempt != 2 {
-			t.Fatalf("open after the revoke: %+v, want attempt 2", runs)
-		}
-	}
+	again := mustApply[Revoked](t, s, c)
+
+	wantEqual(t, "samples reopened by the retry", len(again.Reopened), 0)
+	wantEqual(t, "sequence of the retry", again.Sequence, 0)
+	wantEqual(t, "counts", campaignOf(t, s).Total, Counts{Quota: 1, Committed: 1, Replaced: 1})
+	wantEqual(t, "visible samples", visibleRows(s, loop.SampleParts), 1)
 }
 
-// A resent revoke must not hit the good replacement (C13).
-func TestTraceResentRevoke(t *testing.T) {
-	s := prepared(t, 1, 1, 3)
-	answer[RoundOpened](t, s, openRound(testRound("c", 1, 1), nil, []uint64{1}))
-	added := answer[Committed](t, s, delivered(unit("c", 1, 0, 0, 0, 1)))
-	revoke := revoked(added.Samples, 0, sampleName(1, 0, 0, 0))
-	if got := answer[Revoked](t, s, revoke); len(got.Reopened) != 1 {
-		t.Fatalf("%+v", got)
-	}
+// C13: not even the correctly named sample is revoked.
+func TestARevokeThatNamesAWrongRowIsRejectedAsAWhole(t *testing.T) {
+	s := withOpenRound(t, 4, 3)
+	first := mustApply[Committed](t, s, delivered(unit(0, 2))).Samples
+	second := mustApply[Committed](t, s, delivered(unit(0, 2), unit(2, 2))).Samples
+	wantSlice(t, "void rows of the duplicates (C11)", partAt(t, s, second).Void, []uint32{0, 1})
+	outcomes := mustPost(t, s, post("k", "b", 3)).Sequence
 
-	answer[Committed](t, s, delivered(unit("c", 1, 0, 1, 0, 1)))
-	if got := answer[Revoked](t, s, revoke); len(got.Reopened) != 0 || got.Sequence != 0 {
-		t.Fatalf("the resent revoke hit the replacement: %+v", got)
+	withRow := func(reference uint64, row uint32) Command {
+		return revokeAll(
+			RevokedSample{Campaign: "c", Name: sampleName(0, 0), Reference: first, Row: 0},
+			RevokedSample{Campaign: "c", Name: sampleName(1, 0), Reference: reference, Row: row},
+		)
 	}
-	if c := counts(t, s); c.Committed != 1 || c.Replaced != 1 || visible(s, loop.SampleParts) != 1 {
-		t.Fatalf("%+v", c)
-	}
+	wantAllRefused(t, s, []badCommand{
+		{"an unknown change", Stale, withRow(99, 0)},
+		{"change 0", Stale, withRow(0, 0)},
+		{"a change without a part", Stale, withRow(1, 0)},
+		{"a part of outcomes", Stale, withRow(outcomes, 0)},
+		{"a row beyond the part", Stale, withRow(first, 2)},
+		{"a void row", Stale, withRow(second, 1)},
+		{"another sample's row", Stale, withRow(first, 0)},
+	})
+	mustApply[Revoked](t, s, withRow(first, 1))
 }
 
-// A revoke whose reference does
-// not hold the row is refused, nothing of it takes effect (C13).
-func TestTraceRevokeOfAnotherRow(t *testing.T) {
-	s := prepared(t, 4, 1, 3)
-	answer[RoundOpened](t, s, openRound(testRound("c", 1, 4), nil, []uint64{4}))
-	first := answer[Committed](t, s, delivered(unit("c", 1, 0, 0, 0, 2)))
+// C13.
+func TestAReplacementCannotBeRevokedByTheRowOfTheOriginal(t *testing.T) {
+	s, original := withCommittedSamples(t, 2)
+	mustApply[Revoked](t, s, revoke(original, 1, sampleName(1, 0)))
+	mustApply[Committed](t, s, delivered(retry(1, 1, 1)))
 
-	// The second part's first two rows are duplicates, so void.
-	second := answer[Committed](t, s, delivered(unit("c", 1, 0, 0, 0, 2), unit("c", 1, 0, 0, 2, 2)))
-	if part, _ := s.Part(second.Samples); !slices.Equal(part.Void, []uint32{0, 1}) {
-		t.Fatalf("void rows %v (C11)", part.Void)
-	}
-
-	outcomes := answer[Appended](t, s, post("k", "b", 3))
-	for name, bad := range map[string]RevokedSample{
-		"no such change":       {Reference: 99},
-		"change 0":             {Reference: 0},
-		"a change without":     {Reference: 1},
-		"outcomes":             {Reference: outcomes.Posts[0].Sequence},
-		"a row beyond":         {Reference: first.Samples, Row: 2},
-		"a void row":           {Reference: second.Samples, Row: 1},
-		"another sample's row": {Reference: first.Samples, Row: 0},
-	} {
-		t.Run(name, func(t *testing.T) {
-			bad.Campaign, bad.Name = "c", sampleName(1, 0, 1, 0)
-			good := RevokedSample{Campaign: "c", Name: sampleName(1, 0, 0, 0), Reference: first.Samples, Row: 0}
-			refusedAs(t, s, Stale, Command{Revoke: &Revoke{Samples: []RevokedSample{good, bad}}})
-		})
-	}
-
-	answer[Revoked](t, s, revoked(first.Samples, 1, sampleName(1, 0, 1, 0)))
-
-	// The row that is void now holds nothing any more.
-	answer[Committed](t, s, delivered(unit("c", 1, 0, 1, 1, 1)))
-	refusedAs(t, s, Stale, revoked(first.Samples, 1, sampleName(1, 0, 1, 1)))
+	wantRefused(t, s, Stale, revoke(original, 1, sampleName(1, 1)))
 }
 
-// A publish that was evaluated before a revoke names revoked bytes, although
-// the index is committed again (C26).
-func TestTracePublishOfRevokedSample(t *testing.T) {
-	s := prepared(t, 1, 1, 3)
-	answer[RoundOpened](t, s, openRound(testRound("c", 1, 1), nil, []uint64{1}))
-	added := answer[Committed](t, s, delivered(unit("c", 1, 0, 0, 0, 1)))
-	publish := published(s, "c", 1, s.Sequence())
-	revoke := answer[Revoked](t, s, revoked(added.Samples, 0, sampleName(1, 0, 0, 0)))
-	refusedAs(t, s, Stale, publish) // the index is open
-	answer[Committed](t, s, delivered(unit("c", 1, 0, 1, 0, 1)))
-	refusedAs(t, s, Stale, publish) // the index is another sample
-	refusedAs(t, restored(t, s), Stale, publish)
-	answer[Published](t, s, published(s, "c", 1, revoke.Sequence))
+// C26: its manifest names the revoked bytes, even after the index is committed again.
+func TestAPublishComputedBeforeARevokeIsStale(t *testing.T) {
+	s, reference := withCommittedSamples(t, 1)
+	early := publish(s, "c", 1)
+
+	revoked := mustApply[Revoked](t, s, revoke(reference, 0, sampleName(0, 0)))
+	wantRefused(t, s, Stale, early)
+
+	mustApply[Committed](t, s, delivered(retry(1, 0, 1)))
+	for _, s := range andRestored(t, s) {
+		wantRefused(t, s, Stale, early)
+	}
+	mustApply[Published](t, s, publishAsOf(s, "c", 1, revoked.Sequence))
 }
 
-// A published version keeps its references when its samples are revoked
-// (I8, C26), and gains an advisory (C13).
-func TestTracePublishedVersionKeepsItsBytes(t *testing.T) {
+// I8, C13, C26.
+func TestAPublishedVersionKeepsARevokedSampleAndGainsAnAdvisory(t *testing.T) {
+	s, reference := withCommittedSamples(t, 2)
+	c := publish(s, "c", 1)
+	mustApply[Published](t, s, c)
+
+	revoked := mustApply[Revoked](t, s, revoke(reference, 1, sampleName(1, 0)))
+	mustApply[EpochRaised](t, s, closeEpoch(1))
+
+	wantSlice(t, "advisories", revoked.Advisories, []DatasetName{{"c", 1}})
+	for _, s := range andRestored(t, s) {
+		wantReferenced(t, s, c.Publish.Manifest.Key, c.Publish.Addresses.Key, c.Publish.Packs[0])
+		v := datasetOf(t, s, "c", 0)
+		wantEqual(t, "samples", v.Samples, 2)
+		wantEqual(t, "components in the advisory", len(v.Advisory), 1)
+		wantEqual(t, "the advisory lists index 1", v.Advisory[0].Indices.Equal(IndicesOf(1)), true)
+	}
+	wantEqual(t, "a retried publish is a duplicate", mustApply[Published](t, s, c).Duplicate, true)
+}
+
+func TestARevokeDoesNotChangeAVersionThatAReaderHolds(t *testing.T) {
+	s, reference := withCommittedSamples(t, 2)
+	mustApply[Published](t, s, publish(s, "c", 1))
+	before := datasetOf(t, s, "c", 1)
+
+	mustApply[Revoked](t, s, revoke(reference, 1, sampleName(1, 0)))
+
+	wantEqual(t, "components in the advisory", len(before.Advisory), 0)
+}
+
+// I2, C20: the retry has the same part, so voiding its rows would void the original's.
+func TestARetriedCommitLeavesEachSampleVisibleOnce(t *testing.T) {
+	s := withOpenRound(t, 2, 3)
+	commit := delivered(unit(0, 2))
+	mustApply[Committed](t, s, commit)
+
+	again := mustApply[Committed](t, s, commit)
+
+	wantEqual(t, "reference of the part", again.Samples, 0)
+	wantEqual(t, "duplicate samples", again.Deliveries[0].Duplicate, 2)
+	wantEqual(t, "visible samples", visibleRows(s, loop.SampleParts), 2)
+}
+
+// C20, C22.
+func TestTwoPostsWithIdenticalPartsBothCount(t *testing.T) {
 	s := prepared(t, 2, 1, 3)
-	answer[RoundOpened](t, s, openRound(testRound("c", 1, 2), nil, []uint64{2}))
-	added := answer[Committed](t, s, delivered(unit("c", 1, 0, 0, 0, 2)))
-	publish := published(s, "c", 1, s.Sequence())
-	answer[Published](t, s, publish)
-	before, _ := s.Dataset("c", 1)
-	got := answer[Revoked](t, s, revoked(added.Samples, 1, sampleName(1, 0, 1, 0)))
-	if !slices.Equal(got.Advisories, []DatasetName{{"c", 1}}) {
-		t.Fatalf("advisories %v", got.Advisories)
-	}
+	one := post("job 1", "rows", 5)
+	other := post("job 2", "rows", 5)
+	other.Append.Part = one.Append.Part
 
-	answer[EpochRaised](t, s, Command{RaiseEpoch: &RaiseEpoch{Closes: 1}})
-	for _, s := range []*State{s, restored(t, s)} {
-		for _, key := range append([]string{publish.Publish.Manifest.Key, publish.Publish.Addresses.Key}, publish.Publish.Packs...) {
-			if !s.References(key) {
-				t.Errorf("%s is not referenced", key)
-			}
-		}
-		v, ok := s.Dataset("c", 0)
-		if !ok || len(v.Advisory) != 1 || !v.Advisory[0].Indices.Equal(IndicesOf(1)) || v.Samples != 2 {
-			t.Fatalf("%+v", v)
-		}
-	}
+	first := mustPost(t, s, one)
+	second := mustPost(t, s, other)
 
-	if len(before.Advisory) != 0 {
-		t.Fatal("a value that a reader holds has changed")
-	}
-	if got := answer[Published](t, s, publish); !got.Duplicate {
-		t.Fatalf("a resent publish: %+v", got)
-	}
+	wantEqual(t, "rows of the first", first.Accepted, 5)
+	wantEqual(t, "rows of the second", second.Accepted, 5)
+	wantEqual(t, "sequence of the second", second.Sequence, first.Sequence+1)
+	wantEqual(t, "visible outcomes", visibleRows(s, loop.OutcomeParts), 10)
 }
 
-// A resent commit, with the same bytes, must not void the first one's rows;
-// two jobs' equal rows, one digest, both count (C20, C22).
-func TestTraceReferencesByDigest(t *testing.T) {
-	s := prepared(t, 2, 1, 3)
-	answer[RoundOpened](t, s, openRound(testRound("c", 1, 2), nil, []uint64{2}))
-	commit := delivered(unit("c", 1, 0, 0, 0, 2))
-	answer[Committed](t, s, commit)
-	again := answer[Committed](t, s, commit)
-	if again.Samples != 0 || again.Deliveries[0].Duplicate != 2 {
-		t.Fatalf("%+v", again)
-	}
-	if n := visible(s, loop.SampleParts); n != 2 {
-		t.Fatalf("a view shows %d rows of 2 (I2)", n)
-	}
-
-	one, two := post("job 1", "rows", 5), post("job 2", "rows", 5)
-	two.Append.Part = one.Append.Part
-	first, second := answer[Appended](t, s, one).Posts[0], answer[Appended](t, s, two).Posts[0]
-	if first.Accepted != 5 || second.Accepted != 5 || first.Sequence == second.Sequence {
-		t.Fatalf("%+v %+v", first, second)
-	}
-	if n := visible(s, loop.OutcomeParts); n != 10 {
-		t.Fatalf("a view shows %d rows of 10", n)
-	}
-}
-
-// Our own resend of a post is recognised; one key may not have two bodies;
-// a key lives through at least `size` newer ones (C21, C22).
-func TestTraceIdempotencyKeys(t *testing.T) {
-	const size = 4
+// C22.
+func TestAnIdempotencyKeyCountsOneBodyOnce(t *testing.T) {
 	s := prepared(t, 1, 1, 3)
-	first := post("a", "body", 3)
-	sequence := answer[Appended](t, s, first).Posts[0].Sequence
-	if got := answer[Appended](t, s, first).Posts[0]; got.DuplicateOf != sequence || got.Accepted != 0 {
-		t.Fatalf("resent: %+v", got)
-	}
+	c := post("a", "body", 3)
+	original := mustPost(t, s, c)
 
-	got := answer[Appended](t, s, post("a", "other body", 3)).Posts[0]
-	if got.Refused == nil || got.Refused.Reason != Invalid || got.Accepted != 0 || got.DuplicateOf != 0 {
-		t.Fatalf("another body under the key: %+v", got)
-	}
-	if v, _ := s.Model("net", "1"); v.Rows != 3 || visible(s, loop.OutcomeParts) != 3 {
-		t.Fatalf("%d rows of 3", v.Rows)
-	}
+	sameBody := mustPost(t, s, c)
+	otherBody := mustPost(t, s, post("a", "other body", 3))
 
-	for i := range size {
-		answer[Appended](t, s, post(string(rune('b'+i)), "body", 1))
+	wantEqual(t, "result of the retry", sameBody, PostResult{DuplicateOf: original.Sequence})
+	wantPostRefused(t, otherBody, Invalid)
+	wantEqual(t, "rows", modelOf(t, s, "1").Rows, 3)
+	wantEqual(t, "visible outcomes", visibleRows(s, loop.OutcomeParts), 3)
+}
+
+// C21, C22.
+func TestAnIdempotencyKeySurvivesRestartsAndAGenerationOfNewerKeys(t *testing.T) {
+	s := prepared(t, 1, 1, 3)
+	c := post("a", "body", 3)
+	original := mustPost(t, s, c)
+
+	for range rememberedKeys {
+		mustPost(t, s, post(unique("key"), "body", 1))
 		s = restored(t, s)
-		if got := answer[Appended](t, s, first).Posts[0]; got.DuplicateOf != sequence {
-			t.Fatalf("forgotten after %d newer keys: %+v", i+1, got)
-		}
-	}
 
-	// Beyond two generations it is forgotten: the documented bound.
-	for i := range size {
-		answer[Appended](t, s, post(string(rune('m'+i)), "body", 1))
-	}
-	if got := answer[Appended](t, s, first).Posts[0]; got.Accepted != 3 {
-		t.Fatalf("still remembered after two generations: %+v", got)
+		wantEqual(t, "original of the retry", mustPost(t, s, c).DuplicateOf, original.Sequence)
 	}
 }
 
-// An index that a revoke brought to max_attempts is open, not stuck and not
-// abandoned; the next rejection abandons it (C4, C13).
-func TestTraceAttemptsAfterRevoke(t *testing.T) {
-	s := prepared(t, 1, 1, 2)
-	answer[RoundOpened](t, s, openRound(testRound("c", 1, 1), nil, []uint64{1}))
-	answer[Committed](t, s, rejectedUnit(unit("c", 1, 0, 0, 0, 1)))
-	added := answer[Committed](t, s, delivered(unit("c", 1, 0, 1, 0, 1)))
-	if c, _ := s.Campaign("c"); c.State != Done {
-		t.Fatalf("%s, want done", c.State)
-	}
-
-	answer[Revoked](t, s, revoked(added.Samples, 0, sampleName(1, 0, 0, 1)))
-	if c, _ := s.Campaign("c"); c.State != Running || c.Total.Abandoned != 0 {
-		t.Fatalf("after the revoke: %s %+v", c.State, c.Total)
-	}
-	runs := s.OpenRuns("c", 1, loop.Train, 0, 0, 9)
-	if len(runs) != 1 || runs[0] != unit("c", 1, 0, 2, 0, 1) {
-		t.Fatalf("open: %+v", runs)
-	}
-
-	other := restored(t, s)
-	answer[Committed](t, other, delivered(runs[0]))
-	if c, _ := other.Campaign("c"); c.State != Done {
-		t.Fatalf("made again: %s", c.State)
-	}
-
-	answer[Committed](t, s, rejectedUnit(runs[0]))
-	c, _ := s.Campaign("c")
-	if c.State != DoneShort || c.Total.Abandoned != 1 || c.Total.Rejected != 2 {
-		t.Fatalf("after the next rejection: %s %+v", c.State, c.Total)
-	}
-	a := c.Abandoned
-	if len(a) != 1 || a[0].Gate != "blank" || a[0].Reason != "one colour" || a[0].Round != 1 || !a[0].Indices.Equal(IndicesOf(0)) {
-		t.Fatalf("what was abandoned, and why: %+v", a)
-	}
-}
-
-// A version keeps the provenance of the attempt that it contains, whatever happens to the replacement (C13).
-func TestTraceVersionKeepsProvenance(t *testing.T) {
+// C21: this is the documented bound.
+func TestAnIdempotencyKeyIsForgottenAfterTwoGenerations(t *testing.T) {
 	s := prepared(t, 1, 1, 3)
-	apply(t, s, Command{RaiseVersion: &RaiseVersion{To: KeepingProvenance}})
-	answer[RoundOpened](t, s, openRound(testRound("c", 1, 1), nil, []uint64{1}))
+	c := post("a", "body", 3)
+	mustPost(t, s, c)
 
-	made := []Provenance{{"g@1", "format@1"}, {"g@2", "format@2"}}
-	for attempt, provenance := range made {
-		added := answer[Committed](t, s, delivered(unit("c", 1, 0, attempt, 0, 1)))
-		if attempt == 0 {
-			answer[Published](t, s, published(s, "c", 1, s.Sequence()))
-		}
-		revoke := revoked(added.Samples, 0, sampleName(1, 0, 0, attempt))
-		revoke.Revoke.Samples[0].Provenance = provenance
-		answer[Revoked](t, s, revoke)
+	for range 2 * rememberedKeys {
+		s = restored(t, s)
+		mustPost(t, s, post(unique("key"), "body", 1))
 	}
 
-	for _, s := range []*State{s, restored(t, s)} {
-		if v, _ := s.Dataset("c", 1); len(v.Provenances) != 1 || v.Provenances[0].Provenance != made[0] || Count(v.Provenances[0].Samples) != 1 {
-			t.Errorf("%+v", v.Provenances)
-		}
-	}
-	if p := NewProvenance("g@1", "", KeepingProvenance-1); p != (Provenance{}) {
-		t.Errorf("older nodes cannot decode %+v", p)
-	}
+	wantEqual(t, "rows accepted again", mustPost(t, s, c).Accepted, 3)
+}
+
+// revokedAtLastAttempt returns a state whose only index was committed at the last of its two attempts, and revoked.
+func revokedAtLastAttempt(t *testing.T) *State {
+	t.Helper()
+	s := withOpenRound(t, 1, 2)
+	mustApply[Committed](t, s, rejectedUnit(unit(0, 1)))
+	added := mustApply[Committed](t, s, delivered(retry(1, 0, 1)))
+	wantEqual(t, "state before the revoke", campaignOf(t, s).State, Done)
+	mustApply[Revoked](t, s, revoke(added.Samples, 0, sampleName(0, 1)))
+	return s
+}
+
+// C4, C13.
+func TestAnIndexRevokedAtItsLastAttemptGetsAnotherOne(t *testing.T) {
+	s := revokedAtLastAttempt(t)
+
+	wantEqual(t, "state", campaignOf(t, s).State, Running)
+	wantEqual(t, "abandoned indices", campaignOf(t, s).Total.Abandoned, 0)
+	wantSlice(t, "open units", openUnits(s, 9), []loop.Unit{retry(2, 0, 1)})
+
+	s = restored(t, s)
+	mustApply[Committed](t, s, delivered(retry(2, 0, 1)))
+	wantEqual(t, "state after the replacement", campaignOf(t, s).State, Done)
+}
+
+// C4, C13.
+func TestAnIndexRevokedAtItsLastAttemptIsAbandonedByTheNextRejection(t *testing.T) {
+	s := revokedAtLastAttempt(t)
+
+	mustApply[Committed](t, s, rejectedUnit(retry(2, 0, 1)))
+
+	c := campaignOf(t, s)
+	wantEqual(t, "state", c.State, DoneShort)
+	wantEqual(t, "counts", c.Total, Counts{Quota: 1, Abandoned: 1, Rejected: 2})
+	wantEqual(t, "reasons", len(c.Abandoned), 1)
+	abandoned := c.Abandoned[0]
+	wantEqual(t, "gate", abandoned.Gate, "blank")
+	wantEqual(t, "reason", abandoned.Reason, "one colour")
+	wantEqual(t, "round", abandoned.Round, 1)
+	wantEqual(t, "index 0 is listed", abandoned.Indices.Equal(IndicesOf(0)), true)
 }

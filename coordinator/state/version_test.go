@@ -3,10 +3,8 @@ package state
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"flag"
 	"fmt"
-	"maps"
 	"os"
 	"reflect"
 	"slices"
@@ -14,200 +12,261 @@ import (
 	"testing"
 
 	"github.com/fxamacker/cbor/v2"
+
+	"hone/internal/lists"
 )
 
-func registered(name string, version int) Command {
-	return Command{RegisterNode: &RegisterNode{Node{Name: name, Instance: name, Version: version, Build: fmt.Sprint("build of ", version)}}}
+// nodeAt returns a node whose build supports an encoding version.
+func nodeAt(name string, version int) Node {
+	return Node{Name: name, Instance: name, Version: version, Build: fmt.Sprint("build of ", version)}
 }
 
-func raise(to int) Command { return Command{RaiseVersion: &RaiseVersion{To: to}} }
-
-// C25: a version takes effect once all nodes have announced support for it, permanently and across snapshots. Nodes
-// that do not support it can no longer join.
-func TestRaiseVersion(t *testing.T) {
+// atVersionTwo returns a state in which version 2 is active, and is the latest that the nodes n1 and n2 support.
+func atVersionTwo(t *testing.T) *State {
+	t.Helper()
 	s := populated(t)
-	old := snapshotOf(t, s)
-	for name, version := range map[string]int{"n1": 2, "n2": 1, "n3": 1} {
-		c := registered(name, version)
-		if name == "n1" {
-			c.RegisterNode.Node.Instance = "a"
-		}
-		answer[NodeRegistered](t, s, c)
-	}
+	upgraded := nodeOne
+	upgraded.Version = 2
+	mustApply[NodeRegistered](t, s, registerNode(upgraded))
+	mustApply[NodeRegistered](t, s, registerNode(nodeAt("n2", 2)))
+	mustApply[VersionRaised](t, s, raise(2))
+	return s
+}
 
-	r := refusedAs(t, s, Conflict, raise(2))
+// C25.
+func TestAVersionIsActivatedOnlyOnceAllNodesSupportIt(t *testing.T) {
+	s := withNodes(t, nodeAt("n1", 2), nodeAt("n2", 1), nodeAt("n3", 1))
+	wantRefused(t, s, Conflict, raise(2))
+
+	mustApply[NodeRegistered](t, s, registerNode(nodeAt("n2", 2)))
+	wantRefused(t, s, Conflict, raise(2))
+	wantSlice(t, "nodes behind", lists.Map(s.NodesBehind(2), func(n Node) string { return n.Name }), []string{"n3"})
+	wantEqual(t, "active version", s.Version(), 1)
+
+	mustApply[NodeForgotten](t, s, forgetNode("n3", "n3"))
+	wantEqual(t, "event", mustApply[VersionRaised](t, s, raise(2)), VersionRaised{Version: 2})
+	wantRefused(t, s, Conflict, raise(3))
+}
+
+func TestABlockedUpgradeNamesTheOlderNodesAndARemedy(t *testing.T) {
+	s := withNodes(t, nodeAt("n1", 2), nodeAt("n2", 1), nodeAt("n3", 1))
+
+	got := wantRefused(t, s, Conflict, raise(2))
+
 	for _, want := range []string{"n2 (build build of 1)", "n3", "hone cluster remove"} {
-		if !strings.Contains(r.Error(), want) {
-			t.Errorf("%q does not say %q", r.Error(), want)
-		}
-	}
-
-	answer[NodeRegistered](t, s, registered("n2", 2))
-	refusedAs(t, s, Conflict, raise(2))
-	if got := s.NodesBehind(2); len(got) != 1 || got[0].Name != "n3" || s.Version() != 1 {
-		t.Errorf("%+v is behind version 2; version %d is in force", got, s.Version())
-	}
-
-	answer[NodeForgotten](t, s, Command{ForgetNode: &ForgetNode{"n3", "n3"}})
-	if got := answer[VersionRaised](t, s, raise(2)); got != (VersionRaised{Version: 2}) {
-		t.Errorf("%+v", got)
-	}
-
-	for _, again := range []int{2, 1, 0, -1} {
-		if got := answer[VersionRaised](t, s, raise(again)); got != (VersionRaised{2, true}) {
-			t.Errorf("raised again to %d: %+v", again, got)
-		}
-	}
-
-	for _, late := range []string{"n2", "n4"} {
-		if r := refusedAs(t, s, Conflict, registered(late, 1)); !strings.Contains(r.Error(), late) {
-			t.Errorf("%v", r)
-		}
-	}
-
-	refusedAs(t, s, Conflict, raise(3))
-	if got := restored(t, s).Version(); got != 2 {
-		t.Errorf("version %d after a restart", got)
-	}
-
-	// A build that understands only version 1 reads the earlier data, and nothing later.
-	var newer *VersionError
-	if _, err := RestoreUpTo(bytes.NewReader(snapshotOf(t, s)), 1); !errors.As(err, &newer) || *newer != (VersionError{"snapshot", 2, 1}) {
-		t.Errorf("a snapshot of version 2, read by a node of version 1: %v", err)
-	}
-	if _, err := RestoreUpTo(bytes.NewReader(old), 1); err != nil {
-		t.Errorf("a snapshot of version 1, read by a node of version 1: %v", err)
+		wantContains(t, got.Error(), want)
 	}
 }
 
-var update = flag.Bool("update", false, "write testdata/versions.txt anew")
+// C25.
+func TestTheActiveVersionNeverDecreases(t *testing.T) {
+	s := atVersionTwo(t)
 
-// C25: what an older build does not know needs a later version. testdata/versions.txt
-// has every field that an entry can hold and the version that it came in; a new
-// field is of the latest, and Command.RequiredVersion must say so of a command that has it.
+	for _, version := range []int{2, 1, 0, -1} {
+		got := mustApply[VersionRaised](t, s, raise(version))
+		wantEqual(t, "event", got, VersionRaised{Version: 2, Duplicate: true})
+	}
+
+	wantEqual(t, "version after a restore", restored(t, s).Version(), 2)
+}
+
+// C25.
+func TestANodeThatLacksTheActiveVersionCannotRegister(t *testing.T) {
+	s := atVersionTwo(t)
+
+	for _, name := range []string{"n2", "n4"} { // a downgraded node, and a new one
+		got := wantRefused(t, s, Conflict, registerNode(nodeAt(name, 1)))
+
+		wantContains(t, got.Error(), name)
+	}
+}
+
+// C25.
+func TestAnOlderBuildRestoresSnapshotsOnlyUpToItsVersion(t *testing.T) {
+	_, err := RestoreUpTo(bytes.NewReader(snapshotOf(t, populated(t))), 1)
+	wantNoError(t, err)
+
+	_, err = RestoreUpTo(bytes.NewReader(snapshotOf(t, atVersionTwo(t))), 1)
+	wantVersionError(t, err, VersionError{What: "snapshot", Got: 2, Known: 1})
+}
+
+// C25.
+func TestAnUpgradeChangesTheTiltRuleOnlyForCampaignsWithoutARound(t *testing.T) {
+	s := populated(t)
+	wantEqual(t, "a new campaign accumulates before the upgrade", s.Accumulates("new"), false)
+
+	s.version = Accumulating
+
+	wantEqual(t, "a new campaign accumulates", s.Accumulates("new"), true)
+	wantEqual(t, "a running campaign accumulates", s.Accumulates("c"), false)
+}
+
+func readTestdata(t *testing.T, name string) []byte {
+	t.Helper()
+	data, err := os.ReadFile("testdata/" + name)
+	wantNoError(t, err)
+	return data
+}
+
+// C25, I6: otherwise two builds would compute different digests.
+func TestASnapshotFromBeforeSteeringIsEncodedAgainByteForByte(t *testing.T) {
+	old := readTestdata(t, "before-steering.snapshot")
+
+	s, err := restoreBytes(old)
+
+	wantNoError(t, err)
+	wantSlice(t, "snapshot", snapshotOf(t, s), old)
+}
+
+// C25.
+func TestACampaignFromBeforeSteeringCanBeSteered(t *testing.T) {
+	s, err := restoreBytes(readTestdata(t, "before-steering.snapshot"))
+	wantNoError(t, err)
+	c := campaignOf(t, s)
+	wantEqual(t, "state", c.State, Running)
+	wantEqual(t, "campaign version", c.Version, 1)
+	wantEqual(t, "steering", c.Steered, Steered{})
+
+	mustApply[CampaignSteered](t, s, steer(Closed, "", ""))
+
+	wantEqual(t, "state after closing", campaignOf(t, restored(t, s)).State, Closed)
+}
+
+// C25.
+func TestAnEntryFromBeforeSteeringIsAppliedAndEncodedAgainByteForByte(t *testing.T) {
+	old := readTestdata(t, "before-steering.entry")
+	e := decodeEntry(t, old)
+
+	events := New("cluster").Apply(e)
+
+	wantNoRefusals(t, events)
+	wantSlice(t, "entry", encodeEntry(t, e), old)
+}
+
+// versionsPath lists every field that an entry can hold, with the encoding version that added it.
+const versionsPath = "testdata/versions.txt"
+
+var update = flag.Bool("update", false, "rewrite "+versionsPath)
+
+// C25: an older build cannot decode a new field, so a command that has one must require the latest version.
 func TestNewFieldsNeedTheirVersion(t *testing.T) {
-	const path = "testdata/versions.txt"
-	since := map[string]int{}
-	golden, err := os.ReadFile(path)
-	if err != nil && !*update {
-		t.Fatal(err)
-	}
+	addedIn := readFieldVersions(t)
 
-	for line := range strings.Lines(string(golden)) {
-		var version int
-		var field string
-		if _, err := fmt.Sscan(line, &version, &field); err != nil {
-			t.Fatal(err)
-		}
-		since[field] = version
-	}
-
-	lines := map[string]bool{}
-	eachField(nil, reflect.TypeFor[Command](), func(name string, path []reflect.StructField) {
-		version, ok := since[name]
-		if !ok {
-			if !*update {
-				t.Errorf("%s is new: run the test with -update, and let Command.Needs ask for version %d of what has it", name, LatestVersion)
-			}
+	current := map[string]int{}
+	visitFields(reflect.TypeFor[Command](), nil, func(name string, path []reflect.StructField) {
+		version, listed := addedIn[name]
+		if !listed {
 			version = LatestVersion
 		}
+		current[name] = version
+		if !listed && !*update {
+			t.Errorf("%s is new: run the test with -update, and make RequiredVersion return %d for it", name, version)
+		}
 
-		lines[fmt.Sprintln(version, name)] = true
 		var c Command
-		put(reflect.ValueOf(&c).Elem(), path)
-		if c.RequiredVersion() < version {
-			t.Errorf("%s came in version %d, but a command that has it needs only version %d", name, version, c.RequiredVersion())
+		setField(reflect.ValueOf(&c).Elem(), path)
+		if got := c.RequiredVersion(); got < version {
+			t.Errorf("a command with %s: got the required version %d, want at least %d", name, got, version)
 		}
 	})
 
-	for name, version := range since {
-		if !lines[fmt.Sprintln(version, name)] {
-			t.Errorf("%s is gone: entries that have it cannot be read any more", name)
+	for name := range addedIn {
+		if _, exists := current[name]; !exists {
+			t.Errorf("%s was removed: entries that have it can no longer be decoded", name)
 		}
+	}
+	if *update {
+		writeFieldVersions(t, current)
+	}
+}
+
+func readFieldVersions(t *testing.T) map[string]int {
+	t.Helper()
+	golden, err := os.ReadFile(versionsPath)
+	if !*update {
+		wantNoError(t, err)
 	}
 
-	if *update {
-		if err := os.WriteFile(path, []byte(strings.Join(slices.Sorted(maps.Keys(lines)), "")), 0o644); err != nil {
-			t.Fatal(err)
-		}
+	versions := map[string]int{}
+	for line := range strings.Lines(string(golden)) {
+		var version int
+		var field string
+		_, err := fmt.Sscan(line, &version, &field)
+		wantNoError(t, err)
+		versions[field] = version
 	}
+	return versions
+}
+
+func writeFieldVersions(t *testing.T, versions map[string]int) {
+	t.Helper()
+	var lines []string
+	for field, version := range versions {
+		lines = append(lines, fmt.Sprintln(version, field))
+	}
+	slices.Sort(lines)
+	wantNoError(t, os.WriteFile(versionsPath, []byte(strings.Join(lines, "")), 0o644))
 }
 
 type textMarshaler interface{ MarshalText() ([]byte, error) }
 
-// eachField visits what is encoded of a type, by the name of its type and its key,
-// with the way that leads there.
-func eachField(way []reflect.StructField, at reflect.Type, visit func(name string, way []reflect.StructField)) {
-	for at.Kind() == reflect.Pointer || at.Kind() == reflect.Slice {
-		at = at.Elem()
+// visitFields visits the encoded fields of a type, recursively. A field's name consists of its struct's name and its
+// key, and its path leads to it from the root.
+func visitFields(typ reflect.Type, path []reflect.StructField, visit func(name string, path []reflect.StructField)) {
+	for typ.Kind() == reflect.Pointer || typ.Kind() == reflect.Slice {
+		typ = typ.Elem()
 	}
-
-	if at.Kind() != reflect.Struct || at.Implements(reflect.TypeFor[cbor.Marshaler]()) || at.Implements(reflect.TypeFor[textMarshaler]()) {
+	encodesItself := typ.Implements(reflect.TypeFor[cbor.Marshaler]()) ||
+		typ.Implements(reflect.TypeFor[textMarshaler]())
+	if typ.Kind() != reflect.Struct || encodesItself {
 		return
 	}
 
-	for field := range at.Fields() {
+	structName := typ.String()
+	if strings.HasPrefix(typ.PkgPath(), "hone/loop/") {
+		structName = "loop." + typ.Name() // its alias
+	}
+
+	for field := range typ.Fields() {
 		key, _, _ := strings.Cut(cmp.Or(field.Tag.Get("cbor"), field.Tag.Get("json"), field.Name), ",")
-		if !field.IsExported() || key == "-" || slices.ContainsFunc(way, func(f reflect.StructField) bool { return f.Type == field.Type }) {
+		recursive := slices.ContainsFunc(path, func(outer reflect.StructField) bool { return outer.Type == field.Type })
+		if !field.IsExported() || key == "-" || recursive {
 			continue
 		}
 
-		there := append(slices.Clip(way), field)
-		name := at.String()
-		if strings.HasPrefix(at.PkgPath(), "hone/loop/") { // by its alias
-			name = "loop." + at.Name()
-		}
-		visit(name+"."+cmp.Or(key, field.Name), there)
-		eachField(there, field.Type, visit)
+		fieldPath := append(slices.Clip(path), field)
+		visit(structName+"."+cmp.Or(key, field.Name), fieldPath)
+		visitFields(field.Type, fieldPath, visit)
 	}
 }
 
-// put makes the field at the end of the way one that is there.
-func put(v reflect.Value, way []reflect.StructField) {
+// setField gives the field at the end of a path a value that is not zero, so that it would be encoded.
+func setField(v reflect.Value, path []reflect.StructField) {
 	switch v.Kind() {
 	case reflect.Pointer:
 		v.Set(reflect.New(v.Type().Elem()))
-		put(v.Elem(), way)
+		setField(v.Elem(), path)
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
-		put(v.Index(0), way)
+		setField(v.Index(0), path)
 	case reflect.Struct:
-		if len(way) > 0 {
-			put(v.FieldByIndex(way[0].Index), way[1:])
+		if len(path) > 0 {
+			setField(v.FieldByIndex(path[0].Index), path[1:])
 		} else if v.NumField() > 0 && v.Field(0).CanSet() {
-			put(v.Field(0), nil) // one that is all zero may not be encoded
+			setField(v.Field(0), nil)
 		}
+	case reflect.Map:
+		v.Set(reflect.MakeMap(v.Type()))
+		v.SetMapIndex(reflect.Zero(v.Type().Key()), reflect.Zero(v.Type().Elem()))
 	case reflect.Bool:
 		v.SetBool(true)
 	case reflect.String:
 		v.SetString("x")
 	case reflect.Float64:
 		v.SetFloat(1)
-	case reflect.Int, reflect.Int64, reflect.Int16, reflect.Int32, reflect.Int8:
+	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
 		v.SetInt(1)
 	case reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
 		v.SetUint(1)
-	case reflect.Map:
-		v.Set(reflect.MakeMap(v.Type()))
-		v.SetMapIndex(reflect.Zero(v.Type().Key()), reflect.Zero(v.Type().Elem()))
-	}
-}
-
-// C25: an upgrade changes the tilt's rule only for campaigns that have no round yet.
-func TestCampaignsKeepTheirTiltRule(t *testing.T) {
-	s := populated(t)
-	if s.Accumulates("new") {
-		t.Error("a campaign accumulates before all nodes can read its rounds")
-	}
-
-	s.version = Accumulating
-	if !s.Accumulates("new") {
-		t.Error("a new campaign does not accumulate")
-	}
-
-	campaigns := s.Campaigns()
-	running := campaigns[slices.IndexFunc(campaigns, func(c Campaign) bool { return c.Round > 0 })]
-	if s.Accumulates(running.Campaign.Name) {
-		t.Error("the upgrade has changed a running campaign")
 	}
 }

@@ -1,139 +1,184 @@
 package state
 
 import (
-	"fmt"
-	"math"
 	"slices"
 	"testing"
-
-	"pgregory.net/rapid"
 )
 
-// C29: a gate machine's hold survives a snapshot and any number of other holds, and only a user ends it.
-func TestHoldGateMachine(t *testing.T) {
+func steerWorker(to WorkerState, process string, version int) Command {
+	return Command{SteerWorker: &SteerWorker{
+		Worker:  "gpu-7",
+		To:      to,
+		Process: process,
+		Author:  "ann",
+		Reason:  "its fan is loud",
+		Version: version,
+	}}
+}
+
+// withCordonedWorker returns a state in which a user holds the worker, whose version is then 1.
+func withCordonedWorker(t *testing.T) *State {
+	t.Helper()
 	s := populated(t)
-	hold := Command{HoldWorker: &HoldWorker{Worker: "cpu-1", Gate: "sharp", Since: 1, Until: Indefinitely, Reason: "it passes everything"}}
-	answer[WorkerHeldBack](t, s, hold)
-	if again := answer[WorkerHeldBack](t, s, hold); !again.Duplicate {
-		t.Errorf("%+v", again)
-	}
-
-	refusedAs(t, s, Invalid, Command{HoldWorker: &HoldWorker{Worker: "cpu-1", Gate: "sharp", Generator: "g", Until: Indefinitely}})
-	s.holds = append(s.holds, slices.Repeat([]Hold{{Worker: "gpu-1", Generator: "g", At: s.Time(), Until: 1}}, maxHolds-len(s.holds))...)
-	answer[WorkerHeldBack](t, s, Command{HoldWorker: &HoldWorker{Worker: "gpu-2", Generator: "g", Until: Indefinitely}})
-	if h, held := restored(t, s).GateHold("cpu-1"); !held || h.Gate != "sharp" || len(s.holds) != maxHolds {
-		t.Errorf("%+v among %d holds", h, len(s.holds))
-	}
-	if _, held := s.GateHold("gpu-2"); held {
-		t.Error("a worker's hold counts as a gate machine's")
-	}
-
-	answer[WorkerSteered](t, s, Command{SteerWorker: &SteerWorker{Worker: "cpu-1", To: WorkerFree}})
-	if _, held := s.GateHold("cpu-1"); held {
-		t.Error("a released machine is held")
-	}
+	mustApply[WorkerSteered](t, s, steerWorker(WorkerHeld, "", 0))
+	return s
 }
 
-// worker proposes what people decide about workers.
-func (m *machine) worker(t *rapid.T) {
-	name := rapid.SampledFrom([]string{"w", "v"}).Draw(t, "worker")
-	if rapid.IntRange(0, 2).Draw(t, "by hone") == 0 {
-		until := rapid.SampledFrom([]int64{0, 1, math.MaxInt64}).Draw(t, "until")
-		m.propose(Command{HoldWorker: &HoldWorker{Worker: name, Generator: "g", Until: until}})
-		return
-	}
+func TestACordonedWorkerStaysBlockedAfterARetryAndARestore(t *testing.T) {
+	s := withCordonedWorker(t)
 
-	c := SteerWorker{Worker: name, To: WorkerState(rapid.IntRange(0, 2).Draw(t, "to")), Author: fmt.Sprint("author ", m.proposed),
-		Version: m.state.SteeredWorker(name).Version - rapid.SampledFrom([]int{0, 0, 0, 1}).Draw(t, "late")}
-	if c.To == WorkerDraining {
-		c.Process = rapid.SampledFrom([]string{"first", "second"}).Draw(t, "process")
-	}
-	m.propose(Command{SteerWorker: &c})
+	again := mustApply[WorkerSteered](t, s, steerWorker(WorkerHeld, "", 0))
+
+	wantEqual(t, "a retry is a duplicate", again.Duplicate, true)
+	w := restored(t, s).SteeredWorker("gpu-7")
+	wantEqual(t, "blocked", w.Blocks("a"), true)
+	wantEqual(t, "author", w.Author, "ann")
+	wantEqual(t, "reason", w.Reason, "its fan is loud")
+	wantEqual(t, "the time is recorded", w.At != 0, true)
 }
 
-func (w *twin) steerWorker(c *SteerWorker) (Event, bool) {
-	now := w.workers[c.Worker]
-	same := now.To == c.To && now.Process == c.Process && !(w.held[c.Worker] && c.To == WorkerFree)
-	if !same && c.Version != now.Version {
-		return nil, true
-	}
+func TestDrainingBlocksOnlyTheNamedProcessOfAWorker(t *testing.T) {
+	s := withCordonedWorker(t)
 
-	if !same {
-		w.workers[c.Worker] = SteeredWorker{To: c.To, Process: c.Process, Version: now.Version + 1}
-		if c.To == WorkerFree {
-			w.held[c.Worker] = false
-		}
-	}
-	return WorkerSteered{Name: c.Worker, Duplicate: same}, false
+	mustApply[WorkerSteered](t, s, steerWorker(WorkerDraining, "a", 1))
+
+	w := s.SteeredWorker("gpu-7")
+	wantEqual(t, "the named process is blocked", w.Blocks("a"), true)
+	wantEqual(t, "another process is blocked", w.Blocks("b"), false)
 }
 
-func (w *twin) holdWorker(c *HoldWorker) Event {
-	was := w.held[c.Worker]
-	if was == (c.Until == 0) {
-		w.held[c.Worker] = c.Until == math.MaxInt64 // else it is over by now
-	}
-	return WorkerHeldBack{Name: c.Worker, Duplicate: was != (c.Until == 0)}
+func TestAReleasedWorkerIsUnblockedButStaysListed(t *testing.T) {
+	s := withCordonedWorker(t)
+	mustApply[WorkerSteered](t, s, steerWorker(WorkerDraining, "a", 1))
+
+	mustApply[WorkerSteered](t, s, steerWorker(WorkerFree, "", 2))
+
+	w := s.SteeredWorker("gpu-7")
+	wantEqual(t, "blocked", w.Blocks("a"), false)
+	wantEqual(t, "steered workers", len(s.SteeredWorkers()), 1)
 }
 
-// A worker is held over restarts, with who did it and why; one that drains is free again when
-// another process has its name.
-func TestSteerWorker(t *testing.T) {
+func TestStaleOrInvalidSteeringOfAWorkerIsRejected(t *testing.T) {
+	wantAllRefused(t, withCordonedWorker(t), []badCommand{
+		{"a release that missed the hold", Stale, steerWorker(WorkerFree, "", 0)},
+		{"draining without a process", Invalid, steerWorker(WorkerDraining, "", 1)},
+		{"an invalid name", Invalid, Command{SteerWorker: &SteerWorker{Worker: "a b", To: WorkerHeld}}},
+	})
+}
+
+// farFuture is later than any entry of a test.
+const farFuture = 1e9
+
+// holdWorker holds the worker for a generator, as the leader would. With until 0, it cancels the hold.
+func holdWorker(generator string, until int64) Command {
+	c := &HoldWorker{Worker: "gpu-7", Generator: generator, Since: 1, Until: until, Reason: "all rejected"}
+	return Command{HoldWorker: c}
+}
+
+func release(worker string) Command {
+	return Command{SteerWorker: &SteerWorker{Worker: worker, To: WorkerFree, Author: "ann"}}
+}
+
+func TestAWorkerHasAtMostOneHoldPerGenerator(t *testing.T) {
 	s := populated(t)
-	steer := func(to WorkerState, process string, version int) Command {
-		return Command{SteerWorker: &SteerWorker{Worker: "gpu-7", To: to, Process: process, Author: "ann", Reason: "its fan is loud", Version: version}}
-	}
-	answer[WorkerSteered](t, s, steer(WorkerHeld, "", 0))
-	if got := answer[WorkerSteered](t, s, steer(WorkerHeld, "", 0)); !got.Duplicate {
-		t.Errorf("%+v", got)
-	}
 
-	held := restored(t, s).SteeredWorker("gpu-7")
-	if !held.Blocks("a") || held.Author != "ann" || held.Reason != "its fan is loud" || held.At == 0 {
-		t.Errorf("%+v", held)
-	}
+	for _, step := range []struct {
+		name          string
+		command       Command
+		wantDuplicate bool
+		wantHolds     int
+	}{
+		{"a hold", holdWorker("a", farFuture), false, 1},
+		{"its retry", holdWorker("a", farFuture), true, 1},
+		{"another generator", holdWorker("b", farFuture), false, 2},
+		{"its cancellation", holdWorker("b", 0), false, 1},
+		{"a retried cancellation", holdWorker("b", 0), true, 1},
+	} {
+		got := mustApply[WorkerHeldBack](t, s, step.command)
 
-	refusedAs(t, s, Stale, steer(WorkerFree, "", 0)) // who proposed it has not seen that it is held
-	answer[WorkerSteered](t, s, steer(WorkerDraining, "a", 1))
-	if drains := s.SteeredWorker("gpu-7"); !drains.Blocks("a") || drains.Blocks("b") {
-		t.Errorf("%+v", drains)
+		wantEqual(t, step.name+": duplicate", got.Duplicate, step.wantDuplicate)
+		wantEqual(t, step.name+": holds", len(s.Holds()), step.wantHolds)
 	}
-
-	answer[WorkerSteered](t, s, steer(WorkerFree, "", 2))
-	if free := s.SteeredWorker("gpu-7"); free.Blocks("a") || len(s.SteeredWorkers()) != 1 {
-		t.Errorf("%+v", free)
-	}
-	refusedAs(t, s, Invalid, steer(WorkerDraining, "", 3))
-	refusedAs(t, s, Invalid, Command{SteerWorker: &SteerWorker{Worker: "a b", To: WorkerHeld}})
+	wantEqual(t, "generator of the remaining hold", s.Holds()[0].Generator, "a")
 }
 
-// A worker's hold survives a failover: the next leader keeps it, and users can see which samples are suspect. An
-// operator's decision ends it.
-func TestHoldWorker(t *testing.T) {
+// The next leader must keep the hold, and users must see which samples are suspect.
+func TestAWorkersHoldSurvivesARestore(t *testing.T) {
 	s := populated(t)
-	hold := func(generator string, until int64) Command {
-		return Command{HoldWorker: &HoldWorker{Worker: "gpu-7", Generator: generator, Since: 1, Until: until, Reason: "all sent back"}}
-	}
-	later := s.Time() + 1e9
-	for _, c := range []struct {
-		command   Command
-		duplicate bool
-		holds     int
-	}{{hold("a", later), false, 1}, {hold("a", later), true, 1}, {hold("b", later), false, 2}, {hold("b", 0), false, 1}, {hold("b", 0), true, 1}} {
-		if got := answer[WorkerHeldBack](t, s, c.command); got.Duplicate != c.duplicate || len(s.Holds()) != c.holds {
-			t.Errorf("%+v: %+v, %+v", c.command.HoldWorker, got, s.Holds())
-		}
-	}
+	mustApply[WorkerHeldBack](t, s, holdWorker("a", farFuture))
 
-	held := restored(t, s).Holds()
-	if len(held) != 1 || held[0].Since != 1 || held[0].Until != later || held[0].At <= 1 || held[0].Reason != "all sent back" {
-		t.Errorf("%+v", held)
-	}
+	got := restored(t, s).Holds()
 
-	free := Command{SteerWorker: &SteerWorker{Worker: "gpu-7", To: WorkerFree, Author: "ann"}}
-	if got := answer[WorkerSteered](t, s, free); got.Duplicate || s.SteeredWorker("gpu-7").Author != "ann" {
-		t.Errorf("%+v", got)
-	}
-	if over := s.Holds(); len(over) != 1 || over[0].Until > s.Time() {
-		t.Errorf("%+v", over)
-	}
+	wantSlice(t, "holds", got, []Hold{{
+		Worker:    "gpu-7",
+		Generator: "a",
+		Since:     1,
+		At:        s.Time(),
+		Until:     farFuture,
+		Reason:    "all rejected",
+	}})
+}
+
+func TestAUsersReleaseEndsAHoldButKeepsItsRecord(t *testing.T) {
+	s := populated(t)
+	mustApply[WorkerHeldBack](t, s, holdWorker("a", farFuture))
+
+	got := mustApply[WorkerSteered](t, s, release("gpu-7"))
+
+	wantEqual(t, "duplicate", got.Duplicate, false)
+	wantEqual(t, "author", s.SteeredWorker("gpu-7").Author, "ann")
+	wantEqual(t, "holds", len(s.Holds()), 1)
+	wantEqual(t, "the hold has ended", s.Holds()[0].Until <= s.Time(), true)
+}
+
+func holdGateMachine() Command {
+	c := &HoldWorker{Worker: "cpu-1", Gate: "sharp", Since: 1, Until: Indefinitely, Reason: "it passes everything"}
+	return Command{HoldWorker: c}
+}
+
+func withHeldGateMachine(t *testing.T) *State {
+	t.Helper()
+	s := populated(t)
+	mustApply[WorkerHeldBack](t, s, holdGateMachine())
+	return s
+}
+
+func TestARetriedHoldOfAGateMachineIsADuplicate(t *testing.T) {
+	again := mustApply[WorkerHeldBack](t, withHeldGateMachine(t), holdGateMachine())
+
+	wantEqual(t, "duplicate", again.Duplicate, true)
+}
+
+func TestAHoldCannotNameBothAGateAndAGenerator(t *testing.T) {
+	c := holdGateMachine()
+	c.HoldWorker.Generator = "g"
+
+	wantRefused(t, withHeldGateMachine(t), Invalid, c)
+}
+
+func TestAWorkersHoldIsNotAGateMachinesHold(t *testing.T) {
+	s := withHeldGateMachine(t)
+	mustApply[WorkerHeldBack](t, s, holdWorker("g", Indefinitely))
+
+	_, held := s.GateHold("gpu-7")
+
+	wantEqual(t, "held as a gate machine", held, false)
+}
+
+// C29: neither a restore nor the limit on holds ends it.
+func TestAGateMachineStaysHeldUntilAUserReleasesIt(t *testing.T) {
+	s := withHeldGateMachine(t)
+	expired := Hold{Worker: "gpu-1", Generator: "g", At: s.Time(), Until: 1}
+	s.holds = append(s.holds, slices.Repeat([]Hold{expired}, maxHolds-len(s.holds))...)
+
+	mustApply[WorkerHeldBack](t, s, holdWorker("g", Indefinitely))
+
+	hold, held := restored(t, s).GateHold("cpu-1")
+	wantEqual(t, "held", held, true)
+	wantEqual(t, "gate", hold.Gate, "sharp")
+	wantEqual(t, "holds", len(s.holds), maxHolds)
+
+	mustApply[WorkerSteered](t, s, release("cpu-1"))
+	_, held = s.GateHold("cpu-1")
+	wantEqual(t, "held after the release", held, false)
 }
