@@ -55,7 +55,7 @@ func TestALateExtensionDoesNotReopenASupersededRound(t *testing.T) {
 	wantEqual(t, "quota", k.Quota, 1)
 }
 
-// C3.
+// C2, C3.
 func TestASupersededRoundAcceptsSamplesOnlyBelowItsCut(t *testing.T) {
 	s := withSupersededRound(t)
 	mustApply[Committed](t, s, extension(1, 2))

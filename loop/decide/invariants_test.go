@@ -18,7 +18,7 @@ import (
 // This file checks the rules that every round obeys (I4, I9, C6) on random spaces, policies, evidence and chains of
 // rounds. checkInvariants lists those of I9 and C6.
 
-// The campaigns have pins, bans, protected slices and coverage in any combination.
+// I4, I9: the campaigns have pins, bans, protected slices and coverage in any combination.
 func TestEveryRoundIsReproducibleAndKeepsTheInvariants(t *testing.T) {
 	t.Parallel()
 	seen := caseCounts{}
@@ -28,6 +28,7 @@ func TestEveryRoundIsReproducibleAndKeepsTheInvariants(t *testing.T) {
 	seen.require(t, "rounds", "boosts", "protected slices", "pins", "coverage")
 }
 
+// I4, I9.
 func TestRoundsWithATiltOrAReplayAreReproducibleAndKeepTheInvariants(t *testing.T) {
 	t.Parallel()
 	seen := caseCounts{}
@@ -37,6 +38,7 @@ func TestRoundsWithATiltOrAReplayAreReproducibleAndKeepTheInvariants(t *testing.
 	seen.require(t, "rounds", "boosts", "protected slices", "pins", "coverage", "tilts", "replays")
 }
 
+// I4, I9.
 func TestEveryStrategyIsReproducibleAndKeepsTheInvariants(t *testing.T) {
 	t.Parallel()
 	for _, strategy := range Strategies() {

@@ -1,0 +1,65 @@
+package state
+
+import (
+	"testing"
+
+	"hone/loop"
+)
+
+// withUncheckedSamples returns a state whose two committed samples await the check for duplicates, and the command
+// that rejects the second as a duplicate.
+func withUncheckedSamples(t *testing.T, maxAttempts int) (*State, Command) {
+	t.Helper()
+	s := withOpenRound(t, 2, maxAttempts)
+	mustApply[VersionRaised](t, s, raise(Deduplicating))
+
+	commit := delivered(unit(0, 2))
+	commit.Commit.Deliveries[0].Fingerprinted = true
+	committed := mustApply[Committed](t, s, commit)
+
+	return s, Command{Deduplicate: &Deduplicate{
+		Campaign: "c",
+		Through:  s.Deduplication("c").Committed,
+		Samples:  []RevokedSample{{Campaign: "c", Name: sampleName(1, 0), Reference: committed.Samples, Row: 1}},
+		Verdicts: new(object("parts", 1, "duplicates", 1)),
+	}}
+}
+
+// C28.
+func TestADuplicateSampleIsGeneratedAgainAtItsNextAttempt(t *testing.T) {
+	s, pass := withUncheckedSamples(t, 3)
+
+	mustApply[Deduplicated](t, s, pass)
+
+	wantEqual(t, "counts", campaignOf(t, s).Total, Counts{Quota: 2, Committed: 1, Pending: 1, Rejected: 1})
+	wantSlice(t, "open units", openUnits(s, 1), []loop.Unit{retry(1, 1, 1)})
+	wantEqual(t, "another pass is due", s.Deduplication("c").Due(), false)
+}
+
+// C4, C28.
+func TestADuplicateSampleAtItsLastAttemptIsAbandoned(t *testing.T) {
+	s, pass := withUncheckedSamples(t, 1)
+
+	mustApply[Deduplicated](t, s, pass)
+
+	wantEqual(t, "counts", campaignOf(t, s).Total, Counts{Quota: 2, Committed: 1, Abandoned: 1, Rejected: 1})
+}
+
+// C4, C28.
+func TestADuplicateSampleCostsNoAttemptIfItsPassHaltsTheCampaign(t *testing.T) {
+	s, pass := withUncheckedSamples(t, 1)
+	pass.Deduplicate.Halt = "nearly all samples are duplicates"
+
+	got := mustApply[Deduplicated](t, s, pass)
+
+	wantEqual(t, "halted", got.Halted, true)
+	wantEqual(t, "counts", campaignOf(t, s).Total, Counts{Quota: 2, Committed: 1, Pending: 1, Rejected: 1})
+}
+
+// C28.
+func TestARetriedPassForDuplicatesIsStale(t *testing.T) {
+	s, pass := withUncheckedSamples(t, 3)
+	mustApply[Deduplicated](t, s, pass)
+
+	wantRefused(t, s, Stale, pass)
+}
