@@ -64,7 +64,7 @@ Examples:
 
 // writeReplays prints a table of all replays, and then the details of each that was not identical.
 func writeReplays(w io.Writer, replays []api.Replay) {
-	cmdutil.WriteList(w, []string{"ROUND", "REPLAYED", "DIGEST", "EVIDENCE"}, replays, func(r api.Replay) []string {
+	cmdutil.WriteList(w, []string{"ROUND", "RECOMPUTED", "DIGEST", "EVIDENCE"}, replays, func(r api.Replay) []string {
 		result := "identical"
 		switch {
 		case r.Problem != "":

@@ -57,6 +57,7 @@ func Sentence(note Note) string {
 // examined lists the kinds that [Show] and [Protections] treat specially.
 var examined = []*Kind{
 	TooFewRows, TooFewRowsButTilted, TooFewRowsForDeployment, TooFewRowsOfObjective,
+	ObjectivesCombined, OrderReduced, StrategyLearnability, PinExpired, BanExpired,
 	MissingValuesDiffer, ScoresUnverified, FactorFixed, FactorRestrained,
 }
 

@@ -14,13 +14,29 @@ type Context struct {
 	HasControl bool
 }
 
+// rewordings replace phrases of stored sentences for display, mostly terms to which the glossary gives another meaning.
+var rewordings = map[*Kind]struct{ stored, shown string }{
+	TooFewRows:            {"nothing was searched", "no slices were examined"},
+	TooFewRowsOfObjective: {"it was not searched", "its slices were not examined"},
+	ObjectivesCombined:    {"each is searched by itself", "each has its own slice discovery"},
+	OrderReduced:          {"were searched for", "were examined"},
+	StrategyLearnability:  {"are replayed", "are boosted"},
+	PinExpired:            {" is over, and holds no more", " has expired"},
+	BanExpired:            {" is over, and holds no more", " has expired"},
+}
+
 // Show words a round's notes for users. coded is empty for a round that stores only sentences.
 func Show(sentences []string, coded []Note, c Context) (shown []string) {
 	const enoughRows = "Sample scores steer this round, and need no more outcomes than the %s of %s. " +
 		"To boost failing slices as well, post %s or more with factors."
 
 	for _, sentence := range sentences {
-		switch kind, args := identify(sentence, coded); kind {
+		kind, args := identify(sentence, coded)
+		if phrase, ok := rewordings[kind]; ok {
+			sentence = strings.Replace(sentence, phrase.stored, phrase.shown, 1)
+		}
+
+		switch kind {
 		case TooFewRows, TooFewRowsButTilted, TooFewRowsForDeployment:
 			if c.Tilted {
 				sentence = fmt.Sprintf(enoughRows, args[0], "the newest model", args[1])

@@ -2,6 +2,7 @@ package roundnote
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"hone/internal/lists"
@@ -63,6 +64,20 @@ func TestNotesAreShownAlikeWithAndWithoutStoredCodes(t *testing.T) {
 				t.Errorf("without codes: got %q, want %q", got, c.want)
 			}
 		})
+	}
+}
+
+func TestEveryRewordingAppliesWithAndWithoutStoredCodes(t *testing.T) {
+	for kind, phrase := range rewordings {
+		note := Note{Code: kind.code, Args: slices.Repeat([]string{"x"}, len(kind.verbs))}
+
+		for _, coded := range [][]Note{{note}, nil} {
+			got := Show([]string{Sentence(note)}, coded, Context{})
+
+			if !strings.Contains(got[0], phrase.shown) {
+				t.Errorf("with %d codes: got %q, want it to contain %q", len(coded), got[0], phrase.shown)
+			}
+		}
 	}
 }
 

@@ -21,7 +21,7 @@ func Twins(twins []api.Twin) *Document {
 	}
 
 	d := New("twins", "Twin test of real and synthetic failures")
-	table := d.AddTable("", "slice", "real failures", "synthetic failures", "verdict")
+	table := d.AddTable("", "slice", "real failures", "synthetic failures", "result")
 	for _, t := range twins {
 		name := t.Name + humanize.Optional(" (%s)", t.Of)
 		table.AddRow(name, failures(t.RealRate, t.RealRows), failures(t.SyntheticRate, t.SyntheticRows), t.Verdict)
