@@ -59,7 +59,7 @@ type Decision struct {
 	Twins         []Twin       `json:"twins,omitempty" doc:"Slices that fail on real examples, compared with synthetic samples of the same slices"`
 	Memory        []Memory     `json:"memory,omitempty" doc:"The damping state of previously boosted slices"`
 	Notes         []string     `json:"notes,omitempty" doc:"What was not boosted, and why"`
-	CodedNotes    []RoundNote  `json:"coded_notes,omitempty" doc:"The notes that the round stores, as codes with arguments. Rounds of earlier releases have none"`
+	CodedNotes    []RoundNote  `json:"coded_notes,omitempty" doc:"The stored notes as codes with arguments; old rounds have none"`
 	Moved         []TargetMove `json:"moved,omitempty" doc:"Target shares that changed by more than half a percentage point since the previous round"`
 	Canary        *CanaryArm   `json:"canary,omitempty" doc:"The canary arm, if the round has one. strategy, step, kl, base, memory and notes above then describe the stable arm"`
 }

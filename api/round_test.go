@@ -45,7 +45,15 @@ func TestNewDecision(t *testing.T) {
 			{Factor: "light", Levels: []MarginalLevel{{"low", .5, .25}, {"high", .5, .75}}},
 			{Factor: "glove", Levels: []MarginalLevel{{"yes", .25, .5}, {"no", .75, .5}}},
 		},
-		Memory:     []Memory{{Name: "light=low", Slice: map[string]string{"light": "low"}, Since: 1, Samples: 9, Damping: .5, Quarantined: true, Sentence: "no use"}},
+		Memory: []Memory{{
+			Name:        "light=low",
+			Slice:       map[string]string{"light": "low"},
+			Since:       1,
+			Samples:     9,
+			Damping:     .5,
+			Quarantined: true,
+			Sentence:    "no use",
+		}},
 		Notes:      []string{"note"},
 		CodedNotes: []RoundNote{{Code: "code"}},
 	}

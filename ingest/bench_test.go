@@ -76,7 +76,8 @@ func BenchmarkDecode(b *testing.B) {
 func BenchmarkGroups(b *testing.B) {
 	w := newWorld()
 	c := newCommitter(w, 250_000)
-	c.Linger, c.Logger = 1, slog.New(slog.DiscardHandler)
+	c.Linger = 1
+	c.Logger = slog.New(slog.DiscardHandler)
 	ctx, cancel := context.WithCancel(b.Context())
 	defer cancel()
 

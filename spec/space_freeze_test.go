@@ -51,7 +51,8 @@ func TestFewAssetsBecomeLevels(t *testing.T) {
 		}
 
 		parsed, err := ParseSpace(frozen.Document)
-		if err != nil || !reflect.DeepEqual(&parsed, frozen.Space.Unfrozen()) || !slices.Equal(space.LevelNames(&parsed.Factors[0]), []string{"é: a0", "é: a1"}) {
+		isSameSpace := err == nil && reflect.DeepEqual(&parsed, frozen.Space.Unfrozen())
+		if !isSameSpace || !slices.Equal(space.LevelNames(&parsed.Factors[0]), []string{"é: a0", "é: a1"}) {
 			t.Errorf("%v: the document is\n%s", err, frozen.Document)
 		}
 		many, err := FreezeAssets([]byte(doc), catalogue(MaxAssetLevels+1))
