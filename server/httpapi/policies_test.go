@@ -159,10 +159,6 @@ func TestCampaignAdoptsPolicy(t *testing.T) {
 				t.Errorf("the pin is %+v, %+v", own, own.Reason)
 			}
 
-			isExpiry := func(note api.RoundNote) bool { return note.Code == "pin_expired" }
-			if slices.ContainsFunc(r.Decision.CodedNotes, isExpiry) != (want == 0) {
-				t.Errorf("round %d: %d pins, and the coded notes %q", n+1, pins, r.Decision.CodedNotes)
-			}
 			if replay := w.replay(n + 1); !replay.Identical {
 				t.Errorf("round %d replays otherwise: %+v", n+1, replay)
 			}
@@ -194,6 +190,10 @@ func TestPinExpires(t *testing.T) {
 
 			if over := strings.Contains(strings.Join(r.Decision.Notes, " "), "The pin of glove=bare, until "+last+" is over"); pins != want || over != (want == 0) {
 				t.Errorf("round %d: %d pins, %q", n+1, pins, r.Decision.Notes)
+			}
+			isExpiry := func(note api.RoundNote) bool { return note.Code == "pin_expired" }
+			if slices.ContainsFunc(r.Decision.CodedNotes, isExpiry) != (want == 0) {
+				t.Errorf("round %d: %d pins, and the coded notes %q", n+1, pins, r.Decision.CodedNotes)
 			}
 			if replay := w.replay(n + 1); !replay.Identical {
 				t.Errorf("round %d replays otherwise: %+v", n+1, replay)

@@ -606,8 +606,8 @@ def gate(
     """Turns a function of one :class:`Candidate` into a gate, to be run by :func:`serve`.
 
     The function returns True to accept the sample; False or a human-readable reason to reject it; or a :class:`Verdict`
-    with scores, whose names are declared in ``scores``. The same sample must always get the same judgement, regardless of
-    earlier samples.
+    with scores, whose names are declared in ``scores``. The same sample must always get the same judgement,
+    regardless of earlier samples.
 
     >>> @hone.gate(version="1", scores=["bytes"])
     ... def not_empty(candidate):
