@@ -35,13 +35,13 @@ func SetTarget(doc []byte, next *loop.Space) ([]byte, error) {
 		return nil, err
 	}
 
-	shares := shareEditor{editor: e}
-	if !shares.editAllShares(&current, next) {
+	changes, ok := e.editAllShares(&current, next)
+	if !ok {
 		return nil, uneditable
 	}
 
 	// The edited document must parse to next, apart from what the server adds: the version and the lists of assets.
-	edited := applyEdits(doc, shares.changes)
+	edited := applyEdits(doc, changes)
 	got, err := ParseSpace(edited)
 	want := *next.Unfrozen()
 	want.Version = 0
@@ -51,44 +51,48 @@ func SetTarget(doc []byte, next *loop.Space) ([]byte, error) {
 	return edited, nil
 }
 
-// shareEditor collects the edits that set a document's shares. Its methods report false if the layout prevents them.
-type shareEditor struct {
-	*editor
-	changes []textEdit
-}
-
-// editAllShares adds the changes that turn the shares of current, the editor's document, into those of next. Shares
+// editAllShares returns the changes that turn the shares of current, the editor's document, into those of next. Shares
 // are written in three places:
 //
 //	editShares   with a factor's levels       levels: {low: 0.2, day: 0.8}
 //	editRows     for each level of a parent   given: {weather: {rain: [0.6, 0.4], clear: [0.1, 0.9]}}
 //	editClasses  for the hidden classes       target: {mixture: [...]} or target: {joint: {...}}
-func (e *shareEditor) editAllShares(current, next *loop.Space) bool {
+//
+// Here and below, ok is false if the document's layout does not allow the changes.
+func (e *editor) editAllShares(current, next *loop.Space) (changes []textEdit, ok bool) {
 	for f, factor := range items(e.root, "factors") {
 		oldFactor := &current.Factors[f]
 		newFactor := &next.Factors[f]
-		if !sameShares(oldFactor.Levels, newFactor.Levels) && !e.editShares(factor, newFactor.Levels) {
-			return false
+		if !sameShares(oldFactor.Levels, newFactor.Levels) {
+			more, ok := e.editShares(factor, newFactor.Levels)
+			if !ok {
+				return nil, false
+			}
+			changes = append(changes, more...)
 		}
-		rowsDiffer := hasParentFactor(oldFactor) && !reflect.DeepEqual(oldFactor.Given, newFactor.Given)
-		if rowsDiffer && !e.editRows(factor, next, f) {
-			return false
+		if hasParentFactor(oldFactor) && !reflect.DeepEqual(oldFactor.Given, newFactor.Given) {
+			more, ok := e.editRows(factor, next, f)
+			if !ok {
+				return nil, false
+			}
+			changes = append(changes, more...)
 		}
 	}
 
 	if len(next.Classes) == 0 || len(next.Classes) != len(current.Classes) {
-		return true
+		return changes, true
 	}
-	return e.editClasses(child(e.root, "target"), next)
+	more, ok := e.editClasses(child(e.root, "target"), next)
+	return append(changes, more...), ok
 }
 
 func sameShares(a, b []loop.Level) bool {
 	return slices.EqualFunc(a, b, func(a, b loop.Level) bool { return a.Target == b.Target })
 }
 
-// editShares adds the changes that set a factor's level shares, in any of the forms {low: 0.2}, a list of shares
+// editShares returns the changes that set a factor's level shares, in any of the forms {low: 0.2}, a list of shares
 // with edges, {name: low, target: 0.2}, or names only.
-func (e *shareEditor) editShares(factor *node, levels []loop.Level) bool {
+func (e *editor) editShares(factor *node, levels []loop.Level) (changes []textEdit, ok bool) {
 	// written is the node with an item for each level: the list of shares if there is one, and else the levels.
 	written := child(factor, "levels")
 	list := child(factor, "target")
@@ -96,7 +100,7 @@ func (e *shareEditor) editShares(factor *node, levels []loop.Level) bool {
 		written = list
 	}
 	if written == nil || len(written.items) != len(levels) {
-		return false
+		return nil, false
 	}
 
 	for l, item := range written.items {
@@ -109,43 +113,45 @@ func (e *shareEditor) editShares(factor *node, levels []loop.Level) bool {
 			share = "{name: " + e.sourceText(item) + ", target: " + share + "}"
 		case item.isScalar(): // the item itself is replaced below
 		case child(item, "target") == nil:
-			e.changes = append(e.changes, e.addEntry(item, e.entry("target", share))...)
+			changes = append(changes, e.addEntry(item, e.entry("target", share))...)
 			continue
 		default:
 			item = child(item, "target")
 		}
 
-		e.changes = append(e.changes, textEdit{e.offset(item), e.endOffset(item), share})
+		changes = append(changes, textEdit{e.offset(item), e.endOffset(item), share})
 	}
 
-	return true
+	return changes, true
 }
 
-// editRows adds the changes that set a factor's conditional shares for each level of its parent.
-func (e *shareEditor) editRows(factor *node, next *loop.Space, f int) bool {
+// editRows returns the changes that set a factor's conditional shares for each level of its parent.
+func (e *editor) editRows(factor *node, next *loop.Space, f int) (changes []textEdit, ok bool) {
 	// The document has given: {PARENT: {LEVEL: ROW, ...}}. g.Factor is negative if the parent is the hidden class.
 	// g.Of maps a level of the parent to its index in g.Rows, and is negative where the factor is absent.
 	given := child(factor, "given")
 	g := next.Factors[f].Given
 	if given == nil || g == nil || len(given.items) != 1 || g.Factor < 0 {
-		return false
+		return nil, false
 	}
 
 	table := given.items[0]
 	for i, key := range table.keys {
 		level := next.Factors[g.Factor].Level(key.text)
 		if level < 0 || g.Of[level] < 0 {
-			return false
+			return nil, false
 		}
-		if !e.editRow(table.items[i], &next.Factors[f], g.Rows[g.Of[level]]) {
-			return false
+		more, ok := e.editRow(table.items[i], &next.Factors[f], g.Rows[g.Of[level]])
+		if !ok {
+			return nil, false
 		}
+		changes = append(changes, more...)
 	}
-	return true
+	return changes, true
 }
 
-// editRow adds the changes that set one row of level shares, written as a mapping or a list.
-func (e *shareEditor) editRow(written *node, factor *loop.Factor, shares []float64) bool {
+// editRow returns the changes that set one row of level shares, written as a mapping or a list.
+func (e *editor) editRow(written *node, factor *loop.Factor, shares []float64) (changes []textEdit, ok bool) {
 	for j, item := range written.items {
 		// In a list, the position gives the level. In a mapping, the key does.
 		l := j
@@ -153,22 +159,22 @@ func (e *shareEditor) editRow(written *node, factor *loop.Factor, shares []float
 			l = factor.Level(written.keys[j].text)
 		}
 		if l < 0 || l >= len(shares) || !item.isScalar() {
-			return false
+			return nil, false
 		}
-		e.editNumber(item, shares[l])
+		changes = append(changes, e.editNumber(item, shares[l]))
 	}
-	return true
+	return changes, true
 }
 
-// editNumber adds the change that replaces a scalar with a share.
-func (e *shareEditor) editNumber(item *node, share float64) {
-	e.changes = append(e.changes, textEdit{e.offset(item), e.endOffset(item), humanize.Decimal(share)})
+// editNumber returns the change that replaces a scalar with a share.
+func (e *editor) editNumber(item *node, share float64) textEdit {
+	return textEdit{e.offset(item), e.endOffset(item), humanize.Decimal(share)}
 }
 
-// editClasses adds the changes that set the shares of a joint table's rows or a mixture's classes.
-func (e *shareEditor) editClasses(target *node, next *loop.Space) bool {
+// editClasses returns the changes that set the shares of a joint table's rows or a mixture's classes.
+func (e *editor) editClasses(target *node, next *loop.Space) (changes []textEdit, ok bool) {
 	if target == nil {
-		return false
+		return nil, false
 	}
 	if joint := child(target, "joint"); joint != nil {
 		return e.editJoint(items(joint, "rows"), next)
@@ -177,43 +183,45 @@ func (e *shareEditor) editClasses(target *node, next *loop.Space) bool {
 	// Each class of a mixture has a share, and a row of level shares for each factor that depends on the class.
 	mixture := items(target, "mixture")
 	if len(mixture) != len(next.Classes) {
-		return false
+		return nil, false
 	}
 
 	for k, class := range mixture {
 		share := child(class, "share")
 		levels := child(class, "levels")
 		if share == nil || levels == nil || !share.isScalar() {
-			return false
+			return nil, false
 		}
 
-		e.editNumber(share, next.Classes[k])
+		changes = append(changes, e.editNumber(share, next.Classes[k]))
 		for i, key := range levels.keys {
 			f := next.Factor(key.text)
 			if f < 0 || next.Factors[f].Given == nil || next.Factors[f].Given.Factor != loop.Hidden {
-				return false
+				return nil, false
 			}
 			g := next.Factors[f].Given
-			if !e.editRow(levels.items[i], &next.Factors[f], g.Rows[g.Of[k]]) {
-				return false
+			more, ok := e.editRow(levels.items[i], &next.Factors[f], g.Rows[g.Of[k]])
+			if !ok {
+				return nil, false
 			}
+			changes = append(changes, more...)
 		}
 	}
 
-	return true
+	return changes, true
 }
 
 // editJoint is editClasses for a joint table. Each row is a class, and ends with its share.
-func (e *shareEditor) editJoint(rows []*node, next *loop.Space) bool {
+func (e *editor) editJoint(rows []*node, next *loop.Space) (changes []textEdit, ok bool) {
 	if len(rows) != len(next.Classes) {
-		return false
+		return nil, false
 	}
 
 	for k, row := range rows {
 		if len(row.items) == 0 || !row.items[len(row.items)-1].isScalar() {
-			return false
+			return nil, false
 		}
-		e.editNumber(row.items[len(row.items)-1], next.Classes[k])
+		changes = append(changes, e.editNumber(row.items[len(row.items)-1], next.Classes[k]))
 	}
-	return true
+	return changes, true
 }
