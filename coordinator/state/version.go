@@ -118,9 +118,11 @@ const (
 	KroneckerDraws = 8
 	// CodedNotes adds the CodedNotes of budgets, rounds and canaries.
 	CodedNotes = 8
+	// WorkerSupport adds the features that each generator's workers support.
+	WorkerSupport = 9
 
 	// LatestVersion is the latest version that this build supports.
-	LatestVersion = 8
+	LatestVersion = 9
 )
 
 // VersionError reports an encoding version that this node does not support. The node must stop (C25).
