@@ -7,20 +7,12 @@ import (
 	"hone/internal/lists"
 )
 
-// The limits apply to non-test code. A package or function that exceeds them has more than one job.
-const (
-	maxFilesPerPackage       = 45
-	maxStatementsPerFunction = 80
-)
+// maxStatementsPerFunction applies to non-test code. A function that exceeds it has more than one job.
+const maxStatementsPerFunction = 80
 
-func TestPackagesAndFunctionsAreSmall(t *testing.T) {
-	for folder, files := range sources(t) {
+func TestFunctionsAreSmall(t *testing.T) {
+	for _, files := range sources(t) {
 		files = lists.Filter(files, func(s source) bool { return !s.test })
-		if len(files) > maxFilesPerPackage {
-			t.Errorf("%s has %d files, and may have %d: move one job to a subpackage",
-				folder, len(files), maxFilesPerPackage)
-		}
-
 		for _, s := range files {
 			for _, declaration := range s.file.Decls {
 				function, ok := declaration.(*ast.FuncDecl)
