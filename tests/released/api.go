@@ -75,8 +75,12 @@ var _ map[api.AdoptSpace]bool
 func _(x api.Advice) {
 	var _ *[]loop.NarrowRange = &x.Narrow
 	var _ *[]api.WideRange = &x.Wide
+	var _ *[]api.CameraRange = &x.Camera
 	var _ *string = &x.Apply
 }
+
+var _ func(*api.Advice) string = (*api.Advice).CameraSentence
+
 func _(x api.Ahead) {
 	var _ *uint64 = &x.Samples
 	var _ *float64 = &x.Money
@@ -243,6 +247,14 @@ func _(x api.Caller) {
 var _ func(api.Caller, api.Role) bool = api.Caller.Has
 var _ func(api.Caller, string) bool = api.Caller.Owns
 
+func _(x api.CameraRange) {
+	var _ *string = &x.Factor
+	var _ *float64 = &x.Low
+	var _ *float64 = &x.High
+}
+
+var _ map[api.CameraRange]bool
+
 func _(x api.Campaign) {
 	var _ *string = &x.Name
 	var _ *string = &x.State
@@ -365,6 +377,7 @@ func _(x api.CanaryArm) {
 	var _ **api.Tilt = &x.Tilt
 	var _ *[]api.Memory = &x.Memory
 	var _ *[]string = &x.Notes
+	var _ *[]api.RoundNote = &x.CodedNotes
 }
 func _(x api.CanaryArms) {
 	var _ *api.CanaryYield = &x.Stable
@@ -501,6 +514,7 @@ var _ func(*api.Client, context.Context, api.DeleteRows) (api.Deletion, error) =
 var _ func(*api.Client, context.Context, string) (api.WebhookList, error) = (*api.Client).DeleteWebhook
 var _ func(*api.Client, context.Context) (api.DeletionList, error) = (*api.Client).DeletionList
 var _ func(*api.Client, context.Context) ([]api.Deletion, error) = (*api.Client).Deletions
+var _ func(*api.Client, context.Context, string, string, api.Training) (api.Training, error) = (*api.Client).DescribeTraining
 var _ func(*api.Client, context.Context, string, int, string) (api.DatasetDiff, error) = (*api.Client).DiffDatasets
 var _ func(*api.Client, context.Context) (api.Disk, error) = (*api.Client).Disk
 var _ func(*api.Client, context.Context, string, api.Steer) (api.Worker, error) = (*api.Client).DrainWorker
@@ -866,6 +880,7 @@ func _(x api.Decision) {
 	var _ *[]api.Twin = &x.Twins
 	var _ *[]api.Memory = &x.Memory
 	var _ *[]string = &x.Notes
+	var _ *[]api.RoundNote = &x.CodedNotes
 	var _ *[]api.TargetMove = &x.Moved
 	var _ **api.CanaryArm = &x.Canary
 }
@@ -941,6 +956,7 @@ func _(x api.Deletion) {
 	var _ *int64 = &x.Samples
 	var _ *int64 = &x.Bytes
 	var _ *int64 = &x.Rows
+	var _ *int64 = &x.Labels
 	var _ *[]string = &x.Models
 	var _ *int = &x.Evidence
 	var _ *int64 = &x.Count
@@ -1399,6 +1415,7 @@ func _(x api.LabelRequestList) {
 func _(x api.LabelledItem) {
 	var _ *api.Label = &x.Label
 	var _ *string = &x.Author
+	var _ *string = &x.StatedAuthor
 	var _ *string = &x.At
 }
 func _(x api.Labels) {
@@ -2265,6 +2282,10 @@ var _ map[api.Round]bool
 func _(x api.RoundList) {
 	var _ *[]api.Round = &x.Rounds
 }
+func _(x api.RoundNote) {
+	var _ *string = &x.Code
+	var _ *[]string = &x.Args
+}
 
 var _ = map[bool]int{false: 0, api.RoundOpen == "open": 1}
 var _ = map[bool]int{false: 0, api.RoundPublished == "published": 1}
@@ -2795,6 +2816,8 @@ var _ = map[bool]int{false: 0, api.TokenPrefix == "hone1_": 1}
 
 func _(x api.Training) {
 	var _ *[]string = &x.Datasets
+	var _ *int = &x.PlannedSeeds
+	var _ *[]string = &x.Overlapping
 }
 func _(x api.Transfer) {
 	var _ *string = &x.To

@@ -11,6 +11,7 @@ import (
 	api "hone/api"
 	gate "hone/gate"
 	annotation "hone/internal/annotation"
+	description "hone/internal/description"
 	neighbours "hone/internal/quality/neighbours"
 	loop "hone/loop"
 	image "image"
@@ -247,6 +248,7 @@ var _ func(*gate.Stage) map[string]gate.Declaration = (*gate.Stage).Declarations
 var _ func(*gate.Stage, string) (err error) = (*gate.Stage).Forget
 var _ func(*gate.Stage, context.Context, uint64, loop.Delivery) (loop.Judged, error) = (*gate.Stage).Import
 var _ func(*gate.Stage, map[string]gate.Declaration) *gate.Stage = (*gate.Stage).Including
+var _ func(*gate.Stage) *description.Inspector = (*gate.Stage).Inspector
 var _ func(*gate.Stage, string, string) time.Duration = (*gate.Stage).Interval
 var _ func(*gate.Stage, context.Context, gate.Lookup, uint64, []loop.Delivery) ([]loop.Judged, error) = (*gate.Stage).Judge
 var _ func(*gate.Stage, context.Context, *loop.Space, *loop.Gating, iter.Seq2[[]byte, error]) ([]float64, error) = (*gate.Stage).Likeness

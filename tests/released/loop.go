@@ -9,6 +9,7 @@ import (
 	context "context"
 	json "encoding/json"
 	invalid "hone/internal/invalid"
+	roundnote "hone/internal/roundnote"
 	loop "hone/loop"
 	iter "iter"
 	time "time"
@@ -32,6 +33,7 @@ func _(x loop.Address) {
 }
 
 var _ map[loop.Address]bool
+var _ = map[bool]int{false: 0, loop.AdvancePublished == "published": 1}
 var _ = map[bool]int{false: 0, loop.AdvanceSealed == "sealed": 1}
 var _ = map[bool]int{false: 0, loop.AlignmentGate == "alignment": 1}
 
@@ -193,6 +195,10 @@ func _(x loop.Budget) {
 	var _ *bool = &x.Accumulate
 	var _ *bool = &x.WholeBins
 	var _ *bool = &x.AfterSearch
+	var _ *[]float64 = &x.Deficits
+	var _ *bool = &x.TargetQuotas
+	var _ *uint64 = &x.KroneckerStart
+	var _ *bool = &x.CodedNotes
 }
 
 var _ func(*loop.Budget) bool = (*loop.Budget).Amended
@@ -269,6 +275,7 @@ func _(x loop.CampaignRecord) {
 	var _ *float64 = &x.Seconds
 	var _ *string = &x.Document
 	var _ *time.Time = &x.At
+	var _ *string = &x.Like
 }
 
 var _ = map[bool]int{false: 0, loop.CanariesNone == "none": 1}
@@ -286,6 +293,7 @@ func _(x loop.CanaryArm) {
 	var _ *float64 = &x.KL
 	var _ *loop.Memory = &x.Memory
 	var _ *[]string = &x.Notes
+	var _ *[]roundnote.Note = &x.CodedNotes
 }
 
 var _ func(parameters map[string]any) (json.RawMessage, error) = loop.CanonicalParameters
@@ -393,6 +401,7 @@ func _(x loop.Component) {
 	var _ **loop.Predicate = &x.By
 	var _ *uint64 = &x.Share
 	var _ *uint64 = &x.Quota
+	var _ *uint64 = &x.KroneckerStart
 	var _ *loop.Source = &x.Source
 	var _ *bool = &x.Canary
 	var _ **loop.Reason = &x.Reason
@@ -772,11 +781,14 @@ func _(x loop.Factor) {
 	var _ **loop.LevelSet = &x.When
 	var _ **loop.Given = &x.Given
 	var _ *loop.Scale = &x.Scale
+	var _ *bool = &x.Integer
+	var _ **loop.Limits = &x.Limits
 	var _ **int = &x.Pin
 	var _ *int = &x.Sticky
 	var _ **bool = &x.Tilt
 	var _ *string = &x.Was
 	var _ **loop.AssetQuery = &x.Assets
+	var _ *string = &x.Camera
 }
 
 var _ func(*loop.Factor, float64) string = (*loop.Factor).Beyond
@@ -871,6 +883,7 @@ func _(x loop.GateCapacity) {
 	var _ *time.Duration = &x.Interval
 	var _ *string = &x.Missing
 	var _ *bool = &x.WholeBins
+	var _ *bool = &x.LacksKronecker
 }
 
 var _ map[loop.GateCapacity]bool
@@ -1108,6 +1121,13 @@ func _(x loop.LevelSet) {
 var _ func(*loop.LevelSet, int) bool = (*loop.LevelSet).Contains
 var _ = map[bool]int{false: 0, loop.LikenessGate == "likeness": 1}
 
+func _(x loop.Limits) {
+	var _ **float64 = &x.Low
+	var _ **float64 = &x.High
+}
+
+var _ map[loop.Limits]bool
+
 func _(x loop.Line) {
 	var _ *[]loop.Code = &x.Codes
 	var _ *uint8 = &x.From
@@ -1276,6 +1296,8 @@ func _(x loop.ModelRecord) {
 	var _ **time.Time = &x.At
 	var _ **uint64 = &x.Sequence
 	var _ *[]string = &x.TrainedOn
+	var _ *int = &x.PlannedSeeds
+	var _ *[]string = &x.Overlapping
 }
 
 var _ = map[bool]int{false: 0, loop.MostCanary == 500000: 1}
@@ -2065,6 +2087,7 @@ func _(x loop.Round) {
 	var _ *loop.Memory = &x.Memory
 	var _ *[]loop.Twin = &x.Twins
 	var _ *[]string = &x.Notes
+	var _ *[]roundnote.Note = &x.CodedNotes
 	var _ **loop.CanaryArm = &x.Canary
 }
 
@@ -2676,6 +2699,8 @@ func _(x loop.Worker) {
 	var _ *bool = &x.Tilts
 	var _ *bool = &x.Shapes
 	var _ *bool = &x.Assets
+	var _ *bool = &x.Camera
+	var _ *bool = &x.Kronecker
 	var _ *bool = &x.SettingsFor
 	var _ *bool = &x.Usage
 	var _ *bool = &x.Metered

@@ -41,6 +41,7 @@ type specKind1[T interface{ ~[]*spec.Error }] struct{}
 var _ specKind1[spec.Errors]
 var _ func(spec.Errors) string = spec.Errors.Error
 var _ func(spec.Errors) []error = spec.Errors.Unwrap
+var _ func(doc []byte, name string, description string, factors []string) ([]byte, error) = spec.ExtendSpace
 var _ func(space *loop.Space, column string) *loop.Factor = spec.FactorOf
 var _ func(doc []byte, round *loop.Round) ([]byte, error) = spec.FitSpace
 
