@@ -177,6 +177,10 @@ func TestPinExpires(t *testing.T) {
 		session := w.Join("ann")
 		w.Work(session, "ann")
 		w.Pass(2 * time.Hour)
+		preview := asked[api.Preview](w, "GET", "/v1/campaigns/c/rounds/2/preview", "")
+		if pins := preview.Guards.Pins; len(pins) > 0 {
+			t.Errorf("the preview of round 2 has the pins %v, want none", pins)
+		}
 		w.Train("v1")
 
 		for n, want := range []int{1, 0} {

@@ -278,3 +278,25 @@ func TestABadAddressSaysWhatIsWrong(t *testing.T) {
 	expect(t, visit(h, "/campaigns/c/slice?where=part=none", nil), http.StatusUnprocessableEntity, "its levels are")
 	expect(t, visit(h, "/campaigns/c/samples?round=last", nil), http.StatusUnprocessableEntity, "is not a whole number")
 }
+
+func TestExpiredPinsAndBansAreNotShownAsActive(t *testing.T) {
+	const policy = `name: p
+pins: [{slice: {part: level-0}, share: 0.1, expires: %[1]s}]
+bans: [{slice: {part: level-1}, expires: %[1]s}]`
+
+	for lastDay, badges := range map[string][]string{
+		"2001-01-01": {">expired pin<", ">expired ban<"},
+		"2199-01-01": {">pinned<", ">banned<"},
+	} {
+		h, f := newCampaignUI(2)
+		f.set("GET /v1/policies/p", api.Definition{Name: "p", Version: 1, Document: fmt.Sprintf(policy, lastDay)})
+
+		page := complete(h, "/decisions")
+
+		for _, want := range badges {
+			if !strings.Contains(page, want) {
+				t.Errorf("with the last day %s, the page lacks %s", lastDay, want)
+			}
+		}
+	}
+}

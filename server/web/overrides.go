@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"hone/api"
 	"hone/internal/humanize"
@@ -59,7 +60,8 @@ func (f *campaignFrame) policy() (*overrides, error) {
 	}
 
 	view := &overrides{Definition: latest, CanEdit: r.can(api.RoleTuner) && r.owns("policy", name, latest.Owner)}
-	add := func(list []loop.Override, kind badge, removeVerb string) {
+	today := int(time.Now().Unix() / (24 * 60 * 60))
+	add := func(list []loop.Override, kind badge, noun string) {
 		view.Omitted += max(0, len(list)-maxRowForms)
 		for _, override := range lists.Head(list, maxRowForms) {
 			row := overrideRow{
@@ -68,14 +70,18 @@ func (f *campaignFrame) policy() (*overrides, error) {
 				URL:      f.SliceURL(override.Slice),
 				Kind:     kind,
 			}
+			if override.Expired(today) {
+				row.Kind = badge{Text: "expired " + noun}
+				row.Share = 0
+			}
 			if view.CanEdit {
-				row.Remove = new(view.override(f, removeVerb, override.Slice))
+				row.Remove = new(view.override(f, "un"+noun, override.Slice))
 			}
 			view.Rows = append(view.Rows, row)
 		}
 	}
-	add(policy.Pins, badge{"pinned", "info"}, "unpin")
-	add(policy.Bans, badge{"banned", "warn"}, "unban")
+	add(policy.Pins, badge{"pinned", "info"}, "pin")
+	add(policy.Bans, badge{"banned", "warn"}, "ban")
 	if view.CanEdit {
 		view.Actions = []form{view.override(f, "pin", nil), view.override(f, "ban", nil)}
 	}

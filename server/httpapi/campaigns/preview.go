@@ -80,10 +80,12 @@ func (c *routes) previewRound(ctx context.Context, in *RoundPath) (api.Preview, 
 	// Report the policy's limits, unless the campaign lists what to make instead of following a policy.
 	if policy.Policy != nil && len(campaign.Campaign.Make) == 0 {
 		amended := policy.Policy
+		day := 0
 		if openCommand.Budget != nil {
 			amended = amended.Amended(*openCommand.Budget) // adds the pins and bans of this round only
+			day = openCommand.Budget.Day
 		}
-		out.Guards = guards(space.Space, amended, &openCommand.Round)
+		out.Guards = guards(space.Space, amended, &openCommand.Round, day)
 	}
 	return out, nil
 }
@@ -218,8 +220,10 @@ func (c *routes) estimateRoundCost(ctx context.Context, name string, r *loop.Rou
 	return p
 }
 
-// guards returns the limits that kept a round's mixture close to the target and to the previous round.
-func guards(space *loop.Space, policy *loop.Policy, r *loop.Round) *api.Guards {
+// guards returns the limits that kept a round's mixture close to the target and to the previous round. day is the
+// day of the decision.
+func guards(space *loop.Space, policy *loop.Policy, r *loop.Round, day int) *api.Guards {
+	applies := func(o loop.Override) bool { return !o.Expired(day) }
 	g := &api.Guards{
 		Floor:       policy.Floor,
 		MinimumRows: policy.MinimumRows,
@@ -229,8 +233,8 @@ func guards(space *loop.Space, policy *loop.Policy, r *loop.Round) *api.Guards {
 		TrustRegion: policy.Shares.TrustRegion,
 		KL:          r.KL,
 		Step:        r.Step,
-		Pins:        policy.Pins,
-		Bans:        policy.Bans,
+		Pins:        lists.Filter(policy.Pins, applies),
+		Bans:        lists.Filter(policy.Bans, applies),
 	}
 
 	for _, p := range space.Protected {
