@@ -294,7 +294,8 @@ func (c *Client) Rounds(ctx context.Context, campaign string) ([]Round, error) {
 }
 
 // Round returns round n, counted from 1. If wait > 0 it waits up to that long for the round to be published; the
-// caller must check State. It fails with a 404 if the round is still undecided when the wait ends.
+// caller must check State. It fails with a 404 if the round is still undecided when the wait ends, and a wait fails
+// with a 409 if all samples of the round were abandoned.
 func (c *Client) Round(ctx context.Context, campaign string, n int, wait time.Duration) (Round, error) {
 	path := roundPath(campaign, n)
 

@@ -21,6 +21,8 @@ const (
 	pollEvery = 200 * time.Millisecond
 	// reportEvery is the time after which the progress of a long round is printed again.
 	reportEvery = 30 * time.Second
+	// maxRetrying is how long a run waits for a stalled campaign whose steps or units keep failing.
+	maxRetrying = 5 * time.Minute
 )
 
 // watch prints a campaign's progress until ctx ends, or until poll reports that it is done. It returns an error if the
@@ -32,6 +34,7 @@ func (r *run) watch(ctx context.Context, name string, poll func(*api.Campaign) (
 	var reportedRound int
 	var lastState string
 	reportedAt := time.Now()
+	lastUnstalled := time.Now()
 	announced := map[string]bool{} // the requests for labels that the user has been told of
 	for {
 		c, err := r.liveCampaign(ctx, name)
@@ -40,6 +43,13 @@ func (r *run) watch(ctx context.Context, name string, poll func(*api.Campaign) (
 		}
 		if done, err := poll(&c); done || err != nil {
 			return err
+		}
+
+		keepsFailing := c.Halt != "" && strings.HasPrefix(c.Waiting, "another try")
+		if !keepsFailing {
+			lastUnstalled = time.Now()
+		} else if time.Since(lastUnstalled) >= maxRetrying {
+			return fmt.Errorf("campaign %s is stalled: %s", c.Name, c.Halt)
 		}
 
 		// Print a line for each round that a model is trained on, and a detailed one if a round takes long or has just
@@ -116,7 +126,8 @@ func (r *run) progress(ctx context.Context, c *api.Campaign, detailed bool) stri
 		humanize.Optional("; waiting for %s", c.Waiting)
 }
 
-// liveCampaign returns a campaign, or an error if it cannot go on: the server has paused it, or a user has closed it.
+// liveCampaign returns a campaign, or an error if it cannot go on: the server has paused it, a user has closed it, or
+// it has abandoned all of its training samples.
 func (r *run) liveCampaign(ctx context.Context, name string) (api.Campaign, error) {
 	c, err := r.client.Campaign(ctx, name)
 	switch {
@@ -125,6 +136,8 @@ func (r *run) liveCampaign(ctx context.Context, name string) (api.Campaign, erro
 		err = fmt.Errorf("campaign %s cannot go on: %s", c.Name, c.Steered.Reason)
 	case c.State == api.CampaignClosed:
 		err = loop.Conflict("", "campaign %s was closed: change the campaign's name or seed to start again", c.Name)
+	case c.State == api.CampaignDoneShort && c.Committed == 0:
+		err = fmt.Errorf("campaign %s has no samples: %s", c.Name, strings.Join(lists.Head(c.Reasons, 3), "; "))
 	}
 	return c, err
 }

@@ -85,8 +85,9 @@ func Published(s *state.State, campaign string, round *state.Round) bool {
 	return finished && !EndedEmpty(s, campaign, round) && len(Unpublished(s, campaign, round)) == 0
 }
 
-// EndedEmpty reports whether a round will never have its dataset versions: it ended without samples, because its
-// campaign was closed or out of budget, or its campaign was closed while it withheld a version (C31).
+// EndedEmpty reports whether a round will never have its dataset versions: it ended without samples, because the
+// generator made none or the campaign was closed or out of budget, or the campaign was closed while it withheld a
+// version (C31).
 func EndedEmpty(s *state.State, campaign string, round *state.Round) bool {
 	if steered, _ := s.Steered(campaign); steered.To == state.Closed && steered.Withheld {
 		return slices.ContainsFunc(DatasetsOf(campaign), func(set Dataset) bool { return lacksVersion(s, set, round) })

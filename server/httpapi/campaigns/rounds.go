@@ -75,6 +75,9 @@ func (c *routes) showRound(ctx context.Context, in *showRoundRequest) (api.Round
 			} else if !ok {
 				err = checkRoundPossible(s, &in.RoundPath)
 			}
+			if ready && wait > 0 && out.State != api.RoundPublished {
+				err = emptyRoundError(s, &in.RoundPath)
+			}
 		})
 
 		if ready || timedOut || err != nil {
@@ -90,6 +93,26 @@ func (c *routes) showRound(ctx context.Context, in *showRoundRequest) (api.Round
 			return api.Round{}, ctx.Err()
 		}
 	}
+}
+
+// emptyRoundError tells a client that waits for a round why it ended without samples, so that the client stops asking.
+// It returns nil for a closed campaign, which clients recognise by its state.
+func emptyRoundError(s *state.State, in *RoundPath) error {
+	campaign, _ := s.Campaign(in.Name)
+	if campaign.State == state.Closed {
+		return nil
+	}
+
+	cause := ""
+	largest := uint64(0)
+	for _, abandoned := range campaign.Abandoned {
+		if count := abandoned.Indices.Count(); abandoned.Round == in.Number && count > largest {
+			largest = count
+			cause = abandoned.Reason
+		}
+	}
+	return loop.Conflict("", "round %d of campaign %s has no dataset, because all of its samples were abandoned%s",
+		in.Number, in.Name, humanize.Optional(": %s", cause))
 }
 
 // checkRoundPossible returns an error for a round that the campaign will never have.
