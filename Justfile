@@ -95,6 +95,10 @@ statistics:
 tables checks="2000":
     go test -tags {{tags}} -timeout 0 -run 'Property$' -v ./analytics -rapid.checks={{checks}}
 
+# Run random campaigns on many more random spaces than usual: each must finish, or fail with the cause.
+campaigns spaces="50":
+    HONE_SPACES={{spaces}} go test -tags {{tags}} -timeout 1h -run TestEveryCampaignFinishes -v ./tests/integration
+
 # Corrupt every byte of a node's disk in turn; the regular tests corrupt only some.
 corruption:
     HONE_CORRUPTION=all go test -timeout 0 -run 'TestEveryByte' -v ./coordinator/replica

@@ -217,8 +217,10 @@ func (dj *deliveryJudge) deriveRow(i int) (result, error) {
 		return result{}, fmt.Errorf("expand %s: %s", name.Key(), err.Error())
 	}
 
-	weight := dj.sampler.ScenarioWeight(name.Domain, name.Component, scenario)
-	if !(weight > 0) || math.IsInf(weight, 0) { // written so that NaN fails too
+	// A scenario that the target lacks, such as a held level with the share 0, has the weight 0. Stored weights must be
+	// positive, because 0 stands for an unknown weight.
+	weight := max(math.SmallestNonzeroFloat64, dj.sampler.ScenarioWeight(name.Domain, name.Component, scenario))
+	if math.IsNaN(weight) || math.IsInf(weight, 0) {
 		return result{}, fmt.Errorf("expand %s: its importance weight is %v", name.Key(), weight)
 	}
 

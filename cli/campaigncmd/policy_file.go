@@ -137,11 +137,12 @@ Example:
 
 				// The round's size is arbitrary. Day, counted from 1970, tells which pins and bans have expired.
 				budget := loop.Budget{
-					Campaign: "check",
-					Number:   1,
-					Train:    10_000,
-					Day:      int(time.Now().Unix() / (24 * 60 * 60)),
-					Revision: loop.LatestRevision,
+					Campaign:       "check",
+					Number:         1,
+					Train:          10_000,
+					Day:            int(time.Now().Unix() / (24 * 60 * 60)),
+					Revision:       loop.LatestRevision,
+					KeepZeroShares: true,
 				}
 
 				// Decide a first round, without a previous round or evidence and with the seed 1, only to see whether

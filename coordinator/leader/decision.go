@@ -40,6 +40,7 @@ func Decide(s *state.State, campaign *state.Campaign, previous *state.Round, mod
 	d.Budget.Revision = s.Revision()
 	d.Budget.Accumulate = s.Accumulates(c.Name)
 	d.Budget.CodedNotes = s.Version() >= state.CodedNotes
+	d.Budget.KeepZeroShares = s.Version() >= state.KeepingZeroShares
 	if s.Version() >= state.BalancedQuotas {
 		balanceQuotas(&d.Budget, c, d.Space, func(number int) *loop.DecidedRound {
 			round, _ := s.Round(c.Name, number)

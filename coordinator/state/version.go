@@ -118,6 +118,8 @@ const (
 	KroneckerDraws = 8
 	// CodedNotes adds the CodedNotes of budgets, rounds and canaries.
 	CodedNotes = 8
+	// KeepingZeroShares adds Budget.KeepZeroShares.
+	KeepingZeroShares = 9
 	// WorkerSupport adds the features that each generator's workers support.
 	WorkerSupport = 9
 
@@ -478,6 +480,8 @@ func (c *OpenRound) requiredVersion() int {
 	}
 
 	switch {
+	case budget.KeepZeroShares:
+		return KeepingZeroShares
 	case budget.CodedNotes, hasCodedNotes(&c.Round):
 		return CodedNotes
 	case budget.KroneckerStart > 0, space.UsesKronecker(&c.Round):

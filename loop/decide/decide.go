@@ -91,6 +91,11 @@ func decideTraining(
 	// A hold keeps some factors at one level in all training samples, so decide in a space that pins those factors.
 	unheld := s
 	s = space.Holding(unheld, b.Hold)
+
+	baseMarginals := space.BaseMarginals
+	if b.KeepZeroShares {
+		baseMarginals = space.BaseWithinTarget
+	}
 	r := space.Round{
 		Campaign:      b.Campaign,
 		Number:        b.Number,
@@ -99,7 +104,7 @@ func decideTraining(
 		PolicyVersion: p.Version,
 		Strategy:      p.Strategy,
 		EvidenceRows:  e.TotalRows(),
-		Base:          space.BaseMarginals(s, strategies[p.Strategy].floor(p)),
+		Base:          baseMarginals(s, strategies[p.Strategy].floor(p)),
 		Target:        space.TargetMarginals(s),
 		Step:          1, // the whole way to the desired mixture, unless the trust region shortens it
 	}

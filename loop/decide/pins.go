@@ -50,7 +50,7 @@ func (d *decision) resolveOverrides() (pins []pinnedSlice, bans []space.Slice, e
 			return nil, nil, invalid.Errorf(field+".slice",
 				"%s has almost no share in the base, or the constraints exclude almost all of it",
 				d.space.Describe(slice)).
-				WithRemedy("pin a slice that can be generated; with a floor above 0 the base has every level")
+				WithRemedy("pin a slice that can be generated, or give its levels a larger share in the space")
 		}
 
 		prevalence, err := d.feasibility.Mass(d.round.Target, slice)

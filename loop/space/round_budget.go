@@ -61,6 +61,8 @@ type Budget struct {
 	KroneckerStart uint64 `json:"kronecker_start,omitempty"`
 	// CodedNotes makes the round store its notes as codes too: see Round.CodedNotes.
 	CodedNotes bool `json:"coded_notes,omitempty"`
+	// KeepZeroShares exempts the levels whose target share is 0 from the policy's floor, so that they are not drawn.
+	KeepZeroShares bool `json:"keep_zero_shares,omitempty"`
 }
 
 // The revisions of the decision procedure after 0.

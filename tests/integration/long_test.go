@@ -10,7 +10,7 @@ func init() {
 		"CopiedDataDirectoryC18", "DamagedPackIsSetAsideC35", "DamagedPartIsSetAsideC35", "ErasureBesideImportsC35",
 		"InterruptedErasureIsListedC35", "ErasureInADeletedDatasetC35", "ErasingAPhotographErasesItsOtherImportsC35",
 		"ErasingARecordSparesOthersThatShareItsImageC35",
-		"MakeLikeAvoidsFailures", "ObjectivesSteerTheSecondRound",
+		"EveryCampaignFinishesOrFailsWithTheCause", "MakeLikeAvoidsFailures", "ObjectivesSteerTheSecondRound",
 		"RunUnchangedScripts", "RunScriptFormats", "RunScriptFailures", "RunExternalTraining",
 		"RunTakesTheLastEvaluationOfATrainersLog", "RunGivesEveryClassAFolderInBothSplits",
 		"RunNumbersClassesAsTheValidationDataDo", "RunKeepsLabelsAndDropsLongAnswers", "RunPassesValuesThroughALauncher",

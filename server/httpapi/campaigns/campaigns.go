@@ -108,6 +108,7 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 	// silently never start.
 	firstRoundSizes := leader.Budget(&campaign, 1, 0)
 	firstRoundSizes.Day = leader.Day(time.Now())
+	firstRoundSizes.KeepZeroShares = true
 	if _, err := policy.arms.Decide(space, nil, nil, firstRoundSizes, campaign.Seed); err != nil {
 		return api.Put{}, err
 	}

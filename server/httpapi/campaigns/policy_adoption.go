@@ -62,13 +62,14 @@ func dryRun(s *state.State, campaign *state.Campaign, arms loop.Arms, action str
 
 	// A budget of two samples is enough to find out whether the round can be decided.
 	next := loop.Budget{
-		Campaign:   c.Name,
-		Number:     campaign.Round + 1,
-		Train:      min(2, c.Samples),
-		Day:        leader.Day(time.Now()),
-		Evaluation: c.Evaluation,
-		QuotaBy:    c.QuotaBy,
-		Hold:       c.Hold,
+		Campaign:       c.Name,
+		Number:         campaign.Round + 1,
+		Train:          min(2, c.Samples),
+		Day:            leader.Day(time.Now()),
+		Evaluation:     c.Evaluation,
+		QuotaBy:        c.QuotaBy,
+		Hold:           c.Hold,
+		KeepZeroShares: true,
 	}
 
 	return func() error {

@@ -231,6 +231,7 @@ func (sim *simulationInputs) budget(number int, decided uint64) loop.Budget {
 	out := leader.Budget(&extended, number, decided)
 	out.Day = leader.Day(time.Now())
 	out.Revision = loop.LatestRevision
+	out.KeepZeroShares = true
 	out.Accumulate = sim.query.Accumulate
 	if len(sim.rounds) == 0 || sim.rounds[0].Decided.BudgetOf(c).KroneckerStart > 0 {
 		out.KroneckerStart = 1 + decided
