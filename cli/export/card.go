@@ -37,14 +37,17 @@ func (e *Export) writeCard(d *Description) error {
 		card.WriteString("tags:\n- synthetic\n")
 	}
 
-	// Only formats that consist of shards are loaded by `datasets`.
+	// `datasets` loads shards and image folders. Without data_files, it would take a class such as train for a split.
+	const configs = "configs:\n- config_name: default\n  data_files:\n  - split: %s\n    path: %s\n"
+	if e.options.Format == imageFolder {
+		fmt.Fprintf(&card, configs, "train", quoted("*/*"))
+	}
 	if !e.target.hasFilePerSample() {
 		split := "train"
 		if d.Split == loop.Evaluation.String() {
 			split = "test"
 		}
-		fmt.Fprintf(&card, "configs:\n- config_name: default\n  data_files:\n  - split: %s\n    path: %s\n",
-			split, quoted(shards))
+		fmt.Fprintf(&card, configs, split, quoted(shards))
 		if columns := e.columns(); len(columns) > 0 {
 			card.WriteString("dataset_info:\n  features:\n")
 			writeFeatures(&card, columns, "  ")

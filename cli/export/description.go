@@ -122,4 +122,6 @@ type Shard struct {
 	Space string `json:"space,omitempty"`
 	// Provenance reports whether the samples record their generator, settings and gates.
 	Provenance bool `json:"provenance,omitempty"`
+	// Broken lets a resumed or repeated export warn of the images in this shard.
+	Broken brokenImages `json:"broken_images,omitzero"`
 }

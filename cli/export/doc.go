@@ -28,6 +28,8 @@
 //
 // A [Folder] is the training data of hone run: plain files that follow a campaign from version to version.
 //
+// Both warn of truncated images and of identical samples, and still write them (defects.go).
+//
 // # Failures
 //
 // After a kill, a lost connection or a full disk, no incomplete file has its final name, and running the same export

@@ -118,6 +118,7 @@ type Export struct {
 	wrotePolygons bool
 	// classFactor names the factor that gives an image's class, if that is not the factor label.
 	classFactor string
+	defects     defects
 	// validation and warn are set only for a [Folder].
 	validation *validationSet
 	warn       func(warning string)
@@ -265,7 +266,7 @@ func (e *Export) run(ctx context.Context) (*Description, error) {
 		}
 	}
 
-	if err := e.writeAttribution(); err != nil {
+	if err := cmp.Or(e.writeAttribution(), e.noteDefects()); err != nil {
 		return nil, err
 	}
 	if wasComplete {

@@ -126,7 +126,9 @@ func (s *fakeServer) serveSamples(w http.ResponseWriter, r *http.Request) {
 	defer s.mu.Unlock()
 
 	for _, row := range wanted.Rows {
-		d := s.rows[row].Digest
+		wanted.Digests = append(wanted.Digests, s.rows[row].Digest)
+	}
+	for _, d := range wanted.Digests {
 		if s.left == 0 {
 			panic(http.ErrAbortHandler)
 		}

@@ -37,7 +37,7 @@ type Folder struct {
 	ClassFactor string
 	// Levels are that factor's levels, sorted. Each gets a folder, even while it has no sample.
 	Levels []string
-	// Warn is told if the classes of the samples and of the validation data differ.
+	// Warn is told of defective samples, and of classes that a reader would get wrong.
 	Warn func(warning string)
 	// Validation, if set, is the absolute path of the user's own data, to which the link val leads.
 	Validation string
@@ -47,11 +47,15 @@ type Folder struct {
 
 	// samples has the samples in the folder, by key. It is nil before the first Update or Remove.
 	samples map[string]folderSample
+	// warnedDefects counts the kinds of defects that Warn has been told of.
+	warnedDefects int
 }
 
 // folderSample is a sample that has been written.
 type folderSample struct {
-	digest loop.Digest
+	digest    loop.Digest
+	imageHash uint64
+	broken    brokenImages
 	// line is the sample's line in the index (indexFile): its JSON object for jsonl, and otherwise its
 	// [imageRecord].
 	line []byte
@@ -136,6 +140,8 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 			return err
 		}
 	}
+	f.warnOfDefects(dataset, keys)
+
 	if f.Format == imageFolder {
 		return f.completeClassFolders()
 	}
@@ -184,7 +190,12 @@ func (f *Folder) download(ctx context.Context, e *Export, rows []api.Row) error 
 		if err := writer.write([]entry{{row: row, sample: &sample}}, nil); err != nil {
 			return err
 		}
-		f.samples[row.Key] = folderSample{digest: row.Digest, line: bytes.Clone(line.Bytes())}
+		f.samples[row.Key] = folderSample{
+			digest:    row.Digest,
+			imageHash: imageHash(sample.Members),
+			broken:    findBroken(row.Key, sample.Members),
+			line:      bytes.Clone(line.Bytes()),
+		}
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package export
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"iter"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -19,6 +21,7 @@ import (
 	"hone/internal/annotation"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -155,6 +158,30 @@ func (e *Export) classOf(row *api.Row, image *annotation.Picture) (string, error
 		return "", fmt.Errorf("the class %q cannot name a folder: rename it", class)
 	}
 	return class, nil
+}
+
+// splitName matches the names of folders that `datasets` takes for a split, unless it is told the files.
+var splitName = regexp.MustCompile(
+	`(^|[-._ 0-9])(train|training|validation|valid|val|dev|test|testing|eval|evaluation)($|[-._ 0-9])`)
+
+// classFolderWarnings names the classes of an image folder with which `datasets` loads only some samples.
+func classFolderWarnings(classes []string) (warnings []string) {
+	if class, ok := lists.First(classes, splitName.MatchString); ok {
+		warnings = append(warnings, fmt.Sprintf(`Hugging Face's load_dataset("imagefolder", data_dir=DIR) takes the `+
+			`class %q for a split. Pass data_files="DIR/*/*" instead, where DIR has the classes.`, class))
+	}
+	if class, ok := lists.First(classes, func(class string) bool { return strings.HasPrefix(class, "__") }); ok {
+		warnings = append(warnings, fmt.Sprintf("Hugging Face's load_dataset skips the class %q, because it starts "+
+			"with two underscores. Rename it.", class))
+	}
+	return warnings
+}
+
+func finishImageFolder(_ context.Context, e *Export) error {
+	for _, warning := range classFolderWarnings(subfolders(e.target.dir)) {
+		e.progress.Note("Warning: %s", warning)
+	}
+	return nil
 }
 
 func (e *Export) unlabelledError() error {

@@ -88,6 +88,7 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 					e.absentFactors[f.Name] = true
 				}
 			}
+			e.defects.addDigest(row.Digest)
 			cover.add(rowNumber, &row)
 		}
 

@@ -19,7 +19,7 @@ var formats = map[string]format{
 	"webdataset": {ext: "tar", begin: beginWebDataset},
 	"parquet":    {ext: "parquet", table: true, begin: beginParquet},
 	"jsonl":      {ext: "jsonl", begin: beginJSONLines},
-	imageFolder:  {ext: "ndjson", begin: beginImages, finish: func(context.Context, *Export) error { return nil }},
+	imageFolder:  {ext: "ndjson", begin: beginImages, finish: finishImageFolder},
 	"coco":       {ext: "ndjson", begin: beginImages, finish: finishCOCO},
 	"yolo":       {ext: "ndjson", begin: beginImages, finish: finishYOLO},
 	"yolo-seg":   {ext: "ndjson", begin: beginImages, finish: finishYOLO, polygons: true},
@@ -83,6 +83,8 @@ type sharder struct {
 	rewriting bool
 	// members lists the members of all samples so far, sorted.
 	members []string
+	// hashed is the position after the last sample whose image was counted. A shard may be written twice.
+	hashed int64
 
 	// The current shard. writer encodes into buffer, which writes to file.
 	file         *partialFile // nil between shards
@@ -91,6 +93,7 @@ type sharder struct {
 	set          ShardSet // the level of its samples, if the export is sharded by a factor
 	bytes        int64    // size of the current shard's samples
 	samples      int64
+	broken       brokenImages
 	shardMembers []string // members of the current shard's samples, sorted
 	lateMember   bool     // the writer returned errLateMember for the current shard
 	// group buffers the samples that are not yet written.
@@ -125,6 +128,12 @@ func (w *sharder) put(ctx context.Context, row *api.Row, sample *api.Sample) err
 		}
 	}
 
+	w.broken.add(findBroken(row.Key, sample.Members))
+	if position := w.first + w.samples; position >= w.hashed {
+		w.e.defects.addImage(imageHash(sample.Members))
+		w.hashed = position + 1
+	}
+
 	w.group = append(w.group, entry{row, sample})
 	w.bytes += size
 	w.groupBytes += size
@@ -140,6 +149,7 @@ func (w *sharder) begin(set ShardSet) (err error) {
 	w.set = set
 	w.bytes = 0
 	w.samples = 0
+	w.broken = brokenImages{}
 	w.shardMembers = nil
 	w.lateMember = false
 	w.file, err = createPartial(filepath.Split(w.e.target.shardPath(w.e.target.shardName(w.number, set))))
@@ -196,6 +206,7 @@ func (w *sharder) end(ctx context.Context) error {
 	shard.Members = w.shardMembers
 	shard.Space = w.e.header.Space
 	shard.Provenance = w.e.header.Provenance
+	shard.Broken = w.broken
 	shard.Set = w.set
 	if w.e.target.format.table {
 		shard.Members = slices.Clone(w.members)

@@ -219,6 +219,10 @@ func (f *Folder) completeClassFolders() error {
 			"so torchvision fails, and timm numbers the other classes wrongly.")
 	}
 
+	for _, warning := range classFolderWarnings(all) {
+		f.Warn(warning)
+	}
+
 	for _, class := range all {
 		if err := os.MkdirAll(f.classDir(class), 0o777); err != nil {
 			return err
