@@ -31,7 +31,7 @@ func makeWork(ctx context.Context, g Generator, work Work, emit func(index uint6
 		}
 
 		sample := &work.Samples[at]
-		members, obstacle, err := camera.Apply(members, camera.SettingsOf(work.Space, sample.Scenario), sample.Seed)
+		members, obstacle, err := camera.Apply(members, work.Space, sample.Scenario, sample.Seed)
 		if err != nil {
 			return work.Fail(index, err)
 		}

@@ -290,7 +290,7 @@ func (a *Agent) callGenerator(ctx context.Context, t task, d *draft, timer *unit
 
 	work.onUnframed = func(obstacle string) {
 		t.expander.warnUnframed.Do(func() {
-			a.o.Logger.Warn("the camera keeps the geometry of samples, and ignores their framing factors",
+			a.o.Logger.Warn("the camera ignores framing factors that would make labels false",
 				"campaign", t.unit.Campaign, "round", t.unit.Round, "reason", obstacle)
 		})
 	}

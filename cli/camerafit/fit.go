@@ -45,7 +45,7 @@ type Result struct {
 // fitter holds the state of one call of Fit.
 type fitter struct {
 	stages []*stage
-	labels camera.Labels
+	labels *camera.Labels
 	// grey is set if all renders are. generatorSuffices says that the generator can match the photographs without a
 	// camera, and generatorFrames that it can match their framing.
 	grey, generatorSuffices, generatorFrames bool
@@ -54,11 +54,12 @@ type fitter struct {
 	random     *rand.Rand
 }
 
-// Fit returns the camera's factors for some renders, and count photographs.
+// Fit returns the camera's factors for some renders, and count photographs. It adds the renders to labels.
 func Fit(
-	ctx context.Context, renders, photographs description.Set, count int, options map[string]Option,
+	ctx context.Context, renders, photographs description.Set, count int,
+	labels *camera.Labels, options map[string]Option,
 ) (*Result, error) {
-	f := &fitter{grey: true, random: rand.New(rand.NewPCG(1, 1))}
+	f := &fitter{labels: labels, grey: true, random: rand.New(rand.NewPCG(1, 1))}
 	if err := f.read(ctx, renders, photographs, count); err != nil {
 		return nil, err
 	}
@@ -99,16 +100,13 @@ func (f *fitter) read(ctx context.Context, renders, photographs description.Set,
 		if err != nil {
 			return err
 		}
-		img, labels, err := camera.Inspect(members)
+		img, err := f.labels.Inspect(members)
 		if err != nil {
 			return err
 		}
 
 		_, isGrey := img.(*image.Gray)
 		f.grey = f.grey && isGrey
-		f.labels.Obstacle = cmp.Or(f.labels.Obstacle, labels.Obstacle)
-		f.labels.Positions = f.labels.Positions || labels.Positions
-		f.labels.LooseBoxes = f.labels.LooseBoxes || labels.LooseBoxes
 		sizes = append(sizes, img.Bounds().Size())
 	}
 	if len(sizes) == 0 {
@@ -154,18 +152,19 @@ func (f *fitter) chooseParameters(options map[string]Option) (notes []string) {
 	} else if f.generatorFrames {
 		notes = append(notes, "The generator's own framing covers the real images, so the camera adds none by default.")
 	}
-	if f.labels.Obstacle != "" {
-		notes = append(notes, "Warning: the camera does not zoom, shift, rotate or mirror, whatever --camera-set says, "+
-			"because "+f.labels.Obstacle+". It can move labels that are in boxes.json, keypoints.json or mask.png.")
-	}
 
+	doubt := f.labels.Doubt()
+	framing, framingChosen := options[framingOption]
 	for i := range space.CameraParameters {
 		p := &space.CameraParameters[i]
 		option, chosen := options[p.Name]
 		if !chosen {
 			growsBoxes := p.Name == "rotation" && f.labels.LooseBoxes
 			isRedundant := f.generatorSuffices || (p.Framing && f.generatorFrames)
-			option.On = !p.Switch && !growsBoxes && !isRedundant
+			option.On = !p.Switch && !growsBoxes && !isRedundant && (!p.Framing || doubt == "")
+			if p.Framing && framingChosen {
+				option.On = framing.On && !p.Switch && !growsBoxes
+			}
 		}
 
 		isBlocked := p.Framing && f.labels.Obstacle != ""
@@ -173,6 +172,20 @@ func (f *fitter) chooseParameters(options map[string]Option) (notes []string) {
 		if option.On && !isBlocked && !hasNoEffect {
 			f.parameters = append(f.parameters, newParameter(p, option.Limits))
 		}
+	}
+
+	frames := slices.ContainsFunc(f.parameters, func(p *parameter) bool { return p.Framing })
+	switch {
+	case framingChosen && !framing.On && !frames:
+	case f.labels.Obstacle != "":
+		notes = append(notes, "Warning: the camera does not zoom, shift, rotate or mirror, whatever --camera-set says, "+
+			"because "+f.labels.Obstacle+". "+camera.ObstacleRemedy)
+	case !frames && doubt != "" && !f.generatorSuffices && !f.generatorFrames:
+		notes = append(notes, "The camera changes only the appearance, because "+doubt+
+			". If zooms, shifts and rotations keep your labels true, pass --camera-set framing=on.")
+	case frames && doubt == "" && f.labels.OtherFactors() != "":
+		notes = append(notes, "These factors describe the image before the camera's framing: "+f.labels.OtherFactors()+
+			". If your model predicts one of them, pass --camera-set framing=off.")
 	}
 	return notes
 }

@@ -70,12 +70,14 @@ func (s scene) fit(t *testing.T, planted map[string]interval, options ...string)
 	if err != nil {
 		t.Fatal(err)
 	}
-	result, err := Fit(t.Context(), s.images(t, 50, 1, nil), s.images(t, 100, 2, planted), 100, parsed)
+	result, err := Fit(t.Context(), s.images(t, 50, 1, nil), s.images(t, 100, 2, planted), 100, noLabels(), parsed)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return result
 }
+
+func noLabels() *camera.Labels { return camera.NewLabels(&loop.Space{}, "") }
 
 func factorOf(r *Result, parameter string) *Factor {
 	return lists.Find(r.Factors, func(f *Factor) bool { return f.Parameter == parameter })
@@ -127,7 +129,7 @@ func TestAGeneratorThatIsOnlyTooWideGetsNoCamera(t *testing.T) {
 	wide := s.images(t, 200, 1, map[string]interval{"zoom": {0.7, 1.6}, "shift_x": {-0.2, 0.2}, "exposure": {0.3, 1.2}})
 	narrow := s.images(t, 100, 2, map[string]interval{"zoom": {1, 1.3}, "shift_x": {-0.05, 0.08}, "exposure": {0.5, 0.8}})
 
-	result, err := Fit(t.Context(), wide, narrow, 100, nil)
+	result, err := Fit(t.Context(), wide, narrow, 100, noLabels(), nil)
 
 	if err != nil || len(result.Factors) > 0 {
 		t.Errorf("result %v, error %v", result, err)
@@ -152,7 +154,7 @@ func TestOtherContentIsNotMistakenForAnotherFraming(t *testing.T) {
 		}))
 	}
 
-	result, err := Fit(t.Context(), scenes(50, 0), scenes(100, 150), 100, nil)
+	result, err := Fit(t.Context(), scenes(50, 0), scenes(100, 150), 100, noLabels(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -179,24 +181,31 @@ func TestOptionsDropBoundAndAddParameters(t *testing.T) {
 }
 
 func TestLabelsAndGreyImagesLimitTheDefaultParameters(t *testing.T) {
+	const framing = "shift_x shift_y mirror zoom aspect rotation invert"
+	file := func(name, text string) []loop.Member { return []loop.Member{{Ext: name, Bytes: []byte(text)}} }
+	text := file("text.txt", "HELLO")
 	for _, c := range []struct {
-		name    string
-		labels  camera.Labels
-		grey    bool
-		omitted string
+		name                   string
+		labels                 []loop.Member
+		grey                   bool
+		options, omitted, note string
 	}{
 		{name: "colour images", omitted: "mirror invert"},
 		{name: "grey images", grey: true, omitted: "mirror invert saturation warmth tint shadow_cast"},
-		{name: "boxes without a mask", labels: camera.Labels{LooseBoxes: true}, omitted: "mirror rotation invert"},
-		{
-			name:    "a file that cannot follow the framing",
-			labels:  camera.Labels{Obstacle: "label.xml may hold positions"},
-			omitted: "shift_x shift_y mirror zoom aspect rotation invert",
-		},
+		{name: "boxes without a mask", labels: file("boxes.json", "[]"), omitted: "mirror rotation invert"},
+		{name: "no framing", options: "framing=off", omitted: framing},
+		{name: "a text", labels: text, omitted: framing, note: "only the appearance, because text.txt"},
+		{name: "a text, on request", labels: text, options: "framing=on zoom=off", omitted: "mirror zoom invert"},
+		{name: "positions", labels: file("a.xml", "1 2"), options: "framing=on", omitted: framing, note: "a.xml"},
 	} {
-		f := &fitter{labels: c.labels, grey: c.grey}
+		f := &fitter{labels: noLabels(), grey: c.grey}
+		members, _ := sampleOf(t, image.NewGray(image.Rect(0, 0, 8, 8)), c.labels...).Read()
+		if _, err := f.labels.Inspect(members); err != nil {
+			t.Fatal(err)
+		}
+		options, _ := ParseOptions("--camera-set", strings.Fields(c.options))
 
-		notes := f.chooseParameters(nil)
+		notes := f.chooseParameters(options)
 
 		names := lists.Map(f.parameters, func(p *parameter) string { return p.Name })
 		omitted := strings.Fields(c.omitted)
@@ -205,7 +214,7 @@ func TestLabelsAndGreyImagesLimitTheDefaultParameters(t *testing.T) {
 		if slices.ContainsFunc(names, isOmitted) || len(names)+len(omitted) != all {
 			t.Errorf("%s: the parameters are %v", c.name, names)
 		}
-		if !strings.Contains(strings.Join(notes, " "), c.labels.Obstacle) {
+		if !strings.Contains(strings.Join(notes, " "), c.note) {
 			t.Errorf("%s: the notes are %q", c.name, notes)
 		}
 	}

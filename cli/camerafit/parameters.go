@@ -16,6 +16,9 @@ import (
 // factorPrefix precedes a parameter's name in that of its factor.
 const factorPrefix = "camera_"
 
+// framingOption switches the shifts, zoom, aspect and rotation together. An option for one of them takes precedence.
+const framingOption = "framing"
+
 // interval is a range of numbers.
 type interval struct{ low, high float64 }
 
@@ -69,6 +72,9 @@ func ParseOptions(flag string, values []string) (map[string]Option, error) {
 		name, value, _ := strings.Cut(text, "=")
 		name = strings.TrimPrefix(name, factorPrefix) // advice names the factor
 		p := space.FindCameraParameter(name)
+		if name == framingOption {
+			p = &space.CameraParameter{Switch: true}
+		}
 		if p == nil {
 			return nil, space.NoCameraParameter(flag, name)
 		}

@@ -109,7 +109,7 @@ Examples:
 			flags.String("like", "tilt towards the real images in `FOLDER`, or in a dataset"),
 			flags.Bool("camera", "with --like, apply a camera to each image, and fit it to the real images"),
 			flags.Strings("camera-set",
-				"drop, add or bound a parameter of the camera as `NAME=VALUE`: blur=off, invert=on or zoom=0.9..1.2; repeatable"),
+				"drop, add or bound a parameter of the camera as `NAME=VALUE`: blur=off, framing=on, invert=on or zoom=0.9..1.2; repeatable"),
 			flags.String("encoder", "with --like, also compare the embeddings of a pretrained "+
 				"`MODEL`: a Hugging Face name, such as timm/resnet18.a1_in1k, or a folder; needs Python and PyTorch"),
 			flags.String("tilt-by", "tilt towards high values of `GATE.SCORE`, or low values of -GATE.SCORE"),
@@ -400,6 +400,7 @@ func (m *makeRun) generate(c *cli.Context, options export.Options) error {
 		}
 	}
 
+	m.warnOfSamples(c, dataset)
 	if campaign.TiltBy != "" {
 		if err := m.saveResults(c.Context, resultsDir); err != nil {
 			return err
@@ -418,6 +419,23 @@ func (m *makeRun) generate(c *cli.Context, options export.Options) error {
 			humanize.Thousands(m.out.Abandoned), strings.Join(m.out.Reasons, "; "))
 	}
 	return nil
+}
+
+// warnOfSamples warns of labels that the camera may have made false and, unless an export has, of defective samples.
+func (m *makeRun) warnOfSamples(c *cli.Context, dataset api.Dataset) {
+	warn := func(warnings []string, err error) {
+		if err != nil {
+			m.notef("Warning: the samples were not checked: %v.", err)
+		}
+		for _, warning := range warnings {
+			m.notef("Warning: %s", warning)
+		}
+	}
+
+	warn(like.CameraWarnings(c, m.client, dataset, m.request.Campaign.QuotaBy))
+	if m.out.Dir == "" {
+		warn(export.SpotCheck(c.Context, m.client, dataset))
+	}
 }
 
 // follow shows the campaign's progress until its dataset is published, and records the final counts in m.out.

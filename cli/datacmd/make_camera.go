@@ -80,6 +80,7 @@ func (m *makeRun) fitCamera(c *cli.Context) error {
 	if err := m.checkCameraSpaceName(c); err != nil {
 		return err
 	}
+	m.camera.QuotaBy = m.request.Campaign.QuotaBy
 	renders, err := m.render(c)
 	if err != nil {
 		return err

@@ -47,7 +47,7 @@ func flipIndex(points []string, classes []loop.ObjectClass) []int {
 	for i, name := range points {
 		other, ok := partner[name]
 		if !ok {
-			other = annotation.OtherSide(name)
+			other = annotation.OtherSide(name, points)
 		}
 		flip[i] = slices.Index(points, other)
 		if flip[i] < 0 {

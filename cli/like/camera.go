@@ -13,6 +13,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/request"
 	"hone/gate"
+	"hone/internal/camera"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/quality/neighbours"
@@ -31,6 +32,8 @@ const (
 type Camera struct {
 	// Base is the user's space, without the camera.
 	Base *loop.Space
+	// QuotaBy is that key of the campaign. The fit takes its factor for a label.
+	QuotaBy string
 	// Description is that of the camera's space. It identifies the plan, since it names the base and the options.
 	Description string
 	options     map[string]camerafit.Option
@@ -76,6 +79,8 @@ func RendersName(space, id string) string { return fmt.Sprintf("renders-%.40s-%s
 // flagToKey rewords the notes of a fit for a project.
 var flagToKey = strings.NewReplacer(
 	"pass --camera-set zoom=LOW..HIGH", `write "camera: {zoom: LOW..HIGH}"`,
+	"pass --camera-set framing=on", `write "camera: {framing: on}"`,
+	"pass --camera-set framing=off", `write "camera: {framing: off}"`,
 	"--camera-set", "the key camera")
 
 // Fit fits the camera on the dataset renders, and stores the base with the camera's factors as the next version of the
@@ -101,7 +106,7 @@ func (p *Camera) Fit(c *cli.Context, renders string, real Images, name string) (
 	}
 
 	cmdutil.Notef(c, "Fitting the camera to %s.", cmdutil.CountNoun(count, "real image"))
-	fitted, err := camerafit.Fit(ctx, clean, photographs, count, p.options)
+	fitted, err := camerafit.Fit(ctx, clean, photographs, count, camera.NewLabels(p.Base, p.QuotaBy), p.options)
 	if err != nil {
 		return api.Put{}, fmt.Errorf("fit the camera: %w", err)
 	}

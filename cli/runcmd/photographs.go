@@ -136,7 +136,7 @@ func (r *run) reuseCamera() {
 
 	c := r.firstCampaign()
 	r.entry.Camera.Inputs = digestOfValues(
-		r.store.id, r.entry.Photographs, r.Camera.values, like.RenderCount(&c), c.Seed, c.Hold, c.Settings)
+		r.store.id, r.entry.Photographs, r.Camera.values, like.RenderCount(&c), c.Seed, c.Hold, c.Settings, c.QuotaBy)
 	for _, earlier := range slices.Backward(r.history) {
 		isSame := earlier.Server == r.remoteURL && earlier.Camera.Inputs == r.entry.Camera.Inputs
 		if isSame && r.store.isEnabled() && !r.fresh && earlier.Camera.Space != "" {
@@ -173,6 +173,7 @@ func (r *run) prepareLike(ctx context.Context) error {
 	}
 
 	campaign := r.firstCampaign()
+	camera.QuotaBy = campaign.QuotaBy
 	if r.pinnedGenerator != "" {
 		campaign.Generator = r.pinnedGenerator
 		campaign.GeneratorVersion = ""

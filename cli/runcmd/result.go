@@ -11,6 +11,8 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/export"
+	"hone/cli/like"
 	"hone/cli/results"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
@@ -85,6 +87,13 @@ func (r *run) complete(ctx context.Context, name string) (*Result, *report.Numbe
 		return nil, nil, err
 	}
 
+	dataset, err := r.client.Dataset(ctx, result.Campaign, 0) // the latest version
+	if err != nil {
+		return nil, nil, err
+	}
+	result.Dataset = humanize.Versioned(dataset.Name, dataset.Version)
+	r.warnOfSamples(ctx, dataset, r.isScript && !result.Reused)
+
 	fitted, err := results.SaveSpace(ctx, r.client, result.Campaign, results.Dir(result.Campaign))
 	if err != nil {
 		r.warnf("The fitted space was not written: %v.", err)
@@ -96,12 +105,6 @@ func (r *run) complete(ctx context.Context, name string) (*Result, *report.Numbe
 	if result.Result != nil { // the report reads the comparison's own list
 		result.Result.Warnings = result.Warnings
 	}
-
-	dataset, err := r.client.Dataset(ctx, result.Campaign, 0) // the latest version
-	if err != nil {
-		return nil, nil, err
-	}
-	result.Dataset = humanize.Versioned(dataset.Name, dataset.Version)
 
 	figures, err := report.Gather(ctx, r.client, report.Options{
 		Campaign:   result.Campaign,
@@ -116,6 +119,21 @@ func (r *run) complete(ctx context.Context, name string) (*Result, *report.Numbe
 	result.Tilt = figures.GateTilt
 	result.Advice = figures.Advice
 	return result, figures, nil
+}
+
+// warnOfSamples warns of labels that the camera may have made false and, unless an export has, of defective samples.
+func (r *run) warnOfSamples(ctx context.Context, dataset api.Dataset, wasExported bool) {
+	warn := func(warnings []string, err error) {
+		if err != nil {
+			r.warnf("The samples were not checked: %v.", err)
+		}
+		r.warnings = append(r.warnings, warnings...)
+	}
+
+	warn(like.CameraWarnings(r.cli, r.client, dataset, r.baseCampaign.QuotaBy))
+	if !wasExported {
+		warn(export.SpotCheck(ctx, r.client, dataset))
+	}
 }
 
 // generate waits for the campaign of a project without a training job.

@@ -186,7 +186,7 @@ func makePreview(
 			return nil, fmt.Errorf("generator %s did not return sample %d of %d", g.Describe().Name, i, len(samples))
 		}
 		if spaces.HasCamera(space) {
-			samples[i], _, err = camera.Apply(samples[i], camera.SettingsOf(space, scenarios[i]), work.Samples[i].Seed)
+			samples[i], _, err = camera.Apply(samples[i], space, scenarios[i], work.Samples[i].Seed)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("sample %d: %w", i, err)

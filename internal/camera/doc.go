@@ -2,11 +2,19 @@
 // compression. A worker applies it after the generator, with the parameters that the sample's scenario sets.
 // [space.CameraParameters] lists the parameters, and docs/camera.md describes them.
 //
-//   - sample.go: [Apply], and the role of each of a sample's files
-//   - positions.go: the files that may hold positions in an unknown format
-//   - framing.go, objects.go, array.go: the geometry of images, of boxes and keypoints, and of NumPy arrays
+//   - apply.go: [Apply], and when one sample keeps its geometry
+//   - sample.go: the role of each of a sample's files
+//   - labels.go: [Labels], which judges a set of samples for the fit and for warnings
+//   - texts.go, factors.go, words.go: which values and factors are classes
+//   - framing.go, objects.go, layer.go, array.go: the geometry of images, of boxes and keypoints, and of masks
 //   - effects.go: everything but the geometry
 //   - raster.go, png.go: pixels as files store them
+//
+// # Labels
+//
+// Classes, identifiers, boxes, keypoints, masks and depth maps stay true under a framing. Every other label is in
+// doubt: a fit then adds no framing factor unless the user asks for it. So [Apply] takes a framing factor for consent,
+// and ignores it only at an obstacle, which is a file that may hold positions that the camera cannot move.
 //
 // # Determinism
 //

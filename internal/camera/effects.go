@@ -17,19 +17,7 @@ func (p *picture) photograph(s Settings, f *framing, b border, seed uint64) {
 	random := func(effect string) *rand.PCG { return rand.NewPCG(sample.HashInts("hone/camera/1/"+effect, seed), 0) }
 	value := func(name string) float32 { return float32(s.get(name)) }
 
-	// The lens mixes neighbouring pixels. Multiplying by alpha keeps the colours of transparent ones out.
-	if p.original.hasAlpha() {
-		p.mapColours(func(v float32, _, i int) float32 { return v * p.opacity(i) })
-	}
-	if f != nil {
-		p.reframe(f, b)
-	}
-	p.bloom(value("bloom"))
-	p.blur(s.get("blur"))
-	if p.original.hasAlpha() {
-		p.mapColours(func(v float32, _, i int) float32 { return v / max(p.opacity(i), 1e-6) })
-	}
-
+	p.applyLens(s, f, b)
 	if value("invert") != 0 {
 		p.mapColours(func(v float32, _, _ int) float32 { return 1 - v })
 	}
@@ -38,8 +26,44 @@ func (p *picture) photograph(s Settings, f *framing, b border, seed uint64) {
 	p.castShadows(value("shadow_cast"), random("shadow_cast"))
 	p.expose(value("exposure"), value("warmth"), value("tint"))
 	p.shade(value("shading"), random("shading"))
-	p.addNoise(value("noise"), random("noise"))
+	p.addNoise(value("noise"), random("noise"+p.view))
 	p.compress(s.get("compression"))
+}
+
+// applyLens applies the parameters that mix neighbouring pixels.
+func (p *picture) applyLens(s Settings, f *framing, b border) {
+	lens := func(p *picture) {
+		if f != nil {
+			p.reframe(f, b)
+		}
+		p.bloom(float32(s.get("bloom")))
+		p.blur(s.get("blur"))
+	}
+	if !p.original.hasAlpha() {
+		lens(p)
+		return
+	}
+
+	// Multiplying by alpha keeps the colours of transparent pixels out of visible ones.
+	opaque := &picture{size: p.size, planes: lists.Map(p.colours(), slices.Clone)}
+	hasHiddenColours := false
+	p.mapColours(func(v float32, _, i int) float32 {
+		hasHiddenColours = hasHiddenColours || (v > 0 && p.opacity(i) == 0)
+		return v * p.opacity(i)
+	})
+	lens(p)
+	if hasHiddenColours {
+		lens(opaque)
+	}
+
+	// Transparent pixels get their colours back, because most loaders drop alpha.
+	minOpacity := 0.5 / float32(p.original.maxValue())
+	p.mapColours(func(v float32, c, i int) float32 {
+		if hasHiddenColours && p.opacity(i) < minOpacity {
+			return opaque.planes[c][i]
+		}
+		return v / max(p.opacity(i), 1e-6)
+	})
 }
 
 // bloom mixes each pixel with the brightest of its 3 x 3 neighbours, which thins dark lines, or with the darkest if the

@@ -71,10 +71,20 @@ func textFile(name, content string) loop.Member {
 	return loop.Member{Ext: name, Bytes: []byte(content)}
 }
 
+// applySettings is Apply for a space without factors of the generator.
+func applySettings(members []loop.Member, s Settings, seed uint64) (_ []loop.Member, obstacle string, _ error) {
+	x, err := open(members, &loop.Space{})
+	if err != nil {
+		return nil, "", err
+	}
+	obstacle = x.apply(s, seed)
+	return x.members, obstacle, nil
+}
+
 // applied returns a sample's files after the camera, and fails the test if some file could not follow the framing.
 func applied(t *testing.T, s Settings, members ...loop.Member) []loop.Member {
 	t.Helper()
-	out, obstacle, err := Apply(members, s, 7)
+	out, obstacle, err := applySettings(members, s, 7)
 	if err != nil || obstacle != "" {
 		t.Fatalf("obstacle %q, error %v", obstacle, err)
 	}

@@ -75,19 +75,21 @@ func (f *framing) source(x, y int) (sourceX, sourceY float64, inside bool) {
 	return sourceX, sourceY, insideX && insideY
 }
 
-// nearest reframes pixels that are data, and so must not be mixed. Pixels from outside the image are zero.
-func nearest[T any](f *framing, values []T) []T {
-	perPixel := len(values) / (f.size.X * f.size.Y)
-	out := make([]T, len(values))
+// nearest reframes pixels that are data, and so must not be mixed. Pixels from outside the image repeat its edge, or
+// are zero.
+func (f *framing) nearest(r *raster, repeatEdge bool) *raster {
+	out := *r
+	out.values = make([]uint16, len(r.values))
 	for y := range f.size.Y {
 		for x := range f.size.X {
-			if sourceX, sourceY, inside := f.source(x, y); inside {
-				from := (int(sourceY)*f.size.X + int(sourceX)) * perPixel
-				copy(out[(y*f.size.X+x)*perPixel:], values[from:from+perPixel])
+			if sourceX, sourceY, inside := f.source(x, y); inside || repeatEdge {
+				column := min(max(int(sourceX), 0), f.size.X-1)
+				row := min(max(int(sourceY), 0), f.size.Y-1)
+				copy(out.values[(y*f.size.X+x)*r.channels:], r.values[(row*f.size.X+column)*r.channels:][:r.channels])
 			}
 		}
 	}
-	return out
+	return &out
 }
 
 // border says what a picture shows beyond the edges of the generator's image.

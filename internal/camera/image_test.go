@@ -82,6 +82,29 @@ func TestTransparentColoursDoNotBleed(t *testing.T) {
 	}
 }
 
+func TestTransparentPixelsKeepTheirColour(t *testing.T) {
+	white := color.NRGBA{R: 0xff, G: 0xff, B: 0xff}
+	img := image.NewPaletted(image.Rectangle{Max: testSize}, color.Palette{white, color.Black})
+	img.SetColorIndex(20, 16, 1)
+
+	out := decoded(t, applied(t, Settings{"blur": 1, "zoom": 0.8}, pngFile(t, "image.png", img))[0])
+
+	if corner := out.At(0, 0); corner != white {
+		t.Errorf("transparent white became %v", corner)
+	}
+}
+
+func TestBothViewsOfAStereoPairChangeAlikeAndAreNotRotated(t *testing.T) {
+	want := applied(t, Settings{"exposure": 0.5, "zoom": 1.2}, shades("image.png"))[0].Bytes
+
+	pair := []loop.Member{shades("image.png"), shades("right.png")}
+	out, obstacle, err := applySettings(pair, Settings{"exposure": 0.5, "zoom": 1.2, "rotation": 6, "mirror": 1}, 7)
+
+	if err != nil || obstacle == "" || !bytes.Equal(out[0].Bytes, want) || !bytes.Equal(out[1].Bytes, want) {
+		t.Errorf("the views are not just darkened and zoomed: obstacle %q, error %v", obstacle, err)
+	}
+}
+
 func TestTwelveBitValuesStayWithinTwelveBits(t *testing.T) {
 	sensor := pattern(1, 16)
 	sensor.values = lists.Map(sensor.values, func(v uint16) uint16 { return v >> 4 })
@@ -184,7 +207,7 @@ func TestASampleNeedsAReadableImage(t *testing.T) {
 		"name one of the sample's files image.png": textFile("text.txt", "hello"),
 		"image.png is not a readable image":        textFile("image.png", "hello"),
 	} {
-		_, _, err := Apply([]loop.Member{m}, everything, 1)
+		_, _, err := applySettings([]loop.Member{m}, everything, 1)
 
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: the error is %v, and should say %q", m.Ext, err, want)

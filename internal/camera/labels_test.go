@@ -105,6 +105,45 @@ func TestTheFramingNeverRemovesEveryObject(t *testing.T) {
 	}
 }
 
+func TestTheFramingKeepsWhatALabelOfTheWholeImageDependsOn(t *testing.T) {
+	areas := []image.Rectangle{image.Rect(1, 1, 4, 4), image.Rect(20, 12, 28, 20)}
+	boxes := textFile("boxes.json", `[{"class": "dent", "box": [1, 1, 3, 3]}, {"class": "can", "box": [20, 12, 8, 8]}]`)
+	withVoid := rectangles(1, areas[0])
+	withVoid.SetGray(24, 16, color.Gray{Y: 255})
+
+	for name, c := range map[string]struct {
+		labels []loop.Member
+		moves  bool
+	}{
+		"only void would remain": {[]loop.Member{pngFile(t, "mask.png", withVoid)}, false},
+		"an array's only object": {[]loop.Member{numpyFile("mask.npy", testSize.Y, testSize.X)}, false},
+		"a class of a mask":      {[]loop.Member{pngFile(t, "mask.png", rectangles(1, areas...)), textFile("cls", "7")}, false},
+		"a count":                {[]loop.Member{boxes, textFile("label.json", `{"count": 2}`)}, false},
+		"the class's object":     {[]loop.Member{boxes, textFile("class.txt", "dent")}, false},
+		"a class without object": {[]loop.Member{boxes, textFile("class.txt", "defective")}, false},
+		"another class's object": {[]loop.Member{boxes, textFile("class.txt", "can")}, true},
+	} {
+		out := applied(t, Settings{"zoom": 2}, append(c.labels, pngFile(t, "image.png", rectangles(99, areas...)))...)
+
+		if moved := !bytes.Equal(out[0].Bytes, c.labels[0].Bytes); moved != c.moves {
+			t.Errorf("%s: moved is %v", name, moved)
+		}
+	}
+}
+
+func TestAMaskWithoutABackgroundIsPaddedLikeItsImage(t *testing.T) {
+	sky := image.Rect(0, 0, testSize.X, 8) // above the road, which is class 0
+
+	out := applied(t, Settings{"zoom": 0.5},
+		pngFile(t, "image.png", rectangles(200, sky)), pngFile(t, "segmentation.png", rectangles(1, sky)))
+
+	shown := extentOf(decoded(t, out[0]), func(grey uint8) bool { return grey == 200 })
+	labelled := extentOf(decoded(t, out[1]), func(grey uint8) bool { return grey == 1 })
+	if want := image.Rect(0, 0, testSize.X, 12); shown != want || labelled != want {
+		t.Errorf("the sky covers %v, and its label %v", shown, labelled)
+	}
+}
+
 func TestAnObjectAtTheEdgeIsNotDrawnOutBeyondItsBox(t *testing.T) {
 	out := applied(t, Settings{"shift_x": 0.25},
 		pngFile(t, "image.png", rectangles(255, image.Rect(0, 10, 6, 16))),
@@ -121,6 +160,16 @@ func TestAMirrorSwapsLeftAndRightKeypoints(t *testing.T) {
 		textFile("keypoints.json", `[{"class": "face", "points": {"nose": [20, 9], "left_eye": [30, 5, 1], "right_eye": null}}]`))
 
 	want := `[{"class":"face","points":{"nose":[28,9],"left_eye":null,"right_eye":[18,5,1]}}]`
+	if got := string(out[1].Bytes); got != want {
+		t.Errorf("keypoints.json is %s, and should be %s", got, want)
+	}
+}
+
+func TestAMirrorRenamesAKeypointWhoseOtherSideIsMissing(t *testing.T) {
+	out := applied(t, Settings{"mirror": 1}, pngFile(t, "image.png", rectangles(0)), textFile("keypoints.json",
+		`[{"class": "face", "points": {"nose": [20, 9], "LEar": [30, 5]}, "skeleton": [["nose", "LEar"]]}]`))
+
+	want := `[{"class":"face","points":{"nose":[28,9],"REar":[18,5]},"skeleton":[["nose","REar"]]}]`
 	if got := string(out[1].Bytes); got != want {
 		t.Errorf("keypoints.json is %s, and should be %s", got, want)
 	}
@@ -180,6 +229,10 @@ func TestAFileThatCannotFollowKeepsTheGeometry(t *testing.T) {
 		textFile("label.json", `{"class": 3, "bbox": [10, 10, 10, 10]}`),
 		textFile("label.json", `{"angle": 12}`),
 		textFile("label.json", `{"label": [15, 15]}`),
+		textFile("label.json", `{"bbox": ["10", "10", "20", "20"]}`),
+		textFile("label.json", `{"xmin": "10px"}`),
+		textFile("label.json", `{"answer": "The bolt is at [10, 10]."}`),
+		textFile("answer.txt", "<loc0312><loc0208> bolt"),
 		textFile("angle.txt", "12.5"),
 		textFile("annotation.xml", "<xmin>10</xmin><ymin>10</ymin>"),
 		textFile("boxes.json", `[{"class": "a", "box": [10, 10, 10, 10], "polygon": [[10, 10], [20, 10], [20, 20]]}]`),
@@ -190,7 +243,7 @@ func TestAFileThatCannotFollowKeepsTheGeometry(t *testing.T) {
 	} {
 		members := []loop.Member{pngFile(t, "image.png", rectangles(200, object)), label}
 
-		out, obstacle, err := Apply(members, Settings{"zoom": 1.5, "exposure": 0.5}, 1)
+		out, obstacle, err := applySettings(members, Settings{"zoom": 1.5, "exposure": 0.5}, 1)
 
 		if err != nil || !strings.HasPrefix(obstacle, label.Ext) {
 			t.Errorf("%s %.30q: obstacle %q, error %v", label.Ext, label.Bytes, obstacle, err)

@@ -18,17 +18,19 @@ const minVisible = 2
 // objectFile is a boxes or keypoints file: a list of objects, whose other fields are kept as they are.
 type objectFile []map[string]json.RawMessage
 
-// hasOtherPositions reports whether a field other than the box and the points may hold positions, as a polygon does.
-func (f objectFile) hasOtherPositions(geometryKey string) bool {
-	for _, object := range f {
-		for key, text := range object {
-			var value any
-			if key != geometryKey && key != "skeleton" && json.Unmarshal(text, &value) == nil && hasMeasurement(key, value) {
-				return true
-			}
-		}
-	}
-	return false
+// extendsBeyondEdge reports whether an object touches an edge of the render beyond which the framing looks. Repeating
+// that edge would draw the object out of its box.
+func (f *framing) extendsBeyondEdge(o annotation.Object) bool {
+	width := float64(f.size.X)
+	height := float64(f.size.Y)
+	inverse := framing{forward: f.backward}
+	seen := inverse.box(annotation.Box{Width: width, Height: height})
+
+	left := o.Box.X < 1 && seen.X < 0
+	top := o.Box.Y < 1 && seen.Y < 0
+	right := o.Box.X+o.Box.Width > width-1 && seen.X+seen.Width > width
+	bottom := o.Box.Y+o.Box.Height > height-1 && seen.Y+seen.Height > height
+	return left || top || right || bottom
 }
 
 // moveObjects returns the objects after the framing, and nil for each that has left the image. before and after are
@@ -44,6 +46,10 @@ func moveObjects(f *framing, objects []annotation.Object, before, after *raster)
 			box = boxOf(newExtents[i])
 		}
 		o.Points = f.points(o.Points)
+		o.Skeleton = nil
+		if f.mirrors {
+			swapSides(&o, objects[i].Skeleton)
+		}
 		o.Box = f.clipped(box)
 
 		wasCut := o.Box != f.box(objects[i].Box)
@@ -125,14 +131,10 @@ func boxBetween(left, top, right, bottom float64) annotation.Box {
 // rounded keeps two decimals of a position.
 func rounded(x float64) float64 { return math.Round(x*100) / 100 }
 
-// points moves keypoints. Those that leave the image become unlabelled. In a mirror, left and right swap their names.
+// points moves keypoints. Those that leave the image become unlabelled.
 func (f *framing) points(points map[string]*annotation.Point) map[string]*annotation.Point {
 	out := map[string]*annotation.Point{}
 	for name, point := range points {
-		if other, ok := points[annotation.OtherSide(name)]; ok && f.mirrors {
-			point = other
-		}
-
 		out[name] = nil
 		if point == nil {
 			continue
@@ -143,6 +145,29 @@ func (f *framing) points(points map[string]*annotation.Point) map[string]*annota
 		}
 	}
 	return out
+}
+
+// swapSides gives each keypoint the name of the other side. If the object lacks such a name, its list of names changes
+// too, and it gets the mirror image of its skeleton.
+func swapSides(o *annotation.Object, skeleton [][2]string) {
+	names := o.Order
+	other := func(name string) string { return annotation.OtherSide(name, names) }
+
+	points := map[string]*annotation.Point{}
+	for name, point := range o.Points {
+		points[other(name)] = point
+	}
+	o.Points = points
+	o.Order = lists.Map(names, func(name string) string {
+		if _, ok := points[name]; ok {
+			return name
+		}
+		return other(name)
+	})
+
+	if !slices.Equal(o.Order, names) {
+		o.Skeleton = lists.Map(skeleton, func(e [2]string) [2]string { return [2]string{other(e[0]), other(e[1])} })
+	}
 }
 
 // encode returns the file with the moved objects, and without those that are nil. geometryKey is "box" or "points".
@@ -158,6 +183,9 @@ func (f objectFile) encode(geometryKey string, moved []*annotation.Object) []byt
 				return fmt.Appendf(nil, "%s:%s", marshal(name), marshal(o.Points[name]))
 			})
 			f[i][geometryKey] = fmt.Appendf(nil, "{%s}", bytes.Join(entries, []byte(",")))
+			if len(o.Skeleton) > 0 { // swapSides has changed it
+				f[i]["skeleton"] = marshal(o.Skeleton)
+			}
 		}
 		kept = append(kept, f[i])
 	}

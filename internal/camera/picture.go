@@ -16,6 +16,8 @@ type picture struct {
 	// original gives the type in which the picture is stored, and white the stored value that stands for 1.
 	original *raster
 	white    float32
+	// view is the file name of a second view, which gets noise of its own. It is empty for the sample's image.
+	view string
 }
 
 // newPicture converts a raster without a palette.

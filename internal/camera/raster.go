@@ -122,6 +122,11 @@ func straightColour(img image.Image, x, y int) color.NRGBA64 {
 			return color.NRGBA64(c)
 		}
 	}
+
+	// The conversion would lose the colour of a palette's transparent entry.
+	if c, ok := img.At(x, y).(color.NRGBA); ok && c.A == 0 {
+		return color.NRGBA64{R: widen * uint16(c.R), G: widen * uint16(c.G), B: widen * uint16(c.B)}
+	}
 	return color.NRGBA64Model.Convert(img.At(x, y)).(color.NRGBA64)
 }
 

@@ -8,8 +8,8 @@ import (
 // Settings holds the values of parameters by name. A parameter that is missing has its neutral value.
 type Settings map[string]float64
 
-// SettingsOf returns the values that a scenario gives to the camera's factors.
-func SettingsOf(s *loop.Space, scenario loop.Scenario) Settings {
+// settingsOf returns the values that a scenario gives to the camera's factors.
+func settingsOf(s *loop.Space, scenario loop.Scenario) Settings {
 	settings := Settings{}
 	for i := range s.Factors {
 		f := &s.Factors[i]
