@@ -98,7 +98,8 @@ func (d *defects) warnings(dataset string, checked int64) (warnings []string) {
 	if d.broken.Samples > 0 {
 		warnings = append(warnings, fmt.Sprintf("Images are truncated or unreadable in %s of %s checked samples of %s: "+
 			"%s. Have the generator close each file before it ends; the gate blank rejects such an image.",
-			humanize.Thousands(d.broken.Samples), humanize.Thousands(checked), dataset, humanize.Printable(d.broken.First)))
+			humanize.Thousands(d.broken.Samples), humanize.Thousands(checked), dataset,
+			humanize.Printable(d.broken.First)))
 	}
 
 	counter := &d.samples
@@ -190,7 +191,8 @@ func SpotCheck(ctx context.Context, client *api.Client, dataset api.Dataset) ([]
 	}
 
 	name := humanize.Versioned(dataset.Name, dataset.Version)
-	digests := lists.Map(rows[:min(d.samples.total, spotSamples)], func(r api.ManifestRow) loop.Digest { return r.Digest })
+	rows = rows[:min(d.samples.total, spotSamples)]
+	digests := lists.Map(rows, func(r api.ManifestRow) loop.Digest { return r.Digest })
 	var checked, size int64
 	for sample, err := range client.DatasetRows(ctx, name, numbers[:len(digests)], digests) {
 		if err != nil {

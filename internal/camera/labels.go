@@ -17,7 +17,7 @@ import (
 const (
 	// An image of at least this width over height, or the reverse, may be a line of text.
 	minLineAspect = 2.5
-	// Classes recur. Among at least minRecurring samples, more distinct values than this share are texts or measurements.
+	// Classes recur. Values are texts or measurements if more than this share of at least minRecurring differ.
 	maxDistinctShare = 0.8
 	minRecurring     = 20
 	// maxListed limits the names in a message.

@@ -108,6 +108,7 @@ func TestTheFramingNeverRemovesEveryObject(t *testing.T) {
 func TestTheFramingKeepsWhatALabelOfTheWholeImageDependsOn(t *testing.T) {
 	areas := []image.Rectangle{image.Rect(1, 1, 4, 4), image.Rect(20, 12, 28, 20)}
 	boxes := textFile("boxes.json", `[{"class": "dent", "box": [1, 1, 3, 3]}, {"class": "can", "box": [20, 12, 8, 8]}]`)
+	mask := pngFile(t, "mask.png", rectangles(1, areas...))
 	withVoid := rectangles(1, areas[0])
 	withVoid.SetGray(24, 16, color.Gray{Y: 255})
 
@@ -117,7 +118,7 @@ func TestTheFramingKeepsWhatALabelOfTheWholeImageDependsOn(t *testing.T) {
 	}{
 		"only void would remain": {[]loop.Member{pngFile(t, "mask.png", withVoid)}, false},
 		"an array's only object": {[]loop.Member{numpyFile("mask.npy", testSize.Y, testSize.X)}, false},
-		"a class of a mask":      {[]loop.Member{pngFile(t, "mask.png", rectangles(1, areas...)), textFile("cls", "7")}, false},
+		"a class of a mask":      {[]loop.Member{mask, textFile("cls", "7")}, false},
 		"a count":                {[]loop.Member{boxes, textFile("label.json", `{"count": 2}`)}, false},
 		"the class's object":     {[]loop.Member{boxes, textFile("class.txt", "dent")}, false},
 		"a class without object": {[]loop.Member{boxes, textFile("class.txt", "defective")}, false},
