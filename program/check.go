@@ -201,7 +201,7 @@ func CheckGenerator(ctx context.Context, o Options, space *loop.Space) ([]Findin
 		x.fail(check, "placeholders that can be filled", err.Error(), x.hint(RuleMade, ""))
 		return x.findings, nil
 	} else if warning != "" && space.Name != CheckSpace().Name {
-		x.warn(check, "a placeholder for each factor", warning, "")
+		x.warn(check, "a placeholder that passes each factor", warning, "")
 	}
 
 	generator, err := OpenGenerator(ctx, o)

@@ -144,6 +144,7 @@ func (g *Generator) Make(ctx context.Context, u Unit, emit func(index uint64, me
 	encode := encodeUnit
 	if g.script != nil {
 		encode = g.script.encode
+		g.script.warnOnce(g.pool.o.Logger, &u)
 	}
 	err := g.pool.do(ctx, request{
 		id:        u.ID,

@@ -8,10 +8,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -28,6 +30,8 @@ type script struct {
 	command *placeholder.Command
 	// perUnit is set if the command runs once for a whole unit, and not once for each sample.
 	perUnit bool
+	// warned has the names of the campaigns for which [script.warnOnce] has run.
+	warned sync.Map
 }
 
 // adapter is the shell that runs a script, as a format that takes the version and the batch size. It reads the request
@@ -76,6 +80,17 @@ func scriptVersion(line string) string {
 		}
 	}
 	return fmt.Sprintf("%.4x", sha256.Sum256(content))
+}
+
+// warnOnce logs, for a campaign's first unit, if the command may not pass the levels as its author expects.
+func (s *script) warnOnce(log *slog.Logger, u *Unit) {
+	_, isRepeated := s.warned.LoadOrStore(u.Campaign, true)
+	if isRepeated {
+		return
+	}
+	if warning := s.command.SplitWarning(u.Space); warning != "" {
+		log.Warn(warning, "campaign", u.Campaign)
+	}
 }
 
 // scriptSeed shortens a seed to 31 bits, which fit both signed and unsigned 32-bit integers.

@@ -21,8 +21,10 @@ type use struct {
 	// shellQuotes has an entry for each nested shell that reads the value, the outermost first: the quote that is open
 	// at the placeholder, or "".
 	shellQuotes []string
-	// inCode is set if the value ends up in code for which Hone cannot quote it, and inString if that is within quotes.
-	inCode, inString bool
+	// isBareArgument is set if the innermost nested shell has the placeholder outside quotes and assignments.
+	isBareArgument bool
+	// staysText is set if the value ends up in code for which Hone cannot quote it. It accepts the harmless values.
+	staysText func(value string) bool
 	// mayBeSyntax is set if the braces may belong to that code.
 	mayBeSyntax bool
 }
@@ -41,16 +43,23 @@ var (
 	// interpreter matches the words before an argument that is a program in another language.
 	interpreter = regexp.MustCompile(
 		`(^|[ /])((python[\d.]*|perl|ruby|node|Rscript|julia|lua|php) (-\S+ )*(-\w*[cer]|--eval)|([gm]?awk|jq)( -\S+)*|--python-expr)$`)
-	formatString = regexp.MustCompile(`(^|[\s(=,])f['"]`) // of Python
-	// hydraOverride matches an argument such as data.root="PATH", whose quotes are for Hydra.
-	hydraOverride = regexp.MustCompile(`^[+~]*[\w.@/]+=.*['"]`)
+	// awkOption matches the words before the value of an option of awk, which is no program.
+	awkOption  = regexp.MustCompile(`awk( -\S+)* -[vFf]$`)
+	longOption = regexp.MustCompile(`^--\w`)
+	// formatString matches an f-string of Python.
+	formatString = regexp.MustCompile(`(^|[\s(=,])f('+[^']*\{[^']*'|"+[^"]*\{[^"]*")`)
+	// override matches an argument such as data.root="PATH", whose quotes may be for Hydra.
+	override = regexp.MustCompile(`^[+~]*[\w.@/]+=.*['"]`)
+	// filePath matches an argument that is a path with spaces, such as --out={dir}/a b.png.
+	filePath = regexp.MustCompile(`^[\w.+-]+[=:]\{hone_\d+\}/[^;&|]*\.\w+$`)
+	// runsOutput matches the text after a command whose output is a shell script.
+	runsOutput = regexp.MustCompile(`^\s*(\|\s*(\S*sh|sbatch|[bq]sub|at|xargs|parallel)|>+\s*\S+\.(sh|sbatch|slurm))\b`)
+	// assignment matches a script that ends within an assignment. The word before it may be the host of ssh.
+	assignment = regexp.MustCompile(`(^|^\S+ |[;&|(\n]\s*)\w+=\S*$`)
 	// unusualQuoting matches the shell syntax in which [replace] does not track quotes.
 	unusualQuoting = regexp.MustCompile("\\$[(']|`|<<")
 
 	markers = regexp.MustCompile(`\{hone_\d+\}`)
-
-	safeInCode   = regexp.MustCompile(`^[\pL\pN_+./:=,@%-]*$`)
-	safeInString = regexp.MustCompile("^[^'\"`\\\\${}\\n]*$")
 )
 
 // marker is the placeholder that stands for the i-th use during the analysis.
@@ -79,10 +88,17 @@ func parse(script string) *syntax.File {
 // visit examines the arguments of all commands in a script with markers.
 func (a *analysis) visit(script string) {
 	syntax.Walk(parse(script), func(node syntax.Node) bool {
-		if call, ok := node.(*syntax.CallExpr); ok {
-			a.visitArguments(lists.Map(call.Args, func(word *syntax.Word) string {
-				return unquote(script, word.Parts, escapedAnywhere)
-			}))
+		call, ok := node.(*syntax.CallExpr)
+		if !ok || len(call.Args) == 0 {
+			return true
+		}
+
+		words := lists.Map(call.Args, func(word *syntax.Word) string {
+			return unquote(script, word.Parts, escapedAnywhere)
+		})
+		prints := words[0] == "echo" || words[0] == "printf"
+		if !prints || runsOutput.MatchString(script[call.End().Offset():]) {
+			a.visitArguments(words)
 		}
 		return true
 	})
@@ -117,29 +133,37 @@ func unquote(script string, parts []syntax.WordPart, escaped *regexp.Regexp) str
 func (a *analysis) visitArguments(words []string) {
 	for i, word := range words {
 		before := strings.Join(words[:i], " ")
-		joinsArguments := (path.Base(word) == "ssh" && !strings.Contains(before, "rsync")) || (i == 0 && word == "eval")
+		after := strings.Join(words[i+1:], " ")
+		isOptionValue := strings.Contains(before, "rsync") || longOption.MatchString(after) // ssh has no long options
+		joinsArguments := (path.Base(word) == "ssh" && !isOptionValue) || (i == 0 && word == "eval")
 		isWrapped := strings.HasPrefix(word, "--wrap=") && strings.Contains(before, "sbatch")
 		hasSyntax := strings.ContainsAny(word, ` ('"`) // and so is no plain argument of an interpreter
 
 		// Text with spaces is usually a prompt or a caption. With a path in it, it is a command for some launcher.
 		// A path in a command substitution is an argument of that command, which is visited on its own.
 		hasPath := false
-		a.eachUse(word, func(u *use, _, before string) {
+		a.eachUse(word, func(u *use, at position) {
 			isPath := slices.Contains([]string{"dir", "data", "results"}, u.name)
-			hasPath = hasPath || (isPath && !strings.HasSuffix(before, "$("))
+			hasPath = hasPath || (isPath && !strings.HasSuffix(at.before, "$("))
 		})
-		mayBeCommand := hasPath && strings.Contains(word, " ") && !strings.HasPrefix(word, "{")
+		isPathOrJSON := strings.HasPrefix(word, "{") || filePath.MatchString(word)
+		mayBeCommand := hasPath && strings.Contains(word, " ") && !isPathOrJSON
+		isProgram := hasSyntax && interpreter.MatchString(before) && !awkOption.MatchString(before)
 
 		switch {
 		case joinsArguments:
-			a.visitShell(strings.Join(words[i+1:], " "), before)
+			a.visitShell(after, before)
 			return
 		case shellLauncher.MatchString(before), isWrapped:
 			a.visitShell(strings.TrimPrefix(word, "--wrap="), before)
-		case hasSyntax && interpreter.MatchString(before), formatString.MatchString(word):
-			a.markCode(word, true /* isProgram */)
-		case hydraOverride.MatchString(word), mayBeCommand:
-			a.markCode(word, false /* isProgram */)
+		case formatString.MatchString(word), isProgram && strings.Contains(interpreter.FindString(before), "python"):
+			a.markProgram(word, position.inPython)
+		case isProgram:
+			a.markProgram(word, position.inOtherCode)
+		case mayBeCommand:
+			a.markCode(word, position.inOtherCode)
+		case override.MatchString(word):
+			a.markCode(word, position.inOverride)
 		}
 	}
 }
@@ -151,33 +175,42 @@ func (a *analysis) visitShell(script, launcher string) {
 	}
 
 	if unusualQuoting.MatchString(script) {
-		a.eachUse(script, func(u *use, _, _ string) { u.inCode = true })
+		a.markCode(script, position.inShell)
 		return
 	}
-	a.eachUse(script, func(u *use, quote, _ string) { u.shellQuotes = append(u.shellQuotes, quote) })
+	a.eachUse(script, func(u *use, at position) {
+		u.shellQuotes = append(u.shellQuotes, at.quote)
+		isAssigned := assignment.MatchString(at.before) && strings.HasPrefix(at.after, ";")
+		u.isBareArgument = at.quote == "" && !isAssigned
+	})
 	a.visit(script)
+}
+
+// markCode records that the placeholders of an argument are in code of a language.
+func (a *analysis) markCode(code string, staysText language) {
+	a.eachUse(code, func(u *use, at position) {
+		u.staysText = func(value string) bool { return staysText(at, value) }
+	})
 }
 
 // stringStart matches code that ends with an opening quote, except that of a Python f-string.
 var stringStart = regexp.MustCompile(`[^f]['"]$`)
 
-// markCode records that the placeholders of an argument are in code. isProgram is set if that is known to be a program,
-// in which braces have a meaning of their own.
-func (a *analysis) markCode(code string, isProgram bool) {
-	a.eachUse(code, func(u *use, quote, before string) {
-		u.inCode = true
-		u.inString = quote != ""
-		u.mayBeSyntax = isProgram && !stringStart.MatchString(before)
+// markProgram is markCode for a program, in which braces have a meaning of their own, and numbers may form a list.
+func (a *analysis) markProgram(code string, staysText language) {
+	a.eachUse(code, func(u *use, at position) {
+		u.staysText = func(value string) bool { return numberList.MatchString(value) || staysText(at, value) }
+		u.mayBeSyntax = !stringStart.MatchString(at.before)
 	})
 }
 
-// eachUse calls f for each marker in a text, with the quote that is open there, and the text before it.
-func (a *analysis) eachUse(text string, f func(u *use, quote, before string)) {
+// eachUse calls f for each marker in a text.
+func (a *analysis) eachUse(text string, f func(u *use, at position)) {
 	replace(text, func(name, quote string) string {
 		var i int
 		if _, err := fmt.Sscanf(name, "hone_%d", &i); err == nil && i >= 0 && i < len(a.uses) {
-			before, _, _ := strings.Cut(text, marker(i))
-			f(&a.uses[i], quote, before)
+			before, after, _ := strings.Cut(text, marker(i))
+			f(&a.uses[i], position{before: before, after: after, quote: quote})
 		}
 		return ""
 	})
@@ -187,8 +220,7 @@ var escapeInDoubleQuotes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `$`, `\$`, 
 
 // escape returns the text that the outermost shell must pass on, so that the innermost program gets the value.
 func (u *use) escape(value string) (string, error) {
-	isSafe := !u.inCode || safeInCode.MatchString(value) || (u.inString && safeInString.MatchString(value))
-	if !isSafe {
+	if u.staysText != nil && !safeInCode.MatchString(value) && !u.staysText(value) {
 		return "", invalid.Errorf("command",
 			"{%s} is inside quotes that another program reads as code, and there its value %q would not stay text",
 			u.name, value).

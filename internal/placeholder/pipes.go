@@ -1,6 +1,8 @@
 package placeholder
 
 import (
+	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -9,12 +11,23 @@ import (
 
 // A shell reports only the exit status of a pipeline's last command, and dash lacks the option pipefail. So each
 // earlier command runs in a subshell that signals its failure to the main shell, which exits once the pipeline has
-// ended. The status 141 means that the reader has stopped reading, as head does. The command has a subshell
-// of its own, because exec would discard the trap.
+// ended. The command has a subshell of its own, because exec would discard the trap.
+//
+// A command has not failed if its reader has stopped reading, as head does. Its status is then 141, unless it ignores
+// SIGPIPE, as Python, Node.js and Rust do. So the subshell writes a newline to learn whether the pipe still has a
+// reader. A command that another signal has ended always fails.
 const (
-	exitOnSignal    = `trap 'exit 1' USR1; `
-	signalOnFailure = `(trap 'case $? in 0|141) ;; ` +
-		`*) echo "a command before a pipe exited with status $?" >&2; kill -s USR1 $$;; esac' EXIT; ( `
+	exitOnSignal = `trap 'exit 1' USR1; `
+	// signalOnFailure is a format that takes a pattern for the statuses of success.
+	signalOnFailure = `(trap 'hone_status=$?; trap "" PIPE; ` +
+		`case $hone_status in %s|141) exit;; 129|1[3-5]?) ;; *) echo 2>/dev/null || exit 0;; esac; ` +
+		`echo "a command before a pipe exited with status $hone_status" >&2; kill -s USR1 $$' EXIT; ( `
+)
+
+var (
+	// comparison matches the commands whose status 1 is a result: nothing was found, or the files differ.
+	comparison = regexp.MustCompile(`^(\w+=\S* +)*(\S*/)?([efz]?grep|rg|diff|cmp) `)
+	python     = regexp.MustCompile(`\bpython|\.py\b`)
 )
 
 // Strict returns a script that fails if a command on the left of a pipe fails, as in "train | tee log".
@@ -25,9 +38,25 @@ func Strict(script string) string {
 	}
 
 	for _, s := range slices.Backward(stages) {
-		script = script[:s.from] + signalOnFailure + script[s.from:s.to] + ") )" + script[s.to:]
+		script = script[:s.from] + watched(script[s.from:s.to], script[s.to:]) + script[s.to:]
 	}
 	return exitOnSignal + script
+}
+
+// watched returns a command that signals its failure. rest is the script from the pipe after it.
+func watched(command, rest string) string {
+	success := "0"
+	if comparison.MatchString(command) {
+		success = "0|1"
+	}
+	wrapped := fmt.Sprintf(signalOnFailure, success) + command + ") )"
+
+	// Python writes its buffered output when it crashes, which may end the reader first. cat keeps the pipe open until
+	// there is more to write, so that such a crash is not excused.
+	if python.MatchString(command) && strings.Contains(rest, "head") {
+		return wrapped + " | { cat || true; } "
+	}
+	return wrapped
 }
 
 // HidesFailures reports whether a shell that a command starts, as with sh -c, runs a pipeline. [Strict] does not reach

@@ -26,15 +26,36 @@ var (
 	conditional = regexp.MustCompile(`\$?\{(\pL\w*)\?((?:[^{}]|\{\pL\w*\})+)\}`)
 	// fileMapping matches {KIND=FILE} as a word of its own.
 	fileMapping = regexp.MustCompile(`\s\{(image|mask|depth|boxes|keypoints|class)=([^{}]+)\}`)
+	// filePattern matches a name with an extension or a wildcard.
+	filePattern = regexp.MustCompile(`^[^$;]*(\.\pL|[*?])[^$;]*$`)
 )
 
 // Parse reads a command.
 func Parse(line string) *Command {
-	c := &Command{Files: map[string]string{}, line: fileMapping.ReplaceAllString(line, "")}
-	for _, match := range fileMapping.FindAllStringSubmatch(line, -1) {
-		c.Files[match[1]] = strings.Trim(match[2], `'"`)
+	c := &Command{Files: map[string]string{}}
+	end := 0
+	for _, match := range fileMapping.FindAllStringSubmatchIndex(line, -1) {
+		kind := line[match[2]:match[3]]
+		pattern := line[match[4]:match[5]]
+		if endsInQuotes(line[:match[0]]) && !filePattern.MatchString(pattern) {
+			continue // code, such as awk's {depth=0}
+		}
+
+		c.Files[kind] = strings.Trim(pattern, `'"`)
+		c.line += line[end:match[0]]
+		end = match[1]
 	}
+	c.line += line[end:]
 	return c
+}
+
+// endsInQuotes reports whether a quote is open at the end of a text.
+func endsInQuotes(text string) (isOpen bool) {
+	replace(text+" {end}", func(_, quote string) string {
+		isOpen = quote != ""
+		return ""
+	})
+	return isOpen
 }
 
 // replace returns a shell command in which each placeholder is replaced by the result of by. quote is the quote that is

@@ -111,8 +111,15 @@ func TestOrdinaryArgumentsAreNotTakenForCode(t *testing.T) {
 		`render --wrap {x} --expr {x} --eval {x}/val`,
 		`awk -v name={x} 'BEGIN { print name }'`,
 		`bash -c "cat <(date)" {x}`,
+		`awk -v "name=a {x}" 'BEGIN {depth=0}'`,
+		`draw prompt="{x} on a child's desk"`,
+		`draw prompt="a child's {x} on a man's desk"`,
+		`draw "the graph of f'(t) in {x}"`,
+		`echo "drawing {x} into {dir}" | tee log`,
+		`draw {x} "--out={dir}/a {x}.png"`,
+		`draw --protocol ssh --colour {x}`,
 	} {
-		script, err := Parse(line).Fill(map[string]string{"x": "dark red"})
+		script, err := Parse(line).Fill(map[string]string{"x": "dark red", "dir": "d"})
 
 		if err != nil || !strings.HasPrefix(script, "hone_0='dark red'; ") {
 			t.Errorf("%s: got %s, %v", line, script, err)
@@ -128,6 +135,17 @@ func TestValueThatWouldChangeOtherCodeIsRefused(t *testing.T) {
 		{`train 'data.name="{x}"'`, "a, b (c)", "${oc.env:HOME}"},
 		{`submit "render --out {dir} --name {x}"`, "car", "red car"},
 		{`sh -c 'echo "$(echo {x})"'`, "car", "a; b"},
+		{`sh -c 'draw "{x}" $(date)'`, "a child's toy", "$HOME"},
+		{`sh -c 'sh -c "draw {x}" $(date)'`, "car", "a; b"},
+		{`draw 'prompt="a photo of {x}"'`, `a child's $5 \frac{a}{b}`, `a 5" nail`},
+		{`draw "names=['a', '{x}']"`, `a 5" nail`, "it's"},
+		{`python3 -c 'draw("{x}")'`, "it's {$5}", `5"`},
+		{`python3 -c 'draw(f"a {x}")'`, "it's", "{a}"},
+		{`python3 -c "draw('''{x}''')"`, "it's", "boys'"},
+		{`python3 -c "loads('[\"{x}\"]')"`, "red car", `5"`},
+		{`python3 -c 'draw(size={x})'`, "(640, 480)", "1), (2"},
+		{`perl -e 'print "{x}"'`, "it's", "$5"},
+		{`echo "draw {dir} {x}" | sh`, "car", "red car"},
 	} {
 		if _, err := Parse(c.line).Fill(map[string]string{"x": c.safe, "dir": "d"}); err != nil {
 			t.Errorf("%s: %v", c.line, err)
@@ -180,12 +198,20 @@ func TestMisspelledSwitchIsAnError(t *testing.T) {
 func TestFailureBeforeAPipeFailsTheCommand(t *testing.T) {
 	for line, wantFailure := range map[string]bool{
 		`false | cat`: true,
-		`echo y | sh -c 'exit 3' 2>&1 | cat; true`:  true,
-		`(echo a; false) | cat && true`:             true,
-		`if true; then false | cat; fi`:             true,
-		`exec false | cat`:                          true,
-		`false | cat || exit 1`:                     true,
-		"sh <<END | cat\nexit 4\nEND":               true,
+		`echo y | sh -c 'exit 3' 2>&1 | cat; true`:     true,
+		`(echo a; false) | cat && true`:                true,
+		`if true; then false | cat; fi`:                true,
+		`exec false | cat`:                             true,
+		`false | cat || exit 1`:                        true,
+		"sh <<END | cat\nexit 4\nEND":                  true,
+		`sh -c 'echo a; exit 1' | head -n 3`:           true,
+		`sh -c 'yes; kill -9 $$' | head -n 1`:          true,
+		`sh -c 'seq 5; exit 1' crashes.py | head -n 1`: true,
+		`yes | sh -c 'exit 2' | cat`:                   true,
+		`diff missing /dev/null | cat`:                 true,
+		`echo a | diff - /dev/null | cat`:              false,
+		`sh -c 'yes; exit 120' lines.py | head -n 1`:   false,
+		`sh -c 'yes; exit 1' 2>&1 | cat | sed 3q`:      false,
 		`true | cat`:                                false,
 		`yes | head -n 1`:                           false,
 		`echo a | grep b | cat`:                     false,
@@ -227,11 +253,14 @@ derived: [{name: visible, rules: [{when: {light: low}, level: "no"}], otherwise:
 	}
 
 	for name, c := range map[string]struct{ line, want string }{
-		"a factor may act through others": {`render {dir} {visible?--lit} {size}`, ""},
-		"a table has all factors":         {`render {scenarios}`, ""},
-		"unused factors are named":        {`render {dir} {glove}`, "does not depend on light, size."},
-		"a switch may be always on":       {`render {dir} {size} {light?--dark}`, "does not depend on light."},
-		"every level must stay text":      {`python3 -c "draw('{dir}', '{glove}')"`, `"it's on" would not stay text`},
+		"a factor may act through others":  {`render {dir} {visible?--lit} {size}`, ""},
+		"a table has all factors":          {`render {scenarios}`, ""},
+		"unused factors are named":         {`render {dir} {glove}`, "does not depend on light, size."},
+		"a switch may be always on":        {`render {dir} {size} {light?--dark}`, "does not depend on light."},
+		"an inner shell splits no level":   {`sh -c 'render {dir} {light} {glove} "{size}"'`, `"it's on" of {glove} as one argument`},
+		"an inner shell omits no argument": {`sh -c 'render {dir} {light} {size}'`, `"" of {size} as one argument`},
+		"an inner shell splits a variable": {`sh -c 'v={glove}; render {dir} {light} $v "{size}"'`, ""},
+		"every level must stay text":       {`python3 -c "draw('{dir}', '{glove}')"`, `"it's on" would not stay text`},
 	} {
 		got, err := Parse(c.line).CheckSpace(&space, "d")
 		if err != nil {
@@ -240,5 +269,13 @@ derived: [{name: visible, rules: [{when: {light: low}, level: "no"}], otherwise:
 		if !strings.Contains(got, c.want) || (c.want == "" && got != "") {
 			t.Errorf("%s: got %q", name, got)
 		}
+	}
+}
+
+func TestCodeInQuotesIsNoFileMapping(t *testing.T) {
+	c := Parse(`awk 'BEGIN {depth=0.5}' {mask=ids}; sh -c "draw {image=a.png}"`)
+
+	if c.line != `awk 'BEGIN {depth=0.5}'; sh -c "draw"` || len(c.Files) != 2 {
+		t.Errorf("got %+v", c)
 	}
 }

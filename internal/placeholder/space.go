@@ -3,6 +3,7 @@ package placeholder
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"hone/internal/humanize"
@@ -13,7 +14,8 @@ import (
 func (c *Command) PerUnit() bool { return c.Passes("scenarios", "scenarios.csv", "scenarios.json") }
 
 // CheckSpace fills a generator's command with every level of a space, and returns the first error. It also returns a
-// warning if the command is the same at all levels of some factors. dir is the value of {dir}.
+// warning if the command is the same at all levels of some factors, and that of [Command.SplitWarning]. dir is the
+// value of {dir}.
 func (c *Command) CheckSpace(space *loop.Space, dir string) (warning string, _ error) {
 	if c.PerUnit() || !c.Passes("dir") { // the generator gets all factors
 		return "", nil
@@ -48,14 +50,47 @@ func (c *Command) CheckSpace(space *loop.Space, dir string) (warning string, _ e
 		}
 	}
 	if len(unused) == 0 {
-		return "", nil
+		return c.SplitWarning(space), nil
 	}
 
 	remedy := fmt.Sprintf("Pass a factor as {%s}.", unused[0])
 	if strings.Contains(c.line, "{"+unused[0]+"?") {
 		remedy = "A switch is off only at the levels false, no, off, none and 0."
 	}
-	return fmt.Sprintf("the generator's command does not depend on %s. %s", humanize.List(unused), remedy), nil
+	warning = fmt.Sprintf("the generator's command does not depend on %s. %s", humanize.List(unused), remedy)
+	return warning + humanize.Optional(" Also, %s", c.SplitWarning(space)), nil
+}
+
+// SplitWarning returns a warning, or "", about a placeholder without quotes in a nested shell. Its author may expect that
+// shell to split or expand the value, as it did in version 0.2.
+func (c *Command) SplitWarning(space *loop.Space) string {
+	values := map[string][]string{}
+	for _, column := range space.Columns() {
+		f := &space.Factors[column.Factor]
+		if f.Kind != loop.Numeric && f.Assets == nil {
+			values[f.Name] = slices.Clone(column.Levels)
+		}
+		if f.When != nil && !strings.Contains(c.line, "{"+f.Name+"?") {
+			values[f.Name] = append(values[f.Name], "") // the factor may be absent
+		}
+	}
+	for _, label := range space.Derived {
+		values[label.Name] = label.Levels
+	}
+
+	for _, u := range analyse(c.line).uses {
+		if !u.isBareArgument {
+			continue
+		}
+		for _, value := range values[u.name] {
+			if value == "" || strings.ContainsAny(value, " \t\n*?$~") {
+				return fmt.Sprintf(`the inner shell gets the value %q of {%s} as one argument, and does not split or `+
+					`expand it. Put quotes around {%[2]s} if you mean that; otherwise write v={%[2]s}; PROGRAM $v there.`,
+					value, u.name)
+			}
+		}
+	}
+	return ""
 }
 
 // usedPlaceholders returns the names whose levels change the filled command.
