@@ -17,6 +17,7 @@ import (
 	"hone/internal/decline"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/loop"
 )
 
 // This file finds the files that a [script] has written, and names them as the members of samples. A row is a sample's
@@ -181,8 +182,14 @@ func (s *script) membersOf(dir string, row int, seed uint64, values map[string]a
 	levels := lists.Map(slices.Collect(maps.Values(asText(values))), func(level string) string {
 		return notInName.ReplaceAllString(strings.ToLower(level), "_")
 	})
-	if i := slices.Index(names, annotation.ColourImage(names, levels)); i >= 0 && s.command.Files["image"] == "" {
-		names[i] = "image" + filepath.Ext(names[i])
+	image, keepsName := annotation.StandardImage(names, levels)
+	if len(s.command.Files) > 0 { // the releases that know mappings agree on the image
+		image = annotation.ColourImage(names, levels)
+		keepsName = false
+	}
+	standardName := "image" + filepath.Ext(image)
+	if image != "" && s.command.Files["image"] == "" {
+		names[slices.Index(names, image)] = standardName
 	}
 
 	files := map[string]string{}
@@ -192,7 +199,37 @@ func (s *script) membersOf(dir string, row int, seed uint64, values map[string]a
 		}
 		files[name] = filepath.Join(outputDir(row), paths[i])
 	}
+
+	if keepsName && hasRoomForCopy(dir, files, standardName) {
+		files[image] = fmt.Sprint(row, ".image") // each member needs a path of its own
+		return files, linkOrCopy(filepath.Join(dir, files[standardName]), filepath.Join(dir, files[image]))
+	}
 	return files, nil
+}
+
+// hasRoomForCopy reports whether a sample stays within its limits if it has one of its files twice.
+func hasRoomForCopy(dir string, files map[string]string, name string) bool {
+	var size int64
+	for _, path := range append(slices.Collect(maps.Values(files)), files[name]) {
+		info, err := os.Lstat(filepath.Join(dir, path))
+		if err != nil || !info.Mode().IsRegular() {
+			return false // the collector reports the file
+		}
+		size += info.Size()
+	}
+	return len(files) < loop.MaxMembers && size <= loop.MaxSampleBytes
+}
+
+// linkOrCopy gives a file a second path, even on a file system without hard links.
+func linkOrCopy(from, to string) error {
+	if os.Link(from, to) == nil {
+		return nil
+	}
+	content, err := os.ReadFile(from)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(to, content, 0o640)
 }
 
 // memberName converts a file's path to a valid member name, without the number that identifies its sample.

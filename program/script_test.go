@@ -55,8 +55,12 @@ func TestScriptMakesSamplesOfItsFiles(t *testing.T) {
 			slices.Repeat([]string{"left.png=;right.png=;"}, 2),
 		},
 		"the colour image is one of several passes": {
-			`cd {dir}; mkdir rgb; : > rgb/0001.jpg; : > Normal0001.png`,
-			slices.Repeat([]string{"image.jpg=;normal0001.png=;"}, 2),
+			`cd {dir}; mkdir rgb; printf c > rgb/0001.jpg; : > Normal0001.png`,
+			slices.Repeat([]string{"image.jpg=c;normal0001.png=;rgb_0001.jpg=c;"}, 2),
+		},
+		"a mapped image has only the standard name": {
+			`cd {dir}; : > rgb.png; : > normal.png {image=rgb.png}`,
+			slices.Repeat([]string{"image.png=;normal.png=;"}, 2),
 		},
 		"the command maps files to standard names": {
 			`cd {dir}; printf l > left_{seed}.png; : > rgb.png; printf m > Ids.png {image=left_*} {mask=Ids.png}`,

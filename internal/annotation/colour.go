@@ -1,6 +1,8 @@
 package annotation
 
 import (
+	"bytes"
+	"cmp"
 	"path"
 	"regexp"
 	"slices"
@@ -71,6 +73,66 @@ func ColourImage(names, levels []string) string {
 		return ""
 	}
 	return candidates[0]
+}
+
+// StandardImage returns the file of a script's sample that gets the name image.EXT, or "". Released versions chose it by
+// [onlyImage] and by [ColourImage]. If just one of these chooses the file, training jobs may read either name, so the
+// file also keeps its own.
+func StandardImage(names, levels []string) (name string, keepsName bool) {
+	colour := ColourImage(names, levels)
+	only := onlyImage(names)
+	if colour == "" && isPass(only, names) {
+		return "", false
+	}
+
+	name = cmp.Or(colour, only)
+	return name, colour != only && KindOf(name) != Image
+}
+
+// onlyImage returns the name of a sample's readable image, if it has exactly one besides its standard labels.
+func onlyImage(names []string) string {
+	images := lists.Filter(names, func(name string) bool {
+		return KindOf(name) == Image || (KindOf(name) == "" && isReadableImage(name))
+	})
+	if len(images) != 1 {
+		return ""
+	}
+	return images[0]
+}
+
+var (
+	letters = regexp.MustCompile(`[a-z]+`)
+	// qualifier matches the words that accompany the name of a pass, as in depth_map.png.
+	qualifier = wordPattern(`binary colou?r[a-z]* file frame image img layer map obj object out output pass raw render
+		vis visib[a-z]*`)
+	// cleanImage matches the names under which a generator may repeat its image, as the target of a restoration.
+	cleanImage = wordPattern(`clean hr orig[a-z]* ref reference sharp target truth`)
+)
+
+func hasPassWord(name string) bool { return labelPass.MatchString(name) || otherPass.MatchString(name) }
+
+// isPass reports whether a file is certainly not the colour image. One word of its name, as in depth_of_field.png,
+// suffices only if another of the files may be that image.
+func isPass(name string, names []string) bool {
+	words := letters.FindAllString(strings.TrimSuffix(name, path.Ext(name)), -1)
+	hasOtherWord := slices.ContainsFunc(words, func(word string) bool {
+		return !hasPassWord(word+".") && !qualifier.MatchString(word+".")
+	})
+	hasOtherImage := slices.ContainsFunc(names, func(other string) bool {
+		return isAnyImage(other) && !hasPassWord(other)
+	})
+	return hasPassWord(name) && (!hasOtherWord || hasOtherImage)
+}
+
+// WithoutImageCopy returns a sample's files without the second name that [StandardImage] may have left to its image.
+func WithoutImageCopy(members []loop.Member) []loop.Member {
+	image, _ := MainImage(members)
+	others := lists.Filter(members, func(m loop.Member) bool { return m.Ext != image.Ext })
+	name, keepsName := StandardImage(lists.Map(others, func(m loop.Member) string { return m.Ext }), nil)
+	if !keepsName || cleanImage.MatchString(name) {
+		return members
+	}
+	return lists.Filter(members, func(m loop.Member) bool { return m.Ext != name || !bytes.Equal(m.Bytes, image.Bytes) })
 }
 
 // HasImages reports whether any of a sample's files is an image, of whichever format and content.

@@ -3,6 +3,8 @@ package annotation
 import (
 	"strings"
 	"testing"
+
+	"hone/loop"
 )
 
 func TestColourImageIsFoundByItsName(t *testing.T) {
@@ -27,6 +29,56 @@ func TestColourImageIsFoundByItsName(t *testing.T) {
 	} {
 		if got := ColourImage(strings.Fields(c.files), []string{"with_mask", "a"}); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestImageKeepsItsOwnNameWhereReleasesDiffer(t *testing.T) {
+	for files, want := range map[string]string{
+		"shot.png mask.png":            "shot.png",
+		"image.png normal.png":         "image.png",
+		"noisy.png gt.png":             "noisy.png twice",
+		"render.png thumbnail.jpg":     "render.png twice",
+		"depth_of_field.png depth.exr": "depth_of_field.png twice",
+		"face_mask.jpg":                "face_mask.jpg twice",
+		"long_shadow.png mask.png":     "long_shadow.png twice",
+		"preview.png render.exr":       "preview.png twice",
+		"left.png right.png":           "",
+		"instance_segmaps_0001.png":    "",
+		"depth_map.png":                "",
+		"car_mask.png scene.exr":       "",
+		"notes.txt":                    "",
+	} {
+		got, keepsName := StandardImage(strings.Fields(files), nil)
+		if keepsName {
+			got += " twice"
+		}
+		if got != want {
+			t.Errorf("%s: got %q, want %q", files, got, want)
+		}
+	}
+}
+
+func TestOnlyTheSecondNameOfAnImageCountsAsItsCopy(t *testing.T) {
+	for files, want := range map[string]string{
+		"gt.png=a image.png=a noisy.png=a":     "gt.png image.png",
+		"depth_of_field.png=a image.png=a":     "image.png",
+		"image.png=a normal.png=b rgb.png=c":   "image.png normal.png rgb.png",
+		"image.png=a right.png=a":              "image.png right.png",
+		"clean.png=a image.png=a normal.png=b": "clean.png image.png normal.png",
+	} {
+		var members []loop.Member
+		for file := range strings.FieldsSeq(files) {
+			name, content, _ := strings.Cut(file, "=")
+			members = append(members, loop.Member{Ext: name, Bytes: []byte(content)})
+		}
+
+		var got []string
+		for _, m := range WithoutImageCopy(members) {
+			got = append(got, m.Ext)
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("%s: got %v, want %s", files, got, want)
 		}
 	}
 }

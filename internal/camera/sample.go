@@ -48,6 +48,7 @@ type sampleFiles struct {
 
 // open decodes a sample's image and its other views.
 func open(members []loop.Member, s *loop.Space) (*sampleFiles, error) {
+	members = annotation.WithoutImageCopy(members) // the copy would be taken for a label
 	main, ok := annotation.MainImage(members)
 	if !ok {
 		return nil, errors.New("the camera needs an image: name one of the sample's files image.png or image.jpg")
