@@ -26,6 +26,8 @@ type Definition struct {
 	Document string `json:"document" doc:"The source text, YAML or JSON, exactly as submitted"`
 	// At is in RFC 3339, UTC.
 	At string `json:"at,omitempty" example:"2026-01-02T15:04:05Z" doc:"When the version was created"`
+	// CameraSpace is set only for a space.
+	CameraSpace string `json:"camera_space,omitempty" doc:"The name for this space with a fitted camera, if an unrelated space has taken NAME_camera"`
 }
 
 // Defined names a space or policy in a list.

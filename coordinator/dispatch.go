@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strconv"
 	"time"
 
@@ -31,13 +30,12 @@ func (c *Coordinator) Join(
 	}
 
 	for _, g := range w.Generators {
-		var known bool
-		c.node.View(func(s *state.State) { known = slices.Contains(s.Generators(), g) })
-		if known {
+		var command state.Command
+		c.node.View(func(s *state.State) { command.RegisterGenerator = s.Registration(&w, g) })
+		if command.RegisterGenerator == nil {
 			continue
 		}
 
-		command := state.Command{RegisterGenerator: &state.RegisterGenerator{Generator: g}}
 		if _, err := c.node.Propose(ctx, command); err != nil {
 			return "", nil, fmt.Errorf("register generator %s: %w", g.Name, err)
 		}

@@ -71,3 +71,20 @@ func TestKroneckerRoundsNeedWorkersThatKnowTheSequence(t *testing.T) {
 		}
 	})
 }
+
+// C25: a fleet that has scaled to zero may return with the release that it had.
+func TestANewLeaderExpectsWorkersLikeTheLastOne(t *testing.T) {
+	for isUpgraded, want := range map[bool]string{false: "[0 0 0]", true: "[1 21 41]"} {
+		inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
+			w.join(loop.Worker{Name: "ann"})
+			w.join(loop.Worker{Name: "ann", Kronecker: isUpgraded})
+			w.Restart()
+
+			w.numericCampaign()
+
+			if got := w.kroneckerStarts(); got != want {
+				t.Errorf("the rounds start at %s, want %s", got, want)
+			}
+		})
+	}
+}

@@ -32,6 +32,8 @@ type Campaign struct {
 	SettingsFor SettingsRules `json:"settings_for,omitempty" schema:"maxItems: 32" doc:"Other settings for some samples. An entry needs a split, a slice or both; later entries override earlier ones."`
 	Hold        Slice         `json:"hold,omitempty" read:"predicates" doc:"Factors to keep at one level in all training samples, such as light: day. Evaluation samples still follow the target."`
 	Seed        uint64        `json:"seed" limit:"18446744073709551615" schema:"minimum: 0, maximum: 18446744073709551615" doc:"Default: derived from the campaign's name by SHA-256."`
+	// Draws is empty for joint draws of numeric factors (C5), or DrawsSeparate.
+	Draws string `json:"draws,omitempty" schema:"enum: [joint, separate], default: joint" doc:"How numeric factors are drawn. joint covers their combinations more evenly, and applies if the workers support it. separate repeats the draws of version 0.2."`
 
 	// Samples is the number of training samples over all rounds, and Rounds the number of rounds. Rounds are
 	// of equal size unless FirstSamples sets the size of the first; then they grow geometrically.
@@ -121,7 +123,7 @@ const MetricLoss = "loss"
 // maxImportance is the upper limit of LearnFrom.Importance.
 const maxImportance = 1e6
 
-// Defaults of a campaign, and the values of its fields Advance, Decide and Canaries.
+// Defaults of a campaign, and the values of its fields Advance, Decide, Canaries and Draws.
 const (
 	DefaultUnitSize    = 50
 	DefaultMaxAttempts = 3
@@ -131,6 +133,7 @@ const (
 	DecidePropose      = "propose"
 	CanariesTry        = "try" // for documents; a campaign has "" instead
 	CanariesNone       = "none"
+	DrawsSeparate      = "separate"
 )
 
 // Validate checks the campaign against its space.
@@ -225,6 +228,8 @@ func (c *Campaign) validateScalars(s *Space) error {
 		return invalid.Errorf("decide", "%q is not a decision mode", c.Decide).WithRemedy("auto or propose")
 	case c.Canaries != "" && c.Canaries != CanariesNone:
 		return invalid.Errorf("canaries", "%q is not a valid canary mode", c.Canaries).WithRemedy("try or none")
+	case c.Draws != "" && c.Draws != DrawsSeparate:
+		return invalid.Errorf("draws", "%q is not a way of drawing", c.Draws).WithRemedy("joint or separate")
 	}
 	return nil
 }

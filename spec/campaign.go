@@ -97,6 +97,9 @@ func toStoredForm(root object, c *loop.Campaign) {
 	if c.Canaries == loop.CanariesTry {
 		c.Canaries = "" // the default is stored as empty
 	}
+	if c.Draws == "joint" {
+		c.Draws = ""
+	}
 	if root.get("until") != nil && c.Until == nil {
 		c.Until = []loop.Until{}
 	}

@@ -41,6 +41,26 @@ func ExtendSpace(doc []byte, name, description string, factors []string) ([]byte
 	return doc, err
 }
 
+// SetAccess returns the document of a space with another owner and visibility. An empty value leaves its key unchanged.
+func SetAccess(doc []byte, owner, visibility string) ([]byte, error) {
+	if _, err := ParseSpace(doc); err != nil {
+		return nil, err
+	}
+	doc = bytes.TrimPrefix(doc, byteOrderMark)
+
+	for _, entry := range []struct{ key, value string }{{"visibility", visibility}, {"owner", owner}} {
+		e, err := newEditor(doc)
+		if err != nil {
+			return nil, err
+		}
+		if entry.value != "" {
+			doc = e.setText(entry.key, entry.value)
+		}
+	}
+	_, err := ParseSpace(doc)
+	return doc, err
+}
+
 // setText returns the document with a top-level key set to a string.
 func (e *editor) setText(key, value string) []byte {
 	entry := e.entry(key, jsonString(value))

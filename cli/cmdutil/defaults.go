@@ -1,6 +1,8 @@
 package cmdutil
 
 import (
+	"slices"
+
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
@@ -23,9 +25,10 @@ func onlySpace(c *cli.Context, argument string) (string, error) {
 	names := lists.Map(spaces, func(d api.Defined) string { return d.Name })
 
 	// The space that --camera adds does not count, so that a command that worked before it still works.
-	derived := lists.Set(lists.Map(names, space.CameraSpace))
-	names = lists.Filter(names, func(name string) bool { return !derived[name] })
-	return onlyName(c, "space", argument, names, err)
+	own := lists.Filter(names, func(name string) bool {
+		return !slices.ContainsFunc(names, func(base string) bool { return space.IsCameraSpace(name, base) })
+	})
+	return onlyName(c, "space", argument, own, err)
 }
 
 // SpaceArgument returns a command's one argument, NAME[@VERSION], which defaults to the only space.

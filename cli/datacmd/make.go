@@ -123,7 +123,12 @@ Examples:
 			flags.String("gates", "the `GATES` that every sample must pass, "+cmdutil.GatesUsage),
 			cmdutil.FalseRejectionsFlag("0.001"),
 			flags.String("quota-by", "stratify by `FACTOR`, so that the count for each level is exact"),
-			&cli.Uint64Flag{Name: "seed", Usage: "use `N` as the random seed", DefaultText: "derived from the name"},
+			&cli.Uint64Flag{
+				Name:        "seed",
+				Usage:       "use `N` as the random seed; to repeat samples of version 0.2, add --draws separate",
+				DefaultText: "derived from the name",
+			},
+			flags.OptionalString("draws", "the draws of numeric factors: `joint`, or separate as in version 0.2", "joint"),
 			flags.OptionalString("name", "`NAME` of the campaign and its dataset", "derived from the request"),
 			flags.OptionalInt("unit-size", "generate `N` samples per unit of work", "50"),
 			flags.OptionalFloat("price-per-hour",

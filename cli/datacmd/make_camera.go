@@ -1,11 +1,11 @@
 package datacmd
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -55,10 +55,11 @@ func planCamera(c *cli.Context, base *loop.Space) (*like.Camera, error) {
 }
 
 // provisionalSpace returns the camera's space as far as it is known before the fit, which suffices for the request.
-func provisionalSpace(camera *like.Camera) *loop.Space {
+func provisionalSpace(c *cli.Context, camera *like.Camera) (*loop.Space, error) {
 	s := *camera.Base
-	s.Name = space.CameraSpace(s.Name)
-	return &s
+	definition, err := cmdutil.NewClient(c).ShowSpace(c.Context, s.Name, s.Version)
+	s.Name = cmp.Or(definition.CameraSpace, space.CameraSpace(s.Name, 1))
+	return &s, err
 }
 
 // checkExistingCamera returns an error unless an existing campaign of the request's name has the planned camera.
@@ -77,12 +78,12 @@ func (m *makeRun) checkExistingCamera(c *cli.Context, existing *api.Campaign) er
 
 // fitCamera renders images, fits the camera on them, and stores the space with its factors.
 func (m *makeRun) fitCamera(c *cli.Context) error {
-	if err := m.checkCameraSpaceName(c); err != nil {
-		return err
-	}
 	m.camera.QuotaBy = m.request.Campaign.QuotaBy
 	renders, err := m.render(c)
 	if err != nil {
+		return err
+	}
+	if err := m.checkCameraSpaceName(c); err != nil {
 		return err
 	}
 	_, err = m.camera.Fit(c, renders, m.real, m.request.Space.Name)
@@ -91,15 +92,15 @@ func (m *makeRun) fitCamera(c *cli.Context) error {
 
 // checkCameraSpaceName returns an error if the name of the camera's space belongs to an unrelated space.
 func (m *makeRun) checkCameraSpaceName(c *cli.Context) error {
-	existing, err := cmdutil.FetchSpace(c, m.client, m.request.Space.Name, 0)
+	existing, err := cmdutil.FetchSpace(c, m.client, m.request.Space.Name, 1)
 	switch {
 	case errors.Is(err, loop.ErrNotFound):
 		return nil
-	case err != nil, strings.HasPrefix(existing.Description, m.camera.Base.Name+"@"):
+	case err != nil, space.CameraBase(existing) == m.camera.Base.Name:
 		return err
 	}
 	return loop.Conflict("--camera", "the camera needs the space %s, but another space has that name; "+
-		"store your space under a name other than %s", existing.Name, m.camera.Base.Name)
+		"repeat the command to get another name, and upgrade the server if that fails too", existing.Name)
 }
 
 // render runs the campaign that generates the images for the fit, and returns its name.

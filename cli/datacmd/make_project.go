@@ -129,6 +129,7 @@ func projectFlags(c *cli.Context, project *loop.Campaign) (map[string]string, er
 		"space":            project.Space,
 		"samples":          fmt.Sprint(max(project.Samples-project.SearchSamples, request.MinTilted)),
 		"quota-by":         project.QuotaBy,
+		"draws":            project.Draws,
 		"gates":            string(gateList),
 		"false-rejections": fmt.Sprint(project.FalseRejections),
 		"unit-size":        fmt.Sprint(project.UnitSize),

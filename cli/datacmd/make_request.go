@@ -39,6 +39,7 @@ func makeRequest(c *cli.Context, space *loop.Space, real like.Images, camera *li
 		Settings:        loop.Settings{},
 		FalseRejections: c.Float64("false-rejections"),
 		QuotaBy:         c.String("quota-by"),
+		Draws:           c.String("draws"),
 		UnitSize:        c.Int("unit-size"),
 		Priority:        c.String("priority"),
 		Deadline:        c.String("deadline"),
@@ -84,7 +85,10 @@ func makeRequest(c *cli.Context, space *loop.Space, real like.Images, camera *li
 		options.Seed = new(c.Uint64("seed"))
 	}
 	if camera != nil {
-		space = provisionalSpace(camera)
+		space, err = provisionalSpace(c, camera)
+		if err != nil {
+			return nil, err
+		}
 		options.Variant = camera.Description
 	}
 	return request.New(space, wanted, options)

@@ -18,6 +18,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/quality/neighbours"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/server/report"
 	"hone/spec"
 )
@@ -47,7 +48,7 @@ func PlanCamera(base *loop.Space, option string, values []string) (*Camera, erro
 		return nil, err
 	}
 
-	description := humanize.Versioned(base.Name, base.Version) + ", with a fitted camera"
+	description := space.CameraDescription(base)
 	if len(values) > 0 {
 		description += ": " + strings.Join(slices.Sorted(slices.Values(values)), ", ")
 	}

@@ -48,6 +48,8 @@ type Options struct {
 	FalseRejections float64
 	QuotaBy         string
 	UnitSize        int
+	// Draws is as in a campaign document.
+	Draws string
 	// TiltBy is as in a campaign document. It needs a single entry of samples, whose slice becomes the key "hold".
 	TiltBy string
 	// Encoder names a pretrained model whose sample scores the caller posts, under the campaign's only model line.
@@ -67,6 +69,7 @@ type document struct {
 	Generator       string        `json:"generator"`
 	Settings        loop.Settings `json:"settings,omitempty"`
 	Seed            *uint64       `json:"seed,omitempty"`
+	Draws           string        `json:"draws,omitempty"`
 	Make            []makeEntry   `json:"make,omitempty"`
 	Gates           []any         `json:"gates,omitempty"`
 	FalseRejections float64       `json:"false_rejections,omitempty"`
@@ -128,6 +131,7 @@ func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error)
 		Generator:       o.Generator,
 		Settings:        o.Settings,
 		Seed:            o.Seed,
+		Draws:           o.Draws,
 		FalseRejections: o.FalseRejections,
 		QuotaBy:         o.QuotaBy,
 		UnitSize:        o.UnitSize,

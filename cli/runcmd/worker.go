@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"time"
 
 	"hone/api"
@@ -20,6 +21,7 @@ import (
 	"hone/internal/decline"
 	"hone/internal/humanize"
 	"hone/internal/placeholder"
+	"hone/internal/wait"
 	"hone/loop"
 	"hone/program"
 )
@@ -133,6 +135,7 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 	}
 
 	stopAgent := r.background(ctx, "worker", agent.Run)
+	r.awaitWorker(ctx, options.Name)
 	if r.slots == 0 && !r.hosting {
 		go r.suggestSlots(ctx)
 	}
@@ -144,6 +147,20 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 		stopAgent()
 		closeGenerator()
 	}, nil
+}
+
+// awaitWorker waits until the run's worker has connected. The server would otherwise expect the release of the project's
+// last worker, and the draws of the first campaigns would depend on timing (C25). Later steps report any failure.
+func (r *run) awaitWorker(ctx context.Context, name string) {
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+
+	for wait.Sleep(ctx, 20*time.Millisecond) {
+		status, err := r.client.Status(ctx)
+		if err != nil || slices.ContainsFunc(status.Workers, func(w api.Worker) bool { return w.Name == name }) {
+			return
+		}
+	}
 }
 
 // strictGenerator ends the run where a fleet would retry or go on without a sample: if the program fails a whole unit,

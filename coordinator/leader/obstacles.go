@@ -71,7 +71,7 @@ var workerFeatures = []workerFeature{
 		supportedBy: func(w *loop.Worker) bool { return w.Kronecker },
 		neededBy:    func(p *place) bool { return p.run.Kronecker },
 		problem: "it draws numeric factors jointly, and all workers that have its generator run a release that cannot " +
-			"(upgrade them, or start a new campaign while they are connected)",
+			"(upgrade them, or start a new campaign with draws: separate)",
 	},
 	{
 		supportedBy: func(w *loop.Worker) bool { return w.Usage },

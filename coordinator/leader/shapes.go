@@ -28,11 +28,17 @@ func (l *Leader) WholeBins(s *state.State, campaign *state.Campaign) (wholeBins,
 	return true, !l.inheritUntil.IsZero()
 }
 
-// FirstKroneckerStart returns [loop.Budget.KroneckerStart] for a campaign's first round: 1, or 0 if a node, worker or
-// gate machine is known to lack that sequence. Unknown workers count as current, so that a campaign's samples do not
-// depend on whether its workers start before it.
+// FirstKroneckerStart returns [loop.Budget.KroneckerStart] for a campaign's first round: 1, or 0 if the campaign asks for
+// separate draws, or if a node, worker or gate machine lacks that sequence.
 func (l *Leader) FirstKroneckerStart(s *state.State, campaign *loop.Campaign) uint64 {
-	lacking, _ := l.someWorkerLacks(campaign.Generator, func(w *loop.Worker) bool { return w.Kronecker })
+	if campaign.Draws == loop.DrawsSeparate {
+		return 0
+	}
+
+	lacking, known := l.someWorkerLacks(campaign.Generator, func(w *loop.Worker) bool { return w.Kronecker })
+	if !known {
+		lacking = !s.ExpectsKronecker(campaign.Generator)
+	}
 	machines := l.gateMachines(s, campaign.Name, campaign.Generator)
 	if lacking || machines.LacksKronecker || s.Version() < state.KroneckerDraws {
 		return 0

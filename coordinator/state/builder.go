@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"hone/internal/fault"
@@ -46,6 +47,7 @@ func (b *builder) add(r *record) error {
 		b.s.epoch = r.Header.Epoch
 		b.s.version = b.version
 		b.s.tenures = r.Header.Tenures
+		maps.Copy(b.s.kronecker, r.Header.Kronecker)
 		return nil
 	}
 

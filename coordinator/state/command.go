@@ -260,6 +260,8 @@ type Meter struct {
 // RegisterGenerator records a generator version announced in a worker's hello. Result: GeneratorRegistered.
 type RegisterGenerator struct {
 	Generator loop.Generator `cbor:"1,keyasint"`
+	// Kronecker, if set, is the worker's [loop.Worker.Kronecker]. It replaces that of the generator's earlier workers.
+	Kronecker *bool `cbor:"2,keyasint,omitempty"`
 }
 
 // OpenRound opens a campaign's next round and supersedes the previous one (C3, C15). The command is idempotent. Result:

@@ -47,7 +47,7 @@ func (s *State) putSpace(c *PutSpace) Event {
 		}
 	}
 
-	if r := cmp.Or(s.checkVisibility(&space), s.admitAssets(&space)); r != nil {
+	if r := cmp.Or(s.checkAgainstBase(&space), s.checkVisibility(&space), s.admitAssets(&space)); r != nil {
 		return *r
 	}
 
@@ -160,19 +160,57 @@ func (s *State) registerGenerator(c *RegisterGenerator) Event {
 	}
 
 	for _, existing := range s.generators[g.Name] {
-		if existing.Version != g.Version {
-			continue
-		}
-		if existing != g {
+		if existing.Version == g.Version && existing != g {
 			return *refused(Conflict, "generator.deterministic", "%s@%s is registered with deterministic=%v",
 				g.Name, g.Version, existing.Deterministic).
 				remedy("give what behaves otherwise another version")
 		}
-		return GeneratorRegistered{Generator: g}
 	}
 
+	if c.Kronecker != nil {
+		s.kronecker[g.Name] = *c.Kronecker
+	}
+	if slices.Contains(s.generators[g.Name], g) {
+		return GeneratorRegistered{Generator: g}
+	}
 	s.generators[g.Name] = append(s.generators[g.Name], g)
 	return GeneratorRegistered{Generator: g, Created: true}
+}
+
+// Registration returns the command that records a generator of a connecting worker, or nil if it would change nothing.
+func (s *State) Registration(w *loop.Worker, g loop.Generator) *RegisterGenerator {
+	kronecker, isRecorded := s.kronecker[g.Name]
+	switch {
+	case s.version >= WorkerSupport && (!isRecorded || kronecker != w.Kronecker):
+		return &RegisterGenerator{Generator: g, Kronecker: new(w.Kronecker)}
+	case !slices.Contains(s.generators[g.Name], g):
+		return &RegisterGenerator{Generator: g}
+	}
+	return nil
+}
+
+// ExpectsKronecker reports whether a generator's next worker is expected to know the Kronecker sequence (C25): whether
+// its last worker did. For a new generator, any other's workers count. A new cluster expects current workers.
+func (s *State) ExpectsKronecker(generator string) bool {
+	if s.generators[generator] == nil {
+		return len(s.generators) == 0 || slices.ContainsFunc(lists.SortedKeys(s.generators), s.ExpectsKronecker)
+	}
+	if kronecker, isRecorded := s.kronecker[generator]; isRecorded {
+		return kronecker
+	}
+
+	// The last worker connected before version WorkerSupport, so only the generator's samples show what it knew.
+	for _, c := range s.campaigns {
+		if c.spec.Generator != generator || len(c.rounds) == 0 {
+			continue
+		}
+		first := c.rounds[0]
+		hasSamples := slices.ContainsFunc(first.components, func(comp *component) bool { return comp.committed.count > 0 })
+		if hasSamples && first.decided.BudgetOf(c.spec).KroneckerStart > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // maxVersionLength bounds the version of a generator or model, in bytes.

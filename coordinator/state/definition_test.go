@@ -131,7 +131,7 @@ func TestADelayedPolicyCannotUndoANewerVersion(t *testing.T) {
 }
 
 func registerGenerator(g loop.Generator) Command {
-	return Command{RegisterGenerator: &RegisterGenerator{g}}
+	return Command{RegisterGenerator: &RegisterGenerator{Generator: g}}
 }
 
 func TestAGeneratorVersionIsRegisteredOnce(t *testing.T) {
@@ -158,4 +158,23 @@ func TestAChangedGeneratorNeedsANewVersion(t *testing.T) {
 	all := restored(t, s).Generators()
 	wantEqual(t, "generators", len(all), 2)
 	wantEqual(t, "the new version", all[1], g)
+}
+
+// C25.
+func TestWorkersFromBeforeAnUpgradeCountAsOldUntilACurrentOneConnects(t *testing.T) {
+	s := New("cluster")
+	g := loop.Generator{Name: "shapes", Version: "1"}
+	current := &loop.Worker{Kronecker: true}
+	wantEqual(t, "in a new cluster", s.ExpectsKronecker("shapes"), true)
+
+	mustApply[GeneratorRegistered](t, s, registerGenerator(g))
+	mustApply[VersionRaised](t, s, raise(WorkerSupport))
+	wantEqual(t, "after the upgrade", s.ExpectsKronecker("shapes"), false)
+	wantEqual(t, "a new generator after the upgrade", s.ExpectsKronecker("new"), false)
+
+	mustApply[GeneratorRegistered](t, s, Command{RegisterGenerator: s.Registration(current, g)})
+	s = restored(t, s)
+	wantEqual(t, "after a current worker", s.ExpectsKronecker("shapes"), true)
+	wantEqual(t, "a new generator after a current worker", s.ExpectsKronecker("new"), true)
+	wantEqual(t, "the next worker needs a command", s.Registration(current, g) != nil, false)
 }

@@ -27,6 +27,7 @@ const private = "private"
 
 // PrivateTo returns the owner to whom a resource is private, or "" if it is public or does not exist (C39).
 //
+// A camera's space is private if its base is, whatever its own document says.
 // A campaign or dataset is private if its space is. Policies, model lines and budgets are in no space: they are private
 // if their owner has a private space, unless a campaign that others may see depends on them.
 func (s *State) PrivateTo(kind, name string) string { return s.privateTo(kind, name, s.spacesUsing) }
@@ -35,8 +36,9 @@ func (s *State) PrivateTo(kind, name string) string { return s.privateTo(kind, n
 func (s *State) privateTo(kind, name string, spacesUsing func(resource) []string) string {
 	switch kind {
 	case SpaceKind:
-		if v, ok := s.Space(name, 0); ok && v.Space.Visibility == private {
-			return v.Space.Owner
+		base := s.BaseOf(name)
+		if s.declaredPrivateTo(name) != "" || (base != "" && s.PrivateTo(SpaceKind, base) != "") {
+			return s.SpaceOwner(name)
 		}
 	case CampaignKind:
 		if c := s.campaigns[name]; c != nil {
@@ -59,6 +61,14 @@ func (s *State) privateTo(kind, name string, spacesUsing func(resource) []string
 		return s.ifHasPrivateSpace(name)
 	}
 
+	return ""
+}
+
+// declaredPrivateTo returns the owner to whom a space's own document makes it private, or "".
+func (s *State) declaredPrivateTo(name string) string {
+	if v, ok := s.Space(name, 0); ok && v.Space.Visibility == private {
+		return v.Space.Owner
+	}
 	return ""
 }
 
@@ -286,7 +296,7 @@ func (s *State) affectedSpaces(c *Delete, d *Deletion) []string {
 // checkVisibility rejects the next version of a space if it would publish the space by omission, or hide another
 // owner's unfinished campaign from that owner.
 func (s *State) checkVisibility(next *loop.Space) *Refused {
-	previousOwner := s.PrivateTo(SpaceKind, next.Name)
+	previousOwner := s.declaredPrivateTo(next.Name)
 	if previousOwner != "" && next.Visibility == "" {
 		return refused(Conflict, "visibility", "space %q is private, but the document does not say so", next.Name).
 			remedy("add visibility: private, or visibility: public to let every token read it")
@@ -297,7 +307,9 @@ func (s *State) checkVisibility(next *loop.Space) *Refused {
 
 	for _, name := range lists.SortedKeys(s.campaigns) {
 		c := s.campaigns[name]
-		if c.spec.Space == next.Name && c.spec.Owner != "" && c.spec.Owner != next.Owner && !c.finished() {
+		usesCamera := s.version >= CameraPrivacy && s.BaseOf(c.spec.Space) == next.Name
+		usesSpace := c.spec.Space == next.Name || usesCamera
+		if usesSpace && c.spec.Owner != "" && c.spec.Owner != next.Owner && !c.finished() {
 			return refused(Conflict, "visibility",
 				"campaign %q of %s uses the space, and would be hidden from its owner", name, c.spec.Owner).
 				remedy("wait until it is done, or have it closed")

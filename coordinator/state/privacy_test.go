@@ -225,7 +225,7 @@ func TestEveryFieldOfTheStateIsFilteredOrKnownToBeSharedC39(t *testing.T) {
 		"budgeting", "hidden",
 	}
 	public := []string{
-		"cluster", "logTime", "epoch", "version", "generators", "nodes", "removedInstances", "workers", "holds",
+		"cluster", "logTime", "epoch", "version", "generators", "kronecker", "nodes", "removedInstances", "workers", "holds",
 		"assets", "sequence",
 	}
 	// No response lists these, except to operators or through package access.

@@ -52,8 +52,9 @@ type headerRecord struct {
 	LogTime int64  `cbor:"2,keyasint"`
 	Epoch   uint64 `cbor:"3,keyasint"`
 	// KeysPerGeneration is the size of a generation of idempotency keys.
-	KeysPerGeneration int      `cbor:"4,keyasint"`
-	Tenures           []Tenure `cbor:"5,keyasint,omitempty"`
+	KeysPerGeneration int             `cbor:"4,keyasint"`
+	Tenures           []Tenure        `cbor:"5,keyasint,omitempty"`
+	Kronecker         map[string]bool `cbor:"6,keyasint,omitempty"`
 }
 
 // campaignRecord is followed by its rounds. Campaign is the definition as created, before any amendment.

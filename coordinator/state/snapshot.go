@@ -33,6 +33,7 @@ func (s *State) Snapshot() *Snapshot {
 	frozen.state.spaces = maps.Clone(s.spaces)
 	frozen.state.policies = maps.Clone(s.policies)
 	frozen.state.generators = maps.Clone(s.generators)
+	frozen.state.kronecker = maps.Clone(s.kronecker)
 	frozen.state.classes = maps.Clone(s.classes)
 	frozen.state.campaigns = maps.Clone(s.campaigns)
 	frozen.state.budgeting = s.budgeting.clone()
@@ -137,6 +138,7 @@ func (s *State) records(emit func(*record) error) error {
 		Epoch:             s.epoch,
 		KeysPerGeneration: s.keys.size,
 		Tenures:           s.tenures,
+		Kronecker:         s.kronecker,
 	}})
 
 	for _, name := range lists.SortedKeys(s.spaces) {

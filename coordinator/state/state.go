@@ -47,6 +47,8 @@ type State struct {
 
 	// workers holds the workers that users have held, drained or released.
 	workers map[string]SteeredWorker
+	// kronecker says, by generator, whether the last worker to connect knew the Kronecker sequence.
+	kronecker map[string]bool
 	// holds lists the leader's automatic holds, oldest first. The slice is replaced, never modified.
 	holds []Hold
 
@@ -97,6 +99,7 @@ func newSized(clusterID string, keysPerGeneration int) *State {
 		keys:       newKeys(keysPerGeneration),
 		nodes:      map[string]Node{},
 		workers:    map[string]SteeredWorker{},
+		kronecker:  map[string]bool{},
 		retention:  newRetention(),
 		labelling:  map[string]Labelling{},
 		referenced: map[string]refCount{},

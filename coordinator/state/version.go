@@ -120,8 +120,12 @@ const (
 	CodedNotes = 8
 	// KeepingZeroShares adds Budget.KeepZeroShares.
 	KeepingZeroShares = 9
-	// WorkerSupport adds the features that each generator's workers support.
+	// WorkerSupport adds RegisterGenerator.Kronecker.
 	WorkerSupport = 9
+	// ChoosingDraws adds Campaign.Draws.
+	ChoosingDraws = 9
+	// CameraPrivacy rejects a camera's space that contradicts the owner or the privacy of its base.
+	CameraPrivacy = 9
 
 	// LatestVersion is the latest version that this build supports.
 	LatestVersion = 9
@@ -298,6 +302,10 @@ func (c *Command) operationVersion() int {
 	case c.Account != nil:
 		return metersVersion(c.Account.Meters)
 
+	// Version 9.
+	case c.RegisterGenerator != nil && c.RegisterGenerator.Kronecker != nil:
+		return WorkerSupport
+
 	// Version 8.
 	case c.RecordLabels != nil && c.RecordLabels.StatedAuthor != "":
 		return ProtectingLabels
@@ -451,6 +459,8 @@ func (c *NoteTraining) requiredVersion() int {
 // campaignSpecVersion returns the encoding version that a campaign's definition requires.
 func campaignSpecVersion(c *loop.Campaign) int {
 	switch {
+	case c.Draws != "":
+		return ChoosingDraws
 	case c.Advance == loop.AdvancePublished:
 		return AdvancingWithoutModels
 	case c.SearchRounds != 0, c.SearchSamples != 0:

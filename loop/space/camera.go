@@ -2,7 +2,9 @@ package space
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"hone/internal/invalid"
@@ -67,8 +69,42 @@ func NoCameraParameter(field, name string) error {
 		WithRemedy("one of %s", strings.Join(names, ", "))
 }
 
-// CameraSpace returns the name of the space in which `hone make --camera` adds the camera's factors to a space.
-func CameraSpace(base string) string { return fmt.Sprintf("%.56s_camera", base) }
+// CameraSpace returns the n-th choice, from 1, for the name of the space in which `hone make --camera` adds the
+// camera's factors to a base space.
+func CameraSpace(base string, n int) string {
+	const maxName = 63
+	suffix := "_camera"
+	if n > 1 {
+		suffix += fmt.Sprint("_", n)
+	}
+	return fmt.Sprintf("%.*s%s", maxName-len(suffix), base, suffix)
+}
+
+// IsCameraSpace reports whether a name is one of the choices of [CameraSpace].
+func IsCameraSpace(name, base string) bool {
+	n, _ := strconv.Atoi(name[strings.LastIndex(name, "_")+1:]) // the first choice has no number
+	return name == CameraSpace(base, n)
+}
+
+// CameraDescription returns the start of the description of a camera's space. Stored spaces name their base only in
+// this way, so the wording must not change.
+func CameraDescription(base *Space) string {
+	return fmt.Sprintf("%s@%d, with a fitted camera", base.Name, base.Version)
+}
+
+var cameraDescription = regexp.MustCompile(`^([\w.-]+)@\d+, with a fitted camera`)
+
+// CameraBase returns the base that the name and the description of a camera's space state, or "" for any other space.
+func CameraBase(s *Space) string {
+	if !strings.Contains(s.Name, "_camera") { // most spaces, on every request
+		return ""
+	}
+	match := cameraDescription.FindStringSubmatch(s.Description)
+	if match == nil || match[1] == s.Name || !IsCameraSpace(s.Name, match[1]) {
+		return ""
+	}
+	return match[1]
+}
 
 // HasCamera reports whether some factor sets a parameter of the camera.
 func HasCamera(s *Space) bool { return slices.ContainsFunc(s.Factors, isCamera) }

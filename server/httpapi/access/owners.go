@@ -51,7 +51,7 @@ func ownershipOf(s *state.State, kind route.Kind, name string) ownership {
 	case route.Space:
 		if v, ok := s.Space(name, 0); ok {
 			o.nameInUse = true
-			o.declared = v.Space.Owner
+			o.declared = cmp.Or(s.SpaceOwner(s.BaseOf(name)), v.Space.Owner)
 		}
 	case route.Policy:
 		o.nameInUse = route.BuiltInPolicies[name] != "" // all owners share them
@@ -319,6 +319,9 @@ func (c *routes) setOwner(ctx context.Context, in *route.Body[api.Ownership]) (a
 		case o.campaign != "":
 			return state.Command{}, loop.Conflict("name", "dataset %s belongs to the owner of campaign %s",
 				body.Name, o.campaign)
+		case body.Kind == route.Space && s.SpaceOwner(s.BaseOf(body.Name)) != "" && o.declared != body.Owner:
+			return state.Command{}, loop.Conflict("name", "space %s belongs to the owner of space %s",
+				body.Name, s.BaseOf(body.Name))
 		case o.declared != "" && o.declared != body.Owner:
 			return state.Command{}, loop.Conflict("owner", "%s %s itself names the owner %s, which takes precedence",
 				body.Kind, body.Name, o.declared)

@@ -1,7 +1,6 @@
 package attention
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -110,7 +109,6 @@ func readCampaign(s *state.State, l *coordinator.Leadership, c *state.Campaign) 
 // reviewRetention.
 func awaitedLabels(s *state.State, now time.Time) (items []api.Attention) {
 	for _, labelling := range s.Labellings() {
-		space, _ := s.Space(labelling.Space, 0)
 		for _, request := range labelling.Requests {
 			open, _ := labelling.Count(&request)
 			if open == 0 {
@@ -124,7 +122,7 @@ func awaitedLabels(s *state.State, now time.Time) (items []api.Attention) {
 				continue
 			}
 
-			owner := cmp.Or(space.Space.Owner, s.AssignedOwner(route.Space, labelling.Space))
+			owner := s.SpaceOwner(labelling.Space)
 			if exists {
 				owner = c.Campaign.Owner
 			}

@@ -88,7 +88,7 @@ func findReference(s *state.State, campaign *loop.Campaign, name string, version
 
 	// A space with a fitted camera shares the data of the space that it extends, if the same callers see both (C39).
 	home := s.SpaceOf(&d)
-	isExtension := campaign.Space == space.CameraSpace(home) &&
+	isExtension := space.IsCameraSpace(campaign.Space, home) &&
 		s.PrivateTo(state.SpaceKind, home) == s.PrivateTo(state.SpaceKind, campaign.Space)
 	if home != campaign.Space && !isExtension {
 		return r, invalid.Errorf("", "%s belongs to space %q, but the campaign to %q", r, home, campaign.Space).

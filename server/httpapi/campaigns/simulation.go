@@ -233,7 +233,11 @@ func (sim *simulationInputs) budget(number int, decided uint64) loop.Budget {
 	out.Revision = loop.LatestRevision
 	out.KeepZeroShares = true
 	out.Accumulate = sim.query.Accumulate
-	if len(sim.rounds) == 0 || sim.rounds[0].Decided.BudgetOf(c).KroneckerStart > 0 {
+	isJoint := c.Draws != loop.DrawsSeparate
+	if len(sim.rounds) > 0 {
+		isJoint = sim.rounds[0].Decided.BudgetOf(c).KroneckerStart > 0
+	}
+	if isJoint {
 		out.KroneckerStart = 1 + decided
 	}
 	if number > c.Rounds {

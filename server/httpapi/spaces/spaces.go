@@ -86,7 +86,7 @@ func (c *routes) putSpace(ctx context.Context, in *route.Document) (api.Put, err
 	if err != nil {
 		return api.Put{}, err
 	}
-	if err := route.AccessOf(ctx).RequireOwner(ctx, route.Space, space.Name, space.Owner); err != nil {
+	if err := route.AccessOf(ctx).RequireOwner(ctx, route.Space, space.Name, c.futureOwner(ctx, &space)); err != nil {
 		return api.Put{}, err
 	}
 	if space.Visibility == "private" && !route.AccessOf(ctx).CanSee(space.Owner) {
@@ -121,13 +121,16 @@ func (c *routes) putSpace(ctx context.Context, in *route.Document) (api.Put, err
 	}
 
 	put := event.(state.SpacePut)
+	if err := c.updateCameraSpaces(ctx, put.Name); err != nil {
+		return api.Put{}, err
+	}
 	return api.Put{Name: put.Name, Version: put.Version, Created: put.Created, Assets: frozen.Note}, nil
 }
 
 func (c *routes) listSpaces(ctx context.Context, _ *struct{}) (out api.SpaceList, _ error) {
 	c.View(ctx, func(s *state.State) {
 		out.Spaces = lists.Map(s.Spaces(), func(v state.SpaceVersion) api.Defined {
-			return api.Defined{Name: v.Space.Name, Version: v.Space.Version, Owner: v.Space.Owner}
+			return api.Defined{Name: v.Space.Name, Version: v.Space.Version, Owner: shownOwner(s, v.Space)}
 		})
 	})
 	return out, nil
@@ -143,12 +146,13 @@ func (c *routes) showSpace(ctx context.Context, in *route.NamedVersion) (out api
 
 		latest, _ := s.Space(in.Name, 0)
 		out = api.Definition{
-			Name:     v.Space.Name,
-			Version:  v.Space.Version,
-			Versions: latest.Space.Version,
-			Owner:    v.Space.Owner,
-			Document: v.Document,
-			At:       route.RFC3339(v.At),
+			Name:        v.Space.Name,
+			Version:     v.Space.Version,
+			Versions:    latest.Space.Version,
+			Owner:       shownOwner(s, v.Space),
+			Document:    v.Document,
+			At:          route.RFC3339(v.At),
+			CameraSpace: otherCameraSpace(s, in.Name),
 		}
 	})
 
