@@ -225,8 +225,8 @@ func TestEveryFieldOfTheStateIsFilteredOrKnownToBeSharedC39(t *testing.T) {
 		"budgeting", "hidden",
 	}
 	public := []string{
-		"cluster", "logTime", "epoch", "version", "generators", "kronecker", "nodes", "removedInstances", "workers", "holds",
-		"assets", "sequence",
+		"cluster", "logTime", "epoch", "version", "generators", "nodes", "removedInstances", "workers", "holds",
+		"assets", "sequence", "kronecker",
 	}
 	// No response lists these, except to operators or through package access.
 	internal := []string{

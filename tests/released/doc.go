@@ -11,6 +11,8 @@
 //	testdata/stored/N.*        a server's directory and a snapshot, with  TestReleasedData
 //	                           encoding version N of entries and
 //	                           snapshots in force, to operators
+//	testdata/behaviour/*       the starter and command generators, with   TestReleasedBehaviour
+//	                           their samples' members and draws
 //
 // Tests without a folder are in tests/integration, which can start a complete server.
 //
@@ -27,8 +29,9 @@
 //
 // `just release` runs .ci/release and then every check. The script adds the current commit's interfaces to this
 // package, records stored data for its encoding version, and writes the baseline of `just compare` and .ci/changed to
-// testdata/commit. It removes no guarantee: flags, Python packages and stored data accumulate, and it replaces the
-// routes and Go names only if the commit is compatible with the recorded ones.
+// testdata/commit. It removes no guarantee: flags, Python packages, behaviour and stored data accumulate, and it
+// replaces the routes and Go names only if the commit is compatible with the recorded ones. To promise the behaviour of
+// a further command, add it to tests/integration/testdata/generators.yaml.
 //
 // testdata/releases lists each release's version and commit. The script rejects a version that is in the committed
 // list, and `just upgrades` tests a rolling upgrade from each commit.
