@@ -149,8 +149,9 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 	}, nil
 }
 
-// awaitWorker waits until the run's worker has connected. The server would otherwise expect the release of the project's
-// last worker, and the draws of the first campaigns would depend on timing (C25). Later steps report any failure.
+// awaitWorker waits until the run's worker has connected. The server would otherwise expect the release of the
+// project's last worker, and the draws of the first campaigns would depend on timing (C25). Later steps report any
+// failure.
 func (r *run) awaitWorker(ctx context.Context, name string) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()

@@ -28,8 +28,8 @@ func (l *Leader) WholeBins(s *state.State, campaign *state.Campaign) (wholeBins,
 	return true, !l.inheritUntil.IsZero()
 }
 
-// FirstKroneckerStart returns [loop.Budget.KroneckerStart] for a campaign's first round: 1, or 0 if the campaign asks for
-// separate draws, or if a node, worker or gate machine lacks that sequence.
+// FirstKroneckerStart returns [loop.Budget.KroneckerStart] for a campaign's first round: 1, or 0 if the campaign asks
+// for separate draws, or if a node, worker or gate machine lacks that sequence.
 func (l *Leader) FirstKroneckerStart(s *state.State, campaign *loop.Campaign) uint64 {
 	if campaign.Draws == loop.DrawsSeparate {
 		return 0

@@ -9,7 +9,8 @@ import (
 )
 
 // A camera's space is a copy of another space, its base, with the factors of a fitted camera. It has the owner and the
-// privacy of its base (C39). The link is computed from the stored versions, so it also holds for earlier releases' data.
+// privacy of its base (C39). The link is computed from the stored versions, so it also holds for earlier releases'
+// data.
 
 // BaseOf returns the space from which a camera's space was derived, or "" for any other space. The first version
 // decides, so no edit separates the two. The base is the older space, so there are no cycles.

@@ -205,7 +205,7 @@ func (s *State) ExpectsKronecker(generator string) bool {
 			continue
 		}
 		first := c.rounds[0]
-		hasSamples := slices.ContainsFunc(first.components, func(comp *component) bool { return comp.committed.count > 0 })
+		hasSamples := slices.ContainsFunc(first.components, func(x *component) bool { return x.committed.count > 0 })
 		if hasSamples && first.decided.BudgetOf(c.spec).KroneckerStart > 0 {
 			return true
 		}

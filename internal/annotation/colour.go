@@ -75,9 +75,9 @@ func ColourImage(names, levels []string) string {
 	return candidates[0]
 }
 
-// StandardImage returns the file of a script's sample that gets the name image.EXT, or "". Released versions chose it by
-// [onlyImage] and by [ColourImage]. If just one of these chooses the file, training jobs may read either name, so the
-// file also keeps its own.
+// StandardImage returns the file of a script's sample that gets the name image.EXT, or "". Released versions chose it
+// by [onlyImage] and by [ColourImage]. If just one of these chooses the file, training jobs may read either name, so
+// the file also keeps its own.
 func StandardImage(names, levels []string) (name string, keepsName bool) {
 	colour := ColourImage(names, levels)
 	only := onlyImage(names)

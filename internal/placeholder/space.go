@@ -61,8 +61,8 @@ func (c *Command) CheckSpace(space *loop.Space, dir string) (warning string, _ e
 	return warning + humanize.Optional(" Also, %s", c.SplitWarning(space)), nil
 }
 
-// SplitWarning returns a warning, or "", about a placeholder without quotes in a nested shell. Its author may expect that
-// shell to split or expand the value, as it did in version 0.2.
+// SplitWarning returns a warning, or "", about a placeholder without quotes in a nested shell. Its author may expect
+// that shell to split or expand the value, as it did in version 0.2.
 func (c *Command) SplitWarning(space *loop.Space) string {
 	values := map[string][]string{}
 	for _, column := range space.Columns() {

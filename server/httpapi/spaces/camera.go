@@ -12,8 +12,8 @@ import (
 	"hone/spec"
 )
 
-// A camera's space has the owner and the privacy of its base (C39). The state enforces both from the moment at which the
-// base changes. This file makes responses and the space's document agree with that.
+// A camera's space has the owner and the privacy of its base (C39). The state enforces both from the moment at which
+// the base changes. This file makes responses and the space's document agree with that.
 
 // futureOwner returns the owner that a space will have once it is stored, or "" if the caller may claim it.
 func (c *routes) futureOwner(ctx context.Context, next *loop.Space) (owner string) {
@@ -37,8 +37,8 @@ func otherCameraSpace(s *state.State, base string) string {
 	return ""
 }
 
-// updateCameraSpaces copies the owner and the visibility of a base into its camera's spaces. If it is interrupted, such a
-// space may stay private for too long, but not public.
+// updateCameraSpaces copies the owner and the visibility of a base into its camera's spaces. If it is interrupted,
+// such a space may stay private for too long, but not public.
 func (c *routes) updateCameraSpaces(ctx context.Context, base string) error {
 	var updates []*state.PutSpace
 	c.View(ctx, func(s *state.State) {
