@@ -56,6 +56,8 @@ type desk struct {
 	generator func(loop.Unit) string
 	// term is that of its leadership.
 	term context.Context
+	// unsent counts the batches of leases that have not reached the hub yet.
+	unsent int
 }
 
 // never is what one waits for who gives no answer.
@@ -116,7 +118,15 @@ func (d *desk) changed() {
 
 		d.pending = d.pending[n:]
 		c.free -= n
-		go c.lease(out)
+		d.unsent++
+		go func() {
+			c.lease(out)
+
+			d.mu.Lock()
+			defer d.mu.Unlock()
+			d.unsent--
+			d.changed()
+		}()
 	}
 
 	close(d.news)
@@ -249,6 +259,16 @@ func (d *desk) Deliver(_ string, deliveries []loop.Delivery, staged func(), answ
 
 func (d *desk) one(v loop.Delivery, staged func()) (loop.Standing, error) {
 	d.mu.Lock()
+
+	// A lease that arrived after the verdict on its unit would have the unit made twice. That is harmless, but tests
+	// count the units.
+	for d.unsent > 0 {
+		news := d.news
+		d.mu.Unlock()
+		<-news
+		d.mu.Lock()
+	}
+
 	d.deliver++
 	n, verdict := d.deliver, d.verdict
 	delete(d.leased, v.Unit)
