@@ -83,7 +83,7 @@ func TestNoTestSleeps(t *testing.T) {
 
 // C34: the product starts every process through package child, which withholds credentials by default.
 func TestChildProcessesStartInOnePlaceC34(t *testing.T) {
-	exempt := []string{"internal/child/", "analytics/child.go", // it builds its environment from nothing
+	exempt := []string{"internal/child/", "analytics/process.go", // it builds its environment from nothing
 		"bench/", "internal/fault/faulttest/", "lake/laketest/", "tests/"}
 	starters := map[string][]string{"os/exec": {"Command", "CommandContext"}, "os": {"StartProcess"}, "syscall": {"Exec", "ForkExec", "StartProcess"}}
 	for _, files := range sources(t) {

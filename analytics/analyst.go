@@ -22,7 +22,7 @@ import (
 //  1. withStatement parses the query, and waits until the view has applied the requested sequence.
 //  2. runAdmitted waits for a slot of the queryLimiter.
 //  3. runOnce acquires queryFiles: one frozen copy of the view, or two (see union.go). It refreshes a stale one.
-//  4. queryChild opens the copy in a sandboxed process, and returns the rows (see child.go).
+//  4. A sandboxed process, new or idle, opens the copy and returns the rows (see child.go and process_pool.go).
 
 // Result holds the rows of an analyst's query.
 type Result struct {
@@ -177,10 +177,10 @@ func (v *View) whenReached(ctx context.Context, atLeast uint64, do func(context.
 // query runs a parsed statement in a child process, and collects at most limit rows.
 func (v *View) query(ctx context.Context, s statement, atLeast uint64, limit int) (result Result, err error) {
 	err = v.runAdmitted(ctx, s, atLeast, v.o.Queries.Time,
-		func(ctx context.Context, _ *ticket, q request, sequence uint64) error {
+		func(ctx context.Context, _ *ticket, q request, files *queryFiles) error {
 			q.Limit = limit
-			result, err = queryChild(ctx, q)
-			result.Sequence = sequence
+			result, err = v.idle.query(ctx, q, files)
+			result.Sequence = files.sequence
 			return err
 		})
 	if err != nil {
@@ -189,8 +189,8 @@ func (v *View) query(ctx context.Context, s statement, atLeast uint64, limit int
 	return result, nil
 }
 
-// attemptFunc runs a query's child process once, on a copy at the given sequence.
-type attemptFunc func(ctx context.Context, ticket *ticket, q request, sequence uint64) error
+// attemptFunc runs a query's child process once, on the given files.
+type attemptFunc func(ctx context.Context, ticket *ticket, q request, files *queryFiles) error
 
 // runAdmitted runs a query once the limiter admits it. It retries after every preemption, and once if
 // the copy is damaged.
@@ -255,7 +255,7 @@ func (v *View) runOnce(
 	// Each slot of the limiter gets an equal share of the disk. It has AtOnce slots, and as many for slow queries.
 	req.Limits.Disk = min(req.Limits.Disk, v.spareDisk()/int64(2*req.Limits.AtOnce))
 
-	err = ticket.run(timeoutCtx, func(ctx context.Context) error { return run(ctx, ticket, req, files.sequence) })
+	err = ticket.run(timeoutCtx, func(ctx context.Context) error { return run(ctx, ticket, req, &files) })
 	crash, crashed := errors.AsType[*crashError](err)
 	switch {
 	case ctx.Err() != nil:
@@ -404,6 +404,8 @@ func (r *frozenCopy) signalIfDrained() {
 // refresh brings the standby file, which is the one that serves no new queries, up to the sequence and makes it
 // current. The caller holds a.refreshLock, and must release the result.
 func (a *copyManager) refresh(ctx context.Context, scope *Scope, sequence uint64, comments bool) (*copyRef, error) {
+	a.v.idle.stopUsersOf(a)
+
 	// Pick the standby file, and check that the disk has room for it to grow to the size of the view's own file.
 	a.mu.Lock()
 	file := 0

@@ -371,13 +371,16 @@ func TestSlowQueriesKeepTheirCopy(t *testing.T) {
 	}
 
 	for i, l := range slow {
-		a, err := queryChild(t.Context(), request{Path: l.path, Text: "SELECT count(*) FROM shapes.samples", First: "select", Limit: 1, Limits: v.o.Queries})
+		q := request{Path: l.path, Text: "SELECT count(*) FROM shapes.samples", First: "select", Limit: 1, Limits: v.o.Queries}
+		files := queryFiles{refs: []*copyRef{l}}
+		a, err := v.idle.query(t.Context(), q, &files)
 		if err != nil || fmt.Sprint(a.Rows) != fmt.Sprintf("[[%d]]", i+1) {
 			t.Errorf("slow query %d: %+v: %v", i, a, err)
 		}
-		v.copiesFor(nil).release(l)
+		files.release()
 	}
 
+	v.idle.stopAll()
 	if left, _ := filepath.Glob(filepath.Join(dir, queryDir+"*")); len(left) > 0 {
 		t.Errorf("left: %v", left)
 	}
@@ -577,6 +580,7 @@ func TestSpillingQueries(t *testing.T) {
 	}
 
 	asking.Wait()
+	v.idle.stopAll()
 	if left, _ := filepath.Glob(filepath.Join(dir, queryDir+"*")); len(left) > 0 {
 		t.Errorf("left: %v", left)
 	}

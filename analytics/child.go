@@ -3,9 +3,6 @@
 package analytics
 
 import (
-	"bufio"
-	"bytes"
-	"cmp"
 	"context"
 	"database/sql"
 	"encoding/json"
@@ -14,8 +11,6 @@ import (
 	"io"
 	"net/url"
 	"os"
-	"os/exec"
-	"runtime"
 	"runtime/debug"
 	"strconv"
 	"strings"
@@ -26,7 +21,6 @@ import (
 
 	"hone/internal/duck"
 	"hone/internal/invalid"
-	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
 )
@@ -90,6 +84,8 @@ type response struct {
 	Refusal *loop.Error `json:"refusal,omitempty"`
 	Failure string      `json:"failure,omitempty"`
 	Damaged bool        `json:"damaged,omitempty"`
+	// Reusable is set if the process can run another query on the same files.
+	Reusable bool `json:"reusable,omitempty"`
 }
 
 // childMain is the main function of a query process. It returns the exit status.
@@ -102,20 +98,47 @@ func childMain(in io.Reader, out io.Writer) int {
 		return 2
 	}
 
-	// Exit when the parent closes the pipe or dies.
+	// Exit when the parent closes the pipe or dies, even during a query.
+	later := make(chan request)
 	go func() {
-		_, _ = io.Copy(io.Discard, in)
-		os.Exit(3)
+		for {
+			var next request
+			if decoder.Decode(&next) != nil {
+				os.Exit(3)
+			}
+			later <- next
+		}
 	}()
 
 	confine(req.Limits)
-	if req.Format != "" || len(req.Shapes) > 0 {
-		return req.serveStream(out)
-	}
-	if err := json.NewEncoder(out).Encode(req.execute()); err != nil {
+	ctx := context.Background()
+	db, err := req.openSandboxed(ctx)
+	if err != nil {
+		_ = json.NewEncoder(out).Encode(response{Failure: err.Error(), Damaged: true}) // or the parent reports a crash
 		return 1
 	}
-	return 0
+	defer db.Close()
+	if req.Format != "" || len(req.Shapes) > 0 {
+		return req.serveStream(db, out)
+	}
+
+	// Each query gets a new connection, and so none of an earlier one's temporary tables or random state.
+	db.SetMaxIdleConns(0)
+	for {
+		reply := req.withConn(ctx, db, req.readRows)
+		reply.Reusable = cpuTime() < demoteAfter/2 // the next query should begin at the higher priority
+		if err := json.NewEncoder(out).Encode(reply); err != nil {
+			return 1
+		}
+		req = <-later
+	}
+}
+
+// cpuTime returns the CPU time that this process has used.
+func cpuTime() time.Duration {
+	var used syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &used) // fails only for invalid arguments
+	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
 }
 
 // A query process runs at a lower priority than the server. Under CPU contention it gets a third of the server's share
@@ -132,9 +155,7 @@ func deprioritize() {
 	lowerPriority(niceness)
 	go func() {
 		for range time.Tick(demoteAfter / 10) {
-			var used syscall.Rusage
-			err := syscall.Getrusage(syscall.RUSAGE_SELF, &used)
-			if err != nil || used.Utime.Nano()+used.Stime.Nano() > int64(demoteAfter) {
+			if cpuTime() > demoteAfter {
 				lowerPriority(laterNiceness)
 				return
 			}
@@ -164,17 +185,10 @@ func confine(limits QueryLimits) {
 	_ = syscall.Setrlimit(syscall.RLIMIT_AS, &syscall.Rlimit{Cur: total, Max: total})
 }
 
-// execute runs the query, and returns its rows or its error.
-func (q *request) execute() response { return q.withConn(context.Background(), q.readRows) }
-
 // withConn calls do with a connection to the locked-down file, and turns its error into a response.
-func (q *request) withConn(ctx context.Context, do func(context.Context, *sql.Conn) (response, error)) response {
-	db, err := q.openSandboxed(ctx)
-	if err != nil {
-		return response{Failure: err.Error(), Damaged: true}
-	}
-	defer db.Close()
-
+func (q *request) withConn(
+	ctx context.Context, db *sql.DB, do func(context.Context, *sql.Conn) (response, error),
+) response {
 	conn, err := db.Conn(ctx)
 	if err != nil {
 		return response{Failure: err.Error()}
@@ -355,142 +369,6 @@ func (q *request) openSandboxed(ctx context.Context) (*sql.DB, error) {
 		return nil, errors.Join(err, db.Close())
 	}
 	return db, nil
-}
-
-// runChild starts a query process, returns its response, and copies any further output to w. Cancelling the context
-// kills the process. The process has exited when runChild returns.
-func runChild(ctx context.Context, q request, w io.Writer) (response, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-
-	encoded, err := json.Marshal(q)
-	if err != nil {
-		return response{}, err
-	}
-	child, stdin, err := newChildCommand(ctx)
-	if err != nil {
-		return response{}, err
-	}
-
-	stderr := &cappedBuffer{limit: 4 << 10}
-	child.Stderr = stderr
-	stdout, err := child.StdoutPipe()
-	if err != nil {
-		return response{}, err
-	}
-	if err := child.Start(); err != nil {
-		return response{}, err
-	}
-
-	_, writeErr := stdin.Write(append(encoded, '\n'))
-	growPipe(stdout)
-
-	// Read the first line. The rows follow it unless it reports an error.
-	reader := bufio.NewReaderSize(stdout, pipeBufferSize)
-	var reply response
-	header, err := reader.ReadBytes('\n')
-	err = errors.Join(writeErr, err)
-	if err == nil {
-		err = json.Unmarshal(header, &reply)
-	}
-
-	if err == nil && reply.err() == nil {
-		// The wrappers hide ReadFrom and WriteTo, which would copy only 32 KiB at a time.
-		_, copyErr := io.CopyBuffer(struct{ io.Writer }{w}, struct{ io.Reader }{reader}, make([]byte, pipeBufferSize))
-		if copyErr != nil {
-			cancel() // the client is gone: kill the process
-			_ = child.Wait()
-			return response{}, copyErr
-		}
-	}
-
-	if waitErr := child.Wait(); err != nil || waitErr != nil {
-		return response{}, &crashError{cause: errors.Join(err, waitErr), stderr: string(stderr.kept)}
-	}
-	return reply, reply.err()
-}
-
-// queryChild runs a query in a child process and decodes its rows, whose size the child limits.
-func queryChild(ctx context.Context, req request) (Result, error) {
-	reply, err := runChild(ctx, req, io.Discard)
-	if err := cmp.Or(ctx.Err(), err); err != nil {
-		return Result{}, err
-	}
-
-	result := Result{Columns: reply.Columns, Rows: make([][]any, len(reply.Rows)), Truncated: reply.Truncated}
-	for i, row := range reply.Rows {
-		cells := json.NewDecoder(bytes.NewReader(row))
-		cells.UseNumber()
-		if err := cells.Decode(&result.Rows[i]); err != nil {
-			return Result{}, err
-		}
-	}
-	return result, nil
-}
-
-// newChildCommand prepares a query process without starting it. The process exits when its standard input is closed.
-func newChildCommand(ctx context.Context) (*exec.Cmd, io.Writer, error) {
-	program, err := executablePath()
-	if err != nil {
-		return nil, nil, err
-	}
-
-	child := exec.CommandContext(ctx, program)
-
-	// childMain turns the garbage collector on; initialization makes no garbage.
-	child.Env = []string{childEnv + "=1", "GOGC=off"}
-	for _, name := range []string{"LD_LIBRARY_PATH", "DYLD_LIBRARY_PATH"} {
-		if value, ok := os.LookupEnv(name); ok {
-			child.Env = append(child.Env, name+"="+value) // may be needed to find a recent C++ library
-		}
-	}
-	child.WaitDelay = time.Second
-	stdin, err := child.StdinPipe()
-	return child, stdin, err
-}
-
-// err returns the response's error, if any.
-func (r *response) err() error {
-	switch {
-	case r.Refusal != nil:
-		return r.Refusal
-	case r.Damaged:
-		return fmt.Errorf("%w: %s", errDamaged, r.Failure)
-	case r.Failure != "":
-		return errors.New(r.Failure)
-	}
-	return nil
-}
-
-// crashError reports a query process that exited without a response: it ran out of memory or crashed.
-type crashError struct {
-	cause  error
-	stderr string
-}
-
-func (e *crashError) Error() string {
-	return fmt.Sprintf("the query process exited without a response: %v: %s",
-		e.cause, cmp.Or(e.stderr, "no output on stderr"))
-}
-
-// executablePath returns a path to this executable. On Linux it stays valid after the file is replaced.
-func executablePath() (string, error) {
-	if runtime.GOOS == "linux" {
-		return "/proc/self/exe", nil
-	}
-	return os.Executable()
-}
-
-// cappedBuffer is a buffer that keeps the first limit bytes and discards the rest. It must not embed bytes.Buffer,
-// whose ReadFrom io.Copy would call instead of Write.
-type cappedBuffer struct {
-	kept  []byte
-	limit int
-}
-
-func (b *cappedBuffer) Write(p []byte) (int, error) {
-	b.kept = append(b.kept, lists.Head(p, b.limit-len(b.kept))...)
-	return len(p), nil
 }
 
 // lessData is the remedy for a query that exceeds a limit on its time or memory.

@@ -134,6 +134,7 @@ func (v *View) discardCopies(ctx context.Context) error {
 		a.current = nil
 		a.copies = [2]*frozenCopy{}
 		a.mu.Unlock()
+		v.idle.stopUsersOf(a)
 	}
 
 	files, err := os.ReadDir(v.o.Dir)

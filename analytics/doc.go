@@ -29,8 +29,8 @@
 // loses a change (C20). Every read uses one snapshot, and either returns its
 // sequence or has waited for a given one (C15).
 //
-// Analysts' queries are sandboxed: [View.Query] re-executes this program for each
-// query, which costs about 40 ms. The child process opens a copy read-only, with
+// Analysts' queries are sandboxed: [View.Query] re-executes this program, or takes an
+// idle process (see processPool). The child process opens a copy read-only, with
 // no external access, a limited address space and a lower priority, and is killed
 // on timeout. DuckDB's own settings limit neither the memory nor the time of a
 // single expression.

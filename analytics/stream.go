@@ -104,12 +104,12 @@ func (v *View) streamStatement(
 ) error {
 	var out deferredWriter
 	err := v.runAdmitted(ctx, s, atLeast, streamTimeoutFactor*v.o.Queries.Time,
-		func(ctx context.Context, ticket *ticket, q request, _ uint64) error {
+		func(ctx context.Context, ticket *ticket, q request, _ *queryFiles) error {
 			q.streamOptions = options
 			// Each attempt starts with an empty buffer, which drops the output of a preempted one.
 			out = deferredWriter{w: w, protect: func() error { return ticket.protect(ctx) }}
-			_, err := runChild(ctx, q, &out)
-			return err
+			v.idle.stopOldest()
+			return streamFromProcess(ctx, q, &out)
 		})
 	if err != nil {
 		return err
@@ -175,7 +175,7 @@ func growPipe(pipe io.Reader) {
 
 // serveStream runs in the child process. It writes an empty response followed by all rows or schemas, or else a
 // response with the error. It returns the exit status of the process: 1 if the output is incomplete.
-func (q *request) serveStream(out io.Writer) int {
+func (q *request) serveStream(db *sql.DB, out io.Writer) int {
 	debug.SetGCPercent(1000) // little memory stays live between batches, so collect rarely
 
 	w := bufio.NewWriterSize(out, pipeBufferSize)
@@ -185,7 +185,7 @@ func (q *request) serveStream(out io.Writer) int {
 		return json.NewEncoder(w).Encode(response{})
 	}
 
-	r := q.withConn(context.Background(), func(ctx context.Context, conn *sql.Conn) (response, error) {
+	r := q.withConn(context.Background(), db, func(ctx context.Context, conn *sql.Conn) (response, error) {
 		c, err := openCursor(q.Path, q.Limits)
 		if err != nil {
 			return response{}, err

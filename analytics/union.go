@@ -45,6 +45,8 @@ type queryFiles struct {
 	sequence uint64
 	// unionDir is the temporary directory of the union file, if there is one.
 	unionDir string
+	// audience is that of the query's scope, if it has one.
+	audience string
 }
 
 func (f *queryFiles) release() {
@@ -57,6 +59,10 @@ func (f *queryFiles) release() {
 // acquire gets the files for a query in a scope. If comments is set, the file that the query opens gets its SQL
 // comments: that is the union file, or else the only copy. The caller must call release, even after an error.
 func (f *queryFiles) acquire(ctx context.Context, v *View, scope *Scope, atLeast uint64, comments bool) (err error) {
+	if scope != nil {
+		f.audience = scope.Audience
+	}
+
 	subscopes := scope.subscopes() // one, or the public and then the private one
 	needsUnion := len(subscopes) > 1
 	var paths []string

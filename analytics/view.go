@@ -94,6 +94,7 @@ type View struct {
 	o        Options
 	follower *follower
 	limiter  queryLimiter
+	idle     processPool
 	// ownQueryLock is a semaphore that admits one TrustedQuery at a time.
 	ownQueryLock chan struct{}
 	// rewrite is set while the file's replacement is built. Only Run's goroutine uses it.
@@ -413,6 +414,7 @@ func (v *View) close() error {
 	v.stop(ErrClosed)
 	v.mu.Unlock()
 	v.reads.Wait()
+	v.idle.stopAll()
 	return v.follower.close() // a refresh closes its own follower
 }
 

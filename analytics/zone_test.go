@@ -3,6 +3,7 @@
 package analytics
 
 import (
+	"bufio"
 	"encoding/json"
 	"os/exec"
 	"strings"
@@ -42,19 +43,22 @@ func TestTimeZone(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		var out strings.Builder
-		child.Stdout = &out
+		stdout, err := child.StdoutPipe()
+		if err != nil {
+			t.Fatal(err)
+		}
 		if err := child.Start(); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := stdin.Write(text); err != nil { // and it stays open: who asks is there
 			t.Fatal(err)
 		}
-		if err := child.Wait(); err != nil {
-			t.Fatal(err)
-		}
-		if want := `"rows":[["2023-11-14T22:13:22Z","2023-11-14 22:13:22+00","2023-11-14","2024-07-01T12:00:00Z"]]`; !strings.Contains(out.String(), want) {
-			t.Errorf("in %s: %s, want %s", zone, out.String(), want)
+		out, _ := bufio.NewReader(stdout).ReadString('\n')
+		stdin.Close()
+		child.Wait()
+
+		if want := `"rows":[["2023-11-14T22:13:22Z","2023-11-14 22:13:22+00","2023-11-14","2024-07-01T12:00:00Z"]]`; !strings.Contains(out, want) {
+			t.Errorf("in %s: %s, want %s", zone, out, want)
 		}
 	}
 }
