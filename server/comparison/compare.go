@@ -88,6 +88,10 @@ type Result struct {
 	// the target.
 	unpaired  int64
 	offTarget bool
+	// missing counts, for a criterion, the examples that each side lacks. dependsOnMissing says that missing outcomes
+	// leave the result undecided.
+	missing          [2]int64
+	dependsOnMissing bool
 
 	Set Set `json:"-"`
 	// Sides holds the models, as in [Request].
@@ -134,6 +138,7 @@ func (r *Request) compare(ctx context.Context, sets []Set) (Result, error) {
 			return Result{}, fmt.Errorf("count the outcomes on %s: %w", describe(set.Name), err)
 		}
 		if usable {
+			out.allowForMissing()
 			r.warn(&out)
 			return out, nil
 		}
@@ -234,6 +239,9 @@ func (r *Request) warn(out *Result) {
 	if n := out.unpaired; n > 0 {
 		add("The models were evaluated on partly different examples: the comparison omits the %s that one side lacks.",
 			humanize.Thousands(n))
+	}
+	if out.dependsOnMissing {
+		add(missingWarning)
 	}
 	if out.offTarget {
 		add("The examples were not all drawn from the target distribution, so the figures do not estimate those in deployment.")

@@ -88,15 +88,17 @@ func (r *Result) conclude(halfWidth float64) {
 		halfWidth = max(halfWidth, 1e-12*math.Abs(r.Control))
 		r.Interval = [2]float64{max(-limit, r.Gain-halfWidth), min(limit, r.Gain+halfWidth)}
 	}
+	r.Conclusion = conclusionOf(r.Interval)
+}
 
+func conclusionOf(interval [2]float64) string {
 	switch {
-	case r.Interval[0] > 0:
-		r.Conclusion = Better
-	case r.Interval[1] < 0:
-		r.Conclusion = Worse
-	default:
-		r.Conclusion = Undecided
+	case interval[0] > 0:
+		return Better
+	case interval[1] < 0:
+		return Worse
 	}
+	return Undecided
 }
 
 // margin returns the half-width of the interval for the mean of the seeds' gains, given their standard deviation and

@@ -27,6 +27,8 @@ type Sums struct {
 	// Examples counts the examples that are paired, and Unpaired those that some model lacks. Only the sums of the
 	// whole space have them.
 	Examples, Unpaired float64
+	// Missing counts the outcomes that each side lacks, as a mean over its models.
+	Missing [2]float64
 }
 
 // Counts holds a slice's sums over the examples drawn from the target, and over all examples.
@@ -36,6 +38,9 @@ func (s *Sums) add(other *Sums) {
 	s.Add(&other.Difference)
 	s.Examples += other.Examples
 	s.Unpaired += other.Unpaired
+	for side, missing := range other.Missing {
+		s.Missing[side] += missing
+	}
 }
 
 // countInBatches is like count, but counts a few seeds at a time, because a query's memory grows with its models.
@@ -84,6 +89,9 @@ func (s *Sums) addSeeds(other *Sums, ownExamples bool) {
 	}
 	s.Runs = runs
 	s.Unpaired = max(s.Unpaired, other.Unpaired)
+	for side, missing := range other.Missing {
+		s.Missing[side] = max(s.Missing[side], missing)
+	}
 }
 
 // countRow is a row of the query counts.
@@ -188,7 +196,33 @@ func (r *Request) countQuery(set *Set, partitions, partition int) string {
 		sqlList(products),
 		sqlList(runs[:controls]),
 		sqlList(runs[controls:]),
+		r.missingShare(0),
+		r.missingShare(1),
 	)
+}
+
+// missingShare returns the SQL for the share of a side's models that lack the other side's outcome on an object.
+func (r *Request) missingShare(side int) string {
+	if r.Unpaired {
+		return "0"
+	}
+
+	controls := len(r.Sides[0])
+	rates := r.perModel("_rate#")
+	ratesBySide := [2][]string{rates[:controls], rates[controls:]}
+	terms := lists.Tabulate(len(r.Sides[side]), func(i int) string {
+		others := ratesBySide[1-side]
+		if r.BySeed {
+			others = others[i : i+1]
+		}
+		hasExample := fmt.Sprint("_has", side*controls+i)
+		return queries.Text("is_missing", hasExample, ratesBySide[side][i], sqlList(others))
+	})
+
+	if !r.BySeed { // an example that one model lacks counts for none
+		return "greatest(" + sqlList(terms) + ")"
+	}
+	return fmt.Sprintf("(%s) / %d", strings.Join(terms, " + "), len(terms))
 }
 
 // covarianceColumns returns the SQL for each side's outcomes and failures in a group, which are the means over its

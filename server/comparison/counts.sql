@@ -16,7 +16,20 @@ SELECT
 FROM ({outcomes})
 WHERE hash("group") % $partitions = $partition
 
--- name: counts(outcomes, any_levels, rates, presence, pairings, paired_rates, any_paired, complete, slice_numbers, in_slices, group_counts, side_means, products, control_runs, model_runs)
+-- name: is_missing(has_example, rate, other_rates)
+-- 1 if a model lacks an outcome that others have. In an example that it has, only the named objects count on which
+-- another is correct: one on which they fail may be their false detection.
+-- within: SELECT {} FROM (SELECT hash('') AS _object)
+-- example: has_example = true
+-- example: rate = 0
+-- example: other_rates = 0, 1
+CASE
+	WHEN NOT {has_example} AND least({other_rates}) IS NOT NULL THEN 1
+	WHEN {rate} IS NULL AND least({other_rates}) = 0 AND _object <> hash('') THEN 1
+	ELSE 0
+END
+
+-- name: counts(outcomes, any_levels, rates, presence, pairings, paired_rates, any_paired, complete, slice_numbers, in_slices, group_counts, side_means, products, control_runs, model_runs, control_missing, model_missing)
 -- The Sums of each slice: one row for the examples drawn from the target, and one for the others.
 --
 -- The models of both sides are numbered, the control's first. Most parameters have one term for each model; the
@@ -36,11 +49,14 @@ WHERE hash("group") % $partitions = $partition
 -- example: products = [sum(_na * _na), sum(_na * _ka), sum(_na * _nb), sum(_na * _kb)]
 -- example: control_runs = {n: sum(_n0), k: sum(_k0)}
 -- example: model_runs = {n: sum(_n0), k: sum(_k0)}
+-- example: control_missing = 0
+-- example: model_missing = 0
 WITH objects AS (
 	-- One row for each object of an example, with each model's failure rate on it.
 	SELECT
 		_example,
 		_task,
+		_object,
 		min(_group) AS _named_group,
 		coalesce(bool_and(_source = 'target'), false) AS _target,
 		{rates},
@@ -54,7 +70,8 @@ WITH objects AS (
 	WINDOW example AS (PARTITION BY _example, _task)
 ), paired AS (
 	-- A model's rate counts only if the example is paired for that model.
-	SELECT *, {pairings}, {paired_rates}, {any_paired} AS _paired, {complete} AS _complete
+	SELECT *, {pairings}, {paired_rates}, {any_paired} AS _paired, {complete} AS _complete,
+		{control_missing} AS _control_missing, {model_missing} AS _model_missing
 	FROM examples
 ), sliced AS (
 	-- Repeats each row for every slice that contains it.
@@ -67,6 +84,8 @@ WITH objects AS (
 		_target,
 		count(DISTINCT _example) FILTER (_slice = 0 AND _paired) AS _examples,
 		count(DISTINCT _example) FILTER (_slice = 0 AND NOT _complete) AS _unpaired,
+		sum(_control_missing) AS _missing_a,
+		sum(_model_missing) AS _missing_b,
 		{group_counts}
 	FROM sliced
 	GROUP BY _slice, _target, _group
@@ -76,6 +95,7 @@ SELECT
 	_target,
 	sum(_examples) AS examples,
 	sum(_unpaired) AS unpaired,
+	[sum(_missing_a), sum(_missing_b)]::DOUBLE[] AS missing,
 	[count(*) FILTER (_na > 0), count(*) FILTER (_nb > 0)] AS groups,
 	[sum(_na), sum(_nb)] AS n,
 	[sum(_ka), sum(_kb)] AS k,

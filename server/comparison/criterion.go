@@ -121,7 +121,10 @@ func (r *Request) summariseCells(out *Result, bySeed [][]cell) (usable bool, _ e
 			continue
 		}
 		out.Examples = max(out.Examples, whole.Examples)
-		out.unpaired = max(out.unpaired, whole.Unpaired)
+		out.unpaired = max(out.unpaired, whole.Missing[0]+whole.Missing[1])
+		for side, missing := range whole.Missing {
+			out.missing[side] += missing
+		}
 		out.offTarget = out.offTarget || whole.OffTarget
 		usedFolds = max(usedFolds, min(folds, whole.Groups))
 		for fold := range replicates {

@@ -32,9 +32,10 @@ type cell struct {
 	Control, Model float64
 
 	// The counts are set only if no fold is left out.
-	Groups             int
-	Examples, Unpaired int64
-	OffTarget          bool
+	Groups    int
+	Examples  int64
+	Missing   [2]int64 // the examples that each side lacks
+	OffTarget bool
 }
 
 func (c *cell) values() [2]float64 { return [2]float64{c.Control, c.Model} }

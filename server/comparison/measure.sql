@@ -18,7 +18,8 @@ WITH outcomes AS (
 		[{slices}] AS _slices
 	FROM (SELECT 0 AS _side, * FROM ({control}) UNION ALL SELECT 1, * FROM ({model}))
 ), examples AS (
-	SELECT _example, min(_group) AS _group, bool_and(_target) AS _target, min(_side) < max(_side) AS _paired
+	SELECT _example, min(_group) AS _group, bool_and(_target) AS _target, min(_side) < max(_side) AS _paired,
+		min(_side) AS _first_side
 	FROM outcomes
 	GROUP BY _example
 ), counted AS (
@@ -39,7 +40,11 @@ SELECT
 	{summary} FILTER (_side = 1) AS model,
 	count(DISTINCT _group) FILTER (_omitted < 0) AS groups,
 	count(DISTINCT _example) FILTER (_omitted < 0) AS examples,
-	(SELECT count(*) FROM examples WHERE NOT _paired) AS unpaired,
+	(
+		SELECT [count(*) FILTER (_first_side = 1), count(*) FILTER (_first_side = 0)]
+		FROM examples
+		WHERE NOT _paired AND (_target OR (SELECT count(*) FROM examples WHERE _paired AND _target) < 2)
+	) AS missing,
 	bool_or(NOT _target) AS off_target
 FROM sliced, range($first, $end) AS folds (_omitted)
 WHERE _slice IS NOT NULL AND _fold <> _omitted

@@ -99,6 +99,12 @@ func (r *Result) Scope() string {
 		text += "The lowest of many measured values is too low by chance, so each model's worst is corrected for that. "
 	}
 
+	if r.dependsOnMissing && !r.hasInterval {
+		return text + "Outcomes are missing, so there is no interval."
+	}
+	if r.Overall != nil && r.Overall.Missing != [2]float64{} {
+		examples += ", and allows for the missing outcomes"
+	}
 	if r.hasInterval {
 		return text + fmt.Sprintf("The interval covers the variation between %d training seeds, %s.", r.Seeds, examples)
 	}
@@ -115,6 +121,8 @@ func (r *Result) Outlook() string {
 	command := fmt.Sprintf("hone run --seeds %d", r.Seeds+r.MoreSeeds)
 	more := humanize.Count(r.MoreSeeds, "more seed")
 	switch {
+	case r.dependsOnMissing:
+		return missingRemedy
 	case !r.hasInterval:
 		return fmt.Sprintf("In a project, %s trains %s, and reuses the finished runs.", command, more)
 	case r.looks.isInterim(r.Seeds):

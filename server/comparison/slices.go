@@ -29,19 +29,19 @@ func (r *Request) Measure(ctx context.Context) (Result, error) {
 // BySlice compares the sides overall, and in each of the request's slices that has enough examples. The slices with a
 // significant difference come first, and then the larger differences.
 func (r *Request) BySlice(result *Result) (overall api.ImpactSlice, bySlice []api.ImpactSlice) {
-	tooFew := func(difference *statistics.Difference) bool {
+	tooFew := func(difference *Sums) bool {
 		return min(difference.Groups[0], difference.Groups[1]) < MinGroups
 	}
 	var names []string
-	var differences []statistics.Difference
+	var differences []Sums
 	for i, slice := range r.Slices {
 		// An evaluation set oversamples narrow slices of interest, and those examples would bias every broad slice that
 		// contains them. So they are used only if too few examples were drawn from the target, and only for a narrow
 		// slice, unless the overall figure uses them too. Counts[0] is the whole space.
-		difference := &result.Counts[1+i].Target.Difference
+		difference := &result.Counts[1+i].Target
 		mayUseAll := len(slice) > 1 || result.Overall == &result.Counts[0].All
 		if tooFew(difference) && !r.Unpaired && mayUseAll {
-			difference = &result.Counts[1+i].All.Difference
+			difference = &result.Counts[1+i].All
 		}
 		if !tooFew(difference) {
 			differences = append(differences, *difference)
@@ -50,7 +50,8 @@ func (r *Request) BySlice(result *Result) (overall api.ImpactSlice, bySlice []ap
 	}
 
 	// Many slices are tested at once, so the significance level is corrected for multiple comparisons.
-	correctedAlpha := statistics.Discoveries(differences)
+	paired := lists.Map(differences, func(s Sums) statistics.Difference { return s.Difference })
+	correctedAlpha := statistics.Discoveries(paired)
 	bySlice = lists.Tabulate(len(differences), func(i int) api.ImpactSlice {
 		return sliceImpact(names[i], &differences[i], correctedAlpha)
 	})
@@ -63,10 +64,10 @@ func (r *Request) BySlice(result *Result) (overall api.ImpactSlice, bySlice []ap
 		}
 		return 1
 	})
-	return sliceImpact("everything", &result.Overall.Difference, alpha), bySlice
+	return sliceImpact("everything", result.Overall, alpha), bySlice
 }
 
-func sliceImpact(name string, d *statistics.Difference, alpha float64) api.ImpactSlice {
+func sliceImpact(name string, d *Sums, alpha float64) api.ImpactSlice {
 	lower, expected, upper := d.Interval(alpha)
 	return api.ImpactSlice{
 		Name:       name,

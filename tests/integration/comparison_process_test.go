@@ -240,7 +240,7 @@ func TestComparisonPairsExamples(t *testing.T) {
 	if m := margin(c.compare(x, "-", "-", 0, 100)); m < .02 || m > .04 {
 		t.Errorf("without a discordant pair in 100 examples, the margin is %v", m)
 	}
-	c.compare(x, "partly", "partly", .2, 50, "omits the 70 that one side lacks")
+	c.compare(x, "partly", "partly", .2, 50, "omits the 70 that one side lacks", "may not be better")
 	c.refuse(x, "apart", `share fewer than 2 independent examples of "apart"`)
 	single, grouped := c.compare(x, "twice", "twice@2", .2, 100), c.compare(x, "clips", "clips", .2, 100)
 	if margin(grouped) < 3*margin(single) {

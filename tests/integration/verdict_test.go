@@ -33,6 +33,44 @@ func measuredRow(example int, column string, value any) string {
 	return fmt.Sprintf(`"example":"e%d","scenario":{"light":%q},%q:%v`, example, []string{"low", "high"}[example%2], column, value)
 }
 
+func TestAModelDoesNotWinByOmittingItsFailures(t *testing.T) {
+	t.Parallel()
+	c := newTrial(t)
+	answer := func(i int, correct bool) string { return measuredRow(i, "correct", correct) }
+	object := func(i int, correct bool) string { return answer(i%50, correct) + fmt.Sprintf(`,"object":"o%d"`, i) }
+	loss := func(i int, correct bool) string { return measuredRow(i, "loss", map[bool]int{false: 1}[correct]) }
+
+	// The leading side is right on all that it reports, and the other on four of five examples.
+	for name, x := range map[string]struct {
+		verdict  string
+		row      func(i int, correct bool) string
+		leader   int
+		reported [2]int // of 200, by side
+		want     string
+	}{
+		"hone-omits-many":    {"correct", answer, 1, [2]int{200, 120}, "undecided"},
+		"hone-omits-two":     {"correct", answer, 1, [2]int{200, 198}, "better"},
+		"hone-omits-objects": {"correct", object, 1, [2]int{200, 120}, "undecided"},
+		"control-omits-many": {"correct", answer, 0, [2]int{120, 200}, "undecided"},
+		"hone-omits-losses":  {"loss", loss, 1, [2]int{200, 198}, "undecided"},
+		"loser-omits-losses": {"loss", loss, 1, [2]int{150, 200}, "better"},
+	} {
+		pairs := c.seeds(name, x.verdict, func(side, _, i int) string {
+			if i >= x.reported[side] {
+				return ""
+			}
+			return x.row(i, side == x.leader || i%5 > 0)
+		})
+
+		r, err := comparison.Campaigns(c.ctx, c.client, pairs, "")
+
+		hasRemedy := strings.Contains(r.Outlook(), "report every example")
+		if err != nil || r.Conclusion != x.want || hasRemedy != (x.want == "undecided") {
+			t.Errorf("%s: got %s, %q, %v; want %s", name, r.Sentence("Hone", "control"), r.Notes(), err, x.want)
+		}
+	}
+}
+
 func TestVerdictFollowsTheCriterion(t *testing.T) {
 	t.Parallel()
 	c := newTrial(t)
