@@ -71,59 +71,44 @@ func (q *querier) addTiltStrips(ctx context.Context, n *Numbers) error {
 	return err
 }
 
-// stripSource selects the training samples of a campaign's round, or with 0 of all rounds. The view stores an imported
-// dataset like a campaign, with its versions as rounds; anySplit is set for such a one.
+// stripSource selects the training samples of a campaign's round, or with 0 of all rounds.
 type stripSource struct {
 	title, campaign string
 	round           int
-	anySplit        bool
 }
 
-// strips returns a row of thumbnails of the space's real images, and one for each source. It omits empty rows.
+// strips returns a row of thumbnails of the campaign's real images, and one for each source. It omits empty rows.
 func (q *querier) strips(ctx context.Context, sources ...stripSource) (strips []sliceGallery, _ error) {
-	reference, err := q.realDataset(ctx)
-	if err != nil {
-		return nil, err
-	}
-	photographs := stripSource{title: "Real images", campaign: reference.Name, round: reference.Version, anySplit: true}
-
 	budget := maxThumbnailBytes
-	for _, source := range append([]stripSource{photographs}, sources...) {
-		digests, err := queryRows[string](ctx, q, queries.Text("strip_samples",
-			q.arm.schema, source.campaign, source.round, source.anySplit, maxSampleBytes, imagesPerSlice))
-		if err != nil {
-			return nil, err
-		}
-		requests := lists.Map(digests, func(digest string) imageRequest { return imageRequest{digest, source.title} })
-
-		strip := sliceGallery{Name: source.title, noLabels: true}
-		if err := q.fetchThumbnails(ctx, &strip, requests, &budget); failsReport(err) {
-			return nil, err
-		}
+	add := func(title string, digests []string) error {
+		requests := lists.Map(digests, func(digest string) imageRequest { return imageRequest{digest, title} })
+		strip := sliceGallery{Name: title, noLabels: true}
+		err := q.fetchThumbnails(ctx, &strip, requests, &budget)
 		if len(strip.Pictures)+len(strip.Texts) > 0 {
 			strips = append(strips, strip)
 		}
+		return err
+	}
+
+	photographs, err := q.photographs(ctx)
+	if err == nil {
+		err = add("Real images", photographs)
+	}
+	if failsReport(err) {
+		return nil, err
+	}
+
+	for _, source := range sources {
+		digests, err := queryRows[string](ctx, q, queries.Text("strip_samples",
+			q.arm.schema, source.campaign, source.round, maxSampleBytes, imagesPerSlice))
+		if err != nil {
+			return nil, err
+		}
+		if err := add(source.title, digests); failsReport(err) {
+			return nil, err
+		}
 	}
 	return strips, nil
-}
-
-// realDataset returns the space's largest imported dataset of real examples that a report may show, or the zero value.
-func (q *querier) realDataset(ctx context.Context) (api.Dataset, error) {
-	versions, err := queryRows[api.Dataset](ctx, q, queries.Text("real_datasets", q.arm.schema))
-	if err != nil {
-		return api.Dataset{}, err
-	}
-
-	for _, v := range versions {
-		d, err := q.client.Dataset(ctx, v.Name, v.Version)
-		if failsReport(err) {
-			return api.Dataset{}, err
-		}
-		if err == nil && !d.Protected && !d.Retired {
-			return d, nil
-		}
-	}
-	return api.Dataset{}, nil
 }
 
 // TiltStrips returns the images that show the effect of the tilt.

@@ -1,0 +1,40 @@
+package report
+
+import (
+	"context"
+
+	"hone/api"
+	"hone/internal/lists"
+	"hone/loop"
+)
+
+// photographs returns the digests of a few real images that belong to the campaign, if a report may show any.
+func (q *querier) photographs(ctx context.Context) ([]string, error) {
+	candidates, err := q.realDatasets(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, candidate := range candidates {
+		d, err := q.client.Dataset(ctx, candidate.Dataset, candidate.Version)
+		if failsReport(err) {
+			return nil, err
+		}
+		if err == nil && !d.Protected && !d.Retired {
+			rows, _, err := referenceRows(ctx, q.client, candidate, imagesPerSlice, nil)
+			return lists.Map(rows, func(row *api.Row) string { return row.Digest.String() }), err
+		}
+	}
+	return nil, nil
+}
+
+// realDatasets returns the dataset versions that may supply the photographs, the best first. Nothing replaces those
+// that steer the campaign: another import of the space may have images that the user has since removed.
+func (q *querier) realDatasets(ctx context.Context) ([]loop.Reference, error) {
+	for _, setup := range q.arm.GateSetups {
+		if setup.Gate == loop.LikenessGate {
+			return []loop.Reference{setup.References["reference"]}, nil
+		}
+	}
+	return queryRows[loop.Reference](ctx, q, queries.Text("real_datasets", q.arm.schema, q.arm.Name))
+}
