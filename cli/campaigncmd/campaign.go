@@ -200,7 +200,7 @@ func generatorTime(c *api.Campaign) string {
 	if c.Spent == 0 {
 		return ""
 	}
-	text := humanize.Seconds(c.Spent) + " of generator time"
+	text := humanize.Seconds(c.Spent) + " of generator time, summed over all slots"
 	if c.Loading > 0 {
 		text += ", " + humanize.Seconds(c.Loading) + " of it loading"
 	}

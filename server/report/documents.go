@@ -137,10 +137,11 @@ func (p *page) describeCost() *describe.Document {
 
 	d := describe.New("cost", "Cost")
 	if total := p.Total; total != nil && total.Money != nil {
-		d.Addf(describe.Paragraph, "The campaign took %s of generator time and cost %s.",
+		d.Addf(describe.Paragraph, "The campaign took %s of generator time, summed over all slots, and cost %s.",
 			humanize.Seconds(total.GPUSeconds), total.Text())
 	} else if total != nil {
-		d.Addf(describe.Paragraph, "The campaign took %s of generator time.", humanize.Seconds(total.GPUSeconds))
+		d.Addf(describe.Paragraph, "The campaign took %s of generator time, summed over all slots.",
+			humanize.Seconds(total.GPUSeconds))
 	}
 
 	if len(cost.ByRound) == 0 {

@@ -161,7 +161,7 @@ func (e *Experiment) addCost(ctx context.Context, q *querier) error {
 	}
 	e.Cost = humanize.Count(samples, "sample")
 	if seconds > 0 { // samples that an earlier run generated take no time
-		e.Cost += ", generated in " + humanize.Seconds(seconds)
+		e.Cost += ", generated in " + humanize.Seconds(seconds) + " (summed over all slots)"
 	}
 	if money > 0 {
 		e.Cost += " for " + q.arm.config.Price.Amount(money)

@@ -150,7 +150,8 @@ func (p *page) addSampleTiles() {
 	if total := n.Total; total != nil && total.Money != nil {
 		p.addTile(total.Text(), "cost", humanize.Seconds(total.GPUSeconds)+" of generator time")
 	} else if total != nil {
-		p.addTile(humanize.Seconds(total.GPUSeconds), "generator time", "loading and rejected attempts included")
+		p.addTile(humanize.Seconds(total.GPUSeconds), "generator time",
+			"summed over all slots; loading and rejected attempts included")
 	}
 }
 
