@@ -48,8 +48,8 @@ report, its verdict and the fitted space; DIR/report.html is the latest report. 
 starts a worker only for the project's own generator.
 
 Ctrl-C stops everything, and the same command resumes. After an edit of the project's code or
-configuration it starts new campaigns, which reuse the samples unless the edit may affect the
-generator. All data are in DIR/.hone.
+configuration it starts new campaigns, which reuse the samples if the edit cannot affect the
+generator, and a few that it generates again have the same bytes. All data are in DIR/.hone.
 
 Examples:
    hone run my-task
@@ -132,13 +132,14 @@ type run struct {
 	setupRan, setupDone, created bool
 
 	photographs   like.Images // those of the key like
-	store         sampleStore
+	reuse         reuse
 	busyUnits     atomic.Int64 // the units that the generator program has
 	known         knownExamples
 	wrotePolygons atomic.Bool // whether {data} had YOLO labels with polygons
 
 	// While training jobs run, mu guards the fields below, and also entry and sources.
 	mu                sync.Mutex
+	checkpoints       *checkpoints  // nil before the first training job
 	trained           bool          // whether this run has started a training job
 	trainingTime      time.Duration // summed over the jobs
 	finishedArms      map[int]int   // by seed
@@ -323,15 +324,24 @@ func (r *run) runExperiment(ctx context.Context, show func(*Result) error, keep 
 	if err := r.useServer(ctx); err != nil {
 		return err
 	}
-	if err := r.prepare(ctx); err != nil {
-		return err
-	}
-	earlierCost, err := r.totalCost(ctx)
-	if err != nil {
-		return err
-	}
 
-	stop, err := r.startWorker(ctx)
+	var earlierCost Cost
+	requestedSeeds := r.seeds
+	begin := func() (stopWorker func(), err error) {
+		r.seeds = requestedSeeds
+		if err := r.prepare(ctx); err != nil {
+			return nil, err
+		}
+		earlierCost, err = r.totalCost(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return r.startWorker(ctx)
+	}
+	stop, err := begin()
+	for errors.Is(err, errOutdated) { // each attempt rules out an entry of the history
+		stop, err = begin()
+	}
 	if err != nil {
 		return err
 	}
@@ -392,6 +402,9 @@ func (r *run) prepare(ctx context.Context) error {
 	_, isCreated, err := r.findCampaign(ctx, r.campaignsOf(comparison.SeedName(r.entry.Name, r.seeds-1))[0])
 	if err == nil && !isCreated {
 		err = r.setUp(ctx)
+	}
+	if err == nil {
+		r.entry.Declared, err = r.declaredInputs()
 	}
 	if err == nil && r.entry.Photographs == "" && r.setupRan && !foundAfterSetup { // the setup may have changed them
 		err = r.findPhotographs(ctx)

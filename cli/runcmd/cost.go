@@ -23,7 +23,9 @@ type Cost struct {
 	// Generated counts the generator's attempts, rejected ones included, and Reused those taken from earlier runs.
 	Generated uint64 `json:"generated_samples"`
 	Reused    uint64 `json:"reused_samples"`
-	Trainings int    `json:"trainings"`
+	// Checked counts the samples that were generated only to compare them with stored ones.
+	Checked   int `json:"checked_samples"`
+	Trainings int `json:"trainings"`
 	// GeneratorSeconds and TrainingSeconds are summed over all slots. Seconds is the elapsed time.
 	GeneratorSeconds float64 `json:"generator_seconds"`
 	TrainingSeconds  float64 `json:"training_seconds"`
@@ -34,7 +36,7 @@ type Cost struct {
 }
 
 func (c *Cost) String() string {
-	text := fmt.Sprintf("%s in all; %s samples generated in %s", humanize.Seconds(c.Seconds),
+	text := fmt.Sprintf("%s in all; %s samples generated in %s (summed over all slots)", humanize.Seconds(c.Seconds),
 		humanize.Thousands(c.Generated), humanize.Seconds(c.GeneratorSeconds))
 	if c.Money > 0 {
 		price := loop.Price{Currency: c.Currency}
@@ -43,8 +45,14 @@ func (c *Cost) String() string {
 	if c.Reused > 0 {
 		text += fmt.Sprintf(", and %s reused", humanize.Thousands(c.Reused))
 	}
+	if c.Checked > 0 {
+		text += fmt.Sprintf("; %s generated again as a check", humanize.Thousands(c.Checked))
+	}
 	if c.Trainings > 0 {
 		text += "; " + cmdutil.CountNoun(c.Trainings, "training") + " in " + humanize.Seconds(c.TrainingSeconds)
+	}
+	if c.Trainings > 1 {
+		text += " (summed)"
 	}
 	return text
 }
@@ -83,7 +91,11 @@ func (r *run) totalCost(ctx context.Context) (total Cost, _ error) {
 // costSince returns what the run has used since totalCost returned before.
 func (r *run) costSince(ctx context.Context, before Cost) (*Cost, error) {
 	cost, err := r.totalCost(ctx)
-	cost.Reused = r.store.reused.Load()
+	if r.reuse.isActive() {
+		cost.Reused = r.reuse.store.reused.Load()
+	}
+	cost.Checked = r.reuse.check.generated
+
 	cost.Generated -= min(cost.Generated, before.Generated+cost.Reused)
 	cost.Trainings -= before.Trainings
 	cost.GeneratorSeconds -= before.GeneratorSeconds
@@ -142,9 +154,6 @@ func (r *run) printPlan(ctx context.Context) error {
 	}
 	if samples > 0 || (r.Train != "" && trainings > 0) {
 		r.notef("This run needs %s.", plan)
-	}
-	if samples > 0 && r.store.isEnabled() && exists(r.store.dir()) {
-		r.notef("Samples of earlier runs are reused where they fit. If the generator's packages changed, use --fresh.")
 	}
 	return nil
 }

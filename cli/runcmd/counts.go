@@ -34,7 +34,7 @@ func (r *run) planCounts() {
 	c := &r.baseCampaign
 	isSteeredByGate := r.Like != "" || c.TiltBy != ""
 	waitsForModels := r.Train != "" && r.TrainOnce != trainOnceBoth
-	if r.entry.Counts != nil || !isSteeredByGate || waitsForModels || !r.store.isEnabled() {
+	if r.entry.Counts != nil || !isSteeredByGate || waitsForModels || r.reuse.store == nil {
 		return
 	}
 
@@ -42,11 +42,11 @@ func (r *run) planCounts() {
 	design.Samples = 0
 	design.Gates = nil
 	design.GateSetups = nil
-	r.entry.Design = digestOfValues(design, r.store.id, r.entry.Photographs, r.Camera.values)
+	r.entry.Design = digestOfValues(design, r.reuse.storeID(), r.parsedSpace.Factors, r.entry.Photographs, r.Camera.values)
 
 	var earlier []uint64
 	for _, entry := range r.history {
-		if entry.Design == r.entry.Design && !r.fresh {
+		if entry.Design == r.entry.Design && r.reuse.isActive() {
 			earlier = entry.Counts
 		}
 	}

@@ -11,7 +11,7 @@ import (
 func runSteeredByPhotographs(samples uint64) *run {
 	return &run{
 		project: &project{commands: commands{Like: "photos"}, baseCampaign: loop.Campaign{Samples: samples}},
-		store:   sampleStore{id: "inputs"},
+		reuse:   reuse{store: &sampleStore{id: "inputs", isReusable: true}},
 	}
 }
 
@@ -29,12 +29,12 @@ func TestALargerSampleCountExtendsTheEarlierRounds(t *testing.T) {
 		"not for fewer":            {samples: 50, want: []uint64{50}},
 		"not with --fresh": {
 			samples: 200,
-			change:  func(r *run) { r.fresh = true },
+			change:  func(r *run) { r.reuse.store.isReusable = false },
 			want:    []uint64{200},
 		},
 		"not with another generator": {
 			samples: 200,
-			change:  func(r *run) { r.store.id = "other inputs" },
+			change:  func(r *run) { r.reuse.store.id = "other inputs" },
 			want:    []uint64{200},
 		},
 	} {

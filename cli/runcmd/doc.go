@@ -20,7 +20,10 @@
 // that different programs have trained. The type sources tells edits from the files that the job writes.
 //
 // New campaigns draw the same scenarios and seeds as the old ones did, until their evidence differs. The worker takes
-// those samples from a sampleStore, if the generator's inputs are unchanged.
+// those samples from a sampleStore, if none of the generatorInputs was edited and a sampleCheck reproduces a few of
+// them (reuse.go). A check that finds other bytes also starts new campaigns.
+//
+// Jobs share the project's folder. The type checkpoints notices if they also share a model's file.
 //
 // # Failures
 //

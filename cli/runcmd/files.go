@@ -91,46 +91,47 @@ func (p *project) commandLines() string {
 
 // listFiles returns the files that may be code or configuration: those in the project's folder, at any depth and
 // behind links, and those elsewhere that its commands name.
-func (p *project) listFiles() map[string]fs.FileInfo {
+func (p *project) listFiles() map[string]fs.FileInfo { return p.listFilesExcept(p.ignores) }
+
+// listFilesExcept is like listFiles, with another rule for the files and folders to leave out.
+func (p *project) listFilesExcept(skip func(name string) bool) map[string]fs.FileInfo {
 	files := map[string]fs.FileInfo{}
-	p.addFiles(files, ".", map[string]bool{})
+	addFiles(files, ".", skip, map[string]bool{})
 
 	// Any word of a command may be the path of a file outside the project, such as ../shared/train.py.
 	isSeparator := func(c rune) bool { return strings.ContainsRune(" \t\n\"'=;", c) }
 	for _, word := range strings.FieldsFunc(p.commandLines(), isSeparator) {
 		name := filepath.Clean(word)
 		info, err := os.Stat(name)
-		if err == nil && info.Mode().IsRegular() && !filepath.IsLocal(name) && !p.ignores(name) {
+		if err == nil && info.Mode().IsRegular() && !filepath.IsLocal(name) && !skip(name) {
 			files[name] = info
 		}
 	}
 	return files
 }
 
-// addFiles adds the files in and below a folder. visited has the resolved paths of the folders so far, so that a cycle
-// of links ends.
-func (p *project) addFiles(files map[string]fs.FileInfo, dir string, visited map[string]bool) {
-	absolute, _ := filepath.Abs(dir)
+// addFiles adds a file, or the files in and below a folder. visited has the resolved paths of the folders so far, so
+// that a cycle of links ends.
+func addFiles(files map[string]fs.FileInfo, path string, skip func(name string) bool, visited map[string]bool) {
+	if path != "." && skip(path) {
+		return
+	}
+	info, err := os.Stat(path)
+	if err == nil && info.Mode().IsRegular() {
+		files[path] = info
+	}
+	if err != nil || !info.IsDir() {
+		return
+	}
+
+	absolute, _ := filepath.Abs(path)
 	resolved, err := filepath.EvalSymlinks(absolute)
 	if err != nil || visited[resolved] {
 		return
 	}
 	visited[resolved] = true
-
-	for _, entry := range sourceEntries(dir) {
-		name := filepath.Join(dir, entry)
-		if p.ignores(name) {
-			continue
-		}
-
-		info, err := os.Stat(name)
-		switch {
-		case err != nil: // a broken link
-		case info.IsDir():
-			p.addFiles(files, name, visited)
-		case info.Mode().IsRegular():
-			files[name] = info
-		}
+	for _, entry := range sourceEntries(path) {
+		addFiles(files, filepath.Join(path, entry), skip, visited)
 	}
 }
 
@@ -157,6 +158,14 @@ func sourceEntries(dir string) []string {
 // ignores reports whether changes to a file or folder do not count as edits of the project.
 func (p *project) ignores(name string) bool {
 	return hasExtension(name, otherExtensions) || matchesAny(name, otherNames) || matchesAny(name, p.Ignore)
+}
+
+// ignoresData is like ignores, but keeps data such as images and checkpoints.
+func (p *project) ignoresData(name string) bool { return isScratch(name) || matchesAny(name, p.Ignore) }
+
+// isScratch reports whether a file or folder is a log, a cache, or belongs to a tool.
+func isScratch(name string) bool {
+	return hasExtension(name, scratchExtensions) || filepath.Ext(name) == ".cache" || matchesAny(name, otherNames)
 }
 
 // matchesAny reports whether a pattern matches a path, or its last element.

@@ -1,10 +1,8 @@
 package runcmd
 
 import (
-	"fmt"
 	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,128 +10,172 @@ import (
 	"hone/internal/lists"
 )
 
-// This file finds what the generator's samples may depend on, so that they can be reused while that is unchanged. It
-// reads the commands and the code, and errs towards generating again. The inputs are:
-//
-//   - the commands of the generator and of the setup;
-//   - every source that code may read, except the run's own documents and those of the training job or a gate;
-//   - the other files and folders that the generator's code names, such as textures or weights;
-//   - the environment variables that it names.
+// writtenFilesFile stores generatorInputs.written between runs.
+const writtenFilesFile = stateDir + "/written.json"
 
-// candidates returns the files that a program may refer to: the sources, and the code beside those outside the project.
-func (s *sources) candidates() []string {
-	names := s.names()
-	for _, name := range s.names() {
-		if filepath.IsLocal(name) || !hasExtension(name, codeExtensions) {
+// generatorInputs has the files whose edits rule out reuse, because a sampleCheck can miss an edit that affects few
+// samples. They are all files of the project, and those elsewhere that the generator names, except:
+//
+//   - those that runs write;
+//   - Hone's documents, and the files of the training job and the gates, unless the generator may read them too.
+type generatorInputs struct {
+	sources *sources
+	// files has the versions with which the run began to generate.
+	files map[string]fileVersion
+	// written has the last stamps of the files that runs write.
+	written map[string]stamp
+
+	// ofGenerator has the paths that the generator names, and ofTraining those of the training job and the gates.
+	ofGenerator, ofTraining pathSet
+	generatorWords          map[string]bool
+}
+
+// fileVersion identifies a file's content.
+type fileVersion struct {
+	stamp
+	Digest string `json:"digest"`
+}
+
+// equals also takes equal stamps for equal content, unless both files were hashed.
+func (v fileVersion) equals(other fileVersion) bool {
+	areHashed := isHash(v.Digest) && isHash(other.Digest)
+	return v.Digest == other.Digest || (!areHashed && v.stamp == other.stamp)
+}
+
+// isHash tells the digest of a file's content from that of its stamp.
+func isHash(digest string) bool { return !strings.Contains(digest, " ") }
+
+// pathSet is a set of files and folders.
+type pathSet map[string]bool
+
+// covers reports whether the set has a path, or a folder that contains it.
+func (s pathSet) covers(path string) bool {
+	parent := filepath.Dir(path)
+	return s[path] || (parent != "." && parent != path && s.covers(parent))
+}
+
+// openInputs reads the generator's inputs, after the setup. The caller must close them.
+func openInputs(s *sources) (*generatorInputs, error) {
+	p := s.project
+	generator := s.readGenerator(p.Generator)
+	training := readProgram(strings.Join(append(lists.SortedValues(p.Gates), p.Train), "\n"), s.names())
+	realData := []string{filepath.Clean(p.Like), filepath.Clean(p.Script.Validation)}
+	in := &generatorInputs{
+		sources:        s,
+		files:          map[string]fileVersion{},
+		written:        map[string]stamp{},
+		ofGenerator:    lists.Set(lists.SortedKeys(generator.files)),
+		ofTraining:     lists.Set(slices.Concat(lists.SortedKeys(training.files), training.paths(), realData)),
+		generatorWords: lists.Set(word.FindAllString(generator.text, -1)),
+	}
+	for _, path := range generator.paths() {
+		if !isCode(path) || s.files[path] == nil { // otherwise its name may only begin like a format
+			in.ofGenerator[path] = true
+		}
+	}
+	if err := p.readState(writtenFilesFile, &in.written); err != nil {
+		return nil, err
+	}
+
+	budget := maxHashedBytes
+	files := in.list()
+	for _, name := range lists.SortedKeys(files) {
+		version := fileVersion{stamp: stampOf(files[name])}
+		_, isOutput := s.outputs.Stamps[name]
+		if last, isWritten := in.written[name]; isWritten && (last == version.stamp || isOutput) {
 			continue
 		}
-		for _, pattern := range []string{"*", "*/*"} {
-			beside, _ := filepath.Glob(filepath.Join(filepath.Dir(name), pattern+filepath.Ext(name)))
-			names = append(names, beside...)
-		}
-	}
-	return names
-}
+		delete(in.written, name) // a file that was changed between runs is the user's
 
-// generatorInputs returns a digest of each input of the generator, by a name for the user. A file that was no input in
-// the earlier entry, such as a gate that the project has since replaced, becomes one only if the generator refers to
-// it.
-func (s *sources) generatorInputs(earlier *historyEntry) map[string]string {
-	p := s.project
-	commands := p.Generator + "\n" + p.Setup
-	generator := readProgram(commands, s.candidates())
-	others := readProgram(strings.Join(append(lists.SortedValues(p.Gates), p.Train), "\n"), s.names())
-
-	inputs := map[string]string{"the command of the generator or the setup": commands}
-	ownDocuments := []string{p.campaignFile.name, p.policy.name, p.settings.name}
-	for name, file := range s.files {
-		wasExcluded := earlier.Files[name] != "" && earlier.Inputs[name] == ""
-		isExcluded := others.files[name] || wasExcluded || slices.Contains(ownDocuments, name) || !s.mayBeRead(name, nil)
-		if !isExcluded || name == p.space.name {
-			inputs[name] = file.digest
-		}
-	}
-	for name := range generator.files {
-		inputs[name] = digestOf(name)
-	}
-
-	for name := range lists.Set(word.FindAllString(generator.text, -1)) {
-		// The shell sets _ for each command, and the run sets Hone's variables.
-		if value, isSet := os.LookupEnv(name); isSet && name != "_" && !strings.HasPrefix(name, "HONE_") {
-			inputs["the variable "+name] = value
-			generator.text += "\n$" + name // its value may be a path
-		}
-	}
-
-	// Levels and settings may be paths too.
-	generator.text += fmt.Sprintln("", comment.ReplaceAllString(string(p.space.text), ""),
-		p.baseCampaign.Settings, p.baseCampaign.SettingsFor)
-	budget := new(int64(maxHashedBytes))
-	for _, path := range generator.paths() {
-		// A source is an input already if the generator refers to it. Otherwise its name only begins like a format.
-		if digest := p.digestOfData(path, budget); digest != "" && s.files[path] == nil {
-			inputs[path] = digest
-		}
-	}
-
-	// The history must not hold a secret, such as the value of an API key.
-	for name, value := range inputs {
-		inputs[name] = digestOfValues(value)
-	}
-	return inputs
-}
-
-// dataDigests identifies the data that are no sources, but whose change outdates a result: the files and folders among
-// the generator's inputs, and the validation data.
-func (s *sources) dataDigests() map[string]string {
-	digests := s.generatorInputs(&historyEntry{})
-	maps.DeleteFunc(digests, func(name, _ string) bool { return s.files[name] != nil || !exists(name) })
-	if folder := s.project.Script.Validation; exists(folder) {
-		digests[folder] = digestOfValues(s.project.digestOfData(folder, new(int64(maxHashedBytes))))
-	}
-	return digests
-}
-
-// maxHashedBytes limits the generator's data that are identified by their content. Further files are identified by
-// their stamps.
-const maxHashedBytes = 256 << 20
-
-// digestOfData identifies a file, or the files below a folder. It returns "" if there are only files that a program
-// writes: logs, caches, and those without an extension.
-func (p *project) digestOfData(path string, budget *int64) string {
-	var listing strings.Builder
-	visited := map[string]bool{} // the resolved folders, so that a cycle of links ends
-
-	var add func(name string)
-	add = func(name string) {
-		info, err := os.Stat(name)
-		// A pattern of the key ignore may cover data by accident, so only a whole name counts.
-		isIgnored := matchesAny(name, otherNames) || slices.Contains(p.Ignore, name)
 		switch {
-		case err != nil, isIgnored, strings.HasPrefix(name, stateDir+"/"):
-		case info.IsDir():
-			resolved, _ := filepath.EvalSymlinks(name)
-			entries, _ := os.ReadDir(name) // the generator cannot list it either
-			if !visited[resolved] {
-				visited[resolved] = true
-				for _, entry := range entries {
-					add(filepath.Join(name, entry.Name()))
-				}
-			}
-		case isData(name, info):
-			*budget -= min(info.Size(), maxRead)
-			if *budget < 0 {
-				fmt.Fprintln(&listing, name, stampOf(info))
-			} else {
-				fmt.Fprintln(&listing, name, digestOf(name))
-			}
+		case s.files[name] != nil:
+			version.Digest = digestOf(name)
+		case in.isExempt(name):
+			version.Digest = new(hashBudget).digestOf(name, files[name]) // real data are too large to read
+		default:
+			version.Digest = budget.digestOf(name, files[name])
 		}
+		in.files[name] = version
 	}
-
-	add(path)
-	return listing.String()
+	return in, nil
 }
 
-func isData(name string, info fs.FileInfo) bool {
-	return info.Mode().IsRegular() && !hasExtension(name, append([]string{"", ".cache"}, scratchExtensions...))
+// list returns the project's files, and those that the generator names.
+func (in *generatorInputs) list() map[string]fs.FileInfo {
+	p := in.sources.project
+	files := p.listFilesExcept(p.ignoresData)
+	for path := range in.ofGenerator {
+		walkData(path, p.ignoresNamed, func(name string, info fs.FileInfo) { files[name] = info })
+	}
+	maps.DeleteFunc(files, func(_ string, info fs.FileInfo) bool { return isOwnStream(info) })
+	return files
+}
+
+// isExempt reports whether a file has another reader, and nothing suggests that the generator reads it too.
+func (in *generatorInputs) isExempt(name string) bool {
+	p := in.sources.project
+	extension := filepath.Ext(name)
+	stem := strings.TrimSuffix(filepath.Base(name), extension)
+	isDocument := slices.Contains([]string{p.space.name, p.campaignFile.name, p.policy.name, p.settings.name}, name)
+
+	switch {
+	case in.ofGenerator.covers(name):
+		return false
+	case isDocument:
+		return true
+	case !in.ofTraining.covers(name):
+		return false
+	case hasExtension(name, codeExtensions): // the generator's command may select a module, as in --style wood
+		return strings.Contains(p.Train, name) || !slices.Contains(word.FindAllString(p.Generator, -1), stem)
+	case !in.ofTraining[name] && !hasExtension(name, configExtensions): // it is in a folder of the training's data
+		return true
+	}
+	// The generator may compose the name.
+	return !in.generatorWords[stem] && !in.generatorWords[strings.TrimPrefix(extension, ".")]
+}
+
+// firstEdited names an input that differs from an earlier version of the files, or returns "". As for sources, an added
+// or removed file counts only if code could notice it.
+func (in *generatorInputs) firstEdited(earlier map[string]fileVersion) string {
+	name, _ := lists.First(append(lists.SortedKeys(in.files), lists.SortedKeys(earlier)...), func(name string) bool {
+		before, existed := earlier[name]
+		now, isPresent := in.files[name]
+		_, isWritten := in.written[name]
+		_, isOutput := in.sources.outputs.Stamps[name]
+
+		switch {
+		case isWritten, before.equals(now), in.isExempt(name):
+			return false
+		case existed && isPresent:
+			return true
+		case existed && exists(name): // it is ignored now
+			return false
+		}
+		return in.ofGenerator.covers(name) || (!isOutput && in.sources.mayBeRead(name, nil))
+	})
+	return name
+}
+
+// close records the files that the run has written, and names an input that was edited during the run, if any.
+func (in *generatorInputs) close() (edited string, _ error) {
+	for name, info := range in.list() {
+		before, existed := in.files[name]
+		switch {
+		case existed && (before.stamp == stampOf(info) || before.Digest == digestOf(name)):
+		case !existed || in.mayBeOutput(name):
+			in.written[name] = stampOf(info)
+		case !in.isExempt(name):
+			edited = max(edited, name)
+		}
+	}
+	return edited, writeState(writtenFilesFile, in.written)
+}
+
+// mayBeOutput reports whether a file that changed during the run is more likely a job's output than a user's edit.
+func (in *generatorInputs) mayBeOutput(name string) bool {
+	if in.sources.files[name] != nil {
+		return in.sources.isWrittenByJobs(name)
+	}
+	isJobsModel := isCheckpoint(name) && in.ofTraining.covers(name)
+	return isJobsModel || !in.ofGenerator.covers(name)
 }

@@ -1,7 +1,7 @@
 package runcmd
 
 import (
-	"maps"
+	"os"
 	"testing"
 )
 
@@ -12,11 +12,10 @@ type inputCase struct{ generatorCode, edited string }
 func (c inputCase) changesInputs(t *testing.T) bool {
 	t.Helper()
 	enterEmptyProject(t)
-	t.Setenv("SKIES", "../my assets")
 	p := &project{
 		commands: commands{
 			Generator: "python3 render.py {dir} && python3 ../tools/finish.py {dir}",
-			Train:     "python3 train.py --config fit.json --space space.yaml",
+			Train:     "python3 train.py --config fit.json --space space.yaml --test real",
 			Gates:     map[string]string{"sharp": "python3 gate.py"},
 			Ignore:    []string{"*.csv"},
 		},
@@ -27,12 +26,18 @@ func (c inputCase) changesInputs(t *testing.T) bool {
 	appendTo(t, "train.py", "import model")
 	appendTo(t, "../tools/finish.py", `import scene; Path(__file__).parent / "lenses"`)
 	appendTo(t, c.edited, "\n1")
-	before := completeRun(t, p).generatorInputs(&historyEntry{})
+	before := inputsOf(t, p)
 
 	appendTo(t, c.edited, "\n2")
 
-	after := completeRun(t, p).generatorInputs(&historyEntry{})
-	return !maps.Equal(before, after)
+	return inputsOf(t, p).firstEdited(before.files) != ""
+}
+
+func inputsOf(t *testing.T, p *project) *generatorInputs {
+	t.Helper()
+	in, err := openInputs(completeRun(t, p))
+	must(t, err)
+	return in
 }
 
 func TestSamplesAreReusedAfterAnEditThatCannotReachTheGenerator(t *testing.T) {
@@ -42,8 +47,8 @@ func TestSamplesAreReusedAfterAnEditThatCannotReachTheGenerator(t *testing.T) {
 		"the training's configuration":       {"", "fit.json"},
 		"the campaign":                       {"", "campaign.yaml"},
 		"a gate":                             {"", "gate.py"},
-		"images that nothing names":          {"", "textures/1.png"},
-		"notes that nothing names":           {"", "notes.txt"},
+		"the training's images":              {"", "real/1.png"},
+		"the space's document":               {"", "space.yaml"},
 		"a script that a comment mentions":   {"x = 1  # as in train.py", "train.py"},
 		"a script whose name is a word":      {`split = "train"`, "train.py"},
 		"a format that begins like a script": {`f"train{n}"`, "train.py"},
@@ -61,7 +66,10 @@ func TestSamplesAreReusedAfterAnEditThatCannotReachTheGenerator(t *testing.T) {
 func TestSamplesAreGeneratedAgainAfterAnEditThatMayReachTheGenerator(t *testing.T) {
 	for name, c := range map[string]inputCase{
 		"the generator":                      {"", "render.py"},
-		"the space":                          {"", "space.yaml"},
+		"a document that it reads":           {`open("space.yaml")`, "space.yaml"},
+		"images that nothing names":          {"", "textures/1.png"},
+		"text that nothing names":            {"", "nut.txt"},
+		"a name that it may compose":         {`open(name + ".json")`, "fit.json"},
 		"a level that is a path":             {"", "bg/beach.jpg"},
 		"code that nothing names":            {"", "helper.py"},
 		"a module beside a script elsewhere": {"", "../tools/scene.py"},
@@ -79,12 +87,39 @@ func TestSamplesAreGeneratedAgainAfterAnEditThatMayReachTheGenerator(t *testing.
 		"images in a folder that it names":   {`Path("textures").iterdir()`, "textures/1.png"},
 		"a folder that a format names":       {`f"art_v{n}/{kind}.png"`, "art_v2/nut.png"},
 		"a folder with a space, elsewhere":   {`load("../my assets")`, "../my assets/sky.hdr"},
-		"a folder that a variable names":     {`os.environ["SKIES"]`, "../my assets/sky.hdr"},
+		"a file without an extension":        {`open("../corpus/words")`, "../corpus/words"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if !c.changesInputs(t) {
 				t.Errorf("the samples are reused after an edit of %s", c.edited)
 			}
 		})
+	}
+}
+
+func TestFilesThatARunCreatesAreNoInputs(t *testing.T) {
+	p := newProject(t)
+	p.Generator = "render outputs"
+	first := inputsOf(t, p)
+	edit(t, "outputs/kept.pt", "outputs/deleted.pt")
+	_, err := first.close()
+	must(t, err)
+
+	must(t, os.Remove("outputs/deleted.pt"))
+
+	if got := inputsOf(t, p).firstEdited(first.files); got != "" {
+		t.Errorf("got the edited input %q, want none", got)
+	}
+}
+
+func TestAnEditOfAnInputDuringARunIsDetected(t *testing.T) {
+	p := newProject(t, "art/1.png", "loss.png")
+	p.Generator = "render art"
+	in := inputsOf(t, p)
+
+	edit(t, "art/1.png", "loss.png")
+
+	if got, err := in.close(); got != "art/1.png" || err != nil {
+		t.Errorf("got the edited input %q (%v), want art/1.png", got, err)
 	}
 }

@@ -56,6 +56,8 @@ type historyEntry struct {
 	EditedMidway bool `json:"mixed,omitempty"`
 	// SuspectConfigFile names a file that may have changed the configuration during a run.
 	SuspectConfigFile string `json:"appeared,omitempty"`
+	// SharedCheckpoint names a file that several training jobs have used.
+	SharedCheckpoint string `json:"shared_checkpoint,omitempty"`
 	// Invocations lists, by campaign, the IDs of the executions of hone run whose training job may have contributed to
 	// its models.
 	Invocations map[string][]string `json:"invocations,omitempty"`
@@ -66,8 +68,11 @@ type historyEntry struct {
 	Photographs string       `json:"photographs,omitempty"`
 	Camera      fittedCamera `json:"camera,omitzero"`
 
-	// Inputs has the digests of the generator's inputs.
-	Inputs map[string]string `json:"inputs,omitempty"`
+	// Store is the ID of the campaigns' sampleStore. Outdated is set once the generator no longer makes those samples.
+	Store    string `json:"store,omitempty"`
+	Outdated bool   `json:"outdated,omitempty"`
+	// Declared has the result of [project.declaredInputs] at the start of the entry's last run.
+	Declared map[string]string `json:"declared,omitempty"`
 	// Data has the result of [sources.dataDigests] at the end of the entry's last run. It is nil during a run, whose
 	// programs may write to those files.
 	Data map[string]string `json:"data,omitempty"`
@@ -112,6 +117,7 @@ func writeState(name string, value any) error {
 //	and the same photographs and data
 //	otherwise                                 a new entry, with an unused name
 func (r *run) chooseEntry(ctx context.Context) (err error) {
+	r.history = nil
 	if err := r.readState(historyFile, &r.history); err != nil {
 		return err
 	}
@@ -122,6 +128,7 @@ func (r *run) chooseEntry(ctx context.Context) (err error) {
 	r.entry = historyEntry{Files: r.sources.digests(), Server: r.remoteURL, Suffix: strings.ToLower(rand.Text()[:6])}
 	r.entry.PlansSeeds = true
 	data := r.sources.dataDigests()
+	declared, _ := r.declaredInputs() // the setup may yet create a missing one
 	for _, entry := range r.history {
 		if entry.Server != r.remoteURL { // r.remoteURL is "" for the embedded server too
 			continue
@@ -135,7 +142,9 @@ func (r *run) chooseEntry(ctx context.Context) (err error) {
 		r.changedData, _ = lists.First(lists.SortedKeys(entry.Data), func(name string) bool {
 			return data[name] != "" && data[name] != entry.Data[name]
 		})
-		if !r.fresh && hasPhotographs && r.changedData == "" && r.sources.firstChangedFile(entry.Files) == "" {
+		r.changedData = cmp.Or(r.changedData, firstChanged(entry.Declared, declared))
+		hasData := hasPhotographs && r.changedData == "" && !entry.Outdated
+		if !r.fresh && hasData && r.sources.firstChangedFile(entry.Files) == "" {
 			r.entry = entry
 		}
 	}

@@ -66,6 +66,11 @@ func Host(c *cli.Context, action func(project *loop.Campaign, generator string) 
 		if err := r.setUp(c.Context); err != nil {
 			return err
 		}
+		var err error
+		r.entry.Declared, err = r.declaredInputs()
+		if err != nil {
+			return err
+		}
 		stopWorker, err := r.startWorker(c.Context)
 		if err != nil {
 			return err

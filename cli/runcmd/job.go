@@ -29,7 +29,8 @@ type job struct {
 	// FirstRound is the first round to train on: 1, or the last if the arm trains once.
 	FirstRound string `json:"HONE_FIRST_ROUND"`
 
-	seed int // numbers the repetitions of the experiment from 0
+	seed    int  // numbers the repetitions of the experiment from 0
+	resumes bool // set if an earlier run has started the job
 }
 
 func (r *run) newJob(campaign, arm string, seed int) job {

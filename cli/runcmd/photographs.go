@@ -135,11 +135,11 @@ func (r *run) reuseCamera() {
 	}
 
 	c := r.firstCampaign()
-	r.entry.Camera.Inputs = digestOfValues(
-		r.store.id, r.entry.Photographs, r.Camera.values, like.RenderCount(&c), c.Seed, c.Hold, c.Settings, c.QuotaBy)
+	r.entry.Camera.Inputs = digestOfValues(r.reuse.storeID(), r.parsedSpace,
+		r.entry.Photographs, r.Camera.values, like.RenderCount(&c), c.Seed, c.Hold, c.Settings, c.QuotaBy)
 	for _, earlier := range slices.Backward(r.history) {
 		isSame := earlier.Server == r.remoteURL && earlier.Camera.Inputs == r.entry.Camera.Inputs
-		if isSame && r.store.isEnabled() && !r.fresh && earlier.Camera.Space != "" {
+		if isSame && r.reuse.isActive() && earlier.Camera.Space != "" {
 			r.entry.Camera = earlier.Camera
 			return
 		}

@@ -1,6 +1,7 @@
 package runcmd
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -11,7 +12,7 @@ import (
 )
 
 // This file reads a project's programs as text, in any language, to find the files and folders that they may use. It
-// finds too many rather than too few.
+// misses the paths that code computes, so no sample is reused on its evidence alone.
 
 // programText is the text of some commands and of the code that they refer to, directly or through other code.
 type programText struct {
@@ -39,6 +40,26 @@ func readProgram(commands string, candidates []string) *programText {
 		}
 	}
 	return p
+}
+
+// readGenerator reads the generator's commands with their code, which may lie beside a script outside the project. It
+// adds the levels and the settings, which may be paths too.
+func (s *sources) readGenerator(commands string) *programText {
+	candidates := s.names()
+	for _, name := range s.names() {
+		if filepath.IsLocal(name) || !hasExtension(name, codeExtensions) {
+			continue
+		}
+		for _, pattern := range []string{"*", "*/*"} {
+			beside, _ := filepath.Glob(filepath.Join(filepath.Dir(name), pattern+filepath.Ext(name)))
+			candidates = append(candidates, beside...)
+		}
+	}
+
+	generator := readProgram(commands, candidates)
+	space := comment.ReplaceAllString(string(s.project.space.text), "")
+	generator.text += fmt.Sprintln("", space, s.project.baseCampaign.Settings, s.project.baseCampaign.SettingsFor)
+	return generator
 }
 
 // textOf returns a file's code or configuration without comments, or "" for any other file.

@@ -23,27 +23,6 @@ import (
 	"hone/spec"
 )
 
-// commands is the content of hone.yaml: the project's shell commands.
-type commands struct {
-	Setup     string            `yaml:"setup"`
-	Generator string            `yaml:"generator"`
-	Train     string            `yaml:"train"`
-	Gates     map[string]string `yaml:"gates"`
-	// Ignore has patterns for the files and folders whose changes do not count as edits.
-	Ignore []string `yaml:"ignore"`
-
-	// Like names the real images that steer Hone's arm, and Camera says whether that arm gets a camera.
-	Like   string    `yaml:"like"`
-	Camera cameraKey `yaml:"camera"`
-	// TrainOnce names the arms that train only on their last round.
-	TrainOnce string `yaml:"train_once"`
-	// Slots is the number of generator processes, or 0 for the default.
-	Slots int `yaml:"slots"`
-
-	// Script has the keys for a training command with placeholders, which is called once for each round.
-	Script trainingScript `yaml:",inline"`
-}
-
 // document is a file of the project. Its text is nil if the file does not exist.
 type document struct {
 	name string
@@ -99,10 +78,10 @@ func openProject(c *cli.Context, dir string) (*project, error) {
 		}
 	}
 
-	if err := yaml.UnmarshalWithOptions(p.settings.text, &p.commands, yaml.Strict()); err != nil {
-		return nil, fmt.Errorf(
-			"%s: %s; its keys are generator, train, format, like, camera, validation, outcomes, rename, train_once, slots, setup, gates and ignore",
-			p.path(p.settings.name), yaml.FormatError(err, false, false))
+	var err error
+	p.commands, err = parseCommands(p.settings.text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", p.path(p.settings.name), err)
 	}
 
 	// Without a command in hone.yaml, a script with the conventional name is used.

@@ -221,6 +221,10 @@ func (r *run) recordEdits() error {
 			"run again with --fresh.", r.path(r.entry.SuspectConfigFile))
 	}
 
+	if name := r.entry.SharedCheckpoint; name != "" {
+		r.warnings = append(r.warnings, sharedCheckpointWarning(name))
+	}
+
 	r.sources.forgetUnreadEdits(r.entry.Files)
 	if name := r.sources.editedDuringJobs(); name != "" {
 		r.warnf("%s changed during the run, so the arms may not be comparable. If the job writes that file, list it "+

@@ -2,15 +2,21 @@ package runcmd
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"crypto/rand"
+	"encoding/json"
 	"errors"
+	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"sync/atomic"
+	"time"
 
-	"hone/api"
 	"hone/gpuworker"
-	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/comparison"
@@ -25,121 +31,193 @@ const (
 
 // sampleStore keeps what the generator has made, before the camera and the gates, so that the campaigns of a later run
 // need not generate it again. A campaign draws the same scenarios and seeds for as long as its evidence is the same.
-// The zero value keeps nothing.
 //
-// The store is only a cache: a sample that cannot be written or read is generated again.
+// The store is only a cache: a sample that cannot be written or read is generated again. Its exported fields are the
+// content of its manifest.
 type sampleStore struct {
-	// id identifies the generator's inputs, and names the store's folder.
-	id string
-	// maxAttempts is that of the campaigns.
-	maxAttempts int
+	// Files and Settings are the generator's inputs: see reuse.
+	Files            map[string]fileVersion `json:"files"`
+	Settings         map[string]string      `json:"settings"`
+	NotDeterministic bool                   `json:"not_deterministic,omitempty"`
+	LastUsed         time.Time              `json:"last_used"`
+
+	id          string // the name of its folder
+	isReusable  bool   // otherwise the run only adds samples
+	maxAttempts int    // that of the campaigns
 	reused      atomic.Uint64
 }
 
-func (s *sampleStore) isEnabled() bool { return s.id != "" }
+// Besides these files, a store has one for each sample and for each version of the space.
+const (
+	storeManifest = "store.json"
+	storeIndex    = "samples.ndjson" // a storedSample on each line
+)
+
+func newStore() *sampleStore { return &sampleStore{id: strings.ToLower(rand.Text())} }
+
+// readStore returns a store, or nil if it has no samples that can be checked.
+func readStore(id string) *sampleStore {
+	s := &sampleStore{id: id}
+	if !exists(s.file(storeIndex)) || !s.read(storeManifest, s) {
+		return nil
+	}
+	return s
+}
+
+// readStores returns the stores, the most recently used first. It deletes those that cannot be used, and reports
+// whether one of these was an earlier release's.
+func readStores() (stores []*sampleStore, hadLegacy bool) {
+	entries, _ := os.ReadDir(samplesDir)
+	for _, entry := range entries {
+		if store := readStore(entry.Name()); store != nil {
+			stores = append(stores, store)
+		} else if entry.IsDir() {
+			hadLegacy = hadLegacy || !exists(filepath.Join(samplesDir, entry.Name(), storeManifest))
+			_ = os.RemoveAll(filepath.Join(samplesDir, entry.Name()))
+		}
+	}
+	slices.SortFunc(stores, func(a, b *sampleStore) int { return b.LastUsed.Compare(a.LastUsed) })
+	return stores, hadLegacy
+}
 
 func (s *sampleStore) dir() string { return filepath.Join(samplesDir, s.id) }
 
-// openStore chooses the store for the generator's present inputs, and says which of them rules out an earlier one.
-func (r *run) openStore() error {
-	if r.fresh {
-		if err := os.RemoveAll(samplesDir); err != nil {
-			return err
+func (s *sampleStore) file(name string) string { return filepath.Join(s.dir(), name) }
+
+func (s *sampleStore) read(name string, value any) (ok bool) {
+	text, err := os.ReadFile(s.file(name))
+	return err == nil && json.Unmarshal(text, value) == nil
+}
+
+func (s *sampleStore) save() error {
+	s.LastUsed = time.Now()
+	return cmp.Or(os.MkdirAll(s.dir(), 0o755), writeState(s.file(storeManifest), s))
+}
+
+// storedSample has everything that the generator was told about an attempt at a sample, and the digest of its result.
+type storedSample struct {
+	Campaign     string        `json:"campaign"`
+	CampaignSeed uint64        `json:"campaign_seed"`
+	Settings     loop.Settings `json:"settings,omitempty"`
+	Unit         string        `json:"unit"`
+	SpaceFile    string        `json:"space_file"`
+	Factors      string        `json:"factors"` // see digestOfFactors
+
+	Name     loop.Name         `json:"name"`
+	Seed     uint64            `json:"seed"`
+	Scenario loop.Scenario     `json:"scenario"`
+	Assets   map[string]string `json:"assets,omitempty"` // a digest for each factor
+	Digest   loop.Digest       `json:"digest"`
+
+	space *loop.Space
+}
+
+// requestsOf describes the samples of some work, without their digests.
+func requestsOf(work *gpuworker.Work) []storedSample {
+	common := storedSample{
+		Campaign:     work.Unit.Campaign,
+		CampaignSeed: work.Seed,
+		Settings:     work.Settings,
+		Unit:         work.Unit.ID(),
+		SpaceFile:    "space-" + digestOfValues(work.Space) + ".json",
+		Factors:      digestOfFactors(work.Space),
+		space:        work.Space,
+	}
+	return lists.Map(work.Samples, func(sample gpuworker.Sample) storedSample {
+		s := common
+		s.Name = sample.Name
+		s.Seed = sample.Seed
+		s.Scenario = sample.Scenario
+		s.Assets = map[string]string{}
+		for factor, asset := range sample.Assets {
+			asset.Path = "" // it differs between runs
+			s.Assets[factor] = digestOfValues(asset)
 		}
-	}
-
-	// A campaign that plans by the time or the cost of its samples would plan differently with free ones.
-	if r.hosting || r.baseCampaign.ByMoney || r.parsedPolicy.Value.Time {
-		return nil
-	}
-
-	var earlier historyEntry // the last that has used a store
-	for _, entry := range r.history {
-		if entry.Inputs != nil {
-			earlier = entry
-		}
-	}
-	inputs := r.sources.generatorInputs(&earlier)
-	r.entry.Inputs = inputs
-	r.store.id = digestOfValues(inputs, r.programVersion)
-	r.store.maxAttempts = r.baseCampaign.MaxAttempts
-
-	changed := firstChangedInput(inputs, earlier.Inputs)
-	if changed != "" && earlier.Inputs != nil && r.previous.Name != "" && !exists(r.store.dir()) {
-		r.notef("The samples are generated again, because they may depend on %s.", humanize.Printable(changed))
-	}
-	return r.saveEntry()
+		return s
+	})
 }
 
-// firstChangedInput names one of the inputs that is missing or different among the others, or returns "".
-func firstChangedInput(inputs, others map[string]string) string {
-	name, _ := lists.First(lists.SortedKeys(inputs), func(name string) bool { return inputs[name] != others[name] })
-	return name
+// key identifies the request, apart from the name of its experiment.
+func (s *storedSample) key() string {
+	arm := ""
+	if comparison.ExperimentOf(s.Campaign) != "" {
+		arm = filepath.Ext(s.Campaign)
+	}
+	return digestOfValues(s.Factors, arm, s.CampaignSeed, assignments(s.Settings), s.Name, s.Scenario,
+		assignments(s.Assets))
 }
 
-// closeStore empties the store if the generator's inputs have changed during the run: it may then hold samples of both
-// versions. With --keep, the user may also have erased samples; if that check fails, the next run repeats it.
-func (r *run) closeStore(ctx context.Context) {
-	if r.store.isEnabled() && firstChangedInput(r.entry.Inputs, r.sources.generatorInputs(&r.entry)) != "" {
-		_ = os.RemoveAll(r.store.dir())
-	}
-
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopGrace)
-	defer cancel()
-	_ = r.dropDeletedSamples(ctx)
+func (s *storedSample) sharesUnitWith(other *storedSample) bool {
+	isSameCampaign := s.Campaign == other.Campaign && s.CampaignSeed == other.CampaignSeed
+	return isSameCampaign && s.SpaceFile == other.SpaceFile && maps.Equal(s.Settings, other.Settings)
 }
 
-// dropDeletedSamples empties all stores if the server has deleted any samples since the last call. A store does not
-// know which of its files became those samples, and an erased sample must not survive in it.
-func (r *run) dropDeletedSamples(ctx context.Context) error {
-	if !r.store.isEnabled() && !exists(samplesDir) {
-		return nil
+// levels identifies the sample's settings, and its level of each factor and derived label.
+func (s *storedSample) levels() []string {
+	levels := assignments(s.Settings)
+	for column, code := range slices.Concat(s.Scenario.Codes, s.space.Derive(s.Scenario.Codes)) {
+		levels = append(levels, fmt.Sprint(column, code))
 	}
+	return levels
+}
 
-	deletions, err := r.client.Deletions(ctx)
-	seen := map[string]int{}
-	if err := errors.Join(err, r.readState(deletionsFile, &seen)); err != nil {
+func (s *sampleStore) path(sample *storedSample) string {
+	key := sample.key()
+	return filepath.Join(s.dir(), key[:2], key[2:])
+}
+
+// add stores a sample. Its file comes last, so that a check can find every sample that a run can reuse.
+func (s *sampleStore) add(sample storedSample, members []loop.Member) (err error) {
+	sample.Digest, err = loop.SampleDigest(members)
+	if err == nil && !exists(s.file(sample.SpaceFile)) {
+		err = writeState(s.file(sample.SpaceFile), sample.space)
+	}
+	if err != nil {
 		return err
 	}
 
-	count := lists.Count(deletions, func(d api.Deletion) bool { return d.Kind != "rows" && d.Kind != "seal" })
-	if earlier, known := seen[r.remoteURL]; known && earlier != count {
-		r.notef("The server has deleted samples, so the copies that were kept for reuse are deleted too.")
-		err = os.RemoveAll(samplesDir)
+	index, err := os.OpenFile(s.file(storeIndex), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	if err != nil {
+		return err
 	}
-	seen[r.remoteURL] = count
-	return errors.Join(err, os.MkdirAll(samplesDir, 0o755), writeState(deletionsFile, seen))
+	if err := errors.Join(json.NewEncoder(index).Encode(sample), index.Close()); err != nil {
+		return err
+	}
+	writeSample(s.path(&sample), members)
+	return nil
 }
 
-// path returns the file for an attempt at a sample. Its name covers everything that the generator is told, except the
-// name of the experiment.
-func (s *sampleStore) path(work *gpuworker.Work, sample *gpuworker.Sample, attempt int) string {
-	name := sample.Name
-	name.Attempt = attempt
-
-	arm := ""
-	if comparison.ExperimentOf(work.Unit.Campaign) != "" {
-		arm = filepath.Ext(work.Unit.Campaign)
-	}
-	assets := map[string]loop.LocalAsset{}
-	for factor, asset := range sample.Assets {
-		asset.Path = "" // it differs between runs
-		assets[factor] = asset
-	}
-
-	// The space's content is among the generator's inputs.
-	digest := digestOfValues(work.Space.Name, arm, work.Seed, work.Settings, name, sample.Scenario, assets)
-	return filepath.Join(s.dir(), digest[:2], digest[2:])
-}
-
-// hasLaterAttempt reports whether the store has a later attempt at a sample.
-func (s *sampleStore) hasLaterAttempt(work *gpuworker.Work, sample *gpuworker.Sample) bool {
-	for attempt := sample.Name.Attempt + 1; attempt < s.maxAttempts; attempt++ {
-		if exists(s.path(work, sample, attempt)) {
-			return true
+// samples lists the stored samples, in a fixed pseudorandom order.
+func (s *sampleStore) samples() []storedSample {
+	index, _ := os.ReadFile(s.file(storeIndex))
+	spaces := map[string]*loop.Space{}
+	byKey := map[string]storedSample{}
+	for line := range bytes.Lines(index) {
+		var sample storedSample
+		if json.Unmarshal(line, &sample) != nil { // a killed run may leave an incomplete line
+			continue
 		}
+		sample.space = spaces[sample.SpaceFile]
+		if sample.space == nil && !s.read(sample.SpaceFile, &sample.space) {
+			return nil
+		}
+		spaces[sample.SpaceFile] = sample.space
+		byKey[sample.key()] = sample
 	}
-	return false
+	return lists.SortedValues(byKey)
+}
+
+// find returns a sample's files, or nil. hasFailed is set if the store has only a later attempt at the sample.
+func (s *sampleStore) find(sample storedSample) (members []loop.Member, hasFailed bool) {
+	if !s.isReusable {
+		return nil, false
+	}
+	members = readSample(s.path(&sample))
+	for members == nil && !hasFailed && sample.Name.Attempt+1 < s.maxAttempts {
+		sample.Name.Attempt++
+		hasFailed = exists(s.path(&sample))
+	}
+	return members, hasFailed
 }
 
 // writeSample stores a sample's files after their digest, by which readSample detects an incomplete file.
@@ -176,20 +254,20 @@ var errFailedBefore = errors.New("the attempt failed in an earlier run")
 
 // Make emits a unit's stored samples, and has the program generate the others.
 func (g reusingGenerator) Make(ctx context.Context, work gpuworker.Work, emit func(uint64, []loop.Member) error) error {
-	paths := map[uint64]string{} // by index
+	requests := map[uint64]storedSample{} // by index
 	var missing []gpuworker.Sample
-	for _, sample := range work.Samples {
-		index := sample.Name.Index
-		paths[index] = g.store.path(&work, &sample, sample.Name.Attempt)
+	for i, request := range requestsOf(&work) {
+		index := request.Name.Index
+		requests[index] = request
 
 		var err error
-		switch members := readSample(paths[index]); {
+		switch members, hasFailed := g.store.find(request); {
 		case members != nil:
 			err = emit(index, members)
-		case g.store.hasLaterAttempt(&work, &sample):
+		case hasFailed:
 			err = work.Fail(index, errFailedBefore)
 		default:
-			missing = append(missing, sample)
+			missing = append(missing, work.Samples[i])
 			continue
 		}
 		if err != nil {
@@ -207,7 +285,7 @@ func (g reusingGenerator) Make(ctx context.Context, work gpuworker.Work, emit fu
 
 	work.Samples = missing
 	return g.strictGenerator.Make(ctx, work, func(index uint64, members []loop.Member) error {
-		writeSample(paths[index], members)
+		_ = g.store.add(requests[index], members) // the store is only a cache
 		return emit(index, members)
 	})
 }

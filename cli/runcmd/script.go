@@ -25,11 +25,11 @@ import (
 // Hone exports the round's samples into the folder {data}, and the command leaves its outcomes in the folder {results}.
 type trainingScript struct {
 	// Format is the layout of the folder {data}, and Validation the user's data to which {data}/val leads.
-	Format     string `yaml:"format"`
-	Validation string `yaml:"validation"`
+	Format     string `yaml:"format" want:"one layout, such as imagefolder"`
+	Validation string `yaml:"validation" want:"the name of one folder"`
 	// Outcomes maps evaluation sets to their tables in {results}. Rename maps the tables' columns to Hone's.
-	Outcomes map[string]string `yaml:"outcomes"`
-	Rename   map[string]string `yaml:"rename"`
+	Outcomes map[string]string `yaml:"outcomes" want:"a file for each evaluation set, such as {held-out: results.csv}"`
+	Rename   map[string]string `yaml:"rename" want:"Hone's name for each column, such as {file: example}"`
 }
 
 // checkScript validates a training command with placeholders, and its keys.
@@ -176,10 +176,13 @@ func (r *run) trainRound(ctx context.Context, j job, round int, dataset string, 
 
 // callScript runs a round's training command, and creates the file marker in {results} if the command succeeds.
 func (r *run) callScript(ctx context.Context, j job, command, marker string) error {
-	// Empty the folder {results}, so that the tables of an interrupted call are not mistaken for this call's.
-	dir := filepath.Dir(marker)
-	if err := cmp.Or(os.RemoveAll(dir), os.MkdirAll(dir, 0o755)); err != nil {
+	kept, err := setAside(filepath.Dir(marker))
+	if err != nil {
 		return err
+	}
+	if kept != "" {
+		r.notef("%s: the training starts again. The files of the earlier one, such as checkpoints, are now in %s.",
+			j.Campaign, kept)
 	}
 
 	if r.external { // the user runs the command

@@ -35,7 +35,7 @@ func (r *run) train(ctx, starting context.Context, j job) error {
 		r.notef("%s: the samples are complete, and the training starts", j.Campaign)
 	}
 
-	before, err := r.beginJob(j.Campaign, missing == 1 || trainsOnce(&c))
+	before, err := r.beginJob(&j, missing == 1 || trainsOnce(&c))
 	if err != nil {
 		return err
 	}
@@ -60,10 +60,8 @@ func (r *run) train(ctx, starting context.Context, j job) error {
 		err = r.runJob(jobCtx, j, placeholder.Strict(r.Train))
 	}
 
-	r.mu.Lock()
-	r.sources.afterJob(before)
-	r.mu.Unlock()
-	if err := cmp.Or(err, r.warnOfFirstModel(jobCtx, j)); err != nil {
+	endErr := r.endJob(j, before, err == nil)
+	if err := cmp.Or(err, endErr, r.warnOfFirstModel(jobCtx, j)); err != nil {
 		return err
 	}
 
@@ -82,14 +80,35 @@ It must take the placeholders {data} and {results}, or follow every round:
 
 // beginJob checks for edits, and records a job in the history: the arms are comparable only if the same code trains
 // them. It returns the result of [sources.beforeJob].
-func (r *run) beginJob(campaign string, fromScratch bool) (map[string]stamp, error) {
+func (r *run) beginJob(j *job, fromScratch bool) (map[string]stamp, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err := r.checkSources(); err != nil {
 		return nil, err
 	}
 	r.trained = true
-	return r.sources.beforeJob(), r.recordJob(campaign, fromScratch)
+
+	if r.checkpoints == nil {
+		r.checkpoints = watchCheckpoints(r.sources)
+	}
+	j.resumes = len(r.entry.Invocations[j.Campaign]) > 0
+	r.checkpoints.begin(*j)
+	return r.sources.beforeJob(), r.recordJob(j.Campaign, fromScratch)
+}
+
+// endJob notes which files a job has written. before is the result of beginJob.
+func (r *run) endJob(j job, before map[string]stamp, succeeded bool) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.sources.afterJob(before)
+
+	shared := r.checkpoints.end(j, succeeded)
+	if shared == "" || r.entry.SharedCheckpoint != "" {
+		return nil
+	}
+	r.entry.SharedCheckpoint = shared
+	r.printWarning(sharedCheckpointWarning(shared)) // recordEdits adds it to the result
+	return r.saveEntry()
 }
 
 // sealedModels returns a campaign's sealed model versions, which are in the model line of the same name.

@@ -99,7 +99,7 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 			return nil, err
 		}
 
-		generator, err := program.OpenGenerator(ctx, program.Options{
+		generator := &generatorProgram{options: program.Options{
 			Name:        name,
 			Command:     "exec 2>>" + generatorLog + "; " + r.Generator, // the shell redirects standard error
 			Dir:         filepath.Join(dir, "programs"),
@@ -107,24 +107,24 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 			Credentials: worker.ProgramCredentials(r.client, r.passEnv),
 			StopWithin:  options.Grace,
 			Processes:   options.Slots,
-		})
-		if err != nil {
+		}}
+		if err := generator.restart(ctx); err != nil {
 			return nil, r.generatorFailed(err)
 		}
 
 		// Pin the version, so that a worker with an earlier one makes no samples.
 		r.programVersion = generator.Describe().Version
 		r.pinnedGenerator = name + humanize.Optional("@%s", cmp.Or(r.baseCampaign.GeneratorVersion, r.programVersion))
-		closeGenerator = func() { _ = generator.Close() } // the run's result does not depend on how the generator exits
-		strict := strictGenerator{worker.Program{Generator: generator}, r}
-		options.Generators = []gpuworker.Generator{strict}
-
-		if err := cmp.Or(r.openStore(), r.dropDeletedSamples(ctx)); err != nil {
+		closeGenerator = generator.stop
+		if err := r.openStore(ctx, generator); err != nil {
 			closeGenerator()
 			return nil, err
 		}
-		if r.store.isEnabled() {
-			options.Generators[0] = reusingGenerator{strict, &r.store}
+
+		strict := strictGenerator{worker.Program{Generator: generator.Generator}, r}
+		options.Generators = []gpuworker.Generator{strict}
+		if r.reuse.store != nil {
+			options.Generators[0] = reusingGenerator{strict, r.reuse.store}
 		}
 	}
 
@@ -161,6 +161,34 @@ func (r *run) awaitWorker(ctx context.Context, name string) {
 		if err != nil || slices.ContainsFunc(status.Workers, func(w api.Worker) bool { return w.Name == name }) {
 			return
 		}
+	}
+}
+
+// generatorProgram is the project's running generator.
+type generatorProgram struct {
+	*program.Generator // nil after a failure
+	options            program.Options
+	failure            error // of the last start
+}
+
+// restart ends the program's processes, if it has any, and starts it.
+func (g *generatorProgram) restart(ctx context.Context) error {
+	g.stop()
+	g.Generator, g.failure = program.OpenGenerator(ctx, g.options)
+	return g.failure
+}
+
+// Make generates a unit, unless the program has failed to start.
+func (g *generatorProgram) Make(ctx context.Context, u program.Unit, emit func(uint64, []loop.Member) error) error {
+	if g.failure != nil {
+		return g.failure
+	}
+	return g.Generator.Make(ctx, u, emit)
+}
+
+func (g *generatorProgram) stop() {
+	if g.Generator != nil {
+		_ = g.Close() // the run's result does not depend on how the generator exits
 	}
 }
 

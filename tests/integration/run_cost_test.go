@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -54,6 +55,7 @@ const likeSettings = `generator: python3 -S render.py {scenarios}
 train: python3 -S fit.py {data} {results} {slot}
 format: imagefolder
 like: photos
+inputs: []
 ignore: ["*.hold", "*.fail"]
 `
 
@@ -95,6 +97,17 @@ func takeLog(t *testing.T, dir, name string) []string {
 	return lines[:len(lines)-1]
 }
 
+// firstPhotograph returns the first real image in a project's report, as a data URL.
+func firstPhotograph(t *testing.T, dir string) string {
+	t.Helper()
+	report, err := os.ReadFile(filepath.Join(dir, "report.html"))
+	match := regexp.MustCompile(`(?s)Real images.*?(data:[^"]+)`).FindSubmatch(report)
+	if match == nil {
+		t.Fatalf("the report has no real images (%v)", err)
+	}
+	return string(match[1])
+}
+
 func TestRunLikeTrainsOnceAndReusesSamples(t *testing.T) {
 	t.Parallel()
 	dir := likeProject(t, nil)
@@ -124,7 +137,7 @@ func TestRunLikeTrainsOnceAndReusesSamples(t *testing.T) {
 	} {
 		step.edit()
 		result, stderr := verdictOf(t, dir, step.flags...)
-		generated := len(takeLog(t, dir, "generated.log"))
+		generated := len(takeLog(t, dir, "generated.log")) - result.Cost.Checked
 		trainings := len(takeLog(t, dir, "trained.log"))
 
 		if generated != step.generated || trainings != step.trainings || result.Gain < .1 || len(result.Warnings) > 0 {
@@ -136,10 +149,33 @@ func TestRunLikeTrainsOnceAndReusesSamples(t *testing.T) {
 	}
 
 	// Other photographs change the tilt, but not the control.
-	inProject(t, dir, "python3 render.py photos")
+	removed := firstPhotograph(t, dir)
+	inProject(t, dir, "python3 render.py photos; rm photos/0.png")
 	result, stderr := verdictOf(t, dir)
+	if firstPhotograph(t, dir) == removed {
+		t.Error("the report shows the photographs of an earlier run")
+	}
 	if result.Cost.Generated == 0 || !strings.Contains(stderr, "This run needs 520 samples and 2 trainings") {
 		t.Errorf("other photographs: %+v\n%s", result, stderr)
+	}
+}
+
+func TestRunStartsAgainIfTheGeneratorMakesOtherBytes(t *testing.T) {
+	t.Parallel()
+	dir := smallProject(t, map[string]string{
+		"campaign.yaml": "{name: c, space: s, generator: g, samples: 8, quota_by: kind}",
+		"hone.yaml":     "generator: cat ../{kind} > {dir}/text.txt",
+		"train.py":      "",
+		"../a":          "first",
+		"../b":          "first",
+	})
+	verdictOf(t, dir)
+
+	writeProjectFile(t, dir, "../b", "second")
+	result, stderr := verdictOf(t, dir)
+
+	if result.Campaign != "c-2" || result.Cost.Generated != 8 || !strings.Contains(stderr, "other bytes") {
+		t.Errorf("%+v\n%s", result, stderr)
 	}
 }
 
@@ -154,8 +190,8 @@ func TestRunWithACamera(t *testing.T) {
 	inProject(t, dir, "echo pass >> fit.py")
 	server, stop := keepProject(t, dir, "--seeds", "2")
 	defer stop()
-	if generated := len(takeLog(t, dir, "generated.log")); generated != 450+400 {
-		t.Errorf("both runs generated %d samples, want those of the fit and of two seeds", generated)
+	if generated := len(takeLog(t, dir, "generated.log")); generated < 450+400 || generated > 450+400+20 {
+		t.Errorf("both runs generated %d samples, want those of the fit, of two seeds and of a check", generated)
 	}
 
 	query := "SELECT campaign, count(camera_noise) FROM s.samples WHERE campaign LIKE 'c-2%' GROUP BY 1 ORDER BY 1"

@@ -1,0 +1,148 @@
+package runcmd
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"hone/internal/lists"
+)
+
+var (
+	checkpointExtensions = strings.Fields(`.pt .pth .ckpt .safetensors .h5 .hdf5 .keras .onnx .pb .tflite .gguf .bin
+		.pkl .pickle .joblib .sav .npz .npy .msgpack .pdparams .ubj .cbm .rds .jld2 .mat`)
+	// checkpointWord matches a path that suggests a trained model, in any format.
+	checkpointWord = regexp.MustCompile(`(?i)model|checkpoint|ckpt|weights|(\b|_)(best|last|latest|final)(\b|_)`)
+	// stepNumber matches what tells the checkpoints of one training apart, and jobWord what may tell trainings apart.
+	stepNumber = regexp.MustCompile(`(?i)(epoch|step|iter|checkpoint|loss|acc)[-_=]?[\d.]+`)
+	jobWord    = regexp.MustCompile(`[[:alnum:]]*\d[[:alnum:]]*|hone|control`)
+)
+
+// hasCheckpointWord looks at a file's name and that of its folder.
+func hasCheckpointWord(name string) bool {
+	return checkpointWord.MatchString(filepath.Base(filepath.Dir(name)) + "/" + filepath.Base(name))
+}
+
+func isCheckpoint(name string) bool {
+	isOther := isCode(name) || hasExtension(name, imageExtensions)
+	return hasExtension(name, checkpointExtensions) || (hasCheckpointWord(name) && !isOther)
+}
+
+// checkpoints finds the models that training jobs share, because they save them outside {results} under the same name.
+//
+// A file does not tell which process wrote it. So checkpoints looks at the files whenever a job begins or ends. A file
+// is shared if no single job was running at all its changes, or if there are fewer files of its kind than jobs.
+type checkpoints struct {
+	project  *project
+	training *programText
+	files    map[string]*checkpoint
+	running  []string // campaigns
+	started  []string
+	// finished counts the jobs that have run from their start to their end.
+	finished      int
+	ranInParallel bool
+}
+
+type checkpoint struct {
+	stamp
+	isWritten bool // during a job of this run
+	// writers are the campaigns whose job may have made all versions of the file.
+	writers []string
+}
+
+// watchCheckpoints watches the project, and the paths elsewhere that its training job names.
+func watchCheckpoints(s *sources) *checkpoints {
+	return &checkpoints{
+		project:  s.project,
+		training: readProgram(s.project.Train, s.names()),
+		files:    map[string]*checkpoint{},
+	}
+}
+
+// scan attributes the changes since the last call to the running jobs.
+func (c *checkpoints) scan() {
+	files := c.project.listFilesExcept(c.project.ignoresData)
+	for _, path := range c.training.paths() {
+		if !filepath.IsLocal(path) {
+			addFiles(files, path, c.project.ignoresData, map[string]bool{})
+		}
+	}
+
+	for name, info := range files {
+		file := c.files[name]
+		if !isCheckpoint(name) || isOwnStream(info) || (file != nil && file.stamp == stampOf(info)) {
+			continue
+		}
+		writers := lists.Filter(c.running, func(campaign string) bool {
+			return file == nil || slices.Contains(file.writers, campaign)
+		})
+		c.files[name] = &checkpoint{stamp: stampOf(info), isWritten: len(c.running) > 0, writers: writers}
+	}
+}
+
+// begin notes the start of a job. One that resumes may overwrite the files that are named after it.
+func (c *checkpoints) begin(j job) {
+	c.scan()
+	c.running = append(c.running, j.Campaign)
+	c.started = append(c.started, j.Campaign)
+	c.ranInParallel = c.ranInParallel || len(c.running) > 1
+
+	for name, file := range c.files {
+		hasArmAndSeed := strings.Contains(name, j.Arm) && strings.Contains(name, j.Seed)
+		if j.resumes && !file.isWritten && (hasArmAndSeed || strings.Contains(name, j.Campaign)) {
+			file.writers = append(file.writers, j.Campaign)
+		}
+	}
+}
+
+// end notes the end of a job, and names a checkpoint that is shared, if any.
+func (c *checkpoints) end(j job, succeeded bool) (shared string) {
+	c.scan()
+	c.running = slices.DeleteFunc(c.running, func(campaign string) bool { return campaign == j.Campaign })
+	if succeeded && !j.resumes {
+		c.finished++
+	}
+
+	// Files are of one kind if they have the same name in different folders, or differ only in numbers and arms.
+	written := lists.Filter(lists.SortedKeys(c.files), func(name string) bool { return c.files[name].isWritten })
+	withoutStep := func(name string) string { return stepNumber.ReplaceAllString(name, "") }
+	kindOf := func(name string) string { return jobWord.ReplaceAllString(filepath.Base(name), "") }
+	counts := map[string]int{}
+	for name := range lists.Set(lists.Map(written, withoutStep)) {
+		counts[kindOf(name)]++
+	}
+
+	shared, _ = lists.First(written, func(name string) bool {
+		hasCampaign := slices.ContainsFunc(c.started, func(campaign string) bool { return strings.Contains(name, campaign) })
+		isLacking := !hasCampaign && counts[kindOf(withoutStep(name))] < c.finished
+		// A file that only one of consecutive jobs writes is usually a download or a cache.
+		return len(c.files[name].writers) == 0 || (isLacking && (c.ranInParallel || hasCheckpointWord(name)))
+	})
+	return shared
+}
+
+// sharedCheckpointWarning returns the warning about a result of [checkpoints.end].
+func sharedCheckpointWarning(name string) string {
+	return fmt.Sprintf("Several trainings use the same file %s. One may have overwritten, continued or tested "+
+		"another's model, which would make the verdict wrong. Save checkpoints in {results}, or put $HONE_CAMPAIGN in "+
+		"their names. If the file is no checkpoint, list it under ignore in hone.yaml.", name)
+}
+
+// setAside empties the folder {results}, so that the tables of an earlier training are not taken for those of the next.
+// It returns the folder that now has its files, or "" if there were none.
+func setAside(dir string) (kept string, err error) {
+	entries, _ := os.ReadDir(dir) // it may not exist
+	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != externalScript }) {
+		for n := 1; kept == "" || exists(kept); n++ {
+			kept = filepath.Join(filepath.Dir(dir), fmt.Sprintf("earlier-%d-%s", n, filepath.Base(dir)))
+		}
+		if err := os.Rename(dir, kept); err != nil {
+			return "", err
+		}
+	}
+	return kept, os.MkdirAll(dir, 0o755)
+}

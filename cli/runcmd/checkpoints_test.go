@@ -1,0 +1,88 @@
+package runcmd
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var jobsOfTwoSeeds = []job{
+	{Campaign: "c.control", Arm: "control", Seed: "1"},
+	{Campaign: "c.hone", Arm: "hone", Seed: "1"},
+	{Campaign: "c-seed2.control", Arm: "control", Seed: "2"},
+	{Campaign: "c-seed2.hone", Arm: "hone", Seed: "2"},
+}
+
+// sharedCheckpoint simulates a run whose jobs each write a file. NUMBER in its name counts the jobs.
+func sharedCheckpoint(t *testing.T, p *project, name string, jobs []job, parallel int) (shared string) {
+	t.Helper()
+	c := watchCheckpoints(completeRun(t, p))
+	for together := range slices.Chunk(jobs, parallel) {
+		for _, j := range together {
+			c.begin(j)
+		}
+		for _, j := range together {
+			number := fmt.Sprint(slices.Index(jobs, j))
+			edit(t, strings.NewReplacer("CAMPAIGN", j.Campaign, "ARM", j.Arm, "SEED", j.Seed, "NUMBER", number).Replace(name))
+		}
+		for _, j := range together {
+			shared = cmp.Or(shared, c.end(j, true /* succeeded */))
+		}
+	}
+	return shared
+}
+
+func TestACheckpointIsSharedUnlessEachJobHasItsOwn(t *testing.T) {
+	for name, want := range map[string]bool{
+		"best.pt":                         true,
+		"out/model.json":                  true,
+		"../scratch-disk/net.pth":         true,
+		"net-ARM.pt":                      true,
+		"net-SEED.pt":                     true,
+		"CAMPAIGN.pt":                     false,
+		"net-ARM-SEED.pt":                 false,
+		"runs/trainNUMBER/epochNUMBER.pt": false,
+		"loss.png":                        false,
+		"scratch/ignored.pt":              false,
+	} {
+		for _, parallel := range []int{1, 2, 4} {
+			t.Run(fmt.Sprint(name, " with ", parallel), func(t *testing.T) {
+				p := newProject(t)
+				p.Train += " --out ../scratch-disk"
+
+				if got := sharedCheckpoint(t, p, name, jobsOfTwoSeeds, parallel); (got != "") != want {
+					t.Errorf("got the shared file %q, want one: %t", got, want)
+				}
+			})
+		}
+	}
+}
+
+func TestOnlyAResumedJobMayOverwriteAnEarlierRunsCheckpoint(t *testing.T) {
+	for resumes, want := range map[bool]string{true: "", false: "c.control.pt"} {
+		j := jobsOfTwoSeeds[0]
+		j.resumes = resumes
+
+		if got := sharedCheckpoint(t, newProject(t, "c.control.pt"), "CAMPAIGN.pt", []job{j}, 1); got != want {
+			t.Errorf("resumes %t: got the shared file %q, want %q", resumes, got, want)
+		}
+	}
+}
+
+func TestEachRestartKeepsTheEarlierResults(t *testing.T) {
+	enterEmptyProject(t)
+	for range 2 {
+		edit(t, "c/round-1/last.pt")
+		_, err := setAside("c/round-1")
+		must(t, err)
+	}
+
+	kept, _ := filepath.Glob("c/*/last.pt")
+	if left, err := os.ReadDir("c/round-1"); err != nil || len(left) > 0 || len(kept) != 2 {
+		t.Errorf("kept %q and left %v (%v), want two checkpoints and an empty folder", kept, left, err)
+	}
+}
