@@ -27,7 +27,7 @@ func TestALargerSampleCountExtendsTheEarlierRounds(t *testing.T) {
 		"up to four times as many": {samples: 400, want: []uint64{100, 400}},
 		"not for more than that":   {samples: 401, want: []uint64{401}},
 		"not for fewer":            {samples: 50, want: []uint64{50}},
-		"not with --fresh": {
+		"not without reuse": {
 			samples: 200,
 			change:  func(r *run) { r.reuse.store.isReusable = false },
 			want:    []uint64{200},

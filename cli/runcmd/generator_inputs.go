@@ -156,6 +156,18 @@ func (in *generatorInputs) firstEdited(earlier map[string]fileVersion) string {
 	return name
 }
 
+// firstEditedData is like firstEdited, but considers only files that are no sources, that were edited in place, and whose
+// path or type the generator names. Such an edit also outdates a finished result.
+func (in *generatorInputs) firstEditedData(earlier map[string]fileVersion) string {
+	name, _ := lists.First(lists.SortedKeys(in.files), func(name string) bool {
+		before, existed := earlier[name]
+		isEditedData := existed && !before.equals(in.files[name]) && in.sources.files[name] == nil
+		isOfNamedType := in.generatorWords[strings.TrimPrefix(filepath.Ext(name), ".")] && !in.ofTraining.covers(name)
+		return isEditedData && (in.ofGenerator.covers(name) || isOfNamedType)
+	})
+	return name
+}
+
 // close records the files that the run has written, and names an input that was edited during the run, if any.
 func (in *generatorInputs) close() (edited string, _ error) {
 	for name, info := range in.list() {

@@ -97,6 +97,20 @@ func TestSamplesAreGeneratedAgainAfterAnEditThatMayReachTheGenerator(t *testing.
 	}
 }
 
+func TestEditedDataOutdateAResultIfTheGeneratorNamesTheirType(t *testing.T) {
+	for name, want := range map[string]string{"nut-17.png": "nut-17.png", "paper.pdf": ""} {
+		p := newProject(t, name)
+		p.Generator = "cp {kind}-{number}.png {dir}"
+		before := inputsOf(t, p)
+
+		edit(t, name)
+
+		if got := inputsOf(t, p).firstEditedData(before.files); got != want {
+			t.Errorf("got the edited data %q, want %q", got, want)
+		}
+	}
+}
+
 func TestFilesThatARunCreatesAreNoInputs(t *testing.T) {
 	p := newProject(t)
 	p.Generator = "render outputs"

@@ -113,7 +113,7 @@ var (
 	// format matches the text before the first field of a format, such as "sky_{n}.hdr".
 	format = regexp.MustCompile(`^([\w/-]*\w)[{%]`)
 	// systemPath matches the folders that hold no particular program's data.
-	systemPath = regexp.MustCompile(`^/((dev|proc|sys)(/.*)?|bin|etc|home|lib|opt|run|tmp|usr|var)$`)
+	systemPath = regexp.MustCompile(`^/((proc|sys|dev/fd)(/.*)?|dev(/[^/]*)?|bin|etc|home|lib|opt|run|tmp|usr|var)$`)
 )
 
 // paths returns the existing files and folders that the program names, from the project's folder or from that of any of

@@ -107,10 +107,15 @@ func (u *reuse) verify(ctx context.Context, store *sampleStore) finding {
 	return found
 }
 
-// isOutdated reports whether the generator no longer makes the samples of a store.
-func (u *reuse) isOutdated(ctx context.Context, id string) bool {
+// isOutdated reports whether the generator may no longer make the samples of a store. afterSetup says that the setup
+// has just run, and may have rewritten any data.
+func (u *reuse) isOutdated(ctx context.Context, id string, afterSetup bool) bool {
 	store := readStore(id)
-	return store != nil && u.verify(ctx, store) == generatorChanged
+	if store == nil {
+		return false
+	}
+	hasEditedData := !afterSetup && u.inputs.firstEditedData(store.Files) != ""
+	return hasEditedData || u.verify(ctx, store) == generatorChanged
 }
 
 // choose sets the run's store, and says whether its samples are reused.
@@ -207,7 +212,8 @@ func (r *run) openStore(ctx context.Context, generator *generatorProgram) (err e
 	if err := r.reuse.open(r.sources, r.programVersion); err != nil {
 		return err
 	}
-	if !r.resume && r.reuse.isOutdated(ctx, r.entry.Store) {
+	if !r.resume && r.reuse.isOutdated(ctx, r.entry.Store, r.setupRan) {
+		r.entry.Outdated = true
 		err = errOutdated
 	} else {
 		err = r.reuse.choose(ctx)
