@@ -117,7 +117,9 @@ func (c *checkpoints) end(j job, succeeded bool) (shared string) {
 	}
 
 	shared, _ = lists.First(written, func(name string) bool {
-		hasCampaign := slices.ContainsFunc(c.started, func(campaign string) bool { return strings.Contains(name, campaign) })
+		hasCampaign := slices.ContainsFunc(c.started, func(campaign string) bool {
+			return strings.Contains(name, campaign)
+		})
 		isLacking := !hasCampaign && counts[kindOf(withoutStep(name))] < c.finished
 		// A file that only one of consecutive jobs writes is usually a download or a cache.
 		return len(c.files[name].writers) == 0 || (isLacking && (c.ranInParallel || hasCheckpointWord(name)))

@@ -27,7 +27,8 @@ func sharedCheckpoint(t *testing.T, p *project, name string, jobs []job, paralle
 		}
 		for _, j := range together {
 			number := fmt.Sprint(slices.Index(jobs, j))
-			edit(t, strings.NewReplacer("CAMPAIGN", j.Campaign, "ARM", j.Arm, "SEED", j.Seed, "NUMBER", number).Replace(name))
+			values := strings.NewReplacer("CAMPAIGN", j.Campaign, "ARM", j.Arm, "SEED", j.Seed, "NUMBER", number)
+			edit(t, values.Replace(name))
 		}
 		for _, j := range together {
 			shared = cmp.Or(shared, c.end(j, true /* succeeded */))

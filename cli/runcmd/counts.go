@@ -42,7 +42,8 @@ func (r *run) planCounts() {
 	design.Samples = 0
 	design.Gates = nil
 	design.GateSetups = nil
-	r.entry.Design = digestOfValues(design, r.reuse.storeID(), r.parsedSpace.Factors, r.entry.Photographs, r.Camera.values)
+	r.entry.Design = digestOfValues(
+		design, r.reuse.storeID(), r.parsedSpace.Factors, r.entry.Photographs, r.Camera.values)
 
 	var earlier []uint64
 	for _, entry := range r.history {

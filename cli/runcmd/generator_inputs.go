@@ -156,8 +156,8 @@ func (in *generatorInputs) firstEdited(earlier map[string]fileVersion) string {
 	return name
 }
 
-// firstEditedData is like firstEdited, but considers only files that are no sources, that were edited in place, and whose
-// path or type the generator names. Such an edit also outdates a finished result.
+// firstEditedData is like firstEdited, but considers only files that are no sources, that were edited in place, and
+// whose path or type the generator names. Such an edit also outdates a finished result.
 func (in *generatorInputs) firstEditedData(earlier map[string]fileVersion) string {
 	name, _ := lists.First(lists.SortedKeys(in.files), func(name string) bool {
 		before, existed := earlier[name]

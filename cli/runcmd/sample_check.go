@@ -139,7 +139,7 @@ func (c *sampleCheck) generate(ctx context.Context, samples []storedSample) (map
 		// Samples share a unit where they can, because a script may take long to start.
 		var batch, rest []storedSample
 		for _, s := range samples {
-			hasIndex := slices.ContainsFunc(batch, func(other storedSample) bool { return other.Name.Index == s.Name.Index })
+			hasIndex := slices.ContainsFunc(batch, func(b storedSample) bool { return b.Name.Index == s.Name.Index })
 			if s.sharesUnitWith(&samples[0]) && !hasIndex && len(batch) < loop.MaxUnit {
 				batch = append(batch, s)
 			} else {
