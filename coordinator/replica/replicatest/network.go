@@ -3,6 +3,7 @@ package replicatest
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync"
 	"time"
 
@@ -109,7 +110,7 @@ type apiClient struct {
 var errCut = errors.New("cut off")
 
 func (a apiClient) node(url string) (*replica.Node, error) {
-	name := url[len("http://"):]
+	name := strings.TrimPrefix(url, "http://") // the URL is empty until the state has the node
 	a.Network.mu.Lock()
 	defer a.Network.mu.Unlock()
 	n := a.Network.nodes[name]
