@@ -159,7 +159,11 @@ fmt:
 # Record this commit's public interfaces as the compatibility baseline, and run every check; commit only if they pass.
 release:
     .ci/release
-    .ci/run all
+    HONE_EXHAUSTIVE=1 .ci/run all
+
+# Run CI's stages with all their repetitions, such as the README's seven seeds; e.g. `just exhaustive race`.
+exhaustive *stages="all":
+    HONE_EXHAUSTIVE=1 .ci/run {{stages}}
 
 # Run what CI runs for your changes; or `just ci all`, or named stages, e.g. `just ci lint web`.
 ci *stages:

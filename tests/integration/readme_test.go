@@ -295,7 +295,7 @@ func TestReadmeCommandsAreRun(t *testing.T) {
 
 	for command, run := range map[string]struct{ by, as string }{
 		"pip install . -r examples/handwriting/requirements.txt": {".ci/install", `(?m)^"\$\{pip\[@\]\}" wheel .* \.$`},
-		"hone run examples/handwriting":                          {".ci/install", `(?m)^verdict wheel 7 better hone$`},
+		"hone run examples/handwriting":                          {".ci/install", `(?m)^\tverdict wheel 7 better hone$`},
 		"go test -trimpath -tags duckdb_arrow ./...":             {".ci/run", `(?m)^\treport go test -trimpath -tags duckdb_arrow \./\.\.\.$`},
 	} {
 		if !slices.ContainsFunc(first, func(line string) bool { return strings.Contains(line, command) }) {

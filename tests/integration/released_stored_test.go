@@ -22,6 +22,7 @@ import (
 	"hone/cli"
 	"hone/cli/cmdutil"
 	"hone/coordinator/state"
+	"hone/tests/long"
 	"hone/tests/released"
 )
 
@@ -41,6 +42,26 @@ func TestReleasedData(t *testing.T) {
 	if !*release && !slices.ContainsFunc(archives, func(a os.DirEntry) bool { return strings.HasPrefix(a.Name(), latest) }) {
 		t.Errorf("nobody will notice when data of encoding version %d can no longer be opened: `just release` writes some into tests/released/testdata/stored",
 			state.LatestVersion)
+	}
+
+	// Some encoding versions have several archives, of which that of the release comes first.
+	releases, err := os.ReadFile("../released/testdata/releases")
+	if err != nil {
+		t.Fatal(err)
+	}
+	byVersion := map[string][]os.DirEntry{}
+	for _, a := range archives {
+		version, rest, _ := strings.Cut(a.Name(), ".")
+		commit, _, _ := strings.Cut(rest, ".")
+		position := len(byVersion[version])
+		if bytes.Contains(releases, []byte(commit)) {
+			position = 0
+		}
+		byVersion[version] = slices.Insert(byVersion[version], position, a)
+	}
+	archives = nil
+	for _, ofVersion := range byVersion {
+		archives = append(archives, long.Repetitions(ofVersion...)...)
 	}
 
 	for _, a := range archives {

@@ -6,6 +6,8 @@
 //   - any other value: only the long tests, as in `just long` and in CI
 //
 // A -run or -skip flag replaces this selection. Pass -count 1 with HONE_LONG: the test cache does not see the variable.
+//
+// A test that repeats an expensive check makes it only once, unless HONE_EXHAUSTIVE is set, as in `just exhaustive`.
 package long
 
 import (
@@ -24,6 +26,17 @@ func Tests(names ...string) {
 			panic(err)
 		}
 	}
+}
+
+// Exhaustive reports whether tests should run all their repetitions.
+func Exhaustive() bool { return os.Getenv("HONE_EXHAUSTIVE") != "" }
+
+// Repetitions returns the first of a test's inputs, or all in an exhaustive run.
+func Repetitions[T any](inputs ...T) []T {
+	if Exhaustive() {
+		return inputs
+	}
+	return inputs[:1]
 }
 
 // selection returns the flag of the test binary that selects the tests, or "" if no flag is needed.
