@@ -27,7 +27,7 @@ func init() {
 		"ModelsShareAGPU", "NetworkCuts", "NextRoundFollowsDeployment", "OneVerdictEverywhere", "Operations",
 		"OrdinalLevelsInSQL", "OutcomesOfTables", "Pages", "PlantedSliceInEveryNotation", "PrivacyC31",
 		"PrivateDataChangesNoResponseC39", "PrivateSpaceC39",
-		"ProposedRounds", "ProvenanceOutlastsRevocation", "ReleasedData",
+		"ProposedRounds", "ProvenanceOutlastsRevocation", "ReleasedBehaviour", "ReleasedData",
 		"ReplacementsAndProvenance", "ReportOfAServer", "Restore", "RestoreLatest", "RetargetFollowsDependence",
 		"ReviewC32", "RunFailures", "RunOnASharedServer", "RunResumesAndRepeats", "RunStarter",
 		"RunLikeTrainsOnceAndReusesSamples", "RunWithACamera", "RunResumesParallelJobs",
