@@ -129,7 +129,10 @@ func WithoutImageCopy(members []loop.Member) []loop.Member {
 	image, _ := MainImage(members)
 	others := lists.Filter(members, func(m loop.Member) bool { return m.Ext != image.Ext })
 	name, keepsName := StandardImage(lists.Map(others, func(m loop.Member) string { return m.Ext }), nil)
-	if !keepsName || cleanImage.MatchString(name) {
+
+	// A label such as defect_mask.png may equal the image by chance.
+	isLabel := hasPassWord(name[strings.LastIndexAny(name, "_-")+1:])
+	if !keepsName || isLabel || cleanImage.MatchString(name) {
 		return members
 	}
 	return lists.Filter(members, func(m loop.Member) bool { return m.Ext != name || !bytes.Equal(m.Bytes, image.Bytes) })
