@@ -160,3 +160,25 @@ func TestWarningsNameWhatTheUsersFactorsMayHarm(t *testing.T) {
 		}
 	}
 }
+
+func TestNumbersAreClassesOnlyIfAFileNameOrAFactorSaysSo(t *testing.T) {
+	for _, c := range []struct {
+		file, factor string
+		inDoubt      bool
+	}{
+		{"label.txt", "{name: light, levels: [low, day]}", true},
+		{"label.txt", "{name: font, levels: [a, b, c, d, e]}", true},
+		{"label.txt", "{name: part, levels: [nut, bolt, gear]}", false},
+		{"label.txt", "{name: digit, kind: integer, range: [0, 9]}", false},
+		{"class.txt", "{name: light, levels: [low, day]}", false},
+	} {
+		l := NewLabels(spaceOf(t, c.factor), "")
+		for number := range 3 {
+			inspect(t, l, textFile(c.file, fmt.Sprint(number)))
+		}
+
+		if doubt := l.Doubt(); (doubt != "") != c.inDoubt {
+			t.Errorf("%s with %s: the doubt is %q", c.file, c.factor, doubt)
+		}
+	}
+}

@@ -102,3 +102,16 @@ func (l *Labels) mostClassLevels() (most int) {
 	}
 	return most
 }
+
+// mayBeCounts reports whether the classes are numbers that neither their key nor a factor declares.
+func (l *Labels) mayBeCounts(classes []string) bool {
+	explains := func(f loop.Factor) bool {
+		hasLevels := !slices.ContainsFunc(classes, func(class string) bool { return f.Level(class) < 0 })
+		isLabel := f.Name == l.quotaBy || namesClass(f.Name)
+		mayBeNumbered := len(f.Levels) == len(classes) || (isLabel && len(f.Levels) > len(classes))
+		return isClass(f) && (hasLevels || mayBeNumbered || f.Integer)
+	}
+
+	areNumbers := len(classes) > 1 && lists.Count(classes, isNumber) == len(classes)
+	return areNumbers && !l.declaresClass && !slices.ContainsFunc(l.space.Factors, explains)
+}

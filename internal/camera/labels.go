@@ -41,6 +41,7 @@ type Labels struct {
 	classes map[string]string
 	// These fields merge those of sampleFiles.
 	doubt, otherImage string
+	declaresClass     bool
 	blocked           map[string]string
 	// sideless has the keypoints that keep their names in a mirror, and are not known to lie on the midline.
 	sideless    map[string]bool
@@ -70,6 +71,7 @@ func (l *Labels) Inspect(members []loop.Member) (image.Image, error) {
 	l.LooseBoxes = l.LooseBoxes || (x.index(annotation.Boxes) >= 0 && x.index(annotation.Mask) < 0)
 	l.doubt = cmp.Or(l.doubt, x.doubt)
 	l.otherImage = cmp.Or(l.otherImage, x.otherImage)
+	l.declaresClass = l.declaresClass || x.declaresClass
 	maps.Copy(l.classes, x.classes)
 	maps.Copy(l.blocked, x.blockedParameters())
 	for _, o := range x.objects {
@@ -104,6 +106,8 @@ func (l *Labels) Doubt() string {
 	switch {
 	case areUnique && len(classes) > 2*l.mostClassLevels(): // a file may have both a class's name and its number
 		return l.classes[classes[0]] + " differs in most samples, and so may be a text or measurement"
+	case !l.Positions && l.mayBeCounts(classes):
+		return l.classes[classes[0]] + " has numbers that match no class factor, and so may be counts"
 	case areSpatial(classes):
 		return l.classes[classes[0]] + " seems to name a position or size"
 	case !l.Positions && 2*l.lines > l.samples:

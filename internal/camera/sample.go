@@ -39,6 +39,8 @@ type sampleFiles struct {
 
 	// classes maps the classes of the whole image to their files or factors.
 	classes map[string]string
+	// declaresClass is set if a file or key names a value as a class, and not merely as a label.
+	declaresClass bool
 	// doubt says why a framing may make some file false. mayCount is set if such a file has a number.
 	doubt    string
 	mayCount bool
@@ -143,6 +145,7 @@ func (x *sampleFiles) readLabel(i int) (problem string) {
 	switch {
 	case kind == annotation.Class && annotation.Check(m.Ext, m.Bytes) == nil:
 		x.classes[strings.Trim(string(m.Bytes), "\" \r\n")] = m.Ext
+		texts.declaresClass = true
 	case geometryKeys[kind] != "":
 		var objects objectFile
 		if json.Unmarshal(m.Bytes, &objects) != nil {
@@ -172,6 +175,7 @@ func (x *sampleFiles) readLabel(i int) (problem string) {
 	if texts.inDoubt {
 		x.doubt = cmp.Or(x.doubt, m.Ext+" has more than classes and IDs, perhaps a text, count or position")
 	}
+	x.declaresClass = x.declaresClass || texts.declaresClass
 	x.mayCount = x.mayCount || texts.mayCount
 	return ""
 }

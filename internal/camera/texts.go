@@ -28,8 +28,9 @@ var (
 // textLabels collects what a sample's values say.
 type textLabels struct {
 	space *loop.Space
-	// classes has the values that are classes.
-	classes []string
+	// classes has the values that are classes. declaresClass is set if a key says so, as label does not.
+	classes       []string
+	declaresClass bool
 	// inDoubt is set by a value that is neither a class nor an identifier, and mayCount if that has a number.
 	inDoubt, mayCount bool
 	mayHoldPositions  bool
@@ -99,6 +100,7 @@ func (t *textLabels) readScalar(key, value string) {
 	case value == "":
 	case (isClassKey || isClassID) && isName && !isFraction, t.isLevel(key, value):
 		t.classes = append(t.classes, value)
+		t.declaresClass = t.declaresClass || !slices.Contains(wordsOf(key), "label")
 	case isIdentifier, key == "file_name":
 	default:
 		t.inDoubt = true
