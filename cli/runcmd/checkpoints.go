@@ -9,12 +9,19 @@ import (
 	"slices"
 	"strings"
 
+	"hone/cli/results"
 	"hone/internal/lists"
 )
 
 var (
-	checkpointExtensions = strings.Fields(`.pt .pth .ckpt .safetensors .h5 .hdf5 .keras .onnx .pb .tflite .gguf .bin
-		.pkl .pickle .joblib .sav .npz .npy .msgpack .pdparams .ubj .cbm .rds .jld2 .mat`)
+	modelExtensions = strings.Fields(
+		`.pt .pth .ckpt .safetensors .keras .onnx .pb .tflite .gguf .joblib .pdparams .ubj .cbm`)
+	// checkpointExtensions adds the formats that hold either models or data.
+	checkpointExtensions = append(
+		strings.Fields(`.h5 .hdf5 .bin .pkl .pickle .sav .npz .npy .msgpack .rds .jld2 .mat .zip`), modelExtensions...)
+	// downloadName matches the names of common pretrained weights, and of caches.
+	downloadName = regexp.MustCompile(
+		`(?i)pretrained|cache|features|(^|/)(yolo|rtdetr|vgg|vit|dino|convnext|(res|dense|mobile|efficient)net)[^/]*$`)
 	// checkpointWord matches a path that suggests a trained model, in any format.
 	checkpointWord = regexp.MustCompile(`(?i)model|checkpoint|ckpt|weights|(\b|_)(best|last|latest|final)(\b|_)`)
 	// stepNumber matches what tells the checkpoints of one training apart, and jobWord what may tell trainings apart.
@@ -72,6 +79,13 @@ func (c *checkpoints) scan() {
 		}
 	}
 
+	besideResults, _ := filepath.Glob(results.Dir("*")) // the pattern is valid
+	for _, name := range besideResults {
+		if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() {
+			files[name] = info
+		}
+	}
+
 	for name, info := range files {
 		file := c.files[name]
 		if !isCheckpoint(name) || isOwnStream(info) || (file != nil && file.stamp == stampOf(info)) {
@@ -121,8 +135,10 @@ func (c *checkpoints) end(j job, succeeded bool) (shared string) {
 			return strings.Contains(name, campaign)
 		})
 		isLacking := !hasCampaign && counts[kindOf(withoutStep(name))] < c.finished
-		// A file that only one of consecutive jobs writes is usually a download or a cache.
-		return len(c.files[name].writers) == 0 || (isLacking && (c.ranInParallel || hasCheckpointWord(name)))
+		// A file that only one of consecutive jobs writes may be a download or a cache.
+		isModel := hasExtension(name, modelExtensions) || hasCheckpointWord(name)
+		isDownload := downloadName.MatchString(name) && !checkpointWord.MatchString(filepath.Base(name))
+		return len(c.files[name].writers) == 0 || (isLacking && (c.ranInParallel || (isModel && !isDownload)))
 	})
 	return shared
 }

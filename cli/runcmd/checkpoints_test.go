@@ -42,6 +42,8 @@ func TestACheckpointIsSharedUnlessEachJobHasItsOwn(t *testing.T) {
 		"best.pt":                         true,
 		"out/model.json":                  true,
 		"../scratch-disk/net.pth":         true,
+		"agent.zip":                       true,
+		"hone-results/best.pt":            true,
 		"net-ARM.pt":                      true,
 		"net-SEED.pt":                     true,
 		"CAMPAIGN.pt":                     false,
@@ -85,5 +87,19 @@ func TestEachRestartKeepsTheEarlierResults(t *testing.T) {
 	kept, _ := filepath.Glob("c/*/last.pt")
 	if left, err := os.ReadDir("c/round-1"); err != nil || len(left) > 0 || len(kept) != 2 {
 		t.Errorf("kept %q and left %v (%v), want two checkpoints and an empty folder", kept, left, err)
+	}
+}
+
+func TestAModelThatOnlyTheFirstJobWritesIsSharedUnlessItIsADownload(t *testing.T) {
+	for name, want := range map[string]bool{"clf.joblib": true, "weights/resnet18.pth": false, "images.zip": false} {
+		c := watchCheckpoints(completeRun(t, newProject(t)))
+		c.begin(jobsOfTwoSeeds[0])
+		edit(t, name)
+		c.end(jobsOfTwoSeeds[0], true /* succeeded */)
+		c.begin(jobsOfTwoSeeds[1])
+
+		if got := c.end(jobsOfTwoSeeds[1], true /* succeeded */); (got != "") != want {
+			t.Errorf("%s: got the shared file %q, want one: %t", name, got, want)
+		}
 	}
 }
