@@ -19,6 +19,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/placeholder"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // trainingScript has the keys of hone.yaml for a training command with placeholders, which runs once for each round.
@@ -40,6 +41,10 @@ func (p *project) checkScript() error {
 	}
 	if p.Script.Validation != "" && !exists(p.Script.Validation) && p.Setup == "" { // a setup may yet create it
 		return fmt.Errorf("%s: validation: %s does not exist", p.path("hone.yaml"), p.Script.Validation)
+	}
+	if len(p.parsedSpace.Tasks) > 1 && space.VerdictTask(&p.parsedSpace) == nil {
+		return fmt.Errorf("%s: tasks: there are several; add the key verdict to the one that the training script "+
+			"reports, as in verdict: correct", p.path(p.space.name))
 	}
 
 	// Only the project's path can make a value unsafe, so this checks the placeholders for all rounds.
@@ -99,6 +104,9 @@ func (r *run) runScript(ctx context.Context, j job) (err error) {
 		isUndecided := errors.Is(err, loop.ErrNotFound)
 		if isUndecided || (err == nil && round.State != api.RoundPublished) {
 			continue
+		}
+		if err == nil && round.Dataset == "" {
+			return fmt.Errorf("round %d of %s has no training samples: all were abandoned", number, j.Campaign)
 		}
 		if err == nil {
 			err = r.trainRound(r.untilInterrupt, j, number, round.Dataset, folder)

@@ -24,6 +24,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/placeholder"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // embeddingsFile is the file in {results} from which Hone computes the scores.
@@ -205,6 +206,9 @@ func (s *scriptResults) postTable(ctx context.Context, path, set string) error {
 		Model:       s.modelLine + "@" + s.modelVersion,
 		EvalSet:     set,
 		ContentType: api.NDJSON,
+	}
+	if task := space.VerdictTask(&s.parsedSpace); task != nil {
+		options.Task = task.Name
 	}
 
 	posted, err := converted.Post(ctx, send, options, func(int64) {})
