@@ -467,6 +467,8 @@ func (m *makeRun) follow(ctx context.Context) error {
 		bar.Note("Interrupted; campaign %s keeps running. Repeat the command to follow it again, or stop it with hone campaign pause %s.",
 			name, name)
 		return ctx.Err()
+	case errors.Is(err, loop.ErrConflict) && campaign.State == api.CampaignDoneShort:
+		return loop.Conflict("", "%v\nFix the cause, and repeat the command with another --name.", err)
 	case err != nil:
 		return err
 	case campaign.State == api.CampaignClosed:

@@ -65,10 +65,10 @@ func openInputs(s *sources) (*generatorInputs, error) {
 		files:          map[string]fileVersion{},
 		written:        map[string]stamp{},
 		ofGenerator:    lists.Set(lists.SortedKeys(generator.files)),
-		ofTraining:     lists.Set(slices.Concat(lists.SortedKeys(training.files), training.paths(), realData)),
+		ofTraining:     lists.Set(slices.Concat(lists.SortedKeys(training.files), training.explicitPaths(), realData)),
 		generatorWords: lists.Set(word.FindAllString(generator.text, -1)),
 	}
-	for _, path := range generator.paths() {
+	for _, path := range generator.withIndirectPaths().paths() {
 		if !isCode(path) || s.files[path] == nil { // otherwise its name may only begin like a format
 			in.ofGenerator[path] = true
 		}

@@ -15,7 +15,7 @@ func (c inputCase) changesInputs(t *testing.T) bool {
 	p := &project{
 		commands: commands{
 			Generator: "python3 render.py {dir} && python3 ../tools/finish.py {dir}",
-			Train:     "python3 train.py --config fit.json --space space.yaml --test real",
+			Train:     "python3 train.py --config fit.json --space space.yaml --test real {data}",
 			Gates:     map[string]string{"sharp": "python3 gate.py"},
 			Ignore:    []string{"*.csv"},
 		},
@@ -24,6 +24,8 @@ func (c inputCase) changesInputs(t *testing.T) bool {
 	}
 	appendTo(t, "render.py", c.generatorCode)
 	appendTo(t, "train.py", "import model")
+	appendTo(t, "backgrounds.txt", "real/7.png")
+	t.Setenv("BACKGROUNDS", "real")
 	appendTo(t, "../tools/finish.py", `import scene; Path(__file__).parent / "lenses"`)
 	appendTo(t, c.edited, "\n1")
 	before := inputsOf(t, p)
@@ -79,6 +81,10 @@ func TestSamplesAreGeneratedAgainAfterAnEditThatMayReachTheGenerator(t *testing.
 		"a module in a list of imports":     {"from . import (\n    other,\n    model,\n)", "model.py"},
 		"a module that is imported by name": {`importlib.import_module("model")`, "model.py"},
 		"a module imported by another":      {"import train", "model.py"},
+
+		"a folder named like a placeholder": {"", "data/1.png"},
+		"an image that its list names":      {`open("backgrounds.txt")`, "real/7.png"},
+		"a folder that its variable names":  {`os.environ["BACKGROUNDS"]`, "real/1.png"},
 
 		"weights":                            {`torch.load("unet.safetensors")`, "unet.safetensors"},
 		"an ignored table that it reads":     {`open("prompts.csv")`, "prompts.csv"},

@@ -71,6 +71,8 @@ type historyEntry struct {
 	// Store is the ID of the campaigns' sampleStore. Outdated is set once the generator no longer makes those samples.
 	Store    string `json:"store,omitempty"`
 	Outdated bool   `json:"outdated,omitempty"`
+	// DigestStore is like Store, for the campaigns of hone make.
+	DigestStore string `json:"digest_store,omitempty"`
 	// Declared has the result of [project.declaredInputs] at the start of the entry's last run.
 	Declared map[string]string `json:"declared,omitempty"`
 	// Data has the result of [sources.dataDigests] at the end of the entry's last run. It is nil during a run, whose

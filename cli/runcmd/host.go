@@ -3,6 +3,7 @@ package runcmd
 import (
 	"cmp"
 	"context"
+	"errors"
 
 	"github.com/urfave/cli/v2"
 
@@ -60,18 +61,10 @@ func serve(c *cli.Context, action func(*run) error) error {
 func Host(c *cli.Context, action func(project *loop.Campaign, generator string) error) error {
 	return serve(c, func(r *run) error {
 		r.notef("Using the project in this folder. Web UI: %s", r.serverURL)
-		if err := r.chooseEntry(c.Context); err != nil {
-			return err
+		stopWorker, err := r.startHostedWorker(c.Context)
+		for errors.Is(err, errOutdated) { // each attempt rules out an entry of the history
+			stopWorker, err = r.startHostedWorker(c.Context)
 		}
-		if err := r.setUp(c.Context); err != nil {
-			return err
-		}
-		var err error
-		r.entry.Declared, err = r.declaredInputs()
-		if err != nil {
-			return err
-		}
-		stopWorker, err := r.startWorker(c.Context)
 		if err != nil {
 			return err
 		}
@@ -84,4 +77,19 @@ func Host(c *cli.Context, action func(project *loop.Campaign, generator string) 
 		}
 		return action(&r.baseCampaign, cmp.Or(r.pinnedGenerator, r.baseCampaign.Generator))
 	})
+}
+
+// startHostedWorker chooses an entry of the history, runs the setup, and starts the worker.
+func (r *run) startHostedWorker(ctx context.Context) (stop func(), err error) {
+	if err := r.chooseEntry(ctx); err != nil {
+		return nil, err
+	}
+	if err := r.setUp(ctx); err != nil {
+		return nil, err
+	}
+	r.entry.Declared, err = r.declaredInputs()
+	if err != nil {
+		return nil, err
+	}
+	return r.startWorker(ctx)
 }

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 
 	"hone/internal/lists"
 )
@@ -16,8 +17,9 @@ import (
 
 // programText is the text of some commands and of the code that they refer to, directly or through other code.
 type programText struct {
-	text  string
-	files map[string]bool
+	commands string
+	text     string
+	files    map[string]bool
 }
 
 // comment matches a comment of Python, YAML and shells.
@@ -25,7 +27,7 @@ var comment = regexp.MustCompile(`(?m)(^|\s)#\s.*$`)
 
 // readProgram follows the references from some commands to any of the candidate files.
 func readProgram(commands string, candidates []string) *programText {
-	p := &programText{text: commands, files: map[string]bool{}}
+	p := &programText{commands: commands, text: commands, files: map[string]bool{}}
 	for unread := []string{commands}; len(unread) > 0; unread = unread[1:] {
 		refers := referencesIn(unread[0])
 		for _, name := range candidates {
@@ -158,4 +160,36 @@ func (p *programText) paths() []string {
 		}
 	}
 	return lists.SortedKeys(found)
+}
+
+// explicitPaths is like paths, but takes a plain word, such as data, for a path only if it is in quotes or an argument
+// of the command. Elsewhere it is more often a variable or a placeholder.
+func (p *programText) explicitPaths() []string {
+	arguments := strings.FieldsFunc(p.commands, func(r rune) bool { return r == '=' || unicode.IsSpace(r) })
+	return lists.Filter(p.paths(), func(path string) bool {
+		occurs := func(form string) bool { return strings.Contains(p.text, fmt.Sprintf(form, path)) }
+		isPlainWord := word.FindString(path) == path
+		isWrittenAsPath := slices.ContainsFunc([]string{`"%s"`, `'%s'`, "%s/", "./%s"}, occurs)
+		return !isPlainWord || isWrittenAsPath || slices.Contains(arguments, path)
+	})
+}
+
+// withIndirectPaths returns the text together with the lists of files and the environment variables that it names.
+func (p *programText) withIndirectPaths() *programText {
+	parts := []string{p.text}
+	for name := range lists.Set(word.FindAllString(p.text, -1)) {
+		if value := os.Getenv(name); filepath.IsLocal(value) {
+			parts = append(parts, value)
+		}
+	}
+
+	isPath := func(word string) bool { return strings.Contains(word, "/") }
+	for name := range p.files {
+		info, err := os.Stat(name)
+		if err == nil && info.Size() <= maxRead && hasExtension(name, []string{".txt", ".lst", ".csv", ".tsv"}) {
+			content, _ := os.ReadFile(name) // the program cannot read it either
+			parts = append(parts, lists.Filter(pathWord.FindAllString(string(content), -1), isPath)...)
+		}
+	}
+	return &programText{text: strings.Join(parts, "\n"), files: p.files}
 }

@@ -126,6 +126,7 @@ func (u *reuse) choose(ctx context.Context) error {
 	}
 
 	found := unknown
+	stores = lists.Filter(stores, func(s *sampleStore) bool { return !s.OnlyDigests })
 	store, isUnchanged := lists.First(stores, func(s *sampleStore) bool { return u.changedInput(s) == "" })
 	if isUnchanged {
 		found = u.verify(ctx, store)
@@ -147,9 +148,13 @@ func (u *reuse) choose(ctx context.Context) error {
 			`To reuse them, derive all randomness from the sample's seed, or list what the generator reads outside ` +
 			`the project under inputs in hone.yaml ("inputs: []" if nothing).`)
 	default:
-		if !isUnchanged && len(stores) > 0 && !u.continues {
-			changed := humanize.Printable(u.changedInput(stores[0]))
-			u.notef("The samples are generated again, because they may depend on %s.", changed)
+		if !isUnchanged && len(stores) > 0 {
+			message := "The samples are generated again, because they may depend on %s."
+			if u.continues {
+				message = "The campaigns keep their samples, although %s has changed. " +
+					"If the generator reads it, pass --fresh, and list it under inputs in hone.yaml."
+			}
+			u.notef(message, humanize.Printable(u.changedInput(stores[0])))
 		}
 		store = newStore()
 	}
@@ -194,7 +199,7 @@ func (r *run) openStore(ctx context.Context, generator *generatorProgram) (err e
 		err = os.RemoveAll(samplesDir)
 	}
 	// A campaign that plans by the time or the cost of its samples would plan differently with free ones.
-	keepsSamples := !r.hosting && !r.baseCampaign.ByMoney && !r.parsedPolicy.Value.Time
+	keepsSamples := r.hosting || (!r.baseCampaign.ByMoney && !r.parsedPolicy.Value.Time)
 	if keepsSamples {
 		err = cmp.Or(err, os.MkdirAll(samplesDir, 0o755))
 	}
@@ -212,6 +217,10 @@ func (r *run) openStore(ctx context.Context, generator *generatorProgram) (err e
 	if err := r.reuse.open(r.sources, r.programVersion); err != nil {
 		return err
 	}
+	if r.hosting {
+		return cmp.Or(r.openDigestStore(ctx), generator.failure)
+	}
+
 	if !r.resume && r.reuse.isOutdated(ctx, r.entry.Store, r.setupRan) {
 		r.entry.Outdated = true
 		err = errOutdated
@@ -230,6 +239,24 @@ func (r *run) openStore(ctx context.Context, generator *generatorProgram) (err e
 		r.entry.Store = r.reuse.storeID()
 	}
 	return cmp.Or(r.saveEntry(), generator.failure, err)
+}
+
+// openDigestStore is the part of openStore for hone make. That command keeps no copies of samples, but it continues its
+// earlier campaigns, so their samples need the same check.
+func (r *run) openDigestStore(ctx context.Context) error {
+	u := &r.reuse
+	u.continues = true
+	if u.isOutdated(ctx, r.entry.DigestStore, r.setupRan) {
+		r.entry.Outdated = true
+		return cmp.Or(r.saveEntry(), errOutdated)
+	}
+
+	u.store = cmp.Or(readStore(r.entry.DigestStore), newStore())
+	u.store.OnlyDigests = true
+	u.store.Files = u.inputs.files
+	u.store.NotDeterministic = u.store.NotDeterministic || u.findings[u.store.id] == notDeterministic
+	r.entry.DigestStore = u.store.id
+	return cmp.Or(u.store.save(), r.saveEntry())
 }
 
 // closeStore ends the use of the store. With --keep, the user may have erased samples; if that check fails, the next

@@ -40,6 +40,8 @@ type sampleStore struct {
 	Settings         map[string]string      `json:"settings"`
 	NotDeterministic bool                   `json:"not_deterministic,omitempty"`
 	LastUsed         time.Time              `json:"last_used"`
+	// OnlyDigests is set if the store serves only checks. It then has no files of samples, and its index is limited.
+	OnlyDigests bool `json:"only_digests,omitempty"`
 
 	id          string // the name of its folder
 	isReusable  bool   // otherwise the run only adds samples
@@ -52,6 +54,9 @@ const (
 	storeManifest = "store.json"
 	storeIndex    = "samples.ndjson" // a storedSample on each line
 )
+
+// maxDigestIndex is the size at which the index of a store with OnlyDigests is full: at some hundred samples.
+const maxDigestIndex = 256 << 10
 
 func newStore() *sampleStore { return &sampleStore{id: strings.ToLower(rand.Text())} }
 
@@ -168,6 +173,10 @@ func (s *sampleStore) path(sample *storedSample) string {
 
 // add stores a sample. Its file comes last, so that a check can find every sample that a run can reuse.
 func (s *sampleStore) add(sample storedSample, members []loop.Member) (err error) {
+	if info, err := os.Stat(s.file(storeIndex)); err == nil && s.OnlyDigests && info.Size() >= maxDigestIndex {
+		return nil
+	}
+
 	sample.Digest, err = loop.SampleDigest(members)
 	if err == nil && !exists(s.file(sample.SpaceFile)) {
 		err = writeState(s.file(sample.SpaceFile), sample.space)
@@ -183,7 +192,9 @@ func (s *sampleStore) add(sample storedSample, members []loop.Member) (err error
 	if err := errors.Join(json.NewEncoder(index).Encode(sample), index.Close()); err != nil {
 		return err
 	}
-	writeSample(s.path(&sample), members)
+	if !s.OnlyDigests {
+		writeSample(s.path(&sample), members)
+	}
 	return nil
 }
 

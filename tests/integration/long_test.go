@@ -12,6 +12,7 @@ func init() {
 		"ErasingARecordSparesOthersThatShareItsImageC35",
 		"EveryCampaignFinishesOrFailsWithTheCause", "MakeLikeAvoidsFailures", "ObjectivesSteerTheSecondRound",
 		"AModelDoesNotWinByOmittingItsFailures", "RunStartsAgainIfTheGeneratorMakesOtherBytes",
+		"MakeContinuesACampaignOnlyIfTheGeneratorMakesTheSameBytes",
 		"RunUnchangedScripts", "RunScriptFormats", "RunScriptFailures", "RunExternalTraining",
 		"RunTakesTheLastEvaluationOfATrainersLog", "RunGivesEveryClassAFolderInBothSplits",
 		"RunNumbersClassesAsTheValidationDataDo", "RunKeepsLabelsAndDropsLongAnswers", "RunPassesValuesThroughALauncher",

@@ -185,3 +185,31 @@ func TestMakeLikeAvoidsFailures(t *testing.T) {
 		})
 	}
 }
+
+func TestMakeContinuesACampaignOnlyIfTheGeneratorMakesTheSameBytes(t *testing.T) {
+	t.Parallel()
+	dir := smallProject(t, map[string]string{
+		"hone.yaml": "generator: cat ../{kind} > {dir}/text.txt",
+		"../a":      "first",
+		"../b":      "first",
+	})
+	makeSamples := func() string {
+		command := exec.Command(honeBinary(t), "make", "--space", "space.yaml", "-n", "8", "--quota-by", "kind")
+		command.Dir = dir
+		output, err := command.CombinedOutput()
+		if err != nil {
+			t.Fatalf("%v\n%s", err, output)
+		}
+		return string(output)
+	}
+	makeSamples()
+
+	if output := makeSamples(); !strings.Contains(output, "already exists") {
+		t.Errorf("an unchanged project starts another campaign:\n%s", output)
+	}
+
+	writeProjectFile(t, dir, "../b", "second")
+	if output := makeSamples(); strings.Contains(output, "already exists") {
+		t.Errorf("the campaign continues after the edit:\n%s", output)
+	}
+}
