@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 import os
 import re
 import shutil
@@ -21,6 +22,21 @@ from servers import ROOT, Server
 # and the training libraries, except in .ci/clients, which installs them.
 TRAINING = "" if os.environ.get("HONE_CLIENTS") else "|diffusers|lightning|mlcroissant|torch|transformers|trl"
 OPTIONAL = re.compile(rf"\b(bpy{TRAINING})\b|\+SKIP", re.IGNORECASE)
+
+
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    """In .ci/clients, leave out the tests that .ci/python has run, unless the run is exhaustive."""
+    if os.environ.get("HONE_CLIENTS") and not os.environ.get("HONE_EXHAUSTIVE"):
+        items[:] = filter(may_be_skipped, items)
+
+
+def may_be_skipped(item: Any) -> bool:
+    """Whether a test, or its module as a whole, depends on an optional library."""
+    if item.get_closest_marker("skipif"):
+        return True
+    imports = r'importorskip\("(diffusers|lightning|mlcroissant|timm|torch|transformers|trl)"'
+    in_module = re.search(rf"^\S.*{imports}", inspect.getsource(item.module), re.MULTILINE)
+    return bool(in_module or re.search(imports, inspect.getsource(item.function)))
 
 
 def pytest_sessionfinish(session: pytest.Session) -> None:
