@@ -71,7 +71,9 @@ func TestMakeLike(t *testing.T) {
 	}
 	s.expect("make --space shapes --generator shapes --like night -n 400", 0, "light=low from", "real images that did not steer")
 	s.expect("make --space shapes --generator shapes --gates artifacts --tilt-by artifacts.noise -n 400 --seed 1 --name noisy", 0)
-	s.expect("report noisy --to -", 0, "<h3>Real images</h3>")
+	if code, page := s.hone("report", "noisy", "--to", "-"); code != 0 || strings.Contains(page, "<h3>Real images</h3>") {
+		t.Errorf("exit code %d, or the report of a campaign without photographs shows those of another", code)
+	}
 	refused := func(says string, args ...string) {
 		t.Helper()
 		if code, _, stderr := hone(t, "", append([]string{"--server", s.server, "make", "--space", "shapes", "--generator", "shapes", "--like", dir, "-n", "200"}, args...)...); code != cmdutil.ExitConflict || !strings.Contains(stderr, says) {
