@@ -21,7 +21,7 @@ test *args:
 
 # Run the tests that the README's command leaves out: the manual's pages, the demo, crashes, statistics and mutation tests.
 long *args:
-    CI=1 HONE_LONG=1 go test -count 1 -timeout 20m -tags {{tags}} {{args}} $(git ls-files '*/long_test.go' | sed 's|^|./|; s|/[^/]*$||')
+    CI=1 HONE_LONG=1 HONE_EXHAUSTIVE=1 go test -count 1 -timeout 1h -tags {{tags}} {{args}} $(git ls-files '*/long_test.go' | sed 's|^|./|; s|/[^/]*$||')
 
 # Run the pinned linter, which is installed on first use.
 lint *args:

@@ -11,4 +11,5 @@ func init() {
 		"ReplaceBehind", "RowGroups", "Runaway", "SQLPage", "ScopeC39", "SlowQueriesKeepTheirCopy", "SpillingQueries",
 		"StreamOfParquet", "StreamsSayWhatIsWrong", "TeamsShareThePublicCopyC39", "Values", "VersionsProperty",
 	)
+	long.OnlyExhaustive("Plants")
 }

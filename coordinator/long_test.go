@@ -7,4 +7,5 @@ func init() {
 		"AnyFleet", "ForecastAtGates", "GateThatCannotTellIsSpared", "LongOutage", "Plants", "Ripe",
 		"ShownWhileCommitting",
 	)
+	long.OnlyExhaustive("Plants")
 }

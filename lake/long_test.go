@@ -10,4 +10,5 @@ func init() {
 		"AnUntrustedStoreIsReportedAndNotRetriedForever",
 		"Plants",
 	)
+	long.OnlyExhaustive("Plants")
 }

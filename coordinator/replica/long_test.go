@@ -7,4 +7,5 @@ func init() {
 		"AllNodesMove", "Clock", "EveryByteOfANode", "EveryByteOfSealedSegments", "LongReplay", "Plants",
 		"SilentNodes",
 	)
+	long.OnlyExhaustive("Plants")
 }

@@ -12,4 +12,5 @@ func init() {
 		"CompactionAndGarbageCollectionLoseNoSample",
 		"Plants",
 	)
+	long.OnlyExhaustive("Plants")
 }

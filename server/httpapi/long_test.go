@@ -6,4 +6,5 @@ func init() {
 	long.Tests(
 		"Linearizable", "PlantedStaleReadsAreDetected", "Plants",
 	)
+	long.OnlyExhaustive("PlantedStaleReadsAreDetected", "Plants")
 }

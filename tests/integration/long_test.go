@@ -44,4 +44,8 @@ func init() {
 		"Term", "TheCheckerIsNotBlind", "TheSeedDecidesEverything", "Torture", "TwinTestByUnseenTrainingSamples",
 		"TwoTeamsAcrossFailovers", "UrgentMake", "ViewsAfterCompaction", "WebhookOnASecureServerC36",
 	)
+	long.OnlyExhaustive(
+		"ErasedPersonIsInNoFileC35", "KilledAtAnyMoment", "TheCheckerIsNotBlind", "TwoTeamsAcrossFailovers",
+		"VerdictOfManySeeds",
+	)
 }

@@ -7,7 +7,7 @@
 //
 // A -run or -skip flag replaces this selection. Pass -count 1 with HONE_LONG: the test cache does not see the variable.
 //
-// A test that repeats an expensive check makes it only once, unless HONE_EXHAUSTIVE is set, as in `just exhaustive`.
+// Repetitions of an expensive check run only if HONE_EXHAUSTIVE is set, as in `just exhaustive`.
 package long
 
 import (
@@ -25,6 +25,18 @@ func Tests(names ...string) {
 		if err := flag.Set(name, value); err != nil {
 			panic(err)
 		}
+	}
+}
+
+// OnlyExhaustive leaves some of the long tests to exhaustive runs: those that repeat another test's checks at a greater
+// size or under further faults, and those that test other tests. Call it once, from init, after Tests.
+func OnlyExhaustive(names ...string) {
+	name, pattern := selection(names, os.Getenv("HONE_LONG"), os.Args[1:])
+	if name != "test.run" || Exhaustive() {
+		return
+	}
+	if err := flag.Set("test.skip", pattern); err != nil {
+		panic(err)
 	}
 }
 

@@ -2,4 +2,7 @@ package simulation
 
 import "hone/tests/long"
 
-func init() { long.Tests("Plants", "Simulation") }
+func init() {
+	long.Tests("Plants", "Simulation")
+	long.OnlyExhaustive("Plants")
+}
