@@ -30,11 +30,8 @@ def read_in_order(data: hone.Dataset, size: int, stop: int, *, worker: int = 0, 
         read(data, range(start, min(start + size, stop)))
 
 
-def wait_for_prefetching_to_end() -> None:
-    deadline = time.monotonic() + 30
-    while any(thread.name == "hone-dataset" for thread in threading.enumerate()):
-        assert time.monotonic() < deadline
-        time.sleep(0.01)
+def prefetching_threads() -> set[threading.Thread]:
+    return {thread for thread in threading.enumerate() if thread.name == "hone-dataset"}
 
 
 @pytest.mark.parametrize(("size", "worker", "workers", "requests"), [(7, 0, 1, 5), (16, 2, 3, 3), (1, 1, 4, 3)])
@@ -98,10 +95,15 @@ def test_only_about_one_batch_is_prefetched(server: Server, monkeypatch: pytest.
 
 
 def test_prefetching_ends_with_its_dataset(server: Server) -> None:
+    of_other_tests = prefetching_threads()  # a traceback keeps a dataset until the next garbage collection
     data = hone.dataset("made@1", client=server.client)
     read_in_order(data, 4, 16)
+    (thread,) = prefetching_threads() - of_other_tests
+
     del data
-    wait_for_prefetching_to_end()
+
+    thread.join(30)
+    assert not thread.is_alive()
 
 
 def test_other_processes_continue_without_the_prefetched_samples(server: Server) -> None:

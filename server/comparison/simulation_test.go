@@ -12,7 +12,6 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
-	"hone/tests/long"
 )
 
 // These tests simulate experiments whose true gain is known. With -v they print the tables of bench/SIMULATIONS.md.
@@ -121,10 +120,7 @@ func (c runs) draw(random *rand.Rand, seeds int, gain float64) experiment {
 func percent(count, trials int) float64 { return 100 * float64(count) / float64(trials) }
 
 func TestEqualArmsAreRarelyCalledDifferent(t *testing.T) {
-	trials := 400
-	if long.Exhaustive() {
-		trials = 2000
-	}
+	const trials = 2000
 	for _, c := range []struct {
 		name string
 		runs
