@@ -8,8 +8,8 @@ import (
 	"net/url"
 	"time"
 
-	"hone/internal/roundnote"
 	"hone/loop"
+	"hone/loop/roundnote"
 )
 
 // The states of a round.

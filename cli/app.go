@@ -27,7 +27,7 @@ import (
 	"hone/cli/spacecmd"
 	"hone/cli/sqlcmd"
 	"hone/cli/worker"
-	"hone/internal/usage"
+	"hone/spec/usage"
 )
 
 // CommandGroup is a section of `hone help all` and of docs/cli.md.

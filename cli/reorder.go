@@ -9,8 +9,8 @@ import (
 
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/internal/usage"
 	"hone/spec"
+	"hone/spec/usage"
 )
 
 // reorderArgs rewrites a command line into the only order that the flag library accepts, `hone COMMAND ... FLAGS

@@ -7,7 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/cli/cmdutil"
-	"hone/internal/buildinfo"
+	"hone/server/buildinfo"
 )
 
 func versionCommand() *cli.Command {

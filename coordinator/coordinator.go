@@ -15,8 +15,8 @@ import (
 	"hone/coordinator/replica"
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
-	"hone/internal/description"
 	"hone/loop"
+	"hone/media/description"
 )
 
 // Gates judges deliveries. Package gate's Stage implements it.

@@ -12,8 +12,8 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
-	"hone/internal/quality/fingerprint"
 	"hone/loop"
+	"hone/media/quality/fingerprint"
 	"hone/tests/coordinatortest"
 )
 

@@ -7,13 +7,13 @@ import (
 	"slices"
 
 	"hone/coordinator/state"
-	"hone/internal/annotation"
-	"hone/internal/description"
 	"hone/internal/lists"
-	"hone/internal/quality/neighbours"
 	"hone/loop"
 	"hone/loop/evidence"
 	"hone/loop/sample"
+	"hone/media/annotation"
+	"hone/media/description"
+	"hone/media/quality/neighbours"
 )
 
 // A tilt shifts a campaign's mixture towards the scenarios whose samples score well. With tilt_by: likeness, the score

@@ -10,8 +10,8 @@ import (
 	"slices"
 
 	"hone/internal/lists"
-	"hone/internal/quality/neighbours"
 	"hone/loop"
+	"hone/media/quality/neighbours"
 )
 
 // Alignment is the calibrated gate "alignment": it rejects an image that is further from the real images of its

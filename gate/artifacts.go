@@ -8,8 +8,8 @@ import (
 
 	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/internal/quality/artifacts"
 	"hone/loop"
+	"hone/media/quality/artifacts"
 	"hone/spec"
 )
 

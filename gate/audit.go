@@ -11,9 +11,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"hone/internal/quality/membership"
-	"hone/internal/quality/neighbours"
 	"hone/loop"
+	"hone/media/quality/membership"
+	"hone/media/quality/neighbours"
 )
 
 const (

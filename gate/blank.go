@@ -8,9 +8,9 @@ import (
 	"image/color"
 	"slices"
 
-	"hone/internal/annotation"
-	"hone/internal/imagefile"
 	"hone/loop"
+	"hone/media/annotation"
+	"hone/media/imagefile"
 )
 
 // Blank is the gate "blank": it rejects images of one flat colour, or nearly so. An image is blank if no channel spans

@@ -13,11 +13,11 @@ import (
 	"slices"
 	"strings"
 
-	"hone/internal/imagefile"
 	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/internal/quality/fingerprint"
 	"hone/loop"
+	"hone/media/imagefile"
+	"hone/media/quality/fingerprint"
 )
 
 // Duplicates is the gate "duplicates". It only fingerprints each sample: the leader compares the fingerprints, and

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"testing"
 
-	"hone/internal/quality/fingerprint"
 	"hone/loop"
+	"hone/media/quality/fingerprint"
 )
 
 // landscape draws overlapping discs. tone maps their brightness, 0 to 1, to that of the image.

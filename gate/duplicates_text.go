@@ -12,8 +12,8 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"hone/internal/lists"
-	"hone/internal/quality/fingerprint"
 	"hone/loop"
+	"hone/media/quality/fingerprint"
 )
 
 // This file chooses what the gate duplicates compares in samples that contain text. A member is a file of a sample. A

@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"strings"
 
-	"hone/internal/quality/fastpng"
 	"hone/loop"
+	"hone/media/quality/fastpng"
 )
 
 // Format is the gate "format": the sample has an image that decodes and a label.json, every .png member is a PNG of

@@ -4,9 +4,9 @@ import (
 	"context"
 	"encoding/json"
 
-	"hone/internal/annotation"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/media/annotation"
 )
 
 // Labels is the gate "labels": every annotation file with a known name, such as boxes.json, must be well-formed and

@@ -6,13 +6,13 @@ import (
 	"errors"
 	"iter"
 
-	"hone/internal/annotation"
-	"hone/internal/description"
-	"hone/internal/imagefile"
 	"hone/internal/invalid"
-	"hone/internal/quality/fastpng"
-	"hone/internal/quality/neighbours"
 	"hone/loop"
+	"hone/media/annotation"
+	"hone/media/description"
+	"hone/media/imagefile"
+	"hone/media/quality/fastpng"
+	"hone/media/quality/neighbours"
 )
 
 // likeness is the gate "likeness". It rejects only samples without a readable image, and holds the real images for

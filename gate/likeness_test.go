@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"hone/internal/description"
-	"hone/internal/quality/neighbours"
 	"hone/loop"
+	"hone/media/description"
+	"hone/media/quality/neighbours"
 )
 
 var textOnly = []loop.Member{{Ext: "text.txt", Bytes: []byte("a")}}

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"image"
 
-	"hone/internal/annotation"
-	"hone/internal/imagefile"
-	"hone/internal/quality/fastpng"
 	"hone/loop"
+	"hone/media/annotation"
+	"hone/media/imagefile"
+	"hone/media/quality/fastpng"
 )
 
 const (

@@ -8,9 +8,9 @@ import (
 	"math"
 
 	"hone/internal/invalid"
-	"hone/internal/quality/membership"
-	"hone/internal/quality/neighbours"
 	"hone/loop"
+	"hone/media/quality/membership"
+	"hone/media/quality/neighbours"
 )
 
 // Privacy is the calibrated gate "privacy": it rejects an image that is nearer to a protected record than the

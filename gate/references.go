@@ -13,12 +13,12 @@ import (
 	"strings"
 
 	"hone/api"
-	"hone/internal/annotation"
+	"hone/api/samplename"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/internal/samplename"
 	"hone/loop"
+	"hone/media/annotation"
 	"hone/spec"
 )
 

@@ -14,11 +14,11 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"hone/internal/description"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/media/description"
 )
 
 // Lake is what the stage needs of the lake.

@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
+	"hone/api/leadersocket"
 	"hone/gpuworker/wire"
 	"hone/internal/invalid"
-	"hone/internal/leadersocket"
 	"hone/internal/wait"
 	"hone/loop"
 )

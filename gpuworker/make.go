@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"hone/internal/decline"
 	"hone/loop"
+	"hone/program/decline"
 )
 
 // This file takes a leased unit through its generator: runSlot → serve → makeUnit → generate → callGenerator. The

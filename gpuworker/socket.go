@@ -11,9 +11,9 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"hone/api/leadersocket"
 	"hone/gpuworker/wire"
 	"hone/internal/invalid"
-	"hone/internal/leadersocket"
 	"hone/internal/wait"
 	"hone/loop"
 )

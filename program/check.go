@@ -11,14 +11,14 @@ import (
 	"sync"
 	"time"
 
-	"hone/internal/annotation"
-	"hone/internal/decline"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/internal/placeholder"
 	"hone/loop"
 	spaces "hone/loop/space"
+	"hone/media/annotation"
+	"hone/program/decline"
+	"hone/program/placeholder"
 )
 
 // This file is the conformance checker for generators. It runs a program on one small test unit, several times, and

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"hone/api"
-	"hone/internal/child"
+	"hone/program/child"
 )
 
 // Credentials replace those that a program would inherit: Hone's token, and the lake's AWS_ variables (C34). This

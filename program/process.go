@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
-	"hone/internal/child"
 	"hone/internal/wait"
+	"hone/program/child"
 )
 
 // drainTimeout is how long the pipes of an exited program may stay open: a detached child (setsid) could hold them

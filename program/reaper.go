@@ -7,7 +7,7 @@ import (
 	"os/exec"
 	"syscall"
 
-	"hone/internal/child"
+	"hone/program/child"
 )
 
 // reaper is a small shell process that briefly outlives this one. It tracks the live process groups and kills

@@ -17,7 +17,7 @@ import (
 
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/internal/placeholder"
+	"hone/program/placeholder"
 )
 
 // script is a generator that knows nothing of the protocol: a command with placeholders, which leaves files. With

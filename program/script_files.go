@@ -13,11 +13,11 @@ import (
 	"strconv"
 	"strings"
 
-	"hone/internal/annotation"
-	"hone/internal/decline"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/media/annotation"
+	"hone/program/decline"
 )
 
 // This file finds the files that a [script] has written, and names them as the members of samples. A row is a sample's

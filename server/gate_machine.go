@@ -10,10 +10,10 @@ import (
 	"hone/api"
 	"hone/gate"
 	"hone/gate/gatepool"
-	"hone/internal/buildinfo"
 	"hone/internal/cleanup"
 	"hone/loop"
 	"hone/program"
+	"hone/server/buildinfo"
 )
 
 // GateMachineOptions configure a gate machine: a process that runs the quality gates on batches of samples for the

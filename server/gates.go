@@ -12,9 +12,9 @@ import (
 
 	"hone/gate"
 	"hone/internal/lists"
-	"hone/internal/usage"
 	"hone/loop"
 	"hone/program"
+	"hone/spec/usage"
 )
 
 // A gate accepts or rejects samples. A gate program is a user's gate, which runs as a subprocess (--gate-cmd). The

@@ -11,9 +11,9 @@ import (
 
 	"hone/api"
 	"hone/gate"
-	"hone/internal/description"
 	"hone/lake"
 	"hone/loop"
+	"hone/media/description"
 )
 
 // copyingGate keeps copies of datasets, and fails to delete them the first time.

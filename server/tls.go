@@ -16,11 +16,11 @@ import (
 	"hone/api"
 	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/internal/usage"
 	"hone/loop"
 	"hone/server/ca"
 	"hone/server/httpapi/route"
 	"hone/server/sso"
+	"hone/spec/usage"
 )
 
 // TLSOptions configure a secure server. A server is also secure if its data directory has a CA, or if it listens

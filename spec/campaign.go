@@ -9,8 +9,8 @@ import (
 
 	"hone/internal/humanize"
 	"hone/internal/invalid"
-	"hone/internal/keytag"
 	"hone/loop"
+	"hone/loop/keytag"
 )
 
 // defaultPolicy is the policy of a campaign that names none. Servers have it built in.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"hone/internal/invalid"
-	"hone/internal/keytag"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/keytag"
 )
 
 // This file reads the keys that a struct declares in its tags, which package keytag describes. A field's type selects

@@ -13,9 +13,9 @@ import (
 
 	"github.com/goccy/go-yaml"
 
-	"hone/internal/keytag"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/keytag"
 )
 
 // The schema of a space is written by hand. The others are derived from the struct tags that package keytag describes.

@@ -13,9 +13,9 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/internal/roundnote"
 	"hone/loop"
 	"hone/loop/ranges"
+	"hone/loop/roundnote"
 	"hone/loop/space"
 )
 

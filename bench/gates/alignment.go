@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"hone/gate"
-	"hone/internal/quality/neighbours"
 	"hone/loop"
+	"hone/media/quality/neighbours"
 )
 
 // runAlignment measures the alignment gate, which rejects images that are unlike a reference dataset, and compares it

@@ -15,8 +15,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/gate"
-	"hone/internal/quality/fingerprint"
 	"hone/loop"
+	"hone/media/quality/fingerprint"
 )
 
 //go:embed duplicates.py

@@ -13,7 +13,7 @@ import (
 	"runtime"
 	"syscall"
 
-	"hone/internal/quality/fingerprint"
+	"hone/media/quality/fingerprint"
 )
 
 // blender makes any number of clustered fingerprints from real images. Each is that of a weighted mean of three images

@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"hone/gate"
-	"hone/internal/quality/membership"
 	"hone/loop"
+	"hone/media/quality/membership"
 )
 
 // runPrivacy measures the gate privacy, which rejects copies of protected records, beside other tools. On the last set

@@ -17,9 +17,9 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/cli/worker"
-	"hone/internal/usage"
 	"hone/internal/wait"
 	"hone/server/ca"
+	"hone/spec/usage"
 )
 
 // LoginCommand returns `hone login`.

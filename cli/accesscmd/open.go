@@ -17,8 +17,8 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
-	"hone/internal/child"
-	"hone/internal/usage"
+	"hone/program/child"
+	"hone/spec/usage"
 )
 
 // OpenCommand returns `hone open`.

@@ -10,7 +10,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
-	"hone/internal/usage"
+	"hone/spec/usage"
 )
 
 var resourceKinds = []string{"campaign", "space", "policy", "model", "dataset", "worker"}

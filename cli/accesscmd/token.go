@@ -21,10 +21,10 @@ import (
 	"hone/cli/worker"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
-	"hone/internal/usage"
 	"hone/loop"
 	"hone/server/ca"
 	"hone/server/httpapi/access"
+	"hone/spec/usage"
 )
 
 // nodeTokenLifetime is the default for a token that hands out the CA's key.

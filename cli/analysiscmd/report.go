@@ -14,8 +14,8 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/internal/humanize"
-	"hone/internal/usage"
 	"hone/server/report"
+	"hone/spec/usage"
 )
 
 // ReportCommand returns `hone report`.

@@ -8,14 +8,14 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/cli/cmdutil"
-	"hone/cli/findings"
 	"hone/cli/flags"
-	"hone/cli/tablefile"
 	"hone/cli/tableinput"
+	"hone/dataio/findings"
+	"hone/dataio/tablefile"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/internal/usage"
 	"hone/loop"
+	"hone/spec/usage"
 )
 
 // Values of --objective.

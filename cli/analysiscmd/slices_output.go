@@ -9,8 +9,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/cli/cmdutil"
-	"hone/cli/findings"
-	"hone/cli/tablefile"
+	"hone/dataio/findings"
+	"hone/dataio/tablefile"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"

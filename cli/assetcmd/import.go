@@ -18,18 +18,18 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
-	"hone/cli/asset/importer"
-	"hone/cli/asset/source"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
-	"hone/cli/tablefile"
+	"hone/dataio/asset/importer"
+	"hone/dataio/asset/source"
+	"hone/dataio/tablefile"
 	"hone/internal/cleanup"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/license"
 	"hone/internal/lists"
-	"hone/internal/usage"
 	"hone/loop"
+	"hone/spec/usage"
 )
 
 func importCommand() *cli.Command {

@@ -13,8 +13,8 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
-	"hone/internal/usage"
 	"hone/loop/statistics"
+	"hone/spec/usage"
 )
 
 // This file implements `hone asset rank`. For each asset, SQL compares the samples that contain the asset with all

@@ -15,7 +15,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/internal/humanize"
-	"hone/internal/usage"
+	"hone/spec/usage"
 )
 
 // BudgetCommand returns `hone budget`.

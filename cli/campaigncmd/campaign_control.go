@@ -15,9 +15,9 @@ import (
 	"hone/cli/flags"
 	"hone/examples/shapes"
 	"hone/internal/humanize"
-	"hone/internal/usage"
 	"hone/loop"
 	"hone/spec"
+	"hone/spec/usage"
 )
 
 // controlCommand returns the pause, resume or close command.

@@ -13,10 +13,10 @@ import (
 	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/internal/usage"
 	"hone/loop"
 	"hone/server/describe"
 	"hone/spec"
+	"hone/spec/usage"
 )
 
 // An experiment is a set of campaigns named EXPERIMENT.ARM. Each arm is a copy of one base campaign with a change:

@@ -9,8 +9,8 @@ import (
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/internal/roundnote"
 	"hone/loop"
+	"hone/loop/roundnote"
 	"hone/server/describe"
 )
 

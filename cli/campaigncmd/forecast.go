@@ -13,9 +13,9 @@ import (
 	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/internal/usage"
 	"hone/loop"
 	"hone/server/describe"
+	"hone/spec/usage"
 )
 
 func campaignForecastCommand() *cli.Command {

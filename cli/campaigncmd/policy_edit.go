@@ -10,8 +10,8 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
-	"hone/internal/usage"
 	"hone/spec"
+	"hone/spec/usage"
 )
 
 // The commands pin, unpin, ban and unban each name a slice and edit the policy's document.

@@ -16,9 +16,9 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/internal/humanize"
-	"hone/internal/usage"
 	"hone/loop"
 	"hone/spec"
+	"hone/spec/usage"
 )
 
 // policyDocument is a parsed policy with its source text and a label for output.

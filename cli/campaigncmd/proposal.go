@@ -16,9 +16,9 @@ import (
 	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/internal/usage"
 	"hone/loop"
 	"hone/spec"
+	"hone/spec/usage"
 )
 
 // proposalCommands returns the commands for rounds that need approval. A campaign with `decide: propose` does not open

@@ -12,8 +12,8 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/internal/humanize"
-	"hone/internal/usage"
 	"hone/server/describe"
+	"hone/spec/usage"
 )
 
 // SpaceRetargetCommand returns `hone space retarget`.

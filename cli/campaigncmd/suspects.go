@@ -10,7 +10,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/internal/humanize"
-	"hone/internal/usage"
+	"hone/spec/usage"
 )
 
 func suspectsCommand() *cli.Command {

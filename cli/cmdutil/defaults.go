@@ -7,8 +7,8 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
-	"hone/internal/usage"
 	"hone/loop/space"
+	"hone/spec/usage"
 )
 
 // OnlyCampaign returns the name of the only campaign that the caller can see, for a command line that names none.

@@ -13,8 +13,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
-	"hone/internal/usage"
 	"hone/loop"
+	"hone/spec/usage"
 )
 
 // Exit codes. 5 is reserved for authentication failures.

@@ -10,7 +10,7 @@ import (
 	"hone/api"
 	"hone/cli/flags"
 	"hone/internal/lists"
-	"hone/internal/usage"
+	"hone/spec/usage"
 )
 
 // RequireFlags returns a usage error if one of the flags is missing. The library's own check returns an error that

@@ -9,8 +9,8 @@ import (
 	"hone/api"
 	"hone/cli/flags"
 	"hone/internal/humanize"
-	"hone/internal/usage"
 	"hone/loop"
+	"hone/spec/usage"
 )
 
 // GatesUsage describes the syntax of a --gates flag.

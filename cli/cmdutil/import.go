@@ -3,7 +3,7 @@ package cmdutil
 import (
 	"github.com/urfave/cli/v2"
 
-	"hone/cli/importing"
+	"hone/dataio/importing"
 	"hone/internal/humanize"
 )
 

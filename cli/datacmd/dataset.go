@@ -11,7 +11,7 @@ import (
 	"hone/cli/deletecmd"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/internal/usage"
+	"hone/spec/usage"
 )
 
 // DatasetCommand returns `hone dataset`.

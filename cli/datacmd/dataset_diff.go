@@ -11,9 +11,9 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
-	"hone/internal/usage"
 	"hone/loop"
 	"hone/server/describe"
+	"hone/spec/usage"
 )
 
 func datasetDiffCommand() *cli.Command {

@@ -9,7 +9,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
-	"hone/internal/usage"
+	"hone/spec/usage"
 )
 
 func retireDatasetCommand() *cli.Command {

@@ -10,12 +10,12 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
-	"hone/cli/export"
 	"hone/cli/flags"
 	"hone/cli/runcmd"
+	"hone/dataio/export"
 	"hone/internal/humanize"
-	"hone/internal/usage"
 	"hone/lake"
+	"hone/spec/usage"
 )
 
 func exportFlags() []cli.Flag {

@@ -13,15 +13,15 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
-	"hone/cli/importing"
-	"hone/cli/tablefile"
 	"hone/cli/tableinput"
+	"hone/dataio/importing"
+	"hone/dataio/tablefile"
 	"hone/internal/cleanup"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/internal/usage"
 	"hone/loop"
 	"hone/spec"
+	"hone/spec/usage"
 )
 
 // ImportCommand returns `hone import`.

@@ -14,9 +14,9 @@ import (
 	"hone/cli/like"
 	"hone/cli/request"
 	"hone/internal/humanize"
-	"hone/internal/usage"
 	"hone/loop"
 	"hone/loop/space"
+	"hone/spec/usage"
 )
 
 // This file implements --camera. Before the campaign is created, a small campaign renders some images, the camera is

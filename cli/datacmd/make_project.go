@@ -12,13 +12,13 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/cli/cmdutil"
-	"hone/cli/export"
 	"hone/cli/request"
 	"hone/cli/results"
 	"hone/cli/runcmd"
-	"hone/internal/usage"
+	"hone/dataio/export"
 	"hone/loop"
 	"hone/spec"
+	"hone/spec/usage"
 )
 
 // This file lets hone make run in a project folder of hone run, on the project's own server and worker. The project's

@@ -14,13 +14,13 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/like"
 	"hone/cli/request"
-	"hone/cli/tablefile"
 	"hone/cli/tableinput"
+	"hone/dataio/tablefile"
 	"hone/internal/cleanup"
 	"hone/internal/humanize"
-	"hone/internal/usage"
 	"hone/loop"
 	"hone/spec"
+	"hone/spec/usage"
 )
 
 // A tilt shifts a campaign's later rounds towards the scenarios whose samples scored well. --tilt-by names the score.

@@ -11,8 +11,8 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/deletecmd"
 	"hone/internal/humanize"
-	"hone/internal/usage"
 	"hone/loop"
+	"hone/spec/usage"
 )
 
 // ModelCommand returns `hone model`.

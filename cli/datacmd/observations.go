@@ -8,8 +8,8 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
-	"hone/cli/outcomes"
 	"hone/cli/tableinput"
+	"hone/dataio/outcomes"
 	"hone/loop"
 )
 

@@ -13,11 +13,11 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
-	"hone/cli/outcomes"
 	"hone/cli/tableinput"
+	"hone/dataio/outcomes"
 	"hone/internal/humanize"
-	"hone/internal/usage"
 	"hone/loop"
+	"hone/spec/usage"
 )
 
 // lossName matches the names of columns that hold losses, so that the command can warn if --score names one. The server

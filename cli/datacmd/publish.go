@@ -11,8 +11,8 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/internal/humanize"
-	"hone/internal/usage"
 	"hone/spec"
+	"hone/spec/usage"
 )
 
 func publishCommand() *cli.Command {

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	root "hone"
-	"hone/internal/child"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/program/child"
 )
 
 // embeddedPython runs the Python package that is embedded in the binary.

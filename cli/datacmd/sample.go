@@ -14,8 +14,8 @@ import (
 	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/internal/usage"
 	"hone/loop"
+	"hone/spec/usage"
 )
 
 // SampleCommand returns `hone sample`.

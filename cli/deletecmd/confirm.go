@@ -13,7 +13,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/internal/humanize"
-	"hone/internal/usage"
+	"hone/spec/usage"
 )
 
 // deletionFlags returns a command's own flags, followed by those of every deletion.

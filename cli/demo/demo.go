@@ -18,9 +18,9 @@ import (
 	"hone/cli/flags"
 	"hone/cli/worker"
 	"hone/examples/shapes"
-	"hone/internal/usage"
 	"hone/internal/wait"
 	"hone/server"
+	"hone/spec/usage"
 )
 
 // Command returns `hone demo`.

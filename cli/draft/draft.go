@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"hone/cli/findings"
+	"hone/dataio/findings"
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/spec"

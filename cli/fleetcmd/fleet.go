@@ -20,9 +20,9 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/internal/usage"
 	"hone/loop"
 	"hone/spec"
+	"hone/spec/usage"
 )
 
 // FleetCommand returns `hone fleet`.

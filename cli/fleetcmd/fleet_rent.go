@@ -15,9 +15,9 @@ import (
 	"hone/cli/worker"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/internal/usage"
 	"hone/loop"
 	"hone/spec"
+	"hone/spec/usage"
 )
 
 func fleetRentCommand() *cli.Command {

@@ -17,8 +17,8 @@ import (
 	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/internal/usage"
 	"hone/internal/wait"
+	"hone/spec/usage"
 )
 
 // WatchCommand returns `hone watch`.

@@ -13,9 +13,9 @@ import (
 
 	"hone/gate"
 	"hone/internal/lists"
-	"hone/internal/quality/fingerprint"
 	"hone/internal/spreadsheet"
 	"hone/loop"
+	"hone/media/quality/fingerprint"
 )
 
 // Example is a sample with the name by which the user can find it.

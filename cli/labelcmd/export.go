@@ -18,8 +18,8 @@ import (
 	"hone/cli/results"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/internal/usage"
 	"hone/loop"
+	"hone/spec/usage"
 )
 
 // export writes the examples of a request that have no label yet, in the format that the file's extension implies.

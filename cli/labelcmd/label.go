@@ -12,8 +12,8 @@ import (
 	"hone/cli/flags"
 	"hone/cli/runcmd"
 	"hone/internal/lists"
-	"hone/internal/usage"
 	"hone/loop"
+	"hone/spec/usage"
 )
 
 // Command returns `hone label`.

@@ -5,11 +5,11 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
-	"hone/internal/camera"
-	"hone/internal/usage"
 	"hone/loop"
 	"hone/loop/space"
+	"hone/media/camera"
 	"hone/server/report"
+	"hone/spec/usage"
 )
 
 // CameraWarnings inspects some samples of a dataset, and says where the camera of their space may have made labels

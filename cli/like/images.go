@@ -11,13 +11,13 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
-	"hone/cli/importing"
+	"hone/dataio/importing"
 	"hone/gate"
 	"hone/internal/humanize"
-	"hone/internal/imagefile"
 	"hone/internal/invalid"
-	"hone/internal/quality/neighbours"
 	"hone/loop"
+	"hone/media/imagefile"
+	"hone/media/quality/neighbours"
 )
 
 // maxSensorBits is the greatest depth that cameras commonly store in the low bits of a 16-bit image.

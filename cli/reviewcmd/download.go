@@ -14,9 +14,9 @@ import (
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/internal/usage"
 	"hone/loop"
 	"hone/server/report"
+	"hone/spec/usage"
 )
 
 // thumbnailSize bounds the images of a contact sheet, in pixels per side.

@@ -15,9 +15,9 @@ import (
 	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/internal/usage"
 	"hone/loop"
 	"hone/server/report"
+	"hone/spec/usage"
 )
 
 // queues names the reasons for which a sample may be queued. The queue tilt has samples of the rounds that sample

@@ -13,8 +13,8 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/request"
 	"hone/internal/humanize"
-	"hone/internal/placeholder"
 	"hone/loop"
+	"hone/program/placeholder"
 	"hone/server/comparison"
 	"hone/spec"
 )

@@ -23,8 +23,8 @@ import (
 	"hone/cli/like"
 	"hone/cli/worker"
 	"hone/examples/shapes"
-	"hone/internal/usage"
 	"hone/server/comparison"
+	"hone/spec/usage"
 )
 
 // errComplete ends a run that --keep has kept open after its result.

@@ -15,12 +15,12 @@ import (
 	"strings"
 
 	"hone/api"
-	imagefolder "hone/cli/importing/folder"
-	"hone/internal/annotation"
+	imagefolder "hone/dataio/importing/folder"
 	"hone/internal/humanize"
-	"hone/internal/imagefile"
-	"hone/internal/usage"
 	"hone/loop"
+	"hone/media/annotation"
+	"hone/media/imagefile"
+	"hone/spec/usage"
 )
 
 // contents maps the fingerprints of examples to their names.

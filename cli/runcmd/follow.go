@@ -10,11 +10,11 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/request"
-	"hone/internal/decline"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/program/decline"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 
 	"github.com/google/renameio/v2"
 
-	"hone/internal/placeholder"
 	"hone/internal/wait"
+	"hone/program/placeholder"
 )
 
 // jobFile has the variables of the job that an external trainer is to run. Python's hone.Project reads it.

@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"hone/internal/child"
 	"hone/internal/humanize"
+	"hone/program/child"
 )
 
 // supervisor runs the command line $1 beside a watchdog, which kills the process group when descriptor 3 closes: after

@@ -18,8 +18,8 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/internal/placeholder"
 	"hone/loop"
+	"hone/program/placeholder"
 	"hone/spec"
 )
 

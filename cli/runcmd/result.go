@@ -11,9 +11,9 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
-	"hone/cli/export"
 	"hone/cli/like"
 	"hone/cli/results"
+	"hone/dataio/export"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"

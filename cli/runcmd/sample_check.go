@@ -13,11 +13,11 @@ import (
 
 	"hone/api"
 	"hone/gpuworker/assetcache"
-	"hone/internal/decline"
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
 	"hone/program"
+	"hone/program/decline"
 )
 
 const (

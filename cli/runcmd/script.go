@@ -13,13 +13,13 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/cli/export"
 	"hone/cli/results"
+	"hone/dataio/export"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/internal/placeholder"
 	"hone/loop"
 	"hone/loop/space"
+	"hone/program/placeholder"
 )
 
 // trainingScript has the keys of hone.yaml for a training command with placeholders, which runs once for each round.

@@ -15,16 +15,16 @@ import (
 	"unicode"
 
 	"hone/api"
-	"hone/cli/export"
-	"hone/cli/outcomes"
-	"hone/cli/tablefile"
 	"hone/cli/tableinput"
+	"hone/dataio/export"
+	"hone/dataio/outcomes"
+	"hone/dataio/tablefile"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/internal/placeholder"
 	"hone/loop"
 	"hone/loop/space"
+	"hone/program/placeholder"
 )
 
 // embeddingsFile is the file in {results} from which Hone computes the scores.

@@ -12,7 +12,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/internal/placeholder"
+	"hone/program/placeholder"
 )
 
 // train runs the training job for an arm, unless an earlier run has completed it. ctx ends if a service fails, and

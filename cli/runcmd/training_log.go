@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"hone/cli/tablefile"
+	"hone/dataio/tablefile"
 	"hone/internal/lists"
 	"hone/loop/space"
 	"hone/spec"

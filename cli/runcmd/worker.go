@@ -17,13 +17,13 @@ import (
 	"hone/cli/worker"
 	"hone/examples/shapes"
 	"hone/gpuworker"
-	"hone/internal/annotation"
-	"hone/internal/decline"
 	"hone/internal/humanize"
-	"hone/internal/placeholder"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/media/annotation"
 	"hone/program"
+	"hone/program/decline"
+	"hone/program/placeholder"
 )
 
 // generatorLog receives the generator's standard error.

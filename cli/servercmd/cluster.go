@@ -17,10 +17,10 @@ import (
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/internal/lists"
-	"hone/internal/usage"
 	"hone/loop"
 	"hone/server"
 	"hone/server/httpapi/access"
+	"hone/spec/usage"
 )
 
 // ClusterCommand returns `hone cluster`.

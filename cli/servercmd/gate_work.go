@@ -11,9 +11,9 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/cli/worker"
-	"hone/internal/usage"
 	"hone/program"
 	"hone/server"
+	"hone/spec/usage"
 )
 
 // GateWorkCommand returns `hone gate work`.

@@ -15,13 +15,13 @@ import (
 	"hone/coordinator"
 	"hone/coordinator/leader"
 	"hone/coordinator/replica"
-	"hone/internal/usage"
 	"hone/lake"
 	"hone/loop"
 	"hone/program"
 	"hone/server"
 	"hone/server/ca"
 	"hone/server/sso"
+	"hone/spec/usage"
 )
 
 // ServeCommand returns `hone serve`.

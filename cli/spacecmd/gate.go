@@ -15,9 +15,9 @@ import (
 	"hone/internal/cleanup"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/internal/usage"
 	"hone/loop"
 	"hone/program"
+	"hone/spec/usage"
 )
 
 // GateCommand returns `hone gate`, with work as its last subcommand.

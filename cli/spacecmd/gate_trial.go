@@ -18,11 +18,11 @@ import (
 	"hone/gate"
 	"hone/internal/cleanup"
 	"hone/internal/invalid"
-	"hone/internal/usage"
 	"hone/loop"
 	"hone/program"
 	"hone/server"
 	"hone/spec"
+	"hone/spec/usage"
 )
 
 func gateTestCommand() *cli.Command {

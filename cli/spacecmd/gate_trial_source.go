@@ -14,14 +14,14 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/datacmd"
 	"hone/cli/gatetrial"
-	"hone/cli/importing"
+	"hone/dataio/importing"
 	"hone/gate"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/internal/usage"
 	"hone/loop"
 	"hone/program"
 	"hone/spec"
+	"hone/spec/usage"
 )
 
 // trialSource is the samples of `hone gate test`.

@@ -18,10 +18,10 @@ import (
 	"hone/gpuworker"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/internal/placeholder"
-	"hone/internal/usage"
 	"hone/loop"
 	"hone/program"
+	"hone/program/placeholder"
+	"hone/spec/usage"
 )
 
 // GeneratorCommand returns `hone generator`.

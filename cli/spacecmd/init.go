@@ -21,8 +21,8 @@ import (
 	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/internal/usage"
 	"hone/loop"
+	"hone/spec/usage"
 )
 
 // initResult is the output of `init --output json`.

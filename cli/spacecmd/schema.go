@@ -6,9 +6,9 @@ import (
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/internal/usage"
 	"hone/program"
 	"hone/spec"
+	"hone/spec/usage"
 )
 
 // Schemas are the JSON Schemas of the documents and protocols, by name.

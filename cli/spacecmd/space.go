@@ -11,9 +11,9 @@ import (
 	"hone/cli/campaigncmd"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
-	"hone/internal/usage"
 	"hone/loop"
 	"hone/server/report"
+	"hone/spec/usage"
 )
 
 // SpaceCommand returns `hone space`.

@@ -15,10 +15,10 @@ import (
 	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/internal/usage"
 	"hone/loop"
 	spaces "hone/loop/space"
 	"hone/spec"
+	"hone/spec/usage"
 )
 
 func spaceCheckCommand() *cli.Command {

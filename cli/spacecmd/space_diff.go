@@ -7,8 +7,8 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/cli/spacediff"
-	"hone/internal/usage"
 	"hone/loop"
+	"hone/spec/usage"
 )
 
 func spaceDiffCommand() *cli.Command {

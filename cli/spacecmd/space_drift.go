@@ -14,9 +14,9 @@ import (
 	"hone/cli/flags"
 	"hone/cli/tableinput"
 	"hone/internal/humanize"
-	"hone/internal/usage"
 	"hone/loop"
 	"hone/server/describe"
+	"hone/spec/usage"
 )
 
 // spaceDriftCommand returns `hone space drift`, which compares the factor values observed in deployment with the shares

@@ -14,9 +14,9 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
-	"hone/cli/outcomes"
 	"hone/cli/spacediff"
 	"hone/cli/tableinput"
+	"hone/dataio/outcomes"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"

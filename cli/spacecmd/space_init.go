@@ -12,13 +12,13 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/cli/draft"
-	"hone/cli/findings"
 	"hone/cli/flags"
-	"hone/cli/tablefile"
 	"hone/cli/tableinput"
+	"hone/dataio/findings"
+	"hone/dataio/tablefile"
 	"hone/internal/cleanup"
-	"hone/internal/usage"
 	"hone/loop"
+	"hone/spec/usage"
 )
 
 func spaceInitCommand() *cli.Command {

@@ -18,12 +18,12 @@ import (
 	"hone/cli/worker"
 	"hone/examples/shapes"
 	"hone/gpuworker"
-	"hone/internal/camera"
-	"hone/internal/usage"
 	"hone/loop"
 	spaces "hone/loop/space"
+	"hone/media/camera"
 	"hone/program"
 	"hone/server/report"
+	"hone/spec/usage"
 )
 
 // PreviewResult is the output of `space preview --output json`.

@@ -8,7 +8,7 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
-	"hone/cli/tablefile"
+	"hone/dataio/tablefile"
 	"hone/internal/humanize"
 )
 

@@ -9,10 +9,10 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
-	"hone/cli/tablefile"
+	"hone/dataio/tablefile"
 	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/internal/usage"
+	"hone/spec/usage"
 )
 
 // SelectionFlags returns the flags of commands that read a table of evaluation results.

@@ -15,8 +15,8 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
-	"hone/cli/outcomes"
-	"hone/cli/tablefile"
+	"hone/dataio/outcomes"
+	"hone/dataio/tablefile"
 	"hone/internal/cleanup"
 	"hone/loop"
 )

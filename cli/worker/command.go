@@ -16,8 +16,8 @@ import (
 	"hone/examples/shapes"
 	"hone/gpuworker"
 	"hone/internal/cleanup"
-	"hone/internal/usage"
 	"hone/program"
+	"hone/spec/usage"
 )
 
 // Command returns `hone work`. It reads the server address from --server, a flag that the binary adds.

@@ -5,8 +5,8 @@ import (
 
 	"hone/api"
 	"hone/cli/flags"
-	"hone/internal/child"
 	"hone/program"
+	"hone/program/child"
 )
 
 // Servers returns --server, or "" if it has its default, which a Hone token's addresses replace.

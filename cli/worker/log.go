@@ -7,7 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hone/internal/usage"
+	"hone/spec/usage"
 )
 
 // LogFormatFlag returns --log-format. With json, it replaces the app's ErrWriter, so that every line on stderr is a

@@ -17,8 +17,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hone/internal/usage"
 	"hone/internal/wait"
+	"hone/spec/usage"
 )
 
 // preemptionWatcher polls a cloud's metadata endpoint for preemption notices. It recognises the provider from the

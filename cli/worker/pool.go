@@ -5,8 +5,8 @@ import (
 
 	"hone/cli/flags"
 	"hone/internal/invalid"
-	"hone/internal/usage"
 	"hone/loop"
+	"hone/spec/usage"
 )
 
 func spotFlags() []cli.Flag {

@@ -14,9 +14,9 @@ import (
 	"hone/cli/flags"
 	"hone/examples/shapes"
 	"hone/gpuworker"
-	"hone/internal/usage"
 	"hone/loop"
 	"hone/program"
+	"hone/spec/usage"
 )
 
 // Program adapts a generator program to the agent's Generator interface.

@@ -18,7 +18,7 @@ import (
 
 	"hone/api"
 	"hone/cli/worker"
-	"hone/internal/usage"
+	"hone/spec/usage"
 )
 
 func main() {

@@ -5,8 +5,8 @@ import (
 
 	"hone/coordinator/state"
 	"hone/internal/lists"
-	"hone/internal/quality/fingerprint"
 	"hone/loop"
+	"hone/media/quality/fingerprint"
 )
 
 // DedupPass describes one pass over a campaign's unchecked samples (C28). The duplicates gate only computes a sample's

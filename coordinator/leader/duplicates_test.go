@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"hone/internal/quality/fingerprint"
 	"hone/loop"
+	"hone/media/quality/fingerprint"
 )
 
 // A pass reports when it compares texts that two versions of the gate hashed.

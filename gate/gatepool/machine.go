@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/api/leadersocket"
 	"hone/gate"
 	"hone/internal/invalid"
-	"hone/internal/leadersocket"
 	"hone/internal/wait"
 	"hone/loop"
 )

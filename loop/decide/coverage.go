@@ -6,7 +6,7 @@ import (
 
 	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/internal/roundnote"
+	"hone/loop/roundnote"
 	"hone/loop/sample"
 	"hone/loop/space"
 )

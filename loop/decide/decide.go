@@ -3,8 +3,8 @@ package decide
 import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/internal/roundnote"
 	"hone/loop/evidence"
+	"hone/loop/roundnote"
 	"hone/loop/sample"
 	"hone/loop/space"
 )

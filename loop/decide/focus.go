@@ -5,8 +5,8 @@ import (
 	"math/rand/v2"
 
 	"hone/internal/lists"
-	"hone/internal/roundnote"
 	"hone/loop/focusing"
+	"hone/loop/roundnote"
 	"hone/loop/space"
 )
 

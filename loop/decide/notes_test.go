@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"hone/internal/lists"
-	"hone/internal/roundnote"
+	"hone/loop/roundnote"
 	"hone/loop/space"
 )
 

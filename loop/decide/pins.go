@@ -5,8 +5,8 @@ import (
 
 	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/internal/roundnote"
 	"hone/loop/internal/display"
+	"hone/loop/roundnote"
 	"hone/loop/space"
 )
 

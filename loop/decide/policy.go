@@ -5,8 +5,8 @@ import (
 	"reflect"
 
 	"hone/internal/invalid"
-	"hone/internal/keytag"
 	"hone/loop/evidence"
+	"hone/loop/keytag"
 	"hone/loop/sample"
 	"hone/loop/space"
 )

@@ -6,9 +6,9 @@ import (
 	"math"
 	"slices"
 
-	"hone/internal/roundnote"
 	"hone/loop/evidence"
 	"hone/loop/internal/display"
+	"hone/loop/roundnote"
 	"hone/loop/space"
 	"hone/loop/statistics"
 )

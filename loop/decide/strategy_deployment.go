@@ -4,8 +4,8 @@ import (
 	"math"
 
 	"hone/internal/lists"
-	"hone/internal/roundnote"
 	"hone/loop/evidence"
+	"hone/loop/roundnote"
 	"hone/loop/space"
 	"hone/loop/statistics"
 )

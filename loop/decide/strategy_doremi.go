@@ -3,7 +3,7 @@ package decide
 import (
 	"math"
 
-	"hone/internal/roundnote"
+	"hone/loop/roundnote"
 	"hone/loop/space"
 )
 

@@ -1,6 +1,6 @@
 package decide
 
-import "hone/internal/roundnote"
+import "hone/loop/roundnote"
 
 // failureStrategy tilts every factor towards the levels that fail more than the rest:
 // u(l) ∝ m(l)·clip(p(l)/p, 1/2, 2). p(l) is the level's failure rate in deployment, shrunk towards the

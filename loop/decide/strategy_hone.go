@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"hone/internal/lists"
-	"hone/internal/roundnote"
 	"hone/loop/evidence"
 	"hone/loop/internal/display"
+	"hone/loop/roundnote"
 	"hone/loop/space"
 )
 

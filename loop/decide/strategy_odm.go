@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"hone/internal/lists"
-	"hone/internal/roundnote"
+	"hone/loop/roundnote"
 	"hone/loop/space"
 )
 

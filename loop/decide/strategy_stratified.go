@@ -1,7 +1,7 @@
 package decide
 
 import (
-	"hone/internal/roundnote"
+	"hone/loop/roundnote"
 	"hone/loop/space"
 )
 

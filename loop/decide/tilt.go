@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"hone/internal/lists"
-	"hone/internal/roundnote"
 	"hone/loop/evidence"
 	"hone/loop/internal/display"
+	"hone/loop/roundnote"
 	"hone/loop/sample"
 	"hone/loop/space"
 	"hone/loop/statistics"

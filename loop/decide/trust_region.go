@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"hone/internal/lists"
-	"hone/internal/roundnote"
 	"hone/loop/evidence"
+	"hone/loop/roundnote"
 	"hone/loop/sample"
 	"hone/loop/space"
 )

@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"hone/internal/roundnote"
 	"hone/loop/evidence"
+	"hone/loop/roundnote"
 	"hone/loop/space"
 )
 

@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
-	"hone/internal/roundnote"
 	"hone/loop/internal/display"
+	"hone/loop/roundnote"
 	"hone/loop/space"
 	"hone/loop/statistics"
 )

@@ -2,7 +2,7 @@ package evidence
 
 import (
 	"hone/internal/invalid"
-	"hone/internal/keytag"
+	"hone/loop/keytag"
 	"hone/loop/space"
 )
 

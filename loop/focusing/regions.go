@@ -2,8 +2,8 @@ package focusing
 
 import (
 	"hone/internal/lists"
-	"hone/internal/roundnote"
 	"hone/loop/internal/display"
+	"hone/loop/roundnote"
 	"hone/loop/space"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"hone/internal/lists"
-	"hone/internal/roundnote"
+	"hone/loop/roundnote"
 	"hone/loop/space"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"hone/internal/lists"
-	"hone/internal/roundnote"
+	"hone/loop/roundnote"
 	"hone/loop/space"
 )
 

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 
 	"hone/internal/lists"
-	"hone/internal/roundnote"
+	"hone/loop/roundnote"
 	"hone/loop/sample"
 )
 

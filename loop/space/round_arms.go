@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"hone/internal/lists"
-	"hone/internal/roundnote"
+	"hone/loop/roundnote"
 	"hone/loop/sample"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"hone/internal/roundnote"
 	"hone/loop/evidence"
+	"hone/loop/roundnote"
 	"hone/loop/space"
 )
 

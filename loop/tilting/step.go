@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"hone/internal/lists"
-	"hone/internal/roundnote"
 	"hone/loop/evidence"
 	"hone/loop/ranges"
+	"hone/loop/roundnote"
 	"hone/loop/space"
 	"hone/loop/statistics"
 )

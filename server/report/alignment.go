@@ -10,11 +10,11 @@ import (
 	"slices"
 
 	"hone/api"
-	"hone/internal/description"
-	"hone/internal/imagefile"
 	"hone/internal/lists"
-	"hone/internal/quality/neighbours"
 	"hone/loop"
+	"hone/media/description"
+	"hone/media/imagefile"
+	"hone/media/quality/neighbours"
 )
 
 // Alignment compares the latest rounds' training images with the reference, which is the set of images that the gate

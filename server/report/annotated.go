@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/image/draw"
 
-	"hone/internal/annotation"
 	"hone/loop"
+	"hone/media/annotation"
 )
 
 // classColour derives a bright colour from a class name, so that a class looks the same in every image.

@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"hone/api"
-	"hone/internal/usage"
 	"hone/loop"
 	"hone/spec"
+	"hone/spec/usage"
 )
 
 // arm is one of the campaigns in a report: the main campaign or the control.

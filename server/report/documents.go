@@ -8,8 +8,8 @@ import (
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/internal/roundnote"
 	"hone/loop"
+	"hone/loop/roundnote"
 	"hone/server/describe"
 )
 

@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"hone/api"
-	"hone/internal/chat"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/media/chat"
 )
 
 // maxTurns bounds the messages shown of a conversation.

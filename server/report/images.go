@@ -6,10 +6,10 @@ import (
 	"html/template"
 
 	"hone/api"
-	"hone/internal/annotation"
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
+	"hone/media/annotation"
 )
 
 // sliceGallery is a slice and some of its samples.

@@ -11,14 +11,14 @@ import (
 	"strings"
 
 	"hone/api"
-	"hone/internal/annotation"
-	"hone/internal/description"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/internal/quality/neighbours"
-	"hone/internal/roundnote"
 	"hone/loop"
+	"hone/loop/roundnote"
 	"hone/loop/statistics"
+	"hone/media/annotation"
+	"hone/media/description"
+	"hone/media/quality/neighbours"
 	"hone/server/describe"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"hone/internal/quality/neighbours"
+	"hone/media/quality/neighbours"
 )
 
 // striped describes n noisy images with a bright stripe in a column.

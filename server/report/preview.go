@@ -7,10 +7,10 @@ import (
 	"unicode/utf8"
 
 	"hone/api"
-	"hone/internal/annotation"
-	"hone/internal/imagefile"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/media/annotation"
+	"hone/media/imagefile"
 )
 
 // Limits of a preview.

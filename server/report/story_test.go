@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/internal/roundnote"
+	"hone/loop/roundnote"
 	"hone/server/report/reporttest"
 )
 

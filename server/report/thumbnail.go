@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/image/draw"
 
-	"hone/internal/imagefile"
 	"hone/loop"
+	"hone/media/imagefile"
 )
 
 // Thumbnail returns a sample's first image member as a PNG of at most size pixels per side. A member named image takes

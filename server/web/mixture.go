@@ -9,8 +9,8 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
-	"hone/internal/roundnote"
 	"hone/loop"
+	"hone/loop/roundnote"
 	"hone/server/describe"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"hone/api"
-	"hone/internal/roundnote"
+	"hone/loop/roundnote"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"hone/examples/shapes"
-	"hone/internal/imagefile"
+	"hone/media/imagefile"
 )
 
 // greyPhotograph returns a PNG file that is too wide to be stored unchanged by --like.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/cli/importing"
+	"hone/dataio/importing"
 	"hone/examples/shapes"
 )
 

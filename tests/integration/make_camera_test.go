@@ -16,8 +16,8 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/datacmd"
-	"hone/internal/annotation"
 	"hone/loop"
+	"hone/media/annotation"
 )
 
 // squareGenerator draws a white square of 8 pixels on grey, with its box. It fails if it sees a factor of the camera.

@@ -18,8 +18,8 @@ import (
 	"hone/api"
 	"hone/cli/request"
 	"hone/gpuworker"
-	"hone/internal/decline"
 	"hone/loop"
+	"hone/program/decline"
 )
 
 // Every campaign that the server accepts finishes with all of its samples, or fails with the generator's reason (I3).

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"hone/internal/buildinfo"
+	"hone/server/buildinfo"
 )
 
 // TestVersion: a build says its release, which is that of the Python package, as a command

@@ -8,8 +8,8 @@ import (
 
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
-	"hone/internal/quality/fingerprint"
 	"hone/loop"
+	"hone/media/quality/fingerprint"
 )
 
 // fingerprintOf returns the fingerprint of a sample, or nil. A third of the campaigns have fingerprints. Their first

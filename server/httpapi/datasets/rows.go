@@ -13,11 +13,11 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
+	"hone/api/samplename"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
-	"hone/internal/samplename"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )

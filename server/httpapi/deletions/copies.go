@@ -12,11 +12,11 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
-	"hone/internal/annotation"
 	"hone/internal/humanize"
-	"hone/internal/imagefile"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/media/annotation"
+	"hone/media/imagefile"
 )
 
 // A sample's digest covers all its members with their names, so two imports of one image may have different digests:

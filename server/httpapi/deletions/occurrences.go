@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/api/samplename"
 	"hone/coordinator"
 	"hone/coordinator/state"
-	"hone/internal/samplename"
 	"hone/loop"
 )
 

@@ -1,0 +1,12 @@
+// Package dataio has no code. Its subpackages move users' files into and out of Hone, through the HTTP API. They parse
+// no flags and print nothing, so the server and the worker may use them too.
+//
+// # Subpackages
+//
+//   - [hone/dataio/tablefile]: reading tables in any format; only this package needs cgo
+//   - [hone/dataio/findings]: the failing slices of a table of results
+//   - [hone/dataio/outcomes]: posting a table's rows
+//   - [hone/dataio/importing]: reading annotated folders, and importing them as datasets
+//   - [hone/dataio/export]: writing datasets in trainers' formats
+//   - [hone/dataio/asset/importer]: importing assets, from their sources and after inspection
+package dataio

@@ -1,0 +1,216 @@
+package export
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hone/api"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/media/annotation"
+)
+
+// classIndex numbers the classes of an export and summarises its annotations. A crowd is COCO's term for a region that
+// covers many objects of one class.
+type classIndex struct {
+	// classes lists all classes of the space, including those missing from the export. number maps a class name to its
+	// index in classes.
+	classes []loop.ObjectClass
+	number  map[string]int
+	// ids has the number by which the files refer to each class.
+	ids []int
+	// allPolygons means that every object but crowds has a polygon, and no keypoints. Only then does yolo write polygons
+	// instead of boxes.
+	anyKeypoints, allPolygons bool
+	// Counts of objects that have a mask or polygons, that are crowds, and that have zero area.
+	segmented, crowds, empty int
+	// Counts of images that have an EXIF orientation, that have no labels, and that are GIFs.
+	rotated, unlabelled, gifs int
+	// outside counts the boxes and keypoints that reach beyond their image.
+	outside annotation.OutOfBounds
+}
+
+// indexClasses scans the export's images and registers their classes with the server. Class numbers belong to the
+// space, so all versions, splits and subsets agree on them, whichever classes they lack. firstID is the number of the first
+// class. Set clip if the format needs imported labels to be clipped to the image too.
+func (e *Export) indexClasses(ctx context.Context, firstID int, clip bool) (*classIndex, error) {
+	index := &classIndex{allPolygons: true}
+	found := make(map[string]*loop.ObjectClass)
+	images := 0
+	for record, err := range e.target.imageRecords(e.target.shards...) {
+		if err != nil {
+			return nil, err
+		}
+		if clip {
+			record.clip()
+		}
+
+		images++
+		index.outside.Add(record.Outside)
+		index.rotated += boolToInt(record.Rotated)
+		index.unlabelled += boolToInt(record.Unlabelled)
+		index.gifs += boolToInt(strings.HasSuffix(record.File, ".gif"))
+
+		for i := range record.Objects {
+			object := &record.Objects[i]
+			if found[object.Class] == nil {
+				found[object.Class] = &loop.ObjectClass{Name: object.Class}
+			}
+			mergeClass(found[object.Class], object)
+			index.anyKeypoints = index.anyKeypoints || len(object.Points) > 0
+			if index.allPolygons && !object.Crowd {
+				index.allPolygons = len(object.Points) == 0 && e.hasPolygon(&record, object)
+			}
+			index.segmented += boolToInt(object.Runs != nil || object.Segmentation != nil) // Runs is a run-length mask
+			index.crowds += boolToInt(object.Crowd)
+			index.empty += boolToInt(!object.HasArea())
+		}
+	}
+
+	if images > 0 && index.unlabelled == images {
+		return nil, e.unlabelledError()
+	}
+
+	// The server numbers the classes. If it rejects the request, fall back to the local order.
+	local := e.orderClasses(found)
+	if v := e.validation; v != nil { // so that later exports number the classes like the user's data
+		names := respell(v.names(), lists.SortedKeys(found))
+		lists.SortBy(local, func(class loop.ObjectClass) uint { return uint(slices.Index(names, class.Name)) })
+	}
+	space := humanize.Unversioned(e.header.Space)
+	var err error
+	index.classes, err = e.client.RegisterClasses(ctx, space, local)
+	_, isProblem := errors.AsType[*api.Problem](err)
+	rejected := isProblem && !errors.Is(err, loop.ErrUnavailable) // an outage is a Problem too, but may pass
+	if rejected {
+		e.progress.Note(
+			"Warning: the server did not number the classes (%v), so another export may number them differently. Use a trainer's token or upgrade all servers, and export again.", err)
+		index.classes = local
+	} else if err != nil {
+		return nil, err
+	}
+
+	index.ids = lists.Tabulate(len(index.classes), func(i int) int { return firstID + i })
+	if v := e.validation; v != nil && v.file != "" {
+		warning, err := index.renumber(v, lists.SortedKeys(found))
+		if err != nil {
+			return nil, err
+		}
+		if warning != "" {
+			e.warn(warning)
+		}
+	}
+
+	index.number = make(map[string]int, len(index.classes))
+	for i := range index.classes {
+		index.number[index.classes[i].Name] = i
+	}
+
+	e.noteLabelChanges(index)
+	return index, nil
+}
+
+// hasPolygon reports whether a YOLO label can be an object's polygon. The plain format has only those that were imported.
+func (e *Export) hasPolygon(record *imageRecord, o *annotation.Object) bool {
+	if e.target.format.polygons {
+		return o.Runs != nil || len(o.Polygons()) > 0
+	}
+	return record.Generator == "" && len(o.Polygons()) == 1
+}
+
+// noteLabelChanges tells the user which labels are missing, or are not exported as they are.
+func (e *Export) noteLabelChanges(index *classIndex) {
+	if index.unlabelled > 0 {
+		e.progress.Note("%d images have no labels, and are exported as images without objects.", index.unlabelled)
+	}
+	if index.outside.Boxes > 0 {
+		e.progress.Note("%d boxes cross the border of their image, and are clipped to it.", index.outside.Boxes)
+	}
+	if index.outside.Keypoints > 0 {
+		e.progress.Note("%d keypoints lie outside their image, and are exported as not labelled (visibility 0).",
+			index.outside.Keypoints)
+	}
+	if index.empty > 0 {
+		e.progress.Note("%d objects have no extent in their image, and are left out.", index.empty)
+	}
+}
+
+func boolToInt(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+// mergeClass merges an object's keypoint names, skeleton (the pairs of keypoints that are joined) and mirror pairs
+// (those that a horizontal flip swaps) into its class.
+func mergeClass(class *loop.ObjectClass, object *annotation.Object) {
+	order := object.Order // the names of its keypoints
+	if order == nil {     // the shard was written by an earlier release
+		order = lists.SortedKeys(object.Points)
+	}
+
+	// An object may lack some keypoints, so a new keypoint is inserted before the first known one that follows it:
+	// merging [a b c] into [a c] puts b before c. Going backwards, next is the position of that known keypoint.
+	next := len(class.Keypoints)
+	for _, name := range slices.Backward(order) {
+		if at := slices.Index(class.Keypoints, name); at >= 0 {
+			next = at
+		} else {
+			class.Keypoints = slices.Insert(class.Keypoints, next, name)
+		}
+	}
+
+	// An object that has all of the class's keypoints determines their order. It cannot have more, after the merge.
+	if len(order) >= len(class.Keypoints) {
+		class.Keypoints = slices.Clone(order)
+	}
+
+	known := func(pair [2]string) bool {
+		return slices.Contains(class.Keypoints, pair[0]) && slices.Contains(class.Keypoints, pair[1])
+	}
+	for _, pair := range object.Skeleton {
+		if known(pair) && !slices.Contains(class.Skeleton, pair) {
+			class.Skeleton = append(class.Skeleton, pair)
+		}
+	}
+
+	if class.Mirror == nil {
+		class.Mirror = object.Mirror
+	}
+}
+
+// orderClasses returns the classes in the order in which new ones are numbered. If all are levels of one factor, it
+// returns all of that factor's levels in order, including unused ones. Otherwise it sorts by name.
+func (e *Export) orderClasses(found map[string]*loop.ObjectClass) (classes []loop.ObjectClass) {
+	// Names that are integers come first, in numerical order.
+	names := slices.SortedFunc(maps.Keys(found), func(a, b string) int {
+		x, errA := strconv.Atoi(a)
+		y, errB := strconv.Atoi(b)
+		if errA == nil && errB == nil {
+			return cmp.Or(cmp.Compare(x, y), cmp.Compare(a, b))
+		}
+		integerFirst := boolToInt(errA != nil) - boolToInt(errB != nil) // 0 if neither is an integer
+		return cmp.Or(integerFirst, cmp.Compare(a, b))
+	})
+
+	for _, f := range e.header.Factors {
+		levels := e.header.Levels[f.Name]
+		isNotLevel := func(class string) bool { return !slices.Contains(levels, class) }
+		if len(names) > 0 && !slices.ContainsFunc(names, isNotLevel) {
+			names = levels
+			break
+		}
+	}
+
+	for _, name := range names {
+		classes = append(classes, *cmp.Or(found[name], &loop.ObjectClass{Name: name}))
+	}
+	return classes
+}

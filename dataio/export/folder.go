@@ -1,0 +1,242 @@
+package export
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"hone/api"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/spec/usage"
+)
+
+// FolderFormats are the layouts of a [Folder].
+var FolderFormats = []string{imageFolder, "yolo", "coco", "jsonl"}
+
+// imageFolder is the format with a folder of images for each class.
+const imageFolder = "imagefolder"
+
+// Names within a [Folder].
+const (
+	validationDir = "val"
+	indexFile     = "train.jsonl"
+)
+
+// Folder holds the current version of a campaign's dataset as plain files, for a training script. Unlike an [Export],
+// it moves on to the next version, and then downloads and writes only the new samples.
+type Folder struct {
+	Dir, Format string
+	// ClassFactor names the factor that gives an image's class, unless the sample has a file class.txt.
+	ClassFactor string
+	// Levels are that factor's levels, sorted. Each gets a folder, even while it has no sample.
+	Levels []string
+	// Warn is told of defective samples, and of classes that a reader would get wrong.
+	Warn func(warning string)
+	// Validation, if set, is the absolute path of the user's own data, to which the link val leads.
+	Validation string
+
+	// HasPolygons is set once Update has written YOLO labels that are polygons.
+	HasPolygons bool
+
+	// samples has the samples in the folder, by key. It is nil before the first Update or Remove.
+	samples map[string]folderSample
+	// warnedDefects counts the kinds of defects that Warn has been told of.
+	warnedDefects int
+}
+
+// folderSample is a sample that has been written.
+type folderSample struct {
+	digest    loop.Digest
+	imageHash uint64
+	broken    brokenImages
+	// line is the sample's line in the index (indexFile): its JSON object for jsonl, and otherwise its
+	// [imageRecord].
+	line []byte
+}
+
+// Digest returns the digest of the sample to which a file belongs. The name may have any folder and extension.
+func (f *Folder) Digest(file string) (digest loop.Digest, ok bool) {
+	s, ok := f.samples[keyOfFile(file)]
+	return s.digest, ok
+}
+
+// keyOfFile returns the key of the sample to which a file belongs. Files are named KEY.EXT, and a key has no dot.
+func keyOfFile(path string) string {
+	key, _, _ := strings.Cut(filepath.Base(path), ".")
+	return key
+}
+
+// Remove deletes the folder.
+func (f *Folder) Remove() error {
+	f.samples = map[string]folderSample{}
+	return errors.Join(os.RemoveAll(f.Dir), os.RemoveAll(f.Dir+aboutSuffix))
+}
+
+// Update makes the folder hold exactly the samples of a version, NAME@VERSION. The first call replaces whatever the
+// folder has.
+func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string, progress Progress) error {
+	if f.samples == nil {
+		if err := f.Remove(); err != nil {
+			return err
+		}
+	}
+	if err := errors.Join(os.MkdirAll(f.Dir, 0o777), os.MkdirAll(f.Dir+aboutSuffix, 0o777)); err != nil {
+		return err
+	}
+
+	name, version, err := usage.ParseVersioned(dataset)
+	if err != nil {
+		return err
+	}
+	header, stream, err := client.Rows(ctx, name, version, 0)
+	if err != nil {
+		return err
+	}
+
+	// The format writers take an Export. They use its client, header, progress and format, and its target's two
+	// directories and dataset name; writeIndex adds the shards and validation.
+	e := &Export{client: client, header: header, progress: progress, options: Options{Format: f.Format}}
+	e.target = &target{dir: f.Dir, metadataDir: f.Dir + aboutSuffix, format: formats[f.Format]}
+	e.target.head.Dataset = header.Dataset
+	e.target.head.Format = f.Format
+	e.classFactor = f.ClassFactor
+	if f.Format == imageFolder {
+		e.target.dir = f.classDir("")
+	}
+
+	// Keep the samples that the version still has, and note the new ones.
+	var keys []string
+	var added []api.Row
+	kept := map[string]folderSample{}
+	for row, err := range stream {
+		if err != nil {
+			return err
+		}
+		if row.Erased {
+			continue
+		}
+
+		keys = append(keys, row.Key)
+		if old := f.samples[row.Key]; old.digest == row.Digest {
+			kept[row.Key] = old
+		} else {
+			added = append(added, row)
+		}
+	}
+	f.samples = kept
+
+	if err := cmp.Or(f.removeValidation(), f.removeOtherFiles()); err != nil {
+		return err
+	}
+	for rows := range slices.Chunk(added, api.MaxWanted) {
+		if err := f.download(ctx, e, rows); err != nil {
+			return err
+		}
+	}
+	f.warnOfDefects(dataset, keys)
+
+	if f.Format == imageFolder {
+		return f.completeClassFolders()
+	}
+	if err := f.linkValidation(); err != nil {
+		return err
+	}
+	return f.writeIndex(ctx, e, keys)
+}
+
+// removeValidation deletes val, but nothing that it links to. Without validation data, val may be a class.
+func (f *Folder) removeValidation() error {
+	if f.Validation == "" {
+		return nil
+	}
+	return os.RemoveAll(filepath.Join(f.Dir, validationDir))
+}
+
+// removeOtherFiles deletes the files that belong to none of the folder's samples: those of samples that the version no
+// longer has (withdrawn ones, and those of a campaign's search rounds), the index files of the last version, and the
+// caches that training scripts leave.
+func (f *Folder) removeOtherFiles() error {
+	return filepath.WalkDir(f.Dir, func(path string, entry fs.DirEntry, err error) error {
+		_, isKept := f.Digest(path)
+		if err != nil || isKept || entry.IsDir() {
+			return err
+		}
+		return os.Remove(path)
+	})
+}
+
+// download fetches samples and writes their files.
+func (f *Folder) download(ctx context.Context, e *Export, rows []api.Row) error {
+	// A writer's output for one sample is that sample's line in the index.
+	var line bytes.Buffer
+	writer := e.target.format.begin(&line, e)
+
+	digests := lists.Map(rows, func(row api.Row) loop.Digest { return row.Digest })
+	for sample, err := range e.client.Samples(ctx, digests) {
+		if err != nil {
+			return err
+		}
+		row := &rows[0] // the samples arrive in the order of digests
+		rows = rows[1:]
+
+		line.Reset()
+		if err := writer.write([]entry{{row: row, sample: &sample}}, nil); err != nil {
+			return err
+		}
+		f.samples[row.Key] = folderSample{
+			digest:    row.Digest,
+			imageHash: imageHash(sample.Members),
+			broken:    findBroken(row.Key, sample.Members),
+			line:      bytes.Clone(line.Bytes()),
+		}
+	}
+	return nil
+}
+
+func canNameFolder(class string) bool {
+	return !strings.HasPrefix(class, ".") && !strings.Contains(class, "/")
+}
+
+// classDir returns the folder of a class's samples.
+func (f *Folder) classDir(class string) string {
+	if f.Validation != "" {
+		return filepath.Join(f.Dir, "train", class) // beside val, which would otherwise look like a class
+	}
+	return filepath.Join(f.Dir, class)
+}
+
+// writeIndex writes the files that list all samples, shuffled as in an export.
+func (f *Folder) writeIndex(ctx context.Context, e *Export, keys []string) error {
+	var lines []byte
+	for _, i := range shuffled(int64(len(keys)), 0, nil) { // with the seed 0, and no rows that must come first
+		lines = append(lines, f.samples[keys[i]].line...)
+	}
+	if err := writeAtomic(e.target.shardPath(indexFile), lines); err != nil || !e.target.hasFilePerSample() {
+		return err
+	}
+
+	// coco and yolo derive their annotation files from the lines, which serve as the only shard.
+	e.target.shards = []Shard{{File: indexFile, Samples: int64(len(keys))}}
+	validation, err := f.readValidation()
+	if err != nil {
+		return err
+	}
+	if f.Validation != "" && validation.file == "" {
+		f.Warn("The validation folder has no data.yaml, classes.txt or COCO file, " +
+			"so its labels may number the classes differently from the samples. Add one that lists them.")
+	}
+
+	e.validation = validation
+	e.warn = f.Warn
+	e.target.format.polygons = !validation.hasBoxes
+	err = e.target.format.finish(ctx, e)
+	f.HasPolygons = e.wrotePolygons
+	return err
+}

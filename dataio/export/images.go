@@ -1,0 +1,248 @@
+package export
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"iter"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"hone/api"
+	"hone/internal/humanize"
+	"hone/internal/invalid"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/media/annotation"
+)
+
+// imagesDir holds the images in formats that store one file per sample.
+const imagesDir = "images"
+
+// imageRecord is one line of a shard that lists images. SHA256 is the digest of the image file, and Sample that of the
+// whole sample.
+type imageRecord struct {
+	File    string              `json:"file"` // relative to target.imageRoot
+	SHA256  loop.Digest         `json:"sha256"`
+	Width   int                 `json:"width"`
+	Height  int                 `json:"height"`
+	Sample  loop.Digest         `json:"sample"`
+	Weight  jsonFloat           `json:"importance_weight"`
+	Objects []annotation.Object `json:"objects"`
+	api.MadeBy
+	// Example is the name under which the image was imported. Unlabelled is set if the image has no labels.
+	Example    string `json:"example,omitempty"`
+	Unlabelled bool   `json:"unlabelled,omitempty"`
+	// Rotated is set if the image has an EXIF orientation.
+	Rotated bool `json:"rotated,omitempty"`
+	// Outside counts the labels that were clipped to the image.
+	Outside annotation.OutOfBounds `json:"outside,omitzero"`
+}
+
+// clip restricts the objects to the image. It affects only labels that were imported from COCO or YOLO: all others were
+// clipped when they were read.
+func (r *imageRecord) clip() {
+	for i := range r.Objects {
+		r.Outside.Add(r.Objects[i].Clip(r.Width, r.Height))
+	}
+}
+
+// imageWriter writes each sample's image to its own file, and a shard that lists the images with their annotations.
+type imageWriter struct {
+	lines *json.Encoder
+	e     *Export
+	bytes int64 // total size of the image files
+}
+
+func beginImages(out io.Writer, e *Export) shardWriter {
+	return &imageWriter{lines: json.NewEncoder(out), e: e}
+}
+
+// write writes each sample's image file, and its line of the shard.
+func (w *imageWriter) write(group []entry, _ []string) error {
+	for _, item := range group {
+		reader := annotation.Read
+		imported := item.row.Example != "" && item.row.Generator == "" // the user's own data, not a generator's
+		if imported {
+			reader = annotation.ReadImported
+		}
+
+		annotated, err := reader(item.sample.Members)
+		if err != nil && imported {
+			return fmt.Errorf("example %s: %w", humanize.Printable(item.row.Example), err)
+		}
+
+		if err != nil {
+			return fmt.Errorf(
+				"%s: %w; hone sample withdraw %s withdraws it, and hone dataset publish creates a version without it; the labels gate rejects such samples",
+				item.row.Key, err, item.row.Digest)
+		}
+
+		// A sample is labelled if it has boxes, keypoints or a mask. An imported image may lack them, because YOLO has
+		// no label file for an image without objects.
+		labelled := annotated != nil && slices.ContainsFunc(annotated.Kinds, annotation.Kind.Locates)
+		class := ""
+		if w.e.options.Format == imageFolder {
+			class, err = w.e.classOf(item.row, annotated)
+		} else if annotated == nil || (!labelled && !imported) {
+			err = w.e.unlabelledError()
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", item.row.Key, err)
+		}
+
+		_, ext, _ := strings.Cut(annotated.Name, ".")
+		if ext == "jpe" || ext == "jfif" { // Ultralytics would skip such files
+			ext = "jpg"
+		}
+
+		record := imageRecord{
+			File:       filepath.Join(class, item.row.Key+"."+ext),
+			SHA256:     sha256.Sum256(annotated.Content),
+			Width:      annotated.Width,
+			Height:     annotated.Height,
+			Sample:     item.row.Digest,
+			Weight:     jsonFloat(item.row.Weight),
+			Objects:    annotated.Objects,
+			MadeBy:     item.row.MadeBy,
+			Example:    item.row.Example,
+			Unlabelled: !labelled,
+			Rotated:    annotated.Orientation != 1, // 1 is upright
+			Outside:    annotated.OutOfBounds,
+		}
+
+		// Images are not synced individually: a rerun detects a file lost in a power failure by its digest.
+		path := filepath.Join(w.e.target.imageRoot(), record.File)
+		if err := cmp.Or(os.MkdirAll(filepath.Dir(path), 0o777), writeAtomic(path, annotated.Content)); err != nil {
+			return err
+		}
+		w.bytes += int64(len(annotated.Content))
+		if err := w.lines.Encode(&record); err != nil {
+			return err
+		}
+	}
+
+	return nil
+}
+
+// imageRoot returns the folder of the images, or in the format imagefolder that of the classes.
+func (t *target) imageRoot() string {
+	if t.head.Format == imageFolder {
+		return t.dir
+	}
+	return filepath.Join(t.dir, imagesDir)
+}
+
+// classOf returns the folder of a sample's image, which is nil if it has none.
+func (e *Export) classOf(row *api.Row, image *annotation.Picture) (string, error) {
+	if image == nil {
+		return "", errors.New("it has no image, such as image.png: choose another format")
+	}
+
+	factor := cmp.Or(e.classFactor, "label")
+	level, _ := row.Scenario[factor].(string)
+	class := cmp.Or(image.Class, row.Labels[factor], level)
+	switch {
+	case class == "":
+		return "", errors.New("it has no class: name the class factor in quota_by, or write class.txt")
+	case !canNameFolder(class):
+		return "", fmt.Errorf("the class %q cannot name a folder: rename it", class)
+	}
+	return class, nil
+}
+
+// splitName matches the names of folders that `datasets` takes for a split, unless it is told the files.
+var splitName = regexp.MustCompile(
+	`(^|[-._ 0-9])(train|training|validation|valid|val|dev|test|testing|eval|evaluation)($|[-._ 0-9])`)
+
+// classFolderWarnings names the classes of an image folder with which `datasets` loads only some samples.
+func classFolderWarnings(classes []string) (warnings []string) {
+	if class, ok := lists.First(classes, splitName.MatchString); ok {
+		warnings = append(warnings, fmt.Sprintf(`Hugging Face's load_dataset("imagefolder", data_dir=DIR) takes the `+
+			`class %q for a split. Pass data_files="DIR/*/*" instead, where DIR has the classes.`, class))
+	}
+	if class, ok := lists.First(classes, func(class string) bool { return strings.HasPrefix(class, "__") }); ok {
+		warnings = append(warnings, fmt.Sprintf("Hugging Face's load_dataset skips the class %q, because it starts "+
+			"with two underscores. Rename it.", class))
+	}
+	return warnings
+}
+
+func finishImageFolder(_ context.Context, e *Export) error {
+	for _, warning := range classFolderWarnings(subfolders(e.target.dir)) {
+		e.progress.Note("Warning: %s", warning)
+	}
+	return nil
+}
+
+func (e *Export) unlabelledError() error {
+	return invalid.Errorf("",
+		"a sample for --format %s has an image and boxes.json, keypoints.json or mask.png, or was imported with COCO or YOLO labels",
+		e.options.Format).
+		WithRemedy("docs/generators.md describes these files; webdataset and parquet accept any files")
+}
+
+func (w *imageWriter) end() (Shard, error) { return Shard{Bytes: w.bytes}, nil }
+
+// writeAtomic writes a small file under a temporary name and renames it. It does not sync.
+func writeAtomic(path string, content []byte) error {
+	partial := filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+partialSuffix)
+	err := os.WriteFile(partial, content, 0o666)
+	if err == nil {
+		err = os.Rename(partial, path)
+	}
+	if err != nil {
+		_ = os.Remove(partial)
+	}
+	return err
+}
+
+// imagesIntact reports whether all images that a shard lists exist and match their digests.
+func (t *target) imagesIntact(shard Shard) (bool, error) {
+	for record, err := range t.imageRecords(shard) {
+		if err != nil {
+			return false, err
+		}
+		digest, err := hashFile(filepath.Join(t.imageRoot(), record.File))
+		if errors.Is(err, fs.ErrNotExist) || (err == nil && digest != record.SHA256) {
+			return false, nil
+		}
+		if err != nil {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// imageRecords iterates over the lines of the given shards, in order.
+func (t *target) imageRecords(shards ...Shard) iter.Seq2[imageRecord, error] {
+	return func(yield func(imageRecord, error) bool) {
+		for _, shard := range shards {
+			file, err := os.Open(t.shardPath(shard.File))
+			if err != nil {
+				yield(imageRecord{}, err)
+				return
+			}
+
+			lines := json.NewDecoder(bufio.NewReader(file))
+			for range shard.Samples {
+				var record imageRecord
+				err := lines.Decode(&record)
+				if !yield(record, err) || err != nil {
+					_ = file.Close()
+					return
+				}
+			}
+			_ = file.Close()
+		}
+	}
+}

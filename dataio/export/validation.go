@@ -1,0 +1,280 @@
+package export
+
+import (
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/goccy/go-yaml"
+
+	"hone/dataio/importing/folder"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop"
+)
+
+// This file makes the classes of a [Folder] mean the same as those of the user's validation data.
+
+// validationSet describes the user's validation data in the format yolo or coco.
+type validationSet struct {
+	// images is the folder that YOLO's data.yaml names for validation.
+	images string
+	// file declares the classes, and ids has the number of each. file is empty if there is none.
+	file    string
+	classes []loop.ObjectClass
+	ids     []string
+	// hasBoxes and hasPolygons say what its YOLO labels are. Neither is set if that is unknown.
+	hasBoxes, hasPolygons bool
+}
+
+func (v *validationSet) names() []string {
+	return lists.Map(v.classes, func(class loop.ObjectClass) string { return class.Name })
+}
+
+// readValidation reads what the annotation files must agree with.
+func (f *Folder) readValidation() (*validationSet, error) {
+	v := &validationSet{images: validationDir}
+	switch {
+	case f.Validation == "":
+		return v, nil
+	case f.Format == "coco":
+		return v, v.readCOCO(f.Validation)
+	}
+
+	names, file, err := folder.ReadYOLO(f.Validation)
+	if names != nil && len(names.Names) > 0 {
+		v.file = file
+		v.classes, v.ids = folder.YOLOClasses(names)
+	}
+
+	// The folder may be a whole dataset, whose data.yaml names the validation split. Roboflow prefixes that with ../.
+	var splits struct{ Val any }
+	text, _ := os.ReadFile(file) // without the key, the whole folder counts
+	_ = yaml.Unmarshal(text, &splits)
+
+	split := strings.Trim(fmt.Sprint(splits.Val), "[]") // a list may have a single entry
+	split = strings.TrimPrefix(strings.TrimPrefix(split, "../"), f.Validation+"/")
+	if _, err := os.Stat(filepath.Join(f.Validation, split)); err == nil && filepath.IsLocal(split) {
+		v.images = filepath.Join(validationDir, split)
+	} else if splits.Val != nil && filepath.Dir(file) == f.Validation {
+		f.Warn(fmt.Sprintf("The key val of %s is no single path in its folder, so all images there validate.", file))
+	}
+
+	fields := labelFields(f.Validation)
+	v.hasBoxes = fields == boxFields
+	v.hasPolygons = fields > boxFields && (names == nil || names.Shape[0] == 0) // Shape counts the keypoints
+	return v, err
+}
+
+// readCOCO reads the categories of the first COCO file in a folder, in its folder annotations, or beside it.
+func (v *validationSet) readCOCO(dir string) error {
+	for _, parent := range []string{dir, filepath.Join(dir, "annotations"), filepath.Join(dir, "..", "annotations")} {
+		names, _ := fs.Glob(os.DirFS(parent), "*.json") // the pattern is valid
+		for _, name := range names {
+			file, err := os.Open(filepath.Join(parent, name))
+			if err != nil {
+				return err
+			}
+			coco, err := folder.ReadCOCO(file)
+			_ = file.Close()
+
+			if err == nil && len(coco.Classes) > 0 { // other JSON files are skipped
+				v.file = file.Name()
+				v.classes = coco.Classes
+				v.ids = coco.IDs
+				return nil
+			}
+		}
+	}
+	return nil
+}
+
+// boxFields is the length of a YOLO label of a box: the class, the centre and the size.
+const boxFields = 5
+
+// labelFields returns the length of the first YOLO label that it finds below a folder, or 0.
+func labelFields(dir string) (count int) {
+	files := os.DirFS(dir)
+	_ = fs.WalkDir(files, ".", func(path string, _ fs.DirEntry, _ error) error { // what cannot be read is skipped
+		if filepath.Ext(path) != ".txt" || !strings.Contains(path, labelsDir+"/") {
+			return nil
+		}
+
+		text, _ := fs.ReadFile(files, path)
+		line, _, _ := strings.Cut(string(text), "\n")
+		if fields := strings.Fields(line); len(fields) >= boxFields {
+			count = len(fields)
+			return fs.SkipAll
+		}
+		return nil
+	})
+	return count
+}
+
+// renumber gives the index the classes of the validation data, with their numbers, followed by any others that the
+// samples have. generated lists the samples' classes. It returns a warning if the two differ.
+func (c *classIndex) renumber(v *validationSet, generated []string) (warning string, _ error) {
+	own := map[string]loop.ObjectClass{} // with the samples' keypoints
+	for _, class := range c.classes {
+		own[class.Name] = class
+	}
+	c.classes = nil
+	c.ids = nil
+
+	names := respell(v.names(), generated)
+	for i, class := range v.classes {
+		id, err := strconv.Atoi(v.ids[i])
+		if err != nil {
+			return "", fmt.Errorf("%s: the class %q needs a whole number as its ID", v.file, class.Name)
+		}
+		if slices.Contains(generated, names[i]) {
+			class = own[names[i]]
+		}
+		c.classes = append(c.classes, class)
+		c.ids = append(c.ids, id)
+	}
+
+	for _, name := range missingFrom(names, generated) {
+		c.classes = append(c.classes, own[name])
+		c.ids = append(c.ids, slices.Max(c.ids)+1)
+	}
+
+	warning = compareClasses(generated, names)
+	if warning != "" && slices.Equal(generated, []string{"object"}) { // the class of a mask alone
+		warning += " The generator can name its objects' classes in boxes.json."
+	}
+	return warning, nil
+}
+
+var separators = strings.NewReplacer("_", " ", "-", " ")
+
+// respell returns the validation classes in the samples' spelling, where the two differ only in case or separators.
+func respell(validation, generated []string) []string {
+	unmatched := missingFrom(validation, generated)
+	names := slices.Clone(validation)
+	for i, name := range names {
+		match := slices.IndexFunc(unmatched, func(class string) bool {
+			return strings.EqualFold(separators.Replace(class), separators.Replace(name))
+		})
+		if match >= 0 && !slices.Contains(generated, name) {
+			names[i] = unmatched[match]
+			unmatched = slices.Delete(unmatched, match, match+1)
+		}
+	}
+	return names
+}
+
+// missingFrom returns those of the others that are not among the classes.
+func missingFrom(classes, others []string) []string {
+	isKnown := lists.Set(classes)
+	return lists.Filter(others, func(class string) bool { return !isKnown[class] })
+}
+
+// compareClasses returns a warning if the samples and the validation data have different classes.
+func compareClasses(generated, validation []string) string {
+	sentence := func(subject string, classes []string) string {
+		return humanize.Optional(" Only the "+subject+" have %s.", humanize.List(lists.Head(classes, 12)))
+	}
+	differences := sentence("samples", missingFrom(validation, generated)) +
+		sentence("validation data", missingFrom(generated, validation))
+	return humanize.Optional("The samples and the validation data have different classes.%s", differences)
+}
+
+// completeClassFolders gives every class a folder in both splits of an image folder, because readers number the classes
+// by each split's sorted folders. It creates val.
+func (f *Folder) completeClassFolders() error {
+	// The levels are the classes, unless the samples name others in class.txt.
+	hasSamples := map[string]bool{}
+	for _, sample := range f.samples {
+		var record struct{ File string }
+		_ = json.Unmarshal(sample.line, &record) // the image writer has encoded it
+		hasSamples[filepath.Dir(record.File)] = true
+	}
+	generated := lists.SortedKeys(hasSamples)
+	if slices.ContainsFunc(f.Levels, func(level string) bool { return hasSamples[level] }) {
+		generated = sortedUnion(generated, lists.Filter(f.Levels, canNameFolder))
+	}
+
+	// A validation class takes the samples' spelling, so that both splits sort alike.
+	folders := subfolders(f.Validation)
+	validation := respell(folders, generated)
+	links := map[string]string{}
+	for i, class := range validation {
+		links[class] = filepath.Join(f.Validation, folders[i])
+	}
+
+	// Folders such as images and labels are no classes, and are left as they are.
+	sharesClass := slices.ContainsFunc(generated, func(class string) bool { return links[class] != "" })
+	all := generated
+	if sharesClass {
+		all = sortedUnion(generated, validation)
+	}
+	if warning := compareClasses(generated, validation); warning != "" && (sharesClass || len(validation) > 1) {
+		f.Warn(warning + " Add the missing images, or remove the class: its folder is empty, " +
+			"so torchvision fails, and timm numbers the other classes wrongly.")
+	}
+
+	for _, warning := range classFolderWarnings(all) {
+		f.Warn(warning)
+	}
+
+	for _, class := range all {
+		if err := os.MkdirAll(f.classDir(class), 0o777); err != nil {
+			return err
+		}
+	}
+	if !sharesClass || slices.Equal(folders, all) {
+		return f.linkValidation()
+	}
+
+	for _, class := range all {
+		if err := linkFiles(links[class], filepath.Join(f.Dir, validationDir, class)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// linkFiles creates the folder to, with a link to each file below from, which may be "". Many readers do not follow a
+// link to a folder.
+func linkFiles(from, to string) error {
+	if err := os.MkdirAll(to, 0o777); err != nil || from == "" {
+		return err
+	}
+	return fs.WalkDir(os.DirFS(from), ".", func(path string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if entry.IsDir() {
+			return os.MkdirAll(filepath.Join(to, path), 0o777)
+		}
+		return os.Symlink(filepath.Join(from, path), filepath.Join(to, path))
+	})
+}
+
+func sortedUnion(a, b []string) []string { return lists.SortedKeys(lists.Set(slices.Concat(a, b))) }
+
+// subfolders lists the folders in dir, sorted, except hidden ones. It returns nil if dir is no folder.
+func subfolders(dir string) (names []string) {
+	entries, _ := os.ReadDir(dir)
+	for _, entry := range entries {
+		info, err := os.Stat(filepath.Join(dir, entry.Name())) // follows links
+		if err == nil && info.IsDir() && !strings.HasPrefix(entry.Name(), ".") && entry.Name() != "__MACOSX" {
+			names = append(names, entry.Name())
+		}
+	}
+	return names
+}
+
+// linkValidation makes val a link to the user's validation data, if there are any.
+func (f *Folder) linkValidation() error {
+	if f.Validation == "" {
+		return nil
+	}
+	return os.Symlink(f.Validation, filepath.Join(f.Dir, validationDir))
+}

@@ -1,0 +1,233 @@
+package importing
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"image"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+
+	"hone/api"
+	"hone/dataio/importing/folder"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/media/imagefile"
+	"hone/media/quality/neighbours"
+)
+
+// Images are the distinct JPEG, PNG, WebP, TIFF and BMP files below a folder, which serve as the reference of the
+// likeness gate: the real images that samples are compared with. They have no labels or factors, and are named by their
+// paths. If the folder has more than neighbours.MaxReal images, or more than maxStoredPixels, a fixed random subset is
+// used.
+type Images struct {
+	dir   string
+	paths []string
+	// Digest identifies the paths and contents.
+	Digest loop.Digest
+	// Skipped has an error for each image file that cannot be read.
+	Skipped []string
+	// Ignored lists the other files that [folder.Walk] visits, links to folders, and folders of thumbnails.
+	Ignored []string
+	// UsedBits is the number of bits that the brightest value of any 16-bit image needs, or 0 if there is none. Open
+	// sets it.
+	UsedBits int
+}
+
+// maxStoredPixels limits all uploaded images together. It admits 250 photographs of 1024 x 768.
+const maxStoredPixels = neighbours.MaxReal * 256 * 256
+
+var imageExtensions = []string{".png", ".jpg", ".jpeg", ".jpe", ".jfif", ".webp", ".tif", ".tiff", ".bmp"}
+
+// thumbnailFolder matches the start of a path up to a folder in which a gallery keeps small copies. Unlike a system
+// folder, such a folder is reported, and hone import reads it: its name may be that of a class.
+var thumbnailFolder = regexp.MustCompile(`(?i)^(.*?/)??_?thumb(nail)?s/`)
+
+// FindImages lists the images of a folder without decoding their pixels. It returns a *loop.Error if there are too few.
+func FindImages(ctx context.Context, dir string) (*Images, error) {
+	var found []string
+	images := &Images{dir: dir}
+	seen := map[loop.Digest]bool{}
+	hasher := sha256.New()
+	err := folder.Walk(os.DirFS(dir), func(path string) error {
+		switch thumbnails := thumbnailFolder.FindString(path); {
+		case thumbnails != "":
+			images.Ignored = lists.AppendUnique(images.Ignored, thumbnails+" (thumbnails)")
+		case slices.Contains(imageExtensions, strings.ToLower(filepath.Ext(path))):
+			found = append(found, path)
+		default:
+			images.Ignored = append(images.Ignored, path)
+		}
+		return ctx.Err()
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", dir, err)
+	}
+
+	// Sorting by a hash of the path is a repeatable shuffle, so the first MaxReal images are the fixed random subset.
+	slices.SortFunc(found, func(a, b string) int {
+		x := sha256.Sum256([]byte(a))
+		y := sha256.Sum256([]byte(b))
+		return bytes.Compare(x[:], y[:])
+	})
+
+	pixels := 0
+	for _, path := range found {
+		if len(seen) == neighbours.MaxReal || ctx.Err() != nil {
+			break
+		}
+
+		content, file, err := images.read(path)
+		if err != nil {
+			images.Skipped = append(images.Skipped, fmt.Sprintf("%s: %v", path, err))
+			continue
+		}
+
+		digest := loop.Digest(sha256.Sum256(content))
+		if seen[digest] {
+			continue
+		}
+		seen[digest] = true
+
+		// The digest names existing datasets and campaigns, so it must not depend on the limit of pixels.
+		fmt.Fprintf(hasher, "%q %s\n", path, digest)
+
+		size := imagefile.ReducedSize(image.Pt(file.Width, file.Height))
+		pixels += size.X * size.Y
+		if pixels <= maxStoredPixels {
+			images.paths = append(images.paths, path)
+		}
+	}
+
+	images.Digest = loop.Digest(hasher.Sum(nil))
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	return images, images.checkCount(len(images.paths))
+}
+
+// Len is the number of images.
+func (m *Images) Len() int { return len(m.paths) }
+
+// checkCount returns an error if n usable images are too few for the likeness gate.
+func (m *Images) checkCount(n int) error {
+	if n >= neighbours.MinReal {
+		return nil
+	}
+
+	problem := fmt.Sprintf("at least %d distinct images are needed, but it has %d", neighbours.MinReal, n)
+	if len(m.Skipped) > 0 {
+		problem += fmt.Sprintf(", and %d that cannot be read, such as %s",
+			len(m.Skipped), humanize.Printable(m.Skipped[0]))
+	}
+	if len(m.Ignored) > 0 {
+		problem += fmt.Sprintf("; %d other files or links to folders are ignored, such as %s",
+			len(m.Ignored), humanize.Printable(m.Ignored[0]))
+	}
+	return &loop.Error{Field: m.dir, Problem: problem, Remedy: "add real images; a few hundred work best"}
+}
+
+// read returns a file and its header.
+func (m *Images) read(path string) (content []byte, file *imagefile.File, err error) {
+	name := filepath.Join(m.dir, filepath.FromSlash(path))
+	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
+		return nil, nil, fs.ErrInvalid
+	}
+	content, err = os.ReadFile(name)
+	if err != nil {
+		return nil, nil, err
+	}
+	file, err = imagefile.Open(content, imagefile.MaxPhotographPixels)
+	return content, file, err
+}
+
+// Open converts the images into temporary files, and calls progress, concurrently, after each. Those that fail to
+// decode are added to Skipped. The caller closes the source.
+func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err error) {
+	source := &Source{name: m.dir}
+	defer func() {
+		if err != nil {
+			source.Close()
+		}
+	}()
+
+	source.tempDir, err = os.MkdirTemp("", "hone-images-")
+	if err != nil {
+		return nil, err
+	}
+	source.root, err = os.OpenRoot(source.tempDir)
+	if err != nil {
+		return nil, err
+	}
+
+	// An image that fails to decode is only recorded in problems. A failure to write ends the conversion.
+	problems := make([]error, len(m.paths))
+	converted := make([]folder.File, len(m.paths))
+	usedBits := make([]int, len(m.paths))
+
+	var group errgroup.Group
+	group.SetLimit(min(4, runtime.GOMAXPROCS(0))) // a decoded photograph may take 200 MB
+	for i, path := range m.paths {
+		group.Go(func() error {
+			defer progress()
+			if ctx.Err() != nil {
+				return ctx.Err()
+			}
+
+			var stored loop.Member
+			content, _, problem := m.read(path)
+			if problem == nil {
+				stored, usedBits[i], problem = imagefile.Reduce(content)
+			}
+			problems[i] = problem
+			if problem != nil {
+				return nil //nolint:nilerr // the image is skipped
+			}
+
+			converted[i] = folder.File{Path: strconv.Itoa(i) + filepath.Ext(stored.Ext), Ext: stored.Ext}
+			return source.root.WriteFile(converted[i].Path, stored.Bytes, 0o600)
+		})
+	}
+
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	m.UsedBits = slices.Max(usedBits)
+
+	// Each converted image is an example, which is named by its original path.
+	var examples []*labelledExample
+	for i, path := range m.paths {
+		if problems[i] != nil {
+			m.Skipped = append(m.Skipped, fmt.Sprintf("%s: %v", path, problems[i]))
+			continue
+		}
+		if !api.ValidExample(path) {
+			path = strconv.QuoteToASCII(path)
+		}
+
+		examples = append(examples, &labelledExample{
+			id:       path,
+			location: path,
+			files:    []folder.File{converted[i]},
+		})
+	}
+
+	source.examples = func(yield func(*labelledExample, error) bool) {
+		for _, example := range examples {
+			if !yield(example, nil) {
+				return
+			}
+		}
+	}
+	return source, m.checkCount(len(examples))
+}

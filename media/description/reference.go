@@ -1,0 +1,96 @@
+package description
+
+import (
+	"context"
+	"crypto/sha256"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"hone/loop"
+	"hone/media/quality/neighbours"
+)
+
+const (
+	// maxRealViews is about the most real images, or tiles of them, that samples are compared with.
+	maxRealViews = 1500
+	// A Reference starts afresh when it has cached this many choices of a framing, or views in this many framings.
+	// Campaigns add one choice each, and mostly share a framing.
+	maxChoices  = 1000
+	maxFramings = 8
+)
+
+// Reference is a dataset of real images. It caches their views, which depend on the framing and so on the samples, and
+// are therefore computed on demand. It is safe for concurrent use.
+type Reference struct {
+	size     int
+	steering func(ctx context.Context, limit int) Set
+	latest   atomic.Pointer[neighbours.Framing]
+
+	mu      sync.Mutex
+	choices map[loop.Digest]neighbours.Framing // by a hash of the digests of the samples that decided
+	views   map[neighbours.Framing][]*neighbours.Views
+}
+
+// NewReference returns a reference of size images. steering thins them to about limit, and returns those of the rest
+// that are not held out.
+func NewReference(size int, steering func(ctx context.Context, limit int) Set) *Reference {
+	return &Reference{
+		size:     size,
+		steering: steering,
+		choices:  map[loop.Digest]neighbours.Framing{},
+		views:    map[neighbours.Framing][]*neighbours.Views{},
+	}
+}
+
+// LatestFraming returns the framing of the latest comparison with the reference, or nil if there was none.
+func (r *Reference) LatestFraming() *neighbours.Framing { return r.latest.Load() }
+
+// framing chooses the framing, once for each set of samples.
+func (r *Reference) framing(ctx context.Context, d *Describer, samples Set) (neighbours.Framing, error) {
+	hash := sha256.New()
+	for sample, err := range samples {
+		if err != nil {
+			return neighbours.Framing{}, err
+		}
+		hash.Write(sample.Digest[:])
+	}
+	samplesHash := loop.Digest(hash.Sum(nil))
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return memoised(r.choices, maxChoices, samplesHash, func() (neighbours.Framing, error) {
+		return d.Framing(ctx, samples, r.steering(ctx, neighbours.FramingImages))
+	})
+}
+
+// describe returns the views of the real images that steer, or of tiles of them.
+func (r *Reference) describe(ctx context.Context, d *Describer, f neighbours.Framing) ([]*neighbours.Views, error) {
+	r.latest.Store(&f)
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return memoised(r.views, maxFramings, f, func() ([]*neighbours.Views, error) {
+		real := r.steering(ctx, maxRealViews*4/3) // a quarter is held out, which leaves about maxRealViews
+		tilesPerImage := max(1, maxRealViews/r.size)
+		parts, err := d.Parts(ctx, real, f, tilesPerImage)
+		return slices.Concat(parts...), err
+	})
+}
+
+// memoised returns m[k], and computes it if it is missing. It empties a map that has reached the limit.
+func memoised[K comparable, V any](m map[K]V, limit int, k K, compute func() (V, error)) (V, error) {
+	if value, ok := m[k]; ok {
+		return value, nil
+	}
+	value, err := compute()
+	if err != nil {
+		return value, err
+	}
+
+	if len(m) >= limit {
+		clear(m)
+	}
+	m[k] = value
+	return value, nil
+}

@@ -1,0 +1,97 @@
+package repository
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// releasedRepository is a script that makes a repository with a recorded release.
+const releasedRepository = `
+change() { mkdir -p "$(dirname "$1")"; echo changed >>"$1"; }
+commit() { change "$1"; git add --all; git -c user.name=CI -c user.email=ci@localhost commit -qm change; }
+clone() { git clone -q "$@" "file://$PWD" ../clone; cd ../clone; }
+
+git init -q
+commit deploy/build
+mkdir -p tests/released/testdata
+git rev-parse HEAD >tests/released/testdata/commit
+commit README.md
+`
+
+// inRepository runs a script in a new repository that has CI's scripts, and returns the output.
+func inRepository(t *testing.T, script string) (string, error) {
+	t.Helper()
+	dir := filepath.Join(t.TempDir(), "origin")
+	if err := os.CopyFS(filepath.Join(dir, ".ci"), os.DirFS(".ci")); err != nil {
+		t.Fatal(err)
+	}
+
+	shell := exec.CommandContext(t.Context(), "bash", "-ec", releasedRepository+script)
+	shell.Dir = dir
+	shell.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + t.TempDir()}
+	output, err := shell.CombinedOutput()
+	return string(output), err
+}
+
+func TestCISelectsStagesByChanges(t *testing.T) {
+	t.Chdir(root)
+	const (
+		quick = "stages: format nocgo lint vulnerabilities tests python install long\n"
+		all   = " deploy tests python install clients long bench web race race-servers\n"
+	)
+	for name, test := range map[string]struct{ script, arguments, want string }{
+		"ordinary change":  {script: "commit loop/a.go; commit bench/REAL.md", want: quick},
+		"fresh clone":      {script: "commit bench/a.go; commit loop/a.go; clone", want: " long bench\n"},
+		"ahead of origin":  {script: "commit bench/a.go; clone; commit loop/a.go", want: quick},
+		"shallow clone":    {script: "clone --depth 1", want: all},
+		"explicit base":    {script: "commit bench/a.go; export HONE_BASE=HEAD", want: quick},
+		"untracked file":   {script: "change server/web/a.js", want: " long web\n"},
+		"moved file":       {script: "git mv deploy/build build", want: "run  deploy: deploy/build has changed"},
+		"PyTorch code":     {script: "mkdir python; echo import torch >python/a.py", want: "run  clients:"},
+		"one race package": {script: "commit gate/gatepool/a.go", want: "race detector: gate/gatepool\n"},
+		"HTTP handler":     {script: "commit server/httpapi/a/a.go", want: "race detector: server/httpapi/...\n"},
+		"all":              {arguments: "all", want: all},
+		"named stages":     {arguments: "web lint", want: "stages: web lint\n"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			output, err := inRepository(t, test.script+"\n.ci/run --plan "+test.arguments)
+			if err != nil || !strings.Contains(output, test.want) {
+				t.Errorf("got error %v and output\n%s\nwant %q", err, output, test.want)
+			}
+		})
+	}
+}
+
+func TestCIContinuesAfterAFailedStage(t *testing.T) {
+	t.Chdir(root)
+	output, err := inRepository(t, `
+		echo '[ "$1" = --download ]' >.ci/deploy
+		echo true >.ci/lint
+		.ci/run deploy lint`)
+
+	if err == nil || !strings.Contains(output, "FAIL deploy") || !strings.Contains(output, "ok   lint") {
+		t.Errorf("got error %v and output\n%s\nwant a failed run in which lint passes", err, output)
+	}
+}
+
+func TestReleaseNeedsANewVersion(t *testing.T) {
+	t.Chdir(root)
+	const script = `
+go() { :; }; export -f go; echo '#!/bin/sh' >.ci/tool
+version() { mkdir -p python/src/hone; echo "__version__ = \"$1\"" >python/src/hone/__init__.py; commit README.md; }
+echo 0.1.0 12345678 >tests/released/testdata/releases
+touch tests/released/testdata/python.zip
+
+version 0.2.0; .ci/release; .ci/release
+version 0.3.0; .ci/release
+cut -d' ' -f1 tests/released/testdata/releases | xargs
+version 0.2.0; .ci/release
+`
+	output, err := inRepository(t, script)
+	if want := "0.1.0 0.2.0 0.3.0\nversion 0.2.0 was already released"; err == nil || !strings.Contains(output, want) {
+		t.Errorf("got error %v and output\n%s\nwant %q", err, output, want)
+	}
+}

@@ -1,0 +1,2 @@
+// Package repository tests the source tree itself: its imports, rules, links and CI scripts.
+package repository
