@@ -35,7 +35,8 @@ type keyField struct {
 // keyColumns is the number of fields that precede the factors' fields.
 const keyColumns = 6
 
-// keys builds the sort keys of all lines. Evidence.Sort sorts them, and unpack writes them back to the columns.
+// keys builds the sort keys of all lines. Evidence.Sort sorts them (radix_sort.go), and unpack writes them back to the
+// columns.
 func (e *Evidence) keys() evidenceKeys {
 	k := evidenceKeys{
 		words:    [][]uint64{make([]uint64, e.Len())},

@@ -22,7 +22,7 @@ func (e *Evidence) Sort() {
 // sortInto sorts and merges the keyed lines and writes them into e. On entry, e's count columns must be in the
 // same order as the keys. A nil executor does the work serially.
 func (k *evidenceKeys) sortInto(e *Evidence, executor Executor) {
-	lines := k.sortedLines()
+	lines := k.sortedLines(executor)
 	starts := k.starts(lines, executor)
 	for _, column := range []*[]int64{&e.Rows, &e.Failures, &e.Loss, &e.Severity, &e.Squares} {
 		if *column != nil {

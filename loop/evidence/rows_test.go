@@ -83,7 +83,7 @@ func TestEvidenceOfRows(t *testing.T) {
 	})
 }
 
-// Many lines, with long keys of which many begin alike.
+// More lines than are sorted by comparing them, with long keys of which many begin alike.
 func TestSortOfMany(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		seed := rapid.Uint64().Draw(t, "seed")
