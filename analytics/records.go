@@ -195,6 +195,7 @@ var (
 
 var recordTables = []*sqlTable{&campaignsTable, &datasetsTable,
 	&contentsTable, &modelsTable, &policiesTable, &reviewsTable,
+	&experimentsTable, &experimentArmsTable, &experimentRunsTable,
 	&labelRequestsTable, &labelsTable, &auditTable, &spendingView, &gatesView}
 
 // liveTables lists the tables and views that are created per query instead of being stored, in dependency order.
@@ -240,6 +241,15 @@ func addRecordTables(records func() loop.Records, mentions func(...*sqlTable) bo
 	}
 	if mentions(&labelRequestsTable) {
 		addTable(&labelRequestsTable, lazyRows(r.LabelRequests))
+	}
+	if mentions(&experimentsTable, &experimentArmsTable, &experimentRunsTable) {
+		var experiments, arms, runs []map[string]any
+		if r.Experiments != nil {
+			experiments, arms, runs = r.Experiments()
+		}
+		addTable(&experimentsTable, experiments)
+		addTable(&experimentArmsTable, arms)
+		addTable(&experimentRunsTable, runs)
 	}
 	if mentions(&labelsTable) {
 		addTable(&labelsTable, lazyRows(r.Labels))

@@ -186,6 +186,10 @@ type PairedRun struct {
 	Value    float64 `json:"value"`
 	Control  float64 `json:"control_value"`
 	Gain     float64 `json:"gain" doc:"Positive if the campaign's model is the better one"`
+
+	ControlCampaign string `json:"control_campaign,omitempty"`
+	Model           string `json:"model,omitempty" doc:"LINE@VERSION"`
+	ControlModel    string `json:"control_model,omitempty"`
 }
 
 // SliceCurves has the accuracy in one slice.

@@ -109,6 +109,8 @@ type Campaign struct {
 	Sequence uint64 `json:"sequence,omitempty" doc:"The sequence up to which the counts are current"`
 	Verdicts int    `json:"verdicts,omitempty" doc:"The number of judgements that reviewers have recorded. An acceptance does not advance the sequence"`
 	Partial  string `json:"partial,omitempty" doc:"The newest model versions that the campaign learns from and that were evaluated on only part of their evaluation set"`
+
+	Membership Membership `json:"membership,omitzero" required:"false" doc:"Its place in an experiment, if any"`
 }
 
 // Staging is a campaign's use of staging space. No unit is leased while Staged and Leased together reach Limit.
@@ -212,6 +214,8 @@ type CampaignSummary struct {
 	Halt       string      `json:"halt,omitempty" doc:"Why the campaign is stalled although no user paused it: for example, no worker has its generator, the gates cannot run, or the next round cannot open"`
 
 	Progress *CampaignProgress `json:"progress,omitempty" doc:"Only with the parameter progress"`
+
+	Membership Membership `json:"membership,omitzero" required:"false" doc:"Its place in an experiment, if any"`
 }
 
 // CampaignList is the response to GET /v1/campaigns, by default sorted by name.

@@ -37,7 +37,7 @@ type CommandGroup struct {
 }
 
 // newcomerGroups is the number of leading groups that `hone --help` shows.
-const newcomerGroups = 2
+const newcomerGroups = 3
 
 // CommandGroups returns all top-level commands, in the order of the help. The first groups have the commands that a
 // newcomer needs, in the order of use.
@@ -57,23 +57,23 @@ func CommandGroups() []CommandGroup {
 			campaigncmd.CampaignCommand(),
 			fleetcmd.StatusCommand(),
 			accesscmd.OpenCommand(),
-			analysiscmd.ReportCommand(),
 			datacmd.DatasetCommand(),
 		}},
-		{"Analyze", []*cli.Command{
-			analysiscmd.GapsCommand(),
+		{"Analyze and tune", []*cli.Command{
+			campaigncmd.ExperimentCommand(),
+			analysiscmd.ReportCommand(),
 			sqlcmd.Command(),
+			campaigncmd.PolicyCommand(),
 		}},
 		{"Define", []*cli.Command{
 			assetcmd.Command(),
-			campaigncmd.PolicyCommand(),
 			spacecmd.GeneratorCommand(),
 			spacecmd.GateCommand(servercmd.GateWorkCommand()),
 			spacecmd.SchemaCommand(),
 		}},
 		{"Steer", []*cli.Command{
 			campaigncmd.RoundCommand(),
-			campaigncmd.ExperimentCommand(),
+			analysiscmd.GapsCommand(),
 			fleetcmd.WatchCommand(),
 		}},
 		{"Data", []*cli.Command{
@@ -147,6 +147,7 @@ func NewApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 		Name:  "hone",
 		Usage: "generate the synthetic data that a model needs next (active learning)",
 		Description: "Start with `hone init DIR` and `hone run DIR`.\nOther commands find the server through --server or HONE_SERVER.\n" +
+			"In a project's folder, those that only read need no server.\n" +
 			"[CAMPAIGN] may be omitted if the server has only one. For help on a command, run: hone help COMMAND\n\n" +
 			"Results go to stdout, in the format set by --output; progress and notes go to stderr.\n" +
 			"Exit codes: 0 success, 1 failure, 2 usage error, 3 not found, 4 conflict,\n" +
@@ -193,6 +194,17 @@ var offlineCommands = []string{
 	"tag check", "tag apply", "completion bash", "completion zsh", "completion fish", "cluster restore", "version",
 }
 
+// readingCommands change nothing on a server. In a project's folder, they can read its data without one.
+var readingCommands = []string{
+	"sql", "open", "report", "gaps", "status", "experiment list", "experiment show",
+	"campaign list", "campaign show", "campaign forecast", "space list", "space show", "space diff", "space drift",
+	"round list", "round show", "round explain", "round preview", "round proposals", "round replay", "round suspects",
+	"policy list", "policy show", "policy history", "policy check", "policy diff", "policy simulate",
+	"dataset list", "dataset show", "dataset diff", "dataset impact", "dataset export", "dataset verify",
+	"model list", "model show", "outcomes show", "sample why", "asset list", "asset rank",
+	"budget report", "lake deletions",
+}
+
 // prepare adds the common flags and error handling to c and its subcommands. path has the names of c's
 // ancestors, such as "space" for hone space init.
 func prepare(c *cli.Command, path string) {
@@ -208,6 +220,9 @@ func prepare(c *cli.Command, path string) {
 		return
 	}
 	addCommonFlags(c, path)
+	if slices.Contains(readingCommands, path) {
+		c.Action = runcmd.Reading(c.Action, path == "open")
+	}
 	c.Action = withOutputCheck(c.Action, path)
 }
 

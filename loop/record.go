@@ -14,6 +14,8 @@ type Records struct {
 	AuditLog func() []AuditLogRecord
 	// LabelRequests and Labels return rows by column name, and are functions for the same reason. They may be nil.
 	LabelRequests, Labels func() []map[string]any
+	// Experiments does the same for three tables.
+	Experiments func() (experiments, arms, runs []map[string]any)
 }
 
 // CampaignRecord is the status of a campaign. Names are NAME@VERSION. Samples and Rounds are the planned training

@@ -12,6 +12,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/server/experiments"
 	"hone/server/httpapi/route"
 )
 
@@ -19,12 +20,22 @@ import (
 func (w *lateCoordinator) scope(ctx context.Context) (scope *analytics.Scope) {
 	w.Node().View(func(s *state.State) { scope = scopeOf(s, route.AccessOf(ctx).CanSee) })
 	if scope != nil {
-		scope.Records = func() (r loop.Records) {
-			w.Node().ViewAs(ctx, func(s *state.State) { r = coordinator.RecordsOf(s) })
-			return r
-		}
+		scope.Records = func() loop.Records { return w.recordsFor(ctx) }
 	}
 	return scope
+}
+
+// Records returns the records of the whole state.
+func (w *lateCoordinator) Records() loop.Records { return w.recordsFor(context.Background()) }
+
+// recordsFor returns the records that a request's caller may see.
+func (w *lateCoordinator) recordsFor(ctx context.Context) (r loop.Records) {
+	w.Node().ViewAs(ctx, func(s *state.State) { r = coordinator.RecordsOf(s) })
+	r.Experiments = func() (all, arms, runs []map[string]any) {
+		w.Node().ViewAs(ctx, func(s *state.State) { all, arms, runs = experiments.Tables(s) })
+		return all, arms, runs
+	}
+	return r
 }
 
 // scopeOf returns a reader's scope without its records, or nil if it sees all spaces. Readers that see the private

@@ -30,6 +30,7 @@ import (
 	"hone/program"
 	"hone/program/child"
 	"hone/server/buildinfo"
+	"hone/server/experiments"
 	"hone/server/flight"
 	"hone/server/httpapi"
 	"hone/server/httpapi/attention"
@@ -364,6 +365,7 @@ func (p *process) serve(
 	}))
 	webhooks := webhook.New(webhook.Options{Leader: coord, Log: node, Items: attentionItems.List, Logger: o.Logger})
 
+	judge := experiments.NewJudge(node, queries{View: view}, o.Logger)
 	httpapi.Register(routes, httpapi.Options{
 		Webhooks:       webhooks,
 		Coordinator:    coord,
@@ -373,6 +375,7 @@ func (p *process) serve(
 		Samples:        current,
 		Queries:        queries{View: view},
 		TrustedQueries: queries{View: view, internal: true},
+		Judge:          judge,
 		Assets:         assetStore{view, store},
 		Logger:         o.Logger,
 		Version:        buildinfo.Version(),
@@ -439,6 +442,7 @@ func (p *process) serve(
 		operatorToken.run,
 		guard.Run,
 		webhooks.Run,
+		judge.Run,
 		coordinator.TuneGC,
 		intake.Run,
 		hub.Run,

@@ -66,6 +66,9 @@ func (o object) readKey(key keytag.Key, n *node, field reflect.Value) {
 				o.reject(n, path, fmt.Sprintf("%g to %g", low, high), "%s is out of bounds", n.text)
 			}
 		}
+	case **float64:
+		*to = new(float64)
+		o.readNumber(n, path, *to)
 	case *int:
 		o.smallCount(key.Name, limitOf[uint64](key, math.MaxInt32), to)
 	case *uint64:

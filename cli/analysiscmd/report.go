@@ -1,19 +1,15 @@
 package analysiscmd
 
 import (
-	"context"
 	"errors"
-	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
-	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
-	"hone/internal/humanize"
+	"hone/server/comparison"
 	"hone/server/report"
 	"hone/spec/usage"
 )
@@ -77,7 +73,8 @@ func runReport(c *cli.Context, campaign string) error {
 
 	client := cmdutil.NewClient(c)
 	if !c.IsSet("control") {
-		options.Control = experimentControl(c.Context, client, options.Campaign)
+		shown, _ := client.Campaign(c.Context, campaign) // Gather reports any error
+		options.Control = comparison.ControlOf(shown.Membership)
 	}
 
 	numbers, err := report.Gather(c.Context, client, options)
@@ -117,23 +114,6 @@ func resolveShortFlag(c *cli.Context) error {
 		cmdutil.Notef(c, "-o FILE is deprecated, because -o is the output format: use --to %s", value)
 		return c.Set("to", value)
 	}
-}
-
-// experimentControl returns the control of the experiment that a campaign is an arm of, or "". The arms are named
-// EXPERIMENT.ARM, and the control is the campaign EXPERIMENT.control, if it uses the same space.
-func experimentControl(ctx context.Context, client *api.Client, campaign string) string {
-	controlName := strings.TrimSuffix(campaign, filepath.Ext(campaign)) + ".control"
-	if controlName == campaign || filepath.Ext(campaign) == "" {
-		return ""
-	}
-
-	arm, err := client.Campaign(ctx, campaign)
-	control, controlErr := client.Campaign(ctx, controlName)
-	space := humanize.Unversioned(arm.Space)
-	if err != nil || controlErr != nil || !strings.HasPrefix(control.Space, space+"@") {
-		return "" // Gather reports a server that does not respond
-	}
-	return controlName
 }
 
 // writeReport writes the report to the destination given by --to.

@@ -1,6 +1,7 @@
 package campaigncmd
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -14,7 +15,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/server/describe"
+	"hone/loop/arms"
 	"hone/spec"
 	"hone/spec/usage"
 )
@@ -23,7 +24,7 @@ import (
 // another policy, other generator settings, or a factor held at one level. The control arm has no change.
 
 // controlArm names the arm that uses the base document's policy.
-const controlArm = "control"
+const controlArm = arms.Control
 
 // ExperimentCommand returns `hone experiment`.
 func ExperimentCommand() *cli.Command {
@@ -58,8 +59,9 @@ Examples:
 			},
 			{
 				Name:  "list",
-				Usage: "list the experiments and their arms",
-				Description: `An experiment is a campaign NAME.control with the other campaigns NAME.ARM.
+				Usage: "list the experiments, with their arms and verdicts",
+				Description: `Lists the experiments of hone run and of hone experiment create. One that is not done has its state
+in place of a verdict.
 
 Example:
    hone experiment list`,
@@ -70,9 +72,9 @@ Example:
 				Usage:     "compare the arms' samples, cost and accuracy",
 				ArgsUsage: "NAME",
 				Flags:     []cli.Flag{cmdutil.EvalSetFlag()},
-				Description: `Compares each arm's newest sealed model version with the control's, on the same examples of one
-evaluation set. A positive gain means that the arm's model is more accurate. The 95% confidence
-intervals account for correlation within groups, but not for training seeds.
+				Description: `Compares each arm's models with the control's, on the same examples of one evaluation set. A positive
+gain means that the arm is the better one. The verdict covers all finished seeds. With one seed, the
+command also shows each arm's newest sealed model, with intervals that leave out the training seed.
 
 Example:
    hone experiment show shapes-first`,
@@ -83,34 +85,6 @@ Example:
 			},
 		},
 	}
-}
-
-// listedExperiment is a row of `hone experiment list`.
-type listedExperiment struct {
-	Experiment string   `json:"experiment"`
-	Arms       []string `json:"arms"`
-}
-
-func listExperiments(c *cli.Context) error {
-	campaigns, err := cmdutil.NewClient(c).Campaigns(c.Context)
-
-	// Group the campaigns by the name before the last dot. A group with a control arm is an experiment.
-	arms := map[string][]string{}
-	for _, campaign := range campaigns {
-		if dot := strings.LastIndex(campaign.Name, "."); dot > 0 {
-			arms[campaign.Name[:dot]] = append(arms[campaign.Name[:dot]], campaign.Name[dot+1:])
-		}
-	}
-
-	names := lists.Filter(lists.SortedKeys(arms), func(name string) bool {
-		return slices.Contains(arms[name], controlArm)
-	})
-	list := lists.Map(names, func(name string) listedExperiment { return listedExperiment{name, arms[name]} })
-	return cmdutil.ShowList(c, list, err, func(w io.Writer, list []listedExperiment) {
-		cmdutil.WriteList(w, []string{"EXPERIMENT", "ARMS"}, list, func(e listedExperiment) []string {
-			return []string{e.Experiment, humanize.List(e.Arms)}
-		})
-	})
 }
 
 // plannedArm is an arm before it is created. Arm has its names and policy. Variation has the maps Settings (--set),
@@ -196,6 +170,16 @@ func createExperiment(c *cli.Context, path string) error {
 		}
 	}
 
+	err = client.PutExperiment(c.Context, api.ExperimentPlan{
+		Experiment: arms[0].Experiment,
+		Owner:      base.Owner,
+		Space:      base.Space,
+		Arms:       lists.Map(arms, func(arm plannedArm) string { return arm.Name }),
+		Seeds:      1,
+	})
+	if err != nil && !errors.Is(err, loop.ErrNotFound) { // an older server keeps no record
+		return err
+	}
 	return cmdutil.Show(c, created, func(w io.Writer) { writeCreatedArms(w, &base, arms, created) })
 }
 
@@ -313,88 +297,4 @@ func (a *plannedArm) vary(flag, argument, text string) error {
 	}
 	*armMap = pairs
 	return nil
-}
-
-// writeExperiment prints a table of the arms, how each arm differs from the control, and a table of their models.
-func writeExperiment(w io.Writer, experiment *api.Experiment) {
-	header := []string{
-		"ARM", "POLICY", "STATE", "ROUND", "SAMPLES", "REJECTED", "FOR SLICES", "TRAINING COST", "TOTAL COST",
-	}
-	cmdutil.WriteList(w, header, experiment.Arms, func(arm api.ExperimentArm) []string {
-		return cmdutil.Row(arm.Arm, arm.Policy, arm.State, arm.Round, humanize.Thousands(arm.Committed),
-			humanize.Thousands(arm.Rejected), humanize.Percent(arm.Boosted),
-			costText(&arm.Training), costText(&arm.Cost))
-	})
-
-	separator := "\n" // an empty line before the first difference
-	for _, arm := range experiment.Arms {
-		if len(arm.Differs) > 0 {
-			fmt.Fprintf(w, "%s%s: %s\n", separator, arm.Arm, humanize.Printable(strings.Join(arm.Differs, "; ")))
-			separator = ""
-		}
-	}
-
-	writeArmModels(w, experiment)
-
-	for _, note := range experiment.Notes {
-		cmdutil.NewParagraph(w, note)
-	}
-	for _, imbalance := range experiment.Uneven {
-		fmt.Fprintf(w, "\nNot directly comparable: %s.\n", humanize.Printable(imbalance))
-	}
-}
-
-// writeArmModels prints a table of the arms' newest models, and the verdict on each.
-func writeArmModels(w io.Writer, experiment *api.Experiment) {
-	var rows [][]string
-	var verdicts string
-	for _, arm := range experiment.Arms {
-		for _, model := range arm.Models {
-			gain := ""
-			if model.Difference != nil {
-				gain = cmdutil.Points(-model.Difference.Expected) // negated: a lower failure rate is a gain
-			}
-			rows = append(rows, []string{
-				arm.Arm,
-				joinWords(model.Model, model.Task, model.Metric),
-				model.EvalSet,
-				humanize.Thousands(model.Rows),
-				describe.Interval(model.Accuracy),
-				gain,
-				describe.Interval(model.Yield),
-			})
-
-			if model.Verdict != "" {
-				verdicts += "\n" + humanize.Optional("%s: ", model.Task) + model.Verdict
-			}
-		}
-	}
-
-	if len(rows) == 0 {
-		fmt.Fprint(w, "\nNo arm has a sealed model version yet.\n")
-	} else {
-		fmt.Fprint(w,
-			"\nThe newest models (YIELD: the failure rate on evaluation samples drawn from the arm's own mixture):\n\n")
-		cmdutil.WriteTable(w, []string{
-			"ARM", "MODEL", "EVALUATION SET", "ROWS", "ACCURACY", "GAIN OVER THE CONTROL", "YIELD",
-		}, rows)
-	}
-
-	if verdicts != "" {
-		fmt.Fprintln(w, verdicts)
-	}
-}
-
-// joinWords joins the words of all parts with single spaces, so that an empty part leaves no gap.
-func joinWords(parts ...string) string {
-	words := strings.Fields(strings.Join(parts, " "))
-	return strings.Join(words, " ")
-}
-
-// costText formats a cost as money or, without a price, as generator time.
-func costText(c *api.Cost) string {
-	if c.Money == nil {
-		return humanize.Seconds(c.GPUSeconds)
-	}
-	return c.Text()
 }

@@ -1,6 +1,7 @@
 package cmdutil
 
 import (
+	"context"
 	"slices"
 
 	"github.com/urfave/cli/v2"
@@ -14,6 +15,11 @@ import (
 // OnlyCampaign returns the name of the only campaign that the caller can see, for a command line that names none.
 // Commands that pause, reconfigure or delete a campaign do not use it: they need the name.
 func OnlyCampaign(c *cli.Context) (string, error) {
+	if name, ok := c.Context.Value(defaultCampaignKey{}).(string); ok {
+		Notef(c, "using the campaign of the latest run, %s", name)
+		return name, nil
+	}
+
 	campaigns, err := NewClient(c).Campaigns(c.Context)
 	return onlyName(c, "campaign", "CAMPAIGN",
 		lists.Map(campaigns, func(s api.CampaignSummary) string { return s.Name }), err)
@@ -88,4 +94,11 @@ func onlyName(c *cli.Context, kind, argument string, names []string, listErr err
 	}
 	Notef(c, "using the only %s, %s", kind, names[0])
 	return names[0], nil
+}
+
+type defaultCampaignKey struct{}
+
+// SetDefaultCampaign sets what [OnlyCampaign] returns, whatever other campaigns there are.
+func SetDefaultCampaign(c *cli.Context, name string) {
+	c.Context = context.WithValue(c.Context, defaultCampaignKey{}, name)
 }

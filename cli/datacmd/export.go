@@ -11,7 +11,6 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
-	"hone/cli/runcmd"
 	"hone/dataio/export"
 	"hone/internal/humanize"
 	"hone/lake"
@@ -68,13 +67,8 @@ Examples:
    hone dataset export loop@12 --to ./loop-12
    hone dataset export loop --format parquet --to ./table
    hone dataset export loop --to s3://sets/loop`,
-		Flags: exportFlags(),
-		Action: func(c *cli.Context) error {
-			if runcmd.IsProject() && runcmd.DefaultAddressIsFree(c.Context) {
-				return runcmd.WithServer(runExport)(c)
-			}
-			return runExport(c)
-		},
+		Flags:  exportFlags(),
+		Action: runExport,
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 	"hone/cli/request"
 	"hone/internal/humanize"
 	"hone/loop"
-	"hone/program/placeholder"
+	"hone/loop/arms"
 	"hone/server/comparison"
 	"hone/spec"
 )
@@ -23,20 +23,10 @@ import (
 // that a later run may therefore resume.
 const author = "hone run"
 
-// campaignsOf returns the campaigns of an experiment: the control, and then the arm that Hone steers. Without a
-// training command (Train) there is nothing to compare, and so only one campaign.
-func (p *project) campaignsOf(experiment string) []string {
-	if p.Train == "" {
-		return []string{experiment}
-	}
-	pair := comparison.SeedPair(experiment, 0) // the name has its seed's suffix already, and 0 adds none
-	return []string{pair.Control, pair.Campaign}
-}
-
 // allCampaigns returns the campaigns of all the run's seeds, in the order in which they are trained.
 func (r *run) allCampaigns() (names []string) {
 	for seed := range r.seeds {
-		names = append(names, r.campaignsOf(comparison.SeedName(r.entry.Name, seed))...)
+		names = append(names, r.campaignsOf(arms.SeedName(r.entry.Name, seed))...)
 	}
 	return names
 }
@@ -52,7 +42,7 @@ func (r *run) documents(name string, seed int) ([][]byte, error) {
 		return nil, err
 	}
 	if r.Train == "" {
-		text, err = withKeys(text, true /* replace */, r.likeKeys()...)
+		text, err = withKeys(text, true /* replace */, r.likeKeys(arms.Hone)...)
 		return [][]byte{text}, err
 	}
 
@@ -65,22 +55,25 @@ func (r *run) documents(name string, seed int) ([][]byte, error) {
 		from.EvalSet = cmp.Or(from.EvalSet, loop.EvaluationSet(base.Name))
 	}
 
-	armDocument := func(arm, policy string, keys ...yaml.MapItem) ([]byte, error) {
+	var documents [][]byte
+	for _, arm := range r.armNames() {
+		keys := r.likeKeys(arm)
 		if r.plansOneTraining(arm) {
 			keys = append(keys, yaml.MapItem{Key: "advance", Value: loop.AdvancePublished})
 		}
 		document, err := withKeys(text, true /* replace */, keys...)
+		if err == nil {
+			document, err = spec.Arm{Experiment: name, Name: arm, Policy: r.policyOf(arm)}.Document(document, &base)
+		}
 		if err != nil {
 			return nil, err
 		}
-		return spec.Arm{Experiment: name, Name: arm, Policy: policy}.Document(document, &base)
+		documents = append(documents, document)
 	}
-	control, controlErr := armDocument(comparison.ArmControl, r.controlPolicy())
-	steered, err := armDocument(comparison.ArmHone, r.honePolicy(), r.likeKeys()...)
-	return [][]byte{control, steered}, cmp.Or(controlErr, err)
+	return documents, nil
 }
 
-// commonDocument returns the project's campaign with the keys that the run sets in both arms.
+// commonDocument returns the project's campaign with the keys that the run sets in all arms.
 func (r *run) commonDocument(name string, seed uint64) ([]byte, error) {
 	base := &r.baseCampaign
 	keys := []yaml.MapItem{{Key: "name", Value: name}, {Key: "seed", Value: seed}}
@@ -125,7 +118,7 @@ func (r *run) runSetup(ctx context.Context) error {
 	}
 	r.setupRan = true
 	defer r.sources.afterSetup() // so that the files it wrote count as outputs, not as the user's edits
-	return runCommand(ctx, "the setup", placeholder.Strict(r.Setup), r.jobEnvironment(), r.stderr)
+	return r.trainer.runSetup(ctx)
 }
 
 // setUp runs the project's setup, and submits its space and policy. It does so once in a run.
@@ -160,20 +153,38 @@ func (r *run) setUp(ctx context.Context) error {
 	return r.putArmPolicies(ctx)
 }
 
-// createCampaigns creates the campaigns of one seed, unless they exist.
-func (r *run) createCampaigns(ctx context.Context, name string, seed int) error {
+// createCampaigns creates an arm's campaign for a seed, unless it exists. The control's comes with that of Hone's arm.
+func (r *run) createCampaigns(ctx context.Context, seed int, arm string) error {
+	name := arms.SeedName(r.entry.Name, seed)
 	documents, err := r.documents(name, seed)
 	if err != nil {
 		return err
 	}
 
 	for i, campaign := range slices.Backward(r.campaignsOf(name)) { // the control last, so that it never runs alone
-		if err := r.createCampaign(ctx, campaign, documents[i]); err != nil {
-			return err
+		other := r.armNames()[i]
+		if other == arm || (other == arms.Hone && arm == arms.Control) {
+			if err := r.createCampaign(ctx, campaign, documents[i]); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
 }
+
+// noteArms lets the worker tell the arms of the experiment's campaigns, including those of seeds that this run omits.
+func (r *run) noteArms() {
+	byCampaign := map[string]string{}
+	for seed := range comparison.MaxSeeds {
+		for _, arm := range r.armNames() {
+			byCampaign[arms.Campaign(r.entry.Name, arm, seed)] = arm
+		}
+	}
+	r.armsByCampaign.Store(&byCampaign)
+}
+
+// armOf returns the arm of one of the experiment's campaigns, or "".
+func (r *run) armOf(campaign string) string { return (*r.armsByCampaign.Load())[campaign] }
 
 // createCampaign creates a campaign, or resumes it if an earlier run has left it paused.
 func (r *run) createCampaign(ctx context.Context, name string, document []byte) error {

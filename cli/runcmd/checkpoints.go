@@ -2,7 +2,6 @@ package runcmd
 
 import (
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -26,7 +25,7 @@ var (
 	checkpointWord = regexp.MustCompile(`(?i)model|checkpoint|ckpt|weights|(\b|_)(best|last|latest|final)(\b|_)`)
 	// stepNumber matches what tells the checkpoints of one training apart, and jobWord what may tell trainings apart.
 	stepNumber = regexp.MustCompile(`(?i)(epoch|step|iter|checkpoint|loss|acc)[-_=]?[\d.]+`)
-	jobWord    = regexp.MustCompile(`[[:alnum:]]*\d[[:alnum:]]*|hone|control`)
+	jobWord    = regexp.MustCompile(`[[:alnum:]]*\d[[:alnum:]]*`)
 )
 
 // hasCheckpointWord looks at a file's name and that of its folder.
@@ -124,7 +123,9 @@ func (c *checkpoints) end(j job, succeeded bool) (shared string) {
 	// Files are of one kind if they have the same name in different folders, or differ only in numbers and arms.
 	written := lists.Filter(lists.SortedKeys(c.files), func(name string) bool { return c.files[name].isWritten })
 	withoutStep := func(name string) string { return stepNumber.ReplaceAllString(name, "") }
-	kindOf := func(name string) string { return jobWord.ReplaceAllString(filepath.Base(name), "") }
+	kindOf := func(name string) string {
+		return jobWord.ReplaceAllString(c.project.withoutArms(filepath.Base(name)), "")
+	}
 	counts := map[string]int{}
 	for name := range lists.Set(lists.Map(written, withoutStep)) {
 		counts[kindOf(name)]++
@@ -148,19 +149,4 @@ func sharedCheckpointWarning(name string) string {
 	return fmt.Sprintf("Several trainings use the same file %s. One may have overwritten, continued or tested "+
 		"another's model, which would make the verdict wrong. Save checkpoints in {results}, or put $HONE_CAMPAIGN in "+
 		"their names. If the file is no checkpoint, list it under ignore in hone.yaml.", name)
-}
-
-// setAside empties the folder {results}, so that the tables of an earlier training are not taken for those of the next.
-// It returns the folder that now has its files, or "" if there were none.
-func setAside(dir string) (kept string, err error) {
-	entries, _ := os.ReadDir(dir) // it may not exist
-	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != externalScript }) {
-		for n := 1; kept == "" || exists(kept); n++ {
-			kept = filepath.Join(filepath.Dir(dir), fmt.Sprintf("earlier-%d-%s", n, filepath.Base(dir)))
-		}
-		if err := os.Rename(dir, kept); err != nil {
-			return "", err
-		}
-	}
-	return kept, os.MkdirAll(dir, 0o755)
 }

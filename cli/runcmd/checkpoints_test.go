@@ -3,8 +3,6 @@ package runcmd
 import (
 	"cmp"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -73,20 +71,6 @@ func TestOnlyAResumedJobMayOverwriteAnEarlierRunsCheckpoint(t *testing.T) {
 		if got := sharedCheckpoint(t, newProject(t, "c.control.pt"), "CAMPAIGN.pt", []job{j}, 1); got != want {
 			t.Errorf("resumes %t: got the shared file %q, want %q", resumes, got, want)
 		}
-	}
-}
-
-func TestEachRestartKeepsTheEarlierResults(t *testing.T) {
-	enterEmptyProject(t)
-	for range 2 {
-		edit(t, "c/round-1/last.pt")
-		_, err := setAside("c/round-1")
-		must(t, err)
-	}
-
-	kept, _ := filepath.Glob("c/*/last.pt")
-	if left, err := os.ReadDir("c/round-1"); err != nil || len(left) > 0 || len(kept) != 2 {
-		t.Errorf("kept %q and left %v (%v), want two checkpoints and an empty folder", kept, left, err)
 	}
 }
 

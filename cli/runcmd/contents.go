@@ -44,7 +44,7 @@ func fingerprint(content []byte) loop.Digest {
 // fingerprintOfFile returns the fingerprint of a file, if it is an image.
 func fingerprintOfFile(path string) (_ loop.Digest, isImage bool) {
 	info, err := os.Stat(path)
-	if err != nil || !info.Mode().IsRegular() || !hasExtension(path, imageExtensions) {
+	if err != nil || !info.Mode().IsRegular() || !isImageFile(path) {
 		return loop.Digest{}, false
 	}
 	content, err := os.ReadFile(path)

@@ -20,7 +20,8 @@ import (
 
 // Cost is what one execution of hone run has used. It leaves out the work of earlier ones.
 type Cost struct {
-	// Generated counts the generator's attempts, rejected ones included, and Reused those taken from earlier runs.
+	// Generated counts the generator's attempts, rejected ones included, and Reused those taken from earlier runs
+	// or other arms.
 	Generated uint64 `json:"generated_samples"`
 	Reused    uint64 `json:"reused_samples"`
 	// Checked counts the samples that were generated only to compare them with stored ones.
@@ -78,7 +79,7 @@ func (r *run) totalCost(ctx context.Context) (total Cost, _ error) {
 			total.Currency = c.Cost.Currency
 		}
 		if r.Train != "" {
-			models, err := r.sealedModels(ctx, name)
+			models, err := r.trainer.sealedModels(ctx, name)
 			if err != nil {
 				return total, err
 			}
@@ -91,16 +92,12 @@ func (r *run) totalCost(ctx context.Context) (total Cost, _ error) {
 // costSince returns what the run has used since totalCost returned before.
 func (r *run) costSince(ctx context.Context, before Cost) (*Cost, error) {
 	cost, err := r.totalCost(ctx)
-	if r.reuse.isActive() {
-		cost.Reused = r.reuse.store.reused.Load()
-	}
-	cost.Checked = r.reuse.check.generated
-
+	cost.Reused, cost.Checked = r.reuse.counts()
 	cost.Generated -= min(cost.Generated, before.Generated+cost.Reused)
 	cost.Trainings -= before.Trainings
 	cost.GeneratorSeconds -= before.GeneratorSeconds
 	cost.Money -= before.Money
-	cost.TrainingSeconds = r.trainingTime.Seconds()
+	cost.TrainingSeconds = r.trainer.elapsed().Seconds()
 	cost.Seconds = time.Since(r.began).Seconds()
 	return &cost, err
 }
@@ -125,7 +122,7 @@ func (r *run) printPlan(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		models, err := r.sealedModels(ctx, name)
+		models, err := r.trainer.sealedModels(ctx, name)
 		if err != nil {
 			return err
 		}

@@ -30,11 +30,11 @@ const maxGrowth = 4
 
 // planCounts lets a new entry with a larger count keep the samples of an earlier one. Larger rounds would change the
 // tilt, and with it every later scenario. So the campaigns repeat the earlier rounds, and then get one more.
-func (r *run) planCounts() {
+func (r *run) planCounts(storeID string, isReused bool) {
 	c := &r.baseCampaign
 	isSteeredByGate := r.Like != "" || c.TiltBy != ""
 	waitsForModels := r.Train != "" && r.TrainOnce != trainOnceBoth
-	if r.entry.Counts != nil || !isSteeredByGate || waitsForModels || r.reuse.store == nil {
+	if r.entry.Counts != nil || !isSteeredByGate || waitsForModels || storeID == "" {
 		return
 	}
 
@@ -43,11 +43,11 @@ func (r *run) planCounts() {
 	design.Gates = nil
 	design.GateSetups = nil
 	r.entry.Design = digestOfValues(
-		design, r.reuse.storeID(), r.parsedSpace.Factors, r.entry.Photographs, r.Camera.values)
+		design, storeID, r.parsedSpace.Factors, r.entry.Photographs, r.Camera.values)
 
 	var earlier []uint64
 	for _, entry := range r.history {
-		if entry.Design == r.entry.Design && r.reuse.isActive() {
+		if entry.Design == r.entry.Design && isReused {
 			earlier = entry.Counts
 		}
 	}

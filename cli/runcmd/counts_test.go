@@ -1,50 +1,48 @@
 package runcmd
 
 import (
+	"cmp"
 	"slices"
 	"testing"
 
 	"hone/loop"
 )
 
-// runSteeredByPhotographs returns a run that stores its samples, and whose rounds wait for no model.
+// runSteeredByPhotographs returns a run whose rounds wait for no model.
 func runSteeredByPhotographs(samples uint64) *run {
 	return &run{
 		project: &project{commands: commands{Like: "photos"}, baseCampaign: loop.Campaign{Samples: samples}},
-		reuse:   reuse{store: &sampleStore{id: "inputs", isReusable: true}},
 	}
 }
 
 func TestALargerSampleCountExtendsTheEarlierRounds(t *testing.T) {
 	earlier := runSteeredByPhotographs(100)
-	earlier.planCounts()
+	earlier.planCounts("store", true)
 
 	for name, c := range map[string]struct {
-		samples uint64
-		change  func(*run)
-		want    []uint64
+		samples     uint64
+		store       string
+		isNotReused bool
+		want        []uint64
 	}{
 		"up to four times as many": {samples: 400, want: []uint64{100, 400}},
 		"not for more than that":   {samples: 401, want: []uint64{401}},
 		"not for fewer":            {samples: 50, want: []uint64{50}},
 		"not without reuse": {
-			samples: 200,
-			change:  func(r *run) { r.reuse.store.isReusable = false },
-			want:    []uint64{200},
+			samples:     200,
+			isNotReused: true,
+			want:        []uint64{200},
 		},
 		"not with another generator": {
 			samples: 200,
-			change:  func(r *run) { r.reuse.store.id = "other inputs" },
+			store:   "another",
 			want:    []uint64{200},
 		},
 	} {
 		r := runSteeredByPhotographs(c.samples)
 		r.history = []historyEntry{earlier.entry}
-		if c.change != nil {
-			c.change(r)
-		}
 
-		r.planCounts()
+		r.planCounts(cmp.Or(c.store, "store"), !c.isNotReused)
 
 		if !slices.Equal(r.entry.Counts, c.want) {
 			t.Errorf("%s: got the counts %v, want %v", name, r.entry.Counts, c.want)

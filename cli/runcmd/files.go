@@ -100,7 +100,7 @@ func (p *project) listFilesExcept(skip func(name string) bool) map[string]fs.Fil
 
 	// Any word of a command may be the path of a file outside the project, such as ../shared/train.py.
 	isSeparator := func(c rune) bool { return strings.ContainsRune(" \t\n\"'=;", c) }
-	for _, word := range strings.FieldsFunc(p.commandLines(), isSeparator) {
+	for _, word := range append(strings.FieldsFunc(p.commandLines(), isSeparator), p.documentNames()...) {
 		name := filepath.Clean(word)
 		info, err := os.Stat(name)
 		if err == nil && info.Mode().IsRegular() && !filepath.IsLocal(name) && !skip(name) {
@@ -185,3 +185,6 @@ func isOwnStream(file fs.FileInfo) bool {
 		return err == nil && os.SameFile(info, file)
 	})
 }
+
+// isImageFile reports whether a file has the extension of an image.
+func isImageFile(name string) bool { return hasExtension(name, imageExtensions) }

@@ -60,12 +60,12 @@ func (r *run) addCommands(result *Result) {
 	}
 	dir := results.Dir(result.Campaign)
 	format := humanize.Optional(" --format %s", r.Script.Format)
-	if r.wrotePolygons.Load() {
+	if r.trainer.hasPolygons() {
 		format = " --format yolo-seg"
 	}
 
 	dataset := result.Dataset
-	isWorse := result.Result != nil && result.Conclusion == comparison.Worse
+	isWorse := result.Verdict != nil && result.Conclusion == comparison.Worse
 	if isWorse {
 		dataset = result.ControlCampaign
 	}

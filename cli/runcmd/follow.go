@@ -9,7 +9,6 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
-	"hone/cli/request"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/wait"
@@ -37,7 +36,7 @@ func (r *run) watch(ctx context.Context, name string, poll func(*api.Campaign) (
 	lastUnstalled := time.Now()
 	announced := map[string]bool{} // the requests for labels that the user has been told of
 	for {
-		c, err := r.liveCampaign(ctx, name)
+		c, err := r.trainer.liveCampaign(ctx, name)
 		if err != nil {
 			return err
 		}
@@ -116,7 +115,7 @@ func (r *run) progress(ctx context.Context, c *api.Campaign, detailed bool) stri
 	}
 
 	if round, err := r.client.Round(ctx, c.Name, c.Round, 0); err == nil && round.State == api.RoundPublished {
-		missing, err := r.missingRound(ctx, c.Name)
+		missing, err := r.trainer.missingRound(ctx, c.Name)
 		lacksModel := err == nil && missing > 0 && missing <= c.Round
 		if lacksModel && r.Train != "" && !trainsOnce(c) {
 			return text + " is generated; waiting for the training job"
@@ -124,22 +123,6 @@ func (r *run) progress(ctx context.Context, c *api.Campaign, detailed bool) stri
 	}
 	return text + fmt.Sprintf(", %s of %s samples", humanize.Thousands(c.Committed), humanize.Thousands(c.Requested)) +
 		humanize.Optional("; waiting for %s", c.Waiting)
-}
-
-// liveCampaign returns a campaign, or an error if it cannot go on: the server has paused it, a user has closed it, or
-// it has abandoned all of its training samples.
-func (r *run) liveCampaign(ctx context.Context, name string) (api.Campaign, error) {
-	c, err := r.client.Campaign(ctx, name)
-	switch {
-	case err != nil:
-	case request.Halted(&c):
-		err = fmt.Errorf("campaign %s cannot go on: %s", c.Name, c.Steered.Reason)
-	case c.State == api.CampaignClosed:
-		err = loop.Conflict("", "campaign %s was closed: change the campaign's name or seed to start again", c.Name)
-	case c.State == api.CampaignDoneShort && c.Committed == 0:
-		err = fmt.Errorf("campaign %s has no samples: %s", c.Name, strings.Join(lists.Head(c.Reasons, 3), "; "))
-	}
-	return c, err
 }
 
 // warnOfShortfalls records a warning for each campaign that has ended with fewer samples than it requested.

@@ -116,7 +116,7 @@ func (in *generatorInputs) isExempt(name string) bool {
 	p := in.sources.project
 	extension := filepath.Ext(name)
 	stem := strings.TrimSuffix(filepath.Base(name), extension)
-	isDocument := slices.Contains([]string{p.space.name, p.campaignFile.name, p.policy.name, p.settings.name}, name)
+	isDocument := slices.Contains(p.documentNames(), name)
 
 	switch {
 	case in.ofGenerator.covers(name):

@@ -4,18 +4,11 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
-
-	"github.com/google/renameio/v2"
 
 	"hone/api"
 	"hone/cli/cmdutil"
@@ -23,12 +16,12 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/arms"
 	"hone/server/comparison"
+	"hone/server/experiments"
 )
 
 const (
-	// stateDir is the folder, within the project, for everything that a run stores.
-	stateDir  = ".hone"
 	serverDir = stateDir + "/server"
 	workerDir = stateDir + "/worker"
 	// historyFile lists the entries, the most recently run one last.
@@ -41,8 +34,7 @@ const (
 // The history lets a repeated command resume. A run whose sources match an entry continues that entry's campaigns. A
 // run with other sources gets a new name (NAME-2, NAME-3, ...), so that no campaign mixes two versions of the code.
 //
-// The name stands for an experiment. With a training job, that is a pair of campaigns (arms) for each seed: one that
-// the model's failures steer, and a control to compare it with. Without a training job it is a single campaign.
+// The name is that of an experiment on the server or, without a training job, of a single campaign.
 type historyEntry struct {
 	Name string `json:"name"`
 	// Files has the digest of each source. Entries of earlier releases have a Fingerprint instead.
@@ -84,32 +76,6 @@ type historyEntry struct {
 	Design string   `json:"design,omitempty"`
 	// PlansSeeds is set unless an earlier release began the entry, and may have shown results without recording a plan.
 	PlansSeeds bool `json:"plans_seeds,omitempty"`
-}
-
-// digestOfValues identifies some values, which must be encodable as JSON.
-func digestOfValues(values ...any) string {
-	text, _ := json.Marshal(values)
-	return fmt.Sprintf("%.16x", sha256.Sum256(text))
-}
-
-// readState reads a JSON file of the state folder, if it exists.
-func (p *project) readState(name string, value any) error {
-	text, err := os.ReadFile(name)
-	if err == nil {
-		err = json.Unmarshal(text, value)
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("read %s: %w; delete it to start new campaigns", p.path(name), err)
-	}
-	return nil
-}
-
-func writeState(name string, value any) error {
-	text, err := json.Marshal(value)
-	if err != nil {
-		return err
-	}
-	return renameio.WriteFile(name, text, 0o644)
 }
 
 // chooseEntry finds or adds the run's entry in the history. The first line that applies decides:
@@ -192,17 +158,7 @@ func (r *run) matchesEarlierRelease(e *historyEntry) bool {
 		return false
 	}
 
-	digest := sha256.New()
-	for _, name := range lists.SortedKeys(r.sources.files) {
-		file := r.sources.files[name]
-		isCovered := filepath.Ext(name) == ".py" || (filepath.Dir(name) == "." && isCode(name))
-		if isCovered {
-			fmt.Fprintf(digest, "%q %s\n", name, file.digest)
-		} else if file.Modified > info.ModTime().UnixNano() {
-			return false
-		}
-	}
-	return hex.EncodeToString(digest.Sum(nil)) == e.Fingerprint
+	return r.sources.matchesFingerprint(e.Fingerprint, info.ModTime())
 }
 
 // settleName confirms or replaces the name that chooseEntry gave. It takes over the previous entry's name if that run
@@ -223,6 +179,7 @@ func (r *run) settleName(ctx context.Context) error {
 	if reusable && !started {
 		r.history = r.history[:len(r.history)-1] // chooseEntry saved the entry last, under its provisional name
 		r.entry.Name = r.previous.Name
+		r.noteArms()
 		return r.saveEntry()
 	}
 
@@ -255,7 +212,8 @@ func (r *run) canReuse(ctx context.Context, name string) (bool, error) {
 			return false, err
 		}
 
-		isSame := c.Document == string(documents[i]) && isUnchanged(r.space) && isUnchanged(r.policy)
+		isSame := c.Document == string(documents[i]) && isUnchanged(r.space) && isUnchanged(r.policy) &&
+			isUnchanged(r.Arms[r.armNames()[i]].policyFile)
 		isEmpty := c.Committed+c.Abandoned == 0 && !c.Ended()
 		if found && (!isSame || !isEmpty) {
 			return false, nil
@@ -290,11 +248,12 @@ func (r *run) recordJob(campaign string, fromScratch bool) error {
 	return r.saveEntry()
 }
 
-// trainedTogether reports whether one run has trained both arms of a seed, as far as the history tells. A history
-// that lists no invocation for either arm counts as yes.
-func (e *historyEntry) trainedTogether(pair comparison.Pair) bool {
-	control := e.Invocations[pair.Control]
-	return len(control) <= 1 && slices.Equal(control, e.Invocations[pair.Campaign])
+// trainedTogether reports whether one run has trained all the campaigns, as far as the history tells. A history that
+// lists no invocation for any of them counts as yes.
+func (e *historyEntry) trainedTogether(campaigns []string) bool {
+	first := e.Invocations[campaigns[0]]
+	differs := func(campaign string) bool { return !slices.Equal(first, e.Invocations[campaign]) }
+	return len(first) <= 1 && !slices.ContainsFunc(campaigns, differs)
 }
 
 // saveEntry stores the run's entry as the most recent one.
@@ -356,29 +315,28 @@ func (r *run) unusedName(ctx context.Context) (string, error) {
 	}
 }
 
-// pause pauses the running campaigns of an entry: those of all its seeds, and the camera's renders.
+// pause pauses the running campaigns of an entry: those of its experiment, and the camera's renders.
 func (r *run) pause(ctx context.Context, entry *historyEntry) error {
-	renders := []string{like.RendersName(r.baseCampaign.Space, entry.Suffix)}
-
-	// The number of seeds is not recorded, so go on until a seed has no campaigns.
-	for seed, found := 0, true; found; seed++ {
-		found = false
-		for _, campaign := range append(r.campaignsOf(comparison.SeedName(entry.Name, seed)), renders...) {
-			c, exists, err := r.findCampaign(ctx, campaign)
-			found = found || exists
-			if exists && c.State == api.CampaignRunning {
-				_, err = r.client.PauseCampaign(ctx, campaign, api.Steer{
-					Author: author,
-					Reason: comparison.AbandonReason,
-				})
-			}
-
-			if err != nil && !cmdutil.IsGone(err) && !errors.Is(err, loop.ErrConflict) { // it may just have ended
-				return err
-			}
-		}
-		renders = nil
+	campaigns, err := r.client.Campaigns(ctx)
+	if err != nil {
+		return err
 	}
 
+	// An older server does not say which campaigns an experiment has.
+	names := []string{like.RendersName(r.baseCampaign.Space, entry.Suffix)}
+	for seed := range comparison.MaxSeeds {
+		names = append(names, r.campaignsOf(arms.SeedName(entry.Name, seed))...)
+	}
+
+	for _, c := range campaigns {
+		isOfEntry := c.Membership.Experiment == entry.Name || slices.Contains(names, c.Name)
+		if !isOfEntry || c.State != api.CampaignRunning {
+			continue
+		}
+		_, err := r.client.PauseCampaign(ctx, c.Name, api.Steer{Author: author, Reason: experiments.AbandonReason})
+		if err != nil && !cmdutil.IsGone(err) && !errors.Is(err, loop.ErrConflict) { // it may just have ended
+			return err
+		}
+	}
 	return nil
 }

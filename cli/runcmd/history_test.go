@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"hone/loop"
-	"hone/server/comparison"
 )
 
 // newRun begins a run of the project with its present sources. The run has no server.
@@ -66,8 +65,6 @@ func TestEditingCodeStopsARun(t *testing.T) {
 }
 
 func TestArmsAreTrainedTogetherOnlyIfOneInvocationTrainedBoth(t *testing.T) {
-	pair := comparison.SeedPair("parts", 0)
-
 	for name, c := range map[string]struct {
 		control, hone []string
 		want          bool
@@ -77,9 +74,9 @@ func TestArmsAreTrainedTogetherOnlyIfOneInvocationTrainedBoth(t *testing.T) {
 		"one for each arm":         {[]string{"a"}, []string{"b"}, false},
 		"both arms were continued": {[]string{"a", "b"}, []string{"a", "b"}, false},
 	} {
-		entry := historyEntry{Invocations: map[string][]string{pair.Control: c.control, pair.Campaign: c.hone}}
+		entry := historyEntry{Invocations: map[string][]string{"c": c.control, "h": c.hone}}
 
-		if got := entry.trainedTogether(pair); got != c.want {
+		if got := entry.trainedTogether([]string{"c", "h"}); got != c.want {
 			t.Errorf("%s: got %t, want %t", name, got, c.want)
 		}
 	}

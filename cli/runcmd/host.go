@@ -7,7 +7,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hone/cli/cmdutil"
 	"hone/loop"
 )
 
@@ -17,22 +16,11 @@ func IsProject() bool {
 	return hasScripts || exists("hone.yaml") || exists("hone.yml")
 }
 
-// WithServer returns an action that runs on the server of the project in the working directory, if that is stopped and no
-// other is named. Unlike [Host], it runs none of the project's commands and leaves its history alone.
-func WithServer(action cli.ActionFunc) cli.ActionFunc {
-	return func(c *cli.Context) error {
-		if cmdutil.NamesServer(c) || !hasStoppedServer() {
-			return action(c)
-		}
-		return serve(c, func(*run) error { return action(c) })
-	}
-}
-
 // serve opens the project in the working directory, starts its server, points c at that server and calls action.
 func serve(c *cli.Context, action func(*run) error) error {
 	r := &run{cli: c, hosting: true, listen: anyFreePort, stderr: &syncWriter{out: c.App.ErrWriter}}
 	var err error
-	r.project, err = openProject(c, ".")
+	r.project, err = openFolder(c, ".")
 	if err != nil {
 		return err
 	}
@@ -45,6 +33,7 @@ func serve(c *cli.Context, action func(*run) error) error {
 			return err
 		}
 		defer stopServer()
+		defer publishAddress(r.serverURL)()
 
 		if err := r.useServer(ctx); err != nil {
 			return err

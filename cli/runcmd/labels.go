@@ -2,25 +2,13 @@ package runcmd
 
 import (
 	"context"
-	"os"
 	"strings"
 
 	"hone/api"
 	"hone/cli/cmdutil"
-	"hone/internal/filelock"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 )
-
-// hasStoppedServer reports whether the working directory has the data of a project's server, and no run is using it.
-func hasStoppedServer() bool {
-	f, err := os.Open(stateDir)
-	if err != nil {
-		return false
-	}
-	defer f.Close()
-	return exists(serverDir) && filelock.TryLock(f) == nil
-}
 
 // openRequests returns the campaign's label requests that have examples without a label.
 func (r *run) openRequests(ctx context.Context, c *api.Campaign) []api.LabelRequest {

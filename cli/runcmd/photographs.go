@@ -2,7 +2,6 @@ package runcmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -13,43 +12,10 @@ import (
 	"hone/cli/request"
 	"hone/internal/humanize"
 	"hone/loop"
-	"hone/loop/space"
+	"hone/loop/arms"
 )
 
 // This file implements the keys like and camera, which steer Hone's arm as hone make --like --camera would.
-
-// cameraKey is the key camera: true, false, or a map of parameters, such as {rotation: off, zoom: 0.9..1.2}.
-type cameraKey struct {
-	enabled bool
-	values  []string // as for --camera-set
-}
-
-// UnmarshalYAML reads either form of the key.
-func (k *cameraKey) UnmarshalYAML(text []byte) error {
-	if yaml.Unmarshal(text, &k.enabled) == nil {
-		return nil
-	}
-
-	var parameters map[string]string
-	if yaml.Unmarshal(text, &parameters) != nil {
-		return errors.New("camera: write true, or change parameters, as in {rotation: off, zoom: 0.9..1.2}")
-	}
-	k.enabled = true
-	k.values = assignments(parameters)
-	return nil
-}
-
-// checkCamera validates the key camera.
-func (p *project) checkCamera() error {
-	_, err := like.PlanCamera(&p.parsedSpace, "camera", p.Camera.values)
-	if err == nil && p.Camera.enabled && space.HasCamera(&p.parsedSpace) {
-		err = errors.New("camera: the space has camera factors already, which both arms get; remove this key")
-	}
-	if err == nil && p.Camera.enabled && p.baseCampaign.Evaluation.Samples() > 0 {
-		err = errors.New("camera: it would change the evaluation samples of one arm; remove the key evaluation")
-	}
-	return err
-}
 
 // findPhotographs resolves the key like, if the project has it. If that fails, the setup may yet create the images.
 func (r *run) findPhotographs(ctx context.Context) (err error) {
@@ -95,8 +61,8 @@ func (r *run) likeRounds(samples uint64) ([]yaml.MapItem, error) {
 }
 
 // likeKeys returns the keys that tilt a campaign towards the photographs, and give it the camera once that is fitted.
-func (r *run) likeKeys() []yaml.MapItem {
-	if r.Like == "" {
+func (r *run) likeKeys(arm string) []yaml.MapItem {
+	if r.Like == "" || arm == arms.Control {
 		return nil
 	}
 
@@ -107,7 +73,7 @@ func (r *run) likeKeys() []yaml.MapItem {
 		{Key: "gates", Value: append(campaign.Gates, likeness)},
 		{Key: "tilt_by", Value: loop.LikenessGate},
 	}
-	if r.entry.Camera.Space != "" {
+	if r.entry.Camera.Space != "" && !r.Arms[arm].dropsCamera() {
 		keys = append(keys, yaml.MapItem{Key: "space", Value: r.entry.Camera.Space})
 	}
 	return keys

@@ -1,23 +1,16 @@
 package runcmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/goccy/go-yaml"
 
 	"hone/api"
 	"hone/loop"
-	"hone/loop/space"
+	"hone/loop/arms"
 )
-
-// hasEvenTarget reports whether sampling a space's target is sampling its levels uniformly.
-func hasEvenTarget(s *loop.Space) bool {
-	return !slices.ContainsFunc(space.TargetMarginals(s), func(shares space.Marginal) bool {
-		return len(shares) > 0 && slices.Max(shares)-slices.Min(shares) > space.Whole>>20 // more than rounding
-	})
-}
 
 // ownPolicy returns the name of a policy that the run submits itself. On a shared server it is unique to the project.
 func (r *run) ownPolicy(name string) string {
@@ -27,52 +20,62 @@ func (r *run) ownPolicy(name string) string {
 	return "run." + name + "." + r.entry.Suffix
 }
 
-func (r *run) controlPolicy() string { return r.ownPolicy(loop.StrategyTarget) }
-
-// honePolicy returns the policy of Hone's arm. The default floor would blend an uneven target with the uniform
-// distribution, and so set the arms apart before any steering. The arm then gets a copy of the policy, whose floor
-// is 0 unless the policy sets it.
-func (r *run) honePolicy() string {
-	if r.evenTarget {
+// policyOf returns the policy of an arm. The default floor would blend an uneven target with the uniform distribution,
+// and so set the arms apart before any steering. An arm then gets a copy of its policy, whose floor is 0 unless the
+// policy sets it.
+func (r *run) policyOf(arm string) string {
+	switch {
+	case arm == arms.Control:
+		return r.ownPolicy(loop.StrategyTarget)
+	case r.Arms[arm].Policy != "":
+		return r.ownPolicy("arm." + arm)
+	case r.evenTarget:
 		return r.baseCampaign.Policy
 	}
 	return r.ownPolicy(loop.StrategyHone)
 }
 
-// putArmPolicies submits the run's own policies.
+// policyDocument returns the text of the policy that policyOf names, with its original name.
+func (r *run) policyDocument(ctx context.Context, arm string) ([]byte, error) {
+	if arm == arms.Control {
+		return []byte("strategy: " + loop.StrategyTarget), nil
+	}
+
+	text := r.Arms[arm].policyFile.text
+	if text == nil {
+		original, err := r.client.ShowPolicy(ctx, cmp.Or(r.Arms[arm].Policy, r.baseCampaign.Policy), 0)
+		if err != nil {
+			return nil, err
+		}
+		text = []byte(original.Document)
+	}
+	if r.evenTarget {
+		return text, nil
+	}
+	return withKeys(text, false /* replace */, yaml.MapItem{Key: "floor", Value: 0})
+}
+
+// putArmPolicies submits the run's own policies, with the campaign's owner.
 func (r *run) putArmPolicies(ctx context.Context) error {
-	// put submits a policy document under another name, and with the campaign's owner.
-	put := func(name, document string) error {
-		keys := []yaml.MapItem{{Key: "name", Value: name}}
+	for _, arm := range r.armNames() {
+		if r.policyOf(arm) == r.baseCampaign.Policy {
+			continue
+		}
+		keys := []yaml.MapItem{{Key: "name", Value: r.policyOf(arm)}}
 		if r.baseCampaign.Owner != "" {
 			keys = append(keys, yaml.MapItem{Key: "owner", Value: r.baseCampaign.Owner})
 		}
 
-		text, err := withKeys([]byte(document), true, keys...)
+		text, err := r.policyDocument(ctx, arm)
+		if err == nil {
+			text, err = withKeys(text, true /* replace */, keys...)
+		}
+		if err == nil {
+			_, err = r.client.PutPolicy(ctx, text, api.Because{Author: author})
+		}
 		if err != nil {
-			return err
+			return fmt.Errorf("submit the policy of arm %s: %w", arm, err)
 		}
-		if _, err := r.client.PutPolicy(ctx, text, api.Because{Author: author}); err != nil {
-			return fmt.Errorf("submit the policy %s: %w", name, err)
-		}
-		return nil
 	}
-
-	if err := put(r.controlPolicy(), "strategy: "+loop.StrategyTarget); err != nil {
-		return err
-	}
-	if r.honePolicy() == r.baseCampaign.Policy {
-		return nil
-	}
-
-	// Hone's arm needs the copy that honePolicy describes.
-	original, err := r.client.ShowPolicy(ctx, r.baseCampaign.Policy, 0)
-	if err != nil {
-		return err
-	}
-	text, err := withKeys([]byte(original.Document), false, yaml.MapItem{Key: "floor", Value: 0})
-	if err != nil {
-		return err
-	}
-	return put(r.honePolicy(), string(text))
+	return nil
 }

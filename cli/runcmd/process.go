@@ -28,11 +28,11 @@ const stopGrace = 5 * time.Second
 
 // jobEnvironment returns the variables of the project's setup and training job. They write to Hone for the user, so
 // they keep the user's token. On a secure server they get no credentials of the lake (C34).
-func (r *run) jobEnvironment() []string {
-	if child.ReadOnly(r.client, nil) == nil {
+func (t *runner) jobEnvironment() []string {
+	if child.ReadOnly(t.client, nil) == nil {
 		return os.Environ()
 	}
-	return child.Environment(append([]string{"HONE_SERVER", "HONE_TOKEN*"}, r.passEnv...)...)
+	return child.Environment(append([]string{"HONE_SERVER", "HONE_TOKEN*"}, t.passEnv...)...)
 }
 
 // runCommand runs a shell command line in a process group of its own, and copies its output to out. No process of the

@@ -14,7 +14,7 @@ func checkJobVariables(t *testing.T, token, want string) {
 	t.Setenv("HONE_TOKEN", token)
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "key")
 	t.Setenv("AWS_REGION", "region")
-	r := &run{client: api.FromEnv(""), passEnv: []string{"AWS_REGION"}}
+	r := &runner{client: api.FromEnv(""), passEnv: []string{"AWS_REGION"}}
 
 	const command = `printf %s "$HONE_TOKEN,$AWS_SECRET_ACCESS_KEY,$AWS_REGION"`
 	var got strings.Builder

@@ -7,18 +7,19 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/goccy/go-yaml"
-	"github.com/urfave/cli/v2"
 
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/program/placeholder"
 	"hone/spec"
 )
@@ -44,7 +45,7 @@ type project struct {
 }
 
 // openProject makes dir the working directory, and reads and validates the project in it.
-func openProject(c *cli.Context, dir string) (*project, error) {
+func openProject(dir string, read func(name string) ([]byte, error)) (*project, error) {
 	if err := os.Chdir(dir); err != nil {
 		return nil, loop.NotFound("", "%s is not a project folder: %v; hone init DIR creates one",
 			dir, errors.Unwrap(err))
@@ -63,7 +64,7 @@ func openProject(c *cli.Context, dir string) (*project, error) {
 			doc.name = name + ".yml"
 		}
 		var err error
-		doc.text, err = cmdutil.ReadDocument(c, doc.name)
+		doc.text, err = read(doc.name)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}
@@ -104,7 +105,10 @@ func openProject(c *cli.Context, dir string) (*project, error) {
 	if p.Slots < 0 || p.Slots > maxSlots {
 		return nil, fmt.Errorf("%s: slots: write a number of processes from 1 to %d", p.path(p.settings.name), maxSlots)
 	}
-	return p, p.parse()
+	if err := p.parse(); err != nil {
+		return nil, err
+	}
+	return p, p.readArms(read)
 }
 
 func exists(name string) bool {
@@ -173,7 +177,7 @@ func (p *project) checkTraining() error {
 	}
 
 	switch {
-	case p.Train == "" && len(modelLines) > 0:
+	case p.Train == "" && len(modelLines)+len(p.Arms) > 0:
 		return fmt.Errorf("there is no training job: write %s, or give its command as train in hone.yaml",
 			p.path("train.py"))
 	case p.Train != "" && len(p.baseCampaign.Make) > 0:
@@ -225,4 +229,17 @@ func (p *project) withRemedy(err error) error {
 // assignments returns the entries of a map as NAME=VALUE, sorted by name, which is how flags take them.
 func assignments(values map[string]string) []string {
 	return lists.Map(lists.SortedKeys(values), func(name string) string { return name + "=" + values[name] })
+}
+
+// hasEvenTarget reports whether sampling a space's target is sampling its levels uniformly.
+func hasEvenTarget(s *loop.Space) bool {
+	return !slices.ContainsFunc(space.TargetMarginals(s), func(shares space.Marginal) bool {
+		return len(shares) > 0 && slices.Max(shares)-slices.Min(shares) > space.Whole>>20 // more than rounding
+	})
+}
+
+// python returns the interpreter that the default commands use.
+func python() string {
+	path, _ := exec.LookPath("python3")
+	return humanize.ShellQuote(cmp.Or(path, "python3"))
 }

@@ -17,18 +17,19 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/loop/arms"
 	"hone/server/comparison"
 	"hone/server/report"
 )
-
-// A run compares two arms: the control campaign, which samples the space's target, and the campaign that Hone steers.
-// Each seed repeats the comparison with a pair of campaigns of its own. The verdict says which arm's models are better.
 
 const reportFile = "report.html"
 
 // Result is the output of `run --output json`. A project without a training job has no comparison.
 type Result struct {
-	*comparison.Result
+	// Verdict is that on Hone's arm, and FurtherArms has those on the arms that the project names.
+	*api.Verdict
+	FurtherArms []api.Verdict `json:"further_arms,omitempty"`
+	Experiment  string        `json:"experiment,omitempty"`
 	// Reused says that earlier runs did all the work.
 	Reused          bool   `json:"reused"`
 	Campaign        string `json:"campaign"`
@@ -102,14 +103,14 @@ func (r *run) complete(ctx context.Context, name string) (*Result, *report.Numbe
 	}
 
 	result.Warnings = cmdutil.OrEmpty(r.warnings)
-	if result.Result != nil { // the report reads the comparison's own list
-		result.Result.Warnings = result.Warnings
+	if result.Verdict != nil { // the report reads the comparison's own list
+		result.Verdict.Warnings = result.Warnings
 	}
 
 	figures, err := report.Gather(ctx, r.client, report.Options{
 		Campaign:   result.Campaign,
 		Control:    result.ControlCampaign,
-		Comparison: result.Result,
+		Comparison: result.Verdict,
 		Now:        time.Now(),
 	})
 	if err != nil {
@@ -146,70 +147,61 @@ func (r *run) generate(ctx context.Context, name string) (*Result, error) {
 	return result, r.awaitSamples(ctx, name)
 }
 
-// compare trains both arms of every seed, and computes the verdict.
+// compare trains all arms of every seed, and fetches the verdicts.
 func (r *run) compare(ctx context.Context, name string) (*Result, error) {
 	if err := r.trainAll(ctx); err != nil {
 		return nil, err
 	}
 
-	var pairs []comparison.Pair
-	var separate []string // the seeds whose arms were trained by different runs
-	for seed := range r.seeds {
-		pair := comparison.SeedPair(name, seed)
-		pairs = append(pairs, pair)
-		if !r.entry.trainedTogether(pair) {
-			separate = append(separate, comparison.SeedName(name, seed))
-		}
-	}
-
-	verdict, err := comparison.Campaigns(ctx, r.client, pairs, "") // "" lets it choose the evaluation set
-	if err == nil {
-		err = verdict.Explain(ctx)
-	}
+	verdicts, err := r.record.verdicts(ctx)
 	if err != nil {
 		return nil, r.noVerdictError(err)
 	}
+	if err := r.record.finish(ctx, api.ExperimentDone); err != nil {
+		return nil, err
+	}
+	r.warnings = append(r.warnings, verdicts[0].Warnings...)
+	for _, verdict := range verdicts[1:] {
+		for _, warning := range verdict.Warnings {
+			if !slices.Contains(r.warnings, warning) {
+				r.warnf("Arm %s: %s", verdict.Arm, warning)
+			}
+		}
+	}
 
-	r.warnings = append(r.warnings, verdict.Warnings...)
+	var separate []string // the seeds whose arms were trained by different runs
+	for seed := range r.seeds {
+		if seedName := arms.SeedName(name, seed); !r.entry.trainedTogether(r.campaignsOf(seedName)) {
+			separate = append(separate, seedName)
+		}
+	}
 	if len(separate) > 0 {
 		r.warnf("The arms of %s were trained by different invocations of hone run. If data, packages or environment "+
 			"variables changed in between, run again with --fresh.", humanize.List(separate))
 	}
+	first := r.record.pair(arms.Hone, 0)
 	result := &Result{
-		Result:          &verdict,
+		Verdict:         &verdicts[0],
+		FurtherArms:     verdicts[1:],
+		Experiment:      name,
 		Reused:          !r.trained,
-		Campaign:        pairs[0].Campaign,
-		ControlCampaign: pairs[0].Control,
+		Campaign:        first.Campaign,
+		ControlCampaign: first.Control,
 	}
-	return result, r.warnOfUnequalStarts(ctx, pairs[0])
+	return result, r.warnOfUnequalStarts(ctx, first)
 }
 
-// isFinished reports whether earlier runs have trained both arms of a seed.
-func (r *run) isFinished(ctx context.Context, pair comparison.Pair) bool {
-	for _, campaign := range []string{pair.Control, pair.Campaign} {
+// isFinished reports whether earlier runs have trained all arms of a seed.
+func (r *run) isFinished(ctx context.Context, seed int) bool {
+	for _, campaign := range r.campaignsOf(arms.SeedName(r.entry.Name, seed)) {
 		if len(r.entry.Invocations[campaign]) == 0 { // no run has trained it
 			return false
 		}
-		if missing, err := r.missingRound(ctx, campaign); err != nil || missing > 0 {
+		if missing, err := r.trainer.missingRound(ctx, campaign); err != nil || missing > 0 {
 			return false
 		}
 	}
 	return true
-}
-
-// noVerdictError wraps an error of the comparison, and adds a remedy for the training job if its outcomes are at fault.
-func (p *project) noVerdictError(err error) error {
-	problem, ok := invalid.As(err)
-	switch {
-	case !ok:
-		return fmt.Errorf("compare the models: %w", err)
-	case problem.Field == "verdict": // it has a remedy of its own
-		return fmt.Errorf("there is no verdict: %s; %s", problem.Problem, problem.Remedy)
-	case p.isScript:
-		return fmt.Errorf("there is no verdict: %s. In both arms, the script must list the same examples", problem.Problem)
-	}
-	return fmt.Errorf(`there is no verdict: %s. In both arms, the job must log the same examples: `+
-		`run.log(outcomes, eval_set="held-out")`, problem.Problem)
 }
 
 // recordEdits notes in the history whether the campaigns may stem from several versions of the project's files. It
@@ -282,7 +274,7 @@ func writeResult(w io.Writer, result *Result) {
 	for _, warning := range result.Warnings {
 		cmdutil.NewParagraph(w, "Warning: "+warning)
 	}
-	if result.Result == nil {
+	if result.Verdict == nil {
 		writeFiles()
 		cmdutil.NewParagraph(w, "The project has no training job, so there is no verdict.")
 		return
@@ -293,9 +285,26 @@ func writeResult(w io.Writer, result *Result) {
 	}
 	if rows := comparison.RunRows(result.Metric, result.Runs); rows != nil {
 		fmt.Fprintln(w)
-		cmdutil.WriteTable(w, []string{"seed", "Hone", comparison.ArmControl, "gain"}, rows)
+		cmdutil.WriteTable(w, []string{"seed", "Hone", arms.Control, "gain"}, rows)
 	}
-	cmdutil.NewParagraph(w, result.Scope()+" "+result.Outlook())
+	cmdutil.NewParagraph(w, result.Scope+" "+result.Outlook)
 	writeFiles()
-	fmt.Fprintf(w, "\n%s\n", result.Sentence("Hone", comparison.ArmControl))
+	for _, verdict := range append(slices.Clone(result.FurtherArms), *result.Verdict) {
+		fmt.Fprintf(w, "\n%s\n", verdict.Sentence)
+	}
+}
+
+// noVerdictError wraps an error of the comparison, and adds a remedy for the training job if its outcomes are at fault.
+func (r *run) noVerdictError(err error) error {
+	problem, ok := invalid.As(err)
+	switch {
+	case !ok:
+		return fmt.Errorf("compare the models: %w", err)
+	case problem.Field == "verdict": // it has a remedy of its own
+		return fmt.Errorf("there is no verdict: %s; %s", problem.Problem, problem.Remedy)
+	case r.isScript:
+		return fmt.Errorf("there is no verdict: %s. In both arms, the script must list the same examples", problem.Problem)
+	}
+	return fmt.Errorf(`there is no verdict: %s. In both arms, the job must log the same examples: `+
+		`run.log(outcomes, eval_set="held-out")`, problem.Problem)
 }

@@ -13,9 +13,6 @@ import (
 	"hone/loop"
 )
 
-// errOutdated says that the generator no longer makes the samples of the campaigns that the run was to continue.
-var errOutdated = errors.New("the generator has changed since the campaigns began")
-
 // reuse decides which stored samples a run may use: those whose inputs are unchanged, if a sampleCheck reproduces them.
 // If the generator is not deterministic, the key inputs takes the place of the check.
 type reuse struct {
@@ -34,8 +31,17 @@ type reuse struct {
 	store *sampleStore
 }
 
+// newCache returns a cache that has chosen no store yet.
+func newCache(p *project, client *api.Client, notef func(format string, args ...any)) *reuse {
+	return &reuse{project: p, check: sampleCheck{client: client}, notef: notef}
+}
+
 // open reads the inputs of a version of the generator.
-func (u *reuse) open(s *sources, version string) (err error) {
+func (u *reuse) open(s *sources, generator checkedGenerator, version string, continues bool) (err error) {
+	u.check.generator = generator
+	u.continues = continues
+	u.findings = map[string]finding{}
+
 	u.settings, err = u.project.declaredInputs()
 	if err != nil {
 		return err
@@ -61,12 +67,6 @@ func digestOfFactors(s *loop.Space) string {
 		}
 	}
 	return digestOfValues(values...)
-}
-
-// firstChanged returns a key of digests that is missing or different among the others, or "".
-func firstChanged(digests, others map[string]string) string {
-	name, _ := lists.First(lists.SortedKeys(digests), func(name string) bool { return digests[name] != others[name] })
-	return name
 }
 
 // changedInput names an input that differs from those of a store, or returns "".
@@ -193,100 +193,47 @@ func (u *reuse) storeID() string {
 // isActive reports whether the run takes samples of earlier ones.
 func (u *reuse) isActive() bool { return u.store != nil && u.store.isReusable }
 
-// openStore chooses the run's store. It returns errOutdated if the run needs another entry in the history.
-func (r *run) openStore(ctx context.Context, generator *generatorProgram) (err error) {
-	if r.fresh {
-		err = os.RemoveAll(samplesDir)
-	}
-	// A campaign that plans by the time or the cost of its samples would plan differently with free ones.
-	keepsSamples := r.hosting || (!r.baseCampaign.ByMoney && !r.parsedPolicy.Value.Time)
-	if keepsSamples {
-		err = cmp.Or(err, os.MkdirAll(samplesDir, 0o755))
-	}
-	if err := cmp.Or(err, r.dropDeletedSamples(ctx)); err != nil || !keepsSamples {
-		return err
-	}
-
-	r.reuse = reuse{
-		project:   r.project,
-		check:     sampleCheck{generator: generator, client: r.client, generated: r.reuse.check.generated},
-		notef:     r.notef,
-		continues: r.entry.Store != "",
-		findings:  map[string]finding{},
-	}
-	if err := r.reuse.open(r.sources, r.programVersion); err != nil {
-		return err
-	}
-	if r.hosting {
-		return cmp.Or(r.openDigestStore(ctx), generator.failure)
-	}
-
-	if !r.resume && r.reuse.isOutdated(ctx, r.entry.Store, r.setupRan) {
-		r.entry.Outdated = true
-		err = errOutdated
-	} else {
-		err = r.reuse.choose(ctx)
-	}
-
-	// No later run continues the campaigns whose samples the generator no longer makes.
-	mark := func(e *historyEntry) { e.Outdated = e.Outdated || r.reuse.findings[e.Store] == generatorChanged }
-	for i := range r.history {
-		mark(&r.history[i])
-	}
-	mark(&r.entry)
-	r.entry.EditedMidway = r.entry.EditedMidway || (r.resume && r.entry.Outdated)
-	if readStore(r.entry.Store) == nil {
-		r.entry.Store = r.reuse.storeID()
-	}
-	return cmp.Or(r.saveEntry(), generator.failure, err)
-}
-
-// openDigestStore is the part of openStore for hone make. That command keeps no copies of samples, but it continues its
-// earlier campaigns, so their samples need the same check.
-func (r *run) openDigestStore(ctx context.Context) error {
-	u := &r.reuse
-	u.continues = true
-	if u.isOutdated(ctx, r.entry.DigestStore, r.setupRan) {
-		r.entry.Outdated = true
-		return cmp.Or(r.saveEntry(), errOutdated)
-	}
-
-	u.store = cmp.Or(readStore(r.entry.DigestStore), newStore())
+// chooseDigests sets a store that keeps no samples, and serves only checks: the given one, or a new one.
+func (u *reuse) chooseDigests(id string) error {
+	u.store = cmp.Or(readStore(id), newStore())
 	u.store.OnlyDigests = true
 	u.store.Files = u.inputs.files
 	u.store.NotDeterministic = u.store.NotDeterministic || u.findings[u.store.id] == notDeterministic
-	r.entry.DigestStore = u.store.id
-	return cmp.Or(u.store.save(), r.saveEntry())
+	return u.store.save()
 }
 
-// closeStore ends the use of the store. With --keep, the user may have erased samples; if that check fails, the next
-// run repeats it.
-func (r *run) closeStore(ctx context.Context) {
-	r.reuse.close()
+// hasChanged reports whether a check has found that the generator no longer makes the samples of a store.
+func (u *reuse) hasChanged(id string) bool { return u.findings[id] == generatorChanged }
 
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopGrace)
-	defer cancel()
-	_ = r.dropDeletedSamples(ctx)
+// hasStore reports whether a store exists, and has samples.
+func hasStore(id string) bool { return readStore(id) != nil }
+
+// counts returns the number of samples that were taken from the store, and of those that checks have generated.
+func (u *reuse) counts() (reused uint64, checked int) {
+	if u.store != nil {
+		reused = u.store.reused.Load()
+	}
+	return reused, u.check.generated
 }
 
 // dropDeletedSamples empties all stores if the server has deleted any samples since the last call. A store does not
 // know which of its files became those samples, and an erased sample must not survive in it.
-func (r *run) dropDeletedSamples(ctx context.Context) error {
+func (u *reuse) dropDeletedSamples(ctx context.Context, server string) error {
 	if !exists(samplesDir) {
 		return nil
 	}
 
-	deletions, err := r.client.Deletions(ctx)
+	deletions, err := u.check.client.Deletions(ctx)
 	seen := map[string]int{}
-	if err := errors.Join(err, r.readState(deletionsFile, &seen)); err != nil {
+	if err := errors.Join(err, u.project.readState(deletionsFile, &seen)); err != nil {
 		return err
 	}
 
 	count := lists.Count(deletions, func(d api.Deletion) bool { return d.Kind != "rows" && d.Kind != "seal" })
-	if earlier, known := seen[r.remoteURL]; known && earlier != count {
-		r.notef("The server has deleted samples, so the copies that were kept for reuse are deleted too.")
+	if earlier, known := seen[server]; known && earlier != count {
+		u.notef("The server has deleted samples, so the copies that were kept for reuse are deleted too.")
 		err = os.RemoveAll(samplesDir)
 	}
-	seen[r.remoteURL] = count
+	seen[server] = count
 	return errors.Join(err, os.MkdirAll(samplesDir, 0o755), writeState(deletionsFile, seen))
 }

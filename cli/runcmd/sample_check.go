@@ -42,10 +42,10 @@ const (
 	notDeterministic
 )
 
-// checkedGenerator is what a sampleCheck needs of a generatorProgram.
+// checkedGenerator is the generator that a check calls.
 type checkedGenerator interface {
 	Make(ctx context.Context, u program.Unit, emit func(index uint64, members []loop.Member) error) error
-	restart(ctx context.Context) error
+	Restart(ctx context.Context) error
 }
 
 // sampleCheck generates stored samples again, and compares the bytes.
@@ -108,7 +108,7 @@ func (c *sampleCheck) run(ctx context.Context, samples, stored []storedSample) (
 	// A sample may depend on the process, on the clock, or on the samples before it. So all three differ this time.
 	differing = lists.Head(differing, maxRepeated)
 	slices.Reverse(differing)
-	if err := c.generator.restart(ctx); err != nil {
+	if err := c.generator.Restart(ctx); err != nil {
 		return unknown, err
 	}
 	wait.Sleep(ctx, time.Second)
@@ -204,7 +204,7 @@ func (c *sampleCheck) generateUnit(ctx context.Context, batch []storedSample, di
 }
 
 // checkedAssetsDir has the assets of the unit that is being checked.
-const checkedAssetsDir = workerDir + "/checked-assets"
+const checkedAssetsDir = stateDir + "/checked-assets"
 
 // fetchAssets downloads the assets of each sample of a unit.
 func (c *sampleCheck) fetchAssets(ctx context.Context, batch []storedSample) ([]map[string]loop.LocalAsset, error) {

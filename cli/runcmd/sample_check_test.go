@@ -29,7 +29,7 @@ type fakeGenerator struct {
 	content func(call) any
 }
 
-func (g *fakeGenerator) restart(context.Context) error {
+func (g *fakeGenerator) Restart(context.Context) error {
 	g.process++
 	return nil
 }
@@ -71,8 +71,8 @@ func (g *fakeGenerator) fill(t *testing.T, store *sampleStore) {
 
 func chooseStore(t *testing.T, p *project, g *fakeGenerator) *reuse {
 	t.Helper()
-	u := &reuse{project: p, check: sampleCheck{generator: g}, notef: t.Logf, findings: map[string]finding{}}
-	must(t, u.open(completeRun(t, p), "1"))
+	u := newCache(p, nil, t.Logf)
+	must(t, u.open(completeRun(t, p), g, "1", false))
 	must(t, u.choose(t.Context()))
 	return u
 }

@@ -19,7 +19,7 @@ import (
 	"hone/gpuworker"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/server/comparison"
+	"hone/loop/arms"
 )
 
 const (
@@ -45,6 +45,7 @@ type sampleStore struct {
 
 	id          string // the name of its folder
 	isReusable  bool   // otherwise the run only adds samples
+	isNew       bool   // set if all samples are this run's
 	maxAttempts int    // that of the campaigns
 	reused      atomic.Uint64
 }
@@ -58,7 +59,7 @@ const (
 // maxDigestIndex is the size at which the index of a store with OnlyDigests is full: at some hundred samples.
 const maxDigestIndex = 256 << 10
 
-func newStore() *sampleStore { return &sampleStore{id: strings.ToLower(rand.Text())} }
+func newStore() *sampleStore { return &sampleStore{id: strings.ToLower(rand.Text()), isNew: true} }
 
 // readStore returns a store, or nil if it has no samples that can be checked.
 func readStore(id string) *sampleStore {
@@ -102,6 +103,7 @@ func (s *sampleStore) save() error {
 // storedSample has everything that the generator was told about an attempt at a sample, and the digest of its result.
 type storedSample struct {
 	Campaign     string        `json:"campaign"`
+	Arm          string        `json:"arm,omitempty"`
 	CampaignSeed uint64        `json:"campaign_seed"`
 	Settings     loop.Settings `json:"settings,omitempty"`
 	Unit         string        `json:"unit"`
@@ -142,14 +144,18 @@ func requestsOf(work *gpuworker.Work) []storedSample {
 	})
 }
 
-// key identifies the request, apart from the name of its experiment.
+// key identifies the request, apart from the name of its experiment. Further arms share the samples of Hone's.
 func (s *storedSample) key() string {
-	arm := ""
-	if comparison.ExperimentOf(s.Campaign) != "" {
-		arm = filepath.Ext(s.Campaign)
+	arm := s.Arm
+	if s.isOfFurtherArm() {
+		arm = arms.Hone
 	}
 	return digestOfValues(s.Factors, arm, s.CampaignSeed, assignments(s.Settings), s.Name, s.Scenario,
 		assignments(s.Assets))
+}
+
+func (s *storedSample) isOfFurtherArm() bool {
+	return s.Arm != "" && s.Arm != arms.Control && s.Arm != arms.Hone
 }
 
 func (s *storedSample) sharesUnitWith(other *storedSample) bool {
@@ -220,7 +226,9 @@ func (s *sampleStore) samples() []storedSample {
 
 // find returns a sample's files, or nil. hasFailed is set if the store has only a later attempt at the sample.
 func (s *sampleStore) find(sample storedSample) (members []loop.Member, hasFailed bool) {
-	if !s.isReusable {
+	// A sample that this run has generated needs no check.
+	isShared := sample.isOfFurtherArm() && s.isNew
+	if !s.isReusable && !isShared {
 		return nil, false
 	}
 	members = readSample(s.path(&sample))
@@ -253,26 +261,31 @@ func readSample(path string) []loop.Member {
 	return members
 }
 
-// reusingGenerator makes only the samples that its store lacks.
-type reusingGenerator struct {
-	strictGenerator
-	store *sampleStore
-}
-
 // errFailedBefore is the error of an attempt that failed in the run that filled the store. If the attempt succeeded
 // now, the campaign would get other evidence, and so draw other scenarios than those that are stored.
 var errFailedBefore = errors.New("the attempt failed in an earlier run")
 
-// Make emits a unit's stored samples, and has the program generate the others.
-func (g reusingGenerator) Make(ctx context.Context, work gpuworker.Work, emit func(uint64, []loop.Member) error) error {
+// emitter receives the samples of a unit.
+type emitter = func(index uint64, members []loop.Member) error
+
+// generate emits a unit's stored samples, and calls generator for the others. arm is that of the unit's campaign, or "".
+func (u *reuse) generate(
+	ctx context.Context, work gpuworker.Work, arm string, emit emitter,
+	generator func(context.Context, gpuworker.Work, emitter) error,
+) error {
+	if u.store == nil {
+		return generator(ctx, work, emit)
+	}
+
 	requests := map[uint64]storedSample{} // by index
 	var missing []gpuworker.Sample
 	for i, request := range requestsOf(&work) {
+		request.Arm = arm
 		index := request.Name.Index
 		requests[index] = request
 
 		var err error
-		switch members, hasFailed := g.store.find(request); {
+		switch members, hasFailed := u.store.find(request); {
 		case members != nil:
 			err = emit(index, members)
 		case hasFailed:
@@ -284,7 +297,7 @@ func (g reusingGenerator) Make(ctx context.Context, work gpuworker.Work, emit fu
 		if err != nil {
 			return err
 		}
-		g.store.reused.Add(1)
+		u.store.reused.Add(1)
 	}
 
 	if len(missing) == 0 {
@@ -295,8 +308,8 @@ func (g reusingGenerator) Make(ctx context.Context, work gpuworker.Work, emit fu
 	}
 
 	work.Samples = missing
-	return g.strictGenerator.Make(ctx, work, func(index uint64, members []loop.Member) error {
-		_ = g.store.add(requests[index], members) // the store is only a cache
+	return generator(ctx, work, func(index uint64, members []loop.Member) error {
+		_ = u.store.add(requests[index], members) // the store is only a cache
 		return emit(index, members)
 	})
 }

@@ -33,7 +33,7 @@ const embeddingsFile = "embeddings.npz"
 // scriptResults is what a call of the user's training command has left in the folder {results}. In that command, the
 // placeholder {data} is the folder of exported samples to train on, and {results} the folder to write tables to.
 type scriptResults struct {
-	*run
+	*runner
 	resultsDir              string         // {results}
 	dataFolder              *export.Folder // {data}
 	modelLine, modelVersion string
@@ -281,10 +281,4 @@ func (s *scriptResults) replaceFileName(r row) error {
 	}
 	r["sample"] = digest
 	return nil
-}
-
-func (r *run) printWarning(warning string) {
-	if warning != "" {
-		r.notef("Warning: %s", warning)
-	}
 }

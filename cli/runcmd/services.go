@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"time"
@@ -15,7 +14,6 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/internal/filelock"
-	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server"
@@ -28,8 +26,11 @@ const defaultAddress = "127.0.0.1:7070"
 const anyFreePort = "127.0.0.1:0"
 
 // DefaultAddressIsFree reports whether nothing listens where commands look for a server by default.
-func DefaultAddressIsFree(ctx context.Context) bool {
-	probe, err := new(net.ListenConfig).Listen(ctx, "tcp", defaultAddress)
+func DefaultAddressIsFree(ctx context.Context) bool { return !isListening(ctx, defaultAddress) }
+
+func isListening(ctx context.Context, address string) bool {
+	dialer := net.Dialer{Timeout: time.Second}
+	probe, err := dialer.DialContext(ctx, "tcp", address)
 	return err == nil && probe.Close() == nil
 }
 
@@ -44,9 +45,11 @@ func (r *run) lock() (*os.File, error) {
 		return nil, err
 	}
 	if errors.Is(filelock.TryLock(f), filelock.ErrLocked) {
-		conflict := loop.Conflict("", "another hone run is using %s: wait for it, or stop it with Ctrl-C", r.dir)
+		conflict := loop.Conflict("", "another hone run is using %s, or a command such as hone open: wait for it, or stop it with Ctrl-C", r.dir)
 		return nil, errors.Join(conflict, f.Close())
 	}
+
+	_ = os.Remove(addressFile) // a killed run leaves it
 
 	// Keep the state out of the user's Git repository.
 	return f, os.WriteFile(filepath.Join(stateDir, ".gitignore"), []byte("*\n"), 0o644)
@@ -62,12 +65,6 @@ func prepareEnvironment(binary string) error {
 	}
 	return errors.Join(err, cmdutil.ProvidePython(filepath.Join(stateDir, "python")),
 		os.Setenv("PYTHONUNBUFFERED", "1"))
-}
-
-// python returns the interpreter that the default commands use.
-func python() string {
-	path, _ := exec.LookPath("python3")
-	return humanize.ShellQuote(cmp.Or(path, "python3"))
 }
 
 // background runs f in a goroutine until the returned function is called. If f returns before that, the whole run
@@ -130,10 +127,7 @@ func (r *run) startServer(ctx context.Context) (stop func(), err error) {
 		stop()
 		return nil, ctx.Err()
 	case url := <-ready:
-		// The server writes a token only if --listen is not on loopback.
-		if token, _ := filepath.Abs(server.OperatorTokenPath(serverDir)); exists(token) {
-			err = os.Setenv("HONE_TOKEN_FILE", token)
-		}
+		err = useProjectToken()
 		r.serverURL = url
 		r.client = api.FromEnv(url)
 		r.client.Patience = time.Minute
@@ -143,6 +137,27 @@ func (r *run) startServer(ctx context.Context) (stop func(), err error) {
 
 // useServer points child processes and the command's own clients at the run's server.
 func (r *run) useServer(ctx context.Context) error {
+	r.reuse = newCache(r.project, r.client, r.notef)
+	r.trainer = &runner{
+		project:    r.project,
+		client:     r.client,
+		stderr:     r.stderr,
+		passEnv:    r.passEnv,
+		external:   r.external,
+		parallel:   r.jobs > 1,
+		isLoopback: r.isEmbedded() && r.listen == "",
+		warn:       r.warnNow,
+		afterRound: r.warnOfFirstModel,
+	}
+
 	r.cli.Context = ctx
 	return errors.Join(os.Setenv("HONE_SERVER", r.serverURL), r.cli.Set("server", r.serverURL))
+}
+
+// useProjectToken makes clients use the embedded server's token. It has one only if --listen is not on loopback.
+func useProjectToken() error {
+	if token, _ := filepath.Abs(server.OperatorTokenPath(serverDir)); exists(token) {
+		return os.Setenv("HONE_TOKEN_FILE", token)
+	}
+	return nil
 }

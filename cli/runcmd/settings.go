@@ -26,6 +26,8 @@ type commands struct {
 	Camera cameraKey `yaml:"camera" want:"true, or change parameters, as in {rotation: off, zoom: 0.9..1.2}"`
 	// TrainOnce names the arms that train only on their last round.
 	TrainOnce string `yaml:"train_once" want:"both, control or none"`
+	// Arms has the arms besides the control and Hone's.
+	Arms map[string]furtherArm `yaml:"arms" want:"a change for each name, such as {gentle: {policy: gentle.yaml}, plain: {camera: false}}"`
 	// Slots is the number of generator processes, or 0 for the default.
 	Slots int `yaml:"slots" want:"a number of processes, such as 2"`
 
@@ -53,7 +55,7 @@ func parseCommands(text []byte) (c commands, _ error) {
 		keys = append(keys, key)
 
 		alone, err := yaml.Marshal(map[string]any{key: values[key]})
-		if values[key] != nil && errors.Join(err, yaml.Unmarshal(alone, new(commands))) != nil {
+		if values[key] != nil && errors.Join(err, yaml.UnmarshalWithOptions(alone, new(commands), yaml.Strict())) != nil {
 			return c, fmt.Errorf("%s: got %s; write %s", key, describeValue(values[key]), field.Tag.Get("want"))
 		}
 	}
@@ -69,3 +71,6 @@ func describeValue(value any) string {
 	}
 	return fmt.Sprintf("%.60q", fmt.Sprint(value))
 }
+
+// maxSlots limits the generator's processes.
+const maxSlots = 1024

@@ -1,14 +1,17 @@
 package runcmd
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"hone/internal/lists"
-	"hone/server/comparison"
 )
 
 // outputsFile stores the outputs between runs.
@@ -246,20 +249,19 @@ func (s *sources) afterJob(before map[string]stamp) {
 }
 
 // isWrittenByJobs reports whether a file that existed before the run has turned out to be an output: every job wrote
-// it, or it is named after an arm and the other arm's was written too, as with hone.json and control.json. A person's
+// it, or it is named after an arm and another arm's was written too, as with hone.json and control.json. A person's
 // edit falls into the jobs that are running, so those alone prove nothing.
 func (s *sources) isWrittenByJobs(name string) bool {
 	file := s.files[name]
 	if isCode(name) || file.writes == 0 {
 		return false
 	}
-	other := s.files[swapArms.Replace(name)]
-	isPerArm := other != nil && other != file && other.writes > 0
+	common := s.project.withoutArms(name)
+	isPerArm := common != name && slices.ContainsFunc(s.names(), func(other string) bool {
+		return other != name && s.files[other].writes > 0 && s.project.withoutArms(other) == common
+	})
 	return isPerArm || (file.writes == s.jobs && s.jobs > max(1, s.parallel))
 }
-
-// swapArms turns the name of one arm's file into that of the other's. The arms are the run's two campaigns.
-var swapArms = strings.NewReplacer(comparison.ArmControl, comparison.ArmHone, comparison.ArmHone, comparison.ArmControl)
 
 // appearedDuringJobs names a new file that may be a person's configuration, because not every job wrote it, or
 // returns "". The file still counts as an output.
@@ -317,3 +319,22 @@ func (s *sources) close() error {
 	}
 	return writeState(outputsFile, s.outputs)
 }
+
+// matchesFingerprint reports whether the sources have a fingerprint of an earlier release, and those that it does not
+// cover are no newer than it.
+func (s *sources) matchesFingerprint(fingerprint string, recorded time.Time) bool {
+	digest := sha256.New()
+	for _, name := range lists.SortedKeys(s.files) {
+		file := s.files[name]
+		isCovered := filepath.Ext(name) == ".py" || (filepath.Dir(name) == "." && isCode(name))
+		if isCovered {
+			fmt.Fprintf(digest, "%q %s\n", name, file.digest)
+		} else if file.Modified > recorded.UnixNano() {
+			return false
+		}
+	}
+	return hex.EncodeToString(digest.Sum(nil)) == fingerprint
+}
+
+// trainingPaths returns the files and folders that the training job names.
+func (s *sources) trainingPaths() []string { return readProgram(s.project.Train, s.names()).paths() }

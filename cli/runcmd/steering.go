@@ -1,15 +1,12 @@
 package runcmd
 
 import (
-	"context"
 	"errors"
 	"slices"
-	"strings"
 
-	"hone/api"
 	"hone/loop"
+	"hone/loop/arms"
 	"hone/loop/decide"
-	"hone/server/comparison"
 )
 
 // This file decides which arms train in every round. An arm needs that only if its models steer its samples.
@@ -63,66 +60,10 @@ func (p *project) learnsFromOutcomes() bool {
 
 // plansOneTraining reports whether the project's new campaigns of an arm train only on their last round.
 func (p *project) plansOneTraining(arm string) bool {
-	return p.TrainOnce == trainOnceBoth || (p.TrainOnce == trainOnceControl && arm == comparison.ArmControl)
-}
-
-// trainsOnce is like plansOneTraining for a campaign that exists. With --resume, the two can differ.
-func trainsOnce(c *api.Campaign) bool {
-	return strings.Contains(c.Document, "\nadvance: "+loop.AdvancePublished+"\n")
+	return p.TrainOnce == trainOnceBoth || (p.TrainOnce == trainOnceControl && arm == arms.Control)
 }
 
 // steersWithoutModels reports whether something other than the models' results steers Hone's arm.
 func (p *project) steersWithoutModels() bool {
 	return p.Like != "" || p.baseCampaign.TiltBy != "" || p.parsedPolicy.Curriculum.Schedule == decide.ScheduleEasyToHard
-}
-
-// warnOfDocuments warns, before any training, of a project whose arms cannot differ.
-func (r *run) warnOfDocuments() {
-	if r.baseCampaign.Rounds == 1 && !r.steersWithoutModels() {
-		r.notef("Warning: nothing can steer Hone's arm, because steering begins with the second round, "+
-			"and the campaign has one. %s", likeRemedy)
-		r.firstModelChecked = true
-	}
-	if r.Script.Format != "" && !strings.Contains(r.Train, "{data}") {
-		r.warnNow("The training command lacks the placeholder {data}, so it does not read the samples.")
-	}
-}
-
-// warnOfFirstModel warns if a job's first model shows that the job cannot steer, or that its scores are not used. It
-// does nothing if the job has sealed no model yet, or once any model has been checked.
-func (r *run) warnOfFirstModel(ctx context.Context, j job) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-
-	// A program that follows the rounds may spare the control the scores, which its policy would ignore.
-	mayScoreInOtherArm := j.Arm == comparison.ArmControl && !r.isScript && r.sources.mentions("HONE_ARM") &&
-		r.sources.mentions("log_scores")
-	if r.firstModelChecked || mayScoreInOtherArm {
-		return nil
-	}
-
-	models, err := r.sealedModels(ctx, j.Campaign)
-	if err != nil || len(models) == 0 {
-		return err
-	}
-	r.firstModelChecked = true
-
-	hasScores := models[0].Scores > 0
-	if hasScores && r.TrainOnce == trainOnceBoth {
-		r.notef(`The model's scores steer nothing, because each arm trains only once. ` +
-			`With "train_once: control" in hone.yaml, Hone's arm trains in every round.`)
-	}
-	if hasScores || r.steersWithoutModels() {
-		return nil
-	}
-
-	counts, err := queryRows[int](ctx, r, models[0].Sequence, func(schema string) string {
-		return queries.Text("steering_outcomes", schema, j.Campaign)
-	})
-	if err == nil && counts[0] == 0 {
-		r.notef("Warning: nothing steers Hone's arm, so both arms will train on the same samples. The first model has "+
-			"no sample scores (scores.* or run.log_scores), and no outcomes that the campaign learns from. %s",
-			likeRemedy)
-	}
-	return err
 }

@@ -7,11 +7,11 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/server/comparison"
+	"hone/loop/arms"
 )
 
 func TestAnArmTrainsOnlyOnceIfNoModelSteersItOrTheProjectSaysSo(t *testing.T) {
-	bothArms := []string{comparison.ArmControl, comparison.ArmHone}
+	bothArms := []string{arms.Control, arms.Hone}
 
 	for name, c := range map[string]struct {
 		keys     commands
@@ -33,7 +33,7 @@ func TestAnArmTrainsOnlyOnceIfNoModelSteersItOrTheProjectSaysSo(t *testing.T) {
 		},
 		"train_once names the control": {
 			keys: commands{TrainOnce: trainOnceControl},
-			want: []string{comparison.ArmControl},
+			want: []string{arms.Control},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

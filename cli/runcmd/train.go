@@ -6,19 +6,77 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"hone/api"
-	"hone/internal/humanize"
+	"hone/cli/runcmd/schedule"
 	"hone/internal/invalid"
-	"hone/internal/lists"
-	"hone/program/placeholder"
+	"hone/loop/arms"
+	"hone/server/comparison"
 )
+
+// trainAll trains every arm of every seed. A campaign is created when the jobs before it have started. So it generates
+// while those train, and a further arm finds the samples of Hone's arm in the cache.
+func (r *run) trainAll(ctx context.Context) error {
+	var tasks []schedule.Task
+	for seed := range r.seeds {
+		for _, arm := range r.armNames() {
+			j := r.newJob(arms.Campaign(r.entry.Name, arm, seed), arm, seed)
+			prepare := func(starting context.Context) error {
+				if arm != arms.Hone {
+					if err := r.createCampaigns(starting, seed, arm); err != nil {
+						return err
+					}
+				}
+				return r.awaitSamples(starting, j.Campaign)
+			}
+			train := func(starting context.Context, slot int) error {
+				j.Slot = strconv.Itoa(slot)
+				return r.finishJob(ctx, starting, j)
+			}
+			tasks = append(tasks, schedule.Task{Prepare: prepare, Run: train})
+		}
+	}
+
+	return schedule.Run(ctx, tasks, r.jobs, func(cause error) {
+		if r.untilInterrupt.Err() == nil {
+			r.notef("%v\nNo further training starts. Those that are running will finish, unless you press Ctrl-C.", cause)
+		}
+	})
+}
+
+// finishJob trains an arm, unless an earlier run has, and checks its last model. It fails as early as it is clear that
+// there is no verdict. ctx ends if a service fails, and starting also if another job does.
+func (r *run) finishJob(ctx, starting context.Context, j job) error {
+	if err := r.train(ctx, starting, j); err != nil {
+		return err
+	}
+	if err := r.describeModel(r.untilInterrupt, j); err != nil {
+		return err
+	}
+
+	r.mu.Lock()
+	r.finishedArms[j.seedIndex]++
+	// A single seed's figures, or reused ones, can wait for the final result.
+	showsFigures := r.finishedArms[j.seedIndex] == len(r.armNames()) && r.seeds > 1 && r.trained
+	r.mu.Unlock()
+	if !showsFigures {
+		return nil
+	}
+
+	for _, arm := range r.armNames()[1:] {
+		result, err := comparison.Campaigns(ctx, r.client, []comparison.Pair{r.record.pair(arm, j.seedIndex)}, "")
+		if err != nil {
+			return r.noVerdictError(err)
+		}
+		r.notef("Seed %d of %d: %s", j.seedIndex+1, r.seeds, result.Figures(comparison.ArmTitle(arm), arms.Control))
+	}
+	return nil
+}
 
 // train runs the training job for an arm, unless an earlier run has completed it. ctx ends if a service fails, and
 // starting also if another job does.
 func (r *run) train(ctx, starting context.Context, j job) error {
-	missing, err := r.missingRound(starting, j.Campaign)
+	missing, err := r.trainer.missingRound(starting, j.Campaign)
 	if err != nil || missing == 0 {
 		return err
 	}
@@ -51,13 +109,10 @@ func (r *run) train(ctx, starting context.Context, j job) error {
 	})
 	defer stop()
 
-	switch {
-	case r.isScript: // one command for each round
-		err = r.runScript(starting, j)
-	case r.external: // the user starts the job
-		err = r.awaitJob(jobCtx, j)
-	default:
-		err = r.runJob(jobCtx, j, placeholder.Strict(r.Train))
+	if r.isScript { // one command for each round
+		err = r.trainer.runScript(starting, r.untilInterrupt, j)
+	} else {
+		err = r.trainer.runProgram(jobCtx, j)
 	}
 
 	endErr := r.endJob(j, before, err == nil)
@@ -66,7 +121,7 @@ func (r *run) train(ctx, starting context.Context, j job) error {
 	}
 
 	// A job that exits successfully must have sealed a model for every round.
-	missing, err = r.missingRound(jobCtx, j.Campaign)
+	missing, err = r.trainer.missingRound(jobCtx, j.Campaign)
 	if err != nil || missing == 0 {
 		return err
 	}
@@ -111,15 +166,9 @@ func (r *run) endJob(j job, before map[string]stamp, succeeded bool) error {
 	return r.saveEntry()
 }
 
-// sealedModels returns a campaign's sealed model versions, which are in the model line of the same name.
-func (r *run) sealedModels(ctx context.Context, campaign string) ([]api.Model, error) {
-	models, err := r.client.Models(ctx)
-	return lists.Filter(models, func(m api.Model) bool { return m.ModelLine == campaign && m.Sealed }), err
-}
-
 // lastModel returns the model that stands for a trained arm in the verdict: the newest with outcomes.
 func (r *run) lastModel(ctx context.Context, campaign string) (api.Model, error) {
-	models, err := r.sealedModels(ctx, campaign)
+	models, err := r.trainer.sealedModels(ctx, campaign)
 	if err != nil {
 		return api.Model{}, err
 	}
@@ -131,31 +180,14 @@ func (r *run) lastModel(ctx context.Context, campaign string) (api.Model, error)
 	return api.Model{}, r.noVerdictError(invalid.Errorf("", "the training job of %s posted no outcomes", campaign))
 }
 
-// missingRound returns the first round of a campaign that needs a model and has no sealed one, or 0 if there is none
-// and no further round will come.
-func (r *run) missingRound(ctx context.Context, campaign string) (int, error) {
-	c, err := r.liveCampaign(ctx, campaign)
-	if err != nil {
-		return 0, err
+func (r *run) newJob(campaign, arm string, seed int) job {
+	return job{
+		Server:     cmp.Or(r.remoteURL, r.serverURL),
+		Campaign:   campaign,
+		Arm:        arm,
+		Seed:       fmt.Sprint((r.baseCampaign.Seed + uint64(seed)) % (1 << 31)), // many libraries accept only 31 bits
+		FirstRound: "1",
+		seedIndex:  seed,
+		history:    r.entry.Suffix,
 	}
-	sealed, err := r.sealedModels(ctx, campaign)
-
-	// Each round yields one sealed version, so the versions can be counted instead of matched to rounds. c.Round is the
-	// latest round, and c.Rounds the planned number, which a campaign that ends early does not reach.
-	if len(sealed) >= c.Round && (c.Ended() || len(sealed) >= c.Rounds) {
-		return 0, err
-	}
-	if !trainsOnce(&c) {
-		return len(sealed) + 1, err
-	}
-
-	// Only the last round needs a model. A job that ignores HONE_FIRST_ROUND may have been stopped at an earlier one.
-	isOfLastRound := func(m api.Model) bool {
-		datasets := strings.Split(m.TrainedOn, ", ")
-		return m.Version == strconv.Itoa(c.Round) || slices.Contains(datasets, humanize.Versioned(campaign, c.Round))
-	}
-	if c.Ended() && slices.ContainsFunc(sealed, isOfLastRound) {
-		return 0, err
-	}
-	return max(1, c.Round), err
 }

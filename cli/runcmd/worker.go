@@ -20,7 +20,6 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/wait"
 	"hone/loop"
-	"hone/media/annotation"
 	"hone/program"
 	"hone/program/decline"
 	"hone/program/placeholder"
@@ -28,9 +27,6 @@ import (
 
 // generatorLog receives the generator's standard error.
 const generatorLog = stateDir + "/generator.log"
-
-// maxSlots limits the generator's processes.
-const maxSlots = 1024
 
 // needsWorker reports whether the run starts a worker, or leaves all samples to the fleet of a shared server.
 func (r *run) needsWorker(ctx context.Context) (bool, error) {
@@ -108,7 +104,7 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 			StopWithin:  options.Grace,
 			Processes:   options.Slots,
 		}}
-		if err := generator.restart(ctx); err != nil {
+		if err := generator.Restart(ctx); err != nil {
 			return nil, r.generatorFailed(err)
 		}
 
@@ -121,13 +117,10 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 			return nil, err
 		}
 
-		strict := strictGenerator{worker.Program{Generator: generator.Generator}, r}
-		options.Generators = []gpuworker.Generator{strict}
-		if r.reuse.store != nil {
-			options.Generators[0] = reusingGenerator{strict, r.reuse.store}
-		}
+		options.Generators = []gpuworker.Generator{strictGenerator{worker.Program{Generator: generator.Generator}, r}}
 	}
 
+	r.noteArms()
 	agent, err := gpuworker.NewAgent(options)
 	if err != nil {
 		closeGenerator()
@@ -171,8 +164,8 @@ type generatorProgram struct {
 	failure            error // of the last start
 }
 
-// restart ends the program's processes, if it has any, and starts it.
-func (g *generatorProgram) restart(ctx context.Context) error {
+// Restart ends the program's processes, if it has any, and starts it.
+func (g *generatorProgram) Restart(ctx context.Context) error {
 	g.stop()
 	g.Generator, g.failure = program.OpenGenerator(ctx, g.options)
 	return g.failure
@@ -203,8 +196,13 @@ type strictGenerator struct {
 // Ahead tells the agent that the program accepts units ahead of time.
 func (strictGenerator) Ahead() {}
 
-// Make generates a unit with the program.
+// Make emits a unit's stored samples, and has the program generate the others.
 func (g strictGenerator) Make(ctx context.Context, work gpuworker.Work, emit func(uint64, []loop.Member) error) error {
+	return g.run.reuse.generate(ctx, work, g.run.armOf(work.Unit.Campaign), emit, g.generate)
+}
+
+// generate generates a unit with the program.
+func (g strictGenerator) generate(ctx context.Context, work gpuworker.Work, emit func(uint64, []loop.Member) error) error {
 	g.run.busyUnits.Add(1)
 	defer g.run.busyUnits.Add(-1)
 
@@ -234,23 +232,6 @@ func (g strictGenerator) Make(ctx context.Context, work gpuworker.Work, emit fun
 			g.run.baseCampaign.MaxAttempts, work.Unit.Campaign, failure)))
 	}
 	return err
-}
-
-// checkImage returns an error if a sample lacks the image that the training script's format or the key like needs, or has
-// invalid labels.
-func (p *project) checkImage(members []loop.Member) error {
-	_, hasImage := annotation.MainImage(members)
-	needsImage := (p.isScript && p.Script.Format != "jsonl") || (p.Like != "" && !hasImage)
-	if problem := annotation.RequireImage(members); needsImage && problem != nil {
-		return problem
-	}
-
-	// The export would fail at an invalid label, unless a gate rejects its sample.
-	if needsImage && len(p.baseCampaign.Gates) == 0 {
-		_, err := annotation.Read(members)
-		return err
-	}
-	return nil
 }
 
 // checkGenerator checks a generator command's placeholders before anything runs.

@@ -81,6 +81,8 @@ func (b *builder) add(r *record) error {
 		return b.addReviewing(r.Review)
 	case r.Labelling != nil:
 		return b.addLabelling(r.Labelling)
+	case r.Experiment != nil:
+		return b.addExperiment(r.Experiment)
 	case r.Model != nil:
 		return b.addModel(r.Model)
 	case r.Changes != nil:
@@ -531,6 +533,10 @@ func (b *builder) finish() (*State, error) {
 				return nil, fmt.Errorf("round %d of %q is incomplete", n+1, name)
 			}
 		}
+	}
+
+	if b.s.version < Experiments {
+		b.s.migrateExperiments()
 	}
 	return b.s, nil
 }

@@ -105,6 +105,7 @@ func (s *State) createCampaign(c *CreateCampaign) Event {
 		document:      c.Document,
 		createdAt:     s.logTime,
 	}
+	s.migrateCampaign(campaignName)
 
 	return CampaignCreated{
 		Name:          campaignName,

@@ -67,6 +67,8 @@ type Command struct {
 	RecordReviews     *RecordReviews     `cbor:"45,keyasint,omitempty"`
 	RequestLabels     *RequestLabels     `cbor:"46,keyasint,omitempty"`
 	RecordLabels      *RecordLabels      `cbor:"47,keyasint,omitempty"`
+	PutExperiment     *PutExperiment     `cbor:"48,keyasint,omitempty"`
+	RecordVerdicts    *RecordVerdicts    `cbor:"49,keyasint,omitempty"`
 	ChangeAssets      *loop.AssetChange  `cbor:"70,keyasint,omitempty"`
 }
 

@@ -214,6 +214,7 @@ func (s *State) removeCampaign(name string) {
 	// Advancing the steering version makes a delayed command stale (C10).
 	c.steered = Steered{To: Closed, At: s.logTime, Advances: c.steered.Advances + 1}
 	c.deleted = true
+	s.removeEmptyExperiment(name)
 }
 
 // dropKept releases the packs that drop selects, among those in which a campaign keeps rejected samples for review.

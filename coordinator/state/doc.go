@@ -7,8 +7,8 @@
 // The state holds definitions (spaces, policies, campaigns, generators); rounds, with their reserved, committed and
 // abandoned indices and each index's attempt (C1); the catalogue, a change feed that views consume (C20); idempotency
 // keys (C22); model versions and their sealing order (C8); published dataset versions (C26); and the lake's garbage
-// collection epoch (C18); tokens, owners and the audit log (C33); label requests and labels (C40).
-// Bulk data stays in the lake, the object store; the state only references it.
+// collection epoch (C18); tokens, owners and the audit log (C33); label requests and labels (C40);
+// experiments and their verdicts (C41). Bulk data stays in the lake, the object store; the state only references it.
 //
 // The package is pure: no clock, I/O, goroutines or randomness. Apply never depends on map iteration order or on
 // floating-point arithmetic (I6).
@@ -70,5 +70,5 @@
 // I2, I3, I5, I6, I7 (commit and publish), I8 (references). C1 to C4, C8 (proposals; the end of a campaign), C10, C11,
 // C13, C14 (usage meters), C15, C16 (object keys), C18 (the epoch rule), C20, C21 (idempotency keys), C22, C23, C24
 // (monotonic time), C25 (version bytes; the active version), C26, C28 (no unchecked sample is published),
-// C32 (verdicts; kept rejected samples), C35 (deletions), C40 (labels).
+// C32 (verdicts; kept rejected samples), C35 (deletions), C40 (labels), C41 (experiments).
 package state

@@ -172,10 +172,13 @@ func (s *State) VisibleTo(canSee func(owner string) bool) *State {
 
 	visible := *s
 	visible.hidden = hidden
+	visible.whole = s
 	visible.spaces = withoutHidden(s.spaces, SpaceKind, hide)
 	visible.classes = withoutHidden(s.classes, SpaceKind, hide)
 	visible.labelling = withoutHidden(s.labelling, SpaceKind, hide)
 	visible.campaigns = withoutHidden(s.campaigns, CampaignKind, hide)
+	visible.experiments = maps.Clone(s.experiments)
+	maps.DeleteFunc(visible.experiments, func(_ string, e *Experiment) bool { return visible.Hides(SpaceKind, e.Space) })
 	visible.datasets = withoutHidden(s.datasets, DatasetKind, hide)
 	visible.policies = withoutHidden(s.policies, PolicyKind, hide)
 	visible.models = withoutHidden(s.models, ModelKind, hide)

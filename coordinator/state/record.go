@@ -14,7 +14,7 @@ import "hone/loop"
 //	Header, Space, Policy, Generator, Classes
 //	for each campaign: Campaign, each Round with its Components, Proposal, Review
 //	Model, Changes, Keys, Packs, Dataset, Deletion, Retention
-//	Node, RemovedInstances, Token, Assignment, AuditLog, Budgeting, Worker, Hold, Labelling
+//	Node, RemovedInstances, Token, Assignment, AuditLog, Budgeting, Worker, Hold, Labelling, Experiment
 type record struct {
 	Header     *headerRecord    `cbor:"1,keyasint,omitempty"`
 	Space      *SpaceVersion    `cbor:"2,keyasint,omitempty"`
@@ -44,6 +44,8 @@ type record struct {
 	Retention *retentionRecord `cbor:"61,keyasint,omitempty"`
 	Review    *reviewRecord    `cbor:"24,keyasint,omitempty"`
 	Labelling *Labelling       `cbor:"25,keyasint,omitempty"`
+
+	Experiment *Experiment `cbor:"26,keyasint,omitempty"`
 }
 
 type headerRecord struct {

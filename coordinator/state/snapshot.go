@@ -40,6 +40,7 @@ func (s *State) Snapshot() *Snapshot {
 	frozen.state.models = maps.Clone(s.models)
 	frozen.state.datasets = maps.Clone(s.datasets)
 	frozen.state.labelling = maps.Clone(s.labelling)
+	frozen.state.experiments = maps.Clone(s.experiments)
 	frozen.state.access = s.access.snapshot()
 	frozen.state.retention = s.retention.snapshot()
 	frozen.state.nodes = maps.Clone(s.nodes)
@@ -48,6 +49,7 @@ func (s *State) Snapshot() *Snapshot {
 	// Derived data is not encoded, and Apply goes on modifying it.
 	frozen.state.referenced = nil
 	frozen.state.void = nil
+	frozen.state.experimentOf = nil
 	frozen.state.assets = assetIndex{}
 	frozen.state.keys.current.positions = nil
 	frozen.state.keys.previous.positions = nil
@@ -208,6 +210,11 @@ func (s *State) records(emit func(*record) error) error {
 	}
 	for _, l := range s.Labellings() {
 		e.put(&record{Labelling: &l})
+	}
+	if s.version >= Experiments {
+		for _, experiment := range lists.SortedValues(s.experiments) {
+			e.put(&record{Experiment: experiment})
+		}
 	}
 	return e.err
 }

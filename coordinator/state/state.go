@@ -22,14 +22,15 @@ type State struct {
 	// version is the active encoding version (C25).
 	version int
 
-	spaces     map[string][]SpaceVersion
-	policies   map[string][]PolicyVersion
-	generators map[string][]loop.Generator
-	classes    map[string][]loop.ObjectClass // by space
-	campaigns  map[string]*campaign
-	models     map[string]*modelLine
-	datasets   map[string][]*DatasetVersion
-	labelling  map[string]Labelling // by space
+	spaces      map[string][]SpaceVersion
+	policies    map[string][]PolicyVersion
+	generators  map[string][]loop.Generator
+	classes     map[string][]loop.ObjectClass // by space
+	campaigns   map[string]*campaign
+	models      map[string]*modelLine
+	datasets    map[string][]*DatasetVersion
+	labelling   map[string]Labelling // by space
+	experiments map[string]*Experiment
 	// changes is the catalogue, in order. Compaction removes the changes that it replaces.
 	changes  list[loop.Change]
 	keys     idempotencyKeys
@@ -72,6 +73,10 @@ type State struct {
 	assets assetIndex
 	// hidden holds the resources that a reader may not see. It is set only in a partial state, a result of VisibleTo.
 	hidden map[resource]bool
+	// whole is the state of which a partial state is a part.
+	whole *State
+	// experimentOf has the name of the experiment that names a campaign.
+	experimentOf map[string]string
 }
 
 // KeysPerGeneration is the size of a generation of idempotency keys: a key is kept until at least that many newer keys
@@ -83,27 +88,29 @@ func New(clusterID string) *State { return newSized(clusterID, KeysPerGeneration
 
 func newSized(clusterID string, keysPerGeneration int) *State {
 	return &State{
-		cluster:    clusterID,
-		epoch:      1,
-		version:    FirstVersion,
-		budgeting:  newBudgeting(),
-		spaces:     map[string][]SpaceVersion{},
-		policies:   map[string][]PolicyVersion{},
-		generators: map[string][]loop.Generator{},
-		classes:    map[string][]loop.ObjectClass{},
-		campaigns:  map[string]*campaign{},
-		access:     newAccess(),
-		auditLog:   auditLog{counts: map[string]int{}},
-		models:     map[string]*modelLine{},
-		datasets:   map[string][]*DatasetVersion{},
-		keys:       newKeys(keysPerGeneration),
-		nodes:      map[string]Node{},
-		workers:    map[string]SteeredWorker{},
-		kronecker:  map[string]bool{},
-		retention:  newRetention(),
-		labelling:  map[string]Labelling{},
-		referenced: map[string]refCount{},
-		void:       map[uint64]*roaring.Bitmap{},
+		cluster:      clusterID,
+		epoch:        1,
+		version:      FirstVersion,
+		budgeting:    newBudgeting(),
+		spaces:       map[string][]SpaceVersion{},
+		policies:     map[string][]PolicyVersion{},
+		generators:   map[string][]loop.Generator{},
+		classes:      map[string][]loop.ObjectClass{},
+		campaigns:    map[string]*campaign{},
+		access:       newAccess(),
+		auditLog:     auditLog{counts: map[string]int{}},
+		models:       map[string]*modelLine{},
+		datasets:     map[string][]*DatasetVersion{},
+		keys:         newKeys(keysPerGeneration),
+		nodes:        map[string]Node{},
+		workers:      map[string]SteeredWorker{},
+		kronecker:    map[string]bool{},
+		retention:    newRetention(),
+		labelling:    map[string]Labelling{},
+		experiments:  map[string]*Experiment{},
+		experimentOf: map[string]string{},
+		referenced:   map[string]refCount{},
+		void:         map[uint64]*roaring.Bitmap{},
 	}
 }
 
@@ -160,6 +167,10 @@ func (s *State) apply(c *Command) Event {
 		return s.requestLabels(c.RequestLabels)
 	case c.RecordLabels != nil:
 		return s.recordLabels(c.RecordLabels)
+	case c.PutExperiment != nil:
+		return s.putExperiment(c.PutExperiment)
+	case c.RecordVerdicts != nil:
+		return s.recordVerdicts(c.RecordVerdicts)
 	case c.SteerCampaign != nil:
 		return s.steer(c.SteerCampaign)
 	case c.ExtendCampaign != nil:
@@ -192,14 +203,6 @@ func (s *State) apply(c *Command) Event {
 		return s.proposeRound(c.ProposeRound)
 	case c.RuleProposal != nil:
 		return s.ruleProposal(c.RuleProposal)
-	case c.CreateTokens != nil:
-		return s.createTokens(c.CreateTokens)
-	case c.EndTokens != nil:
-		return s.endTokens(c.EndTokens)
-	case c.AssignOwner != nil:
-		return s.assignOwner(c.AssignOwner)
-	case c.Note != nil:
-		return AccessChanged{}
 	case c.Account != nil:
 		return s.account(c.Account)
 	case c.Delete != nil:
@@ -224,6 +227,14 @@ func (s *State) apply(c *Command) Event {
 // applyToCluster applies a command that concerns the cluster, and not its users' data.
 func (s *State) applyToCluster(c *Command) Event {
 	switch {
+	case c.CreateTokens != nil:
+		return s.createTokens(c.CreateTokens)
+	case c.EndTokens != nil:
+		return s.endTokens(c.EndTokens)
+	case c.AssignOwner != nil:
+		return s.assignOwner(c.AssignOwner)
+	case c.Note != nil:
+		return AccessChanged{}
 	case c.RegisterNode != nil:
 		return s.registerNode(c.RegisterNode)
 	case c.ForgetNode != nil:
@@ -285,7 +296,7 @@ var checkable = []string{
 	"RetireDataset", "ChangeGates", "ChangeTerms", "SteerWorker",
 	"SetBudget", "PutWebhook", "Import", "ProposeRound", "RuleProposal",
 	"CreateTokens", "EndTokens", "AssignOwner", "RegisterNode",
-	"VoidOutcomes", "FinishRank", "NoteTraining", "RequestLabels", "RecordLabels",
+	"VoidOutcomes", "FinishRank", "NoteTraining", "RequestLabels", "RecordLabels", "PutExperiment",
 }
 
 // checksPassed is the panic that ends a [State.Check]. A panic lets Check share the code of Apply, without a dry-run

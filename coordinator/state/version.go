@@ -126,6 +126,10 @@ const (
 	ChoosingDraws = 9
 	// CameraPrivacy rejects a camera's space that contradicts the owner or the privacy of its base.
 	CameraPrivacy = 9
+	// Experiments adds PutExperiment, RecordVerdicts, and the records of experiments in snapshots.
+	Experiments = 9
+	// TiltStrength adds Policy.TiltStrength.
+	TiltStrength = 9
 
 	// LatestVersion is the latest version that this build supports.
 	LatestVersion = 9
@@ -201,6 +205,10 @@ func (s *State) raiseVersion(c *RaiseVersion) Event {
 	if behind := s.NodesBehind(c.To); len(behind) > 0 {
 		return *refused(Conflict, "to", "%s not encoding version %d", nodesUnderstand(behind), c.To).
 			remedy("upgrade them first, or remove them: hone cluster remove NODE")
+	}
+
+	if s.version < Experiments {
+		s.migrateExperiments()
 	}
 
 	// The ledger of monthly spending begins with version Budgeting.
@@ -305,6 +313,10 @@ func (c *Command) operationVersion() int {
 	// Version 9.
 	case c.RegisterGenerator != nil && c.RegisterGenerator.Kronecker != nil:
 		return WorkerSupport
+	case c.PutExperiment != nil, c.RecordVerdicts != nil:
+		return Experiments
+	case c.PutPolicy != nil && c.PutPolicy.Policy.TiltStrength != nil:
+		return TiltStrength
 
 	// Version 8.
 	case c.RecordLabels != nil && c.RecordLabels.StatedAuthor != "":

@@ -43,6 +43,9 @@ type Policy struct {
 	Curriculum CurriculumSettings `json:"curriculum,omitzero" doc:"How the mixture moves from the base to the one that the evidence calls for."`
 	SignOff    SignOff            `json:"sign_off,omitzero" after:"probes" doc:"Makes the campaign wait for reviewers' judgements on each newly boosted slice before it opens the next round. Without this key, nothing waits."`
 
+	// TiltStrength is nil for the default, 1, so that the policies of earlier releases keep their encoding.
+	TiltStrength *float64 `json:"tilt_strength,omitempty" after:"floor" schema:"minimum: 0, maximum: 3, default: 1" doc:"Scales each round's step towards high scores or photographs: 0.5 takes half the step, and 0 none."`
+
 	// Pins and Bans are manual overrides for slices.
 	Pins []space.Override `json:"pins,omitempty"`
 	Bans []space.Override `json:"bans,omitempty"`
@@ -144,6 +147,10 @@ func (p *Policy) Validate() error {
 				ScheduleEasyToHard, ScheduleEvidence, ScheduleLinear, ScheduleCompetence, ScheduleProgress)
 	}
 
+	if strength := p.tiltStrength(); !(strength >= 0 && strength <= 3) { // also rejects NaN
+		return invalid.Errorf("tilt_strength", "%v is out of range", strength).WithRemedy("0 to 3; the default is 1")
+	}
+
 	hasObjective := p.Objective != ""
 	if hasObjective && focusRules[p.Objective] == nil {
 		return invalid.Errorf("objective", "%q is not an objective", p.Objective).WithRemedy("accuracy, reward or tail")
@@ -188,4 +195,11 @@ func checkBounds(prefix string, settings reflect.Value) error {
 		}
 	}
 	return nil
+}
+
+func (p *Policy) tiltStrength() float64 {
+	if p.TiltStrength == nil {
+		return 1
+	}
+	return *p.TiltStrength
 }

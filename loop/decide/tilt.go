@@ -280,7 +280,7 @@ func (d *decision) terms(ranked *rankedScores, factors []int) (terms []statistic
 // exponentiate converts the effects in a tilt to odds, in place, and drops factors with a negligible effect.
 func (d *decision) exponentiate(t *space.Tilt, bans []space.Slice) {
 	variance := centreEffects(t.Factors, d.space.Shares(d.round.Base))
-	scale := tiltScale(variance)
+	scale := d.policy.tiltStrength() * tiltScale(variance)
 	target := d.space.Shares(d.round.Target)
 	for _, f := range t.Factors {
 		for stratum, row := range f.Odds {

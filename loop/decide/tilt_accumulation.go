@@ -116,6 +116,7 @@ func (d *decision) stepTilt(previous *space.Tilt) *space.Tilt {
 		Signals:     d.signals,
 		Previous:    previous,
 		Floor:       d.policy.Floor,
+		Strength:    d.policy.TiltStrength,
 		GuessClass:  d.guessClass,
 	})
 	d.record(result.Notes...)

@@ -65,6 +65,8 @@ type Input struct {
 	Previous *space.Tilt
 	// Floor is the policy's floor: the share that is spread evenly over the levels, so that none dies out.
 	Floor float64
+	// Strength, if set, scales the step along the scores. Failing regions are avoided all the same.
+	Strength *float64
 	// GuessClass returns the factor that acts as a class in the scores, or -1. It is the last resort.
 	GuessClass func() int
 }
@@ -318,6 +320,10 @@ func (x *stepper) move(g *grid, fits []fit) table {
 	after := before
 	if len(fits) > 0 {
 		after = stepFrom(g, before, fits)
+	}
+	if x.Strength != nil {
+		step := after.plus(-1, before)
+		after = before.plus(*x.Strength, step)
 	}
 	if penalty := x.penalties[g]; penalty != nil {
 		after = after.plus(1, penalty)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
@@ -16,39 +17,22 @@ import (
 
 // This file finds where the two sides differ: their models by class and level, and their training samples by factor.
 
-// maxChanges limits the slices of each direction in [Result].Changes, and the levels of a [Shift].
+// maxChanges limits the slices of each direction in [Result].Changes, and the levels of a [api.FactorShift].
 const maxChanges = 12
 
-// Change is a class or level in which the sides' models differ. It is a lead, and is not tested.
-type Change struct {
-	// Slice is FACTOR=LEVEL, or label=CLASS.
-	Slice string `json:"slice"`
-	// Value and Control are the means over the seeds. Gain is positive if side 1 is the better one.
-	Value   float64 `json:"value"`
-	Control float64 `json:"control"`
-	Gain    float64 `json:"gain"`
-	// Agreeing counts those of the Seeds whose gain has the same sign.
-	Agreeing int `json:"agreeing_seeds"`
-	Seeds    int `json:"seeds"`
-
+// change is a slice's figures while they are summed and ranked.
+type change struct {
+	api.SliceChange
 	gains []float64 // by seed
 	// weight ranks the changes. It sums each seed's gain times the square root of its groups of examples, so that the
 	// noise of small slices does not lead.
 	weight float64
 }
 
-// Preferred returns the first seed's campaign whose samples to train on: the control after the verdict worse.
-func (r *Result) Preferred() string {
-	if r.Conclusion == Worse {
-		return r.Sides[0][0].Campaign
-	}
-	return r.Sides[1][0].Campaign
-}
-
-// Changed returns the changes for the worse, and those for the better.
-func (r *Result) Changed() (worse, better []Change) {
-	return lists.Filter(r.Changes, func(c Change) bool { return c.Gain < 0 }),
-		lists.Filter(r.Changes, func(c Change) bool { return c.Gain > 0 })
+// SplitChanges returns the changes for the worse, and those for the better.
+func SplitChanges(all []api.SliceChange) (worse, better []api.SliceChange) {
+	return lists.Filter(all, func(c api.SliceChange) bool { return c.Gain < 0 }),
+		lists.Filter(all, func(c api.SliceChange) bool { return c.Gain > 0 })
 }
 
 // findChanges lists the classes and levels in which the sides differ most.
@@ -92,11 +76,11 @@ func (r *Request) findChanges(ctx context.Context, out *Result) error {
 		isVisible := FormatValue(figure.Metric, c.Control) != FormatValue(figure.Metric, c.Value)
 		if isVisible && !isRepeated && listed[c.Gain > 0] < maxChanges {
 			listed[c.Gain > 0]++
-			out.Changes = append(out.Changes, c)
+			out.Changes = append(out.Changes, c.SliceChange)
 		}
 	}
 
-	describe := func(c Change) string {
+	describe := func(c api.SliceChange) string {
 		text := fmt.Sprintf("%s, %s against %s",
 			c.Slice, FormatValue(figure.Metric, c.Value), FormatValue(figure.Metric, c.Control))
 		if c.Seeds > 1 {
@@ -104,18 +88,18 @@ func (r *Request) findChanges(ctx context.Context, out *Result) error {
 		}
 		return text
 	}
-	worse, better := out.Changed()
+	worse, better := SplitChanges(out.Changes)
 	out.addFinding("Furthest behind the control in "+figure.Metric+", perhaps by chance: %s.", lists.Map(worse, describe)...)
 	out.addFinding("Furthest ahead of the control in "+figure.Metric+", perhaps by chance: %s.", lists.Map(better, describe)...)
 	return nil
 }
 
 // measureSlices sums the seeds' figures in each label and level that has enough examples. The largest changes come first.
-func (r *Request) measureSlices(ctx context.Context, set *Set, figure *Result) ([]Change, error) {
+func (r *Request) measureSlices(ctx context.Context, set *Set, figure *Result) ([]change, error) {
 	factors := space.FactorNames(r.Space)
 	factors = lists.AppendUnique(factors, space.CriterionLabel)
 
-	byName := map[string]Change{}
+	byName := map[string]change{}
 	// Measure several factors per query, but fewer for a larger set, so that the rows stay within maxMeasuredRows.
 	for batch := range slices.Chunk(factors, max(1, maxMeasuredRows/set.Rows)) {
 		bySeed, err := r.measure(ctx, set, batch, 0) // no folds: there is no interval
@@ -140,32 +124,16 @@ func (r *Request) measureSlices(ctx context.Context, set *Set, figure *Result) (
 			byName[cell.Slice] = c
 		}
 	}
-	return slices.SortedFunc(maps.Values(byName), func(a, b Change) int {
+	return slices.SortedFunc(maps.Values(byName), func(a, b change) int {
 		return cmp.Or(cmp.Compare(math.Abs(b.weight), math.Abs(a.weight)), cmp.Compare(a.Slice, b.Slice))
 	}), nil
-}
-
-// Shift compares a factor's distribution in the training samples of the two sides, over all rounds and seeds.
-type Shift struct {
-	Factor string `json:"factor"`
-	// Distance is the share of the samples that would have to change their level to make both sides equal.
-	Distance float64 `json:"distance"`
-	// Levels has the levels that moved most, in the space's order.
-	Levels []LevelShares `json:"levels"`
-}
-
-// LevelShares has a level's share of the control's samples, and of the other side's.
-type LevelShares struct {
-	Level   string  `json:"level"`
-	Control float64 `json:"control"`
-	Share   float64 `json:"share"`
 }
 
 // findShifts lists the factors whose distribution differs between the sides' samples, the largest difference first. It
 // omits the factors of a camera, which the control lacks.
 func (r *Request) findShifts(ctx context.Context, out *Result) error {
 	type row struct {
-		LevelShares
+		api.LevelShares
 		Factor   int
 		Distance float64
 	}
@@ -180,14 +148,14 @@ func (r *Request) findShifts(ctx context.Context, out *Result) error {
 			continue
 		}
 		if i == 0 || rows[i-1].Factor != level.Factor {
-			out.Shifts = append(out.Shifts, Shift{Factor: factor.Name, Distance: level.Distance})
+			out.Shifts = append(out.Shifts, api.FactorShift{Factor: factor.Name, Distance: level.Distance})
 			largest = append(largest, fmt.Sprintf("%s=%s, %.0f %% against %.0f %%",
 				factor.Name, level.Level, 100*level.Share, 100*level.Control))
 		}
 
 		shift := &out.Shifts[len(out.Shifts)-1]
 		shift.Levels = append(shift.Levels, level.LevelShares)
-		lists.SortBy(shift.Levels, func(l LevelShares) int { return factor.Level(l.Level) })
+		lists.SortBy(shift.Levels, func(l api.LevelShares) int { return factor.Level(l.Level) })
 	}
 
 	out.addFinding("The levels whose share of the samples moved most from the control's: %s.", largest...)

@@ -34,6 +34,10 @@ type Request struct {
 	Slices []loop.Slice
 	// Unpaired counts each model on its own examples of the set, which must be drawn from the target.
 	Unpaired bool
+	// Arms is the number of arms that are compared with this control, or 0 for one. They share the significance level.
+	Arms int
+	// Steered says that side 1 is meant to be steered, even if its strategy cannot do so.
+	Steered bool
 	// MinGroups is the number of paired groups that a set needs; at least 2.
 	MinGroups int
 }
@@ -43,38 +47,36 @@ func (r *Request) models() []Model { return slices.Concat(r.Sides[0], r.Sides[1]
 // Result is a comparison. Accuracies and their differences are fractions.
 type Result struct {
 	// Conclusion is Better or Worse if Interval excludes 0, and otherwise Undecided.
-	Conclusion string `json:"conclusion"`
+	Conclusion string
 	// Gain is the difference between Accuracy and Control, and is positive if side 1 is the better one. Interval is its
 	// 95% confidence interval. With too few runs to measure their variation, it spans all possible values.
-	Gain     float64    `json:"gain"`
-	Interval [2]float64 `json:"interval"`
-	EvalSet  string     `json:"eval_set"`
-	HeldOut  bool       `json:"held_out"`
+	Gain     float64
+	Interval [2]float64
+	EvalSet  string
+	HeldOut  bool
 	// Metric describes the compared figure, and Accuracy and Control are its values for side 1 and side 0. Despite
 	// its name, Accuracy may be a loss or another criterion.
-	Metric    string         `json:"metric"`
-	Direction loop.Direction `json:"direction"`
-	Accuracy  float64        `json:"accuracy"`
-	Control   float64        `json:"control_accuracy"`
+	Metric    string
+	Direction loop.Direction
+	Accuracy  float64
+	Control   float64
 	// Examples is 0 for a metric of a whole set.
-	Examples int64 `json:"examples"`
+	Examples int64
 	// Seeds is the number of training runs per side. Runs has their figures, if they are paired by seed.
-	Seeds int             `json:"seeds"`
-	Runs  []api.PairedRun `json:"runs,omitempty"`
+	Seeds int
+	Runs  []api.PairedRun
 	// MoreSeeds estimates how many further seeds decide an undecided comparison. It is 0 if no feasible number does.
-	MoreSeeds int `json:"more_seeds,omitempty"`
+	MoreSeeds int
 	// Findings say what to look at; see [Result.Explain].
-	Findings []string `json:"findings,omitempty"`
-	Warnings []string `json:"warnings"`
+	Findings []string
+	Warnings []string
 	// Changes and Shifts have the figures of the findings. ChangeMetric describes the values of the former, and is empty if
 	// no class or level could be measured.
-	Changes      []Change `json:"changes,omitempty"`
-	ChangeMetric string   `json:"change_metric,omitempty"`
-	Shifts       []Shift  `json:"shifts,omitempty"`
+	Changes      []api.SliceChange
+	ChangeMetric string
+	Shifts       []api.FactorShift
 
-	// The remaining fields are not sent.
-
-	// request is what [Result.Explain] needs. Only [Source.Campaigns] sets it.
+	// request is what [Result.Explain] needs. Only [Request.Campaigns] sets it.
 	request *Request
 	// hasInterval says that there are enough runs for an interval. exampleMargin is the half-width that the sampling of
 	// examples alone would give it.
@@ -84,6 +86,8 @@ type Result struct {
 	// [Result.summariseWholeSet].
 	looks    looks
 	wholeSet bool
+	// arms is [Request].Arms.
+	arms int
 	// unpaired counts the examples that one side lacks. offTarget says that some counted examples were not drawn from
 	// the target.
 	unpaired  int64
@@ -93,13 +97,13 @@ type Result struct {
 	missing          [2]int64
 	dependsOnMissing bool
 
-	Set Set `json:"-"`
+	Set Set
 	// Sides holds the models, as in [Request].
-	Sides [2][]Model `json:"-"`
+	Sides [2][]Model
 	// Overall holds the sums that Gain is computed from. Counts has those of the whole space, and then of each slice.
 	// A comparison by a criterion, which is a figure other than accuracy, has neither.
-	Overall *Sums    `json:"-"`
-	Counts  []Counts `json:"-"`
+	Overall *Sums
+	Counts  []Counts
 }
 
 // Compare compares the sides on the best evaluation set that has enough paired examples.
@@ -130,6 +134,7 @@ func (r *Request) compare(ctx context.Context, sets []Set) (Result, error) {
 			HeldOut:  set.Used == "", // Used says why a set is not held out
 			Seeds:    min(len(r.Sides[0]), len(r.Sides[1])),
 			Warnings: []string{},
+			arms:     r.Arms,
 		}
 		out.Metric, out.Direction = r.describeFigure()
 

@@ -44,11 +44,16 @@ func (r *Result) gainOf(values [2]float64) float64 {
 
 // addRun adds the values of the next seed.
 func (r *Result) addRun(values [2]float64) {
+	control := r.Sides[0][len(r.Runs)]
+	model := r.Sides[1][len(r.Runs)]
 	r.Runs = append(r.Runs, api.PairedRun{
-		Campaign: r.Sides[1][len(r.Runs)].Campaign,
-		Control:  values[0],
-		Value:    values[1],
-		Gain:     r.gainOf(values),
+		Campaign:        model.Campaign,
+		Model:           model.String(),
+		ControlCampaign: control.Campaign,
+		ControlModel:    control.String(),
+		Control:         values[0],
+		Value:           values[1],
+		Gain:            r.gainOf(values),
 	})
 }
 
@@ -57,7 +62,7 @@ func (r *Result) summariseRuns(exampleMargin float64) {
 	r.Control = stat.Mean(lists.Map(r.Runs, func(run api.PairedRun) float64 { return run.Control }), nil)
 	r.Accuracy = stat.Mean(lists.Map(r.Runs, func(run api.PairedRun) float64 { return run.Value }), nil)
 	r.Gain = r.gainOf([2]float64{r.Control, r.Accuracy})
-	r.exampleMargin = exampleMargin
+	r.exampleMargin = exampleMargin * (criticalValue(r.perArm(alpha), folds) / criticalValue(alpha, folds))
 
 	seeds := len(r.Runs)
 	r.hasInterval = seeds >= minSeeds
@@ -109,8 +114,11 @@ func (r *Result) margin(level float64, seeds int, deviation float64) float64 {
 	if r.wholeSet {
 		standardError = math.Hypot(standardError, wholeSetError*deviation)
 	}
-	return math.Hypot(r.exampleMargin, criticalValue(level, seeds)*standardError)
+	return math.Hypot(r.exampleMargin, criticalValue(r.perArm(level), seeds)*standardError)
 }
+
+// perArm divides a significance level among the arms (Bonferroni), so that it bounds a false conclusion about any.
+func (r *Result) perArm(level float64) float64 { return level / float64(max(1, r.arms)) }
 
 // criticalValue returns the two-sided critical value of Student's t for the mean of n values.
 func criticalValue(level float64, n int) float64 {

@@ -8,12 +8,12 @@
 //
 // # What it owns
 //
-//	Newest ─▶ Model ─▶ Request ─▶ Compare ─▶ Result ─▶ Explain ─▶ Sentence, Notes
+//	Newest ─▶ Model ─▶ Request ─▶ Compare ─▶ Result ─▶ Explain ─▶ Verdict
 //
 // [Request.Compare] ranks the evaluation sets, held-out sets first, and counts the outcomes of the examples
 // that both sides were evaluated on. An example counts with all its rows, so a detector's false detections count
 // although the other model has no such rows. A space's criterion replaces accuracy by another figure. [Campaigns] does
-// all of this through the API, and [Source.Seeds] finds the repetitions of an [Experiment]. [Request.BySlice] tests the
+// all of this through the API; package experiments chooses the campaigns of a verdict. [Request.BySlice] tests the
 // slices, and [Request.Examples] lists the examples behind a result, a page at a time. [Request.Confusion] counts
 // labels against predictions. The package reads only by SQL, and stores nothing. The queries of NAME.go are in
 // NAME.sql, and [Rows] reads their results by column name.

@@ -76,10 +76,8 @@ func (r *Request) warnOfUnsteered(ctx context.Context, out *Result) error {
 
 	fixedStrategies := []string{loop.StrategyUniform, loop.StrategyTarget, loop.StrategyStratified}
 	isFixed := slices.Contains(fixedStrategies, first.Strategy)
-	// An arm such as fog.hone is meant to be steered. Any other campaign with a fixed strategy is unsteered on purpose,
-	// and is compared for something else, such as a setting.
-	isArm := ExperimentOf(model.Campaign) != ""
-	if isFixed && !isArm {
+	// Any other campaign with a fixed strategy is unsteered on purpose, and is compared for something else.
+	if isFixed && !r.Steered {
 		return nil
 	}
 

@@ -126,7 +126,8 @@ func Campaigns(ctx context.Context, client *api.Client, pairs []Pair, evalSet st
 		}
 	}
 
-	return s.Campaigns(ctx, pairs, evalSet)
+	request := Request{Source: s, EvalSet: evalSet}
+	return request.Campaigns(ctx, pairs)
 }
 
 // open sets the source's space and schema.
@@ -145,18 +146,18 @@ func (s *Source) open(ctx context.Context, client *api.Client, name string) erro
 	return err
 }
 
-// Campaigns is like the function [Campaigns], for campaigns of the source's space.
-func (s *Source) Campaigns(ctx context.Context, pairs []Pair, evalSet string) (Result, error) {
+// Campaigns is like the function [Campaigns], for campaigns of the request's space. It sets the sides itself.
+func (r *Request) Campaigns(ctx context.Context, pairs []Pair) (Result, error) {
 	var names []string
 	for _, p := range pairs {
 		names = append(names, p.Control, p.Campaign)
 	}
-	models, err := s.newest(ctx, names, 0) // of the first learn_from entry
+	models, err := r.newest(ctx, names, 0) // of the first learn_from entry
 	if err != nil {
 		return Result{}, err
 	}
 
-	r := Request{Source: *s, BySeed: true, EvalSet: evalSet}
+	r.BySeed = true
 	r.UseCriterion()
 	for i, name := range names {
 		if !models[name].Sealed {
@@ -167,6 +168,6 @@ func (s *Source) Campaigns(ctx context.Context, pairs []Pair, evalSet string) (R
 	}
 
 	result, err := r.Compare(ctx)
-	result.request = &r
+	result.request = r
 	return result, err
 }

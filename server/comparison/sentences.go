@@ -3,7 +3,6 @@ package comparison
 import (
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 
 	"hone/api"
@@ -39,9 +38,6 @@ func RunRows(metric string, runs []api.PairedRun) (rows [][]string) {
 	}
 	return rows
 }
-
-// HasInterval reports whether there are enough runs for Interval to mean anything.
-func (r *Result) HasInterval() bool { return r.hasInterval }
 
 // Figures states both sides' values and the gain, given the names of the sides.
 func (r *Result) Figures(name, control string) string {
@@ -105,6 +101,9 @@ func (r *Result) Scope() string {
 	if r.Overall != nil && r.Overall.Missing != [2]float64{} {
 		examples += ", and allows for the missing outcomes"
 	}
+	if r.arms > 1 {
+		examples += fmt.Sprintf(". It is widened, so that the intervals of all %d arms hold together", r.arms)
+	}
 	if r.hasInterval {
 		return text + fmt.Sprintf("The interval covers the variation between %d training seeds, %s.", r.Seeds, examples)
 	}
@@ -112,9 +111,9 @@ func (r *Result) Scope() string {
 		"that takes at least %d seeds.", humanize.Count(r.Seeds, "run"), minSeeds)
 }
 
-// Outlook says what would decide an undecided experiment of hone run. For any other result it is "".
+// Outlook says what would decide an undecided result in a project. For a decided one it is "".
 func (r *Result) Outlook() string {
-	if r.Conclusion != Undecided || len(r.Runs) == 0 || ExperimentOf(r.Runs[0].Campaign) == "" {
+	if r.Conclusion != Undecided || len(r.Runs) == 0 {
 		return ""
 	}
 
@@ -136,10 +135,4 @@ func (r *Result) Outlook() string {
 	}
 	return fmt.Sprintf("The difference is so small beside its variation that even %d seeds are unlikely to decide.",
 		MaxSeeds)
-}
-
-// Notes returns everything that a reader of the verdict should know, the warnings first.
-func (r *Result) Notes() []string {
-	notes := slices.Concat(r.Warnings, []string{r.Scope(), r.Outlook()}, r.Findings)
-	return slices.DeleteFunc(notes, func(note string) bool { return note == "" })
 }

@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
+	"hone/api"
 	"hone/internal/lists"
 	"hone/server/comparison"
 )
@@ -12,13 +14,13 @@ import (
 // Basis is the evaluation set on which accuracy is shown, and the comparison with the control on that set.
 type Basis struct {
 	// Exam names the set. If it is empty, each campaign is measured on the outcomes that it learns from.
-	Exam       string             `json:"exam,omitempty"`
-	Comparison *comparison.Result `json:"comparison,omitempty"`
-	Verdict    string             `json:"verdict,omitempty"`
+	Exam       string       `json:"exam,omitempty"`
+	Comparison *api.Verdict `json:"comparison,omitempty"`
+	Verdict    string       `json:"verdict,omitempty"`
 	// Caveats name the set, and say what the verdict covers or why there is none.
 	Caveats []string `json:"caveats,omitempty"`
-	// Models are the compared models of the control and of the campaign. The comparison may also have other seeds.
-	Models [2]comparison.Model `json:"-"`
+	// Run has the compared models of the control and of the campaign. The comparison may also have other seeds.
+	Run api.PairedRun `json:"-"`
 	// controlEvalSet is the control's counterpart of Exam, which differs if each campaign generated its own set.
 	controlEvalSet string
 }
@@ -30,7 +32,7 @@ type Basis struct {
 // An obstacle (see [comparison.Obstacle]) is an error that only says why models cannot be compared. The report goes on
 // after one; any other error is fatal.
 func chooseBasis(
-	ctx context.Context, sql Query, arms []*arm, evalSet string, known *comparison.Result,
+	ctx context.Context, sql Query, arms []*arm, evalSet string, known *api.Verdict,
 ) (b Basis, err error) {
 	b.Exam = evalSet
 	b.controlEvalSet = evalSet
@@ -55,13 +57,12 @@ func chooseBasis(
 	if len(arms) > 1 {
 		b.Comparison = known
 		if known == nil {
-			b.Comparison, err = compareSeeds(ctx, &request.Source,
-				comparison.Pair{Campaign: campaign.Name, Control: control.Name}, evalSet)
+			b.Comparison, err = comparePair(ctx, request, campaign.Name, control.Name)
 		}
 
 		if err == nil {
-			useSet(&b.Comparison.Set)
-			b.describeComparison(campaign.Name, control.Name)
+			useSet(&comparison.Set{Name: b.Comparison.EvalSet, Own: b.Comparison.OwnSets})
+			b.describeComparison(campaign.Name)
 			return b, nil
 		}
 
@@ -108,32 +109,46 @@ func chooseBasis(
 	return b, nil
 }
 
-// compareSeeds compares a pair of campaigns together with its finished repetitions.
-func compareSeeds(
-	ctx context.Context, source *comparison.Source, pair comparison.Pair, evalSet string,
-) (*comparison.Result, error) {
-	pairs, err := source.Seeds(ctx, pair)
-	if err != nil {
-		return nil, err
-	}
-	result, err := source.Campaigns(ctx, pairs, evalSet)
-	if err != nil {
-		return nil, err
-	}
-	return &result, result.Explain(ctx)
+// Judge returns the verdicts of experiments, as [api.Client] does.
+type Judge interface {
+	Verdict(ctx context.Context, experiment string, o api.VerdictOptions) (api.Verdict, error)
 }
 
-// describeComparison fills in the models, the verdict and the caveats from b.Comparison. Note that a comparison has the
-// control first (side 0), unlike arms.
-func (b *Basis) describeComparison(campaign, control string) {
-	result := b.Comparison
-	seed := slices.IndexFunc(result.Sides[1], func(m comparison.Model) bool { return m.Campaign == campaign })
-	b.Models = [2]comparison.Model{result.Sides[0][seed], result.Sides[1][seed]}
-	b.Caveats = result.Notes()
+// experimentVerdict returns the verdict that includes a campaign and its control, or nil if they are no finished seed
+// of an experiment.
+func experimentVerdict(ctx context.Context, judge Judge, pair []*arm, evalSet string) (found *api.Verdict, _ error) {
+	membership := pair[0].Membership
+	if len(pair) < 2 || comparison.ControlOf(membership) != pair[1].Name {
+		return found, nil
+	}
 
-	b.Verdict = result.Sentence(campaign, control)
-	if result.Seeds > 1 {
-		b.Verdict = result.Sentence("Hone", comparison.ArmControl)
+	verdict, err := judge.Verdict(ctx, membership.Experiment, api.VerdictOptions{Arm: membership.Arm, EvalSet: evalSet})
+	if slices.ContainsFunc(verdict.Runs, func(run api.PairedRun) bool { return run.Campaign == pair[0].Name }) {
+		found = &verdict
+	}
+	_, fatal := comparison.Obstacle(err)
+	return found, fatal
+}
+
+// comparePair compares the newest models of any two campaigns.
+func comparePair(ctx context.Context, request comparison.Request, campaign, control string) (*api.Verdict, error) {
+	result, err := request.Campaigns(ctx, []comparison.Pair{{Campaign: campaign, Control: control}})
+	if err == nil {
+		err = result.Explain(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return new(result.Verdict(campaign, control)), nil
+}
+
+// describeComparison fills in the run, the verdict and the caveats from b.Comparison.
+func (b *Basis) describeComparison(campaign string) {
+	verdict := b.Comparison
+	b.Run, _ = lists.First(verdict.Runs, func(run api.PairedRun) bool { return run.Campaign == campaign })
+	b.Caveats = comparison.Notes(verdict)
+	b.Verdict = verdict.Sentence
+	if verdict.Seeds > 1 {
 		b.Caveats = append(b.Caveats, "The verdict averages the seeds. All other figures are those of "+campaign+".")
 	}
 }
@@ -166,10 +181,10 @@ func (b *Basis) addCurves(ctx context.Context, sql Query, arms []*arm, wanted []
 	}
 
 	newest, ok := last(overall)
-	if ok && b.Comparison != nil && newest.ModelVersion != b.Models[1].Version {
+	if ok && b.Comparison != nil && !strings.HasSuffix(b.Run.Model, "@"+newest.ModelVersion) {
 		b.Caveats = append(b.Caveats,
 			fmt.Sprintf("The verdict is about %s, the newest sealed version. The accuracy is that of version %s, whose outcomes may be incomplete.",
-				b.Models[1], newest.ModelVersion))
+				b.Run.Model, newest.ModelVersion))
 	}
 
 	if len(trend(overall)) < len(overall) {

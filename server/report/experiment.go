@@ -15,6 +15,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/arms"
 	"hone/loop/space"
 	"hone/server/comparison"
 	"hone/server/htmltable"
@@ -41,9 +42,8 @@ var experimentLayout = template.Must(template.New("experiment").Funcs(htmltable.
 // show the same [Experiment.HTML].
 type Experiment struct {
 	Name string
-	*comparison.Result
-	// Cost covers both arms and all compared seeds.
-	Cost string
+	*api.Verdict
+	Summary *api.ExperimentSummary
 	// Strips has real images, if the space has any, and samples of both arms.
 	Strips []sliceGallery
 	// Camera lists the parameters of the camera that only Hone's samples have.
@@ -60,60 +60,30 @@ type Experiment struct {
 	space *loop.Space
 }
 
-// Run is a row in a list of experiments.
-type Run struct {
-	Name string
-	// Status is the verdict's conclusion, or "unfinished". Result is nil in the latter case.
-	Status string
-	Result *comparison.Result
-}
-
-// maxRuns limits a list of experiments, each of which takes a comparison.
-const maxRuns = 10
-
-// Runs compares the arms of the last experiments whose names pass a test. It lists them in reverse order.
-func Runs(ctx context.Context, client *api.Client, include func(name string) bool) (runs []Run, _ error) {
-	campaigns, err := client.Campaigns(ctx)
-	if err != nil {
-		return nil, err
-	}
-
-	for _, e := range slices.Backward(comparison.Experiments(campaigns)) {
-		if !include(e.Name) || len(runs) == maxRuns {
-			continue
-		}
-
-		result, err := e.Compare(ctx, client)
-		if _, fatal := comparison.Obstacle(err); failsReport(fatal) {
-			return nil, fatal
-		}
-
-		if err != nil || e.IsInterim(&result) {
-			runs = append(runs, Run{Name: e.Name, Status: "unfinished"})
-		} else {
-			runs = append(runs, Run{Name: e.Name, Status: result.Conclusion, Result: &result})
-		}
-	}
-	return runs, nil
-}
-
-// DescribeExperiment gathers what an experiment's page shows beside its verdict, which must be explained already.
-func DescribeExperiment(ctx context.Context, client *api.Client, verdict *comparison.Result) (*Experiment, error) {
-	e := &Experiment{Name: verdict.Experiment(), Result: verdict}
-	first := comparison.SeedPair(e.Name, 0)
+// DescribeExperiment gathers what an experiment's page shows beside its verdict.
+func DescribeExperiment(
+	ctx context.Context, client *api.Client, summary *api.ExperimentSummary, verdict *api.Verdict,
+) (*Experiment, error) {
+	e := &Experiment{Name: summary.Experiment, Summary: summary, Verdict: verdict}
+	first := verdict.Runs[0]
 	steered, err := openArm(ctx, client, first.Campaign)
 	if err != nil {
 		return nil, err
 	}
 
 	e.ByLikeness = steered.config.TiltBy == loop.LikenessGate
-	e.ExportCommand = "hone dataset export " + verdict.Preferred() + " --to samples"
+
+	preferred := first.Campaign
+	if verdict.Conclusion == comparison.Worse {
+		preferred = first.ControlCampaign
+	}
+	e.ExportCommand = "hone dataset export " + preferred + " --to samples"
 
 	// The verdict has the order of the space's latest version, which may have other levels.
 	e.space = steered.space
 	for _, shift := range e.Shifts {
 		if f := e.space.Factor(shift.Factor); f >= 0 {
-			lists.SortBy(shift.Levels, func(l comparison.LevelShares) int { return e.space.Factors[f].Level(l.Level) })
+			lists.SortBy(shift.Levels, func(l api.LevelShares) int { return e.space.Factors[f].Level(l.Level) })
 		}
 	}
 	for _, f := range e.space.Factors {
@@ -123,51 +93,41 @@ func DescribeExperiment(ctx context.Context, client *api.Client, verdict *compar
 	}
 
 	q := &querier{client: client, runSQL: client.OwnSQL, arm: steered}
-	e.Strips, err = q.strips(ctx,
-		stripSource{title: "Unsteered samples (the control)", campaign: first.Control},
-		stripSource{title: "Samples that Hone steered", campaign: first.Campaign})
+	control := stripSource{title: "Unsteered samples (the control)", campaign: first.ControlCampaign}
+	other := stripSource{title: "Samples that Hone steered", campaign: first.Campaign}
+	if !e.IsHone() {
+		control.title = "Samples of the control"
+		other.title = "Samples of " + e.Arm
+	}
+	e.Strips, err = q.strips(ctx, control, other)
 	if err != nil {
 		return nil, err
 	}
 
-	runs, err := Runs(ctx, client, func(name string) bool { return comparison.ProjectOf(name) == comparison.ProjectOf(e.Name) })
-	if len(runs) > 1 {
-		e.History = runs
-	}
-	return e, cmp.Or(err, e.addCost(ctx, q))
+	e.History, err = historyOf(ctx, client, summary)
+	return e, err
 }
 
-func (e *Experiment) addCost(ctx context.Context, q *querier) error {
-	var names []string
-	var samples uint64
-	var seconds, money float64
-	for _, model := range slices.Concat(e.Sides[0], e.Sides[1]) {
-		c, err := q.client.Campaign(ctx, model.Campaign)
-		if err != nil {
-			return err
-		}
+// IsHone reports whether the arm is the one that Hone steers in every project.
+func (e *Experiment) IsHone() bool { return e.Arm == arms.Hone }
 
-		names = append(names, c.Name)
-		samples += c.Committed
-		seconds += c.Spent
-		if c.Cost != nil && c.Cost.Money != nil {
-			money += *c.Cost.Money
-		}
-	}
+// Title names the arm.
+func (e *Experiment) Title() string { return comparison.ArmTitle(e.Arm) }
 
-	trainings, err := queryRows[int](ctx, q, queries.Text("trainings", names))
-	if err != nil {
-		return err
+// Arms returns the verdicts on all arms.
+func (e *Experiment) Arms() []Run { return runsOf(*e.Summary) }
+
+// Cost covers all arms and seeds.
+func (e *Experiment) Cost() string {
+	cost := &e.Summary.Cost
+	text := humanize.Count(e.Summary.Samples, "sample")
+	if cost.GPUSeconds > 0 { // samples that an earlier run generated take no time
+		text += ", generated in " + humanize.Seconds(cost.GPUSeconds) + " (summed over all slots)"
 	}
-	e.Cost = humanize.Count(samples, "sample")
-	if seconds > 0 { // samples that an earlier run generated take no time
-		e.Cost += ", generated in " + humanize.Seconds(seconds) + " (summed over all slots)"
+	if cost.Money != nil && *cost.Money > 0 {
+		text += " for " + cost.Text()
 	}
-	if money > 0 {
-		e.Cost += " for " + q.arm.config.Price.Amount(money)
-	}
-	e.Cost += ", and " + humanize.Count(trainings[0], "training")
-	return nil
+	return text + ", and " + humanize.Count(e.Summary.Trainings, "training")
 }
 
 // HTML renders the description, without a title. All input from users is escaped.
@@ -177,22 +137,16 @@ func (e *Experiment) HTML() (template.HTML, error) {
 	return template.HTML(out.String()), err
 }
 
-// RunsHTML renders a list of experiments, each linked to its page in the web UI.
-func RunsHTML(runs []Run) (template.HTML, error) {
-	var out bytes.Buffer
-	err := experimentLayout.ExecuteTemplate(&out, "runs", &Experiment{History: runs, Linked: true})
-	return template.HTML(out.String()), err
-}
-
-// Answer says whether steering has helped.
+// Answer says whether the arm has helped.
 func (e *Experiment) Answer() string {
-	switch e.Conclusion {
-	case comparison.Better:
-		return "Steering the generator made the model better."
-	case comparison.Worse:
-		return "Steering the generator made the model worse."
+	subject := "steering the generator"
+	if !e.IsHone() {
+		subject = "the arm " + e.Arm
 	}
-	return "It is undecided whether steering the generator helps."
+	if e.Conclusion == comparison.Undecided {
+		return "It is undecided whether " + subject + " helps."
+	}
+	return strings.ToUpper(subject[:1]) + subject[1:] + " made the model " + e.Conclusion + "."
 }
 
 // GainName names the gain, with its unit.
@@ -209,10 +163,11 @@ func (e *Experiment) GainName() string {
 // FirstRun returns the project's earliest run with a verdict on the same figure, unless that is this one.
 func (e *Experiment) FirstRun() *Run {
 	for _, run := range slices.Backward(e.History) {
-		if run.Name == e.Name {
+		if run.Experiment.Experiment == e.Name {
 			break
 		}
-		if run.Result != nil && run.Result.Metric == e.Metric && run.Result.EvalSet == e.EvalSet {
+		isSameFigure := run.Experiment.Criterion == e.Metric && run.EvalSet == e.EvalSet
+		if run.Arm == e.Arm && run.Conclusion != "" && isSameFigure {
 			return &run
 		}
 	}
@@ -229,7 +184,7 @@ type gainChart struct {
 func (e *Experiment) Chart() gainChart {
 	gains := lists.Map(e.Runs, func(run api.PairedRun) float64 { return run.Gain })
 	interval := [2]float64{e.Gain, e.Gain}
-	if e.HasInterval() {
+	if e.HasInterval {
 		interval = e.Interval
 	}
 
@@ -261,7 +216,7 @@ func (e *Experiment) LevelName(factor, level string) string {
 
 // changeRow is a row of the tables of what got better and worse.
 type changeRow struct {
-	comparison.Change
+	api.SliceChange
 	Name string
 	// URL shows the examples on which the first seed's two models differ.
 	URL string
@@ -269,19 +224,19 @@ type changeRow struct {
 
 // ChangeTables returns the changes by their heading.
 func (e *Experiment) ChangeTables() map[string][]changeRow {
-	rowOf := func(c comparison.Change) changeRow {
+	rowOf := func(c api.SliceChange) changeRow {
 		factor, level, _ := strings.Cut(c.Slice, "=")
-		query := url.Values{"set": {cmp.Or(e.EvalSet, loop.NoEvalSet)}, "vs": {e.Sides[0][0].String()}}
+		query := url.Values{"set": {cmp.Or(e.EvalSet, loop.NoEvalSet)}, "vs": {e.Runs[0].ControlModel}}
 		if e.space.Factor(factor) < 0 {
 			query.Set("label", level)
 		} else {
 			query.Set("where", c.Slice)
 		}
-		target := "/models/" + url.PathEscape(e.Sides[1][0].String()) + "?" + query.Encode()
-		return changeRow{Change: c, Name: factor + ": " + e.LevelName(factor, level), URL: target}
+		target := "/models/" + url.PathEscape(e.Runs[0].Model) + "?" + query.Encode()
+		return changeRow{SliceChange: c, Name: factor + ": " + e.LevelName(factor, level), URL: target}
 	}
 
-	worse, better := e.Changed()
+	worse, better := comparison.SplitChanges(e.Changes)
 	return map[string][]changeRow{"Better": lists.Map(better, rowOf), "Worse": lists.Map(worse, rowOf)}
 }
 
@@ -297,6 +252,8 @@ func (e *Experiment) Next() step {
 	case e.Conclusion == comparison.Worse:
 		return step{"Train your model on the unsteered samples, which this command exports. Before you steer again, " +
 			"check that the photographs or scores that steered are typical of the test examples.", e.ExportCommand}
+	case e.Summary.Project == "":
+		return step{Text: "To repeat a comparison over several seeds, run it as a project, with the key arms in hone.yaml."}
 	case isUnchanged && e.ByLikeness:
 		return step{Text: "Hone found no setting that brings the samples closer to the photographs. " +
 			"To gain more, let the generator vary something new, or add photographs of other conditions."}
@@ -307,5 +264,5 @@ func (e *Experiment) Next() step {
 		return step{Text: fmt.Sprintf("Repeat the comparison with %s. The finished ones are reused.",
 			humanize.Count(e.MoreSeeds, "more seed")), Command: fmt.Sprintf("hone run --seeds %d", e.Seeds+e.MoreSeeds)}
 	}
-	return step{Text: e.Outlook()}
+	return step{Text: e.Outlook}
 }

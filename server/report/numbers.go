@@ -8,7 +8,6 @@ import (
 
 	"hone/api"
 	"hone/loop"
-	"hone/server/comparison"
 )
 
 // Options select the contents of a report.
@@ -19,7 +18,7 @@ type Options struct {
 	// Exam names the evaluation set on which both campaigns are scored. If it is empty, a held-out set is preferred.
 	Exam string
 	// Comparison, if set, is shown instead of a new one. It must include the campaign and its control.
-	Comparison *comparison.Result
+	Comparison *api.Verdict
 	// Price is the cost of one hour of generation, in the reader's currency. If it is 0, the campaign's price is used,
 	// if any.
 	Price float64
@@ -215,15 +214,8 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 		return nil, err
 	}
 
-	n.Basis, err = chooseBasis(ctx, client.OwnSQL, arms, o.Exam, o.Comparison)
-	if err != nil {
+	if err := n.addComparison(ctx, client, arms, &o); err != nil {
 		return nil, err
-	}
-	if n.Comparison != nil && n.Comparison.Experiment() != "" {
-		n.experiment, err = DescribeExperiment(ctx, client, n.Comparison)
-		if err != nil {
-			return nil, err
-		}
 	}
 	if err := n.chooseSlices(ctx, client, campaign, n.Exam); err != nil {
 		return nil, err
@@ -281,6 +273,27 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 		return nil, err
 	}
 	return n, q.thumbnails(ctx, n)
+}
+
+// addComparison adds the basis and, for a run of a project, the description of its experiment.
+func (n *Numbers) addComparison(ctx context.Context, client *api.Client, arms []*arm, o *Options) (err error) {
+	verdict := o.Comparison
+	if verdict == nil {
+		verdict, err = experimentVerdict(ctx, client, arms, o.Exam)
+	}
+	if err == nil {
+		n.Basis, err = chooseBasis(ctx, client.OwnSQL, arms, o.Exam, verdict)
+	}
+
+	name := arms[0].Membership.Experiment
+	if err != nil || verdict == nil || name == "" {
+		return err
+	}
+	summary, err := FindExperiment(ctx, client, name)
+	if err == nil && summary.Project != "" {
+		n.experiment, err = DescribeExperiment(ctx, client, &summary, verdict)
+	}
+	return err
 }
 
 // addAPIParts adds the parts that the API has ready, and that need no SQL.

@@ -56,8 +56,16 @@ func (s *Source) arms(control *Source) []*arm {
 
 // Basis chooses the evaluation set, and compares the campaign with its control, which may be nil. evalSet is as Exam in
 // [Options].
-func (s *Source) Basis(ctx context.Context, control *Source, evalSet string) (Basis, error) {
-	return chooseBasis(ctx, s.Query, s.arms(control), evalSet, nil)
+func (s *Source) Basis(
+	ctx context.Context, control *Source, evalSet string, membership api.Membership, judge Judge,
+) (Basis, error) {
+	arms := s.arms(control)
+	arms[0].Membership = membership
+	known, err := experimentVerdict(ctx, judge, arms, evalSet)
+	if err != nil {
+		return Basis{}, err
+	}
+	return chooseBasis(ctx, s.Query, arms, evalSet, known)
 }
 
 // Accuracy returns the accuracy curves of the whole space, of the slices that evalDecision pins, and of further slices.

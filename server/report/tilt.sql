@@ -11,7 +11,3 @@ FROM "$schema".samples
 WHERE campaign = $source AND $round IN (0, round) AND split = 'train' AND _length <= $max_bytes
 ORDER BY digest
 LIMIT $limit
-
--- name: trainings(campaigns)
--- example: campaigns = ['a', 'b']
-SELECT count(DISTINCT (model_line, model_version)) FROM main.campaign_models WHERE list_contains($campaigns, campaign)

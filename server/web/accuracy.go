@@ -11,7 +11,7 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/server/comparison"
+	"hone/loop/arms"
 	"hone/server/report"
 )
 
@@ -124,9 +124,9 @@ func (f *campaignFrame) accuracy(ctx context.Context) (charts accuracyCharts, _ 
 		})
 	}
 
-	experiment := comparison.ExperimentOf(f.Name)
-	if experiment != "" && curves.Verdict != "" && comparison.ExperimentOf(curves.Control) == experiment && options.Exam == "" {
-		charts.VerdictURL = experimentURL(experiment)
+	isOfProject := len(curves.Runs) > 1 || f.Membership.Arm == arms.Hone
+	if isOfProject && curves.Verdict != "" && curves.Control == f.control() && options.Exam == "" {
+		charts.VerdictURL = armURL(f.Membership)
 		curves.Notes = []string{"The figures below are those of this campaign alone."}
 	}
 

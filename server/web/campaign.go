@@ -9,6 +9,7 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/arms"
 	spaces "hone/loop/space"
 	"hone/server/describe"
 )
@@ -66,9 +67,8 @@ func loadCampaign(r *request, f *campaignFrame) (page, error) {
 	if v.Mixture != nil {
 		v.Mixture.Remarks = remarks(v.Mixture.Decision, v.hasControl())
 	}
-	// "hone run" creates two campaigns, the arms of an experiment: its own, and a control.
-	if strings.HasSuffix(f.Name, ".control") {
-		v.ControlOf = f.otherArm("hone")
+	if f.Membership.Arm == arms.Control {
+		v.ControlOf = f.Membership.Counterpart
 	}
 	return f.page("Progress", page{JSON: f.Route, Command: command("campaign", "show", f.Name), Data: &v}), nil
 }
@@ -76,7 +76,7 @@ func loadCampaign(r *request, f *campaignFrame) (page, error) {
 // hasControl reports whether the page shows a control, or the campaign's experiment has one.
 func (v *campaignView) hasControl() bool {
 	shown := v.Accuracy.Value != nil && v.Accuracy.Value.Control != ""
-	return shown || v.otherArm("control") != ""
+	return shown || v.control() != ""
 }
 
 // ShowsOrigins reports whether the panel of real and synthetic failures adds anything. With only the real examples of

@@ -11,6 +11,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/server/comparison"
 	"hone/spec"
 )
 
@@ -130,19 +131,8 @@ func (f *campaignFrame) page(tab string, p page) page {
 	return p
 }
 
-// otherArm returns the campaign EXPERIMENT.ARM of this campaign's experiment, or "" if the visitor sees none.
-func (f *campaignFrame) otherArm(arm string) string {
-	dot := strings.LastIndex(f.Name, ".")
-	name := f.Name[:dot+1] + arm
-	if dot < 0 || name == f.Name {
-		return ""
-	}
-
-	if _, err := f.r.API.Campaign(f.r.Context(), name); err != nil {
-		return ""
-	}
-	return name
-}
+// control returns the campaign's control in its experiment, or "".
+func (f *campaignFrame) control() string { return comparison.ControlOf(f.Membership) }
 
 // Proposed reports whether a round waits for approval.
 func (f *campaignFrame) Proposed() bool {

@@ -124,7 +124,7 @@ func (f *campaignFrame) proposal(ctx context.Context) (proposal, error) {
 
 	// List the slices whose share changes, each with its reason and its forms.
 	view := proposal{Preview: preview, Omitted: max(0, len(preview.Slices)-maxParts)}
-	view.Remarks = remarks(preview.Decision, f.otherArm("control") != "")
+	view.Remarks = remarks(preview.Decision, f.control() != "")
 
 	canDecide := f.CanTune && f.Proposed() && preview.Void == "" // Void says why a proposal can no longer be opened
 	parts := f.parts(preview.Decision)

@@ -2,20 +2,32 @@ package web
 
 import (
 	"context"
+	"errors"
 	"html/template"
 	"net/url"
 
+	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/arms"
 	"hone/server/comparison"
 	"hone/server/report"
 )
 
 func experimentURL(name string) string { return "/experiments/" + url.PathEscape(name) }
 
-// experimentView is the page of a run of a project.
+// armURL returns the page with the verdict on a campaign's arm.
+func armURL(m api.Membership) string {
+	if m.Arm == arms.Hone || m.Arm == arms.Control {
+		return experimentURL(m.Experiment)
+	}
+	return experimentURL(m.Experiment) + "?arm=" + url.QueryEscape(m.Arm)
+}
+
+// experimentView is the page of an experiment.
 type experimentView struct {
 	Name        string
+	State       string
 	Campaigns   []campaignRow
 	Description deferred[fragment]
 }
@@ -25,44 +37,42 @@ type fragment struct{ HTML template.HTML }
 
 func loadExperiment(r *request) (page, error) {
 	name := r.PathValue("name")
-	campaigns, err := r.API.Campaigns(r.Context())
+	summary, err := report.FindExperiment(r.Context(), r.API, name)
 	if err != nil {
 		return page{}, err
 	}
-
-	experiments := comparison.Experiments(campaigns)
-	experiment := lists.Find(experiments, func(e *comparison.Experiment) bool { return e.Name == name })
-	if experiment == nil {
-		return page{}, loop.NotFound("experiment", "there is no experiment %q", name)
+	list, err := r.API.CampaignPage(r.Context(), "", api.ListQuery{Search: name})
+	if err != nil {
+		return page{}, err
 	}
-	v := experimentView{Name: name, Campaigns: lists.Map(experiment.Campaigns, newCampaignRow)}
+	members := lists.Filter(list.Campaigns, func(c api.CampaignSummary) bool { return c.Membership.Experiment == name })
 
+	v := experimentView{Name: name, State: summary.State, Campaigns: lists.Map(members, newCampaignRow)}
+	key := []any{"experiment", name, r.query("arm"), summary.State, summary.Comparing, summary.Trainings}
 	loader := r.deferredLoader()
 	v.Description.load(loader, func(ctx context.Context) (fragment, error) {
-		return cachedCurrent(ctx, r, []any{"experiment", name}, func(ctx context.Context) (fragment, error) {
-			html, err := r.describeExperiment(ctx, experiment)
+		return cachedCurrent(ctx, r, key, func(ctx context.Context) (fragment, error) {
+			html, err := r.describeExperiment(ctx, &summary)
 			return fragment{html}, err
 		})
 	})
 	loader.wait()
-
-	return page{Title: name, Command: command("report", comparison.SeedPair(name, 0).Campaign), Data: v}, nil
+	return page{Title: name, JSON: "/v1" + experimentURL(name), Command: command("experiment", "show", name), Data: v}, nil
 }
 
 // describeExperiment returns what the experiment's report shows, or "" if it has no verdict yet.
-func (r *request) describeExperiment(ctx context.Context, experiment *comparison.Experiment) (template.HTML, error) {
-	verdict, err := experiment.Compare(ctx, r.API)
-	if obstacle, _ := comparison.Obstacle(err); obstacle != "" || (err == nil && experiment.IsInterim(&verdict)) {
+func (r *request) describeExperiment(ctx context.Context, summary *api.ExperimentSummary) (template.HTML, error) {
+	mayTrainAgain := summary.State == api.ExperimentUnfinished && summary.Seeds == 1
+	if mayTrainAgain || len(summary.Results) == 0 {
 		return "", nil
 	}
-	if err == nil {
-		err = verdict.Explain(ctx)
-	}
-	if err != nil {
-		return "", err
-	}
 
-	description, err := report.DescribeExperiment(ctx, r.API, &verdict)
+	verdict, err := r.API.Verdict(ctx, summary.Experiment, api.VerdictOptions{Arm: r.query("arm")})
+	if err != nil {
+		_, fatal := comparison.Obstacle(err)
+		return "", fatal
+	}
+	description, err := report.DescribeExperiment(ctx, r.API, summary, &verdict)
 	if err != nil {
 		return "", err
 	}
@@ -70,14 +80,30 @@ func (r *request) describeExperiment(ctx context.Context, experiment *comparison
 	return description.HTML()
 }
 
-// experiments returns the overview's table of experiments, which is empty if there are none.
-func (r *request) experiments(ctx context.Context) (fragment, error) {
-	return cached(ctx, r, revisionAt(r.node.Sequence), []any{"experiments"}, func(ctx context.Context) (fragment, error) {
-		runs, err := report.Runs(ctx, r.API, func(string) bool { return true })
-		if len(runs) == 0 {
-			return fragment{}, err
-		}
-		html, err := report.RunsHTML(runs)
-		return fragment{html}, err
-	})
+// overviewExperiments is the number of experiments that the overview shows, unless the visitor asks for all.
+const overviewExperiments = 10
+
+// experimentsView is the overview's table of experiments. Omitted is set if it lacks some of Total.
+type experimentsView struct {
+	HTML    template.HTML
+	Total   int
+	Omitted bool
+}
+
+func (r *request) experiments() (v experimentsView, err error) {
+	query := api.ListQuery{Limit: overviewExperiments}
+	if r.query("experiments") == "all" {
+		query.Limit = 0
+	}
+	list, err := r.API.Experiments(r.Context(), query)
+	if errors.Is(err, loop.ErrNotFound) { // the leader runs an older build
+		return v, nil
+	}
+	if err != nil {
+		return v, err
+	}
+
+	v = experimentsView{Total: list.Total, Omitted: list.Total > len(list.Experiments)}
+	v.HTML, err = report.RunsHTML(list.Experiments)
+	return v, err
 }

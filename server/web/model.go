@@ -276,9 +276,10 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 		query.Set("vs", v.Control.Name)
 
 		// The experiment's verdict may have more seeds than these two models.
-		if name := comparison.ExperimentOf(v.Campaign); name != "" && name == comparison.ExperimentOf(out.Sides[0][0].Campaign) {
+		campaign, _ := v.r.API.Campaign(ctx, v.Campaign) // the model may have none
+		if m := campaign.Membership; m.Counterpart != "" && m.Counterpart == out.Sides[0][0].Campaign {
 			out.Notes = out.Warnings
-			out.ExperimentURL = experimentURL(name)
+			out.ExperimentURL = armURL(m)
 		}
 	}
 

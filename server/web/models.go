@@ -140,15 +140,25 @@ func (r *request) modelResults(ctx context.Context, models []modelRow) (modelRes
 		}
 	}
 
+	campaigns, err := r.API.Campaigns(ctx)
+	if err != nil {
+		return out, err
+	}
+	controls := map[string]string{}
+	for _, c := range campaigns {
+		controls[c.Name] = comparison.ControlOf(c.Membership)
+	}
+
 	doneSpaces := map[string]bool{}
 	for _, e := range evaluated {
 		if !slices.Contains(names, e.String()) {
 			continue
 		}
 
-		// An experiment's campaigns are named EXPERIMENT.ARM, and one of the arms is named control.
-		experiment := e.Campaign[:max(0, strings.LastIndex(e.Campaign, "."))]
-		control := newest[experiment+".control"]
+		control := ""
+		if controls[e.Campaign] != "" {
+			control = newest[controls[e.Campaign]]
+		}
 		if control != "" && control != e.String() && newest[e.Campaign] == e.String() {
 			out.Experiments = append(out.Experiments, link{
 				Text: e.Campaign + " against its control",

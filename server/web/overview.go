@@ -27,7 +27,7 @@ func (r *request) listQuery(defaultSort string) api.ListQuery {
 // overview is the start page: what needs attention, the fleet's totals, and a page of the campaigns.
 type overview struct {
 	Attention   attentionView
-	Experiments deferred[fragment]
+	Experiments experimentsView
 	Totals      *api.CampaignTotals
 	Fleet       api.FleetTotals
 	States      []link
@@ -71,6 +71,10 @@ func loadOverview(r *request) (page, error) {
 		All:    totals.Running + totals.Paused + totals.Ended,
 		Pager:  r.pager(pageSize, list.Total),
 	}
+	v.Experiments, err = r.experiments()
+	if err != nil {
+		return page{}, err
+	}
 	v.Attention, err = r.attention(0, overviewAttention)
 	if err != nil {
 		return page{}, err
@@ -84,7 +88,6 @@ func loadOverview(r *request) (page, error) {
 
 	v.Campaigns = lists.Map(list.Campaigns, newCampaignRow)
 	loader := r.deferredLoader()
-	v.Experiments.load(loader, r.experiments)
 	r.loadAccuracies(loader, v.Campaigns)
 	loader.wait()
 	return page{Title: "Overview", JSON: "/v1/campaigns?progress=true", Command: command("status"), Data: v}, nil

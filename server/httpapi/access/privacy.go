@@ -10,6 +10,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/server/experiments"
 	"hone/server/httpapi/route"
 )
 
@@ -48,6 +49,13 @@ func (r *request) checkURLVisibility(c huma.Context) error {
 		resources = append(resources, named)
 	}
 
+	if strings.HasPrefix(op.Path, "/v1/experiments/{name}") { // it is as private as its space
+		r.guard.node.View(func(s *state.State) {
+			if e, err := experiments.Find(s, c.Param("name")); err == nil && r.CanSee(s.PrivateTo(route.Space, e.Space)) {
+				resources = append(resources, resource{route.Space, e.Space})
+			}
+		})
+	}
 	for _, p := range op.Parameters {
 		kind := kindByQueryParam[p.Name]
 		if kind != "" && p.In == "query" && c.Query(p.Name) != "" {

@@ -13,7 +13,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/server/comparison"
+	"hone/server/experiments"
 	"hone/server/httpapi/route"
 )
 
@@ -137,7 +137,7 @@ func (c *Campaign) items(now time.Time) (items []api.Attention) {
 		return &items[len(items)-1]
 	}
 
-	if c.State == state.Paused && c.Steered.Reason == comparison.AbandonReason { // a later run has replaced it
+	if c.State == state.Paused && c.Steered.Reason == experiments.AbandonReason { // a later run has replaced it
 		return nil
 	}
 

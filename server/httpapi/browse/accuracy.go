@@ -3,13 +3,12 @@ package browse
 import (
 	"cmp"
 	"context"
-	"strconv"
-	"strings"
+	"fmt"
 
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/loop"
-	"hone/server/comparison"
+	"hone/loop/arms"
 	"hone/server/httpapi/campaigns"
 	"hone/server/httpapi/route"
 	"hone/server/report"
@@ -44,7 +43,8 @@ func (c *routes) accuracy(ctx context.Context, in *accuracyRequest) (api.Accurac
 		}
 		if out.Control != "" {
 			control, err = c.find(s, out.Control)
-			seeds = seedsRevision(s, in.Name)
+			experiment, _ := s.Experiment(s.MembershipOf(in.Name).Experiment)
+			seeds = fmt.Sprint(experiment.Inputs)
 		}
 	})
 
@@ -75,28 +75,6 @@ func (c *routes) accuracy(ctx context.Context, in *accuracyRequest) (api.Accurac
 	return result, err
 }
 
-// seedsRevision returns a text that changes whenever a repetition of the campaign's experiment seals a model version,
-// or describes its training. An experiment repeats a campaign and its control with several seeds. Each has a model line
-// of its own name.
-func seedsRevision(s *state.State, campaign string) string {
-	experiment := comparison.ExperimentOf(campaign)
-	if experiment == "" {
-		return ""
-	}
-
-	changes := 0 // these counts only grow
-	for seed := range comparison.MaxSeeds {
-		pair := comparison.SeedPair(experiment, seed)
-		for _, name := range []string{pair.Control, pair.Campaign} {
-			line, _ := s.ModelLine(name)
-			for _, v := range line.Sealed {
-				changes += 1 + v.PlannedSeeds + len(v.Overlapping)
-			}
-		}
-	}
-	return strconv.Itoa(changes)
-}
-
 // curves adds the accuracy curves and the comparison with the control to out. control may be nil.
 // exam is the evaluation set on which the models are compared: "" selects one, and api.None turns it off.
 func (c *routes) curves(
@@ -118,7 +96,9 @@ func (c *routes) curves(
 			"Each campaign is measured on the outcomes that it learns from. They are not held out, and may differ between the campaigns.",
 		}
 	default:
-		basis, err = subject.Basis(ctx, controlSource, exam)
+		var membership api.Membership
+		c.View(ctx, func(s *state.State) { membership = api.Membership(s.MembershipOf(subject.Campaign.Name)) })
+		basis, err = subject.Basis(ctx, controlSource, exam, membership, c.Judge)
 	}
 
 	if err == nil && learns {
@@ -150,7 +130,7 @@ func (c *routes) curves(
 	out.Notes = basis.Caveats
 
 	if result := basis.Comparison; result != nil {
-		out.Compared = []string{basis.Models[1].String(), basis.Models[0].String()}
+		out.Compared = []string{basis.Run.Model, basis.Run.ControlModel}
 		out.Conclusion = result.Conclusion
 		out.Metric = result.Metric
 		out.Runs = result.Runs
@@ -166,6 +146,7 @@ func controls(s *state.State, subject *loop.Campaign) (names []string, defaultCo
 		return names, ""
 	}
 
+	membership := s.MembershipOf(subject.Name)
 	var uniform []string
 	for _, other := range s.Campaigns() {
 		candidate := other.Campaign
@@ -174,8 +155,7 @@ func controls(s *state.State, subject *loop.Campaign) (names []string, defaultCo
 			len(candidate.LearnFrom) == 0 || candidate.Name == subject.Name {
 			continue
 		}
-		// The campaigns of an experiment are named PREFIX.ARM, and its control PREFIX.control.
-		if dot := strings.LastIndex(subject.Name, "."); dot > 0 && candidate.Name == subject.Name[:dot]+".control" {
+		if membership.Arm != arms.Control && candidate.Name == membership.Counterpart {
 			defaultControl = candidate.Name
 		}
 

@@ -1,85 +1,109 @@
 package campaigns
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"slices"
-	"strings"
-
-	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/arms"
+	"hone/loop/space"
 	"hone/server/comparison"
+	"hone/server/experiments"
 	"hone/server/httpapi/route"
 )
 
-// controlArm is the arm that runs the experiment's document unchanged. Each arm is a campaign named EXPERIMENT.ARM.
-const controlArm = "control"
-
 type experimentRequest struct {
-	Name    string `path:"name" doc:"The experiment. Its arms are the campaigns NAME.ARM, which include NAME.control" example:"shapes-first"`
+	Name    string `path:"name" doc:"The experiment" example:"shapes-first"`
 	EvalSet string `query:"eval_set" example:"test" doc:"The evaluation set, NAME or NAME@VERSION. Default: one that all arms were evaluated on, held out if possible"`
 }
 
-func (c *routes) registerExperiments(to huma.API) {
-	route.Add(to, c, c.showExperiment,
-		route.Get("/v1/experiments/{name}", "show-experiment",
-			"Compare the accuracy and cost of an experiment's arms", "Campaigns", api.RoleViewer))
-}
-
 // showExperiment describes each arm of an experiment, and compares its settings and its models with the control's.
-func (c *routes) showExperiment(ctx context.Context, in *experimentRequest) (api.Experiment, error) {
-	out := api.Experiment{Experiment: in.Name, Arms: []api.ExperimentArm{}}
-	var names []string
-	c.View(ctx, func(s *state.State) {
-		for _, campaign := range s.Campaigns() {
-			if arm, ok := strings.CutPrefix(campaign.Campaign.Name, in.Name+"."); ok && !strings.Contains(arm, ".") {
-				names = append(names, arm)
-			}
-		}
-	})
-
-	i := slices.Index(names, controlArm)
-	if i < 0 {
-		return out, loop.NotFound("experiment",
-			"there is no experiment %q: no campaign is called %s.%s (hone campaign list)", in.Name, in.Name, controlArm)
-	}
-
-	// Describe the arms, the control first.
-	for _, name := range append([]string{controlArm}, slices.Delete(names, i, i+1)...) {
-		arm, err := c.arm(ctx, in.Name, name)
-		if err != nil {
-			return out, fmt.Errorf("arm %s: %w", name, err)
-		}
-		out.Arms = append(out.Arms, arm)
-	}
-
+func (c *routes) showExperiment(ctx context.Context, in *experimentRequest) (out api.Experiment, err error) {
+	var e state.ExperimentView
 	source := comparison.Source{Query: c.Queries.Query}
 	entries := 0
 	c.View(ctx, func(s *state.State) {
-		describeArms(s, &out)
-		if control, ok := s.CampaignSpec(out.Arms[0].Campaign); ok {
-			space, _ := s.Space(control.Space, 0)
-			source.Space = space.Space
+		e, err = experiments.Find(s, in.Name)
+		if err == nil {
+			out = api.Experiment{Experiment: e.Name, Summary: new(experiments.Summary(s, &e))}
+			source.Space = experiments.SpaceOf(s, &e)
 			source.Sequence = s.Sequence()
-			entries = len(control.LearnFrom)
+			entries = len(s.LearnFrom(e.Members[0].Campaign))
 		}
 	})
+	if err != nil {
+		return out, err
+	}
 
+	// Describe the campaigns of the seed that the request names, or else of the first.
+	control := arms.Campaign(in.Name, arms.Control, 0)
+	shown := cmp.Or(lists.Find(e.Members, func(m *state.Member) bool { return m.Campaign == control }), &e.Members[0])
+	for _, member := range lists.Filter(e.Members, func(m state.Member) bool { return m.Seed == shown.Seed }) {
+		arm, err := c.arm(ctx, member.Campaign, e.Arms[member.Arm].Name)
+		if err != nil {
+			return out, fmt.Errorf("campaign %s: %w", member.Campaign, err)
+		}
+		out.Arms = append(out.Arms, arm)
+	}
+	c.View(ctx, func(s *state.State) { describeArms(s, &out) })
 	compareArms(&out)
 
 	// Compare the arms' models, for each learn_from entry of the control.
-	var err error
 	for entry := 0; entry < entries && err == nil; entry++ {
 		source.Schema, err = api.Schema(ctx, source.Query, source.Space.Name, source.Sequence)
 		if err == nil {
 			err = addModels(ctx, &out, source, entry, in.EvalSet)
 		}
 	}
-	return out, err
+	if err != nil {
+		return out, err
+	}
+	return out, c.addVerdicts(ctx, &out, &e, in.EvalSet)
+}
+
+// addVerdicts adds the verdict on each arm. In an experiment that is repeated, or that a program trains, it replaces
+// what [addModels] has said about the latest models of one seed.
+func (c *routes) addVerdicts(ctx context.Context, out *api.Experiment, e *state.ExperimentView, evalSet string) error {
+	var notes []string
+	sentences := map[string]string{} // by arm
+	for _, arm := range e.Arms[1:] {
+		verdict, err := c.Judge.Verdict(ctx, e.Name, api.VerdictOptions{Arm: arm.Name, EvalSet: evalSet})
+		obstacle, err := comparison.Obstacle(err)
+		if err != nil {
+			return err
+		}
+		if obstacle != "" {
+			notes = append(notes, obstacle)
+			continue
+		}
+
+		out.Verdicts = append(out.Verdicts, verdict)
+		sentences[arm.Name] = verdict.Sentence
+		for _, note := range append([]string{verdict.Scope}, verdict.Warnings...) {
+			notes = lists.AppendUnique(notes, note)
+		}
+	}
+
+	if e.Reported == "" && len(e.Arms[0].Campaigns) == 1 {
+		return nil
+	}
+	out.Notes = notes
+	task := space.VerdictTask(&loop.Space{Tasks: e.Tasks})
+	for _, arm := range out.Arms {
+		for i := range arm.Models {
+			model := &arm.Models[i]
+			model.Verdict = ""
+			if len(arm.Models) == 1 || (task != nil && task.Name == model.Task) {
+				model.Verdict = sentences[arm.Arm]
+			}
+		}
+	}
+	return nil
 }
 
 // compareArms lists the differences between each arm and the control, which is the first, that confound a comparison.
@@ -99,8 +123,8 @@ func compareArms(e *api.Experiment) {
 }
 
 // arm describes one arm of an experiment, with its cost, but without its models.
-func (c *routes) arm(ctx context.Context, experiment, name string) (api.ExperimentArm, error) {
-	campaign, err := c.showCampaign(ctx, &route.Named{Name: experiment + "." + name})
+func (c *routes) arm(ctx context.Context, campaignName, name string) (api.ExperimentArm, error) {
+	campaign, err := c.showCampaign(ctx, &route.Named{Name: campaignName})
 	if err != nil {
 		return api.ExperimentArm{}, err
 	}

@@ -9,6 +9,7 @@ import (
 	"hone/coordinator/budget"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/server/experiments"
 	"hone/server/httpapi/route"
 )
 
@@ -24,15 +25,10 @@ func describeArms(s *state.State, e *api.Experiment) {
 			continue
 		}
 
-		// A trait describes a rule for the generator's settings, or a factor that is held at one level.
-		space := s.CampaignSpace(&campaign)
-		rules := append(loop.SettingsRules{{Settings: campaign.Campaign.Settings}}, campaign.Campaign.SettingsFor...)
-		traits := rules.Describe(space.Space)
-		for _, p := range campaign.Campaign.Hold {
-			traits = append(traits, "holds "+space.Space.Describe(loop.Slice{p}))
-		}
+		traits := experiments.SettingTraits(s, &campaign)
 
 		// Keep the rules that apply to evaluation samples. The first arm is the control.
+		rules := append(loop.SettingsRules{{Settings: campaign.Campaign.Settings}}, campaign.Campaign.SettingsFor...)
 		rules = slices.DeleteFunc(rules, func(r loop.SettingsRule) bool { return r.Split == loop.Train.String() })
 		if i == 0 {
 			controlTraits = traits
@@ -41,7 +37,7 @@ func describeArms(s *state.State, e *api.Experiment) {
 		}
 
 		arm.Differs = slices.DeleteFunc(traits, func(trait string) bool {
-			return trait == "" || slices.Contains(controlTraits, trait)
+			return slices.Contains(controlTraits, trait)
 		})
 		if campaign.Requested[loop.Evaluation] > 0 && !reflect.DeepEqual(rules, controlEvaluationRules) {
 			e.Uneven = append(e.Uneven, arm.Arm+" generates its evaluation samples with other settings than the control")

@@ -7,6 +7,7 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/arms"
 	"hone/server/comparison"
 )
 
@@ -84,7 +85,7 @@ func addTask(ctx context.Context, e *api.Experiment, request comparison.Request,
 		set := shared
 
 		// Compare each later model with the control's, if the control has one.
-		if i > 0 && models[0].arm.Arm == controlArm {
+		if i > 0 && models[0].arm.Arm == arms.Control {
 			pairwise.Sides[0] = []comparison.Model{models[0].Model}
 			result, err := pairwise.Compare(ctx)
 			obstacle, err := comparison.Obstacle(err)
@@ -96,7 +97,7 @@ func addTask(ctx context.Context, e *api.Experiment, request comparison.Request,
 			if obstacle == "" {
 				set = result.Set
 				notes = append([]string{result.Scope()}, result.Warnings...)
-				out.Verdict = result.Sentence(model.arm.Arm, controlArm)
+				out.Verdict = result.Sentence(model.arm.Arm, arms.Control)
 				if sums := result.Overall; sums != nil {
 					lower, expected, upper := sums.Interval(.05) // 95% confidence
 					out.Difference = &loop.Interval{Lower: lower, Expected: expected, Upper: upper}

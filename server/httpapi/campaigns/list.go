@@ -141,6 +141,7 @@ func summary(
 	models := c.Coordinator.KnownModels(definition.Name)
 	out := api.CampaignSummary{
 		Name:       definition.Name,
+		Membership: api.Membership(s.MembershipOf(definition.Name)),
 		State:      e.state,
 		Space:      definition.Space,
 		Requested:  e.requested,

@@ -143,18 +143,20 @@ func (c *routes) readSimulationInputs(
 
 // simulateFuture simulates future rounds, all from the current evidence.
 func (c *routes) simulateFuture(ctx context.Context, sim *simulationInputs, rounds int) (api.Simulation, error) {
-	rounds = cmp.Or(rounds, api.SimulatedRounds)
 	name := sim.campaign.Campaign.Name
-	if len(sim.query.Models) == 0 {
-		return api.Simulation{}, loop.Conflict("campaign",
-			"campaign %q has no evidence: no model version that it learns from is sealed, so every policy would generate only the base; post outcomes and seal the version", name)
-	}
-
 	evidence, generationTimes, err := c.currentEvidence(ctx, sim.query)
 	if err != nil {
 		return api.Simulation{}, err
 	}
-	if evidence.Len() == 0 {
+
+	hadEvidence := slices.ContainsFunc(sim.rounds, func(r state.Round) bool { return r.Decided.EvidenceKey != "" })
+	switch {
+	case evidence.Len() == 0 && hadEvidence: // photographs or scores steer it, and future samples have no scores yet
+		return c.simulatePast(ctx, sim, rounds)
+	case len(sim.query.Models) == 0:
+		return api.Simulation{}, loop.Conflict("campaign",
+			"campaign %q has no evidence: no model version that it learns from is sealed, so every policy would generate only the base; post outcomes and seal the version", name)
+	case evidence.Len() == 0:
 		return api.Simulation{}, loop.Conflict("campaign",
 			"campaign %q has no evidence: its sealed model versions have no usable outcomes; post outcomes of an evaluation set drawn from the target or the mixture", name)
 	}
@@ -175,7 +177,7 @@ func (c *routes) simulateFuture(ctx context.Context, sim *simulationInputs, roun
 	result := loop.NewSimulation(sim.space)
 	subsets := evidence.Views()
 	quota := sim.campaign.Domains[loop.Train].Quota // the training samples of all rounds so far
-	for i := range rounds {
+	for i := range cmp.Or(rounds, api.SimulatedRounds) {
 		if err := ctx.Err(); err != nil {
 			return api.Simulation{}, err
 		}
@@ -291,7 +293,9 @@ func (c *routes) simulatePast(ctx context.Context, sim *simulationInputs, rounds
 
 		subsets := []*loop.Evidence{nil} // a round without evidence is decided once, from nil
 		var estimator *loop.OffPolicy
-		if evidence != nil {
+		if evidence != nil && evidence.Len() == 0 { // it has only scores, from which no failure rate follows
+			subsets[0] = evidence
+		} else if evidence != nil {
 			subsets = evidence.Views()
 			if !reported {
 				subsets = subsets[:1]
@@ -334,6 +338,13 @@ func (c *routes) simulatePast(ctx context.Context, sim *simulationInputs, rounds
 
 	out.Replay = true
 	out.Unpredicted = result.Unpredicted(out.Replay)
+	if evidence != nil && evidence.Len() == 0 {
+		out.Unpredicted = []string{
+			"The scores are those of the samples that were actually made. The candidate's own samples would correct a " +
+				"step that is too large or too small, so later rounds overstate the difference.",
+			"What training on the samples would gain is not predicted. To measure it, list the policy under arms in hone.yaml.",
+		}
+	}
 	if len(canaryRoundNumbers) > 0 {
 		out.Unpredicted = append(out.Unpredicted,
 			fmt.Sprintf("Rounds with a canary (%s) are shown as their stable policy alone would have decided them.",

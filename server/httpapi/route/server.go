@@ -14,6 +14,7 @@ import (
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/coordinator/webhook"
+	"hone/server/experiments"
 )
 
 // Options holds the dependencies of the routes.
@@ -39,6 +40,8 @@ type Options struct {
 	Problems func() map[string]string
 	// Webhooks sends the announcements. If it is nil, webhooks can be stored, but nothing is sent.
 	Webhooks *webhook.Announcer
+	// Judge computes the verdicts of experiments. The default stores none.
+	Judge *experiments.Judge
 	// Version is the build version.
 	Version string
 	// Started is when the node started. The status route reports the uptime from it.
@@ -61,6 +64,9 @@ func NewServer(o Options) *Server {
 		o.Problems = func() map[string]string { return nil }
 	}
 	o.TrustedQueries = cmp.Or(o.TrustedQueries, o.Queries)
+	if o.Judge == nil {
+		o.Judge = experiments.NewJudge(o.Coordinator.Node(), o.Queries, o.Logger)
+	}
 	return &Server{Options: o, Node: o.Coordinator.Node()}
 }
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"hone/loop"
-	"hone/server/comparison"
+	"hone/loop/arms"
 )
 
 // Many training libraries accept only 31 bits.
@@ -12,7 +12,7 @@ func TestAJobsSeedCountsFromTheCampaignsAndFitsIn31Bits(t *testing.T) {
 	r := &run{project: &project{baseCampaign: loop.Campaign{Seed: 1<<31 - 1}}}
 
 	for repetition, want := range []string{"2147483647", "0", "1"} {
-		for _, arm := range []string{comparison.ArmControl, comparison.ArmHone} {
+		for _, arm := range []string{arms.Control, arms.Hone} {
 			if got := r.newJob("parts."+arm, arm, repetition).Seed; got != want {
 				t.Errorf("repetition %d of the arm %s: got the seed %s, want %s", repetition, arm, got, want)
 			}

@@ -1,0 +1,181 @@
+package campaigncmd
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/server/comparison"
+	"hone/server/describe"
+)
+
+func listExperiments(c *cli.Context) error {
+	list, err := cmdutil.NewClient(c).Experiments(c.Context, api.ListQuery{Sort: "name"})
+	for _, e := range list.Experiments {
+		slices.Sort(e.Arms) // scripts rely on this order
+	}
+
+	header := []string{"EXPERIMENT", "ARMS", "SEEDS", "VERDICT"}
+	return cmdutil.ShowList(c, list.Experiments, err, func(w io.Writer, all []api.ExperimentSummary) {
+		cmdutil.WriteList(w, header, all, func(e api.ExperimentSummary) []string {
+			return cmdutil.Row(e.Experiment, humanize.List(e.Arms), e.Seeds, listedVerdicts(&e))
+		})
+	})
+}
+
+// listedVerdicts returns the conclusion and the gain of each arm, or the state of an experiment that is not done.
+func listedVerdicts(e *api.ExperimentSummary) string {
+	if e.State != api.ExperimentDone {
+		return e.State
+	}
+
+	return strings.Join(lists.Map(e.Results, func(arm api.ArmSummary) string {
+		text := arm.Arm + ": " + comparison.Status(e, &arm)
+		if arm.Seeds > 0 {
+			text += " (" + comparison.FormatGain(e.Criterion, arm.Gain) + ")"
+		}
+		return text
+	}), "; ")
+}
+
+// writeSeeds prints an experiment over all its seeds: its state and cost, and the verdict on each arm.
+func writeSeeds(w io.Writer, e *api.Experiment) {
+	s := e.Summary
+	fields := []string{
+		"experiment", s.Experiment,
+		"project", s.Project,
+		"owner", s.Owner,
+		"state", s.State,
+		"planned seeds", strconv.Itoa(s.Seeds),
+		"criterion", s.Criterion,
+		"cost", fmt.Sprintf("%s (%s), %s",
+			humanize.Count(s.Samples, "sample"), costText(&s.Cost), humanize.Count(s.Trainings, "training")),
+	}
+	for _, arm := range s.Results {
+		fields = append(fields, "arm "+arm.Arm, humanize.Printable(strings.Join(arm.Differs, "; ")))
+	}
+	cmdutil.WriteFields(w, fields...)
+
+	for _, v := range e.Verdicts {
+		if rows := comparison.RunRows(v.Metric, v.Runs); rows != nil {
+			fmt.Fprintln(w)
+			cmdutil.WriteTable(w, []string{"seed", comparison.ArmTitle(v.Arm), controlArm, "gain"}, rows)
+		}
+	}
+	for _, note := range e.Notes {
+		cmdutil.NewParagraph(w, note)
+	}
+
+	if s.State != api.ExperimentDone && len(e.Verdicts) > 0 {
+		cmdutil.NewParagraph(w, "The experiment is not done. These are the figures so far:")
+	}
+	for _, v := range e.Verdicts {
+		fmt.Fprintf(w, "\n%s\n", v.Sentence)
+	}
+}
+
+// writeExperiment prints a table of the arms, how each arm differs from the control, and a table of their models.
+func writeExperiment(w io.Writer, experiment *api.Experiment) {
+	if isRepeated(experiment) {
+		writeSeeds(w, experiment)
+		return
+	}
+
+	header := []string{
+		"ARM", "POLICY", "STATE", "ROUND", "SAMPLES", "REJECTED", "FOR SLICES", "TRAINING COST", "TOTAL COST",
+	}
+	cmdutil.WriteList(w, header, experiment.Arms, func(arm api.ExperimentArm) []string {
+		return cmdutil.Row(arm.Arm, arm.Policy, arm.State, arm.Round, humanize.Thousands(arm.Committed),
+			humanize.Thousands(arm.Rejected), humanize.Percent(arm.Boosted),
+			costText(&arm.Training), costText(&arm.Cost))
+	})
+
+	separator := "\n" // an empty line before the first difference
+	for _, arm := range experiment.Arms {
+		if len(arm.Differs) > 0 {
+			fmt.Fprintf(w, "%s%s: %s\n", separator, arm.Arm, humanize.Printable(strings.Join(arm.Differs, "; ")))
+			separator = ""
+		}
+	}
+
+	if s := experiment.Summary; s != nil && s.State != api.ExperimentUnfinished {
+		fmt.Fprintf(w, "\nState: %s\n", s.State)
+	}
+	writeArmModels(w, experiment)
+
+	for _, note := range experiment.Notes {
+		cmdutil.NewParagraph(w, note)
+	}
+	for _, imbalance := range experiment.Uneven {
+		fmt.Fprintf(w, "\nNot directly comparable: %s.\n", humanize.Printable(imbalance))
+	}
+}
+
+// writeArmModels prints a table of the arms' newest models, and the verdict on each.
+func writeArmModels(w io.Writer, experiment *api.Experiment) {
+	var rows [][]string
+	var verdicts string
+	for _, arm := range experiment.Arms {
+		for _, model := range arm.Models {
+			gain := ""
+			if model.Difference != nil {
+				gain = cmdutil.Points(-model.Difference.Expected) // negated: a lower failure rate is a gain
+			}
+			rows = append(rows, []string{
+				arm.Arm,
+				joinWords(model.Model, model.Task, model.Metric),
+				model.EvalSet,
+				humanize.Thousands(model.Rows),
+				describe.Interval(model.Accuracy),
+				gain,
+				describe.Interval(model.Yield),
+			})
+
+			if model.Verdict != "" {
+				verdicts += "\n" + humanize.Optional("%s: ", model.Task) + model.Verdict
+			}
+		}
+	}
+
+	if len(rows) == 0 {
+		fmt.Fprint(w, "\nNo arm has a sealed model version yet.\n")
+	} else {
+		fmt.Fprint(w,
+			"\nThe newest models (YIELD: the failure rate on evaluation samples drawn from the arm's own mixture):\n\n")
+		cmdutil.WriteTable(w, []string{
+			"ARM", "MODEL", "EVALUATION SET", "ROWS", "ACCURACY", "GAIN OVER THE CONTROL", "YIELD",
+		}, rows)
+	}
+
+	if verdicts != "" {
+		fmt.Fprintln(w, verdicts)
+	}
+}
+
+// joinWords joins the words of all parts with single spaces, so that an empty part leaves no gap.
+func joinWords(parts ...string) string {
+	words := strings.Fields(strings.Join(parts, " "))
+	return strings.Join(words, " ")
+}
+
+// costText formats a cost as money or, without a price, as generator time.
+func costText(c *api.Cost) string {
+	if c.Money == nil {
+		return humanize.Seconds(c.GPUSeconds)
+	}
+	return c.Text()
+}
+
+// isRepeated reports whether an experiment has several seeds, so that the campaigns of one would misrepresent it.
+func isRepeated(e *api.Experiment) bool {
+	hasSeeds := slices.ContainsFunc(e.Verdicts, func(v api.Verdict) bool { return v.Seeds > 1 })
+	return e.Summary != nil && (e.Summary.Seeds > 1 || hasSeeds)
+}

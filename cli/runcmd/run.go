@@ -1,0 +1,324 @@
+package runcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/like"
+	"hone/examples/shapes"
+	"hone/loop/arms"
+)
+
+// errComplete ends a run that --keep has kept open after its result.
+var errComplete = errors.New("the run is complete")
+
+// run is one execution of `hone run`. The embedded project supplies the commands (Generator, Train), and the
+// campaign file from which the run derives its campaigns.
+type run struct {
+	*project
+
+	// Options.
+	remoteURL     string // the URL of --server without a password; empty for the embedded server
+	listen        string
+	serverURL     string // for the worker and child processes; may have a password; startServer sets it too
+	seeds         int
+	allSeeds      bool // set without --seeds: every finished seed counts
+	jobs          int  // the most training jobs at a time
+	slots         int  // the generator's processes; 0 if the user has not chosen
+	resume, fresh bool
+	external      bool // set if the user runs the training jobs
+	hosting       bool // set if another command uses the services: see Host
+	passEnv       []string
+
+	cli    *cli.Context // for the parts that other commands share; see useServer
+	began  time.Time
+	stderr io.Writer
+	logger *slog.Logger
+	fail   context.CancelCauseFunc // stops the run, with the cause as its error
+	// untilInterrupt ends only with Ctrl-C, and not with a failure. It is for the trainings that have all they need.
+	untilInterrupt context.Context //nolint:containedctx // the jobs need it beside the run's own context
+
+	client *api.Client
+	// history maps each version of the project's files to its campaigns, so that a repeated command can resume.
+	history []historyEntry
+	// entry is this run's entry in the history. It holds the name under which the campaigns run.
+	entry historyEntry
+	// previous is the entry of the last run, if that is not this run's.
+	previous historyEntry
+	// changedData names data that have changed since the last run, if any.
+	changedData string
+	// sources watches the project's files, and tells the user's edits from what the training job writes.
+	sources *sources
+	// invocation identifies this run in the history.
+	invocation string
+	// startWorker sets these two if the project has a generator command.
+	pinnedGenerator string // as the campaigns name it: NAME or NAME@VERSION
+	programVersion  string // empty if the program reports none
+	// These record whether this run has run the setup command, submitted the documents, and created a campaign.
+	setupRan, setupDone, created bool
+
+	photographs    like.Images // those of the key like
+	reuse          *reuse
+	busyUnits      atomic.Int64 // the units that the generator program has
+	trainer        *runner
+	record         *experimentRecord // nil without a training job
+	armsByCampaign atomic.Pointer[map[string]string]
+	known          *knownExamples
+
+	// While training jobs run, mu guards the fields below, and also entry and sources.
+	mu                sync.Mutex
+	checkpoints       *checkpoints // nil before the first training job
+	trained           bool         // whether this run has started a training job
+	finishedArms      map[int]int  // by seed
+	firstModelChecked bool         // see warnOfFirstModel
+	warnings          []string
+}
+
+// syncWriter serialises the writes of the progress report and of child processes.
+type syncWriter struct {
+	mu  sync.Mutex
+	out io.Writer
+}
+
+func (w *syncWriter) Write(p []byte) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.out.Write(p)
+}
+
+// isEmbedded reports whether the run starts a server of its own.
+func (r *run) isEmbedded() bool { return r.remoteURL == "" }
+
+func (r *run) notef(format string, args ...any) { fmt.Fprintf(r.stderr, format+"\n", args...) }
+
+// withProjectLocked prepares the environment and the log, runs body, and turns the way in which it ended into an
+// error. binary is the result of binaryPath.
+func (r *run) withProjectLocked(parent context.Context, binary string, body func(context.Context) error) error {
+	// Without a command of its own, a project needs a shared server's workers or the built-in generator.
+	if r.Generator == "" && r.isEmbedded() && r.baseCampaign.Generator != shapes.GeneratorName {
+		return fmt.Errorf("there is no generator: write %s, or give its command as generator in hone.yaml",
+			r.path("generator.py"))
+	}
+
+	if err := r.checkGenerator(); err != nil {
+		return err
+	}
+
+	lock, err := r.lock()
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+
+	if err := prepareEnvironment(binary); err != nil {
+		return err
+	}
+
+	log, err := os.Create(filepath.Join(stateDir, "log"))
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	r.logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))
+
+	ctx, fail := context.WithCancelCause(parent)
+	defer fail(nil)
+	r.fail = fail
+	r.untilInterrupt = parent
+
+	r.sources, err = r.openSources()
+	if err != nil {
+		return err
+	}
+	r.sources.parallel = r.jobs
+	err = body(ctx)
+	if closeErr := r.recordFiles(); err == nil {
+		err = closeErr
+	}
+
+	// With --keep, Ctrl-C is the normal end of a complete run.
+	interrupted := parent.Err() != nil
+	switch {
+	case err == nil, interrupted && errors.Is(err, errComplete):
+		return nil
+	case interrupted:
+		r.notef("Interrupted. Repeat the command to resume.")
+		return parent.Err()
+	}
+
+	// If a service called r.fail, its error is the cause, and err only reports the cancellation.
+	return r.withRemedy(cmp.Or(context.Cause(ctx), err))
+}
+
+// runExperiment starts the services, completes the campaigns, and shows the result.
+func (r *run) runExperiment(ctx context.Context, show func(*Result) error, keep bool) (failure error) {
+	if r.isEmbedded() {
+		isFirstRun := !exists(serverDir) && !exists(historyFile)
+		stop, err := r.startServer(ctx)
+		if err != nil {
+			return err
+		}
+
+		unpublish := publishAddress(r.serverURL)
+		defer func() {
+			unpublish()
+
+			// A first run that fails before its first sample leaves no state: see discardState.
+			discard := isFirstRun && failure != nil && r.serverHasNoSamples(context.WithoutCancel(ctx))
+			stop()
+			if discard {
+				failure = errors.Join(failure, discardState())
+			}
+		}()
+	}
+	if err := r.useServer(ctx); err != nil {
+		return err
+	}
+
+	var earlierCost Cost
+	requestedSeeds := r.seeds
+	begin := func() (stopWorker func(), err error) {
+		r.seeds = requestedSeeds
+		if err := r.prepare(ctx); err != nil {
+			return nil, err
+		}
+		earlierCost, err = r.totalCost(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return r.startWorker(ctx)
+	}
+	stop, err := begin()
+	for errors.Is(err, errOutdated) { // each attempt rules out an entry of the history
+		stop, err = begin()
+	}
+	if err != nil {
+		return err
+	}
+	defer r.closeStore(ctx)
+	defer stop()
+
+	defer func() { r.record.abandon(ctx, r.untilInterrupt.Err() != nil) }()
+	if err := r.createFirstSeed(ctx); err != nil {
+		return err
+	}
+	server := r.client.Servers.Turn()[0] // the one that responded last
+	page := server + "/experiments/" + r.entry.Name
+	if r.Train == "" {
+		page = server + "/campaigns/" + r.entry.Name
+	}
+	r.notef("Web UI: %s", page)
+
+	result, figures, err := r.complete(ctx, r.entry.Name)
+	if err == nil {
+		result.Cost, err = r.costSince(ctx, earlierCost)
+	}
+	if err == nil {
+		err = r.saveFolder(ctx, result, figures)
+	}
+	if err == nil {
+		err = show(result)
+	}
+	if err != nil || !keep {
+		return err
+	}
+
+	// With --keep, the services stay up until the user interrupts.
+	if err := r.recordFiles(); err != nil { // files that change from now on are the user's
+		return err
+	}
+	r.notef("\nThe web UI stays at %s until Ctrl-C.", page)
+	<-ctx.Done()
+	return errComplete
+}
+
+// prepare chooses the run's entry in the history, with a provisional name, and its number of seeds. It runs the
+// project's setup if a campaign is to be created, because the generator may need it.
+func (r *run) prepare(ctx context.Context) error {
+	if err := r.findPhotographs(ctx); err != nil {
+		return err
+	}
+	foundAfterSetup := r.setupRan
+	if err := r.chooseEntry(ctx); err != nil {
+		return err
+	}
+
+	// Without --seeds, the verdict includes every seed that an earlier run has finished. Seeds are numbered from 0, so
+	// r.seeds is the first that is not included yet.
+	for r.allSeeds && r.isFinished(ctx, r.seeds) {
+		r.seeds++
+	}
+
+	// The last seed's campaigns are the last to be created.
+	isCreated := true
+	for _, campaign := range r.campaignsOf(arms.SeedName(r.entry.Name, r.seeds-1)) {
+		_, found, err := r.findCampaign(ctx, campaign)
+		if err != nil {
+			return err
+		}
+
+		isCreated = isCreated && found
+	}
+
+	var err error
+	if !isCreated {
+		err = r.setUp(ctx)
+	}
+	if err == nil {
+		r.entry.Declared, err = r.declaredInputs()
+	}
+	if err == nil && r.entry.Photographs == "" && r.setupRan && !foundAfterSetup { // the setup may have changed them
+		err = r.findPhotographs(ctx)
+	}
+	r.entry.Photographs = cmp.Or(r.entry.Photographs, r.photographs.Dataset)
+	return err
+}
+
+// createFirstSeed makes the run's name final, says what the run needs, and creates the first campaigns. The worker
+// must have started, because the documents name its generator's version.
+func (r *run) createFirstSeed(ctx context.Context) error {
+	r.planCounts(r.reuse.storeID(), r.reuse.isActive())
+	r.reuseCamera()
+
+	// Each step runs only if the earlier ones succeeded.
+	err := r.saveEntry()
+	if err == nil {
+		err = r.settleName(ctx)
+	}
+	if err == nil {
+		err = r.printPlan(ctx)
+	}
+	if err == nil && r.Train != "" {
+		r.warnOfDocuments()
+		r.readKnownExamples(ctx)
+	}
+	if err == nil {
+		err = r.prepareLike(ctx)
+	}
+	if err == nil && r.Train != "" {
+		r.record, err = beginExperiment(ctx, r.client, api.ExperimentPlan{
+			Experiment: r.entry.Name,
+			Project:    r.baseCampaign.Name,
+			Owner:      r.baseCampaign.Owner,
+			Space:      r.baseCampaign.Space,
+			Arms:       r.armNames(),
+			Seeds:      r.seeds,
+		})
+	}
+	if err != nil {
+		return err
+	}
+	return r.createCampaigns(ctx, 0, arms.Control)
+}

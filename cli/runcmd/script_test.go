@@ -1,0 +1,21 @@
+package runcmd
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestEachRestartKeepsTheEarlierResults(t *testing.T) {
+	enterEmptyProject(t)
+	for range 2 {
+		edit(t, "c/round-1/last.pt")
+		_, err := setAside("c/round-1")
+		must(t, err)
+	}
+
+	kept, _ := filepath.Glob("c/*/last.pt")
+	if left, err := os.ReadDir("c/round-1"); err != nil || len(left) > 0 || len(kept) != 2 {
+		t.Errorf("kept %q and left %v (%v), want two checkpoints and an empty folder", kept, left, err)
+	}
+}

@@ -1,0 +1,78 @@
+package runcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+)
+
+// This file connects the cache of samples with the run's history.
+
+// errOutdated says that the generator no longer makes the samples of the campaigns that the run was to continue.
+var errOutdated = errors.New("the generator has changed since the campaigns began")
+
+// openStore chooses the run's store. It returns errOutdated if the run needs another entry in the history.
+func (r *run) openStore(ctx context.Context, generator *generatorProgram) (err error) {
+	if r.fresh {
+		err = os.RemoveAll(samplesDir)
+	}
+	// A campaign that plans by the time or the cost of its samples would plan differently with free ones.
+	keepsSamples := r.hosting || (!r.baseCampaign.ByMoney && !r.parsedPolicy.Value.Time)
+	if keepsSamples {
+		err = cmp.Or(err, os.MkdirAll(samplesDir, 0o755))
+	}
+	if err := cmp.Or(err, r.reuse.dropDeletedSamples(ctx, r.remoteURL)); err != nil || !keepsSamples {
+		return err
+	}
+
+	continues := r.hosting || r.entry.Store != ""
+	if err := r.reuse.open(r.sources, generator, r.programVersion, continues); err != nil {
+		return err
+	}
+	if r.hosting {
+		return cmp.Or(r.openDigestStore(ctx), generator.failure)
+	}
+
+	if !r.resume && r.reuse.isOutdated(ctx, r.entry.Store, r.setupRan) {
+		r.entry.Outdated = true
+		err = errOutdated
+	} else {
+		err = r.reuse.choose(ctx)
+	}
+
+	// No later run continues the campaigns whose samples the generator no longer makes.
+	mark := func(e *historyEntry) { e.Outdated = e.Outdated || r.reuse.hasChanged(e.Store) }
+	for i := range r.history {
+		mark(&r.history[i])
+	}
+	mark(&r.entry)
+	r.entry.EditedMidway = r.entry.EditedMidway || (r.resume && r.entry.Outdated)
+	if !hasStore(r.entry.Store) {
+		r.entry.Store = r.reuse.storeID()
+	}
+	return cmp.Or(r.saveEntry(), generator.failure, err)
+}
+
+// openDigestStore is the part of openStore for hone make. That command keeps no copies of samples, but it continues its
+// earlier campaigns, so their samples need the same check.
+func (r *run) openDigestStore(ctx context.Context) error {
+	if r.reuse.isOutdated(ctx, r.entry.DigestStore, r.setupRan) {
+		r.entry.Outdated = true
+		return cmp.Or(r.saveEntry(), errOutdated)
+	}
+
+	err := r.reuse.chooseDigests(r.entry.DigestStore)
+	r.entry.DigestStore = r.reuse.storeID()
+	return cmp.Or(err, r.saveEntry())
+}
+
+// closeStore ends the use of the store. With --keep, the user may have erased samples; if that check fails, the next
+// run repeats it.
+func (r *run) closeStore(ctx context.Context) {
+	r.reuse.close()
+
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopGrace)
+	defer cancel()
+	_ = r.reuse.dropDeletedSamples(ctx, r.remoteURL)
+}

@@ -1,0 +1,31 @@
+// Package arms names the arms of experiments, and their campaigns.
+package arms
+
+import (
+	"fmt"
+	"strings"
+
+	"hone/loop"
+)
+
+// Every experiment has the arm Control. In a project's experiments, Hone is the first of the others.
+const (
+	Control = "control"
+	Hone    = "hone"
+)
+
+// ValidName reports whether an arm may have a name. EXPERIMENT.eval would be the name of an evaluation set.
+func ValidName(name string) bool {
+	return loop.ValidName(name) && !strings.Contains(name, ".") && name != "eval"
+}
+
+// SeedName returns what the names of one seed's campaigns begin with. Seeds are counted from 0.
+func SeedName(experiment string, seed int) string {
+	if seed == 0 {
+		return experiment
+	}
+	return fmt.Sprintf("%s-seed%d", experiment, seed+1)
+}
+
+// Campaign returns the name of an arm's campaign for a seed.
+func Campaign(experiment, arm string, seed int) string { return SeedName(experiment, seed) + "." + arm }

@@ -1,0 +1,79 @@
+package comparison
+
+import (
+	"cmp"
+	"slices"
+
+	"hone/api"
+	"hone/loop"
+	"hone/loop/arms"
+)
+
+// Verdict returns the result as the API sends it, without an arm and an outlook. name and control name the sides.
+func (r *Result) Verdict(name, control string) api.Verdict {
+	return api.Verdict{
+		Conclusion:   r.Conclusion,
+		Gain:         r.Gain,
+		Interval:     r.Interval,
+		EvalSet:      r.EvalSet,
+		HeldOut:      r.HeldOut,
+		Metric:       r.Metric,
+		Direction:    r.Direction,
+		Accuracy:     r.Accuracy,
+		Control:      r.Control,
+		Examples:     r.Examples,
+		Seeds:        r.Seeds,
+		Runs:         r.Runs,
+		MoreSeeds:    r.MoreSeeds,
+		Findings:     r.Findings,
+		Warnings:     r.Warnings,
+		Changes:      r.Changes,
+		ChangeMetric: r.ChangeMetric,
+		Shifts:       r.Shifts,
+		HasInterval:  r.hasInterval,
+		OwnSets:      r.Set.Own,
+		Sentence:     r.Sentence(name, control),
+		Scope:        r.Scope(),
+	}
+}
+
+// Notes returns everything that a reader of a verdict should know, the warnings first.
+func Notes(v *api.Verdict) []string {
+	notes := slices.Concat(v.Warnings, []string{v.Scope, v.Outlook}, v.Findings)
+	return slices.DeleteFunc(notes, func(note string) bool { return note == "" })
+}
+
+// ArmTitle returns the name of an arm in sentences and headings.
+func ArmTitle(arm string) string {
+	if arm == arms.Hone {
+		return "Hone"
+	}
+	return arm
+}
+
+// Status returns an arm's conclusion or, if it has none, the reason in a word or two.
+func Status(e *api.ExperimentSummary, arm *api.ArmSummary) string {
+	switch {
+	case e.State != api.ExperimentDone:
+		return e.State
+	case e.Comparing:
+		return "comparing"
+	}
+	return cmp.Or(arm.Conclusion, "no verdict")
+}
+
+// CriterionOf names the figure by which the models of a space with these tasks are compared.
+func CriterionOf(tasks []loop.Task) string {
+	r := Request{Source: Source{Space: &loop.Space{Tasks: tasks}}}
+	r.UseCriterion()
+	name, _ := r.describeFigure()
+	return name
+}
+
+// ControlOf returns the control of a campaign, or "" if it is a control itself, or in no experiment.
+func ControlOf(m api.Membership) string {
+	if m.Arm == arms.Control {
+		return ""
+	}
+	return m.Counterpart
+}

@@ -1,0 +1,151 @@
+package experiments
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/internal/invalid"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/loop/arms"
+	"hone/server/comparison"
+)
+
+// Find returns an experiment. The common prefix of any seed's campaigns names it too.
+func Find(s *state.State, name string) (state.ExperimentView, error) {
+	ofSeed := s.MembershipOf(arms.Campaign(name, arms.Control, 0)).Experiment
+	e, ok := s.Experiment(cmp.Or(ofSeed, name))
+	if !ok {
+		return e, loop.NotFound("experiment", "there is no experiment %q (hone experiment list)", name)
+	}
+	return e, nil
+}
+
+// subject is an experiment with the tables that hold its outcomes.
+type subject struct {
+	state.ExperimentView
+	source comparison.Source
+}
+
+// read returns an experiment as the context's caller sees it.
+func (j *Judge) read(ctx context.Context, name string) (e subject, err error) {
+	j.node.ViewAs(ctx, func(s *state.State) {
+		e.ExperimentView, err = Find(s, name)
+		if err == nil {
+			e.source = comparison.Source{Query: j.queries.Query, Space: SpaceOf(s, &e.ExperimentView), Sequence: s.Sequence()}
+		}
+	})
+	return e, err
+}
+
+// SpaceOf returns the latest version of an experiment's space, whose factors the tables have, with the experiment's
+// criterion.
+func SpaceOf(s *state.State, e *state.ExperimentView) *loop.Space {
+	latest, _ := s.Space(e.Space, 0)
+	space := *latest.Space
+	space.Tasks = e.Tasks
+	return &space
+}
+
+// compare compares an arm with the control, over some of the seeds.
+func (e *subject) compare(ctx context.Context, arm int, seeds []int, evalSet string) (_ comparison.Result, err error) {
+	if len(seeds) == 0 {
+		return comparison.Result{}, invalid.Errorf("verdict", "arm %s and the control have no finished seed", e.Arms[arm].Name).
+			WithRemedy("train both, post their outcomes, and seal the model versions")
+	}
+
+	request := comparison.Request{
+		Source:  e.source,
+		EvalSet: evalSet,
+		Arms:    e.Comparisons,
+		Steered: e.Arms[arm].Name == arms.Hone,
+	}
+	request.Schema, err = api.Schema(ctx, request.Query, e.Space, request.Sequence)
+	if err != nil {
+		return comparison.Result{}, err
+	}
+
+	return request.Campaigns(ctx, lists.Map(seeds, func(seed int) comparison.Pair {
+		return comparison.Pair{Campaign: e.Arms[arm].Campaigns[seed], Control: e.Arms[0].Campaigns[seed]}
+	}))
+}
+
+// Verdict compares an arm of an experiment with its control, and explains the result (C41). If they cannot be compared,
+// the error is a [comparison.Obstacle].
+func (j *Judge) Verdict(ctx context.Context, name string, o api.VerdictOptions) (api.Verdict, error) {
+	e, err := j.read(ctx, name)
+	if err != nil {
+		return api.Verdict{}, err
+	}
+	arm := min(1, len(e.Arms)-1)
+	if o.Arm != "" {
+		arm = e.Arm(o.Arm)
+	}
+	if arm < 1 {
+		return api.Verdict{}, loop.NotFound("arm", "experiment %s has no arm %q to compare with its control", e.Name, o.Arm)
+	}
+
+	finished := e.Finished[arm]
+	seeds := lists.Head(finished, cmp.Or(o.Seeds, len(finished)))
+	result, err := e.compare(ctx, arm, seeds, o.EvalSet)
+	if err == nil {
+		err = result.Explain(ctx)
+	}
+	if err != nil {
+		return api.Verdict{}, err
+	}
+
+	verdict := result.Verdict(comparison.ArmTitle(e.Arms[arm].Name), arms.Control)
+	verdict.Arm = e.Arms[arm].Name
+	if e.Project != "" {
+		verdict.Outlook = result.Outlook()
+	}
+	if len(seeds) < len(finished) {
+		verdict.Warnings = append(verdict.Warnings, fmt.Sprintf("This compares only %d of %d finished seeds. "+
+			"For the verdict of all: hone experiment show %s", len(seeds), len(finished), e.Name))
+	}
+	return verdict, nil
+}
+
+// figures returns the part of the verdicts that the state stores. It omits the arms that cannot be compared.
+func (e *subject) figures(ctx context.Context) (verdicts []state.ArmVerdict, _ error) {
+	for arm, seeds := range e.Finished {
+		result, err := e.compare(ctx, arm, seeds, "")
+		if _, fatal := comparison.Obstacle(err); fatal != nil {
+			return nil, fatal
+		}
+		if err == nil {
+			verdicts = append(verdicts, storedVerdict(e.Arms[arm].Name, seeds, &result))
+		}
+	}
+	return verdicts, nil
+}
+
+func storedVerdict(arm string, seeds []int, result *comparison.Result) state.ArmVerdict {
+	v := result.Verdict(arm, arms.Control)
+	stored := state.ArmVerdict{
+		Arm:        arm,
+		Conclusion: v.Conclusion,
+		Mean:       state.Figures{Control: v.Control, Value: v.Accuracy, Gain: v.Gain},
+		EvalSet:    v.EvalSet,
+		HeldOut:    v.HeldOut,
+	}
+	if v.HasInterval {
+		stored.Interval = &v.Interval
+	}
+
+	for i, run := range v.Runs {
+		ofSeed := state.SeedRun{
+			Seed:    seeds[i],
+			Figures: state.Figures{Control: run.Control, Value: run.Value, Gain: run.Gain},
+		}
+		for side, models := range result.Sides {
+			ofSeed.Models[side] = state.ModelName{Line: models[i].Line, Version: models[i].Version}
+		}
+		stored.Seeds = append(stored.Seeds, ofSeed)
+	}
+	return stored
+}
