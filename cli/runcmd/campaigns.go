@@ -12,6 +12,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/request"
+	"hone/cli/runcmd/project"
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/loop/arms"
@@ -26,29 +27,29 @@ const author = "hone run"
 // allCampaigns returns the campaigns of all the run's seeds, in the order in which they are trained.
 func (r *run) allCampaigns() (names []string) {
 	for seed := range r.seeds {
-		names = append(names, r.campaignsOf(arms.SeedName(r.entry.Name, seed))...)
+		names = append(names, r.CampaignsOf(arms.SeedName(r.entry.Name, seed))...)
 	}
 	return names
 }
 
-// documents returns the documents of the campaigns that campaignsOf names. Each arm learns from the model line of its
+// documents returns the documents of the campaigns that CampaignsOf names. Each arm learns from the model line of its
 // own name, and never from an evaluation set that the project does not name: any other set is held out. seed numbers
 // the repetitions of the experiment from 0.
 func (r *run) documents(name string, seed int) ([][]byte, error) {
-	base := r.baseCampaign
+	base := r.BaseCampaign
 	base.Seed += uint64(seed)
 	text, err := r.commonDocument(name, base.Seed)
 	if err != nil {
 		return nil, err
 	}
 	if r.Train == "" {
-		text, err = withKeys(text, true /* replace */, r.likeKeys(arms.Hone)...)
+		text, err = project.WithKeys(text, true /* replace */, r.likeKeys(arms.Hone)...)
 		return [][]byte{text}, err
 	}
 
 	// Edit a copy of the key learn_from, with one entry if the project has none.
-	base.LearnFrom = make([]loop.LearnFrom, max(1, len(r.baseCampaign.LearnFrom)))
-	copy(base.LearnFrom, r.baseCampaign.LearnFrom)
+	base.LearnFrom = make([]loop.LearnFrom, max(1, len(r.BaseCampaign.LearnFrom)))
+	copy(base.LearnFrom, r.BaseCampaign.LearnFrom)
 	for i := range base.LearnFrom {
 		from := &base.LearnFrom[i]
 		from.ModelLine = name
@@ -56,12 +57,12 @@ func (r *run) documents(name string, seed int) ([][]byte, error) {
 	}
 
 	var documents [][]byte
-	for _, arm := range r.armNames() {
+	for _, arm := range r.ArmNames() {
 		keys := r.likeKeys(arm)
-		if r.plansOneTraining(arm) {
+		if r.PlansOneTraining(arm) {
 			keys = append(keys, yaml.MapItem{Key: "advance", Value: loop.AdvancePublished})
 		}
-		document, err := withKeys(text, true /* replace */, keys...)
+		document, err := project.WithKeys(text, true /* replace */, keys...)
 		if err == nil {
 			document, err = spec.Arm{Experiment: name, Name: arm, Policy: r.policyOf(arm)}.Document(document, &base)
 		}
@@ -75,7 +76,7 @@ func (r *run) documents(name string, seed int) ([][]byte, error) {
 
 // commonDocument returns the project's campaign with the keys that the run sets in all arms.
 func (r *run) commonDocument(name string, seed uint64) ([]byte, error) {
-	base := &r.baseCampaign
+	base := &r.BaseCampaign
 	keys := []yaml.MapItem{{Key: "name", Value: name}, {Key: "seed", Value: seed}}
 	if r.pinnedGenerator != "" {
 		keys = append(keys, yaml.MapItem{Key: "generator", Value: r.pinnedGenerator})
@@ -99,7 +100,7 @@ func (r *run) commonDocument(name string, seed uint64) ([]byte, error) {
 		size := min(max(1, samples/uint64(roundCount*r.slots)), loop.DefaultUnitSize)
 		keys = append(keys, yaml.MapItem{Key: "unit_size", Value: size})
 	}
-	return withKeys(r.campaignFile.text, true /* replace */, append(keys, rounds...)...)
+	return project.WithKeys(r.CampaignFile.Text, true /* replace */, append(keys, rounds...)...)
 }
 
 // findCampaign returns a campaign, if it exists. A deleted campaign is an error, because its name cannot be reused.
@@ -111,14 +112,14 @@ func (r *run) findCampaign(ctx context.Context, name string) (c api.Campaign, fo
 	return c, err == nil, err
 }
 
-// runSetup runs the project's setup command, once in a run.
+// RunSetup runs the project's setup command, once in a run.
 func (r *run) runSetup(ctx context.Context) error {
 	if r.Setup == "" || r.setupRan {
 		return nil
 	}
 	r.setupRan = true
-	defer r.sources.afterSetup() // so that the files it wrote count as outputs, not as the user's edits
-	return r.trainer.runSetup(ctx)
+	defer r.sources.AfterSetup() // so that the files it wrote count as outputs, not as the user's edits
+	return r.trainer.RunSetup(ctx)
 }
 
 // setUp runs the project's setup, and submits its space and policy. It does so once in a run.
@@ -132,19 +133,19 @@ func (r *run) setUp(ctx context.Context) error {
 		return err
 	}
 
-	if _, err := r.client.PutSpace(ctx, r.space.text); err != nil {
-		err = cmdutil.InFile(r.path(r.space.name), err)
-		if _, showErr := r.client.ShowSpace(ctx, r.baseCampaign.Space, 0); showErr == nil {
+	if _, err := r.client.PutSpace(ctx, r.SpaceFile.Text); err != nil {
+		err = cmdutil.InFile(r.Path(r.SpaceFile.Name), err)
+		if _, showErr := r.client.ShowSpace(ctx, r.BaseCampaign.Space, 0); showErr == nil {
 			return fmt.Errorf(
 				"%w\nThe server has an earlier version of this space. For a change that it refuses, give the space a new name in %s and %s",
-				err, r.space.name, r.campaignFile.name)
+				err, r.SpaceFile.Name, r.CampaignFile.Name)
 		}
 		return err
 	}
 
-	if r.policy.text != nil {
-		if _, err := r.client.PutPolicy(ctx, r.policy.text, api.Because{Author: author}); err != nil {
-			return cmdutil.InFile(r.path(r.policy.name), err)
+	if r.PolicyFile.Text != nil {
+		if _, err := r.client.PutPolicy(ctx, r.PolicyFile.Text, api.Because{Author: author}); err != nil {
+			return cmdutil.InFile(r.Path(r.PolicyFile.Name), err)
 		}
 	}
 	if r.Train == "" {
@@ -161,8 +162,8 @@ func (r *run) createCampaigns(ctx context.Context, seed int, arm string) error {
 		return err
 	}
 
-	for i, campaign := range slices.Backward(r.campaignsOf(name)) { // the control last, so that it never runs alone
-		other := r.armNames()[i]
+	for i, campaign := range slices.Backward(r.CampaignsOf(name)) { // the control last, so that it never runs alone
+		other := r.ArmNames()[i]
 		if other == arm || (other == arms.Hone && arm == arms.Control) {
 			if err := r.createCampaign(ctx, campaign, documents[i]); err != nil {
 				return err
@@ -176,7 +177,7 @@ func (r *run) createCampaigns(ctx context.Context, seed int, arm string) error {
 func (r *run) noteArms() {
 	byCampaign := map[string]string{}
 	for seed := range comparison.MaxSeeds {
-		for _, arm := range r.armNames() {
+		for _, arm := range r.ArmNames() {
 			byCampaign[arms.Campaign(r.entry.Name, arm, seed)] = arm
 		}
 	}
@@ -213,7 +214,7 @@ func (r *run) createCampaign(ctx context.Context, name string, document []byte) 
 // program has. It could never finish on the embedded server, which has no other worker. c is zero if the campaign does
 // not exist yet; the version that it will need is then the one in the project's campaign file.
 func (r *run) checkGeneratorVersion(name string, c *api.Campaign) error {
-	needed := cmp.Or(c.GeneratorVersion, r.baseCampaign.GeneratorVersion, r.programVersion)
+	needed := cmp.Or(c.GeneratorVersion, r.BaseCampaign.GeneratorVersion, r.programVersion)
 	if r.programVersion != "" && needed != r.programVersion && r.isEmbedded() && !c.Ended() {
 		return loop.Conflict("", "campaign %s needs version %s of the generator, but the project's has version %s",
 			name, needed, r.programVersion)
@@ -223,8 +224,8 @@ func (r *run) checkGeneratorVersion(name string, c *api.Campaign) error {
 
 // explainCreateError explains why the server has not created a campaign.
 func (r *run) explainCreateError(err error) error {
-	err = fmt.Errorf("the server refused %s: %w", r.path(r.campaignFile.name), err)
-	if flags := assignments(r.Gates); !r.isEmbedded() && len(flags) > 0 {
+	err = fmt.Errorf("the server refused %s: %w", r.Path(r.CampaignFile.Name), err)
+	if flags := project.Assignments(r.Gates); !r.isEmbedded() && len(flags) > 0 {
 		return fmt.Errorf(
 			"%w\nWith --server, the server or a gate machine must run the project's gates, as with --gate-cmd %s",
 			err, humanize.ShellQuote(flags[0]))

@@ -14,6 +14,7 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
+	"hone/cli/runcmd/project"
 	"hone/cli/worker"
 	"hone/server/comparison"
 	"hone/spec/usage"
@@ -106,8 +107,8 @@ func action(c *cli.Context) (err error) {
 		return usage.Errorf("--seeds %d: 1 to %d", r.seeds, comparison.MaxSeeds)
 	case r.jobs < 1 || r.jobs > 2*comparison.MaxSeeds:
 		return usage.Errorf("--jobs %d: 1 to %d", r.jobs, 2*comparison.MaxSeeds)
-	case c.IsSet("slots") && (r.slots < 1 || r.slots > maxSlots):
-		return usage.Errorf("--slots %d: 1 to %d", r.slots, maxSlots)
+	case c.IsSet("slots") && (r.slots < 1 || r.slots > project.MaxSlots):
+		return usage.Errorf("--slots %d: 1 to %d", r.slots, project.MaxSlots)
 	case !r.isEmbedded() && r.listen != "":
 		return usage.Errorf(
 			"--listen is for the server that hone run starts, but --server or HONE_SERVER names another")
@@ -123,7 +124,7 @@ func action(c *cli.Context) (err error) {
 		r.remoteURL = r.client.Servers.String() // this form of the address has no password
 	}
 
-	r.project, err = openFolder(c, cmp.Or(c.Args().First(), "."))
+	r.Project, err = openFolder(c, cmp.Or(c.Args().First(), "."))
 	if err != nil {
 		return err
 	}
@@ -132,7 +133,7 @@ func action(c *cli.Context) (err error) {
 		r.Train = cmp.Or(r.Train, "python3 train.py")
 		r.Ignore = append(r.Ignore, "*.ipynb") // a running notebook saves its outputs
 	}
-	if err := r.checkTraining(); err != nil {
+	if err := r.CheckTraining(); err != nil {
 		return err
 	}
 	if r.Train == "" && r.seeds > 1 {
@@ -156,6 +157,6 @@ func binaryPath() string {
 	return binary
 }
 
-func openFolder(c *cli.Context, dir string) (*project, error) {
-	return openProject(dir, func(name string) ([]byte, error) { return cmdutil.ReadDocument(c, name) })
+func openFolder(c *cli.Context, dir string) (*project.Project, error) {
+	return project.Open(dir, func(name string) ([]byte, error) { return cmdutil.ReadDocument(c, name) })
 }

@@ -60,7 +60,7 @@ func (c *Cost) String() string {
 
 // totalCost returns what the run's campaigns have used so far, in all executions.
 func (r *run) totalCost(ctx context.Context) (total Cost, _ error) {
-	for _, name := range append(r.allCampaigns(), like.RendersName(r.baseCampaign.Space, r.entry.Suffix)) {
+	for _, name := range append(r.allCampaigns(), like.RendersName(r.BaseCampaign.Space, r.entry.Suffix)) {
 		c, found, err := r.findCampaign(ctx, name)
 		if err != nil && !cmdutil.IsGone(err) {
 			return total, err
@@ -79,7 +79,7 @@ func (r *run) totalCost(ctx context.Context) (total Cost, _ error) {
 			total.Currency = c.Cost.Currency
 		}
 		if r.Train != "" {
-			models, err := r.trainer.sealedModels(ctx, name)
+			models, err := r.trainer.SealedModels(ctx, name)
 			if err != nil {
 				return total, err
 			}
@@ -92,12 +92,12 @@ func (r *run) totalCost(ctx context.Context) (total Cost, _ error) {
 // costSince returns what the run has used since totalCost returned before.
 func (r *run) costSince(ctx context.Context, before Cost) (*Cost, error) {
 	cost, err := r.totalCost(ctx)
-	cost.Reused, cost.Checked = r.reuse.counts()
+	cost.Reused, cost.Checked = r.reuse.Counts()
 	cost.Generated -= min(cost.Generated, before.Generated+cost.Reused)
 	cost.Trainings -= before.Trainings
 	cost.GeneratorSeconds -= before.GeneratorSeconds
 	cost.Money -= before.Money
-	cost.TrainingSeconds = r.trainer.elapsed().Seconds()
+	cost.TrainingSeconds = r.trainer.Elapsed().Seconds()
 	cost.Seconds = time.Since(r.began).Seconds()
 	return &cost, err
 }
@@ -113,7 +113,7 @@ func (r *run) printPlan(ctx context.Context) error {
 	var trainings int
 	for i, name := range r.allCampaigns() {
 		planned, err := spec.ParseCampaign(documents[i%len(documents)], func(string) (*loop.Space, error) {
-			return &r.parsedSpace, nil
+			return &r.Space, nil
 		})
 		if err != nil {
 			return r.explainCreateError(err)
@@ -122,13 +122,13 @@ func (r *run) printPlan(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		models, err := r.trainer.sealedModels(ctx, name)
+		models, err := r.trainer.SealedModels(ctx, name)
 		if err != nil {
 			return err
 		}
 
 		if !c.Ended() || r.entry.nextCount(c.Samples) > 0 {
-			wanted := r.baseCampaign.Samples + planned.Evaluation.Samples()*uint64(planned.Rounds)
+			wanted := r.BaseCampaign.Samples + planned.Evaluation.Samples()*uint64(planned.Rounds)
 			samples += wanted - min(wanted, c.Committed)
 		}
 		if planned.Advance == loop.AdvancePublished {
@@ -142,7 +142,7 @@ func (r *run) printPlan(ctx context.Context) error {
 	}
 
 	plan := humanize.Thousands(samples) + " samples"
-	if r.baseCampaign.ByMoney {
+	if r.BaseCampaign.ByMoney {
 		plan = "as many samples as its money buys"
 	}
 	if r.Train != "" {

@@ -3,6 +3,7 @@ package runcmd
 import (
 	"slices"
 
+	"hone/cli/runcmd/project"
 	"hone/internal/lists"
 )
 
@@ -31,9 +32,9 @@ const maxGrowth = 4
 // planCounts lets a new entry with a larger count keep the samples of an earlier one. Larger rounds would change the
 // tilt, and with it every later scenario. So the campaigns repeat the earlier rounds, and then get one more.
 func (r *run) planCounts(storeID string, isReused bool) {
-	c := &r.baseCampaign
+	c := &r.BaseCampaign
 	isSteeredByGate := r.Like != "" || c.TiltBy != ""
-	waitsForModels := r.Train != "" && r.TrainOnce != trainOnceBoth
+	waitsForModels := r.Train != "" && r.TrainOnce != project.TrainOnceBoth
 	if r.entry.Counts != nil || !isSteeredByGate || waitsForModels || storeID == "" {
 		return
 	}
@@ -42,8 +43,8 @@ func (r *run) planCounts(storeID string, isReused bool) {
 	design.Samples = 0
 	design.Gates = nil
 	design.GateSetups = nil
-	r.entry.Design = digestOfValues(
-		design, storeID, r.parsedSpace.Factors, r.entry.Photographs, r.Camera.values)
+	r.entry.Design = project.DigestOfValues(
+		design, storeID, r.Space.Factors, r.entry.Photographs, r.Camera.Values)
 
 	var earlier []uint64
 	for _, entry := range r.history {

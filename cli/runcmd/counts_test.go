@@ -5,13 +5,14 @@ import (
 	"slices"
 	"testing"
 
+	"hone/cli/runcmd/project"
 	"hone/loop"
 )
 
 // runSteeredByPhotographs returns a run whose rounds wait for no model.
 func runSteeredByPhotographs(samples uint64) *run {
 	return &run{
-		project: &project{commands: commands{Like: "photos"}, baseCampaign: loop.Campaign{Samples: samples}},
+		Project: &project.Project{Settings: project.Settings{Like: "photos"}, BaseCampaign: loop.Campaign{Samples: samples}},
 	}
 }
 

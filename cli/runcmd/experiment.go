@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"hone/api"
+	"hone/cli/runcmd/trainer"
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
@@ -70,7 +71,7 @@ func (e *experimentRecord) abandon(ctx context.Context, isInterrupted bool) {
 		state = api.ExperimentInterrupted
 	}
 
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopGrace)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), trainer.StopGrace)
 	defer cancel()
 	_ = e.finish(ctx, state) // otherwise the server notices that the heartbeats have stopped
 }

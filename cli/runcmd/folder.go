@@ -11,6 +11,7 @@ import (
 	"github.com/google/renameio/v2"
 
 	"hone/cli/results"
+	"hone/cli/runcmd/project"
 	"hone/internal/humanize"
 	"hone/server/comparison"
 	"hone/server/report"
@@ -22,9 +23,9 @@ import (
 // saveFolder writes the report, the result and the space's labels into the run's folder, and the report into the project.
 func (r *run) saveFolder(ctx context.Context, result *Result, figures *report.Numbers) error {
 	dir := results.Dir(result.Campaign)
-	result.Folder = r.path(dir)
-	if last := filepath.Join(dir, fmt.Sprint("round-", figures.Campaign.Round)); exists(last) {
-		result.Training = r.path(last)
+	result.Folder = r.Path(dir)
+	if last := filepath.Join(dir, fmt.Sprint("round-", figures.Campaign.Round)); project.Exists(last) {
+		result.Training = r.Path(last)
 	}
 	r.addCommands(result)
 	if e := figures.Experiment(); e != nil {
@@ -39,7 +40,7 @@ func (r *run) saveFolder(ctx context.Context, result *Result, figures *report.Nu
 	}
 
 	// The error is ignored: an older server has no label requests.
-	requests, _ := r.client.LabelRequests(ctx, r.baseCampaign.Space, false)
+	requests, _ := r.client.LabelRequests(ctx, r.BaseCampaign.Space, false)
 	labels, err := results.Labels(ctx, r.client, requests)
 	if labels != nil {
 		err = renameio.WriteFile(filepath.Join(dir, "labels.csv"), labels, 0o644)
@@ -55,12 +56,12 @@ func (r *run) saveFolder(ctx context.Context, result *Result, figures *report.Nu
 // addCommands adds the commands that export the run's samples, and that generate more.
 func (r *run) addCommands(result *Result) {
 	prefix := ""
-	if r.dir != "." {
-		prefix = "cd " + humanize.ShellQuote(r.dir) + " && "
+	if r.Dir != "." {
+		prefix = "cd " + humanize.ShellQuote(r.Dir) + " && "
 	}
 	dir := results.Dir(result.Campaign)
 	format := humanize.Optional(" --format %s", r.Script.Format)
-	if r.trainer.hasPolygons() {
+	if r.trainer.HasPolygons() {
 		format = " --format yolo-seg"
 	}
 
@@ -78,6 +79,6 @@ func (r *run) addCommands(result *Result) {
 	}
 	if r.isEmbedded() && result.FittedSpace != "" && !isWorse {
 		fitted := filepath.Join(dir, filepath.Base(result.FittedSpace))
-		result.MakeCommand = fmt.Sprintf("%shone make --space %s -n %d%s", prefix, fitted, r.baseCampaign.Samples, format)
+		result.MakeCommand = fmt.Sprintf("%shone make --space %s -n %d%s", prefix, fitted, r.BaseCampaign.Samples, format)
 	}
 }

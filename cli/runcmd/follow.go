@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/runcmd/trainer"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/wait"
@@ -36,7 +37,7 @@ func (r *run) watch(ctx context.Context, name string, poll func(*api.Campaign) (
 	lastUnstalled := time.Now()
 	announced := map[string]bool{} // the requests for labels that the user has been told of
 	for {
-		c, err := r.trainer.liveCampaign(ctx, name)
+		c, err := r.trainer.LiveCampaign(ctx, name)
 		if err != nil {
 			return err
 		}
@@ -53,7 +54,7 @@ func (r *run) watch(ctx context.Context, name string, poll func(*api.Campaign) (
 
 		// Print a line for each round that a model is trained on, and a detailed one if a round takes long or has just
 		// been paused.
-		isNewRound := c.Round != reportedRound && !trainsOnce(&c) && len(c.ModelLines) > 0
+		isNewRound := c.Round != reportedRound && !trainer.TrainsOnce(&c) && len(c.ModelLines) > 0
 		justPaused := c.State == api.CampaignPaused && lastState != c.State
 		reportDue := isNewRound || justPaused || time.Since(reportedAt) > reportEvery
 		if reportDue && c.Round > 0 && !c.Ended() {
@@ -75,7 +76,7 @@ func (r *run) watch(ctx context.Context, name string, poll func(*api.Campaign) (
 func (r *run) awaitSamples(ctx context.Context, name string) error {
 	return r.watch(ctx, name, func(c *api.Campaign) (bool, error) {
 		if !c.Ended() {
-			if trainsOnce(c) || len(c.ModelLines) == 0 {
+			if trainer.TrainsOnce(c) || len(c.ModelLines) == 0 {
 				return false, nil
 			}
 			round, err := r.client.Round(ctx, name, 1, pollEvery)
@@ -115,9 +116,9 @@ func (r *run) progress(ctx context.Context, c *api.Campaign, detailed bool) stri
 	}
 
 	if round, err := r.client.Round(ctx, c.Name, c.Round, 0); err == nil && round.State == api.RoundPublished {
-		missing, err := r.trainer.missingRound(ctx, c.Name)
+		missing, err := r.trainer.MissingRound(ctx, c.Name)
 		lacksModel := err == nil && missing > 0 && missing <= c.Round
-		if lacksModel && r.Train != "" && !trainsOnce(c) {
+		if lacksModel && r.Train != "" && !trainer.TrainsOnce(c) {
 			return text + " is generated; waiting for the training job"
 		}
 	}
@@ -132,10 +133,10 @@ func (r *run) warnOfShortfalls(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		ranOutOfMoney := c.Money > 0 && !r.baseCampaign.ByMoney && c.Committed < r.baseCampaign.Samples
+		ranOutOfMoney := c.Money > 0 && !r.BaseCampaign.ByMoney && c.Committed < r.BaseCampaign.Samples
 		if c.Abandoned > 0 || ranOutOfMoney {
 			r.warnf("Campaign %s has only %s of %s samples: %s", c.Name, humanize.Thousands(c.Committed),
-				humanize.Thousands(max(c.Requested, r.baseCampaign.Samples)), strings.Join(c.Reasons, "; "))
+				humanize.Thousands(max(c.Requested, r.BaseCampaign.Samples)), strings.Join(c.Reasons, "; "))
 		}
 		if c.Abandoned > 0 {
 			if err := r.warnOfDeclinedLevels(ctx, &c); err != nil {
@@ -159,7 +160,7 @@ func (r *run) warnOfDeclinedLevels(ctx context.Context, c *api.Campaign) error {
 		Declined, Requested int
 	}
 	isDrawn := func(f loop.Factor) bool { return len(f.Levels) > 1 }
-	columns := lists.Map(lists.Filter(r.parsedSpace.Factors, isDrawn), func(f loop.Factor) string {
+	columns := lists.Map(lists.Filter(r.Space.Factors, isDrawn), func(f loop.Factor) string {
 		return api.LevelColumn(&f) + "::VARCHAR AS " + api.SQLName(f.Name)
 	})
 	if len(columns) == 0 {
@@ -168,7 +169,7 @@ func (r *run) warnOfDeclinedLevels(ctx context.Context, c *api.Campaign) error {
 
 	levels, err := queryRows[declinedLevel](ctx, r, status.Sequence, func(schema string) string {
 		return queries.Text("declined_levels", schema, c.Name, strings.Join(columns, ", "),
-			decline.Prefix, r.baseCampaign.MaxAttempts-1)
+			decline.Prefix, r.BaseCampaign.MaxAttempts-1)
 	})
 	if len(levels) > 0 {
 		r.warnf("The generator of %s declined samples, most of all at %s.", c.Name,

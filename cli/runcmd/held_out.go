@@ -8,20 +8,22 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/cli/runcmd/overlap"
+	"hone/cli/runcmd/project"
 	"hone/loop"
 )
 
 // readKnownExamples fills in r.known, and warns before any training if the validation images steer.
 func (r *run) readKnownExamples(ctx context.Context) {
-	r.known = newKnownExamples(r.project, r.client, r.notef)
+	r.known = overlap.NewChecker(r.Project, r.client, r.notef)
 	isUndescribed := func(campaign string) bool { return !slices.Contains(r.entry.Described, campaign) }
 	if !slices.ContainsFunc(r.allCampaigns(), isUndescribed) {
 		return
 	}
 
 	var likeness struct{ Reference string }
-	if r.baseCampaign.TiltBy == loop.LikenessGate {
-		_ = json.Unmarshal(r.baseCampaign.GateSetups[loop.LikenessGate].Parameters, &likeness) // the server checks them
+	if r.BaseCampaign.TiltBy == loop.LikenessGate {
+		_ = json.Unmarshal(r.BaseCampaign.GateSetups[loop.LikenessGate].Parameters, &likeness) // the server checks them
 	}
 
 	dataset := cmp.Or(r.entry.Photographs, likeness.Reference)
@@ -30,14 +32,14 @@ func (r *run) readKnownExamples(ctx context.Context) {
 		folder = r.Like
 	}
 
-	if err := r.known.load(ctx, folder, dataset, r.sources.trainingPaths()); err != nil {
+	if err := r.known.Load(ctx, folder, dataset, r.sources.TrainingPaths()); err != nil {
 		r.warnf("It is unknown whether the test examples are held out: %v.", err)
 	}
 }
 
 // describeModel records on the server what a verdict must know about an arm's last model: the planned number of seeds,
 // and the evaluation sets that are not held out. It does so once for each arm.
-func (r *run) describeModel(ctx context.Context, j job) error {
+func (r *run) describeModel(ctx context.Context, j project.Job) error {
 	r.mu.Lock()
 	isDescribed := slices.Contains(r.entry.Described, j.Campaign)
 	r.mu.Unlock()
@@ -58,11 +60,11 @@ func (r *run) describeModel(ctx context.Context, j job) error {
 	}
 
 	// The plan is recorded even if the overlaps are unknown.
-	examples, overlapErr := queryRows[testedExample](ctx, r, model.Sequence, func(schema string) string {
+	examples, overlapErr := queryRows[overlap.Example](ctx, r, model.Sequence, func(schema string) string {
 		return queries.Text("tested_examples", schema, model.ModelLine, model.Version)
 	})
 	if overlapErr == nil {
-		training.Overlapping, overlapErr = r.known.overlappingSets(ctx, model.ModelLine, examples, training.Datasets)
+		training.Overlapping, overlapErr = r.known.OverlappingSets(ctx, model.ModelLine, examples, training.Datasets)
 	}
 	_, err = r.client.DescribeTraining(ctx, model.ModelLine, model.Version, training)
 	err = cmp.Or(overlapErr, err)

@@ -13,6 +13,9 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/like"
+	"hone/cli/runcmd/project"
+	"hone/cli/runcmd/reuse"
+	"hone/cli/runcmd/trainer"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -22,14 +25,14 @@ import (
 )
 
 const (
-	serverDir = stateDir + "/server"
-	workerDir = stateDir + "/worker"
+	serverDir = project.StateDir + "/server"
+	workerDir = project.StateDir + "/worker"
 	// historyFile lists the entries, the most recently run one last.
-	historyFile = stateDir + "/history.json"
+	historyFile = project.StateDir + "/history.json"
 )
 
 // historyEntry records the name under which a version of the project's sources has run on a server. The sources are
-// the files whose edits matter: see [sources].
+// the files whose edits matter: see [project.Sources].
 //
 // The history lets a repeated command resume. A run whose sources match an entry continues that entry's campaigns. A
 // run with other sources gets a new name (NAME-2, NAME-3, ...), so that no campaign mixes two versions of the code.
@@ -65,9 +68,9 @@ type historyEntry struct {
 	Outdated bool   `json:"outdated,omitempty"`
 	// DigestStore is like Store, for the campaigns of hone make.
 	DigestStore string `json:"digest_store,omitempty"`
-	// Declared has the result of [project.declaredInputs] at the start of the entry's last run.
+	// Declared has the result of [project.Project.DeclaredInputs] at the start of the entry's last run.
 	Declared map[string]string `json:"declared,omitempty"`
-	// Data has the result of [sources.dataDigests] at the end of the entry's last run. It is nil during a run, whose
+	// Data has the result of [project.Sources.DataDigests] at the end of the entry's last run. It is nil during a run, whose
 	// programs may write to those files.
 	Data map[string]string `json:"data,omitempty"`
 	// Counts has the numbers of samples through which the campaigns grow, and Design identifies what else decides their
@@ -86,23 +89,23 @@ type historyEntry struct {
 //	otherwise                                 a new entry, with an unused name
 func (r *run) chooseEntry(ctx context.Context) (err error) {
 	r.history = nil
-	if err := r.readState(historyFile, &r.history); err != nil {
+	if err := r.ReadState(historyFile, &r.history); err != nil {
 		return err
 	}
 
 	// Find the last entry for this server (previous), and the last with the same sources (r.entry). If no entry has
 	// the same sources, r.entry stays a new entry without a name.
 	var previous historyEntry
-	r.entry = historyEntry{Files: r.sources.digests(), Server: r.remoteURL, Suffix: strings.ToLower(rand.Text()[:6])}
+	r.entry = historyEntry{Files: r.sources.Digests(), Server: r.remoteURL, Suffix: strings.ToLower(rand.Text()[:6])}
 	r.entry.PlansSeeds = true
-	data := r.sources.dataDigests()
-	declared, _ := r.declaredInputs() // the setup may yet create a missing one
+	data := r.sources.DataDigests()
+	declared, _ := r.DeclaredInputs() // the setup may yet create a missing one
 	for _, entry := range r.history {
 		if entry.Server != r.remoteURL { // r.remoteURL is "" for the embedded server too
 			continue
 		}
 		if entry.Files == nil && r.matchesEarlierRelease(&entry) {
-			entry.Files = r.sources.digests()
+			entry.Files = r.sources.Digests()
 		}
 		previous = entry
 		// hone make neither reads nor records the key like.
@@ -110,9 +113,9 @@ func (r *run) chooseEntry(ctx context.Context) (err error) {
 		r.changedData, _ = lists.First(lists.SortedKeys(entry.Data), func(name string) bool {
 			return data[name] != "" && data[name] != entry.Data[name]
 		})
-		r.changedData = cmp.Or(r.changedData, firstChanged(entry.Declared, declared))
+		r.changedData = cmp.Or(r.changedData, project.FirstChanged(entry.Declared, declared))
 		hasData := hasPhotographs && r.changedData == "" && !entry.Outdated
-		if !r.fresh && hasData && r.sources.firstChangedFile(entry.Files) == "" {
+		if !r.fresh && hasData && r.sources.FirstChangedFile(entry.Files) == "" {
 			r.entry = entry
 		}
 	}
@@ -151,14 +154,14 @@ func (r *run) chooseEntry(ctx context.Context) (err error) {
 // counts as unchanged if it is not newer than the history file.
 //
 // The control campaigns of those releases sampled all levels equally. So a project with a training job (r.Train) can
-// continue such an entry only if the space's target gives all levels the same share too (r.evenTarget).
+// continue such an entry only if the space's target gives all levels the same share too (r.EvenTarget).
 func (r *run) matchesEarlierRelease(e *historyEntry) bool {
 	info, err := os.Stat(historyFile)
-	if err != nil || (r.Train != "" && !r.evenTarget) {
+	if err != nil || (r.Train != "" && !r.EvenTarget) {
 		return false
 	}
 
-	return r.sources.matchesFingerprint(e.Fingerprint, info.ModTime())
+	return r.sources.MatchesFingerprint(e.Fingerprint, info.ModTime())
 }
 
 // settleName confirms or replaces the name that chooseEntry gave. It takes over the previous entry's name if that run
@@ -172,7 +175,7 @@ func (r *run) settleName(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	_, started, err := r.findCampaign(ctx, r.campaignsOf(r.entry.Name)[0])
+	_, started, err := r.findCampaign(ctx, r.CampaignsOf(r.entry.Name)[0])
 	if err != nil {
 		return err
 	}
@@ -183,12 +186,12 @@ func (r *run) settleName(ctx context.Context) error {
 		return r.saveEntry()
 	}
 
-	changed := cmp.Or(r.sources.firstChangedFile(r.previous.Files), r.changedData)
+	changed := cmp.Or(r.sources.FirstChangedFile(r.previous.Files), r.changedData)
 	if r.previous.Photographs != r.entry.Photographs {
 		changed = cmp.Or(changed, r.Like)
 	}
 	if changed != "" && r.previous.Files != nil {
-		r.notef("The project has changed: %s.", humanize.Printable(r.path(changed)))
+		r.notef("The project has changed: %s.", humanize.Printable(r.Path(changed)))
 	}
 	r.notef("It runs as %s. The data of %s are kept.", r.entry.Name, r.previous.Name)
 	return nil
@@ -197,13 +200,13 @@ func (r *run) settleName(ctx context.Context) error {
 // canReuse reports whether each campaign of an experiment is missing, or has no samples and is what this run would
 // create. The first seed suffices: a later one starts only after the first has samples.
 func (r *run) canReuse(ctx context.Context, name string) (bool, error) {
-	documents, err := r.documents(name, 0) // of the first seed, in the order of campaignsOf
+	documents, err := r.documents(name, 0) // of the first seed, in the order of CampaignsOf
 	if err != nil {
 		return false, err
 	}
-	isUnchanged := func(d document) bool { return r.previous.Files[d.name] == r.entry.Files[d.name] }
+	isUnchanged := func(d project.Document) bool { return r.previous.Files[d.Name] == r.entry.Files[d.Name] }
 
-	for i, campaign := range r.campaignsOf(name) {
+	for i, campaign := range r.CampaignsOf(name) {
 		c, found, err := r.findCampaign(ctx, campaign)
 		if cmdutil.IsGone(err) {
 			return false, nil
@@ -212,8 +215,8 @@ func (r *run) canReuse(ctx context.Context, name string) (bool, error) {
 			return false, err
 		}
 
-		isSame := c.Document == string(documents[i]) && isUnchanged(r.space) && isUnchanged(r.policy) &&
-			isUnchanged(r.Arms[r.armNames()[i]].policyFile)
+		isSame := c.Document == string(documents[i]) && isUnchanged(r.SpaceFile) && isUnchanged(r.PolicyFile) &&
+			isUnchanged(r.Arms[r.ArmNames()[i]].PolicyFile)
 		isEmpty := c.Committed+c.Abandoned == 0 && !c.Ended()
 		if found && (!isSame || !isEmpty) {
 			return false, nil
@@ -224,7 +227,7 @@ func (r *run) canReuse(ctx context.Context, name string) (bool, error) {
 
 // serverHasNoSamples reports whether it is certain that no campaign has generated a sample.
 func (r *run) serverHasNoSamples(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, stopGrace)
+	ctx, cancel := context.WithTimeout(ctx, trainer.StopGrace)
 	defer cancel()
 	campaigns, err := r.client.Campaigns(ctx)
 	return err == nil && !slices.ContainsFunc(campaigns, func(c api.CampaignSummary) bool { return c.Committed > 0 })
@@ -233,7 +236,7 @@ func (r *run) serverHasNoSamples(ctx context.Context) bool {
 // discardState undoes a project's first run, so that the next is free to change any document under the same names.
 func discardState() error {
 	return errors.Join(os.RemoveAll(serverDir), os.RemoveAll(workerDir), os.RemoveAll(historyFile),
-		os.RemoveAll(samplesDir))
+		os.RemoveAll(reuse.Dir))
 }
 
 // recordJob notes that this run starts a campaign's training job. fromScratch says that no round has a model yet.
@@ -262,23 +265,23 @@ func (r *run) saveEntry() error {
 		return e.Server == r.remoteURL && e.Name == r.entry.Name
 	})
 	r.history = append(r.history, r.entry)
-	return writeState(historyFile, r.history)
+	return project.WriteState(historyFile, r.history)
 }
 
 // recordFiles notes the state in which the run leaves the project's files, so that the next can tell the user's changes
 // from the run's own. Later calls do nothing.
 func (r *run) recordFiles() error {
 	var err error
-	if r.entry.Name != "" && r.entry.Data == nil && exists(historyFile) { // a failed first run discards the history
-		r.entry.Data = r.sources.dataDigests()
+	if r.entry.Name != "" && r.entry.Data == nil && project.Exists(historyFile) { // a failed first run discards the history
+		r.entry.Data = r.sources.DataDigests()
 		err = r.saveEntry()
 	}
-	return cmp.Or(err, r.sources.close())
+	return cmp.Or(err, r.sources.Close())
 }
 
 // checkSources stops a run whose code was edited while it ran: the next training job would differ from the last.
 func (r *run) checkSources() error {
-	name := r.sources.editedCode()
+	name := r.sources.EditedCode()
 	switch {
 	case name == "":
 		return nil
@@ -288,18 +291,18 @@ func (r *run) checkSources() error {
 	default:
 		return loop.Conflict("",
 			"%s was edited during the run, so the arms would not be comparable. Undo the edit and repeat the command to continue, "+
-				"or only repeat it to start new campaigns; --resume continues despite the edit", r.path(name))
+				"or only repeat it to start new campaigns; --resume continues despite the edit", r.Path(name))
 	}
 }
 
 // unusedName returns the campaign's name, with a number if this project or anyone else has used it on the server.
 func (r *run) unusedName(ctx context.Context) (string, error) {
-	name := r.baseCampaign.Name
+	name := r.BaseCampaign.Name
 	for next := 2; ; next++ {
 		used := slices.ContainsFunc(r.history, func(e historyEntry) bool {
 			return e.Server == r.remoteURL && e.Name == name
 		})
-		for _, campaign := range r.campaignsOf(name) {
+		for _, campaign := range r.CampaignsOf(name) {
 			_, found, err := r.findCampaign(ctx, campaign)
 			if err != nil && !cmdutil.IsGone(err) {
 				return "", err
@@ -311,7 +314,7 @@ func (r *run) unusedName(ctx context.Context) (string, error) {
 		if !used {
 			return name, nil
 		}
-		name = fmt.Sprintf("%s-%d", r.baseCampaign.Name, next)
+		name = fmt.Sprintf("%s-%d", r.BaseCampaign.Name, next)
 	}
 }
 
@@ -323,9 +326,9 @@ func (r *run) pause(ctx context.Context, entry *historyEntry) error {
 	}
 
 	// An older server does not say which campaigns an experiment has.
-	names := []string{like.RendersName(r.baseCampaign.Space, entry.Suffix)}
+	names := []string{like.RendersName(r.BaseCampaign.Space, entry.Suffix)}
 	for seed := range comparison.MaxSeeds {
-		names = append(names, r.campaignsOf(arms.SeedName(entry.Name, seed))...)
+		names = append(names, r.CampaignsOf(arms.SeedName(entry.Name, seed))...)
 	}
 
 	for _, c := range campaigns {

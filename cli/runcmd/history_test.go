@@ -5,23 +5,25 @@ import (
 	"strings"
 	"testing"
 
+	"hone/cli/runcmd/foldertest"
+	"hone/cli/runcmd/project"
 	"hone/loop"
 )
 
 // newRun begins a run of the project with its present sources. The run has no server.
-func newRun(t *testing.T, p *project) *run {
+func newRun(t *testing.T, p *project.Project) *run {
 	t.Helper()
-	return &run{project: p, sources: completeRun(t, p)}
+	return &run{Project: p, sources: completeRun(t, p)}
 }
 
 // recordEntry adds the project's present sources to its history, under a name.
-func recordEntry(t *testing.T, p *project, name, server string) {
+func recordEntry(t *testing.T, p *project.Project, name, server string) {
 	t.Helper()
 	r := newRun(t, p)
 	r.remoteURL = server
-	r.entry = historyEntry{Name: name, Server: server, Files: r.sources.digests()}
-	must(t, r.readState(historyFile, &r.history))
-	must(t, r.saveEntry())
+	r.entry = historyEntry{Name: name, Server: server, Files: r.sources.Digests()}
+	foldertest.Must(t, r.ReadState(historyFile, &r.history))
+	foldertest.Must(t, r.saveEntry())
 }
 
 func TestAnUnchangedProjectContinuesItsCampaignsOnTheSameServer(t *testing.T) {
@@ -30,7 +32,7 @@ func TestAnUnchangedProjectContinuesItsCampaignsOnTheSameServer(t *testing.T) {
 	recordEntry(t, p, "remote", "http://other.test")
 	r := newRun(t, p)
 
-	must(t, r.chooseEntry(t.Context()))
+	foldertest.Must(t, r.chooseEntry(t.Context()))
 
 	if r.entry.Name != "embedded" || r.entry.EditedMidway {
 		t.Errorf("got the entry %+v, want the embedded server's, unedited", r.entry)
@@ -40,11 +42,11 @@ func TestAnUnchangedProjectContinuesItsCampaignsOnTheSameServer(t *testing.T) {
 func TestResumeContinuesTheLastCampaignsDespiteAnEdit(t *testing.T) {
 	p := newProject(t)
 	recordEntry(t, p, "parts", "")
-	edit(t, "fit.R")
+	foldertest.Edit(t, "fit.R")
 	r := newRun(t, p)
 	r.resume = true
 
-	must(t, r.chooseEntry(t.Context()))
+	foldertest.Must(t, r.chooseEntry(t.Context()))
 
 	if r.entry.Name != "parts" || !r.entry.EditedMidway {
 		t.Errorf("got the entry %+v, want parts, marked as edited midway", r.entry)
@@ -54,9 +56,9 @@ func TestResumeContinuesTheLastCampaignsDespiteAnEdit(t *testing.T) {
 // Otherwise, the verdict would compare models that different programs have trained.
 func TestEditingCodeStopsARun(t *testing.T) {
 	r := newRun(t, newProject(t))
-	must(t, r.checkSources())
+	foldertest.Must(t, r.checkSources())
 
-	edit(t, "fit.R")
+	foldertest.Edit(t, "fit.R")
 	err := r.checkSources()
 
 	if !errors.Is(err, loop.ErrConflict) || !strings.Contains(err.Error(), "fit.R") {
@@ -80,4 +82,21 @@ func TestArmsAreTrainedTogetherOnlyIfOneInvocationTrainedBoth(t *testing.T) {
 			t.Errorf("%s: got %t, want %t", name, got, c.want)
 		}
 	}
+}
+
+// newProject enters a project with a training script.
+func newProject(t *testing.T) *project.Project {
+	t.Helper()
+	foldertest.EnterEmptyProject(t)
+	foldertest.Edit(t, "fit.R")
+	return &project.Project{Settings: project.Settings{Train: "Rscript fit.R"}}
+}
+
+// completeRun opens and closes a project's sources, as a run does.
+func completeRun(t *testing.T, p *project.Project) *project.Sources {
+	t.Helper()
+	sources, err := p.OpenSources()
+	foldertest.Must(t, err)
+	foldertest.Must(t, sources.Close())
+	return sources
 }

@@ -7,20 +7,21 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hone/cli/runcmd/project"
 	"hone/loop"
 )
 
 // IsProject reports whether the working directory is meant as a project. Its documents may still be invalid.
 func IsProject() bool {
-	hasScripts := exists("generator.py") && (exists("campaign.yaml") || exists("campaign.yml"))
-	return hasScripts || exists("hone.yaml") || exists("hone.yml")
+	hasScripts := project.Exists("generator.py") && (project.Exists("campaign.yaml") || project.Exists("campaign.yml"))
+	return hasScripts || project.Exists("hone.yaml") || project.Exists("hone.yml")
 }
 
 // serve opens the project in the working directory, starts its server, points c at that server and calls action.
 func serve(c *cli.Context, action func(*run) error) error {
 	r := &run{cli: c, hosting: true, listen: anyFreePort, stderr: &syncWriter{out: c.App.ErrWriter}}
 	var err error
-	r.project, err = openFolder(c, ".")
+	r.Project, err = openFolder(c, ".")
 	if err != nil {
 		return err
 	}
@@ -59,12 +60,12 @@ func Host(c *cli.Context, action func(project *loop.Campaign, generator string) 
 		}
 		defer stopWorker()
 
-		pinned := r.baseCampaign.GeneratorVersion
+		pinned := r.BaseCampaign.GeneratorVersion
 		if pinned != "" && r.programVersion != "" && pinned != r.programVersion {
 			return loop.Conflict("", "%s pins version %s of the generator, but the project's has version %s: "+
-				"change one of them", r.campaignFile.name, pinned, r.programVersion)
+				"change one of them", r.CampaignFile.Name, pinned, r.programVersion)
 		}
-		return action(&r.baseCampaign, cmp.Or(r.pinnedGenerator, r.baseCampaign.Generator))
+		return action(&r.BaseCampaign, cmp.Or(r.pinnedGenerator, r.BaseCampaign.Generator))
 	})
 }
 
@@ -76,7 +77,7 @@ func (r *run) startHostedWorker(ctx context.Context) (stop func(), err error) {
 	if err := r.setUp(ctx); err != nil {
 		return nil, err
 	}
-	r.entry.Declared, err = r.declaredInputs()
+	r.entry.Declared, err = r.DeclaredInputs()
 	if err != nil {
 		return nil, err
 	}

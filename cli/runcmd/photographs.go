@@ -10,6 +10,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/like"
 	"hone/cli/request"
+	"hone/cli/runcmd/project"
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/loop/arms"
@@ -23,7 +24,7 @@ func (r *run) findPhotographs(ctx context.Context) (err error) {
 		return nil
 	}
 
-	r.photographs, err = like.Find(r.cli, "like", r.Like, r.baseCampaign.Space)
+	r.photographs, err = like.Find(r.cli, "like", r.Like, r.BaseCampaign.Space)
 	if err != nil && r.Setup != "" && !r.setupRan {
 		if err := r.runSetup(ctx); err != nil {
 			return err
@@ -31,7 +32,7 @@ func (r *run) findPhotographs(ctx context.Context) (err error) {
 		return r.findPhotographs(ctx)
 	}
 	if err != nil {
-		return fmt.Errorf("%s: %w", r.path("hone.yaml"), err)
+		return fmt.Errorf("%s: %w", r.Path("hone.yaml"), err)
 	}
 	return nil
 }
@@ -39,20 +40,20 @@ func (r *run) findPhotographs(ctx context.Context) (err error) {
 // likeRounds returns the keys that divide a number of samples into the growing rounds of hone make --like. A project
 // keeps its own rounds if each costs a training.
 func (r *run) likeRounds(samples uint64) ([]yaml.MapItem, error) {
-	trainsEachRound := r.Train != "" && r.TrainOnce != trainOnceBoth
-	if r.Like == "" || (trainsEachRound && r.baseCampaign.Rounds > 1) {
+	trainsEachRound := r.Train != "" && r.TrainOnce != project.TrainOnceBoth
+	if r.Like == "" || (trainsEachRound && r.BaseCampaign.Rounds > 1) {
 		return nil, nil
 	}
 
-	plan, err := request.New(&r.parsedSpace, []loop.Request{{Count: samples}}, request.Options{
-		Generator: r.baseCampaign.Generator,
+	plan, err := request.New(&r.Space, []loop.Request{{Count: samples}}, request.Options{
+		Generator: r.BaseCampaign.Generator,
 		Gates:     []string{loop.LikenessGate},
 		TiltBy:    loop.LikenessGate,
-		Search:    r.baseCampaign.SearchSamples,
+		Search:    r.BaseCampaign.SearchSamples,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("%s: samples: like learns from earlier samples, so ask for at least %d",
-			r.path(r.campaignFile.name), request.MinTilted)
+			r.Path(r.CampaignFile.Name), request.MinTilted)
 	}
 	return []yaml.MapItem{
 		{Key: "rounds", Value: plan.Campaign.Rounds - plan.Campaign.SearchRounds},
@@ -67,13 +68,13 @@ func (r *run) likeKeys(arm string) []yaml.MapItem {
 	}
 
 	var campaign struct{ Gates []any }
-	_ = yaml.Unmarshal(r.campaignFile.text, &campaign) // parse has validated the document
+	_ = yaml.Unmarshal(r.CampaignFile.Text, &campaign) // parse has validated the document
 	likeness := map[string]any{loop.LikenessGate: map[string]string{"reference": r.entry.Photographs}}
 	keys := []yaml.MapItem{
 		{Key: "gates", Value: append(campaign.Gates, likeness)},
 		{Key: "tilt_by", Value: loop.LikenessGate},
 	}
-	if r.entry.Camera.Space != "" && !r.Arms[arm].dropsCamera() {
+	if r.entry.Camera.Space != "" && !r.Arms[arm].DropsCamera() {
 		keys = append(keys, yaml.MapItem{Key: "space", Value: r.entry.Camera.Space})
 	}
 	return keys
@@ -89,7 +90,7 @@ type fittedCamera struct {
 
 // firstCampaign returns the project's campaign with the size at which the run creates it.
 func (r *run) firstCampaign() loop.Campaign {
-	campaign := r.baseCampaign
+	campaign := r.BaseCampaign
 	campaign.Samples = r.entry.firstCount(campaign.Samples)
 	return campaign
 }
@@ -101,11 +102,11 @@ func (r *run) reuseCamera() {
 	}
 
 	c := r.firstCampaign()
-	r.entry.Camera.Inputs = digestOfValues(r.reuse.storeID(), r.parsedSpace,
-		r.entry.Photographs, r.Camera.values, like.RenderCount(&c), c.Seed, c.Hold, c.Settings, c.QuotaBy)
+	r.entry.Camera.Inputs = project.DigestOfValues(r.reuse.StoreID(), r.Space,
+		r.entry.Photographs, r.Camera.Values, like.RenderCount(&c), c.Seed, c.Hold, c.Settings, c.QuotaBy)
 	for _, earlier := range slices.Backward(r.history) {
 		isSame := earlier.Server == r.remoteURL && earlier.Camera.Inputs == r.entry.Camera.Inputs
-		if isSame && r.reuse.isActive() && earlier.Camera.Space != "" {
+		if isSame && r.reuse.IsActive() && earlier.Camera.Space != "" {
 			r.entry.Camera = earlier.Camera
 			return
 		}
@@ -113,7 +114,7 @@ func (r *run) reuseCamera() {
 }
 
 // needsCameraFit reports whether the run has yet to fit its camera.
-func (r *run) needsCameraFit() bool { return r.Camera.enabled && r.entry.Camera.Space == "" }
+func (r *run) needsCameraFit() bool { return r.Camera.Enabled && r.entry.Camera.Space == "" }
 
 // prepareLike imports the photographs and fits the camera, unless an earlier run has. All seeds share the camera.
 //
@@ -121,7 +122,7 @@ func (r *run) needsCameraFit() bool { return r.Camera.enabled && r.entry.Camera.
 // only Hone's arm names. The project's own document then becomes the latest version again.
 func (r *run) prepareLike(ctx context.Context) error {
 	if r.photographs.Dataset == r.entry.Photographs { // otherwise a resumed run keeps its first photographs
-		if err := r.photographs.Import(r.cli, r.baseCampaign.Space); err != nil {
+		if err := r.photographs.Import(r.cli, r.BaseCampaign.Space); err != nil {
 			return err
 		}
 	}
@@ -129,11 +130,11 @@ func (r *run) prepareLike(ctx context.Context) error {
 		return nil
 	}
 
-	base, err := cmdutil.FetchSpace(r.cli, r.client, r.baseCampaign.Space, 0)
+	base, err := cmdutil.FetchSpace(r.cli, r.client, r.BaseCampaign.Space, 0)
 	if err != nil {
 		return err
 	}
-	camera, err := like.PlanCamera(base, "camera", r.Camera.values)
+	camera, err := like.PlanCamera(base, "camera", r.Camera.Values)
 	if err != nil {
 		return err
 	}
@@ -162,7 +163,7 @@ func (r *run) prepareLike(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := r.client.PutSpace(ctx, r.space.text); err != nil {
+	if _, err := r.client.PutSpace(ctx, r.SpaceFile.Text); err != nil {
 		return err
 	}
 	r.entry.Camera.Space = humanize.Versioned(put.Name, put.Version)

@@ -8,6 +8,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"hone/api"
+	"hone/cli/runcmd/project"
 	"hone/loop"
 	"hone/loop/arms"
 )
@@ -29,8 +30,8 @@ func (r *run) policyOf(arm string) string {
 		return r.ownPolicy(loop.StrategyTarget)
 	case r.Arms[arm].Policy != "":
 		return r.ownPolicy("arm." + arm)
-	case r.evenTarget:
-		return r.baseCampaign.Policy
+	case r.EvenTarget:
+		return r.BaseCampaign.Policy
 	}
 	return r.ownPolicy(loop.StrategyHone)
 }
@@ -41,34 +42,34 @@ func (r *run) policyDocument(ctx context.Context, arm string) ([]byte, error) {
 		return []byte("strategy: " + loop.StrategyTarget), nil
 	}
 
-	text := r.Arms[arm].policyFile.text
+	text := r.Arms[arm].PolicyFile.Text
 	if text == nil {
-		original, err := r.client.ShowPolicy(ctx, cmp.Or(r.Arms[arm].Policy, r.baseCampaign.Policy), 0)
+		original, err := r.client.ShowPolicy(ctx, cmp.Or(r.Arms[arm].Policy, r.BaseCampaign.Policy), 0)
 		if err != nil {
 			return nil, err
 		}
 		text = []byte(original.Document)
 	}
-	if r.evenTarget {
+	if r.EvenTarget {
 		return text, nil
 	}
-	return withKeys(text, false /* replace */, yaml.MapItem{Key: "floor", Value: 0})
+	return project.WithKeys(text, false /* replace */, yaml.MapItem{Key: "floor", Value: 0})
 }
 
 // putArmPolicies submits the run's own policies, with the campaign's owner.
 func (r *run) putArmPolicies(ctx context.Context) error {
-	for _, arm := range r.armNames() {
-		if r.policyOf(arm) == r.baseCampaign.Policy {
+	for _, arm := range r.ArmNames() {
+		if r.policyOf(arm) == r.BaseCampaign.Policy {
 			continue
 		}
 		keys := []yaml.MapItem{{Key: "name", Value: r.policyOf(arm)}}
-		if r.baseCampaign.Owner != "" {
-			keys = append(keys, yaml.MapItem{Key: "owner", Value: r.baseCampaign.Owner})
+		if r.BaseCampaign.Owner != "" {
+			keys = append(keys, yaml.MapItem{Key: "owner", Value: r.BaseCampaign.Owner})
 		}
 
 		text, err := r.policyDocument(ctx, arm)
 		if err == nil {
-			text, err = withKeys(text, true /* replace */, keys...)
+			text, err = project.WithKeys(text, true /* replace */, keys...)
 		}
 		if err == nil {
 			_, err = r.client.PutPolicy(ctx, text, api.Because{Author: author})

@@ -16,7 +16,7 @@ var queries = sqlfile.MustParse(sqlFiles)
 
 // queryRows runs a query on the tables of the project's space, as of a sequence. query gets the space's schema.
 func queryRows[T any](ctx context.Context, r *run, sequence uint64, query func(schema string) string) ([]T, error) {
-	schema, err := api.Schema(ctx, r.client.OwnSQL, r.baseCampaign.Space, sequence)
+	schema, err := api.Schema(ctx, r.client.OwnSQL, r.BaseCampaign.Space, sequence)
 	if err != nil {
 		return nil, err
 	}

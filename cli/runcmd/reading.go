@@ -14,6 +14,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/runcmd/project"
 	"hone/internal/filelock"
 	"hone/internal/wait"
 	"hone/loop/arms"
@@ -23,7 +24,7 @@ import (
 // documents, runs none of its programs, and leaves its history alone.
 
 // addressFile has the URL of the project's server, while a command that lasts is running it.
-const addressFile = stateDir + "/address"
+const addressFile = project.StateDir + "/address"
 
 // publishAddress lets other commands find a server. Without the file, they wait for its end.
 func publishAddress(serverURL string) (unpublish func()) {
@@ -35,7 +36,7 @@ func publishAddress(serverURL string) (unpublish func()) {
 // With keep, a server that it has to start stays up until Ctrl-C.
 func Reading(action cli.ActionFunc, keep bool) cli.ActionFunc {
 	return func(c *cli.Context) error {
-		if cmdutil.NamesServer(c) || !exists(serverDir) {
+		if cmdutil.NamesServer(c) || !project.Exists(serverDir) {
 			return action(c)
 		}
 		if DefaultAddressIsFree(c.Context) {
@@ -54,7 +55,7 @@ func Reading(action cli.ActionFunc, keep bool) cli.ActionFunc {
 // WithServer is like [Reading], but prefers a project whose server is stopped to a server at the default address.
 func WithServer(action cli.ActionFunc) cli.ActionFunc {
 	return func(c *cli.Context) error {
-		if cmdutil.NamesServer(c) || !exists(serverDir) {
+		if cmdutil.NamesServer(c) || !project.Exists(serverDir) {
 			return action(c)
 		}
 		return onProjectServer(c, action, false /* keep */)
@@ -63,7 +64,7 @@ func WithServer(action cli.ActionFunc) cli.ActionFunc {
 
 // onProjectServer finds or starts the project's server. It waits while a short command is using the data.
 func onProjectServer(c *cli.Context, action cli.ActionFunc, keep bool) error {
-	lock, err := os.Open(stateDir)
+	lock, err := os.Open(project.StateDir)
 	if err != nil {
 		return err
 	}
@@ -102,7 +103,7 @@ func onRunningServer(c *cli.Context, serverURL string, action cli.ActionFunc) er
 func onStoppedServer(c *cli.Context, action cli.ActionFunc, keep bool) error {
 	ctx, fail := context.WithCancelCause(c.Context)
 	defer fail(nil)
-	r := &run{project: new(project), listen: anyFreePort, logger: slog.New(slog.DiscardHandler), fail: fail}
+	r := &run{Project: new(project.Project), listen: anyFreePort, logger: slog.New(slog.DiscardHandler), fail: fail}
 	stop, err := r.startServer(ctx)
 	if err != nil {
 		return cmp.Or(context.Cause(ctx), err)

@@ -13,6 +13,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/like"
 	"hone/cli/results"
+	"hone/cli/runcmd/project"
 	"hone/dataio/export"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
@@ -93,13 +94,13 @@ func (r *run) complete(ctx context.Context, name string) (*Result, *report.Numbe
 		return nil, nil, err
 	}
 	result.Dataset = humanize.Versioned(dataset.Name, dataset.Version)
-	r.warnOfSamples(ctx, dataset, r.isScript && !result.Reused)
+	r.warnOfSamples(ctx, dataset, r.IsScript && !result.Reused)
 
 	fitted, err := results.SaveSpace(ctx, r.client, result.Campaign, results.Dir(result.Campaign))
 	if err != nil {
 		r.warnf("The fitted space was not written: %v.", err)
 	} else if fitted != "" {
-		result.FittedSpace = r.path(fitted)
+		result.FittedSpace = r.Path(fitted)
 	}
 
 	result.Warnings = cmdutil.OrEmpty(r.warnings)
@@ -116,7 +117,7 @@ func (r *run) complete(ctx context.Context, name string) (*Result, *report.Numbe
 	if err != nil {
 		return nil, nil, fmt.Errorf("report: %w", err)
 	}
-	result.Report = r.path(reportFile)
+	result.Report = r.Path(reportFile)
 	result.Tilt = figures.GateTilt
 	result.Advice = figures.Advice
 	return result, figures, nil
@@ -131,7 +132,7 @@ func (r *run) warnOfSamples(ctx context.Context, dataset api.Dataset, wasExporte
 		r.warnings = append(r.warnings, warnings...)
 	}
 
-	warn(like.CameraWarnings(r.cli, r.client, dataset, r.baseCampaign.QuotaBy))
+	warn(like.CameraWarnings(r.cli, r.client, dataset, r.BaseCampaign.QuotaBy))
 	if !wasExported {
 		warn(export.SpotCheck(ctx, r.client, dataset))
 	}
@@ -171,7 +172,7 @@ func (r *run) compare(ctx context.Context, name string) (*Result, error) {
 
 	var separate []string // the seeds whose arms were trained by different runs
 	for seed := range r.seeds {
-		if seedName := arms.SeedName(name, seed); !r.entry.trainedTogether(r.campaignsOf(seedName)) {
+		if seedName := arms.SeedName(name, seed); !r.entry.trainedTogether(r.CampaignsOf(seedName)) {
 			separate = append(separate, seedName)
 		}
 	}
@@ -193,11 +194,11 @@ func (r *run) compare(ctx context.Context, name string) (*Result, error) {
 
 // isFinished reports whether earlier runs have trained all arms of a seed.
 func (r *run) isFinished(ctx context.Context, seed int) bool {
-	for _, campaign := range r.campaignsOf(arms.SeedName(r.entry.Name, seed)) {
+	for _, campaign := range r.CampaignsOf(arms.SeedName(r.entry.Name, seed)) {
 		if len(r.entry.Invocations[campaign]) == 0 { // no run has trained it
 			return false
 		}
-		if missing, err := r.trainer.missingRound(ctx, campaign); err != nil || missing > 0 {
+		if missing, err := r.trainer.MissingRound(ctx, campaign); err != nil || missing > 0 {
 			return false
 		}
 	}
@@ -207,20 +208,20 @@ func (r *run) isFinished(ctx context.Context, seed int) bool {
 // recordEdits notes in the history whether the campaigns may stem from several versions of the project's files. It
 // warns of what this run or an earlier one has noted.
 func (r *run) recordEdits() error {
-	r.entry.SuspectConfigFile = cmp.Or(r.entry.SuspectConfigFile, r.sources.appearedDuringJobs())
+	r.entry.SuspectConfigFile = cmp.Or(r.entry.SuspectConfigFile, r.sources.AppearedDuringJobs())
 	if r.entry.SuspectConfigFile != "" {
 		r.warnf("%s appeared during the run. If the job reads it but did not write it, the arms are not comparable: "+
-			"run again with --fresh.", r.path(r.entry.SuspectConfigFile))
+			"run again with --fresh.", r.Path(r.entry.SuspectConfigFile))
 	}
 
 	if name := r.entry.SharedCheckpoint; name != "" {
-		r.warnings = append(r.warnings, sharedCheckpointWarning(name))
+		r.warnings = append(r.warnings, project.SharedCheckpointWarning(name))
 	}
 
-	r.sources.forgetUnreadEdits(r.entry.Files)
-	if name := r.sources.editedDuringJobs(); name != "" {
+	r.sources.ForgetUnreadEdits(r.entry.Files)
+	if name := r.sources.EditedDuringJobs(); name != "" {
 		r.warnf("%s changed during the run, so the arms may not be comparable. If the job writes that file, list it "+
-			"under ignore in hone.yaml.", r.path(name))
+			"under ignore in hone.yaml.", r.Path(name))
 		r.entry.EditedMidway = true
 	} else if r.entry.EditedMidway {
 		r.warnf("The project was edited after these campaigns began, so the models may differ for that reason too. " +
@@ -249,7 +250,7 @@ func (r *run) warnOfUnequalStarts(ctx context.Context, pair comparison.Pair) err
 	// The factors of a camera, which only Hone's arm has, come last.
 	if !slices.EqualFunc(shares[0], lists.Head(shares[1], len(shares[0])), withinOnePoint) {
 		r.warnf(`The arms differ from their first round on, so the gain is not that of steering alone. `+
-			`With "floor: 0" in the policy %s, both start from the space's target.`, r.baseCampaign.Policy)
+			`With "floor: 0" in the policy %s, both start from the space's target.`, r.BaseCampaign.Policy)
 	}
 	return nil
 }
@@ -302,7 +303,7 @@ func (r *run) noVerdictError(err error) error {
 		return fmt.Errorf("compare the models: %w", err)
 	case problem.Field == "verdict": // it has a remedy of its own
 		return fmt.Errorf("there is no verdict: %s; %s", problem.Problem, problem.Remedy)
-	case r.isScript:
+	case r.IsScript:
 		return fmt.Errorf("there is no verdict: %s. In both arms, the script must list the same examples", problem.Problem)
 	}
 	return fmt.Errorf(`there is no verdict: %s. In both arms, the job must log the same examples: `+

@@ -17,6 +17,10 @@ import (
 
 	"hone/api"
 	"hone/cli/like"
+	"hone/cli/runcmd/overlap"
+	"hone/cli/runcmd/project"
+	"hone/cli/runcmd/reuse"
+	"hone/cli/runcmd/trainer"
 	"hone/examples/shapes"
 	"hone/loop/arms"
 )
@@ -27,7 +31,7 @@ var errComplete = errors.New("the run is complete")
 // run is one execution of `hone run`. The embedded project supplies the commands (Generator, Train), and the
 // campaign file from which the run derives its campaigns.
 type run struct {
-	*project
+	*project.Project
 
 	// Options.
 	remoteURL     string // the URL of --server without a password; empty for the embedded server
@@ -60,7 +64,7 @@ type run struct {
 	// changedData names data that have changed since the last run, if any.
 	changedData string
 	// sources watches the project's files, and tells the user's edits from what the training job writes.
-	sources *sources
+	sources *project.Sources
 	// invocation identifies this run in the history.
 	invocation string
 	// startWorker sets these two if the project has a generator command.
@@ -70,19 +74,19 @@ type run struct {
 	setupRan, setupDone, created bool
 
 	photographs    like.Images // those of the key like
-	reuse          *reuse
+	reuse          *reuse.Cache
 	busyUnits      atomic.Int64 // the units that the generator program has
-	trainer        *runner
+	trainer        *trainer.Runner
 	record         *experimentRecord // nil without a training job
 	armsByCampaign atomic.Pointer[map[string]string]
-	known          *knownExamples
+	known          *overlap.Checker
 
 	// While training jobs run, mu guards the fields below, and also entry and sources.
 	mu                sync.Mutex
-	checkpoints       *checkpoints // nil before the first training job
-	trained           bool         // whether this run has started a training job
-	finishedArms      map[int]int  // by seed
-	firstModelChecked bool         // see warnOfFirstModel
+	checkpoints       *project.Checkpoints // nil before the first training job
+	trained           bool                 // whether this run has started a training job
+	finishedArms      map[int]int          // by seed
+	firstModelChecked bool                 // see warnOfFirstModel
 	warnings          []string
 }
 
@@ -107,9 +111,9 @@ func (r *run) notef(format string, args ...any) { fmt.Fprintf(r.stderr, format+"
 // error. binary is the result of binaryPath.
 func (r *run) withProjectLocked(parent context.Context, binary string, body func(context.Context) error) error {
 	// Without a command of its own, a project needs a shared server's workers or the built-in generator.
-	if r.Generator == "" && r.isEmbedded() && r.baseCampaign.Generator != shapes.GeneratorName {
+	if r.Generator == "" && r.isEmbedded() && r.BaseCampaign.Generator != shapes.GeneratorName {
 		return fmt.Errorf("there is no generator: write %s, or give its command as generator in hone.yaml",
-			r.path("generator.py"))
+			r.Path("generator.py"))
 	}
 
 	if err := r.checkGenerator(); err != nil {
@@ -126,7 +130,7 @@ func (r *run) withProjectLocked(parent context.Context, binary string, body func
 		return err
 	}
 
-	log, err := os.Create(filepath.Join(stateDir, "log"))
+	log, err := os.Create(filepath.Join(project.StateDir, "log"))
 	if err != nil {
 		return err
 	}
@@ -138,11 +142,11 @@ func (r *run) withProjectLocked(parent context.Context, binary string, body func
 	r.fail = fail
 	r.untilInterrupt = parent
 
-	r.sources, err = r.openSources()
+	r.sources, err = r.OpenSources()
 	if err != nil {
 		return err
 	}
-	r.sources.parallel = r.jobs
+	r.sources.Parallel = r.jobs
 	err = body(ctx)
 	if closeErr := r.recordFiles(); err == nil {
 		err = closeErr
@@ -159,13 +163,13 @@ func (r *run) withProjectLocked(parent context.Context, binary string, body func
 	}
 
 	// If a service called r.fail, its error is the cause, and err only reports the cancellation.
-	return r.withRemedy(cmp.Or(context.Cause(ctx), err))
+	return r.WithRemedy(cmp.Or(context.Cause(ctx), err))
 }
 
 // runExperiment starts the services, completes the campaigns, and shows the result.
 func (r *run) runExperiment(ctx context.Context, show func(*Result) error, keep bool) (failure error) {
 	if r.isEmbedded() {
-		isFirstRun := !exists(serverDir) && !exists(historyFile)
+		isFirstRun := !project.Exists(serverDir) && !project.Exists(historyFile)
 		stop, err := r.startServer(ctx)
 		if err != nil {
 			return err
@@ -263,7 +267,7 @@ func (r *run) prepare(ctx context.Context) error {
 
 	// The last seed's campaigns are the last to be created.
 	isCreated := true
-	for _, campaign := range r.campaignsOf(arms.SeedName(r.entry.Name, r.seeds-1)) {
+	for _, campaign := range r.CampaignsOf(arms.SeedName(r.entry.Name, r.seeds-1)) {
 		_, found, err := r.findCampaign(ctx, campaign)
 		if err != nil {
 			return err
@@ -277,7 +281,7 @@ func (r *run) prepare(ctx context.Context) error {
 		err = r.setUp(ctx)
 	}
 	if err == nil {
-		r.entry.Declared, err = r.declaredInputs()
+		r.entry.Declared, err = r.DeclaredInputs()
 	}
 	if err == nil && r.entry.Photographs == "" && r.setupRan && !foundAfterSetup { // the setup may have changed them
 		err = r.findPhotographs(ctx)
@@ -289,7 +293,7 @@ func (r *run) prepare(ctx context.Context) error {
 // createFirstSeed makes the run's name final, says what the run needs, and creates the first campaigns. The worker
 // must have started, because the documents name its generator's version.
 func (r *run) createFirstSeed(ctx context.Context) error {
-	r.planCounts(r.reuse.storeID(), r.reuse.isActive())
+	r.planCounts(r.reuse.StoreID(), r.reuse.IsActive())
 	r.reuseCamera()
 
 	// Each step runs only if the earlier ones succeeded.
@@ -310,10 +314,10 @@ func (r *run) createFirstSeed(ctx context.Context) error {
 	if err == nil && r.Train != "" {
 		r.record, err = beginExperiment(ctx, r.client, api.ExperimentPlan{
 			Experiment: r.entry.Name,
-			Project:    r.baseCampaign.Name,
-			Owner:      r.baseCampaign.Owner,
-			Space:      r.baseCampaign.Space,
-			Arms:       r.armNames(),
+			Project:    r.BaseCampaign.Name,
+			Owner:      r.BaseCampaign.Owner,
+			Space:      r.BaseCampaign.Space,
+			Arms:       r.ArmNames(),
 			Seeds:      r.seeds,
 		})
 	}

@@ -13,6 +13,9 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/runcmd/project"
+	"hone/cli/runcmd/reuse"
+	"hone/cli/runcmd/trainer"
 	"hone/internal/filelock"
 	"hone/internal/invalid"
 	"hone/loop"
@@ -36,23 +39,23 @@ func isListening(ctx context.Context, address string) bool {
 
 // lock creates the state folder, and excludes other runs from it until the returned file is closed.
 func (r *run) lock() (*os.File, error) {
-	if err := os.MkdirAll(stateDir, 0o755); err != nil {
-		return nil, fmt.Errorf("%s must be writable: %w", r.dir, err)
+	if err := os.MkdirAll(project.StateDir, 0o755); err != nil {
+		return nil, fmt.Errorf("%s must be writable: %w", r.Dir, err)
 	}
 
-	f, err := os.Open(stateDir)
+	f, err := os.Open(project.StateDir)
 	if err != nil {
 		return nil, err
 	}
 	if errors.Is(filelock.TryLock(f), filelock.ErrLocked) {
-		conflict := loop.Conflict("", "another hone run is using %s, or a command such as hone open: wait for it, or stop it with Ctrl-C", r.dir)
+		conflict := loop.Conflict("", "another hone run is using %s, or a command such as hone open: wait for it, or stop it with Ctrl-C", r.Dir)
 		return nil, errors.Join(conflict, f.Close())
 	}
 
 	_ = os.Remove(addressFile) // a killed run leaves it
 
 	// Keep the state out of the user's Git repository.
-	return f, os.WriteFile(filepath.Join(stateDir, ".gitignore"), []byte("*\n"), 0o644)
+	return f, os.WriteFile(filepath.Join(project.StateDir, ".gitignore"), []byte("*\n"), 0o644)
 }
 
 // prepareEnvironment sets the variables that child processes inherit. They import this binary's own version of the
@@ -63,7 +66,7 @@ func prepareEnvironment(binary string) error {
 	if filepath.IsAbs(binary) && !slices.Contains(filepath.SplitList(os.Getenv("PATH")), dir) {
 		err = cmdutil.PrependPath("PATH", dir)
 	}
-	return errors.Join(err, cmdutil.ProvidePython(filepath.Join(stateDir, "python")),
+	return errors.Join(err, cmdutil.ProvidePython(filepath.Join(project.StateDir, "python")),
 		os.Setenv("PYTHONUNBUFFERED", "1"))
 }
 
@@ -108,7 +111,7 @@ func (r *run) startServer(ctx context.Context) (stop func(), err error) {
 			Dir:     serverDir,
 			Listen:  listen,
 			Logger:  r.logger,
-			Gates:   assignments(r.Gates),
+			Gates:   project.Assignments(r.Gates),
 			PassEnv: r.passEnv,
 			Project: true,
 			Ready:   func(url string) { ready <- url },
@@ -137,17 +140,17 @@ func (r *run) startServer(ctx context.Context) (stop func(), err error) {
 
 // useServer points child processes and the command's own clients at the run's server.
 func (r *run) useServer(ctx context.Context) error {
-	r.reuse = newCache(r.project, r.client, r.notef)
-	r.trainer = &runner{
-		project:    r.project,
-		client:     r.client,
-		stderr:     r.stderr,
-		passEnv:    r.passEnv,
-		external:   r.external,
-		parallel:   r.jobs > 1,
-		isLoopback: r.isEmbedded() && r.listen == "",
-		warn:       r.warnNow,
-		afterRound: r.warnOfFirstModel,
+	r.reuse = reuse.NewCache(r.Project, r.client, r.notef)
+	r.trainer = &trainer.Runner{
+		Project:    r.Project,
+		Client:     r.client,
+		Stderr:     r.stderr,
+		PassEnv:    r.passEnv,
+		External:   r.external,
+		Parallel:   r.jobs > 1,
+		IsLoopback: r.isEmbedded() && r.listen == "",
+		Warn:       r.warnNow,
+		AfterRound: r.warnOfFirstModel,
 	}
 
 	r.cli.Context = ctx
@@ -156,7 +159,7 @@ func (r *run) useServer(ctx context.Context) error {
 
 // useProjectToken makes clients use the embedded server's token. It has one only if --listen is not on loopback.
 func useProjectToken() error {
-	if token, _ := filepath.Abs(server.OperatorTokenPath(serverDir)); exists(token) {
+	if token, _ := filepath.Abs(server.OperatorTokenPath(serverDir)); project.Exists(token) {
 		return os.Setenv("HONE_TOKEN_FILE", token)
 	}
 	return nil

@@ -5,6 +5,9 @@ import (
 	"context"
 	"errors"
 	"os"
+
+	"hone/cli/runcmd/reuse"
+	"hone/cli/runcmd/trainer"
 )
 
 // This file connects the cache of samples with the run's history.
@@ -15,41 +18,41 @@ var errOutdated = errors.New("the generator has changed since the campaigns bega
 // openStore chooses the run's store. It returns errOutdated if the run needs another entry in the history.
 func (r *run) openStore(ctx context.Context, generator *generatorProgram) (err error) {
 	if r.fresh {
-		err = os.RemoveAll(samplesDir)
+		err = os.RemoveAll(reuse.Dir)
 	}
 	// A campaign that plans by the time or the cost of its samples would plan differently with free ones.
-	keepsSamples := r.hosting || (!r.baseCampaign.ByMoney && !r.parsedPolicy.Value.Time)
+	keepsSamples := r.hosting || (!r.BaseCampaign.ByMoney && !r.Policy.Value.Time)
 	if keepsSamples {
-		err = cmp.Or(err, os.MkdirAll(samplesDir, 0o755))
+		err = cmp.Or(err, os.MkdirAll(reuse.Dir, 0o755))
 	}
-	if err := cmp.Or(err, r.reuse.dropDeletedSamples(ctx, r.remoteURL)); err != nil || !keepsSamples {
+	if err := cmp.Or(err, r.reuse.DropDeletedSamples(ctx, r.remoteURL)); err != nil || !keepsSamples {
 		return err
 	}
 
 	continues := r.hosting || r.entry.Store != ""
-	if err := r.reuse.open(r.sources, generator, r.programVersion, continues); err != nil {
+	if err := r.reuse.Open(r.sources, generator, r.programVersion, continues); err != nil {
 		return err
 	}
 	if r.hosting {
 		return cmp.Or(r.openDigestStore(ctx), generator.failure)
 	}
 
-	if !r.resume && r.reuse.isOutdated(ctx, r.entry.Store, r.setupRan) {
+	if !r.resume && r.reuse.IsOutdated(ctx, r.entry.Store, r.setupRan) {
 		r.entry.Outdated = true
 		err = errOutdated
 	} else {
-		err = r.reuse.choose(ctx)
+		err = r.reuse.Choose(ctx)
 	}
 
 	// No later run continues the campaigns whose samples the generator no longer makes.
-	mark := func(e *historyEntry) { e.Outdated = e.Outdated || r.reuse.hasChanged(e.Store) }
+	mark := func(e *historyEntry) { e.Outdated = e.Outdated || r.reuse.HasChanged(e.Store) }
 	for i := range r.history {
 		mark(&r.history[i])
 	}
 	mark(&r.entry)
 	r.entry.EditedMidway = r.entry.EditedMidway || (r.resume && r.entry.Outdated)
-	if !hasStore(r.entry.Store) {
-		r.entry.Store = r.reuse.storeID()
+	if !reuse.HasStore(r.entry.Store) {
+		r.entry.Store = r.reuse.StoreID()
 	}
 	return cmp.Or(r.saveEntry(), generator.failure, err)
 }
@@ -57,22 +60,22 @@ func (r *run) openStore(ctx context.Context, generator *generatorProgram) (err e
 // openDigestStore is the part of openStore for hone make. That command keeps no copies of samples, but it continues its
 // earlier campaigns, so their samples need the same check.
 func (r *run) openDigestStore(ctx context.Context) error {
-	if r.reuse.isOutdated(ctx, r.entry.DigestStore, r.setupRan) {
+	if r.reuse.IsOutdated(ctx, r.entry.DigestStore, r.setupRan) {
 		r.entry.Outdated = true
 		return cmp.Or(r.saveEntry(), errOutdated)
 	}
 
-	err := r.reuse.chooseDigests(r.entry.DigestStore)
-	r.entry.DigestStore = r.reuse.storeID()
+	err := r.reuse.ChooseDigests(r.entry.DigestStore)
+	r.entry.DigestStore = r.reuse.StoreID()
 	return cmp.Or(err, r.saveEntry())
 }
 
 // closeStore ends the use of the store. With --keep, the user may have erased samples; if that check fails, the next
 // run repeats it.
 func (r *run) closeStore(ctx context.Context) {
-	r.reuse.close()
+	r.reuse.Close()
 
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopGrace)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), trainer.StopGrace)
 	defer cancel()
-	_ = r.reuse.dropDeletedSamples(ctx, r.remoteURL)
+	_ = r.reuse.DropDeletedSamples(ctx, r.remoteURL)
 }

@@ -8,7 +8,9 @@ import (
 	"strconv"
 
 	"hone/api"
+	"hone/cli/runcmd/project"
 	"hone/cli/runcmd/schedule"
+	"hone/cli/runcmd/trainer"
 	"hone/internal/invalid"
 	"hone/loop/arms"
 	"hone/server/comparison"
@@ -19,7 +21,7 @@ import (
 func (r *run) trainAll(ctx context.Context) error {
 	var tasks []schedule.Task
 	for seed := range r.seeds {
-		for _, arm := range r.armNames() {
+		for _, arm := range r.ArmNames() {
 			j := r.newJob(arms.Campaign(r.entry.Name, arm, seed), arm, seed)
 			prepare := func(starting context.Context) error {
 				if arm != arms.Hone {
@@ -46,7 +48,7 @@ func (r *run) trainAll(ctx context.Context) error {
 
 // finishJob trains an arm, unless an earlier run has, and checks its last model. It fails as early as it is clear that
 // there is no verdict. ctx ends if a service fails, and starting also if another job does.
-func (r *run) finishJob(ctx, starting context.Context, j job) error {
+func (r *run) finishJob(ctx, starting context.Context, j project.Job) error {
 	if err := r.train(ctx, starting, j); err != nil {
 		return err
 	}
@@ -55,28 +57,28 @@ func (r *run) finishJob(ctx, starting context.Context, j job) error {
 	}
 
 	r.mu.Lock()
-	r.finishedArms[j.seedIndex]++
+	r.finishedArms[j.SeedIndex]++
 	// A single seed's figures, or reused ones, can wait for the final result.
-	showsFigures := r.finishedArms[j.seedIndex] == len(r.armNames()) && r.seeds > 1 && r.trained
+	showsFigures := r.finishedArms[j.SeedIndex] == len(r.ArmNames()) && r.seeds > 1 && r.trained
 	r.mu.Unlock()
 	if !showsFigures {
 		return nil
 	}
 
-	for _, arm := range r.armNames()[1:] {
-		result, err := comparison.Campaigns(ctx, r.client, []comparison.Pair{r.record.pair(arm, j.seedIndex)}, "")
+	for _, arm := range r.ArmNames()[1:] {
+		result, err := comparison.Campaigns(ctx, r.client, []comparison.Pair{r.record.pair(arm, j.SeedIndex)}, "")
 		if err != nil {
 			return r.noVerdictError(err)
 		}
-		r.notef("Seed %d of %d: %s", j.seedIndex+1, r.seeds, result.Figures(comparison.ArmTitle(arm), arms.Control))
+		r.notef("Seed %d of %d: %s", j.SeedIndex+1, r.seeds, result.Figures(comparison.ArmTitle(arm), arms.Control))
 	}
 	return nil
 }
 
 // train runs the training job for an arm, unless an earlier run has completed it. ctx ends if a service fails, and
 // starting also if another job does.
-func (r *run) train(ctx, starting context.Context, j job) error {
-	missing, err := r.trainer.missingRound(starting, j.Campaign)
+func (r *run) train(ctx, starting context.Context, j project.Job) error {
+	missing, err := r.trainer.MissingRound(starting, j.Campaign)
 	if err != nil || missing == 0 {
 		return err
 	}
@@ -87,13 +89,13 @@ func (r *run) train(ctx, starting context.Context, j job) error {
 
 	// A job that has all its samples needs neither the worker nor the campaign, and so outlasts their failure.
 	jobCtx := ctx
-	if trainsOnce(&c) {
+	if trainer.TrainsOnce(&c) {
 		j.FirstRound = strconv.Itoa(missing)
 		jobCtx = r.untilInterrupt
 		r.notef("%s: the samples are complete, and the training starts", j.Campaign)
 	}
 
-	before, err := r.beginJob(&j, missing == 1 || trainsOnce(&c))
+	before, err := r.beginJob(&j, missing == 1 || trainer.TrainsOnce(&c))
 	if err != nil {
 		return err
 	}
@@ -101,7 +103,7 @@ func (r *run) train(ctx, starting context.Context, j job) error {
 	// Report progress during the job, and stop the run if the campaign halts.
 	stop := r.background(ctx, "campaign", func(ctx context.Context) error {
 		return r.watch(ctx, j.Campaign, func(c *api.Campaign) (bool, error) {
-			if c.Round != 2 || trainsOnce(c) { // the second round follows the first model
+			if c.Round != 2 || trainer.TrainsOnce(c) { // the second round follows the first model
 				return false, nil
 			}
 			return false, r.warnOfFirstModel(ctx, j)
@@ -109,10 +111,10 @@ func (r *run) train(ctx, starting context.Context, j job) error {
 	})
 	defer stop()
 
-	if r.isScript { // one command for each round
-		err = r.trainer.runScript(starting, r.untilInterrupt, j)
+	if r.IsScript { // one command for each round
+		err = r.trainer.RunScript(starting, r.untilInterrupt, j)
 	} else {
-		err = r.trainer.runProgram(jobCtx, j)
+		err = r.trainer.RunProgram(jobCtx, j)
 	}
 
 	endErr := r.endJob(j, before, err == nil)
@@ -121,7 +123,7 @@ func (r *run) train(ctx, starting context.Context, j job) error {
 	}
 
 	// A job that exits successfully must have sealed a model for every round.
-	missing, err = r.trainer.missingRound(jobCtx, j.Campaign)
+	missing, err = r.trainer.MissingRound(jobCtx, j.Campaign)
 	if err != nil || missing == 0 {
 		return err
 	}
@@ -134,8 +136,8 @@ It must take the placeholders {data} and {results}, or follow every round:
 }
 
 // beginJob checks for edits, and records a job in the history: the arms are comparable only if the same code trains
-// them. It returns the result of [sources.beforeJob].
-func (r *run) beginJob(j *job, fromScratch bool) (map[string]stamp, error) {
+// them. It returns the result of [project.Sources.BeforeJob].
+func (r *run) beginJob(j *project.Job, fromScratch bool) (map[string]project.Stamp, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err := r.checkSources(); err != nil {
@@ -144,31 +146,31 @@ func (r *run) beginJob(j *job, fromScratch bool) (map[string]stamp, error) {
 	r.trained = true
 
 	if r.checkpoints == nil {
-		r.checkpoints = watchCheckpoints(r.sources)
+		r.checkpoints = project.WatchCheckpoints(r.sources)
 	}
-	j.resumes = len(r.entry.Invocations[j.Campaign]) > 0
-	r.checkpoints.begin(*j)
-	return r.sources.beforeJob(), r.recordJob(j.Campaign, fromScratch)
+	j.Resumes = len(r.entry.Invocations[j.Campaign]) > 0
+	r.checkpoints.Begin(*j)
+	return r.sources.BeforeJob(), r.recordJob(j.Campaign, fromScratch)
 }
 
 // endJob notes which files a job has written. before is the result of beginJob.
-func (r *run) endJob(j job, before map[string]stamp, succeeded bool) error {
+func (r *run) endJob(j project.Job, before map[string]project.Stamp, succeeded bool) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.sources.afterJob(before)
+	r.sources.AfterJob(before)
 
-	shared := r.checkpoints.end(j, succeeded)
+	shared := r.checkpoints.End(j, succeeded)
 	if shared == "" || r.entry.SharedCheckpoint != "" {
 		return nil
 	}
 	r.entry.SharedCheckpoint = shared
-	r.printWarning(sharedCheckpointWarning(shared)) // recordEdits adds it to the result
+	r.printWarning(project.SharedCheckpointWarning(shared)) // recordEdits adds it to the result
 	return r.saveEntry()
 }
 
 // lastModel returns the model that stands for a trained arm in the verdict: the newest with outcomes.
 func (r *run) lastModel(ctx context.Context, campaign string) (api.Model, error) {
-	models, err := r.trainer.sealedModels(ctx, campaign)
+	models, err := r.trainer.SealedModels(ctx, campaign)
 	if err != nil {
 		return api.Model{}, err
 	}
@@ -180,14 +182,14 @@ func (r *run) lastModel(ctx context.Context, campaign string) (api.Model, error)
 	return api.Model{}, r.noVerdictError(invalid.Errorf("", "the training job of %s posted no outcomes", campaign))
 }
 
-func (r *run) newJob(campaign, arm string, seed int) job {
-	return job{
+func (r *run) newJob(campaign, arm string, seed int) project.Job {
+	return project.Job{
 		Server:     cmp.Or(r.remoteURL, r.serverURL),
 		Campaign:   campaign,
 		Arm:        arm,
-		Seed:       fmt.Sprint((r.baseCampaign.Seed + uint64(seed)) % (1 << 31)), // many libraries accept only 31 bits
+		Seed:       fmt.Sprint((r.BaseCampaign.Seed + uint64(seed)) % (1 << 31)), // many libraries accept only 31 bits
 		FirstRound: "1",
-		seedIndex:  seed,
-		history:    r.entry.Suffix,
+		SeedIndex:  seed,
+		History:    r.entry.Suffix,
 	}
 }

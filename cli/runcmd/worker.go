@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/cli/runcmd/project"
 	"hone/cli/worker"
 	"hone/examples/shapes"
 	"hone/gpuworker"
@@ -26,7 +27,7 @@ import (
 )
 
 // generatorLog receives the generator's standard error.
-const generatorLog = stateDir + "/generator.log"
+const generatorLog = project.StateDir + "/generator.log"
 
 // needsWorker reports whether the run starts a worker, or leaves all samples to the fleet of a shared server.
 func (r *run) needsWorker(ctx context.Context) (bool, error) {
@@ -44,10 +45,10 @@ func (r *run) needsWorker(ctx context.Context) (bool, error) {
 		return true, err
 	}
 
-	if r.baseCampaign.GeneratorVersion == "" {
+	if r.BaseCampaign.GeneratorVersion == "" {
 		return false, fmt.Errorf(
 			"a token with the role %s cannot run a worker: have the fleet offer the generator, and pin its version in %s, as %s@VERSION",
-			identity.Role, r.path(r.campaignFile.name), r.baseCampaign.Generator)
+			identity.Role, r.Path(r.CampaignFile.Name), r.BaseCampaign.Generator)
 	}
 	return false, nil
 }
@@ -86,8 +87,8 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 	closeGenerator := func() {}
 	if r.Generator != "" {
 		// A suffix keeps this version of the project apart from other generators of that name: see historyEntry.Suffix.
-		name := r.baseCampaign.Generator
-		isUnpinnedOnSharedServer := !r.isEmbedded() && r.baseCampaign.GeneratorVersion == ""
+		name := r.BaseCampaign.Generator
+		isUnpinnedOnSharedServer := !r.isEmbedded() && r.BaseCampaign.GeneratorVersion == ""
 		if r.hosting || isUnpinnedOnSharedServer {
 			name = fmt.Sprintf("%.55s.%s", name, r.entry.Suffix) // truncated, because a name has at most 63 bytes
 		}
@@ -110,7 +111,7 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 
 		// Pin the version, so that a worker with an earlier one makes no samples.
 		r.programVersion = generator.Describe().Version
-		r.pinnedGenerator = name + humanize.Optional("@%s", cmp.Or(r.baseCampaign.GeneratorVersion, r.programVersion))
+		r.pinnedGenerator = name + humanize.Optional("@%s", cmp.Or(r.BaseCampaign.GeneratorVersion, r.programVersion))
 		closeGenerator = generator.stop
 		if err := r.openStore(ctx, generator); err != nil {
 			closeGenerator()
@@ -198,7 +199,7 @@ func (strictGenerator) Ahead() {}
 
 // Make emits a unit's stored samples, and has the program generate the others.
 func (g strictGenerator) Make(ctx context.Context, work gpuworker.Work, emit func(uint64, []loop.Member) error) error {
-	return g.run.reuse.generate(ctx, work, g.run.armOf(work.Unit.Campaign), emit, g.generate)
+	return g.run.reuse.Generate(ctx, work, g.run.armOf(work.Unit.Campaign), emit, g.generate)
 }
 
 // generate generates a unit with the program.
@@ -216,20 +217,20 @@ func (g strictGenerator) generate(ctx context.Context, work gpuworker.Work, emit
 	}
 
 	err := g.Generator.Make(ctx, unit, func(index uint64, members []loop.Member) error {
-		if err := g.run.checkImage(members); err != nil {
+		if err := g.run.CheckImage(members); err != nil {
 			return err
 		}
 		return emit(index, members)
 	})
 
-	isLastAttempt := work.Unit.Attempt+1 >= g.run.baseCampaign.MaxAttempts // attempts are numbered from 0
+	isLastAttempt := work.Unit.Attempt+1 >= g.run.BaseCampaign.MaxAttempts // attempts are numbered from 0
 	switch {
 	case ctx.Err() != nil: // the agent has given up the unit
 	case err != nil:
 		g.run.fail(g.run.generatorFailed(err))
 	case failure != nil && isLastAttempt && !g.run.hosting:
 		g.run.fail(g.run.generatorFailed(fmt.Errorf("the generator failed the last of %d attempts at a sample of %s: %w",
-			g.run.baseCampaign.MaxAttempts, work.Unit.Campaign, failure)))
+			g.run.BaseCampaign.MaxAttempts, work.Unit.Campaign, failure)))
 	}
 	return err
 }
@@ -237,9 +238,9 @@ func (g strictGenerator) generate(ctx context.Context, work gpuworker.Work, emit
 // checkGenerator checks a generator command's placeholders before anything runs.
 func (r *run) checkGenerator() error {
 	dir, _ := filepath.Abs(workerDir) // the working directory is the project's
-	warning, err := placeholder.Parse(r.Generator).CheckSpace(&r.parsedSpace, dir)
+	warning, err := placeholder.Parse(r.Generator).CheckSpace(&r.Space, dir)
 	if err != nil {
-		return fmt.Errorf("%s: generator: %w", r.path(r.settings.name), err)
+		return fmt.Errorf("%s: generator: %w", r.Path(r.SettingsFile.Name), err)
 	}
 	r.printWarning(warning)
 
@@ -273,5 +274,5 @@ func (r *run) generatorFailed(cause error) error {
 	if len(tail) == 0 {
 		return cause
 	}
-	return fmt.Errorf("%w\nThe end of %s:\n%s", cause, r.path(generatorLog), tail)
+	return fmt.Errorf("%w\nThe end of %s:\n%s", cause, r.Path(generatorLog), tail)
 }

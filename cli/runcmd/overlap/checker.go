@@ -1,0 +1,162 @@
+package overlap
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"hone/api"
+	"hone/cli/runcmd/project"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop"
+)
+
+// Checker has the contents that are the same for all models of a run.
+type Checker struct {
+	*project.Project
+	client *api.Client
+	notef  func(format string, args ...any)
+
+	// steering has the real images that Hone's arm is tilted towards, and validation those of the key validation.
+	steering, validation contents
+	// folders are those that the training job names, in which the names of its examples may be paths.
+	folders []string
+
+	// mu guards tested, which has the examples of each evaluation set, as the first model was tested on them.
+	mu     sync.Mutex
+	tested map[string]contents
+}
+
+// NewChecker returns a checker that has read no images yet.
+func NewChecker(p *project.Project, client *api.Client, notef func(format string, args ...any)) *Checker {
+	return &Checker{
+		Project:    p,
+		client:     client,
+		notef:      notef,
+		steering:   contents{},
+		validation: contents{},
+		tested:     map[string]contents{},
+	}
+}
+
+// Load reads the images that steer, from a folder or else from a dataset, and the validation images. It warns if the
+// two overlap. TrainingPaths are those that the training job names.
+func (k *Checker) Load(ctx context.Context, folder, dataset string, trainingPaths []string) (err error) {
+	// Code may have a variable of the same name as the folder of photographs, so only the command can name that one.
+	k.folders = slices.DeleteFunc(trainingPaths, func(path string) bool {
+		return path == filepath.Clean(k.Like) && !strings.Contains(k.Train, path)
+	})
+
+	if folder != "" {
+		err = k.steering.addFolder(ctx, folder)
+	} else if dataset != "" {
+		err = k.steering.addDataset(ctx, k.client, dataset)
+	}
+	if info, statErr := os.Stat(k.Script.Validation); err == nil && statErr == nil && info.IsDir() {
+		err = k.validation.addFolder(ctx, k.Script.Validation)
+	}
+
+	if overlap := k.validation.describeOverlap(k.steering); overlap != "" {
+		k.notef("Warning: images under validation also steer the samples, and so are not held out (%s). "+
+			"For a valid verdict, press Ctrl-C, and keep each image in only one of the two.", overlap)
+	}
+	return err
+}
+
+// Example is an example that a model was tested on. Its Sample and URI may be empty.
+type Example struct{ EvalSet, Example, Sample, URI string }
+
+// OverlappingSets returns the evaluation sets of a model that share examples with the datasets that it was trained on,
+// or with the images that steer.
+func (k *Checker) OverlappingSets(
+	ctx context.Context, modelLine string, examples []Example, datasets []string,
+) (sets []string, _ error) {
+	bySet := map[string][]Example{}
+	for _, example := range examples {
+		bySet[example.EvalSet] = append(bySet[example.EvalSet], example)
+	}
+
+	// The sets that the campaign learns from steer too. The server knows that they are not held out themselves.
+	used := maps.Clone(k.steering)
+	hasOneSet := len(bySet) == 1
+	for set, examples := range bySet {
+		name := humanize.Unversioned(set)
+		namesSet := func(l loop.LearnFrom) bool { return strings.HasPrefix(l.EvalSet+"@", name+"@") }
+		if name != "" && slices.ContainsFunc(k.BaseCampaign.LearnFrom, namesSet) {
+			learned, err := k.testedContents(ctx, set, examples, false)
+			if err != nil {
+				return nil, err
+			}
+			maps.Copy(used, learned)
+			delete(bySet, set)
+		}
+	}
+
+	for _, set := range lists.SortedKeys(bySet) {
+		tested, err := k.testedContents(ctx, set, bySet[set], hasOneSet)
+
+		// The training data are read once, and only if there is something to compare them with.
+		for ; err == nil && len(tested) > 0 && len(datasets) > 0; datasets = datasets[1:] {
+			err = used.addDataset(ctx, k.client, datasets[0])
+		}
+		if err != nil {
+			return nil, err
+		}
+
+		if overlap := tested.describeOverlap(used); overlap != "" {
+			k.notef("Warning: test examples of %s also train or steer, and so are not held out (%s).",
+				modelLine, overlap)
+			sets = append(sets, cmp.Or(set, loop.NoEvalSet))
+		}
+	}
+	return sets, nil
+}
+
+// testedContents returns an evaluation set's examples, from the first of these that is known:
+//
+//   - the samples that its outcomes name, or the dataset of its name;
+//   - the validation images, if it is the model's only set;
+//   - the files that its outcomes name.
+func (k *Checker) testedContents(
+	ctx context.Context, set string, examples []Example, isOnlySet bool,
+) (contents, error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if tested, ok := k.tested[set]; ok {
+		return tested, nil
+	}
+
+	samples := map[loop.Digest]string{}
+	for _, example := range examples {
+		if digest, err := loop.ParseDigest(example.Sample); err == nil {
+			samples[digest] = example.Example
+		}
+	}
+	tested := contents{}
+	err := tested.addSamples(ctx, k.client, samples)
+	if len(samples) == 0 && set != "" {
+		err = tested.addDataset(ctx, k.client, set)
+	}
+	if err != nil && !errors.Is(err, loop.ErrNotFound) { // most sets are no datasets
+		return nil, err
+	}
+
+	if len(tested) == 0 && isOnlySet {
+		maps.Copy(tested, k.validation)
+	}
+	if len(tested) == 0 {
+		folders := append([]string{".", k.Script.Validation}, k.folders...)
+		for _, example := range examples {
+			tested.addNamedFile(cmp.Or(strings.TrimPrefix(example.URI, "file://"), example.Example), folders)
+		}
+	}
+	k.tested[set] = tested
+	return tested, nil
+}

@@ -1,0 +1,101 @@
+package project
+
+import (
+	"bytes"
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"hone/cli/cmdutil"
+	"hone/internal/lists"
+	"hone/loop/arms"
+	"hone/spec"
+)
+
+// maxFurtherArms limits the key arms.
+const maxFurtherArms = 14
+
+// FurtherArm is an entry of the key arms. The arm is like Hone's, except for what the entry sets.
+type FurtherArm struct {
+	// Policy is the file of a policy, or the name of a built-in or stored one.
+	Policy string `yaml:"policy"`
+	Camera *bool  `yaml:"camera"`
+	// PolicyFile has no text unless Policy is a file.
+	PolicyFile Document `yaml:"-"`
+}
+
+// DropsCamera reports whether the arm goes without the camera of Hone's arm.
+func (a FurtherArm) DropsCamera() bool { return a.Camera != nil && !*a.Camera }
+
+// ArmNames returns the arms in the order of their training: the control, Hone's, and the further ones.
+func (p *Project) ArmNames() []string {
+	return append([]string{arms.Control, arms.Hone}, lists.SortedKeys(p.Arms)...)
+}
+
+// CampaignsOf returns a campaign for each of the ArmNames, given the name that a seed's campaigns share. Without a
+// training command there is nothing to compare, and so only one campaign.
+func (p *Project) CampaignsOf(seedName string) []string {
+	if p.Train == "" {
+		return []string{seedName}
+	}
+	return lists.Map(p.ArmNames(), func(arm string) string { return arms.Campaign(seedName, arm, 0) })
+}
+
+// readArms validates the key arms, and reads the policies that it names.
+func (p *Project) readArms(read func(name string) ([]byte, error)) error {
+	for _, name := range lists.SortedKeys(p.Arms) {
+		if problem := p.armProblem(name); problem != "" {
+			return fmt.Errorf("%s: arms: %q: %s", p.Path(p.SettingsFile.Name), name, problem)
+		}
+		arm := p.Arms[name]
+		if !hasExtension(arm.Policy, []string{".yaml", ".yml", ".json"}) {
+			continue
+		}
+
+		text, err := read(arm.Policy)
+		if err != nil {
+			return fmt.Errorf("%s: arms: %s: %w", p.Path(p.SettingsFile.Name), name, err)
+		}
+		if _, err := spec.ParsePolicy(text); err != nil {
+			return cmdutil.InFile(p.Path(arm.Policy), err)
+		}
+		arm.PolicyFile = Document{Name: filepath.Clean(arm.Policy), Text: bytes.TrimPrefix(text, []byte("\uFEFF"))}
+		p.Arms[name] = arm
+	}
+	return nil
+}
+
+// armProblem says what is wrong with an entry of the key arms, or returns "".
+func (p *Project) armProblem(name string) string {
+	arm := p.Arms[name]
+	switch {
+	case len(p.Arms) > maxFurtherArms:
+		return fmt.Sprintf("a project has at most %d further arms", maxFurtherArms)
+	case !arms.ValidName(name) || name == arms.Control || name == arms.Hone:
+		return "choose a name of letters, digits, '_' and '-', other than control, hone and eval"
+	case arm.Camera != nil && !p.Camera.Enabled:
+		return `an arm can only leave out the camera of Hone's arm; add "camera: true" to the project`
+	case arm.Policy == "" && !arm.DropsCamera():
+		return "it does not differ from Hone's arm; write {policy: FILE} or {camera: false}"
+	}
+	return ""
+}
+
+// documentNames returns the files that Hone itself reads.
+func (p *Project) documentNames() []string {
+	names := []string{p.SpaceFile.Name, p.CampaignFile.Name, p.PolicyFile.Name, p.SettingsFile.Name}
+	for _, arm := range p.Arms {
+		names = append(names, arm.PolicyFile.Name)
+	}
+	return names
+}
+
+// withoutArms removes the names of all arms from a file's name.
+func (p *Project) withoutArms(name string) string {
+	names := p.ArmNames()
+	lists.SortByDescending(names, func(arm string) int { return len(arm) }) // one may contain another
+	for _, arm := range names {
+		name = strings.ReplaceAll(name, arm, "")
+	}
+	return name
+}

@@ -1,0 +1,10 @@
+// Package project reads a project's folder, which is the working directory, and watches its files.
+//
+//   - [Open] reads and validates the documents and hone.yaml.
+//   - [Sources] tells the user's edits, which start a new experiment, from the files that the project's programs write.
+//   - [GeneratorInputs] has the files whose edits rule out the reuse of samples.
+//   - [Checkpoints] notices if several jobs share a model's file.
+//
+// The package contacts no server and runs no program. It reads programs only as text, so it may miss a path that they
+// compute; package reuse therefore also compares bytes.
+package project

@@ -1,0 +1,33 @@
+package project
+
+import "strings"
+
+// Job is the training of one arm for one seed.
+type Job struct {
+	Server   string `json:"HONE_SERVER"`
+	Campaign string `json:"HONE_CAMPAIGN"`
+	Arm      string `json:"HONE_ARM"`
+	Seed     string `json:"HONE_SEED"`
+	// Slot numbers the jobs that run at the same time, from 0.
+	Slot string `json:"HONE_SLOT"`
+	// FirstRound is the first round to train on: 1, or the last if the arm trains once.
+	FirstRound string `json:"HONE_FIRST_ROUND"`
+
+	SeedIndex int    `json:"-"` // numbers the repetitions of the experiment from 0
+	History   string `json:"-"` // identifies the version of the project that the job belongs to
+	Resumes   bool   `json:"-"` // set if an earlier run has started the job
+}
+
+// Variables returns the job's environment variables, apart from the server's.
+func (j Job) Variables() []string {
+	return []string{
+		"HONE_CAMPAIGN=" + j.Campaign,
+		"HONE_ARM=" + j.Arm,
+		"HONE_SEED=" + j.Seed,
+		"HONE_SLOT=" + j.Slot,
+		"HONE_FIRST_ROUND=" + j.FirstRound,
+	}
+}
+
+// Exports returns the shell command that sets the job's variables. Their values need no quotes.
+func (j Job) Exports() string { return "export " + strings.Join(j.Variables(), " ") }

@@ -1,0 +1,195 @@
+package project
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"hone/internal/lists"
+)
+
+// This file reads a project's programs as text, in any language, to find the files and folders that they may use. It
+// misses the paths that code computes, so no sample is reused on its evidence alone.
+
+// programText is the text of some commands and of the code that they refer to, directly or through other code.
+type programText struct {
+	commands string
+	text     string
+	files    map[string]bool
+}
+
+// comment matches a comment of Python, YAML and shells.
+var comment = regexp.MustCompile(`(?m)(^|\s)#\s.*$`)
+
+// readProgram follows the references from some commands to any of the candidate files.
+func readProgram(commands string, candidates []string) *programText {
+	p := &programText{commands: commands, text: commands, files: map[string]bool{}}
+	for unread := []string{commands}; len(unread) > 0; unread = unread[1:] {
+		refers := referencesIn(unread[0])
+		for _, name := range candidates {
+			if p.files[name] || !refers(name) {
+				continue
+			}
+			p.files[name] = true
+
+			text := textOf(name)
+			p.text += "\n" + text
+			unread = append(unread, text)
+		}
+	}
+	return p
+}
+
+// readGenerator reads the generator's commands with their code, which may lie beside a script outside the project. It
+// adds the levels and the settings, which may be paths too.
+func (s *Sources) readGenerator(commands string) *programText {
+	candidates := s.names()
+	for _, name := range s.names() {
+		if filepath.IsLocal(name) || !hasExtension(name, codeExtensions) {
+			continue
+		}
+		for _, pattern := range []string{"*", "*/*"} {
+			beside, _ := filepath.Glob(filepath.Join(filepath.Dir(name), pattern+filepath.Ext(name)))
+			candidates = append(candidates, beside...)
+		}
+	}
+
+	generator := readProgram(commands, candidates)
+	space := comment.ReplaceAllString(string(s.project.SpaceFile.Text), "")
+	generator.text += fmt.Sprintln("", space, s.project.BaseCampaign.Settings, s.project.BaseCampaign.SettingsFor)
+	return generator
+}
+
+// textOf returns a file's code or configuration without comments, or "" for any other file.
+func textOf(name string) string {
+	isText := hasExtension(name, slices.Concat(codeExtensions, configExtensions, []string{"", ".json"}))
+	// A project may have a copy of the package hone, whose messages name the files of any project.
+	isHone := strings.HasPrefix(name, "hone/")
+	if info, err := os.Stat(name); err != nil || info.Size() > maxRead || !isText || isHone {
+		return ""
+	}
+	content, _ := os.ReadFile(name) // the program cannot read it either
+	return comment.ReplaceAllString(string(content), "")
+}
+
+var (
+	// loadsModule matches the lines that may load a module by its name: those of Python, JavaScript, Lua, R and others.
+	loadsModule = regexp.MustCompile(
+		`(?m)^.*(\bimport\s*\([^)]*\)|\b(import|require|source|include|use|using)\b|\s-m\s).*$`)
+	// loadsAnyModule matches code that computes the name of a module.
+	loadsAnyModule = regexp.MustCompile(`\b(importlib|__import__|runpy|hydra)\b`)
+	word           = regexp.MustCompile(`\w+`)
+	// pathWord matches a run of characters that may be a path.
+	pathWord = regexp.MustCompile(`[\pL\pN_./~$@+-]+`)
+	// quotedWords matches a short quoted text, which may be a path with spaces.
+	quotedWords = regexp.MustCompile(`"[^"\n]{1,200}"|'[^'\n]{1,200}'`)
+)
+
+// referencesIn returns a function that reports whether a text refers to a file: by its name, by a pattern such as
+// *.csv, or by importing it or the package that it is in.
+func referencesIn(text string) func(name string) bool {
+	imports := strings.Join(loadsModule.FindAllString(text, -1), "\n")
+	if loadsAnyModule.MatchString(text) {
+		imports = text
+	}
+	modules := lists.Set(word.FindAllString(imports, -1))
+
+	return func(name string) bool {
+		extension := filepath.Ext(name)
+		if strings.Contains(text, filepath.Base(name)) || (extension != "" && strings.Contains(text, "*"+extension)) {
+			return true
+		}
+		path := strings.Split(strings.TrimSuffix(name, extension), "/")
+		isImported := slices.ContainsFunc(path, func(part string) bool { return modules[part] })
+		return isImported && hasExtension(name, codeExtensions)
+	}
+}
+
+var (
+	// writtenFile matches where a command or a Python program names a file in order to write it.
+	writtenFile = regexp.MustCompile(`>>? ?[\w./-]+\.\w+|open\(["'][^"']+["'], ["'][aw]`)
+	// format matches the text before the first field of a format, such as "sky_{n}.hdr".
+	format = regexp.MustCompile(`^([\w/-]*\w)[{%]`)
+	// systemPath matches the folders that hold no particular program's data.
+	systemPath = regexp.MustCompile(`^/((proc|sys|dev/fd)(/.*)?|dev(/[^/]*)?|bin|etc|home|lib|opt|run|tmp|usr|var)$`)
+)
+
+// paths returns the existing files and folders that the program names, from the project's folder or from that of any of
+// its files. It leaves out the folders that contain the project.
+func (p *programText) paths() []string {
+	project, _ := os.Getwd() // without it, no folder is left out
+	home, _ := os.UserHomeDir()
+
+	text := writtenFile.ReplaceAllString(p.text, "")
+	words := pathWord.FindAllString(text, -1)
+	for _, quoted := range quotedWords.FindAllString(text, -1) {
+		quoted = quoted[1 : len(quoted)-1]
+		words = append(words, quoted)
+
+		// A star without an extension is more often an operator than a pattern.
+		pattern := quoted
+		if start := format.FindStringSubmatch(quoted); start != nil {
+			pattern = start[1] + "*"
+		}
+		if pattern != quoted || filepath.Ext(pattern) != "" {
+			matches, _ := filepath.Glob(pattern) // a malformed pattern matches nothing
+			words = append(words, matches...)
+		}
+	}
+
+	folders := lists.Set(append(lists.Map(lists.SortedKeys(p.files), filepath.Dir), "."))
+	found := map[string]bool{}
+	for word := range lists.Set(words) {
+		word = os.ExpandEnv(strings.Replace(word, "~/", home+"/", 1))
+		for folder := range folders {
+			name := filepath.Clean(word)
+			if !filepath.IsAbs(word) {
+				name = filepath.Join(folder, word)
+			}
+
+			absolute, _ := filepath.Abs(name)
+			containsProject := strings.HasPrefix(project+"/", strings.TrimSuffix(absolute, "/")+"/")
+			isGeneral := containsProject || name == folder || absolute == home || systemPath.MatchString(absolute)
+			if !isGeneral && Exists(name) {
+				found[name] = true
+			}
+		}
+	}
+	return lists.SortedKeys(found)
+}
+
+// explicitPaths is like paths, but takes a plain word, such as data, for a path only if it is in quotes or an argument
+// of the command. Elsewhere it is more often a variable or a placeholder.
+func (p *programText) explicitPaths() []string {
+	arguments := strings.FieldsFunc(p.commands, func(r rune) bool { return r == '=' || unicode.IsSpace(r) })
+	return lists.Filter(p.paths(), func(path string) bool {
+		occurs := func(form string) bool { return strings.Contains(p.text, fmt.Sprintf(form, path)) }
+		isPlainWord := word.FindString(path) == path
+		isWrittenAsPath := slices.ContainsFunc([]string{`"%s"`, `'%s'`, "%s/", "./%s"}, occurs)
+		return !isPlainWord || isWrittenAsPath || slices.Contains(arguments, path)
+	})
+}
+
+// withIndirectPaths returns the text together with the lists of files and the environment variables that it names.
+func (p *programText) withIndirectPaths() *programText {
+	parts := []string{p.text}
+	for name := range lists.Set(word.FindAllString(p.text, -1)) {
+		if value := os.Getenv(name); filepath.IsLocal(value) {
+			parts = append(parts, value)
+		}
+	}
+
+	isPath := func(word string) bool { return strings.Contains(word, "/") }
+	for name := range p.files {
+		info, err := os.Stat(name)
+		if err == nil && info.Size() <= maxRead && hasExtension(name, []string{".txt", ".lst", ".csv", ".tsv"}) {
+			content, _ := os.ReadFile(name) // the program cannot read it either
+			parts = append(parts, lists.Filter(pathWord.FindAllString(string(content), -1), isPath)...)
+		}
+	}
+	return &programText{text: strings.Join(parts, "\n"), files: p.files}
+}

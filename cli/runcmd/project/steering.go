@@ -1,0 +1,69 @@
+package project
+
+import (
+	"errors"
+	"slices"
+
+	"hone/loop"
+	"hone/loop/arms"
+	"hone/loop/decide"
+)
+
+// This file decides which arms train in every round. An arm needs that only if its models steer its samples.
+
+// The values of the key train_once.
+const (
+	TrainOnceBoth    = "both"
+	trainOnceControl = "control"
+	trainOnceNone    = "none"
+)
+
+// LikeRemedy ends the messages about a project that nothing steers.
+const LikeRemedy = `To steer by 20 or more unlabelled photographs, add "like: FOLDER" to hone.yaml, and ask for 200 samples or more.`
+
+// checkSteering validates the keys like, camera and train_once, and sets the default of train_once.
+func (p *Project) checkSteering() error {
+	c := &p.BaseCampaign
+	if p.TrainOnce == "" {
+		modelsSteer := p.learnsFromOutcomes() || len(c.Until) > 0
+		p.TrainOnce = trainOnceNone
+		if c.Advance == loop.AdvancePublished || (p.Like != "" && !modelsSteer) {
+			p.TrainOnce = TrainOnceBoth
+		}
+	}
+
+	var problem string
+	switch {
+	case !slices.Contains([]string{TrainOnceBoth, trainOnceControl, trainOnceNone}, p.TrainOnce):
+		problem = "train_once: name the arms that train only on the last round: both, control or none"
+	case p.TrainOnce != trainOnceNone && len(c.Until) > 0:
+		problem = "train_once: the campaign's until needs a model in every round; remove one of the two keys"
+	case p.TrainOnce == TrainOnceBoth && p.Like == "" && c.TiltBy == "":
+		problem = "nothing can steer an arm that trains only once. " + LikeRemedy
+	case p.Camera.Enabled && p.Like == "":
+		problem = `camera: the camera is fitted to photographs; name their folder, as in "like: photos"`
+	case p.Like != "" && (c.TiltBy != "" || slices.Contains(c.Gates, loop.LikenessGate)):
+		problem = "like adds the gate likeness, and tilts by it: remove tilt_by and that gate from the campaign"
+	case p.Like != "" && len(c.Make) > 0:
+		problem = "like chooses the scenarios: give the campaign samples instead of make"
+	default:
+		return nil
+	}
+	return errors.New(problem)
+}
+
+// learnsFromOutcomes reports whether the campaign has evaluation samples of its own, or names a set to learn from.
+func (p *Project) learnsFromOutcomes() bool {
+	namesSet := func(l loop.LearnFrom) bool { return l.EvalSet != "" }
+	return p.BaseCampaign.Evaluation.Samples() > 0 || slices.ContainsFunc(p.BaseCampaign.LearnFrom, namesSet)
+}
+
+// PlansOneTraining reports whether the project's new campaigns of an arm train only on their last round.
+func (p *Project) PlansOneTraining(arm string) bool {
+	return p.TrainOnce == TrainOnceBoth || (p.TrainOnce == trainOnceControl && arm == arms.Control)
+}
+
+// SteersWithoutModels reports whether something other than the models' results steers Hone's arm.
+func (p *Project) SteersWithoutModels() bool {
+	return p.Like != "" || p.BaseCampaign.TiltBy != "" || p.Policy.Curriculum.Schedule == decide.ScheduleEasyToHard
+}

@@ -1,0 +1,76 @@
+package project
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strconv"
+
+	"hone/dataio/export"
+	"hone/internal/humanize"
+	"hone/loop"
+	"hone/loop/space"
+	"hone/media/annotation"
+	"hone/program/placeholder"
+)
+
+// TrainingScript has the keys of hone.yaml for a training command with placeholders, which runs once for each round.
+// Hone exports the round's samples into the folder {data}, and the command leaves its outcomes in the folder {results}.
+type TrainingScript struct {
+	// Format is the layout of the folder {data}, and Validation the user's data to which {data}/val leads.
+	Format     string `yaml:"format" want:"one layout, such as imagefolder"`
+	Validation string `yaml:"validation" want:"the name of one folder"`
+	// Outcomes maps evaluation sets to their tables in {results}. Rename maps the tables' columns to Hone's.
+	Outcomes map[string]string `yaml:"outcomes" want:"a file for each evaluation set, such as {held-out: results.csv}"`
+	Rename   map[string]string `yaml:"rename" want:"Hone's name for each column, such as {file: example}"`
+}
+
+// checkScript validates a training command with placeholders, and its keys.
+func (p *Project) checkScript() error {
+	if !slices.Contains(export.FolderFormats, p.Script.Format) {
+		formats := humanize.List(export.FolderFormats)
+		return fmt.Errorf("%s: format: name the layout of {data}: %s", p.Path("hone.yaml"), formats)
+	}
+	if p.Script.Validation != "" && !Exists(p.Script.Validation) && p.Setup == "" { // a setup may yet create it
+		return fmt.Errorf("%s: validation: %s does not exist", p.Path("hone.yaml"), p.Script.Validation)
+	}
+	if len(p.Space.Tasks) > 1 && space.VerdictTask(&p.Space) == nil {
+		return fmt.Errorf("%s: tasks: there are several; add the key verdict to the one that the training script "+
+			"reports, as in verdict: correct", p.Path(p.SpaceFile.Name))
+	}
+
+	// Only the project's path can make a value unsafe, so this checks the placeholders for all rounds.
+	dir, _ := filepath.Abs(".") // the project has been opened there
+	if _, err := p.ScriptCommand(Job{}, 0, dir, dir); err != nil {
+		return fmt.Errorf("%s: train: %w", p.Path("hone.yaml"), err)
+	}
+	return nil
+}
+
+// ScriptCommand returns the shell command that trains on a round.
+func (p *Project) ScriptCommand(j Job, round int, data, results string) (string, error) {
+	return placeholder.Parse(p.Train).Fill(map[string]string{
+		"data":    data,
+		"results": results,
+		"round":   strconv.Itoa(round),
+		"seed":    j.Seed,
+		"slot":    j.Slot,
+	})
+}
+
+// CheckImage returns an error if a sample lacks the image that the training script's format or the key like needs, or has
+// invalid labels.
+func (p *Project) CheckImage(members []loop.Member) error {
+	_, hasImage := annotation.MainImage(members)
+	needsImage := (p.IsScript && p.Script.Format != "jsonl") || (p.Like != "" && !hasImage)
+	if problem := annotation.RequireImage(members); needsImage && problem != nil {
+		return problem
+	}
+
+	// The export would fail at an invalid label, unless a gate rejects its sample.
+	if needsImage && len(p.BaseCampaign.Gates) == 0 {
+		_, err := annotation.Read(members)
+		return err
+	}
+	return nil
+}

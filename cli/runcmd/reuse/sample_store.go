@@ -1,0 +1,316 @@
+package reuse
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"hone/cli/runcmd/project"
+	"hone/gpuworker"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/loop/arms"
+)
+
+const (
+	// Dir has a folder of stored samples for each version of the generator's inputs.
+	Dir = project.StateDir + "/samples"
+	// deletionsFile has, by server, the number of its deletions that the stored samples reflect.
+	deletionsFile = Dir + "/deletions.json"
+)
+
+// sampleStore keeps what the generator has made, before the camera and the gates, so that the campaigns of a later run
+// need not generate it again. A campaign draws the same scenarios and seeds for as long as its evidence is the same.
+//
+// The store is only a cache: a sample that cannot be written or read is generated again. Its exported fields are the
+// content of its manifest.
+type sampleStore struct {
+	// Files and Settings are the generator's inputs: see reuse.
+	Files            map[string]project.FileVersion `json:"files"`
+	Settings         map[string]string              `json:"settings"`
+	NotDeterministic bool                           `json:"not_deterministic,omitempty"`
+	LastUsed         time.Time                      `json:"last_used"`
+	// OnlyDigests is set if the store serves only checks. It then has no files of samples, and its index is limited.
+	OnlyDigests bool `json:"only_digests,omitempty"`
+
+	id          string // the name of its folder
+	isReusable  bool   // otherwise the run only adds samples
+	isNew       bool   // set if all samples are this run's
+	maxAttempts int    // that of the campaigns
+	reused      atomic.Uint64
+}
+
+// Besides these files, a store has one for each sample and for each version of the space.
+const (
+	storeManifest = "store.json"
+	storeIndex    = "samples.ndjson" // a storedSample on each line
+)
+
+// maxDigestIndex is the size at which the index of a store with OnlyDigests is full: at some hundred samples.
+const maxDigestIndex = 256 << 10
+
+func newStore() *sampleStore { return &sampleStore{id: strings.ToLower(rand.Text()), isNew: true} }
+
+// readStore returns a store, or nil if it has no samples that can be checked.
+func readStore(id string) *sampleStore {
+	s := &sampleStore{id: id}
+	if !project.Exists(s.file(storeIndex)) || !s.read(storeManifest, s) {
+		return nil
+	}
+	return s
+}
+
+// readStores returns the stores, the most recently used first. It deletes those that cannot be used, and reports
+// whether one of these was an earlier release's.
+func readStores() (stores []*sampleStore, hadLegacy bool) {
+	entries, _ := os.ReadDir(Dir)
+	for _, entry := range entries {
+		if store := readStore(entry.Name()); store != nil {
+			stores = append(stores, store)
+		} else if entry.IsDir() {
+			hadLegacy = hadLegacy || !project.Exists(filepath.Join(Dir, entry.Name(), storeManifest))
+			_ = os.RemoveAll(filepath.Join(Dir, entry.Name()))
+		}
+	}
+	slices.SortFunc(stores, func(a, b *sampleStore) int { return b.LastUsed.Compare(a.LastUsed) })
+	return stores, hadLegacy
+}
+
+func (s *sampleStore) dir() string { return filepath.Join(Dir, s.id) }
+
+func (s *sampleStore) file(name string) string { return filepath.Join(s.dir(), name) }
+
+func (s *sampleStore) read(name string, value any) (ok bool) {
+	text, err := os.ReadFile(s.file(name))
+	return err == nil && json.Unmarshal(text, value) == nil
+}
+
+func (s *sampleStore) save() error {
+	s.LastUsed = time.Now()
+	return cmp.Or(os.MkdirAll(s.dir(), 0o755), project.WriteState(s.file(storeManifest), s))
+}
+
+// storedSample has everything that the generator was told about an attempt at a sample, and the digest of its result.
+type storedSample struct {
+	Campaign     string        `json:"campaign"`
+	Arm          string        `json:"arm,omitempty"`
+	CampaignSeed uint64        `json:"campaign_seed"`
+	Settings     loop.Settings `json:"settings,omitempty"`
+	Unit         string        `json:"unit"`
+	SpaceFile    string        `json:"space_file"`
+	Factors      string        `json:"factors"` // see digestOfFactors
+
+	Name     loop.Name         `json:"name"`
+	Seed     uint64            `json:"seed"`
+	Scenario loop.Scenario     `json:"scenario"`
+	Assets   map[string]string `json:"assets,omitempty"` // a digest for each factor
+	Digest   loop.Digest       `json:"digest"`
+
+	space *loop.Space
+}
+
+// requestsOf describes the samples of some work, without their digests.
+func requestsOf(work *gpuworker.Work) []storedSample {
+	common := storedSample{
+		Campaign:     work.Unit.Campaign,
+		CampaignSeed: work.Seed,
+		Settings:     work.Settings,
+		Unit:         work.Unit.ID(),
+		SpaceFile:    "space-" + project.DigestOfValues(work.Space) + ".json",
+		Factors:      digestOfFactors(work.Space),
+		space:        work.Space,
+	}
+	return lists.Map(work.Samples, func(sample gpuworker.Sample) storedSample {
+		s := common
+		s.Name = sample.Name
+		s.Seed = sample.Seed
+		s.Scenario = sample.Scenario
+		s.Assets = map[string]string{}
+		for factor, asset := range sample.Assets {
+			asset.Path = "" // it differs between runs
+			s.Assets[factor] = project.DigestOfValues(asset)
+		}
+		return s
+	})
+}
+
+// key identifies the request, apart from the name of its experiment. Further arms share the samples of Hone's.
+func (s *storedSample) key() string {
+	arm := s.Arm
+	if s.isOfFurtherArm() {
+		arm = arms.Hone
+	}
+	return project.DigestOfValues(s.Factors, arm, s.CampaignSeed, project.Assignments(s.Settings), s.Name, s.Scenario,
+		project.Assignments(s.Assets))
+}
+
+func (s *storedSample) isOfFurtherArm() bool {
+	return s.Arm != "" && s.Arm != arms.Control && s.Arm != arms.Hone
+}
+
+func (s *storedSample) sharesUnitWith(other *storedSample) bool {
+	isSameCampaign := s.Campaign == other.Campaign && s.CampaignSeed == other.CampaignSeed
+	return isSameCampaign && s.SpaceFile == other.SpaceFile && maps.Equal(s.Settings, other.Settings)
+}
+
+// levels identifies the sample's settings, and its level of each factor and derived label.
+func (s *storedSample) levels() []string {
+	levels := project.Assignments(s.Settings)
+	for column, code := range slices.Concat(s.Scenario.Codes, s.space.Derive(s.Scenario.Codes)) {
+		levels = append(levels, fmt.Sprint(column, code))
+	}
+	return levels
+}
+
+func (s *sampleStore) path(sample *storedSample) string {
+	key := sample.key()
+	return filepath.Join(s.dir(), key[:2], key[2:])
+}
+
+// add stores a sample. Its file comes last, so that a check can find every sample that a run can reuse.
+func (s *sampleStore) add(sample storedSample, members []loop.Member) (err error) {
+	if info, err := os.Stat(s.file(storeIndex)); err == nil && s.OnlyDigests && info.Size() >= maxDigestIndex {
+		return nil
+	}
+
+	sample.Digest, err = loop.SampleDigest(members)
+	if err == nil && !project.Exists(s.file(sample.SpaceFile)) {
+		err = project.WriteState(s.file(sample.SpaceFile), sample.space)
+	}
+	if err != nil {
+		return err
+	}
+
+	index, err := os.OpenFile(s.file(storeIndex), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(json.NewEncoder(index).Encode(sample), index.Close()); err != nil {
+		return err
+	}
+	if !s.OnlyDigests {
+		writeSample(s.path(&sample), members)
+	}
+	return nil
+}
+
+// samples lists the stored samples, in a fixed pseudorandom order.
+func (s *sampleStore) samples() []storedSample {
+	index, _ := os.ReadFile(s.file(storeIndex))
+	spaces := map[string]*loop.Space{}
+	byKey := map[string]storedSample{}
+	for line := range bytes.Lines(index) {
+		var sample storedSample
+		if json.Unmarshal(line, &sample) != nil { // a killed run may leave an incomplete line
+			continue
+		}
+		sample.space = spaces[sample.SpaceFile]
+		if sample.space == nil && !s.read(sample.SpaceFile, &sample.space) {
+			return nil
+		}
+		spaces[sample.SpaceFile] = sample.space
+		byKey[sample.key()] = sample
+	}
+	return lists.SortedValues(byKey)
+}
+
+// find returns a sample's files, or nil. hasFailed is set if the store has only a later attempt at the sample.
+func (s *sampleStore) find(sample storedSample) (members []loop.Member, hasFailed bool) {
+	// A sample that this run has generated needs no check.
+	isShared := sample.isOfFurtherArm() && s.isNew
+	if !s.isReusable && !isShared {
+		return nil, false
+	}
+	members = readSample(s.path(&sample))
+	for members == nil && !hasFailed && sample.Name.Attempt+1 < s.maxAttempts {
+		sample.Name.Attempt++
+		hasFailed = project.Exists(s.path(&sample))
+	}
+	return members, hasFailed
+}
+
+// writeSample stores a sample's files after their digest, by which readSample detects an incomplete file.
+func writeSample(path string, members []loop.Member) {
+	content, digest, err := loop.AppendSample(make([]byte, len(loop.Digest{})), "sample", members)
+	if err == nil && os.MkdirAll(filepath.Dir(path), 0o755) == nil {
+		copy(content, digest[:])
+		_ = os.WriteFile(path, content, 0o644)
+	}
+}
+
+// readSample returns a stored sample's files, or nil.
+func readSample(path string) []loop.Member {
+	content, err := os.ReadFile(path)
+	if err != nil || len(content) < len(loop.Digest{}) {
+		return nil
+	}
+	_, members, digest, err := loop.ReadSample(content[len(loop.Digest{}):], len(content))
+	if err != nil || !bytes.HasPrefix(content, digest[:]) {
+		return nil
+	}
+	return members
+}
+
+// errFailedBefore is the error of an attempt that failed in the run that filled the store. If the attempt succeeded
+// now, the campaign would get other evidence, and so draw other scenarios than those that are stored.
+var errFailedBefore = errors.New("the attempt failed in an earlier run")
+
+// emitter receives the samples of a unit.
+type emitter = func(index uint64, members []loop.Member) error
+
+// Generate emits a unit's stored samples, and calls generator for the others. arm is that of the unit's campaign, or "".
+func (u *Cache) Generate(
+	ctx context.Context, work gpuworker.Work, arm string, emit emitter,
+	generator func(context.Context, gpuworker.Work, emitter) error,
+) error {
+	if u.store == nil {
+		return generator(ctx, work, emit)
+	}
+
+	requests := map[uint64]storedSample{} // by index
+	var missing []gpuworker.Sample
+	for i, request := range requestsOf(&work) {
+		request.Arm = arm
+		index := request.Name.Index
+		requests[index] = request
+
+		var err error
+		switch members, hasFailed := u.store.find(request); {
+		case members != nil:
+			err = emit(index, members)
+		case hasFailed:
+			err = work.Fail(index, errFailedBefore)
+		default:
+			missing = append(missing, work.Samples[i])
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		u.store.reused.Add(1)
+	}
+
+	if len(missing) == 0 {
+		work.Take()
+		work.Begin(0)
+		work.Took(0) // so that the scheduler does not expect the generator to be this fast
+		return nil
+	}
+
+	work.Samples = missing
+	return generator(ctx, work, func(index uint64, members []loop.Member) error {
+		_ = u.store.add(requests[index], members) // the store is only a cache
+		return emit(index, members)
+	})
+}
