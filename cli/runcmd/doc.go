@@ -11,7 +11,7 @@
 //   - project: the project's files, and their edits
 //   - trainer: calling the training command, and posting its results
 //   - reuse: the cache of generated samples
-//   - schedule: the order and the slots of the trainings
+//   - jobqueue: the order and the slots of the trainings
 //   - overlap: test examples that are not held out
 //
 // # State

@@ -8,8 +8,8 @@ import (
 	"strconv"
 
 	"hone/api"
+	"hone/cli/runcmd/jobqueue"
 	"hone/cli/runcmd/project"
-	"hone/cli/runcmd/schedule"
 	"hone/cli/runcmd/trainer"
 	"hone/internal/invalid"
 	"hone/loop/arms"
@@ -19,7 +19,7 @@ import (
 // trainAll trains every arm of every seed. A campaign is created when the jobs before it have started. So it generates
 // while those train, and a further arm finds the samples of Hone's arm in the cache.
 func (r *run) trainAll(ctx context.Context) error {
-	var tasks []schedule.Task
+	var tasks []jobqueue.Task
 	for seed := range r.seeds {
 		for _, arm := range r.ArmNames() {
 			j := r.newJob(arms.Campaign(r.entry.Name, arm, seed), arm, seed)
@@ -35,11 +35,11 @@ func (r *run) trainAll(ctx context.Context) error {
 				j.Slot = strconv.Itoa(slot)
 				return r.finishJob(ctx, starting, j)
 			}
-			tasks = append(tasks, schedule.Task{Prepare: prepare, Run: train})
+			tasks = append(tasks, jobqueue.Task{Prepare: prepare, Run: train})
 		}
 	}
 
-	return schedule.Run(ctx, tasks, r.jobs, func(cause error) {
+	return jobqueue.Run(ctx, tasks, r.jobs, func(cause error) {
 		if r.untilInterrupt.Err() == nil {
 			r.notef("%v\nNo further training starts. Those that are running will finish, unless you press Ctrl-C.", cause)
 		}

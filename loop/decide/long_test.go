@@ -9,6 +9,7 @@ func init() {
 		"ASpaceWithTheLargestJointTableCanBeDecided",
 		"CoverageAndAPinBothGetTheirExactShares",
 		"EveryStrategyDecidesAndSimulatesFiniteNumbersOnExtremeEvidence",
+		"EveryStrategyIsReproducibleAndKeepsTheInvariants",
 		"HeldOutFoldsCorrectTheYieldOfAMixtureThatTheSameRowsSelected",
 		"LearnabilityPrefersPairsThatFailHalfOfTheTime",
 		"RandomFailuresCauseABoostInAtMostOneRoundOfTwenty",

@@ -211,3 +211,21 @@ func TestWholeBinsKeepTheOddsAndDropTheShapes(t *testing.T) {
 		}
 	}
 }
+
+func TestAPolicyScalesTheTilt(t *testing.T) {
+	meanLight := func(strength *float64) float64 {
+		c := newCampaign(t, 1)
+		c.policy.TiltStrength = strength
+		c.decide(nil)
+		c.run(3, prefersDarkAndSmall)
+		values := c.measured("", value(light)).Values
+		return lists.Sum(values) / float64(len(values))
+	}
+
+	means := lists.Map([]*float64{new(3.0), nil, new(0.3), new(0.0)}, meanLight)
+
+	isAscending := means[0] < means[1] && means[1] < means[2] && means[2] < means[3]
+	if !isAscending || math.Abs(means[3]-0.5) > 0.02 {
+		t.Errorf("got the means %v from the strongest tilt to none; want them to rise to 0.5", means)
+	}
+}

@@ -62,7 +62,7 @@ func simulate(random *rand.Rand, groups, seeds int, spread float64) (d statistic
 }
 
 func newResult(seeds int) Result {
-	return Result{Metric: accuracyMetric, Seeds: seeds, Sides: [2][]Model{nil, slices.Repeat([]Model{{Campaign: "x.hone"}}, seeds)}}
+	return Result{Metric: accuracyMetric, Seeds: seeds, Sides: [2][]Model{make([]Model, seeds), slices.Repeat([]Model{{Campaign: "x.hone"}}, seeds)}}
 }
 
 // The interval covers both the sampling of examples and the variation between runs, whichever is the larger.

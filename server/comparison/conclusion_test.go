@@ -83,7 +83,7 @@ func TestSentences(t *testing.T) {
 	} {
 		c.result.HeldOut = true
 		sentence := c.result.Sentence("Hone", "control")
-		notes := strings.Join(c.result.Notes(), " ")
+		notes := strings.Join([]string{c.result.Scope(), c.result.Outlook()}, " ")
 		if !strings.Contains(sentence, c.sentence) || !strings.Contains(notes, c.note) {
 			t.Errorf("got  %s\n%s\nwant %s\n%s", sentence, notes, c.sentence, c.note)
 		}

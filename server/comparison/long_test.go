@@ -3,5 +3,6 @@ package comparison
 import "hone/tests/long"
 
 func init() {
-	long.Tests("EqualArmsAreRarelyCalledDifferent", "IntervalsCoverTheGainOfEveryKindOfMetric")
+	long.Tests("NoneOfSeveralEqualArmsIsOftenCalledDifferent",
+		"EqualArmsAreRarelyCalledDifferent", "IntervalsCoverTheGainOfEveryKindOfMetric")
 }

@@ -166,6 +166,48 @@ func TestEqualArmsAreRarelyCalledDifferent(t *testing.T) {
 	}
 }
 
+// The arms share the control's runs, and its luck with the examples.
+func TestNoneOfSeveralEqualArmsIsOftenCalledDifferent(t *testing.T) {
+	const trials = 4000
+	for _, c := range []struct {
+		arms, seeds  int
+		exampleError float64
+	}{{2, 3, 0}, {4, 5, 0}, {4, 11, .01}, {15, 5, 0}, {15, 20, .02}} {
+		random := rand.New(rand.NewPCG(11, 12))
+		drawArm := func(int) []float64 {
+			luck := c.exampleError * random.NormFloat64() / math.Sqrt2
+			return lists.Tabulate(c.seeds, func(int) float64 { return normalRun(random) + luck })
+		}
+
+		decided := map[int]int{} // by the number of arms that the verdict allows for
+		for range trials {
+			control := drawArm(0)
+			others := lists.Tabulate(c.arms, drawArm)
+			for _, allowed := range []int{1, c.arms} {
+				isDecided := func(values []float64) bool {
+					e := experiment(func(r *Result) {
+						r.arms = allowed
+						for seed, value := range values {
+							r.addRun([2]float64{control[seed], value})
+						}
+						r.summariseRuns(1.96 * c.exampleError)
+					})
+					return e.look(c.seeds).Conclusion != Undecided
+				}
+				if slices.ContainsFunc(others, isDecided) {
+					decided[allowed]++
+				}
+			}
+		}
+
+		rate := percent(decided[c.arms], trials)
+		t.Logf("%+v: %.1f %%, and %.1f %% without the correction", c, rate, percent(decided[1], trials))
+		if rate > withTolerance(5, trials) {
+			t.Fail()
+		}
+	}
+}
+
 // withTolerance adds two standard errors of a simulation to a rate in per cent.
 func withTolerance(rate float64, trials int) float64 {
 	return rate + 2*math.Sqrt(rate*(100-rate)/float64(trials))

@@ -239,14 +239,3 @@ func TestListsAndDefaults(t *testing.T) {
 		}
 	}
 }
-
-// An experiment's name may contain dots, and campaigns without a control are no experiment.
-func TestExperimentList(t *testing.T) {
-	s := newService(t)
-	s.answer("GET /v1/campaigns", api.CampaignList{Campaigns: []api.CampaignSummary{
-		{Name: "a.control"}, {Name: "a.hone"}, {Name: "a.v2.bold"}, {Name: "a.v2.control"}, {Name: "b.hone"}, {Name: "control"}}})
-	_, stdout, stderr := hone(t, "", "experiment", "list", "-o", "json", "--server", s.URL)
-	if want := `[{"experiment":"a","arms":["control","hone"]},{"experiment":"a.v2","arms":["bold","control"]}]` + "\n"; stdout != want {
-		t.Errorf("got %s%s, want %s", stdout, stderr, want)
-	}
-}

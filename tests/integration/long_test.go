@@ -13,6 +13,8 @@ func init() {
 		"EveryCampaignFinishesOrFailsWithTheCause", "MakeLikeAvoidsFailures", "ObjectivesSteerTheSecondRound",
 		"AModelDoesNotWinByOmittingItsFailures", "RunStartsAgainIfTheGeneratorMakesOtherBytes",
 		"MakeContinuesACampaignOnlyIfTheGeneratorMakesTheSameBytes",
+		"AFinishedProjectWithAFurtherArmIsReadWithoutAServer", "EveryReaderShowsTheSameVerdictAfterAFailoverC41",
+		"AKilledRunIsListedAsInterruptedAndAFailedOneAsFailed",
 		"RunUnchangedScripts", "RunScriptFormats", "RunScriptFailures", "RunExternalTraining",
 		"RunTakesTheLastEvaluationOfATrainersLog", "RunGivesEveryClassAFolderInBothSplits",
 		"RunNumbersClassesAsTheValidationDataDo", "RunKeepsLabelsAndDropsLongAnswers", "RunPassesValuesThroughALauncher",

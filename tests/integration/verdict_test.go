@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/loop/arms"
 	"hone/server/comparison"
 )
 
@@ -19,7 +20,7 @@ func (c *trial) seeds(name, verdict string, row func(side, seed, example int) st
   {name: find, metrics: [{name: iou, better: higher, fail: 0.5}, {name: map, better: higher}], verdict: %s}]}`, verdict), nil, nil)
 
 	for seed := range 3 {
-		pair := c.arms(comparison.SeedName(name, seed), "eval_set: pool", fmt.Sprint("seed: ", seed))[0]
+		pair := c.arms(arms.SeedName(name, seed), "eval_set: pool", fmt.Sprint("seed: ", seed))[0]
 		for side, arm := range []string{pair.Control, pair.Campaign} {
 			c.post(arm+"@1", "find", "test", 0, 200, func(i int) []string { return strings.Fields(row(side, seed, i)) })
 			c.seal(arm + "@1")
@@ -66,7 +67,7 @@ func TestAModelDoesNotWinByOmittingItsFailures(t *testing.T) {
 
 		hasRemedy := strings.Contains(r.Outlook(), "report every example")
 		if err != nil || r.Conclusion != x.want || hasRemedy != (x.want == "undecided") {
-			t.Errorf("%s: got %s, %q, %v; want %s", name, r.Sentence("Hone", "control"), r.Notes(), err, x.want)
+			t.Errorf("%s: got %s, %q, %v; want %s", name, r.Sentence("Hone", "control"), append(r.Warnings, r.Scope(), r.Outlook()), err, x.want)
 		}
 	}
 }
@@ -225,7 +226,7 @@ func TestVerdictOfManySeeds(t *testing.T) {
 	c := newTrial(t)
 	var pairs []comparison.Pair
 	for seed := range 23 {
-		pair := c.arms(comparison.SeedName("x", seed), "", fmt.Sprintf("seed: %d, evaluation: {target: 10}", seed))[0]
+		pair := c.arms(arms.SeedName("x", seed), "", fmt.Sprintf("seed: %d, evaluation: {target: 10}", seed))[0]
 		for side, arm := range []string{pair.Control, pair.Campaign} {
 			c.post(arm+"@1", "count", "test", 0, 1000, failing(100+100*side))
 			c.scoreSamples(arm+"@1", arm+".eval", 1, 1+side, "")

@@ -52,7 +52,7 @@ func TestCISelectsStagesByChanges(t *testing.T) {
 		"moved file":       {script: "git mv deploy/build build", want: "run  deploy: deploy/build has changed"},
 		"PyTorch code":     {script: "mkdir python; echo import torch >python/a.py", want: "run  clients:"},
 		"one race package": {script: "commit gate/gatepool/a.go", want: "race detector: gate/gatepool\n"},
-		"HTTP handler":     {script: "commit server/httpapi/a/a.go", want: "race detector: server/httpapi/...\n"},
+		"HTTP handler":     {script: "commit server/httpapi/a/a.go", want: " long race-servers\n"},
 		"all":              {arguments: "all", want: all},
 		"named stages":     {arguments: "web lint", want: "stages: web lint\n"},
 	} {

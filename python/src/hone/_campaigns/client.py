@@ -174,6 +174,24 @@ class Client(Transport):
         campaign: dict[str, Any] = self.get(f"/v1/campaigns/{quote(name, safe='')}")
         return campaign
 
+    def experiments(self) -> list[dict[str, Any]]:
+        """The experiments, the newest first, each with its state, cost and main figures.
+
+        >>> [(e["experiment"], e["state"]) for e in client.experiments()]       # doctest: +SKIP
+        [('parts-2', 'running'), ('parts', 'done')]
+        """
+        experiments: list[dict[str, Any]] = self.get("/v1/experiments")["experiments"]
+        return experiments
+
+    def verdict(self, experiment: str, arm: str = "") -> dict[str, Any]:
+        """An arm's comparison with the control, over all finished seeds. The default is the first arm, such as Hone's.
+
+        >>> client.verdict("parts")["conclusion"]                               # doctest: +SKIP
+        'better'
+        """
+        verdict: dict[str, Any] = self.get(f"/v1/experiments/{quote(experiment, safe='')}/verdict", arm=arm)
+        return verdict
+
     def prioritise(self, campaign: str, priority: str, *, reason: str = "") -> dict[str, Any]:
         """Sets a campaign's scheduling priority: ``"high"``, ``"normal"`` or ``"low"``.
 

@@ -76,7 +76,7 @@ class Project:
         self._resources.close()
 
     def arms(self) -> Iterator[str]:
-        """Yields ``"control"`` and ``"hone"`` for each seed. Train a new model in each iteration, on all its rounds.
+        """Yields ``"control"``, ``"hone"`` and any further arms for each seed. Train a new model on all rounds of each.
 
         During an iteration, the environment has the variables that ``hone run`` gives a training job, such as
         ``HONE_SERVER`` and ``HONE_SEED``. Raises :class:`HoneError` if the run fails.

@@ -1,7 +1,7 @@
-// Package schedule runs the trainings of hone run in order, in a limited number of slots.
+// Package jobqueue runs the trainings of hone run in order, in a limited number of slots.
 //
 // After a failure no further task starts, but those that are running may finish: they may have run for hours.
-package schedule
+package jobqueue
 
 import (
 	"context"

@@ -1,0 +1,7 @@
+package camerafit
+
+import "hone/tests/long"
+
+func init() {
+	long.Tests("TheBlurAndNoiseOfLargeImagesAreFittedAtFullResolution", "OtherContentIsNotMistakenForAnotherFraming")
+}

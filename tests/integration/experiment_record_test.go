@@ -1,0 +1,100 @@
+package integration
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"hone/internal/wait"
+)
+
+// reserveDefaultAddress keeps other tests' servers from the default address, without listening there itself.
+func reserveDefaultAddress(t *testing.T) {
+	t.Helper()
+	socket, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	syscall.CloseOnExec(socket)
+	t.Cleanup(func() { _ = syscall.Close(socket) })
+
+	ctx := patient(t)
+	for syscall.Bind(socket, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}, Port: 7070}) != nil {
+		if !wait.Sleep(ctx, time.Second) {
+			t.Fatal("another program uses the default address")
+		}
+	}
+}
+
+// wantInProject runs a command in a project's folder, without naming a server, and checks its output.
+func wantInProject(t *testing.T, dir string, args []string, wanted ...string) {
+	t.Helper()
+	cmd := exec.CommandContext(patient(t), honeBinary(t), args...)
+	cmd.Dir = dir
+	cmd.Env = append(os.Environ(), "HONE_SERVER=")
+	out, err := cmd.CombinedOutput()
+
+	for _, want := range append(wanted, "reading the data of the project") {
+		if err != nil || !strings.Contains(string(out), want) {
+			t.Errorf("hone %s: %v; want %q in\n%s", args, err, want, out)
+		}
+	}
+}
+
+func TestAFinishedProjectWithAFurtherArmIsReadWithoutAServer(t *testing.T) {
+	t.Parallel()
+	dir := likeProject(t, map[string]string{
+		"hone.yaml": likeSettings + "arms: {flat: {policy: flat.yaml}}",
+		"flat.yaml": "{name: flat, tilt_strength: 0}",
+	})
+	result, stderr := verdictOf(t, dir)
+	if result.Cost.Trainings != 3 || result.Cost.Reused == 0 {
+		t.Fatalf("want three trainings, and shared samples: %+v\n%s", result, stderr)
+	}
+	reserveDefaultAddress(t)
+
+	const darkArms = `SELECT arm, count(*), avg(light) < 100 FROM experiment_runs JOIN s.samples USING (campaign)
+		GROUP BY arm ORDER BY arm`
+	wantInProject(t, dir, []string{"sql", "-o", "csv", darkArms}, "control,200,false\nflat,200,false\nhone,200,true")
+	wantInProject(t, dir, strings.Fields("experiment list"), "hone: undecided", "flat: undecided")
+	wantInProject(t, dir, strings.Fields("policy simulate flat.yaml"), "c.hone", "light")
+}
+
+func TestEveryReaderShowsTheSameVerdictAfterAFailoverC41(t *testing.T) {
+	t.Parallel()
+	c, addresses := threeServers(t, patient(t), filepath.Join(t.TempDir(), "lake"))
+	servers := "http://" + strings.Join(addresses, ",http://")
+	dir := smallProject(t, map[string]string{"campaign.yaml": "{name: c, space: s, generator: g, samples: 8, rounds: 1}"})
+	result, _ := verdictOf(t, dir, "--seeds", "3", "--server", servers)
+
+	c.kill(c.awaitVoters())
+
+	figures := fmt.Sprintf("done,%s,3,%.4f,%.4f", result.Conclusion, result.Gain, result.Interval[0])
+	for want, args := range map[string][]string{
+		figures:                      {"sql", "-o", "csv", "SELECT state, verdict, seeds, printf('%.4f', gain), printf('%.4f', gain_low) FROM experiments"},
+		"hone: " + result.Conclusion: {"experiment", "list"},
+		"Verdict after 3 seeds: " + result.Conclusion: {"experiment", "show", "c"},
+	} {
+		_, stdout, stderr := hone(t, "", append(args, "--server", servers)...)
+		if !strings.Contains(stdout, want) {
+			t.Errorf("hone %s: want %q in\n%s%s", args, want, stdout, stderr)
+		}
+	}
+}
+
+func TestAKilledRunIsListedAsInterruptedAndAFailedOneAsFailed(t *testing.T) {
+	t.Parallel()
+	failed := smallProject(t, map[string]string{"hone.yaml": "train: exit 1"})
+	killed := smallProject(t, map[string]string{"hone.yaml": "train: kill -s KILL $PPID"})
+	runProject(t, failed)
+	runProject(t, killed)
+	reserveDefaultAddress(t)
+
+	wantInProject(t, failed, strings.Fields("experiment list"), "failed")
+	wantInProject(t, killed, strings.Fields("experiment list"), "interrupted")
+}
