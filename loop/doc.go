@@ -41,6 +41,9 @@
 //
 // They share these helpers:
 //
+//   - [hone/loop/arms]: the names of an experiment's arms and campaigns
+//   - [hone/loop/keytag]: the struct tags that declare the keys of documents
+//   - [hone/loop/roundnote]: the notes of rounds: their codes and sentences
 //   - [hone/loop/statistics]: confidence intervals, tail probabilities and priors of rates; rank regression
 //   - [hone/loop/internal/display]: formatting for messages and explanations
 //   - [hone/loop/internal/looptest]: fixtures for tests

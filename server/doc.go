@@ -17,6 +17,7 @@
 //   - [hone/server/ca]: a secure cluster's CA: node certificates, derived keys and the TLS listener
 //   - [hone/server/sso]: single sign-on with OpenID Connect, and the mapping of groups to roles and owners
 //   - [hone/server/comparison]: the paired comparison of models on one evaluation set
+//   - [hone/server/buildinfo]: the binary's release and commit
 //   - [hone/server/resultcache]: sharing expensive results between clients that poll
 //   - [hone/server/sqlconsole]: schema queries and value formatting, for `hone sql` and the SQL page
 //

@@ -25,7 +25,7 @@ func policySimulateCommand() *cli.Command {
 		Usage:     "simulate a policy on a campaign without submitting it",
 		ArgsUsage: "FILE|-",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "campaign", Aliases: []string{"C"}, Usage: "decide for the campaign `NAME`"},
+			&cli.StringFlag{Name: "campaign", Aliases: []string{"C"}, Usage: "decide for the campaign `NAME`; in a project, by default that of the latest run"},
 			flags.OptionalInt("rounds", "simulate the next `N` rounds; with --replay the last N",
 				fmt.Sprintf("%d; with --replay all, up to %d", api.SimulatedRounds, api.MaxSimulated)),
 			flags.Bool("replay", "simulate past rounds, each from its own evidence, instead of future rounds"),
@@ -39,7 +39,7 @@ there is too little evidence. Stores nothing and opens no round.
 Example:
    hone policy simulate bolder.yaml --campaign loop --rounds 3`,
 		Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
-			if err := cmdutil.RequireFlags(c, "campaign"); err != nil {
+			if err := cmdutil.RequireCampaign(c); err != nil {
 				return err
 			}
 

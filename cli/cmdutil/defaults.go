@@ -102,3 +102,11 @@ type defaultCampaignKey struct{}
 func SetDefaultCampaign(c *cli.Context, name string) {
 	c.Context = context.WithValue(c.Context, defaultCampaignKey{}, name)
 }
+
+// RequireCampaign is like RequireFlags for --campaign, but sets it to the default campaign, if there is one.
+func RequireCampaign(c *cli.Context) error {
+	if name, ok := c.Context.Value(defaultCampaignKey{}).(string); ok && !c.IsSet("campaign") {
+		return c.Set("campaign", name)
+	}
+	return RequireFlags(c, "campaign")
+}

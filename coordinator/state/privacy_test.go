@@ -222,7 +222,7 @@ func TestAnErrorQuotesOnlyWhatTheCallerMaySeeC39(t *testing.T) {
 func TestEveryFieldOfTheStateIsFilteredOrKnownToBeSharedC39(t *testing.T) {
 	filtered := []string{
 		"spaces", "policies", "classes", "campaigns", "models", "datasets", "labelling", "auditLog", "retention",
-		"budgeting", "hidden",
+		"budgeting", "hidden", "experiments",
 	}
 	public := []string{
 		"cluster", "logTime", "epoch", "version", "generators", "nodes", "removedInstances", "workers", "holds",
@@ -231,6 +231,7 @@ func TestEveryFieldOfTheStateIsFilteredOrKnownToBeSharedC39(t *testing.T) {
 	// No response lists these, except to operators or through package access.
 	internal := []string{
 		"changes", "keys", "access", "generation", "checking", "lastRemoval", "referenced", "void", "tenures",
+		"whole", "experimentOf",
 	}
 	known := slices.Concat(filtered, public, internal)
 

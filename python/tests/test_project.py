@@ -45,6 +45,9 @@ def test_a_block_trains_every_arm_and_gets_the_verdict(folder):
         for arm in project.arms():
             jobs.append((arm, os.environ["HONE_SEED"]))
             (folder / "notebook.ipynb").write_text(json.dumps(jobs))
+            if len(jobs) == 3:  # the first seed is finished
+                assert [(e["experiment"], e["state"]) for e in hone.Client().experiments()] == [("c", "running")]
+                assert hone.Client().verdict("c")["gain"] == pytest.approx(0.2)
             train(arm)
 
     assert jobs == [("control", "7"), ("hone", "7"), ("control", "8"), ("hone", "8")]

@@ -11,6 +11,7 @@ import (
 	"hone/api"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/lists"
 	"hone/internal/wait"
 )
 
@@ -104,8 +105,9 @@ func (j *Judge) Reported(ctx context.Context, name, reported string) {
 	}
 }
 
-// scan updates the experiments. It locks the state for one at a time, so that commits do not wait.
-func (j *Judge) scan(ctx context.Context) {
+// pending returns the experiments that are running or lack figures, the newest first. It locks the state for one at a
+// time, so that commits do not wait.
+func (j *Judge) pending(ctx context.Context) (found []subject) {
 	var names []string
 	j.node.ViewAs(ctx, func(s *state.State) {
 		if s.Version() >= state.Experiments {
@@ -115,7 +117,19 @@ func (j *Judge) scan(ctx context.Context) {
 
 	for _, name := range names {
 		e, err := j.read(ctx, name)
-		if err != nil { // it has no campaigns
+		if err == nil && (e.NeedsVerdicts() || e.Reported == api.ExperimentRunning) {
+			found = append(found, e)
+		}
+	}
+	lists.SortByDescending(found, func(e subject) int64 { return e.At })
+	return found
+}
+
+// scan updates the pending experiments. A migration may leave thousands, so it stops for a run that has just ended.
+func (j *Judge) scan(ctx context.Context) {
+	for _, listed := range j.pending(ctx) {
+		e, err := j.read(ctx, listed.Name) // the earlier comparisons may have taken minutes
+		if err != nil {
 			continue
 		}
 
@@ -124,7 +138,10 @@ func (j *Judge) scan(ctx context.Context) {
 			return
 		}
 		if err != nil {
-			j.logger.Warn("an experiment was not updated; it will be retried", "experiment", name, "error", err)
+			j.logger.Warn("an experiment was not updated; it will be retried", "experiment", e.Name, "error", err)
+		}
+		if len(j.wake) > 0 {
+			return
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
+	"hone/loop/arms"
 	"hone/server/comparison"
 )
 
@@ -150,6 +151,9 @@ func (b *Basis) describeComparison(campaign string) {
 	b.Verdict = verdict.Sentence
 	if verdict.Seeds > 1 {
 		b.Caveats = append(b.Caveats, "The verdict averages the seeds. All other figures are those of "+campaign+".")
+	} else if verdict.Arm != "" { // one seed's sides are named after their campaigns
+		figures := strings.TrimPrefix(verdict.Sentence, comparison.ArmTitle(verdict.Arm))
+		b.Verdict = campaign + strings.Replace(figures, arms.Control, b.Run.ControlCampaign, 1)
 	}
 }
 

@@ -27,9 +27,14 @@ func newExperimentUI(state string) (*Handler, *fakeAPI, *api.Decision) {
 		Notes:      []string{roundnote.Sentence(roundnote.ScoresUnverified.With()), "Another note."},
 	}
 
+	memberships := map[string]api.Membership{
+		"e.hone":    {Experiment: "e", Arm: "hone", Counterpart: "e.control"},
+		"e.control": {Experiment: "e", Arm: "control", Counterpart: "e.hone"},
+	}
 	var list api.CampaignList
 	for name, decision := range map[string]*api.Decision{"e.hone": tilted, "e.control": {Components: base}} {
 		campaign := api.Campaign{Name: name, State: state, Space: "s@1", Policy: "p@1"}
+		campaign.Membership = memberships[name]
 		campaign.Round = 1
 		campaign.Committed = 300
 		route := "GET /v1/campaigns/" + name

@@ -206,6 +206,7 @@ func TestListsAndDefaults(t *testing.T) {
 	s.answer("GET /v1/campaigns/idle/proposals", api.ProposalList{Proposals: []api.Proposal{approved}})
 	s.answer("GET /v1/campaigns/loop/proposals", api.ProposalList{Proposals: []api.Proposal{approved, {Campaign: "loop", Round: 4, State: api.ProposalWaiting, Digest: loop.Digest{0xab}}}})
 	s.answer("POST /v1/campaigns/loop/rounds/4/approve", api.Proposal{Campaign: "loop", Round: 4})
+	s.answer("GET /v1/experiments", api.ExperimentList{})
 	s.answer("GET /v1/campaigns/show", api.Campaign{Name: "show"})
 	for i, campaign := range []string{"loop", "show"} {
 		s.answer("GET /v1/campaigns/"+campaign+"/review", api.ReviewQueue{Pending: 5 + i})

@@ -111,6 +111,7 @@ func Open(dir string, read func(name string) ([]byte, error)) (*Project, error) 
 	return p, p.readArms(read)
 }
 
+// Exists reports whether a file or folder exists.
 func Exists(name string) bool {
 	_, err := os.Stat(name)
 	return err == nil

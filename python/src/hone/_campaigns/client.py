@@ -189,7 +189,7 @@ class Client(Transport):
         >>> client.verdict("parts")["conclusion"]                               # doctest: +SKIP
         'better'
         """
-        verdict: dict[str, Any] = self.get(f"/v1/experiments/{quote(experiment, safe='')}/verdict", arm=arm)
+        verdict: dict[str, Any] = self.get(f"/v1/experiments/{quote(experiment, safe='')}/verdict", {"arm": arm})
         return verdict
 
     def prioritise(self, campaign: str, priority: str, *, reason: str = "") -> dict[str, Any]:
