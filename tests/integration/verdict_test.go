@@ -120,7 +120,7 @@ func TestVerdictFollowsTheCriterion(t *testing.T) {
 		c.page("/campaigns/"+x.name+"-seed2.hone?wait=1", verdict, `/experiments/`+x.name+`"`)
 		c.page("/experiments/"+x.name+"?wait=1", verdict, lastSeed)
 		c.expect("report "+x.name+".hone --to -", cmdutil.ExitOK, x.text, verdict, lastSeed)
-		c.expect("experiment show "+x.name, cmdutil.ExitOK, r.Metric, "undecided")
+		c.expect("experiment show "+x.name, cmdutil.ExitOK, r.Metric, verdict)
 	}
 
 	// Outcomes without the column correct count as neither right nor wrong.
