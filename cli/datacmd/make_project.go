@@ -15,6 +15,7 @@ import (
 	"hone/cli/request"
 	"hone/cli/results"
 	"hone/cli/runcmd"
+	"hone/cli/runcmd/services"
 	"hone/dataio/export"
 	"hone/loop"
 	"hone/spec"
@@ -32,7 +33,7 @@ func usesProject(c *cli.Context) bool {
 	if !(tilted || namesSpaceFile(c)) || cmdutil.NamesServer(c) || !runcmd.IsProject() {
 		return false
 	}
-	return !c.IsSet("generator") || runcmd.DefaultAddressIsFree(c.Context)
+	return !c.IsSet("generator") || services.DefaultAddressIsFree(c.Context)
 }
 
 // namesSpaceFile reports whether --space is a document, such as a run's fitted space.

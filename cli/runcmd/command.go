@@ -3,7 +3,6 @@ package runcmd
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"io"
 	"os"
 	"path/filepath"
@@ -14,7 +13,9 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
+	"hone/cli/runcmd/console"
 	"hone/cli/runcmd/project"
+	"hone/cli/runcmd/services"
 	"hone/cli/worker"
 	"hone/server/comparison"
 	"hone/spec/usage"
@@ -64,7 +65,7 @@ Examples:
 			flags.Bool("resume", "continue the last campaigns although the project was edited"),
 			flags.Bool("external-training",
 				"print how to run each training job and wait for it, instead of running it"),
-			flags.OptionalString("listen", "serve HTTP on `HOST:PORT`", defaultAddress+", or a free port"),
+			flags.OptionalString("listen", "serve HTTP on `HOST:PORT`", services.DefaultAddress+", or a free port"),
 			&cli.StringFlag{
 				Name:        "server",
 				Usage:       "use the server at `URL`",
@@ -80,22 +81,20 @@ Examples:
 // action validates the flags, opens the project, and runs it.
 func action(c *cli.Context) (err error) {
 	r := &run{
-		remoteURL:    c.String("server"),
-		serverURL:    c.String("server"),
-		listen:       c.String("listen"),
-		seeds:        c.Int("seeds"),
-		jobs:         c.Int("jobs"),
-		slots:        c.Int("slots"),
-		cli:          c,
-		began:        time.Now(),
-		finishedArms: map[int]int{},
-		resume:       c.Bool("resume"),
-		passEnv:      c.StringSlice("pass-env"),
-		fresh:        c.Bool("fresh"),
-		external:     c.Bool("external-training"),
-		allSeeds:     !c.IsSet("seeds"),
-		invocation:   rand.Text(),
-		stderr:       &syncWriter{out: c.App.ErrWriter},
+		remoteURL: c.String("server"),
+		serverURL: c.String("server"),
+		listen:    c.String("listen"),
+		seeds:     c.Int("seeds"),
+		jobs:      c.Int("jobs"),
+		slots:     c.Int("slots"),
+		cli:       c,
+		began:     time.Now(),
+		resume:    c.Bool("resume"),
+		passEnv:   c.StringSlice("pass-env"),
+		fresh:     c.Bool("fresh"),
+		external:  c.Bool("external-training"),
+		allSeeds:  !c.IsSet("seeds"),
+		Console:   console.New(c.App.ErrWriter),
 	}
 
 	switch {

@@ -3,17 +3,12 @@ package runcmd
 import (
 	"context"
 	"fmt"
-	"math"
-	"os"
-	"runtime"
 	"time"
 
 	"hone/cli/cmdutil"
 	"hone/cli/like"
 	"hone/internal/humanize"
-	"hone/internal/wait"
 	"hone/loop"
-	"hone/spec"
 )
 
 // This file tells the user what a run will need, and what it has used.
@@ -60,8 +55,8 @@ func (c *Cost) String() string {
 
 // totalCost returns what the run's campaigns have used so far, in all executions.
 func (r *run) totalCost(ctx context.Context) (total Cost, _ error) {
-	for _, name := range append(r.allCampaigns(), like.RendersName(r.BaseCampaign.Space, r.entry.Suffix)) {
-		c, found, err := r.findCampaign(ctx, name)
+	for _, name := range append(r.campaigns.Names(r.seeds), like.RendersName(r.BaseCampaign.Space, r.entry.Suffix)) {
+		c, found, err := r.campaigns.Find(ctx, name)
 		if err != nil && !cmdutil.IsGone(err) {
 			return total, err
 		}
@@ -104,40 +99,12 @@ func (r *run) costSince(ctx context.Context, before Cost) (*Cost, error) {
 
 // printPlan says how many samples and trainings the run has yet to do.
 func (r *run) printPlan(ctx context.Context) error {
-	documents, err := r.documents(r.entry.Name, 0)
+	samples, trainings, err := r.campaigns.Remaining(ctx, r.seeds)
 	if err != nil {
 		return err
 	}
-
-	var samples uint64
-	var trainings int
-	for i, name := range r.allCampaigns() {
-		planned, err := spec.ParseCampaign(documents[i%len(documents)], func(string) (*loop.Space, error) {
-			return &r.Space, nil
-		})
-		if err != nil {
-			return r.explainCreateError(err)
-		}
-		c, _, err := r.findCampaign(ctx, name) // zero for a campaign that does not exist yet
-		if err != nil {
-			return err
-		}
-		models, err := r.trainer.SealedModels(ctx, name)
-		if err != nil {
-			return err
-		}
-
-		if !c.Ended() || r.entry.nextCount(c.Samples) > 0 {
-			wanted := r.BaseCampaign.Samples + planned.Evaluation.Samples()*uint64(planned.Rounds)
-			samples += wanted - min(wanted, c.Committed)
-		}
-		if planned.Advance == loop.AdvancePublished {
-			planned.Rounds = 1
-		}
-		trainings += max(0, planned.Rounds-len(models))
-	}
 	if r.needsCameraFit() {
-		campaign := r.firstCampaign()
+		campaign := r.campaigns.FirstCampaign()
 		samples += like.RenderCount(&campaign)
 	}
 
@@ -150,40 +117,7 @@ func (r *run) printPlan(ctx context.Context) error {
 			cmdutil.CountNoun(r.seeds, "seed"))
 	}
 	if samples > 0 || (r.Train != "" && trainings > 0) {
-		r.notef("This run needs %s.", plan)
+		r.Notef("This run needs %s.", plan)
 	}
 	return nil
-}
-
-// suggestSlots says once if cores have been idle while the generator was busy. It returns when ctx ends.
-func (r *run) suggestSlots(ctx context.Context) {
-	const enoughSeconds = 10
-	var idleSeconds float64 // of all cores, during the busy seconds
-	for busySeconds := 0; busySeconds < enoughSeconds; {
-		before := idleTime()
-		wasBusy := r.busyUnits.Load() > 0
-		if !wait.Sleep(ctx, time.Second) {
-			return
-		}
-		if wasBusy && r.busyUnits.Load() > 0 {
-			busySeconds++
-			idleSeconds += idleTime() - before
-		}
-	}
-
-	// In a container, most of the machine's idle cores may be out of reach.
-	slots := min(1+int(math.Round(idleSeconds/enoughSeconds)), runtime.GOMAXPROCS(0))
-	if slots > 1 {
-		r.notef("Cores are idle while the generator runs in one process. Unless it waits for a GPU or a rate limit, "+
-			`--slots %d or "slots: %[1]d" in hone.yaml makes it faster. After Ctrl-C, the run resumes with either.`,
-			slots)
-	}
-}
-
-// idleTime returns the seconds that all cores have been idle, or 0 on a system that does not say.
-func idleTime() (seconds float64) {
-	var uptime float64
-	text, _ := os.ReadFile("/proc/uptime")
-	_, _ = fmt.Sscan(string(text), &uptime, &seconds)
-	return seconds
 }

@@ -1,24 +1,28 @@
 // Package runcmd implements `hone run`: it takes a project folder from its documents to a verdict.
 //
 // A run starts a server and a worker in this process, and records an experiment on the server (experiment.go). For each
-// seed and arm, it derives a campaign from the project's document (campaigns.go), and trains on it (train.go). The
-// server computes the verdict. With the key like, photographs steer the arms (photographs.go).
+// seed and arm, it derives a campaign from the project's document, and trains on it (schedule.go). The server
+// computes the verdict. With the key like, photographs steer the arms (photographs.go).
 //
 // [Host] lends a project's server and worker to hone make, and [Reading] its data to commands that only read.
 //
 // # Subpackages
 //
 //   - project: the project's files, and their edits
+//   - history: the name under which each version of those files has run
+//   - services: the server, the worker and the generator program
+//   - campaigns: the documents of the arms, their campaigns on the server, and their progress
 //   - trainer: calling the training command, and posting its results
 //   - reuse: the cache of generated samples
 //   - jobqueue: the order and the slots of the trainings
 //   - overlap: test examples that are not held out
+//   - console: messages and warnings
 //
 // # State
 //
 // The server holds all progress, so resuming repeats the same idempotent steps. The folder .hone in the project has the
-// data of the server and the worker, and maps each version of the project's files to its experiment (history.go). An
-// edit starts a new experiment, and stops a run before its next training job: otherwise a verdict could compare models
+// data of the server and the worker, and maps each version of the project's files to its experiment. An edit
+// starts a new experiment, and stops a run before its next training job: otherwise a verdict could compare models
 // that different programs have trained.
 //
 // # Failures

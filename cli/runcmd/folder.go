@@ -12,6 +12,7 @@ import (
 
 	"hone/cli/results"
 	"hone/cli/runcmd/project"
+	"hone/cli/runcmd/services"
 	"hone/internal/humanize"
 	"hone/server/comparison"
 	"hone/server/report"
@@ -73,7 +74,7 @@ func (r *run) addCommands(result *Result) {
 	result.ExportCommand = prefix + "hone dataset export " + dataset + format + " --to " + dir + "/samples"
 
 	// Under --keep the project's server stays up, and other commands find it only at the default address.
-	isElsewhere := r.cli.Bool("keep") && r.serverURL != "http://"+defaultAddress
+	isElsewhere := r.cli.Bool("keep") && r.serverURL != "http://"+services.DefaultAddress
 	if !r.isEmbedded() || isElsewhere {
 		result.ExportCommand += " --server " + humanize.ShellQuote(cmp.Or(r.remoteURL, r.serverURL))
 	}

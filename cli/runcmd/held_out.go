@@ -15,9 +15,9 @@ import (
 
 // readKnownExamples fills in r.known, and warns before any training if the validation images steer.
 func (r *run) readKnownExamples(ctx context.Context) {
-	r.known = overlap.NewChecker(r.Project, r.client, r.notef)
+	r.known = overlap.NewChecker(r.Project, r.client, r.Notef)
 	isUndescribed := func(campaign string) bool { return !slices.Contains(r.entry.Described, campaign) }
-	if !slices.ContainsFunc(r.allCampaigns(), isUndescribed) {
+	if !slices.ContainsFunc(r.campaigns.Names(r.seeds), isUndescribed) {
 		return
 	}
 
@@ -33,21 +33,21 @@ func (r *run) readKnownExamples(ctx context.Context) {
 	}
 
 	if err := r.known.Load(ctx, folder, dataset, r.sources.TrainingPaths()); err != nil {
-		r.warnf("It is unknown whether the test examples are held out: %v.", err)
+		r.Warnf("It is unknown whether the test examples are held out: %v.", err)
 	}
 }
 
 // describeModel records on the server what a verdict must know about an arm's last model: the planned number of seeds,
 // and the evaluation sets that are not held out. It does so once for each arm.
-func (r *run) describeModel(ctx context.Context, j project.Job) error {
-	r.mu.Lock()
-	isDescribed := slices.Contains(r.entry.Described, j.Campaign)
-	r.mu.Unlock()
+func (s *schedule) describeModel(ctx context.Context, j project.Job) error {
+	s.mu.Lock()
+	isDescribed := slices.Contains(s.history.Current.Described, j.Campaign)
+	s.mu.Unlock()
 	if isDescribed {
 		return nil
 	}
 
-	model, err := r.lastModel(ctx, j.Campaign)
+	model, err := s.lastModel(ctx, j.Campaign)
 	if err != nil {
 		return err
 	}
@@ -55,29 +55,29 @@ func (r *run) describeModel(ctx context.Context, j project.Job) error {
 	if model.TrainedOn != "" {
 		training.Datasets = strings.Split(model.TrainedOn, ", ")
 	}
-	if r.entry.PlansSeeds {
-		training.PlannedSeeds = r.seeds
+	if s.history.Current.PlansSeeds {
+		training.PlannedSeeds = s.seeds
 	}
 
 	// The plan is recorded even if the overlaps are unknown.
-	examples, overlapErr := queryRows[overlap.Example](ctx, r, model.Sequence, func(schema string) string {
+	examples, overlapErr := queryRows[overlap.Example](ctx, s.client, s.BaseCampaign.Space, model.Sequence, func(schema string) string {
 		return queries.Text("tested_examples", schema, model.ModelLine, model.Version)
 	})
 	if overlapErr == nil {
-		training.Overlapping, overlapErr = r.known.OverlappingSets(ctx, model.ModelLine, examples, training.Datasets)
+		training.Overlapping, overlapErr = s.known.OverlappingSets(ctx, model.ModelLine, examples, training.Datasets)
 	}
-	_, err = r.client.DescribeTraining(ctx, model.ModelLine, model.Version, training)
+	_, err = s.client.DescribeTraining(ctx, model.ModelLine, model.Version, training)
 	err = cmp.Or(overlapErr, err)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if err != nil { // as with an older server; the verdict is still valid for examples that are held out
-		r.warnf("It is unknown whether the examples of %s are held out: %v.", j.Campaign, err)
+		s.Warnf("It is unknown whether the examples of %s are held out: %v.", j.Campaign, err)
 		return nil
 	}
-	r.entry.Described = append(r.entry.Described, j.Campaign)
-	return r.saveEntry()
+	s.history.Current.Described = append(s.history.Current.Described, j.Campaign)
+	return s.history.Save()
 }

@@ -7,7 +7,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hone/cli/runcmd/console"
 	"hone/cli/runcmd/project"
+	"hone/cli/runcmd/services"
 	"hone/loop"
 )
 
@@ -19,7 +21,7 @@ func IsProject() bool {
 
 // serve opens the project in the working directory, starts its server, points c at that server and calls action.
 func serve(c *cli.Context, action func(*run) error) error {
-	r := &run{cli: c, hosting: true, listen: anyFreePort, stderr: &syncWriter{out: c.App.ErrWriter}}
+	r := &run{cli: c, hosting: true, listen: services.AnyFreePort, Console: console.New(c.App.ErrWriter)}
 	var err error
 	r.Project, err = openFolder(c, ".")
 	if err != nil {
@@ -34,7 +36,8 @@ func serve(c *cli.Context, action func(*run) error) error {
 			return err
 		}
 		defer stopServer()
-		defer publishAddress(r.serverURL)()
+		services.PublishAddress(r.serverURL)
+		defer services.UnpublishAddress()
 
 		if err := r.useServer(ctx); err != nil {
 			return err
@@ -50,7 +53,7 @@ func serve(c *cli.Context, action func(*run) error) error {
 // That name changes with each edit of the project, so no campaign mixes or reuses the samples of other sources.
 func Host(c *cli.Context, action func(project *loop.Campaign, generator string) error) error {
 	return serve(c, func(r *run) error {
-		r.notef("Using the project in this folder. Web UI: %s", r.serverURL)
+		r.Notef("Using the project in this folder. Web UI: %s", r.serverURL)
 		stopWorker, err := r.startHostedWorker(c.Context)
 		for errors.Is(err, errOutdated) { // each attempt rules out an entry of the history
 			stopWorker, err = r.startHostedWorker(c.Context)
@@ -61,11 +64,12 @@ func Host(c *cli.Context, action func(project *loop.Campaign, generator string) 
 		defer stopWorker()
 
 		pinned := r.BaseCampaign.GeneratorVersion
-		if pinned != "" && r.programVersion != "" && pinned != r.programVersion {
+		version := r.campaigns.ProgramVersion
+		if pinned != "" && version != "" && pinned != version {
 			return loop.Conflict("", "%s pins version %s of the generator, but the project's has version %s: "+
-				"change one of them", r.CampaignFile.Name, pinned, r.programVersion)
+				"change one of them", r.CampaignFile.Name, pinned, version)
 		}
-		return action(&r.BaseCampaign, cmp.Or(r.pinnedGenerator, r.BaseCampaign.Generator))
+		return action(&r.BaseCampaign, cmp.Or(r.campaigns.PinnedGenerator, r.BaseCampaign.Generator))
 	})
 }
 

@@ -3,17 +3,11 @@ package runcmd
 import (
 	"context"
 	"fmt"
-	"slices"
-
-	"github.com/goccy/go-yaml"
 
 	"hone/cli/cmdutil"
 	"hone/cli/like"
-	"hone/cli/request"
 	"hone/cli/runcmd/project"
 	"hone/internal/humanize"
-	"hone/loop"
-	"hone/loop/arms"
 )
 
 // This file implements the keys like and camera, which steer Hone's arm as hone make --like --camera would.
@@ -37,79 +31,17 @@ func (r *run) findPhotographs(ctx context.Context) (err error) {
 	return nil
 }
 
-// likeRounds returns the keys that divide a number of samples into the growing rounds of hone make --like. A project
-// keeps its own rounds if each costs a training.
-func (r *run) likeRounds(samples uint64) ([]yaml.MapItem, error) {
-	trainsEachRound := r.Train != "" && r.TrainOnce != project.TrainOnceBoth
-	if r.Like == "" || (trainsEachRound && r.BaseCampaign.Rounds > 1) {
-		return nil, nil
-	}
-
-	plan, err := request.New(&r.Space, []loop.Request{{Count: samples}}, request.Options{
-		Generator: r.BaseCampaign.Generator,
-		Gates:     []string{loop.LikenessGate},
-		TiltBy:    loop.LikenessGate,
-		Search:    r.BaseCampaign.SearchSamples,
-	})
-	if err != nil {
-		return nil, fmt.Errorf("%s: samples: like learns from earlier samples, so ask for at least %d",
-			r.Path(r.CampaignFile.Name), request.MinTilted)
-	}
-	return []yaml.MapItem{
-		{Key: "rounds", Value: plan.Campaign.Rounds - plan.Campaign.SearchRounds},
-		{Key: "first_samples", Value: plan.Campaign.FirstSamples},
-	}, nil
-}
-
-// likeKeys returns the keys that tilt a campaign towards the photographs, and give it the camera once that is fitted.
-func (r *run) likeKeys(arm string) []yaml.MapItem {
-	if r.Like == "" || arm == arms.Control {
-		return nil
-	}
-
-	var campaign struct{ Gates []any }
-	_ = yaml.Unmarshal(r.CampaignFile.Text, &campaign) // parse has validated the document
-	likeness := map[string]any{loop.LikenessGate: map[string]string{"reference": r.entry.Photographs}}
-	keys := []yaml.MapItem{
-		{Key: "gates", Value: append(campaign.Gates, likeness)},
-		{Key: "tilt_by", Value: loop.LikenessGate},
-	}
-	if r.entry.Camera.Space != "" && !r.Arms[arm].DropsCamera() {
-		keys = append(keys, yaml.MapItem{Key: "space", Value: r.entry.Camera.Space})
-	}
-	return keys
-}
-
-// fittedCamera is a camera in the history.
-type fittedCamera struct {
-	// Space is the version of the project's space that has the camera's factors, as NAME@VERSION.
-	Space string `json:"space"`
-	// Inputs identifies everything that the fit depends on.
-	Inputs string `json:"inputs"`
-}
-
-// firstCampaign returns the project's campaign with the size at which the run creates it.
-func (r *run) firstCampaign() loop.Campaign {
-	campaign := r.BaseCampaign
-	campaign.Samples = r.entry.firstCount(campaign.Samples)
-	return campaign
-}
-
 // reuseCamera gives the run the camera of an earlier one, if fitting it again would give the same.
 func (r *run) reuseCamera() {
 	if !r.needsCameraFit() {
 		return
 	}
 
-	c := r.firstCampaign()
+	c := r.campaigns.FirstCampaign()
 	r.entry.Camera.Inputs = project.DigestOfValues(r.reuse.StoreID(), r.Space,
 		r.entry.Photographs, r.Camera.Values, like.RenderCount(&c), c.Seed, c.Hold, c.Settings, c.QuotaBy)
-	for _, earlier := range slices.Backward(r.history) {
-		isSame := earlier.Server == r.remoteURL && earlier.Camera.Inputs == r.entry.Camera.Inputs
-		if isSame && r.reuse.IsActive() && earlier.Camera.Space != "" {
-			r.entry.Camera = earlier.Camera
-			return
-		}
+	if earlier, found := r.history.EarlierCamera(r.entry.Camera.Inputs); found && r.reuse.IsActive() {
+		r.entry.Camera = earlier
 	}
 }
 
@@ -139,10 +71,10 @@ func (r *run) prepareLike(ctx context.Context) error {
 		return err
 	}
 
-	campaign := r.firstCampaign()
+	campaign := r.campaigns.FirstCampaign()
 	camera.QuotaBy = campaign.QuotaBy
-	if r.pinnedGenerator != "" {
-		campaign.Generator = r.pinnedGenerator
+	if r.campaigns.PinnedGenerator != "" {
+		campaign.Generator = r.campaigns.PinnedGenerator
 		campaign.GeneratorVersion = ""
 	}
 	renders, err := camera.Renders(&campaign, r.entry.Suffix, "")
@@ -151,11 +83,11 @@ func (r *run) prepareLike(ctx context.Context) error {
 	}
 
 	name := renders.Campaign.Name
-	r.notef("Rendering %d images to fit the camera on.", renders.Campaign.Samples)
-	if err := r.createCampaign(ctx, name, renders.Document); err != nil {
+	r.Notef("Rendering %d images to fit the camera on.", renders.Campaign.Samples)
+	if err := r.campaigns.Create(ctx, name, renders.Document); err != nil {
 		return err
 	}
-	if err := r.awaitSamples(ctx, name); err != nil {
+	if err := r.follower.AwaitSamples(ctx, name); err != nil {
 		return err
 	}
 
@@ -167,5 +99,5 @@ func (r *run) prepareLike(ctx context.Context) error {
 		return err
 	}
 	r.entry.Camera.Space = humanize.Versioned(put.Name, put.Version)
-	return r.saveEntry()
+	return r.history.Save()
 }

@@ -14,12 +14,14 @@ var sqlFiles embed.FS
 
 var queries = sqlfile.MustParse(sqlFiles)
 
-// queryRows runs a query on the tables of the project's space, as of a sequence. query gets the space's schema.
-func queryRows[T any](ctx context.Context, r *run, sequence uint64, query func(schema string) string) ([]T, error) {
-	schema, err := api.Schema(ctx, r.client.OwnSQL, r.BaseCampaign.Space, sequence)
+// queryRows runs a query on the tables of a space, as of a sequence. query gets the space's schema.
+func queryRows[T any](
+	ctx context.Context, client *api.Client, space string, sequence uint64, query func(schema string) string,
+) ([]T, error) {
+	schema, err := api.Schema(ctx, client.OwnSQL, space, sequence)
 	if err != nil {
 		return nil, err
 	}
-	source := comparison.Source{Query: r.client.OwnSQL, Sequence: sequence}
+	source := comparison.Source{Query: client.OwnSQL, Sequence: sequence}
 	return comparison.Rows[T](ctx, &source, query(schema))
 }

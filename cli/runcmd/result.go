@@ -53,20 +53,6 @@ type Result struct {
 	Warnings []string `json:"warnings"`
 }
 
-func (r *run) warnf(format string, args ...any) {
-	r.warnings = append(r.warnings, fmt.Sprintf(format, args...))
-}
-
-// warnNow prints a warning, unless the run has it already, and keeps it for the result. Training jobs may call it.
-func (r *run) warnNow(warning string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if !slices.Contains(r.warnings, warning) {
-		r.warnings = append(r.warnings, warning)
-		r.printWarning(warning)
-	}
-}
-
 // complete runs the campaigns of every seed to their end, and gathers the report.
 func (r *run) complete(ctx context.Context, name string) (*Result, *report.Numbers, error) {
 	finish := r.compare
@@ -78,7 +64,7 @@ func (r *run) complete(ctx context.Context, name string) (*Result, *report.Numbe
 		return nil, nil, err
 	}
 	if result.Reused {
-		r.notef("This is the earlier result. After a change of data or of the environment, --fresh runs again.")
+		r.Notef("This is the earlier result. After a change of data or of the environment, --fresh runs again.")
 	}
 
 	// Collect all warnings before writing the report, which shows those of the comparison.
@@ -98,12 +84,12 @@ func (r *run) complete(ctx context.Context, name string) (*Result, *report.Numbe
 
 	fitted, err := results.SaveSpace(ctx, r.client, result.Campaign, results.Dir(result.Campaign))
 	if err != nil {
-		r.warnf("The fitted space was not written: %v.", err)
+		r.Warnf("The fitted space was not written: %v.", err)
 	} else if fitted != "" {
 		result.FittedSpace = r.Path(fitted)
 	}
 
-	result.Warnings = cmdutil.OrEmpty(r.warnings)
+	result.Warnings = cmdutil.OrEmpty(r.Warnings())
 	if result.Verdict != nil { // the report reads the comparison's own list
 		result.Verdict.Warnings = result.Warnings
 	}
@@ -127,9 +113,9 @@ func (r *run) complete(ctx context.Context, name string) (*Result, *report.Numbe
 func (r *run) warnOfSamples(ctx context.Context, dataset api.Dataset, wasExported bool) {
 	warn := func(warnings []string, err error) {
 		if err != nil {
-			r.warnf("The samples were not checked: %v.", err)
+			r.Warnf("The samples were not checked: %v.", err)
 		}
-		r.warnings = append(r.warnings, warnings...)
+		r.Keep(warnings...)
 	}
 
 	warn(like.CameraWarnings(r.cli, r.client, dataset, r.BaseCampaign.QuotaBy))
@@ -144,40 +130,41 @@ func (r *run) generate(ctx context.Context, name string) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	result := &Result{Campaign: name, Reused: c.Ended() && !r.created}
-	return result, r.awaitSamples(ctx, name)
+	result := &Result{Campaign: name, Reused: c.Ended() && !r.campaigns.Created}
+	return result, r.follower.AwaitSamples(ctx, name)
 }
 
 // compare trains all arms of every seed, and fetches the verdicts.
 func (r *run) compare(ctx context.Context, name string) (*Result, error) {
-	if err := r.trainAll(ctx); err != nil {
+	trainings := newSchedule(r)
+	if err := trainings.trainAll(ctx); err != nil {
 		return nil, err
 	}
 
 	verdicts, err := r.record.verdicts(ctx)
 	if err != nil {
-		return nil, r.noVerdictError(err)
+		return nil, noVerdictError(r.Project, err)
 	}
 	if err := r.record.finish(ctx, api.ExperimentDone); err != nil {
 		return nil, err
 	}
-	r.warnings = append(r.warnings, verdicts[0].Warnings...)
+	r.Keep(verdicts[0].Warnings...)
 	for _, verdict := range verdicts[1:] {
 		for _, warning := range verdict.Warnings {
-			if !slices.Contains(r.warnings, warning) {
-				r.warnf("Arm %s: %s", verdict.Arm, warning)
+			if !slices.Contains(r.Warnings(), warning) {
+				r.Warnf("Arm %s: %s", verdict.Arm, warning)
 			}
 		}
 	}
 
 	var separate []string // the seeds whose arms were trained by different runs
 	for seed := range r.seeds {
-		if seedName := arms.SeedName(name, seed); !r.entry.trainedTogether(r.CampaignsOf(seedName)) {
+		if seedName := arms.SeedName(name, seed); !r.entry.TrainedTogether(r.CampaignsOf(seedName)) {
 			separate = append(separate, seedName)
 		}
 	}
 	if len(separate) > 0 {
-		r.warnf("The arms of %s were trained by different invocations of hone run. If data, packages or environment "+
+		r.Warnf("The arms of %s were trained by different invocations of hone run. If data, packages or environment "+
 			"variables changed in between, run again with --fresh.", humanize.List(separate))
 	}
 	first := r.record.pair(arms.Hone, 0)
@@ -185,7 +172,7 @@ func (r *run) compare(ctx context.Context, name string) (*Result, error) {
 		Verdict:         &verdicts[0],
 		FurtherArms:     verdicts[1:],
 		Experiment:      name,
-		Reused:          !r.trained,
+		Reused:          !trainings.trained,
 		Campaign:        first.Campaign,
 		ControlCampaign: first.Control,
 	}
@@ -210,24 +197,24 @@ func (r *run) isFinished(ctx context.Context, seed int) bool {
 func (r *run) recordEdits() error {
 	r.entry.SuspectConfigFile = cmp.Or(r.entry.SuspectConfigFile, r.sources.AppearedDuringJobs())
 	if r.entry.SuspectConfigFile != "" {
-		r.warnf("%s appeared during the run. If the job reads it but did not write it, the arms are not comparable: "+
+		r.Warnf("%s appeared during the run. If the job reads it but did not write it, the arms are not comparable: "+
 			"run again with --fresh.", r.Path(r.entry.SuspectConfigFile))
 	}
 
 	if name := r.entry.SharedCheckpoint; name != "" {
-		r.warnings = append(r.warnings, project.SharedCheckpointWarning(name))
+		r.Keep(project.SharedCheckpointWarning(name))
 	}
 
 	r.sources.ForgetUnreadEdits(r.entry.Files)
 	if name := r.sources.EditedDuringJobs(); name != "" {
-		r.warnf("%s changed during the run, so the arms may not be comparable. If the job writes that file, list it "+
+		r.Warnf("%s changed during the run, so the arms may not be comparable. If the job writes that file, list it "+
 			"under ignore in hone.yaml.", r.Path(name))
 		r.entry.EditedMidway = true
 	} else if r.entry.EditedMidway {
-		r.warnf("The project was edited after these campaigns began, so the models may differ for that reason too. " +
+		r.Warnf("The project was edited after these campaigns began, so the models may differ for that reason too. " +
 			"The campaigns keep their first documents.")
 	}
-	return r.saveEntry()
+	return r.history.Save()
 }
 
 // warnOfUnequalStarts warns if the arms' first rounds, which no evidence has steered, have different distributions.
@@ -249,7 +236,7 @@ func (r *run) warnOfUnequalStarts(ctx context.Context, pair comparison.Pair) err
 	withinOnePoint := func(a, b float64) bool { return math.Abs(a-b) < 0.01 }
 	// The factors of a camera, which only Hone's arm has, come last.
 	if !slices.EqualFunc(shares[0], lists.Head(shares[1], len(shares[0])), withinOnePoint) {
-		r.warnf(`The arms differ from their first round on, so the gain is not that of steering alone. `+
+		r.Warnf(`The arms differ from their first round on, so the gain is not that of steering alone. `+
 			`With "floor: 0" in the policy %s, both start from the space's target.`, r.BaseCampaign.Policy)
 	}
 	return nil
@@ -296,14 +283,14 @@ func writeResult(w io.Writer, result *Result) {
 }
 
 // noVerdictError wraps an error of the comparison, and adds a remedy for the training job if its outcomes are at fault.
-func (r *run) noVerdictError(err error) error {
+func noVerdictError(p *project.Project, err error) error {
 	problem, ok := invalid.As(err)
 	switch {
 	case !ok:
 		return fmt.Errorf("compare the models: %w", err)
 	case problem.Field == "verdict": // it has a remedy of its own
 		return fmt.Errorf("there is no verdict: %s; %s", problem.Problem, problem.Remedy)
-	case r.IsScript:
+	case p.IsScript:
 		return fmt.Errorf("there is no verdict: %s. In both arms, the script must list the same examples", problem.Problem)
 	}
 	return fmt.Errorf(`there is no verdict: %s. In both arms, the job must log the same examples: `+

@@ -5,11 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -17,9 +15,13 @@ import (
 
 	"hone/api"
 	"hone/cli/like"
+	"hone/cli/runcmd/campaigns"
+	"hone/cli/runcmd/console"
+	"hone/cli/runcmd/history"
 	"hone/cli/runcmd/overlap"
 	"hone/cli/runcmd/project"
 	"hone/cli/runcmd/reuse"
+	"hone/cli/runcmd/services"
 	"hone/cli/runcmd/trainer"
 	"hone/examples/shapes"
 	"hone/loop/arms"
@@ -32,6 +34,7 @@ var errComplete = errors.New("the run is complete")
 // campaign file from which the run derives its campaigns.
 type run struct {
 	*project.Project
+	*console.Console
 
 	// Options.
 	remoteURL     string // the URL of --server without a password; empty for the embedded server
@@ -48,64 +51,34 @@ type run struct {
 
 	cli    *cli.Context // for the parts that other commands share; see useServer
 	began  time.Time
-	stderr io.Writer
 	logger *slog.Logger
 	fail   context.CancelCauseFunc // stops the run, with the cause as its error
-	// untilInterrupt ends only with Ctrl-C, and not with a failure. It is for the trainings that have all they need.
-	untilInterrupt context.Context //nolint:containedctx // the jobs need it beside the run's own context
+	// untilInterrupt ends only with Ctrl-C, and not with a failure.
+	untilInterrupt context.Context //nolint:containedctx // the schedule needs it beside the run's own context
 
-	client *api.Client
-	// history maps each version of the project's files to its campaigns, so that a repeated command can resume.
-	history []historyEntry
-	// entry is this run's entry in the history. It holds the name under which the campaigns run.
-	entry historyEntry
-	// previous is the entry of the last run, if that is not this run's.
-	previous historyEntry
-	// changedData names data that have changed since the last run, if any.
-	changedData string
 	// sources watches the project's files, and tells the user's edits from what the training job writes.
 	sources *project.Sources
-	// invocation identifies this run in the history.
-	invocation string
-	// startWorker sets these two if the project has a generator command.
-	pinnedGenerator string // as the campaigns name it: NAME or NAME@VERSION
-	programVersion  string // empty if the program reports none
-	// These record whether this run has run the setup command, submitted the documents, and created a campaign.
-	setupRan, setupDone, created bool
+	history *history.History
+	entry   *history.Entry // the history's current one, which has the name of the campaigns
 
-	photographs    like.Images // those of the key like
-	reuse          *reuse.Cache
-	busyUnits      atomic.Int64 // the units that the generator program has
-	trainer        *trainer.Runner
+	// useServer sets these parts.
+	client    *api.Client
+	campaigns *campaigns.Set
+	follower  campaigns.Follower
+	reuse     *reuse.Cache
+	trainer   *trainer.Runner
+
+	// These record whether this run has run the setup command, and submitted the documents.
+	setupRan, setupDone bool
+
+	photographs    like.Images       // those of the key like
 	record         *experimentRecord // nil without a training job
-	armsByCampaign atomic.Pointer[map[string]string]
 	known          *overlap.Checker
-
-	// While training jobs run, mu guards the fields below, and also entry and sources.
-	mu                sync.Mutex
-	checkpoints       *project.Checkpoints // nil before the first training job
-	trained           bool                 // whether this run has started a training job
-	finishedArms      map[int]int          // by seed
-	firstModelChecked bool                 // see warnOfFirstModel
-	warnings          []string
-}
-
-// syncWriter serialises the writes of the progress report and of child processes.
-type syncWriter struct {
-	mu  sync.Mutex
-	out io.Writer
-}
-
-func (w *syncWriter) Write(p []byte) (int, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.out.Write(p)
+	armsByCampaign atomic.Pointer[map[string]string]
 }
 
 // isEmbedded reports whether the run starts a server of its own.
 func (r *run) isEmbedded() bool { return r.remoteURL == "" }
-
-func (r *run) notef(format string, args ...any) { fmt.Fprintf(r.stderr, format+"\n", args...) }
 
 // withProjectLocked prepares the environment and the log, runs body, and turns the way in which it ended into an
 // error. binary is the result of binaryPath.
@@ -120,13 +93,13 @@ func (r *run) withProjectLocked(parent context.Context, binary string, body func
 		return err
 	}
 
-	lock, err := r.lock()
+	lock, err := services.Lock(r.Project)
 	if err != nil {
 		return err
 	}
 	defer lock.Close()
 
-	if err := prepareEnvironment(binary); err != nil {
+	if err := services.PrepareEnvironment(binary); err != nil {
 		return err
 	}
 
@@ -142,6 +115,8 @@ func (r *run) withProjectLocked(parent context.Context, binary string, body func
 	r.fail = fail
 	r.untilInterrupt = parent
 
+	r.history = history.New(r.Project, r.remoteURL)
+	r.entry = &r.history.Current
 	r.sources, err = r.OpenSources()
 	if err != nil {
 		return err
@@ -158,7 +133,7 @@ func (r *run) withProjectLocked(parent context.Context, binary string, body func
 	case err == nil, interrupted && errors.Is(err, errComplete):
 		return nil
 	case interrupted:
-		r.notef("Interrupted. Repeat the command to resume.")
+		r.Notef("Interrupted. Repeat the command to resume.")
 		return parent.Err()
 	}
 
@@ -169,18 +144,18 @@ func (r *run) withProjectLocked(parent context.Context, binary string, body func
 // runExperiment starts the services, completes the campaigns, and shows the result.
 func (r *run) runExperiment(ctx context.Context, show func(*Result) error, keep bool) (failure error) {
 	if r.isEmbedded() {
-		isFirstRun := !project.Exists(serverDir) && !project.Exists(historyFile)
+		isFirstRun := !project.Exists(services.ServerDir) && !project.Exists(history.File)
 		stop, err := r.startServer(ctx)
 		if err != nil {
 			return err
 		}
 
-		unpublish := publishAddress(r.serverURL)
+		services.PublishAddress(r.serverURL)
 		defer func() {
-			unpublish()
+			services.UnpublishAddress()
 
 			// A first run that fails before its first sample leaves no state: see discardState.
-			discard := isFirstRun && failure != nil && r.serverHasNoSamples(context.WithoutCancel(ctx))
+			discard := isFirstRun && failure != nil && serverHasNoSamples(context.WithoutCancel(ctx), r.client)
 			stop()
 			if discard {
 				failure = errors.Join(failure, discardState())
@@ -223,7 +198,7 @@ func (r *run) runExperiment(ctx context.Context, show func(*Result) error, keep 
 	if r.Train == "" {
 		page = server + "/campaigns/" + r.entry.Name
 	}
-	r.notef("Web UI: %s", page)
+	r.Notef("Web UI: %s", page)
 
 	result, figures, err := r.complete(ctx, r.entry.Name)
 	if err == nil {
@@ -243,7 +218,7 @@ func (r *run) runExperiment(ctx context.Context, show func(*Result) error, keep 
 	if err := r.recordFiles(); err != nil { // files that change from now on are the user's
 		return err
 	}
-	r.notef("\nThe web UI stays at %s until Ctrl-C.", page)
+	r.Notef("\nThe web UI stays at %s until Ctrl-C.", page)
 	<-ctx.Done()
 	return errComplete
 }
@@ -268,7 +243,7 @@ func (r *run) prepare(ctx context.Context) error {
 	// The last seed's campaigns are the last to be created.
 	isCreated := true
 	for _, campaign := range r.CampaignsOf(arms.SeedName(r.entry.Name, r.seeds-1)) {
-		_, found, err := r.findCampaign(ctx, campaign)
+		_, found, err := r.campaigns.Find(ctx, campaign)
 		if err != nil {
 			return err
 		}
@@ -293,11 +268,11 @@ func (r *run) prepare(ctx context.Context) error {
 // createFirstSeed makes the run's name final, says what the run needs, and creates the first campaigns. The worker
 // must have started, because the documents name its generator's version.
 func (r *run) createFirstSeed(ctx context.Context) error {
-	r.planCounts(r.reuse.StoreID(), r.reuse.IsActive())
+	r.history.PlanCounts(r.reuse.StoreID(), r.reuse.IsActive())
 	r.reuseCamera()
 
 	// Each step runs only if the earlier ones succeeded.
-	err := r.saveEntry()
+	err := r.history.Save()
 	if err == nil {
 		err = r.settleName(ctx)
 	}
@@ -324,5 +299,5 @@ func (r *run) createFirstSeed(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return r.createCampaigns(ctx, 0, arms.Control)
+	return r.campaigns.CreateArm(ctx, 0, arms.Control)
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"hone/cli/runcmd/reuse"
+	"hone/cli/runcmd/services"
 	"hone/cli/runcmd/trainer"
 )
 
@@ -16,7 +17,7 @@ import (
 var errOutdated = errors.New("the generator has changed since the campaigns began")
 
 // openStore chooses the run's store. It returns errOutdated if the run needs another entry in the history.
-func (r *run) openStore(ctx context.Context, generator *generatorProgram) (err error) {
+func (r *run) openStore(ctx context.Context, generator *services.Generator) (err error) {
 	if r.fresh {
 		err = os.RemoveAll(reuse.Dir)
 	}
@@ -30,11 +31,11 @@ func (r *run) openStore(ctx context.Context, generator *generatorProgram) (err e
 	}
 
 	continues := r.hosting || r.entry.Store != ""
-	if err := r.reuse.Open(r.sources, generator, r.programVersion, continues); err != nil {
+	if err := r.reuse.Open(r.sources, generator, r.campaigns.ProgramVersion, continues); err != nil {
 		return err
 	}
 	if r.hosting {
-		return cmp.Or(r.openDigestStore(ctx), generator.failure)
+		return cmp.Or(r.openDigestStore(ctx), generator.Failure)
 	}
 
 	if !r.resume && r.reuse.IsOutdated(ctx, r.entry.Store, r.setupRan) {
@@ -44,17 +45,12 @@ func (r *run) openStore(ctx context.Context, generator *generatorProgram) (err e
 		err = r.reuse.Choose(ctx)
 	}
 
-	// No later run continues the campaigns whose samples the generator no longer makes.
-	mark := func(e *historyEntry) { e.Outdated = e.Outdated || r.reuse.HasChanged(e.Store) }
-	for i := range r.history {
-		mark(&r.history[i])
-	}
-	mark(&r.entry)
+	r.history.MarkOutdated(r.reuse.HasChanged)
 	r.entry.EditedMidway = r.entry.EditedMidway || (r.resume && r.entry.Outdated)
 	if !reuse.HasStore(r.entry.Store) {
 		r.entry.Store = r.reuse.StoreID()
 	}
-	return cmp.Or(r.saveEntry(), generator.failure, err)
+	return cmp.Or(r.history.Save(), generator.Failure, err)
 }
 
 // openDigestStore is the part of openStore for hone make. That command keeps no copies of samples, but it continues its
@@ -62,12 +58,12 @@ func (r *run) openStore(ctx context.Context, generator *generatorProgram) (err e
 func (r *run) openDigestStore(ctx context.Context) error {
 	if r.reuse.IsOutdated(ctx, r.entry.DigestStore, r.setupRan) {
 		r.entry.Outdated = true
-		return cmp.Or(r.saveEntry(), errOutdated)
+		return cmp.Or(r.history.Save(), errOutdated)
 	}
 
 	err := r.reuse.ChooseDigests(r.entry.DigestStore)
 	r.entry.DigestStore = r.reuse.StoreID()
-	return cmp.Or(err, r.saveEntry())
+	return cmp.Or(err, r.history.Save())
 }
 
 // closeStore ends the use of the store. With --keep, the user may have erased samples; if that check fails, the next

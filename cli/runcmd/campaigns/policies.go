@@ -1,4 +1,4 @@
-package runcmd
+package campaigns
 
 import (
 	"cmp"
@@ -14,65 +14,65 @@ import (
 )
 
 // ownPolicy returns the name of a policy that the run submits itself. On a shared server it is unique to the project.
-func (r *run) ownPolicy(name string) string {
-	if r.isEmbedded() {
-		return "run." + name
+func (d *Design) ownPolicy(name string) string {
+	if d.IsShared {
+		return "run." + name + "." + d.Entry.Suffix
 	}
-	return "run." + name + "." + r.entry.Suffix
+	return "run." + name
 }
 
 // policyOf returns the policy of an arm. The default floor would blend an uneven target with the uniform distribution,
 // and so set the arms apart before any steering. An arm then gets a copy of its policy, whose floor is 0 unless the
 // policy sets it.
-func (r *run) policyOf(arm string) string {
+func (d *Design) policyOf(arm string) string {
 	switch {
 	case arm == arms.Control:
-		return r.ownPolicy(loop.StrategyTarget)
-	case r.Arms[arm].Policy != "":
-		return r.ownPolicy("arm." + arm)
-	case r.EvenTarget:
-		return r.BaseCampaign.Policy
+		return d.ownPolicy(loop.StrategyTarget)
+	case d.Arms[arm].Policy != "":
+		return d.ownPolicy("arm." + arm)
+	case d.EvenTarget:
+		return d.BaseCampaign.Policy
 	}
-	return r.ownPolicy(loop.StrategyHone)
+	return d.ownPolicy(loop.StrategyHone)
 }
 
 // policyDocument returns the text of the policy that policyOf names, with its original name.
-func (r *run) policyDocument(ctx context.Context, arm string) ([]byte, error) {
+func (s *Set) policyDocument(ctx context.Context, arm string) ([]byte, error) {
 	if arm == arms.Control {
 		return []byte("strategy: " + loop.StrategyTarget), nil
 	}
 
-	text := r.Arms[arm].PolicyFile.Text
+	text := s.Arms[arm].PolicyFile.Text
 	if text == nil {
-		original, err := r.client.ShowPolicy(ctx, cmp.Or(r.Arms[arm].Policy, r.BaseCampaign.Policy), 0)
+		original, err := s.Client.ShowPolicy(ctx, cmp.Or(s.Arms[arm].Policy, s.BaseCampaign.Policy), 0)
 		if err != nil {
 			return nil, err
 		}
 		text = []byte(original.Document)
 	}
-	if r.EvenTarget {
+	if s.EvenTarget {
 		return text, nil
 	}
 	return project.WithKeys(text, false /* replace */, yaml.MapItem{Key: "floor", Value: 0})
 }
 
 // putArmPolicies submits the run's own policies, with the campaign's owner.
-func (r *run) putArmPolicies(ctx context.Context) error {
-	for _, arm := range r.ArmNames() {
-		if r.policyOf(arm) == r.BaseCampaign.Policy {
+func (s *Set) putArmPolicies(ctx context.Context) error {
+	for _, arm := range s.ArmNames() {
+		if s.policyOf(arm) == s.BaseCampaign.Policy {
 			continue
 		}
-		keys := []yaml.MapItem{{Key: "name", Value: r.policyOf(arm)}}
-		if r.BaseCampaign.Owner != "" {
-			keys = append(keys, yaml.MapItem{Key: "owner", Value: r.BaseCampaign.Owner})
+		keys := []yaml.MapItem{{Key: "name", Value: s.policyOf(arm)}}
+		if s.BaseCampaign.Owner != "" {
+			keys = append(keys, yaml.MapItem{Key: "owner", Value: s.BaseCampaign.Owner})
 		}
 
-		text, err := r.policyDocument(ctx, arm)
+		text, err := s.policyDocument(ctx, arm)
 		if err == nil {
 			text, err = project.WithKeys(text, true /* replace */, keys...)
 		}
 		if err == nil {
-			_, err = r.client.PutPolicy(ctx, text, api.Because{Author: author})
+			_, err = s.Client.PutPolicy(ctx, text, api.Because{Author: author})
 		}
 		if err != nil {
 			return fmt.Errorf("submit the policy of arm %s: %w", arm, err)

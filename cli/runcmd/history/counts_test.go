@@ -1,4 +1,4 @@
-package runcmd
+package history
 
 import (
 	"cmp"
@@ -9,16 +9,15 @@ import (
 	"hone/loop"
 )
 
-// runSteeredByPhotographs returns a run whose rounds wait for no model.
-func runSteeredByPhotographs(samples uint64) *run {
-	return &run{
-		Project: &project.Project{Settings: project.Settings{Like: "photos"}, BaseCampaign: loop.Campaign{Samples: samples}},
-	}
+// steeredByPhotographs returns the history of a project whose rounds wait for no model.
+func steeredByPhotographs(samples uint64) *History {
+	p := &project.Project{Settings: project.Settings{Like: "photos"}, BaseCampaign: loop.Campaign{Samples: samples}}
+	return New(p, "")
 }
 
 func TestALargerSampleCountExtendsTheEarlierRounds(t *testing.T) {
-	earlier := runSteeredByPhotographs(100)
-	earlier.planCounts("store", true)
+	earlier := steeredByPhotographs(100)
+	earlier.PlanCounts("store", true)
 
 	for name, c := range map[string]struct {
 		samples     uint64
@@ -40,13 +39,13 @@ func TestALargerSampleCountExtendsTheEarlierRounds(t *testing.T) {
 			want:    []uint64{200},
 		},
 	} {
-		r := runSteeredByPhotographs(c.samples)
-		r.history = []historyEntry{earlier.entry}
+		h := steeredByPhotographs(c.samples)
+		h.entries = []Entry{earlier.Current}
 
-		r.planCounts(cmp.Or(c.store, "store"), !c.isNotReused)
+		h.PlanCounts(cmp.Or(c.store, "store"), !c.isNotReused)
 
-		if !slices.Equal(r.entry.Counts, c.want) {
-			t.Errorf("%s: got the counts %v, want %v", name, r.entry.Counts, c.want)
+		if !slices.Equal(h.Current.Counts, c.want) {
+			t.Errorf("%s: got the counts %v, want %v", name, h.Current.Counts, c.want)
 		}
 	}
 }

@@ -1,0 +1,157 @@
+package campaigns
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/goccy/go-yaml"
+
+	"hone/cli/request"
+	"hone/cli/runcmd/history"
+	"hone/cli/runcmd/project"
+	"hone/loop"
+	"hone/loop/arms"
+	"hone/spec"
+)
+
+// Design derives the documents of a run's campaigns and policies. It needs no server.
+type Design struct {
+	*project.Project
+	Entry *history.Entry
+	// IsShared is set unless the run has a server of its own.
+	IsShared bool
+	// Slots is the number of the generator's processes, or 0 if the user has not chosen.
+	Slots int
+	// PinnedGenerator is the project's generator program as NAME or NAME@VERSION, and ProgramVersion the version that
+	// it reports. Both are empty until it has started.
+	PinnedGenerator, ProgramVersion string
+}
+
+// Names returns the campaigns of some seeds, in the order in which they are trained.
+func (d *Design) Names(seeds int) (names []string) {
+	for seed := range seeds {
+		names = append(names, d.CampaignsOf(arms.SeedName(d.Entry.Name, seed))...)
+	}
+	return names
+}
+
+// Documents returns the documents of one seed's campaigns. Each arm learns from the model line of its
+// own name, and never from an evaluation set that the project does not name: any other set is held out. seed numbers
+// the repetitions of the experiment from 0.
+func (d *Design) Documents(name string, seed int) ([][]byte, error) {
+	base := d.BaseCampaign
+	base.Seed += uint64(seed)
+	text, err := d.commonDocument(name, base.Seed)
+	if err != nil {
+		return nil, err
+	}
+	if d.Train == "" {
+		text, err = project.WithKeys(text, true /* replace */, d.likeKeys(arms.Hone)...)
+		return [][]byte{text}, err
+	}
+
+	// Edit a copy of the key learn_from, with one entry if the project has none.
+	base.LearnFrom = make([]loop.LearnFrom, max(1, len(d.BaseCampaign.LearnFrom)))
+	copy(base.LearnFrom, d.BaseCampaign.LearnFrom)
+	for i := range base.LearnFrom {
+		from := &base.LearnFrom[i]
+		from.ModelLine = name
+		from.EvalSet = cmp.Or(from.EvalSet, loop.EvaluationSet(base.Name))
+	}
+
+	var documents [][]byte
+	for _, arm := range d.ArmNames() {
+		keys := d.likeKeys(arm)
+		if d.PlansOneTraining(arm) {
+			keys = append(keys, yaml.MapItem{Key: "advance", Value: loop.AdvancePublished})
+		}
+		document, err := project.WithKeys(text, true /* replace */, keys...)
+		if err == nil {
+			document, err = spec.Arm{Experiment: name, Name: arm, Policy: d.policyOf(arm)}.Document(document, &base)
+		}
+		if err != nil {
+			return nil, err
+		}
+		documents = append(documents, document)
+	}
+	return documents, nil
+}
+
+// commonDocument returns the project's campaign with the keys that the run sets in all arms.
+func (d *Design) commonDocument(name string, seed uint64) ([]byte, error) {
+	base := &d.BaseCampaign
+	keys := []yaml.MapItem{{Key: "name", Value: name}, {Key: "seed", Value: seed}}
+	if d.PinnedGenerator != "" {
+		keys = append(keys, yaml.MapItem{Key: "generator", Value: d.PinnedGenerator})
+	}
+
+	samples := d.Entry.FirstCount(base.Samples) - base.SearchSamples // the key leaves out those of a search
+	if len(d.Entry.Counts) > 1 {
+		keys = append(keys, yaml.MapItem{Key: "samples", Value: samples})
+	}
+	rounds, err := d.likeRounds(samples)
+	if err != nil {
+		return nil, err
+	}
+
+	// An average round gets a unit for each slot, unless the project has chosen the size.
+	if d.Slots > 1 && base.UnitSize == loop.DefaultUnitSize {
+		roundCount := base.Rounds
+		if rounds != nil {
+			roundCount = rounds[0].Value.(int)
+		}
+		size := min(max(1, samples/uint64(roundCount*d.Slots)), loop.DefaultUnitSize)
+		keys = append(keys, yaml.MapItem{Key: "unit_size", Value: size})
+	}
+	return project.WithKeys(d.CampaignFile.Text, true /* replace */, append(keys, rounds...)...)
+}
+
+// FirstCampaign returns the project's campaign with the size at which the run creates it.
+func (d *Design) FirstCampaign() loop.Campaign {
+	campaign := d.BaseCampaign
+	campaign.Samples = d.Entry.FirstCount(campaign.Samples)
+	return campaign
+}
+
+// likeRounds returns the keys that divide a number of samples into the growing rounds of hone make --like. A project
+// keeps its own rounds if each costs a training.
+func (d *Design) likeRounds(samples uint64) ([]yaml.MapItem, error) {
+	trainsEachRound := d.Train != "" && d.TrainOnce != project.TrainOnceBoth
+	if d.Like == "" || (trainsEachRound && d.BaseCampaign.Rounds > 1) {
+		return nil, nil
+	}
+
+	plan, err := request.New(&d.Space, []loop.Request{{Count: samples}}, request.Options{
+		Generator: d.BaseCampaign.Generator,
+		Gates:     []string{loop.LikenessGate},
+		TiltBy:    loop.LikenessGate,
+		Search:    d.BaseCampaign.SearchSamples,
+	})
+	if err != nil {
+		return nil, fmt.Errorf("%s: samples: like learns from earlier samples, so ask for at least %d",
+			d.Path(d.CampaignFile.Name), request.MinTilted)
+	}
+	return []yaml.MapItem{
+		{Key: "rounds", Value: plan.Campaign.Rounds - plan.Campaign.SearchRounds},
+		{Key: "first_samples", Value: plan.Campaign.FirstSamples},
+	}, nil
+}
+
+// likeKeys returns the keys that tilt a campaign towards the photographs, and give it the camera once that is fitted.
+func (d *Design) likeKeys(arm string) []yaml.MapItem {
+	if d.Like == "" || arm == arms.Control {
+		return nil
+	}
+
+	var campaign struct{ Gates []any }
+	_ = yaml.Unmarshal(d.CampaignFile.Text, &campaign) // parse has validated the document
+	likeness := map[string]any{loop.LikenessGate: map[string]string{"reference": d.Entry.Photographs}}
+	keys := []yaml.MapItem{
+		{Key: "gates", Value: append(campaign.Gates, likeness)},
+		{Key: "tilt_by", Value: loop.LikenessGate},
+	}
+	if d.Entry.Camera.Space != "" && !d.Arms[arm].DropsCamera() {
+		keys = append(keys, yaml.MapItem{Key: "space", Value: d.Entry.Camera.Space})
+	}
+	return keys
+}
