@@ -27,6 +27,8 @@ type use struct {
 	staysText func(value string) bool
 	// mayBeSyntax is set if the braces may belong to that code.
 	mayBeSyntax bool
+	// isUnexpanded is set in a here-document whose delimiter is quoted.
+	isUnexpanded bool
 }
 
 // analysis describes a command.
@@ -68,10 +70,12 @@ func marker(i int) string { return fmt.Sprintf("{hone_%d}", i) }
 // analyse lists the placeholders of a command in order.
 func analyse(line string) *analysis {
 	a := &analysis{}
-	a.visit(replace(line, func(name, _ string) string {
+	script := replaceInCommand(line, func(name, _ string) string {
 		a.uses = append(a.uses, use{name: name})
 		return marker(len(a.uses) - 1)
-	}))
+	})
+	a.visit(script)
+	a.visitHereDocuments(script)
 	return a
 }
 
@@ -220,6 +224,10 @@ var escapeInDoubleQuotes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `$`, `\$`, 
 
 // escape returns the text that the outermost shell must pass on, so that the innermost program gets the value.
 func (u *use) escape(value string) (string, error) {
+	if u.isUnexpanded {
+		return "", invalid.Errorf("command", "{%s} is in a here-document with a quoted delimiter, which gets no values", u.name).
+			WithRemedy("remove the delimiter's quotes, as in <<END, or write {{%s}} to pass the braces on", u.name)
+	}
 	if u.staysText != nil && !safeInCode.MatchString(value) && !u.staysText(value) {
 		return "", invalid.Errorf("command",
 			"{%s} is inside quotes that another program reads as code, and there its value %q would not stay text",

@@ -61,8 +61,14 @@ func endsInQuotes(text string) (isOpen bool) {
 // replace returns a shell command in which each placeholder is replaced by the result of by. quote is the quote that is
 // open at the placeholder, or empty.
 func replace(line string, by func(name, quote string) string) string {
-	quote := ""
-	return token.ReplaceAllStringFunc(line, func(word string) string {
+	replaced, _ := replaceFrom("", line, by)
+	return replaced
+}
+
+// replaceFrom is like replace for a part of a command. It takes the quote that is open at the part's start, and returns
+// the one at its end.
+func replaceFrom(quote, part string, by func(name, quote string) string) (replaced, lastQuote string) {
+	replaced = token.ReplaceAllStringFunc(part, func(word string) string {
 		switch {
 		case strings.HasPrefix(word, "{{"): // escaped braces
 			return word[1 : len(word)-1]
@@ -75,10 +81,15 @@ func replace(line string, by func(name, quote string) string) string {
 		}
 		return word
 	})
+	return replaced, quote
 }
 
 // reference returns the text that expands a variable to a single word, inside the given quotes.
 func reference(variable int, quote string) string {
+	if quote == inHereDocument {
+		return fmt.Sprintf("${hone_%d}", variable)
+	}
+
 	// This form is one word both inside and outside double quotes, which a command substitution may have reopened.
 	word := fmt.Sprintf(`${hone_%d+"$hone_%[1]d"}`, variable)
 	if quote == "'" { // single quotes expand nothing, so they are closed around the variable
@@ -120,7 +131,7 @@ func (c *Command) Fill(values map[string]string) (string, error) {
 	}
 
 	variable := -1
-	return assignments.String() + Strict(replace(line, func(_, quote string) string {
+	return assignments.String() + Strict(replaceInCommand(line, func(_, quote string) string {
 		variable++
 		return reference(variable, quote)
 	})), nil
