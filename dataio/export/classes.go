@@ -98,11 +98,11 @@ func (e *Export) indexClasses(ctx context.Context, firstID int, clip bool) (*cla
 
 	index.ids = lists.Tabulate(len(index.classes), func(i int) int { return firstID + i })
 	if v := e.validation; v != nil && v.file != "" {
-		warning, err := index.renumber(v, lists.SortedKeys(found))
+		warnings, err := index.renumber(v, lists.SortedKeys(found))
 		if err != nil {
 			return nil, err
 		}
-		if warning != "" {
+		for _, warning := range warnings {
 			e.warn(warning)
 		}
 	}

@@ -117,8 +117,8 @@ func labelFields(dir string) (count int) {
 }
 
 // renumber gives the index the classes of the validation data, with their numbers, followed by any others that the
-// samples have. generated lists the samples' classes. It returns a warning if the two differ.
-func (c *classIndex) renumber(v *validationSet, generated []string) (warning string, _ error) {
+// samples have. generated lists the samples' classes. It returns warnings if the two differ.
+func (c *classIndex) renumber(v *validationSet, generated []string) (warnings []string, _ error) {
 	own := map[string]loop.ObjectClass{} // with the samples' keypoints
 	for _, class := range c.classes {
 		own[class.Name] = class
@@ -130,10 +130,12 @@ func (c *classIndex) renumber(v *validationSet, generated []string) (warning str
 	for i, class := range v.classes {
 		id, err := strconv.Atoi(v.ids[i])
 		if err != nil {
-			return "", fmt.Errorf("%s: the class %q needs a whole number as its ID", v.file, class.Name)
+			return nil, fmt.Errorf("%s: the class %q needs a whole number as its ID", v.file, class.Name)
 		}
 		if slices.Contains(generated, names[i]) {
-			class = own[names[i]]
+			var warning string
+			class, warning = withKeypointOrder(own[names[i]], class.Keypoints)
+			warnings = append(warnings, warning)
 		}
 		c.classes = append(c.classes, class)
 		c.ids = append(c.ids, id)
@@ -144,11 +146,28 @@ func (c *classIndex) renumber(v *validationSet, generated []string) (warning str
 		c.ids = append(c.ids, slices.Max(c.ids)+1)
 	}
 
-	warning = compareClasses(generated, names)
+	warning := compareClasses(generated, names)
 	if warning != "" && slices.Equal(generated, []string{"object"}) { // the class of a mask alone
 		warning += " The generator can name its objects' classes in boxes.json."
 	}
-	return warning, nil
+	return lists.Filter(append(warnings, warning), func(w string) bool { return w != "" }), nil
+}
+
+// withKeypointOrder gives a class of the samples the keypoints of the validation data, in their order. If the names do
+// not match, the class keeps its own, and the warning says so.
+func withKeypointOrder(class loop.ObjectClass, validation []string) (_ loop.ObjectClass, warning string) {
+	if len(class.Keypoints) == 0 || len(validation) == 0 {
+		return class, ""
+	}
+
+	names := respell(validation, class.Keypoints)
+	if len(missingFrom(names, class.Keypoints)) > 0 {
+		return class, fmt.Sprintf("The keypoints of %s are in the order %s, but the validation data have %s. "+
+			"Give both the same names (in data.yaml, kpt_names), so that a column means the same point.",
+			class.Name, strings.Join(class.Keypoints, ", "), strings.Join(validation, ", "))
+	}
+	class.Keypoints = names
+	return class, ""
 }
 
 var separators = strings.NewReplacer("_", " ", "-", " ")
