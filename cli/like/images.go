@@ -50,6 +50,9 @@ func Find(c *cli.Context, option, value, space string) (Images, error) {
 		return Images{fmt.Sprintf("like-%.40s-%x", space, images.Digest[:5]), images, option}, nil
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return Images{}, err
+	case err == nil && importing.Conversion(value) != "":
+		return Images{}, invalid.Errorf(option, "%q is a file, and not a folder of images", value).
+			WithRemedy("%s", importing.Conversion(value))
 	}
 
 	// The value names no folder, so it must name a dataset.

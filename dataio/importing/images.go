@@ -134,7 +134,30 @@ func (m *Images) checkCount(n int) error {
 		problem += fmt.Sprintf("; %d other files or links to folders are ignored, such as %s",
 			len(m.Ignored), humanize.Printable(m.Ignored[0]))
 	}
-	return &loop.Error{Field: m.dir, Problem: problem, Remedy: "add real images; a few hundred work best"}
+
+	remedy := "add real images; a few hundred work best"
+	for _, path := range m.Ignored {
+		if conversion := Conversion(filepath.Join(m.dir, path)); conversion != "" {
+			remedy = conversion
+			break
+		}
+	}
+	return &loop.Error{Field: m.dir, Problem: problem, Remedy: remedy}
+}
+
+// Conversion says how to turn a video, or the photographs of a format that Hone does not read, into JPEG files. It
+// returns "" for any other file.
+func Conversion(path string) string {
+	dir := humanize.ShellQuote(filepath.Dir(path))
+	extension := filepath.Ext(path)
+	switch strings.ToLower(extension) {
+	case ".heic", ".heif", ".avif", ".jxl", ".gif":
+		return fmt.Sprintf("convert them with ImageMagick: mogrify -auto-orient -format jpg %s/*%s", dir, extension)
+	case ".mp4", ".m4v", ".mov", ".avi", ".mkv", ".webm", ".mpg", ".mpeg", ".mts", ".wmv":
+		return fmt.Sprintf("extract a frame for each second into a folder, and name that: "+
+			"mkdir frames && ffmpeg -i %s -vf fps=1 -q:v 2 frames/%%05d.jpg", humanize.ShellQuote(path))
+	}
+	return ""
 }
 
 // read returns a file and its header.

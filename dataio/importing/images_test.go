@@ -131,6 +131,20 @@ func TestImagesMustBeEnoughAndDistinct(t *testing.T) {
 	}
 }
 
+func TestTooFewImagesBesideHEICFilesOrAVideoGetTheCommandThatConvertsThem(t *testing.T) {
+	for name, want := range map[string]string{
+		"IMG_1.HEIC":  "/*.HEIC",
+		"my belt.mp4": "my belt.mp4' -vf fps=1",
+		"notes.txt":   "add real images",
+	} {
+		_, err := FindImages(t.Context(), imageFolder(t, 0, map[string][]byte{name: {0}}))
+
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %s", name, err, want)
+		}
+	}
+}
+
 func TestLargeImagesAreLimitedInNumber(t *testing.T) {
 	photo := halfLit(t, image.NewGray(image.Rect(0, 0, 1024, 768)), true)
 	files := map[string][]byte{}
