@@ -73,6 +73,7 @@ func (r *run) prepareLike(ctx context.Context) error {
 
 	campaign := r.campaigns.FirstCampaign()
 	camera.QuotaBy = campaign.QuotaBy
+	campaign.UnitSize = r.campaigns.UnitSize(like.RenderCount(&campaign))
 	if r.campaigns.PinnedGenerator != "" {
 		campaign.Generator = r.campaigns.PinnedGenerator
 		campaign.GeneratorVersion = ""

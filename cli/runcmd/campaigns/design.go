@@ -94,16 +94,28 @@ func (d *Design) commonDocument(name string, seed uint64) ([]byte, error) {
 		return nil, err
 	}
 
-	// An average round gets a unit for each slot, unless the project has chosen the size.
-	if d.Slots > 1 && base.UnitSize == loop.DefaultUnitSize {
+	if d.choosesUnitSize() {
 		roundCount := base.Rounds
 		if rounds != nil {
 			roundCount = rounds[0].Value.(int)
 		}
-		size := min(max(1, samples/uint64(roundCount*d.Slots)), loop.DefaultUnitSize)
+		size := d.UnitSize(samples / uint64(roundCount))
 		keys = append(keys, yaml.MapItem{Key: "unit_size", Value: size})
 	}
 	return project.WithKeys(d.CampaignFile.Text, true /* replace */, append(keys, rounds...)...)
+}
+
+// choosesUnitSize reports whether there are several slots, and the project has left the size of a unit open.
+func (d *Design) choosesUnitSize() bool {
+	return d.Slots > 1 && d.BaseCampaign.UnitSize == loop.DefaultUnitSize
+}
+
+// UnitSize returns the size that gives each slot a unit of a round, unless the project has chosen one.
+func (d *Design) UnitSize(roundSamples uint64) int {
+	if !d.choosesUnitSize() {
+		return d.BaseCampaign.UnitSize
+	}
+	return int(min(max(1, roundSamples/uint64(d.Slots)), loop.DefaultUnitSize))
 }
 
 // FirstCampaign returns the project's campaign with the size at which the run creates it.
