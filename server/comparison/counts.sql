@@ -10,6 +10,7 @@ SELECT
 	_example,
 	hash(coalesce(_task, '')) AS _task,
 	hash({object}) AS _object,
+	starts_with({object}, 'true:') AS _is_true_object,
 	if("group" <> example, hash("group"), NULL) AS _group,
 	_source,
 	{levels}
@@ -17,15 +18,16 @@ FROM ({outcomes})
 WHERE hash("group") % $partitions = $partition
 
 -- name: is_missing(has_example, rate, other_rates)
--- 1 if a model lacks an outcome that others have. In an example that it has, only the named objects count on which
--- another is correct: one on which they fail may be their false detection.
--- within: SELECT {} FROM (SELECT hash('') AS _object)
+-- 1 if a model lacks an outcome that others have. In an example that it has, a named object counts if it is a true
+-- one, or if another is correct on it: any other may be their false detection.
+-- within: SELECT {} FROM (SELECT hash('') AS _object, false AS _is_true_object)
 -- example: has_example = true
 -- example: rate = 0
 -- example: other_rates = 0, 1
 CASE
 	WHEN NOT {has_example} AND least({other_rates}) IS NOT NULL THEN 1
 	WHEN {rate} IS NULL AND least({other_rates}) = 0 AND _object <> hash('') THEN 1
+	WHEN {rate} IS NULL AND least({other_rates}) IS NOT NULL AND _is_true_object THEN 1
 	ELSE 0
 END
 
@@ -57,6 +59,7 @@ WITH objects AS (
 		_example,
 		_task,
 		_object,
+		bool_or(_is_true_object) AS _is_true_object,
 		min(_group) AS _named_group,
 		coalesce(bool_and(_source = 'target'), false) AS _target,
 		{rates},

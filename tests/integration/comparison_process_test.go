@@ -286,6 +286,20 @@ func TestComparisonPairsExamples(t *testing.T) {
 // page checks that the text of a page of the web UI has each of want.
 func (c *trial) page(path string, want ...string) {
 	c.t.Helper()
+	body := c.loadPage(path)
+	for strings.Contains(path, "wait=1") && strings.Contains(body, `class="empty pending"`) { // the wait has a limit
+		body = c.loadPage(path)
+	}
+
+	for _, part := range want {
+		if !strings.Contains(body, part) {
+			c.t.Errorf("%s lacks %q:\n%s", path, part, body)
+		}
+	}
+}
+
+func (c *trial) loadPage(path string) string {
+	c.t.Helper()
 	request, _ := http.NewRequestWithContext(c.ctx, http.MethodGet, c.server+path, nil)
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
@@ -294,11 +308,7 @@ func (c *trial) page(path string, want ...string) {
 	defer response.Body.Close()
 
 	body, _ := io.ReadAll(response.Body)
-	for _, part := range want {
-		if !strings.Contains(html.UnescapeString(string(body)), part) {
-			c.t.Errorf("%s lacks %q:\n%s", path, part, body)
-		}
-	}
+	return html.UnescapeString(string(body))
 }
 
 // The experiment, the impact of a dataset, the report and the web UI state one verdict, on the held-out set.

@@ -39,6 +39,8 @@ func TestAModelDoesNotWinByOmittingItsFailures(t *testing.T) {
 	c := newTrial(t)
 	answer := func(i int, correct bool) string { return measuredRow(i, "correct", correct) }
 	object := func(i int, correct bool) string { return answer(i%50, correct) + fmt.Sprintf(`,"object":"o%d"`, i) }
+	// The other side fails on the true objects that the leading side omits.
+	missed := func(i int, _ bool) string { return answer(i%50, i < 160) + fmt.Sprintf(`,"object":"true:a:%d"`, i) }
 	loss := func(i int, correct bool) string { return measuredRow(i, "loss", map[bool]int{false: 1}[correct]) }
 
 	// The leading side is right on all that it reports, and the other on four of five examples.
@@ -52,6 +54,7 @@ func TestAModelDoesNotWinByOmittingItsFailures(t *testing.T) {
 		"hone-omits-many":    {"correct", answer, 1, [2]int{200, 120}, "undecided"},
 		"hone-omits-two":     {"correct", answer, 1, [2]int{200, 198}, "better"},
 		"hone-omits-objects": {"correct", object, 1, [2]int{200, 120}, "undecided"},
+		"hone-omits-misses":  {"correct", missed, 1, [2]int{200, 160}, "undecided"},
 		"control-omits-many": {"correct", answer, 0, [2]int{120, 200}, "undecided"},
 		"hone-omits-losses":  {"loss", loss, 1, [2]int{200, 198}, "undecided"},
 		"loser-omits-losses": {"loss", loss, 1, [2]int{150, 200}, "better"},
