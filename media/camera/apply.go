@@ -30,7 +30,20 @@ func Apply(
 		}
 	}
 	obstacle = x.apply(settingsOf(s, scenario), seed)
-	return x.members, obstacle, nil
+	return x.withImageCopy(members), obstacle, nil
+}
+
+// withImageCopy returns the members, with the image under its second name again if the originals had one.
+func (x *sampleFiles) withImageCopy(originals []loop.Member) []loop.Member {
+	kept := annotation.WithoutImageCopy(originals)
+	changed := x.members[x.main]
+	for _, m := range originals {
+		isCopy := !slices.ContainsFunc(kept, func(other loop.Member) bool { return other.Ext == m.Ext })
+		if isCopy && changed.Ext == kept[x.main].Ext { // otherwise the format has changed
+			return append(x.members, loop.Member{Ext: m.Ext, Bytes: changed.Bytes})
+		}
+	}
+	return x.members
 }
 
 // apply changes the members.
@@ -69,8 +82,14 @@ func (x *sampleFiles) apply(s Settings, seed uint64) (obstacle string) {
 func (x *sampleFiles) blockedParameters() map[string]string {
 	blocked := map[string]string{}
 	classes := slices.Concat(lists.SortedKeys(x.classes), objectClasses(x.objects))
-	if class, ok := lists.First(classes, sideWords.hasAnyOf); ok {
+	hasSide := func(name string) bool { return sideWords.hasAnyOf(name) || annotation.OtherSide(name, nil) != name }
+	if class, ok := lists.First(classes, hasSide); ok {
 		blocked["mirror"] = "a class has a side, as " + class + " does"
+	}
+	for _, l := range lists.SortedValues(x.layers) {
+		if hasSide(stem(l.name)) {
+			blocked["mirror"] = "a file's name has a side, as " + l.name + " does"
+		}
 	}
 
 	for _, i := range lists.SortedKeys(x.views) {
@@ -110,7 +129,7 @@ func (x *sampleFiles) moveLabels(f *framing, b border) *framing {
 	moved := map[int]*raster{}
 	for i, l := range x.layers {
 		moved[i] = f.nearest(l.raster, b == repeated && !l.isDepth())
-		if !l.keepsContent(moved[i], (len(x.classes) > 0 || x.mayCount) && !x.numbersObjects(l)) {
+		if !l.keepsContent(moved[i], x.dependsOnEachValue(l)) {
 			return nil
 		}
 	}
@@ -140,18 +159,46 @@ func (x *sampleFiles) moveLabels(f *framing, b border) *framing {
 	return f
 }
 
+// dependsOnEachValue reports whether any value of a layer may be the reason for a label of the whole image.
+func (x *sampleFiles) dependsOnEachValue(l *layer) bool {
+	if x.numbersObjects(l) { // keepsObjects decides
+		return false
+	}
+	hasInstances := l.isStandardMask() && len(l.distinct()) > maxStandardClasses
+	return len(x.classes) > 0 || x.mayCount || (x.mayHaveClassFactor() && !hasInstances)
+}
+
+// mayHaveClassFactor reports whether a factor or a derived label may be the sample's class, without naming one of its
+// objects. A worker does not know the campaign's quota_by.
+func (x *sampleFiles) mayHaveClassFactor() bool {
+	objects := objectClasses(x.objects)
+	return len(x.space.Derived) > 0 || slices.ContainsFunc(x.space.Factors, func(f loop.Factor) bool {
+		namesObject := slices.ContainsFunc(objects, func(class string) bool { return f.Level(class) >= 0 })
+		return len(f.Levels) > 1 && isClass(f) && !namesObject
+	})
+}
+
+// classIsCount reports whether one of the sample's classes is the number of all its objects, or of those of one class.
+func (x *sampleFiles) classIsCount() bool {
+	counts := map[string]int{}
+	for _, o := range x.objects {
+		counts[o.Class]++
+	}
+	isClass := func(count int) bool { return x.classes[strconv.Itoa(count)] != "" }
+	return isClass(len(x.objects)) || slices.ContainsFunc(slices.Collect(maps.Values(counts)), isClass)
+}
+
 // keepsObjects reports whether enough objects remain for the sample's count, class and levels to stay true.
 func (x *sampleFiles) keepsObjects(moved []*annotation.Object) bool {
 	remaining := lists.Filter(moved, func(o *annotation.Object) bool { return o != nil })
-	classIsCount := x.classes[strconv.Itoa(len(x.objects))] != ""
-	if x.mayCount || classIsCount {
+	if x.mayCount || x.classIsCount() {
 		return len(remaining) == len(x.objects)
 	}
 
 	// If the sample's class names no object, as "defective" does, any class of objects may be the reason for it.
 	all := objectClasses(x.objects)
 	needed := lists.Filter(all, func(c string) bool { return x.classes[c] != "" || slices.Contains(x.levels, c) })
-	if len(needed) == 0 && len(x.classes) > 0 {
+	if (len(needed) == 0 && len(x.classes) > 0) || x.mayHaveClassFactor() {
 		needed = all
 	}
 

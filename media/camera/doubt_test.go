@@ -149,6 +149,10 @@ func TestWarningsNameWhatTheUsersFactorsMayHarm(t *testing.T) {
 		{zoom, textFile("label.txt", "0 0.3 0.4"), "ignores its framing factors, because label.txt"},
 		{blur, shades("other.png"), "appearance of other.png"},
 		{mirror, textFile("class.txt", "turn_left"), "ignores m where a class has a side"},
+		{mirror, textFile("class.txt", "hand_L"), "ignores m where a class has a side"},
+		{mirror, pngFile(t, "left_lung_mask.png", rectangles(1, image.Rect(1, 1, 9, 9))), "a file's name has a side"},
+		{mirror, textFile("keypoints.json", `[{"class": "a", "points": {"mouth_48": [1, 1]}}]`), "json: mouth_48."},
+		{zoom, pngFile(t, "gt.png", rectangles(1, image.Rect(1, 1, 2, 2), image.Rect(5, 5, 6, 6))), "false: gt.png"},
 		{mirror, textFile("keypoints.json", `[{"class": "a", "points": {"nose": [1, 1], "p7": [5, 5]}}]`), "json: p7."},
 	} {
 		s := spaceOf(t, classFactor, c.factor)
@@ -158,6 +162,18 @@ func TestWarningsNameWhatTheUsersFactorsMayHarm(t *testing.T) {
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%s with %s: the warnings are %q, and should say %q", c.factor, c.label.Ext, got, c.want)
 		}
+	}
+}
+
+func TestAnImageInTheColoursOfAFlatRenderIsNoMask(t *testing.T) {
+	l := NewLabels(spaceOf(t, classFactor), "")
+	first := rectangles(90, image.Rect(1, 1, 9, 9), image.Rect(20, 1, 29, 9))
+	second := rectangles(90, image.Rect(3, 1, 11, 9), image.Rect(22, 1, 31, 9))
+
+	_, err := l.Inspect([]loop.Member{pngFile(t, "image.png", first), pngFile(t, "after.png", second)})
+
+	if err != nil || !strings.Contains(l.Doubt(), "after.png") {
+		t.Errorf("the doubt is %q, %v", l.Doubt(), err)
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"image"
 	"maps"
 	"slices"
+	"strings"
+	"unicode"
 
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -76,7 +78,8 @@ func (l *Labels) Inspect(members []loop.Member) (image.Image, error) {
 	maps.Copy(l.blocked, x.blockedParameters())
 	for _, o := range x.objects {
 		for _, name := range o.Order {
-			if annotation.OtherSide(name, o.Order) == name && !midlineWords.hasAllOf(name) {
+			isMidline := midlineWords.hasAllOf(name) && !strings.ContainsFunc(name, unicode.IsDigit) // mouth_48 is a corner
+			if annotation.OtherSide(name, o.Order) == name && !isMidline {
 				l.sideless[name] = true
 			}
 		}

@@ -112,6 +112,10 @@ func TestTheFramingKeepsWhatALabelOfTheWholeImageDependsOn(t *testing.T) {
 	withVoid := rectangles(1, areas[0])
 	withVoid.SetGray(24, 16, color.Gray{Y: 255})
 
+	fiveValues := rectangles(1, areas[0], areas[1], image.Rect(16, 10, 18, 12), image.Rect(28, 20, 30, 22))
+	twoDents := textFile("boxes.json", `[{"class": "dent", "box": [1, 1, 3, 3]}, {"class": "dent", "box": [21, 13, 3, 3]},
+		{"class": "can", "box": [20, 12, 8, 8]}]`)
+
 	for name, c := range map[string]struct {
 		labels []loop.Member
 		moves  bool
@@ -119,6 +123,8 @@ func TestTheFramingKeepsWhatALabelOfTheWholeImageDependsOn(t *testing.T) {
 		"only void would remain": {[]loop.Member{pngFile(t, "mask.png", withVoid)}, false},
 		"an array's only object": {[]loop.Member{numpyFile("mask.npy", testSize.Y, testSize.X)}, false},
 		"a class of a mask":      {[]loop.Member{mask, textFile("cls", "7")}, false},
+		"one of five values":     {[]loop.Member{pngFile(t, "mask.png", fiveValues), textFile("cls", "4")}, false},
+		"a count of one class":   {[]loop.Member{twoDents, textFile("label.txt", "2")}, false},
 		"a count":                {[]loop.Member{boxes, textFile("label.json", `{"count": 2}`)}, false},
 		"the class's object":     {[]loop.Member{boxes, textFile("class.txt", "dent")}, false},
 		"a class without object": {[]loop.Member{boxes, textFile("class.txt", "defective")}, false},
@@ -129,6 +135,40 @@ func TestTheFramingKeepsWhatALabelOfTheWholeImageDependsOn(t *testing.T) {
 		if moved := !bytes.Equal(out[0].Bytes, c.labels[0].Bytes); moved != c.moves {
 			t.Errorf("%s: moved is %v", name, moved)
 		}
+	}
+}
+
+func TestTheLastObjectOfAClassStaysIfAFactorMayBeTheSamplesClass(t *testing.T) {
+	boxes := textFile("boxes.json", `[{"class": "dent", "box": [1, 1, 3, 3]}, {"class": "can", "box": [20, 12, 8, 8]}]`)
+	for factor, want := range map[string]int{
+		"{name: quality, levels: [defective, ok]}": 2,
+		"{name: light, edges: [0, 1, 2]}":          1,
+	} {
+		x, err := open([]loop.Member{boxes, pngFile(t, "image.png", rectangles(99))}, spaceOf(t, factor))
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		x.apply(Settings{"zoom": 2}, 7)
+
+		if got := bytes.Count(x.members[0].Bytes, []byte(`"class"`)); got != want {
+			t.Errorf("%s: %d objects remain, want %d", factor, got, want)
+		}
+	}
+}
+
+func TestAnImageKeepsItsSecondName(t *testing.T) {
+	s := spaceOf(t, "{name: e, camera: exposure, range: [2, 3]}")
+	original := pngFile(t, "image.png", rectangles(50, image.Rect(1, 1, 9, 9)))
+	members := []loop.Member{{Ext: "depth_of_field.png", Bytes: original.Bytes}, original}
+
+	out, _, err := Apply(members, s, loop.Scenario{Codes: []loop.Code{0}, Fractions: []uint32{0}}, 7)
+
+	if err != nil || len(out) != 2 || out[1].Ext != "depth_of_field.png" {
+		t.Fatalf("got %d files, %v", len(out), err)
+	}
+	if !bytes.Equal(out[0].Bytes, out[1].Bytes) || bytes.Equal(out[0].Bytes, original.Bytes) {
+		t.Error("both names must have the changed image")
 	}
 }
 

@@ -29,12 +29,44 @@ func (l *layer) isDepth() bool { return depthWords.hasAnyOf(stem(l.name)) }
 
 func (l *layer) isStandardMask() bool { return annotation.KindOf(l.name) == annotation.Mask }
 
-// staysTrue reports whether the layer is a mask or depth map, whose values do not depend on the framing.
-func (l *layer) staysTrue() bool {
+// staysTrue reports whether the layer is a mask or depth map of an image, whose values do not depend on the framing.
+func (l *layer) staysTrue(of *raster) bool {
 	if l.isDepth() || maskWords.hasLastOf(stem(l.name)) {
 		return true
 	}
-	return !measureWords.hasAnyOf(stem(l.name)) && (maskWords.hasAnyOf(stem(l.name)) || len(l.distinct()) <= maxClasses)
+	if measureWords.hasAnyOf(stem(l.name)) {
+		return false
+	}
+	looksLikeMask := len(l.distinct()) <= maxClasses && !l.hasMostlyDots() && !l.hasColoursOf(of)
+	return maskWords.hasAnyOf(stem(l.name)) || looksLikeMask
+}
+
+// hasMostlyDots reports whether most pixels other than 0 stand alone, as in the map of a crowd's heads.
+func (l *layer) hasMostlyDots() bool {
+	width := l.size.X
+	pixels := width * l.size.Y
+	isSet := func(i int) bool { return i >= 0 && i < pixels && l.pixel(i) != 0 }
+
+	var set, alone int
+	for i := range pixels {
+		if !isSet(i) {
+			continue
+		}
+		set++
+		if !isSet(i-1) && !isSet(i+1) && !isSet(i-width) && !isSet(i+width) {
+			alone++
+		}
+	}
+	return 2*alone > set
+}
+
+// hasColoursOf reports whether the layer has the few colours of an image, as another view of a flat-shaded scene does.
+// A binary mask may equal its image.
+func (l *layer) hasColoursOf(other *raster) bool {
+	own := l.distinct()
+	others := other.distinct()
+	shared := lists.Count(own, func(pixel uint64) bool { return slices.Contains(others, pixel) })
+	return len(own) > 2 && len(others) <= maxClasses && shared == len(own)
 }
 
 // allowsZeroPadding reports whether 0 is known to mean nothing, as opposed to a class such as road. A background
@@ -55,11 +87,14 @@ func (l *layer) allowsZeroPadding() bool {
 	return slices.Min(sides) > 0 && lists.Sum(sides) > width+height
 }
 
-// keepsContent reports whether the moved layer still shows an object. If the sample has a class, any of a mask's
-// classes may be the reason for it, so all must remain.
-func (l *layer) keepsContent(moved *raster, hasClass bool) bool {
+// keepsContent reports whether the moved layer still shows an object. With needsAll, every value must remain.
+func (l *layer) keepsContent(moved *raster, needsAll bool) bool {
 	if slices.Max(l.values) > 0 && slices.Max(moved.values) == 0 {
 		return false
+	}
+	if needsAll && l.isStandardMask() && l.channels == 1 { // it may have any number of instances
+		remaining := lists.Set(moved.values)
+		return !slices.ContainsFunc(l.values, func(value uint16) bool { return !remaining[value] })
 	}
 	before := l.distinct()
 	if l.isDepth() || len(before) == 1 || len(before) > maxClasses {
@@ -68,8 +103,7 @@ func (l *layer) keepsContent(moved *raster, hasClass bool) bool {
 
 	after := moved.distinct()
 	remains := func(value uint64) bool { return slices.Contains(after, value) }
-	hasInstances := l.isStandardMask() && len(before) > maxStandardClasses
-	if hasClass && !hasInstances {
+	if needsAll {
 		return lists.Count(before, remains) == len(before)
 	}
 

@@ -199,7 +199,7 @@ func (x *sampleFiles) readImage(i int, file *imagefile.File) (problem string) {
 		return cmp.Or(problem, err.Error())
 	}
 	l.name = m.Ext
-	if !l.staysTrue() {
+	if !l.staysTrue(x.image) {
 		x.otherImage = m.Ext
 	}
 	if problem == "" {
@@ -210,7 +210,7 @@ func (x *sampleFiles) readImage(i int, file *imagefile.File) (problem string) {
 
 func (x *sampleFiles) addLayer(i int, l *layer) {
 	x.layers[i] = l
-	if !l.staysTrue() {
+	if !l.staysTrue(x.image) {
 		x.doubt = cmp.Or(x.doubt, l.name+" is not known to be a mask or depth map")
 	}
 }

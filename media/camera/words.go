@@ -18,7 +18,7 @@ var (
 		index indexob indexma alpha matte trimap`)
 	depthWords = newVocabulary("depth depthmap distance mist z")
 	// viewWords make up the name of another photograph of the scene, such as right.png or frame_2.png.
-	viewWords = newVocabulary(`left right l r stereo view cam camera eye frame image img rgb
+	viewWords = newVocabulary(`left right l r stereo view cam camera eye frame image img im rgb
 		first second next prev previous`)
 	// midlineWords make up the names of keypoints that are their own mirror images.
 	midlineWords = newVocabulary(`nose head forehead chin mouth neck chest thorax spine pelvis root tail
