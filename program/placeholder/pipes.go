@@ -24,11 +24,8 @@ const (
 		`echo "a command before a pipe exited with status $hone_status" >&2; kill -s USR1 $$' EXIT; ( `
 )
 
-var (
-	// comparison matches the commands whose status 1 is a result: nothing was found, or the files differ.
-	comparison = regexp.MustCompile(`^(\w+=\S* +)*(\S*/)?([efz]?grep|rg|diff|cmp) `)
-	python     = regexp.MustCompile(`\bpython|\.py\b`)
-)
+// comparison matches the commands whose status 1 is a result: nothing was found, or the files differ.
+var comparison = regexp.MustCompile(`^(\w+=\S* +)*(\S*/)?([efz]?grep|rg|diff|cmp) `)
 
 // Strict returns a script that fails if a command on the left of a pipe fails, as in "train | tee log".
 func Strict(script string) string {
@@ -38,25 +35,22 @@ func Strict(script string) string {
 	}
 
 	for _, s := range slices.Backward(stages) {
-		script = script[:s.from] + watched(script[s.from:s.to], script[s.to:]) + script[s.to:]
+		script = script[:s.from] + watched(script[s.from:s.to]) + script[s.to:]
 	}
 	return exitOnSignal + script
 }
 
-// watched returns a command that signals its failure. rest is the script from the pipe after it.
-func watched(command, rest string) string {
+// watched returns a command that signals its failure.
+func watched(command string) string {
 	success := "0"
 	if comparison.MatchString(command) {
 		success = "0|1"
 	}
 	wrapped := fmt.Sprintf(signalOnFailure, success) + command + ") )"
 
-	// Python writes its buffered output when it crashes, which may end the reader first. cat keeps the pipe open until
-	// there is more to write, so that such a crash is not excused.
-	if python.MatchString(command) && strings.Contains(rest, "head") {
-		return wrapped + " | { cat || true; } "
-	}
-	return wrapped
+	// A program's last output before a crash may end the reader first. cat keeps the pipe open until there is more to
+	// write, so that such a crash is not excused.
+	return wrapped + " | { cat || true; } "
 }
 
 // HidesFailures reports whether a shell that a command starts, as with sh -c, runs a pipeline. [Strict] does not reach
