@@ -18,11 +18,15 @@ var (
 	// checkpointExtensions adds the formats that hold either models or data.
 	checkpointExtensions = append(
 		strings.Fields(`.h5 .hdf5 .bin .pkl .pickle .sav .npz .npy .msgpack .rds .jld2 .mat .zip`), modelExtensions...)
+	// pickleExtensions are those in which scikit-learn's models are saved. dataName matches the files that hold data.
+	pickleExtensions = strings.Fields(`.pkl .pickle .sav`)
+	dataName         = regexp.MustCompile(`(?i)data|image|embedding|vocab|label|split|index|stats|test|val`)
 	// downloadName matches the names of common pretrained weights, and of caches.
 	downloadName = regexp.MustCompile(
 		`(?i)pretrained|cache|features|(^|/)(yolo|rtdetr|vgg|vit|dino|convnext|(res|dense|mobile|efficient)net)[^/]*$`)
 	// checkpointWord matches a path that suggests a trained model, in any format.
-	checkpointWord = regexp.MustCompile(`(?i)model|checkpoint|ckpt|weights|(\b|_)(best|last|latest|final)(\b|_)`)
+	checkpointWord = regexp.MustCompile(`(?i)model|checkpoint|ckpt|weights|tuned|classifier|regressor|` +
+		`(\b|_)(best|last|latest|final|trained|clf|xgb|lgbm?)(\b|_)`)
 	// stepNumber matches what tells the checkpoints of one training apart, and jobWord what may tell trainings apart.
 	stepNumber = regexp.MustCompile(`(?i)(epoch|step|iter|checkpoint|loss|acc)[-_=]?[\d.]+`)
 	jobWord    = regexp.MustCompile(`[[:alnum:]]*\d[[:alnum:]]*`)
@@ -75,6 +79,14 @@ func (c *Checkpoints) scan() {
 	for _, path := range c.training.paths() {
 		if !filepath.IsLocal(path) {
 			addFiles(files, path, c.project.ignoresData, map[string]bool{})
+		}
+	}
+
+	// The folders of loggers count as scratch, but Lightning saves its checkpoints there.
+	for _, pattern := range []string{"lightning_logs/*/*.ckpt", "lightning_logs/*/*/*.ckpt"} {
+		names, _ := filepath.Glob(pattern) // the pattern is valid
+		for _, name := range names {
+			addFiles(files, name, func(name string) bool { return matchesAny(name, c.project.Ignore) }, map[string]bool{})
 		}
 	}
 
@@ -137,7 +149,8 @@ func (c *Checkpoints) End(j Job, succeeded bool) (shared string) {
 		})
 		isLacking := !hasCampaign && counts[kindOf(withoutStep(name))] < c.finished
 		// A file that only one of consecutive jobs writes may be a download or a cache.
-		isModel := hasExtension(name, modelExtensions) || hasCheckpointWord(name)
+		isPickledModel := hasExtension(name, pickleExtensions) && !dataName.MatchString(name)
+		isModel := hasExtension(name, modelExtensions) || isPickledModel || hasCheckpointWord(name)
 		isDownload := downloadName.MatchString(name) && !checkpointWord.MatchString(filepath.Base(name))
 		return len(c.files[name].writers) == 0 || (isLacking && (c.ranInParallel || (isModel && !isDownload)))
 	})

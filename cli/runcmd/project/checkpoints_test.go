@@ -39,11 +39,13 @@ func sharedCheckpoint(t *testing.T, p *Project, name string, jobs []Job, paralle
 
 func TestACheckpointIsSharedUnlessEachJobHasItsOwn(t *testing.T) {
 	for name, want := range map[string]bool{
-		"best.pt":                         true,
-		"out/model.json":                  true,
-		"../scratch-disk/net.pth":         true,
-		"agent.zip":                       true,
-		"hone-results/best.pt":            true,
+		"best.pt":                              true,
+		"out/model.json":                       true,
+		"../scratch-disk/net.pth":              true,
+		"agent.zip":                            true,
+		"hone-results/best.pt":                 true,
+		"lightning_logs/checkpoints/last.ckpt": true,
+		"lightning_logs/version_NUMBER/checkpoints/epoch=3.ckpt": false,
 		"net-ARM.pt":                      true,
 		"net-SEED.pt":                     true,
 		"CAMPAIGN.pt":                     false,
@@ -77,7 +79,15 @@ func TestOnlyAResumedJobMayOverwriteAnEarlierRunsCheckpoint(t *testing.T) {
 }
 
 func TestAModelThatOnlyTheFirstJobWritesIsSharedUnlessItIsADownload(t *testing.T) {
-	for name, want := range map[string]bool{"clf.joblib": true, "weights/resnet18.pth": false, "images.zip": false} {
+	for name, want := range map[string]bool{
+		"clf.joblib":            true,
+		"forest.pkl":            true,
+		"xgb.json":              true,
+		"resnet18_finetuned.pt": true,
+		"weights/resnet18.pth":  false,
+		"test_images.pkl":       false,
+		"images.zip":            false,
+	} {
 		c := WatchCheckpoints(completeRun(t, newProject(t)))
 		c.Begin(jobsOfTwoSeeds[0])
 		foldertest.Edit(t, name)

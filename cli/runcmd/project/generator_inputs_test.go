@@ -69,15 +69,16 @@ func TestSamplesAreReusedAfterAnEditThatCannotReachTheGenerator(t *testing.T) {
 
 func TestSamplesAreGeneratedAgainAfterAnEditThatMayReachTheGenerator(t *testing.T) {
 	for name, c := range map[string]inputCase{
-		"the generator":                      {"", "render.py"},
-		"a document that it reads":           {`open("space.yaml")`, "space.yaml"},
-		"images that nothing names":          {"", "textures/1.png"},
-		"text that nothing names":            {"", "nut.txt"},
-		"a name that it may compose":         {`open(name + ".json")`, "fit.json"},
-		"a level that is a path":             {"", "bg/beach.jpg"},
-		"code that nothing names":            {"", "helper.py"},
-		"a module beside a script elsewhere": {"", "../tools/scene.py"},
-		"data beside a script elsewhere":     {"", "../tools/lenses/1.npy"},
+		"a folder whose path has several parts": {`join(dirname(__file__), "..", "assets")`, "../assets/7.png"},
+		"the generator":                         {"", "render.py"},
+		"a document that it reads":              {`open("space.yaml")`, "space.yaml"},
+		"images that nothing names":             {"", "textures/1.png"},
+		"text that nothing names":               {"", "nut.txt"},
+		"a name that it may compose":            {`open(name + ".json")`, "fit.json"},
+		"a level that is a path":                {"", "bg/beach.jpg"},
+		"code that nothing names":               {"", "helper.py"},
+		"a module beside a script elsewhere":    {"", "../tools/scene.py"},
+		"data beside a script elsewhere":        {"", "../tools/lenses/1.npy"},
 
 		"a module that both import":         {"from model import SIZE", "model.py"},
 		"a module in a list of imports":     {"from . import (\n    other,\n    model,\n)", "model.py"},

@@ -83,6 +83,8 @@ var (
 	// loadsAnyModule matches code that computes the name of a module.
 	loadsAnyModule = regexp.MustCompile(`\b(importlib|__import__|runpy|hydra)\b`)
 	word           = regexp.MustCompile(`\w+`)
+	// pathJoint matches what stands between two quoted parts of a path, as in join("..", "assets") and ".." / "assets".
+	pathJoint = regexp.MustCompile(`["']\s*[,/]\s*["']`)
 	// pathWord matches a run of characters that may be a path.
 	pathWord = regexp.MustCompile(`[\pL\pN_./~$@+-]+`)
 	// quotedWords matches a short quoted text, which may be a path with spaces.
@@ -125,7 +127,7 @@ func (p *programText) paths() []string {
 	home, _ := os.UserHomeDir()
 
 	text := writtenFile.ReplaceAllString(p.text, "")
-	words := pathWord.FindAllString(text, -1)
+	words := pathWord.FindAllString(text+"\n"+pathJoint.ReplaceAllString(text, "/"), -1)
 	for _, quoted := range quotedWords.FindAllString(text, -1) {
 		quoted = quoted[1 : len(quoted)-1]
 		words = append(words, quoted)
