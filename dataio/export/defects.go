@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"io"
+	"math"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -18,6 +19,7 @@ import (
 	"hone/loop"
 	"hone/media/annotation"
 	"hone/media/imagefile"
+	"hone/media/quality/fastpng"
 )
 
 // This file finds the defects that a campaign without gates lets through: truncated images and identical samples.
@@ -44,7 +46,7 @@ func (b *brokenImages) add(other brokenImages) {
 // findBroken checks the files of a sample whose names declare an image.
 func findBroken(key string, members []loop.Member) brokenImages {
 	for _, m := range members {
-		if !slices.Contains(imagefile.Extensions, m.Ext[strings.LastIndexByte(m.Ext, '.')+1:]) {
+		if !isImage(m) {
 			continue
 		}
 		if err := imagefile.Damage(m.Bytes); err != nil {
@@ -54,12 +56,36 @@ func findBroken(key string, members []loop.Member) brokenImages {
 	return brokenImages{}
 }
 
-// imageHash returns a hash of a sample's image, or 0 if it has none.
+// imageHash returns a hash of a sample's image, or of all its images if none is the main one, or else 0. It leaves out
+// the metadata, into which renderers write the time or the seed.
 func imageHash(members []loop.Member) uint64 {
-	if m, ok := annotation.MainImage(members); ok {
-		return maphash.Bytes(imageSeed, m.Bytes)
+	images := lists.Filter(members, isImage)
+	if main, ok := annotation.MainImage(members); ok {
+		images = []loop.Member{main}
 	}
-	return 0
+	if len(images) == 0 {
+		return 0
+	}
+
+	var hash maphash.Hash
+	hash.SetSeed(imageSeed)
+	for _, m := range images {
+		content := m.Bytes
+		if file, err := fastpng.Parse(content, math.MaxInt64); err == nil {
+			file.HashPixels(&hash)
+			continue
+		}
+		if stripped := imagefile.StripJPEG(content); stripped != nil {
+			content = stripped
+		}
+		_, _ = hash.Write(content) // it never fails
+	}
+	return hash.Sum64()
+}
+
+// isImage reports whether a file's name declares an image.
+func isImage(m loop.Member) bool {
+	return slices.Contains(imagefile.Extensions, m.Ext[strings.LastIndexByte(m.Ext, '.')+1:])
 }
 
 // defects summarises a version's samples in constant memory.

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -122,5 +123,21 @@ func TestManyDistinctValuesAreCountedInBoundedMemory(t *testing.T) {
 
 	if math.Abs(float64(c.distinct())/distinct-1) > 0.02 || len(c.hashes) > maxHashes {
 		t.Errorf("the count is %d, from %d hashes", c.distinct(), len(c.hashes))
+	}
+}
+
+func TestImagesAreIdenticalWhateverTheirMetadata(t *testing.T) {
+	plain := imageOfWidth(3, 0)
+	end := len(plain.Bytes) - 12 // before the chunk IEND
+	dated := slices.Concat(plain.Bytes[:end], []byte("\x00\x00\x00\x06tEXtDate\x001crc."), plain.Bytes[end:])
+	pair := func(right loop.Member) []loop.Member {
+		return []loop.Member{{Ext: "left.png", Bytes: plain.Bytes}, {Ext: "right.png", Bytes: right.Bytes}}
+	}
+
+	if imageHash([]loop.Member{plain}) != imageHash([]loop.Member{{Ext: "image.png", Bytes: dated}}) {
+		t.Error("a date makes an image distinct")
+	}
+	if imageHash(pair(plain)) == 0 || imageHash(pair(plain)) == imageHash(pair(imageOfWidth(4, 0))) {
+		t.Error("both views of a pair must count")
 	}
 }

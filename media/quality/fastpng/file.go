@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash"
 	"image"
 	"image/png"
 	"iter"
@@ -137,4 +138,13 @@ func (f *File) chunks() iter.Seq[chunk] {
 func invalidError(err error) error {
 	text := strings.TrimPrefix(err.Error(), "png: ")
 	return errors.New("is not a PNG: " + strings.TrimPrefix(text, "invalid format: "))
+}
+
+// HashPixels hashes the chunks that decide the pixels, and so no metadata such as a date. It decodes nothing.
+func (f *File) HashPixels(h hash.Hash) {
+	for c := range f.chunks() {
+		if c.is("IHDR") || c.is("PLTE") || c.is("tRNS") || c.is("IDAT") {
+			h.Write(c.data())
+		}
+	}
 }
