@@ -57,7 +57,7 @@ type AgentOptions struct {
 	Transport *http.Transport
 	// Logger defaults to one that discards.
 	Logger *slog.Logger
-	// UnitTimeout is how long a generator may take for one unit. Default 10 min.
+	// UnitTimeout is how long a generator may take for a unit's next sample. Default 10 min.
 	UnitTimeout time.Duration
 	// Grace is how long a stopping agent continues to finish and deliver its units. Default 10 s.
 	Grace time.Duration

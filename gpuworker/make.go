@@ -194,7 +194,7 @@ func (a *Agent) abandon(done chan error) {
 //	setTimeout  before the generator gets the unit
 //	suspend     for an [Ahead] generator, which gets the unit before it can start on it
 //	begin       if the generator says that it starts now
-//	renew       whenever the generator is rate limited
+//	renew       after each sample, and whenever the generator is rate limited
 //	report      if the generator measures its own working time
 //	end         when the generator has returned or was abandoned; further calls give the same times
 type unitTimer struct {
@@ -297,11 +297,13 @@ func (a *Agent) callGenerator(ctx context.Context, t task, d *draft, timer *unit
 
 	health := &t.expander.health
 	work.onFail = func(index uint64, err error) error {
+		timer.renew()
 		isRetry := t.unit.Attempt > 0
 		generatorWorks := decline.Is(err) || health.sampleFailed(isRetry)
 		return d.fail(index, err, generatorWorks)
 	}
 	emit := func(index uint64, members []loop.Member) error {
+		timer.renew()
 		health.sampleMade()
 		return d.emit(index, members)
 	}

@@ -136,11 +136,7 @@ func (x *exchange) notify(n *notice) {
 		return
 	}
 
-	x.mu.Lock()
-	if x.resetTimeout != nil {
-		x.resetTimeout()
-	}
-	x.mu.Unlock()
+	x.restartTimeout()
 
 	x.process.outputLog.logWaiting(n.waiting.Reason)
 	if x.request.onWaiting != nil {
@@ -148,7 +144,16 @@ func (x *exchange) notify(n *notice) {
 	}
 }
 
-// withTimeout returns a context that ends with cause after the timeout. A "waiting" message restarts the timeout.
+// restartTimeout gives a request that has begun its whole timeout again.
+func (x *exchange) restartTimeout() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.resetTimeout != nil {
+		x.resetTimeout()
+	}
+}
+
+// withTimeout returns a context that ends with cause after the timeout. A "waiting" message or a sample restarts it.
 func (x *exchange) withTimeout(
 	ctx context.Context, timeout time.Duration, cause error,
 ) (_ context.Context, stop func()) {

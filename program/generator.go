@@ -234,6 +234,7 @@ func (g *Generator) receive(
 		if err := cmp.Or(response.validate(), markAnswered(response.Index, len(u.Samples), pending)); err != nil {
 			return err
 		}
+		x.restartTimeout()
 		if unitErr == nil && g.script != nil {
 			unitErr = g.script.collect(dir, u, &response) // turns a script's exit status into files or an error
 		}

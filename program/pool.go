@@ -38,7 +38,7 @@ type Options struct {
 	// AtOnce starts all processes concurrently when the program is opened, since each may be slow to load.
 	AtOnce bool
 	// StartTimeout limits how long a process may take to describe itself, UnitTimeout how long it may take for a
-	// unit or a verdict. Defaults 5 and 10 min.
+	// unit's next sample, or for the verdicts of a request. Defaults 5 and 10 min.
 	StartTimeout, UnitTimeout time.Duration
 	// StopWithin, if set, bounds Close. Processes are killed this long after the context that the program was
 	// opened with is done, or after Close is called, whichever is first.

@@ -170,10 +170,10 @@ func (p *pool) attempt(ctx context.Context, req *request) (retry bool, err error
 	return false, err
 }
 
-// timeoutViolation is the error of a request that has not finished within the timeout.
+// timeoutViolation is the error of a request that has made no progress within the timeout.
 func (r *request) timeoutViolation(timeout time.Duration) *ProtocolViolation {
-	timeoutErr := RuleTime.violated(fmt.Sprintf("the unit within %v", timeout), "no end of it").
-		withRemedy("ask for smaller units, or allow more by --unit-timeout")
+	timeoutErr := RuleTime.violated(fmt.Sprintf("the next sample, or the unit's end, within %v", timeout), "neither").
+		withRemedy("answer each sample as soon as it is made, or allow more time by --unit-timeout")
 	if r.isGate {
 		timeoutErr.Expected = fmt.Sprintf(`all verdicts and "done" within %v`, timeout)
 		timeoutErr.Got = "a timeout"

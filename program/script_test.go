@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"hone/loop"
 )
@@ -187,4 +188,16 @@ func TestProgramWithBracesStillSpeaksTheProtocol(t *testing.T) {
 	}
 	defer g.Close()
 	isRight(t, g, 0)
+}
+
+func TestEachSampleRestartsTheTimeoutOfItsUnit(t *testing.T) {
+	t.Parallel()
+	g := openScript(t, "sleep 0.1; echo {seed} > {dir}/a.txt")
+	g.pool.o.UnitTimeout = 2500 * time.Millisecond
+
+	err := g.Make(t.Context(), someUnit(0, 30), func(uint64, []loop.Member) error { return nil })
+
+	if err != nil {
+		t.Error(err)
+	}
 }

@@ -84,7 +84,7 @@ func checkFlags() []cli.Flag {
 		flags.OptionalString("space", "draw scenarios from the space in `FILE`", "a small built-in space"),
 		worker.StartTimeoutFlag(), worker.PassEnvFlag(),
 		flags.Duration("unit-timeout", time.Minute,
-			"the `TIME` limit for a unit of 8 samples or for one judgement, such as 90s"),
+			"the `TIME` limit for one sample or one judgement, such as 90s"),
 		flags.Bool("verbose", "show what the program writes to standard error"),
 	}
 }
