@@ -3,6 +3,7 @@ package trainer
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -17,10 +18,20 @@ import (
 
 // supervisor runs the command line $1 beside a watchdog, which kills the process group when descriptor 3 closes: after
 // the command has ended, or when this process dies in any way. Descriptor 3 is a pipe that only this process writes.
-// The script's first line starts the watchdog in the background, the second hides the pipe from the command, and the
-// third becomes the command.
-const supervisor = `(trap '' INT TERM; read -r _ <&3; kill -s KILL 0) >/dev/null 2>&1 &
+//
+// Launchers such as torchrun start their ranks in other sessions. So unless the pipe has a line, which says that the
+// command has succeeded, the watchdog also kills the processes whose environment has the command's ID, $2. Only Linux
+// lists those.
+const supervisor = `(
+	trap '' INT TERM
+	read -r _ <&3 || for file in $(grep -lzx "HONE_COMMAND_ID=$2" /proc/[0-9]*/environ); do
+		process=${file#/proc/}
+		kill -s KILL "${process%/environ}"
+	done
+	kill -s KILL 0
+) >/dev/null 2>&1 &
 exec 3<&-
+export HONE_COMMAND_ID="$2"
 exec /bin/sh -ec "$1"`
 
 // StopGrace is the time that an interrupted command has to save its state.
@@ -46,7 +57,7 @@ func runCommand(ctx context.Context, description, line string, environment []str
 	defer pipeWriter.Close()
 
 	output := &tailWriter{out: out}
-	cmd := child.Command(ctx, "/bin/sh", "-c", supervisor, "sh", line)
+	cmd := child.Command(ctx, "/bin/sh", "-c", supervisor, "sh", line, rand.Text())
 	cmd.Env = environment
 	cmd.Stdout = output
 	cmd.Stderr = output
@@ -64,6 +75,9 @@ func runCommand(ctx context.Context, description, line string, environment []str
 	if err != nil && !errors.Is(err, exec.ErrWaitDelay) {
 		return fmt.Errorf("%s failed with %w%s", description, err, output.lastLine())
 	}
+
+	// A command that succeeds may have started a service for other jobs, such as a shared SSH connection.
+	_, _ = pipeWriter.WriteString("\n") // pipeReader is still open
 	return nil
 }
 

@@ -1,8 +1,13 @@
 package trainer
 
 import (
+	"io"
+	"os"
+	"runtime"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"hone/api"
 	"hone/cli/runcmd/foldertest"
@@ -35,4 +40,30 @@ func TestOnASecureServerAJobGetsTheTokenButNoLakeCredentials(t *testing.T) {
 
 func TestWithoutATokenAJobGetsTheWholeEnvironment(t *testing.T) {
 	checkJobVariables(t, "", ",key,region")
+}
+
+func TestNoProcessOfAFailedJobSurvivesInAnotherSession(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux lists the environments of processes")
+	}
+	t.Chdir(t.TempDir())
+	foldertest.Must(t, syscall.Mkfifo("rank", 0o600))
+	ended := make(chan error)
+	go func() { // the pipe closes when the rank has ended
+		_, err := os.ReadFile("rank")
+		ended <- err
+	}()
+
+	const launcher = `mkfifo ready; setsid sh -c 'echo >ready; exec sleep 120' >rank 2>&1 & read -r _ <ready; exit 1`
+	err := runCommand(t.Context(), "the job", launcher, os.Environ(), io.Discard)
+
+	if err == nil {
+		t.Error("the job has not failed")
+	}
+	select {
+	case err := <-ended:
+		foldertest.Must(t, err)
+	case <-time.After(time.Minute):
+		t.Error("the rank is still running")
+	}
 }
