@@ -45,13 +45,15 @@ from the leader with an empty cache. Then the leader's CPU time is measured in
 alternating periods with and without open pages, each of which has its own cookie.
 
 The part examples imports images into one server, and posts the outcomes of ten models
-on all of them. It loads pages of 60 examples with their images, which no cache has yet.`,
+on all of them. It loads pages of 60 examples with their images, which no cache has yet.
+
+The part experiments finishes 1,000 experiments on one server, and loads the overview.`,
 		UsageText: "bench web\nbench web --part fleet --workers 100 --campaigns 10\nbench web --part examples",
 		Flags: []cli.Flag{
 			&cli.StringSliceFlag{
 				Name:  "part",
-				Usage: "fleet or examples",
-				Value: cli.NewStringSlice("fleet", "examples"),
+				Usage: "fleet, examples or experiments",
+				Value: cli.NewStringSlice("fleet", "examples", "experiments"),
 			},
 			&cli.IntFlag{Name: "samples", Usage: "imported images; there are ten outcomes for each", Value: 500_000},
 			&cli.IntFlag{Name: "workers", Usage: "connected workers", Value: 10_000},
@@ -88,8 +90,10 @@ on all of them. It loads pages of 60 examples with their images, which no cache 
 					part = measureWeb
 				case "examples":
 					part = measureExamples
+				case "experiments":
+					part = measureExperiments
 				default:
-					return fmt.Errorf("--part: %q is neither fleet nor examples", name)
+					return fmt.Errorf("--part: %q is not fleet, examples or experiments", name)
 				}
 
 				found, partErr := part(c)

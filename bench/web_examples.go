@@ -122,26 +122,8 @@ var thumbnails = regexp.MustCompile(`<img src="[./]*(v1/samples/[^"]+)"`)
 
 // loadExamples loads a page and its images, and returns the milliseconds for both, and for the page alone.
 func loadExamples(ctx context.Context, server, url string) (whole, document float64, _ error) {
-	get := func(url string) ([]byte, error) {
-		r, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-		if err != nil {
-			return nil, err
-		}
-
-		resp, err := browserClient.Do(r)
-		if err != nil {
-			return nil, err
-		}
-		defer resp.Body.Close()
-
-		if resp.StatusCode != http.StatusOK {
-			return nil, fmt.Errorf("%s: %s", url, resp.Status)
-		}
-		return io.ReadAll(resp.Body)
-	}
-
 	began := time.Now()
-	page, err := get(url)
+	page, err := download(ctx, url)
 	if err != nil {
 		return 0, 0, err
 	}
@@ -156,13 +138,32 @@ func loadExamples(ctx context.Context, server, url string) (whole, document floa
 	loading.SetLimit(browserConnections)
 	for _, image := range images {
 		loading.Go(func() error {
-			_, err := get(server + "/" + html.UnescapeString(string(image[1])))
+			_, err := download(ctx, server+"/"+html.UnescapeString(string(image[1])))
 			return err
 		})
 	}
 
 	err = loading.Wait()
 	return time.Since(began).Seconds() * 1000, document, err
+}
+
+// download returns the body of a successful response.
+func download(ctx context.Context, url string) ([]byte, error) {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return nil, err
+	}
+
+	resp, err := browserClient.Do(r)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+
+	if resp.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("%s: %s", url, resp.Status)
+	}
+	return io.ReadAll(resp.Body)
 }
 
 var browserClient = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: browserConnections}}
