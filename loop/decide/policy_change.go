@@ -33,7 +33,11 @@ func (c PolicyChange) String() string {
 // Changes lists the keys in which other differs from p, in the order of a policy document. Default values are
 // shown explicitly, and the version is ignored.
 func (p *Policy) Changes(other *Policy) []PolicyChange {
-	return policyChanges(nil, "", reflect.ValueOf(*p), reflect.ValueOf(*other))
+	before := *p
+	after := *other
+	before.TiltStrength = new(p.tiltStrength())
+	after.TiltStrength = new(other.tiltStrength())
+	return policyChanges(nil, "", reflect.ValueOf(before), reflect.ValueOf(after))
 }
 
 var overrideListType = reflect.TypeFor[[]space.Override]()
@@ -86,6 +90,8 @@ func overrideChanges(out []PolicyChange, list string, before, after []space.Over
 // settingText formats a setting's value. Lists and maps are written as JSON, and as "" if they are empty.
 func settingText(v reflect.Value) string {
 	switch v.Kind() {
+	case reflect.Pointer:
+		return settingText(v.Elem())
 	case reflect.Slice, reflect.Map:
 		if v.Len() == 0 {
 			return ""
