@@ -103,7 +103,7 @@ type ExperimentSummary struct {
 // ArmSummary says how an arm differs from the control, and has the main figures of its [Verdict].
 type ArmSummary struct {
 	Arm        string      `json:"arm" example:"hone"`
-	Differs    []string    `json:"differs,omitempty" example:"[\"policy bolder\"]"`
+	Differs    []string    `json:"differs,omitempty" example:"[\"policy bolder@1\"]"`
 	Conclusion string      `json:"conclusion,omitempty" enum:"better,worse,undecided" doc:"Omitted until the experiment is done"`
 	Seeds      int         `json:"seeds" doc:"The number of compared seeds. If it is 0, there are no figures"`
 	Value      float64     `json:"value"`

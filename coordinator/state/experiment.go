@@ -29,7 +29,7 @@ type Experiment struct {
 	CriterionVersion int `cbor:"5,keyasint,omitempty"`
 	// Arms begins with the control.
 	Arms []Arm `cbor:"6,keyasint"`
-	// Seeds is the number of seeds that was planned last.
+	// Seeds is the number of seeds that was planned last, unless earlier trainings have committed it to more.
 	Seeds int `cbor:"7,keyasint"`
 	// Reported is the last known state of the program that trains the models. It is empty if there is no such program.
 	Reported string `cbor:"8,keyasint,omitempty"`
@@ -126,6 +126,10 @@ func (s *State) putExperiment(c *PutExperiment) Event {
 		return *notFound(SpaceKind, c.Space)
 	}
 
+	if s.isImpliedByNames(c) {
+		return Configured{Duplicate: true}
+	}
+
 	// A record without campaigns holds nothing, and so does not reserve its name.
 	old := s.experiments[c.Name]
 	next := Experiment{Name: c.Name, Owner: c.Owner, Space: c.Space, At: s.logTime}
@@ -143,6 +147,7 @@ func (s *State) putExperiment(c *PutExperiment) Event {
 	}
 
 	next.plan(c)
+	next.Seeds = max(next.Seeds, s.committedSeeds(&next))
 	if len(next.Arms) < 2 || len(next.Arms) > maxExperimentArms {
 		return *refused(Invalid, "arms", "%d with the control; 2 to %d are allowed", len(next.Arms), maxExperimentArms)
 	}
@@ -163,6 +168,25 @@ func (s *State) putExperiment(c *PutExperiment) Event {
 	}
 	s.storeExperiment(&next)
 	return Configured{}
+}
+
+// committedSeeds returns the number of seeds below which a plan cannot go: those that are trained, and those that were
+// planned when a third seed was, because a verdict's interval then allows for that plan.
+func (s *State) committedSeeds(e *Experiment) (seeds int) {
+	const firstDecisiveSeed = 2 // counted from 0
+	for seed, name := range e.Arms[0].Campaigns {
+		control := s.member(e, name)
+		if control == nil {
+			continue
+		}
+		for _, model := range s.sealedModelsOf(control) {
+			seeds = max(seeds, seed+1)
+			if seed >= firstDecisiveSeed {
+				seeds = max(seeds, model.PlannedSeeds)
+			}
+		}
+	}
+	return min(seeds, len(e.Arms[0].Campaigns))
 }
 
 // plan applies a command to a copy of a record.

@@ -73,6 +73,19 @@ func (s *State) migrateCampaign(name string) {
 	s.migrateFamily(relatives)
 }
 
+// isImpliedByNames reports whether a migrated record has all that a command plans. It then stays migrated, so that a
+// user can still add seeds to it by their names.
+func (s *State) isImpliedByNames(c *PutExperiment) bool {
+	e := s.experiments[s.experimentOf[arms.Campaign(c.Name, arms.Control, 0)]]
+	addsNothing := c.Seeds == 1 && c.Reported == "" && c.Project == ""
+	if e == nil || !e.Migrated || !addsNothing || e.Space != c.Space || e.Owner != c.Owner {
+		return false
+	}
+
+	isElsewhere := func(arm string) bool { return s.experimentOf[arms.Campaign(c.Name, arm, 0)] != e.Name }
+	return !slices.ContainsFunc(c.Arms, isElsewhere)
+}
+
 // migrateFamily replaces the migrated records of all campaigns of one family.
 func (s *State) migrateFamily(campaigns []string) {
 	slices.Sort(campaigns)

@@ -135,3 +135,27 @@ func TestAnExperimentIsDeletedWithItsLastCampaign(t *testing.T) {
 		wantEqual(t, "records", len(s.ExperimentNames()), 1-i)
 	}
 }
+
+func TestAPlanNeverFallsBelowTheTrainedSeeds(t *testing.T) {
+	s := atVersion(t, Experiments)
+	mustApply[Configured](t, s, planExperiment("e", 5, "hone"))
+	createArms(t, s, 7, "e.control", "e-seed2.control", "e-seed3.control")
+	trainArms(t, s, "e.control", "e-seed2.control")
+
+	mustApply[Configured](t, s, planExperiment("e", 1, "hone"))
+
+	e, _ := s.Experiment("e")
+	wantEqual(t, "planned seeds", e.Seeds, 2)
+}
+
+func TestSeedsThatAreCreatedOneByOneStayOneExperiment(t *testing.T) {
+	s := atVersion(t, Experiments)
+
+	for seed, name := range []string{"e", "e-seed2"} {
+		createArms(t, s, uint64(7+seed), name+".hone", name+".control")
+		mustApply[Configured](t, s, planExperiment(name, 1, "control", "hone"))
+	}
+
+	wantSlice(t, "experiments", describeExperiments(s),
+		[]string{`e of "e": [e.control e-seed2.control e.hone e-seed2.hone]`})
+}

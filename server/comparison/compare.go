@@ -38,6 +38,8 @@ type Request struct {
 	Arms int
 	// Steered says that side 1 is meant to be steered, even if its strategy cannot do so.
 	Steered bool
+	// Untilted says that the policy of side 1 has a tilt_strength of 0.
+	Untilted bool
 	// MinGroups is the number of paired groups that a set needs; at least 2.
 	MinGroups int
 }

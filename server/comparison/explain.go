@@ -93,6 +93,8 @@ func (r *Request) warnOfUnsteered(ctx context.Context, out *Result) error {
 	switch {
 	case isFixed:
 		reason = "the strategy " + first.Strategy + " ignores scores and outcomes"
+	case r.Untilted:
+		reason = "its policy has a tilt_strength of 0, and no slice was boosted"
 	case first.Rounds == 1:
 		reason = "steering begins with the second round"
 	case scores[0].Differ:

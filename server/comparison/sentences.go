@@ -102,7 +102,7 @@ func (r *Result) Scope() string {
 		examples += ", and allows for the missing outcomes"
 	}
 	if r.arms > 1 {
-		examples += fmt.Sprintf(". It is widened, so that the intervals of all %d arms hold together", r.arms)
+		examples += fmt.Sprintf(". It is widened, so that the intervals of the %d arms hold together", r.arms)
 	}
 	if r.hasInterval {
 		return text + fmt.Sprintf("The interval covers the variation between %d training seeds, %s.", r.Seeds, examples)

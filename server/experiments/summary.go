@@ -7,6 +7,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
@@ -76,7 +77,7 @@ func armSummary(e *state.ExperimentView, arm string) api.ArmSummary {
 }
 
 func stateOf(e *state.ExperimentView, isGenerating bool) string {
-	hasAllModels := true
+	hasAllModels := len(e.Arms) > 1
 	for arm := 1; arm < len(e.Arms); arm++ {
 		hasAllModels = hasAllModels && len(e.Finished[arm]) >= min(e.Seeds, len(e.Arms[arm].Campaigns))
 	}
@@ -92,7 +93,7 @@ func stateOf(e *state.ExperimentView, isGenerating bool) string {
 
 // steeringTraits describes what chooses a campaign's scenarios, and its camera.
 func steeringTraits(s *state.State, c *state.Campaign) []string {
-	traits := []string{"policy " + c.Campaign.Policy}
+	traits := []string{"policy " + humanize.Versioned(c.Campaign.Policy, c.PolicyVersion)}
 	if c.Campaign.TiltBy != "" {
 		traits = append(traits, "tilted by "+c.Campaign.TiltBy)
 	}

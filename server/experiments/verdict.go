@@ -28,6 +28,8 @@ func Find(s *state.State, name string) (state.ExperimentView, error) {
 type subject struct {
 	state.ExperimentView
 	source comparison.Source
+	// untilted has the arms whose policy has a tilt_strength of 0, by index.
+	untilted map[int]bool
 }
 
 // read returns an experiment as the context's caller sees it.
@@ -36,9 +38,21 @@ func (j *Judge) read(ctx context.Context, name string) (e subject, err error) {
 		e.ExperimentView, err = Find(s, name)
 		if err == nil {
 			e.source = comparison.Source{Query: j.queries.Query, Space: SpaceOf(s, &e.ExperimentView), Sequence: s.Sequence()}
+			e.untilted = untiltedArms(s, &e.ExperimentView)
 		}
 	})
 	return e, err
+}
+
+func untiltedArms(s *state.State, e *state.ExperimentView) map[int]bool {
+	untilted := map[int]bool{}
+	for _, member := range lists.Filter(e.Members, func(m state.Member) bool { return m.Seed == 0 }) {
+		c, _ := s.Campaign(member.Campaign)
+		if policy, ok := s.Policy(c.Campaign.Policy, c.PolicyVersion); ok && policy.Policy.TiltStrength != nil {
+			untilted[member.Arm] = *policy.Policy.TiltStrength == 0
+		}
+	}
+	return untilted
 }
 
 // SpaceOf returns the latest version of an experiment's space, whose factors the tables have, with the experiment's
@@ -58,10 +72,11 @@ func (e *subject) compare(ctx context.Context, arm int, seeds []int, evalSet str
 	}
 
 	request := comparison.Request{
-		Source:  e.source,
-		EvalSet: evalSet,
-		Arms:    e.Comparisons,
-		Steered: e.Arms[arm].Name == arms.Hone,
+		Source:   e.source,
+		EvalSet:  evalSet,
+		Arms:     e.Comparisons,
+		Steered:  e.Arms[arm].Name == arms.Hone,
+		Untilted: e.untilted[arm],
 	}
 	request.Schema, err = api.Schema(ctx, request.Query, e.Space, request.Sequence)
 	if err != nil {
