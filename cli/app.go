@@ -200,9 +200,10 @@ var readingCommands = []string{
 	"campaign list", "campaign show", "campaign forecast", "space list", "space show", "space diff", "space drift",
 	"round list", "round show", "round explain", "round preview", "round proposals", "round replay", "round suspects",
 	"policy list", "policy show", "policy history", "policy check", "policy diff", "policy simulate",
+	"policy explain", "policy canary", "gate list", "worker list", "operation list",
 	"dataset list", "dataset show", "dataset diff", "dataset impact", "dataset export", "dataset verify",
 	"model list", "model show", "outcomes show", "sample why", "asset list", "asset rank",
-	"budget report", "lake deletions",
+	"budget list", "budget report", "lake deletions",
 }
 
 // prepare adds the common flags and error handling to c and its subcommands. path has the names of c's

@@ -16,6 +16,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
+	"hone/server/comparison"
 	"hone/spec"
 	"hone/spec/usage"
 )
@@ -45,12 +46,13 @@ func ExperimentCommand() *cli.Command {
 					flags.Strings("hold",
 						"keep a factor at one level in an arm's training samples, as `ARM:FACTOR=LEVEL`; repeatable"),
 					flags.String("name", "the experiment's `NAME`, instead of the campaign name in FILE"),
+					&cli.IntFlag{Name: "seeds", Value: 1, Usage: "repeat all arms with `N` seeds; a conclusion needs 3"},
 				},
 				Description: `FILE is a campaign document. Each arm becomes the campaign NAME.ARM, with its own dataset NAME.ARM,
 evaluation set NAME.ARM.eval and model lines (line L in FILE becomes L.ARM). All arms share the
 budget, rounds, seed and evaluation settings, so only the arm's change and chance set them apart. An arm
-that only --set or --hold names keeps the control's policy. No arm tries a canary. Repeating the
-command has no effect.
+that only --set or --hold names keeps the control's policy. No arm tries a canary. Further seeds
+are named NAME-seed2.ARM, with the line L-seed2.ARM, and so on. Repeating the command has no effect.
 
 Examples:
    hone experiment create campaign.yaml --arm hone=hone --arm bolder=bolder.yaml
@@ -75,16 +77,24 @@ Example:
 				Description: `Compares each arm's models with the control's, on the same examples of one evaluation set. A positive
 gain means that the arm is the better one. The verdict covers all finished seeds. With one seed, the
 command also shows each arm's newest sealed model, with intervals that leave out the training seed.
+In a project, NAME defaults to the latest run.
 
 Example:
    hone experiment show shapes-first`,
-				Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
-					e, err := cmdutil.NewClient(c).ExperimentOn(c.Context, name, c.String("eval-set"))
-					return cmdutil.ShowResult(c, e, err, writeExperiment)
-				}),
+				Action: func(c *cli.Context) error {
+					if latest := cmdutil.LatestRun(c); latest != "" && c.NArg() == 0 {
+						return showExperiment(c, latest)
+					}
+					return cmdutil.OneArg("NAME", showExperiment)(c)
+				},
 			},
 		},
 	}
+}
+
+func showExperiment(c *cli.Context, name string) error {
+	e, err := cmdutil.NewClient(c).ExperimentOn(c.Context, name, c.String("eval-set"))
+	return cmdutil.ShowResult(c, e, err, writeExperiment)
 }
 
 // plannedArm is an arm before it is created. Arm has its names and policy. Variation has the maps Settings (--set),
@@ -92,7 +102,8 @@ Example:
 type plannedArm struct {
 	spec.Arm
 	spec.Variation
-	policyDocument   []byte // nil if the policy is given by name
+	base             loop.Campaign // with the seed and the model lines of the arm's repetition
+	policyDocument   []byte        // nil if the policy is given by name
 	campaignDocument []byte
 }
 
@@ -100,6 +111,11 @@ type plannedArm struct {
 func createExperiment(c *cli.Context, path string) error {
 	if !c.IsSet("arm") && !c.IsSet("set") && !c.IsSet("hold") {
 		return cmdutil.Misusef(c, "needs --arm, --set or --hold")
+	}
+
+	seeds := c.Int("seeds")
+	if seeds < 1 || seeds > comparison.MaxSeeds {
+		return usage.Errorf("--seeds %d: 1 to %d", seeds, comparison.MaxSeeds)
 	}
 
 	text, err := cmdutil.ReadDocument(c, path)
@@ -133,11 +149,20 @@ func createExperiment(c *cli.Context, path string) error {
 		return err
 	}
 
+	plan := api.ExperimentPlan{
+		Experiment: arms[0].Experiment,
+		Owner:      base.Owner,
+		Space:      base.Space,
+		Arms:       lists.Map(arms, func(arm plannedArm) string { return arm.Name }),
+		Seeds:      seeds,
+	}
+	arms = repeatArms(arms, &base, seeds)
+
 	// Derive and validate every arm's document before creating any campaign.
 	for i := range arms {
 		// Document gives the base document the arm's names and policy, and Apply adds the arm's variation.
 		arm := &arms[i]
-		arm.campaignDocument, err = arm.Document(text, &base)
+		arm.campaignDocument, err = arm.Document(text, &arm.base)
 		if err != nil {
 			return err
 		}
@@ -170,17 +195,30 @@ func createExperiment(c *cli.Context, path string) error {
 		}
 	}
 
-	err = client.PutExperiment(c.Context, api.ExperimentPlan{
-		Experiment: arms[0].Experiment,
-		Owner:      base.Owner,
-		Space:      base.Space,
-		Arms:       lists.Map(arms, func(arm plannedArm) string { return arm.Name }),
-		Seeds:      1,
-	})
+	err = client.PutExperiment(c.Context, plan)
 	if err != nil && !errors.Is(err, loop.ErrNotFound) { // an older server keeps no record
 		return err
 	}
 	return cmdutil.Show(c, created, func(w io.Writer) { writeCreatedArms(w, &base, arms, created) })
+}
+
+// repeatArms returns the arms of each seed in turn.
+func repeatArms(first []plannedArm, base *loop.Campaign, seeds int) (all []plannedArm) {
+	for seed := range seeds {
+		repeated := *base
+		repeated.Seed += uint64(seed)
+		repeated.LearnFrom = lists.Map(base.LearnFrom, func(from loop.LearnFrom) loop.LearnFrom {
+			from.ModelLine = arms.SeedName(from.ModelLine, seed)
+			return from
+		})
+
+		for _, arm := range first {
+			arm.Experiment = arms.SeedName(arm.Experiment, seed)
+			arm.base = repeated
+			all = append(all, arm)
+		}
+	}
+	return all
 }
 
 // writeCreatedArms prints each arm's campaign, and what to train on it. arms and created correspond by index.
@@ -188,7 +226,7 @@ func writeCreatedArms(w io.Writer, base *loop.Campaign, arms []plannedArm, creat
 	for i, put := range created {
 		fmt.Fprintf(w, "campaign %s %s: policy %s, %s samples in %s\n", put.Name, cmdutil.Change(&put),
 			arms[i].Policy, humanize.Thousands(base.Samples), cmdutil.CountNoun(base.Rounds, "round"))
-		for _, l := range base.LearnFrom {
+		for _, l := range arms[i].base.LearnFrom {
 			fmt.Fprintf(w, "   train %s.%s on %s@ROUND, evaluate it on %s@ROUND\n",
 				l.ModelLine, arms[i].Name, put.Name, loop.EvaluationSet(put.Name))
 		}

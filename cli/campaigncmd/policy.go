@@ -42,6 +42,7 @@ func PolicyCommand() *cli.Command {
 			banCommand(),
 			unbanCommand(),
 			policySimulateCommand(),
+			explainCommand("policy"),
 		},
 	}
 }

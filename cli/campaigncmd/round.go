@@ -43,25 +43,30 @@ Example:
 					return cmdutil.ShowResult(c, r, err, writeRound)
 				},
 			},
-			{
-				Name:      "explain",
-				Usage:     "explain why a round has its mixture",
-				ArgsUsage: "[CAMPAIGN] [N]",
-				Description: `Shows the reason and the evidence for every boosted slice. N defaults to the latest round.
-
-Example:
-   hone round explain loop 3`,
-				Action: func(c *cli.Context) error {
-					r, err := namedRound(c)
-					if err != nil {
-						return err
-					}
-					return cmdutil.Show(c, r.Decision, func(w io.Writer) { explain(w, &r) })
-				},
-			},
+			explainCommand("round"),
 			suspectsCommand(),
 			replayCommand(),
 		}, proposalCommands()...),
+	}
+}
+
+// explainCommand returns the command explain of a parent: tuners look for it under policy too.
+func explainCommand(parent string) *cli.Command {
+	return &cli.Command{
+		Name:      "explain",
+		Usage:     "explain why a round has its mixture",
+		ArgsUsage: "[CAMPAIGN] [N]",
+		Description: `Shows the reason and the evidence for every boosted slice. N defaults to the latest round.
+
+Example:
+   hone ` + parent + ` explain loop 3`,
+		Action: func(c *cli.Context) error {
+			r, err := namedRound(c)
+			if err != nil {
+				return err
+			}
+			return cmdutil.Show(c, r.Decision, func(w io.Writer) { explain(w, &r) })
+		},
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
+	"hone/cli/runcmd/campaigns"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -25,7 +26,11 @@ func policySimulateCommand() *cli.Command {
 		Usage:     "simulate a policy on a campaign without submitting it",
 		ArgsUsage: "FILE|-",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "campaign", Aliases: []string{"C"}, Usage: "decide for the campaign `NAME`; in a project, by default that of the latest run"},
+			&cli.StringFlag{
+				Name:    "campaign",
+				Aliases: []string{"C"},
+				Usage:   "decide for the campaign `NAME`; in a project, by default that of the latest run",
+			},
 			flags.OptionalInt("rounds", "simulate the next `N` rounds; with --replay the last N",
 				fmt.Sprintf("%d; with --replay all, up to %d", api.SimulatedRounds, api.MaxSimulated)),
 			flags.Bool("replay", "simulate past rounds, each from its own evidence, instead of future rounds"),
@@ -54,10 +59,16 @@ Example:
 				return err
 			}
 
+			client := cmdutil.NewClient(c)
+			document, err := campaigns.AsArm(c.Context, client, c.String("campaign"), []byte(policy.text))
+			if err != nil {
+				return err
+			}
+
 			var simulation api.Simulation
 			err = cmdutil.WithElapsed(c, "simulating", func(ctx context.Context) (err error) {
-				simulation, err = cmdutil.NewClient(c).Simulate(ctx, c.String("campaign"), api.Simulate{
-					Policy: policy.text,
+				simulation, err = client.Simulate(ctx, c.String("campaign"), api.Simulate{
+					Policy: string(document),
 					Rounds: rounds,
 					Replay: c.Bool("replay"),
 				})

@@ -8,6 +8,7 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
+	"hone/loop/arms"
 	"hone/loop/space"
 	"hone/spec/usage"
 )
@@ -15,7 +16,7 @@ import (
 // OnlyCampaign returns the name of the only campaign that the caller can see, for a command line that names none.
 // Commands that pause, reconfigure or delete a campaign do not use it: they need the name.
 func OnlyCampaign(c *cli.Context) (string, error) {
-	if name, ok := c.Context.Value(defaultCampaignKey{}).(string); ok {
+	if name := latestCampaign(c); name != "" {
 		Notef(c, "using the campaign of the latest run, %s", name)
 		return name, nil
 	}
@@ -96,16 +97,29 @@ func onlyName(c *cli.Context, kind, argument string, names []string, listErr err
 	return names[0], nil
 }
 
-type defaultCampaignKey struct{}
+type latestRunKey struct{}
 
-// SetDefaultCampaign sets what [OnlyCampaign] returns, whatever other campaigns there are.
-func SetDefaultCampaign(c *cli.Context, name string) {
-	c.Context = context.WithValue(c.Context, defaultCampaignKey{}, name)
+// SetLatestRun names the experiment of a project's latest run. [OnlyCampaign] then returns its arm hone.
+func SetLatestRun(c *cli.Context, experiment string) {
+	c.Context = context.WithValue(c.Context, latestRunKey{}, experiment)
+}
+
+// LatestRun returns the experiment that [SetLatestRun] has named, or "".
+func LatestRun(c *cli.Context) string {
+	experiment, _ := c.Context.Value(latestRunKey{}).(string)
+	return experiment
+}
+
+func latestCampaign(c *cli.Context) string {
+	if LatestRun(c) == "" {
+		return ""
+	}
+	return arms.Campaign(LatestRun(c), arms.Hone, 0)
 }
 
 // RequireCampaign is like RequireFlags for --campaign, but sets it to the default campaign, if there is one.
 func RequireCampaign(c *cli.Context) error {
-	if name, ok := c.Context.Value(defaultCampaignKey{}).(string); ok && !c.IsSet("campaign") {
+	if name := latestCampaign(c); name != "" && !c.IsSet("campaign") {
 		return c.Set("campaign", name)
 	}
 	return RequireFlags(c, "campaign")

@@ -76,14 +76,18 @@ func (e *experimentRecord) abandon(ctx context.Context, isInterrupted bool) {
 	_ = e.finish(ctx, state) // otherwise the server notices that the heartbeats have stopped
 }
 
-// verdicts returns the verdict on each arm after the control.
-func (e *experimentRecord) verdicts(ctx context.Context) (verdicts []api.Verdict, _ error) {
+// verdicts returns the verdict on each arm after the control, over the run's seeds or over all finished ones.
+func (e *experimentRecord) verdicts(ctx context.Context, allSeeds bool) (verdicts []api.Verdict, _ error) {
 	if e.stopHeartbeats == nil {
 		return e.compareOnOlderServer(ctx)
 	}
 
 	for _, arm := range e.plan.Arms[1:] {
-		verdict, err := e.client.Verdict(ctx, e.plan.Experiment, api.VerdictOptions{Arm: arm, Seeds: e.plan.Seeds})
+		options := api.VerdictOptions{Arm: arm}
+		if !allSeeds {
+			options.Seeds = e.plan.Seeds
+		}
+		verdict, err := e.client.Verdict(ctx, e.plan.Experiment, options)
 		if err != nil {
 			return nil, err
 		}

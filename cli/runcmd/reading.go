@@ -13,11 +13,13 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/runcmd/history"
 	"hone/cli/runcmd/project"
 	"hone/cli/runcmd/services"
 	"hone/internal/filelock"
+	"hone/internal/lists"
 	"hone/internal/wait"
-	"hone/loop/arms"
+	"hone/loop"
 	"hone/server"
 )
 
@@ -85,9 +87,10 @@ func onRunningServer(c *cli.Context, serverURL string, action cli.ActionFunc) er
 	}
 	cmdutil.Notef(c, "reading the data of the project in this folder (%s)", services.ServerDir)
 
-	list, _ := cmdutil.NewClient(c).Experiments(c.Context, api.ListQuery{Limit: 1}) // the action reports any error
-	for _, latest := range list.Experiments {
-		cmdutil.SetDefaultCampaign(c, arms.Campaign(latest.Experiment, arms.Hone, 0))
+	list, _ := cmdutil.NewClient(c).Experiments(c.Context, api.ListQuery{}) // the action reports any error
+	isExperiment := lists.Set(lists.Map(list.Experiments, func(e api.ExperimentSummary) string { return e.Experiment }))
+	if latest, found := lists.First(history.Names(), func(name string) bool { return isExperiment[name] }); found {
+		cmdutil.SetLatestRun(c, latest)
 	}
 	return action(c)
 }
@@ -99,7 +102,13 @@ func onStoppedServer(c *cli.Context, action cli.ActionFunc, keep bool) error {
 	options := server.Options{Listen: services.AnyFreePort, Logger: slog.New(slog.DiscardHandler)}
 	started, err := services.StartServer(ctx, options, fail)
 	if err != nil {
-		return cmp.Or(context.Cause(ctx), err)
+		err = cmp.Or(context.Cause(ctx), err)
+	}
+	if errors.Is(err, loop.ErrConflict) {
+		return loop.Conflict("", "a server is using the project's data: pass its address as --server, or stop it (%v)", err)
+	}
+	if err != nil {
+		return err
 	}
 	defer started.Stop()
 

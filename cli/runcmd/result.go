@@ -141,7 +141,7 @@ func (r *run) compare(ctx context.Context, name string) (*Result, error) {
 		return nil, err
 	}
 
-	verdicts, err := r.record.verdicts(ctx)
+	verdicts, err := r.record.verdicts(ctx, r.allSeeds)
 	if err != nil {
 		return nil, noVerdictError(r.Project, err)
 	}

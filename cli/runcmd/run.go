@@ -240,6 +240,10 @@ func (r *run) prepare(ctx context.Context) error {
 		r.seeds++
 	}
 
+	if err := r.campaigns.CheckNotDeleted(ctx, r.seeds); err != nil {
+		return err
+	}
+
 	// The last seed's campaigns are the last to be created.
 	isCreated := true
 	for _, campaign := range r.CampaignsOf(arms.SeedName(r.entry.Name, r.seeds-1)) {

@@ -10,7 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"hone/cli/cmdutil"
 	"hone/internal/wait"
+	"hone/loop/arms"
 )
 
 // reserveDefaultAddress keeps other tests' servers from the default address, without listening there itself.
@@ -63,6 +65,8 @@ func TestAFinishedProjectWithAFurtherArmIsReadWithoutAServer(t *testing.T) {
 	wantInProject(t, dir, []string{"sql", "-o", "csv", darkArms}, "control,200,false\nflat,200,false\nhone,200,true")
 	wantInProject(t, dir, strings.Fields("experiment list"), "hone: undecided", "flat: undecided")
 	wantInProject(t, dir, strings.Fields("policy simulate flat.yaml"), "c.hone", "light")
+	wantInProject(t, dir, strings.Fields("policy explain"), "c.hone")
+	wantInProject(t, dir, strings.Fields("experiment show"), "tilt_strength of 0")
 }
 
 func TestEveryReaderShowsTheSameVerdictAfterAFailoverC41(t *testing.T) {
@@ -97,4 +101,44 @@ func TestAKilledRunIsListedAsInterruptedAndAFailedOneAsFailed(t *testing.T) {
 
 	wantInProject(t, failed, strings.Fields("experiment list"), "failed")
 	wantInProject(t, killed, strings.Fields("experiment list"), "interrupted")
+}
+
+func TestARunAfterADeletionLeavesTheVerdictOfTheOtherSeeds(t *testing.T) {
+	t.Parallel()
+	c := newCrew(t, patient(t))
+	c.start("server")
+	dir := smallProject(t, map[string]string{"campaign.yaml": "{name: c, space: s, generator: g, samples: 8, rounds: 1}"})
+	verdictOf(t, dir, "--seeds", "3", "--server", c.server)
+	c.expect("campaign delete c-seed2.hone --yes --reason mistake", cmdutil.ExitOK)
+
+	result, _ := verdictOf(t, dir, "--server", c.server)
+	code, _, stderr := runProject(t, dir, "--seeds", "3", "--server", c.server)
+
+	if result.Seeds != 2 {
+		t.Errorf("the verdict covers %d seeds, want the other 2", result.Seeds)
+	}
+	if code != cmdutil.ExitConflict || !strings.Contains(stderr, "--fresh") {
+		t.Errorf("a run that needs the campaign exits with %d: %s", code, stderr)
+	}
+	c.expect("experiment list", cmdutil.ExitOK, "hone: undecided")
+}
+
+func TestAnExperimentCreatedWithThreeSeedsReachesAConclusion(t *testing.T) {
+	t.Parallel()
+	c := newTrial(t)
+	dir := t.TempDir()
+	writeProjectFile(t, dir, "x.yaml",
+		"{name: x, space: lab, policy: flat, generator: noisy, samples: 4, learn_from: [{model_line: net, eval_set: pool}]}")
+
+	c.expect("experiment create "+dir+"/x.yaml --hold dark:light=low --seeds 3", cmdutil.ExitOK, "train net-seed3.dark")
+	for seed := range 3 {
+		for arm, failures := range map[string]int{"control": 80, "dark": 20} {
+			c.round(arms.Campaign("x", arm, seed), 1)
+			model := arms.Campaign("net", arm, seed) + "@1"
+			c.post(model, "count", "test", 0, 200, failing(failures))
+			c.seal(model)
+		}
+	}
+
+	c.expect("experiment show x", cmdutil.ExitOK, "holds light=low", "Verdict after 3 seeds: better")
 }

@@ -15,6 +15,7 @@ func init() {
 		"MakeContinuesACampaignOnlyIfTheGeneratorMakesTheSameBytes",
 		"AFinishedProjectWithAFurtherArmIsReadWithoutAServer", "EveryReaderShowsTheSameVerdictAfterAFailoverC41",
 		"AKilledRunIsListedAsInterruptedAndAFailedOneAsFailed",
+		"ARunAfterADeletionLeavesTheVerdictOfTheOtherSeeds", "AnExperimentCreatedWithThreeSeedsReachesAConclusion",
 		"RunUnchangedScripts", "RunScriptFormats", "RunScriptFailures", "RunExternalTraining",
 		"RunTakesTheLastEvaluationOfATrainersLog", "RunGivesEveryClassAFolderInBothSplits",
 		"RunNumbersClassesAsTheValidationDataDo", "RunKeepsLabelsAndDropsLongAnswers", "RunPassesValuesThroughALauncher",

@@ -4,21 +4,27 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/goccy/go-yaml"
 
 	"hone/api"
 	"hone/cli/runcmd/project"
+	"hone/internal/humanize"
 	"hone/loop"
 	"hone/loop/arms"
+	"hone/spec"
 )
+
+// ownPrefix begins the names of the policies that a run submits itself.
+const ownPrefix = "run."
 
 // ownPolicy returns the name of a policy that the run submits itself. On a shared server it is unique to the project.
 func (d *Design) ownPolicy(name string) string {
 	if d.IsShared {
-		return "run." + name + "." + d.Entry.Suffix
+		return ownPrefix + name + "." + d.Entry.Suffix
 	}
-	return "run." + name
+	return ownPrefix + name
 }
 
 // policyOf returns the policy of an arm. The default floor would blend an uneven target with the uniform distribution,
@@ -53,7 +59,30 @@ func (s *Set) policyDocument(ctx context.Context, arm string) ([]byte, error) {
 	if s.EvenTarget {
 		return text, nil
 	}
-	return project.WithKeys(text, false /* replace */, yaml.MapItem{Key: "floor", Value: 0})
+	return withoutDefaultFloor(text)
+}
+
+func withoutDefaultFloor(policy []byte) ([]byte, error) {
+	return project.WithKeys(policy, false /* replace */, yaml.MapItem{Key: "floor", Value: 0})
+}
+
+// AsArm returns a policy's document as a run would submit it for an arm beside a campaign. For a campaign that is no
+// run's, that is the document itself.
+func AsArm(ctx context.Context, client *api.Client, campaign string, policy []byte) ([]byte, error) {
+	c, err := client.Campaign(ctx, campaign)
+	if err != nil || !strings.HasPrefix(c.Policy, ownPrefix) {
+		return policy, err
+	}
+	stored, err := client.ShowPolicy(ctx, humanize.Unversioned(c.Policy), 0)
+	if err != nil {
+		return nil, err
+	}
+
+	current, err := spec.ParsePolicy([]byte(stored.Document))
+	if err != nil || current.Floor != 0 {
+		return policy, err
+	}
+	return withoutDefaultFloor(policy)
 }
 
 // putArmPolicies submits the run's own policies, with the campaign's owner.

@@ -236,3 +236,20 @@ func (s *Set) Remaining(ctx context.Context, seeds int) (samples uint64, trainin
 	}
 	return samples, trainings, nil
 }
+
+// CheckNotDeleted returns an error if a campaign of some seeds was trained, and then deleted.
+func (s *Set) CheckNotDeleted(ctx context.Context, seeds int) error {
+	if len(s.Entry.Invocations) == 0 {
+		return nil
+	}
+
+	names := s.Names(seeds)
+	deletions, _ := s.Client.Deletions(ctx) // without the list, creating the campaign fails
+	for _, d := range deletions {
+		if d.Kind == "campaign" && slices.Contains(names, d.Name) {
+			return loop.Conflict("", "campaign %s was deleted, and cannot be created again. For the verdict of the "+
+				"others: hone experiment show %s. To run a new experiment, pass --fresh", d.Name, s.Entry.Name)
+		}
+	}
+	return nil
+}

@@ -198,3 +198,15 @@ func (h *History) EarlierCamera(inputs string) (Camera, bool) {
 	}
 	return Camera{}, false
 }
+
+// Names returns the names of the runs on the project's own server, the latest first.
+func Names() (names []string) {
+	var entries []Entry
+	_ = new(project.Project).ReadState(File, &entries) // hone run reports a damaged history
+	for _, e := range slices.Backward(entries) {
+		if e.Server == "" {
+			names = append(names, e.Name)
+		}
+	}
+	return names
+}

@@ -71,7 +71,7 @@ func (p *Project) armProblem(name string) string {
 	switch {
 	case len(p.Arms) > maxFurtherArms:
 		return fmt.Sprintf("a project has at most %d further arms", maxFurtherArms)
-	case !arms.ValidName(name) || name == arms.Control || name == arms.Hone:
+	case !arms.ValidName(name) || strings.EqualFold(name, arms.Control) || strings.EqualFold(name, arms.Hone):
 		return "choose a name of letters, digits, '_' and '-', other than control, hone and eval"
 	case arm.Camera != nil && !p.Camera.Enabled:
 		return `an arm can only leave out the camera of Hone's arm; add "camera: true" to the project`

@@ -14,7 +14,7 @@ func TestAnInvalidArmIsRejectedWithItsCause(t *testing.T) {
 		"a.b: {policy: hone}":       "choose a name",
 		"same: {}":                  "does not differ",
 		"plain: {camera: false}":    `add "camera: true"`,
-		"typo: {polcy: hone}":       "a change for each name",
+		"typo: {polcy: hone}":       "the key policy or camera",
 		"lost: {policy: lost.yaml}": "lost.yaml",
 		"bold: {policy: bold.yaml}": "tilt_strength",
 	} {

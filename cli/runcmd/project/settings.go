@@ -27,7 +27,7 @@ type Settings struct {
 	// TrainOnce names the arms that train only on their last round.
 	TrainOnce string `yaml:"train_once" want:"both, control or none"`
 	// Arms has the arms besides the control and Hone's.
-	Arms map[string]FurtherArm `yaml:"arms" want:"a change for each name, such as {gentle: {policy: gentle.yaml}, plain: {camera: false}}"`
+	Arms map[string]FurtherArm `yaml:"arms" want:"the key policy or camera for each name, such as {gentle: {policy: gentle.yaml}, plain: {camera: false}}"`
 	// Slots is the number of generator processes, or 0 for the default.
 	Slots int `yaml:"slots" want:"a number of processes, such as 2"`
 
