@@ -10,6 +10,7 @@ import (
 	"hone/api"
 	"hone/cli/runcmd/history"
 	"hone/cli/runcmd/project"
+	"hone/cli/runcmd/reuse"
 	"hone/cli/runcmd/services"
 	"hone/cli/runcmd/trainer"
 	"hone/internal/humanize"
@@ -82,9 +83,9 @@ func serverHasNoSamples(ctx context.Context, client *api.Client) bool {
 }
 
 // discardState undoes a project's first run, so that the next is free to change any document under the same names.
-// The finished samples stay for reuse.
 func discardState() error {
-	return errors.Join(os.RemoveAll(services.ServerDir), os.RemoveAll(services.WorkerDir), os.RemoveAll(history.File))
+	return errors.Join(os.RemoveAll(services.ServerDir), os.RemoveAll(services.WorkerDir), os.RemoveAll(history.File),
+		os.RemoveAll(reuse.Dir))
 }
 
 // recordFiles notes the state in which the run leaves the project's files, so that the next can tell the user's changes
