@@ -6,6 +6,7 @@ import (
 	"errors"
 	"iter"
 
+	released "hone/internal/description"
 	"hone/internal/invalid"
 	"hone/loop"
 	"hone/media/annotation"
@@ -160,7 +161,7 @@ func (s *Stage) SummariseLabels(ctx context.Context, samples iter.Seq2[[]byte, e
 
 // Inspector serves Hone's own coordinator. It does the work of [Stage.Likeness], [Stage.CompareViews] and
 // [Stage.SummariseLabels], but reads only the samples that it has not yet described.
-func (s *Stage) Inspector() *description.Inspector { return &s.inspector }
+func (s *Stage) Inspector() *released.Inspector { return s.inspector.Handle() }
 
 // likenessReference returns the real images of the built-in gate likeness, once it is loaded.
 func (s *Stage) likenessReference(

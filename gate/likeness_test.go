@@ -113,7 +113,7 @@ func TestLikenessDescribesTheSamplesThatItJudges(t *testing.T) {
 			}})
 		}
 		untilted := description.Listed([]description.Sample{description.InMemory(loop.Digest{}, judged[0].Members)})
-		_, _, err = stage.Inspector().Compare(t.Context(), c.space, gating, untilted, description.Listed(stored))
+		_, _, err = description.InspectorOf(stage.Inspector()).Compare(t.Context(), c.space, gating, untilted, description.Listed(stored))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -16,4 +16,8 @@
 //   - [hone/internal/spreadsheet]: escaping of formulas in CSV files
 //   - [hone/internal/sqlfile]: named queries in embedded .sql files, and rows scanned by column name
 //   - [hone/internal/wait]: cancellable waits and exponential backoff
+//
+// The API of packages gate and loop names four types by paths in this folder, so their declarations stay here:
+// [hone/internal/annotation], [hone/internal/description], [hone/internal/quality/neighbours] and
+// [hone/internal/roundnote].
 package internal

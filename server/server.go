@@ -27,6 +27,7 @@ import (
 	"hone/internal/lists"
 	"hone/lake"
 	"hone/loop"
+	"hone/media/description"
 	"hone/program"
 	"hone/program/child"
 	"hone/server/buildinfo"
@@ -313,7 +314,7 @@ func (p *process) serve(
 		Logger:        o.Logger,
 		Build:         buildinfo.Version(),
 		Auditor:       stage,
-		Inspector:     stage.Inspector(),
+		Inspector:     description.InspectorOf(stage.Inspector()),
 		Packs:         store,
 		Marks:         store,
 		Snapshots:     store,

@@ -5,6 +5,7 @@ import (
 	"context"
 	"math"
 
+	released "hone/internal/description"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/quality/neighbours"
@@ -16,6 +17,12 @@ type Inspector struct {
 	// Reference returns the real images of a campaign's gate likeness, once they are loaded.
 	Reference func(ctx context.Context, space *loop.Space, gating *loop.Gating) (*Reference, error)
 }
+
+// Handle returns the inspector as package gate exports it. [InspectorOf] is the inverse.
+func (in *Inspector) Handle() *released.Inspector { return &released.Inspector{Value: in} }
+
+// InspectorOf returns the inspector behind a result of [Inspector.Handle].
+func InspectorOf(handle *released.Inspector) *Inspector { return handle.Value.(*Inspector) }
 
 // Compare compares samples with the real images in each view. untilted has some samples of the first round, which
 // decide whether real images are compared whole or in tiles. usable marks the samples that have a readable image, and

@@ -9,8 +9,8 @@ import (
 	context "context"
 	json "encoding/json"
 	invalid "hone/internal/invalid"
+	roundnote "hone/internal/roundnote"
 	loop "hone/loop"
-	roundnote "hone/loop/roundnote"
 	iter "iter"
 	time "time"
 )
