@@ -13,8 +13,9 @@ type Experiment struct {
 	Arms       []ExperimentArm    `json:"arms" doc:"The first seed's campaigns, control first"`
 	Summary    *ExperimentSummary `json:"summary,omitempty"`
 	Verdicts   []Verdict          `json:"verdicts,omitempty" doc:"The comparison of each arm with the control, over all finished seeds"`
+	Obstacles  []string           `json:"obstacles,omitempty" doc:"Why an arm is missing from verdicts"`
 	Uneven     []string           `json:"uneven,omitempty" doc:"Other differences between the arms, which confound the comparison"`
-	Notes      []string           `json:"notes,omitempty" doc:"What the intervals cover, the caveats of the comparisons, and why any is missing"`
+	Notes      []string           `json:"notes,omitempty" doc:"The scope and the caveats of the comparisons in arms, and why any is missing"`
 }
 
 // ExperimentArm is one campaign of an experiment, with the models that it learns from.
@@ -42,7 +43,7 @@ type ExperimentModel struct {
 	Metric     string         `json:"metric,omitempty" doc:"The metric whose threshold defines a failure. If omitted, the posted correct column does"`
 	EvalSet    string         `json:"eval_set,omitempty" doc:"The evaluation set of fails, accuracy and difference; - for outcomes without a set"`
 	HeldOut    bool           `json:"held_out,omitempty" doc:"True if the set is not training data, and no decision has used it"`
-	Verdict    string         `json:"verdict,omitempty" doc:"The comparison with the control's model, as a sentence"`
+	Verdict    string         `json:"verdict,omitempty" doc:"The comparison of this one model with the control's, as a sentence. With several seeds, see the experiment's verdicts"`
 	Rows       int64          `json:"rows" doc:"The number of outcomes that fails is computed from"`
 	Fails      *loop.Interval `json:"fails,omitempty" doc:"The failure rate on examples drawn from the target distribution"`
 	Accuracy   *loop.Interval `json:"accuracy,omitempty" doc:"1 minus fails"`

@@ -63,7 +63,7 @@ Examples:
 				Name:  "list",
 				Usage: "list the experiments, with their arms and verdicts",
 				Description: `Lists the experiments of hone run and of hone experiment create. One that is not done has its state
-in place of a verdict.
+in place of a verdict. In JSON, each further seed also has an entry, with the key seed_of.
 
 Example:
    hone experiment list`,

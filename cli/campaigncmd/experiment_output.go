@@ -1,6 +1,7 @@
 package campaigncmd
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/loop/arms"
 	"hone/server/comparison"
 	"hone/server/describe"
 )
@@ -22,13 +24,44 @@ func listExperiments(c *cli.Context) error {
 	for _, e := range list.Experiments {
 		slices.Sort(e.Arms) // scripts rely on this order
 	}
+	campaigns, campaignsErr := cmdutil.NewClient(c).Campaigns(c.Context)
 
 	header := []string{"EXPERIMENT", "ARMS", "SEEDS", "VERDICT"}
-	return cmdutil.ShowList(c, list.Experiments, err, func(w io.Writer, all []api.ExperimentSummary) {
-		cmdutil.WriteList(w, header, all, func(e api.ExperimentSummary) []string {
+	entries := withFurtherSeeds(list.Experiments, campaigns)
+	return cmdutil.ShowList(c, entries, cmp.Or(err, campaignsErr), func(w io.Writer, _ []listEntry) {
+		cmdutil.WriteList(w, header, list.Experiments, func(e api.ExperimentSummary) []string {
 			return cmdutil.Row(e.Experiment, humanize.List(e.Arms), e.Seeds, listedVerdicts(&e))
 		})
 	})
+}
+
+// listEntry is an entry of the list in JSON: an experiment, or a further seed of the experiment SeedOf.
+type listEntry struct {
+	Experiment string   `json:"experiment"`
+	Arms       []string `json:"arms"`
+	SeedOf     string   `json:"seed_of,omitempty"`
+	*api.ExperimentSummary
+}
+
+// withFurtherSeeds gives each further seed an entry of its own, because scripts reach all campaigns through the list.
+func withFurtherSeeds(experiments []api.ExperimentSummary, campaigns []api.CampaignSummary) (entries []listEntry) {
+	experimentOf := map[string]string{}
+	for _, c := range campaigns {
+		experimentOf[c.Name] = c.Membership.Experiment
+	}
+
+	for i, e := range experiments {
+		entries = append(entries, listEntry{Experiment: e.Experiment, Arms: e.Arms, ExperimentSummary: &experiments[i]})
+		for seed := 1; seed < comparison.MaxSeeds; seed++ {
+			isMember := func(arm string) bool { return experimentOf[arms.Campaign(e.Experiment, arm, seed)] == e.Experiment }
+			if isMember(arms.Control) {
+				name := arms.SeedName(e.Experiment, seed)
+				entries = append(entries, listEntry{Experiment: name, Arms: lists.Filter(e.Arms, isMember), SeedOf: e.Experiment})
+			}
+		}
+	}
+	lists.SortBy(entries, func(e listEntry) string { return e.Experiment })
+	return entries
 }
 
 // listedVerdicts returns the conclusion and the gain of each arm, or the state of an experiment that is not done.
@@ -70,7 +103,13 @@ func writeSeeds(w io.Writer, e *api.Experiment) {
 			cmdutil.WriteTable(w, []string{"seed", comparison.ArmTitle(v.Arm), controlArm, "gain"}, rows)
 		}
 	}
-	for _, note := range e.Notes {
+	notes := slices.Clone(e.Obstacles)
+	for _, v := range e.Verdicts {
+		for _, note := range append([]string{v.Scope}, v.Warnings...) {
+			notes = lists.AppendUnique(notes, note)
+		}
+	}
+	for _, note := range notes {
 		cmdutil.NewParagraph(w, note)
 	}
 

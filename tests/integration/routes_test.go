@@ -82,7 +82,7 @@ var commandRoutes = map[string][]string{
 	"campaign watch":        {"GET /v1/campaigns/{name}/watch"},
 	"campaign forecast":     {"GET /v1/campaigns/{name}/forecast"},
 	"experiment create":     {"POST /v1/experiments", "GET /v1/spaces/{name}", "GET /v1/policies/{name}", "POST /v1/policies", "POST /v1/campaigns"},
-	"experiment list":       {"GET /v1/experiments"},
+	"experiment list":       {"GET /v1/experiments", "GET /v1/campaigns"},
 	"experiment show":       {"GET /v1/experiments/{name}"},
 	"round list":            {"GET /v1/campaigns/{name}/rounds"},
 	"round show":            {"GET /v1/campaigns/{name}", "GET /v1/campaigns/{name}/rounds/{number}"},

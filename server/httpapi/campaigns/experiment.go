@@ -66,8 +66,8 @@ func (c *routes) showExperiment(ctx context.Context, in *experimentRequest) (out
 	return out, c.addVerdicts(ctx, &out, &e, in.EvalSet)
 }
 
-// addVerdicts adds the verdict on each arm. In an experiment that is repeated, or that a program trains, it replaces
-// what [addModels] has said about the latest models of one seed.
+// addVerdicts adds the verdict on each arm. If a program trains an experiment of one seed, it replaces what
+// [addModels] has said about the same models.
 func (c *routes) addVerdicts(ctx context.Context, out *api.Experiment, e *state.ExperimentView, evalSet string) error {
 	var notes []string
 	sentences := map[string]string{} // by arm
@@ -79,6 +79,7 @@ func (c *routes) addVerdicts(ctx context.Context, out *api.Experiment, e *state.
 		}
 		if obstacle != "" {
 			notes = append(notes, obstacle)
+			out.Obstacles = append(out.Obstacles, obstacle)
 			continue
 		}
 
@@ -89,7 +90,7 @@ func (c *routes) addVerdicts(ctx context.Context, out *api.Experiment, e *state.
 		}
 	}
 
-	if e.Reported == "" && len(e.Arms[0].Campaigns) == 1 {
+	if e.Reported == "" || len(e.Arms[0].Campaigns) > 1 {
 		return nil
 	}
 	out.Notes = notes
