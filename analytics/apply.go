@@ -16,6 +16,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
+	spaces "hone/loop/space"
 )
 
 // This file applies changes of the catalogue to a store's tables. store.apply opens one transaction for a run of
@@ -347,6 +348,7 @@ type componentRow struct {
 	Factors []string   `json:"factors"`
 	Fixed   []string   `json:"fixed"`
 	Levels  [][]string `json:"levels"`
+	Block   int        `json:"block"`
 }
 
 // insertComponents inserts all components of a round in one statement. A campaign that lists its scenarios has
@@ -365,6 +367,7 @@ func (b *batch) insertComponents(ctx context.Context, r *loop.Round, space *loop
 			Factors:   make([]string, len(fixed)),
 			Fixed:     make([]string, len(fixed)),
 			Levels:    make([][]string, len(fixed)),
+			Block:     spaces.BlockOf(r, &c),
 		}
 		if c.Replay {
 			rows[i].Slice = api.ReplayName

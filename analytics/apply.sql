@@ -20,7 +20,8 @@ SELECT
 	nullif(source, ''),
 	rows, failures, rate, lift, q, sentence,
 	map(factors, fixed),
-	map(factors, levels)
+	map(factors, levels),
+	block
 FROM (
 	SELECT unnest(from_json(?::JSON, '[{
 		"split": "VARCHAR",
@@ -37,7 +38,8 @@ FROM (
 		"sentence": "VARCHAR",
 		"factors": ["VARCHAR"],
 		"fixed": ["VARCHAR"],
-		"levels": [["VARCHAR"]]
+		"levels": [["VARCHAR"]],
+		"block": "BIGINT"
 	}]'), recursive := true)
 )
 

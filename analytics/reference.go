@@ -464,6 +464,7 @@ var sharedTables = append([]sqlTable{
 				sqlType: "MAP(VARCHAR, VARCHAR[])",
 				comment: "The levels that the samples may have, by factor; a factor that is not listed may have any level.",
 			},
+			bigintColumn("block", "The size of its blocks: samples with the same index // block share a scenario."),
 		},
 	},
 	{

@@ -243,9 +243,10 @@ func (r *resolver) scan(rows *sql.Rows) (loop.Resolved, error) {
 	var digest, split, example, origin, source string
 	var weight float64
 	var place loop.Place
+	var block uint64
 
 	dest := append(r.dest[:0], &digest, &split, &r.campaign, &place.Round, &place.Component,
-		&place.Index, &r.content, &weight, &example, &origin, &source)
+		&place.Index, &r.content, &weight, &example, &origin, &source, &block)
 	for f := range r.layout.current.Factors {
 		dest = append(dest, &r.levels[f])
 		if r.layout.column(r.layout.current.Factors[f].Name).numeric {
@@ -280,6 +281,10 @@ func (r *resolver) scan(rows *sql.Rows) (loop.Resolved, error) {
 			Codes:     make([]loop.Code, len(r.codes)),
 			Fractions: make([]uint32, len(r.codes)),
 		},
+	}
+
+	if block > 1 {
+		sample.Block = fmt.Sprintf("%s/%s/r%d/c%d/b%d", r.campaign, split, place.Round, place.Component, place.Index/block)
 	}
 
 	// A factor's code comes from its value if it has one, and otherwise from its stored level. Its fraction is the

@@ -15,7 +15,8 @@ SELECT
 	coalesce(importance_weight, 0),
 	coalesce(example, ''),
 	coalesce(origin, 'synthetic'),
-	coalesce(components.source, CASE WHEN example IS NOT NULL AND split = 'evaluation' THEN 'target' END, '')
+	coalesce(components.source, CASE WHEN example IS NOT NULL AND split = 'evaluation' THEN 'target' END, ''),
+	coalesce(components.block, 1)
 	{factor_columns}
 FROM ({samples}) samples
 LEFT JOIN main.components USING (campaign, round, split, component)

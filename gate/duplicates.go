@@ -16,6 +16,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	spaces "hone/loop/space"
 	"hone/media/imagefile"
 	"hone/media/quality/fingerprint"
 )
@@ -114,7 +115,7 @@ func (Duplicates) Configure(space *loop.Space, parameters json.RawMessage) (Plan
 	slices.Sort(g.within)
 
 	// Consecutive samples share a sticky factor, such as a scene, and are meant to look alike.
-	if p.Within == nil && slices.ContainsFunc(space.Factors, func(f loop.Factor) bool { return f.Sticky > 1 }) {
+	if p.Within == nil && spaces.HasStickyFactor(space) {
 		g.within = lists.Indices(len(space.Factors))
 	}
 	return Plan{Load: func(context.Context, *Data) (Gate, error) { return g, nil }}, nil

@@ -256,6 +256,7 @@ func (a *Agent) hello(instance string) *wire.Hello {
 		Assets:      true,
 		Camera:      true,
 		Kronecker:   true,
+		Blocks:      true,
 		Usage:       true,
 		Metered:     true,
 	}
@@ -352,6 +353,7 @@ func (a *Agent) Run(ctx context.Context) error {
 		a.wg.Go(a.runSlot)
 	}
 	a.wg.Go(a.stayConnected)
+	a.wg.Go(a.renewSlowLeases)
 	if a.o.Cards != nil {
 		a.wg.Go(a.watchGPUs)
 	}

@@ -51,6 +51,9 @@ type Work struct {
 	Seed uint64
 	// Settings are the campaign's values for the settings that the generator declares.
 	Settings loop.Settings
+	// Block is the size of the campaign's blocks: samples whose indices have the same quotient by it share a scenario,
+	// apart from the camera's factors. 0 counts as 1.
+	Block int
 	// Samples are the unit's samples in the order of their indices. If their settings differ, Make is called once for
 	// each group of samples with equal settings, and likewise if their assets do not fit on the disk together. Samples
 	// with a withdrawn asset are left out.
@@ -76,7 +79,8 @@ func (w *Work) Use(used loop.Usage) {
 }
 
 // Wait reports that the generator waits for an outside service that limits its rate. That restarts the unit's timeout
-// and renews its lease. A generator repeats the call every ten seconds or sooner while it waits.
+// and renews its lease. A generator repeats the call every ten seconds or sooner while it waits. An empty reason says
+// only that the generator is making progress.
 func (w *Work) Wait(reason string) {
 	if w.onRateLimited != nil {
 		w.onRateLimited(reason)

@@ -4,9 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
+	"time"
 
 	"hone/gpuworker/wire"
 	"hone/internal/lists"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -100,4 +104,25 @@ func (h *Hub) definitionFrames(key roundKey) ([][]byte, error) {
 	}
 	h.definitions[key] = frames
 	return frames, nil
+}
+
+// A lease that the leader grants before it knows the generator's speed lasts only a few minutes.
+const (
+	renewInterval = 20 * time.Second
+	slowUnit      = 150 * time.Second
+)
+
+// renewSlowLeases renews the worker's leases while it has finished no unit, or its units take minutes. The unit timeout
+// still ends a generator that hangs.
+func (a *Agent) renewSlowLeases() {
+	for wait.Sleep(a.runCtx, renewInterval) {
+		a.mu.Lock()
+		units := slices.Collect(maps.Keys(a.busy))
+		mayBeSlow := a.lastUnitTime == 0 || a.lastUnitTime > slowUnit
+		a.mu.Unlock()
+
+		if mayBeSlow && len(units) > 0 {
+			a.reportRateLimited(units[0], "")
+		}
+	}
 }

@@ -15,6 +15,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // This file is the worker's end of its connection. The agent is the worker's process, and the hub is the leader's end.
@@ -81,6 +82,10 @@ func (e *expander) work(u loop.Unit) (Work, error) {
 		Seed:     e.definition.Seed,
 		Settings: e.definition.Settings,
 		Samples:  make([]Sample, u.Count),
+	}
+
+	if component := e.definition.Round.Find(u.Domain, u.Component); component != nil {
+		w.Block = space.BlockOf(&e.definition.Round, component)
 	}
 
 	for i := range w.Samples {

@@ -301,6 +301,10 @@ func (b *builder) applySample(out *loop.Outcome, sample *loop.Resolved) {
 		out.Sample = sample.Digest
 	}
 
+	if sample.Block != "" && out.Group == out.Example { // the samples of a block are not independent
+		out.Group = sample.Block
+	}
+
 	out.Values = values
 	out.Source = sample.Source
 	out.Origin = origin

@@ -102,8 +102,12 @@ func (b *builder) applyScoredSample(out *loop.Outcome, r *loop.Resolved) {
 		return
 	}
 	example := out.Example // keep the posted name, from which averageScores reads the sample's place
+	group := out.Group
 	b.applySample(out, r)
 	out.Example = example
+	if r.Block != "" { // scores have no groups
+		out.Group = group
+	}
 }
 
 // averageScores gives the rows that share a digest the mean of their scores, since a decision reads one score for each

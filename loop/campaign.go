@@ -66,6 +66,8 @@ type Campaign struct {
 
 	// UnitSize is the number of samples per unit, 1..MaxUnit.
 	UnitSize int `json:"unit_size" default:"50" schema:"minimum: 1, maximum: 512" doc:"Samples per unit of work."`
+	// Block is the number of consecutive samples that share a scenario, 0 without blocks, or -1 if each round chooses.
+	Block int `json:"block,omitempty" read:"custom" schema:"type: [integer, string], minimum: 1, maximum: 512, pattern: '^auto$'" doc:"The number of consecutive samples that share a scenario, so that a command with {count} makes them in one call. auto chooses it from the size of each round. Default: auto in a project whose generator has {count}, and otherwise 1."`
 	// MaxAttempts is the number of gate rejections after which an index, one planned sample, is abandoned (C4).
 	MaxAttempts int `json:"max_attempts" default:"3" schema:"minimum: 1, maximum: 100" doc:"The number of gate rejections after which a sample's index is abandoned."`
 	// QuotaBy names a factor by whose levels every training component is split, so that
@@ -149,6 +151,7 @@ func (c *Campaign) Validate(s *Space) error {
 	err := cmp.Or(
 		c.Settings.validate(),
 		c.SettingsFor.validate(s, c.Settings),
+		space.ValidateBlock(c.Block),
 		space.ValidateHold(s, c.Hold),
 		space.ValidateQuotaBy(s, c.QuotaBy),
 		c.validateScheduling(),

@@ -61,6 +61,8 @@ type Worker struct {
 	Camera bool `json:"camera,omitempty"`
 	// Kronecker is set if the worker's build draws values by Component.KroneckerStart.
 	Kronecker bool `json:"kronecker,omitempty"`
+	// Blocks is set if the worker's build draws by Round.Block.
+	Blocks bool `json:"blocks,omitempty"`
 	// SettingsFor is set if the worker's build applies [SettingsRules].
 	SettingsFor bool `json:"settings_for,omitempty"`
 	// Usage is set if the worker's build passes on the [Usage] that its generators report.

@@ -49,6 +49,8 @@ type Resolved struct {
 	// Ambiguous is set if several samples of the campaign share the digest. Factors in which they differ are
 	// Unknown; all other fields describe the first sample.
 	Ambiguous bool
+	// Block names the sample's block. It is empty if the sample's round has none.
+	Block string
 }
 
 // Place identifies a sample within a dataset version, as its manifest row does. A digest does

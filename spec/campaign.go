@@ -5,12 +5,14 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
 	"hone/loop/keytag"
+	"hone/loop/space"
 )
 
 // defaultPolicy is the policy of a campaign that names none. Servers have it built in.
@@ -62,6 +64,7 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 	}
 	root.readKeys(&keys)
 	c.Gates, c.GateSetups = d.readGates(root)
+	c.Block = readBlock(root)
 
 	// A price needs gpu_hour, per_million or both.
 	price := root.get("price")
@@ -82,6 +85,24 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 		return loop.Campaign{}, err
 	}
 	return *c, nil
+}
+
+// readBlock reads the key block: a number, or auto.
+func readBlock(root object) (size int) {
+	n := root.get("block")
+	if n == nil {
+		return 0
+	}
+	if n.text == "auto" {
+		return space.BlockAuto
+	}
+
+	size, err := strconv.Atoi(n.text)
+	if err != nil || size < 1 || size > loop.MaxUnit {
+		root.reject(n, "block", fmt.Sprintf("auto, or 1 to %d", loop.MaxUnit), "%q is not a block size", n.text)
+		return 0
+	}
+	return size
 }
 
 // toStoredForm converts the values that a campaign stores differently from its document.

@@ -1,11 +1,13 @@
 package leader
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // Decision holds the inputs of a round that is being decided, and the command that opens it.
@@ -29,9 +31,9 @@ type Decision struct {
 // Decide begins to decide the round after previous; nil for the first.
 func Decide(s *state.State, campaign *state.Campaign, previous *state.Round, models *Models, now time.Time) *Decision {
 	c := campaign.Campaign
-	space, _ := s.Space(c.Space, campaign.SpaceVersion)
+	stored, _ := s.Space(c.Space, campaign.SpaceVersion)
 	d := &Decision{
-		Space:    space.Space,
+		Space:    stored.Space,
 		Arms:     ArmsOf(s, campaign),
 		Budget:   Budget(c, campaign.Round+1, campaign.Domains[loop.Train].Quota),
 		unitSize: c.UnitSize,
@@ -41,6 +43,9 @@ func Decide(s *state.State, campaign *state.Campaign, previous *state.Round, mod
 	d.Budget.Accumulate = s.Accumulates(c.Name)
 	d.Budget.CodedNotes = s.Version() >= state.CodedNotes
 	d.Budget.KeepZeroShares = s.Version() >= state.KeepingZeroShares
+	if s.Version() >= state.Blocks && space.HasStickyFactor(d.Space) {
+		d.Budget.Block = cmp.Or(c.Block, 1)
+	}
 	if s.Version() >= state.BalancedQuotas {
 		balanceQuotas(&d.Budget, c, d.Space, func(number int) *loop.DecidedRound {
 			round, _ := s.Round(c.Name, number)
@@ -64,7 +69,7 @@ func Decide(s *state.State, campaign *state.Campaign, previous *state.Round, mod
 		d.Last = &previous.Decided.Round
 		// A campaign draws as its first round did.
 		if start := previous.Decided.BudgetOf(c).KroneckerStart; start > 0 {
-			d.Budget.KroneckerStart = start + d.Last.Quota(loop.Train)
+			d.Budget.KroneckerStart = start + space.TrainingBlocks(d.Last)
 		}
 
 		// The evidence sequence never decreases (C15).

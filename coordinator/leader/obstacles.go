@@ -74,6 +74,11 @@ var workerFeatures = []workerFeature{
 			"(upgrade them, or start a new campaign with draws: separate)",
 	},
 	{
+		supportedBy: func(w *loop.Worker) bool { return w.Blocks },
+		neededBy:    func(p *place) bool { return p.run.Block > 1 },
+		problem:     "its samples come in blocks, and all workers that have its generator run a release without them (upgrade them)",
+	},
+	{
 		supportedBy: func(w *loop.Worker) bool { return w.Usage },
 		neededBy:    func(p *place) bool { return p.run.Usage },
 		problem:     "it prices usage, and all workers that have its generator run a release that cannot report it (upgrade them)",

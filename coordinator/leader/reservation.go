@@ -39,7 +39,7 @@ const maxFullBlocks = 16
 
 // nextReservation returns the new end of a place's reservation, or 0 if enough is reserved.
 //
-// A block is several units for every slot of the fleet, or a share of that if there are many places. The next block is
+// Here, a block is several units for every slot of the fleet, or a share of that if there are many places. The next block is
 // reserved when less than half a block is pending, or when a worker with the generator got fewer leases than it
 // requested: the pending units may be in backoff or avoid that worker.
 func (l *Leader) nextReservation(key schedule.Place) uint64 {

@@ -25,6 +25,7 @@ func Budget(c *loop.Campaign, number int, decided uint64) loop.Budget {
 		Make:        c.Make,
 		Train:       c.NextSamples(number, decided),
 		AfterSearch: c.SearchRounds > 0 && number == c.SearchRounds+1,
+		Block:       c.Block,
 	}
 }
 
@@ -66,10 +67,13 @@ func balanceQuotas(b *loop.Budget, c *loop.Campaign, s *loop.Space, round func(n
 func FirstReserve(r *loop.Round, unitSize int) []uint64 {
 	reserve := make([]uint64, len(r.Components))
 	for i := range reserve {
-		reserve[i] = min(r.Components[i].Quota, uint64(8*unitSize))
+		reserve[i] = min(r.Components[i].Quota, uint64(8*wholeBlocks(unitSize, space.BlockOf(r, &r.Components[i]))))
 	}
 	return reserve
 }
+
+// wholeBlocks rounds a unit size down to whole blocks, but up to one.
+func wholeBlocks(unitSize, block int) int { return max(block, unitSize-unitSize%block) }
 
 // ProgressOf returns a campaign's progress according to state.
 func ProgressOf(campaign *state.Campaign, day int) loop.Progress {

@@ -207,6 +207,9 @@ func (l *Leader) scanPlace(
 	if p == nil {
 		round, _ := s.Round(at.Campaign, at.Round)
 		decided := &round.Decided.Round
+		component := decided.Find(at.Domain, at.Component)
+		block := space.BlockOf(decided, component)
+
 		// The template lists what a worker must support. Rules change the settings for some samples, and Own summarises
 		// them for this component. Shaped rounds are tilted within numeric bins. Usage is priced, so must be reported.
 		p = &place{run: schedule.Run{
@@ -215,12 +218,13 @@ func (l *Leader) scanPlace(
 			Version:   campaign.GeneratorVersion,
 			Settings:  campaign.Settings,
 			Rules:     campaign.SettingsFor,
-			Own:       campaign.SettingsFor.Within(campaign.Settings, decided.Find(at.Domain, at.Component)),
+			Own:       campaign.SettingsFor.Within(campaign.Settings, component),
 			Tilted:    decided.Tilted(),
 			Shaped:    space.Shaped(decided),
 			Kronecker: space.UsesKronecker(decided),
 			Usage:     campaign.Price.PerMillion != nil,
-			UnitSize:  campaign.UnitSize,
+			UnitSize:  wholeBlocks(campaign.UnitSize, block),
+			Block:     block,
 		}}
 		if v, ok := s.Space(campaign.Space, decided.SpaceVersion); ok {
 			p.run.Assets = v.Space.Assets != nil

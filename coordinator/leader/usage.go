@@ -59,11 +59,15 @@ type rateLimit struct {
 const rateLimitTTL = 30 * time.Second
 
 // RateLimited records that a session's generator waits for an outside service in the middle of a unit. That is no
-// failure: the worker's leases are renewed.
+// failure: the worker's leases are renewed. Without a reason, the generator is only slow.
 func (l *Leader) RateLimited(session string, u loop.Unit, reason string, now time.Time) {
 	sess := l.sessions[session]
 	info := l.campaignInfos[u.Campaign]
 	if sess == nil || info == nil {
+		return
+	}
+	if reason == "" {
+		l.schedule.Renew(sess.worker.Name, now)
 		return
 	}
 	l.schedule.Uploading(sess.worker.Name, now)

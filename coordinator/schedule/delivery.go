@@ -155,6 +155,9 @@ func (s *Schedule) retrySpans(l *lease, sp span) []span {
 	first := sp
 	second := sp
 	first.to = sp.from + size/2
+	if boundary := l.track.blockEnd(sp.from, size/2); boundary < sp.to { // only a single block is split
+		first.to = boundary
+	}
 	second.from = first.to
 	return []span{first, second}
 }
@@ -231,16 +234,24 @@ func (s *Schedule) AwaitRedelivery(u loop.Unit, name string, now time.Time) bool
 // Uploading records that a worker is uploading finished work, or is blocked from doing so. For a while its leases
 // neither expire nor are executed speculatively, since more finished units may be queued on the same connection.
 func (s *Schedule) Uploading(name string, now time.Time) {
+	s.Renew(name, now)
+	if w := s.workers[name]; w != nil {
+		w.uploadingUntil = s.now.Add(s.options.MinLease)
+	}
+}
+
+// Renew keeps a worker's leases from expiring for a while. Other workers may still execute them speculatively.
+func (s *Schedule) Renew(name string, now time.Time) {
 	s.advance(now)
 	w := s.workers[name]
 	if w == nil {
 		return
 	}
 
-	w.uploadingUntil = s.now.Add(s.options.MinLease)
+	until := s.now.Add(s.options.MinLease)
 	for _, l := range w.leases {
-		if l.deadline.Before(w.uploadingUntil) {
-			s.deadlines.move(l, w.uploadingUntil)
+		if l.deadline.Before(until) {
+			s.deadlines.move(l, until)
 		}
 	}
 }

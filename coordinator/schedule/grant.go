@@ -31,6 +31,7 @@ func (s *Schedule) Join(w loop.Worker, now time.Time) {
 		fetchesAssets: w.Assets,
 		hasCamera:     w.Camera,
 		hasKronecker:  w.Kronecker,
+		hasBlocks:     w.Blocks,
 		reportsUsage:  w.Usage,
 		slowdown:      1,
 		joinedIndex:   len(s.joined),

@@ -27,6 +27,7 @@ type worker struct {
 	fetchesAssets bool
 	hasCamera     bool
 	hasKronecker  bool
+	hasBlocks     bool
 	reportsUsage  bool
 
 	// leaseSet holds its leases.
@@ -123,6 +124,7 @@ func (w *worker) supports(t *track) bool {
 
 	lacksFeature := (t.shaped && !w.drawsShapes) ||
 		(t.kronecker && !w.hasKronecker) ||
+		(t.block > 1 && !w.hasBlocks) ||
 		(t.tilted && !w.supportsTilts) ||
 		(t.needsAssets && !w.fetchesAssets) ||
 		(t.needsCamera && !w.hasCamera) ||

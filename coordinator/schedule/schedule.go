@@ -72,6 +72,9 @@ type Run struct {
 	Usage bool
 	// UnitSize is the campaign's, 1..loop.MaxUnit.
 	UnitSize int
+	// Block is the number of consecutive indices that share a scenario. Above 1, units are cut only between blocks, and
+	// only workers that know blocks are leased the run.
+	Block int
 	// Avoid names the worker whose attempt was rejected, if any.
 	Avoid string
 }
@@ -190,6 +193,7 @@ func (s *Schedule) Offer(r Run, now time.Time) {
 		old.needsUsage = r.Usage
 		old.shaped = r.Shaped
 		old.kronecker = r.Kronecker
+		old.block = uint64(min(max(r.Block, 1), loop.MaxUnit))
 		if old.attempt < r.Attempt {
 			old.clear(r.First, end)
 		}

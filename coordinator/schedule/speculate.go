@@ -134,7 +134,7 @@ func (s *Schedule) speculateOn(w *worker, group *candidateGroup, rival *campaign
 		}
 
 		perHelper := (inFlight + uint64(helpers) - 1) / uint64(helpers) // rounded up
-		piece := min(inFlight, max(minSamples, perHelper))
+		piece := min(inFlight, max(minSamples, perHelper, t.block))
 		if finishWithMargin(piece) >= remaining {
 			continue
 		}
@@ -158,7 +158,7 @@ func (s *Schedule) canHelp(w *worker, l *lease, rival *campaignState) bool {
 // grantBackup leases w up to count consecutive indices of l, from first until one belongs to another lease. The backup
 // inherits l's failure count.
 func (s *Schedule) grantBackup(w *worker, l *lease, first, count uint64) *lease {
-	_, limit, _ := l.track.inFlight.nextRun(first, l.end(), count)
+	_, limit, _ := l.track.inFlight.nextRun(first, l.end(), l.track.blockEnd(first, count)-first)
 	end := first
 	for end < limit && l.holds(end) {
 		end++

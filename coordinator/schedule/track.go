@@ -46,6 +46,8 @@ type track struct {
 	needsCamera bool // requires a worker that applies the camera
 	needsUsage  bool // requires a worker that reports usage
 	unitSize    uint64
+	// block is the number of consecutive indices that one call generates; 0 counts as 1.
+	block uint64
 	// pending, paused (waiting out a retry delay) and inFlight are disjoint. Every pending index lies in a span of some
 	// queue, every paused one in a timer's span, and every index in flight in a lease.
 	pending, paused, inFlight indexSet
@@ -64,6 +66,16 @@ func (t *track) unit(from, to uint64) loop.Unit {
 		First:     from,
 		Count:     int(to - from),
 	}
+}
+
+// blockEnd returns the end of a unit of about size indices that ends with a block. It rounds down, unless the unit
+// would be empty.
+func (t *track) blockEnd(from, size uint64) uint64 {
+	end := from + size
+	if t.block <= 1 {
+		return end
+	}
+	return max(end/t.block, from/t.block+1) * t.block
 }
 
 // knownWord returns word i of the indices that need not be offered again.
@@ -131,8 +143,8 @@ type queue struct {
 	heapIndex int // index in its group's heap; -1 if absent
 }
 
-// take cuts a unit of at most size indices from the queue; a requeued unit keeps its size. It does not modify the
-// track's sets. fails is the unit's number of consecutive failures, and ok is false if no index is pending.
+// take cuts a unit of at most size indices, or of one block, from the queue; a requeued unit keeps its size. It does
+// not modify the track's sets. fails is the unit's number of consecutive failures, and ok is false if no index is pending.
 func (q *queue) take(size uint64) (from, to uint64, fails int, ok bool) {
 	for q.spans.n > 0 {
 		s := q.spans.front()
@@ -141,11 +153,12 @@ func (q *queue) take(size uint64) (from, to uint64, fails int, ok bool) {
 			limit = loop.MaxUnit
 		}
 
-		from, to, ok := q.track.pending.nextRun(s.from, s.to, limit)
+		from, to, ok := q.track.pending.nextRun(s.from, s.to, max(limit, q.track.block))
 		if !ok {
 			q.spans.pop()
 			continue
 		}
+		to = min(to, q.track.blockEnd(from, limit))
 
 		fails = s.fails
 		s.from = to

@@ -130,6 +130,8 @@ const (
 	Experiments = 9
 	// TiltStrength adds Policy.TiltStrength.
 	TiltStrength = 9
+	// Blocks adds the Block of campaigns, budgets and rounds.
+	Blocks = 9
 
 	// LatestVersion is the latest version that this build supports.
 	LatestVersion = 9
@@ -471,6 +473,8 @@ func (c *NoteTraining) requiredVersion() int {
 // campaignSpecVersion returns the encoding version that a campaign's definition requires.
 func campaignSpecVersion(c *loop.Campaign) int {
 	switch {
+	case c.Block != 0:
+		return Blocks
 	case c.Draws != "":
 		return ChoosingDraws
 	case c.Advance == loop.AdvancePublished:
@@ -502,6 +506,8 @@ func (c *OpenRound) requiredVersion() int {
 	}
 
 	switch {
+	case budget.Block != 0, c.Round.Block != 0:
+		return Blocks
 	case budget.KeepZeroShares:
 		return KeepingZeroShares
 	case budget.CodedNotes, hasCodedNotes(&c.Round):

@@ -187,7 +187,7 @@ type judgeResult struct {
 var errNoJudge = errors.New("no other judge has the gates")
 
 // errOutdated means that the only machines with a job's gates run too old a release for it.
-var errOutdated = errors.New("the round draws numeric factors jointly, is tilted inside numeric bins, " +
+var errOutdated = errors.New("the round has blocks, draws numeric factors jointly, is tilted inside numeric bins, " +
 	"or was calibrated for another gate version, " +
 	"and the gate machines run a release that cannot judge such rounds (upgrade them)")
 
@@ -195,11 +195,13 @@ var errOutdated = errors.New("the round draws numeric factors jointly, is tilted
 func (p *Pool) eligibleFor(j *job) []*session {
 	shaped := slices.ContainsFunc(j.rounds, func(d *loop.Definition) bool { return space.Shaped(&d.Round) })
 	kronecker := slices.ContainsFunc(j.rounds, func(d *loop.Definition) bool { return space.UsesKronecker(&d.Round) })
+	hasBlocks := slices.ContainsFunc(j.rounds, func(d *loop.Definition) bool { return d.Round.Block > 1 })
 	return slices.DeleteFunc(p.eligible(j.gates), func(s *session) bool {
 		// Machines of older releases lack these features; see hello.
 		lacksShapes := shaped && !s.Shapes
 		lacksKronecker := kronecker && !s.Kronecker
-		return lacksShapes || lacksKronecker || (!s.Rescores && j.needsRescoring(s))
+		lacksBlocks := hasBlocks && !s.Blocks
+		return lacksShapes || lacksKronecker || lacksBlocks || (!s.Rescores && j.needsRescoring(s))
 	})
 }
 

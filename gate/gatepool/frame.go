@@ -59,6 +59,8 @@ type hello struct {
 	Shapes bool
 	// Kronecker says the same for rounds that follow the Kronecker sequence.
 	Kronecker bool
+	// Blocks says the same for rounds with blocks.
+	Blocks bool
 	// Rescores says that the machine scores again the reviewed samples that another version of a gate scored. Older
 	// builds would ignore them, and accept everything.
 	Rescores bool

@@ -62,6 +62,7 @@ func NewMachine(o MachineOptions) (*Machine, error) {
 			// Features that this build has and older ones lack; see hello.
 			Shapes:    true,
 			Kronecker: true,
+			Blocks:    true,
 			Rescores:  true,
 		},
 	}

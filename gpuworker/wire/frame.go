@@ -114,6 +114,8 @@ type Hello struct {
 	Camera bool `cbor:"15,keyasint,omitempty"`
 	// Kronecker: it draws numeric factors from the Kronecker sequence (it would draw other values).
 	Kronecker bool `cbor:"16,keyasint,omitempty"`
+	// Blocks: it gives the samples of a block one scenario (it would draw one for each).
+	Blocks bool `cbor:"17,keyasint,omitempty"`
 	// Usage: it reports its generators' usage (they would seem to cost nothing).
 	Usage bool `cbor:"75,keyasint,omitempty"`
 	// Metered: it keeps meters if the hub asks for them.

@@ -39,6 +39,7 @@ func (h *Hello) Parse() (loop.Worker, error) {
 		Assets:      h.Assets,
 		Camera:      h.Camera,
 		Kronecker:   h.Kronecker,
+		Blocks:      h.Blocks,
 		Usage:       h.Usage,
 	}
 

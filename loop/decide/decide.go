@@ -106,6 +106,7 @@ func decideTraining(
 		EvidenceRows:  e.TotalRows(),
 		Base:          baseMarginals(s, strategies[p.Strategy].floor(p)),
 		Target:        space.TargetMarginals(s),
+		Block:         space.BlockSize(s, &b),
 		Step:          1, // the whole way to the desired mixture, unless the trust region shortens it
 	}
 
@@ -151,6 +152,7 @@ func decideMake(s *space.Space, b space.Budget, seed uint64) (space.Round, error
 		Strategy:     StrategyMake,
 		Base:         target,
 		Target:       target,
+		Block:        space.BlockSize(s, &b),
 		Step:         1,
 	}
 	d := decision{space: s, budget: b, round: &r, feasibility: space.NewFeasibility(s)}

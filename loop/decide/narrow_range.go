@@ -299,7 +299,7 @@ func (e *levelEffects) zScore(a, b int, strata []int) float64 {
 // scoredSamples estimates the number of independently scored samples of a level in each stratum, and errs on the low
 // side. It is the number of independent scores, times the level's mean share in the earlier rounds. It assumes that:
 //
-//   - all models scored the same samples, and samples that share a draw of a sticky factor count as one;
+//   - all models scored the same samples, and samples that share a block or a sticky value count as one;
 //   - the earlier rounds were of equal size, and the first of them was not tilted;
 //   - in the others, the level had the lower of its untilted and its present tilted share.
 func (e *levelEffects) scoredSamples(level int) []float64 {
@@ -319,7 +319,8 @@ func (e *levelEffects) scoredSamples(level int) []float64 {
 	}
 
 	t := e.round.Tilt
-	independentScores := float64(t.Scores) / float64(max(1, len(t.Models))*space.Stickiness(e.space, e.Factor))
+	sharedBy := space.SharedBy(e.space, e.Factor, e.round.Block)
+	independentScores := float64(t.Scores) / float64(max(1, len(t.Models))*sharedBy)
 	earlierRounds := max(1, e.round.Number-1)
 	firstRoundShare := 1 / float64(earlierRounds)
 	untilted := shares(e.untilted)

@@ -108,7 +108,7 @@ func halve(t *space.Tilt) {
 
 // stepTilt returns the tilt after a step, or nil if the scores call for none.
 func (d *decision) stepTilt(previous *space.Tilt) *space.Tilt {
-	result := tilting.Step(tilting.Input{
+	in := tilting.Input{
 		Space:       d.space,
 		Feasibility: d.feasibility,
 		Base:        d.round.Base,
@@ -118,7 +118,12 @@ func (d *decision) stepTilt(previous *space.Tilt) *space.Tilt {
 		Floor:       d.policy.Floor,
 		Strength:    d.policy.TiltStrength,
 		GuessClass:  d.guessClass,
-	})
+	}
+	if d.previous != nil {
+		in.PreviousBlock = d.previous.Block
+	}
+
+	result := tilting.Step(in)
 	d.record(result.Notes...)
 	if t := result.Tilt; t != nil && t.By != nil {
 		d.noteStrata(*t.By, result.Informative)

@@ -92,6 +92,8 @@ type Round struct {
 	Tilt *Tilt `json:"tilt,omitempty"`
 	// Focus concentrates the curriculum for the policy's objective; nil without one.
 	Focus *Focus `json:"focus,omitempty"`
+	// Block is the number of consecutive samples of a component that share a scenario, or 0 without blocks.
+	Block int `json:"block,omitempty"`
 	// Components are ordered by domain, then number.
 	Components []Component `json:"components"`
 	// The policy's trust region may let a round move only part of the way to the mixture that its strategy wants. Step

@@ -56,13 +56,16 @@ type Budget struct {
 	Deficits []float64 `json:"deficits,omitempty"`
 	// TargetQuotas exempts QuotaBy from the floor of strategy hone, so that its levels have their target shares.
 	TargetQuotas bool `json:"target_quotas,omitempty"`
-	// KroneckerStart is 1 plus the training quotas of all earlier rounds, or 0 in a campaign that draws each factor
+	// KroneckerStart is 1 plus the training scenarios of all earlier rounds, or 0 in a campaign that draws each factor
 	// separately: see Component.KroneckerStart.
 	KroneckerStart uint64 `json:"kronecker_start,omitempty"`
 	// CodedNotes makes the round store its notes as codes too: see Round.CodedNotes.
 	CodedNotes bool `json:"coded_notes,omitempty"`
 	// KeepZeroShares exempts the levels whose target share is 0 from the policy's floor, so that they are not drawn.
 	KeepZeroShares bool `json:"keep_zero_shares,omitempty"`
+	// Block is the campaign's block size, or -1 if the round chooses one. Any value but 0 also makes the tilt allow for
+	// the correlation of samples that share a block or a sticky value.
+	Block int `json:"block,omitempty"`
 }
 
 // The revisions of the decision procedure after 0.
@@ -226,12 +229,21 @@ func ValidateBudget(b *Budget, s *Space) error {
 
 	// Return the first error.
 	return cmp.Or(
+		ValidateBlock(b.Block),
 		ValidateQuotaBy(s, b.QuotaBy),
 		validateDeficits(b, s),
 		ValidateHold(s, b.Hold),
 		ValidateRequests(s, b.Make),
 		ValidateEvaluationPlan(&b.Evaluation, s),
 	)
+}
+
+// ValidateBlock rejects a block that does not fit into a unit.
+func ValidateBlock(size int) error {
+	if size < BlockAuto || size > sample.MaxUnit {
+		return invalid.Errorf("block", "%d samples per block", size).WithRemedy("auto, or 1 to %d", sample.MaxUnit)
+	}
+	return nil
 }
 
 // validateDeficits rejects deficits that are not one number of samples for each level of the quota_by factor.

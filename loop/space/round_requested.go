@@ -46,7 +46,7 @@ func (s *Sampler) Requested(slices []Slice) ([]float64, error) {
 		if quota <= maxCounted || sampler.focus != nil {
 			draws := min(quota, focusDraws)
 			for index := range draws {
-				drawn, err := DrawScenario(s.space, sampler, uint32(index))
+				drawn, err := s.drawSample(sampler, uint32(index))
 				if err != nil {
 					return nil, err
 				}

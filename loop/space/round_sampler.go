@@ -288,7 +288,7 @@ func (s *Sampler) Scenario(domain sample.Domain, component int, index uint64) (S
 	if index >= sample.MaxQuota {
 		return Scenario{}, invalid.Errorf("index", "%d is beyond any quota", index)
 	}
-	return DrawScenario(s.space, p, uint32(index))
+	return s.drawSample(p, uint32(index))
 }
 
 // DrawScenario samples each factor from its own low-discrepancy sequence, and redraws until the constraints are

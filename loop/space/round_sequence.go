@@ -120,7 +120,7 @@ func AssignKronecker(s *Space, r *Round, start uint64) {
 	for i := range r.Components {
 		if c := &r.Components[i]; c.Domain == sample.Train && len(c.Cover) == 0 {
 			c.KroneckerStart = start
-			start += c.Quota
+			start += numBlocks(r, c)
 		}
 	}
 }

@@ -6,6 +6,7 @@
 //   - step.go: [Step], and the size of a step
 //   - grid.go: the cells on which log odds are kept, and their conversion from and to a tilt
 //   - regression.go: the effects of the factors on one set of scores
+//   - clusters.go: the correlation of samples that share a block or a sticky value
 //   - labels.go: the protection of factors that determine labels
 //   - failures.go: the regions in which samples fail, which a step avoids
 //

@@ -75,7 +75,7 @@ func (x *stepper) avoidFailures() map[*grid]table {
 	}
 
 	penalties := map[*grid]table{}
-	for _, r := range failingRegions(x.Space, x.Signals.Attempts, candidates) {
+	for _, r := range failingRegions(x.Space, x.PreviousBlock, x.Signals.Attempts, candidates) {
 		action := "The tilt lowers its share."
 		if x.mayMove(r.grid) {
 			if penalties[r.grid] == nil {
@@ -106,7 +106,7 @@ func (x *stepper) mayMove(g *grid) bool {
 }
 
 // failingRegions returns the regions in which samples fail significantly and substantially more often.
-func failingRegions(s *space.Space, attempts *evidence.Attempts, grids []*grid) (regions []region) {
+func failingRegions(s *space.Space, block int, attempts *evidence.Attempts, grids []*grid) (regions []region) {
 	rows := lists.Indices(len(attempts.Values))
 	for range maxRegions {
 		samples := tallyRows(attempts, rows)
@@ -120,7 +120,7 @@ func failingRegions(s *space.Space, attempts *evidence.Attempts, grids []*grid) 
 					cells[cell] = cells[cell].plus(1, samples[i])
 				}
 			}
-			if r := worstRegion(s, g, cells, total, len(grids)); r.score > best.score {
+			if r := worstRegion(g, cells, total, len(grids), space.SharedBy(s, g.index, block)); r.score > best.score {
 				best = r
 			}
 		}
@@ -159,16 +159,14 @@ func tallyRows(attempts *evidence.Attempts, rows []int) []tally {
 }
 
 // worstRegion returns a factor's region with the highest score, if that is positive. factors is the number of factors
-// that are searched.
-func worstRegion(s *space.Space, g *grid, cells []tally, total tally, factors int) (worst region) {
+// that are searched. sharedBy consecutive samples have the same value and may fail together, so they count as one.
+func worstRegion(g *grid, cells []tally, total tally, factors, sharedBy int) (worst region) {
 	n := len(cells)
 	longestRun := n
 	if g.Kind == space.Categorical || n > maxRunCells {
 		longestRun = 1
 	}
 
-	// Consecutive samples that share a sticky value may fail together by chance, so they count as one.
-	stickiness := float64(space.Stickiness(s, g.index))
 	for first := range n {
 		var inside tally
 		for last := first; last < min(n, first+longestRun); last++ {
@@ -184,7 +182,7 @@ func worstRegion(s *space.Space, g *grid, cells []tally, total tally, factors in
 			if first == 0 || last == n-1 {
 				tests = factors * n
 			}
-			score := (inside.logLikelihood()+outside.logLikelihood())/stickiness - math.Log(float64(tests))
+			score := (inside.logLikelihood()+outside.logLikelihood())/float64(sharedBy) - math.Log(float64(tests))
 			if score > worst.score {
 				worst = region{grid: g, first: first, last: last, inside: inside, outside: outside, score: score}
 			}

@@ -43,7 +43,9 @@ type labelEffect struct {
 }
 
 // labelEffects finds the factors that determine properties of the labels.
-func labelEffects(s *space.Space, labels []evidence.LabelProperty, grids []*grid) map[*grid][]labelEffect {
+func labelEffects(
+	s *space.Space, shared sharing, labels []evidence.LabelProperty, grids []*grid,
+) map[*grid][]labelEffect {
 	effects := map[*grid][]labelEffect{}
 	for i := range labels {
 		// Ignore the presence of objects if nearly all samples have some.
@@ -51,7 +53,8 @@ func labelEffects(s *space.Space, labels []evidence.LabelProperty, grids []*grid
 			continue
 		}
 
-		r := regress(s, &labels[i].SampleValues, rankWithinStrata, -1, grids, nil) // no strata: an effect has one row
+		// Without strata, an effect has one row.
+		r := regress(s, shared, &labels[i].SampleValues, rankWithinStrata, -1, grids, nil)
 		if !r.significant() {
 			continue
 		}

@@ -60,6 +60,8 @@ type regression struct {
 	// cellOf holds each factor's cell for each rank, or -1.
 	cellOf map[*grid][]int32
 	terms  []*term
+	// clusters has those of each factor whose value consecutive samples share.
+	clusters map[*grid]*clusters
 	// explained is the variance of the fitted ranks.
 	explained float64
 }
@@ -96,13 +98,14 @@ const (
 // regress fits the effects of the factors. stratifier is the stratifying factor, or -1. Only the factors in
 // stratified may have effects that differ between strata.
 func regress(
-	s *space.Space, scores *evidence.SampleValues, how ranking, stratifier int, grids, stratified []*grid,
+	s *space.Space, shared sharing, scores *evidence.SampleValues, how ranking, stratifier int, grids, stratified []*grid,
 ) *regression {
 	r := &regression{cellOf: map[*grid][]int32{}}
 	rows := r.rank(s, scores, how, stratifier)
 	if len(rows) == 0 {
 		return r
 	}
+	r.clusters = shared.clustersOf(grids, scores, rows)
 
 	// Interactions come last, so that they are fitted only to what the main effects leave unexplained.
 	var interactions []*term
@@ -309,8 +312,35 @@ func (r *regression) sums(t *term, values []float64, noise float64) sums {
 // noise estimates the variance of values that are centred within strata.
 // Centring takes one degree of freedom from each stratum.
 func (r *regression) noise(values []float64) float64 {
-	strata := lists.Count(r.informative, func(informative bool) bool { return informative })
-	return max(minNoise, sumOfSquares(values)/float64(len(values)-strata))
+	return max(minNoise, sumOfSquares(values)/(float64(len(values))-r.numInformative()))
+}
+
+func (r *regression) numInformative() float64 {
+	return float64(lists.Count(r.informative, func(informative bool) bool { return informative }))
+}
+
+// noises returns the variance against which each factor's terms are tested. fitted is the number of coefficients that
+// have been fitted to the values.
+func (r *regression) noises(values []float64, fitted float64) func(*term) float64 {
+	rowNoise := r.noise(values)
+	byClusters := map[*clusters]float64{nil: rowNoise}
+	for _, c := range r.clusters {
+		if _, isKnown := byClusters[c]; !isKnown {
+			byClusters[c] = c.noise(values, rowNoise, fitted+r.numInformative())
+		}
+	}
+	return func(t *term) float64 { return byClusters[r.clusters[t.grid]] }
+}
+
+// fittedToClusters counts the coefficients of shared factors that the last sweep has mostly kept.
+func (r *regression) fittedToClusters() (count float64) {
+	for _, t := range r.terms {
+		isKept := t.lastSums.chiSquare > halvedChiSquare*t.lastSums.freedom
+		if isKept && r.clusters[t.grid] != nil {
+			count += t.lastSums.freedom
+		}
+	}
+	return count
 }
 
 func sumOfSquares(values []float64) float64 {
@@ -321,11 +351,11 @@ func sumOfSquares(values []float64) float64 {
 func (r *regression) backfit() {
 	residuals := slices.Clone(r.ranks)
 	for range sweeps {
-		noise := r.noise(residuals)
+		noise := r.noises(residuals, r.fittedToClusters())
 		for _, t := range r.terms {
 			// Put the term's old fit back into the residuals, refit it, and subtract the new fit.
 			r.add(residuals, 1, t)
-			t.shrink(r.sums(t, residuals, noise))
+			t.shrink(r.sums(t, residuals, noise(t)))
 			r.add(residuals, -1, t)
 		}
 	}
@@ -370,15 +400,21 @@ func (t *term) shrink(s sums) {
 // significant reports whether the factors predict the ranks better than chance. Half of falsePositives goes to a test
 // of all main effects together, and half to tests of the single terms.
 func (r *regression) significant() bool {
-	rejects := func(s sums, level float64) bool {
-		return s.freedom > 0 && distuv.ChiSquared{K: s.freedom}.Survival(s.chiSquare) < level
+	rejects := func(s sums, c *clusters, level float64) bool {
+		switch {
+		case s.freedom == 0:
+			return false
+		case c != nil:
+			return c.pValue(s, r.numInformative()) < level
+		}
+		return distuv.ChiSquared{K: s.freedom}.Survival(s.chiSquare) < level
 	}
 
 	var together sums
-	noise := r.noise(r.ranks)
+	noise := r.noises(r.ranks, 0)
 	for _, t := range r.terms {
-		s := r.sums(t, r.ranks, noise)
-		if rejects(s, falsePositives/2/float64(len(r.terms))) {
+		s := r.sums(t, r.ranks, noise(t))
+		if rejects(s, r.clusters[t.grid], falsePositives/2/float64(len(r.terms))) {
 			return true
 		}
 		if !t.interaction {
@@ -386,7 +422,30 @@ func (r *regression) significant() bool {
 			together.freedom += s.freedom
 		}
 	}
-	return rejects(together, falsePositives/2)
+
+	// With few clusters, factors that explain them only together need a test of their joint fit.
+	for _, c := range r.clusters {
+		if rejects(r.jointFit(c, noise), c, falsePositives/2) {
+			return true
+		}
+	}
+	return rejects(together, nil, falsePositives/2)
+}
+
+// jointFit returns the variance that the main effects of the factors with these clusters explain, as a χ². Their
+// coefficients are shrunk, so it is at most that of least squares.
+func (r *regression) jointFit(c *clusters, noise func(*term) float64) (s sums) {
+	residuals := slices.Clone(r.ranks)
+	var clusterNoise float64
+	for _, t := range r.terms {
+		if !t.interaction && r.clusters[t.grid] == c {
+			r.add(residuals, -1, t)
+			s.freedom += t.lastSums.freedom
+			clusterNoise = noise(t)
+		}
+	}
+	s.chiSquare = max(0, sumOfSquares(r.ranks)-sumOfSquares(residuals)) / clusterNoise
+	return s
 }
 
 // relevance is the evidence that a factor has any effect, on the scale of a chi-squared statistic with two degrees of

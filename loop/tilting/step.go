@@ -63,6 +63,8 @@ type Input struct {
 	Signals     *evidence.Signals
 	// Previous is the previous round's tilt, which must fit the space, or nil.
 	Previous *space.Tilt
+	// PreviousBlock is the previous round's block size.
+	PreviousBlock int
 	// Floor is the policy's floor: the share that is spread evenly over the levels, so that none dies out.
 	Floor float64
 	// Strength, if set, scales the step along the scores. Failing regions are avoided all the same.
@@ -85,6 +87,7 @@ type Result struct {
 type stepper struct {
 	Input
 	Result
+	shared sharing
 	// by is the stratifying factor, or -1.
 	by int
 	// grids has the other factors that vary, and stratified those of them that may get odds for each stratum.
@@ -106,7 +109,7 @@ type fit struct {
 
 // Step adds the effects of the factors on the evidence's scores to the previous tilt.
 func Step(in Input) Result {
-	x := &stepper{Input: in, steps: 1}
+	x := &stepper{Input: in, shared: sharingOf(&in), steps: 1}
 	if in.Previous != nil {
 		x.steps += in.Previous.Steps
 	}
@@ -169,7 +172,7 @@ func (x *stepper) chooseFactors() {
 			x.grids = append(x.grids, g)
 		}
 	}
-	x.labels = labelEffects(s, x.Signals.Labels, x.grids)
+	x.labels = labelEffects(s, x.shared, x.Signals.Labels, x.grids)
 	x.by = x.stratifier()
 	x.grids = slices.DeleteFunc(x.grids, func(g *grid) bool { return g.index == x.by })
 
@@ -295,7 +298,7 @@ func (x *stepper) regress(scores *evidence.Scores, how ranking) (_ *regression, 
 			scores.Source)
 	}
 
-	r := regress(x.Space, &scores.SampleValues, how, x.by, x.grids, x.stratified)
+	r := regress(x.Space, x.shared, &scores.SampleValues, how, x.by, x.grids, x.stratified)
 	switch {
 	case len(r.ranks) == 0 && x.by >= 0:
 		return nil, fmt.Sprintf("within each level of %s, all sample scores are equal", x.Space.Factors[x.by].Name)

@@ -299,6 +299,7 @@ func (w *World) Join(name string, holds ...loop.Unit) string {
 			Type:       "cpu",
 			Usage:      true,
 			Kronecker:  true,
+			Blocks:     true,
 			Generators: []loop.Generator{Shapes},
 			Holds:      holds,
 		}, Into(leased))
