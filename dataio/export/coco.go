@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"iter"
 
 	"hone/api"
 	"hone/media/annotation"
@@ -54,8 +55,7 @@ type (
 	}
 )
 
-// finishCOCO writes the annotations of all images as one JSON document. It streams them, because the annotations of a
-// million images do not fit in memory.
+// finishCOCO writes the annotations of all images as one JSON document.
 func finishCOCO(ctx context.Context, e *Export) error {
 	index, err := e.indexClasses(ctx, 1 /* firstID */, false /* clip */)
 	if err != nil {
@@ -68,7 +68,20 @@ func finishCOCO(ctx context.Context, e *Export) error {
 			index.rotated)
 	}
 
-	file, err := createPartial(e.target.dir, annotationsFile)
+	if err := e.writeCOCO(index, e.target.dir, e.target.imageRecords(e.target.shards...)); err != nil {
+		return err
+	}
+	converted, records, err := e.linkConverted(index)
+	if converted == "" {
+		return err
+	}
+	return e.writeCOCO(index, converted, records)
+}
+
+// writeCOCO writes the annotations of a folder. It reads the records twice, and streams them, because the annotations
+// of a million images do not fit in memory.
+func (e *Export) writeCOCO(index *classIndex, dir string, records iter.Seq2[imageRecord, error]) error {
+	file, err := createPartial(dir, annotationsFile)
 	if err != nil {
 		return err
 	}
@@ -94,7 +107,7 @@ func finishCOCO(ctx context.Context, e *Export) error {
 
 	// An image's ID is its position in the shards, from 1.
 	var imageID int64
-	for record, err := range e.target.imageRecords(e.target.shards...) {
+	for record, err := range records {
 		if err != nil {
 			return err
 		}
@@ -120,7 +133,7 @@ func finishCOCO(ctx context.Context, e *Export) error {
 	separator = "\n"
 	imageID = 0
 	var annotationID int64
-	for record, err := range e.target.imageRecords(e.target.shards...) {
+	for record, err := range records {
 		if err != nil {
 			return err
 		}

@@ -54,7 +54,7 @@ func (e *Export) metadataLocation() string {
 // Validate returns a *loop.Error for invalid options. The message names the command-line flags.
 func (o *Options) Validate() error {
 	if _, ok := formats[o.Format]; !ok {
-		return invalid.Errorf("", "--format is webdataset, parquet, jsonl, imagefolder, coco, yolo or yolo-seg, not %q", o.Format)
+		return invalid.Errorf("", "--format is webdataset, parquet, jsonl, imagefolder, files, coco, yolo or yolo-seg, not %q", o.Format)
 	}
 
 	scheme, location, isURL := strings.Cut(o.Dir, "://")

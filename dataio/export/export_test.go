@@ -203,7 +203,7 @@ func TestExportRefusals(t *testing.T) {
 
 	// Invalid options are rejected.
 	for want, o := range map[string]Options{
-		`--format is webdataset, parquet, jsonl, imagefolder, coco, yolo or yolo-seg, not "zip"`: {Format: "zip", ShardSamples: 1, ShardBytes: 1 << 20},
+		`--format is webdataset, parquet, jsonl, imagefolder, files, coco, yolo or yolo-seg, not "zip"`: {Format: "zip", ShardSamples: 1, ShardBytes: 1 << 20},
 		"--shard-samples": {Format: "parquet", ShardSamples: -1, ShardBytes: 1 << 20},
 		`--order is shuffled or made, not "random"`: {Format: "parquet", Order: "random", ShardBytes: 1 << 20},
 		"--shard-size": {Format: "parquet", ShardSamples: 1, ShardBytes: 1<<20 - 1},

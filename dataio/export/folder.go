@@ -18,7 +18,7 @@ import (
 )
 
 // FolderFormats are the layouts of a [Folder].
-var FolderFormats = []string{imageFolder, "yolo", "coco", "jsonl"}
+var FolderFormats = []string{imageFolder, "yolo", "coco", plainFiles, "jsonl"}
 
 // imageFolder is the format with a folder of images for each class.
 const imageFolder = "imagefolder"
@@ -49,6 +49,10 @@ type Folder struct {
 	samples map[string]folderSample
 	// warnedDefects counts the kinds of defects that Warn has been told of.
 	warnedDefects int
+	// converted has the validation data if they are in another format than the samples. triedConverting is set once
+	// they have been read.
+	converted       *validationSet
+	triedConverting bool
 }
 
 // folderSample is a sample that has been written.
@@ -222,11 +226,18 @@ func (f *Folder) writeIndex(ctx context.Context, e *Export, keys []string) error
 		return err
 	}
 
-	// coco and yolo derive their annotation files from the lines, which serve as the only shard.
+	// The annotation files are derived from the lines, which serve as the only shard.
 	e.target.shards = []Shard{{File: indexFile, Samples: int64(len(keys))}}
+	if f.Format == plainFiles {
+		return e.target.format.finish(ctx, e)
+	}
+
 	validation, err := f.readValidation()
 	if err != nil {
 		return err
+	}
+	if f.Validation != "" && !validation.isInFormat(f.Format) {
+		validation = cmp.Or(f.convertedValidation(), validation)
 	}
 	if f.Validation != "" && validation.file == "" {
 		f.Warn("The validation folder has no data.yaml, classes.txt or COCO file, " +

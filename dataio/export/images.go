@@ -11,6 +11,7 @@ import (
 	"io"
 	"io/fs"
 	"iter"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -46,6 +47,9 @@ type imageRecord struct {
 	Rotated bool `json:"rotated,omitempty"`
 	// Outside counts the labels that were clipped to the image.
 	Outside annotation.OutOfBounds `json:"outside,omitzero"`
+	// In the format files, Others has the digests of the sample's further files, and Text the content of its text.txt.
+	Others map[string]loop.Digest `json:"others,omitempty"`
+	Text   *string                `json:"text,omitempty"`
 }
 
 // clip restricts the objects to the image. It affects only labels that were imported from COCO or YOLO: all others were
@@ -134,9 +138,9 @@ func (w *imageWriter) write(group []entry, _ []string) error {
 	return nil
 }
 
-// imageRoot returns the folder of the images, or in the format imagefolder that of the classes.
+// imageRoot returns the folder of the images, or that of the folders for classes or for kinds of files.
 func (t *target) imageRoot() string {
-	if t.head.Format == imageFolder {
+	if t.head.Format == imageFolder || t.head.Format == plainFiles {
 		return t.dir
 	}
 	return filepath.Join(t.dir, imagesDir)
@@ -212,12 +216,17 @@ func (t *target) imagesIntact(shard Shard) (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		digest, err := hashFile(filepath.Join(t.imageRoot(), record.File))
-		if errors.Is(err, fs.ErrNotExist) || (err == nil && digest != record.SHA256) {
-			return false, nil
-		}
-		if err != nil {
-			return false, err
+
+		files := map[string]loop.Digest{record.File: record.SHA256}
+		maps.Copy(files, record.Others)
+		for file, want := range files {
+			digest, err := hashFile(filepath.Join(t.imageRoot(), file))
+			if errors.Is(err, fs.ErrNotExist) || (err == nil && digest != want) {
+				return false, nil
+			}
+			if err != nil {
+				return false, err
+			}
 		}
 	}
 	return true, nil

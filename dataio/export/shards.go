@@ -20,6 +20,7 @@ var formats = map[string]format{
 	"parquet":    {ext: "parquet", table: true, begin: beginParquet},
 	"jsonl":      {ext: "jsonl", begin: beginJSONLines},
 	imageFolder:  {ext: "ndjson", begin: beginImages, finish: finishImageFolder},
+	plainFiles:   {ext: "ndjson", begin: beginFiles, finish: finishFiles},
 	"coco":       {ext: "ndjson", begin: beginImages, finish: finishCOCO},
 	"yolo":       {ext: "ndjson", begin: beginImages, finish: finishYOLO},
 	"yolo-seg":   {ext: "ndjson", begin: beginImages, finish: finishYOLO, polygons: true},

@@ -30,6 +30,14 @@ type validationSet struct {
 	ids     []string
 	// hasBoxes and hasPolygons say what its YOLO labels are. Neither is set if that is unknown.
 	hasBoxes, hasPolygons bool
+	// records has the images and their objects, if the data must be converted, and sources the path of each image.
+	records []imageRecord
+	sources []string
+}
+
+// isInFormat reports whether the data have labels that a trainer for the format can read.
+func (v *validationSet) isInFormat(format string) bool {
+	return v.file != "" && (format == "coco" || v.hasBoxes || v.hasPolygons)
 }
 
 func (v *validationSet) names() []string {

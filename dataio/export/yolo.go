@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"iter"
 	"os"
 	"path/filepath"
 	"slices"
@@ -34,10 +35,6 @@ func finishYOLO(ctx context.Context, e *Export) error {
 	}
 	index.warnUnsupportedByYOLO(e.progress)
 	e.wrotePolygons = index.allPolygons
-	labels := filepath.Join(e.target.dir, labelsDir)
-	if err := os.MkdirAll(labels, 0o777); err != nil {
-		return err
-	}
 
 	// YOLO has one list of keypoints for all classes, so take their union.
 	var points []string
@@ -49,7 +46,32 @@ func finishYOLO(ctx context.Context, e *Export) error {
 		}
 	}
 
-	for record, err := range e.target.imageRecords(e.target.shards...) {
+	if err := index.writeYOLOLabels(e.target.dir, e.target.imageRecords(e.target.shards...), points); err != nil {
+		return err
+	}
+	converted, records, err := e.linkConverted(index)
+	if converted != "" {
+		err = index.writeYOLOLabels(converted, records, points)
+	}
+	if err != nil {
+		return err
+	}
+
+	validation := imagesDir
+	if e.validation != nil {
+		validation = e.validation.images
+	}
+	return writeAtomic(filepath.Join(e.target.dir, dataFile), index.dataYAML(e.target.head.Dataset, validation, points))
+}
+
+// writeYOLOLabels writes a label file for each image of a folder.
+func (c *classIndex) writeYOLOLabels(dir string, records iter.Seq2[imageRecord, error], points []string) error {
+	labels := filepath.Join(dir, labelsDir)
+	if err := os.MkdirAll(labels, 0o777); err != nil {
+		return err
+	}
+
+	for record, err := range records {
 		if err != nil {
 			return err
 		}
@@ -63,23 +85,18 @@ func finishYOLO(ctx context.Context, e *Export) error {
 			}
 
 			// An object that is hidden entirely has no polygon.
-			coordinates := index.yoloCoordinates(object, points, float64(record.Width), float64(record.Height))
+			coordinates := c.yoloCoordinates(object, points, float64(record.Width), float64(record.Height))
 			if coordinates != "" {
-				fmt.Fprintf(&lines, "%d%s\n", index.ids[index.number[object.Class]], coordinates)
+				fmt.Fprintf(&lines, "%d%s\n", c.ids[c.number[object.Class]], coordinates)
 			}
 		}
 
-		name, _, _ := strings.Cut(record.File, ".")
+		name := strings.TrimSuffix(record.File, filepath.Ext(record.File))
 		if err := writeAtomic(filepath.Join(labels, name+".txt"), lines.Bytes()); err != nil {
 			return err
 		}
 	}
-
-	validation := imagesDir
-	if e.validation != nil {
-		validation = e.validation.images
-	}
-	return writeAtomic(filepath.Join(e.target.dir, dataFile), index.dataYAML(e.target.head.Dataset, validation, points))
+	return nil
 }
 
 // warnUnsupportedByYOLO warns about annotations and images that YOLO does not support.

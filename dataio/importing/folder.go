@@ -46,6 +46,8 @@ func (s *Source) openFolder(space *loop.Space, o Options) error {
 			s.name, strings.Join(folder.Metadata, " or "))
 	}
 
+	labels := s.readOtherFormats(contents)
+
 	// Factor values come from folder names, and from an example's JSON sidecar file, which takes precedence.
 	levels := contents.Levels(space, o.Ignore)
 	s.LeftOut = contents.LeftOut
@@ -63,9 +65,10 @@ func (s *Source) openFolder(space *loop.Space, o Options) error {
 				location: humanize.Printable(filepath.Join(s.name, filepath.FromSlash(found.Name))),
 				files:    found.Files,
 				values:   levels.Of(found.Name),
+				label:    labelOf(found, labels),
 			}
 			err := s.readSidecar(example, found.Description(), space, o.Ignore)
-			if err == nil && yolo != nil {
+			if err == nil && yolo != nil && example.label == nil {
 				err = s.addClassNames(example, yolo)
 			}
 			if !yield(example, err) {

@@ -204,6 +204,10 @@ func ReadCOCO(r io.Reader) (*COCO, error) {
 				if _, isTypeError := errors.AsType[*json.UnmarshalTypeError](err); isTypeError {
 					err = nil
 				}
+				// BlenderProc names a category by its number if its objects have no name.
+				if json.Unmarshal(parsed.Name, new(float64)) == nil && string(parsed.Name) != "null" {
+					parsed.Name = []byte(strconv.Quote(string(parsed.Name)))
+				}
 				c.categories[normalizeID(parsed.ID)] = &parsed
 				return err
 			})

@@ -14,8 +14,11 @@
 // file yields one record per image ([ReadCOCO]), and the class names of a YOLO dataset are read from its data.yaml or
 // classes.txt ([ReadYOLO]).
 //
+// [ReadAnnotations] reads the objects of a folder in any known format, for imports, validation data and generators.
+// [ReadOutput] divides what one call of a generator has written into samples, by their names and numbers.
+//
 // # Failures
 //
-// A problem that the user must fix is a *loop.Error that names the file. This package reads the contents of annotation
-// and class name files only.
+// An error that the user must fix names the file. Labels that cannot be paired with one image are an error, and never
+// leave an image without objects.
 package folder

@@ -26,13 +26,18 @@ func fold(name string) string { return strings.ToLower(norm.NFC.String(name)) }
 
 // Index lists the files of a folder.
 func Index(files fs.FS) (Files, error) {
+	paths, err := List(files)
+	return indexOf(paths), err
+}
+
+func indexOf(paths []string) Files {
 	x := Files{byBase: map[string][]string{}, folders: map[string]bool{}}
-	return x, Walk(files, func(file string) error {
+	for _, file := range paths {
 		base := fold(path.Base(file))
 		x.folders[fold(path.Base(path.Dir(file)))] = true
 		x.byBase[base] = append(x.byBase[base], file)
-		return nil
-	})
+	}
+	return x
 }
 
 // Find resolves a name that occurs in annotationFile. It returns the name itself if no file matches, and an error if

@@ -2,15 +2,21 @@ package folder
 
 import (
 	"bytes"
+	"cmp"
+	"encoding/json"
 	"fmt"
 	"os"
+	"path"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/goccy/go-yaml"
 
+	"hone/internal/humanize"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/annotation"
 )
@@ -26,12 +32,9 @@ func ReadYOLO(dir string) (y *annotation.YOLOLabel, file string, err error) {
 		entries, _ := os.ReadDir(filepath.Join(dir, relativeDir)) // skip folders that cannot be listed
 		for _, entry := range entries {
 			name := strings.ToLower(entry.Name())
-			isYAML := Type(name) == "yaml" || Type(name) == "yml"
-			isList := name == "classes.txt" || Type(name) == "names"
-			if strings.HasPrefix(relativeDir, "..") { // a parent folder may have unrelated YAML files
-				isYAML = name == "data.yaml" || name == "dataset.yaml"
-			}
-			if !isYAML && !isList {
+			// A parent folder may have unrelated YAML files.
+			isUnrelated := strings.HasPrefix(relativeDir, "..") && isYAML(name) && name != "data.yaml" && name != "dataset.yaml"
+			if !isNamesFile(name) || isUnrelated {
 				continue
 			}
 			if info, err := entry.Info(); err != nil || info.Size() > maxYOLONamesBytes || info.IsDir() {
@@ -39,23 +42,125 @@ func ReadYOLO(dir string) (y *annotation.YOLOLabel, file string, err error) {
 			}
 
 			file = filepath.Join(dir, relativeDir, entry.Name())
-			text, err := os.ReadFile(file)
-			if err != nil {
-				return nil, "", err
-			}
-
-			text = bytes.TrimPrefix(text, []byte("\ufeff")) // a byte order mark
-			if isList {
-				lines := strings.Split(strings.TrimSpace(string(text)), "\n")
-				return &annotation.YOLOLabel{Names: byNumber(lines)}, file, nil
-			}
-			if y, err := parseYOLOData(file, text); y != nil || err != nil {
+			if y, err := ReadYOLONames(file); y != nil || err != nil {
 				return y, file, err
 			}
 		}
 	}
 
 	return nil, "", nil
+}
+
+func isYAML(file string) bool { return Type(file) == "yaml" || Type(file) == "yml" }
+
+// isNamesFile reports whether a file may list the classes of YOLO labels.
+func isNamesFile(file string) bool {
+	return isYAML(file) || strings.EqualFold(path.Base(file), "classes.txt") || Type(file) == "names"
+}
+
+// ReadYOLONames reads a file with a class on each line, or a YAML file. It returns nil if that has no key names.
+func ReadYOLONames(file string) (*annotation.YOLOLabel, error) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	return parseYOLONames(file, string(text))
+}
+
+func parseYOLONames(file, text string) (*annotation.YOLOLabel, error) {
+	text = strings.TrimPrefix(text, "\ufeff") // a byte order mark
+	if isYAML(file) {
+		return parseYOLOData(file, []byte(text))
+	}
+	return &annotation.YOLOLabel{Names: byNumber(strings.Split(strings.TrimSpace(text), "\n"))}, nil
+}
+
+// yoloLine matches the start of a label file: a class number, and at least four coordinates below 2.
+var yoloLine = regexp.MustCompile(`^\d+(\.0*)?([ \t]+-?([01]|[01]?\.\d+|[01]\.|[\d.]+[eE]-\d+|[01](\.\d+)?[eE]\+00)){4}(\s|$)`)
+
+// readYOLOFiles reads a folder of YOLO labels. An image without a label file has no objects.
+func readYOLOFiles(s *Search) (*Annotations, error) {
+	names, namesFile, err := s.yoloNames()
+	if err != nil {
+		return nil, err
+	}
+	files, certain := s.labelFiles("txt", yoloLine.MatchString)
+	if len(certain) == 0 && !s.hasOnlyBackgrounds(names != nil) {
+		return nil, nil
+	}
+	images, labels, err := s.pairLabels(files, certain)
+	if err != nil {
+		return nil, err
+	}
+
+	if names == nil && len(certain) > 0 {
+		return nil, fmt.Errorf("%s numbers the classes, but no classes.txt or data.yaml names them: "+
+			"add {names=FILE} to the command, with a class on each line of that file", lists.SortedKeys(certain)[0])
+	}
+	label, err := json.Marshal(map[string]any{"yolo": cmp.Or(names, &annotation.YOLOLabel{})})
+	if err != nil {
+		return nil, err
+	}
+
+	found := &Annotations{Files: map[string]bool{namesFile: true}}
+	for _, image := range images {
+		if err := s.checkClasses(labels[image], names); err != nil {
+			return nil, err
+		}
+		found.Images = append(found.Images, Annotated{Image: image, Label: label, Lines: labels[image]})
+		found.Files[labels[image]] = true
+	}
+	return found, nil
+}
+
+// yoloNames returns the classes that the folder lists, or else those of the search.
+func (s *Search) yoloNames() (_ *annotation.YOLOLabel, file string, _ error) {
+	for _, file := range lists.Filter(s.Paths, isNamesFile) {
+		text, err := readText(s.Files, file)
+		if err != nil {
+			return nil, "", err
+		}
+		if names, err := parseYOLONames(file, text); names != nil || err != nil {
+			return names, file, err
+		}
+	}
+	return s.Names, "", nil
+}
+
+// hasOnlyBackgrounds reports whether a folder without a line of labels has images without objects, and not labels of
+// another kind. That is so if it has blank files in a folder of labels, or nothing but images, classes and blank files.
+func (s *Search) hasOnlyBackgrounds(hasNames bool) bool {
+	hasOtherFiles := false
+	for _, file := range s.Paths {
+		isBlank := Type(file) == "txt" && s.isBlank(file)
+		if isBlank && labelFolder.MatchString(file) {
+			return true
+		}
+		hasOtherFiles = hasOtherFiles || !(isBlank || isNamesFile(file) || annotation.KindOf("image."+Type(file)) != "")
+	}
+	return hasNames && !hasOtherFiles
+}
+
+// labelFolder matches the folders of YOLO, of KITTI, and of Replicator's KittiWriter.
+var labelFolder = regexp.MustCompile(`(?i)(^|/)(labels|label_2|object_detection)/`)
+
+// checkClasses rejects a label file that uses a class without a name. file may be "".
+func (s *Search) checkClasses(file string, names *annotation.YOLOLabel) error {
+	if file == "" {
+		return nil
+	}
+	text, err := readText(s.Files, file)
+	if err != nil {
+		return err
+	}
+
+	for _, line := range splitLines(text) {
+		class, isNumber := parseNumbers(lists.Head(strings.Fields(line), 1))
+		if isNumber && len(class) == 1 && (names == nil || names.Names[humanize.Decimal(class[0])] == "") {
+			return fmt.Errorf("%s has the class %g, which the list of classes lacks: add its name", file, class[0])
+		}
+	}
+	return nil
 }
 
 // byNumber maps the position of each name, from "0", to the name.

@@ -1,0 +1,140 @@
+package export
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"hone/loop"
+	"hone/media/annotation"
+)
+
+// The format files has a folder for each kind of file, and needs neither an image nor a label:
+//
+//	images/KEY.png   image.png
+//	masks/KEY.png    mask.png
+//	NAME/KEY.EXT     any other NAME.EXT
+//	labels.txt       a line for each sample with text.txt: the path of its image or sound, a tab, and the text
+const (
+	plainFiles = "files"
+	textsFile  = "labels.txt"
+	textMember = "text.txt"
+)
+
+// filesWriter writes each member to its own file, and a shard that lists them.
+type filesWriter struct{ imageWriter }
+
+func beginFiles(out io.Writer, e *Export) shardWriter {
+	return &filesWriter{imageWriter{lines: json.NewEncoder(out), e: e}}
+}
+
+func (w *filesWriter) write(group []entry, _ []string) error {
+	for _, item := range group {
+		record := imageRecord{
+			Sample:  item.row.Digest,
+			Weight:  jsonFloat(item.row.Weight),
+			MadeBy:  item.row.MadeBy,
+			Example: item.row.Example,
+			Others:  map[string]loop.Digest{},
+		}
+
+		members := annotation.WithoutImageCopy(item.sample.Members)
+		image, _ := annotation.MainImage(members)
+		for _, member := range mainFirst(members, image.Ext) {
+			file := pathOfMember(item.row.Key, member.Ext, member.Ext == image.Ext)
+			if _, isTaken := record.Others[file]; isTaken || file == record.File {
+				file = filepath.Join(member.Ext, filepath.Base(file))
+			}
+
+			path := filepath.Join(w.e.target.dir, file)
+			if err := cmp.Or(os.MkdirAll(filepath.Dir(path), 0o777), writeAtomic(path, member.Bytes)); err != nil {
+				return err
+			}
+			w.bytes += int64(len(member.Bytes))
+
+			if record.File == "" {
+				record.File = file
+				record.SHA256 = sha256.Sum256(member.Bytes)
+			} else {
+				record.Others[file] = sha256.Sum256(member.Bytes)
+			}
+			if member.Ext == textMember {
+				record.Text = new(string(member.Bytes))
+			}
+		}
+
+		if err := w.lines.Encode(&record); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// mainFirst sorts a sample's image first, and its texts and tables last, so that a sound is the first of the rest.
+func mainFirst(members []loop.Member, image string) []loop.Member {
+	rank := func(m loop.Member) int {
+		switch {
+		case m.Ext == image:
+			return 0
+		case slices.Contains([]string{".txt", ".json", ".csv", ".yaml", ".xml", ".log"}, filepath.Ext("."+m.Ext)):
+			return 2
+		}
+		return 1
+	}
+	return slices.SortedStableFunc(slices.Values(members), func(a, b loop.Member) int { return rank(a) - rank(b) })
+}
+
+// pathOfMember returns the path of a sample's file within the export.
+func pathOfMember(key, member string, isImage bool) string {
+	folder, extension, hasStem := strings.Cut(member, ".")
+	if !hasStem { // an imported file is named by its extension alone
+		extension = member
+	}
+
+	switch {
+	case isImage:
+		folder = imagesDir
+	case folder == string(annotation.Mask):
+		folder = "masks"
+	case folder == validationDir: // that is the user's own data
+		folder = member
+	}
+	return filepath.Join(folder, key+"."+extension)
+}
+
+// oneLine keeps a text on its line of the list.
+var oneLine = strings.NewReplacer("\r\n", " ", "\n", " ", "\r", " ")
+
+// finishFiles writes the list of texts, if any sample has one.
+func finishFiles(_ context.Context, e *Export) error {
+	var list bytes.Buffer
+	broken := 0
+	for record, err := range e.target.imageRecords(e.target.shards...) {
+		if err != nil {
+			return err
+		}
+		if record.Text == nil {
+			continue
+		}
+
+		text := strings.TrimRight(strings.TrimPrefix(*record.Text, "\uFEFF"), "\r\n")
+		broken += boolToInt(strings.ContainsAny(text, "\r\n"))
+		fmt.Fprintf(&list, "%s\t%s\n", record.File, oneLine.Replace(text))
+	}
+
+	if list.Len() == 0 {
+		return nil
+	}
+	if broken > 0 {
+		e.progress.Note("%d texts have line breaks, which are spaces in %s. The folder text has the originals.", broken, textsFile)
+	}
+	return writeAtomic(filepath.Join(e.target.dir, textsFile), list.Bytes())
+}

@@ -1,0 +1,346 @@
+package folder
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"path"
+	"strings"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/media/annotation"
+)
+
+// The formats that [ReadAnnotations] knows.
+const (
+	FormatCOCO        = "COCO"
+	FormatYOLO        = "YOLO"
+	FormatVOC         = "Pascal VOC"
+	FormatKITTI       = "KITTI"
+	FormatBasicWriter = "Replicator's BasicWriter"
+	FormatSOLO        = "Unity's SOLO"
+)
+
+// Annotations are the labelled images of a folder.
+type Annotations struct {
+	Format string
+	Images []Annotated
+	// Files has the paths of the annotation files.
+	Files map[string]bool
+	// ListsImages is set if those files name the images, so that any other image is no example.
+	ListsImages bool
+}
+
+// Annotated is an image with its labels, in the form that an import stores.
+type Annotated struct {
+	Image string
+	// Label is the content of label.json, and Lines the path of the YOLO labels, if there are any.
+	Label []byte
+	Lines string
+}
+
+// Read returns the image with its objects.
+func (a *Annotated) Read(files fs.FS) (*annotation.Picture, error) {
+	image, err := fs.ReadFile(files, a.Image)
+	if err != nil {
+		return nil, err
+	}
+	members := []loop.Member{{Ext: Type(a.Image), Bytes: image}, {Ext: "label.json", Bytes: a.Label}}
+
+	if a.Lines != "" {
+		lines, err := readText(files, a.Lines)
+		if err != nil {
+			return nil, err
+		}
+		members = append(members, loop.Member{Ext: "txt", Bytes: []byte(lines)})
+	}
+
+	picture, err := annotation.ReadImported(members)
+	if err != nil {
+		return nil, fmt.Errorf("the labels of %s: %w", a.Image, err)
+	}
+	if picture == nil {
+		return nil, fmt.Errorf("%s has labels, but is no PNG, JPEG, WebP, TIFF or BMP image", a.Image)
+	}
+	return picture, nil
+}
+
+// Search describes a folder in which to look for annotations.
+type Search struct {
+	Files fs.FS
+	Paths []string
+	// Images, if set, are the images that count. Otherwise they are found by their names, in which Levels denote no pass.
+	Images, Levels []string
+	// Names, if set, has the classes of YOLO labels, for a folder that does not list them.
+	Names *annotation.YOLOLabel
+	// Skip lists the formats that the caller reads in another way.
+	Skip []string
+}
+
+// readers has each format's reader, which returns nil for a folder in another format.
+var readers = []struct {
+	format string
+	read   func(*Search) (*Annotations, error)
+}{
+	{FormatSOLO, readSOLO},
+	{FormatBasicWriter, readBasicWriter},
+	{FormatCOCO, readCOCOFiles},
+	{FormatVOC, readVOC},
+	{FormatKITTI, readKITTI},
+	{FormatYOLO, readYOLOFiles},
+}
+
+// ReadAnnotations reads the objects that a folder's files locate in its images, at any depth. It returns nil if the
+// folder is in none of the formats.
+func ReadAnnotations(s *Search) (*Annotations, error) {
+	isSkipped := lists.Set(s.Skip)
+	for _, reader := range readers {
+		if isSkipped[reader.format] {
+			continue
+		}
+
+		found, err := reader.read(s)
+		if err != nil {
+			return nil, fmt.Errorf("labels in the format of %s: %w", reader.format, err)
+		}
+		if found != nil {
+			found.Format = reader.format
+			return found, nil
+		}
+	}
+	return nil, nil
+}
+
+// List returns the paths of a folder's files, as [Walk] visits them.
+func List(files fs.FS) (paths []string, err error) {
+	err = Walk(files, func(file string) error {
+		paths = append(paths, file)
+		return nil
+	})
+	return paths, err
+}
+
+func (s *Search) ofType(fileType string) []string {
+	return lists.Filter(s.Paths, func(file string) bool { return Type(file) == fileType })
+}
+
+func (s *Search) mainFiles() ([]string, error) {
+	if s.Images != nil {
+		return s.Images, nil
+	}
+	return mainFiles(s.Paths, s.Levels)
+}
+
+// readText returns a file as UTF-8, also if it has a byte order mark or is UTF-16.
+func readText(files fs.FS, file string) (string, error) {
+	content, err := fs.ReadFile(files, file)
+	if err != nil {
+		return "", err
+	}
+	content, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), content)
+	return string(content), err
+}
+
+func readJSON(files fs.FS, file string, into any) error {
+	text, err := readText(files, file)
+	if err == nil {
+		err = json.Unmarshal([]byte(text), into)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", file, err)
+	}
+	return nil
+}
+
+// splitLines returns the lines of a text, whichever line breaks it has.
+func splitLines(text string) []string {
+	return strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n")
+}
+
+// box is an object as COCO annotates it. A crowd is a region that is neither an object nor background.
+type box struct {
+	Category string     `json:"category"`
+	Box      [4]float64 `json:"bbox"`
+	IsCrowd  bool       `json:"iscrowd,omitempty"`
+}
+
+// labelOf returns the label.json of an image. The size is 0 if the annotations do not state it.
+func labelOf(boxes []box, width, height float64) ([]byte, error) {
+	label := map[string]any{cocoAnnotations: append([]box{}, boxes...)}
+	if width > 0 && height > 0 {
+		label["width"] = width
+		label["height"] = height
+	}
+	return json.Marshal(label)
+}
+
+// labelFiles returns the files of a type that may hold labels, if the first few of some folder do. isLabel judges the
+// start of a file. certain has those that it has accepted.
+func (s *Search) labelFiles(fileType string, isLabel func(head string) bool) (files []string, certain map[string]bool) {
+	const triedPerFolder, headSize = 5, 64 << 10
+	files = s.ofType(fileType)
+	certain = map[string]bool{}
+	tried := map[string]int{}
+	head := make([]byte, headSize)
+	for _, file := range files {
+		if tried[path.Dir(file)] == triedPerFolder {
+			continue
+		}
+		f, err := s.Files.Open(file)
+		if err != nil {
+			continue // reading the labels reports it
+		}
+		n, _ := f.Read(head)
+		_ = f.Close()
+
+		text, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), head[:n])
+		if text = bytes.TrimSpace(text); len(text) > 0 {
+			tried[path.Dir(file)]++
+			if isLabel(string(text)) {
+				certain[file] = true
+			}
+		}
+	}
+	return files, certain
+}
+
+// pairLabels returns the label file of each image that has one. Only the folders with a certain label file count, and
+// any empty file. It is an error if a certain one has no image, because its image would seem to have no objects.
+func (s *Search) pairLabels(files []string, certain map[string]bool) (images []string, labels map[string]string, _ error) {
+	images, err := s.mainFiles()
+	if err != nil {
+		return nil, nil, err
+	}
+
+	isLabelFolder := lists.Set(lists.Map(lists.SortedKeys(certain), path.Dir))
+	m := newMatcher(images)
+	labels = map[string]string{}
+	ranks := map[string]int{}
+	for _, file := range files {
+		if isNamesFile(file) || (!isLabelFolder[path.Dir(file)] && !s.isBlank(file)) {
+			continue
+		}
+
+		image, rank := m.find(file)
+		earlier, isPaired := labels[image]
+		switch {
+		case image == "" && certain[file] && s.Images == nil:
+			return nil, nil, fmt.Errorf("no image has the name or the number of %s", file)
+		case image == "", isPaired && rank > ranks[image]:
+		case isPaired && rank == ranks[image]:
+			return nil, nil, fmt.Errorf("both %s and %s belong to %s: keep one", earlier, file, image)
+		default:
+			labels[image] = file
+			ranks[image] = rank
+		}
+	}
+
+	if len(labels) == 0 && len(certain) > 0 {
+		return nil, nil, fmt.Errorf("no image has the name or the number of %s", lists.SortedKeys(certain)[0])
+	}
+	return images, labels, nil
+}
+
+func (s *Search) isBlank(file string) bool {
+	const maxBlank = 8
+	if info, err := fs.Stat(s.Files, file); err != nil || info.Size() > maxBlank {
+		return false
+	}
+	text, err := readText(s.Files, file)
+	return err == nil && strings.TrimSpace(text) == ""
+}
+
+// readPerImage reads a format that has a file for each image. parse returns the label.json for a file's text.
+func (s *Search) readPerImage(
+	fileType string, isLabel func(head string) bool, parse func(text string) ([]byte, error),
+) (*Annotations, error) {
+	files, certain := s.labelFiles(fileType, isLabel)
+	if len(certain) == 0 {
+		return nil, nil
+	}
+	_, labels, err := s.pairLabels(files, certain)
+	if err != nil {
+		return nil, err
+	}
+
+	found := &Annotations{Files: map[string]bool{}}
+	for _, image := range lists.SortedKeys(labels) {
+		file := labels[image]
+		text, err := readText(s.Files, file)
+		if err != nil {
+			return nil, err
+		}
+		label, err := parse(text)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", file, err)
+		}
+		found.Images = append(found.Images, Annotated{Image: image, Label: label})
+		found.Files[file] = true
+	}
+	return found, nil
+}
+
+// readCOCOFiles reads all COCO files of a folder.
+func readCOCOFiles(s *Search) (*Annotations, error) {
+	files := lists.Filter(s.ofType("json"), func(file string) bool { return isCOCO(s.Files, file) })
+	if len(files) == 0 {
+		return nil, nil
+	}
+
+	found := &Annotations{Files: lists.Set(files), ListsImages: true}
+	index := indexOf(s.Paths)
+	exists := lists.Set(s.Paths)
+	listedIn := map[string]string{}
+	for _, file := range files {
+		images, err := readCOCOImages(s.Files, file, index)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", file, err)
+		}
+
+		for _, image := range images {
+			if !exists[image.Image] {
+				return nil, fmt.Errorf("%s lists the image %q, which the folder does not have", file, image.Image)
+			}
+			if earlier := listedIn[image.Image]; earlier != "" {
+				return nil, fmt.Errorf("%s is listed in %s, and again in %s: keep one", image.Image, earlier, file)
+			}
+			listedIn[image.Image] = file
+		}
+		found.Images = append(found.Images, images...)
+	}
+	return found, nil
+}
+
+func readCOCOImages(files fs.FS, file string, index Files) (images []Annotated, _ error) {
+	f, err := files.Open(file)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	coco, err := ReadCOCO(f)
+	if err != nil {
+		return nil, err
+	}
+
+	for i := range coco.Len() {
+		record, err := coco.Record(i)
+		if err != nil {
+			return nil, err
+		}
+		image, err := index.Find(fmt.Sprint(record[FileName]), file)
+		if err != nil {
+			return nil, err
+		}
+		label, err := json.Marshal(record)
+		if err != nil {
+			return nil, err
+		}
+		images = append(images, Annotated{Image: image, Label: label})
+	}
+	return images, nil
+}
