@@ -197,7 +197,12 @@ func CheckGenerator(ctx context.Context, o Options, space *loop.Space) ([]Findin
 	x.space = space.Name
 
 	const check = "uses the factors"
-	if warning, err := placeholder.Parse(o.Command).CheckSpace(space, "dir"); err != nil {
+	var warning string
+	command, err := placeholder.ParseGenerator(o.Command)
+	if err == nil {
+		warning, err = command.CheckSpace(space, "dir")
+	}
+	if err != nil {
 		x.fail(check, "placeholders that can be filled", err.Error(), x.hint(RuleMade, ""))
 		return x.findings, nil
 	} else if warning != "" && space.Name != CheckSpace().Name {

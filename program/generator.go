@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"hone/internal/lists"
@@ -29,6 +30,9 @@ type Unit struct {
 	Settings loop.Settings
 	Space    *loop.Space
 	Samples  []Sample
+	// Block is the size of the campaign's blocks. A command with {count} makes the consecutive samples of a block in one
+	// call. 0 counts as 1.
+	Block int
 
 	// The remaining fields are optional callbacks.
 
@@ -43,7 +47,8 @@ type Unit struct {
 	// Failed, if it is set, is called in place of emit for a sample that the program could not make.
 	// If it is not set, or returns an error, the unit fails.
 	Failed func(index uint64, cause error) error
-	// Used, if set, is called with each report of usage, and Waits whenever the program says that it is rate limited.
+	// Used, if set, is called with each report of usage, and Waits whenever the program says that it is rate limited,
+	// or without a reason when a long call makes progress.
 	// Both are called from any goroutine, and must not block.
 	Used  func(loop.Usage)
 	Waits func(reason string)
@@ -73,9 +78,13 @@ type AssetSource interface {
 func OpenGenerator(ctx context.Context, o Options) (*Generator, error) {
 	o.isGenerator = true
 	g := &Generator{}
-	g.script, o.Command = parseScript(o.Command)
-
 	var err error
+	g.script, o.Command, err = parseScript(o.Command)
+	if err != nil {
+		return nil, fmt.Errorf("generator %s: %w", o.Name, err)
+	}
+
+	o.isScript = g.script != nil
 	g.pool, err = openPool(ctx, o)
 	// A program that ends without a description may be a script that lacks a placeholder.
 	if violation, ok := errors.AsType[*ProtocolViolation](err); ok && violation.Rule == RuleAlive {
@@ -83,6 +92,9 @@ func OpenGenerator(ctx context.Context, o Options) (*Generator, error) {
 	}
 	if err != nil {
 		return nil, fmt.Errorf("generator %s: %w", o.Name, err)
+	}
+	if g.script != nil {
+		g.script.log = g.pool.o.Logger
 	}
 	return g, nil
 }
@@ -144,7 +156,7 @@ func (g *Generator) Make(ctx context.Context, u Unit, emit func(index uint64, me
 	encode := encodeUnit
 	if g.script != nil {
 		encode = g.script.encode
-		g.script.warnOnce(g.pool.o.Logger, &u)
+		g.script.warnOnce(&u)
 	}
 	err := g.pool.do(ctx, request{
 		id:        u.ID,
@@ -210,6 +222,14 @@ func (g *Generator) receive(
 		u.Begun(x.loadTime)
 	}
 
+	var output *scriptOutput
+	var lastResponse atomic.Pointer[time.Time]
+	if g.script != nil && len(u.Samples) > 0 {
+		output = g.script.outputOf(dir, u)
+		lastResponse.Store(new(time.Now()))
+		defer g.renewOnProgress(ctx, x, output, &lastResponse)()
+	}
+
 	var unitErr error
 	for {
 		var (
@@ -235,8 +255,14 @@ func (g *Generator) receive(
 			return err
 		}
 		x.restartTimeout()
-		if unitErr == nil && g.script != nil {
-			unitErr = g.script.collect(dir, u, &response) // turns a script's exit status into files or an error
+		if unitErr == nil && output != nil {
+			lastResponse.Store(new(time.Now()))
+			unitErr = output.collect(&response) // turns a script's exit status into files or an error
+
+			// Further calls could take hours, and would fail alike.
+			if unitErr != nil && !output.perUnit {
+				return unitErr
+			}
 		}
 		if unitErr != nil {
 			continue
@@ -263,6 +289,21 @@ func (g *Generator) receive(
 			return err
 		}
 	}
+}
+
+// renewOnProgress restarts a unit's timeouts while a script's call makes progress, until stop is called.
+func (g *Generator) renewOnProgress(
+	ctx context.Context, x *exchange, output *scriptOutput, lastResponse *atomic.Pointer[time.Time],
+) (stop func()) {
+	ctx, stop = context.WithCancel(ctx)
+	sinceResponse := func() time.Duration { return time.Since(*lastResponse.Load()) }
+	go output.watchProgress(ctx, g.pool.o.UnitTimeout, sinceResponse, func() {
+		x.restartTimeout()
+		if output.unit.Waits != nil {
+			output.unit.Waits("")
+		}
+	})
+	return stop
 }
 
 // sampleFailed reports a failed sample, and returns an error if the whole unit fails with it.

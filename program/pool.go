@@ -38,7 +38,7 @@ type Options struct {
 	// AtOnce starts all processes concurrently when the program is opened, since each may be slow to load.
 	AtOnce bool
 	// StartTimeout limits how long a process may take to describe itself, UnitTimeout how long it may take for a
-	// unit's next sample, or for the verdicts of a request. Defaults 5 and 10 min.
+	// unit's next sample, or for the verdicts of a request. Defaults 5 and 30 min.
 	StartTimeout, UnitTimeout time.Duration
 	// StopWithin, if set, bounds Close. Processes are killed this long after the context that the program was
 	// opened with is done, or after Close is called, whichever is first.
@@ -54,6 +54,8 @@ type Options struct {
 	// linger is how long a process may continue an abandoned request and still be kept; reloading it may take
 	// minutes. Default 5 s.
 	linger time.Duration
+	// isScript ends a process as soon as its request is abandoned: it has loaded nothing, and its further calls are lost.
+	isScript bool
 	// maxBackoff caps the restart backoff. Default 30 s.
 	maxBackoff time.Duration
 	// isGenerator enables pipelining: a generator may request its next unit before it finishes the current one.
@@ -127,7 +129,7 @@ type pool struct {
 func openPool(ctx context.Context, o Options) (*pool, error) {
 	o.Processes = cmp.Or(o.Processes, 1)
 	o.StartTimeout = cmp.Or(o.StartTimeout, 5*time.Minute)
-	o.UnitTimeout = cmp.Or(o.UnitTimeout, 10*time.Minute)
+	o.UnitTimeout = cmp.Or(o.UnitTimeout, 30*time.Minute)
 	o.grace = cmp.Or(o.grace, 5*time.Second)
 	o.linger = cmp.Or(o.linger, 5*time.Second)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler)).With("program", o.Name)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"syscall"
 	"time"
 
 	"hone/loop"
@@ -173,7 +174,7 @@ func (p *pool) attempt(ctx context.Context, req *request) (retry bool, err error
 // timeoutViolation is the error of a request that has made no progress within the timeout.
 func (r *request) timeoutViolation(timeout time.Duration) *ProtocolViolation {
 	timeoutErr := RuleTime.violated(fmt.Sprintf("the next sample, or the unit's end, within %v", timeout), "neither").
-		withRemedy("answer each sample as soon as it is made, or allow more time by --unit-timeout")
+		withRemedy("answer each sample as soon as it is made, or allow more time by --unit-timeout, or unit_timeout in hone.yaml")
 	if r.isGate {
 		timeoutErr.Expected = fmt.Sprintf(`all verdicts and "done" within %v`, timeout)
 		timeoutErr.Got = "a timeout"
@@ -417,6 +418,14 @@ func (p *pool) drain(t *turn) {
 	// mu is not needed: only an earlier turn can have set broken, and it did so before previousDone was closed.
 	if !t.isConcurrent() && process.broken {
 		close(t.done)
+		return
+	}
+
+	if p.o.isScript {
+		p.abort(t, func() {
+			process.signal(syscall.SIGTERM)
+			process.stop()
+		})
 		return
 	}
 

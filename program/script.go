@@ -12,17 +12,22 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
-	"hone/internal/humanize"
+	"hone/dataio/importing/folder"
 	"hone/internal/lists"
+	"hone/media/annotation"
+	"hone/program/child"
+	"hone/program/edit"
 	"hone/program/placeholder"
 )
 
 // script is a generator that knows nothing of the protocol: a command with placeholders, which leaves files. With
-// {scenarios}, {scenarios.csv} or {scenarios.json} it runs once per unit, and with only {dir} once per sample. {seed}
-// and the names of factors are placeholders too.
+// {scenarios}, {scenarios.csv} or {scenarios.json} it runs once per unit, with {count} once per block, and with only
+// {dir} once per sample. {seed} and the names of factors are placeholders too.
 //
 // The pool's process is a shell that speaks the protocol for it. For each unit, the shell reads the path of a file of
 // shell commands and runs them, so a script has the GPU, the timeouts and the cleanup of any other program.
@@ -30,13 +35,20 @@ type script struct {
 	command *placeholder.Command
 	// perUnit is set if the command runs once for a whole unit, and not once for each sample.
 	perUnit bool
-	// warned has the names of the campaigns for which [script.warnOnce] has run.
-	warned sync.Map
+	// mirror makes each call's working directory. It is nil without edits.
+	mirror *edit.Mirror
+	// names has the classes of {names=FILE}, or is nil.
+	names *annotation.YOLOLabel
+	log   *slog.Logger
+	// warned has the names of the campaigns for which [script.warnOnce] has run, and notified the topics of notify.
+	warned, notified sync.Map
+	// hasWorked is set once a call's files have become a sample.
+	hasWorked atomic.Bool
 }
 
 // adapter is the shell that runs a script, as a format that takes the version and the batch size. It reads the request
 // "describe" and answers it, and then sources each file whose path it reads. Those files call report, which sends the
-// script's exit status in the place of a sample's error; see [script.collect].
+// script's exit status in the place of a sample's error; see [scriptOutput.collect].
 const adapter = `report() { echo "{\"type\":\"sample\",\"index\":$1,\"error\":\"$status\"}"; }
 read -r _ || exit 0
 echo '{"type":"description","protocol":1,"version":"%s","batch":%d}'
@@ -51,26 +63,47 @@ var redirection = regexp.MustCompile(`^exec 2>>\S+; `)
 
 // parseScript returns the script and the command line of its adapter. It returns nil and the unchanged line for a
 // program that speaks the protocol.
-func parseScript(line string) (*script, string) {
+func parseScript(line string) (_ *script, adapterLine string, _ error) {
 	prefix := redirection.FindString(line)
-	command := line[len(prefix):] // the user's command
-	s := &script{command: placeholder.Parse(command)}
-	s.perUnit = s.command.PerUnit()
-
-	switch {
-	case s.perUnit:
-		return s, prefix + fmt.Sprintf(adapter, scriptVersion(command), scriptBatch)
-	case s.command.Passes("dir"): // one call per sample, so there is no batch size
-		return s, prefix + fmt.Sprintf(adapter, scriptVersion(command), 0)
+	text := line[len(prefix):] // the user's command
+	command, err := placeholder.ParseGenerator(text)
+	if err != nil {
+		return nil, "", err
 	}
-	return nil, line
+	s := &script{command: command, perUnit: command.PerUnit()}
+	if !s.perUnit && !command.Passes("dir") {
+		return nil, line, nil
+	}
+
+	if command.Edits != nil {
+		s.mirror, err = command.Edits.NewMirror(command.MovedOutputs())
+		if err != nil {
+			return nil, "", err
+		}
+	}
+
+	inputs := command.Edits.Fingerprint()
+	if file := command.Files["names"]; file != "" {
+		delete(command.Files, "names")
+		s.names, err = folder.ReadYOLONames(file)
+		if s.names == nil {
+			return nil, "", fmt.Errorf("{names=%s}: %w", file, cmp.Or(err, errors.New("the file has no key names")))
+		}
+		inputs = fmt.Append(inputs, *s.names)
+	}
+
+	batch := 0
+	if s.perUnit {
+		batch = scriptBatch
+	}
+	return s, prefix + fmt.Sprintf(adapter, scriptVersion(text, inputs), batch), nil
 }
 
 // scriptVersion returns a short digest of a command and of the small files that it names by relative paths, so that
-// editing the script changes the generator's version.
-func scriptVersion(line string) string {
+// editing the script changes the generator's version. inputs is the content of any other files that count.
+func scriptVersion(line string, inputs []byte) string {
 	const maxFile = 4 << 20
-	content := []byte(line)
+	content := append([]byte(line), inputs...)
 	for word := range strings.FieldsFuncSeq(line, func(r rune) bool { return strings.ContainsRune(" \t\n\"'=;", r) }) {
 		info, err := os.Stat(word)
 		isSource := err == nil && info.Mode().IsRegular() && info.Size() <= maxFile && !filepath.IsAbs(word)
@@ -82,80 +115,121 @@ func scriptVersion(line string) string {
 	return fmt.Sprintf("%.4x", sha256.Sum256(content))
 }
 
-// warnOnce logs, for a campaign's first unit, if the command may not pass the levels as its author expects.
-func (s *script) warnOnce(log *slog.Logger, u *Unit) {
+// warnOnce logs, for a campaign's first unit, if the command may not work as its author expects.
+func (s *script) warnOnce(u *Unit) {
 	_, isRepeated := s.warned.LoadOrStore(u.Campaign, true)
 	if isRepeated {
 		return
 	}
 	if warning := s.command.SplitWarning(u.Space); warning != "" {
-		log.Warn(warning, "campaign", u.Campaign)
+		s.log.Warn(warning, "campaign", u.Campaign)
+	}
+	if u.Block == 1 && len(u.Samples) > 1 && s.command.Loops(u.Space) {
+		s.log.Warn("the command gets {count} as 1, because these samples have no blocks: a campaign's key block sets their size",
+			"campaign", u.Campaign)
+	}
+}
+
+// notify logs a warning for the user, unless one of the same topic has been logged.
+func (s *script) notify(topic, warning string) {
+	if _, isRepeated := s.notified.LoadOrStore(topic, true); !isRepeated {
+		s.log.Warn(warning, child.Notice, true)
 	}
 }
 
 // scriptSeed shortens a seed to 31 bits, which fit both signed and unsigned 32-bit integers.
 func scriptSeed(seed uint64) uint64 { return seed >> 33 }
 
-// outputDir returns the folder, within the unit's, in which the script leaves the files of a row of the unit.
-func outputDir(row int) string { return fmt.Sprint("out/", row) }
+// scriptCall is one run of the command. It makes count rows of a unit, from the row first on.
+type scriptCall struct{ first, count int }
 
-// logOf returns the file, within the unit's folder, with the output of the call that makes a row.
-func (s *script) logOf(row int) string {
-	if s.perUnit {
-		row = 0
+// These paths are within the unit's folder.
+func outputDir(row int) string         { return fmt.Sprint("out/", row) }
+func (c scriptCall) logFile() string   { return fmt.Sprint(c.first, ".log") }
+func (c scriptCall) mirrorDir() string { return fmt.Sprint("mirror/", c.first) }
+
+// callsOf returns the call of each row of a unit.
+func (s *script) callsOf(u *Unit) (byRow []scriptCall) {
+	loops := u.Block > 1 && s.command.Loops(u.Space)
+	continuesCall := func(row int) bool {
+		previous, next := &u.Samples[row-1], &u.Samples[row]
+		isSameBlock := loops && next.Index == previous.Index+1 && next.Index%uint64(u.Block) != 0
+		return s.perUnit || isSameBlock
 	}
-	return fmt.Sprint(row, ".log")
+
+	for len(byRow) < len(u.Samples) {
+		c := scriptCall{first: len(byRow), count: 1}
+		for c.first+c.count < len(u.Samples) && continuesCall(c.first+c.count) {
+			c.count++
+		}
+		byRow = append(byRow, slices.Repeat([]scriptCall{c}, c.count)...)
+	}
+	return byRow
 }
 
-// encode writes the shell commands that make a unit, and returns the line that has the adapter run them.
+// encode writes the shell commands that make a unit, and returns the line that has the adapter run them. For a call
+// that makes the samples 7 and 8, they are:
+//
+//	/bin/sh -ec 'COMMAND' </dev/null >DIR/0.log 2>&1
+//	status=$?
+//	cat DIR/0.log >&2
+//	report 7
+//	report 8
+//	echo '{"type":"done","samples":2}'
 func (s *script) encode(dir string, u *Unit) ([]byte, error) {
-	// Each sample is a row: its values by placeholder, and an output folder.
-	var rows []map[string]any
-	for i := range u.Samples {
-		out := filepath.Join(dir, outputDir(i))
-		row, err := scriptValues(u, i, out)
-		if err := cmp.Or(err, os.MkdirAll(out, 0o750)); err != nil {
-			return nil, err
-		}
-		rows = append(rows, row)
-	}
-
-	// The command is called once for each row, or once for the unit, with the rows in a file.
-	calls := lists.Map(rows, asText)
-	if s.perUnit {
-		values, err := writeScenarios(dir, rows)
-		if err != nil {
-			return nil, err
-		}
-		calls = []map[string]string{values}
-	}
-
-	// For the samples 7 and 8, the commands are:
-	//
-	//	/bin/sh -ec 'COMMAND' </dev/null >DIR/0.log 2>&1
-	//	status=$?
-	//	cat DIR/0.log >&2
-	//	report 7
-	//	(the first three lines again, with 1.log, unless the script runs once per unit)
-	//	report 8
-	//	echo '{"type":"done","samples":2}'
 	var commands bytes.Buffer
-	for i := range u.Samples {
-		if i == 0 || !s.perUnit {
-			call, err := s.command.Fill(calls[i])
+	for row, c := range s.callsOf(u) {
+		if row == c.first {
+			command, err := s.prepare(dir, u, c)
 			if err != nil {
 				return nil, err
 			}
-			log := placeholder.Quote(filepath.Join(dir, s.logOf(i)))
+			log := placeholder.Quote(filepath.Join(dir, c.logFile()))
 			fmt.Fprintf(&commands, "/bin/sh -ec %s </dev/null >%s 2>&1\nstatus=$?\ncat %[2]s >&2\n",
-				placeholder.Quote(call), log)
+				placeholder.Quote(command), log)
 		}
-		fmt.Fprintln(&commands, "report", u.Samples[i].Index)
+		fmt.Fprintln(&commands, "report", u.Samples[row].Index)
 	}
 	fmt.Fprintf(&commands, `echo '{"type":"done","samples":%d}'`, len(u.Samples))
 
 	path := filepath.Join(dir, "commands.sh")
 	return []byte(path + "\n"), os.WriteFile(path, commands.Bytes(), 0o640)
+}
+
+// prepare creates the folders and files of a call, and returns its shell command.
+func (s *script) prepare(dir string, u *Unit, c scriptCall) (string, error) {
+	// A call gets the values of its first row or, if it makes the whole unit, a file with those of all rows.
+	rows := make([]map[string]any, 1)
+	if s.perUnit {
+		rows = make([]map[string]any, c.count)
+	}
+	for i := range rows {
+		out := filepath.Join(dir, outputDir(c.first+i))
+		var err error
+		rows[i], err = scriptValues(u, c.first+i, out)
+		if err := cmp.Or(err, os.MkdirAll(out, 0o750)); err != nil {
+			return "", err
+		}
+	}
+
+	values := rows[0]
+	if s.perUnit {
+		var err error
+		values, err = writeScenarios(dir, rows)
+		if err != nil {
+			return "", err
+		}
+	}
+	if _, isFactor := rows[0]["count"]; !isFactor {
+		values["count"] = c.count
+	}
+
+	command, err := s.command.Fill(asText(values))
+	if err != nil || s.mirror == nil {
+		return command, err
+	}
+	work, err := s.mirror.Create(filepath.Join(dir, c.mirrorDir()), values)
+	return "cd " + placeholder.Quote(work) + "; " + command, err
 }
 
 // scriptValues returns the values of a row of the unit, by placeholder. That of an absent factor is nil.
@@ -187,24 +261,17 @@ func scriptValues(u *Unit, row int, dir string) (map[string]any, error) {
 	return values, nil
 }
 
-// asText formats a row's values. Numbers get no exponent, since option parsers take -1e-05 for an option.
+// asText formats a row's values.
 func asText(row map[string]any) map[string]string {
 	texts := map[string]string{}
 	for name, value := range row {
-		switch value := value.(type) {
-		case nil:
-			texts[name] = ""
-		case float64:
-			texts[name] = humanize.Decimal(value)
-		default:
-			texts[name] = fmt.Sprint(value)
-		}
+		texts[name] = edit.Text(value)
 	}
 	return texts
 }
 
 // writeScenarios writes a unit's rows as CSV and as JSON, and returns the placeholders of the call that reads them.
-func writeScenarios(dir string, rows []map[string]any) (map[string]string, error) {
+func writeScenarios(dir string, rows []map[string]any) (map[string]any, error) {
 	header := lists.SortedKeys(rows[0])
 	records := [][]string{header}
 	for _, row := range rows {
@@ -217,9 +284,9 @@ func writeScenarios(dir string, rows []map[string]any) (map[string]string, error
 	list, err := json.Marshal(rows)
 
 	path := filepath.Join(dir, "scenarios")
-	values := map[string]string{
+	values := map[string]any{
 		"dir":            filepath.Join(dir, "out"),
-		"seed":           fmt.Sprint(rows[0]["seed"]),
+		"seed":           rows[0]["seed"],
 		"scenarios":      path + ".csv",
 		"scenarios.csv":  path + ".csv",
 		"scenarios.json": path + ".json",

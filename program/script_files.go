@@ -32,35 +32,94 @@ var (
 	strayPunctuation = regexp.MustCompile(`[_.-]*\.[_.-]*`)
 )
 
+// scriptOutput reads what the calls of one unit have written.
+type scriptOutput struct {
+	*script
+	dir   string
+	unit  *Unit
+	calls []scriptCall // by row
+	loops bool
+	// block and blockErr are the result of reading the latest call that has made a block.
+	block    *blockOutput
+	blockErr error
+}
+
+func (s *script) outputOf(dir string, u *Unit) *scriptOutput {
+	return &scriptOutput{script: s, dir: dir, unit: u, calls: s.callsOf(u), loops: s.command.Loops(u.Space)}
+}
+
 // collect completes the response for one sample. The shell that speaks the protocol for the script puts only the
 // command's exit status there, in Error. collect replaces that by the sample's files, or by its error. It returns an
 // error if the whole unit has failed.
-func (s *script) collect(dir string, u *Unit, response *sample) error {
-	row := slices.IndexFunc(u.Samples, func(x Sample) bool { return x.Index == *response.Index })
+func (o *scriptOutput) collect(response *sample) error {
+	row := slices.IndexFunc(o.unit.Samples, func(x Sample) bool { return x.Index == *response.Index })
+	c := o.calls[row]
 	status := *response.Error
 	response.Error = nil
 
-	values, err := scriptValues(u, row, "")
-	switch {
-	case err != nil:
-	case status != "0":
-		err = exitError(status, lastLineOf(filepath.Join(dir, s.logOf(row))), values)
-	case s.perUnit && row == 0: // one call has made all rows, so sort its files once
-		err = sortIntoRows(dir, u.Samples)
+	values, err := scriptValues(o.unit, row, "")
+	if err == nil && status != "0" {
+		err = exitError(status, lastLineOf(filepath.Join(o.dir, c.logFile())), values)
+	}
+
+	// One call may have made several rows, so its files are checked and divided once.
+	if err == nil && row == c.first {
+		err = o.readCall(c, values)
+		if err != nil && !o.perUnit {
+			return err
+		}
 	}
 
 	// If one call makes the whole unit, its failure is the unit's. Any other failure is only this sample's.
-	if err != nil && s.perUnit {
+	switch {
+	case err != nil && o.perUnit:
 		return failedError(failed{Error: err.Error()})
+	case err != nil:
+	case o.loops && o.blockErr != nil:
+		err = o.blockErr
+	case o.loops:
+		response.Files, err = o.block.membersOf(row - c.first)
+	default:
+		response.Files, err = o.membersOf(o.dir, row, scriptSeed(o.unit.Samples[row].Seed), values)
 	}
 
-	if err == nil {
-		response.Files, err = s.membersOf(dir, row, scriptSeed(u.Samples[row].Seed), values)
-	}
 	if err != nil {
 		response.Error = new(err.Error())
+		return nil
 	}
+	o.hasWorked.Store(true)
 	return nil
+}
+
+// readCall prepares the files of a call that has succeeded. It returns an error if further calls would be wasted.
+func (o *scriptOutput) readCall(c scriptCall, values map[string]any) error {
+	if o.mirror != nil {
+		if err := o.mirror.CheckRead(filepath.Join(o.dir, c.mirrorDir())); err != nil {
+			return err
+		}
+	}
+	if o.perUnit {
+		return sortIntoRows(o.dir, o.unit.Samples)
+	}
+	if !o.loops {
+		return nil
+	}
+
+	o.block, o.blockErr = o.readBlock(o.dir, c, levelWords(values))
+	if o.hasWorked.Load() || errors.Is(o.blockErr, errNoFile) { // the cause may be this call's scenario or seed
+		return nil
+	}
+	return o.blockErr
+}
+
+// errNoFile is the error of a call that has written nothing.
+var errNoFile = errors.New("the command left no file: it must write into {dir}")
+
+// levelWords returns a row's values as they would appear in the names of members.
+func levelWords(values map[string]any) []string {
+	return lists.Map(slices.Collect(maps.Values(asText(values))), func(level string) string {
+		return notInName.ReplaceAllString(strings.ToLower(level), "_")
+	})
 }
 
 // declinedStatus is the exit status with which a script declines a sample. Test harnesses use it for a skipped test.
@@ -160,14 +219,19 @@ func (s *script) membersOf(dir string, row int, seed uint64, values map[string]a
 		return nil, err
 	}
 	if len(paths) == 0 {
-		return nil, errors.New("the command left no file: it must write into {dir}")
+		return nil, errNoFile
+	}
+	search := s.search(filepath.Join(dir, outputDir(row)), paths, levelWords(values))
+	patterns, texts, err := s.singleTexts(search)
+	if err != nil {
+		return nil, err
 	}
 
 	names := lists.Map(paths, func(path string) string { return memberName(path, seed) })
 
 	// The files that the command maps, and the colour image, get the standard names by which gates and exports find them.
-	for _, kind := range lists.SortedKeys(s.command.Files) {
-		pattern := s.command.Files[kind]
+	for _, kind := range lists.SortedKeys(patterns) {
+		pattern := patterns[kind]
 		matching := lists.Filter(lists.Indices(len(paths)), func(i int) bool {
 			byPath, _ := filepath.Match(pattern, paths[i]) // a malformed pattern matches nothing
 			byName, _ := filepath.Match(strings.ToLower(pattern), names[i])
@@ -179,16 +243,13 @@ func (s *script) membersOf(dir string, row int, seed uint64, values map[string]a
 		names[matching[0]] = kind + filepath.Ext(names[matching[0]])
 	}
 
-	levels := lists.Map(slices.Collect(maps.Values(asText(values))), func(level string) string {
-		return notInName.ReplaceAllString(strings.ToLower(level), "_")
-	})
-	image, keepsName := annotation.StandardImage(names, levels)
+	image, keepsName := annotation.StandardImage(names, search.Levels)
 	if len(s.command.Files) > 0 { // the releases that know mappings agree on the image
-		image = annotation.ColourImage(names, levels)
+		image = annotation.ColourImage(names, search.Levels)
 		keepsName = false
 	}
 	standardName := "image" + filepath.Ext(image)
-	if image != "" && s.command.Files["image"] == "" {
+	if image != "" && patterns["image"] == "" {
 		names[slices.Index(names, image)] = standardName
 	}
 
@@ -202,9 +263,11 @@ func (s *script) membersOf(dir string, row int, seed uint64, values map[string]a
 
 	if keepsName && hasRoomForCopy(dir, files, standardName) {
 		files[image] = fmt.Sprint(row, ".image") // each member needs a path of its own
-		return files, linkOrCopy(filepath.Join(dir, files[standardName]), filepath.Join(dir, files[image]))
+		err = linkOrCopy(filepath.Join(dir, files[standardName]), filepath.Join(dir, files[image]))
 	}
-	return files, nil
+	addLabels(files, texts)
+	addLabels(files, s.singleObjects(search, names))
+	return files, err
 }
 
 // hasRoomForCopy reports whether a sample stays within its limits if it has one of its files twice.

@@ -47,3 +47,6 @@ func ReadOnly(client *api.Client, inherit []string) *Credentials {
 	}
 	return &Credentials{Server: client.Servers.String(), Token: token.ReadOnly().Encode(), Inherit: inherit}
 }
+
+// Notice is the attribute of the log records about a generator that an interactive command shows to its user.
+const Notice = "notice"

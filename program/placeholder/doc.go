@@ -3,6 +3,7 @@
 //	{name}         the value
 //	{name?TEXT}    TEXT if the value is switched on, and otherwise nothing
 //	{KIND=FILE}    nothing; it names a sample's file of a standard kind: see [Command.Files]
+//	{edit=FILE}    nothing; a generator gets the edits in that YAML file: see package edit
 //	{{name}}       the text {name}
 //
 // All other braces are left alone.

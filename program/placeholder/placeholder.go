@@ -2,18 +2,22 @@ package placeholder
 
 import (
 	"fmt"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
 
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/program/edit"
 )
 
 // Command is a shell command with placeholders.
 type Command struct {
 	// Files maps kinds of files, such as image, to the patterns that the command gives for them.
 	Files map[string]string
+	// Edits has the edits of a generator's files, whose placeholders count as the command's. It may be nil.
+	Edits *edit.Set
 
 	line string // without the placeholders of Files
 }
@@ -25,7 +29,7 @@ var (
 	// conditional matches {name?TEXT}, and the shell's ${name?TEXT}. The text may have placeholders.
 	conditional = regexp.MustCompile(`\$?\{(\pL\w*)\?((?:[^{}]|\{\pL\w*\})+)\}`)
 	// fileMapping matches {KIND=FILE} as a word of its own.
-	fileMapping = regexp.MustCompile(`\s\{(image|mask|depth|boxes|keypoints|class)=([^{}]+)\}`)
+	fileMapping = regexp.MustCompile(`\s\{(image|mask|depth|boxes|keypoints|class|text|names|edit)=([^{}]+)\}`)
 	// filePattern matches a name with an extension or a wildcard.
 	filePattern = regexp.MustCompile(`^[^$;]*(\.\pL|[*?])[^$;]*$`)
 )
@@ -47,6 +51,40 @@ func Parse(line string) *Command {
 	}
 	c.line += line[end:]
 	return c
+}
+
+// ParseGenerator reads a generator's command, and the edits in the file that {edit=FILE} names.
+func ParseGenerator(line string) (*Command, error) {
+	c := Parse(line)
+	settings, hasEdits := c.Files["edit"]
+	if !hasEdits {
+		return c, nil
+	}
+	delete(c.Files, "edit")
+
+	var err error
+	c.Edits, err = edit.Load(settings)
+	switch {
+	case err != nil:
+		return nil, err
+	case c.Edits == nil:
+		return nil, fmt.Errorf("%s has no key edit", settings)
+	case !c.Passes("dir") && !c.PerUnit():
+		return nil, fmt.Errorf("%s: edit: neither the command nor an edit has the placeholder {dir}; "+
+			"if the generator always writes into the folder out, append && mv out {dir}", settings)
+	}
+	return c, nil
+}
+
+// WithEdits returns a generator's command that applies the key edit of a YAML file.
+func WithEdits(line, settings string) string { return " {edit=" + settings + "} " + line }
+
+// movedOutput matches the path that a command moves into {dir}.
+var movedOutput = regexp.MustCompile(`\bmv\s+(?:-\S+\s+)*["']?([^\s"';&|]+?)(?:/\*\S*|/)?["']?\s+["']?\{dir\}`)
+
+// MovedOutputs returns the paths that a generator writes, and the command then moves into {dir}.
+func (c *Command) MovedOutputs() []string {
+	return lists.Map(movedOutput.FindAllStringSubmatch(c.line, -1), func(match []string) string { return path.Clean(match[1]) })
 }
 
 // endsInQuotes reports whether a quote is open at the end of a text.
@@ -101,7 +139,8 @@ func reference(variable int, quote string) string {
 // Passes reports whether the command has one of the placeholders. Braces that may be syntax of a program on the command
 // line, such as those of a Python f-string, do not count.
 func (c *Command) Passes(names ...string) bool {
-	return slices.ContainsFunc(analyse(c.line).uses, func(u use) bool {
+	isEdited := slices.ContainsFunc(c.Edits.Placeholders(), func(name string) bool { return slices.Contains(names, name) })
+	return isEdited || slices.ContainsFunc(analyse(c.line).uses, func(u use) bool {
 		return slices.Contains(names, u.name) && !u.mayBeSyntax
 	})
 }
@@ -113,15 +152,18 @@ func (c *Command) Passes(names ...string) bool {
 //
 // becomes hone_0=VALUE; render --out ${hone_0+"$hone_0"}.
 func (c *Command) Fill(values map[string]string) (string, error) {
+	for _, name := range c.Edits.Placeholders() {
+		if _, ok := values[name]; !ok {
+			return "", unknownPlaceholder("edit", name, values)
+		}
+	}
 	line := resolveConditions(c.line, values)
 
 	var assignments strings.Builder
 	for i, u := range analyse(line).uses {
 		value, ok := values[u.name]
 		if !ok {
-			known := strings.Join(lists.SortedKeys(values), "}, {")
-			return "", invalid.Errorf("command", "unknown placeholder {%s}", u.name).
-				WithRemedy("use {%s}, or write {{%s}} to pass the braces on", known, u.name)
+			return "", unknownPlaceholder("command", u.name, values)
 		}
 		value, err := u.escape(value)
 		if err != nil {
@@ -135,6 +177,12 @@ func (c *Command) Fill(values map[string]string) (string, error) {
 		variable++
 		return reference(variable, quote)
 	})), nil
+}
+
+func unknownPlaceholder(field, name string, values map[string]string) error {
+	known := strings.Join(lists.SortedKeys(values), "}, {")
+	return invalid.Errorf(field, "unknown placeholder {%s}", name).
+		WithRemedy("use {%s}, or write {{%s}} to pass the braces on", known, name)
 }
 
 // resolveConditions replaces each {name?TEXT} by its text or by nothing.

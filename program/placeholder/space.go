@@ -13,6 +13,14 @@ import (
 // PerUnit reports whether a generator's command reads its scenarios from a file.
 func (c *Command) PerUnit() bool { return c.Passes("scenarios", "scenarios.csv", "scenarios.json") }
 
+// Loops reports whether a generator's command makes a block of samples in one call. It does if it has {count}, unless
+// that is a factor or a label of the space.
+func (c *Command) Loops(space *loop.Space) bool {
+	isTaken := slices.ContainsFunc(space.Columns(), func(column loop.Column) bool { return column.Name == "count" })
+	isLabel := slices.ContainsFunc(space.Derived, func(label loop.Derived) bool { return label.Name == "count" })
+	return !isTaken && !isLabel && !c.PerUnit() && c.Passes("count") && c.Passes("dir")
+}
+
 // CheckSpace fills a generator's command with every level of a space, and returns the first error. It also returns a
 // warning if the command is the same at all levels of some factors, and that of [Command.SplitWarning]. dir is the
 // value of {dir}.
@@ -22,7 +30,7 @@ func (c *Command) CheckSpace(space *loop.Space, dir string) (warning string, _ e
 	}
 
 	// levels has the values of each placeholder. Two stand for all numbers, and for all paths of assets.
-	levels := map[string][]string{"dir": {dir}, "seed": {"1"}}
+	levels := map[string][]string{"dir": {dir}, "seed": {"1"}, "count": {"1"}}
 	for _, column := range space.Columns() {
 		f := &space.Factors[column.Factor]
 		switch {
@@ -113,7 +121,7 @@ func (c *Command) usedPlaceholders(levels map[string][]string) (map[string]bool,
 			}
 			scripts[script] = true
 		}
-		isUsed[name] = len(scripts) > 1
+		isUsed[name] = len(scripts) > 1 || slices.Contains(c.Edits.Placeholders(), name)
 	}
 	return isUsed, nil
 }

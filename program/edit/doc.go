@@ -1,0 +1,16 @@
+// Package edit gives each call of a generator its own configuration: it sets keys of YAML, JSON, TOML and INI files, and
+// constants of Python files, in a private mirror of the working directory.
+//
+//   - edit.go: the key edit of hone.yaml, and the new content of its files
+//   - value.go: placeholders, types, and the literals of each language
+//   - literal.go: finding a value within brackets, for JSON, TOML and Python
+//   - python.go, toml.go, ini.go, yaml.go: finding a key
+//   - mirror.go: the folder in which a call runs
+//
+// Apart from the edited values, a file keeps its bytes. A YAML file keeps its scalars, order and anchors.
+//
+// # Failure modes
+//
+// [Load] tries every edit, so a missing file or key fails before the first call. A value that a language cannot hold
+// as text fails its call. The user's files are never written.
+package edit

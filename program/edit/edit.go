@@ -1,0 +1,187 @@
+package edit
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	yaml "go.yaml.in/yaml/v3"
+
+	"hone/internal/humanize"
+	"hone/internal/lists"
+)
+
+// Set is the edits of one generator.
+type Set struct {
+	files []*file
+}
+
+// file is one of the user's files, as it was when the set was loaded.
+type file struct {
+	path     string
+	content  []byte
+	mode     os.FileMode
+	language language
+	keys     []key
+}
+
+// key is one edit: a dotted path, and its new value with placeholders.
+type key struct {
+	path  string
+	value any
+}
+
+// language returns a text in which the value at a path is replaced. newValue gets the type of the old value.
+type language func(text, path string, newValue func(old kind) any) (string, error)
+
+var languages = map[string]language{
+	".yaml": setYAML, ".yml": setYAML,
+	".json": setJSON,
+	".toml": setTOML,
+	".ini":  setINI, ".cfg": setINI, ".conf": setINI,
+	".py": setPython,
+}
+
+const (
+	byteOrderMark = "\uFEFF"
+	form          = `write FILE: {KEY: VALUE}, as in config.yaml: {blur.sigma: "{blur}"}`
+)
+
+// Load reads the key edit of a YAML file, and the files that it names. It returns nil if there is no such key.
+func Load(settings string) (*Set, error) {
+	text, err := os.ReadFile(settings)
+	if err != nil {
+		return nil, err
+	}
+	var document struct{ Edit yaml.Node }
+	if err := yaml.Unmarshal(text, &document); err != nil {
+		return nil, fmt.Errorf("%s: %w", settings, err)
+	}
+	if document.Edit.IsZero() {
+		return nil, nil
+	}
+
+	edits, isMap := valueOf(&document.Edit).(mapping)
+	if !isMap {
+		return nil, fmt.Errorf("%s: edit: %s", settings, form)
+	}
+	s := &Set{}
+	for _, entry := range edits {
+		f, err := loadFile(entry)
+		if err != nil {
+			return nil, fmt.Errorf("%s: edit: %s: %w", settings, entry.key, err)
+		}
+		s.files = append(s.files, f)
+	}
+	return s, nil
+}
+
+func loadFile(edits entry) (*file, error) {
+	f := &file{path: filepath.Clean(edits.key), language: languages[strings.ToLower(filepath.Ext(edits.key))]}
+	keys, isMap := edits.value.(mapping)
+	switch {
+	case !isMap:
+		return nil, errors.New(form)
+	case !filepath.IsLocal(f.path):
+		return nil, errors.New("it is outside the project: copy it into the project's folder, or link to it from there")
+	case f.language == nil:
+		return nil, fmt.Errorf("only these files can be edited: %s", humanize.List(lists.SortedKeys(languages)))
+	}
+
+	info, err := os.Stat(f.path)
+	if err != nil {
+		return nil, errors.Unwrap(err)
+	}
+	f.mode = info.Mode().Perm()
+	f.content, err = os.ReadFile(f.path)
+	if err != nil {
+		return nil, errors.Unwrap(err)
+	}
+	if bytes.Contains(f.content, []byte{0}) {
+		return nil, errors.New("it seems to be UTF-16: save it as UTF-8")
+	}
+
+	// Try each key with a value that every language accepts.
+	trial := map[string]any{}
+	for _, k := range keys {
+		f.keys = append(f.keys, key{k.key, k.value})
+		for _, name := range placeholdersIn(k.value) {
+			trial[name] = 1.0
+		}
+	}
+	_, err = f.edited(trial)
+	return f, err
+}
+
+// edited returns the file's content for the values of a call.
+func (f *file) edited(values map[string]any) ([]byte, error) {
+	text, hasMark := strings.CutPrefix(string(f.content), byteOrderMark)
+	for _, k := range f.keys {
+		if isAbsent(k.value, values) {
+			continue
+		}
+
+		var err error
+		text, err = f.language(text, k.path, func(old kind) any { return fill(k.value, values, old) })
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", k.path, err)
+		}
+	}
+	if hasMark {
+		text = byteOrderMark + text
+	}
+	return []byte(text), nil
+}
+
+// Placeholders returns the names of the placeholders in the edits. The set may be nil.
+func (s *Set) Placeholders() (names []string) {
+	if s == nil {
+		return nil
+	}
+	for _, f := range s.files {
+		for _, k := range f.keys {
+			names = append(names, placeholdersIn(k.value)...)
+		}
+	}
+	return names
+}
+
+// Fingerprint returns bytes that change with the edits and their files. The set may be nil.
+func (s *Set) Fingerprint() (content []byte) {
+	if s == nil {
+		return nil
+	}
+	for _, f := range s.files {
+		content = fmt.Appendf(content, "%q %#v %s", f.path, f.keys, f.content)
+	}
+	return content
+}
+
+// step matches the start of a dotted path with one of the names, which may have dots themselves. It returns the name's
+// position and the rest of the path. Of equal names the last counts, as it does for parsers.
+func step(path string, names []string) (index int, rest string, _ error) {
+	index = -1
+	for i, name := range names {
+		matches := path == name || strings.HasPrefix(path, name+".")
+		if matches && (index < 0 || len(name) >= len(names[index])) {
+			index = i
+		}
+	}
+	if index < 0 {
+		return 0, "", noKey(path, names)
+	}
+	return index, strings.TrimPrefix(path[len(names[index]):], "."), nil
+}
+
+// noKey is the error for a path that begins with none of the names.
+func noKey(path string, names []string) error {
+	if len(names) == 0 {
+		return fmt.Errorf("the file has no %s", path)
+	}
+	names = slices.Compact(slices.Clone(names))
+	return fmt.Errorf("the file has no %s; it has %s there", path, humanize.List(humanize.Abbreviate(names, 12)))
+}
