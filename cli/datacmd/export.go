@@ -22,7 +22,7 @@ func exportFlags() []cli.Flag {
 		flags.String("to",
 			"write to `DIR` (new, or holding an earlier attempt of the same export) or to s3://BUCKET/PREFIX"),
 		flags.StringWithDefault("format", "webdataset",
-			"the `LAYOUT`: webdataset, parquet, jsonl, imagefolder, coco, yolo or yolo-seg"),
+			"the `LAYOUT`: webdataset, parquet, jsonl, imagefolder, files, coco, yolo or yolo-seg"),
 		flags.StringWithDefault("order", export.OrderShuffled,
 			"the sample `ORDER`: shuffled, or made (by round and component)"),
 		&cli.Int64Flag{Name: "order-seed", Usage: "shuffle with the seed `N`"},
@@ -59,6 +59,8 @@ or from imported COCO and YOLO labels. yolo: images/, labels/ and data.yaml; yol
 in place of boxes. Class IDs are the same in all exports of a space.
 
 imagefolder: CLASS/KEY.png, ... by class.txt, the campaign's quota_by, or the factor label.
+
+files: images/KEY.png, masks/KEY.png, NAME/KEY.EXT for any other file, and the texts in labels.txt.
 
 The export's metadata is written next to DIR, in DIR.about. In a project folder, the command starts
 the project's server if none is running.

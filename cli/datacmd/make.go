@@ -130,6 +130,7 @@ Examples:
 			},
 			flags.OptionalString("draws", "the draws of numeric factors: `joint`, or separate as in version 0.2", "joint"),
 			flags.OptionalString("name", "`NAME` of the campaign and its dataset", "derived from the request"),
+			flags.OptionalString("block", "give `N` consecutive samples one scenario, for a command with {count}; or auto", "1"),
 			flags.OptionalInt("unit-size", "generate `N` samples per unit of work", "50"),
 			flags.OptionalFloat("price-per-hour",
 				"the price `X` of one slot per hour, for the cost estimate", "unknown"),

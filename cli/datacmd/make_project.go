@@ -131,6 +131,7 @@ func projectFlags(c *cli.Context, project *loop.Campaign) (map[string]string, er
 		"samples":          fmt.Sprint(max(project.Samples-project.SearchSamples, request.MinTilted)),
 		"quota-by":         project.QuotaBy,
 		"draws":            project.Draws,
+		"block":            request.BlockText(project.Block),
 		"gates":            string(gateList),
 		"false-rejections": fmt.Sprint(project.FalseRejections),
 		"unit-size":        fmt.Sprint(project.UnitSize),

@@ -41,6 +41,7 @@ func makeRequest(c *cli.Context, space *loop.Space, real like.Images, camera *li
 		QuotaBy:         c.String("quota-by"),
 		Draws:           c.String("draws"),
 		UnitSize:        c.Int("unit-size"),
+		Block:           c.String("block"),
 		Priority:        c.String("priority"),
 		Deadline:        c.String("deadline"),
 		TiltBy:          c.String("tilt-by"),

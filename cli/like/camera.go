@@ -70,8 +70,19 @@ func (p *Camera) Renders(campaign *loop.Campaign, id, priority string) (*request
 		Settings:  campaign.Settings,
 		Seed:      new(campaign.Seed + 1),
 		UnitSize:  campaign.UnitSize,
+		Block:     request.BlockText(renderBlock(campaign)),
 		Priority:  priority,
 	})
+}
+
+// renderBlock returns the block size of the renders. The fit needs varied scenarios, whatever the campaign's size is.
+func renderBlock(campaign *loop.Campaign) int {
+	const minScenarios = 16
+	size := int(RenderCount(campaign)) / minScenarios
+	if campaign.Block == space.BlockAuto {
+		return size
+	}
+	return min(size, campaign.Block)
 }
 
 // RendersName returns the name of the campaign of [Camera.Renders].

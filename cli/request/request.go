@@ -12,6 +12,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	spaces "hone/loop/space"
 	"hone/spec"
 )
 
@@ -48,8 +49,8 @@ type Options struct {
 	FalseRejections float64
 	QuotaBy         string
 	UnitSize        int
-	// Draws is as in a campaign document.
-	Draws string
+	// Draws and Block are as in a campaign document.
+	Draws, Block string
 	// TiltBy is as in a campaign document. It needs a single entry of samples, whose slice becomes the key "hold".
 	TiltBy string
 	// Encoder names a pretrained model whose sample scores the caller posts, under the campaign's only model line.
@@ -75,6 +76,7 @@ type document struct {
 	FalseRejections float64       `json:"false_rejections,omitempty"`
 	QuotaBy         string        `json:"quota_by,omitempty"`
 	UnitSize        int           `json:"unit_size,omitempty"`
+	Block           string        `json:"block,omitempty"`
 	Priority        string        `json:"priority,omitempty"`
 	Deadline        string        `json:"deadline,omitempty"`
 
@@ -135,6 +137,7 @@ func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error)
 		FalseRejections: o.FalseRejections,
 		QuotaBy:         o.QuotaBy,
 		UnitSize:        o.UnitSize,
+		Block:           o.Block,
 	}
 
 	for _, name := range o.Gates {
@@ -200,6 +203,14 @@ func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error)
 		return nil, fieldErr
 	}
 	return r, err
+}
+
+// BlockText returns [loop.Campaign.Block] as a document writes it, or "" without blocks.
+func BlockText(size int) string {
+	if size == spaces.BlockAuto {
+		return "auto"
+	}
+	return humanize.Optional("%d", size)
 }
 
 // planRounds sets the size of the first round, and the number of rounds that follows from it.

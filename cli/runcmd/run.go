@@ -89,8 +89,10 @@ func (r *run) withProjectLocked(parent context.Context, binary string, body func
 			r.Path("generator.py"))
 	}
 
-	if err := r.checkGenerator(); err != nil {
-		return err
+	if !r.editsAwaitSetup() {
+		if err := r.checkGenerator(); err != nil {
+			return err
+		}
 	}
 
 	lock, err := services.Lock(r.Project)
@@ -155,7 +157,8 @@ func (r *run) runExperiment(ctx context.Context, show func(*Result) error, keep 
 			services.UnpublishAddress()
 
 			// A first run that fails before its first sample leaves no state: see discardState.
-			discard := isFirstRun && failure != nil && serverHasNoSamples(context.WithoutCancel(ctx), r.client)
+			hasRenders := reuse.HasStore(r.entry.Store)
+			discard := isFirstRun && failure != nil && !hasRenders && serverHasNoSamples(context.WithoutCancel(ctx), r.client)
 			stop()
 			if discard {
 				failure = errors.Join(failure, discardState())

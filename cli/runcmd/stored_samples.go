@@ -42,7 +42,7 @@ func (r *run) openStore(ctx context.Context, generator *services.Generator) (err
 		r.entry.Outdated = true
 		err = errOutdated
 	} else {
-		err = r.reuse.Choose(ctx)
+		err = r.reuse.Choose(ctx, r.entry.Store)
 	}
 
 	r.history.MarkOutdated(r.reuse.HasChanged)

@@ -23,6 +23,7 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 		Slots:             r.slots,
 		PassEnv:           r.passEnv,
 		Logger:            r.logger,
+		Warn:              r.WarnNow,
 		Fail:              r.fail,
 		ToleratesFailures: r.hosting,
 		Cache:             r.reuse,
@@ -44,6 +45,7 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 	}
 
 	r.noteArms()
+	r.follower.Pace = &w.Pace
 	stopWorker, err := w.Start(ctx, generator)
 	if err != nil {
 		stopGenerator()
@@ -61,6 +63,12 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 
 // openGenerator starts the project's generator program, pins the campaigns to it, and chooses its stored samples.
 func (r *run) openGenerator(ctx context.Context, w *services.Worker) (*services.Generator, error) {
+	if r.editsAwaitSetup() {
+		if err := r.checkGenerator(); err != nil {
+			return nil, err
+		}
+	}
+
 	// A suffix keeps this version of the project apart from other generators of that name.
 	name := r.BaseCampaign.Generator
 	isUnpinnedOnSharedServer := !r.isEmbedded() && r.BaseCampaign.GeneratorVersion == ""
@@ -94,14 +102,27 @@ func (r *run) noteArms() {
 	r.armsByCampaign.Store(&byCampaign)
 }
 
+// editsAwaitSetup reports whether the generator's command can be checked only after the setup, which may fetch the
+// files that it edits.
+func (r *run) editsAwaitSetup() bool { return r.Edit != nil && r.Setup != "" }
+
 // checkGenerator checks a generator command's placeholders before anything runs.
 func (r *run) checkGenerator() error {
 	dir, _ := filepath.Abs(services.WorkerDir) // the working directory is the project's
-	warning, err := placeholder.Parse(r.Generator).CheckSpace(&r.Space, dir)
+	command, err := placeholder.ParseGenerator(r.GeneratorCommand())
+	if err != nil {
+		return err
+	}
+	warning, err := command.CheckSpace(&r.Space, dir)
 	if err != nil {
 		return fmt.Errorf("%s: generator: %w", r.Path(r.SettingsFile.Name), err)
 	}
 	r.PrintWarning(warning)
+
+	if (command.Loops(&r.Space) || command.Edits != nil) && !command.Passes("seed") && r.Inputs == nil {
+		r.Notef("The generator gets no {seed}, so its scenarios can be repeated, but not its samples. " +
+			`To reuse those after an edit, add "inputs: []" to hone.yaml.`)
+	}
 
 	if placeholder.HidesFailures(r.Generator) || placeholder.HidesFailures(r.Train) {
 		r.WarnNow(`A pipe inside quotes hides a crash of the command before it. Move the pipe outside the quotes, ` +

@@ -61,6 +61,7 @@ Examples:
 					if err != nil {
 						return err
 					}
+					options.Command = worker.WithProjectEdits(options.Command, c.App.ErrWriter)
 
 					// A Room loads programs into GPU memory and measures them, so the check can report their use of it.
 					options.Room, err = worker.TrialRoom(c.Context)

@@ -102,7 +102,11 @@ type starterFile struct {
 // examples are the projects of --example, and starter is the default one. Each is a folder of [root.Examples].
 var examples = []string{
 	packageExample, "handwriting", "detection", "blender", "diffusion", "text", "reasoning", "surrogate",
+	"trdg", "synthtiger", "blender-yolo",
 }
+
+// borrowedFiles lists the files that an example takes from another.
+var borrowedFiles = map[string][]string{"synthtiger": {"trdg/prepare.py", "trdg/train.py"}}
 
 const starter = "starter"
 
@@ -153,6 +157,11 @@ func projectFiles(example string) ([]starterFile, error) {
 	err := add(root.Examples, "examples/"+example, "")
 	if example == packageExample {
 		err = errors.Join(err, add(root.Python, "python/src/hone", "hone"))
+	}
+	for _, name := range borrowedFiles[example] {
+		text, readErr := fs.ReadFile(root.Examples, "examples/"+name)
+		err = errors.Join(err, readErr)
+		files = append(files, starterFile{path.Base(name), text})
 	}
 
 	lists.SortBy(files, func(f starterFile) string { return f.name })

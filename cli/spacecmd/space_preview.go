@@ -245,7 +245,7 @@ func previewGenerator(c *cli.Context, dir string, assets program.AssetSource) (g
 	}
 	opened, err := program.OpenGenerator(c.Context, program.Options{
 		Name:         "preview",
-		Command:      command,
+		Command:      worker.WithProjectEdits(command, c.App.ErrWriter),
 		Dir:          dir,
 		Assets:       assets,
 		StartTimeout: c.Duration("start-timeout"),

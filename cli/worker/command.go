@@ -62,7 +62,7 @@ Examples:
 			flags.Strings("generator-cmd", "run a program as a generator: `NAME=\"CMD ...\"`, repeatable"),
 			PassEnvFlag(),
 			StartTimeoutFlag(),
-			flags.Duration("unit-timeout", 10*time.Minute, "the `TIME` limit for a unit's next sample, such as 90s"),
+			flags.Duration("unit-timeout", 30*time.Minute, "the `TIME` limit for a unit's next sample, such as 90s"),
 			flags.Duration("grace", 90*time.Second,
 				"shutdown grace period, in `TIME`: at most the time before the worker is killed. Units that cannot finish in time are returned at once"),
 			flags.Bool("verbose", "log progress as well as problems"),

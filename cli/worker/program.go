@@ -1,14 +1,18 @@
 package worker
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/goccy/go-yaml"
 	"github.com/urfave/cli/v2"
 
 	"hone/cli/flags"
@@ -16,6 +20,7 @@ import (
 	"hone/gpuworker"
 	"hone/loop"
 	"hone/program"
+	"hone/program/placeholder"
 	"hone/spec/usage"
 )
 
@@ -38,6 +43,7 @@ func UnitOf(work gpuworker.Work) program.Unit {
 		CampaignSeed: work.Seed,
 		Settings:     work.Settings,
 		Space:        work.Space,
+		Block:        work.Block,
 		Taken:        work.Take,
 		Begun:        work.Begin,
 		Took:         work.Took,
@@ -63,6 +69,29 @@ type prefetchingProgram struct{ Program }
 
 // Ahead tells the agent that the program accepts units ahead of time.
 func (prefetchingProgram) Ahead() {}
+
+// WithProjectEdits adds the edits of the project in the working directory to a command, if it is that project's generator.
+func WithProjectEdits(command string, warnings io.Writer) string {
+	for _, file := range []string{"hone.yaml", "hone.yml"} {
+		var settings struct {
+			Generator string
+			Edit      map[string]any
+		}
+		text, _ := os.ReadFile(file) // the folder need not be a project
+		if yaml.Unmarshal(bytes.TrimPrefix(text, []byte("\uFEFF")), &settings) != nil || settings.Edit == nil {
+			continue
+		}
+
+		if strings.TrimSpace(settings.Generator) == strings.TrimSpace(command) {
+			return placeholder.WithEdits(settings.Generator, file)
+		}
+		if placeholder.Parse(command).Files["edit"] == "" {
+			fmt.Fprintf(warnings, "Warning: the edits of %s are not applied, because its generator is another command. "+
+				"To apply them, add {edit=%[1]s} to this one.\n", file)
+		}
+	}
+	return command
+}
 
 // StartTimeoutFlag returns the flag that limits a program's load time.
 func StartTimeoutFlag() cli.Flag {
@@ -91,7 +120,7 @@ func openGenerators(
 		usedNames[name] = true
 		options[i] = common
 		options[i].Name = name
-		options[i].Command = command
+		options[i].Command = WithProjectEdits(command, warnings)
 		options[i].AtOnce = len(commands) == 1
 	}
 

@@ -16,6 +16,7 @@ func init() {
 		"AFinishedProjectWithAFurtherArmIsReadWithoutAServer", "EveryReaderShowsTheSameVerdictAfterAFailoverC41",
 		"AKilledRunIsListedAsInterruptedAndAFailedOneAsFailed",
 		"ARunAfterADeletionLeavesTheVerdictOfTheOtherSeeds", "AnExperimentCreatedWithThreeSeedsReachesAConclusion",
+		"RunGivesALoopingGeneratorExactQuotasWithItsOwnLabels", "RunNamesTheLineThatMakesLabelsReadable",
 		"RunUnchangedScripts", "RunScriptFormats", "RunScriptFailures", "RunExternalTraining",
 		"RunTakesTheLastEvaluationOfATrainersLog", "RunGivesEveryClassAFolderInBothSplits",
 		"RunNumbersClassesAsTheValidationDataDo", "RunKeepsLabelsAndDropsLongAnswers", "RunPassesValuesThroughALauncher",

@@ -11,6 +11,7 @@ import (
 	"hone/cli/runcmd/project"
 	"hone/loop"
 	"hone/loop/arms"
+	"hone/loop/space"
 	"hone/spec"
 )
 
@@ -83,6 +84,10 @@ func (d *Design) commonDocument(name string, seed uint64) ([]byte, error) {
 	keys := []yaml.MapItem{{Key: "name", Value: name}, {Key: "seed", Value: seed}}
 	if d.PinnedGenerator != "" {
 		keys = append(keys, yaml.MapItem{Key: "generator", Value: d.PinnedGenerator})
+	}
+
+	if base.Block == space.BlockAuto {
+		keys = append(keys, yaml.MapItem{Key: "block", Value: request.BlockText(base.Block)})
 	}
 
 	samples := d.Entry.FirstCount(base.Samples) - base.SearchSamples // the key leaves out those of a search

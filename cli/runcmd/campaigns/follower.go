@@ -1,6 +1,7 @@
 package campaigns
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/runcmd/console"
+	"hone/cli/runcmd/pace"
 	"hone/cli/runcmd/trainer"
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -29,6 +31,8 @@ const (
 type Follower struct {
 	*Set
 	*console.Console
+	// Pace measures the run's own generator program. It is nil without one.
+	Pace *pace.Meter
 }
 
 // Watch prints a campaign's progress until ctx ends, or until poll reports that it is done. It returns an error if the
@@ -38,6 +42,8 @@ func (f Follower) Watch(ctx context.Context, name string, poll func(*api.Campaig
 	defer tick.Stop()
 
 	var reportedRound int
+	var lastLine string
+	var earlierSamples *uint64 // those of the campaign that this run has not generated
 	var lastState string
 	reportedAt := time.Now()
 	lastUnstalled := time.Now()
@@ -49,6 +55,11 @@ func (f Follower) Watch(ctx context.Context, name string, poll func(*api.Campaig
 		}
 		if done, err := poll(&c); done || err != nil {
 			return err
+		}
+
+		made := f.Pace.Count(name)
+		if earlierSamples == nil {
+			earlierSamples = new(c.Committed - min(c.Committed, made))
 		}
 
 		keepsFailing := c.Halt != "" && strings.HasPrefix(c.Waiting, "another try")
@@ -64,7 +75,12 @@ func (f Follower) Watch(ctx context.Context, name string, poll func(*api.Campaig
 		justPaused := c.State == api.CampaignPaused && lastState != c.State
 		reportDue := isNewRound || justPaused || time.Since(reportedAt) > reportEvery
 		if reportDue && c.Round > 0 && !c.Ended() {
-			f.Notef("%s", f.progress(ctx, &c, !isNewRound))
+			// The samples of an unfinished unit count too, unless gates may have rejected enough to finish with them.
+			done := max(c.Committed, min(*earlierSamples+made, max(1, c.Requested)-1))
+			if line := f.progress(ctx, &c, done, !isNewRound); line != lastLine {
+				f.Notef("%s", line)
+				lastLine = line
+			}
 			reportedRound = c.Round
 			reportedAt = time.Now()
 		}
@@ -103,8 +119,8 @@ func (f Follower) AwaitSamples(ctx context.Context, name string) error {
 	})
 }
 
-// progress describes a running campaign. The detailed form says what it waits for.
-func (f Follower) progress(ctx context.Context, c *api.Campaign, detailed bool) string {
+// progress describes a running campaign. The detailed form says what it waits for. done is its number of samples so far.
+func (f Follower) progress(ctx context.Context, c *api.Campaign, done uint64, detailed bool) string {
 	text := fmt.Sprintf("%s: round %d of %d", c.Name, c.Round, c.Rounds)
 	if c.Round > 0 && c.Round <= c.SearchRounds {
 		text += " (search)"
@@ -128,8 +144,9 @@ func (f Follower) progress(ctx context.Context, c *api.Campaign, detailed bool) 
 			return text + " is generated; waiting for the training job"
 		}
 	}
-	return text + fmt.Sprintf(", %s of %s samples", humanize.Thousands(c.Committed), humanize.Thousands(c.Requested)) +
-		humanize.Optional("; waiting for %s", c.Waiting)
+
+	text += fmt.Sprintf(", %s of %s samples", humanize.Thousands(done), humanize.Thousands(c.Requested))
+	return text + cmp.Or(f.Pace.Describe(c.Requested-min(done, c.Requested)), humanize.Optional("; waiting for %s", c.Waiting))
 }
 
 // openRequests returns the campaign's label requests that have examples without a label.

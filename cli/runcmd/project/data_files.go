@@ -72,7 +72,7 @@ func (s *Sources) DataDigests() map[string]string {
 		}
 	}
 
-	generator := s.readGenerator(p.Generator + "\n" + p.Setup)
+	generator := s.readGenerator(p.generatorText() + "\n" + p.Setup)
 	for name := range generator.files {
 		digests[name] = DigestOfValues(digestOf(name))
 	}

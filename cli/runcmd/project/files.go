@@ -81,12 +81,12 @@ func digestOf(name string) string {
 	return fmt.Sprintf("%x", sha256.Sum256(text))
 }
 
-// slotsLine matches the key slots, which changes no result. Setting it is no edit, so that a run resumes with it.
-var slotsLine = regexp.MustCompile(`(?m)^slots:.*\n?`)
+// slotsLine matches the keys that change no result. Setting one is no edit, so that a run resumes with it.
+var slotsLine = regexp.MustCompile(`(?m)^(slots|unit_timeout):.*\n?`)
 
 // commandLines returns all of the project's commands as one text.
 func (p *Project) commandLines() string {
-	return strings.Join(append(lists.SortedValues(p.Gates), p.Setup, p.Generator, p.Train), "\n")
+	return strings.Join(append(lists.SortedValues(p.Gates), p.Setup, p.generatorText(), p.Train), "\n")
 }
 
 // listFiles returns the files that may be code or configuration: those in the project's folder, at any depth and

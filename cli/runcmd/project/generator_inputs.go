@@ -57,7 +57,7 @@ func (s pathSet) covers(path string) bool {
 // OpenInputs reads the generator's inputs, after the setup. The caller must close them.
 func OpenInputs(s *Sources) (*GeneratorInputs, error) {
 	p := s.project
-	generator := s.readGenerator(p.Generator)
+	generator := s.readGenerator(p.generatorText())
 	training := readProgram(strings.Join(append(lists.SortedValues(p.Gates), p.Train), "\n"), s.names())
 	realData := []string{filepath.Clean(p.Like), filepath.Clean(p.Script.Validation)}
 	in := &GeneratorInputs{

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/goccy/go-yaml"
 
@@ -105,11 +106,37 @@ func Open(dir string, read func(name string) ([]byte, error)) (*Project, error) 
 	if p.Slots < 0 || p.Slots > MaxSlots {
 		return nil, fmt.Errorf("%s: slots: write a number of processes from 1 to %d", p.Path(p.SettingsFile.Name), MaxSlots)
 	}
+	if p.UnitTimeout != 0 && p.UnitTimeout < time.Second {
+		return nil, fmt.Errorf("%s: unit_timeout: write a time of at least 1s, such as 2h", p.Path(p.SettingsFile.Name))
+	}
 	if err := p.parse(); err != nil {
 		return nil, err
 	}
+	if p.BaseCampaign.Block == 0 && p.loops() {
+		p.BaseCampaign.Block = space.BlockAuto
+	}
 	return p, p.readArms(read)
 }
+
+// GeneratorCommand returns the generator's command with the project's edits.
+func (p *Project) GeneratorCommand() string {
+	if p.Edit == nil {
+		return p.Generator
+	}
+	return placeholder.WithEdits(p.Generator, p.SettingsFile.Name)
+}
+
+// generatorText returns the generator's command, followed by the files and values of its edits.
+func (p *Project) generatorText() string {
+	if len(p.Edit) == 0 {
+		return p.Generator
+	}
+	return p.Generator + "\n" + strings.NewReplacer("[", " ", "]", " ", ":", " ").Replace(fmt.Sprint(p.Edit))
+}
+
+// loops reports whether the generator makes a block of samples in one call. The setup may yet create the files of the
+// edits, so it reads only their values.
+func (p *Project) loops() bool { return placeholder.Parse(p.generatorText()).Loops(&p.Space) }
 
 // Exists reports whether a file or folder exists.
 func Exists(name string) bool {

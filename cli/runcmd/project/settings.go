@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"time"
 
 	"github.com/goccy/go-yaml"
 
@@ -12,10 +13,12 @@ import (
 
 // Settings is the content of hone.yaml: the project's shell commands. The tag want describes a key's value in errors.
 type Settings struct {
-	Setup     string            `yaml:"setup" want:"a shell command, such as python3 prepare.py"`
-	Generator string            `yaml:"generator" want:"a shell command, such as python3 render.py {dir}"`
-	Train     string            `yaml:"train" want:"a shell command, such as python3 train.py {data} {results}"`
-	Gates     map[string]string `yaml:"gates" want:"a command for each name, such as {sharp: python3 sharp.py}"`
+	Setup     string `yaml:"setup" want:"a shell command, such as python3 prepare.py"`
+	Generator string `yaml:"generator" want:"a shell command, such as python3 render.py {dir}"`
+	Train     string `yaml:"train" want:"a shell command, such as python3 train.py {data} {results}"`
+	// Edit has the changes to the generator's files, which package edit reads.
+	Edit  map[string]map[string]any `yaml:"edit" want:"keys and values for each file, such as {config.yaml: {blur.sigma: '{blur}'}}"`
+	Gates map[string]string         `yaml:"gates" want:"a command for each name, such as {sharp: python3 sharp.py}"`
 	// Inputs names what the samples depend on. It is nil without the key; an empty list also counts as a declaration.
 	Inputs *[]string `yaml:"inputs" want:"a list of files, folders and variables, such as [../textures, $MODEL]"`
 	// Ignore has patterns for the files and folders whose changes do not count as edits.
@@ -30,6 +33,8 @@ type Settings struct {
 	Arms map[string]FurtherArm `yaml:"arms" want:"the key policy or camera for each name, such as {gentle: {policy: gentle.yaml}, plain: {camera: false}}"`
 	// Slots is the number of generator processes, or 0 for the default.
 	Slots int `yaml:"slots" want:"a number of processes, such as 2"`
+	// UnitTimeout is the time limit for the generator's next sample, or 0 for the default.
+	UnitTimeout time.Duration `yaml:"unit_timeout" want:"a time, such as 2h"`
 
 	// Script has the keys for a training command with placeholders, which is called once for each round.
 	Script TrainingScript `yaml:",inline"`

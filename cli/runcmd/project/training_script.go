@@ -1,6 +1,7 @@
 package project
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -8,6 +9,8 @@ import (
 
 	"hone/dataio/export"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
 	"hone/media/annotation"
@@ -62,7 +65,7 @@ func (p *Project) ScriptCommand(j Job, round int, data, results string) (string,
 // invalid labels.
 func (p *Project) CheckImage(members []loop.Member) error {
 	_, hasImage := annotation.MainImage(members)
-	needsImage := (p.IsScript && p.Script.Format != "jsonl") || (p.Like != "" && !hasImage)
+	needsImage := (p.IsScript && p.Script.Format != "jsonl" && p.Script.Format != "files") || (p.Like != "" && !hasImage)
 	if problem := annotation.RequireImage(members); needsImage && problem != nil {
 		return problem
 	}
@@ -74,3 +77,31 @@ func (p *Project) CheckImage(members []loop.Member) error {
 	}
 	return nil
 }
+
+// CheckLabels returns an error if a sample's files lack the labels that the training script's format needs. hasClass
+// says whether its scenario gives it a class.
+func (p *Project) CheckLabels(members []loop.Member, hasClass bool) error {
+	names := lists.Map(members, func(m loop.Member) string { return m.Ext })
+	hasKind := func(wanted func(annotation.Kind) bool) bool {
+		return slices.ContainsFunc(names, func(name string) bool { return wanted(annotation.KindOf(name)) })
+	}
+	isClass := func(kind annotation.Kind) bool { return kind == annotation.Class }
+	found := humanize.List(humanize.Abbreviate(names, 12))
+
+	switch format := p.Script.Format; {
+	case !p.IsScript:
+	case (format == "yolo" || format == "coco") && !hasKind(annotation.Kind.Locates):
+		return invalid.Errorf("", "format: %s needs boxes, but a sample has only %s", format, found).
+			WithRemedy("have the generator write labels in the format of YOLO, COCO, Pascal VOC, KITTI, BasicWriter or SOLO, " +
+				"or boxes.json; if one of these files is a mask, add {mask=FILE} to its command; " +
+				`or write "format: files" to train on the files as they are`)
+	case format == "imagefolder" && !hasClass && !hasKind(isClass):
+		return invalid.Errorf("", "format: imagefolder needs a class, but a sample has only %s", found).
+			WithRemedy(`add "quota_by: FACTOR" to %s if a factor is the class; or add to the generator's command `+
+				`{class=FILE} for a file or a list with the class, or {class=(*)/*.png} for class folders`, p.CampaignFile.Name)
+	}
+	return nil
+}
+
+// ClassFactor names the factor or derived label that is an image's class, unless its sample has class.txt.
+func (p *Project) ClassFactor() string { return cmp.Or(p.BaseCampaign.QuotaBy, "label") }

@@ -119,8 +119,9 @@ func (u *Cache) IsOutdated(ctx context.Context, id string, afterSetup bool) bool
 	return hasEditedData || u.verify(ctx, store) == generatorChanged
 }
 
-// Choose sets the run's store, and says whether its samples are reused.
-func (u *Cache) Choose(ctx context.Context) error {
+// Choose sets the run's store, and says whether its samples are reused. own is the store of the campaigns that the run
+// continues, or "".
+func (u *Cache) Choose(ctx context.Context, own string) error {
 	stores, hadLegacy := readStores()
 	if hadLegacy {
 		u.notef("The copies that an earlier release kept for reuse cannot be checked, so new campaigns generate again.")
@@ -144,6 +145,10 @@ func (u *Cache) Choose(ctx context.Context) error {
 		store.isReusable = true
 		u.notef("The generator is not deterministic, so only its files and the key inputs were checked. " +
 			"They are unchanged, and the stored samples are reused where they fit.")
+	case found == notDeterministic && store.id == own:
+		store.isResumed = true
+		u.notef("The generator is not deterministic, so only its files were checked. They are unchanged, " +
+			"and the campaigns keep the samples that were generated for them.")
 	case found == notDeterministic: // the store stays, so that the user can interrupt the run and add the key
 		u.notef(`The generator is not deterministic, so stored samples cannot be checked, and are not reused. ` +
 			`To reuse them, derive all randomness from the sample's seed, or list what the generator reads outside ` +

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"math"
 	"os"
 	"path/filepath"
@@ -58,8 +59,18 @@ type sampleCheck struct {
 }
 
 // chooseChecked returns a few of the samples, which cover as many of their levels as possible, and the number of levels
-// that they leave out.
-func chooseChecked(samples []storedSample) (chosen []storedSample, uncovered int) {
+// that they leave out. The samples of a block's call are chosen together.
+func chooseChecked(stored []storedSample) (chosen []storedSample, uncovered int) {
+	byCall := map[string][]storedSample{}
+	var samples []storedSample // the first of each call
+	for _, s := range stored {
+		key := s.callKey()
+		if byCall[key] == nil {
+			samples = append(samples, s)
+		}
+		byCall[key] = append(byCall[key], s)
+	}
+
 	// Number the levels, so that the search below needs no maps.
 	numbers := map[string]int{}
 	levels := make([][]int, len(samples))
@@ -75,7 +86,7 @@ func chooseChecked(samples []storedSample) (chosen []storedSample, uncovered int
 	// This is the greedy algorithm for set cover: each pass takes the samples that add at least gain levels.
 	isCovered := make([]bool, len(numbers))
 	isChosen := make([]bool, len(samples))
-	limit := max(maxChecked, len(samples)/checkedOneIn)
+	limit := max(maxChecked, len(stored)/checkedOneIn)
 	isNew := func(level int) bool { return !isCovered[level] }
 	for gain := slices.Max(lists.Map(levels, func(l []int) int { return len(l) })); gain >= 0; gain-- {
 		if gain == 0 {
@@ -85,7 +96,7 @@ func chooseChecked(samples []storedSample) (chosen []storedSample, uncovered int
 			if len(chosen) >= limit || isChosen[i] || lists.Count(levels[i], isNew) < gain {
 				continue
 			}
-			chosen = append(chosen, samples[i])
+			chosen = append(chosen, byCall[samples[i].callKey()]...)
 			isChosen[i] = true
 			for _, level := range levels[i] {
 				isCovered[level] = true
@@ -97,10 +108,28 @@ func chooseChecked(samples []storedSample) (chosen []storedSample, uncovered int
 
 // run checks some of the stored samples. Its finding is unknown if it returns an error.
 func (c *sampleCheck) run(ctx context.Context, samples, stored []storedSample) (finding, error) {
-	first, err := c.generate(ctx, samples)
+	// Renders are expensive, and the first call usually shows whether the generator is deterministic.
+	isProbe := func(s storedSample) bool { return s.callKey() == samples[0].callKey() }
+	probe := lists.Filter(samples, isProbe)
+	first, err := c.generate(ctx, probe)
 	if err != nil {
 		return unknown, err
 	}
+	if first[probe[0].key()] != probe[0].Digest {
+		varies, err := c.varies(ctx, first, probe)
+		if err != nil {
+			return unknown, err
+		}
+		if varies {
+			return notDeterministic, nil
+		}
+	}
+
+	rest, err := c.generate(ctx, slices.DeleteFunc(slices.Clone(samples), isProbe))
+	if err != nil {
+		return unknown, err
+	}
+	maps.Copy(first, rest)
 	differing := lists.Filter(samples, func(s storedSample) bool { return first[s.key()] != s.Digest })
 	if len(differing) == 0 {
 		return reproduced, nil
@@ -109,26 +138,39 @@ func (c *sampleCheck) run(ctx context.Context, samples, stored []storedSample) (
 	// A sample may depend on the process, on the clock, or on the samples before it. So all three differ this time.
 	differing = lists.Head(differing, maxRepeated)
 	slices.Reverse(differing)
-	if err := c.generator.Restart(ctx); err != nil {
-		return unknown, err
-	}
-	wait.Sleep(ctx, time.Second)
 
 	// It may also depend on its batch, so the last pass repeats a unit as it was stored.
 	unit := lists.Filter(stored, func(s storedSample) bool { return s.Unit == differing[0].Unit })
 	lists.SortBy(unit, func(s storedSample) uint64 { return s.Name.Index })
-	for _, pass := range [][]storedSample{differing, unit} {
+	varies, err := c.varies(ctx, first, differing, unit)
+	switch {
+	case err != nil:
+		return unknown, err
+	case varies:
+		return notDeterministic, nil
+	}
+	return generatorChanged, nil
+}
+
+// varies restarts the generator, and reports whether it makes other bytes than the first time in one of the passes.
+func (c *sampleCheck) varies(ctx context.Context, first map[string]loop.Digest, passes ...[]storedSample) (bool, error) {
+	if err := c.generator.Restart(ctx); err != nil {
+		return false, err
+	}
+	wait.Sleep(ctx, time.Second)
+
+	for _, pass := range passes {
 		again, err := c.generate(ctx, pass)
 		if err != nil {
-			return unknown, err
+			return false, err
 		}
 		for key, digest := range again {
 			if earlier, isRepeated := first[key]; isRepeated && earlier != digest {
-				return notDeterministic, nil
+				return true, nil
 			}
 		}
 	}
-	return generatorChanged, nil
+	return false, nil
 }
 
 // generate returns the digests of what the generator makes of some requests, by their keys. That of a declined
@@ -196,12 +238,27 @@ func (c *sampleCheck) generateUnit(ctx context.Context, batch []storedSample, di
 		unit.Samples = append(unit.Samples, sample)
 	}
 
-	c.generated += len(batch)
+	if first.Block > 0 {
+		unit.Block = first.Block
+		unit.Samples = wholeCall(first, assets[0])
+	}
+
+	c.generated += len(unit.Samples)
 	err = c.generator.Make(ctx, unit, func(index uint64, members []loop.Member) (err error) {
 		digests[keys[index]], err = loop.SampleDigest(members)
 		return err
 	})
+	delete(digests, "") // that of a block's sample that is not checked
 	return cmp.Or(err, failure)
+}
+
+// wholeCall returns the samples of a block's call, including those that were not stored.
+func wholeCall(s *storedSample, assets map[string]loop.LocalAsset) []program.Sample {
+	return lists.Tabulate(s.Call.Count, func(i int) program.Sample {
+		name := s.Name
+		name.Index = s.Call.First + uint64(i)
+		return program.Sample{Index: name.Index, Scenario: s.Scenario, Seed: loop.SampleSeed(s.CampaignSeed, name), Assets: assets}
+	})
 }
 
 // checkedAssetsDir has the assets of the unit that is being checked.

@@ -75,7 +75,7 @@ func chooseStore(t *testing.T, p *project.Project, g *fakeGenerator) *Cache {
 	t.Helper()
 	u := NewCache(p, nil, t.Logf)
 	foldertest.Must(t, u.Open(completeRun(t, p), g, "1", false))
-	foldertest.Must(t, u.Choose(t.Context()))
+	foldertest.Must(t, u.Choose(t.Context(), ""))
 	return u
 }
 

@@ -46,6 +46,7 @@ type sampleStore struct {
 
 	id          string // the name of its folder
 	isReusable  bool   // otherwise the run only adds samples
+	isResumed   bool   // set if its samples are those of the campaigns that the run continues
 	isNew       bool   // set if all samples are this run's
 	maxAttempts int    // that of the campaigns
 	reused      atomic.Uint64
@@ -116,8 +117,44 @@ type storedSample struct {
 	Scenario loop.Scenario     `json:"scenario"`
 	Assets   map[string]string `json:"assets,omitempty"` // a digest for each factor
 	Digest   loop.Digest       `json:"digest"`
+	// Block is the size of the campaign's blocks, or 0. Call then has the samples that the generator made together.
+	Block int        `json:"block,omitempty"`
+	Call  storedCall `json:"call,omitzero"`
 
 	space *loop.Space
+}
+
+// storedCall is a run of consecutive samples within one block.
+type storedCall struct {
+	First uint64 `json:"first"`
+	Count int    `json:"count"`
+}
+
+// callKey identifies the samples that can be generated again only together.
+func (s *storedSample) callKey() string {
+	if s.Block == 0 {
+		return s.key()
+	}
+	first := *s
+	first.Name.Index = s.Call.First
+	return fmt.Sprint(first.key(), s.Call.Count)
+}
+
+// groupIntoCalls sets the Call of each request, which must be in the order of their indices.
+func groupIntoCalls(requests []storedSample) {
+	for len(requests) > 0 && requests[0].Block > 0 {
+		first := &requests[0]
+		count := 1
+		for count < len(requests) && requests[count].Name.Index == first.Name.Index+uint64(count) &&
+			requests[count].Name.Index%uint64(first.Block) != 0 {
+			count++
+		}
+
+		for i := range count {
+			requests[i].Call = storedCall{First: first.Name.Index, Count: count}
+		}
+		requests = requests[count:]
+	}
 }
 
 // requestsOf describes the samples of some work, without their digests.
@@ -131,7 +168,11 @@ func requestsOf(work *gpuworker.Work) []storedSample {
 		Factors:      digestOfFactors(work.Space),
 		space:        work.Space,
 	}
-	return lists.Map(work.Samples, func(sample gpuworker.Sample) storedSample {
+	if work.Block > 1 {
+		common.Block = work.Block
+	}
+
+	requests := lists.Map(work.Samples, func(sample gpuworker.Sample) storedSample {
 		s := common
 		s.Name = sample.Name
 		s.Seed = sample.Seed
@@ -143,6 +184,8 @@ func requestsOf(work *gpuworker.Work) []storedSample {
 		}
 		return s
 	})
+	groupIntoCalls(requests)
+	return requests
 }
 
 // key identifies the request, apart from the name of its experiment. Further arms share the samples of Hone's.
@@ -151,8 +194,12 @@ func (s *storedSample) key() string {
 	if s.isOfFurtherArm() {
 		arm = arms.Hone
 	}
-	return project.DigestOfValues(s.Factors, arm, s.CampaignSeed, project.Assignments(s.Settings), s.Name, s.Scenario,
-		project.Assignments(s.Assets))
+	values := []any{s.Factors, arm, s.CampaignSeed, project.Assignments(s.Settings), s.Name, s.Scenario,
+		project.Assignments(s.Assets)}
+	if s.Block > 0 {
+		values = append(values, s.Block)
+	}
+	return project.DigestOfValues(values...)
 }
 
 func (s *storedSample) isOfFurtherArm() bool {
@@ -160,6 +207,9 @@ func (s *storedSample) isOfFurtherArm() bool {
 }
 
 func (s *storedSample) sharesUnitWith(other *storedSample) bool {
+	if s.Block > 0 || other.Block > 0 {
+		return s.callKey() == other.callKey()
+	}
 	isSameCampaign := s.Campaign == other.Campaign && s.CampaignSeed == other.CampaignSeed
 	return isSameCampaign && s.SpaceFile == other.SpaceFile && maps.Equal(s.Settings, other.Settings)
 }
@@ -229,7 +279,7 @@ func (s *sampleStore) samples() []storedSample {
 func (s *sampleStore) find(sample storedSample) (members []loop.Member, hasFailed bool) {
 	// A sample that this run has generated needs no check.
 	isShared := sample.isOfFurtherArm() && s.isNew
-	if !s.isReusable && !isShared {
+	if !s.isReusable && !s.isResumed && !isShared {
 		return nil, false
 	}
 	members = readSample(s.path(&sample))
@@ -269,6 +319,33 @@ var errFailedBefore = errors.New("the attempt failed in an earlier run")
 // emitter receives the samples of a unit.
 type emitter = func(index uint64, members []loop.Member) error
 
+// emitCall emits the samples of one call, if the store has the result of each. The bytes of a block depend on where its
+// call begins, so a part of it is not reused.
+func (s *sampleStore) emitCall(work *gpuworker.Work, call []storedSample, emit emitter) (isStored bool, _ error) {
+	var found [][]loop.Member
+	for _, request := range call {
+		members, hasFailed := s.find(request)
+		if members == nil && !hasFailed {
+			return false, nil
+		}
+		found = append(found, members)
+	}
+
+	for i, members := range found {
+		var err error
+		if members != nil {
+			err = emit(call[i].Name.Index, members)
+		} else {
+			err = work.Fail(call[i].Name.Index, errFailedBefore)
+		}
+		if err != nil {
+			return false, err
+		}
+		s.reused.Add(1)
+	}
+	return true, nil
+}
+
 // Generate emits a unit's stored samples, and calls generator for the others. arm is that of the unit's campaign, or "".
 func (u *Cache) Generate(
 	ctx context.Context, work gpuworker.Work, arm string, emit emitter,
@@ -278,27 +355,24 @@ func (u *Cache) Generate(
 		return generator(ctx, work, emit)
 	}
 
+	all := requestsOf(&work)
 	requests := map[uint64]storedSample{} // by index
-	var missing []gpuworker.Sample
-	for i, request := range requestsOf(&work) {
-		request.Arm = arm
-		index := request.Name.Index
-		requests[index] = request
+	for i := range all {
+		all[i].Arm = arm
+		requests[all[i].Name.Index] = all[i]
+	}
 
-		var err error
-		switch members, hasFailed := u.store.find(request); {
-		case members != nil:
-			err = emit(index, members)
-		case hasFailed:
-			err = work.Fail(index, errFailedBefore)
-		default:
-			missing = append(missing, work.Samples[i])
-			continue
-		}
+	var missing []gpuworker.Sample
+	for first := 0; first < len(all); {
+		end := first + max(1, all[first].Call.Count)
+		isStored, err := u.store.emitCall(&work, all[first:end], emit)
 		if err != nil {
 			return err
 		}
-		u.store.reused.Add(1)
+		if !isStored {
+			missing = append(missing, work.Samples[first:end]...)
+		}
+		first = end
 	}
 
 	if len(missing) == 0 {

@@ -2,18 +2,22 @@ package services
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 
 	"hone/cli/runcmd/project"
 	"hone/cli/worker"
 	"hone/gpuworker"
 	"hone/loop"
 	"hone/program"
+	"hone/program/child"
 	"hone/program/decline"
 )
 
@@ -61,9 +65,10 @@ func (w *Worker) OpenGenerator(ctx context.Context, name string) (*Generator, er
 
 	generator := &Generator{options: program.Options{
 		Name:        name,
-		Command:     "exec 2>>" + generatorLog + "; " + w.Generator, // the shell redirects standard error
+		Command:     "exec 2>>" + generatorLog + "; " + w.GeneratorCommand(), // the shell redirects standard error
 		Dir:         filepath.Join(dir, "programs"),
-		Logger:      w.Logger,
+		Logger:      slog.New(noticeHandler{w.Logger.Handler(), w.Warn}),
+		UnitTimeout: w.unitTimeout(),
 		Credentials: worker.ProgramCredentials(w.Client, w.PassEnv),
 		StopWithin:  stopGrace,
 		Processes:   max(1, w.Slots),
@@ -72,6 +77,26 @@ func (w *Worker) OpenGenerator(ctx context.Context, name string) (*Generator, er
 		return nil, w.generatorFailed(err)
 	}
 	return generator, nil
+}
+
+// noticeHandler also shows the log records that are meant for the user.
+type noticeHandler struct {
+	slog.Handler
+	warn func(string)
+}
+
+func (h noticeHandler) Handle(ctx context.Context, record slog.Record) error {
+	record.Attrs(func(attribute slog.Attr) bool {
+		if attribute.Key == child.Notice {
+			h.warn(record.Message)
+		}
+		return true
+	})
+	return h.Handler.Handle(ctx, record)
+}
+
+func (h noticeHandler) WithAttrs(attributes []slog.Attr) slog.Handler {
+	return noticeHandler{h.Handler.WithAttrs(attributes), h.warn}
 }
 
 // strictGenerator ends the run where a fleet would retry or go on without a sample: if the program fails a whole unit,
@@ -95,6 +120,7 @@ func (g strictGenerator) generate(
 ) error {
 	g.owner.busyUnits.Add(1)
 	defer g.owner.busyUnits.Add(-1)
+	defer g.owner.Pace.Begin()()
 
 	var failure error // of the last sample that was not declined
 	unit := worker.UnitOf(work)
@@ -106,9 +132,10 @@ func (g strictGenerator) generate(
 	}
 
 	err := g.Generator.Make(ctx, unit, func(index uint64, members []loop.Member) error {
-		if err := g.owner.CheckImage(members); err != nil {
+		if err := cmp.Or(g.owner.CheckImage(members), g.owner.checkLabels(work.Space, members)); err != nil {
 			return err
 		}
+		g.owner.Pace.Made(work.Unit.Campaign)
 		return emit(index, members)
 	})
 
@@ -120,6 +147,26 @@ func (g strictGenerator) generate(
 	case failure != nil && isLastAttempt && !g.owner.ToleratesFailures:
 		g.owner.Fail(g.owner.generatorFailed(fmt.Errorf("the generator failed the last of %d attempts at a sample of %s: %w",
 			g.owner.BaseCampaign.MaxAttempts, work.Unit.Campaign, failure)))
+	}
+	return err
+}
+
+// maxUnlabelled is the number of first samples that may lack labels if a gate could reject them.
+const maxUnlabelled = 8
+
+// checkLabels returns an error if the export for the training script would fail at a sample.
+func (w *Worker) checkLabels(space *loop.Space, members []loop.Member) error {
+	isClass := func(label loop.Derived) bool { return label.Name == w.ClassFactor() }
+	hasClass := space.Factor(w.ClassFactor()) >= 0 || slices.ContainsFunc(space.Derived, isClass)
+	err := w.CheckLabels(members, hasClass)
+	if err == nil || w.ToleratesFailures { // hone make ignores the training script
+		w.hasLabelled.Store(true)
+		return nil
+	}
+
+	mayBeRejected := len(w.BaseCampaign.Gates) > 0
+	if mayBeRejected && (w.hasLabelled.Load() || w.unlabelled.Add(1) < maxUnlabelled) {
+		return nil
 	}
 	return err
 }

@@ -1,6 +1,7 @@
 package services
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 
 	"hone/api"
 	"hone/cli/runcmd/console"
+	"hone/cli/runcmd/pace"
 	"hone/cli/runcmd/project"
 	"hone/cli/runcmd/reuse"
 	"hone/cli/worker"
@@ -40,7 +42,9 @@ type Worker struct {
 	Slots   int
 	PassEnv []string
 	Logger  *slog.Logger
-	Fail    context.CancelCauseFunc
+	// Warn shows a warning about the generator to the user.
+	Warn func(warning string)
+	Fail context.CancelCauseFunc
 	// ToleratesFailures lets a campaign go on without a sample whose attempts have all failed. The tilt of hone make
 	// learns to avoid such scenarios.
 	ToleratesFailures bool
@@ -48,8 +52,17 @@ type Worker struct {
 	Cache *reuse.Cache
 	ArmOf func(campaign string) string
 
+	// Pace measures the generator program.
+	Pace pace.Meter
+
 	busyUnits atomic.Int64 // the units that the generator program has
+	// unlabelled counts the samples without the labels that the training script needs, and hasLabelled is set by any other.
+	unlabelled  atomic.Int64
+	hasLabelled atomic.Bool
 }
+
+// unitTimeout returns the time limit for the generator's next sample.
+func (w *Worker) unitTimeout() time.Duration { return cmp.Or(w.UnitTimeout, 30*time.Minute) }
 
 // IsNeeded reports whether the run starts a worker, or leaves all samples to the fleet of a shared server.
 func (w *Worker) IsNeeded(ctx context.Context) (bool, error) {
@@ -92,7 +105,7 @@ func (w *Worker) Start(ctx context.Context, generator *Generator) (stop func(), 
 		Logger:      w.Logger,
 		Generators:  []gpuworker.Generator{shapes.Generator{}},
 		Grace:       stopGrace,
-		UnitTimeout: 16 * time.Minute, // a program has its own, shorter limits for starting and for a unit
+		UnitTimeout: w.unitTimeout() + 6*time.Minute, // a program has its own, shorter limits for starting and for a unit
 	}
 	if w.IsShared { // the name must be unique there
 		host, _ := os.Hostname()

@@ -2,7 +2,6 @@ package trainer
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,7 +30,7 @@ func (t *Runner) RunScript(ctx, roundCtx context.Context, j project.Job) (err er
 	folder := &export.Folder{
 		Dir:         filepath.Join(dir, "data"),
 		Format:      t.Script.Format,
-		ClassFactor: cmp.Or(t.BaseCampaign.QuotaBy, "label"), // the campaign's quota_by is taken to be the class
+		ClassFactor: t.ClassFactor(),
 		Warn:        t.Warn,
 	}
 	folder.Levels = drawnLevels(&t.Space, folder.ClassFactor)
