@@ -48,20 +48,58 @@ def make(draft: hone.Draft) -> dict[str, Any]:
     return {"image.png": render(draft.scenario, np.random.default_rng(draft.seed))}
 
 
-def last_round(server: Service, folder: Path, planted: Ranges, samples: int, seed: int) -> dict[str, list[float]]:
-    """The percentiles 10, 50 and 90 of each factor in the last round of a campaign."""
+def last_round(
+    server: Service, folder: Path, planted: Ranges, seed: int, options: list[str]
+) -> dict[str, list[float]]:
+    """The values of each factor in the last round of a campaign."""
     rng = np.random.default_rng(seed)
-    folder.mkdir()
+    folder.mkdir(exist_ok=True)
     for number in range(PHOTOGRAPHS):
         scenario = {factor: rng.uniform(*ends) for factor, ends in planted.items()}
         Image.fromarray(render(scenario, rng)).save(folder / f"{number}.png")
 
-    flags = ["--generator=discs", f"--like={folder}", f"--samples={samples}", f"--seed={seed}"]
+    flags = ["--generator=discs", f"--like={folder}", f"--seed={seed}", *options]
     result = json.loads(server.run("--output", "json", "make", *flags))
     name, rounds = result["dataset"].split("@")
     earlier = hone.dataset(f"{name}@{int(rounds) - 1}", client=server.client)
     scenarios = [sample.scenario for sample in hone.dataset(result["dataset"], client=server.client).since(earlier)]
-    return {factor: np.percentile([s[factor] for s in scenarios], [10, 50, 90]).tolist() for factor in RANGES}
+    return {factor: [s[factor] for s in scenarios] for factor in RANGES}
+
+
+def closed_share(values: Mapping[str, list[float]], planted: Ranges) -> float:
+    """By what share the samples are nearer to the planted ranges than uniform draws, as a mean over the factors."""
+    shares = []
+    for factor, (low, high) in planted.items():
+        drawn, uniform = np.array(values[factor]), np.linspace(*RANGES[factor], 1000)
+        distance, unsteered = (np.abs(x - x.clip(low, high)).mean() for x in (drawn, uniform))
+        shares.append(1 - distance / unsteered)
+    return float(np.mean(shares))
+
+
+def print_ranges(server: Service, folder: Path, samples: int, seeds: list[int]) -> None:
+    print("| photographs | factor | planted | last round, middle 80 % | seeds in which they overlap |")
+    print("| --- | --- | --- | --- | --- |")
+    for case, planted in PLANTED.items():
+        runs = [last_round(server, folder / f"{case} {s}", planted, s, [f"--samples={samples}"]) for s in seeds]
+        for factor, (low, high) in planted.items():
+            found = np.array([np.percentile(run[factor], [10, 90]) for run in runs])
+            overlaps = np.sum((found[:, 0] <= high) & (found[:, 1] >= low))
+            first, last = found.mean(axis=0)
+            print(f"| {case} | {factor} | {low} to {high} | {first:.3g} to {last:.3g} | {overlaps} of {len(runs)} |")
+
+
+def print_blocks(server: Service, folder: Path, samples: int, seeds: list[int], blocks: list[str]) -> None:
+    print("| samples | block | distance closed | standard error |")
+    print("| --- | --- | --- | --- |")
+    for block in blocks:
+        options = [f"--samples={samples}", f"--block={block}"]
+        shares = [
+            closed_share(last_round(server, folder / f"{case} {seed}", planted, seed, options), planted)
+            for case, planted in PLANTED.items()
+            for seed in seeds
+        ]
+        error = np.std(shares, ddof=1) / np.sqrt(len(shares))
+        print(f"| {samples:,} | {block} | {np.mean(shares):.0%} | {error:.0%} |", flush=True)
 
 
 def main() -> None:
@@ -69,24 +107,19 @@ def main() -> None:
     parser.add_argument("--hone", required=True)
     parser.add_argument("--samples", type=int, default=600)
     parser.add_argument("--seeds", type=int, nargs="+", default=[10, 11, 12, 13, 14])
+    parser.add_argument("--blocks", nargs="+", help="compare these block sizes instead")
     args = parser.parse_args()
 
-    print("| photographs | factor | planted | last round, middle 80 % | seeds in which they overlap |")
-    print("| --- | --- | --- | --- | --- |")
     with tempfile.TemporaryDirectory() as temporary:
         folder = Path(temporary)
         with service(args.hone, folder, "discs", Path(__file__)) as server:
             factors = [{"name": name, "range": ends} for name, ends in RANGES.items()]
             server.run("space", "put", "-", document={"name": "discs", "factors": factors})
 
-            for case, planted in PLANTED.items():
-                runs = [last_round(server, folder / f"{case} {s}", planted, args.samples, s) for s in args.seeds]
-                for factor, (low, high) in planted.items():
-                    found = np.array([run[factor] for run in runs])
-                    overlaps = np.sum((found[:, 0] <= high) & (found[:, 2] >= low))
-                    first, _, last = found.mean(axis=0)
-                    middle = f"{first:.3g} to {last:.3g}"
-                    print(f"| {case} | {factor} | {low} to {high} | {middle} | {overlaps} of {len(runs)} |")
+            if args.blocks:
+                print_blocks(server, folder, args.samples, args.seeds, args.blocks)
+            else:
+                print_ranges(server, folder, args.samples, args.seeds)
 
 
 if __name__ == "__main__":
