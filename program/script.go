@@ -35,7 +35,7 @@ type script struct {
 	command *placeholder.Command
 	// perUnit is set if the command runs once for a whole unit, and not once for each sample.
 	perUnit bool
-	// mirror makes each call's working directory. It is nil without edits.
+	// mirror makes each call's working directory. It is nil unless a call has edits, or may loop into a fixed folder.
 	mirror *edit.Mirror
 	// names has the classes of {names=FILE}, or is nil.
 	names *annotation.YOLOLabel
@@ -75,8 +75,9 @@ func parseScript(line string) (_ *script, adapterLine string, _ error) {
 		return nil, line, nil
 	}
 
-	if command.Edits != nil {
-		s.mirror, err = command.Edits.NewMirror(command.MovedOutputs())
+	hasFixedOutput := command.Passes("count") && len(command.MovedOutputs()) > 0
+	if command.Edits != nil || hasFixedOutput {
+		s.mirror, err = cmp.Or(command.Edits, &edit.Set{}).NewMirror(command.MovedOutputs())
 		if err != nil {
 			return nil, "", err
 		}
@@ -196,6 +197,10 @@ func (s *script) encode(dir string, u *Unit) ([]byte, error) {
 	return []byte(path + "\n"), os.WriteFile(path, commands.Bytes(), 0o640)
 }
 
+func (s *script) usesMirror(u *Unit) bool {
+	return s.mirror != nil && (s.command.Edits != nil || s.command.Loops(u.Space))
+}
+
 // prepare creates the folders and files of a call, and returns its shell command.
 func (s *script) prepare(dir string, u *Unit, c scriptCall) (string, error) {
 	// A call gets the values of its first row or, if it makes the whole unit, a file with those of all rows.
@@ -225,7 +230,7 @@ func (s *script) prepare(dir string, u *Unit, c scriptCall) (string, error) {
 	}
 
 	command, err := s.command.Fill(asText(values))
-	if err != nil || s.mirror == nil {
+	if err != nil || !s.usesMirror(u) {
 		return command, err
 	}
 	work, err := s.mirror.Create(filepath.Join(dir, c.mirrorDir()), values)

@@ -79,6 +79,9 @@ func (o *scriptOutput) collect(response *sample) error {
 		err = o.blockErr
 	case o.loops:
 		response.Files, err = o.block.membersOf(row - c.first)
+		if err != nil {
+			o.notify("failed", fmt.Sprintf("A sample is generated again, because %v.", err))
+		}
 	default:
 		response.Files, err = o.membersOf(o.dir, row, scriptSeed(o.unit.Samples[row].Seed), values)
 	}
@@ -93,7 +96,7 @@ func (o *scriptOutput) collect(response *sample) error {
 
 // readCall prepares the files of a call that has succeeded. It returns an error if further calls would be wasted.
 func (o *scriptOutput) readCall(c scriptCall, values map[string]any) error {
-	if o.mirror != nil {
+	if o.usesMirror(o.unit) {
 		if err := o.mirror.CheckRead(filepath.Join(o.dir, c.mirrorDir())); err != nil {
 			return err
 		}
@@ -105,11 +108,17 @@ func (o *scriptOutput) readCall(c scriptCall, values map[string]any) error {
 		return nil
 	}
 
-	o.block, o.blockErr = o.readBlock(o.dir, c, levelWords(values))
+	o.block, o.blockErr = o.readBlock(o.dir, c, o.unit.Samples[c.first].Seed, levelWords(values))
 	if o.hasWorked.Load() || errors.Is(o.blockErr, errNoFile) { // the cause may be this call's scenario or seed
 		return nil
 	}
-	return o.blockErr
+
+	// The first block must be readable as a whole.
+	err := o.blockErr
+	for n := 0; err == nil && n < min(c.count, len(o.block.Samples)); n++ {
+		_, err = o.block.membersOf(n)
+	}
+	return err
 }
 
 // errNoFile is the error of a call that has written nothing.

@@ -5,9 +5,11 @@ import (
 	"encoding/base64"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"os"
 	"path"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -103,7 +105,7 @@ type blockOutput struct {
 }
 
 // readBlock divides a call's folder into samples.
-func (s *script) readBlock(dir string, c scriptCall, levels []string) (*blockOutput, error) {
+func (s *script) readBlock(dir string, c scriptCall, seed uint64, levels []string) (*blockOutput, error) {
 	out := filepath.Join(dir, outputDir(c.first))
 	paths, err := listFiles(out)
 	if err != nil {
@@ -137,8 +139,13 @@ func (s *script) readBlock(dir string, c scriptCall, levels []string) (*blockOut
 		s.notify("unused", fmt.Sprintf("These files of the generator belong to no sample, and are not kept: %s. "+
 			"docs/generators.md lists the labels that Hone reads.", humanize.List(humanize.Abbreviate(b.Unused, 8))))
 	}
+
+	// A generator may write its classes one after another, so the first samples would lack some.
+	if len(b.Samples) > c.count && b.patterns["class"] != "" {
+		rand.New(rand.NewPCG(seed, 0)).Shuffle(len(b.Samples), reflect.Swapper(b.Samples))
+	}
 	if len(b.Samples) > c.count+c.count/2 && c.count > 1 {
-		s.notify("surplus", fmt.Sprintf("A call for %d samples wrote %d, such as %s and %s, and the first %[1]d are kept. "+
+		s.notify("surplus", fmt.Sprintf("A call for %d samples wrote %d, such as %s and %s, and %[1]d are kept. "+
 			"If several images are one sample, add {image=PATTERN} to the command, for the main one.",
 			c.count, len(b.Samples), b.Samples[0].Main, b.Samples[1].Main))
 	}
@@ -172,7 +179,8 @@ func (b *blockOutput) membersOf(n int) (map[string]string, error) {
 		}
 		matching, _ := folder.Matching(sample.Others, b.patterns[kind]) // a malformed pattern matches nothing
 		if len(matching) != 1 {
-			return nil, fmt.Errorf("%d files of the sample %s match {%s=%s}", len(matching), sample.Main, kind, b.patterns[kind])
+			return nil, fmt.Errorf("%d files of the sample %s match {%s=%s}; if that is a list, each line must have "+
+				"a file's name, a tab and its label", len(matching), sample.Main, kind, b.patterns[kind])
 		}
 		names[matching[0]] = kind + "." + folder.Type(matching[0])
 	}

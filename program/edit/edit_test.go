@@ -59,9 +59,9 @@ func TestAnEditChangesOnlyItsValue(t *testing.T) {
 			"top=12\r\n[a]\r\nk = 1\r\n[b]\r\n; k = 0\r\nk: a b\r\nz = 3\r\n",
 		},
 		"Python has constants among other statements": {
-			"a.py", "\"\"\"\nA = 0\n\"\"\"\nA: str = (\n  'x'  # :)\n); B = False\nif A == 1:\n    A = 2\nR = (1, 2)\nD = {'k': [1]}\n",
+			"a.py", "\"\"\"\nA = 0\n\"\"\"\nA: str = (\n  'x'  # :)\n); B = False\ndef f():\n    A = 2\nR = (1, 2)\nD = {'k': [1]}\n",
 			`{A: "{word}", B: "{no}", R: ["{size}"], D.k.0: "{size}"}`,
-			"\"\"\"\nA = 0\n\"\"\"\nA: str = \"it's \\\"\\u00e9\\\"\\n\"; B = False\nif A == 1:\n    A = 2\nR = (12,)\nD = {'k': [12]}\n",
+			"\"\"\"\nA = 0\n\"\"\"\nA: str = \"it's \\\"\\u00e9\\\"\\n\"; B = False\ndef f():\n    A = 2\nR = (12,)\nD = {'k': [12]}\n",
 		},
 		"YAML keeps the spelling of other scalars": {
 			"a.yaml", "upper: no\nfloor: 1.0e-05\nword: x\nsize: !!python/tuple [1, 2]\n",
@@ -91,12 +91,13 @@ func TestAnEditChangesOnlyItsValue(t *testing.T) {
 
 func TestAnEditThatCannotWorkIsRefusedWithItsCause(t *testing.T) {
 	files := map[string]string{
-		"a.yaml": "blur: {sigma: 1}", "a.py": "A = 1\nA = 2\nB = C = 3\ndef f():\n    D = 4\n", "a.json": "{", "a.xml": "",
+		"a.yaml": "blur: {sigma: 1}", "a.py": "A = 1\nA = 2\nB = C = 3\ndef f():\n    D = 4\nE = 1\nif A:\n\n  E = 2\n", "a.json": "{", "a.xml": "",
 	}
 	for edits, want := range map[string]string{
 		`{a.yaml: {blur.simga: 1}}`:   "has no simga; it has sigma there",
 		`{a.yaml: {blur.sigma.0: 1}}`: "has no 0",
 		`{a.py: {A: 1}}`:              "several times",
+		`{a.py: {E: 1}}`:              "several times",
 		`{a.py: {B: 1}}`:              "another name too",
 		`{a.py: {D: 1}}`:              "has no D",
 		`{a.json: {a: 1}}`:            "not valid JSON",
@@ -125,9 +126,10 @@ func TestALevelThatAnINIFileCannotHoldIsRefused(t *testing.T) {
 }
 
 func TestACallRunsInAMirrorAndLeavesTheUsersFiles(t *testing.T) {
-	const script = `cat "$(dirname "$(readlink -f "$0")")/c.json" data/a.txt ../shared.txt; ls out; echo new > out/old.txt`
+	const script = `cat "$(dirname "$(readlink -f "$0")")/c.json" data/a.txt ../shared.txt; ls out; echo new | tee out/old.txt > last.json`
 	files := map[string]string{
 		"tool/run.sh": script, "tool/c.json": "[1]", "data/a.txt": " data", "../shared.txt": " shared", "out/old.txt": "old",
+		"last.json": "old",
 	}
 	set, err := load(t, `{tool/c.json: {0: "{size}"}}`, files)
 	if err != nil {

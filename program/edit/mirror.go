@@ -22,6 +22,8 @@ const (
 	mirroredParents = 2
 	// A folder with more than maxEntries entries is data, and is not searched for scripts.
 	maxEntries = 1000
+	// A file of up to maxCopied bytes beside a script is copied too, because the script may overwrite it.
+	maxCopied = 64 << 10
 )
 
 var (
@@ -104,7 +106,9 @@ func planFolder(dir string, edited, outputs []string) (entries []mirrorEntry, ha
 			}
 			hasScripts = hasScripts || innerHasScripts
 		default:
-			entries = append(entries, mirrorEntry{path: path, isCopy: isScript && isSearched})
+			info, err := child.Info()
+			isSmall := err == nil && info.Mode().IsRegular() && info.Size() <= maxCopied && len(children) <= maxEntries
+			entries = append(entries, mirrorEntry{path: path, isCopy: isSearched && (isScript || isSmall)})
 			hasScripts = hasScripts || (isScript && isSearched)
 		}
 	}
@@ -159,6 +163,9 @@ func copyFile(from, to string) error {
 		return err
 	}
 	content, err := os.ReadFile(from)
+	if os.IsPermission(err) { // the generator cannot read it either
+		return nil
+	}
 	return cmp.Or(err, os.WriteFile(to, content, info.Mode().Perm()))
 }
 

@@ -79,8 +79,9 @@ func ParseGenerator(line string) (*Command, error) {
 // WithEdits returns a generator's command that applies the key edit of a YAML file.
 func WithEdits(line, settings string) string { return " {edit=" + settings + "} " + line }
 
-// movedOutput matches the path that a command moves into {dir}.
-var movedOutput = regexp.MustCompile(`\bmv\s+(?:-\S+\s+)*["']?([^\s"';&|]+?)(?:/\*\S*|/)?["']?\s+["']?\{dir\}`)
+// movedOutput matches the path that a command moves into {dir}, or the folder that it copies there after the generator.
+var movedOutput = regexp.MustCompile(`(?:\bmv|(?:&&|;)\s*(?:cp\s+-\w*[arR]\w*|rsync))\s+(?:-\S+\s+)*` +
+	`["']?([^\s"';&|]+?)(?:/\*\S*|/)?["']?\s+["']?\{dir\}`)
 
 // MovedOutputs returns the paths that a generator writes, and the command then moves into {dir}.
 func (c *Command) MovedOutputs() []string {

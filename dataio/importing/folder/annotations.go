@@ -11,6 +11,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/annotation"
@@ -62,6 +63,9 @@ func (a *Annotated) Read(files fs.FS) (*annotation.Picture, error) {
 
 	picture, err := annotation.ReadImported(members)
 	if err != nil {
+		if problem, ok := invalid.As(err); ok && a.Lines != "" && problem.Field == "txt" {
+			return nil, invalid.Errorf(a.Lines, "%s", problem.Problem).WithRemedy("%s", problem.Remedy)
+		}
 		return nil, fmt.Errorf("the labels of %s: %w", a.Image, err)
 	}
 	if picture == nil {
@@ -209,8 +213,8 @@ func (s *Search) labelFiles(fileType string, isLabel func(head string) bool) (fi
 	return files, certain
 }
 
-// pairLabels returns the label file of each image that has one. Only the folders with a certain label file count, and
-// any empty file. It is an error if a certain one has no image, because its image would seem to have no objects.
+// pairLabels returns the label file of each image that has one. Only folders with a certain label file or a name for
+// labels count, and any empty file. It is an error if a certain one has no image, because its image would seem to have no objects.
 func (s *Search) pairLabels(files []string, certain map[string]bool) (images []string, labels map[string]string, _ error) {
 	images, err := s.mainFiles()
 	if err != nil {
@@ -222,7 +226,8 @@ func (s *Search) pairLabels(files []string, certain map[string]bool) (images []s
 	labels = map[string]string{}
 	ranks := map[string]int{}
 	for _, file := range files {
-		if isNamesFile(file) || (!isLabelFolder[path.Dir(file)] && !s.isBlank(file)) {
+		mayHaveLabels := isLabelFolder[path.Dir(file)] || labelFolder.MatchString(file)
+		if isNamesFile(file) || (!mayHaveLabels && !s.isBlank(file)) {
 			continue
 		}
 

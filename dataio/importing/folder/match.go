@@ -119,7 +119,7 @@ func patternFor(file string) string {
 
 // matcher finds the main file to which a file belongs.
 type matcher struct {
-	byStem, byBaseStem, byNumbers, byFolder, byLastNumber map[string][]string
+	byStem, byParallelStem, byBaseStem, byNumbers, byFolder, byLastNumber map[string][]string
 }
 
 func newMatcher(mains []string) *matcher {
@@ -133,15 +133,24 @@ func newMatcher(mains []string) *matcher {
 	}
 
 	m := &matcher{
-		byStem:       index(withoutType),
-		byBaseStem:   index(func(file string) string { return withoutType(path.Base(file)) }),
-		byNumbers:    index(numbersKey),
-		byFolder:     index(path.Dir),
-		byLastNumber: index(lastNumberKey),
+		byStem:         index(withoutType),
+		byParallelStem: index(func(file string) string { return parallelStem(withoutType(file)) }),
+		byBaseStem:     index(func(file string) string { return withoutType(path.Base(file)) }),
+		byNumbers:      index(numbersKey),
+		byFolder:       index(path.Dir),
+		byLastNumber:   index(lastNumberKey),
 	}
 	delete(m.byFolder, ".")
 	delete(m.byLastNumber, "")
 	return m
+}
+
+// parallelStem drops the folders that name a kind of file, so that images/val/7 and labels/val/7 are equal.
+func parallelStem(stem string) string {
+	return strings.Join(lists.Filter(strings.Split(stem, "/"), func(part string) bool {
+		part = strings.ToLower(part)
+		return !slices.Contains(imageDirs, part) && !slices.Contains([]string{"labels", "annotations", "masks"}, part)
+	}), "/")
 }
 
 // find returns the main file of a file, or "". A lower rank is a closer match. For images/7.png, these match in turn:
@@ -154,7 +163,7 @@ func newMatcher(mains []string) *matcher {
 func (m *matcher) find(file string) (main string, rank int) {
 	var candidates [][]string
 	for stem := withoutType(file); stem != ""; {
-		candidates = append(candidates, m.byStem[stem], m.byBaseStem[path.Base(stem)])
+		candidates = append(candidates, m.byStem[stem], m.byParallelStem[parallelStem(stem)], m.byBaseStem[path.Base(stem)])
 		end := strings.LastIndexAny(stem, "._- /")
 		if end < 0 || stem[end] == '/' {
 			break

@@ -122,6 +122,9 @@ func (s *Search) readTexts(patterns map[string]string, isRead map[string]bool) (
 			texts, err = s.listedTexts(matching[0])
 			isRead[matching[0]] = isRead[matching[0]] || texts != nil
 		}
+		if texts == nil && Type(pattern) == "txt" { // each sample has its text in a file, which may be blank
+			s.Skip = append(s.Skip, FormatYOLO, FormatKITTI)
+		}
 		if err != nil {
 			return nil, fmt.Errorf("{%s=%s}: %w", kind, pattern, err)
 		}

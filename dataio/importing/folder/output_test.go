@@ -84,6 +84,10 @@ func TestEachFormatGivesTheSameBox(t *testing.T) {
 			map[string]string{"images/9.png": "", "images/10.png": "", "labels/9.txt": "1 0.4 .5 4e-1 0.2\r\n", "data.yaml": "names: [a, nut]"},
 			"images/9.png " + nutBox + "\nimages/10.png boxes.json=[]",
 		},
+		"YOLO in two splits with equal names": {
+			map[string]string{"images/a/x.png": "", "images/b/x.png": "", "labels/a/x.txt": "", "labels/b/x.txt": "0 0.4 0.5 0.4 0.2", "c.names": "nut"},
+			"images/a/x.png boxes.json=[]\nimages/b/x.png " + nutBox,
+		},
 		"COCO, with a crowd": {
 			map[string]string{"a/x.png": "", "a/other.png": "", "a/c.json": `{"images": [{"id": 0, "file_name": "C:\\a\\x.png"}],
 				"annotations": [{"image_id": 0, "category_id": 7, "bbox": [2, 4, 4, 2]},
@@ -199,9 +203,20 @@ func TestTextsComeFromNamesAndLists(t *testing.T) {
 	}
 }
 
+func TestAListWithFurtherColumnsIsRefused(t *testing.T) {
+	for _, line := range []string{"0.png,cat,0.6", "0.png\tcat\tArial", "0|cat|a cat"} {
+		got, err := readFolder(t, map[string]string{"0.png": "", "l.csv": line}, map[string]string{"class": "l.csv"})
+		if err == nil || !strings.Contains(err.Error(), "has 3 columns") {
+			t.Errorf("%q gives %q and %v", line, got, err)
+		}
+	}
+}
+
 func TestLabelsThatCouldBeMisreadAreRefused(t *testing.T) {
 	const line = "0 0.5 0.5 0.1 0.1"
 	for want, files := range map[string]map[string]string{
+		"labels/1.txt: line 1 is not":      {"0.png": "", "1.png": "", "labels/0.txt": "", "labels/1.txt": "nut 1 2 3 4"},
+		"in fractions of the image":        {"0.png": "", "labels/0.txt": "0 5 5 2 2", "classes.txt": "a"},
 		"add {names=FILE}":                 {"0.png": "", "0.txt": line},
 		"which the list of classes lacks":  {"0.png": "", "0.txt": "3" + line[1:], "classes.txt": "a"},
 		"no image has the name or the num": {"0.png": "", "1.png": "", "labels/x.txt": line, "classes.txt": "a"},

@@ -48,7 +48,7 @@ func (s *Search) listedTexts(list string) (map[string]string, error) {
 
 	texts := map[string]string{}
 	for i, line := range splitLines(text) {
-		file, label := splitEntry(line, Type(list) == "csv", find)
+		file, label, columns := splitEntry(line, Type(list) == "csv", find)
 		_, isRepeated := texts[file]
 		switch {
 		case strings.TrimSpace(line) == "", file == "" && i == 0:
@@ -56,6 +56,8 @@ func (s *Search) listedTexts(list string) (map[string]string, error) {
 			return nil, nil
 		case file == "":
 			return nil, fmt.Errorf("line %d of %s names no file of its folder: %.60q", i+1, list, line)
+		case columns > 2:
+			return nil, fmt.Errorf("line %d of %s has %d columns: keep the file's name and its label, as with cut", i+1, list, columns)
 		case isRepeated:
 			return nil, fmt.Errorf("%s lists %s twice", list, file)
 		case !utf8.ValidString(label):
@@ -93,22 +95,22 @@ func (s *Search) fileFinder(list string) func(name string) string {
 	}
 }
 
-// splitEntry splits a line at its first tab, or else at the first space or comma that follows a file's name.
-func splitEntry(line string, isCSV bool, find func(name string) string) (file, label string) {
-	if name, label, hasTab := strings.Cut(line, "\t"); hasTab {
-		return find(name), label
+// splitEntry splits a line at its tabs or bars, as CSV, or else at the first space or comma that follows a file's name.
+func splitEntry(line string, isCSV bool, find func(name string) string) (file, label string, columns int) {
+	candidates := [][]string{strings.Split(line, "\t"), strings.Split(line, "|")}
+	if fields, err := csv.NewReader(strings.NewReader(line)).Read(); isCSV && err == nil {
+		candidates = append(candidates, fields)
 	}
-	if fields, err := csv.NewReader(strings.NewReader(line)).Read(); isCSV && err == nil && len(fields) == 2 {
-		return find(fields[0]), fields[1]
+	for i, c := range line {
+		if c == ' ' || c == ',' {
+			candidates = append(candidates, []string{line[:i], line[i+1:]})
+		}
 	}
 
-	for i, c := range line {
-		if c != ' ' && c != ',' {
-			continue
-		}
-		if file := find(line[:i]); file != "" {
-			return file, line[i+1:]
+	for _, fields := range candidates {
+		if len(fields) > 1 && find(fields[0]) != "" {
+			return find(fields[0]), fields[1], len(fields)
 		}
 	}
-	return "", ""
+	return "", "", 0
 }

@@ -85,7 +85,7 @@ func readYOLOFiles(s *Search) (*Annotations, error) {
 		return nil, err
 	}
 	files, certain := s.labelFiles("txt", yoloLine.MatchString)
-	if len(certain) == 0 && !s.hasOnlyBackgrounds(names != nil) {
+	if len(certain) == 0 && !s.seemsToBeYOLO(names != nil) {
 		return nil, nil
 	}
 	images, labels, err := s.pairLabels(files, certain)
@@ -127,13 +127,14 @@ func (s *Search) yoloNames() (_ *annotation.YOLOLabel, file string, _ error) {
 	return s.Names, "", nil
 }
 
-// hasOnlyBackgrounds reports whether a folder without a line of labels has images without objects, and not labels of
-// another kind. That is so if it has blank files in a folder of labels, or nothing but images, classes and blank files.
-func (s *Search) hasOnlyBackgrounds(hasNames bool) bool {
+// seemsToBeYOLO reports whether a folder without a valid line of labels is meant as YOLO labels all the same: of images
+// without objects, or faulty ones. That is so if it has a folder of labels, with a blank file or a list of classes, or
+// nothing but images, classes and blank files.
+func (s *Search) seemsToBeYOLO(hasNames bool) bool {
 	hasOtherFiles := false
 	for _, file := range s.Paths {
 		isBlank := Type(file) == "txt" && s.isBlank(file)
-		if isBlank && labelFolder.MatchString(file) {
+		if (isBlank || hasNames) && Type(file) == "txt" && labelFolder.MatchString(file) {
 			return true
 		}
 		hasOtherFiles = hasOtherFiles || !(isBlank || isNamesFile(file) || annotation.KindOf("image."+Type(file)) != "")
