@@ -67,3 +67,25 @@ func TestImportedExamples(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOutcomesGroupDefaultsToItsSamplesBlock(t *testing.T) {
+	original := known[sampleDigest]
+	inBlock := original
+	inBlock.Block = "c/evaluation/r1/c0/b3"
+	known[sampleDigest] = inBlock
+	t.Cleanup(func() { known[sampleDigest] = original })
+
+	for column, want := range map[string]string{"": inBlock.Block, `"group":"clip",`: "clip"} {
+		w := newWorld()
+		server, _ := serve(t, w, Options{})
+		row := `{` + column + `"sample":"` + sampleDigest.String() + `","correct":false}`
+
+		if got := post(t, server, api.NDJSON, strings.NewReader(row+"\n")); got.status != 200 {
+			t.Fatal(got.where())
+		}
+
+		if got := w.counted[0].Rows[0].Group; got != want {
+			t.Errorf("%s has the group %q, want %q", row, got, want)
+		}
+	}
+}

@@ -88,9 +88,9 @@ func (o *scriptOutput) collect(response *sample) error {
 
 	if err != nil {
 		response.Error = new(err.Error())
-		return nil
+	} else {
+		o.hasWorked.Store(true)
 	}
-	o.hasWorked.Store(true)
 	return nil
 }
 

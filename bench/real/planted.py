@@ -48,9 +48,7 @@ def make(draft: hone.Draft) -> dict[str, Any]:
     return {"image.png": render(draft.scenario, np.random.default_rng(draft.seed))}
 
 
-def last_round(
-    server: Service, folder: Path, planted: Ranges, seed: int, options: list[str]
-) -> dict[str, list[float]]:
+def last_round(server: Service, folder: Path, planted: Ranges, seed: int, options: list[str]) -> dict[str, list[float]]:
     """The values of each factor in the last round of a campaign."""
     rng = np.random.default_rng(seed)
     folder.mkdir(exist_ok=True)

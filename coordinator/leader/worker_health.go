@@ -8,6 +8,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/fault"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // This file connects the leader to package health, which finds faulty workers by comparing rejection rates. It reports
@@ -132,7 +133,8 @@ type stickyRun struct {
 // health test allows for.
 const minSticky = 4
 
-// stickyFactors returns the positions of the sticky factors of a unit's space. They are cached for one round at a time.
+// stickyFactors returns the positions of the factors that are sticky, or shared by a block, in a unit's round. They are
+// cached for one round at a time.
 func (l *Leader) stickyFactors(s *state.State, u loop.Unit) []int {
 	info := l.campaignInfos[u.Campaign]
 	if info == nil {
@@ -143,7 +145,7 @@ func (l *Leader) stickyFactors(s *state.State, u loop.Unit) []int {
 		info.stickyRound = u.Round
 		definition, _ := s.Definition(u.Campaign, u.Round)
 		for f := range definition.Space.Factors {
-			if definition.Space.Factors[f].Sticky >= minSticky {
+			if space.SharedBy(&definition.Space, f, definition.Round.Block) >= minSticky {
 				info.sticky = append(info.sticky, f)
 			}
 		}

@@ -44,7 +44,7 @@ var (
 
 // valueOf converts a node of hone.yaml.
 func valueOf(n *yaml.Node) any {
-	switch n.Kind {
+	switch n.Kind { //nolint:exhaustive // the rest are scalars
 	case yaml.AliasNode:
 		return valueOf(n.Alias)
 	case yaml.SequenceNode:

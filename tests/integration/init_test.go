@@ -73,12 +73,17 @@ func filesBelow(dir string) (names []string, err error) {
 
 // TestInitExamples: each example is a whole project, which refers to nothing outside its folder.
 func TestInitExamples(t *testing.T) {
+	programs := map[string]string{"trdg": "train.py", "synthtiger": "train.py", "blender-yolo": "render.py"}
 	for _, example := range []string{"handwriting", "detection", "blender", "diffusion", "text", "reasoning", "surrogate"} {
+		programs[example] = "generator.py"
+	}
+
+	for example, program := range programs {
 		dir := t.TempDir()
 		if code, stdout, stderr := hone(t, "", "init", "--example", example, dir); code != cmdutil.ExitOK || !strings.Contains(stdout, "pip install -r requirements.txt") {
 			t.Fatalf("%s: exit code %d, %s%s", example, code, stdout, stderr)
 		}
-		for _, name := range []string{"space.yaml", "campaign.yaml", "generator.py", "README.md"} {
+		for _, name := range []string{"space.yaml", "campaign.yaml", program, "README.md"} {
 			if text, err := os.ReadFile(filepath.Join(dir, name)); err != nil || strings.Contains(string(text), "](../") {
 				t.Errorf("%s: %s is missing, or links to the repository (%v)", example, name, err)
 			}
