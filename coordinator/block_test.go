@@ -17,6 +17,7 @@ func (w *world) blockCampaign() {
 	w.Settle()
 }
 
+// C5 and C6.
 func TestBlocksStayWholeAndQuotasExactAcrossAFailover(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.blockCampaign()

@@ -9,6 +9,7 @@ import (
 	"hone/loop/space"
 )
 
+// C5: densities and weights therefore stay the same.
 func TestABlockHasTheScenarioThatItsNumberHasWithoutBlocks(t *testing.T) {
 	s := cube(3)
 	for name, round := range map[string]*space.Round{

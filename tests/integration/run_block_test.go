@@ -34,7 +34,7 @@ func blockProject(t *testing.T, mappings string) string {
 		"names.txt":     "a b\nc\n",
 		"hone.yaml": `generator: python3 -S render.py && mv out {dir} ` + mappings + `
 edit: {render.py: {COUNT: "{count}", SEED: "{seed}", PART: "{kind}"}}
-train: echo labels $(cat {data}/labels/* | sort | uniq -c) >&2; printf 'example,correct\na,true\n' > {results}/outcomes.csv
+train: echo labels $(cat {data}/labels/* | sort | uniq -c) >&2; printf 'example,correct\na,true\nb,false\n' > {results}/outcomes.csv
 format: yolo`,
 	})
 }
