@@ -29,7 +29,9 @@ class Digits(templates.Template):  # type: ignore[misc]
     def generate(self) -> tuple[Any, str]:
         text = self.corpus.data(self.corpus.sample())
         font = FONTS[np.random.randint(len(FONTS))]
-        glyph = layers.TextLayer(text, path=str(font), size=40, color=BLACK)
+        line = layers.TextLayer(text, path=str(font), size=40, color=BLACK).output()
+        rows, columns = np.nonzero(line[..., 3])
+        glyph = layers.Layer(line[rows.min() : rows.max() + 1, columns.min() : columns.max() + 1])
         for effect in self.effects:
             effect.apply([glyph])
 
