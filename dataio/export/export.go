@@ -29,7 +29,7 @@ type Options struct {
 	// Remote is the store to write to when Dir is s3://BUCKET/PREFIX. It is rooted at the parent of the prefix, so that
 	// it also reaches the sibling PREFIX.about.
 	Remote Remote
-	// Format is the layout: webdataset, parquet, jsonl, imagefolder, coco, yolo or yolo-seg.
+	// Format is the layout: webdataset, parquet, jsonl, imagefolder, files, coco, yolo or yolo-seg.
 	Format string
 	// ShardSamples limits the samples per shard; with 0, Open picks a limit that lets [Readers] readers share the
 	// shards evenly. ShardBytes limits the total size of a shard's members and is at least 1 MiB; a larger sample gets

@@ -112,7 +112,7 @@ func TestMakeRefusesOnTheCommandLine(t *testing.T) {
 		{[]string{"--space", "shapes", "--generator", "g", "-n", "0"}, cmdutil.ExitUsage, "needs -n"},
 		{[]string{"--space", "shapes", "--generator", "g", "-n", "5", "--scenarios", list}, cmdutil.ExitUsage, "omit --where and --samples"},
 		{[]string{"--space", "shapes", "--generator", "g", "-n", "5", "--to", "x", "--format", "zip"}, cmdutil.ExitUsage,
-			"webdataset, parquet, jsonl, imagefolder, coco, yolo or yolo-seg"},
+			"webdataset, parquet, jsonl, imagefolder, files, coco, yolo or yolo-seg"},
 		{[]string{"--space", "none", "--generator", "g", "-n", "5"}, cmdutil.ExitNotFound, "there is no space"},
 		{[]string{"--space", "shapes", "--generator", "g", "-n", "5", "--where", "lihgt=low"}, cmdutil.ExitFailure, `--where.lihgt: there is no factor "lihgt" (did you mean "light"?)`},
 		{[]string{"--space", "shapes", "--generator", "g", "-n", "5", "--where", "light=lo"}, cmdutil.ExitFailure, `--where.light: factor "light" has no level "lo" (did you mean "low"?)`},
