@@ -36,6 +36,11 @@ type EvidenceQuery struct {
 	// Accumulate adds to the scores the positions of numeric values in their bins, as Objective does. It is
 	// Budget.Accumulate of the round that the evidence is for.
 	Accumulate bool
+	// FollowFailures adds the results by class and the outcomes on unseen samples. It is set if the round has
+	// Budget.FollowFailures, and its policy uses them.
+	FollowFailures bool
+	// QuotaBy is Campaign.QuotaBy, the first choice for the factor whose levels are the classes.
+	QuotaBy string
 }
 
 // Sliced says which slice the samples of a round's component belong to.

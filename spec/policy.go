@@ -49,6 +49,9 @@ func ParsePolicy(doc []byte) (loop.Policy, error) {
 	}
 
 	root.readKeys(&keys)
+	if p.Failures == decide.FailuresAuto {
+		p.Failures = ""
+	}
 	for _, pin := range keys.Pins {
 		p.Pins = append(p.Pins, pin.override(pin.Share))
 	}

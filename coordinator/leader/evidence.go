@@ -6,6 +6,7 @@ import (
 
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/decide"
 )
 
 // ArmsOf returns the policies for a campaign's next round: the stable one and the canary, if any.
@@ -29,6 +30,11 @@ func CoveringPolicy(p, other *loop.Policy) *loop.Policy {
 	covering := *p
 	covering.Objective = cmp.Or(p.Objective, other.Objective)
 	covering.Window = max(p.Window, other.Window)
+	if decide.FollowsFailures(other) {
+		covering.Strategy = other.Strategy
+		covering.Curriculum = other.Curriculum
+		covering.Failures = other.Failures
+	}
 	// A policy that weighs cost by time needs the samples' timings: see Timed in EvidenceQuery.
 	if other.Value.Cost && other.Value.Time {
 		covering.Value = other.Value
@@ -55,6 +61,10 @@ func EvidenceQuery(s *state.State, campaign *state.Campaign, policy *loop.Policy
 		Timed:        policy.Value.Cost && policy.Value.Time,
 		Accumulate:   s.Accumulates(c.Name),
 		Objective:    policy.Objective,
+	}
+	if s.FollowsFailures(c.Name) && decide.FollowsFailures(policy) {
+		q.FollowFailures = true
+		q.QuotaBy = c.QuotaBy
 	}
 
 	// List the components in the window that were drawn from a slice.

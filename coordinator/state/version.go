@@ -132,6 +132,8 @@ const (
 	TiltStrength = 9
 	// Blocks adds the Block of campaigns, budgets and rounds.
 	Blocks = 9
+	// FollowingFailures adds Budget.FollowFailures, Policy.Failures and Reason.Class.
+	FollowingFailures = 9
 
 	// LatestVersion is the latest version that this build supports.
 	LatestVersion = 9
@@ -171,6 +173,16 @@ func (s *State) Accumulates(campaign string) bool {
 		return s.version >= Accumulating
 	}
 	return first.Decided.Budget != nil && first.Decided.Budget.Accumulate
+}
+
+// FollowsFailures returns [loop.Budget.FollowFailures] for a campaign's next round. A campaign keeps the rule of its
+// first round.
+func (s *State) FollowsFailures(campaign string) bool {
+	first, ok := s.Round(campaign, 1)
+	if !ok {
+		return s.version >= FollowingFailures
+	}
+	return first.Decided.Budget != nil && first.Decided.Budget.FollowFailures
 }
 
 // Revision returns the latest revision of the decision procedure that all nodes support: 0 for the original one, or
@@ -319,6 +331,8 @@ func (c *Command) operationVersion() int {
 		return Experiments
 	case c.PutPolicy != nil && c.PutPolicy.Policy.TiltStrength != nil:
 		return TiltStrength
+	case c.PutPolicy != nil && c.PutPolicy.Policy.Failures != "":
+		return FollowingFailures
 
 	// Version 8.
 	case c.RecordLabels != nil && c.RecordLabels.StatedAuthor != "":
@@ -506,6 +520,8 @@ func (c *OpenRound) requiredVersion() int {
 	}
 
 	switch {
+	case budget.FollowFailures, slices.ContainsFunc(c.Round.Components, space.IsForWeakClass):
+		return FollowingFailures
 	case budget.Block != 0, c.Round.Block != 0:
 		return Blocks
 	case budget.KeepZeroShares:

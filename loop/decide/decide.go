@@ -272,6 +272,9 @@ func (d *decision) complete() (space.Round, error) {
 	return *d.round, nil
 }
 
+// followsFailures reports whether results by class and outcomes on unseen samples may steer this round.
+func (d *decision) followsFailures() bool { return d.budget.FollowFailures && FollowsFailures(d.policy) }
+
 // note adds a note of the given kind to the round.
 func (d *decision) note(kind *roundnote.Kind, args ...any) { d.record(kind.With(args...)) }
 

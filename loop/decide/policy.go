@@ -46,6 +46,9 @@ type Policy struct {
 	// TiltStrength is nil for the default, 1, so that the policies of earlier releases keep their encoding.
 	TiltStrength *float64 `json:"tilt_strength,omitempty" after:"floor" schema:"minimum: 0, maximum: 3, default: 1" doc:"Scales each round's step towards high scores or photographs: 0.5 takes half the step, and 0 none."`
 
+	// Failures is FailuresSlices, or empty for auto: see [FollowsFailures].
+	Failures string `json:"failures,omitempty" after:"strategy" schema:"enum: [auto, slices], default: auto" doc:"How failures steer strategy hone. slices: only through failing slices and the replay of real failures; auto: also through weak classes and outcomes on unseen samples."`
+
 	// Pins and Bans are manual overrides for slices.
 	Pins []space.Override `json:"pins,omitempty"`
 	Bans []space.Override `json:"bans,omitempty"`
@@ -124,6 +127,22 @@ type Damping struct {
 	Trickle float64 `json:"trickle,omitempty" minimum:"0" maximum:"1" default:"0.02" doc:"The fraction of its normal share that a quarantined slice keeps."`
 }
 
+// The values of a policy's key failures.
+const (
+	FailuresAuto   = "auto" // for documents; a policy has "" instead
+	FailuresSlices = "slices"
+)
+
+// FollowsFailures reports whether a policy lets results by class and outcomes on unseen samples steer. The campaign must
+// allow it too: see Budget.FollowFailures. p may be nil.
+func FollowsFailures(p *Policy) bool {
+	if p == nil || p.Strategy != StrategyHone {
+		return false
+	}
+	replacesSearch := p.Objective != "" || p.Curriculum.Schedule == ScheduleEasyToHard
+	return !replacesSearch && p.Failures != FailuresSlices
+}
+
 // DefaultPolicy is what an empty policy document means.
 func DefaultPolicy() Policy { return keytag.Defaults[Policy]() }
 
@@ -149,6 +168,10 @@ func (p *Policy) Validate() error {
 
 	if strength := p.tiltStrength(); !(strength >= 0 && strength <= 3) { // also rejects NaN
 		return invalid.Errorf("tilt_strength", "%v is out of range", strength).WithRemedy("0 to 3; the default is 1")
+	}
+
+	if p.Failures != "" && p.Failures != FailuresSlices {
+		return invalid.Errorf("failures", "%q is not a way to follow failures", p.Failures).WithRemedy("auto or slices")
 	}
 
 	hasObjective := p.Objective != ""

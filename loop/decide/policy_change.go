@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -37,6 +38,8 @@ func (p *Policy) Changes(other *Policy) []PolicyChange {
 	after := *other
 	before.TiltStrength = new(p.tiltStrength())
 	after.TiltStrength = new(other.tiltStrength())
+	before.Failures = cmp.Or(p.Failures, FailuresAuto)
+	after.Failures = cmp.Or(other.Failures, FailuresAuto)
 	return policyChanges(nil, "", reflect.ValueOf(before), reflect.ValueOf(after))
 }
 

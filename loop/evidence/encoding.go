@@ -12,7 +12,11 @@ import (
 	"hone/loop/space"
 )
 
-const evidenceMagic = "hone/evidence/2\n"
+const (
+	evidenceMagic = "hone/evidence/2\n"
+	// classesMagic takes its place if the results by class follow, before the other sections.
+	classesMagic = "hone/evidence/3\n"
+)
 
 var (
 	// A value is encoded as its index in one of these lists, so their order must not change.
@@ -26,6 +30,9 @@ var (
 // encoding of sorted evidence is canonical.
 func (e *Evidence) Encode() []byte {
 	b := []byte(evidenceMagic)
+	if len(e.Classes) > 0 {
+		b = e.appendClasses([]byte(classesMagic))
+	}
 	b = e.appendLearned(b)
 	b = e.appendMade(b)
 	b = e.appendLineColumns(b)
@@ -143,13 +150,16 @@ func (e *Evidence) Digest() sample.Digest { return sha256.Sum256(e.Encode()) }
 // DecodeEvidence is the inverse of Encode and accepts only its output. The caller must still Validate the
 // evidence against a space.
 func DecodeEvidence(b []byte) (Evidence, error) {
-	rest, isEvidence := bytes.CutPrefix(b, []byte(evidenceMagic))
-	if !isEvidence {
+	hasClasses := bytes.HasPrefix(b, []byte(classesMagic))
+	if !hasClasses && !bytes.HasPrefix(b, []byte(evidenceMagic)) {
 		return Evidence{}, invalid.Errorf("evidence", "this is not an evidence object")
 	}
 
-	d := evidenceDecoder{rest: rest}
+	d := evidenceDecoder{rest: b[len(evidenceMagic):]}
 	var e Evidence
+	if hasClasses {
+		d.readClasses(&e)
+	}
 	d.readLearned(&e)
 	d.readMade(&e)
 	d.readLines(&e)

@@ -24,6 +24,8 @@ type Evidence struct {
 	// Labels describes the labels of some training samples, so that a tilt by Scores can protect them. Each entry has
 	// the values of one property, which its Model names.
 	Labels []SampleScores
+	// Classes has an entry for each objective whose newest model version has results by class.
+	Classes []ClassResults
 
 	// Codes has one column per factor of the space.
 	Codes [][]space.Code
@@ -240,6 +242,9 @@ func (e *Evidence) Validate(s *space.Space) error {
 	if err := e.validateMade(s); err != nil {
 		return err
 	}
+	if err := e.validateClasses(s); err != nil {
+		return err
+	}
 	if err := e.validateScores(s); err != nil {
 		return err
 	}
@@ -401,7 +406,7 @@ const MicroUnits = 1_000_000
 
 // withoutLines returns evidence that has no lines, but everything else of e.
 func (e *Evidence) withoutLines() *Evidence {
-	out := &Evidence{Learned: e.Learned, Made: e.Made, Scores: e.Scores, Labels: e.Labels}
+	out := &Evidence{Learned: e.Learned, Made: e.Made, Scores: e.Scores, Labels: e.Labels, Classes: e.Classes}
 	if e.Graded() {
 		// Columns that are empty but not nil keep the result graded.
 		out.Severity = []int64{}

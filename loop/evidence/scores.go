@@ -117,8 +117,8 @@ func (s *SampleScores) Sort() {
 	s.Values = Gather(s.Values, order)
 }
 
-// Empty reports whether the evidence has neither outcomes nor scores.
-func (e *Evidence) Empty() bool { return e.Len() == 0 && len(e.Scores) == 0 }
+// Empty reports whether the evidence has no outcomes, scores or results by class.
+func (e *Evidence) Empty() bool { return e.Len() == 0 && len(e.Scores)+len(e.Classes) == 0 }
 
 func (e *Evidence) validateScores(s *space.Space) error {
 	return cmp.Or(validateScoreSets(s, "evidence.scores", e.Scores), validateScoreSets(s, "evidence.labels", e.Labels))

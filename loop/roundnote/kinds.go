@@ -53,6 +53,26 @@ var (
 	Damped = declare("damped", "%s")
 )
 
+// Results by class. All but the first say why they did not steer.
+var (
+	WeakClasses = declare("weak_classes",
+		"%s of the round goes to the weak classes of %s: %s.")
+	ClassesUnmatched = declare("classes_unmatched",
+		"%d posted classes do not steer, because they match no level of %s. "+
+			"Name the class factor in quota_by, and post its levels as labels.")
+	ClassesFixed = declare("classes_fixed",
+		"The results by class do not steer, because %s. Change that to give weak classes more samples.")
+	ClassesAlike = declare("classes_alike",
+		"The results by class do not steer, because no class is clearly weaker than the others. "+
+			"A larger evaluation set can show smaller differences.")
+	ClassesRarelyFail = declare("classes_rarely_fail",
+		"The results by class do not steer, because they have %.0f failures, and %d are needed. "+
+			"Evaluate on more examples, or on harder ones.")
+	ClassesWithoutMetric = declare("classes_without_metric",
+		"The results by class do not steer, because it is unclear which of their metrics counts. "+
+			"Name one of them as the metric of learn_from.")
+)
+
 // Probes, and the comparison of real with synthetic failures.
 var (
 	SuspectProbed = declare("suspect_probed",

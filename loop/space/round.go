@@ -66,6 +66,9 @@ func (c *Component) Fixed() Slice {
 	return c.Slice.With(*c.By)
 }
 
+// IsForWeakClass reports whether a component exists because the model is weak on a class: see Reason.Class.
+func IsForWeakClass(c Component) bool { return c.Reason != nil && c.Reason.Class != "" }
+
 // Round is one decision of a campaign. Its canonical encoding contains no sequence number, time or worker;
 // the replicated state keeps those in an envelope around the round.
 type Round struct {

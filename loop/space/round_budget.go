@@ -66,6 +66,9 @@ type Budget struct {
 	// Block is the campaign's block size, or -1 if the round chooses one. Any value but 0 also makes the tilt allow for
 	// the correlation of samples that share a block or a sticky value.
 	Block int `json:"block,omitempty"`
+	// FollowFailures lets results by class and outcomes on unseen samples steer, if the policy allows it. All rounds of
+	// a campaign should have the same value.
+	FollowFailures bool `json:"follow_failures,omitempty"`
 }
 
 // The revisions of the decision procedure after 0.

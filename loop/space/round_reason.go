@@ -65,6 +65,8 @@ type Reason struct {
 	Asked bool `json:"asked,omitempty"`
 	// Pin is the policy's pin of the slice, if any.
 	Pin *Override `json:"pin,omitempty"`
+	// Class is set if the component exists because the model is weak on this class. No search has tested its slice.
+	Class string `json:"class,omitempty"`
 	// Sentence is the human-readable explanation.
 	Sentence string `json:"sentence"`
 }

@@ -235,6 +235,7 @@ func (sim *simulationInputs) budget(number int, decided uint64) loop.Budget {
 	out.Revision = loop.LatestRevision
 	out.KeepZeroShares = true
 	out.Accumulate = sim.query.Accumulate
+	out.FollowFailures = sim.query.FollowFailures
 	isJoint := c.Draws != loop.DrawsSeparate
 	if len(sim.rounds) > 0 {
 		isJoint = sim.rounds[0].Decided.BudgetOf(c).KroneckerStart > 0
