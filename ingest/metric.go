@@ -10,6 +10,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/aggregate"
 	"hone/loop/statistics"
 )
 
@@ -123,28 +124,16 @@ func (b *builder) setMetric(index int, v float64) {
 	d.hasMetrics = true
 }
 
-// wholeSetExample names the row that has a metric of a whole evaluation set, such as mAP, which no single
-// example has.
-const wholeSetExample = "(whole set)"
-
-// hasWholeSetMetric reports whether the draft has the task's metric of a whole evaluation set.
-func (b *builder) hasWholeSetMetric() bool {
-	c := b.metricSet.criterion
-	return c != nil && c.WholeSet && !math.IsNaN(b.draft.metrics[b.metricSet.indexOf[c.Metric]])
-}
-
-// isWholeSetRow reports whether a row is about a whole evaluation set, and so about none of its examples.
-func (b *builder) isWholeSetRow(out *loop.Outcome) bool {
-	c := b.metricSet.criterion
-	return c != nil && c.WholeSet && out.Example == wholeSetExample
-}
-
 // deriveCorrect determines whether the outcome is correct, from the correct column or from the metrics. It records a
 // validation error if neither is given or they contradict each other.
 func (b *builder) deriveCorrect() {
 	d := &b.draft
 	s := &b.metricSet
 	raw := &d.raw[correctIndex]
+	if b.hasOnlyMetrics() && aggregate.IsTotal(d.out.Example) { // a threshold is for single examples
+		d.out.Unjudged = true
+		return
+	}
 	if !d.hasThresholdMetric {
 		if !raw.Known {
 			b.handleMissingCorrect()

@@ -14,6 +14,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/loop/aggregate"
 )
 
 // This file handles observations: rows that say how often each scenario occurs in deployment. A row is one observed
@@ -221,7 +222,7 @@ func (b *builder) examplesAsObservations(now time.Time) (observations []loop.Out
 	}
 
 	for i := range b.outcomes {
-		if o := &b.outcomes[i]; o.Origin == loop.Real {
+		if o := &b.outcomes[i]; o.Origin == loop.Real && !aggregate.IsTotal(o.Example) {
 			observations = append(observations, loop.Outcome{
 				Example:  o.Example,
 				Group:    o.Group,

@@ -187,6 +187,7 @@ func (in *Ingest) readBody(ctx context.Context, b *builder, evalSet string, r *b
 
 	// The whole body was decoded. Check the rows as a set, and then look up the samples that they refer to.
 	b.checkCounts()
+	b.checkClassRows()
 	if p := errs.problem(); p != nil {
 		return p
 	}

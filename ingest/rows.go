@@ -454,8 +454,8 @@ func (b *builder) endOutcome() {
 		out.Example = cmp.Or(out.Example, sample)
 	}
 
-	if out.Example == "" && b.hasWholeSetMetric() {
-		out.Example = wholeSetExample
+	if out.Example == "" {
+		out.Example = b.nameOfTotal()
 	}
 	if out.Example == "" {
 		b.addError(exampleColumn, nil,

@@ -15,6 +15,7 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/aggregate"
 )
 
 // A row refers to a sample in one of three ways. From the most specific:
@@ -125,7 +126,7 @@ func (in *Ingest) resolvePaths(ctx context.Context, b *builder, evalSet string, 
 	candidates := map[string][]string{} // by path
 	for i := range b.outcomes {
 		name := b.outcomes[i].Example
-		if _, isKnown := known[name]; !isKnown && !hasOnlyDigest(&b.outcomes[i]) {
+		if _, isKnown := known[name]; !isKnown && !hasOnlyDigest(&b.outcomes[i]) && !aggregate.IsReserved(name) {
 			candidates[name] = namesOfPath(name)
 		}
 	}
@@ -183,8 +184,8 @@ func (b *builder) resolveRow(out *loop.Outcome, found *foundSamples, evalSet str
 		}
 	}
 
-	// A row with a metric of the whole set is about none of its examples.
-	namesImportedExample := found.imported && !hasOnlyDigest(out) && !b.isWholeSetRow(out)
+	// A row from a trainer's summary names none of the set's examples.
+	namesImportedExample := found.imported && !hasOnlyDigest(out) && !aggregate.IsReserved(out.Example)
 	switch {
 	case namesImportedExample:
 		sample, ok = found.byExample[out.Example]

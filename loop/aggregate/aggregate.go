@@ -1,11 +1,11 @@
 // Package aggregate names the outcomes that come from a trainer's summary instead of from single examples.
 //
-// Such rows are stored like any other outcome. Package ingest gives them reserved names in the column example:
+// Such rows are stored like any other outcome, with reserved names in the column example:
 //
-//	example           posted as                                           stands for
-//	(whole set)       {"map": 0.7}                                        metrics of a whole evaluation set
-//	(class) nut       {"label": "nut", "map": 0.2}                        metrics of one class
-//	(counted) nut #7  {"label": "nut", "prediction": "bolt", "count": 9}  one of several anonymous examples
+//	example           stands for                               named by
+//	(whole set)       the metrics of a whole evaluation set    package ingest, for {"map": 0.7}
+//	(class) nut       the metrics of one class                 package ingest, for {"label": "nut", "map": 0.2}
+//	(counted) nut #7  one of the examples that a table counts  package evalfile, as for a confusion matrix
 //
 // The first two are no examples, and are neither correct nor incorrect. The third is an example, but its number says
 // nothing about which one, so two models' rows of the same name must not be compared as a pair.
@@ -33,5 +33,10 @@ func Counted(class string, number int) string {
 
 // IsReserved reports whether a name is one of this package's, and so identifies no example.
 func IsReserved(example string) bool {
-	return example == WholeSet || strings.HasPrefix(example, ClassPrefix) || strings.HasPrefix(example, CountedPrefix)
+	return IsTotal(example) || strings.HasPrefix(example, CountedPrefix)
+}
+
+// IsTotal reports whether a name is that of a row with the metrics of a whole set or of a class.
+func IsTotal(example string) bool {
+	return example == WholeSet || strings.HasPrefix(example, ClassPrefix)
 }
