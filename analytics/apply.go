@@ -199,7 +199,9 @@ func migrationSQL(old, next *layout) (statements []string) {
 		statements = append(statements, "DROP MACRO TABLE "+old.table("lineage_of"))
 
 		// These must be all the views that viewsDDL creates.
-		views := []string{"gaps", "_things", "drift", "observed", "lineage", "sample_assets", "judged", "examined"}
+		views := []string{
+			"class_metrics", "gaps", "_things", "drift", "observed", "lineage", "sample_assets", "judged", "examined",
+		}
 		for _, view := range views {
 			statements = append(statements, "DROP VIEW "+old.table(view))
 		}

@@ -91,7 +91,8 @@ func (l *layout) tablesAndViews() []sqlTable {
 	lineage.columns = l.lineageColumns()
 	things := thingsView
 	things.columns = slices.Concat(l.tableColumns(loop.ObservationParts), thingsView.columns)
-	all = append(all, examined, judged, lineage, sampleAssetsView, observedView, driftView, things, gapsView)
+	all = append(all, examined, judged, lineage, sampleAssetsView, observedView, driftView, things, gapsView,
+		classMetricsView)
 	for i := range all {
 		all[i].name = l.table(all[i].name)
 	}

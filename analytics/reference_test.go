@@ -115,6 +115,7 @@ func tablesOfPage(types map[string]string) string {
 	list(&observedView, "")
 	list(&driftView, "")
 	list(&gapsView, "")
+	list(&classMetricsView, "")
 	list(&lineage, "")
 	list(&sampleAssetsView, "")
 	out.WriteString("## Tables of all spaces\n\n")

@@ -154,6 +154,7 @@ func (l *layout) viewsDDL() []string {
 		l.driftDDL(),
 		queries.Text("create_things", l.schema, l.builtinName("weight"), l.builtinName("count")),
 		l.gapsDDL(),
+		l.classMetricsDDL(),
 	}
 }
 
