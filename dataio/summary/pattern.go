@@ -1,0 +1,232 @@
+package summary
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"hone/internal/lists"
+)
+
+// A pattern is a part of a printed line, with placeholders for its figures:
+//
+//	test accuracy {top1}%           a metric of the whole set
+//	accuracy of {label}: {top1}%    a metric of each class
+//	Accuracy: {correct}/{total}     counts of examples
+//	Test results {table}            the next table
+
+var placeholder = regexp.MustCompile(`\{(\w+)\}`)
+
+const (
+	tablePlaceholder = "{table}"
+	numberPattern    = `[-+]?(?:(?:\d+(?:[.,]\d+)*|\.\d+)(?:[eE][-+]?\d+)?|(?i:nan|inf)\b)`
+)
+
+// IsPattern reports whether a text has placeholders.
+func IsPattern(text string) bool { return placeholder.MatchString(text) }
+
+func placeholdersOf(pattern string) []string {
+	return lists.Map(placeholder.FindAllStringSubmatch(pattern, -1), func(match []string) string { return match[1] })
+}
+
+// CheckPattern returns an error if a pattern can give no result.
+func (r *Reader) CheckPattern(pattern string) error {
+	names := placeholdersOf(pattern)
+	hasMetric := slices.ContainsFunc(r.Metrics, func(metric string) bool { return r.column(names, metric) >= 0 })
+	hasCounts := slices.Contains(names, "correct") && slices.Contains(names, "total")
+	repeated, isRepeated := firstRepeated(lists.Filter(names, r.isFigure))
+
+	switch {
+	case isRepeated:
+		return fmt.Errorf("%q has {%s} twice", pattern, repeated)
+	case slices.Contains(names, "table") && !strings.HasSuffix(pattern, tablePlaceholder):
+		return fmt.Errorf("%q must end with %s", pattern, tablePlaceholder)
+	case hasMetric, hasCounts, slices.Contains(names, "table"):
+		return nil
+	case len(r.Metrics) > 0:
+		return fmt.Errorf("%q names no metric of the space: write {%s} in the place of the figure", pattern, r.mainMetric())
+	}
+	return fmt.Errorf("%q names no metric of the space: %s, and write {score} in the place of the figure",
+		pattern, TaskRemedy("score"))
+}
+
+// isFigure reports whether a placeholder stands for a number that Hone reads.
+func (r *Reader) isFigure(name string) bool {
+	return r.column([]string{name}, append([]string{"correct", "total"}, r.Metrics...)...) >= 0
+}
+
+var startsWithWord = regexp.MustCompile(`^\w`)
+
+// compile returns a pattern's regular expression, which has a group for each placeholder.
+func (r *Reader) compile(pattern string) (*regexp.Regexp, error) {
+	names := placeholdersOf(pattern)
+	literals := placeholder.Split(pattern, -1)
+
+	var expression strings.Builder
+	if startsWithWord.MatchString(pattern) { // acc must not match train_acc
+		expression.WriteString(`\b`)
+	}
+	for i, literal := range literals {
+		words := lists.Map(strings.Fields(literal), regexp.QuoteMeta)
+		expression.WriteString(strings.Join(words, `\s+`))
+		if i == len(names) {
+			break
+		}
+
+		// Only a space separates two placeholders that follow each other.
+		isEnclosed := len(words) > 0 && strings.TrimSpace(literals[i+1]) != ""
+		space := `\s*`
+		if len(words) == 0 && i > 0 {
+			space = `\s+`
+		}
+		expression.WriteString(space + "(" + r.placeholderExpression(names[i], isEnclosed) + `)\s*`)
+	}
+	return regexp.Compile(expression.String())
+}
+
+// placeholderExpression returns what a placeholder matches. Without text on both sides, a name is one word, or a known
+// class of several.
+func (r *Reader) placeholderExpression(name string, isEnclosed bool) string {
+	switch {
+	case r.isFigure(name):
+		return numberPattern
+	case isEnclosed:
+		return `.+?`
+	}
+
+	classes := lists.Filter(lists.SortedKeys(r.Classes.names), separators.MatchString)
+	lists.SortByDescending(classes, func(class string) int { return len(class) })
+	alternatives := lists.Map(classes, func(class string) string {
+		return `(?i:` + strings.Join(lists.Map(separators.Split(class, -1), regexp.QuoteMeta), `[ _./-]`) + `)\b`
+	})
+	return strings.Join(append(alternatives, `[^\s,;]+`), "|")
+}
+
+// ReadPattern reads the figures that a pattern names in a text. The last match counts, for each class if it has one.
+func (r *Reader) ReadPattern(text, pattern string) (*Summary, error) {
+	if err := r.CheckPattern(pattern); err != nil {
+		return nil, err
+	}
+	before, isTable := strings.CutSuffix(pattern, tablePlaceholder)
+	before = strings.TrimSpace(before)
+	if before == "" {
+		s, err := r.ReadText(text)
+		if s == nil && err == nil {
+			err = errors.New("it has no classification report, confusion matrix or table of classes")
+		}
+		return s, err
+	}
+
+	lines := linesOf(text)
+	matches, lastLine, err := r.findMatches(lines, before)
+	if err != nil {
+		return nil, err
+	}
+
+	if isTable {
+		results, unusable := r.printedResults(lines, lastLine)
+		if results == nil {
+			return nil, cmp.Or(unusable, fmt.Errorf("no table of results follows line %d, the last with %q", lastLine+1, before))
+		}
+		return results[0].summary, results[0].err
+	}
+
+	s, err := r.readMatches(matches)
+	if err != nil {
+		return nil, fmt.Errorf("line %d: %w", lastLine+1, err)
+	}
+	s.Kind = fmt.Sprintf("the last match of %q", pattern)
+	return s, nil
+}
+
+// findMatches returns a table with a column for each placeholder and a row for each match, and the last line with one.
+func (r *Reader) findMatches(lines []string, pattern string) (matches Table, lastLine int, _ error) {
+	expression, err := r.compile(pattern)
+	if err != nil {
+		return nil, 0, fmt.Errorf("the pattern %q: %w", pattern, err)
+	}
+
+	matches = Table{placeholdersOf(pattern)}
+	sets := map[string]bool{}
+	for number, line := range lines {
+		for _, at := range expression.FindAllStringSubmatchIndex(line, -1) {
+			row := lists.Tabulate(len(matches[0]), func(i int) string { return line[at[2*i+2]:at[2*i+3]] })
+			matches = append(matches, row)
+			sets[lastSetWord(line[:at[0]])] = true
+			lastLine = number
+		}
+	}
+
+	delete(sets, "")
+	switch {
+	case len(matches) == 1:
+		return nil, 0, fmt.Errorf("no line has %q", pattern)
+	case len(sets) > 1 && lastSetWord(placeholder.ReplaceAllString(pattern, "")) == "":
+		return nil, 0, fmt.Errorf("%q matches the figures of several sets (%s): add the word for the one that counts",
+			pattern, listOf(lists.SortedKeys(sets)))
+	}
+	return matches, lastLine, nil
+}
+
+// readMatches reads the last of the matches, or the last of each class.
+func (r *Reader) readMatches(matches Table) (*Summary, error) {
+	header := matches[0]
+	if column := slices.Index(header, "label"); column >= 0 {
+		lastOf := map[string][]string{}
+		for _, row := range matches[1:] {
+			lastOf[row[column]] = row
+		}
+		return r.readClassLines(header, lastOf)
+	}
+
+	s := newSummary("")
+	last := matches[len(matches)-1]
+	for _, metric := range r.Metrics {
+		if column := r.column(header, metric); column >= 0 {
+			s.Whole[metric] = numberOf(last[column])
+			if !isDefined(s.Whole[metric]) {
+				return nil, fmt.Errorf("the last evaluation has no finite %s: training may have diverged", metric)
+			}
+		}
+	}
+
+	correct := slices.Index(header, "correct")
+	total := slices.Index(header, "total")
+	if min(correct, total) >= 0 {
+		examples, _ := ParseCount(last[total])
+		if examples == 0 || s.addClassCounts("", countOrNaN(last[correct]), examples) != nil {
+			return nil, fmt.Errorf("%s of %s is no number of correct examples", last[correct], last[total])
+		}
+	}
+	return r.finish(s), nil
+}
+
+// readClassLines reads a match for each name. A pattern easily matches other lines too, such as "Accuracy of the network",
+// so beside known classes, other names are left out.
+func (r *Reader) readClassLines(header []string, byName map[string][]string) (*Summary, error) {
+	names := lists.SortedKeys(byName)
+	isClass := func(name string) bool { return r.Classes.Has(name) || classIndex.MatchString(name) }
+	hasClasses := lists.Count(names, isClass) > 1
+
+	t := Table{header}
+	var others []string
+	for _, name := range names {
+		if !hasClasses || isClass(name) || r.IsTotal(name) {
+			t = append(t, byName[name])
+		} else {
+			others = append(others, name)
+		}
+	}
+
+	s, err := r.readClassTable(t)
+	if s == nil {
+		return nil, cmp.Or(err, errors.New("the matches are no table of classes"))
+	}
+	if others != nil {
+		s.Warnf("The pattern also matches %s. These are no classes of the samples, and are left out.", listOf(others))
+	}
+	return s, nil
+}

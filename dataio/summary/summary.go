@@ -1,0 +1,113 @@
+package summary
+
+import (
+	"fmt"
+
+	"hone/internal/humanize"
+	"hone/internal/lists"
+)
+
+// Summary is one model's aggregated results on one evaluation set.
+type Summary struct {
+	// Kind names the kind of file, as in "a confusion matrix".
+	Kind string
+	// Line is where the summary begins in a text, or 0.
+	Line int
+	// Counts partition the set's examples.
+	Counts []Count
+	// ByClass has the metrics of each class, and Whole those of the whole set.
+	ByClass map[string]Metrics
+	Whole   Metrics
+	// Margins is set for a confusion matrix whose direction was assumed.
+	Margins *Margins
+	Remarks
+}
+
+// Metrics maps the names of a task's metrics to their values.
+type Metrics map[string]float64
+
+// Count is a number of examples with the same result. Label and Prediction are empty if they are unknown.
+type Count struct {
+	Label, Prediction string
+	Correct           bool
+	Examples          int64
+}
+
+// Remarks are sentences for the user. Notes say how a file was read, and warnings what may be wrong with that.
+type Remarks struct{ Notes, Warnings []string }
+
+// Notef adds a note.
+func (r *Remarks) Notef(format string, args ...any) {
+	r.Notes = lists.AppendUnique(r.Notes, fmt.Sprintf(format, args...))
+}
+
+// Warnf adds a warning.
+func (r *Remarks) Warnf(format string, args ...any) {
+	r.Warnings = lists.AppendUnique(r.Warnings, fmt.Sprintf(format, args...))
+}
+
+// Add adds other remarks.
+func (r *Remarks) Add(other Remarks) {
+	r.Notes = append(r.Notes, other.Notes...)
+	r.Warnings = append(r.Warnings, other.Warnings...)
+}
+
+func newSummary(kind string) *Summary {
+	return &Summary{Kind: kind, ByClass: map[string]Metrics{}, Whole: Metrics{}}
+}
+
+// setClassMetric stores a class's value of a metric, unless it is undefined.
+func (s *Summary) setClassMetric(class, metric string, value float64) {
+	if !isDefined(value) {
+		return
+	}
+	if s.ByClass[class] == nil {
+		s.ByClass[class] = Metrics{}
+	}
+	s.ByClass[class][metric] = value
+}
+
+// classValues returns a metric's values in the classes that have it.
+func (s *Summary) classValues(metric string) (values []float64) {
+	for _, metrics := range lists.SortedValues(s.ByClass) {
+		if value, ok := metrics[metric]; ok {
+			values = append(values, value)
+		}
+	}
+	return values
+}
+
+// examples returns the number of counted examples, and of those that are correct.
+func (s *Summary) examples() (total, correct int64) {
+	for _, count := range s.Counts {
+		total += count.Examples
+		if count.Correct {
+			correct += count.Examples
+		}
+	}
+	return total, correct
+}
+
+// Classes lists the true classes that have results.
+func (s *Summary) Classes() []string {
+	classes := lists.Set(lists.SortedKeys(s.ByClass))
+	for _, count := range s.Counts {
+		classes[count.Label] = true
+	}
+	delete(classes, "")
+	return lists.SortedKeys(classes)
+}
+
+// Description returns the kind and the size of the summary.
+func (s *Summary) Description() string {
+	var sizes []string
+	if classes := len(s.Classes()); classes == 1 {
+		sizes = append(sizes, "1 class")
+	} else if classes > 1 {
+		sizes = append(sizes, humanize.Thousands(classes)+" classes")
+	}
+	if total, _ := s.examples(); total > 0 {
+		sizes = append(sizes, humanize.Count(total, "example"))
+	}
+	return s.Kind + humanize.Optional(" (%s)", humanize.List(sizes))
+}
