@@ -33,6 +33,10 @@ func OutcomesCommand() *cli.Command {
 					"also count the examples as observations from `SOURCE`, once across all models; they must be real and representative of deployment"),
 				flags.String("score",
 					"post sample scores instead of outcomes, from the `COLUMN` that rates each training sample's usefulness"),
+				flags.String("ground-truth",
+					"the `PATH` of the labelled data for a file of predictions: class folders, annotated images or a COCO file"),
+				flags.String("classes", "the `CLASSES` in the order in which the trainer numbers them, comma-separated"),
+				flags.String("printed", "read FILE as printed output, with a `PATTERN` such as 'test accuracy {top1}%'"),
 			}, pushFlags(loop.OutcomeColumns)),
 			Description: "FILE is " + tableinput.Formats + `.
 
@@ -42,6 +46,9 @@ value means unknown. A row may instead name a sample that Hone generated. The CO
 other supported columns; a column that has the default name needs no flag. NDJSON may nest the
 factors: {"example":"a17","scenario":{"light":"low"},"correct":false}.
 
+FILE may instead be what a trainer writes: a classification report, a confusion matrix, rows with
+counts, metrics by class, a log, or COCO's results. The command says how it has read such a file.
+
 The post is atomic. More than 500,000 rows are posted in chunks, each of which is atomic. For an
 imported evaluation set (hone import), a row names an example and Hone fills in its scenario. With
 --score, each row has a training sample's digest and its score (higher is more useful); other
@@ -50,6 +57,7 @@ columns are ignored.
 Example:
    hone outcomes push rows.ndjson --space shapes --model detector@7 --eval-set field@3 --key nightly-7
    hone outcomes push evals.xlsx --space shapes --model detector@7 --example image_id --group clip --correct prediction_ok --ignore score
+   hone outcomes push predictions.json --space shapes --model detector@7 --eval-set val --ground-truth real/val
    hone outcomes push scores.csv --space shapes --model detector@7 --score usefulness`,
 			Action: cmdutil.OneArg("FILE", pushOutcomes),
 		}, {

@@ -38,7 +38,10 @@ func pushOutcomes(c *cli.Context, path string) error {
 		return err
 	}
 
-	outcomeFlags := []string{"task", "eval-set", "observed-by", "correct", "loss", "unseen", "label", "prediction"}
+	outcomeFlags := []string{
+		"task", "eval-set", "observed-by", "correct", "loss", "unseen", "label", "prediction",
+		"ground-truth", "classes", "printed",
+	}
 	for _, flag := range outcomeFlags {
 		if c.IsSet("score") && c.IsSet(flag) {
 			return usage.Errorf("--%s applies to outcomes, and --score posts sample scores: push them separately", flag)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -15,9 +16,10 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
+	"hone/dataio/evalfile"
 	"hone/dataio/outcomes"
 	"hone/dataio/tablefile"
-	"hone/internal/cleanup"
+	"hone/internal/humanize"
 	"hone/loop"
 )
 
@@ -66,7 +68,7 @@ func Push(
 	options, closeBar := ReadOptions(c)
 	defer closeBar()
 
-	// The name's extension tells the reader the format of standard input. OpenRows replaces the name for a file.
+	// The name's extension tells the reader the format of standard input. localFile replaces the name for a file.
 	options.Name = "stdin"
 	if format := c.String("format"); format != "" {
 		options.Name += "." + format
@@ -74,14 +76,12 @@ func Push(
 
 	// ignoreRest names no column; it sets IgnoreUnmatched below.
 	options.Ignore = slices.DeleteFunc(Ignored(c), func(name string) bool { return name == ignoreRest })
-	table, err := OpenRows(c.Context, path, c.App.Reader, dir, space, options)
+	path, err = localFile(path, c.App.Reader, dir, &options)
 	if err != nil {
 		return posted, err
 	}
-	defer cleanup.Join(&err, table.Close)
 
-	// Match the table's columns to the posted fields, by flag or by name, and write the rows as NDJSON.
-	rowsPath := filepath.Join(dir, "rows.ndjson")
+	// The table's columns are matched to the posted fields by flag or by name.
 	columns := tablefile.OutcomeNames{
 		Space:           space,
 		Named:           map[string]string{},
@@ -99,35 +99,43 @@ func Push(
 		}
 	}
 
-	fields, err := table.WriteOutcomes(c.Context, rowsPath, columns)
+	results, err := evalfile.Read(c.Context, path, evalfile.Options{
+		Output:      filepath.Join(dir, "rows.ndjson"),
+		Table:       options,
+		Columns:     columns,
+		Pattern:     c.String("printed"),
+		GroundTruth: c.String("ground-truth"),
+		Classes:     cmdutil.SplitList(c.String("classes")),
+	})
+	if results.Kind != "" && err == nil {
+		fmt.Fprintf(c.App.ErrWriter, "Read %s as %s.\n", results.Name, results.Kind)
+	}
+	cmdutil.WriteLines(c.App.ErrWriter, results.Notes) // after an error, they may show that the wrong sheet was read
+	for _, warning := range results.Warnings {
+		fmt.Fprintln(c.App.ErrWriter, "Warning: "+humanize.Printable(warning))
+	}
+	if results.IsUnreadable {
+		err = FlagError(err)
+	}
 	if err != nil {
-		PrintFieldNotes(c.App.ErrWriter, table, nil) // the notes may show that the wrong sheet was read
 		return posted, err
 	}
+	defer results.NDJSON.Close()
 
-	PrintFieldNotes(c.App.ErrWriter, table, fields)
-	f, err := os.Open(rowsPath)
-	if err != nil {
-		return posted, err
-	}
-	defer f.Close()
-
-	// Pass on the user's column names and row positions, so that the server's errors can refer to them.
-	posts := outcomes.OutcomeTable{
-		Name:     table.Name,
-		NDJSON:   f,
-		Rows:     table.Rows,
-		Position: table.Position,
-		Columns:  map[string]string{},
-	}
-
-	// A composite key is joined from several columns.
-	for _, field := range fields {
-		posts.Columns[field.Name] = strings.Join(append([]string{field.Column}, field.Joined...), ",")
-	}
-	progress := cmdutil.NewLazyProgressBar(c.App.ErrWriter, "rows posted", table.Rows)
+	progress := cmdutil.NewLazyProgressBar(c.App.ErrWriter, "rows posted", results.Rows)
 	defer progress.Close()
-	return post(&posts, progress.Set)
+	return post(&results.OutcomeTable, progress.Set)
+}
+
+// localFile returns the file to read. The path "-" means standard input, which is copied into dir and keeps
+// options.Name.
+func localFile(path string, stdin io.Reader, dir string, options *tablefile.ReadOptions) (string, error) {
+	if path != "-" {
+		options.Name = path
+		return path, nil
+	}
+	path = filepath.Join(dir, "stdin")
+	return path, save(path, stdin)
 }
 
 // OpenRows opens a table of rows for a space. The path "-" means standard input, which is copied into dir and
@@ -135,23 +143,11 @@ func Push(
 func OpenRows(
 	ctx context.Context, path string, stdin io.Reader, dir string, space *loop.Space, options tablefile.ReadOptions,
 ) (*tablefile.TableFile, error) {
-	for _, factor := range space.Factors {
-		for _, level := range factor.Levels {
-			options.Keep = append(options.Keep, level.Name)
-		}
+	path, err := localFile(path, stdin, dir, &options)
+	if err != nil {
+		return nil, err
 	}
-
-	options.AllowMissingColumns = true
-	if path == "-" {
-		path = filepath.Join(dir, "stdin")
-		if err := save(path, stdin); err != nil {
-			return nil, err
-		}
-	} else {
-		options.Name = path
-	}
-
-	f, err := tablefile.OpenTableFile(ctx, path, options)
+	f, err := tablefile.OpenRows(ctx, path, space, options)
 	return f, FlagError(err)
 }
 

@@ -108,8 +108,10 @@ func (e *Export) indexClasses(ctx context.Context, firstID int, clip bool) (*cla
 	}
 
 	index.number = make(map[string]int, len(index.classes))
+	e.wroteClasses = map[int]string{}
 	for i := range index.classes {
 		index.number[index.classes[i].Name] = i
+		e.wroteClasses[index.ids[i]] = index.classes[i].Name
 	}
 
 	e.noteLabelChanges(index)

@@ -116,6 +116,8 @@ type Export struct {
 	notedSurrogate bool
 	// wrotePolygons is set once YOLO labels have been written as polygons.
 	wrotePolygons bool
+	// wroteClasses has the classes by their numbers in the annotation files.
+	wroteClasses map[int]string
 	// classFactor names the factor that gives an image's class, if that is not the factor label.
 	classFactor string
 	defects     defects

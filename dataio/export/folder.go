@@ -44,6 +44,8 @@ type Folder struct {
 
 	// HasPolygons is set once Update has written YOLO labels that are polygons.
 	HasPolygons bool
+	// Classes has the classes by their numbers in the annotations, or by the order of their folders. Update sets it.
+	Classes map[int]string
 
 	// samples has the samples in the folder, by key. It is nil before the first Update or Remove.
 	samples map[string]folderSample
@@ -58,6 +60,7 @@ type Folder struct {
 // folderSample is a sample that has been written.
 type folderSample struct {
 	digest    loop.Digest
+	place     loop.Place
 	imageHash uint64
 	broken    brokenImages
 	// line is the sample's line in the index (indexFile): its JSON object for jsonl, and otherwise its
@@ -65,10 +68,11 @@ type folderSample struct {
 	line []byte
 }
 
-// Digest returns the digest of the sample to which a file belongs. The name may have any folder and extension.
-func (f *Folder) Digest(file string) (digest loop.Digest, ok bool) {
+// Sample returns the digest and the place of the sample to which a file belongs. The name may have any folder and
+// extension.
+func (f *Folder) Sample(file string) (digest loop.Digest, place loop.Place, ok bool) {
 	s, ok := f.samples[keyOfFile(file)]
-	return s.digest, ok
+	return s.digest, s.place, ok
 }
 
 // keyOfFile returns the key of the sample to which a file belongs. Files are named KEY.EXT, and a key has no dot.
@@ -168,7 +172,7 @@ func (f *Folder) removeValidation() error {
 // caches that training scripts leave.
 func (f *Folder) removeOtherFiles() error {
 	return filepath.WalkDir(f.Dir, func(path string, entry fs.DirEntry, err error) error {
-		_, isKept := f.Digest(path)
+		_, isKept := f.samples[keyOfFile(path)]
 		if err != nil || isKept || entry.IsDir() {
 			return err
 		}
@@ -196,6 +200,7 @@ func (f *Folder) download(ctx context.Context, e *Export, rows []api.Row) error 
 		}
 		f.samples[row.Key] = folderSample{
 			digest:    row.Digest,
+			place:     loop.Place{Round: row.Round, Component: row.Component, Index: row.Index},
 			imageHash: imageHash(sample.Members),
 			broken:    findBroken(row.Key, sample.Members),
 			line:      bytes.Clone(line.Bytes()),
@@ -249,5 +254,6 @@ func (f *Folder) writeIndex(ctx context.Context, e *Export, keys []string) error
 	e.target.format.polygons = !validation.hasBoxes
 	err = e.target.format.finish(ctx, e)
 	f.HasPolygons = e.wrotePolygons
+	f.Classes = e.wroteClasses
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -246,6 +247,7 @@ func (f *Folder) completeClassFolders() error {
 			"so torchvision fails, and timm numbers the other classes wrongly.")
 	}
 
+	f.Classes = maps.Collect(slices.All(all))
 	for _, warning := range classFolderWarnings(all) {
 		f.Warn(warning)
 	}

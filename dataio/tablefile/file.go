@@ -129,6 +129,20 @@ func OpenTableFile(ctx context.Context, path string, options ReadOptions) (*Tabl
 	return f, nil
 }
 
+// OpenRows opens a table of rows for a space, whose level names are never missing-value markers. The options may name
+// columns that the table lacks.
+func OpenRows(ctx context.Context, path string, space *loop.Space, options ReadOptions) (*TableFile, error) {
+	options.Keep = slices.Clone(options.Keep)
+	for _, factor := range space.Factors {
+		for _, level := range factor.Levels {
+			options.Keep = append(options.Keep, level.Name)
+		}
+	}
+
+	options.AllowMissingColumns = true
+	return OpenTableFile(ctx, path, options)
+}
+
 // Close releases the file's resources.
 func (f *TableFile) Close() error {
 	if !f.ownsStore {

@@ -46,6 +46,10 @@ type OutcomeNames struct {
 	IgnoreUnmatched bool
 	// KeepClasses sends the columns label and prediction even with IgnoreUnmatched: see ignoresAnswers.
 	KeepClasses bool
+	// FindsLabels says that the caller adds the labels, so that a prediction suffices.
+	FindsLabels bool
+	// Counts are further fields that the caller reads, in a table whose rows count examples instead of naming them.
+	Counts []OutputField
 	// Observed means that the rows are observations, with the columns of [loop.ObservationColumns].
 	Observed bool
 	// Scored means that the rows are sample scores, with the columns of [loop.ScoreColumns]. Other columns of
@@ -163,8 +167,11 @@ func (o *OutcomeNames) mappedField(f *TableFile, c *loop.OutcomeColumn) (OutputF
 // *loop.Error that names the flags to use.
 func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 	// First the columns that the user mapped.
-	var fields []OutputField
+	fields := slices.Clone(o.Counts)
 	isMapped := map[string]bool{} // table columns that the user mapped
+	for _, field := range fields {
+		isMapped[field.Column] = true
+	}
 	for _, c := range o.columns() {
 		if o.Named[c.Name] != "" {
 			field, err := o.mappedField(f, &c)
@@ -292,7 +299,7 @@ func (o *OutcomeNames) completeFields(
 	// Name the examples by their row numbers if no column names them, unless each row is about a whole evaluation set.
 	task := space.VerdictTask(o.Space)
 	isOfWholeSet := task != nil && task.Verdict.WholeSet && has(task.Verdict.Metric)
-	if !has(exampleField, sampleField) && !isOfWholeSet {
+	if !has(exampleField, sampleField) && !isOfWholeSet && o.Counts == nil {
 		fields = append([]OutputField{{Name: exampleField, As: AsRow}}, fields...)
 	}
 	return fields, nil
@@ -303,7 +310,7 @@ func (o *OutcomeNames) completeFields(
 // space's task judges a model. has reports whether the table has a field.
 func (o *OutcomeNames) resultFields(has func(...string) bool) []string {
 	fields := o.verdictFields()
-	hasLabel := has(labelField) || o.Space.HasColumn(labelField)
+	hasLabel := has(labelField) || o.Space.HasColumn(labelField) || o.FindsLabels
 	if hasLabel && !o.Space.HasColumn(predictionField) {
 		fields = append(fields, predictionField)
 	}

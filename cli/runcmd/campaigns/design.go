@@ -1,8 +1,8 @@
 package campaigns
 
 import (
-	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/goccy/go-yaml"
 
@@ -51,13 +51,10 @@ func (d *Design) Documents(name string, seed int) ([][]byte, error) {
 		return [][]byte{text}, err
 	}
 
-	// Edit a copy of the key learn_from, with one entry if the project has none.
-	base.LearnFrom = make([]loop.LearnFrom, max(1, len(d.BaseCampaign.LearnFrom)))
-	copy(base.LearnFrom, d.BaseCampaign.LearnFrom)
-	for i := range base.LearnFrom {
-		from := &base.LearnFrom[i]
-		from.ModelLine = name
-		from.EvalSet = cmp.Or(from.EvalSet, loop.EvaluationSet(base.Name))
+	base.LearnFrom = d.learnFrom(name)
+	text, err = project.WithKeys(text, true /* replace */, yaml.MapItem{Key: "learn_from", Value: base.LearnFrom})
+	if err != nil {
+		return nil, err
 	}
 
 	var documents [][]byte
@@ -76,6 +73,37 @@ func (d *Design) Documents(name string, seed int) ([][]byte, error) {
 		documents = append(documents, document)
 	}
 	return documents, nil
+}
+
+// learnFrom returns the project's entries of learn_from, or else one, for a model line. An entry without a set stands
+// for the campaign's own samples: those for evaluation, and the training samples that a model was tested on while they
+// were unseen.
+func (d *Design) learnFrom(modelLine string) (entries []loop.LearnFrom) {
+	base := &d.BaseCampaign
+	stated := make([]loop.LearnFrom, max(1, len(base.LearnFrom)))
+	copy(stated, base.LearnFrom)
+
+	namesTrainingSet := slices.ContainsFunc(stated, func(l loop.LearnFrom) bool { return l.EvalSet == base.Name })
+	ownSets := []string{base.Name}
+	if namesTrainingSet || 2*len(stated) > loop.MaxLearned {
+		ownSets = []string{loop.EvaluationSet(base.Name)}
+	} else if base.Evaluation.Samples() > 0 {
+		ownSets = []string{loop.EvaluationSet(base.Name), base.Name}
+	}
+
+	for _, entry := range stated {
+		sets := ownSets
+		if entry.EvalSet != "" {
+			sets = []string{entry.EvalSet}
+		}
+
+		entry.ModelLine = modelLine
+		for _, set := range sets {
+			entry.EvalSet = set
+			entries = append(entries, entry)
+		}
+	}
+	return entries
 }
 
 // commonDocument returns the project's campaign with the keys that the run sets in all arms.

@@ -84,7 +84,9 @@ func (s *Sources) DataDigests() map[string]string {
 		delete(digests, name)
 	}
 
-	add(p.Script.Validation, new(maxHashedBytes))
+	for _, path := range p.Script.labelledData() {
+		add(path, new(maxHashedBytes))
+	}
 	return digests
 }
 

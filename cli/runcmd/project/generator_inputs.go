@@ -59,7 +59,7 @@ func OpenInputs(s *Sources) (*GeneratorInputs, error) {
 	p := s.project
 	generator := s.readGenerator(p.generatorText())
 	training := readProgram(strings.Join(append(lists.SortedValues(p.Gates), p.Train), "\n"), s.names())
-	realData := []string{filepath.Clean(p.Like), filepath.Clean(p.Script.Validation)}
+	realData := lists.Map(append(p.Script.labelledData(), p.Like), filepath.Clean)
 	in := &GeneratorInputs{
 		sources:        s,
 		Files:          map[string]FileVersion{},

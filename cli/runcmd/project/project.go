@@ -174,6 +174,9 @@ func (p *Project) parse() error {
 		if editErr == nil {
 			p.BaseCampaign, err = spec.ParseCampaign(text, lookup)
 		}
+		if err == nil {
+			p.learnFromValidation()
+		}
 	}
 	if err != nil {
 		return cmdutil.InFile(campaign, err)

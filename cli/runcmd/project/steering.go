@@ -1,6 +1,7 @@
 package project
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -50,6 +51,26 @@ func (p *Project) checkSteering() error {
 		return nil
 	}
 	return errors.New(problem)
+}
+
+// learnFromValidation makes a script's validation set steer a campaign that has no learn_from of its own, if nothing
+// else steers and a test set remains for the verdict.
+func (p *Project) learnFromValidation() {
+	c := &p.BaseCampaign
+	sets := p.Script.Sets()
+	validation := p.Script.validationSet()
+	test := cmp.Or(sets[heldOutSet], sets["test"])
+	hasBoth := validation != "" && test != "" && test != sets[validation]
+	if !p.IsScript || !hasBoth || p.Like != "" || p.learnsFromOutcomes() {
+		return
+	}
+
+	// A third set may have the campaign's own samples, for which the entry without a set stands.
+	entry := loop.LearnFrom{ModelLine: c.LearnFrom[0].ModelLine, EvalSet: validation}
+	if len(sets) == 2 {
+		c.LearnFrom = nil
+	}
+	c.LearnFrom = slices.Insert(c.LearnFrom, 0, entry)
 }
 
 // learnsFromOutcomes reports whether the campaign has evaluation samples of its own, or names a set to learn from.

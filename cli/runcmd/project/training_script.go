@@ -23,9 +23,13 @@ type TrainingScript struct {
 	// Format is the layout of the folder {data}, and Validation the user's data to which {data}/val leads.
 	Format     string `yaml:"format" want:"one layout, such as imagefolder"`
 	Validation string `yaml:"validation" want:"the name of one folder"`
-	// Outcomes maps evaluation sets to their tables in {results}. Rename maps the tables' columns to Hone's.
+	// Outcomes maps evaluation sets to their files in {results}, or to patterns for the printed output. Rename maps the
+	// names in those to Hone's.
 	Outcomes map[string]string `yaml:"outcomes" want:"a file for each evaluation set, such as {held-out: results.csv}"`
 	Rename   map[string]string `yaml:"rename" want:"Hone's name for each column, such as {file: example}"`
+	// GroundTruth maps evaluation sets to their labelled data. Classes has the order in which the trainer numbers them.
+	GroundTruth map[string]string `yaml:"ground_truth" want:"the labelled data of each evaluation set, such as {held-out: real/test}"`
+	Classes     []string          `yaml:"classes" want:"a list of the classes in the trainer's order, such as [cat, dog]"`
 }
 
 // checkScript validates a training command with placeholders, and its keys.
@@ -40,6 +44,10 @@ func (p *Project) checkScript() error {
 	if len(p.Space.Tasks) > 1 && space.VerdictTask(&p.Space) == nil {
 		return fmt.Errorf("%s: tasks: there are several; add the key verdict to the one that the training script "+
 			"reports, as in verdict: correct", p.Path(p.SpaceFile.Name))
+	}
+
+	if err := p.checkResults(); err != nil {
+		return fmt.Errorf("%s: %w", p.Path("hone.yaml"), err)
 	}
 
 	// Only the project's path can make a value unsafe, so this checks the placeholders for all rounds.

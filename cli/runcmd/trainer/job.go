@@ -3,6 +3,9 @@ package trainer
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -18,8 +21,8 @@ import (
 // jobFile has the variables of the job that an external trainer is to run. Python's hone.Project reads it.
 const jobFile = project.StateDir + "/job.json"
 
-// runJob runs a training command on this machine.
-func (t *Runner) runJob(ctx context.Context, j project.Job, command string) error {
+// runJob runs a training command on this machine. transcript, unless it is nil, gets a copy of the output.
+func (t *Runner) runJob(ctx context.Context, j project.Job, command string, transcript io.Writer) error {
 	defer t.addTrainingTime(time.Now())
 	output := t.Stderr
 	if t.Parallel {
@@ -29,7 +32,33 @@ func (t *Runner) runJob(ctx context.Context, j project.Job, command string) erro
 	}
 
 	environment := append(t.jobEnvironment(), j.Variables()...)
+	if transcript != nil {
+		output = io.MultiWriter(transcript, output)
+		environment = append(environment, unbuffered)
+	}
 	return runCommand(ctx, "the training job of "+j.Campaign, command, environment, output)
+}
+
+const (
+	// outputFile is the file in {results} with what a script has printed, if the project reads its results from that.
+	outputFile = "hone-output.log"
+	// unbuffered keeps a Python script's standard output and standard error in order.
+	unbuffered = "PYTHONUNBUFFERED=1"
+)
+
+// runScript runs a round's training command, whose {results} is dir.
+func (t *Runner) runScript(ctx context.Context, j project.Job, command, dir string) error {
+	if !t.Script.ReadsOutput() {
+		return t.runJob(ctx, j, command, nil)
+	}
+
+	// Some trainers refuse a folder that is not empty, so the file moves there afterwards.
+	transcript, err := os.Create(dir + ".log")
+	if err != nil {
+		return err
+	}
+	err = errors.Join(t.runJob(ctx, j, command, transcript), transcript.Close())
+	return cmp.Or(err, os.Rename(transcript.Name(), filepath.Join(dir, outputFile)))
 }
 
 // awaitJob says how to start a job that follows the rounds itself, and waits until it has posted all its models.
@@ -73,12 +102,20 @@ func (t *Runner) awaitScript(ctx context.Context, j project.Job, command, marker
 		return err
 	}
 
+	call := "/bin/sh -ec " + placeholder.Quote(command)
+	if t.Script.ReadsOutput() {
+		// A pipe loses the command's exit status, so a file stands for its success.
+		success := placeholder.Quote(marker + ".new")
+		output := placeholder.Quote(filepath.Join(filepath.Dir(marker), outputFile))
+		call = fmt.Sprintf("(%s %s && touch %s) 2>&1 | tee %s\nrm %[3]s 2>/dev/null", unbuffered, call, success, output)
+	}
+
 	lines := []string{
 		"#!/bin/sh",
 		"set -e",
 		"cd " + placeholder.Quote(dir),
 		j.Exports(),
-		"/bin/sh -ec " + placeholder.Quote(command),
+		call,
 		"touch " + placeholder.Quote(marker),
 		"",
 	}

@@ -26,12 +26,13 @@ type Runner struct {
 	// IsLoopback is set if no other machine reaches the server.
 	IsLoopback bool
 
-	// Warn receives the warnings of exports, and AfterRound is called when a script's model is sealed.
+	// Warn receives the warnings of exports and results, and AfterRound is called when a script's model is sealed.
 	Warn       func(warning string)
 	AfterRound func(context.Context, project.Job) error
 
 	trainingTime  atomic.Int64
 	wrotePolygons atomic.Bool
+	readings      readings
 }
 
 func (t *Runner) notef(format string, args ...any) { fmt.Fprintf(t.Stderr, format+"\n", args...) }
@@ -60,5 +61,5 @@ func (t *Runner) RunProgram(ctx context.Context, j project.Job) error {
 	if t.External {
 		return t.awaitJob(ctx, j)
 	}
-	return t.runJob(ctx, j, placeholder.Strict(t.Train))
+	return t.runJob(ctx, j, placeholder.Strict(t.Train), nil)
 }

@@ -150,7 +150,7 @@ func (t *Runner) callScript(ctx context.Context, j project.Job, command, marker 
 	if t.External { // the user runs the command
 		return t.awaitScript(ctx, j, command, marker)
 	}
-	if err := t.runJob(ctx, j, command); err != nil {
+	if err := t.runScript(ctx, j, command, filepath.Dir(marker)); err != nil {
 		return err
 	}
 	return os.WriteFile(marker, nil, 0o644)

@@ -1,29 +1,26 @@
 package trainer
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
-	"unicode"
 
 	"hone/api"
+	"hone/cli/cmdutil"
 	"hone/cli/runcmd/project"
-	"hone/cli/tableinput"
+	"hone/dataio/evalfile"
 	"hone/dataio/export"
 	"hone/dataio/outcomes"
+	"hone/dataio/summary"
 	"hone/dataio/tablefile"
 	"hone/internal/humanize"
-	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/loop"
 	"hone/loop/space"
 	"hone/program/placeholder"
 )
@@ -38,8 +35,10 @@ type scriptResults struct {
 	resultsDir              string         // {results}
 	dataFolder              *export.Folder // {data}
 	modelLine, modelVersion string
-	// examples counts the distinct examples that were posted: see checkExamples.
+	// examples counts the distinct examples and totals that were posted.
 	examples int64
+	// origins maps each [evalfile.Results].Origin to the set that was read from it.
+	origins map[string]string
 }
 
 // rowsFile has the table that is being posted.
@@ -49,19 +48,11 @@ func (s *scriptResults) rowsFile() string {
 
 // post posts the outcomes and scores of a model that was trained on a dataset version, and seals the model.
 func (s *scriptResults) post(ctx context.Context, dataset string) error {
-	// tables maps the name of each evaluation set to a pattern that matches the file of its outcomes.
-	tables := s.Script.Outcomes
-	if len(tables) == 0 {
-		tables = map[string]string{"held-out": "outcomes.*"}
-	}
-	for _, set := range lists.SortedKeys(tables) {
-		paths := lastCheckpoint(s.find(tables[set]))
-		if len(paths) != 1 {
-			return fmt.Errorf("the training command left %d files that match %s in %s: name the table of its results "+
-				"in hone.yaml, as in outcomes: {held-out: predictions.csv}%s", len(paths), tables[set], s.resultsDir,
-				humanize.Optional(". The tables there are %s", humanize.List(lists.Head(s.listTables(), 12))))
-		}
-		if err := s.postTable(ctx, paths[0], set); err != nil {
+	defer os.Remove(s.rowsFile())
+	s.origins = map[string]string{}
+	sets := s.Script.Sets()
+	for _, set := range lists.SortedKeys(sets) {
+		if err := s.postSet(ctx, set, sets[set], dataset); err != nil {
 			return err
 		}
 	}
@@ -76,7 +67,7 @@ func (s *scriptResults) post(ctx context.Context, dataset string) error {
 
 	// Scores rate training samples, and steer the campaign.
 	for _, path := range s.find("scores.*") {
-		if err := s.postTable(ctx, path, asScores); err != nil {
+		if err := s.postScores(ctx, path); err != nil {
 			return err
 		}
 	}
@@ -86,8 +77,7 @@ func (s *scriptResults) post(ctx context.Context, dataset string) error {
 	}
 
 	// Sealing declares the model's outcomes complete. Given the number of distinct examples, the server keeps only the
-	// last row of each. That drops the rows of an interrupted run. A table with 100 named examples, and an unnamed row
-	// for each of 3 epochs, counts as 101: only the last epoch's row stays.
+	// last row of each. That drops the rows of an interrupted run.
 	model, err := s.Client.SealModel(ctx, s.modelLine, s.modelVersion, s.examples)
 	s.printWarning(model.Warning)
 	return err
@@ -104,7 +94,7 @@ func (s *scriptResults) find(pattern string) (paths []string) {
 
 // listTables returns the files in and below the folder that may be tables, relative to it.
 func (s *scriptResults) listTables() (names []string) {
-	extensions := strings.Fields(".csv .tsv .json .jsonl .ndjson .parquet .xlsx")
+	extensions := strings.Fields(".csv .tsv .json .jsonl .ndjson .parquet .xlsx .npy")
 	_ = fs.WalkDir(os.DirFS(s.resultsDir), ".", func(name string, _ fs.DirEntry, _ error) error { // it serves only a hint
 		if slices.Contains(extensions, filepath.Ext(name)) {
 			names = append(names, name)
@@ -114,96 +104,125 @@ func (s *scriptResults) listTables() (names []string) {
 	return names
 }
 
-// asScores takes the place of the evaluation set for a table of sample scores, which belongs to none.
-const asScores = ""
+// checkpointDir matches the folder in which the Hugging Face Trainer saves its log with each checkpoint.
+var checkpointDir = regexp.MustCompile(`/checkpoint-(\d+)/[^/]+$`)
 
-// openTable opens a table, with the columns that the key rename gives it. keep has words that are not missing values.
-func (s *scriptResults) openTable(ctx context.Context, path string, keep []string) (*tablefile.TableFile, error) {
-	read := tablefile.ReadOptions{Keep: keep, Rename: project.Assignments(s.Script.Rename), RenameReplaces: true}
-	table, err := tableinput.OpenRows(ctx, path, nil, "", &s.Space, read) // nil and "" are for standard input
-	if err != nil {
-		return nil, errors.New(withoutFlags(err.Error()))
-	}
-	return table, nil
-}
-
-// flagClause matches a part of a table reader's message that recommends a flag of another command.
-var flagClause = regexp.MustCompile(`(;|\.) [^;.]*\B--[a-z][^;]*`)
-
-func withoutFlags(message string) string { return flagClause.ReplaceAllString(message, "") }
-
-func columnsOf(table *tablefile.TableFile) string {
-	names := lists.Map(table.Columns, func(c tablefile.FileColumn) string { return c.Name })
-	return humanize.Printable(humanize.List(lists.Head(names, 40)))
-}
-
-// convertRows writes a table of examples or scores to rowsFile.
-func (s *scriptResults) convertRows(ctx context.Context, table *tablefile.TableFile, isScores bool) error {
-	fields, err := table.WriteOutcomes(ctx, s.rowsFile(), tablefile.OutcomeNames{
-		Space:           &s.Space,
-		Metrics:         s.Space.Metrics(),
-		IgnoreUnmatched: true,
-		KeepClasses:     true,
-		Scored:          isScores,
-	})
-	if problem, ok := invalid.As(err); ok {
-		remedy := "rename: {file: example, pred: prediction, target: label}; " + logRemedy
-		if isScores {
-			remedy = "rename: {file: sample, weight: score}"
+// lastCheckpoint returns the file of the latest checkpoint, if all paths are those of checkpoints.
+func lastCheckpoint(paths []string) []string {
+	byStep := map[int]string{}
+	for _, path := range paths {
+		if match := checkpointDir.FindStringSubmatch(path); match != nil {
+			step, _ := strconv.Atoi(match[1]) // only digits match
+			byStep[step] = path
 		}
-		return fmt.Errorf("%s: %s. Its columns are %s. Give them Hone's names in hone.yaml, as in %s",
-			table.Name, problem.Problem, columnsOf(table), remedy)
 	}
-	if err != nil {
-		return err
+	if len(paths) == 0 || len(byStep) != len(paths) {
+		return paths
 	}
-
-	for _, note := range table.NotesOf(fields) {
-		s.notef("%s", withoutFlags(note))
-	}
-	if isScores {
-		return s.rewriteRows(table, s.replaceFileName)
-	}
-	return s.checkExamples(table)
+	return []string{byStep[slices.Max(lists.SortedKeys(byStep))]}
 }
 
-// postTable posts a table as the outcomes on an evaluation set, or asScores.
-func (s *scriptResults) postTable(ctx context.Context, path, set string) error {
-	table, err := s.openTable(ctx, path, nil)
-	if err != nil {
-		return err
-	}
-	defer table.Close()
-	defer os.Remove(s.rowsFile())
+// postSet posts the outcomes on an evaluation set. source is a pattern for its file, or for the printed output.
+func (s *scriptResults) postSet(ctx context.Context, set, source, dataset string) error {
+	options := s.readOptions()
+	options.GroundTruth = s.Script.GroundTruthOf(set)
+	options.IsImported = s.isDataset(ctx, set)
+	options.Training.Earlier = s.readings.margins(set)
 
-	converted := outcomes.OutcomeTable{Name: path, Rows: table.Rows, Position: table.Position}
-	send := s.Client.PostScores
-	metric := ""
-	if set != asScores {
-		send = s.Client.PostOutcomes
-		metric, err = s.loggedMetric(table)
-	}
-
-	switch {
-	case err != nil:
-	case metric != "":
-		converted.Rows = 1
-		converted.Position = func(int64) string { return "the last evaluation" }
-		s.examples++
-		err = s.writeLastEvaluation(ctx, path, metric)
-	default:
-		err = s.convertRows(ctx, table, set == asScores)
+	path := filepath.Join(s.resultsDir, outputFile)
+	var err error
+	if summary.IsPattern(source) {
+		options.Pattern = source
+	} else {
+		path, options.Table.Sheet, err = s.findFile(source)
 	}
 	if err != nil {
 		return err
 	}
 
-	converted.NDJSON, err = os.Open(s.rowsFile())
+	results, err := evalfile.Read(ctx, path, options)
 	if err != nil {
 		return err
 	}
-	defer converted.NDJSON.Close()
+	defer results.NDJSON.Close()
 
+	// Summaries name no examples, so nothing else would show that the verdict's set has steered.
+	other, isShared := s.origins[results.Origin]
+	if isShared && results.Origin != "" && s.LearnsFrom(set) != s.LearnsFrom(other) {
+		return fmt.Errorf("the results of %s and %s both come from %s, but a set that steers cannot give the verdict: "+
+			"give each set its own entry under outcomes, or under ground_truth", other, set, results.Origin)
+	}
+	s.origins[results.Origin] = set
+	s.examples += results.Distinct
+	s.explainReading(set, strings.TrimPrefix(path, s.resultsDir+"/"), results)
+
+	// The campaign learns from its own samples under the name of their dataset.
+	if results.Unseen > 0 && (set == s.BaseCampaign.Name || !s.LearnsFrom(set)) {
+		set = dataset
+	}
+	return s.send(ctx, s.Client.PostOutcomes, results, set)
+}
+
+// isDataset reports whether an evaluation set is a dataset on the server.
+func (s *scriptResults) isDataset(ctx context.Context, set string) bool {
+	_, err := s.Client.Dataset(ctx, humanize.Unversioned(set), 0 /* the latest version */)
+	return err == nil
+}
+
+// findFile returns the one file that matches a pattern. A # in the pattern may be followed by a sheet, or by a path
+// within a JSON document.
+func (s *scriptResults) findFile(pattern string) (path, part string, _ error) {
+	if s.find(pattern) == nil {
+		pattern, part, _ = strings.Cut(pattern, "#")
+	}
+
+	paths := lastCheckpoint(s.find(pattern))
+	if len(paths) != 1 {
+		return "", "", fmt.Errorf("the training command left %d files that match %s in %s: name the table of its results "+
+			"in hone.yaml, as in outcomes: {held-out: predictions.csv}, or a line that it prints, as in "+
+			`"test accuracy {top1}"%s`, len(paths), pattern, s.resultsDir,
+			humanize.Optional(". The tables there are %s", humanize.List(lists.Head(s.listTables(), 12))))
+	}
+	return paths[0], part, nil
+}
+
+// postScores posts a table of sample scores.
+func (s *scriptResults) postScores(ctx context.Context, path string) error {
+	options := s.readOptions()
+	options.Columns.Scored = true
+	results, err := evalfile.Read(ctx, path, options)
+	if err != nil {
+		return err
+	}
+	defer results.NDJSON.Close()
+
+	cmdutil.WriteLines(s.Stderr, results.Notes)
+	return s.send(ctx, s.Client.PostScores, results, "" /* scores belong to no set */)
+}
+
+// readOptions returns what the project says about all of its results.
+func (s *scriptResults) readOptions() evalfile.Options {
+	return evalfile.Options{
+		Output:  s.rowsFile(),
+		Table:   tablefile.ReadOptions{Rename: project.Assignments(s.Script.Rename), RenameReplaces: true},
+		Classes: s.Script.Classes,
+		Columns: tablefile.OutcomeNames{
+			Space:           &s.Space,
+			Metrics:         s.ReportedMetrics(),
+			IgnoreUnmatched: true,
+			KeepClasses:     true,
+		},
+		Training: &evalfile.Training{
+			Format:      s.dataFolder.Format,
+			Classes:     s.dataFolder.Classes,
+			ClassFactor: s.dataFolder.ClassFactor,
+			Sample:      s.dataFolder.Sample,
+		},
+	}
+}
+
+// send posts the rows of a file.
+func (s *scriptResults) send(ctx context.Context, post outcomes.Sender, results *evalfile.Results, set string) error {
 	options := api.OutcomesOptions{
 		Space:       s.BaseCampaign.Space,
 		Model:       s.modelLine + "@" + s.modelVersion,
@@ -214,74 +233,10 @@ func (s *scriptResults) postTable(ctx context.Context, path, set string) error {
 		options.Task = task.Name
 	}
 
-	posted, err := converted.Post(ctx, send, options, func(int64) {})
+	posted, err := results.Post(ctx, post, options, func(int64) {})
 	if err != nil {
-		return fmt.Errorf("%s: %w", path, err)
+		return fmt.Errorf("%s: %w", results.Name, err)
 	}
 	s.printWarning(posted.Warning)
-	return nil
-}
-
-// row is a line of rowsFile.
-type row = map[string]any
-
-// rewriteRows lets edit change each row of rowsFile, which has those of a table.
-func (s *scriptResults) rewriteRows(table *tablefile.TableFile, edit func(row) error) error {
-	lines, err := os.ReadFile(s.rowsFile())
-	if err != nil {
-		return err
-	}
-	rows := json.NewDecoder(bytes.NewReader(lines))
-	rows.UseNumber()
-
-	var rewritten bytes.Buffer
-	for number := range table.Rows {
-		var r row
-		err := rows.Decode(&r)
-		if err == nil {
-			err = edit(r)
-		}
-		if err != nil {
-			return fmt.Errorf("%s, %s: %w", table.Name, table.Position(number+1), err)
-		}
-		_ = json.NewEncoder(&rewritten).Encode(r) // the row was decoded from JSON
-	}
-	return os.WriteFile(s.rowsFile(), rewritten.Bytes(), 0o600)
-}
-
-// checkExamples adds a table's outcomes to s.examples. Rows that name no example hold metrics of the whole set, perhaps
-// one row for each epoch, and count once. Any other repetition is an error, because its rows may be of different
-// examples.
-func (s *scriptResults) checkExamples(table *tablefile.TableFile) error {
-	type key struct{ example, object, sample any }
-	seen := map[key]bool{}
-	defer func() { s.examples += int64(len(seen)) }()
-
-	return s.rewriteRows(table, func(r row) error {
-		// Beside correct, these are optional. A text that is no class, such as a model's whole answer, is left out.
-		for _, column := range []string{"label", "prediction"} {
-			text, _ := r[column].(string)
-			if r["correct"] != nil && (len(text) > loop.MaxOutcomeName || strings.ContainsFunc(text, unicode.IsControl)) {
-				delete(r, column)
-			}
-		}
-
-		example := key{r["example"], r["object"], r["sample"]}
-		if seen[example] && example != (key{}) {
-			return fmt.Errorf("the example %q is repeated: give each its own name, such as its whole path", r["example"])
-		}
-		seen[example] = true
-		return nil
-	})
-}
-
-// replaceFileName changes a row of scores, which names a file of {data}, to have the sample's digest.
-func (s *scriptResults) replaceFileName(r row) error {
-	name := fmt.Sprint(r["sample"])
-	digest, ok := s.dataFolder.Digest(name)
-	if !ok {
-		return fmt.Errorf("the sample %q is no file of {data}", name)
-	}
-	r["sample"] = digest
 	return nil
 }

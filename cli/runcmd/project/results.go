@@ -1,0 +1,97 @@
+package project
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"hone/dataio/summary"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/loop/space"
+)
+
+// This file has what a project says about its training script's results.
+
+// heldOutSet is the evaluation set of a script that names none.
+const heldOutSet = "held-out"
+
+// Sets maps each evaluation set to a pattern for its file in {results}, or for the script's printed output.
+func (s *TrainingScript) Sets() map[string]string {
+	if len(s.Outcomes) == 0 {
+		return map[string]string{heldOutSet: "outcomes.*"}
+	}
+	return s.Outcomes
+}
+
+// ReadsOutput reports whether some results are only printed.
+func (s *TrainingScript) ReadsOutput() bool {
+	return slices.ContainsFunc(lists.SortedValues(s.Outcomes), summary.IsPattern)
+}
+
+// validationSet returns the evaluation set whose name says that it is for validation, or "".
+func (s *TrainingScript) validationSet() string {
+	set, _ := lists.First([]string{"validation", "val", "valid"}, func(name string) bool { return s.Outcomes[name] != "" })
+	return set
+}
+
+// GroundTruthOf returns the labelled data of an evaluation set, or "". The default is the key validation, unless another
+// set is named after it.
+func (s *TrainingScript) GroundTruthOf(set string) string {
+	validation := s.validationSet()
+	isDefault := s.GroundTruth[set] == "" && (validation == "" || validation == set)
+	if isDefault && Exists(s.Validation) {
+		return s.Validation
+	}
+	return s.GroundTruth[set]
+}
+
+// labelledData lists the paths under the keys validation and ground_truth.
+func (s *TrainingScript) labelledData() []string {
+	return append([]string{s.Validation}, lists.SortedValues(s.GroundTruth)...)
+}
+
+// LearnsFrom reports whether the campaign names an evaluation set under learn_from.
+func (p *Project) LearnsFrom(set string) bool {
+	return slices.ContainsFunc(p.BaseCampaign.LearnFrom, func(l loop.LearnFrom) bool {
+		return humanize.Unversioned(l.EvalSet) == humanize.Unversioned(set)
+	})
+}
+
+// ReportedMetrics returns the metrics of the task that the training script reports.
+func (p *Project) ReportedMetrics() []loop.Metric {
+	if task := space.VerdictTask(&p.Space); task != nil {
+		return task.Metrics
+	}
+	return p.Space.Metrics()
+}
+
+// checkResults validates the keys outcomes, ground_truth and classes, so that no training is wasted on a typing error.
+func (p *Project) checkResults() error {
+	s := &p.Script
+	reader := summary.NewReader(&p.Space, p.ReportedMetrics(), Assignments(s.Rename))
+	for _, source := range lists.Filter(lists.SortedValues(s.Outcomes), summary.IsPattern) {
+		if file, hasFolder := strings.CutPrefix(source, "{results}/"); hasFolder {
+			return fmt.Errorf("outcomes: files are relative to {results}: write only %s", file)
+		}
+		if err := reader.CheckPattern(source); err != nil {
+			return fmt.Errorf("outcomes: the printed line %w", err)
+		}
+	}
+
+	for _, set := range lists.SortedKeys(s.GroundTruth) {
+		if s.Sets()[set] == "" {
+			return fmt.Errorf("ground_truth: %q is none of the evaluation sets, which are %s",
+				set, humanize.List(lists.SortedKeys(s.Sets())))
+		}
+		if !Exists(s.GroundTruth[set]) && p.Setup == "" { // a setup may yet create it
+			return fmt.Errorf("ground_truth: %s does not exist", s.GroundTruth[set])
+		}
+	}
+
+	if len(lists.Set(s.Classes)) < len(s.Classes) {
+		return fmt.Errorf("classes: %s has a class twice", humanize.List(s.Classes))
+	}
+	return nil
+}

@@ -1,0 +1,147 @@
+package evalfile
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"hone/dataio/summary"
+	"hone/dataio/tablefile"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop/aggregate"
+)
+
+// This file turns a count into that many outcomes, so that every query and decision counts them like any others.
+
+// maxCounted limits the examples that a file may count.
+const maxCounted = 2_000_000
+
+// Fields that only this file reads. No outcome has them.
+const (
+	countField = "_count"
+	stepField  = "_step"
+	splitField = "_split"
+)
+
+// countedRow stands for several examples. Those of one group have the same class and scenario.
+type countedRow struct {
+	row
+	group    string
+	examples int64
+}
+
+// countColumn returns the column that says how many examples each row stands for, or "".
+func (r *reading) countColumn(table *tablefile.TableFile) string {
+	names := []string{"count", "counts", "n", "freq", "frequency"}
+	names = slices.DeleteFunc(names, r.space.HasColumn)
+	namesExamples := r.column(table, exampleField, sampleField, "id") != "" || r.column(table, fileHeadings...) != ""
+	if namesExamples || r.column(table, correctField, predictionField) == "" {
+		return ""
+	}
+	return r.column(table, names...)
+}
+
+// countFields returns the further fields of a table with counts.
+func (r *reading) countFields(table *tablefile.TableFile) []tablefile.OutputField {
+	fields := []tablefile.OutputField{
+		{Name: countField, Column: r.countColumn(table), As: tablefile.AsNumber},
+		{Name: stepField, Column: r.column(table, summary.StepHeadings...), As: tablefile.AsNumber},
+		{Name: splitField, Column: r.column(table, "split", "set", "phase"), As: tablefile.AsText},
+	}
+	return lists.Filter(fields, func(f tablefile.OutputField) bool { return f.Column != "" && !r.space.HasColumn(f.Column) })
+}
+
+// isTotalRow reports whether a row with a count has the sum of other rows.
+func (r *reading) isTotalRow(outcome row) bool {
+	_, hasCount := outcome[countField]
+	return hasCount && (r.reader.IsTotal(r.classOf(outcome)) || r.reader.IsTotal(outcome.text(predictionField)))
+}
+
+// expandCounts replaces each row of Output with as many as it counts. Of several epochs, it takes the last.
+func (r *reading) expandCounts() error {
+	byStep := map[float64][]countedRow{}
+	splits := map[string]bool{}
+	err := r.visitRows(func(outcome row) error {
+		if r.isTotalRow(outcome) {
+			return nil
+		}
+		examples, ok := summary.ParseCount(outcome.text(countField))
+		if !ok {
+			return fmt.Errorf("the count %q is no whole number of examples", outcome.text(countField))
+		}
+
+		step, _ := strconv.ParseFloat(outcome.text(stepField), 64) // 0 in a table without steps
+		splits[outcome.text(splitField)] = true
+		delete(outcome, countField)
+		delete(outcome, stepField)
+		delete(outcome, splitField)
+
+		group := r.classOf(outcome)
+		others := maps.Clone(outcome.scenario())
+		delete(others, r.reader.Classes.Factor)
+		for _, factor := range lists.SortedKeys(others) {
+			group += ", " + others.text(factor)
+		}
+		byStep[step] = append(byStep[step], countedRow{row: outcome, group: group, examples: examples})
+		return nil
+	})
+
+	switch {
+	case err != nil:
+		return err
+	case len(byStep) == 0:
+		return r.errorf("it counts no examples")
+	case len(splits) > 1:
+		return r.errorf("it counts several sets (%s): write a file for each", humanize.List(lists.SortedKeys(splits)))
+	case len(byStep) > 1:
+		r.results.Notef("The rows of the last epoch count.")
+	}
+
+	err = r.writeCounted(nil, byStep[slices.Max(lists.SortedKeys(byStep))])
+	r.results.Kind = fmt.Sprintf("rows with counts (%s)", humanize.Count(r.results.Rows, "example"))
+	r.results.Origin = r.path + humanize.Optional(" %s", r.Table.Sheet)
+	return err
+}
+
+// writeCounted writes some totals, and an outcome for each counted example.
+func (r *reading) writeCounted(totals []row, counted []countedRow) error {
+	examples := lists.SumOf(counted, func(c countedRow) int64 { return c.examples })
+	if examples > maxCounted {
+		return r.errorf("it counts %s examples, and the limit is %s. If they are pixels, %s",
+			humanize.Thousands(examples), humanize.Thousands(maxCounted), summary.TaskRemedy("miou"))
+	}
+	r.results.Rows = int64(len(totals)) + examples
+	r.results.Distinct = r.results.Rows
+	r.results.Position = func(int64) string { return "the summary" }
+
+	// Failures get the first numbers. The models of one arm then share as many as possible, so that further seeds do not
+	// seem to bring further examples.
+	isCorrect := func(c countedRow) bool {
+		correct, isStated := c.row[correctField].(bool)
+		return correct || (!isStated && r.classOf(c.row) == c.text(predictionField))
+	}
+	successes := lists.Filter(counted, isCorrect)
+	counted = append(slices.DeleteFunc(counted, isCorrect), successes...)
+
+	return r.writeRows(func(write func(row) error) error {
+		for _, total := range totals {
+			if err := write(total); err != nil {
+				return err
+			}
+		}
+
+		numbered := map[string]int{}
+		for _, c := range counted {
+			for range c.examples {
+				numbered[c.group]++
+				c.row[exampleField] = aggregate.Counted(c.group, numbered[c.group])
+				if err := write(c.row); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	})
+}

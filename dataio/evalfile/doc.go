@@ -1,0 +1,19 @@
+// Package evalfile turns a file with a model's results into outcomes. It is the one reader of `hone run` and
+// `hone outcomes push`.
+//
+// [Read] takes the first of these that fits:
+//
+//	the file has                     read by          outcomes
+//	lines that match a pattern       package summary  counted examples, metrics of classes and of the set
+//	COCO's results                   detections.go    the AP of each class
+//	a result in each row             examples.go      an example for each row, or as many as the row counts
+//	a report, matrix, table or log   package summary  as for a pattern
+//	any other table                  examples.go      an example for each row
+//
+// Package aggregate has the names of the outcomes that identify no example.
+//
+// # Failures
+//
+// An error names the file, the cause and a remedy, as a flag or as a key of hone.yaml. The package posts nothing, and
+// writes only to [Options].Output.
+package evalfile

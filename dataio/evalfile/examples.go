@@ -1,0 +1,169 @@
+package evalfile
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"unicode"
+
+	"hone/dataio/tablefile"
+	"hone/internal/invalid"
+	"hone/internal/lists"
+	"hone/loop"
+)
+
+// This file reads a table whose rows are examples, samples or observations.
+
+// fileHeadings name a column with the files of the examples.
+var fileHeadings = []string{"file", "filename", "filepath", "path", "image", "imagepath", "imagename", "img", "imgpath"}
+
+// hasExamples reports whether a table's columns show that it is no summary.
+func (r *reading) hasExamples(table *tablefile.TableFile) bool {
+	if r.column(table, exampleField, sampleField) != "" || r.Columns.Named[correctField] != "" {
+		return true
+	}
+
+	// A table of classes may count the correct examples of each.
+	if correct := table.Column(r.column(table, correctField)); correct != nil {
+		return correct.Kind != tablefile.KindNumber
+	}
+
+	// A matrix may have the heading prediction above the names of its rows.
+	hasClass := r.column(table, labelField, r.reader.Classes.Factor) != "" || r.column(table, fileHeadings...) != ""
+	return hasClass && r.column(table, predictionField) != ""
+}
+
+// lacksLabels reports whether a table has only predictions, for files whose labels the reader may find.
+func (r *reading) lacksLabels(table *tablefile.TableFile) bool {
+	results := append([]string{labelField, correctField, "loss", "reward"}, r.reader.Metrics...)
+	hasOnlyPredictions := r.column(table, predictionField) != "" && r.column(table, results...) == ""
+	return hasOnlyPredictions && !r.space.HasColumn(predictionField) && (r.Training != nil || r.GroundTruth != "")
+}
+
+// writeExamples writes a row for each of a table's, or for each example that they count.
+func (r *reading) writeExamples(ctx context.Context, table *tablefile.TableFile) error {
+	columns := r.Columns
+	holdsOutcomes := !columns.Scored && !columns.Observed
+	hasCounts := holdsOutcomes && r.countColumn(table) != ""
+	if hasCounts {
+		columns.Counts = r.countFields(table)
+	}
+
+	columns.FindsLabels = holdsOutcomes && r.lacksLabels(table)
+	if columns.FindsLabels && r.column(table, exampleField, sampleField) == "" {
+		columns.Named = map[string]string{}
+		maps.Copy(columns.Named, r.Columns.Named)
+		columns.Named[exampleField] = r.column(table, fileHeadings...)
+		columns.FindsLabels = columns.Named[exampleField] != "" || r.column(table, r.reader.Classes.Factor) != ""
+	}
+	if err := r.convertTable(ctx, table, columns); err != nil {
+		return err
+	}
+
+	// Without ground truth or a numbering, the rows need no second look.
+	hasClasses := holdsOutcomes && r.column(table, labelField, predictionField) != ""
+	if columns.FindsLabels || (hasClasses && r.reader.Classes.Numberings != nil) {
+		if err := r.completeClasses(columns.FindsLabels); err != nil {
+			return err
+		}
+	}
+
+	switch {
+	case hasCounts:
+		return r.expandCounts()
+	case r.Training == nil:
+		return nil
+	case columns.Scored:
+		return r.editRows(r.nameSample)
+	}
+	return r.checkExamples()
+}
+
+// convertTable writes a table's rows to Output.
+func (r *reading) convertTable(ctx context.Context, table *tablefile.TableFile, columns tablefile.OutcomeNames) error {
+	fields, err := table.WriteOutcomes(ctx, r.Output, columns)
+	r.results.Notes = lists.Map(table.NotesOf(fields), r.forUser)
+
+	if problem, ok := invalid.As(err); ok && r.Training != nil {
+		remedy := "rename: {file: example, pred: prediction, target: label}; " + logRemedy
+		if columns.Scored {
+			remedy = "rename: {file: sample, weight: score}"
+		}
+		return r.errorf("%s. Its columns are %s. Give them Hone's names in hone.yaml, as in %s",
+			problem.Problem, columnsOf(table), remedy)
+	}
+
+	// The server's errors refer to the user's rows and columns. A composite key is joined from several columns.
+	r.results.Rows = table.Rows
+	r.results.Position = table.Position
+	r.results.Columns = map[string]string{}
+	for _, field := range fields {
+		r.results.Columns[field.Name] = strings.Join(slices.Concat([]string{field.Column}, field.Joined), ",")
+	}
+	return err
+}
+
+// checkExamples counts a training's outcomes. Rows that name no example hold metrics of the whole set, and count once.
+// Any other repetition is an error, because its rows may be of different examples.
+func (r *reading) checkExamples() error {
+	type key struct{ example, object, sample string }
+	seen := map[key]bool{}
+	defer func() { r.results.Distinct = int64(len(seen)) }()
+
+	return r.editRows(func(outcome row) error {
+		// Beside correct, these are optional. A text that is no class, such as a model's whole answer, is left out.
+		for _, field := range []string{labelField, predictionField} {
+			text := outcome.text(field)
+			isClass := len(text) <= loop.MaxOutcomeName && !strings.ContainsFunc(text, unicode.IsControl)
+			if outcome[correctField] != nil && !isClass {
+				delete(outcome, field)
+			}
+		}
+
+		if outcome[sampleField] != nil {
+			if err := r.nameTestedSample(outcome); err != nil {
+				return err
+			}
+		}
+
+		example := key{outcome.text(exampleField), outcome.text("object"), outcome.text(sampleField)}
+		if seen[example] && example != (key{}) {
+			return fmt.Errorf("the example %q is repeated: give each its own name, such as its whole path", example.example)
+		}
+		seen[example] = true
+		return nil
+	})
+}
+
+// nameSample changes a row that names a file of {data} to have the sample's digest.
+func (r *reading) nameSample(outcome row) error {
+	digest, _, ok := r.Training.Sample(outcome.text(sampleField))
+	if !ok {
+		return fmt.Errorf("the sample %q is no file of {data}", outcome.text(sampleField))
+	}
+	outcome[sampleField] = digest.String()
+	return nil
+}
+
+// nameTestedSample is like nameSample for an outcome, which may have the digest already.
+func (r *reading) nameTestedSample(outcome row) error {
+	isUnseen, isMarked := outcome["unseen"].(bool)
+	if isUnseen {
+		r.results.Unseen++
+	}
+
+	name := outcome.text(sampleField)
+	if strings.HasPrefix(name, "sha256:") {
+		return nil
+	}
+	if !isMarked {
+		r.results.Warnf("Outcomes on training samples steer only if their column unseen is true.")
+	}
+
+	// Samples with the same bytes differ in their places.
+	_, place, _ := r.Training.Sample(name)
+	outcome[exampleField] = place.String()
+	return r.nameSample(outcome)
+}

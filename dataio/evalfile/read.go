@@ -1,0 +1,178 @@
+package evalfile
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+
+	"hone/dataio/groundtruth"
+	"hone/dataio/outcomes"
+	"hone/dataio/summary"
+	"hone/dataio/tablefile"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/spec"
+)
+
+// Options say how to read a file.
+type Options struct {
+	// Output is the file to which the outcomes are written, as NDJSON.
+	Output string
+	// Table says how to parse a table, and Columns what its columns mean.
+	Table   tablefile.ReadOptions
+	Columns tablefile.OutcomeNames
+	// Pattern, if set, names the figures in a printed text.
+	Pattern string
+	// GroundTruth is the folder or COCO file with the examples' labels, or "".
+	GroundTruth string
+	// IsImported is set if the evaluation set is a dataset, whose examples the server knows by their own names.
+	IsImported bool
+	// Classes lists the classes in the order of their numbers, if the user has stated it.
+	Classes []string
+	// Training is nil unless `hone run` has trained the model.
+	Training *Training
+}
+
+// Training describes the samples that a model was trained on.
+type Training struct {
+	// Format is the layout of {data}, and Classes has the classes by their numbers there.
+	Format  string
+	Classes map[int]string
+	// ClassFactor names the factor that may have the classes.
+	ClassFactor string
+	// Sample returns the digest and the place of the sample to which a file of {data} belongs.
+	Sample func(file string) (digest loop.Digest, place loop.Place, ok bool)
+	// Earlier is the [Results].Margins of an earlier model on the same set.
+	Earlier *summary.Margins
+}
+
+// Results describe the outcomes in [Options].Output. The caller must close NDJSON.
+type Results struct {
+	outcomes.OutcomeTable
+	summary.Remarks
+	// Kind says what the file was read as. It is empty for a plain table of examples.
+	Kind string
+	// IsUnreadable says that the error of Read is from parsing the file as a table.
+	IsUnreadable bool
+	// Distinct is the number of different examples and totals, and Unseen that of the samples that are marked as unseen.
+	// Both are set only with [Options].Training.
+	Distinct, Unseen int64
+	// Origin is equal for two files' results if they summarise the same examples. It is empty if the rows name these.
+	Origin  string
+	Margins *summary.Margins
+}
+
+// reading is the state of a call of Read.
+type reading struct {
+	Options
+	path    string
+	space   *loop.Space
+	reader  *summary.Reader
+	results *Results
+	// folders is the ground truth if that has class folders, and otherwise nil.
+	folders *groundtruth.Set
+}
+
+// Read converts the file at path. After an error, the results have only notes, which may explain it.
+func Read(ctx context.Context, path string, options Options) (*Results, error) {
+	r := &reading{Options: options, path: path, space: options.Columns.Space, results: new(Results)}
+	r.results.Name = cmp.Or(options.Table.Name, path)
+	r.reader = summary.NewReader(r.space, options.Columns.Metrics, options.Table.Rename)
+	r.reader.UsesFlags = options.Training == nil
+
+	err := r.read(ctx)
+	if err == nil {
+		r.results.NDJSON, err = os.Open(r.Output)
+	}
+	return r.results, err
+}
+
+func (r *reading) read(ctx context.Context) error {
+	holdsOutcomes := !r.Columns.Scored && !r.Columns.Observed
+	head := readHead(r.path)
+	if holdsOutcomes {
+		if err := r.findClasses(head); err != nil {
+			return err
+		}
+	}
+
+	if r.Pattern != "" {
+		return r.writeSummary(r.readPrinted())
+	}
+	if holdsOutcomes && r.hasDetections(head) {
+		return r.writeSummary(r.readDetections())
+	}
+
+	// A file that is no ordinary table may still be a summary.
+	table, openErr := r.openTable(ctx, r.Table)
+	if openErr == nil {
+		defer table.Close()
+	}
+	if holdsOutcomes && (openErr != nil || !r.hasExamples(table)) {
+		s, err := r.findSummary(ctx, table)
+		if s != nil || err != nil {
+			return r.writeSummary(s, err)
+		}
+	}
+
+	if openErr != nil {
+		r.results.IsUnreadable = true
+		return openErr
+	}
+	return r.writeExamples(ctx, table)
+}
+
+// openTable opens the file as a table.
+func (r *reading) openTable(ctx context.Context, options tablefile.ReadOptions) (*tablefile.TableFile, error) {
+	table, err := tablefile.OpenRows(ctx, r.path, r.space, options)
+	if err != nil && r.Training != nil {
+		return nil, errors.New(r.forUser(err.Error()))
+	}
+	return table, err
+}
+
+// flagClause matches a part of a table reader's message that recommends a flag.
+var flagClause = regexp.MustCompile(`(;|\.) [^;.]*\B--[a-z][^;]*`)
+
+// forUser removes the advice about flags from a message, if the user has a project instead.
+func (r *reading) forUser(message string) string {
+	if r.Training == nil {
+		return message
+	}
+	return flagClause.ReplaceAllString(message, "")
+}
+
+// errorf returns an error about the file.
+func (r *reading) errorf(format string, args ...any) error {
+	return fmt.Errorf("%s: %w", r.results.Name, fmt.Errorf(format, args...))
+}
+
+func (r *reading) groundTruthRemedy() string {
+	if r.Training == nil {
+		return "name the labelled data with --ground-truth"
+	}
+	return "name this set's labelled data in hone.yaml, as in ground_truth: {held-out: real/test}"
+}
+
+// column returns the table's column that the user has chosen for one of the names, or that is spelled like one, or "".
+func (r *reading) column(table *tablefile.TableFile, names ...string) string {
+	for _, name := range names {
+		column, _ := lists.First(table.Columns, func(c tablefile.FileColumn) bool {
+			return spec.Alike(strings.TrimPrefix(c.Name, "scenario."), []string{name}) == 0
+		})
+		if found := cmp.Or(r.Columns.Named[name], column.Name); found != "" {
+			return found
+		}
+	}
+	return ""
+}
+
+func columnsOf(table *tablefile.TableFile) string {
+	names := lists.Map(table.Columns, func(c tablefile.FileColumn) string { return c.Name })
+	return humanize.Printable(humanize.List(lists.Head(names, 40)))
+}

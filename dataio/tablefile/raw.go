@@ -1,0 +1,94 @@
+//go:build duckdb_arrow && cgo
+
+package tablefile
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"database/sql"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/xuri/excelize/v2"
+
+	"hone/internal/humanize"
+	"hone/internal/lists"
+)
+
+// This file gives access to files whose layout the caller interprets, such as a matrix without a header.
+
+// OpenText opens a file that may be compressed, and reads it as UTF-8 with "\n" line endings.
+func OpenText(path string) (io.ReadCloser, error) {
+	source, err := openDecompressed(path, nil)
+	if err != nil {
+		return nil, err
+	}
+	return struct {
+		io.Reader
+		io.Closer
+	}{newCleanText(source), source}, nil
+}
+
+// ValidJSON replaces NaN and Infinity, which Python writes into JSON, with empty strings.
+func ValidJSON(text io.Reader) io.Reader { return &nonFiniteFilter{in: bufio.NewReader(text)} }
+
+// SplitText returns the cells of all lines of a delimited text.
+func SplitText(text string) (rows [][]string, _ error) {
+	lines, err := newTextLines("", strings.NewReader(text))
+	for err == nil {
+		var next line
+		next, err = lines.next()
+		rows = append(rows, slices.Clone(next.cells))
+	}
+	if !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	return rows, nil
+}
+
+// SplitSheet returns the cells of a small workbook's sheet, or of its first if sheet is empty.
+func SplitSheet(workbook []byte, sheet string) ([][]string, error) {
+	options := excelize.Options{RawCellValue: true, UnzipSizeLimit: 256 << 20}
+	book, err := excelize.OpenReader(bytes.NewReader(workbook), options)
+	if err != nil {
+		return nil, err
+	}
+	defer book.Close()
+	return book.GetRows(cmp.Or(sheet, book.GetSheetName(0)), options)
+}
+
+// Cells returns the names of the columns, and then each row as text. Numbers are in the plain notation, and a missing
+// value is "". An empty string that [ReadOptions].Keep has kept is "NaN", which it stands for in JSON.
+func (f *TableFile) Cells(ctx context.Context) ([][]string, error) {
+	texts := lists.Map(f.Columns, func(c FileColumn) string {
+		if c.Kind == KindNumber {
+			return "coalesce((" + c.sql + ")::VARCHAR, " + c.text + ")"
+		}
+		return "(" + c.text + ")::VARCHAR"
+	})
+	rows, err := f.conn.QueryContext(ctx, queries.Text("cells", humanize.List(texts), f.relation))
+	if err != nil {
+		return nil, f.userError(ctx, f.Name, err)
+	}
+	defer rows.Close()
+
+	values := make([]sql.NullString, len(texts))
+	targets := lists.Tabulate(len(values), func(i int) any { return &values[i] })
+	cells := [][]string{f.names()}
+	for rows.Next() {
+		if err := rows.Scan(targets...); err != nil {
+			return nil, err
+		}
+		cells = append(cells, lists.Map(values, func(value sql.NullString) string {
+			if !value.Valid {
+				return ""
+			}
+			return cmp.Or(value.String, "NaN")
+		}))
+	}
+	return cells, rows.Err()
+}
