@@ -13,6 +13,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
+	"hone/loop/aggregate"
 )
 
 // This file builds the SQL that reads the outcomes of one learn_from entry. evidence.go runs it and collects the rows.
@@ -46,6 +47,8 @@ type evidenceEntry struct {
 	// are judged by the column correct.
 	value  string
 	metric *loop.Metric
+	// ofClassRows selects the rows with the metrics of a class, instead of the outcomes of examples.
+	ofClassRows bool
 	entryStats
 }
 
@@ -116,6 +119,14 @@ func (e *evidenceEntry) outcomesQuery(r *evidenceReader, columns string) string 
 		condition += " AND model_version IN " + e.distinctValues(func(m loop.EvidenceModel) string { return m.Version })
 	}
 	condition += " AND " + judgedBy + " IS NOT NULL"
+
+	// Rows with the metrics of a class or of a whole set are no examples. They have no value in the column correct.
+	isClassRow := "starts_with(example, " + literal(aggregate.ClassPrefix) + ")"
+	if e.ofClassRows {
+		condition += " AND " + isClassRow
+	} else if e.metric != nil {
+		condition += " AND (" + isClassRow + " OR example = " + literal(aggregate.WholeSet) + ") IS NOT TRUE"
+	}
 
 	return queries.Text("entry_outcomes", columns, e.ageSQL(), indexMapSQL(evidenceSources), r.layout.schema, condition)
 }
@@ -247,17 +258,11 @@ func (e *evidenceEntry) rowsQuery(r *evidenceReader) (query string, args []any) 
 	}
 	columns += queries.Text("evidence_columns", indexMapSQL(evidenceOrigins), loop.MicroUnits)
 
-	// Decide what counts as a failure and as its loss: the columns correct and loss, or else the entry's metric.
-	failed := "_wrong"
+	outcomes, args := e.gradedQuery(r, columns)
 	loss := "loss"
 	if e.metric != nil {
 		loss = "_value"
-		if e.metric.Fail != nil {
-			failed = api.Fails(e.metric, "_measured")
-		}
 	}
-	severity, args := e.severitySQL()
-	outcomes := queries.Text("graded_outcomes", failed, severity, e.outcomesQuery(r, columns))
 
 	// The summed values are integers, in micro-units, so that their sums do not depend on the order of rows.
 	values := []string{"coalesce(_failed, false)::BIGINT"}
@@ -279,6 +284,16 @@ func (e *evidenceEntry) rowsQuery(r *evidenceReader) (query string, args []any) 
 		return "greatest(least(sum(" + value + "), 9e18::HUGEINT), -9e18::HUGEINT)::BIGINT"
 	})
 	return queries.Text("preaggregated_evidence_rows", e.groupsQuery(r), codes, sqlList(sums), outcomes), args
+}
+
+// gradedQuery is outcomesQuery with the further columns _failed and _severity. columns must include _wrong.
+func (e *evidenceEntry) gradedQuery(r *evidenceReader, columns string) (query string, args []any) {
+	failed := "_wrong"
+	if e.metric != nil && e.metric.Fail != nil {
+		failed = api.Fails(e.metric, "_measured")
+	}
+	severity, args := e.severitySQL()
+	return queries.Text("graded_outcomes", failed, severity, e.outcomesQuery(r, columns)), args
 }
 
 // severitySQL returns SQL for a row's failure severity, in micro-units: see loop.Learned. A graded metric scales

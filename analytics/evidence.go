@@ -167,6 +167,13 @@ func (r *evidenceReader) readEntries(ctx context.Context, q *loop.EvidenceQuery)
 		r.evidence.Learned = learned
 	}
 
+	if q.FollowFailures {
+		for i, entry := range entries {
+			if err := r.readClasses(ctx, uint8(i), entry, q.QuotaBy); err != nil {
+				return err
+			}
+		}
+	}
 	if q.Scores {
 		if err := r.readLatestScores(ctx, q); err != nil {
 			return err

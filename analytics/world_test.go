@@ -359,7 +359,7 @@ func (w *world) outcomes(s *loop.Space, post loop.Post, rows ...loop.Outcome) lo
 		for r := range rows {
 			var value driver.Value
 			switch v := c.Get(&post, &rows[r]); {
-			case c.Optional && !v.Known:
+			case c.Optional && !v.Known, c.Name == "correct" && rows[r].Unjudged:
 			case c.Type == loop.OutcomeText:
 				value = v.Text
 			case c.Type == loop.OutcomeTruth:

@@ -13,6 +13,9 @@ owner: perception-team
 # control.
 strategy: hone
 
+# auto also steers by weak classes and by outcomes on unseen samples; slices does not.
+failures: auto
+
 # The base is the space's target, smoothed towards uniform so that every level gets samples:
 # (1-floor)*target + floor/levels. 1 is uniform.
 floor: 0.2

@@ -5,6 +5,9 @@ import "hone/loop/evidence"
 // Association is an alias of [evidence.Association].
 type Association = evidence.Association
 
+// ClassResults is an alias of [evidence.ClassResults].
+type ClassResults = evidence.ClassResults
+
 // CodePlace is an alias of [evidence.CodePlace].
 type CodePlace = evidence.CodePlace
 

@@ -104,7 +104,8 @@ func writeBoosts(w io.Writer, d *api.Decision) {
 			humanize.Percent(component.Share), humanize.Thousands(component.Quota), arm)
 		if component.Reason != nil {
 			cmdutil.Paragraph(w, "    ", component.Reason.Sentence)
-			if isFadingOut := component.Reason.Value <= 0; !isFadingOut { // Value is the strategy's score for the slice
+			isFadingOut := component.Reason.Value <= 0 // Value is the strategy's score for the slice
+			if !isFadingOut && component.Reason.Class == "" {
 				cmdutil.Paragraph(w, "    ", significance(component.Reason))
 			}
 		}

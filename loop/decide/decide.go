@@ -226,8 +226,12 @@ func (d *decision) decideMixture() error {
 	}
 
 	// A coverage part makes one sample of each of a list of slices, and a replay part repeats the scenarios of
-	// failures. They come after the step, because the trust region does not apply to them.
+	// failures. They and the weak classes come after the step, because the trust region does not apply to them.
 	mixture, err = d.addCoverage(mixture)
+	if err != nil {
+		return err
+	}
+	mixture, err = d.boostWeakClasses(mixture)
 	if err != nil {
 		return err
 	}
@@ -273,7 +277,9 @@ func (d *decision) complete() (space.Round, error) {
 }
 
 // followsFailures reports whether results by class and outcomes on unseen samples may steer this round.
-func (d *decision) followsFailures() bool { return d.budget.FollowFailures && FollowsFailures(d.policy) }
+func (d *decision) followsFailures() bool {
+	return d.budget.FollowFailures && FollowsFailures(d.policy)
+}
 
 // note adds a note of the given kind to the round.
 func (d *decision) note(kind *roundnote.Kind, args ...any) { d.record(kind.With(args...)) }

@@ -5,6 +5,7 @@
 //
 //   - policy*.go: policies, their overrides and their differences
 //   - strategy*.go: one file per strategy
+//   - classes*.go: more samples for weak classes
 //   - simulation*.go: what-if analysis of a policy's mixture, and off-policy estimates of its failure rate
 //   - narrow_range.go: advice on the space, derived from a decided round
 //   - all other files: the steps of Decide, starting in decide.go

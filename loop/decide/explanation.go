@@ -20,6 +20,8 @@ func explain(s *space.Space, c *space.Component) string {
 	// Value is the slice's acquisition value (see valueSlice). If it is 0, the evidence does not ask for the component,
 	// which has another cause: a pin, a protection, a quarantine, or a share that the trust region removes gradually.
 	switch {
+	case reason.Class != "":
+		return explainWeakClass(s, c)
 	case reason.Value == 0 && reason.Pin != nil:
 		return fmt.Sprintf("%s The component gets %d samples.", explainPin(s, c.Slice, reason.Pin), c.Quota)
 	case reason.Value == 0 && reason.Protected > 0:

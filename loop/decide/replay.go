@@ -48,18 +48,8 @@ func (d *decision) replayFailures(mixture []mixturePart) ([]mixturePart, error) 
 		return mixture, nil
 	}
 
-	// free is what the boosts leave of Shares.Boosted. The replay takes a part of it that grows with the number of
-	// failures, and never takes the base (part 0) below its minimum. The curriculum schedule scales it like a boost.
-	pinned, protectedDeficit := d.protected.reservedShares()
-	free := d.policy.Shares.Boosted * (1 - pinned - protectedDeficit)
-	for i := 1; i < len(mixture); i++ {
-		if !d.protected.hasFixedShare(&mixture[i]) {
-			free -= mixture[i].share
-		}
-	}
-
-	available := min(free, mixture[0].share-d.policy.Shares.Base)
-	share := available * d.scheduleFraction() * count / (count + replayHalfSaturation)
+	// The replay takes a part of the unused share that grows with the number of failures.
+	share := d.unusedShare(mixture) * count / (count + replayHalfSaturation)
 	if share < d.policy.Shares.Smallest {
 		return mixture, nil
 	}
@@ -79,25 +69,46 @@ func (d *decision) replayFailures(mixture []mixturePart) ([]mixturePart, error) 
 		share:  share,
 		reason: untestedReason(sentence),
 	}
+	return d.takeFromBase(mixture, []mixturePart{part}), nil
+}
+
+// unusedShare returns what a mixture leaves of Shares.Boosted, but no more than the base (part 0) has above its minimum.
+// The curriculum schedule scales it like a boost.
+func (d *decision) unusedShare(mixture []mixturePart) float64 {
+	pinned, protectedDeficit := d.protected.reservedShares()
+	free := d.policy.Shares.Boosted * (1 - pinned - protectedDeficit)
+	for i := 1; i < len(mixture); i++ {
+		if !d.protected.hasFixedShare(&mixture[i]) {
+			free -= mixture[i].share
+		}
+	}
+	return min(free, mixture[0].share-d.policy.Shares.Base) * d.scheduleFraction()
+}
+
+// takeFromBase adds parts to a mixture, at the expense of the base.
+func (d *decision) takeFromBase(mixture, added []mixturePart) []mixturePart {
 	out := slices.Clone(mixture)
-	out[0].share -= share
+	out[0].share -= lists.Sum(shares(added))
+	withSlice := lists.Filter(added, func(part mixturePart) bool { return !part.replay })
+	replay := lists.Filter(added, func(part mixturePart) bool { return part.replay })
 
 	// Insert the new parts before the coverage part, if there is one, which must stay last: see allocateTraining. So
-	// far only that part can have rows. Clip keeps addMissingParts from appending over it.
+	// far only that part can have rows.
 	end := len(out)
 	if len(out[end-1].rows) > 0 {
 		end--
 	}
-	others := d.protected.addMissingParts(d, slices.Clip(out[:end]))
-	out = slices.Concat(others, []mixturePart{part}, out[end:])
-	return d.protected.enforceInPlace(out), nil
+	others := d.protected.addMissingParts(d, slices.Concat(out[:end], withSlice))
+	out = slices.Concat(others, replay, out[end:])
+	return d.protected.enforceInPlace(out)
 }
 
 // replayable lists and counts the failures that have at least one known level. It excludes those in slices
 // that the round already handles. count is a sum of severities, so a graded failure may count as less than one.
 func (d *decision) replayable(mixture []mixturePart) (failures []failure, count float64) {
-	handled := d.slicesExemptFromReplay(mixture)
-	for _, objective := range d.objectives() {
+	handled := d.handledSlices(mixture)
+	for index, objective := range d.objectives() {
+		classFactor := d.classFactorOf(index) // a failure that has only its class is left to boostWeakClasses
 		e := objective.evidence
 		for i := range e.Len() {
 			// Keep the newest version's failures on real examples, if they have a known level and lie in no handled
@@ -106,9 +117,8 @@ func (d *decision) replayable(mixture []mixturePart) (failures []failure, count 
 				continue
 			}
 
-			hasLevel := func(column []space.Code) bool { return column[i].IsLevel() }
 			containsLine := func(slice space.Slice) bool { return evidence.MatchesLine(e, slice, i) }
-			if !slices.ContainsFunc(e.Codes, hasLevel) || slices.ContainsFunc(handled, containsLine) {
+			if !hasLevelBesides(e, i, classFactor) || slices.ContainsFunc(handled, containsLine) {
 				continue
 			}
 
@@ -121,12 +131,12 @@ func (d *decision) replayable(mixture []mixturePart) (failures []failure, count 
 	return failures, count
 }
 
-// slicesExemptFromReplay lists the slices that the round already handles: banned, boosted or pinned, damped, or not
+// handledSlices lists the slices that the round already handles: banned, boosted or pinned, damped, or not
 // reproduced by the generator (the twin test).
-func (d *decision) slicesExemptFromReplay(mixture []mixturePart) []space.Slice {
+func (d *decision) handledSlices(mixture []mixturePart) []space.Slice {
 	handled := slices.Clone(d.protected.bans)
 	for i := range mixture {
-		if slice := mixture[i].cell.Slice; len(slice) > 0 {
+		if slice := mixture[i].cell.Slice; len(slice) > 0 && !isForWeakClass(mixture[i]) {
 			handled = append(handled, slice)
 		}
 	}

@@ -2,6 +2,7 @@ package roundnote
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -30,6 +31,7 @@ func Show(sentences []string, coded []Note, c Context) (shown []string) {
 	const enoughRows = "Sample scores steer this round, and need no more outcomes than the %s of %s. " +
 		"To boost failing slices as well, post %s or more with factors."
 
+	hasWeakClasses := slices.ContainsFunc(coded, func(note Note) bool { return note.Code == WeakClasses.code })
 	for _, sentence := range sentences {
 		kind, args := identify(sentence, coded)
 		if phrase, ok := rewordings[kind]; ok {
@@ -40,6 +42,8 @@ func Show(sentences []string, coded []Note, c Context) (shown []string) {
 		case TooFewRows, TooFewRowsButTilted, TooFewRowsForDeployment:
 			if c.Tilted {
 				sentence = fmt.Sprintf(enoughRows, args[0], "the newest model", args[1])
+			} else if hasWeakClasses {
+				sentence = strings.Replace(sentence, ", and the round moves towards the base", " besides the classes", 1)
 			}
 		case TooFewRowsOfObjective:
 			if c.Tilted {

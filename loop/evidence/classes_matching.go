@@ -1,0 +1,73 @@
+package evidence
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+
+	"hone/internal/lists"
+	"hone/loop/space"
+)
+
+// ClassFactor returns the factor or derived label whose levels the distinct labels name, or "" if there is none.
+//
+// The one named label, or else quotaBy, needs two matches. Any other must be the only one that matches most labels.
+func ClassFactor(s *space.Space, quotaBy string, labels []string) string {
+	candidates := lists.Map(s.Derived, func(d space.Derived) string { return d.Name })
+	for _, factor := range s.Factors {
+		if factor.Kind != space.Numeric {
+			candidates = append(candidates, factor.Name)
+		}
+	}
+	matches := func(factor string) int {
+		return lists.Count(MatchClasses(ClassNames(s, factor), labels), func(level int) bool { return level >= 0 })
+	}
+
+	for _, preferred := range []string{space.CriterionLabel, quotaBy} {
+		factor, exists := lists.First(candidates, func(name string) bool { return strings.EqualFold(name, preferred) })
+		if exists && matches(factor) >= min(2, len(labels)) {
+			return factor
+		}
+	}
+
+	// Labels such as yes and no would match an unrelated factor by chance.
+	isSpecific := func(label string) bool {
+		return !slices.Contains([]string{"0", "1", "no", "yes", "false", "true"}, strings.ToLower(label))
+	}
+	fitting := lists.Filter(candidates, func(factor string) bool { return 2*matches(factor) > len(labels) })
+	if len(fitting) != 1 || !slices.ContainsFunc(labels, isSpecific) {
+		return ""
+	}
+	return fitting[0]
+}
+
+// MatchClasses returns the index of each label among the levels, or -1. Case and separators are ignored, unless they
+// tell two levels apart: "Hex nut" matches hex_nut.
+func MatchClasses(levels, labels []string) []int {
+	exact := map[string]int{}
+	similar := map[string][]int{}
+	for i, level := range levels {
+		exact[level] = i
+		key := normalizeClass(level)
+		similar[key] = append(similar[key], i)
+	}
+
+	return lists.Map(labels, func(label string) int {
+		if level, ok := exact[label]; ok {
+			return level
+		}
+		if found := similar[normalizeClass(label)]; len(found) == 1 {
+			return found[0]
+		}
+		return -1
+	})
+}
+
+// normalizeClass lowers a name's case and removes its separators. A number keeps its sign and point, but 3.0 becomes 3.
+func normalizeClass(name string) string {
+	if !strings.ContainsFunc(name, unicode.IsLetter) {
+		return strings.TrimSuffix(name, ".0")
+	}
+	isSeparator := func(r rune) bool { return strings.ContainsRune(" _-./", r) }
+	return strings.Join(strings.FieldsFunc(strings.ToLower(name), isSeparator), "")
+}
