@@ -37,23 +37,13 @@ func SplitChanges(all []api.SliceChange) (worse, better []api.SliceChange) {
 
 // findChanges lists the classes and levels in which the sides differ most.
 func (r *Request) findChanges(ctx context.Context, out *Result) error {
-	// A criterion is the measure that replaces accuracy. Each slice is measured by its metric alone: the worst of
-	// several slices (WorstOf) and a figure of the whole set (WholeSet) say nothing about one slice.
-	request := *r
-	if c := r.Criterion; c != nil {
-		request.Criterion = &loop.Criterion{Metric: c.Metric, Quantile: c.Quantile}
-		if c.WholeSet {
-			request.Criterion = nil // the outcomes of single examples, if there are any, show their accuracy
-		}
-	}
-	var figure Result // holds only the metric and its direction
-	figure.Metric, figure.Direction = request.describeFigure()
-	out.ChangeMetric = figure.Metric
-
-	changes, err := request.measureSlices(ctx, &out.Set, &figure)
+	cells, figure, err := r.sliceFigures(ctx, out)
 	if err != nil {
 		return err
 	}
+
+	out.ChangeMetric = figure.Metric
+	changes := rankChanges(cells, figure)
 	if len(changes) == 0 {
 		out.Findings = append(out.Findings,
 			"To see which classes and slices changed, post each example's outcome with its label or scenario.")
@@ -94,39 +84,64 @@ func (r *Request) findChanges(ctx context.Context, out *Result) error {
 	return nil
 }
 
-// measureSlices sums the seeds' figures in each label and level that has enough examples. The largest changes come first.
-func (r *Request) measureSlices(ctx context.Context, set *Set, figure *Result) ([]change, error) {
-	factors := space.FactorNames(r.Space)
-	factors = lists.AppendUnique(factors, space.CriterionLabel)
+// sliceFigures returns each seed's cells of the classes and levels, and a result that has only their metric and its
+// direction.
+func (r *Request) sliceFigures(ctx context.Context, out *Result) (cells []cell, figure *Result, err error) {
+	request := *r
+	figure = &Result{}
+	if out.wholeSet {
+		// A trainer may name the classes' metric differently from the whole set's, as with AP and mAP.
+		for _, metric := range append([]string{r.Criterion.Metric}, space.MetricNames(r.Space, *r.Task)...) {
+			request.Criterion = &loop.Criterion{Metric: metric}
+			cells, err = request.classCells(ctx, &out.Set)
+			if err != nil || len(cells) > 0 {
+				_, figure.Direction = request.describeFigure()
+				figure.Metric = metric
+				return cells, figure, err
+			}
+		}
+		request.Criterion = nil // the outcomes of single examples, if there are any, show their accuracy
+	} else if c := r.Criterion; c != nil {
+		request.Criterion = &loop.Criterion{Metric: c.Metric, Quantile: c.Quantile} // one slice has no worst level
+	}
 
-	byName := map[string]change{}
+	figure.Metric, figure.Direction = request.describeFigure()
+	cells, err = request.measureSlices(ctx, out.Set)
+	return cells, figure, err
+}
+
+// measureSlices returns each seed's cells of the labels and levels that have enough examples.
+func (r *Request) measureSlices(ctx context.Context, set Set) (cells []cell, _ error) {
+	factors := lists.AppendUnique(space.FactorNames(r.Space), space.CriterionLabel)
+
 	// Measure several factors per query, but fewer for a larger set, so that the rows stay within maxMeasuredRows.
 	for batch := range slices.Chunk(factors, max(1, maxMeasuredRows/set.Rows)) {
-		bySeed, err := r.measure(ctx, set, batch, 0) // no folds: there is no interval
+		bySeed, err := r.measure(ctx, &set, batch, 0) // no folds: there is no interval
 		// Factors with too many levels to measure are left out.
 		if _, fatal := Obstacle(err); fatal != nil {
 			return nil, fatal
 		}
+		cells = append(cells, slices.Concat(bySeed...)...)
+	}
+	return lists.Filter(cells, func(c cell) bool { return c.Slice != allExamples && c.Groups >= minSliceGroups }), nil
+}
 
-		for _, cell := range slices.Concat(bySeed...) {
-			// A cell has both sides' values for one slice and one seed.
-			if cell.Slice == allExamples || cell.Groups < minSliceGroups {
-				continue
-			}
-
-			gain := figure.gainOf(cell.values())
-			c := byName[cell.Slice]
-			c.Slice = cell.Slice
-			c.Control += cell.Control
-			c.Value += cell.Model
-			c.gains = append(c.gains, gain)
-			c.weight += gain * math.Sqrt(float64(cell.Groups))
-			byName[cell.Slice] = c
-		}
+// rankChanges sums the seeds' figures in each slice. The largest changes come first.
+func rankChanges(cells []cell, figure *Result) []change {
+	byName := map[string]change{}
+	for _, cell := range cells {
+		gain := figure.gainOf(cell.values())
+		c := byName[cell.Slice]
+		c.Slice = cell.Slice
+		c.Control += cell.Control
+		c.Value += cell.Model
+		c.gains = append(c.gains, gain)
+		c.weight += gain * math.Sqrt(float64(cell.Groups))
+		byName[cell.Slice] = c
 	}
 	return slices.SortedFunc(maps.Values(byName), func(a, b change) int {
 		return cmp.Or(cmp.Compare(math.Abs(b.weight), math.Abs(a.weight)), cmp.Compare(a.Slice, b.Slice))
-	}), nil
+	})
 }
 
 // findShifts lists the factors whose distribution differs between the sides' samples, the largest difference first. It

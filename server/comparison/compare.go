@@ -94,8 +94,8 @@ type Result struct {
 	// the target.
 	unpaired  int64
 	offTarget bool
-	// missing counts, for a criterion, the examples that each side lacks. dependsOnMissing says that missing outcomes
-	// leave the result undecided.
+	// missing counts, for a criterion, the examples or classes that each side lacks. dependsOnMissing says that
+	// missing outcomes leave the result undecided.
 	missing          [2]int64
 	dependsOnMissing bool
 
@@ -243,7 +243,9 @@ func (r *Request) warn(out *Result) {
 	if !out.HeldOut {
 		add(notHeldOut, out.Set.Used)
 	}
-	if n := out.unpaired; n > 0 {
+	if out.Set.HasCounts && out.lacksOutcomes() {
+		add("The models' counts have different totals, so one side lacks outcomes.")
+	} else if n := out.unpaired; n > 0 {
 		add("The models were evaluated on partly different examples: the comparison omits the %s that one side lacks.",
 			humanize.Thousands(n))
 	}

@@ -43,6 +43,17 @@ func (s *Sums) add(other *Sums) {
 	}
 }
 
+// unpair removes the covariance between the sides, as if each had been evaluated on examples of its own. That among a
+// side's seeds remains. For counts it is the largest possible, because every model's failures are numbered first.
+func (s *Sums) unpair() {
+	for control := range 2 {
+		for model := 2; model < 4; model++ {
+			s.Products[control][model] = 0
+			s.Products[model][control] = 0
+		}
+	}
+}
+
 // countInBatches is like count, but counts a few seeds at a time, because a query's memory grows with its models.
 //
 // If all seeds share their examples, the later batches contribute only their runs. The variance from the sampling of
@@ -120,6 +131,9 @@ func (r *Request) count(ctx context.Context, set *Set) ([]Counts, error) {
 			return nil, err
 		}
 		for _, row := range rows {
+			if set.HasCounts {
+				row.unpair()
+			}
 			out[row.Slice].All.add(&row.Sums)
 			if row.Target {
 				out[row.Slice].Target.add(&row.Sums)
@@ -142,9 +156,11 @@ func (r *Request) count(ctx context.Context, set *Set) ([]Counts, error) {
 //	             _na, _ka       (_n0) / 1, (_k0) / 1               the means of side 0; _nb and _kb are side 1's
 func (r *Request) countQuery(set *Set, partitions, partition int) string {
 	// The factors' levels are needed only to assign rows to slices.
-	var levels, aggregatedLevels []string
-	if len(r.Slices) > 0 {
-		for _, f := range r.Space.Factors {
+	levels := []string{"NULL"} // keeps the list valid without slices
+	var aggregatedLevels []string
+	for i, f := range r.Space.Factors {
+		isUsed := slices.ContainsFunc(slices.Concat(r.Slices...), func(p loop.Predicate) bool { return p.Factor == i })
+		if isUsed {
 			column := api.LevelColumn(&f)
 			levels = append(levels, column)
 			aggregatedLevels = append(aggregatedLevels, "any_value("+column+") AS "+column)
@@ -160,7 +176,7 @@ func (r *Request) countQuery(set *Set, partitions, partition int) string {
 	present := r.perModel("_has#")
 	for i, m := range r.models() {
 		outcomes = append(outcomes, queries.Text("counted_outcomes",
-			i, r.identifiedOutcomes(m, set), r.object(), sqlList(levels), partitions, partition))
+			i, r.identifiedOutcomes(m, set), r.object(), isAnonymous, sqlList(levels), partitions, partition))
 
 		// An example is paired for the model if all of these models were evaluated on it.
 		required := present
@@ -170,7 +186,9 @@ func (r *Request) countQuery(set *Set, partitions, partition int) string {
 			seed := i % controls
 			required = []string{present[seed], present[controls+seed]}
 		}
-		pairings = append(pairings, fmt.Sprint(strings.Join(required, " AND "), " AS _paired", i))
+		// Anonymous examples all count: to cut two counts to the same total would drop only successes.
+		pairings = append(pairings,
+			fmt.Sprintf("if(_anonymous, _has%[1]d, %[2]s) AS _paired%[1]d", i, strings.Join(required, " AND ")))
 	}
 
 	means, products := r.covarianceColumns()

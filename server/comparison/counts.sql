@@ -1,8 +1,9 @@
--- name: counted_outcomes(model, outcomes, object, levels, partitions, partition)
+-- name: counted_outcomes(model, outcomes, object, is_anonymous, levels, partitions, partition)
 -- A model's outcomes in one partition of the groups. Grouping by a hash is twice as fast as by a string.
 -- example: model = 0
 -- example: outcomes = {identified_by_name}
 -- example: object = object
+-- example: is_anonymous = false
 -- example: levels = weather
 SELECT
 	$model AS _model,
@@ -13,6 +14,9 @@ SELECT
 	starts_with({object}, 'true:') AS _is_true_object,
 	if("group" <> example, hash("group"), NULL) AS _group,
 	_source,
+	{is_anonymous} AS _anonymous,
+	-- The same number of a count may stand for another scenario in each model.
+	if(_anonymous, hash({levels}), 0) AS _scenario,
 	{levels}
 FROM ({outcomes})
 WHERE hash("group") % $partitions = $partition
@@ -60,12 +64,13 @@ WITH objects AS (
 		_task,
 		_object,
 		bool_or(_is_true_object) AS _is_true_object,
+		bool_or(_anonymous) AS _anonymous,
 		min(_group) AS _named_group,
 		coalesce(bool_and(_source = 'target'), false) AS _target,
 		{rates},
 		{any_levels}
 	FROM ({outcomes})
-	GROUP BY _example, _task, _object
+	GROUP BY _example, _task, _object, _scenario
 ), examples AS (
 	-- Adds the example's group, and whether each model was evaluated on the example.
 	SELECT *, coalesce(min(_named_group) OVER example, _example) AS _group, {presence}

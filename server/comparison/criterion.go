@@ -92,6 +92,10 @@ func (r *Request) describeFigure() (name string, direction loop.Direction) {
 //	weather=fog  noFold   the worst of the levels is the seed's value
 //	weather=fog  0 to 19  the worst of the levels without that fold goes into its replicate
 func (r *Request) compareCriterion(ctx context.Context, out *Result) (usable bool, _ error) {
+	if r.Criterion.WholeSet || (out.Set.OnlySummaries && !r.measuresCorrectness()) {
+		return r.compareSummaries(ctx, out)
+	}
+
 	bySeed, err := r.measure(ctx, &out.Set, r.Criterion.WorstOf, folds)
 	if err != nil {
 		return false, err
@@ -101,25 +105,21 @@ func (r *Request) compareCriterion(ctx context.Context, out *Result) (usable boo
 
 // summariseCells fills in out from each seed's cells.
 func (r *Request) summariseCells(out *Result, bySeed [][]cell) (usable bool, _ error) {
-	c := r.Criterion
 	replicates := make([]float64, folds) // the mean gain without each fold
 	usedFolds := 0                       // fewer than folds if there are fewer groups
 
 	// Each seed adds a run, and its share of each replicate.
 	for _, cells := range bySeed {
 		whole := lists.Find(cells, func(c *cell) bool { return c.Slice == allExamples && c.Omitted == noFold })
-		if whole == nil || (!c.WholeSet && whole.Groups < r.minGroups()) {
+		if whole == nil || whole.Groups < r.minGroups() {
 			return false, nil
 		}
-		values, err := r.criterionValues(out, cells, whole)
+		values, err := r.criterionValues(out, cells)
 		if err != nil {
 			return false, err
 		}
 
 		out.addRun(values[noFold])
-		if c.WholeSet { // a single posted value has no examples to omit
-			continue
-		}
 		out.Examples = max(out.Examples, whole.Examples)
 		out.unpaired = max(out.unpaired, whole.Missing[0]+whole.Missing[1])
 		for side, missing := range whole.Missing {
@@ -132,22 +132,14 @@ func (r *Request) summariseCells(out *Result, bySeed [][]cell) (usable bool, _ e
 		}
 	}
 
-	if c.WholeSet {
-		out.summariseWholeSet()
-	} else {
-		out.summariseRuns(jackknifeMargin(replicates[:usedFolds]))
-	}
+	out.summariseRuns(jackknifeMargin(replicates[:usedFolds]))
 	return true, nil
 }
 
 // criterionValues returns both sides' values of the criterion for one seed, keyed by the omitted fold or noFold. A
-// side's value is that of its worst candidate slice. whole is the cell of all examples.
-func (r *Request) criterionValues(out *Result, cells []cell, whole *cell) (map[int][2]float64, error) {
+// side's value is that of its worst candidate slice.
+func (r *Request) criterionValues(out *Result, cells []cell) (map[int][2]float64, error) {
 	c := r.Criterion
-	if c.WholeSet && whole.Examples > 1 {
-		return nil, invalid.Errorf("verdict", "%s is a metric of the whole set, but %d examples have it", c.Metric,
-			whole.Examples).WithRemedy("post it once, in a row without an example")
-	}
 
 	// Without WorstOf, the only candidate is allExamples. With it, the candidates are the slices that have
 	// enough groups.

@@ -27,5 +27,5 @@
 //
 // No result mixes evaluation sets, or counts an example for only one side unless asked to. No interval or
 // conclusion leaves out the variation between training runs, or the earlier looks at an experiment. No side wins
-// because it lacks outcomes. Names are quoted in SQL.
+// because it lacks outcomes. Totals never count as examples, and counts are never paired. Names are quoted in SQL.
 package comparison

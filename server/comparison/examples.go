@@ -79,14 +79,15 @@ func (r *Request) Inspect(ctx context.Context) (Set, error) {
 }
 
 // Examples lists the examples of a model on a set. The model is Sides[1][0], and its optional control is Sides[0][0].
-// With a control, it lists the examples that both were evaluated on.
+// With a control, it lists the examples that both were evaluated on. Counts do not say which examples a model has fixed
+// or broken, so with them the control is ignored.
 func (r *Request) Examples(ctx context.Context, set *Set, listing *Listing) (Page, error) {
 	model := r.Sides[1][0]
 	sortValue, scoreJoin, err := r.sortValue(listing.Sort, OfModels(model.String()))
 	if err != nil {
 		return Page{}, err
 	}
-	hasControl := len(r.Sides[0]) > 0
+	hasControl := len(r.Sides[0]) > 0 && !set.HasCounts
 	if hasControl {
 		if err := r.check(); err != nil {
 			return Page{}, err
@@ -97,7 +98,7 @@ func (r *Request) Examples(ctx context.Context, set *Set, listing *Listing) (Pag
 	filters := resultFilters(hasControl)
 	if filters[listing.Result] == "" {
 		return Page{}, invalid.Errorf("result", "%q is not a result here", listing.Result).
-			WithRemedy("use right or wrong or, with a second model, fixed or broken")
+			WithRemedy("use right or wrong or, with a second model and named examples, fixed or broken")
 	}
 	counts := lists.Map(lists.SortedKeys(filters), func(result string) string {
 		return fmt.Sprintf("'%s': count(*) FILTER (%s)", result, filters[result])
@@ -139,7 +140,7 @@ func (r *Request) examplesQuery(set *Set, where string, cell Cell, sortColumn st
 	if set.oneOutcomePerExample {
 		examples = queries.Text("simple_examples", outcomes, sortColumn)
 	}
-	if len(r.Sides[0]) == 0 {
+	if len(r.Sides[0]) == 0 || set.HasCounts {
 		return queries.Text("without_control", examples)
 	}
 

@@ -67,7 +67,8 @@ func (r *Request) measurement(set *Set, factors []string, seed, first, end int) 
 
 	control := r.identifiedOutcomes(r.Sides[0][seed], set)
 	model := r.identifiedOutcomes(r.Sides[1][seed], set)
-	return queries.Text("measurement", seed, control, model, sqlList(sliceNames), value, summary, folds, first, end)
+	return queries.Text("measurement",
+		seed, control, model, sqlList(sliceNames), value, summary, isAnonymous, folds, first, end)
 }
 
 // measure computes each seed's figures on a set, for all examples and for each level of the factors, which may include

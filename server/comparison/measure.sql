@@ -1,4 +1,4 @@
--- name: measurement(seed, control, model, slices, value, summary, folds, first, end)
+-- name: measurement(seed, control, model, slices, value, summary, is_anonymous, folds, first, end)
 -- The figures of one seed's two models, by slice and by the fold that is left out: each of first to end - 1 in turn.
 -- See Request.measure and cell.
 -- example: control = {identified_by_name}
@@ -6,6 +6,7 @@
 -- example: slices = '', 'weather=' || weather::VARCHAR
 -- example: value = iou
 -- example: summary = avg(_value)
+-- example: is_anonymous = false
 -- example: first = -1
 -- example: end = 20
 WITH outcomes AS (
@@ -15,20 +16,25 @@ WITH outcomes AS (
 		{value} AS _value,
 		if("group" <> example, hash("group"), _example) AS _group,
 		coalesce(_source = 'target', false) AS _target,
+		{is_anonymous} AS _anonymous,
 		[{slices}] AS _slices
 	FROM (SELECT 0 AS _side, * FROM ({control}) UNION ALL SELECT 1, * FROM ({model}))
 ), examples AS (
 	SELECT _example, min(_group) AS _group, bool_and(_target) AS _target, min(_side) < max(_side) AS _paired,
-		min(_side) AS _first_side
+		min(_side) AS _first_side, bool_or(_anonymous) AS _anonymous
 	FROM outcomes
 	GROUP BY _example
 ), counted AS (
 	-- As for accuracy, only the examples that were drawn from the target count, unless there are too few.
-	SELECT *, (dense_rank() OVER (ORDER BY _group) - 1) % $folds AS _fold
+	-- Anonymous examples have no pairs, so the sides divide them into folds independently, but alike in all seeds.
+	SELECT
+		*,
+		(dense_rank() OVER (ORDER BY _group) - 1) % $folds AS _control_fold,
+		(dense_rank() OVER (ORDER BY if(_anonymous, hash(_group), _group)) - 1) % $folds AS _model_fold
 	FROM examples
-	WHERE _paired AND (_target OR (SELECT count(*) FROM examples WHERE _paired AND _target) < 2)
+	WHERE (_paired OR _anonymous) AND (_target OR (SELECT count(*) FROM examples WHERE _paired AND _target) < 2)
 ), sliced AS (
-	SELECT counted.*, _side, _value, unnest(_slices) AS _slice
+	SELECT counted.*, _side, _value, if(_side = 0, _control_fold, _model_fold) AS _fold, unnest(_slices) AS _slice
 	FROM outcomes
 	JOIN counted USING (_example)
 )

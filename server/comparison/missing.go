@@ -8,6 +8,7 @@ package comparison
 const (
 	missingWarning = "The leading model lacks outcomes that the other has. If it failed on those, it may not be better."
 	missingRemedy  = "To decide, report every example for both models, as a failure where a model gives no answer."
+	classRemedy    = "To decide, report every class for both models."
 )
 
 // widen extends an interval of side 1's gain in accuracy to the worst case for either side.
@@ -43,6 +44,10 @@ func (r *Result) allowForMissing() {
 		r.Conclusion = Undecided
 		r.MoreSeeds = 0
 	}
+}
+
+func (r *Result) lacksOutcomes() bool {
+	return r.missing != [2]int64{} || (r.Overall != nil && r.Overall.Missing != [2]float64{})
 }
 
 func (r *Result) leaderLacksOutcomes() bool {

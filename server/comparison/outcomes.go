@@ -55,7 +55,12 @@ func (r *Request) outcomes(m Model) string {
 // [api.PlaceOf]) and by the campaign's seed: campaigns with one seed draw the same scenario at the same place, even if
 // the generator does not reproduce the bytes.
 func (r *Request) identifiedOutcomes(m Model, set *Set) string {
-	outcomes := queries.Text("outcomes_on_set", r.outcomes(m), r.rebinned(), onSet(set.Of(m)))
+	isExample := onSet(set.Of(m))
+	if set.HasSummaries {
+		isExample += " AND NOT " + isSummary
+	}
+
+	outcomes := queries.Text("outcomes_on_set", r.outcomes(m), r.rebinned(), isExample)
 	campaign := loop.EvaluatedCampaign(set.Of(m))
 	if campaign == "" {
 		return queries.Text("identified_by_name", outcomes)

@@ -90,15 +90,18 @@ func (r *Result) Scope() string {
 	if r.wholeSet { // there are no examples to pair
 		text = "Measured on " + set + ". "
 		examples = "and an assumed error from the choice of that set's examples, which only their outcomes could measure"
+	} else if r.Set.HasCounts {
+		text = "Counted on " + set + ". Counts do not say which examples both models got right, " +
+			"so they give a wider interval than a row for each example. "
 	}
-	if strings.Contains(r.Metric, ofTheWorst) {
+	if strings.Contains(r.Metric, ofTheWorst) && !r.wholeSet {
 		text += "The lowest of many measured values is too low by chance, so each model's worst is corrected for that. "
 	}
 
 	if r.dependsOnMissing && !r.hasInterval {
 		return text + "Outcomes are missing, so there is no interval."
 	}
-	if r.Overall != nil && r.Overall.Missing != [2]float64{} {
+	if r.Overall != nil && r.lacksOutcomes() {
 		examples += ", and allows for the missing outcomes"
 	}
 	if r.arms > 1 {
@@ -120,6 +123,8 @@ func (r *Result) Outlook() string {
 	command := fmt.Sprintf("hone run --seeds %d", r.Seeds+r.MoreSeeds)
 	more := humanize.Count(r.MoreSeeds, "more seed")
 	switch {
+	case r.dependsOnMissing && r.wholeSet:
+		return classRemedy
 	case r.dependsOnMissing:
 		return missingRemedy
 	case !r.hasInterval:
@@ -128,7 +133,7 @@ func (r *Result) Outlook() string {
 		return fmt.Sprintf("The interval is wide, because the planned seeds are not all finished: %s.", command)
 	case r.MoreSeeds > 0:
 		return fmt.Sprintf("If the gain and its variation stay as they are, about %s will decide: %s.", more, command)
-	case r.wholeSet:
+	case r.wholeSet || r.Set.HasCounts:
 		return "More seeds are unlikely to decide: for a difference this small, post an outcome for each example."
 	case math.Abs(r.Gain) < r.exampleMargin: // the sampling of examples alone makes the interval include 0
 		return "More seeds are unlikely to decide: a difference this small needs more evaluation examples."

@@ -24,6 +24,10 @@ type Set struct {
 	Used string
 	// Rows is the largest number of outcomes that one of the models has on the set.
 	Rows int
+	// HasCounts says that some examples are known only by their number, as in a confusion matrix, and so have no pairs.
+	HasCounts bool
+	// HasSummaries says that some rows are about a class or the whole set, and OnlySummaries that a model has no others.
+	HasSummaries, OnlySummaries bool
 	// oneOutcomePerExample also requires that all models have the same examples, and that none names a group. Listing
 	// them then needs no grouping, and joins only the control's failures.
 	oneOutcomePerExample bool
@@ -125,6 +129,8 @@ func (r *Request) setsQuery() string {
 		onSet(r.EvalSet),
 		nameOfSet,
 		loop.EvaluationSet(""), // the suffix of a generated set's name
+		isAnonymous,
+		isSummary,
 	)
 }
 
@@ -150,6 +156,10 @@ func (r *Request) noSharedSetError(rows []setRow) error {
 	}
 	if r.Criterion != nil {
 		problem += " (only outcomes with " + r.Criterion.Metric + " count)"
+	}
+	if metrics := r.Space.Metrics(); len(rows) == 0 && r.measuresCorrectness() && len(metrics) > 0 {
+		problem += fmt.Sprintf(` (accuracy needs examples or counts; to compare a metric, give its task a line such as `+
+			`"verdict: %s")`, metrics[0].Name)
 	}
 
 	for i, m := range r.models() {

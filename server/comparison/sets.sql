@@ -7,15 +7,17 @@ coalesce(nullif(split_part(eval_set, '@', 1), ''), $unnamed)
 -- name: numbered_outcomes(model, own_set, outcomes)
 -- A model's part of the outcomes in the query sets. own_set is the set that the model's campaign generates.
 -- example: own_set = 'c.eval'
-SELECT $model AS model, $own_set AS own_set, eval_set, _source, origin, posted_at
+SELECT $model AS model, $own_set AS own_set, eval_set, example, _source, origin, posted_at
 FROM ({outcomes})
 
--- name: sets(outcomes, models, campaigns, requested, version, on_requested, set_name, generated_suffix)
+-- name: sets(outcomes, models, campaigns, requested, version, on_requested, set_name, generated_suffix, is_anonymous, is_summary)
 -- The evaluation sets on which any of the models has outcomes, the best first. See Request.sets and setRow.
 -- example: outcomes = {numbered_outcomes}
 -- example: models = ['m@1']
 -- example: campaigns = ['c']
 -- example: on_requested = true
+-- example: is_anonymous = false
+-- example: is_summary = false
 WITH compared AS (
 	-- Here and below, the empty branch of a union supplies a column that an older server lacks.
 	FROM (FROM main.models UNION ALL BY NAME SELECT []::VARCHAR[] AS overlapping WHERE false)
@@ -58,6 +60,8 @@ WITH compared AS (
 		{set_name} AS set_name,
 		set_name = min(own_set) AS is_own,
 		count(*) AS outcomes,
+		count_if({is_anonymous}) AS anonymous,
+		count_if({is_summary}) AS summaries,
 		bool_or(_source IS NULL) AS has_training_rows,
 		coalesce(bool_or(_source = 'target'), false) AS from_target,
 		bool_and(origin = 'real') AS is_real,
@@ -103,6 +107,9 @@ SELECT
 	own,
 	max(reason) AS used,
 	max(outcomes) AS rows,
+	bool_or(anonymous > 0) AS has_counts,
+	bool_or(summaries > 0) AS has_summaries,
+	bool_or(summaries = outcomes) AS only_summaries,
 	list(model) AS models,
 	count(*) = len($models) AND if(own, bool_or(is_requested), bool_and(is_requested)) AS eligible,
 	if(

@@ -314,6 +314,9 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 			row.Change = badge{Text: "lower"}
 		}
 
+		if v.shownSet.HasCounts { // no example is known to be fixed or broken
+			result = "wrong"
+		}
 		if !impact.Differs { // the change is not significant
 			row.Change = badge{}
 		}
