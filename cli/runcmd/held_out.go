@@ -10,12 +10,19 @@ import (
 	"hone/api"
 	"hone/cli/runcmd/overlap"
 	"hone/cli/runcmd/project"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
-// readKnownExamples fills in r.known, and warns before any training if the validation images steer.
+// readKnownExamples fills in r.known, and warns before any training if the test examples steer.
 func (r *run) readKnownExamples(ctx context.Context) {
 	r.known = overlap.NewChecker(r.Project, r.client, r.Notef)
+	sets := lists.SortedKeys(r.Script.Outcomes)
+	if len(sets) > 0 && lists.Count(sets, r.known.ReadsSteeringResults) == len(sets) {
+		r.Notef("Warning: the verdict will be undecided, because the campaign learns from all results under outcomes " +
+			"in hone.yaml. For a verdict, press Ctrl-C, and add a set of other examples that learn_from does not name.")
+	}
+
 	isUndescribed := func(campaign string) bool { return !slices.Contains(r.entry.Described, campaign) }
 	if !slices.ContainsFunc(r.campaigns.Names(r.seeds), isUndescribed) {
 		return

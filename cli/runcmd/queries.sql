@@ -8,11 +8,12 @@ SELECT
 	)
 
 -- name: tested_examples(schema, line, version)
--- The examples that a model was tested on, except those that its own campaign generated.
-SELECT DISTINCT eval_set, example, coalesce(sample, '') AS sample, coalesce(uri, '') AS uri
+-- The examples that a model was tested on, except those that its own campaign generated. The sets share the limit.
+SELECT eval_set, example, coalesce(sample, '') AS sample, coalesce(uri, '') AS uri
 FROM "$schema".outcomes
 WHERE model_line = $line AND model_version = $version AND split_part(eval_set, '@', 1) NOT IN ($line, $line || '.eval')
-ORDER BY hash(example)
+GROUP BY eval_set, example, sample, uri
+ORDER BY row_number() OVER (PARTITION BY eval_set ORDER BY hash(example))
 LIMIT 10000
 
 -- name: declined_levels(schema, campaign, columns, prefix, last_attempt)

@@ -48,7 +48,8 @@ func (r *Request) models() []Model { return slices.Concat(r.Sides[0], r.Sides[1]
 
 // Result is a comparison. Accuracies and their differences are fractions.
 type Result struct {
-	// Conclusion is Better or Worse if Interval excludes 0, and otherwise Undecided.
+	// Conclusion is Better or Worse if Interval excludes 0, and otherwise Undecided. For campaigns, it also needs a
+	// held-out set.
 	Conclusion string
 	// Gain is the difference between Accuracy and Control, and is positive if side 1 is the better one. Interval is its
 	// 95% confidence interval. With too few runs to measure their variation, it spans all possible values.

@@ -169,5 +169,9 @@ func (r *Request) Campaigns(ctx context.Context, pairs []Pair) (Result, error) {
 
 	result, err := r.Compare(ctx)
 	result.request = r
+	if !result.HeldOut { // steering towards the test examples would pass for a gain
+		result.Conclusion = Undecided
+		result.MoreSeeds = 0
+	}
 	return result, err
 }

@@ -123,6 +123,9 @@ func (r *Result) Outlook() string {
 	command := fmt.Sprintf("hone run --seeds %d", r.Seeds+r.MoreSeeds)
 	more := humanize.Count(r.MoreSeeds, "more seed")
 	switch {
+	case !r.HeldOut:
+		return "Only held-out examples give a verdict, so more seeds will not decide. " +
+			"Report a further evaluation set, of examples that neither train nor steer."
 	case r.dependsOnMissing && r.wholeSet:
 		return classRemedy
 	case r.dependsOnMissing:

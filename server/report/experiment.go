@@ -254,6 +254,8 @@ func (e *Experiment) Next() step {
 			"check that the photographs or scores that steered are typical of the test examples.", e.ExportCommand}
 	case e.Summary.Project == "":
 		return step{Text: "To repeat a comparison over several seeds, run it as a project, with the key arms in hone.yaml."}
+	case !e.HeldOut:
+		return step{Text: e.Outlook}
 	case isUnchanged && e.ByLikeness:
 		return step{Text: "Hone found no setting that brings the samples closer to the photographs. " +
 			"To gain more, let the generator vary something new, or add photographs of other conditions."}

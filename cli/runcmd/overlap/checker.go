@@ -16,6 +16,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/aggregate"
 )
 
 // Checker has the contents that are the same for all models of a run.
@@ -87,9 +88,7 @@ func (k *Checker) OverlappingSets(
 	used := maps.Clone(k.steering)
 	hasOneSet := len(bySet) == 1
 	for set, examples := range bySet {
-		name := humanize.Unversioned(set)
-		namesSet := func(l loop.LearnFrom) bool { return strings.HasPrefix(l.EvalSet+"@", name+"@") }
-		if name != "" && slices.ContainsFunc(k.BaseCampaign.LearnFrom, namesSet) {
+		if k.isLearnedFrom(set) {
 			learned, err := k.testedContents(ctx, set, examples, false)
 			if err != nil {
 				return nil, err
@@ -100,6 +99,11 @@ func (k *Checker) OverlappingSets(
 	}
 
 	for _, set := range lists.SortedKeys(bySet) {
+		if k.ReadsSteeringResults(set) {
+			sets = append(sets, set)
+			continue
+		}
+
 		tested, err := k.testedContents(ctx, set, bySet[set], hasOneSet)
 
 		// The training data are read once, and only if there is something to compare them with.
@@ -111,12 +115,31 @@ func (k *Checker) OverlappingSets(
 		}
 
 		if overlap := tested.describeOverlap(used); overlap != "" {
-			k.notef("Warning: test examples of %s also train or steer, and so are not held out (%s).",
+			k.notef("Warning: test examples of %s also train or steer, and so are not held out (%s). "+
+				"Keep each image in one set only, and name it by its path from the project's folder.",
 				modelLine, overlap)
 			sets = append(sets, cmp.Or(set, loop.NoEvalSet))
 		}
 	}
 	return sets, nil
+}
+
+// isLearnedFrom reports whether learn_from names any version of a set.
+func (k *Checker) isLearnedFrom(set string) bool {
+	name := humanize.Unversioned(set)
+	namesSet := func(l loop.LearnFrom) bool { return humanize.Unversioned(l.EvalSet) == name }
+	return name != "" && slices.ContainsFunc(k.BaseCampaign.LearnFrom, namesSet)
+}
+
+// ReadsSteeringResults reports whether the key outcomes gives a set the same results as a set in learn_from, which may
+// be the set itself. The campaign's own evaluation set does not count, since each of its versions has new examples.
+func (k *Checker) ReadsSteeringResults(set string) bool {
+	for other, source := range k.Script.Outcomes {
+		if source == k.Script.Outcomes[set] && k.isLearnedFrom(other) && loop.EvaluatedCampaign(other) == "" {
+			return true
+		}
+	}
+	return false
 }
 
 // testedContents returns an evaluation set's examples, from the first of these that is known:
@@ -152,10 +175,11 @@ func (k *Checker) testedContents(
 		maps.Copy(tested, k.validation)
 	}
 	if len(tested) == 0 {
-		folders := append([]string{".", k.Script.Validation}, k.folders...)
-		for _, example := range examples {
-			tested.addNamedFile(cmp.Or(strings.TrimPrefix(example.URI, "file://"), example.Example), folders)
-		}
+		names := lists.Map(examples, func(e Example) string {
+			return cmp.Or(strings.TrimPrefix(e.URI, "file://"), e.Example)
+		})
+		names = slices.DeleteFunc(names, aggregate.IsReserved)
+		tested.addNamedFiles(names, k.foldersOf(set, names))
 	}
 	k.tested[set] = tested
 	return tested, nil

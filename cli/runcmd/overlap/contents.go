@@ -122,23 +122,3 @@ func (c contents) describeOverlap(other contents) string {
 	}
 	return humanize.Printable(fmt.Sprintf("%d of %d, such as: %s", len(shared), len(c), slices.Min(shared)))
 }
-
-// addNamedFile adds the image that an example's name stands for, in one of the folders that the training job names. It
-// adds nothing if the name fits different images, as 1.png often does.
-func (c contents) addNamedFile(name string, folders []string) {
-	found := contents{}
-	for _, dir := range folders {
-		path := name
-		if !filepath.IsAbs(name) {
-			path = filepath.Join(dir, name)
-		}
-		for _, extension := range []string{"", ".png", ".jpg"} {
-			if digest, isImage := fingerprintOfFile(path + extension); isImage {
-				found[digest] = path + extension
-			}
-		}
-	}
-	if len(found) == 1 {
-		maps.Copy(c, found)
-	}
-}
