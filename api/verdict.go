@@ -37,6 +37,15 @@ type Verdict struct {
 	Changes      []SliceChange `json:"changes,omitempty" doc:"Where the models differ most. These differences are not tested"`
 	ChangeMetric string        `json:"change_metric,omitempty" doc:"The figure of the changes; omitted if no slice could be measured"`
 	Shifts       []FactorShift `json:"shifts,omitempty" doc:"How the training samples differ"`
+	Steering     []Steering    `json:"steering,omitempty" doc:"What steered the arm. If nothing did, a warning says why"`
+}
+
+// Steering says which rounds of an arm one signal has steered.
+type Steering struct {
+	Signal   string   `json:"signal" doc:"photographs, gate_scores, sample_scores, weak_classes, failing_slices, replayed_failures, unseen_failures, objective or curriculum"`
+	Rounds   []int    `json:"rounds" doc:"The rounds that it steered in any seed"`
+	EvalSets []string `json:"eval_sets,omitempty" doc:"The evaluation sets that it read in the first seed"`
+	Sentence string   `json:"sentence"`
 }
 
 // SliceChange is a class or level in which an arm's models differ from the control's. Its values are means over seeds.

@@ -105,6 +105,9 @@ func writeSeeds(w io.Writer, e *api.Experiment) {
 	}
 	notes := slices.Clone(e.Obstacles)
 	for _, v := range e.Verdicts {
+		if steering := comparison.SteeringText(&v); steering != "" {
+			notes = append(notes, "Arm "+v.Arm+": "+steering)
+		}
 		for _, note := range append([]string{v.Scope}, v.Warnings...) {
 			notes = lists.AppendUnique(notes, note)
 		}

@@ -1,11 +1,11 @@
--- name: steering_outcomes(schema, campaign)
+-- name: steering_outcomes(schema, campaign, whole_set)
 -- The number of outcomes from which an arm of a run can learn. Its model line has the name of its campaign.
-SELECT
-	(SELECT count(*) FROM "$schema".judged WHERE campaign = $campaign) + (
-		SELECT count(*)
-		FROM "$schema".outcomes
-		WHERE model_line = $campaign AND sample IN (SELECT digest FROM "$schema".samples WHERE campaign = $campaign)
-	)
+SELECT count(*)
+FROM "$schema".outcomes
+WHERE model_line = $campaign AND example <> $whole_set AND (
+	eval_set IN (SELECT eval_set FROM main.campaign_models WHERE campaign = $campaign AND counts)
+	OR sample IN (SELECT digest FROM "$schema".samples WHERE campaign = $campaign)
+)
 
 -- name: tested_examples(schema, line, version)
 -- The examples that a model was tested on, except those that its own campaign generated. The sets share the limit.

@@ -268,6 +268,9 @@ func writeResult(w io.Writer, result *Result) {
 		return
 	}
 
+	if steering := comparison.SteeringText(result.Verdict); steering != "" {
+		cmdutil.NewParagraph(w, steering)
+	}
 	for _, finding := range result.Findings {
 		cmdutil.NewParagraph(w, finding)
 	}

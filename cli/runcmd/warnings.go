@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"hone/cli/runcmd/project"
+	"hone/loop/aggregate"
 	"hone/loop/arms"
 )
 
@@ -14,7 +15,7 @@ import (
 func (r *run) warnOfDocuments() {
 	if cannotSteer(r.Project) {
 		r.Notef("Warning: nothing can steer Hone's arm, because steering begins with the second round, "+
-			"and the campaign has one. %s", project.LikeRemedy)
+			"and the campaign has one: raise its key rounds. %s", project.LikeRemedy)
 	}
 	if r.Script.Format != "" && !strings.Contains(r.Train, "{data}") {
 		r.WarnNow("The training command lacks the placeholder {data}, so it does not read the samples.")
@@ -55,11 +56,12 @@ func (s *schedule) warnOfFirstModel(ctx context.Context, j project.Job) error {
 	}
 
 	counts, err := queryRows[int](ctx, s.client, s.BaseCampaign.Space, models[0].Sequence, func(schema string) string {
-		return queries.Text("steering_outcomes", schema, j.Campaign)
+		return queries.Text("steering_outcomes", schema, j.Campaign, aggregate.WholeSet)
 	})
 	if err == nil && counts[0] == 0 {
-		s.Notef("Warning: nothing steers Hone's arm, so both arms will train on the same samples. The first model has "+
-			"no sample scores (scores.* or run.log_scores), and no outcomes that the campaign learns from. %s",
+		s.Notef("Warning: nothing steers Hone's arm so far, so both arms may get the same samples. The first model has "+
+			"no sample scores (scores.* or run.log_scores), and no results by class or example on a set in the "+
+			"campaign's learn_from. %s",
 			project.LikeRemedy)
 	}
 	return err

@@ -36,10 +36,6 @@ type Request struct {
 	Unpaired bool
 	// Arms is the number of arms that are compared with this control, or 0 for one. They share the significance level.
 	Arms int
-	// Steered says that side 1 is meant to be steered, even if its strategy cannot do so.
-	Steered bool
-	// Untilted says that the policy of side 1 has a tilt_strength of 0.
-	Untilted bool
 	// MinGroups is the number of paired groups that a set needs; at least 2.
 	MinGroups int
 }

@@ -3,8 +3,10 @@ package comparison
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
 )
@@ -39,8 +41,13 @@ func (r *Result) Verdict(name, control string) api.Verdict {
 
 // Notes returns everything that a reader of a verdict should know, the warnings first.
 func Notes(v *api.Verdict) []string {
-	notes := slices.Concat(v.Warnings, []string{v.Scope, v.Outlook}, v.Findings)
+	notes := slices.Concat(v.Warnings, []string{SteeringText(v), v.Scope, v.Outlook}, v.Findings)
 	return slices.DeleteFunc(notes, func(note string) bool { return note == "" })
+}
+
+// SteeringText says what steered a verdict's arm. If nothing did, it is "", and a warning says why.
+func SteeringText(v *api.Verdict) string {
+	return strings.Join(lists.Map(v.Steering, func(s api.Steering) string { return s.Sentence }), " ")
 }
 
 // ArmTitle returns the name of an arm in sentences and headings.

@@ -28,8 +28,6 @@ func Find(s *state.State, name string) (state.ExperimentView, error) {
 type subject struct {
 	state.ExperimentView
 	source comparison.Source
-	// untilted has the arms whose policy has a tilt_strength of 0, by index.
-	untilted map[int]bool
 }
 
 // read returns an experiment as the context's caller sees it.
@@ -38,21 +36,9 @@ func (j *Judge) read(ctx context.Context, name string) (e subject, err error) {
 		e.ExperimentView, err = Find(s, name)
 		if err == nil {
 			e.source = comparison.Source{Query: j.queries.Query, Space: SpaceOf(s, &e.ExperimentView), Sequence: s.Sequence()}
-			e.untilted = untiltedArms(s, &e.ExperimentView)
 		}
 	})
 	return e, err
-}
-
-func untiltedArms(s *state.State, e *state.ExperimentView) map[int]bool {
-	untilted := map[int]bool{}
-	for _, member := range lists.Filter(e.Members, func(m state.Member) bool { return m.Seed == 0 }) {
-		c, _ := s.Campaign(member.Campaign)
-		if policy, ok := s.Policy(c.Campaign.Policy, c.PolicyVersion); ok && policy.Policy.TiltStrength != nil {
-			untilted[member.Arm] = *policy.Policy.TiltStrength == 0
-		}
-	}
-	return untilted
 }
 
 // SpaceOf returns the latest version of an experiment's space, whose factors the tables have, with the experiment's
@@ -71,18 +57,12 @@ func (e *subject) compare(ctx context.Context, arm int, seeds []int, evalSet str
 			WithRemedy("train both, post their outcomes, and seal the model versions")
 	}
 
-	request := comparison.Request{
-		Source:   e.source,
-		EvalSet:  evalSet,
-		Arms:     e.Comparisons,
-		Steered:  e.Arms[arm].Name == arms.Hone,
-		Untilted: e.untilted[arm],
-	}
-	request.Schema, err = api.Schema(ctx, request.Query, e.Space, request.Sequence)
+	e.source.Schema, err = api.Schema(ctx, e.source.Query, e.Space, e.source.Sequence)
 	if err != nil {
 		return comparison.Result{}, err
 	}
 
+	request := comparison.Request{Source: e.source, EvalSet: evalSet, Arms: e.Comparisons}
 	return request.Campaigns(ctx, lists.Map(seeds, func(seed int) comparison.Pair {
 		return comparison.Pair{Campaign: e.Arms[arm].Campaigns[seed], Control: e.Arms[0].Campaigns[seed]}
 	}))
@@ -122,7 +102,13 @@ func (j *Judge) Verdict(ctx context.Context, name string, o api.VerdictOptions) 
 		verdict.Warnings = append(verdict.Warnings, fmt.Sprintf("This compares only %d of %d finished seeds. "+
 			"For the verdict of all: hone experiment show %s", len(seeds), len(finished), e.Name))
 	}
-	return verdict, nil
+
+	var histories []history
+	j.node.ViewAs(ctx, func(s *state.State) {
+		histories = lists.Map(verdict.Runs, func(run api.PairedRun) history { return readHistory(s, run.Campaign) })
+	})
+	err = e.explainSteering(ctx, &verdict, histories)
+	return verdict, err
 }
 
 // figures returns the part of the verdicts that the state stores. It omits the arms that cannot be compared.

@@ -260,8 +260,8 @@ func (e *Experiment) Next() step {
 		return step{Text: "Hone found no setting that brings the samples closer to the photographs. " +
 			"To gain more, let the generator vary something new, or add photographs of other conditions."}
 	case isUnchanged:
-		return step{Text: "Both models got nearly the same samples. To steer, add a folder of real photographs to hone.yaml:",
-			Command: "like: FOLDER"}
+		return step{Text: "Both models got nearly the same samples. To steer, report validation results by class, " +
+			"or add a folder of real photographs to hone.yaml:", Command: "like: FOLDER"}
 	case e.MoreSeeds > 0:
 		return step{Text: fmt.Sprintf("Repeat the comparison with %s. The finished ones are reused.",
 			humanize.Count(e.MoreSeeds, "more seed")), Command: fmt.Sprintf("hone run --seeds %d", e.Seeds+e.MoreSeeds)}
