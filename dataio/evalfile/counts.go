@@ -48,7 +48,7 @@ func (r *reading) countFields(table *tablefile.TableFile) []tablefile.OutputFiel
 	fields := []tablefile.OutputField{
 		{Name: countField, Column: r.countColumn(table), As: tablefile.AsNumber},
 		{Name: stepField, Column: r.column(table, summary.StepHeadings...), As: tablefile.AsNumber},
-		{Name: splitField, Column: r.column(table, "split", "set", "phase"), As: tablefile.AsText},
+		{Name: splitField, Column: r.column(table, summary.SplitHeadings...), As: tablefile.AsText},
 	}
 	return lists.Filter(fields, func(f tablefile.OutputField) bool { return f.Column != "" && !r.space.HasColumn(f.Column) })
 }

@@ -60,7 +60,11 @@ func (r *reading) readDetections() (*summary.Summary, error) {
 	if r.GroundTruth == "" {
 		return nil, errors.New("it has COCO's results, which need the true boxes: " + r.groundTruthRemedy())
 	}
-	truth, err := groundtruth.OpenBoxes(r.GroundTruth)
+	source := r.GroundTruth
+	if r.Training != nil {
+		source = cmp.Or(r.Training.ConvertedTruth, source)
+	}
+	truth, err := groundtruth.OpenBoxes(source)
 	if err != nil {
 		return nil, err
 	}
@@ -101,11 +105,8 @@ func (r *reading) decodeDetections(truth *groundtruth.Set) (detections []groundt
 	}
 	defer text.Close()
 
-	// An export in COCO's format numbers the images of other annotations by their positions.
-	usesIDs := truth.IsCOCO
-	if t := r.Training; t != nil {
-		usesIDs = t.Format == "coco" || (truth.IsCOCO && t.Format != "yolo")
-	}
+	// A YOLO trainer has never seen the IDs of a COCO file.
+	usesIDs := truth.IsCOCO && (r.Training == nil || r.Training.Format != "yolo")
 	byID := map[string]int{}
 	for i, example := range truth.Examples {
 		byID[example.ID] = i

@@ -35,6 +35,20 @@ func (r *reading) hasExamples(table *tablefile.TableFile) bool {
 	return hasClass && r.column(table, predictionField) != ""
 }
 
+// mayHaveClassesAsKeys reports whether a table's examples are only the keys of a JSON object, which may as well be
+// classes or sets. head is the file's beginning.
+func (r *reading) mayHaveClassesAsKeys(table *tablefile.TableFile, head string) bool {
+	const maxClasses = 30_000
+	isNamed := r.Columns.Named[exampleField] != "" || strings.Contains(strings.ToLower(head), `"example"`) ||
+		slices.Contains(lists.SortedValues(r.reader.Rename), exampleField)
+	isKeyed := strings.HasPrefix(strings.TrimSpace(head), "{") && table.Column(exampleField) != nil && !isNamed
+
+	correct := table.Column(r.column(table, correctField))
+	hasAnswers := r.column(table, labelField, predictionField, sampleField) != "" ||
+		(correct != nil && correct.Kind != tablefile.KindNumber)
+	return isKeyed && !hasAnswers && table.Rows <= maxClasses
+}
+
 // lacksLabels reports whether a table has only predictions, for files whose labels the reader may find.
 func (r *reading) lacksLabels(table *tablefile.TableFile) bool {
 	results := append([]string{labelField, correctField, "loss", "reward"}, r.reader.Metrics...)

@@ -47,6 +47,8 @@ type Training struct {
 	ClassFactor string
 	// Sample returns the digest and the place of the sample to which a file of {data} belongs.
 	Sample func(file string) (digest loop.Digest, place loop.Place, ok bool)
+	// ConvertedTruth is the COCO file into which the ground truth was converted for the trainer, or "".
+	ConvertedTruth string
 	// Earlier is the [Results].Margins of an earlier model on the same set.
 	Earlier *summary.Margins
 }
@@ -113,8 +115,9 @@ func (r *reading) read(ctx context.Context) error {
 	if openErr == nil {
 		defer table.Close()
 	}
-	if holdsOutcomes && (openErr != nil || !r.hasExamples(table)) {
-		s, err := r.findSummary(ctx, table)
+	isKeyed := openErr == nil && r.mayHaveClassesAsKeys(table, head)
+	if holdsOutcomes && (openErr != nil || isKeyed || !r.hasExamples(table)) {
+		s, err := r.findSummary(ctx, table, isKeyed)
 		if s != nil || err != nil {
 			return r.writeSummary(s, err)
 		}

@@ -63,15 +63,16 @@ func (r *reading) readPrinted() (*summary.Summary, error) {
 	return r.reader.ReadPattern(text, r.Pattern)
 }
 
-// findSummary returns the file's summary, or nil if it has none. table is nil if the file is no ordinary table.
-func (r *reading) findSummary(ctx context.Context, table *tablefile.TableFile) (*summary.Summary, error) {
+// findSummary returns the file's summary, or nil if it has none. table is nil if the file is no ordinary table. isKeyed
+// says that its rows are the members of a JSON object, and so no log.
+func (r *reading) findSummary(ctx context.Context, table *tablefile.TableFile, isKeyed bool) (*summary.Summary, error) {
 	s, document, unusable := r.readContents(table)
 	if s != nil || (unusable != nil && !summary.IsUnusable(unusable)) {
 		return s, unusable
 	}
 
 	var err error
-	if table != nil {
+	if table != nil && !isKeyed {
 		s, err = r.readCells(ctx, table)
 	}
 

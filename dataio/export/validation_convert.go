@@ -35,6 +35,14 @@ func (f *Folder) convertedValidation() *validationSet {
 	return f.converted
 }
 
+// ConvertedCOCO returns the COCO file into which the validation data were converted, or "".
+func (f *Folder) ConvertedCOCO() string {
+	if f.converted == nil || f.Format != "coco" {
+		return ""
+	}
+	return filepath.Join(f.Dir, convertedDir, annotationsFile)
+}
+
 func readForConversion(dir, format string) (*validationSet, error) {
 	search := &folder.Search{Files: os.DirFS(dir), Skip: []string{strings.ToUpper(format)}}
 	search.Paths, _ = folder.List(search.Files) // what cannot be listed is left to the trainer

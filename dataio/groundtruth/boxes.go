@@ -2,12 +2,12 @@ package groundtruth
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
-	"slices"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -153,17 +153,15 @@ func (s *Set) addClass(number, class string) {
 func readFolder(name string) (*Set, error) {
 	// YOLO has the labels of images/test in labels/test.
 	set := &Set{Dir: name, Classes: map[int]string{}}
-	prefix := ""
+	subfolder := ""
 	for _, images := range []string{filepath.Clean(name), filepath.Dir(filepath.Clean(name))} {
 		if _, err := os.Stat(filepath.Join(images, "..", "labels")); err == nil && filepath.Base(images) == "images" {
 			set.Dir = filepath.Dir(images)
-			prefix = path.Join("images", strings.TrimPrefix(filepath.Clean(name), images)) + "/"
+			subfolder = strings.TrimPrefix(filepath.Clean(name), images)
 		}
 	}
 
-	search := &folder.Search{Files: os.DirFS(set.Dir)}
-	var err error
-	search.Paths, err = folder.List(search.Files)
+	search, err := newSearch(set.Dir, subfolder)
 	if err != nil {
 		return nil, err
 	}
@@ -183,37 +181,53 @@ func readFolder(name string) (*Set, error) {
 		}
 	}
 
-	images := lists.Filter(found.Images, func(a folder.Annotated) bool { return strings.HasPrefix(a.Image, prefix) })
-	images, err = oneSplit(images)
-	if err != nil {
-		return nil, err
-	}
-	for i, image := range images {
+	for _, image := range found.Images {
 		picture, err := image.Read(search.Files)
 		if err != nil {
 			return nil, err
 		}
-		set.Examples = append(set.Examples, Example{File: image.Image, ID: strconv.Itoa(i + 1), Objects: picture.Objects})
+		set.Examples = append(set.Examples, Example{File: image.Image, Objects: picture.Objects})
 	}
 	return set, nil
 }
 
-// oneSplit returns the images for validation, if the images are of several splits.
-func oneSplit(images []folder.Annotated) ([]folder.Annotated, error) {
-	splitOf := func(a folder.Annotated) string {
-		if match := splitFolder.FindStringSubmatch(a.Image); match != nil {
-			return strings.ToLower(match[1])
-		}
-		return ""
+var (
+	imageFile  = regexp.MustCompile(`(?i)\.(png|jpe?g|webp|tiff?|bmp)$`)
+	maskFolder = regexp.MustCompile(`(?i)(^|/)(masks?|segmentation\w*)/`)
+)
+
+// newSearch lists the files of one set in a folder. subfolder, such as /test, selects those in images/test and
+// labels/test. Of several splits, it selects the one for validation.
+func newSearch(dir, subfolder string) (*folder.Search, error) {
+	search := &folder.Search{Files: os.DirFS(dir)}
+	paths, err := folder.List(search.Files)
+	if err != nil {
+		return nil, err
+	}
+	if subfolder != "" {
+		paths = lists.Filter(paths, func(file string) bool {
+			return strings.HasPrefix(file, "images"+subfolder+"/") || strings.HasPrefix(file, "labels"+subfolder+"/")
+		})
 	}
 
-	splits := lists.SortedKeys(lists.Set(lists.Map(images, splitOf)))
-	splits = slices.DeleteFunc(splits, func(split string) bool { return split == "" })
-	switch {
-	case len(splits) < 2:
-		return images, nil
-	case slices.Contains(splits, "val"):
-		return lists.Filter(images, func(a folder.Annotated) bool { return splitOf(a) == "val" }), nil
+	bySplit := map[string][]string{}
+	for _, file := range paths {
+		if match := splitFolder.FindStringSubmatch(file); match != nil {
+			split := strings.ToLower(match[1])
+			bySplit[split] = append(bySplit[split], file)
+		}
 	}
-	return nil, fmt.Errorf("it has several splits (%s): name the folder of one as the ground truth", humanize.List(splits))
+	if len(bySplit) > 1 {
+		paths = bySplit["val"]
+	}
+	if len(bySplit) > 1 && paths == nil {
+		return nil, errors.New("it has a training and a test split: name the folder of one as the ground truth")
+	}
+
+	// Unlike in a renderer's output, images with the same number are different examples.
+	search.Paths = paths
+	search.Images = lists.Filter(paths, func(file string) bool {
+		return imageFile.MatchString(file) && !maskFolder.MatchString(file)
+	})
+	return search, nil
 }

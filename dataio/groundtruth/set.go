@@ -24,7 +24,7 @@ type Set struct {
 	Examples []Example
 	// Classes has the classes by their numbers in the annotations. It is empty if they have none.
 	Classes map[int]string
-	// IsCOCO is set if the examples' IDs are those of a COCO file, and not their positions from 1.
+	// IsCOCO is set if the set comes from a COCO file. Only then do its examples have IDs.
 	IsCOCO bool
 
 	// byEnding lists the examples whose paths end with some folders and a name, with or without its extension.

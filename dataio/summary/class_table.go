@@ -17,6 +17,8 @@ var (
 	}
 	// StepHeadings name the column that orders the rows of a log.
 	StepHeadings = []string{"step", "global_step", "iteration", "iter", "epoch"}
+	// SplitHeadings name a column that says which set a row is about.
+	SplitHeadings = []string{"split", "set", "phase", "mode"}
 
 	// meanName matches the key of a row that has the figures of the whole set, and otherTotalName that of any other row
 	// that is no class.
@@ -202,7 +204,7 @@ func (r *Reader) readMetrics(c *classTable, s *Summary) (found bool, _ error) {
 		}
 
 		found = true
-		s.Notef("The metric %s is its %s.", metric, header[column])
+		s.noteSource(metric, header[column])
 		if err := c.readMetric(column, metric, s); err != nil {
 			return false, err
 		}

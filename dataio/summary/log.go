@@ -62,6 +62,12 @@ func (r *Reader) ReadLog(t Table) (*Summary, error) {
 		s.Warnf("Only the last row counts, although no column numbers epochs or steps. If the rows are classes, "+
 			"name their column with %s.", r.RenameRemedy("COLUMN", "label"))
 	}
+	if split := r.column(header, SplitHeadings...); split >= 0 {
+		sets := lists.Map(evaluations, func(row []string) string { return row[split] })
+		if len(lists.Set(sets)) > 1 {
+			s.Warnf("It has rows of several sets, and the last one counts, whose %s is %s.", header[split], sets[len(sets)-1])
+		}
+	}
 	if len(s.ByClass) == 0 && len(all) > 0 {
 		s.Notef("It also has figures by class. To use them as the metric, set %s.", r.RenameRemedy(all[0].name, metric))
 	}
@@ -104,7 +110,7 @@ func (r *Reader) readEvaluation(header, row []string, all []series, s *Summary) 
 		byClass := r.namedSeries(all, metric)
 		if column := r.column(header, metric); column >= 0 && statistics.Finite(numberOf(row[column])) {
 			s.Whole[metric] = numberOf(row[column])
-			s.Notef("The metric %s is its %s.", metric, header[column])
+			s.noteSource(metric, header[column])
 			if byClass == nil {
 				byClass = seriesWithMean(all, row, s.Whole[metric])
 			}

@@ -149,7 +149,7 @@ func (m *matrix) transposed() *matrix {
 // hasCounts reports whether the cells count examples. The normalised matrix of a perfect model has whole numbers too,
 // but no more than one for each class.
 func (m *matrix) hasCounts() bool {
-	isNoCount := func(value float64) bool { return value < 0 || value != math.Trunc(value) || math.IsInf(value, 0) }
+	isNoCount := func(value float64) bool { return value < 0 || value > maxCount || value != math.Trunc(value) }
 	hasOther := slices.ContainsFunc(m.cells, func(row []float64) bool { return slices.ContainsFunc(row, isNoCount) })
 	return !hasOther && lists.Sum(m.rowSums()) > float64(len(m.classes))
 }

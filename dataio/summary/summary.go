@@ -67,6 +67,13 @@ func (s *Summary) setClassMetric(class, metric string, value float64) {
 	s.ByClass[class][metric] = value
 }
 
+// noteSource says which column a metric comes from, unless that has the metric's name.
+func (s *Summary) noteSource(metric, column string) {
+	if keyOf(column) != keyOf(metric) {
+		s.Notef("The metric %s is its column %s.", metric, column)
+	}
+}
+
 // classValues returns a metric's values in the classes that have it.
 func (s *Summary) classValues(metric string) (values []float64) {
 	for _, metrics := range lists.SortedValues(s.ByClass) {

@@ -107,9 +107,11 @@ func isDefined(value float64) bool { return statistics.Finite(value) && value !=
 // groupedDigits matches a whole number with separators between its thousands.
 var groupedDigits = regexp.MustCompile(`^[1-9]\d{0,2}([,'\p{Zs}]\d{3})+$`)
 
+// maxCount keeps the sum of a table's counts from overflowing.
+const maxCount = 1e11
+
 // ParseCount reads a whole number that is not negative.
 func ParseCount(cell string) (int64, bool) {
-	const maxCount = 1e12 // the sum of a table's counts cannot overflow
 	if groupedDigits.MatchString(cell) {
 		cell = keyOf(cell)
 	}

@@ -129,7 +129,7 @@ func borderedTable(lines []string) (t Table, length int) {
 		}
 
 		cells := lists.Map(border.Split(line, -1), strings.TrimSpace)
-		if len(cells) < 2 || (t != nil && len(cells) != len(t[0])) {
+		if len(cells) < 2 || progressBar.MatchString(line) || (t != nil && len(cells) != len(t[0])) {
 			break
 		}
 		t = append(t, cells)

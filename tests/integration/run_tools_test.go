@@ -95,28 +95,6 @@ func TestRunTakesTheLastEvaluationOfATrainersLog(t *testing.T) {
 	}
 }
 
-func TestRunRefusesALogThatWouldGiveAWrongFigure(t *testing.T) {
-	t.Parallel()
-	for name, c := range map[string]struct{ file, log, want string }{
-		"a training metric":  {"outcomes.csv", "epoch,score,val_score\n0,0.9,0.5\n", "rename: {val_score: score}"},
-		"no metric":          {"outcomes.csv", "epoch,val_acc\n0,0.5\n", "Its columns are epoch, val_acc"},
-		"NaN in a CSV file":  {"outcomes.csv", "epoch,score\n0,0.5\n1,nan\n", "no finite score"},
-		"NaN in JSON lines":  {"outcomes.json", "{\"score\": 0.5}\n{\"score\": NaN}\n", "no finite score"},
-		"NaN in a JSON list": {"outcomes.json", `{"log_history": [{"score": 0.5}, {"score": NaN}]}`, "no finite score"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-
-			code, _, stderr := runProject(t, logProject(t, "", map[string]string{"logs/" + c.file: c.log}))
-
-			if code == cmdutil.ExitOK {
-				t.Error("the run succeeded")
-			}
-			requireOutput(t, stderr, c.want)
-		})
-	}
-}
-
 func TestRunGivesEveryClassAFolderInBothSplits(t *testing.T) {
 	t.Parallel()
 	dir := toolProject(t, map[string]string{

@@ -79,3 +79,21 @@ func TestARunsOwnPolicyIsUniqueOnASharedServer(t *testing.T) {
 		t.Errorf("the control has the policy %s, want run.target.abc", got)
 	}
 }
+
+func TestByDefaultAnArmLearnsFromAValidationSetOrItsOwnSamples(t *testing.T) {
+	for settings, want := range map[string][]string{
+		"":                              {"c.hone"},
+		"outcomes: {validation: v.csv}": {"c.hone"},
+		"outcomes: {validation: v.csv, held-out: t.csv}":    {"validation"},
+		"outcomes: {validation: v.csv, held-out: v.csv}":    {"c.hone"},
+		"outcomes: {val: v.csv, test: t.csv, new: n.csv}":   {"val", "c.hone"},
+		"outcomes: {val: v.csv, test: t.csv}\nlike: photos": {"c.hone"},
+	} {
+		steered := campaignsOf(t, newDesign(t, settings), "c", 0)[1]
+
+		sets := lists.Map(steered.LearnFrom, func(l loop.LearnFrom) string { return l.EvalSet })
+		if !slices.Equal(sets, want) {
+			t.Errorf("with %q, Hone's arm learns from %q, want %q", settings, sets, want)
+		}
+	}
+}

@@ -128,6 +128,9 @@ func (s *scriptResults) postSet(ctx context.Context, set, source, dataset string
 	options.GroundTruth = s.Script.GroundTruthOf(set)
 	options.IsImported = s.isDataset(ctx, set)
 	options.Training.Earlier = s.readings.margins(set)
+	if options.GroundTruth == s.Script.Validation {
+		options.Training.ConvertedTruth = s.dataFolder.ConvertedCOCO()
+	}
 
 	path := filepath.Join(s.resultsDir, outputFile)
 	var err error

@@ -1,0 +1,58 @@
+package evalfile
+
+import (
+	"fmt"
+	"image"
+	"image/png"
+	"strings"
+	"testing"
+
+	"hone/internal/lists"
+)
+
+// inEachImage returns a JSON list that has the elements for each of 12 images, with its number in the place of #.
+func inEachImage(elements string) string {
+	each := lists.Tabulate(12, func(i int) string { return strings.ReplaceAll(elements, "#", fmt.Sprint(i+1)) })
+	return "[" + strings.Join(each, ",") + "]"
+}
+
+func TestCOCOResultsGiveTheAPOfEachClass(t *testing.T) {
+	// Each image has a bolt and a screw. The model finds the bolt exactly, and the screw with an IoU of 0.72.
+	coco := map[string]string{"annotations.json": fmt.Sprintf(
+		`{"images": %s, "annotations": %s, "categories": [{"id": 7, "name": "Bolt"}, {"id": 3, "name": "screw"}]}`,
+		inEachImage(`{"id": #, "file_name": "#.png"}`),
+		inEachImage(`{"image_id": #, "category_id": 7, "bbox": [20, 20, 10, 10]},
+			{"image_id": #, "category_id": 3, "bbox": [60, 60, 10, 10]}`))}
+	results := func(bolt, screw int) string {
+		return inEachImage(fmt.Sprintf(`{"image_id": #, "category_id": %d, "bbox": [20, 20, 10, 10], "score": 0.9},
+			{"image_id": #, "category_id": %d, "bbox": [60, 60, 9, 8], "score": 0.8}`, bolt, screw))
+	}
+	const want = "bolt=1 screw=0.5"
+
+	var blank strings.Builder
+	png.Encode(&blank, image.NewGray(image.Rect(0, 0, 100, 100)))
+	yolo := map[string]string{"data.yaml": "names: [bolt, hex_nut, screw]"}
+	for i := range 12 {
+		for _, split := range []string{"train", "val"} {
+			yolo[fmt.Sprintf("images/%s/%03d.png", split, i+1)] = blank.String()
+			yolo[fmt.Sprintf("labels/%s/%03d.txt", split, i+1)] = "0 0.25 0.25 0.1 0.1\n2 0.65 0.65 0.1 0.1\n"
+		}
+	}
+
+	onCOCO := func(content, want, says string) trial {
+		return trial{file: "p.json", content: content, metric: "map", format: "coco", truth: coco, want: want, says: says}
+	}
+	runTrials(t, map[string]trial{
+		"with the IDs of the file": onCOCO(results(7, 3), want, "on the 12 images"),
+		"with positions as IDs":    onCOCO(results(1, 0), want, "0 is screw"),
+		"without a detection":      onCOCO("[]", "bolt=0 screw=0", ""),
+		"with unknown IDs":         onCOCO(results(7, 9), "", "category_id"),
+		"of other images":          onCOCO(replaced(results(7, 3), ": 12,", ": 13,"), "", "another set"),
+		"with corners":             onCOCO(replaced(results(7, 3), "10, 10", "30, 30", "9, 8", "69, 68"), "", "right, bottom"),
+		"cut off":                  onCOCO(strings.TrimSuffix(results(7, 3), "]"), "", "detection 2"),
+		"pushed, for AP50":         {content: results(7, 3), metric: "map50", truth: coco, change: asPush, want: "bolt=1 screw=1"},
+		"of Ultralytics":           {content: results(1, 3), metric: "map", format: "yolo", truth: yolo, want: want},
+		"of YOLOv5":                {content: results(0, 2), metric: "map", format: "yolo", truth: yolo, want: want},
+		"without ground truth":     {content: results(7, 3), metric: "map", says: "need the true boxes"},
+	})
+}
