@@ -173,7 +173,10 @@ class Run(Posting):
     ) -> None:
         """Logs one row or several. ``task`` and ``eval_set`` override those of the run.
 
+        A row with a ``label`` and metrics of the task, but without an example, has the figures of that class.
+
         >>> run.log({"sample": sample, "correct": True})                        # doctest: +SKIP
+        >>> run.log({"label": name, "map": ap} for name, ap in by_class.items())  # doctest: +SKIP
         >>> run.log([{"example": "a17", "group": "clip3", "scenario": {"light": "low", "pose": None},
         ...           "correct": False, "loss": 1.2, "origin": "real", "uri": "s3://field/3/a17.png"}],
         ...         eval_set="field@3")                                         # doctest: +SKIP
