@@ -269,7 +269,8 @@ func (b *batch) applyRound(ctx context.Context, c *loop.Change) error {
 	var failureRate any = round.FailureRate
 	ignoresEvidence := slices.Contains(
 		[]string{loop.StrategyUniform, loop.StrategyTarget, loop.StrategyStratified}, round.Strategy)
-	if round.EvidenceRows == 0 || round.Focus != nil || ignoresEvidence {
+	followsObjective := round.Focus != nil && round.FailureRate == 0
+	if round.EvidenceRows == 0 || followsObjective || ignoresEvidence {
 		failureRate = nil
 	}
 

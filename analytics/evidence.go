@@ -179,6 +179,11 @@ func (r *evidenceReader) readEntries(ctx context.Context, q *loop.EvidenceQuery)
 			return err
 		}
 	}
+	if q.FollowFailures && q.Objective == "" {
+		if err := r.readUnseenFailures(ctx, entries); err != nil {
+			return err
+		}
+	}
 	return r.readGenerationStats(ctx, q)
 }
 

@@ -172,6 +172,13 @@ func (r *evidenceReader) setPositions(s *loop.SampleScores, values [][]float64) 
 
 // scanScores fills s from a query whose columns are a digest, a score and factorColumnsSQL.
 func (r *evidenceReader) scanScores(ctx context.Context, s *loop.SampleScores, query string, args ...any) error {
+	return r.scanScoresAnd(ctx, s, nil, query, args...)
+}
+
+// scanScoresAnd is scanScores for a query that ends with further columns of numbers, which it appends to extra.
+func (r *evidenceReader) scanScoresAnd(
+	ctx context.Context, s *loop.SampleScores, extra [][]float64, query string, args ...any,
+) error {
 	s.Codes = make([][]loop.Code, len(r.space.Factors))
 	const scoreColumn, firstCodeColumn = 1, 2
 	positioned := r.positionedFactors()
@@ -196,6 +203,12 @@ func (r *evidenceReader) scanScores(ctx context.Context, s *loop.SampleScores, q
 		for i, f := range positioned {
 			column := b.Column(firstCodeColumn + len(s.Codes) + i)
 			if !columnAppender(&values[f], 0, (*array.Float64).Float64Values)(column) {
+				return unexpectedTypes(b)
+			}
+		}
+
+		for i, column := range b.Columns()[int(b.NumCols())-len(extra):] {
+			if !columnAppender(&extra[i], 0, (*array.Float64).Float64Values)(column) {
 				return unexpectedTypes(b)
 			}
 		}
@@ -246,14 +259,24 @@ func (r *evidenceReader) readMeasured(ctx context.Context, objective string, ent
 	columns := "example AS _example, " + spread + "::DOUBLE AS _spread, coalesce(importance_weight, 1) AS _w"
 	outcomes := entry.outcomesQuery(r, columns+r.factorColumnsSQL())
 
-	// Each statistic of the examples is passed on as a list of scores of its own.
-	for _, column := range [evidence.MeasuredColumns]string{"_mean", "_deviation", "_weight", "_age"} {
-		s := loop.SampleScores{Model: objective, View: evidence.Measured}
-		err := r.scanScores(ctx, &s, queries.Text("measured_examples", outcomes, column))
-		if err != nil || len(s.Values) == 0 {
-			return err
-		}
-		r.evidence.Scores = append(r.evidence.Scores, s)
+	measured, err := r.scanMeasured(ctx, objective, queries.Text("measured_examples", outcomes))
+	r.evidence.Scores = append(r.evidence.Scores, measured...)
+	return err
+}
+
+// scanMeasured returns the columns of [evidence.Measured], or nil without rows. The query has the first as its score,
+// and ends with the others.
+func (r *evidenceReader) scanMeasured(ctx context.Context, objective, query string) ([]loop.SampleScores, error) {
+	s := loop.SampleScores{Model: objective, View: evidence.Measured}
+	others := make([][]float64, evidence.MeasuredColumns-1)
+	if err := r.scanScoresAnd(ctx, &s, others, query); err != nil || len(s.Values) == 0 {
+		return nil, err
 	}
-	return nil
+
+	columns := []loop.SampleScores{s}
+	for _, values := range others {
+		s.Values = values
+		columns = append(columns, s)
+	}
+	return columns, nil
 }

@@ -98,11 +98,10 @@ SELECT
 	-- the levels' shares before and after the tilt
 	unnest(?::DOUBLE[]), unnest(?::DOUBLE[])
 
--- name: measured_examples(outcomes, column)
--- One column of one row per model version and example, from a subsample of each version. The outcomes of an example are
+-- name: measured_examples(outcomes)
+-- One row per model version and example, from a subsample of each version. The outcomes of an example are
 -- its rollouts.
 -- example: outcomes = SELECT example AS _example, 0 AS _age, 0 AS _drawn, 0 AS _spread, 1 AS _w, {measured_columns} FROM s.outcomes
--- example: column = _mean
 WITH examples AS (
 	SELECT
 		* EXCLUDE (_value, _measured, _spread, _w, _drawn),
@@ -116,7 +115,13 @@ WITH examples AS (
 	SELECT row_number() OVER (PARTITION BY _age ORDER BY md5(_example), examples) AS _rank, *
 	FROM examples
 )
-SELECT _rank, {column}::DOUBLE, * EXCLUDE (_rank, _example, _age, _mean, _weight, _deviation)
+SELECT
+	_rank,
+	_mean::DOUBLE,
+	* EXCLUDE (_rank, _example, _age, _mean, _weight, _deviation),
+	_deviation::DOUBLE,
+	_weight::DOUBLE,
+	_age::DOUBLE
 FROM ranked
 WHERE _rank <= 4096
 ORDER BY _age, _rank

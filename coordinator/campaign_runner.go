@@ -294,7 +294,7 @@ func (t *term) decide(
 
 	// Some rounds may have shapes: a numeric bin, say 0 to 10, is then drawn with a slope instead of uniformly. Shapes
 	// come from scores, so only with scores is it worth waiting to learn whether all workers can draw them.
-	mayHaveShapes := d.Budget.Accumulate || d.Query.Objective != ""
+	mayHaveShapes := d.Budget.Accumulate || d.Query.Objective != "" || d.Query.FollowFailures
 	if mayHaveShapes {
 		scored := evidence != nil && len(evidence.Scores) > 0
 		awaitWorkers := scored && !dryRun

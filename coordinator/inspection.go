@@ -74,7 +74,7 @@ func (c *Coordinator) inspectSamples(ctx context.Context, q *loop.EvidenceQuery,
 		}
 		e.Scores = append(e.Scores, scores...)
 	}
-	if needsLabels && len(e.Scores) > 0 {
+	if needsLabels && evidence.SignalsOf(e).HasScores() {
 		e.Labels, err = x.labels(ctx)
 	}
 	return err

@@ -239,6 +239,10 @@ func (d *decision) decideMixture() error {
 	if err != nil {
 		return err
 	}
+	mixture, err = d.followUnseenFailures(mixture)
+	if err != nil {
+		return err
+	}
 
 	d.record(d.protected.notes(mixture, shares(mixture))...)
 	d.addTrainingComponents(mixture)

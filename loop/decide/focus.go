@@ -49,7 +49,7 @@ const targetDraws = 2048
 
 // proposeFocus gives all but the base's minimum share to a curriculum that follows the policy's objective.
 func (d *decision) proposeFocus() (proposal, error) {
-	rows := d.measuredRows()
+	rows := d.measuredRows(d.policy.Objective)
 	switch {
 	case d.previous == nil && len(rows) == 0: // the first round is expected to have no outcomes, so it needs no note
 		return proposal{}, nil
@@ -86,10 +86,10 @@ func (d *decision) proposeFocus() (proposal, error) {
 	return proposal{curriculum: d.scheduleFraction(), tilt: neutralTilt(d.space), reason: reason}, nil
 }
 
-// measuredRows returns the evidence for the policy's objective.
-func (d *decision) measuredRows() (rows []focusing.Row) {
+// measuredRows returns the evidence for a policy's objective, or for [evidence.UnseenFailures].
+func (d *decision) measuredRows(objective string) (rows []focusing.Row) {
 	measured := d.signals.Measured
-	if measured == nil || measured.Objective != d.policy.Objective {
+	if measured == nil || measured.Objective != objective {
 		return nil
 	}
 

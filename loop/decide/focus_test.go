@@ -2,6 +2,7 @@ package decide_test
 
 import (
 	"bytes"
+	"cmp"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -130,7 +131,7 @@ func (c *campaign) measureAndDecide(m model) {
 	columns := make([]loop.SampleScores, evidence.MeasuredColumns)
 	for i := range columns {
 		columns[i] = loop.SampleScores{
-			Model:     c.policy.Objective,
+			Model:     cmp.Or(c.policy.Objective, evidence.UnseenFailures),
 			View:      evidence.Measured,
 			Codes:     make([][]loop.Code, 3),
 			Positions: make([][]uint8, 3),

@@ -34,7 +34,7 @@ func (d *decision) addTrainingComponents(mixture []mixturePart) {
 	d.allocateTraining(d.round.Components)
 	for i := range mixture {
 		c := &d.round.Components[i]
-		if len(c.Slice) == 0 { // not a boost, so there is no slice to remember or explain
+		if len(c.Slice) == 0 || isForUnseenFailures(c.Reason) { // not a boost, so nothing to remember or explain
 			continue
 		}
 		d.recordSamples(&mixture[i], c.Quota)

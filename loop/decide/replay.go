@@ -78,7 +78,7 @@ func (d *decision) unusedShare(mixture []mixturePart) float64 {
 	pinned, protectedDeficit := d.protected.reservedShares()
 	free := d.policy.Shares.Boosted * (1 - pinned - protectedDeficit)
 	for i := 1; i < len(mixture); i++ {
-		if !d.protected.hasFixedShare(&mixture[i]) {
+		if mixture[i].replay || !d.protected.hasFixedShare(&mixture[i]) {
 			free -= mixture[i].share
 		}
 	}
@@ -92,10 +92,9 @@ func (d *decision) takeFromBase(mixture, added []mixturePart) []mixturePart {
 	withSlice := lists.Filter(added, func(part mixturePart) bool { return !part.replay })
 	replay := lists.Filter(added, func(part mixturePart) bool { return part.replay })
 
-	// Insert the new parts before the coverage part, if there is one, which must stay last: see allocateTraining. So
-	// far only that part can have rows.
+	// Insert the new parts before the coverage part, if there is one, which must stay last: see allocateTraining.
 	end := len(out)
-	if len(out[end-1].rows) > 0 {
+	if len(out[end-1].rows) > 0 && !out[end-1].replay {
 		end--
 	}
 	others := d.protected.addMissingParts(d, slices.Concat(out[:end], withSlice))

@@ -253,8 +253,8 @@ func (d *decision) union(
 
 		// Replay and coverage parts are outside the trust region, so they get no part here. Each share goes back to
 		// where it came from: replay's to the base, and coverage's to all parts, by the renormalisation below.
-		// A weak class's part is treated like the replay.
-		if c.Domain == sample.Train && (c.Replay || space.IsForWeakClass(*c)) {
+		// The parts for weak classes and unseen samples are treated like the replay.
+		if c.Domain == sample.Train && (c.Replay || space.IsForWeakClass(*c) || isForUnseenFailures(c.Reason)) {
 			from.shares[0] += float64(c.Share) / space.Whole
 			continue
 		}

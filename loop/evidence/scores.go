@@ -83,6 +83,10 @@ const (
 	MeasuredColumns = 4
 )
 
+// UnseenFailures stands in for the objective if the table holds outcomes on unseen samples. The first column is then 1
+// for a failure and otherwise 0, or the mean of those over a block.
+const UnseenFailures = "unseen failures"
+
 // maxScoreSets leaves room for views beside the scores of MaxLearned model versions.
 const maxScoreSets = 2 * MaxLearned
 

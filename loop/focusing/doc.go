@@ -1,16 +1,18 @@
-// Package focusing decides where the objectives reward and tail put a round's samples. It fits a forest to the latest
-// outcomes, and turns the forest's predictions into a [space.Focus].
+// Package focusing decides where rewards, losses or failures on unseen samples put a round's samples. It fits a forest to
+// the latest outcomes, and turns the forest's predictions into a [space.Focus].
 //
-//   - focusing.go: the rows, and the steps that both objectives share
+//   - focusing.go: the rows, and the steps that all three share
 //   - forest.go: extremely randomised trees (Geurts et al. 2006)
 //   - reward.go, tail.go: what each objective predicts, and how strongly it follows the prediction
+//   - failures.go, trend.go: the chance of failure, from a logistic regression and a forest
 //   - regions.go: the sentences that say where the model is learning, done, or cannot learn yet
 //
 // The package is pure, and keeps no state between rounds.
 //
 // # Failure modes
 //
-// Outcomes that are all equal give no focus, and a note that says so.
+// Outcomes that are all equal, and failures that are too few or unrelated to the factors,
+// give no focus, and a note that says so.
 //
 // # Rules guarded here
 //

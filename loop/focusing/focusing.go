@@ -9,7 +9,7 @@ import (
 	"hone/loop/space"
 )
 
-// This file has the steps that the objectives Reward and Tail share. Both return a focus: a random forest that scores
+// This file has the steps that Reward, Tail and Failures share. Each returns a focus: a random forest that scores
 // each scenario (a combination of factor values), and a table that turns the score into the probability of keeping
 // the scenario. Rejection sampling with a focus concentrates a round's samples where the model can learn most.
 
@@ -40,6 +40,12 @@ type Problem struct {
 
 	// candidates raises the number of random splits of which a node takes the best.
 	candidates int
+	// factors, if set, are the only ones that trees split and that descriptions name.
+	factors []int
+}
+
+func (p *Problem) uses(factor int) bool {
+	return p.factors == nil || slices.Contains(p.factors, factor)
 }
 
 // column computes a value for each row.
@@ -63,14 +69,19 @@ const keepRanges = 512
 // focus makes the density proportional to the odds of a forest's prediction. It caps the odds at limit times their
 // mean, which also bounds the cost of a draw.
 func (p *Problem) focus(f *forest, limit float64, odds func(prediction float64) float64) *space.Focus {
+	return p.focusInRanges(f, keepRanges, limit, odds)
+}
+
+// focusInRanges is focus with a given length of [space.Focus.Keep].
+func (p *Problem) focusInRanges(f *forest, ranges int, limit float64, odds func(float64) float64) *space.Focus {
 	drawnOdds := lists.Map(p.predictions(f), odds)
 	maxOdds := min(slices.Max(drawnOdds), limit*average(drawnOdds))
 	maxOdds = max(maxOdds, math.SmallestNonzeroFloat64) // avoids a division by zero
 
 	// Keep a draw with the probability odds/maxOdds, taken at the middle of each range of scores. A score is a
 	// prediction in fixed point: it goes up to space.FocusScores, and f.unit converts it back.
-	f.Keep = lists.Tabulate(keepRanges, func(i int) uint8 {
-		prediction := (float64(i) + 0.5) * space.FocusScores / keepRanges * f.unit
+	f.Keep = lists.Tabulate(ranges, func(i int) uint8 {
+		prediction := (float64(i) + 0.5) * space.FocusScores / float64(ranges) * f.unit
 		return uint8(math.MaxUint8 * min(1, odds(prediction)/maxOdds))
 	})
 	f.Bans = p.Bans

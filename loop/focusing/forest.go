@@ -112,7 +112,7 @@ func (p *Problem) side(row, factor int, threshold uint32) int {
 
 // findSplit gives a leaf the best of some splits, each at the feature of a random row.
 func (p *Problem) findSplit(l *leaf, targets []float64) {
-	factors := p.Random.Perm(len(p.Space.Factors))
+	factors := lists.Filter(p.Random.Perm(len(p.Space.Factors)), p.uses)
 
 	// Try each factor once, within the bounds. p.candidates asks for more splits; factors then repeat.
 	candidates := min(max(len(factors), minCandidates, p.candidates), maxCandidates)

@@ -73,6 +73,25 @@ var (
 			"Name one of them as the metric of learn_from.")
 )
 
+// Outcomes on unseen samples. A round that they steered has the first.
+var (
+	UnseenFailures = declare("unseen_failures",
+		"%s of the round goes where failures are likely, by %d outcomes on unseen samples%s.")
+	UnseenBySlices = declare("unseen_by_slices",
+		"Outcomes on unseen samples can steer only whole slices, because %s.")
+	UnseenRarelyFail = declare("unseen_rarely_fail",
+		"Outcomes on unseen samples do not steer, because %d of %d failed, and %d failures are needed. "+
+			"Test more samples, or judge them more strictly.")
+	UnseenUnrelated = declare("unseen_unrelated",
+		"The %d failures among %d outcomes on unseen samples show no clear trend across the factors. "+
+			"Test more samples, or add the factors that make a sample hard.")
+	UnseenStalled = declare("unseen_stalled",
+		"Failures on unseen samples do not steer in %s of the space%s, because they stay frequent there. "+
+			"Check that those samples can be learned.")
+	UnseenWithoutShare = declare("unseen_without_share",
+		"No share of the round is left for the trend of failures on unseen samples. Raise the policy's shares.boosted.")
+)
+
 // Probes, and the comparison of real with synthetic failures.
 var (
 	SuspectProbed = declare("suspect_probed",

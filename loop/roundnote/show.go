@@ -31,7 +31,9 @@ func Show(sentences []string, coded []Note, c Context) (shown []string) {
 	const enoughRows = "Sample scores steer this round, and need no more outcomes than the %s of %s. " +
 		"To boost failing slices as well, post %s or more with factors."
 
-	hasWeakClasses := slices.ContainsFunc(coded, func(note Note) bool { return note.Code == WeakClasses.code })
+	has := func(kind *Kind) bool {
+		return slices.ContainsFunc(coded, func(note Note) bool { return note.Code == kind.code })
+	}
 	for _, sentence := range sentences {
 		kind, args := identify(sentence, coded)
 		if phrase, ok := rewordings[kind]; ok {
@@ -42,8 +44,10 @@ func Show(sentences []string, coded []Note, c Context) (shown []string) {
 		case TooFewRows, TooFewRowsButTilted, TooFewRowsForDeployment:
 			if c.Tilted {
 				sentence = fmt.Sprintf(enoughRows, args[0], "the newest model", args[1])
-			} else if hasWeakClasses {
+			} else if has(WeakClasses) {
 				sentence = strings.Replace(sentence, ", and the round moves towards the base", " besides the classes", 1)
+			} else if has(UnseenFailures) {
+				sentence = strings.Replace(sentence, ", and the round moves towards the base", "", 1)
 			}
 		case TooFewRowsOfObjective:
 			if c.Tilted {
