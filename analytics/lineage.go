@@ -3,11 +3,14 @@
 package analytics
 
 import (
+	"regexp"
 	"strings"
 
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/aggregate"
+	"hone/loop/decide"
 )
 
 // This file builds the view lineage, which explains why each sample was made. The view joins a sample with the round
@@ -70,8 +73,13 @@ func (l *layout) lineageQuery(samples string) string {
 		hasWantedMetric += " OR _entry.metric = " + literal(m.name) + " AND outcomes." + ident(m.sqlName) + " IS NOT NULL"
 	}
 
+	// An outcome may name its class without having a level of the class factor.
+	weakClass := queries.Text("class_key", "sentence", "^"+decide.WeakClassSentence("(.*?)"), "NULL")
+	classRow := "^" + regexp.QuoteMeta(aggregate.ClassPrefix) + "(.*)"
+	outcomeClass := queries.Text("class_key", "outcomes.example", classRow, "outcomes.label")
+
 	return queries.Text("lineage", sqlList(columns), samples, l.space, l.schema,
-		countedSources, onWantedSet, hasWantedMetric, l.inSliceSQL("components", "outcomes"))
+		countedSources, onWantedSet, hasWantedMetric, l.inSliceSQL("components", "outcomes"), weakClass, outcomeClass)
 }
 
 // inSliceSQL returns the conditions, each preceded by AND, under which a row of table lies in a slice. slice is the SQL

@@ -1,24 +1,26 @@
--- name: lineage(columns, samples, space, schema, counted_sources, on_wanted_set, has_wanted_metric, in_slice)
+-- name: lineage(columns, samples, space, schema, counted_sources, on_wanted_set, has_wanted_metric, in_slice, weak_class, outcome_class)
 -- Joins each sample with its round, its component and the outcomes that caused it (I10). Those are the outcomes that
--- were in the round's evidence, and that lie in the component's slice.
+-- were in the round's evidence, and that lie in the component's slice or have its weak class.
 -- example: columns = samples.digest, rounds.policy, components.slice, outcomes.age
 -- example: samples = s.samples
 -- example: counted_sources = ('target')
 -- example: on_wanted_set = outcomes.eval_set = _entry.eval_set
 -- example: has_wanted_metric = _entry.metric = ''
 -- example: in_slice = AND {allows_level}
+-- example: weak_class = sentence
+-- example: outcome_class = label
 SELECT {columns}
 FROM {samples} samples
 JOIN main.rounds
 	ON rounds.campaign = samples.campaign AND rounds.round = samples.round AND rounds.space = $space
-JOIN main.components
+JOIN (SELECT *, {weak_class} AS _class FROM main.components) components
 	ON components.campaign = samples.campaign
 	AND components.round = samples.round
 	AND components.split = samples.split
 	AND components.component = samples.component
 LEFT JOIN (
 	-- The outcomes that match an evaluation set, task and metric that a round wanted of their model version.
-	SELECT models.campaign AS _campaign, models.round AS _round, models.age, outcomes.*
+	SELECT models.campaign AS _campaign, models.round AS _round, models.age, {outcome_class} AS _class, outcomes.*
 	FROM (
 		SELECT
 			campaign,
@@ -42,7 +44,15 @@ LEFT JOIN (
 	AND outcomes._round = rounds.round
 	-- The outcome existed at the decision.
 	AND outcomes._sequence <= rounds.evidence_sequence
-	{in_slice}
+	AND (outcomes._class = components._class OR (true {in_slice}))
+
+-- name: class_key(text, pattern, otherwise)
+-- The class that a pattern finds in a text, without the case and the separators that evidence.MatchClasses ignores.
+-- example: text = example
+-- example: pattern = '(.*)'
+-- example: otherwise = label
+-- within: SELECT {} FROM s.outcomes
+translate(lower(coalesce(nullif(regexp_extract({text}, $pattern, 1), ''), {otherwise}::VARCHAR)), ' _-./', '')
 
 -- name: create_lineage_of(schema, lineage)
 -- The macro lineage_of(digest) yields one sample's rows of lineage. If the digest comes from a subquery, DuckDB filters

@@ -238,6 +238,8 @@ type SampleFilter struct {
 	Round int    `query:"round" minimum:"0" maximum:"1000000000" doc:"Default: all rounds"`
 	After string `query:"after" maxLength:"128" doc:"The previous page's next"`
 	Limit int    `query:"limit" minimum:"1" maximum:"200" default:"48"`
+
+	WeakClass string `query:"weak_class" maxLength:"256" doc:"Only the extra samples that were made because a model was weak on this class"`
 }
 
 // SampleList is a page of samples, newest first. Samples that are committed meanwhile do not shift later pages.
@@ -262,7 +264,7 @@ type ListedSample struct {
 // ListSamples returns a page of a campaign's committed samples.
 func (c *Client) ListSamples(ctx context.Context, campaign string, f SampleFilter) (SampleList, error) {
 	return get[SampleList](ctx, c, campaignPath(campaign, "samples"),
-		f.query("split", f.Split, "round", f.Round, "after", f.After, "limit", f.Limit))
+		f.query("split", f.Split, "round", f.Round, "after", f.After, "limit", f.Limit, "weak_class", f.WeakClass))
 }
 
 // SamplePreview describes a sample's contents for display.

@@ -33,6 +33,7 @@ var experimentLayout = template.Must(template.New("experiment").Funcs(htmltable.
 	"value":   comparison.FormatValue,
 	"gain":    comparison.FormatGain,
 	"rows":    comparison.RunRows,
+	"share":   func(share float64) string { return fmt.Sprintf("%.1f %%", 100*share) },
 	"plural":  pluralOf,
 	"percent": func(share float64) string { return fmt.Sprintf("%.0f %%", 100*share) },
 	"width":   func(share float64) string { return fmt.Sprintf("%.1f%%", 100*share) },
@@ -48,6 +49,9 @@ type Experiment struct {
 	Strips []sliceGallery
 	// Camera lists the parameters of the camera that only Hone's samples have.
 	Camera []string
+	// Classes has the figures of each class on the verdict's set. Weak describes the first seed, and may be nil.
+	Classes ClassTable
+	Weak    *weakClasses
 	// History has the project's runs, the newest first, if there are several.
 	History []Run
 	// Linked is set if the page may link to others of the web UI.
@@ -104,8 +108,28 @@ func DescribeExperiment(
 		return nil, err
 	}
 
+	if err := e.addClasses(ctx, q); err != nil {
+		return nil, err
+	}
 	e.History, err = historyOf(ctx, client, summary)
 	return e, err
+}
+
+func (e *Experiment) addClasses(ctx context.Context, q *querier) (err error) {
+	e.Weak, err = q.weakClasses(ctx)
+	if err != nil {
+		return err
+	}
+
+	task := ""
+	if judged := space.VerdictTask(e.space); judged != nil {
+		task = judged.Name
+	}
+	source := &comparison.Source{Query: q.runSQL, Space: e.space, Schema: q.arm.schema, Sequence: q.arm.Sequence}
+	models := lists.Map(e.Runs, func(run api.PairedRun) string { return run.Model })
+	controls := lists.Map(e.Runs, func(run api.PairedRun) string { return run.ControlModel })
+	e.Classes, err = Classes(ctx, source, cmp.Or(e.EvalSet, loop.NoEvalSet), task, models, controls)
+	return err
 }
 
 // IsHone reports whether the arm is the one that Hone steers in every project.

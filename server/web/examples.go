@@ -40,6 +40,8 @@ type examplesView struct {
 	AllURL string
 	// HasAnswers is true if a tile shows an answer, and HasMissed if one marks missed objects.
 	HasAnswers, HasMissed bool
+	// OnlyCounted hides the tiles, because the examples come from counts, such as those of a confusion matrix.
+	OnlyCounted bool
 }
 
 var (

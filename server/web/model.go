@@ -11,10 +11,13 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/comparison"
+	"hone/server/report"
 )
 
 // A model's page counts at most maxLevels levels, and shows at most maxSliceRows of them.
 const maxLevels, maxSliceRows = 256, 12
+
+const onlySummaries = "The results on this set are figures of classes or of the whole set."
 
 // modelView is a model version on one evaluation set, alone or beside a control.
 type modelView struct {
@@ -29,6 +32,8 @@ type modelView struct {
 	Examples  examplesView
 	Summary   deferred[modelSummary]
 	Confusion deferred[confusionView]
+	// Classes is the table of results by class. It is empty if the model has none.
+	Classes deferred[report.ClassTable]
 
 	r *request
 	// compared has the control, if any, and then the model.
@@ -192,7 +197,16 @@ func loadModel(r *request) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
+	if v.shownSet.OnlySummaries {
+		v.Obstacle = onlySummaries
+	}
 	if v.Obstacle != "" {
+		loader := r.deferredLoader()
+		v.Classes.load(loader, v.classes)
+		loader.wait()
+		if table := v.Classes.Value; table != nil && len(table.Rows) > 0 && (v.Control == nil || table.HasControl) {
+			v.Obstacle = onlySummaries
+		}
 		return page{Title: v.Name, JSON: "/v1/models", Data: v}, nil
 	}
 
@@ -207,6 +221,8 @@ func loadModel(r *request) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
+
+	v.Examples.OnlyCounted = v.shownSet.HasCounts
 
 	// Offer the filters by result, with their counts, and those by level. An example is fixed if the control failed on
 	// it and the model does not, and broken in the opposite case. For segments, a link's URL is the parameter's value.
@@ -233,9 +249,24 @@ func loadModel(r *request) (page, error) {
 		return cachedForModels(ctx, r, v.compared,
 			[]any{v.shownSet, r.query("task"), v.selection.Space.Version}, v.summarise)
 	})
+	v.Classes.load(loader, v.classes)
 	v.Confusion.load(loader, func(ctx context.Context) (confusionView, error) { return v.confusion(ctx, listing) })
 	loader.wait()
 	return page{Title: v.Name, JSON: sqlRoute(v.Examples.Query), Data: v}, nil
+}
+
+// classes returns the results by class on the shown set. A model without examples has no shown set.
+func (v *modelView) classes(ctx context.Context) (report.ClassTable, error) {
+	if len(v.allSets) == 0 {
+		return report.ClassTable{}, nil
+	}
+
+	set := cmp.Or(v.selection.EvalSet, v.allSets[0])
+	task := v.r.query("task")
+	controls := lists.Map(v.selection.Sides[0], comparison.Model.String)
+	return cachedForModels(ctx, v.r, v.compared, []any{set, task}, func(ctx context.Context) (report.ClassTable, error) {
+		return report.Classes(ctx, &v.selection.Source, set, task, []string{v.Name}, controls)
+	})
 }
 
 // summarise measures the model, or compares it with the control, overall and for each level.

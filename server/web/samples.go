@@ -82,6 +82,7 @@ func loadSamples(r *request, f *campaignFrame) (page, error) {
 		Split:     r.query("split"),
 		After:     r.query("after"),
 		Limit:     galleryPage,
+		WeakClass: r.query("weak_class"),
 	}
 	filter.Round, err = r.intParameter("round")
 	if err != nil {
@@ -93,7 +94,8 @@ func loadSamples(r *request, f *campaignFrame) (page, error) {
 		return page{}, err
 	}
 
-	v := samplesView{campaignFrame: f, Filtered: len(filter.Where) > 0 || filter.Split != "" || filter.Round > 0}
+	v := samplesView{campaignFrame: f}
+	v.Filtered = len(filter.Where) > 0 || filter.Split != "" || filter.Round > 0 || filter.WeakClass != ""
 	v.addFilters(space)
 	loader := f.deferredLoader()
 	v.Gallery.load(loader, func(ctx context.Context) (gallery, error) { return f.gallery(ctx, filter, options) })
@@ -113,7 +115,7 @@ func loadSamples(r *request, f *campaignFrame) (page, error) {
 
 	return f.page("Samples", page{
 		Title: "Samples",
-		JSON:  r.withParameters(f.Route+"/samples", "where", "split", "round", "after"),
+		JSON:  r.withParameters(f.Route+"/samples", "where", "split", "round", "after", "weak_class"),
 		Data:  v,
 	}), nil
 }

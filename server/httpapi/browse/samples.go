@@ -12,6 +12,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
+	"hone/server/report"
 )
 
 type listRequest struct {
@@ -49,10 +50,15 @@ func (c *routes) list(ctx context.Context, in *listRequest) (api.SampleList, err
 		}
 	}
 
+	isSelected := api.InSlice(subject.Space, slice)
+	if in.WeakClass != "" {
+		isSelected += " AND " + report.MadeForWeakClass(subject.Campaign.Name, in.WeakClass)
+	}
+
 	levels := lists.Map(subject.Space.Factors, func(f loop.Factor) string { return api.LevelColumn(&f) + "::VARCHAR" })
 	readPage := func(ctx context.Context) (api.SampleList, error) {
 		// One row more than the limit shows whether there is a next page.
-		query := queries.Text("samples", subject.Schema, subject.Campaign.Name, api.InSlice(subject.Space, slice),
+		query := queries.Text("samples", subject.Schema, subject.Campaign.Name, isSelected,
 			in.Split, in.Round, humanize.List(levels), afterCondition, in.Limit+1)
 		rows, err := route.Select[sampleRow](ctx, c.Queries, query, subject.Sequence)
 
@@ -68,7 +74,7 @@ func (c *routes) list(ctx context.Context, in *listRequest) (api.SampleList, err
 		return out, err
 	}
 
-	parameters := []any{slice, in.Split, in.Round, afterCondition, in.Limit}
+	parameters := []any{slice, in.WeakClass, in.Split, in.Round, afterCondition, in.Limit}
 	return cachedResult(ctx, c, subject, subject.samples, in.AtLeast, parameters, readPage)
 }
 
