@@ -27,7 +27,7 @@ type Policy struct {
 	Floor float64 `json:"floor" minimum:"0" maximum:"1" default:"0.2" doc:"How far the base distribution is shifted from the target towards uniform; 1 is uniform."`
 	// MinimumRows is the minimum number of evidence rows of the newest model version. With fewer, a round
 	// uses only the base.
-	MinimumRows int `json:"minimum_rows" minimum:"1" maximum:"1e12" default:"2000" schema:"maximum: 2147483647" doc:"The minimum number of outcomes before any slice is boosted. Sample scores, weak classes and replay are exempt."`
+	MinimumRows int `json:"minimum_rows" minimum:"1" maximum:"1e12" default:"2000" schema:"maximum: 2147483647" doc:"The minimum number of outcomes before any slice is boosted. Sample scores, weak classes, the trend on unseen samples and replay are exempt."`
 	// Memory discounts evidence by Memory^age, where age is 0 for the newest model version. Window is the number of
 	// model versions that are used.
 	Memory float64 `json:"memory" minimum:"0" maximum:"1" default:"0.5" doc:"The decay of old evidence: evidence of age a has weight memory^a."`
@@ -67,7 +67,7 @@ type Shares struct {
 	Prevalence float64 `json:"prevalence" minimum:"0" maximum:"1" default:"0.7" doc:"1 optimizes only the worst slice, 0 only the mean."`
 	Smallest   float64 `json:"smallest" minimum:"1e-6" maximum:"1" default:"0.001" doc:"A slice with a smaller share is dropped."`
 	// TrustRegion limits how far the mixture moves in one round: it bounds KL(new || previous), in nats.
-	TrustRegion float64 `json:"trust_region" minimum:"1e-3" maximum:"100" default:"1" doc:"Bounds the divergence of a mixture from the previous one, in nats; the tilt, weak classes and the replay are exempt."`
+	TrustRegion float64 `json:"trust_region" minimum:"1e-3" maximum:"100" default:"1" doc:"Bounds the divergence of a mixture from the previous one, in nats; the tilt, weak classes, the trend on unseen samples and the replay are exempt."`
 }
 
 // Value selects the terms of a slice's value other than risk, prevalence and failures.

@@ -11,6 +11,7 @@ func init() {
 		"InterruptedErasureIsListedC35", "ErasureInADeletedDatasetC35", "ErasingAPhotographErasesItsOtherImportsC35",
 		"ErasingARecordSparesOthersThatShareItsImageC35",
 		"EveryCampaignFinishesOrFailsWithTheCause", "MakeLikeAvoidsFailures", "ObjectivesSteerTheSecondRound",
+		"UnseenFailuresSteerTheSecondRound",
 		"AModelDoesNotWinByOmittingItsFailures", "RunStartsAgainIfTheGeneratorMakesOtherBytes",
 		"MakeContinuesACampaignOnlyIfTheGeneratorMakesTheSameBytes",
 		"AFinishedProjectWithAFurtherArmIsReadWithoutAServer", "EveryReaderShowsTheSameVerdictAfterAFailoverC41",

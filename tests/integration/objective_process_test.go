@@ -37,8 +37,39 @@ func TestObjectivesSteerTheSecondRound(t *testing.T) {
 	}
 }
 
+// The default policy follows a few hundred outcomes on samples that the model has not seen, and on no others.
+func TestUnseenFailuresSteerTheSecondRound(t *testing.T) {
+	for name, k := range map[string]struct {
+		campaign, unseen string
+		outcomes         int
+	}{
+		"training samples":    {"quota_by: light", "true", 200},
+		"evaluation samples":  {"evaluation: {target: 150}", "false", 150},
+		"a block counts once": {"block: 2", "true", 100},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSignals(t, "", "samples: 400, rounds: 2, "+k.campaign)
+			s.published(1)
+			rows := s.query("SELECT digest, %s, light <> 'low' FROM shapes.samples", k.unseen)
+			s.try("sample,unseen,correct\n"+rows, 0, "",
+				"outcomes", "push", "-", "--format", "csv", "--space", "shapes", "--model", "net@1")
+			s.try("", 0, "", "model", "seal", "net@1", "--rows", fmt.Sprint(strings.Count(rows, "\n")+1))
+			s.published(2)
+			s.kill("server")
+			s.start("server")
+
+			// Low light is 13 % of the target.
+			s.try("", 0, "true", "sql",
+				"SELECT avg((light = 'low')::INT) > 0.4 FROM shapes.samples WHERE round = 2 AND split = 'train'")
+			s.try("", 0, "true", "sql", "SELECT failure_rate > 0 FROM rounds WHERE round = 2")
+			s.try("", 0, fmt.Sprintf("by %d outcomes on unseen samples", k.outcomes), "round", "explain", "c", "2")
+			s.replays("c", 2)
+		})
+	}
+}
+
 func TestCampaignBelowMinimumRowsWarns(t *testing.T) {
-	s := newSignals(t, "", "samples: 2, rounds: 1")
-	campaign := "{name: small, space: shapes, policy: hone, generator: absent, samples: 400, rounds: 4, learn_from: [{model_line: net}]}"
+	s := newSignals(t, ", failures: slices", "samples: 2, rounds: 1")
+	campaign := "{name: small, space: shapes, policy: p, generator: absent, samples: 400, rounds: 4, learn_from: [{model_line: net}]}"
 	s.try(campaign, 0, "at most 100 outcomes, but minimum_rows is 2000", "campaign", "create", "-")
 }

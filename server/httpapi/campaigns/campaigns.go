@@ -236,7 +236,11 @@ func steeringWarning(c *loop.Campaign, policy *loop.Policy) string {
 		return ""
 	}
 
-	// A policy needs MinimumRows outcomes to steer. Warn if the campaign's own samples are its only source of outcomes,
+	if decide.FollowsFailures(policy) { // outcomes on samples then steer in rounds of any size
+		return ""
+	}
+
+	// Slices need MinimumRows outcomes to steer. Warn if the campaign's own samples are its only source of outcomes,
 	// and are too few. Training samples count only until a model has trained on them, so one round's at a time, but
 	// evaluation samples accumulate.
 	evaluated := c.Evaluation.Target + c.Evaluation.Mixture + c.Evaluation.Probe
