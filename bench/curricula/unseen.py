@@ -76,7 +76,7 @@ class Task:
                 unseen[: len(unseen) // 2] = False
 
             errors = Model(points[~unseen], outputs[~unseen]).errors(points[unseen], outputs[unseen])
-            with round.run(eval_set=round.dataset) as run:
+            with round.run(eval_set=round.dataset, trained_on=round.dataset) as run:
                 for index, error in zip(np.flatnonzero(unseen), errors):
                     run.log({"sample": samples[index], "unseen": True, "correct": bool(error <= tolerance)})
         return Model(points, outputs).errors(*self.test)
