@@ -1,6 +1,7 @@
 package evalfile
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -33,20 +34,42 @@ type countedRow struct {
 }
 
 // countColumn returns the column that says how many examples each row stands for, or "".
-func (r *reading) countColumn(table *tablefile.TableFile) string {
-	names := []string{"count", "counts", "n", "freq", "frequency"}
-	names = slices.DeleteFunc(names, r.space.HasColumn)
+func (r *reading) countColumn(ctx context.Context, table *tablefile.TableFile) string {
 	namesExamples := r.column(table, exampleField, sampleField, "id") != "" || r.column(table, fileHeadings...) != ""
 	if namesExamples || r.column(table, correctField, predictionField) == "" {
 		return ""
 	}
-	return r.column(table, names...)
+	find := func(names ...string) string { return r.column(table, slices.DeleteFunc(names, r.space.HasColumn)...) }
+	if column := find("count", "counts"); column != "" || !r.hasDistinctAnswers(ctx, table) {
+		return column
+	}
+
+	// Other names may also describe a single example. pandas and R give them to the sizes of groups.
+	if column := find("n", "size", "0", "freq", "frequency", "total", "support"); column != "" {
+		return column
+	}
+	last := table.Columns[len(table.Columns)-1]
+	if len(table.Columns) == 3 && last.Kind == tablefile.KindNumber && last.Name != r.column(table, predictionField) {
+		r.results.Warnf("Each row counts as one example. If %s says how many it stands for, set %s.",
+			last.Name, r.reader.RenameRemedy(last.Name, "count"))
+	}
+	return ""
+}
+
+// hasDistinctAnswers reports whether no two rows have the same label and prediction, as in a table of counts.
+func (r *reading) hasDistinctAnswers(ctx context.Context, table *tablefile.TableFile) bool {
+	const minRows, maxRows = 3, 1 << 20
+	if table.Rows < minRows || table.Rows > maxRows {
+		return false
+	}
+	pairs, err := table.Pairs(ctx, r.column(table, labelField), r.column(table, predictionField, correctField))
+	return err == nil && len(lists.Set(pairs)) == len(pairs)
 }
 
 // countFields returns the further fields of a table with counts.
-func (r *reading) countFields(table *tablefile.TableFile) []tablefile.OutputField {
+func (r *reading) countFields(table *tablefile.TableFile, countColumn string) []tablefile.OutputField {
 	fields := []tablefile.OutputField{
-		{Name: countField, Column: r.countColumn(table), As: tablefile.AsNumber},
+		{Name: countField, Column: countColumn, As: tablefile.AsNumber},
 		{Name: stepField, Column: r.column(table, summary.StepHeadings...), As: tablefile.AsNumber},
 		{Name: splitField, Column: r.column(table, summary.SplitHeadings...), As: tablefile.AsText},
 	}

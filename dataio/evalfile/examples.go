@@ -60,9 +60,10 @@ func (r *reading) lacksLabels(table *tablefile.TableFile) bool {
 func (r *reading) writeExamples(ctx context.Context, table *tablefile.TableFile) error {
 	columns := r.Columns
 	holdsOutcomes := !columns.Scored && !columns.Observed
-	hasCounts := holdsOutcomes && r.countColumn(table) != ""
-	if hasCounts {
-		columns.Counts = r.countFields(table)
+	if holdsOutcomes {
+		if column := r.countColumn(ctx, table); column != "" {
+			columns.Counts = r.countFields(table, column)
+		}
 	}
 
 	columns.FindsLabels = holdsOutcomes && r.lacksLabels(table)
@@ -85,7 +86,7 @@ func (r *reading) writeExamples(ctx context.Context, table *tablefile.TableFile)
 	}
 
 	switch {
-	case hasCounts:
+	case columns.Counts != nil:
 		return r.expandCounts()
 	case r.Training == nil:
 		return nil

@@ -16,9 +16,12 @@ func TestARowWithACountStandsForThatManyExamples(t *testing.T) {
 	runTrials(t, map[string]trial{
 		"in a project":       {content: table, want: want, says: "rows with counts (16 examples)"},
 		"pushed":             {content: table, change: asPush, want: want},
+		"named by pandas":    {content: replaced(table, "count", "size"), want: want},
+		"under another name": {content: replaced(table, "count", "Anzahl"), want: "bolt 1/2 screw 1/2", warns: "{Anzahl: count}"},
+		"a size of examples": {content: replaced(table, "count", "size") + "bolt,bolt,4\n", want: "bolt 2/3 screw 1/2"},
 		"with a total":       {content: table + "All,All,16\n", want: want},
 		"with class numbers": {content: replaced(table, "bolt", "0", "screw", "2"), factor: "label", want: want},
-		"by a factor":        {content: "light,correct,n\nday,1,9\nday,0,1\nnight,1,0\n", want: "unknown 9/10"},
+		"by a factor":        {content: "light,correct,count\nday,1,9\nday,0,1\nnight,1,0\n", want: "unknown 9/10"},
 		"in each epoch":      {content: "epoch,label,correct,count\n1,bolt,no,5\n2,bolt,yes,5\n", want: "bolt 5/5"},
 		"beside a file":      {content: "file,label,correct,count\na.png,bolt,true,7\n", want: "bolt 1/1"},
 		"of two sets":        {content: "split,correct,count\ntrain,yes,5\ntest,yes,5\n", says: "several sets (test, train)"},

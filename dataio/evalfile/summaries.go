@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/goccy/go-yaml"
+
 	"hone/dataio/summary"
 	"hone/dataio/tablefile"
 	"hone/internal/lists"
@@ -22,6 +24,7 @@ import (
 const (
 	// maxSummaryBytes limits a file that is searched for a summary. Of a longer text, only the end is.
 	maxSummaryBytes = 32 << 20
+	maxYAMLBytes    = 1 << 20
 	headBytes       = 64 << 10
 )
 
@@ -124,9 +127,7 @@ func (r *reading) readContents(table *tablefile.TableFile) (_ *summary.Summary, 
 		return nil, nil, err
 	}
 
-	decoder := json.NewDecoder(tablefile.ValidJSON(strings.NewReader(text)))
-	decoder.UseNumber()
-	if isWhole && decoder.Decode(&document) == nil && !decoder.More() {
+	if document := r.decodeDocument(text); document != nil && isWhole {
 		s, err := r.reader.ReadJSON(document, r.Table.Sheet)
 		return s, document, err
 	}
@@ -152,6 +153,23 @@ func (r *reading) readContents(table *tablefile.TableFile) (_ *summary.Summary, 
 		}
 	}
 	return nil, nil, nil
+}
+
+// decodeDocument returns the one JSON or YAML document that a text is, or nil. Python prints a dictionary as valid YAML.
+func (r *reading) decodeDocument(text string) (document any) {
+	extension := strings.ToLower(filepath.Ext(r.results.Name))
+	isYAML := extension == ".yaml" || extension == ".yml" || (strings.HasPrefix(text, "{'") && extension != ".log")
+	if isYAML && len(text) <= maxYAMLBytes {
+		converted, _ := yaml.YAMLToJSON([]byte(text)) // any other text gives no document
+		text = string(converted)
+	}
+
+	decoder := json.NewDecoder(tablefile.ValidJSON(strings.NewReader(text)))
+	decoder.UseNumber()
+	if decoder.Decode(&document) == nil && !decoder.More() {
+		return document
+	}
+	return nil
 }
 
 // readStart returns the first maxSummaryBytes of a file. The path may also be a pattern for several files.

@@ -40,11 +40,16 @@ func TestAClassificationReportGivesCounts(t *testing.T) {
 	nested := `{"val": ` + jsonReport + `, "test": ` + replaced(jsonReport, "0.25", "0.5") + "}"
 
 	runTrials(t, map[string]trial{
-		"text":       {file: "r.txt", content: textReport, want: counts, says: "report (3 classes, 20 examples)"},
-		"JSON":       {file: "r.json", content: jsonReport, want: counts},
-		"pushed":     {file: "r.txt", content: textReport, change: asPush, want: counts},
-		"in a log":   {file: "r.log", content: "[12:00] fit, done\nINFO:root:" + textReport + "\nsaved 1", want: counts},
-		"on Windows": {file: "r.txt", content: "\ufeff" + replaced(textReport, "\n", "\r\n"), want: counts},
+		"text":                {file: "r.txt", content: textReport, want: counts, says: "report (3 classes, 20 examples)"},
+		"JSON":                {file: "r.json", content: jsonReport, want: counts},
+		"YAML":                {file: "r.yaml", content: "bolt:\n  recall: 0.9\n  support: 10.0\n", want: "bolt 9/10"},
+		"as Python prints it": {file: "r.txt", content: replaced(jsonReport, `"`, "'", "\n\t", " "), want: counts},
+		"as text in JSON":     {file: "r.json", content: fmt.Sprintf(`{"report": %q}`, textReport), want: counts},
+		"with thousands":      {content: "class;correct;total\nbolt;1 000;1.260,0\n", want: "bolt 1000/1260"},
+		"without its index":   {content: "precision,recall,f1-score,support\n1,1,1,4\n", says: "without the names"},
+		"pushed":              {file: "r.txt", content: textReport, change: asPush, want: counts},
+		"in a log":            {file: "r.log", content: "[12:00] fit, done\nINFO:root:" + textReport + "\nsaved 1", want: counts},
+		"on Windows":          {file: "r.txt", content: "\ufeff" + replaced(textReport, "\n", "\r\n"), want: counts},
 		"with class numbers": {
 			content: replaced(textReport, "bolt", "0", "Hex nut", "1", "screw", "2"),
 			want:    counts,
@@ -117,13 +122,20 @@ func TestAConfusionMatrixGivesCounts(t *testing.T) {
 	const normalised = "true,bolt,hex_nut,screw\nbolt,0.9,0,0.1\nhex_nut,0.4,0.2,0.4\nscrew,0.3,0,0.7\n"
 
 	runTrials(t, map[string]trial{
-		"without a heading":    {content: byLabel, want: counts, warns: assumed},
-		"without names":        {content: "9.0e+00,0,1\n1,1,2\n3,0,3\n", want: counts, warns: assumed},
-		"numbered by pandas":   {content: ",0,1,2\n0,9,0,1\n1,1,1,2\n2,3,0,3\n", want: counts, warns: assumed},
-		"without an index":     {content: "0,1,2\n9,0,1\n1,1,2\n3,0,3\n", want: counts, warns: assumed},
-		"NumPy's save":         {file: "m.npy", content: string(array), want: counts, warns: assumed},
-		"NumPy's savetxt":      {file: "m.txt", content: "9 0 1\n1 1 2\n3 0 3\n", want: counts, warns: assumed},
-		"printed":              {file: "m.txt", content: "matrix: [[9 0 1]\n [1 1 2]\n [3 0 3]]\n", want: counts, warns: assumed},
+		"without a heading":  {content: byLabel, want: counts, warns: assumed},
+		"without names":      {content: "9.0e+00,0,1\n1,1,2\n3,0,3\n", want: counts, warns: assumed},
+		"numbered by pandas": {content: ",0,1,2\n0,9,0,1\n1,1,1,2\n2,3,0,3\n", want: counts, warns: assumed},
+		"without an index":   {content: "0,1,2\n9,0,1\n1,1,2\n3,0,3\n", want: counts, warns: assumed},
+		"NumPy's save":       {file: "m.npy", content: string(array), want: counts, warns: assumed},
+		"NumPy's savetxt":    {file: "m.txt", content: "9 0 1\n1 1 2\n3 0 3\n", want: counts, warns: assumed},
+		"printed":            {file: "m.txt", content: "matrix: [[9 0 1]\n [1 1 2]\n [3 0 3]]\n", want: counts, warns: assumed},
+		"savetxt's header":   {content: "# bolt,hex_nut,screw\n9,0,1\n1,1,2\n3,0,3\n", want: counts, warns: assumed},
+		"a damaged cell":     {content: replaced(byLabel, "9", "ca. 9"), metric: "f1", says: "some cell is no count"},
+		"a printed crosstab": {
+			file:    "m.txt",
+			content: "Predicted bolt hex nut screw\nActual\nbolt 9 0 1\nhex nut 1 1 2\nscrew 3 0 3\n",
+			want:    counts,
+		},
 		"in a workbook":        {file: "m.xlsx", content: workbookOf("actual" + byLabel), want: counts},
 		"a heading for both":   {content: `true\predicted` + byLabel, want: counts},
 		"Ultralytics' heading": {content: "Predicted" + byPrediction, want: counts, says: "rows are the predicted"},

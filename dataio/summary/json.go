@@ -19,7 +19,7 @@ const maxDepth = 5
 // If it has several, path selects one, as in results.test.
 func (r *Reader) ReadJSON(document any, path string) (*Summary, error) {
 	tables := map[string]Table{}
-	collectTables(document, "", 0, tables)
+	r.collectTables(document, "", 0, tables)
 
 	found := map[string]*Summary{}
 	var unusable error
@@ -79,7 +79,10 @@ func haveSameCounts(a, b *Summary) bool {
 }
 
 // collectTables adds the tables in and below a value, by their paths.
-func collectTables(value any, path string, depth int, tables map[string]Table) {
+func (r *Reader) collectTables(value any, path string, depth int, tables map[string]Table) {
+	if text, _ := value.(string); strings.Contains(text, "\n") {
+		tables[path], _ = r.tableAt(linesOf(text))
+	}
 	if list, isList := value.([]any); isList {
 		tables[path] = tableOfList(list)
 	}
@@ -91,7 +94,7 @@ func collectTables(value any, path string, depth int, tables map[string]Table) {
 	tables[path] = tableOfObject(object)
 	for key, member := range object {
 		at := joinPath(path, key)
-		collectTables(member, at, depth+1, tables)
+		r.collectTables(member, at, depth+1, tables)
 		if rows, _ := member.([]any); isListOfLists(rows) {
 			tables[at] = withNames(tables[at], object)
 		}

@@ -43,8 +43,8 @@ func (r *Reader) ReadLog(t Table) (*Summary, error) {
 		return slices.ContainsFunc(marks, func(mark int) bool { return row[mark] != "" })
 	})
 	hasSteps := r.column(header, StepHeadings...) >= 0
-	if len(evaluations) > 1 && !hasSteps && !r.WholeSet {
-		return nil, nil // the rows may be examples
+	if len(evaluations) > 1 && !hasSteps && (!r.WholeSet || column < 0) {
+		return nil, nil // the rows may be examples, or those of a matrix
 	}
 
 	s := newSummary("a log, whose last evaluation counts")

@@ -1,6 +1,7 @@
 package summary
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -57,12 +58,20 @@ func (r *Reader) ReadTable(t Table) (*Summary, error) {
 	if m := r.findMatrix(t); m != nil {
 		return r.readMatrix(m)
 	}
+	if names := t.cells(0); len(names) > 1 && slices.Equal(names, t[0][1:]) {
+		return nil, unusableError{errors.New("it has the rows and columns of a confusion matrix, but some cell is no count")}
+	}
 
 	s, err := r.readClassTable(t)
-	if s != nil || err != nil || !t.hasNamedRows() {
+	switch {
+	case s != nil || err != nil:
 		return s, err
+	case slices.Equal(t[0], reportHeader):
+		return nil, errors.New("it is a classification report without the names of its classes: save them as a column")
+	case len(t[0]) > 2 && t.hasNamedRows():
+		return r.readClassTable(t.transposed())
 	}
-	return r.readClassTable(t.transposed())
+	return nil, nil
 }
 
 // RenameRemedy returns the setting that renames a column.

@@ -22,7 +22,7 @@ func countFilled(row []string) int {
 func (t Table) trimmed() Table {
 	var rows Table
 	for _, row := range t {
-		row = lists.Map(row, strings.TrimSpace)
+		row = lists.Map(row, cleanCell)
 		isTitle := rows == nil && countFilled(row) == 1 && row[0] != ""
 		if countFilled(row) > 0 && !isTitle {
 			rows = append(rows, row)
@@ -41,6 +41,14 @@ func (t Table) trimmed() Table {
 	}
 	columns := lists.Filter(rows.transposed(), func(column []string) bool { return countFilled(column) > 0 })
 	return Table(columns).transposed()
+}
+
+// cleanCell removes spaces and colours, and the mark with which NumPy's savetxt begins a header.
+func cleanCell(cell string) string {
+	if strings.Contains(cell, "\x1b") {
+		cell = terminalCode.ReplaceAllString(cell, "")
+	}
+	return strings.TrimPrefix(strings.TrimSpace(cell), "# ")
 }
 
 // transposed swaps rows and columns. It fills short rows with empty cells.
@@ -104,16 +112,18 @@ func isMissing(cell string) bool {
 // isDefined reports whether a class has a metric. COCO's tools write -1 for a class without objects.
 func isDefined(value float64) bool { return statistics.Finite(value) && value != -1 }
 
-// groupedDigits matches a whole number with separators between its thousands.
-var groupedDigits = regexp.MustCompile(`^[1-9]\d{0,2}([,'\p{Zs}]\d{3})+$`)
+// groupedDigits matches a whole number with separators between its thousands. Points are such separators only before a
+// decimal comma.
+var groupedDigits = regexp.MustCompile(
+	`^(?:([1-9]\d{0,2}(?:[,'\p{Zs}]\d{3})+)(?:[.,]00?)?|([1-9]\d{0,2}(?:\.\d{3})+),0+)$`)
 
 // maxCount keeps the sum of a table's counts from overflowing.
 const maxCount = 1e11
 
 // ParseCount reads a whole number that is not negative.
 func ParseCount(cell string) (int64, bool) {
-	if groupedDigits.MatchString(cell) {
-		cell = keyOf(cell)
+	if match := groupedDigits.FindStringSubmatch(cell); match != nil {
+		cell = keyOf(match[1] + match[2])
 	}
 
 	value := numberOf(cell)

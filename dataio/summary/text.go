@@ -161,13 +161,20 @@ var (
 )
 
 // alignedHeader returns the headings of a line, beginning with that of the classes, or nil if it is no header.
-func alignedHeader(line string) []string {
+func (r *Reader) alignedHeader(line string) []string {
 	words := strings.Fields(progressBar.ReplaceAllString(line, ""))
 	if slices.Equal(words[max(0, len(words)-len(reportHeader)):], reportHeader) { // a logger's prefix may come first
 		return append([]string{""}, reportHeader...)
 	}
 	if len(words) == 0 || slices.ContainsFunc(words, isNumber) || border.MatchString(strings.Join(words, "")) {
 		return nil
+	}
+
+	// A heading may be a class or a total of two words.
+	for i := 0; i+1 < len(words); i++ {
+		if joined := words[i] + " " + words[i+1]; r.Classes.Has(joined) || words[i+1] == "avg" {
+			words = slices.Replace(words, i, i+2, joined)
+		}
 	}
 	if !slices.Contains(classHeadings, keyOf(words[0])) {
 		words = slices.Insert(words, 0, "")
@@ -190,7 +197,7 @@ func alignedHeader(line string) []string {
 // alignedTable reads a table with spaces between its cells, as scikit-learn, pandas and Ultralytics print it. A row is
 // a name, which may have spaces, and then a number for each heading.
 func (r *Reader) alignedTable(lines []string) (t Table, length int) {
-	header := alignedHeader(lines[0])
+	header := r.alignedHeader(lines[0])
 	if len(header) < 2 {
 		return nil, 0
 	}
@@ -204,7 +211,16 @@ func (r *Reader) alignedTable(lines []string) (t Table, length int) {
 			continue
 		}
 
-		row := alignedRow(words, len(header)-1)
+		// pandas prints the name of the rows below the header, which in a crosstab begins with the name of the columns.
+		if i == 0 && len(words) == 1 && header[0] == "" && len(header) > 2 {
+			if axisOf(header[1]) != "" || header[1] == "col_0" {
+				t[0] = header[1:]
+			}
+			t[0][0] = words[0]
+			continue
+		}
+
+		row := alignedRow(words, len(t[0])-1)
 		if row == nil || (isAfterGap && !r.IsTotal(row[0])) {
 			break
 		}

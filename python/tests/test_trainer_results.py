@@ -30,7 +30,8 @@ def bins(new_server):
 
 
 def class_metrics(server, line):
-    rows = server.client.sql(f"SELECT * FROM bins.class_metrics WHERE model_line = '{line}'")
+    query = f"SELECT * FROM bins.class_metrics WHERE model_line = '{line}'"
+    rows = server.client.sql(query, at_least=server.client.status()["sequence"])
     return {(row["class"], row["metric"]): row["value"] for row in rows}
 
 
