@@ -75,6 +75,28 @@ func OpenClasses(dir string) (*Set, error) {
 	return set, nil
 }
 
+// Files lists the examples' files of any ground truth, or none if it cannot be read.
+func Files(name string) (paths []string) {
+	set, _ := OpenClasses(name)
+	if set == nil {
+		set, _ = OpenBoxes(name)
+	}
+	if set == nil {
+		return nil
+	}
+
+	// A COCO file often names its images without their folder.
+	index, _ := folder.Index(os.DirFS(set.Dir))
+	for i, example := range set.Examples {
+		if !set.IsCOCO {
+			paths = append(paths, set.Path(i))
+		} else if file, err := index.Find(example.File, ""); err == nil {
+			paths = append(paths, filepath.Join(set.Dir, file))
+		}
+	}
+	return paths
+}
+
 // Supports returns the number of each class's examples.
 func (s *Set) Supports() map[string]int64 {
 	supports := map[string]int64{}

@@ -13,6 +13,7 @@ import (
 
 	"hone/api"
 	"hone/cli/runcmd/project"
+	"hone/dataio/groundtruth"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -146,7 +147,8 @@ func (k *Checker) ReadsSteeringResults(set string) bool {
 //
 //   - the samples that its outcomes name, or the dataset of its name;
 //   - the validation images, if it is the model's only set;
-//   - the files that its outcomes name.
+//   - the files that its outcomes name;
+//   - its ground truth, if its results are a summary.
 func (k *Checker) testedContents(
 	ctx context.Context, set string, examples []Example, isOnlySet bool,
 ) (contents, error) {
@@ -171,7 +173,7 @@ func (k *Checker) testedContents(
 		return nil, err
 	}
 
-	if len(tested) == 0 && isOnlySet {
+	if len(tested) == 0 && isOnlySet && k.Script.GroundTruth[set] == "" {
 		maps.Copy(tested, k.validation)
 	}
 	if len(tested) == 0 {
@@ -180,6 +182,9 @@ func (k *Checker) testedContents(
 		})
 		names = slices.DeleteFunc(names, aggregate.IsReserved)
 		tested.addNamedFiles(names, k.foldersOf(set, names))
+		if truth := k.Script.OwnGroundTruth(set); len(names) == 0 && truth != "" {
+			tested.addNamedFiles(groundtruth.Files(truth), []string{"."})
+		}
 	}
 	k.tested[set] = tested
 	return tested, nil

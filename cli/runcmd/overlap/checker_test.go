@@ -75,6 +75,27 @@ func TestASetOverlapsOneThatSteersOnlyIfItHasTheSameImages(t *testing.T) {
 	}
 }
 
+func TestTheGroundTruthStandsForTheExamplesOfASummary(t *testing.T) {
+	for grey, wantOverlap := range map[uint8]bool{1: true, 4: false} {
+		foldertest.EnterEmptyProject(t)
+		for name, grey := range map[string]uint8{"val/a/0.png": 1, "val/b/0.png": 2, "test/a/0.png": 3, "test/b/0.png": grey} {
+			writeImage(t, name, grey, png.NoCompression)
+		}
+		p := new(project.Project)
+		p.Script.Validation = "val"
+		p.Script.GroundTruth = map[string]string{"test": "test"}
+		p.Script.Outcomes = map[string]string{"validation": "val.csv", "test": "test.csv"}
+		p.BaseCampaign.LearnFrom = []loop.LearnFrom{{EvalSet: "validation"}}
+		examples := []Example{{EvalSet: "validation", Example: "(class) a"}, {EvalSet: "test", Example: "(class) a"}}
+
+		sets, err := NewChecker(p, withoutDatasets(t), t.Logf).OverlappingSets(t.Context(), "model", examples, nil)
+
+		if err != nil || (len(sets) > 0) != wantOverlap {
+			t.Errorf("got the overlapping sets %v and the error %v; want an overlap: %t", sets, err, wantOverlap)
+		}
+	}
+}
+
 // withoutDatasets returns the client of a server that finds nothing.
 func withoutDatasets(t *testing.T) *api.Client {
 	t.Helper()

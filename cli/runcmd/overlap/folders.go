@@ -13,6 +13,10 @@ import (
 
 // foldersOf returns the folders in which the names of a set's examples may be paths.
 func (k *Checker) foldersOf(set string, names []string) []string {
+	if truth := k.Script.OwnGroundTruth(set); truth != "" && hasAll(truth, names) {
+		return []string{truth}
+	}
+
 	validation := filepath.Clean(k.Script.Validation)
 	folders := append(lists.Filter(k.folders, func(dir string) bool { return dir != validation }), ".")
 	if validation == "." || !hasAll(validation, names) {

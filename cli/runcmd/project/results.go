@@ -47,6 +47,14 @@ func (s *TrainingScript) GroundTruthOf(set string) string {
 	return s.GroundTruth[set]
 }
 
+// OwnGroundTruth is like GroundTruthOf, but returns "" unless the project shows that the data are this set's.
+func (s *TrainingScript) OwnGroundTruth(set string) string {
+	if set == s.validationSet() && set != "" {
+		return s.GroundTruthOf(set)
+	}
+	return s.GroundTruth[set]
+}
+
 // labelledData lists the paths under the keys validation and ground_truth.
 func (s *TrainingScript) labelledData() []string {
 	return append([]string{s.Validation}, lists.SortedValues(s.GroundTruth)...)
