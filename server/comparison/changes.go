@@ -106,17 +106,20 @@ func (r *Request) sliceFigures(ctx context.Context, out *Result) (cells []cell, 
 	}
 
 	figure.Metric, figure.Direction = request.describeFigure()
-	cells, err = request.measureSlices(ctx, out.Set)
+	cells, err = request.measureSlices(ctx, &out.Set)
 	return cells, figure, err
 }
 
 // measureSlices returns each seed's cells of the labels and levels that have enough examples.
-func (r *Request) measureSlices(ctx context.Context, set Set) (cells []cell, _ error) {
-	factors := lists.AppendUnique(space.FactorNames(r.Space), space.CriterionLabel)
+func (r *Request) measureSlices(ctx context.Context, set *Set) (cells []cell, _ error) {
+	factors, err := r.knownFactors(ctx, set)
+	if err != nil {
+		return nil, err
+	}
 
 	// Measure several factors per query, but fewer for a larger set, so that the rows stay within maxMeasuredRows.
-	for batch := range slices.Chunk(factors, max(1, maxMeasuredRows/set.Rows)) {
-		bySeed, err := r.measure(ctx, &set, batch, 0) // no folds: there is no interval
+	for batch := range slices.Chunk(factors, max(1, min(maxFactors, maxMeasuredRows/set.Rows))) {
+		bySeed, err := r.measure(ctx, set, batch, 0) // no folds: there is no interval
 		// Factors with too many levels to measure are left out.
 		if _, fatal := Obstacle(err); fatal != nil {
 			return nil, fatal

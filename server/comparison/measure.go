@@ -3,10 +3,10 @@ package comparison
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"hone/api"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop/space"
 )
@@ -17,10 +17,11 @@ const (
 	folds = 20
 	// noFold stands for a figure that omits no examples. It precedes fold 0, so that a range of folds can include it.
 	noFold = -1
-	// Limits of one query: the outcomes of a model that it summarises, the cells that it returns, and its parts.
+	// Limits of one query: the outcomes of a model that it summarises, and the cells that it returns.
 	maxMeasuredRows = 4 * partitionRows
 	maxCells        = 5000
-	maxParts        = 3
+	// maxFactors limits the factors of one query, each of which takes memory for its column.
+	maxFactors = 32
 )
 
 // cell has the figures of one seed's two models in one slice. A seed is an index into the sides: it stands for the
@@ -31,7 +32,7 @@ type cell struct {
 	Omitted        int    // the fold that is left out, or noFold
 	Control, Model float64
 
-	// The counts are set only if no fold is left out.
+	// The counts are valid only if no fold is left out. Examples and Missing are those of the whole set.
 	Groups    int
 	Examples  int64
 	Missing   [2]int64 // the examples that each side lacks
@@ -45,15 +46,27 @@ func (r *Request) measuresCorrectness() bool {
 	return r.Criterion == nil || r.Criterion.Metric == space.CriterionCorrect
 }
 
+// levelColumn returns the SQL for an outcome's level of a factor, or for its label.
+func (r *Request) levelColumn(name string) string {
+	if f := r.Space.Factor(name); f >= 0 {
+		return api.LevelColumn(&r.Space.Factors[f]) + "::VARCHAR"
+	}
+	return r.labelColumn()
+}
+
+// knownFactors returns the factors, and "label", of which the first control's outcomes on a set have any value.
+func (r *Request) knownFactors(ctx context.Context, set *Set) ([]string, error) {
+	names := lists.AppendUnique(space.FactorNames(r.Space), space.CriterionLabel)
+	hasValues := lists.Map(names, func(name string) string { return "count(" + r.levelColumn(name) + ") > 0" })
+	outcomes := r.identifiedOutcomes(r.Sides[0][0], set)
+	return Rows[string](ctx, &r.Source, queries.Text("known_factors", outcomes, names, sqlList(hasValues)))
+}
+
 // measurement returns the query for one seed's cells. It omits each of the folds from first to end-1 in turn.
 func (r *Request) measurement(set *Set, factors []string, seed, first, end int) string {
 	sliceNames := []string{"''"}
 	for _, name := range factors {
-		column := r.labelColumn()
-		if f := r.Space.Factor(name); f >= 0 {
-			column = api.LevelColumn(&r.Space.Factors[f]) + "::VARCHAR"
-		}
-		sliceNames = append(sliceNames, api.SQLText(name+"=")+" || "+column)
+		sliceNames = append(sliceNames, api.SQLText(name+"=")+" || "+r.levelColumn(name))
 	}
 
 	value := "1 - _failed"
@@ -75,8 +88,8 @@ func (r *Request) measurement(set *Set, factors []string, seed, first, end int) 
 // "label".
 //
 // A pass computes one seed's cells once. Each seed needs a pass over all examples (noFold), and for the jackknife a
-// pass without each of the folds 0 to omittedFolds-1. A part is a subquery with consecutive passes of one seed. The
-// passes are divided into parts, and the parts into queries, so that each query stays within the limits above.
+// pass without each of the folds 0 to omittedFolds-1. A query has as many consecutive passes of one seed as the
+// limits above allow.
 func (r *Request) measure(ctx context.Context, set *Set, factors []string, omittedFolds int) ([][]cell, error) {
 	// The size of one pass over the first seed tells how many passes fit into a query.
 	bySeed := make([][]cell, len(r.Sides[0]))
@@ -87,30 +100,24 @@ func (r *Request) measure(ctx context.Context, set *Set, factors []string, omitt
 	byRows := maxMeasuredRows / (set.Rows * (1 + len(factors)))
 	passesPerQuery := max(1, min(byCells, byRows))
 
-	var parts []string
 	for seed := range bySeed {
 		first := noFold
 		if seed == 0 {
 			first = 0 // its pass over all examples is done
 		}
 		for ; first < omittedFolds; first += passesPerQuery {
-			parts = append(parts, r.measurement(set, factors, seed, first, min(first+passesPerQuery, omittedFolds)))
-		}
-	}
-
-	// If a seed's passes fit into one part, several seeds may share a query. Otherwise each part is a query.
-	seedsPerQuery := passesPerQuery / (omittedFolds + 1)
-	for batch := range slices.Chunk(parts, max(1, min(maxParts, seedsPerQuery))) {
-		if err := r.addCells(ctx, bySeed, batch...); err != nil {
-			return nil, err
+			query := r.measurement(set, factors, seed, first, min(first+passesPerQuery, omittedFolds))
+			if err := r.addCells(ctx, bySeed, query); err != nil {
+				return nil, err
+			}
 		}
 	}
 	return bySeed, nil
 }
 
-// addCells runs measurements as one query.
-func (r *Request) addCells(ctx context.Context, bySeed [][]cell, parts ...string) error {
-	table, err := r.Query(ctx, fmt.Sprint(sqlfile.UnionAll(parts), " LIMIT ", maxCells+1), r.Sequence)
+// addCells runs a measurement.
+func (r *Request) addCells(ctx context.Context, bySeed [][]cell, query string) error {
+	table, err := r.Query(ctx, fmt.Sprint(query, " LIMIT ", maxCells+1), r.Sequence)
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,8 @@
 -- example: is_anonymous = false
 -- example: first = -1
 -- example: end = 20
-WITH outcomes AS (
+WITH outcomes AS NOT MATERIALIZED (
+	-- Reading the outcomes twice takes far less memory than keeping their lists of slices.
 	SELECT
 		_side,
 		_example,
@@ -21,7 +22,7 @@ WITH outcomes AS (
 	FROM (SELECT 0 AS _side, * FROM ({control}) UNION ALL SELECT 1, * FROM ({model}))
 ), examples AS (
 	SELECT _example, min(_group) AS _group, bool_and(_target) AS _target, min(_side) < max(_side) AS _paired,
-		min(_side) AS _first_side, bool_or(_anonymous) AS _anonymous
+		min(_side) AS _first_side, bool_or(_anonymous) AS _anonymous, count(*) AS _rows
 	FROM outcomes
 	GROUP BY _example
 ), counted AS (
@@ -29,6 +30,7 @@ WITH outcomes AS (
 	-- Anonymous examples have no pairs, so the sides divide them into folds independently, but alike in all seeds.
 	SELECT
 		*,
+		sum(_rows) OVER (PARTITION BY _group) <= 2 AND count(*) OVER (PARTITION BY _group) = 1 AS _is_single,
 		(dense_rank() OVER (ORDER BY _group) - 1) % $folds AS _control_fold,
 		(dense_rank() OVER (ORDER BY if(_anonymous, hash(_group), _group)) - 1) % $folds AS _model_fold
 	FROM examples
@@ -44,8 +46,10 @@ SELECT
 	_omitted,
 	{summary} FILTER (_side = 0) AS control,
 	{summary} FILTER (_side = 1) AS model,
-	count(DISTINCT _group) FILTER (_omitted < 0) AS groups,
-	count(DISTINCT _example) FILTER (_omitted < 0) AS examples,
+	-- DISTINCT takes most of the memory, so a group that has one row on each side is counted without it.
+	count_if(_is_single AND _side = _first_side)
+		+ count(DISTINCT _group) FILTER (_omitted < 0 AND NOT _is_single) AS groups,
+	(SELECT count(*) FROM counted) AS examples,
 	(
 		SELECT [count(*) FILTER (_first_side = 1), count(*) FILTER (_first_side = 0)]
 		FROM examples
@@ -56,3 +60,9 @@ FROM sliced, range($first, $end) AS folds (_omitted)
 WHERE _slice IS NOT NULL AND _fold <> _omitted
 GROUP BY _slice, _omitted
 HAVING control IS NOT NULL AND model IS NOT NULL
+
+-- name: known_factors(outcomes, names, has_values)
+-- example: names = ['weather']
+-- example: has_values = count(weather) > 0
+SELECT unnest(list_where($names, [{has_values}]))
+FROM ({outcomes})

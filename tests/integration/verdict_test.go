@@ -248,3 +248,58 @@ func TestVerdictOfManySeeds(t *testing.T) {
 		}
 	}
 }
+
+func TestVerdictFindsAChangeAmongManyFactors(t *testing.T) {
+	t.Parallel()
+	c := newTrial(t)
+	var factors, levels string
+	for f := range 198 {
+		factors += fmt.Sprintf("{name: f%d, edges: [0, 1, 2]}, ", f)
+		if f%4 == 0 { // the outcomes lack the other factors
+			levels += fmt.Sprintf(`"f%d":0.5,`, f)
+		}
+	}
+	c.put(fmt.Appendf(nil, `{name: lab, factors: [{name: light, levels: [low, high]}, %s{name: last, levels: [l0, l1]}],
+  tasks: [{name: find, metrics: [{name: iou, better: higher, fail: 0.5}]}, {name: count}]}`, factors), nil, nil)
+	pairs := c.arms("x", "eval_set: pool", "")
+	for side, model := range []string{"x.control@1", "x.hone@1"} {
+		c.post(model, "count", "test", 0, 100, func(i int) []string {
+			return []string{fmt.Sprintf(`"example":"e%d","scenario":{%s"last":"l%d"},"correct":%v`, i, levels, i%2, i%2 <= side)}
+		})
+		c.seal(model)
+	}
+
+	r, err := comparison.Campaigns(c.ctx, c.client, pairs, "")
+	if err == nil {
+		err = r.Explain(c.ctx)
+	}
+
+	if err != nil || len(r.Changes) == 0 || r.Changes[0].Slice != "last=l1" {
+		t.Errorf("got the changes %v, %v; want last=l1 first", r.Changes, err)
+	}
+}
+
+func TestASetThatSteersGivesNoVerdict(t *testing.T) {
+	t.Parallel()
+	dir := smallProject(t, map[string]string{
+		"campaign.yaml": "{name: c, space: s, generator: g, samples: 80, rounds: 2, quota_by: kind, " +
+			"learn_from: [{model_line: m, eval_set: dev}]}",
+		"hone.yaml": "{train: 'python3 -S train.py {data} > {results}/dev.csv', format: files, " +
+			"outcomes: {dev: dev.csv}, train_once: control}",
+		"train.py": `import os
+print("example,label,correct")
+for n in range(200):
+    print(n, "ab"[n % 2], n % 2 == 0 and os.environ["HONE_ARM"] == "hone", sep=",")
+`})
+
+	result, stderr := verdictOf(t, dir, "--seeds", "3")
+
+	if result.Gain != .5 || result.Conclusion != comparison.Undecided || len(result.Warnings) != 1 {
+		t.Errorf("got %+v; want an undecided gain of 0.5, and one warning", result)
+	}
+	if !strings.Contains(stderr, "the verdict will be undecided") || strings.Contains(stderr, "learns nothing") {
+		t.Errorf("wrong warnings:\n%s", stderr)
+	}
+	page, _ := os.ReadFile(result.Report)
+	requireOutput(t, string(page), "The weak classes in the set &#34;dev&#34; steered round 2.", "Only held-out examples")
+}
