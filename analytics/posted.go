@@ -99,8 +99,8 @@ func (l *layout) postedSets(ctx context.Context, conn *sql.Conn, line, version s
 		usesOtherKeys += " OR " + ident(column) + " IS NOT NULL"
 	}
 
-	// known is true for a row that has a level or a value of any factor.
-	known := "false"
+	// known is true for a row that has a label, or a level or a value of any factor.
+	known := `"label" IS NOT NULL`
 	for i := range l.columns {
 		c := &l.columns[i]
 		known += " OR " + ident(c.levelColumn()) + " IS NOT NULL"

@@ -164,8 +164,8 @@ func (c *Coordinator) sealWarnings(ctx context.Context, line string, posted *loo
 			})
 			if adapts && spec.TiltBy == "" && hasRoundsLeft && learnsFromLine {
 				warnings = append(warnings,
-					fmt.Sprintf("The version has no sample scores, and no outcome has a value for any factor of space %q, so campaign %q learns nothing from it. "+
-						"Post scores, or give each row a scenario or a sample; in a table, name the columns after the factors.",
+					fmt.Sprintf("The version has no sample scores, and no outcome has a label or a value for any factor of space %q, so campaign %q learns nothing from it. "+
+						"Post scores, or give each row a label, a scenario or a sample; in a table, name the columns after the factors.",
 						spec.Space, spec.Name))
 				return
 			}

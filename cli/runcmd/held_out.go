@@ -17,8 +17,8 @@ import (
 // readKnownExamples fills in r.known, and warns before any training if the test examples steer.
 func (r *run) readKnownExamples(ctx context.Context) {
 	r.known = overlap.NewChecker(r.Project, r.client, r.Notef)
-	sets := lists.SortedKeys(r.Script.Outcomes)
-	if len(sets) > 0 && lists.Count(sets, r.known.ReadsSteeringResults) == len(sets) {
+	sets := lists.SortedKeys(r.Script.Sets())
+	if r.IsScript && lists.Count(sets, r.known.ReadsSteeringResults) == len(sets) {
 		r.Notef("Warning: the verdict will be undecided, because the campaign learns from all results under outcomes " +
 			"in hone.yaml. For a verdict, press Ctrl-C, and add a set of other examples that learn_from does not name.")
 	}

@@ -14,7 +14,6 @@ import (
 	"hone/api"
 	"hone/cli/runcmd/project"
 	"hone/dataio/groundtruth"
-	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/aggregate"
@@ -89,7 +88,7 @@ func (k *Checker) OverlappingSets(
 	used := maps.Clone(k.steering)
 	hasOneSet := len(bySet) == 1
 	for set, examples := range bySet {
-		if k.isLearnedFrom(set) {
+		if set != "" && k.LearnsFrom(set) {
 			learned, err := k.testedContents(ctx, set, examples, false)
 			if err != nil {
 				return nil, err
@@ -125,18 +124,11 @@ func (k *Checker) OverlappingSets(
 	return sets, nil
 }
 
-// isLearnedFrom reports whether learn_from names any version of a set.
-func (k *Checker) isLearnedFrom(set string) bool {
-	name := humanize.Unversioned(set)
-	namesSet := func(l loop.LearnFrom) bool { return humanize.Unversioned(l.EvalSet) == name }
-	return name != "" && slices.ContainsFunc(k.BaseCampaign.LearnFrom, namesSet)
-}
-
 // ReadsSteeringResults reports whether the key outcomes gives a set the same results as a set in learn_from, which may
 // be the set itself. The campaign's own evaluation set does not count, since each of its versions has new examples.
 func (k *Checker) ReadsSteeringResults(set string) bool {
-	for other, source := range k.Script.Outcomes {
-		if source == k.Script.Outcomes[set] && k.isLearnedFrom(other) && loop.EvaluatedCampaign(other) == "" {
+	for other, source := range k.Script.Sets() {
+		if source == k.Script.Sets()[set] && k.LearnsFrom(other) && loop.EvaluatedCampaign(other) == "" {
 			return true
 		}
 	}
@@ -146,7 +138,7 @@ func (k *Checker) ReadsSteeringResults(set string) bool {
 // testedContents returns an evaluation set's examples, from the first of these that is known:
 //
 //   - the samples that its outcomes name, or the dataset of its name;
-//   - the validation images, if it is the model's only set;
+//   - the validation images, if it is the model's only set, and has no ground_truth of its own;
 //   - the files that its outcomes name;
 //   - its ground truth, if its results are a summary.
 func (k *Checker) testedContents(

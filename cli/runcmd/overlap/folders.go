@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"hone/internal/humanize"
 	"hone/internal/lists"
 )
 
@@ -28,7 +27,7 @@ func (k *Checker) foldersOf(set string, names []string) []string {
 		differs := func(name string) bool { return len(namedImages(name, []string{validation, dir})) > 1 }
 		return dir != validation && hasAll(dir, names) && slices.ContainsFunc(names, differs)
 	}
-	if humanize.Unversioned(set) != "validation" && slices.ContainsFunc(otherSplits(validation), hasOtherImages) {
+	if !strings.HasPrefix(set, "val") && slices.ContainsFunc(otherSplits(validation), hasOtherImages) {
 		return folders
 	}
 	return append(folders, validation)
