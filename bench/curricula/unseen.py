@@ -13,6 +13,7 @@ from pathlib import Path
 import numpy as np
 from scipy import linalg, spatial, stats
 from service import Service, service
+from sklearn.linear_model import LogisticRegression
 from surrogate_model import Array
 from unseen_simulators import SIMULATORS
 
@@ -22,6 +23,9 @@ import hone
 FIRST_SEED = 1000
 # Each condition sets the tolerance so that a model of Halton points fails about this often.
 FAILURE_RATES = {"rare": 0.04, "frequent": 0.3}
+# The settings of the baseline.
+CANDIDATES_PER_SAMPLE = 8
+UNSTEERED_SHARE = 0.2
 
 
 class Model:
@@ -42,6 +46,16 @@ class Model:
         batches = np.array_split(points, 1 + len(points) // 100)  # these fit the CPU's cache
         predicted = np.vstack([self._kernel(batch) @ self.weights for batch in batches]) + self.mean
         return np.asarray(np.linalg.norm(predicted - outputs, axis=1))
+
+
+def fitted_chances(tested: Array, failed: Array, candidates: Array) -> Array:
+    """Predicts the candidates' chances of failure, by logistic regression on the factors and their squares."""
+    if failed.all() or not failed.any():
+        return np.ones(len(candidates))
+
+    centred = 2 * np.vstack([tested, candidates]) - 1
+    known, unknown = np.split(np.hstack([centred, 2 * centred**2]), [len(tested)])
+    return np.asarray(LogisticRegression(C=0.5).fit(known, failed).predict_proba(unknown)[:, 1])
 
 
 class Task:
@@ -67,8 +81,31 @@ class Task:
         _, points, outputs = self._read(next(iter(self.server.client.rounds(name))).dataset)
         return Model(points, outputs).errors(*self.test)
 
-    def steered(self, seed: int, condition: str, tolerance: float) -> Array:
-        name = self._create_campaign(condition, seed, policy="hone", rounds=self.arguments.rounds)
+    def by_chance(self, seed: int, tolerance: float) -> Array:
+        """The baseline, without Hone: chooses among Halton points in proportion to their fitted chance of failure."""
+        rng = np.random.default_rng(seed)
+        sequence = stats.qmc.Halton(len(self.simulator.ranges), seed=seed)
+        size = self.arguments.samples // self.arguments.rounds
+        points = sequence.random(size)
+        outputs = self.simulator(points)
+        first_tested = size // 2
+        failed = np.empty(0, bool)
+
+        for _ in range(self.arguments.rounds - 1):
+            seen = first_tested + len(failed)
+            errors = Model(points[:seen], outputs[:seen]).errors(points[seen:], outputs[seen:])
+            failed = np.append(failed, errors > tolerance)
+
+            candidates = sequence.random(CANDIDATES_PER_SAMPLE * size)
+            chances = fitted_chances(points[first_tested:], failed, candidates)
+            odds = UNSTEERED_SHARE + (1 - UNSTEERED_SHARE) * chances / chances.mean()
+            chosen = rng.choice(candidates, size, replace=False, p=odds / odds.sum())
+            points = np.vstack([points, chosen])
+            outputs = np.vstack([outputs, self.simulator(chosen)])
+        return Model(points, outputs).errors(*self.test)
+
+    def steered(self, seed: int, policy: str, condition: str, tolerance: float) -> Array:
+        name = self._create_campaign(f"{policy}-{condition}", seed, policy, self.arguments.rounds)
         for round in self.server.client.rounds(name):
             samples, points, outputs = self._read(round.dataset)
             unseen = np.array([sample.round == round.number for sample in samples])
@@ -78,7 +115,9 @@ class Task:
             errors = Model(points[~unseen], outputs[~unseen]).errors(points[unseen], outputs[unseen])
             with round.run(eval_set=round.dataset, trained_on=round.dataset) as run:
                 for index, error in zip(np.flatnonzero(unseen), errors):
-                    run.log({"sample": samples[index], "unseen": True, "correct": bool(error <= tolerance)})
+                    failed = bool(error > tolerance)
+                    result = {"loss": float(failed)} if policy == "tail" else {"correct": not failed}
+                    run.log({"sample": samples[index], "unseen": True, **result})
         return Model(points, outputs).errors(*self.test)
 
     def _read(self, dataset: str) -> tuple[list[hone.Sample], Array, Array]:
@@ -116,8 +155,10 @@ def compare(task: Task, seeds: range) -> None:
     unsteered = [task.unsteered(seed) for seed in seeds]
     for condition, rate in FAILURE_RATES.items():
         tolerance = float(np.quantile(calibration, 1 - rate))
-        steered = [task.steered(seed, condition, tolerance) for seed in seeds]
-        control, *others = (np.array([halton, unsteered, steered]) > tolerance).mean(axis=2)
+        by_chance = [task.by_chance(seed, tolerance) for seed in seeds]
+        tail = [task.steered(seed, "tail", condition, tolerance) for seed in seeds]
+        default = [task.steered(seed, "hone", condition, tolerance) for seed in seeds]
+        control, *others = (np.array([halton, unsteered, by_chance, tail, default]) > tolerance).mean(axis=2)
         cells = [task.name, f"{100 * control.mean():.1f} %", *(reduction(control, rates) for rates in others)]
         print("|", " | ".join(cells), "|", flush=True)
 
@@ -139,7 +180,8 @@ def main() -> None:
         tempfile.TemporaryDirectory() as folder,
         service(arguments.hone, Path(folder), "simulator", generator) as server,
     ):
-        print("| simulator | failure rate with Halton points | `uniform` | default policy |\n| --- | --- | --- | --- |")
+        print("| simulator | failure rate with Halton points | `uniform` | baseline | `tail` | default policy |")
+        print("| --- " * 6 + "|")
         for name in arguments.simulators:
             compare(Task(name, server, arguments), range(FIRST_SEED, FIRST_SEED + arguments.seeds))
 

@@ -63,10 +63,6 @@ func Summary(s *state.State, e *state.ExperimentView) api.ExperimentSummary {
 
 func armSummary(e *state.ExperimentView, arm string) api.ArmSummary {
 	v, _ := lists.First(e.Verdicts, func(v state.ArmVerdict) bool { return v.Arm == arm })
-	if v.Conclusion != "" && !v.HeldOut { // earlier releases stored conclusions from such sets
-		v.Conclusion = comparison.Undecided
-	}
-
 	return api.ArmSummary{
 		Arm:        arm,
 		Conclusion: v.Conclusion,
