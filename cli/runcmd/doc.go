@@ -2,7 +2,8 @@
 //
 // A run starts a server and a worker in this process, and records an experiment on the server (experiment.go). For each
 // seed and arm, it derives a campaign from the project's document, and trains on it (schedule.go). The server
-// computes the verdict. With the key like, photographs steer the arms (photographs.go).
+// computes the verdict. With the key like, photographs steer the arms (photographs.go). With the key labels, all arms
+// also train on real examples (labels.go).
 //
 // [Host] lends a project's server and worker to hone make, and [Reading] its data to commands that only read.
 //
@@ -16,6 +17,7 @@
 //   - reuse: the cache of generated samples
 //   - jobqueue: the order and the slots of the trainings
 //   - overlap: test examples that are not held out
+//   - asking: choosing photographs for the key labels, and waiting for the answers
 //   - console: messages and warnings
 //
 // # State

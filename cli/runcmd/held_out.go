@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -26,6 +28,10 @@ func (r *run) readKnownExamples(ctx context.Context) {
 	isUndescribed := func(campaign string) bool { return !slices.Contains(r.entry.Described, campaign) }
 	if !slices.ContainsFunc(r.campaigns.Names(r.seeds), isUndescribed) {
 		return
+	}
+
+	if r.trainer.Labelled != nil {
+		r.known.AddLabelled(ctx, r.trainer.Labelled.Paths())
 	}
 
 	var likeness struct{ Reference string }
@@ -77,6 +83,9 @@ func (s *schedule) describeModel(ctx context.Context, j project.Job) error {
 	err = cmp.Or(overlapErr, err)
 	if ctx.Err() != nil {
 		return ctx.Err()
+	}
+	if errors.Is(err, overlap.ErrTrainsOnTest) {
+		return fmt.Errorf("labels: %w", err)
 	}
 
 	s.mu.Lock()

@@ -74,10 +74,13 @@ func (r *run) settleName(ctx context.Context) error {
 	return nil
 }
 
-// serverHasNoSamples reports whether it is certain that no campaign has generated a sample.
-func serverHasNoSamples(ctx context.Context, client *api.Client) bool {
+// serverHasNoWork reports whether it is certain that no campaign has generated a sample, and nobody was asked for a label.
+func serverHasNoWork(ctx context.Context, client *api.Client) bool {
 	ctx, cancel := context.WithTimeout(ctx, trainer.StopGrace)
 	defer cancel()
+	if requests, err := client.LabelRequests(ctx, "", false /* open */); err != nil || len(requests) > 0 {
+		return false
+	}
 	all, err := client.Campaigns(ctx)
 	return err == nil && !slices.ContainsFunc(all, func(c api.CampaignSummary) bool { return c.Committed > 0 })
 }

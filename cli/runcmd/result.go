@@ -282,6 +282,9 @@ func writeResult(w io.Writer, result *Result) {
 	writeFiles()
 	for _, verdict := range append(slices.Clone(result.FurtherArms), *result.Verdict) {
 		fmt.Fprintf(w, "\n%s\n", verdict.Sentence)
+		if verdict.Arm == arms.LabelsAlone {
+			fmt.Fprintln(w, comparison.WorthOfSamples(verdict.Conclusion))
+		}
 	}
 }
 

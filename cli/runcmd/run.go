@@ -119,11 +119,9 @@ func (r *run) withProjectLocked(parent context.Context, binary string, body func
 
 	r.history = history.New(r.Project, r.remoteURL)
 	r.entry = &r.history.Current
-	r.sources, err = r.OpenSources()
-	if err != nil {
+	if err := r.openSources(); err != nil {
 		return err
 	}
-	r.sources.Parallel = r.jobs
 	err = body(ctx)
 	if closeErr := r.recordFiles(); err == nil {
 		err = closeErr
@@ -143,6 +141,17 @@ func (r *run) withProjectLocked(parent context.Context, binary string, body func
 	return r.WithRemedy(cmp.Or(context.Cause(ctx), err))
 }
 
+// openSources records the present state of the project's files.
+func (r *run) openSources() error {
+	sources, err := r.OpenSources()
+	if err != nil {
+		return err
+	}
+	sources.Parallel = r.jobs
+	r.sources = sources
+	return nil
+}
+
 // runExperiment starts the services, completes the campaigns, and shows the result.
 func (r *run) runExperiment(ctx context.Context, show func(*Result) error, keep bool) (failure error) {
 	if r.isEmbedded() {
@@ -158,7 +167,7 @@ func (r *run) runExperiment(ctx context.Context, show func(*Result) error, keep 
 
 			// A first run that fails before its first sample leaves no state: see discardState.
 			hasRenders := reuse.HasStore(r.entry.Store)
-			discard := isFirstRun && failure != nil && !hasRenders && serverHasNoSamples(context.WithoutCancel(ctx), r.client)
+			discard := isFirstRun && failure != nil && !hasRenders && serverHasNoWork(context.WithoutCancel(ctx), r.client)
 			stop()
 			if discard {
 				failure = errors.Join(failure, discardState())
@@ -166,6 +175,9 @@ func (r *run) runExperiment(ctx context.Context, show func(*Result) error, keep 
 		}()
 	}
 	if err := r.useServer(ctx); err != nil {
+		return err
+	}
+	if err := r.readLabels(ctx); err != nil {
 		return err
 	}
 

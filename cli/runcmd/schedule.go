@@ -96,6 +96,11 @@ func (s *schedule) trainAll(ctx context.Context) error {
 						return err
 					}
 				}
+				if arm == arms.LabelsAlone { // its data get the size and the classes of the control's
+					if err := s.follower.AwaitEnd(starting, s.record.pair(arm, seed).Control); err != nil {
+						return err
+					}
+				}
 				return s.follower.AwaitSamples(starting, j.Campaign)
 			}
 			train := func(starting context.Context, slot int) error {

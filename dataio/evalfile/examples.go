@@ -91,7 +91,7 @@ func (r *reading) writeExamples(ctx context.Context, table *tablefile.TableFile)
 	case r.Training == nil:
 		return nil
 	case columns.Scored:
-		return r.editRows(r.nameSample)
+		return r.editSampleRows(r.nameSample)
 	}
 	return r.checkExamples()
 }
@@ -127,7 +127,7 @@ func (r *reading) checkExamples() error {
 	seen := map[key]bool{}
 	defer func() { r.results.Distinct = int64(len(seen)) }()
 
-	return r.editRows(func(outcome row) error {
+	return r.editSampleRows(func(outcome row) error {
 		// Beside correct, these are optional. A text that is no class, such as a model's whole answer, is left out.
 		for _, field := range []string{labelField, predictionField} {
 			text := outcome.text(field)
@@ -149,6 +149,30 @@ func (r *reading) checkExamples() error {
 		}
 		seen[example] = true
 		return nil
+	})
+}
+
+// editSampleRows is like editRows, but drops the rows about real examples in {data}, which have no scenario to steer by.
+func (r *reading) editSampleRows(edit func(row) error) error {
+	var kept, dropped int64
+	defer func() {
+		r.results.Rows = kept
+		r.results.OnlyReal = dropped > 0 && kept == 0
+	}()
+
+	return r.writeRows(func(write func(row) error) error {
+		return r.visitRows(func(outcome row) error {
+			if r.Training.IsReal != nil && r.Training.IsReal(outcome.text(sampleField)) {
+				dropped++
+				return nil
+			}
+
+			kept++
+			if err := edit(outcome); err != nil {
+				return err
+			}
+			return write(outcome)
+		})
 	})
 }
 

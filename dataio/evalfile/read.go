@@ -47,6 +47,8 @@ type Training struct {
 	ClassFactor string
 	// Sample returns the digest and the place of the sample to which a file of {data} belongs.
 	Sample func(file string) (digest loop.Digest, place loop.Place, ok bool)
+	// IsReal, if set, reports whether such a file belongs to a real example instead.
+	IsReal func(file string) bool
 	// ConvertedTruth is the COCO file into which the ground truth was converted for the trainer, or "".
 	ConvertedTruth string
 	// Earlier is the [Results].Margins of an earlier model on the same set.
@@ -57,6 +59,8 @@ type Training struct {
 type Results struct {
 	outcomes.OutcomeTable
 	summary.Remarks
+	// OnlyReal is set if no row is left, because all were about the real examples in {data}.
+	OnlyReal bool
 	// Kind says what the file was read as. It is empty for a plain table of examples.
 	Kind string
 	// IsUnreadable says that the error of Read is from parsing the file as a table.

@@ -41,6 +41,8 @@ type Folder struct {
 	Warn func(warning string)
 	// Validation, if set, is the absolute path of the user's own data, to which the link val leads.
 	Validation string
+	// Mixing, if set, adds real examples to the samples.
+	Mixing *Mixing
 
 	// HasPolygons is set once Update has written YOLO labels that are polygons.
 	HasPolygons bool
@@ -148,7 +150,13 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 			return err
 		}
 	}
-	f.warnOfDefects(dataset, keys)
+	if !f.hasLabelsAlone() {
+		f.warnOfDefects(dataset, keys)
+	}
+	keys, err = f.mix(e, keys)
+	if err != nil {
+		return err
+	}
 
 	if f.Format == imageFolder {
 		return f.completeClassFolders()
@@ -251,6 +259,9 @@ func (f *Folder) writeIndex(ctx context.Context, e *Export, keys []string) error
 
 	e.validation = validation
 	e.warn = f.Warn
+	if f.hasLabelsAlone() { // the warnings would be about the classes of samples
+		e.warn = func(string) {}
+	}
 	e.target.format.polygons = !validation.hasBoxes
 	err = e.target.format.finish(ctx, e)
 	f.HasPolygons = e.wrotePolygons

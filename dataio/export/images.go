@@ -91,51 +91,56 @@ func (w *imageWriter) write(group []entry, _ []string) error {
 				item.row.Key, err, item.row.Digest)
 		}
 
-		// A sample is labelled if it has boxes, keypoints or a mask. An imported image may lack them, because YOLO has
-		// no label file for an image without objects.
-		labelled := annotated != nil && slices.ContainsFunc(annotated.Kinds, annotation.Kind.Locates)
-		class := ""
-		if w.e.options.Format == imageFolder {
-			class, err = w.e.classOf(item.row, annotated)
-		} else if annotated == nil || (!labelled && !imported) {
-			err = w.e.unlabelledError()
-		}
-		if err != nil {
-			return fmt.Errorf("%s: %w", item.row.Key, err)
-		}
-
-		_, ext, _ := strings.Cut(annotated.Name, ".")
-		if ext == "jpe" || ext == "jfif" { // Ultralytics would skip such files
-			ext = "jpg"
-		}
-
-		record := imageRecord{
-			File:       filepath.Join(class, item.row.Key+"."+ext),
-			SHA256:     sha256.Sum256(annotated.Content),
-			Width:      annotated.Width,
-			Height:     annotated.Height,
-			Sample:     item.row.Digest,
-			Weight:     jsonFloat(item.row.Weight),
-			Objects:    annotated.Objects,
-			MadeBy:     item.row.MadeBy,
-			Example:    item.row.Example,
-			Unlabelled: !labelled,
-			Rotated:    annotated.Orientation != 1, // 1 is upright
-			Outside:    annotated.OutOfBounds,
-		}
-
-		// Images are not synced individually: a rerun detects a file lost in a power failure by its digest.
-		path := filepath.Join(w.e.target.imageRoot(), record.File)
-		if err := cmp.Or(os.MkdirAll(filepath.Dir(path), 0o777), writeAtomic(path, annotated.Content)); err != nil {
-			return err
-		}
-		w.bytes += int64(len(annotated.Content))
-		if err := w.lines.Encode(&record); err != nil {
+		if err := w.writePicture(item.row, annotated, imported); err != nil {
 			return err
 		}
 	}
-
 	return nil
+}
+
+// writePicture writes an image file, and its line of the shard. annotated is nil if the sample has no image.
+func (w *imageWriter) writePicture(row *api.Row, annotated *annotation.Picture, imported bool) error {
+	// A sample is labelled if it has boxes, keypoints or a mask. An imported image may lack them, because YOLO has
+	// no label file for an image without objects.
+	labelled := annotated != nil && slices.ContainsFunc(annotated.Kinds, annotation.Kind.Locates)
+	class := ""
+	var err error
+	if w.e.options.Format == imageFolder {
+		class, err = w.e.classOf(row, annotated)
+	} else if annotated == nil || (!labelled && !imported) {
+		err = w.e.unlabelledError()
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", row.Key, err)
+	}
+
+	_, ext, _ := strings.Cut(annotated.Name, ".")
+	if ext == "jpe" || ext == "jfif" { // Ultralytics would skip such files
+		ext = "jpg"
+	}
+
+	record := imageRecord{
+		File:       filepath.Join(class, row.Key+"."+ext),
+		SHA256:     sha256.Sum256(annotated.Content),
+		Width:      annotated.Width,
+		Height:     annotated.Height,
+		Sample:     row.Digest,
+		Weight:     jsonFloat(row.Weight),
+		Objects:    annotated.Objects,
+		MadeBy:     row.MadeBy,
+		Example:    row.Example,
+		Unlabelled: !labelled,
+		Rotated:    annotated.Orientation != 1, // 1 is upright
+		Outside:    annotated.OutOfBounds,
+	}
+
+	// Images are not synced individually: a rerun detects a file lost in a power failure by its digest.
+	path := filepath.Join(w.e.target.imageRoot(), record.File)
+	if err := cmp.Or(os.MkdirAll(filepath.Dir(path), 0o777), writeAtomic(path, annotated.Content)); err != nil {
+		return err
+	}
+	w.bytes += int64(len(annotated.Content))
+	return w.lines.Encode(&record)
 }
 
 // imageRoot returns the folder of the images, or that of the folders for classes or for kinds of files.

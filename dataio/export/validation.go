@@ -1,7 +1,6 @@
 package export
 
 import (
-	"encoding/json"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -213,20 +212,32 @@ func compareClasses(generated, validation []string) string {
 	return humanize.Optional("The samples and the validation data have different classes.%s", differences)
 }
 
+// presentClasses returns the classes of the folder's images or objects, sorted.
+func (f *Folder) presentClasses() []string {
+	isPresent := map[string]bool{}
+	for key := range f.samples {
+		record := f.recordOf(key)
+		if f.Format == imageFolder {
+			isPresent[filepath.Dir(record.File)] = true
+			continue
+		}
+		for _, object := range record.Objects {
+			isPresent[object.Class] = true
+		}
+	}
+
+	// The levels are the classes, unless the samples name others.
+	classes := lists.SortedKeys(isPresent)
+	if slices.ContainsFunc(f.Levels, func(level string) bool { return isPresent[level] }) {
+		return sortedUnion(classes, lists.Filter(f.Levels, canNameFolder))
+	}
+	return classes
+}
+
 // completeClassFolders gives every class a folder in both splits of an image folder, because readers number the classes
 // by each split's sorted folders. It creates val.
 func (f *Folder) completeClassFolders() error {
-	// The levels are the classes, unless the samples name others in class.txt.
-	hasSamples := map[string]bool{}
-	for _, sample := range f.samples {
-		var record struct{ File string }
-		_ = json.Unmarshal(sample.line, &record) // the image writer has encoded it
-		hasSamples[filepath.Dir(record.File)] = true
-	}
-	generated := lists.SortedKeys(hasSamples)
-	if slices.ContainsFunc(f.Levels, func(level string) bool { return hasSamples[level] }) {
-		generated = sortedUnion(generated, lists.Filter(f.Levels, canNameFolder))
-	}
+	generated := f.presentClasses()
 
 	// A validation class takes the samples' spelling, so that both splits sort alike.
 	folders := subfolders(f.Validation)

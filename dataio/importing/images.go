@@ -119,6 +119,9 @@ func FindImages(ctx context.Context, dir string) (*Images, error) {
 // Len is the number of images.
 func (m *Images) Len() int { return len(m.paths) }
 
+// Paths returns the images' paths within the folder, in a fixed random order.
+func (m *Images) Paths() []string { return m.paths }
+
 // checkCount returns an error if n usable images are too few for the likeness gate.
 func (m *Images) checkCount(n int) error {
 	if n >= neighbours.MinReal {

@@ -14,6 +14,10 @@ const (
 	Hone    = "hone"
 )
 
+// LabelsAlone is a project's arm that trains on the labelled real examples, without samples. Every arm needs a campaign,
+// so it has one of a single sample, which nothing trains on.
+const LabelsAlone = "labels-alone"
+
 // ValidName reports whether an arm may have a name. EXPERIMENT.eval would be the name of an evaluation set.
 func ValidName(name string) bool {
 	return loop.ValidName(name) && !strings.Contains(name, ".") && name != "eval"

@@ -10,6 +10,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/arms"
 	"hone/loop/statistics"
 )
 
@@ -255,7 +256,8 @@ func (r *Request) warn(out *Result) {
 
 	for i, m := range r.Sides[1] {
 		control := r.Sides[0][i%len(r.Sides[0])] // without BySeed, the control's side may be shorter
-		if r.BySeed && m.Round != control.Round {
+		usesSamples := !strings.HasSuffix(m.Line, "."+arms.LabelsAlone)
+		if r.BySeed && usesSamples && m.Round != control.Round {
 			add("The models are from different rounds: %s from round %d, and %s from round %d.",
 				m, m.Round, control, control.Round)
 		}

@@ -50,6 +50,17 @@ func SteeringText(v *api.Verdict) string {
 	return strings.Join(lists.Map(v.Steering, func(s api.Steering) string { return s.Sentence }), " ")
 }
 
+// WorthOfSamples puts the conclusion on the arm [arms.LabelsAlone] in words.
+func WorthOfSamples(conclusion string) string {
+	switch conclusion {
+	case Worse:
+		return "Synthetic data help: the real labels alone gave a worse model than with the control's samples."
+	case Better:
+		return "The control's synthetic data harm: the real labels alone gave a better model."
+	}
+	return "It is undecided whether synthetic data add anything to the real labels."
+}
+
 // ArmTitle returns the name of an arm in sentences and headings.
 func ArmTitle(arm string) string {
 	if arm == arms.Hone {

@@ -10,6 +10,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/arms"
 	"hone/loop/space"
 	"hone/server/comparison"
 )
@@ -53,6 +54,9 @@ func Summary(s *state.State, e *state.ExperimentView) api.ExperimentSummary {
 	for arm := 1; arm < len(e.Arms); arm++ {
 		result := armSummary(e, e.Arms[arm].Name)
 		result.Differs = lists.Filter(traits[arm], func(trait string) bool { return !slices.Contains(traits[0], trait) })
+		if result.Arm == arms.LabelsAlone {
+			result.Differs = []string{"no samples"}
+		}
 		if out.State != api.ExperimentDone {
 			result.Conclusion = ""
 		}

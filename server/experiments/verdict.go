@@ -86,7 +86,8 @@ func (j *Judge) Verdict(ctx context.Context, name string, o api.VerdictOptions) 
 	finished := e.Finished[arm]
 	seeds := lists.Head(finished, cmp.Or(o.Seeds, len(finished)))
 	result, err := e.compare(ctx, arm, seeds, o.EvalSet)
-	if err == nil {
+	usesSamples := e.Arms[arm].Name != arms.LabelsAlone
+	if err == nil && usesSamples {
 		err = result.Explain(ctx)
 	}
 	if err != nil {
@@ -101,6 +102,11 @@ func (j *Judge) Verdict(ctx context.Context, name string, o api.VerdictOptions) 
 	if len(seeds) < len(finished) {
 		verdict.Warnings = append(verdict.Warnings, fmt.Sprintf("This compares only %d of %d finished seeds. "+
 			"For the verdict of all: hone experiment show %s", len(seeds), len(finished), e.Name))
+	}
+
+	if !usesSamples {
+		verdict.Findings = []string{comparison.WorthOfSamples(verdict.Conclusion)}
+		return verdict, nil
 	}
 
 	var histories []history

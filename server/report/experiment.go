@@ -103,7 +103,11 @@ func DescribeExperiment(
 		control.title = "Samples of the control"
 		other.title = "Samples of " + e.Arm
 	}
-	e.Strips, err = q.strips(ctx, control, other)
+	sources := []stripSource{control}
+	if e.UsesSamples() {
+		sources = append(sources, other)
+	}
+	e.Strips, err = q.strips(ctx, sources...)
 	if err != nil {
 		return nil, err
 	}
@@ -135,6 +139,18 @@ func (e *Experiment) addClasses(ctx context.Context, q *querier) (err error) {
 // IsHone reports whether the arm is the one that Hone steers in every project.
 func (e *Experiment) IsHone() bool { return e.Arm == arms.Hone }
 
+// UsesSamples reports whether the arm trains on any samples.
+func (e *Experiment) UsesSamples() bool { return e.Arm != arms.LabelsAlone }
+
+// WorthOfSamples says what the samples add to real labels, or is "" if no arm has measured that.
+func (e *Experiment) WorthOfSamples() string {
+	alone, found := lists.First(e.Summary.Results, func(a api.ArmSummary) bool { return a.Arm == arms.LabelsAlone })
+	if !found {
+		return ""
+	}
+	return comparison.WorthOfSamples(alone.Conclusion)
+}
+
 // Title names the arm.
 func (e *Experiment) Title() string { return comparison.ArmTitle(e.Arm) }
 
@@ -163,6 +179,10 @@ func (e *Experiment) HTML() (template.HTML, error) {
 
 // Answer says whether the arm has helped.
 func (e *Experiment) Answer() string {
+	if !e.UsesSamples() {
+		return comparison.WorthOfSamples(e.Conclusion)
+	}
+
 	subject := "steering the generator"
 	if !e.IsHone() {
 		subject = "the arm " + e.Arm

@@ -6,6 +6,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
+	"hone/api"
 	"hone/cli/request"
 	"hone/cli/runcmd/history"
 	"hone/cli/runcmd/project"
@@ -64,6 +65,9 @@ func (d *Design) Documents(name string, seed int) ([][]byte, error) {
 			keys = append(keys, yaml.MapItem{Key: "advance", Value: loop.AdvancePublished})
 		}
 		document, err := project.WithKeys(text, true /* replace */, keys...)
+		if err == nil && arm == arms.LabelsAlone {
+			document, err = withOneSample(document)
+		}
 		if err == nil {
 			document, err = spec.Arm{Experiment: name, Name: arm, Policy: d.policyOf(arm)}.Document(document, &base)
 		}
@@ -73,6 +77,32 @@ func (d *Design) Documents(name string, seed int) ([][]byte, error) {
 		documents = append(documents, document)
 	}
 	return documents, nil
+}
+
+// withOneSample reduces a campaign to one round of one sample, which no gate can reject.
+func withOneSample(document []byte) ([]byte, error) {
+	var root yaml.MapSlice
+	if err := yaml.UnmarshalWithOptions(document, &root, yaml.UseOrderedMap()); err != nil {
+		return nil, err
+	}
+
+	dropped := []any{
+		"samples", "rounds", "first_samples", "search", "evaluation", "money", "until", "gates", "false_rejections",
+		"tilt_by", "quota_by",
+	}
+	root = slices.DeleteFunc(root, func(item yaml.MapItem) bool { return slices.Contains(dropped, item.Key) })
+	return yaml.Marshal(append(root, yaml.MapItem{Key: "samples", Value: 1}, yaml.MapItem{Key: "rounds", Value: 1}))
+}
+
+// isUnsteered reports whether an arm samples the space's target.
+func isUnsteered(arm string) bool { return arm == arms.Control || arm == arms.LabelsAlone }
+
+// nextCount returns the size to which a campaign is to be extended, or 0.
+func (d *Design) nextCount(c *api.Campaign) uint64 {
+	if c.Membership.Arm == arms.LabelsAlone {
+		return 0
+	}
+	return d.Entry.NextCount(c.Samples)
 }
 
 // learnFrom returns the project's entries of learn_from, or else one, for a model line. An entry without a set stands
@@ -184,7 +214,7 @@ func (d *Design) likeRounds(samples uint64) ([]yaml.MapItem, error) {
 
 // likeKeys returns the keys that tilt a campaign towards the photographs, and give it the camera once that is fitted.
 func (d *Design) likeKeys(arm string) []yaml.MapItem {
-	if d.Like == "" || arm == arms.Control {
+	if d.Like == "" || isUnsteered(arm) {
 		return nil
 	}
 

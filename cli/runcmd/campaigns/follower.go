@@ -108,7 +108,7 @@ func (f Follower) AwaitSamples(ctx context.Context, name string) error {
 			return round.State == api.RoundPublished, err
 		}
 
-		next := f.Entry.NextCount(c.Samples)
+		next := f.nextCount(c)
 		if next == 0 {
 			return true, nil
 		}
@@ -117,6 +117,11 @@ func (f Follower) AwaitSamples(ctx context.Context, name string) error {
 		_, err := f.Client.ExtendCampaign(ctx, name, extension)
 		return false, err
 	})
+}
+
+// AwaitEnd waits until a campaign has all its samples.
+func (f Follower) AwaitEnd(ctx context.Context, name string) error {
+	return f.Watch(ctx, name, func(c *api.Campaign) (bool, error) { return c.Ended(), nil })
 }
 
 // progress describes a running campaign. The detailed form says what it waits for. done is its number of samples so far.

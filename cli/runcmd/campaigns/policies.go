@@ -12,7 +12,6 @@ import (
 	"hone/cli/runcmd/project"
 	"hone/internal/humanize"
 	"hone/loop"
-	"hone/loop/arms"
 	"hone/spec"
 )
 
@@ -32,7 +31,7 @@ func (d *Design) ownPolicy(name string) string {
 // policy sets it.
 func (d *Design) policyOf(arm string) string {
 	switch {
-	case arm == arms.Control:
+	case isUnsteered(arm):
 		return d.ownPolicy(loop.StrategyTarget)
 	case d.Arms[arm].Policy != "":
 		return d.ownPolicy("arm." + arm)
@@ -44,7 +43,7 @@ func (d *Design) policyOf(arm string) string {
 
 // policyDocument returns the text of the policy that policyOf names, with its original name.
 func (s *Set) policyDocument(ctx context.Context, arm string) ([]byte, error) {
-	if arm == arms.Control {
+	if isUnsteered(arm) {
 		return []byte("strategy: " + loop.StrategyTarget), nil
 	}
 

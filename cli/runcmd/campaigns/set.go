@@ -225,7 +225,8 @@ func (s *Set) Remaining(ctx context.Context, seeds int) (samples uint64, trainin
 			return 0, 0, err
 		}
 
-		if !c.Ended() || s.Entry.NextCount(c.Samples) > 0 {
+		usesSamples := s.ArmNames()[i%len(documents)] != arms.LabelsAlone
+		if usesSamples && (!c.Ended() || s.nextCount(&c) > 0) {
 			wanted := s.BaseCampaign.Samples + planned.Evaluation.Samples()*uint64(planned.Rounds)
 			samples += wanted - min(wanted, c.Committed)
 		}

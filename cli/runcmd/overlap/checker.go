@@ -27,6 +27,8 @@ type Checker struct {
 
 	// steering has the real images that Hone's arm is tilted towards, and validation those of the key validation.
 	steering, validation contents
+	// labelled has the real images that all arms train on.
+	labelled contents
 	// folders are those that the training job names, in which the names of its examples may be paths.
 	folders []string
 
@@ -114,6 +116,10 @@ func (k *Checker) OverlappingSets(
 			return nil, err
 		}
 
+		// The validation images may stand for the examples, but RefuseTestImages has judged those by their split.
+		if overlap := k.labelled.describeOverlap(tested); overlap != "" && !maps.Equal(tested, k.validation) {
+			return append(sets, cmp.Or(set, loop.NoEvalSet)), refusal(overlap)
+		}
 		if overlap := tested.describeOverlap(used); overlap != "" {
 			k.notef("Warning: test examples of %s also train or steer, and so are not held out (%s). "+
 				"Keep each image in one set only, and name it by its path from the project's folder.",

@@ -52,17 +52,41 @@ func fingerprintOfFile(path string) (_ loop.Digest, isImage bool) {
 	return fingerprint(content), err == nil
 }
 
-// addFolder adds the images below a folder.
-func (c contents) addFolder(ctx context.Context, dir string) error {
-	return imagefolder.Walk(os.DirFS(dir), func(name string) error {
-		path := filepath.Join(dir, name)
+// contentsOf returns the images among some files. It ends early if ctx does.
+func contentsOf(ctx context.Context, paths []string) contents {
+	found := contents{}
+	for _, path := range paths {
+		if ctx.Err() != nil {
+			break
+		}
 		if digest, isImage := fingerprintOfFile(path); isImage {
-			c[digest] = path
+			found[digest] = path
+		}
+	}
+	return found
+}
+
+// listImages lists the images below a folder.
+func listImages(ctx context.Context, dir string) (paths []string, _ error) {
+	err := imagefolder.Walk(os.DirFS(dir), func(name string) error {
+		path := filepath.Join(dir, name)
+		if project.IsImageFile(path) {
+			paths = append(paths, path)
 		} else if target, err := os.Stat(path); err == nil && target.IsDir() && strings.Count(path, "/") < 20 {
-			return c.addFolder(ctx, path) // a link, such as one for each class; the limit ends a cycle
+			linked, err := listImages(ctx, path) // a link, such as one for each class; the limit ends a cycle
+			paths = append(paths, linked...)
+			return err
 		}
 		return ctx.Err()
 	})
+	return paths, err
+}
+
+// addFolder adds the images below a folder.
+func (c contents) addFolder(ctx context.Context, dir string) error {
+	paths, err := listImages(ctx, dir)
+	maps.Copy(c, contentsOf(ctx, paths))
+	return cmp.Or(err, ctx.Err())
 }
 
 // addSamples adds samples by their images or, if they have none, by their digests. names has the name of each.

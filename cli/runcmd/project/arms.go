@@ -27,9 +27,13 @@ type FurtherArm struct {
 // DropsCamera reports whether the arm goes without the camera of Hone's arm.
 func (a FurtherArm) DropsCamera() bool { return a.Camera != nil && !*a.Camera }
 
-// ArmNames returns the arms in the order of their training: the control, Hone's, and the further ones.
+// ArmNames returns the arms in the order of their training: the control, Hone's, the further ones, and the labels alone.
 func (p *Project) ArmNames() []string {
-	return append([]string{arms.Control, arms.Hone}, lists.SortedKeys(p.Arms)...)
+	names := append([]string{arms.Control, arms.Hone}, lists.SortedKeys(p.Arms)...)
+	if labels := p.Script.Labels; labels != nil && labels.Alone {
+		names = append(names, arms.LabelsAlone)
+	}
+	return names
 }
 
 // CampaignsOf returns a campaign for each of the ArmNames, given the name that a seed's campaigns share. Without a
@@ -73,6 +77,8 @@ func (p *Project) armProblem(name string) string {
 		return fmt.Sprintf("a project has at most %d further arms", maxFurtherArms)
 	case !arms.ValidName(name) || strings.EqualFold(name, arms.Control) || strings.EqualFold(name, arms.Hone):
 		return "choose a name of letters, digits, '_' and '-', other than control, hone and eval"
+	case strings.EqualFold(name, arms.LabelsAlone):
+		return "the key labels adds that arm; choose another name"
 	case arm.Camera != nil && !p.Camera.Enabled:
 		return `an arm can only leave out the camera of Hone's arm; add "camera: true" to the project`
 	case arm.Policy == "" && !arm.DropsCamera():

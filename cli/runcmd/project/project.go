@@ -197,7 +197,7 @@ func (p *Project) parse() error {
 
 // CheckTraining checks that the campaign fits the training job, or the lack of one.
 func (p *Project) CheckTraining() error {
-	if err := cmp.Or(p.checkSteering(), p.checkCamera()); err != nil {
+	if err := cmp.Or(p.checkSteering(), p.checkCamera(), p.checkLabels()); err != nil {
 		return fmt.Errorf("%s: %w", p.Path("hone.yaml"), err)
 	}
 

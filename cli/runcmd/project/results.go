@@ -55,9 +55,18 @@ func (s *TrainingScript) OwnGroundTruth(set string) string {
 	return s.GroundTruth[set]
 }
 
-// labelledData lists the paths under the keys validation and ground_truth.
+// EvaluationData lists the paths under the keys validation and ground_truth.
+func (s *TrainingScript) EvaluationData() []string {
+	paths := append([]string{s.Validation}, lists.SortedValues(s.GroundTruth)...)
+	return lists.Filter(paths, func(path string) bool { return path != "" })
+}
+
+// labelledData lists the evaluation data, and the folder of the key labels.
 func (s *TrainingScript) labelledData() []string {
-	return append([]string{s.Validation}, lists.SortedValues(s.GroundTruth)...)
+	if s.Labels == nil {
+		return s.EvaluationData()
+	}
+	return append(s.EvaluationData(), s.Labels.Folder)
 }
 
 // LearnsFrom reports whether the campaign names an evaluation set under learn_from.

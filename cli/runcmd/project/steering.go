@@ -81,7 +81,7 @@ func (p *Project) learnsFromOutcomes() bool {
 
 // PlansOneTraining reports whether the project's new campaigns of an arm train only on their last round.
 func (p *Project) PlansOneTraining(arm string) bool {
-	return p.TrainOnce == TrainOnceBoth || (p.TrainOnce == trainOnceControl && arm == arms.Control)
+	return arm == arms.LabelsAlone || p.TrainOnce == TrainOnceBoth || (p.TrainOnce == trainOnceControl && arm == arms.Control)
 }
 
 // SteersWithoutModels reports whether something other than the models' results steers Hone's arm.

@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/cli/runcmd/project"
+	"hone/dataio/labelled"
 	"hone/program/placeholder"
 )
 
@@ -25,6 +26,8 @@ type Runner struct {
 	External, Parallel bool
 	// IsLoopback is set if no other machine reaches the server.
 	IsLoopback bool
+	// Labelled has the examples of the key labels, or is nil.
+	Labelled *labelled.Set
 
 	// Warn receives the warnings of exports and results, and AfterRound is called when a script's model is sealed.
 	Warn       func(warning string)

@@ -10,14 +10,17 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"hone/api"
 	"hone/cli/results"
 	"hone/cli/runcmd/project"
 	"hone/dataio/export"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/arms"
 )
 
 // RunScript runs the training command on each round that has no model yet, and posts what it leaves. Once ctx ends,
@@ -36,6 +39,9 @@ func (t *Runner) RunScript(ctx, roundCtx context.Context, j project.Job) (err er
 	folder.Levels = drawnLevels(&t.Space, folder.ClassFactor)
 	if t.Script.Validation != "" {
 		folder.Validation, _ = filepath.Abs(t.Script.Validation) // the working directory was found above
+	}
+	if t.Labelled != nil {
+		folder.Mixing = &export.Mixing{Set: t.Labelled, Share: t.Script.Labels.Share, Alone: j.Arm == arms.LabelsAlone}
 	}
 
 	// Erasing a sample on the server would not remove its exported copy, so the copies do not outlive the job.
@@ -113,10 +119,9 @@ func (t *Runner) trainRound(ctx context.Context, j project.Job, round int, datas
 	}
 
 	// Scores name the files of the export, so even a finished command needs it.
-	if err := folder.Update(ctx, t.Client, dataset, export.Progress{Note: t.notef}); err != nil {
+	if err := t.export(ctx, j, dataset, folder); err != nil {
 		return fmt.Errorf("export round %d of %s: %w", round, j.Campaign, err)
 	}
-	t.wrotePolygons.Store(folder.HasPolygons)
 	if !project.Exists(marker) {
 		if err := t.callScript(ctx, j, command, marker); err != nil {
 			return err
@@ -134,6 +139,22 @@ func (t *Runner) trainRound(ctx context.Context, j project.Job, round int, datas
 		return fmt.Errorf("%w\nUnless you edit the project, the next run posts the same results. To train again instead, delete %s", err, dir)
 	}
 	return os.Remove(marker)
+}
+
+// export fills the folder {data}. The labels alone replace the control's last samples, and so get their number and form.
+func (t *Runner) export(ctx context.Context, j project.Job, dataset string, folder *export.Folder) error {
+	progress := export.Progress{Note: t.notef}
+	if j.Arm != arms.LabelsAlone {
+		err := folder.Update(ctx, t.Client, dataset, progress)
+		t.wrotePolygons.Store(folder.HasPolygons)
+		return err
+	}
+
+	control, err := t.Client.Dataset(ctx, strings.TrimSuffix(j.Campaign, j.Arm)+arms.Control, 0 /* the latest version */)
+	if err != nil {
+		return err
+	}
+	return folder.Update(ctx, t.Client, humanize.Versioned(control.Name, control.Version), progress)
 }
 
 // callScript runs a round's training command, and creates the file marker in {results} if the command succeeds.

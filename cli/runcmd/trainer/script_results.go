@@ -220,12 +220,17 @@ func (s *scriptResults) readOptions() evalfile.Options {
 			Classes:     s.dataFolder.Classes,
 			ClassFactor: s.dataFolder.ClassFactor,
 			Sample:      s.dataFolder.Sample,
+			IsReal:      s.dataFolder.IsReal,
 		},
 	}
 }
 
 // send posts the rows of a file.
 func (s *scriptResults) send(ctx context.Context, post outcomes.Sender, results *evalfile.Results, set string) error {
+	if results.OnlyReal {
+		return nil
+	}
+
 	options := api.OutcomesOptions{
 		Space:       s.BaseCampaign.Space,
 		Model:       s.modelLine + "@" + s.modelVersion,

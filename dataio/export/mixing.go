@@ -1,0 +1,271 @@
+package export
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"hone/api"
+	"hone/dataio/labelled"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/media/annotation"
+	"hone/media/imagefile"
+)
+
+// This file mixes labelled real examples into a [Folder]. A script draws all files equally often, so an example gets
+// its share by being repeated. Its copies are hard links.
+
+// Mixing says how a [Folder] includes labelled real examples.
+type Mixing struct {
+	*labelled.Set
+	// Share is their share of all examples, between 0 and 1.
+	Share float64
+	// Alone replaces the samples by further copies, so that an epoch has as many steps as with them.
+	Alone bool
+}
+
+// realPrefix begins the key of a real example, which continues with its number and that of the copy.
+const realPrefix = "real-"
+
+// IsReal reports whether a file belongs to a real example.
+func (f *Folder) IsReal(file string) bool {
+	return f.Mixing != nil && strings.HasPrefix(keyOfFile(file), realPrefix)
+}
+
+func (f *Folder) hasLabelsAlone() bool { return f.Mixing != nil && f.Mixing.Alone }
+
+// mixer writes real examples in the form of a folder's samples.
+type mixer struct {
+	*Folder
+	e *Export
+	// sample is any sample's line in the index, and record the same unless the format is jsonl.
+	sample map[string]json.RawMessage
+	record imageRecord
+	// spelling maps the real examples' classes to those of the samples.
+	spelling map[string]string
+	// missing has the keys or kinds of files that the sample has, and some real example lacks.
+	missing []string
+}
+
+// mix adds the real examples, and returns the keys of all that the folder then has. keys are those of the samples.
+func (f *Folder) mix(e *Export, keys []string) ([]string, error) {
+	if f.Mixing == nil || len(keys) == 0 {
+		return keys, nil
+	}
+	m := &mixer{Folder: f, e: e}
+	_ = json.Unmarshal(f.samples[keys[0]].line, &m.sample) // a writer has encoded it
+	m.record = f.recordOf(keys[0])
+	if err := m.matchClasses(); err != nil {
+		return nil, err
+	}
+
+	examples := f.Mixing.Examples
+	total := int(math.Round(float64(len(keys)) * f.Mixing.Share / (1 - f.Mixing.Share)))
+	if total < len(examples) {
+		total = len(examples)
+		e.progress.Note("The %d real examples are not repeated, and exceed their share beside %d samples.", total, len(keys))
+	}
+	if f.Mixing.Alone {
+		total += len(keys)
+		keys = m.dropSamples(keys)
+		total = max(len(examples), total-len(keys))
+		if err := f.removeOtherFiles(); err != nil {
+			return nil, err
+		}
+	}
+
+	// The examples may be sorted by class, so those that get one more copy are spread evenly.
+	for i := range examples {
+		copies := total*(i+1)/len(examples) - total*i/len(examples)
+		names := lists.Tabulate(copies, func(n int) string { return fmt.Sprintf("%s%d-%d", realPrefix, i+1, n+1) })
+		if err := m.add(&examples[i], names); err != nil {
+			return nil, fmt.Errorf("labels: %w", err)
+		}
+		keys = append(keys, names...)
+	}
+
+	if len(m.missing) > 0 {
+		f.Warn(fmt.Sprintf("The samples have %s, which examples in %s lack.", humanize.List(m.missing), f.Mixing.Dir))
+	}
+	return keys, nil
+}
+
+// dropSamples removes the samples from the index, and returns the keys that remain. In an image folder, a class without
+// a real example keeps one sample, because readers fail at an empty folder, or number the other classes wrongly.
+func (m *mixer) dropSamples(keys []string) (kept []string) {
+	hasImage := lists.Set(lists.SortedValues(m.spelling))
+	for _, key := range keys {
+		class := filepath.Dir(m.recordOf(key).File)
+		if m.Format == imageFolder && !hasImage[class] {
+			hasImage[class] = true
+			kept = append(kept, key)
+		} else {
+			delete(m.samples, key)
+		}
+	}
+	return kept
+}
+
+// recordOf returns a sample's line in the index. It is zero for the format jsonl.
+func (f *Folder) recordOf(key string) (record imageRecord) {
+	if f.Format != "jsonl" {
+		_ = json.Unmarshal(f.samples[key].line, &record) // the image writer has encoded it
+	}
+	return record
+}
+
+// matchClasses sets the spelling, and reports classes that only the real examples have.
+func (m *mixer) matchClasses() error {
+	if m.Format == plainFiles || m.Format == "jsonl" {
+		return nil
+	}
+	generated := m.presentClasses()
+	classes := respell(m.Mixing.Classes, generated)
+	m.spelling = map[string]string{}
+	for i, class := range m.Mixing.Classes {
+		m.spelling[class] = classes[i]
+	}
+
+	describe := func(classes []string) string { return cmp.Or(humanize.List(humanize.Abbreviate(classes, 12)), "none") }
+	unknown := missingFrom(generated, classes)
+	if len(unknown) == len(classes) {
+		return fmt.Errorf("labels: the classes in %s are %s, but those of the samples are %s: give both the same names",
+			m.Mixing.Dir, describe(classes), describe(generated))
+	}
+	if len(unknown) > 0 {
+		m.Warn(fmt.Sprintf("Only the examples in %s have %s. The samples have %s: if these mean the same, give both "+
+			"the same names.", m.Mixing.Dir, describe(unknown), describe(generated)))
+	}
+	if absent := missingFrom(classes, generated); len(absent) > 0 && m.Mixing.Alone {
+		m.Warn(fmt.Sprintf("No example in %s has %s, so the labels alone cannot teach that.", m.Mixing.Dir, describe(absent)))
+	}
+	return nil
+}
+
+// add writes an example under each of the keys.
+func (m *mixer) add(example *labelled.Example, keys []string) error {
+	content, err := example.Load()
+	if err != nil {
+		return err
+	}
+	if content.Record != nil {
+		return m.addRecord(content.Record, keys)
+	}
+
+	first := keys[0]
+	if err := m.writeFiles(content, realRow(first, example.Path)); err != nil {
+		return fmt.Errorf("%s: %w", example.Path, err)
+	}
+	record := m.recordOf(first)
+	others := lists.SortedKeys(record.Others)
+	m.noteMissing(lists.Map(others, kindOfFile), lists.Map(lists.SortedKeys(m.record.Others), kindOfFile))
+
+	root := m.e.target.imageRoot()
+	for _, key := range keys[1:] {
+		rename := strings.NewReplacer(first+".", key+".").Replace
+		m.samples[key] = folderSample{line: []byte(rename(string(m.samples[first].line)))}
+		for _, file := range append(others, record.File) {
+			if err := linkOrCopy(filepath.Join(root, file), filepath.Join(root, rename(file))); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func realRow(key, example string) *api.Row {
+	row := &api.Row{Key: key, Example: example}
+	row.Weight = 1
+	return row
+}
+
+// kindOfFile returns a pattern such as masks/*.png.
+func kindOfFile(file string) string { return filepath.Dir(file) + "/*" + filepath.Ext(file) }
+
+func (m *mixer) noteMissing(ofExample, ofSample []string) {
+	m.missing = sortedUnion(m.missing, missingFrom(ofExample, ofSample))
+}
+
+// addRecord adds the lines of an example in the format jsonl.
+func (m *mixer) addRecord(values map[string]json.RawMessage, keys []string) error {
+	metadata := metadataEncoder(&m.e.header)
+	for _, key := range keys {
+		values[metadataKey] = metadata(realRow(key, ""))
+		line, err := json.Marshal(values)
+		if err != nil {
+			return err
+		}
+		m.samples[key] = folderSample{line: append(line, '\n')}
+	}
+	m.noteMissing(lists.SortedKeys(values), lists.SortedKeys(m.sample))
+	return nil
+}
+
+// writeFiles writes an example's first copy, and records its line.
+func (m *mixer) writeFiles(content *labelled.Content, row *api.Row) (err error) {
+	var line bytes.Buffer
+	writer := imageWriter{lines: json.NewEncoder(&line), e: m.e}
+	if content.Picture != nil {
+		err = m.writePicture(&writer, row, content.Picture)
+	} else {
+		err = m.writeMembers(&filesWriter{writer}, row, content.Members)
+	}
+	m.samples[row.Key] = folderSample{line: line.Bytes()}
+	return err
+}
+
+func (m *mixer) writePicture(writer *imageWriter, row *api.Row, picture *annotation.Picture) error {
+	image, err := m.convert(loop.Member{Ext: picture.Name, Bytes: picture.Content})
+	if err != nil {
+		return err
+	}
+	picture.Name = image.Ext
+	picture.Content = image.Bytes
+	picture.Orientation = imagefile.Orientation(image.Bytes)
+
+	picture.Class = m.spelling[picture.Class]
+	for i := range picture.Objects {
+		picture.Objects[i].Class = m.spelling[picture.Objects[i].Class]
+	}
+	return writer.writePicture(row, picture, true /* imported */)
+}
+
+func (m *mixer) writeMembers(writer *filesWriter, row *api.Row, members []loop.Member) (err error) {
+	main := &members[0]
+	if annotation.KindOf(main.Ext) == annotation.Image {
+		*main, err = m.convert(*main)
+	} else { // such as a sound, which belongs in the folder of the samples' sounds
+		main.Ext = filepath.Dir(m.record.File) + filepath.Ext("."+main.Ext)
+	}
+	if err != nil {
+		return err
+	}
+	return writer.write([]entry{{row: row, sample: &api.Sample{Members: members}}}, nil)
+}
+
+// convert gives an image the samples' file type.
+func (m *mixer) convert(image loop.Member) (loop.Member, error) {
+	wanted := filepath.Ext(m.record.File)
+	converted, err := labelled.Convert(image, wanted)
+	m.noteMissing([]string{"*" + filepath.Ext(converted.Ext)}, []string{"*" + wanted})
+	return converted, err
+}
+
+// linkOrCopy gives a file a second name, or copies it on a file system without hard links.
+func linkOrCopy(from, to string) error {
+	if os.Link(from, to) == nil {
+		return nil
+	}
+	content, err := os.ReadFile(from)
+	if err != nil {
+		return err
+	}
+	return writeAtomic(to, content)
+}

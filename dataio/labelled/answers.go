@@ -1,0 +1,98 @@
+package labelled
+
+import (
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"github.com/google/renameio/v2"
+
+	"hone/api"
+	"hone/internal/lists"
+)
+
+// WriteAnswers stores labels in a folder, so that [Read] finds them for the format. Each label's example is the name of
+// its file there. It returns the path of the file that it has written.
+func WriteAnswers(dir, format string, answers []api.Label) (string, error) {
+	path := filepath.Join(dir, "labels.txt")
+	encode := encodeList
+	if format == "yolo" || format == "coco" {
+		path = filepath.Join(dir, "annotations.json")
+		encode = encodeCOCO
+	}
+
+	content, err := encode(answers)
+	if err != nil {
+		return "", err
+	}
+	return path, renameio.WriteFile(path, content, 0o644)
+}
+
+// encodeList lists each file with its class or text, except those of no class.
+func encodeList(answers []api.Label) (list []byte, _ error) {
+	for _, answer := range answers {
+		if answer.Annotation != nil {
+			return nil, fmt.Errorf("the answer for %s has regions, but this format takes a class or a text", answer.Example)
+		}
+		if !answer.None {
+			list = fmt.Appendf(list, "%s\t%s\n", answer.Example, answer.Class)
+		}
+	}
+	return list, nil
+}
+
+// region is an object in an answer.
+type region struct {
+	Class   string
+	Box     []float64
+	Polygon [][2]float64
+}
+
+type cocoEntry map[string]any
+
+// encodeCOCO converts rectangles and polygons. "None of these" is an image without objects.
+func encodeCOCO(answers []api.Label) ([]byte, error) {
+	var images []cocoEntry
+	var classes []string
+	annotations := []cocoEntry{}
+	for _, answer := range answers {
+		var regions []region
+		isValid := answer.None || json.Unmarshal(answer.Annotation, &regions) == nil
+		lacksShape := func(r region) bool { return len(r.Box) != 4 && len(r.Polygon) < 3 }
+		if !isValid || slices.ContainsFunc(regions, lacksShape) {
+			return nil, fmt.Errorf("the answer for %s has neither rectangles nor polygons", answer.Example)
+		}
+
+		imageID := len(images) + 1
+		images = append(images, cocoEntry{"id": imageID, "file_name": answer.Example})
+		for _, r := range regions {
+			classes = lists.AppendUnique(classes, r.Class)
+			entry := r.shape()
+			entry["id"] = len(annotations) + 1
+			entry["image_id"] = imageID
+			entry["category_id"] = slices.Index(classes, r.Class) + 1
+			annotations = append(annotations, entry)
+		}
+	}
+
+	categories := lists.Tabulate(len(classes), func(i int) cocoEntry { return cocoEntry{"id": i + 1, "name": classes[i]} })
+	return json.Marshal(cocoEntry{"images": images, "annotations": annotations, "categories": categories})
+}
+
+func (r *region) shape() cocoEntry {
+	if len(r.Box) == 4 {
+		return cocoEntry{"bbox": r.Box}
+	}
+
+	var xs, ys, outline []float64
+	for _, point := range r.Polygon {
+		xs = append(xs, point[0])
+		ys = append(ys, point[1])
+		outline = append(outline, point[:]...)
+	}
+	left := slices.Min(xs)
+	top := slices.Min(ys)
+	box := []float64{left, top, slices.Max(xs) - left, slices.Max(ys) - top}
+	return cocoEntry{"bbox": box, "segmentation": [][]float64{outline}}
+}

@@ -1,0 +1,149 @@
+package labelled
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"hone/dataio/importing/folder"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/media/annotation"
+	"hone/media/imagefile"
+)
+
+// ErrNoLabels means that a folder has no labels of the kind that a format needs.
+var ErrNoLabels = errors.New("has no labels")
+
+// Set is a folder's labelled examples.
+type Set struct {
+	Dir      string
+	Examples []Example
+	// Kind says what the labels were read as.
+	Kind string
+	// Classes has the classes of the examples or of their objects, sorted.
+	Classes  []string
+	Warnings []string
+}
+
+// Example is one labelled example.
+type Example struct {
+	// Path is that of its main file.
+	Path string
+
+	read   func() (*Content, error)
+	digest loop.Digest
+}
+
+// Content is an example with its labels. The format decides which field is set.
+type Content struct {
+	// Picture is for imagefolder, yolo and coco.
+	Picture *annotation.Picture
+	// Members is for files. They have the names that a generator would give them, and the main file comes first.
+	Members []loop.Member
+	// Record is for jsonl.
+	Record map[string]json.RawMessage
+}
+
+// Read reads the examples of a folder for a format of training data, such as yolo.
+func Read(dir, format string) (*Set, error) {
+	paths, err := folder.List(os.DirFS(dir))
+	if err != nil {
+		return nil, fmt.Errorf("%s is no folder that can be read: %w", dir, errors.Unwrap(err))
+	}
+
+	r := &reader{Set: Set{Dir: dir}, Search: folder.Search{Files: os.DirFS(dir), Paths: paths}}
+	layout := layouts[format]
+	if err := layout.read(r); err != nil {
+		return nil, fmt.Errorf("%s: %w", dir, err)
+	}
+	if len(r.Examples) == 0 {
+		return nil, fmt.Errorf("%s %w for the format %s, which needs %s", dir, ErrNoLabels, format, layout.needs)
+	}
+
+	r.warnOfUnused()
+	return &r.Set, r.verify()
+}
+
+// Needs describes the labels that a format needs.
+func Needs(format string) string { return layouts[format].needs }
+
+// verify reads each example, and sets its digest and the classes.
+func (s *Set) verify() error {
+	classes := map[string]bool{}
+	for i := range s.Examples {
+		example := &s.Examples[i]
+		content, err := example.read()
+		if err == nil && content.Picture != nil {
+			err = imagefile.Damage(content.Picture.Content)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", example.Path, err)
+		}
+		example.digest = content.digest()
+
+		if picture := content.Picture; picture != nil {
+			classes[picture.Class] = true
+			for _, object := range picture.Objects {
+				classes[object.Class] = true
+			}
+		}
+	}
+
+	delete(classes, "")
+	s.Classes = lists.SortedKeys(classes)
+	return nil
+}
+
+// Paths returns the examples' main files.
+func (s *Set) Paths() []string {
+	return lists.Map(s.Examples, func(e Example) string { return e.Path })
+}
+
+// Load returns an example's content, which the caller may change.
+func (e *Example) Load() (*Content, error) {
+	content, err := e.read()
+	if err != nil || content.digest() != e.digest {
+		return nil, fmt.Errorf("%s or its labels changed during the run, so the arms would not be comparable: "+
+			"run again with --fresh", e.Path)
+	}
+	return content, nil
+}
+
+func (c *Content) digest() loop.Digest {
+	hash := sha256.New()
+	_ = json.NewEncoder(hash).Encode(c) // its numbers and raw messages were validated when they were read
+	for _, member := range c.Members {
+		hash.Write(member.Bytes)
+	}
+	return loop.Digest(hash.Sum(nil))
+}
+
+// reader holds the state of one call of Read.
+type reader struct {
+	Set
+	folder.Search
+}
+
+func (r *reader) add(file string, read func() (*Content, error)) {
+	r.Examples = append(r.Examples, Example{Path: filepath.Join(r.Dir, file), read: read})
+}
+
+// warn adds a warning about some files, if there are any.
+func (r *reader) warn(problem string, files []string) {
+	if len(files) > 0 {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("In %s, %s (%d): %s.",
+			r.Dir, problem, len(files), humanize.Printable(humanize.List(humanize.Abbreviate(files, 3)))))
+	}
+}
+
+func (r *reader) warnOfUnused() {
+	isUsed := lists.Set(r.Set.Paths())
+	isUnused := func(file string) bool { return !isUsed[filepath.Join(r.Dir, file)] }
+	r.warn("files without a label are not used", lists.Filter(r.Images, isUnused))
+	r.warn("images are not used unless you convert them to JPEG or PNG", r.ofTypes("heic", "heif", "avif", "jxl", "dng"))
+}
