@@ -134,6 +134,8 @@ const (
 	Blocks = 9
 	// FollowingFailures adds Budget.FollowFailures, Policy.Failures and Reason.Class.
 	FollowingFailures = 9
+	// SharedTilt adds Budget.SharedTilt.
+	SharedTilt = 9
 
 	// LatestVersion is the latest version that this build supports.
 	LatestVersion = 9
@@ -522,6 +524,8 @@ func (c *OpenRound) requiredVersion() int {
 	switch {
 	case budget.FollowFailures, slices.ContainsFunc(c.Round.Components, space.IsForWeakClass):
 		return FollowingFailures
+	case budget.SharedTilt:
+		return SharedTilt
 	case budget.Block != 0, c.Round.Block != 0:
 		return Blocks
 	case budget.KeepZeroShares:

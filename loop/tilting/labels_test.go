@@ -124,3 +124,14 @@ func TestAViewDoesNotTiltAFactorThatOnlySomeClassesHave(t *testing.T) {
 	c.checkMean("share of large objects", between(size, 0.5, 1), 0.24, 0.26)
 	c.checkNote("only some classes")
 }
+
+func TestAViewTiltsAllClassesAlike(t *testing.T) {
+	c := newCampaign(t, 1)
+	c.budget.SharedTilt = true
+	signedLight := func(v []float64) float64 { return (2*v[class] - 1) * v[light] }
+
+	c.run(4, func(v []float64) float64 { return 5 * (signedLight(v) - v[size]) }, asView(1))
+
+	c.checkMean("half the difference in light between the classes", signedLight, -0.04, 0.04)
+	c.checkMean("size", value(size), 0, 0.3)
+}

@@ -252,7 +252,7 @@ func (x *stepper) fitScores() (fits []fit) {
 
 // fitUsefulness fits the scores of a model or a gate, or says why they call for no step.
 func (x *stepper) fitUsefulness(scores *evidence.Scores) (_ fit, reason string) {
-	r, reason := x.regress(scores, rankWithinStrata)
+	r, reason := x.regress(scores, rankWithinStrata, x.stratified)
 	if reason != "" {
 		return fit{}, reason
 	}
@@ -274,7 +274,15 @@ func (x *stepper) fitView(view *evidence.View) (_ fit, reason string) {
 	if view.Gap == 0 {
 		return fit{}, "the recent samples do not differ significantly from the real images"
 	}
-	r, reason := x.regress(&view.Scores, rankTogether)
+
+	// The real images have no labels. A tilt for each class would make up for that class's flaws with light or blur, from
+	// which a model could then tell the class.
+	stratified := x.stratified
+	if x.Budget.SharedTilt {
+		stratified = nil
+	}
+
+	r, reason := x.regress(&view.Scores, rankTogether, stratified)
 	size := stepSize{gain: viewStepSize.gain * view.Gap * view.Gap, limit: viewStepSize.limit}
 	return fit{regression: r, stepSize: size, model: view.Source}, reason
 }
@@ -292,13 +300,13 @@ func (x *stepper) noteNoStep(reasons []string) {
 }
 
 // regress fits one set of scores, or says why they call for no step.
-func (x *stepper) regress(scores *evidence.Scores, how ranking) (_ *regression, reason string) {
+func (x *stepper) regress(scores *evidence.Scores, how ranking, stratified []*grid) (_ *regression, reason string) {
 	if x.Previous != nil && scores.Age > 0 {
 		return nil, fmt.Sprintf("the newest model version posted no sample scores, and those of %s are stale",
 			scores.Source)
 	}
 
-	r := regress(x.Space, x.shared, &scores.SampleValues, how, x.by, x.grids, x.stratified)
+	r := regress(x.Space, x.shared, &scores.SampleValues, how, x.by, x.grids, stratified)
 	switch {
 	case len(r.ranks) == 0 && x.by >= 0:
 		return nil, fmt.Sprintf("within each level of %s, all sample scores are equal", x.Space.Factors[x.by].Name)
