@@ -417,7 +417,7 @@ func (m *makeRun) generate(c *cli.Context, options export.Options) error {
 	if err := cmdutil.Show(c, &m.out, func(w io.Writer) { writeMakeResult(w, &m.out) }); err != nil {
 		return err
 	}
-	m.suggestCamera()
+	m.suggestCamera(c.Context)
 
 	if m.out.Committed < m.out.Requested {
 		return fmt.Errorf("%s of %s samples were generated; %s were abandoned: %s",

@@ -2,6 +2,7 @@ package datacmd
 
 import (
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -127,8 +128,9 @@ func (m *makeRun) render(c *cli.Context) (string, error) {
 	return name, run.follow(ctx)
 }
 
-// suggestCamera recommends --camera if the samples of a campaign without one do not reproduce the real images.
-func (m *makeRun) suggestCamera() {
+// suggestCamera recommends --camera if the samples of a campaign without one do not reproduce the real images, and a
+// camera is likely to change that.
+func (m *makeRun) suggestCamera(ctx context.Context) {
 	if m.camera != nil || space.HasCamera(m.request.Space) || m.out.Tilt == nil || m.out.Tilt.Likeness == nil {
 		return
 	}
@@ -136,7 +138,7 @@ func (m *makeRun) suggestCamera() {
 	likeness := m.out.Tilt.Likeness
 	manyAreFar := float64(len(likeness.Far)) > maxFarShare*float64(likeness.Real)
 	staysDistant := likeness.Gap != nil && likeness.Gap.Dataset > maxDistanceRatio*likeness.Gap.Floor
-	if manyAreFar || staysDistant {
+	if (manyAreFar || staysDistant) && like.CameraIsPromising(ctx, m.client, m.request.Space, m.out.Dataset, likeness.Reference) {
 		m.notef("\nThe generator's factors do not reproduce the real images. Try --camera, which also fits framing, " +
 			"tone, colour, light, blur, noise and compression.")
 	}

@@ -1,6 +1,7 @@
 package like
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -18,6 +19,7 @@ import (
 	"hone/loop/space"
 	"hone/media/camera"
 	"hone/media/camerafit"
+	"hone/media/description"
 	"hone/media/quality/neighbours"
 	"hone/server/report"
 	"hone/spec"
@@ -147,4 +149,16 @@ func (p *Camera) Fit(c *cli.Context, renders string, real Images, name string) (
 			strings.Join(lists.Map(fitted.Factors, camerafit.Factor.String), ", "))
 	}
 	return put, err
+}
+
+// CameraIsPromising reports whether a camera would probably bring a dataset's samples nearer to some real images. Both
+// are NAME@VERSION.
+func CameraIsPromising(ctx context.Context, client *api.Client, base *loop.Space, samples, real string) bool {
+	imagesOf := func(dataset string) (description.Set, int, error) {
+		name, version, _ := gate.SplitDataset(dataset) // the server has made the name
+		return report.Images(ctx, client, loop.Reference{Dataset: name, Version: version}, minRenders, nil)
+	}
+	renders, _, renderErr := imagesOf(samples)
+	photographs, count, err := imagesOf(real)
+	return renderErr == nil && err == nil && camerafit.IsPromising(ctx, renders, photographs, count, camera.NewLabels(base, ""))
 }

@@ -11,14 +11,16 @@
 // most similar images narrows towards the most typical ones. And a parameter that images do not reveal has an
 // estimate that explains nothing, and so keeps its moderate starting range.
 //
-// Large images are fitted twice: thumbnails give the framing, tone and colour, and crops at full resolution give the
-// blur, noise and compression.
+// Images of a medium size are fitted twice: thumbnails give the framing, tone and colour, and crops at full resolution
+// give the blur, noise and compression. In large images, that method takes the scene's content for the camera's effects,
+// so it fits at most their framing. Their appearance is measured directly.
 //
 // Related work: Sensor Transfer (Carlson et al., arXiv 1809.06256) trains a network to fit such effects to real images.
 //
 //   - parameters.go: the starting ranges, the user's options, and the factors of the result
 //   - fit.go: [Fit] and its steps
 //   - checks.go: when the camera, or its framing, is left out
+//   - traces.go, sensor.go: the measurements of large images, and the effects that follow from them
 //   - images.go: thumbnails and crops
 //   - estimates.go: the estimate of one parameter
 //

@@ -45,6 +45,8 @@ type Result struct {
 // fitter holds the state of one call of Fit.
 type fitter struct {
 	stages []*stage
+	// sensor is set if the images are large. The stages then fit only their framing.
+	sensor *sensor
 	labels *camera.Labels
 	// grey is set if all renders are. generatorSuffices says that the generator can match the photographs without a
 	// camera, and generatorFrames that it can match their framing.
@@ -59,26 +61,25 @@ func Fit(
 	ctx context.Context, renders, photographs description.Set, count int,
 	labels *camera.Labels, options map[string]Option,
 ) (*Result, error) {
-	f := &fitter{labels: labels, grey: true, random: rand.New(rand.NewPCG(1, 1))}
-	if err := f.read(ctx, renders, photographs, count); err != nil {
+	f, err := newFitter(ctx, renders, photographs, count, labels)
+	if err != nil {
 		return nil, err
 	}
 
-	f.assessGenerator()
 	result := &Result{Notes: f.chooseParameters(options)}
-	if len(f.parameters) == 0 {
-		return result, nil
+	needsSteps := func(p *parameter) bool { return f.sensor == nil || p.Framing || p.Switch }
+	if slices.ContainsFunc(f.parameters, needsSteps) {
+		result.Notes = append(result.Notes, f.takeSteps(ctx)...)
 	}
-	for i, s := range f.stages {
-		for step := range steps {
-			if ctx.Err() != nil {
-				return nil, ctx.Err()
-			}
-			if i == 0 && step == framingCheckStep && f.dropUnsupportedFraming() {
-				result.Notes = append(result.Notes, "The real images do not show how the renders should be framed, "+
-					"so the camera varies the framing only mildly. To change it, pass --camera-set zoom=LOW..HIGH.")
-			}
-			f.step(s)
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+
+	if f.sensor != nil && len(f.parameters) > 0 {
+		f.keepEvident(options)
+		if len(f.parameters) == 0 {
+			result.Notes = append(result.Notes, "The real images show no noise, blur, exposure or colour cast that the "+
+				"renders lack, so the camera adds nothing. Any other difference may be one of content.")
 		}
 	}
 
@@ -87,6 +88,44 @@ func Fit(
 		result.Factors = append(result.Factors, p.factor())
 	}
 	return result, nil
+}
+
+// IsPromising reports whether a camera is likely to help. It has the arguments of [Fit], but simulates nothing.
+func IsPromising(ctx context.Context, renders, photographs description.Set, count int, labels *camera.Labels) bool {
+	f, err := newFitter(ctx, renders, photographs, count, labels)
+	return err == nil && !f.generatorSuffices && (f.sensor == nil || len(f.sensor.ranges()) > 0)
+}
+
+func newFitter(ctx context.Context, renders, photographs description.Set, count int, labels *camera.Labels) (*fitter, error) {
+	f := &fitter{labels: labels, grey: true, random: rand.New(rand.NewPCG(1, 1))}
+	if err := f.read(ctx, renders, photographs, count); err != nil {
+		return nil, err
+	}
+	if !f.hasScenes() {
+		f.assessGenerator()
+	}
+	return f, nil
+}
+
+// hasScenes reports whether the images are large, and their objects may lie anywhere. Whole images then say nothing
+// about the framing.
+func (f *fitter) hasScenes() bool { return f.sensor != nil && f.labels.Positions }
+
+// takeSteps fits the parameters by simulation, until ctx ends.
+func (f *fitter) takeSteps(ctx context.Context) (notes []string) {
+	for i, s := range f.stages {
+		for step := 0; step < steps && ctx.Err() == nil; step++ {
+			if i == 0 && step == framingCheckStep && f.dropUnsupportedFraming() {
+				notes = append(notes, "The real images do not show how the renders should be framed, "+
+					"so the camera varies the framing only mildly. To change it, pass --camera-set zoom=LOW..HIGH.")
+			}
+			f.step(s)
+		}
+		if f.sensor != nil { // it takes the place of the crops
+			break
+		}
+	}
+	return notes
 }
 
 // read fills the stages, and inspects the renders' labels.
@@ -119,11 +158,17 @@ func (f *fitter) read(ctx context.Context, renders, photographs description.Set,
 	}
 	renderSize := neighbours.MedianSize(sizes)
 	f.stages = newStages(renderSize)
+	if min(renderSize.X, renderSize.Y) >= minLargeSide {
+		f.sensor = &sensor{}
+	}
 
 	var renderErr, photographErr error
 	for img := range renders.Images(&renderErr) {
 		for _, s := range f.stages {
 			s.addRender(img)
+		}
+		if f.sensor != nil {
+			f.sensor.renders = append(f.sensor.renders, measureTraces(img, renderSize))
 		}
 	}
 
@@ -133,6 +178,9 @@ func (f *fitter) read(ctx context.Context, renders, photographs description.Set,
 			part := framing.Part(img, len(f.stages[0].photographs))
 			for _, s := range f.stages {
 				s.addPhotograph(part, renderSize)
+			}
+			if f.sensor != nil {
+				f.sensor.photographs = append(f.sensor.photographs, measureTraces(part, renderSize))
 			}
 		}
 	}
@@ -160,7 +208,7 @@ func (f *fitter) chooseParameters(options map[string]Option) (notes []string) {
 		option, chosen := options[p.Name]
 		if !chosen {
 			growsBoxes := p.Name == "rotation" && f.labels.LooseBoxes
-			isRedundant := f.generatorSuffices || (p.Framing && f.generatorFrames)
+			isRedundant := f.generatorSuffices || (p.Framing && (f.generatorFrames || f.hasScenes()))
 			option.On = !p.Switch && !growsBoxes && !isRedundant && (!p.Framing || doubt == "")
 			if p.Framing && framingChosen {
 				option.On = framing.On && !p.Switch && !growsBoxes
@@ -180,7 +228,7 @@ func (f *fitter) chooseParameters(options map[string]Option) (notes []string) {
 	case f.labels.Obstacle != "":
 		notes = append(notes, "Warning: the camera does not zoom, shift, rotate or mirror, whatever --camera-set says, "+
 			"because "+f.labels.Obstacle+". "+camera.ObstacleRemedy)
-	case !frames && doubt != "" && !f.generatorSuffices && !f.generatorFrames:
+	case !frames && doubt != "" && !f.generatorSuffices && !f.generatorFrames && !f.hasScenes():
 		notes = append(notes, "The camera changes only the appearance, because "+doubt+
 			". If zooms, shifts and rotations keep your labels true, pass --camera-set framing=on.")
 	case frames && doubt == "" && f.labels.OtherFactors() != "":

@@ -142,7 +142,7 @@ func (p *parameter) place(centre, width float64) {
 	p.current.high = max(min(centre+width/2, p.bounds.high), p.bounds.low+minWidth)
 }
 
-// fixMildly ends the fit of a framing parameter, with the user's limits or else a small range around the neutral value.
+// fixMildly ends the fit of a parameter, with the user's limits or else a small range around the neutral value.
 func (p *parameter) fixMildly() {
 	p.fixed = true
 	p.share = 0.5
