@@ -9,6 +9,8 @@
 //   - framing.go, objects.go, layer.go, array.go: the geometry of images, of boxes and keypoints, and of masks
 //   - effects.go: everything but the geometry
 //   - raster.go, png.go: pixels as files store them
+//   - jpeg.go, band.go, dct.go: JPEG files, and the errors of JPEG compression
+//   - kernels.go: arithmetic on whole rows, with AVX2 if the CPU has it
 //
 // # Labels
 //
@@ -18,7 +20,7 @@
 //
 // # Determinism
 //
-// Equal files, settings and seeds give equal bytes on every machine (I4), and a golden test pins them. So the code uses
+// Equal files, settings and seeds give equal bytes on every machine (I4), and golden tests pin them. So the code uses
 // only +, -, *, / and square roots, which IEEE 754 defines exactly. Every product that is then added is converted
 // explicitly, mostly by mulAdd, because the compiler would otherwise fuse the two operations on some CPUs.
 //

@@ -1,8 +1,6 @@
 package camera
 
 import (
-	"bytes"
-	"image/jpeg"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -19,7 +17,9 @@ func (p *picture) photograph(s Settings, f *framing, b border, seed uint64) {
 
 	p.applyLens(s, f, b)
 	if value("invert") != 0 {
-		p.mapColours(func(v float32, _, _ int) float32 { return 1 - v })
+		for _, plane := range p.colours() {
+			linearRow(plane, plane, -1, 1)
+		}
 	}
 	p.saturate(value("saturation"))
 	p.tone(value("contrast"), value("midtones"))
@@ -45,25 +45,43 @@ func (p *picture) applyLens(s Settings, f *framing, b border) {
 	}
 
 	// Multiplying by alpha keeps the colours of transparent pixels out of visible ones.
-	opaque := &picture{size: p.size, planes: lists.Map(p.colours(), slices.Clone)}
-	hasHiddenColours := false
-	p.mapColours(func(v float32, _, i int) float32 {
-		hasHiddenColours = hasHiddenColours || (v > 0 && p.opacity(i) == 0)
-		return v * p.opacity(i)
-	})
-	lens(p)
-	if hasHiddenColours {
+	opaque := &picture{size: p.size}
+	if p.hasHiddenColours() {
+		opaque.planes = lists.Map(p.colours(), slices.Clone)
 		lens(opaque)
+	}
+	for _, plane := range p.colours() {
+		multiplyRows(plane, plane, p.alpha())
+	}
+	lens(p)
+
+	divisors := make([]float32, p.size.X)
+	for y := range p.size.Y {
+		clampRow(divisors, p.row(p.alpha(), y), 1e-6, math.MaxFloat32)
+		for _, row := range p.colourRows(y) {
+			divideRows(row, row, divisors)
+		}
 	}
 
 	// Transparent pixels get their colours back, because most loaders drop alpha.
 	minOpacity := 0.5 / float32(p.original.maxValue())
-	p.mapColours(func(v float32, c, i int) float32 {
-		if hasHiddenColours && p.opacity(i) < minOpacity {
-			return opaque.planes[c][i]
+	for c, plane := range opaque.planes {
+		for i, opacity := range p.alpha() {
+			if opacity < minOpacity {
+				p.planes[c][i] = plane[i]
+			}
 		}
-		return v / max(p.opacity(i), 1e-6)
-	})
+	}
+}
+
+// hasHiddenColours reports whether a transparent pixel is not black.
+func (p *picture) hasHiddenColours() bool {
+	for i, opacity := range p.alpha() {
+		if opacity == 0 && slices.ContainsFunc(p.planes, func(plane []float32) bool { return plane[i] > 0 }) {
+			return true
+		}
+	}
+	return false
 }
 
 // bloom mixes each pixel with the brightest of its 3 x 3 neighbours, which thins dark lines, or with the darkest if the
@@ -72,23 +90,20 @@ func (p *picture) bloom(amount float32) {
 	if amount == 0 {
 		return
 	}
-	sign := float32(math.Copysign(1, float64(amount)))
+	pick := maxRows
+	if amount < 0 {
+		pick = minRows
+	}
 	extreme := func(out []float32, inputs [][]float32) {
-		copy(out, inputs[0])
-		for _, input := range inputs[1:] {
-			for i, v := range input {
-				if sign*v > sign*out[i] {
-					out[i] = v
-				}
-			}
-		}
+		pick(out, inputs[0], inputs[1])
+		pick(out, out, inputs[2])
 	}
 
-	for _, plane := range p.planes {
-		for i, v := range p.filter(plane, 1, extreme) {
-			plane[i] = mix(plane[i], v, sign*amount)
-		}
-	}
+	extremes := make([]float32, p.size.X)
+	p.filter(1, extreme, func(row []float32, inputs [][]float32) {
+		extreme(extremes, inputs)
+		mixRows(row, row, extremes, max(amount, -amount))
+	})
 }
 
 // blur applies a Gaussian filter with a standard deviation in pixels.
@@ -110,51 +125,53 @@ func (p *picture) blur(sigma float64) {
 	total := lists.Sum(weights)
 
 	weightedSum := func(out []float32, inputs [][]float32) {
+		clear(out)
 		for k, input := range inputs {
-			weight := float32(weights[k] / total)
-			for i, v := range input {
-				out[i] = mulAdd(weight, v, out[i])
-			}
+			addScaledRow(out, input, float32(weights[k]/total))
 		}
 	}
-	for c, plane := range p.planes {
-		p.planes[c] = p.filter(plane, radius, weightedSum)
-	}
+	p.filter(radius, weightedSum, weightedSum)
 }
 
-// filter applies a separable filter along the rows, and then along the columns. For each row, combine gets a row of
-// zeros to fill, and the inputs at the offsets from -radius to radius. The image's edges are repeated.
-func (p *picture) filter(plane []float32, radius int, combine func(out []float32, inputs [][]float32)) []float32 {
+// filter applies a separable filter in place. Both passes get the inputs at the offsets from -radius to radius: across
+// fills a buffer, and down overwrites a row of the picture. The image's edges are repeated.
+func (p *picture) filter(radius int, across, down func(out []float32, inputs [][]float32)) {
 	width := p.size.X
-	inputs := make([][]float32, 2*radius+1)
-
-	across := make([]float32, len(plane))
 	padded := make([]float32, width+2*radius)
-	for y := range p.size.Y {
-		for x := range padded {
-			padded[x] = plane[y*width+min(max(x-radius, 0), width-1)]
-		}
-		for k := range inputs {
-			inputs[k] = padded[k:][:width]
-		}
-		combine(across[y*width:][:width], inputs)
-	}
+	shifted := lists.Tabulate(2*radius+1, func(k int) []float32 { return padded[k:][:width] })
+	inputs := make([][]float32, len(shifted))
+	ring := newRows[float32](min(len(inputs), p.size.Y), width) // the latest results of across
 
-	out := make([]float32, len(plane))
-	for y := range p.size.Y {
-		for k := range inputs {
-			inputs[k] = across[min(max(y+k-radius, 0), p.size.Y-1)*width:][:width]
+	for _, plane := range p.planes {
+		next := 0
+		for y := range p.size.Y {
+			for ; next <= min(y+radius, p.size.Y-1); next++ {
+				row := p.row(plane, next)
+				fill(padded[:radius], row[0])
+				copy(padded[radius:], row)
+				fill(padded[radius+width:], row[width-1])
+				across(ring[next%len(ring)], shifted)
+			}
+
+			for k := range inputs {
+				inputs[k] = ring[min(max(y+k-radius, 0), p.size.Y-1)%len(ring)]
+			}
+			down(p.row(plane, y), inputs)
 		}
-		combine(out[y*width:][:width], inputs)
 	}
-	return out
 }
 
 // saturate scales each colour's distance from grey.
 func (p *picture) saturate(factor float32) {
-	if factor != 1 {
-		luma := lists.Tabulate(len(p.planes[0]), p.luma)
-		p.mapColours(func(v float32, _, i int) float32 { return mix(luma[i], v, factor) })
+	if factor == 1 {
+		return
+	}
+	luma := make([]float32, p.size.X)
+	for y := range p.size.Y {
+		p.readLuma(luma, y)
+		for _, row := range p.colourRows(y) {
+			mixRows(row, luma, row, factor)
+		}
 	}
 }
 
@@ -165,17 +182,35 @@ func (p *picture) tone(contrast, midtones float32) {
 		return
 	}
 
-	var sum, weight float64
-	for i := range p.planes[0] {
-		sum = mulAdd(float64(p.luma(i)), float64(p.opacity(i)), sum)
-		weight += float64(p.opacity(i))
+	means := slices.Repeat([]float32{p.meanLuma()}, p.size.X)
+	divisors := make([]float32, p.size.X)
+	for y := range p.size.Y {
+		for _, row := range p.colourRows(y) {
+			mixRows(row, means, row, contrast)
+			clampRow(row, row, 0, 1)
+			linearRow(divisors, row, midtones-1, 1)
+			linearRow(row, row, midtones, 0)
+			divideRows(row, row, divisors)
+		}
 	}
-	mean := float32(sum / max(weight, 1e-6))
+}
 
-	p.mapColours(func(v float32, _, _ int) float32 {
-		v = clip(mix(mean, v, contrast))
-		return midtones * v / mulAdd(midtones-1, v, 1)
-	})
+// meanLuma returns the mean brightness, weighted by opacity.
+func (p *picture) meanLuma() float32 {
+	luma := make([]float32, p.size.X)
+	opacities := slices.Repeat([]float32{1}, p.size.X)
+	var sum, weight float64
+	for y := range p.size.Y {
+		p.readLuma(luma, y)
+		if p.original.hasAlpha() {
+			opacities = p.row(p.alpha(), y)
+		}
+		for x, opacity := range opacities {
+			sum = mulAdd(float64(luma[x]), float64(opacity), sum)
+			weight += float64(opacity)
+		}
+	}
+	return float32(sum / max(weight, 1e-6))
 }
 
 // castShadows adds a random colour to the dark parts of the image, so that they differ in hue from the light parts.
@@ -185,10 +220,16 @@ func (p *picture) castShadows(strength float32, random *rand.PCG) {
 	}
 
 	// The colour has no brightness of its own.
-	colour := lists.Tabulate(3, func(int) float32 { return normal(random) })
+	colour := newNormals(random, 3).next()
 	mean := lists.Sum(colour) / 3
-	darkness := lists.Tabulate(len(p.planes[0]), func(i int) float32 { return 1 - p.luma(i) })
-	p.mapColours(func(v float32, c, i int) float32 { return mulAdd(strength*(colour[c]-mean), darkness[i], v) })
+	darkness := make([]float32, p.size.X)
+	for y := range p.size.Y {
+		p.readLuma(darkness, y)
+		linearRow(darkness, darkness, -1, 1)
+		for c, row := range p.colourRows(y) {
+			addScaledRow(row, darkness, strength*(colour[c]-mean))
+		}
+	}
 }
 
 // expose multiplies the values by the exposure, and by the white balance: warmth favours red over blue, and tint
@@ -198,7 +239,12 @@ func (p *picture) expose(exposure, warmth, tint float32) {
 	if len(p.colours()) == 3 {
 		gains = []float32{gain(warmth), gain(tint), gain(-warmth)}
 	}
-	p.mapColours(func(v float32, c, _ int) float32 { return v * exposure * gains[c] })
+	for y := range p.size.Y {
+		for c, row := range p.colourRows(y) {
+			linearRow(row, row, exposure, 0)
+			linearRow(row, row, gains[c], 0)
+		}
+	}
 }
 
 // gain resembles exp(x): it is positive, and gain(-x) is its reciprocal.
@@ -216,23 +262,35 @@ func (p *picture) shade(strength float32, random *rand.PCG) {
 	}
 
 	const side = 4
-	grid := lists.Tabulate(side*side, func(int) float32 { return gain(float32(strength * normal(random))) })
+	normals := newNormals(random, side*side).next()
+	grid := lists.Map(normals, func(v float32) float32 { return gain(float32(strength * v)) })
 	cell := func(pixel, pixels int) (int, float32) {
 		position := float32((side-1)*(2*pixel+1)) / float32(2*pixels)
 		t := position - float32(int(position))
 		return int(position), t * t * mulAdd(-2, t, 3) // smoothstep
 	}
 
-	light := make([]float32, 0, len(p.planes[0]))
+	var across [side - 1][]float32 // the weights of the pixels in each column of cells
+	for x := range p.size.X {
+		column, weight := cell(x, p.size.X)
+		across[column] = append(across[column], weight)
+	}
+
+	light := make([]float32, p.size.X)
 	for y := range p.size.Y {
-		row, down := cell(y, p.size.Y)
-		gains := lists.Tabulate(side, func(i int) float32 { return mix(grid[row*side+i], grid[(row+1)*side+i], down) })
-		for x := range p.size.X {
-			column, across := cell(x, p.size.X)
-			light = append(light, mix(gains[column], gains[column+1], across))
+		top, down := cell(y, p.size.Y)
+		var gains [side]float32
+		mixRows(gains[:], grid[top*side:], grid[(top+1)*side:], down)
+		rest := light
+		for column, weights := range across {
+			linearRow(rest[:len(weights)], weights, gains[column+1]-gains[column], gains[column])
+			rest = rest[len(weights):]
+		}
+
+		for _, row := range p.colourRows(y) {
+			multiplyRows(row, row, light)
 		}
 	}
-	p.mapColours(func(v float32, _, i int) float32 { return v * light[i] })
 }
 
 // addNoise adds noise with a standard deviation. As in a photograph, most of it is common to a pixel's colours.
@@ -241,42 +299,79 @@ func (p *picture) addNoise(sigma float32, random *rand.PCG) {
 		return
 	}
 	const common, own = 0.96, 0.28 // their squares sum to 1
-	shared := lists.Tabulate(len(p.planes[0]), func(int) float32 { return common * normal(random) })
-	p.mapColours(func(v float32, _, i int) float32 { return mulAdd(sigma, mulAdd(own, normal(random), shared[i]), v) })
+	normals := newNormals(random, p.size.X)
+	shared := make([]float32, len(p.planes[0]))
+	for y := range p.size.Y {
+		copy(p.row(shared, y), normals.next())
+	}
+
+	for _, plane := range p.colours() {
+		for y := range p.size.Y {
+			noise := normals.next()
+			linearRow(noise, noise, own, 0)
+			addScaledRow(noise, p.row(shared, y), common)
+			addScaledRow(p.row(plane, y), noise, sigma)
+		}
+	}
 }
 
-// normal returns a nearly normal number with mean 0 and variance 1: the scaled sum of four uniform ones.
-func normal(random *rand.PCG) float32 {
+// normalSource draws rows of nearly normal numbers with mean 0 and variance 1: scaled sums of four uniform ones.
+type normalSource struct {
+	random *rand.PCG
+	sums   []int32
+	row    []float32
+}
+
+func newNormals(random *rand.PCG, width int) *normalSource {
+	return &normalSource{random: random, sums: make([]int32, width), row: make([]float32, width)}
+}
+
+// next returns a row, which the next call overwrites.
+func (n *normalSource) next() []float32 {
+	const deviation = (1 << 16) / 1.7320508 // of a sum
+	drawSums(n.sums, n.random)
+	fractionRow(n.row, n.sums, deviation)
+	return n.row
+}
+
+// drawSums fills out with sums of four random 16-bit numbers, less their mean.
+func drawSums(out []int32, random *rand.PCG) {
 	const mask = 0xffff
-	const deviation = (mask + 1) / 1.7320508 // of the sum
-	bits := random.Uint64()
-	sum := int(bits&mask + bits>>16&mask + bits>>32&mask + bits>>48)
-	return float32(sum-2*mask) / deviation
+	const alternate = mask<<32 | mask
+	for i := range out {
+		bits := random.Uint64()
+		pairs := bits&alternate + bits>>16&alternate
+		out[i] = int32(pairs+pairs>>32) - 2*mask
+	}
 }
 
 // compress adds the errors of JPEG compression at the quality 100 - amount. Adding them keeps a 16-bit image's low bits.
 func (p *picture) compress(amount float64) {
-	if amount < 1 {
+	if amount < 1 || max(p.size.X, p.size.Y) > maxJPEGSide {
 		return
 	}
 
-	opaque := &raster{size: p.size, channels: len(p.colours()), depth: 8}
-	opaque.values = make([]uint16, opaque.channels*len(p.planes[0]))
-	before := (&picture{planes: slices.Clone(p.colours()), original: opaque, white: 0xff}).raster()
-	after, err := decode(before.jpeg(100-int(amount)), false /* exact */)
-	if err != nil { // JPEG cannot store a side above 65,535 pixels
-		return
+	// Entropy coding loses nothing, so it is left out.
+	channels := len(p.colours())
+	b := newBand(p.size, channels, newJPEGHeader(p.size, channels, 100-int(amount)))
+	read := func(out []int32, c, y int) { roundRow(out, p.row(p.planes[c], y), 0xff) }
+	levels := make([]int32, p.size.X)
+	changes := make([]float32, p.size.X)
+	for y := range p.size.Y {
+		if y%b.height == 0 {
+			b.quantise(y, read)
+			for _, s := range b.strips {
+				s.restore()
+			}
+		}
+
+		after := b.row(y % b.height)
+		for c, row := range p.colourRows(y) {
+			read(levels, c, y)
+			sumRows(levels, after[c], levels, fixedSum{a: 1, b: -1})
+			fractionRow(changes, levels, 0xff)
+			clampRow(row, row, 0, 1)
+			addScaledRow(row, changes, 1)
+		}
 	}
-
-	p.mapColours(func(v float32, c, i int) float32 {
-		at := i*opaque.channels + c
-		return clip(v) + (float32(after.values[at])-float32(before.values[at]))/0xff
-	})
-}
-
-// jpeg encodes an 8-bit raster without alpha. The result is empty if the format cannot store its size.
-func (r *raster) jpeg(quality int) []byte {
-	var out bytes.Buffer
-	_ = jpeg.Encode(&out, r.image(), &jpeg.Options{Quality: quality})
-	return out.Bytes()
 }

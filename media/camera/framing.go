@@ -3,6 +3,8 @@ package camera
 import (
 	"image"
 	"math"
+
+	"hone/internal/lists"
 )
 
 // Positions are in pixels from the image's top left corner, so the centre of the first pixel is (0.5, 0.5).
@@ -75,18 +77,86 @@ func (f *framing) source(x, y int) (sourceX, sourceY float64, inside bool) {
 	return sourceX, sourceY, insideX && insideY
 }
 
+// insideSpan returns the pixels of a row whose sources are inside the image. They are adjacent, since it is convex.
+func (f *framing) insideSpan(y int) (start, end int) {
+	isOutside := func(x int) bool {
+		_, _, inside := f.source(x, y)
+		return !inside
+	}
+	end = f.size.X
+	for start < end && isOutside(start) {
+		start++
+	}
+	for start < end && isOutside(end-1) {
+		end--
+	}
+	return start, end
+}
+
+// axis computes one coordinate of [framing.source] for whole rows.
+type axis struct {
+	// terms has the part of the coordinate that depends on the column.
+	terms          []float64
+	perRow, offset float64
+	pixels         int
+}
+
+func (f *framing) axes() (horizontal, vertical *axis) {
+	terms := func(perColumn float64) []float64 {
+		return lists.Tabulate(f.size.X, func(x int) float64 { return perColumn * (float64(x) + 0.5) })
+	}
+	a := f.backward
+	horizontal = &axis{terms: terms(a.xx), perRow: a.xy, offset: a.x0, pixels: f.size.X}
+	vertical = &axis{terms: terms(a.yx), perRow: a.yy, offset: a.y0, pixels: f.size.Y}
+	return horizontal, vertical
+}
+
+func (a *axis) rowTerm(y int) float64 { return mulAdd(a.perRow, float64(y)+0.5, a.offset) }
+
+// enclose finds the two pixels whose centres enclose each source of a row: the first, and the weight of the second.
+func (a *axis) enclose(firsts []int32, weights []float32, y int, b border) {
+	terms := a.terms
+	rowTerm := a.rowTerm(y)
+	if b == reflected {
+		terms = lists.Map(terms, func(term float64) float64 { return reflection(term+rowTerm, float64(a.pixels)) })
+		rowTerm = 0
+	}
+	splitRow(firsts, weights, terms, rowTerm, 0.5, float64(a.pixels-1))
+}
+
+// reflection folds a position into the range from 0 to length.
+func reflection(position, length float64) float64 {
+	if math.Abs(position) > length {
+		position = math.Remainder(position, 2*length)
+	}
+	return math.Abs(position)
+}
+
 // nearest reframes pixels that are data, and so must not be mixed. Pixels from outside the image repeat its edge, or
 // are zero.
 func (f *framing) nearest(r *raster, repeatEdge bool) *raster {
 	out := *r
 	out.values = make([]uint16, len(r.values))
+	horizontal, vertical := f.axes()
+	sources := make([]int32, f.size.X)
+	rows := make([]int32, f.size.X)
+	unused := make([]float32, f.size.X)
+
 	for y := range f.size.Y {
-		for x := range f.size.X {
-			if sourceX, sourceY, inside := f.source(x, y); inside || repeatEdge {
-				column := min(max(int(sourceX), 0), f.size.X-1)
-				row := min(max(int(sourceY), 0), f.size.Y-1)
-				copy(out.values[(y*f.size.X+x)*r.channels:], r.values[(row*f.size.X+column)*r.channels:][:r.channels])
+		splitRow(sources, unused, horizontal.terms, horizontal.rowTerm(y), 0, float64(f.size.X-1))
+		splitRow(rows, unused, vertical.terms, vertical.rowTerm(y), 0, float64(f.size.Y-1))
+		sumRows(sources, rows, sources, fixedSum{a: int32(f.size.X), b: 1})
+
+		row := out.row(y)
+		for c := range r.channels {
+			for x, source := range sources {
+				row[x*r.channels+c] = r.values[int(source)*r.channels+c]
 			}
+		}
+		if !repeatEdge {
+			start, end := f.insideSpan(y)
+			clear(row[:start*r.channels])
+			clear(row[end*r.channels:])
 		}
 	}
 	return &out
@@ -107,47 +177,33 @@ const (
 // reframe interpolates a picture bilinearly.
 func (p *picture) reframe(f *framing, b border) {
 	width := p.size.X
-	out := make([][]float32, len(p.planes))
-	fill := make([]float32, len(p.planes))
-	for c, plane := range p.planes {
-		out[c] = make([]float32, len(plane))
-		fill[c] = p.edgeMean(plane)
-	}
+	out := newRows[float32](len(p.planes), width*p.size.Y)
+	means := lists.Map(p.planes, p.edgeMean)
+	horizontal, vertical := f.axes()
+	corners := make([]int32, width)
+	tops := make([]int32, width)
+	across := make([]float32, width)
+	down := make([]float32, width)
 
+	// The squares at the last row reach into the padding, with the weight 0.
+	padded := lists.Map(p.planes, func(plane []float32) []float32 { return append(plane, make([]float32, width+1)...) })
 	for y := range p.size.Y {
-		for x := range width {
-			sourceX, sourceY, inside := f.source(x, y)
-			if b == reflected && !inside {
-				sourceX = math.Abs(math.Remainder(sourceX, float64(2*width)))
-				sourceY = math.Abs(math.Remainder(sourceY, float64(2*p.size.Y)))
-			}
+		horizontal.enclose(corners, across, y, b)
+		vertical.enclose(tops, down, y, b)
+		sumRows(corners, tops, corners, fixedSum{a: int32(width), b: 1})
+		for c, plane := range padded {
+			interpolateRow(p.row(out[c], y), plane, width, corners, across, down)
+		}
 
-			left, right, across := neighbouringPixels(sourceX, width)
-			top, bottom, down := neighbouringPixels(sourceY, p.size.Y)
-			for c, plane := range p.planes {
-				upper := mix(plane[top*width+left], plane[top*width+right], across)
-				lower := mix(plane[bottom*width+left], plane[bottom*width+right], across)
-				out[c][y*width+x] = mix(upper, lower, down)
-				if b == flat && !inside {
-					out[c][y*width+x] = fill[c]
-				}
+		if b == flat {
+			start, end := f.insideSpan(y)
+			for c, plane := range out {
+				fill(p.row(plane, y)[:start], means[c])
+				fill(p.row(plane, y)[end:], means[c])
 			}
 		}
 	}
 	p.planes = out
-}
-
-// neighbouringPixels returns the two of n pixels whose centres enclose a position, and the weight of the second.
-func neighbouringPixels(position float64, n int) (first, second int, weight float32) {
-	position -= 0.5
-	switch {
-	case position <= 0:
-		return 0, 0, 0
-	case position >= float64(n-1):
-		return n - 1, n - 1, 0
-	}
-	first = int(position)
-	return first, first + 1, float32(position - float64(first))
 }
 
 func (p *picture) edgeMean(plane []float32) float32 {

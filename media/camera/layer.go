@@ -89,11 +89,15 @@ func (l *layer) allowsZeroPadding() bool {
 
 // keepsContent reports whether the moved layer still shows an object. With needsAll, every value must remain.
 func (l *layer) keepsContent(moved *raster, needsAll bool) bool {
-	if slices.Max(l.values) > 0 && slices.Max(moved.values) == 0 {
+	isSet := func(value uint16) bool { return value > 0 }
+	if slices.ContainsFunc(l.values, isSet) && !slices.ContainsFunc(moved.values, isSet) {
 		return false
 	}
 	if needsAll && l.isStandardMask() && l.channels == 1 { // it may have any number of instances
-		remaining := lists.Set(moved.values)
+		var remaining [1 << 16]bool
+		for _, value := range moved.values {
+			remaining[value] = true
+		}
 		return !slices.ContainsFunc(l.values, func(value uint16) bool { return !remaining[value] })
 	}
 	before := l.distinct()
@@ -125,11 +129,26 @@ func (r *raster) pixel(i int) (hash uint64) {
 
 // distinct returns the distinct pixels, sorted. It stops once it has more than maxClasses.
 func (r *raster) distinct() (pixels []uint64) {
-	for i := 0; i < r.size.X*r.size.Y && len(pixels) <= maxClasses; i++ {
+	for i := 0; i < r.size.X*r.size.Y && len(pixels) <= maxClasses; i = r.endOfRun(i) {
 		pixels = lists.AppendUnique(pixels, r.pixel(i))
 	}
 	slices.Sort(pixels)
 	return pixels
+}
+
+// endOfRun returns the first pixel after i that differs from it, or the number of pixels.
+func (r *raster) endOfRun(i int) int {
+	const chunk = 32 // arrays are compared many values at a time
+	values := r.values[i*r.channels:]
+	next := values[r.channels:]
+	equal := 0
+	for equal+chunk <= len(next) && [chunk]uint16(values[equal:]) == [chunk]uint16(next[equal:]) {
+		equal += chunk
+	}
+	for equal < len(next) && values[equal] == next[equal] {
+		equal++
+	}
+	return i + 1 + equal/r.channels
 }
 
 // arrayLayer returns a NumPy file as a layer with a channel for each byte, or nil unless it has the given size.

@@ -2,9 +2,8 @@ package camera
 
 import (
 	"image"
-	"slices"
+	"iter"
 
-	"hone/internal/lists"
 	"hone/media/imagefile"
 )
 
@@ -23,23 +22,27 @@ type picture struct {
 // newPicture converts a raster without a palette.
 func newPicture(r *raster) *picture {
 	p := &picture{size: r.size, original: r, white: float32(r.maxValue())}
-	p.planes = lists.Tabulate(r.channels, func(c int) []float32 {
-		plane := make([]float32, r.size.X*r.size.Y)
-		for i := range plane {
-			plane[i] = float32(r.values[i*r.channels+c])
-		}
-		return plane
-	})
+	pixels := r.size.X * r.size.Y
+	for range r.channels {
+		p.planes = append(p.planes, make([]float32, pixels, pixels+r.size.X+1)) // with room for reframe's padding
+	}
 
 	// Sensors often fill only the low bits of 16, and the result must stay in that range.
 	if r.depth == 16 {
-		brightest := slices.Max(lists.Map(p.colours(), slices.Max))
+		var brightest uint16
+		for c := range p.colours() {
+			for i := c; i < len(r.values); i += r.channels {
+				brightest = max(brightest, r.values[i])
+			}
+		}
 		p.white = float32(imagefile.WhiteFor(int(brightest)))
 	}
-	for c, plane := range p.planes {
-		scale := p.scale(c)
-		for i := range plane {
-			plane[i] /= scale
+
+	levels := make([]int32, r.size.X)
+	for y := range r.size.Y {
+		for c, plane := range p.planes {
+			r.readRow(levels, c, y)
+			fractionRow(p.row(plane, y), levels, p.scale(c))
 		}
 	}
 	return p
@@ -61,51 +64,42 @@ func (p *picture) colours() [][]float32 {
 	return p.planes
 }
 
-// opacity returns a pixel's alpha.
-func (p *picture) opacity(i int) float32 {
-	if p.original.hasAlpha() {
-		return p.planes[len(p.planes)-1][i]
+// alpha returns the opacities of a picture that has them.
+func (p *picture) alpha() []float32 { return p.planes[len(p.colours())] }
+
+func (p *picture) row(plane []float32, y int) []float32 { return plane[y*p.size.X:][:p.size.X] }
+
+// colourRows yields a row of each colour plane, with the plane's number.
+func (p *picture) colourRows(y int) iter.Seq2[int, []float32] {
+	return func(yield func(int, []float32) bool) {
+		for c, plane := range p.colours() {
+			if !yield(c, p.row(plane, y)) {
+				return
+			}
+		}
 	}
-	return 1
 }
 
-// luma returns a pixel's brightness, by ITU-R BT.601.
-func (p *picture) luma(i int) float32 {
+// readLuma fills out with the brightness of a row, by ITU-R BT.601.
+func (p *picture) readLuma(out []float32, y int) {
 	if len(p.planes) < 3 {
-		return p.planes[0][i]
+		copy(out, p.row(p.planes[0], y))
+		return
 	}
-	return mulAdd(0.299, p.planes[0][i], mulAdd(0.587, p.planes[1][i], float32(0.114*p.planes[2][i])))
+	linearRow(out, p.row(p.planes[2], y), 0.114, 0)
+	addScaledRow(out, p.row(p.planes[1], y), 0.587)
+	addScaledRow(out, p.row(p.planes[0], y), 0.299)
 }
 
-// mapColours replaces each value of the colour planes. change gets the numbers of the plane and the pixel.
-func (p *picture) mapColours(change func(value float32, plane, i int) float32) {
-	for c, plane := range p.colours() {
-		for i, value := range plane {
-			plane[i] = change(value, c, i)
-		}
-	}
-}
-
-// raster rounds the picture to the type of the original.
+// raster rounds the picture, overwrites the original with it, and returns that.
 func (p *picture) raster() *raster {
-	r := *p.original
-	r.values = make([]uint16, len(r.values))
-	for c, plane := range p.planes {
-		scale := p.scale(c)
-		for i, value := range plane {
-			r.values[i*r.channels+c] = uint16(mulAdd(clip(value), scale, 0.5))
+	r := p.original
+	levels := make([]int32, r.size.X)
+	for y := range r.size.Y {
+		for c, plane := range p.planes {
+			roundRow(levels, p.row(plane, y), p.scale(c))
+			interleave(r.row(y)[c:], levels, r.channels)
 		}
 	}
-	return &r
-}
-
-// clip limits a value to the range from black to white.
-func clip(value float32) float32 {
-	switch {
-	case value < 0:
-		return 0
-	case value > 1:
-		return 1
-	}
-	return value
+	return r
 }

@@ -63,30 +63,36 @@ func (r *raster) compressedRows() []byte {
 	const filterUp = 2
 	rowValues := r.size.X * r.channels
 	rowBytes := (rowValues*r.depth + 7) / 8
-	row := make([]byte, rowBytes)
-	above := make([]byte, rowBytes)
+	above := make([]uint16, rowValues)
 	filtered := make([]byte, 1+rowBytes)
 	filtered[0] = filterUp
-	for values := range slices.Chunk(r.values, rowValues) {
-		packRow(row, values, r.depth)
-		for i := range row {
-			filtered[1+i] = row[i] - above[i]
-		}
+	for y := range r.size.Y {
+		subtractRow(filtered[1:], r.row(y), above, r.depth)
 		_, _ = compressor.Write(filtered) // a buffer never fails
-		row, above = above, row
+		above = r.row(y)
 	}
 	_ = compressor.Close()
 	return out.Bytes()
 }
 
-// packRow writes values of a bit depth into bytes, the most significant bit first.
-func packRow(row []byte, values []uint16, depth int) {
-	clear(row)
-	for i, value := range values {
-		if depth == 16 {
-			binary.BigEndian.PutUint16(row[2*i:], value)
-		} else {
-			row[i*depth/8] |= byte(value) << (8 - depth - i*depth%8)
+// subtractRow packs two rows of a bit depth into bytes, the most significant bit first, and subtracts those bytes.
+func subtractRow(out []byte, row, above []uint16, depth int) {
+	above = above[:len(row)]
+	switch depth {
+	case 8:
+		out = out[:len(row)]
+		for i, value := range row {
+			out[i] = byte(value - above[i])
+		}
+	case 16:
+		for i, value := range row {
+			out[2*i] = byte(value>>8 - above[i]>>8)
+			out[2*i+1] = byte(value - above[i])
+		}
+	default:
+		clear(out)
+		for i, value := range row {
+			out[i*depth/8] += byte(value-above[i]) << (8 - depth - i*depth%8)
 		}
 	}
 }

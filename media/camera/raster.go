@@ -88,23 +88,78 @@ func (r *raster) hasAlpha() bool { return r.channels%2 == 0 }
 
 func (r *raster) maxValue() int { return 1<<r.depth - 1 }
 
+func (r *raster) row(y int) []uint16 { return r.values[y*r.size.X*r.channels:][:r.size.X*r.channels] }
+
+// readRow fills out with one channel of a row.
+func (r *raster) readRow(out []int32, channel, y int) {
+	deinterleave(out, r.row(y)[channel:], r.channels)
+}
+
 // read sets the size and the values from an image.
 func (r *raster) read(img image.Image) {
 	bounds := img.Bounds()
 	r.size = bounds.Size()
-	r.values = make([]uint16, 0, r.size.X*r.size.Y*r.channels)
+	r.values = make([]uint16, r.size.X*r.size.Y*r.channels)
 	shift := 16 - r.depth
 	for y := bounds.Min.Y; y < bounds.Max.Y; y++ {
-		for x := bounds.Min.X; x < bounds.Max.X; x++ {
-			c := straightColour(img, x, y)
-			r.values = append(r.values, c.R>>shift)
+		row := r.row(y - bounds.Min.Y)
+		if r.depth == 8 && r.readCommonType(row, img, y) {
+			continue
+		}
+
+		for x := range r.size.X {
+			c := straightColour(img, bounds.Min.X+x, y)
+			pixel := row[x*r.channels:]
+			pixel[0] = c.R >> shift
 			if r.channels >= 3 {
-				r.values = append(r.values, c.G>>shift, c.B>>shift)
+				pixel[1] = c.G >> shift
+				pixel[2] = c.B >> shift
 			}
 			if r.hasAlpha() {
-				r.values = append(r.values, c.A>>shift)
+				pixel[r.channels-1] = c.A >> shift
 			}
 		}
+	}
+}
+
+// readCommonType is the fast path of read for a row of 8-bit values. It reports whether it knows the image's type.
+func (r *raster) readCommonType(out []uint16, img image.Image, y int) bool {
+	left := img.Bounds().Min.X
+	if grey, ok := img.(*image.Gray); ok && r.channels == 1 {
+		deinterleave(out, grey.Pix[grey.PixOffset(left, y):], 1)
+	} else if straight, ok := img.(*image.NRGBA); ok && r.channels == 4 {
+		deinterleave(out, straight.Pix[straight.PixOffset(left, y):], 1)
+	} else if opaque, ok := img.(*image.RGBA); ok && r.channels == 3 {
+		readRGB(out, opaque.Pix[opaque.PixOffset(left, y):])
+	} else if lossy, ok := img.(*image.YCbCr); ok && r.channels == 3 && left == 0 {
+		readYCbCr(out, lossy, y)
+	} else {
+		return false
+	}
+	return true
+}
+
+func readRGB(out []uint16, rgba []byte) {
+	for x := range len(out) / 3 {
+		to := out[3*x : 3*x+3 : 3*x+3]
+		from := rgba[4*x : 4*x+3 : 4*x+3]
+		to[0] = uint16(from[0])
+		to[1] = uint16(from[1])
+		to[2] = uint16(from[2])
+	}
+}
+
+// readYCbCr converts a row that starts at x = 0.
+func readYCbCr(out []uint16, img *image.YCbCr, y int) {
+	start := img.COffset(0, y)
+	chromaPerFour := img.COffset(4, y) - start // pixels
+	for x, luma := range img.Y[img.YOffset(0, y):][:len(out)/3] {
+		at := start + x*chromaPerFour>>2
+		red, green, blue := color.YCbCrToRGB(luma, img.Cb[at], img.Cr[at])
+		to := out[3*x : 3*x+3 : 3*x+3]
+		to[0] = uint16(red)
+		to[1] = uint16(green)
+		to[2] = uint16(blue)
 	}
 }
 
