@@ -134,8 +134,8 @@ const (
 	Blocks = 9
 	// FollowingFailures adds Budget.FollowFailures, Policy.Failures and Reason.Class.
 	FollowingFailures = 9
-	// SharedTilt adds Budget.SharedTilt.
-	SharedTilt = 9
+	// ProtectLabels adds Budget.ProtectLabels.
+	ProtectLabels = 9
 
 	// LatestVersion is the latest version that this build supports.
 	LatestVersion = 9
@@ -524,8 +524,8 @@ func (c *OpenRound) requiredVersion() int {
 	switch {
 	case budget.FollowFailures, slices.ContainsFunc(c.Round.Components, space.IsForWeakClass):
 		return FollowingFailures
-	case budget.SharedTilt:
-		return SharedTilt
+	case budget.ProtectLabels:
+		return ProtectLabels
 	case budget.Block != 0, c.Round.Block != 0:
 		return Blocks
 	case budget.KeepZeroShares:

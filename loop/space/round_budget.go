@@ -69,8 +69,9 @@ type Budget struct {
 	// FollowFailures lets results by class and outcomes on unseen samples steer, if the policy allows it. All rounds of
 	// a campaign should have the same value.
 	FollowFailures bool `json:"follow_failures,omitempty"`
-	// SharedTilt makes a comparison with real images tilt all classes alike.
-	SharedTilt bool `json:"shared_tilt,omitempty"`
+	// ProtectLabels makes a comparison with real images tilt all classes alike, and keep the size and number of the
+	// objects in scenes.
+	ProtectLabels bool `json:"protect_labels,omitempty"`
 }
 
 // The revisions of the decision procedure after 0.

@@ -30,6 +30,8 @@ const (
 	// explains minObjectShare of a property of the objects belongs to them.
 	minExposureShare = 0.1
 	minObjectShare   = 0.15
+	// minSceneObjects is the mean number of objects above which images are scenes.
+	minSceneObjects = 1.5
 	// minClassShare is the share that the class factor explains of the class.
 	minClassShare = 0.8
 )
@@ -124,6 +126,13 @@ func (x *stepper) fixedBecause(g *grid) string {
 		}
 		if hasViews && effect.share > minObjectShare && objectsAreSparse(x.Signals.Labels) {
 			return "it determines the " + effect.property + " of labelled objects, which real images may lack"
+		}
+
+		// Many small objects would imitate the detail of a real background.
+		isGeometry := effect.property == evidence.LabelSize || effect.property == evidence.LabelNumber
+		hasScenes := x.Budget.ProtectLabels && mean(x.Signals.Labels, evidence.LabelNumber, 1) > minSceneObjects
+		if hasViews && hasScenes && isGeometry && effect.share > minObjectShare {
+			return "it determines the " + effect.property + " of labelled objects, which a comparison of whole scenes cannot judge"
 		}
 	}
 

@@ -127,11 +127,25 @@ func TestAViewDoesNotTiltAFactorThatOnlySomeClassesHave(t *testing.T) {
 
 func TestAViewTiltsAllClassesAlike(t *testing.T) {
 	c := newCampaign(t, 1)
-	c.budget.SharedTilt = true
+	c.budget.ProtectLabels = true
 	signedLight := func(v []float64) float64 { return (2*v[class] - 1) * v[light] }
 
 	c.run(4, func(v []float64) float64 { return 5 * (signedLight(v) - v[size]) }, asView(1))
 
 	c.checkMean("half the difference in light between the classes", signedLight, -0.04, 0.04)
 	c.checkMean("size", value(size), 0, 0.3)
+}
+
+func TestAViewDoesNotTiltTheSizeOfObjectsInScenes(t *testing.T) {
+	c := newCampaign(t, 1)
+	c.budget.ProtectLabels = true
+	c.labels = map[string]measure{
+		evidence.LabelSize:   scaled(0.25, value(size)),
+		evidence.LabelNumber: func([]float64) float64 { return 3 },
+	}
+
+	c.run(4, func(v []float64) float64 { return -5*v[light] - 10*math.Abs(v[size]-0.4) }, asView(1))
+
+	c.checkMean("share of the largest objects", between(size, 0.75, 1), 0.23, 0.27)
+	c.checkMean("mean light", value(light), 0, 0.2)
 }

@@ -278,7 +278,7 @@ func (x *stepper) fitView(view *evidence.View) (_ fit, reason string) {
 	// The real images have no labels. A tilt for each class would make up for that class's flaws with light or blur, from
 	// which a model could then tell the class.
 	stratified := x.stratified
-	if x.Budget.SharedTilt {
+	if x.Budget.ProtectLabels {
 		stratified = nil
 	}
 
