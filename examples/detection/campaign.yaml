@@ -3,5 +3,4 @@ space: detection
 generator: paste
 seed: 0
 
-samples: 320 # over all rounds
-rounds: 4
+samples: 320

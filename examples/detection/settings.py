@@ -3,7 +3,7 @@
 FOLDER = "data"
 """Images with VOC, COCO or YOLO labels, in any layout. A relative path starts at the project's folder."""
 LABELS = 10
-"""The images that each arm may label, including those that the generator cuts from."""
+"""The images that keep their labels, including those that the generator cuts from."""
 IMAGES = 600
 """The most images to use."""
 SIDE = 222

@@ -40,5 +40,5 @@ factors:
 
 tasks:
   - name: detect
-    metrics: [{name: map, better: higher}] # mAP@0.5
-    verdict: {metric: map, whole_set: true}
+    metrics: [{name: map50, better: higher}] # mAP@0.5
+    verdict: {metric: map50, whole_set: true}

@@ -1,23 +1,24 @@
 """Splits the folder of settings.py. Run as a script, it describes the split and whatever was left out or changed.
 
-Given a folder, it also writes the held-out images there, for the web UI. The generator and the training job each
-compute the same split.
+Given a folder, it also writes the three parts there. The generator computes the same split.
 """
 
 from __future__ import annotations
 
 import json
 import random
+import shutil
 import sys
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 from PIL import Image
 
 import settings
 from formats import Unreadable
-from images import Labelled, as_json, load
+from images import Labelled, load
 from paste import choose_library
 from reader import Notes, read
 
@@ -30,7 +31,7 @@ MINIMUM = {"LABELS": 1, "IMAGES": 3, "SIDE": 32, "SPLIT_SEED": 0}  # the least v
 class Split:
     """The images that both arms of the experiment, the control and Hone's, start from."""
 
-    pool: Labelled  # images that a job may label: it reads the boxes only of the rows that it has chosen
+    pool: Labelled  # only the boxes of LABELS of them are used
     test: Labelled  # held out, for evaluation only
     library: list[int]  # the rows of the pool that the generator cuts from: they count as labelled
     format: str
@@ -65,8 +66,7 @@ def split(notes: Notes) -> Split:
                 f"there is no object in the {name}: use more images with objects, or another SPLIT_SEED in settings.py"
             )
 
-    # LABELS is the number of images that an arm may label. The library takes about half of them at most, and the job
-    # chooses the others.
+    # LABELS is the number of images that keep their labels. The library takes about half of them at most.
     library = choose_library(
         pool.boxes, settings.SPLIT_SEED, count=min(LIBRARY, (labels + 1) // 2), max_count=labels // 2
     )
@@ -104,12 +104,41 @@ def describe() -> Split:
     return real
 
 
-def write(data: Labelled, folder: Path) -> None:
-    """Writes images and their boxes for hone import. Each example is named after its row."""
+def write_images(data: Labelled, folder: Path) -> None:
     folder.mkdir(parents=True)
-    for row, (image, objects) in enumerate(zip(data.images, data.boxes)):
-        Image.fromarray(image).save(folder / f"{row}.image.jpg", quality=90)
-        (folder / f"{row}.boxes.json").write_text(json.dumps(as_json(objects, data.classes)), encoding="utf-8")
+    for row, image in enumerate(data.images):
+        Image.fromarray(image).save(folder / f"{row}.png", compress_level=1)
+
+
+def write_coco(data: Labelled, folder: Path) -> None:
+    write_images(data, folder / "images")
+    annotations: list[dict[str, Any]] = []
+    for row, objects in enumerate(data.boxes):
+        for (left, top, right, bottom), label in zip(objects["boxes"].tolist(), objects["labels"].tolist()):
+            box = [left, top, right - left, bottom - top]
+            annotations.append({"id": len(annotations) + 1, "image_id": row, "category_id": label + 1, "bbox": box})
+
+    width, height = data.size
+    images = [{"id": row, "file_name": f"{row}.png", "width": width, "height": height} for row in range(len(data.paths))]
+    categories = [{"id": label + 1, "name": name} for label, name in enumerate(data.classes)]
+    coco = {"images": images, "annotations": annotations, "categories": categories}
+    (folder / "annotations.json").write_text(json.dumps(coco))
+
+
+def write(real: Split, folder: Path) -> None:
+    """Replaces a folder by the few labelled images, the pool without its labels, and the held-out images."""
+    marker = folder / ".split"
+    if marker.exists():
+        shutil.rmtree(folder)
+    elif folder.exists():
+        raise SystemExit(f"{folder} has files of yours, but split.py writes there: rename it")
+    folder.mkdir(parents=True)
+    marker.touch()
+
+    others = [row for row in range(len(real.pool.paths)) if row not in real.library]
+    write_coco(real.pool.take((real.library + others)[: settings.LABELS]), folder / "labelled")
+    write_images(real.pool, folder / "photos")
+    write_coco(real.test, folder / "test")
 
 
 def say(text: str) -> None:
@@ -122,4 +151,4 @@ if __name__ == "__main__":
     except Unreadable as error:
         raise SystemExit(str(error)) from None
     if sys.argv[1:]:
-        write(described.test, Path(sys.argv[1]))
+        write(described, Path(sys.argv[1]))

@@ -368,18 +368,19 @@ def test_the_setup_names_the_setting_to_change(project, old, new, status, messag
 
 
 @needs_torch
-def test_both_arms_learn_a_generated_folder_from_the_same_number_of_labels(project):
+def test_all_arms_learn_a_generated_folder_from_the_same_number_of_labels(project):
     project.edit("settings.py", "SIDE = 222", "SIDE = 111")
-    project.edit("campaign.yaml", "samples: 320", "samples: 80")
+    project.edit("campaign.yaml", "samples: 320", "samples: 200")
     done = project.run(HF_HUB_OFFLINE="0")  # other test modules set it, but the encoder must be downloaded
     assert done.returncode == 0, done.stderr
     assert "A random 30 are the pool and 15 are held out" in done.stderr
-    rows = re.findall(r"^(\d+) samples, (\d+) labelled images: mAP@0.5 ([\d.]+)%$", done.stderr, re.MULTILINE)
-    assert [row[:2] for row in rows] == 2 * [("20", "4"), ("40", "6"), ("60", "8"), ("80", "10")]
-    assert min(float(rows[3][2]), float(rows[7][2])) > 70
+    assert "10 labelled examples, for 75 % of the training data" in done.stderr
+
     verdict = json.loads(done.stdout)
-    assert (verdict["eval_set"], verdict["held_out"]) == ("detection-test", True)
-    assert verdict["metric"] == "map of the whole set"
+    [alone] = verdict["further_arms"]
+    assert (verdict["eval_set"], verdict["held_out"], alone["arm"]) == ("held-out", True, "labels-alone")
+    assert verdict["metric"] == "map50 of the whole set"
+    assert min(verdict["accuracy"], verdict["control"], alone["accuracy"]) > 0.7
 
 
 UPRIGHT = "<bndbox><xmin>20</xmin><ymin>40</ymin><xmax>80</xmax><ymax>50</ymax></bndbox>"
