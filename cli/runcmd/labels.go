@@ -13,7 +13,7 @@ import (
 	"hone/internal/humanize"
 )
 
-// readLabels reads the examples of the key labels, and first asks for them if there are none.
+// readLabels reads the examples of the key labels. It follows the setup, which may write them.
 func (r *run) readLabels(ctx context.Context) error {
 	key := r.Script.Labels
 	if key == nil {
@@ -26,9 +26,6 @@ func (r *run) readLabels(ctx context.Context) error {
 	}
 
 	set, err := labelled.Read(key.Folder, r.Script.Format)
-	if key.Ask > 0 && (errors.Is(err, labelled.ErrNoLabels) || !project.Exists(key.Folder)) {
-		set, err = r.askForLabels(ctx)
-	}
 	if err == nil {
 		err = overlap.RefuseTestImages(ctx, r.Project, r.sources.TrainingPaths(), set.Paths())
 	}
@@ -48,20 +45,29 @@ func (r *run) readLabels(ctx context.Context) error {
 	return nil
 }
 
-// askForLabels waits until people have labelled the photographs that Hone chooses, and returns those.
-func (r *run) askForLabels(ctx context.Context) (*labelled.Set, error) {
-	if err := r.setUp(ctx); err != nil {
-		return nil, err
+// askForLabels waits until people have labelled the photographs that Hone chooses, unless the project has labels.
+func (r *run) askForLabels(ctx context.Context) error {
+	key := r.Script.Labels
+	if key == nil || key.Ask == 0 {
+		return nil
+	}
+	_, readErr := labelled.Read(key.Folder, r.Script.Format) // readLabels reports other errors
+	if project.Exists(key.Folder) && !errors.Is(readErr, labelled.ErrNoLabels) {
+		return nil
+	}
+
+	// The policies are submitted later, because their names depend on the run's entry in the history.
+	if err := r.runSetup(ctx); err != nil {
+		return err
+	}
+	if err := r.campaigns.SubmitSpace(ctx); err != nil {
+		return err
 	}
 	asker := asking.Asker{Project: r.Project, Client: r.client, Notef: r.Notef, TrainingPaths: r.sources.TrainingPaths()}
 	if err := asker.Ask(r.cli); err != nil {
-		return nil, err
+		return fmt.Errorf("labels: %w", err)
 	}
 
 	// The folder's new files are a part of the project, and not an edit during the run.
-	closeErr := r.sources.Close()
-	if err := cmp.Or(closeErr, r.openSources()); err != nil {
-		return nil, err
-	}
-	return labelled.Read(r.Script.Labels.Folder, r.Script.Format)
+	return cmp.Or(r.sources.Close(), r.openSources())
 }

@@ -177,7 +177,7 @@ func (r *run) runExperiment(ctx context.Context, show func(*Result) error, keep 
 	if err := r.useServer(ctx); err != nil {
 		return err
 	}
-	if err := r.readLabels(ctx); err != nil {
+	if err := r.askForLabels(ctx); err != nil {
 		return err
 	}
 
@@ -186,6 +186,9 @@ func (r *run) runExperiment(ctx context.Context, show func(*Result) error, keep 
 	begin := func() (stopWorker func(), err error) {
 		r.seeds = requestedSeeds
 		if err := r.prepare(ctx); err != nil {
+			return nil, err
+		}
+		if err := r.readLabels(ctx); err != nil {
 			return nil, err
 		}
 		earlierCost, err = r.totalCost(ctx)

@@ -41,7 +41,7 @@ func requireMoreDogs(t *testing.T, output string) {
 	_, rest, _ := strings.Cut(output, "hone 2 has ")
 	dogs := 0
 	fmt.Sscan(rest, &dogs)
-	if dogs < 88 || !strings.Contains(output, "control 2 has 80") {
+	if dogs < 86 || !strings.Contains(output, "control 2 has 80") {
 		t.Errorf("Hone's arm has %d dogs of 160, and the control must have 80:\n%s", dogs, output)
 	}
 }

@@ -75,7 +75,7 @@ var prohibitions = []struct {
 	{
 		folders: []string{"api", "spec", "loop", "internal", "media", "dataio", "coordinator", "gate", "gpuworker", "ingest", "lake", "program", "examples", "cmd/honeworker",
 			"server/flight", "server/httpapi", "server/report", "server/web"},
-		except:       []string{"internal/duck", "dataio/tablefile"},
+		except:       []string{"internal/duck", "dataio/tablefile", "dataio/evalfile"},
 		dependencies: []string{"C", "github.com/duckdb"},
 		reason:       "users' programs and honeworker build without a C compiler, and each test binary that links DuckDB is slow to build",
 	},

@@ -35,8 +35,8 @@ type Set struct {
 	Created bool
 }
 
-// Submit stores the project's space and policies on the server.
-func (s *Set) Submit(ctx context.Context) error {
+// SubmitSpace stores the project's space on the server.
+func (s *Set) SubmitSpace(ctx context.Context) error {
 	if _, err := s.Client.PutSpace(ctx, s.SpaceFile.Text); err != nil {
 		err = cmdutil.InFile(s.Path(s.SpaceFile.Name), err)
 		if _, showErr := s.Client.ShowSpace(ctx, s.BaseCampaign.Space, 0); showErr == nil {
@@ -46,7 +46,14 @@ func (s *Set) Submit(ctx context.Context) error {
 		}
 		return err
 	}
+	return nil
+}
 
+// Submit stores the project's space and policies on the server.
+func (s *Set) Submit(ctx context.Context) error {
+	if err := s.SubmitSpace(ctx); err != nil {
+		return err
+	}
 	if s.PolicyFile.Text != nil {
 		if _, err := s.Client.PutPolicy(ctx, s.PolicyFile.Text, api.Because{Author: author}); err != nil {
 			return cmdutil.InFile(s.Path(s.PolicyFile.Name), err)

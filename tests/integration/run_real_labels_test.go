@@ -1,0 +1,167 @@
+package integration
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"image"
+	"image/jpeg"
+	"io"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"hone/cli/cmdutil"
+)
+
+// texturedJPEG returns an image that depends on a number.
+func texturedJPEG(number, quality int) string {
+	random := rand.New(rand.NewPCG(uint64(number), 0))
+	img := image.NewGray(image.Rect(0, 0, 64, 64))
+	shades := random.Perm(64)
+	for i := range img.Pix {
+		img.Pix[i] = uint8(4 * shades[i/512*8+i%64/8])
+	}
+	var file bytes.Buffer
+	_ = jpeg.Encode(&file, img, &jpeg.Options{Quality: quality})
+	return file.String()
+}
+
+// labelledProject generates 12 samples. Its script prints how many examples match a command, and gets more right if it
+// has samples. files may be in folders.
+func labelledProject(t *testing.T, keys, list string, files map[string]string) string {
+	t.Helper()
+	dir := smallProject(t, map[string]string{"generator.py": "", "train.py": ""})
+	all := map[string]string{
+		"campaign.yaml": "{name: c, space: s, generator: g, samples: 12, rounds: 2, quota_by: kind}",
+		"hone.yaml": "generator: sh render.sh {dir} {kind} {seed}\ntrain: sh train.sh {data} {results}\n" +
+			"train_once: control\noutcomes: {held-out: 'right {correct}/{total}'}\n" + keys,
+		"render.jpg": texturedJPEG(1000, 90),
+		"render.sh":  `cp render.jpg "$1/image.jpg"; echo '[{"class": "'$2'", "box": [1, 1, 9, 9]}]' > "$1/boxes.json"`,
+		"train.sh": `cd "$1"; (` + list + `) > "$2/list"
+samples=$(grep -vc real- "$2/list")
+echo "$HONE_ARM has $(grep -c real- "$2/list") real and $samples generated; right $((200 + 50 * samples))/1000"
+(echo sample,score; sed 's/$/,1/' "$2/list") > "$2/scores.csv"`,
+	}
+	maps.Copy(all, files)
+
+	for name, text := range all {
+		if err := os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		writeProjectFile(t, dir, name, text)
+	}
+	return dir
+}
+
+func TestRunMixesLabelsIntoEveryLayout(t *testing.T) {
+	t.Parallel()
+	photo := texturedJPEG(1, 90)
+	boxes := map[string]string{"own/x.jpeg": photo, "own/x.txt": "0 .5 .5 .5 .5\n1 .2 .2 .1 .1", "own/classes.txt": "B\nA"}
+	for format, c := range map[string]struct {
+		list  string
+		files map[string]string
+	}{
+		"imagefolder": {"ls [ab]/*.jpg", map[string]string{"own/A/x.jpeg": photo, "own/b/x.jpg": photo}},
+		"yolo":        {"grep -l '^1 0.5 \\|^[01] 0.08' labels/*", boxes},
+		"coco":        {`grep -o '[^"]*jpg' annotations.json`, boxes},
+		"files":       {"ls boxes/*.json", boxes},
+		"jsonl": {`sed 's/.*"key":"\([^"]*\).*/\1/' train.jsonl`, map[string]string{
+			"own/x.jsonl": `{"text": "hello"}`, "render.sh": `echo $3 > "$1/text.txt"`,
+		}},
+	} {
+		t.Run(format, func(t *testing.T) {
+			t.Parallel()
+			dir := labelledProject(t, "labels: own\nformat: "+format, c.list, c.files)
+
+			_, stderr := verdictOf(t, dir)
+
+			requireOutput(t, stderr, "control has 8 real and 12 generated", "hone has 4 real and 6 generated",
+				"hone has 8 real and 12 generated", "labels-alone has 20 real and 0 generated")
+		})
+	}
+}
+
+func TestRunSaysWhetherSamplesAddToTheLabels(t *testing.T) {
+	t.Parallel()
+	files := map[string]string{"own/a/x.jpg": texturedJPEG(1, 90)}
+	dir := labelledProject(t, "labels: {folder: own, share: 0.5}\nformat: imagefolder", "ls */*.jpg", files)
+
+	_, stdout, stderr := runProject(t, dir, "--seeds", "3", "--jobs", "3")
+
+	requireOutput(t, stderr, "labels-alone has 23 real and 1 generated", "No example in own has b")
+	requireOutput(t, stdout, "labels-alone 25.0 %, control 80.0 %", "Synthetic data help")
+	page, _ := os.ReadFile(filepath.Join(dir, "report.html"))
+	requireOutput(t, string(page), "Synthetic data help", "the same labelled real examples")
+
+	writeProjectFile(t, dir, "own/a/y.jpg", texturedJPEG(2, 90))
+	if result, _ := verdictOf(t, dir); result.Reused {
+		t.Error("a further label did not start a new experiment")
+	}
+}
+
+func TestRunRefusesALabelledTestImage(t *testing.T) {
+	t.Parallel()
+	for quality, want := range map[int]string{90: "own/a/x.jpg is test/a/3.jpg", 60: "nearly the same as test/a/3.jpg"} {
+		files := map[string]string{"own/a/x.jpg": texturedJPEG(3, quality)}
+		for n := range 10 {
+			files[fmt.Sprintf("test/a/%d.jpg", n)] = texturedJPEG(n, 90)
+		}
+		dir := labelledProject(t, "labels: own\nvalidation: test\nformat: imagefolder", "true", files)
+
+		code, _, stderr := runProject(t, dir)
+
+		if code == cmdutil.ExitOK || !strings.Contains(stderr, want) || strings.Contains(stderr, "control has") {
+			t.Errorf("got the exit code %d, and should say %q before any training:\n%s", code, want, stderr)
+		}
+	}
+}
+
+func TestRunKeepsTheAnswersToItsRequestAfterAnInterruption(t *testing.T) {
+	t.Parallel()
+	files := map[string]string{}
+	for n := range 24 {
+		files[fmt.Sprintf("photos/%d.jpg", n)] = texturedJPEG(n, 90)
+	}
+	dir := labelledProject(t, "labels: {ask: 2, from: photos, alone: false}\nformat: imagefolder", "ls */*.jpg", files)
+	importCommand := regexp.MustCompile(`label import (\S+) \S+ --server (\S+)`)
+
+	// Each run gets one answer, and the first is interrupted after it.
+	var output []byte
+	for i, class := range []string{"a", "b"} {
+		cmd := runCommand(t, dir)
+		stderr, _ := cmd.StderrPipe()
+		if err := cmd.Start(); err != nil {
+			t.Fatal(err)
+		}
+		var match []string
+		for lines := bufio.NewScanner(stderr); match == nil; match = importCommand.FindStringSubmatch(lines.Text()) {
+			if !lines.Scan() {
+				t.Fatal("the run did not ask for labels")
+			}
+		}
+
+		chosen, _ := os.ReadDir(filepath.Join(dir, "labelled"))
+		answers := t.TempDir()
+		writeProjectFile(t, answers, "a.csv", "example,label\n"+chosen[i].Name()+","+class)
+		code, _, problem := hone(t, "", "label", "import", match[1], answers+"/a.csv", "--author", "test", "--server", match[2])
+		if code != cmdutil.ExitOK {
+			t.Fatal(problem)
+		}
+
+		if i == 0 {
+			_ = cmd.Process.Signal(os.Interrupt)
+		}
+		output, _ = io.ReadAll(stderr)
+		_ = cmd.Wait()
+	}
+
+	requireOutput(t, string(output), "2 labelled examples", "hone has 8 real and 12 generated")
+	if result, stderr := verdictOf(t, dir); !result.Reused {
+		t.Errorf("the answers count as an edit:\n%s", stderr)
+	}
+}
