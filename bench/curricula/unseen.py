@@ -89,7 +89,7 @@ class Task:
         points = sequence.random(size)
         outputs = self.simulator(points)
         first_tested = size // 2
-        failed = np.empty(0, bool)
+        failed: Array = np.empty(0, bool)
 
         for _ in range(self.arguments.rounds - 1):
             seen = first_tested + len(failed)

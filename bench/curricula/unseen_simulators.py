@@ -14,7 +14,9 @@ GRAVITY = 9.81
 STEPS = 40
 
 
-def stop(speed: float, grip: float, water: float, slope: float, mass: float, tread: float, delay: float) -> list[float]:
+def stop(
+    *, speed: float, grip: float, water: float, slope: float, mass: float, tread: float, delay: float
+) -> list[float]:
     """A car's stopping distance, with aquaplaning and brake fade. Water and tread are in mm, the rest in SI units."""
     step = speed / STEPS
     speeds = np.linspace(step / 2, speed - step / 2, STEPS)

@@ -20,7 +20,9 @@ BLUE = (25, 80, 180)
 @cache
 def images(pattern: str) -> list[tuple[str, Image.Image]]:
     """The names and pixels of some images in the benchmark's data folder."""
-    return [(path.stem, Image.open(path).convert("RGB")) for path in sorted(Path(os.environ["SCENE_DATA"]).glob(pattern))]
+    return [
+        (path.stem, Image.open(path).convert("RGB")) for path in sorted(Path(os.environ["SCENE_DATA"]).glob(pattern))
+    ]
 
 
 @cache

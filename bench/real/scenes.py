@@ -97,7 +97,9 @@ class Task:
     def train(self, samples: list[Example], real: list[Example], seed: int) -> Detector:
         examples = samples + real
         batches = hone.mixed_batches(len(samples), len(real), BATCH, STEPS, real_share=LABEL_SHARE, seed=seed)
-        return Detector(([examples[row] for row in rows] for rows in batches), len(self.classes), seed, self.options.fine_tune)
+        return Detector(
+            ([examples[row] for row in rows] for rows in batches), len(self.classes), seed, self.options.fine_tune
+        )
 
     def measure(self, detector: Detector) -> float:
         """The mAP at an IoU of 0.5 on the test set, in percent, by pycocotools."""

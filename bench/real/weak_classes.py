@@ -1,7 +1,7 @@
 """Measures what results by class gain on 43 traffic signs, over equal shares of the classes.
 
-After each round, a linear model is trained on all samples so far, and its outcomes on validation photographs are posted.
-The last model is measured on other photographs.
+After each round, a linear model is trained on all samples so far, and its outcomes on validation photographs are
+posted. The last model is measured on other photographs.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ VERDICTS = {"accuracy": "correct", "worst": {"worst_of": ["label"]}}
 
 
 def encode(images: NDArray[Any]) -> NDArray[Any]:
-    """Histograms of oriented gradients: 12 directions in each of 7 × 7 cells."""
+    """Histograms of oriented gradients: 12 directions in each of 7 x 7 cells."""
     grey = np.log(images.mean(axis=3, dtype=np.float32) + 8)
     vertical, horizontal = np.gradient(grey[:, 2:30, 2:30], axis=(1, 2))
     direction = np.round(np.arctan2(vertical, horizontal) * 6 / np.pi) % 12
@@ -67,7 +67,9 @@ def photographs(path: Path) -> Data:
 
 
 def read(samples: list[hone.Sample]) -> Data:
-    images = [cv2.imdecode(np.frombuffer(sample.members["image.png"], np.uint8), cv2.IMREAD_COLOR) for sample in samples]
+    images = [
+        cv2.imdecode(np.frombuffer(sample.members["image.png"], np.uint8), cv2.IMREAD_COLOR) for sample in samples
+    ]
     return encode(np.array(images)), np.array([int(str(sample.scenario["sign"])[1:]) for sample in samples])
 
 
@@ -98,7 +100,10 @@ def train(server: Service, name: str, arm: Arm, seed: int, pool: Data) -> Any:
 
         with round.run(trained_on=round.dataset) as run:
             for example, (label, prediction) in enumerate(zip(labels, model.predict(inputs))):
-                run.log({"example": str(example), "label": f"c{label}", "prediction": f"c{prediction}"}, eval_set="validation")
+                run.log(
+                    {"example": str(example), "label": f"c{label}", "prediction": f"c{prediction}"},
+                    eval_set="validation",
+                )
     return model
 
 

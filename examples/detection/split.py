@@ -119,7 +119,9 @@ def write_coco(data: Labelled, folder: Path) -> None:
             annotations.append({"id": len(annotations) + 1, "image_id": row, "category_id": label + 1, "bbox": box})
 
     width, height = data.size
-    images = [{"id": row, "file_name": f"{row}.png", "width": width, "height": height} for row in range(len(data.paths))]
+    images = [
+        {"id": row, "file_name": f"{row}.png", "width": width, "height": height} for row in range(len(data.paths))
+    ]
     categories = [{"id": label + 1, "name": name} for label, name in enumerate(data.classes)]
     coco = {"images": images, "annotations": annotations, "categories": categories}
     (folder / "annotations.json").write_text(json.dumps(coco))

@@ -57,7 +57,9 @@ def random_scenes(rng):
         return {"image_id": image, "category_id": rng.choice(list(CLASSES)), "bbox": box}
 
     objects = [any_box(rng.choice(images)) for _ in range(300)]
-    found = [box | {"bbox": [x + rng.choice([-2, 0, 0, 1]) for x in box["bbox"]]} for box in rng.choices(objects, k=400)]
+    found = [
+        box | {"bbox": [x + rng.choice([-2, 0, 0, 1]) for x in box["bbox"]]} for box in rng.choices(objects, k=400)
+    ]
     false = [any_box(images[0]) for _ in range(400)]  # more than an image may have
 
     truth = {
