@@ -14,8 +14,8 @@ GRAVITY = 9.81
 STEPS = 40
 
 
-def stop(
-    *, speed: float, grip: float, water: float, slope: float, mass: float, tread: float, delay: float
+def stop(  # noqa: PLR0917
+    speed: float, grip: float, water: float, slope: float, mass: float, tread: float, delay: float
 ) -> list[float]:
     """A car's stopping distance, with aquaplaning and brake fade. Water and tread are in mm, the rest in SI units."""
     step = speed / STEPS

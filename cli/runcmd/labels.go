@@ -27,7 +27,7 @@ func (r *run) readLabels(ctx context.Context) error {
 
 	set, err := labelled.Read(key.Folder, r.Script.Format)
 	if err == nil {
-		err = overlap.RefuseTestImages(ctx, r.Project, r.sources.TrainingPaths(), set.Paths())
+		err = overlap.RefuseTestImages(ctx, r.Project, r.sources.TrainingPaths(), set.Paths(), r.WarnNow)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: labels: %w", r.Path(r.SettingsFile.Name), err)
@@ -39,7 +39,7 @@ func (r *run) readLabels(ctx context.Context) error {
 	for _, warning := range set.Warnings {
 		r.WarnNow(warning)
 	}
-	if len(set.Examples) < key.Ask {
+	if len(set.Examples)+len(set.WithoutClass) < key.Ask {
 		r.Notef("Hone asks only while that folder has no labels. To choose %d photographs, name another.", key.Ask)
 	}
 	return nil

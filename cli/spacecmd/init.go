@@ -88,6 +88,9 @@ func writeNextSteps(w io.Writer, out *initResult, example string) {
 	} else {
 		fmt.Fprintln(w, "   hone space check space.yaml")
 	}
+	if example == "detection" {
+		fmt.Fprintln(w, "   # put your labelled images into the folder data")
+	}
 	if example != packageExample { // whose README starts a server and a worker instead
 		fmt.Fprintln(w, "   hone run")
 	}

@@ -27,7 +27,7 @@
 // the same columns: a shard written before a new member appeared is rewritten at the end.
 //
 // A [Folder] is the training data of hone run: plain files that follow a campaign from version to version. It may
-// also have labelled real examples (mixing.go).
+// also have labelled real examples (mixing.go, mixing_masks.go).
 //
 // Both warn of truncated images and of identical samples, and still write them (defects.go).
 //

@@ -70,7 +70,7 @@ func (f *Folder) mix(e *Export, keys []string) ([]string, error) {
 	total := int(math.Round(float64(len(keys)) * f.Mixing.Share / (1 - f.Mixing.Share)))
 	if total < len(examples) {
 		total = len(examples)
-		e.progress.Note("The %d real examples are not repeated, and exceed their share beside %d samples.", total, len(keys))
+		e.progress.Note("The %d real examples are not repeated, and are still %d %% of the data.", total, 100*total/(total+len(keys)))
 	}
 	if f.Mixing.Alone {
 		total += len(keys)
@@ -91,6 +91,9 @@ func (f *Folder) mix(e *Export, keys []string) ([]string, error) {
 		keys = append(keys, names...)
 	}
 
+	if f.Format == plainFiles {
+		f.warnOfMasks(keys)
+	}
 	if len(m.missing) > 0 {
 		f.Warn(fmt.Sprintf("The samples have %s, which examples in %s lack.", humanize.List(m.missing), f.Mixing.Dir))
 	}
@@ -127,11 +130,11 @@ func (m *mixer) matchClasses() error {
 		return nil
 	}
 	generated := m.presentClasses()
-	classes := respell(m.Mixing.Classes, generated)
 	m.spelling = map[string]string{}
-	for i, class := range m.Mixing.Classes {
-		m.spelling[class] = classes[i]
+	for _, class := range m.Mixing.Classes { // one at a time, because people spell a class in several ways
+		m.spelling[class] = respell([]string{class}, generated)[0]
 	}
+	classes := sortedUnion(lists.SortedValues(m.spelling), nil)
 
 	describe := func(classes []string) string { return cmp.Or(humanize.List(humanize.Abbreviate(classes, 12)), "none") }
 	unknown := missingFrom(generated, classes)

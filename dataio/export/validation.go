@@ -178,7 +178,7 @@ func withKeypointOrder(class loop.ObjectClass, validation []string) (_ loop.Obje
 	return class, ""
 }
 
-var separators = strings.NewReplacer("_", " ", "-", " ")
+var separators = strings.NewReplacer("_", "", "-", "", " ", "")
 
 // respell returns the validation classes in the samples' spelling, where the two differ only in case or separators.
 func respell(validation, generated []string) []string {

@@ -75,6 +75,13 @@ func OpenClasses(dir string) (*Set, error) {
 	return set, nil
 }
 
+// OfFiles returns a set without labels, in which [Set.Find] looks up some paths.
+func OfFiles(paths []string) *Set {
+	set := &Set{Examples: lists.Map(paths, func(file string) Example { return Example{File: file} })}
+	set.index()
+	return set
+}
+
 // Files lists the examples' files of any ground truth, or none if it cannot be read.
 func Files(name string) (paths []string) {
 	set, _ := OpenClasses(name)

@@ -1,6 +1,7 @@
 package labelled
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"path/filepath"
@@ -29,15 +30,13 @@ func WriteAnswers(dir, format string, answers []api.Label) (string, error) {
 	return path, renameio.WriteFile(path, content, 0o644)
 }
 
-// encodeList lists each file with its class or text, except those of no class.
+// encodeList lists each file with its class or text.
 func encodeList(answers []api.Label) (list []byte, _ error) {
 	for _, answer := range answers {
 		if answer.Annotation != nil {
 			return nil, fmt.Errorf("the answer for %s has regions, but this format takes a class or a text", answer.Example)
 		}
-		if !answer.None {
-			list = fmt.Appendf(list, "%s\t%s\n", answer.Example, answer.Class)
-		}
+		list = fmt.Appendf(list, "%s\t%s\n", answer.Example, cmp.Or(answer.Class, noClass))
 	}
 	return list, nil
 }

@@ -3,6 +3,7 @@
 //
 //   - set.go: [Read], and the content of an example
 //   - layouts.go: objects, classes, texts, masks and JSON lines
+//   - list.go: a list of files with their labels
 //   - convert.go: [Convert], which gives an image the samples' file type
 //   - choose.go: [Choose], which selects varied photographs without a model
 //   - answers.go: [WriteAnswers], which stores the answers of a label request in the folder

@@ -85,11 +85,15 @@ func TestEachLayoutIsRead(t *testing.T) {
 		"YOLO, with equal numbers and an image that is not labelled": {"coco", "nut{10 5 20 10}", files{
 			"images/IMG_1.jpg": photo, "images/DSC_1.jpg": photo, "labels/IMG_1.txt": "1 .5 .5 .5 .5", "classes.txt": "bolt\nnut",
 		}},
-		"Pascal VOC":      {"yolo", "nut{10 5 20 10}", files{"a.jpg": photo, "a.xml": voc}},
-		"masks":           {"files", "mask.png=m", files{"images/a.jpg": photo, "masks/a.png": "m"}},
-		"a list of texts": {"files", "text.txt=two words", files{"images/a.jpg": photo, "labels.txt": "images/a.jpg\ttwo words\n"}},
-		"a text for each": {"files", "text.txt=1 2 3 4 5", files{"a.wav": "sound", "a.gt.txt": "1 2 3 4 5"}},
-		"JSON lines":      {"jsonl", `"a"; "b"`, files{"x.jsonl": "{\"text\": \"a\"}\r\n\r\n{\"text\": \"b\"}"}},
+		"Excel's semicolons, notes and encoding": {"imagefolder", "écrou", files{
+			"1.jpg": photo, "labels.csv": "no;Class;file;note\r\n1;\xe9crou;1.jpg;dark\r\n2;nut;deleted.jpg;\r\n;;;\r\n",
+		}},
+		"the class before the file": {"imagefolder", "2; 1", files{"1.jpg": photo, "2.jpg": photo, "labels.csv": "2,1.jpg,\n1,2.jpg,"}},
+		"Pascal VOC":                {"yolo", "nut{10 5 20 10}", files{"a.jpg": photo, "a.xml": voc}},
+		"masks":                     {"files", "mask.png=m", files{"images/a.jpg": photo, "masks/a.png": "m"}},
+		"a list of texts":           {"files", "text.txt=two words", files{"images/a.jpg": photo, "labels.txt": "images/a.jpg\ttwo words\n"}},
+		"a text for each":           {"files", "text.txt=1 2 3 4 5", files{"a.wav": "sound", "a.gt.txt": "1 2 3 4 5"}},
+		"JSON lines":                {"jsonl", `"a"; "b"`, files{"x.jsonl": "{\"text\": \"a\"}\r\n\r\n{\"text\": \"b\"}"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := labelsOf(t, c.files.write(t, t.TempDir()), c.format); got != c.want {

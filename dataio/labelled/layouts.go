@@ -38,7 +38,6 @@ var (
 	maskFile = regexp.MustCompile(`(?i)((^|/)(masks|labels|annotations|segmentation[a-z]*)/.*|[._-](mask|seg))\.png$`)
 	// imageFolder matches the files in a folder that has the images, beside those with labels.
 	imageFolder = regexp.MustCompile(`(?i)(^|/)(jpeg)?images/`)
-	listFile    = regexp.MustCompile(`(?i)(^|/)(labels|metadata|gt)\.(txt|csv|tsv)$`)
 )
 
 func (r *reader) ofTypes(types ...string) []string {
@@ -74,21 +73,6 @@ func (r *reader) readClasses() error {
 		})
 	}
 	return err
-}
-
-// readList returns each file's label, or nil if the folder has no list of them.
-func (r *reader) readList() (labels map[string]string, _ error) {
-	list, hasList := lists.First(r.Search.Paths, listFile.MatchString)
-	if !hasList {
-		return labels, nil
-	}
-	r.Kind = "the list " + list
-	byKind, err := folder.ReadTexts(&r.Search, map[string]string{"labels": list})
-	if err != nil { // without its prefix, which is a generator's placeholder
-		_, problem, _ := strings.Cut(err.Error(), "}: ")
-		return nil, &loop.Error{Problem: problem}
-	}
-	return byKind["labels"], nil
 }
 
 func (r *reader) readClassFolders() (map[string]string, error) {
@@ -150,7 +134,7 @@ func (r *reader) readAnnotations() (found *folder.Annotations, err error) {
 }
 
 func (r *reader) readMasks() error {
-	r.Kind = "masks"
+	r.Kind = "masks, in which all pixels of one value are one object"
 	samples, err := r.groupFiles()
 	for _, sample := range samples {
 		if masks := lists.Filter(sample.Others, maskFile.MatchString); len(masks) > 0 {

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 
 	"hone/dataio/importing/folder"
 	"hone/internal/humanize"
@@ -26,8 +28,10 @@ type Set struct {
 	// Kind says what the labels were read as.
 	Kind string
 	// Classes has the classes of the examples or of their objects, sorted.
-	Classes  []string
-	Warnings []string
+	Classes []string
+	// WithoutClass lists the files whose label says that they belong to no class. They are no examples.
+	WithoutClass []string
+	Warnings     []string
 }
 
 // Example is one labelled example.
@@ -62,10 +66,10 @@ func Read(dir, format string) (*Set, error) {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
 	if len(r.Examples) == 0 {
-		return nil, fmt.Errorf("%s %w for the format %s, which needs %s", dir, ErrNoLabels, format, layout.needs)
+		return nil, fmt.Errorf("%s %w for the format %s, which needs %s within that folder", dir, ErrNoLabels, format, layout.needs)
 	}
 
-	r.warnOfUnused()
+	r.warnOfFiles()
 	return &r.Set, r.verify()
 }
 
@@ -141,9 +145,15 @@ func (r *reader) warn(problem string, files []string) {
 	}
 }
 
-func (r *reader) warnOfUnused() {
+// otherSplit matches the files that a whole dataset does not mean for training.
+var otherSplit = regexp.MustCompile(`(?i)(^|/)(val|valid|validation|test)/`)
+
+func (r *reader) warnOfFiles() {
 	isUsed := lists.Set(r.Set.Paths())
-	isUnused := func(file string) bool { return !isUsed[filepath.Join(r.Dir, file)] }
+	isUnused := func(file string) bool {
+		return !isUsed[filepath.Join(r.Dir, file)] && !slices.Contains(r.WithoutClass, file)
+	}
 	r.warn("files without a label are not used", lists.Filter(r.Images, isUnused))
+	r.warn("the splits for validation and testing are trained on too", lists.Filter(r.Images, otherSplit.MatchString))
 	r.warn("images are not used unless you convert them to JPEG or PNG", r.ofTypes("heic", "heif", "avif", "jxl", "dng"))
 }

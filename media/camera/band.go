@@ -14,7 +14,7 @@ type band struct {
 }
 
 // yCbCrWeights has the weights of red, green and blue in JFIF's Y, Cb and Cr, and rgbWeights has those of Y, Cb and Cr
-// in red, green and blue. They have 16 fractional bits, and are rounded as in image/color.
+// in red, green and blue. They have 16 fractional bits, and are rounded as in the standard library.
 var (
 	yCbCrWeights = [3][3]int32{{19595, 38470, 7471}, {-11056, -21712, 32768}, {32768, -27440, -5328}}
 	rgbWeights   = [3][3]int32{{0x10101, 0, 91881}, {0x10101, -22554, -46802}, {0x10101, 116130, 0}}

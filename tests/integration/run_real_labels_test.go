@@ -66,7 +66,7 @@ func TestRunMixesLabelsIntoEveryLayout(t *testing.T) {
 		list  string
 		files map[string]string
 	}{
-		"imagefolder": {"ls [ab]/*.jpg", map[string]string{"own/A/x.jpeg": photo, "own/b/x.jpg": photo}},
+		"imagefolder": {"ls [ab]/*.jpg", map[string]string{"own/A/x.jpeg": photo, "own/a_/x.jpg": photo, "own/b/x.jpg": photo}},
 		"yolo":        {"grep -l '^1 0.5 \\|^[01] 0.08' labels/*", boxes},
 		"coco":        {`grep -o '[^"]*jpg' annotations.json`, boxes},
 		"files":       {"ls boxes/*.json", boxes},

@@ -116,7 +116,8 @@ func (a *Asker) choose(ctx context.Context, candidates []string) ([]string, erro
 		return nil, err
 	}
 	paths := lists.Map(chosen, func(name string) string { return filepath.Join(key.From, name) })
-	return chosen, overlap.RefuseTestImages(ctx, a.Project, a.TrainingPaths, paths)
+	warn := func(warning string) { a.Notef("Warning: %s", warning) }
+	return chosen, overlap.RefuseTestImages(ctx, a.Project, a.TrainingPaths, paths, warn)
 }
 
 func (a *Asker) needsRegions() bool { return a.Script.Format == "yolo" || a.Script.Format == "coco" }

@@ -11,6 +11,7 @@ import (
 
 	"hone/cli/runcmd/project"
 	"hone/dataio/groundtruth"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/media/imagefile"
 	"hone/media/quality/neighbours"
@@ -28,11 +29,11 @@ var (
 
 const (
 	// An image is a copy of a test image, resized or compressed again, if it is this much nearer to that than the other
-	// test images are. That takes minTestImages to judge.
-	maxCopyRatio  = 0.1
-	minTestImages = 8
-	// minCopySide is the size below which different images, such as digits, may be nearly equal.
-	minCopySide = 64
+	// test images are. Up to suspectRatio, it may also be another image from a fixed camera.
+	maxCopyRatio = 0.1
+	suspectRatio = 0.45
+	// minTestSide is the size below which different images, such as digits, may be nearly equal. A copy may have half of it.
+	minTestSide = 64
 	// copyPixels limits the pixels of each side that are decoded to find such copies.
 	copyPixels = 500e6
 )
@@ -42,19 +43,30 @@ func refusal(overlap string) error {
 }
 
 // RefuseTestImages returns an error if any of some images is among the project's evaluation data: those under
-// validation and ground_truth, and those of the trainingPaths that have a name such as test.
-func RefuseTestImages(ctx context.Context, p *project.Project, trainingPaths, images []string) error {
+// validation and ground_truth, and those of the trainingPaths that have a name such as test. It warns of images
+// that may be copies.
+func RefuseTestImages(ctx context.Context, p *project.Project, trainingPaths, images []string, warn func(string)) error {
 	var tests []string
 	for _, source := range append(p.Script.EvaluationData(), lists.Filter(trainingPaths, evaluationFolder.MatchString)...) {
 		tests = append(tests, evaluationImages(ctx, filepath.Clean(source))...)
 	}
 	tests = lists.SortedKeys(lists.Set(tests))
 
+	isTest := lists.Set(tests)
+	if shared, found := lists.First(images, func(path string) bool { return isTest[path] }); found {
+		return fmt.Errorf("%w, such as %s: name only the folder of the training split", ErrTrainsOnTest, shared)
+	}
 	if overlap := contentsOf(ctx, images).describeOverlap(contentsOf(ctx, tests)); overlap != "" {
 		return refusal(overlap)
 	}
-	if overlap := describeCopy(ctx, images, tests); overlap != "" {
-		return refusal(overlap)
+
+	copies, suspects := findCopies(ctx, images, tests)
+	if len(copies) > 0 {
+		return refusal(fmt.Sprintf("%d of %d: %s", len(copies), len(images), humanize.List(humanize.Abbreviate(copies, 5))))
+	}
+	if len(suspects) > 0 {
+		warn(fmt.Sprintf("Labelled photographs may be copies of test images (%d of %d: %s). If so, remove them.",
+			len(suspects), len(images), humanize.List(humanize.Abbreviate(suspects, 5))))
 	}
 	return ctx.Err()
 }
@@ -72,30 +84,33 @@ func evaluationImages(ctx context.Context, source string) []string {
 	return lists.Filter(paths, func(path string) bool { return !trainingFolder.MatchString(strings.TrimPrefix(path, source)) })
 }
 
-// describeCopy describes the first of the images that is nearly equal to one of the tests, or returns "".
-func describeCopy(ctx context.Context, images, tests []string) string {
+// findCopies describes the images that are nearly equal to one of the tests.
+func findCopies(ctx context.Context, images, tests []string) (copies, suspects []string) {
 	var records neighbours.Records
 	var names []string
-	tested := recordsOf(ctx, tests)
+	tested := recordsOf(ctx, tests, minTestSide)
 	for _, path := range lists.SortedKeys(tested) {
 		if records.Add(tested[path]) {
 			names = append(names, path)
 		}
 	}
-	if records.Len() < minTestImages {
-		return ""
+	if records.Len() == 0 {
+		return nil, nil
 	}
 
-	trained := recordsOf(ctx, images)
+	trained := recordsOf(ctx, images, minTestSide/2)
 	for _, path := range lists.SortedKeys(trained) {
-		if records.CopyRatio(trained[path]) < maxCopyRatio {
-			return fmt.Sprintf("%s is nearly the same as %s", path, names[records.Search(trained[path])[0].Position])
+		pair := path + " is nearly the same as " + names[records.Search(trained[path])[0].Position]
+		if ratio := records.CopyRatio(trained[path]); ratio < maxCopyRatio {
+			copies = append(copies, pair)
+		} else if ratio < suspectRatio {
+			suspects = append(suspects, pair)
 		}
 	}
-	return ""
+	return copies, suspects
 }
 
-func recordsOf(ctx context.Context, paths []string) map[string]*neighbours.Record {
+func recordsOf(ctx context.Context, paths []string, minSide int) map[string]*neighbours.Record {
 	records := map[string]*neighbours.Record{}
 	pixels := 0
 	for _, path := range lists.Filter(paths, project.IsImageFile) {
@@ -104,7 +119,7 @@ func recordsOf(ctx context.Context, paths []string) map[string]*neighbours.Recor
 		}
 		content, _ := os.ReadFile(path) // an unreadable file is no copy
 		img, err := imagefile.Decode(content, imagefile.MaxPhotographPixels)
-		if err != nil || min(img.Bounds().Dx(), img.Bounds().Dy()) < minCopySide {
+		if err != nil || min(img.Bounds().Dx(), img.Bounds().Dy()) < minSide {
 			continue
 		}
 

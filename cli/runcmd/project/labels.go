@@ -47,6 +47,7 @@ func (p *Project) checkLabels() error {
 	if k == nil {
 		return nil
 	}
+	hasUnusedFrom := k.From != "" && k.Ask == 0
 	k.From = cmp.Or(k.From, p.Like)
 	relative, _ := filepath.Rel(k.From, k.Folder) // empty if only one is absolute
 
@@ -58,7 +59,7 @@ func (p *Project) checkLabels() error {
 		problem = "name a folder that has only the labelled examples"
 	case k.Share <= 0 || k.Share > maxLabelShare:
 		problem = fmt.Sprintf("share: write a number above 0 and up to %g", maxLabelShare)
-	case k.Ask < 0 || k.Ask > labelled.MaxChosen:
+	case hasUnusedFrom || k.Ask < 0 || k.Ask > labelled.MaxChosen:
 		problem = fmt.Sprintf("ask: write a number of photographs from 1 to %d", labelled.MaxChosen)
 	case k.Ask == 0 && !Exists(k.Folder) && p.Setup == "": // a setup may yet create it
 		problem = k.Folder + ` does not exist. To have Hone choose photographs to label, write "labels: {ask: 20, from: FOLDER}"`

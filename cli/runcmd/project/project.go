@@ -145,7 +145,12 @@ func Exists(name string) bool {
 }
 
 // Path returns the path of a project file as the user would write it.
-func (p *Project) Path(name string) string { return filepath.Join(p.Dir, name) }
+func (p *Project) Path(name string) string {
+	if filepath.IsAbs(name) {
+		return name
+	}
+	return filepath.Join(p.Dir, name)
+}
 
 // parse validates the documents.
 func (p *Project) parse() error {

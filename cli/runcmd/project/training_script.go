@@ -31,7 +31,7 @@ type TrainingScript struct {
 	GroundTruth map[string]string `yaml:"ground_truth" want:"the labelled data of each evaluation set, such as {held-out: real/test}"`
 	Classes     []string          `yaml:"classes" want:"a list of the classes in the trainer's order, such as [cat, dog]"`
 	// Labels names the real examples that Hone mixes into {data}. It is nil without the key.
-	Labels *LabelsKey `yaml:"labels" want:"a folder of labelled examples, or some of {folder: labelled, share: 0.4, alone: true, ask: 20, from: photos}"`
+	Labels *LabelsKey `yaml:"labels" want:"a folder of labelled examples, or a map with no other keys or kinds of values than {folder: labelled, share: 0.4, alone: true, ask: 20, from: photos}"`
 }
 
 // checkScript validates a training command with placeholders, and its keys.

@@ -112,6 +112,9 @@ func compareArms(e *api.Experiment) {
 	control := &e.Arms[0]
 	for i := range e.Arms[1:] {
 		a := &e.Arms[i+1]
+		if a.Arm == arms.LabelsAlone { // it is meant to have no samples
+			continue
+		}
 		if a.Requested != control.Requested {
 			e.Uneven = append(e.Uneven, fmt.Sprintf("%s requests %s samples, and the control %s",
 				a.Arm, humanize.Thousands(a.Requested), humanize.Thousands(control.Requested)))
