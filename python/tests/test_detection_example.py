@@ -343,7 +343,7 @@ def project(binary, tmp_path):
         objects = [
             (name, *at, *(at + rng.integers(16, 34, 2))) for name, at in zip(rng.choice(list(COLOURS), 2), corners)
         ]
-        objects = objects[: number % 3]
+        objects = objects[: min(2, number % 8)]  # images without objects are all equal
         files = {f"images/{number}.png": picture(objects), f"labels/{number}.txt": yolo(objects)}
         write(project.folder / "data", files)
     return project

@@ -249,8 +249,8 @@ func TestVerdictOfManySeeds(t *testing.T) {
 	}
 }
 
+// Queries have the lowest priority, and these take seconds. Beside parallel tests, they would exceed their time limit.
 func TestVerdictFindsAChangeAmongManyFactors(t *testing.T) {
-	t.Parallel()
 	c := newTrial(t)
 	var factors, levels string
 	for f := range 198 {

@@ -64,6 +64,7 @@ train_once: control`,
       "Real and generated samples",
       "What Hone changed",
       "What got better, and what got worse",
+      "Results by class",
       "Next step",
       "All runs of this project",
     ]);
