@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -19,13 +20,21 @@ func TestGroupCommit(t *testing.T) {
 		const commands = 1000
 		before := n.raft.LastIndex()
 
+		// Reading the state holds back the first entries, so the commands arrive together even on a busy machine.
 		errs := make(chan error, commands)
-		for i := range commands {
-			go func() {
-				_, err := n.Propose(t.Context(), policy(i))
-				errs <- err
-			}()
-		}
+		n.View(func(*state.State) {
+			var started sync.WaitGroup
+			started.Add(commands)
+			for i := range commands {
+				go func() {
+					command := policy(i)
+					started.Done()
+					_, err := n.Propose(t.Context(), command)
+					errs <- err
+				}()
+			}
+			started.Wait()
+		})
 
 		for range commands {
 			if err := <-errs; err != nil {

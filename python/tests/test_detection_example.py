@@ -343,7 +343,7 @@ def project(binary, tmp_path):
         objects = [
             (name, *at, *(at + rng.integers(16, 34, 2))) for name, at in zip(rng.choice(list(COLOURS), 2), corners)
         ]
-        objects = objects[: min(2, number % 8)]  # images without objects are all equal
+        objects = objects[:number]  # a second image without objects would be a copy of the first
         files = {f"images/{number}.png": picture(objects), f"labels/{number}.txt": yolo(objects)}
         write(project.folder / "data", files)
     return project
@@ -380,7 +380,7 @@ def test_all_arms_learn_a_generated_folder_from_the_same_number_of_labels(projec
     [alone] = verdict["further_arms"]
     assert (verdict["eval_set"], verdict["held_out"], alone["arm"]) == ("held-out", True, "labels-alone")
     assert verdict["metric"] == "map50 of the whole set"
-    assert min(verdict["accuracy"], verdict["control"], alone["accuracy"]) > 0.7
+    assert min(verdict["accuracy"], verdict["accuracy"] - verdict["gain"], alone["accuracy"]) > 0.7
 
 
 UPRIGHT = "<bndbox><xmin>20</xmin><ymin>40</ymin><xmax>80</xmax><ymax>50</ymax></bndbox>"
