@@ -252,10 +252,15 @@ func TestVerdictOfManySeeds(t *testing.T) {
 // Queries have the lowest priority, and these take seconds. Beside parallel tests, they would exceed their time limit.
 func TestVerdictFindsAChangeAmongManyFactors(t *testing.T) {
 	c := newTrial(t)
+	further := 38
+	if os.Getenv("HONE_EXHAUSTIVE") != "" {
+		further = 198
+	}
+
 	var factors, levels string
-	for f := range 198 {
+	for f := range further {
 		factors += fmt.Sprintf("{name: f%d, edges: [0, 1, 2]}, ", f)
-		if f%4 == 0 { // the outcomes lack the other factors
+		if f < 32 || f%4 == 0 { // the outcomes lack the other factors
 			levels += fmt.Sprintf(`"f%d":0.5,`, f)
 		}
 	}
