@@ -81,6 +81,17 @@ type ExperimentPlan struct {
 	Arms       []string `json:"arms" maxItems:"64" example:"[\"control\",\"hone\"]"`
 	Seeds      int      `json:"seeds" minimum:"1" maximum:"100" doc:"The planned number of seeds"`
 	State      string   `json:"state,omitempty" enum:"running,interrupted,failed,done" doc:"Set by a program that trains the models. It must repeat running at least once a minute"`
+
+	Training ExperimentTraining `json:"training,omitzero" required:"false"`
+}
+
+// ExperimentTraining says what an experiment's models depend on besides their samples. Only the program that trains
+// them knows that.
+type ExperimentTraining struct {
+	ReadsArm      bool    `json:"reads_arm,omitempty" doc:"The job can treat the arms differently"`
+	ChoosesLabels bool    `json:"chooses_labels,omitempty" doc:"The job chooses real examples to label"`
+	Labels        int     `json:"labels,omitempty" minimum:"0" doc:"The labelled real examples that all arms share"`
+	LabelShare    float64 `json:"label_share,omitempty" minimum:"0" maximum:"1" doc:"Their share of the training data"`
 }
 
 // ExperimentSummary is an entry in the list of experiments.
@@ -99,6 +110,8 @@ type ExperimentSummary struct {
 	Trainings  int          `json:"trainings" doc:"The number of sealed model versions"`
 	Cost       Cost         `json:"cost" doc:"The cost of generating"`
 	CreatedAt  string       `json:"created_at" format:"date-time"`
+
+	Training ExperimentTraining `json:"training,omitzero" required:"false"`
 }
 
 // ArmSummary says how an arm differs from the control, and has the main figures of its [Verdict].

@@ -36,6 +36,7 @@ import (
 	"hone/server/httpapi"
 	"hone/server/httpapi/attention"
 	"hone/server/httpapi/route"
+	"hone/server/report"
 	"hone/server/web"
 )
 
@@ -77,8 +78,9 @@ type Options struct {
 	Programs program.Options
 	// PassEnv lists the credentials that gate programs inherit even on a secure server.
 	PassEnv []string
-	// Project is set if the server is that of one project: see [web.Options].
+	// Project and Renders are set if the server is that of one project: see [web.Options].
 	Project bool
+	Renders report.Renders
 	// Ready is called with the server's URL once it can serve requests.
 	Ready func(url string)
 }
@@ -395,6 +397,7 @@ func (p *process) serve(
 		API:     httpapi.RouteToLeader(coord, p.secure.clientConfig(), mux),
 		Logger:  o.Logger,
 		Project: o.Project,
+		Renders: o.Renders,
 	})
 
 	// A request passes the log, Drain, the TLS check, the Host and Origin check and access control, in that order.

@@ -9,6 +9,7 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
+	"hone/cli/runcmd/reuse"
 	"hone/server/comparison"
 	"hone/server/report"
 	"hone/spec/usage"
@@ -65,6 +66,7 @@ func runReport(c *cli.Context, campaign string) error {
 		Control:  c.String("control"),
 		Exam:     c.String("eval-set"),
 		Price:    c.Float64("price-per-hour"),
+		Renders:  reuse.Renders,
 		Now:      time.Now(),
 	}
 	if !(options.Price >= 0 && options.Price <= 1e9) { // also rejects NaN

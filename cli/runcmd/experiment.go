@@ -24,6 +24,21 @@ type experimentRecord struct {
 	stopHeartbeats func()
 }
 
+// describeTraining says what the server cannot see of the training job. It judges the job by the project's source code.
+func (r *run) describeTraining() api.ExperimentTraining {
+	training := api.ExperimentTraining{
+		ReadsArm: r.sources.Mentions("HONE_ARM"),
+		// Many scripts have functions of their own such as index_to_label.
+		ChoosesLabels: r.sources.Mentions("hone.to_label(") ||
+			(r.sources.Mentions("from hone import") && r.sources.Mentions(" to_label")),
+	}
+	if set := r.trainer.Labelled; set != nil {
+		training.Labels = len(set.Examples)
+		training.LabelShare = r.Script.Labels.Share
+	}
+	return training
+}
+
 // beginExperiment records that an experiment is running. The caller must call finish or abandon.
 func beginExperiment(ctx context.Context, client *api.Client, plan api.ExperimentPlan) (*experimentRecord, error) {
 	plan.State = api.ExperimentRunning

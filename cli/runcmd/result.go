@@ -14,6 +14,7 @@ import (
 	"hone/cli/like"
 	"hone/cli/results"
 	"hone/cli/runcmd/project"
+	"hone/cli/runcmd/reuse"
 	"hone/dataio/export"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
@@ -98,6 +99,7 @@ func (r *run) complete(ctx context.Context, name string) (*Result, *report.Numbe
 		Campaign:   result.Campaign,
 		Control:    result.ControlCampaign,
 		Comparison: result.Verdict,
+		Renders:    reuse.Renders,
 		Now:        time.Now(),
 	})
 	if err != nil {

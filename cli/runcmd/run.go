@@ -316,6 +316,7 @@ func (r *run) createFirstSeed(ctx context.Context) error {
 			Space:      r.BaseCampaign.Space,
 			Arms:       r.ArmNames(),
 			Seeds:      r.seeds,
+			Training:   r.describeTraining(),
 		})
 	}
 	if err != nil {

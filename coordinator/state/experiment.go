@@ -40,6 +40,17 @@ type Experiment struct {
 	// Verdicts hold for as long as VerdictInputs equals [ExperimentView].Inputs.
 	Verdicts      []ArmVerdict `cbor:"11,keyasint,omitempty"`
 	VerdictInputs uint64       `cbor:"12,keyasint,omitempty"`
+
+	Training *Training `cbor:"13,keyasint,omitempty"`
+}
+
+// Training is what the program that trains an experiment's models has reported about its job. The API's type
+// ExperimentTraining describes the fields.
+type Training struct {
+	ReadsArm      bool    `cbor:"1,keyasint,omitempty"`
+	ChoosesLabels bool    `cbor:"2,keyasint,omitempty"`
+	Labels        int     `cbor:"3,keyasint,omitempty"`
+	LabelShare    float64 `cbor:"4,keyasint,omitempty"`
 }
 
 // Arm is one side of an experiment. Campaigns has a name for each seed; that campaign may not exist yet.
@@ -86,6 +97,8 @@ type PutExperiment struct {
 	Arms     []string `cbor:"5,keyasint,omitempty"`
 	Seeds    int      `cbor:"6,keyasint"`
 	Reported string   `cbor:"7,keyasint,omitempty"`
+	// Training replaces the record's, unless it is nil.
+	Training *Training `cbor:"8,keyasint,omitempty"`
 }
 
 // RecordVerdicts stores the verdicts that the leader has computed. It is stale if their inputs have changed since.
@@ -143,6 +156,7 @@ func (s *State) putExperiment(c *PutExperiment) Event {
 	}
 	if !isStarted {
 		next.Arms = nil
+		next.Training = nil
 		next.CriterionVersion = 0
 	}
 
@@ -193,6 +207,7 @@ func (s *State) committedSeeds(e *Experiment) (seeds int) {
 func (e *Experiment) plan(c *PutExperiment) {
 	e.Project = cmp.Or(c.Project, e.Project)
 	e.Reported = cmp.Or(c.Reported, e.Reported)
+	e.Training = cmp.Or(c.Training, e.Training)
 	e.Seeds = c.Seeds
 	e.Migrated = false
 

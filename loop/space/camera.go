@@ -18,6 +18,8 @@ import (
 // CameraParameter describes a parameter of the camera.
 type CameraParameter struct {
 	Name string
+	// Title and Unit are for readers. A value is multiplied by 100 for a unit that begins with %.
+	Title, Unit string
 	// Neutral is the value that leaves an image unchanged. A parameter without a factor has it.
 	Neutral float64
 	// Min and Max are the hard limits.
@@ -34,27 +36,27 @@ const (
 	CameraOn  = "flipped"
 )
 
-// CameraParameters lists the parameters in the order in which they apply. docs/camera.md has their units.
+// CameraParameters lists the parameters in the order in which they apply. docs/camera.md describes them.
 var CameraParameters = []CameraParameter{
-	{Name: "shift_x", Min: -0.5, Max: 0.5, Framing: true},
-	{Name: "shift_y", Min: -0.5, Max: 0.5, Framing: true},
-	{Name: "mirror", Max: 1, Switch: true, Framing: true},
-	{Name: "zoom", Neutral: 1, Min: 0.25, Max: 4, Framing: true},
-	{Name: "aspect", Neutral: 1, Min: 0.25, Max: 4, Framing: true},
-	{Name: "rotation", Min: -180, Max: 180, Framing: true},
-	{Name: "bloom", Min: -1, Max: 1},
-	{Name: "blur", Max: 32},
-	{Name: "invert", Max: 1, Switch: true},
-	{Name: "saturation", Neutral: 1, Max: 4},
-	{Name: "contrast", Neutral: 1, Min: 0.02, Max: 8},
-	{Name: "midtones", Neutral: 1, Min: 0.1, Max: 10},
-	{Name: "exposure", Neutral: 1, Min: 0.01, Max: 16},
-	{Name: "warmth", Min: -1, Max: 1},
-	{Name: "tint", Min: -1, Max: 1},
-	{Name: "shadow_cast", Max: 1},
-	{Name: "shading", Max: 2},
-	{Name: "noise", Max: 0.5},
-	{Name: "compression", Max: 99},
+	{Name: "shift_x", Title: "Shift to the right", Unit: "% of the width", Min: -0.5, Max: 0.5, Framing: true},
+	{Name: "shift_y", Title: "Shift down", Unit: "% of the height", Min: -0.5, Max: 0.5, Framing: true},
+	{Name: "mirror", Title: "Mirroring", Max: 1, Switch: true, Framing: true},
+	{Name: "zoom", Title: "Zoom", Unit: "×", Neutral: 1, Min: 0.25, Max: 4, Framing: true},
+	{Name: "aspect", Title: "Horizontal stretch", Unit: "×", Neutral: 1, Min: 0.25, Max: 4, Framing: true},
+	{Name: "rotation", Title: "Clockwise rotation", Unit: "degrees", Min: -180, Max: 180, Framing: true},
+	{Name: "bloom", Title: "Growth of light areas", Unit: "pixels", Min: -1, Max: 1},
+	{Name: "blur", Title: "Blur", Unit: "pixels", Max: 32},
+	{Name: "invert", Title: "Negative image", Max: 1, Switch: true},
+	{Name: "saturation", Title: "Colour saturation", Unit: "×", Neutral: 1, Max: 4},
+	{Name: "contrast", Title: "Contrast", Unit: "×", Neutral: 1, Min: 0.02, Max: 8},
+	{Name: "midtones", Title: "Brightness of midtones", Unit: "×", Neutral: 1, Min: 0.1, Max: 10},
+	{Name: "exposure", Title: "Brightness", Unit: "×", Neutral: 1, Min: 0.01, Max: 16},
+	{Name: "warmth", Title: "Shift from blue to red", Unit: "%", Min: -1, Max: 1},
+	{Name: "tint", Title: "Shift to green", Unit: "%", Min: -1, Max: 1},
+	{Name: "shadow_cast", Title: "Colour in shadows", Unit: "%", Max: 1},
+	{Name: "shading", Title: "Uneven light", Unit: "%", Max: 2},
+	{Name: "noise", Title: "Sensor noise", Unit: "% of white", Max: 0.5},
+	{Name: "compression", Title: "JPEG compression", Unit: "below quality 100", Max: 99},
 }
 
 // FindCameraParameter returns the named parameter, or nil.

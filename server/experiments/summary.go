@@ -29,6 +29,9 @@ func Summary(s *state.State, e *state.ExperimentView) api.ExperimentSummary {
 		Results:    []api.ArmSummary{},
 		CreatedAt:  time.UnixMicro(e.At).UTC().Format(time.RFC3339),
 	}
+	if e.Training != nil {
+		out.Training = api.ExperimentTraining(*e.Training)
+	}
 
 	isGenerating := false
 	traits := make([][]string, len(e.Arms))

@@ -28,6 +28,12 @@ func classColour(class string) color.RGBA {
 	return color.RGBA{channel(0), channel(2), channel(4), 255}
 }
 
+// hexColour returns a class's colour as CSS writes it.
+func hexColour(class string) string {
+	colour := classColour(class)
+	return fmt.Sprintf("#%02x%02x%02x", colour.R, colour.G, colour.B)
+}
+
 // readLabels reads a sample's annotations, including the COCO and YOLO labels of an imported one. If those cannot be
 // read, it falls back to Hone's own format, because a text file beside an image need not be a label.
 func readLabels(members []loop.Member) (*annotation.Picture, error) {
@@ -37,24 +43,28 @@ func readLabels(members []loop.Member) (*annotation.Picture, error) {
 	return annotation.Read(members)
 }
 
+// canDraw reports whether labels, which may be nil, locate objects in an image. name is that of the image's member.
+func canDraw(labels *annotation.Picture, img image.Image, name string) bool {
+	if labels == nil || len(labels.Objects) == 0 {
+		return false
+	}
+
+	isSameImage := strings.TrimPrefix(labels.Name, "image.") == strings.TrimPrefix(name, "image.")
+	// If one is landscape and the other portrait, these are COCO labels that ignore the image's orientation.
+	isTurned := (img.Bounds().Dx()-img.Bounds().Dy())*(labels.Width-labels.Height) < 0
+	return isSameImage && !isTurned
+}
+
 // annotated draws a sample's annotations over its possibly downscaled image: masks as tints, boxes as outlines and
 // keypoints as dots. If there is nothing to draw, it returns the image unchanged. name is that of the image's member.
 // missed lists the objects that a model missed, as in [Drawing]: those are then red, and all others white.
 func annotated(img image.Image, name string, members []loop.Member, missed string) image.Image {
 	labels, err := readLabels(members)
-	if err != nil || labels == nil || len(labels.Objects) == 0 {
+	if err != nil || !canDraw(labels, img, name) {
 		return img // hone generator check reports invalid annotations
 	}
-	if strings.TrimPrefix(labels.Name, "image.") != strings.TrimPrefix(name, "image.") {
-		return img // the annotations belong to another image of the sample
-	}
 
-	// If one is landscape and the other portrait, these are COCO labels that ignore the image's orientation.
 	bounds := img.Bounds()
-	if (bounds.Dx()-bounds.Dy())*(labels.Width-labels.Height) < 0 {
-		return img
-	}
-
 	out := image.NewRGBA(image.Rect(0, 0, bounds.Dx(), bounds.Dy()))
 	draw.Draw(out, out.Bounds(), img, bounds.Min, draw.Src)
 

@@ -2,6 +2,7 @@ package report
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 
 	"hone/api"
@@ -31,17 +32,10 @@ func openArm(ctx context.Context, client *api.Client, name string) (*arm, error)
 		return nil, fmt.Errorf("campaign %s: %w", name, err)
 	}
 
-	definition, err := client.ShowSpace(ctx, spaceName, version)
+	a.space, err = fetchSpace(ctx, client, spaceName, version)
 	if err != nil {
 		return nil, err
 	}
-	space, err := spec.ParseSpace([]byte(definition.Document))
-	if err != nil {
-		return nil, fmt.Errorf("space %s: %w", campaign.Space, err)
-	}
-
-	space.Version = version
-	a.space = &space
 	a.config, err = spec.ParseCampaign([]byte(campaign.Document), func(string) (*loop.Space, error) {
 		return a.space, nil
 	})
@@ -54,6 +48,32 @@ func openArm(ctx context.Context, client *api.Client, name string) (*arm, error)
 		return nil, err
 	}
 	return a, nil
+}
+
+func fetchSpace(ctx context.Context, client *api.Client, name string, version int) (*loop.Space, error) {
+	definition, err := client.ShowSpace(ctx, name, version)
+	if err != nil {
+		return nil, err
+	}
+	space, err := spec.ParseSpace([]byte(definition.Document))
+	if err != nil {
+		return nil, fmt.Errorf("space %s@%d: %w", name, version, err)
+	}
+	space.Version = version
+	return &space, nil
+}
+
+// fetchRound returns a round's whole decision.
+func fetchRound(ctx context.Context, client *api.Client, campaign string, number int) (*loop.Round, error) {
+	canonical, err := client.CanonicalRound(ctx, campaign, number)
+	if err != nil {
+		return nil, err
+	}
+	round := new(loop.Round)
+	if err := json.Unmarshal(canonical, round); err != nil {
+		return nil, fmt.Errorf("decode round %d of %s: %w", number, campaign, err)
+	}
+	return round, nil
 }
 
 // sliceOf converts the API's form of a slice. ok is false if the space lacks one of its factors or levels.

@@ -185,12 +185,13 @@ func xy(x, y float64) string {
 
 // tickStep returns a round step that gives three to six ticks.
 func tickStep(span float64) float64 {
-	for _, step := range []float64{.01, .02, .05, .1, .2} {
-		if span/step <= 6 {
-			return step
+	power := math.Pow(10, math.Floor(math.Log10(span/6)))
+	for _, multiple := range []float64{1, 2, 5} {
+		if span/(multiple*power) <= 6 {
+			return multiple * power
 		}
 	}
-	return .5
+	return 10 * power
 }
 
 // accuracyRange returns the y axis range for a zoomed chart. The bounds are round, and far enough apart that noise does

@@ -3,6 +3,7 @@ package report
 import (
 	"context"
 	"html/template"
+	"math"
 	"slices"
 	"strings"
 
@@ -61,7 +62,7 @@ type classValues struct {
 	ArePosted []bool
 }
 
-func (c classValues) cell(metric string) string {
+func (c classValues) cell(metric string, largest float64) string {
 	i := slices.Index(c.Metrics, metric)
 	if i < 0 {
 		return ""
@@ -70,11 +71,11 @@ func (c classValues) cell(metric string) string {
 		metric = "posted"
 	}
 
-	text := comparison.FormatValue(metric, c.Values[i])
+	format := precisionOf(metric, largest)
 	if control := c.Controls[i]; control != nil {
-		return comparison.FormatValue(metric, *control) + " → " + text
+		return format.Value(*control) + " → " + format.Value(c.Values[i])
 	}
-	return text
+	return format.Value(c.Values[i])
 }
 
 // Classes returns the mean figures of model versions, LINE@VERSION, beside those of their controls, if there are any.
@@ -95,8 +96,10 @@ func Classes(
 		return table, err
 	}
 
+	largest := map[string]float64{} // by metric, for the precision of its column
 	for _, class := range classes {
 		for i, metric := range class.Metrics {
+			largest[metric] = max(largest[metric], math.Abs(class.Values[i]))
 			table.HasControl = table.HasControl || class.Controls[i] != nil
 			table.Metrics = lists.AppendUnique(table.Metrics, metric)
 		}
@@ -108,7 +111,8 @@ func Classes(
 
 	sortWeakestFirst(classes, source.Space, table.Metrics[0])
 	for _, class := range classes {
-		table.Rows = append(table.Rows, ClassRow{class.Class, lists.Map(table.Metrics, class.cell)})
+		cells := lists.Map(table.Metrics, func(metric string) string { return class.cell(metric, largest[metric]) })
+		table.Rows = append(table.Rows, ClassRow{class.Class, cells})
 	}
 	return table, nil
 }

@@ -23,6 +23,9 @@
 // [Preview]. The web UI draws [Chart], and takes a campaign's accuracy and worst slice from [KeyFigures]. So a live
 // page and a report cannot disagree. [FittedSpace] gives the commands a campaign's fitted space.
 //
+// An [Experiment] begins a project's report, and is its page in the web UI. differences.go lists how its arms differ,
+// gallery.go chooses its samples, and overlay.go draws their labels.
+//
 // # Failures
 //
 // A control from another space causes a [*Mismatch]. Server errors are returned as the API client reports them. A

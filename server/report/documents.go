@@ -40,9 +40,13 @@ func (p *page) AccuracyTables() *describe.Document {
 // Findings returns the tilt, the advice and the gaps.
 func (p *page) Findings() []*describe.Document {
 	tilted := p.Tilt != nil || (p.GateTilt != nil && p.GateTilt.Tilted > 0)
+	advice := p.Advice
+	if p.experiment != nil { // its description has the advice
+		advice = nil
+	}
 	return []*describe.Document{
 		describe.Tilt(p.Tilt, describe.TiltOptions{Round: "the latest round", MaxStrata: math.MaxInt}),
-		describe.Advice(p.Advice, math.MaxInt),
+		describe.Advice(advice, math.MaxInt),
 		describe.Gaps(&p.Gaps, tilted),
 	}
 }

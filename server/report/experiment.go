@@ -7,6 +7,7 @@ import (
 	_ "embed"
 	"fmt"
 	"html/template"
+	"math"
 	"net/url"
 	"slices"
 	"strings"
@@ -16,39 +17,50 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
+	"hone/loop/roundnote"
 	"hone/loop/space"
 	"hone/server/comparison"
+	"hone/server/describe"
 	"hone/server/htmltable"
 )
 
 var (
 	//go:embed experiment.html.tmpl
 	experimentTemplate string
-	// ExperimentStyle has the styles of [Experiment.HTML]. It takes its colours from the surrounding page.
+	//go:embed gallery.html.tmpl
+	galleryTemplate string
 	//go:embed experiment.css
-	ExperimentStyle string
+	experimentStyle string
+	//go:embed gallery.css
+	galleryStyle string
 )
 
+// ExperimentStyle has the styles of [Experiment.HTML]. It takes its colours from the surrounding page.
+var ExperimentStyle = experimentStyle + galleryStyle
+
 var experimentLayout = template.Must(template.New("experiment").Funcs(htmltable.Functions).Funcs(template.FuncMap{
-	"value":   comparison.FormatValue,
-	"gain":    comparison.FormatGain,
-	"rows":    comparison.RunRows,
 	"share":   func(share float64) string { return fmt.Sprintf("%.1f %%", 100*share) },
 	"plural":  pluralOf,
 	"percent": func(share float64) string { return fmt.Sprintf("%.0f %%", 100*share) },
 	"width":   func(share float64) string { return fmt.Sprintf("%.1f%%", 100*share) },
-}).Parse(experimentTemplate))
+	"ratio":   func(a, b float64) float64 { return a / b },
+}).Parse(galleryTemplate + experimentTemplate))
 
 // Experiment describes a run of a project for a reader who does not know Hone. Its report and its page in the web UI
 // show the same [Experiment.HTML].
 type Experiment struct {
 	Name string
 	*api.Verdict
-	Summary *api.ExperimentSummary
-	// Strips has real images, if the space has any, and samples of both arms.
-	Strips []sliceGallery
-	// Camera lists the parameters of the camera that only Hone's samples have.
-	Camera []string
+	Summary     *api.ExperimentSummary
+	Differences []difference
+	// Galleries has real images, if the space has any, and samples of both arms.
+	Galleries []gallery
+	Moved     []*movedFactor
+	// Camera describes the arm's camera, unless the control has the same.
+	Camera []cameraEffect
+	// Advice is that of the first seed's last round, or nil. Protections say which factors its tilt left alone.
+	Advice      *describe.Document
+	Protections []string
 	// Classes has the figures of each class on the verdict's set. Weak describes the first seed, and may be nil.
 	Classes ClassTable
 	Weak    *weakClasses
@@ -64,13 +76,24 @@ type Experiment struct {
 	space *loop.Space
 }
 
+// ExperimentOptions say how an experiment's page shows its samples.
+type ExperimentOptions struct {
+	Images *ImageSource
+	// Linked is set if the page may link to others of the web UI.
+	Linked bool
+}
+
 // DescribeExperiment gathers what an experiment's page shows beside its verdict.
 func DescribeExperiment(
-	ctx context.Context, client *api.Client, summary *api.ExperimentSummary, verdict *api.Verdict,
+	ctx context.Context, client *api.Client, summary *api.ExperimentSummary, verdict *api.Verdict, o ExperimentOptions,
 ) (*Experiment, error) {
-	e := &Experiment{Name: summary.Experiment, Summary: summary, Verdict: verdict}
+	e := &Experiment{Name: summary.Experiment, Summary: summary, Verdict: verdict, Linked: o.Linked}
 	first := verdict.Runs[0]
 	steered, err := openArm(ctx, client, first.Campaign)
+	if err != nil {
+		return nil, err
+	}
+	control, err := openArm(ctx, client, first.ControlCampaign)
 	if err != nil {
 		return nil, err
 	}
@@ -90,37 +113,75 @@ func DescribeExperiment(
 			lists.SortBy(shift.Levels, func(l api.LevelShares) int { return e.space.Factors[f].Level(l.Level) })
 		}
 	}
-	for _, f := range e.space.Factors {
-		if f.Camera != "" {
-			e.Camera = append(e.Camera, f.Camera)
-		}
-	}
 
-	q := &querier{client: client, runSQL: client.OwnSQL, arm: steered}
-	control := stripSource{title: "Unsteered samples (the control)", campaign: first.ControlCampaign}
-	other := stripSource{title: "Samples that Hone steered", campaign: first.Campaign}
-	if !e.IsHone() {
-		control.title = "Samples of the control"
-		other.title = "Samples of " + e.Arm
-	}
-	sources := []stripSource{control}
-	if e.UsesSamples() {
-		sources = append(sources, other)
-	}
-	e.Strips, err = q.strips(ctx, sources...)
-	if err != nil {
+	ofArm := &querier{client: client, runSQL: client.OwnSQL, arm: steered}
+	ofControl := &querier{client: client, runSQL: client.OwnSQL, arm: control}
+	loader := &galleryLoader{client: client, ExperimentOptions: o, rounds: map[roundKey]*drawnRound{}}
+	if err := e.addDifferences(ctx, ofArm, ofControl); err != nil {
 		return nil, err
 	}
-
-	if err := e.addClasses(ctx, q); err != nil {
+	if err := e.addGalleries(ctx, loader, ofArm, ofControl); err != nil {
+		return nil, err
+	}
+	if err := e.addMovedFactors(ctx, loader, ofArm, ofControl); err != nil {
+		return nil, err
+	}
+	if err := e.addClasses(ctx, loader, ofArm); err != nil {
+		return nil, err
+	}
+	if err := e.addAdvice(ctx, ofArm); err != nil {
 		return nil, err
 	}
 	e.History, err = historyOf(ctx, client, summary)
 	return e, err
 }
 
-func (e *Experiment) addClasses(ctx context.Context, q *querier) (err error) {
-	e.Weak, err = q.weakClasses(ctx)
+func (e *Experiment) addDifferences(ctx context.Context, steered, control *querier) error {
+	ofArm, err := steered.facts(ctx)
+	if err != nil {
+		return err
+	}
+	ofControl, err := control.facts(ctx)
+	if err != nil {
+		return err
+	}
+	e.findDifferences(ofArm, ofControl)
+	return nil
+}
+
+func (e *Experiment) addGalleries(ctx context.Context, loader *galleryLoader, steered, control *querier) error {
+	add := func(g gallery, err error) error {
+		e.Galleries = appendGallery(e.Galleries, g)
+		return err
+	}
+
+	err := add(loader.real(ctx, steered))
+	if err == nil {
+		err = add(loader.generated(ctx, control, "Samples of the control", "true", mainGallery))
+	}
+	if err == nil && e.UsesSamples() {
+		err = add(loader.generated(ctx, steered, "Samples of "+e.Title(), "true", mainGallery))
+	}
+	return err
+}
+
+func (e *Experiment) addAdvice(ctx context.Context, q *querier) error {
+	round, err := q.client.Round(ctx, q.arm.Name, q.arm.Round, 0)
+	if err != nil || round.Decision == nil {
+		return ignoreRefusal(err)
+	}
+
+	advice := round.Decision.Advice
+	if advice != nil && e.Summary.Project != "" {
+		advice.Apply = "To follow this advice, edit space.yaml, and repeat hone run."
+	}
+	e.Advice = describe.Advice(advice, math.MaxInt)
+	e.Protections = roundnote.Protections(round.Decision.Notes, round.Decision.CodedNotes)
+	return nil
+}
+
+func (e *Experiment) addClasses(ctx context.Context, loader *galleryLoader, q *querier) (err error) {
+	e.Weak, err = q.weakClasses(ctx, loader)
 	if err != nil {
 		return err
 	}
@@ -177,20 +238,16 @@ func (e *Experiment) HTML() (template.HTML, error) {
 	return template.HTML(out.String()), err
 }
 
-// Answer says whether the arm has helped.
-func (e *Experiment) Answer() string {
-	if !e.UsesSamples() {
-		return comparison.WorthOfSamples(e.Conclusion)
-	}
+// Format returns the precision of the verdict's metric.
+func (e *Experiment) Format() precision { return precisionOf(e.Metric, e.Control, e.Accuracy) }
 
-	subject := "steering the generator"
-	if !e.IsHone() {
-		subject = "the arm " + e.Arm
+// ChangeFormat returns the precision of the tables of what got better and worse.
+func (e *Experiment) ChangeFormat() precision {
+	if e.ChangeMetric == e.Metric {
+		return e.Format()
 	}
-	if e.Conclusion == comparison.Undecided {
-		return "It is undecided whether " + subject + " helps."
-	}
-	return strings.ToUpper(subject[:1]) + subject[1:] + " made the model " + e.Conclusion + "."
+	larger := func(c api.SliceChange) float64 { return max(math.Abs(c.Control), math.Abs(c.Value)) }
+	return precisionOf(e.ChangeMetric, lists.Map(e.Changes, larger)...)
 }
 
 // GainName names the gain, with its unit.
@@ -198,7 +255,7 @@ func (e *Experiment) GainName() string {
 	switch {
 	case e.Direction == loop.Lower:
 		return "Decrease in " + e.Metric
-	case strings.HasSuffix(comparison.FormatValue(e.Metric, 0), "%"):
+	case e.Format().IsShare:
 		return "Gain in " + e.Metric + ", points"
 	}
 	return "Gain in " + e.Metric
@@ -216,30 +273,6 @@ func (e *Experiment) FirstRun() *Run {
 		}
 	}
 	return nil
-}
-
-// gainChart has the positions of gains on an axis, from 0 to 1. Low and High are the ends of the interval, if any.
-type gainChart struct {
-	Zero, Mean, Low, High float64
-	Seeds                 []float64
-}
-
-// Chart places the seeds' gains and the interval.
-func (e *Experiment) Chart() gainChart {
-	gains := lists.Map(e.Runs, func(run api.PairedRun) float64 { return run.Gain })
-	interval := [2]float64{e.Gain, e.Gain}
-	if e.HasInterval {
-		interval = e.Interval
-	}
-
-	// The axis leaves room on both sides of 0, for its labels.
-	const margin = 0.3
-	all := append([]float64{0, interval[0], interval[1]}, gains...)
-	span := cmp.Or(slices.Max(all)-slices.Min(all), 1)
-	low := min(slices.Min(all)-span/8, -margin*span*1.5)
-	high := max(slices.Max(all)+span/8, margin*span*1.5)
-	at := func(gain float64) float64 { return (gain - low) / (high - low) }
-	return gainChart{Zero: at(0), Mean: at(e.Gain), Low: at(interval[0]), High: at(interval[1]), Seeds: lists.Map(gains, at)}
 }
 
 // LevelName writes a bin, such as [0,5), as a range.

@@ -20,6 +20,17 @@ type Run struct {
 // Status returns the conclusion, or why there is none.
 func (r Run) Status() string { return comparison.Status(r.Experiment, &r.ArmSummary) }
 
+// FormatOf returns the precision of a criterion in the list of runs.
+func (e *Experiment) FormatOf(criterion string) precision {
+	var values []float64
+	for _, run := range e.History {
+		if run.Experiment.Criterion == criterion {
+			values = append(values, run.Control, run.Value)
+		}
+	}
+	return precisionOf(criterion, values...)
+}
+
 func runsOf(experiments ...api.ExperimentSummary) (runs []Run) {
 	for i := range experiments {
 		for _, arm := range experiments[i].Results {

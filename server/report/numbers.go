@@ -22,6 +22,8 @@ type Options struct {
 	// Price is the cost of one hour of generation, in the reader's currency. If it is 0, the campaign's price is used,
 	// if any.
 	Price float64
+	// Renders, if set, supplies an experiment's images from before the camera.
+	Renders Renders
 	// Now is the timestamp shown in the report.
 	Now time.Time
 }
@@ -291,7 +293,8 @@ func (n *Numbers) addComparison(ctx context.Context, client *api.Client, arms []
 	}
 	summary, err := FindExperiment(ctx, client, name)
 	if err == nil && summary.Project != "" {
-		n.experiment, err = DescribeExperiment(ctx, client, &summary, verdict)
+		options := ExperimentOptions{Images: &ImageSource{Renders: o.Renders}}
+		n.experiment, err = DescribeExperiment(ctx, client, &summary, verdict, options)
 	}
 	return err
 }

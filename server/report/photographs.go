@@ -4,12 +4,11 @@ import (
 	"context"
 
 	"hone/api"
-	"hone/internal/lists"
 	"hone/loop"
 )
 
-// photographs returns the digests of a few real images that belong to the campaign, if a report may show any.
-func (q *querier) photographs(ctx context.Context) ([]string, error) {
+// photographs returns a few real images that belong to the campaign, if a report may show any.
+func (q *querier) photographs(ctx context.Context) ([]*api.Row, error) {
 	candidates, err := q.realDatasets(ctx)
 	if err != nil {
 		return nil, err
@@ -22,7 +21,7 @@ func (q *querier) photographs(ctx context.Context) ([]string, error) {
 		}
 		if err == nil && !d.Protected && !d.Retired {
 			rows, _, err := referenceRows(ctx, q.client, candidate, imagesPerSlice, nil)
-			return lists.Map(rows, func(row *api.Row) string { return row.Digest.String() }), err
+			return rows, err
 		}
 	}
 	return nil, nil

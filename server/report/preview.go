@@ -2,7 +2,6 @@ package report
 
 import (
 	"bytes"
-	"fmt"
 	"strings"
 	"unicode/utf8"
 
@@ -24,11 +23,8 @@ func Preview(members []loop.Member) api.SamplePreview {
 	out := api.SamplePreview{Files: []api.PreviewFile{}}
 	img, m, err := decodeImage(members)
 	if img != nil {
-		shown := &api.PreviewImage{Member: m.Ext, Width: img.Bounds().Dx(), Height: img.Bounds().Dy(), Bits: 8}
-		if imagefile.Orientation(m.Bytes) >= 5 { // the Exif orientations 5 to 8 swap the axes
-			shown.Width, shown.Height = shown.Height, shown.Width
-		}
-
+		size := uprightSize(img, m)
+		shown := &api.PreviewImage{Member: m.Ext, Width: size.X, Height: size.Y, Bits: 8}
 		if low, high, is16Bit := imagefile.ValueRange(img); is16Bit {
 			shown.Bits = 16
 			shown.Low = low
@@ -89,12 +85,7 @@ func countObjects(objects []annotation.Object) (out []api.ObjectCount) {
 	classes := lists.SortedKeys(counts)
 	lists.SortByDescending(classes, func(class string) int { return counts[class] })
 	for _, class := range lists.Head(classes, previewClasses) {
-		colour := classColour(class)
-		out = append(out, api.ObjectCount{
-			Class:  class,
-			Count:  counts[class],
-			Colour: fmt.Sprintf("#%02x%02x%02x", colour.R, colour.G, colour.B),
-		})
+		out = append(out, api.ObjectCount{Class: class, Count: counts[class], Colour: hexColour(class)})
 	}
 	return out
 }

@@ -2,12 +2,10 @@ package report
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 
 	"hone/api"
 	"hone/internal/lists"
-	"hone/loop"
 	"hone/spec"
 )
 
@@ -25,13 +23,9 @@ func FittedSpace(ctx context.Context, client *api.Client, campaign string) ([]by
 		return nil, err
 	}
 
-	canonical, err := client.CanonicalRound(ctx, campaign, latest)
+	round, err := fetchRound(ctx, client, campaign, latest)
 	if err != nil {
 		return nil, err
-	}
-	round := new(loop.Round)
-	if err := json.Unmarshal(canonical, round); err != nil {
-		return nil, fmt.Errorf("decode round %d of %s: %w", latest, campaign, err)
 	}
 	// A round that tries a canary policy has two arms, and only the canary's may be tilted. Arm(true) extracts it.
 	if round.Tilt == nil && round.Canary != nil {
@@ -66,15 +60,15 @@ func (q *querier) addTiltStrips(ctx context.Context, n *Numbers) error {
 		return err
 	}
 	n.tiltStrips, err = q.strips(ctx,
-		stripSource{title: "Samples of the first round", campaign: q.arm.Name, round: 1},
-		stripSource{title: fmt.Sprintf("Samples of round %d", q.arm.Round), campaign: q.arm.Name, round: q.arm.Round})
+		stripSource{title: "Samples of the first round", round: 1},
+		stripSource{title: fmt.Sprintf("Samples of round %d", q.arm.Round), round: q.arm.Round})
 	return err
 }
 
-// stripSource selects the training samples of a campaign's round, or with 0 of all rounds.
+// stripSource selects the training samples of a round.
 type stripSource struct {
-	title, campaign string
-	round           int
+	title string
+	round int
 }
 
 // strips returns a row of thumbnails of the campaign's real images, and one for each source. It omits empty rows.
@@ -92,7 +86,7 @@ func (q *querier) strips(ctx context.Context, sources ...stripSource) (strips []
 
 	photographs, err := q.photographs(ctx)
 	if err == nil {
-		err = add("Real images", photographs)
+		err = add("Real images", lists.Map(photographs, func(row *api.Row) string { return row.Digest.String() }))
 	}
 	if failsReport(err) {
 		return nil, err
@@ -100,7 +94,7 @@ func (q *querier) strips(ctx context.Context, sources ...stripSource) (strips []
 
 	for _, source := range sources {
 		digests, err := queryRows[string](ctx, q, queries.Text("strip_samples",
-			q.arm.schema, source.campaign, source.round, maxSampleBytes, imagesPerSlice))
+			q.arm.schema, q.arm.Name, source.round, maxSampleBytes, imagesPerSlice))
 		if err != nil {
 			return nil, err
 		}

@@ -5,9 +5,9 @@ FROM main.tilts
 WHERE campaign = $campaign
 
 -- name: strip_samples(schema, source, round, max_bytes, limit)
--- A random subset of the training samples of a round, or of all if it is 0.
+-- A random subset of the training samples of a round.
 SELECT digest
 FROM "$schema".samples
-WHERE campaign = $source AND $round IN (0, round) AND split = 'train' AND _length <= $max_bytes
+WHERE campaign = $source AND round = $round AND split = 'train' AND _length <= $max_bytes
 ORDER BY digest
 LIMIT $limit

@@ -12,8 +12,8 @@ import (
 	"hone/loop/decide"
 )
 
-// The table of weak classes has a campaign's latest rounds, and a few images of each class.
-const weakClassRounds, weakClassImages = 6, 4
+// weakClassRounds is the number of a campaign's latest rounds in the table of weak classes.
+const weakClassRounds = 6
 
 // weakClasses lists the classes that got the most extra samples because a model was weak on them.
 type weakClasses struct {
@@ -24,7 +24,8 @@ type weakClasses struct {
 }
 
 type weakClass struct {
-	sliceGallery
+	Name     string
+	Examples gallery
 	// URL shows the Extra samples.
 	URL    string
 	Extra  uint64
@@ -46,7 +47,7 @@ func MadeForWeakClass(campaign, class string) string {
 }
 
 // weakClasses returns nil if no class got extra samples.
-func (q *querier) weakClasses(ctx context.Context) (*weakClasses, error) {
+func (q *querier) weakClasses(ctx context.Context, loader *galleryLoader) (*weakClasses, error) {
 	table := &weakClasses{Campaign: q.arm.Name}
 	for number := max(1, q.arm.Round-weakClassRounds+1); number <= q.arm.Round; number++ {
 		round, err := q.client.Round(ctx, q.arm.Name, number, 0)
@@ -63,9 +64,8 @@ func (q *querier) weakClasses(ctx context.Context) (*weakClasses, error) {
 	table.Omitted = max(0, len(table.Classes)-shownClasses)
 	table.Classes = lists.Head(table.Classes, shownClasses)
 
-	budget := maxThumbnailBytes / 2
 	for _, class := range table.Classes {
-		if err := q.addSharesAndImages(ctx, class, table.Rounds[0], &budget); err != nil {
+		if err := q.addSharesAndImages(ctx, class, table.Rounds[0], loader); err != nil {
 			return nil, err
 		}
 	}
@@ -82,7 +82,7 @@ func (t *weakClasses) addRound(s *loop.Space, round *api.Round) {
 		name := c.Reason.Class
 		class, isListed := lists.First(t.Classes, func(class *weakClass) bool { return class.Name == name })
 		if !isListed {
-			class = &weakClass{sliceGallery: sliceGallery{Name: name}, factor: classFactor(s, &c)}
+			class = &weakClass{Name: name, factor: classFactor(s, &c)}
 			class.URL = "/campaigns/" + url.PathEscape(t.Campaign) + "/samples?weak_class=" + url.QueryEscape(name)
 			t.Classes = append(t.Classes, class)
 		}
@@ -115,7 +115,7 @@ func classFigure(reason *loop.Reason) string {
 	return fmt.Sprintf("%d of %d wrong", reason.Failures, reason.Rows)
 }
 
-func (q *querier) addSharesAndImages(ctx context.Context, class *weakClass, firstRound int, budget *int) error {
+func (q *querier) addSharesAndImages(ctx context.Context, class *weakClass, firstRound int, loader *galleryLoader) error {
 	type roundShare struct {
 		Round int
 		Share float64
@@ -130,14 +130,6 @@ func (q *querier) addSharesAndImages(ctx context.Context, class *weakClass, firs
 		class.Rounds[row.Round-firstRound].Share = row.Share
 	}
 
-	isExtra := MadeForWeakClass(a.Name, class.Name)
-	query = queries.Text("newest_samples", a.schema, a.Name, 0, isExtra, maxSampleBytes, weakClassImages)
-	samples, err := queryRows[sampleRow](ctx, q, query)
-	if err != nil {
-		return err
-	}
-	requests := lists.Map(samples, func(s sampleRow) imageRequest {
-		return imageRequest{s.Digest.String(), fmt.Sprintf("%s, round %d", class.Name, s.Round)}
-	})
-	return q.fetchThumbnails(ctx, &class.sliceGallery, requests, budget)
+	class.Examples, err = loader.generated(ctx, q, class.Name, MadeForWeakClass(a.Name, class.Name), exampleGallery)
+	return err
 }

@@ -239,6 +239,8 @@ func (r *request) intParameter(name string) (int, error) {
 type filters struct {
 	ID      string
 	Choices []choice
+	// Folded has further choices, which the visitor can unfold.
+	Folded []choice
 	// Typed has the values of the text fields for the parameter "where".
 	// Kept has the query parameters that the form
 	// does not set, and passes on unchanged.
@@ -256,6 +258,11 @@ func (r *request) filters(id string, choices ...choice) filters {
 		f.Kept.Del(c.Name)
 	}
 	return f
+}
+
+// IsUnfolded reports whether one of the folded choices filters the page. Their first option stands for all levels.
+func (f filters) IsUnfolded() bool {
+	return slices.ContainsFunc(f.Folded, func(c choice) bool { return !c.Options[0].Selected })
 }
 
 // choice is a select element of [filters].

@@ -72,11 +72,11 @@ func (r *request) describeExperiment(ctx context.Context, summary *api.Experimen
 		_, fatal := comparison.Obstacle(err)
 		return "", fatal
 	}
-	description, err := report.DescribeExperiment(ctx, r.API, summary, &verdict)
+	options := report.ExperimentOptions{Images: r.images, Linked: true}
+	description, err := report.DescribeExperiment(ctx, r.API, summary, &verdict, options)
 	if err != nil {
 		return "", err
 	}
-	description.Linked = true
 	return description.HTML()
 }
 

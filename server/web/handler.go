@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"hone/api"
+	"hone/server/report"
 	"hone/server/resultcache"
 )
 
@@ -23,6 +24,8 @@ type Options struct {
 	Logger *slog.Logger
 	// Project is set on the server of one project. The UI then hides what only shared servers need.
 	Project bool
+	// Renders finds that project's images from before the camera.
+	Renders report.Renders
 }
 
 // Handler serves the UI, and passes all other requests to the API.
@@ -32,6 +35,7 @@ type Handler struct {
 	client  *api.Client
 	ticks   ticks
 	results resultcache.Cache
+	images  report.ImageSource
 }
 
 // New returns the UI in front of an API.
@@ -41,6 +45,7 @@ func New(o Options) *Handler {
 	}
 
 	h := &Handler{Options: o, mux: http.NewServeMux(), client: api.New("http://localhost")}
+	h.images.Renders = o.Renders
 	for _, v := range views {
 		h.mux.HandleFunc("GET "+v.pattern, func(w http.ResponseWriter, r *http.Request) {
 			if r.Header.Get("Accept") == eventStream {

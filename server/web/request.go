@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/server/report"
 	"hone/server/resultcache"
 )
 
@@ -25,6 +26,7 @@ type request struct {
 
 	transport *transport
 	results   *resultcache.Cache
+	images    *report.ImageSource
 	node      api.Node
 	isProject bool // see Options.Project
 }
@@ -44,7 +46,14 @@ func (h *Handler) newRequest(r *http.Request, t *tick) (*request, context.Cancel
 	// Do not retry, not even during an election: a page reports a failure at once, and its next update tries again.
 	client.Patience = 0
 	client.Election = 0
-	return &request{Request: r.WithContext(ctx), API: &client, transport: tr, results: &h.results, isProject: h.Project}, cancel
+	return &request{
+		Request:   r.WithContext(ctx),
+		API:       &client,
+		transport: tr,
+		results:   &h.results,
+		images:    &h.images,
+		isProject: h.Project,
+	}, cancel
 }
 
 // credentials returns a key that is equal for requests that the API cannot tell apart.

@@ -10,6 +10,7 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
+	loopspace "hone/loop/space"
 	"hone/server/resultcache"
 )
 
@@ -25,6 +26,8 @@ const (
 	excerptLength = 240
 	// maxFilterOptions bounds the levels in all of a page's filters. Factors beyond it are filtered by typing.
 	maxFilterOptions = 400
+	// maxUnfoldedFilters is the number of the generator's factors whose filters are always visible.
+	maxUnfoldedFilters = 8
 	// captionFactors is the most factors that a tile's caption names.
 	captionFactors = 4
 )
@@ -137,7 +140,7 @@ func (v *samplesView) addFilters(space *loop.Space) {
 // levelFilters returns a form with a choice for each factor, and then others. Conditions that no choice offers are
 // typed.
 func (r *request) levelFilters(space *loop.Space, others ...choice) filters {
-	var choices []choice
+	var choices, folded []choice
 
 	// typed starts with all the URL's conditions. Each choice takes out the one that it shows.
 	typed := slices.Clone(r.where())
@@ -162,15 +165,23 @@ func (r *request) levelFilters(space *loop.Space, others ...choice) filters {
 		}
 		c := newChoice("where", factor.Name, current, nil, options...)
 		c.ID += "-" + strconv.Itoa(i)
-		choices = append(choices, c)
+		if factor.Camera != "" {
+			c.Label = "Camera: " + loopspace.FindCameraParameter(factor.Camera).Title
+		}
+		if factor.Camera != "" || len(choices) == maxUnfoldedFilters {
+			folded = append(folded, c)
+		} else {
+			choices = append(choices, c)
+		}
 	}
 
-	if len(choices) < len(space.Factors) {
+	if len(choices)+len(folded) < len(space.Factors) {
 		// Add an empty text field for the factors that have no choice.
 		typed = append(typed, "")
 	}
 
 	f := r.filters("sample", append(choices, others...)...)
+	f.Folded = folded
 	f.Typed = typed
 	f.Kept.Del("where")
 	f.Kept.Del("offset")

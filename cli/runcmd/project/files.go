@@ -25,12 +25,12 @@ const (
 
 var (
 	codeExtensions = strings.Fields(
-		`.py .pyx .sh .bash .r .jl .lua .js .mjs .ts .go .rs .c .cc .cpp .cu .h .hpp .java .m`)
+		`.py .pyx .sh .bash .r .jl .lua .rb .pl .js .cjs .mjs .ts .go .rs .c .cc .cpp .cu .h .hpp .java .m`)
 	// configExtensions mark configuration, which programs often find without naming it.
 	configExtensions = strings.Fields(`.yaml .yml .toml .ini .cfg .conf .env .gin`)
 	imageExtensions  = strings.Fields(`.png .jpg .jpeg .jfif .gif .bmp .tif .tiff .webp`)
-	// scratchExtensions mark logs, and the files of editors and compilers.
-	scratchExtensions = strings.Fields(`.log .out .err .pyc .swp .swo .tmp .bak .orig`)
+	// scratchExtensions mark caches, logs, and the files of editors and compilers.
+	scratchExtensions = strings.Fields(`.cache .log .out .err .pyc .swp .swo .tmp .bak .orig`)
 	// otherExtensions mark files that are neither code nor configuration: those above, and sound, arrays, checkpoints
 	// and archives.
 	otherExtensions = slices.Concat(imageExtensions, scratchExtensions, strings.Fields(
@@ -165,7 +165,7 @@ func (p *Project) ignoresData(name string) bool { return isScratch(name) || matc
 
 // isScratch reports whether a file or folder is a log, a cache, or belongs to a tool.
 func isScratch(name string) bool {
-	return hasExtension(name, scratchExtensions) || filepath.Ext(name) == ".cache" || matchesAny(name, otherNames)
+	return hasExtension(name, scratchExtensions) || matchesAny(name, otherNames)
 }
 
 // matchesAny reports whether a pattern matches a path, or its last element.

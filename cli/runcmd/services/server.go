@@ -12,6 +12,7 @@ import (
 
 	"hone/api"
 	"hone/cli/runcmd/project"
+	"hone/cli/runcmd/reuse"
 	"hone/internal/invalid"
 	"hone/server"
 )
@@ -73,6 +74,7 @@ func StartServer(ctx context.Context, options server.Options, fail context.Cance
 	ready := make(chan string, 1)
 	options.Dir = ServerDir
 	options.Project = true
+	options.Renders = reuse.Renders
 	options.Ready = func(url string) { ready <- url }
 	stop := Background(ctx, "server", fail, func(ctx context.Context) error {
 		err := server.Run(ctx, options)

@@ -62,6 +62,10 @@ func (c *routes) putExperiment(ctx context.Context, in *route.Body[api.Experimen
 		return plan, err
 	}
 
+	var training *state.Training
+	if plan.Training != (api.ExperimentTraining{}) {
+		training = new(state.Training(plan.Training))
+	}
 	_, err := c.Node.Propose(ctx, state.Command{PutExperiment: &state.PutExperiment{
 		Name:     plan.Experiment,
 		Project:  plan.Project,
@@ -70,6 +74,7 @@ func (c *routes) putExperiment(ctx context.Context, in *route.Body[api.Experimen
 		Arms:     plan.Arms,
 		Seeds:    plan.Seeds,
 		Reported: plan.State,
+		Training: training,
 	}})
 
 	// During an upgrade, the migration's record stands in, if it has all that the plan has (C25).

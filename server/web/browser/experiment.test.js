@@ -60,9 +60,11 @@ train_once: control`,
     const text = async (page) => (await page.locator("#experiment").textContent()).replace(/.*hone dataset export.*/, "").trim();
 
     assert.deepEqual(await headings(page), [
-      "Steering the generator made the model worse.",
+      "Steering the generator, together with any difference in training, made the model worse.",
+      "How Hone differs from the control",
       "Real and generated samples",
       "What Hone changed",
+      "Advice on the space",
       "What got better, and what got worse",
       "Results by class",
       "Next step",
@@ -86,15 +88,34 @@ train_once: control`,
     assert.equal(await report.locator("#details").getAttribute("open"), null);
   });
 
+  test("the page names each difference between the arms, and gives its charts a scale", async (t) => {
+    const page = await open(t, browser, `${url}/experiments/parts?wait=1`);
+
+    assert.deepEqual(await page.locator("#differences dt").allInnerTexts(), ["Steering", "Training job", "Trainings"]);
+    const mean = await page.locator(".gains .mean").getAttribute("cx");
+    assert.equal(await page.locator(".tick-label", { hasText: "+30" }).getAttribute("x"), mean);
+    assert.equal(await page.locator(".share-axis span").first().innerText(), "0 %");
+  });
+
+  test("a factor that moved has examples of the level that gained, which open with their text", async (t) => {
+    const page = await open(t, browser, `${url}/experiments/parts?wait=1`);
+
+    const examples = page.locator(".level-examples > div", { hasText: "More of 3" });
+    await examples.getByRole("button").first().click();
+
+    assert.match(await page.locator(":popover-open dl").innerText(), /^size\s+3$/);
+    assert.match(await page.locator(":popover-open .sample-text").innerText(), /<b>\d+<\/b>/);
+  });
+
   test("a class that got worse is shown after the verdict better, and leads to its examples", async (t) => {
     const page = await open(t, browser, `${url}/experiments/parts?wait=1`);
 
-    assert.match(await page.locator("#shifts tr").last().innerText(), /^3\s+3\d % → [4-9]\d %/);
+    assert.match(await page.locator("#shifts tbody tr").last().innerText(), /^3\s+3\d\.\d % → [4-9]\d\.\d %/);
     assert.match(await page.locator("#changes tr", { hasText: "bolt" }).innerText(), /90\.0 %\s+80\.0 %\s+3 of 3/);
     await page.getByRole("link", { name: "label: bolt" }).click();
     await page.getByRole("link", { name: "Broken 10" }).waitFor();
 
     await page.getByRole("link", { name: "The experiment's verdict" }).click();
-    await page.getByRole("heading", { name: "Steering the generator made the model better." }).waitFor();
+    await page.getByRole("heading", { name: /made the model better/ }).waitFor();
   });
 });

@@ -2,10 +2,13 @@
 // needs pngquant. Given a directory, it writes every view into that instead, in both themes and at 400 px. The default is all scenes.
 import { execFileSync, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { cpSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
-import { basename, join } from "node:path";
+import { existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
 import { launch } from "./browser.js";
 import { Cluster, fixtures, until } from "./cluster.js";
+import { drawPart, side } from "./fixtures/parts.js";
+import { png } from "./fixtures/png.js";
+import { drawLoop } from "./loop_picture.js";
 
 const query = `SELECT part, light, count(*) AS examples, avg(correct::int) AS accuracy
 FROM parts.outcomes
@@ -14,7 +17,8 @@ GROUP BY ALL
 ORDER BY accuracy`;
 
 // A scene starts a cluster. Its views are paths by name, or functions of the cluster that return a path or a URL. pictures
-// are the files that the docs show, each with its view, its theme and, optionally, its width. TestPictures reads their names.
+// are the files that the docs show, each with its view, its theme and, optionally, its width and a function that prepares the page
+// and returns the part to show. TestPictures reads their names.
 const scenes = {
   fleet: {
     start: fleet,
@@ -51,20 +55,39 @@ const scenes = {
     views: {
       samples: "/campaigns/belt/samples?where=light=day",
       decisions: "/campaigns/belt/decisions",
+      mixture: "/campaigns/belt",
+      failing: "/campaigns/belt/slice?where=part=washer&where=light=glare",
       review: "/campaigns/belt/review?queue=slice",
       sql: `/sql?q=${encodeURIComponent(query)}`,
     },
     pictures: {
       "docs/web-samples.jpg": ["samples", "light"],
       "docs/web-decisions.png": ["decisions", "light"],
+      "docs/web-mixture.png": ["mixture", "light", 1000, (page) => page.locator("#mixture")],
+      "docs/web-slice.jpg": ["failing", "light"],
       "docs/web-review.jpg": ["review", "dark"],
       "docs/web-sql.png": ["sql", "light"],
     },
   },
   handwriting: {
     start: handwriting,
-    views: { experiment: "/experiments/digits", digits: "/campaigns/digits.hone", fixed },
-    pictures: { "docs/web-experiment.png": ["experiment", "light"], "docs/web-fixed.png": ["fixed", "light"] },
+    views: { experiment: "/experiments/digits", digits: "/campaigns/digits.hone", fixed, labelling },
+    pictures: {
+      "docs/web-experiment.png": ["experiment", "light"],
+      "docs/web-fixed.png": ["fixed", "light"],
+      "docs/web-labelling.png": ["labelling", "light", 1000],
+      "docs/loop.png": ["experiment", "light", 1000, drawLoop],
+    },
+  },
+  camera: {
+    start: camera,
+    views: { camera: "/experiments/parts", filters: "/campaigns/parts.hone/samples" },
+    pictures: { "docs/web-camera.jpg": ["camera", "light", 1100, enlargeSample] },
+  },
+  detection: {
+    start: detection,
+    views: { detection: "/experiments/objects" },
+    pictures: { "docs/web-detection.jpg": ["detection", "light", 1280, firstRows] },
   },
 };
 
@@ -118,11 +141,83 @@ async function starter() {
   return project(cluster);
 }
 
-// handwriting is examples/handwriting, without the state of an earlier run.
-function handwriting() {
+// example writes the project of an example.
+async function example(name) {
   const cluster = new Cluster();
-  cpSync("examples/handwriting", join(cluster.dir, "task"), { recursive: true, filter: (path) => !basename(path).startsWith(".") });
-  return project(cluster, "7"); // as in the README
+  await cluster.hone("init", "--example", name, "task");
+  return cluster;
+}
+
+async function handwriting() {
+  return project(await example("handwriting"), "7"); // as in the README
+}
+
+// detection is that example on the blood cells in the folder BCCD.
+async function detection() {
+  const cluster = await example("detection");
+  symlinkSync(resolve(process.env.BCCD), join(cluster.dir, "task/data"));
+  return project(cluster, "1");
+}
+
+// firstRows shortens each gallery of an experiment to one row.
+async function firstRows(page) {
+  await page.locator("#pictures .sample-cell:nth-child(n + 5)").evaluateAll((cells) => {
+    for (const cell of cells) cell.remove();
+  });
+  return page.locator("#pictures");
+}
+
+// camera fits a camera to simulated photographs, which are dark, warm and noisy. Its outcomes are constants.
+function camera() {
+  const cluster = new Cluster();
+  const write = (name, content) => writeFileSync(join(cluster.dir, "task", name), content);
+  mkdirSync(join(cluster.dir, "task/photos"), { recursive: true });
+
+  const levels = { part: ["bolt", "nut", "gear"], light: ["day"], background: ["belt"], finish: ["steel"] };
+  const rowBytes = 3 * side + 1;
+  const gains = [0.75, 0.62, 0.48];
+  for (let i = 0; i < 40; i++) {
+    const random = createHash("shake256", { outputLength: side * rowBytes })
+      .update(`${i}`)
+      .digest();
+    const { rows } = drawPart({ part: levels.part[i % 3], light: "day", background: "belt", finish: "steel" }, random);
+    const photograph = rows.map((value, at) => {
+      const column = (at % rowBytes) - 1; // a row begins with its filter
+      return column < 0 ? 0 : Math.max(0, value * gains[column % 3] + (random[at] - 128) / 8);
+    });
+    write(`photos/${i}.png`, png(photograph, side, 8, 2));
+  }
+
+  write("space.yaml", JSON.stringify({ name: "parts", factors: Object.entries(levels).map(([name, levels]) => ({ name, levels })) }));
+  write("campaign.yaml", "{name: parts, space: parts, generator: parts, samples: 200}");
+  write(
+    "hone.yaml",
+    JSON.stringify({
+      generator: `MILLIS=0 "${process.execPath}" "${join(fixtures, "generator.js")}" parts`,
+      train: "test -d {data} && printf 'example,correct\\na,1\\nb,0\\n' > {results}/outcomes.csv",
+      format: "yolo",
+      like: "photos",
+      camera: true,
+    }),
+  );
+  return project(cluster, "1");
+}
+
+async function enlargeSample(page) {
+  await page.locator("#pictures .sample-cell > button").last().click();
+  return page.locator(":popover-open");
+}
+
+// labelling asks for the labels of some real digits, and returns the request's page.
+async function labelling(cluster) {
+  const sql = "SELECT example FROM handwriting.samples WHERE campaign = 'handwritten' ORDER BY example LIMIT 20";
+  const examples = JSON.parse(await cluster.hone("sql", "--output", "json", sql)).map((row) => row.example);
+  await fetch(`${cluster.url}/v1/spaces/handwriting/label-requests`, {
+    method: "POST",
+    headers: { "Content-Type": "application/json" },
+    body: JSON.stringify({ name: "digits", dataset: "handwritten", classes: [..."1234567890"], examples }),
+  });
+  return "/labels/handwriting/digits";
 }
 
 // fixed is the page of the digits that the control's last model gets wrong, and Hone's gets right.
@@ -175,8 +270,13 @@ async function belt() {
   return cluster;
 }
 
-async function shoot(url, path, colorScheme, width, fullPage) {
-  const page = await browser.newPage({ colorScheme, viewport: { width, height: 600 }, deviceScaleFactor: fullPage ? 1 : 2 });
+async function shoot(url, path, colorScheme, width, fullPage, partOf = (page) => page) {
+  const page = await browser.newPage({
+    colorScheme,
+    viewport: { width, height: 600 },
+    deviceScaleFactor: fullPage ? 1 : 2,
+    bypassCSP: true,
+  });
   await page.goto(url);
   await until("the page is complete", async () => !(await page.locator(".pending").count()));
   if (!fullPage && (await page.locator("#problem").count())) throw new Error(`${url}: ${await page.locator("#problem").innerText()}`);
@@ -184,7 +284,8 @@ async function shoot(url, path, colorScheme, width, fullPage) {
   await page.setViewportSize({ width, height: fullPage ? height : Math.min(height, 1000) });
   // A lazy image that is far below the picture never loads.
   await page.waitForFunction(() => [...document.images].every((i) => i.complete || i.getBoundingClientRect().top > innerHeight));
-  await page.screenshot({ path });
+  const part = await partOf(page);
+  await part.screenshot({ path });
   await page.close();
 }
 
@@ -194,13 +295,13 @@ async function record({ start, views, pictures }) {
   if (directory) {
     mkdirSync(directory, { recursive: true });
     for (const name of Object.keys(views)) {
-      await shoot(await url(name), join(directory, `${name}-light.png`), "light", 1360, true);
-      await shoot(await url(name), join(directory, `${name}-dark.png`), "dark", 1360, true);
+      await shoot(await url(name), join(directory, `${name}-light.png`), "light", 1280, true);
+      await shoot(await url(name), join(directory, `${name}-dark.png`), "dark", 1280, true);
       await shoot(await url(name), join(directory, `${name}-400.png`), "light", 400, true);
     }
   } else {
-    for (const [file, [name, colorScheme, width = 1360]] of Object.entries(pictures)) {
-      await shoot(await url(name), file, colorScheme, width, false);
+    for (const [file, [name, colorScheme, width = 1360, partOf]] of Object.entries(pictures)) {
+      await shoot(await url(name), file, colorScheme, width, false, partOf);
       if (file.endsWith(".png")) execFileSync("pngquant", ["--force", "--strip", "--nofs", "--speed", "1", "--output", file, "128", file]);
       console.log(`wrote ${file}`);
     }
@@ -221,14 +322,15 @@ for (const name of chosen) {
   if (!Object.hasOwn(scenes, name))
     fail(`there is no scene "${name}": choose from ${Object.keys(scenes).join(", ")}, or name a directory as ./${name}`);
 }
-const requirements = "examples/handwriting/requirements.txt";
-if (chosen.includes("handwriting")) {
+for (const name of ["handwriting", "detection"].filter((name) => chosen.includes(name))) {
+  const requirements = `examples/${name}/requirements.txt`;
   const check = `from importlib.metadata import version; import re; [version(n) for n in re.findall(r"(?m)^[\\w-]+", open("${requirements}").read())]`;
   if (spawnSync("python3", ["-c", check]).status !== 0) {
-    fail(
-      `the scene "handwriting" needs its example's packages in the python3 on PATH: pip install -r ${requirements}, or name other scenes`,
-    );
+    fail(`the scene "${name}" needs its example's packages in the python3 on PATH: pip install -r ${requirements}, or name other scenes`);
   }
+}
+if (chosen.includes("detection") && !process.env.BCCD) {
+  fail('the scene "detection" needs the data that examples/detection/README.md names: set BCCD to their folder, or name other scenes');
 }
 const browser = await launch();
 await Promise.all(chosen.map((name) => record(scenes[name])));

@@ -1,0 +1,114 @@
+package report
+
+import (
+	"fmt"
+	"html/template"
+	"image"
+	"slices"
+	"strings"
+
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/media/annotation"
+)
+
+const (
+	// overlaySide is the longer side of an overlay's coordinates, so that one font size suits images of any size.
+	overlaySide = 1000
+	// An overlay draws up to maxDrawnObjects. A thumbnail names their classes if there are at most maxNamedObjects.
+	maxDrawnObjects = 500
+	maxNamedObjects = 8
+)
+
+// overlay has an image's labels as SVG shapes, which stay sharp at any size, and which the reader can hide.
+type overlay struct {
+	Width, Height float64
+	// Masks is a transparent image with a tint for each object's mask, or "".
+	Masks   template.URL
+	Objects []drawnObject
+	// Omitted counts the objects that are not drawn.
+	Omitted int
+}
+
+// drawnObject is an object in an overlay's coordinates. Box, Polygons and Skeleton are SVG paths.
+type drawnObject struct {
+	Class, Colour           string
+	Box, Polygons, Skeleton string
+	Keypoints               []drawnPoint
+	// Label is where the class is written. It ends there if IsLabelFlipped, and begins there otherwise.
+	Label          drawnPoint
+	IsLabelFlipped bool
+}
+
+type drawnPoint struct {
+	X, Y     float64
+	Name     string
+	Occluded bool
+}
+
+// IsCrowded reports whether the names of the classes would hide a thumbnail.
+func (o *overlay) IsCrowded() bool { return len(o.Objects) > maxNamedObjects }
+
+// newOverlay draws labels for an image that is shown at a size.
+func newOverlay(labels *annotation.Picture, size image.Point) *overlay {
+	scale := overlaySide / float64(max(labels.Width, labels.Height))
+	objects := lists.Head(labels.Objects, maxDrawnObjects)
+	out := &overlay{
+		Width:   tenths(scale * float64(labels.Width)),
+		Height:  tenths(scale * float64(labels.Height)),
+		Omitted: len(labels.Objects) - len(objects),
+	}
+
+	hasBoxes := slices.Contains(labels.Kinds, annotation.Boxes)
+	for i := range objects {
+		out.Objects = append(out.Objects, out.drawObject(&objects[i], scale, hasBoxes))
+	}
+
+	masked := lists.Filter(objects, func(o annotation.Object) bool { return len(o.Runs) > 0 })
+	if len(masked) > 0 {
+		masks := image.NewRGBA(image.Rectangle{Max: size})
+		for _, object := range masked {
+			tint(masks, object.Runs, labels.Height, float64(size.X)/float64(labels.Width), classColour(object.Class))
+		}
+		out.Masks = losslessURI(masks)
+	}
+	return out
+}
+
+func (o *overlay) drawObject(object *annotation.Object, scale float64, hasBox bool) drawnObject {
+	at := func(x, y float64) string { return xy(scale*x, scale*y) }
+	out := drawnObject{Class: humanize.Truncate(object.Class, 40, "…"), Colour: hexColour(object.Class)}
+
+	box := object.Box
+	if hasBox {
+		out.Box = fmt.Sprintf("M%sh%.1fv%.1fh%.1fz", at(box.X, box.Y), scale*box.Width, scale*box.Height, -scale*box.Width)
+	}
+
+	// The class stands above the box, but within the image.
+	const lineHeight, gap = 45, 12
+	out.Label = drawnPoint{X: tenths(max(0, scale*box.X)), Y: tenths(max(lineHeight, scale*box.Y-gap))}
+	out.IsLabelFlipped = out.Label.X > 0.7*o.Width
+	if out.IsLabelFlipped {
+		out.Label.X = tenths(min(o.Width, scale*(box.X+box.Width)))
+	}
+
+	for _, polygon := range object.Polygons() {
+		corners := lists.Tabulate(len(polygon)/2, func(i int) string { return at(polygon[2*i], polygon[2*i+1]) })
+		out.Polygons += "M" + strings.Join(corners, " ") + "z"
+	}
+
+	for _, name := range lists.SortedKeys(object.Points) {
+		if p := object.Points[name]; p != nil {
+			point := drawnPoint{X: tenths(scale * p.X), Y: tenths(scale * p.Y), Name: name, Occluded: p.Occluded}
+			out.Keypoints = append(out.Keypoints, point)
+		}
+	}
+	for _, pair := range object.Skeleton {
+		from := object.Points[pair[0]]
+		to := object.Points[pair[1]]
+		if from != nil && to != nil {
+			out.Skeleton += "M" + at(from.X, from.Y) + " " + at(to.X, to.Y)
+		}
+	}
+	return out
+}
