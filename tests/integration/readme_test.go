@@ -67,6 +67,8 @@ func (r *reader) reads(p page) {
 			for _, line := range b.commands() {
 				printed = r.types(p.path, line)
 			}
+		case b.language == "sql":
+			printed = r.types(p.path, "hone sql - <<'SQL'\n"+strings.Join(b.lines, "\n")+"\nSQL")
 		case b.language == "text" && b.answers && printed != noCurl && !shows(printed, b.lines):
 			r.t.Errorf("%s:%d: shows\n%s\nbut it is\n%s", p.path, b.line, strings.Join(b.lines, "\n"), printed)
 		case b.file() != "":
