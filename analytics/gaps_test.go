@@ -12,7 +12,7 @@ import (
 // For each level and pair of levels, the view gaps has the share in deployment, the share of a campaign's samples, and
 // the newest model's failure rate. Risk weights apply from the space version that sets them.
 func TestGaps(t *testing.T) {
-	w, _ := firstParts(t)
+	w := firstParts(t)
 	var rows []loop.SampleRow
 	for i := range 8 { // two in the dark on plain ground, and the others by day
 		rows = append(rows, sample("parts-first", loop.Name{Round: 1, Index: uint64(i)}, loop.Code(min(1, i/2)), loop.Code(i/2%2*min(1, i/2))))

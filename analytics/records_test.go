@@ -16,7 +16,7 @@ func (r *records) Records() loop.Records { return loop.Records(*r) }
 // Analysts see how campaigns stand, what their slices have cost, and what gates let pass.
 func TestRecordsInSQL(t *testing.T) {
 	t.Parallel()
-	w, _ := firstParts(t)
+	w := firstParts(t)
 	s := w.spaces["parts"]
 
 	var rows []loop.SampleRow

@@ -4,7 +4,6 @@ package analytics
 
 import (
 	"bytes"
-	"encoding/json"
 	"flag"
 	"fmt"
 	"os"
@@ -12,27 +11,19 @@ import (
 	"strings"
 	"testing"
 	"text/template"
-	"unicode/utf8"
 
 	"hone/loop"
 )
 
 var update = flag.Bool("update", false, "write docs/sql.md anew")
 
-// docs/sql.md has the DuckDB comment of every table, view and column, and its example queries return the results
-// shown.
+// docs/sql.md has the DuckDB comment of every table, view and column.
 func TestSQLPage(t *testing.T) {
 	const page = "../docs/sql.md"
-	w, made := firstParts(t)
+	w := firstParts(t)
 	v := w.run(t.TempDir()).latest(w)
 	text, err := template.New("sql.md").Funcs(template.FuncMap{
 		"tables": func() string { return tablesOfPage(typesOf(t, v)) },
-		"ask": func(query string) (string, error) {
-			query = strings.ReplaceAll(query, "DIGEST", made.Digest.String())
-			answer, err := v.Query(t.Context(), query, 0, 0)
-			command := "hone sql \"" + strings.ReplaceAll(query, "\n", " \\\n  ") + "\""
-			return "```sh\n" + command + "\n```\n\n<!-- unchecked: the test that writes this page asks a world of its own -->\n```text\n" + shown(&answer) + "```", err
-		},
 	}).ParseFiles("testdata/sql.md")
 	if err != nil {
 		t.Fatal(err)
@@ -51,32 +42,6 @@ func TestSQLPage(t *testing.T) {
 	if got, err := os.ReadFile(page); err != nil || !bytes.Equal(got, want.Bytes()) {
 		t.Errorf("docs/sql.md is outdated (%v). Write it anew, and look at what changed:\n\tgo test -tags duckdb_arrow ./analytics -run TestSQLPage -update", err)
 	}
-}
-
-// shown is an answer as hone sql prints it: numbers stand on the right.
-func shown(answer *Result) string {
-	lines := make([]string, len(answer.Rows)+1)
-	for c, column := range answer.Columns {
-		cells, width, side := []string{column.Name}, 0, "-"
-		for _, row := range answer.Rows {
-			if _, number := row[c].(json.Number); number {
-				side = ""
-			}
-			cells = append(cells, fmt.Sprint(row[c]))
-		}
-
-		for _, cell := range cells {
-			width = max(width, utf8.RuneCountInString(cell))
-		}
-		for i, cell := range cells {
-			lines[i] += fmt.Sprintf("%"+side+"*s  ", width, cell)
-		}
-	}
-
-	for i := range lines {
-		lines[i] = strings.TrimRight(lines[i], " ") + "\n"
-	}
-	return strings.Join(lines, "")
 }
 
 // typesOf are the types of all columns, by table and name.
@@ -145,8 +110,8 @@ func tablesOfPage(types map[string]string) string {
 }
 
 // firstParts is a campaign after two rounds: its models fail in the dark on metal, less with
-// each version. It returns a sample that was made for that.
-func firstParts(t *testing.T) (*world, loop.SampleRow) {
+// each version.
+func firstParts(t *testing.T) *world {
 	w := newWorld(t)
 	level := func(name string, share float64) loop.Level { return loop.Level{Name: name, Target: share} }
 	s := &loop.Space{Name: "parts", Version: 1, Factors: []loop.Factor{
@@ -186,5 +151,5 @@ func firstParts(t *testing.T) (*world, loop.SampleRow) {
 	made := sample("parts-first", loop.Name{Round: 2, Component: 1, Index: 17}, 0, 1)
 	w.addPart(loop.SampleParts, s.Name, w.samples(s, made))
 	evaluate("2", 6, 14, 2, 3)
-	return w, made
+	return w
 }
