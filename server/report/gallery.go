@@ -68,6 +68,10 @@ type galleryLoader struct {
 	items  int
 }
 
+func newGalleryLoader(client *api.Client, o ExperimentOptions) *galleryLoader {
+	return &galleryLoader{client: client, ExperimentOptions: o, rounds: map[roundKey]*drawnRound{}}
+}
+
 type roundKey struct {
 	campaign string
 	round    int
@@ -119,7 +123,7 @@ func (l *galleryLoader) generated(
 	ctx context.Context, q *querier, title, condition string, size gallerySize,
 ) (gallery, error) {
 	a := q.arm
-	query := queries.Text("gallery_samples", a.schema, a.Name, condition, maxSampleBytes, size.images)
+	query := queries.Text("gallery_samples", a.schema, a.Name, condition, title+condition, maxSampleBytes, size.images)
 	rows, err := queryRows[generatedRow](ctx, q, query)
 	if err != nil || len(rows) == 0 {
 		return gallery{}, ignoreRefusal(err)

@@ -29,11 +29,11 @@ type experimentView struct {
 	Name        string
 	State       string
 	Campaigns   []campaignRow
-	Description deferred[fragment]
+	Description deferred[experimentParts]
 }
 
-// fragment is a part of a page that package report renders.
-type fragment struct{ HTML template.HTML }
+// experimentParts has an experiment's description or, until it has a verdict, its first samples.
+type experimentParts struct{ HTML, FirstSamples template.HTML }
 
 func loadExperiment(r *request) (page, error) {
 	name := r.PathValue("name")
@@ -50,14 +50,21 @@ func loadExperiment(r *request) (page, error) {
 	v := experimentView{Name: name, State: summary.State, Campaigns: lists.Map(members, newCampaignRow)}
 	key := []any{"experiment", name, r.query("arm"), summary.State, summary.Comparing, summary.Trainings}
 	loader := r.deferredLoader()
-	v.Description.load(loader, func(ctx context.Context) (fragment, error) {
-		return cachedCurrent(ctx, r, key, func(ctx context.Context) (fragment, error) {
-			html, err := r.describeExperiment(ctx, &summary)
-			return fragment{html}, err
+	v.Description.load(loader, func(ctx context.Context) (experimentParts, error) {
+		return cachedCurrent(ctx, r, key, func(ctx context.Context) (parts experimentParts, err error) {
+			parts.HTML, err = r.describeExperiment(ctx, &summary)
+			if err == nil && parts.HTML == "" {
+				parts.FirstSamples, err = report.FirstSamples(ctx, r.API, name, r.experimentOptions())
+			}
+			return parts, err
 		})
 	})
 	loader.wait()
 	return page{Title: name, JSON: "/v1" + experimentURL(name), Command: command("experiment", "show", name), Data: v}, nil
+}
+
+func (r *request) experimentOptions() report.ExperimentOptions {
+	return report.ExperimentOptions{Images: r.images, Linked: true}
 }
 
 // describeExperiment returns what the experiment's report shows, or "" if it has no verdict yet.
@@ -72,8 +79,7 @@ func (r *request) describeExperiment(ctx context.Context, summary *api.Experimen
 		_, fatal := comparison.Obstacle(err)
 		return "", fatal
 	}
-	options := report.ExperimentOptions{Images: r.images, Linked: true}
-	description, err := report.DescribeExperiment(ctx, r.API, summary, &verdict, options)
+	description, err := report.DescribeExperiment(ctx, r.API, summary, &verdict, r.experimentOptions())
 	if err != nil {
 		return "", err
 	}

@@ -123,3 +123,18 @@ func anchors(page string) map[string]bool {
 	}
 	return all
 }
+
+func TestTheTutorialShowsTheStartersFiles(t *testing.T) {
+	t.Chdir(root)
+	tutorial, err := os.ReadFile("docs/first-task.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, name := range []string{"space.yaml", "hone.yaml", "campaign.yaml"} {
+		file, err := os.ReadFile("examples/starter/" + name)
+		if err != nil || !bytes.Contains(tutorial, file) {
+			t.Errorf("the tutorial does not show the present %s (%v)", name, err)
+		}
+	}
+}

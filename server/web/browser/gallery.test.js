@@ -116,6 +116,17 @@ describe("an experiment's images", () => {
     await audit(page);
   });
 
+  test("an experiment shows its labelled samples before any model is trained", async (t) => {
+    const campaign = { name: "early", space: "parts", policy: "uniform", generator: "parts", samples: 4, rounds: 1 };
+    writeFileSync(join(cluster.dir, "early.yaml"), JSON.stringify(campaign));
+    await cluster.hone("experiment", "create", "early.yaml", "--arm", "other=hone");
+
+    const page = await open(t, browser, `${url}/experiments/early`);
+
+    await page.getByText("No verdict yet").waitFor();
+    await page.locator("#pictures .final .box").nth(3).waitFor();
+  });
+
   test("an erased sample leaves the page, with its render", async (t) => {
     const page = await open(t, browser, places.page());
     const inLowLight = page.locator(".sample-cell", { has: page.locator("dd", { hasText: "low" }) });
