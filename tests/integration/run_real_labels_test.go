@@ -96,7 +96,7 @@ func TestRunSaysWhetherSamplesAddToTheLabels(t *testing.T) {
 	requireOutput(t, stderr, "labels-alone has 23 real and 1 generated", "No example in own has b")
 	requireOutput(t, stdout, "labels-alone 25.0 %, control 80.0 %", "Synthetic data help")
 	page, _ := os.ReadFile(filepath.Join(dir, "report.html"))
-	requireOutput(t, string(page), "Synthetic data help", "the same labelled real examples")
+	requireOutput(t, string(page), "Synthetic data help", "the same 1 labelled real example", "to fill 50 %")
 
 	writeProjectFile(t, dir, "own/a/y.jpg", texturedJPEG(2, 90))
 	if result, _ := verdictOf(t, dir); result.Reused {

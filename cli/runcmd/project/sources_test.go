@@ -124,6 +124,7 @@ func TestDataToolsAndIgnoredFilesAreNotSources(t *testing.T) {
 		"env/site.py",
 		".git/index",
 		"photos/1.JPG",
+		"test/labels.cache",
 		"wandb/run/train.py",
 		"scratch/try.py",
 		"deep/table.tsv",
