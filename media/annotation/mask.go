@@ -140,6 +140,11 @@ func (p *Picture) addMask(mask *instanceMask) error {
 	}
 
 	if !mask.objectsListed { // drop the placeholders for values that no pixel has
+		for i, o := range p.Objects {
+			if o.Runs != nil {
+				p.MaskValues = append(p.MaskValues, i+1)
+			}
+		}
 		p.Objects = slices.DeleteFunc(p.Objects, func(o Object) bool { return o.Runs == nil })
 	}
 

@@ -17,6 +17,8 @@ type Picture struct {
 	// Class is the class of the whole image, or "" if the sample has no class file.
 	Class   string
 	Objects []Object
+	// MaskValues has each object's value in the mask, if no other file lists the objects.
+	MaskValues []int
 	// Kinds lists the kinds of the sample's files, sorted.
 	Kinds []Kind
 	// OutOfBounds counts the labels that Read clipped.

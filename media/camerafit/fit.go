@@ -113,9 +113,10 @@ func (f *fitter) hasScenes() bool { return f.sensor != nil && f.labels.Positions
 
 // takeSteps fits the parameters by simulation, until ctx ends.
 func (f *fitter) takeSteps(ctx context.Context) (notes []string) {
+	isZoomBounded := slices.ContainsFunc(f.parameters, func(p *parameter) bool { return p.Name == "zoom" && p.limits != nil })
 	for i, s := range f.stages {
 		for step := 0; step < steps && ctx.Err() == nil; step++ {
-			if i == 0 && step == framingCheckStep && f.dropUnsupportedFraming() {
+			if i == 0 && step == framingCheckStep && f.dropUnsupportedFraming() && !isZoomBounded {
 				notes = append(notes, "The real images do not show how the renders should be framed, "+
 					"so the camera varies the framing only mildly. To change it, pass --camera-set zoom=LOW..HIGH.")
 			}

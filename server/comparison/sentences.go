@@ -3,6 +3,7 @@ package comparison
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"hone/api"
@@ -114,6 +115,10 @@ func (r *Result) Scope() string {
 		"that takes at least %d seeds.", humanize.Count(r.Seeds, "run"), minSeeds)
 }
 
+// NothingLearned is the outlook if all models have scored 0.
+const NothingLearned = "Every model scored 0, so more seeds will not decide. Check that the samples' labels are right " +
+	"and have the test set's classes. Then train for longer, or from pretrained weights."
+
 // Outlook says what would decide an undecided result in a project. For a decided one it is "".
 func (r *Result) Outlook() string {
 	if r.Conclusion != Undecided || len(r.Runs) == 0 {
@@ -122,7 +127,10 @@ func (r *Result) Outlook() string {
 
 	command := fmt.Sprintf("hone run --seeds %d", r.Seeds+r.MoreSeeds)
 	more := humanize.Count(r.MoreSeeds, "more seed")
+	hasScore := slices.ContainsFunc(r.Runs, func(run api.PairedRun) bool { return run.Value != 0 || run.Control != 0 })
 	switch {
+	case !hasScore && r.Direction != loop.Lower:
+		return NothingLearned
 	case !r.HeldOut:
 		return "Only held-out examples give a verdict, so more seeds will not decide. " +
 			"Report a further evaluation set, of examples that neither train nor steer."

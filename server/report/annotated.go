@@ -19,8 +19,13 @@ import (
 func classColour(class string) color.RGBA {
 	h := fnv.New32a()
 	_, _ = h.Write([]byte(class))
-	// The hue is in sixths of the colour wheel. A channel is full within 1 of its own hue, and dimmest from 2 on.
-	hue := float64(h.Sum32()%360) / 60
+	return brightColour(int(h.Sum32() % 360))
+}
+
+// brightColour returns the colour at an angle on the colour wheel.
+func brightColour(degrees int) color.RGBA {
+	// The hue is in sixths of the wheel. A channel is full within 1 of its own hue, and dimmest from 2 on.
+	hue := float64(degrees%360) / 60
 	channel := func(at float64) uint8 { // at is the channel's hue: 0 for red, 2 for green, 4 for blue
 		distance := math.Abs(math.Mod(hue-at+9, 6) - 3)   // the shorter way round the wheel, from 0 to 3
 		return uint8(55 + 200*min(1, max(0, 2-distance))) // from 55 to 255
@@ -28,9 +33,8 @@ func classColour(class string) color.RGBA {
 	return color.RGBA{channel(0), channel(2), channel(4), 255}
 }
 
-// hexColour returns a class's colour as CSS writes it.
-func hexColour(class string) string {
-	colour := classColour(class)
+// hexColour returns a colour as CSS writes it.
+func hexColour(colour color.RGBA) string {
 	return fmt.Sprintf("#%02x%02x%02x", colour.R, colour.G, colour.B)
 }
 

@@ -140,8 +140,10 @@ func (e *Experiment) Answer() string {
 
 	var subject string
 	switch causes := e.causes(); {
-	case !e.IsHone() || len(causes) == 0:
+	case !e.IsHone():
 		subject = "the arm " + e.Arm
+	case len(causes) == 0:
+		subject = "Hone's arm"
 	case len(causes) == 1:
 		subject = causes[0]
 	default:

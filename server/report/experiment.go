@@ -208,11 +208,13 @@ func (e *Experiment) Next() step {
 			"check that the photographs or scores that steered are typical of the test examples.", e.ExportCommand}
 	case e.Summary.Project == "":
 		return step{Text: "To repeat a comparison over several seeds, run it as a project, with the key arms in hone.yaml."}
-	case !e.HeldOut:
+	case !e.HeldOut, e.Outlook == comparison.NothingLearned:
 		return step{Text: e.Outlook}
 	case isUnchanged && e.ByLikeness:
 		return step{Text: "Hone found no setting that brings the samples closer to the photographs. " +
 			"To gain more, let the generator vary something new, or add photographs of other conditions."}
+	case isUnchanged && len(e.Galleries) > 0 && e.Galleries[0].Items[0].Image == nil:
+		return step{Text: "Both models got nearly the same samples. To steer, report validation results by class."}
 	case isUnchanged:
 		return step{Text: "Both models got nearly the same samples. To steer, report validation results by class, " +
 			"or add a folder of real photographs to hone.yaml:", Command: "like: FOLDER"}

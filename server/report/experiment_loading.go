@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"html/template"
-	"math"
 	"strings"
 
 	"hone/api"
@@ -14,7 +13,6 @@ import (
 	"hone/loop/roundnote"
 	"hone/loop/space"
 	"hone/server/comparison"
-	"hone/server/describe"
 )
 
 // ExperimentOptions say how an experiment's page shows its samples.
@@ -112,11 +110,7 @@ func (e *Experiment) addAdvice(ctx context.Context, q *querier) error {
 		return ignoreRefusal(err)
 	}
 
-	advice := round.Decision.Advice
-	if advice != nil && e.Summary.Project != "" {
-		advice.Apply = "To follow this advice, edit space.yaml, and repeat hone run."
-	}
-	e.Advice = describe.Advice(advice, math.MaxInt)
+	e.Advice = e.describeAdvice(round.Decision.Advice)
 	e.Protections = roundnote.Protections(round.Decision.Notes, round.Decision.CodedNotes)
 	return nil
 }
@@ -139,20 +133,30 @@ func (e *Experiment) addClasses(ctx context.Context, loader *galleryLoader, q *q
 }
 
 // FirstSamples renders the images of an experiment without a verdict, so that a user can check the labels before the
-// trainings end. It returns "" if there are none yet.
-func FirstSamples(ctx context.Context, client *api.Client, name string, o ExperimentOptions) (template.HTML, error) {
-	control, err := openArm(ctx, client, arms.Campaign(name, arms.Control, 0))
-	if err != nil {
-		return "", ignoreRefusal(err)
-	}
+// trainings end.
+func FirstSamples(
+	ctx context.Context, client *api.Client, summary *api.ExperimentSummary, o ExperimentOptions,
+) (template.HTML, error) {
+	loader := newGalleryLoader(client, o)
+	var galleries []gallery
+	for _, name := range lists.Head(summary.Arms, 2) {
+		a, err := openArm(ctx, client, arms.Campaign(summary.Experiment, name, 0))
+		if failsReport(err) {
+			return "", err
+		}
+		if err != nil { // its campaign does not exist yet
+			continue
+		}
 
-	q := &querier{client: client, runSQL: client.OwnSQL, arm: control}
-	samples, err := newGalleryLoader(client, o).generated(ctx, q, "The control's first samples", "round = 1", mainGallery)
-	if err != nil || len(samples.Items) == 0 {
-		return "", err
+		q := &querier{client: client, runSQL: client.OwnSQL, arm: a}
+		samples, err := loader.generated(ctx, q, "The first samples of "+a.Name, "round = 1", mainGallery)
+		if err != nil {
+			return "", err
+		}
+		galleries = appendGallery(galleries, samples)
 	}
 
 	var out strings.Builder
-	err = experimentLayout.ExecuteTemplate(&out, "first-samples", samples)
+	err := experimentLayout.ExecuteTemplate(&out, "first-samples", galleries)
 	return template.HTML(out.String()), err
 }

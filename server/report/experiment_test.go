@@ -23,7 +23,7 @@ func TestTheAnswerCreditsEveryDifference(t *testing.T) {
 		training api.ExperimentTraining
 		own      armFacts
 	}{
-		{subject: "The arm hone"},
+		{subject: "Hone's arm"},
 		{subject: "Steering the generator", steering: steering},
 		{subject: "The camera", own: armFacts{camera: []cameraEffect{{Parameter: "blur"}}}},
 		{
@@ -126,5 +126,24 @@ func TestARenderIsShownOnlyIfItReproducesTheSample(t *testing.T) {
 	}
 	if renderAmong(other) != nil {
 		t.Error("another render with the same seed was shown")
+	}
+}
+
+func TestEachValueOfAMaskKeepsItsOwnColourOnAPage(t *testing.T) {
+	colours := palette{}
+	objectsOf := func(values ...byte) []drawnObject {
+		mask := image.NewGray(image.Rect(0, 0, 2, 2))
+		copy(mask.Pix, values)
+		var file bytes.Buffer
+		_ = png.Encode(&file, mask)
+		files := append(noiseImage(t, 2, 1), loop.Member{Ext: "mask.png", Bytes: file.Bytes()})
+		return colours.apply(newLabelledImage(files, 640)).Overlay.Objects
+	}
+
+	both := objectsOf(1, 3)
+	alone := objectsOf(3)
+
+	if both[0].Colour == both[1].Colour || alone[0].Colour != both[1].Colour || alone[0].Class != "mask 3" {
+		t.Errorf("got %+v and %+v", both, alone)
 	}
 }

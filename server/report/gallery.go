@@ -44,12 +44,14 @@ type galleryItem struct {
 
 type namedValue struct{ Name, Value string }
 
-// Shape names the CSS class whose cells suit the gallery's first sample.
+// Shape names the CSS classes whose cells suit the gallery's first sample.
 func (g gallery) Shape() string {
 	first := g.Items[0].Image
 	switch {
 	case first == nil:
 		return "of-texts"
+	case first.Size.X > 6*first.Size.Y:
+		return "of-lines long"
 	case first.Size.X > 2*first.Size.Y:
 		return "of-lines"
 	case first.IsSmall() && first.Overlay == nil:
@@ -64,12 +66,13 @@ func (g gallery) Shape() string {
 type galleryLoader struct {
 	client *api.Client
 	ExperimentOptions
-	rounds map[roundKey]*drawnRound
-	items  int
+	rounds  map[roundKey]*drawnRound
+	items   int
+	colours palette
 }
 
 func newGalleryLoader(client *api.Client, o ExperimentOptions) *galleryLoader {
-	return &galleryLoader{client: client, ExperimentOptions: o, rounds: map[roundKey]*drawnRound{}}
+	return &galleryLoader{client: client, ExperimentOptions: o, rounds: map[roundKey]*drawnRound{}, colours: palette{}}
 }
 
 type roundKey struct {
@@ -144,7 +147,7 @@ func (l *galleryLoader) generated(
 		}
 		item.describe(origin.space, api.Describe(origin.space, origin.scenario), a.config.QuotaBy)
 		if space.HasCamera(origin.space) {
-			item.Render = l.Images.render(sample, size.side, origin)
+			item.Render = l.colours.apply(l.Images.render(sample, size.side, origin))
 		}
 		return nil
 	})
@@ -163,7 +166,7 @@ func (l *galleryLoader) load(
 		position++
 
 		l.items++
-		item := &galleryItem{ID: fmt.Sprint("sample-", l.items), Image: l.Images.image(&sample, size.side)}
+		item := &galleryItem{ID: fmt.Sprint("sample-", l.items), Image: l.colours.apply(l.Images.image(&sample, size.side))}
 		if item.Image == nil {
 			item.Text = Excerpt(sample.Members, previewBytes/4)
 		}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/base64"
+	"fmt"
 	"html/template"
 	"image"
 	"image/jpeg"
@@ -64,6 +65,9 @@ func newLabelledImage(members []loop.Member, side int) *labelledImage {
 		out.Problem = err.Error()
 	} else if labels != nil {
 		out.Caption = cmp.Or(out.Caption, labels.Class)
+		for i, value := range lists.Head(labels.MaskValues, len(labels.Objects)) { // a mask alone may number classes
+			labels.Objects[i].Class = fmt.Sprint("mask ", value)
+		}
 		out.Objects = countObjects(labels.Objects)
 		if canDraw(labels, shown, file.Ext) {
 			out.Overlay = newOverlay(labels, shown.Bounds().Size())
@@ -79,13 +83,18 @@ func (l *labelledImage) IsSmall() bool { return max(l.Size.X, l.Size.Y) <= 2*pix
 // bytes estimates the memory that the image takes. l may be nil.
 func (l *labelledImage) bytes() int {
 	const bytesPerObject = 500
-	switch {
-	case l == nil:
+	if l == nil {
 		return bytesPerObject
-	case l.Overlay == nil:
-		return len(l.Source)
 	}
-	return len(l.Source) + len(l.Overlay.Masks) + bytesPerObject*len(l.Overlay.Objects)
+
+	total := len(l.Source)
+	if o := l.Overlay; o != nil {
+		total += bytesPerObject * len(o.Objects)
+		if o.objectAt != nil {
+			total += len(o.objectAt.Pix)
+		}
+	}
+	return total
 }
 
 // uprightSize returns the size of a decoded file after its EXIF orientation.

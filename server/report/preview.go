@@ -85,7 +85,7 @@ func countObjects(objects []annotation.Object) (out []api.ObjectCount) {
 	classes := lists.SortedKeys(counts)
 	lists.SortByDescending(classes, func(class string) int { return counts[class] })
 	for _, class := range lists.Head(classes, previewClasses) {
-		out = append(out, api.ObjectCount{Class: class, Count: counts[class], Colour: hexColour(class)})
+		out = append(out, api.ObjectCount{Class: class, Count: counts[class], Colour: hexColour(classColour(class))})
 	}
 	return out
 }

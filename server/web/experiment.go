@@ -28,6 +28,7 @@ func armURL(m api.Membership) string {
 type experimentView struct {
 	Name        string
 	State       string
+	Trainings   int
 	Campaigns   []campaignRow
 	Description deferred[experimentParts]
 }
@@ -47,14 +48,19 @@ func loadExperiment(r *request) (page, error) {
 	}
 	members := lists.Filter(list.Campaigns, func(c api.CampaignSummary) bool { return c.Membership.Experiment == name })
 
-	v := experimentView{Name: name, State: summary.State, Campaigns: lists.Map(members, newCampaignRow)}
+	v := experimentView{
+		Name:      name,
+		State:     summary.State,
+		Trainings: summary.Trainings,
+		Campaigns: lists.Map(members, newCampaignRow),
+	}
 	key := []any{"experiment", name, r.query("arm"), summary.State, summary.Comparing, summary.Trainings}
 	loader := r.deferredLoader()
 	v.Description.load(loader, func(ctx context.Context) (experimentParts, error) {
 		return cachedCurrent(ctx, r, key, func(ctx context.Context) (parts experimentParts, err error) {
 			parts.HTML, err = r.describeExperiment(ctx, &summary)
 			if err == nil && parts.HTML == "" {
-				parts.FirstSamples, err = report.FirstSamples(ctx, r.API, name, r.experimentOptions())
+				parts.FirstSamples, err = report.FirstSamples(ctx, r.API, &summary, r.experimentOptions())
 			}
 			return parts, err
 		})

@@ -2,6 +2,7 @@ package campaigns
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -12,6 +13,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	loopspace "hone/loop/space"
 	"hone/server/httpapi/route"
 	"hone/spec"
 )
@@ -60,7 +62,7 @@ func (c *routes) showRound(ctx context.Context, in *showRoundRequest) (api.Round
 	for {
 		changed := c.Node.Changed()
 		var out api.Round
-		var space state.SpaceVersion
+		var document string
 		var ready bool
 		var err error
 		c.View(ctx, func(s *state.State) {
@@ -68,7 +70,7 @@ func (c *routes) showRound(ctx context.Context, in *showRoundRequest) (api.Round
 			if ok {
 				// A round that ended empty is never published, so waiting for it would not help.
 				ready = leader.Published(s, in.Name, &round) || leader.EndedEmpty(s, in.Name, &round)
-				space, _ = s.Space(round.Decided.Space, round.Decided.Round.SpaceVersion)
+				document = editedDocument(s, round.Decided.Space, round.Decided.Round.SpaceVersion)
 			}
 			if ready || timedOut {
 				out, err = decidedRound(s, &in.RoundPath)
@@ -81,7 +83,7 @@ func (c *routes) showRound(ctx context.Context, in *showRoundRequest) (api.Round
 		})
 
 		if ready || timedOut || err != nil {
-			addEdits(out.Decision, space.Document)
+			addEdits(out.Decision, document)
 			return out, err
 		}
 
@@ -148,6 +150,22 @@ func decidedRound(s *state.State, in *RoundPath) (api.Round, error) {
 		out.Decision.Notes = append(partialEvaluationNotes(s, round.Decided.Models), out.Decision.Notes...)
 	}
 	return out, nil
+}
+
+// editedDocument returns the document to whose lines the advice on a space refers. A project's camera is added to the
+// version that the user wrote, which moves its lines.
+func editedDocument(s *state.State, name string, version int) string {
+	stored, ok := s.Space(name, version)
+	if !ok {
+		return ""
+	}
+	for earlier := version - 1; earlier > 0 && loopspace.HasCamera(stored.Space); earlier-- {
+		base, ok := s.Space(name, earlier)
+		if ok && strings.HasPrefix(stored.Space.Description, loopspace.CameraDescription(base.Space)) {
+			return base.Document
+		}
+	}
+	return stored.Document
 }
 
 // addEdits completes a decision's advice with the edits of the space's document. Call it outside a view of the state:

@@ -213,7 +213,7 @@ func (c *routes) simulateFuture(ctx context.Context, sim *simulationInputs, roun
 
 	if sim.campaign.Round >= sim.campaign.Campaign.Rounds || sim.campaign.State != state.Running {
 		out.Unpredicted = append(out.Unpredicted,
-			fmt.Sprintf("The campaign is %s after %d rounds: the simulation shows further rounds of the same size, as if it were extended.",
+			fmt.Sprintf("The campaign is %s after round %d: the simulation shows further rounds of the same size, as if it were extended.",
 				sim.campaign.State, sim.campaign.Round))
 	}
 	return sim.withNames(out, sim.query.Models), err

@@ -62,7 +62,7 @@ train_once: control`,
     assert.deepEqual(await headings(page), [
       "Steering the generator, together with any difference in training, made the model worse.",
       "How Hone differs from the control",
-      "Real and generated samples",
+      "The samples",
       "What Hone changed",
       "Advice on the space",
       "What got better, and what got worse",

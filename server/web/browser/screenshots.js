@@ -48,7 +48,7 @@ const scenes = {
   starter: {
     start: starter,
     views: { starter: "/experiments/parts" },
-    pictures: { "docs/web-starter.png": ["starter", "light"] },
+    pictures: { "docs/web-starter.png": ["starter", "light", 1280, verdictWithSamples] },
   },
   belt: {
     start: belt,
@@ -64,7 +64,7 @@ const scenes = {
       "docs/web-samples.jpg": ["samples", "light"],
       "docs/web-decisions.png": ["decisions", "light"],
       "docs/web-mixture.png": ["mixture", "light", 1000, (page) => page.locator("#mixture")],
-      "docs/web-slice.jpg": ["failing", "light"],
+      "docs/web-slice.jpg": ["failing", "light", 1100, sliceWithSamples],
       "docs/web-review.jpg": ["review", "dark"],
       "docs/web-sql.png": ["sql", "light"],
     },
@@ -73,7 +73,7 @@ const scenes = {
     start: handwriting,
     views: { experiment: "/experiments/digits", digits: "/campaigns/digits.hone", fixed, labelling },
     pictures: {
-      "docs/web-experiment.png": ["experiment", "light"],
+      "docs/web-experiment.png": ["experiment", "light", 1280, verdictWithSamples],
       "docs/web-fixed.png": ["fixed", "light"],
       "docs/web-labelling.png": ["labelling", "light", 1000],
       "docs/loop.png": ["experiment", "light", 1000, drawLoop],
@@ -201,6 +201,23 @@ function camera() {
     }),
   );
   return project(cluster, "1");
+}
+
+// endBelow makes the window end below an element.
+async function endBelow(page, selector) {
+  const { y, height } = await page.locator(selector).boundingBox();
+  await page.setViewportSize({ width: page.viewportSize().width, height: Math.round(y + height + 12) });
+  return page;
+}
+
+function verdictWithSamples(page) {
+  return endBelow(page, "#pictures");
+}
+
+// sliceWithSamples hides the failed examples, because simulated outcomes have no images.
+async function sliceWithSamples(page) {
+  await page.addStyleTag({ content: "#column-0 { display: none; }" });
+  return endBelow(page, "#beside");
 }
 
 async function enlargeSample(page) {
