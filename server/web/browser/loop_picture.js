@@ -33,14 +33,14 @@ export async function drawLoop(page) {
   const [control, hone] = await page.locator("#verdict dd").allInnerTexts();
   const unsteered = await firstOfEachDigit(page, "/campaigns/digits.hone/samples?round=1&");
   const real = await firstOfEachDigit(page, "/datasets/handwritten/latest?");
-  const steered = await firstOfEachDigit(page, "/campaigns/digits.hone/samples?round=4&");
+  const best = await firstOfEachDigit(page, "/datasets/digits.hone/latest?sort=-score&");
 
   const step = (title, text, sources) =>
     `<section><h2>${title}</h2><p>${text}</p><div class="images">${sources.map((source) => `<img src="${source}">`).join("")}</div></section>`;
   const steps = [
     step("1. Generate", "Your generator starts from wide ranges of its parameters.", unsteered),
     step("2. Train and score", "Your model compares the samples with real images.", real),
-    step("3. Steer", "Hone generates more of what helps, and picks images to label.", steered),
+    step("3. Steer", "Hone generates more samples like these, which scored best.", best),
   ];
 
   await page.goto("about:blank"); // ends the live updates
