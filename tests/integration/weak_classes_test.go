@@ -38,14 +38,14 @@ func TestThePageLeadsFromAWeakClassToItsSamples(t *testing.T) {
 	}
 
 	const samples = "/campaigns/x.hone/samples"
-	c.page("/experiments/x?wait=1", "map 0.2", "6 extra", "0.4 → 0.6", samples+"?weak_class=hex_nut")
+	c.page("/experiments/x?wait=1", "map 0.2", "6 extra", "0.4000 → 0.6000", samples+"?weak_class=hex_nut")
 	c.page(samples+"?weak_class=hex_nut&wait=1", "6 samples")
 	list, err := c.client.ListSamples(c.ctx, "x.hone", api.SampleFilter{WeakClass: "hex_nut"})
 	if err != nil || len(list.Samples) != 6 {
 		t.Fatalf("got %+v, %v; want the six extra samples", list, err)
 	}
 	c.page(samples+"/"+list.Samples[0].Sample+"?wait=1", "weak on class hex_nut, which has map 0.2")
-	c.expect("report x.hone --to -", cmdutil.ExitOK, "6 extra", "0.4 → 0.6")
+	c.expect("report x.hone --to -", cmdutil.ExitOK, "6 extra", "0.4000 → 0.6000")
 	c.expect("round replay x.hone", cmdutil.ExitOK)
 
 	causes, err := c.client.SQL(c.ctx, fmt.Sprintf(
@@ -55,7 +55,7 @@ func TestThePageLeadsFromAWeakClassToItsSamples(t *testing.T) {
 	}
 
 	model := c.loadPage("/models/x.hone@2?vs=x.control@2&wait=1")
-	if !strings.Contains(model, "0.4 → 0.6") || strings.Contains(model, "(class)") {
+	if !strings.Contains(model, "0.4000 → 0.6000") || strings.Contains(model, "(class)") {
 		t.Errorf("the model's page should have the figures of the classes, and not list them as examples:\n%s", model)
 	}
 }
