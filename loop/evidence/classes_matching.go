@@ -48,7 +48,7 @@ func MatchClasses(levels, labels []string) []int {
 	similar := map[string][]int{}
 	for i, level := range levels {
 		exact[level] = i
-		key := normalizeClass(level)
+		key := ClassKey(level)
 		similar[key] = append(similar[key], i)
 	}
 
@@ -56,15 +56,18 @@ func MatchClasses(levels, labels []string) []int {
 		if level, ok := exact[label]; ok {
 			return level
 		}
-		if found := similar[normalizeClass(label)]; len(found) == 1 {
+		if found := similar[ClassKey(label)]; len(found) == 1 {
 			return found[0]
 		}
 		return -1
 	})
 }
 
-// normalizeClass lowers a name's case and removes its separators. A number keeps its sign and point, but 3.0 becomes 3.
-func normalizeClass(name string) string {
+// ClassKey is equal for the spellings of a class. It lowers a name's case and removes its separators. A name without
+// letters keeps its sign and point, but 3.0 becomes 3. Stored rounds depend on this rule (I4).
+//
+// Distinct classes, such as a and A, may share a key, so compare exact names first, as [MatchClasses] does.
+func ClassKey(name string) string {
 	if !strings.ContainsFunc(name, unicode.IsLetter) {
 		return strings.TrimSuffix(name, ".0")
 	}
