@@ -246,9 +246,7 @@ func (g *fingerprinter) comparedMembers(s *Sample) ([]loop.Member, error) {
 // suffix returns the last part of a member's name, such as ".png".
 func suffix(m loop.Member) string { return path.Ext("." + m.Ext) }
 
-func isImage(m loop.Member) bool {
-	return slices.Contains(imagefile.Extensions, strings.TrimPrefix(suffix(m), "."))
-}
+func isImage(m loop.Member) bool { return imagefile.HasExtension(m.Ext) }
 
 // verifyFingerprint checks the row of a sample that another process judged. Without a valid fingerprint the sample
 // would be published unchecked, or would make every one of the leader's checks for duplicates fail.

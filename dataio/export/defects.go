@@ -10,8 +10,6 @@ import (
 	"math"
 	"math/rand/v2"
 	"os"
-	"slices"
-	"strings"
 
 	"hone/api"
 	"hone/internal/humanize"
@@ -84,9 +82,7 @@ func imageHash(members []loop.Member) uint64 {
 }
 
 // isImage reports whether a file's name declares an image.
-func isImage(m loop.Member) bool {
-	return slices.Contains(imagefile.Extensions, m.Ext[strings.LastIndexByte(m.Ext, '.')+1:])
-}
+func isImage(m loop.Member) bool { return imagefile.HasExtension(m.Ext) }
 
 // defects summarises a version's samples in constant memory.
 type defects struct {

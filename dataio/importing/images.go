@@ -47,7 +47,10 @@ type Images struct {
 // maxStoredPixels limits all uploaded images together. It admits 250 photographs of 1024 x 768.
 const maxStoredPixels = neighbours.MaxReal * 256 * 256
 
-var imageExtensions = []string{".png", ".jpg", ".jpeg", ".jpe", ".jfif", ".webp", ".tif", ".tiff", ".bmp"}
+// isPhotograph excludes GIFs, whose 256 colours would make a poor reference.
+func isPhotograph(file string) bool {
+	return imagefile.HasExtension(file) && folder.Type(file) != "gif"
+}
 
 // thumbnailFolder matches the start of a path up to a folder in which a gallery keeps small copies. Unlike a system
 // folder, such a folder is reported, and hone import reads it: its name may be that of a class.
@@ -63,7 +66,7 @@ func FindImages(ctx context.Context, dir string) (*Images, error) {
 		switch thumbnails := thumbnailFolder.FindString(path); {
 		case thumbnails != "":
 			images.Ignored = lists.AppendUnique(images.Ignored, thumbnails+" (thumbnails)")
-		case slices.Contains(imageExtensions, strings.ToLower(filepath.Ext(path))):
+		case isPhotograph(path):
 			found = append(found, path)
 		default:
 			images.Ignored = append(images.Ignored, path)

@@ -19,6 +19,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/media/imagefile"
 	"hone/spec"
 )
 
@@ -173,7 +174,7 @@ func (s *Source) hasFileName(values map[string]any) bool {
 }
 
 // mediaFile matches the names of common media files. It recognises a path whose file is not below the current root.
-var mediaFile = regexp.MustCompile(`(?i)^\S+\.(png|jpe?g|jpe|jfif|gif|bmp|webp|tiff?|wav|flac|mp[34]|npy|txt)$`)
+var mediaFile = regexp.MustCompile(`(?i)^\S+\.(wav|flac|mp[34]|npy|txt|` + strings.Join(imagefile.Extensions, "|") + `)$`)
 
 // noteUnmatchedFactors adds a note if some factors have no column while unused columns remain that may correspond to
 // them.

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"hone/internal/lists"
+	"hone/media/imagefile"
 )
 
 // This file finds the files of a project that may be code or configuration, and identifies their versions. The type
@@ -28,7 +29,7 @@ var (
 		`.py .pyx .sh .bash .r .jl .lua .rb .pl .js .cjs .mjs .ts .go .rs .c .cc .cpp .cu .h .hpp .java .m`)
 	// configExtensions mark configuration, which programs often find without naming it.
 	configExtensions = strings.Fields(`.yaml .yml .toml .ini .cfg .conf .env .gin`)
-	imageExtensions  = strings.Fields(`.png .jpg .jpeg .jfif .gif .bmp .tif .tiff .webp`)
+	imageExtensions  = lists.Map(imagefile.Extensions, func(extension string) string { return "." + extension })
 	// scratchExtensions mark caches, logs, and the files of editors and compilers.
 	scratchExtensions = strings.Fields(`.cache .log .out .err .pyc .swp .swo .tmp .bak .orig`)
 	// otherExtensions mark files that are neither code nor configuration: those above, and sound, arrays, checkpoints
@@ -187,4 +188,4 @@ func isOwnStream(file fs.FileInfo) bool {
 }
 
 // IsImageFile reports whether a file has the extension of an image.
-func IsImageFile(name string) bool { return hasExtension(name, imageExtensions) }
+func IsImageFile(name string) bool { return imagefile.HasExtension(name) }
