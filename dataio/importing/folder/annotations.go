@@ -25,6 +25,10 @@ const (
 	FormatKITTI       = "KITTI"
 	FormatBasicWriter = "Replicator's BasicWriter"
 	FormatSOLO        = "Unity's SOLO"
+	FormatLabelMe     = "LabelMe"
+	FormatCVAT        = "CVAT"
+	FormatHuggingFace = "Hugging Face"
+	FormatBoxTable    = "a table of boxes"
 )
 
 // Annotations are the labelled images of a folder.
@@ -35,6 +39,8 @@ type Annotations struct {
 	Files map[string]bool
 	// ListsImages is set if those files name the images, so that any other image is no example.
 	ListsImages bool
+	// LeftOut counts the shapes and rows that cannot be used. The caller must show it.
+	LeftOut Omissions
 }
 
 // Annotated is an image with its labels, in the form that an import stores.
@@ -97,6 +103,10 @@ var readers = []struct {
 	{FormatVOC, readVOC},
 	{FormatKITTI, readKITTI},
 	{FormatYOLO, readYOLOFiles},
+	{FormatLabelMe, readLabelMe},
+	{FormatCVAT, readCVAT},
+	{FormatHuggingFace, readHuggingFace},
+	{FormatBoxTable, readBoxTables},
 }
 
 // ReadAnnotations reads the objects that a folder's files locate in its images, at any depth. It returns nil if the

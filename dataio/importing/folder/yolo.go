@@ -85,7 +85,7 @@ func readYOLOFiles(s *Search) (*Annotations, error) {
 		return nil, err
 	}
 	files, certain := s.labelFiles("txt", yoloLine.MatchString)
-	if len(certain) == 0 && !s.seemsToBeYOLO(names != nil) {
+	if len(certain) == 0 && (!s.seemsToBeYOLO(names != nil) || len(s.boxTables()) > 0) {
 		return nil, nil
 	}
 	images, labels, err := s.pairLabels(files, certain)

@@ -1,0 +1,170 @@
+package folder
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"hone/internal/lists"
+)
+
+// boxForm says what the numbers of a row mean.
+type boxForm int
+
+const (
+	twoCorners boxForm = iota
+	fourCorners
+	cornerAndSize
+	centreAndSize
+	// pointAndSize may be either of the last two.
+	pointAndSize
+)
+
+// boxForms has the headings of each form, of which the first that fits counts. A size follows in two further columns.
+var boxForms = []struct {
+	form     boxForm
+	headings []string
+}{
+	{fourCorners, []string{"x1 y1 x2 y2 x3 y3 x4 y4", "x0 y0 x1 y1 x2 y2 x3 y3"}},
+	{twoCorners, []string{
+		"xmin ymin xmax ymax", "minx miny maxx maxy", "left top right bottom", "xtl ytl xbr ybr", "x0 y0 x1 y1", "x1 y1 x2 y2",
+	}},
+	{cornerAndSize, []string{"xmin ymin", "minx miny", "left top", "x0 y0", "x1 y1", "bboxx bboxy"}},
+	{centreAndSize, []string{"xcenter ycenter", "xcentre ycentre", "centerx centery", "centrex centrey", "cx cy", "xc yc"}},
+	{pointAndSize, []string{"x y"}},
+}
+
+// boxHeader has the columns of a table of boxes. An absent one is -1 or nil.
+type boxHeader struct {
+	row
+	separator          rune
+	form               boxForm
+	coordinates        []int
+	imageSize          []int
+	file, class, angle int
+}
+
+// findBoxHeader returns the row, among the first few, that names the coordinates of a box, or nil.
+func findBoxHeader(text string) *boxHeader {
+	const maxLines = 6 // a title may precede it
+	for i, line := range lists.Head(splitLines(text), maxLines) {
+		if !strings.ContainsAny(line, "xXlL") { // every form has one of these, and YOLO's many files have none
+			continue
+		}
+		for _, separator := range separators {
+			for _, r := range csvRows(strings.TrimLeft(line, "# "), separator) {
+				h := &boxHeader{row: row{i + 1, r.cells}, separator: separator}
+				if h.findCoordinates() {
+					return h
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// columnsOf returns the columns for the first list of headings that the header has, with one of the prefixes.
+func (h *boxHeader) columnsOf(prefixes []string, alternatives ...string) []int {
+	headings := lists.Map(h.cells, heading)
+	for _, prefix := range prefixes {
+		for _, names := range alternatives {
+			columns := lists.Map(strings.Fields(names), func(name string) int { return slices.Index(headings, prefix+name) })
+			if slices.Min(columns) >= 0 {
+				return columns
+			}
+		}
+	}
+	return nil
+}
+
+func (h *boxHeader) findCoordinates() bool {
+	if len(h.cells) < 4 {
+		return false
+	}
+	ofBox := []string{"bbox", "box", ""}
+	size := h.columnsOf(ofBox, "w h", "width height")
+	for _, candidate := range boxForms {
+		h.form = candidate.form
+		h.coordinates = h.columnsOf(ofBox, candidate.headings...)
+		switch {
+		case len(h.coordinates) > 2:
+			h.imageSize = h.columnsOf([]string{"image", "img", ""}, "width height")
+			return true
+		case h.coordinates != nil && size != nil:
+			h.imageSize = h.columnsOf([]string{"image", "img"}, "width height")
+			h.coordinates = append(h.coordinates, size...)
+			return true
+		}
+	}
+	return false
+}
+
+// findOthers finds the remaining columns. It fails if the header allows two readings.
+func (h *boxHeader) findOthers() error {
+	if h.form == pointAndSize {
+		return errors.New("x and y may be the top left corner of a box, or its centre: " +
+			"name those columns xmin and ymin, or x_center and y_center")
+	}
+	for _, column := range h.coordinates {
+		if _, err := h.column("coordinate", []string{heading(h.cells[column])}); err != nil {
+			return err
+		}
+	}
+
+	var fileErr, classErr, angleErr error
+	h.file, fileErr = h.column("image", slices.Collect(slices.Chunk(fileHeadings, 1))...)
+	h.class, classErr = h.column("class", slices.Concat(classHeadings, [][]string{{"name", "object", "type", "cls"}})...)
+	h.angle, angleErr = h.column("angle", []string{"angle", "rotation", "theta"})
+	if classErr == nil && h.class < 0 {
+		classErr = errors.New("no column has the class: name one label")
+	}
+	return cmp.Or(fileErr, classErr, angleErr)
+}
+
+// numbers returns some cells of a row, or nil unless all are finite numbers.
+func (h *boxHeader) numbers(r row, columns ...int) []float64 {
+	numbers, _ := parseNumbers(lists.Map(columns, func(column int) string {
+		if h.separator == ',' {
+			return r.cell(column)
+		}
+		return strings.Replace(r.cell(column), ",", ".", 1)
+	}))
+	if sum := lists.Sum(numbers); math.IsNaN(sum) || math.IsInf(sum, 0) {
+		return nil
+	}
+	return numbers
+}
+
+// parse reads a row. One without a class and coordinates stands for an image without objects.
+func (h *boxHeader) parse(r row) (boxRow, error) {
+	b := boxRow{
+		line:        r.line,
+		image:       r.cell(h.file),
+		class:       strings.TrimSpace(r.cell(h.class)),
+		isClassID:   strings.HasSuffix(heading(h.cells[h.class]), "id"),
+		form:        h.form,
+		coordinates: h.numbers(r, h.coordinates...),
+	}
+	written := row{cells: lists.Map(h.coordinates, r.cell)}
+	beyondHeader := row{cells: r.cells[min(len(r.cells), len(h.cells)):]}
+	switch {
+	case beyondHeader.hasContent():
+		return b, fmt.Errorf("line %d has more columns than the header: quote the cells that contain %q", r.line, h.separator)
+	case b.coordinates == nil && (written.hasContent() || b.class != ""):
+		return b, fmt.Errorf("line %d has the coordinates %q: write a number for each", r.line, written.cells)
+	case len(b.coordinates) == 4 && h.form != twoCorners && lists.Sum(h.numbers(r, h.angle)) != 0:
+		return b, fmt.Errorf("line %d has an angle: write a rotated box as its corners x1, y1 to x4, y4", r.line)
+	}
+
+	// Beside corners, width and height are those of the image, unless they are those of the box.
+	if size := h.numbers(r, h.imageSize...); size != nil && b.coordinates != nil {
+		own := b.shape(1, 1).Box
+		if math.Abs(own[2]-size[0]) > 1 || math.Abs(own[3]-size[1]) > 1 {
+			b.imageSize = size
+		}
+	}
+	return b, nil
+}
