@@ -58,7 +58,7 @@ func (r *reader) findImages() {
 // readClasses reads a list of files with their classes, or else a folder for each class.
 func (r *reader) readClasses() error {
 	r.Images = r.ofTypes(imagefile.Extensions...)
-	classes, err := r.readList()
+	classes, err := r.readList("class")
 	if err == nil && classes == nil {
 		classes, err = r.readClassFolders()
 	}
@@ -169,7 +169,7 @@ func (r *reader) readFiles() error {
 	r.Names, _, _ = folder.ReadYOLO(r.Dir) // without them, text files are transcriptions
 
 	classes, classErr := r.readClassFolders()
-	texts, listErr := r.readList()
+	texts, listErr := r.readList("text")
 	samples, err := r.groupFiles()
 	if err := cmp.Or(classErr, listErr, err); err != nil {
 		return err
