@@ -10,6 +10,7 @@ import (
 	"iter"
 
 	"hone/loop"
+	spaces "hone/loop/space"
 )
 
 // A calibrated gate only scores samples, and the stage sets the thresholds: it scores a reference dataset of valid
@@ -121,10 +122,8 @@ func CalibrationParameters() []loop.GateParameter {
 
 // ClassFactor returns the index of the factor named "class" or else "label", or -1.
 func ClassFactor(space *loop.Space) int {
-	if f := space.Factor("class"); f >= 0 {
-		return f
-	}
-	return space.Factor("label")
+	exists := func(name string) bool { return space.Factor(name) >= 0 }
+	return space.Factor(spaces.ClassFactor(spaces.ClassForStatistics, "" /* quotaBy */, exists))
 }
 
 // References reads the datasets that gates' parameters name.

@@ -118,10 +118,11 @@ type Export struct {
 	wrotePolygons bool
 	// wroteClasses has the classes by their numbers in the annotation files.
 	wroteClasses map[int]string
-	// classFactor names the factor that gives an image's class, if that is not the factor label.
-	classFactor string
+	// quotaBy is that key of the campaign. classFactor is nil until a sample has needed it for its class.
+	quotaBy     string
+	classFactor *string
 	defects     defects
-	// validation and warn are set only for a [Folder].
+	// validation is set only for a [Folder].
 	validation *validationSet
 	warn       func(warning string)
 }
@@ -191,6 +192,7 @@ func (e *Export) Close() { _ = e.target.close() }
 // cancellation the completed shards remain, and running the same export again resumes after them.
 func (e *Export) Run(ctx context.Context, p Progress) (*Description, error) {
 	e.progress = p
+	e.warn = func(warning string) { p.Note("Warning: %s", warning) }
 	out, err := e.run(ctx)
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		disk := e.options.Dir
@@ -238,7 +240,8 @@ func (e *Export) run(ctx context.Context) (*Description, error) {
 		return nil, err
 	}
 
-	if e.options.Format == imageFolder && e.dataset.Campaign != "" {
+	hasClasses := e.options.Format == imageFolder || e.options.Format == plainFiles
+	if hasClasses && e.dataset.Campaign != "" {
 		campaign, err := e.client.Campaign(ctx, e.dataset.Campaign)
 		var keys struct {
 			QuotaBy string `yaml:"quota_by"`
@@ -246,7 +249,7 @@ func (e *Export) run(ctx context.Context) (*Description, error) {
 		if err := cmp.Or(err, yaml.Unmarshal([]byte(campaign.Document), &keys)); err != nil {
 			return nil, err
 		}
-		e.classFactor = keys.QuotaBy
+		e.quotaBy = keys.QuotaBy
 	}
 
 	wasComplete := e.target.done && len(damaged) == 0

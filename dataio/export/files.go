@@ -1,7 +1,6 @@
 package export
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -23,10 +22,12 @@ import (
 //	masks/KEY.png    mask.png
 //	NAME/KEY.EXT     any other NAME.EXT
 //	labels.txt       a line for each sample with text.txt: the path of its image or sound, a tab, and the text
+//	classes.tsv      the same for each sample with a class, from class.txt or from its scenario
 const (
-	plainFiles = "files"
-	textsFile  = "labels.txt"
-	textMember = "text.txt"
+	plainFiles  = "files"
+	textsFile   = "labels.txt"
+	classesFile = "classes.tsv"
+	textMember  = "text.txt"
 )
 
 // filesWriter writes each member to its own file, and a shard that lists them.
@@ -43,6 +44,7 @@ func (w *filesWriter) write(group []entry, _ []string) error {
 			Weight:  jsonFloat(item.row.Weight),
 			MadeBy:  item.row.MadeBy,
 			Example: item.row.Example,
+			Class:   w.e.classOf(item.row, annotation.StatedClass(item.sample.Members)),
 			Others:  map[string]loop.Digest{},
 		}
 
@@ -113,28 +115,33 @@ func pathOfMember(key, member string, isImage bool) string {
 // oneLine keeps a text on its line of the list.
 var oneLine = strings.NewReplacer("\r\n", " ", "\n", " ", "\r", " ")
 
-// finishFiles writes the list of texts, if any sample has one.
+// finishFiles writes the lists of texts and of classes, unless they would be empty.
 func finishFiles(_ context.Context, e *Export) error {
-	var list bytes.Buffer
+	var texts, classes []byte
 	broken := 0
 	for record, err := range e.target.imageRecords(e.target.shards...) {
 		if err != nil {
 			return err
 		}
-		if record.Text == nil {
-			continue
+		if record.Class != "" {
+			classes = fmt.Appendf(classes, "%s\t%s\n", record.File, oneLine.Replace(record.Class))
 		}
-
-		text := strings.TrimRight(strings.TrimPrefix(*record.Text, "\uFEFF"), "\r\n")
-		broken += boolToInt(strings.ContainsAny(text, "\r\n"))
-		fmt.Fprintf(&list, "%s\t%s\n", record.File, oneLine.Replace(text))
+		if record.Text != nil {
+			text := strings.TrimRight(strings.TrimPrefix(*record.Text, "\uFEFF"), "\r\n")
+			broken += boolToInt(strings.ContainsAny(text, "\r\n"))
+			texts = fmt.Appendf(texts, "%s\t%s\n", record.File, oneLine.Replace(text))
+		}
 	}
 
-	if list.Len() == 0 {
-		return nil
-	}
 	if broken > 0 {
 		e.progress.Note("%d texts have line breaks, which are spaces in %s. The folder text has the originals.", broken, textsFile)
 	}
-	return writeAtomic(filepath.Join(e.target.dir, textsFile), list.Bytes())
+	return cmp.Or(e.writeList(textsFile, texts), e.writeList(classesFile, classes))
+}
+
+func (e *Export) writeList(name string, lines []byte) error {
+	if len(lines) == 0 {
+		return nil
+	}
+	return writeAtomic(filepath.Join(e.target.dir, name), lines)
 }

@@ -33,7 +33,7 @@ const (
 // it moves on to the next version, and then downloads and writes only the new samples.
 type Folder struct {
 	Dir, Format string
-	// ClassFactor names the factor that gives an image's class, unless the sample has a file class.txt.
+	// ClassFactor names the factor that gives a sample's class, unless the sample has a file class.txt.
 	ClassFactor string
 	// Levels are that factor's levels, sorted. Each gets a folder, even while it has no sample.
 	Levels []string
@@ -116,7 +116,8 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 	e.target = &target{dir: f.Dir, metadataDir: f.Dir + aboutSuffix, format: formats[f.Format]}
 	e.target.head.Dataset = header.Dataset
 	e.target.head.Format = f.Format
-	e.classFactor = f.ClassFactor
+	e.quotaBy = f.ClassFactor
+	e.warn = f.Warn
 	if f.Format == imageFolder {
 		e.target.dir = f.classDir("")
 	}
@@ -258,7 +259,6 @@ func (f *Folder) writeIndex(ctx context.Context, e *Export, keys []string) error
 	}
 
 	e.validation = validation
-	e.warn = f.Warn
 	if f.hasLabelsAlone() { // the warnings would be about the classes of samples
 		e.warn = func(string) {}
 	}

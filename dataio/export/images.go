@@ -50,6 +50,8 @@ type imageRecord struct {
 	// In the format files, Others has the digests of the sample's further files, and Text the content of its text.txt.
 	Others map[string]loop.Digest `json:"others,omitempty"`
 	Text   *string                `json:"text,omitempty"`
+	// Class is set only in that format too.
+	Class string `json:"class,omitempty"`
 }
 
 // clip restricts the objects to the image. It affects only labels that were imported from COCO or YOLO: all others were
@@ -106,7 +108,7 @@ func (w *imageWriter) writePicture(row *api.Row, annotated *annotation.Picture, 
 	class := ""
 	var err error
 	if w.e.options.Format == imageFolder {
-		class, err = w.e.classOf(row, annotated)
+		class, err = w.e.classFolderOf(row, annotated)
 	} else if annotated == nil || (!labelled && !imported) {
 		err = w.e.unlabelledError()
 	}
@@ -151,15 +153,13 @@ func (t *target) imageRoot() string {
 	return filepath.Join(t.dir, imagesDir)
 }
 
-// classOf returns the folder of a sample's image, which is nil if it has none.
-func (e *Export) classOf(row *api.Row, image *annotation.Picture) (string, error) {
+// classFolderOf returns the folder of a sample's image, which is nil if it has none.
+func (e *Export) classFolderOf(row *api.Row, image *annotation.Picture) (string, error) {
 	if image == nil {
 		return "", errors.New("it has no image, such as image.png: choose another format")
 	}
 
-	factor := cmp.Or(e.classFactor, "label")
-	level, _ := row.Scenario[factor].(string)
-	class := cmp.Or(image.Class, row.Labels[factor], level)
+	class := e.classOf(row, image.Class)
 	switch {
 	case class == "":
 		return "", errors.New("it has no class: name the class factor in quota_by, or write class.txt")

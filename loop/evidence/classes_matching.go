@@ -11,7 +11,7 @@ import (
 
 // ClassFactor returns the factor or derived label whose levels the distinct labels name, or "" if there is none.
 //
-// The one named label, or else quotaBy, needs two matches. Any other must be the only one that matches most labels.
+// A candidate of [space.ClassFactor] needs two matches. Any other must be the only one that matches most labels.
 func ClassFactor(s *space.Space, quotaBy string, labels []string) string {
 	candidates := lists.Map(s.Derived, func(d space.Derived) string { return d.Name })
 	for _, factor := range s.Factors {
@@ -23,11 +23,15 @@ func ClassFactor(s *space.Space, quotaBy string, labels []string) string {
 		return lists.Count(MatchClasses(ClassNames(s, factor), labels), func(level int) bool { return level >= 0 })
 	}
 
-	for _, preferred := range []string{space.CriterionLabel, quotaBy} {
-		factor, exists := lists.First(candidates, func(name string) bool { return strings.EqualFold(name, preferred) })
-		if exists && matches(factor) >= min(2, len(labels)) {
-			return factor
-		}
+	spell := func(name string) string {
+		factor, _ := lists.First(candidates, func(factor string) bool { return strings.EqualFold(factor, name) })
+		return factor
+	}
+	declared := space.ClassFactor(space.ClassForResults, quotaBy, func(name string) bool {
+		return spell(name) != "" && matches(spell(name)) >= min(2, len(labels))
+	})
+	if declared != "" {
+		return spell(declared)
 	}
 
 	// Labels such as yes and no would match an unrelated factor by chance.

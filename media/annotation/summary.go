@@ -10,6 +10,7 @@ import (
 	"strconv"
 
 	released "hone/internal/annotation"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -63,6 +64,12 @@ func Summarise(members []loop.Member, img image.Image) Summary {
 		summary.Contrast, summary.Background = grid.contrast(regions, img)
 	}
 	return summary
+}
+
+// StatedClass returns the class in a sample's file of the kind [Class], or "" if it has no valid one.
+func StatedClass(members []loop.Member) string {
+	class, _ := readTextLabels(lists.Filter(members, func(m loop.Member) bool { return KindOf(m.Ext) == Class }))
+	return class
 }
 
 // readTextLabels returns a sample's class and its objects, which are nil if no valid file lists them. The standard

@@ -25,7 +25,7 @@ func Apply(
 	for i, f := range x.space.Factors {
 		level := s.Text(i, scenario.Codes[i])
 		x.levels = append(x.levels, level)
-		if isNamedLabel(f) {
+		if space.MayBeClass(f.Name, "" /* quotaBy */) {
 			x.classes[level] = f.Name
 		}
 	}

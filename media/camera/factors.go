@@ -9,6 +9,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // This file judges the labels that are factors of the space. Their values describe the image before the camera.
@@ -44,12 +45,9 @@ func isPlural(name string) bool {
 	return strings.HasSuffix(name, "s") && !strings.HasSuffix(name, "ss")
 }
 
-// isNamedLabel reports whether a factor has a name that exports and gates take for the label.
-func isNamedLabel(f loop.Factor) bool { return f.Name == "label" || f.Name == "class" }
-
 // factorInDoubt returns why a factor or derived label may become false, or "".
 func (l *Labels) factorInDoubt() string {
-	isDeclared := func(f loop.Factor) bool { return f.Name == l.quotaBy || isNamedLabel(f) }
+	isDeclared := func(f loop.Factor) bool { return space.MayBeClass(f.Name, l.quotaBy) }
 	hasLabelFiles := l.Positions || len(l.classes) > 0
 	isLabelKnown := hasLabelFiles || len(l.space.Derived) > 0 || slices.ContainsFunc(l.space.Factors, isDeclared)
 

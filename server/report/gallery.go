@@ -247,7 +247,8 @@ func (item *galleryItem) describe(s *loop.Space, described api.Described, quotaB
 		item.Factors = append(item.Factors, namedValue{label, described.Labels[label]})
 	}
 
-	class, _ := lists.First(item.Factors, func(f namedValue) bool { return f.Name == cmp.Or(quotaBy, "label") })
+	classFactor := space.TrainingClass(s, quotaBy)
+	class, _ := lists.First(item.Factors, func(f namedValue) bool { return f.Name == classFactor })
 	item.Caption = class.Value
 	if item.Image != nil {
 		item.Caption = cmp.Or(item.Image.Caption, class.Value)

@@ -1,7 +1,6 @@
 package project
 
 import (
-	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -113,5 +112,5 @@ func (p *Project) CheckLabels(members []loop.Member, hasClass bool) error {
 	return nil
 }
 
-// ClassFactor names the factor or derived label that is an image's class, unless its sample has class.txt.
-func (p *Project) ClassFactor() string { return cmp.Or(p.BaseCampaign.QuotaBy, "label") }
+// ClassFactor names the factor or derived label that is the class of a sample without class.txt, or returns "".
+func (p *Project) ClassFactor() string { return space.TrainingClass(&p.Space, p.BaseCampaign.QuotaBy) }

@@ -10,12 +10,12 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 
 	"hone/cli/runcmd/project"
 	"hone/cli/worker"
 	"hone/gpuworker"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/program"
 	"hone/program/child"
 	"hone/program/decline"
@@ -155,9 +155,8 @@ func (g strictGenerator) generate(
 const maxUnlabelled = 8
 
 // checkLabels returns an error if the export for the training script would fail at a sample.
-func (w *Worker) checkLabels(space *loop.Space, members []loop.Member) error {
-	isClass := func(label loop.Derived) bool { return label.Name == w.ClassFactor() }
-	hasClass := space.Factor(w.ClassFactor()) >= 0 || slices.ContainsFunc(space.Derived, isClass)
+func (w *Worker) checkLabels(s *loop.Space, members []loop.Member) error {
+	hasClass := space.TrainingClass(s, w.BaseCampaign.QuotaBy) != ""
 	err := w.CheckLabels(members, hasClass)
 	if err == nil || w.ToleratesFailures { // hone make ignores the training script
 		w.hasLabelled.Store(true)

@@ -86,6 +86,9 @@ func drawnLevels(space *loop.Space, name string) []string {
 	const draws = 10_000
 	factor := space.Factor(name)
 	label := slices.IndexFunc(space.Derived, func(d loop.Derived) bool { return d.Name == name })
+	if factor >= 0 && space.Factors[factor].Kind == loop.Numeric { // its classes are values, and its levels are bins
+		return nil
+	}
 	scenarios, _ := space.Draw(nil, draws, 1) // without levels, the samples' own classes count
 
 	levels := map[string]bool{}

@@ -9,6 +9,7 @@ import (
 	"hone/api"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/server/httpapi/route"
 	"hone/server/report"
 )
@@ -60,10 +61,9 @@ func (c *routes) rates(ctx context.Context, in *ratesRequest) (api.Rates, error)
 
 // classFactor returns the name of the factor that most likely holds the class.
 func (k *campaign) classFactor() string {
-	for _, name := range []string{k.Campaign.QuotaBy, "class", "label"} {
-		if k.Space.Factor(name) >= 0 {
-			return name
-		}
+	exists := func(name string) bool { return k.Space.Factor(name) >= 0 }
+	if name := space.ClassFactor(space.ClassForStatistics, k.Campaign.QuotaBy, exists); name != "" {
+		return name
 	}
 
 	// Otherwise take the first categorical factor, or else the first of all.

@@ -1,0 +1,51 @@
+package export
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+
+	"hone/api"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop/space"
+)
+
+// ClassOfScenario returns the class that a factor or derived label gives a sample, or "".
+func ClassOfScenario(d *api.Described, factor string) string {
+	if number, isNumber := d.Scenario[factor].(float64); isNumber && number == math.Trunc(number) {
+		return humanize.Decimal(number)
+	}
+	level, _ := d.Scenario[factor].(string)
+	return cmp.Or(d.Labels[factor], level)
+}
+
+// classOf returns a sample's class, or "". stated is that of its own file, which takes precedence over its scenario.
+func (e *Export) classOf(row *api.Row, stated string) string {
+	if stated != "" {
+		return stated
+	}
+	if e.classFactor == nil {
+		e.classFactor = new(e.chooseClassFactor())
+	}
+	return ClassOfScenario(&row.Described, *e.classFactor)
+}
+
+// chooseClassFactor returns the factor or derived label that is the class, and warns if another may be meant.
+func (e *Export) chooseClassFactor() string {
+	names := slices.Concat(factorNames(&e.header), e.header.Labels)
+	chosen := space.ClassFactor(space.ClassForTraining, e.quotaBy, func(name string) bool {
+		return slices.Contains(names, name)
+	})
+
+	other, hasOther := lists.First(names, func(name string) bool {
+		return name != chosen && space.MayBeClass(name, e.quotaBy)
+	})
+	if hasOther {
+		e.warn(fmt.Sprintf("Both %q and %q may be the class. The training data use %[1]q, whereas steering or gates "+
+			"may use %[2]q. If that is the class, name it in quota_by or write it to class.txt; otherwise rename it.",
+			chosen, other))
+	}
+	return chosen
+}
