@@ -109,6 +109,20 @@ func _(x api.Amendment) {
 }
 
 var _ map[api.Amendment]bool
+
+func _(x api.ArmSummary) {
+	var _ *string = &x.Arm
+	var _ *[]string = &x.Differs
+	var _ *string = &x.Conclusion
+	var _ *int = &x.Seeds
+	var _ *float64 = &x.Value
+	var _ *float64 = &x.Control
+	var _ *float64 = &x.Gain
+	var _ **[2]float64 = &x.Interval
+	var _ *string = &x.EvalSet
+	var _ *bool = &x.HeldOut
+}
+
 var _ = map[bool]int{false: 0, api.Arrow == "application/vnd.apache.arrow.stream": 1}
 var _ = map[bool]int{false: 0, api.AssetBatchList == "assets.json": 1}
 
@@ -303,6 +317,7 @@ func _(x api.Campaign) {
 	var _ *uint64 = &x.Sequence
 	var _ *int = &x.Verdicts
 	var _ *string = &x.Partial
+	var _ *api.Membership = &x.Membership
 }
 
 var _ func(*api.Campaign) bool = (*api.Campaign).Ended
@@ -345,6 +360,7 @@ func _(x api.CampaignSummary) {
 	var _ *string = &x.Partial
 	var _ *string = &x.Halt
 	var _ **api.CampaignProgress = &x.Progress
+	var _ *api.Membership = &x.Membership
 }
 
 var _ map[api.CampaignSummary]bool
@@ -523,6 +539,7 @@ var _ func(*api.Client, context.Context, api.Erase) (api.Deletion, error) = (*ap
 var _ func(*api.Client) error = (*api.Client).Err
 var _ func(*api.Client, context.Context, string) (api.Experiment, error) = (*api.Client).Experiment
 var _ func(*api.Client, context.Context, string, string) (api.Experiment, error) = (*api.Client).ExperimentOn
+var _ func(*api.Client, context.Context, api.ListQuery) (api.ExperimentList, error) = (*api.Client).Experiments
 var _ func(*api.Client, context.Context, string, api.Extend) (api.Campaign, error) = (*api.Client).ExtendCampaign
 var _ func(*api.Client, context.Context, string, api.ListQuery) (api.Fleet, error) = (*api.Client).Fleet
 var _ func(*api.Client, context.Context, []byte) (api.Put, error) = (*api.Client).ForceCampaign
@@ -571,6 +588,7 @@ var _ func(*api.Client, context.Context, string, api.Steer) (api.Proposal, error
 var _ func(*api.Client, context.Context, string, int, bool) (api.Provenance, error) = (*api.Client).Provenance
 var _ func(*api.Client, context.Context, api.Publish) (api.Published, error) = (*api.Client).PublishDataset
 var _ func(*api.Client, context.Context, []byte, float64, api.Because) (api.PolicyPut, error) = (*api.Client).PutCanary
+var _ func(*api.Client, context.Context, api.ExperimentPlan) error = (*api.Client).PutExperiment
 var _ func(*api.Client, context.Context, []byte, api.Because) (api.PolicyPut, error) = (*api.Client).PutPolicy
 var _ func(*api.Client, context.Context, []byte) (api.Put, error) = (*api.Client).PutSpace
 var _ func(*api.Client, context.Context, string, api.PutWebhook) (api.Webhook, error) = (*api.Client).PutWebhook
@@ -623,6 +641,7 @@ var _ func(*api.Client, context.Context, string) (api.Cluster, error) = (*api.Cl
 var _ func(*api.Client, context.Context, string, api.Release) (api.PolicyEdited, error) = (*api.Client).UnbanSlice
 var _ func(*api.Client, context.Context, string, api.Release) (api.PolicyEdited, error) = (*api.Client).UnpinSlice
 var _ func(*api.Client, context.Context, string, string, api.Delete) (api.Deletion, error) = (*api.Client).UnsealModel
+var _ func(*api.Client, context.Context, string, api.VerdictOptions) (api.Verdict, error) = (*api.Client).Verdict
 var _ func(*api.Client, context.Context) (api.Verification, error) = (*api.Client).Verify
 var _ func(*api.Client, string, time.Duration, func(leader string)) *api.LeaderWatch = (*api.Client).Vigil
 var _ func(*api.Client, context.Context, string) iter.Seq2[api.Campaign, error] = (*api.Client).WatchCampaign
@@ -907,6 +926,7 @@ func _(x api.Definition) {
 	var _ *string = &x.Owner
 	var _ *string = &x.Document
 	var _ *string = &x.At
+	var _ *string = &x.CameraSpace
 }
 
 var _ map[api.Definition]bool
@@ -1052,6 +1072,9 @@ var _ = map[bool]int{false: 0, api.EvidenceNone == "none": 1}
 func _(x api.Experiment) {
 	var _ *string = &x.Experiment
 	var _ *[]api.ExperimentArm = &x.Arms
+	var _ **api.ExperimentSummary = &x.Summary
+	var _ *[]api.Verdict = &x.Verdicts
+	var _ *[]string = &x.Obstacles
 	var _ *[]string = &x.Uneven
 	var _ *[]string = &x.Notes
 }
@@ -1070,6 +1093,15 @@ func _(x api.ExperimentArm) {
 	var _ *float64 = &x.Boosted
 	var _ *[]api.ExperimentModel = &x.Models
 }
+
+var _ = map[bool]int{false: 0, api.ExperimentDone == "done": 1}
+var _ = map[bool]int{false: 0, api.ExperimentFailed == "failed": 1}
+var _ = map[bool]int{false: 0, api.ExperimentInterrupted == "interrupted": 1}
+
+func _(x api.ExperimentList) {
+	var _ *[]api.ExperimentSummary = &x.Experiments
+	var _ *int = &x.Total
+}
 func _(x api.ExperimentModel) {
 	var _ *string = &x.Model
 	var _ *string = &x.Task
@@ -1086,6 +1118,46 @@ func _(x api.ExperimentModel) {
 }
 
 var _ map[api.ExperimentModel]bool
+
+func _(x api.ExperimentPlan) {
+	var _ *string = &x.Experiment
+	var _ *string = &x.Project
+	var _ *string = &x.Owner
+	var _ *string = &x.Space
+	var _ *[]string = &x.Arms
+	var _ *int = &x.Seeds
+	var _ *string = &x.State
+	var _ *api.ExperimentTraining = &x.Training
+}
+
+var _ = map[bool]int{false: 0, api.ExperimentRunning == "running": 1}
+
+func _(x api.ExperimentSummary) {
+	var _ *string = &x.Experiment
+	var _ *string = &x.Project
+	var _ *string = &x.Owner
+	var _ *string = &x.Space
+	var _ *[]string = &x.Arms
+	var _ *int = &x.Seeds
+	var _ *string = &x.Criterion
+	var _ *string = &x.State
+	var _ *bool = &x.Comparing
+	var _ *[]api.ArmSummary = &x.Results
+	var _ *uint64 = &x.Samples
+	var _ *int = &x.Trainings
+	var _ *api.Cost = &x.Cost
+	var _ *string = &x.CreatedAt
+	var _ *api.ExperimentTraining = &x.Training
+}
+func _(x api.ExperimentTraining) {
+	var _ *bool = &x.ReadsArm
+	var _ *bool = &x.ChoosesLabels
+	var _ *int = &x.Labels
+	var _ *float64 = &x.LabelShare
+}
+
+var _ map[api.ExperimentTraining]bool
+var _ = map[bool]int{false: 0, api.ExperimentUnfinished == "unfinished": 1}
 
 func _(x api.Extend) {
 	var _ **uint64 = &x.Samples
@@ -1110,6 +1182,11 @@ func _(x api.FactorDrift) {
 	var _ *float64 = &x.Evidence
 	var _ *[]api.LevelDrift = &x.Levels
 	var _ *[]api.NewValue = &x.New
+}
+func _(x api.FactorShift) {
+	var _ *string = &x.Factor
+	var _ *float64 = &x.Distance
+	var _ *[]api.LevelShares = &x.Levels
 }
 func _(x api.FactorSummary) {
 	var _ *string = &x.Factor
@@ -1452,6 +1529,14 @@ func _(x api.LevelDrift) {
 }
 
 var _ map[api.LevelDrift]bool
+
+func _(x api.LevelShares) {
+	var _ *string = &x.Level
+	var _ *float64 = &x.Control
+	var _ *float64 = &x.Share
+}
+
+var _ map[api.LevelShares]bool
 var _ = map[bool]int{false: 0, api.LimitDeadlines == "deadlines": 1}
 var _ = map[bool]int{false: 0, api.LimitGates == "gates": 1}
 var _ = map[bool]int{false: 0, api.LimitLoading == "loading": 1}
@@ -1574,6 +1659,14 @@ func _(x api.Member) {
 }
 
 var _ map[api.Member]bool
+
+func _(x api.Membership) {
+	var _ *string = &x.Experiment
+	var _ *string = &x.Arm
+	var _ *string = &x.Counterpart
+}
+
+var _ map[api.Membership]bool
 
 func _(x api.Memory) {
 	var _ *string = &x.Name
@@ -1848,6 +1941,9 @@ func _(x api.PairedRun) {
 	var _ *float64 = &x.Value
 	var _ *float64 = &x.Control
 	var _ *float64 = &x.Gain
+	var _ *string = &x.ControlCampaign
+	var _ *string = &x.Model
+	var _ *string = &x.ControlModel
 }
 
 var _ map[api.PairedRun]bool
@@ -2353,6 +2449,7 @@ func _(x api.SampleFilter) {
 	var _ *int = &x.Round
 	var _ *string = &x.After
 	var _ *int = &x.Limit
+	var _ *string = &x.WeakClass
 }
 func _(x api.SampleList) {
 	var _ *[]api.ListedSample = &x.Samples
@@ -2571,6 +2668,17 @@ func _(x api.Simulation) {
 	var _ *[]string = &x.Decision
 	var _ *[]string = &x.Unpredicted
 }
+func _(x api.SliceChange) {
+	var _ *string = &x.Slice
+	var _ *float64 = &x.Value
+	var _ *float64 = &x.Control
+	var _ *float64 = &x.Gain
+	var _ *int = &x.Agreeing
+	var _ *int = &x.Seeds
+}
+
+var _ map[api.SliceChange]bool
+
 func _(x api.SliceCurves) {
 	var _ *string = &x.Name
 	var _ *map[string]string = &x.Slice
@@ -2711,6 +2819,12 @@ func _(x api.Steered) {
 
 var _ map[api.Steered]bool
 
+func _(x api.Steering) {
+	var _ *string = &x.Signal
+	var _ *[]int = &x.Rounds
+	var _ *[]string = &x.EvalSets
+	var _ *string = &x.Sentence
+}
 func _(x api.SuspectSlice) {
 	var _ *string = &x.ModelLine
 	var _ *string = &x.Task
@@ -2888,6 +3002,41 @@ func _(x api.Uses) {
 
 var _ map[api.Uses]bool
 var _ func(name string) bool = api.ValidExample
+
+func _(x api.Verdict) {
+	var _ *string = &x.Arm
+	var _ *string = &x.Conclusion
+	var _ *float64 = &x.Gain
+	var _ *[2]float64 = &x.Interval
+	var _ *bool = &x.HasInterval
+	var _ *string = &x.EvalSet
+	var _ *bool = &x.OwnSets
+	var _ *bool = &x.HeldOut
+	var _ *string = &x.Metric
+	var _ *loop.Direction = &x.Direction
+	var _ *float64 = &x.Accuracy
+	var _ *float64 = &x.Control
+	var _ *int64 = &x.Examples
+	var _ *int = &x.Seeds
+	var _ *[]api.PairedRun = &x.Runs
+	var _ *int = &x.MoreSeeds
+	var _ *string = &x.Sentence
+	var _ *string = &x.Scope
+	var _ *string = &x.Outlook
+	var _ *[]string = &x.Findings
+	var _ *[]string = &x.Warnings
+	var _ *[]api.SliceChange = &x.Changes
+	var _ *string = &x.ChangeMetric
+	var _ *[]api.FactorShift = &x.Shifts
+	var _ *[]api.Steering = &x.Steering
+}
+func _(x api.VerdictOptions) {
+	var _ *string = &x.Arm
+	var _ *string = &x.EvalSet
+	var _ *int = &x.Seeds
+}
+
+var _ map[api.VerdictOptions]bool
 
 func _(x api.Verdicts) {
 	var _ *[]string = &x.Samples

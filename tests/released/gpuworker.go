@@ -160,6 +160,7 @@ func _(x gpuworker.Work) {
 	var _ **loop.Space = &x.Space
 	var _ *uint64 = &x.Seed
 	var _ *loop.Settings = &x.Settings
+	var _ *int = &x.Block
 	var _ *[]gpuworker.Sample = &x.Samples
 }
 

@@ -9,8 +9,8 @@ import (
 	context "context"
 	json "encoding/json"
 	invalid "hone/internal/invalid"
-	roundnote "hone/internal/roundnote"
 	loop "hone/loop"
+	roundnote "hone/loop/roundnote"
 	iter "iter"
 	time "time"
 )
@@ -199,6 +199,10 @@ func _(x loop.Budget) {
 	var _ *bool = &x.TargetQuotas
 	var _ *uint64 = &x.KroneckerStart
 	var _ *bool = &x.CodedNotes
+	var _ *bool = &x.KeepZeroShares
+	var _ *int = &x.Block
+	var _ *bool = &x.FollowFailures
+	var _ *bool = &x.ProtectLabels
 }
 
 var _ func(*loop.Budget) bool = (*loop.Budget).Amended
@@ -215,6 +219,7 @@ func _(x loop.Campaign) {
 	var _ *loop.SettingsRules = &x.SettingsFor
 	var _ *loop.Slice = &x.Hold
 	var _ *uint64 = &x.Seed
+	var _ *string = &x.Draws
 	var _ *uint64 = &x.Samples
 	var _ *int = &x.Rounds
 	var _ *uint64 = &x.FirstSamples
@@ -229,6 +234,7 @@ func _(x loop.Campaign) {
 	var _ *string = &x.TiltBy
 	var _ *[]string = &x.ForbidLicenses
 	var _ *int = &x.UnitSize
+	var _ *int = &x.Block
 	var _ *int = &x.MaxAttempts
 	var _ *string = &x.QuotaBy
 	var _ *string = &x.Advance
@@ -357,6 +363,15 @@ var _ func(loop.Choices, loop.Settings) bool = loop.Choices.Have
 var _ func(loop.Choices) error = loop.Choices.Validate
 var _ loop.Scale = loop.Circular
 var _ = map[bool]int{false: 0, loop.Circular == "circular": 1}
+
+func _(x loop.ClassResults) {
+	var _ *uint8 = &x.From
+	var _ *string = &x.Factor
+	var _ *string = &x.Metric
+	var _ *int64 = &x.Unmatched
+	var _ *[]int64 = &x.Rows
+	var _ *[]float64 = &x.Values
+}
 
 type loopKind2[T interface{ ~uint16 }] struct{}
 
@@ -645,6 +660,9 @@ func _(x loop.Draft) {
 	var _ *[]loop.Association = &x.Associations
 	var _ *[]loop.Gap = &x.Gaps
 }
+
+var _ = map[bool]int{false: 0, loop.DrawsSeparate == "separate": 1}
+
 func _(x loop.Drift) {
 	var _ *[]loop.FactorDrift = &x.Factors
 }
@@ -688,6 +706,7 @@ func _(x loop.Evidence) {
 	var _ *[]loop.Made = &x.Made
 	var _ *[]loop.SampleScores = &x.Scores
 	var _ *[]loop.SampleScores = &x.Labels
+	var _ *[]loop.ClassResults = &x.Classes
 	var _ *[][]loop.Code = &x.Codes
 	var _ *[]uint8 = &x.From
 	var _ *[]uint8 = &x.Age
@@ -745,6 +764,8 @@ func _(x loop.EvidenceQuery) {
 	var _ *string = &x.TiltBy
 	var _ *string = &x.Objective
 	var _ *bool = &x.Accumulate
+	var _ *bool = &x.FollowFailures
+	var _ *string = &x.QuotaBy
 }
 func _(x loop.EvidenceRows) {
 	var _ *[][]uint64 = &x.Codes
@@ -1651,6 +1672,8 @@ func _(x loop.Policy) {
 	var _ *loop.Probes = &x.Probes
 	var _ *loop.CurriculumSettings = &x.Curriculum
 	var _ *loop.SignOff = &x.SignOff
+	var _ **float64 = &x.TiltStrength
+	var _ *string = &x.Failures
 	var _ *[]loop.Override = &x.Pins
 	var _ *[]loop.Override = &x.Bans
 }
@@ -1896,6 +1919,7 @@ func _(x loop.Reason) {
 	var _ *float64 = &x.Protected
 	var _ *bool = &x.Asked
 	var _ **loop.Override = &x.Pin
+	var _ *string = &x.Class
 	var _ *string = &x.Sentence
 }
 func _(x loop.Receipt) {
@@ -1918,6 +1942,7 @@ func _(x loop.Records) {
 	var _ *func() []loop.AuditLogRecord = &x.AuditLog
 	var _ *func() []map[string]any = &x.LabelRequests
 	var _ *func() []map[string]any = &x.Labels
+	var _ *func() (experiments []map[string]any, arms []map[string]any, runs []map[string]any) = &x.Experiments
 }
 func _(x loop.Reference) {
 	var _ *string = &x.Dataset
@@ -1989,6 +2014,7 @@ func _(x loop.Resolved) {
 	var _ *bool = &x.Withdrawn
 	var _ *loop.Place = &x.Place
 	var _ *bool = &x.Ambiguous
+	var _ *string = &x.Block
 }
 
 var _ loop.ReviewVerdict = loop.ReviewAccept
@@ -2080,6 +2106,7 @@ func _(x loop.Round) {
 	var _ *[]loop.Marginal = &x.Curriculum
 	var _ **loop.Tilt = &x.Tilt
 	var _ **loop.Focus = &x.Focus
+	var _ *int = &x.Block
 	var _ *[]loop.Component = &x.Components
 	var _ *float64 = &x.Step
 	var _ *float64 = &x.KL
@@ -2701,6 +2728,7 @@ func _(x loop.Worker) {
 	var _ *bool = &x.Assets
 	var _ *bool = &x.Camera
 	var _ *bool = &x.Kronecker
+	var _ *bool = &x.Blocks
 	var _ *bool = &x.SettingsFor
 	var _ *bool = &x.Usage
 	var _ *bool = &x.Metered

@@ -204,6 +204,7 @@ func _(x program.Unit) {
 	var _ *loop.Settings = &x.Settings
 	var _ **loop.Space = &x.Space
 	var _ *[]program.Sample = &x.Samples
+	var _ *int = &x.Block
 	var _ *func() = &x.Taken
 	var _ *func(loading time.Duration) = &x.Begun
 	var _ *func(time.Duration) = &x.Took
