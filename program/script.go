@@ -44,6 +44,8 @@ type script struct {
 	warned, notified sync.Map
 	// hasWorked is set once a call's files have become a sample.
 	hasWorked atomic.Bool
+	// hasReadObjects is set once a block's objects have been read.
+	hasReadObjects atomic.Bool
 }
 
 // adapter is the shell that runs a script, as a format that takes the version and the batch size. It reads the request

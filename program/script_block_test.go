@@ -18,17 +18,27 @@ func blockUnit() Unit {
 	return u
 }
 
-func TestACallMakesABlockAndItsSurplusIsDropped(t *testing.T) {
+func TestACallMakesABlockAndItsSeedChoosesAmongASurplus(t *testing.T) {
 	g := openScript(t, `mkdir {dir}/masks; for i in 0 1 2 3 10; do printf {seed}:{count}:$i > {dir}/s_$i.png; : > {dir}/masks/s_$i.png; done`)
 
 	got, err := makeUnit(t.Context(), g, blockUnit())
 
 	var want []string
-	for _, content := range []string{"1000:4:0", "1000:4:1", "1000:4:2", "1000:4:3", "1004:2:0", "1004:2:1"} {
+	for _, content := range []string{"1000:4:10", "1000:4:3", "1000:4:2", "1000:4:0", "1004:2:10", "1004:2:2"} {
 		want = append(want, "image.png="+content+";masks.png=;")
 	}
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %q, %v\nwant %q", got, err, want)
+	}
+}
+
+func TestATableThatCannotBeReadStaysAFileOfItsSample(t *testing.T) {
+	g := openScript(t, `for i in $(seq {count}); do : > {dir}/$i.png; printf label,x,y,w,h > {dir}/$i.csv; done`)
+
+	got, err := makeUnit(t.Context(), g, blockUnit())
+
+	if err != nil || got[0] != "file.csv=label,x,y,w,h;image.png=;" {
+		t.Errorf("got %q, %v", got, err)
 	}
 }
 

@@ -242,8 +242,9 @@ func (s *script) membersOf(dir string, row int, seed uint64, values map[string]a
 	for _, kind := range lists.SortedKeys(patterns) {
 		pattern := patterns[kind]
 		matching := lists.Filter(lists.Indices(len(paths)), func(i int) bool {
-			byPath, _ := filepath.Match(pattern, paths[i]) // a malformed pattern matches nothing
-			byName, _ := filepath.Match(strings.ToLower(pattern), names[i])
+			glob := shellNegation.Replace(pattern)
+			byPath, _ := filepath.Match(glob, paths[i]) // a malformed pattern matches nothing
+			byName, _ := filepath.Match(strings.ToLower(glob), names[i])
 			return byPath || byName
 		})
 		if len(matching) != 1 {

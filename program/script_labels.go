@@ -50,18 +50,19 @@ func (s *script) singleTexts(search *folder.Search) (patterns map[string]string,
 		return patterns, nil, nil
 	}
 
-	byFile, err := folder.ReadTexts(search, wanted)
-	if err != nil || len(byFile) == 0 {
+	found, err := folder.ReadTexts(search, wanted)
+	if err != nil || len(found.ByKind) == 0 {
 		return patterns, nil, err
 	}
+	s.notifyAll(found.Warnings)
 	if len(search.Images) != 1 {
 		return nil, nil, fmt.Errorf("the call wrote %d samples: add {count} to the command, or have it write one", len(search.Images))
 	}
 
 	file := search.Images[0]
 	texts = map[string][]byte{}
-	for kind := range byFile {
-		texts[kind+".txt"] = []byte(byFile[kind][file])
+	for kind, byFile := range found.ByKind {
+		texts[kind+".txt"] = []byte(byFile[file])
 		delete(patterns, kind)
 	}
 	if isImage(file) && patterns["image"] == "" {
@@ -69,6 +70,9 @@ func (s *script) singleTexts(search *folder.Search) (patterns map[string]string,
 	}
 	return patterns, texts, nil
 }
+
+// shellNegation writes [!a] as [filepath.Match] expects it.
+var shellNegation = strings.NewReplacer(`\[`, `\[`, "[!", "[^")
 
 var literalPattern = strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`)
 
@@ -87,10 +91,11 @@ func (s *script) singleObjects(search *folder.Search, names []string) map[string
 	output, err := folder.ReadOutput(search, nil)
 	var labels map[string][]byte
 	if err == nil && len(output.Samples) == 1 {
+		s.reportOmissions(output.LeftOut)
 		labels, err = output.Samples[0].Labels(search)
 	}
 	if err != nil {
-		s.notify("labels", fmt.Sprintf("The samples get no boxes.json, because of their %v.", err))
+		s.reportUnreadable(err)
 	}
 	return labels
 }
@@ -126,34 +131,47 @@ func (s *script) readBlock(dir string, c scriptCall, seed uint64, levels []strin
 
 	texts := maps.Clone(b.patterns)
 	maps.DeleteFunc(texts, func(kind, _ string) bool { return kind != "text" && kind != "class" })
-	b.Output, err = folder.ReadOutput(b.search, texts)
+	b.Output, err = s.readOutput(b.search, texts)
 	if err != nil {
 		return nil, fmt.Errorf("%w; the call wrote %s", err, found)
 	}
 
-	for _, list := range b.Lists {
-		s.notify("list "+list, fmt.Sprintf("The generator's %s lists something for each sample, and is not kept. "+
-			"If that is their label, add {text=%[1]s} or {class=%[1]s} to its command.", list))
-	}
-	if len(b.Unused) > 0 && !b.HasLabels && len(b.Lists) == 0 {
-		s.notify("unused", fmt.Sprintf("These files of the generator belong to no sample, and are not kept: %s. "+
-			"docs/generators.md lists the labels that Hone reads.", humanize.List(humanize.Abbreviate(b.Unused, 8))))
-	}
-
-	// A generator may write its classes one after another, so the first samples would lack some.
-	if len(b.Samples) > c.count && b.patterns["class"] != "" {
+	// Both the names and the order of writing may follow the labels, so the first samples would be a biased choice.
+	if len(b.Samples) > c.count {
 		rand.New(rand.NewPCG(seed, 0)).Shuffle(len(b.Samples), reflect.Swapper(b.Samples))
 	}
-	if len(b.Samples) > c.count+c.count/2 && c.count > 1 {
-		s.notify("surplus", fmt.Sprintf("A call for %d samples wrote %d, such as %s and %s, and %[1]d are kept. "+
-			"If several images are one sample, add {image=PATTERN} to the command, for the main one.",
-			c.count, len(b.Samples), b.Samples[0].Main, b.Samples[1].Main))
-	}
+	s.reportBlock(b)
 	return b, nil
+}
+
+// readOutput is [folder.ReadOutput], except that labels in an optional format stay ordinary files if no call's have been
+// readable. A run whose format needs objects then stops at its first sample.
+func (s *script) readOutput(search *folder.Search, texts map[string]string) (*folder.Output, error) {
+	without := *search
+	without.Skip = slices.Concat(search.Skip, folder.OptionalFormats)
+
+	output, err := folder.ReadOutput(search, texts)
+	if err == nil && output.Format != "" {
+		s.hasReadObjects.Store(true)
+	}
+	if err == nil || s.hasReadObjects.Load() {
+		return output, err
+	}
+
+	output, otherErr := folder.ReadOutput(&without, texts)
+	if otherErr != nil {
+		return nil, err
+	}
+	s.reportUnreadable(err)
+	return output, nil
 }
 
 // membersOf maps member names to the files of the block's n-th sample, from 0.
 func (b *blockOutput) membersOf(n int) (map[string]string, error) {
+	if n >= len(b.Samples) && len(b.Unlabelled) > 0 {
+		return nil, fmt.Errorf("the command was asked for %d samples, and its labels and patterns include %d, but not %s",
+			b.call.count, len(b.Samples), quoted(b.Unlabelled[0]))
+	}
 	if n >= len(b.Samples) {
 		return nil, fmt.Errorf("the command was asked for %d samples, and wrote %d", b.call.count, len(b.Samples))
 	}

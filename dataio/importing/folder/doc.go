@@ -16,6 +16,7 @@
 //
 // [ReadAnnotations] reads the objects of a folder in any known format, for imports, validation data and generators.
 // [ReadOutput] divides what one call of a generator has written into samples, by their names and numbers.
+// [Search.ReadLists] reads lists of files with their texts or classes.
 //
 // # Failures
 //

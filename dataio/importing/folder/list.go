@@ -109,7 +109,8 @@ func (t *listTable) score(rows []row, column int) int {
 
 	scores := map[string]int{}
 	for _, r := range rows {
-		if len(r.cells) <= max(1, column) {
+		isLoneWord := len(rows) == 1 && column > 0 && Type(r.cell(column)) == "" // as in the text "page 7"
+		if len(r.cells) <= max(1, column) || isLoneWord {
 			continue
 		}
 		if file := t.find(r.cells[column]); file != "" {
@@ -240,7 +241,8 @@ func (t *listTable) labelColumn(header row, rows []row, kind string) (int, error
 	found := -1
 	for _, r := range rows {
 		for column, cell := range r.cells {
-			if column == t.fileColumn || column == found || strings.TrimSpace(cell) == "" {
+			isOther := column == t.fileColumn || heading(header.cell(column)) == "objects"
+			if isOther || column == found || strings.TrimSpace(cell) == "" {
 				continue
 			}
 			if found >= 0 {

@@ -3,21 +3,28 @@ package folder
 import (
 	"fmt"
 	"maps"
+	"path"
 	"slices"
+	"strings"
 
-	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/media/annotation"
+	"hone/media/imagefile"
 )
 
 // Output is what one call of a generator has written.
 type Output struct {
 	// Samples are in the order of their numbers.
 	Samples []Sample
-	// Unused lists the files that belong to no sample, and Lists those of them that have a text for each sample.
-	Unused, Lists []string
-	// HasLabels is set if objects, texts or classes were read.
-	HasLabels bool
+	// Format is that of the objects, or "".
+	Format string
+	// Every file belongs to a sample, has been read, or is in one of these. Unlabelled has the files that would be
+	// samples if the labels or patterns included them, and Lists the lists of texts that no pattern names.
+	Unlabelled, Lists, Unused []string
+	// LeftOut counts what the label files have, and the samples lack.
+	LeftOut Omissions
+	// Warnings describe labels that may be wrong, by topic.
+	Warnings map[string]string
 }
 
 // Sample is one sample of an [Output].
@@ -48,95 +55,92 @@ func (s *Sample) Labels(search *Search) (map[string][]byte, error) {
 	return labels, nil
 }
 
-// ReadOutput divides a folder into samples. texts has the patterns of the labels text and class. One that neither
-// captures nor names a list is ignored.
-func ReadOutput(s *Search, texts map[string]string) (*Output, error) {
-	isRead := map[string]bool{}
-	textsByKind, err := s.readTexts(texts, isRead)
+// OptionalFormats are those whose files earlier releases passed on unread. A training script may read them itself, so a
+// sample keeps its own file.
+var OptionalFormats = []string{FormatLabelMe, FormatCVAT, FormatHuggingFace, FormatBoxTable}
+
+// ReadOutput divides a folder into samples. patterns are as for [ReadTexts].
+func ReadOutput(s *Search, patterns map[string]string) (*Output, error) {
+	areImagesStated := s.Images != nil
+	texts, err := ReadTexts(s, patterns)
 	if err != nil {
 		return nil, err
 	}
+	out := &Output{Warnings: texts.Warnings}
+	isRead := lists.Set(texts.lists)
+
 	annotations, err := ReadAnnotations(s)
 	if err != nil {
 		return nil, err
 	}
-
-	// The samples are the images that have labels, if any have.
-	objects := map[string]*Annotated{}
-	var mains []string
+	var objects map[string]*Annotated
 	if annotations != nil {
+		out.Format = annotations.Format
+		out.LeftOut = annotations.LeftOut
 		maps.Copy(isRead, annotations.Files)
-		for i, image := range annotations.Images {
-			objects[image.Image] = &annotations.Images[i]
-		}
-		mains = lists.SortedKeys(objects)
-		if s.Images != nil {
-			mains = lists.Filter(s.Images, func(image string) bool { return objects[image] != nil })
-		}
-	} else {
-		mains, err = s.mainFiles()
-		if err != nil {
-			return nil, err
-		}
+		objects = out.objectsByImage(s, annotations)
 	}
-	mains = slices.Clone(mains)
-	sortByNumber(mains)
 
-	out := &Output{HasLabels: len(textsByKind) > 0 || annotations != nil}
+	mains, err := s.sampleFiles(objects)
+	if err != nil {
+		return nil, err
+	}
 	for _, main := range mains {
 		sample := Sample{Main: main, objects: objects[main], texts: map[string][]byte{}}
-		for _, kind := range lists.SortedKeys(textsByKind) {
-			text, hasText := textsByKind[kind][main]
+		for _, kind := range lists.SortedKeys(texts.ByKind) {
+			text, hasText := texts.ByKind[kind][main]
 			if !hasText {
-				return nil, fmt.Errorf("{%s=%s} gives no %[1]s for %[3]s", kind, texts[kind], main)
+				return nil, fmt.Errorf("{%s=%s} gives no %[1]s for %[3]s", kind, patterns[kind], main)
 			}
 			sample.texts[kind+".txt"] = []byte(text)
 		}
 		out.Samples = append(out.Samples, sample)
-		isRead[main] = true
 	}
-	return out, out.assignOthers(s, isRead)
+
+	if err := out.assignOthers(s, isRead); err != nil {
+		return nil, err
+	}
+	hasLabels := len(texts.ByKind) > 0 || annotations != nil
+	out.classifyUnused(s, hasLabels)
+	out.warnOfFurtherImages(s, areImagesStated)
+	return out, nil
 }
 
-// ReadTexts returns each kind's texts by file. Unless the search has its images, the files of the first kind become
-// those. patterns are as for [ReadOutput].
-func ReadTexts(s *Search, patterns map[string]string) (map[string]map[string]string, error) {
-	return s.readTexts(patterns, map[string]bool{})
+// objectsByImage indexes annotations. A table has no row for an image without objects.
+func (o *Output) objectsByImage(s *Search, annotations *Annotations) map[string]*Annotated {
+	objects := map[string]*Annotated{}
+	for i, image := range annotations.Images {
+		objects[image.Image] = &annotations.Images[i]
+	}
+	if annotations.Format != FormatBoxTable || len(annotations.LeftOut) > 0 {
+		return objects
+	}
+
+	mains, _ := s.mainFiles() // without them, the other images are counted as left out
+	unlisted := lists.Filter(mains, func(image string) bool { return objects[image] == nil })
+	if len(objects)+len(unlisted) != len(mains) { // the table is about other images
+		return objects
+	}
+	for _, image := range unlisted {
+		objects[image] = &Annotated{Image: image, Label: []byte(`{"annotations": []}`)}
+		o.Warnings["no rows"] = fmt.Sprintf("Images without a row of boxes, such as %q, are taken to have no objects.", image)
+	}
+	return objects
 }
 
-// readTexts is [ReadTexts], and adds the lists to isRead.
-func (s *Search) readTexts(patterns map[string]string, isRead map[string]bool) (map[string]map[string]string, error) {
-	byKind := map[string]map[string]string{}
-	for _, kind := range lists.SortedKeys(patterns) {
-		pattern := patterns[kind]
-		matching, err := Matching(s.Paths, pattern)
-
-		var texts map[string]string
-		switch {
-		case err != nil:
-		case Captures(pattern):
-			texts, err = capturedTexts(s.Paths, pattern)
-		case len(matching) == 0:
-			err = fmt.Errorf("no file matches it, among %s", humanize.List(humanize.Abbreviate(s.Paths, 12)))
-		case len(matching) == 1:
-			texts, err = s.listedTexts(matching[0])
-			isRead[matching[0]] = isRead[matching[0]] || texts != nil
-		}
-		if texts == nil && Type(pattern) == "txt" { // each sample has its text in a file, which may be blank
-			s.Skip = append(s.Skip, FormatYOLO, FormatKITTI)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("{%s=%s}: %w", kind, pattern, err)
-		}
-
-		if texts != nil {
-			byKind[kind] = texts
-		}
-		if texts != nil && s.Images == nil {
-			s.Images = lists.SortedKeys(texts)
-		}
+// sampleFiles returns the main files in the order of their numbers: those with objects, unless objects is nil.
+func (s *Search) sampleFiles(objects map[string]*Annotated) (mains []string, err error) {
+	switch {
+	case objects == nil:
+		mains, err = s.mainFiles()
+	case s.Images == nil:
+		mains = lists.SortedKeys(objects)
+	default:
+		mains = lists.Filter(s.Images, func(image string) bool { return objects[image] != nil })
 	}
-	return byKind, nil
+	mains = slices.Clone(mains)
+	sortByNumber(mains)
+	return mains, err
 }
 
 // assignOthers gives each file that has not been read to its sample.
@@ -147,9 +151,12 @@ func (o *Output) assignOthers(s *Search, isRead map[string]bool) error {
 		byMain[o.Samples[i].Main] = &o.Samples[i]
 	}
 
-	for _, file := range lists.Filter(s.Paths, func(file string) bool { return !isRead[file] }) {
+	keepsLabelFiles := slices.Contains(OptionalFormats, o.Format)
+	for _, file := range lists.Filter(s.Paths, func(file string) bool { return byMain[file] == nil }) {
 		main, _ := m.find(file)
+		isKept := keepsLabelFiles && main != "" && isNamedAfter(file, main)
 		switch {
+		case isRead[file] && !isKept:
 		case main != "":
 			byMain[main].Others = append(byMain[main].Others, file)
 		case m.isAmbiguous(file) && s.Images == nil:
@@ -160,13 +167,60 @@ func (o *Output) assignOthers(s *Search, isRead map[string]bool) error {
 			o.Unused = append(o.Unused, file)
 		}
 	}
+	return nil
+}
 
-	for _, file := range o.Unused {
-		if !o.HasLabels && slices.Contains([]string{"txt", "tsv", "csv"}, Type(file)) {
-			if texts, _ := s.listedTexts(file); texts != nil { // the error only says that it is no list
-				o.Lists = append(o.Lists, file)
-			}
+// isNamedAfter reports whether a file has the stem or the number of a main file.
+func isNamedAfter(file, main string) bool {
+	hasNumber := lastNumberKey(file) != "" && lastNumberKey(file) == lastNumberKey(main)
+	return hasNumber || strings.HasPrefix(path.Base(file), withoutType(path.Base(main)))
+}
+
+// classifyUnused moves files from Unused to Unlabelled and Lists.
+func (o *Output) classifyUnused(s *Search, hasLabels bool) {
+	isMainType := lists.Set(lists.Map(o.Samples, func(sample Sample) string { return Type(sample.Main) }))
+	files := o.Unused
+	o.Unused = nil
+	for _, file := range files {
+		switch {
+		case imagefile.HasExtension(file) || isMainType[Type(file)]:
+			o.Unlabelled = append(o.Unlabelled, file)
+		case !hasLabels && s.isList(file):
+			o.Lists = append(o.Lists, file)
+		default:
+			o.Unused = append(o.Unused, file)
 		}
 	}
-	return nil
+}
+
+func (s *Search) isList(file string) bool {
+	if Type(file) != "txt" && !slices.Contains(tableTypes, Type(file)) {
+		return false
+	}
+	list, err := s.ReadLists([]string{file}, "text")
+	return err == nil && len(list.Files) > 0
+}
+
+// warnOfFurtherImages warns if a sample has got a file that may be a sample itself, which the labels have missed.
+func (o *Output) warnOfFurtherImages(s *Search, areImagesStated bool) {
+	mayBeSample := func(file, main string) bool {
+		if !imagefile.HasExtension(main) {
+			return Type(file) == Type(main)
+		}
+		image, _ := colourImage([]string{file}, s.Levels) // one file is never ambiguous
+		return image != ""
+	}
+
+	var examples []string
+	for _, sample := range o.Samples {
+		if file, found := lists.First(sample.Others, func(file string) bool { return mayBeSample(file, sample.Main) }); found {
+			examples = append(examples, fmt.Sprintf("%q is kept as a further file of the sample %q", file, sample.Main))
+		}
+	}
+
+	isIntended := areImagesStated && len(examples) == len(o.Samples)
+	if len(examples) > 0 && !isIntended {
+		o.Warnings["further image"] = examples[0] + ". If it is a sample itself, the labels and the command's patterns " +
+			"must include it. Otherwise, name the main images with {image=PATTERN}."
+	}
 }

@@ -190,7 +190,7 @@ func TestTextsComeFromNamesAndLists(t *testing.T) {
 		},
 		"a list of names with spaces": {
 			map[string]string{"a 0.png": "", "l.txt": "\uFEFFa 0.png  two words\r\n"}, "text", "l.txt",
-			"a 0.png text.txt= two words",
+			"a 0.png text.txt=two words",
 		},
 		"a table of stems, with a header and quotes": {
 			map[string]string{"images/0.png": "", "masks/0.png": "", "l.csv": "id,text\n0,\"a, \"\"b\"\"\"\n"}, "text", "l.csv",
@@ -230,5 +230,50 @@ func TestLabelsThatCouldBeMisreadAreRefused(t *testing.T) {
 		if got, err := readFolder(t, files, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %q and %v, want an error with %q", got, err, want)
 		}
+	}
+}
+
+func TestWhatNoSampleGetsIsReported(t *testing.T) {
+	const point = `{"label": "tip", "shape_type": "point", "points": [[1, 1]]}`
+	for name, c := range map[string]struct {
+		files, pattern, want string
+		labels               map[string]string
+	}{
+		"a name with two readings":   {files: "A_green_car_0.png", pattern: "(*)_*_*.png", want: `as "A_green", and not as "A"`},
+		"a name with one":            {files: "a_0.png a_0_mask.png", pattern: "(*)_*.png", want: "[] [] []  map[]"},
+		"an image that is missed":    {files: "a_0.png -_1.png", pattern: "([!-_]*)_*.png", want: "[-_1.png] [] []"},
+		"one with another's number":  {files: "A_0.png b_0.png", pattern: "([A-Z])_*.png", want: `"b_0.png" is kept as a further`},
+		"one with another's stem":    {files: "ice.png ice_cream.png", pattern: "(*).png", want: `"ice_cream.png" is kept`},
+		"a file beside labels":       {files: "a_0.png boxes.pkl", pattern: "(*)_*.png", want: "[] [] [boxes.pkl]"},
+		"an image that a list lacks": {"0.png 1.png", "l.txt", "[1.png] [] []", map[string]string{"l.txt": "0.png a"}},
+		"a list that is not named":   {"0.png", "", "[] [l.jsonl] []", map[string]string{"l.jsonl": `{"file": "0.png", "a": 1}`}},
+		"a point":                    {"0.png", "", `(1), such as the point "tip"`, map[string]string{"0.json": labelMeFile(labelMeNut + "," + point)}},
+		"an image without a row":     {"0.png", "", "to have no objects", map[string]string{"a.csv": "file,label,x1,y1,x2,y2"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			patterns := map[string]string{}
+			if c.pattern != "" {
+				patterns["text"] = c.pattern
+			}
+
+			out, err := ReadOutput(searchOf(c.labels, strings.Fields(c.files)...), patterns)
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			if got := fmt.Sprint(out.Unlabelled, out.Lists, out.Unused, out.LeftOut, out.Warnings); !strings.Contains(got, c.want) {
+				t.Errorf("got %s, want %s", got, c.want)
+			}
+		})
+	}
+}
+
+func TestATextThatBeginsWithAStemIsNoList(t *testing.T) {
+	files := map[string]string{"1.png": "", "2.png": "", "1.gt.txt": "2 days", "2.gt.txt": "1 week"}
+
+	got, err := readFolder(t, files, map[string]string{"text": "*.gt.txt"})
+
+	if err != nil || got != "1.png 1.gt.txt\n2.png 2.gt.txt" {
+		t.Errorf("got %q, %v", got, err)
 	}
 }

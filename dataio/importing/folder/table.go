@@ -19,6 +19,9 @@ import (
 // separators may divide a row into cells. Of two that fit equally well, the earlier one counts.
 const separators = "\t,;| "
 
+// tableTypes are the types of files that always have rows.
+var tableTypes = []string{"csv", "tsv", "jsonl", "ndjson"}
+
 // The headings of columns, as [heading] spells them.
 var (
 	fileHeadings = []string{

@@ -1,116 +1,127 @@
 package folder
 
 import (
-	"encoding/csv"
 	"fmt"
-	"path"
+	"slices"
 	"strings"
 	"unicode"
-	"unicode/utf8"
 
 	"hone/internal/humanize"
 	"hone/internal/lists"
 )
 
-// This file reads one text for each file, such as its transcription or its class: from the file's name, or from a list.
+// This file reads one text for each file of a generator, such as its transcription or its class: from the file's name,
+// or from lists.
 
-// capturedTexts returns what a pattern captures of each path that it matches.
-func capturedTexts(paths []string, text string) (map[string]string, error) {
+// Texts are the labels that a command's {text=PATTERN} and {class=PATTERN} give.
+type Texts struct {
+	// ByKind has each kind's texts by file.
+	ByKind map[string]map[string]string
+	// Warnings describe labels that may be wrong, by topic.
+	Warnings map[string]string
+	lists    []string
+}
+
+// ReadTexts reads the texts for a pattern of each kind. One that neither captures nor names lists is ignored. Unless
+// the search has its images, the files of the first kind become those.
+func ReadTexts(s *Search, patterns map[string]string) (*Texts, error) {
+	t := &Texts{ByKind: map[string]map[string]string{}, Warnings: map[string]string{}}
+	for _, kind := range lists.SortedKeys(patterns) {
+		pattern := patterns[kind]
+		texts, err := t.read(s, kind, pattern)
+		if err != nil {
+			return nil, fmt.Errorf("{%s=%s}: %w", kind, pattern, err)
+		}
+		if len(texts) == 0 {
+			if Type(pattern) == "txt" { // each sample has its text in a file, which may be blank
+				s.Skip = append(s.Skip, FormatYOLO, FormatKITTI)
+			}
+			continue
+		}
+
+		t.ByKind[kind] = texts
+		files := lists.SortedKeys(texts)
+		if s.Images == nil {
+			s.Images = files
+		}
+		if file, isEmpty := lists.First(files, func(file string) bool { return texts[file] == "" }); isEmpty {
+			t.Warnings["empty "+kind] = fmt.Sprintf("{%s=%s} gives %q an empty %[1]s.", kind, pattern, file)
+		}
+	}
+	return t, nil
+}
+
+func (t *Texts) read(s *Search, kind, text string) (map[string]string, error) {
 	p, err := compilePattern(text)
 	if err != nil {
 		return nil, err
 	}
-	matching := lists.Filter(paths, p.MatchString)
-	if len(matching) == 0 {
-		return nil, fmt.Errorf("no file matches it, among %s", humanize.List(humanize.Abbreviate(paths, 12)))
-	}
 
-	stems := lists.Set(lists.Map(matching, withoutType))
-	texts := map[string]string{}
-	for _, file := range matching {
-		// word_7_mask.png accompanies word_7.png.
-		stem := strings.TrimRightFunc(withoutType(file), unicode.IsLetter)
-		if owner := strings.TrimRight(stem, "_.-"); owner == stem || !stems[owner] {
-			texts[file] = p.FindStringSubmatch(file)[1]
-		}
-	}
-	return texts, nil
-}
-
-// listedTexts reads a list whose lines have a file's path, name or stem, a separator, and its text. A first line that
-// names no file is a header. It returns nil if the file is no such list.
-func (s *Search) listedTexts(list string) (map[string]string, error) {
-	text, err := readText(s.Files, list)
-	if err != nil {
-		return nil, err
-	}
-	find := s.fileFinder(list)
-
-	texts := map[string]string{}
-	for i, line := range splitLines(text) {
-		file, label, columns := splitEntry(line, Type(list) == "csv", find)
-		_, isRepeated := texts[file]
-		switch {
-		case strings.TrimSpace(line) == "", file == "" && i == 0:
-		case file == "" && len(texts) == 0:
-			return nil, nil
-		case file == "":
-			return nil, fmt.Errorf("line %d of %s names no file of its folder: %.60q", i+1, list, line)
-		case columns > 2:
-			return nil, fmt.Errorf("line %d of %s has %d columns: keep the file's name and its label, as with cut", i+1, list, columns)
-		case isRepeated:
-			return nil, fmt.Errorf("%s lists %s twice", list, file)
-		case !utf8.ValidString(label):
-			return nil, fmt.Errorf("line %d of %s is not UTF-8: have the generator write that encoding", i+1, list)
-		default:
-			texts[file] = label
-		}
-	}
-	if len(texts) == 0 {
+	matching := lists.Filter(s.Paths, p.MatchString)
+	switch {
+	case len(matching) == 0:
+		return nil, fmt.Errorf("no file matches it, among %s", humanize.List(humanize.Abbreviate(s.Paths, 12)))
+	case p.NumSubexp() > 0:
+		return t.fromNames(matching, p, kind, text), nil
+	case s.areWholeTexts(matching, text):
 		return nil, nil
 	}
-	return texts, nil
+	return t.fromLists(s, matching, kind)
 }
 
-// fileFinder returns a function that resolves the names in a list, or returns "".
-func (s *Search) fileFinder(list string) func(name string) string {
-	index := indexOf(s.Paths)
-	exists := lists.Set(s.Paths)
-	mains, _ := s.mainFiles() // without them, the list must have whole names
-	m := newMatcher(mains)
-
-	return func(name string) string {
-		if file, err := index.Find(name, list); err == nil && exists[file] {
-			return file
+// fromNames returns what a pattern captures of each file.
+func (t *Texts) fromNames(files []string, p pattern, kind, text string) map[string]string {
+	stems := lists.Set(lists.Map(files, withoutType))
+	texts := map[string]string{}
+	for _, file := range files {
+		// word_7_mask.png accompanies word_7.png.
+		stem := strings.TrimRightFunc(withoutType(file), unicode.IsLetter)
+		if owner := strings.TrimRight(stem, "_.-"); owner != stem && stems[owner] {
+			continue
 		}
 
-		// A mask may have the name of its image.
-		named := lists.Filter(m.byBaseStem[withoutType(name)], func(file string) bool { return path.Base(file) == name })
-		for _, files := range [][]string{named, m.byStem[name], m.byBaseStem[name]} {
-			if len(files) == 1 {
-				return files[0]
-			}
+		label, other := p.label(file)
+		texts[file] = label
+		if other != label {
+			t.Warnings["ambiguous "+kind] = fmt.Sprintf("{%s=%s} matches %q in two ways: its %[1]s is read as %[4]q, and "+
+				"not as %q. If that is wrong, narrow the pattern with ?, [0-9] or [!_], which each match one character.",
+				kind, text, file, label, other)
 		}
-		return ""
 	}
+	return texts
 }
 
-// splitEntry splits a line at its tabs or bars, as CSV, or else at the first space or comma that follows a file's name.
-func splitEntry(line string, isCSV bool, find func(name string) string) (file, label string, columns int) {
-	candidates := [][]string{strings.Split(line, "\t"), strings.Split(line, "|")}
-	if fields, err := csv.NewReader(strings.NewReader(line)).Read(); isCSV && err == nil {
-		candidates = append(candidates, fields)
+// areWholeTexts reports whether each sample has one of the files, so that a text such as "7 days" is no row about 7.png.
+func (s *Search) areWholeTexts(files []string, pattern string) bool {
+	isOneName := len(files) == 1 && !strings.ContainsAny(pattern, "*?[")
+	if isOneName || slices.Contains(tableTypes, Type(files[0])) {
+		return false
 	}
-	for i, c := range line {
-		if c == ' ' || c == ',' {
-			candidates = append(candidates, []string{line[:i], line[i+1:]})
-		}
+	mains, _ := s.mainFiles() // without them, only lists can tell the samples
+	if len(mains) == 0 || len(files) < len(mains) {
+		return false
 	}
 
-	for _, fields := range candidates {
-		if len(fields) > 1 && find(fields[0]) != "" {
-			return find(fields[0]), fields[1], len(fields)
-		}
+	return !slices.ContainsFunc(files, func(file string) bool {
+		text, _ := readText(s.Files, file) // reading the sample reports the error
+		return Type(file) != "json" && strings.Contains(strings.ToLower(text), "."+Type(mains[0]))
+	})
+}
+
+// fromLists returns no texts if the files are no lists. A generator has no reason to write a row that cannot be used.
+func (t *Texts) fromLists(s *Search, files []string, kind string) (map[string]string, error) {
+	list, err := s.ReadLists(files, kind)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(list.NotUnicode) > 0:
+		return nil, fmt.Errorf("%s is not UTF-8: have the generator write that encoding", list.NotUnicode[0])
+	case len(list.LeftOut) > 0:
+		return nil, fmt.Errorf("it has %s: give each row the path of a file of this call", list.LeftOut)
 	}
-	return "", "", 0
+
+	if len(list.Files) > 0 {
+		t.lists = slices.Concat(t.lists, list.Files, lists.Filter(files, s.isBlank))
+	}
+	return list.Labels, nil
 }
