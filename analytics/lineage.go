@@ -11,6 +11,7 @@ import (
 	"hone/loop"
 	"hone/loop/aggregate"
 	"hone/loop/decide"
+	"hone/loop/evidence"
 )
 
 // This file builds the view lineage, which explains why each sample was made. The view joins a sample with the round
@@ -74,12 +75,33 @@ func (l *layout) lineageQuery(samples string) string {
 	}
 
 	// An outcome may name its class without having a level of the class factor.
-	weakClass := queries.Text("class_key", "sentence", "^"+decide.WeakClassSentence("(.*?)"), "NULL")
+	weakClass := l.classSQL(queries.Text("class_name", "sentence", "^"+decide.WeakClassSentence("(.*?)"), "NULL"))
 	classRow := "^" + regexp.QuoteMeta(aggregate.ClassPrefix) + "(.*)"
-	outcomeClass := queries.Text("class_key", "outcomes.example", classRow, "outcomes.label")
+	outcomeClass := l.classSQL(queries.Text("class_name", "outcomes.example", classRow, "outcomes.label"))
 
 	return queries.Text("lineage", sqlList(columns), samples, l.space, l.schema,
 		countedSources, onWantedSet, hasWantedMetric, l.inSliceSQL("components", "outcomes"), weakClass, outcomeClass)
+}
+
+// classSQL returns an expression that is equal for the names that [evidence.MatchClasses] takes for one class.
+func (l *layout) classSQL(name string) string {
+	var sharedKeys []string
+	for _, factor := range l.current.Factors {
+		isTaken := map[string]bool{}
+		for _, level := range factor.Levels {
+			key := evidence.ClassKey(level.Name)
+			if isTaken[key] {
+				sharedKeys = append(sharedKeys, key)
+			}
+			isTaken[key] = true
+		}
+	}
+
+	key := queries.Text("class_key", name)
+	if len(sharedKeys) == 0 {
+		return key
+	}
+	return queries.Text("distinct_class", name, key, sharedKeys)
 }
 
 // inSliceSQL returns the conditions, each preceded by AND, under which a row of table lies in a slice. slice is the SQL

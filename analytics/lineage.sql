@@ -46,13 +46,30 @@ LEFT JOIN (
 	AND outcomes._sequence <= rounds.evidence_sequence
 	AND (outcomes._class = components._class OR (true {in_slice}))
 
--- name: class_key(text, pattern, otherwise)
--- The class that a pattern finds in a text, without the case and the separators that evidence.MatchClasses ignores.
+-- name: class_name(text, pattern, otherwise)
+-- The class that a pattern finds in a text.
 -- example: text = example
 -- example: pattern = '(.*)'
 -- example: otherwise = label
 -- within: SELECT {} FROM s.outcomes
-translate(lower(coalesce(nullif(regexp_extract({text}, $pattern, 1), ''), {otherwise}::VARCHAR)), ' _-./', '')
+coalesce(nullif(regexp_extract({text}, $pattern, 1), ''), {otherwise}::VARCHAR)
+
+-- name: class_key(name)
+-- evidence.ClassKey in SQL.
+-- example: name = label::VARCHAR
+-- within: SELECT {} FROM s.outcomes
+CASE
+	WHEN regexp_matches({name}, '\pL') THEN translate(lower({name}), ' _-./', '')
+	ELSE regexp_replace({name}, '\.0\z', '')
+END
+
+-- name: distinct_class(name, key, shared_keys)
+-- A class's key or, if several classes share that key, its exact name.
+-- example: name = label::VARCHAR
+-- example: key = label::VARCHAR
+-- example: shared_keys = ['a']
+-- within: SELECT {} FROM s.outcomes
+CASE WHEN list_contains($shared_keys, {key}) THEN {name} ELSE {key} END
 
 -- name: create_lineage_of(schema, lineage)
 -- The macro lineage_of(digest) yields one sample's rows of lineage. If the digest comes from a subquery, DuckDB filters

@@ -130,9 +130,10 @@ func (m *mixer) matchClasses() error {
 		return nil
 	}
 	generated := m.presentClasses()
+	known := sortedUnion(generated, m.Levels)
 	m.spelling = map[string]string{}
 	for _, class := range m.Mixing.Classes { // one at a time, because people spell a class in several ways
-		m.spelling[class] = respell([]string{class}, generated)[0]
+		m.spelling[class] = respell([]string{class}, known)[0]
 	}
 	classes := sortedUnion(lists.SortedValues(m.spelling), nil)
 

@@ -16,6 +16,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/evidence"
 )
 
 // This file makes the classes of a [Folder] mean the same as those of the user's validation data.
@@ -178,19 +179,12 @@ func withKeypointOrder(class loop.ObjectClass, validation []string) (_ loop.Obje
 	return class, ""
 }
 
-var separators = strings.NewReplacer("_", "", "-", "", " ", "")
-
-// respell returns the validation classes in the samples' spelling, where the two differ only in case or separators.
+// respell returns the validation classes in the samples' spelling. Distinct classes of either side stay distinct.
 func respell(validation, generated []string) []string {
-	unmatched := missingFrom(validation, generated)
 	names := slices.Clone(validation)
-	for i, name := range names {
-		match := slices.IndexFunc(unmatched, func(class string) bool {
-			return strings.EqualFold(separators.Replace(class), separators.Replace(name))
-		})
-		if match >= 0 && !slices.Contains(generated, name) {
-			names[i] = unmatched[match]
-			unmatched = slices.Delete(unmatched, match, match+1)
+	for i, match := range evidence.MatchClasses(generated, validation) {
+		if match >= 0 && !slices.Contains(names, generated[match]) {
+			names[i] = generated[match]
 		}
 	}
 	return names

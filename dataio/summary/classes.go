@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"hone/internal/lists"
+	"hone/loop/evidence"
 )
 
 // Classes are the classes that results are expected to have, and the ways in which a trainer may number them.
@@ -78,12 +79,12 @@ func (c *Classes) Add(names ...string) {
 
 var separators = regexp.MustCompile(`[\s_./-]`)
 
-// classKey is equal for the spellings of a class. Other symbols than separators count, as in C and C++.
+// classKey is [evidence.ClassKey] for a cell of a table, whose writer may have formatted a number anew: 03 as 3.
 func classKey(name string) string {
 	if value, ok := parseNumber(name); ok {
 		return formatNumber(value)
 	}
-	return separators.ReplaceAllString(strings.ToLower(name), "")
+	return evidence.ClassKey(name)
 }
 
 // Spell returns the known spelling of a class, or else the name itself.
