@@ -20,7 +20,7 @@ type boxRow struct {
 	// isClassID is set if the class is certainly a position in a list of classes.
 	isClassID   bool
 	form        boxForm
-	coordinates []float64
+	coordinates coordinates
 	imageSize   []float64
 }
 
@@ -183,6 +183,9 @@ func (c *collector) measure(d *drawing, image string) error {
 // className replaces a class's number by its name, if there is a list of classes.
 func (b *boxRow) className(names *annotation.YOLOLabel) (string, error) {
 	number, isNumber := parseNumbers([]string{b.class})
+	if names == nil && isNumber && b.isClassID {
+		return humanize.Decimal(number[0]), nil
+	}
 	if names == nil || !isNumber {
 		return b.class, nil
 	}

@@ -20,7 +20,7 @@ import (
 
 func readHuggingFace(s *Search) (*Annotations, error) {
 	files := lists.Filter(s.Paths, func(file string) bool {
-		if !slices.Contains(Metadata, path.Base(file)) || Type(file) == "parquet" {
+		if !slices.Contains(Metadata, fold(path.Base(file))) || Type(file) == "parquet" {
 			return false
 		}
 		text, _ := readText(s.Files, file) // an unreadable file is counted among the unused ones

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"hone/internal/lists"
 	"hone/media/imagefile"
 )
 
@@ -24,7 +23,7 @@ var labelMeKeys = regexp.MustCompile(
 
 type labelMeShape struct {
 	Label  json.RawMessage
-	Points [][2]float64
+	Points []coordinates
 	Type   string          `json:"shape_type"`
 	Group  json.RawMessage `json:"group_id"`
 	// Mask is a PNG file, whose top left corner lies at the first point.
@@ -96,8 +95,8 @@ func (c *collector) addLabelMeShapes(d *drawing, shapes []labelMeShape, file str
 
 // convert returns the zero shape for points and lines.
 func (l *labelMeShape) convert(d *drawing) shape {
-	p := slices.Concat(lists.Map(l.Points, func(point [2]float64) []float64 { return point[:] })...)
-	if len(l.Points) < 2 {
+	p := slices.Concat(l.Points...)
+	if len(p) < 4 {
 		return shape{}
 	}
 

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 
 	"hone/internal/lists"
 )
@@ -143,6 +144,12 @@ func (t *listTable) splitAt(text string, separator rune) []row {
 // the one that follows a file's name counts, with the spaces after it.
 func (t *listTable) splitLine(line string, separator rune) []string {
 	const maxName = 1024
+	name, rest, followsSpace := strings.Cut(line, " "+string(separator))
+	mayBeginLabel := followsSpace && !unicode.IsSpace(separator) && !strings.HasPrefix(rest, " ")
+	if mayBeginLabel && t.find(name) != "" { // as in "7.png ;-)"
+		return []string{line}
+	}
+
 	if separator == '\t' || separator == '|' {
 		padded := " " + string(separator) + " "
 		return strings.Split(strings.ReplaceAll(line, padded, string(separator)), string(separator))

@@ -23,16 +23,17 @@ func searchOf(texts map[string]string, others ...string) *Search {
 
 func TestAListGivesEachFileItsText(t *testing.T) {
 	for name, c := range map[string]struct{ file, content, want string }{
-		"tabs":                 {"l.txt", "0.png\t a, b\r\n1.png\t\"c\"\r\n", ` a, b|"c"`},
-		"ICDAR's quotes":       {"l.txt", `0.png, "a, \"b\""` + "\n" + `1.png, "007"`, `a, "b"|007`},
-		"aligned columns":      {"l.txt", "0.png    a  b\n1.png c,d", "a  b|c,d"},
-		"mixed separators":     {"l.txt", "0.png\ta b\n1.png   c", "a b|c"},
-		"LJSpeech's bars":      {"l.csv", "0|\"a,\" b\n1|\"c", `"a," b|"c`},
-		"a CSV writer's tabs":  {"l.tsv", "0.png\t\"a \"\"b\"\"\"\n1.png\tc", `a "b"|c`},
-		"a line break":         {"l.csv", "0.png,\"a\nb\"\n1.png,c", "a\nb|c"},
-		"a title and an index": {"l.csv", "Words\n;label;text;file\n1;x;\xe9;0.png\n0;y;b;1.png", "é|b"},
-		"Windows paths":        {"l.txt", "C:\\my data\\0.png a\nC:\\my data\\1.png b", "a|b"},
-		"JSON lines":           {"l.jsonl", `{"file_name": "0.png", "x": "a\tb"}` + "\n" + `{"x": 1.50, "file_name": "1.png"}`, "a\tb|1.50"},
+		"tabs":                       {"l.txt", "0.png\t a, b\r\n1.png\t\"c\"\r\n", ` a, b|"c"`},
+		"ICDAR's quotes":             {"l.txt", `0.png, "a, \"b\""` + "\n" + `1.png, "007"`, `a, "b"|007`},
+		"aligned columns":            {"l.txt", "0.png    a  b\n1.png c,d", "a  b|c,d"},
+		"labels that are separators": {"l.txt", "0.png ;\n1.png ;-)", ";|;-)"},
+		"mixed separators":           {"l.txt", "0.png\ta b\n1.png   c", "a b|c"},
+		"LJSpeech's bars":            {"l.csv", "0|\"a,\" b\n1|\"c", `"a," b|"c`},
+		"a CSV writer's tabs":        {"l.tsv", "0.png\t\"a \"\"b\"\"\"\n1.png\tc", `a "b"|c`},
+		"a line break":               {"l.csv", "0.png,\"a\nb\"\n1.png,c", "a\nb|c"},
+		"a title and an index":       {"l.csv", "Words\n;label;text;file\n1;x;\xe9;0.png\n0;y;b;1.png", "é|b"},
+		"Windows paths":              {"l.txt", "C:\\my data\\0.png a\nC:\\my data\\1.png b", "a|b"},
+		"JSON lines":                 {"l.jsonl", `{"file_name": "0.png", "x": "a\tb"}` + "\n" + `{"x": 1.50, "file_name": "1.png"}`, "a\tb|1.50"},
 	} {
 		list, err := searchOf(map[string]string{c.file: c.content}, "0.png", "1.png").ReadLists([]string{c.file}, "text")
 		if err != nil || strings.Join(lists.SortedValues(list.Labels), "|") != c.want || list.LeftOut != nil {

@@ -25,6 +25,21 @@ type shape struct {
 // hasArea is false for the zero shape, which stands for one that cannot be converted.
 func (s shape) hasArea() bool { return s.Box[2] > 0 && s.Box[3] > 0 }
 
+// coordinates decodes a JSON list of numbers. A plain slice would take null for 0.
+type coordinates []float64
+
+// UnmarshalJSON also accepts numbers in quotes.
+func (c *coordinates) UnmarshalJSON(text []byte) error {
+	var words []json.Number
+	err := json.Unmarshal(text, &words)
+	numbers, ok := parseNumbers(lists.Map(words, json.Number.String))
+	if err != nil || !ok || len(numbers)%2 != 0 {
+		return fmt.Errorf("the coordinates %.60q are not pairs of numbers", text)
+	}
+	*c = numbers
+	return nil
+}
+
 // boxAround returns the smallest box around points, which are given as x, y, x, y and so on.
 func boxAround(points []float64) (s shape) {
 	if len(points) == 0 || len(points)%2 != 0 {

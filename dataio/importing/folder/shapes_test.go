@@ -81,6 +81,7 @@ func TestShapesAndRowsThatCouldBeMisreadAreRefused(t *testing.T) {
 		"line 2 has more columns":            {"0.csv", "label,x1,y1,x2,y2\nnut,2,5,4,6,6"},
 		"line 2 has an angle":                {"0.csv", "label,cx,cy,w,h,angle\nnut,4,5,4,2,30"},
 		"or with its right and bottom edges": {"metadata.jsonl", metadataLine(`{"bbox": [[6, 6, 9, 9]], "category": [0]}`)},
+		"are not pairs of numbers":           {"0.json", labelMeFile(`{"label": "a", "points": [[null, 1], [2, 2]]}`)},
 		"a category for each":                {"metadata.jsonl", metadataLine(`{"bbox": [[1, 1, 2, 2]], "category": []}`)},
 		`as "CVAT for images"`:               {"a.xml", `<annotations><track id="0"/></annotations>`},
 		`such as the tag "nut" of 0.png`:     {"a.xml", cvatFile(`<tag label="nut"/>`)},
