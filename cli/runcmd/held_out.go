@@ -18,7 +18,7 @@ import (
 
 // readKnownExamples fills in r.known, and warns before any training if the test examples steer.
 func (r *run) readKnownExamples(ctx context.Context) {
-	r.known = overlap.NewChecker(r.Project, r.client, r.Notef)
+	r.known = overlap.NewChecker(r.tests, r.client, r.Notef)
 	sets := lists.SortedKeys(r.Script.Sets())
 	if r.IsScript && lists.Count(sets, r.known.ReadsSteeringResults) == len(sets) {
 		r.Notef("Warning: the verdict will be undecided, because the campaign learns from all results under outcomes " +

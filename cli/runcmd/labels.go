@@ -29,6 +29,9 @@ func (r *run) readLabels(ctx context.Context) error {
 	if err == nil {
 		err = overlap.RefuseTestImages(ctx, r.Project, r.sources.TrainingPaths(), set.Paths(), r.WarnNow)
 	}
+	if err == nil {
+		err = r.tests.CheckRows(ctx, set)
+	}
 	if err != nil {
 		return fmt.Errorf("%s: labels: %w", r.Path(r.SettingsFile.Name), err)
 	}

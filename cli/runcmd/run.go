@@ -19,6 +19,7 @@ import (
 	"hone/cli/runcmd/console"
 	"hone/cli/runcmd/history"
 	"hone/cli/runcmd/overlap"
+	"hone/cli/runcmd/preview"
 	"hone/cli/runcmd/project"
 	"hone/cli/runcmd/reuse"
 	"hone/cli/runcmd/services"
@@ -67,6 +68,8 @@ type run struct {
 	follower  campaigns.Follower
 	reuse     *reuse.Cache
 	trainer   *trainer.Runner
+	tests     *overlap.Tests
+	preview   *preview.Printer
 
 	// These record whether this run has run the setup command, and submitted the documents.
 	setupRan, setupDone bool
@@ -218,7 +221,9 @@ func (r *run) runExperiment(ctx context.Context, show func(*Result) error, keep 
 	}
 	r.Notef("Web UI: %s", page)
 
+	stopWatching := r.watchFirstSamples(ctx, r.CampaignsOf(r.entry.Name)[0])
 	result, figures, err := r.complete(ctx, r.entry.Name)
+	stopWatching()
 	if err == nil {
 		result.Cost, err = r.costSince(ctx, earlierCost)
 	}

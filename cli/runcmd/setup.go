@@ -6,6 +6,8 @@ import (
 	"os"
 
 	"hone/cli/runcmd/campaigns"
+	"hone/cli/runcmd/overlap"
+	"hone/cli/runcmd/preview"
 	"hone/cli/runcmd/project"
 	"hone/cli/runcmd/reuse"
 	"hone/cli/runcmd/services"
@@ -30,6 +32,10 @@ func (r *run) startServer(ctx context.Context) (stop func(), err error) {
 // useServer points the run's parts, its child processes and the command's own clients at the run's server.
 func (r *run) useServer(ctx context.Context) error {
 	r.reuse = reuse.NewCache(r.Project, r.client, r.Notef)
+	r.tests = overlap.NewTests(r.Project, r.WarnOnce)
+	if !r.hosting {
+		r.preview = &preview.Printer{ClassFactor: r.ClassFactor(), Notef: r.Notef}
+	}
 	r.trainer = &trainer.Runner{
 		Project:    r.Project,
 		Client:     r.client,
@@ -39,6 +45,7 @@ func (r *run) useServer(ctx context.Context) error {
 		Parallel:   r.jobs > 1,
 		IsLoopback: r.isEmbedded() && r.listen == "",
 		Warn:       r.WarnNow,
+		CheckData:  r.checkTrainingData,
 	}
 
 	r.campaigns = &campaigns.Set{

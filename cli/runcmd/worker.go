@@ -26,6 +26,7 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 		Warn:              r.WarnNow,
 		Fail:              r.fail,
 		ToleratesFailures: r.hosting,
+		Preview:           r.preview,
 		Cache:             r.reuse,
 		ArmOf:             func(campaign string) string { return (*r.armsByCampaign.Load())[campaign] },
 	}

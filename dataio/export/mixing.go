@@ -39,6 +39,9 @@ func (f *Folder) IsReal(file string) bool {
 	return f.Mixing != nil && strings.HasPrefix(keyOfFile(file), realPrefix)
 }
 
+// isRepetition reports whether a key is that of a real example's second or later copy.
+func (f *Folder) isRepetition(key string) bool { return f.IsReal(key) && !strings.HasSuffix(key, "-1") }
+
 func (f *Folder) hasLabelsAlone() bool { return f.Mixing != nil && f.Mixing.Alone }
 
 // mixer writes real examples in the form of a folder's samples.
@@ -250,6 +253,13 @@ func (m *mixer) writeMembers(writer *filesWriter, row *api.Row, members []loop.M
 	}
 	if err != nil {
 		return err
+	}
+
+	// A list of files and labels does not say whether those are texts or classes, but the samples do.
+	text := lists.Find(members, func(member *loop.Member) bool { return member.Ext == textMember })
+	needsClass := m.record.Class != "" && m.record.Text == nil && annotation.StatedClass(members) == ""
+	if text != nil && needsClass {
+		text.Ext = "class.txt"
 	}
 	return writer.write([]entry{{row: row, sample: &api.Sample{Members: members}}}, nil)
 }

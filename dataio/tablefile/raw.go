@@ -92,3 +92,22 @@ func (f *TableFile) Cells(ctx context.Context) ([][]string, error) {
 	}
 	return cells, rows.Err()
 }
+
+// JSONRows returns each row as a JSON object. Unlike Cells, it keeps the structure of lists.
+func (f *TableFile) JSONRows(ctx context.Context) (objects []string, _ error) {
+	rows, err := f.conn.QueryContext(ctx, queries.Text("jsonRows", f.relation))
+	if err != nil {
+		return nil, f.userError(ctx, f.Name, err)
+	}
+	defer rows.Close()
+
+	for rows.Next() {
+		var object []byte
+		if err := rows.Scan(&object); err != nil {
+			return nil, err
+		}
+		object, _ = io.ReadAll(ValidJSON(bytes.NewReader(object))) // reading from memory cannot fail
+		objects = append(objects, string(object))
+	}
+	return objects, rows.Err()
+}

@@ -5,3 +5,8 @@
 -- example: relation = evals
 SELECT {texts}
 FROM {relation}
+
+-- name: jsonRows(relation)
+-- example: relation = evals
+SELECT to_json(_whole_row)::VARCHAR
+FROM {relation} AS _whole_row

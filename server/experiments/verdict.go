@@ -113,6 +113,14 @@ func (j *Judge) Verdict(ctx context.Context, name string, o api.VerdictOptions) 
 	j.node.ViewAs(ctx, func(s *state.State) {
 		histories = lists.Map(verdict.Runs, func(run api.PairedRun) history { return readHistory(s, run.Campaign) })
 	})
+	warning, err := result.ChanceWarning(ctx, histories[0].campaign.QuotaBy)
+	if err != nil {
+		return api.Verdict{}, err
+	}
+	if warning != "" {
+		verdict.Warnings = append(verdict.Warnings, warning)
+	}
+
 	err = e.explainSteering(ctx, &verdict, histories)
 	return verdict, err
 }

@@ -16,6 +16,7 @@ type Console struct {
 	mu       sync.Mutex
 	out      io.Writer
 	warnings []string
+	problems sync.Map // see WarnOnce
 }
 
 // New returns a console that writes to out.
@@ -45,6 +46,13 @@ func (c *Console) Warnf(format string, args ...any) { c.Keep(fmt.Sprintf(format,
 func (c *Console) WarnNow(warning string) {
 	if c.Keep(warning) {
 		c.PrintWarning(warning)
+	}
+}
+
+// WarnOnce is like WarnNow, but ignores further warnings of the same problem, whose numbers may differ.
+func (c *Console) WarnOnce(problem, warning string) {
+	if _, isKnown := c.problems.LoadOrStore(problem, true); !isKnown {
+		c.WarnNow(warning)
 	}
 }
 

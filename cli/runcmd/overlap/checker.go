@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -25,6 +24,7 @@ type Checker struct {
 	client *api.Client
 	notef  func(format string, args ...any)
 
+	tests *Tests
 	// steering has the real images that Hone's arm is tilted towards, and validation those of the key validation.
 	steering, validation contents
 	// labelled has the real images that all arms train on.
@@ -38,14 +38,14 @@ type Checker struct {
 }
 
 // NewChecker returns a checker that has read no images yet.
-func NewChecker(p *project.Project, client *api.Client, notef func(format string, args ...any)) *Checker {
+func NewChecker(tests *Tests, client *api.Client, notef func(format string, args ...any)) *Checker {
 	return &Checker{
-		Project:    p,
-		client:     client,
-		notef:      notef,
-		steering:   contents{},
-		validation: contents{},
-		tested:     map[string]contents{},
+		Project:  tests.project,
+		tests:    tests,
+		client:   client,
+		notef:    notef,
+		steering: contents{},
+		tested:   map[string]contents{},
 	}
 }
 
@@ -60,12 +60,10 @@ func (k *Checker) Load(ctx context.Context, folder, dataset string, trainingPath
 	if folder != "" {
 		err = k.steering.addFolder(ctx, folder)
 	} else if dataset != "" {
-		err = k.steering.addDataset(ctx, k.client, dataset)
-	}
-	if info, statErr := os.Stat(k.Script.Validation); err == nil && statErr == nil && info.IsDir() {
-		err = k.validation.addFolder(ctx, k.Script.Validation)
+		err = visitDataset(ctx, k.client, dataset, k.steering.addSample)
 	}
 
+	k.validation = k.tests.mediaOf(ctx, k.Script.Validation)
 	if overlap := k.validation.describeOverlap(k.steering); overlap != "" {
 		k.notef("Warning: images under validation also steer the samples, and so are not held out (%s). "+
 			"For a valid verdict, press Ctrl-C, and keep each image in only one of the two.", overlap)
@@ -100,6 +98,9 @@ func (k *Checker) OverlappingSets(
 		}
 	}
 
+	trained := contents{}
+	stored, isChecked := k.tests.copied.Load(modelLine)
+	copied, _ := stored.([]string)
 	for _, set := range lists.SortedKeys(bySet) {
 		if k.ReadsSteeringResults(set) {
 			sets = append(sets, set)
@@ -108,9 +109,14 @@ func (k *Checker) OverlappingSets(
 
 		tested, err := k.testedContents(ctx, set, bySet[set], hasOneSet)
 
-		// The training data are read once, and only if there is something to compare them with.
-		for ; err == nil && len(tested) > 0 && len(datasets) > 0; datasets = datasets[1:] {
-			err = used.addDataset(ctx, k.client, datasets[0])
+		// The datasets are downloaded once, and only for test examples that {data} was not compared with.
+		truth := k.Script.GroundTruthOf(set)
+		isInTruth := k.tests.mediaOf(ctx, truth).includes(tested)
+		needsDatasets := !isInTruth || (truth != "" && !isChecked)
+		for ; err == nil && needsDatasets && len(datasets) > 0; datasets = datasets[1:] {
+			err = visitDataset(ctx, k.client, datasets[0], trained.addTrainingSample)
+			copied = append(copied, k.tests.copiedSets(trained)...)
+			maps.Copy(used, trained)
 		}
 		if err != nil {
 			return nil, err
@@ -120,7 +126,11 @@ func (k *Checker) OverlappingSets(
 		if overlap := k.labelled.describeOverlap(tested); overlap != "" && !maps.Equal(tested, k.validation) {
 			return append(sets, cmp.Or(set, loop.NoEvalSet)), refusal(overlap)
 		}
-		if overlap := tested.describeOverlap(used); overlap != "" {
+
+		// The key validation is every set's default ground truth, but a set's outcomes may name other examples.
+		if isInTruth && slices.Contains(copied, truth) {
+			sets = append(sets, cmp.Or(set, loop.NoEvalSet))
+		} else if overlap := tested.describeOverlap(used); overlap != "" {
 			k.notef("Warning: test examples of %s also train or steer, and so are not held out (%s). "+
 				"Keep each image in one set only, and name it by its path from the project's folder.",
 				modelLine, overlap)
@@ -163,9 +173,9 @@ func (k *Checker) testedContents(
 		}
 	}
 	tested := contents{}
-	err := tested.addSamples(ctx, k.client, samples)
+	err := visitSamples(ctx, k.client, samples, tested.addSample)
 	if len(samples) == 0 && set != "" {
-		err = tested.addDataset(ctx, k.client, set)
+		err = visitDataset(ctx, k.client, set, tested.addSample)
 	}
 	if err != nil && !errors.Is(err, loop.ErrNotFound) { // most sets are no datasets
 		return nil, err

@@ -28,7 +28,7 @@ func TestASteeringImageIsRecognisedUnderAnotherNameAndEncoding(t *testing.T) {
 		foldertest.EnterEmptyProject(t)
 		writeImage(t, "photos/a.png", 1, png.BestCompression)
 		writeImage(t, "test/b.png", grey, png.NoCompression)
-		checker := NewChecker(new(project.Project), nil, t.Logf)
+		checker := NewChecker(NewTests(new(project.Project), nil), nil, t.Logf)
 		foldertest.Must(t, checker.Load(t.Context(), "photos", "", []string{"test"}))
 
 		sets, err := checker.OverlappingSets(t.Context(), "model", []Example{{Example: "b"}}, nil)
@@ -67,7 +67,7 @@ func TestASetOverlapsOneThatSteersOnlyIfItHasTheSameImages(t *testing.T) {
 			examples = append(examples, Example{EvalSet: "test", Example: example})
 		}
 
-		sets, err := NewChecker(p, withoutDatasets(t), t.Logf).OverlappingSets(t.Context(), "model", examples, nil)
+		sets, err := NewChecker(NewTests(p, nil), withoutDatasets(t), t.Logf).OverlappingSets(t.Context(), "model", examples, nil)
 
 		if err != nil || (len(sets) > 0) != c.wantOverlap {
 			t.Errorf("%s: got the overlapping sets %v and the error %v", name, sets, err)
@@ -88,7 +88,7 @@ func TestTheGroundTruthStandsForTheExamplesOfASummary(t *testing.T) {
 		p.BaseCampaign.LearnFrom = []loop.LearnFrom{{EvalSet: "validation"}}
 		examples := []Example{{EvalSet: "validation", Example: "(class) a"}, {EvalSet: "test", Example: "(class) a"}}
 
-		sets, err := NewChecker(p, withoutDatasets(t), t.Logf).OverlappingSets(t.Context(), "model", examples, nil)
+		sets, err := NewChecker(NewTests(p, nil), withoutDatasets(t), t.Logf).OverlappingSets(t.Context(), "model", examples, nil)
 
 		if err != nil || (len(sets) > 0) != wantOverlap {
 			t.Errorf("got the overlapping sets %v and the error %v; want an overlap: %t", sets, err, wantOverlap)

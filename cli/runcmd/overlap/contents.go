@@ -13,11 +13,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"hone/api"
-	"hone/cli/runcmd/project"
 	imagefolder "hone/dataio/importing/folder"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/annotation"
 	"hone/media/imagefile"
@@ -42,38 +43,40 @@ func fingerprint(content []byte) loop.Digest {
 	return sha256.Sum256(binary.AppendVarint(pixels.Pix, int64(pixels.Rect.Dx())))
 }
 
-// fingerprintOfFile returns the fingerprint of a file, if it is an image.
-func fingerprintOfFile(path string) (_ loop.Digest, isImage bool) {
+func isMedia(path string) bool { return imagefile.HasExtension(path) || soundFile.MatchString(path) }
+
+// fingerprintOfFile returns the fingerprint of a file, if it is an image or a sound.
+func fingerprintOfFile(path string) (_ loop.Digest, ok bool) {
 	info, err := os.Stat(path)
-	if err != nil || !info.Mode().IsRegular() || !project.IsImageFile(path) {
+	if err != nil || !info.Mode().IsRegular() || !isMedia(path) {
 		return loop.Digest{}, false
 	}
 	content, err := os.ReadFile(path)
 	return fingerprint(content), err == nil
 }
 
-// contentsOf returns the images among some files. It ends early if ctx does.
+// contentsOf returns the images and sounds among some files. It ends early if ctx does.
 func contentsOf(ctx context.Context, paths []string) contents {
 	found := contents{}
 	for _, path := range paths {
 		if ctx.Err() != nil {
 			break
 		}
-		if digest, isImage := fingerprintOfFile(path); isImage {
+		if digest, ok := fingerprintOfFile(path); ok {
 			found[digest] = path
 		}
 	}
 	return found
 }
 
-// listImages lists the images below a folder.
-func listImages(ctx context.Context, dir string) (paths []string, _ error) {
+// listFiles lists the images, sounds, tables and texts below a folder.
+func listFiles(ctx context.Context, dir string) (paths []string, _ error) {
 	err := imagefolder.Walk(os.DirFS(dir), func(name string) error {
 		path := filepath.Join(dir, name)
-		if project.IsImageFile(path) {
+		if isMedia(path) || tableFile.MatchString(path) || textFile.MatchString(path) {
 			paths = append(paths, path)
 		} else if target, err := os.Stat(path); err == nil && target.IsDir() && strings.Count(path, "/") < 20 {
-			linked, err := listImages(ctx, path) // a link, such as one for each class; the limit ends a cycle
+			linked, err := listFiles(ctx, path) // a link, such as one for each class; the limit ends a cycle
 			paths = append(paths, linked...)
 			return err
 		}
@@ -84,30 +87,55 @@ func listImages(ctx context.Context, dir string) (paths []string, _ error) {
 
 // addFolder adds the images below a folder.
 func (c contents) addFolder(ctx context.Context, dir string) error {
-	paths, err := listImages(ctx, dir)
+	paths, err := listFiles(ctx, dir)
 	maps.Copy(c, contentsOf(ctx, paths))
 	return cmp.Or(err, ctx.Err())
 }
 
-// addSamples adds samples by their images or, if they have none, by their digests. names has the name of each.
-func (c contents) addSamples(ctx context.Context, client *api.Client, names map[loop.Digest]string) error {
+// addSample adds a sample by its image or, if it has none, by its digest.
+func (c contents) addSample(name string, sample *api.Sample) {
+	digest := sample.Digest
+	if member, isImage := annotation.MainImage(sample.Members); isImage {
+		digest = fingerprint(member.Bytes)
+	}
+	c[digest] = name
+}
+
+// addTrainingSample also adds the sounds and texts that [Tests] looks for.
+func (c contents) addTrainingSample(name string, sample *api.Sample) {
+	c.addSample(name, sample)
+	if _, isImage := annotation.MainImage(sample.Members); isImage {
+		return
+	}
+
+	if sound, ok := lists.First(sample.Members, func(m loop.Member) bool { return isMedia("." + m.Ext) }); ok {
+		c[fingerprint(sound.Bytes)] = name
+		return
+	}
+	for _, member := range sample.Members {
+		if utf8.Valid(member.Bytes) {
+			c.addTexts(name, string(member.Bytes))
+		}
+	}
+}
+
+// sampleVisitor gets a sample, and its name for the user.
+type sampleVisitor func(name string, sample *api.Sample)
+
+func visitSamples(ctx context.Context, client *api.Client, names map[loop.Digest]string, visit sampleVisitor) error {
 	for digests := range slices.Chunk(slices.Collect(maps.Keys(names)), api.MaxWanted) {
 		for sample, err := range client.Samples(ctx, digests) {
 			if err != nil {
 				return err
 			}
-			digest := sample.Digest
-			if member, isImage := annotation.MainImage(sample.Members); isImage {
-				digest = fingerprint(member.Bytes)
-			}
-			c[digest] = names[sample.Digest]
+			visit(names[sample.Digest], &sample)
 		}
 	}
 	return nil
 }
 
-// addDataset adds the samples of NAME or NAME@VERSION.
-func (c contents) addDataset(ctx context.Context, client *api.Client, dataset string) error {
+// visitDataset visits the samples of NAME or NAME@VERSION.
+func visitDataset(ctx context.Context, client *api.Client, dataset string, visit sampleVisitor) error {
 	name, version, err := usage.ParseVersioned(dataset)
 	if err != nil {
 		return err
@@ -130,7 +158,16 @@ func (c contents) addDataset(ctx context.Context, client *api.Client, dataset st
 			names[row.Digest] = cmp.Or(row.Example, row.Key) + " of " + dataset
 		}
 	}
-	return c.addSamples(ctx, client, names)
+	return visitSamples(ctx, client, names, visit)
+}
+
+func (c contents) includes(other contents) bool {
+	for digest := range other {
+		if c[digest] == "" {
+			return false
+		}
+	}
+	return true
 }
 
 // describeOverlap describes the examples that the test examples c share with other data, or returns "".

@@ -20,11 +20,11 @@ import (
 // This file keeps test images out of the labelled examples that all arms train on.
 
 // ErrTrainsOnTest means that a labelled example is also evaluated.
-var ErrTrainsOnTest = errors.New("photographs that would be trained on are also test or validation images")
+var ErrTrainsOnTest = errors.New("examples that would be trained on are also test or validation examples")
 
 var (
 	evaluationFolder = regexp.MustCompile(`(?i)(^|[^a-z])(test(ing)?|val(id|idation)?|held.?out)([^a-z]|$)`)
-	trainingFolder   = regexp.MustCompile(`(?i)/train(ing)?\d*/`)
+	trainingSplit    = regexp.MustCompile(`(?i)/train(ing)?\d*(/|(-\d+-of-\d+)?\.(jsonl?|[ct]sv|parquet|txt))`)
 )
 
 const (
@@ -48,13 +48,13 @@ func refusal(overlap string) error {
 func RefuseTestImages(ctx context.Context, p *project.Project, trainingPaths, images []string, warn func(string)) error {
 	var tests []string
 	for _, source := range append(p.Script.EvaluationData(), lists.Filter(trainingPaths, evaluationFolder.MatchString)...) {
-		tests = append(tests, evaluationImages(ctx, filepath.Clean(source))...)
+		tests = append(tests, evaluationFiles(ctx, filepath.Clean(source))...)
 	}
 	tests = lists.SortedKeys(lists.Set(tests))
 
 	isTest := lists.Set(tests)
 	if shared, found := lists.First(images, func(path string) bool { return isTest[path] }); found {
-		return fmt.Errorf("%w, such as %s: name only the folder of the training split", ErrTrainsOnTest, shared)
+		return fmt.Errorf("%w, such as %s: name a folder that has only the training split", ErrTrainsOnTest, shared)
 	}
 	if overlap := contentsOf(ctx, images).describeOverlap(contentsOf(ctx, tests)); overlap != "" {
 		return refusal(overlap)
@@ -71,17 +71,23 @@ func RefuseTestImages(ctx context.Context, p *project.Project, trainingPaths, im
 	return ctx.Err()
 }
 
-// evaluationImages lists the images of a COCO file or a folder. A whole dataset also has a split for training.
-func evaluationImages(ctx context.Context, source string) []string {
+// evaluationFiles lists the examples' files in a COCO file or a folder, or a table itself. A whole dataset also has a
+// split for training.
+func evaluationFiles(ctx context.Context, source string) []string {
 	if filepath.Ext(source) == ".json" {
-		return groundtruth.Files(source)
+		if images := groundtruth.Files(source); len(images) > 0 {
+			return images
+		}
+	}
+	if tableFile.MatchString(source) || textFile.MatchString(source) {
+		return []string{source}
 	}
 	if filepath.Ext(source) == ".yaml" && evaluationFolder.MatchString(filepath.Dir(source)) {
 		source = filepath.Dir(source)
 	}
 
-	paths, _ := listImages(ctx, source) // it may be any file that the command names
-	return lists.Filter(paths, func(path string) bool { return !trainingFolder.MatchString(strings.TrimPrefix(path, source)) })
+	paths, _ := listFiles(ctx, source) // it may be any file that the command names
+	return lists.Filter(paths, func(path string) bool { return !trainingSplit.MatchString(strings.TrimPrefix(path, source)) })
 }
 
 // findCopies describes the images that are nearly equal to one of the tests.

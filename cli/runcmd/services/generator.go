@@ -11,9 +11,11 @@ import (
 	"path/filepath"
 	"regexp"
 
+	"hone/api"
 	"hone/cli/runcmd/project"
 	"hone/cli/worker"
 	"hone/gpuworker"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
 	"hone/program"
@@ -111,7 +113,21 @@ func (strictGenerator) Ahead() {}
 
 // Make emits a unit's stored samples, and has the program generate the others.
 func (g strictGenerator) Make(ctx context.Context, work gpuworker.Work, emit func(uint64, []loop.Member) error) error {
-	return g.owner.Cache.Generate(ctx, work, g.owner.ArmOf(work.Unit.Campaign), emit, g.generate)
+	showAndEmit := func(index uint64, members []loop.Member) error {
+		g.owner.show(&work, index, members)
+		return emit(index, members)
+	}
+	return g.owner.Cache.Generate(ctx, work, g.owner.ArmOf(work.Unit.Campaign), showAndEmit, g.generate)
+}
+
+// show prints a sample if it is among the run's first.
+func (w *Worker) show(work *gpuworker.Work, index uint64, members []loop.Member) {
+	if w.Preview == nil || w.Preview.IsFull() {
+		return
+	}
+	if sample, ok := lists.First(work.Samples, func(s gpuworker.Sample) bool { return s.Name.Index == index }); ok {
+		w.Preview.Add(sample.Name.Key(), new(api.Describe(work.Space, sample.Scenario)), members)
+	}
 }
 
 // generate generates a unit with the program.

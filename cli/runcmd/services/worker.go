@@ -17,6 +17,7 @@ import (
 	"hone/api"
 	"hone/cli/runcmd/console"
 	"hone/cli/runcmd/pace"
+	"hone/cli/runcmd/preview"
 	"hone/cli/runcmd/project"
 	"hone/cli/runcmd/reuse"
 	"hone/cli/worker"
@@ -52,6 +53,8 @@ type Worker struct {
 	Cache *reuse.Cache
 	ArmOf func(campaign string) string
 
+	// Preview, if set, gets the generator program's first samples.
+	Preview *preview.Printer
 	// Pace measures the generator program.
 	Pace pace.Meter
 

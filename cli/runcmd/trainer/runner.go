@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/cli/runcmd/project"
+	"hone/dataio/export"
 	"hone/dataio/labelled"
 	"hone/program/placeholder"
 )
@@ -32,6 +33,8 @@ type Runner struct {
 	// Warn receives the warnings of exports and results, and AfterRound is called when a script's model is sealed.
 	Warn       func(warning string)
 	AfterRound func(context.Context, project.Job) error
+	// CheckData is called when {data} is complete, before a script trains on it.
+	CheckData func(ctx context.Context, campaign string, round int, folder *export.Folder) error
 
 	trainingTime  atomic.Int64
 	wrotePolygons atomic.Bool

@@ -125,6 +125,9 @@ func (t *Runner) trainRound(ctx context.Context, j project.Job, round int, datas
 	if err := t.export(ctx, j, dataset, folder); err != nil {
 		return fmt.Errorf("export round %d of %s: %w", round, j.Campaign, err)
 	}
+	if err := t.CheckData(ctx, j.Campaign, round, folder); err != nil {
+		return err
+	}
 	if !project.Exists(marker) {
 		if err := t.callScript(ctx, j, command, marker); err != nil {
 			return err

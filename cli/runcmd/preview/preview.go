@@ -1,0 +1,124 @@
+// Package preview prints the first samples of a run with their labels, so that a user sees a wrong label before the
+// expensive work.
+package preview
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"unicode/utf8"
+
+	"hone/api"
+	"hone/dataio/export"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/media/annotation"
+)
+
+// Count is the number of samples that are shown.
+const Count = 3
+
+// The limits of a sample's line.
+const (
+	maxText    = 80
+	maxFiles   = 6
+	maxObjects = 4
+)
+
+// Sample is a sample that was shown.
+type Sample struct {
+	Key      string         `json:"key"`
+	Scenario map[string]any `json:"scenario"`
+	Files    []string       `json:"files"`
+	Class    string         `json:"class,omitempty"`
+	// Texts has the beginning of each text file that is no class or list of objects.
+	Texts map[string]string `json:"texts,omitempty"`
+	// Objects is nil unless the sample has boxes, keypoints or a mask.
+	Objects []Object `json:"objects,omitzero"`
+}
+
+// Object is an object in a sample's image.
+type Object struct {
+	Class string         `json:"class"`
+	Box   annotation.Box `json:"box"`
+}
+
+// Printer prints the first samples that it gets. Its methods may be called concurrently.
+type Printer struct {
+	ClassFactor string
+	Notef       func(format string, args ...any)
+
+	mu    sync.Mutex
+	shown []Sample
+}
+
+// Samples returns those that were printed.
+func (p *Printer) Samples() []Sample {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Clip(p.shown)
+}
+
+// IsFull reports whether further samples are ignored.
+func (p *Printer) IsFull() bool { return len(p.Samples()) == Count }
+
+// Add prints a sample, unless its key has occurred: all arms begin with the same samples.
+func (p *Printer) Add(key string, scenario *api.Described, members []loop.Member) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.shown) == Count || slices.ContainsFunc(p.shown, func(s Sample) bool { return s.Key == key }) {
+		return
+	}
+
+	sample := Sample{
+		Key:      key,
+		Scenario: scenario.Scenario,
+		Class:    cmp.Or(annotation.StatedClass(members), export.ClassOfScenario(scenario, p.ClassFactor)),
+		Texts:    map[string]string{},
+		Objects:  objectsOf(members),
+	}
+	for _, m := range members {
+		sample.Files = append(sample.Files, m.Ext)
+		if annotation.KindOf(m.Ext) == "" && utf8.Valid(m.Bytes) && bytes.IndexByte(m.Bytes, 0) < 0 {
+			sample.Texts[m.Ext] = humanize.Truncate(strings.TrimRight(string(m.Bytes), "\r\n"), maxText, "…")
+		}
+	}
+
+	p.shown = append(p.shown, sample)
+	p.Notef("Sample %d: %s", len(p.shown), humanize.Printable(sample.describe()))
+}
+
+func objectsOf(members []loop.Member) []Object {
+	picture, err := annotation.Read(members) // the export or a gate reports invalid labels
+	if err != nil || picture == nil || !slices.ContainsFunc(picture.Kinds, annotation.Kind.Locates) {
+		return nil
+	}
+
+	objects := []Object{}
+	for _, object := range picture.Objects {
+		objects = append(objects, Object{Class: object.Class, Box: object.Box})
+	}
+	return objects
+}
+
+func (s *Sample) describe() string {
+	files := lists.Map(s.Files, func(file string) string {
+		if text, isText := s.Texts[file]; isText {
+			return fmt.Sprintf("%s %q", file, text)
+		}
+		return file
+	})
+	line := humanize.List(humanize.Abbreviate(files, maxFiles)) + humanize.Optional("; class %q", s.Class)
+	if s.Objects == nil {
+		return line
+	}
+
+	objects := lists.Map(s.Objects, func(o Object) string {
+		return fmt.Sprintf("%s %.0f×%.0f at (%.0f, %.0f)", o.Class, o.Box.Width, o.Box.Height, o.Box.X, o.Box.Y)
+	})
+	return line + "; " + cmp.Or(humanize.List(humanize.Abbreviate(objects, maxObjects)), "no objects")
+}

@@ -1,0 +1,37 @@
+package preview
+
+import (
+	"bytes"
+	"fmt"
+	"image"
+	"image/png"
+	"testing"
+
+	"hone/api"
+	"hone/loop"
+)
+
+func TestThreeDifferentSamplesArePrintedWithTheirLabels(t *testing.T) {
+	var picture bytes.Buffer
+	png.Encode(&picture, image.NewGray(image.Rect(0, 0, 8, 8)))
+	with := func(name, content string) []loop.Member {
+		return []loop.Member{{Ext: "image.png", Bytes: picture.Bytes()}, {Ext: name, Bytes: []byte(content)}}
+	}
+	var got string
+	p := Printer{ClassFactor: "part", Notef: func(format string, args ...any) { got += fmt.Sprintf(format+"\n", args...) }}
+	nut := &api.Described{Scenario: map[string]any{"part": "nut"}}
+
+	p.Add("a", nut, with("text.txt", "M8\n"))
+	p.Add("a", nut, with("text.txt", "the other arm's"))
+	p.Add("b", nut, with("class.txt", "bolt"))
+	p.Add("c", new(api.Described), with("boxes.json", `[{"class": "nut", "box": [1, 2, 3, 4]}]`))
+	p.Add("d", nut, nil)
+
+	want := `Sample 1: image.png, text.txt "M8"; class "nut"
+Sample 2: image.png, class.txt; class "bolt"
+Sample 3: image.png, boxes.json; nut 3×4 at (1, 2)
+`
+	if got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
