@@ -37,12 +37,10 @@ func (r *run) readLabels(ctx context.Context) error {
 	}
 
 	r.trainer.Labelled = set
-	r.Notef("Read %s as %s: %s, for %.0f %% of the training data.",
-		r.Path(set.Dir), set.Kind, humanize.Count(len(set.Examples), "labelled example"), 100*key.Share)
-	for _, warning := range set.Warnings {
-		r.WarnNow(warning)
-	}
-	if len(set.Examples)+len(set.WithoutClass) < key.Ask {
+	r.showSet("labels", set.Dir, set.Source)
+	r.Notef("Hone repeats these %s, for %.0f %% of the training data.",
+		humanize.Count(len(set.Examples), "labelled example"), 100*key.Share)
+	if len(set.Examples)+len(set.Source.WithoutClass()) < key.Ask {
 		r.Notef("Hone asks only while that folder has no labels. To choose %d photographs, name another.", key.Ask)
 	}
 	return nil

@@ -191,7 +191,7 @@ func (r *run) runExperiment(ctx context.Context, show func(*Result) error, keep 
 		if err := r.prepare(ctx); err != nil {
 			return nil, err
 		}
-		if err := r.readLabels(ctx); err != nil {
+		if err := r.readRealSets(ctx); err != nil {
 			return nil, err
 		}
 		earlierCost, err = r.totalCost(ctx)

@@ -17,8 +17,8 @@ import (
 func (r *reading) findClasses(head string) error {
 	if r.GroundTruth != "" {
 		_, err := os.Stat(r.GroundTruth)
-		if err == nil {
-			r.folders, err = groundtruth.OpenClasses(r.GroundTruth)
+		if err == nil && !r.hasDetections(head) {
+			r.folders, err = groundtruth.OpenClasses(r.GroundTruth, r.format())
 		}
 		if err != nil {
 			return fmt.Errorf("read the ground truth: %w", err)
@@ -40,6 +40,7 @@ func (r *reading) findClasses(head string) error {
 	classes.Add(numbered...)
 
 	if r.folders != nil {
+		r.noteGroundTruth(r.folders)
 		r.reader.Supports = map[string]int64{}
 		for class, support := range r.folders.Supports() {
 			r.reader.Supports[classes.Spell(class)] = support
@@ -49,6 +50,23 @@ func (r *reading) findClasses(head string) error {
 		r.reader.Earlier = r.Training.Earlier
 	}
 	return nil
+}
+
+// format returns the layout of the training data, or "" if it is unknown.
+func (r *reading) format() string {
+	if r.Training == nil {
+		return ""
+	}
+	return r.Training.Format
+}
+
+// noteGroundTruth says what the ground truth was read as. A run has said so when it began.
+func (r *reading) noteGroundTruth(truth *groundtruth.Set) {
+	if r.Training == nil {
+		notes, warnings := truth.Source.Remarks()
+		r.results.Notef("Read %s as %s.", r.GroundTruth, truth.Source.Summary())
+		r.results.Add(summary.Remarks{Notes: notes, Warnings: warnings})
+	}
 }
 
 func (r *reading) useFactor(factor *loop.Factor) {

@@ -38,7 +38,7 @@ func (r *reading) hasDetections(head string) bool {
 		return false
 	}
 	if !decoder.More() {
-		return r.GroundTruth != "" && r.folders == nil
+		return r.GroundTruth != "" && r.format() != "imagefolder"
 	}
 
 	var first map[string]json.RawMessage
@@ -64,10 +64,11 @@ func (r *reading) readDetections() (*summary.Summary, error) {
 	if r.Training != nil {
 		source = cmp.Or(r.Training.ConvertedTruth, source)
 	}
-	truth, err := groundtruth.OpenBoxes(source)
+	truth, err := groundtruth.OpenBoxes(source, r.format())
 	if err != nil {
 		return nil, err
 	}
+	r.noteGroundTruth(truth)
 	r.results.Origin = filepath.Clean(r.GroundTruth)
 
 	// The true classes take the spelling of the samples.
@@ -106,7 +107,7 @@ func (r *reading) decodeDetections(truth *groundtruth.Set) (detections []groundt
 	defer text.Close()
 
 	// A YOLO trainer has never seen the IDs of a COCO file.
-	usesIDs := truth.IsCOCO && (r.Training == nil || r.Training.Format != "yolo")
+	usesIDs := truth.IsCOCO && r.format() != "yolo"
 	byID := map[string]int{}
 	for i, example := range truth.Examples {
 		byID[example.ID] = i
@@ -123,6 +124,10 @@ func (r *reading) decodeDetections(truth *groundtruth.Set) (detections []groundt
 		id := groundtruth.ID(result.Image)
 		example, isKnown := byID[id]
 		isName := result.File != "" || !usesIDs || (!isKnown && strings.HasPrefix(string(result.Image), `"`))
+		if files := truth.Source.LabelFiles; !isName && len(files) > 1 && len(byID) < len(truth.Examples) {
+			return nil, false, fmt.Errorf("its image IDs may be those of %s or of %s: name one as the ground truth",
+				truth.Source.Path(files[0]), truth.Source.Path(files[1]))
+		}
 		if isName {
 			namesFiles = true
 			example, err = findImage(truth, cmp.Or(result.File, id))

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/dataio/realdata"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec/usage"
@@ -53,10 +54,9 @@ type Folder struct {
 	samples map[string]folderSample
 	// warnedDefects counts the kinds of defects that Warn has been told of.
 	warnedDefects int
-	// converted has the validation data if they are in another format than the samples. triedConverting is set once
-	// they have been read.
-	converted       *validationSet
-	triedConverting bool
+	// real has the validation data once they have been read. isConverted is set if the trainer gets a converted copy.
+	real        *realdata.Set
+	isConverted bool
 }
 
 // folderSample is a sample that has been written.
@@ -246,13 +246,7 @@ func (f *Folder) writeIndex(ctx context.Context, e *Export, keys []string) error
 		return e.target.format.finish(ctx, e)
 	}
 
-	validation, err := f.readValidation()
-	if err != nil {
-		return err
-	}
-	if f.Validation != "" && !validation.isInFormat(f.Format) {
-		validation = cmp.Or(f.convertedValidation(), validation)
-	}
+	validation := f.readValidation()
 	if f.Validation != "" && validation.file == "" {
 		f.Warn("The validation folder has no data.yaml, classes.txt or COCO file, " +
 			"so its labels may number the classes differently from the samples. Add one that lists them.")
@@ -263,7 +257,7 @@ func (f *Folder) writeIndex(ctx context.Context, e *Export, keys []string) error
 		e.warn = func(string) {}
 	}
 	e.target.format.polygons = !validation.hasBoxes
-	err = e.target.format.finish(ctx, e)
+	err := e.target.format.finish(ctx, e)
 	f.HasPolygons = e.wrotePolygons
 	f.Classes = e.wroteClasses
 	return err

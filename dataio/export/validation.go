@@ -1,6 +1,7 @@
 package export
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -10,9 +11,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/goccy/go-yaml"
-
-	"hone/dataio/importing/folder"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -36,93 +34,8 @@ type validationSet struct {
 	sources []string
 }
 
-// isInFormat reports whether the data have labels that a trainer for the format can read.
-func (v *validationSet) isInFormat(format string) bool {
-	return v.file != "" && (format == "coco" || v.hasBoxes || v.hasPolygons)
-}
-
 func (v *validationSet) names() []string {
 	return lists.Map(v.classes, func(class loop.ObjectClass) string { return class.Name })
-}
-
-// readValidation reads what the annotation files must agree with.
-func (f *Folder) readValidation() (*validationSet, error) {
-	v := &validationSet{images: validationDir}
-	switch {
-	case f.Validation == "":
-		return v, nil
-	case f.Format == "coco":
-		return v, v.readCOCO(f.Validation)
-	}
-
-	names, file, err := folder.ReadYOLO(f.Validation)
-	if names != nil && len(names.Names) > 0 {
-		v.file = file
-		v.classes, v.ids = folder.YOLOClasses(names)
-	}
-
-	// The folder may be a whole dataset, whose data.yaml names the validation split. Roboflow prefixes that with ../.
-	var splits struct{ Val any }
-	text, _ := os.ReadFile(file) // without the key, the whole folder counts
-	_ = yaml.Unmarshal(text, &splits)
-
-	split := strings.Trim(fmt.Sprint(splits.Val), "[]") // a list may have a single entry
-	split = strings.TrimPrefix(strings.TrimPrefix(split, "../"), f.Validation+"/")
-	if _, err := os.Stat(filepath.Join(f.Validation, split)); err == nil && filepath.IsLocal(split) {
-		v.images = filepath.Join(validationDir, split)
-	} else if splits.Val != nil && filepath.Dir(file) == f.Validation {
-		f.Warn(fmt.Sprintf("The key val of %s is no single path in its folder, so all images there validate.", file))
-	}
-
-	fields := labelFields(f.Validation)
-	v.hasBoxes = fields == boxFields
-	v.hasPolygons = fields > boxFields && (names == nil || names.Shape[0] == 0) // Shape counts the keypoints
-	return v, err
-}
-
-// readCOCO reads the categories of the first COCO file in a folder, in its folder annotations, or beside it.
-func (v *validationSet) readCOCO(dir string) error {
-	for _, parent := range []string{dir, filepath.Join(dir, "annotations"), filepath.Join(dir, "..", "annotations")} {
-		names, _ := fs.Glob(os.DirFS(parent), "*.json") // the pattern is valid
-		for _, name := range names {
-			file, err := os.Open(filepath.Join(parent, name))
-			if err != nil {
-				return err
-			}
-			coco, err := folder.ReadCOCO(file)
-			_ = file.Close()
-
-			if err == nil && len(coco.Classes) > 0 { // other JSON files are skipped
-				v.file = file.Name()
-				v.classes = coco.Classes
-				v.ids = coco.IDs
-				return nil
-			}
-		}
-	}
-	return nil
-}
-
-// boxFields is the length of a YOLO label of a box: the class, the centre and the size.
-const boxFields = 5
-
-// labelFields returns the length of the first YOLO label that it finds below a folder, or 0.
-func labelFields(dir string) (count int) {
-	files := os.DirFS(dir)
-	_ = fs.WalkDir(files, ".", func(path string, _ fs.DirEntry, _ error) error { // what cannot be read is skipped
-		if filepath.Ext(path) != ".txt" || !strings.Contains(path, labelsDir+"/") {
-			return nil
-		}
-
-		text, _ := fs.ReadFile(files, path)
-		line, _, _ := strings.Cut(string(text), "\n")
-		if fields := strings.Fields(line); len(fields) >= boxFields {
-			count = len(fields)
-			return fs.SkipAll
-		}
-		return nil
-	})
-	return count
 }
 
 // renumber gives the index the classes of the validation data, with their numbers, followed by any others that the
@@ -234,11 +147,15 @@ func (f *Folder) completeClassFolders() error {
 	generated := f.presentClasses()
 
 	// A validation class takes the samples' spelling, so that both splits sort alike.
-	folders := subfolders(f.Validation)
+	root := filepath.Join(f.Validation, f.realValidation().ClassRoot())
+	var folders []string
+	if f.Validation != "" {
+		folders = subfolders(root)
+	}
 	validation := respell(folders, generated)
 	links := map[string]string{}
 	for i, class := range validation {
-		links[class] = filepath.Join(f.Validation, folders[i])
+		links[class] = filepath.Join(root, folders[i])
 	}
 
 	// Folders such as images and labels are no classes, and are left as they are.
@@ -262,8 +179,11 @@ func (f *Folder) completeClassFolders() error {
 			return err
 		}
 	}
-	if !sharesClass || slices.Equal(folders, all) {
-		return f.linkValidation()
+	if !sharesClass {
+		return cmp.Or(f.linkValidation(), f.convertListedClasses(generated))
+	}
+	if slices.Equal(folders, all) {
+		return os.Symlink(root, filepath.Join(f.Dir, validationDir))
 	}
 
 	for _, class := range all {

@@ -1,16 +1,17 @@
 package export
 
 import (
-	"fmt"
+	"cmp"
 	"iter"
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
 	"hone/dataio/importing/folder"
-	"hone/internal/humanize"
+	"hone/dataio/realdata"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -19,72 +20,87 @@ import (
 // the originals.
 const convertedDir = "val_converted"
 
-// convertedValidation returns the validation data if they have objects in another format than the folder's, or nil.
-func (f *Folder) convertedValidation() *validationSet {
-	if f.triedConverting {
-		return f.converted
-	}
-	f.triedConverting = true
-
-	var err error
-	f.converted, err = readForConversion(f.Validation, f.Format)
-	if err != nil {
-		problem, _, _ := strings.Cut(err.Error(), ": add {") // that remedy is for a generator's command
-		f.Warn(fmt.Sprintf("The validation data are not converted to %s, because of the %s.", f.Format, problem))
-	}
-	return f.converted
-}
-
 // ConvertedCOCO returns the COCO file into which the validation data were converted, or "".
 func (f *Folder) ConvertedCOCO() string {
-	if f.converted == nil || f.Format != "coco" {
+	if !f.isConverted || f.Format != "coco" {
 		return ""
 	}
 	return filepath.Join(f.Dir, convertedDir, annotationsFile)
 }
 
-func readForConversion(dir, format string) (*validationSet, error) {
-	search := &folder.Search{Files: os.DirFS(dir), Skip: []string{strings.ToUpper(format)}}
-	search.Paths, _ = folder.List(search.Files) // what cannot be listed is left to the trainer
-	search.Names, _, _ = folder.ReadYOLO(dir)   // without them, reading YOLO labels fails
-	found, err := folder.ReadAnnotations(search)
-	if found == nil {
-		return nil, err
-	}
-
-	v := &validationSet{images: path.Join(convertedDir, imagesDir), file: dir, hasBoxes: true}
-	stemOf := func(file string) string { return strings.TrimSuffix(file, path.Ext(file)) }
-	stems := lists.Set(lists.Map(found.Images, func(a folder.Annotated) string { return stemOf(path.Base(a.Image)) }))
+// convert takes the images and objects of a set. Classes without numbers are numbered alphabetically.
+func (v *validationSet) convert(set *realdata.Set, format string) {
+	v.images = path.Join(convertedDir, imagesDir)
+	names := convertedNames(set)
 	classes := map[string]loop.ObjectClass{}
-	for _, image := range found.Images {
-		picture, err := image.Read(search.Files)
-		if err != nil {
-			return nil, err
-		}
+	for i, e := range set.Examples {
+		v.records = append(v.records, imageRecord{File: names[i], Width: e.Width, Height: e.Height, Objects: e.Objects})
+		v.sources = append(v.sources, set.Path(e.Image))
 
-		// Outcomes name the images, so they keep their names if those are unique.
-		name := path.Base(image.Image)
-		if len(stems) < len(found.Images) {
-			name = strings.ReplaceAll(image.Image, "/", "_")
-		}
-		v.records = append(v.records, imageRecord{File: name, Width: picture.Width, Height: picture.Height, Objects: picture.Objects})
-		v.sources = append(v.sources, filepath.Join(dir, image.Image))
-
-		for _, object := range picture.Objects {
+		for _, object := range e.Objects {
+			v.hasPolygons = v.hasPolygons && len(object.Polygons()) > 0
 			isUnwritten := object.Crowd && format == "yolo"
 			if !isUnwritten && len(classes[object.Class].Keypoints) == 0 {
 				classes[object.Class] = loop.ObjectClass{Name: object.Class, Keypoints: object.Order}
 			}
 		}
 	}
-	if len(classes) == 0 {
-		return nil, fmt.Errorf("labels, which have no object in %s", humanize.Count(len(found.Images), "image"))
+	v.hasBoxes = !v.hasPolygons
+
+	if v.file == "" && len(classes) > 0 {
+		firstID := boolToInt(format == "coco")
+		v.file = set.Dir
+		v.classes = lists.SortedValues(classes)
+		v.ids = lists.Tabulate(len(v.classes), func(i int) string { return strconv.Itoa(firstID + i) })
+	}
+}
+
+// convertedNames returns a name without folders for each example. Outcomes name the images, so they keep their names if
+// those are unique.
+func convertedNames(set *realdata.Set) []string {
+	root := set.ClassRoot()
+	stems := lists.Set(lists.Map(set.Examples, func(e realdata.Example) string { return folder.Stem(e.Image) }))
+	return lists.Map(set.Examples, func(e realdata.Example) string {
+		if len(stems) == len(set.Examples) {
+			return withUsualExtension(path.Base(e.Image))
+		}
+		return withUsualExtension(strings.ReplaceAll(strings.TrimPrefix(e.Image, root+"/"), "/", "_"))
+	})
+}
+
+// withUsualExtension renames the JPEG files that Ultralytics and torchvision would skip.
+func withUsualExtension(file string) string {
+	if fileType := folder.Type(file); fileType == "jpe" || fileType == "jfif" {
+		return strings.TrimSuffix(file, path.Ext(file)) + ".jpg"
+	}
+	return file
+}
+
+// convertListedClasses sorts validation images into class folders, if a list has their classes. generated has those of
+// the samples.
+func (f *Folder) convertListedClasses(generated []string) error {
+	set := f.realValidation()
+	if set.Format == realdata.FormatClassFolders || set.Examples == nil {
+		return nil
 	}
 
-	firstID := boolToInt(format == "coco")
-	v.classes = lists.SortedValues(classes)
-	v.ids = lists.Tabulate(len(v.classes), func(i int) string { return strconv.Itoa(firstID + i) })
-	return v, nil
+	listed := lists.SortedKeys(lists.Set(lists.Map(set.Examples, func(e realdata.Example) string { return e.Class })))
+	spelled := respell(listed, generated)
+	if warning := compareClasses(generated, spelled); warning != "" {
+		f.Warn(warning)
+	}
+	if len(lists.Filter(spelled, canNameFolder)) < len(spelled) {
+		return nil
+	}
+
+	for i, name := range convertedNames(set) {
+		example := set.Examples[i]
+		dir := filepath.Join(f.Dir, convertedDir, spelled[slices.Index(listed, example.Class)])
+		if err := cmp.Or(os.MkdirAll(dir, 0o777), os.Symlink(set.Path(example.Image), filepath.Join(dir, name))); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // linkConverted links the images of the validation data into convertedDir, and returns that folder with their records.

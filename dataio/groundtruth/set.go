@@ -2,16 +2,14 @@ package groundtruth
 
 import (
 	"fmt"
-	"os"
 	"path"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 
 	"golang.org/x/text/unicode/norm"
 
 	"hone/dataio/importing/folder"
+	"hone/dataio/realdata"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/media/annotation"
@@ -19,6 +17,8 @@ import (
 
 // Set is a set of labelled examples.
 type Set struct {
+	// Source says what was read, and what was left out.
+	Source *realdata.Set
 	// Dir is the folder to which the examples' files are relative.
 	Dir      string
 	Examples []Example
@@ -36,72 +36,6 @@ type Example struct {
 	File, ID string
 	Class    string
 	Objects  []annotation.Object
-}
-
-var (
-	splitFolder = regexp.MustCompile(`(?i)(?:^|/)(train|val|test)(?:ing|id|idation)?\d*/`)
-	// annotationFolders are no classes.
-	annotationFolders = []string{"images", "labels", "annotations", "masks", "jpegimages"}
-)
-
-// OpenClasses reads a folder that has a folder for each class. It returns nil if dir has another layout.
-func OpenClasses(dir string) (*Set, error) {
-	set := &Set{Dir: dir}
-	entries, _ := os.ReadDir(dir) // it may be a file
-	for _, entry := range entries {
-		class := entry.Name()
-		info, err := os.Stat(filepath.Join(dir, class)) // follows links
-		if err != nil || !info.IsDir() || strings.HasPrefix(class, ".") || class == "__MACOSX" {
-			continue
-		}
-		if slices.Contains(annotationFolders, strings.ToLower(class)) {
-			return nil, nil
-		}
-
-		files, err := folder.List(os.DirFS(filepath.Join(dir, class)))
-		if err != nil {
-			return nil, fmt.Errorf("read %s: %w", dir, err)
-		}
-		for _, file := range files {
-			set.Examples = append(set.Examples, Example{File: path.Join(class, file), Class: class})
-		}
-	}
-
-	isClass := func(e Example) bool { return !splitFolder.MatchString(e.Class + "/") }
-	if !slices.ContainsFunc(set.Examples, isClass) {
-		return nil, nil
-	}
-	set.index()
-	return set, nil
-}
-
-// OfFiles returns a set without labels, in which [Set.Find] looks up some paths.
-func OfFiles(paths []string) *Set {
-	set := &Set{Examples: lists.Map(paths, func(file string) Example { return Example{File: file} })}
-	set.index()
-	return set
-}
-
-// Files lists the examples' files of any ground truth, or none if it cannot be read.
-func Files(name string) (paths []string) {
-	set, _ := OpenClasses(name)
-	if set == nil {
-		set, _ = OpenBoxes(name)
-	}
-	if set == nil {
-		return nil
-	}
-
-	// A COCO file often names its images without their folder.
-	index, _ := folder.Index(os.DirFS(set.Dir))
-	for i, example := range set.Examples {
-		if !set.IsCOCO {
-			paths = append(paths, set.Path(i))
-		} else if file, err := index.Find(example.File, ""); err == nil {
-			paths = append(paths, filepath.Join(set.Dir, file))
-		}
-	}
-	return paths
 }
 
 // Supports returns the number of each class's examples.
@@ -129,7 +63,11 @@ func (s *Set) index() {
 	for i, example := range s.Examples {
 		// An export joins the folders of a converted image to its name, and Ultralytics turns 007 into the number 7.
 		names := append(endings(example.File), strings.ReplaceAll(example.File, "/", "_"))
-		names = append(names, lists.Map(names, withoutExtension)...)
+		stems := lists.Map(names, withoutExtension)
+		names = append(names, stems...)
+		if fileType := folder.Type(example.File); fileType == "jpe" || fileType == "jfif" { // an export renames these
+			names = append(names, lists.Map(stems, func(stem string) string { return stem + ".jpg" })...)
+		}
 		if stem := withoutExtension(path.Base(example.File)); stem != "" && strings.Trim(stem, "0123456789") == "" {
 			last := len(stem) - 1
 			names = append(names, strings.TrimLeft(stem[:last], "0")+stem[last:])

@@ -1,67 +1,115 @@
 package importing
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
 	"path"
 	"slices"
 	"strings"
 
 	"hone/dataio/importing/folder"
+	"hone/dataio/realdata"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/loop"
+	"hone/media/imagefile"
 )
 
-// readOtherFormats returns the label.json of each image, if a folder has objects in another format than COCO or YOLO.
-// It adjusts the folder's examples and notes. Labels that cannot be read stay ordinary files.
-func (s *Source) readOtherFormats(contents *folder.Folder) (labels map[string][]byte) {
-	paths := slices.Clone(contents.LeftOut)
-	for _, example := range contents.Examples {
-		paths = append(paths, lists.Map(example.Files, func(f folder.File) string { return f.Path })...)
-	}
-	slices.Sort(paths)
+// This file adds the labels that package realdata reads to a folder's examples.
 
-	search := &folder.Search{Files: s.root.FS(), Paths: paths, Skip: []string{folder.FormatCOCO, folder.FormatYOLO}}
-	found, err := folder.ReadAnnotations(search)
+// readObjects returns the labelled images of a folder. Labels that cannot be read stay ordinary files, unless they are in
+// conflict.
+func (s *Source) readObjects(set *realdata.Set) (map[string]folder.Annotated, error) {
+	err := set.ReadObjects()
+	if _, isInvalid := invalid.As(err); isInvalid || errors.Is(err, folder.ErrConflict) {
+		return nil, &loop.Error{Field: s.name, Problem: err.Error()}
+	}
 	if err != nil {
-		problem, _, _ := strings.Cut(err.Error(), ": add {") // that remedy is for a generator's command
-		contents.Notes = append(contents.Notes, fmt.Sprintf("Warning: no objects are imported, because of the %s.", problem))
-	}
-	if found == nil {
-		return nil
+		s.Notes = append(s.Notes, fmt.Sprintf("Warning: no objects are imported, because of the %s.", err))
 	}
 
-	labels = map[string][]byte{}
-	for _, image := range found.Images {
-		labels[image.Image] = image.Label
+	labels := map[string]folder.Annotated{}
+	for _, example := range set.Examples {
+		labels[example.Image] = example.Annotated
+	}
+	if len(labels) == 0 {
+		return labels, nil
 	}
 
-	// A renderer's other passes would each become an example.
-	if found.ListsImages {
-		contents.Examples = nil
-		contents.Notes = nil
-		contents.LeftOut = lists.Filter(paths, func(file string) bool { return labels[file] == nil })
-		for _, image := range lists.SortedKeys(labels) {
-			name := strings.TrimSuffix(image, path.Ext(image))
-			files := []folder.File{{Path: image, Ext: folder.Type(image)}}
-			contents.Examples = append(contents.Examples, folder.Example{Name: name, Files: files})
-		}
+	s.classes = set.Numbering.Classes
+	s.classIDs = set.Numbering.IDs
+	if set.Format == folder.FormatCOCO {
+		s.classNumberBase = 1
 	}
+	s.Notes = append(s.Notes, fmt.Sprintf("The labels of %s are read as those of %s%s.",
+		humanize.Count(len(labels), "image"), set.Format, humanize.Optional(", with the classes of %s", set.Numbering.File)))
 
-	contents.LeftOut = lists.Filter(contents.LeftOut, func(file string) bool { return !found.Files[file] })
-	contents.Notes = append(contents.Notes,
-		fmt.Sprintf("The labels of %s are read as those of %s.", humanize.Count(len(labels), "image"), found.Format))
-	return labels
+	var unlabelled folder.Omissions
+	unlabelled.Add("images", lists.Filter(set.Images, func(image string) bool { return labels[image].Label == nil })...)
+	if unlabelled != nil && !set.ListsImages {
+		s.Notes = append(s.Notes, fmt.Sprintf("Warning: there are no labels for some %s.", unlabelled))
+	}
+	return labels, nil
 }
 
-// labelOf returns the label.json of an example's image, unless the example has a file of that name.
-func labelOf(example folder.Example, labels map[string][]byte) (label []byte) {
-	for _, file := range example.Files {
-		if file.Ext == "label.json" {
-			return nil
-		}
-		if labels[file.Path] != nil {
-			label = labels[file.Path]
+// mainImages returns one image of each example that has any: x.png, rather than x.seg.png.
+func mainImages(examples []folder.Example) (images []string) {
+	for _, example := range examples {
+		files := lists.Filter(example.Files, func(f folder.File) bool { return imagefile.HasExtension(f.Path) })
+		lists.SortBy(files, func(f folder.File) int { return strings.Count(strings.TrimPrefix(f.Ext, "image."), ".") })
+		if files != nil {
+			images = append(images, files[0].Path)
 		}
 	}
-	return label
+	return images
+}
+
+// exampleOfImage returns an example with a single file.
+func exampleOfImage(image string) folder.Example {
+	return folder.Example{
+		Name:  strings.TrimSuffix(image, path.Ext(image)),
+		Files: []folder.File{{Path: image, Ext: folder.Type(image)}},
+	}
+}
+
+// addObjects gives an example the objects of its image, unless it has a file label.json.
+func (x *labelledExample) addObjects(files fs.FS, labels map[string]folder.Annotated) error {
+	image, isLabelled := lists.First(x.files, func(f folder.File) bool { return labels[f.Path].Label != nil })
+	if !isLabelled || slices.ContainsFunc(x.files, func(f folder.File) bool { return f.Ext == "label.json" }) {
+		return nil
+	}
+	found := labels[image.Path]
+
+	var fields map[string]json.RawMessage
+	if err := json.Unmarshal(found.Label, &fields); err != nil {
+		return err
+	}
+	if fields["yolo"] != nil {
+		return x.addYOLO(files, found.Lines, fields["yolo"])
+	}
+
+	// The further columns of a table stay in the label.
+	_ = json.Unmarshal(x.label, &fields) // it is empty, or an object
+	var err error
+	x.label, err = json.Marshal(fields)
+	return err
+}
+
+// noteLeftOut reports the splits of a folder, and its files that belong to no example.
+func (s *Source) noteLeftOut(set *realdata.Set) {
+	if len(set.Splits) > 1 {
+		s.Notes = append(s.Notes,
+			fmt.Sprintf("Warning: the splits %s become one dataset with one split. To keep training and evaluation apart, import them separately.",
+				humanize.List(set.Splits)))
+	}
+
+	s.LeftOut = set.Unused()
+	notes, warnings := set.Remarks()
+	s.Notes = append(s.Notes, notes...)
+	for _, warning := range warnings {
+		s.Notes = append(s.Notes, "Warning: "+warning)
+	}
 }

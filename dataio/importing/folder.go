@@ -2,26 +2,93 @@ package importing
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"hone/dataio/importing/folder"
+	"hone/dataio/realdata"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 )
 
-// openFolder finds the examples in a folder. If the folder contains a COCO file, the images that it lists are the
-// examples.
-func (s *Source) openFolder(space *loop.Space, o Options) error {
+// openFolder finds the examples in a folder, and accounts for its other files.
+func (s *Source) openFolder(ctx context.Context, space *loop.Space, o Options) error {
+	set, err := realdata.Open(s.name, realdata.Options{Use: realdata.Whole, Files: s.root.FS()})
+	if err != nil {
+		return fmt.Errorf("%s: %w", s.name, err)
+	}
+
+	if table := metadataOf(s.name); table != "" {
+		err = s.openMetadata(ctx, set, table, space, o)
+	} else {
+		err = s.openFiles(set, space, o)
+	}
+	if err != nil {
+		return err
+	}
+
+	for example, err := range s.examples {
+		if err == nil { // the import reports it
+			set.MarkUsed(lists.Map(example.files, func(f folder.File) string { return f.Path })...)
+		}
+	}
+	s.noteLeftOut(set)
+	return nil
+}
+
+// metadataOf returns the name of the table that describes a folder's files, or "".
+func metadataOf(dir string) string {
+	table, _ := lists.First(folder.Metadata, func(name string) bool {
+		_, err := os.Stat(filepath.Join(dir, name))
+		return err == nil
+	})
+	return table
+}
+
+// openMetadata makes the rows of that table the examples.
+func (s *Source) openMetadata(ctx context.Context, set *realdata.Set, table string, space *loop.Space, o Options) error {
+	set.KeepLabelFile(table)
+	labels, err := s.readObjects(set)
+	if err != nil {
+		return err
+	}
+	s.name = filepath.Join(s.name, table)
+	if err := s.openTable(ctx, space, o); err != nil {
+		return err
+	}
+
+	// A table of boxes has a row for each object.
+	hasRowPerObject := set.Format == folder.FormatBoxTable
+	rows := s.examples
+	s.examples = func(yield func(*labelledExample, error) bool) {
+		seen := map[string]bool{}
+		for example, err := range rows {
+			if err == nil && seen[example.id] {
+				continue
+			}
+			if err == nil {
+				seen[example.id] = hasRowPerObject
+				err = example.addObjects(set.Files, labels)
+			}
+			if !yield(example, err) {
+				return
+			}
+		}
+	}
+	return nil
+}
+
+// openFiles groups a folder's files into examples. If it has a COCO file, the images that it lists are the examples.
+func (s *Source) openFiles(set *realdata.Set, space *loop.Space, o Options) error {
 	contents, err := folder.Read(s.root.FS(), o.Members)
 	if err != nil {
 		return err
@@ -30,6 +97,10 @@ func (s *Source) openFolder(space *loop.Space, o Options) error {
 	switch {
 	case len(contents.COCO) == 1:
 		s.Notes = append(s.Notes, contents.COCO[0]+" is a COCO annotation file: its images are the examples.")
+		set.MarkUsed(contents.COCO[0])
+		if err := set.CheckFormats(); err != nil {
+			return &loop.Error{Field: s.name, Problem: err.Error()}
+		}
 		file, err := s.root.Open(contents.COCO[0])
 		if err != nil {
 			return err
@@ -46,18 +117,24 @@ func (s *Source) openFolder(space *loop.Space, o Options) error {
 			s.name, strings.Join(folder.Metadata, " or "))
 	}
 
-	labels := s.readOtherFormats(contents)
-
-	// Factor values come from folder names, and from an example's JSON sidecar file, which takes precedence.
-	levels := contents.Levels(space, o.Ignore)
-	s.LeftOut = contents.LeftOut
-	s.Notes = contents.Notes
-	yolo, err := s.openYOLO(contents) // nil unless the folder has YOLO labels
+	isPhotograph := lists.Set(set.Images)
+	set.Images = lists.Filter(mainImages(contents.Examples), func(image string) bool { return isPhotograph[image] })
+	labels, err := s.readObjects(set)
 	if err != nil {
 		return err
 	}
+	isLabelFile := lists.Set(set.LabelFiles)
+	contents.Examples = slices.DeleteFunc(contents.Examples, func(e folder.Example) bool {
+		return len(e.Files) == 1 && isLabelFile[e.Files[0].Path] // such as _darknet.labels
+	})
+	if set.ListsImages && len(labels) > 0 { // a renderer's other passes would each become an example
+		contents.Examples = lists.Map(lists.SortedKeys(labels), exampleOfImage)
+		contents.Notes = nil
+	}
 
-	s.noteSplits(contents.Examples)
+	// Factor values come from folder names, and from an example's JSON sidecar file, which takes precedence.
+	levels := contents.Levels(space, o.Ignore)
+	s.Notes = append(contents.Notes, s.Notes...)
 	s.examples = func(yield func(*labelledExample, error) bool) {
 		for _, found := range contents.Examples {
 			example := &labelledExample{
@@ -65,11 +142,10 @@ func (s *Source) openFolder(space *loop.Space, o Options) error {
 				location: humanize.Printable(filepath.Join(s.name, filepath.FromSlash(found.Name))),
 				files:    found.Files,
 				values:   levels.Of(found.Name),
-				label:    labelOf(found, labels),
 			}
 			err := s.readSidecar(example, found.Description(), space, o.Ignore)
-			if err == nil && yolo != nil && example.label == nil {
-				err = s.addClassNames(example, yolo)
+			if err == nil {
+				err = example.addObjects(set.Files, labels)
 			}
 			if !yield(example, err) {
 				return
@@ -78,25 +154,6 @@ func (s *Source) openFolder(space *loop.Space, o Options) error {
 	}
 
 	return nil
-}
-
-// splitNames matches the usual folder names of training and evaluation splits.
-var splitNames = regexp.MustCompile(`(?i)(?:^|/)(train|training|val|valid|validation|test|testing)(?:\d{4})?/`)
-
-// noteSplits warns if the examples come from the folders of several splits.
-func (s *Source) noteSplits(examples []folder.Example) {
-	var splits []string
-	for _, example := range examples {
-		if m := splitNames.FindStringSubmatch(example.Name); m != nil {
-			splits = lists.AppendUnique(splits, m[1])
-		}
-	}
-
-	if len(splits) > 1 {
-		s.Notes = append(s.Notes,
-			fmt.Sprintf("Warning: the folders %s become one dataset with one split. To keep training and evaluation apart, import them separately.",
-				humanize.List(splits)))
-	}
 }
 
 // readSidecar reads factor values from an example's sidecar: a JSON file of the same name, such as a.json beside a.png.
@@ -187,7 +244,7 @@ func (s *Source) openCOCO(f *os.File, relativePath string, space *loop.Space, o 
 			if file, ok := values[folder.FileName].(string); ok {
 				values[folder.FileName], err = files.Find(file, relativePath)
 				if err != nil {
-					err = &loop.Error{Field: where, Problem: err.Error()}
+					err = &loop.Error{Field: where, Problem: err.Error() + "; --root names the folder of its images"}
 				}
 			}
 

@@ -33,6 +33,8 @@ import (
 type Images struct {
 	dir   string
 	paths []string
+	// leftOut counts the image files that are not among them.
+	leftOut folder.Omissions
 	// Digest identifies the paths and contents.
 	Digest loop.Digest
 	// Skipped has an error for each image file that cannot be read.
@@ -84,20 +86,24 @@ func FindImages(ctx context.Context, dir string) (*Images, error) {
 		return bytes.Compare(x[:], y[:])
 	})
 
+	const overLimit = "images beyond the random subset that is compared"
 	pixels := 0
 	for _, path := range found {
 		if len(seen) == neighbours.MaxReal || ctx.Err() != nil {
-			break
+			images.leftOut.Add(overLimit, path)
+			continue
 		}
 
 		content, file, err := images.read(path)
 		if err != nil {
 			images.Skipped = append(images.Skipped, fmt.Sprintf("%s: %v", path, err))
+			images.leftOut.Add("images that cannot be read", path)
 			continue
 		}
 
 		digest := loop.Digest(sha256.Sum256(content))
 		if seen[digest] {
+			images.leftOut.Add("copies", path)
 			continue
 		}
 		seen[digest] = true
@@ -109,6 +115,8 @@ func FindImages(ctx context.Context, dir string) (*Images, error) {
 		pixels += size.X * size.Y
 		if pixels <= maxStoredPixels {
 			images.paths = append(images.paths, path)
+		} else {
+			images.leftOut.Add(overLimit, path)
 		}
 	}
 
@@ -117,6 +125,11 @@ func FindImages(ctx context.Context, dir string) (*Images, error) {
 		return nil, ctx.Err()
 	}
 	return images, images.checkCount(len(images.paths))
+}
+
+// Summary counts the images, and those that are left out.
+func (m *Images) Summary() string {
+	return humanize.Count(m.Len(), "image") + " without labels" + humanize.Optional(". Left out: %s", m.leftOut.String())
 }
 
 // Len is the number of images.

@@ -32,6 +32,8 @@ type labelledExample struct {
 	values map[string]any
 	// label is the member label.json, if there is one.
 	label []byte
+	// lines is the member txt, if the YOLO labels are not among the files.
+	lines []byte
 }
 
 // factor returns the example's value for a factor, or nil. The value is a number if the factor is numeric and the value
@@ -170,11 +172,8 @@ func Open(ctx context.Context, name string, space *loop.Space, o Options) (_ *So
 
 	// The root is the folder itself or, for a table, --root or else the table's folder.
 	if isDir {
-		// A folder that has a metadata table is imported through that table.
-		for _, metadata := range folder.Metadata {
-			if _, err := os.Stat(filepath.Join(name, metadata)); err == nil {
-				return Open(ctx, filepath.Join(name, metadata), space, o)
-			}
+		if table := metadataOf(name); table != "" && (o.Root != "" || o.Members != nil) {
+			return Open(ctx, filepath.Join(name, table), space, o)
 		}
 		if o.Root != "" {
 			return nil, optionErrorf("--root applies to a table, and %s is a folder without %s",
@@ -195,7 +194,7 @@ func Open(ctx context.Context, name string, space *loop.Space, o Options) (_ *So
 	switch {
 	case err != nil:
 	case isDir:
-		err = s.openFolder(space, o)
+		err = s.openFolder(ctx, space, o)
 	case o.Members != nil:
 		err = optionErrorf("--members applies to a folder, and %s is a table", name)
 	case coco != nil:
@@ -311,6 +310,9 @@ func (s *Source) members(x *labelledExample) ([]loop.Member, error) {
 		members = append(members, loop.Member{Ext: f.Ext, Bytes: content})
 	}
 
+	if x.lines != nil {
+		members = append(members, loop.Member{Ext: "txt", Bytes: x.lines})
+	}
 	if x.label != nil {
 		members = append(members, loop.Member{Ext: "label.json", Bytes: x.label})
 	}

@@ -51,7 +51,7 @@ func (s *Source) openTable(ctx context.Context, space *loop.Space, o Options) (e
 		return err
 	}
 
-	s.Notes = table.Notes
+	s.Notes = append(s.Notes, table.Notes...)
 	records := func(yield func(record, error) bool) { s.readRecords(table, yield) }
 	if err := s.openRecords(table.Columns, records, space, &o); err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"github.com/google/renameio/v2"
 
 	"hone/api"
+	"hone/dataio/realdata"
 	"hone/internal/lists"
 )
 
@@ -36,7 +37,7 @@ func encodeList(answers []api.Label) (list []byte, _ error) {
 		if answer.Annotation != nil {
 			return nil, fmt.Errorf("the answer for %s has regions, but this format takes a class or a text", answer.Example)
 		}
-		list = fmt.Appendf(list, "%s\t%s\n", answer.Example, cmp.Or(answer.Class, noClass))
+		list = fmt.Appendf(list, "%s\t%s\n", answer.Example, cmp.Or(answer.Class, realdata.NoClass))
 	}
 	return list, nil
 }

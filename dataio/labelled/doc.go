@@ -1,9 +1,8 @@
 // Package labelled reads a folder of labelled real examples that are to be mixed into training data, and helps to fill
-// such a folder.
+// such a folder. Package realdata chooses its images and labels.
 //
 //   - set.go: [Read], and the content of an example
 //   - layouts.go: objects, classes, texts, masks and JSON lines
-//   - list.go: a list of files with their labels
 //   - convert.go: [Convert], which gives an image the samples' file type
 //   - choose.go: [Choose], which selects varied photographs without a model
 //   - answers.go: [WriteAnswers], which stores the answers of a label request in the folder

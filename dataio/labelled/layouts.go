@@ -6,20 +6,18 @@ import (
 	"encoding/json"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path"
-	"regexp"
-	"slices"
-	"strings"
 
-	"hone/dataio/groundtruth"
 	"hone/dataio/importing/folder"
+	"hone/dataio/realdata"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/annotation"
 	"hone/media/imagefile"
 )
 
-const needsObjects = "labels in the format of COCO, YOLO, Pascal VOC or KITTI, or the folders images and masks"
+const needsObjects = "labels in a format such as COCO, YOLO, Pascal VOC or LabelMe, or the folders images and masks"
 
 // layouts has a reader for each format of training data.
 var layouts = map[string]struct {
@@ -33,167 +31,99 @@ var layouts = map[string]struct {
 	"jsonl":       {(*reader).readRecords, "a file *.jsonl whose lines have the keys of the samples"},
 }
 
-var (
-	// maskFile matches masks/7.png, 7_mask.png and Pascal VOC's SegmentationClass/7.png.
-	maskFile = regexp.MustCompile(`(?i)((^|/)(masks|labels|annotations|segmentation[a-z]*)/.*|[._-](mask|seg))\.png$`)
-	// imageFolder matches the files in a folder that has the images, beside those with labels.
-	imageFolder = regexp.MustCompile(`(?i)(^|/)(jpeg)?images/`)
-)
-
-func (r *reader) ofTypes(types ...string) []string {
-	return lists.Filter(r.Search.Paths, func(file string) bool { return slices.Contains(types, folder.Type(file)) })
-}
-
-// findImages sets the search's images. It would otherwise group the files by their numbers, as those of a generator.
-func (r *reader) findImages() {
-	r.Images = r.ofTypes(imagefile.Extensions...)
-	isPhotograph := func(file string) bool { return !maskFile.MatchString(file) }
-	for _, isPreferred := range []func(string) bool{imageFolder.MatchString, isPhotograph} {
-		if preferred := lists.Filter(r.Images, isPreferred); len(preferred) > 0 {
-			r.Images = preferred
-		}
-	}
-}
-
 // readClasses reads a list of files with their classes, or else a folder for each class.
 func (r *reader) readClasses() error {
-	r.Images = r.ofTypes(imagefile.Extensions...)
-	classes, err := r.readList("class")
-	if err == nil && classes == nil {
-		classes, err = r.readClassFolders()
-	}
-
-	for _, file := range lists.SortedKeys(classes) {
-		class := strings.TrimSpace(classes[file])
-		if class == "" || !isImage(file) {
-			continue
-		}
-		r.add(file, func() (*Content, error) {
-			return asPicture(r.members(file, nil, map[string][]byte{"class.txt": []byte(class)}))
+	err := r.Source.ReadClasses()
+	examples := lists.Filter(r.Source.Examples, func(e realdata.Example) bool { return imagefile.HasExtension(e.Image) })
+	lists.SortBy(examples, func(e realdata.Example) string { return e.Image })
+	for _, example := range examples {
+		r.add(example.Image, func() (*Content, error) {
+			return asPicture(r.members(example.Image, nil, map[string][]byte{"class.txt": []byte(example.Class)}))
 		})
 	}
 	return err
 }
 
-func (r *reader) readClassFolders() (map[string]string, error) {
-	r.Kind = "a folder for each class"
-	classes := map[string]string{}
-	set, err := groundtruth.OpenClasses(r.Dir)
-	if set != nil {
-		for _, example := range set.Examples {
-			classes[example.File] = example.Class
-		}
-	}
-	return classes, err
-}
-
 // readObjects reads boxes, polygons and keypoints in any known format, or else masks.
 func (r *reader) readObjects() error {
-	r.findImages()
-	found, err := r.readAnnotations()
-	if err != nil {
+	if err := r.Source.ReadObjects(); err != nil {
 		return err
 	}
-	if found == nil {
+	if r.Source.Format == "" {
 		return r.readMasks()
 	}
 
-	for _, image := range found.Images {
-		r.add(image.Image, func() (*Content, error) {
-			picture, err := image.Read(r.Files)
+	for _, example := range r.Source.Examples {
+		r.add(example.Image, func() (*Content, error) {
+			picture, err := example.Read(r.Source.Files)
 			return &Content{Picture: picture}, err
 		})
 	}
 	return nil
 }
 
-// readAnnotations returns the objects of the search's images, or nil if there are none in a known format.
-func (r *reader) readAnnotations() (found *folder.Annotations, err error) {
-	r.Names, _, err = folder.ReadYOLO(r.Dir)
-	if err == nil && len(r.Images) > 0 {
-		found, err = folder.ReadAnnotations(&r.Search)
-	}
-	if err != nil {
-		problem, _, lacksNames := strings.Cut(err.Error(), ": add {") // that remedy is for a generator's command
-		if lacksNames {
-			problem += ": add classes.txt, with a class on each line"
-		}
-		return nil, &loop.Error{Problem: problem}
-	}
-	if found == nil {
-		return found, nil
-	}
-
-	// YOLO takes an image without a label file for one without objects. Here it is as likely that nobody has labelled
-	// it yet, and its objects would then be taught as background.
-	r.Kind = found.Format
-	if found.Format == folder.FormatYOLO {
-		found.Images = lists.Filter(found.Images, func(a folder.Annotated) bool { return a.Lines != "" })
-	}
-	return found, nil
-}
-
 func (r *reader) readMasks() error {
-	r.Kind = "masks, in which all pixels of one value are one object"
-	samples, err := r.groupFiles()
-	for _, sample := range samples {
-		if masks := lists.Filter(sample.Others, maskFile.MatchString); len(masks) > 0 {
-			r.add(sample.Main, func() (*Content, error) { return asPicture(r.members(sample.Main, masks, nil)) })
+	r.Source.Format = "masks, in which all pixels of one value are one object"
+	r.Source.KeepMainFiles()
+	companions, err := r.Source.Companions()
+	for _, image := range r.Source.Images {
+		if masks := lists.Filter(companions[image], realdata.IsMask); len(masks) > 0 {
+			r.Source.MarkUsed(masks...)
+			r.add(image, func() (*Content, error) { return asPicture(r.members(image, masks, nil)) })
 		}
 	}
 	return err
 }
 
-// groupFiles returns each of the search's images with the files that belong to it.
-func (r *reader) groupFiles() ([]folder.Sample, error) {
-	if len(r.Images) == 0 {
-		return nil, nil
-	}
-	if r.Names == nil { // a text file then has a transcription, which may consist of numbers
-		r.Skip = []string{folder.FormatYOLO, folder.FormatKITTI}
-	}
-
-	output, err := folder.ReadOutput(&r.Search, nil)
-	if err != nil {
-		return nil, err
-	}
-	return output.Samples, nil
-}
-
 // readFiles reads images or sounds with any labels: further files, a list of texts, objects, or else class folders.
 func (r *reader) readFiles() error {
-	r.findImages()
-	if len(r.Images) == 0 {
-		r.Images = r.ofTypes("wav", "flac", "mp3", "ogg")
-	}
-	r.Names, _, _ = folder.ReadYOLO(r.Dir) // without them, text files are transcriptions
-
-	classes, classErr := r.readClassFolders()
-	texts, listErr := r.readList("text")
-	samples, err := r.groupFiles()
-	if err := cmp.Or(classErr, listErr, err); err != nil {
+	source := r.Source
+	source.KeepMainFiles()
+	objects, objectsErr := r.objectFiles()
+	texts, listErr := source.ReadList("text")
+	companions, err := source.Companions()
+	if err := cmp.Or(objectsErr, listErr, err); err != nil {
 		return err
 	}
 
-	r.Kind = "files"
-	for _, sample := range samples {
-		labels, err := sample.Labels(&r.Search)
-		if err != nil {
-			return err
-		}
-		others := slices.DeleteFunc(sample.Others, listFile.MatchString)
-		if text, isListed := texts[sample.Main]; isListed {
+	source.Format = cmp.Or(source.Format, "files")
+	classes := source.ClassFolders()
+	for _, main := range source.Images {
+		labels := map[string][]byte{}
+		maps.Copy(labels, objects[main])
+		others := companions[main]
+		if text, isListed := texts[main]; isListed {
 			labels["text.txt"] = []byte(text)
 		}
-		if class := classes[sample.Main]; class != "" && len(labels)+len(others)+len(texts) == 0 {
+		if class := classes[main]; class != "" && len(objects)+len(others)+len(texts) == 0 {
 			labels["class.txt"] = []byte(class)
 		}
 
 		if len(labels)+len(others) > 0 {
-			r.add(sample.Main, func() (*Content, error) { return r.members(sample.Main, others, labels) })
+			source.MarkUsed(others...)
+			r.add(main, func() (*Content, error) { return r.members(main, others, labels) })
 		}
 	}
 	return nil
+}
+
+// objectFiles returns the objects of each image, in the files that a generator would write.
+func (r *reader) objectFiles() (map[string]map[string][]byte, error) {
+	if err := r.Source.ReadObjectsBesideTexts(); err != nil {
+		return nil, err
+	}
+
+	files := map[string]map[string][]byte{}
+	for _, example := range r.Source.Examples {
+		picture, err := example.Read(r.Source.Files)
+		if err == nil {
+			files[example.Image], err = annotation.StandardFiles(picture)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", example.Image, err)
+		}
+	}
+	return files, nil
 }
 
 // members reads an example's files. labels has further members by their names, for which files take precedence.
@@ -207,7 +137,7 @@ func (r *reader) members(main string, others []string, labels map[string][]byte)
 		}
 		files[name] = file
 
-		data, err := fs.ReadFile(r.Files, file)
+		data, err := fs.ReadFile(r.Source.Files, file)
 		if err != nil {
 			return nil, err
 		}
@@ -227,9 +157,9 @@ func memberName(file, main string) string {
 	fileType := folder.Type(file)
 	isBesideMain := path.Dir(file) == path.Dir(main)
 	switch {
-	case file == main && isImage(file):
+	case file == main && imagefile.HasExtension(file):
 		return "image." + fileType
-	case maskFile.MatchString(file):
+	case realdata.IsMask(file):
 		return "mask.png"
 	case isBesideMain && fileType == "txt":
 		return "text.txt"
@@ -238,8 +168,6 @@ func memberName(file, main string) string {
 	}
 	return path.Base(path.Dir(file)) + "." + fileType
 }
-
-func isImage(file string) bool { return slices.Contains(imagefile.Extensions, folder.Type(file)) }
 
 // asPicture converts the result of members.
 func asPicture(content *Content, err error) (*Content, error) {
@@ -255,9 +183,12 @@ func asPicture(content *Content, err error) (*Content, error) {
 
 // readRecords reads a JSON object from each line.
 func (r *reader) readRecords() error {
-	r.Kind = "JSON lines"
-	for _, file := range r.ofTypes("jsonl", "ndjson") {
-		text, err := fs.ReadFile(r.Files, file)
+	r.Source.Format = "JSON lines"
+	for _, file := range r.Source.Paths {
+		if fileType := folder.Type(file); fileType != "jsonl" && fileType != "ndjson" {
+			continue
+		}
+		text, err := fs.ReadFile(r.Source.Files, file)
 		if err != nil {
 			return err
 		}

@@ -5,12 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
-	"regexp"
-	"slices"
 
 	"hone/dataio/importing/folder"
+	"hone/dataio/realdata"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -25,13 +22,10 @@ var ErrNoLabels = errors.New("has no labels")
 type Set struct {
 	Dir      string
 	Examples []Example
-	// Kind says what the labels were read as.
-	Kind string
+	// Source says what was read, and what was left out.
+	Source *realdata.Set
 	// Classes has the classes of the examples or of their objects, sorted.
 	Classes []string
-	// WithoutClass lists the files whose label says that they belong to no class. They are no examples.
-	WithoutClass []string
-	Warnings     []string
 }
 
 // Example is one labelled example.
@@ -55,21 +49,22 @@ type Content struct {
 
 // Read reads the examples of a folder for a format of training data, such as yolo.
 func Read(dir, format string) (*Set, error) {
-	paths, err := folder.List(os.DirFS(dir))
+	source, err := realdata.Open(dir, realdata.Options{Use: realdata.Training})
 	if err != nil {
-		return nil, fmt.Errorf("%s is no folder that can be read: %w", dir, errors.Unwrap(err))
+		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
 
-	r := &reader{Set: Set{Dir: dir}, Search: folder.Search{Files: os.DirFS(dir), Paths: paths}}
+	r := &reader{Set: Set{Dir: dir, Source: source}}
 	layout := layouts[format]
 	if err := layout.read(r); err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
 	if len(r.Examples) == 0 {
-		return nil, fmt.Errorf("%s %w for the format %s, which needs %s within that folder", dir, ErrNoLabels, format, layout.needs)
+		return nil, fmt.Errorf("%s %w for the format %s, which needs %s within that folder%s",
+			dir, ErrNoLabels, format, layout.needs, humanize.Optional("; it has %s", source.LeftOut().String()))
 	}
 
-	r.warnOfFiles()
+	source.Examples = r.found
 	return &r.Set, r.verify()
 }
 
@@ -91,6 +86,8 @@ func (s *Set) verify() error {
 		example.digest = content.digest()
 
 		if picture := content.Picture; picture != nil {
+			s.Source.Examples[i].Class = picture.Class
+			s.Source.Examples[i].Objects = picture.Objects
 			classes[picture.Class] = true
 			for _, object := range picture.Objects {
 				classes[object.Class] = true
@@ -130,30 +127,12 @@ func (c *Content) digest() loop.Digest {
 // reader holds the state of one call of Read.
 type reader struct {
 	Set
-	folder.Search
+	// found has an entry for each example, for the source's summary.
+	found []realdata.Example
 }
 
-func (r *reader) add(file string, read func() (*Content, error)) {
-	r.Examples = append(r.Examples, Example{Path: filepath.Join(r.Dir, file), read: read})
-}
-
-// warn adds a warning about some files, if there are any.
-func (r *reader) warn(problem string, files []string) {
-	if len(files) > 0 {
-		r.Warnings = append(r.Warnings, fmt.Sprintf("In %s, %s (%d): %s.",
-			r.Dir, problem, len(files), humanize.Printable(humanize.List(humanize.Abbreviate(files, 3)))))
-	}
-}
-
-// otherSplit matches the files that a whole dataset does not mean for training.
-var otherSplit = regexp.MustCompile(`(?i)(^|/)(val|valid|validation|test)/`)
-
-func (r *reader) warnOfFiles() {
-	isUsed := lists.Set(r.Set.Paths())
-	isUnused := func(file string) bool {
-		return !isUsed[filepath.Join(r.Dir, file)] && !slices.Contains(r.WithoutClass, file)
-	}
-	r.warn("files without a label are not used", lists.Filter(r.Images, isUnused))
-	r.warn("the splits for validation and testing are trained on too", lists.Filter(r.Images, otherSplit.MatchString))
-	r.warn("images are not used unless you convert them to JPEG or PNG", r.ofTypes("heic", "heif", "avif", "jxl", "dng"))
+func (r *reader) add(main string, read func() (*Content, error)) {
+	r.Examples = append(r.Examples, Example{Path: r.Source.Path(main), read: read})
+	r.Source.MarkUsed(main)
+	r.found = append(r.found, realdata.Example{Annotated: folder.Annotated{Image: main}})
 }

@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"io/fs"
+	"iter"
 	"path"
+	"slices"
 	"strings"
 
 	"golang.org/x/text/encoding/unicode"
@@ -41,6 +43,10 @@ type Annotations struct {
 	ListsImages bool
 	// LeftOut counts the shapes and rows that cannot be used. The caller must show it.
 	LeftOut Omissions
+	// Numbering is the zero value unless all labels number their classes in one way.
+	Numbering Numbering
+	// Missing has the images that a COCO file of real data lists, and the folder lacks. Notes has its other defects.
+	Missing, Notes []string
 }
 
 // Annotated is an image with its labels, in the form that an import stores.
@@ -60,7 +66,7 @@ func (a *Annotated) Read(files fs.FS) (*annotation.Picture, error) {
 	members := []loop.Member{{Ext: Type(a.Image), Bytes: image}, {Ext: "label.json", Bytes: a.Label}}
 
 	if a.Lines != "" {
-		lines, err := readText(files, a.Lines)
+		lines, err := ReadText(files, a.Lines)
 		if err != nil {
 			return nil, err
 		}
@@ -90,7 +96,16 @@ type Search struct {
 	Names *annotation.YOLOLabel
 	// Skip lists the formats that the caller reads in another way.
 	Skip []string
+
+	// Dir is the absolute path of a folder of real data, and "" for a generator's output. Images must then be set.
+	Dir string
+	// OuterLists has the lists of classes in each folder above it, the nearest first.
+	OuterLists [][]string
+	// NeedsNoImages keeps the entries of a COCO file whose images are missing.
+	NeedsNoImages bool
 }
+
+func (s *Search) isReal() bool { return s.Dir != "" }
 
 // readers has each format's reader, which returns nil for a folder in another format.
 var readers = []struct {
@@ -112,22 +127,35 @@ var readers = []struct {
 // ReadAnnotations reads the objects that a folder's files locate in its images, at any depth. It returns nil if the
 // folder is in none of the formats.
 func ReadAnnotations(s *Search) (*Annotations, error) {
-	isSkipped := lists.Set(s.Skip)
-	for _, reader := range readers {
-		if isSkipped[reader.format] {
-			continue
-		}
-
-		found, err := reader.read(s)
-		if err != nil {
-			return nil, fmt.Errorf("labels in the format of %s: %w", reader.format, err)
-		}
-		if found != nil {
-			found.Format = reader.format
-			return found, nil
-		}
+	for found, err := range EachFormat(s) {
+		return found, err
 	}
 	return nil, nil
+}
+
+// EachFormat yields the annotations or the error of each format that a folder has.
+func EachFormat(s *Search) iter.Seq2[*Annotations, error] {
+	return func(yield func(*Annotations, error) bool) {
+		for _, reader := range readers {
+			if slices.Contains(s.Skip, reader.format) {
+				continue
+			}
+
+			found, err := reader.read(s)
+			switch {
+			case err != nil:
+				found = nil
+				err = fmt.Errorf("labels in the format of %s: %w", reader.format, err)
+			case found == nil:
+				continue
+			default:
+				found.Format = reader.format
+			}
+			if !yield(found, err) {
+				return
+			}
+		}
+	}
 }
 
 // List returns the paths of a folder's files, as [Walk] visits them.
@@ -150,8 +178,8 @@ func (s *Search) mainFiles() ([]string, error) {
 	return mainFiles(s.Paths, s.Levels)
 }
 
-// readText returns a file as UTF-8, also if it has a byte order mark or is UTF-16.
-func readText(files fs.FS, file string) (string, error) {
+// ReadText returns a file as UTF-8, also if it has a byte order mark or is UTF-16.
+func ReadText(files fs.FS, file string) (string, error) {
 	content, err := fs.ReadFile(files, file)
 	if err != nil {
 		return "", err
@@ -161,7 +189,7 @@ func readText(files fs.FS, file string) (string, error) {
 }
 
 func readJSON(files fs.FS, file string, into any) error {
-	text, err := readText(files, file)
+	text, err := ReadText(files, file)
 	if err == nil {
 		err = json.Unmarshal([]byte(text), into)
 	}
@@ -232,15 +260,22 @@ func (s *Search) pairLabels(files []string, certain map[string]bool) (images []s
 	}
 
 	isLabelFolder := lists.Set(lists.Map(lists.SortedKeys(certain), path.Dir))
+	files = lists.Filter(files, func(file string) bool {
+		mayHaveLabels := isLabelFolder[path.Dir(file)] || labelFolder.MatchString(file)
+		return !IsClassList(file) && (mayHaveLabels || s.isBlank(file))
+	})
+	if s.isReal() {
+		labels, err = s.PairByName(files, "" /* suffix */)
+		if err == nil && len(labels) == 0 && len(certain) > 0 {
+			err = fmt.Errorf("no image has the name of %s: name each label file like its image", lists.SortedKeys(certain)[0])
+		}
+		return images, labels, err
+	}
+
 	m := newMatcher(images)
 	labels = map[string]string{}
 	ranks := map[string]int{}
 	for _, file := range files {
-		mayHaveLabels := isLabelFolder[path.Dir(file)] || labelFolder.MatchString(file)
-		if isNamesFile(file) || (!mayHaveLabels && !s.isBlank(file)) {
-			continue
-		}
-
 		image, rank := m.find(file)
 		earlier, isPaired := labels[image]
 		switch {
@@ -266,7 +301,7 @@ func (s *Search) isBlank(file string) bool {
 	if info, err := fs.Stat(s.Files, file); err != nil || info.Size() > maxBlank {
 		return false
 	}
-	text, err := readText(s.Files, file)
+	text, err := ReadText(s.Files, file)
 	return err == nil && strings.TrimSpace(text) == ""
 }
 
@@ -286,7 +321,7 @@ func (s *Search) readPerImage(
 	found := &Annotations{Files: map[string]bool{}}
 	for _, image := range lists.SortedKeys(labels) {
 		file := labels[image]
-		text, err := readText(s.Files, file)
+		text, err := ReadText(s.Files, file)
 		if err != nil {
 			return nil, err
 		}
@@ -298,64 +333,4 @@ func (s *Search) readPerImage(
 		found.Files[file] = true
 	}
 	return found, nil
-}
-
-// readCOCOFiles reads all COCO files of a folder.
-func readCOCOFiles(s *Search) (*Annotations, error) {
-	files := lists.Filter(s.ofType("json"), func(file string) bool { return isCOCO(s.Files, file) })
-	if len(files) == 0 {
-		return nil, nil
-	}
-
-	found := &Annotations{Files: lists.Set(files), ListsImages: true}
-	index := indexOf(s.Paths)
-	exists := lists.Set(s.Paths)
-	listedIn := map[string]string{}
-	for _, file := range files {
-		images, err := readCOCOImages(s.Files, file, index)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", file, err)
-		}
-
-		for _, image := range images {
-			if !exists[image.Image] {
-				return nil, fmt.Errorf("%s lists the image %q, which the folder does not have", file, image.Image)
-			}
-			if earlier := listedIn[image.Image]; earlier != "" {
-				return nil, fmt.Errorf("%s is listed in %s, and again in %s: keep one", image.Image, earlier, file)
-			}
-			listedIn[image.Image] = file
-		}
-		found.Images = append(found.Images, images...)
-	}
-	return found, nil
-}
-
-func readCOCOImages(files fs.FS, file string, index Files) (images []Annotated, _ error) {
-	f, err := files.Open(file)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	coco, err := ReadCOCO(f)
-	if err != nil {
-		return nil, err
-	}
-
-	for i := range coco.Len() {
-		record, err := coco.Record(i)
-		if err != nil {
-			return nil, err
-		}
-		image, err := index.Find(fmt.Sprint(record[FileName]), file)
-		if err != nil {
-			return nil, err
-		}
-		label, err := json.Marshal(record)
-		if err != nil {
-			return nil, err
-		}
-		images = append(images, Annotated{Image: image, Label: label})
-	}
-	return images, nil
 }

@@ -40,7 +40,7 @@ func readCVAT(s *Search) (*Annotations, error) {
 }
 
 func (c *collector) readCVATFile(file string) error {
-	text, err := readText(c.search.Files, file)
+	text, err := ReadText(c.search.Files, file)
 	if err != nil {
 		return err
 	}

@@ -12,9 +12,9 @@
 // The siblings of a folder named "images" hold further files of the same examples: labels/a.txt and masks/a.png belong
 // to images/a.jpg. Folders named after the levels of a factor supply that factor's values ([Folder.Levels]). A COCO
 // file yields one record per image ([ReadCOCO]), and the class names of a YOLO dataset are read from its data.yaml or
-// classes.txt ([ReadYOLO]).
+// classes.txt.
 //
-// [ReadAnnotations] reads the objects of a folder in any known format, for imports, validation data and generators.
+// [ReadAnnotations] reads the objects of a folder in any known format, and [EachFormat] does so for package realdata.
 // [ReadOutput] divides what one call of a generator has written into samples, by their names and numbers.
 // [Search.ReadLists] reads lists of files with their texts or classes.
 //

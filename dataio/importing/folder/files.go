@@ -1,7 +1,6 @@
 package folder
 
 import (
-	"fmt"
 	"io/fs"
 	"net/url"
 	"path"
@@ -27,10 +26,11 @@ func fold(name string) string { return strings.ToLower(norm.NFC.String(name)) }
 // Index lists the files of a folder.
 func Index(files fs.FS) (Files, error) {
 	paths, err := List(files)
-	return indexOf(paths), err
+	return IndexOf(paths), err
 }
 
-func indexOf(paths []string) Files {
+// IndexOf is [Index] for some paths.
+func IndexOf(paths []string) Files {
 	x := Files{byBase: map[string][]string{}, folders: map[string]bool{}}
 	for _, file := range paths {
 		base := fold(path.Base(file))
@@ -102,5 +102,5 @@ func (x Files) Find(name, annotationFile string) (string, error) {
 	case 1:
 		return best[0], nil
 	}
-	return "", fmt.Errorf("%q may be %s or %s; --root names the folder of its images", name, best[0], best[1])
+	return "", Conflictf("%q may be %s or %s", name, best[0], best[1])
 }

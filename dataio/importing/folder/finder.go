@@ -31,8 +31,8 @@ func (s *Search) newFinder() *finder {
 	}
 
 	f := &finder{
-		all:      indexOf(s.Paths),
-		mains:    indexOf(mains),
+		all:      IndexOf(s.Paths),
+		mains:    IndexOf(mains),
 		exists:   lists.Set(s.Paths),
 		byStem:   map[string][]string{},
 		hasMains: map[string]bool{},
@@ -45,7 +45,7 @@ func (s *Search) newFinder() *finder {
 			f.hasMains[dir] = true
 		}
 	}
-	f.stems = indexOf(lists.SortedKeys(f.byStem))
+	f.stems = IndexOf(lists.SortedKeys(f.byStem))
 	f.stems.folders = f.all.folders
 	return f
 }

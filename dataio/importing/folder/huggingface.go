@@ -23,7 +23,7 @@ func readHuggingFace(s *Search) (*Annotations, error) {
 		if !slices.Contains(Metadata, fold(path.Base(file))) || Type(file) == "parquet" {
 			return false
 		}
-		text, _ := readText(s.Files, file) // an unreadable file is counted among the unused ones
+		text, _ := ReadText(s.Files, file) // an unreadable file is counted among the unused ones
 		return objectsColumn.MatchString(text)
 	})
 	if len(files) == 0 {

@@ -50,7 +50,7 @@ func (c *collector) readLabelMeFile(file string) error {
 	byName := c.find(stem, file)
 	byPath := c.find(content.ImagePath, file)
 	if byName != "" && byPath != "" && withoutType(path.Base(byName)) != withoutType(path.Base(byPath)) {
-		return fmt.Errorf("it may belong to %s, by its name, or to %s, by its imagePath: correct one", byName, byPath)
+		return Conflictf("it may belong to %s, by its name, or to %s, by its imagePath: correct one", byName, byPath)
 	}
 	if path.Dir(byName) == path.Dir(file) { // or both were copied from another folder
 		byPath = cmp.Or(byName, byPath)

@@ -40,9 +40,9 @@ func lastNumberKey(file string) string {
 	return "#" + numbers[len(numbers)-1]
 }
 
-// sortByNumber sorts files in the order in which a generator probably wrote them: by their numbers, the last first.
+// SortByNumber sorts files in the order in which a generator probably wrote them: by their numbers, the last first.
 // An order by name would put all samples of one class or one initial letter first.
-func sortByNumber(files []string) {
+func SortByNumber(files []string) {
 	keys := map[string][]string{}
 	for _, file := range files {
 		keys[file] = Numbers(file)

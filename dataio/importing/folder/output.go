@@ -139,7 +139,7 @@ func (s *Search) sampleFiles(objects map[string]*Annotated) (mains []string, err
 		mains = lists.Filter(s.Images, func(image string) bool { return objects[image] != nil })
 	}
 	mains = slices.Clone(mains)
-	sortByNumber(mains)
+	SortByNumber(mains)
 	return mains, err
 }
 

@@ -166,7 +166,7 @@ func (c *collector) open(image, name, file string) (*drawing, error) {
 		return &drawing{}, nil
 	}
 	if earlier := cmp.Or(c.listedIn[image], file); earlier != file {
-		return nil, fmt.Errorf("%s has labels here and in %s: keep one", image, earlier)
+		return nil, Conflictf("%s has labels here and in %s: keep one", image, earlier)
 	}
 
 	c.listedIn[image] = file

@@ -38,7 +38,7 @@ func readSOLO(s *Search) (*Annotations, error) {
 		if path.Base(file) != "annotation_definitions.json" {
 			return false
 		}
-		text, _ := readText(s.Files, file) // the frames decide without it
+		text, _ := ReadText(s.Files, file) // the frames decide without it
 		return strings.Contains(text, soloBoxes)
 	})
 

@@ -81,7 +81,7 @@ func heading(cell string) string {
 
 // tableText returns a file as UTF-8 with line feeds. A file that is not Unicode is read as Windows-1252.
 func (s *Search) tableText(file string) (text string, isUnicode bool, _ error) {
-	text, err := readText(s.Files, file)
+	text, err := ReadText(s.Files, file)
 	isUnicode = utf8.ValidString(text)
 	if !isUnicode {
 		text, _ = charmap.Windows1252.NewDecoder().String(text) // every byte decodes

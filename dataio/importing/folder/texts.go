@@ -103,7 +103,7 @@ func (s *Search) areWholeTexts(files []string, pattern string) bool {
 	}
 
 	return !slices.ContainsFunc(files, func(file string) bool {
-		text, _ := readText(s.Files, file) // reading the sample reports the error
+		text, _ := ReadText(s.Files, file) // reading the sample reports the error
 		return Type(file) != "json" && strings.Contains(strings.ToLower(text), "."+Type(mains[0]))
 	})
 }

@@ -59,7 +59,7 @@ func parseVOC(text string) ([]byte, error) {
 	return labelOf(boxes, size[0], size[1])
 }
 
-// decodeCharset converts the encoding that an XML file declares. readText has converted UTF-16 already.
+// decodeCharset converts the encoding that an XML file declares. ReadText has converted UTF-16 already.
 func decodeCharset(name string, input io.Reader) (io.Reader, error) {
 	if strings.HasPrefix(strings.ToLower(name), "utf") {
 		return input, nil

@@ -2,13 +2,11 @@ package folder
 
 import (
 	"bytes"
-	"cmp"
-	"encoding/json"
 	"fmt"
 	"os"
 	"path"
-	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -17,46 +15,11 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/loop"
 	"hone/media/annotation"
+	"hone/media/imagefile"
 )
 
-// maxYOLONamesBytes bounds a file that may hold class names. A larger one is skipped.
-const maxYOLONamesBytes = 4 << 20
-
-// ReadYOLO reads the class names of the YOLO dataset in dir, and returns the file that they came from: a YAML file with
-// the key names, classes.txt or obj.names. It searches dir, dir/labels and, because dir may be a single split, up to
-// two parent folders. It returns nil if there is no such file.
-func ReadYOLO(dir string) (y *annotation.YOLOLabel, file string, err error) {
-	for _, relativeDir := range []string{".", "labels", "..", "../.."} {
-		entries, _ := os.ReadDir(filepath.Join(dir, relativeDir)) // skip folders that cannot be listed
-		for _, entry := range entries {
-			name := strings.ToLower(entry.Name())
-			// A parent folder may have unrelated YAML files.
-			isUnrelated := strings.HasPrefix(relativeDir, "..") && isYAML(name) && name != "data.yaml" && name != "dataset.yaml"
-			if !isNamesFile(name) || isUnrelated {
-				continue
-			}
-			if info, err := entry.Info(); err != nil || info.Size() > maxYOLONamesBytes || info.IsDir() {
-				continue
-			}
-
-			file = filepath.Join(dir, relativeDir, entry.Name())
-			if y, err := ReadYOLONames(file); y != nil || err != nil {
-				return y, file, err
-			}
-		}
-	}
-
-	return nil, "", nil
-}
-
 func isYAML(file string) bool { return Type(file) == "yaml" || Type(file) == "yml" }
-
-// isNamesFile reports whether a file may list the classes of YOLO labels.
-func isNamesFile(file string) bool {
-	return isYAML(file) || strings.EqualFold(path.Base(file), "classes.txt") || Type(file) == "names"
-}
 
 // ReadYOLONames reads a file with a class on each line, or a YAML file. It returns nil if that has no key names.
 func ReadYOLONames(file string) (*annotation.YOLOLabel, error) {
@@ -72,7 +35,7 @@ func parseYOLONames(file, text string) (*annotation.YOLOLabel, error) {
 	if isYAML(file) {
 		return parseYOLOData(file, []byte(text))
 	}
-	return &annotation.YOLOLabel{Names: byNumber(strings.Split(strings.TrimSpace(text), "\n"))}, nil
+	return &annotation.YOLOLabel{Names: byNumber(splitLines(strings.TrimSpace(text)))}, nil
 }
 
 // yoloLine matches the start of a label file: a class number, and at least four coordinates below 2.
@@ -80,12 +43,13 @@ var yoloLine = regexp.MustCompile(`^\d+(\.0*)?([ \t]+-?([01]|[01]?\.\d+|[01]\.|[
 
 // readYOLOFiles reads a folder of YOLO labels. An image without a label file has no objects.
 func readYOLOFiles(s *Search) (*Annotations, error) {
-	names, namesFile, err := s.yoloNames()
+	own, err := s.readClassLists(s.Paths)
 	if err != nil {
 		return nil, err
 	}
+	hasNames := own != nil || s.Names != nil || len(slices.Concat(s.OuterLists...)) > 0
 	files, certain := s.labelFiles("txt", yoloLine.MatchString)
-	if len(certain) == 0 && (!s.seemsToBeYOLO(names != nil) || len(s.boxTables()) > 0) {
+	if len(certain) == 0 && (!s.seemsToBeYOLO(hasNames) || len(s.boxTables()) > 0) {
 		return nil, nil
 	}
 	images, labels, err := s.pairLabels(files, certain)
@@ -93,38 +57,56 @@ func readYOLOFiles(s *Search) (*Annotations, error) {
 		return nil, err
 	}
 
-	if names == nil && len(certain) > 0 {
-		return nil, fmt.Errorf("%s numbers the classes, but no classes.txt or data.yaml names them: "+
-			"add {names=FILE} to the command, with a class on each line of that file", lists.SortedKeys(certain)[0])
-	}
-	label, err := json.Marshal(map[string]any{"yolo": cmp.Or(names, &annotation.YOLOLabel{})})
-	if err != nil {
-		return nil, err
-	}
-
-	found := &Annotations{Files: map[string]bool{namesFile: true}}
+	found := &Annotations{Files: map[string]bool{}}
+	var numberings []Numbering
+	var list classList
+	var label []byte
+	var dirs [2]string
 	for _, image := range images {
-		if err := s.checkClasses(labels[image], names); err != nil {
+		file := labels[image]
+
+		// The list depends only on the folders. An image without labels can do with any list.
+		if next := [2]string{path.Dir(file), path.Dir(image)}; file != "" && next != dirs {
+			dirs = next
+			list, err = s.classListOf(own, dirs[:]...)
+			if err != nil {
+				return nil, err
+			}
+			label = list.label()
+			numberings = append(numberings, list.numbering())
+		}
+		if err := s.checkClasses(file, list.names); err != nil {
 			return nil, err
 		}
-		found.Images = append(found.Images, Annotated{Image: image, Label: label, Lines: labels[image]})
-		found.Files[labels[image]] = true
+
+		found.Images = append(found.Images, Annotated{Image: image, Label: label, Lines: file})
+		found.Files[file] = true
 	}
+
+	if label == nil {
+		list, _ = s.classListOf(own) // no label depends on it
+		label = list.label()
+	}
+	for i := 0; i < len(images) && found.Images[i].Label == nil; i++ {
+		found.Images[i].Label = label
+	}
+
+	for _, list := range own {
+		found.Files[list.file] = true
+	}
+	delete(found.Files, "")
+	found.Numbering = commonNumbering(numberings)
 	return found, nil
 }
 
-// yoloNames returns the classes that the folder lists, or else those of the search.
+// yoloNames returns the classes on which the folder's lists agree, or else those of the search.
 func (s *Search) yoloNames() (_ *annotation.YOLOLabel, file string, _ error) {
-	for _, file := range lists.Filter(s.Paths, isNamesFile) {
-		text, err := readText(s.Files, file)
-		if err != nil {
-			return nil, "", err
-		}
-		if names, err := parseYOLONames(file, text); names != nil || err != nil {
-			return names, file, err
-		}
+	own, err := s.readClassLists(s.Paths)
+	if err != nil {
+		return nil, "", err
 	}
-	return s.Names, "", nil
+	list, err := s.classListOf(own, lists.Map(own, func(list classList) string { return path.Dir(list.file) })...)
+	return list.names, list.file, err
 }
 
 // seemsToBeYOLO reports whether a folder without a valid line of labels is meant as YOLO labels all the same: of images
@@ -137,7 +119,7 @@ func (s *Search) seemsToBeYOLO(hasNames bool) bool {
 		if (isBlank || hasNames) && Type(file) == "txt" && labelFolder.MatchString(file) {
 			return true
 		}
-		hasOtherFiles = hasOtherFiles || !(isBlank || isNamesFile(file) || annotation.KindOf("image."+Type(file)) != "")
+		hasOtherFiles = hasOtherFiles || !(isBlank || IsClassList(file) || imagefile.HasExtension(file))
 	}
 	return hasNames && !hasOtherFiles
 }
@@ -150,15 +132,22 @@ func (s *Search) checkClasses(file string, names *annotation.YOLOLabel) error {
 	if file == "" {
 		return nil
 	}
-	text, err := readText(s.Files, file)
+	text, err := ReadText(s.Files, file)
 	if err != nil {
 		return err
 	}
 
 	for _, line := range splitLines(text) {
 		class, isNumber := parseNumbers(lists.Head(strings.Fields(line), 1))
-		if isNumber && len(class) == 1 && (names == nil || names.Names[humanize.Decimal(class[0])] == "") {
-			return fmt.Errorf("%s has the class %g, which the list of classes lacks: add its name", file, class[0])
+		switch {
+		case !isNumber || len(class) == 0:
+		case names == nil && s.isReal():
+			return fmt.Errorf("%s numbers the classes, but %w: add classes.txt, with a class on each line", file, ErrNoClassList)
+		case names == nil:
+			return fmt.Errorf("%s numbers the classes, but %w: "+
+				"add {names=FILE} to the command, with a class on each line of that file", file, ErrNoClassList)
+		case names.Names[humanize.Decimal(class[0])] == "":
+			return invalid.Errorf(file, "it has the class %g, which the list of classes lacks", class[0]).WithRemedy("add its name")
 		}
 	}
 	return nil
@@ -205,13 +194,4 @@ func parseYOLOData(file string, text []byte) (*annotation.YOLOLabel, error) {
 		}
 	}
 	return y, nil
-}
-
-// YOLOClasses returns the classes in numeric order, and their numbers.
-func YOLOClasses(y *annotation.YOLOLabel) (classes []loop.ObjectClass, numbers []string) {
-	numbers = sortedNumbers(y.Names)
-	for _, number := range numbers {
-		classes = append(classes, y.Class(number))
-	}
-	return classes, numbers
 }

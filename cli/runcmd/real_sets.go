@@ -1,0 +1,91 @@
+package runcmd
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"regexp"
+
+	"hone/cli/runcmd/project"
+	"hone/dataio/export"
+	"hone/dataio/groundtruth"
+	"hone/dataio/realdata"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop/arms"
+)
+
+// This file shows what the project's real data were read as, before anything is generated.
+
+// readRealSets reads the data of the keys validation, ground_truth, like and labels. It follows the setup, which may write
+// them. Unusable evaluation data stop only a new experiment, because an earlier release may have begun one with them.
+func (r *run) readRealSets(ctx context.Context) error {
+	_, isBegun, err := r.campaigns.Find(ctx, r.CampaignsOf(arms.SeedName(r.entry.Name, 0))[0])
+	if err != nil {
+		return err
+	}
+
+	if err := r.showEvaluationSets(); err != nil && !isBegun {
+		return fmt.Errorf("%s: %w", r.Path(r.SettingsFile.Name), err)
+	} else if err != nil {
+		r.WarnNow(fmt.Sprintf("The verdict may be wrong: %v.", err))
+	}
+	if images := r.photographs.Folder; images != nil {
+		r.Notef("like: read %s as %s.", r.Path(r.Like), images.Summary())
+	}
+	return r.readLabels(ctx)
+}
+
+func (r *run) showEvaluationSets() error {
+	if name := r.Script.Validation; project.Exists(name) {
+		if err := r.showValidation(name); err != nil {
+			return fmt.Errorf("validation: %s: %w", name, err)
+		}
+	}
+
+	for _, evalSet := range lists.SortedKeys(r.Script.GroundTruth) {
+		name := r.Script.GroundTruth[evalSet]
+		if !project.Exists(name) { // the training may write it
+			continue
+		}
+		set, err := groundtruth.Read(name, r.Script.Format)
+		if err != nil {
+			return fmt.Errorf("ground_truth: %s: %w", name, err)
+		}
+		r.showSet("ground_truth of "+evalSet, name, set)
+	}
+	return nil
+}
+
+func (r *run) showValidation(name string) error {
+	set, err := export.ReadValidation(name, r.Script.Format)
+	if err != nil {
+		return err
+	}
+
+	// A command that names the data may read them in any format. Otherwise the trainer finds them through data.yaml.
+	namesData := regexp.MustCompile(`\{data\}["']?/val\b|[=/\s"']` + regexp.QuoteMeta(filepath.Clean(name)) + `/`)
+	if err := export.CheckValidation(set, r.Script.Format, namesData.MatchString(r.Train)); err != nil {
+		return err
+	}
+	r.showSet("validation", name, set)
+	return nil
+}
+
+// showSet prints a set's size and classes, and what was left out.
+func (r *run) showSet(key, name string, set *realdata.Set) {
+	if len(set.Examples) == 0 {
+		r.Notef("%s: %s has %s%s, whose labels only the trainer reads.",
+			key, r.Path(name), humanize.Count(set.Size(), "file"), humanize.Optional(" in the split %s", set.Split))
+		return
+	}
+
+	r.Notef("%s: read %s as %s.", key, r.Path(name), set.Summary())
+	notes, warnings := set.Remarks()
+	for _, note := range notes {
+		r.Notef("%s", note)
+	}
+	for _, warning := range warnings {
+		r.WarnNow(warning)
+	}
+}

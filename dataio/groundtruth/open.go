@@ -1,0 +1,127 @@
+package groundtruth
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"hone/dataio/importing/folder"
+	"hone/dataio/realdata"
+	"hone/internal/lists"
+)
+
+// In this file, format is that of the training data, such as yolo, or "" if it is unknown.
+
+// Read reads a ground truth with the kind of labels that it has. The set has no examples if they are unknown.
+func Read(name, format string) (*realdata.Set, error) {
+	if format == "imagefolder" {
+		return readClasses(name, format)
+	}
+	source, err := readBoxes(name, format)
+	if format == "yolo" || format == "coco" || (err == nil && source.Format != "") {
+		return source, err
+	}
+	return readClasses(name, format)
+}
+
+func readBoxes(name, format string) (*realdata.Set, error) {
+	source, err := realdata.Open(name, realdata.Options{NeedsNoImages: true, Preferred: format})
+	if err == nil {
+		err = source.ReadObjects()
+	}
+	if err != nil {
+		return nil, err
+	}
+	if format == "yolo" { // such a trainer lists the images, and not their labels
+		source.DropMissing()
+	}
+	return source, source.Load()
+}
+
+func readClasses(name, format string) (*realdata.Set, error) {
+	source, err := realdata.Open(name, realdata.Options{})
+	if err != nil {
+		return nil, err
+	}
+	if format == "imagefolder" || format == "" {
+		return source, source.ReadClasses()
+	}
+	source.ReadClassFolders() // a list may have texts
+	return source, nil
+}
+
+// OpenBoxes reads annotated images, or a COCO file, which needs no images.
+func OpenBoxes(name, format string) (*Set, error) {
+	source, err := readBoxes(name, format)
+	if err == nil && source.Format == "" {
+		err = fmt.Errorf("it has no boxes in a format such as %s or %s", folder.FormatCOCO, folder.FormatYOLO)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the ground truth %s: %w", name, err)
+	}
+	return newSet(source), nil
+}
+
+// OpenClasses reads a folder for each class, or a list of files with their classes. It returns nil for another layout.
+func OpenClasses(name, format string) (*Set, error) {
+	source, err := readClasses(name, format)
+	needsClasses := format == "imagefolder" || format == ""
+	switch {
+	case err != nil && needsClasses:
+		return nil, fmt.Errorf("%s: %w", name, err)
+	case source == nil, source.Examples == nil:
+		return nil, nil
+	}
+	return newSet(source), nil
+}
+
+func newSet(source *realdata.Set) *Set {
+	set := &Set{Source: source, Classes: map[int]string{}, IsCOCO: source.Format == folder.FormatCOCO}
+	for i, class := range source.Numbering.Classes {
+		if number, err := strconv.Atoi(source.Numbering.IDs[i]); err == nil {
+			set.Classes[number] = class.Name
+		}
+	}
+
+	// A trainer may have seen the folder of a split under another name.
+	root := source.ClassRoot()
+	set.Dir = source.Path(root)
+	for _, e := range source.Examples {
+		file := strings.TrimPrefix(e.Image, root+"/")
+		set.Examples = append(set.Examples, Example{File: file, ID: ID(e.ID), Class: e.Class, Objects: e.Objects})
+	}
+	set.index()
+	return set
+}
+
+// Files lists the files on which a model is evaluated, or none if they cannot be listed.
+func Files(name string) []string {
+	source, err := realdata.Open(name, realdata.Options{})
+	if errors.Is(err, folder.ErrConflict) {
+		source, err = realdata.Open(name, realdata.Options{Use: realdata.Whole})
+	}
+	if err != nil {
+		return nil
+	}
+
+	// Without labels that Hone can read, any image of the split may count.
+	_ = source.ReadObjects()
+	if source.Examples == nil && !source.SharesImages() {
+		return lists.Map(source.Images, source.Path)
+	}
+	if source.Examples == nil {
+		_ = source.ReadClasses()
+	}
+	return lists.Map(source.Examples, func(e realdata.Example) string { return source.Path(e.Image) })
+}
+
+// ID returns the same text for the spellings of an ID in JSON, such as 7, 7.0 and "7".
+func ID(raw json.RawMessage) string {
+	var text string
+	if json.Unmarshal(raw, &text) == nil {
+		return text
+	}
+	return strings.TrimSuffix(string(raw), ".0")
+}

@@ -1,0 +1,118 @@
+package folder
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"hone/internal/lists"
+	"hone/media/imagefile"
+)
+
+// This file pairs the files of real data. Unlike in a generator's output, their numbers mean nothing: bolt_7.jpg and
+// nut_7.txt are unrelated.
+
+// ErrConflict matches the errors for files that contradict each other, or that can be read in two ways.
+var ErrConflict = errors.New("the files are in conflict")
+
+type conflictError struct{ error }
+
+func (conflictError) Is(target error) bool { return target == ErrConflict }
+
+// Conflictf returns an error that matches [ErrConflict].
+func Conflictf(format string, args ...any) error { return conflictError{fmt.Errorf(format, args...)} }
+
+// imageFolder also has the folders of KITTI and of Replicator's KittiWriter.
+var imageFolder = regexp.MustCompile(`(?i)^(` + strings.Join(imageDirs, "|") + `|image_2|rgb)$`)
+
+// IsImageFolder reports whether a folder's name says that it has the images, so that those beside it have labels.
+func IsImageFolder(name string) bool { return imageFolder.MatchString(name) }
+
+// InImageFolder reports whether a file is below such a folder.
+func InImageFolder(file string) bool {
+	return slices.ContainsFunc(strings.Split(path.Dir(file), "/"), IsImageFolder)
+}
+
+// Stem returns a file's name without its folder and type. The stem of a.jpg.xml is a.
+func Stem(file string) string {
+	stem := withoutType(path.Base(file))
+	if !imagefile.HasExtension(file) && imagefile.HasExtension(path.Ext(stem)) {
+		return withoutType(stem)
+	}
+	return stem
+}
+
+// folderKeys relate the folder of a label file to that of its image, the closest relation first.
+var folderKeys = []func(dir string) string{
+	path.Clean,                        // a and a
+	parallelStem,                      // labels/a and images/a
+	path.Base,                         // xml/a and jpg/a
+	path.Dir,                          // a/xml and a/jpg
+	func(string) string { return "" }, // any two
+}
+
+// PairByName returns the file of each of the search's images that has one. A file has its image's stem, followed by the
+// suffix. Folders that are paired take no part in a looser relation, so the label of a deleted image does not go to an
+// image of another batch.
+func (s *Search) PairByName(files []string, suffix string) (map[string]string, error) {
+	const exactKeys = 2
+	paired := map[string]string{}
+	images := s.Images
+	for i, folderKey := range folderKeys {
+		keyOf := func(file, stem string) string { return folderKey(path.Join(s.Dir, path.Dir(file))) + "/" + fold(stem) }
+		byKey := map[string][]string{}
+		for _, image := range images {
+			key := keyOf(image, Stem(image))
+			byKey[key] = append(byKey[key], image)
+		}
+
+		var unpaired []string
+		for _, file := range files {
+			stem := strings.TrimSuffix(Stem(file), suffix)
+			switch found := closestImages(byKey[keyOf(file, stem)], file, stem); {
+			case len(found) == 0:
+				unpaired = append(unpaired, file)
+			case len(found) > 1:
+				return nil, Conflictf("%s may belong to %s or to %s: rename or remove one", file, found[0], found[1])
+			case paired[found[0]] != "":
+				return nil, Conflictf("both %s and %s belong to %s: keep one", paired[found[0]], file, found[0])
+			default:
+				paired[found[0]] = file
+			}
+		}
+
+		files = unpaired
+		if i+1 >= exactKeys {
+			images = inOtherFolders(images, lists.SortedKeys(paired))
+			files = inOtherFolders(files, lists.SortedValues(paired))
+		}
+		if len(files) == 0 {
+			break
+		}
+	}
+	return paired, nil
+}
+
+// closestImages chooses among the images whose stems differ from a file's at most in their case.
+func closestImages(images []string, file, stem string) []string {
+	if len(images) < 2 {
+		return images
+	}
+	hasWholeName := func(image string) bool { return path.Base(image) == withoutType(path.Base(file)) }
+	hasSameCase := func(image string) bool { return Stem(image) == stem }
+	for _, isCloser := range []func(string) bool{hasWholeName, hasSameCase, InImageFolder} {
+		if closer := lists.Filter(images, isCloser); closer != nil {
+			images = closer
+		}
+	}
+	return images
+}
+
+// inOtherFolders returns the files whose folders have none of the others.
+func inOtherFolders(files, others []string) []string {
+	isTaken := lists.Set(lists.Map(others, path.Dir))
+	return lists.Filter(files, func(file string) bool { return !isTaken[path.Dir(file)] })
+}

@@ -1,0 +1,158 @@
+package realdata
+
+import (
+	"cmp"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"hone/dataio/importing/folder"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop/evidence"
+	"hone/media/imagefile"
+)
+
+// FormatClassFolders is the format of a set that has a folder for each class.
+const FormatClassFolders = "a folder for each class"
+
+// NoClass is the label of a listed file that belongs to no class.
+const NoClass = "none of these"
+
+var (
+	// listFile matches the lists of files with their classes or texts.
+	listFile = regexp.MustCompile(`(?i)(^|/)(labels|metadata|gt)\.(txt|csv|tsv|jsonl)$`)
+	// layoutFolder matches the folders that are no classes.
+	layoutFolder = regexp.MustCompile(`(?i)^(images|labels|annotations|masks|jpegimages)$`)
+)
+
+// ReadClasses reads each image's class from a list, or else from the name of its folder.
+func (s *Set) ReadClasses() error {
+	listed, err := s.ReadList("class")
+	if err != nil && s.options.Use == Training {
+		return err
+	}
+	if err != nil { // it may be meant for the trainer alone
+		s.entries.Add(unreadableLabels, err.Error())
+	}
+
+	inFolders := s.ClassFolders()
+	if err := s.compareWithFolders(listed, inFolders); err != nil {
+		return err
+	}
+	if listed == nil || (s.options.Use != Training && dividesAlike(listed, inFolders)) { // trainers go by the folders
+		s.ReadClassFolders()
+		return nil
+	}
+	s.addClasses(listed)
+	return nil
+}
+
+// ReadClassFolders is [Set.ReadClasses] for a folder whose lists may have other labels than classes.
+func (s *Set) ReadClassFolders() {
+	if classes := s.ClassFolders(); len(classes) > 0 {
+		s.Format = FormatClassFolders
+		s.addClasses(classes)
+	}
+}
+
+func (s *Set) addClasses(classes map[string]string) {
+	// The order is that of the folders' names, in which a precedes a-b.
+	for _, file := range lists.Filter(s.Paths, func(file string) bool { return classes[file] != "" }) {
+		s.Examples = append(s.Examples, Example{Annotated: folder.Annotated{Image: file}, Class: strings.TrimSpace(classes[file])})
+		s.MarkUsed(file)
+	}
+}
+
+// compareWithFolders rejects a list that puts a file into the class of another folder.
+func (s *Set) compareWithFolders(listed, inFolders map[string]string) error {
+	isFolder := lists.Set(lists.Map(lists.SortedValues(inFolders), evidence.ClassKey))
+	for _, file := range lists.SortedKeys(listed) {
+		key := evidence.ClassKey(listed[file])
+		if inFolders[file] != "" && isFolder[key] && key != evidence.ClassKey(inFolders[file]) {
+			return folder.Conflictf("the class of %s may be %q, by its folder, or %q, by %s: correct one",
+				file, inFolders[file], listed[file], s.Format)
+		}
+	}
+	return nil
+}
+
+// dividesAlike reports whether the listed files of each folder share their label.
+func dividesAlike(listed, inFolders map[string]string) bool {
+	labels := map[string]string{}
+	for file, label := range listed {
+		dir := inFolders[file]
+		if dir == "" || cmp.Or(labels[dir], label) != label {
+			return false
+		}
+		labels[dir] = label
+	}
+	return true
+}
+
+// ClassFolders returns the class of each file in a folder below ClassRoot, or nil if those folders are no classes. Other
+// files than images count only if there is no image.
+func (s *Set) ClassFolders() map[string]string {
+	classes := map[string]string{}
+	root := s.ClassRoot()
+	for _, file := range prefer(s.Paths, imagefile.HasExtension) {
+		class, _, isInFolder := strings.Cut(strings.TrimPrefix(file, root+"/"), "/")
+		if isInFolder {
+			classes[file] = class
+		}
+	}
+
+	names := lists.SortedKeys(lists.Set(lists.SortedValues(classes)))
+	if s.named != "" || slices.ContainsFunc(names, layoutFolder.MatchString) {
+		return nil
+	}
+	return classes
+}
+
+// ClassRoot returns the folder of a split, if that has all of the set's examples, and otherwise ".".
+func (s *Set) ClassRoot() string {
+	files := lists.Filter(prefer(s.Paths, imagefile.HasExtension), func(file string) bool { return path.Dir(file) != "." })
+	folders := splitFolders(files)
+	roots := lists.Set(lists.Map(files, func(file string) string { return folders[path.Dir(file)].path }))
+	if len(roots) != 1 || roots[""] {
+		return "."
+	}
+	return lists.SortedKeys(roots)[0]
+}
+
+// ReadList returns the label of each image that has one, or nil if the folder has no list. kind is "text" or "class".
+func (s *Set) ReadList(kind string) (labels map[string]string, _ error) {
+	isList := func(file string) bool {
+		return mayHaveLabels(file) && (listFile.MatchString(file) || file == s.named || (s.Split != "" && folder.Stem(file) == s.Split))
+	}
+	list, err := s.search().ReadLists(lists.Filter(s.Paths, isList), kind)
+	if err != nil || len(list.Files) == 0 {
+		return nil, err
+	}
+
+	s.Format = "the list " + humanize.List(humanize.Abbreviate(list.Files, 3))
+	s.LabelFiles = append(s.LabelFiles, list.Files...)
+	s.MarkUsed(list.Files...)
+	s.entries = append(s.entries, list.LeftOut...)
+	for _, file := range list.NotUnicode {
+		s.warnings = append(s.warnings, s.Path(file)+" is not UTF-8, and is read as Windows-1252.")
+	}
+
+	labels = map[string]string{}
+	for _, file := range s.Images {
+		switch strings.ToLower(strings.TrimSpace(list.Labels[file])) {
+		case "":
+		case NoClass:
+			s.reasons[file] = withoutClass
+		default:
+			labels[file] = list.Labels[file]
+		}
+	}
+	return labels, nil
+}
+
+// WithoutClass lists the files whose label is [NoClass].
+func (s *Set) WithoutClass() []string {
+	return lists.Filter(s.Images, func(file string) bool { return s.reasons[file] == withoutClass })
+}

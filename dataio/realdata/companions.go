@@ -1,0 +1,75 @@
+package realdata
+
+import (
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"hone/dataio/importing/folder"
+	"hone/internal/lists"
+)
+
+var (
+	// maskFolder also matches Pascal VOC's SegmentationClass.
+	maskFolder = regexp.MustCompile(`(?i)(^|/)(masks|labels|annotations|segmentation[a-z]*)/`)
+	maskSuffix = regexp.MustCompile(`(?i)[._-](mask|seg)\.png$`)
+	// lastWord matches the _mask of 7_mask, and the .gt of a.gt.
+	lastWord = regexp.MustCompile(`[._ -]\pL[^._ -]*$`)
+)
+
+func isInMaskFolder(file string) bool { return hasType(file, "png") && maskFolder.MatchString(file) }
+
+// IsMask reports whether a file is named like masks/7.png or 7_mask.png.
+func IsMask(file string) bool { return isInMaskFolder(file) || maskSuffix.MatchString(file) }
+
+// KeepMainFiles reduces Images to those that may have [Set.Companions]. In a folder without images, these are its sounds.
+func (s *Set) KeepMainFiles() {
+	s.Images = prefer(s.Images, folder.InImageFolder)
+	s.Images = prefer(s.Images, func(image string) bool { return !IsMask(image) })
+	if s.Images == nil {
+		s.Images = lists.Filter(s.Paths, func(file string) bool { return hasType(file, "wav", "flac", "mp3", "ogg") })
+	}
+	folder.SortByNumber(s.Images)
+}
+
+// Companions returns the unused files that belong to each image. They have its name, which words may follow, as in
+// depth/a.npy, a_mask.png and a.gt.txt.
+func (s *Set) Companions() (map[string][]string, error) {
+	isImage := lists.Set(s.Images)
+	isStem := lists.Set(lists.Map(s.Images, folder.Stem))
+	leadsToImages := map[string]bool{".": true}
+	for _, image := range s.Images {
+		maps.Copy(leadsToImages, lists.Set(strings.Split(path.Dir(image), "/")))
+	}
+
+	// An image has one file of each kind, which is written as suffix/type/folders.
+	byKind := map[string][]string{}
+	for _, file := range lists.Filter(s.Paths, func(file string) bool { return !isImage[file] && !s.used[file] }) {
+		stem := folder.Stem(file)
+		for !isStem[stem] && lastWord.MatchString(stem) {
+			stem = lastWord.ReplaceAllString(stem, "")
+		}
+		if isStem[stem] {
+			folders := lists.Filter(strings.Split(path.Dir(file), "/"), func(name string) bool { return !leadsToImages[name] })
+			kind := folder.Stem(file)[len(stem):] + "/" + folder.Type(file) + "/" + path.Join(folders...)
+			byKind[kind] = append(byKind[kind], file)
+		}
+	}
+
+	search := s.search()
+	companions := map[string][]string{}
+	for _, kind := range lists.SortedKeys(byKind) {
+		suffix, _, _ := strings.Cut(kind, "/")
+		paired, err := search.PairByName(byKind[kind], suffix)
+		if err != nil {
+			return nil, err
+		}
+		for image, file := range paired {
+			companions[image] = append(companions[image], file)
+			slices.Sort(companions[image])
+		}
+	}
+	return companions, nil
+}

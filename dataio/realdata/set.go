@@ -1,0 +1,182 @@
+package realdata
+
+import (
+	"encoding/json"
+	"io/fs"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"hone/dataio/importing/folder"
+	"hone/internal/lists"
+	"hone/media/annotation"
+	"hone/media/imagefile"
+)
+
+// Use says what a set is for, and so which split of a whole dataset is read.
+type Use int
+
+const (
+	// Evaluation reads the split for validation, or else that for testing.
+	Evaluation Use = iota
+	// Training reads the split for training.
+	Training
+	// Whole reads all splits.
+	Whole
+)
+
+// Options say how to read a set.
+type Options struct {
+	Use Use
+	// Files, if set, opens the files within the folder. No link may then lead out of the dataset.
+	Files fs.FS
+	// NeedsNoImages keeps the entries of a COCO file whose images are missing.
+	NeedsNoImages bool
+	// Preferred is the format to read if the folder has the same labels in several.
+	Preferred string
+}
+
+// Set is one split of a folder of real data. Its paths are relative to Dir, and those of labels may begin with "..".
+type Set struct {
+	Dir   string
+	Files fs.FS
+	// Splits names the splits that the folder has. Split is the chosen one, or "" if all are read.
+	Splits []string
+	Split  string
+	// SplitFiles has the files that say which images the split has.
+	SplitFiles []string
+	// DeclaredPath is the folder or list that a data.yaml gives for the split, if it gives a single one.
+	DeclaredPath string
+	// Paths has the files that belong to no other split, and Images the photographs among them.
+	Paths, Images []string
+
+	// Format is "" until labels have been read.
+	Format   string
+	Examples []Example
+	// LabelFiles has the files from which the labels and classes were read.
+	LabelFiles []string
+	// Numbering is the zero value unless all labels number their classes in one way.
+	Numbering folder.Numbering
+	// ListsImages is set if the labels name the images, so that any other image is no example.
+	ListsImages bool
+	// Missing has the images that a COCO file lists, and the folder lacks.
+	Missing []string
+
+	options Options
+	absDir  string
+	// named is the file that the user has named instead of a folder, or "".
+	named string
+	// skipped lists the formats that are not tried.
+	skipped []string
+	all     []string
+	used    map[string]bool
+	// reasons has the reason for some of the unused files. entries has what was left out within label files.
+	reasons map[string]string
+	entries folder.Omissions
+	// unlistedReason, if set, is the reason for the images that the labels do not list.
+	unlistedReason string
+	warnings       []string
+}
+
+// Example is an image with its objects, or any file with its class.
+type Example struct {
+	folder.Annotated
+	Class string
+	// [Set.Load] sets the other fields. With NeedsNoImages, an entry of a COCO file has its ID instead of a size.
+	ID            json.RawMessage
+	Width, Height int
+	Objects       []annotation.Object
+}
+
+// Open selects the files of a set, without reading its labels. name is a folder, or one of its files: a file of labels,
+// a data.yaml, or a list of images.
+func Open(name string, options Options) (*Set, error) {
+	s := &Set{options: options, used: map[string]bool{}, reasons: map[string]string{}}
+	if err := s.listFiles(filepath.Clean(name)); err != nil {
+		return nil, err
+	}
+
+	s.Paths = s.all
+	if err := s.chooseSplit(); err != nil {
+		return nil, err
+	}
+	s.Images = lists.Filter(s.Paths, imagefile.HasExtension)
+	s.Images = prefer(s.Images, func(image string) bool { return !isInMaskFolder(image) })
+	return s, nil
+}
+
+// Path returns where one of the set's files is.
+func (s *Set) Path(file string) string { return filepath.Join(s.Dir, file) }
+
+// Size returns the number of the set's files, if none of its labels are read.
+func (s *Set) Size() int {
+	if s.named != "" {
+		return 1
+	}
+	return len(s.Paths)
+}
+
+// SharesImages reports whether only a label file tells the set's images from the others in its folder.
+func (s *Set) SharesImages() bool { return s.unlistedReason != "" || (s.named != "" && s.Split == "") }
+
+// CountImagesBelow counts the images of any kind and split in a folder.
+func (s *Set) CountImagesBelow(dir string) int {
+	return lists.Count(s.all, func(file string) bool { return isBelow(dir, file) && imagefile.HasExtension(file) })
+}
+
+func isBelow(dir, file string) bool { return dir == "." || strings.HasPrefix(file, dir+"/") }
+
+// MarkUsed records that files are used.
+func (s *Set) MarkUsed(files ...string) {
+	for _, file := range files {
+		s.used[file] = true
+	}
+}
+
+// exclude removes the matching files from Paths.
+func (s *Set) exclude(reason string, matches func(file string) bool) {
+	var kept []string
+	for _, file := range s.Paths {
+		if matches(file) {
+			s.reasons[file] = reason
+		} else {
+			kept = append(kept, file)
+		}
+	}
+	s.Paths = kept
+}
+
+// search describes the set to the parsers. It has the images of all splits, because one label file may list them all.
+func (s *Set) search() *folder.Search {
+	isImage := lists.Set(s.Images)
+	isInSplit := lists.Set(s.Paths)
+	paths := lists.Filter(s.all, func(file string) bool {
+		if imagefile.HasExtension(file) {
+			return isImage[file] || !isInMaskFolder(file)
+		}
+		return isInSplit[file]
+	})
+
+	return &folder.Search{
+		Files:         s.Files,
+		Paths:         paths,
+		Images:        append([]string{}, s.Images...),
+		Skip:          s.skipped,
+		Dir:           s.absDir,
+		OuterLists:    s.outerLists(),
+		NeedsNoImages: s.options.NeedsNoImages,
+	}
+}
+
+// prefer returns the matching files, or all if none matches.
+func prefer(files []string, matches func(string) bool) []string {
+	if matching := lists.Filter(files, matches); matching != nil {
+		return matching
+	}
+	return files
+}
+
+func hasType(file string, types ...string) bool {
+	return slices.Contains(types, strings.ToLower(strings.TrimPrefix(path.Ext(file), ".")))
+}
