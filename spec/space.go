@@ -34,6 +34,12 @@ func ParseSpace(doc []byte) (loop.Space, error) {
 		d.readGiven(&s, i, n) // shares that depend on an earlier factor
 	}
 
+	// Tables, samplers and earlier releases need a factor, so a generator without parameters gets a constant one.
+	if len(s.Factors) == 0 && root.get("factors") != nil {
+		_, constant, _ := openDocument([]byte(constantFactor), "factor") // a valid document
+		s.Factors = append(s.Factors, d.readFactor(&s, constant.get("factor"), "factors"))
+	}
+
 	if target := root.get("target"); target != nil {
 		d.readTarget(&s, target)
 	}
@@ -85,6 +91,9 @@ func (d *document) readWeightedSlice(
 
 // integerKind is how a document declares a numeric factor with [loop.Factor.Integer].
 const integerKind loop.Kind = "integer"
+
+// constantFactor stands for an empty list of factors.
+const constantFactor = "factor: {name: variant, levels: [default]}"
 
 // readFactor reads a factor. s holds the preceding factors, which its condition may refer to.
 func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor {

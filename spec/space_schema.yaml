@@ -25,9 +25,9 @@ properties:
     description: 'required: a target that hone space retarget derives from observations waits for manual approval.'
     enum: [required]
   factors:
-    description: The dimensions that vary. A factor must come after any factor that it depends on.
+    description: The dimensions that vary. A factor must come after any factor that it depends on. An empty
+      list, for a generator without parameters, gives the factor variant with the single level default.
     type: array
-    minItems: 1
     maxItems: 256
     items:
       $ref: '#/$defs/factor'
