@@ -101,6 +101,9 @@ func (c *Coordinator) definition(campaign string, round int) (d loop.Definition,
 	c.node.View(func(s *state.State) {
 		var ok bool
 		d, ok = s.Definition(campaign, round)
+		if ok {
+			d.Earlier = s.EarlierSamples(campaign, round)
+		}
 		if !ok {
 			err = loop.NotFound("round", "campaign %q has no round %d", campaign, round)
 		}

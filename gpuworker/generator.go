@@ -54,6 +54,8 @@ type Work struct {
 	// Block is the size of the campaign's blocks: samples whose indices have the same quotient by it share a scenario,
 	// apart from the camera's factors. 0 counts as 1.
 	Block int
+	// Offset plus a training sample's index is its position in the campaign, for a generator that works through a list.
+	Offset uint64
 	// Samples are the unit's samples in the order of their indices. If their settings differ, Make is called once for
 	// each group of samples with equal settings, and likewise if their assets do not fit on the disk together. Samples
 	// with a withdrawn asset are left out.

@@ -88,6 +88,14 @@ func (e *expander) work(u loop.Unit) (Work, error) {
 		w.Block = space.BlockOf(&e.definition.Round, component)
 	}
 
+	w.Offset = e.definition.Earlier
+	for _, component := range e.definition.Round.Components {
+		if component.Domain == u.Domain && component.Number == u.Component {
+			break
+		}
+		w.Offset += component.Quota
+	}
+
 	for i := range w.Samples {
 		name := u.Name(i)
 		scenario, err := e.sampler.Scenario(name.Domain, name.Component, name.Index)

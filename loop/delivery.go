@@ -140,6 +140,8 @@ type Definition struct {
 	Round     Round    `json:"round"`
 	// SettingsFor changes Settings for some samples.
 	SettingsFor SettingsRules `json:"settings_for,omitempty"`
+	// Earlier is the sum of the training quotas of the earlier rounds.
+	Earlier uint64 `json:"earlier,omitempty"`
 	// Gating is set only for the gates, and may be nil. Workers never receive it.
 	Gating *Gating `json:"gating,omitempty"`
 }

@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"hone/internal/cleanup"
+	"hone/internal/filetree"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -83,7 +84,7 @@ func (g *Gate) Forget(dataset string) (err error) {
 	for _, entry := range g.referenceDirs.Range {
 		if r := entry.(*referenceDir); r.dataset == dataset {
 			r.mu.Lock()
-			err = errors.Join(err, removeAll(r.path))
+			err = errors.Join(err, filetree.RemoveAll(r.path))
 			r.path = ""
 			r.mu.Unlock()
 		}
@@ -111,7 +112,7 @@ func (r *referenceDir) get(scratch *scratch, samples iter.Seq2[TestSample, error
 		return "", err
 	}
 	if err := writeReference(dir, samples); err != nil {
-		return "", errors.Join(err, removeAll(dir))
+		return "", errors.Join(err, filetree.RemoveAll(dir))
 	}
 
 	r.path = dir

@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/program/isolation"
 )
 
 // Generator is a program that makes samples.
@@ -33,6 +33,8 @@ type Unit struct {
 	// Block is the size of the campaign's blocks. A command with {count} makes the consecutive samples of a block in one
 	// call. 0 counts as 1.
 	Block int
+	// Offset plus a sample's index is its position in the campaign, which selects its line of {lines=FILE}.
+	Offset uint64
 
 	// The remaining fields are optional callbacks.
 
@@ -95,6 +97,10 @@ func OpenGenerator(ctx context.Context, o Options) (*Generator, error) {
 	}
 	if g.script != nil {
 		g.script.log = g.pool.o.Logger
+		g.script.project, err = isolation.Open(g.pool.scratch.dir, g.script.notify)
+	}
+	if err != nil {
+		return nil, errors.Join(err, g.Close())
 	}
 	return g, nil
 }
@@ -155,7 +161,7 @@ func (g *Generator) Make(ctx context.Context, u Unit, emit func(index uint64, me
 
 	encode := encodeUnit
 	if g.script != nil {
-		encode = g.script.encode
+		encode = func(string, *Unit) ([]byte, error) { return nil, nil } // the calls are sent one by one
 		g.script.warnOnce(&u)
 	}
 	err := g.pool.do(ctx, request{
@@ -222,12 +228,8 @@ func (g *Generator) receive(
 		u.Begun(x.loadTime)
 	}
 
-	var output *scriptOutput
-	var lastResponse atomic.Pointer[time.Time]
-	if g.script != nil && len(u.Samples) > 0 {
-		output = g.script.outputOf(dir, u)
-		lastResponse.Store(new(time.Now()))
-		defer g.renewOnProgress(ctx, x, output, &lastResponse)()
+	if g.script != nil {
+		return g.runScript(ctx, x, g.script.outputOf(dir, u), files, emit)
 	}
 
 	var unitErr error
@@ -255,15 +257,6 @@ func (g *Generator) receive(
 			return err
 		}
 		x.restartTimeout()
-		if unitErr == nil && output != nil {
-			lastResponse.Store(new(time.Now()))
-			unitErr = output.collect(&response) // turns a script's exit status into files or an error
-
-			// Further calls could take hours, and would fail alike.
-			if unitErr != nil && !output.perUnit {
-				return unitErr
-			}
-		}
 		if unitErr != nil {
 			continue
 		}
@@ -289,21 +282,6 @@ func (g *Generator) receive(
 			return err
 		}
 	}
-}
-
-// renewOnProgress restarts a unit's timeouts while a script's call makes progress, until stop is called.
-func (g *Generator) renewOnProgress(
-	ctx context.Context, x *exchange, output *scriptOutput, lastResponse *atomic.Pointer[time.Time],
-) (stop func()) {
-	ctx, stop = context.WithCancel(ctx)
-	sinceResponse := func() time.Duration { return time.Since(*lastResponse.Load()) }
-	go output.watchProgress(ctx, g.pool.o.UnitTimeout, sinceResponse, func() {
-		x.restartTimeout()
-		if output.unit.Waits != nil {
-			output.unit.Waits("")
-		}
-	})
-	return stop
 }
 
 // sampleFailed reports a failed sample, and returns an error if the whole unit fails with it.

@@ -144,7 +144,7 @@ func openPool(ctx context.Context, o Options) (*pool, error) {
 	}
 
 	// The scratch directory holds the units' files, and the reaper kills the program's processes if this one dies.
-	scratch, err := openScratch(o.Dir)
+	scratch, err := openScratch(o.Dir, o.Logger)
 	if err != nil {
 		return nil, err
 	}
@@ -252,7 +252,7 @@ func (p *pool) signal(s syscall.Signal) {
 }
 
 func (p *pool) removeDir(dir string) {
-	if err := removeAll(dir); err != nil {
+	if err := p.scratch.remove(dir); err != nil {
 		p.o.Logger.Warn("a unit's directory was not removed", "error", err)
 	}
 }

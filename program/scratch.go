@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -14,8 +15,11 @@ import (
 	"syscall"
 
 	"hone/internal/filelock"
+	"hone/internal/filetree"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/program/child"
+	"hone/program/rescue"
 )
 
 // scratch holds the directories of units. It is a private directory under a base that several processes may
@@ -23,12 +27,14 @@ import (
 type scratch struct {
 	dir    string
 	lock   *os.File
+	log    *slog.Logger
 	lastID atomic.Int64
 }
 
 // openScratch creates a directory under base, which is created if missing, and removes the leftovers of earlier
 // processes.
-func openScratch(base string) (*scratch, error) {
+func openScratch(base string, log *slog.Logger) (*scratch, error) {
+	s := &scratch{log: log}
 	base, err := filepath.Abs(base)
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", base, err)
@@ -51,13 +57,13 @@ func openScratch(base string) (*scratch, error) {
 
 	// A directory that can be locked belongs to no live process, and is a leftover.
 	for _, e := range entries {
-		if !strings.HasPrefix(e.Name(), "units-") { // not a pool's directory
+		if !strings.HasPrefix(e.Name(), rescue.ScratchPrefix) { // not a pool's directory
 			continue
 		}
 
 		dir := filepath.Join(base, e.Name())
 		if lock, err := lockDir(dir, filelock.TryLock); e.IsDir() && err == nil {
-			err = removeAll(dir)
+			err = s.remove(dir)
 			_ = lock.Close()
 			if err != nil {
 				return nil, fmt.Errorf("sweep %s: %w", base, err)
@@ -65,15 +71,15 @@ func openScratch(base string) (*scratch, error) {
 		}
 	}
 
-	dir, err := os.MkdirTemp(base, "units-")
+	s.dir, err = os.MkdirTemp(base, rescue.ScratchPrefix)
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", base, err)
 	}
-	lock, err := lockDir(dir, filelock.TryLock)
+	s.lock, err = lockDir(s.dir, filelock.TryLock)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("open %s: %w", base, err), os.Remove(dir))
+		return nil, errors.Join(fmt.Errorf("open %s: %w", base, err), os.Remove(s.dir))
 	}
-	return &scratch{dir: dir, lock: lock}, nil
+	return s, nil
 }
 
 // lockDir opens a directory, without following a link, and locks it with the given function. Closing the file releases
@@ -98,24 +104,19 @@ func (s *scratch) newDir() (string, error) {
 
 func (s *scratch) close() error {
 	defer s.lock.Close()
-	return removeAll(s.dir)
+	return s.remove(s.dir)
 }
 
-// removeAll is os.RemoveAll for directories that a program may have made
-// read-only.
-func removeAll(dir string) error {
-	err := os.RemoveAll(dir)
-	if err == nil {
-		return nil
+// remove deletes a directory, after keeping any files of the user that an interrupted script has moved there (C42).
+func (s *scratch) remove(dir string) error {
+	messages, err := rescue.Sweep(dir)
+	for _, message := range messages {
+		s.log.Warn(message, child.Notice, true)
 	}
-
-	_ = filepath.WalkDir(dir, func(path string, e fs.DirEntry, _ error) error {
-		if e != nil && e.IsDir() {
-			_ = os.Chmod(path, 0o700) // WalkDir reads it after this
-		}
-		return nil
-	})
-	return os.RemoveAll(dir)
+	if err != nil {
+		return fmt.Errorf("%s may have files of yours: %w", dir, err)
+	}
+	return filetree.RemoveAll(dir)
 }
 
 // collector reads the files of one unit's samples.

@@ -22,6 +22,7 @@ import (
 	"hone/media/annotation"
 	"hone/program/child"
 	"hone/program/edit"
+	"hone/program/isolation"
 	"hone/program/placeholder"
 )
 
@@ -29,14 +30,18 @@ import (
 // {scenarios}, {scenarios.csv} or {scenarios.json} it runs once per unit, with {count} once per block, and with only
 // {dir} once per sample. {seed} and the names of factors are placeholders too.
 //
-// The pool's process is a shell that speaks the protocol for it. For each unit, the shell reads the path of a file of
+// The pool's process is a shell that speaks the protocol for it. For each call, the shell reads the path of a file of
 // shell commands and runs them, so a script has the GPU, the timeouts and the cleanup of any other program.
 type script struct {
 	command *placeholder.Command
 	// perUnit is set if the command runs once for a whole unit, and not once for each sample.
 	perUnit bool
-	// mirror makes each call's working directory. It is nil unless a call has edits, or may loop into a fixed folder.
-	mirror *edit.Mirror
+	// project isolates the calls.
+	project *isolation.Project
+	// logFile, if set, receives the output of the calls in place of the log.
+	logFile string
+	// lines has the lines of each file in {lines=FILE}.
+	lines map[string][]string
 	// names has the classes of {names=FILE}, or is nil.
 	names *annotation.YOLOLabel
 	log   *slog.Logger
@@ -50,8 +55,8 @@ type script struct {
 
 // adapter is the shell that runs a script, as a format that takes the version and the batch size. It reads the request
 // "describe" and answers it, and then sources each file whose path it reads. Those files call report, which sends the
-// script's exit status in the place of a sample's error; see [scriptOutput.collect].
-const adapter = `report() { echo "{\"type\":\"sample\",\"index\":$1,\"error\":\"$status\"}"; }
+// script's exit status in the place of a sample's error; see [scriptOutput.execute].
+const adapter = `report() { echo "{\"type\":\"sample\",\"error\":\"$?\"}"; }
 read -r _ || exit 0
 echo '{"type":"description","protocol":1,"version":"%s","batch":%d}'
 while read -r commands; do . "$commands"; done`
@@ -77,15 +82,16 @@ func parseScript(line string) (_ *script, adapterLine string, _ error) {
 		return nil, line, nil
 	}
 
-	hasFixedOutput := command.Passes("count") && len(command.MovedOutputs()) > 0
-	if command.Edits != nil || hasFixedOutput {
-		s.mirror, err = cmp.Or(command.Edits, &edit.Set{}).NewMirror(command.MovedOutputs())
-		if err != nil {
-			return nil, "", err
-		}
+	s.logFile = strings.TrimSuffix(strings.TrimPrefix(prefix, "exec 2>>"), "; ")
+	s.lines, err = readLines(command.LineFiles)
+	if err != nil {
+		return nil, "", err
 	}
 
 	inputs := command.Edits.Fingerprint()
+	if len(s.lines) > 0 {
+		inputs = fmt.Appendf(inputs, "%q", s.lines)
+	}
 	if file := command.Files["names"]; file != "" {
 		delete(command.Files, "names")
 		s.names, err = folder.ReadYOLONames(file)
@@ -147,9 +153,8 @@ func scriptSeed(seed uint64) uint64 { return seed >> 33 }
 type scriptCall struct{ first, count int }
 
 // These paths are within the unit's folder.
-func outputDir(row int) string         { return fmt.Sprint("out/", row) }
-func (c scriptCall) logFile() string   { return fmt.Sprint(c.first, ".log") }
-func (c scriptCall) mirrorDir() string { return fmt.Sprint("mirror/", c.first) }
+func outputDir(row int) string       { return fmt.Sprint("out/", row) }
+func (c scriptCall) logFile() string { return fmt.Sprint(c.first, ".log") }
 
 // callsOf returns the call of each row of a unit.
 func (s *script) callsOf(u *Unit) (byRow []scriptCall) {
@@ -170,41 +175,10 @@ func (s *script) callsOf(u *Unit) (byRow []scriptCall) {
 	return byRow
 }
 
-// encode writes the shell commands that make a unit, and returns the line that has the adapter run them. For a call
-// that makes the samples 7 and 8, they are:
-//
-//	/bin/sh -ec 'COMMAND' </dev/null >DIR/0.log 2>&1
-//	status=$?
-//	cat DIR/0.log >&2
-//	report 7
-//	report 8
-//	echo '{"type":"done","samples":2}'
-func (s *script) encode(dir string, u *Unit) ([]byte, error) {
-	var commands bytes.Buffer
-	for row, c := range s.callsOf(u) {
-		if row == c.first {
-			command, err := s.prepare(dir, u, c)
-			if err != nil {
-				return nil, err
-			}
-			log := placeholder.Quote(filepath.Join(dir, c.logFile()))
-			fmt.Fprintf(&commands, "/bin/sh -ec %s </dev/null >%s 2>&1\nstatus=$?\ncat %[2]s >&2\n",
-				placeholder.Quote(command), log)
-		}
-		fmt.Fprintln(&commands, "report", u.Samples[row].Index)
-	}
-	fmt.Fprintf(&commands, `echo '{"type":"done","samples":%d}'`, len(u.Samples))
+// prepare returns a call with its command and its files.
+func (s *script) prepare(dir string, u *Unit, c scriptCall) (_ *isolation.Call, err error) {
+	call := &isolation.Call{Dir: filepath.Join(dir, outputDir(c.first))}
 
-	path := filepath.Join(dir, "commands.sh")
-	return []byte(path + "\n"), os.WriteFile(path, commands.Bytes(), 0o640)
-}
-
-func (s *script) usesMirror(u *Unit) bool {
-	return s.mirror != nil && (s.command.Edits != nil || s.command.Loops(u.Space))
-}
-
-// prepare creates the folders and files of a call, and returns its shell command.
-func (s *script) prepare(dir string, u *Unit, c scriptCall) (string, error) {
 	// A call gets the values of its first row or, if it makes the whole unit, a file with those of all rows.
 	rows := make([]map[string]any, 1)
 	if s.perUnit {
@@ -212,31 +186,41 @@ func (s *script) prepare(dir string, u *Unit, c scriptCall) (string, error) {
 	}
 	for i := range rows {
 		out := filepath.Join(dir, outputDir(c.first+i))
-		var err error
 		rows[i], err = scriptValues(u, c.first+i, out)
-		if err := cmp.Or(err, os.MkdirAll(out, 0o750)); err != nil {
-			return "", err
+		if err != nil {
+			return nil, err
+		}
+		call.Subfolders = append(call.Subfolders, out)
+		for _, asset := range u.Samples[c.first+i].Assets {
+			call.Assets = append(call.Assets, asset.Path)
 		}
 	}
 
 	values := rows[0]
 	if s.perUnit {
-		var err error
+		call.Dir = filepath.Dir(call.Dir)
 		values, err = writeScenarios(dir, rows)
 		if err != nil {
-			return "", err
+			return nil, err
 		}
 	}
 	if _, isFactor := rows[0]["count"]; !isFactor {
 		values["count"] = c.count
 	}
-
-	command, err := s.command.Fill(asText(values))
-	if err != nil || !s.usesMirror(u) {
-		return command, err
+	if err := s.writeLines(dir, u, c, values); err != nil {
+		return nil, err
 	}
-	work, err := s.mirror.Create(filepath.Join(dir, c.mirrorDir()), values)
-	return "cd " + placeholder.Quote(work) + "; " + command, err
+
+	if s.command.Edits != nil || s.command.Loops(u.Space) {
+		call.Outputs = s.command.MovedOutputs()
+	}
+	call.IsPrivate = s.command.Edits != nil || len(call.Outputs) > 0
+	call.Script, err = s.command.Fill(asText(values))
+	if err != nil {
+		return nil, err
+	}
+	call.Edited, err = s.command.Edits.Files(values)
+	return call, err
 }
 
 // scriptValues returns the values of a row of the unit, by placeholder. That of an absent factor is nil.

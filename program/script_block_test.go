@@ -1,9 +1,11 @@
 package program
 
 import (
+	"context"
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -108,5 +110,82 @@ func TestABlockThatOnlyKeepsPrintingStillTimesOut(t *testing.T) {
 
 	if err == nil || !strings.Contains(err.Error(), "unit_timeout") {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestEveryLineOfAListIsUsedBeforeOneIsRepeated(t *testing.T) {
+	t.Chdir(t.TempDir())
+	os.WriteFile("my words.txt", []byte("\uFEFFa\r\nb\r\n\r\nc\r\nd\r\ne\r\nf\r\ng\r\nh\r\ni\r\nj\r\nk\r\nl"), 0o644)
+	g := openScript(t, `for i in $(seq {count}); do read -r word; printf $word > {dir}/$i.wav; done < {lines="my words.txt"}`)
+
+	var got []string
+	for _, offset := range []uint64{8, 14} { // the positions 48 to 59
+		u := blockUnit()
+		u.Offset = offset
+		samples, err := makeUnit(t.Context(), g, u)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got = append(got, samples...)
+	}
+
+	isShuffled := !slices.IsSorted(got)
+	slices.Sort(got)
+	if words := strings.NewReplacer("file.wav=", "", ";", "").Replace(strings.Join(got, "")); words != "abcdefghijkl" || !isShuffled {
+		t.Errorf("the samples have %q; shuffled: %t", words, isShuffled)
+	}
+}
+
+func TestAPlaceholderCanBeTheLabel(t *testing.T) {
+	g := openScript(t, `printf %s. x {text={seed}} > {dir}/a.wav`)
+
+	got, err := makeUnit(t.Context(), g, blockUnit())
+
+	if err != nil || got[1] != "a.wav=x.;text.txt=1001;" {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
+
+func TestAnErrorNamesTheRemedyInTheCommand(t *testing.T) {
+	for command, remedy := range map[string]string{
+		`mkdir {dir}`:                         "pass {dir}/out",
+		`echo {seed+1} > {dir}/a.txt`:         "$(({seed}+1))",
+		`: {dir} {image={seed}.png}`:          "write * in its place",
+		`: {dir} {class={nothing}}`:           "unknown placeholder {nothing}",
+		`: {dir} {lines=missing.txt}`:         "{lines=missing.txt}: no such file",
+		`cd {dir}; touch $(seq -f %g.png 99)`: "COUNT={count}, and give the campaign block: 99",
+	} {
+		g, err := OpenGenerator(t.Context(), Options{Name: "script", Command: command, Dir: t.TempDir()})
+		if err == nil {
+			_, err = makeUnit(t.Context(), g, blockUnit())
+			g.Close()
+		}
+
+		if err == nil || !strings.Contains(err.Error(), remedy) {
+			t.Errorf("%s gives %v", command, err)
+		}
+	}
+}
+
+func TestAnInterruptedCallLeavesItsOutputAndTheUsersFilesC42(t *testing.T) {
+	outside := t.TempDir()
+	t.Chdir(t.TempDir())
+	os.WriteFile(outside+"/old.png", []byte("old"), 0o644)
+	os.Chtimes(outside+"/old.png", time.Time{}, time.Now().Add(-time.Hour))
+	syscall.Mkfifo(outside+"/moved", 0o600)
+	g := openScript(t, "exec 2>>errors.txt; cd "+outside+"; mv old.png {dir}; echo no font; : > moved; sleep 600")
+	ctx, interrupt := context.WithCancel(t.Context())
+	go func() {
+		os.ReadFile(outside + "/moved")
+		interrupt()
+	}()
+
+	makeUnit(ctx, g, blockUnit())
+	g.Close()
+
+	log, _ := os.ReadFile("errors.txt")
+	kept, _ := os.ReadFile("hone-kept/1/old.png")
+	if !strings.Contains(string(log), "no font") || string(kept) != "old" {
+		t.Errorf("the log has %q, and the kept file %q", log, kept)
 	}
 }

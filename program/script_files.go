@@ -48,59 +48,82 @@ func (s *script) outputOf(dir string, u *Unit) *scriptOutput {
 	return &scriptOutput{script: s, dir: dir, unit: u, calls: s.callsOf(u), loops: s.command.Loops(u.Space)}
 }
 
-// collect completes the response for one sample. The shell that speaks the protocol for the script puts only the
-// command's exit status there, in Error. collect replaces that by the sample's files, or by its error. It returns an
-// error if the whole unit has failed.
-func (o *scriptOutput) collect(response *sample) error {
-	row := slices.IndexFunc(o.unit.Samples, func(x Sample) bool { return x.Index == *response.Index })
+// collect returns the files of a row, or the reason why it has failed. status is the exit status of its call. The error
+// is that of the whole unit.
+func (o *scriptOutput) collect(row int, status string) (files map[string]string, failure, _ error) {
 	c := o.calls[row]
-	status := *response.Error
-	response.Error = nil
-
 	values, err := scriptValues(o.unit, row, "")
 	if err == nil && status != "0" {
-		err = exitError(status, lastLineOf(filepath.Join(o.dir, c.logFile())), values)
+		err = exitError(status, tailOf(filepath.Join(o.dir, c.logFile())), values)
 	}
 
 	// One call may have made several rows, so its files are checked and divided once.
 	if err == nil && row == c.first {
 		err = o.readCall(c, values)
 		if err != nil && !o.perUnit {
-			return err
+			return nil, nil, err
 		}
 	}
 
 	// If one call makes the whole unit, its failure is the unit's. Any other failure is only this sample's.
 	switch {
 	case err != nil && o.perUnit:
-		return failedError(failed{Error: err.Error()})
+		return nil, nil, failedError(failed{Error: err.Error()})
 	case err != nil:
 	case o.loops && o.blockErr != nil:
 		err = o.blockErr
 	case o.loops:
-		response.Files, err = o.block.membersOf(row - c.first)
+		files, err = o.block.membersOf(row - c.first)
 		if err != nil {
 			o.notify("failed", fmt.Sprintf("A sample is generated again, because %v.", err))
 		}
 	default:
-		response.Files, err = o.membersOf(o.dir, row, scriptSeed(o.unit.Samples[row].Seed), values)
+		files, err = o.membersOf(o.dir, row, scriptSeed(o.unit.Samples[row].Seed), values)
 	}
 
 	if err != nil {
-		response.Error = new(err.Error())
-	} else {
-		o.hasWorked.Store(true)
+		return nil, err, nil
+	}
+
+	for kind, name := range o.command.Labels {
+		addLabels(files, map[string][]byte{kind + ".txt": []byte(asText(values)[name])})
+	}
+	o.hasWorked.Store(true)
+	return files, nil, o.checkSingle(files)
+}
+
+// checkSingle reports a folder that counts as one sample, but has a numbered series of images. It returns an error if
+// the folder cannot be a sample, and otherwise only warns, because a sample may have several views.
+func (o *scriptOutput) checkSingle(files map[string]string) error {
+	series := map[string]int{}
+	longest := 0
+	isValid := len(files) <= loop.MaxMembers
+	for name, path := range files {
+		isValid = isValid && checkMember(name) == nil
+		if isImage(path) {
+			pattern := digits.ReplaceAllString(path, "0")
+			series[pattern]++
+			longest = max(longest, series[pattern])
+		}
+	}
+	if o.loops || o.perUnit || longest < 2 {
+		return nil
+	}
+
+	problem := fmt.Sprintf("a call wrote %d numbered images, which count as one sample. If each is a sample, pass {count} to "+
+		"the generator. If its number is fixed, begin the command with COUNT={count}, and give the campaign block: %[1]d",
+		longest)
+	if !isValid {
+		return errors.New(problem)
+	}
+	if o.unit.Block > 1 {
+		o.notify("series", "The campaign has blocks, but "+problem+".")
 	}
 	return nil
 }
 
 // readCall prepares the files of a call that has succeeded. It returns an error if further calls would be wasted.
 func (o *scriptOutput) readCall(c scriptCall, values map[string]any) error {
-	if o.usesMirror(o.unit) {
-		if err := o.mirror.CheckRead(filepath.Join(o.dir, c.mirrorDir())); err != nil {
-			return err
-		}
-	}
 	if o.perUnit {
 		return sortIntoRows(o.dir, o.unit.Samples)
 	}
@@ -134,9 +157,21 @@ func levelWords(values map[string]any) []string {
 // declinedStatus is the exit status with which a script declines a sample. Test harnesses use it for a skipped test.
 const declinedStatus = "77"
 
+// These match the errors that have a remedy in the command.
+var (
+	existingFolder = regexp.MustCompile(`(?i)\bexists\b|already exist|not empty|must not exist|EEXIST`)
+	emptyRange     = regexp.MustCompile(`low >= high|empty range`)
+)
+
 // exitError describes a call that has failed. If the last line of its output repeats one of the row's values, the
 // error says how to pass that value in another form.
-func exitError(status, lastLine string, values map[string]any) error {
+func exitError(status, output string, values map[string]any) error {
+	output = strings.TrimSpace(output)
+	wholeLine := output[strings.LastIndexAny(output, "\r\n")+1:]
+	lastLine := ""
+	if wholeLine != "" {
+		lastLine = ": " + quoted(wholeLine)
+	}
 	if status == declinedStatus {
 		return errors.New(decline.Prefix + cmp.Or(strings.TrimPrefix(lastLine, ":"), " without a reason"))
 	}
@@ -144,6 +179,12 @@ func exitError(status, lastLine string, values map[string]any) error {
 	words := strings.FieldsFunc(lastLine, func(r rune) bool { return strings.ContainsRune(` '"=:,\`, r) })
 	texts := asText(values)
 	hint := ""
+	if existingFolder.MatchString(wholeLine) {
+		hint = "; if the generator refuses an existing folder, pass {dir}/out"
+	}
+	if emptyRange.MatchString(wholeLine) {
+		hint = "; if the upper end of a range is exclusive, pass $(({FACTOR}+1)) for it"
+	}
 	for _, name := range lists.SortedKeys(texts) {
 		_, isNumber := values[name].(float64)
 		switch {
@@ -155,16 +196,6 @@ func exitError(status, lastLine string, values map[string]any) error {
 		}
 	}
 	return fmt.Errorf("the command exited with status %s%s%s", status, lastLine, hint)
-}
-
-// lastLineOf returns ": " and the last line of a log, or "" if it is empty.
-func lastLineOf(path string) string {
-	log, _ := os.ReadFile(path) // the exit status is reported without it
-	text := strings.TrimSpace(string(log))
-	if text == "" {
-		return ""
-	}
-	return ": " + quoted(text[strings.LastIndexAny(text, "\r\n")+1:])
 }
 
 // listFiles returns the files in and below a folder, relative to it. Hidden files are left out.

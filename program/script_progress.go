@@ -18,16 +18,16 @@ import (
 // progressChecks is the number of times that the files are measured within one timeout.
 const progressChecks = 10
 
-// watchProgress calls onProgress whenever the unit's files have changed, until ctx ends. sinceResponse returns the time
+// watchProgress calls onProgress whenever the unit's files have changed, until ctx ends. sinceStart returns the time
 // for which the current call has run.
 func (o *scriptOutput) watchProgress(
-	ctx context.Context, timeout time.Duration, sinceResponse func() time.Duration, onProgress func(),
+	ctx context.Context, timeout time.Duration, sinceStart func() time.Duration, onProgress func(),
 ) {
-	largest := slices.Max(lists.Map(o.calls, func(c scriptCall) int { return c.count }))
+	largest := slices.Max(append(lists.Map(o.calls, func(c scriptCall) int { return c.count }), 0))
 	var lastSize int64
 	for largest > 1 && wait.Sleep(ctx, timeout/progressChecks) {
 		size := o.writtenBytes()
-		if size != lastSize && sinceResponse() < time.Duration(largest-1)*timeout {
+		if size != lastSize && sinceStart() < time.Duration(largest-1)*timeout {
 			onProgress()
 		}
 		lastSize = size

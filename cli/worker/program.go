@@ -44,6 +44,7 @@ func UnitOf(work gpuworker.Work) program.Unit {
 		Settings:     work.Settings,
 		Space:        work.Space,
 		Block:        work.Block,
+		Offset:       work.Offset,
 		Taken:        work.Take,
 		Begun:        work.Begin,
 		Took:         work.Took,

@@ -360,6 +360,19 @@ func (s *State) Definition(campaign string, n int) (loop.Definition, bool) {
 	}, true
 }
 
+// EarlierSamples returns [loop.Definition.Earlier] for a round that exists. It adds the quotas as they were decided, so
+// it does not depend on where the rounds were cut.
+func (s *State) EarlierSamples(campaign string, n int) (count uint64) {
+	for _, r := range s.campaigns[campaign].rounds[:n-1] {
+		for _, component := range r.decided.Round.Components {
+			if component.Domain == loop.Train {
+				count += component.Quota
+			}
+		}
+	}
+	return count
+}
+
 // OpenRuns returns up to limit leasable units of a component: runs of open indices, starting at from and below
 // reserved. Each run has a single attempt and at most the campaign's unit size. The cost is proportional to the result,
 // not to the number of committed indices.

@@ -1,11 +1,10 @@
 // Package edit gives each call of a generator its own configuration: it sets keys of YAML, JSON, TOML and INI files, and
-// constants of Python files, in a private mirror of the working directory.
+// constants of Python files. Package isolation shows the edited files to the call.
 //
 //   - edit.go: the key edit of hone.yaml, and the new content of its files
 //   - value.go: placeholders, types, and the literals of each language
 //   - literal.go: finding a value within brackets, for JSON, TOML and Python
 //   - python.go, toml.go, ini.go, yaml.go: finding a key
-//   - mirror.go: the folder in which a call runs
 //
 // Apart from the edited values, a file keeps its bytes. A YAML file keeps its scalars, order and anchors.
 //

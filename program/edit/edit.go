@@ -117,6 +117,28 @@ func loadFile(edits entry) (*file, error) {
 	return f, err
 }
 
+// File is an edited file. Its path is relative to the working directory.
+type File struct {
+	Path    string
+	Content []byte
+	Mode    os.FileMode
+}
+
+// Files returns the files with the values of a call. The set may be nil.
+func (s *Set) Files(values map[string]any) (files []File, _ error) {
+	if s == nil {
+		return nil, nil
+	}
+	for _, f := range s.files {
+		content, err := f.edited(values)
+		if err != nil {
+			return nil, fmt.Errorf("edit: %s: %w", f.path, err)
+		}
+		files = append(files, File{Path: f.path, Content: content, Mode: f.mode})
+	}
+	return files, nil
+}
+
 // edited returns the file's content for the values of a call.
 func (f *file) edited(values map[string]any) ([]byte, error) {
 	text, hasMark := strings.CutPrefix(string(f.content), byteOrderMark)

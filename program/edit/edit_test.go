@@ -2,7 +2,6 @@ package edit
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -121,39 +120,6 @@ func TestALevelThatAnINIFileCannotHoldIsRefused(t *testing.T) {
 	for _, level := range []string{"a\nb = 1", "50%", "a ; b", " a"} {
 		if got, err := set.files[0].edited(map[string]any{"level": level}); err == nil {
 			t.Errorf("%q gives %q", level, got)
-		}
-	}
-}
-
-func TestACallRunsInAMirrorAndLeavesTheUsersFiles(t *testing.T) {
-	const script = `cat "$(dirname "$(readlink -f "$0")")/c.json" data/a.txt ../shared.txt; ls out; echo new | tee out/old.txt > last.json`
-	files := map[string]string{
-		"tool/run.sh": script, "tool/c.json": "[1]", "data/a.txt": " data", "../shared.txt": " shared", "out/old.txt": "old",
-		"last.json": "old",
-	}
-	set, err := load(t, `{tool/c.json: {0: "{size}"}}`, files)
-	if err != nil {
-		t.Fatal(err)
-	}
-	mirror, err := set.NewMirror([]string{"out"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := t.TempDir()
-	call := exec.CommandContext(t.Context(), "sh", "tool/run.sh")
-	call.Dir, err = mirror.Create(dir, values)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	output, err := call.CombinedOutput()
-
-	if err != nil || string(output) != "[12] data shared" || mirror.CheckRead(dir) != nil {
-		t.Errorf("the call prints %q, with %v and %v", output, err, mirror.CheckRead(dir))
-	}
-	for name, want := range files {
-		if got, _ := os.ReadFile(name); string(got) != want {
-			t.Errorf("the user's %s is now %q", name, got)
 		}
 	}
 }

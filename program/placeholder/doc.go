@@ -3,6 +3,8 @@
 //	{name}         the value
 //	{name?TEXT}    TEXT if the value is switched on, and otherwise nothing
 //	{KIND=FILE}    nothing; it names a sample's file of a standard kind: see [Command.Files]
+//	{text={name}}  nothing; the value is the sample's text, and likewise for class
+//	{lines=FILE}   the path of a file with the call's own lines of FILE
 //	{edit=FILE}    nothing; a generator gets the edits in that YAML file: see package edit
 //	{{name}}       the text {name}
 //

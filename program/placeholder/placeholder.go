@@ -16,6 +16,10 @@ import (
 type Command struct {
 	// Files maps kinds of files, such as image, to the patterns that the command gives for them.
 	Files map[string]string
+	// Labels maps text and class to the placeholder that gives that label, as in {text={word}}.
+	Labels map[string]string
+	// LineFiles maps the name of the value that fills each {lines=FILE} to its file.
+	LineFiles map[string]string
 	// Edits has the edits of a generator's files, whose placeholders count as the command's. It may be nil.
 	Edits *edit.Set
 
@@ -30,32 +34,85 @@ var (
 	conditional = regexp.MustCompile(`\$?\{(\pL\w*)\?((?:[^{}]|\{\pL\w*\})+)\}`)
 	// fileMapping matches {KIND=FILE} as a word of its own.
 	fileMapping = regexp.MustCompile(`\s\{(image|mask|depth|boxes|keypoints|class|text|names|edit)=([^{}]+)\}`)
+	// nestedMapping matches the same with placeholders in place of the file.
+	nestedMapping = regexp.MustCompile(`\s\{(image|mask|depth|boxes|keypoints|class|text|names|edit|lines)=` +
+		`((?:[^{}]*\{\pL\w*\})+[^{}]*)\}`)
+	lonePlaceholder = regexp.MustCompile(`^["']?\{(\pL\w*)\}["']?$`)
+	// lineFile matches {lines=FILE}, and the shell's ${lines=TEXT}.
+	lineFile = regexp.MustCompile(`\$?\{lines=([^{}]+)\}`)
+	// arithmetic matches a placeholder with a calculation, such as {size+1}, and the shell's ${size+1}.
+	arithmetic = regexp.MustCompile(`\$?\{(\pL\w*) ?([-+*/] ?[\d.]+)\}`)
 	// filePattern matches a name with an extension or a wildcard.
 	filePattern = regexp.MustCompile(`^[^$;]*(\.\pL|[*?])[^$;]*$`)
 )
 
 // Parse reads a command.
 func Parse(line string) *Command {
-	c := &Command{Files: map[string]string{}}
-	end := 0
-	for _, match := range fileMapping.FindAllStringSubmatchIndex(line, -1) {
-		kind := line[match[2]:match[3]]
-		pattern := line[match[4]:match[5]]
-		if endsInQuotes(line[:match[0]]) && !filePattern.MatchString(pattern) {
-			continue // code, such as awk's {depth=0}
-		}
+	c := &Command{Files: map[string]string{}, Labels: map[string]string{}, LineFiles: map[string]string{}}
 
-		c.Files[kind] = strings.Trim(pattern, `'"`)
-		c.line += line[end:match[0]]
-		end = match[1]
-	}
-	c.line += line[end:]
+	// In quotes, the braces may be code, such as awk's {depth=0}.
+	line = replaceMatches(fileMapping, line, func(match []string, isQuoted bool) string {
+		if isQuoted && !filePattern.MatchString(match[2]) {
+			return match[0]
+		}
+		c.Files[match[1]] = strings.Trim(match[2], `'"`)
+		return ""
+	})
+
+	line = replaceMatches(nestedMapping, line, func(match []string, isQuoted bool) string {
+		inner := lonePlaceholder.FindStringSubmatch(match[2])
+		isLabel := match[1] == "text" || match[1] == "class"
+		if isQuoted || inner == nil || !isLabel {
+			return match[0]
+		}
+		c.Labels[match[1]] = inner[1]
+		return ""
+	})
+
+	c.line = replaceMatches(lineFile, line, func(match []string, isQuoted bool) string {
+		if match[0][0] == '$' || (isQuoted && !filePattern.MatchString(match[1])) {
+			return match[0]
+		}
+		name := fmt.Sprint("lines.", len(c.LineFiles)) // no factor's name has a dot
+		c.LineFiles[name] = strings.Trim(match[1], `'"`)
+		return "{" + name + "}"
+	})
 	return c
+}
+
+// replaceMatches replaces each match of a pattern in a command. by gets the match with its groups.
+func replaceMatches(pattern *regexp.Regexp, line string, by func(match []string, isQuoted bool) string) string {
+	var replaced strings.Builder
+	end := 0
+	for _, span := range pattern.FindAllStringIndex(line, -1) {
+		replaced.WriteString(line[end:span[0]])
+		replaced.WriteString(by(pattern.FindStringSubmatch(line[span[0]:span[1]]), endsInQuotes(line[:span[0]])))
+		end = span[1]
+	}
+	return replaced.String() + line[end:]
+}
+
+// firstUnquoted returns the first match, with its groups, that is neither in quotes nor a shell variable. It ignores
+// here-documents, which may be code.
+func firstUnquoted(pattern *regexp.Regexp, line string) (first []string) {
+	line, _, _ = strings.Cut(line, "<<")
+	replaceMatches(pattern, line, func(match []string, isQuoted bool) string {
+		if first == nil && !isQuoted && match[0][0] != '$' {
+			first = match
+		}
+		return ""
+	})
+	return first
 }
 
 // ParseGenerator reads a generator's command, and the edits in the file that {edit=FILE} names.
 func ParseGenerator(line string) (*Command, error) {
 	c := Parse(line)
+	if match := firstUnquoted(nestedMapping, c.line); match != nil {
+		return nil, invalid.Errorf("command", "%s has a placeholder within a file's name", strings.TrimSpace(match[0])).
+			WithRemedy("write * in its place; only {text={FACTOR}} and {class={FACTOR}} take a placeholder")
+	}
+
 	settings, hasEdits := c.Files["edit"]
 	if !hasEdits {
 		return c, nil
@@ -83,7 +140,9 @@ func WithEdits(line, settings string) string { return " {edit=" + settings + "} 
 var movedOutput = regexp.MustCompile(`(?:\bmv|(?:&&|;)\s*(?:cp\s+-\w*[arR]\w*|rsync))\s+(?:-\S+\s+)*` +
 	`["']?([^\s"';&|]+?)(?:/\*\S*|/)?["']?\s+["']?\{dir\}`)
 
-// MovedOutputs returns the paths that a generator writes, and the command then moves into {dir}.
+// MovedOutputs returns the paths that a generator writes, and the command then moves into {dir} in the documented way.
+// Released projects rely on their being empty even in the first call. The safety of the user's files does not depend
+// on this pattern: package isolation observes every other way.
 func (c *Command) MovedOutputs() []string {
 	return lists.Map(movedOutput.FindAllStringSubmatch(c.line, -1), func(match []string) string { return path.Clean(match[1]) })
 }
@@ -158,7 +217,16 @@ func (c *Command) Fill(values map[string]string) (string, error) {
 			return "", unknownPlaceholder("edit", name, values)
 		}
 	}
+	for _, name := range c.Labels {
+		if _, ok := values[name]; !ok {
+			return "", unknownPlaceholder("command", name, values)
+		}
+	}
 	line := resolveConditions(c.line, values)
+	if match := firstUnquoted(arithmetic, line); match != nil && values[match[1]] != "" {
+		return "", invalid.Errorf("command", "the placeholder %s cannot calculate", match[0]).
+			WithRemedy("for whole numbers, let the shell do it: $(({%s}%s))", match[1], match[2])
+	}
 
 	var assignments strings.Builder
 	for i, u := range analyse(line).uses {

@@ -44,6 +44,9 @@ func (c *Command) CheckSpace(space *loop.Space, dir string) (warning string, _ e
 	for _, label := range space.Derived {
 		levels[label.Name] = label.Levels
 	}
+	for name := range c.LineFiles {
+		levels[name] = []string{dir}
+	}
 
 	isUsed, err := c.usedPlaceholders(levels)
 	if err != nil {

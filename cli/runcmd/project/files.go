@@ -38,8 +38,8 @@ var (
 		`.exr .hdr .dcm .wav .flac .mp3 .mp4 .pdf
 		.npy .npz .h5 .parquet .arrow .tfrecord .pt .pth .ckpt .safetensors .onnx .zip .tar .gz .zst`))
 	// otherNames are patterns for the names of files and folders that are neither code nor configuration.
-	otherNames = strings.Fields(`.hone hone-results report.html .git* .hg .svn .dvc .idea .vscode .ipynb_checkpoints
-		.*cache __pycache__ node_modules wandb mlruns lightning_logs .DS_Store ._* .#* #*# *~ README*`)
+	otherNames = strings.Fields(`.hone hone-results hone-kept report.html .git* .hg .svn .dvc .idea .vscode
+		.ipynb_checkpoints .*cache __pycache__ node_modules wandb mlruns lightning_logs .DS_Store ._* .#* #*# *~ README*`)
 )
 
 func hasExtension(name string, extensions []string) bool {

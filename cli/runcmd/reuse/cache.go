@@ -12,6 +12,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/program/placeholder"
 )
 
 // Cache decides which stored samples a run may use: those whose inputs are unchanged, if a sampleCheck reproduces them.
@@ -23,6 +24,8 @@ type Cache struct {
 	notef   func(format string, args ...any)
 	// continues is set if an earlier run began the campaigns.
 	continues bool
+	// getsLines is set if the command has {lines=FILE}, so that a sample depends on its position.
+	getsLines bool
 	// settings has the digests of the inputs other than inputs.files, by a name for the user.
 	settings map[string]string
 	// findings has the result of each store's check, by its ID.
@@ -41,6 +44,7 @@ func NewCache(p *project.Project, client *api.Client, notef func(format string, 
 func (u *Cache) Open(s *project.Sources, generator Generator, version string, continues bool) (err error) {
 	u.check.generator = generator
 	u.continues = continues
+	u.getsLines = len(placeholder.Parse(u.project.Generator).LineFiles) > 0
 	u.findings = map[string]finding{}
 
 	u.settings, err = u.project.DeclaredInputs()

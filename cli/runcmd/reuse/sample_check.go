@@ -217,6 +217,7 @@ func (c *sampleCheck) generateUnit(ctx context.Context, batch []storedSample, di
 		CampaignSeed: first.CampaignSeed,
 		Settings:     first.Settings,
 		Space:        first.space,
+		Offset:       first.Offset,
 		Failed: func(index uint64, cause error) error {
 			if decline.Is(cause) {
 				digests[keys[index]] = loop.Digest{}

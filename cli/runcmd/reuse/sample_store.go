@@ -120,6 +120,8 @@ type storedSample struct {
 	// Block is the size of the campaign's blocks, or 0. Call then has the samples that the generator made together.
 	Block int        `json:"block,omitempty"`
 	Call  storedCall `json:"call,omitzero"`
+	// Offset is that of the unit, if the generator gets {lines=FILE}.
+	Offset uint64 `json:"offset,omitempty"`
 
 	space *loop.Space
 }
@@ -199,6 +201,9 @@ func (s *storedSample) key() string {
 	if s.Block > 0 {
 		values = append(values, s.Block)
 	}
+	if s.Offset > 0 {
+		values = append(values, "offset", s.Offset)
+	}
 	return project.DigestOfValues(values...)
 }
 
@@ -211,7 +216,8 @@ func (s *storedSample) sharesUnitWith(other *storedSample) bool {
 		return s.callKey() == other.callKey()
 	}
 	isSameCampaign := s.Campaign == other.Campaign && s.CampaignSeed == other.CampaignSeed
-	return isSameCampaign && s.SpaceFile == other.SpaceFile && maps.Equal(s.Settings, other.Settings)
+	isSameRequest := s.SpaceFile == other.SpaceFile && s.Offset == other.Offset
+	return isSameCampaign && isSameRequest && maps.Equal(s.Settings, other.Settings)
 }
 
 // levels identifies the sample's settings, and its level of each factor and derived label.
@@ -359,6 +365,9 @@ func (u *Cache) Generate(
 	requests := map[uint64]storedSample{} // by index
 	for i := range all {
 		all[i].Arm = arm
+		if u.getsLines {
+			all[i].Offset = work.Offset
+		}
 		requests[all[i].Name.Index] = all[i]
 	}
 

@@ -1,0 +1,136 @@
+package isolation
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"hone/internal/filetree"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/program/rescue"
+)
+
+// Variable is the environment variable that selects the method: "copy" or "off".
+const Variable = "HONE_ISOLATION"
+
+// guide ends the messages of this package.
+const guide = "See docs/public-generators.md#your-files."
+
+// method is the way to make a view. With both fields, the call runs in a copy, and the overlay guards the originals.
+type method struct{ overlay, copy bool }
+
+// Project runs calls in views of the working directory. It is safe for concurrent use.
+type Project struct {
+	// root is the working directory. scratch is a folder on the file system of the calls' folders.
+	root, scratch string
+	notify        func(topic, warning string)
+	roots         []string
+	originals     rescue.Originals
+
+	// mu guards the fields below, and the publishing of files.
+	mu     sync.Mutex
+	method method
+	shared pathSet
+	// hidden says of each hidden path whether it is a folder.
+	hidden map[string]bool
+	// inputs look like an earlier output, but calls fail without them.
+	inputs    pathSet
+	published map[string]*publishedFile
+	// wasRead has the edited files that some call has read.
+	wasRead pathSet
+	// foreignTypes says, by extension, why older files from outside the project do not stop the calls.
+	foreignTypes map[string]foreignKind
+
+	plan       *copyPlan // nil before the first copy
+	idleCopies []*projectCopy
+	copyCount  int
+
+	hasSucceeded bool
+	// copyFailsToo is set once a call has failed both with an overlay and in a copy.
+	copyFailsToo bool
+	// harm is the error of all calls after a sign of harm.
+	harm error
+}
+
+// Open surveys the working directory, and chooses the method. The caller deletes scratch after the last call. notify
+// shows a warning to the user, once for each topic.
+func Open(scratch string, notify func(topic, warning string)) (*Project, error) {
+	root, err := os.Getwd()
+	if err != nil {
+		return nil, err
+	}
+	p := &Project{
+		root:         resolve(root),
+		scratch:      resolve(scratch),
+		notify:       notify,
+		hidden:       map[string]bool{},
+		inputs:       pathSet{},
+		published:    map[string]*publishedFile{},
+		wasRead:      pathSet{},
+		foreignTypes: map[string]foreignKind{},
+	}
+
+	choice := os.Getenv(Variable)
+	if !slices.Contains([]string{"", "copy", "off"}, choice) {
+		return nil, fmt.Errorf("%s is %q: set it to copy or off, or unset it", Variable, choice)
+	}
+
+	p.roots, p.shared = survey(p.root, p.scratch)
+	if choice != "off" && p.root != "/" { // a service that starts in / has no project
+		p.method.overlay = choice == "" && p.canMount()
+		p.method.copy = !p.method.overlay
+	}
+	return p, nil
+}
+
+// resolve returns a path without links, as far as it exists.
+func resolve(path string) string {
+	if resolved, err := filepath.EvalSymlinks(path); err == nil {
+		return resolved
+	}
+	return resolveParent(path)
+}
+
+// resolveParent is like resolve, but keeps a link at the end of the path.
+func resolveParent(path string) string {
+	return filepath.Join(resolve(filepath.Dir(path)), filepath.Base(path))
+}
+
+// locate returns the path of a name that is relative to the project.
+func (p *Project) locate(name string) string { return resolveParent(filepath.Join(p.root, name)) }
+
+func (p *Project) isInRoots(path string) bool {
+	return slices.ContainsFunc(p.roots, func(root string) bool { return filetree.IsWithin(path, root) })
+}
+
+// describe lists the first few paths as the user would write them.
+func (p *Project) describe(paths ...string) string {
+	names := lists.Map(slices.Sorted(slices.Values(paths)), func(path string) string {
+		if filetree.IsWithin(path, p.root) {
+			path, _ = filepath.Rel(p.root, path) // both are absolute
+		}
+		return humanize.Printable(path)
+	})
+	return humanize.List(humanize.Abbreviate(names, 4))
+}
+
+// pathSet is a set of paths.
+type pathSet map[string]bool
+
+// covers reports whether a path, or a folder above it, is a key of the map.
+func covers[M ~map[string]bool](paths M, path string) bool {
+	for ; path != "/"; path = filepath.Dir(path) {
+		if _, isKey := paths[path]; isKey {
+			return true
+		}
+	}
+	return false
+}
+
+// outermost returns the keys that lie below no other key, sorted.
+func outermost[M ~map[string]bool](paths M) []string {
+	return lists.Filter(lists.SortedKeys(paths), func(path string) bool { return !covers(paths, filepath.Dir(path)) })
+}
