@@ -88,6 +88,9 @@ func writeNextSteps(w io.Writer, out *initResult, example string) {
 	} else {
 		fmt.Fprintln(w, "   hone space check space.yaml")
 	}
+	if example == "trdg" { // its requirements.txt says why
+		fmt.Fprintln(w, "   pip install --no-deps trdg==1.8.0")
+	}
 	if example == "detection" {
 		fmt.Fprintln(w, "   # put your labelled images into the folder data")
 	}
