@@ -17,9 +17,9 @@ import (
 	"hone/internal/filelock"
 	"hone/internal/filetree"
 	"hone/internal/lists"
+	"hone/internal/rescue"
 	"hone/loop"
 	"hone/program/child"
-	"hone/program/rescue"
 )
 
 // scratch holds the directories of units. It is a private directory under a base that several processes may

@@ -25,6 +25,7 @@ import (
 	"hone/cli/runcmd/services"
 	"hone/cli/runcmd/trainer"
 	"hone/examples/shapes"
+	"hone/internal/rescue"
 	"hone/loop/arms"
 )
 
@@ -104,7 +105,7 @@ func (r *run) withProjectLocked(parent context.Context, binary string, body func
 	}
 	defer lock.Close()
 
-	if err := services.PrepareEnvironment(binary); err != nil {
+	if err := cmp.Or(services.PrepareEnvironment(binary), r.rescueFiles()); err != nil {
 		return err
 	}
 
@@ -142,6 +143,15 @@ func (r *run) withProjectLocked(parent context.Context, binary string, body func
 
 	// If a service called r.fail, its error is the cause, and err only reports the cancellation.
 	return r.WithRemedy(cmp.Or(context.Cause(ctx), err))
+}
+
+// rescueFiles keeps the user's files that a killed run has left in the worker's folder, which may be deleted (C42).
+func (r *run) rescueFiles() error {
+	messages, err := rescue.Sweep(services.WorkerDir)
+	for _, message := range messages {
+		r.WarnNow(message)
+	}
+	return err
 }
 
 // openSources records the present state of the project's files.

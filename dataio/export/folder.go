@@ -14,6 +14,7 @@ import (
 	"hone/api"
 	"hone/dataio/realdata"
 	"hone/internal/lists"
+	"hone/internal/rescue"
 	"hone/loop"
 	"hone/spec/usage"
 )
@@ -50,7 +51,7 @@ type Folder struct {
 	// Classes has the classes by their numbers in the annotations, or by the order of their folders. Update sets it.
 	Classes map[int]string
 
-	// samples has the samples in the folder, by key. It is nil before the first Update or Remove.
+	// samples has the samples in the folder, by key. It is nil before the first Update, and after Remove.
 	samples map[string]folderSample
 	// warnedDefects counts the kinds of defects that Warn has been told of.
 	warnedDefects int
@@ -85,19 +86,45 @@ func keyOfFile(path string) string {
 
 // Remove deletes the folder.
 func (f *Folder) Remove() error {
-	f.samples = map[string]folderSample{}
+	if err := f.keepUsersFiles(); err != nil {
+		return err
+	}
+	rescue.Unmark(f.Dir)
+	f.samples = nil
 	return errors.Join(os.RemoveAll(f.Dir), os.RemoveAll(f.Dir+aboutSuffix))
+}
+
+// keepUsersFiles saves the files that a training script has moved into the folder (C42).
+func (f *Folder) keepUsersFiles() error {
+	message, err := rescue.Folder(f.Dir)
+	if message != "" {
+		f.Warn(message)
+	}
+	return err
+}
+
+// prepare creates the folder before the first update, and saves the user's files before any other.
+func (f *Folder) prepare() error {
+	isFirst := f.samples == nil
+	cleanUp := f.keepUsersFiles
+	if isFirst {
+		cleanUp = f.Remove
+	}
+	if err := cleanUp(); err != nil {
+		return err
+	}
+
+	err := errors.Join(os.MkdirAll(f.Dir, 0o777), os.MkdirAll(f.Dir+aboutSuffix, 0o777))
+	if err == nil && isFirst {
+		_, err = rescue.Mark(f.Dir)
+	}
+	return err
 }
 
 // Update makes the folder hold exactly the samples of a version, NAME@VERSION. The first call replaces whatever the
 // folder has.
 func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string, progress Progress) error {
-	if f.samples == nil {
-		if err := f.Remove(); err != nil {
-			return err
-		}
-	}
-	if err := errors.Join(os.MkdirAll(f.Dir, 0o777), os.MkdirAll(f.Dir+aboutSuffix, 0o777)); err != nil {
+	if err := f.prepare(); err != nil {
 		return err
 	}
 

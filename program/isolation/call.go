@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"hone/internal/filetree"
+	"hone/internal/rescue"
 	"hone/program/edit"
 	"hone/program/placeholder"
-	"hone/program/rescue"
 )
 
 // Call is one run of a generator's command.

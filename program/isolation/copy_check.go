@@ -9,7 +9,7 @@ import (
 	"hone/internal/filetree"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/program/rescue"
+	"hone/internal/rescue"
 )
 
 // Without an overlay, a call reaches the user's files by absolute paths, and through the links of its copy.

@@ -11,7 +11,7 @@ import (
 	"hone/internal/filetree"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/program/rescue"
+	"hone/internal/rescue"
 )
 
 // No view covers the folders outside the roots. A command that moves files from there is stopped, and they are kept.

@@ -16,9 +16,9 @@ import (
 
 	"hone/internal/filetree"
 	"hone/internal/lists"
+	"hone/internal/rescue"
 	"hone/program/edit"
 	"hone/program/placeholder"
-	"hone/program/rescue"
 )
 
 // fixture is a project in the working directory.

@@ -10,7 +10,7 @@ import (
 	"hone/internal/filetree"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/program/rescue"
+	"hone/internal/rescue"
 )
 
 // Variable is the environment variable that selects the method: "copy" or "off".

@@ -1,6 +1,8 @@
 package integration
 
 import (
+	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -58,5 +60,43 @@ func TestRunNamesTheLineThatMakesLabelsReadable(t *testing.T) {
 
 	if code == cmdutil.ExitOK || !strings.Contains(stderr, "add {names=FILE}") || !strings.Contains(stderr, "the call wrote out/0.png") {
 		t.Errorf("exit code %d\n%s", code, stderr)
+	}
+}
+
+func TestRunCoversAListAcrossRoundsWithoutAnyFactor(t *testing.T) {
+	t.Parallel()
+	dir := scriptProject(t, map[string]string{
+		"space.yaml":    `{name: s, factors: []}`,
+		"campaign.yaml": "{name: c, space: s, generator: g, samples: 11, rounds: 2, block: 4}",
+		"words.txt":     strings.ReplaceAll("a b c d e f g h i j k", " ", "\n"),
+		"hone.yaml": `generator: for i in $(seq {count}); do read -r w; echo $w > {dir}/$i.word; done < {lines=words.txt}
+train: echo words $(find {data} -name '*.word' | xargs cat | sort) >&2; printf 'example,correct\na,true\nb,false\n' > {results}/outcomes.csv
+format: files`,
+	})
+
+	code, _, stderr := runProject(t, dir)
+
+	if code != cmdutil.ExitOK || strings.Count(stderr, "words a b c d e f g h i j k") != 2 {
+		t.Errorf("exit code %d\n%s", code, stderr)
+	}
+}
+
+func TestRunKeepsTheFilesThatATrainerMovesIntoItsDataC42(t *testing.T) {
+	t.Parallel()
+	dir := scriptProject(t, map[string]string{
+		"space.yaml":    `{name: s, factors: []}`,
+		"campaign.yaml": "{name: c, space: s, generator: g, samples: 2}",
+		"moved.wav":     "the only copy",
+		"copied.wav":    "an original",
+		"hone.yaml": `generator: echo {seed} > {dir}/text.txt
+train: cp -p copied.wav {data}; mv moved.wav {data} || true; printf 'example,correct\na,true\nb,false\n' > {results}/outcomes.csv
+format: files`,
+	})
+
+	_, stdout, stderr := runProject(t, dir)
+
+	kept, _ := filepath.Glob(dir + "/hone-kept/*/*")
+	if len(kept) != 1 || filepath.Base(kept[0]) != "moved.wav" || !strings.Contains(fmt.Sprint(stdout, stderr), "hone-kept/1") {
+		t.Errorf("kept %q\n%s", kept, stderr)
 	}
 }

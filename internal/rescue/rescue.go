@@ -112,7 +112,7 @@ func Below(dir string) map[string]string {
 	return files
 }
 
-// Folder keeps the foreign files of a marked folder, and removes the mark. It returns a message for the user, or "".
+// Folder keeps the foreign files of a marked folder. It returns a message for the user, or "".
 func Folder(dir string) (message string, _ error) { return keepForeign(dir, false /* withOthers */) }
 
 // Sweep is like [Folder] for all marked folders below dir, whose commands were interrupted. It also keeps the files
@@ -128,6 +128,7 @@ func Sweep(dir string) (messages []string, _ error) {
 		if err != nil {
 			return messages, err
 		}
+		Unmark(marked)
 		if message != "" {
 			messages = append(messages, message)
 		}
@@ -155,6 +156,5 @@ func keepForeign(dir string, withOthers bool) (message string, _ error) {
 			"They may be your only copies, so they are kept in %s.", lists.SortedKeys(foreign)[0], kept)
 	}
 
-	Unmark(dir)
 	return message, nil
 }
