@@ -46,8 +46,9 @@ factor.
 
 With a COCO annotation file, each of its images is an example. If the folder has a metadata.csv,
 .jsonl or .parquet with a column file_name, that table is imported. YOLO labels take their class
-names from data.yaml or classes.txt. Boxes are also read from Pascal VOC, KITTI, Replicator's
-BasicWriter and Unity's SOLO. Hidden files and documentation (README.md) are skipped.
+names from data.yaml or classes.txt. Boxes are also read from Pascal VOC, KITTI, LabelMe, CVAT,
+tables of boxes, Replicator's BasicWriter and Unity's SOLO. Hidden files are skipped, and other
+unused files are counted with their reasons.
 
 Missing values, and values that match no level, are counted as unknown. Importing the same content
 again has no effect; different content becomes the next version. Afterwards, post outcomes with

@@ -3,7 +3,7 @@
 // A run starts a server and a worker in this process, and records an experiment on the server (experiment.go). For each
 // seed and arm, it derives a campaign from the project's document, and trains on it (schedule.go). The server
 // computes the verdict. With the key like, photographs steer the arms (photographs.go). With the key labels, all arms
-// also train on real examples (labels.go).
+// also train on real examples (labels.go). A run begins by showing its real data (real_sets.go).
 //
 // [Host] lends a project's server and worker to hone make, and [Reading] its data to commands that only read.
 //

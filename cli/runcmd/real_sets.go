@@ -25,9 +25,11 @@ func (r *run) readRealSets(ctx context.Context) error {
 		return err
 	}
 
-	if err := r.showEvaluationSets(); err != nil && !isBegun {
+	err = r.showEvaluationSets()
+	if err != nil && !isBegun {
 		return fmt.Errorf("%s: %w", r.Path(r.SettingsFile.Name), err)
-	} else if err != nil {
+	}
+	if err != nil {
 		r.WarnNow(fmt.Sprintf("The verdict may be wrong: %v.", err))
 	}
 	if images := r.photographs.Folder; images != nil {
@@ -69,6 +71,9 @@ func (r *run) showValidation(name string) error {
 		return err
 	}
 	r.showSet("validation", name, set)
+	if r.Script.Format == "imagefolder" && set.Examples != nil && set.Format != realdata.FormatClassFolders {
+		r.Notef("{data}/val_converted has these images in a folder for each class.")
+	}
 	return nil
 }
 

@@ -59,6 +59,9 @@ func CheckValidation(set *realdata.Set, format string, hasOwnReader bool) error 
 	lacksClassList := set.Format == folder.FormatYOLO && set.Examples == nil
 
 	switch {
+	case lacksClassList && set.Split != "" && cmp.Or(set.DeclaredPath, set.ClassRoot()) == ".":
+		return fmt.Errorf("its labels number the classes, but %w: add one, so that Hone can copy the split %s",
+			folder.ErrNoClassList, set.Split)
 	case lacksClassList, set.Format == "" && isLeftToTrainer:
 		return nil
 	case set.Format == "":

@@ -49,7 +49,7 @@ func (s *Source) readObjects(set *realdata.Set) (map[string]folder.Annotated, er
 
 	var unlabelled folder.Omissions
 	unlabelled.Add("images", lists.Filter(set.Images, func(image string) bool { return labels[image].Label == nil })...)
-	if unlabelled != nil && !set.ListsImages {
+	if unlabelled != nil && !set.IsRendered() {
 		s.Notes = append(s.Notes, fmt.Sprintf("Warning: there are no labels for some %s.", unlabelled))
 	}
 	return labels, nil

@@ -127,7 +127,7 @@ func (s *Source) openFiles(set *realdata.Set, space *loop.Space, o Options) erro
 	contents.Examples = slices.DeleteFunc(contents.Examples, func(e folder.Example) bool {
 		return len(e.Files) == 1 && isLabelFile[e.Files[0].Path] // such as _darknet.labels
 	})
-	if set.ListsImages && len(labels) > 0 { // a renderer's other passes would each become an example
+	if set.IsRendered() { // a renderer's other passes would each become an example
 		contents.Examples = lists.Map(lists.SortedKeys(labels), exampleOfImage)
 		contents.Notes = nil
 	}

@@ -151,6 +151,12 @@ func realFolders() map[string]realFolder {
 			"labels/a/t.txt": yoloBolt, "labels/b/v.txt": yoloNut,
 			"fold.txt": "./images/b/v.png\n", "data.yaml": "train: [images/a]\nval: fold.txt" + yoloNames,
 		}),
+		"a dataset in a subfolder": withSplits(both, "set/a/t.png set/b/v.png", tree{
+			"set/a/t.txt": yoloBolt, "set/b/v.txt": yoloNut, "set/data.yaml": "train: a\nval: b" + yoloNames,
+		}),
+		"trainval and test": withSplits(both, "t.png v.png", tree{
+			"t.xml": voc("bolt"), "v.xml": voc("nut"), "ImageSets/trainval.txt": "t", "ImageSets/test.txt": "v",
+		}),
 		"Darknet's lists": withSplits(both, "obj/t.png obj/v.png", tree{
 			"obj/t.txt": yoloBolt, "obj/v.txt": yoloNut, "obj.names": classList,
 			"train.txt": "data/obj/t.png", "test.txt": `C:\data\obj\v.png`,
@@ -215,6 +221,12 @@ func realFolders() map[string]realFolder {
 		}),
 		"formats that differ":    fails("all.json a.xml", "a.png", tree{"all.json": coco("nut", "a.png"), "a.xml": voc("bolt")}),
 		"a label for two images": fails("x/a.png y/a.png", "x/a.png y/a.png", tree{"xml/a.xml": voc("nut")}),
+		"a split with an unknown name": {
+			files:    join(photos("train/t.png holdout/v.png"), tree{"train/t.xml": voc("bolt"), "holdout/v.xml": voc("nut")}),
+			want:     "! train holdout",
+			trained:  both,
+			imported: both,
+		},
 		"two splits for validation": {
 			files:    join(photos("train/t.png val2014/u.png val2017/v.png"), tree{"train/t.xml": voc("bolt")}),
 			want:     "! val2014 val2017",

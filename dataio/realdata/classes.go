@@ -58,9 +58,9 @@ func (s *Set) ReadClassFolders() {
 }
 
 func (s *Set) addClasses(classes map[string]string) {
-	// The order is that of the folders' names, in which a precedes a-b.
 	for _, file := range lists.Filter(s.Paths, func(file string) bool { return classes[file] != "" }) {
-		s.Examples = append(s.Examples, Example{Annotated: folder.Annotated{Image: file}, Class: strings.TrimSpace(classes[file])})
+		class := strings.TrimSpace(classes[file])
+		s.Examples = append(s.Examples, Example{Annotated: folder.Annotated{Image: file}, Class: class})
 		s.MarkUsed(file)
 	}
 }
@@ -124,7 +124,8 @@ func (s *Set) ClassRoot() string {
 // ReadList returns the label of each image that has one, or nil if the folder has no list. kind is "text" or "class".
 func (s *Set) ReadList(kind string) (labels map[string]string, _ error) {
 	isList := func(file string) bool {
-		return mayHaveLabels(file) && (listFile.MatchString(file) || file == s.named || (s.Split != "" && folder.Stem(file) == s.Split))
+		isChosen := file == s.named || slices.Contains(s.SplitFiles, file)
+		return mayHaveLabels(file) && (listFile.MatchString(file) || (isChosen && s.SharesImages()))
 	}
 	list, err := s.search().ReadLists(lists.Filter(s.Paths, isList), kind)
 	if err != nil || len(list.Files) == 0 {

@@ -3,7 +3,8 @@
 //
 //   - set.go: [Open], which selects the images
 //   - files.go: the files in the folder, and the labels beside it
-//   - splits.go: the split, by data.yaml, lists of images, or the names of folders and label files
+//   - splits.go: the choice of a split
+//   - layouts.go: the splits of a dataset, by data.yaml, lists of images, or the names of folders and label files
 //   - objects.go: [Set.ReadObjects]
 //   - classes.go: [Set.ReadClasses]
 //   - companions.go: [Set.Companions], such as masks and transcriptions

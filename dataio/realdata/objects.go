@@ -32,7 +32,6 @@ func (s *Set) ReadObjects() error {
 	s.Format = found.Format
 	s.Numbering = found.Numbering
 	s.LabelFiles = lists.SortedKeys(found.Files)
-	s.ListsImages = found.ListsImages
 	s.Missing = found.Missing
 	s.MarkUsed(s.LabelFiles...)
 
@@ -51,7 +50,7 @@ func (s *Set) ReadObjects() error {
 			s.MarkUsed(image.Image)
 		}
 	}
-	return nil
+	return s.checkUndivided(lists.Map(s.Examples, func(e Example) string { return e.Image }))
 }
 
 // ReadObjectsBesideTexts is [Set.ReadObjects] for a folder whose text files may be transcriptions that consist of
@@ -61,6 +60,11 @@ func (s *Set) ReadObjectsBesideTexts() error {
 		s.skipped = []string{folder.FormatYOLO, folder.FormatKITTI}
 	}
 	return s.ReadObjects()
+}
+
+// IsRendered reports whether the labels are those of a renderer, whose other images are passes and no examples.
+func (s *Set) IsRendered() bool {
+	return s.Format == folder.FormatSOLO || s.Format == folder.FormatBasicWriter
 }
 
 func hasLabels(found *folder.Annotations, image folder.Annotated) bool {

@@ -1,7 +1,6 @@
 package realdata
 
 import (
-	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -64,8 +63,10 @@ func (s *Set) LeftOut() (leftOut folder.Omissions) {
 		case reason != "":
 		case isInMaskFolder(file) && !isImage[file]:
 			reason = masks
+		case isImage[file] && s.sharesImages:
+			reason = unlisted
 		case isImage[file], imagefile.HasExtension(file):
-			reason = cmp.Or(s.unlistedReason, unlabelled)
+			reason = unlabelled
 		case hasType(file, "heic", "heif", "avif", "jxl", "dng"):
 			reason = undecodable
 		case !mayHaveLabels(file), isImageList(file):

@@ -58,8 +58,6 @@ type Set struct {
 	LabelFiles []string
 	// Numbering is the zero value unless all labels number their classes in one way.
 	Numbering folder.Numbering
-	// ListsImages is set if the labels name the images, so that any other image is no example.
-	ListsImages bool
 	// Missing has the images that a COCO file lists, and the folder lacks.
 	Missing []string
 
@@ -72,11 +70,10 @@ type Set struct {
 	all     []string
 	used    map[string]bool
 	// reasons has the reason for some of the unused files. entries has what was left out within label files.
-	reasons map[string]string
-	entries folder.Omissions
-	// unlistedReason, if set, is the reason for the images that the labels do not list.
-	unlistedReason string
-	warnings       []string
+	reasons      map[string]string
+	entries      folder.Omissions
+	sharesImages bool
+	warnings     []string
 }
 
 // Example is an image with its objects, or any file with its class.
@@ -118,7 +115,7 @@ func (s *Set) Size() int {
 }
 
 // SharesImages reports whether only a label file tells the set's images from the others in its folder.
-func (s *Set) SharesImages() bool { return s.unlistedReason != "" || (s.named != "" && s.Split == "") }
+func (s *Set) SharesImages() bool { return s.sharesImages }
 
 // CountImagesBelow counts the images of any kind and split in a folder.
 func (s *Set) CountImagesBelow(dir string) int {
