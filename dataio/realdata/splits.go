@@ -189,15 +189,14 @@ func (s *Set) keepSplit(chosen split, splits []split) {
 	})
 }
 
-// checkUndivided rejects examples of which only some are in the folder of a split for another use, such as train
-// beside holdout.
+// checkUndivided rejects examples of which only some are in the folder of a split, such as test beside pool.
 func (s *Set) checkUndivided(examples []string) error {
 	if s.Split != "" || s.named != "" || s.options.Use == Whole {
 		return nil
 	}
 	folders := splitFolders(examples)
 	other, hasOther := lists.First(lists.SortedValues(folders), func(f splitFolder) bool {
-		return !slices.Contains(s.roles(), f.role)
+		return s.options.Use == Evaluation || !slices.Contains(s.roles(), f.role)
 	})
 	outside, hasOutside := lists.First(examples, func(file string) bool { return folders[path.Dir(file)].role == "" })
 	if !hasOther || !hasOutside {
@@ -208,6 +207,6 @@ func (s *Set) checkUndivided(examples []string) error {
 		s.warnings = append(s.warnings, "The images in "+s.Path(other.path)+" are trained on too.")
 		return nil
 	}
-	return folder.Conflictf("%s may be a split for training, or belong with %s: name the other folder, or rename it",
+	return folder.Conflictf("%s may be a split of its own, or belong with %s: name one of them, or rename the first",
 		s.Path(other.path), s.Path(path.Dir(outside)))
 }

@@ -39,8 +39,6 @@ type Annotations struct {
 	Images []Annotated
 	// Files has the paths of the annotation files.
 	Files map[string]bool
-	// ListsImages is set if those files name the images, so that any other image is no example.
-	ListsImages bool
 	// LeftOut counts the shapes and rows that cannot be used. The caller must show it.
 	LeftOut Omissions
 	// Numbering is the zero value unless all labels number their classes in one way.

@@ -17,7 +17,7 @@ func readCOCOFiles(s *Search) (*Annotations, error) {
 		return nil, nil
 	}
 
-	found := &Annotations{Files: lists.Set(files), ListsImages: true}
+	found := &Annotations{Files: lists.Set(files)}
 	index := IndexOf(s.Paths)
 	exists := lists.Set(s.Paths)
 	listedIn := map[string]string{}

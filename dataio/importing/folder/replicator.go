@@ -25,7 +25,7 @@ func readBasicWriter(s *Search) (*Annotations, error) {
 			continue
 		}
 
-		found := &Annotations{Files: map[string]bool{}, ListsImages: true}
+		found := &Annotations{Files: map[string]bool{}}
 		images := newMatcher(lists.Filter(s.Paths, func(file string) bool { return !isAuxiliary(Type(file)) })).byStem
 		for _, array := range arrays {
 			stem := withoutType(strings.ReplaceAll(array, annotator, "rgb"))

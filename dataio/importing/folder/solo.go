@@ -42,7 +42,7 @@ func readSOLO(s *Search) (*Annotations, error) {
 		return strings.Contains(text, soloBoxes)
 	})
 
-	found := &Annotations{Files: lists.Set(frames), ListsImages: true}
+	found := &Annotations{Files: lists.Set(frames)}
 	for _, file := range frames {
 		var frame struct{ Captures []soloCapture }
 		if err := readJSON(s.Files, file, &frame); err != nil {
