@@ -157,7 +157,7 @@ func TestSchemasAgreeWithTheParser(t *testing.T) {
 		{space, "", neither},
 		{space, "[]", neither},
 		{space, "name: s", neither},
-		{space, "name: s\nfactors: []", neither},
+		{space, "name: s\nfactors: none", neither},
 		{space, "name: 9s\nfactors: [{name: a, levels: [x]}]", neither},
 		{space, light + "version: 1\n", neither},
 		{space, light + "owner: 3\n", neither},

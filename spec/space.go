@@ -36,7 +36,7 @@ func ParseSpace(doc []byte) (loop.Space, error) {
 
 	// Tables, samplers and earlier releases need a factor, so a generator without parameters gets a constant one.
 	if len(s.Factors) == 0 && root.get("factors") != nil {
-		_, constant, _ := openDocument([]byte(constantFactor), "factor") // a valid document
+		_, constant, _ := openDocument([]byte("factor: "+constantFactor), "factor") // a valid document
 		s.Factors = append(s.Factors, d.readFactor(&s, constant.get("factor"), "factors"))
 	}
 
@@ -93,7 +93,7 @@ func (d *document) readWeightedSlice(
 const integerKind loop.Kind = "integer"
 
 // constantFactor stands for an empty list of factors.
-const constantFactor = "factor: {name: variant, levels: [default]}"
+const constantFactor = "{name: variant, levels: [default]}"
 
 // readFactor reads a factor. s holds the preceding factors, which its condition may refer to.
 func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor {

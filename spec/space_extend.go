@@ -20,6 +20,7 @@ func ExtendSpace(doc []byte, name, description string, factors []string) ([]byte
 	edits := []func(*editor) ([]byte, bool){
 		func(e *editor) ([]byte, bool) { return e.setText("name", name), true },
 		func(e *editor) ([]byte, bool) { return e.setText("description", description), true },
+		(*editor).spellOutConstantFactor,
 	}
 	for _, factor := range factors {
 		edits = append(edits, func(e *editor) ([]byte, bool) { return e.appendItem(child(e.root, "factors"), factor) })
@@ -39,6 +40,16 @@ func ExtendSpace(doc []byte, name, description string, factors []string) ([]byte
 	}
 	_, err := ParseSpace(doc)
 	return doc, err
+}
+
+// spellOutConstantFactor writes the factor that an empty list stands for, so that further ones do not replace it.
+func (e *editor) spellOutConstantFactor() ([]byte, bool) {
+	list := child(e.root, "factors")
+	if len(list.items) > 0 {
+		return e.text, true
+	}
+	inside := e.offset(list) + len("[")
+	return e.replace(inside, inside, constantFactor), e.startsWithBracket(list)
 }
 
 // SetAccess returns the document of a space with another owner and visibility. An empty value leaves its key unchanged.

@@ -81,3 +81,14 @@ risks:
 		t.Errorf("the generator gets %+v, error %v", own, err)
 	}
 }
+
+func TestAnEmptyListOfFactorsStandsForAConstantOneAlsoWithACamera(t *testing.T) {
+	for _, doc := range []string{"{name: s, factors: []}", "name: s\nfactors: [ ] # none\n"} {
+		extended, err := ExtendSpace([]byte(doc), "s", "", []string{"{name: size, range: [0, 1]}"})
+
+		s, _ := ParseSpace(extended)
+		if err != nil || len(s.Factors) != 2 || len(s.Factors[0].Levels) != 1 {
+			t.Errorf("%q becomes %q, with the error %v", doc, extended, err)
+		}
+	}
+}

@@ -18,6 +18,7 @@ func init() {
 		"AKilledRunIsListedAsInterruptedAndAFailedOneAsFailed",
 		"ARunAfterADeletionLeavesTheVerdictOfTheOtherSeeds", "AnExperimentCreatedWithThreeSeedsReachesAConclusion",
 		"RunGivesALoopingGeneratorExactQuotasWithItsOwnLabels", "RunNamesTheLineThatMakesLabelsReadable",
+		"RunCoversAListAcrossRoundsWithoutAnyFactor", "RunKeepsTheFilesThatATrainerMovesIntoItsDataC42",
 		"RunUnchangedScripts", "RunScriptFormats", "RunScriptFailures", "RunExternalTraining",
 		"RunTakesTheLastEvaluationOfATrainersLog", "RunGivesEveryClassAFolderInBothSplits",
 		"RunNumbersClassesAsTheValidationDataDo", "RunKeepsLabelsAndDropsLongAnswers", "RunPassesValuesThroughALauncher",

@@ -70,7 +70,7 @@ func TestRunCoversAListAcrossRoundsWithoutAnyFactor(t *testing.T) {
 		"campaign.yaml": "{name: c, space: s, generator: g, samples: 11, rounds: 2, block: 4}",
 		"words.txt":     strings.ReplaceAll("a b c d e f g h i j k", " ", "\n"),
 		"hone.yaml": `generator: for i in $(seq {count}); do read -r w; echo $w > {dir}/$i.word; done < {lines=words.txt}
-train: echo words $(find {data} -name '*.word' | xargs cat | sort) >&2; printf 'example,correct\na,true\nb,false\n' > {results}/outcomes.csv
+train: echo words $(sort {data}/file/*) >&2; printf 'example,correct\na,true\nb,false\n' > {results}/outcomes.csv
 format: files`,
 	})
 
