@@ -10,6 +10,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/program/child"
 	"hone/program/isolation"
 )
 
@@ -54,6 +55,9 @@ type Unit struct {
 	// Both are called from any goroutine, and must not block.
 	Used  func(loop.Usage)
 	Waits func(reason string)
+
+	// hasFirstReading is set by Make: see child.WithFirstReading.
+	hasFirstReading bool
 }
 
 // Sample is one sample of a unit.
@@ -148,6 +152,7 @@ func (g *Generator) DownUntil() time.Time {
 // It may be called concurrently, and blocks while all processes are busy. If emit fails, Make returns that error and
 // emits no more. A *ProtocolViolation means that the program is at fault.
 func (g *Generator) Make(ctx context.Context, u Unit, emit func(index uint64, members []loop.Member) error) error {
+	u.hasFirstReading = child.HasFirstReading(ctx)
 	if source := g.pool.o.Assets; source != nil {
 		u.Samples = slices.Clone(u.Samples)
 		for i := range u.Samples {

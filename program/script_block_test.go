@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"hone/program/child"
 )
 
 // blockUnit has the samples 40 to 45 in blocks of four, with the 31-bit seeds 1000 to 1005.
@@ -40,6 +42,16 @@ func TestATableThatCannotBeReadStaysAFileOfItsSample(t *testing.T) {
 	got, err := makeUnit(t.Context(), g, blockUnit())
 
 	if err != nil || got[0] != "file.csv=label,x,y,w,h;image.png=;" {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
+
+func TestTheFirstReadingKeepsTheFirstSamplesAndReadsNoTable(t *testing.T) {
+	g := openScript(t, `: {count}; for i in 0 1 2 3 4; do printf $i > {dir}/$i.png; printf label,x1,y1,x2,y2 > {dir}/$i.csv; done`)
+
+	got, err := makeUnit(child.WithFirstReading(t.Context()), g, blockUnit())
+
+	if err != nil || got[0] != "file.csv=label,x1,y1,x2,y2;image.png=0;" {
 		t.Errorf("got %q, %v", got, err)
 	}
 }

@@ -253,7 +253,7 @@ func sortIntoRows(dir string, samples []Sample) error {
 
 // membersOf maps member names to the files of a row. All samples get the same names, even if the script names its
 // files after the seed. values are the row's, by placeholder.
-func (s *script) membersOf(dir string, row int, seed uint64, values map[string]any) (map[string]string, error) {
+func (o *scriptOutput) membersOf(dir string, row int, seed uint64, values map[string]any) (map[string]string, error) {
 	paths, err := listFiles(filepath.Join(dir, outputDir(row)))
 	if err != nil {
 		return nil, err
@@ -261,8 +261,8 @@ func (s *script) membersOf(dir string, row int, seed uint64, values map[string]a
 	if len(paths) == 0 {
 		return nil, errNoFile
 	}
-	search := s.search(filepath.Join(dir, outputDir(row)), paths, levelWords(values))
-	patterns, texts, err := s.singleTexts(search)
+	search := o.search(filepath.Join(dir, outputDir(row)), paths, levelWords(values))
+	patterns, texts, err := o.singleTexts(search)
 	if err != nil {
 		return nil, err
 	}
@@ -285,7 +285,7 @@ func (s *script) membersOf(dir string, row int, seed uint64, values map[string]a
 	}
 
 	image, keepsName := annotation.StandardImage(names, search.Levels)
-	if len(s.command.Files) > 0 { // the releases that know mappings agree on the image
+	if len(o.command.Files) > 0 { // the releases that know mappings agree on the image
 		image = annotation.ColourImage(names, search.Levels)
 		keepsName = false
 	}
@@ -307,7 +307,7 @@ func (s *script) membersOf(dir string, row int, seed uint64, values map[string]a
 		err = linkOrCopy(filepath.Join(dir, files[standardName]), filepath.Join(dir, files[image]))
 	}
 	addLabels(files, texts)
-	addLabels(files, s.singleObjects(search, names))
+	addLabels(files, o.singleObjects(search, names))
 	return files, err
 }
 

@@ -23,8 +23,12 @@ import (
 // This file turns a generator's own labels into standard ones, and the folder of a block into samples. A block's samples
 // get only the standard labels. A folder that is one sample keeps all its files, as it does in every release.
 
-func (s *script) search(dir string, paths, levels []string) *folder.Search {
-	return &folder.Search{Files: os.DirFS(dir), Paths: paths, Levels: levels, Names: s.names}
+func (o *scriptOutput) search(dir string, paths, levels []string) *folder.Search {
+	search := &folder.Search{Files: os.DirFS(dir), Paths: paths, Levels: levels, Names: o.names}
+	if o.unit.hasFirstReading {
+		search.Skip = slices.Clone(folder.OptionalFormats)
+	}
+	return search
 }
 
 // addLabels adds labels to a sample's files, unless it has its own of those names.
@@ -110,7 +114,7 @@ type blockOutput struct {
 }
 
 // readBlock divides a call's folder into samples.
-func (s *script) readBlock(dir string, c scriptCall, seed uint64, levels []string) (*blockOutput, error) {
+func (o *scriptOutput) readBlock(dir string, c scriptCall, seed uint64, levels []string) (*blockOutput, error) {
 	out := filepath.Join(dir, outputDir(c.first))
 	paths, err := listFiles(out)
 	if err != nil {
@@ -121,7 +125,7 @@ func (s *script) readBlock(dir string, c scriptCall, seed uint64, levels []strin
 	}
 	found := humanize.List(humanize.Abbreviate(paths, 12))
 
-	b := &blockOutput{search: s.search(out, paths, levels), patterns: s.command.Files, call: c}
+	b := &blockOutput{search: o.search(out, paths, levels), patterns: o.command.Files, call: c}
 	if pattern := b.patterns["image"]; pattern != "" {
 		b.search.Images, err = folder.Matching(paths, pattern)
 		if len(b.search.Images) == 0 {
@@ -131,16 +135,17 @@ func (s *script) readBlock(dir string, c scriptCall, seed uint64, levels []strin
 
 	texts := maps.Clone(b.patterns)
 	maps.DeleteFunc(texts, func(kind, _ string) bool { return kind != "text" && kind != "class" })
-	b.Output, err = s.readOutput(b.search, texts)
+	b.Output, err = o.readOutput(b.search, texts)
 	if err != nil {
 		return nil, fmt.Errorf("%w; the call wrote %s", err, found)
 	}
 
 	// Both the names and the order of writing may follow the labels, so the first samples would be a biased choice.
-	if len(b.Samples) > c.count {
+	keepsFirst := o.unit.hasFirstReading && b.patterns["class"] == ""
+	if len(b.Samples) > c.count && !keepsFirst {
 		rand.New(rand.NewPCG(seed, 0)).Shuffle(len(b.Samples), reflect.Swapper(b.Samples))
 	}
-	s.reportBlock(b)
+	o.reportBlock(b)
 	return b, nil
 }
 

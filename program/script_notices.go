@@ -23,7 +23,7 @@ func (s *script) reportBlock(b *blockOutput) {
 	s.reportFiles(b.Unused, "belong to no sample", "docs/public-generators.md lists the labels that Hone reads.")
 
 	if count := b.call.count; len(b.Samples) > count {
-		s.notify("surplus", fmt.Sprintf("A call for %s wrote %d. The surplus is chosen at random and left out, such as %s. "+
+		s.notify("surplus", fmt.Sprintf("A call for %s wrote %d. The surplus is left out, such as %s. "+
 			"If several images are one sample, add {image=PATTERN} to the command, for the main one.",
 			humanize.Count(count, "sample"), len(b.Samples), quoted(b.Samples[count].Main)))
 	}

@@ -101,7 +101,7 @@ func (p *Project) CheckLabels(members []loop.Member, hasClass bool) error {
 	case !p.IsScript:
 	case (format == "yolo" || format == "coco") && !hasKind(annotation.Kind.Locates):
 		return invalid.Errorf("", "format: %s needs boxes, but a sample has only %s", format, found).
-			WithRemedy("have the generator write labels in the format of YOLO, COCO, Pascal VOC, KITTI, BasicWriter or SOLO, " +
+			WithRemedy("have the generator write labels in the format of YOLO, COCO or another in docs/public-generators.md, " +
 				"or boxes.json; if one of these files is a mask, add {mask=FILE} to its command; " +
 				`or write "format: files" to train on the files as they are`)
 	case format == "imagefolder" && !hasClass && !hasKind(isClass):

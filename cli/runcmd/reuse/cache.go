@@ -100,7 +100,7 @@ func (u *Cache) verify(ctx context.Context, store *sampleStore) finding {
 	u.notef("Checking %d of %s by generating them again, which covers %s.",
 		len(chosen), humanize.Count(len(samples), "stored sample"), coverage)
 
-	found, err := u.check.run(ctx, chosen, samples)
+	found, err := u.check.run(store.withReading(ctx), chosen, samples)
 	if err != nil && ctx.Err() == nil {
 		u.notef("The check failed: %v", err)
 	}
@@ -135,6 +135,9 @@ func (u *Cache) Choose(ctx context.Context, own string) error {
 	stores = lists.Filter(stores, func(s *sampleStore) bool { return !s.OnlyDigests })
 	store, isUnchanged := lists.First(stores, func(s *sampleStore) bool { return u.changedInput(s) == "" })
 	if isUnchanged {
+		if store.id != own { // a new experiment reuses only what the present rules would give it
+			store.Reading = latestReading
+		}
 		found = u.verify(ctx, store)
 	}
 	if ctx.Err() != nil {

@@ -21,6 +21,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
+	"hone/program/child"
 )
 
 const (
@@ -43,6 +44,8 @@ type sampleStore struct {
 	LastUsed         time.Time                      `json:"last_used"`
 	// OnlyDigests is set if the store serves only checks. It then has no files of samples, and its index is limited.
 	OnlyDigests bool `json:"only_digests,omitempty"`
+	// Reading is the version of the rules by which a script's files became the samples. It is 0 up to version 0.4.
+	Reading int `json:"reading,omitempty"`
 
 	id          string // the name of its folder
 	isReusable  bool   // otherwise the run only adds samples
@@ -61,7 +64,19 @@ const (
 // maxDigestIndex is the size at which the index of a store with OnlyDigests is full: at some hundred samples.
 const maxDigestIndex = 256 << 10
 
-func newStore() *sampleStore { return &sampleStore{id: strings.ToLower(rand.Text()), isNew: true} }
+const latestReading = 1
+
+func newStore() *sampleStore {
+	return &sampleStore{Reading: latestReading, id: strings.ToLower(rand.Text()), isNew: true}
+}
+
+// withReading returns the context in which a generator makes the store's samples.
+func (s *sampleStore) withReading(ctx context.Context) context.Context {
+	if s.Reading == 0 {
+		return child.WithFirstReading(ctx)
+	}
+	return ctx
+}
 
 // readStore returns a store, or nil if it has no samples that can be checked.
 func readStore(id string) *sampleStore {
@@ -392,7 +407,7 @@ func (u *Cache) Generate(
 	}
 
 	work.Samples = missing
-	return generator(ctx, work, func(index uint64, members []loop.Member) error {
+	return generator(u.store.withReading(ctx), work, func(index uint64, members []loop.Member) error {
 		_ = u.store.add(requests[index], members) // the store is only a cache
 		return emit(index, members)
 	})

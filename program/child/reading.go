@@ -1,0 +1,14 @@
+package child
+
+import "context"
+
+type firstReadingKey struct{}
+
+// WithFirstReading has a script's output read as up to version 0.4, so that an experiment that began then gets the same
+// samples: the first ones of a surplus, without the objects of the formats that were added later.
+func WithFirstReading(ctx context.Context) context.Context {
+	return context.WithValue(ctx, firstReadingKey{}, true)
+}
+
+// HasFirstReading reports whether a context derives from [WithFirstReading].
+func HasFirstReading(ctx context.Context) bool { return ctx.Value(firstReadingKey{}) != nil }
