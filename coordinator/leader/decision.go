@@ -42,7 +42,7 @@ func Decide(s *state.State, campaign *state.Campaign, previous *state.Round, mod
 	d.Budget.Revision = s.Revision()
 	d.Budget.Accumulate = s.Accumulates(c.Name)
 	d.Budget.FollowFailures = s.FollowsFailures(c.Name)
-	d.Budget.ProtectLabels = s.Version() >= state.ProtectLabels
+	d.Budget.ProtectLabels = s.ProtectsLabels(c.Name)
 	d.Budget.CodedNotes = s.Version() >= state.CodedNotes
 	d.Budget.KeepZeroShares = s.Version() >= state.KeepingZeroShares
 	if s.Version() >= state.Blocks && space.HasStickyFactor(d.Space) {

@@ -159,3 +159,18 @@ func TestSeedsThatAreCreatedOneByOneStayOneExperiment(t *testing.T) {
 	wantSlice(t, "experiments", describeExperiments(s),
 		[]string{`e of "e": [e.control e-seed2.control e.hone e-seed2.hone]`})
 }
+
+func TestAFurtherSeedKeepsTheRulesOfItsArmsFirstRound(t *testing.T) {
+	s := atVersion(t, FollowingFailures)
+	mustApply[Configured](t, s, planExperiment("a", 2, "hone"))
+	createArms(t, s, 7, "a.control", "a.hone", "b.control", "b.hone")
+	createArms(t, s, 8, "a-seed2.control", "a-seed2.hone")
+
+	mustApply[RoundOpened](t, s, openRound(testRound("a.hone", 1, 4), nil, []uint64{4})) // as an earlier release did
+
+	for campaign, want := range map[string]bool{"a-seed2.hone": false, "b.hone": true} {
+		wantEqual(t, campaign+" accumulates", s.Accumulates(campaign), want)
+		wantEqual(t, campaign+" follows failures", s.FollowsFailures(campaign), want)
+		wantEqual(t, campaign+" protects labels", s.ProtectsLabels(campaign), want)
+	}
+}

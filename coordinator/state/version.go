@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/decide"
 	"hone/loop/space"
@@ -166,25 +167,50 @@ func checkVersion(what string, version byte, known int) error {
 	return nil
 }
 
+// firstRound returns the round whose rules a campaign keeps, so that an upgrade changes neither a running campaign nor
+// the later seeds of an experiment: its own first round, or else that of another seed of its arm.
+func (s *State) firstRound(campaign string) (*loop.DecidedRound, bool) {
+	names := []string{campaign}
+	if m := s.MembershipOf(campaign); m.Experiment != "" {
+		e := s.experiments[m.Experiment]
+		isMember := func(name string) bool { return s.member(e, name) != nil }
+		names = append(names, lists.Filter(e.Arms[e.Arm(m.Arm)].Campaigns, isMember)...)
+	}
+
+	for _, name := range names {
+		if first, ok := s.Round(name, 1); ok {
+			return first.Decided, true
+		}
+	}
+	return nil, false
+}
+
 // Accumulates returns [loop.Budget.Accumulate] for a campaign's next round: whether its tilt (the reweighting of
-// factors) builds on that of earlier rounds. A campaign keeps the rule of its first round, so an upgrade does not
-// change a running campaign.
+// factors) builds on that of earlier rounds.
 func (s *State) Accumulates(campaign string) bool {
-	first, ok := s.Round(campaign, 1)
+	first, ok := s.firstRound(campaign)
 	if !ok {
 		return s.version >= Accumulating
 	}
-	return first.Decided.Budget != nil && first.Decided.Budget.Accumulate
+	return first.Budget != nil && first.Budget.Accumulate
 }
 
-// FollowsFailures returns [loop.Budget.FollowFailures] for a campaign's next round. A campaign keeps the rule of its
-// first round.
+// FollowsFailures returns [loop.Budget.FollowFailures] for a campaign's next round.
 func (s *State) FollowsFailures(campaign string) bool {
-	first, ok := s.Round(campaign, 1)
+	first, ok := s.firstRound(campaign)
 	if !ok {
 		return s.version >= FollowingFailures
 	}
-	return first.Decided.Budget != nil && first.Decided.Budget.FollowFailures
+	return first.Budget != nil && first.Budget.FollowFailures
+}
+
+// ProtectsLabels returns [loop.Budget.ProtectLabels] for a campaign's next round.
+func (s *State) ProtectsLabels(campaign string) bool {
+	first, ok := s.firstRound(campaign)
+	if !ok {
+		return s.version >= ProtectLabels
+	}
+	return first.Budget != nil && first.Budget.ProtectLabels
 }
 
 // Revision returns the latest revision of the decision procedure that all nodes support: 0 for the original one, or
