@@ -10,7 +10,8 @@
 //	a report, matrix, table or log   package summary  as for a pattern
 //	any other table                  examples.go      an example for each row
 //
-// Package aggregate has the names of the outcomes that identify no example.
+// Package aggregate has the names of the outcomes that identify no example. An experiment keeps the [Version] of these
+// rules with which it began.
 //
 // # Failures
 //

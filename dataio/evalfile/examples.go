@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"hone/dataio/tablefile"
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
@@ -73,6 +74,11 @@ func (r *reading) writeExamples(ctx context.Context, table *tablefile.TableFile)
 		columns.Named[exampleField] = r.column(table, fileHeadings...)
 		columns.FindsLabels = columns.Named[exampleField] != "" || r.column(table, r.reader.Classes.Factor) != ""
 	}
+	namesExamples := r.column(table, exampleField, sampleField) != ""
+	needsLabelColumn := holdsOutcomes && r.lacksLabels(table) && !columns.FindsLabels && !namesExamples
+	if remedy := r.answersRemedy(table); needsLabelColumn && remedy != "" {
+		return r.errorf("it has predictions, but no column label. If the table has the labels, set %s", remedy)
+	}
 	if err := r.convertTable(ctx, table, columns); err != nil {
 		return err
 	}
@@ -81,7 +87,7 @@ func (r *reading) writeExamples(ctx context.Context, table *tablefile.TableFile)
 	hasClasses := holdsOutcomes && r.column(table, labelField, predictionField) != ""
 	if columns.FindsLabels || (hasClasses && r.reader.Classes.Numberings != nil) {
 		if err := r.completeClasses(columns.FindsLabels); err != nil {
-			return err
+			return fmt.Errorf("%w%s", err, humanize.Optional(". If the table has the labels, set %s", r.answersRemedy(table)))
 		}
 	}
 
@@ -102,6 +108,11 @@ func (r *reading) convertTable(ctx context.Context, table *tablefile.TableFile, 
 	r.results.Notes = lists.Map(table.NotesOf(fields), r.forUser)
 
 	if problem, ok := invalid.As(err); ok && r.Training != nil {
+		if remedy := r.answersRemedy(table); remedy != "" && !columns.Scored && r.column(table, correctField) == "" {
+			return r.errorf("%s. Its columns are %s. If its rows are predictions, set %s",
+				problem.Problem, columnsOf(table), remedy)
+		}
+
 		remedy := "rename: {file: example, pred: prediction, target: label}; " + logRemedy
 		if columns.Scored {
 			remedy = "rename: {file: sample, weight: score}"

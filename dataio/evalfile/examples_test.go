@@ -115,3 +115,42 @@ func TestAScriptNamesSamplesByTheirFiles(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestPredictionsUnderOtherHeadingsGetARemedyThatWorks(t *testing.T) {
+	const rows = "\na.png,bolt,bolt\nb.png,bolt,screw\nc.png,screw,screw\n"
+	trials := map[string]trial{}
+	for _, names := range []string{"y_true,y_pred", "actual,predicted", "true_label,predicted_label", "class,pred_class"} {
+		label, prediction, _ := strings.Cut(names, ",")
+		table := "file," + names + rows
+		remedy := fmt.Sprintf("rename: {%s: label, %s: prediction}", label, prediction)
+		flags := fmt.Sprintf("--label %s --prediction %s", label, prediction)
+		rename := []string{label + "=label", prediction + "=prediction"}
+
+		trials[names] = trial{content: table, says: remedy}
+		trials[names+" with a task"] = trial{content: table, metric: "f1", says: remedy}
+		trials[names+" pushed"] = trial{content: table, factor: "label", change: asPush, says: flags}
+		trials[names+" renamed"] = trial{content: table, rename: rename, want: "bolt 1/2 screw 1/1"}
+	}
+	trials["only the prediction"] = trial{content: "file,label,pred" + rows, says: "rename: {pred: prediction}"}
+	trials["only the label"] = trial{content: "file,target,prediction" + rows, says: "rename: {target: label}"}
+	trials["with counts"] = trial{content: "label,pred,count\nbolt,bolt,3\nbolt,screw,1\n", says: "{pred: prediction}"}
+	trials["in another language"] = trial{content: "Datei,Soll,Ist" + rows, says: "Its columns are Datei, Soll, Ist"}
+
+	runTrials(t, trials)
+}
+
+func TestAnExperimentKeepsTheRulesOfItsFirstReader(t *testing.T) {
+	first := func(o *Options) { o.Version = RowsAndLogs }
+
+	runTrials(t, map[string]trial{
+		"a count":       {content: "label,prediction,count\nbolt,bolt,9\nbolt,screw,1\n", change: first, want: "bolt 1/2"},
+		"class numbers": {content: "label,prediction\n0,0\n1,2\n2,2\n", change: first, want: "0 1/1 1 0/1 2 1/1"},
+		"the last row": {
+			content: "class,ap\nbolt,0.9\nscrew,0.7\n",
+			metric:  "ap",
+			change:  first,
+			want:    "all=0.7",
+			warns:   "Only the last row counts",
+		},
+	})
+}

@@ -34,6 +34,8 @@ type Options struct {
 	IsImported bool
 	// Classes lists the classes in the order of their numbers, if the user has stated it.
 	Classes []string
+	// Version is that of the experiment, or 0 for the latest. It needs Training.
+	Version Version
 	// Training is nil unless `hone run` has trained the model.
 	Training *Training
 }
@@ -119,10 +121,17 @@ func (r *reading) read(ctx context.Context) error {
 	if openErr == nil {
 		defer table.Close()
 	}
+	if holdsOutcomes && openErr == nil && r.Version == RowsAndLogs {
+		if isRead, err := r.readRowsOrLog(ctx, table); isRead {
+			return err
+		}
+	}
+
 	isKeyed := openErr == nil && r.mayHaveClassesAsKeys(table, head)
 	if holdsOutcomes && (openErr != nil || isKeyed || !r.hasExamples(table)) {
 		s, err := r.findSummary(ctx, table, isKeyed)
-		if s != nil || err != nil {
+		needsNames := err != nil && openErr == nil && !r.canPostRows(table) && r.hasAnswers(ctx, table)
+		if s != nil || (err != nil && !needsNames) {
 			return r.writeSummary(s, err)
 		}
 	}

@@ -2,6 +2,7 @@ package evalfile
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -196,20 +197,7 @@ func (r *reading) readCells(ctx context.Context, table *tablefile.TableFile) (*s
 		return nil, nil
 	}
 
-	// A model that has diverged logs NaN, which must not pass for a row without the metric. In a JSON document, the
-	// table reader turns it into an empty string.
-	options := r.Table
-	options.Rename = nil
-	options.Keep = append([]string{"NaN", "nan"}, options.Keep...)
-	if strings.HasPrefix(filepath.Ext(r.path), ".json") {
-		options.Keep = append(options.Keep, "")
-	}
-	original, err := r.openTable(ctx, options)
-	if err != nil {
-		return nil, err
-	}
-	defer original.Close()
-	cells, err := original.Cells(ctx)
+	cells, err := r.originalCells(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -231,6 +219,24 @@ func (r *reading) readCells(ctx context.Context, table *tablefile.TableFile) (*s
 		return nil, unusable
 	}
 	return nil, r.refuseLog(table)
+}
+
+// originalCells returns the cells of an ordinary table under their own headings.
+func (r *reading) originalCells(ctx context.Context) (summary.Table, error) {
+	// A model that has diverged logs NaN, which must not pass for a row without the metric. In a JSON document, the
+	// table reader turns it into an empty string.
+	options := r.Table
+	options.Rename = nil
+	options.Keep = append([]string{"NaN", "nan"}, options.Keep...)
+	if strings.HasPrefix(filepath.Ext(r.path), ".json") {
+		options.Keep = append(options.Keep, "")
+	}
+	original, err := r.openTable(ctx, options)
+	if err != nil {
+		return nil, err
+	}
+	defer original.Close()
+	return original.Cells(ctx)
 }
 
 // logRemedy says how a project declares that its results are a log.
@@ -258,6 +264,10 @@ func (r *reading) writeSummary(s *summary.Summary, err error) error {
 	r.results.Kind = s.Description()
 	r.results.Margins = s.Margins
 	r.results.Add(s.Remarks)
+	if s.IsInterrupted && r.Version == Summaries {
+		r.results.Warnf("Other output interrupts the table. The release that began this experiment misread such tables, " +
+			"so its models may have the figures of another set. If it has trained any, run again with --fresh.")
+	}
 	if r.results.Origin == "" {
 		r.results.Origin = r.originOf(s)
 	}
@@ -291,7 +301,7 @@ func (r *reading) originOf(s *summary.Summary) string {
 	if s.Line > 0 {
 		return fmt.Sprintf("%s, line %d", r.path, s.Line)
 	}
-	return strings.TrimSpace(r.path + " " + r.Table.Sheet + r.Pattern)
+	return strings.TrimSpace(r.path + " " + cmp.Or(s.Part, r.Table.Sheet))
 }
 
 func totalRow(name string, metrics summary.Metrics) row {

@@ -47,8 +47,7 @@ func (r *Reader) classColumn(t Table) int {
 		return renamed[0]
 	}
 	for column := range t[0] {
-		names := lists.Filter(t.cells(column), r.Classes.hasWord)
-		if len(lists.Set(names)) >= 2 {
+		if r.namesClasses(t.cells(column)) {
 			return column
 		}
 	}
@@ -65,6 +64,11 @@ func (r *Reader) classColumn(t Table) int {
 		return 0
 	}
 	return -1
+}
+
+// namesClasses reports whether cells have the names of several known classes.
+func (r *Reader) namesClasses(cells []string) bool {
+	return len(lists.Set(lists.Filter(cells, r.Classes.hasWord))) >= 2
 }
 
 // lastStep returns the rows of a table's last step or epoch. A table without such a column has only one.
@@ -136,7 +140,9 @@ func (r *Reader) summarisesOthers(t Table, classColumn, row int) bool {
 // readClassTable reads a table with a row for each class. It returns nil for any other.
 func (r *Reader) readClassTable(t Table) (*Summary, error) {
 	classColumn := r.classColumn(t)
-	if classColumn < 0 {
+	hasNumber := func(row []string) bool { return slices.ContainsFunc(row, isNumber) }
+	hasMetricColumn := r.mainMetric() != "" && r.metricColumn(t[0], r.mainMetric()) >= 0
+	if classColumn < 0 || (!hasMetricColumn && !slices.ContainsFunc(t[1:], hasNumber)) {
 		return nil, nil
 	}
 

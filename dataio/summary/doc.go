@@ -12,7 +12,8 @@
 //
 // A method returns nil for input that it does not recognise, and an error for input that it recognises but cannot
 // read with confidence. An assumption that nothing confirms becomes a warning. Both name the setting that decides the
-// question. A row or column of totals never counts as a class.
+// question. A row or column of totals never counts as a class. No printed table takes the place of an unreadable one
+// without an error or a warning.
 //
 // The package does no I/O.
 package summary

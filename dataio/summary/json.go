@@ -56,6 +56,7 @@ func (r *Reader) ReadJSON(document any, path string) (*Summary, error) {
 	}
 
 	if paths[0] != "" {
+		best.Part = paths[0]
 		best.Notef("The results are those under %s.", paths[0])
 	}
 	return best, nil

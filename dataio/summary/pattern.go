@@ -121,54 +121,67 @@ func (r *Reader) ReadPattern(text, pattern string) (*Summary, error) {
 	}
 
 	lines := linesOf(text)
-	matches, lastLine, err := r.findMatches(lines, before)
+	matches, last, err := r.findMatches(lines, before)
 	if err != nil {
 		return nil, err
 	}
 
 	if isTable {
-		results, unusable := r.printedResults(lines, lastLine)
+		results, unusable := r.printedResults(lines, last.line)
 		if results == nil {
-			return nil, cmp.Or(unusable, fmt.Errorf("no table of results follows line %d, the last with %q", lastLine+1, before))
+			return nil, cmp.Or(unusable, fmt.Errorf("no table of results follows line %d, the last with %q", last.line+1, before))
 		}
-		return results[0].summary, results[0].err
+
+		next := results[0]
+		if next.err != nil {
+			return nil, next.err
+		}
+		if err := r.checkSkipped(next, lines, last.line+1, next.first); err != nil {
+			return nil, err
+		}
+		return next.summary, nil
 	}
 
 	s, err := r.readMatches(matches)
 	if err != nil {
-		return nil, fmt.Errorf("line %d: %w", lastLine+1, err)
+		return nil, fmt.Errorf("line %d: %w", last.line+1, err)
 	}
 	s.Kind = fmt.Sprintf("the last match of %q", pattern)
+	s.Part = fmt.Sprintf("at line %d, column %d", last.line+1, last.column+1)
 	return s, nil
 }
 
-// findMatches returns a table with a column for each placeholder and a row for each match, and the last line with one.
-func (r *Reader) findMatches(lines []string, pattern string) (matches Table, lastLine int, _ error) {
+// position is the place of a match's first figure in a text, counted from 0.
+type position struct{ line, column int }
+
+// findMatches returns a table with a column for each placeholder and a row for each match, and the last one's place.
+func (r *Reader) findMatches(lines []string, pattern string) (matches Table, last position, _ error) {
 	expression, err := r.compile(pattern)
 	if err != nil {
-		return nil, 0, fmt.Errorf("the pattern %q: %w", pattern, err)
+		return nil, last, fmt.Errorf("the pattern %q: %w", pattern, err)
 	}
 
 	matches = Table{placeholdersOf(pattern)}
+	figure := slices.IndexFunc(matches[0], r.isFigure) // -1 selects the whole match
 	sets := map[string]bool{}
 	for number, line := range lines {
 		for _, at := range expression.FindAllStringSubmatchIndex(line, -1) {
 			row := lists.Tabulate(len(matches[0]), func(i int) string { return line[at[2*i+2]:at[2*i+3]] })
 			matches = append(matches, row)
 			sets[lastSetWord(line[:at[0]])] = true
-			lastLine = number
+			last = position{line: number, column: at[2*figure+2]}
 		}
 	}
 
 	delete(sets, "")
 	switch {
 	case len(matches) == 1:
-		return nil, 0, fmt.Errorf("no line has %q", pattern)
+		return nil, last, fmt.Errorf("no line has %q", pattern)
 	case len(sets) > 1 && lastSetWord(placeholder.ReplaceAllString(pattern, "")) == "":
-		return nil, 0, fmt.Errorf("%q matches the figures of several sets (%s): add the word for the one that counts",
+		return nil, last, fmt.Errorf("%q matches the figures of several sets (%s): add the word for the one that counts",
 			pattern, listOf(lists.SortedKeys(sets)))
 	}
-	return matches, lastLine, nil
+	return matches, last, nil
 }
 
 // readMatches reads the last of the matches, or the last of each class.

@@ -68,21 +68,28 @@ func (r *Reader) ReadTable(t Table) (*Summary, error) {
 		return s, err
 	case slices.Equal(t[0], reportHeader):
 		return nil, errors.New("it is a classification report without the names of its classes: save them as a column")
-	case len(t[0]) > 2 && t.hasNamedRows():
+	case len(t[0]) > 2 && t.hasNamedRows() && !slices.ContainsFunc(t[1:].transposed(), r.namesClasses):
 		return r.readClassTable(t.transposed())
 	}
 	return nil, nil
 }
 
-// RenameRemedy returns the setting that renames a column.
-func (r *Reader) RenameRemedy(from, to string) string {
+// RenameRemedy returns the setting that renames columns. Each column's name is followed by its new one.
+func (r *Reader) RenameRemedy(names ...string) string {
+	var flags, entries []string
+	for pair := range slices.Chunk(names, 2) {
+		from := pair[0]
+		flags = append(flags, "--rename "+humanize.ShellQuote(from+"="+pair[1]))
+		if strings.ContainsAny(from, "{}[],:#") {
+			from = fmt.Sprintf("%q", from)
+		}
+		entries = append(entries, from+": "+pair[1])
+	}
+
 	if r.UsesFlags {
-		return "--rename " + humanize.ShellQuote(from+"="+to)
+		return strings.Join(flags, " ")
 	}
-	if strings.ContainsAny(from, "{}[],:#") {
-		from = fmt.Sprintf("%q", from)
-	}
-	return fmt.Sprintf("rename: {%s: %s} in hone.yaml", from, to)
+	return fmt.Sprintf("rename: {%s} in hone.yaml", strings.Join(entries, ", "))
 }
 
 // TaskRemedy says how a space declares a metric of whole sets.

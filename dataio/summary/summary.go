@@ -13,6 +13,10 @@ type Summary struct {
 	Kind string
 	// Line is where the summary begins in a text, or 0.
 	Line int
+	// Part tells it from the other summaries of its file, if the line does not.
+	Part string
+	// IsInterrupted is set for a printed table with other output between its lines.
+	IsInterrupted bool
 	// Counts partition the set's examples.
 	Counts []Count
 	// ByClass has the metrics of each class, and Whole those of the whole set.

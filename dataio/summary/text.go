@@ -25,11 +25,14 @@ type printedResult struct {
 	// isBare is set for a matrix without names. title is the line above the table.
 	isBare bool
 	title  string
+	// first and end are the indices of its first line, and of that after its last.
+	first, end int
 }
 
 // ReadText reads the last table of results in a text.
 func (r *Reader) ReadText(text string) (*Summary, error) {
-	results, unusable := r.printedResults(linesOf(text), 0)
+	lines := linesOf(text)
+	results, unusable := r.printedResults(lines, 0)
 
 	// Scripts often print a bare matrix beside a report, which has the names of the classes.
 	if named := lists.Filter(results, func(p printedResult) bool { return !p.isBare }); named != nil {
@@ -40,9 +43,16 @@ func (r *Reader) ReadText(text string) (*Summary, error) {
 	}
 
 	last := results[len(results)-1]
-	if last.err != nil || len(results) == 1 {
-		return last.summary, last.err
+	if last.err != nil {
+		return nil, last.err
 	}
+	if err := r.checkSkipped(last, lines, last.end, len(lines)); err != nil {
+		return nil, err
+	}
+	if len(results) == 1 {
+		return last.summary, nil
+	}
+
 	for _, other := range results {
 		if other.err == nil && areOfDifferentSets(other, last) {
 			return nil, fmt.Errorf("the tables at lines %d and %d seem to be of different sets or tasks: %s",
@@ -85,8 +95,7 @@ func (r *Reader) tableRemedy() string {
 func (r *Reader) printedResults(lines []string, first int) (results []printedResult, unusable error) {
 	title := ""
 	for at := first; at < len(lines); {
-		t, length := r.tableAt(lines[at:])
-		s, err := r.ReadTable(t)
+		s, t, length, err := r.readTableAt(lines[at:])
 		if s != nil {
 			s.Line = at + 1
 		}
@@ -95,7 +104,14 @@ func (r *Reader) printedResults(lines []string, first int) (results []printedRes
 		case IsUnusable(err):
 			unusable = err
 		case s != nil || err != nil:
-			results = append(results, printedResult{summary: s, err: err, isBare: isNumber(t[0][0]), title: title})
+			results = append(results, printedResult{
+				summary: s,
+				err:     err,
+				isBare:  isNumber(t[0][0]),
+				title:   title,
+				first:   at,
+				end:     at + length,
+			})
 			title = ""
 		case !ruleLine.MatchString(lines[at]):
 			title = lines[at]
@@ -103,6 +119,33 @@ func (r *Reader) printedResults(lines []string, first int) (results []printedRes
 		at += max(1, length)
 	}
 	return results, unusable
+}
+
+// readTableAt reads the table that begins at the first line, including the rows that follow an interruption.
+func (r *Reader) readTableAt(lines []string) (s *Summary, t Table, length int, err error) {
+	t, length = r.tableAt(lines)
+	var resumed Table
+	if headings := r.headingsOf(lines[0]); r.isResultsHeader(headings) {
+		if t == nil {
+			t = Table{headings}
+			length = 1
+		}
+
+		var further int
+		resumed, further, err = r.resumedRows(t, lines[length:])
+		if err != nil {
+			return nil, t, length, err
+		}
+		t = append(t, resumed...)
+		length += further
+	}
+
+	s, err = r.ReadTable(t)
+	if s != nil && resumed != nil {
+		s.IsInterrupted = true
+		s.Notef("Other output between the table's lines is left out.")
+	}
+	return s, t, length, err
 }
 
 // tableAt returns the table that begins at the first line, and the number of its lines, or nil and 0.

@@ -3,6 +3,7 @@
 package tablefile
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -401,9 +402,29 @@ func (o *OutcomeNames) matchByName(c *FileColumn) (OutputField, bool) {
 // Common words in the names of label and prediction columns. Like loop.OutcomeColumn.Words, they are used only to
 // suggest flags in a remedy.
 var (
-	labelWords      = []string{"label", "target", "true", "truth", "gt", "actual", "expected"}
-	predictionWords = []string{"predicted", "prediction", "pred", "output", "guess"}
+	labelWords      = []string{"label", "target", "true", "truth", "gt", "actual", "expected", "labels", "targets", "gold"}
+	predictionWords = []string{"predicted", "prediction", "pred", "output", "guess", "predictions", "preds", "hat", "yhat"}
+	// classWords suggest a label only if no column has one of the labelWords.
+	classWords = []string{"class", "category", "y"}
+	// scoreWords mark a column that says how sure a prediction is.
+	scoreWords = []string{"score", "prob", "proba", "probability", "conf", "confidence", "logit"}
 )
+
+// AnswerColumns returns the columns whose names suggest labels and predictions, for a remedy. Either may be "".
+func (f *TableFile) AnswerColumns() (label, prediction string) {
+	find := func(field string, words, otherWords []string) string {
+		if i := spec.Alike(field, f.names()); i >= 0 {
+			return f.Columns[i].Name
+		}
+		found, _ := lists.First(f.names(), func(name string) bool {
+			return nameContains(name, words) && !nameContains(name, otherWords) && !nameContains(name, scoreWords)
+		})
+		return found
+	}
+
+	label = cmp.Or(find(labelField, labelWords, predictionWords), find(labelField, classWords, predictionWords))
+	return label, find(predictionField, predictionWords, nil)
+}
 
 // nameContains reports whether a column's name has one of the words, possibly followed by "ed" or "id".
 func nameContains(column string, words []string) bool {
@@ -431,7 +452,7 @@ func (o *OutcomeNames) unrecognisedError(
 	})
 	slices.Reverse(unmapped)
 
-	label, prediction := o.suggestLabelAndPrediction(columns, unmapped, isSatisfied)
+	label, prediction := o.suggestLabelAndPrediction(f, columns, unmapped, isSatisfied)
 
 	// Suggest a flag for each column whose name hints at an unmapped outcome column, and --ignore for the rest.
 	var quoted, flags, toIgnore []string
@@ -484,19 +505,15 @@ func (o *OutcomeNames) unrecognisedError(
 // suggestLabelAndPrediction returns the unrecognised columns to suggest for --label and --prediction; nil means no
 // suggestion. It suggests either only if that completes the pair. Its parameters are unrecognisedError's.
 func (o *OutcomeNames) suggestLabelAndPrediction(
-	columns []*FileColumn, unmapped []loop.OutcomeColumn, isSatisfied func(column string) bool,
+	f *TableFile, columns []*FileColumn, unmapped []loop.OutcomeColumn, isSatisfied func(column string) bool,
 ) (label, prediction *FileColumn) {
-	findByWords := func(words []string) *FileColumn {
-		found, _ := lists.First(columns, func(c *FileColumn) bool { return nameContains(c.Name, words) })
-		return found
-	}
-
+	labelName, predictionName := f.AnswerColumns()
 	hasLabel := isSatisfied(labelField) || o.Space.HasColumn(labelField)
-	if !hasLabel {
-		label = findByWords(labelWords)
+	if !isSatisfied(labelField) && o.Named[labelField] == "" {
+		label, _ = lists.First(columns, func(c *FileColumn) bool { return c.Name == labelName })
 	}
 	if !isSatisfied(predictionField) {
-		prediction = findByWords(predictionWords)
+		prediction, _ = lists.First(columns, func(c *FileColumn) bool { return c.Name == predictionName })
 	}
 	isPair := (hasLabel || label != nil) && (isSatisfied(predictionField) || prediction != nil) &&
 		label != prediction
