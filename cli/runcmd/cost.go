@@ -89,7 +89,7 @@ func (r *run) costSince(ctx context.Context, before Cost) (*Cost, error) {
 	cost, err := r.totalCost(ctx)
 	cost.Reused, cost.Checked = r.reuse.Counts()
 	cost.Generated -= min(cost.Generated, before.Generated+cost.Reused)
-	cost.Trainings -= before.Trainings
+	cost.Trainings -= before.Trainings + r.trainer.TakenOver()
 	cost.GeneratorSeconds -= before.GeneratorSeconds
 	cost.Money -= before.Money
 	cost.TrainingSeconds = r.trainer.Elapsed().Seconds()

@@ -97,6 +97,11 @@ func (r *run) recordFiles() error {
 	var err error
 	if r.entry.Name != "" && r.entry.Data == nil && project.Exists(history.File) { // a failed first run discards the history
 		r.entry.Data = r.sources.DataDigests()
+
+		// Only a training accounts for a change of its data, so a run without one keeps the earlier inputs.
+		if r.trainer.HasUnread() && (r.entry.Unread == nil || r.trainer.Elapsed() > 0) {
+			r.entry.Unread = r.sources.TrainingInputs()
+		}
 		err = r.history.Save()
 	}
 	return cmp.Or(err, r.sources.Close())

@@ -150,6 +150,8 @@ func (r *run) compare(ctx context.Context, name string) (*Result, error) {
 	if err := r.record.finish(ctx, api.ExperimentDone); err != nil {
 		return nil, err
 	}
+	r.history.EndCorrections()
+
 	r.Keep(verdicts[0].Warnings...)
 	for _, verdict := range verdicts[1:] {
 		for _, warning := range verdict.Warnings {

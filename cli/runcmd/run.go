@@ -276,6 +276,9 @@ func (r *run) prepare(ctx context.Context) error {
 	if err := r.campaigns.CheckNotDeleted(ctx, r.seeds); err != nil {
 		return err
 	}
+	if err := r.campaigns.SettleTerms(ctx); err != nil {
+		return err
+	}
 
 	// The last seed's campaigns are the last to be created.
 	isCreated := true

@@ -220,7 +220,7 @@ func (s *schedule) beginJob(j *project.Job, fromScratch bool) (map[string]projec
 	if s.checkpoints == nil {
 		s.checkpoints = project.WatchCheckpoints(s.sources)
 	}
-	j.Resumes = len(s.history.Current.Invocations[j.Campaign]) > 0
+	j.Resumes = len(s.history.Current.Invocations[j.Campaign]) > 0 || len(j.Corrects) > 0
 	s.checkpoints.Begin(*j)
 	return s.sources.BeforeJob(), s.history.RecordJob(j.Campaign, s.invocation, fromScratch)
 }
@@ -263,6 +263,7 @@ func (s *schedule) newJob(campaign, arm string, seed int) project.Job {
 		FirstRound: "1",
 		SeedIndex:  seed,
 		History:    s.history.Current.Suffix,
+		Corrects:   s.history.Current.CorrectedCampaigns(arm, seed),
 	}
 }
 

@@ -30,6 +30,7 @@ func (r *run) openStore(ctx context.Context, generator *services.Generator) (err
 		return err
 	}
 
+	r.reuse.IsCorrection = len(r.entry.Corrects) > 0
 	continues := r.hosting || r.entry.Store != ""
 	if err := r.reuse.Open(r.sources, generator, r.campaigns.ProgramVersion, continues); err != nil {
 		return err

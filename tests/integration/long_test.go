@@ -24,7 +24,7 @@ func init() {
 		"RunNumbersClassesAsTheValidationDataDo", "RunKeepsLabelsAndDropsLongAnswers", "RunPassesValuesThroughALauncher",
 		"RunKeepsAFolderAndPrintsCommandsThatWork",
 		"RunSteersByAPrintedReport", "RunSteersByTheSamplesThatAScriptNames", "RunRefusesOneSummaryForTwoSets",
-		"RunEndsShortIfAScriptDeclinesALevel",
+		"RunEndsShortIfAScriptDeclinesALevel", "RunRepeatsNoTrainingAfterACorrection", "ReleasedProjects",
 		"DemoInterrupted", "DemoQuick", "DirectUploads", "EraseBehindASlowGateC35", "ErasedPersonIsInNoFileC35",
 		"ErasureReachesEveryStateC35", "EveryBodyIsLimited", "EveryRouteWithEveryRoleC33", "Experiment",
 		"ExperimentOnFidelity", "FiguresAgreeEverywhere", "ForecastEstimatesAgainstExactCounts", "GatePool",

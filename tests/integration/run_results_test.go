@@ -79,3 +79,35 @@ func TestRunRefusesOneSummaryForTwoSets(t *testing.T) {
 	}
 	requireOutput(t, stderr, "a set that steers cannot give the verdict")
 }
+
+func TestRunRepeatsNoTrainingAfterACorrection(t *testing.T) {
+	t.Parallel()
+	// The generator is not deterministic, and each training continues from a checkpoint. Only the control saves results.
+	const settings = `generator: echo {kind} $(od -N8 -x /dev/urandom) > {dir}/a.txt
+train: sh fit.sh {data} {results} {round}
+format: jsonl
+`
+	dir := toolProject(t, map[string]string{
+		"campaign.yaml": "{name: c, space: s, generator: g, samples: 8, rounds: 2}",
+		"fit.sh": `echo "$HONE_ARM-$3" >> trained.log
+echo >> "$HONE_CAMPAIGN.pt"
+echo "Right: $(wc -l < "$HONE_CAMPAIGN.pt")/4"
+[ "$HONE_ARM" = hone ] || printf 'example,correct\na,true\n' > "$2/own.csv"
+`,
+	})
+	for _, mistake := range []string{"", "outcomes: {test: own.csv}"} {
+		writeProjectFile(t, dir, "hone.yaml", settings+mistake)
+		_, _, stderr := runProject(t, dir)
+		requireOutput(t, stderr, "does not repeat them")
+	}
+
+	writeProjectFile(t, dir, "hone.yaml", settings+`outcomes: {test: "Right: {correct}/{total}"}`)
+	result, stderr := verdictOf(t, dir)
+
+	if trained := takeLog(t, dir, "trained.log"); len(trained) != 4 {
+		t.Errorf("the runs trained %q, want each round once\n%s", trained, stderr)
+	}
+	if result.Accuracy != 0.5 || result.Gain != 0 || result.Cost.Trainings != 1 || strings.Contains(stderr, "same file") {
+		t.Errorf("got %+v\n%s", result, stderr)
+	}
+}

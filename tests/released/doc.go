@@ -13,6 +13,8 @@
 //	                           snapshots in force, to operators
 //	testdata/behaviour/*       the starter and command generators, with   TestReleasedBehaviour
 //	                           their samples' members and draws
+//	testdata/projects/*        a half-finished project, and how its       TestReleasedProjects
+//	                           release finishes it
 //
 // Tests without a folder are in tests/integration, which can start a complete server.
 //
@@ -29,7 +31,7 @@
 //
 // `just release` runs .ci/release and then every check. The script adds the current commit's interfaces to this
 // package, records stored data for its encoding version, and writes the baseline of `just compare` and .ci/changed to
-// testdata/commit. It removes no guarantee: flags, Python packages, behaviour and stored data accumulate, and it
+// testdata/commit. It removes no guarantee: flags, Python packages, behaviour, projects and data accumulate, and it
 // replaces the routes and Go names only if the commit is compatible with the recorded ones. To promise the behaviour of
 // a further command, add it to tests/integration/testdata/generators.yaml.
 //
@@ -56,5 +58,7 @@ var Routes []byte
 //	snapshot        what `hone cluster snapshot` saved of it
 //	answers.ndjson  what the server answered
 //
-//go:embed testdata/stored
+// It also has the archives of the half-finished projects.
+//
+//go:embed testdata/stored testdata/projects
 var Stored embed.FS

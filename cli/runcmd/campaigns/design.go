@@ -52,7 +52,7 @@ func (d *Design) Documents(name string, seed int) ([][]byte, error) {
 		return [][]byte{text}, err
 	}
 
-	base.LearnFrom = d.learnFrom(name)
+	base.LearnFrom = d.LearnFrom(name)
 	text, err = project.WithKeys(text, true /* replace */, yaml.MapItem{Key: "learn_from", Value: base.LearnFrom})
 	if err != nil {
 		return nil, err
@@ -103,37 +103,6 @@ func (d *Design) nextCount(c *api.Campaign) uint64 {
 		return 0
 	}
 	return d.Entry.NextCount(c.Samples)
-}
-
-// learnFrom returns the project's entries of learn_from, or else one, for a model line. An entry without a set stands
-// for the campaign's own samples: those for evaluation, and the training samples that a model was tested on while they
-// were unseen.
-func (d *Design) learnFrom(modelLine string) (entries []loop.LearnFrom) {
-	base := &d.BaseCampaign
-	stated := make([]loop.LearnFrom, max(1, len(base.LearnFrom)))
-	copy(stated, base.LearnFrom)
-
-	namesTrainingSet := slices.ContainsFunc(stated, func(l loop.LearnFrom) bool { return l.EvalSet == base.Name })
-	ownSets := []string{base.Name}
-	if namesTrainingSet || 2*len(stated) > loop.MaxLearned {
-		ownSets = []string{loop.EvaluationSet(base.Name)}
-	} else if base.Evaluation.Samples() > 0 {
-		ownSets = []string{loop.EvaluationSet(base.Name), base.Name}
-	}
-
-	for _, entry := range stated {
-		sets := ownSets
-		if entry.EvalSet != "" {
-			sets = []string{entry.EvalSet}
-		}
-
-		entry.ModelLine = modelLine
-		for _, set := range sets {
-			entry.EvalSet = set
-			entries = append(entries, entry)
-		}
-	}
-	return entries
 }
 
 // commonDocument returns the project's campaign with the keys that the run sets in all arms.

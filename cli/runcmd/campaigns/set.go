@@ -74,6 +74,25 @@ func (s *Set) Find(ctx context.Context, name string) (c api.Campaign, found bool
 	return c, err == nil, err
 }
 
+// SettleTerms gives the project and its entry the terms of the experiment. They are final once it has a campaign.
+func (s *Set) SettleTerms(ctx context.Context) error {
+	first := s.Entry.Name
+	if s.Train != "" {
+		first = arms.Campaign(first, arms.Hone, 0)
+	}
+	c, hasBegun, err := s.Find(ctx, first)
+
+	switch {
+	case err != nil:
+	case !hasBegun:
+		s.Entry.Terms = s.NewTerms()
+	case s.Entry.Terms.LearnFrom == nil:
+		s.Entry.Terms, err = s.RecoverTerms(s.Entry.Terms, c.Name, c.Document)
+	}
+	s.Terms = s.Entry.Terms
+	return err
+}
+
 // CreateArm creates an arm's campaign for a seed, unless it exists. The control's comes with that of Hone's arm.
 func (s *Set) CreateArm(ctx context.Context, seed int, arm string) error {
 	name := arms.SeedName(s.Entry.Name, seed)

@@ -2,6 +2,8 @@ package history
 
 import (
 	"slices"
+
+	"hone/cli/runcmd/project"
 )
 
 // Entry records the name under which a version of the project's sources has run on a server. The sources are
@@ -49,6 +51,15 @@ type Entry struct {
 	Design string   `json:"design,omitempty"`
 	// PlansSeeds is set unless an earlier release began the entry, and may have shown results without recording a plan.
 	PlansSeeds bool `json:"plans_seeds,omitempty"`
+
+	// Terms are those with which the experiment began. Releases up to 0.4 stored none, and only 0.3 stored Inputs.
+	Terms  project.Terms     `json:"terms,omitzero"`
+	Inputs map[string]string `json:"inputs,omitempty"`
+
+	// Unread is set at the end of a run that could not read the results of a finished training.
+	Unread *project.TrainingInputs `json:"unread,omitempty"`
+	// Corrects has, by name, the Suffix of each entry whose finished trainings this one may take over.
+	Corrects map[string]string `json:"corrects,omitempty"`
 }
 
 // Camera is a camera in the history.

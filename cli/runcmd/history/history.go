@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"hone/cli/runcmd/project"
-	"hone/internal/lists"
 )
 
 // File lists the entries, the most recently run one last.
@@ -53,6 +52,10 @@ func (h *History) Choose(run Request) (replaces bool, err error) {
 		return false, err
 	}
 
+	if run.Fresh {
+		h.EndCorrections()
+	}
+
 	var last Entry
 	h.Current, last = h.find(&run)
 	switch {
@@ -66,6 +69,7 @@ func (h *History) Choose(run Request) (replaces bool, err error) {
 		}
 	}
 	h.Current.Data = nil
+	h.Current.Inputs = nil
 
 	replaces = last.Name != "" && last.Name != h.Current.Name
 	if replaces {
@@ -85,6 +89,7 @@ func (h *History) find(run *Request) (match, last Entry) {
 	data := run.Sources.DataDigests()
 	declared, _ := h.project.DeclaredInputs() // the setup may yet create a missing one
 
+	var corrected []*Entry
 	for _, entry := range h.entries {
 		if entry.Server != h.server {
 			continue
@@ -92,17 +97,27 @@ func (h *History) find(run *Request) (match, last Entry) {
 		if entry.Files == nil && h.matchesEarlierRelease(&entry, run.Sources) {
 			entry.Files = run.Sources.Digests()
 		}
+		if entry.Terms.Reader == 0 && (entry.Inputs != nil || !entry.PlansSeeds) {
+			entry.Terms = project.FirstTerms()
+		}
 		last = entry
 
-		h.changedData, _ = lists.First(lists.SortedKeys(entry.Data), func(name string) bool {
-			return data[name] != "" && data[name] != entry.Data[name]
-		})
+		h.changedData = project.FirstEdited(entry.Data, data)
+		if h.changedData != "" && entry.Inputs != nil {
+			h.changedData = project.FirstEdited(entry.Data, run.Sources.FirstDataDigests())
+		}
 		h.changedData = cmp.Or(h.changedData, project.FirstChanged(entry.Declared, declared))
 		hasPhotographs := run.AnyPhotographs || entry.Photographs == "" || entry.Photographs == run.Photographs
 		hasData := hasPhotographs && h.changedData == "" && !entry.Outdated
-		if !run.Fresh && hasData && run.Sources.FirstChangedFile(entry.Files) == "" {
+		if !run.Fresh && hasData && run.Sources.Under(entry.Terms).FirstChangedFile(entry.Files) == "" {
 			match = entry
+		} else if hasData && entry.isCorrectedBy(run.Sources) {
+			corrected = append(corrected, &entry)
 		}
+	}
+
+	for _, entry := range corrected {
+		match.takeOver(entry)
 	}
 	return match, last
 }
@@ -160,7 +175,7 @@ func (h *History) Change(sources *project.Sources) string {
 		return ""
 	}
 
-	changed := cmp.Or(sources.FirstChangedFile(h.Previous.Files), h.changedData)
+	changed := cmp.Or(sources.Under(h.Previous.Terms).FirstChangedFile(h.Previous.Files), h.changedData)
 	if h.Previous.Photographs != h.Current.Photographs {
 		changed = cmp.Or(changed, h.project.Like)
 	}

@@ -113,3 +113,18 @@ func TestArmsAreTrainedTogetherOnlyIfOneInvocationTrainedBoth(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEntryKeepsTheSourcesOfTheReleaseThatBeganIt(t *testing.T) {
+	for want, inputs := range map[string]map[string]string{"c": {"only 0.3": "stored these"}, "c-2": nil} {
+		begun := beginProject(t)
+		begun.Current.Inputs = inputs
+		begun.Current.Files["real/labels.cache"] = "digest"
+		foldertest.Must(t, begun.Save())
+		foldertest.Edit(t, "real/labels.cache", "plot.rb")
+		completeRun(t, openProject(t), "", Request{})
+
+		if got := completeRun(t, openProject(t), "", Request{}).Current.Name; got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}

@@ -113,12 +113,14 @@ func (c *Checkpoints) scan() {
 func (c *Checkpoints) Begin(j Job) {
 	c.scan()
 	c.running = append(c.running, j.Campaign)
-	c.started = append(c.started, j.Campaign)
 	c.ranInParallel = c.ranInParallel || len(c.running) > 1
 
+	campaigns := append(lists.SortedKeys(j.Corrects), j.Campaign)
+	c.started = append(c.started, campaigns...)
 	for name, file := range c.files {
+		hasCampaign := slices.ContainsFunc(campaigns, func(campaign string) bool { return strings.Contains(name, campaign) })
 		hasArmAndSeed := strings.Contains(name, j.Arm) && strings.Contains(name, j.Seed)
-		if j.Resumes && !file.isWritten && (hasArmAndSeed || strings.Contains(name, j.Campaign)) {
+		if j.Resumes && !file.isWritten && (hasArmAndSeed || hasCampaign) {
 			file.writers = append(file.writers, j.Campaign)
 		}
 	}

@@ -26,7 +26,7 @@ func sharedCheckpoint(t *testing.T, p *Project, name string, jobs []Job, paralle
 			c.Begin(j)
 		}
 		for _, j := range together {
-			number := fmt.Sprint(slices.Index(jobs, j))
+			number := fmt.Sprint(slices.IndexFunc(jobs, func(other Job) bool { return other.Campaign == j.Campaign }))
 			values := strings.NewReplacer("CAMPAIGN", j.Campaign, "ARM", j.Arm, "SEED", j.Seed, "NUMBER", number)
 			foldertest.Edit(t, values.Replace(name))
 		}

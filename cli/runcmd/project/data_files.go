@@ -57,35 +57,47 @@ func (p *Project) ignoresNamed(name string) bool {
 
 // DataDigests identifies the validation data, and the files and folders other than sources that the generator or the
 // setup names. The history stores the digests, so another way to compute them would start new campaigns.
-func (s *Sources) DataDigests() map[string]string {
+func (s *Sources) DataDigests() map[string]string { return s.dataDigests(s.project.ignoresNamed) }
+
+// FirstDataDigests is like DataDigests as version 0.3 computed it, which included folders with names such as old.bak.
+func (s *Sources) FirstDataDigests() map[string]string {
+	return s.dataDigests(func(name string) bool {
+		isScratchFolder := hasExtension(name, scratchExtensions) && Exists(name+"/")
+		wasIncluded := isScratchFolder && !matchesAny(name, otherNames) && !slices.Contains(s.project.Ignore, name)
+		return s.project.ignoresNamed(name) && !wasIncluded
+	})
+}
+
+// addDataDigest identifies a file, or the files below a folder, unless all are skipped.
+func addDataDigest(digests map[string]string, path string, skip func(name string) bool, budget *hashBudget) {
+	var listing strings.Builder
+	walkData(path, skip, func(name string, info fs.FileInfo) {
+		if filepath.Ext(name) != "" {
+			fmt.Fprintln(&listing, name, budget.digestOf(name, info))
+		}
+	})
+	if listing.Len() > 0 {
+		digests[path] = DigestOfValues(listing.String())
+	}
+}
+
+func (s *Sources) dataDigests(skip func(name string) bool) map[string]string {
 	p := s.project
 	digests := map[string]string{}
-	add := func(path string, budget *hashBudget) {
-		var listing strings.Builder
-		walkData(path, p.ignoresNamed, func(name string, info fs.FileInfo) {
-			if filepath.Ext(name) != "" {
-				fmt.Fprintln(&listing, name, budget.digestOf(name, info))
-			}
-		})
-		if listing.Len() > 0 {
-			digests[path] = DigestOfValues(listing.String())
-		}
-	}
-
 	generator := s.readGenerator(p.generatorText() + "\n" + p.Setup)
 	for name := range generator.files {
 		digests[name] = DigestOfValues(digestOf(name))
 	}
 	budget := maxHashedBytes
 	for _, path := range generator.paths() {
-		add(path, &budget)
+		addDataDigest(digests, path, skip, &budget)
 	}
 	for name := range s.files {
 		delete(digests, name)
 	}
 
 	for _, path := range p.Script.labelledData() {
-		add(path, new(maxHashedBytes))
+		addDataDigest(digests, path, skip, new(maxHashedBytes))
 	}
 	return digests
 }

@@ -47,9 +47,11 @@ func hasExtension(name string, extensions []string) bool {
 }
 
 // isCode reports whether a file is one that jobs do not write: a program, or a document at the top of the project.
-func isCode(name string) bool {
+func isCode(name string) bool { return isCodeWith(name, codeExtensions) }
+
+func isCodeWith(name string, extensions []string) bool {
 	isDocument := filepath.Dir(name) == "." && hasExtension(name, []string{".yaml", ".yml", ".toml"})
-	return isDocument || hasExtension(name, codeExtensions)
+	return isDocument || hasExtension(name, extensions)
 }
 
 // Stamp changes whenever a file is written. That of a missing file is zero.
@@ -159,6 +161,13 @@ func sourceEntries(dir string) []string {
 // ignores reports whether changes to a file or folder do not count as edits of the project.
 func (p *Project) ignores(name string) bool {
 	return hasExtension(name, otherExtensions) || matchesAny(name, otherNames) || matchesAny(name, p.Ignore)
+}
+
+// isNeverSource reports whether Hone's own rules ignore a file, or one of the project's folders that contains it.
+func isNeverSource(name string) bool {
+	parent := filepath.Dir(name)
+	hasParent := parent != "." && filepath.IsLocal(parent)
+	return new(Project).ignores(name) || (hasParent && isNeverSource(parent))
 }
 
 // ignoresData is like ignores, but keeps data such as images and checkpoints.

@@ -1,6 +1,9 @@
 package project
 
-import "strings"
+import (
+	"cmp"
+	"strings"
+)
 
 // Job is the training of one arm for one seed.
 type Job struct {
@@ -16,12 +19,17 @@ type Job struct {
 	SeedIndex int    `json:"-"` // numbers the repetitions of the experiment from 0
 	History   string `json:"-"` // identifies the version of the project that the job belongs to
 	Resumes   bool   `json:"-"` // set if an earlier run has started the job
+
+	// Corrects has the History of each campaign whose finished trainings the job may take over. After it has, TrainsAs
+	// is the name that those knew as HONE_CAMPAIGN.
+	Corrects map[string]string `json:"-"`
+	TrainsAs string            `json:"-"`
 }
 
 // Variables returns the job's environment variables, apart from the server's.
 func (j Job) Variables() []string {
 	return []string{
-		"HONE_CAMPAIGN=" + j.Campaign,
+		"HONE_CAMPAIGN=" + cmp.Or(j.TrainsAs, j.Campaign),
 		"HONE_ARM=" + j.Arm,
 		"HONE_SEED=" + j.Seed,
 		"HONE_SLOT=" + j.Slot,

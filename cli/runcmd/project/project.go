@@ -43,6 +43,8 @@ type Project struct {
 	EvenTarget                          bool // whether the space's target gives all levels of a factor the same share
 	// IsScript is set if the training command runs once for each round, instead of following the rounds itself.
 	IsScript bool
+	// Terms are those of the run's experiment. The zero value stands for those of a new one.
+	Terms Terms
 }
 
 // Open makes dir the working directory, and reads and validates the project in it.

@@ -2,7 +2,6 @@ package project
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"hone/dataio/summary"
@@ -23,11 +22,6 @@ func (s *TrainingScript) Sets() map[string]string {
 		return map[string]string{heldOutSet: "outcomes.*"}
 	}
 	return s.Outcomes
-}
-
-// ReadsOutput reports whether some results are only printed.
-func (s *TrainingScript) ReadsOutput() bool {
-	return slices.ContainsFunc(lists.SortedValues(s.Outcomes), summary.IsPattern)
 }
 
 // validationSet returns the evaluation set whose name says that it is for validation, or "".
@@ -67,13 +61,6 @@ func (s *TrainingScript) labelledData() []string {
 		return s.EvaluationData()
 	}
 	return append(s.EvaluationData(), s.Labels.Folder)
-}
-
-// LearnsFrom reports whether the campaign names an evaluation set under learn_from.
-func (p *Project) LearnsFrom(set string) bool {
-	return slices.ContainsFunc(p.BaseCampaign.LearnFrom, func(l loop.LearnFrom) bool {
-		return humanize.Unversioned(l.EvalSet) == humanize.Unversioned(set)
-	})
 }
 
 // ReportedMetrics returns the metrics of the task that the training script reports.

@@ -39,6 +39,7 @@ type Sources struct {
 	project *Project
 	files   map[string]*source // the sources, by path
 	outputs outputs
+	code    []string // the extensions of code, when versions are compared
 	// appeared has the configuration files that appeared during this run's training jobs and that the project mentions.
 	// They count as outputs, but may be a person's; see AppearedDuringJobs. Their digests are not set.
 	appeared map[string]source
@@ -76,6 +77,7 @@ func (p *Project) OpenSources() (*Sources, error) {
 
 	s := &Sources{
 		project:  p,
+		code:     codeExtensions,
 		files:    map[string]*source{},
 		outputs:  outputs{Stamps: map[string]Stamp{}},
 		appeared: map[string]source{},
@@ -126,6 +128,14 @@ func (s *Sources) Digests() map[string]string {
 	return digests
 }
 
+// Under returns the sources for a comparison with those of an experiment that has the given terms.
+func (s *Sources) Under(terms Terms) *Sources {
+	if terms.CodeExtensions == nil || slices.Equal(terms.CodeExtensions, s.code) {
+		return s
+	}
+	return &Sources{project: s.project, files: s.files, outputs: s.outputs, code: terms.CodeExtensions}
+}
+
 // FirstChangedFile names a file in which the sources differ from an earlier version, or returns "".
 func (s *Sources) FirstChangedFile(earlier map[string]string) string {
 	// Look first for a file that was edited or removed, and then for one that was added. Any edit counts, but a removal
@@ -135,7 +145,8 @@ func (s *Sources) FirstChangedFile(earlier map[string]string) string {
 		folders[filepath.Dir(name)] = true
 		file, isSource := s.files[name]
 		isEdited := isSource && file.digest != earlier[name]
-		if isEdited || (!isSource && !s.isFilledOutput(name) && s.mayBeRead(name, folders)) {
+		isRemoved := !isSource && !s.isFilledOutput(name) && !isNeverSource(name) // earlier releases ignored less
+		if isEdited || (isRemoved && s.mayBeRead(name, folders)) {
 			return name
 		}
 	}
@@ -157,7 +168,7 @@ func (s *Sources) isFilledOutput(name string) bool {
 // mayBeRead reports whether unchanged code could notice that a file was added or removed. If it could not, as for
 // notes, exports and saved results, the change starts no new campaigns. folders are those that had sources.
 func (s *Sources) mayBeRead(name string, folders map[string]bool) bool {
-	if isCode(name) || hasExtension(name, configExtensions) || s.Mentions(filepath.Base(name)) {
+	if isCodeWith(name, s.code) || hasExtension(name, configExtensions) || s.Mentions(filepath.Base(name)) {
 		return true
 	}
 
@@ -176,7 +187,7 @@ func (s *Sources) Mentions(text string) bool {
 	if s.text == "" {
 		texts := append(os.Environ(), s.project.commandLines())
 		for name, file := range s.files {
-			if file.Size <= maxRead && (isCode(name) || hasExtension(name, configExtensions)) {
+			if file.Size <= maxRead && (isCodeWith(name, s.code) || hasExtension(name, configExtensions)) {
 				content, _ := os.ReadFile(name) // a file that cannot be read mentions nothing
 				texts = append(texts, string(content))
 			}
@@ -326,7 +337,7 @@ func (s *Sources) MatchesFingerprint(fingerprint string, recorded time.Time) boo
 	digest := sha256.New()
 	for _, name := range lists.SortedKeys(s.files) {
 		file := s.files[name]
-		isCovered := filepath.Ext(name) == ".py" || (filepath.Dir(name) == "." && isCode(name))
+		isCovered := filepath.Ext(name) == ".py" || (filepath.Dir(name) == "." && isCodeWith(name, firstCodeExtensions))
 		if isCovered {
 			fmt.Fprintf(digest, "%q %s\n", name, file.digest)
 		} else if file.Modified > recorded.UnixNano() {

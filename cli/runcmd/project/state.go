@@ -48,3 +48,11 @@ func FirstChanged(digests, others map[string]string) string {
 	name, _ := lists.First(lists.SortedKeys(digests), func(name string) bool { return digests[name] != others[name] })
 	return name
 }
+
+// FirstEdited is like FirstChanged, but ignores missing keys.
+func FirstEdited(digests, others map[string]string) string {
+	name, _ := lists.First(lists.SortedKeys(digests), func(name string) bool {
+		return others[name] != "" && digests[name] != others[name]
+	})
+	return name
+}

@@ -10,7 +10,7 @@ import (
 	"hone/loop/decide"
 )
 
-// This file decides which arms train in every round. An arm needs that only if its models steer its samples.
+// This file decides which sets steer, and which arms train in every round: only those whose models steer.
 
 // The values of the key train_once.
 const (
@@ -71,6 +71,36 @@ func (p *Project) learnFromValidation() {
 		c.LearnFrom = nil
 	}
 	c.LearnFrom = slices.Insert(c.LearnFrom, 0, entry)
+}
+
+// steeringSets returns the project's entries of learn_from, or else one, each with a set. An entry without a set stands
+// for the campaign's own samples: those for evaluation, and the training samples that a model was tested on while they
+// were unseen.
+func (p *Project) steeringSets() (entries []loop.LearnFrom) {
+	base := &p.BaseCampaign
+	stated := make([]loop.LearnFrom, max(1, len(base.LearnFrom)))
+	copy(stated, base.LearnFrom)
+
+	namesTrainingSet := slices.ContainsFunc(stated, func(l loop.LearnFrom) bool { return l.EvalSet == base.Name })
+	ownSets := []string{base.Name}
+	if namesTrainingSet || 2*len(stated) > loop.MaxLearned {
+		ownSets = []string{loop.EvaluationSet(base.Name)}
+	} else if base.Evaluation.Samples() > 0 {
+		ownSets = []string{loop.EvaluationSet(base.Name), base.Name}
+	}
+
+	for _, entry := range stated {
+		sets := ownSets
+		if entry.EvalSet != "" {
+			sets = []string{entry.EvalSet}
+		}
+
+		for _, set := range sets {
+			entry.EvalSet = set
+			entries = append(entries, entry)
+		}
+	}
+	return entries
 }
 
 // learnsFromOutcomes reports whether the campaign has evaluation samples of its own, or names a set to learn from.

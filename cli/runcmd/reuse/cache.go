@@ -18,6 +18,9 @@ import (
 // Cache decides which stored samples a run may use: those whose inputs are unchanged, if a sampleCheck reproduces them.
 // If the generator is not deterministic, the key inputs takes the place of the check.
 type Cache struct {
+	// IsCorrection is set if the project has changed only how results are read, and so keeps its samples.
+	IsCorrection bool
+
 	project *project.Project
 	inputs  *project.GeneratorInputs
 	check   sampleCheck
@@ -152,6 +155,10 @@ func (u *Cache) Choose(ctx context.Context, own string) error {
 		store.isReusable = true
 		u.notef("The generator is not deterministic, so only its files and the key inputs were checked. " +
 			"They are unchanged, and the stored samples are reused where they fit.")
+	case found == notDeterministic && u.IsCorrection:
+		store.isReusable = true
+		u.notef("The generator is not deterministic, so only its files were checked. They are unchanged, " +
+			"and the samples from before the correction are reused.")
 	case found == notDeterministic && store.id == own:
 		store.isResumed = true
 		u.notef("The generator is not deterministic, so only its files were checked. They are unchanged, " +

@@ -5,5 +5,5 @@
 // external training, the user starts either kind, and the runner waits.
 //
 // The server's sealed models are the only record of progress, so every call can be repeated. Child processes end with
-// this process, even if it is killed.
+// this process, even if it is killed. A script's finished trainings outlast a correction of how their results are read.
 package trainer

@@ -40,7 +40,7 @@ func (t *Runner) runJob(ctx context.Context, j project.Job, command string, tran
 }
 
 const (
-	// outputFile is the file in {results} with what a script has printed, if the project reads its results from that.
+	// outputFile is the file in {results} with what a script has printed. A correction may yet read results from it.
 	outputFile = "hone-output.log"
 	// unbuffered keeps a Python script's standard output and standard error in order.
 	unbuffered = "PYTHONUNBUFFERED=1"
@@ -48,10 +48,6 @@ const (
 
 // runScript runs a round's training command, whose {results} is dir.
 func (t *Runner) runScript(ctx context.Context, j project.Job, command, dir string) error {
-	if !t.Script.ReadsOutput() {
-		return t.runJob(ctx, j, command, nil)
-	}
-
 	// Some trainers refuse a folder that is not empty, so the file moves there afterwards.
 	transcript, err := os.Create(dir + ".log")
 	if err != nil {
@@ -102,13 +98,11 @@ func (t *Runner) awaitScript(ctx context.Context, j project.Job, command, marker
 		return err
 	}
 
-	call := "/bin/sh -ec " + placeholder.Quote(command)
-	if t.Script.ReadsOutput() {
-		// A pipe loses the command's exit status, so a file stands for its success.
-		success := placeholder.Quote(marker + ".new")
-		output := placeholder.Quote(filepath.Join(filepath.Dir(marker), outputFile))
-		call = fmt.Sprintf("(%s %s && touch %s) 2>&1 | tee %s\nrm %[3]s 2>/dev/null", unbuffered, call, success, output)
-	}
+	// A pipe loses the command's exit status, so a file carries it.
+	status := placeholder.Quote(marker + ".status")
+	output := placeholder.Quote(filepath.Dir(marker) + ".log")
+	call := fmt.Sprintf("(set +e; %s /bin/sh -ec %s; echo $? > %s) 2>&1 | tee %s",
+		unbuffered, placeholder.Quote(command), status, output)
 
 	lines := []string{
 		"#!/bin/sh",
@@ -116,6 +110,10 @@ func (t *Runner) awaitScript(ctx context.Context, j project.Job, command, marker
 		"cd " + placeholder.Quote(dir),
 		j.Exports(),
 		call,
+		"mv " + output + " " + placeholder.Quote(filepath.Join(filepath.Dir(marker), outputFile)),
+		"status=$(cat " + status + ")",
+		"rm " + status,
+		`[ "$status" = 0 ] || exit "$status"`,
 		"touch " + placeholder.Quote(marker),
 		"",
 	}

@@ -38,6 +38,8 @@ type Runner struct {
 
 	trainingTime  atomic.Int64
 	wrotePolygons atomic.Bool
+	takenOver     atomic.Int64
+	hasUnread     atomic.Bool
 	readings      readings
 }
 

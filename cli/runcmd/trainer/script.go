@@ -102,12 +102,24 @@ func drawnLevels(space *loop.Space, name string) []string {
 	return lists.SortedKeys(levels)
 }
 
+// markerPrefix begins the name of the file in {results} that says that a training has succeeded, but is not posted yet.
+const markerPrefix = "hone-done-"
+
 // trainRound exports a round, runs the training command on it, and seals the model. If an earlier run was stopped after
 // the command had succeeded, it only posts that command's results.
 func (t *Runner) trainRound(ctx context.Context, j project.Job, round int, dataset string, folder *export.Folder) error {
 	dir := filepath.Join(filepath.Dir(folder.Dir), fmt.Sprint("round-", round))
-	marker := filepath.Join(dir, "hone-done-"+j.History) // another history may have used the same folder
+	marker := filepath.Join(dir, markerPrefix+j.History) // another history may have used the same folder
 	command, err := t.ScriptCommand(j, round, folder.Dir, dir)
+	if err != nil {
+		return err
+	}
+
+	samples, err := t.digestOfSamples(ctx, dataset)
+	if err != nil {
+		return err
+	}
+	j.TrainsAs, err = t.takeFinished(j, round, samples, marker)
 	if err != nil {
 		return err
 	}
@@ -134,6 +146,11 @@ func (t *Runner) trainRound(ctx context.Context, j project.Job, round int, datas
 		}
 	}
 
+	training := finished{History: j.History, Samples: samples, Campaign: j.TrainsAs}
+	if err := project.WriteState(filepath.Join(dir, finishedFile), training); err != nil {
+		return err
+	}
+
 	outputs := scriptResults{
 		Runner:       t,
 		resultsDir:   dir,
@@ -142,7 +159,7 @@ func (t *Runner) trainRound(ctx context.Context, j project.Job, round int, datas
 		modelVersion: strconv.Itoa(round),
 	}
 	if err := outputs.post(ctx, dataset); err != nil {
-		return fmt.Errorf("%w\nUnless you edit the project, the next run posts the same results. To train again instead, delete %s", err, dir)
+		return t.unreadError(err, dir)
 	}
 	return os.Remove(marker)
 }

@@ -1,6 +1,7 @@
 package trainer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io/fs"
@@ -83,11 +84,14 @@ func (s *scriptResults) post(ctx context.Context, dataset string) error {
 	return err
 }
 
-// find returns the files in the folder that match a pattern.
+// find returns the files in the folder that match a pattern. Wildcards do not match Hone's own files.
 func (s *scriptResults) find(pattern string) (paths []string) {
 	names, _ := fs.Glob(os.DirFS(s.resultsDir), pattern) // a malformed pattern matches nothing
 	for _, name := range names {
-		paths = append(paths, filepath.Join(s.resultsDir, name))
+		isHones := name == outputFile || name == finishedFile || strings.HasPrefix(name, markerPrefix)
+		if !isHones || name == pattern {
+			paths = append(paths, filepath.Join(s.resultsDir, name))
+		}
 	}
 	return paths
 }
@@ -149,21 +153,41 @@ func (s *scriptResults) postSet(ctx context.Context, set, source, dataset string
 	}
 	defer results.NDJSON.Close()
 
-	// Summaries name no examples, so nothing else would show that the verdict's set has steered.
-	other, isShared := s.origins[results.Origin]
-	if isShared && results.Origin != "" && s.LearnsFrom(set) != s.LearnsFrom(other) {
-		return fmt.Errorf("the results of %s and %s both come from %s, but a set that steers cannot give the verdict: "+
-			"give each set its own entry under outcomes, or under ground_truth", other, set, results.Origin)
+	if err := s.checkOrigin(set, strings.TrimSpace(path+" "+options.Table.Sheet), results); err != nil {
+		return err
 	}
-	s.origins[results.Origin] = set
 	s.examples += results.Distinct
 	s.explainReading(set, strings.TrimPrefix(path, s.resultsDir+"/"), results)
 
 	// The campaign learns from its own samples under the name of their dataset.
-	if results.Unseen > 0 && (set == s.BaseCampaign.Name || !s.LearnsFrom(set)) {
+	hasOwnSamples := results.Unseen > 0 && s.Terms.Reader != evalfile.RowsAndLogs
+	if hasOwnSamples && (set == s.BaseCampaign.Name || !s.LearnsFrom(set)) {
 		set = dataset
 	}
 	return s.send(ctx, s.Client.PostOutcomes, results, set)
+}
+
+// checkOrigin notices a set whose results are those of another.
+func (s *scriptResults) checkOrigin(set, file string, results *evalfile.Results) error {
+	origin := strings.TrimPrefix(cmp.Or(results.Origin, file), s.resultsDir+"/")
+	other, isShared := s.origins[origin]
+	s.origins[origin] = set
+	if !isShared {
+		return nil
+	}
+
+	// Summaries name no examples, so nothing else would show that the verdict's set has steered.
+	const remedy = "give each set its own entry under outcomes, or under ground_truth"
+	isChecked := results.Origin != "" && s.Terms.Reader != evalfile.RowsAndLogs
+	if isChecked && s.LearnsFrom(set) != s.LearnsFrom(other) {
+		return fmt.Errorf("the results of %s and %s both come from %s, but a set that steers cannot give the verdict: %s",
+			other, set, origin, remedy)
+	}
+	if s.readings.isNew(other + " and " + set) {
+		s.Warn(fmt.Sprintf("The results of %s and %s both come from %s, so one may have the other's figures: %s.",
+			other, set, origin, remedy))
+	}
+	return nil
 }
 
 // isDataset reports whether an evaluation set is a dataset on the server.
@@ -209,6 +233,7 @@ func (s *scriptResults) readOptions() evalfile.Options {
 		Output:  s.rowsFile(),
 		Table:   tablefile.ReadOptions{Rename: project.Assignments(s.Script.Rename), RenameReplaces: true},
 		Classes: s.Script.Classes,
+		Version: s.Terms.Reader,
 		Columns: tablefile.OutcomeNames{
 			Space:           &s.Space,
 			Metrics:         s.ReportedMetrics(),

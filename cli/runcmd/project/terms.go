@@ -1,0 +1,107 @@
+package project
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/goccy/go-yaml"
+
+	"hone/dataio/evalfile"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop"
+)
+
+// Terms are what a release derives from a project's files when an experiment begins. The history stores them, so that
+// later seeds and rounds are comparable with the first, whichever release runs them.
+type Terms struct {
+	// Reader says how a script's results are read.
+	Reader evalfile.Version `json:"reader,omitempty"`
+	// LearnFrom has the sets that steer, without model lines. In their names, ownName stands for an arm's campaign.
+	LearnFrom []loop.LearnFrom `json:"learn_from,omitempty"`
+	// CodeExtensions mark the files whose addition or removal is always an edit.
+	CodeExtensions []string `json:"code_extensions,omitempty"`
+}
+
+const ownName = "{campaign}"
+
+// firstCodeExtensions are the codeExtensions up to version 0.3.
+var firstCodeExtensions = strings.Fields(
+	`.py .pyx .sh .bash .r .jl .lua .js .mjs .ts .go .rs .c .cc .cpp .cu .h .hpp .java .m`)
+
+// FirstTerms returns the terms that all experiments had up to version 0.3.
+func FirstTerms() Terms {
+	return Terms{Reader: evalfile.RowsAndLogs, CodeExtensions: firstCodeExtensions}
+}
+
+// NewTerms returns the terms of an experiment that begins now.
+func (p *Project) NewTerms() Terms {
+	return Terms{
+		Reader:         evalfile.Latest,
+		LearnFrom:      renameOwnSets(p.steeringSets(), p.BaseCampaign.Name, ownName, ""),
+		CodeExtensions: codeExtensions,
+	}
+}
+
+// RecoverTerms completes the terms of an experiment whose release stored none, from one of its campaigns.
+func (p *Project) RecoverTerms(terms Terms, campaign, document string) (Terms, error) {
+	var begun struct {
+		LearnFrom []loop.LearnFrom `json:"learn_from"`
+	}
+	if err := yaml.Unmarshal([]byte(document), &begun); err != nil {
+		return terms, err
+	}
+
+	// Since version 0.4, a run adds a campaign's evaluation set only together with its training samples.
+	isStated := hasSet(p.BaseCampaign.LearnFrom, loop.EvaluationSet(p.BaseCampaign.Name))
+	isAdded := hasSet(begun.LearnFrom, loop.EvaluationSet(campaign)) && !isStated
+	switch {
+	case terms.Reader != 0:
+	case isAdded && !hasSet(begun.LearnFrom, campaign):
+		terms = FirstTerms()
+	default:
+		terms = Terms{Reader: evalfile.Summaries, CodeExtensions: codeExtensions}
+	}
+
+	terms.LearnFrom = renameOwnSets(begun.LearnFrom, campaign, ownName, "")
+	return terms, nil
+}
+
+// LearnFrom returns the key learn_from of the experiment's campaigns, for a model line.
+func (p *Project) LearnFrom(modelLine string) []loop.LearnFrom {
+	entries := p.Terms.LearnFrom
+	if entries == nil {
+		entries = p.NewTerms().LearnFrom
+	}
+	return renameOwnSets(entries, ownName, p.BaseCampaign.Name, modelLine)
+}
+
+// LearnsFrom reports whether an evaluation set steers. The campaign's own sets count only if the project names them.
+func (p *Project) LearnsFrom(set string) bool {
+	if isOwnSet(set, p.BaseCampaign.Name) {
+		return hasSet(p.BaseCampaign.LearnFrom, set)
+	}
+	return hasSet(p.LearnFrom(""), set)
+}
+
+func hasSet(entries []loop.LearnFrom, set string) bool {
+	return slices.ContainsFunc(entries, func(l loop.LearnFrom) bool {
+		return humanize.Unversioned(l.EvalSet) == humanize.Unversioned(set)
+	})
+}
+
+// isOwnSet reports whether a set has a campaign's training or evaluation samples.
+func isOwnSet(set, campaign string) bool {
+	return slices.Contains([]string{campaign, loop.EvaluationSet(campaign)}, humanize.Unversioned(set))
+}
+
+// renameOwnSets returns the entries of one campaign as those of another, which learns from the given model line.
+func renameOwnSets(entries []loop.LearnFrom, from, to, modelLine string) []loop.LearnFrom {
+	return lists.Map(entries, func(entry loop.LearnFrom) loop.LearnFrom {
+		entry.ModelLine = modelLine
+		if isOwnSet(entry.EvalSet, from) {
+			entry.EvalSet = to + strings.TrimPrefix(entry.EvalSet, from)
+		}
+		return entry
+	})
+}
