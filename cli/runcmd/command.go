@@ -39,12 +39,16 @@ undecided, which it is with fewer than 3 seeds. Each run keeps a folder in DIR/h
 report, its verdict and the fitted space; DIR/report.html is the latest report. With --server or HONE_SERVER it uses that server, and
 starts a worker only for the project's own generator.
 
+--check shows the real data and the first samples, trains once on about 24 samples, shows the results
+that it reads, and stops. It uses a temporary server, even with --server, and keeps nothing.
+
 Ctrl-C stops everything, and the same command resumes. After an edit of the project's code or
 configuration it starts new campaigns, which reuse the samples if the edit cannot affect the
 generator, and a few that it generates again have the same bytes. All data are in DIR/.hone.
 
 Examples:
    hone run my-task
+   hone run --check
    hone run --keep
    hone run --seeds 5 --jobs 4 --slots 8 --output json`,
 		Flags: []cli.Flag{
@@ -60,6 +64,7 @@ Examples:
 				Usage: "run `N` trainings at a time; each gets its number as {slot} and HONE_SLOT",
 			},
 			flags.OptionalInt("slots", "run `N` generator processes", "the key slots, or 1"),
+			flags.Bool("check", "only try the real data, the generator and the trainer on a few samples"),
 			flags.Bool("fresh", "generate and train again with the same seeds, although the project is unchanged"),
 			flags.Bool("keep", "keep the server, its web UI and the worker running after the verdict, until Ctrl-C"),
 			flags.Bool("resume", "continue the last campaigns although the project was edited"),
@@ -93,11 +98,18 @@ func action(c *cli.Context) (err error) {
 		passEnv:   c.StringSlice("pass-env"),
 		fresh:     c.Bool("fresh"),
 		external:  c.Bool("external-training"),
+		checking:  c.Bool("check"),
 		allSeeds:  !c.IsSet("seeds"),
 		Console:   console.New(c.App.ErrWriter),
 	}
 
+	if r.checking {
+		r.remoteURL = ""
+	}
+
 	switch {
+	case r.checking && (r.fresh || r.resume || c.Bool("keep")):
+		return usage.Errorf("--check neither uses nor leaves an experiment: omit --fresh, --resume and --keep")
 	case r.fresh && r.resume:
 		return usage.Errorf("--fresh starts new campaigns, and --resume continues the last: pass one of them")
 	case c.NArg() > 1:
@@ -143,6 +155,11 @@ func action(c *cli.Context) (err error) {
 		return cmdutil.Show(c, result, func(w io.Writer) { writeResult(w, result) })
 	}
 	return r.withProjectLocked(c.Context, binary, func(ctx context.Context) error {
+		if r.checking {
+			return r.runCheck(ctx, func(result *CheckResult) error {
+				return cmdutil.Show(c, result, func(w io.Writer) { writeCheckResult(w, result) })
+			})
+		}
 		return r.runExperiment(ctx, show, c.Bool("keep"))
 	})
 }

@@ -3,7 +3,8 @@
 // A run starts a server and a worker in this process, and records an experiment on the server (experiment.go). For each
 // seed and arm, it derives a campaign from the project's document, and trains on it (schedule.go). The server
 // computes the verdict. With the key like, photographs steer the arms (photographs.go). With the key labels, all arms
-// also train on real examples (labels.go). A run begins by showing its real data (real_sets.go).
+// also train on real examples (labels.go). A run begins by showing its real data (real_sets.go), and checks the data of
+// every training (training_data.go). --check tries all of this on a few samples (check.go).
 //
 // [Host] lends a project's server and worker to hone make, and [Reading] its data to commands that only read.
 //
@@ -17,6 +18,9 @@
 //   - reuse: the cache of generated samples
 //   - jobqueue: the order and the slots of the trainings
 //   - overlap: test examples that are not held out
+//   - labelcheck: labels that are missing or that repeat
+//   - textrows: the texts of rows, for those two
+//   - preview: printing the first samples
 //   - asking: choosing photographs for the key labels, and waiting for the answers
 //   - console: messages and warnings
 //

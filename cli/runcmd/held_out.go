@@ -64,21 +64,14 @@ func (s *schedule) describeModel(ctx context.Context, j project.Job) error {
 	if err != nil {
 		return err
 	}
-	training := api.Training{Datasets: []string{j.Campaign}}
-	if model.TrainedOn != "" {
-		training.Datasets = strings.Split(model.TrainedOn, ", ")
-	}
+	training := api.Training{Datasets: datasetsOf(model)}
 	if s.history.Current.PlansSeeds {
 		training.PlannedSeeds = s.seeds
 	}
 
 	// The plan is recorded even if the overlaps are unknown.
-	examples, overlapErr := queryRows[overlap.Example](ctx, s.client, s.BaseCampaign.Space, model.Sequence, func(schema string) string {
-		return queries.Text("tested_examples", schema, model.ModelLine, model.Version)
-	})
-	if overlapErr == nil {
-		training.Overlapping, overlapErr = s.known.OverlappingSets(ctx, model.ModelLine, examples, training.Datasets)
-	}
+	var overlapErr error
+	training.Overlapping, overlapErr = s.overlappingSets(ctx, model)
 	_, err = s.client.DescribeTraining(ctx, model.ModelLine, model.Version, training)
 	err = cmp.Or(overlapErr, err)
 	if ctx.Err() != nil {
@@ -96,4 +89,21 @@ func (s *schedule) describeModel(ctx context.Context, j project.Job) error {
 	}
 	s.history.Current.Described = append(s.history.Current.Described, j.Campaign)
 	return s.history.Save()
+}
+
+// datasetsOf returns the datasets that an arm's model was trained on. By default, that is its campaign's.
+func datasetsOf(model api.Model) []string {
+	return strings.Split(cmp.Or(model.TrainedOn, model.ModelLine), ", ")
+}
+
+// overlappingSets returns the evaluation sets of a model whose examples have also trained or steered.
+func (s *schedule) overlappingSets(ctx context.Context, model api.Model) ([]string, error) {
+	query := func(schema string) string {
+		return queries.Text("tested_examples", schema, model.ModelLine, model.Version)
+	}
+	examples, err := queryRows[overlap.Example](ctx, s.client, s.BaseCampaign.Space, model.Sequence, query)
+	if err != nil {
+		return nil, err
+	}
+	return s.known.OverlappingSets(ctx, model.ModelLine, examples, datasetsOf(model))
 }

@@ -95,7 +95,8 @@ func discardState() error {
 // from the run's own. Later calls do nothing.
 func (r *run) recordFiles() error {
 	var err error
-	if r.entry.Name != "" && r.entry.Data == nil && project.Exists(history.File) { // a failed first run discards the history
+	isInHistory := r.entry.Name != "" && !r.checking
+	if isInHistory && r.entry.Data == nil && project.Exists(history.File) { // a failed first run discards the history
 		r.entry.Data = r.sources.DataDigests()
 
 		// Only a training accounts for a change of its data, so a run without one keeps the earlier inputs.

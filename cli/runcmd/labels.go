@@ -46,14 +46,19 @@ func (r *run) readLabels(ctx context.Context) error {
 	return nil
 }
 
-// askForLabels waits until people have labelled the photographs that Hone chooses, unless the project has labels.
-func (r *run) askForLabels(ctx context.Context) error {
+// awaitsLabels reports whether the project asks for labels, and has none yet.
+func (r *run) awaitsLabels() bool {
 	key := r.Script.Labels
 	if key == nil || key.Ask == 0 {
-		return nil
+		return false
 	}
-	_, readErr := labelled.Read(key.Folder, r.Script.Format) // readLabels reports other errors
-	if project.Exists(key.Folder) && !errors.Is(readErr, labelled.ErrNoLabels) {
+	_, err := labelled.Read(key.Folder, r.Script.Format) // readLabels reports other errors
+	return !project.Exists(key.Folder) || errors.Is(err, labelled.ErrNoLabels)
+}
+
+// askForLabels waits until people have labelled the photographs that Hone chooses, unless the project has labels.
+func (r *run) askForLabels(ctx context.Context) error {
+	if !r.awaitsLabels() {
 		return nil
 	}
 

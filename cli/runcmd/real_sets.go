@@ -33,7 +33,7 @@ func (r *run) readRealSets(ctx context.Context) error {
 		r.WarnNow(fmt.Sprintf("The verdict may be wrong: %v.", err))
 	}
 	if images := r.photographs.Folder; images != nil {
-		r.Notef("like: read %s as %s.", r.Path(r.Like), images.Summary())
+		r.noteRealSet("like: read %s as %s.", r.Path(r.Like), images.Summary())
 	}
 	return r.readLabels(ctx)
 }
@@ -80,12 +80,12 @@ func (r *run) showValidation(name string) error {
 // showSet prints a set's size and classes, and what was left out.
 func (r *run) showSet(key, name string, set *realdata.Set) {
 	if len(set.Examples) == 0 {
-		r.Notef("%s: %s has %s%s, whose labels only the trainer reads.",
+		r.noteRealSet("%s: %s has %s%s, whose labels only the trainer reads.",
 			key, r.Path(name), humanize.Count(set.Size(), "file"), humanize.Optional(" in the split %s", set.Split))
 		return
 	}
 
-	r.Notef("%s: read %s as %s.", key, r.Path(name), set.Summary())
+	r.noteRealSet("%s: read %s as %s.", key, r.Path(name), set.Summary())
 	notes, warnings := set.Remarks()
 	for _, note := range notes {
 		r.Notef("%s", note)
@@ -93,4 +93,10 @@ func (r *run) showSet(key, name string, set *realdata.Set) {
 	for _, warning := range warnings {
 		r.WarnNow(warning)
 	}
+}
+
+// noteRealSet prints a set's line, and keeps it for the result of --check.
+func (r *run) noteRealSet(format string, args ...any) {
+	r.realSets = append(r.realSets, fmt.Sprintf(format, args...))
+	r.Notef(format, args...)
 }

@@ -49,6 +49,7 @@ type run struct {
 	resume, fresh bool
 	external      bool // set if the user runs the training jobs
 	hosting       bool // set if another command uses the services: see Host
+	checking      bool // set by --check
 	passEnv       []string
 
 	cli    *cli.Context // for the parts that other commands share; see useServer
@@ -75,6 +76,7 @@ type run struct {
 	// These record whether this run has run the setup command, and submitted the documents.
 	setupRan, setupDone bool
 
+	realSets       []string          // the lines that describe the real data
 	photographs    like.Images       // those of the key like
 	record         *experimentRecord // nil without a training job
 	known          *overlap.Checker
@@ -84,11 +86,15 @@ type run struct {
 // isEmbedded reports whether the run starts a server of its own.
 func (r *run) isEmbedded() bool { return r.remoteURL == "" }
 
+func (r *run) hasLocalGenerator() bool {
+	return r.Generator != "" || r.BaseCampaign.Generator == shapes.GeneratorName
+}
+
 // withProjectLocked prepares the environment and the log, runs body, and turns the way in which it ended into an
 // error. binary is the result of binaryPath.
 func (r *run) withProjectLocked(parent context.Context, binary string, body func(context.Context) error) error {
 	// Without a command of its own, a project needs a shared server's workers or the built-in generator.
-	if r.Generator == "" && r.isEmbedded() && r.BaseCampaign.Generator != shapes.GeneratorName {
+	if !r.hasLocalGenerator() && r.serverURL == "" {
 		return fmt.Errorf("there is no generator: write %s, or give its command as generator in hone.yaml",
 			r.Path("generator.py"))
 	}
@@ -105,7 +111,7 @@ func (r *run) withProjectLocked(parent context.Context, binary string, body func
 	}
 	defer lock.Close()
 
-	if err := cmp.Or(services.PrepareEnvironment(binary), r.rescueFiles()); err != nil {
+	if err := cmp.Or(services.PrepareEnvironment(binary), r.rescueFiles(services.WorkerDir), r.removeCheck()); err != nil {
 		return err
 	}
 
@@ -136,6 +142,8 @@ func (r *run) withProjectLocked(parent context.Context, binary string, body func
 	switch {
 	case err == nil, interrupted && errors.Is(err, errComplete):
 		return nil
+	case interrupted && r.checking:
+		return parent.Err()
 	case interrupted:
 		r.Notef("Interrupted. Repeat the command to resume.")
 		return parent.Err()
@@ -145,9 +153,9 @@ func (r *run) withProjectLocked(parent context.Context, binary string, body func
 	return r.WithRemedy(cmp.Or(context.Cause(ctx), err))
 }
 
-// rescueFiles keeps the user's files that a killed run has left in the worker's folder, which may be deleted (C42).
-func (r *run) rescueFiles() error {
-	messages, err := rescue.Sweep(services.WorkerDir)
+// rescueFiles keeps the user's files that a command has left in a folder that may be deleted (C42).
+func (r *run) rescueFiles(dir string) error {
+	messages, err := rescue.Sweep(dir)
 	for _, message := range messages {
 		r.WarnNow(message)
 	}

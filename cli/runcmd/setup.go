@@ -1,6 +1,7 @@
 package runcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -23,6 +24,11 @@ func (r *run) startServer(ctx context.Context) (stop func(), err error) {
 		Gates:   project.Assignments(r.Gates),
 		PassEnv: r.passEnv,
 	}
+	if r.checking {
+		options.Dir = checkServerDir
+		options.Listen = cmp.Or(r.listen, services.AnyFreePort)
+	}
+
 	started, err := services.StartServer(ctx, options, r.fail)
 	r.serverURL = started.URL
 	r.client = started.Client

@@ -18,6 +18,9 @@ var errOutdated = errors.New("the generator has changed since the campaigns bega
 
 // openStore chooses the run's store. It returns errOutdated if the run needs another entry in the history.
 func (r *run) openStore(ctx context.Context, generator *services.Generator) (err error) {
+	if r.checking {
+		return nil
+	}
 	if r.fresh {
 		err = os.RemoveAll(reuse.Dir)
 	}

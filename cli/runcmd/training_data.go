@@ -3,6 +3,7 @@ package runcmd
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"hone/cli/runcmd/labelcheck"
 	"hone/dataio/export"
@@ -27,6 +28,7 @@ func (r *run) checkTrainingData(ctx context.Context, campaign string, round int,
 		ClassFactor: folder.ClassFactor,
 		Examples:    folder.Examples(),
 		BlockSizes:  sizes,
+		GetsLines:   strings.Contains(r.Generator, "{lines="),
 	})
 	for _, problem := range lists.SortedKeys(warnings) {
 		r.WarnOnce(problem, warnings[problem])

@@ -30,6 +30,10 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 		Cache:             r.reuse,
 		ArmOf:             func(campaign string) string { return (*r.armsByCampaign.Load())[campaign] },
 	}
+	if r.checking {
+		w.SpoolDir = checkSpoolDir
+	}
+
 	needed, err := w.IsNeeded(ctx)
 	if !needed || err != nil {
 		return func() {}, err
@@ -52,7 +56,7 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 		stopGenerator()
 		return nil, err
 	}
-	if r.slots == 0 && !r.hosting {
+	if r.slots == 0 && !r.hosting && !r.checking {
 		go w.SuggestSlots(ctx, r.Console)
 	}
 

@@ -12,6 +12,8 @@ func init() {
 		"ErasingARecordSparesOthersThatShareItsImageC35",
 		"EveryCampaignFinishesOrFailsWithTheCause", "MakeLikeAvoidsFailures", "ObjectivesSteerTheSecondRound",
 		"UnseenFailuresSteerTheSecondRound",
+		"ACheckShowsSamplesAndResultsAndLeavesNothing", "AnInterruptedCheckLeavesNothing",
+		"ACheckWarnsLikeARunAndLeavesItsResultValid", "ACheckKeepsTheFilesThatATrainerMovesIntoItsResults",
 		"AModelDoesNotWinByOmittingItsFailures", "RunStartsAgainIfTheGeneratorMakesOtherBytes",
 		"MakeContinuesACampaignOnlyIfTheGeneratorMakesTheSameBytes",
 		"AFinishedProjectWithAFurtherArmIsReadWithoutAServer", "EveryReaderShowsTheSameVerdictAfterAFailoverC41",

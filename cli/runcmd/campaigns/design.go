@@ -81,17 +81,21 @@ func (d *Design) Documents(name string, seed int) ([][]byte, error) {
 
 // withOneSample reduces a campaign to one round of one sample, which no gate can reject.
 func withOneSample(document []byte) ([]byte, error) {
+	document, err := withoutKeys(document, "samples", "rounds", "first_samples", "search", "evaluation", "money", "until",
+		"gates", "false_rejections", "tilt_by", "quota_by")
+	if err != nil {
+		return nil, err
+	}
+	return project.WithKeys(document, true, /* replace */
+		yaml.MapItem{Key: "samples", Value: 1}, yaml.MapItem{Key: "rounds", Value: 1})
+}
+
+func withoutKeys(document []byte, keys ...any) ([]byte, error) {
 	var root yaml.MapSlice
 	if err := yaml.UnmarshalWithOptions(document, &root, yaml.UseOrderedMap()); err != nil {
 		return nil, err
 	}
-
-	dropped := []any{
-		"samples", "rounds", "first_samples", "search", "evaluation", "money", "until", "gates", "false_rejections",
-		"tilt_by", "quota_by",
-	}
-	root = slices.DeleteFunc(root, func(item yaml.MapItem) bool { return slices.Contains(dropped, item.Key) })
-	return yaml.Marshal(append(root, yaml.MapItem{Key: "samples", Value: 1}, yaml.MapItem{Key: "rounds", Value: 1}))
+	return yaml.Marshal(slices.DeleteFunc(root, func(item yaml.MapItem) bool { return slices.Contains(keys, item.Key) }))
 }
 
 // isUnsteered reports whether an arm samples the space's target.

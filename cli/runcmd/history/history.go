@@ -225,3 +225,13 @@ func Names() (names []string) {
 	}
 	return names
 }
+
+// HasBegun reports whether the last run had the project's present sources, and got as far as its generator or trainer.
+func HasBegun(p *project.Project, sources *project.Sources) bool {
+	var entries []Entry
+	if err := p.ReadState(File, &entries); err != nil || len(entries) == 0 {
+		return false
+	}
+	last := entries[len(entries)-1]
+	return (last.Store != "" || len(last.Invocations) > 0) && sources.FirstChangedFile(last.Files) == ""
+}

@@ -20,6 +20,8 @@ type Data struct {
 	Examples            iter.Seq[export.Example]
 	// BlockSizes has the number of samples in one call of the generator, by round. It is 0 without blocks.
 	BlockSizes map[int]int
+	// GetsLines is set if each call gets its own lines of a list. Texts then recur only once all have been used.
+	GetsLines bool
 }
 
 // Warnings returns a warning for each problem. A problem has the same key in every round and arm.
@@ -40,6 +42,9 @@ func Warnings(data *Data) map[string]string {
 		}
 	}
 
+	if data.GetsLines {
+		delete(repeats, textKind)
+	}
 	warnings := repeats.warnings()
 	for noun, label := range map[string]presence{"class": class, "text": text} {
 		if label.with > 0 && label.without > 0 {

@@ -69,14 +69,14 @@ func contentsOf(ctx context.Context, paths []string) contents {
 	return found
 }
 
-// listFiles lists the images, sounds, tables and texts below a folder.
-func listFiles(ctx context.Context, dir string) (paths []string, _ error) {
+// listImages lists the images below a folder.
+func listImages(ctx context.Context, dir string) (paths []string, _ error) {
 	err := imagefolder.Walk(os.DirFS(dir), func(name string) error {
 		path := filepath.Join(dir, name)
-		if isMedia(path) || tableFile.MatchString(path) || textFile.MatchString(path) {
+		if imagefile.HasExtension(path) {
 			paths = append(paths, path)
 		} else if target, err := os.Stat(path); err == nil && target.IsDir() && strings.Count(path, "/") < 20 {
-			linked, err := listFiles(ctx, path) // a link, such as one for each class; the limit ends a cycle
+			linked, err := listImages(ctx, path) // a link, such as one for each class; the limit ends a cycle
 			paths = append(paths, linked...)
 			return err
 		}
@@ -87,7 +87,7 @@ func listFiles(ctx context.Context, dir string) (paths []string, _ error) {
 
 // addFolder adds the images below a folder.
 func (c contents) addFolder(ctx context.Context, dir string) error {
-	paths, err := listFiles(ctx, dir)
+	paths, err := listImages(ctx, dir)
 	maps.Copy(c, contentsOf(ctx, paths))
 	return cmp.Or(err, ctx.Err())
 }

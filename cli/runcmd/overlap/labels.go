@@ -7,10 +7,10 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strings"
 
 	"hone/cli/runcmd/project"
 	"hone/dataio/groundtruth"
+	"hone/dataio/realdata"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/media/imagefile"
@@ -24,7 +24,7 @@ var ErrTrainsOnTest = errors.New("examples that would be trained on are also tes
 
 var (
 	evaluationFolder = regexp.MustCompile(`(?i)(^|[^a-z])(test(ing)?|val(id|idation)?|held.?out)([^a-z]|$)`)
-	trainingSplit    = regexp.MustCompile(`(?i)/train(ing)?\d*(/|(-\d+-of-\d+)?\.(jsonl?|[ct]sv|parquet|txt))`)
+	trainingTable    = regexp.MustCompile(`(?i)(^|[/._-])train(ing)?([._-][^/]*)?\.(jsonl?|ndjson|[ct]sv|parquet)$`)
 )
 
 const (
@@ -48,7 +48,7 @@ func refusal(overlap string) error {
 func RefuseTestImages(ctx context.Context, p *project.Project, trainingPaths, images []string, warn func(string)) error {
 	var tests []string
 	for _, source := range append(p.Script.EvaluationData(), lists.Filter(trainingPaths, evaluationFolder.MatchString)...) {
-		tests = append(tests, evaluationFiles(ctx, filepath.Clean(source))...)
+		tests = append(tests, evaluationFiles(filepath.Clean(source))...)
 	}
 	tests = lists.SortedKeys(lists.Set(tests))
 
@@ -71,23 +71,29 @@ func RefuseTestImages(ctx context.Context, p *project.Project, trainingPaths, im
 	return ctx.Err()
 }
 
-// evaluationFiles lists the examples' files in a COCO file or a folder, or a table itself. A whole dataset also has a
-// split for training.
-func evaluationFiles(ctx context.Context, source string) []string {
-	if filepath.Ext(source) == ".json" {
-		if images := groundtruth.Files(source); len(images) > 0 {
-			return images
-		}
+// evaluationFiles lists the files of a set's examples. Of a whole dataset, it omits only the split for training.
+func evaluationFiles(source string) []string {
+	files := groundtruth.Files(source)
+	if info, err := os.Stat(source); err == nil && !info.IsDir() {
+		return append(files, source)
 	}
-	if tableFile.MatchString(source) || textFile.MatchString(source) {
-		return []string{source}
-	}
-	if filepath.Ext(source) == ".yaml" && evaluationFolder.MatchString(filepath.Dir(source)) {
-		source = filepath.Dir(source)
+	whole, err := realdata.Open(source, realdata.Options{Use: realdata.Whole})
+	if err != nil { // it may be any path that the command names
+		return files
 	}
 
-	paths, _ := listFiles(ctx, source) // it may be any file that the command names
-	return lists.Filter(paths, func(path string) bool { return !trainingSplit.MatchString(strings.TrimPrefix(path, source)) })
+	var isForTraining map[string]bool
+	training, err := realdata.Open(source, realdata.Options{Use: realdata.Training})
+	if err == nil && training.Split != "" {
+		isForTraining = lists.Set(training.Paths)
+	}
+
+	for _, file := range whole.Paths {
+		if !isForTraining[file] && !trainingTable.MatchString(file) {
+			files = append(files, whole.Path(file))
+		}
+	}
+	return lists.SortedKeys(lists.Set(files))
 }
 
 // findCopies describes the images that are nearly equal to one of the tests.

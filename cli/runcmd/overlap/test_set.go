@@ -37,7 +37,7 @@ const (
 // testSet has the examples under one path.
 type testSet struct {
 	path string
-	// media has its images and sounds. Only a set without those has rows: its tables would hold their labels.
+	// media has its images and sounds.
 	media contents
 	rows  []testRow
 }
@@ -57,6 +57,8 @@ func textFingerprint(text string) loop.Digest { return sha256.Sum256([]byte(text
 
 // readRows adds the rows of tables, and a row for each text file. It reads the other files after an error.
 func (s *testSet) readRows(ctx context.Context, files []string) (failure error) {
+	files = lists.Filter(files, func(file string) bool { return tableFile.MatchString(file) || textFile.MatchString(file) })
+
 	var documents []textrows.Row
 	var documentNames []string
 	for _, file := range files {

@@ -51,13 +51,15 @@ func (t *Tests) load(ctx context.Context) []*testSet {
 }
 
 func (t *Tests) readSet(ctx context.Context, path string) *testSet {
-	files := evaluationFiles(ctx, filepath.Clean(path))
+	files := evaluationFiles(filepath.Clean(path))
 	set := &testSet{path: path, media: contentsOf(ctx, files)}
 	for _, file := range set.media {
 		t.sizes[sizeOf(file)] = true
 	}
 
-	mayHaveRows := len(set.media) == 0 && slices.Contains([]string{"", "jsonl", "files"}, t.project.Script.Format)
+	// Beside images or sounds, tables and texts are labels, which samples may well share.
+	format := t.project.Script.Format
+	mayHaveRows := format == "jsonl" || (len(set.media) == 0 && (format == "" || format == "files"))
 	if mayHaveRows {
 		if err := set.readRows(ctx, files); err != nil && ctx.Err() == nil {
 			t.warn("unread "+path, fmt.Sprintf("It is unknown whether all examples in %s are held out: %v.", path, err))

@@ -349,3 +349,9 @@ func (s *Sources) MatchesFingerprint(fingerprint string, recorded time.Time) boo
 
 // TrainingPaths returns the files and folders that the training job names.
 func (s *Sources) TrainingPaths() []string { return readProgram(s.project.Train, s.names()).paths() }
+
+// SetupUsesHone reports whether the setup names Hone's command, package or server.
+func (s *Sources) SetupUsesHone() bool {
+	words := word.FindAllString(readProgram(s.project.Setup, s.names()).text, -1)
+	return slices.Contains(words, "hone") || slices.Contains(words, "HONE_SERVER")
+}

@@ -1,6 +1,7 @@
 package services
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -72,7 +73,7 @@ func StartServer(ctx context.Context, options server.Options, fail context.Cance
 	}
 
 	ready := make(chan string, 1)
-	options.Dir = ServerDir
+	options.Dir = cmp.Or(options.Dir, ServerDir)
 	options.Project = true
 	options.Renders = reuse.Renders
 	options.Ready = func(url string) { ready <- url }
@@ -91,7 +92,7 @@ func StartServer(ctx context.Context, options server.Options, fail context.Cance
 		stop()
 		return Server{}, ctx.Err()
 	case url := <-ready:
-		if err := UseProjectToken(); err != nil {
+		if err := useTokenIn(options.Dir); err != nil {
 			stop()
 			return Server{}, err
 		}
@@ -102,8 +103,10 @@ func StartServer(ctx context.Context, options server.Options, fail context.Cance
 }
 
 // UseProjectToken makes clients use the embedded server's token. It has one only if --listen is not on loopback.
-func UseProjectToken() error {
-	if token, _ := filepath.Abs(server.OperatorTokenPath(ServerDir)); project.Exists(token) {
+func UseProjectToken() error { return useTokenIn(ServerDir) }
+
+func useTokenIn(dir string) error {
+	if token, _ := filepath.Abs(server.OperatorTokenPath(dir)); project.Exists(token) {
 		return os.Setenv("HONE_TOKEN_FILE", token)
 	}
 	return nil

@@ -39,6 +39,8 @@ type Worker struct {
 	ServerURL string
 	// IsShared is set unless the server is the project's own.
 	IsShared bool
+	// SpoolDir, if set, has the undelivered samples in place of [WorkerDir].
+	SpoolDir string
 	// Slots is the number of the generator's processes; 0 means 1.
 	Slots   int
 	PassEnv []string
@@ -93,7 +95,7 @@ func (w *Worker) IsNeeded(ctx context.Context) (bool, error) {
 
 // Start starts the worker with a generator program or, if that is nil, with the built-in generator.
 func (w *Worker) Start(ctx context.Context, generator *Generator) (stop func(), err error) {
-	dir, err := filepath.Abs(WorkerDir)
+	dir, err := filepath.Abs(cmp.Or(w.SpoolDir, WorkerDir))
 	if err != nil {
 		return nil, err
 	}

@@ -27,6 +27,8 @@ type Runner struct {
 	External, Parallel bool
 	// IsLoopback is set if no other machine reaches the server.
 	IsLoopback bool
+	// TemporaryDir, if set, has a script's folders in place of the campaign's. The caller deletes it.
+	TemporaryDir string
 	// Labelled has the examples of the key labels, or is nil.
 	Labelled *labelled.Set
 

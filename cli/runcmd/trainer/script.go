@@ -2,6 +2,7 @@ package trainer
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,7 +27,7 @@ import (
 // RunScript runs the training command on each round that has no model yet, and posts what it leaves. Once ctx ends,
 // it starts no further round, but finishes the one that has begun, unless roundCtx ends too.
 func (t *Runner) RunScript(ctx, roundCtx context.Context, j project.Job) (err error) {
-	dir, err := filepath.Abs(results.Dir(j.Campaign))
+	dir, err := filepath.Abs(cmp.Or(t.TemporaryDir, results.Dir(j.Campaign)))
 	if err != nil {
 		return err
 	}
@@ -157,6 +158,9 @@ func (t *Runner) trainRound(ctx context.Context, j project.Job, round int, datas
 		dataFolder:   folder,
 		modelLine:    j.Campaign,
 		modelVersion: strconv.Itoa(round),
+	}
+	if t.TemporaryDir != "" { // no later run can post these results
+		return outputs.post(ctx, dataset)
 	}
 	if err := outputs.post(ctx, dataset); err != nil {
 		return t.unreadError(err, dir)
