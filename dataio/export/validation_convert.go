@@ -1,7 +1,6 @@
 package export
 
 import (
-	"cmp"
 	"iter"
 	"os"
 	"path"
@@ -96,7 +95,10 @@ func (f *Folder) convertListedClasses(generated []string) error {
 	for i, name := range convertedNames(set) {
 		example := set.Examples[i]
 		dir := filepath.Join(f.Dir, convertedDir, spelled[slices.Index(listed, example.Class)])
-		if err := cmp.Or(os.MkdirAll(dir, 0o777), os.Symlink(set.Path(example.Image), filepath.Join(dir, name))); err != nil {
+		if err := os.MkdirAll(dir, 0o777); err != nil {
+			return err
+		}
+		if err := os.Symlink(set.Path(example.Image), filepath.Join(dir, name)); err != nil {
 			return err
 		}
 	}

@@ -52,7 +52,8 @@ func (s *Set) Companions() (map[string][]string, error) {
 			stem = lastWord.ReplaceAllString(stem, "")
 		}
 		if isStem[stem] {
-			folders := lists.Filter(strings.Split(path.Dir(file), "/"), func(name string) bool { return !leadsToImages[name] })
+			folders := strings.Split(path.Dir(file), "/")
+			folders = slices.DeleteFunc(folders, func(name string) bool { return leadsToImages[name] })
 			kind := folder.Stem(file)[len(stem):] + "/" + folder.Type(file) + "/" + path.Join(folders...)
 			byKind[kind] = append(byKind[kind], file)
 		}

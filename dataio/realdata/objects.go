@@ -73,7 +73,7 @@ func hasLabels(found *folder.Annotations, image folder.Annotated) bool {
 
 // possibleBackgrounds returns the set's images, without the plots and previews that lie outside its image folders.
 func (s *Set) possibleBackgrounds(found *folder.Annotations) map[string]bool {
-	isLabelledOutside := func(image folder.Annotated) bool { return image.Lines != "" && !folder.InImageFolder(image.Image) }
+	isLabelledOutside := func(a folder.Annotated) bool { return a.Lines != "" && !folder.InImageFolder(a.Image) }
 	if slices.ContainsFunc(found.Images, isLabelledOutside) {
 		return lists.Set(s.Images)
 	}
@@ -83,9 +83,10 @@ func (s *Set) possibleBackgrounds(found *folder.Annotations) map[string]bool {
 // excludeOtherTasks leaves out the files that COCO has beside instances_NAME.json, for the same images.
 func (s *Set) excludeOtherTasks() {
 	exists := lists.Set(s.Paths)
+	tasks := []string{"captions_", "person_keypoints_", "panoptic_", "stuff_"}
 	s.exclude(otherTask, func(file string) bool {
 		dir, name := path.Split(file)
-		return slices.ContainsFunc([]string{"captions_", "person_keypoints_", "panoptic_", "stuff_"}, func(task string) bool {
+		return slices.ContainsFunc(tasks, func(task string) bool {
 			return strings.HasPrefix(name, task) && exists[dir+"instances_"+name[len(task):]]
 		})
 	})
@@ -181,7 +182,8 @@ func (s *Set) chooseFormat(first, second *folder.Annotations) (*folder.Annotatio
 
 	for _, image := range s.Images {
 		if !hasAll(objects[0][image], objects[1][image]) || !hasAll(objects[1][image], objects[0][image]) {
-			return nil, folder.Conflictf("its labels may be those of %s or of %s, which differ for %s: move one out of the folder",
+			return nil, folder.Conflictf(
+				"its labels may be those of %s or of %s, which differ for %s: move one out of the folder",
 				describeReading(first), describeReading(second), image)
 		}
 	}
@@ -259,9 +261,9 @@ func (e *Example) loadRecord() error {
 
 	e.ID = record.ID
 	for _, a := range record.Annotations {
-		crowd := fmt.Sprint(a.Crowd)
+		isCrowd := fmt.Sprint(a.Crowd) == "1" || fmt.Sprint(a.Crowd) == "true"
 		if a.Category != "" { // COCO's evaluation skips a category that is not listed
-			e.Objects = append(e.Objects, annotation.Object{Class: a.Category, Box: a.Box, Crowd: crowd == "1" || crowd == "true"})
+			e.Objects = append(e.Objects, annotation.Object{Class: a.Category, Box: a.Box, Crowd: isCrowd})
 		}
 	}
 	return nil

@@ -93,7 +93,8 @@ func (s *Set) Summary() string {
 		}
 	}
 	delete(counts, "")
-	classes := lists.Map(lists.SortedKeys(counts), func(class string) string { return fmt.Sprint(class, " ", counts[class]) })
+	withCount := func(class string) string { return class + " " + humanize.Thousands(counts[class]) }
+	classes := lists.Map(lists.SortedKeys(counts), withCount)
 
 	size := humanize.Count(len(s.Examples), "example")
 	if len(s.Examples) > 0 && imagefile.HasExtension(s.Examples[0].Image) {
