@@ -165,3 +165,14 @@ func TestRunKeepsTheAnswersToItsRequestAfterAnInterruption(t *testing.T) {
 		t.Errorf("the answers count as an edit:\n%s", stderr)
 	}
 }
+
+func TestRunRefusesValidationImagesWithoutLabels(t *testing.T) {
+	t.Parallel()
+	dir := labelledProject(t, "validation: test\nformat: yolo", "true", map[string]string{"test/a.jpg": texturedJPEG(1, 90)})
+
+	code, _, stderr := runProject(t, dir)
+
+	if code == cmdutil.ExitOK || !strings.Contains(stderr, "no labels of objects") || strings.Contains(stderr, "Web UI") {
+		t.Errorf("got the exit code %d, and should stop before any campaign:\n%s", code, stderr)
+	}
+}
