@@ -87,7 +87,8 @@ func (r *reading) writeExamples(ctx context.Context, table *tablefile.TableFile)
 	hasClasses := holdsOutcomes && r.column(table, labelField, predictionField) != ""
 	if columns.FindsLabels || (hasClasses && r.reader.Classes.Numberings != nil) {
 		if err := r.completeClasses(columns.FindsLabels); err != nil {
-			return fmt.Errorf("%w%s", err, humanize.Optional(". If the table has the labels, set %s", r.answersRemedy(table)))
+			remedy := humanize.Optional(". If the table has the labels, set %s", r.answersRemedy(table))
+			return fmt.Errorf("%w%s", err, remedy)
 		}
 	}
 

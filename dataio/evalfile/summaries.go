@@ -265,8 +265,9 @@ func (r *reading) writeSummary(s *summary.Summary, err error) error {
 	r.results.Margins = s.Margins
 	r.results.Add(s.Remarks)
 	if s.IsInterrupted && r.Version == Summaries {
-		r.results.Warnf("Other output interrupts the table. The release that began this experiment misread such tables, " +
-			"so its models may have the figures of another set. If it has trained any, run again with --fresh.")
+		r.results.Warnf("Other output interrupts the table. The release that began this experiment misread " +
+			"such tables, so its models may have the figures of another set. " +
+			"If it has trained any, run again with --fresh.")
 	}
 	if r.results.Origin == "" {
 		r.results.Origin = r.originOf(s)

@@ -47,7 +47,8 @@ func (r *Reader) resumedRows(t Table, lines []string) (rows Table, length int, _
 		if row == nil {
 			name := strings.Join(words[:max(0, slices.IndexFunc(words, isNumber))], " ")
 			if i == length && len(seen) > 0 && r.Classes.hasWord(name) && !seen[name] {
-				return nil, 0, fmt.Errorf("the row of the class %q lacks a figure for each heading; %s", name, damageRemedy)
+				return nil, 0, fmt.Errorf("the row of the class %q lacks a figure for each heading; %s",
+					name, damageRemedy)
 			}
 			if r.beginsTable(line) {
 				break

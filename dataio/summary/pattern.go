@@ -129,7 +129,8 @@ func (r *Reader) ReadPattern(text, pattern string) (*Summary, error) {
 	if isTable {
 		results, unusable := r.printedResults(lines, last.line)
 		if results == nil {
-			return nil, cmp.Or(unusable, fmt.Errorf("no table of results follows line %d, the last with %q", last.line+1, before))
+			return nil, cmp.Or(unusable,
+				fmt.Errorf("no table of results follows line %d, the last with %q", last.line+1, before))
 		}
 
 		next := results[0]

@@ -402,8 +402,8 @@ func (o *OutcomeNames) matchByName(c *FileColumn) (OutputField, bool) {
 // Common words in the names of label and prediction columns. Like loop.OutcomeColumn.Words, they are used only to
 // suggest flags in a remedy.
 var (
-	labelWords      = []string{"label", "target", "true", "truth", "gt", "actual", "expected", "labels", "targets", "gold"}
-	predictionWords = []string{"predicted", "prediction", "pred", "output", "guess", "predictions", "preds", "hat", "yhat"}
+	labelWords      = strings.Fields("label labels target targets true truth gt gold actual expected")
+	predictionWords = strings.Fields("predicted prediction predictions pred preds output guess hat yhat")
 	// classWords suggest a label only if no column has one of the labelWords.
 	classWords = []string{"class", "category", "y"}
 	// scoreWords mark a column that says how sure a prediction is.

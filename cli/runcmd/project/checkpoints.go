@@ -118,7 +118,9 @@ func (c *Checkpoints) Begin(j Job) {
 	campaigns := append(lists.SortedKeys(j.Corrects), j.Campaign)
 	c.started = append(c.started, campaigns...)
 	for name, file := range c.files {
-		hasCampaign := slices.ContainsFunc(campaigns, func(campaign string) bool { return strings.Contains(name, campaign) })
+		hasCampaign := slices.ContainsFunc(campaigns, func(campaign string) bool {
+			return strings.Contains(name, campaign)
+		})
 		hasArmAndSeed := strings.Contains(name, j.Arm) && strings.Contains(name, j.Seed)
 		if j.Resumes && !file.isWritten && (hasArmAndSeed || hasCampaign) {
 			file.writers = append(file.writers, j.Campaign)
