@@ -49,7 +49,7 @@ func (d *Design) CheckDocument() ([]byte, error) {
 	addIf(c.Block != 0, "block", c.Block)
 	addIf(c.QuotaBy != "", "quota_by", c.QuotaBy)
 	addIf(c.Evaluation.Target > 0, "evaluation", map[string]uint64{"target": c.Evaluation.Target})
-	addIf(d.Train != "", "learn_from", d.learnFrom(name))
+	addIf(d.Train != "", "learn_from", d.LearnFrom(name))
 
 	document, err := withoutKeys(d.CampaignFile.Text,
 		"rounds", "first_samples", "search", "make", "until", "tilt_by", "policy", "decide", "deadline", "owner")
