@@ -10,6 +10,13 @@ import (
 	"hone/loop"
 )
 
+func (r *run) newPreview() *preview.Printer {
+	if r.Script.Format == "yolo" || r.Script.Format == "coco" { // only the objects have classes
+		return &preview.Printer{Notef: r.Notef}
+	}
+	return &preview.Printer{ClassFactor: r.ClassFactor(), Notef: r.Notef}
+}
+
 // watchFirstSamples prints the first samples of a campaign that the built-in generator or a fleet generates. Those of
 // the project's own generator are printed by its worker, before their unit is complete.
 func (r *run) watchFirstSamples(ctx context.Context, campaign string) (stop func()) {

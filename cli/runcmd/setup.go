@@ -8,7 +8,6 @@ import (
 
 	"hone/cli/runcmd/campaigns"
 	"hone/cli/runcmd/overlap"
-	"hone/cli/runcmd/preview"
 	"hone/cli/runcmd/project"
 	"hone/cli/runcmd/reuse"
 	"hone/cli/runcmd/services"
@@ -40,7 +39,7 @@ func (r *run) useServer(ctx context.Context) error {
 	r.reuse = reuse.NewCache(r.Project, r.client, r.Notef)
 	r.tests = overlap.NewTests(r.Project, r.WarnOnce)
 	if !r.hosting {
-		r.preview = &preview.Printer{ClassFactor: r.ClassFactor(), Notef: r.Notef}
+		r.preview = r.newPreview()
 	}
 	r.trainer = &trainer.Runner{
 		Project:    r.Project,
