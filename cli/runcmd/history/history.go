@@ -233,5 +233,5 @@ func HasBegun(p *project.Project, sources *project.Sources) bool {
 		return false
 	}
 	last := entries[len(entries)-1]
-	return (last.Store != "" || len(last.Invocations) > 0) && sources.FirstChangedFile(last.Files) == ""
+	return (last.Store != "" || len(last.Invocations) > 0) && sources.Under(last.Terms).FirstChangedFile(last.Files) == ""
 }
