@@ -38,6 +38,7 @@ func (r *run) readLabels(ctx context.Context) error {
 
 	r.trainer.Labelled = set
 	r.showSet("labels", set.Dir, set.Source)
+	r.warnOfEarlierSplits(set.Source)
 	r.Notef("Hone repeats these %s, for %.0f %% of the training data.",
 		humanize.Count(len(set.Examples), "labelled example"), 100*key.Share)
 	if len(set.Examples)+len(set.Source.WithoutClass()) < key.Ask {

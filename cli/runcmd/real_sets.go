@@ -7,6 +7,7 @@ import (
 	"regexp"
 
 	"hone/cli/runcmd/project"
+	"hone/dataio/evalfile"
 	"hone/dataio/export"
 	"hone/dataio/groundtruth"
 	"hone/dataio/realdata"
@@ -71,6 +72,9 @@ func (r *run) showValidation(name string) error {
 		return err
 	}
 	r.showSet("validation", name, set)
+	if set.DeclaredPath == "" { // every release has followed data.yaml
+		r.warnOfEarlierSplits(set)
+	}
 	if r.Script.Format == "imagefolder" && set.Examples != nil && set.Format != realdata.FormatClassFolders {
 		r.Notef("{data}/val_converted has these images in a folder for each class.")
 	}
@@ -99,4 +103,13 @@ func (r *run) showSet(key, name string, set *realdata.Set) {
 func (r *run) noteRealSet(format string, args ...any) {
 	r.realSets = append(r.realSets, fmt.Sprintf(format, args...))
 	r.Notef(format, args...)
+}
+
+// warnOfEarlierSplits warns if a release up to 0.4, which read all splits of a folder, has begun the experiment.
+func (r *run) warnOfEarlierSplits(set *realdata.Set) {
+	version := r.entry.Terms.Reader
+	if set.Split != "" && (version == evalfile.RowsAndLogs || version == evalfile.Summaries) {
+		r.WarnNow(fmt.Sprintf("An earlier release began this experiment, and may have used all splits of %s, "+
+			"rather than %s alone. For a valid verdict, run again with --fresh.", set.Dir, set.Split))
+	}
 }
