@@ -3,7 +3,6 @@ package runcmd
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"hone/cli/runcmd/labelcheck"
 	"hone/dataio/export"
@@ -28,7 +27,7 @@ func (r *run) checkTrainingData(ctx context.Context, campaign string, round int,
 		ClassFactor: folder.ClassFactor,
 		Examples:    folder.Examples(),
 		BlockSizes:  sizes,
-		GetsLines:   strings.Contains(r.Generator, "{lines="),
+		GetsLines:   r.GetsLines(),
 	})
 	for _, problem := range lists.SortedKeys(warnings) {
 		r.WarnOnce(problem, warnings[problem])

@@ -140,6 +140,9 @@ func (p *Project) generatorText() string {
 // edits, so it reads only their values.
 func (p *Project) loops() bool { return placeholder.Parse(p.generatorText()).Loops(&p.Space) }
 
+// GetsLines reports whether the generator's command has {lines=FILE}.
+func (p *Project) GetsLines() bool { return len(placeholder.Parse(p.Generator).LineFiles) > 0 }
+
 // Exists reports whether a file or folder exists.
 func Exists(name string) bool {
 	_, err := os.Stat(name)

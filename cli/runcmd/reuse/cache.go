@@ -12,7 +12,6 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/program/placeholder"
 )
 
 // Cache decides which stored samples a run may use: those whose inputs are unchanged, if a sampleCheck reproduces them.
@@ -47,7 +46,7 @@ func NewCache(p *project.Project, client *api.Client, notef func(format string, 
 func (u *Cache) Open(s *project.Sources, generator Generator, version string, continues bool) (err error) {
 	u.check.generator = generator
 	u.continues = continues
-	u.getsLines = len(placeholder.Parse(u.project.Generator).LineFiles) > 0
+	u.getsLines = u.project.GetsLines()
 	u.findings = map[string]finding{}
 
 	u.settings, err = u.project.DeclaredInputs()
