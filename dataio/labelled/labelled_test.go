@@ -91,9 +91,16 @@ func TestEachLayoutIsRead(t *testing.T) {
 		"the class before the file": {"imagefolder", "2; 1", files{"1.jpg": photo, "2.jpg": photo, "labels.csv": "2,1.jpg,\n1,2.jpg,"}},
 		"Pascal VOC":                {"yolo", "nut{10 5 20 10}", files{"a.jpg": photo, "a.xml": voc}},
 		"masks":                     {"files", "mask.png=m", files{"images/a.jpg": photo, "masks/a.png": "m"}},
-		"a list of texts":           {"files", "text.txt=two words", files{"images/a.jpg": photo, "labels.txt": "images/a.jpg\ttwo words\n"}},
-		"a text for each":           {"files", "text.txt=1 2 3 4 5", files{"a.wav": "sound", "a.gt.txt": "1 2 3 4 5"}},
-		"JSON lines":                {"jsonl", `"a"; "b"`, files{"x.jsonl": "{\"text\": \"a\"}\r\n\r\n{\"text\": \"b\"}"}},
+		"numbered masks": {"files", "mask.png=m; mask.png=n", files{
+			"images/cell_1.jpg": photo, "images/cell_2.jpg": photo, "masks/mask_01.png": "m", "masks/mask_02.png": "n",
+		}},
+		"numbered labels": {"yolo", "nut{10 5 20 10}", files{"img_1.jpg": photo, "img_2.jpg": photo, "gt_img_2.xml": voc}},
+		"the label of a deleted image named like a mask": {"yolo", "nut{10 5 20 10}", files{
+			"a.jpg": photo, "a.xml": voc, "face_7.jpg": photo, "mask_7.xml": voc,
+		}},
+		"a list of texts": {"files", "text.txt=two words", files{"images/a.jpg": photo, "labels.txt": "images/a.jpg\ttwo words\n"}},
+		"a text for each": {"files", "text.txt=1 2 3 4 5", files{"a.wav": "sound", "a.gt.txt": "1 2 3 4 5"}},
+		"JSON lines":      {"jsonl", `"a"; "b"`, files{"x.jsonl": "{\"text\": \"a\"}\r\n\r\n{\"text\": \"b\"}"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := labelsOf(t, c.files.write(t, t.TempDir()), c.format); got != c.want {

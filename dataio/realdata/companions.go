@@ -35,10 +35,11 @@ func (s *Set) KeepMainFiles() {
 }
 
 // Companions returns the unused files that belong to each image. They have its name, which words may follow, as in
-// depth/a.npy, a_mask.png and a.gt.txt.
+// depth/a.npy, a_mask.png and a.gt.txt, or only its number, as in mask_7.png.
 func (s *Set) Companions() (map[string][]string, error) {
 	isImage := lists.Set(s.Images)
 	isStem := lists.Set(lists.Map(s.Images, folder.Stem))
+	numbered := folder.NumberImages(s.Images)
 	leadsToImages := map[string]bool{".": true}
 	for _, image := range s.Images {
 		maps.Copy(leadsToImages, lists.Set(strings.Split(path.Dir(image), "/")))
@@ -51,7 +52,10 @@ func (s *Set) Companions() (map[string][]string, error) {
 		for !isStem[stem] && lastWord.MatchString(stem) {
 			stem = lastWord.ReplaceAllString(stem, "")
 		}
-		if isStem[stem] {
+		if !isStem[stem] {
+			stem = folder.Stem(file)
+		}
+		if isStem[stem] || numbered.StemFor(stem) != "" {
 			folders := strings.Split(path.Dir(file), "/")
 			folders = slices.DeleteFunc(folders, func(name string) bool { return leadsToImages[name] })
 			kind := folder.Stem(file)[len(stem):] + "/" + folder.Type(file) + "/" + path.Join(folders...)

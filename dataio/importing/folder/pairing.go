@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path"
@@ -12,8 +13,8 @@ import (
 	"hone/media/imagefile"
 )
 
-// This file pairs the files of real data. Unlike in a generator's output, their numbers mean nothing: bolt_7.jpg and
-// nut_7.txt are unrelated.
+// This file pairs the files of real data. Unlike in a generator's output, an equal number is not enough: bolt_7.jpg
+// and nut_7.txt are unrelated.
 
 // ErrConflict matches the errors for files that contradict each other, or that can be read in two ways.
 var ErrConflict = errors.New("the files are in conflict")
@@ -54,6 +55,45 @@ var folderKeys = []func(dir string) string{
 	func(string) string { return "" }, // any two
 }
 
+var (
+	letterRun = regexp.MustCompile(`\pL+`)
+	// labelWord matches the words that say only what kind of label a file has.
+	labelWord = regexp.MustCompile(`^(label|mask|gt|seg|segmentation|ann|anno|annotation|box|boxe|bbox|depth|text)s?$`)
+)
+
+// NumberedImages has the stems of images by the numbers in them.
+type NumberedImages map[string][]string
+
+// NumberImages indexes images.
+func NumberImages(images []string) NumberedImages {
+	index := NumberedImages{}
+	for stem := range lists.Set(lists.Map(images, Stem)) {
+		index[numbersOfStem(stem)] = append(index[numbersOfStem(stem)], stem)
+	}
+	return index
+}
+
+func numbersOfStem(stem string) string { return numbersKey(stem + ".txt") }
+
+// StemFor returns img_7 for the stems mask_7 and gt_img_7, which name a kind of label and no other image. It returns ""
+// unless exactly one image fits.
+func (n NumberedImages) StemFor(labelStem string) string {
+	words := letterRun.FindAllString(fold(labelStem), -1)
+	if !slices.ContainsFunc(words, labelWord.MatchString) || !strings.ContainsAny(labelStem, "0123456789") {
+		return ""
+	}
+
+	words = slices.DeleteFunc(words, labelWord.MatchString)
+	fitting := lists.Filter(n[numbersOfStem(labelStem)], func(stem string) bool {
+		isOwn := lists.Set(letterRun.FindAllString(fold(stem), -1))
+		return !slices.ContainsFunc(words, func(w string) bool { return !isOwn[w] })
+	})
+	if len(fitting) != 1 {
+		return ""
+	}
+	return fitting[0]
+}
+
 // PairByName returns the file of each of the search's images that has one. A file has its image's stem, followed by the
 // suffix. Folders that are paired take no part in a looser relation, so the label of a deleted image does not go to an
 // image of another batch.
@@ -61,6 +101,14 @@ func (s *Search) PairByName(files []string, suffix string) (map[string]string, e
 	const exactKeys = 2
 	paired := map[string]string{}
 	images := s.Images
+
+	// Where labels have the names of their images, a left-over mask_7.txt is that of a deleted mask_7.jpg.
+	var numbered NumberedImages
+	isStem := lists.Set(lists.Map(images, Stem))
+	if !slices.ContainsFunc(files, func(file string) bool { return isStem[strings.TrimSuffix(Stem(file), suffix)] }) {
+		numbered = NumberImages(images)
+	}
+
 	for i, folderKey := range folderKeys {
 		keyOf := func(file, stem string) string { return folderKey(path.Join(s.Dir, path.Dir(file))) + "/" + fold(stem) }
 		byKey := map[string][]string{}
@@ -72,6 +120,7 @@ func (s *Search) PairByName(files []string, suffix string) (map[string]string, e
 		var unpaired []string
 		for _, file := range files {
 			stem := strings.TrimSuffix(Stem(file), suffix)
+			stem = cmp.Or(numbered.StemFor(stem), stem)
 			switch found := closestImages(byKey[keyOf(file, stem)], file, stem); {
 			case len(found) == 0:
 				unpaired = append(unpaired, file)
