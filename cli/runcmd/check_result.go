@@ -47,6 +47,7 @@ type setFigure struct {
 // resultsOf summarises a model's outcomes, and warns if they could not give a verdict.
 func (r *run) resultsOf(ctx context.Context, model api.Model, overlapping []string) ([]SetResult, error) {
 	metrics := lists.Map(r.Space.Metrics(), func(m loop.Metric) string { return m.Name })
+	ownSets := []string{model.ModelLine, loop.EvaluationSet(model.ModelLine)}
 	bySet := map[string]SetResult{}
 	for _, metric := range append(metrics, space.CriterionCorrect, loop.MetricLoss) {
 		figures, err := queryRows[setFigure](ctx, r.client, r.Space.Name, model.Sequence, func(schema string) string {
@@ -60,7 +61,7 @@ func (r *run) resultsOf(ctx context.Context, model api.Model, overlapping []stri
 		for _, figure := range figures {
 			set := figure.EvalSet
 			if bySet[set].Metrics == nil {
-				isOwn := slices.Contains([]string{model.ModelLine, loop.EvaluationSet(model.ModelLine)}, humanize.Unversioned(set))
+				isOwn := slices.Contains(ownSets, humanize.Unversioned(set))
 				bySet[set] = SetResult{
 					EvalSet:  set,
 					HeldOut:  !isOwn && !r.LearnsFrom(set) && !slices.Contains(overlapping, set),

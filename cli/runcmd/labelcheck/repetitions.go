@@ -63,7 +63,8 @@ func labelsOf(example *export.Example) map[string]string {
 		labels[textKind] = fmt.Sprint(texts)
 	}
 	if len(example.Objects) > 0 { // without their classes, which may come from a factor
-		labels["boxes"] = fmt.Sprint(lists.Map(example.Objects, func(o annotation.Object) annotation.Box { return o.Box }))
+		boxes := lists.Map(example.Objects, func(o annotation.Object) annotation.Box { return o.Box })
+		labels["boxes"] = fmt.Sprint(boxes)
 	}
 	for _, kind := range []string{"boxes", "keypoints", "masks"} {
 		if digest, exists := example.LabelFiles[kind]; exists {

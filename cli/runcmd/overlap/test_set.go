@@ -57,7 +57,9 @@ func textFingerprint(text string) loop.Digest { return sha256.Sum256([]byte(text
 
 // readRows adds the rows of tables, and a row for each text file. It reads the other files after an error.
 func (s *testSet) readRows(ctx context.Context, files []string) (failure error) {
-	files = lists.Filter(files, func(file string) bool { return tableFile.MatchString(file) || textFile.MatchString(file) })
+	files = lists.Filter(files, func(file string) bool {
+		return tableFile.MatchString(file) || textFile.MatchString(file)
+	})
 
 	var documents []textrows.Row
 	var documentNames []string
