@@ -25,6 +25,8 @@ const (
 	// A figure is near another within a quarter of that, but at least minChanceMargin and at most maxChanceMargin.
 	minChanceMargin = 0.01
 	maxChanceMargin = 0.06
+	// Two figures that differ by maxChanceGap are not both near chance.
+	maxChanceGap = 0.1
 )
 
 // labelCounts is the row of the query label_counts.
@@ -60,7 +62,7 @@ func (r *Result) ChanceWarning(ctx context.Context, quotaBy string) (string, err
 	}
 
 	best := max(r.Accuracy, r.Control)
-	reason := chanceReason(best, labels, levels)
+	reason := chanceReason(best, math.Abs(r.Gain), labels, levels)
 	if reason == "" {
 		return "", nil
 	}
@@ -69,10 +71,15 @@ func (r *Result) ChanceWarning(ctx context.Context, quotaBy string) (string, err
 		"that the training is long enough.", FormatValue(r.Metric, best), reason), nil
 }
 
-// chanceReason says why a figure needs no learning, or returns "". levels is the number of the class factor's.
-func chanceReason(figure float64, labels labelCounts, levels int) string {
+// chanceReason says why the better of two figures needs no learning, or returns "". gap is their difference, and levels
+// counts those of the class factor.
+func chanceReason(figure, gap float64, labels labelCounts, levels int) string {
 	if figure > 1 { // a percentage
 		figure /= 100
+		gap /= 100
+	}
+	if gap >= maxChanceGap {
+		return ""
 	}
 
 	classes := labels.Classes

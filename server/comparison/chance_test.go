@@ -20,7 +20,10 @@ func TestAFigureIsNearChanceIfItNeedsNoLearning(t *testing.T) {
 		{"unknown classes", 0.5, labelCounts{}, 0, false},
 		{"nothing right", 0.002, labelCounts{}, 0, true},
 	} {
-		if reason := chanceReason(c.figure, c.labels, c.levels); (reason != "") != c.want {
+		if reason := chanceReason(c.figure, max(0.1, c.figure), c.labels, c.levels); reason != "" {
+			t.Errorf("%s, far from the other arm: got the reason %q", c.name, reason)
+		}
+		if reason := chanceReason(c.figure, 0, c.labels, c.levels); (reason != "") != c.want {
 			t.Errorf("%s: got the reason %q", c.name, reason)
 		}
 	}
