@@ -91,7 +91,7 @@ func (r *run) warnOfNoVerdict(results []SetResult) {
 		return hasMetric && result.HeldOut
 	}
 	if !slices.ContainsFunc(results, givesVerdict) {
-		r.Warnf("A verdict needs %q on a held-out set, which these results lack. See docs/verdicts.md.", metric)
+		r.Warnf("A verdict needs %q on a held-out set, and these results have no such set. See docs/verdicts.md.", metric)
 	}
 }
 

@@ -30,6 +30,8 @@ func TestOnlyLabelsThatRestartWithEachBlockAreReported(t *testing.T) {
 		{"a list for each language", 5, func(block, position int) int { return block%3*100 + position }, true},
 		{"the same lines in another order", 5, func(block, position int) int { return (block + position) % 5 }, true},
 		{"the first line in each call", 1, func(int, int) int { return 0 }, true},
+		{"two samples of each line", 8, func(_, position int) int { return position / 2 }, true},
+		{"five random classes", 20, func(int, int) int { return random.IntN(5) }, false},
 		{"a list that continues", 5, func(block, position int) int { return 5*block + position }, false},
 		{"a factor", 5, func(block, _ int) int { return block % 4 }, false},
 		{"three classes in turn", 5, func(_, position int) int { return position % 3 }, false},

@@ -24,6 +24,8 @@ const (
 	minRepeated = 8
 	// minVariety is the share of distinct labels above which a block cannot be said to have exhausted them.
 	minVariety = 0.75
+	// manyLabels makes a block varied even if it has several samples of each.
+	manyLabels = 4
 	// minRepeatingShare is the share of the overlapping blocks that must be whole repetitions.
 	minRepeatingShare = 0.9
 )
@@ -145,7 +147,7 @@ func repeats(block, original []uint64) bool {
 	for _, label := range original {
 		surplus[label]++
 	}
-	isVaried := float64(len(surplus)) > minVariety*float64(len(original))
+	isVaried := len(surplus) >= manyLabels || float64(len(surplus)) > minVariety*float64(len(original))
 
 	for _, label := range block {
 		surplus[label]--

@@ -63,6 +63,9 @@ func (k *Checker) Load(ctx context.Context, folder, dataset string, trainingPath
 		err = visitDataset(ctx, k.client, dataset, k.steering.addSample)
 	}
 
+	if k.IsScript {
+		k.tests.loadNamed(ctx, k.folders)
+	}
 	k.validation = k.tests.mediaOf(ctx, k.Script.Validation)
 	if overlap := k.validation.describeOverlap(k.steering); overlap != "" {
 		k.notef("Warning: images under validation also steer the samples, and so are not held out (%s). "+

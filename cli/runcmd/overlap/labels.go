@@ -24,7 +24,7 @@ var ErrTrainsOnTest = errors.New("examples that would be trained on are also tes
 
 var (
 	evaluationFolder = regexp.MustCompile(`(?i)(^|[^a-z])(test(ing)?|val(id|idation)?|held.?out)([^a-z]|$)`)
-	trainingTable    = regexp.MustCompile(`(?i)(^|[/._-])train(ing)?([._-][^/]*)?\.(jsonl?|ndjson|[ct]sv|parquet)$`)
+	trainingTable    = regexp.MustCompile(`(?i)(^|[/._-])train(ing)?([._-][^/]*)?\.(jsonl?|ndjson|[ct]sv|parquet|txt)$`)
 )
 
 const (

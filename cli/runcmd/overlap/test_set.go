@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 
 	"hone/cli/runcmd/textrows"
@@ -19,8 +20,11 @@ import (
 // This file reads the examples under validation and ground_truth, and finds their copies in training data.
 
 var (
-	tableFile = regexp.MustCompile(`(?i)\.(jsonl|ndjson|json|csv|tsv|parquet|arrow|xlsx)(\.gz|\.zst)?$`)
-	textFile  = regexp.MustCompile(`(?i)\.(txt|md|json)$`)
+	tableFile     = regexp.MustCompile(`(?i)\.(jsonl|ndjson|json|csv|tsv|parquet|arrow|xlsx)(\.gz|\.zst)?$`)
+	textFile      = regexp.MustCompile(`(?i)\.(txt|md|json)$`)
+	documentation = regexp.MustCompile(`(?i)(^|/)(readme|licen[cs]e)[^/]*$`)
+	// splitFile matches a file that has a whole split.
+	splitFile = regexp.MustCompile(`(?i)(^|/)(test|val|valid|validation|dev|eval)\.\w+$`)
 	soundFile = regexp.MustCompile(`(?i)\.(wav|flac|mp3|ogg|opus|m4a)$`)
 )
 
@@ -61,6 +65,7 @@ func (s *testSet) readRows(ctx context.Context, files []string) (failure error) 
 		return tableFile.MatchString(file) || textFile.MatchString(file)
 	})
 
+	files = slices.DeleteFunc(files, documentation.MatchString)
 	var documents []textrows.Row
 	var documentNames []string
 	for _, file := range files {
@@ -72,7 +77,7 @@ func (s *testSet) readRows(ctx context.Context, files []string) (failure error) 
 		}
 
 		nameRow := func(i int) string { return fmt.Sprintf("row %d of %s", i+1, file) }
-		isOneOfMany := len(files) > 1
+		isOneOfMany := len(files) > 1 && !splitFile.MatchString(file)
 		isRecord := isOneOfMany && strings.HasPrefix(text, "{") && len(text) <= maxRecordBytes
 		switch {
 		case tableFile.MatchString(file) && !isRecord:
@@ -83,7 +88,7 @@ func (s *testSet) readRows(ctx context.Context, files []string) (failure error) 
 			documents = append(documents, textrows.Texts(text))
 			documentNames = append(documentNames, file)
 		default:
-			s.addRows(lists.Map(strings.Split(text, "\n"), textsOf), nameRow)
+			s.addRows(lists.Map(strings.Split(text, "\n"), cellsOf), nameRow)
 		}
 	}
 
@@ -92,6 +97,15 @@ func (s *testSet) readRows(ctx context.Context, files []string) (failure error) 
 }
 
 func textsOf(text string) textrows.Row { return textrows.Texts(text) }
+
+// cellsOf reads a line whose text may be followed or preceded by a tab and its label.
+func cellsOf(line string) textrows.Row {
+	cells := map[string]any{}
+	for i, cell := range strings.Split(line, "\t") {
+		cells[fmt.Sprint(i)] = cell
+	}
+	return textrows.Texts(cells)
+}
 
 func readTable(ctx context.Context, path string) ([]textrows.Row, error) {
 	table, err := tablefile.OpenTableFile(ctx, path, tablefile.ReadOptions{})

@@ -15,6 +15,7 @@ import (
 	"hone/cli/runcmd/textrows"
 	"hone/dataio/export"
 	"hone/dataio/labelled"
+	"hone/internal/filetree"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -27,6 +28,8 @@ type Tests struct {
 
 	once sync.Once
 	sets []*testSet
+	// named has the folders such as test that only the training command names. Their use is unknown.
+	named []*testSet
 	// sizes has those of the images. A sample of another size is no copy, and is not decoded.
 	sizes map[image.Point]bool
 
@@ -48,6 +51,18 @@ func (t *Tests) load(ctx context.Context) []*testSet {
 		}
 	})
 	return t.sets
+}
+
+// loadNamed reads those of a training job's paths that have a name such as test. It must precede the first training.
+func (t *Tests) loadNamed(ctx context.Context, paths []string) {
+	t.named = nil
+	for _, path := range lists.Filter(paths, evaluationFolder.MatchString) {
+		isKnown := func(set *testSet) bool { return filetree.IsWithin(path, filepath.Clean(set.path)) }
+		isData := filetree.IsDir(path) || tableFile.MatchString(path)
+		if isData && !slices.ContainsFunc(t.load(ctx), isKnown) {
+			t.named = append(t.named, t.readSet(ctx, path))
+		}
+	}
 }
 
 func (t *Tests) readSet(ctx context.Context, path string) *testSet {
@@ -83,7 +98,7 @@ func sizeOf(path string) image.Point {
 // CheckData compares a campaign's {data} with the evaluation data. A copy among the real examples is an error. One among
 // the samples causes a warning, and [Checker.OverlappingSets] then reports its set.
 func (t *Tests) CheckData(ctx context.Context, campaign string, examples iter.Seq[export.Example]) error {
-	if len(t.load(ctx)) == 0 {
+	if len(t.load(ctx))+len(t.named) == 0 {
 		return nil
 	}
 
@@ -110,12 +125,18 @@ func (t *Tests) CheckData(ctx context.Context, campaign string, examples iter.Se
 		byIsReal[media[i].IsReal][digest] = media[i].Key
 	}
 
+	for _, set := range t.named {
+		if description := t.describeCopies(set, byIsReal[false]); description != "" {
+			t.warn("copied "+set.path, fmt.Sprintf("The samples include examples of %s (%s). If the training job tests on "+
+				"them, the verdict is invalid: remove them from what the generator reads.", set.path, description))
+		}
+	}
 	t.copied.Store(campaign, t.copiedSets(byIsReal[false]))
 	return t.refuseCopies(byIsReal[true])
 }
 
 func (t *Tests) hasRows() bool {
-	return slices.ContainsFunc(t.sets, func(set *testSet) bool { return len(set.rows) > 0 })
+	return slices.ContainsFunc(slices.Concat(t.sets, t.named), func(set *testSet) bool { return len(set.rows) > 0 })
 }
 
 // fingerprintOf returns that of an example's main file, or zero if it cannot be a copy.

@@ -58,6 +58,7 @@ func TestATestRowIsRecognisedByItsOwnTextInAnyTable(t *testing.T) {
 	for file, content := range map[string]string{
 		"test.csv":        "text,name,topic\n" + lines(longText+",n%[1]d,fees"),
 		"test.txt":        lines(longText),
+		"real/test.txt":   lines(longText + "\tfees"),
 		"real/test.jsonl": lines(`{"text": "` + longText + `", "id": "n%[1]d", "topic": "fees"}`),
 		"chat.jsonl":      lines(`{"messages": [{"content": "` + instruction + `"}, {"content": "` + longText + `"}]}`),
 		"test.json":       "[" + lines(`{"text": "`+longText+`"},`) + `{"text": "x"}]`,
@@ -65,6 +66,7 @@ func TestATestRowIsRecognisedByItsOwnTextInAnyTable(t *testing.T) {
 		foldertest.EnterEmptyProject(t)
 		foldertest.AppendTo(t, file, content)
 		foldertest.AppendTo(t, "real/train.jsonl", lines(`{"text": "another question %d"}`))
+		foldertest.AppendTo(t, "real/README.md", "The data")
 		validation, _, _ := strings.Cut(file, "/")
 
 		if got := judge(t, validation, rows("  how"+longText[3:]+"\n", 1)...); got != "not held out" {
@@ -108,5 +110,37 @@ func TestACopiedFileIsAnErrorOnlyAmongTheRealExamples(t *testing.T) {
 				t.Errorf("%s: got %q, want %q", kind, got, want)
 			}
 		}
+	}
+}
+
+func TestSharedTokensAndStockAnswersAreNoCopies(t *testing.T) {
+	foldertest.EnterEmptyProject(t)
+	for i := range 40 {
+		foldertest.AppendTo(t, "test.jsonl", fmt.Sprintf(`{"words": ["block", "card%d"], "answer": "`+longText+`"}`+"\n", i, i%30))
+	}
+
+	for verb, want := range map[string]string{"order": "held out", "block": "not held out"} {
+		samples := lists.Tabulate(40, func(i int) export.Example {
+			row := map[string]any{"words": []any{verb, fmt.Sprint("card", i)}, "answer": fmt.Sprintf(longText, i)}
+			return export.Example{Key: "sample", Row: row}
+		})
+		if got := judge(t, "test.jsonl", samples...); got != want {
+			t.Errorf("%s: got %q, want %q", verb, got, want)
+		}
+	}
+}
+
+func TestCopiesFromATestFolderThatOnlyTheCommandNamesCauseAWarning(t *testing.T) {
+	foldertest.EnterEmptyProject(t)
+	writeImage(t, "real/test/a/0.png", 1, png.BestCompression)
+	writeImage(t, "copy.png", 1, png.NoCompression)
+	var got string
+	tests := NewTests(new(project.Project), func(_, warning string) { got = warning })
+	tests.loadNamed(t.Context(), []string{"real/test"})
+
+	err := tests.CheckData(t.Context(), "model", slices.Values([]export.Example{{Key: "sample", Files: []string{"copy.png"}}}))
+
+	if err != nil || !strings.Contains(got, "examples of real/test") {
+		t.Errorf("got the warning %q, and %v", got, err)
 	}
 }

@@ -3,7 +3,9 @@ package textrows
 
 import (
 	"encoding/json"
+	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -12,7 +14,7 @@ import (
 type Row map[string]string
 
 // metadataKey matches the keys whose values name a row or its class.
-var metadataKey = regexp.MustCompile(`(?i)(^|[._ -])(id|uid|uuid|guid|idx|label|class|category)$`)
+var metadataKey = regexp.MustCompile(`(?i)(^|[._ -])(id|uid|uuid|guid|idx|labels?|class|category|intent|tags?)$`)
 
 // Texts returns the strings in a decoded JSON value, in lower case and with single spaces. It omits numbers, IDs and
 // classes. A string that is itself JSON, as a list in a table's cell is, counts by its parts.
@@ -31,6 +33,10 @@ func (r Row) add(path string, value any) {
 			}
 		}
 	case []any:
+		if !slices.ContainsFunc(value, isNoToken) {
+			r.add(path, fmt.Sprintln(value...)) // with spaces between them
+			return
+		}
 		for i, item := range value {
 			r.add(path+"."+strconv.Itoa(i), item)
 		}
@@ -45,7 +51,15 @@ func (r Row) add(path string, value any) {
 	}
 }
 
+// isNoToken is false for the words into which a text has been split.
+func isNoToken(item any) bool {
+	text, isText := item.(string)
+	return !isText || len(strings.Fields(text)) > 1
+}
+
 const (
+	// minVariety is the share of the best column's variety below which a column has classes or stock answers.
+	minVariety = 0.9
 	// A text that occurs more often than both limits allow is a label or an instruction.
 	maxOccurrences = 3
 	maxShareOfRows = 0.05
@@ -84,7 +98,7 @@ func Identifying(rows []Row) [][]string {
 
 		var texts []string
 		for column, text := range row {
-			if 2*variety(column) > best && occurrences[text] <= limit {
+			if variety(column) > minVariety*best && occurrences[text] <= limit {
 				texts = append(texts, text)
 			}
 		}
