@@ -84,6 +84,7 @@ type AssetSource interface {
 func OpenGenerator(ctx context.Context, o Options) (*Generator, error) {
 	o.isGenerator = true
 	g := &Generator{}
+	command := o.Command
 	var err error
 	g.script, o.Command, err = parseScript(o.Command)
 	if err != nil {
@@ -101,7 +102,7 @@ func OpenGenerator(ctx context.Context, o Options) (*Generator, error) {
 	}
 	if g.script != nil {
 		g.script.log = g.pool.o.Logger
-		g.script.project, err = isolation.Open(g.pool.scratch.dir, g.script.notify)
+		g.script.project, err = isolation.Open(g.pool.scratch.dir, command, g.script.notify)
 	}
 	if err != nil {
 		return nil, errors.Join(err, g.Close())
@@ -110,7 +111,12 @@ func OpenGenerator(ctx context.Context, o Options) (*Generator, error) {
 }
 
 // Close stops all processes and waits until they are gone.
-func (g *Generator) Close() error { return g.pool.close() }
+func (g *Generator) Close() error {
+	if g.script != nil && g.script.project != nil {
+		defer g.script.project.Close()
+	}
+	return g.pool.close()
+}
 
 // Describe returns the generator's name in campaigns, with the version and determinism that it declares.
 func (g *Generator) Describe() loop.Generator {

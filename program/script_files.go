@@ -18,6 +18,7 @@ import (
 	"hone/loop"
 	"hone/media/annotation"
 	"hone/program/decline"
+	"hone/program/isolation"
 )
 
 // This file finds the files that a [script] has written, and names them as the members of samples. A row is a sample's
@@ -178,7 +179,7 @@ func exitError(status, output string, values map[string]any) error {
 
 	words := strings.FieldsFunc(lastLine, func(r rune) bool { return strings.ContainsRune(` '"=:,\`, r) })
 	texts := asText(values)
-	hint := ""
+	hint := humanize.Optional("; %s", isolation.Remedy(wholeLine))
 	if existingFolder.MatchString(wholeLine) {
 		hint = "; if the generator refuses an existing folder, pass {dir}/out"
 	}

@@ -24,7 +24,8 @@ func (s *script) reportBlock(b *blockOutput) {
 
 	if count := b.call.count; len(b.Samples) > count {
 		s.notify("surplus", fmt.Sprintf("A call for %s wrote %d. The surplus is left out, such as %s. "+
-			"If several images are one sample, add {image=PATTERN} to the command, for the main one.",
+			"If several images are one sample, add {image=PATTERN} to the command, for the main one. "+
+			"If the command also copies earlier samples, let the generator write into {dir}.",
 			humanize.Count(count, "sample"), len(b.Samples), quoted(b.Samples[count].Main)))
 	}
 }

@@ -114,6 +114,6 @@ func writeCheckResult(w io.Writer, result *CheckResult) {
 	for _, warning := range result.Warnings {
 		cmdutil.NewParagraph(w, "Warning: "+warning)
 	}
-	cmdutil.NewParagraph(w, fmt.Sprintf("The check ran on %s, and kept nothing. To run the project, omit --check.",
+	cmdutil.NewParagraph(w, fmt.Sprintf("The check ran on %s, and left no experiment. To run the project, omit --check.",
 		humanize.Count(result.Generated, "sample")))
 }

@@ -76,6 +76,9 @@ func HaveEqualContent(a, b string) bool {
 	if firstErr != nil || secondErr != nil {
 		return false
 	}
+	if os.SameFile(first, second) {
+		return first.Mode().IsRegular()
+	}
 	return first.Size() == second.Size() && CommonPrefix(a, b) == first.Size()
 }
 

@@ -26,6 +26,7 @@ const (
 type Originals struct {
 	mu         sync.Mutex
 	byStamp    map[filetree.Stamp][]string
+	isVisited  map[string]bool
 	nextSearch time.Time
 }
 
@@ -73,19 +74,20 @@ func (o *Originals) search(candidates []string) {
 	if started.After(o.nextSearch) {
 		o.byStamp = map[filetree.Stamp][]string{}
 		root, _ := os.Getwd() // without it, no file has an original
-		o.add(root, map[string]bool{})
+		o.isVisited = map[string]bool{}
+		o.add(root)
 		if elapsed := time.Since(started); elapsed > quickSearch {
 			o.nextSearch = time.Now().Add(searchPause * elapsed)
 		}
 	}
 
 	for _, path := range candidates {
-		o.add(path, map[string]bool{})
+		o.add(path)
 	}
 }
 
 // add indexes a file or a folder. It follows links, and leaves out the folders that Hone deletes.
-func (o *Originals) add(path string, isVisited map[string]bool) {
+func (o *Originals) add(path string) {
 	info, err := os.Stat(path)
 	if err != nil || len(o.byStamp) >= maxIndexed {
 		return
@@ -102,12 +104,12 @@ func (o *Originals) add(path string, isVisited map[string]bool) {
 	name := filepath.Base(dir)
 	isTemporary := strings.HasPrefix(name, ScratchPrefix) || filetree.Exists(dir+markSuffix)
 	isSystem := dir == "/proc" || dir == "/sys"
-	if isVisited[dir] || isTemporary || isSystem || name == Dir || name == ".hone" {
+	if o.isVisited[dir] || isTemporary || isSystem || name == Dir || name == ".hone" {
 		return
 	}
-	isVisited[dir] = true
+	o.isVisited[dir] = true
 	for _, entry := range filetree.Entries(dir) {
-		o.add(filepath.Join(dir, entry.Name()), isVisited)
+		o.add(filepath.Join(dir, entry.Name()))
 	}
 }
 

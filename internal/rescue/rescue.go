@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -21,8 +22,9 @@ const Dir = "hone-kept"
 const markSuffix = ".hone-created"
 
 // Mark records that a folder has no files of the user yet. It returns the time by the file system's clock.
-func Mark(dir string) (time.Time, error) {
-	if err := os.WriteFile(dir+markSuffix, []byte("\n"), 0o640); err != nil {
+// sources are files and folders outside the working directory that may have originals.
+func Mark(dir string, sources ...string) (time.Time, error) {
+	if err := os.WriteFile(dir+markSuffix, []byte(strings.Join(sources, "\x00")+"\x00"), 0o640); err != nil {
 		return time.Time{}, err
 	}
 	info, err := os.Stat(dir + markSuffix)
@@ -115,7 +117,7 @@ func Below(dir string) map[string]string {
 // Folder keeps the foreign files of a marked folder. It returns a message for the user, or "".
 func Folder(dir string) (message string, _ error) { return keepForeign(dir, false /* withOthers */) }
 
-// Sweep is like [Folder] for all marked folders below dir, whose commands were interrupted. It also keeps the files
+// Sweep is like [Folder] for all marked folders below dir, whose commands were interrupted. It also keeps newer files
 // beside the foreign ones, which may be the user's files that the command has appended to.
 func Sweep(dir string) (messages []string, _ error) {
 	for path := range filetree.Walk(dir) {
@@ -143,11 +145,13 @@ func keepForeign(dir string, withOthers bool) (message string, _ error) {
 	}
 
 	files := Below(dir)
-	foreign := new(Originals).Foreign(files, mark.ModTime())
+	sources, _ := os.ReadFile(dir + markSuffix) // without them, more files are kept
+	foreign := new(Originals).Foreign(files, mark.ModTime(), strings.Split(string(sources), "\x00")...)
 	if len(foreign) > 0 {
-		if !withOthers {
-			files = foreign
-		}
+		maps.DeleteFunc(files, func(name, path string) bool {
+			isNewer := filetree.StampAt(path).Modified >= mark.ModTime().UnixNano()
+			return foreign[name] == "" && (!withOthers || !isNewer)
+		})
 		kept, err := Keep(files)
 		if err != nil {
 			return "", err

@@ -2,15 +2,16 @@ package isolation
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"hone/internal/filetree"
+	"hone/internal/lists"
 	"hone/internal/rescue"
 	"hone/program/edit"
 	"hone/program/placeholder"
@@ -42,7 +43,7 @@ type Exit struct {
 }
 
 // maxAttempts bounds the attempts of a call that finds further earlier files each time.
-const maxAttempts = 6
+const maxAttempts = 8
 
 // attempt is one execution of a call.
 type attempt struct {
@@ -53,8 +54,10 @@ type attempt struct {
 	layout  *layout
 	started time.Time
 	// copy is nil unless the method has one.
-	copy         *projectCopy
-	editedStamps map[filetree.Stamp]bool
+	copy    *projectCopy
+	overlay *overlay
+	// base is that of the copy, or else of the overlay.
+	base string
 	// unread is the error for an edited file that the call has ignored.
 	unread error
 	// delivered maps the relative names of the files in {dir} to their paths.
@@ -65,8 +68,11 @@ type attempt struct {
 	foreign map[string]string
 	heldIn  string
 	// mayBeInputs has the paths that were hidden after this attempt, if it has succeeded and moved none into {dir}.
-	mayBeInputs []string
+	// inputNames has the names of their earlier files.
+	mayBeInputs, inputNames []string
 }
+
+func (e *Exit) mentions(text string) bool { return strings.Contains(e.Output, text) }
 
 // viewDir has the view of the call's current attempt.
 func (c *Call) viewDir() string { return c.Dir + ".view" }
@@ -104,66 +110,81 @@ func (p *Project) Run(c *Call) error {
 		"have the command copy the files that it needs. %s", guide)
 }
 
-// execute makes a view, runs the call in it, and finds its changes.
-func (p *Project) execute(c *Call, m method) (_ *attempt, err error) {
-	a := &attempt{Call: c, method: m, layout: p.layoutFor(c), changes: changes{written: map[string]string{}}}
+// execute runs the call in a new view, and finds its changes.
+func (p *Project) execute(c *Call, m method) (*attempt, error) {
 	if err := cmp.Or(p.stopped(), c.createFolders()); err != nil {
 		return nil, err
 	}
-
-	// Only a copy can make a path private that no overlay covers.
-	isUncovered := func(path string) bool {
-		return !m.overlay || !p.isInRoots(path) || slices.Contains(p.roots, path) || covers(a.layout.shared, path)
+	a := &attempt{
+		Call:    c,
+		changes: changes{written: map[string]string{}},
+		method:  m,
+		layout:  p.layoutFor(c),
+		overlay: &overlay{dir: c.viewDir(), roots: p.roots},
 	}
-	a.method.copy = m.copy || slices.ContainsFunc(a.layout.privatePaths(), isUncovered)
-
-	layers := &overlay{dir: c.viewDir(), roots: p.roots}
-	base := layers.base()
-	workDir := p.root
-	if a.method.copy {
-		base = filepath.Join(c.viewDir(), "copy")
-		workDir = base + p.root
-		a.copy, err = p.takeCopy(base, a.layout, m.overlay)
-	}
-
-	command := "/bin/sh -ec " + placeholder.Quote("cd "+placeholder.Quote(workDir)+"; "+c.Script)
-	if err == nil && m.overlay {
-		command = layers.wrap(workDir, c.Script)
-		err = layers.prepare(a.layout)
-	}
+	command, err := p.prepareView(a)
 	if err != nil {
 		return nil, err
 	}
 
-	a.editedStamps = map[filetree.Stamp]bool{}
-	for path := range a.layout.edited {
-		a.editedStamps[filetree.StampAt(base+path)] = true
-	}
-	watched := p.watch(a)
-	a.started, err = rescue.Mark(c.Dir)
-	if err != nil {
-		return nil, err
-	}
 	a.Exit, err = c.Execute(command)
 
 	if m.overlay {
-		layers.addChanges(&a.changes, a.layout)
+		a.overlay.addChanges(&a.changes, a.layout)
+	}
+	if m.overlay && err == nil {
+		p.collectSpares(a)
 	}
 	if a.copy != nil {
 		a.copy.addChanges(&a.changes, a.layout)
 	}
 	a.delivered = rescue.Below(c.Dir)
 	a.delivery = newContentIndex(a.delivered)
-	if err != nil {
-		p.publishLogs(a) // they may show why the call hangs
-		return nil, errors.Join(err, p.stopAt(p.checkOriginals(a, watched)))
+	a.foreign = p.findForeign(a)
+	if len(a.foreign) == 0 {
+		rescue.Unmark(a.base)
 	}
 
-	if !a.HasFailed && len(a.delivered) > 0 {
-		a.unread = p.checkRead(base, a.layout)
+	harm := p.stopAt(p.checkOriginals(a))
+	if err != nil {
+		p.publishLogs(a) // they may show why the call hangs
+	} else if !a.HasFailed && len(a.delivered) > 0 {
+		a.unread = p.checkRead(a.base, a.layout)
 	}
-	a.foreign = p.findForeign(a)
-	return a, p.stopAt(p.checkOriginals(a, watched))
+	return a, cmp.Or(err, harm)
+}
+
+// prepareView makes an attempt's view, and returns the shell command that runs the call in it.
+func (p *Project) prepareView(a *attempt) (command string, err error) {
+	// Only a copy can make a path private that no overlay covers.
+	isUncovered := func(path string) bool {
+		return !a.method.overlay || !p.isInRoots(filepath.Dir(path)) || covers(a.layout.shared, path)
+	}
+	a.method.copy = a.method.copy || slices.ContainsFunc(a.layout.privatePaths(), isUncovered)
+
+	a.base = a.overlay.base()
+	workDir := p.root
+	if a.method.copy {
+		a.base = filepath.Join(a.viewDir(), "copy")
+		workDir = a.base + p.root
+	}
+
+	// A command may also move the user's files into the view.
+	sources := slices.Concat(a.Assets, p.roots)
+	_, viewErr := rescue.Mark(a.base, sources...)
+	a.started, err = rescue.Mark(a.Dir, sources...)
+	if err == nil && a.method.copy {
+		a.copy, err = p.takeCopy(a.base, a.layout, a.method.overlay)
+	}
+	if err := cmp.Or(viewErr, err); err != nil {
+		return "", err
+	}
+
+	if !a.method.overlay {
+		return "/bin/sh -ec " + placeholder.Quote("cd "+placeholder.Quote(workDir)+"; "+a.Script), nil
+	}
+	p.placeSpares(a.overlay.base(), a.layout)
+	return a.overlay.wrap(workDir, a.Script), a.overlay.prepare(a.layout)
 }
 
 func (c *Call) createFolders() error {
@@ -186,13 +207,14 @@ func (p *Project) review(a, previous *attempt) (next method, isFinal bool, _ err
 	}
 
 	switch {
-	case a.HasFailed && len(previous.mayBeInputs) > 0:
+	case a.HasFailed && slices.ContainsFunc(previous.inputNames, a.mentions):
 		p.showAgain(previous.mayBeInputs)
 		return a.method, false, nil
 	case p.hideEarlierOutput(a), mayHaveMoved:
 		return a.method, false, nil
-	case p.mayNeedCopy(a):
-		return method{copy: true, overlay: len(p.overwritten(a)) > 0 || crossDevice.MatchString(a.Output)}, false, nil
+	}
+	if other, mayWork := p.otherMethod(a); mayWork {
+		return other, false, nil
 	}
 
 	hasSucceeded := !a.HasFailed && a.unread == nil
@@ -205,15 +227,42 @@ func (p *Project) review(a, previous *attempt) (next method, isFinal bool, _ err
 	return a.method, true, nil
 }
 
-// crossDevice matches the error of renaming or linking a file from one mount to another.
-var crossDevice = regexp.MustCompile(`(?i)cross-device|EXDEV|(errno|os error) 18\b`)
+// mountError matches the errors of renaming or linking a file from one mount to another, and of removing a mount.
+var mountError = regexp.MustCompile(`(?i)cross-device|EXDEV|(errno|os error) 18\b|resource busy`)
 
-// mayNeedCopy reports whether the overlay may be the cause of a failure. It is a mount of its own, other processes such
-// as Docker's daemon do not see its edits, and a user namespace denies privileges.
-func (p *Project) mayNeedCopy(a *attempt) bool {
-	if !a.method.overlay || a.method.copy || p.copyFailsToo {
-		return false
+// otherMethod returns the method to try if the overlay may be the cause of a failure. It is a mount of its own, other
+// processes such as Docker's daemon do not see its edits, and a user namespace denies privileges.
+func (p *Project) otherMethod(a *attempt) (_ method, mayWork bool) {
+	if !a.method.overlay || p.copyFailsToo {
+		return a.method, false
 	}
-	mayLackPrivileges := needsUserNamespace && !p.hasSucceeded
-	return a.unread != nil || (a.HasFailed && (mayLackPrivileges || crossDevice.MatchString(a.Output)))
+	hasMountError := a.HasFailed && mountError.MatchString(a.Output)
+	isHarmless := len(p.overwritten(a)) == 0 && len(a.removed) == 0 && len(p.hidden) == 0
+
+	if !a.method.copy {
+		mayLackPrivileges := a.HasFailed && needsUserNamespace && !p.hasSucceeded
+		return method{copy: true, overlay: hasMountError || !isHarmless}, hasMountError || mayLackPrivileges || a.unread != nil
+	}
+
+	// The call has tried to rename files that it has written through a link of the copy, or by an absolute path.
+	for dir := range p.plan.tooLarge {
+		isWritten := func(path string) bool { return filetree.IsWithin(path, dir) }
+		if hasMountError && !covers(a.layout.hidden, dir) && slices.ContainsFunc(lists.SortedKeys(a.written), isWritten) {
+			p.hide(dir)
+			mayWork = true
+		}
+	}
+	if mayWork {
+		return a.method, true
+	}
+	return method{copy: true}, hasMountError && isHarmless
+}
+
+// Remedy returns advice for a command's error that its isolation may have caused, or "".
+func Remedy(output string) string {
+	if !mountError.MatchString(output) {
+		return ""
+	}
+	return "if Hone's protection of your files is the cause, move your earlier files out of the generator's folder, or " +
+		"use a relative path"
 }

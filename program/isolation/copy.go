@@ -24,6 +24,8 @@ type projectCopy struct {
 	// base is within the folder of the call that uses the copy, and otherwise equals idleBase.
 	base, idleBase string
 	entries        map[string]copyEntry
+	// copiedAt has the modification time of each file that the last call has written, before that call.
+	copiedAt map[string]int64
 }
 
 // copyEntry describes a folder, a link or a copied file.
@@ -40,8 +42,10 @@ func (p *Project) takeCopy(base string, l *layout, isGuarded bool) (*projectCopy
 	if p.plan == nil {
 		p.plan = p.planCopy(l)
 	}
+	var backupErr error
 	if !isGuarded {
 		p.noteTooLarge()
+		backupErr = p.backUpLinked()
 	}
 	wanted := p.copyEntries(l)
 
@@ -56,7 +60,7 @@ func (p *Project) takeCopy(base string, l *layout, isGuarded bool) (*projectCopy
 	p.mu.Unlock()
 
 	c.base = base
-	if err := cmp.Or(os.MkdirAll(c.idleBase, 0o700), os.Rename(c.idleBase, base)); err != nil {
+	if err := cmp.Or(backupErr, os.MkdirAll(c.idleBase, 0o700), os.Rename(c.idleBase, base)); err != nil {
 		return nil, err
 	}
 	if err := c.update(wanted); err != nil {
@@ -193,6 +197,7 @@ var changedEntry = copyEntry{isFolder: true, target: "changed"}
 
 // addChanges compares the copy with its entries, and marks those that the next call needs again.
 func (c *projectCopy) addChanges(found *changes, l *layout) {
+	c.copiedAt = map[string]int64{}
 	present := make(map[string]copyEntry, len(c.entries))
 	for own, entry := range filetree.Walk(c.base) {
 		path := strings.TrimPrefix(own, c.base)
@@ -203,6 +208,7 @@ func (c *projectCopy) addChanges(found *changes, l *layout) {
 			present[path] = before
 		default:
 			present[path] = changedEntry
+			c.copiedAt[path] = before.own.Modified
 			found.addWritten(c.base, path, entry, l)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"hone/internal/filetree"
 	"hone/internal/humanize"
@@ -17,32 +18,40 @@ import (
 // backedUpFiles is the number of files of each linked folder whose content is saved before the first call.
 const backedUpFiles = 256
 
-// backupDir has the linked files as they were before the attempt.
-func (a *attempt) backupDir() string { return filepath.Join(a.viewDir(), "backup") }
+// checkPause is the time between two checks of the linked files, as a multiple of the time that one takes.
+const checkPause = 20
 
-// watch backs up the files that a copy has only as links, and returns their stamps. They are too many for every call,
-// so it returns nil once a call has succeeded.
-func (p *Project) watch(a *attempt) map[string]filetree.Stamp {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if a.copy == nil || a.method.overlay || p.hasSucceeded {
+// linkedFiles are the files that a copy has only as links.
+type linkedFiles struct {
+	backupDir string
+	stamps    map[string]filetree.Stamp
+	nextCheck time.Time
+}
+
+// backUpLinked backs up the linked files before the first call that can reach them.
+func (p *Project) backUpLinked() error {
+	if p.linked != nil {
 		return nil
 	}
 
-	stamps := map[string]filetree.Stamp{}
+	l := &linkedFiles{backupDir: filepath.Join(p.scratch, "backup"), stamps: map[string]filetree.Stamp{}}
 	for linked := range p.plan.tooLarge {
-		limit := len(stamps) + maxSurveyed
+		limit := len(l.stamps) + maxSurveyed
 		for path, entry := range filetree.Walk(linked) {
-			if len(stamps) == limit {
+			if len(l.stamps) == limit {
 				break
 			}
 			if entry.Type().IsRegular() {
-				stamps[path] = filetree.StampAt(path)
+				l.stamps[path] = filetree.StampAt(path)
 			}
 		}
 	}
-	backUp(a.backupDir(), stamps)
-	return stamps
+	p.linked = l
+	backUp(l.backupDir, l.stamps)
+
+	// With the mark, a file that has lost its original since the last check outlives the scratch folder.
+	_, err := rescue.Mark(l.backupDir, lists.SortedKeys(p.plan.tooLarge)...)
+	return err
 }
 
 // backUp saves files below dir, as far as that is cheap and possible. A hard link survives the deletion of its file, but
@@ -69,40 +78,65 @@ func backUp(dir string, stamps map[string]filetree.Stamp) {
 	}
 }
 
-// checkOriginals returns an error if a call in a copy has changed the user's own files. watched is the result of watch.
-func (p *Project) checkOriginals(a *attempt, watched map[string]filetree.Stamp) error {
+// changedOriginals maps the user's files that have changed during an attempt to their earlier content, or to "".
+func (p *Project) changedOriginals(a *attempt) map[string]string {
+	hasChanged := func(path string, before filetree.Stamp) bool {
+		isUsers := p.published[path] == nil && !isLog(path) && !isBytecode(path) && before.Modified < p.opened.UnixNano()
+		return isUsers && filetree.StampAt(path) != before
+	}
+
+	changed := map[string]string{}
+	for path, entry := range a.copy.entries {
+		isFile := entry.original != filetree.Stamp{}
+		if isFile && hasChanged(path, entry.original) && !isExtensionOf(path, a.copy.base+path) {
+			changed[path] = a.copy.base + path
+		}
+	}
+
+	started := time.Now()
+	if p.hasSucceeded && started.Before(p.linked.nextCheck) {
+		return changed
+	}
+	for path, before := range p.linked.stamps {
+		if !hasChanged(path, before) {
+			continue
+		}
+		changed[path] = ""
+		if backup := p.linked.backupDir + path; filetree.StampAt(backup) == before {
+			changed[path] = backup
+		}
+		delete(p.linked.stamps, path)
+	}
+	p.linked.nextCheck = time.Now().Add(checkPause * time.Since(started))
+	return changed
+}
+
+// checkOriginals keeps the earlier content of the user's files that have changed during a call in a copy. It returns an
+// error if the call is the likely cause, and not the user or a trainer.
+func (p *Project) checkOriginals(a *attempt) error {
 	if a.copy == nil || a.method.overlay {
 		return nil
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	hasChanged := func(path string, before filetree.Stamp) bool {
-		return p.published[path] == nil && !isLog(path) && !isBytecode(path) && filetree.StampAt(path) != before
-	}
-	changed := lists.Filter(lists.SortedKeys(watched), func(path string) bool { return hasChanged(path, watched[path]) })
-	isHarm := len(changed) > 0
-	earlier := map[string]string{}
-	for _, path := range changed {
-		if backup := a.backupDir() + path; filetree.StampAt(backup) == watched[path] {
-			earlier[p.keptName(path)] = backup
-		}
+	backups := p.changedOriginals(a)
+	changed := lists.SortedKeys(backups)
+	if len(changed) == 0 {
+		return nil
 	}
 
-	// The copy still has the earlier content of the other files. The user or a trainer may have changed those too, so
-	// only one that is now in {dir} proves the call to be the cause.
-	isDelivered := lists.Set(lists.Map(lists.SortedKeys(a.delivered), filepath.Base))
-	for path, entry := range a.copy.entries {
-		isFile := entry.original != filetree.Stamp{}
-		if isFile && hasChanged(path, entry.original) && !isExtensionOf(path, a.copy.base+path) {
-			changed = append(changed, path)
-			earlier[p.keptName(path)] = a.copy.base + path
-			isMoved := !filetree.Exists(path) && isDelivered[filepath.Base(path)]
-			isHarm = isHarm || isMoved || len(a.delivery.copiesOf(path)) > 0
+	isHarm := false
+	isSampleType := lists.Set(lists.Map(lists.SortedKeys(a.delivered), filepath.Ext))
+	earlier := map[string]string{}
+	for path, backup := range backups {
+		isRemovedSample := !filetree.Exists(path) && isSampleType[filepath.Ext(path)]
+		isDelivered := len(a.delivery.copiesOf(path)) > 0
+		isLinkedAtFirstCall := !p.hasSucceeded && covers(p.plan.tooLarge, path)
+		isHarm = isHarm || isRemovedSample || isDelivered || isLinkedAtFirstCall
+		if backup != "" {
+			earlier[p.keptName(path)] = backup
 		}
-	}
-	if !isHarm && (len(changed) == 0 || watched == nil) {
-		return nil
 	}
 
 	whereKept := ""
@@ -111,11 +145,15 @@ func (p *Project) checkOriginals(a *attempt, watched map[string]filetree.Stamp) 
 		if err != nil {
 			return err
 		}
-		whereKept = fmt.Sprintf(" The earlier content of %s is kept in %s.", humanize.Count(len(earlier), "file"), kept)
+		for _, backup := range earlier {
+			_ = os.Remove(backup) // so that it is not kept twice
+		}
+		whereKept = fmt.Sprintf(" The earlier content of %s is kept below %s.",
+			humanize.Count(len(earlier), "file"), filepath.Dir(kept))
 	}
 
 	if !isHarm {
-		p.notify("changed", fmt.Sprintf("%s changed during a call of the generator.%s", p.describe(changed...), whereKept))
+		p.notify("changed "+filepath.Dir(changed[0]), fmt.Sprintf("%s changed during a call of the generator.%s", p.describe(changed...), whereKept))
 		return nil
 	}
 	return fmt.Errorf("the command has changed %s of the project, by an absolute path or in a part that is too large to "+

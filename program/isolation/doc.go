@@ -6,17 +6,19 @@
 //   - survey.go: the folders that are isolated, and those that are not
 //   - call.go: the attempts of a call
 //   - view.go: what a view has, and what a call has changed in it
-//   - overlay.go: a view by a copy-on-write mount, on Linux
+//   - overlay.go, spare.go: a view by a copy-on-write mount, on Linux
 //   - copy.go, copy_plan.go, copy_check.go: a view by a copy that calls reuse, on any system
 //   - earlier.go, content.go: finding and hiding an earlier output of the generator
-//   - publish.go: the changes that reach the project: new files, and lines of logs
+//   - publish.go, record.go: the changes that reach the project: new files, and lines of logs
 //   - harm.go: files that a call has moved in from outside its view
 //
 // # Terms
 //
-// The project is the working directory. The roots are the project and the folders to which its links lead. A shared
-// path, such as a virtual environment, is not isolated. A hidden path is missing from the views, or empty if it is a
-// folder. A call delivers the files that it leaves in {dir}. Paths are absolute, and name the user's file; a view has
+// The project is the working directory. The roots are the project, the folders to which its links lead, and those
+// that the command names. A shared path, such as a virtual environment, is not isolated. A hidden path is missing
+// from the views, or empty if it is a folder.
+//
+// A call delivers the files that it leaves in {dir}. Paths are absolute, and name the user's file; a view has
 // its own version at the same path below a base folder.
 //
 // # Failure modes

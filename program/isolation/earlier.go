@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
+	"regexp"
 	"slices"
 
 	"hone/internal/filetree"
@@ -15,6 +16,9 @@ import (
 
 // maxKeptFolders is the most subfolders that a hidden folder keeps, for a generator that does not create them.
 const maxKeptFolders = 256
+
+// maxInputs is the most hidden files that are shown again, because the repeated call fails and names one of them.
+const maxInputs = 3
 
 // hideEarlierOutput hides the files that an attempt has removed, or has delivered with its own. It reports whether
 // there are any.
@@ -32,7 +36,7 @@ func (p *Project) hideEarlierOutput(a *attempt) bool {
 	hasMoved := slices.ContainsFunc(lists.SortedKeys(earlier), a.deliversFileOf)
 
 	made, copied := a.copiedFiles()
-	for _, path := range copied {
+	for _, path := range append(copied, a.convertedFiles(made)...) {
 		if !covers(p.inputs, path) {
 			earlier[path] = true
 		}
@@ -42,17 +46,20 @@ func (p *Project) hideEarlierOutput(a *attempt) bool {
 	}
 
 	isUsers := slices.ContainsFunc(lists.SortedKeys(earlier), func(path string) bool { return p.published[path] == nil })
+	names := lists.Map(lists.SortedKeys(earlier), filepath.Base)
 	p.addWholeFolders(earlier, made)
 	paths := outermost(earlier)
 	for _, path := range paths {
 		p.hide(path)
 	}
-	if !hasMoved && !a.HasFailed {
+	if !hasMoved && !a.HasFailed && len(names) <= maxInputs {
+		a.inputNames = names
 		a.mayBeInputs = paths
 	}
 	if isUsers {
 		p.notify("earlier", fmt.Sprintf("The generator's command moves, copies or deletes files that were there before "+
-			"the call: %s. They remain unchanged, and the calls no longer see them.", p.describe(paths...)))
+			"the call: %s. They remain unchanged, and the calls no longer see them. If they are many, move them "+
+			"elsewhere for a faster start.", p.describe(paths...)))
 	}
 	return true
 }
@@ -134,6 +141,49 @@ func (a *attempt) copiedFiles() (made pathSet, earlier []string) {
 		}
 	}
 	return made, earlier
+}
+
+var number = regexp.MustCompile(`[0-9a-f-]*\d[0-9a-f-]*`)
+
+// seriesOf is the same for the files of a folder whose names differ only in their numbers.
+func seriesOf(path string) string {
+	return filepath.Join(filepath.Dir(path), number.ReplaceAllString(filepath.Base(path), "0"))
+}
+
+// convertedFiles returns the earlier files of each series that the attempt has written to, if {dir} has a file for each
+// member of that series, and not only for the new ones. It adds the new ones to made.
+func (a *attempt) convertedFiles(made pathSet) (earlier []string) {
+	countByType := map[string]int{}
+	for name := range a.delivered {
+		countByType[filepath.Dir(name)+"/"+filepath.Ext(name)]++
+	}
+	isDeliveredCount := lists.Set(lists.SortedValues(countByType))
+
+	written := map[string][]string{}
+	for path := range a.written {
+		if !a.layout.isPrivate(path) && !isLog(path) && number.MatchString(filepath.Base(path)) {
+			written[seriesOf(path)] = append(written[seriesOf(path)], path)
+		}
+	}
+
+	for series, paths := range written {
+		if isDeliveredCount[len(paths)] {
+			continue
+		}
+
+		var others []string
+		for _, entry := range filetree.Entries(filepath.Dir(series)) {
+			path := filepath.Join(filepath.Dir(series), entry.Name())
+			if a.written[path] == "" && !a.layout.isPrivate(path) && seriesOf(path) == series {
+				others = append(others, path)
+			}
+		}
+		if isDeliveredCount[len(paths)+len(others)] {
+			earlier = append(earlier, others...)
+			maps.Copy(made, lists.Set(paths))
+		}
+	}
+	return earlier
 }
 
 // withoutCommonEnd removes the last elements that two paths share, as far as target stays within dir.

@@ -27,16 +27,9 @@ func (p *Project) stopAt(err error) error {
 	return p.harm
 }
 
-// foreignKind says how a command treats older files from outside its view. A moved file looks like a copy that has kept
-// its time, so the call is repeated: only a copy arrives a second time.
-type foreignKind int
-
-const (
-	untested foreignKind = iota
-	copied
-	// varying means that the repeated call has brought other files. They may be copies, but are all kept.
-	varying
-)
+// A moved file looks like a copy that has kept its time, so the call is repeated: only a copy arrives a second time.
+// After maxForeignTests repetitions, further such files are kept without a test.
+const maxForeignTests = 8
 
 // keptName returns the name under which a file of the project is kept.
 func (p *Project) keptName(path string) string {
@@ -56,12 +49,10 @@ func (p *Project) files(a *attempt) map[string]string {
 func (p *Project) findForeign(a *attempt) map[string]string {
 	suspects := p.files(a)
 	p.mu.Lock()
-	maps.DeleteFunc(suspects, func(name, _ string) bool { return p.foreignTypes[filepath.Ext(name)] == copied })
+	maps.DeleteFunc(suspects, func(_, path string) bool { return p.isCopiedIn[filetree.StampAt(path)] })
 	p.mu.Unlock()
 
-	// The call may have renamed an edited file, which is older than the call too.
-	maps.DeleteFunc(suspects, func(_, path string) bool { return a.editedStamps[filetree.StampAt(path)] })
-	return p.originals.Foreign(suspects, a.started, slices.Concat(a.Assets, a.removed)...)
+	return p.originals.Foreign(suspects, a.started, slices.Concat(a.Assets, p.roots, a.removed)...)
 }
 
 // reviewForeign keeps the foreign files that may have been moved. It reports whether the call must be repeated to tell.
@@ -72,21 +63,20 @@ func (p *Project) reviewForeign(a, previous *attempt) (mustRepeat bool, _ error)
 		}
 	}
 
-	kinds := lists.Map(lists.SortedKeys(a.foreign), func(name string) foreignKind {
-		return p.foreignTypes[filepath.Ext(name)]
-	})
-	if slices.Contains(kinds, untested) {
+	maps.DeleteFunc(a.foreign, func(_, path string) bool { return p.isCopiedIn[filetree.StampAt(path)] })
+	if len(a.foreign) == 0 {
+		return false, nil
+	}
+	if p.foreignTests < maxForeignTests {
+		p.foreignTests++
 		a.heldIn = a.Dir + ".held"
 		return true, rescue.Hold(a.heldIn, p.files(a), a.started)
-	}
-	if !slices.Contains(kinds, varying) {
-		return false, nil
 	}
 
 	kept, err := rescue.Keep(a.foreign)
 	p.notify("foreign", fmt.Sprintf("The generator's command puts older files from outside the project into {dir}, such "+
-		"as %s. They may be your only copies, so they are kept in %s. If it copies them, have it drop their times, "+
-		"as cp and shutil.copy do.", humanize.Printable(lists.SortedKeys(a.foreign)[0]), filepath.Dir(kept)))
+		"as %s. They may be your only copies, so they are kept in %s. If it copies them, link their folder into the "+
+		"project, or drop their times, as cp and shutil.copy do.", humanize.Printable(lists.SortedKeys(a.foreign)[0]), filepath.Dir(kept)))
 	return false, err
 }
 
@@ -94,13 +84,12 @@ func (p *Project) reviewForeign(a, previous *attempt) (mustRepeat bool, _ error)
 func (p *Project) compareForeign(a, previous *attempt) error {
 	held := rescue.Below(previous.heldIn)
 	names := lists.SortedKeys(previous.foreign)
-	again := newContentIndex(a.foreign)
+	again := newContentIndex(p.files(a))
 	missing := lists.Filter(names, func(name string) bool { return len(again.copiesOf(held[name])) == 0 })
 
-	kind := copied
 	var kept string
 	if len(missing) > 0 {
-		kind = varying
+		p.foreignTests = maxForeignTests // the command chooses at random, or consumes a folder
 		var err error
 		kept, err = rescue.Keep(held)
 		if err != nil {
@@ -111,11 +100,12 @@ func (p *Project) compareForeign(a, previous *attempt) error {
 
 	if len(a.foreign) < len(names) && len(missing) > 0 {
 		return fmt.Errorf("the command has moved %s from a folder that Hone cannot isolate, such as %s. They are kept in "+
-			"%s: move them back, and let the generator write into {dir}, or into a new folder of the project. %s",
+			"%s, beside the call's new files, which may have replaced some. Move them back, and let the generator write "+
+			"into {dir}, or into a new folder of the project. %s",
 			humanize.Count(len(missing), "older file"), humanize.Printable(missing[0]), kept, guide)
 	}
 	for _, name := range names {
-		p.foreignTypes[filepath.Ext(name)] = kind
+		p.isCopiedIn[filetree.StampAt(held[name])] = len(missing) == 0
 	}
 	return filetree.RemoveAll(previous.heldIn)
 }

@@ -69,7 +69,7 @@ func newFixture(t *testing.T, files map[string]string) *fixture {
 
 	f := &fixture{}
 	var err error
-	f.Project, err = Open(scratch, func(topic, warning string) { f.notices.LoadOrStore(topic, warning) })
+	f.Project, err = Open(scratch, "cd ../tool", func(topic, warning string) { f.notices.LoadOrStore(topic, warning) })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -150,7 +150,7 @@ func TestNoCommandChangesOrDeliversTheUsersFilesC42(t *testing.T) {
 		`tar -C "$O" -cf - . | tar -C "$D" -xf -`,
 		`i=0; for f in "$O"/*/*; do i=$((i+1)); cp "$f" "$D/$i"; done`,
 		`for f in "$O"/*/*; do ln "$f" "$D"; done`,
-		`mv "$O" done && mv done/* "$D"`,
+		`mv "$O" done && mv done/* "$D" && rmdir done`,
 	}
 	preparations := []string{`:`, `rm -rf "$O"/*`, `echo $N > assets/a.txt`, `rm assets/a.txt || :`, `echo $N >> notes.txt`}
 
@@ -160,7 +160,7 @@ func TestNoCommandChangesOrDeliversTheUsersFilesC42(t *testing.T) {
 			pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
 
 			files := map[string]string{"assets/a.txt": strings.Repeat("asset", 20_000), "notes.txt": "notes\n"}
-			out := pick("out", "data sets/v1", ".out", "linked")
+			out := pick("out", "data sets/v1", ".out", "linked", "../tool/out")
 			stored := out
 			if out == "linked" {
 				stored = pick("../elsewhere", "store")
@@ -314,7 +314,9 @@ func TestLargeAssetsAreNotCopied(t *testing.T) {
 		f.expect(t, `head -c 4 assets/scene.bin > "$D/a"`, "huge")
 
 		for name, path := range rescue.Below(f.scratch) {
-			if filetree.StampAt(path).Size > 1<<20 {
+			info, _ := os.Stat(path)
+			original, _ := os.Stat("assets/scene.bin")
+			if info.Size() > 1<<20 && !os.SameFile(info, original) {
 				t.Errorf("%s is a copy", name)
 			}
 		}
@@ -361,4 +363,94 @@ func TestAnInputThatTheCommandDeletesStaysVisible(t *testing.T) {
 
 		expectFiles(t, files)
 	})
+}
+
+func TestACopyFromOutsideDoesNotExcuseALaterMoveC42(t *testing.T) {
+	f := newFixture(t, map[string]string{"../background.png": "background", "../out/old.png": "old"})
+	f.expect(t, `cp -p ../background.png "$D"`, "background")
+
+	if _, err := f.run(`cp -p ../background.png "$D"; mv ../out/* "$D" || :`); err == nil {
+		t.Error("the calls continue")
+	}
+	expectFiles(t, map[string]string{"hone-kept/1/old.png": "old"})
+}
+
+func TestASweepKeepsWhatAKilledCallHasMovedIntoItsViewC42(t *testing.T) {
+	withEachMethod(t, func(t *testing.T, _ bool) {
+		f := newFixture(t, map[string]string{"../out/old.png": "old", "script.py": "script"})
+
+		f.Run(&Call{Script: "mv ../out/old.png .", Dir: f.scratch + "/out", Execute: func(command string) (Exit, error) {
+			exec.Command("/bin/sh", "-c", command).Run()
+			rescue.Sweep(f.scratch) // as the next run would, if this one ended here
+			return Exit{}, os.ErrClosed
+		}})
+
+		if got := lists.SortedValues(contentsOf(rescue.Dir)); !slices.Equal(got, []string{"old"}) {
+			t.Errorf("kept %q", got)
+		}
+	})
+}
+
+func TestWithoutAnOverlayALaterDeletionIsKeptTooC42(t *testing.T) {
+	t.Setenv(Variable, "copy")
+	f := newFixture(t, map[string]string{"out/old.png": "old"})
+	f.expect(t, `printf new > "$D/a.png"`, "new")
+
+	if _, err := f.run(`rm -r "$P/out"; printf new > "$D/a.png"`); err == nil {
+		t.Error("the calls continue")
+	}
+	expectFiles(t, map[string]string{"hone-kept/1/project/out/old.png": "old"})
+}
+
+func TestEarlierSamplesThatAScriptConvertsAreHidden(t *testing.T) {
+	withEachMethod(t, func(t *testing.T, _ bool) {
+		f := newFixture(t, map[string]string{"out/0.ppm": "old", "out/1.ppm": "old", "out/2.ppm": "old"})
+
+		f.expect(t, `cd out; printf new > 0.ppm; for f in *; do tr a-z A-Z < $f > "$D/$f.png"; done`, "NEW")
+	})
+}
+
+func TestConcurrentCallsThatCreateALogLoseNoLine(t *testing.T) {
+	withEachMethod(t, func(t *testing.T, _ bool) {
+		f := newFixture(t, nil)
+
+		f.Run(&Call{Script: "seq 3 >> a.log", Dir: f.scratch + "/out", Execute: func(command string) (Exit, error) {
+			err := exec.Command("/bin/sh", "-c", command).Run()
+			f.expect(t, "seq 2 >> a.log; seq 300000 > /dev/null", "") // outlasts a tick of the file system's clock
+			return Exit{}, err
+		}})
+
+		expectFiles(t, map[string]string{"a.log": "1\n2\n1\n2\n3\n"})
+	})
+}
+
+func TestALargeFileThatIsOnlyOpenedForWritingIsCopiedOnce(t *testing.T) {
+	withEachMethod(t, func(t *testing.T, hasOverlay bool) {
+		files := map[string]string{"assets.db": strings.Repeat("a", minSpareBytes)}
+		f := newFixture(t, files)
+
+		for range 3 {
+			f.expect(t, `head -c 1 <> assets.db > "$D/a"`, "a")
+		}
+		spares := len(f.spares[f.locate("assets.db")])
+		f.expect(t, `printf b 1<> assets.db`, "")
+		f.expect(t, `head -c 1 assets.db > "$D/a"`, "a")
+
+		expectFiles(t, files)
+		if hasOverlay && spares != 1 {
+			t.Errorf("there are %d copies", spares)
+		}
+	})
+}
+
+func TestTheNextRunMayChangeWhatCallsHaveMade(t *testing.T) {
+	f := newFixture(t, nil)
+	f.expect(t, `mkdir -p work/frames; printf 1 > work/counter`, "")
+	f.Close()
+
+	f.scratch = t.TempDir()
+	f.Project, _ = Open(f.scratch, "", func(_, warning string) { t.Error(warning) })
+	f.expect(t, `test -d work/frames; printf 2 > work/counter`, "")
+
+	expectFiles(t, map[string]string{"work/counter": "2"})
 }

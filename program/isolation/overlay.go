@@ -41,24 +41,24 @@ type overlay struct {
 func (o *overlay) base() string { return filepath.Join(o.dir, "upper") }
 
 // canMount tries an overlay.
-func (p *Project) canMount() bool {
+func (p *Project) canMount(roots ...string) bool {
 	// An overlay would not show the file systems that are mounted below its root.
 	mounts, err := os.ReadFile("/proc/self/mounts")
 	hasMounts := func(root string) bool { return strings.Contains(string(mounts), " "+mountEscaper.Replace(root)+"/") }
-	if err != nil || slices.ContainsFunc(p.roots, hasMounts) {
+	if err != nil || slices.ContainsFunc(roots, hasMounts) {
 		return false
 	}
 
-	o := &overlay{dir: filepath.Join(p.scratch, "probe"), roots: p.roots}
+	o := &overlay{dir: filepath.Join(p.scratch, "probe"), roots: roots}
 	defer filetree.RemoveAll(o.dir)
-	probe := &layout{shared: p.shared, hidden: map[string]bool{p.locate(".hone-probe"): true}}
+	probe := &layout{shared: p.shared, hidden: map[string]bool{roots[0] + "/.hone-probe": true}}
 	if o.prepare(probe) != nil {
 		return false
 	}
 
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	return child.Command(ctx, "/bin/sh", "-c", o.wrap(p.root, "rmdir .hone-probe")).Run() == nil
+	return child.Command(ctx, "/bin/sh", "-c", o.wrap(roots[0], "rmdir .hone-probe")).Run() == nil
 }
 
 // prepare writes the upper layer and the table of mounts.

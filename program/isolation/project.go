@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"time"
 
 	"hone/internal/filetree"
 	"hone/internal/humanize"
@@ -28,6 +29,7 @@ type Project struct {
 	root, scratch string
 	notify        func(topic, warning string)
 	roots         []string
+	opened        time.Time
 	originals     rescue.Originals
 
 	// mu guards the fields below, and the publishing of files.
@@ -41,11 +43,15 @@ type Project struct {
 	published map[string]*publishedFile
 	// wasRead has the edited files that some call has read.
 	wasRead pathSet
-	// foreignTypes says, by extension, why older files from outside the project do not stop the calls.
-	foreignTypes map[string]foreignKind
+	// isCopiedIn has the older files from outside the view that the command is known to copy. foreignTests counts the
+	// calls that were repeated to learn that.
+	isCopiedIn   map[filetree.Stamp]bool
+	foreignTests int
 
 	plan       *copyPlan // nil before the first copy
 	idleCopies []*projectCopy
+	linked     *linkedFiles // nil before the first call without an overlay
+	spares     map[string][]string
 	copyCount  int
 
 	hasSucceeded bool
@@ -55,22 +61,24 @@ type Project struct {
 	harm error
 }
 
-// Open surveys the working directory, and chooses the method. The caller deletes scratch after the last call. notify
-// shows a warning to the user, once for each topic.
-func Open(scratch string, notify func(topic, warning string)) (*Project, error) {
+// Open surveys the working directory and the folders that a command names, and chooses the method. The caller deletes
+// scratch after the last call. notify shows a warning to the user, once for each topic.
+func Open(scratch, command string, notify func(topic, warning string)) (*Project, error) {
 	root, err := os.Getwd()
 	if err != nil {
 		return nil, err
 	}
 	p := &Project{
-		root:         resolve(root),
-		scratch:      resolve(scratch),
-		notify:       notify,
-		hidden:       map[string]bool{},
-		inputs:       pathSet{},
-		published:    map[string]*publishedFile{},
-		wasRead:      pathSet{},
-		foreignTypes: map[string]foreignKind{},
+		root:       resolve(root),
+		scratch:    resolve(scratch),
+		notify:     notify,
+		hidden:     map[string]bool{},
+		inputs:     pathSet{},
+		published:  map[string]*publishedFile{},
+		wasRead:    pathSet{},
+		isCopiedIn: map[filetree.Stamp]bool{},
+		spares:     map[string][]string{},
+		opened:     time.Now(),
 	}
 
 	choice := os.Getenv(Variable)
@@ -78,11 +86,19 @@ func Open(scratch string, notify func(topic, warning string)) (*Project, error) 
 		return nil, fmt.Errorf("%s is %q: set it to copy or off, or unset it", Variable, choice)
 	}
 
-	p.roots, p.shared = survey(p.root, p.scratch)
-	if choice != "off" && p.root != "/" { // a service that starts in / has no project
-		p.method.overlay = choice == "" && p.canMount()
-		p.method.copy = !p.method.overlay
+	p.readRecord()
+	p.roots, p.shared = survey(p.root, p.scratch, namedFolders(p.root, command))
+	if choice == "off" || p.root == "/" { // a service that starts in / has no project
+		return p, nil
 	}
+
+	// Another root may be on a file system that allows no overlay, which must not cost the project its own.
+	p.method.overlay = choice == "" && p.canMount(p.roots...)
+	if choice == "" && !p.method.overlay && len(p.roots) > 1 && p.canMount(p.root) {
+		p.roots = lists.Filter(p.roots, func(root string) bool { return p.canMount(root) })
+		p.method.overlay = true
+	}
+	p.method.copy = !p.method.overlay
 	return p, nil
 }
 

@@ -20,12 +20,12 @@ import (
 type publishedFile struct {
 	// stamp shows whether the user has changed the file since. It is zero for a log of the user.
 	stamp filetree.Stamp
-	// sizes are its latest sizes while calls have only appended to it. A concurrent call has begun with one of them.
-	sizes []int64
+	// versions are its latest stamps while calls have only appended to it. A concurrent call has begun with one of them.
+	versions []filetree.Stamp
 }
 
-// maxSizes exceeds the number of calls that end while another one runs.
-const maxSizes = 1024
+// maxVersions exceeds the number of calls that end while another one runs.
+const maxVersions = 1024
 
 func isLog(path string) bool { return filepath.Ext(path) == ".log" }
 
@@ -51,7 +51,7 @@ func (p *Project) overwritten(a *attempt) []string {
 		if a.layout.isPrivate(path) || p.mayChange(path, a) {
 			return false
 		}
-		isLonger := isLog(path) && p.appendedFrom(path, a.written[path]) >= 0
+		isLonger := isLog(path) && p.appendedFrom(path, a) >= 0
 		return !isLonger && !filetree.HaveEqualContent(path, a.written[path])
 	})
 }
@@ -72,6 +72,11 @@ func (p *Project) publish(a *attempt) {
 	for _, path := range lists.Filter(a.removed, isPublic) {
 		p.removePublished(path, a)
 	}
+	for _, dir := range lists.Filter(a.folders, isPublic) {
+		if os.Mkdir(dir, 0o777) == nil {
+			p.published[dir] = &publishedFile{}
+		}
+	}
 
 	for path := range a.written {
 		dir := filepath.Dir(path)
@@ -89,7 +94,7 @@ func (p *Project) publish(a *attempt) {
 	if len(discarded) > 0 {
 		p.notify("discarded", fmt.Sprintf("The generator writes %s. Each call has its own version, and your files remain "+
 			"unchanged. If that folder has earlier samples, move them elsewhere, so that the command cannot take them "+
-			"for new ones. %s", p.describe(discarded...), guide))
+			"for new ones. %s", p.describe(discarded...), sharingAdvice))
 	}
 }
 
@@ -117,11 +122,13 @@ func (p *Project) removePublished(removed string, a *attempt) {
 func (p *Project) publishFile(path string, a *attempt) error {
 	own := a.written[path]
 	mayChange := p.mayChange(path, a)
-	file := cmp.Or(p.published[path], &publishedFile{sizes: []int64{filetree.StampAt(path).Size}})
-	offset := p.appendedFrom(path, own)
+	file := cmp.Or(p.published[path], &publishedFile{versions: []filetree.Stamp{filetree.StampAt(path)}})
+	offset := p.appendedFrom(path, a)
 
 	var err error
 	switch {
+	case isLock(path) && p.shared[path]: // another call may hold it
+		return nil
 	case offset >= 0 && (mayChange || isLog(path)):
 		err = appendFrom(own, offset, path)
 
@@ -130,12 +137,12 @@ func (p *Project) publishFile(path string, a *attempt) error {
 			p.shared[path] = true
 		}
 	case mayChange:
-		file.sizes = nil
+		file.versions = nil
 		if isLog(path) { // a concurrent call may have created it too
-			file.sizes = []int64{0}
+			file.versions = []filetree.Stamp{{}}
 		}
-		for dir := filepath.Dir(path); !filetree.Exists(dir); dir = filepath.Dir(dir) {
-			p.published[dir] = &publishedFile{}
+		if p.published[path] != nil && file.stamp.Modified > a.started.UnixNano() && !isBytecode(path) {
+			p.noteConflict(path, own)
 		}
 		err = replace(path, own)
 	default:
@@ -143,25 +150,48 @@ func (p *Project) publishFile(path string, a *attempt) error {
 	}
 
 	stamp := filetree.StampAt(path)
-	file.sizes = append(file.sizes[max(0, len(file.sizes)-maxSizes):], stamp.Size)
+	file.versions = append(file.versions[max(0, len(file.versions)-maxVersions):], stamp)
 	if mayChange {
 		file.stamp = stamp
+	}
+	if isLock(path) {
+		p.shared[path] = true
 	}
 	p.published[path] = file
 	return err
 }
 
+// sharingAdvice says how calls can have common state.
+const sharingAdvice = "If the calls must share a file, keep it in a folder that has a file CACHEDIR.TAG."
+
+// noteConflict warns if a call's version of a file replaces another that it may not have seen.
+func (p *Project) noteConflict(path, own string) {
+	if !filetree.HaveEqualContent(path, own) {
+		p.notify("conflict", fmt.Sprintf("Concurrent calls of the generator write %s. Each has its own version, and "+
+			"the last is kept. %s", p.describe(path), sharingAdvice))
+	}
+}
+
 // appendedFrom returns the offset from which a call has appended to its own version of a file, or -1.
-func (p *Project) appendedFrom(path, own string) int64 {
-	sizes := []int64{filetree.StampAt(path).Size}
+func (p *Project) appendedFrom(path string, a *attempt) int64 {
+	own := a.written[path]
+	versions := []filetree.Stamp{filetree.StampAt(path)}
 	if file := p.published[path]; file != nil {
-		sizes = slices.Concat(file.sizes, sizes)
+		versions = slices.Concat(file.versions, versions)
+	}
+
+	// Calls may write equal lines, so the content alone does not tell with which version this one has begun.
+	copied := birthTime(own).UnixNano()
+	if a.copy != nil {
+		copied = a.copy.copiedAt[path]
 	}
 
 	common := filetree.CommonPrefix(path, own)
 	ownSize := filetree.StampAt(own).Size
-	for _, size := range slices.Backward(sizes) {
-		if size <= common && size < ownSize && (isLog(path) || endsLine(own, size)) {
+	for i, version := range slices.Backward(versions) {
+		size := version.Size
+		isPrefix := size <= common && size < ownSize && (isLog(path) || endsLine(own, size))
+		if isPrefix && (version.Modified <= copied || i == 0) {
 			return size
 		}
 	}

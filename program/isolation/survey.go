@@ -4,7 +4,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strings"
 
 	"hone/internal/filetree"
 )
@@ -20,25 +22,37 @@ const (
 // entries of one line.
 var sharedMarkers = [][]string{
 	{"CACHEDIR.TAG"},
-	{"pyvenv.cfg"},
 	{"conda-meta"},
 	{"lock", "raft"},     // a Hone server
 	{"lock", "instance"}, // a Hone worker
 }
 
 // survey returns the roots, of which none lies within another, and the shared paths.
-func survey(project, scratch string) (roots []string, shared pathSet) {
+// named are further folders to isolate.
+func survey(project, scratch string, named []string) (roots []string, shared pathSet) {
 	isRoot := pathSet{project: true}
 	shared = pathSet{scratch: true, filepath.Join(project, ".hone"): true}
 	if project == "/" {
 		return []string{project}, shared
 	}
 
-	surveyed := 0
-	for queue := []string{project}; len(queue) > 0 && surveyed < maxSurveyed; queue = queue[1:] {
+	queue := []string{project}
+	addRoot := func(dir string) {
+		isNew := dir != "" && !covers(isRoot, dir) && !filetree.IsWithin(project, dir)
+		if isNew && len(isRoot) < maxRoots {
+			isRoot[dir] = true
+			queue = append(queue, dir)
+		}
+	}
+	for _, dir := range named {
+		addRoot(dir)
+	}
+
+	for surveyed := 0; len(queue) > 0 && surveyed < maxSurveyed; queue = queue[1:] {
 		dir := queue[0]
 		entries := filetree.Entries(dir)
-		if shared[dir] || (dir != project && hasSharedMarker(entries)) {
+		isEnvironment := filetree.Exists(filepath.Join(dir, "pyvenv.cfg")) // the user may keep other files there
+		if shared[dir] || (dir != project && !isEnvironment && hasSharedMarker(entries)) {
 			shared[dir] = true
 			delete(isRoot, dir)
 			continue
@@ -48,21 +62,51 @@ func survey(project, scratch string) (roots []string, shared pathSet) {
 		for _, entry := range entries {
 			path := filepath.Join(dir, entry.Name())
 			switch {
+			case isEnvironment && slices.Contains([]string{"bin", "lib", "lib64", "include", "share"}, entry.Name()):
+				shared[path] = true
 			case entry.IsDir() && !isToolFolder(path):
 				queue = append(queue, path)
 			case entry.Type() == fs.ModeSymlink:
-				target := linkedFolder(path)
-				isNew := target != "" && !covers(isRoot, target) && !filetree.IsWithin(project, target)
-				if isNew && len(isRoot) < maxRoots {
-					isRoot[target] = true
-					queue = append(queue, target)
-				}
-			case entry.Type()&(fs.ModeSocket|fs.ModeNamedPipe) != 0: // another process listens there
+				addRoot(linkedFolder(path))
+			case entry.Type()&(fs.ModeSocket|fs.ModeNamedPipe) != 0, isLock(path): // these connect processes
 				shared[path] = true
 			}
 		}
 	}
 	return outermost(isRoot), shared
+}
+
+func isLock(path string) bool {
+	return filepath.Ext(path) == ".lock" && filetree.StampAt(path).Size == 0
+}
+
+// outsidePath matches a path that leads out of the project, up to any wildcard or placeholder. In quotes it may have spaces.
+var outsidePath = regexp.MustCompile(`["']((?:\.\.|~)?/[^"'*?{$\n]+)|(?:^|[\s=])((?:\.\.|~)?/[^\s"'*?{$;&|()<>]+)`)
+
+// namedFolders returns the folders outside the project that a command names, or whose scripts it names, if they have
+// files to protect. Of ../tool/out, that is ../tool.
+func namedFolders(project, command string) (folders []string) {
+	for _, match := range outsidePath.FindAllStringSubmatch(command, -1) {
+		path := match[1] + match[2]
+		switch {
+		case path[0] == '~':
+			path = os.Getenv("HOME") + path[1:]
+		case path[0] == '.':
+			path = filepath.Join(project, path)
+			for !filetree.IsWithin(project, filepath.Dir(path)) {
+				path = filepath.Dir(path)
+			}
+		}
+		if strings.HasSuffix(path, ".py") || strings.HasSuffix(path, ".sh") {
+			path = filepath.Dir(path)
+		}
+
+		isTopLevel := filepath.Dir(filepath.Clean(path)) == "/" // such as /tmp, which other processes use too
+		if !isTopLevel && filetree.IsDir(path) && len(filetree.Entries(path)) > 0 {
+			folders = append(folders, resolve(path))
+		}
+	}
+	return folders
 }
 
 func hasSharedMarker(entries []fs.DirEntry) bool {

@@ -63,6 +63,8 @@ func (l *layout) isPrivate(path string) bool {
 type changes struct {
 	// written maps the files and links that it has created or changed to their versions in the view.
 	written map[string]string
+	// folders are the new folders, each before those below it.
+	folders []string
 	// removed are the files and folders that it has deleted or moved, whether or not it has created them again.
 	removed []string
 }
@@ -70,6 +72,9 @@ type changes struct {
 // addWritten records an entry of the view below base.
 func (c *changes) addWritten(base, path string, entry fs.DirEntry, l *layout) {
 	_, isEdited := l.edited[path]
+	if entry.IsDir() && !filetree.Exists(path) {
+		c.folders = append(c.folders, path)
+	}
 	if !isEdited && (entry.Type().IsRegular() || entry.Type() == fs.ModeSymlink) {
 		c.written[path] = base + path
 	}
