@@ -10,6 +10,7 @@ import (
 	"hone/cli/runcmd/overlap"
 	"hone/cli/runcmd/project"
 	"hone/dataio/labelled"
+	"hone/dataio/realdata"
 	"hone/internal/humanize"
 )
 
@@ -25,7 +26,7 @@ func (r *run) readLabels(ctx context.Context) error {
 		}
 	}
 
-	set, err := labelled.Read(key.Folder, r.Script.Format)
+	set, err := labelled.Read(key.Folder, r.Reading(""))
 	if err == nil {
 		err = overlap.RefuseTestImages(ctx, r.Project, r.sources.TrainingPaths(), set.Paths(), r.WarnNow)
 	}
@@ -38,7 +39,10 @@ func (r *run) readLabels(ctx context.Context) error {
 
 	r.trainer.Labelled = set
 	r.showSet("labels", set.Dir, set.Source)
-	r.warnOfEarlierSplits(set.Source)
+	r.warnOfEarlierRules(set.Source, "", func(options realdata.Options) (*realdata.Set, error) {
+		present, err := labelled.Read(key.Folder, options)
+		return cmp.Or(present, set).Source, err
+	})
 	r.Notef("Hone repeats these %s, for %.0f %% of the training data.",
 		humanize.Count(len(set.Examples), "labelled example"), 100*key.Share)
 	if len(set.Examples)+len(set.Source.WithoutClass()) < key.Ask {
@@ -53,7 +57,7 @@ func (r *run) awaitsLabels() bool {
 	if key == nil || key.Ask == 0 {
 		return false
 	}
-	_, err := labelled.Read(key.Folder, r.Script.Format) // readLabels reports other errors
+	_, err := labelled.Read(key.Folder, r.Reading("")) // readLabels reports other errors
 	return !project.Exists(key.Folder) || errors.Is(err, labelled.ErrNoLabels)
 }
 

@@ -7,7 +7,6 @@ import (
 	"regexp"
 
 	"hone/cli/runcmd/project"
-	"hone/dataio/evalfile"
 	"hone/dataio/export"
 	"hone/dataio/groundtruth"
 	"hone/dataio/realdata"
@@ -51,17 +50,20 @@ func (r *run) showEvaluationSets() error {
 		if !project.Exists(name) { // the training may write it
 			continue
 		}
-		set, err := groundtruth.Read(name, r.Script.Format)
+		read := func(options realdata.Options) (*realdata.Set, error) { return groundtruth.Read(name, options) }
+		set, err := read(r.Reading(evalSet))
 		if err != nil {
 			return fmt.Errorf("ground_truth: %s: %w", name, err)
 		}
 		r.showSet("ground_truth of "+evalSet, name, set)
+		r.warnOfEarlierRules(set, evalSet, read)
 	}
 	return nil
 }
 
 func (r *run) showValidation(name string) error {
-	set, err := export.ReadValidation(name, r.Script.Format)
+	read := func(options realdata.Options) (*realdata.Set, error) { return export.ReadValidation(name, options) }
+	set, err := read(r.Reading(""))
 	if err != nil {
 		return err
 	}
@@ -72,8 +74,9 @@ func (r *run) showValidation(name string) error {
 		return err
 	}
 	r.showSet("validation", name, set)
-	if set.DeclaredPath == "" { // every release has followed data.yaml
-		r.warnOfEarlierSplits(set)
+	r.warnOfEarlierRules(set, "", read)
+	if r.Script.Format == "coco" && set.Split != "" && set.Examples != nil {
+		r.Notef("The trainer finds this split's labels in {data}/%s.", export.COCOFileOf(name, set))
 	}
 	if r.Script.Format == "imagefolder" && set.Examples != nil && set.Format != realdata.FormatClassFolders {
 		r.Notef("{data}/val_converted has these images in a folder for each class.")
@@ -105,11 +108,26 @@ func (r *run) noteRealSet(format string, args ...any) {
 	r.Notef(format, args...)
 }
 
-// warnOfEarlierSplits warns if a release up to 0.4, which read all splits of a folder, has begun the experiment.
-func (r *run) warnOfEarlierSplits(set *realdata.Set) {
-	version := r.entry.Terms.Reader
-	if set.Split != "" && (version == evalfile.RowsAndLogs || version == evalfile.Summaries) {
-		r.WarnNow(fmt.Sprintf("An earlier release began this experiment, and may have used all splits of %s, "+
-			"rather than %s alone. For a valid verdict, run again with --fresh.", set.Dir, set.Split))
+// warnOfEarlierRules warns if the experiment keeps a reading of a set that a new one would not have.
+func (r *run) warnOfEarlierRules(set *realdata.Set, evalSet string, read func(realdata.Options) (*realdata.Set, error)) {
+	options := r.Reading(evalSet)
+	if !options.UsesEarlierRules {
+		return
 	}
+	options.UsesEarlierRules = false
+	present, err := read(options)
+
+	var difference string
+	switch {
+	case err != nil:
+		difference = "stop, because " + err.Error()
+	case present.Summary() == set.Summary():
+		return
+	case present.Examples == nil:
+		difference = "use only the split " + present.Split
+	default:
+		difference = "read it as " + present.Summary()
+	}
+	r.WarnNow(fmt.Sprintf("An earlier release began this experiment, which keeps its reading of %s. A new one would %s. "+
+		"For a valid verdict, run again with --fresh.", set.Dir, difference))
 }

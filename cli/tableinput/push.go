@@ -105,6 +105,7 @@ func Push(
 		Columns:     columns,
 		Pattern:     c.String("printed"),
 		GroundTruth: c.String("ground-truth"),
+		EvalSet:     c.String("eval-set"),
 		Classes:     cmdutil.SplitList(c.String("classes")),
 	})
 	if results.Kind != "" && err == nil {

@@ -7,6 +7,7 @@ import (
 	"unicode"
 
 	"hone/dataio/groundtruth"
+	"hone/dataio/realdata"
 	"hone/dataio/summary"
 	"hone/internal/lists"
 	"hone/loop"
@@ -18,7 +19,7 @@ func (r *reading) findClasses(head string) error {
 	if r.GroundTruth != "" {
 		_, err := os.Stat(r.GroundTruth)
 		if err == nil && !r.hasDetections(head) {
-			r.folders, err = groundtruth.OpenClasses(r.GroundTruth, r.format())
+			r.folders, err = groundtruth.OpenClasses(r.GroundTruth, r.truthOptions())
 		}
 		if err != nil {
 			return fmt.Errorf("read the ground truth: %w", err)
@@ -58,6 +59,15 @@ func (r *reading) format() string {
 		return ""
 	}
 	return r.Training.Format
+}
+
+func (r *reading) truthOptions() realdata.Options {
+	return realdata.Options{
+		Format:           r.format(),
+		EvalSet:          r.EvalSet,
+		Space:            r.space,
+		UsesEarlierRules: r.Version.PrecedesSplits(),
+	}
 }
 
 // noteGroundTruth says what the ground truth was read as. A run has said so when it began.

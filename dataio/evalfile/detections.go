@@ -13,6 +13,7 @@ import (
 	"hone/dataio/groundtruth"
 	"hone/dataio/summary"
 	"hone/dataio/tablefile"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/media/annotation"
 )
@@ -64,12 +65,12 @@ func (r *reading) readDetections() (*summary.Summary, error) {
 	if r.Training != nil {
 		source = cmp.Or(r.Training.ConvertedTruth, source)
 	}
-	truth, err := groundtruth.OpenBoxes(source, r.format())
+	truth, err := groundtruth.OpenBoxes(source, r.truthOptions())
 	if err != nil {
 		return nil, err
 	}
 	r.noteGroundTruth(truth)
-	r.results.Origin = filepath.Clean(r.GroundTruth)
+	r.results.Origin = filepath.Clean(r.GroundTruth) + humanize.Optional(" (split %s)", truth.Source.Split)
 
 	// The true classes take the spelling of the samples.
 	classes := &r.reader.Classes

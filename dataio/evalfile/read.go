@@ -30,6 +30,8 @@ type Options struct {
 	Pattern string
 	// GroundTruth is the folder or COCO file with the examples' labels, or "".
 	GroundTruth string
+	// EvalSet, if it is named after one of the ground truth's splits, chooses that split.
+	EvalSet string
 	// IsImported is set if the evaluation set is a dataset, whose examples the server knows by their own names.
 	IsImported bool
 	// Classes lists the classes in the order of their numbers, if the user has stated it.

@@ -22,6 +22,9 @@ const (
 	Latest = InterruptedTables
 )
 
+// PrecedesSplits reports whether a version is that of a release up to 0.4, which read real data by other rules.
+func (v Version) PrecedesSplits() bool { return v == RowsAndLogs || v == Summaries }
+
 // readRowsOrLog reads the file by the rules of RowsAndLogs. It reports false for a file that those cannot read.
 func (r *reading) readRowsOrLog(ctx context.Context, table *tablefile.TableFile) (isRead bool, _ error) {
 	namesExamples := r.column(table, exampleField, sampleField) != ""

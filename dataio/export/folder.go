@@ -43,6 +43,8 @@ type Folder struct {
 	Warn func(warning string)
 	// Validation, if set, is the absolute path of the user's own data, to which the link val leads.
 	Validation string
+	// Reading says how to read them.
+	Reading realdata.Options
 	// Mixing, if set, adds real examples to the samples.
 	Mixing *Mixing
 
@@ -186,6 +188,9 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 		return err
 	}
 
+	if err := f.loadValidation(); err != nil {
+		return err
+	}
 	if f.Format == imageFolder {
 		return f.completeClassFolders()
 	}

@@ -3,7 +3,6 @@ package export
 import (
 	"cmp"
 	"fmt"
-	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -11,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/dataio/realdata"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -27,11 +27,13 @@ type validationSet struct {
 	file    string
 	classes []loop.ObjectClass
 	ids     []string
+	// unused has the classes that are known to have no objects.
+	unused map[string]bool
 	// hasBoxes and hasPolygons say what its YOLO labels are. Neither is set if that is unknown.
 	hasBoxes, hasPolygons bool
-	// records has the images and their objects, if the data must be converted, and sources the path of each image.
+	// records has the images and their objects, if the data must be converted, in the order of source's examples.
 	records []imageRecord
-	sources []string
+	source  *realdata.Set
 }
 
 func (v *validationSet) names() []string {
@@ -68,7 +70,8 @@ func (c *classIndex) renumber(v *validationSet, generated []string) (warnings []
 		c.ids = append(c.ids, slices.Max(c.ids)+1)
 	}
 
-	warning := compareClasses(generated, names)
+	isRelevant := func(name string) bool { return !v.unused[name] || slices.Contains(generated, name) }
+	warning := compareClasses(generated, lists.Filter(names, isRelevant))
 	if warning != "" && slices.Equal(generated, []string{"object"}) { // the class of a mask alone
 		warning += " The generator can name its objects' classes in boxes.json."
 	}
@@ -147,19 +150,14 @@ func (f *Folder) completeClassFolders() error {
 	generated := f.presentClasses()
 
 	// A validation class takes the samples' spelling, so that both splits sort alike.
-	root := filepath.Join(f.Validation, f.realValidation().ClassRoot())
 	var folders []string
 	if f.Validation != "" {
-		folders = subfolders(root)
+		folders = f.validationFolders()
 	}
 	validation := respell(folders, generated)
-	links := map[string]string{}
-	for i, class := range validation {
-		links[class] = filepath.Join(root, folders[i])
-	}
 
 	// Folders such as images and labels are no classes, and are left as they are.
-	sharesClass := slices.ContainsFunc(generated, func(class string) bool { return links[class] != "" })
+	sharesClass := slices.ContainsFunc(generated, func(class string) bool { return slices.Contains(validation, class) })
 	all := generated
 	if sharesClass {
 		all = sortedUnion(generated, validation)
@@ -182,36 +180,22 @@ func (f *Folder) completeClassFolders() error {
 	if !sharesClass {
 		return cmp.Or(f.linkValidation(), f.convertListedClasses(generated))
 	}
-	if slices.Equal(folders, all) {
-		return os.Symlink(root, filepath.Join(f.Dir, validationDir))
-	}
-
-	for _, class := range all {
-		if err := linkFiles(links[class], filepath.Join(f.Dir, validationDir, class)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// linkFiles creates the folder to, with a link to each file below from, which may be "". Many readers do not follow a
-// link to a folder.
-func linkFiles(from, to string) error {
-	if err := os.MkdirAll(to, 0o777); err != nil || from == "" {
-		return err
-	}
-	return fs.WalkDir(os.DirFS(from), ".", func(path string, entry fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		if entry.IsDir() {
-			return os.MkdirAll(filepath.Join(to, path), 0o777)
-		}
-		return os.Symlink(filepath.Join(from, path), filepath.Join(to, path))
-	})
+	return f.linkClassFolders(all, folders, validation)
 }
 
 func sortedUnion(a, b []string) []string { return lists.SortedKeys(lists.Set(slices.Concat(a, b))) }
+
+// validationFolders lists the folders of the validation data that may be classes.
+func (f *Folder) validationFolders() []string {
+	set := f.real
+	if set.Format == realdata.FormatClassFolders && !f.Reading.UsesEarlierRules {
+		return lists.SortedKeys(lists.Set(lists.SortedValues(set.ClassFolders())))
+	}
+	if set.Dir != f.Validation && set.Split == "" { // a file is named
+		return nil
+	}
+	return subfolders(set.Path(set.ClassRoot()))
+}
 
 // subfolders lists the folders in dir, sorted, except hidden ones. It returns nil if dir is no folder.
 func subfolders(dir string) (names []string) {
@@ -223,12 +207,4 @@ func subfolders(dir string) (names []string) {
 		}
 	}
 	return names
-}
-
-// linkValidation makes val a link to the user's validation data, if there are any.
-func (f *Folder) linkValidation() error {
-	if f.Validation == "" {
-		return nil
-	}
-	return os.Symlink(f.Validation, filepath.Join(f.Dir, validationDir))
 }

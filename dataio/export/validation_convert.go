@@ -19,22 +19,39 @@ import (
 // the originals.
 const convertedDir = "val_converted"
 
-// ConvertedCOCO returns the COCO file into which the validation data were converted, or "".
-func (f *Folder) ConvertedCOCO() string {
+// ConvertedCOCO returns the COCO file that was written from the validation data, or "". An evaluation set that is named
+// after another of their splits has none.
+func (f *Folder) ConvertedCOCO(evalSet string) string {
+	if f.real == nil || f.real.HasOtherSplitFor(evalSet) {
+		return ""
+	}
+	if file := f.reducedCOCO(); file != "" {
+		return filepath.Join(f.Dir, validationDir, file)
+	}
 	if !f.isConverted || f.Format != "coco" {
 		return ""
 	}
 	return filepath.Join(f.Dir, convertedDir, annotationsFile)
 }
 
+// COCOFileOf returns the file of a [Folder] in the format coco that has the labels of a result of [ReadValidation].
+func COCOFileOf(name string, set *realdata.Set) string {
+	f := &Folder{Format: "coco", Validation: filepath.Clean(name), real: set}
+	f.readValidation()
+	if f.isConverted {
+		return path.Join(convertedDir, annotationsFile)
+	}
+	return validationDir + "/" + set.Numbering.File // it may begin with ".."
+}
+
 // convert takes the images and objects of a set. Classes without numbers are numbered alphabetically.
 func (v *validationSet) convert(set *realdata.Set, format string) {
 	v.images = path.Join(convertedDir, imagesDir)
+	v.source = set
 	names := convertedNames(set)
 	classes := map[string]loop.ObjectClass{}
 	for i, e := range set.Examples {
 		v.records = append(v.records, imageRecord{File: names[i], Width: e.Width, Height: e.Height, Objects: e.Objects})
-		v.sources = append(v.sources, set.Path(e.Image))
 
 		for _, object := range e.Objects {
 			v.hasPolygons = v.hasPolygons && len(object.Polygons()) > 0
@@ -57,7 +74,7 @@ func (v *validationSet) convert(set *realdata.Set, format string) {
 // convertedNames returns a name without folders for each example. Outcomes name the images, so they keep their names if
 // those are unique.
 func convertedNames(set *realdata.Set) []string {
-	root := set.ClassRoot()
+	root := set.SplitRoot()
 	stems := lists.Set(lists.Map(set.Examples, func(e realdata.Example) string { return folder.Stem(e.Image) }))
 	return lists.Map(set.Examples, func(e realdata.Example) string {
 		if len(stems) == len(set.Examples) {
@@ -78,7 +95,7 @@ func withUsualExtension(file string) string {
 // convertListedClasses sorts validation images into class folders, if a list has their classes. generated has those of
 // the samples.
 func (f *Folder) convertListedClasses(generated []string) error {
-	set := f.realValidation()
+	set := f.real
 	if set.Format == realdata.FormatClassFolders || set.Examples == nil {
 		return nil
 	}
@@ -118,7 +135,7 @@ func (e *Export) linkConverted(index *classIndex) (dir string, _ iter.Seq2[image
 		return "", nil, err
 	}
 	for i, record := range v.records {
-		if err := os.Symlink(v.sources[i], filepath.Join(dir, imagesDir, record.File)); err != nil {
+		if err := placeImage(v.source, v.source.Examples[i], filepath.Join(dir, imagesDir, record.File)); err != nil {
 			return "", nil, err
 		}
 	}
@@ -139,4 +156,16 @@ func (e *Export) linkConverted(index *classIndex) (dir string, _ iter.Seq2[image
 			}
 		}
 	}, nil
+}
+
+// placeImage links an example's image, or copies it without an EXIF orientation that its labels ignore.
+func placeImage(set *realdata.Set, example realdata.Example, to string) error {
+	if !example.IgnoresOrientation {
+		return os.Symlink(set.Path(example.Image), to)
+	}
+	picture, err := example.Read(set.Files)
+	if err != nil {
+		return err
+	}
+	return writeAtomic(to, picture.Content)
 }

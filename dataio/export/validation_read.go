@@ -21,8 +21,8 @@ func hasObjects(format string) bool { return format == "yolo" || format == "coco
 
 // ReadValidation reads validation data for one of the [FolderFormats]. The set has no examples if only the trainer
 // knows its labels.
-func ReadValidation(name, format string) (*realdata.Set, error) {
-	options := realdata.Options{Preferred: format}
+func ReadValidation(name string, options realdata.Options) (*realdata.Set, error) {
+	format := options.Format
 	if !hasObjects(format) && format != imageFolder { // the trainer gets the whole folder
 		options.Use = realdata.Whole
 	}
@@ -47,9 +47,6 @@ func ReadValidation(name, format string) (*realdata.Set, error) {
 // CheckValidation returns an error if a trainer would find no objects in the result of [ReadValidation], or would fail.
 // hasOwnReader says that the trainer may know further formats.
 func CheckValidation(set *realdata.Set, format string, hasOwnReader bool) error {
-	if !hasObjects(format) || len(set.Images) == 0 {
-		return nil
-	}
 	const remedy = "if your trainer reads the labels itself, name {data}/val in its command"
 
 	// Only data.yaml tells a trainer where the labels are. One that finds none there reports no error.
@@ -57,9 +54,19 @@ func CheckValidation(set *realdata.Set, format string, hasOwnReader bool) error 
 	hasMasks := slices.ContainsFunc(set.Paths, realdata.IsMask)
 	isLeftToTrainer := hasOwnReader || (format == "coco" && (unread != nil || hasMasks))
 	lacksClassList := set.Format == folder.FormatYOLO && set.Examples == nil
+	lacksClasses := format == imageFolder && set.Images != nil && set.Examples == nil && unread == nil
 
 	switch {
-	case lacksClassList && set.Split != "" && cmp.Or(set.DeclaredPath, set.ClassRoot()) == ".":
+	case lacksClasses && !hasOwnReader:
+		return errors.New("its images have no classes: sort them into a folder for each class, or add labels.csv; " + remedy)
+	case format == "yolo" && set.Images == nil && !hasOwnReader:
+		return errors.New("it has no images: name an unpacked folder that has both the images and their labels; " + remedy)
+	case !hasObjects(format), set.Images == nil:
+		return nil
+	case lacksClassList && !hasOwnReader && !hasLabelsInPlace(set):
+		return fmt.Errorf("a trainer would not find its labels, and Hone cannot copy them, because they number the "+
+			"classes, and %w: add one, or use the folders images and labels", folder.ErrNoClassList)
+	case lacksClassList && set.Split != "" && cmp.Or(set.DeclaredPath, set.SplitRoot()) == ".":
 		return fmt.Errorf("its labels number the classes, but %w: add one, so that Hone can copy the split %s",
 			folder.ErrNoClassList, set.Split)
 	case lacksClassList, set.Format == "" && isLeftToTrainer:
@@ -77,24 +84,47 @@ func CheckValidation(set *realdata.Set, format string, hasOwnReader bool) error 
 	return nil
 }
 
-// realValidation returns the validation data, which it reads once. The set is empty if there are none, or if they cannot
-// be read. A run has then reported the error, and the trainer gets the folder as it is.
-func (f *Folder) realValidation() *realdata.Set {
-	if f.real == nil && f.Validation != "" {
-		set, err := ReadValidation(f.Validation, f.Format)
-		if set != nil && err != nil {
-			set.Examples = nil
-		}
-		f.real = set
+// loadValidation reads the validation data once. The set is empty if there are none.
+func (f *Folder) loadValidation() error {
+	if f.real != nil || f.Validation == "" {
+		f.real = cmp.Or(f.real, &realdata.Set{})
+		return nil
 	}
-	f.real = cmp.Or(f.real, &realdata.Set{})
-	return f.real
+
+	options := f.Reading
+	options.Format = f.Format
+	set, err := ReadValidation(f.Validation, options)
+	set = cmp.Or(set, &realdata.Set{})
+	if err != nil && !f.passesOnUnread(set, err) {
+		return fmt.Errorf("validation: %s: %w", f.Validation, err)
+	}
+	if err != nil {
+		set.Examples = nil
+	}
+	f.real = set
+	return nil
+}
+
+// passesOnUnread reports whether the trainer gets data as they are despite an error, of which the run has warned. So did
+// the earlier releases, but they converted ambiguous labels, without which a trainer for YOLO would find no objects.
+func (f *Folder) passesOnUnread(set *realdata.Set, err error) bool {
+	if !f.Reading.UsesEarlierRules {
+		return errors.Is(err, os.ErrNotExist) && set.Dir == "" // the training may write them
+	}
+	return f.Format != "yolo" || !errors.Is(err, folder.ErrConflict) || hasLabelsInPlace(set)
 }
 
 // readValidation returns what the annotation files must agree with.
 func (f *Folder) readValidation() *validationSet {
-	set := f.realValidation()
+	set := f.real
 	v := &validationSet{images: validationDir}
+
+	if f.Reading.UsesEarlierRules && f.Format == "coco" && set.Dir != "" {
+		if first := set.FirstCOCONumbering(); first.File != "" {
+			set.Format = folder.FormatCOCO
+			set.Numbering = first
+		}
+	}
 
 	// A trainer may read the originals, so their numbers also hold for a converted copy in their format.
 	isInFormat := strings.EqualFold(cmp.Or(set.Format, folder.FormatYOLO), f.Format)
@@ -112,6 +142,11 @@ func (f *Folder) readValidation() *validationSet {
 		isUsable = isUsable && isExact && set.Dir == f.Validation
 	}
 
+	if isInFormat && f.Format == "coco" {
+		v.unused = unusedClasses(set)
+		isUsable = isUsable && (!set.ListsOthers || f.Reading.UsesEarlierRules || f.reducedCOCO() != "")
+	}
+
 	f.isConverted = !isUsable && set.Examples != nil
 	if f.isConverted {
 		v.convert(set, f.Format)
@@ -119,9 +154,28 @@ func (f *Folder) readValidation() *validationSet {
 	return v
 }
 
+// unusedClasses returns the declared classes without objects, such as the parent category that Roboflow adds.
+func unusedClasses(set *realdata.Set) map[string]bool {
+	unused := map[string]bool{}
+	for _, class := range set.Numbering.Classes {
+		unused[class.Name] = set.Examples != nil
+	}
+	for _, example := range set.Examples {
+		for _, object := range example.Objects {
+			delete(unused, object.Class)
+		}
+	}
+	return unused
+}
+
+// The YOLO label of a box has the class, the centre and the size. A model's predictions add a confidence.
+const (
+	boxFields        = 5
+	predictionFields = 6
+)
+
 // findShapes sets hasBoxes or hasPolygons by the first YOLO label of a set.
 func (v *validationSet) findShapes(set *realdata.Set) {
-	const boxFields = 5 // the class, the centre and the size
 	hasKeypoints := len(v.classes) > 0 && len(v.classes[0].Keypoints) > 0
 	for _, file := range slices.Concat(set.LabelFiles, set.UnreadLabels()) {
 		if folder.Type(file) != "txt" || folder.IsClassList(file) {
@@ -131,8 +185,8 @@ func (v *validationSet) findShapes(set *realdata.Set) {
 		text, _ := folder.ReadText(set.Files, file) // what cannot be read is skipped
 		line, _, _ := strings.Cut(strings.ReplaceAll(text, "\r", "\n"), "\n")
 		if count := len(strings.Fields(line)); count >= boxFields {
-			v.hasBoxes = count == boxFields
-			v.hasPolygons = count > boxFields && !hasKeypoints
+			v.hasBoxes = count <= predictionFields
+			v.hasPolygons = count > predictionFields && !hasKeypoints
 			return
 		}
 	}
@@ -142,25 +196,41 @@ func (v *validationSet) findShapes(set *realdata.Set) {
 // set's images and labels there. It resolves links, takes all images below a folder, and looks for their labels under
 // labels in place of the last folder images.
 func yoloSource(set *realdata.Set) (source string, isExact bool) {
-	source = cmp.Or(set.DeclaredPath, set.ClassRoot())
+	source = cmp.Or(set.DeclaredPath, set.SplitRoot())
 	resolved, err := filepath.EvalSymlinks(set.Path(source))
 	if err != nil || set.CountImagesBelow(source) != len(set.Examples) {
 		return source, false
 	}
 
 	return source, !slices.ContainsFunc(set.Examples, func(e realdata.Example) bool {
-		labels := filepath.Join(resolved, strings.TrimPrefix(e.Image, source+"/"))
-		labels = strings.TrimSuffix(labels, path.Ext(labels)) + ".txt"
-		if i := strings.LastIndex(labels, "/images/"); i >= 0 {
-			labels = labels[:i] + "/labels/" + labels[i+len("/images/"):]
-		}
+		labels := yoloLabelPath(filepath.Join(resolved, strings.TrimPrefix(e.Image, source+"/")))
 		return withUsualExtension(e.Image) != e.Image || (e.Lines != "" && !isPlainCopy(labels, set, e.Lines))
 	})
 }
 
-// isPlainCopy reports whether a file has the text of a set's label file, as UTF-8 without a byte order mark.
+func yoloLabelPath(image string) string {
+	labels := strings.TrimSuffix(image, path.Ext(image)) + ".txt"
+	if i := strings.LastIndex(labels, "/images/"); i >= 0 {
+		return labels[:i] + "/labels/" + labels[i+len("/images/"):]
+	}
+	return labels
+}
+
+// hasLabelsInPlace reports whether Ultralytics would find a label file for any of a set's images.
+func hasLabelsInPlace(set *realdata.Set) bool {
+	dir, _ := filepath.Abs(set.Dir) // the folder has been listed
+	dir, _ = filepath.EvalSymlinks(dir)
+	return slices.ContainsFunc(set.Images, func(image string) bool {
+		_, err := os.Stat(yoloLabelPath(filepath.Join(dir, image)))
+		return err == nil
+	})
+}
+
+// isPlainCopy reports whether a file has the text of a set's label file, as UTF-8 without a byte order mark, and
+// without confidences, for which Ultralytics would skip the image.
 func isPlainCopy(name string, set *realdata.Set, labels string) bool {
 	content, err := os.ReadFile(name)
 	text, _ := folder.ReadText(set.Files, labels) // it has been read before
-	return err == nil && string(content) == text
+	hasConfidence := func(line string) bool { return len(strings.Fields(line)) == predictionFields }
+	return err == nil && string(content) == text && !slices.ContainsFunc(strings.Split(text, "\n"), hasConfidence)
 }

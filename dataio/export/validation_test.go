@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/dataio/realdata"
 )
 
 // validationFolder writes files. Those without content are images.
@@ -41,6 +42,14 @@ func TestTheTrainerFindsExactlyTheValidationSplit(t *testing.T) {
 			map[string]string{"images/v.png": "", "images/v.txt": box},
 			"val_converted/images", "v.png",
 		},
+		"a confidence after each box": {
+			map[string]string{"images/v.png": "", "labels/v.txt": "0 0.5 0.5 1 1 0.9"},
+			"val_converted/images", "v.png",
+		},
+		"a damaged image": {
+			map[string]string{"images/v.png": "", "images/z.png": "?", "labels/v.txt": box},
+			"val_converted/images", "v.png",
+		},
 		"an extension that trainers skip": {
 			map[string]string{"images/v.jfif": "", "labels/v.txt": box},
 			"val_converted/images", "v.jpg",
@@ -69,15 +78,72 @@ func TestAClassifierGetsTheClassFoldersOfTheValidationSplit(t *testing.T) {
 	for want, files := range map[string]map[string]string{
 		"val/nut/v.png":           {"train/nut/t.png": "", "valid/nut/v.png": ""},
 		"val_converted/nut/v.png": {"v.png": "", "labels.csv": "v.png,Nut"},
+		"val/nut/listed.png":      {"nut/t.png": "", "nut/listed.png": "", "train.txt": "t", "val.txt": "listed"},
+		"val/nut/visible.png":     {"nut/visible.png": "", ".ipynb_checkpoints/a.png": ""},
+		"val/nut/renamed.jpg":     {"nut/renamed.jfif": ""},
+		"val/nut/enclosed.png":    {"all/nut/enclosed.png": ""},
+		"val/unread.png":          {"train/t.png": "", "valid/unread.png": "", "valid/truth.mat": "?"},
 	} {
 		f := Folder{Dir: t.TempDir(), Format: imageFolder, Validation: validationFolder(t, files), Warn: func(string) {}}
 		line, _ := json.Marshal(imageRecord{File: "nut/sample.png"})
 		f.samples = map[string]folderSample{"sample": {line: line}}
 
-		err := f.completeClassFolders()
+		err := cmp.Or(f.loadValidation(), f.completeClassFolders())
 
-		if _, statErr := os.Stat(filepath.Join(f.Dir, want)); err != nil || statErr != nil {
-			t.Error(err, statErr)
+		dir, _, _ := strings.Cut(want, "/")
+		images, _ := filepath.Glob(filepath.Join(f.Dir, dir, strings.Repeat("*/", strings.Count(want, "/")-1), "*.??g"))
+		if err != nil || len(images) != 1 || images[0] != filepath.Join(f.Dir, want) {
+			t.Errorf("got %v, %v; want only %s", images, err, want)
+		}
+	}
+}
+
+func TestACOCOFileOfAllSplitsIsReducedToTheValidationSplit(t *testing.T) {
+	const coco = `{"images": [{"id": 1, "file_name": "t.png"}, {"id": 2, "file_name": "v.png"}],
+		"annotations": [{"image_id": 2, "category_id": 1, "bbox": [0, 0, 1, 1]}],
+		"categories": [{"id": 0, "name": "parent"}, {"id": 1, "name": "nut"}]}`
+	dir := validationFolder(t, map[string]string{"t.png": "", "v.png": "", "train.txt": "t", "val.txt": "v", "all.json": coco})
+	var warnings string
+	f := Folder{Dir: newDir(t), Format: "coco", Validation: dir, Warn: func(warning string) { warnings += warning }}
+
+	for range 2 {
+		if err := f.Update(t.Context(), api.New(newAlbum(t, 2).URL), "loop@2", Progress{Note: t.Logf}); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	reduced, _ := os.ReadFile(filepath.Join(f.Dir, "val/all.json"))
+	if !strings.Contains(string(reduced), `"images":[{"id":2,"file_name":"v.png"}]`) {
+		t.Errorf("the trainer gets %s", reduced)
+	}
+	if original, _ := os.ReadFile(filepath.Join(dir, "all.json")); string(original) != coco {
+		t.Errorf("the user's file has become %s", original)
+	}
+	if strings.Contains(warnings, "parent") {
+		t.Errorf("a category without objects is reported: %s", warnings)
+	}
+}
+
+func TestABegunExperimentKeepsTheNumbersOfTheFirstCOCOFile(t *testing.T) {
+	const coco = `{"images": [{"id": 1, "file_name": "a.png"}], "annotations": [], "categories": [{"id": 7, "name": "nut"}]}`
+	dir := validationFolder(t, map[string]string{"a.png": "", "all.json": coco, "copy.json": coco})
+	f := Folder{Format: "coco", Validation: dir, Reading: realdata.Options{UsesEarlierRules: true}}
+
+	if err := f.loadValidation(); err != nil {
+		t.Fatal(err)
+	}
+
+	if ids := f.readValidation().ids; fmt.Sprint(ids) != "[7]" {
+		t.Errorf("the numbers are %v", ids)
+	}
+}
+
+func TestNoTrainingBeginsWithoutTheValidationLabels(t *testing.T) {
+	dir := validationFolder(t, map[string]string{"x/a.png": "", "y/a.png": "", "xml/a.xml": "<annotation></annotation>"})
+	for _, isBegun := range []bool{false, true} {
+		f := Folder{Format: "yolo", Validation: dir, Reading: realdata.Options{UsesEarlierRules: isBegun}}
+		if err := f.loadValidation(); !strings.Contains(fmt.Sprint(err), "x/a.png") {
+			t.Errorf("got %v", err)
 		}
 	}
 }
@@ -96,9 +162,12 @@ func TestValidationDataWithoutUsableLabelsAreRefused(t *testing.T) {
 		"numbers without names":      {"coco", "a.txt", "0 0.5 0.5 1 1", false, "add classes.txt"},
 		"a damaged file":             {"yolo", "a.xml", "<annotation><object>", true, "a.xml"},
 		"no object":                  {"yolo", "a.xml", "<annotation></annotation>", false, "no object"},
+		"misplaced numbers":          {"yolo", "annotations/a.txt", "0 0.5 0.5 1 1", false, "would not find"},
+		"no classes":                 {imageFolder, "b.png", "", false, "no classes"},
 		"a missing image":            {"coco", "all.json", coco, true, "b.png"},
 	} {
-		set, err := ReadValidation(validationFolder(t, map[string]string{"a.png": "", c.file: c.content}), c.format)
+		dir := validationFolder(t, map[string]string{"a.png": "", c.file: c.content})
+		set, err := ReadValidation(dir, realdata.Options{Format: c.format})
 		if err == nil {
 			err = CheckValidation(set, c.format, c.hasOwnReader)
 		}

@@ -12,40 +12,39 @@ import (
 	"hone/internal/lists"
 )
 
-// In this file, format is that of the training data, such as yolo, or "" if it is unknown.
-
 // Read reads a ground truth with the kind of labels that it has. The set has no examples if they are unknown.
-func Read(name, format string) (*realdata.Set, error) {
-	if format == "imagefolder" {
-		return readClasses(name, format)
+func Read(name string, options realdata.Options) (*realdata.Set, error) {
+	if options.Format == "imagefolder" {
+		return readClasses(name, options)
 	}
-	source, err := readBoxes(name, format)
-	if format == "yolo" || format == "coco" || (err == nil && source.Format != "") {
+	source, err := readBoxes(name, options)
+	if options.Format == "yolo" || options.Format == "coco" || (err == nil && source.Format != "") {
 		return source, err
 	}
-	return readClasses(name, format)
+	return readClasses(name, options)
 }
 
-func readBoxes(name, format string) (*realdata.Set, error) {
-	source, err := realdata.Open(name, realdata.Options{NeedsNoImages: true, Preferred: format})
+func readBoxes(name string, options realdata.Options) (*realdata.Set, error) {
+	options.NeedsNoImages = true
+	source, err := realdata.Open(name, options)
 	if err == nil {
 		err = source.ReadObjects()
 	}
 	if err != nil {
 		return nil, err
 	}
-	if format == "yolo" { // such a trainer lists the images, and not their labels
+	if options.Format == "yolo" { // such a trainer lists the images, and not their labels
 		source.DropMissing()
 	}
 	return source, source.Load()
 }
 
-func readClasses(name, format string) (*realdata.Set, error) {
-	source, err := realdata.Open(name, realdata.Options{})
+func readClasses(name string, options realdata.Options) (*realdata.Set, error) {
+	source, err := realdata.Open(name, options)
 	if err != nil {
 		return nil, err
 	}
-	if format == "imagefolder" || format == "" {
+	if options.NeedsClasses() {
 		return source, source.ReadClasses()
 	}
 	source.ReadClassFolders() // a list may have texts
@@ -53,8 +52,8 @@ func readClasses(name, format string) (*realdata.Set, error) {
 }
 
 // OpenBoxes reads annotated images, or a COCO file, which needs no images.
-func OpenBoxes(name, format string) (*Set, error) {
-	source, err := readBoxes(name, format)
+func OpenBoxes(name string, options realdata.Options) (*Set, error) {
+	source, err := readBoxes(name, options)
 	if err == nil && source.Format == "" {
 		err = fmt.Errorf("it has no boxes in a format such as %s or %s", folder.FormatCOCO, folder.FormatYOLO)
 	}
@@ -65,11 +64,10 @@ func OpenBoxes(name, format string) (*Set, error) {
 }
 
 // OpenClasses reads a folder for each class, or a list of files with their classes. It returns nil for another layout.
-func OpenClasses(name, format string) (*Set, error) {
-	source, err := readClasses(name, format)
-	needsClasses := format == "imagefolder" || format == ""
+func OpenClasses(name string, options realdata.Options) (*Set, error) {
+	source, err := readClasses(name, options)
 	switch {
-	case err != nil && needsClasses:
+	case err != nil && options.NeedsClasses():
 		return nil, fmt.Errorf("%s: %w", name, err)
 	case source == nil, source.Examples == nil:
 		return nil, nil
@@ -86,7 +84,10 @@ func newSet(source *realdata.Set) *Set {
 	}
 
 	// A trainer may have seen the folder of a split under another name.
-	root := source.ClassRoot()
+	root := source.SplitRoot()
+	if source.Format == realdata.FormatClassFolders {
+		root = source.ClassRoot()
+	}
 	set.Dir = source.Path(root)
 	for _, e := range source.Examples {
 		file := strings.TrimPrefix(e.Image, root+"/")
@@ -97,8 +98,11 @@ func newSet(source *realdata.Set) *Set {
 }
 
 // Files lists the files on which a model is evaluated, or none if they cannot be listed.
-func Files(name string) []string {
-	source, err := realdata.Open(name, realdata.Options{})
+func Files(name string, options realdata.Options) []string {
+	if options.UsesEarlierRules { // those would count the split for training too
+		options = realdata.Options{}
+	}
+	source, err := realdata.Open(name, options)
 	if errors.Is(err, folder.ErrConflict) {
 		source, err = realdata.Open(name, realdata.Options{Use: realdata.Whole})
 	}

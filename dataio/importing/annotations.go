@@ -67,6 +67,27 @@ func mainImages(examples []folder.Example) (images []string) {
 	return images
 }
 
+// attachMasks makes a_mask.png the member mask.png of the example a, unless it has labels of its own.
+func attachMasks(examples []folder.Example) []folder.Example {
+	byName := map[string]*folder.Example{}
+	for i := range examples {
+		byName[examples[i].Name] = &examples[i]
+	}
+
+	isMask := func(f folder.File) bool { return realdata.IsMask(path.Base(f.Path)) }
+	for i, example := range examples {
+		end := strings.LastIndexAny(example.Name, "_-")
+		if len(example.Files) != 1 || !isMask(example.Files[0]) || end < 0 || example.Files[0].Ext != "png" {
+			continue
+		}
+		if owner := byName[example.Name[:end]]; owner != nil && owner.Files != nil && !slices.ContainsFunc(owner.Files, isMask) {
+			owner.Files = append(owner.Files, folder.File{Path: example.Files[0].Path, Ext: "mask.png"})
+			examples[i].Files = nil
+		}
+	}
+	return lists.Filter(examples, func(e folder.Example) bool { return e.Files != nil })
+}
+
 // exampleOfImage returns an example with a single file.
 func exampleOfImage(image string) folder.Example {
 	return folder.Example{
@@ -82,6 +103,13 @@ func (x *labelledExample) addObjects(files fs.FS, labels map[string]folder.Annot
 		return nil
 	}
 	found := labels[image.Path]
+
+	// The member mask.png would replace the objects, so an attached mask gets the name that masks/a.png has.
+	for i, f := range x.files {
+		if f.Ext == "mask.png" && !strings.HasSuffix(f.Path, ".mask.png") {
+			x.files[i].Ext = "masks.png"
+		}
+	}
 
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(found.Label, &fields); err != nil {

@@ -117,6 +117,7 @@ func (s *Source) openFiles(set *realdata.Set, space *loop.Space, o Options) erro
 			s.name, strings.Join(folder.Metadata, " or "))
 	}
 
+	contents.Examples = attachMasks(contents.Examples)
 	isPhotograph := lists.Set(set.Images)
 	set.Images = lists.Filter(mainImages(contents.Examples), func(image string) bool { return isPhotograph[image] })
 	labels, err := s.readObjects(set)
@@ -134,6 +135,7 @@ func (s *Source) openFiles(set *realdata.Set, space *loop.Space, o Options) erro
 
 	// Factor values come from folder names, and from an example's JSON sidecar file, which takes precedence.
 	levels := contents.Levels(space, o.Ignore)
+	list := s.readList(set, levels, o.Ignore)
 	s.Notes = append(contents.Notes, s.Notes...)
 	s.examples = func(yield func(*labelledExample, error) bool) {
 		for _, found := range contents.Examples {
@@ -143,6 +145,7 @@ func (s *Source) openFiles(set *realdata.Set, space *loop.Space, o Options) erro
 				files:    found.Files,
 				values:   levels.Of(found.Name),
 			}
+			list.addTo(example, space)
 			err := s.readSidecar(example, found.Description(), space, o.Ignore)
 			if err == nil {
 				err = example.addObjects(set.Files, labels)

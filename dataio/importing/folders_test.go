@@ -80,6 +80,9 @@ type realFolder struct {
 	// name is the path that the user gives.
 	name       string
 	hasClasses bool
+	evalSet    string
+	// isBegun is set if release 0.4 has begun the experiment.
+	isBegun bool
 	// want is for evaluation, and for the other uses unless they have a value. "-" skips a use.
 	want, trained, imported string
 	// warning is a part of the warning about the evaluation data.
@@ -119,6 +122,15 @@ func realFolders() map[string]realFolder {
 	ofNut := func(labels tree) realFolder { return realFolder{files: join(photos("a.png"), labels), want: "a=nut"} }
 	fails := func(words, images string, labels tree) realFolder {
 		return realFolder{files: join(photos(images), labels), want: "! " + words}
+	}
+
+	classSplits := func(images string, labels tree) realFolder {
+		c := withSplits(both, images, labels)
+		c.hasClasses = true
+		return c
+	}
+	begun := func(want string, files ...tree) realFolder {
+		return realFolder{files: join(files...), isBegun: true, want: want, imported: "-"}
 	}
 
 	return map[string]realFolder{
@@ -241,6 +253,43 @@ func realFolders() map[string]realFolder {
 			trained:    "t=bolt",
 			imported:   "t=bolt v=nut x=nut",
 		},
+		"class folders with tables": classSplits("bolt/t.png nut/v.png", tree{
+			"train.csv": "file,label\nbolt/t.png,bolt", "val.csv": "file,label\nnut/v.png,nut",
+		}),
+		"Caffe's lists": classSplits("bolt/t.png nut/v.png", tree{"train.txt": "bolt/t.png 0", "val.txt": "nut/v.png 1"}),
+		"Food-101": classSplits("images/bolt/t.png images/nut/v.png", tree{
+			"meta/train.txt": "bolt/t", "meta/test.txt": "nut/v",
+		}),
+		"classes with a column for the split": classSplits("t.png v.png", tree{
+			"labels.csv": "file,label,split\nt.png,bolt,train\nv.png,nut,test",
+		}),
+		"split folders with further words": classSplits("seg_train/seg_train/bolt/t.png seg_test/seg_test/nut/v.png", nil),
+		"boxes with a column for the split": withSplits(both, "t.png v.png", tree{
+			"all.csv": "file,class,xmin,ymin,xmax,ymax,Set\nt.png,bolt,10,5,30,15,TRAIN\nv.png,nut,10,5,30,15,VAL\n",
+		}),
+		"lists with further words": withSplits(both, "images/t.png images/v.png", tree{
+			"labels/t.txt": yoloBolt, "labels/v.txt": yoloNut, "classes.txt": classList,
+			"autosplit_train.txt": "./images/t.png", "autosplit_val.txt": "./images/v.png",
+		}),
+		"a set that is named after a split": {
+			files:      photos("train/bolt/t.png val/nut/v.png test/nut/x.png"),
+			hasClasses: true, evalSet: "test", want: "x=nut", trained: "t=bolt", imported: "-",
+		},
+		"classes with the words of splits": {
+			files:      photos("test/a.png test_tube/b.png train/c.png"),
+			hasClasses: true, want: "a=test b=test_tube c=train", imported: "-",
+		},
+		"a folder around the classes": {files: photos("all/bolt/t.png all/nut/v.png"), hasClasses: true, want: both},
+		"a mask beside its image": {
+			files: join(photos("a.png a_mask.png"), tree{"a.xml": voc("nut")}), want: "a=nut", warning: "a_mask.png",
+		},
+
+		"begun with all splits":  begun(both, devkit.files),
+		"begun with two formats": begun("a=nut", photos("a.png"), tree{"all.json": coco("nut", "a.png"), "a.xml": voc("bolt")}),
+		"begun with an unknown split": begun(both, photos("pool/t.png test/v.png"), tree{
+			"pool/t.xml": voc("bolt"), "test/v.xml": voc("nut"),
+		}),
+
 		"a class called train": {files: photos("nut/a.png train/b.png"), hasClasses: true, want: "a=nut b=train"},
 		"a list of files with classes": {
 			files:      join(photos("a.png b.png"), tree{"metadata.csv": "file_name,label\na.png,nut\n"}),
@@ -260,25 +309,25 @@ func TestAllUsesReadAFolderAlike(t *testing.T) {
 				os.WriteFile(filepath.Join(dir, file), []byte(content), 0o644)
 			}
 			named := filepath.Join(dir, c.name)
-			format := "yolo"
+			options := realdata.Options{Format: "yolo", EvalSet: c.evalSet, UsesEarlierRules: c.isBegun}
 			if c.hasClasses {
-				format = "imagefolder"
+				options.Format = "imagefolder"
 			}
 
-			validation, err := export.ReadValidation(named, format)
+			validation, err := export.ReadValidation(named, options)
 			if c.checkSet(t, "validation", c.want, validation, err) {
 				c.checkWarning(t, validation)
-				if files := groundtruth.Files(named); !c.hasClasses && len(files) != len(validation.Examples) {
+				if files := groundtruth.Files(named, options); !c.hasClasses && !c.isBegun && len(files) != len(validation.Examples) {
 					t.Errorf("the checks for overlap see %v", files)
 				}
 			}
 
-			truth, err := groundtruth.Read(named, format)
+			truth, err := groundtruth.Read(named, options)
 			if c.checkSet(t, "ground_truth", c.want, truth, err) {
 				c.checkWarning(t, truth)
 			}
 
-			trained, err := labelled.Read(named, format)
+			trained, err := labelled.Read(named, options)
 			c.checkSet(t, "labels", cmp.Or(c.trained, c.want), cmp.Or(trained, &labelled.Set{}).Source, err)
 
 			if c.imported != "-" {

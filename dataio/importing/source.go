@@ -34,6 +34,8 @@ type labelledExample struct {
 	label []byte
 	// lines is the member txt, if the YOLO labels are not among the files.
 	lines []byte
+	// listed has the member with the label from a list, if there is one.
+	listed []loop.Member
 }
 
 // factor returns the example's value for a factor, or nil. The value is a number if the factor is numeric and the value
@@ -316,5 +318,5 @@ func (s *Source) members(x *labelledExample) ([]loop.Member, error) {
 	if x.label != nil {
 		members = append(members, loop.Member{Ext: "label.json", Bytes: x.label})
 	}
-	return members, nil
+	return append(members, x.listed...), nil
 }

@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/dataio/realdata"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -45,7 +46,7 @@ func (f files) write(t *testing.T, dir string) string {
 // labelsOf describes the labels of a folder's examples.
 func labelsOf(t *testing.T, dir, format string) string {
 	t.Helper()
-	set, err := Read(dir, format)
+	set, err := Read(dir, realdata.Options{Format: format})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -113,7 +114,7 @@ func TestEachLayoutIsRead(t *testing.T) {
 func TestPhotographsAloneHaveNoLabels(t *testing.T) {
 	dir := files{"a.jpg": photograph(1), "b.jpg": photograph(2)}.write(t, t.TempDir())
 	for format := range layouts {
-		if _, err := Read(dir, format); !errors.Is(err, ErrNoLabels) {
+		if _, err := Read(dir, realdata.Options{Format: format}); !errors.Is(err, ErrNoLabels) {
 			t.Errorf("%s: got %v", format, err)
 		}
 	}
@@ -121,7 +122,7 @@ func TestPhotographsAloneHaveNoLabels(t *testing.T) {
 
 func TestAnExampleThatHasChangedIsNotLoaded(t *testing.T) {
 	dir := files{"nut/a.jpg": photograph(10)}.write(t, t.TempDir())
-	set, err := Read(dir, "imagefolder")
+	set, err := Read(dir, realdata.Options{Format: "imagefolder"})
 	if err != nil {
 		t.Fatal(err)
 	}

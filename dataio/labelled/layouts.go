@@ -184,6 +184,7 @@ func asPicture(content *Content, err error) (*Content, error) {
 // readRecords reads a JSON object from each line.
 func (r *reader) readRecords() error {
 	r.Source.Format = "JSON lines"
+	splits := map[string]bool{}
 	for _, file := range r.Source.Paths {
 		if fileType := folder.Type(file); fileType != "jsonl" && fileType != "ndjson" {
 			continue
@@ -197,6 +198,10 @@ func (r *reader) readRecords() error {
 			if len(bytes.TrimSpace(line)) == 0 {
 				continue
 			}
+			var record struct{ Split string }
+			_ = json.Unmarshal(line, &record) // the example reports an invalid line
+			splits[record.Split] = true
+
 			r.add(file, func() (*Content, error) {
 				content := &Content{}
 				if json.Unmarshal(line, &content.Record) != nil || len(content.Record) == 0 {
@@ -206,5 +211,5 @@ func (r *reader) readRecords() error {
 			})
 		}
 	}
-	return nil
+	return r.Source.CheckRecordSplits(lists.SortedKeys(splits))
 }

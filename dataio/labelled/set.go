@@ -48,8 +48,13 @@ type Content struct {
 }
 
 // Read reads the examples of a folder for a format of training data, such as yolo.
-func Read(dir, format string) (*Set, error) {
-	source, err := realdata.Open(dir, realdata.Options{Use: realdata.Training})
+func Read(dir string, options realdata.Options) (*Set, error) {
+	format := options.Format
+	options.Use = realdata.Training
+	if options.UsesEarlierRules {
+		options.Format = "" // the first format counts
+	}
+	source, err := realdata.Open(dir, options)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}

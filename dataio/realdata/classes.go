@@ -10,6 +10,7 @@ import (
 	"hone/dataio/importing/folder"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/loop"
 	"hone/loop/evidence"
 	"hone/media/imagefile"
 )
@@ -38,8 +39,15 @@ func (s *Set) ReadClasses() error {
 	}
 
 	inFolders := s.ClassFolders()
-	if err := s.compareWithFolders(listed, inFolders); err != nil {
+	if err := s.compareWithFolders(listed, inFolders); err != nil && !s.options.UsesEarlierRules {
 		return err
+	}
+	if s.sharesImages && len(inFolders) > 0 {
+		if listed == nil {
+			return folder.Conflictf("its images may be all in the class folders, or only those of %s: "+
+				"give that file the columns file and label, or move it out of the folder", humanize.List(s.SplitFiles))
+		}
+		s.exclude(unlisted, func(file string) bool { return inFolders[file] != "" && listed[file] == "" })
 	}
 	if listed == nil || (s.options.Use != Training && dividesAlike(listed, inFolders)) { // trainers go by the folders
 		s.ReadClassFolders()
@@ -98,34 +106,75 @@ func (s *Set) ClassFolders() map[string]string {
 	root := s.ClassRoot()
 	for _, file := range prefer(s.Paths, imagefile.HasExtension) {
 		class, _, isInFolder := strings.Cut(strings.TrimPrefix(file, root+"/"), "/")
-		if isInFolder {
+		if isInFolder && isBelow(root, file) {
 			classes[file] = class
 		}
 	}
 
 	names := lists.SortedKeys(lists.Set(lists.SortedValues(classes)))
-	if s.named != "" || slices.ContainsFunc(names, layoutFolder.MatchString) {
+	areSplits := s.options.UsesEarlierRules && lists.Count(names, splitName.MatchString) == len(names)
+	if (s.named != "" && s.Split == "") || areSplits || slices.ContainsFunc(names, layoutFolder.MatchString) {
 		return nil
 	}
 	return classes
 }
 
-// ClassRoot returns the folder of a split, if that has all of the set's examples, and otherwise ".".
+// ClassRoot returns the folder that has the class folders: that of the split, or one within it that encloses them all.
 func (s *Set) ClassRoot() string {
-	files := lists.Filter(prefer(s.Paths, imagefile.HasExtension), func(file string) bool { return path.Dir(file) != "." })
-	folders := splitFolders(files)
-	roots := lists.Set(lists.Map(files, func(file string) string { return folders[path.Dir(file)].path }))
-	if len(roots) != 1 || roots[""] {
+	if s.options.UsesEarlierRules {
 		return "."
 	}
-	return lists.SortedKeys(roots)[0]
+	root := s.SplitRoot()
+	for {
+		names, _ := s.subfolders(root)
+		if len(names) != 1 || !s.enclosesClasses(path.Join(root, names[0])) {
+			return root
+		}
+		root = path.Join(root, names[0])
+	}
+}
+
+// subfolders returns the folders with examples in a folder, and whether that has examples of its own.
+func (s *Set) subfolders(dir string) (_ []string, hasFiles bool) {
+	names := map[string]bool{}
+	for _, file := range prefer(s.Paths, imagefile.HasExtension) {
+		if path.Dir(file) == dir {
+			hasFiles = true
+		} else if isBelow(dir, file) {
+			name, _, _ := strings.Cut(strings.TrimPrefix(file, dir+"/"), "/")
+			names[name] = true
+		}
+	}
+	return lists.SortedKeys(names), hasFiles
+}
+
+// enclosesClasses reports whether a folder without siblings has the classes in it, rather than being the only class. As
+// in an import, the levels of the space decide. Without any, it must consist of folders.
+func (s *Set) enclosesClasses(dir string) bool {
+	names, hasFiles := s.subfolders(dir)
+	if s.isLevel(path.Base(dir)) {
+		return false
+	}
+	if 2*lists.Count(names, s.isLevel) > len(names) {
+		return true
+	}
+	mayHaveOtherLabels := layoutFolder.MatchString(path.Base(dir)) && slices.ContainsFunc(s.UnreadLabels(), mayHaveLabels)
+	return s.options.NeedsClasses() && !hasFiles && !mayHaveOtherLabels
+}
+
+// NeedsClasses reports whether the training data have class folders, or an unknown format.
+func (o Options) NeedsClasses() bool { return o.Format == "imagefolder" || o.Format == "" }
+
+func (s *Set) isLevel(name string) bool {
+	space := cmp.Or(s.options.Space, &loop.Space{})
+	return slices.ContainsFunc(space.Factors, func(f loop.Factor) bool { return f.Kind != loop.Numeric && f.Level(name) >= 0 })
 }
 
 // ReadList returns the label of each image that has one, or nil if the folder has no list. kind is "text" or "class".
 func (s *Set) ReadList(kind string) (labels map[string]string, _ error) {
 	isList := func(file string) bool {
 		isChosen := file == s.named || slices.Contains(s.SplitFiles, file)
-		return mayHaveLabels(file) && (listFile.MatchString(file) || (isChosen && s.SharesImages()))
+		return mayHaveLabels(file) && (listFile.MatchString(file) || (isChosen && (s.sharesImages || !hasType(file, "txt"))))
 	}
 	list, err := s.search().ReadLists(lists.Filter(s.Paths, isList), kind)
 	if err != nil || len(list.Files) == 0 {

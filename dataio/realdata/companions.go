@@ -21,6 +21,8 @@ var (
 
 func isInMaskFolder(file string) bool { return hasType(file, "png") && maskFolder.MatchString(file) }
 
+func isSound(file string) bool { return hasType(file, "wav", "flac", "mp3", "ogg") }
+
 // IsMask reports whether a file is named like masks/7.png or 7_mask.png.
 func IsMask(file string) bool { return isInMaskFolder(file) || maskSuffix.MatchString(file) }
 
@@ -29,7 +31,7 @@ func (s *Set) KeepMainFiles() {
 	s.Images = prefer(s.Images, folder.InImageFolder)
 	s.Images = prefer(s.Images, func(image string) bool { return !IsMask(image) })
 	if s.Images == nil {
-		s.Images = lists.Filter(s.Paths, func(file string) bool { return hasType(file, "wav", "flac", "mp3", "ogg") })
+		s.Images = lists.Filter(s.Paths, isSound)
 	}
 	folder.SortByNumber(s.Images)
 }

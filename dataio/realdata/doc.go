@@ -4,10 +4,11 @@
 //   - set.go: [Open], which selects the images
 //   - files.go: the files in the folder, and the labels beside it
 //   - splits.go: the choice of a split
-//   - layouts.go: the splits of a dataset, by data.yaml, lists of images, or the names of folders and label files
+//   - layouts.go: the splits of a dataset, by data.yaml, lists of images, a column, or the names of folders and files
 //   - objects.go: [Set.ReadObjects]
 //   - classes.go: [Set.ReadClasses]
 //   - companions.go: [Set.Companions], such as masks and transcriptions
+//   - earlier.go: the rules that a begun experiment keeps
 //   - report.go: what was read, and what was left out
 //
 // # Failures

@@ -13,42 +13,93 @@ import (
 
 	"hone/dataio/importing/folder"
 	"hone/internal/lists"
+	"hone/media/imagefile"
 )
 
 // splitFolder is a folder with the name of a split.
-type splitFolder struct{ path, role string }
+type splitFolder struct{ path, name, role string }
 
 // splitFolders returns the first such folder in the path of each folder of some files.
 func splitFolders(files []string) map[string]splitFolder {
+	dirs := lists.SortedKeys(lists.Set(lists.Map(files, path.Dir)))
+	isVariant := splitVariants(strings.Split(strings.Join(dirs, "/"), "/"))
+
 	found := map[string]splitFolder{}
-	for dir := range lists.Set(lists.Map(files, path.Dir)) {
+	for _, dir := range dirs {
 		parts := strings.Split(dir, "/")
 		if i := slices.IndexFunc(parts, splitName.MatchString); i >= 0 {
-			found[dir] = splitFolder{path.Join(parts[:i+1]...), roleOf(parts[i])}
+			found[dir] = splitFolder{path.Join(parts[:i+1]...), parts[i], roleOf(parts[i])}
+		} else if i := slices.IndexFunc(parts, func(name string) bool { return isVariant[name] }); i >= 0 {
+			word := splitWordOf(parts[i])
+			found[dir] = splitFolder{path.Join(parts[:i+1]...), word, roleOf(word)}
 		}
 	}
 	return found
 }
 
+// splitVariants returns the names that differ from another only in the word for a split, as seg_train and seg_test do,
+// and toy_train and test_tube do not.
+func splitVariants(names []string) map[string]bool {
+	rest := func(name string) string { return splitWord.ReplaceAllString(strings.ToLower(name), "/") }
+	names = lists.Filter(names, splitWord.MatchString)
+	roles := map[string][]string{}
+	for _, name := range names {
+		roles[rest(name)] = lists.AppendUnique(roles[rest(name)], roleOf(splitWordOf(name)))
+	}
+	return lists.Set(lists.Filter(names, func(name string) bool { return len(roles[rest(name)]) > 1 }))
+}
+
 // folderSplits divides images by folders such as train/images and images/val.
-func folderSplits(images []string) []split {
+func (s *Set) folderSplits(images []string) []split {
 	folders := splitFolders(images)
 
-	// Among many classes, such as words, two may have such names.
+	// Two classes may have such names: among many, or where nothing but their folders labels the images.
 	dirs := lists.SortedKeys(lists.Set(lists.Map(images, path.Dir)))
 	isFlat := !slices.ContainsFunc(dirs, func(dir string) bool { return strings.Contains(dir, "/") })
-	if isFlat && len(dirs) > 3*len(folders) {
+	hasOtherFolder := slices.ContainsFunc(dirs, func(dir string) bool { return dir != "." && folders[dir].path == "" })
+	hasLabelFiles := slices.ContainsFunc(s.all, mayHaveLabels) || slices.ContainsFunc(images, IsMask)
+	if isFlat && (len(dirs) > 3*len(folders) || (hasOtherFolder && !hasLabelFiles)) {
 		return nil
 	}
 
 	byName := map[string]split{}
 	for _, image := range images {
-		if dir := folders[path.Dir(image)].path; dir != "" {
-			name := path.Base(dir)
-			byName[name] = split{name: name, source: dir, images: append(byName[name].images, image)}
+		if f := folders[path.Dir(image)]; f.path != "" {
+			byName[f.name] = split{name: f.name, source: f.path, images: append(byName[f.name].images, image)}
 		}
 	}
 	return lists.SortedValues(byName)
+}
+
+// columnSplits divides images by a column such as split.
+func (s *Set) columnSplits(images []string) []split {
+	search := &folder.Search{Files: s.Files, Paths: s.all, Images: images}
+	byName := map[string]split{}
+	for _, table := range search.SplitTables() {
+		names := search.ReadSplitColumn(table)
+		for _, image := range lists.SortedKeys(names) {
+			if name := names[image]; roleOf(name) != "" {
+				byName[name] = split{name: name, source: table, images: append(byName[name].images, image)}
+			}
+		}
+	}
+	return lists.SortedValues(byName)
+}
+
+func isJSONLines(file string) bool { return hasType(file, "jsonl", "ndjson") }
+
+// recordSplits finds files such as train.jsonl and test.jsonl in a folder without images or sounds.
+func recordSplits(files []string) []split {
+	if slices.ContainsFunc(files, imagefile.HasExtension) || slices.ContainsFunc(files, isSound) {
+		return nil
+	}
+	byRole := map[string]split{}
+	for _, file := range lists.Filter(files, isJSONLines) {
+		if role := roleOf(splitOfLabelFile(file)); role != "" {
+			byRole[role] = split{name: role, source: file, images: append(byRole[role].images, file)}
+		}
+	}
+	return lists.SortedValues(byRole)
 }
 
 // labelFileSplits finds files such as train.json and val.json, whose images share a folder.
@@ -68,15 +119,39 @@ func (s *Set) listedSplits(images []string) (splits []split) {
 		if !splitName.MatchString(folder.Stem(file)) || !splitList.MatchString(file) {
 			continue
 		}
-		if listed := s.listedImages(file, images); listed != nil {
+		if listed := s.listedImages(file, images, strings.TrimSpace); listed != nil {
 			splits = append(splits, split{name: folder.Stem(file), source: file, images: listed})
 		}
 	}
 	return splits
 }
 
-// listedImages returns the images of a text file that has a path or a stem on each line.
-func (s *Set) listedImages(list string, images []string) []string {
+// otherListedSplits finds the lists in any folder whose names have the word for a split, such as autosplit_val.txt. A
+// label may follow each image.
+func (s *Set) otherListedSplits(images []string) (splits []split) {
+	withoutLabel := func(line string) string {
+		if ends := imageName.FindAllStringIndex(line, -1); ends != nil {
+			line = line[:ends[len(ends)-1][1]]
+		}
+		return strings.TrimSpace(line)
+	}
+
+	// The labels of single images, such as train_7.txt, are too many to try.
+	const maxLists = 50
+	isStem := lists.Set(lists.Map(images, folder.Stem))
+	files := lists.Filter(s.all, func(file string) bool {
+		return hasType(file, "txt") && !isStem[folder.Stem(file)] && splitOfLabelFile(file) != ""
+	})
+	for _, file := range lists.Head(files, maxLists) {
+		if listed := s.listedImages(file, images, withoutLabel); listed != nil {
+			splits = append(splits, split{name: splitOfLabelFile(file), source: file, images: listed})
+		}
+	}
+	return splits
+}
+
+// listedImages returns the images of a text file. nameOf returns the path or the stem on a line.
+func (s *Set) listedImages(list string, images []string, nameOf func(line string) string) []string {
 	if !hasType(list, "txt") {
 		return nil
 	}
@@ -90,13 +165,17 @@ func (s *Set) listedImages(list string, images []string) []string {
 	text, _ := folder.ReadText(s.Files, list) // it is then counted as unread
 	var found, unknown []string
 	for _, line := range strings.FieldsFunc(text, func(r rune) bool { return r == '\n' || r == '\r' }) {
-		name := strings.TrimSpace(line)
+		name := nameOf(line)
 		image, _ := index.Find(name, list) // it is "" if several match
 		switch {
 		case exists[image]:
 			found = append(found, image)
 		case byStem[name] != nil:
 			found = append(found, byStem[name]...)
+		case byStem[path.Base(name)] != nil: // a path without its extension
+			found = append(found, lists.Filter(byStem[path.Base(name)], func(image string) bool {
+				return strings.HasSuffix("/"+path.Dir(image), "/"+path.Dir(name))
+			})...)
 		case name != "":
 			unknown = append(unknown, name)
 		}
@@ -105,9 +184,7 @@ func (s *Set) listedImages(list string, images []string) []string {
 		return nil
 	}
 
-	for _, name := range unknown {
-		s.entries.Add(missingImages, name+" in "+list)
-	}
+	s.unknownNames[list] = lists.Map(unknown, func(name string) string { return name + " in " + list })
 	return lists.SortedKeys(lists.Set(found))
 }
 
@@ -150,7 +227,7 @@ func (s *Set) declaredSplit(file, role string, value any, images []string) split
 		name := s.localPath(path.Dir(file), fmt.Sprint(value))
 		found := lists.Filter(images, func(image string) bool { return isBelow(name, image) })
 		if found == nil {
-			found = s.listedImages(name, images)
+			found = s.listedImages(name, images, strings.TrimSpace)
 		}
 		if found == nil {
 			x.missing = append(x.missing, fmt.Sprint(value))

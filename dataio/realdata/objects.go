@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"math"
 	"path"
 	"runtime"
@@ -15,10 +16,14 @@ import (
 	"hone/internal/lists"
 	"hone/loop/evidence"
 	"hone/media/annotation"
+	"hone/media/imagefile"
 )
 
 // ReadObjects reads boxes, polygons and keypoints in any known format. It looks beside the folder if that has none.
 func (s *Set) ReadObjects() error {
+	if s.options.UsesEarlierRules {
+		s.keepFirstClassList()
+	}
 	s.excludeOtherTasks()
 	found, err := s.readFormats()
 	if found == nil && err == nil && s.named == "" && s.Images != nil {
@@ -133,7 +138,7 @@ func (s *Set) readFormats() (chosen *folder.Annotations, failure error) {
 	}
 
 	for found, err := range folder.EachFormat(search) {
-		if errors.Is(err, folder.ErrConflict) {
+		if errors.Is(err, folder.ErrConflict) && !s.options.UsesEarlierRules {
 			return nil, err
 		}
 		if err != nil {
@@ -141,7 +146,9 @@ func (s *Set) readFormats() (chosen *folder.Annotations, failure error) {
 			continue
 		}
 
+		listed := len(found.Images)
 		found.Images = lists.Filter(found.Images, func(image folder.Annotated) bool { return s.reasons[image.Image] == "" })
+		s.ListsOthers = s.ListsOthers || len(found.Images) < listed
 		isEmpty := !slices.ContainsFunc(found.Images, func(image folder.Annotated) bool { return hasLabels(found, image) })
 		switch {
 		case isEmpty && (chosen != nil || found.Format == folder.FormatYOLO):
@@ -181,14 +188,15 @@ func (s *Set) chooseFormat(first, second *folder.Annotations) (*folder.Annotatio
 	}
 
 	for _, image := range s.Images {
-		if !hasAll(objects[0][image], objects[1][image]) || !hasAll(objects[1][image], objects[0][image]) {
+		areEqual := hasAll(objects[0][image], objects[1][image]) && hasAll(objects[1][image], objects[0][image])
+		if !areEqual && !s.options.UsesEarlierRules {
 			return nil, folder.Conflictf(
 				"its labels may be those of %s or of %s, which differ for %s: move one out of the folder",
 				describeReading(first), describeReading(second), image)
 		}
 	}
 
-	if strings.EqualFold(second.Format, s.options.Preferred) {
+	if strings.EqualFold(second.Format, s.options.Format) {
 		first, second = second, first
 	}
 	for file := range second.Files {
@@ -223,7 +231,8 @@ func (s *Set) DropMissing() {
 	}
 }
 
-// Load sets the size and the objects of each example that [Set.ReadObjects] has found.
+// Load sets the size and the objects of each example that [Set.ReadObjects] has found. It leaves out the
+// unreadable ones, unless most are.
 func (s *Set) Load() error {
 	errs := make([]error, len(s.Examples))
 	lists.ParallelFor(runtime.GOMAXPROCS(0))(len(s.Examples), func(i int) {
@@ -241,8 +250,32 @@ func (s *Set) Load() error {
 		example.Width = picture.Width
 		example.Height = picture.Height
 		example.Objects = picture.Objects
+		if s.Format != folder.FormatYOLO && picture.Orientation == 1 { // YOLO states no size
+			original, _ := fs.ReadFile(s.Files, example.Image) // it has just been read
+			example.IgnoresOrientation = imagefile.Orientation(original) > 1
+		}
 	})
-	return cmp.Or(errs...)
+	return s.dropUnreadable(errs)
+}
+
+// dropUnreadable takes an error or nil for each example.
+func (s *Set) dropUnreadable(errs []error) error {
+	first := cmp.Or(errs...)
+	getsOriginals := s.options.UsesEarlierRules && strings.EqualFold(s.Format, s.options.Format)
+	if first == nil || getsOriginals || 2*lists.Count(errs, func(err error) bool { return err != nil }) > len(errs) {
+		return first
+	}
+
+	for i, example := range s.Examples {
+		if errs[i] != nil {
+			s.reasons[example.Image] = unreadableImages
+			delete(s.used, example.Image)
+		}
+	}
+	s.Examples = lists.Filter(s.Examples, func(e Example) bool { return s.used[e.Image] })
+	s.ListsOthers = true
+	s.warnings = append(s.warnings, fmt.Sprintf("In %s, %v.", s.Dir, first))
+	return nil
 }
 
 // loadRecord takes the ID and the boxes from a record of [folder.COCO], without the image.

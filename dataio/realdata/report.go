@@ -26,12 +26,13 @@ const (
 
 // The reasons that may be mistakes.
 const (
-	noSplit          = "images in no split"
+	noSplit          = "files in no split"
 	unlabelled       = "files without a label"
 	withoutImage     = "label files without an image of their name"
 	missingImages    = "listed images that are missing"
 	undecodable      = "images that must be converted to JPEG or PNG"
 	unknownLabels    = "files that are not read as labels"
+	unreadableImages = "images that cannot be read with their labels"
 	unreadableLabels = "labels that cannot be read"
 )
 
@@ -122,6 +123,7 @@ func (s *Set) Remarks() (notes, warnings []string) {
 	}
 
 	leftOut := slices.Concat(s.LeftOut(), s.entries)
+	leftOut.Add(missingImages, slices.Concat(lists.SortedValues(s.unknownNames)...)...)
 	notes = sentences(lists.Filter(leftOut, isExpected))
 	warnings = sentences(slices.DeleteFunc(leftOut, isExpected))
 	return notes, append(warnings, s.warnings...)

@@ -10,6 +10,7 @@ import (
 
 	"hone/dataio/importing/folder"
 	"hone/internal/lists"
+	"hone/loop"
 	"hone/media/annotation"
 	"hone/media/imagefile"
 )
@@ -33,8 +34,14 @@ type Options struct {
 	Files fs.FS
 	// NeedsNoImages keeps the entries of a COCO file whose images are missing.
 	NeedsNoImages bool
-	// Preferred is the format to read if the folder has the same labels in several.
-	Preferred string
+	// Format is that of the training data, such as yolo, or "". It is read if a folder has its labels in several.
+	Format string
+	// EvalSet, if it is named after a split, chooses that split for evaluation.
+	EvalSet string
+	// Space, if set, tells class folders from the folders around them by its levels.
+	Space *loop.Space
+	// UsesEarlierRules is set for an experiment that a release up to 0.4 has begun.
+	UsesEarlierRules bool
 }
 
 // Set is one split of a folder of real data. Its paths are relative to Dir, and those of labels may begin with "..".
@@ -60,6 +67,8 @@ type Set struct {
 	Numbering folder.Numbering
 	// Missing has the images that a COCO file lists, and the folder lacks.
 	Missing []string
+	// ListsOthers is set if the label files also have images of other splits, or unreadable ones.
+	ListsOthers bool
 
 	options Options
 	absDir  string
@@ -74,6 +83,8 @@ type Set struct {
 	entries      folder.Omissions
 	sharesImages bool
 	warnings     []string
+	// unknownNames has the lines of each list that name no image.
+	unknownNames map[string][]string
 }
 
 // Example is an image with its objects, or any file with its class.
@@ -84,12 +95,15 @@ type Example struct {
 	ID            json.RawMessage
 	Width, Height int
 	Objects       []annotation.Object
+	// IgnoresOrientation is set if the objects were drawn without regard to the image's EXIF orientation.
+	IgnoresOrientation bool
 }
 
 // Open selects the files of a set, without reading its labels. name is a folder, or one of its files: a file of labels,
 // a data.yaml, or a list of images.
 func Open(name string, options Options) (*Set, error) {
 	s := &Set{options: options, used: map[string]bool{}, reasons: map[string]string{}}
+	s.unknownNames = map[string][]string{}
 	if err := s.listFiles(filepath.Clean(name)); err != nil {
 		return nil, err
 	}

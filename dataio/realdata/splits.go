@@ -26,7 +26,7 @@ const splitPattern = `(trainval|train|val|dev|eval|test)(?:ing|id|idation|uation
 var (
 	splitName = regexp.MustCompile(`(?i)^(?:obj_)?` + splitPattern + `$`) // CVAT writes obj_train_data
 	// splitWord matches the stems instances_val2017 and train_labels.
-	splitWord = regexp.MustCompile(`(?i)(?:^|[._-])((?:trainval|train|val|dev|eval|test)(?:ing|id|idation)?\d*)(?:$|[._-])`)
+	splitWord = regexp.MustCompile(`(?i)(?:^|[ ._-])((?:trainval|train|val|dev|eval|test)(?:ing|id|idation)?\d*)(?:$|[ ._-])`)
 	// splitList matches the lists of Pascal VOC, KITTI and Darknet.
 	splitList = regexp.MustCompile(`(?i)(^|(^|/)imagesets/(main/)?)` + splitPattern + `\.txt$`)
 )
@@ -47,8 +47,11 @@ func isImageList(file string) bool {
 	return hasType(file, "txt") && (splitList.MatchString(file) || strings.Contains(file, "ImageSets/"))
 }
 
-func splitOfLabelFile(file string) string {
-	if match := splitWord.FindStringSubmatch(folder.Stem(file)); match != nil {
+func splitOfLabelFile(file string) string { return splitWordOf(folder.Stem(file)) }
+
+// splitWordOf returns the word of a name that may denote a split, or "".
+func splitWordOf(name string) string {
+	if match := splitWord.FindStringSubmatch(name); match != nil {
 		return match[1]
 	}
 	return ""
@@ -94,13 +97,21 @@ func (s *Set) chooseSplit() error {
 	return nil
 }
 
-// findSplits returns the splits that a dataset declares, or else those that its names show. One name alone, such as the
-// class train among vehicles, divides nothing.
+// findSplits returns the splits that a dataset declares, or else those that its names show.
 func (s *Set) findSplits(images []string) []split {
+	if s.options.UsesEarlierRules {
+		return s.earlierSplits(images)
+	}
 	if declared := s.declaredSplits(images); declared != nil {
 		return declared
 	}
-	for _, find := range []func([]string) []split{s.listedSplits, folderSplits, s.labelFileSplits} {
+	return firstDivision(images,
+		s.listedSplits, s.columnSplits, s.folderSplits, s.labelFileSplits, s.otherListedSplits, recordSplits)
+}
+
+// firstDivision returns the first result with two roles. One name alone, such as the class train, divides nothing.
+func firstDivision(images []string, layouts ...func([]string) []split) []split {
+	for _, find := range layouts {
 		splits := find(images)
 		if slices.ContainsFunc(splits, func(x split) bool { return roleOf(x.name) != roleOf(splits[0].name) }) {
 			return splits
@@ -113,7 +124,35 @@ func (s *Set) roles() []string {
 	if s.options.Use == Training {
 		return []string{train, trainAndValidation}
 	}
+	if role := roleOfSet(s.options.EvalSet); role != "" && !s.options.UsesEarlierRules {
+		return []string{role, validation, test}
+	}
 	return []string{validation, test}
+}
+
+// roleOfSet returns the role of an evaluation set with a name such as valid or real-test, or "".
+func roleOfSet(name string) string {
+	name = humanize.Unversioned(name)
+	if roleOf(splitWordOf(name)) == test {
+		return test
+	}
+	return roleOf(name)
+}
+
+// HasOtherSplitFor reports whether an evaluation set is named after another of the folder's splits than the chosen one.
+func (s *Set) HasOtherSplitFor(evalSet string) bool {
+	role := roleOfSet(evalSet)
+	return role != roleOf(s.Split) && slices.Contains(lists.Map(s.Splits, roleOf), role)
+}
+
+// CheckRecordSplits rejects JSON lines whose key split has the names of two splits.
+func (s *Set) CheckRecordSplits(names []string) error {
+	names = lists.Filter(names, splitName.MatchString)
+	if len(lists.Set(lists.Map(names, roleOf))) < 2 || s.options.UsesEarlierRules {
+		return nil
+	}
+	return folder.Conflictf("its lines belong to the splits %s: name a file that has only those for training",
+		humanize.List(names))
 }
 
 func (s *Set) splitForUse(splits []split) (split, error) {
@@ -143,7 +182,7 @@ func (s *Set) splitForUse(splits []split) (split, error) {
 
 // keepNamed keeps the images that the named file lists, or else makes it the only file of labels.
 func (s *Set) keepNamed(images []string) {
-	if listed := s.listedImages(s.named, images); listed != nil {
+	if listed := s.listedImages(s.named, images, strings.TrimSpace); listed != nil {
 		s.Split = folder.Stem(s.named)
 		s.MarkUsed(s.named)
 		s.keepSplit(split{name: s.Split, images: listed}, []split{{images: images}})
@@ -162,6 +201,7 @@ func (s *Set) keepSplit(chosen split, splits []split) {
 	inSplits := slices.Concat(lists.Map(splits, func(x split) []string { return x.images })...)
 	isInSplits := lists.Set(inSplits)
 	stems := lists.Set(lists.Map(inSplits, folder.Stem))
+	isSource := lists.Set(lists.Map(splits, func(x split) string { return x.source }))
 
 	// A list may take its images from the folder of another split.
 	folders := splitFolders(s.all)
@@ -173,9 +213,11 @@ func (s *Set) keepSplit(chosen split, splits []split) {
 	s.exclude(otherSplit, func(file string) bool {
 		stem := folder.Stem(file)
 		switch {
-		case isChosen[file], folder.IsClassList(file):
+		case isChosen[file], file == chosen.source, folder.IsClassList(file):
 			return false
 		case isInSplits[file], !roles[folders[path.Dir(file)].role]:
+			return true
+		case isSource[file] && !roles[roleOf(splitOfLabelFile(file))]:
 			return true
 		case stems[stem]:
 			return !chosenStems[stem]
@@ -185,13 +227,15 @@ func (s *Set) keepSplit(chosen split, splits []split) {
 		return (isList && !isOwnList) || (!roles[roleOf(splitOfLabelFile(file))] && s.labelsManyImages(file))
 	})
 	s.exclude(noSplit, func(file string) bool {
-		return chosen.images != nil && !isChosen[file] && imagefile.HasExtension(file) && !isInMaskFolder(file)
+		isImage := imagefile.HasExtension(file) && !isInMaskFolder(file)
+		hasRecords := isChosen[chosen.source] && isJSONLines(file)
+		return chosen.images != nil && !isChosen[file] && (isImage || hasRecords)
 	})
 }
 
 // checkUndivided rejects examples of which only some are in the folder of a split, such as test beside pool.
 func (s *Set) checkUndivided(examples []string) error {
-	if s.Split != "" || s.named != "" || s.options.Use == Whole {
+	if s.Split != "" || s.named != "" || s.options.Use == Whole || s.options.UsesEarlierRules {
 		return nil
 	}
 	folders := splitFolders(examples)
@@ -200,6 +244,7 @@ func (s *Set) checkUndivided(examples []string) error {
 	})
 	outside, hasOutside := lists.First(examples, func(file string) bool { return folders[path.Dir(file)].role == "" })
 	if !hasOther || !hasOutside {
+		s.warnOfSplitWords(examples)
 		return nil
 	}
 
@@ -209,4 +254,29 @@ func (s *Set) checkUndivided(examples []string) error {
 	}
 	return folder.Conflictf("%s may be a split of its own, or belong with %s: name one of them, or rename the first",
 		s.Path(other.path), s.Path(path.Dir(outside)))
+}
+
+// warnOfSplitWords warns of folders such as old_train and test_photos, which may also be named after what they show.
+func (s *Set) warnOfSplitWords(examples []string) {
+	byRole := map[string]string{}
+	for _, dir := range lists.SortedKeys(lists.Set(lists.Map(examples, path.Dir))) {
+		if word := splitWordOf(strings.ReplaceAll(dir, "/", " ")); word != "" {
+			byRole[roleOf(word)] = s.Path(dir)
+		}
+	}
+	if len(byRole) > 1 {
+		s.warnings = append(s.warnings, "The folders "+humanize.List(lists.SortedValues(byRole))+
+			" are read as one set. If they are splits, name one of them instead.")
+	}
+}
+
+// SplitRoot returns the folder of a split, if that has all of the set's examples, and otherwise ".".
+func (s *Set) SplitRoot() string {
+	files := lists.Filter(prefer(s.Paths, imagefile.HasExtension), func(file string) bool { return path.Dir(file) != "." })
+	folders := splitFolders(s.all)
+	roots := lists.Set(lists.Map(files, func(file string) string { return folders[path.Dir(file)].path }))
+	if len(roots) != 1 || roots[""] {
+		return "."
+	}
+	return lists.SortedKeys(roots)[0]
 }

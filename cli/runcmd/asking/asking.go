@@ -134,7 +134,7 @@ func (a *Asker) classes() []string {
 	}
 	found := map[string]bool{}
 	for _, dir := range a.Script.EvaluationData() {
-		set, _ := open(dir, a.Script.Format) // the class factor is the fallback
+		set, _ := open(dir, a.Reading("")) // the class factor is the fallback
 		for _, example := range cmp.Or(set, &groundtruth.Set{}).Examples {
 			found[example.Class] = true
 			for _, object := range example.Objects {

@@ -194,7 +194,7 @@ func (k *Checker) testedContents(
 		names = slices.DeleteFunc(names, aggregate.IsReserved)
 		tested.addNamedFiles(names, k.foldersOf(set, names))
 		if truth := k.Script.OwnGroundTruth(set); len(names) == 0 && truth != "" {
-			tested.addNamedFiles(groundtruth.Files(truth), []string{"."})
+			tested.addNamedFiles(groundtruth.Files(truth, k.Reading(set)), []string{"."})
 		}
 	}
 	k.tested[set] = tested

@@ -73,7 +73,7 @@ func RefuseTestImages(ctx context.Context, p *project.Project, trainingPaths, im
 
 // evaluationFiles lists the files of a set's examples. Of a whole dataset, it omits only the split for training.
 func evaluationFiles(source string) []string {
-	files := groundtruth.Files(source)
+	files := groundtruth.Files(source, realdata.Options{})
 	if info, err := os.Stat(source); err == nil && !info.IsDir() {
 		return append(files, source)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"hone/dataio/evalfile"
+	"hone/dataio/realdata"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -15,7 +16,7 @@ import (
 // Terms are what a release derives from a project's files when an experiment begins. The history stores them, so that
 // later seeds and rounds are comparable with the first, whichever release runs them.
 type Terms struct {
-	// Reader says how a script's results are read.
+	// Reader says how a script's results and the real data are read.
 	Reader evalfile.Version `json:"reader,omitempty"`
 	// LearnFrom has the sets that steer, without model lines. In their names, ownName stands for an arm's campaign.
 	LearnFrom []loop.LearnFrom `json:"learn_from,omitempty"`
@@ -65,6 +66,15 @@ func (p *Project) RecoverTerms(terms Terms, campaign, document string) (Terms, e
 
 	terms.LearnFrom = renameOwnSets(begun.LearnFrom, campaign, ownName, "")
 	return terms, nil
+}
+
+// Reading says how the experiment reads real data. evalSet is "" unless they are the ground truth of that set.
+func (p *Project) Reading(evalSet string) realdata.Options {
+	options := realdata.Options{Format: p.Script.Format, Space: &p.Space, UsesEarlierRules: p.Terms.Reader.PrecedesSplits()}
+	if p.Script.GroundTruth[evalSet] != "" { // otherwise they are the data on which the trainer validates
+		options.EvalSet = evalSet
+	}
+	return options
 }
 
 // LearnFrom returns the key learn_from of the experiment's campaigns, for a model line.

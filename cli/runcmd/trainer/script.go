@@ -36,6 +36,7 @@ func (t *Runner) RunScript(ctx, roundCtx context.Context, j project.Job) (err er
 		Format:      t.Script.Format,
 		ClassFactor: t.ClassFactor(),
 		Warn:        t.Warn,
+		Reading:     t.Reading(""),
 	}
 	folder.Levels = drawnLevels(&t.Space, folder.ClassFactor)
 	if t.Script.Validation != "" {

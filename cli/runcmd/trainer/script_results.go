@@ -130,10 +130,11 @@ func lastCheckpoint(paths []string) []string {
 func (s *scriptResults) postSet(ctx context.Context, set, source, dataset string) error {
 	options := s.readOptions()
 	options.GroundTruth = s.Script.GroundTruthOf(set)
+	options.EvalSet = s.Reading(set).EvalSet
 	options.IsImported = s.isDataset(ctx, set)
 	options.Training.Earlier = s.readings.margins(set)
 	if options.GroundTruth == s.Script.Validation {
-		options.Training.ConvertedTruth = s.dataFolder.ConvertedCOCO()
+		options.Training.ConvertedTruth = s.dataFolder.ConvertedCOCO(options.EvalSet)
 	}
 
 	path := filepath.Join(s.resultsDir, outputFile)

@@ -73,15 +73,28 @@ func (a *Annotated) Read(files fs.FS) (*annotation.Picture, error) {
 
 	picture, err := annotation.ReadImported(members)
 	if err != nil {
-		if problem, ok := invalid.As(err); ok && a.Lines != "" && problem.Field == "txt" {
-			return nil, invalid.Errorf(a.Lines, "%s", problem.Problem).WithRemedy("%s", problem.Remedy)
-		}
-		return nil, fmt.Errorf("the labels of %s: %w", a.Image, err)
+		return nil, a.withOwnFiles(err)
 	}
 	if picture == nil {
 		return nil, fmt.Errorf("%s has labels, but is no PNG, JPEG, WebP, TIFF or BMP image", a.Image)
 	}
 	return picture, nil
+}
+
+// withOwnFiles replaces the name of a member in an error, such as label.json, by that of the user's file.
+func (a *Annotated) withOwnFiles(err error) error {
+	problem, ok := invalid.As(err)
+	if !ok {
+		return fmt.Errorf("the labels of %s: %w", a.Image, err)
+	}
+
+	file := a.Image
+	if a.Lines != "" && problem.Field == "txt" {
+		file = a.Lines
+	} else if !strings.HasPrefix(problem.Field, "image.") {
+		file = "the labels of " + a.Image
+	}
+	return &loop.Error{Field: file, Problem: problem.Problem, Remedy: problem.Remedy}
 }
 
 // Search describes a folder in which to look for annotations.

@@ -54,6 +54,14 @@ func (f *Folder) Levels(space *loop.Space, ignore []string) Levels {
 	return levels
 }
 
+// FactorOf returns the name of the only factor without folders whose levels match most of some labels, or "".
+func (l Levels) FactorOf(labels map[string]bool, ignore []string) string {
+	if factor := l.factorOfFolders(labels, ignore); factor >= 0 {
+		return l.space.Factors[factor].Name
+	}
+	return ""
+}
+
 // factorOfFolders returns the index of the only factor whose levels match more than half of the folder names, or -1. It
 // skips the factors that are numeric, ignored, or already assigned to a depth.
 func (l Levels) factorOfFolders(names map[string]bool, ignore []string) int {
