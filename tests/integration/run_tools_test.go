@@ -2,6 +2,8 @@ package integration
 
 import (
 	"fmt"
+	"image"
+	"image/png"
 	"os"
 	"path/filepath"
 	"strings"
@@ -116,6 +118,8 @@ func TestRunGivesEveryClassAFolderInBothSplits(t *testing.T) {
 func TestRunNumbersClassesAsTheValidationDataDo(t *testing.T) {
 	t.Parallel()
 	const polygon = `[{"class": "dog", "box": [2, 2, 4, 4], "segmentation": [[2, 2, 6, 2, 6, 6]]}]`
+	var photograph strings.Builder
+	png.Encode(&photograph, image.NewGray(image.Rect(0, 0, 8, 8)))
 	for name, c := range map[string]struct {
 		format, file, content, label string
 		want                         []string
@@ -130,7 +134,9 @@ func TestRunNumbersClassesAsTheValidationDataDo(t *testing.T) {
 		},
 		"COCO": {
 			"coco", "_annotations.coco.json",
-			`{"images": [], "annotations": [], "categories": [{"id": 0, "name": "all"}, {"id": 18, "name": "dog"}]}`, "",
+			`{"images": [{"id": 1, "file_name": "a.png"}],
+			"annotations": [{"image_id": 1, "category_id": 18, "bbox": [0, 0, 8, 8]}],
+			"categories": [{"id": 0, "name": "all"}, {"id": 18, "name": "dog"}]}`, "",
 			[]string{`"category_id":18`, `{"id":18,"name":"dog"`},
 		},
 	} {
@@ -138,13 +144,16 @@ func TestRunNumbersClassesAsTheValidationDataDo(t *testing.T) {
 			t.Parallel()
 			dir := toolProject(t, map[string]string{
 				"real/" + c.file:          c.content,
-				"real/valid/images/a.txt": "an image",
-				"real/valid/labels/a.txt": c.label,
+				"real/valid/images/a.png": photograph.String(),
+				"real/valid/labels/.keep": "",
 				"objects.json":            polygon,
 				"hone.yaml": "generator: python3 -S render.py {dir} {seed} {kind}; cp objects.json {dir}/boxes.json\n" +
 					"validation: real\nformat: " + c.format + "\n" +
 					"train: (cd {data}; cat data.yaml labels/* annotations.json || true); " + writeOutcome,
 			})
+			if c.label != "" {
+				writeProjectFile(t, dir, "real/valid/labels/a.txt", c.label)
+			}
 
 			_, stderr := verdictOf(t, dir)
 
