@@ -94,7 +94,9 @@ func (p *Project) changedOriginals(a *attempt) map[string]string {
 	}
 
 	started := time.Now()
-	if p.hasSucceeded && started.Before(p.linked.nextCheck) {
+	isTouched := func(path string) bool { return filetree.StampAt(path).Modified >= a.started.UnixNano() }
+	isDue := started.After(p.linked.nextCheck) || slices.ContainsFunc(lists.SortedKeys(p.plan.tooLarge), isTouched)
+	if p.hasSucceeded && !isDue {
 		return changed
 	}
 	for path, before := range p.linked.stamps {

@@ -142,7 +142,7 @@ func (p *Project) publishFile(path string, a *attempt) error {
 			file.versions = []filetree.Stamp{{}}
 		}
 		if p.published[path] != nil && file.stamp.Modified > a.started.UnixNano() && !isBytecode(path) {
-			p.noteConflict(path, own)
+			p.noteConflict(path, a)
 		}
 		err = replace(path, own)
 	default:
@@ -165,8 +165,10 @@ func (p *Project) publishFile(path string, a *attempt) error {
 const sharingAdvice = "If the calls must share a file, keep it in a folder that has a file CACHEDIR.TAG."
 
 // noteConflict warns if a call's version of a file replaces another that it may not have seen.
-func (p *Project) noteConflict(path, own string) {
-	if !filetree.HaveEqualContent(path, own) {
+func (p *Project) noteConflict(path string, a *attempt) {
+	own := a.written[path]
+	isSample := len(a.delivery.copiesOf(own)) > 0
+	if !isSample && !filetree.HaveEqualContent(path, own) {
 		p.notify("conflict", fmt.Sprintf("Concurrent calls of the generator write %s. Each has its own version, and "+
 			"the last is kept. %s", p.describe(path), sharingAdvice))
 	}
