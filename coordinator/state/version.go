@@ -137,9 +137,11 @@ const (
 	FollowingFailures = 9
 	// ProtectLabels adds Budget.ProtectLabels.
 	ProtectLabels = 9
+	// OwnSamplers adds exact values in requests and components, and rounds whose scenarios a job submits.
+	OwnSamplers = 10
 
 	// LatestVersion is the latest version that this build supports.
-	LatestVersion = 9
+	LatestVersion = 10
 )
 
 // VersionError reports an encoding version that this node does not support. The node must stop (C25).
