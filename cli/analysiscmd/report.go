@@ -9,7 +9,7 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
-	"hone/cli/runcmd/reuse"
+	"hone/runner/reuse"
 	"hone/server/comparison"
 	"hone/server/report"
 	"hone/spec/usage"

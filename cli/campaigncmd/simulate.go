@@ -12,10 +12,10 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
-	"hone/cli/runcmd/campaigns"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/runner/campaigns"
 	"hone/server/describe"
 	"hone/spec/usage"
 )

@@ -15,14 +15,14 @@ import (
 	"hone/cli/campaigncmd"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
-	"hone/cli/like"
-	"hone/cli/request"
-	"hone/cli/results"
-	"hone/cli/runcmd"
 	"hone/cli/tableinput"
 	"hone/dataio/export"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/runner"
+	"hone/runner/like"
+	"hone/runner/request"
+	"hone/runner/results"
 	"hone/server/report"
 )
 
@@ -150,7 +150,7 @@ Examples:
 			}
 
 			// Host runs the project's server and worker for as long as the function runs.
-			return runcmd.Host(c, func(project *loop.Campaign, generator string) error {
+			return runner.Host(c, func(project *loop.Campaign, generator string) error {
 				if err := applyProject(c, project, generator); err != nil {
 					return err
 				}

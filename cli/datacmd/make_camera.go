@@ -12,11 +12,11 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
-	"hone/cli/like"
-	"hone/cli/request"
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/loop/space"
+	"hone/runner/like"
+	"hone/runner/request"
 	"hone/spec/usage"
 )
 

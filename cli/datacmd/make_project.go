@@ -12,12 +12,12 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/cli/cmdutil"
-	"hone/cli/request"
-	"hone/cli/results"
-	"hone/cli/runcmd"
-	"hone/cli/runcmd/services"
 	"hone/dataio/export"
 	"hone/loop"
+	"hone/runner"
+	"hone/runner/request"
+	"hone/runner/results"
+	"hone/runner/services"
 	"hone/spec"
 	"hone/spec/usage"
 )
@@ -30,7 +30,7 @@ import (
 // variable or a token names a server, or if --generator is set and a server listens at the default address.
 func usesProject(c *cli.Context) bool {
 	tilted := c.IsSet("like") || c.IsSet("tilt-by")
-	if !(tilted || namesSpaceFile(c)) || cmdutil.NamesServer(c) || !runcmd.IsProject() {
+	if !(tilted || namesSpaceFile(c)) || cmdutil.NamesServer(c) || !runner.IsProject() {
 		return false
 	}
 	return !c.IsSet("generator") || services.DefaultAddressIsFree(c.Context)

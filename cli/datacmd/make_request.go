@@ -12,13 +12,13 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/cli/cmdutil"
-	"hone/cli/like"
-	"hone/cli/request"
 	"hone/cli/tableinput"
 	"hone/dataio/tablefile"
 	"hone/internal/cleanup"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/runner/like"
+	"hone/runner/request"
 	"hone/spec"
 	"hone/spec/usage"
 )

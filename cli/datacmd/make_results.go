@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"hone/cli/results"
+	"hone/runner/results"
 	"hone/server/report"
 )
 

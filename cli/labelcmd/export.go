@@ -15,10 +15,10 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
-	"hone/cli/results"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/runner/results"
 	"hone/spec/usage"
 )
 

@@ -11,11 +11,11 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
-	"hone/cli/results"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/runner/results"
 	"hone/spec"
 )
 

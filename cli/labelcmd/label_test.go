@@ -17,8 +17,8 @@ import (
 	"github.com/xuri/excelize/v2"
 
 	"hone/api"
-	"hone/cli/results"
 	"hone/internal/lists"
+	"hone/runner/results"
 )
 
 // The round trips through a real server are in python/tests/test_ask.py.

@@ -14,9 +14,9 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
-	"hone/cli/results"
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/runner/results"
 )
 
 // maxMaskPixels bounds a mask, which a job decodes into four bytes per pixel.

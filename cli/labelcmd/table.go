@@ -10,8 +10,8 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
-	"hone/cli/results"
 	"hone/dataio/tablefile"
+	"hone/runner/results"
 )
 
 // Labellers edit the exported table in a spreadsheet, which may alter the names of examples and classes. results.AsText

@@ -10,10 +10,10 @@ import (
 	"testing"
 
 	"hone/cli/cmdutil"
-	"hone/cli/runcmd"
+	"hone/runner"
 )
 
-func checkOf(t *testing.T, dir string, args ...string) (result runcmd.CheckResult) {
+func checkOf(t *testing.T, dir string, args ...string) (result runner.CheckResult) {
 	t.Helper()
 	code, stdout, stderr := runProject(t, dir, append(args, "--check", "--output", "json")...)
 	if err := json.Unmarshal([]byte(stdout), &result); code != cmdutil.ExitOK || err != nil {

@@ -17,7 +17,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
-	"hone/cli/runcmd"
+	"hone/runner"
 )
 
 // smallJob is a training job whose model is right on 60 of 100 held-out examples in the control, and on 80 otherwise.
@@ -115,7 +115,7 @@ type runResult struct {
 	Dataset    string      `json:"dataset"`
 	Report     string      `json:"report"`
 	Warnings   []string    `json:"warnings"`
-	Cost       runcmd.Cost `json:"cost"`
+	Cost       runner.Cost `json:"cost"`
 }
 
 func verdictOf(t *testing.T, dir string, args ...string) (result runResult, stderr string) {

@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/cli/request"
 	"hone/gpuworker"
 	"hone/loop"
 	"hone/program/decline"
+	"hone/runner/request"
 )
 
 // Every campaign that the server accepts finishes with all of its samples, or fails with the generator's reason (I3).

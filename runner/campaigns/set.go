@@ -1,0 +1,282 @@
+package campaigns
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/loop"
+	"hone/loop/arms"
+	"hone/runner/history"
+	"hone/runner/like"
+	"hone/runner/project"
+	"hone/runner/request"
+	"hone/runner/trainer"
+	"hone/server/comparison"
+	"hone/server/experiments"
+	"hone/spec"
+)
+
+// author is the name under which a run changes things on the server. It marks the campaigns that a run has paused, and
+// that a later run may therefore resume.
+const author = "hone run"
+
+// Set is a run's campaigns on a server.
+type Set struct {
+	Design
+	Client  *api.Client
+	Trainer *trainer.Runner
+	// Created is set once the run has created a campaign.
+	Created bool
+}
+
+// SubmitSpace stores the project's space on the server.
+func (s *Set) SubmitSpace(ctx context.Context) error {
+	if _, err := s.Client.PutSpace(ctx, s.SpaceFile.Text); err != nil {
+		err = cmdutil.InFile(s.Path(s.SpaceFile.Name), err)
+		if _, showErr := s.Client.ShowSpace(ctx, s.BaseCampaign.Space, 0); showErr == nil {
+			return fmt.Errorf(
+				"%w\nThe server has an earlier version of this space. For a change that it refuses, give the space a new name in %s and %s",
+				err, s.SpaceFile.Name, s.CampaignFile.Name)
+		}
+		return err
+	}
+	return nil
+}
+
+// Submit stores the project's space and policies on the server.
+func (s *Set) Submit(ctx context.Context) error {
+	if err := s.SubmitSpace(ctx); err != nil {
+		return err
+	}
+	if s.PolicyFile.Text != nil {
+		if _, err := s.Client.PutPolicy(ctx, s.PolicyFile.Text, api.Because{Author: author}); err != nil {
+			return cmdutil.InFile(s.Path(s.PolicyFile.Name), err)
+		}
+	}
+	if s.Train == "" {
+		return nil
+	}
+	return s.putArmPolicies(ctx)
+}
+
+// Find returns a campaign, if it exists. A deleted campaign is an error, because its name cannot be reused.
+func (s *Set) Find(ctx context.Context, name string) (c api.Campaign, found bool, err error) {
+	c, err = s.Client.Campaign(ctx, name)
+	if errors.Is(err, loop.ErrNotFound) && !cmdutil.IsGone(err) {
+		return c, false, nil
+	}
+	return c, err == nil, err
+}
+
+// SettleTerms gives the project and its entry the terms of the experiment. They are final once it has a campaign.
+func (s *Set) SettleTerms(ctx context.Context) error {
+	first := s.Entry.Name
+	if s.Train != "" {
+		first = arms.Campaign(first, arms.Hone, 0)
+	}
+	c, hasBegun, err := s.Find(ctx, first)
+
+	switch {
+	case err != nil:
+	case !hasBegun:
+		s.Entry.Terms = s.NewTerms()
+	case s.Entry.Terms.LearnFrom == nil:
+		s.Entry.Terms, err = s.RecoverTerms(s.Entry.Terms, c.Name, c.Document)
+	}
+	s.Terms = s.Entry.Terms
+	return err
+}
+
+// CreateArm creates an arm's campaign for a seed, unless it exists. The control's comes with that of Hone's arm.
+func (s *Set) CreateArm(ctx context.Context, seed int, arm string) error {
+	name := arms.SeedName(s.Entry.Name, seed)
+	documents, err := s.Documents(name, seed)
+	if err != nil {
+		return err
+	}
+
+	for i, campaign := range slices.Backward(s.CampaignsOf(name)) { // the control last, so that it never runs alone
+		other := s.ArmNames()[i]
+		if other == arm || (other == arms.Hone && arm == arms.Control) {
+			if err := s.Create(ctx, campaign, documents[i]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// Create creates a campaign, or resumes it if an earlier run has left it paused.
+func (s *Set) Create(ctx context.Context, name string, document []byte) error {
+	c, found, err := s.Find(ctx, name)
+	if err != nil {
+		return err
+	}
+	if err := s.checkGeneratorVersion(name, &c); err != nil {
+		return err
+	}
+
+	pausedByRun := c.State == api.CampaignPaused && c.Steered != nil && c.Steered.Author == author
+	switch {
+	case !found:
+		if _, err := s.Client.CreateCampaign(ctx, document); err != nil {
+			return s.explainCreateError(err)
+		}
+		s.Created = true
+	case request.Halted(&c), pausedByRun:
+		_, err = s.Client.ResumeCampaign(ctx, name, api.Steer{Author: author})
+	}
+	return err
+}
+
+// checkGeneratorVersion rejects an unfinished campaign that needs another version of the generator than the project's
+// program has. It could never finish on the embedded server, which has no other worker. c is zero if the campaign does
+// not exist yet; the version that it will need is then the one in the project's campaign file.
+func (s *Set) checkGeneratorVersion(name string, c *api.Campaign) error {
+	needed := cmp.Or(c.GeneratorVersion, s.BaseCampaign.GeneratorVersion, s.ProgramVersion)
+	if s.ProgramVersion != "" && needed != s.ProgramVersion && !s.IsShared && !c.Ended() {
+		return loop.Conflict("", "campaign %s needs version %s of the generator, but the project's has version %s",
+			name, needed, s.ProgramVersion)
+	}
+	return nil
+}
+
+// explainCreateError explains why the server has not created a campaign.
+func (s *Set) explainCreateError(err error) error {
+	err = fmt.Errorf("the server refused %s: %w", s.Path(s.CampaignFile.Name), err)
+	if flags := project.Assignments(s.Gates); s.IsShared && len(flags) > 0 {
+		return fmt.Errorf(
+			"%w\nWith --server, the server or a gate machine must run the project's gates, as with --gate-cmd %s",
+			err, humanize.ShellQuote(flags[0]))
+	}
+	return err
+}
+
+// CanTakeOver reports whether each campaign of an entry is missing, or has no samples and is what this run
+// would create. The first seed suffices: a later one starts only after the first has samples.
+func (s *Set) CanTakeOver(ctx context.Context, previous *history.Entry) (bool, error) {
+	name := previous.Name
+	documents, err := s.Documents(name, 0) // of the first seed, in the order of CampaignsOf
+	if err != nil {
+		return false, err
+	}
+	isUnchanged := func(d project.Document) bool { return previous.Files[d.Name] == s.Entry.Files[d.Name] }
+
+	for i, campaign := range s.CampaignsOf(name) {
+		c, found, err := s.Find(ctx, campaign)
+		if cmdutil.IsGone(err) {
+			return false, nil
+		}
+		if err != nil {
+			return false, err
+		}
+
+		isSame := c.Document == string(documents[i]) && isUnchanged(s.SpaceFile) && isUnchanged(s.PolicyFile) &&
+			isUnchanged(s.Arms[s.ArmNames()[i]].PolicyFile)
+		isEmpty := c.Committed+c.Abandoned == 0 && !c.Ended()
+		if found && (!isSame || !isEmpty) {
+			return false, nil
+		}
+	}
+	return true, nil
+}
+
+// Pause pauses the running campaigns of an entry: those of its experiment, and the camera's renders.
+func (s *Set) Pause(ctx context.Context, entry *history.Entry) error {
+	campaigns, err := s.Client.Campaigns(ctx)
+	if err != nil {
+		return err
+	}
+
+	// An older server does not say which campaigns an experiment has.
+	names := []string{like.RendersName(s.BaseCampaign.Space, entry.Suffix)}
+	for seed := range comparison.MaxSeeds {
+		names = append(names, s.CampaignsOf(arms.SeedName(entry.Name, seed))...)
+	}
+
+	for _, c := range campaigns {
+		isOfEntry := c.Membership.Experiment == entry.Name || slices.Contains(names, c.Name)
+		if !isOfEntry || c.State != api.CampaignRunning {
+			continue
+		}
+		_, err := s.Client.PauseCampaign(ctx, c.Name, api.Steer{Author: author, Reason: experiments.AbandonReason})
+		if err != nil && !cmdutil.IsGone(err) && !errors.Is(err, loop.ErrConflict) { // it may just have ended
+			return err
+		}
+	}
+	return nil
+}
+
+// IsTaken reports whether the server has a campaign that a run of that name would create. A deleted one counts, because
+// its name cannot be used again.
+func (s *Set) IsTaken(ctx context.Context, name string) (bool, error) {
+	for _, campaign := range s.CampaignsOf(name) {
+		_, found, err := s.Find(ctx, campaign)
+		if found || cmdutil.IsGone(err) {
+			return true, nil
+		}
+		if err != nil {
+			return false, err
+		}
+	}
+	return false, nil
+}
+
+// Remaining returns the numbers of samples and trainings that some seeds still need.
+func (s *Set) Remaining(ctx context.Context, seeds int) (samples uint64, trainings int, _ error) {
+	documents, err := s.Documents(s.Entry.Name, 0)
+	if err != nil {
+		return 0, 0, err
+	}
+
+	for i, name := range s.Names(seeds) {
+		planned, err := spec.ParseCampaign(documents[i%len(documents)], func(string) (*loop.Space, error) {
+			return &s.Space, nil
+		})
+		if err != nil {
+			return 0, 0, s.explainCreateError(err)
+		}
+		c, _, err := s.Find(ctx, name) // zero for a campaign that does not exist yet
+		if err != nil {
+			return 0, 0, err
+		}
+		models, err := s.Trainer.SealedModels(ctx, name)
+		if err != nil {
+			return 0, 0, err
+		}
+
+		usesSamples := s.ArmNames()[i%len(documents)] != arms.LabelsAlone
+		if usesSamples && (!c.Ended() || s.nextCount(&c) > 0) {
+			wanted := s.BaseCampaign.Samples + planned.Evaluation.Samples()*uint64(planned.Rounds)
+			samples += wanted - min(wanted, c.Committed)
+		}
+		if planned.Advance == loop.AdvancePublished {
+			planned.Rounds = 1
+		}
+		trainings += max(0, planned.Rounds-len(models))
+	}
+	return samples, trainings, nil
+}
+
+// CheckNotDeleted returns an error if a campaign of some seeds was trained, and then deleted.
+func (s *Set) CheckNotDeleted(ctx context.Context, seeds int) error {
+	if len(s.Entry.Invocations) == 0 {
+		return nil
+	}
+
+	names := s.Names(seeds)
+	deletions, _ := s.Client.Deletions(ctx) // without the list, creating the campaign fails
+	for _, d := range deletions {
+		if d.Kind == "campaign" && slices.Contains(names, d.Name) {
+			return loop.Conflict("", "campaign %s was deleted, and cannot be created again. For the verdict of the "+
+				"others: hone experiment show %s. To run a new experiment, pass --fresh", d.Name, s.Entry.Name)
+		}
+	}
+	return nil
+}

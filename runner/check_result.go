@@ -1,0 +1,119 @@
+package runner
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/loop/aggregate"
+	"hone/loop/space"
+	"hone/runner/preview"
+)
+
+// CheckResult is the output of `run --check --output json`.
+type CheckResult struct {
+	// RealSets has the line that was printed for each set of real data.
+	RealSets []string `json:"real_sets"`
+	// Samples are the first of those that were generated.
+	Samples   []preview.Sample `json:"samples"`
+	Generated int64            `json:"generated_samples"`
+	Results   []SetResult      `json:"results"`
+	Warnings  []string         `json:"warnings"`
+}
+
+// SetResult is what Hone has read of a model's results on an evaluation set.
+type SetResult struct {
+	EvalSet string `json:"eval_set"`
+	HeldOut bool   `json:"held_out"`
+	// Examples is 0 if the results have only totals.
+	Examples int64 `json:"examples"`
+	// Metrics has each metric's value for the whole set, or else its mean.
+	Metrics map[string]float64 `json:"metrics"`
+}
+
+// setFigure is a row of the query set_figures.
+type setFigure struct {
+	EvalSet  string
+	Examples int64
+	Value    *float64
+}
+
+// resultsOf summarises a model's outcomes, and warns if they could not give a verdict.
+func (r *run) resultsOf(ctx context.Context, model api.Model, overlapping []string) ([]SetResult, error) {
+	metrics := lists.Map(r.Space.Metrics(), func(m loop.Metric) string { return m.Name })
+	ownSets := []string{model.ModelLine, loop.EvaluationSet(model.ModelLine)}
+	bySet := map[string]SetResult{}
+	for _, metric := range append(metrics, space.CriterionCorrect, loop.MetricLoss) {
+		figures, err := queryRows[setFigure](ctx, r.client, r.Space.Name, model.Sequence, func(schema string) string {
+			return queries.Text("set_figures", schema, model.ModelLine, model.Version, metric, loop.NoEvalSet,
+				aggregate.WholeSet, aggregate.ClassPrefix)
+		})
+		if err != nil {
+			return nil, err
+		}
+
+		for _, figure := range figures {
+			set := figure.EvalSet
+			if bySet[set].Metrics == nil {
+				isOwn := slices.Contains(ownSets, humanize.Unversioned(set))
+				bySet[set] = SetResult{
+					EvalSet:  set,
+					HeldOut:  !isOwn && !r.LearnsFrom(set) && !slices.Contains(overlapping, set),
+					Examples: figure.Examples,
+					Metrics:  map[string]float64{},
+				}
+			}
+			if figure.Value != nil {
+				bySet[set].Metrics[metric] = *figure.Value
+			}
+		}
+	}
+
+	results := lists.SortedValues(bySet)
+	r.warnOfNoVerdict(results)
+	return results, nil
+}
+
+func (r *run) warnOfNoVerdict(results []SetResult) {
+	metric := space.CriterionCorrect
+	if task := space.VerdictTask(&r.Space); task != nil && task.Verdict.Metric != "" {
+		metric = task.Verdict.Metric
+	}
+
+	givesVerdict := func(result SetResult) bool {
+		_, hasMetric := result.Metrics[metric]
+		return hasMetric && result.HeldOut
+	}
+	if !slices.ContainsFunc(results, givesVerdict) {
+		r.Warnf("A verdict needs %q on a held-out set, and these results have no such set. See docs/verdicts.md.", metric)
+	}
+}
+
+func writeCheckResult(w io.Writer, result *CheckResult) {
+	rows := lists.Map(result.Results, func(set SetResult) []string {
+		metrics := lists.Map(lists.SortedKeys(set.Metrics), func(name string) string {
+			return fmt.Sprintf("%s %.4g", name, set.Metrics[name])
+		})
+		heldOut := "no"
+		if set.HeldOut {
+			heldOut = "yes"
+		}
+		return []string{set.EvalSet, heldOut, humanize.Optional("%d", set.Examples), humanize.List(metrics)}
+	})
+	if len(rows) > 0 {
+		fmt.Fprintln(w)
+		cmdutil.WriteTable(w, []string{"set", "held out", "examples", "results"}, rows)
+	}
+
+	for _, warning := range result.Warnings {
+		cmdutil.NewParagraph(w, "Warning: "+warning)
+	}
+	cmdutil.NewParagraph(w, fmt.Sprintf("The check ran on %s, and left no experiment. To run the project, omit --check.",
+		humanize.Count(result.Generated, "sample")))
+}

@@ -1,0 +1,123 @@
+package runner
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/loop"
+	"hone/runner/like"
+)
+
+// This file tells the user what a run will need, and what it has used.
+
+// Cost is what one execution of hone run has used. It leaves out the work of earlier ones.
+type Cost struct {
+	// Generated counts the generator's attempts, rejected ones included, and Reused those taken from earlier runs
+	// or other arms.
+	Generated uint64 `json:"generated_samples"`
+	Reused    uint64 `json:"reused_samples"`
+	// Checked counts the samples that were generated only to compare them with stored ones.
+	Checked   int `json:"checked_samples"`
+	Trainings int `json:"trainings"`
+	// GeneratorSeconds and TrainingSeconds are summed over all slots. Seconds is the elapsed time.
+	GeneratorSeconds float64 `json:"generator_seconds"`
+	TrainingSeconds  float64 `json:"training_seconds"`
+	Seconds          float64 `json:"elapsed_seconds"`
+	// Money is the cost of the samples, if the campaign has a price.
+	Money    float64 `json:"money,omitempty"`
+	Currency string  `json:"currency,omitempty"`
+}
+
+func (c *Cost) String() string {
+	text := fmt.Sprintf("%s in all; %s samples generated in %s (summed over all slots)", humanize.Seconds(c.Seconds),
+		humanize.Thousands(c.Generated), humanize.Seconds(c.GeneratorSeconds))
+	if c.Money > 0 {
+		price := loop.Price{Currency: c.Currency}
+		text += " for " + price.Amount(c.Money)
+	}
+	if c.Reused > 0 {
+		text += fmt.Sprintf(", and %s reused", humanize.Thousands(c.Reused))
+	}
+	if c.Checked > 0 {
+		text += fmt.Sprintf("; %s generated again as a check", humanize.Thousands(c.Checked))
+	}
+	if c.Trainings > 0 {
+		text += "; " + cmdutil.CountNoun(c.Trainings, "training") + " in " + humanize.Seconds(c.TrainingSeconds)
+	}
+	if c.Trainings > 1 {
+		text += " (summed)"
+	}
+	return text
+}
+
+// totalCost returns what the run's campaigns have used so far, in all executions.
+func (r *run) totalCost(ctx context.Context) (total Cost, _ error) {
+	for _, name := range append(r.campaigns.Names(r.seeds), like.RendersName(r.BaseCampaign.Space, r.entry.Suffix)) {
+		c, found, err := r.campaigns.Find(ctx, name)
+		if err != nil && !cmdutil.IsGone(err) {
+			return total, err
+		}
+		if !found {
+			continue
+		}
+
+		total.Generated += c.Committed + c.Rejected
+		if c.Evaluation != nil && c.Samples > 0 { // otherwise the counts above are those of the evaluation samples
+			total.Generated += c.Evaluation.Committed + c.Evaluation.Rejected
+		}
+		total.GeneratorSeconds += c.Spent
+		if c.Cost != nil && c.Cost.Money != nil {
+			total.Money += *c.Cost.Money
+			total.Currency = c.Cost.Currency
+		}
+		if r.Train != "" {
+			models, err := r.trainer.SealedModels(ctx, name)
+			if err != nil {
+				return total, err
+			}
+			total.Trainings += len(models)
+		}
+	}
+	return total, nil
+}
+
+// costSince returns what the run has used since totalCost returned before.
+func (r *run) costSince(ctx context.Context, before Cost) (*Cost, error) {
+	cost, err := r.totalCost(ctx)
+	cost.Reused, cost.Checked = r.reuse.Counts()
+	cost.Generated -= min(cost.Generated, before.Generated+cost.Reused)
+	cost.Trainings -= before.Trainings + r.trainer.TakenOver()
+	cost.GeneratorSeconds -= before.GeneratorSeconds
+	cost.Money -= before.Money
+	cost.TrainingSeconds = r.trainer.Elapsed().Seconds()
+	cost.Seconds = time.Since(r.began).Seconds()
+	return &cost, err
+}
+
+// printPlan says how many samples and trainings the run has yet to do.
+func (r *run) printPlan(ctx context.Context) error {
+	samples, trainings, err := r.campaigns.Remaining(ctx, r.seeds)
+	if err != nil {
+		return err
+	}
+	if r.needsCameraFit() {
+		campaign := r.campaigns.FirstCampaign()
+		samples += like.RenderCount(&campaign)
+	}
+
+	plan := humanize.Thousands(samples) + " samples"
+	if r.BaseCampaign.ByMoney {
+		plan = "as many samples as its money buys"
+	}
+	if r.Train != "" {
+		plan += fmt.Sprintf(" and %s, %d at a time, for %s", cmdutil.CountNoun(trainings, "training"), r.jobs,
+			cmdutil.CountNoun(r.seeds, "seed"))
+	}
+	if samples > 0 || (r.Train != "" && trainings > 0) {
+		r.Notef("This run needs %s.", plan)
+	}
+	return nil
+}

@@ -1,0 +1,38 @@
+// Package runner implements `hone run`: it takes a project folder from its documents to a verdict.
+//
+// A run starts a server and a worker in this process, and records an experiment on the server (experiment.go). For each
+// seed and arm, it derives a campaign from the project's document, and trains on it (schedule.go). The server
+// computes the verdict. With the key like, photographs steer the arms (photographs.go). With the key labels, all arms
+// also train on real examples (labels.go). A run begins by showing its real data (real_sets.go), and checks the data of
+// every training (training_data.go). --check tries all of this on a few samples (check.go).
+//
+// [Host] lends a project's server and worker to hone make, and [Reading] its data to commands that only read.
+//
+// # Subpackages
+//
+//   - project: the project's files, and their edits
+//   - history: the name under which each version of those files has run
+//   - services: the server, the worker and the generator program
+//   - campaigns: the documents of the arms, their campaigns on the server, and their progress
+//   - trainer: calling the training command, and posting its results
+//   - reuse: the cache of generated samples
+//   - jobqueue: the order and the slots of the trainings
+//   - overlap: test examples that are not held out
+//   - labelcheck: labels that are missing or that repeat
+//   - textrows: the texts of rows, for those two
+//   - preview: printing the first samples
+//   - asking: choosing photographs for the key labels, and waiting for the answers
+//   - console: messages and warnings
+//
+// # State
+//
+// The server holds all progress, so resuming repeats the same idempotent steps. The folder .hone in the project has the
+// data of the server and the worker, and maps each version of the project's files to its experiment. An edit
+// starts a new experiment, and stops a run before its next training job: otherwise a verdict could compare models
+// that different programs have trained.
+//
+// # Failures
+//
+// The first failure of the server, the worker, a campaign or a training job is the run's error. No further training
+// starts, but those that have their samples finish.
+package runner

@@ -1,0 +1,237 @@
+package history
+
+import (
+	"cmp"
+	"crypto/rand"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"hone/runner/project"
+)
+
+// File lists the entries, the most recently run one last.
+const File = project.StateDir + "/history.json"
+
+// History is a project's entries, as seen by one run. The caller must not save it while it changes an entry.
+type History struct {
+	// Current is the run's entry. Previous is that of the last run on the same server, if the run has replaced it.
+	Current, Previous Entry
+
+	project *project.Project
+	server  string // empty for the embedded server
+	entries []Entry
+	// changedData names data that have changed since the last run, if any.
+	changedData string
+}
+
+// New returns the history of a project's runs on a server. [History.Choose] reads it.
+func New(p *project.Project, server string) *History { return &History{project: p, server: server} }
+
+// Request describes the run that needs an entry.
+type Request struct {
+	Sources       *project.Sources
+	Fresh, Resume bool
+	// Photographs is the dataset of the key like. With AnyPhotographs, an entry fits whatever its own are.
+	Photographs    string
+	AnyPhotographs bool
+	// IsTaken reports whether the server has, or had, campaigns of a name.
+	IsTaken func(name string) (bool, error)
+}
+
+// Choose sets Current, and reports whether that replaces the entry of the last run. The first line that applies decides:
+//
+//	Resume, and the server has an entry       the server's last entry
+//	no Fresh, and an entry has the sources    the last such entry
+//	and the same photographs and data
+//	otherwise                                 a new entry, with an unused name
+func (h *History) Choose(run Request) (replaces bool, err error) {
+	h.entries = nil
+	if err := h.project.ReadState(File, &h.entries); err != nil {
+		return false, err
+	}
+
+	if run.Fresh {
+		h.EndCorrections()
+	}
+
+	var last Entry
+	h.Current, last = h.find(&run)
+	switch {
+	case run.Resume && last.Name != "" && last.Name != h.Current.Name:
+		h.Current = last
+		h.Current.EditedMidway = true
+	case h.Current.Name == "":
+		h.Current.Name, err = h.unusedName(run.IsTaken)
+		if err != nil {
+			return false, err
+		}
+	}
+	h.Current.Data = nil
+	h.Current.Inputs = nil
+
+	replaces = last.Name != "" && last.Name != h.Current.Name
+	if replaces {
+		h.Previous = last
+	}
+	return replaces, nil
+}
+
+// find returns the last entry that a run can continue, or else a new one without a name, and the server's last entry.
+func (h *History) find(run *Request) (match, last Entry) {
+	match = Entry{
+		Files:      run.Sources.Digests(),
+		Server:     h.server,
+		Suffix:     strings.ToLower(rand.Text()[:6]),
+		PlansSeeds: true,
+	}
+	data := run.Sources.DataDigests()
+	declared, _ := h.project.DeclaredInputs() // the setup may yet create a missing one
+
+	var corrected []*Entry
+	for _, entry := range h.entries {
+		if entry.Server != h.server {
+			continue
+		}
+		if entry.Files == nil && h.matchesEarlierRelease(&entry, run.Sources) {
+			entry.Files = run.Sources.Digests()
+		}
+		if entry.Terms.Reader == 0 && (entry.Inputs != nil || !entry.PlansSeeds) {
+			entry.Terms = project.FirstTerms()
+		}
+		last = entry
+
+		h.changedData = project.FirstEdited(entry.Data, data)
+		if h.changedData != "" && entry.Inputs != nil {
+			h.changedData = project.FirstEdited(entry.Data, run.Sources.FirstDataDigests())
+		}
+		h.changedData = cmp.Or(h.changedData, project.FirstChanged(entry.Declared, declared))
+		hasPhotographs := run.AnyPhotographs || entry.Photographs == "" || entry.Photographs == run.Photographs
+		hasData := hasPhotographs && h.changedData == "" && !entry.Outdated
+		if !run.Fresh && hasData && run.Sources.Under(entry.Terms).FirstChangedFile(entry.Files) == "" {
+			match = entry
+		} else if hasData && entry.isCorrectedBy(run.Sources) {
+			corrected = append(corrected, &entry)
+		}
+	}
+
+	for _, entry := range corrected {
+		match.takeOver(entry)
+	}
+	return match, last
+}
+
+// matchesEarlierRelease reports whether an entry that an earlier release wrote, which has only a fingerprint, has the
+// present sources. The fingerprint covers only Python files and the code at the top of the project. Any other file
+// counts as unchanged if it is not newer than the history file.
+//
+// The control campaigns of those releases sampled all levels equally. So a project with a training job can continue
+// such an entry only if the space's target gives all levels the same share too.
+func (h *History) matchesEarlierRelease(e *Entry, sources *project.Sources) bool {
+	info, err := os.Stat(File)
+	if err != nil || (h.project.Train != "" && !h.project.EvenTarget) {
+		return false
+	}
+
+	return sources.MatchesFingerprint(e.Fingerprint, info.ModTime())
+}
+
+// unusedName returns the campaign's name, with a number if this project or anyone else has used it on the server.
+func (h *History) unusedName(isTaken func(name string) (bool, error)) (string, error) {
+	name := h.project.BaseCampaign.Name
+	for next := 2; ; next++ {
+		taken, err := isTaken(name)
+		if err != nil {
+			return "", err
+		}
+		if !taken && !slices.ContainsFunc(h.entries, h.isNamed(name)) {
+			return name, nil
+		}
+		name = fmt.Sprintf("%s-%d", h.project.BaseCampaign.Name, next)
+	}
+}
+
+func (h *History) isNamed(name string) func(Entry) bool {
+	return func(e Entry) bool { return e.Server == h.server && e.Name == name }
+}
+
+// Save stores Current as the most recent entry.
+func (h *History) Save() error {
+	h.entries = append(slices.DeleteFunc(h.entries, h.isNamed(h.Current.Name)), h.Current)
+	return project.WriteState(File, h.entries)
+}
+
+// TakePreviousName gives up the name of Current for that of Previous, whose entry it replaces.
+func (h *History) TakePreviousName() error {
+	h.entries = slices.DeleteFunc(h.entries, h.isNamed(h.Current.Name))
+	h.Current.Name = h.Previous.Name
+	return h.Save()
+}
+
+// Change names a file or folder that differs from that of Previous, or returns "".
+func (h *History) Change(sources *project.Sources) string {
+	if h.Previous.Files == nil {
+		return ""
+	}
+
+	changed := cmp.Or(sources.Under(h.Previous.Terms).FirstChangedFile(h.Previous.Files), h.changedData)
+	if h.Previous.Photographs != h.Current.Photographs {
+		changed = cmp.Or(changed, h.project.Like)
+	}
+	return changed
+}
+
+// RecordJob notes that an invocation starts a campaign's training job. fromScratch says that no round has a model yet.
+func (h *History) RecordJob(campaign, invocation string, fromScratch bool) error {
+	e := &h.Current
+	if e.Invocations == nil {
+		e.Invocations = map[string][]string{}
+	}
+	if fromScratch {
+		delete(e.Invocations, campaign)
+	}
+	e.Invocations[campaign] = append(e.Invocations[campaign], invocation)
+	return h.Save()
+}
+
+// MarkOutdated keeps later runs from continuing the entries whose store the generator no longer reproduces.
+func (h *History) MarkOutdated(hasChanged func(store string) bool) {
+	mark := func(e *Entry) { e.Outdated = e.Outdated || hasChanged(e.Store) }
+	for i := range h.entries {
+		mark(&h.entries[i])
+	}
+	mark(&h.Current)
+}
+
+// EarlierCamera returns the last camera that was fitted from the same inputs, if there is one.
+func (h *History) EarlierCamera(inputs string) (Camera, bool) {
+	for _, e := range slices.Backward(h.entries) {
+		if e.Server == h.server && e.Camera.Inputs == inputs && e.Camera.Space != "" {
+			return e.Camera, true
+		}
+	}
+	return Camera{}, false
+}
+
+// Names returns the names of the runs on the project's own server, the latest first.
+func Names() (names []string) {
+	var entries []Entry
+	_ = new(project.Project).ReadState(File, &entries) // hone run reports a damaged history
+	for _, e := range slices.Backward(entries) {
+		if e.Server == "" {
+			names = append(names, e.Name)
+		}
+	}
+	return names
+}
+
+// HasBegun reports whether the last run had the project's present sources, and got as far as its generator or trainer.
+func HasBegun(p *project.Project, sources *project.Sources) bool {
+	var entries []Entry
+	if err := p.ReadState(File, &entries); err != nil || len(entries) == 0 {
+		return false
+	}
+	last := entries[len(entries)-1]
+	return (last.Store != "" || len(last.Invocations) > 0) && sources.Under(last.Terms).FirstChangedFile(last.Files) == ""
+}

@@ -1,0 +1,104 @@
+package runner
+
+import (
+	"context"
+	"fmt"
+
+	"hone/cli/cmdutil"
+	"hone/internal/humanize"
+	"hone/runner/like"
+	"hone/runner/project"
+)
+
+// This file implements the keys like and camera, which steer Hone's arm as hone make --like --camera would.
+
+// findPhotographs resolves the key like, if the project has it. If that fails, the setup may yet create the images.
+func (r *run) findPhotographs(ctx context.Context) (err error) {
+	if r.Like == "" {
+		return nil
+	}
+
+	r.photographs, err = like.Find(r.cli, "like", r.Like, r.BaseCampaign.Space)
+	if err != nil && r.Setup != "" && !r.setupRan {
+		if err := r.runSetup(ctx); err != nil {
+			return err
+		}
+		return r.findPhotographs(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", r.Path("hone.yaml"), err)
+	}
+	return nil
+}
+
+// reuseCamera gives the run the camera of an earlier one, if fitting it again would give the same.
+func (r *run) reuseCamera() {
+	if !r.needsCameraFit() {
+		return
+	}
+
+	c := r.campaigns.FirstCampaign()
+	r.entry.Camera.Inputs = project.DigestOfValues(r.reuse.StoreID(), r.Space,
+		r.entry.Photographs, r.Camera.Values, like.RenderCount(&c), c.Seed, c.Hold, c.Settings, c.QuotaBy)
+	if earlier, found := r.history.EarlierCamera(r.entry.Camera.Inputs); found && r.reuse.IsActive() {
+		r.entry.Camera = earlier
+	}
+}
+
+// needsCameraFit reports whether the run has yet to fit its camera.
+func (r *run) needsCameraFit() bool { return r.Camera.Enabled && r.entry.Camera.Space == "" }
+
+// prepareLike imports the photographs and fits the camera, unless an earlier run has. All seeds share the camera.
+//
+// The arms must be of one space to be compared, so the camera's factors go into a version of the project's space, which
+// only Hone's arm names. The project's own document then becomes the latest version again.
+func (r *run) prepareLike(ctx context.Context) error {
+	if r.photographs.Dataset == r.entry.Photographs { // otherwise a resumed run keeps its first photographs
+		if err := r.photographs.Import(r.cli, r.BaseCampaign.Space); err != nil {
+			return err
+		}
+	}
+	if !r.needsCameraFit() {
+		return nil
+	}
+
+	base, err := cmdutil.FetchSpace(r.cli, r.client, r.BaseCampaign.Space, 0)
+	if err != nil {
+		return err
+	}
+	camera, err := like.PlanCamera(base, "camera", r.Camera.Values)
+	if err != nil {
+		return err
+	}
+
+	campaign := r.campaigns.FirstCampaign()
+	camera.QuotaBy = campaign.QuotaBy
+	campaign.UnitSize = r.campaigns.UnitSize(like.RenderCount(&campaign))
+	if r.campaigns.PinnedGenerator != "" {
+		campaign.Generator = r.campaigns.PinnedGenerator
+		campaign.GeneratorVersion = ""
+	}
+	renders, err := camera.Renders(&campaign, r.entry.Suffix, "")
+	if err != nil {
+		return err
+	}
+
+	name := renders.Campaign.Name
+	r.Notef("Rendering %d images to fit the camera on.", renders.Campaign.Samples)
+	if err := r.campaigns.Create(ctx, name, renders.Document); err != nil {
+		return err
+	}
+	if err := r.follower.AwaitSamples(ctx, name); err != nil {
+		return err
+	}
+
+	put, err := camera.Fit(r.cli, name, like.Images{Dataset: r.entry.Photographs}, base.Name)
+	if err != nil {
+		return err
+	}
+	if _, err := r.client.PutSpace(ctx, r.SpaceFile.Text); err != nil {
+		return err
+	}
+	r.entry.Camera.Space = humanize.Versioned(put.Name, put.Version)
+	return r.history.Save()
+}

@@ -1,0 +1,133 @@
+package runner
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"regexp"
+
+	"hone/dataio/export"
+	"hone/dataio/groundtruth"
+	"hone/dataio/realdata"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop/arms"
+	"hone/runner/project"
+)
+
+// This file shows what the project's real data were read as, before anything is generated.
+
+// readRealSets reads the data of the keys validation, ground_truth, like and labels. It follows the setup, which may write
+// them. Unusable evaluation data stop only a new experiment, because an earlier release may have begun one with them.
+func (r *run) readRealSets(ctx context.Context) error {
+	_, isBegun, err := r.campaigns.Find(ctx, r.CampaignsOf(arms.SeedName(r.entry.Name, 0))[0])
+	if err != nil {
+		return err
+	}
+
+	err = r.showEvaluationSets()
+	if err != nil && !isBegun {
+		return fmt.Errorf("%s: %w", r.Path(r.SettingsFile.Name), err)
+	}
+	if err != nil {
+		r.WarnNow(fmt.Sprintf("The verdict may be wrong: %v.", err))
+	}
+	if images := r.photographs.Folder; images != nil {
+		r.noteRealSet("like: read %s as %s.", r.Path(r.Like), images.Summary())
+	}
+	return r.readLabels(ctx)
+}
+
+func (r *run) showEvaluationSets() error {
+	if name := r.Script.Validation; project.Exists(name) {
+		if err := r.showValidation(name); err != nil {
+			return fmt.Errorf("validation: %s: %w", name, err)
+		}
+	}
+
+	for _, evalSet := range lists.SortedKeys(r.Script.GroundTruth) {
+		name := r.Script.GroundTruth[evalSet]
+		if !project.Exists(name) { // the training may write it
+			continue
+		}
+		read := func(options realdata.Options) (*realdata.Set, error) { return groundtruth.Read(name, options) }
+		set, err := read(r.Reading(evalSet))
+		if err != nil {
+			return fmt.Errorf("ground_truth: %s: %w", name, err)
+		}
+		r.showSet("ground_truth of "+evalSet, name, set)
+		r.warnOfEarlierRules(set, evalSet, read)
+	}
+	return nil
+}
+
+func (r *run) showValidation(name string) error {
+	read := func(options realdata.Options) (*realdata.Set, error) { return export.ReadValidation(name, options) }
+	set, err := read(r.Reading(""))
+	if err != nil {
+		return err
+	}
+
+	// A command that names the data may read them in any format. Otherwise the trainer finds them through data.yaml.
+	namesData := regexp.MustCompile(`\{data\}["']?/val\b|[=/\s"']` + regexp.QuoteMeta(filepath.Clean(name)) + `/`)
+	if err := export.CheckValidation(set, r.Script.Format, namesData.MatchString(r.Train)); err != nil {
+		return err
+	}
+	r.showSet("validation", name, set)
+	r.warnOfEarlierRules(set, "", read)
+	if r.Script.Format == "coco" && set.Split != "" && set.Examples != nil {
+		r.Notef("The trainer finds this split's labels in {data}/%s.", export.COCOFileOf(name, set))
+	}
+	if r.Script.Format == "imagefolder" && set.Examples != nil && set.Format != realdata.FormatClassFolders {
+		r.Notef("{data}/val_converted has these images in a folder for each class.")
+	}
+	return nil
+}
+
+// showSet prints a set's size and classes, and what was left out.
+func (r *run) showSet(key, name string, set *realdata.Set) {
+	if len(set.Examples) == 0 {
+		r.noteRealSet("%s: %s has %s%s, whose labels only the trainer reads.",
+			key, r.Path(name), humanize.Count(set.Size(), "file"), humanize.Optional(" in the split %s", set.Split))
+		return
+	}
+
+	r.noteRealSet("%s: read %s as %s.", key, r.Path(name), set.Summary())
+	notes, warnings := set.Remarks()
+	for _, note := range notes {
+		r.Notef("%s", note)
+	}
+	for _, warning := range warnings {
+		r.WarnNow(warning)
+	}
+}
+
+// noteRealSet prints a set's line, and keeps it for the result of --check.
+func (r *run) noteRealSet(format string, args ...any) {
+	r.realSets = append(r.realSets, fmt.Sprintf(format, args...))
+	r.Notef(format, args...)
+}
+
+// warnOfEarlierRules warns if the experiment keeps a reading of a set that a new one would not have.
+func (r *run) warnOfEarlierRules(set *realdata.Set, evalSet string, read func(realdata.Options) (*realdata.Set, error)) {
+	options := r.Reading(evalSet)
+	if !options.UsesEarlierRules {
+		return
+	}
+	options.UsesEarlierRules = false
+	present, err := read(options)
+
+	var difference string
+	switch {
+	case err != nil:
+		difference = "stop, because " + err.Error()
+	case present.Summary() == set.Summary():
+		return
+	case present.Examples == nil:
+		difference = "use only the split " + present.Split
+	default:
+		difference = "read it as " + present.Summary()
+	}
+	r.WarnNow(fmt.Sprintf("An earlier release began this experiment, which keeps its reading of %s. A new one would %s. "+
+		"For a valid verdict, run again with --fresh.", set.Dir, difference))
+}

@@ -1,0 +1,308 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"time"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/dataio/export"
+	"hone/internal/humanize"
+	"hone/internal/invalid"
+	"hone/internal/lists"
+	"hone/loop/arms"
+	"hone/runner/like"
+	"hone/runner/project"
+	"hone/runner/results"
+	"hone/runner/reuse"
+	"hone/server/comparison"
+	"hone/server/report"
+)
+
+const reportFile = "report.html"
+
+// Result is the output of `run --output json`. A project without a training job has no comparison.
+type Result struct {
+	// Verdict is that on Hone's arm, and FurtherArms has those on the arms that the project names.
+	*api.Verdict
+	FurtherArms []api.Verdict `json:"further_arms,omitempty"`
+	Experiment  string        `json:"experiment,omitempty"`
+	// Reused says that earlier runs did all the work.
+	Reused          bool   `json:"reused"`
+	Campaign        string `json:"campaign"`
+	ControlCampaign string `json:"control_campaign,omitempty"`
+	Dataset         string `json:"dataset"`
+	Report          string `json:"report"`
+	// Folder has the run's files, and Training the results of the last training in Hone's arm, if it left any.
+	Folder   string `json:"folder"`
+	Training string `json:"training,omitempty"`
+	// ExportCommand exports the dataset in the training format, and MakeCommand generates more from the fitted space.
+	ExportCommand string `json:"export_command"`
+	MakeCommand   string `json:"make_command,omitempty"`
+	// Tilt is set if the campaign has tilt_by, which steers it by the scores that a gate gives to training samples.
+	Tilt *report.GateTilt `json:"tilt,omitempty"`
+	// FittedSpace is the path of the space with the latest tilt, if any round is tilted.
+	FittedSpace string      `json:"fitted_space,omitempty"`
+	Advice      *api.Advice `json:"advice,omitempty"`
+	Cost        *Cost       `json:"cost"`
+	// Warnings includes those of the comparison.
+	Warnings []string `json:"warnings"`
+}
+
+// complete runs the campaigns of every seed to their end, and gathers the report.
+func (r *run) complete(ctx context.Context, name string) (*Result, *report.Numbers, error) {
+	finish := r.compare
+	if r.Train == "" {
+		finish = r.generate // there are no models to compare
+	}
+	result, err := finish(ctx, name)
+	if err != nil {
+		return nil, nil, err
+	}
+	if result.Reused {
+		r.Notef("This is the earlier result. After a change of data or of the environment, --fresh runs again.")
+	}
+
+	// Collect all warnings before writing the report, which shows those of the comparison.
+	if err := r.recordEdits(); err != nil {
+		return nil, nil, err
+	}
+	if err := r.warnOfShortfalls(ctx); err != nil {
+		return nil, nil, err
+	}
+
+	dataset, err := r.client.Dataset(ctx, result.Campaign, 0) // the latest version
+	if err != nil {
+		return nil, nil, err
+	}
+	result.Dataset = humanize.Versioned(dataset.Name, dataset.Version)
+	r.warnOfSamples(ctx, dataset, r.IsScript && !result.Reused)
+
+	fitted, err := results.SaveSpace(ctx, r.client, result.Campaign, results.Dir(result.Campaign))
+	if err != nil {
+		r.Warnf("The fitted space was not written: %v.", err)
+	} else if fitted != "" {
+		result.FittedSpace = r.Path(fitted)
+	}
+
+	result.Warnings = cmdutil.OrEmpty(r.Warnings())
+	if result.Verdict != nil { // the report reads the comparison's own list
+		result.Verdict.Warnings = result.Warnings
+	}
+
+	figures, err := report.Gather(ctx, r.client, report.Options{
+		Campaign:   result.Campaign,
+		Control:    result.ControlCampaign,
+		Comparison: result.Verdict,
+		Renders:    reuse.Renders,
+		Now:        time.Now(),
+	})
+	if err != nil {
+		return nil, nil, fmt.Errorf("report: %w", err)
+	}
+	result.Report = r.Path(reportFile)
+	result.Tilt = figures.GateTilt
+	result.Advice = figures.Advice
+	return result, figures, nil
+}
+
+// warnOfSamples warns of labels that the camera may have made false and, unless an export has, of defective samples.
+func (r *run) warnOfSamples(ctx context.Context, dataset api.Dataset, wasExported bool) {
+	warn := func(warnings []string, err error) {
+		if err != nil {
+			r.Warnf("The samples were not checked: %v.", err)
+		}
+		r.Keep(warnings...)
+	}
+
+	warn(like.CameraWarnings(r.cli, r.client, dataset, r.BaseCampaign.QuotaBy))
+	if !wasExported {
+		warn(export.SpotCheck(ctx, r.client, dataset))
+	}
+}
+
+// generate waits for the campaign of a project without a training job.
+func (r *run) generate(ctx context.Context, name string) (*Result, error) {
+	c, err := r.client.Campaign(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	result := &Result{Campaign: name, Reused: c.Ended() && !r.campaigns.Created}
+	return result, r.follower.AwaitSamples(ctx, name)
+}
+
+// compare trains all arms of every seed, and fetches the verdicts.
+func (r *run) compare(ctx context.Context, name string) (*Result, error) {
+	trainings := newSchedule(r)
+	if err := trainings.trainAll(ctx); err != nil {
+		return nil, err
+	}
+
+	verdicts, err := r.record.verdicts(ctx, r.allSeeds)
+	if err != nil {
+		return nil, noVerdictError(r.Project, err)
+	}
+	if err := r.record.finish(ctx, api.ExperimentDone); err != nil {
+		return nil, err
+	}
+	r.history.EndCorrections()
+
+	r.Keep(verdicts[0].Warnings...)
+	for _, verdict := range verdicts[1:] {
+		for _, warning := range verdict.Warnings {
+			if !slices.Contains(r.Warnings(), warning) {
+				r.Warnf("Arm %s: %s", verdict.Arm, warning)
+			}
+		}
+	}
+
+	var separate []string // the seeds whose arms were trained by different runs
+	for seed := range r.seeds {
+		if seedName := arms.SeedName(name, seed); !r.entry.TrainedTogether(r.CampaignsOf(seedName)) {
+			separate = append(separate, seedName)
+		}
+	}
+	if len(separate) > 0 {
+		r.Warnf("The arms of %s were trained by different invocations of hone run. If data, packages or environment "+
+			"variables changed in between, run again with --fresh.", humanize.List(separate))
+	}
+	first := r.record.pair(arms.Hone, 0)
+	result := &Result{
+		Verdict:         &verdicts[0],
+		FurtherArms:     verdicts[1:],
+		Experiment:      name,
+		Reused:          !trainings.trained,
+		Campaign:        first.Campaign,
+		ControlCampaign: first.Control,
+	}
+	return result, r.warnOfUnequalStarts(ctx, first)
+}
+
+// isFinished reports whether earlier runs have trained all arms of a seed.
+func (r *run) isFinished(ctx context.Context, seed int) bool {
+	for _, campaign := range r.CampaignsOf(arms.SeedName(r.entry.Name, seed)) {
+		if len(r.entry.Invocations[campaign]) == 0 { // no run has trained it
+			return false
+		}
+		if missing, err := r.trainer.MissingRound(ctx, campaign); err != nil || missing > 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// recordEdits notes in the history whether the campaigns may stem from several versions of the project's files. It
+// warns of what this run or an earlier one has noted.
+func (r *run) recordEdits() error {
+	r.entry.SuspectConfigFile = cmp.Or(r.entry.SuspectConfigFile, r.sources.AppearedDuringJobs())
+	if r.entry.SuspectConfigFile != "" {
+		r.Warnf("%s appeared during the run. If the job reads it but did not write it, the arms are not comparable: "+
+			"run again with --fresh.", r.Path(r.entry.SuspectConfigFile))
+	}
+
+	if name := r.entry.SharedCheckpoint; name != "" {
+		r.Keep(project.SharedCheckpointWarning(name))
+	}
+
+	r.sources.ForgetUnreadEdits(r.entry.Files)
+	if name := r.sources.EditedDuringJobs(); name != "" {
+		r.Warnf("%s changed during the run, so the arms may not be comparable. If the job writes that file, list it "+
+			"under ignore in hone.yaml.", r.Path(name))
+		r.entry.EditedMidway = true
+	} else if r.entry.EditedMidway {
+		r.Warnf("The project was edited after these campaigns began, so the models may differ for that reason too. " +
+			"The campaigns keep their first documents.")
+	}
+	return r.history.Save()
+}
+
+// warnOfUnequalStarts warns if the arms' first rounds, which no evidence has steered, have different distributions.
+func (r *run) warnOfUnequalStarts(ctx context.Context, pair comparison.Pair) error {
+	// The shares of all levels in the base distribution: first the control's, then those of Hone's arm.
+	var shares [2][]float64
+	for side, campaign := range []string{pair.Control, pair.Campaign} {
+		round, err := r.client.Round(ctx, campaign, 1, 0)
+		if err != nil || round.Decision == nil {
+			return err
+		}
+		for _, marginal := range round.Decision.Base {
+			for _, level := range marginal.Levels {
+				shares[side] = append(shares[side], level.Share)
+			}
+		}
+	}
+
+	withinOnePoint := func(a, b float64) bool { return math.Abs(a-b) < 0.01 }
+	// The factors of a camera, which only Hone's arm has, come last.
+	if !slices.EqualFunc(shares[0], lists.Head(shares[1], len(shares[0])), withinOnePoint) {
+		r.Warnf(`The arms differ from their first round on, so the gain is not that of steering alone. `+
+			`With "floor: 0" in the policy %s, both start from the space's target.`, r.BaseCampaign.Policy)
+	}
+	return nil
+}
+
+// writeResult prints the result, with the verdict as its last line.
+func writeResult(w io.Writer, result *Result) {
+	writeFiles := func() {
+		fmt.Fprintln(w)
+		cmdutil.WriteFields(w,
+			"took", result.Cost.String(),
+			"dataset", result.Dataset,
+			"report", result.Report,
+			"folder", result.Folder,
+			"last training", result.Training,
+			"fitted space", result.FittedSpace,
+			"to export", result.ExportCommand,
+			"to make more", result.MakeCommand)
+	}
+
+	results.WriteTilt(w, result.Tilt)
+	cmdutil.WriteAdvice(w, result.Advice)
+	for _, warning := range result.Warnings {
+		cmdutil.NewParagraph(w, "Warning: "+warning)
+	}
+	if result.Verdict == nil {
+		writeFiles()
+		cmdutil.NewParagraph(w, "The project has no training job, so there is no verdict.")
+		return
+	}
+
+	if steering := comparison.SteeringText(result.Verdict); steering != "" {
+		cmdutil.NewParagraph(w, steering)
+	}
+	for _, finding := range result.Findings {
+		cmdutil.NewParagraph(w, finding)
+	}
+	if rows := comparison.RunRows(result.Metric, result.Runs); rows != nil {
+		fmt.Fprintln(w)
+		cmdutil.WriteTable(w, []string{"seed", "Hone", arms.Control, "gain"}, rows)
+	}
+	cmdutil.NewParagraph(w, result.Scope+" "+result.Outlook)
+	writeFiles()
+	for _, verdict := range append(slices.Clone(result.FurtherArms), *result.Verdict) {
+		fmt.Fprintf(w, "\n%s\n", verdict.Sentence)
+		if verdict.Arm == arms.LabelsAlone {
+			fmt.Fprintln(w, comparison.WorthOfSamples(verdict.Conclusion))
+		}
+	}
+}
+
+// noVerdictError wraps an error of the comparison, and adds a remedy for the training job if its outcomes are at fault.
+func noVerdictError(p *project.Project, err error) error {
+	problem, ok := invalid.As(err)
+	switch {
+	case !ok:
+		return fmt.Errorf("compare the models: %w", err)
+	case problem.Field == "verdict": // it has a remedy of its own
+		return fmt.Errorf("there is no verdict: %s; %s", problem.Problem, problem.Remedy)
+	case p.IsScript:
+		return fmt.Errorf("there is no verdict: %s. In both arms, the script must list the same examples", problem.Problem)
+	}
+	return fmt.Errorf(`there is no verdict: %s. In both arms, the job must log the same examples: `+
+		`run.log(outcomes, eval_set="held-out")`, problem.Problem)
+}

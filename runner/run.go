@@ -1,0 +1,352 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/examples/shapes"
+	"hone/internal/rescue"
+	"hone/loop/arms"
+	"hone/runner/campaigns"
+	"hone/runner/console"
+	"hone/runner/history"
+	"hone/runner/like"
+	"hone/runner/overlap"
+	"hone/runner/preview"
+	"hone/runner/project"
+	"hone/runner/reuse"
+	"hone/runner/services"
+	"hone/runner/trainer"
+)
+
+// errComplete ends a run that --keep has kept open after its result.
+var errComplete = errors.New("the run is complete")
+
+// run is one execution of `hone run`. The embedded project supplies the commands (Generator, Train), and the
+// campaign file from which the run derives its campaigns.
+type run struct {
+	*project.Project
+	*console.Console
+
+	// Options.
+	remoteURL     string // the URL of --server without a password; empty for the embedded server
+	listen        string
+	serverURL     string // for the worker and child processes; may have a password; startServer sets it too
+	seeds         int
+	allSeeds      bool // set without --seeds: every finished seed counts
+	jobs          int  // the most training jobs at a time
+	slots         int  // the generator's processes; 0 if the user has not chosen
+	resume, fresh bool
+	external      bool // set if the user runs the training jobs
+	hosting       bool // set if another command uses the services: see Host
+	checking      bool // set by --check
+	passEnv       []string
+
+	cli    *cli.Context // for the parts that other commands share; see useServer
+	began  time.Time
+	logger *slog.Logger
+	fail   context.CancelCauseFunc // stops the run, with the cause as its error
+	// untilInterrupt ends only with Ctrl-C, and not with a failure.
+	untilInterrupt context.Context //nolint:containedctx // the schedule needs it beside the run's own context
+
+	// sources watches the project's files, and tells the user's edits from what the training job writes.
+	sources *project.Sources
+	history *history.History
+	entry   *history.Entry // the history's current one, which has the name of the campaigns
+
+	// useServer sets these parts.
+	client    *api.Client
+	campaigns *campaigns.Set
+	follower  campaigns.Follower
+	reuse     *reuse.Cache
+	trainer   *trainer.Runner
+	tests     *overlap.Tests
+	preview   *preview.Printer
+
+	// These record whether this run has run the setup command, and submitted the documents.
+	setupRan, setupDone bool
+
+	realSets       []string          // the lines that describe the real data
+	photographs    like.Images       // those of the key like
+	record         *experimentRecord // nil without a training job
+	known          *overlap.Checker
+	armsByCampaign atomic.Pointer[map[string]string]
+}
+
+// isEmbedded reports whether the run starts a server of its own.
+func (r *run) isEmbedded() bool { return r.remoteURL == "" }
+
+func (r *run) hasLocalGenerator() bool {
+	return r.Generator != "" || r.BaseCampaign.Generator == shapes.GeneratorName
+}
+
+// withProjectLocked prepares the environment and the log, runs body, and turns the way in which it ended into an
+// error. binary is the result of binaryPath.
+func (r *run) withProjectLocked(parent context.Context, binary string, body func(context.Context) error) error {
+	// Without a command of its own, a project needs a shared server's workers or the built-in generator.
+	if !r.hasLocalGenerator() && r.serverURL == "" {
+		return fmt.Errorf("there is no generator: write %s, or give its command as generator in hone.yaml",
+			r.Path("generator.py"))
+	}
+
+	if !r.editsAwaitSetup() {
+		if err := r.checkGenerator(); err != nil {
+			return err
+		}
+	}
+
+	lock, err := services.Lock(r.Project)
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+
+	if err := cmp.Or(services.PrepareEnvironment(binary), r.rescueFiles(services.WorkerDir), r.removeCheck()); err != nil {
+		return err
+	}
+
+	log, err := os.Create(filepath.Join(project.StateDir, "log"))
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	r.logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))
+
+	ctx, fail := context.WithCancelCause(parent)
+	defer fail(nil)
+	r.fail = fail
+	r.untilInterrupt = parent
+
+	r.history = history.New(r.Project, r.remoteURL)
+	r.entry = &r.history.Current
+	if err := r.openSources(); err != nil {
+		return err
+	}
+	err = body(ctx)
+	if closeErr := r.recordFiles(); err == nil {
+		err = closeErr
+	}
+
+	// With --keep, Ctrl-C is the normal end of a complete run.
+	interrupted := parent.Err() != nil
+	switch {
+	case err == nil, interrupted && errors.Is(err, errComplete):
+		return nil
+	case interrupted && r.checking:
+		return parent.Err()
+	case interrupted:
+		r.Notef("Interrupted. Repeat the command to resume.")
+		return parent.Err()
+	}
+
+	// If a service called r.fail, its error is the cause, and err only reports the cancellation.
+	return r.WithRemedy(cmp.Or(context.Cause(ctx), err))
+}
+
+// rescueFiles keeps the user's files that a command has left in a folder that may be deleted (C42).
+func (r *run) rescueFiles(dir string) error {
+	messages, err := rescue.Sweep(dir)
+	for _, message := range messages {
+		r.WarnNow(message)
+	}
+	return err
+}
+
+// openSources records the present state of the project's files.
+func (r *run) openSources() error {
+	sources, err := r.OpenSources()
+	if err != nil {
+		return err
+	}
+	sources.Parallel = r.jobs
+	r.sources = sources
+	return nil
+}
+
+// runExperiment starts the services, completes the campaigns, and shows the result.
+func (r *run) runExperiment(ctx context.Context, show func(*Result) error, keep bool) (failure error) {
+	if r.isEmbedded() {
+		isFirstRun := !project.Exists(services.ServerDir) && !project.Exists(history.File)
+		stop, err := r.startServer(ctx)
+		if err != nil {
+			return err
+		}
+
+		services.PublishAddress(r.serverURL)
+		defer func() {
+			services.UnpublishAddress()
+
+			// A first run that fails before its first sample leaves no state: see discardState.
+			hasRenders := reuse.HasStore(r.entry.Store)
+			discard := isFirstRun && failure != nil && !hasRenders && serverHasNoWork(context.WithoutCancel(ctx), r.client)
+			stop()
+			if discard {
+				failure = errors.Join(failure, discardState())
+			}
+		}()
+	}
+	if err := r.useServer(ctx); err != nil {
+		return err
+	}
+	if err := r.askForLabels(ctx); err != nil {
+		return err
+	}
+
+	var earlierCost Cost
+	requestedSeeds := r.seeds
+	begin := func() (stopWorker func(), err error) {
+		r.seeds = requestedSeeds
+		if err := r.prepare(ctx); err != nil {
+			return nil, err
+		}
+		if err := r.readRealSets(ctx); err != nil {
+			return nil, err
+		}
+		earlierCost, err = r.totalCost(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return r.startWorker(ctx)
+	}
+	stop, err := begin()
+	for errors.Is(err, errOutdated) { // each attempt rules out an entry of the history
+		stop, err = begin()
+	}
+	if err != nil {
+		return err
+	}
+	defer r.closeStore(ctx)
+	defer stop()
+
+	defer func() { r.record.abandon(ctx, r.untilInterrupt.Err() != nil) }()
+	if err := r.createFirstSeed(ctx); err != nil {
+		return err
+	}
+	server := r.client.Servers.Turn()[0] // the one that responded last
+	page := server + "/experiments/" + r.entry.Name
+	if r.Train == "" {
+		page = server + "/campaigns/" + r.entry.Name
+	}
+	r.Notef("Web UI: %s", page)
+
+	stopWatching := r.watchFirstSamples(ctx, r.CampaignsOf(r.entry.Name)[0])
+	result, figures, err := r.complete(ctx, r.entry.Name)
+	stopWatching()
+	if err == nil {
+		result.Cost, err = r.costSince(ctx, earlierCost)
+	}
+	if err == nil {
+		err = r.saveFolder(ctx, result, figures)
+	}
+	if err == nil {
+		err = show(result)
+	}
+	if err != nil || !keep {
+		return err
+	}
+
+	// With --keep, the services stay up until the user interrupts.
+	if err := r.recordFiles(); err != nil { // files that change from now on are the user's
+		return err
+	}
+	r.Notef("\nThe web UI stays at %s until Ctrl-C.", page)
+	<-ctx.Done()
+	return errComplete
+}
+
+// prepare chooses the run's entry in the history, with a provisional name, and its number of seeds. It runs the
+// project's setup if a campaign is to be created, because the generator may need it.
+func (r *run) prepare(ctx context.Context) error {
+	if err := r.findPhotographs(ctx); err != nil {
+		return err
+	}
+	foundAfterSetup := r.setupRan
+	if err := r.chooseEntry(ctx); err != nil {
+		return err
+	}
+
+	// Without --seeds, the verdict includes every seed that an earlier run has finished. Seeds are numbered from 0, so
+	// r.seeds is the first that is not included yet.
+	for r.allSeeds && r.isFinished(ctx, r.seeds) {
+		r.seeds++
+	}
+
+	if err := r.campaigns.CheckNotDeleted(ctx, r.seeds); err != nil {
+		return err
+	}
+	if err := r.campaigns.SettleTerms(ctx); err != nil {
+		return err
+	}
+
+	// The last seed's campaigns are the last to be created.
+	isCreated := true
+	for _, campaign := range r.CampaignsOf(arms.SeedName(r.entry.Name, r.seeds-1)) {
+		_, found, err := r.campaigns.Find(ctx, campaign)
+		if err != nil {
+			return err
+		}
+
+		isCreated = isCreated && found
+	}
+
+	var err error
+	if !isCreated {
+		err = r.setUp(ctx)
+	}
+	if err == nil {
+		r.entry.Declared, err = r.DeclaredInputs()
+	}
+	if err == nil && r.entry.Photographs == "" && r.setupRan && !foundAfterSetup { // the setup may have changed them
+		err = r.findPhotographs(ctx)
+	}
+	r.entry.Photographs = cmp.Or(r.entry.Photographs, r.photographs.Dataset)
+	return err
+}
+
+// createFirstSeed makes the run's name final, says what the run needs, and creates the first campaigns. The worker
+// must have started, because the documents name its generator's version.
+func (r *run) createFirstSeed(ctx context.Context) error {
+	r.history.PlanCounts(r.reuse.StoreID(), r.reuse.IsActive())
+	r.reuseCamera()
+
+	// Each step runs only if the earlier ones succeeded.
+	err := r.history.Save()
+	if err == nil {
+		err = r.settleName(ctx)
+	}
+	if err == nil {
+		err = r.printPlan(ctx)
+	}
+	if err == nil && r.Train != "" {
+		r.warnOfDocuments()
+		r.readKnownExamples(ctx)
+	}
+	if err == nil {
+		err = r.prepareLike(ctx)
+	}
+	if err == nil && r.Train != "" {
+		r.record, err = beginExperiment(ctx, r.client, api.ExperimentPlan{
+			Experiment: r.entry.Name,
+			Project:    r.BaseCampaign.Name,
+			Owner:      r.BaseCampaign.Owner,
+			Space:      r.BaseCampaign.Space,
+			Arms:       r.ArmNames(),
+			Seeds:      r.seeds,
+			Training:   r.describeTraining(),
+		})
+	}
+	if err != nil {
+		return err
+	}
+	return r.campaigns.CreateArm(ctx, 0, arms.Control)
+}

@@ -1,0 +1,113 @@
+package services
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/google/renameio/v2"
+
+	"hone/api"
+	"hone/internal/invalid"
+	"hone/runner/project"
+	"hone/runner/reuse"
+	"hone/server"
+)
+
+const (
+	// ServerDir has the data of the project's server.
+	ServerDir = project.StateDir + "/server"
+	// addressFile has the URL of that server, while a command that lasts is running it.
+	addressFile = project.StateDir + "/address"
+
+	// DefaultAddress is where other commands look for a server by default.
+	DefaultAddress = "127.0.0.1:7070"
+	// AnyFreePort is a loopback address whose port the system chooses.
+	AnyFreePort = "127.0.0.1:0"
+)
+
+// DefaultAddressIsFree reports whether nothing listens at [DefaultAddress].
+func DefaultAddressIsFree(ctx context.Context) bool {
+	dialer := net.Dialer{Timeout: time.Second}
+	probe, err := dialer.DialContext(ctx, "tcp", DefaultAddress)
+	return err != nil || probe.Close() != nil
+}
+
+// PublishAddress lets other commands find the project's server. Without that, they wait for its end.
+func PublishAddress(serverURL string) { _ = renameio.WriteFile(addressFile, []byte(serverURL), 0o644) }
+
+// UnpublishAddress undoes [PublishAddress].
+func UnpublishAddress() { _ = os.Remove(addressFile) }
+
+// PublishedAddress returns the URL of the project's server, or "".
+func PublishedAddress() string {
+	serverURL, _ := os.ReadFile(addressFile)
+	return string(serverURL)
+}
+
+// Server is the project's running server.
+type Server struct {
+	URL    string
+	Client *api.Client
+	Stop   func()
+}
+
+// StartServer starts the project's server. Without options.Listen it prefers the default address, so that other hone
+// commands find it without a flag.
+func StartServer(ctx context.Context, options server.Options, fail context.CancelCauseFunc) (Server, error) {
+	mayMove := options.Listen == ""
+	if mayMove {
+		options.Listen = AnyFreePort
+		if DefaultAddressIsFree(ctx) {
+			options.Listen = DefaultAddress
+		}
+	}
+
+	// The user's token is for another server.
+	if err := errors.Join(os.Unsetenv("HONE_TOKEN"), os.Unsetenv("HONE_TOKEN_FILE")); err != nil {
+		return Server{}, err
+	}
+
+	ready := make(chan string, 1)
+	options.Dir = cmp.Or(options.Dir, ServerDir)
+	options.Project = true
+	options.Renders = reuse.Renders
+	options.Ready = func(url string) { ready <- url }
+	stop := Background(ctx, "server", fail, func(ctx context.Context) error {
+		err := server.Run(ctx, options)
+		conflict, ok := invalid.As(err)
+		if ok && conflict.Field == "--listen" && mayMove {
+			options.Listen = AnyFreePort // another process took the port after the probe
+			err = server.Run(ctx, options)
+		}
+		return err
+	})
+
+	select {
+	case <-ctx.Done():
+		stop()
+		return Server{}, ctx.Err()
+	case url := <-ready:
+		if err := useTokenIn(options.Dir); err != nil {
+			stop()
+			return Server{}, err
+		}
+		client := api.FromEnv(url)
+		client.Patience = time.Minute
+		return Server{URL: url, Client: client, Stop: stop}, nil
+	}
+}
+
+// UseProjectToken makes clients use the embedded server's token. It has one only if --listen is not on loopback.
+func UseProjectToken() error { return useTokenIn(ServerDir) }
+
+func useTokenIn(dir string) error {
+	if token, _ := filepath.Abs(server.OperatorTokenPath(dir)); project.Exists(token) {
+		return os.Setenv("HONE_TOKEN_FILE", token)
+	}
+	return nil
+}

@@ -1,0 +1,88 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+
+	"hone/runner/campaigns"
+	"hone/runner/overlap"
+	"hone/runner/project"
+	"hone/runner/reuse"
+	"hone/runner/services"
+	"hone/runner/trainer"
+	"hone/server"
+)
+
+// startServer starts the embedded server, and points the run's client at it.
+func (r *run) startServer(ctx context.Context) (stop func(), err error) {
+	options := server.Options{
+		Listen:  r.listen,
+		Logger:  r.logger,
+		Gates:   project.Assignments(r.Gates),
+		PassEnv: r.passEnv,
+	}
+	if r.checking {
+		options.Dir = checkServerDir
+		options.Listen = cmp.Or(r.listen, services.AnyFreePort)
+	}
+
+	started, err := services.StartServer(ctx, options, r.fail)
+	r.serverURL = started.URL
+	r.client = started.Client
+	return started.Stop, err
+}
+
+// useServer points the run's parts, its child processes and the command's own clients at the run's server.
+func (r *run) useServer(ctx context.Context) error {
+	r.reuse = reuse.NewCache(r.Project, r.client, r.Notef)
+	r.tests = overlap.NewTests(r.Project, r.WarnOnce)
+	if !r.hosting {
+		r.preview = r.newPreview()
+	}
+	r.trainer = &trainer.Runner{
+		Project:    r.Project,
+		Client:     r.client,
+		Stderr:     r.Console,
+		PassEnv:    r.passEnv,
+		External:   r.external,
+		Parallel:   r.jobs > 1,
+		IsLoopback: r.isEmbedded() && r.listen == "",
+		Warn:       r.WarnNow,
+		CheckData:  r.checkTrainingData,
+	}
+
+	r.campaigns = &campaigns.Set{
+		Design:  campaigns.Design{Project: r.Project, Entry: r.entry, IsShared: !r.isEmbedded(), Slots: r.slots},
+		Client:  r.client,
+		Trainer: r.trainer,
+	}
+	r.follower = campaigns.Follower{Set: r.campaigns, Console: r.Console}
+
+	r.cli.Context = ctx
+	return errors.Join(os.Setenv("HONE_SERVER", r.serverURL), r.cli.Set("server", r.serverURL))
+}
+
+// runSetup runs the project's setup command, once in a run.
+func (r *run) runSetup(ctx context.Context) error {
+	if r.Setup == "" || r.setupRan {
+		return nil
+	}
+	r.setupRan = true
+	defer r.sources.AfterSetup() // so that the files it wrote count as outputs, not as the user's edits
+	return r.trainer.RunSetup(ctx)
+}
+
+// setUp runs the project's setup, and submits its space and policy. It does so once in a run.
+func (r *run) setUp(ctx context.Context) error {
+	if r.setupDone {
+		return nil
+	}
+
+	r.setupDone = true
+	if err := r.runSetup(ctx); err != nil {
+		return err
+	}
+	return r.campaigns.Submit(ctx)
+}

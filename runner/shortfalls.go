@@ -1,0 +1,67 @@
+package runner
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"hone/api"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/program/decline"
+)
+
+// warnOfShortfalls records a warning for each campaign that has ended with fewer samples than it requested.
+func (r *run) warnOfShortfalls(ctx context.Context) error {
+	for _, name := range r.campaigns.Names(r.seeds) {
+		c, err := r.client.Campaign(ctx, name)
+		if err != nil {
+			return err
+		}
+		ranOutOfMoney := c.Money > 0 && !r.BaseCampaign.ByMoney && c.Committed < r.BaseCampaign.Samples
+		if c.Abandoned > 0 || ranOutOfMoney {
+			r.Warnf("Campaign %s has only %s of %s samples: %s", c.Name, humanize.Thousands(c.Committed),
+				humanize.Thousands(max(c.Requested, r.BaseCampaign.Samples)), strings.Join(c.Reasons, "; "))
+		}
+		if c.Abandoned > 0 {
+			if err := r.warnOfDeclinedLevels(ctx, &c); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// warnOfDeclinedLevels names, for each factor, the levels that have lost the largest share of their samples because the
+// generator declined them.
+func (r *run) warnOfDeclinedLevels(ctx context.Context, c *api.Campaign) error {
+	status, err := r.client.Status(ctx)
+	if err != nil {
+		return err
+	}
+
+	type declinedLevel struct {
+		Factor, Level       string
+		Declined, Requested int
+	}
+	isDrawn := func(f loop.Factor) bool { return len(f.Levels) > 1 }
+	columns := lists.Map(lists.Filter(r.Space.Factors, isDrawn), func(f loop.Factor) string {
+		return api.LevelColumn(&f) + "::VARCHAR AS " + api.SQLName(f.Name)
+	})
+	if len(columns) == 0 {
+		return nil
+	}
+
+	levels, err := queryRows[declinedLevel](ctx, r.client, r.BaseCampaign.Space, status.Sequence, func(schema string) string {
+		return queries.Text("declined_levels", schema, c.Name, strings.Join(columns, ", "),
+			decline.Prefix, r.BaseCampaign.MaxAttempts-1)
+	})
+	if len(levels) > 0 {
+		r.Warnf("The generator of %s declined samples, most of all at %s.", c.Name,
+			humanize.List(lists.Map(levels, func(l declinedLevel) string {
+				return fmt.Sprintf("%s=%s (%d of %d)", l.Factor, l.Level, l.Declined, l.Requested)
+			})))
+	}
+	return err
+}

@@ -1,0 +1,57 @@
+package runner
+
+import (
+	"context"
+	"fmt"
+
+	"hone/dataio/export"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/loop/space"
+	"hone/runner/labelcheck"
+)
+
+// checkTrainingData has all checks of the folder {data}. It runs before each training of every arm, once the folder has
+// the samples up to a round, and the real examples.
+func (r *run) checkTrainingData(ctx context.Context, campaign string, round int, folder *export.Folder) error {
+	if err := r.tests.CheckData(ctx, campaign, folder.Examples()); err != nil {
+		return fmt.Errorf("labels: %w", err)
+	}
+
+	sizes, err := r.blockSizes(ctx, campaign, round)
+	if err != nil {
+		return err
+	}
+	warnings := labelcheck.Warnings(&labelcheck.Data{
+		Format:      folder.Format,
+		ClassFactor: folder.ClassFactor,
+		Examples:    folder.Examples(),
+		BlockSizes:  sizes,
+		GetsLines:   r.GetsLines(),
+	})
+	for _, problem := range lists.SortedKeys(warnings) {
+		r.WarnOnce(problem, warnings[problem])
+	}
+	return nil
+}
+
+// blockSizes returns the size of the blocks in each of a campaign's first rounds.
+func (r *run) blockSizes(ctx context.Context, campaign string, rounds int) (map[int]int, error) {
+	base := &r.BaseCampaign
+	sizes := map[int]int{}
+	for number := 1; number <= rounds && base.Block != 0; number++ {
+		round, err := r.client.Round(ctx, campaign, number, 0)
+		if err != nil || round.Decision == nil {
+			return sizes, err
+		}
+
+		budget := loop.Budget{Block: base.Block, QuotaBy: base.QuotaBy, Evaluation: base.Evaluation}
+		for _, component := range round.Decision.Components {
+			if component.Domain == loop.Train.String() {
+				budget.Train += component.Quota
+			}
+		}
+		sizes[number] = space.BlockSize(&r.Space, &budget)
+	}
+	return sizes, nil
+}

@@ -1,0 +1,68 @@
+package runner
+
+import (
+	"context"
+	"strings"
+
+	"hone/loop/aggregate"
+	"hone/loop/arms"
+	"hone/runner/project"
+)
+
+// This file warns, as early as possible, of a project whose arms cannot differ.
+
+// warnOfDocuments warns, before any training, of a project whose arms cannot differ.
+func (r *run) warnOfDocuments() {
+	if cannotSteer(r.Project) {
+		r.Notef("Warning: nothing can steer Hone's arm, because steering begins with the second round, "+
+			"and the campaign has one: raise its key rounds. %s", project.LikeRemedy)
+	}
+	if r.Script.Format != "" && !strings.Contains(r.Train, "{data}") {
+		r.WarnNow("The training command lacks the placeholder {data}, so it does not read the samples.")
+	}
+}
+
+// cannotSteer reports whether a project's documents leave no way to steer.
+func cannotSteer(p *project.Project) bool {
+	return p.BaseCampaign.Rounds == 1 && !p.SteersWithoutModels()
+}
+
+// warnOfFirstModel warns if a job's first model shows that the job cannot steer, or that its scores are not used. It
+// does nothing if the job has sealed no model yet, or once any model has been checked.
+func (s *schedule) warnOfFirstModel(ctx context.Context, j project.Job) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	// A program that follows the rounds may spare the control the scores, which its policy would ignore.
+	mayScoreInOtherArm := j.Arm == arms.Control && !s.IsScript && s.sources.Mentions("HONE_ARM") &&
+		s.sources.Mentions("log_scores")
+	if s.firstModelChecked || mayScoreInOtherArm || j.Arm == arms.LabelsAlone {
+		return nil
+	}
+
+	models, err := s.trainer.SealedModels(ctx, j.Campaign)
+	if err != nil || len(models) == 0 {
+		return err
+	}
+	s.firstModelChecked = true
+
+	hasScores := models[0].Scores > 0
+	if hasScores && s.TrainOnce == project.TrainOnceBoth {
+		s.Notef(`The model's scores steer nothing, because each arm trains only once. ` +
+			`With "train_once: control" in hone.yaml, Hone's arm trains in every round.`)
+	}
+	if hasScores || s.SteersWithoutModels() {
+		return nil
+	}
+
+	counts, err := queryRows[int](ctx, s.client, s.BaseCampaign.Space, models[0].Sequence, func(schema string) string {
+		return queries.Text("steering_outcomes", schema, j.Campaign, aggregate.WholeSet)
+	})
+	if err == nil && counts[0] == 0 {
+		s.Notef("Warning: nothing steers Hone's arm so far, so both arms may get the same samples. The first model has "+
+			"no sample scores (scores.* or run.log_scores), and no results by class or example on a set in the "+
+			"campaign's learn_from. %s",
+			project.LikeRemedy)
+	}
+	return err
+}

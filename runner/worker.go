@@ -1,0 +1,137 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path/filepath"
+
+	"hone/internal/humanize"
+	"hone/loop/arms"
+	"hone/program/placeholder"
+	"hone/runner/services"
+	"hone/server/comparison"
+)
+
+// startWorker starts a worker with the project's generator, if the run needs one.
+func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
+	w := &services.Worker{
+		Project:           r.Project,
+		Client:            r.client,
+		ServerURL:         r.serverURL,
+		IsShared:          !r.isEmbedded(),
+		Slots:             r.slots,
+		PassEnv:           r.passEnv,
+		Logger:            r.logger,
+		Warn:              r.WarnNow,
+		Fail:              r.fail,
+		ToleratesFailures: r.hosting,
+		Preview:           r.preview,
+		Cache:             r.reuse,
+		ArmOf:             func(campaign string) string { return (*r.armsByCampaign.Load())[campaign] },
+	}
+	if r.checking {
+		w.SpoolDir = checkSpoolDir
+	}
+
+	needed, err := w.IsNeeded(ctx)
+	if !needed || err != nil {
+		return func() {}, err
+	}
+
+	var generator *services.Generator
+	stopGenerator := func() {}
+	if r.Generator != "" {
+		generator, err = r.openGenerator(ctx, w)
+		if err != nil {
+			return nil, err
+		}
+		stopGenerator = generator.Stop
+	}
+
+	r.noteArms()
+	r.follower.Pace = &w.Pace
+	stopWorker, err := w.Start(ctx, generator)
+	if err != nil {
+		stopGenerator()
+		return nil, err
+	}
+	if r.slots == 0 && !r.hosting && !r.checking {
+		go w.SuggestSlots(ctx, r.Console)
+	}
+
+	return func() {
+		stopWorker()
+		stopGenerator()
+	}, nil
+}
+
+// openGenerator starts the project's generator program, pins the campaigns to it, and chooses its stored samples.
+func (r *run) openGenerator(ctx context.Context, w *services.Worker) (*services.Generator, error) {
+	if r.editsAwaitSetup() {
+		if err := r.checkGenerator(); err != nil {
+			return nil, err
+		}
+	}
+
+	// A suffix keeps this version of the project apart from other generators of that name.
+	name := r.BaseCampaign.Generator
+	isUnpinnedOnSharedServer := !r.isEmbedded() && r.BaseCampaign.GeneratorVersion == ""
+	if r.hosting || isUnpinnedOnSharedServer {
+		name = fmt.Sprintf("%.55s.%s", name, r.entry.Suffix) // truncated, because a name has at most 63 bytes
+	}
+	generator, err := w.OpenGenerator(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+
+	// Pin the version, so that a worker with an earlier one makes no samples.
+	version := generator.Describe().Version
+	r.campaigns.ProgramVersion = version
+	r.campaigns.PinnedGenerator = name + humanize.Optional("@%s", cmp.Or(r.BaseCampaign.GeneratorVersion, version))
+	if err := r.openStore(ctx, generator); err != nil {
+		generator.Stop()
+		return nil, err
+	}
+	return generator, nil
+}
+
+// noteArms lets the worker tell the arms of the experiment's campaigns, including those of seeds that this run omits.
+func (r *run) noteArms() {
+	byCampaign := map[string]string{}
+	for seed := range comparison.MaxSeeds {
+		for _, arm := range r.ArmNames() {
+			byCampaign[arms.Campaign(r.entry.Name, arm, seed)] = arm
+		}
+	}
+	r.armsByCampaign.Store(&byCampaign)
+}
+
+// editsAwaitSetup reports whether the generator's command can be checked only after the setup, which may fetch the
+// files that it edits.
+func (r *run) editsAwaitSetup() bool { return r.Edit != nil && r.Setup != "" }
+
+// checkGenerator checks a generator command's placeholders before anything runs.
+func (r *run) checkGenerator() error {
+	dir, _ := filepath.Abs(services.WorkerDir) // the working directory is the project's
+	command, err := placeholder.ParseGenerator(r.GeneratorCommand())
+	if err != nil {
+		return err
+	}
+	warning, err := command.CheckSpace(&r.Space, dir)
+	if err != nil {
+		return fmt.Errorf("%s: generator: %w", r.Path(r.SettingsFile.Name), err)
+	}
+	r.PrintWarning(warning)
+
+	if (command.Loops(&r.Space) || command.Edits != nil) && !command.Passes("seed") && r.Inputs == nil {
+		r.Notef("The generator gets no {seed}, so its scenarios can be repeated, but not its samples. " +
+			`To reuse those after an edit, add "inputs: []" to hone.yaml.`)
+	}
+
+	if placeholder.HidesFailures(r.Generator) || placeholder.HidesFailures(r.Train) {
+		r.WarnNow(`A pipe inside quotes hides a crash of the command before it. Move the pipe outside the quotes, ` +
+			`or use bash -o pipefail -c.`)
+	}
+	return nil
+}
