@@ -22,11 +22,11 @@ import (
 	"hone/cli/fleetcmd"
 	"hone/cli/labelcmd"
 	"hone/cli/reviewcmd"
+	"hone/cli/runcmd"
 	"hone/cli/servercmd"
 	"hone/cli/spacecmd"
 	"hone/cli/sqlcmd"
 	"hone/cli/worker"
-	"hone/runner"
 	"hone/spec/usage"
 )
 
@@ -45,7 +45,7 @@ func CommandGroups() []CommandGroup {
 	return []CommandGroup{
 		{"Start", []*cli.Command{
 			spacecmd.InitCommand(),
-			runner.Command(),
+			runcmd.Command(),
 			datacmd.MakeCommand(),
 			analysiscmd.SlicesCommand(),
 			demo.Command(),
@@ -222,7 +222,7 @@ func prepare(c *cli.Command, path string) {
 	}
 	addCommonFlags(c, path)
 	if slices.Contains(readingCommands, path) {
-		c.Action = runner.Reading(c.Action, path == "open")
+		c.Action = runcmd.Reading(c.Action, path == "open")
 	}
 	c.Action = withOutputCheck(c.Action, path)
 }

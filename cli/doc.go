@@ -10,10 +10,10 @@
 //     labelcmd, reviewcmd, runcmd, servercmd, spacecmd and sqlcmd; also demo, and worker (hone work).
 //   - Shared by commands: cmdutil (the client, arguments, output, exit codes), flags (constructors of flags) and
 //     tableinput (the flags for a table).
-//   - Producing data: request (hone make), like (its photographs and camera) and results (the fitted space's file).
 //   - Analysis: draft (a first space or fleet), spacediff and gatetrial (hone gate test).
 //
-// The libraries that read and write users' files are in [hone/dataio].
+// The libraries that read and write users' files are in [hone/dataio], and the logic of hone run and hone make is in
+// [hone/runner].
 //
 // # Conventions
 //

@@ -10,11 +10,11 @@ import (
 	"strings"
 
 	"hone/api"
-	"hone/cli/cmdutil"
 	"hone/internal/rescue"
 	"hone/loop/arms"
 	"hone/runner/campaigns"
 	"hone/runner/history"
+	"hone/runner/preview"
 	"hone/runner/project"
 	"hone/runner/services"
 )
@@ -51,7 +51,7 @@ func (r *run) runCheck(ctx context.Context, show func(*CheckResult) error) (err 
 	}
 	defer inputs.Close()
 
-	result := &CheckResult{RealSets: cmdutil.OrEmpty(r.realSets), Results: []SetResult{}}
+	result := &CheckResult{RealSets: append([]string{}, r.realSets...), Results: []SetResult{}}
 	result.Generated, err = r.tryGenerator(ctx)
 	if err == nil && r.Train != "" {
 		result.Results, err = r.tryTrainer(ctx)
@@ -60,8 +60,8 @@ func (r *run) runCheck(ctx context.Context, show func(*CheckResult) error) (err 
 		return err
 	}
 
-	result.Samples = cmdutil.OrEmpty(r.preview.Samples())
-	result.Warnings = cmdutil.OrEmpty(r.Warnings())
+	result.Samples = append([]preview.Sample{}, r.preview.Samples()...)
+	result.Warnings = append([]string{}, r.Warnings()...)
 	return show(result)
 }
 

@@ -2,12 +2,9 @@ package runner
 
 import (
 	"context"
-	"fmt"
-	"io"
 	"slices"
 
 	"hone/api"
-	"hone/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -93,27 +90,4 @@ func (r *run) warnOfNoVerdict(results []SetResult) {
 	if !slices.ContainsFunc(results, givesVerdict) {
 		r.Warnf("A verdict needs %q on a held-out set, and these results have no such set. See docs/verdicts.md.", metric)
 	}
-}
-
-func writeCheckResult(w io.Writer, result *CheckResult) {
-	rows := lists.Map(result.Results, func(set SetResult) []string {
-		metrics := lists.Map(lists.SortedKeys(set.Metrics), func(name string) string {
-			return fmt.Sprintf("%s %.4g", name, set.Metrics[name])
-		})
-		heldOut := "no"
-		if set.HeldOut {
-			heldOut = "yes"
-		}
-		return []string{set.EvalSet, heldOut, humanize.Optional("%d", set.Examples), humanize.List(metrics)}
-	})
-	if len(rows) > 0 {
-		fmt.Fprintln(w)
-		cmdutil.WriteTable(w, []string{"set", "held out", "examples", "results"}, rows)
-	}
-
-	for _, warning := range result.Warnings {
-		cmdutil.NewParagraph(w, "Warning: "+warning)
-	}
-	cmdutil.NewParagraph(w, fmt.Sprintf("The check ran on %s, and left no experiment. To run the project, omit --check.",
-		humanize.Count(result.Generated, "sample")))
 }

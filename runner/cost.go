@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"time"
 
-	"hone/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/runner/like"
+	"hone/runner/request"
 )
 
 // This file tells the user what a run will need, and what it has used.
@@ -45,7 +45,7 @@ func (c *Cost) String() string {
 		text += fmt.Sprintf("; %s generated again as a check", humanize.Thousands(c.Checked))
 	}
 	if c.Trainings > 0 {
-		text += "; " + cmdutil.CountNoun(c.Trainings, "training") + " in " + humanize.Seconds(c.TrainingSeconds)
+		text += "; " + humanize.Count(c.Trainings, "training") + " in " + humanize.Seconds(c.TrainingSeconds)
 	}
 	if c.Trainings > 1 {
 		text += " (summed)"
@@ -57,7 +57,7 @@ func (c *Cost) String() string {
 func (r *run) totalCost(ctx context.Context) (total Cost, _ error) {
 	for _, name := range append(r.campaigns.Names(r.seeds), like.RendersName(r.BaseCampaign.Space, r.entry.Suffix)) {
 		c, found, err := r.campaigns.Find(ctx, name)
-		if err != nil && !cmdutil.IsGone(err) {
+		if err != nil && !request.IsGone(err) {
 			return total, err
 		}
 		if !found {
@@ -113,8 +113,8 @@ func (r *run) printPlan(ctx context.Context) error {
 		plan = "as many samples as its money buys"
 	}
 	if r.Train != "" {
-		plan += fmt.Sprintf(" and %s, %d at a time, for %s", cmdutil.CountNoun(trainings, "training"), r.jobs,
-			cmdutil.CountNoun(r.seeds, "seed"))
+		plan += fmt.Sprintf(" and %s, %d at a time, for %s", humanize.Count(trainings, "training"), r.jobs,
+			humanize.Count(r.seeds, "seed"))
 	}
 	if samples > 0 || (r.Train != "" && trainings > 0) {
 		r.Notef("This run needs %s.", plan)

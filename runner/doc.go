@@ -1,16 +1,19 @@
-// Package runner implements `hone run`: it takes a project folder from its documents to a verdict.
+// Package runner takes a project folder from its documents to a verdict. It is the logic of hone run, whose flags and
+// output are in cli/runcmd, and not a public API. docs/architecture.md lists the steps of a run, and its files.
 //
-// A run starts a server and a worker in this process, and records an experiment on the server (experiment.go). For each
+// [Run] starts a server and a worker in this process, and records an experiment on the server (experiment.go). For each
 // seed and arm, it derives a campaign from the project's document, and trains on it (schedule.go). The server
 // computes the verdict. With the key like, photographs steer the arms (photographs.go). With the key labels, all arms
 // also train on real examples (labels.go). A run begins by showing its real data (real_sets.go), and checks the data of
-// every training (training_data.go). --check tries all of this on a few samples (check.go).
+// every training (training_data.go). [Check] tries all of this on a few samples (check.go).
 //
-// [Host] lends a project's server and worker to hone make, and [Reading] its data to commands that only read.
+// [Host] lends a project's server and worker to hone make, and [Read] its data to commands that only read.
+//
+// A process runs one project at a time, because a run changes the working directory and the environment.
 //
 // # Subpackages
 //
-//   - project: the project's files, and their edits
+//   - project: the project's files, and their edits; a worker may import it, so it needs neither cgo nor the server
 //   - history: the name under which each version of those files has run
 //   - services: the server, the worker and the generator program
 //   - campaigns: the documents of the arms, their campaigns on the server, and their progress
@@ -22,7 +25,14 @@
 //   - textrows: the texts of rows, for those two
 //   - preview: printing the first samples
 //   - asking: choosing photographs for the key labels, and waiting for the answers
+//   - pace: the generator's throughput
 //   - console: messages and warnings
+//
+// hone make shares three more:
+//
+//   - request: a campaign without a training job
+//   - like: photographs that steer, and the camera
+//   - results: the files of the fitted space and of labels
 //
 // # State
 //

@@ -23,7 +23,7 @@ import (
 
 // saveFolder writes the report, the result and the space's labels into the run's folder, and the report into the project.
 func (r *run) saveFolder(ctx context.Context, result *Result, figures *report.Numbers) error {
-	dir := results.Dir(result.Campaign)
+	dir := project.ResultsDir(result.Campaign)
 	result.Folder = r.Path(dir)
 	if last := filepath.Join(dir, fmt.Sprint("round-", figures.Campaign.Round)); project.Exists(last) {
 		result.Training = r.Path(last)
@@ -60,7 +60,7 @@ func (r *run) addCommands(result *Result) {
 	if r.Dir != "." {
 		prefix = "cd " + humanize.ShellQuote(r.Dir) + " && "
 	}
-	dir := results.Dir(result.Campaign)
+	dir := project.ResultsDir(result.Campaign)
 	format := humanize.Optional(" --format %s", r.Script.Format)
 	if r.trainer.HasPolygons() {
 		format = " --format yolo-seg"
@@ -74,7 +74,7 @@ func (r *run) addCommands(result *Result) {
 	result.ExportCommand = prefix + "hone dataset export " + dataset + format + " --to " + dir + "/samples"
 
 	// Under --keep the project's server stays up, and other commands find it only at the default address.
-	isElsewhere := r.cli.Bool("keep") && r.serverURL != "http://"+services.DefaultAddress
+	isElsewhere := r.keep && r.serverURL != "http://"+services.DefaultAddress
 	if !r.isEmbedded() || isElsewhere {
 		result.ExportCommand += " --server " + humanize.ShellQuote(cmp.Or(r.remoteURL, r.serverURL))
 	}

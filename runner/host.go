@@ -5,10 +5,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/urfave/cli/v2"
-
 	"hone/loop"
-	"hone/runner/console"
 	"hone/runner/project"
 	"hone/runner/services"
 )
@@ -19,18 +16,16 @@ func IsProject() bool {
 	return hasScripts || project.Exists("hone.yaml") || project.Exists("hone.yml")
 }
 
-// serve opens the project in the working directory, starts its server, points c at that server and calls action.
-func serve(c *cli.Context, action func(*run) error) error {
-	r := &run{cli: c, hosting: true, listen: services.AnyFreePort, Console: console.New(c.App.ErrWriter)}
-	var err error
-	r.Project, err = openFolder(c, ".")
-	if err != nil {
+// serve opens a project, starts its server and calls action.
+func serve(ctx context.Context, options Options, action func(context.Context, *run) error) error {
+	r := newRun(options)
+	r.hosting = true
+	r.listen = services.AnyFreePort
+	if err := r.open(options.Dir); err != nil {
 		return err
 	}
 
-	r.slots = r.Slots
-
-	return r.withProjectLocked(c.Context, binaryPath(), func(ctx context.Context) error {
+	return r.withProjectLocked(ctx, func(ctx context.Context) error {
 		stopServer, err := r.startServer(ctx)
 		if err != nil {
 			return err
@@ -42,21 +37,21 @@ func serve(c *cli.Context, action func(*run) error) error {
 		if err := r.useServer(ctx); err != nil {
 			return err
 		}
-		return action(r)
+		return action(ctx, r)
 	})
 }
 
-// Host runs another command's action with the server and the worker of the project in the working directory, and
-// points c at that server. It creates no campaign, and ignores the training job.
+// Host runs another command's action with the server and the worker of a project. It creates no campaign, and
+// ignores the training job.
 //
 // The action receives the project's campaign, and the name under which the worker offers the project's generator.
 // That name changes with each edit of the project, so no campaign mixes or reuses the samples of other sources.
-func Host(c *cli.Context, action func(project *loop.Campaign, generator string) error) error {
-	return serve(c, func(r *run) error {
+func Host(ctx context.Context, options Options, action func(project *loop.Campaign, generator string) error) error {
+	return serve(ctx, options, func(ctx context.Context, r *run) error {
 		r.Notef("Using the project in this folder. Web UI: %s", r.serverURL)
-		stopWorker, err := r.startHostedWorker(c.Context)
+		stopWorker, err := r.startHostedWorker(ctx)
 		for errors.Is(err, errOutdated) { // each attempt rules out an entry of the history
-			stopWorker, err = r.startHostedWorker(c.Context)
+			stopWorker, err = r.startHostedWorker(ctx)
 		}
 		if err != nil {
 			return err

@@ -74,8 +74,8 @@ func (r *run) askForLabels(ctx context.Context) error {
 	if err := r.campaigns.SubmitSpace(ctx); err != nil {
 		return err
 	}
-	asker := asking.Asker{Project: r.Project, Client: r.client, Notef: r.Notef, TrainingPaths: r.sources.TrainingPaths()}
-	if err := asker.Ask(r.cli); err != nil {
+	asker := asking.Asker{Project: r.Project, Session: r.likeSession(), TrainingPaths: r.sources.TrainingPaths()}
+	if err := asker.Ask(ctx); err != nil {
 		return fmt.Errorf("labels: %w", err)
 	}
 

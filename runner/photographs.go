@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 
-	"hone/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/runner/like"
 	"hone/runner/project"
+	"hone/runner/request"
 )
 
 // This file implements the keys like and camera, which steer Hone's arm as hone make --like --camera would.
@@ -18,7 +18,7 @@ func (r *run) findPhotographs(ctx context.Context) (err error) {
 		return nil
 	}
 
-	r.photographs, err = like.Find(r.cli, "like", r.Like, r.BaseCampaign.Space)
+	r.photographs, err = like.Find(ctx, r.likeSession(), "like", r.Like, r.BaseCampaign.Space)
 	if err != nil && r.Setup != "" && !r.setupRan {
 		if err := r.runSetup(ctx); err != nil {
 			return err
@@ -54,7 +54,7 @@ func (r *run) needsCameraFit() bool { return r.Camera.Enabled && r.entry.Camera.
 // only Hone's arm names. The project's own document then becomes the latest version again.
 func (r *run) prepareLike(ctx context.Context) error {
 	if r.photographs.Dataset == r.entry.Photographs { // otherwise a resumed run keeps its first photographs
-		if err := r.photographs.Import(r.cli, r.BaseCampaign.Space); err != nil {
+		if err := r.photographs.Import(ctx, r.likeSession(), r.BaseCampaign.Space); err != nil {
 			return err
 		}
 	}
@@ -62,7 +62,7 @@ func (r *run) prepareLike(ctx context.Context) error {
 		return nil
 	}
 
-	base, err := cmdutil.FetchSpace(r.cli, r.client, r.BaseCampaign.Space, 0)
+	base, err := request.FetchSpace(ctx, r.client, r.BaseCampaign.Space, 0)
 	if err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ func (r *run) prepareLike(ctx context.Context) error {
 		return err
 	}
 
-	put, err := camera.Fit(r.cli, name, like.Images{Dataset: r.entry.Photographs}, base.Name)
+	put, err := camera.Fit(ctx, r.likeSession(), name, like.Images{Dataset: r.entry.Photographs}, base.Name)
 	if err != nil {
 		return err
 	}
@@ -102,3 +102,5 @@ func (r *run) prepareLike(ctx context.Context) error {
 	r.entry.Camera.Space = humanize.Versioned(put.Name, put.Version)
 	return r.history.Save()
 }
+
+func (r *run) likeSession() like.Session { return like.Session{Terminal: r.terminal, Client: r.client} }

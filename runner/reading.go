@@ -4,15 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"sync"
 	"time"
 
-	"github.com/urfave/cli/v2"
-
 	"hone/api"
-	"hone/cli/cmdutil"
 	"hone/internal/filelock"
 	"hone/internal/lists"
 	"hone/internal/wait"
@@ -28,76 +27,33 @@ import (
 
 const pollInterval = 200 * time.Millisecond
 
-// Reading returns an action that runs on the project's data, unless a server is named or runs at the default address.
-// With keep, a server that it has to start stays up until Ctrl-C.
-func Reading(action cli.ActionFunc, keep bool) cli.ActionFunc {
-	return func(c *cli.Context) error {
-		if cmdutil.NamesServer(c) || !project.Exists(services.ServerDir) {
-			return action(c)
-		}
-		if services.DefaultAddressIsFree(c.Context) {
-			return onProjectServer(c, action, keep)
-		}
-
-		if published := services.PublishedAddress(); published == "http://"+services.DefaultAddress {
-			return onRunningServer(c, published, action)
-		}
-		cmdutil.Notef(c, "reading the server at %s, and not the data of the project in this folder", services.DefaultAddress)
-		return action(c)
-	}
-}
-
-// WithServer is like [Reading], but prefers a project whose server is stopped to a server at the default address.
-func WithServer(action cli.ActionFunc) cli.ActionFunc {
-	return func(c *cli.Context) error {
-		if cmdutil.NamesServer(c) || !project.Exists(services.ServerDir) {
-			return action(c)
-		}
-		return onProjectServer(c, action, false /* keep */)
-	}
-}
-
-// onProjectServer finds or starts the project's server. It waits while a short command is using the data.
-func onProjectServer(c *cli.Context, action cli.ActionFunc, keep bool) error {
+// Read finds or starts the project's server, and calls action. It waits while a short command is using the data.
+// With keep, a server that it has to start stays up until ctx ends.
+func Read(ctx context.Context, stderr io.Writer, keep bool, action func(serverURL string) error) error {
 	lock, err := os.Open(project.StateDir)
 	if err != nil {
 		return err
 	}
 	defer lock.Close()
 
-	announce := sync.OnceFunc(func() { cmdutil.Notef(c, "waiting for another hone command that is using this project") })
+	announce := sync.OnceFunc(func() { fmt.Fprintln(stderr, "waiting for another hone command that is using this project") })
 	for errors.Is(filelock.TryLock(lock), filelock.ErrLocked) {
 		if published := services.PublishedAddress(); published != "" {
-			return onRunningServer(c, published, action)
+			return action(published)
 		}
 		announce()
-		if !wait.Sleep(c.Context, pollInterval) {
-			return c.Err()
+		if !wait.Sleep(ctx, pollInterval) {
+			return ctx.Err()
 		}
 	}
 
 	services.UnpublishAddress() // a killed run leaves it
-	return onStoppedServer(c, action, keep)
-}
-
-// onRunningServer points a command at the project's server. A campaign that it omits is that of the latest run.
-func onRunningServer(c *cli.Context, serverURL string, action cli.ActionFunc) error {
-	if err := errors.Join(c.Set("server", serverURL), services.UseProjectToken()); err != nil {
-		return err
-	}
-	cmdutil.Notef(c, "reading the data of the project in this folder (%s)", services.ServerDir)
-
-	list, _ := cmdutil.NewClient(c).Experiments(c.Context, api.ListQuery{}) // the action reports any error
-	isExperiment := lists.Set(lists.Map(list.Experiments, func(e api.ExperimentSummary) string { return e.Experiment }))
-	if latest, found := lists.First(history.Names(), func(name string) bool { return isExperiment[name] }); found {
-		cmdutil.SetLatestRun(c, latest)
-	}
-	return action(c)
+	return onStoppedServer(ctx, stderr, keep, action)
 }
 
 // onStoppedServer starts the project's server for an action. The caller holds the project's lock.
-func onStoppedServer(c *cli.Context, action cli.ActionFunc, keep bool) error {
-	ctx, fail := context.WithCancelCause(c.Context)
+func onStoppedServer(parent context.Context, stderr io.Writer, keep bool, action func(serverURL string) error) error {
+	ctx, fail := context.WithCancelCause(parent)
 	defer fail(nil)
 	options := server.Options{Listen: services.AnyFreePort, Logger: slog.New(slog.DiscardHandler)}
 	started, err := services.StartServer(ctx, options, fail)
@@ -115,15 +71,15 @@ func onStoppedServer(c *cli.Context, action cli.ActionFunc, keep bool) error {
 	if err := settleExperiments(ctx, started.Client); err != nil {
 		return err
 	}
-	if err := onRunningServer(c, started.URL, action); err != nil || !keep {
+	if err := action(started.URL); err != nil || !keep {
 		return err
 	}
 
 	services.PublishAddress(started.URL)
 	defer services.UnpublishAddress()
-	cmdutil.Notef(c, "the web UI stays up until Ctrl-C")
+	fmt.Fprintln(stderr, "the web UI stays up until Ctrl-C")
 	<-ctx.Done()
-	if c.Err() == nil { // the server has failed
+	if parent.Err() == nil { // the server has failed
 		return context.Cause(ctx)
 	}
 	return nil
@@ -151,4 +107,11 @@ func settleExperiments(ctx context.Context, client *api.Client) error {
 			return err
 		}
 	}
+}
+
+// LatestExperiment returns the project's latest experiment on a server. It finds none if the server fails.
+func LatestExperiment(ctx context.Context, client *api.Client) (name string, found bool) {
+	list, _ := client.Experiments(ctx, api.ListQuery{}) // the caller's next request reports any error
+	isExperiment := lists.Set(lists.Map(list.Experiments, func(e api.ExperimentSummary) string { return e.Experiment }))
+	return lists.First(history.Names(), func(name string) bool { return isExperiment[name] })
 }

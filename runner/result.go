@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"math"
 	"slices"
 	"time"
 
 	"hone/api"
-	"hone/cli/cmdutil"
 	"hone/dataio/export"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
@@ -83,14 +81,14 @@ func (r *run) complete(ctx context.Context, name string) (*Result, *report.Numbe
 	result.Dataset = humanize.Versioned(dataset.Name, dataset.Version)
 	r.warnOfSamples(ctx, dataset, r.IsScript && !result.Reused)
 
-	fitted, err := results.SaveSpace(ctx, r.client, result.Campaign, results.Dir(result.Campaign))
+	fitted, err := results.SaveSpace(ctx, r.client, result.Campaign, project.ResultsDir(result.Campaign))
 	if err != nil {
 		r.Warnf("The fitted space was not written: %v.", err)
 	} else if fitted != "" {
 		result.FittedSpace = r.Path(fitted)
 	}
 
-	result.Warnings = cmdutil.OrEmpty(r.Warnings())
+	result.Warnings = append([]string{}, r.Warnings()...)
 	if result.Verdict != nil { // the report reads the comparison's own list
 		result.Verdict.Warnings = result.Warnings
 	}
@@ -120,7 +118,7 @@ func (r *run) warnOfSamples(ctx context.Context, dataset api.Dataset, wasExporte
 		r.Keep(warnings...)
 	}
 
-	warn(like.CameraWarnings(r.cli, r.client, dataset, r.BaseCampaign.QuotaBy))
+	warn(like.CameraWarnings(ctx, r.client, dataset, r.BaseCampaign.QuotaBy))
 	if !wasExported {
 		warn(export.SpotCheck(ctx, r.client, dataset))
 	}
@@ -244,52 +242,6 @@ func (r *run) warnOfUnequalStarts(ctx context.Context, pair comparison.Pair) err
 			`With "floor: 0" in the policy %s, both start from the space's target.`, r.BaseCampaign.Policy)
 	}
 	return nil
-}
-
-// writeResult prints the result, with the verdict as its last line.
-func writeResult(w io.Writer, result *Result) {
-	writeFiles := func() {
-		fmt.Fprintln(w)
-		cmdutil.WriteFields(w,
-			"took", result.Cost.String(),
-			"dataset", result.Dataset,
-			"report", result.Report,
-			"folder", result.Folder,
-			"last training", result.Training,
-			"fitted space", result.FittedSpace,
-			"to export", result.ExportCommand,
-			"to make more", result.MakeCommand)
-	}
-
-	results.WriteTilt(w, result.Tilt)
-	cmdutil.WriteAdvice(w, result.Advice)
-	for _, warning := range result.Warnings {
-		cmdutil.NewParagraph(w, "Warning: "+warning)
-	}
-	if result.Verdict == nil {
-		writeFiles()
-		cmdutil.NewParagraph(w, "The project has no training job, so there is no verdict.")
-		return
-	}
-
-	if steering := comparison.SteeringText(result.Verdict); steering != "" {
-		cmdutil.NewParagraph(w, steering)
-	}
-	for _, finding := range result.Findings {
-		cmdutil.NewParagraph(w, finding)
-	}
-	if rows := comparison.RunRows(result.Metric, result.Runs); rows != nil {
-		fmt.Fprintln(w)
-		cmdutil.WriteTable(w, []string{"seed", "Hone", arms.Control, "gain"}, rows)
-	}
-	cmdutil.NewParagraph(w, result.Scope+" "+result.Outlook)
-	writeFiles()
-	for _, verdict := range append(slices.Clone(result.FurtherArms), *result.Verdict) {
-		fmt.Fprintf(w, "\n%s\n", verdict.Sentence)
-		if verdict.Arm == arms.LabelsAlone {
-			fmt.Fprintln(w, comparison.WorthOfSamples(verdict.Conclusion))
-		}
-	}
 }
 
 // noVerdictError wraps an error of the comparison, and adds a remedy for the training job if its outcomes are at fault.

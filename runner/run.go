@@ -11,8 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/urfave/cli/v2"
-
 	"hone/api"
 	"hone/examples/shapes"
 	"hone/internal/rescue"
@@ -47,15 +45,17 @@ type run struct {
 	jobs          int  // the most training jobs at a time
 	slots         int  // the generator's processes; 0 if the user has not chosen
 	resume, fresh bool
+	keep          bool
 	external      bool // set if the user runs the training jobs
 	hosting       bool // set if another command uses the services: see Host
 	checking      bool // set by --check
 	passEnv       []string
 
-	cli    *cli.Context // for the parts that other commands share; see useServer
-	began  time.Time
-	logger *slog.Logger
-	fail   context.CancelCauseFunc // stops the run, with the cause as its error
+	terminal Terminal
+	binary   string // the result of binaryPath
+	began    time.Time
+	logger   *slog.Logger
+	fail     context.CancelCauseFunc // stops the run, with the cause as its error
 	// untilInterrupt ends only with Ctrl-C, and not with a failure.
 	untilInterrupt context.Context //nolint:containedctx // the schedule needs it beside the run's own context
 
@@ -91,8 +91,8 @@ func (r *run) hasLocalGenerator() bool {
 }
 
 // withProjectLocked prepares the environment and the log, runs body, and turns the way in which it ended into an
-// error. binary is the result of binaryPath.
-func (r *run) withProjectLocked(parent context.Context, binary string, body func(context.Context) error) error {
+// error.
+func (r *run) withProjectLocked(parent context.Context, body func(context.Context) error) error {
 	// Without a command of its own, a project needs a shared server's workers or the built-in generator.
 	if !r.hasLocalGenerator() && r.serverURL == "" {
 		return fmt.Errorf("there is no generator: write %s, or give its command as generator in hone.yaml",
@@ -111,7 +111,7 @@ func (r *run) withProjectLocked(parent context.Context, binary string, body func
 	}
 	defer lock.Close()
 
-	if err := cmp.Or(services.PrepareEnvironment(binary), r.rescueFiles(services.WorkerDir), r.removeCheck()); err != nil {
+	if err := cmp.Or(services.PrepareEnvironment(r.binary), r.rescueFiles(services.WorkerDir), r.removeCheck()); err != nil {
 		return err
 	}
 
@@ -174,7 +174,7 @@ func (r *run) openSources() error {
 }
 
 // runExperiment starts the services, completes the campaigns, and shows the result.
-func (r *run) runExperiment(ctx context.Context, show func(*Result) error, keep bool) (failure error) {
+func (r *run) runExperiment(ctx context.Context, show func(*Result) error) (failure error) {
 	if r.isEmbedded() {
 		isFirstRun := !project.Exists(services.ServerDir) && !project.Exists(history.File)
 		stop, err := r.startServer(ctx)
@@ -251,7 +251,7 @@ func (r *run) runExperiment(ctx context.Context, show func(*Result) error, keep 
 	if err == nil {
 		err = show(result)
 	}
-	if err != nil || !keep {
+	if err != nil || !r.keep {
 		return err
 	}
 

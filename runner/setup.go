@@ -60,8 +60,7 @@ func (r *run) useServer(ctx context.Context) error {
 	}
 	r.follower = campaigns.Follower{Set: r.campaigns, Console: r.Console}
 
-	r.cli.Context = ctx
-	return errors.Join(os.Setenv("HONE_SERVER", r.serverURL), r.cli.Set("server", r.serverURL))
+	return errors.Join(os.Setenv("HONE_SERVER", r.serverURL), r.terminal.UseServer(ctx, r.serverURL))
 }
 
 // runSetup runs the project's setup command, once in a run.

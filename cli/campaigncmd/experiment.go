@@ -18,6 +18,7 @@ import (
 	"hone/loop/arms"
 	"hone/server/comparison"
 	"hone/spec"
+	"hone/spec/specfile"
 	"hone/spec/usage"
 )
 
@@ -133,7 +134,7 @@ func createExperiment(c *cli.Context, path string) error {
 	}
 	base, err := spec.ParseCampaign(text, lookup)
 	if err != nil {
-		return cmdutil.InFile(path, err)
+		return specfile.WithPath(path, err)
 	}
 	if len(base.Make) > 0 || base.Samples == 0 {
 		return fmt.Errorf(

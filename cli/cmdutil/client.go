@@ -11,7 +11,7 @@ import (
 	"hone/api"
 	"hone/cli/worker"
 	"hone/loop"
-	"hone/spec"
+	"hone/runner/request"
 )
 
 // NewClient returns a client for the servers on the command line. It gives up quickly on a single unreachable server,
@@ -82,14 +82,5 @@ func RetryingClient(c *cli.Context) *api.Client {
 
 // FetchSpace fetches a version of a space from the server; 0 is the latest.
 func FetchSpace(c *cli.Context, client *api.Client, name string, version int) (*loop.Space, error) {
-	definition, err := client.ShowSpace(c.Context, name, version)
-	if err != nil {
-		return nil, err
-	}
-	space, err := spec.ParseSpace([]byte(definition.Document))
-	if err != nil {
-		return nil, fmt.Errorf("space %s: %w", definition.Name, err)
-	}
-	space.Version = definition.Version
-	return &space, nil
+	return request.FetchSpace(c.Context, client, name, version)
 }

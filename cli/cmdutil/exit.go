@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/runner/request"
 	"hone/spec/usage"
 )
 
@@ -104,7 +104,7 @@ func ExitCode(ctx context.Context, err error, stderr io.Writer) int {
 	}
 
 	switch {
-	case errors.Is(err, loop.ErrNotFound), IsGone(err):
+	case errors.Is(err, loop.ErrNotFound), request.IsGone(err):
 		return ExitNotFound
 	case errors.Is(err, loop.ErrConflict):
 		return ExitConflict
@@ -116,10 +116,4 @@ func ExitCode(ctx context.Context, err error, stderr io.Writer) int {
 		return ExitUsage
 	}
 	return ExitFailure
-}
-
-// IsGone reports whether the server responded that the resource has been deleted.
-func IsGone(err error) bool {
-	problem, ok := errors.AsType[*api.Problem](err)
-	return ok && problem.Status == http.StatusGone
 }

@@ -15,14 +15,14 @@ import (
 	"hone/cli/campaigncmd"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
+	"hone/cli/runcmd"
 	"hone/cli/tableinput"
 	"hone/dataio/export"
 	"hone/internal/humanize"
 	"hone/loop"
-	"hone/runner"
 	"hone/runner/like"
+	"hone/runner/project"
 	"hone/runner/request"
-	"hone/runner/results"
 	"hone/server/report"
 )
 
@@ -150,8 +150,8 @@ Examples:
 			}
 
 			// Host runs the project's server and worker for as long as the function runs.
-			return runner.Host(c, func(project *loop.Campaign, generator string) error {
-				if err := applyProject(c, project, generator); err != nil {
+			return runcmd.Host(c, func(base *loop.Campaign, generator string) error {
+				if err := applyProject(c, base, generator); err != nil {
 					return err
 				}
 				return m.execute(c)
@@ -199,7 +199,7 @@ func (m *makeRun) execute(c *cli.Context) error {
 	// Each step runs only if the earlier ones succeeded.
 	space, err := cmdutil.FetchSpace(c, m.client, c.String("space"), 0) // 0 is the latest version
 	if err == nil && c.IsSet("like") {
-		m.real, err = like.Find(c, "--like", c.String("like"), space.Name)
+		m.real, err = like.Find(c.Context, likeSession(c), "--like", c.String("like"), space.Name)
 	}
 	if err == nil {
 		m.space = space.Name
@@ -340,7 +340,7 @@ func (m *makeRun) create(c *cli.Context, exportDir string) error {
 		return loop.Conflict("--to", "%s holds another campaign's samples; other options, or any change to the images, "+
 			"make a new campaign, so choose another directory, or remove both it and %[1]s.about", exportDir)
 	}
-	if err := m.real.Import(c, m.space); err != nil {
+	if err := m.real.Import(c.Context, likeSession(c), m.space); err != nil {
 		return err
 	}
 	if m.camera != nil {
@@ -390,7 +390,7 @@ func (m *makeRun) generate(c *cli.Context, options export.Options) error {
 	m.out.Dataset = humanize.Versioned(dataset.Name, dataset.Version)
 	m.out.separateSearch(campaign.SearchSamples, uint64(dataset.Samples))
 
-	resultsDir := results.Dir(m.out.Campaign)
+	resultsDir := project.ResultsDir(m.out.Campaign)
 	if options.Dir != "" {
 		exported, err := exportDataset(c.Context, m.client, dataset, options, m.stderr)
 		if err != nil {
@@ -438,7 +438,7 @@ func (m *makeRun) warnOfSamples(c *cli.Context, dataset api.Dataset) {
 		}
 	}
 
-	warn(like.CameraWarnings(c, m.client, dataset, m.request.Campaign.QuotaBy))
+	warn(like.CameraWarnings(c.Context, m.client, dataset, m.request.Campaign.QuotaBy))
 	if m.out.Dir == "" {
 		warn(export.SpotCheck(c.Context, m.client, dataset))
 	}
@@ -530,7 +530,7 @@ func writeMakeResult(w io.Writer, m *MakeResult) {
 		"fitted space", m.FittedSpace)
 
 	if m.Tilt != nil {
-		results.WriteTilt(w, m.Tilt)
+		runcmd.WriteTilt(w, m.Tilt)
 		cmdutil.WriteAdvice(w, m.Tilt.Advice)
 	}
 }

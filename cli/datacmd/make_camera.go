@@ -87,7 +87,7 @@ func (m *makeRun) fitCamera(c *cli.Context) error {
 	if err := m.checkCameraSpaceName(c); err != nil {
 		return err
 	}
-	_, err = m.camera.Fit(c, renders, m.real, m.request.Space.Name)
+	_, err = m.camera.Fit(c.Context, likeSession(c), renders, m.real, m.request.Space.Name)
 	return err
 }
 
@@ -149,4 +149,8 @@ func (m *MakeResult) describeCamera() string {
 		return ""
 	}
 	return fmt.Sprintf("in space %s, fitted on %d more renders", m.Space, m.Renders)
+}
+
+func likeSession(c *cli.Context) like.Session {
+	return like.Session{Terminal: cmdutil.Terminal{Command: c}, Client: cmdutil.RetryingClient(c)}
 }

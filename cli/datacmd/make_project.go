@@ -15,10 +15,11 @@ import (
 	"hone/dataio/export"
 	"hone/loop"
 	"hone/runner"
+	"hone/runner/project"
 	"hone/runner/request"
-	"hone/runner/results"
 	"hone/runner/services"
 	"hone/spec"
+	"hone/spec/specfile"
 	"hone/spec/usage"
 )
 
@@ -45,17 +46,17 @@ func namesSpaceFile(c *cli.Context) bool {
 
 // putSpaceFile stores the document that --space names, and changes the flag to its name. That is not the name of the
 // project's space, whose runs would otherwise be compared on this version.
-func putSpaceFile(c *cli.Context, project *loop.Campaign) error {
+func putSpaceFile(c *cli.Context, base *loop.Campaign) error {
 	path := c.String("space")
 	document, err := cmdutil.ReadDocument(c, path)
 	if err != nil {
 		return err
 	}
 
-	name := fmt.Sprintf("%.56s_fitted", project.Space)
+	name := fmt.Sprintf("%.56s_fitted", base.Space)
 	document, err = spec.ExtendSpace(document, name, "The space in "+path+".", nil)
 	if err != nil {
-		return cmdutil.InFile(path, err)
+		return specfile.WithPath(path, err)
 	}
 	_, err = cmdutil.NewClient(c).PutSpace(c.Context, document)
 	return cmp.Or(err, c.Set("space", name))
@@ -63,29 +64,29 @@ func putSpaceFile(c *cli.Context, project *loop.Campaign) error {
 
 // applyProject sets the flags that the user has omitted from the project's campaign. generator is the name under which
 // the project's worker offers its generator.
-func applyProject(c *cli.Context, project *loop.Campaign, generator string) error {
+func applyProject(c *cli.Context, base *loop.Campaign, generator string) error {
 	// --generator may be omitted, or name the project's generator with or without its version.
-	if !slices.Contains([]string{"", project.Generator, project.PinnedGenerator()}, c.String("generator")) {
+	if !slices.Contains([]string{"", base.Generator, base.PinnedGenerator()}, c.String("generator")) {
 		return usage.Errorf(
 			"no server is running, and this project's generator is %s: omit --generator, or pass --server",
-			project.Generator)
+			base.Generator)
 	}
-	if len(project.ForbidLicenses) > 0 || project.Money > 0 {
+	if len(base.ForbidLicenses) > 0 || base.Money > 0 {
 		return usage.Errorf("hone make cannot enforce the campaign's forbid_licenses or spending limit: " +
 			"remove that key, or add tilt_by and use hone run")
 	}
-	if len(project.SettingsFor) > 0 {
+	if len(base.SettingsFor) > 0 {
 		cmdutil.Notef(c, "Warning: hone make ignores the campaign's settings_for.")
 	}
 
-	defaults, err := projectFlags(c, project)
+	defaults, err := projectFlags(c, base)
 	if err != nil {
 		return err
 	}
 
 	if namesSpaceFile(c) {
 		delete(defaults, "seed") // the samples are to differ from the run's
-		err = putSpaceFile(c, project)
+		err = putSpaceFile(c, base)
 	}
 
 	// Flags and settings from the command line take precedence. err keeps the first failure.
@@ -94,7 +95,7 @@ func applyProject(c *cli.Context, project *loop.Campaign, generator string) erro
 			err = cmp.Or(err, c.Set(flag, value))
 		}
 	}
-	for name, value := range project.Settings {
+	for name, value := range base.Settings {
 		given := slices.ContainsFunc(c.StringSlice("set"), func(s string) bool {
 			return strings.HasPrefix(s, name+"=")
 		})
@@ -106,11 +107,11 @@ func applyProject(c *cli.Context, project *loop.Campaign, generator string) erro
 }
 
 // projectFlags returns a campaign's keys as the values of the flags of hone make, by flag name.
-func projectFlags(c *cli.Context, project *loop.Campaign) (map[string]string, error) {
+func projectFlags(c *cli.Context, base *loop.Campaign) (map[string]string, error) {
 	// --gates accepts a JSON list, whose elements are a gate's name or {name: parameters}.
 	gates := []any{}
-	for _, name := range project.Gates {
-		parameters := project.GateSetups[name].Parameters
+	for _, name := range base.Gates {
+		parameters := base.GateSetups[name].Parameters
 		switch {
 		case name == loop.LikenessGate && c.IsSet("like"): // --like replaces its reference
 		case parameters != nil:
@@ -127,31 +128,31 @@ func projectFlags(c *cli.Context, project *loop.Campaign) (map[string]string, er
 	// A campaign's Samples include those of its search, which only find the tilt; the flags count the two separately.
 	// Each is raised to the minimum that a request accepts.
 	flags := map[string]string{
-		"space":            project.Space,
-		"samples":          fmt.Sprint(max(project.Samples-project.SearchSamples, request.MinTilted)),
-		"quota-by":         project.QuotaBy,
-		"draws":            project.Draws,
-		"block":            request.BlockText(project.Block),
+		"space":            base.Space,
+		"samples":          fmt.Sprint(max(base.Samples-base.SearchSamples, request.MinTilted)),
+		"quota-by":         base.QuotaBy,
+		"draws":            base.Draws,
+		"block":            request.BlockText(base.Block),
 		"gates":            string(gateList),
-		"false-rejections": fmt.Sprint(project.FalseRejections),
-		"unit-size":        fmt.Sprint(project.UnitSize),
+		"false-rejections": fmt.Sprint(base.FalseRejections),
+		"unit-size":        fmt.Sprint(base.UnitSize),
 	}
-	if project.SearchSamples > 0 {
-		flags["search"] = fmt.Sprint(max(project.SearchSamples, request.MinSearch))
+	if base.SearchSamples > 0 {
+		flags["search"] = fmt.Sprint(max(base.SearchSamples, request.MinSearch))
 	}
 
 	// A user who gives another name wants other samples, so the project's seed is then not used.
 	if !c.IsSet("name") {
-		flags["seed"] = fmt.Sprint(project.Seed)
+		flags["seed"] = fmt.Sprint(base.Seed)
 	}
 
 	// Hold is the slice to which the campaign confines its samples.
-	if len(project.Hold) > 0 {
-		space, err := cmdutil.FetchSpace(c, cmdutil.NewClient(c), project.Space, 0)
+	if len(base.Hold) > 0 {
+		space, err := cmdutil.FetchSpace(c, cmdutil.NewClient(c), base.Space, 0)
 		if err != nil {
 			return nil, err
 		}
-		flags["where"] = space.Describe(project.Hold)
+		flags["where"] = space.Describe(base.Hold)
 	}
 	return flags, nil
 }
@@ -163,7 +164,7 @@ func defaultExport(c *cli.Context, campaign string) (export.Options, error) {
 	if c.IsSet("format") {
 		folder += "-" + c.String("format")
 	}
-	if err := c.Set("to", filepath.Join(results.Dir(campaign), folder)); err != nil {
+	if err := c.Set("to", filepath.Join(project.ResultsDir(campaign), folder)); err != nil {
 		return export.Options{}, err
 	}
 	return readExportOptions(c)

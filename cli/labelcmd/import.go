@@ -17,6 +17,7 @@ import (
 	"hone/loop"
 	"hone/runner/results"
 	"hone/spec"
+	"hone/spec/specfile"
 )
 
 // batchBytes is the size at which a batch of labels is posted. With one more label, it still fits into a request.
@@ -45,7 +46,7 @@ func importFile(c *cli.Context, request *api.LabelRequest, file string) error {
 		return err
 	}
 	if err := resolve(request, answers); err != nil {
-		return cmdutil.InFile(file, err)
+		return specfile.WithPath(file, err)
 	}
 	if err := confirmReplacements(c, request, answers); err != nil {
 		return err

@@ -10,9 +10,9 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
+	"hone/cli/runcmd"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/runner"
 	"hone/spec/usage"
 )
 
@@ -26,7 +26,7 @@ func Command() *cli.Command {
 				Name:        "list",
 				Usage:       "list the label requests",
 				Description: "Example:\n   hone label list",
-				Action:      runner.WithServer(cmdutil.NoArgs(list)),
+				Action:      runcmd.WithServer(cmdutil.NoArgs(list)),
 			},
 			{
 				Name:      "export",
@@ -69,7 +69,7 @@ Example:
 // onRequest returns an action that takes [REQUEST] FILE. REQUEST is NAME or SPACE/NAME, and defaults to the only open
 // request.
 func onRequest(action func(c *cli.Context, r *api.LabelRequest, file string) error) cli.ActionFunc {
-	return runner.WithServer(func(c *cli.Context) error {
+	return runcmd.WithServer(func(c *cli.Context) error {
 		name := ""
 		if c.NArg() != 1 {
 			if _, err := cmdutil.Arguments(c, "REQUEST", "FILE"); err != nil {

@@ -15,6 +15,7 @@ import (
 	"hone/loop"
 	"hone/program"
 	"hone/spec"
+	"hone/spec/specfile"
 )
 
 // spaceWithAssets parses the document of a space for a local trial of a generator. A space may draw assets: files on
@@ -23,7 +24,7 @@ import (
 func spaceWithAssets(c *cli.Context, path string, text []byte, dir string) (*loop.Space, program.AssetSource, error) {
 	space, err := spec.ParseSpace(text)
 	if err != nil {
-		return nil, nil, cmdutil.InFile(path, err)
+		return nil, nil, specfile.WithPath(path, err)
 	}
 	if !space.DrawsAssets() {
 		return &space, nil, nil
@@ -44,7 +45,7 @@ func spaceWithAssets(c *cli.Context, path string, text []byte, dir string) (*loo
 		return io.ReadAll(rows)
 	})
 	if err != nil {
-		return nil, nil, cmdutil.InFile(path, err)
+		return nil, nil, specfile.WithPath(path, err)
 	}
 
 	files, err := assetcache.Open(filepath.Join(dir, "assets"), math.MaxInt64, client.AssetContent)

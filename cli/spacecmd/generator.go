@@ -21,6 +21,7 @@ import (
 	"hone/loop"
 	"hone/program"
 	"hone/program/placeholder"
+	"hone/runner/services"
 	"hone/spec/usage"
 )
 
@@ -123,7 +124,7 @@ func checkOptions(c *cli.Context, useShapes bool) (*loop.Space, program.Options,
 	if err != nil {
 		return nil, options, err
 	}
-	err = cmdutil.ProvidePython(filepath.Join(options.Dir, "python"))
+	err = services.ProvidePython(filepath.Join(options.Dir, "python"))
 	if err == nil && text != nil {
 		space, options.Assets, err = spaceWithAssets(c, path, text, options.Dir)
 	}

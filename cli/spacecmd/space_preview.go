@@ -18,6 +18,7 @@ import (
 	"hone/cli/worker"
 	"hone/examples/shapes"
 	"hone/gpuworker"
+	"hone/gpuworker/adapter"
 	"hone/loop"
 	spaces "hone/loop/space"
 	"hone/media/camera"
@@ -255,5 +256,5 @@ func previewGenerator(c *cli.Context, dir string, assets program.AssetSource) (g
 	if err != nil {
 		return nil, nil, err
 	}
-	return worker.Program{Generator: opened}, func() { _ = opened.Close() }, nil
+	return adapter.Program{Generator: opened}, func() { _ = opened.Close() }, nil
 }

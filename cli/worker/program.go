@@ -18,55 +18,15 @@ import (
 	"hone/cli/flags"
 	"hone/examples/shapes"
 	"hone/gpuworker"
-	"hone/loop"
+	"hone/gpuworker/adapter"
 	"hone/program"
 	"hone/program/placeholder"
 	"hone/spec/usage"
 )
 
-// Program adapts a generator program to the agent's Generator interface.
-type Program struct{ *program.Generator }
-
-// Make generates a unit with the program.
-func (g Program) Make(
-	ctx context.Context, work gpuworker.Work, emit func(index uint64, members []loop.Member) error,
-) error {
-	return g.Generator.Make(ctx, UnitOf(work), emit)
-}
-
-// UnitOf converts an agent's work to a program's unit.
-func UnitOf(work gpuworker.Work) program.Unit {
-	// The fields from Taken on are callbacks, through which the program reports on the unit to the agent.
-	u := program.Unit{
-		ID:           work.Unit.ID(),
-		Campaign:     work.Unit.Campaign,
-		CampaignSeed: work.Seed,
-		Settings:     work.Settings,
-		Space:        work.Space,
-		Block:        work.Block,
-		Offset:       work.Offset,
-		Taken:        work.Take,
-		Begun:        work.Begin,
-		Took:         work.Took,
-		Failed:       work.Fail,
-		Used:         work.Use,
-		Waits:        work.Wait,
-	}
-
-	for _, s := range work.Samples {
-		u.Samples = append(u.Samples, program.Sample{
-			Index:    s.Name.Index,
-			Scenario: s.Scenario,
-			Seed:     s.Seed,
-			Assets:   s.Assets,
-		})
-	}
-	return u
-}
-
 // prefetchingProgram is a program that may receive units ahead of time, because it limits its own concurrency to the
 // number of slots: it is the worker's only program, shares a Room with the others, or declares its concurrency.
-type prefetchingProgram struct{ Program }
+type prefetchingProgram struct{ adapter.Program }
 
 // Ahead tells the agent that the program accepts units ahead of time.
 func (prefetchingProgram) Ahead() {}
@@ -165,9 +125,9 @@ func openGenerators(
 
 		limitsItsConcurrency := len(opened) == 1 || common.Room != nil || g.Concurrency() > 0
 		if limitsItsConcurrency {
-			generators = append(generators, prefetchingProgram{Program{g}})
+			generators = append(generators, prefetchingProgram{adapter.Program{Generator: g}})
 		} else {
-			generators = append(generators, Program{g})
+			generators = append(generators, adapter.Program{Generator: g})
 		}
 		d := g.Describe()
 		common.Logger.Info("generator", "name", d.Name, "version", d.Version, "deterministic", d.Deterministic)

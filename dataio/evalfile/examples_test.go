@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"hone/dataio/evalversion"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -140,7 +141,7 @@ func TestPredictionsUnderOtherHeadingsGetARemedyThatWorks(t *testing.T) {
 }
 
 func TestAnExperimentKeepsTheRulesOfItsFirstReader(t *testing.T) {
-	first := func(o *Options) { o.Version = RowsAndLogs }
+	first := func(o *Options) { o.Version = evalversion.RowsAndLogs }
 
 	runTrials(t, map[string]trial{
 		"a count":       {content: "label,prediction,count\nbolt,bolt,9\nbolt,screw,1\n", change: first, want: "bolt 1/2"},

@@ -1,6 +1,10 @@
 package evalfile
 
-import "testing"
+import (
+	"testing"
+
+	"hone/dataio/evalversion"
+)
 
 func TestNoPrintedTableSilentlyReplacesAnother(t *testing.T) {
 	const (
@@ -40,7 +44,7 @@ func TestNoPrintedTableSilentlyReplacesAnother(t *testing.T) {
 		},
 		"an experiment that has skipped such tables": {
 			content: header + warning + first + rest,
-			change:  func(o *Options) { o.Version = Summaries },
+			change:  func(o *Options) { o.Version = evalversion.Summaries },
 			want:    complete,
 			warns:   "--fresh",
 		},

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strings"
 
+	"hone/dataio/evalversion"
 	"hone/dataio/groundtruth"
 	"hone/dataio/outcomes"
 	"hone/dataio/summary"
@@ -37,7 +38,7 @@ type Options struct {
 	// Classes lists the classes in the order of their numbers, if the user has stated it.
 	Classes []string
 	// Version is that of the experiment, or 0 for the latest. It needs Training.
-	Version Version
+	Version evalversion.Version
 	// Training is nil unless `hone run` has trained the model.
 	Training *Training
 }
@@ -123,7 +124,7 @@ func (r *reading) read(ctx context.Context) error {
 	if openErr == nil {
 		defer table.Close()
 	}
-	if holdsOutcomes && openErr == nil && r.Version == RowsAndLogs {
+	if holdsOutcomes && openErr == nil && r.Version == evalversion.RowsAndLogs {
 		if isRead, err := r.readRowsOrLog(ctx, table); isRead {
 			return err
 		}

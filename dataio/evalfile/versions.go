@@ -6,25 +6,6 @@ import (
 	"hone/dataio/tablefile"
 )
 
-// Version identifies the rules by which a release reads results. An experiment stores it, so that all of its models are
-// measured alike. Add one whenever a file that could be read before gives other outcomes.
-type Version int
-
-const (
-	// RowsAndLogs takes a table for a log if it has the metric of a whole set, and otherwise each row for one example.
-	RowsAndLogs Version = iota + 1
-	// Summaries adds counts, class numbers, ground truth, reports, matrices, tables of classes and printed results.
-	Summaries
-	// InterruptedTables adds printed tables with other output between their lines.
-	InterruptedTables
-
-	// Latest is the version of a new experiment.
-	Latest = InterruptedTables
-)
-
-// PrecedesSplits reports whether a version is that of a release up to 0.4, which read real data by other rules.
-func (v Version) PrecedesSplits() bool { return v == RowsAndLogs || v == Summaries }
-
 // readRowsOrLog reads the file by the rules of RowsAndLogs. It reports false for a file that those cannot read.
 func (r *reading) readRowsOrLog(ctx context.Context, table *tablefile.TableFile) (isRead bool, _ error) {
 	namesExamples := r.column(table, exampleField, sampleField) != ""

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/google/renameio/v2"
-	"github.com/urfave/cli/v2"
 
 	"hone/api"
 	"hone/dataio/groundtruth"
@@ -36,15 +35,14 @@ const pollInterval = 500 * time.Millisecond
 // Asker asks for a project's labels.
 type Asker struct {
 	*project.Project
-	Client *api.Client
-	Notef  func(format string, args ...any)
+	like.Session
 	// TrainingPaths are those that the training command names.
 	TrainingPaths []string
 }
 
 // Ask returns once the folder has the answers of the request. After an interruption, it continues the same request.
-func (a *Asker) Ask(c *cli.Context) error {
-	request, err := a.openRequest(c)
+func (a *Asker) Ask(ctx context.Context) error {
+	request, err := a.openRequest(ctx)
 	if err != nil {
 		return err
 	}
@@ -55,10 +53,10 @@ func (a *Asker) Ask(c *cli.Context) error {
 
 	a.explain(&request)
 	for request.Open > 0 {
-		if !wait.Sleep(c.Context, pollInterval) {
-			return c.Err()
+		if !wait.Sleep(ctx, pollInterval) {
+			return ctx.Err()
 		}
-		request, err = a.Client.LabelRequest(c.Context, request.Space, request.Name)
+		request, err = a.Client.LabelRequest(ctx, request.Space, request.Name)
 		if err != nil {
 			return err
 		}
@@ -78,10 +76,10 @@ func (a *Asker) Ask(c *cli.Context) error {
 }
 
 // openRequest returns the request for the project's photographs, and creates it if necessary.
-func (a *Asker) openRequest(c *cli.Context) (request api.LabelRequest, _ error) {
+func (a *Asker) openRequest(ctx context.Context) (request api.LabelRequest, _ error) {
 	key := a.Script.Labels
 	space := a.BaseCampaign.Space
-	pool, err := like.Find(c, "from", key.From, space)
+	pool, err := like.Find(ctx, a.Session, "from", key.From, space)
 	if err == nil && pool.Folder == nil {
 		err = fmt.Errorf("from: %s is a dataset; name a folder of photographs", key.From)
 	}
@@ -92,20 +90,20 @@ func (a *Asker) openRequest(c *cli.Context) (request api.LabelRequest, _ error) 
 	// A stored request never changes, so other photographs or classes need another name.
 	classes := a.classes()
 	name := fmt.Sprintf("labels-%.6s", project.DigestOfValues(pool.Dataset, key.Ask, classes))
-	request, err = a.Client.LabelRequest(c.Context, space, name)
+	request, err = a.Client.LabelRequest(ctx, space, name)
 	if !errors.Is(err, loop.ErrNotFound) {
 		return request, err
 	}
 
-	chosen, err := a.choose(c.Context, lists.Filter(pool.Folder.Paths(), api.ValidExample))
+	chosen, err := a.choose(ctx, lists.Filter(pool.Folder.Paths(), api.ValidExample))
 	if err == nil {
-		err = pool.Import(c, space) // for the web UI
+		err = pool.Import(ctx, a.Session, space) // for the web UI
 	}
 	if err != nil {
 		return request, err
 	}
 	question := api.LabelQuestion{Name: name, Classes: classes, Dataset: pool.Dataset}
-	return a.Client.RequestLabels(c.Context, space, api.NewLabelRequest{LabelQuestion: question, Examples: chosen})
+	return a.Client.RequestLabels(ctx, space, api.NewLabelRequest{LabelQuestion: question, Examples: chosen})
 }
 
 // choose selects the photographs, and fails before anyone labels a test image.

@@ -1,7 +1,6 @@
 package campaigns
 
 import (
-	"os"
 	"slices"
 	"testing"
 
@@ -21,7 +20,7 @@ func newDesign(t *testing.T, settings string) *Design {
 	foldertest.AppendTo(t, "campaign.yaml", "{name: c, space: s, generator: g, samples: 400, rounds: 2, seed: 7}")
 	foldertest.AppendTo(t, "hone.yaml", "generator: draw {dir} {label}\ntrain: fit {data} {results}\nformat: jsonl\n"+settings)
 
-	p, err := project.Open(".", os.ReadFile)
+	p, err := project.Open(".")
 	foldertest.Must(t, err)
 	return &Design{Project: p, Entry: &history.Entry{Name: "c", Suffix: "abc", Photographs: "real"}}
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/wait"
@@ -139,7 +138,7 @@ func (f Follower) progress(ctx context.Context, c *api.Campaign, done uint64, de
 	}
 
 	if requests := f.openRequests(ctx, c); len(requests) > 0 { // the training job has asked the user for labels
-		return text + " waits for " + cmdutil.CountNoun(requests[0].Open, "label")
+		return text + " waits for " + humanize.Count(requests[0].Open, "label")
 	}
 
 	if round, err := f.Client.Round(ctx, c.Name, c.Round, 0); err == nil && round.State == api.RoundPublished {
@@ -174,6 +173,6 @@ func (f Follower) announceLabels(ctx context.Context, c *api.Campaign, announced
 		f.Notef(`The training job waits for %s. Open %s/labels/%s/%s, or fill in a spreadsheet:
    hone label export %[4]s %[4]s.csv --server %[2]s
    hone label import %[4]s %[4]s.csv --server %[2]s`,
-			cmdutil.CountNoun(request.Open, "label"), server, request.Space, request.Name)
+			humanize.Count(request.Open, "label"), server, request.Space, request.Name)
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"hone/api"
-	"hone/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/loop/arms"
@@ -20,6 +19,7 @@ import (
 	"hone/server/comparison"
 	"hone/server/experiments"
 	"hone/spec"
+	"hone/spec/specfile"
 )
 
 // author is the name under which a run changes things on the server. It marks the campaigns that a run has paused, and
@@ -38,7 +38,7 @@ type Set struct {
 // SubmitSpace stores the project's space on the server.
 func (s *Set) SubmitSpace(ctx context.Context) error {
 	if _, err := s.Client.PutSpace(ctx, s.SpaceFile.Text); err != nil {
-		err = cmdutil.InFile(s.Path(s.SpaceFile.Name), err)
+		err = specfile.WithPath(s.Path(s.SpaceFile.Name), err)
 		if _, showErr := s.Client.ShowSpace(ctx, s.BaseCampaign.Space, 0); showErr == nil {
 			return fmt.Errorf(
 				"%w\nThe server has an earlier version of this space. For a change that it refuses, give the space a new name in %s and %s",
@@ -56,7 +56,7 @@ func (s *Set) Submit(ctx context.Context) error {
 	}
 	if s.PolicyFile.Text != nil {
 		if _, err := s.Client.PutPolicy(ctx, s.PolicyFile.Text, api.Because{Author: author}); err != nil {
-			return cmdutil.InFile(s.Path(s.PolicyFile.Name), err)
+			return specfile.WithPath(s.Path(s.PolicyFile.Name), err)
 		}
 	}
 	if s.Train == "" {
@@ -68,7 +68,7 @@ func (s *Set) Submit(ctx context.Context) error {
 // Find returns a campaign, if it exists. A deleted campaign is an error, because its name cannot be reused.
 func (s *Set) Find(ctx context.Context, name string) (c api.Campaign, found bool, err error) {
 	c, err = s.Client.Campaign(ctx, name)
-	if errors.Is(err, loop.ErrNotFound) && !cmdutil.IsGone(err) {
+	if errors.Is(err, loop.ErrNotFound) && !request.IsGone(err) {
 		return c, false, nil
 	}
 	return c, err == nil, err
@@ -170,7 +170,7 @@ func (s *Set) CanTakeOver(ctx context.Context, previous *history.Entry) (bool, e
 
 	for i, campaign := range s.CampaignsOf(name) {
 		c, found, err := s.Find(ctx, campaign)
-		if cmdutil.IsGone(err) {
+		if request.IsGone(err) {
 			return false, nil
 		}
 		if err != nil {
@@ -206,7 +206,7 @@ func (s *Set) Pause(ctx context.Context, entry *history.Entry) error {
 			continue
 		}
 		_, err := s.Client.PauseCampaign(ctx, c.Name, api.Steer{Author: author, Reason: experiments.AbandonReason})
-		if err != nil && !cmdutil.IsGone(err) && !errors.Is(err, loop.ErrConflict) { // it may just have ended
+		if err != nil && !request.IsGone(err) && !errors.Is(err, loop.ErrConflict) { // it may just have ended
 			return err
 		}
 	}
@@ -218,7 +218,7 @@ func (s *Set) Pause(ctx context.Context, entry *history.Entry) error {
 func (s *Set) IsTaken(ctx context.Context, name string) (bool, error) {
 	for _, campaign := range s.CampaignsOf(name) {
 		_, found, err := s.Find(ctx, campaign)
-		if found || cmdutil.IsGone(err) {
+		if found || request.IsGone(err) {
 			return true, nil
 		}
 		if err != nil {

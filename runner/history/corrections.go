@@ -6,7 +6,6 @@ import (
 
 	"hone/loop/arms"
 	"hone/runner/project"
-	"hone/runner/results"
 )
 
 // This file lets a project correct how its results are read, without repeating the trainings. The corrected project is
@@ -32,7 +31,7 @@ func (e *Entry) isCorrectedBy(sources *project.Sources) bool {
 func (e *Entry) CorrectedCampaigns(arm string, seed int) map[string]string {
 	campaigns := map[string]string{}
 	for name, suffix := range e.Corrects {
-		if campaign := arms.Campaign(name, arm, seed); project.Exists(results.Dir(campaign)) {
+		if campaign := arms.Campaign(name, arm, seed); project.Exists(project.ResultsDir(campaign)) {
 			campaigns[campaign] = suffix
 		}
 	}

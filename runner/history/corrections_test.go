@@ -1,7 +1,6 @@
 package history
 
 import (
-	"os"
 	"testing"
 
 	"hone/runner/foldertest"
@@ -10,7 +9,7 @@ import (
 
 func openProject(t *testing.T) *project.Project {
 	t.Helper()
-	p, err := project.Open(".", os.ReadFile)
+	p, err := project.Open(".")
 	foldertest.Must(t, err)
 	return p
 }

@@ -7,10 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
-
 	"hone/api"
-	"hone/cli/cmdutil"
 	"hone/gate"
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -99,9 +96,8 @@ var flagToKey = strings.NewReplacer(
 
 // Fit fits the camera on the dataset renders, and stores the base with the camera's factors as the next version of the
 // space name.
-func (p *Camera) Fit(c *cli.Context, renders string, real Images, name string) (api.Put, error) {
-	ctx := c.Context
-	client := cmdutil.RetryingClient(c)
+func (p *Camera) Fit(ctx context.Context, s Session, renders string, real Images, name string) (api.Put, error) {
+	client := s.Client
 	clean, _, err := report.Images(ctx, client, loop.Reference{Dataset: renders, Version: 1}, maxRenders, nil)
 	if err != nil {
 		return api.Put{}, err
@@ -119,7 +115,7 @@ func (p *Camera) Fit(c *cli.Context, renders string, real Images, name string) (
 		return api.Put{}, err
 	}
 
-	cmdutil.Notef(c, "Fitting the camera to %s.", cmdutil.CountNoun(count, "real image"))
+	s.Notef("Fitting the camera to %s.", humanize.Count(count, "real image"))
 	fitted, err := camerafit.Fit(ctx, clean, photographs, count, camera.NewLabels(p.Base, p.QuotaBy), p.options)
 	if err != nil {
 		return api.Put{}, fmt.Errorf("fit the camera: %w", err)
@@ -128,7 +124,7 @@ func (p *Camera) Fit(c *cli.Context, renders string, real Images, name string) (
 		if p.isKey {
 			note = flagToKey.Replace(note)
 		}
-		cmdutil.Notef(c, "%s", humanize.Printable(note))
+		s.Notef("%s", humanize.Printable(note))
 	}
 
 	definition, err := client.ShowSpace(ctx, p.Base.Name, p.Base.Version)
@@ -145,7 +141,7 @@ func (p *Camera) Fit(c *cli.Context, renders string, real Images, name string) (
 
 	put, err := client.PutSpace(ctx, document)
 	if err == nil && len(fitted.Factors) > 0 {
-		cmdutil.Notef(c, "Space %s has the camera: %s.", humanize.Versioned(put.Name, put.Version),
+		s.Notef("Space %s has the camera: %s.", humanize.Versioned(put.Name, put.Version),
 			strings.Join(lists.Map(fitted.Factors, camerafit.Factor.String), ", "))
 	}
 	return put, err

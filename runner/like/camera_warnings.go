@@ -1,21 +1,20 @@
 package like
 
 import (
-	"github.com/urfave/cli/v2"
+	"context"
 
 	"hone/api"
-	"hone/cli/cmdutil"
 	"hone/loop"
 	"hone/loop/space"
 	"hone/media/camera"
+	"hone/runner/request"
 	"hone/server/report"
 	"hone/spec/usage"
 )
 
 // CameraWarnings inspects some samples of a dataset, and says where the camera of their space may have made labels
 // false, or was not applied. Workers can only log that. quotaBy is that key of the dataset's campaign.
-func CameraWarnings(c *cli.Context, client *api.Client, d api.Dataset, quotaBy string) ([]string, error) {
-	ctx := c.Context
+func CameraWarnings(ctx context.Context, client *api.Client, d api.Dataset, quotaBy string) ([]string, error) {
 	campaign, err := client.Campaign(ctx, d.Campaign)
 	if err != nil {
 		return nil, err
@@ -24,7 +23,7 @@ func CameraWarnings(c *cli.Context, client *api.Client, d api.Dataset, quotaBy s
 	if err != nil {
 		return nil, err
 	}
-	s, err := cmdutil.FetchSpace(c, client, name, version)
+	s, err := request.FetchSpace(ctx, client, name, version)
 	if err != nil || !space.HasCamera(s) {
 		return nil, err
 	}

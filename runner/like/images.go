@@ -1,16 +1,14 @@
 package like
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"sync"
 
-	"github.com/urfave/cli/v2"
-
 	"hone/api"
-	"hone/cli/cmdutil"
 	"hone/dataio/importing"
 	"hone/gate"
 	"hone/internal/humanize"
@@ -34,18 +32,18 @@ type Images struct {
 
 // Find resolves the value of an option, and creates nothing. A folder's dataset is named after its content, so that
 // repeating the command finds both the dataset and the campaign again.
-func Find(c *cli.Context, option, value, space string) (Images, error) {
+func Find(ctx context.Context, s Session, option, value, space string) (Images, error) {
 	info, err := os.Stat(value)
 	switch {
 	case err == nil && info.IsDir():
-		images, err := importing.FindImages(c.Context, value)
+		images, err := importing.FindImages(ctx, value)
 		if err != nil {
 			return Images{}, err
 		}
 		if n := len(images.Ignored); n > 0 {
-			cmdutil.Notef(c,
+			s.Notef(
 				"Warning: only JPEG, PNG, WebP, TIFF and BMP files are used, without thumbnails and links to folders; ignoring %s: %s.",
-				cmdutil.CountNoun(n, "file"), firstFew(images.Ignored))
+				humanize.Count(n, "file"), firstFew(images.Ignored))
 		}
 		return Images{fmt.Sprintf("like-%.40s-%x", space, images.Digest[:5]), images, option}, nil
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
@@ -57,7 +55,7 @@ func Find(c *cli.Context, option, value, space string) (Images, error) {
 
 	// The value names no folder, so it must name a dataset.
 	if name, version, err := gate.SplitDataset(value); err == nil {
-		if d, err := cmdutil.NewClient(c).Dataset(c.Context, name, version); !errors.Is(err, loop.ErrNotFound) {
+		if d, err := s.Client.Dataset(ctx, name, version); !errors.Is(err, loop.ErrNotFound) {
 			return Images{Dataset: humanize.Versioned(d.Name, d.Version)}, err
 		}
 	}
@@ -74,14 +72,14 @@ func firstFew(items []string) string {
 }
 
 // Import imports a folder into a space, unless an earlier command has.
-func (m *Images) Import(c *cli.Context, space string) error {
+func (m *Images) Import(ctx context.Context, s Session, space string) error {
 	images := m.Folder
 	if images == nil {
 		return nil
 	}
 
 	// The folder is imported only if its dataset does not exist. If it does, err is nil and there is nothing to do.
-	existing, err := cmdutil.RetryingClient(c).Dataset(c.Context, m.Dataset, 0) // 0 is the latest version
+	existing, err := s.Client.Dataset(ctx, m.Dataset, 0) // 0 is the latest version
 	switch {
 	case err == nil && existing.Erased != nil:
 		return loop.Conflict(m.option, "this folder was imported as %s, and images of it were erased since; "+
@@ -92,42 +90,37 @@ func (m *Images) Import(c *cli.Context, space string) error {
 
 	// Open prepares the images concurrently, and calls back after each.
 	var mu sync.Mutex
-	bar := cmdutil.NewProgressBar(c.App.ErrWriter, "real images prepared", int64(images.Len()))
+	setProgress, stopProgress := s.Progress("real images prepared", int64(images.Len()))
 	done := int64(0)
-	source, err := images.Open(c.Context, func() {
+	source, err := images.Open(ctx, func() {
 		mu.Lock()
 		defer mu.Unlock()
 		done++
-		bar.Set(done)
+		setProgress(done)
 	})
-	bar.Close()
+	stopProgress()
 	if err != nil {
 		return err
 	}
 	defer source.Close()
 
 	if n := len(images.Skipped); n > 0 {
-		cmdutil.Notef(c, "Warning: skipped %s that cannot be read: %s.",
-			cmdutil.CountNoun(n, "image"), firstFew(images.Skipped))
+		s.Notef("Warning: skipped %s that cannot be read: %s.",
+			humanize.Count(n, "image"), firstFew(images.Skipped))
 	}
 	if images.UsedBits > 0 && images.UsedBits <= maxSensorBits {
-		cmdutil.Notef(c, "The 16-bit images use only %d bits, so %d counts as white.",
+		s.Notef("The 16-bit images use only %d bits, so %d counts as white.",
 			images.UsedBits, imagefile.WhiteFor(1<<images.UsedBits-1))
 	}
 
-	client, progress := cmdutil.OperationClient(c)
-	job, err := importing.Begin(c.Context, client, m.Dataset, api.Import{
+	options := api.Import{
 		Space:  space,
 		Split:  loop.Evaluation.String(),
 		Origin: string(loop.Real),
-	})
-	if err != nil {
-		return err
 	}
-
-	imported, err := cmdutil.RunImport(c, job, source, progress)
+	imported, err := s.Import(m.Dataset, options, source)
 	if err == nil {
-		cmdutil.Notef(c, "Imported %s real images as %s.", humanize.Thousands(imported.Dataset.Samples), m.Dataset)
+		s.Notef("Imported %s real images as %s.", humanize.Thousands(imported.Dataset.Samples), m.Dataset)
 	}
 	return err
 }

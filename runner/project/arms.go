@@ -6,10 +6,10 @@ import (
 	"path/filepath"
 	"strings"
 
-	"hone/cli/cmdutil"
 	"hone/internal/lists"
 	"hone/loop/arms"
 	"hone/spec"
+	"hone/spec/specfile"
 )
 
 // maxFurtherArms limits the key arms.
@@ -46,7 +46,7 @@ func (p *Project) CampaignsOf(seedName string) []string {
 }
 
 // readArms validates the key arms, and reads the policies that it names.
-func (p *Project) readArms(read func(name string) ([]byte, error)) error {
+func (p *Project) readArms() error {
 	for _, name := range lists.SortedKeys(p.Arms) {
 		if problem := p.armProblem(name); problem != "" {
 			return fmt.Errorf("%s: arms: %q: %s", p.Path(p.SettingsFile.Name), name, problem)
@@ -56,12 +56,12 @@ func (p *Project) readArms(read func(name string) ([]byte, error)) error {
 			continue
 		}
 
-		text, err := read(arm.Policy)
+		text, err := specfile.Read(arm.Policy)
 		if err != nil {
 			return fmt.Errorf("%s: arms: %s: %w", p.Path(p.SettingsFile.Name), name, err)
 		}
 		if _, err := spec.ParsePolicy(text); err != nil {
-			return cmdutil.InFile(p.Path(arm.Policy), err)
+			return specfile.WithPath(p.Path(arm.Policy), err)
 		}
 		arm.PolicyFile = Document{Name: filepath.Clean(arm.Policy), Text: bytes.TrimPrefix(text, []byte("\uFEFF"))}
 		p.Arms[name] = arm

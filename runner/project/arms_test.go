@@ -1,7 +1,6 @@
 package project
 
 import (
-	"os"
 	"strings"
 	"testing"
 
@@ -24,7 +23,7 @@ func TestAnInvalidArmIsRejectedWithItsCause(t *testing.T) {
 		foldertest.AppendTo(t, "bold.yaml", "{name: bold, tilt_strength: 9}")
 		foldertest.AppendTo(t, "hone.yaml", "arms: {"+entry+"}")
 
-		_, err := Open(".", os.ReadFile)
+		_, err := Open(".")
 
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", entry, err, want)

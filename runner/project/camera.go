@@ -6,7 +6,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"hone/loop/space"
-	"hone/runner/like"
+	"hone/media/camerafit"
 )
 
 // CameraKey is the key camera: true, false, or a map of parameters, such as {rotation: off, zoom: 0.9..1.2}.
@@ -32,7 +32,7 @@ func (k *CameraKey) UnmarshalYAML(text []byte) error {
 
 // checkCamera validates the key camera.
 func (p *Project) checkCamera() error {
-	_, err := like.PlanCamera(&p.Space, "camera", p.Camera.Values)
+	_, err := camerafit.ParseOptions("camera", p.Camera.Values)
 	if err == nil && p.Camera.Enabled && space.HasCamera(&p.Space) {
 		err = errors.New("camera: the space has camera factors already, which both arms get; remove this key")
 	}

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"hone/internal/lists"
-	"hone/runner/results"
 )
 
 var (
@@ -90,7 +89,7 @@ func (c *Checkpoints) scan() {
 		}
 	}
 
-	besideResults, _ := filepath.Glob(results.Dir("*")) // the pattern is valid
+	besideResults, _ := filepath.Glob(ResultsDir("*")) // the pattern is valid
 	for _, name := range besideResults {
 		if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() {
 			files[name] = info

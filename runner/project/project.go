@@ -15,7 +15,6 @@ import (
 
 	"github.com/goccy/go-yaml"
 
-	"hone/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
@@ -23,6 +22,7 @@ import (
 	"hone/loop/space"
 	"hone/program/placeholder"
 	"hone/spec"
+	"hone/spec/specfile"
 )
 
 // Document is a file of the project. Its text is nil if the file does not exist.
@@ -48,7 +48,7 @@ type Project struct {
 }
 
 // Open makes dir the working directory, and reads and validates the project in it.
-func Open(dir string, read func(name string) ([]byte, error)) (*Project, error) {
+func Open(dir string) (*Project, error) {
 	if err := os.Chdir(dir); err != nil {
 		return nil, loop.NotFound("", "%s is not a project folder: %v; hone init DIR creates one",
 			dir, errors.Unwrap(err))
@@ -67,7 +67,7 @@ func Open(dir string, read func(name string) ([]byte, error)) (*Project, error) 
 			doc.Name = name + ".yml"
 		}
 		var err error
-		doc.Text, err = read(doc.Name)
+		doc.Text, err = specfile.Read(doc.Name)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}
@@ -117,7 +117,7 @@ func Open(dir string, read func(name string) ([]byte, error)) (*Project, error) 
 	if p.BaseCampaign.Block == 0 && p.loops() {
 		p.BaseCampaign.Block = space.BlockAuto
 	}
-	return p, p.readArms(read)
+	return p, p.readArms()
 }
 
 // GeneratorCommand returns the generator's command with the project's edits.
@@ -161,7 +161,7 @@ func (p *Project) Path(name string) string {
 func (p *Project) parse() error {
 	space, err := spec.ParseSpace(p.SpaceFile.Text)
 	if err != nil {
-		return cmdutil.InFile(p.Path(p.SpaceFile.Name), err)
+		return specfile.WithPath(p.Path(p.SpaceFile.Name), err)
 	}
 	p.Space = space
 	p.EvenTarget = hasEvenTarget(&space)
@@ -189,13 +189,13 @@ func (p *Project) parse() error {
 		}
 	}
 	if err != nil {
-		return cmdutil.InFile(campaign, err)
+		return specfile.WithPath(campaign, err)
 	}
 
 	if p.PolicyFile.Text != nil {
 		p.Policy, err = spec.ParsePolicy(p.PolicyFile.Text)
 		if err != nil {
-			return cmdutil.InFile(p.Path(p.PolicyFile.Name), err)
+			return specfile.WithPath(p.Path(p.PolicyFile.Name), err)
 		}
 		if p.Policy.Name != p.BaseCampaign.Policy {
 			return fmt.Errorf("%s does not use the policy in %s: add the line \"policy: %s\", or remove that file",

@@ -2,6 +2,7 @@ package project
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 
 	"hone/dataio/summary"
@@ -99,3 +100,6 @@ func (p *Project) checkResults() error {
 	}
 	return nil
 }
+
+// ResultsDir returns the folder for a campaign's files, relative to the working directory.
+func ResultsDir(campaign string) string { return filepath.Join("hone-results", campaign) }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
-	"hone/dataio/evalfile"
+	"hone/dataio/evalversion"
 	"hone/dataio/realdata"
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -17,7 +17,7 @@ import (
 // later seeds and rounds are comparable with the first, whichever release runs them.
 type Terms struct {
 	// Reader says how a script's results and the real data are read.
-	Reader evalfile.Version `json:"reader,omitempty"`
+	Reader evalversion.Version `json:"reader,omitempty"`
 	// LearnFrom has the sets that steer, without model lines. In their names, ownName stands for an arm's campaign.
 	LearnFrom []loop.LearnFrom `json:"learn_from,omitempty"`
 	// CodeExtensions mark the files whose addition or removal is always an edit.
@@ -32,13 +32,13 @@ var firstCodeExtensions = strings.Fields(
 
 // FirstTerms returns the terms that all experiments had up to version 0.3.
 func FirstTerms() Terms {
-	return Terms{Reader: evalfile.RowsAndLogs, CodeExtensions: firstCodeExtensions}
+	return Terms{Reader: evalversion.RowsAndLogs, CodeExtensions: firstCodeExtensions}
 }
 
 // NewTerms returns the terms of an experiment that begins now.
 func (p *Project) NewTerms() Terms {
 	return Terms{
-		Reader:         evalfile.Latest,
+		Reader:         evalversion.Latest,
 		LearnFrom:      renameOwnSets(p.steeringSets(), p.BaseCampaign.Name, ownName, ""),
 		CodeExtensions: codeExtensions,
 	}
@@ -61,7 +61,7 @@ func (p *Project) RecoverTerms(terms Terms, campaign, document string) (Terms, e
 	case isAdded && !hasSet(begun.LearnFrom, campaign):
 		terms = FirstTerms()
 	default:
-		terms = Terms{Reader: evalfile.Summaries, CodeExtensions: codeExtensions}
+		terms = Terms{Reader: evalversion.Summaries, CodeExtensions: codeExtensions}
 	}
 
 	terms.LearnFrom = renameOwnSets(begun.LearnFrom, campaign, ownName, "")

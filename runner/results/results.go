@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -13,12 +12,8 @@ import (
 	"github.com/google/renameio/v2"
 
 	"hone/api"
-	"hone/cli/cmdutil"
 	"hone/server/report"
 )
-
-// Dir returns the folder for a campaign's files, relative to the working directory.
-func Dir(campaign string) string { return filepath.Join("hone-results", campaign) }
 
 // SaveSpace writes a campaign's fitted space into dir, and returns its path, or "" if no round is tilted.
 func SaveSpace(ctx context.Context, client *api.Client, campaign, dir string) (string, error) {
@@ -45,15 +40,5 @@ func SaveSpace(ctx context.Context, client *api.Client, campaign, dir string) (s
 			return path, nil
 		}
 		path = filepath.Join(dir, fmt.Sprintf("space-%d.yaml", n))
-	}
-}
-
-// WriteTilt prints what a gate's tilt has done, except for the advice. t may be nil.
-func WriteTilt(w io.Writer, t *report.GateTilt) {
-	if t == nil {
-		return
-	}
-	for _, sentence := range t.Sentences() {
-		cmdutil.NewParagraph(w, sentence)
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"hone/cli/worker"
 	"hone/gpuworker"
+	"hone/gpuworker/adapter"
 	"hone/loop"
 	"hone/runner/foldertest"
 	"hone/spec"
@@ -30,7 +30,7 @@ func generateBlocks(t *testing.T, cache *Cache, g *fakeGenerator, count uint64) 
 		for _, sample := range w.Samples {
 			generated = append(generated, sample.Name.Index)
 		}
-		return g.Make(ctx, worker.UnitOf(w), emit)
+		return g.Make(ctx, adapter.UnitOf(w), emit)
 	}))
 	return generated
 }

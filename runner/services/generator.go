@@ -12,8 +12,8 @@ import (
 	"regexp"
 
 	"hone/api"
-	"hone/cli/worker"
 	"hone/gpuworker"
+	"hone/gpuworker/adapter"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
@@ -71,7 +71,7 @@ func (w *Worker) OpenGenerator(ctx context.Context, name string) (*Generator, er
 		Dir:         filepath.Join(dir, "programs"),
 		Logger:      slog.New(noticeHandler{w.Logger.Handler(), w.Warn}),
 		UnitTimeout: w.unitTimeout(),
-		Credentials: worker.ProgramCredentials(w.Client, w.PassEnv),
+		Credentials: (*program.Credentials)(child.ReadOnly(w.Client, w.PassEnv)),
 		StopWithin:  stopGrace,
 		Processes:   max(1, w.Slots),
 	}}
@@ -104,7 +104,7 @@ func (h noticeHandler) WithAttrs(attributes []slog.Attr) slog.Handler {
 // strictGenerator ends the run where a fleet would retry or go on without a sample: if the program fails a whole unit,
 // or the last attempt of a sample that it does not decline.
 type strictGenerator struct {
-	worker.Program
+	adapter.Program
 	owner *Worker
 }
 
@@ -139,7 +139,7 @@ func (g strictGenerator) generate(
 	defer g.owner.Pace.Begin()()
 
 	var failure error // of the last sample that was not declined
-	unit := worker.UnitOf(work)
+	unit := adapter.UnitOf(work)
 	unit.Failed = func(index uint64, cause error) error {
 		if !decline.Is(cause) {
 			failure = cause

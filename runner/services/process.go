@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"hone/cli/cmdutil"
 	"hone/internal/filelock"
 	"hone/loop"
 	"hone/runner/project"
@@ -43,9 +42,9 @@ func PrepareEnvironment(binary string) error {
 	var err error
 	dir := filepath.Dir(binary)
 	if filepath.IsAbs(binary) && !slices.Contains(filepath.SplitList(os.Getenv("PATH")), dir) {
-		err = cmdutil.PrependPath("PATH", dir)
+		err = prependPath("PATH", dir)
 	}
-	return errors.Join(err, cmdutil.ProvidePython(filepath.Join(project.StateDir, "python")),
+	return errors.Join(err, ProvidePython(filepath.Join(project.StateDir, "python")),
 		os.Setenv("PYTHONUNBUFFERED", "1"))
 }
 

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/cli/worker"
 	"hone/examples/shapes"
 	"hone/gpuworker"
+	"hone/gpuworker/adapter"
 	"hone/internal/wait"
 	"hone/runner/console"
 	"hone/runner/pace"
@@ -118,7 +118,7 @@ func (w *Worker) Start(ctx context.Context, generator *Generator) (stop func(), 
 		options.Name = fmt.Sprintf("run-%x", digest[:4])
 	}
 	if generator != nil {
-		options.Generators = []gpuworker.Generator{strictGenerator{worker.Program{Generator: generator.Generator}, w}}
+		options.Generators = []gpuworker.Generator{strictGenerator{adapter.Program{Generator: generator.Generator}, w}}
 	}
 
 	agent, err := gpuworker.NewAgent(options)

@@ -12,7 +12,6 @@ import (
 
 	"hone/internal/lists"
 	"hone/runner/project"
-	"hone/runner/results"
 	"hone/spec/usage"
 )
 
@@ -31,7 +30,7 @@ type finished struct {
 
 // roundDir returns the folder {results} of a round, from the project's folder.
 func roundDir(campaign string, round int) string {
-	return filepath.Join(results.Dir(campaign), fmt.Sprint("round-", round))
+	return filepath.Join(project.ResultsDir(campaign), fmt.Sprint("round-", round))
 }
 
 // readFinished returns a round's training, or the zero value unless the given history has finished it.
@@ -114,7 +113,7 @@ func (t *Runner) moveFinished(j project.Job, campaign string, round int, marker 
 
 	// What the script has saved beside {results} belongs to its last round.
 	if !project.Exists(roundDir(campaign, round+1)) {
-		if err := moveOtherFiles(results.Dir(campaign), results.Dir(j.Campaign)); err != nil {
+		if err := moveOtherFiles(project.ResultsDir(campaign), project.ResultsDir(j.Campaign)); err != nil {
 			return err
 		}
 	}

@@ -21,13 +21,12 @@ import (
 	"hone/loop"
 	"hone/loop/arms"
 	"hone/runner/project"
-	"hone/runner/results"
 )
 
 // RunScript runs the training command on each round that has no model yet, and posts what it leaves. Once ctx ends,
 // it starts no further round, but finishes the one that has begun, unless roundCtx ends too.
 func (t *Runner) RunScript(ctx, roundCtx context.Context, j project.Job) (err error) {
-	dir, err := filepath.Abs(cmp.Or(t.TemporaryDir, results.Dir(j.Campaign)))
+	dir, err := filepath.Abs(cmp.Or(t.TemporaryDir, project.ResultsDir(j.Campaign)))
 	if err != nil {
 		return err
 	}

@@ -13,8 +13,8 @@ import (
 	"strings"
 
 	"hone/api"
-	"hone/cli/cmdutil"
 	"hone/dataio/evalfile"
+	"hone/dataio/evalversion"
 	"hone/dataio/export"
 	"hone/dataio/outcomes"
 	"hone/dataio/summary"
@@ -161,7 +161,7 @@ func (s *scriptResults) postSet(ctx context.Context, set, source, dataset string
 	s.explainReading(set, strings.TrimPrefix(path, s.resultsDir+"/"), results)
 
 	// The campaign learns from its own samples under the name of their dataset.
-	hasOwnSamples := results.Unseen > 0 && s.Terms.Reader != evalfile.RowsAndLogs
+	hasOwnSamples := results.Unseen > 0 && s.Terms.Reader != evalversion.RowsAndLogs
 	if hasOwnSamples && (set == s.BaseCampaign.Name || !s.LearnsFrom(set)) {
 		set = dataset
 	}
@@ -179,7 +179,7 @@ func (s *scriptResults) checkOrigin(set, file string, results *evalfile.Results)
 
 	// Summaries name no examples, so nothing else would show that the verdict's set has steered.
 	const remedy = "give each set its own entry under outcomes, or under ground_truth"
-	isChecked := results.Origin != "" && s.Terms.Reader != evalfile.RowsAndLogs
+	isChecked := results.Origin != "" && s.Terms.Reader != evalversion.RowsAndLogs
 	if isChecked && s.LearnsFrom(set) != s.LearnsFrom(other) {
 		return fmt.Errorf("the results of %s and %s both come from %s, but a set that steers cannot give the verdict: %s",
 			other, set, origin, remedy)
@@ -224,7 +224,9 @@ func (s *scriptResults) postScores(ctx context.Context, path string) error {
 	}
 	defer results.NDJSON.Close()
 
-	cmdutil.WriteLines(s.Stderr, results.Notes)
+	for _, note := range results.Notes {
+		fmt.Fprintln(s.Stderr, humanize.Printable(note))
+	}
 	return s.send(ctx, s.Client.PostScores, results, "" /* scores belong to no set */)
 }
 

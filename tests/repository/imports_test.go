@@ -74,7 +74,7 @@ var prohibitions = []struct {
 }{
 	{
 		folders: []string{"api", "spec", "loop", "internal", "media", "dataio", "coordinator", "gate", "gpuworker", "ingest", "lake", "program", "examples", "cmd/honeworker",
-			"server/flight", "server/httpapi", "server/report", "server/web"},
+			"runner/project", "server/flight", "server/httpapi", "server/report", "server/web"},
 		except:       []string{"internal/duck", "dataio/tablefile", "dataio/evalfile"},
 		dependencies: []string{"C", "github.com/duckdb"},
 		reason:       "users' programs and honeworker build without a C compiler, and each test binary that links DuckDB is slow to build",
@@ -85,9 +85,14 @@ var prohibitions = []struct {
 		reason:       "pages read only the HTTP API, which enforces the caller's permissions",
 	},
 	{
-		folders:      []string{"cmd/honeworker", "gpuworker", "program"},
+		folders:      []string{"cmd/honeworker", "gpuworker", "program", "runner/project"},
 		dependencies: []string{"hone/coordinator", "hone/lake", "hone/server"},
 		reason:       "a worker knows the cluster only through its WebSocket and the HTTP API",
+	},
+	{
+		folders:      []string{"runner"},
+		dependencies: []string{"github.com/urfave/cli", "hone/cli"},
+		reason:       "flags and output belong to the commands, which pass runner.Options",
 	},
 	{
 		folders:      []string{"coordinator/leader", "coordinator/schedule", "coordinator/state"},

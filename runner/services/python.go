@@ -1,4 +1,4 @@
-package cmdutil
+package services
 
 import (
 	"errors"
@@ -20,10 +20,10 @@ func ProvidePython(dir string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(os.RemoveAll(dir), os.CopyFS(dir, source), PrependPath("PYTHONPATH", dir))
+	return errors.Join(os.RemoveAll(dir), os.CopyFS(dir, source), prependPath("PYTHONPATH", dir))
 }
 
-// PrependPath puts a folder first in an environment variable that lists folders.
-func PrependPath(variable, dir string) error {
+// prependPath puts a folder first in an environment variable that lists folders.
+func prependPath(variable, dir string) error {
 	return os.Setenv(variable, strings.TrimSuffix(dir+":"+os.Getenv(variable), ":"))
 }

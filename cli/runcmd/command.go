@@ -1,20 +1,14 @@
-package runner
+package runcmd
 
 import (
-	"cmp"
-	"context"
 	"io"
-	"os"
-	"path/filepath"
-	"strings"
-	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/cli/worker"
-	"hone/runner/console"
+	"hone/runner"
 	"hone/runner/project"
 	"hone/runner/services"
 	"hone/server/comparison"
@@ -83,96 +77,59 @@ Examples:
 	}
 }
 
-// action validates the flags, opens the project, and runs it.
-func action(c *cli.Context) (err error) {
-	r := &run{
-		remoteURL: c.String("server"),
-		serverURL: c.String("server"),
-		listen:    c.String("listen"),
-		seeds:     c.Int("seeds"),
-		jobs:      c.Int("jobs"),
-		slots:     c.Int("slots"),
-		cli:       c,
-		began:     time.Now(),
-		resume:    c.Bool("resume"),
-		passEnv:   c.StringSlice("pass-env"),
-		fresh:     c.Bool("fresh"),
-		external:  c.Bool("external-training"),
-		checking:  c.Bool("check"),
-		allSeeds:  !c.IsSet("seeds"),
-		Console:   console.New(c.App.ErrWriter),
+// action validates the flags, and runs or checks the project.
+func action(c *cli.Context) error {
+	options := runner.Options{
+		Dir:              c.Args().First(),
+		ServerURL:        c.String("server"),
+		Listen:           c.String("listen"),
+		Seeds:            c.Int("seeds"),
+		AllSeeds:         !c.IsSet("seeds"),
+		Jobs:             c.Int("jobs"),
+		Slots:            c.Int("slots"),
+		Resume:           c.Bool("resume"),
+		Fresh:            c.Bool("fresh"),
+		Keep:             c.Bool("keep"),
+		ExternalTraining: c.Bool("external-training"),
+		PassEnv:          c.StringSlice("pass-env"),
+		Stderr:           c.App.ErrWriter,
+		Terminal:         cmdutil.Terminal{Command: c},
 	}
-
-	if r.checking {
-		r.remoteURL = ""
-	}
-
-	switch {
-	case r.checking && (r.fresh || r.resume || c.Bool("keep")):
-		return usage.Errorf("--check neither uses nor leaves an experiment: omit --fresh, --resume and --keep")
-	case r.fresh && r.resume:
-		return usage.Errorf("--fresh starts new campaigns, and --resume continues the last: pass one of them")
-	case c.NArg() > 1:
-		return usage.Errorf("run takes one folder, got %d arguments; quote a path that has spaces", c.NArg())
-	case r.seeds < 1 || r.seeds > comparison.MaxSeeds:
-		return usage.Errorf("--seeds %d: 1 to %d", r.seeds, comparison.MaxSeeds)
-	case r.jobs < 1 || r.jobs > 2*comparison.MaxSeeds:
-		return usage.Errorf("--jobs %d: 1 to %d", r.jobs, 2*comparison.MaxSeeds)
-	case c.IsSet("slots") && (r.slots < 1 || r.slots > project.MaxSlots):
-		return usage.Errorf("--slots %d: 1 to %d", r.slots, project.MaxSlots)
-	case !r.isEmbedded() && r.listen != "":
-		return usage.Errorf(
-			"--listen is for the server that hone run starts, but --server or HONE_SERVER names another")
-	}
-
-	binary := binaryPath() // before the working directory changes
-	if !r.isEmbedded() {
-		r.client = cmdutil.NewClient(c)
-		if _, err := r.client.Status(c.Context); err != nil {
-			return err
-		}
-		r.client.Patience = time.Minute         // the server has responded, so retry for longer if it is interrupted
-		r.remoteURL = r.client.Servers.String() // this form of the address has no password
-	}
-
-	r.Project, err = openFolder(c, cmp.Or(c.Args().First(), "."))
-	if err != nil {
+	if err := checkFlags(c, &options); err != nil {
 		return err
 	}
-	r.slots = cmp.Or(r.slots, r.Slots)
-	if r.external {
-		r.Train = cmp.Or(r.Train, "python3 train.py")
-		r.Ignore = append(r.Ignore, "*.ipynb") // a running notebook saves its outputs
-	}
-	if err := r.CheckTraining(); err != nil {
-		return err
-	}
-	if r.Train == "" && r.seeds > 1 {
-		return usage.Errorf("--seeds repeats a comparison, but the project has no training job")
+
+	if c.Bool("check") {
+		return runner.Check(c.Context, options, func(result *runner.CheckResult) error {
+			return cmdutil.Show(c, result, func(w io.Writer) { writeCheckResult(w, result) })
+		})
 	}
 
-	show := func(result *Result) error {
+	if options.ServerURL != "" {
+		options.Client = cmdutil.NewClient(c)
+	}
+	return runner.Run(c.Context, options, func(result *runner.Result) error {
 		return cmdutil.Show(c, result, func(w io.Writer) { writeResult(w, result) })
-	}
-	return r.withProjectLocked(c.Context, binary, func(ctx context.Context) error {
-		if r.checking {
-			return r.runCheck(ctx, func(result *CheckResult) error {
-				return cmdutil.Show(c, result, func(w io.Writer) { writeCheckResult(w, result) })
-			})
-		}
-		return r.runExperiment(ctx, show, c.Bool("keep"))
 	})
 }
 
-// binaryPath returns this program's absolute path if it was started by a path, and otherwise its name.
-func binaryPath() string {
-	binary := os.Args[0]
-	if strings.Contains(binary, "/") {
-		binary, _ = filepath.Abs(binary)
+func checkFlags(c *cli.Context, o *runner.Options) error {
+	switch {
+	case c.Bool("check") && (o.Fresh || o.Resume || o.Keep):
+		return usage.Errorf("--check neither uses nor leaves an experiment: omit --fresh, --resume and --keep")
+	case o.Fresh && o.Resume:
+		return usage.Errorf("--fresh starts new campaigns, and --resume continues the last: pass one of them")
+	case c.NArg() > 1:
+		return usage.Errorf("run takes one folder, got %d arguments; quote a path that has spaces", c.NArg())
+	case o.Seeds < 1 || o.Seeds > comparison.MaxSeeds:
+		return usage.Errorf("--seeds %d: 1 to %d", o.Seeds, comparison.MaxSeeds)
+	case o.Jobs < 1 || o.Jobs > 2*comparison.MaxSeeds:
+		return usage.Errorf("--jobs %d: 1 to %d", o.Jobs, 2*comparison.MaxSeeds)
+	case c.IsSet("slots") && (o.Slots < 1 || o.Slots > project.MaxSlots):
+		return usage.Errorf("--slots %d: 1 to %d", o.Slots, project.MaxSlots)
+	case o.ServerURL != "" && !c.Bool("check") && o.Listen != "":
+		return usage.Errorf(
+			"--listen is for the server that hone run starts, but --server or HONE_SERVER names another")
 	}
-	return binary
-}
-
-func openFolder(c *cli.Context, dir string) (*project.Project, error) {
-	return project.Open(dir, func(name string) ([]byte, error) { return cmdutil.ReadDocument(c, name) })
+	return nil
 }

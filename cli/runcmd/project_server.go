@@ -1,0 +1,69 @@
+package runcmd
+
+import (
+	"errors"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/cli/cmdutil"
+	"hone/loop"
+	"hone/runner"
+	"hone/runner/project"
+	"hone/runner/services"
+)
+
+// This file points other commands at the server of the project in the working directory.
+
+// Host is [runner.Host] for a command. While action runs, the command's clients use the project's server.
+func Host(c *cli.Context, action func(base *loop.Campaign, generator string) error) error {
+	options := runner.Options{Stderr: c.App.ErrWriter, Terminal: cmdutil.Terminal{Command: c}}
+	return runner.Host(c.Context, options, action)
+}
+
+// Reading returns an action that runs on the project's data, unless a server is named or runs at the default address.
+// With keep, a server that it has to start stays up until Ctrl-C.
+func Reading(action cli.ActionFunc, keep bool) cli.ActionFunc {
+	return func(c *cli.Context) error {
+		if cmdutil.NamesServer(c) || !project.Exists(services.ServerDir) {
+			return action(c)
+		}
+		if services.DefaultAddressIsFree(c.Context) {
+			return onProjectServer(c, action, keep)
+		}
+
+		if published := services.PublishedAddress(); published == "http://"+services.DefaultAddress {
+			return onRunningServer(c, published, action)
+		}
+		cmdutil.Notef(c, "reading the server at %s, and not the data of the project in this folder", services.DefaultAddress)
+		return action(c)
+	}
+}
+
+// WithServer is like [Reading], but prefers a project whose server is stopped to a server at the default address.
+func WithServer(action cli.ActionFunc) cli.ActionFunc {
+	return func(c *cli.Context) error {
+		if cmdutil.NamesServer(c) || !project.Exists(services.ServerDir) {
+			return action(c)
+		}
+		return onProjectServer(c, action, false /* keep */)
+	}
+}
+
+func onProjectServer(c *cli.Context, action cli.ActionFunc, keep bool) error {
+	return runner.Read(c.Context, c.App.ErrWriter, keep, func(serverURL string) error {
+		return onRunningServer(c, serverURL, action)
+	})
+}
+
+// onRunningServer points a command at the project's server. A campaign that it omits is that of the latest run.
+func onRunningServer(c *cli.Context, serverURL string, action cli.ActionFunc) error {
+	if err := errors.Join(c.Set("server", serverURL), services.UseProjectToken()); err != nil {
+		return err
+	}
+	cmdutil.Notef(c, "reading the data of the project in this folder (%s)", services.ServerDir)
+
+	if latest, found := runner.LatestExperiment(c.Context, cmdutil.NewClient(c)); found {
+		cmdutil.SetLatestRun(c, latest)
+	}
+	return action(c)
+}
