@@ -34,7 +34,7 @@ func (r *run) readLabels(ctx context.Context) error {
 		err = r.tests.CheckRows(ctx, set)
 	}
 	if err != nil {
-		return fmt.Errorf("%s: labels: %w", r.Path(r.SettingsFile.Name), err)
+		return r.KeyErrorf("labels: %w", err)
 	}
 
 	r.trainer.Labelled = set

@@ -2,7 +2,6 @@ package runner
 
 import (
 	"context"
-	"fmt"
 
 	"hone/internal/humanize"
 	"hone/runner/like"
@@ -26,7 +25,7 @@ func (r *run) findPhotographs(ctx context.Context) (err error) {
 		return r.findPhotographs(ctx)
 	}
 	if err != nil {
-		return fmt.Errorf("%s: %w", r.Path("hone.yaml"), err)
+		return r.KeyErrorf("%w", err)
 	}
 	return nil
 }

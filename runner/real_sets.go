@@ -27,7 +27,7 @@ func (r *run) readRealSets(ctx context.Context) error {
 
 	err = r.showEvaluationSets()
 	if err != nil && !isBegun {
-		return fmt.Errorf("%s: %w", r.Path(r.SettingsFile.Name), err)
+		return r.KeyErrorf("%w", err)
 	}
 	if err != nil {
 		r.WarnNow(fmt.Sprintf("The verdict may be wrong: %v.", err))

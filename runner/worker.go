@@ -120,7 +120,7 @@ func (r *run) checkGenerator() error {
 	}
 	warning, err := command.CheckSpace(&r.Space, dir)
 	if err != nil {
-		return fmt.Errorf("%s: generator: %w", r.Path(r.SettingsFile.Name), err)
+		return r.KeyErrorf("generator: %w", err)
 	}
 	r.PrintWarning(warning)
 

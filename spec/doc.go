@@ -24,7 +24,8 @@
 // loop to nodes, so that its errors get a position too.
 //
 // The keys of policies, campaigns and fleets are declared once, in the struct tags that package keytag describes.
-// declared.go reads them with those methods, and schema.go derives their schemas.
+// declared.go reads them with those methods, and package keyschema derives their schemas. A project's hone.yaml
+// declares its keys likewise. It never reaches a server and may use all of YAML, so package specfile decodes it.
 //
 // Other functions, such as [SetTarget] and [SetOverride], change a document's text in place, to keep its comments and
 // layout. They must handle both of YAML's styles: flow style has brackets, as JSON does, and block style indentation.

@@ -5,15 +5,17 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
-	"hone/loop"
-	"hone/spec"
-
 	"github.com/goccy/go-yaml"
+
+	"hone/loop"
+	"hone/runner/project"
+	"hone/spec"
 )
 
 var update = flag.Bool("update", false, "write the tables of keys in docs/, and the derived files in schemas/, anew")
@@ -27,11 +29,13 @@ func TestKeys(t *testing.T) {
 	copied(t, "schemas/policy.json", spec.PolicySchema())
 	copied(t, "schemas/campaign.json", spec.CampaignSchema())
 	copied(t, "schemas/fleet.json", spec.FleetSchema())
+	copied(t, "schemas/project.json", project.Schema())
 
 	listed(t, "../docs/spaces.md", "keys of a space", tableOf(t, spec.SpaceSchema()))
 	listed(t, "../docs/policies.md", "keys of a policy", tableOf(t, spec.PolicySchema()))
 	listed(t, "../docs/campaigns.md", "keys of a campaign", tableOf(t, spec.CampaignSchema()))
 	listed(t, "../docs/capacity.md", "keys of a fleet", tableOf(t, spec.FleetSchema()))
+	listed(t, "../docs/projects.md", "keys of a project", withLinks(tableOf(t, project.Schema())))
 	columns := &keyTable{t: t}
 	columns.rows.WriteString("\n| column | |\n| --- | --- |\n")
 
@@ -41,6 +45,11 @@ func TestKeys(t *testing.T) {
 		}
 	}
 	listed(t, "../docs/outcomes.md", "columns of outcomes", columns.rows.String()+"\n")
+}
+
+// withLinks turns the paths of pages in a table into links.
+func withLinks(table string) string {
+	return regexp.MustCompile(`docs/([a-z-]+\.md(#[a-z-]+)?)`).ReplaceAllString(table, "[$1]($1)")
 }
 
 // copied compares a derived schema with its file, or writes it there.
@@ -100,6 +109,14 @@ func (s schema) text(key string) string {
 func (s schema) list(key string) []any {
 	v, _ := s.get(key).([]any)
 	return v
+}
+
+// usualType is the schema's type, or the first of those that a lenient document allows.
+func (s schema) usualType() string {
+	if types := s.list("type"); slices.Contains(types, "null") {
+		return types[0].(string)
+	}
+	return s.text("type")
 }
 
 // keyTable writes the rows of one document's keys.
@@ -189,6 +206,9 @@ func (k *keyTable) inside(s schema) (inner schema, below string) {
 			return inner, "[]."
 		}
 	}
+	if values := s.object("additionalProperties"); values.object("properties") != nil {
+		return values, ".NAME."
+	}
 	return nil, ""
 }
 
@@ -232,7 +252,7 @@ func (k *keyTable) value(s schema) string {
 		either = append(either, "`"+number(one)+"`")
 	}
 
-	switch s.text("type") {
+	switch s.usualType() {
 	case "boolean":
 		return "`true`, `false`"
 	case "integer", "number":
@@ -257,7 +277,7 @@ func (k *keyTable) value(s schema) string {
 
 // bounds says which numbers are allowed.
 func bounds(s schema) string {
-	kind := s.text("type")
+	kind := s.usualType()
 	from, to := s.get("minimum"), s.get("maximum")
 	low, high := "", ""
 	if from != nil {

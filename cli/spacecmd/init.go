@@ -150,6 +150,9 @@ func projectFiles(example string) ([]starterFile, error) {
 
 			// A document such as space.yaml gets a first line that points editors to its JSON schema.
 			schema := strings.TrimSuffix(path.Base(name), ".yaml")
+			if schema == "hone" {
+				schema = "project"
+			}
 			if _, ok := Schemas[schema]; ok && path.Ext(name) == ".yaml" {
 				text = append([]byte("# yaml-language-server: $schema=schemas/"+schema+".json\n"), text...)
 				files = append(files, starterFile{"schemas/" + schema + ".json", Schemas[schema]()})

@@ -7,6 +7,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/program"
+	"hone/runner/project"
 	"hone/spec"
 	"hone/spec/usage"
 )
@@ -16,6 +17,7 @@ var Schemas = map[string]func() []byte{
 	"space":     spec.SpaceSchema,
 	"policy":    spec.PolicySchema,
 	"campaign":  spec.CampaignSchema,
+	"project":   project.Schema,
 	"fleet":     spec.FleetSchema,
 	"generator": program.GeneratorSchema,
 	"gate":      program.GateSchema,
@@ -33,6 +35,8 @@ and reference it in the document's first line:
 
    hone schema space > space.schema.json
    # yaml-language-server: $schema=space.schema.json
+
+The schema project is that of hone.yaml.
 
 Example:
    hone schema campaign > campaign.schema.json`,

@@ -1,4 +1,4 @@
-// Package keytag reads the struct tags that declare the keys of a policy, campaign or fleet document. Package spec
+// Package keytag reads the struct tags that declare the keys of a policy, campaign, fleet or project. Package spec
 // derives a key's parser and its JSON Schema from them:
 //
 //	Cap float64 `json:"cap" minimum:"0" maximum:"1" default:"0.15" doc:"The maximum share of one slice."`
@@ -16,7 +16,7 @@
 //	maximum
 //	positive   makes the parser reject a number that is not above 0, with the tag's value as the remedy
 //	limit      the largest integer, or the most entries of a list, that the parser accepts
-//	example    the value that the parser suggests for generator settings of the wrong type
+//	example    the value that the parser suggests for generator settings, or a project's key, of the wrong type
 //	read       a special reader: "bounded", "name", "predicates" for a slice of any length, or "custom" for a key
 //	           that the document's own code reads
 //
@@ -25,6 +25,8 @@
 //	ref        the name of an entry of the schema's $defs, which replaces the field's type
 //	schema     further keywords in YAML's flow style, such as "enum: [auto, propose]"; they override the derived ones
 //	items      the same for the entries of a list
+//
+// A project's keys take their names from the tag json, and their parser reads only the tag example.
 //
 // The HTTP API's framework also reads doc, required, default, minimum and maximum. So a type that the API uses does not
 // declare keys: package spec has a struct of its own for it.

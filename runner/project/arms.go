@@ -17,11 +17,10 @@ const maxFurtherArms = 14
 
 // FurtherArm is an entry of the key arms. The arm is like Hone's, except for what the entry sets.
 type FurtherArm struct {
-	// Policy is the file of a policy, or the name of a built-in or stored one.
-	Policy string `yaml:"policy"`
-	Camera *bool  `yaml:"camera"`
+	Policy string `json:"policy" doc:"The file of the arm's policy, or the name of a built-in or stored one."`
+	Camera *bool  `json:"camera" doc:"With false, the arm has no camera."`
 	// PolicyFile has no text unless Policy is a file.
-	PolicyFile Document `yaml:"-"`
+	PolicyFile Document `json:"-"`
 }
 
 // DropsCamera reports whether the arm goes without the camera of Hone's arm.
@@ -49,7 +48,7 @@ func (p *Project) CampaignsOf(seedName string) []string {
 func (p *Project) readArms() error {
 	for _, name := range lists.SortedKeys(p.Arms) {
 		if problem := p.armProblem(name); problem != "" {
-			return fmt.Errorf("%s: arms: %q: %s", p.Path(p.SettingsFile.Name), name, problem)
+			return p.KeyErrorf("arms: %q: %s", name, problem)
 		}
 		arm := p.Arms[name]
 		if !hasExtension(arm.Policy, []string{".yaml", ".yml", ".json"}) {
@@ -58,7 +57,7 @@ func (p *Project) readArms() error {
 
 		text, err := specfile.Read(arm.Policy)
 		if err != nil {
-			return fmt.Errorf("%s: arms: %s: %w", p.Path(p.SettingsFile.Name), name, err)
+			return p.KeyErrorf("arms: %s: %w", name, err)
 		}
 		if _, err := spec.ParsePolicy(text); err != nil {
 			return specfile.WithPath(p.Path(arm.Policy), err)

@@ -13,7 +13,7 @@ func TestAnInvalidArmIsRejectedWithItsCause(t *testing.T) {
 		"a.b: {policy: hone}":       "choose a name",
 		"same: {}":                  "does not differ",
 		"plain: {camera: false}":    `add "camera: true"`,
-		"typo: {polcy: hone}":       "the key policy or camera",
+		"typo: {polcy: hone}":       `did you mean "policy"?`,
 		"lost: {policy: lost.yaml}": "lost.yaml",
 		"bold: {policy: bold.yaml}": "tilt_strength",
 	} {

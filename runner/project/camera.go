@@ -2,11 +2,15 @@ package project
 
 import (
 	"errors"
+	"fmt"
+	"strings"
 
 	"github.com/goccy/go-yaml"
 
+	"hone/internal/lists"
 	"hone/loop/space"
 	"hone/media/camerafit"
+	"hone/spec"
 )
 
 // CameraKey is the key camera: true, false, or a map of parameters, such as {rotation: off, zoom: 0.9..1.2}.
@@ -22,16 +26,33 @@ func (k *CameraKey) UnmarshalYAML(text []byte) error {
 	}
 
 	var parameters map[string]string
-	if yaml.Unmarshal(text, &parameters) != nil {
-		return errors.New("camera: write true, or change parameters, as in {rotation: off, zoom: 0.9..1.2}")
+	if err := yaml.Unmarshal(text, &parameters); err != nil {
+		return err
 	}
 	k.Enabled = true
 	k.Values = Assignments(parameters)
 	return nil
 }
 
+// checkNames rejects an unknown parameter, and suggests a known one.
+func (k *CameraKey) checkNames() error {
+	known := lists.Map(space.CameraParameters, func(p space.CameraParameter) string { return p.Name })
+	for _, value := range k.Values {
+		name, _, _ := strings.Cut(value, "=")
+		if _, err := camerafit.ParseOptions("camera", []string{name + "=off"}); err != nil { // any parameter may be off
+			return fmt.Errorf("camera: %s: the camera has no parameter of this name (%s)",
+				name, spec.Suggest(name, append(known, "framing")))
+		}
+	}
+	return nil
+}
+
 // checkCamera validates the key camera.
 func (p *Project) checkCamera() error {
+	if err := p.Camera.checkNames(); err != nil {
+		return err
+	}
+
 	_, err := camerafit.ParseOptions("camera", p.Camera.Values)
 	if err == nil && p.Camera.Enabled && space.HasCamera(&p.Space) {
 		err = errors.New("camera: the space has camera factors already, which both arms get; remove this key")

@@ -115,8 +115,8 @@ func (p *Project) DeclaredInputs() (digests map[string]string, err error) {
 		paths := expandPattern(value)
 		isVariable := strings.HasPrefix(entry, "$") && !strings.Contains(entry, "/")
 		if paths == nil && !isVariable {
-			err = fmt.Errorf("%s: inputs: no file or folder matches %q; write a path from the project's folder, "+
-				"or $NAME for an environment variable", p.Path(p.SettingsFile.Name), entry)
+			err = p.KeyErrorf("inputs: no file or folder matches %q; write a path from the project's folder, "+
+				"or $NAME for an environment variable", entry)
 		}
 
 		listing := []string{value}

@@ -8,29 +8,24 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"hone/dataio/labelled"
+	"hone/loop/keytag"
 )
 
-const (
-	defaultLabelShare = 0.4
-	// maxLabelShare keeps the copies of real examples below ten times the samples.
-	maxLabelShare = 0.9
-)
+// maxLabelShare keeps the copies of real examples below ten times the samples.
+const maxLabelShare = 0.9
 
 // LabelsKey is the key labels: a folder of labelled real examples, alone or in a map with these fields.
 type LabelsKey struct {
-	Folder string `yaml:"folder"`
-	// Share is the examples' share of the training data.
-	Share float64 `yaml:"share"`
-	// Alone adds the arm that trains without samples.
-	Alone bool `yaml:"alone"`
-	// Ask is the number of photographs that Hone chooses in the folder From, while Folder has no labels.
-	Ask  int    `yaml:"ask"`
-	From string `yaml:"from"`
+	Folder string  `json:"folder" default:"labelled" doc:"The folder of the examples."`
+	Share  float64 `json:"share" default:"0.4" example:"0.4" doc:"Their share of the training data, above 0 and up to 0.9."`
+	Alone  bool    `json:"alone" default:"true" doc:"Adds an arm that trains on them without samples."`
+	Ask    int     `json:"ask" example:"20" doc:"The number of photographs that Hone chooses for labelling, while the folder has no labels."`
+	From   string  `json:"from" doc:"The folder in which Hone chooses them. Default: that of like."`
 }
 
 // UnmarshalYAML reads either form of the key.
 func (k *LabelsKey) UnmarshalYAML(text []byte) error {
-	*k = LabelsKey{Folder: "labelled", Share: defaultLabelShare, Alone: true}
+	*k = keytag.Defaults[LabelsKey]()
 	var folder string
 	if yaml.Unmarshal(text, &folder) == nil {
 		k.Folder = folder

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/goccy/go-yaml"
 
@@ -82,10 +81,8 @@ func Open(dir string) (*Project, error) {
 		}
 	}
 
-	var err error
-	p.Settings, err = parseCommands(p.SettingsFile.Text)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", p.Path(p.SettingsFile.Name), err)
+	if err := p.readSettings(); err != nil {
+		return nil, err
 	}
 
 	// Without a command in hone.yaml, a script with the conventional name is used.
@@ -100,17 +97,6 @@ func Open(dir string) (*Project, error) {
 	namesFolder := strings.Contains(p.Train, "{data}") || strings.Contains(p.Train, "{results}")
 	p.IsScript = placeholder.Parse(p.Train).Passes("data", "results") || (namesFolder && p.Script.Format != "")
 
-	for _, pattern := range p.Ignore {
-		if _, err := filepath.Match(pattern, ""); err != nil {
-			return nil, fmt.Errorf("%s: ignore: %q: %w", p.Path(p.SettingsFile.Name), pattern, err)
-		}
-	}
-	if p.Slots < 0 || p.Slots > MaxSlots {
-		return nil, fmt.Errorf("%s: slots: write a number of processes from 1 to %d", p.Path(p.SettingsFile.Name), MaxSlots)
-	}
-	if p.UnitTimeout != 0 && p.UnitTimeout < time.Second {
-		return nil, fmt.Errorf("%s: unit_timeout: write a time of at least 1s, such as 2h", p.Path(p.SettingsFile.Name))
-	}
 	if err := p.parse(); err != nil {
 		return nil, err
 	}
@@ -208,7 +194,7 @@ func (p *Project) parse() error {
 // CheckTraining checks that the campaign fits the training job, or the lack of one.
 func (p *Project) CheckTraining() error {
 	if err := cmp.Or(p.checkSteering(), p.checkCamera(), p.checkLabels()); err != nil {
-		return fmt.Errorf("%s: %w", p.Path("hone.yaml"), err)
+		return p.KeyErrorf("%w", err)
 	}
 
 	campaign := p.Path(p.CampaignFile.Name)

@@ -18,7 +18,7 @@ import (
 const heldOutSet = "held-out"
 
 // Sets maps each evaluation set to a pattern for its file in {results}, or for the script's printed output.
-func (s *TrainingScript) Sets() map[string]string {
+func (s *Script) Sets() map[string]string {
 	if len(s.Outcomes) == 0 {
 		return map[string]string{heldOutSet: "outcomes.*"}
 	}
@@ -26,14 +26,14 @@ func (s *TrainingScript) Sets() map[string]string {
 }
 
 // validationSet returns the evaluation set whose name says that it is for validation, or "".
-func (s *TrainingScript) validationSet() string {
+func (s *Script) validationSet() string {
 	set, _ := lists.First([]string{"validation", "val", "valid"}, func(name string) bool { return s.Outcomes[name] != "" })
 	return set
 }
 
 // GroundTruthOf returns the labelled data of an evaluation set, or "". The default is the key validation, unless another
 // set is named after it.
-func (s *TrainingScript) GroundTruthOf(set string) string {
+func (s *Script) GroundTruthOf(set string) string {
 	validation := s.validationSet()
 	isDefault := s.GroundTruth[set] == "" && (validation == "" || validation == set)
 	if isDefault && Exists(s.Validation) {
@@ -43,7 +43,7 @@ func (s *TrainingScript) GroundTruthOf(set string) string {
 }
 
 // OwnGroundTruth is like GroundTruthOf, but returns "" unless the project shows that the data are this set's.
-func (s *TrainingScript) OwnGroundTruth(set string) string {
+func (s *Script) OwnGroundTruth(set string) string {
 	if set == s.validationSet() && set != "" {
 		return s.GroundTruthOf(set)
 	}
@@ -51,13 +51,13 @@ func (s *TrainingScript) OwnGroundTruth(set string) string {
 }
 
 // EvaluationData lists the paths under the keys validation and ground_truth.
-func (s *TrainingScript) EvaluationData() []string {
+func (s *Script) EvaluationData() []string {
 	paths := append([]string{s.Validation}, lists.SortedValues(s.GroundTruth)...)
 	return lists.Filter(paths, func(path string) bool { return path != "" })
 }
 
 // labelledData lists the evaluation data, and the folder of the key labels.
-func (s *TrainingScript) labelledData() []string {
+func (s *Script) labelledData() []string {
 	if s.Labels == nil {
 		return s.EvaluationData()
 	}

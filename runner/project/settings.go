@@ -1,81 +1,88 @@
 package project
 
 import (
-	"errors"
 	"fmt"
+	"path/filepath"
 	"reflect"
+	"strings"
 	"time"
 
-	"github.com/goccy/go-yaml"
-
-	"hone/internal/humanize"
+	"hone/spec/keyschema"
+	"hone/spec/specfile"
 )
 
-// Settings is the content of hone.yaml: the project's shell commands. The tag want describes a key's value in errors.
+// Settings is the content of hone.yaml. Package keytag describes the tags.
 type Settings struct {
-	Setup     string `yaml:"setup" want:"a shell command, such as python3 prepare.py"`
-	Generator string `yaml:"generator" want:"a shell command, such as python3 render.py {dir}"`
-	Train     string `yaml:"train" want:"a shell command, such as python3 train.py {data} {results}"`
-	// Edit has the changes to the generator's files, which package edit reads.
-	Edit  map[string]map[string]any `yaml:"edit" want:"keys and values for each file, such as {config.yaml: {blur.sigma: '{blur}'}}"`
-	Gates map[string]string         `yaml:"gates" want:"a command for each name, such as {sharp: python3 sharp.py}"`
-	// Inputs names what the samples depend on. It is nil without the key; an empty list also counts as a declaration.
-	Inputs *[]string `yaml:"inputs" want:"a list of files, folders and variables, such as [../textures, $MODEL]"`
-	// Ignore has patterns for the files and folders whose changes do not count as edits.
-	Ignore []string `yaml:"ignore" want:"a list of patterns, such as [notebooks, '*.csv']"`
+	Setup     string `json:"setup" example:"python3 prepare.py" doc:"A shell command that runs before the first run and after each edit. To import data, it must first submit the space. See docs/projects.md#with-the-python-package."`
+	Generator string `json:"generator" example:"python3 render.py {dir}" doc:"The generator's shell command. Default: python3 generator.py, if that file exists."`
+	Train     string `json:"train" example:"python3 train.py {data} {results}" doc:"The trainer's shell command. Default: python3 train.py, if that file exists."`
 
-	// Like names the real images that steer Hone's arm, and Camera says whether that arm gets a camera.
-	Like   string    `yaml:"like" want:"the name of one folder or dataset"`
-	Camera CameraKey `yaml:"camera" want:"true, or change parameters, as in {rotation: off, zoom: 0.9..1.2}"`
-	// TrainOnce names the arms that train only on their last round.
-	TrainOnce string `yaml:"train_once" want:"both, control or none"`
-	// Arms has the arms besides the control and Hone's.
-	Arms map[string]FurtherArm `yaml:"arms" want:"the key policy or camera for each name, such as {gentle: {policy: gentle.yaml}, plain: {camera: false}}"`
-	// Slots is the number of generator processes, or 0 for the default.
-	Slots int `yaml:"slots" want:"a number of processes, such as 2"`
-	// UnitTimeout is the time limit for the generator's next sample, or 0 for the default.
-	UnitTimeout time.Duration `yaml:"unit_timeout" want:"a time, such as 2h"`
+	Edit  map[string]map[string]any `json:"edit" example:"{config.yaml: {blur.sigma: '{blur}'}}" doc:"The values to set in each of the generator's files. See docs/public-generators.md#edits."`
+	Gates map[string]string         `json:"gates" example:"{sharp: python3 sharp.py}" doc:"The shell command of each gate program, by name. See docs/gates.md."`
 
-	// Script has the keys for a training command with placeholders, which is called once for each round.
-	Script TrainingScript `yaml:",inline"`
-}
+	// Inputs is nil without the key; an empty list also counts as a declaration.
+	Inputs *[]string `json:"inputs" example:"[../textures, $MODEL]" doc:"The files, folders and $VARIABLES on which the samples depend. See docs/runs.md."`
+	Ignore []string  `json:"ignore" example:"[notebooks, '*.csv']" doc:"Patterns for the files and folders whose changes are not edits."`
 
-// parseCommands reads hone.yaml. An error names the key at fault, and what it takes.
-func parseCommands(text []byte) (c Settings, _ error) {
-	cause := yaml.UnmarshalWithOptions(text, &c, yaml.Strict())
-	if cause == nil {
-		return c, nil
-	}
+	Like   string    `json:"like" example:"photos" doc:"The folder or dataset of real images that steer Hone's arm."`
+	Camera CameraKey `json:"camera" ref:"camera" example:"true, or camera: {rotation: off, zoom: 0.9..1.2}" doc:"Fits a camera to those images. A mapping, such as {rotation: off}, also changes its parameters. See docs/camera.md."`
 
-	var values map[string]any
-	_ = yaml.Unmarshal(text, &values) // cause describes a syntax error
+	TrainOnce string                `json:"train_once" schema:"examples: [both, control, none]" example:"control" doc:"The arms that train only on their last round: both, control or none. See docs/runs.md."`
+	Arms      map[string]FurtherArm `json:"arms" example:"{gentle: {policy: gentle.yaml}, plain: {camera: false}}" doc:"The arms besides the control and Hone's, by name. See docs/projects.md#further-arms."`
 
-	var keys []string
-	fields := reflect.VisibleFields(reflect.TypeFor[Settings]())
-	for _, field := range append(fields, reflect.VisibleFields(reflect.TypeFor[TrainingScript]())...) {
-		key := field.Tag.Get("yaml")
-		if key == ",inline" {
-			continue
-		}
-		keys = append(keys, key)
+	// Slots and UnitTimeout are 0 for their defaults.
+	Slots       int           `json:"slots" schema:"default: 1" example:"2" doc:"The number of generator processes, up to 1024."`
+	UnitTimeout time.Duration `json:"unit_timeout" schema:"default: 30m" example:"2h" doc:"The time limit for the generator's next sample, at least 1s. See docs/public-generators.md#slow-renderers."`
 
-		alone, err := yaml.Marshal(map[string]any{key: values[key]})
-		if values[key] != nil && errors.Join(err, yaml.UnmarshalWithOptions(alone, new(Settings), yaml.Strict())) != nil {
-			return c, fmt.Errorf("%s: got %s; write %s", key, describeValue(values[key]), field.Tag.Get("want"))
-		}
-	}
-	return c, fmt.Errorf("%s; its keys are %s", yaml.FormatError(cause, false, false), humanize.List(keys))
-}
-
-func describeValue(value any) string {
-	switch value.(type) {
-	case []any:
-		return "a list"
-	case map[string]any:
-		return "a map"
-	}
-	return fmt.Sprintf("%.60q", fmt.Sprint(value))
+	Script `json:",inline"`
 }
 
 // MaxSlots limits the generator's processes.
 const MaxSlots = 1024
+
+// Schema returns the JSON Schema of hone.yaml.
+func Schema() []byte {
+	return keyschema.Document{
+		Name:      "project",
+		Root:      reflect.TypeFor[Settings](),
+		IsLenient: true,
+		Keywords: `
+			description: "The file hone.yaml: a project's commands, and how hone run uses them.",
+			$defs: {camera: {
+				description: 'true, false, or a mapping from parameters to on, off or LOW..HIGH.',
+				type: [boolean, object, 'null'], additionalProperties: {type: [string, number, boolean, 'null']}
+			}}`,
+	}.Schema()
+}
+
+// readSettings parses hone.yaml, and validates the keys that depend on no other file.
+func (p *Project) readSettings() (err error) {
+	p.Settings, err = specfile.Decode[Settings](p.SettingsFile.Text)
+	if err != nil {
+		return specfile.WithPath(p.Path(p.SettingsFile.Name), err)
+	}
+
+	for _, pattern := range p.Ignore {
+		if _, err := filepath.Match(pattern, ""); err != nil {
+			return p.KeyErrorf("ignore: %q: %w", pattern, err)
+		}
+	}
+	if p.Slots < 0 || p.Slots > MaxSlots {
+		return p.KeyErrorf("slots: write a number of processes from 1 to %d", MaxSlots)
+	}
+	if p.UnitTimeout != 0 && p.UnitTimeout < time.Second {
+		return p.KeyErrorf("unit_timeout: write a time of at least 1s, such as 2h")
+	}
+	return nil
+}
+
+// KeyErrorf returns an error in hone.yaml. If the message begins with keys of that file, as "labels: share: ..." does,
+// the error has their line and column.
+func (p *Project) KeyErrorf(format string, args ...any) error {
+	err := fmt.Errorf(format, args...)
+	place := p.Path(p.SettingsFile.Name)
+	if at, found := specfile.FindKey(p.SettingsFile.Text, strings.Split(err.Error(), ": ")); found {
+		place = fmt.Sprintf("%s:%d:%d", place, at.Line, at.Column)
+	}
+	return fmt.Errorf("%s: %w", place, err)
+}

@@ -16,31 +16,29 @@ import (
 	"hone/program/placeholder"
 )
 
-// TrainingScript has the keys of hone.yaml for a training command with placeholders, which runs once for each round.
+// Script has the keys of hone.yaml for a training command with placeholders, which runs once for each round.
 // Hone exports the round's samples into the folder {data}, and the command leaves its outcomes in the folder {results}.
-type TrainingScript struct {
-	// Format is the layout of the folder {data}, and Validation the user's data to which {data}/val leads.
-	Format     string `yaml:"format" want:"one layout, such as imagefolder"`
-	Validation string `yaml:"validation" want:"the name of one folder"`
-	// Outcomes maps evaluation sets to their files in {results}, or to patterns for the printed output. Rename maps the
-	// names in those to Hone's.
-	Outcomes map[string]string `yaml:"outcomes" want:"a file for each evaluation set, such as {held-out: results.csv}"`
-	Rename   map[string]string `yaml:"rename" want:"Hone's name for each column, such as {file: example}"`
-	// GroundTruth maps evaluation sets to their labelled data. Classes has the order in which the trainer numbers them.
-	GroundTruth map[string]string `yaml:"ground_truth" want:"the labelled data of each evaluation set, such as {held-out: real/test}"`
-	Classes     []string          `yaml:"classes" want:"a list of the classes in the trainer's order, such as [cat, dog]"`
-	// Labels names the real examples that Hone mixes into {data}. It is nil without the key.
-	Labels *LabelsKey `yaml:"labels" want:"a folder of labelled examples, or a map with no other keys or kinds of values than {folder: labelled, share: 0.4, alone: true, ask: 20, from: photos}"`
+type Script struct {
+	Format     string `json:"format" schema:"examples: [imagefolder, yolo, coco, files, jsonl]" example:"imagefolder" doc:"The layout of {data}: imagefolder, yolo, coco, files or jsonl."`
+	Validation string `json:"validation" example:"real/val" doc:"The labelled real data to which {data}/val leads."`
+
+	Outcomes    map[string]string `json:"outcomes" example:"{held-out: results.csv}" doc:"Each evaluation set's file in {results}, or a pattern for the printed output. See docs/trainers.md."`
+	Rename      map[string]string `json:"rename" example:"{file: example}" doc:"Hone's name for each column or metric of the results."`
+	GroundTruth map[string]string `json:"ground_truth" example:"{held-out: real/test}" doc:"The labelled data of each evaluation set."`
+	Classes     []string          `json:"classes" example:"[cat, dog]" doc:"The classes, in the order in which the trainer numbers them."`
+
+	// Labels is nil without the key.
+	Labels *LabelsKey `json:"labels" schema:"type: [object, string, number, boolean, 'null']" example:"labelled, or labels: {folder: labelled, share: 0.4}" doc:"Labelled real examples to mix into {data}. The folder's name may replace the mapping. See docs/real-labels.md."`
 }
 
 // checkScript validates a training command with placeholders, and its keys.
 func (p *Project) checkScript() error {
 	if !slices.Contains(export.FolderFormats, p.Script.Format) {
 		formats := humanize.List(export.FolderFormats)
-		return fmt.Errorf("%s: format: name the layout of {data}: %s", p.Path("hone.yaml"), formats)
+		return p.KeyErrorf("format: name the layout of {data}: %s", formats)
 	}
 	if p.Script.Validation != "" && !Exists(p.Script.Validation) && p.Setup == "" { // a setup may yet create it
-		return fmt.Errorf("%s: validation: %s does not exist", p.Path("hone.yaml"), p.Script.Validation)
+		return p.KeyErrorf("validation: %s does not exist", p.Script.Validation)
 	}
 	if len(p.Space.Tasks) > 1 && space.VerdictTask(&p.Space) == nil {
 		return fmt.Errorf("%s: tasks: there are several; add the key verdict to the one that the training script "+
@@ -48,13 +46,13 @@ func (p *Project) checkScript() error {
 	}
 
 	if err := p.checkResults(); err != nil {
-		return fmt.Errorf("%s: %w", p.Path("hone.yaml"), err)
+		return p.KeyErrorf("%w", err)
 	}
 
 	// Only the project's path can make a value unsafe, so this checks the placeholders for all rounds.
 	dir, _ := filepath.Abs(".") // the project has been opened there
 	if _, err := p.ScriptCommand(Job{}, 0, dir, dir); err != nil {
-		return fmt.Errorf("%s: train: %w", p.Path("hone.yaml"), err)
+		return p.KeyErrorf("train: %w", err)
 	}
 	return nil
 }

@@ -1,4 +1,6 @@
 // Package specfile reads the file of a document, and adds its path to the errors of package spec.
+//
+// [Decode] is the lenient counterpart of that package's parsers, for a project's hone.yaml.
 package specfile
 
 import (

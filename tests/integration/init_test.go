@@ -57,6 +57,20 @@ func TestInit(t *testing.T) {
 	}
 }
 
+func TestInitPointsEditorsToTheSchemaOfTheSettings(t *testing.T) {
+	dir := t.TempDir()
+	hone(t, "", "init", dir)
+	_, printed, _ := hone(t, "", "schema", "project")
+
+	settings, _ := os.ReadFile(filepath.Join(dir, "hone.yaml"))
+	if !bytes.HasPrefix(settings, []byte("# yaml-language-server: $schema=schemas/project.json\n")) {
+		t.Errorf("hone.yaml names no schema:\n%s", settings)
+	}
+	if saved, err := os.ReadFile(filepath.Join(dir, "schemas/project.json")); err != nil || string(saved) != printed {
+		t.Errorf("the saved schema is not that of hone schema project: %v", err)
+	}
+}
+
 func filesBelow(dir string) (names []string, err error) {
 	err = filepath.WalkDir(dir, func(name string, entry os.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() {

@@ -280,7 +280,7 @@ func TestRunFailures(t *testing.T) {
 		"no training job":     {"train.py", "", nil, []string{"there is no training job"}},
 		"another space":       {"space.yaml", "{name: other, factors: [{name: kind, levels: [a, b]}]}", nil, []string{"campaign.yaml:1:", `"other"`}},
 		"unused policy":       {"policy.yaml", "name: bold", nil, []string{"policy: bold"}},
-		"misspelt command":    {"hone.yaml", "trian: x", nil, []string{"trian", "its keys are"}},
+		"misspelt command":    {"hone.yaml", "trian: x", nil, []string{"hone.yaml:1:1: trian", `did you mean "train"?`}},
 		"failing setup":       {"hone.yaml", "setup: |\n  echo no data; false\n  true", nil, []string{"the setup failed", "no data"}},
 		"busy port":           {"hold", "", []string{"--listen", busy.Addr().String()}, []string{"is in use"}},
 		"generator's package": {"generator.py", "import nonsuch", nil, []string{"No module named 'nonsuch'", "-m pip install"}},
