@@ -9,13 +9,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"strconv"
 
 	"hone/api"
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
+	"hone/loop/decide"
 	spaces "hone/loop/space"
 )
 
@@ -267,8 +267,7 @@ func (b *batch) applyRound(ctx context.Context, c *loop.Change) error {
 	// The failure rate is NULL if the round had no evidence, if it follows the policy's objective (Focus), or if its
 	// strategy does not learn from evidence.
 	var failureRate any = round.FailureRate
-	ignoresEvidence := slices.Contains(
-		[]string{loop.StrategyUniform, loop.StrategyTarget, loop.StrategyStratified}, round.Strategy)
+	ignoresEvidence := !decide.UsesEvidence(round.Strategy)
 	followsObjective := round.Focus != nil && round.FailureRate == 0
 	if round.EvidenceRows == 0 || followsObjective || ignoresEvidence {
 		failureRate = nil
@@ -352,6 +351,9 @@ type componentRow struct {
 	Fixed   []string   `json:"fixed"`
 	Levels  [][]string `json:"levels"`
 	Block   int        `json:"block"`
+	// Signal and WeakClass are NULL if they are empty.
+	Signal    string `json:"signal,omitempty"`
+	WeakClass string `json:"weak_class,omitempty"`
 }
 
 // insertComponents inserts all components of a round in one statement. A campaign that lists its scenarios has
@@ -371,6 +373,7 @@ func (b *batch) insertComponents(ctx context.Context, r *loop.Round, space *loop
 			Fixed:     make([]string, len(fixed)),
 			Levels:    make([][]string, len(fixed)),
 			Block:     spaces.BlockOf(r, &c),
+			Signal:    decide.SignalOf(r, &c),
 		}
 		if c.Replay {
 			rows[i].Slice = api.ReplayName
@@ -393,6 +396,7 @@ func (b *batch) insertComponents(ctx context.Context, r *loop.Round, space *loop
 			rows[i].Lift = &reason.Lift
 			rows[i].Q = &reason.Q
 			rows[i].Sentence = &reason.Sentence
+			rows[i].WeakClass = reason.Class
 		}
 	}
 

@@ -21,7 +21,7 @@ SELECT
 	rows, failures, rate, lift, q, sentence,
 	map(factors, fixed),
 	map(factors, levels),
-	block
+	block, signal, weak_class
 FROM (
 	SELECT unnest(from_json(?::JSON, '[{
 		"split": "VARCHAR",
@@ -39,7 +39,9 @@ FROM (
 		"factors": ["VARCHAR"],
 		"fixed": ["VARCHAR"],
 		"levels": [["VARCHAR"]],
-		"block": "BIGINT"
+		"block": "BIGINT",
+		"signal": "VARCHAR",
+		"weak_class": "VARCHAR"
 	}]'), recursive := true)
 )
 

@@ -10,7 +10,6 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/aggregate"
-	"hone/loop/decide"
 	"hone/loop/evidence"
 )
 
@@ -75,7 +74,7 @@ func (l *layout) lineageQuery(samples string) string {
 	}
 
 	// An outcome may name its class without having a level of the class factor.
-	weakClass := l.classSQL(queries.Text("class_name", "sentence", "^"+decide.WeakClassSentence("(.*?)"), "NULL"))
+	weakClass := l.classSQL("weak_class")
 	classRow := "^" + regexp.QuoteMeta(aggregate.ClassPrefix) + "(.*)"
 	outcomeClass := l.classSQL(queries.Text("class_name", "outcomes.example", classRow, "outcomes.label"))
 

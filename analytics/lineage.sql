@@ -7,7 +7,7 @@
 -- example: on_wanted_set = outcomes.eval_set = _entry.eval_set
 -- example: has_wanted_metric = _entry.metric = ''
 -- example: in_slice = AND {allows_level}
--- example: weak_class = sentence
+-- example: weak_class = weak_class
 -- example: outcome_class = label
 SELECT {columns}
 FROM {samples} samples

@@ -465,6 +465,9 @@ var sharedTables = append([]sqlTable{
 				comment: "The levels that the samples may have, by factor; a factor that is not listed may have any level.",
 			},
 			bigintColumn("block", "The size of its blocks: samples with the same index // block share a scenario."),
+			varcharColumn("signal",
+				"The signal that caused it, such as weak_classes; for a tilted base, the first signal of the tilt. NULL for an untilted base, for evaluation, and for what a user asked for."),
+			varcharColumn("weak_class", "The weak class that it adds samples of; NULL for other signals."),
 		},
 	},
 	{

@@ -72,10 +72,10 @@ func TestLineage(t *testing.T) {
 	equalLines(t, "rounds", v.table(`SELECT * EXCLUDE (decided_at, settings_for) REPLACE (settings::VARCHAR AS settings) FROM rounds WHERE campaign = 'c'`), []string{
 		fmt.Sprintf("c|1|shapes|1|p|4|hone|{fidelity=draft}|%s|evidence/1/ab/abc|3|3|18446744073709551615|0.5|0.125|0.25", digestOf(77))})
 	equalLines(t, "components", v.table(`SELECT * EXCLUDE (campaign, round, fixed, levels), fixed::VARCHAR, levels::VARCHAR FROM components WHERE campaign = 'c' ORDER BY ALL`), []string{
-		"evaluation|0|everything|0.5|5|target|<nil>|<nil>|<nil>|<nil>|<nil>|<nil>|1|{}|{}",
-		"evaluation|1|everything|0.5|5|mixture|<nil>|<nil>|<nil>|<nil>|<nil>|<nil>|1|{}|{}",
-		"train|0|everything|0.75|30|<nil>|<nil>|<nil>|<nil>|<nil>|<nil>|<nil>|1|{}|{}",
-		"train|1|select=🙂 ∧ size=large ∧ glove=yes|0.25|10|<nil>|40|30|0.7|2.5|0.001|it's bad|1|{select=🙂, size=large, glove=yes}|{select=[🙂], size=[large], glove=[yes]}",
+		"evaluation|0|everything|0.5|5|target|<nil>|<nil>|<nil>|<nil>|<nil>|<nil>|1|<nil>|<nil>|{}|{}",
+		"evaluation|1|everything|0.5|5|mixture|<nil>|<nil>|<nil>|<nil>|<nil>|<nil>|1|<nil>|<nil>|{}|{}",
+		"train|0|everything|0.75|30|<nil>|<nil>|<nil>|<nil>|<nil>|<nil>|<nil>|1|<nil>|<nil>|{}|{}",
+		"train|1|select=🙂 ∧ size=large ∧ glove=yes|0.25|10|<nil>|40|30|0.7|2.5|0.001|it's bad|1|failing_slices|<nil>|{select=🙂, size=large, glove=yes}|{select=[🙂], size=[large], glove=[yes]}",
 	})
 }
 

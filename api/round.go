@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/loop/decide"
 	"hone/loop/roundnote"
 )
 
@@ -116,6 +117,7 @@ type Component struct {
 	Canary   bool              `json:"canary,omitempty" doc:"Whether it belongs to the canary arm"`
 	Accepted float64           `json:"accepted,omitempty" doc:"The exact fraction of draws that satisfy the space's constraints. Omitted if the space has no constraints"`
 	Reason   *loop.Reason      `json:"reason,omitempty" doc:"The evidence for a boost, with a summary sentence"`
+	Signal   string            `json:"signal,omitempty" example:"weak_classes" doc:"The signal that caused it; for a tilted base, the first signal of the tilt"`
 }
 
 // Memory is what a campaign remembers of a slice that it has boosted at some time. A boost that does not help is
@@ -171,6 +173,7 @@ func NewDecision(space *loop.Space, round *loop.Round) *Decision {
 			Reason: c.Reason,
 			Canary: c.Canary,
 			Replay: c.Replay,
+			Signal: decide.SignalOf(round, &c),
 		}
 
 		// A component is named after its slice, except for these three kinds, which are not defined by one slice. A

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
-	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -18,7 +17,6 @@ import (
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
-	"hone/loop/evidence"
 )
 
 // runCampaigns runs one goroutine per campaign, so that a campaign that waits for its evidence does not block others.
@@ -254,26 +252,15 @@ type decisionOptions struct {
 	pins, bans []loop.Override
 	// epoch is the lake epoch under which the evidence is stored, which opening the round requires; 0 for a dry run.
 	epoch uint64
+	// simulated, if set, decides instead of the campaign's policies.
+	simulated *loop.Policy
 }
 
-// decide reads the evidence and decides the round after previous, which is nil for the first round. leader.Decide
-// collects the inputs from the state, the campaign's policies (Arms) compute the round from those and the evidence, and
-// SetRound completes the command. Budget holds all settings of the round: its size, overrides and ways of tilting.
+// decide decides the round after previous, which is nil for the first round, and returns the command that opens it.
 func (t *term) decide(
 	ctx context.Context, campaign *state.Campaign, previous *state.Round, options decisionOptions,
 ) (*state.OpenRound, error) {
-	models, err := t.coordinator.Models(ctx, campaign.Campaign.Name)
-	if err != nil {
-		return nil, err
-	}
-
-	var d *leader.Decision
-	t.node.View(func(s *state.State) { d = leader.Decide(s, campaign, previous, &models, time.Now()) })
-	d.Override(options.pins, options.bans)
-	d.Open.Build = t.options.Build
-	d.Open.Architecture = runtime.GOARCH
-
-	evidence, err := t.readEvidence(ctx, d)
+	d, evidence, err := t.decisionInputs(ctx, campaign, previous, options)
 	if err != nil {
 		return nil, err
 	}
@@ -292,21 +279,6 @@ func (t *term) decide(
 		})
 	}
 
-	// Some rounds may have shapes: a numeric bin, say 0 to 10, is then drawn with a slope instead of uniformly. Shapes
-	// come from scores, so only with scores is it worth waiting to learn whether all workers can draw them.
-	mayHaveShapes := d.Budget.Accumulate || d.Query.Objective != "" || d.Query.FollowFailures
-	if mayHaveShapes {
-		scored := evidence != nil && len(evidence.Scores) > 0
-		awaitWorkers := scored && !dryRun
-		d.Budget.WholeBins = t.mustDrawBinsUniformly(ctx, campaign, awaitWorkers)
-	}
-
-	if previous == nil {
-		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) {
-			d.Budget.KroneckerStart = l.FirstKroneckerStart(s, campaign.Campaign)
-		})
-	}
-
 	// The decision uses half of the CPUs, which leaves the others for deliveries.
 	parallel := lists.ParallelFor(max(1, runtime.GOMAXPROCS(0)/2))
 	round, err := d.Arms.DecideEncoded(parallel, d.Space, d.Last, evidence, digest, d.Budget, campaign.Campaign.Seed)
@@ -316,70 +288,6 @@ func (t *term) decide(
 
 	d.SetRound(round)
 	return d.Open, nil
-}
-
-// readEvidence returns the outcomes and scores that a decision is based on, or nil. There are some only if the campaign
-// learns from models, or is tilted (draws some levels more often) by a gate's scores.
-func (t *term) readEvidence(ctx context.Context, d *leader.Decision) (*loop.Evidence, error) {
-	if len(d.Query.Models) == 0 && d.Query.TiltBy == "" {
-		return nil, nil //nolint:nilnil // there is no evidence
-	}
-
-	evidence, sequence, err := t.options.View.Evidence(ctx, d.Query)
-	if err != nil {
-		return nil, err
-	}
-	// Record the sequence at which it was read, which must not be older than the previous round's.
-	if err := d.Read(sequence); err != nil {
-		return nil, err
-	}
-	if err := t.coordinator.inspectSamples(ctx, &d.Query, &evidence); err != nil || evidence.Empty() {
-		return nil, err
-	}
-	if err := t.coordinator.addAttempts(d, &evidence); err != nil {
-		return nil, err
-	}
-	return &evidence, nil
-}
-
-// addAttempts adds to the evidence which samples failed, so that a tilt that accumulates can avoid their scenarios.
-func (c *Coordinator) addAttempts(d *leader.Decision, e *loop.Evidence) error {
-	if !d.Query.Accumulate || !evidence.SignalsOf(e).HasScores() {
-		return nil
-	}
-
-	const maxRounds = 6
-	const samplesPerRound = 1000
-	var names []loop.Name
-	var failed []bool
-	c.node.View(func(s *state.State) { names, failed = s.FirstAttempts(d.Query.Campaign, maxRounds, samplesPerRound) })
-	if !slices.Contains(failed, true) {
-		return nil
-	}
-
-	x := &inspection{c: c, query: &d.Query, space: d.Space}
-	scenarios, err := x.scenarios(names)
-	if err != nil {
-		return err
-	}
-	values := lists.Tabulate(len(names), func(i int) float64 { return evidence.AttemptValue(names[i].Round, failed[i]) })
-	e.Labels = append(e.Labels, x.scoreTable(evidence.FirstAttempts, scenarios, values))
-	return nil
-}
-
-// mustDrawBinsUniformly reports whether some worker of a campaign cannot draw shapes. The answer is provisional
-// while the previous leader's workers may reconnect. awaitWorkers waits for them, so that a failover changes no round.
-func (t *term) mustDrawBinsUniformly(ctx context.Context, campaign *state.Campaign, awaitWorkers bool) bool {
-	for {
-		var wholeBins, provisional bool
-		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) {
-			wholeBins, provisional = l.WholeBins(s, campaign)
-		})
-		if !provisional || !awaitWorkers || ctx.Err() != nil {
-			return wholeBins
-		}
-		wait.Sleep(ctx, pollEvery)
-	}
 }
 
 // countBoosts counts the components of a round that boost a slice with extra training samples.

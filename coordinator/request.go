@@ -20,6 +20,18 @@ func (c *Coordinator) Decide(
 	return t.decide(ctx, campaign, previous, decisionOptions{})
 }
 
+// SimulationInputs returns what a campaign's next round would be decided from if it had the given policy. The evidence
+// is nil if there is none. It includes the generation times, which a [loop.Chain] omits unless the policy uses them.
+func (c *Coordinator) SimulationInputs(
+	ctx context.Context, campaign *state.Campaign, previous *state.Round, policy *loop.Policy,
+) (*leader.Decision, *loop.Evidence, error) {
+	t, err := c.currentTerm()
+	if err != nil {
+		return nil, nil, err
+	}
+	return t.decisionInputs(ctx, campaign, previous, decisionOptions{simulated: policy})
+}
+
 // ProposeRound decides a campaign's next round and submits it for approval (C8).
 func (c *Coordinator) ProposeRound(
 	ctx context.Context, campaign *state.Campaign, previous *state.Round, p leader.Proposal,

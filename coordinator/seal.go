@@ -14,6 +14,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/decide"
 )
 
 // Sealing a model version declares that all its outcomes are posted, so that campaigns may learn from it. The request
@@ -156,8 +157,7 @@ func (c *Coordinator) sealWarnings(ctx context.Context, line string, posted *loo
 		for _, campaign := range s.Campaigns() {
 			spec := campaign.Campaign
 			policy, ok := s.Policy(spec.Policy, campaign.PolicyVersion)
-			adapts := ok && policy.Policy.Strategy != loop.StrategyUniform &&
-				policy.Policy.Strategy != loop.StrategyTarget
+			adapts := ok && decide.UsesEvidence(policy.Policy.Strategy)
 			hasRoundsLeft := campaign.State != state.Closed && campaign.Round < spec.Rounds
 			learnsFromLine := slices.ContainsFunc(spec.LearnFrom, func(l loop.LearnFrom) bool {
 				return l.ModelLine == line

@@ -13,6 +13,7 @@ import (
 
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/loop/evidence"
 )
 
 // This file configures a campaign's gates: the quality checks that accept or reject each generated sample. A gate may
@@ -28,7 +29,7 @@ const DefaultFalseRejections = 0.001
 const AlignmentGate = "alignment"
 
 // LikenessGate names the gate that holds real images for [Campaign.TiltBy].
-const LikenessGate = "likeness"
+const LikenessGate = evidence.Likeness
 
 // CanTilt reports whether gates include the one that the campaign's TiltBy needs, if it needs one. TiltBy is
 // GATE.SCORE, -GATE.SCORE or LikenessGate. It names the gate score by which later rounds are tilted: they draw more of

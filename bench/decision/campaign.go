@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"math"
 	"slices"
+	"time"
 
+	"hone/coordinator/leader"
 	"hone/examples/shapes"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -22,7 +24,7 @@ type arm struct {
 	policy  loop.Policy
 	learner *shapes.Learner
 	// recent is the outcomes of the newest model versions, newest first.
-	recent []*loop.Evidence
+	recent [][]judgedSample
 	// samplers belong to the last three rounds at most, newest first.
 	samplers []*loop.Sampler
 }
@@ -104,23 +106,28 @@ func (a *arm) run(ctx context.Context) (*campaignResult, error) {
 	a.learner = shapes.NewLearner(shapes.LearnerOptions{Seed: a.Seed, Steps: a.Steps, Temper: a.WeightExponent})
 	result := &campaignResult{settings: a.settings}
 
+	planner := leader.NewPlanner(a.campaign(), a.world.space, time.Now())
 	var previous *loop.Round
 	evaluationRows := 0
 	unlearnableSamples := 0
 	for number := 1; number <= a.Rounds || number <= a.MaxRounds; number++ {
+		budget := planner.Next()
+
 		// Extra rounds run only until the worst slice reaches the target.
 		if number > a.Rounds {
 			if _, ok := result.firstAtTarget(); ok {
 				break
 			}
+			budget.Train = a.Samples
 		}
 
-		round, err := loop.Decide(a.world.space, &a.policy, previous, a.evidence(), a.budgetFor(number), a.Seed)
+		round, err := loop.Decide(a.world.space, &a.policy, previous, a.world.evidenceOf(a.recent), budget, a.Seed)
 		if err != nil {
 			return nil, fmt.Errorf("round %d: %w", number, err)
 		}
 
 		previous = &round
+		planner = planner.After(&round, budget)
 		a.logRound(&round)
 
 		var drawn [][]loop.Code
@@ -152,17 +159,15 @@ func (a *arm) run(ctx context.Context) (*campaignResult, error) {
 
 		// The next decision sees the outcomes on the evaluation samples, and on the training samples if those were
 		// tested.
-		evidence := &loop.Evidence{}
-		for _, t := range tested {
-			evidence.Append(outcome(drawn[t.At], loop.SourceMixture, samples[t.At].Weight, t.Judgement))
-		}
-		evaluated, err := a.evaluate(&round, evidence)
+		outcomes, err := a.evaluate(&round)
 		if err != nil {
 			return nil, err
 		}
-
-		a.rememberEvidence(evidence)
-		evaluationRows += evaluated
+		evaluationRows += len(outcomes)
+		for _, t := range tested {
+			outcomes = append(outcomes, judgedSample{drawn[t.At], loop.SourceMixture, samples[t.At].Weight, t.Judgement})
+		}
+		a.recent = lists.Head(slices.Insert(a.recent, 0, outcomes), a.policy.Window)
 
 		// The test set only measures progress. No decision sees it.
 		_, score := a.testSet.Take(a.learner)
@@ -193,24 +198,15 @@ func (a *arm) newPolicy() loop.Policy {
 	return policy
 }
 
-// budgetFor returns the numbers of samples of a round.
-func (a *arm) budgetFor(number int) loop.Budget {
-	budget := loop.Budget{
-		Campaign:   "loop",
-		Number:     number,
-		Train:      a.Samples,
-		Evaluation: evaluationPlan(a.Evaluation),
-		Revision:   loop.LatestRevision,
+// campaign returns the campaign that the settings describe.
+func (a *arm) campaign() *loop.Campaign {
+	return &loop.Campaign{
+		Name:         "loop",
+		Samples:      a.Samples * uint64(a.Rounds),
+		Rounds:       a.Rounds,
+		FirstSamples: a.FirstRoundSamples,
+		Evaluation:   evaluationPlan(a.Evaluation),
 	}
-	if number <= a.Rounds {
-		planned := loop.Campaign{
-			Samples:      a.Samples * uint64(a.Rounds),
-			Rounds:       a.Rounds,
-			FirstSamples: a.FirstRoundSamples,
-		}
-		budget.Train = planned.RoundSamples(number)
-	}
-	return budget
 }
 
 // train trains on a round. Without evaluation samples, it tests the training samples first.
@@ -231,9 +227,8 @@ func evaluationPlan(rows uint64) loop.EvaluationPlan {
 	return loop.EvaluationPlan{Target: rows/2 - probe, Mixture: rows - rows/2, Probe: probe}
 }
 
-// evaluate runs the learner on the round's evaluation samples and adds the outcomes to e, the newest model version's
-// evidence.
-func (a *arm) evaluate(round *loop.Round, e *loop.Evidence) (rows int, err error) {
+// evaluate runs the learner on the round's evaluation samples.
+func (a *arm) evaluate(round *loop.Round) (outcomes []judgedSample, err error) {
 	var images []shapes.Picture
 	var classes []uint8
 	var samples []generatedSample
@@ -243,68 +238,14 @@ func (a *arm) evaluate(round *loop.Round, e *loop.Evidence) (rows int, err error
 		samples = append(samples, s)
 	})
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 
 	for i, judgement := range a.learner.Evaluate(images, classes) {
 		s := &samples[i]
-		e.Append(outcome(s.codes, s.component.Source, s.weight, judgement))
+		outcomes = append(outcomes, judgedSample{s.codes, s.component.Source, s.weight, judgement})
 	}
-	return len(samples), nil
-}
-
-// rememberEvidence adds the newest model version's evidence, and forgets what has left the policy's window.
-func (a *arm) rememberEvidence(e *loop.Evidence) {
-	a.recent = append([]*loop.Evidence{e}, a.recent...)
-	a.recent = a.recent[:min(len(a.recent), a.policy.Window)]
-}
-
-// outcome returns the evidence line for one synthetic sample.
-// Weights and losses are in millionths, and a weight is clamped to be positive and at most a million.
-func outcome(codes []loop.Code, source loop.Source, weight float64, j shapes.Judgement) loop.Line {
-	line := loop.Line{
-		Codes:  codes,
-		Source: source,
-		Origin: loop.Synthetic,
-		Rows:   1,
-		Weight: min(max(1, int64(math.Round(weight*loop.MicroUnits))), 1e6*loop.MicroUnits),
-		Loss:   int64(math.Round(j.Loss * loop.MicroUnits)),
-	}
-	if !j.Correct {
-		line.Failures = 1
-	}
-	return line
-}
-
-// evidence merges the evidence of the newest model versions; it returns nil if there is none yet.
-func (a *arm) evidence() *loop.Evidence {
-	if len(a.recent) == 0 {
-		return nil
-	}
-
-	all := &loop.Evidence{}
-	for age, e := range a.recent {
-		for i := range e.Len() {
-			codes := make([]loop.Code, len(e.Codes))
-			for f := range codes {
-				codes[f] = e.Codes[f][i]
-			}
-
-			all.Append(loop.Line{
-				Codes:    codes,
-				Age:      uint8(age),
-				Source:   e.Source[i],
-				Origin:   e.Origin[i],
-				Weight:   e.Weight[i],
-				Rows:     e.Rows[i],
-				Failures: e.Failures[i],
-				Loss:     e.Loss[i],
-			})
-		}
-	}
-
-	all.Sort()
-	return all
+	return outcomes, nil
 }
 
 // mixtureDistances returns the total variation distance from the round's mixture to each of the two previous ones, or 0
@@ -353,4 +294,15 @@ func (a *arm) logRound(round *loop.Round) {
 	for _, note := range round.Notes {
 		fmt.Fprintf(a.log, "%s seed %d %s round %d: note: %s\n", a.World, a.Seed, a.Strategy, round.Number, note)
 	}
+}
+
+// budgetAfter returns the budget that a server would give the round after previous, which may be nil, if every round
+// had the campaign's samples.
+func budgetAfter(previous *loop.Round, space *loop.Space, c loop.Campaign) loop.Budget {
+	c.Rounds = 1
+	planner := leader.NewPlanner(&c, space, time.Now())
+	if previous != nil {
+		planner = planner.After(previous, planner.Next())
+	}
+	return planner.Next()
 }

@@ -165,12 +165,11 @@ func (c chain) rounds(n int) ([]*loop.Round, error) {
 			policy = restoredPolicy
 		}
 
-		budget := loop.Budget{
-			Campaign:   "chain",
-			Number:     number,
-			Train:      1500,
+		budget := budgetAfter(previous, space, loop.Campaign{
+			Name:       "chain",
+			Samples:    1500,
 			Evaluation: loop.EvaluationPlan{Target: 100, Mixture: 100},
-		}
+		})
 		round, err := loop.Decide(space, &policy, previous, evidence, budget, c.seed)
 		if err != nil {
 			return nil, err

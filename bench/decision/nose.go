@@ -112,6 +112,7 @@ func noseWorld(null bool) (*world, error) {
 		}
 	}
 
+	w.classFactor = "gas"
 	w.draw = n.draw
 	return w, nil
 }

@@ -459,10 +459,8 @@ func (t *table) decideRound(e *loop.Evidence, previous *loop.Round, probes uint6
 
 	// Boost every finding, however small its value.
 	policy.Shares.Smallest = 1e-6
-	budget := loop.Budget{Campaign: "recall", Number: 1, Train: 1 << 20, Evaluation: loop.EvaluationPlan{Probe: probes}}
-	if previous != nil {
-		budget.Number = previous.Number + 1
-	}
+	campaign := loop.Campaign{Name: "recall", Samples: 1 << 20, Evaluation: loop.EvaluationPlan{Probe: probes}}
+	budget := budgetAfter(previous, t.space, campaign)
 	round, err := loop.Decide(t.space, &policy, previous, e, budget, 1)
 	return &round, err
 }

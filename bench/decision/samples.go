@@ -8,6 +8,7 @@ import (
 
 	"hone/bench/measure"
 	"hone/loop"
+	"hone/loop/decide"
 )
 
 // samples compares the sample efficiency of strategies on the same seeds, test sets and numbers of evaluation rows. The
@@ -146,9 +147,6 @@ func (c *comparison) measures() []measure.Measure {
 	return out
 }
 
-// nonAdaptive lists the strategies that use no evidence.
-var nonAdaptive = []string{loop.StrategyUniform, loop.StrategyTarget, loop.StrategyStratified}
-
 func mapCampaigns(campaigns []*campaignResult, f func(*campaignResult) float64) []float64 {
 	out := make([]float64, len(campaigns))
 	for i, c := range campaigns {
@@ -245,7 +243,7 @@ func (c *comparison) trainingSamplesToTarget() measure.Measure {
 // allSamplesToTarget also counts the evaluation rows, if the strategy needs them.
 func (c *comparison) allSamplesToTarget() measure.Measure {
 	return c.samplesToTarget("to-mark-charged", 1.0/5, func(r *campaignResult, p *point) float64 {
-		if slices.Contains(nonAdaptive, r.Strategy) {
+		if !decide.UsesEvidence(r.Strategy) {
 			return float64(p.Samples)
 		}
 		return float64(p.Samples + p.Rows)

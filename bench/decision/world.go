@@ -12,6 +12,8 @@ import (
 type world struct {
 	name  string
 	space *loop.Space
+	// classFactor is the factor whose levels the learner predicts.
+	classFactor string
 	// learnable are the planted slices that the model learns only with extra samples. No number of samples helps in
 	// unlearnable.
 	learnable   []loop.Slice
@@ -61,6 +63,7 @@ func shapesWorld(null bool) (*world, error) {
 	if err != nil {
 		return nil, err
 	}
+	w.classFactor = "shape"
 	w.draw = renderer.Render
 	return w, nil
 }
@@ -173,11 +176,8 @@ func (w *world) testSet(seed uint64) (*shapes.Exam, error) {
 	policy := loop.DefaultPolicy()
 	policy.Name = "exam"
 	policy.Version = 1
-	round, err := loop.Decide(w.space, &policy, nil, nil, loop.Budget{
-		Campaign:   "exam",
-		Number:     1,
-		Evaluation: plan,
-	}, seed+shapes.ExamSeed)
+	budget := budgetAfter(nil, w.space, loop.Campaign{Name: "exam", Evaluation: plan})
+	round, err := loop.Decide(w.space, &policy, nil, nil, budget, seed+shapes.ExamSeed)
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package campaigncmd
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"hone/api"
@@ -10,6 +11,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
 	"hone/loop/roundnote"
 	"hone/server/describe"
 )
@@ -77,9 +79,41 @@ func explain(w io.Writer, r *api.Round) {
 			100*decision.Effective)
 	}
 
+	writeSignals(w, decision)
 	writeBoosts(w, decision)
 	writeOtherComponents(w, decision)
 	writeDetails(w, decision)
+}
+
+// writeSignals names the signals that steered a round, and those for which its notes say why they did not.
+func writeSignals(w io.Writer, d *api.Decision) {
+	samples := map[string]uint64{}
+	for _, component := range d.Components {
+		samples[component.Signal] += component.Quota
+	}
+	var tilting []*decide.Signal
+	if d.Tilt != nil {
+		tilting = lists.Map(d.Tilt.Models, decide.TiltSignal)
+	}
+
+	var steering, obstructed []string
+	for _, signal := range decide.Signals {
+		switch {
+		case slices.Contains(tilting, signal):
+			steering = append(steering, signal.Name+" (the tilt)")
+		case samples[signal.Name] > 0:
+			steering = append(steering, fmt.Sprintf("%s (%s samples)", signal.Name, humanize.Thousands(samples[signal.Name])))
+		case len(signal.ObstaclesAmong(d.CodedNotes)) > 0:
+			obstructed = append(obstructed, signal.Name)
+		}
+	}
+
+	if len(steering) > 0 {
+		cmdutil.Paragraphf(w, "", "Steered by %s.", humanize.List(steering))
+	}
+	if len(obstructed) > 0 {
+		cmdutil.Paragraphf(w, "", "Not steered by %s: the notes say why.", humanize.List(obstructed))
+	}
 }
 
 // writeBoosts prints each boosted slice with its share and reason. A boost is a training component that has a slice.

@@ -15,6 +15,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
+	"hone/coordinator/leader"
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/spec"
@@ -135,15 +136,8 @@ Example:
 					return err
 				}
 
-				// The round's size is arbitrary. Day, counted from 1970, tells which pins and bans have expired.
-				budget := loop.Budget{
-					Campaign:       "check",
-					Number:         1,
-					Train:          10_000,
-					Day:            int(time.Now().Unix() / (24 * 60 * 60)),
-					Revision:       loop.LatestRevision,
-					KeepZeroShares: true,
-				}
+				campaign := loop.Campaign{Name: "check", Samples: 10_000, Rounds: 1} // its size is arbitrary
+				budget := leader.NewPlanner(&campaign, &space, time.Now()).Next()
 
 				// Decide a first round, without a previous round or evidence and with the seed 1, only to see whether
 				// that fails.

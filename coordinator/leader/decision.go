@@ -1,13 +1,11 @@
 package leader
 
 import (
-	"cmp"
 	"fmt"
 	"time"
 
 	"hone/coordinator/state"
 	"hone/loop"
-	"hone/loop/space"
 )
 
 // Decision holds the inputs of a round that is being decided, and the command that opens it.
@@ -24,40 +22,23 @@ type Decision struct {
 	// (C3, C15).
 	Open *state.OpenRound
 
+	planner  Planner
 	unitSize int
 	signOffs []NewSlice
 }
 
 // Decide begins to decide the round after previous; nil for the first.
 func Decide(s *state.State, campaign *state.Campaign, previous *state.Round, models *Models, now time.Time) *Decision {
-	c := campaign.Campaign
-	stored, _ := s.Space(c.Space, campaign.SpaceVersion)
+	planner := PlannerOf(s, campaign, now)
 	d := &Decision{
-		Space:    stored.Space,
-		Arms:     ArmsOf(s, campaign),
-		Budget:   Budget(c, campaign.Round+1, campaign.Domains[loop.Train].Quota),
-		unitSize: c.UnitSize,
-	}
-	d.Budget.Day = Day(now)
-	d.Budget.Revision = s.Revision()
-	d.Budget.Accumulate = s.Accumulates(c.Name)
-	d.Budget.FollowFailures = s.FollowsFailures(c.Name)
-	d.Budget.ProtectLabels = s.ProtectsLabels(c.Name)
-	d.Budget.CodedNotes = s.Version() >= state.CodedNotes
-	d.Budget.KeepZeroShares = s.Version() >= state.KeepingZeroShares
-	if s.Version() >= state.Blocks && space.HasStickyFactor(d.Space) {
-		d.Budget.Block = cmp.Or(c.Block, 1)
-	}
-	if s.Version() >= state.BalancedQuotas {
-		balanceQuotas(&d.Budget, c, d.Space, func(number int) *loop.DecidedRound {
-			round, _ := s.Round(c.Name, number)
-			return round.Decided
-		})
+		Space:    planner.space,
+		Budget:   planner.Next(),
+		planner:  planner,
+		unitSize: campaign.Campaign.UnitSize,
 	}
 
 	d.signOffs = signOffs(s, campaign)
-	d.Query = EvidenceQuery(s, campaign, CoveringPolicy(d.Arms.Stable, d.Arms.Canary), models)
-	d.Query.Scores = true
+	d.SetArms(s, campaign, ArmsOf(s, campaign), models)
 	d.Open = &state.OpenRound{
 		Previous:        campaign.Round,
 		CampaignVersion: campaign.Version,
@@ -69,10 +50,6 @@ func Decide(s *state.State, campaign *state.Campaign, previous *state.Round, mod
 
 	if previous != nil {
 		d.Last = &previous.Decided.Round
-		// A campaign draws as its first round did.
-		if start := previous.Decided.BudgetOf(c).KroneckerStart; start > 0 {
-			d.Budget.KroneckerStart = start + space.TrainingBlocks(d.Last)
-		}
 
 		// The evidence sequence never decreases (C15).
 		d.Open.Sequence = previous.Decided.Sequence
@@ -82,6 +59,24 @@ func Decide(s *state.State, campaign *state.Campaign, previous *state.Round, mod
 		}
 	}
 	return d
+}
+
+// SetArms sets the policies that decide, and the query for the evidence that they need.
+func (d *Decision) SetArms(s *state.State, campaign *state.Campaign, arms loop.Arms, models *Models) {
+	atLeast := d.Query.AtLeast
+	d.Arms = arms
+	d.Query = EvidenceQuery(s, campaign, CoveringPolicy(arms.Stable, arms.Canary), models)
+	d.Query.Scores = true
+	d.Query.AtLeast = max(d.Query.AtLeast, atLeast)
+}
+
+// Advance moves a simulation on to the budget after the given round, with the same workers and sign-offs.
+func (d *Decision) Advance(round *loop.Round) {
+	last := d.Budget
+	d.planner = d.planner.After(round, last)
+	d.Budget = d.planner.Next()
+	d.Budget.WholeBins = last.WholeBins
+	d.Budget.Bans = last.Bans
 }
 
 // Read records the sequence at which the evidence was read, and rejects a stale one (C15).

@@ -59,10 +59,10 @@ func EvidenceQuery(s *state.State, campaign *state.Campaign, policy *loop.Policy
 		FirstRound:   max(1, campaign.Round-policy.Window+1),
 		LastRound:    campaign.Round,
 		Timed:        policy.Value.Cost && policy.Value.Time,
-		Accumulate:   s.Accumulates(c.Name),
+		Accumulate:   s.Rules(c.Name).Accumulate,
 		Objective:    policy.Objective,
 	}
-	if s.FollowsFailures(c.Name) && decide.FollowsFailures(policy) {
+	if s.Rules(c.Name).FollowFailures && decide.FollowsFailures(policy) {
 		q.FollowFailures = true
 		q.QuotaBy = c.QuotaBy
 	}

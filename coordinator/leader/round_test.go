@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"testing"
+	"time"
 
 	"hone/internal/lists"
 	"hone/loop"
@@ -55,23 +56,19 @@ func (q quotaCampaign) counts(t *testing.T) []float64 {
 	}
 
 	counts := make([]float64, len(q.weights))
-	var rounds []*loop.DecidedRound
 	var previous *loop.Round
-	decided := uint64(0)
+	planner := NewPlanner(c, s, time.Time{})
 	for number := 1; number <= c.Rounds; number++ {
-		budget := Budget(c, number, decided)
+		planner.rules.BalanceQuotas = number > q.unbalancedRounds
+		budget := planner.Next()
 		budget.Pins = q.pins
-		if number > q.unbalancedRounds {
-			balanceQuotas(&budget, c, s, func(number int) *loop.DecidedRound { return rounds[number-1] })
-		}
 		round, err := arms.Decide(s, previous, nil, budget, 1)
 		if err != nil {
 			t.Fatal(err)
 		}
 
 		previous = &round
-		rounds = append(rounds, &loop.DecidedRound{Round: round, Budget: &budget})
-		decided += round.Quota(loop.Train)
+		planner = planner.After(&round, budget)
 		for _, part := range round.Components {
 			if number > q.searchRounds {
 				counts[part.By.Level] += float64(part.Quota)
@@ -139,8 +136,7 @@ func TestQuotasAreExactOverAMakeList(t *testing.T) {
 	s := &loop.Space{Name: "s", Factors: []loop.Factor{class}}
 	c := &loop.Campaign{Name: "c", QuotaBy: "class", Rounds: 1, Make: []loop.Request{{Count: 3}, {Count: 3}, {Count: 4}}}
 
-	budget := Budget(c, 1, 0)
-	balanceQuotas(&budget, c, s, nil)
+	budget := NewPlanner(c, s, time.Time{}).Next()
 	round, err := loop.Decide(s, nil, nil, nil, budget, 1)
 	if err != nil {
 		t.Fatal(err)

@@ -161,7 +161,7 @@ func TestSeedsThatAreCreatedOneByOneStayOneExperiment(t *testing.T) {
 }
 
 func TestAFurtherSeedKeepsTheRulesOfItsArmsFirstRound(t *testing.T) {
-	s := atVersion(t, FollowingFailures)
+	s := atVersion(t, RecordingSignals)
 	mustApply[Configured](t, s, planExperiment("a", 2, "hone"))
 	createArms(t, s, 7, "a.control", "a.hone", "b.control", "b.hone")
 	createArms(t, s, 8, "a-seed2.control", "a-seed2.hone")
@@ -169,8 +169,9 @@ func TestAFurtherSeedKeepsTheRulesOfItsArmsFirstRound(t *testing.T) {
 	mustApply[RoundOpened](t, s, openRound(testRound("a.hone", 1, 4), nil, []uint64{4})) // as an earlier release did
 
 	for campaign, want := range map[string]bool{"a-seed2.hone": false, "b.hone": true} {
-		wantEqual(t, campaign+" accumulates", s.Accumulates(campaign), want)
-		wantEqual(t, campaign+" follows failures", s.FollowsFailures(campaign), want)
-		wantEqual(t, campaign+" protects labels", s.ProtectsLabels(campaign), want)
+		wantEqual(t, campaign+" accumulates", s.Rules(campaign).Accumulate, want)
+		wantEqual(t, campaign+" follows failures", s.Rules(campaign).FollowFailures, want)
+		wantEqual(t, campaign+" protects labels", s.Rules(campaign).ProtectLabels, want)
+		wantEqual(t, campaign+" has a later revision", s.Rules(campaign).Revision > loop.MainEffects, want)
 	}
 }

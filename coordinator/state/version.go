@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/decide"
 	"hone/loop/space"
@@ -139,6 +138,8 @@ const (
 	ProtectLabels = 9
 	// OwnSamplers adds exact values in requests and components, and rounds whose scenarios a job submits.
 	OwnSamplers = 10
+	// RecordingSignals adds the revision space.RecordedSignals, and Component.Signal.
+	RecordingSignals = 10
 
 	// LatestVersion is the latest version that this build supports.
 	LatestVersion = 10
@@ -167,61 +168,6 @@ func checkVersion(what string, version byte, known int) error {
 		return &VersionError{what, got, min(known, LatestVersion)}
 	}
 	return nil
-}
-
-// firstRound returns the round whose rules a campaign keeps, so that an upgrade changes neither a running campaign nor
-// the later seeds of an experiment: its own first round, or else that of another seed of its arm.
-func (s *State) firstRound(campaign string) (*loop.DecidedRound, bool) {
-	names := []string{campaign}
-	if m := s.MembershipOf(campaign); m.Experiment != "" {
-		e := s.experiments[m.Experiment]
-		isMember := func(name string) bool { return s.member(e, name) != nil }
-		names = append(names, lists.Filter(e.Arms[e.Arm(m.Arm)].Campaigns, isMember)...)
-	}
-
-	for _, name := range names {
-		if first, ok := s.Round(name, 1); ok {
-			return first.Decided, true
-		}
-	}
-	return nil, false
-}
-
-// Accumulates returns [loop.Budget.Accumulate] for a campaign's next round: whether its tilt (the reweighting of
-// factors) builds on that of earlier rounds.
-func (s *State) Accumulates(campaign string) bool {
-	first, ok := s.firstRound(campaign)
-	if !ok {
-		return s.version >= Accumulating
-	}
-	return first.Budget != nil && first.Budget.Accumulate
-}
-
-// FollowsFailures returns [loop.Budget.FollowFailures] for a campaign's next round.
-func (s *State) FollowsFailures(campaign string) bool {
-	first, ok := s.firstRound(campaign)
-	if !ok {
-		return s.version >= FollowingFailures
-	}
-	return first.Budget != nil && first.Budget.FollowFailures
-}
-
-// ProtectsLabels returns [loop.Budget.ProtectLabels] for a campaign's next round.
-func (s *State) ProtectsLabels(campaign string) bool {
-	first, ok := s.firstRound(campaign)
-	if !ok {
-		return s.version >= ProtectLabels
-	}
-	return first.Budget != nil && first.Budget.ProtectLabels
-}
-
-// Revision returns the latest revision of the decision procedure that all nodes support: 0 for the original one, or
-// loop.MainEffects. It has nothing to do with the revision of a dataset version.
-func (s *State) Revision() int {
-	if s.version < Scoring {
-		return 0
-	}
-	return loop.MainEffects
 }
 
 // requiredVersion returns the oldest encoding version that supports all commands of the entry, so that older nodes can
@@ -550,6 +496,8 @@ func (c *OpenRound) requiredVersion() int {
 	}
 
 	switch {
+	case budget.Revision >= space.RecordedSignals, slices.ContainsFunc(c.Round.Components, hasSignal):
+		return RecordingSignals
 	case budget.FollowFailures, slices.ContainsFunc(c.Round.Components, space.IsForWeakClass):
 		return FollowingFailures
 	case budget.ProtectLabels:
@@ -573,6 +521,8 @@ func (c *OpenRound) requiredVersion() int {
 	}
 	return FirstVersion
 }
+
+func hasSignal(c loop.Component) bool { return c.Signal != "" }
 
 func (c *Publish) requiredVersion() int {
 	switch {

@@ -93,12 +93,12 @@ func TestAnOlderBuildRestoresSnapshotsOnlyUpToItsVersion(t *testing.T) {
 // C25.
 func TestAnUpgradeChangesTheTiltRuleOnlyForCampaignsWithoutARound(t *testing.T) {
 	s := populated(t)
-	wantEqual(t, "a new campaign accumulates before the upgrade", s.Accumulates("new"), false)
+	wantEqual(t, "a new campaign accumulates before the upgrade", s.Rules("new").Accumulate, false)
 
 	s.version = Accumulating
 
-	wantEqual(t, "a new campaign accumulates", s.Accumulates("new"), true)
-	wantEqual(t, "a running campaign accumulates", s.Accumulates("c"), false)
+	wantEqual(t, "a new campaign accumulates", s.Rules("new").Accumulate, true)
+	wantEqual(t, "a running campaign accumulates", s.Rules("c").Accumulate, false)
 }
 
 func readTestdata(t *testing.T, name string) []byte {

@@ -16,6 +16,8 @@ type mixturePart struct {
 	cell   evidence.Cell
 	share  float64
 	reason *space.Reason
+	// signal names the signal that added the part, if any did.
+	signal string
 	// undampedValue is the slice's value before damping.
 	undampedValue float64
 	// objective is the learning objective that produced reason, or nil.

@@ -131,7 +131,7 @@ func (d *decision) explainJoined() {
 		case c.Reason == nil: // the base has no sentence
 		case c.Replay:
 			c.Reason.Sentence = strings.Replace(c.Reason.Sentence, " of the round ", " of its arm ", 1)
-		case len(c.Slice) > 0:
+		case len(c.Slice) > 0 && !hasOwnSentence(c, c.Signal):
 			c.Reason.Sentence = explain(d.space, c)
 			if c.Reason.Pin != nil || c.Reason.Protected > 0 {
 				c.Reason.Sentence += " Pins and protected shares apply within each arm."

@@ -20,7 +20,7 @@ import (
 
 // boostWeakClasses adds the parts of the weak classes, or notes that say why there are none.
 func (d *decision) boostWeakClasses(mixture []mixturePart) ([]mixturePart, error) {
-	if !d.followsFailures() || d.budget.Train == 0 || len(d.evidence.Classes) == 0 {
+	if len(d.evidence.Classes) == 0 {
 		return mixture, nil
 	}
 
@@ -208,7 +208,7 @@ func hasLevelBesides(e *evidence.Evidence, line, factor int) bool {
 // classFactorOf returns the factor by whose levels an objective's results steer, or -1.
 func (d *decision) classFactorOf(objective int) int {
 	results := lists.Find(d.evidence.Classes, func(r *evidence.ClassResults) bool { return int(r.From) == objective })
-	if results == nil || !d.followsFailures() {
+	if results == nil || !d.meets(whenFollowingFailures) {
 		return -1
 	}
 	return d.space.Factor(results.Factor)
@@ -264,11 +264,6 @@ func (d *decision) classReason(results *evidence.ClassResults, class classResult
 	return reason
 }
 
-// WeakClassSentence returns how the sentence of a weak class's component begins. SQL finds the components by it.
-func WeakClassSentence(class string) string {
-	return "The model is weak on class " + class + ", which "
-}
-
 // explainWeakClass returns the sentence of a weak class's component.
 func explainWeakClass(s *space.Space, c *space.Component) string {
 	reason := c.Reason
@@ -284,6 +279,6 @@ func explainWeakClass(s *space.Space, c *space.Component) string {
 			rate, reason.Rows, reason.Lift)
 	}
 
-	return WeakClassSentence(reason.Class) + fmt.Sprintf("%s. So %s gets an extra %s of the round.",
-		result, s.Describe(c.Slice), display.Percent(float64(c.Share)/space.Whole))
+	return fmt.Sprintf("The model is weak on class %s, which %s. So %s gets an extra %s of the round.",
+		reason.Class, result, s.Describe(c.Slice), display.Percent(float64(c.Share)/space.Whole))
 }

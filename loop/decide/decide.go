@@ -184,12 +184,14 @@ type decision struct {
 	base *space.Distribution
 	// protected holds the user's constraints on every mixture: protected slices, pins and bans.
 	protected protection
+	// extending names the signal that is adding parts to the mixture.
+	extending string
 	// cachedObjectives caches the result of the objectives method.
 	cachedObjectives []*learningObjective
 }
 
-// decideMixture decides the training components. The strategy proposes a mixture, step limits the move towards it,
-// coverage and replay parts are added, and the shares become quotas.
+// decideMixture decides the training components. Scores tilt the base, the strategy proposes a mixture, step limits the
+// move towards it, further parts extend it, and the shares become quotas. [Signals] says which signal acts where.
 func (d *decision) decideMixture() error {
 	// Samples are drawn by rejection, so the constraints must accept enough draws of the base.
 	acceptance, err := d.feasibility.Acceptance(d.round.Base)
@@ -225,21 +227,13 @@ func (d *decision) decideMixture() error {
 		return err
 	}
 
-	// A coverage part makes one sample of each of a list of slices, and a replay part repeats the scenarios of
-	// failures. They and the weak classes come after the step, because the trust region does not apply to them.
+	// The trust region applies neither to the coverage part, which makes one sample of each of a list of slices, nor to
+	// the signals that extend the mixture.
 	mixture, err = d.addCoverage(mixture)
 	if err != nil {
 		return err
 	}
-	mixture, err = d.boostWeakClasses(mixture)
-	if err != nil {
-		return err
-	}
-	mixture, err = d.replayFailures(mixture)
-	if err != nil {
-		return err
-	}
-	mixture, err = d.followUnseenFailures(mixture)
+	mixture, err = d.extend(mixture)
 	if err != nil {
 		return err
 	}
@@ -278,11 +272,6 @@ func (d *decision) complete() (space.Round, error) {
 		}
 	}
 	return *d.round, nil
-}
-
-// followsFailures reports whether results by class and outcomes on unseen samples may steer this round.
-func (d *decision) followsFailures() bool {
-	return d.budget.FollowFailures && FollowsFailures(d.policy)
 }
 
 // note adds a note of the given kind to the round.

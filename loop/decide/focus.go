@@ -48,7 +48,7 @@ func SetObjective(p *Policy, objective string) {
 const targetDraws = 2048
 
 // proposeFocus gives all but the base's minimum share to a curriculum that follows the policy's objective.
-func (d *decision) proposeFocus() (proposal, error) {
+func (d *decision) proposeFocus(proposal) (proposal, error) {
 	rows := d.measuredRows(d.policy.Objective)
 	switch {
 	case d.previous == nil && len(rows) == 0: // the first round is expected to have no outcomes, so it needs no note

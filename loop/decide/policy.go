@@ -133,14 +133,18 @@ const (
 	FailuresSlices = "slices"
 )
 
+// searchesSlices reports whether a policy has neither of the settings that replace the slice search.
+func searchesSlices(p *Policy) bool {
+	return p.Objective == "" && p.Curriculum.Schedule != ScheduleEasyToHard
+}
+
 // FollowsFailures reports whether a policy lets results by class and outcomes on unseen samples steer. The campaign must
 // allow it too: see Budget.FollowFailures. p may be nil.
 func FollowsFailures(p *Policy) bool {
 	if p == nil || p.Strategy != StrategyHone {
 		return false
 	}
-	replacesSearch := p.Objective != "" || p.Curriculum.Schedule == ScheduleEasyToHard
-	return !replacesSearch && p.Failures != FailuresSlices
+	return searchesSlices(p) && p.Failures != FailuresSlices
 }
 
 // DefaultPolicy is what an empty policy document means.

@@ -34,7 +34,8 @@ func (d *decision) addTrainingComponents(mixture []mixturePart) {
 	d.allocateTraining(d.round.Components)
 	for i := range mixture {
 		c := &d.round.Components[i]
-		if len(c.Slice) == 0 || isForUnseenFailures(c.Reason) { // not a boost, so nothing to remember or explain
+		d.recordSignal(c, mixture[i].signal)
+		if len(c.Slice) == 0 || hasOwnSentence(c, mixture[i].signal) { // not a boost, so nothing to remember or explain
 			continue
 		}
 		d.recordSamples(&mixture[i], c.Quota)
@@ -353,6 +354,7 @@ func (d *decision) addEvaluationComponents() {
 		for _, c := range parts {
 			if c.Quota > 0 {
 				c.Reason = nil
+				c.Signal = ""
 				c.Source = space.SourceMixture
 				add(c)
 			}

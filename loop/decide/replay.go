@@ -38,11 +38,6 @@ type failure struct {
 // sample copies levels from one example and draws its other factors from the base. The part is funded by the
 // portion of Shares.Boosted that boosts do not use. The trust region does not apply.
 func (d *decision) replayFailures(mixture []mixturePart) ([]mixturePart, error) {
-	// Revisions of the decision procedure before RealExamples had no replay, and their rounds must stay reproducible.
-	if d.budget.Revision < space.RealExamples || d.policy.Strategy != StrategyHone || d.budget.Train == 0 {
-		return mixture, nil
-	}
-
 	failures, count := d.replayable(mixture)
 	if count < minReplayFailures {
 		return mixture, nil
@@ -72,36 +67,6 @@ func (d *decision) replayFailures(mixture []mixturePart) ([]mixturePart, error) 
 	return d.takeFromBase(mixture, []mixturePart{part}), nil
 }
 
-// unusedShare returns what a mixture leaves of Shares.Boosted, but no more than the base (part 0) has above its minimum.
-// The curriculum schedule scales it like a boost.
-func (d *decision) unusedShare(mixture []mixturePart) float64 {
-	pinned, protectedDeficit := d.protected.reservedShares()
-	free := d.policy.Shares.Boosted * (1 - pinned - protectedDeficit)
-	for i := 1; i < len(mixture); i++ {
-		if mixture[i].replay || !d.protected.hasFixedShare(&mixture[i]) {
-			free -= mixture[i].share
-		}
-	}
-	return min(free, mixture[0].share-d.policy.Shares.Base) * d.scheduleFraction()
-}
-
-// takeFromBase adds parts to a mixture, at the expense of the base.
-func (d *decision) takeFromBase(mixture, added []mixturePart) []mixturePart {
-	out := slices.Clone(mixture)
-	out[0].share -= lists.Sum(shares(added))
-	withSlice := lists.Filter(added, func(part mixturePart) bool { return !part.replay })
-	replay := lists.Filter(added, func(part mixturePart) bool { return part.replay })
-
-	// Insert the new parts before the coverage part, if there is one, which must stay last: see allocateTraining.
-	end := len(out)
-	if len(out[end-1].rows) > 0 && !out[end-1].replay {
-		end--
-	}
-	others := d.protected.addMissingParts(d, slices.Concat(out[:end], withSlice))
-	out = slices.Concat(others, replay, out[end:])
-	return d.protected.enforceInPlace(out)
-}
-
 // replayable lists and counts the failures that have at least one known level. It excludes those in slices
 // that the round already handles. count is a sum of severities, so a graded failure may count as less than one.
 func (d *decision) replayable(mixture []mixturePart) (failures []failure, count float64) {
@@ -128,31 +93,6 @@ func (d *decision) replayable(mixture []mixturePart) (failures []failure, count 
 	}
 
 	return failures, count
-}
-
-// handledSlices lists the slices that the round already handles: banned, boosted or pinned, damped, or not
-// reproduced by the generator (the twin test).
-func (d *decision) handledSlices(mixture []mixturePart) []space.Slice {
-	handled := slices.Clone(d.protected.bans)
-	for i := range mixture {
-		if slice := mixture[i].cell.Slice; len(slice) > 0 && !isForWeakClass(mixture[i]) {
-			handled = append(handled, slice)
-		}
-	}
-
-	for _, remembered := range d.round.Memory.Slices {
-		if remembered.Damping < 1 {
-			handled = append(handled, remembered.Slice)
-		}
-	}
-
-	for _, twin := range d.round.Twins {
-		if twin.Verdict == space.TwinNotReproduced {
-			handled = append(handled, twin.Slice)
-		}
-	}
-
-	return handled
 }
 
 // replayRows draws n failures by systematic sampling, and returns the slices of those

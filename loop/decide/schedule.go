@@ -32,29 +32,39 @@ func (d *decision) scheduleFraction() float64 {
 	}
 }
 
-// applySchedule scales boosts by scheduleFraction, and adds the policy's curriculum over the rest of the mixture.
-func (d *decision) applySchedule(objectives []*learningObjective, boosts []mixturePart) proposal {
-	settings := &d.policy.Curriculum
+// applySchedule scales boosts by scheduleFraction, and drops those that become too small.
+func (d *decision) applySchedule(boosts []mixturePart) (kept []mixturePart) {
 	fraction := d.scheduleFraction()
-	desired := proposal{}
-	rest := 1.0
 	for _, boost := range boosts {
 		boost.share *= fraction
 		if boost.share >= d.policy.Shares.Smallest {
-			desired.boosts = append(desired.boosts, boost)
-			rest -= boost.share
+			kept = append(kept, boost)
 		}
 	}
 
 	if fraction < 1 {
-		d.note(roundnote.ScheduleProgress, settings.Schedule, display.Percent(fraction))
+		d.note(roundnote.ScheduleProgress, d.policy.Curriculum.Schedule, display.Percent(fraction))
+	}
+	return kept
+}
+
+// proposeCurriculum adds the policy's curriculum: a part that draws from the tilted base.
+func (d *decision) proposeCurriculum(desired proposal) (proposal, error) {
+	settings := &d.policy.Curriculum
+	if settings.Schedule == ScheduleEasyToHard {
+		return d.proposeEasyToHard()
+	}
+	objectives := lists.Filter(d.objectives(), d.hasMinimumRows)
+	if len(objectives) == 0 {
+		return desired, nil
 	}
 
-	// The curriculum is a part that draws from the tilted base. It gets a fraction of what the boosts leave.
-	desired.curriculum = settings.Share * fraction * rest
-	if desired.curriculum == 0 {
-		return desired
+	// It gets a fraction of what the boosts leave.
+	rest := 1.0
+	for _, boost := range desired.boosts {
+		rest -= boost.share
 	}
+	desired.curriculum = settings.Share * d.scheduleFraction() * rest
 
 	// The curriculum's tilt is the mean of the objectives' tilts, weighted by their importance.
 	desired.tilt = space.PerLevel[float64](d.space)
@@ -66,7 +76,7 @@ func (d *decision) applySchedule(objectives []*learningObjective, boosts []mixtu
 			}
 		}
 	}
-	return desired
+	return desired, nil
 }
 
 // An easy-to-hard order passes a level once the newest model has succeeded on passRate of at least passRows examples.

@@ -3,9 +3,7 @@ package decide
 import (
 	"slices"
 
-	"hone/internal/lists"
 	"hone/loop/evidence"
-	"hone/loop/sample"
 	"hone/loop/space"
 	"hone/loop/statistics"
 )
@@ -86,37 +84,6 @@ func (r *rankedScores) term(s *space.Space, f, within, stride int) statistics.Te
 		t.Cell = append(t.Cell, cell)
 	}
 	return t
-}
-
-// numShuffles is the number of permutations in the test: pure noise passes in 1 round out of 100.
-const numShuffles = 99
-
-// significant runs the permutation test. It reports whether the terms predict the ranks better than they
-// predict every shuffle. Ranks are shuffled within their blocks.
-func (r *rankedScores) significant(terms []statistics.Term, seed uint64) bool {
-	predictive := func(ranks []float64) float64 {
-		return lists.SumOf(terms, func(t statistics.Term) float64 { return t.Predictive(ranks) })
-	}
-	observed := predictive(r.ranks)
-	shuffled := slices.Clone(r.ranks)
-	for range numShuffles {
-		// A Fisher-Yates shuffle of each block.
-		start := 0
-		for _, end := range r.ends {
-			for i := start + 1; i < end; i++ {
-				seed++
-				j := start + int(sample.Mix64(seed)%uint64(i-start+1))
-				shuffled[i], shuffled[j] = shuffled[j], shuffled[i]
-			}
-			start = end
-		}
-
-		if predictive(shuffled) >= observed {
-			return false
-		}
-	}
-
-	return true
 }
 
 // chooseStratifier chooses the stratifying factor of a campaign without quota_by; -1 if there

@@ -28,6 +28,8 @@ type proposal struct {
 	boosts     []mixturePart
 	// reason explains the curriculum; it may be nil.
 	reason *space.Reason
+	// signal names the signal that added the curriculum, if any did.
+	signal string
 }
 
 // The strategies. Uniform, target and stratified ignore evidence. Failure, doremi and odm use the failure
@@ -52,6 +54,19 @@ var strategies = map[string]strategy{
 	StrategyDoReMi:       doremiStrategy{},
 	StrategyODM:          odmStrategy{},
 	StrategyHone:         honeStrategy{},
+}
+
+// ignoresEvidence is embedded in the strategies that draw the same mixture whatever the scores and outcomes are.
+type ignoresEvidence struct{}
+
+func (ignoresEvidence) isFixed() {}
+
+// UsesEvidence reports whether scores or outcomes can change the rounds of a strategy. It is false for the rounds that
+// follow a list instead of a policy.
+func UsesEvidence(name string) bool {
+	s, ok := strategies[name]
+	_, isFixed := s.(interface{ isFixed() })
+	return ok && !isFixed
 }
 
 // Strategies returns the valid strategy names, sorted.

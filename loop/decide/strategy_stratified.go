@@ -10,7 +10,7 @@ import (
 // and equal allocation over strata (Cochran, Sampling Techniques, chapter 5). Each component follows a
 // low-discrepancy sequence in every factor, so both halves are balanced down to single samples. If the
 // policy's base share is above one half, the deployment part gets that share.
-type stratifiedStrategy struct{}
+type stratifiedStrategy struct{ ignoresEvidence }
 
 func (stratifiedStrategy) floor(*Policy) float64 { return 0 }
 

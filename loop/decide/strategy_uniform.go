@@ -1,7 +1,7 @@
 package decide
 
 // uniformStrategy ignores evidence and draws all levels of a factor equally often.
-type uniformStrategy struct{}
+type uniformStrategy struct{ ignoresEvidence }
 
 func (uniformStrategy) floor(*Policy) float64 { return 1 }
 

@@ -97,7 +97,12 @@ func (d *decision) proposalParts(desired proposal) (parts []mixturePart, curricu
 
 	parts = []mixturePart{{over: space.OverBase, share: 1}}
 	if curriculum != nil {
-		parts = append(parts, mixturePart{over: space.OverCurriculum, share: curriculumShare, reason: desired.reason})
+		parts = append(parts, mixturePart{
+			over:   space.OverCurriculum,
+			share:  curriculumShare,
+			reason: desired.reason,
+			signal: desired.signal,
+		})
 	}
 
 	for _, b := range desired.boosts {
@@ -251,10 +256,9 @@ func (d *decision) union(
 	for i := range d.previous.Components {
 		c := &d.previous.Components[i]
 
-		// Replay and coverage parts are outside the trust region, so they get no part here. Each share goes back to
-		// where it came from: replay's to the base, and coverage's to all parts, by the renormalisation below.
-		// The parts for weak classes and unseen samples are treated like the replay.
-		if c.Domain == sample.Train && (c.Replay || space.IsForWeakClass(*c) || isForUnseenFailures(c.Reason)) {
+		// Extensions and the coverage part are outside the trust region, so they get no part here. Each share goes back
+		// to where it came from: an extension's to the base, and coverage's to all parts, by the renormalisation below.
+		if isExtension(SignalOf(d.previous, c)) {
 			from.shares[0] += float64(c.Share) / space.Whole
 			continue
 		}
@@ -285,7 +289,7 @@ func (d *decision) union(
 			return b.over == c.Over && b.cell.Slice.Equal(c.Slice)
 		})
 		if at < 0 {
-			part := mixturePart{over: c.Over, cell: evidence.Cell{Slice: c.Slice}}
+			part := mixturePart{over: c.Over, cell: evidence.Cell{Slice: c.Slice}, signal: c.Signal}
 			if c.Over == space.OverBase {
 				part.reason, err = d.fadingReason(c)
 				if err != nil {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 
 	"hone/internal/lists"
 	"hone/loop/evidence"
@@ -20,7 +19,7 @@ import (
 // have one, a few slices approximate it.
 
 const (
-	// unseenSentence is the reason of those parts. Later rounds recognise them by it, and so does SQL.
+	// unseenSentence begins the reason of those parts. In earlier revisions, SignalOf recognises them by it.
 	unseenSentence = "Drawn where the model fails on unseen samples"
 	// maxFocusedLevels bounds the levels of quota_by under a focus, because each takes thousands of draws to normalise.
 	maxFocusedLevels = 128
@@ -28,16 +27,9 @@ const (
 	maxUnseenSlices = 4
 )
 
-func isForUnseenFailures(reason *space.Reason) bool {
-	return reason != nil && strings.HasPrefix(reason.Sentence, unseenSentence)
-}
-
 // followUnseenFailures gives what the other parts leave of Shares.Boosted to the scenarios that are likely to fail. The
 // trust region does not apply.
 func (d *decision) followUnseenFailures(mixture []mixturePart) ([]mixturePart, error) {
-	if !d.followsFailures() || d.budget.Train == 0 {
-		return mixture, nil
-	}
 	rows := d.measuredRows(evidence.UnseenFailures)
 	steered, tested := d.unseenFactors()
 	if len(rows) == 0 || len(tested) == 0 {

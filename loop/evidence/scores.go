@@ -83,6 +83,9 @@ const (
 	MeasuredColumns = 4
 )
 
+// Likeness is the source of the scores that compare samples with real images.
+const Likeness = "likeness"
+
 // UnseenFailures stands in for the objective if the table holds outcomes on unseen samples. The first column is then 1
 // for a failure and otherwise 0, or the mean of those over a block.
 const UnseenFailures = "unseen failures"

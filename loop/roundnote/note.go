@@ -39,6 +39,9 @@ func (k *Kind) With(args ...any) Note {
 	return note
 }
 
+// IsOneOf reports whether a note has one of the wanted kinds.
+func IsOneOf(note Note, wanted []*Kind) bool { return slices.Contains(wanted, kinds[note.Code]) }
+
 // Sentence returns the sentence that a round stores for a note, or "" if this build does not know the note's kind.
 func Sentence(note Note) string {
 	kind := kinds[note.Code]

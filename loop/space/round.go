@@ -50,6 +50,8 @@ type Component struct {
 	Source Source `json:"source,omitempty"`
 	// Canary marks a component of the canary arm: see Round.Canary.
 	Canary bool `json:"canary,omitempty"`
+	// Signal names the signal that caused a training component, if any did. Rounds of earlier revisions lack it.
+	Signal string `json:"signal,omitempty"`
 	// Reason explains why the component exists. It is nil for the base.
 	Reason *Reason `json:"reason,omitempty"`
 }

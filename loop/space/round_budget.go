@@ -41,7 +41,7 @@ type Budget struct {
 	// The remaining fields select the decision procedure.
 
 	// Revision selects the decision procedure, so that a stored round replays as it was
-	// decided. New rounds should use LatestRevision.
+	// decided.
 	Revision int `json:"revision,omitempty"`
 	// Accumulate selects the tilt that adds each round's step to the previous round's odds, instead of fitting them
 	// afresh. All rounds of a campaign should have the same value.
@@ -83,7 +83,11 @@ const (
 	//   - A failing slice of grouped rows is not split by a factor that varies within groups.
 	//   - Explanations write a run of numeric bins as an interval.
 	//   - Explanations state shares of the whole round, even if a policy on trial (a canary) decides part of it.
-	MainEffects    = 2
+	MainEffects = 2
+	// RecordedSignals sets Component.Signal. A server decides new campaigns with it.
+	RecordedSignals = 3
+	// LatestRevision is the revision for programs that call Decide themselves. Its value is part of the public API, so
+	// that their rounds do not change.
 	LatestRevision = MainEffects
 )
 

@@ -1,7 +1,6 @@
 package experiments
 
 import (
-	"cmp"
 	"context"
 	"embed"
 	"fmt"
@@ -16,7 +15,7 @@ import (
 	"hone/internal/sqlfile"
 	"hone/loop"
 	"hone/loop/arms"
-	"hone/loop/space"
+	"hone/loop/decide"
 	"hone/server/comparison"
 )
 
@@ -28,45 +27,14 @@ var (
 	queries  = sqlfile.MustParse(sqlFiles)
 )
 
-// signal is something that can change what a round generates.
-type signal struct {
-	code string // as in [api.Steering]
-	// subject begins its sentence.
-	subject string
-	// reads selects the evaluation sets that it takes outcomes from. It is nil if the signal needs none.
-	reads setFilter
-}
-
-// setFilter selects evaluation sets by whether a campaign has generated them.
-type setFilter func(isGenerated bool) bool
-
-func anySet(bool) bool                   { return true }
-func realSet(isGenerated bool) bool      { return !isGenerated }
-func generatedSet(isGenerated bool) bool { return isGenerated }
-
-var (
-	photographs      = &signal{"photographs", "The photographs", nil}
-	gateScores       = &signal{"gate_scores", "The scores of the gate in tilt_by", nil}
-	sampleScores     = &signal{"sample_scores", "The model's sample scores", nil}
-	weakClasses      = &signal{"weak_classes", "The weak classes", anySet}
-	failingSlices    = &signal{"failing_slices", "The failing slices", anySet}
-	replayedFailures = &signal{"replayed_failures", "The failures on real examples", realSet}
-	unseenFailures   = &signal{"unseen_failures", "The failures on unseen samples", generatedSet}
-	objective        = &signal{"objective", "The rewards or losses", generatedSet}
-	curriculum       = &signal{"curriculum", "The policy's curriculum", nil}
-
-	signals = []*signal{
-		photographs, gateScores, sampleScores, weakClasses, failingSlices, replayedFailures, unseenFailures, objective,
-		curriculum,
-	}
-)
-
 // history is one seed's campaign with its decisions.
 type history struct {
 	campaign loop.Campaign
 	rounds   []*loop.Round
 	// isUntilted says that its policy has a tilt_strength of 0.
 	isUntilted bool
+	// disabled has the signals that would apply to its last round under the default policy, but not under its own.
+	disabled []*decide.Signal
 }
 
 func readHistory(s *state.State, campaign string) (h history) {
@@ -77,65 +45,20 @@ func readHistory(s *state.State, campaign string) (h history) {
 
 	h.campaign = *c.Campaign
 	h.rounds = lists.Map(s.Rounds(campaign), func(r state.Round) *loop.Round { return &r.Decided.Round })
-	if policy, ok := s.Policy(c.Campaign.Policy, c.PolicyVersion); ok && policy.Policy.TiltStrength != nil {
-		h.isUntilted = *policy.Policy.TiltStrength == 0
+	stored, hasPolicy := s.Policy(c.Campaign.Policy, c.PolicyVersion)
+	last, hasRound := s.Round(campaign, c.Round)
+	if !hasPolicy || !hasRound {
+		return h
 	}
+
+	policy := stored.Policy
+	defaults := loop.DefaultPolicy()
+	budget := last.Decided.BudgetOf(c.Campaign)
+	h.isUntilted = policy.TiltStrength != nil && *policy.TiltStrength == 0
+	h.disabled = lists.Filter(decide.Signals, func(signal *decide.Signal) bool {
+		return signal.When.Holds(&defaults, &budget) && !signal.When.Holds(policy, &budget)
+	})
 	return h
-}
-
-// signalsOf returns the signals that steered a round.
-func (h *history) signalsOf(round *loop.Round) (found []*signal) {
-	if round.Tilt != nil {
-		for _, source := range round.Tilt.Models {
-			found = lists.AppendUnique(found, h.tiltSignal(source))
-		}
-	}
-
-	for _, c := range round.Components {
-		if s := componentSignal(round, &c); s != nil && c.Domain == loop.Train && c.Quota > 0 {
-			found = lists.AppendUnique(found, s)
-		}
-	}
-	return found
-}
-
-// tiltSignal returns the signal behind a source of a tilt's scores: LINE@VERSION, or the campaign's tilt_by.
-func (h *history) tiltSignal(source string) *signal {
-	switch {
-	case strings.Contains(source, "@"):
-		return sampleScores
-	case h.campaign.TiltBy == loop.LikenessGate:
-		return photographs
-	}
-	return gateScores
-}
-
-// componentSignal returns the signal for which a component exists, or nil for the base and for what the user asked for.
-func componentSignal(round *loop.Round, c *loop.Component) *signal {
-	reason := cmp.Or(c.Reason, &loop.Reason{})
-	isRequested := reason.Asked || reason.Pin != nil || (reason.Protected > 0 && reason.Value == 0)
-	switch {
-	case isFixed(round.Strategy):
-		return nil
-	case c.Replay:
-		return replayedFailures
-	case space.IsForWeakClass(*c):
-		return weakClasses
-	case strings.HasPrefix(reason.Sentence, "Drawn where the model fails on unseen samples"): // stored, so fixed (I4)
-		return unseenFailures
-	case c.Over == space.OverCurriculum && round.Focus != nil:
-		return objective
-	case c.Over == space.OverCurriculum:
-		return curriculum
-	case len(c.Slice) > 0 && c.Reason != nil && !isRequested:
-		return failingSlices
-	}
-	return nil
-}
-
-// isFixed reports whether a strategy ignores scores and outcomes.
-func isFixed(strategy string) bool {
-	return slices.Contains([]string{loop.StrategyUniform, loop.StrategyTarget, loop.StrategyStratified}, strategy)
 }
 
 // evaluationSet is a row of the query evaluation_sets.
@@ -167,12 +90,12 @@ func (e *subject) explainSteering(ctx context.Context, verdict *api.Verdict, his
 	verdict.Steering = describeSteering(histories, learned)
 
 	isUnsteered := func(h history) bool {
-		isSteered := func(round *loop.Round) bool { return len(h.signalsOf(round)) > 0 }
+		isSteered := func(round *loop.Round) bool { return len(decide.SignalsOf(round)) > 0 }
 		if len(h.rounds) == 0 || slices.ContainsFunc(h.rounds, isSteered) {
 			return false
 		}
 		// A further arm with a fixed strategy is unsteered on purpose, and is compared for something else.
-		return verdict.Arm == arms.Hone || !isFixed(h.rounds[0].Strategy)
+		return verdict.Arm == arms.Hone || decide.UsesEvidence(h.rounds[0].Strategy)
 	}
 	first := slices.IndexFunc(histories, isUnsteered)
 	if first < 0 {
@@ -194,11 +117,11 @@ func (e *subject) explainSteering(ctx context.Context, verdict *api.Verdict, his
 
 // describeSteering describes each signal that steered any seed. learned has the sets that the first seed learns from.
 func describeSteering(histories []history, learned []string) (all []api.Steering) {
-	for _, s := range signals {
+	for _, s := range decide.Signals {
 		seedsByRound := map[int]int{}
 		for _, h := range histories {
 			for _, round := range h.rounds {
-				if slices.Contains(h.signalsOf(round), s) {
+				if slices.Contains(decide.SignalsOf(round), s) {
 					seedsByRound[round.Number]++
 				}
 			}
@@ -207,26 +130,29 @@ func describeSteering(histories []history, learned []string) (all []api.Steering
 			continue
 		}
 
-		sets := s.setsAmong(learned, histories[0].campaign.Name)
+		sets := setsReadBy(s, learned, histories[0].campaign.Name)
 		all = append(all, api.Steering{
-			Signal:   s.code,
+			Signal:   s.Name,
 			Rounds:   lists.SortedKeys(seedsByRound),
 			EvalSets: sets,
 			Sentence: fmt.Sprintf("%s%s steered %s.",
-				s.subject, humanize.Optional(" in %s", describeSets(sets)), describeRounds(seedsByRound, len(histories))),
+				s.Subject, humanize.Optional(" in %s", describeSets(sets)), describeRounds(seedsByRound, len(histories))),
 		})
 	}
 	return all
 }
 
-// setsAmong returns those of the sets that a campaign learns from which the signal reads.
-func (s *signal) setsAmong(learned []string, campaign string) []string {
-	if s.reads == nil {
+// setsReadBy returns those of the sets that a campaign learns from which the signal reads.
+func setsReadBy(s *decide.Signal, learned []string, campaign string) []string {
+	if s.Reads == 0 {
 		return nil
 	}
 
 	sets := lists.Filter(learned, func(set string) bool {
-		return s.reads(set == campaign || loop.EvaluatedCampaign(set) != "")
+		if set == campaign || loop.EvaluatedCampaign(set) != "" {
+			return s.Reads&decide.GeneratedSets != 0
+		}
+		return s.Reads&decide.RealSets != 0
 	})
 	if len(sets) == 0 { // a job may post generated samples under any name
 		return learned

@@ -7,6 +7,7 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
 	"hone/loop/roundnote"
 	"hone/loop/space"
 )
@@ -54,6 +55,9 @@ func TestAnUnsteeredCampaignIsToldWhatToChange(t *testing.T) {
 	noted := historyOf(loop.Component{}, loop.Component{})
 	noted.rounds[1].CodedNotes = []roundnote.Note{roundnote.ClassesUnmatched.With(4, "part")}
 
+	restricted := twoRounds
+	restricted.disabled = []*decide.Signal{decide.SignalNamed(decide.SignalWeakClasses)}
+
 	for want, c := range map[string]struct {
 		history history
 		results earlierResults
@@ -66,6 +70,7 @@ func TestAnUnsteeredCampaignIsToldWhatToChange(t *testing.T) {
 		"by class or by example":   {twoRounds, earlierResults{Outcomes: 1, OnlyWholeSet: true}},
 		"label or its scenario":    {twoRounds, earlierResults{Outcomes: 9}},
 		"harder examples":          {twoRounds, earlierResults{Outcomes: 9, IsDescribed: true, AllCorrect: true}},
+		"turns off weak_classes":   {restricted, earlierResults{Outcomes: 9, IsDescribed: true}},
 		"class factor in quota_by": {noted, earlierResults{Outcomes: 9, IsDescribed: true}},
 	} {
 		if got := c.history.whyUnsteered(&c.results); !strings.Contains(got, want) {

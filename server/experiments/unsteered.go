@@ -8,9 +8,11 @@ import (
 
 	"hone/api"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
 	"hone/loop/aggregate"
+	"hone/loop/decide"
 	"hone/loop/roundnote"
 	"hone/server/comparison"
 )
@@ -48,18 +50,11 @@ func (e *subject) readEarlierResults(ctx context.Context, run *api.PairedRun) (e
 	return results, err
 }
 
-// obstacleCodes are those of the notes in which a round says why outcomes did not steer it, and what to change.
-var obstacleCodes = []string{
-	"classes_unmatched", "classes_fixed", "classes_alike", "classes_rarely_fail", "classes_without_metric",
-	"unseen_rarely_fail", "unseen_unrelated", "unseen_stalled", "unseen_without_share",
-	"no_objective_values", "objectives_unsupported", "equal_rewards", "equal_losses",
-}
-
 // whyUnsteered returns a reason and a remedy for each signal that the campaign had. The text continues a sentence.
 func (h *history) whyUnsteered(results *earlierResults) string {
 	last := h.rounds[len(h.rounds)-1]
 	switch {
-	case isFixed(last.Strategy):
+	case !decide.UsesEvidence(last.Strategy):
 		return "the strategy " + last.Strategy + " ignores scores and outcomes. Use a policy with the strategy hone."
 	case last.Number == 1:
 		return "steering begins with the second round. Set rounds in the campaign to 2 or more."
@@ -68,6 +63,10 @@ func (h *history) whyUnsteered(results *earlierResults) string {
 	reasons := []string{h.whyUntilted(results), results.whyIneffective(last)}
 	reasons = slices.DeleteFunc(reasons, func(reason string) bool { return reason == "" })
 	if len(reasons) > 0 {
+		if len(h.disabled) > 0 {
+			names := lists.Map(h.disabled, func(s *decide.Signal) string { return s.Name })
+			reasons = append(reasons, "its policy turns off "+humanize.List(names)+" (docs/policies.md).")
+		}
 		details := fmt.Sprintf(" For details: hone round explain %s %d.", h.campaign.Name, last.Number)
 		return strings.Join(reasons, " Also, ") + details
 	}
@@ -90,22 +89,19 @@ func (h *history) whyUntilted(results *earlierResults) string {
 		return ""
 	case h.isUntilted:
 		return "its policy has a tilt_strength of 0. Raise that to follow the scores or photographs."
-	case h.campaign.TiltBy == loop.LikenessGate:
-		return "no level of a factor brought the samples clearly closer to the photographs. " +
-			"Generate more samples, or let the generator vary something new."
-	case results.Scores > 0 && !results.ScoresDiffer:
+	case h.campaign.TiltBy != "":
+		return decide.TiltSignal(h.campaign.TiltBy).Ineffective
+	case !results.ScoresDiffer:
 		return "all sample scores were equal. Give the more useful samples higher scores."
 	}
-	return "the sample scores did not lead to a tilt. Score more samples, or add the factors that the scores depend on."
+	return decide.SignalNamed(decide.SignalSampleScores).Ineffective
 }
 
 // whyIneffective explains why outcomes did not steer a round. It returns "" if there were none, and none were expected.
 func (r *earlierResults) whyIneffective(round *loop.Round) string {
 	var notes []string
-	for _, note := range round.CodedNotes {
-		if slices.Contains(obstacleCodes, note.Code) {
-			notes = append(notes, roundnote.Sentence(note))
-		}
+	for _, signal := range decide.Signals {
+		notes = append(notes, lists.Map(signal.ObstaclesAmong(round.CodedNotes), roundnote.Sentence)...)
 	}
 
 	outcomes := "the outcomes" + humanize.Optional(" on %s", describeSets(r.learnedSets))

@@ -4,7 +4,7 @@ import "hone/tests/long"
 
 func init() {
 	long.Tests(
-		"Linearizable", "PlantedStaleReadsAreDetected", "Plants",
+		"ASimulationPredictsTheNextRound", "Linearizable", "PlantedStaleReadsAreDetected", "Plants",
 	)
 	long.OnlyExhaustive("PlantedStaleReadsAreDetected", "Plants")
 }

@@ -9,7 +9,6 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/loop/decide"
 )
 
 // weakClassRounds is the number of a campaign's latest rounds in the table of weak classes.
@@ -43,7 +42,7 @@ type weakRound struct {
 
 // MadeForWeakClass returns the SQL condition for the samples that a campaign made because a class was weak.
 func MadeForWeakClass(campaign, class string) string {
-	return queries.Text("made_for_weak_class", campaign, decide.WeakClassSentence(class))
+	return queries.Text("made_for_weak_class", campaign, class)
 }
 
 // weakClasses returns nil if no class got extra samples.

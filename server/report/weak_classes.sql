@@ -10,11 +10,11 @@ FROM (SELECT NULL AS "$factor"), LATERAL (
 	GROUP BY round
 ) AS shares
 
--- name: made_for_weak_class(campaign, sentence)
--- The condition that a sample's component has a sentence with this beginning.
+-- name: made_for_weak_class(campaign, class)
+-- The condition that a sample's component exists because the model is weak on this class.
 -- within: FROM s.samples WHERE {}
 split = 'train' AND (round, component) IN (
 	SELECT (round, component)
 	FROM main.components
-	WHERE campaign = $campaign AND split = 'train' AND starts_with(sentence, $sentence)
+	WHERE campaign = $campaign AND split = 'train' AND weak_class = $class
 )

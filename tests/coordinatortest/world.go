@@ -35,6 +35,8 @@ type World struct {
 	Log strings.Builder
 	// Problems says, for each part of the node, why it fails, or "".
 	Problems map[string]string
+	// DrawsTilts and DrawsShapes are the capabilities of the workers that join.
+	DrawsTilts, DrawsShapes bool
 
 	// Outside is the node's environment. Start sets its WrapProposal hook to apply Lose.
 	Outside replica.Hooks
@@ -300,6 +302,8 @@ func (w *World) Join(name string, holds ...loop.Unit) string {
 			Usage:      true,
 			Kronecker:  true,
 			Blocks:     true,
+			Shapes:     w.DrawsShapes,
+			Tilts:      w.DrawsTilts,
 			Generators: []loop.Generator{Shapes},
 			Holds:      holds,
 		}, Into(leased))

@@ -106,10 +106,8 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 
 	// Dry-run the first round, which has no previous round and no evidence. If it cannot be decided, the campaign would
 	// silently never start.
-	firstRoundSizes := leader.Budget(&campaign, 1, 0)
-	firstRoundSizes.Day = leader.Day(time.Now())
-	firstRoundSizes.KeepZeroShares = true
-	if _, err := policy.arms.Decide(space, nil, nil, firstRoundSizes, campaign.Seed); err != nil {
+	firstBudget := leader.NewPlanner(&campaign, space, time.Now()).Next()
+	if _, err := policy.arms.Decide(space, nil, nil, firstBudget, campaign.Seed); err != nil {
 		return api.Put{}, err
 	}
 
@@ -244,7 +242,7 @@ func steeringWarning(c *loop.Campaign, policy *loop.Policy) string {
 	// and are too few. Training samples count only until a model has trained on them, so one round's at a time, but
 	// evaluation samples accumulate.
 	evaluated := c.Evaluation.Target + c.Evaluation.Mixture + c.Evaluation.Probe
-	maxOutcomes := leader.Budget(c, 1, 0).Train + evaluated*uint64(c.Rounds-1)
+	maxOutcomes := c.NextSamples(1, 0) + evaluated*uint64(c.Rounds-1)
 	ownSamples := len(c.LearnFrom) > 0 &&
 		!slices.ContainsFunc(c.LearnFrom, func(l loop.LearnFrom) bool { return l.EvalSet != "" })
 	if !ownSamples || c.FirstSamples > 0 || maxOutcomes >= uint64(policy.MinimumRows) {

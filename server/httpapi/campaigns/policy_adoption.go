@@ -61,16 +61,8 @@ func dryRun(s *state.State, campaign *state.Campaign, arms loop.Arms, action str
 	}
 
 	// A budget of two samples is enough to find out whether the round can be decided.
-	next := loop.Budget{
-		Campaign:       c.Name,
-		Number:         campaign.Round + 1,
-		Train:          min(2, c.Samples),
-		Day:            leader.Day(time.Now()),
-		Evaluation:     c.Evaluation,
-		QuotaBy:        c.QuotaBy,
-		Hold:           c.Hold,
-		KeepZeroShares: true,
-	}
+	next := leader.PlannerOf(s, campaign, time.Now()).Next()
+	next.Train = min(2, c.Samples)
 
 	return func() error {
 		_, err := arms.Decide(space.Space, last, nil, next, c.Seed)

@@ -141,14 +141,74 @@ func (c *routes) readSimulationInputs(
 	return sim, nil
 }
 
+// projection decides a campaign's future rounds with one policy, all from the current evidence.
+type projection struct {
+	inputs   *leader.Decision
+	evidence *loop.Evidence
+	subsets  []*loop.Evidence
+	chain    *loop.Chain
+}
+
+// newProjection continues from the campaign's latest round, with the inputs that the leader would give the policy.
+func (c *routes) newProjection(ctx context.Context, sim *simulationInputs, policy *loop.Policy) (*projection, error) {
+	p := &projection{chain: sim.chain(policy), evidence: &loop.Evidence{}}
+	if len(sim.query.Models) == 0 { // without outcomes, no future round is simulated
+		return p, nil
+	}
+
+	var previous *state.Round
+	if n := len(sim.rounds); n > 0 {
+		previous = &sim.rounds[n-1]
+		p.chain.Last = []*loop.Round{&previous.Decided.Round}
+	}
+	inputs, evidence, err := c.Coordinator.SimulationInputs(ctx, &sim.campaign, previous, policy)
+	if err != nil {
+		return nil, err
+	}
+
+	p.inputs = inputs
+	p.evidence = cmp.Or(evidence, p.evidence)
+	return p, nil
+}
+
+// divide sets the subsets. Their folds are those of the outcomes from which the failure rates are estimated.
+func (p *projection) divide(outcomes loop.Evidence) {
+	outcomes.Made = p.evidence.Made
+	outcomes.Scores = p.evidence.Scores
+	outcomes.Labels = p.evidence.Labels
+	outcomes.Classes = p.evidence.Classes
+	p.subsets = outcomes.Views()
+	p.subsets[0] = p.evidence
+}
+
+// next decides the next round from each subset of the evidence.
+func (p *projection) next() ([]*loop.Round, error) {
+	rounds, err := p.chain.Decide(p.subsets, p.inputs.Budget)
+	if err != nil {
+		return nil, fmt.Errorf("round %d: %w", p.inputs.Budget.Number, err)
+	}
+	p.inputs.Advance(rounds[0])
+	return rounds, nil
+}
+
 // simulateFuture simulates future rounds, all from the current evidence.
 func (c *routes) simulateFuture(ctx context.Context, sim *simulationInputs, rounds int) (api.Simulation, error) {
-	name := sim.campaign.Campaign.Name
-	evidence, generationTimes, err := c.currentEvidence(ctx, sim.query)
+	current, err := c.newProjection(ctx, sim, sim.current)
+	if err != nil {
+		return api.Simulation{}, err
+	}
+	candidate, err := c.newProjection(ctx, sim, sim.candidate)
 	if err != nil {
 		return api.Simulation{}, err
 	}
 
+	// The estimates use the evidence of the policy that reads more.
+	evidence := current.evidence
+	if candidate.evidence.Len() > evidence.Len() {
+		evidence = candidate.evidence
+	}
+
+	name := sim.campaign.Campaign.Name
 	hadEvidence := slices.ContainsFunc(sim.rounds, func(r state.Round) bool { return r.Decided.EvidenceKey != "" })
 	switch {
 	case evidence.Len() == 0 && hadEvidence: // photographs or scores steer it, and future samples have no scores yet
@@ -161,45 +221,34 @@ func (c *routes) simulateFuture(ctx context.Context, sim *simulationInputs, roun
 			"campaign %q has no evidence: its sealed model versions have no usable outcomes; post outcomes of an evaluation set drawn from the target or the mixture", name)
 	}
 
-	estimator, err := loop.NewOffPolicy(sim.space, &evidence, sim.recentSamplers)
+	estimator, err := loop.NewOffPolicy(sim.space, evidence, sim.recentSamplers)
 	if err != nil {
 		return api.Simulation{}, err
 	}
 
-	// Both policies continue from the campaign's latest round.
-	candidate := sim.chain(sim.candidate)
-	current := sim.chain(sim.current)
-	if n := len(sim.rounds); n > 0 {
-		candidate.Last = []*loop.Round{&sim.rounds[n-1].Decided.Round}
-		current.Last = candidate.Last
-	}
-
+	current.divide(*evidence)
+	candidate.divide(*evidence)
 	result := loop.NewSimulation(sim.space)
-	subsets := evidence.Views()
-	quota := sim.campaign.Domains[loop.Train].Quota // the training samples of all rounds so far
-	for i := range cmp.Or(rounds, api.SimulatedRounds) {
+	for range cmp.Or(rounds, api.SimulatedRounds) {
 		if err := ctx.Err(); err != nil {
 			return api.Simulation{}, err
 		}
 
-		budget := sim.budget(sim.campaign.Round+1+i, quota)
-		quota += budget.Train
-		candidateRounds, err := candidate.Decide(subsets, budget)
+		candidateRounds, err := candidate.next()
 		if err != nil {
-			return api.Simulation{}, fmt.Errorf("the candidate's round %d: %w", budget.Number, err)
+			return api.Simulation{}, fmt.Errorf("the candidate's %w", err)
 		}
-
-		currentRounds, err := current.Decide(subsets, budget)
+		currentRounds, err := current.next()
 		if err != nil {
-			return api.Simulation{}, fmt.Errorf("round %d: %w", budget.Number, err)
+			return api.Simulation{}, err
 		}
-		if err := result.Add(estimator, generationTimes, candidateRounds, currentRounds); err != nil {
+		if err := result.Add(estimator, evidence.Made, candidateRounds, currentRounds); err != nil {
 			return api.Simulation{}, err
 		}
 	}
 
 	out, err := api.NewSimulation(sim.space, sim.campaign.Price(),
-		result, learnedEntries(sim, &evidence), candidate.Last[0])
+		result, learnedEntries(sim, evidence), candidate.chain.Last[0])
 	out.Evidence = evidence.Digest()
 	out.Rows = evidence.TotalRows()
 
@@ -222,31 +271,6 @@ func (c *routes) simulateFuture(ctx context.Context, sim *simulationInputs, roun
 // chain returns a chain that decides the campaign's successive rounds with a policy.
 func (sim *simulationInputs) chain(p *loop.Policy) *loop.Chain {
 	return &loop.Chain{Space: sim.space, Policy: p, Seed: sim.campaign.Campaign.Seed}
-}
-
-// budget returns the budget of a future round. decided is the sum of the earlier rounds' training quotas. Beyond the
-// last round it assumes that the campaign is extended by rounds of that round's size.
-func (sim *simulationInputs) budget(number int, decided uint64) loop.Budget {
-	c := sim.campaign.Campaign
-	extended := *c
-	extended.Rounds = max(number, c.Rounds)
-	out := leader.Budget(&extended, number, decided)
-	out.Day = leader.Day(time.Now())
-	out.Revision = loop.LatestRevision
-	out.KeepZeroShares = true
-	out.Accumulate = sim.query.Accumulate
-	out.FollowFailures = sim.query.FollowFailures
-	isJoint := c.Draws != loop.DrawsSeparate
-	if len(sim.rounds) > 0 {
-		isJoint = sim.rounds[0].Decided.BudgetOf(c).KroneckerStart > 0
-	}
-	if isJoint {
-		out.KroneckerStart = 1 + decided
-	}
-	if number > c.Rounds {
-		out.Train = c.RoundSamples(c.Rounds)
-	}
-	return out
 }
 
 // simulatePast recomputes past rounds, each from its own evidence and from the candidate's previous round.

@@ -1,0 +1,123 @@
+package coordinator
+
+import (
+	"context"
+	"runtime"
+	"slices"
+	"time"
+
+	"hone/coordinator/leader"
+	"hone/coordinator/state"
+	"hone/internal/lists"
+	"hone/internal/wait"
+	"hone/loop"
+	"hone/loop/evidence"
+)
+
+// decisionInputs collects all inputs of the round after previous: from the state, the view, the samples and the fleet.
+// Rounds, proposals, previews and simulations all use it, and therefore agree. The evidence is nil if there is none.
+func (t *term) decisionInputs(
+	ctx context.Context, campaign *state.Campaign, previous *state.Round, options decisionOptions,
+) (*leader.Decision, *loop.Evidence, error) {
+	models, err := t.coordinator.Models(ctx, campaign.Campaign.Name)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	var d *leader.Decision
+	t.node.View(func(s *state.State) {
+		d = leader.Decide(s, campaign, previous, &models, time.Now())
+		if options.simulated != nil {
+			d.SetArms(s, campaign, loop.Arms{Stable: options.simulated}, &models)
+			d.Query.Timed = true // for the simulation's estimate of the cost
+		}
+	})
+	d.Override(options.pins, options.bans)
+	d.Open.Build = t.options.Build
+	d.Open.Architecture = runtime.GOARCH
+
+	evidence, err := t.readEvidence(ctx, d)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	// Some rounds may have shapes: a numeric bin, say 0 to 10, is then drawn with a slope instead of uniformly. Shapes
+	// come from scores, so only with scores is it worth waiting to learn whether all workers can draw them.
+	mayHaveShapes := d.Budget.Accumulate || d.Query.Objective != "" || d.Query.FollowFailures
+	if mayHaveShapes {
+		scored := evidence != nil && len(evidence.Scores) > 0
+		awaitWorkers := scored && options.epoch > 0
+		d.Budget.WholeBins = t.mustDrawBinsUniformly(ctx, campaign, awaitWorkers)
+	}
+
+	if previous == nil {
+		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) {
+			d.Budget.KroneckerStart = l.FirstKroneckerStart(s, campaign.Campaign)
+		})
+	}
+	return d, evidence, nil
+}
+
+// readEvidence returns the outcomes and scores that a decision is based on, or nil. There are some only if the campaign
+// learns from models, or is tilted (draws some levels more often) by a gate's scores.
+func (t *term) readEvidence(ctx context.Context, d *leader.Decision) (*loop.Evidence, error) {
+	if len(d.Query.Models) == 0 && d.Query.TiltBy == "" {
+		return nil, nil //nolint:nilnil // there is no evidence
+	}
+
+	evidence, sequence, err := t.options.View.Evidence(ctx, d.Query)
+	if err != nil {
+		return nil, err
+	}
+	// Record the sequence at which it was read, which must not be older than the previous round's.
+	if err := d.Read(sequence); err != nil {
+		return nil, err
+	}
+	if err := t.coordinator.inspectSamples(ctx, &d.Query, &evidence); err != nil || evidence.Empty() {
+		return nil, err
+	}
+	if err := t.coordinator.addAttempts(d, &evidence); err != nil {
+		return nil, err
+	}
+	return &evidence, nil
+}
+
+// addAttempts adds to the evidence which samples failed, so that a tilt that accumulates can avoid their scenarios.
+func (c *Coordinator) addAttempts(d *leader.Decision, e *loop.Evidence) error {
+	if !d.Query.Accumulate || !evidence.SignalsOf(e).HasScores() {
+		return nil
+	}
+
+	const maxRounds = 6
+	const samplesPerRound = 1000
+	var names []loop.Name
+	var failed []bool
+	c.node.View(func(s *state.State) { names, failed = s.FirstAttempts(d.Query.Campaign, maxRounds, samplesPerRound) })
+	if !slices.Contains(failed, true) {
+		return nil
+	}
+
+	x := &inspection{c: c, query: &d.Query, space: d.Space}
+	scenarios, err := x.scenarios(names)
+	if err != nil {
+		return err
+	}
+	values := lists.Tabulate(len(names), func(i int) float64 { return evidence.AttemptValue(names[i].Round, failed[i]) })
+	e.Labels = append(e.Labels, x.scoreTable(evidence.FirstAttempts, scenarios, values))
+	return nil
+}
+
+// mustDrawBinsUniformly reports whether some worker of a campaign cannot draw shapes. The answer is provisional
+// while the previous leader's workers may reconnect. awaitWorkers waits for them, so that a failover changes no round.
+func (t *term) mustDrawBinsUniformly(ctx context.Context, campaign *state.Campaign, awaitWorkers bool) bool {
+	for {
+		var wholeBins, provisional bool
+		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) {
+			wholeBins, provisional = l.WholeBins(s, campaign)
+		})
+		if !provisional || !awaitWorkers || ctx.Err() != nil {
+			return wholeBins
+		}
+		wait.Sleep(ctx, pollEvery)
+	}
+}

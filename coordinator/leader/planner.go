@@ -1,0 +1,152 @@
+package leader
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"time"
+
+	"hone/coordinator/state"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/loop/space"
+)
+
+// Planner computes the budgets of a campaign's successive rounds. A budget also selects the decision procedure, so
+// whatever decides, predicts or measures a round takes its budget from a Planner. It is an immutable value.
+type Planner struct {
+	campaign *loop.Campaign
+	space    *loop.Space
+	rules    state.Rules
+	day      int
+
+	// lastRound is the number of rounds so far, and decided the sum of their training quotas.
+	lastRound int
+	decided   uint64
+	// recent has the last round, and the earlier ones that the deficits depend on, by number.
+	recent map[int]*loop.DecidedRound
+	// firstKroneckerStart is the KroneckerStart of round 1.
+	firstKroneckerStart uint64
+}
+
+// NewPlanner returns the planner of a new campaign, in a cluster whose nodes and workers all run this release.
+func NewPlanner(c *loop.Campaign, s *loop.Space, now time.Time) Planner {
+	p := Planner{campaign: c, space: s, rules: state.RulesOf(state.LatestVersion), day: Day(now)}
+	if c.Draws != loop.DrawsSeparate {
+		p.firstKroneckerStart = 1
+	}
+	return p
+}
+
+// PlannerOf returns the planner of a stored campaign. The state does not know the workers, so the leader completes the
+// budget with [Leader.WholeBins] and, in the first round, [Leader.FirstKroneckerStart].
+func PlannerOf(s *state.State, campaign *state.Campaign, now time.Time) Planner {
+	c := campaign.Campaign
+	p := Planner{
+		campaign:  c,
+		space:     s.CampaignSpace(campaign).Space,
+		rules:     s.Rules(c.Name),
+		day:       Day(now),
+		lastRound: campaign.Round,
+		decided:   campaign.Domains[loop.Train].Quota,
+		recent:    map[int]*loop.DecidedRound{},
+	}
+
+	for number := campaign.Round; number > 0; number-- {
+		round, _ := s.Round(c.Name, number)
+		p.recent[number] = round.Decided
+		if c.QuotaBy == "" || len(round.Decided.BudgetOf(c).Deficits) > 0 {
+			break
+		}
+	}
+	return p
+}
+
+// After returns the planner for the rounds after one that was decided with the given budget.
+func (p Planner) After(round *loop.Round, budget loop.Budget) Planner {
+	recent := map[int]*loop.DecidedRound{round.Number: {Round: *round, Budget: &budget}}
+	maps.Copy(recent, p.recent)
+
+	p.recent = recent
+	p.lastRound = round.Number
+	p.decided += round.Quota(loop.Train)
+	return p
+}
+
+// Next returns the next round's budget: the remaining samples, spread over the remaining rounds. Beyond the last round
+// it assumes that the campaign is extended by rounds of that round's size.
+func (p Planner) Next() loop.Budget {
+	c := p.campaign
+	number := p.lastRound + 1
+	b := loop.Budget{
+		Campaign:       c.Name,
+		Number:         number,
+		Evaluation:     c.Evaluation,
+		Day:            p.day,
+		QuotaBy:        c.QuotaBy,
+		Hold:           c.Hold,
+		Make:           c.Make,
+		AfterSearch:    c.SearchRounds > 0 && number == c.SearchRounds+1,
+		Block:          c.Block,
+		KroneckerStart: p.kroneckerStart(),
+		Revision:       p.rules.Revision,
+		Accumulate:     p.rules.Accumulate,
+		CodedNotes:     p.rules.CodedNotes,
+		KeepZeroShares: p.rules.KeepZeroShares,
+		FollowFailures: p.rules.FollowFailures,
+		ProtectLabels:  p.rules.ProtectLabels,
+	}
+
+	if number <= c.Rounds {
+		b.Train = c.NextSamples(number, p.decided)
+	} else {
+		b.Train = c.RoundSamples(c.Rounds)
+	}
+	if p.rules.Blocks && space.HasStickyFactor(p.space) {
+		b.Block = cmp.Or(c.Block, 1)
+	}
+	if factor := p.space.Factor(c.QuotaBy); factor >= 0 && p.rules.BalanceQuotas {
+		b.Deficits = p.deficits(len(p.space.Factors[factor].Levels))
+		// A gate's score steers how samples look, so the classes keep the shares that a make list would give them.
+		b.TargetQuotas = c.TiltBy != ""
+	}
+	return b
+}
+
+// kroneckerStart continues the sequence of the last round, so that a campaign draws as its first round did.
+func (p Planner) kroneckerStart() uint64 {
+	last := p.recent[p.lastRound]
+	if last == nil {
+		return p.firstKroneckerStart
+	}
+	if start := last.BudgetOf(p.campaign).KroneckerStart; start > 0 {
+		return start + space.TrainingBlocks(&last.Round)
+	}
+	return 0
+}
+
+// deficits returns what each level of quota_by is still due, so that its count is exact over the campaign (C6). It
+// counts the earlier rounds that share a dataset with the next, including those that were decided without deficits.
+func (p Planner) deficits(levels int) []float64 {
+	deficits := make([]float64, levels)
+	for number := p.lastRound; number >= p.campaign.DatasetStart(p.lastRound+1); number-- {
+		decided := p.recent[number]
+		samples := decided.Round.Quota(loop.Train)
+		for _, part := range decided.Round.Components {
+			if part.Domain == loop.Train && part.By != nil {
+				deficits[part.By.Level] += space.DueSamples(&part, samples) - float64(part.Quota)
+			}
+		}
+
+		// A round's own deficits sum up all rounds before it.
+		if earlier := decided.BudgetOf(p.campaign).Deficits; len(earlier) > 0 {
+			for level := range deficits {
+				deficits[level] += earlier[level]
+			}
+			break
+		}
+	}
+
+	// Eight decimals keep the stored budget short.
+	return lists.Map(deficits, func(deficit float64) float64 { return math.Round(deficit*1e8) / 1e8 })
+}
