@@ -365,7 +365,7 @@ func (b *batch) insertComponents(ctx context.Context, r *loop.Round, space *loop
 		rows[i] = componentRow{
 			Split:     c.Domain.String(),
 			Component: c.Number,
-			Slice:     space.Describe(fixed),
+			Slice:     spaces.DescribeComponent(space, &c),
 			Share:     float64(c.Share) / (1 << 32), // from 32-bit fixed point
 			Quota:     c.Quota,
 			Source:    string(c.Source),

@@ -72,7 +72,11 @@ WITH counted AS (
 		{all_things} AS _things,
 		coalesce(totals.failures, 0) AS failures,
 		totals.cost / nullif(totals.examples, 0) AS cost,
-		coalesce(totals.target / nullif(sum(totals.target) OVER same_factors, 0), 0) AS target
+		CASE
+			-- Samples without weights say nothing about the target.
+			WHEN sum(totals.samples) OVER same_factors > 0 AND coalesce(sum(totals.target) OVER same_factors, 0) = 0 THEN NULL
+			ELSE coalesce(totals.target / nullif(sum(totals.target) OVER same_factors, 0), 0)
+		END AS target
 	FROM (SELECT DISTINCT campaign FROM totals WHERE campaign IS NOT NULL)
 	CROSS JOIN (
 		SELECT DISTINCT
@@ -100,7 +104,7 @@ SELECT
 	campaign,
 	array_to_string(list_transform(levels, lambda entry: entry.factor || '=' || entry.level), ' ∧ ') AS slice,
 	map_from_entries(levels) AS fixed,
-	(things + $prior * target) / (_things + $prior) AS deployment,
+	coalesce((things + $prior * target) / (_things + $prior), things / nullif(_things, 0)) AS deployment,
 	samples / nullif(_samples, 0) AS made,
 	examples / nullif(_examples, 0) AS evaluated,
 	failures / nullif(examples, 0) AS failing,

@@ -305,6 +305,12 @@ func (r *resolver) scan(rows *sql.Rows) (loop.Resolved, error) {
 			}
 		}
 
+		mayBeExact := weight == 0 && r.values[f].Valid // only a round without weights has exact values
+		if mayBeExact {
+			exact := loop.ExactValue{Factor: f, Value: r.values[f].Float64}
+			sample.Scenario.Values = append(sample.Scenario.Values, exact)
+		}
+
 		if example != "" {
 			sample.Values = append(sample.Values, math.NaN())
 			if r.values[f].Valid {

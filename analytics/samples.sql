@@ -10,7 +10,7 @@ SELECT
 	"index"::UBIGINT,
 	attempt::BIGINT,
 	digest,
-	importance_weight,
+	coalesce(importance_weight, 1) AS importance_weight, -- a manifest has a weight in every row
 	pack,
 	"offset",
 	_length

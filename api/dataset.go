@@ -29,6 +29,8 @@ type Dataset struct {
 	Protected bool        `json:"protected,omitempty" doc:"Whether it was imported as protected"`
 	Audit     *loop.Audit `json:"audit,omitempty" doc:"The membership-inference audit, if its campaign has the gate privacy"`
 	Erased    *Erased     `json:"erased,omitempty" doc:"The samples whose bytes were erased. They still count in samples"`
+
+	Unweighted bool `json:"unweighted,omitempty" doc:"Whether it has samples of a round with exact values or submitted scenarios. Their importance weight is unknown, and is given as 1"`
 }
 
 // Mixture lists the sources of a mixed dataset version.

@@ -28,6 +28,8 @@ type Proposal struct {
 	Reason   string        `json:"reason,omitempty"`
 	Ruling   *Ruling       `json:"ruling,omitempty" doc:"The decision on the proposal. Omitted while it is waiting"`
 	Changes  []ShareChange `json:"changes,omitempty" doc:"How an amendment changed the previous proposal's mixture"`
+
+	AwaitedScenarios int `json:"awaited_scenarios,omitempty" doc:"The number of scenarios that a job must submit, by an amendment, before the round can open"`
 }
 
 // Ruling records who decided on a proposal, when and why.
@@ -53,6 +55,8 @@ type Amend struct {
 	Rule
 	Pins []loop.Override `json:"pins,omitempty" maxItems:"100" doc:"Slices and their fixed shares in this round. Author and reason default to those of the amendment"`
 	Bans []loop.Override `json:"bans,omitempty" maxItems:"100" doc:"Slices that this round must not boost or probe"`
+
+	Scenarios []map[string]any `json:"scenarios,omitempty" maxItems:"10000" doc:"Under the strategy submitted, the scenario of each sample: a level or an exact number by factor. Omitted factors are drawn from the target"`
 }
 
 // Preview is the next round before it opens, and what it would change. Shares are fractions, from 0 to 1. In each

@@ -11,6 +11,7 @@ import (
 	"hone/loop"
 	"hone/loop/decide"
 	"hone/loop/roundnote"
+	spaces "hone/loop/space"
 )
 
 // The states of a round.
@@ -102,6 +103,7 @@ type Twin struct {
 //	replay      [ReplayName]    Replay
 //	curriculum  "curriculum"    Over is "curriculum", and Reason is set
 //	coverage    "coverage"      Rows
+//	submitted   "submitted"     Positions
 type Component struct {
 	Domain   string            `json:"domain" enum:"train,probe,evaluation"`
 	Number   int               `json:"number" doc:"The component's index within its domain, from 0"`
@@ -118,6 +120,8 @@ type Component struct {
 	Accepted float64           `json:"accepted,omitempty" doc:"The exact fraction of draws that satisfy the space's constraints. Omitted if the space has no constraints"`
 	Reason   *loop.Reason      `json:"reason,omitempty" doc:"The evidence for a boost, with a summary sentence"`
 	Signal   string            `json:"signal,omitempty" example:"weak_classes" doc:"The signal that caused it; for a tilted base, the first signal of the tilt"`
+
+	Positions []int `json:"positions,omitempty" doc:"If a job submitted its scenarios: the position in the submission of each sample, by index"`
 }
 
 // Memory is what a campaign remembers of a slice that it has boosted at some time. A boost that does not help is
@@ -164,7 +168,7 @@ func NewDecision(space *loop.Space, round *loop.Round) *Decision {
 		out := Component{
 			Domain: c.Domain.String(),
 			Number: c.Number,
-			Name:   space.Describe(c.Fixed()),
+			Name:   spaces.DescribeComponent(space, &c),
 			Over:   string(c.Over),
 			Slice:  space.Names(c.Slice),
 			Share:  float64(c.Share) / shareScale,
@@ -187,6 +191,9 @@ func NewDecision(space *loop.Space, round *loop.Round) *Decision {
 			out.Rows = len(c.Cover)
 		}
 
+		for _, scenario := range c.Submitted {
+			out.Positions = append(out.Positions, scenario.Position)
+		}
 		if sampler != nil {
 			out.Accepted = sampler.Accepted(c.Domain, c.Number)
 		}

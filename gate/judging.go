@@ -20,6 +20,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/loop/statistics"
 )
 
@@ -217,11 +218,14 @@ func (dj *deliveryJudge) deriveRow(i int) (result, error) {
 		return result{}, fmt.Errorf("expand %s: %s", name.Key(), err.Error())
 	}
 
-	// A scenario that the target lacks, such as a held level with the share 0, has the weight 0. Stored weights must be
+	// A scenario that the target lacks, such as a held level with the share 0, has the weight 0. Known weights must be
 	// positive, because 0 stands for an unknown weight.
 	weight := max(math.SmallestNonzeroFloat64, dj.sampler.ScenarioWeight(name.Domain, name.Component, scenario))
 	if math.IsNaN(weight) || math.IsInf(weight, 0) {
 		return result{}, fmt.Errorf("expand %s: its importance weight is %v", name.Key(), weight)
+	}
+	if !space.HasWeights(dj.sampler, name.Domain) {
+		weight = 0
 	}
 
 	return result{row: loop.SampleRow{

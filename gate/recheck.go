@@ -203,9 +203,11 @@ func (dj *deliveryJudge) verifyIdentity(i int, row *loop.SampleRow, accepted boo
 
 	// Weights are floating point, and may differ in the last bits between architectures.
 	ratio := row.Weight / want.row.Weight
-	sameSeedAndWeight := row.Seed == want.row.Seed && ratio > 1-1e-9 && ratio < 1+1e-9
+	sameWeight := row.Weight == want.row.Weight || (ratio > 1-1e-9 && ratio < 1+1e-9)
+	sameSeedAndWeight := row.Seed == want.row.Seed && sameWeight
 	sameScenario := slices.Equal(row.Scenario.Codes, want.row.Scenario.Codes) &&
-		slices.Equal(row.Scenario.Fractions, want.row.Scenario.Fractions)
+		slices.Equal(row.Scenario.Fractions, want.row.Scenario.Fractions) &&
+		slices.Equal(row.Scenario.Values, want.row.Scenario.Values)
 	if !sameScenario || (accepted && !sameSeedAndWeight) {
 		return errors.New("its row has another scenario, seed or weight than its name implies")
 	}

@@ -257,6 +257,7 @@ func (a *Agent) hello(instance string) *wire.Hello {
 		Camera:      true,
 		Kronecker:   true,
 		Blocks:      true,
+		ExactValues: true,
 		Usage:       true,
 		Metered:     true,
 	}

@@ -312,7 +312,8 @@ func (b *builder) applySample(out *loop.Outcome, sample *loop.Resolved) {
 	out.Weight = sample.Weight
 
 	// A training sample that the model has not seen yet measures the model on the mixture of scenarios it trains on.
-	if out.Unseen && sample.Domain == loop.Train && !sample.Withdrawn {
+	// One without a weight is no random draw, and so is no evidence.
+	if out.Unseen && sample.Domain == loop.Train && !sample.Withdrawn && sample.Weight > 0 {
 		out.Source = loop.SourceMixture
 	}
 }

@@ -166,7 +166,7 @@ func (l *Lake) WriteSamples(
 		if err := checkName(r.Name); err != nil {
 			return err
 		}
-		if !(r.Weight > 0) || math.IsInf(r.Weight, 0) { // written so that NaN fails too
+		if !(r.Weight >= 0) || math.IsInf(r.Weight, 0) { // 0 is unknown, and NaN fails
 			return invalid.Errorf("importance_weight", "%v is not an importance weight", r.Weight)
 		}
 		if err := checkFractions(r.Scenario); err != nil {

@@ -171,7 +171,7 @@ func TestAnInvalidSampleIsRejected(t *testing.T) {
 	l := openLake(t)
 
 	for defect, edit := range map[string]func(*row){
-		"a weight of zero":        func(r *row) { r.Weight = 0 },
+		"a negative weight":       func(r *row) { r.Weight = -1 },
 		"a weight of NaN":         func(r *row) { r.Weight = math.NaN() },
 		"an infinite weight":      func(r *row) { r.Weight = math.Inf(1) },
 		"no scenario":             func(r *row) { r.Scenario = loop.Scenario{} },

@@ -136,6 +136,12 @@ type Remembered = space.Remembered
 // Represented is an alias of [space.Represented].
 type Represented = space.Represented
 
+// ExactValue is an alias of [space.ExactValue].
+type ExactValue = space.ExactValue
+
+// SubmittedScenario is an alias of [space.SubmittedScenario].
+type SubmittedScenario = space.SubmittedScenario
+
 // Request is an alias of [space.Request].
 type Request = space.Request
 

@@ -28,7 +28,7 @@ type SampleRow struct {
 	Name      Name
 	Seed      uint64
 	Scenario  Scenario
-	Weight    float64 // importance weight w = π/q: the density in deployment over that in the sample's round
+	Weight    float64 // importance weight w = π/q: the density in deployment over that in its round; 0 if unknown
 	Digest    Digest
 	Address   Address
 	Worker    string

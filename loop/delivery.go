@@ -63,6 +63,8 @@ type Worker struct {
 	Kronecker bool `json:"kronecker,omitempty"`
 	// Blocks is set if the worker's build draws by Round.Block.
 	Blocks bool `json:"blocks,omitempty"`
+	// ExactValues is set if the worker's build applies Component.Values and Component.Submitted.
+	ExactValues bool `json:"exact_values,omitempty"`
 	// SettingsFor is set if the worker's build applies [SettingsRules].
 	SettingsFor bool `json:"settings_for,omitempty"`
 	// Usage is set if the worker's build passes on the [Usage] that its generators report.

@@ -262,7 +262,7 @@ var OutcomeColumns = []OutcomeColumn{
 		Name:     "importance_weight",
 		Type:     OutcomeNumber,
 		Optional: true,
-		Doc:      "The importance weight: the sample's density in deployment over its density in the round that generated it; NULL if the example is not a sample.",
+		Doc:      "The importance weight: the sample's density in deployment over its density in the round that generated it; NULL if the example is not a sample, or has no weight.",
 		Get: func(_ *Post, o *Outcome) OutcomeValue {
 			return OutcomeValue{Number: o.Weight, Known: o.Weight > 0 && !math.IsInf(o.Weight, 0)}
 		},

@@ -41,7 +41,14 @@ func (o object) readKeys(to any) {
 		if key.Tag.Get("read") == "custom" {
 			continue
 		}
-		if n := o.get(key.Name); n != nil {
+
+		n := o.get(key.Name)
+		request, isRequest := to.(*loop.Request)
+		switch {
+		case n == nil:
+		case isRequest && key.Name == scenarioWhere && o.space != nil: // this key fills two fields
+			o.readWhere(o.space, n, o.path(key.Name), request)
+		default:
 			o.readKey(key, n, v.FieldByIndex(key.Index))
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	spaces "hone/loop/space"
 )
 
 // The keys, other than factors, that a scenario in a list may have.
@@ -43,7 +44,8 @@ func readNamed(names map[string]string, read func(*document, *node) loop.Slice) 
 
 // ParseScenarios parses a list of partial scenarios of a space, each with a sample count (default 1). The input is a
 // YAML or JSON list, NDJSON, or CSV with one column per factor. An entry is a mapping from factor to level with an
-// optional count, or {where: {...}, count: N} as in a campaign. Omitted, null and empty factors are unconstrained.
+// optional count, or {where: {...}, count: N} as in a campaign. Omitted, null and empty factors are unconstrained. A
+// number is the exact value of a numeric factor.
 //
 // Duplicate scenarios are merged into the first, and their counts added. Validation failures are Errors, with line and
 // column.
@@ -62,14 +64,14 @@ func ParseScenarios(doc []byte, space *loop.Space) ([]loop.Request, error) {
 	}
 
 	var requests []loop.Request
-	seen := make(map[string]int) // the index in requests of each slice
+	seen := make(map[string]int) // the index in requests of each scenario
 	for i, n := range list.items {
 		r, ok := d.readScenario(space, n, indexPath("scenarios", i))
 		if !ok {
 			continue
 		}
 
-		key := fmt.Sprint(r.Slice)
+		key := fmt.Sprint(r.Slice, r.Values)
 		if first, duplicate := seen[key]; duplicate {
 			requests[first].Count += r.Count
 			continue
@@ -109,11 +111,46 @@ func (d *document) readScenario(space *loop.Space, n *node, field string) (loop.
 		}
 	}
 
-	r.Slice = d.readPredicates(space, where, field)
+	d.readWhere(space, where, field, &r)
 	if r.Count == 0 {
 		d.reject(n, field+"."+scenarioCount, "leave the scenario out", "the count is 0")
 	}
 	return r, true
+}
+
+// readWhere reads what a request fixes: levels, ranges of levels and exact values.
+func (d *document) readWhere(space *loop.Space, n *node, field string, r *loop.Request) {
+	levels := *n // n without the exact values
+	levels.keys = nil
+	levels.items = nil
+
+	var exact loop.Request
+	for i, key := range n.keys {
+		if !d.readExactValue(space, key.text, n.items[i], field, &exact) {
+			levels.keys = append(levels.keys, key)
+			levels.items = append(levels.items, n.items[i])
+		}
+	}
+
+	r.Slice = d.readPredicates(space, &levels, field)
+	for _, bin := range exact.Slice {
+		r.Slice = r.Slice.With(bin)
+	}
+	r.Values = exact.Values
+}
+
+// readExactValue adds n to a request if it is a number for a numeric factor, and reports whether it is.
+func (d *document) readExactValue(space *loop.Space, factor string, n *node, field string, r *loop.Request) bool {
+	f := space.Factor(factor)
+	if f < 0 || !n.isScalar() {
+		return false
+	}
+
+	isNumber, err := spaces.AddExactValue(space, r, field+"."+factor, f, n.text)
+	if fieldErr, ok := invalid.As(err); ok && !d.full() {
+		d.reject(n, fieldErr.Field, fieldErr.Remedy, "%s", fieldErr.Problem)
+	}
+	return isNumber
 }
 
 // scenarioList parses the list, in the format that its first line suggests: NDJSON if that is a whole object, JSON or

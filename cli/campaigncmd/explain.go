@@ -43,6 +43,8 @@ func explain(w io.Writer, r *api.Round) {
 	fmt.Fprintf(w, "Round %d of campaign %s, by strategy %s.\n", r.Round, r.Campaign, decision.Strategy)
 	outcomes := decision.EvidenceRows
 	switch {
+	case decision.Strategy == decide.StrategySubmitted:
+		fmt.Fprintln(w, "Hone decided nothing from evidence.")
 	case decision.Evidence.IsZero() && outcomes == 0:
 		fmt.Fprintln(w, "There was no evidence yet, so no slice could be boosted.")
 	case outcomes == 0:
@@ -196,7 +198,7 @@ func explainFixedRequest(w io.Writer, r *api.Round) {
 		switch {
 		case component.Domain != loop.Train.String(): // described below
 		case i >= maxShown:
-			omitted++
+			omitted += max(1, len(component.Positions))
 		default:
 			fmt.Fprintf(w, "  %s: %s samples\n",
 				humanize.Printable(component.Name), humanize.Thousands(component.Quota))
@@ -232,7 +234,7 @@ func significance(reason *loop.Reason) string {
 // writeOtherComponents describes the components that are not boosts: base, curriculum, replay, coverage and evaluation.
 func writeOtherComponents(w io.Writer, d *api.Decision) {
 	var baseShare float64
-	var baseQuota, evaluationQuota, replayQuota, curriculumQuota uint64
+	var baseQuota, evaluationQuota, replayQuota, curriculumQuota, submittedQuota uint64
 	var coverage, replay, curriculum *loop.Reason
 
 	// A source is a phrase that says where evaluation samples come from. sources keeps the order of the components.
@@ -243,6 +245,8 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 	for _, component := range d.Components {
 		isTraining := component.Domain == loop.Train.String()
 		switch {
+		case len(component.Positions) > 0:
+			submittedQuota += component.Quota
 		case component.Replay && isTraining:
 			replay = component.Reason
 			replayQuota += component.Quota
@@ -272,6 +276,10 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 		}
 	}
 
+	if submittedQuota > 0 {
+		fmt.Fprintf(w, "\nA job submitted the scenarios of %s samples, so the round has no importance weights.\n",
+			humanize.Thousands(submittedQuota))
+	}
 	if baseQuota > 0 {
 		fmt.Fprintf(w, "\nThe base, which is drawn from the whole space, keeps %s of the mixture, %s samples.\n",
 			humanize.Percent(baseShare), humanize.Thousands(baseQuota))

@@ -101,7 +101,8 @@ func writePreview(w io.Writer, preview *api.Preview) {
 	}
 
 	writeDetails(w, preview.Decision)
-	if awaitsApproval(preview) {
+	awaitsScenarios := preview.Proposal != nil && preview.Proposal.AwaitedScenarios > 0
+	if awaitsApproval(preview) && !awaitsScenarios {
 		fmt.Fprintf(w, "\nApprove it:    hone round approve %s %d --digest %s\n",
 			preview.Campaign, preview.Round, shortDigest(preview.Digest))
 	}

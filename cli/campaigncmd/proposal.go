@@ -216,7 +216,7 @@ func writeProposal(w io.Writer, p *api.Proposal) {
 		writeShares(w, changes)
 	}
 
-	if p.State == api.ProposalWaiting {
+	if p.State == api.ProposalWaiting && p.AwaitedScenarios == 0 {
 		fmt.Fprintf(w,
 			"\nReview it:     hone round preview %s %d\nApprove it:    hone round approve %s %d --digest %s\n",
 			p.Campaign, p.Round, p.Campaign, p.Round, shortDigest(p.Digest))
@@ -229,6 +229,9 @@ func shortDigest(digest loop.Digest) string { return digest.String()[7:19] }
 // proposalState describes a proposal's status, with the ruling's author and reason.
 func proposalState(p *api.Proposal) string {
 	r := p.Ruling
+	if p.AwaitedScenarios > 0 {
+		return "waiting for a job to submit " + cmdutil.CountNoun(p.AwaitedScenarios, "scenario")
+	}
 	if r == nil {
 		return "waiting for approval"
 	}

@@ -2,6 +2,7 @@ package datacmd
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"strings"
@@ -133,6 +134,11 @@ func exportDataset(
 		}
 		defer files.Close()
 		options.Remote = files
+	}
+
+	if dataset.Unweighted {
+		fmt.Fprintln(stderr, "Samples with exact values or submitted scenarios have no importance weights: "+
+			"the export has 1 in their place.")
 	}
 
 	e, err := export.Open(ctx, client, dataset, options)

@@ -80,11 +80,13 @@ hone-results/CAMPAIGN/samples. The same holds if --space names a file, such as a
 See docs/projects.md.
 
 --scenarios takes a list (YAML, JSON or NDJSON) or a table of partial scenarios. Each entry has a
-level per factor and a count (default 1). Empty rows are ignored. Supported table formats:
+level or an exact number per factor, and a count (default 1). Empty rows are ignored. The limits are
+10,000 different scenarios and 4 MiB as JSON. Supported table formats:
 ` + tableinput.Formats + `.
 
 A sample's importance weight is its probability under the target divided by its probability under
-the whole request. The weights therefore average to the requested share of the target.
+the whole request. The weights therefore average to the requested share of the target. A request
+with exact numbers has no weights: see docs/samplers.md.
 
 The campaign's name is derived from the request, so repeating the command resumes the same campaign
 and its export. To generate another batch, pass a different --seed or --name.

@@ -17,6 +17,7 @@ import (
 	"hone/internal/cleanup"
 	"hone/internal/humanize"
 	"hone/loop"
+	spaces "hone/loop/space"
 	"hone/runner/like"
 	"hone/runner/request"
 	"hone/spec"
@@ -117,6 +118,9 @@ func checkTilt(c *cli.Context, options *request.Options, wanted []loop.Request) 
 	if slices.ContainsFunc(only.Slice, isRange) {
 		return usage.Errorf("with --like or --tilt-by, each condition of --where must name one level, not a range")
 	}
+	if len(only.Values) > 0 {
+		return usage.Errorf("with --like or --tilt-by, --where cannot fix an exact value; name its bin")
+	}
 	return nil
 }
 
@@ -163,12 +167,31 @@ func requestedSamples(c *cli.Context, space *loop.Space) ([]loop.Request, error)
 		if err != nil {
 			return nil, err
 		}
-		wanted.Slice, err = spec.PredicatesOf(space, "--where", names)
-		if err != nil {
+		if err := readWhere(space, names, &wanted); err != nil {
 			return nil, err
 		}
 	}
 	return []loop.Request{wanted}, nil
+}
+
+// readWhere adds the conditions of --where to a request.
+func readWhere(space *loop.Space, names map[string]string, r *loop.Request) error {
+	levels := maps.Clone(names)
+	for f, factor := range space.Factors {
+		isNumber, err := spaces.AddExactValue(space, r, "--where."+factor.Name, f, names[factor.Name])
+		if err != nil {
+			return err
+		}
+		if isNumber {
+			delete(levels, factor.Name)
+		}
+	}
+
+	slice, err := spec.PredicatesOf(space, "--where", levels)
+	for _, p := range slice {
+		r.Slice = r.Slice.With(p)
+	}
+	return err
 }
 
 // readScenarios reads --scenarios, which is a document or a table with one row per scenario.

@@ -108,7 +108,7 @@ type starterFile struct {
 // examples are the projects of --example, and starter is the default one. Each is a folder of [root.Examples].
 var examples = []string{
 	packageExample, "handwriting", "detection", "blender", "diffusion", "text", "reasoning", "surrogate",
-	"trdg", "synthtiger", "blender-yolo",
+	"trdg", "synthtiger", "blender-yolo", "optuna",
 }
 
 // borrowedFiles lists the files that an example takes from another.

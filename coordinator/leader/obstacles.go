@@ -79,6 +79,12 @@ var workerFeatures = []workerFeature{
 		problem:     "its samples come in blocks, and all workers that have its generator run a release without them (upgrade them)",
 	},
 	{
+		supportedBy: func(w *loop.Worker) bool { return w.ExactValues },
+		neededBy:    func(p *place) bool { return p.run.Exact },
+		problem: "it has exact values or submitted scenarios, and all workers that have its generator run a release " +
+			"without them (upgrade them)",
+	},
+	{
 		supportedBy: func(w *loop.Worker) bool { return w.Usage },
 		neededBy:    func(p *place) bool { return p.run.Usage },
 		problem:     "it prices usage, and all workers that have its generator run a release that cannot report it (upgrade them)",

@@ -261,7 +261,7 @@ func (c *Reconciler) giveUp(s *state.State, step *Step, command *state.GiveUp, n
 // when its inputs change, and keeps the user's amendments. A rejected one is replaced only when there is new evidence,
 // when the campaign or its policy has changed, or on request.
 func (c *Reconciler) decide(s *state.State, step *Step, models *Models) Step {
-	if step.Campaign.Campaign.Decide != loop.DecidePropose {
+	if !s.ProposesRounds(c.name) {
 		step.Action = Open
 		return *step
 	}

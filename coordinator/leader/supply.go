@@ -153,7 +153,7 @@ func (l *Leader) scan(s *state.State, name string, inherit bool, now time.Time) 
 					Attempt:   loop.MaxAttempt,
 					Count:     int(p.Quota),
 				}, now)
-			} else if l.scanPlace(s, at, info.campaign, p, inherit, now) {
+			} else if l.scanPlace(s, at, info.campaign, &round.Decided.Round, p, inherit, now) {
 				offered = true
 			}
 		}
@@ -201,12 +201,11 @@ func (l *Leader) updateTerms(s *state.State, info *campaignInfo, remaining uint6
 // scanPlace updates a place from its component's progress, and offers the indices that were reserved since the last
 // scan.
 func (l *Leader) scanPlace(
-	s *state.State, at schedule.Place, campaign *loop.Campaign, progress *state.Progress, inherit bool, now time.Time,
+	s *state.State, at schedule.Place, campaign *loop.Campaign, decided *loop.Round,
+	progress *state.Progress, inherit bool, now time.Time,
 ) (offered bool) {
 	p := l.places[at]
 	if p == nil {
-		round, _ := s.Round(at.Campaign, at.Round)
-		decided := &round.Decided.Round
 		component := decided.Find(at.Domain, at.Component)
 		block := space.BlockOf(decided, component)
 
@@ -222,6 +221,7 @@ func (l *Leader) scanPlace(
 			Tilted:    decided.Tilted(),
 			Shaped:    space.Shaped(decided),
 			Kronecker: space.UsesKronecker(decided),
+			Exact:     space.HasChosenScenarios(decided),
 			Usage:     campaign.Price.PerMillion != nil,
 			UnitSize:  wholeBlocks(campaign.UnitSize, block),
 			Block:     block,

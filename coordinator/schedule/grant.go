@@ -32,6 +32,7 @@ func (s *Schedule) Join(w loop.Worker, now time.Time) {
 		hasCamera:     w.Camera,
 		hasKronecker:  w.Kronecker,
 		hasBlocks:     w.Blocks,
+		hasExact:      w.ExactValues,
 		reportsUsage:  w.Usage,
 		slowdown:      1,
 		joinedIndex:   len(s.joined),

@@ -28,6 +28,7 @@ type worker struct {
 	hasCamera     bool
 	hasKronecker  bool
 	hasBlocks     bool
+	hasExact      bool
 	reportsUsage  bool
 
 	// leaseSet holds its leases.
@@ -125,6 +126,7 @@ func (w *worker) supports(t *track) bool {
 	lacksFeature := (t.shaped && !w.drawsShapes) ||
 		(t.kronecker && !w.hasKronecker) ||
 		(t.block > 1 && !w.hasBlocks) ||
+		(t.exact && !w.hasExact) ||
 		(t.tilted && !w.supportsTilts) ||
 		(t.needsAssets && !w.fetchesAssets) ||
 		(t.needsCamera && !w.hasCamera) ||

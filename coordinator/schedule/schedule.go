@@ -63,6 +63,8 @@ type Run struct {
 	Shaped bool
 	// Kronecker means that the round follows the Kronecker sequence: only workers that know it are leased the run.
 	Kronecker bool
+	// Exact means that the round has exact values or submitted scenarios: only workers that apply them are leased it.
+	Exact bool
 	// Assets means that the samples contain assets: only workers that fetch them are leased the run.
 	Assets bool
 	// Camera means that the space has camera or integer factors. One release added both, so only workers that apply
@@ -193,6 +195,7 @@ func (s *Schedule) Offer(r Run, now time.Time) {
 		old.needsUsage = r.Usage
 		old.shaped = r.Shaped
 		old.kronecker = r.Kronecker
+		old.exact = r.Exact
 		old.block = uint64(min(max(r.Block, 1), loop.MaxUnit))
 		if old.attempt < r.Attempt {
 			old.clear(r.First, end)
@@ -376,6 +379,7 @@ func (s *Schedule) track(p Place, attempt int) *track {
 		t.tilted = other.tilted
 		t.shaped = other.shaped
 		t.kronecker = other.kronecker
+		t.exact = other.exact
 		t.needsAssets = other.needsAssets
 		t.needsCamera = other.needsCamera
 		t.needsUsage = other.needsUsage

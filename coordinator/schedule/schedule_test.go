@@ -195,6 +195,22 @@ func TestShapedRoundsGoToWorkersThatDrawShapes(t *testing.T) {
 	wantIDs(t, s.Next("current", 9, at(0)), "shaped.1-t0-0-0-25")
 }
 
+// C25: a worker of an earlier release would render other values than lineage records.
+func TestExactValuesGoToWorkersThatApplyThem(t *testing.T) {
+	s := New(Options{})
+	exact := run("exact", 1, 0, 50)
+	exact.Exact = true
+	s.Offer(exact, at(0))
+
+	s.Join(maker("old", "H100", "g"), at(0))
+	wantIDs(t, s.Next("old", 9, at(0)))
+
+	current := maker("current", "H100", "g")
+	current.ExactValues = true
+	s.Join(current, at(0))
+	wantIDs(t, s.Next("current", 9, at(0)), "exact.1-t0-0-0-25")
+}
+
 // Within a campaign, the oldest round goes first even if it was offered last, rejected samples go before fresh ones,
 // and components take turns.
 func TestOrder(t *testing.T) {

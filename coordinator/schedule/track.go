@@ -42,6 +42,7 @@ type track struct {
 	tilted      bool // requires a worker that supports tilts, which reweight the distributions of factors
 	shaped      bool // requires a worker that draws the shapes of tilts
 	kronecker   bool // requires a worker that knows the Kronecker sequence
+	exact       bool // requires a worker that applies exact values and submitted scenarios
 	needsAssets bool // requires a worker that fetches assets
 	needsCamera bool // requires a worker that applies the camera
 	needsUsage  bool // requires a worker that reports usage

@@ -8,6 +8,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
 )
 
 // This file stores the definitions that campaigns refer to: spaces (the scenarios that can be generated), policies (how
@@ -143,7 +144,10 @@ func (s *State) Canary(policy string) (PolicyVersion, bool) {
 // canary returns the policy version that a campaign runs as a canary alongside its own, or 0.
 func (s *State) canary(c *campaign) int {
 	v, ok := s.Canary(c.spec.Policy)
-	if ok && v.Policy.Version != c.policyVersion && c.spec.TriesCanaries() {
+	if !ok || s.takesSubmissions(c) || decide.TakesSubmissions(v.Policy) { // a job's round cannot be shared
+		return 0
+	}
+	if v.Policy.Version != c.policyVersion && c.spec.TriesCanaries() {
 		return v.Policy.Version
 	}
 	return 0

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"hone/loop"
+	"hone/loop/decide"
 )
 
 // ProposalState says how a proposal was resolved.
@@ -59,6 +60,25 @@ type Ruling struct {
 // maxProposals bounds the proposals of one round, which are all kept.
 const maxProposals = 1000
 
+// AwaitedScenarios returns the number of scenarios that a job must submit before the proposal can be approved.
+func (p *Proposal) AwaitedScenarios() int {
+	if p.Open == nil {
+		return 0
+	}
+	return decide.AwaitedScenarios(&p.Open.Round)
+}
+
+// ProposesRounds reports whether a campaign's rounds begin as proposals, which wait for approval or for scenarios.
+func (s *State) ProposesRounds(campaign string) bool {
+	c := s.campaigns[campaign]
+	return c != nil && (c.spec.Decide == loop.DecidePropose || s.takesSubmissions(c))
+}
+
+func (s *State) takesSubmissions(c *campaign) bool {
+	policy, _ := s.Policy(c.spec.Policy, c.policyVersion)
+	return decide.TakesSubmissions(policy.Policy)
+}
+
 // pendingProposal returns the proposal that awaits approval, or nil.
 func (c *campaign) pendingProposal() *Proposal {
 	if n := len(c.proposals); n > 0 && c.proposals[n-1].Ruling == nil {
@@ -74,27 +94,30 @@ func (c *campaign) resolveProposal(to ProposalState, at int64, author, reason st
 	p.Ruling = &Ruling{to, at, author, reason}
 }
 
-// proposeRound makes a round the campaign's pending proposal, in place of any earlier one.
+// proposeRound makes a round the campaign's pending proposal, in place of any earlier one. If the campaign needs no
+// approval, a round that has its scenarios opens at once, so that no failover can separate the two steps.
 func (s *State) proposeRound(cmd *ProposeRound) Event {
 	opening := &cmd.Open
 	c := s.campaigns[opening.Round.Campaign]
 	if c == nil {
 		return *notFound("campaign", opening.Round.Campaign)
 	}
-	if c.spec.Decide != loop.DecidePropose {
+	if !s.ProposesRounds(c.spec.Name) {
 		return *refused(Conflict, "campaign", "campaign %q opens its rounds without approval", c.spec.Name)
 	}
 	if r := checkAuthorAndReason(cmd.Author, cmd.Reason); r != nil {
 		return *r
 	}
 
-	// A retry finds its own proposal pending.
+	// A retry finds its own proposal pending, or already open if it needed no approval.
 	digest := opening.Round.Digest()
 	pending := c.pendingProposal()
-	if pending != nil && pending.Serial == cmd.Serial && pending.Digest == digest {
+	needsApproval := c.spec.Decide == loop.DecidePropose
+	isLatest := cmd.Serial > 0 && cmd.Serial == len(c.proposals) && c.proposals[cmd.Serial-1].Digest == digest
+	if isLatest && (pending != nil || !needsApproval) {
 		return RoundProposed{
 			Campaign:  c.spec.Name,
-			Number:    pending.Number,
+			Number:    opening.Round.Number,
 			Serial:    cmd.Serial,
 			Digest:    digest,
 			Duplicate: true,
@@ -152,6 +175,10 @@ func (s *State) proposeRound(cmd *ProposeRound) Event {
 	}
 
 	c.proposals = append(c.proposals, next)
+	if !needsApproval && next.AwaitedScenarios() == 0 {
+		c.resolveProposal(ProposalApproved, s.logTime, cmd.Author, cmd.Reason)
+		s.open(c.spec.Name, opening)
+	}
 	return RoundProposed{Campaign: c.spec.Name, Number: next.Number, Serial: next.Serial, Digest: digest}
 }
 
@@ -186,6 +213,11 @@ func (s *State) ruleProposal(ruling *RuleProposal) Event {
 	}
 
 	if ruling.Approve {
+		if n := proposal.AwaitedScenarios(); n > 0 {
+			return *refused(Conflict, "round", "round %d waits for a job to submit %d scenarios", proposal.Number, n).
+				remedy("start the job, or give the campaign another policy: hone campaign policy")
+		}
+
 		// A round is decided for one campaign version, and cuts earlier rounds' quotas to their reserved indices. Either
 		// may have changed since (C3, C15). The round must then be decided and proposed again.
 		if r := s.checkOpening(c, proposal.Open); r != nil {

@@ -111,11 +111,14 @@ func (s *State) openRound(o *OpenRound) Event {
 	}
 
 	// Such a campaign's rounds are opened only by approving a proposal.
-	if c.spec.Decide == loop.DecidePropose {
+	if s.ProposesRounds(c.spec.Name) {
 		return *refused(Conflict, "campaign", "the rounds of campaign %q are proposed first", c.spec.Name)
 	}
 	if r := s.checkOpening(c, o); r != nil {
 		return *r
+	}
+	if c.pendingProposal() != nil { // it waited for scenarios under an earlier policy
+		s.mutableCampaign(c.spec.Name).resolveProposal(ProposalReplaced, s.logTime, SystemAuthor, "the policy changed")
 	}
 	return RoundOpened{Campaign: c.spec.Name, Number: o.Round.Number, Sequence: s.open(c.spec.Name, o)}
 }

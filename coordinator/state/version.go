@@ -300,6 +300,10 @@ func (c *Command) operationVersion() int {
 	case c.Account != nil:
 		return metersVersion(c.Account.Meters)
 
+	// Version 10.
+	case c.PutPolicy != nil && decide.TakesSubmissions(&c.PutPolicy.Policy):
+		return OwnSamplers
+
 	// Version 9.
 	case c.RegisterGenerator != nil && c.RegisterGenerator.Kronecker != nil:
 		return WorkerSupport
@@ -463,6 +467,8 @@ func (c *NoteTraining) requiredVersion() int {
 // campaignSpecVersion returns the encoding version that a campaign's definition requires.
 func campaignSpecVersion(c *loop.Campaign) int {
 	switch {
+	case hasExactValues(c.Make):
+		return OwnSamplers
 	case c.Block != 0:
 		return Blocks
 	case c.Draws != "":
@@ -498,6 +504,8 @@ func (c *OpenRound) requiredVersion() int {
 	switch {
 	case budget.Revision >= space.RecordedSignals, slices.ContainsFunc(c.Round.Components, hasSignal):
 		return RecordingSignals
+	case hasExactValues(budget.Make), len(budget.Submitted) > 0, space.HasChosenScenarios(&c.Round):
+		return OwnSamplers
 	case budget.FollowFailures, slices.ContainsFunc(c.Round.Components, space.IsForWeakClass):
 		return FollowingFailures
 	case budget.ProtectLabels:
@@ -577,6 +585,10 @@ func (c *CreateTokens) needsSigningOn() bool {
 func (s RevokedSample) hasProvenance() bool { return s.Provenance != Provenance{} }
 
 func (s ReviewedSample) hasProvenance() bool { return s.Provenance != Provenance{} }
+
+func hasExactValues(requests []loop.Request) bool {
+	return slices.ContainsFunc(requests, func(r loop.Request) bool { return len(r.Values) > 0 })
+}
 
 // hasObjective reports whether a policy has an objective, or the schedule that was added with objectives.
 func hasObjective(p *loop.Policy) bool {

@@ -80,8 +80,13 @@ func (e *Export) writeCard(d *Description) error {
 		fmt.Fprintf(&card, "| %s |\n", escapeMarkdown(setup.String()))
 	}
 
-	card.WriteString(
-		"\n`importance_weight` is how much a sample counts for deployment: use it to estimate deployment. As a weight of the training loss it undoes what the campaign boosted.\n")
+	if d.Unweighted {
+		card.WriteString("\nA user chose scenarios of this dataset, so it is no random sample. `importance_weight` is 1 " +
+			"where it is unknown: do not use it to estimate deployment.\n")
+	} else {
+		card.WriteString(
+			"\n`importance_weight` is how much a sample counts for deployment: use it to estimate deployment. As a weight of the training loss it undoes what the campaign boosted.\n")
+	}
 	card.WriteString(e.licences())
 
 	if d.Audit != nil {

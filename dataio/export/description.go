@@ -18,6 +18,8 @@ type Description struct {
 	Split       string `json:"split"`
 	// Audit is the version's membership-inference audit, if it has one.
 	Audit *loop.Audit `json:"audit,omitempty"`
+	// Unweighted is set if some samples have no importance weight, and so have 1 in its place.
+	Unweighted bool `json:"unweighted,omitempty"`
 	// Advisory is the version's advisory at the time of the export. It is not part of the manifest.
 	Advisory string          `json:"advisory,omitempty"`
 	Space    string          `json:"space"`

@@ -530,6 +530,7 @@ func (e *Export) describe(ctx context.Context) (*Description, error) {
 		Split:       d.Split,
 		Audit:       d.Audit,
 		Advisory:    d.Advisory,
+		Unweighted:  d.Unweighted,
 		Space:       e.header.Space,
 		Factors:     e.header.Factors,
 		Labels:      e.header.Labels,

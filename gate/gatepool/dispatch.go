@@ -187,8 +187,8 @@ type judgeResult struct {
 var errNoJudge = errors.New("no other judge has the gates")
 
 // errOutdated means that the only machines with a job's gates run too old a release for it.
-var errOutdated = errors.New("the round has blocks, draws numeric factors jointly, is tilted inside numeric bins, " +
-	"or was calibrated for another gate version, " +
+var errOutdated = errors.New("the round has blocks or exact values, draws numeric factors jointly, " +
+	"is tilted inside numeric bins, or was calibrated for another gate version, " +
 	"and the gate machines run a release that cannot judge such rounds (upgrade them)")
 
 // eligibleFor returns the machines that have a job's gates and can judge its rounds (C25). The caller holds the lock.
@@ -196,13 +196,22 @@ func (p *Pool) eligibleFor(j *job) []*session {
 	shaped := slices.ContainsFunc(j.rounds, func(d *loop.Definition) bool { return space.Shaped(&d.Round) })
 	kronecker := slices.ContainsFunc(j.rounds, func(d *loop.Definition) bool { return space.UsesKronecker(&d.Round) })
 	hasBlocks := slices.ContainsFunc(j.rounds, func(d *loop.Definition) bool { return d.Round.Block > 1 })
+	exact := slices.ContainsFunc(j.rounds, func(d *loop.Definition) bool { return space.HasChosenScenarios(&d.Round) })
 	return slices.DeleteFunc(p.eligible(j.gates), func(s *session) bool {
 		// Machines of older releases lack these features; see hello.
 		lacksShapes := shaped && !s.Shapes
 		lacksKronecker := kronecker && !s.Kronecker
 		lacksBlocks := hasBlocks && !s.Blocks
-		return lacksShapes || lacksKronecker || lacksBlocks || (!s.Rescores && j.needsRescoring(s))
+		lacksExact := exact && !s.ExactValues
+		return lacksShapes || lacksKronecker || lacksBlocks || lacksExact || (!s.Rescores && j.needsRescoring(s))
 	})
+}
+
+// hasOutdatedMachine reports whether a machine has a job's gates, but cannot judge its rounds.
+func (p *Pool) hasOutdatedMachine(j *job) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.eligibleFor(j)) < len(p.eligible(j.gates))
 }
 
 // race returns the first valid result of a job. It starts another judge when one fails or takes too long. The server
@@ -232,7 +241,7 @@ func (p *Pool) race(ctx context.Context, j *job, history *jobHistory, secondOpin
 				wait.Send(ctx, results, judgeResult{s, judged, err})
 			}()
 		} else if len(running) == 0 {
-			if len(history.tried) == 0 && p.Capacity(j.gates, "").LacksKronecker { // as every older release does
+			if len(history.tried) == 0 && p.hasOutdatedMachine(j) {
 				return judgeResult{err: errOutdated}
 			}
 			return judgeResult{err: lastErr}

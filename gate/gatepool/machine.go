@@ -60,10 +60,11 @@ func NewMachine(o MachineOptions) (*Machine, error) {
 			Slots:   o.Slots,
 			Gates:   o.Stage.Declarations(),
 			// Features that this build has and older ones lack; see hello.
-			Shapes:    true,
-			Kronecker: true,
-			Blocks:    true,
-			Rescores:  true,
+			Shapes:      true,
+			Kronecker:   true,
+			Blocks:      true,
+			ExactValues: true,
+			Rescores:    true,
 		},
 	}
 	if err := m.hello.validate(); err != nil {

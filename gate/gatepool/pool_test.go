@@ -126,6 +126,35 @@ func TestKroneckerRoundsGoToMachinesThatKnowTheSequence(t *testing.T) {
 	}
 }
 
+// C25: the same holds for a machine that does not know submitted scenarios.
+func TestSubmittedRoundsGoToMachinesThatKnowThem(t *testing.T) {
+	w := newWorld(t, 0)
+	submitted := *definition
+	submitted.Round.Seed++ // samplers are cached by the identity of their round
+	submitted.Round.Components = slices.Clone(submitted.Round.Components)
+	submitted.Round.Components[0].Submitted = []loop.SubmittedScenario{{}}
+	lookup := func(string, int) (*loop.Definition, []string, error) { return &submitted, []string{"text"}, nil }
+	judge := func() loop.Judged {
+		judged, err := w.Judge(t.Context(), lookup, epoch, []loop.Delivery{w.deliver("a")})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return judged[0]
+	}
+
+	old := w.newMachine("old", 64, w.lake, &textGate{})
+	old.hello.ExactValues = false
+	w.run(old)
+	if got := judge(); !errors.Is(got.Err, errOutdated) {
+		t.Errorf("with only an old machine: %s", summary(got))
+	}
+
+	w.start("new", 1, &textGate{})
+	if got := judge(); summary(got) != "1+0 by new" || got.Samples[0].Weight != 0 {
+		t.Errorf("with a new machine: %s, %+v", summary(got), got.Samples)
+	}
+}
+
 // configurable is a gate with a parameter.
 type configurable struct{ textGate }
 

@@ -40,6 +40,7 @@ func (h *Hello) Parse() (loop.Worker, error) {
 		Camera:      h.Camera,
 		Kronecker:   h.Kronecker,
 		Blocks:      h.Blocks,
+		ExactValues: h.ExactValues,
 		Usage:       h.Usage,
 	}
 

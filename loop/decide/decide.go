@@ -258,6 +258,9 @@ func (d *decision) complete() (space.Round, error) {
 	}
 
 	d.balanceQuotas()
+	if err := d.assignSubmitted(); err != nil {
+		return space.Round{}, err
+	}
 	d.addEvaluationComponents()
 	space.AssignKronecker(d.space, d.round, d.budget.KroneckerStart)
 	sampler, err := space.NewSampler(d.space, d.round) // rejects components that cannot be drawn

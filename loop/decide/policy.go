@@ -17,8 +17,8 @@ type Policy struct {
 	Name    string `json:"name" required:"true" schema:"pattern: '^[a-zA-Z][a-zA-Z0-9_.-]{0,62}$'" doc:"A letter, then up to 62 letters, digits, '_', '.' or '-'."`
 	Version int    `json:"version"`
 	Owner   string `json:"owner,omitempty" doc:"The person or team responsible."`
-	// Strategy names the algorithm that proposes the mixture: one of [Strategies].
-	Strategy string `json:"strategy" default:"hone" schema:"enum: [doremi, failure, hone, learnability, odm, stratified, target, uniform]" doc:"The sampling strategy. hone: failing slices, levels whose samples score high, and scenarios near real failures; learnability: pairs of levels that fail half of the time; failure, doremi, odm: failing levels; stratified, target, uniform: ignore the evidence."`
+	// Strategy names the algorithm that proposes the mixture: one of [Strategies], or submitted.
+	Strategy string `json:"strategy" default:"hone" schema:"enum: [doremi, failure, hone, learnability, odm, stratified, submitted, target, uniform]" doc:"The sampling strategy. hone: failing slices, levels whose samples score high, and scenarios near real failures; learnability: pairs of levels that fail half of the time; failure, doremi, odm: failing levels; stratified, target, uniform: ignore the evidence; submitted: the scenarios that your job submits."`
 	// Objective is reward or tail, which steer by rewards or losses (see focus.go), or empty for accuracy.
 	Objective string `json:"objective,omitempty" after:"owner" read:"custom" schema:"enum: [accuracy, reward, tail], default: accuracy" doc:"What to improve. reward: generate problems whose rollouts disagree; tail: lower the worst losses. Both change the defaults of floor, memory, window and shares.base."`
 

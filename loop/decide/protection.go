@@ -76,6 +76,9 @@ func (d *decision) setConstraintsAndTilt() error {
 		if err != nil {
 			return err
 		}
+		if TakesSubmissions(d.policy) { // the job need not choose any scenario of the slice
+			baseMass = 0
+		}
 		prevalence, err := d.feasibility.Mass(d.round.Target, p.Slice)
 		if err != nil {
 			return err

@@ -332,6 +332,10 @@ func (d *decision) addEvaluationComponents() {
 	if len(probed) == 0 {
 		target += plan.Probe
 	}
+	if space.HasChosenScenarios(d.round) { // samples of such a mixture could not be weighted
+		target += plan.Mixture
+		plan.Mixture = 0
+	}
 	if target > 0 {
 		add(space.Component{Over: space.OverTarget, Share: space.Whole, Quota: target, Source: space.SourceTarget})
 	}

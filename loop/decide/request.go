@@ -16,7 +16,7 @@ const StrategyMake = "make"
 //
 // Each share is the request's fraction of all samples, so a sample's importance weight π(x)/q(x) is relative
 // to all requests together, including overlaps. Its mean over all samples is the fraction of deployment that
-// the requests cover.
+// the requests cover. If any request has an exact value, there are no weights.
 func (d *decision) addRequestedComponents() error {
 	requests := d.budget.Make
 	shares := space.Quantise(lists.Map(requests, func(r space.Request) float64 { return float64(r.Count) }))
@@ -26,6 +26,7 @@ func (d *decision) addRequestedComponents() error {
 			Number: i,
 			Over:   space.OverTarget,
 			Slice:  r.Slice,
+			Values: r.Values,
 			Share:  space.LevelMass(shares, i),
 			Quota:  r.Count,
 		})
@@ -54,7 +55,37 @@ func (d *decision) addRequestedComponents() error {
 		return err
 	}
 	d.balanceQuotas()
+	d.mergeSingleSamples()
 	d.addEvaluationComponents()
 	_, err := space.NewSampler(d.space, d.round)
 	return err
+}
+
+// separateRequests is the number of requests at the start of a list that always have a component of their own.
+const separateRequests = 100
+
+// mergeSingleSamples joins consecutive requests for one sample each into one component, in a long list with exact
+// values. A unit of work belongs to one component, so thousands of them would be leased and committed one by one.
+func (d *decision) mergeSingleSamples() {
+	if d.budget.QuotaBy != "" || !space.HasChosenScenarios(d.round) {
+		return
+	}
+
+	var merged []space.Component
+	for position, c := range d.round.Components {
+		c.Number = len(merged)
+		if position < separateRequests || c.Quota > 1 {
+			merged = append(merged, c)
+			continue
+		}
+
+		if merged[len(merged)-1].Submitted == nil {
+			merged = append(merged, space.Component{Domain: c.Domain, Number: c.Number, Over: c.Over})
+		}
+		last := &merged[len(merged)-1]
+		last.Share += c.Share
+		last.Quota++
+		last.Submitted = append(last.Submitted, space.SubmittedScenario{Position: position, Slice: c.Slice, Values: c.Values})
+	}
+	d.round.Components = merged
 }

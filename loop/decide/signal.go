@@ -53,6 +53,7 @@ const (
 	signalUnseenFailures   = "unseen_failures"
 	signalObjective        = "objective"
 	signalCurriculum       = "curriculum"
+	signalSubmitted        = "submitted"
 )
 
 const scoresIneffective = "the sample scores did not lead to a tilt. " +
@@ -160,6 +161,17 @@ var Signals = []*Signal{
 		Guide:   "policies.md#all-keys",
 		When:    whenScheduled,
 		propose: (*decision).proposeCurriculum,
+	},
+	{ // It has no function, because the job decides: see assignSubmitted.
+		Name:    signalSubmitted,
+		Subject: "The job's own sampler",
+		Needs:   "the scenarios that a job submits",
+		Effect:  "generates them in place of the base",
+		Guide:   "samplers.md",
+		When: Condition{
+			Text:  "only with `strategy: submitted`",
+			holds: func(*Policy, *space.Budget) bool { return false },
+		},
 	},
 }
 

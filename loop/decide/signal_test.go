@@ -14,7 +14,7 @@ import (
 func TestEverySignalHasItsOwnNameAndOneFunction(t *testing.T) {
 	for _, s := range Signals {
 		functions := lists.Count([]bool{s.tiltsBy != nil, s.propose != nil, s.extend != nil}, func(has bool) bool { return has })
-		if functions != 1 || SignalNamed(s.Name) != s {
+		if (functions != 1 && s.Name != signalSubmitted) || SignalNamed(s.Name) != s {
 			t.Errorf("%s has %d functions, or its name is taken", s.Name, functions)
 		}
 		if s.tiltsBy != nil && (s.Ineffective == "" || s.When.Text != whenTilting.Text) {

@@ -54,6 +54,7 @@ var strategies = map[string]strategy{
 	StrategyDoReMi:       doremiStrategy{},
 	StrategyODM:          odmStrategy{},
 	StrategyHone:         honeStrategy{},
+	StrategySubmitted:    targetStrategy{},
 }
 
 // ignoresEvidence is embedded in the strategies that draw the same mixture whatever the scores and outcomes are.
@@ -69,7 +70,9 @@ func UsesEvidence(name string) bool {
 	return ok && !isFixed
 }
 
-// Strategies returns the valid strategy names, sorted.
-func Strategies() []string { return lists.SortedKeys(strategies) }
+// Strategies returns the names of the strategies that decide without a job's submission, sorted.
+func Strategies() []string {
+	return lists.Filter(lists.SortedKeys(strategies), func(name string) bool { return name != StrategySubmitted })
+}
 
-func strategyNames() string { return strings.Join(Strategies(), ", ") }
+func strategyNames() string { return strings.Join(lists.SortedKeys(strategies), ", ") }

@@ -134,7 +134,13 @@ func WithoutCamera(s *Space) *Space {
 
 // Within returns the part of a scenario that a space with fewer factors has, such as the result of [WithoutCamera].
 func Within(s *Space, scenario Scenario) Scenario {
-	return Scenario{Codes: scenario.Codes[:len(s.Factors)], Fractions: scenario.Fractions[:len(s.Factors)]}
+	within := Scenario{Codes: scenario.Codes[:len(s.Factors)], Fractions: scenario.Fractions[:len(s.Factors)]}
+	for _, v := range scenario.Values {
+		if v.Factor < len(s.Factors) {
+			within.Values = append(within.Values, v)
+		}
+	}
+	return within
 }
 
 func (s *Space) anyOnCamera(sets []LevelSet) bool {

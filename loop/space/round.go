@@ -29,6 +29,10 @@ type Component struct {
 	Over   Over `json:"over"`
 	// Slice is the slice that a boost, probe or pinned set is restricted to. It is empty for the base.
 	Slice Slice `json:"slice,omitempty"`
+	// Values narrows some bins of Slice to one number each.
+	Values []ExactValue `json:"values,omitempty"`
+	// Submitted has the scenario of each sample, in a component whose scenarios a job or a long list chose.
+	Submitted []SubmittedScenario `json:"submitted,omitempty"`
 	// Cover lists the slices of a coverage component: its i-th sample is drawn from the i-th slice. Its
 	// density is that of a uniform mixture of the slices.
 	Cover []Slice `json:"cover,omitempty"`
@@ -54,6 +58,14 @@ type Component struct {
 	Signal string `json:"signal,omitempty"`
 	// Reason explains why the component exists. It is nil for the base.
 	Reason *Reason `json:"reason,omitempty"`
+}
+
+// SubmittedScenario is a scenario that a job chose. The factors that it omits are drawn.
+type SubmittedScenario struct {
+	// Position is its place in the submission, from 0.
+	Position int          `json:"position"`
+	Slice    Slice        `json:"slice,omitempty"`
+	Values   []ExactValue `json:"values,omitempty"`
 }
 
 // Fixed is every predicate that the component fixes: Slice and By. If both concern one factor, By narrows the slice's

@@ -48,7 +48,7 @@ func autoBlock(s *Space, b *Budget) int {
 // BlockOf returns the size of a component's blocks, which is at least 1. A component that lists a slice for each
 // sample has no blocks.
 func BlockOf(r *Round, c *Component) int {
-	if len(c.Cover) > 0 {
+	if len(c.Cover)+len(c.Submitted) > 0 {
 		return 1
 	}
 	return max(1, r.Block)

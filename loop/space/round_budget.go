@@ -34,6 +34,8 @@ type Budget struct {
 	// Make lists the training samples explicitly. Such a round needs no policy or evidence, and ignores
 	// Train.
 	Make []Request `json:"make,omitempty"`
+	// Submitted lists the scenarios that a job chose, under a policy with the strategy submitted.
+	Submitted []SubmittedScenario `json:"submitted,omitempty"`
 	// Pins and Bans are manual overrides for this round only. They take precedence over the policy's.
 	Pins []Override `json:"pins,omitempty"`
 	Bans []Override `json:"bans,omitempty"`
@@ -163,8 +165,10 @@ type Pinned struct {
 // Request asks for Count samples of a slice, in a campaign with an explicit scenario list. The slice may fix
 // any number of factors, or none; the others are drawn from the target.
 type Request struct {
-	Slice Slice  `json:"slice,omitempty" key:"where" read:"predicates" doc:"The levels to fix, for any number of factors. low..high is a range of ordered levels."`
+	Slice Slice  `json:"slice,omitempty" key:"where" read:"predicates" doc:"The levels to fix, for any number of factors. low..high is a range of ordered levels, and a number is the exact value of a numeric factor."`
 	Count uint64 `json:"count" required:"true" schema:"minimum: 1, maximum: 4294967295" doc:"The number of samples."`
+	// Values narrows some bins of Slice to one number each.
+	Values []ExactValue `json:"values,omitempty"`
 }
 
 // MaxRequests bounds the requests of a campaign, and its components after quota_by has
@@ -215,6 +219,9 @@ func ValidateRequests(s *Space, requests []Request) error {
 				r.Count, s.Describe(r.Slice), sample.MaxQuota-1)
 		}
 		if err := ValidatePredicates(s, field+".where", r.Slice); err != nil {
+			return err
+		}
+		if err := validateExactValues(s, field+".where", r.Slice, r.Values); err != nil {
 			return err
 		}
 

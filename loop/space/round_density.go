@@ -70,8 +70,12 @@ const effectivePoints = 1024
 
 // Effective returns the effective sample size per training sample under the importance weights w = π/q:
 // (E w)²/E w², which equals 1 over the mean of w under the target. It is 0 if the target has scenarios that
-// the mixture never draws.
+// the mixture never draws, or if the samples have no weights.
 func (s *Sampler) Effective() (float64, error) {
+	if s.unweighted {
+		return 0, nil
+	}
+
 	target := s.target
 	target.Sticky = nil
 

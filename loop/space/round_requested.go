@@ -43,8 +43,12 @@ func (s *Sampler) Requested(slices []Slice) ([]float64, error) {
 		quota := sampler.Component.Quota
 
 		// A focus has no closed form, so its component is counted from a sample of its draws.
-		if quota <= maxCounted || sampler.focus != nil {
-			draws := min(quota, focusDraws)
+		isSubmitted := len(sampler.Component.Submitted) > 0
+		if quota <= maxCounted || sampler.focus != nil || isSubmitted {
+			draws := quota
+			if sampler.focus != nil {
+				draws = min(quota, focusDraws)
+			}
 			for index := range draws {
 				drawn, err := s.drawSample(sampler, uint32(index))
 				if err != nil {

@@ -15,7 +15,7 @@ import (
 // low-discrepancy sequence (round_sequence.go), and draws again if a constraint is violated. Three other kinds of
 // component are built on plain ones:
 //
-//   - A component with Cover has a sub-component for each of its slices (coverParts).
+//   - A component with Cover or Submitted has a sub-component for each of its slices (coverParts).
 //   - A component under a stratified tilt has one for each level of the stratifying factor (strata, round_tilt.go).
 //   - A focused component keeps each draw with a probability that depends on the scenario (round_focus.go).
 //
@@ -36,6 +36,8 @@ type Sampler struct {
 	// train lists the indices of the training components in components.
 	train  []int
 	target ComponentSampler
+	// unweighted is set if the training samples have no importance weights: see HasChosenScenarios.
+	unweighted bool
 }
 
 type componentName struct {
@@ -97,6 +99,7 @@ func NewSampler(s *Space, r *Round) (*Sampler, error) {
 	sampler := &Sampler{
 		space:      s,
 		round:      r,
+		unweighted: HasChosenScenarios(r),
 		components: make([]ComponentSampler, len(r.Components)),
 		indexOf:    make(map[componentName]int, len(r.Components)),
 	}
@@ -144,7 +147,7 @@ func NewSampler(s *Space, r *Round) (*Sampler, error) {
 // NewComponentSampler prepares a component for sampling. tilted is the component's tilted distribution, or nil if
 // it has no tilt.
 func NewComponentSampler(x *Feasibility, r *Round, c *Component, tilted *Distribution) (ComponentSampler, error) {
-	if len(c.Cover) > 0 {
+	if len(c.Cover)+len(c.Submitted) > 0 {
 		return newCoverSampler(x, r, c, tilted)
 	}
 
@@ -176,6 +179,10 @@ func NewComponentSampler(x *Feasibility, r *Round, c *Component, tilted *Distrib
 				"a component fixes levels %d to %d of factor %d, which the space does not have",
 				p.Level, p.Last(), p.Factor)
 		}
+	}
+
+	if err := validateExactValues(s, "round", fixed, c.Values); err != nil {
+		return ComponentSampler{}, err
 	}
 
 	marginals, _ := ConditionOn(s, over, fixed)
@@ -217,13 +224,21 @@ func NewComponentSampler(x *Feasibility, r *Round, c *Component, tilted *Distrib
 	return p, err
 }
 
-// newCoverSampler prepares a component with a Cover: a list of slices, each of which gets a sub-component.
+// newCoverSampler prepares a component with Cover or Submitted: a list of slices, each of which gets a sub-component.
 func newCoverSampler(x *Feasibility, r *Round, c *Component, tilted *Distribution) (ComponentSampler, error) {
-	p := ComponentSampler{space: x.space, Component: c, coverParts: make([]ComponentSampler, len(c.Cover))}
-	for i, slice := range c.Cover {
+	p := ComponentSampler{space: x.space, Component: c}
+	p.coverParts = make([]ComponentSampler, max(len(c.Cover), len(c.Submitted)))
+	for i := range p.coverParts {
 		part := *c
-		part.Slice = slice
 		part.Cover = nil
+		part.Submitted = nil
+		if i < len(c.Cover) {
+			part.Slice = c.Cover[i]
+		} else {
+			part.Slice = c.Submitted[i].Slice
+			part.Values = c.Submitted[i].Values
+		}
+
 		var err error
 		p.coverParts[i], err = NewComponentSampler(x, r, &part, tilted)
 		if err != nil {
@@ -337,6 +352,7 @@ func DrawScenario(s *Space, p *ComponentSampler, index uint32) (Scenario, error)
 			for i := range p.shapes {
 				p.shapes[i].apply(out)
 			}
+			setExactValues(s, &out, p.Component.Values)
 			return out, nil
 		}
 	}
@@ -481,14 +497,15 @@ func (s *Sampler) Weight(domain sample.Domain, component int, codes []Code) floa
 }
 
 // ScenarioWeight returns the importance weight w = π(x)/q(x) of a sample of a component. It is positive and finite
-// even if π and q underflow a float64, and 0 if the scenario is impossible under either.
+// even if π and q underflow a float64, and 0 if the scenario is impossible under either. It is also 0, for
+// unknown, for the training samples of a round with exact values or submitted scenarios.
 //
 // q is the distribution that the sample's set was drawn from: the training mixture for training samples and
 // evaluation sets of source mixture, the target for source target (so w = 1), and the slice itself for a
 // probe or a pinned set, which is an evaluation set restricted to one slice.
 func (s *Sampler) ScenarioWeight(domain sample.Domain, component int, x Scenario) float64 {
 	p := s.component(domain, component)
-	if p == nil {
+	if p == nil || !HasWeights(s, domain) {
 		return 0
 	}
 
@@ -547,6 +564,11 @@ func (s *Space) Draw(slice Slice, n int, seed uint64) ([]Scenario, error) {
 
 // Of returns the space of a sampler.
 func Of(s *Sampler) *Space { return s.space }
+
+// HasWeights reports whether the round's samples of a domain have importance weights.
+func HasWeights(s *Sampler, domain sample.Domain) bool {
+	return domain != sample.Train || !s.unweighted
+}
 
 // RoundOf returns the round of a sampler.
 func RoundOf(s *Sampler) *Round { return s.round }

@@ -13,11 +13,13 @@ const (
 // IsLevel reports whether the code is a level index.
 func (c Code) IsLevel() bool { return c < Absent }
 
-// Scenario assigns each present factor a level and a 32-bit fractional position within that level. Both
-// slices have one entry per factor.
+// Scenario assigns each present factor a level and a 32-bit fractional position within that level. Codes and
+// Fractions have one entry per factor.
 type Scenario struct {
 	Codes     []Code   `json:"codes"`
 	Fractions []uint32 `json:"fractions"`
+	// Values lists the values that a user asked for, which a fraction only approximates. It must not be modified.
+	Values []ExactValue `json:"values,omitempty"`
 }
 
 // Present reports whether a factor is present in a scenario: it has no condition, or the codes satisfy its condition.
@@ -30,8 +32,11 @@ func (s *LevelSet) holds(codes []Code) bool {
 	return codes[s.Factor].IsLevel() && s.Contains(int(codes[s.Factor]))
 }
 
-// Value is the concrete value of a numeric factor in a scenario, by Factor.Value.
+// Value is the concrete value of a numeric factor in a scenario: its exact value, or else that of Factor.Value.
 func (s *Space) Value(factor int, scenario Scenario) (float64, bool) {
+	if exact := exactValueOf(scenario.Values, factor); exact != nil && scenario.Codes[factor].IsLevel() {
+		return exact.Value, true
+	}
 	return s.Factors[factor].Value(scenario.Codes[factor], scenario.Fractions[factor])
 }
 

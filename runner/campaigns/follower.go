@@ -93,9 +93,12 @@ func (f Follower) Watch(ctx context.Context, name string, poll func(*api.Campaig
 }
 
 // AwaitSamples waits until a campaign has published the round that its job trains on first. If the campaign waits for
-// no models, that is its last round.
+// no models, that is its last round. A job that chooses the scenarios must start before any round.
 func (f Follower) AwaitSamples(ctx context.Context, name string) error {
 	return f.Watch(ctx, name, func(c *api.Campaign) (bool, error) {
+		if c.Proposal != nil && c.Proposal.AwaitedScenarios > 0 {
+			return true, f.checkCanSubmit(c)
+		}
 		if !c.Ended() {
 			if trainer.TrainsOnce(c) || len(c.ModelLines) == 0 {
 				return false, nil
@@ -116,6 +119,19 @@ func (f Follower) AwaitSamples(ctx context.Context, name string) error {
 		_, err := f.Client.ExtendCampaign(ctx, name, extension)
 		return false, err
 	})
+}
+
+// checkCanSubmit returns an error if no job of the run could submit a campaign's scenarios.
+func (f Follower) checkCanSubmit(c *api.Campaign) error {
+	switch {
+	case f.Train == "" || f.IsScript:
+		return fmt.Errorf("campaign %s has the strategy submitted, so train must be a Python job that calls "+
+			"hone.Client().rounds(sampler=...): see docs/samplers.md", c.Name)
+	case trainer.TrainsOnce(c):
+		return fmt.Errorf(`campaign %s has the strategy submitted, so its job must run in every round: `+
+			`set "train_once: control" in hone.yaml`, c.Name)
+	}
+	return nil
 }
 
 // AwaitEnd waits until a campaign has all its samples.

@@ -127,6 +127,11 @@ const (
 //
 // With TiltBy, the caller must pass exactly one entry, which has at least MinTilted samples unless there is a search.
 func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error) {
+	if len(samples) > loop.MaxRequests {
+		return nil, invalid.TooMany("--scenarios", len(samples), "different scenarios", loop.MaxRequests).
+			WithRemedy("split the list")
+	}
+
 	doc := document{
 		Name:            o.Name,
 		Space:           space.Name,
@@ -148,7 +153,9 @@ func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error)
 		}
 	}
 
-	doc.Make = lists.Map(samples, func(s loop.Request) makeEntry { return makeEntry{space.Names(s.Slice), s.Count} })
+	doc.Make = lists.Map(samples, func(s loop.Request) makeEntry {
+		return makeEntry{spaces.NamesWithValues(space, s.Slice, s.Values), s.Count}
+	})
 
 	// A tilted request holds its one slice fixed, instead of listing it.
 	if o.TiltBy != "" {
@@ -270,7 +277,7 @@ func (r *Request) Describe() string {
 				r.Space.Describe(c.Hold), c.TiltBy, humanize.Thousands(c.SearchSamples))
 		}
 	case 1:
-		subject = r.Space.Describe(c.Make[0].Slice)
+		subject = spaces.DescribeWithValues(r.Space, c.Make[0].Slice, c.Make[0].Values)
 	default:
 		subject = humanize.Thousands(len(c.Make)) + " scenarios"
 	}

@@ -136,7 +136,7 @@ func (f *campaignFrame) control() string { return comparison.ControlOf(f.Members
 
 // Proposed reports whether a round waits for approval.
 func (f *campaignFrame) Proposed() bool {
-	return f.Proposal != nil && f.Proposal.State == api.ProposalWaiting
+	return f.Proposal != nil && f.Proposal.State == api.ProposalWaiting && f.Proposal.AwaitedScenarios == 0
 }
 
 // SliceURL returns the URL of a slice's view, or "" for the whole space.

@@ -123,14 +123,16 @@ func (f *campaignFrame) parts(d *api.Decision) (parts []mixturePart) {
 // isNamedByQuotaLevel reports whether a component's name includes a level of quota_by. That setting gives each level of
 // a factor an exact quota, by splitting a slice into one component per level.
 func isNamedByQuotaLevel(c *api.Component) bool {
-	isCoverage := c.Rows > 0
+	listsScenarios := c.Rows > 0 || len(c.Positions) > 0
 	namedAfterDistribution := c.Name == c.Over
-	return len(c.By) > 0 && !c.Replay && !isCoverage && !namedAfterDistribution
+	return len(c.By) > 0 && !c.Replay && !listsScenarios && !namedAfterDistribution
 }
 
 // explain returns a sentence that says why a round has a component.
 func (f *campaignFrame) explain(c *api.Component, d *api.Decision) string {
 	switch {
+	case len(c.Positions) > 0:
+		return "These scenarios were submitted."
 	case c.Reason != nil:
 		return trimSliceName(c.Name, c.Reason.Sentence)
 	case f.Policy == "":

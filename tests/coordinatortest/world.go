@@ -295,17 +295,18 @@ func (w *World) Join(name string, holds ...loop.Unit) string {
 	err := patiently(func() (err error) {
 		leased := make(chan loop.Lease, 1<<12)
 		id, _, err = w.Coord.Join(w.T.Context(), loop.Worker{
-			Name:       name,
-			Process:    fmt.Sprint("process ", joins.Add(1)),
-			Slots:      2,
-			Type:       "cpu",
-			Usage:      true,
-			Kronecker:  true,
-			Blocks:     true,
-			Shapes:     w.DrawsShapes,
-			Tilts:      w.DrawsTilts,
-			Generators: []loop.Generator{Shapes},
-			Holds:      holds,
+			Name:        name,
+			Process:     fmt.Sprint("process ", joins.Add(1)),
+			Slots:       2,
+			Type:        "cpu",
+			Usage:       true,
+			Kronecker:   true,
+			Blocks:      true,
+			ExactValues: true,
+			Shapes:      w.DrawsShapes,
+			Tilts:       w.DrawsTilts,
+			Generators:  []loop.Generator{Shapes},
+			Holds:       holds,
 		}, Into(leased))
 		w.Leased.Store(id, leased)
 		return err

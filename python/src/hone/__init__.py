@@ -34,7 +34,7 @@ The package needs only the standard library, plus numpy for functions on arrays.
 
 Import every name from ``hone`` itself. The source is organised as follows:
 
-- ``_campaigns``: the client, rounds, label requests, streams of problems, and projects
+- ``_campaigns``: the client, rounds, submissions, label requests, streams of problems, and projects
 - ``_outcomes``: runs, which log outcomes and scores, and slice discovery; ``posting`` uploads a run's rows
 - ``dataset``, ``collate`` and ``_data``: datasets, samples and batches
 - ``program`` and ``_programs``: generators and gates; ``blame`` locates their errors in the user's code

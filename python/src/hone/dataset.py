@@ -25,7 +25,7 @@ from ._data.bundle import Torn, read_samples, sample_digest
 from ._data.manifest import CHUNK, Row, Rows, lines, read_manifest
 from ._data.provenance import lessons
 from ._data.read_ahead import ReadAhead
-from ._data.sample import Sample
+from ._data.sample import Sample, warn_if_unweighted
 from ._http.retry import patiently, pauses
 from ._http.transport import Transport
 from ._utils.prefetch import ahead
@@ -148,6 +148,7 @@ class Dataset:
         self._shown.spool = opened.scenarios
         self._shown.spool.expect(samples)  # now, so that processes that start later share the file
 
+        self._shown.unweighted = info.get("unweighted", False)
         self._trains = info["split"] != "evaluation"
         if self._trains:
             lessons.opened(f"{self.name}@{self.version}", self._shown, real=info.get("origin") == "real")
@@ -207,6 +208,7 @@ class Dataset:
         >>> sum(weights) ** 2 / sum(w * w for w in weights)                     # doctest: +SKIP
         1203.4
         """
+        warn_if_unweighted(self._shown)
         return self.rows.weights()
 
     def shuffle(self, seed: int) -> Dataset:
@@ -388,6 +390,8 @@ class _ScenarioCache:
         SPAN ...   for each row, the start and end of its JSON object
         JSON ...   an object for each row
     """
+
+    unweighted = False  # whether some samples have no importance weight
 
     def __init__(self, client: Transport, path: str, digest: str, imported: bool) -> None:
         self._client = client

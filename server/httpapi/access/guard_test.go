@@ -236,6 +236,28 @@ func TestARevisedDatasetBelongsToItsCampaignsOwnerC33(t *testing.T) {
 	})
 }
 
+func TestOnlyACampaignsOwnerSubmitsItsScenariosC33(t *testing.T) {
+	guardedTest(t, false, func(t *testing.T, f *fixture) {
+		f.Must("POST", "/v1/spaces", coordinatortest.SpaceDocument)
+		f.Must("POST", "/v1/policies", "{name: own, strategy: submitted}")
+		f.Must("POST", "/v1/campaigns", "{name: c, owner: vision, space: lab, policy: own, generator: shapes, samples: 1}")
+		const submit = "POST /v1/campaigns/c/rounds/1/amend"
+		body := coordinatortest.Ruling(f.Proposal(), "somebody", `,"scenarios":[{"light":"low"}]`)
+
+		f.wants(403, f.token(api.RoleTuner, time.Hour, "speech").Encode(), submit, body)
+		f.wants(200, f.token(api.RoleTuner, time.Hour, "vision").Encode(), submit, body)
+
+		if author := f.Proposal().Author; author != "vision-tuner" {
+			t.Errorf("the submission is by %q", author)
+		}
+		var audit []state.AuditEntry
+		f.Node.View(func(s *state.State) { audit = s.AuditLog() })
+		if len(audit) != 1 || audit[0].Request.Operation != "amend-round" {
+			t.Errorf("the audit log lacks the submission: %+v", audit)
+		}
+	})
+}
+
 func TestADeletionsIDDoesNotConfirmAnotherDeletion(t *testing.T) {
 	guardedTest(t, false, func(_ *testing.T, f *fixture) {
 		f.Campaign("name: c\nsamples: 10\nrounds: 1\n")

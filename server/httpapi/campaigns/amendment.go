@@ -13,18 +13,24 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
 )
 
-// amendRound recomputes a proposed round from the same evidence with a user's pins and bans, and proposes the
+// amendRound recomputes a proposed round from the same evidence with a user's pins, bans or scenarios, and proposes the
 // result in its place. A pin fixes a slice's share of the round and a ban excludes a slice; both are overrides, which a
 // round's budget carries. A proposal's Open is the command that would open its round, and its Ruling says how it was
 // resolved, or is nil while it waits.
 func (c *routes) amendRound(ctx context.Context, in *roundRequest[api.Amend]) (api.Proposal, error) {
 	pins := withDefaultAuthor(&in.Body, in.Body.Pins)
 	bans := withDefaultAuthor(&in.Body, in.Body.Bans)
-	if len(pins)+len(bans) == 0 {
+	if len(pins)+len(bans)+len(in.Body.Scenarios) == 0 {
 		return api.Proposal{}, invalid.Errorf("pins", "the amendment is empty").
-			WithRemedy("name a slice and its share under pins, or a slice under bans")
+			WithRemedy("name a slice and its share under pins, or a slice under bans, or list scenarios")
+	}
+
+	submitted, err := c.readSubmission(ctx, in)
+	if err != nil {
+		return api.Proposal{}, err
 	}
 
 	// Find the proposal that the user has reviewed, and the inputs from which it was decided.
@@ -32,7 +38,6 @@ func (c *routes) amendRound(ctx context.Context, in *roundRequest[api.Amend]) (a
 	var inputs decisionInputs
 	var unitSize int
 	var retriedSerial int // for a retry, the serial number of the proposal that the first attempt made
-	var err error
 	c.View(ctx, func(s *state.State) {
 		proposal, err = reviewedProposal(s, in.Name, in.Number, in.Body.Digest)
 		if err != nil {
@@ -42,14 +47,10 @@ func (c *routes) amendRound(ctx context.Context, in *roundRequest[api.Amend]) (a
 		if proposal.Ruling != nil {
 			err = fmt.Errorf("%w: %w", loop.ErrConflict, proposal.ResolvedError(in.Name))
 
-			// Recognise a retry of the same amendment after a lost response (C10): the next proposal is then its
-			// result. Serials count from 1, so all[proposal.Serial] is that next one.
-			all := s.Proposals(in.Name)
-			ruling := proposal.Ruling
-			amendedAlike := ruling.To == state.ProposalAmended &&
-				ruling.Author == in.Body.Author && ruling.Reason == in.Body.Reason
-			nextWaits := proposal.Serial < len(all) && all[proposal.Serial].Open != nil
-			if amendedAlike && nextWaits && startsWithOverrides(all[proposal.Serial].Open.Budget, pins, bans) {
+			// Recognise a retry of the same amendment after a lost response (C10).
+			result := amendedBudget(s, in, &proposal)
+			sameScenarios := submitted == nil || (result != nil && reflect.DeepEqual(result.Submitted, submitted))
+			if startsWithOverrides(result, pins, bans) && sameScenarios {
 				retriedSerial = proposal.Serial + 1
 				err = nil
 			}
@@ -84,6 +85,11 @@ func (c *routes) amendRound(ctx context.Context, in *roundRequest[api.Amend]) (a
 		return c.proposalAfterChange(ctx, in.Name, retriedSerial, err)
 	}
 
+	if submitted != nil && !decide.TakesSubmissions(inputs.arms.Stable) {
+		return api.Proposal{}, invalid.Errorf("scenarios", "the policy of campaign %q chooses its scenarios", in.Name).
+			WithRemedy("give the campaign a policy with strategy: submitted")
+	}
+
 	// Decide the round again with the new overrides, and propose the result.
 	evidence, err := c.evidence(ctx, inputs.decided)
 	if err != nil {
@@ -92,6 +98,9 @@ func (c *routes) amendRound(ctx context.Context, in *roundRequest[api.Amend]) (a
 
 	inputs.budget.Pins = mergeOverrides(pins, bans, inputs.budget.Pins)
 	inputs.budget.Bans = mergeOverrides(bans, pins, inputs.budget.Bans)
+	if submitted != nil {
+		inputs.budget.Submitted = submitted
+	}
 	round, err := inputs.decide(evidence)
 	if err != nil {
 		return api.Proposal{}, err
@@ -109,6 +118,24 @@ func (c *routes) amendRound(ctx context.Context, in *roundRequest[api.Amend]) (a
 		Amends: true,
 	}})
 	return c.proposalAfterChange(ctx, in.Name, proposal.Serial+1, err)
+}
+
+// amendedBudget returns the budget that an amendment with the request's author and reason has made of a resolved
+// proposal. It returns nil unless the result still waits, or the request has scenarios and the result has opened.
+func amendedBudget(s *state.State, in *roundRequest[api.Amend], p *state.Proposal) *loop.Budget {
+	ruling := p.Ruling
+	if ruling.To != state.ProposalAmended || ruling.Author != in.Body.Author || ruling.Reason != in.Body.Reason {
+		return nil
+	}
+
+	next := s.Proposals(in.Name)[p.Serial] // serials count from 1
+	if next.Open != nil {
+		return next.Open.Budget
+	}
+	if round, ok := s.Round(in.Name, in.Number); ok && len(in.Body.Scenarios) > 0 {
+		return round.Decided.Budget
+	}
+	return nil
 }
 
 // withDefaultAuthor defaults the author and reason of each pin or ban to those of the amendment.

@@ -9,6 +9,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/decide"
 	loopspace "hone/loop/space"
 )
 
@@ -77,8 +78,8 @@ func (c *routes) previewRound(ctx context.Context, in *RoundPath) (api.Preview, 
 	}
 	out.Price = c.estimateRoundCost(ctx, in.Name, &openCommand.Round)
 
-	// Report the policy's limits, unless the campaign lists what to make instead of following a policy.
-	if policy.Policy != nil && len(campaign.Campaign.Make) == 0 {
+	// Report the policy's limits, unless the campaign lists what to make, or a job chooses it.
+	if policy.Policy != nil && len(campaign.Campaign.Make) == 0 && !decide.TakesSubmissions(policy.Policy) {
 		amended := policy.Policy
 		day := 0
 		if openCommand.Budget != nil {
@@ -167,6 +168,10 @@ func factorChanges(space *loop.Space, before, next *loop.Round) ([]api.FactorCha
 func mixtureChange(space *loop.Space, before, next *loop.Round) (*float64, error) {
 	if before.Quota(loop.Train) == 0 || next.Quota(loop.Train) == 0 {
 		return nil, nil //nolint:nilnil // the figure does not apply
+	}
+
+	if before.Strategy == decide.StrategySubmitted || next.Strategy == decide.StrategySubmitted {
+		return nil, nil //nolint:nilnil // a job's scenarios have no density
 	}
 
 	from, err := loop.NewSampler(space, before)

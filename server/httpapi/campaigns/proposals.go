@@ -56,9 +56,10 @@ func (c *routes) registerProposals(to huma.API) {
 
 	route.Add(to, c, c.amendRound,
 		route.Post("/v1/campaigns/{name}/rounds/{number}/amend", "amend-round",
-			"Change the shares of a proposed round", "Rounds", api.RoleTuner),
+			"Change the shares of a proposed round, or submit its scenarios", "Rounds", api.RoleTuner),
 		"Recomputes the round from the same evidence, adding these pins and bans to those of earlier amendments. They",
-		"apply to this round only. The result replaces the proposal and needs approval. The request is idempotent.")
+		"apply to this round only. The result replaces the proposal and needs approval. A round that gets its",
+		"scenarios opens at once, unless the campaign has decide: propose. The request is idempotent.")
 }
 
 // proposalResponse converts a proposal to its API form. It needs the space to name the slices.
@@ -72,6 +73,8 @@ func proposalResponse(campaign string, space *loop.Space, p *state.Proposal) api
 		At:       route.RFC3339(p.At),
 		Author:   p.Author,
 		Reason:   p.Reason,
+
+		AwaitedScenarios: p.AwaitedScenarios(),
 	}
 
 	if p.Ruling != nil {
@@ -230,10 +233,10 @@ func checkRoundDue(
 	return campaign, &round, nil
 }
 
-// isAmended reports whether a proposal's budget (the sizes and constraints that it was decided with) has pins or bans
-// from a user. The leader adds bans of its own for sign-off.
+// isAmended reports whether a proposal's budget (the sizes and constraints that it was decided with) has pins, bans
+// or scenarios from a user. The leader adds bans of its own for sign-off.
 func isAmended(b *loop.Budget) bool {
-	return b != nil && (len(b.Pins) > 0 || lists.Count(b.Bans, leader.IsSignOffBan) < len(b.Bans))
+	return b != nil && (len(b.Pins)+len(b.Submitted) > 0 || lists.Count(b.Bans, leader.IsSignOffBan) < len(b.Bans))
 }
 
 // proposeRound recomputes the next round at a user's request, and proposes it.
@@ -254,7 +257,7 @@ func (c *routes) proposeRound(ctx context.Context, in *campaignRequest[*api.Stee
 
 	c.View(ctx, func(s *state.State) {
 		campaign, previous, err = checkRoundDue(s, in.Name, &models)
-		if err == nil && campaign.Campaign.Decide != loop.DecidePropose {
+		if err == nil && !s.ProposesRounds(in.Name) {
 			err = loop.Conflict("campaign", "campaign %q opens its rounds without approval", in.Name)
 		}
 

@@ -18,6 +18,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/loop/decide"
 	"hone/server/httpapi/route"
 	"hone/spec"
 )
@@ -128,13 +129,17 @@ func (c *routes) readSimulationInputs(
 	if sim.space == nil {
 		return nil, loop.Conflict("campaign", "%q lists its samples explicitly, so it has no policy", in.Name)
 	}
+	if decide.TakesSubmissions(sim.current) || decide.TakesSubmissions(&candidate) {
+		return nil, loop.Conflict("policy",
+			"the strategy submitted cannot be simulated, because a job chooses its scenarios: run it as an arm instead")
+	}
 
 	for i := max(0, len(sim.rounds)-maxPastRounds); i < len(sim.rounds); i++ {
 		// Skip rounds of another space version, whose densities differ. Rows drawn from them are counted
 		// separately.
 		round := &sim.rounds[i].Decided.Round
 		sampler, err := loop.NewSampler(sim.space, round)
-		if err == nil && round.SpaceVersion == sim.space.Version {
+		if err == nil && round.SpaceVersion == sim.space.Version && round.Strategy != decide.StrategySubmitted {
 			sim.recentSamplers = append(sim.recentSamplers, sampler)
 		}
 	}

@@ -113,6 +113,9 @@ func waitingForApproval(s *state.State, name string) string {
 	switch {
 	case !ok:
 		return ""
+	case p.AwaitedScenarios() > 0:
+		return fmt.Sprintf("a job to submit the %d scenarios of round %d (see docs/samplers.md)",
+			p.AwaitedScenarios(), p.Number)
 	case p.Ruling == nil:
 		return fmt.Sprintf("approval of round %d, proposed at %s by %s", p.Number, route.RFC3339(p.At), p.Author)
 	case p.Ruling.To == state.ProposalRejected:

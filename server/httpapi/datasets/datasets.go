@@ -171,7 +171,7 @@ func advisory(d *state.DatasetVersion) string {
 
 func (c *routes) showDataset(ctx context.Context, in *DatasetPath) (api.Dataset, error) {
 	d, err := c.DatasetVersion(ctx, in.Name, in.Version)
-	return datasetResponse(&d), err
+	return c.describeDataset(ctx, &d), err
 }
 
 type retireRequest struct {
@@ -249,7 +249,7 @@ func (c *routes) publishSubset(
 	if err != nil {
 		return api.Published{}, err
 	}
-	return api.Published{Dataset: datasetResponse(&v), Created: created, Revoked: revoked}, nil
+	return api.Published{Dataset: c.describeDataset(ctx, &v), Created: created, Revoked: revoked}, nil
 }
 
 type importBody struct {

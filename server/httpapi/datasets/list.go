@@ -38,7 +38,7 @@ func (c *routes) list(
 				page.Add(d)
 			}
 		}
-		out.Datasets = lists.Map(page.Entries(), datasetResponse)
+		out.Datasets = lists.Map(page.Entries(), datasetDescriber(s))
 	})
 	out.Total = page.Total
 	return out, nil

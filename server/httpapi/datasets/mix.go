@@ -67,7 +67,7 @@ func (c *routes) mix(
 		if errors.Is(err, loop.ErrConflict) && tries < 3 && ctx.Err() == nil {
 			continue
 		}
-		return api.Published{Dataset: datasetResponse(&v), Created: created, Revoked: int64(revoked)}, err
+		return api.Published{Dataset: c.describeDataset(ctx, &v), Created: created, Revoked: int64(revoked)}, err
 	}
 }
 

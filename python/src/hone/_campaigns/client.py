@@ -21,9 +21,11 @@ from .._http.transport import LONG_POLL, STATUS, Transport
 from .._outcomes.rows import encode, is_frame
 from .._outcomes.run import Run, SealedRun
 from .._utils.ranks import here
+from ..dataset import Sample
 from ..errors import HoneError, Unavailable, log
 from .deadlock import RESTART, require_progress
 from .label_requests import ask
+from .submission import Sampler, Submission, awaited_scenarios, submitted_samples
 
 __all__ = ["Client", "Round"]
 
@@ -116,6 +118,16 @@ class Round:
         labels = ask(self._client_for(None), self, name, examples, classes=classes, pool=pool)
         object.__setattr__(self, "_asked", number)  # only now, so that an interrupted call can be repeated
         return labels
+
+    def submitted(self) -> list[Sample | None]:
+        """The sample of each scenario that a sampler submitted for this round, in the order of the submission.
+
+        An entry is None if its sample was abandoned or erased. The list is empty if Hone chose the scenarios.
+
+        >>> for trial, sample in zip(trials, round.submitted()):                # doctest: +SKIP
+        ...     study.tell(trial, loss(sample) if sample else math.nan)
+        """
+        return submitted_samples(self._client_for(None), self.campaign, self.number)
 
     def _client_for(self, server: str | None) -> Client:
         """A client of ``server``, or by default of the server that published the round."""
@@ -353,7 +365,7 @@ class Client(Transport):
             raise HoneError(f"round {number} of campaign {campaign} will never be published: {self._state(campaign)}")
         return round
 
-    def rounds(self, campaign: str | None = None, *, start: int = 1) -> Iterator[Round]:
+    def rounds(self, campaign: str | None = None, *, start: int = 1, sampler: Sampler | None = None) -> Iterator[Round]:
         """Every round of a campaign from ``start`` on, each as soon as it is published, until the campaign ends.
 
         This is the outer loop of a restartable training job:
@@ -364,6 +376,10 @@ class Client(Transport):
 
         Under ``hone run``, omit ``campaign``: it is taken from ``HONE_CAMPAIGN``. An arm that trains only once gets
         only its last round, which ``HONE_FIRST_ROUND`` names.
+
+        If the campaign's policy has ``strategy: submitted``, ``sampler(count)`` is called before each round, and
+        returns ``count`` scenarios: dicts from factor to level or number. It is not called for other policies, or for
+        rounds that already have their scenarios. :meth:`Round.submitted` returns their samples.
 
         After 15 seconds, a warning says what the campaign waits for. If that is a model which the job has already
         posted by :meth:`Round.run`, or has skipped under ``hone run``, a :class:`HoneError` says why it does not count.
@@ -378,7 +394,7 @@ class Client(Transport):
 
         is_only_trainer = campaign is None and here().of == 1  # under `hone run`, in a job of a single process
         finished = f"{name}@{number - 1}" if is_only_trainer else ""
-        while (round := self._await_round(name, number, None, finished)) is not None:
+        while (round := self._await_round(name, number, None, finished, sampler)) is not None:
             yield round
 
             run = vars(round).get("_run")
@@ -386,7 +402,9 @@ class Client(Transport):
             finished = round.model if has_finished else ""
             number += 1
 
-    def _await_round(self, campaign: str, number: int, timeout: float | None, finished: str = "") -> Round | None:
+    def _await_round(
+        self, campaign: str, number: int, timeout: float | None, finished: str = "", sampler: Sampler | None = None
+    ) -> Round | None:
         """The published round, or None if it will never be published.
 
         ``finished`` is the job's model version for the previous round, if the job will post no more to it.
@@ -413,6 +431,7 @@ class Client(Transport):
         wait = 0.0  # the first poll returns at once, in case the campaign has ended
         reason = ""  # what the campaign waited for at the previous check
         logged = ""
+        submission = Submission(self, campaign, number, sampler) if sampler else None
 
         # Long-poll for the round. While it is not published, check whether the campaign can still publish it.
         while (published := poll_round(wait)) is None:
@@ -431,6 +450,10 @@ class Client(Transport):
                     f"it is {state['state']} in round {state['round']}{waiting}"
                 )
 
+            is_project_job = bool(finished) and campaign == os.environ.get("HONE_CAMPAIGN") and here().of == 1
+            if is_project_job and not sampler and awaited_scenarios(state, number):
+                raise HoneError(f"campaign {campaign} has the strategy submitted: pass a sampler to rounds()")
+
             # A reason that lasts from one check to the next is not just a step between rounds.
             if reason and reason == state.get("waiting"):
                 require_progress(self, state, number, finished)
@@ -442,6 +465,10 @@ class Client(Transport):
             wait = CHECK_INTERVAL
             if deadline is not None:
                 wait = min(wait, max(0.0, deadline - time.monotonic()))
+
+            if submission and state["round"] < number:
+                submission.submit_when_due(wait)
+                wait = 0.0
 
         return published
 

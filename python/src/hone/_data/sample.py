@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, Protocol
 
 from .._utils.keys import Known
-from ..errors import HoneError
+from ..errors import HoneError, log
 from .manifest import Row
 
 
@@ -16,6 +16,13 @@ class Shown(Protocol):
 
     def by(self, row: Row, number: int | None = None) -> dict[str, Any]:
         """The description of one sample, given its manifest row and, if it is known, the row's number."""
+
+
+def warn_if_unweighted(shown: Shown | None) -> None:
+    """Warns, once for each opened dataset, that a job reads weights which are unknown."""
+    if getattr(shown, "unweighted", False) and not vars(shown).get("has_warned"):
+        vars(shown)["has_warned"] = True
+        log.warning("samples with exact values or submitted scenarios have no importance weights: 1 stands in for them")
 
 
 class Sample:
@@ -68,8 +75,10 @@ class Sample:
     def importance_weight(self) -> float:
         """The sample's density in deployment divided by its density in its round.
 
-        Use it for estimates about deployment, not for the training loss.
+        Use it for estimates about deployment, not for the training loss. It is 1, with a warning, in a round with
+        exact values or submitted scenarios, which has no density.
         """
+        warn_if_unweighted(self._shown)
         return self.row.importance_weight
 
     @property

@@ -1,0 +1,3 @@
+train: python3 train.py
+arms:
+  optuna: {policy: submitted.yaml}

@@ -1,0 +1,2 @@
+name: submitted
+strategy: submitted # the job chooses the scenarios
