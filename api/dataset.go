@@ -113,6 +113,7 @@ type Publish struct {
 	// Sources and Mix replace From when several versions are mixed.
 	Sources []string           `json:"sources,omitempty" maxItems:"64" doc:"Versions to mix. Mutually exclusive with from"`
 	Mix     map[string]float64 `json:"mix,omitempty" doc:"Sample shares, keyed by source name or by real or synthetic. Other sources split the remainder. If omitted, all samples are taken"`
+	Rows    [][][2]uint64      `json:"rows,omitempty" maxItems:"64" doc:"For each source, the rows of its manifest to take, as ascending ranges [first, end), counted from 0. Mutually exclusive with mix"`
 	Owner   string             `json:"owner,omitempty" doc:"Who publishes it"`
 	Reason  string             `json:"reason,omitempty" doc:"Why it is published"`
 }

@@ -92,6 +92,8 @@ type ExperimentTraining struct {
 	ChoosesLabels bool    `json:"chooses_labels,omitempty" doc:"The job chooses real examples to label"`
 	Labels        int     `json:"labels,omitempty" minimum:"0" doc:"The labelled real examples that all arms share"`
 	LabelShare    float64 `json:"label_share,omitempty" minimum:"0" maximum:"1" doc:"Their share of the training data"`
+	Before        string  `json:"before,omitempty" enum:"command,folder" doc:"The source of the data that the team had before. If set, the control is the arm before, which trains on them"`
+	CameraRenders uint64  `json:"camera_renders,omitempty" doc:"With before, the renders on which the camera of all seeds was fitted"`
 }
 
 // ExperimentSummary is an entry in the list of experiments.
@@ -139,6 +141,7 @@ type Membership struct {
 	Experiment  string `json:"experiment"`
 	Arm         string `json:"arm"`
 	Counterpart string `json:"counterpart,omitempty" doc:"The control of the same seed or, for a control, the campaign of the first other arm"`
+	ControlArm  string `json:"control_arm,omitempty" example:"before" doc:"The experiment's control, unless that is the arm control"`
 }
 
 // PutExperiment creates an experiment, or adds arms and seeds to it, and sets its state.

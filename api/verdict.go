@@ -38,6 +38,17 @@ type Verdict struct {
 	ChangeMetric string        `json:"change_metric,omitempty" doc:"The figure of the changes; omitted if no slice could be measured"`
 	Shifts       []FactorShift `json:"shifts,omitempty" doc:"How the training samples differ"`
 	Steering     []Steering    `json:"steering,omitempty" doc:"What steered the arm. If nothing did, a warning says why"`
+
+	Data   *ArmData `json:"data,omitempty" doc:"The arm's training data. Set only together with before"`
+	Before *ArmData `json:"before,omitempty" doc:"The control's training data, if it is the arm before. The shifts then compare the arm with its own first round"`
+}
+
+// ArmData describes the data of an arm's last training. The numbers are means over the seeds.
+type ArmData struct {
+	Dataset    string `json:"dataset" doc:"That of the first seed, NAME@VERSION"`
+	Samples    uint64 `json:"samples"`
+	FromBefore uint64 `json:"from_before,omitempty" doc:"The samples of before that replace the arm's first ones"`
+	Renders    uint64 `json:"renders" doc:"The samples that were generated for the arm, including rejected and replaced ones, and those of a search. 0 for a folder"`
 }
 
 // Steering says which rounds of an arm one signal has steered.

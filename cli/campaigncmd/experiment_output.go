@@ -54,7 +54,7 @@ func withFurtherSeeds(experiments []api.ExperimentSummary, campaigns []api.Campa
 		entries = append(entries, listEntry{Experiment: e.Experiment, Arms: e.Arms, ExperimentSummary: &experiments[i]})
 		for seed := 1; seed < comparison.MaxSeeds; seed++ {
 			isMember := func(arm string) bool { return experimentOf[arms.Campaign(e.Experiment, arm, seed)] == e.Experiment }
-			if isMember(arms.Control) {
+			if isMember(e.Arms[0]) {
 				name := arms.SeedName(e.Experiment, seed)
 				entries = append(entries, listEntry{Experiment: name, Arms: lists.Filter(e.Arms, isMember), SeedOf: e.Experiment})
 			}
@@ -100,7 +100,7 @@ func writeSeeds(w io.Writer, e *api.Experiment) {
 	for _, v := range e.Verdicts {
 		if rows := comparison.RunRows(v.Metric, v.Runs); rows != nil {
 			fmt.Fprintln(w)
-			cmdutil.WriteTable(w, []string{"seed", comparison.ArmTitle(v.Arm), controlArm, "gain"}, rows)
+			cmdutil.WriteTable(w, []string{"seed", comparison.ArmTitle(v.Arm), comparison.ControlArm(&v), "gain"}, rows)
 		}
 	}
 	notes := slices.Clone(e.Obstacles)
@@ -120,6 +120,9 @@ func writeSeeds(w io.Writer, e *api.Experiment) {
 		cmdutil.NewParagraph(w, "The experiment is not done. These are the figures so far:")
 	}
 	for _, v := range e.Verdicts {
+		if s.Project != "" {
+			v.Sentence = comparison.LastLine(&v)
+		}
 		fmt.Fprintf(w, "\n%s\n", v.Sentence)
 	}
 }

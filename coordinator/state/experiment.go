@@ -51,7 +51,21 @@ type Training struct {
 	ChoosesLabels bool    `cbor:"2,keyasint,omitempty"`
 	Labels        int     `cbor:"3,keyasint,omitempty"`
 	LabelShare    float64 `cbor:"4,keyasint,omitempty"`
+	// These were added in encoding version OwnControls.
+	Before        string `cbor:"5,keyasint,omitempty"`
+	CameraRenders uint64 `cbor:"6,keyasint,omitempty"`
 }
+
+// control returns the name of the control. t may be nil.
+func (t *Training) control() string {
+	if t != nil && t.Before != "" {
+		return arms.Before
+	}
+	return arms.Control
+}
+
+// HasBefore reports whether the control is [arms.Before].
+func (e *Experiment) HasBefore() bool { return e.Training.control() == arms.Before }
 
 // Arm is one side of an experiment. Campaigns has a name for each seed; that campaign may not exist yet.
 type Arm struct {
@@ -160,6 +174,11 @@ func (s *State) putExperiment(c *PutExperiment) Event {
 		next.CriterionVersion = 0
 	}
 
+	if isStarted && c.Training != nil && c.Training.control() != old.Training.control() {
+		return *refused(Conflict, "training", "experiment %q has the control %q", c.Name, old.Training.control()).
+			remedy(anotherName)
+	}
+
 	next.plan(c)
 	next.Seeds = max(next.Seeds, s.committedSeeds(&next))
 	if len(next.Arms) < 2 || len(next.Arms) > maxExperimentArms {
@@ -212,7 +231,7 @@ func (e *Experiment) plan(c *PutExperiment) {
 	e.Migrated = false
 
 	e.Arms = slices.Clone(e.Arms)
-	for _, name := range append([]string{arms.Control}, c.Arms...) {
+	for _, name := range append([]string{e.Training.control()}, c.Arms...) {
 		if e.Arm(name) < 0 {
 			e.Arms = append(e.Arms, Arm{Name: name})
 		}

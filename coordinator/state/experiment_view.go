@@ -10,6 +10,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/arms"
 )
 
 // ExperimentView is an experiment's record, with what follows from its campaigns and their models. Its Verdicts are
@@ -83,7 +84,11 @@ func (s *State) Experiment(name string) (ExperimentView, bool) {
 
 // Membership is a campaign's place in an experiment. Counterpart is the control of the same seed or, for a control, the
 // campaign of the first other arm. It is empty if that campaign does not exist.
-type Membership struct{ Experiment, Arm, Counterpart string }
+type Membership struct {
+	Experiment, Arm, Counterpart string
+	// ControlArm is empty unless the control has another name than control.
+	ControlArm string
+}
 
 // MembershipOf returns a campaign's place in an experiment, or the zero value.
 func (s *State) MembershipOf(campaign string) (m Membership) {
@@ -95,6 +100,9 @@ func (s *State) MembershipOf(campaign string) (m Membership) {
 	arm := lists.Find(e.Arms, func(a *Arm) bool { return slices.Contains(a.Campaigns, campaign) })
 	seed := slices.Index(arm.Campaigns, campaign)
 	m = Membership{Experiment: e.Name, Arm: arm.Name}
+	if e.HasBefore() {
+		m.ControlArm = e.Arms[0].Name
+	}
 	other := lists.Find(e.Arms, func(a *Arm) bool { return a.Name != arm.Name })
 	if other != nil && seed < len(other.Campaigns) && s.member(e, other.Campaigns[seed]) != nil {
 		m.Counterpart = other.Campaigns[seed]
@@ -112,6 +120,26 @@ func (s *State) sealedModelsOf(c *campaign) []*ModelVersion {
 		return nil
 	}
 	return lists.Map(line.sealed, func(i int) *ModelVersion { return &line.versions[i] })
+}
+
+// TrainingData returns the imported or mixed version on which a campaign's newest model was trained in place of the
+// campaign's own samples, if there is one.
+func (s *State) TrainingData(campaign string) (DatasetVersion, bool) {
+	c := s.campaigns[campaign]
+	if c == nil {
+		return DatasetVersion{}, false
+	}
+	models := s.sealedModelsOf(c)
+	if len(models) == 0 {
+		return DatasetVersion{}, false
+	}
+
+	for _, name := range models[len(models)-1].TrainedOn {
+		if arms.IsDataset(name.Name) {
+			return s.Dataset(name.Name, name.Version)
+		}
+	}
+	return DatasetVersion{}, false
 }
 
 // isTrained reports whether an arm's campaign for a seed has the model that stands for it in the verdict.

@@ -140,6 +140,8 @@ const (
 	OwnSamplers = 10
 	// RecordingSignals adds the revision space.RecordedSignals, and Component.Signal.
 	RecordingSignals = 10
+	// OwnControls adds experiments whose control trains on the data that a team had before.
+	OwnControls = 10
 
 	// LatestVersion is the latest version that this build supports.
 	LatestVersion = 10
@@ -273,6 +275,13 @@ func (c *Command) requestVersion() int {
 	return FirstVersion
 }
 
+func (c *PutExperiment) requiredVersion() int {
+	if t := c.Training; t != nil && (t.Before != "" || t.CameraRenders != 0) {
+		return OwnControls
+	}
+	return Experiments
+}
+
 // operationVersion returns the version that the command's one operation requires.
 func (c *Command) operationVersion() int {
 	switch {
@@ -299,6 +308,8 @@ func (c *Command) operationVersion() int {
 		return c.Delete.requiredVersion()
 	case c.Account != nil:
 		return metersVersion(c.Account.Meters)
+	case c.PutExperiment != nil:
+		return c.PutExperiment.requiredVersion()
 
 	// Version 10.
 	case c.PutPolicy != nil && decide.TakesSubmissions(&c.PutPolicy.Policy):
@@ -307,7 +318,7 @@ func (c *Command) operationVersion() int {
 	// Version 9.
 	case c.RegisterGenerator != nil && c.RegisterGenerator.Kronecker != nil:
 		return WorkerSupport
-	case c.PutExperiment != nil, c.RecordVerdicts != nil:
+	case c.RecordVerdicts != nil:
 		return Experiments
 	case c.PutPolicy != nil && c.PutPolicy.Policy.TiltStrength != nil:
 		return TiltStrength

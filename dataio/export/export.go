@@ -20,6 +20,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/arms"
 )
 
 // Options configure an export's destination and layout.
@@ -241,8 +242,14 @@ func (e *Export) run(ctx context.Context) (*Description, error) {
 	}
 
 	hasClasses := e.options.Format == imageFolder || e.options.Format == plainFiles
-	if hasClasses && e.dataset.Campaign != "" {
-		campaign, err := e.client.Campaign(ctx, e.dataset.Campaign)
+	source := e.dataset.Campaign
+	if mixture := e.dataset.Mixture; mixture != nil { // that of an arm has the classes of its campaign
+		if first := humanize.Unversioned(mixture.Sources[0].Dataset); arms.Dataset(first) == e.dataset.Name {
+			source = first
+		}
+	}
+	if hasClasses && source != "" {
+		campaign, err := e.client.Campaign(ctx, source)
 		var keys struct {
 			QuotaBy string `yaml:"quota_by"`
 		}

@@ -75,6 +75,12 @@ func (w *jsonLines) write(group []entry, _ []string) error {
 
 func (w *jsonLines) end() (Shard, error) { return Shard{Features: w.features}, nil }
 
+// LineKeys returns the sorted keys that a sample has in the format jsonl, apart from that of its metadata.
+func LineKeys(members []loop.Member) ([]string, error) {
+	values, err := lineOf(members)
+	return lists.SortedKeys(values), err
+}
+
 // lineOf returns the keys and values for a sample's members. Each member takes the first of its keyChoices whose keys
 // are all free.
 func lineOf(members []loop.Member) (map[string]json.RawMessage, error) {

@@ -54,3 +54,22 @@ func (s *Source) Examples(space *loop.Space, keep func(name string) bool) iter.S
 		}
 	}
 }
+
+// Prepared is an example whose members the caller reads.
+type Prepared struct {
+	Name string
+	// Levels has the known levels, by factor.
+	Levels map[string]any
+	Load   func() ([]loop.Member, error)
+}
+
+// SourceOf returns a source of prepared examples. name is for errors.
+func SourceOf(name string, examples []Prepared) *Source {
+	return &Source{name: name, examples: func(yield func(*labelledExample, error) bool) {
+		for _, e := range examples {
+			if !yield(&labelledExample{id: e.Name, location: e.Name, values: e.Levels, load: e.Load}, nil) {
+				return
+			}
+		}
+	}}
+}

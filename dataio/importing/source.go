@@ -36,6 +36,8 @@ type labelledExample struct {
 	lines []byte
 	// listed has the member with the label from a list, if there is one.
 	listed []loop.Member
+	// load, if set, returns all members.
+	load func() ([]loop.Member, error)
 }
 
 // factor returns the example's value for a factor, or nil. The value is a number if the factor is numeric and the value
@@ -303,6 +305,10 @@ func (s *Source) memberFile(name string) folder.File {
 
 // members reads the files of an example.
 func (s *Source) members(x *labelledExample) ([]loop.Member, error) {
+	if x.load != nil {
+		return x.load()
+	}
+
 	var members []loop.Member
 	for _, f := range x.files {
 		content, err := s.read(f.Path)

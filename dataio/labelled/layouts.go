@@ -178,7 +178,7 @@ func asPicture(content *Content, err error) (*Content, error) {
 	if err == nil && picture == nil {
 		err = imagefile.ErrUnreadable
 	}
-	return &Content{Picture: picture}, err
+	return &Content{Picture: picture, files: content.Members}, err
 }
 
 // readRecords reads a JSON object from each line.

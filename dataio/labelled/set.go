@@ -45,6 +45,36 @@ type Content struct {
 	Members []loop.Member
 	// Record is for jsonl.
 	Record map[string]json.RawMessage
+
+	// files has those from which Picture was read, if they have the standard names.
+	files []loop.Member
+}
+
+// AsSample returns the files that a generator would write for the example.
+func (c *Content) AsSample() (members []loop.Member, err error) {
+	files := map[string][]byte{}
+	switch {
+	case c.Members != nil:
+		return c.Members, nil
+	case c.files != nil:
+		return c.files, nil
+	case c.Picture != nil:
+		members = []loop.Member{{Ext: c.Picture.Name, Bytes: c.Picture.Content}}
+		files, err = annotation.StandardFiles(c.Picture)
+	}
+
+	for key, value := range c.Record {
+		var text *string
+		if json.Unmarshal(value, &text) == nil && text != nil {
+			files[key+".txt"] = []byte(*text)
+		} else if key != "hone" { // the metadata of an export
+			files[key+".json"] = value
+		}
+	}
+	for _, name := range lists.SortedKeys(files) {
+		members = append(members, loop.Member{Ext: name, Bytes: files[name]})
+	}
+	return members, err
 }
 
 // Read reads the examples of a folder for a format of training data, such as yolo.

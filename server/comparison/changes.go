@@ -155,7 +155,16 @@ func (r *Request) findShifts(ctx context.Context, out *Result) error {
 		Factor   int
 		Distance float64
 	}
-	query := queries.Text("shifts", r.Schema, r.campaignList(0), r.campaignList(1), r.levels(), maxChanges)
+
+	controls := r.campaignList(0)
+	isControl := "campaign IN (" + controls + ")"
+	origin := "the control's"
+	if r.HasBefore {
+		controls = r.campaignList(1)
+		isControl = "round = 1"
+		origin = "the first round's"
+	}
+	query := queries.Text("shifts", r.Schema, controls, r.campaignList(1), isControl, r.levels(), maxChanges)
 	rows, err := Rows[row](ctx, &r.Source, query)
 
 	// The rows of a factor are adjacent, and begin with the level that moved most.
@@ -176,6 +185,6 @@ func (r *Request) findShifts(ctx context.Context, out *Result) error {
 		lists.SortBy(shift.Levels, func(l api.LevelShares) int { return factor.Level(l.Level) })
 	}
 
-	out.addFinding("The levels whose share of the samples moved most from the control's: %s.", largest...)
+	out.addFinding("The levels whose share of the samples moved most from "+origin+": %s.", largest...)
 	return err
 }

@@ -37,6 +37,8 @@ type Request struct {
 	Unpaired bool
 	// Arms is the number of arms that are compared with this control, or 0 for one. They share the significance level.
 	Arms int
+	// HasBefore is set if the control is [arms.Before], whose data have neither rounds nor scenarios.
+	HasBefore bool
 	// MinGroups is the number of paired groups that a set needs; at least 2.
 	MinGroups int
 }
@@ -257,7 +259,7 @@ func (r *Request) warn(out *Result) {
 	for i, m := range r.Sides[1] {
 		control := r.Sides[0][i%len(r.Sides[0])] // without BySeed, the control's side may be shorter
 		usesSamples := !strings.HasSuffix(m.Line, "."+arms.LabelsAlone)
-		if r.BySeed && usesSamples && m.Round != control.Round {
+		if r.BySeed && usesSamples && !r.HasBefore && m.Round != control.Round {
 			add("The models are from different rounds: %s from round %d, and %s from round %d.",
 				m, m.Round, control, control.Round)
 		}

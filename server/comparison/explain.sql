@@ -1,12 +1,13 @@
--- name: shifts(schema, controls, campaigns, levels, limit)
+-- name: shifts(schema, controls, campaigns, is_control, levels, limit)
 -- For each factor that differs between the training samples of the controls and of the campaigns, the levels whose shares
 -- differ most. levels is the list of a sample's levels, and factor is an index into it.
 -- example: controls = 'a'
 -- example: campaigns = 'b'
+-- example: is_control = round = 1
 -- example: levels = [weather::VARCHAR]
 WITH chosen AS (
 	-- Large campaigns are sampled.
-	SELECT campaign IN ({controls}) AS is_control, {levels} AS levels
+	SELECT {is_control} AS is_control, {levels} AS levels
 	FROM "$schema".samples
 	WHERE split = 'train' AND campaign IN ({controls}, {campaigns}) AND hash(_reference, _row) % (
 		SELECT 1 + sum(quota) // 200000 FROM main.components WHERE campaign IN ({controls}, {campaigns})

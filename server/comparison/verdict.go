@@ -88,9 +88,28 @@ func CriterionOf(tasks []loop.Task) string {
 	return name
 }
 
+// IsControl reports whether a campaign is of its experiment's control.
+func IsControl(m api.Membership) bool { return m.Arm == cmp.Or(m.ControlArm, arms.Control) }
+
+// ControlArm names the control of a verdict.
+func ControlArm(v *api.Verdict) string {
+	if v.Before != nil {
+		return arms.Before
+	}
+	return arms.Control
+}
+
+// LastLine returns the sentence of a project's verdict, and says what Hone was not compared with.
+func LastLine(v *api.Verdict) string {
+	if v.Before != nil || cmp.Or(v.Arm, arms.Hone) != arms.Hone {
+		return v.Sentence
+	}
+	return v.Sentence + " (not compared with the data that you had before)"
+}
+
 // ControlOf returns the control of a campaign, or "" if it is a control itself, or in no experiment.
 func ControlOf(m api.Membership) string {
-	if m.Arm == arms.Control {
+	if IsControl(m) {
 		return ""
 	}
 	return m.Counterpart

@@ -43,7 +43,7 @@ func Summary(s *state.State, e *state.ExperimentView) api.ExperimentSummary {
 			traits[member.Arm] = append(steeringTraits(s, &c), SettingTraits(s, &c)...)
 		}
 
-		out.Samples += c.Domains[loop.Train].Committed
+		out.Samples += samplesOf(s, e, member)
 		out.Trainings += member.Trainings
 		spent = spent.Plus(c.Spent)
 		if c.Campaign.Price.Known() {
@@ -54,6 +54,9 @@ func Summary(s *state.State, e *state.ExperimentView) api.ExperimentSummary {
 	out.Cost.GPUSeconds = float64(spent.Millis) / 1000
 	out.State = stateOf(e, isGenerating)
 
+	if e.HasBefore() { // its campaign does not make its data
+		traits[0] = nil
+	}
 	for arm := 1; arm < len(e.Arms); arm++ {
 		result := armSummary(e, e.Arms[arm].Name)
 		result.Differs = lists.Filter(traits[arm], func(trait string) bool { return !slices.Contains(traits[0], trait) })

@@ -4,7 +4,6 @@ import (
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/lists"
-	"hone/loop"
 )
 
 // row is a row of an SQL table, by column name. A missing column is NULL.
@@ -80,7 +79,7 @@ func runRow(s *state.State, e *state.ExperimentView, member state.Member) row {
 		"arm":         arm,
 		"seed_number": member.Seed + 1,
 		"campaign":    member.Campaign,
-		"samples":     c.Domains[loop.Train].Committed,
+		"samples":     samplesOf(s, e, member),
 		"trainings":   member.Trainings,
 	}
 	if len(c.Campaign.LearnFrom) > 0 {

@@ -16,8 +16,8 @@ import (
 
 // Find returns an experiment. The common prefix of any seed's campaigns names it too.
 func Find(s *state.State, name string) (state.ExperimentView, error) {
-	ofSeed := s.MembershipOf(arms.Campaign(name, arms.Control, 0)).Experiment
-	e, ok := s.Experiment(cmp.Or(ofSeed, name))
+	experimentOf := func(arm string) string { return s.MembershipOf(arms.Campaign(name, arm, 0)).Experiment }
+	e, ok := s.Experiment(cmp.Or(experimentOf(arms.Control), experimentOf(arms.Before), name))
 	if !ok {
 		return e, loop.NotFound("experiment", "there is no experiment %q (hone experiment list)", name)
 	}
@@ -62,7 +62,7 @@ func (e *subject) compare(ctx context.Context, arm int, seeds []int, evalSet str
 		return comparison.Result{}, err
 	}
 
-	request := comparison.Request{Source: e.source, EvalSet: evalSet, Arms: e.Comparisons}
+	request := comparison.Request{Source: e.source, EvalSet: evalSet, Arms: e.Comparisons, HasBefore: e.HasBefore()}
 	return request.Campaigns(ctx, lists.Map(seeds, func(seed int) comparison.Pair {
 		return comparison.Pair{Campaign: e.Arms[arm].Campaigns[seed], Control: e.Arms[0].Campaigns[seed]}
 	}))
@@ -94,7 +94,7 @@ func (j *Judge) Verdict(ctx context.Context, name string, o api.VerdictOptions) 
 		return api.Verdict{}, err
 	}
 
-	verdict := result.Verdict(comparison.ArmTitle(e.Arms[arm].Name), arms.Control)
+	verdict := result.Verdict(comparison.ArmTitle(e.Arms[arm].Name), e.Arms[0].Name)
 	verdict.Arm = e.Arms[arm].Name
 	if e.Project != "" {
 		verdict.Outlook = result.Outlook()
@@ -104,6 +104,9 @@ func (j *Judge) Verdict(ctx context.Context, name string, o api.VerdictOptions) 
 			"For the verdict of all: hone experiment show %s", len(seeds), len(finished), e.Name))
 	}
 
+	if e.HasBefore() {
+		j.node.ViewAs(ctx, func(s *state.State) { e.describeData(s, &verdict) })
+	}
 	if !usesSamples {
 		verdict.Findings = []string{comparison.WorthOfSamples(verdict.Conclusion)}
 		return verdict, nil

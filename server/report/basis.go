@@ -8,7 +8,6 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
-	"hone/loop/arms"
 	"hone/server/comparison"
 )
 
@@ -153,7 +152,7 @@ func (b *Basis) describeComparison(campaign string) {
 		b.Caveats = append(b.Caveats, "The verdict averages the seeds. All other figures are those of "+campaign+".")
 	} else if verdict.Arm != "" { // one seed's sides are named after their campaigns
 		figures := strings.TrimPrefix(verdict.Sentence, comparison.ArmTitle(verdict.Arm))
-		b.Verdict = campaign + strings.Replace(figures, arms.Control, b.Run.ControlCampaign, 1)
+		b.Verdict = campaign + strings.Replace(figures, comparison.ControlArm(verdict), b.Run.ControlCampaign, 1)
 	}
 }
 

@@ -78,6 +78,14 @@ func (e *Experiment) findDifferences(own, control *armFacts) {
 }
 
 func (e *Experiment) findSampleDifferences(own, control *armFacts) {
+	if e.Before != nil {
+		own.Samples = int(e.Data.Samples)
+		control = &armFacts{Samples: int(e.Before.Samples), generator: own.generator}
+		e.differ("Data", "", "This arm draws from the space. For each seed, it cost %s, and the control %s.%s",
+			humanize.Count(e.Data.Renders, "render"), humanize.Thousands(e.Before.Renders),
+			humanize.Optional(" Its first %d samples, which explore, are replaced by the control's.", e.Data.FromBefore))
+	}
+
 	steering := lists.Map(e.Steering, func(s api.Steering) string { return s.Sentence })
 	switch {
 	case len(steering) > 0:
@@ -85,7 +93,7 @@ func (e *Experiment) findSampleDifferences(own, control *armFacts) {
 	case len(e.Shifts) > 0:
 		e.differ("Sampling", "another distribution of samples", "Nothing steered, but the factors have other shares.")
 	}
-	if !e.IsHone() && own.policy != control.policy {
+	if !e.IsHone() && e.Before == nil && own.policy != control.policy {
 		e.differ("Policy", "", "This arm has %s, and the control %s.", own.policy, control.policy)
 	}
 
@@ -142,6 +150,8 @@ func (e *Experiment) Answer() string {
 	switch causes := e.causes(); {
 	case !e.IsHone():
 		subject = "the arm " + e.Arm
+	case e.Before != nil:
+		subject = "Hone"
 	case len(causes) == 0:
 		subject = "Hone's arm"
 	case len(causes) == 1:
@@ -150,8 +160,15 @@ func (e *Experiment) Answer() string {
 		subject = causes[0] + ", together with " + strings.Join(causes[1:], " and ") + ","
 	}
 
-	if e.Conclusion == comparison.Undecided {
-		return "It is undecided whether " + subject + " helps."
+	end := "."
+	if e.Before != nil {
+		end = ", compared with the data that you had before."
+	} else if e.LacksBefore() {
+		end = ". It was not compared with the data that you had before."
 	}
-	return strings.ToUpper(subject[:1]) + subject[1:] + " made the model " + e.Conclusion + "."
+
+	if e.Conclusion == comparison.Undecided {
+		return "It is undecided whether " + subject + " helps" + end
+	}
+	return strings.ToUpper(subject[:1]) + subject[1:] + " made the model " + e.Conclusion + end
 }

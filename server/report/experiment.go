@@ -92,6 +92,19 @@ func (e *Experiment) WorthOfSamples() string {
 // Title names the arm.
 func (e *Experiment) Title() string { return comparison.ArmTitle(e.Arm) }
 
+// ControlTitle names the control in a column's heading.
+func (e *Experiment) ControlTitle() string {
+	if e.Before != nil {
+		return "Before"
+	}
+	return "Control"
+}
+
+// LacksBefore reports whether the experiment is that of a project without the key before.
+func (e *Experiment) LacksBefore() bool {
+	return e.Summary.Project != "" && e.Before == nil && e.UsesSamples()
+}
+
 // Arms returns the verdicts on all arms.
 func (e *Experiment) Arms() []Run { return runsOf(*e.Summary) }
 
@@ -145,7 +158,8 @@ func (e *Experiment) FirstRun() *Run {
 			break
 		}
 		isSameFigure := run.Experiment.Criterion == e.Metric && run.EvalSet == e.EvalSet
-		if run.Arm == e.Arm && run.Conclusion != "" && isSameFigure {
+		hasSameControl := run.Experiment.Training.Before == e.Summary.Training.Before
+		if run.Arm == e.Arm && run.Conclusion != "" && isSameFigure && hasSameControl {
 			return &run
 		}
 	}
@@ -199,10 +213,13 @@ type step struct{ Text, Command string }
 
 // Next returns the one step that the verdict suggests.
 func (e *Experiment) Next() step {
-	isUnchanged := len(e.Shifts)+len(e.Camera) == 0
+	isUnchanged := len(e.Shifts)+len(e.Camera) == 0 && e.Before == nil
 	switch {
 	case e.Conclusion == comparison.Better:
 		return step{"Train your model on the steered samples. This command exports them; --format chooses the layout.", e.ExportCommand}
+	case e.Conclusion == comparison.Worse && e.Before != nil:
+		return step{Text: "Keep the data that you had before. Before you steer again, check that the space includes " +
+			"your own settings, and that the photographs or scores that steered are typical of the test examples."}
 	case e.Conclusion == comparison.Worse:
 		return step{"Train your model on the unsteered samples, which this command exports. Before you steer again, " +
 			"check that the photographs or scores that steered are typical of the test examples.", e.ExportCommand}

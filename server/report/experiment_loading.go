@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"html/template"
 	"strings"
 
@@ -40,6 +41,9 @@ func DescribeExperiment(
 	e.ByLikeness = steered.config.TiltBy == loop.LikenessGate
 
 	preferred := first.Campaign
+	if verdict.Data != nil {
+		preferred = verdict.Data.Dataset
+	}
 	if verdict.Conclusion == comparison.Worse {
 		preferred = first.ControlCampaign
 	}
@@ -95,11 +99,18 @@ func (e *Experiment) addGalleries(ctx context.Context, loader *galleryLoader, st
 	}
 
 	err := add(loader.real(ctx, steered))
-	if err == nil {
+	if err == nil && e.Before != nil {
+		err = add(loader.before(ctx, control, e.Before.Dataset))
+	} else if err == nil {
 		err = add(loader.generated(ctx, control, "Samples of the control", "true", mainGallery))
 	}
+
+	isTrainedOn := "true"
+	if e.Data != nil && e.Data.FromBefore > 0 { // the first rounds were replaced
+		isTrainedOn = fmt.Sprint("round = ", steered.arm.Round)
+	}
 	if err == nil && e.UsesSamples() {
-		err = add(loader.generated(ctx, steered, "Samples of "+e.Title(), "true", mainGallery))
+		err = add(loader.generated(ctx, steered, "Samples of "+e.Title(), isTrainedOn, mainGallery))
 	}
 	return err
 }
@@ -139,7 +150,11 @@ func FirstSamples(
 ) (template.HTML, error) {
 	loader := newGalleryLoader(client, o)
 	var galleries []gallery
-	for _, name := range lists.Head(summary.Arms, 2) {
+	shown := lists.Head(summary.Arms, 2)
+	if summary.Training.Before != "" { // its campaign does not make its data
+		shown = shown[1:]
+	}
+	for _, name := range shown {
 		a, err := openArm(ctx, client, arms.Campaign(summary.Experiment, name, 0))
 		if failsReport(err) {
 			return "", err

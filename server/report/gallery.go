@@ -13,6 +13,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
+	"hone/spec/usage"
 )
 
 // gallerySize is the number of a gallery's images, and their most pixels per side.
@@ -109,16 +110,41 @@ func (l *galleryLoader) real(ctx context.Context, q *querier) (gallery, error) {
 		return gallery{}, ignoreRefusal(err)
 	}
 
-	digests := lists.Map(rows, func(row *api.Row) loop.Digest { return row.Digest })
-	items, err := l.load(l.client.Samples(ctx, digests), mainGallery, func(i int, _ *api.Sample, item *galleryItem) error {
-		item.Title = cmp.Or(rows[i].Example, rows[i].Key)
-		item.describe(q.arm.space, rows[i].Described, q.arm.config.QuotaBy)
-		return nil
-	})
+	items, err := l.imported(ctx, q, rows)
 	if len(items) > 0 && items[0].Image == nil {
 		return gallery{Title: "Real examples", Items: items}, err
 	}
 	return gallery{Title: "Real images", Items: items}, err
+}
+
+// before returns the first samples of the arm before, which are in a random order. dataset is NAME@VERSION.
+func (l *galleryLoader) before(ctx context.Context, q *querier, dataset string) (gallery, error) {
+	name, version, _ := usage.ParseVersioned(dataset) // the server refuses that of a deleted dataset
+	_, stream, err := l.client.Rows(ctx, name, version, 0)
+	if err != nil {
+		return gallery{}, ignoreRefusal(err)
+	}
+
+	var rows []*api.Row
+	for row, err := range stream {
+		if err != nil || len(rows) == mainGallery.images {
+			break
+		}
+		if !row.Erased {
+			rows = append(rows, &row)
+		}
+	}
+	items, err := l.imported(ctx, q, rows)
+	return gallery{Title: "Samples that you had before", Items: items}, err
+}
+
+func (l *galleryLoader) imported(ctx context.Context, q *querier, rows []*api.Row) ([]*galleryItem, error) {
+	digests := lists.Map(rows, func(row *api.Row) loop.Digest { return row.Digest })
+	return l.load(l.client.Samples(ctx, digests), mainGallery, func(i int, _ *api.Sample, item *galleryItem) error {
+		item.Title = cmp.Or(rows[i].Example, rows[i].Key)
+		item.describe(q.arm.space, rows[i].Described, q.arm.config.QuotaBy)
+		return nil
+	})
 }
 
 // generated returns a random subset of the training samples that meet an SQL condition.

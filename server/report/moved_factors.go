@@ -23,6 +23,10 @@ type movedFactor struct {
 
 // addMovedFactors takes the examples of each level from the arm that has more of it.
 func (e *Experiment) addMovedFactors(ctx context.Context, loader *galleryLoader, steered, control *querier) error {
+	if e.Before != nil { // its samples have no levels
+		control = steered
+	}
+
 	byGain := func(a, b api.LevelShares) int { return cmp.Compare(a.Share-a.Control, b.Share-b.Control) }
 	for i, shift := range e.Shifts {
 		moved := &movedFactor{FactorShift: shift}

@@ -9,8 +9,8 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/loop/arms"
 	spaces "hone/loop/space"
+	"hone/server/comparison"
 	"hone/server/describe"
 )
 
@@ -67,7 +67,7 @@ func loadCampaign(r *request, f *campaignFrame) (page, error) {
 	if v.Mixture != nil {
 		v.Mixture.Remarks = remarks(v.Mixture.Decision, v.hasControl())
 	}
-	if f.Membership.Arm == arms.Control {
+	if comparison.IsControl(f.Membership) {
 		v.ControlOf = f.Membership.Counterpart
 	}
 	return f.page("Progress", page{JSON: f.Route, Command: command("campaign", "show", f.Name), Data: &v}), nil

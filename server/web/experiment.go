@@ -18,7 +18,7 @@ func experimentURL(name string) string { return "/experiments/" + url.PathEscape
 
 // armURL returns the page with the verdict on a campaign's arm.
 func armURL(m api.Membership) string {
-	if m.Arm == arms.Hone || m.Arm == arms.Control {
+	if m.Arm == arms.Hone || comparison.IsControl(m) {
 		return experimentURL(m.Experiment)
 	}
 	return experimentURL(m.Experiment) + "?arm=" + url.QueryEscape(m.Arm)

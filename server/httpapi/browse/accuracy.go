@@ -8,7 +8,7 @@ import (
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/loop"
-	"hone/loop/arms"
+	"hone/server/comparison"
 	"hone/server/httpapi/campaigns"
 	"hone/server/httpapi/route"
 	"hone/server/report"
@@ -155,7 +155,7 @@ func controls(s *state.State, subject *loop.Campaign) (names []string, defaultCo
 			len(candidate.LearnFrom) == 0 || candidate.Name == subject.Name {
 			continue
 		}
-		if membership.Arm != arms.Control && candidate.Name == membership.Counterpart {
+		if candidate.Name == comparison.ControlOf(api.Membership(membership)) {
 			defaultControl = candidate.Name
 		}
 

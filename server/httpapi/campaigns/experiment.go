@@ -41,7 +41,7 @@ func (c *routes) showExperiment(ctx context.Context, in *experimentRequest) (out
 	}
 
 	// Describe the campaigns of the seed that the request names, or else of the first.
-	control := arms.Campaign(in.Name, arms.Control, 0)
+	control := arms.Campaign(in.Name, e.Arms[0].Name, 0)
 	shown := cmp.Or(lists.Find(e.Members, func(m *state.Member) bool { return m.Campaign == control }), &e.Members[0])
 	for _, member := range lists.Filter(e.Members, func(m state.Member) bool { return m.Seed == shown.Seed }) {
 		arm, err := c.arm(ctx, member.Campaign, e.Arms[member.Arm].Name)
@@ -51,7 +51,9 @@ func (c *routes) showExperiment(ctx context.Context, in *experimentRequest) (out
 		out.Arms = append(out.Arms, arm)
 	}
 	c.View(ctx, func(s *state.State) { describeArms(s, &out) })
-	compareArms(&out)
+	if !e.HasBefore() { // its campaign does not make its data
+		compareArms(&out)
+	}
 
 	// Compare the arms' models, for each learn_from entry of the control.
 	for entry := 0; entry < entries && err == nil; entry++ {

@@ -7,7 +7,6 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/loop/arms"
 	"hone/server/comparison"
 )
 
@@ -80,12 +79,13 @@ func addTask(ctx context.Context, e *api.Experiment, request comparison.Request,
 		pairwise := request
 		pairwise.Sides = [2][]comparison.Model{nil, {model.Model}}
 		pairwise.BySeed = true
+		pairwise.HasBefore = e.Summary.Training.Before != ""
 		pairwise.EvalSet = shared.Of(model.Model)
 		out := api.ExperimentModel{Model: model.String(), Task: *request.Task, Metric: model.Metric}
 		set := shared
 
 		// Compare each later model with the control's, if the control has one.
-		if i > 0 && models[0].arm.Arm == arms.Control {
+		if i > 0 && models[0].arm.Arm == e.Summary.Arms[0] {
 			pairwise.Sides[0] = []comparison.Model{models[0].Model}
 			result, err := pairwise.Compare(ctx)
 			obstacle, err := comparison.Obstacle(err)
@@ -97,7 +97,7 @@ func addTask(ctx context.Context, e *api.Experiment, request comparison.Request,
 			if obstacle == "" {
 				set = result.Set
 				notes = append([]string{result.Scope()}, result.Warnings...)
-				out.Verdict = result.Sentence(model.arm.Arm, arms.Control)
+				out.Verdict = result.Sentence(model.arm.Arm, models[0].arm.Arm)
 				if sums := result.Overall; sums != nil {
 					lower, expected, upper := sums.Interval(.05) // 95% confidence
 					out.Difference = &loop.Interval{Lower: lower, Expected: expected, Upper: upper}

@@ -78,7 +78,8 @@ func (c *routes) putExperiment(ctx context.Context, in *route.Body[api.Experimen
 	}})
 
 	// During an upgrade, the migration's record stands in, if it has all that the plan has (C25).
-	isMigratable := plan.Seeds == 1 || slices.Equal(plan.Arms, []string{arms.Control, arms.Hone})
+	hasOneSeedOfControl := plan.Seeds == 1 && plan.Training.Before == ""
+	isMigratable := hasOneSeedOfControl || slices.Equal(plan.Arms, []string{arms.Control, arms.Hone})
 	if errors.Is(err, loop.ErrConflict) && c.Node.EncodingVersion() < state.Experiments && isMigratable {
 		return plan, nil
 	}

@@ -8,6 +8,7 @@ import (
 	"iter"
 	"math"
 	"slices"
+	"sort"
 
 	"hone/api"
 	"hone/coordinator"
@@ -27,6 +28,8 @@ type mixSource struct {
 	origin loop.Origin
 	// available is the number of samples that are not revoked, and take is how many of them go into the mix.
 	available, take uint64
+	// rows, if set, has the ranges of rows to which the source is restricted.
+	rows [][2]uint64
 }
 
 // mix publishes samples of several versions as one version, at the requested shares. Samples keep their importance
@@ -44,7 +47,7 @@ func (c *routes) mix(
 		if err != nil {
 			return api.Published{}, err
 		}
-		if err := allocateShares(all, request.Mix); err != nil {
+		if err := cmp.Or(restrictRows(all, request), allocateShares(all, request.Mix)); err != nil {
 			return api.Published{}, err
 		}
 
@@ -127,6 +130,38 @@ func (c *routes) mixSources(ctx context.Context, request *api.Publish) (all []mi
 	}
 
 	return all, sequence, nil
+}
+
+// restrictRows validates the request's ranges of rows, and gives them to the sources.
+func restrictRows(all []mixSource, request *api.Publish) error {
+	if len(request.Rows) == 0 {
+		return nil
+	}
+	if len(request.Rows) != len(all) || len(request.Mix) > 0 {
+		return invalid.Errorf("rows", "it does not fit the other fields").
+			WithRemedy("give one list of ranges for each source, and no mix")
+	}
+
+	for i, ranges := range request.Rows {
+		isValid := len(ranges) > 0
+		end := uint64(0)
+		for _, r := range ranges {
+			isValid = isValid && end <= r[0] && r[0] < r[1]
+			end = r[1]
+		}
+		if !isValid || end > all[i].from.Samples {
+			return invalid.Errorf(invalid.Index("rows", i), "these are not ascending ranges of the source's rows").
+				WithRemedy("write [first, end) within [0, %d)", all[i].from.Samples)
+		}
+		all[i].rows = ranges
+	}
+	return nil
+}
+
+// includes reports whether a row of the source's manifest may be taken.
+func (m *mixSource) includes(row uint64) bool {
+	i := sort.Search(len(m.rows), func(i int) bool { return m.rows[i][1] > row })
+	return m.rows == nil || (i < len(m.rows) && m.rows[i][0] <= row)
 }
 
 // allocateShares sets how many samples to take from each source: all of them, or as many as the shares allow. For
@@ -220,7 +255,7 @@ func allocateShares(all []mixSource, mix map[string]float64) error {
 // selection picks the samples by systematic sampling, so that rounds and components keep their shares and the
 // result is deterministic.
 func (m *mixSource) selection() (out []state.Selected) {
-	visited := uint64(0)
+	var visited, rows uint64
 	for _, selected := range m.from.Selection {
 		// Each entry has the indices of one component. The advisory lists those that were revoked after publication.
 		var revoked state.Indices
@@ -232,7 +267,8 @@ func (m *mixSource) selection() (out []state.Selected) {
 
 		var indices []uint64
 		for index := range selected.Indices.All() {
-			if revoked.Contains(index) {
+			rows++
+			if revoked.Contains(index) || !m.includes(rows-1) {
 				continue
 			}
 			// Take a sample whenever take/available of the samples visited reaches the next whole number.

@@ -216,6 +216,9 @@ func (c *routes) operationFor(
 				}, nil
 		}
 
+		if len(publish.Rows) > 0 {
+			return description, nil, invalid.Errorf("rows", "it applies only to sources").WithRemedy("leave it out")
+		}
 		if publish.From == "" {
 			return description, nil, invalid.Errorf("from", "it is missing").
 				WithRemedy("name the version to take samples from")

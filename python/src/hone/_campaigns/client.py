@@ -420,7 +420,10 @@ class Client(Transport):
             try:
                 response = self._get_through_outages(path, {"wait": f"{int(wait * 1000)}ms"}, deadline)
                 if response["state"] == "published":
-                    round = Round(campaign, number, response.get("dataset", ""), response.get("eval_dataset", ""))
+                    dataset = response.get("dataset", "")
+                    if campaign == os.environ.get("HONE_CAMPAIGN"):  # with the key before, an arm has other data
+                        dataset = os.environ.get("HONE_DATASET") or dataset
+                    round = Round(campaign, number, dataset, response.get("eval_dataset", ""))
                     object.__setattr__(round, "_client", self)  # not a field: equality and asdict() ignore it
                     return round
             except HoneError as error:
