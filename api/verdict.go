@@ -43,7 +43,8 @@ type Verdict struct {
 	Before *ArmData `json:"before,omitempty" doc:"The control's training data, if it is the arm before. The shifts then compare the arm with its own first round"`
 }
 
-// ArmData describes the data of an arm's last training. The numbers are means over the seeds.
+// ArmData describes the data of an arm's last training. The numbers are means over the seeds, or 0 if a dataset has
+// been deleted.
 type ArmData struct {
 	Dataset    string `json:"dataset" doc:"That of the first seed, NAME@VERSION"`
 	Samples    uint64 `json:"samples"`

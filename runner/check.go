@@ -52,7 +52,14 @@ func (r *run) runCheck(ctx context.Context, show func(*CheckResult) error) (err 
 	defer inputs.Close()
 
 	result := &CheckResult{RealSets: append([]string{}, r.realSets...), Results: []SetResult{}}
+	r.PrintWarning(r.campaigns.BlockWarning())
 	result.Generated, err = r.tryGenerator(ctx)
+	if err == nil && r.before != nil {
+		result.Before, err = r.before.Check(ctx, r.entry.Name)
+	}
+	if result.Before != "" {
+		r.Notef("before: %s.", result.Before)
+	}
 	if err == nil && r.Train != "" {
 		result.Results, err = r.tryTrainer(ctx)
 	}

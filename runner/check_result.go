@@ -17,6 +17,8 @@ import (
 type CheckResult struct {
 	// RealSets has the line that was printed for each set of real data.
 	RealSets []string `json:"real_sets"`
+	// Before describes the samples of that key.
+	Before string `json:"before,omitempty"`
 	// Samples are the first of those that were generated.
 	Samples   []preview.Sample `json:"samples"`
 	Generated int64            `json:"generated_samples"`

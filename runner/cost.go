@@ -84,14 +84,19 @@ func (r *run) totalCost(ctx context.Context) (total Cost, _ error) {
 	return total, nil
 }
 
-// costSince returns what the run has used since totalCost returned before.
-func (r *run) costSince(ctx context.Context, before Cost) (*Cost, error) {
+// costSince returns what the run has used since totalCost returned earlier.
+func (r *run) costSince(ctx context.Context, earlier Cost) (*Cost, error) {
 	cost, err := r.totalCost(ctx)
 	cost.Reused, cost.Checked = r.reuse.Counts()
-	cost.Generated -= min(cost.Generated, before.Generated+cost.Reused)
-	cost.Trainings -= before.Trainings + r.trainer.TakenOver()
-	cost.GeneratorSeconds -= before.GeneratorSeconds
-	cost.Money -= before.Money
+	cost.Generated -= min(cost.Generated, earlier.Generated+cost.Reused)
+	cost.Trainings -= earlier.Trainings + r.trainer.TakenOver()
+	cost.GeneratorSeconds -= earlier.GeneratorSeconds
+	cost.Money -= earlier.Money
+	if r.before != nil {
+		samples, elapsed := r.before.Cost()
+		cost.Generated += samples
+		cost.GeneratorSeconds += elapsed.Seconds()
+	}
 	cost.TrainingSeconds = r.trainer.Elapsed().Seconds()
 	cost.Seconds = time.Since(r.began).Seconds()
 	return &cost, err
@@ -102,6 +107,9 @@ func (r *run) printPlan(ctx context.Context) error {
 	samples, trainings, err := r.campaigns.Remaining(ctx, r.seeds)
 	if err != nil {
 		return err
+	}
+	if r.before != nil && trainings > 0 {
+		samples += r.before.Remaining(ctx, r.seeds)
 	}
 	if r.needsCameraFit() {
 		campaign := r.campaigns.FirstCampaign()

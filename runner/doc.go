@@ -18,6 +18,7 @@
 //   - services: the server, the worker and the generator program
 //   - campaigns: the documents of the arms, their campaigns on the server, and their progress
 //   - trainer: calling the training command, and posting its results
+//   - before: the data that the team had before, as the control and in place of the samples that explore
 //   - reuse: the cache of generated samples
 //   - jobqueue: the order and the slots of the trainings
 //   - overlap: test examples that are not held out

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 
 	"hone/api"
@@ -11,6 +12,7 @@ import (
 	"hone/internal/wait"
 	"hone/loop"
 	"hone/loop/arms"
+	"hone/runner/like"
 	"hone/runner/trainer"
 	"hone/server/comparison"
 	"hone/server/experiments"
@@ -36,6 +38,15 @@ func (r *run) describeTraining() api.ExperimentTraining {
 		training.Labels = len(set.Examples)
 		training.LabelShare = r.Script.Labels.Share
 	}
+
+	if r.BeforeCommand() != "" {
+		training.Before = "command"
+	} else if r.Before != "" {
+		training.Before = "folder"
+	}
+	if r.Before != "" && r.Camera.Enabled {
+		training.CameraRenders = like.RenderCount(new(r.campaigns.FirstCampaign()))
+	}
 	return training
 }
 
@@ -46,6 +57,8 @@ func beginExperiment(ctx context.Context, client *api.Client, plan api.Experimen
 	err := client.PutExperiment(ctx, plan)
 	lacksRoute := errors.Is(err, loop.ErrNotFound)
 	switch {
+	case plan.Training.Before != "" && err != nil && (lacksRoute || strings.Contains(err.Error(), "training")):
+		return nil, fmt.Errorf("the key before needs a server of this release: %w", err)
 	case lacksRoute && len(plan.Arms) == 2:
 		return e, nil
 	case lacksRoute:
@@ -127,6 +140,6 @@ func (e *experimentRecord) compareOnOlderServer(ctx context.Context) ([]api.Verd
 func (e *experimentRecord) pair(arm string, seed int) comparison.Pair {
 	return comparison.Pair{
 		Campaign: arms.Campaign(e.plan.Experiment, arm, seed),
-		Control:  arms.Campaign(e.plan.Experiment, arms.Control, seed),
+		Control:  arms.Campaign(e.plan.Experiment, e.plan.Arms[0], seed),
 	}
 }

@@ -68,7 +68,9 @@ func (r *run) addCommands(result *Result) {
 
 	dataset := result.Dataset
 	isWorse := result.Verdict != nil && result.Conclusion == comparison.Worse
-	if isWorse {
+	if isWorse && result.Before != nil {
+		dataset = result.Before.Dataset
+	} else if isWorse {
 		dataset = result.ControlCampaign
 	}
 	result.ExportCommand = prefix + "hone dataset export " + dataset + format + " --to " + dir + "/samples"

@@ -12,6 +12,7 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/arms"
 	"hone/runner/overlap"
 	"hone/runner/project"
 )
@@ -64,6 +65,12 @@ func (s *schedule) describeModel(ctx context.Context, j project.Job) error {
 	if err != nil {
 		return err
 	}
+	if s.before != nil && j.Arm == arms.Before {
+		if err := checkTrainedOnBefore(model); err != nil {
+			return err
+		}
+	}
+
 	training := api.Training{Datasets: datasetsOf(model)}
 	if s.history.Current.PlansSeeds {
 		training.PlannedSeeds = s.seeds

@@ -17,8 +17,9 @@ import (
 
 // This file shows what the project's real data were read as, before anything is generated.
 
-// readRealSets reads the data of the keys validation, ground_truth, like and labels. It follows the setup, which may write
-// them. Unusable evaluation data stop only a new experiment, because an earlier release may have begun one with them.
+// readRealSets reads the data of the keys validation, ground_truth, like, labels and before. It follows the setup, which
+// may write them. Unusable evaluation data stop only a new experiment, because an earlier release may have
+// begun one with them.
 func (r *run) readRealSets(ctx context.Context) error {
 	_, isBegun, err := r.campaigns.Find(ctx, r.CampaignsOf(arms.SeedName(r.entry.Name, 0))[0])
 	if err != nil {
@@ -35,7 +36,10 @@ func (r *run) readRealSets(ctx context.Context) error {
 	if images := r.photographs.Folder; images != nil {
 		r.noteRealSet("like: read %s as %s.", r.Path(r.Like), images.Summary())
 	}
-	return r.readLabels(ctx)
+	if err := r.readLabels(ctx); err != nil {
+		return err
+	}
+	return r.openBefore(ctx)
 }
 
 func (r *run) showEvaluationSets() error {

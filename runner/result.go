@@ -79,6 +79,9 @@ func (r *run) complete(ctx context.Context, name string) (*Result, *report.Numbe
 		return nil, nil, err
 	}
 	result.Dataset = humanize.Versioned(dataset.Name, dataset.Version)
+	if result.Verdict != nil && result.Data != nil {
+		result.Dataset = result.Data.Dataset
+	}
 	r.warnOfSamples(ctx, dataset, r.IsScript && !result.Reused)
 
 	fitted, err := results.SaveSpace(ctx, r.client, result.Campaign, project.ResultsDir(result.Campaign))
@@ -177,6 +180,9 @@ func (r *run) compare(ctx context.Context, name string) (*Result, error) {
 		Reused:          !trainings.trained,
 		Campaign:        first.Campaign,
 		ControlCampaign: first.Control,
+	}
+	if r.before != nil { // its data do not come from the space
+		return result, nil
 	}
 	return result, r.warnOfUnequalStarts(ctx, first)
 }

@@ -15,6 +15,7 @@ import (
 	"hone/examples/shapes"
 	"hone/internal/rescue"
 	"hone/loop/arms"
+	"hone/runner/before"
 	"hone/runner/campaigns"
 	"hone/runner/console"
 	"hone/runner/history"
@@ -79,6 +80,7 @@ type run struct {
 	realSets       []string          // the lines that describe the real data
 	photographs    like.Images       // those of the key like
 	record         *experimentRecord // nil without a training job
+	before         *before.Data      // nil without that key
 	known          *overlap.Checker
 	armsByCampaign atomic.Pointer[map[string]string]
 }
@@ -325,6 +327,10 @@ func (r *run) createFirstSeed(ctx context.Context) error {
 		err = r.settleName(ctx)
 	}
 	if err == nil {
+		err = r.planBefore()
+	}
+	if err == nil {
+		r.PrintWarning(r.campaigns.BlockWarning())
 		err = r.printPlan(ctx)
 	}
 	if err == nil && r.Train != "" {
@@ -348,5 +354,5 @@ func (r *run) createFirstSeed(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return r.campaigns.CreateArm(ctx, 0, arms.Control)
+	return r.campaigns.CreateArm(ctx, 0, r.ControlArm())
 }

@@ -13,6 +13,7 @@ import (
 	"hone/internal/invalid"
 	"hone/loop"
 	"hone/loop/arms"
+	"hone/runner/before"
 	"hone/runner/campaigns"
 	"hone/runner/console"
 	"hone/runner/history"
@@ -42,6 +43,7 @@ type schedule struct {
 	trainer  *trainer.Runner
 	record   *experimentRecord
 	known    *overlap.Checker
+	before   *before.Data // nil without that key
 
 	fail context.CancelCauseFunc // stops the run, with the cause as its error
 	// untilInterrupt ends only with Ctrl-C, and not with a failure. It is for the trainings that have all they need.
@@ -72,6 +74,7 @@ func newSchedule(r *run) *schedule {
 		trainer:           r.trainer,
 		record:            r.record,
 		known:             r.known,
+		before:            r.before,
 		fail:              r.fail,
 		untilInterrupt:    r.untilInterrupt,
 		history:           r.history,
@@ -93,6 +96,11 @@ func (s *schedule) trainAll(ctx context.Context) error {
 			prepare := func(starting context.Context) error {
 				if arm != arms.Hone {
 					if err := s.follower.CreateArm(starting, seed, arm); err != nil {
+						return err
+					}
+				}
+				if arm == arms.Before && s.before != nil {
+					if err := s.importBefore(starting, j); err != nil {
 						return err
 					}
 				}
@@ -142,7 +150,7 @@ func (s *schedule) finishJob(ctx, starting context.Context, j project.Job) error
 		if err != nil {
 			return noVerdictError(s.Project, err)
 		}
-		s.Notef("Seed %d of %d: %s", j.SeedIndex+1, s.seeds, result.Figures(comparison.ArmTitle(arm), arms.Control))
+		s.Notef("Seed %d of %d: %s", j.SeedIndex+1, s.seeds, result.Figures(comparison.ArmTitle(arm), s.ControlArm()))
 	}
 	return nil
 }
@@ -158,6 +166,12 @@ func (s *schedule) train(ctx, starting context.Context, j project.Job) error {
 	if err != nil {
 		return err
 	}
+	if s.before != nil && !s.IsScript {
+		j.Dataset, err = s.datasetOfProgram(starting, j, &c)
+		if err != nil {
+			return err
+		}
+	}
 
 	// A job that has all its samples needs neither the worker nor the campaign, and so outlasts their failure.
 	jobCtx := ctx
@@ -167,7 +181,7 @@ func (s *schedule) train(ctx, starting context.Context, j project.Job) error {
 		s.Notef("%s: the samples are complete, and the training starts", j.Campaign)
 	}
 
-	before, err := s.beginJob(&j, missing == 1 || trainer.TrainsOnce(&c))
+	stamps, err := s.beginJob(&j, missing == 1 || trainer.TrainsOnce(&c))
 	if err != nil {
 		return err
 	}
@@ -189,7 +203,7 @@ func (s *schedule) train(ctx, starting context.Context, j project.Job) error {
 		err = s.trainer.RunProgram(jobCtx, j)
 	}
 
-	endErr := s.endJob(j, before, err == nil)
+	endErr := s.endJob(j, stamps, err == nil)
 	if err := cmp.Or(err, endErr, s.warnOfFirstModel(jobCtx, j)); err != nil {
 		return err
 	}
@@ -225,11 +239,11 @@ func (s *schedule) beginJob(j *project.Job, fromScratch bool) (map[string]projec
 	return s.sources.BeforeJob(), s.history.RecordJob(j.Campaign, s.invocation, fromScratch)
 }
 
-// endJob notes which files a job has written. before is the result of beginJob.
-func (s *schedule) endJob(j project.Job, before map[string]project.Stamp, succeeded bool) error {
+// endJob notes which files a job has written. stamps is the result of beginJob.
+func (s *schedule) endJob(j project.Job, stamps map[string]project.Stamp, succeeded bool) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.sources.AfterJob(before)
+	s.sources.AfterJob(stamps)
 
 	shared := s.checkpoints.End(j, succeeded)
 	if shared == "" || s.history.Current.SharedCheckpoint != "" {

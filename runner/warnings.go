@@ -36,7 +36,7 @@ func (s *schedule) warnOfFirstModel(ctx context.Context, j project.Job) error {
 	// A program that follows the rounds may spare the control the scores, which its policy would ignore.
 	mayScoreInOtherArm := j.Arm == arms.Control && !s.IsScript && s.sources.Mentions("HONE_ARM") &&
 		s.sources.Mentions("log_scores")
-	if s.firstModelChecked || mayScoreInOtherArm || j.Arm == arms.LabelsAlone {
+	if s.firstModelChecked || mayScoreInOtherArm || !s.TrainsOnCampaign(j.Arm) {
 		return nil
 	}
 

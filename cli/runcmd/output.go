@@ -48,12 +48,12 @@ func writeResult(w io.Writer, result *runner.Result) {
 	}
 	if rows := comparison.RunRows(result.Metric, result.Runs); rows != nil {
 		fmt.Fprintln(w)
-		cmdutil.WriteTable(w, []string{"seed", "Hone", arms.Control, "gain"}, rows)
+		cmdutil.WriteTable(w, []string{"seed", "Hone", comparison.ControlArm(result.Verdict), "gain"}, rows)
 	}
 	cmdutil.NewParagraph(w, result.Scope+" "+result.Outlook)
 	writeFiles()
 	for _, verdict := range append(slices.Clone(result.FurtherArms), *result.Verdict) {
-		fmt.Fprintf(w, "\n%s\n", verdict.Sentence)
+		fmt.Fprintf(w, "\n%s\n", comparison.LastLine(&verdict))
 		if verdict.Arm == arms.LabelsAlone {
 			fmt.Fprintln(w, comparison.WorthOfSamples(verdict.Conclusion))
 		}

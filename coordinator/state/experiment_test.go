@@ -175,3 +175,18 @@ func TestAFurtherSeedKeepsTheRulesOfItsArmsFirstRound(t *testing.T) {
 		wantEqual(t, campaign+" has a later revision", s.Rules(campaign).Revision > loop.MainEffects, want)
 	}
 }
+
+func TestAnExperimentKeepsTheControlWithWhichItBeganC41(t *testing.T) {
+	s := atVersion(t, OwnControls)
+	plan := planExperiment("e", 1, "before", "hone", "control")
+	plan.PutExperiment.Training = &Training{Before: "folder"}
+	mustApply[Configured](t, s, plan)
+	createArms(t, s, 7, "e.hone", "e.before", "e.control")
+
+	wantEqual(t, "membership", restored(t, s).MembershipOf("e.control"),
+		Membership{Experiment: "e", Arm: "control", Counterpart: "e.before", ControlArm: "before"})
+
+	other := planExperiment("e", 1, "hone")
+	other.PutExperiment.Training = &Training{Labels: 1}
+	mustApply[Refused](t, s, other)
+}

@@ -123,7 +123,7 @@ func (s *State) sealedModelsOf(c *campaign) []*ModelVersion {
 }
 
 // TrainingData returns the imported or mixed version on which a campaign's newest model was trained in place of the
-// campaign's own samples, if there is one.
+// campaign's own samples, if there is one. A version that is deleted, or hidden from the caller, has only its name.
 func (s *State) TrainingData(campaign string) (DatasetVersion, bool) {
 	c := s.campaigns[campaign]
 	if c == nil {
@@ -136,7 +136,10 @@ func (s *State) TrainingData(campaign string) (DatasetVersion, bool) {
 
 	for _, name := range models[len(models)-1].TrainedOn {
 		if arms.IsDataset(name.Name) {
-			return s.Dataset(name.Name, name.Version)
+			if version, exists := s.Dataset(name.Name, name.Version); exists {
+				return version, true
+			}
+			return DatasetVersion{Name: name.Name, Version: name.Version}, true
 		}
 	}
 	return DatasetVersion{}, false

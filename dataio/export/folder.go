@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -241,13 +242,26 @@ func (f *Folder) download(ctx context.Context, e *Export, rows []api.Row) error 
 		}
 		f.samples[row.Key] = folderSample{
 			digest:    row.Digest,
-			place:     loop.Place{Round: row.Round, Component: row.Component, Index: row.Index},
+			place:     placeOf(row),
 			imageHash: imageHash(sample.Members),
 			broken:    findBroken(row.Key, sample.Members),
 			line:      bytes.Clone(line.Bytes()),
 		}
 	}
 	return nil
+}
+
+// placeOf returns a sample's place in its campaign. An imported sample is in no round.
+func placeOf(row *api.Row) loop.Place {
+	if row.Example != "" && row.Generator == "" {
+		return loop.Place{Index: row.Index}
+	}
+
+	place := loop.Place{Round: row.Round, Component: row.Component, Index: row.Index}
+	if _, key, isMixed := strings.Cut(row.From, "/"); isMixed {
+		_, _ = fmt.Sscanf(key, "r%d-t%d-i%d", &place.Round, &place.Component, &place.Index) // the server has written it
+	}
+	return place
 }
 
 func canNameFolder(class string) bool {

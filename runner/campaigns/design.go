@@ -65,8 +65,8 @@ func (d *Design) Documents(name string, seed int) ([][]byte, error) {
 			keys = append(keys, yaml.MapItem{Key: "advance", Value: loop.AdvancePublished})
 		}
 		document, err := project.WithKeys(text, true /* replace */, keys...)
-		if err == nil && arm == arms.LabelsAlone {
-			document, err = withOneSample(document)
+		if err == nil && !d.TrainsOnCampaign(arm) {
+			document, err = d.withSingleSamples(document, arm)
 		}
 		if err == nil {
 			document, err = spec.Arm{Experiment: name, Name: arm, Policy: d.policyOf(arm)}.Document(document, &base)
@@ -79,15 +79,26 @@ func (d *Design) Documents(name string, seed int) ([][]byte, error) {
 	return documents, nil
 }
 
-// withOneSample reduces a campaign to one round of one sample, which no gate can reject.
-func withOneSample(document []byte) ([]byte, error) {
-	document, err := withoutKeys(document, "samples", "rounds", "first_samples", "search", "evaluation", "money", "until",
-		"gates", "false_rejections", "tilt_by", "quota_by")
+// withSingleSamples reduces an arm's campaign to one sample in each round, which no gate can reject. The arm before
+// keeps the evaluation samples, and trains as often as a control, because a trainer may continue from its last model.
+func (d *Design) withSingleSamples(document []byte, arm string) ([]byte, error) {
+	keys := []any{
+		"samples", "rounds", "first_samples", "search", "money", "until",
+		"gates", "false_rejections", "tilt_by", "quota_by",
+	}
+	rounds := 1
+	if arm == arms.LabelsAlone {
+		keys = append(keys, "evaluation")
+	} else if !d.PlansOneTraining(arm) || d.BaseCampaign.Evaluation.Samples() > 0 {
+		rounds = d.plannedRounds()
+	}
+
+	document, err := withoutKeys(document, keys...)
 	if err != nil {
 		return nil, err
 	}
 	return project.WithKeys(document, true, /* replace */
-		yaml.MapItem{Key: "samples", Value: 1}, yaml.MapItem{Key: "rounds", Value: 1})
+		yaml.MapItem{Key: "samples", Value: rounds}, yaml.MapItem{Key: "rounds", Value: rounds})
 }
 
 func withoutKeys(document []byte, keys ...any) ([]byte, error) {
@@ -99,11 +110,11 @@ func withoutKeys(document []byte, keys ...any) ([]byte, error) {
 }
 
 // isUnsteered reports whether an arm samples the space's target.
-func isUnsteered(arm string) bool { return arm == arms.Control || arm == arms.LabelsAlone }
+func (d *Design) isUnsteered(arm string) bool { return arm == arms.Control || !d.TrainsOnCampaign(arm) }
 
 // nextCount returns the size to which a campaign is to be extended, or 0.
 func (d *Design) nextCount(c *api.Campaign) uint64 {
-	if c.Membership.Arm == arms.LabelsAlone {
+	if !d.TrainsOnCampaign(c.Membership.Arm) {
 		return 0
 	}
 	return d.Entry.NextCount(c.Samples)
@@ -161,6 +172,16 @@ func (d *Design) FirstCampaign() loop.Campaign {
 	return campaign
 }
 
+// plannedRounds returns the number of rounds of Hone's arm, including those of a search.
+func (d *Design) plannedRounds() int {
+	c := d.FirstCampaign()
+	keys, _ := d.likeRounds(c.Samples - c.SearchSamples) // commonDocument reports the error
+	if keys == nil {
+		return max(1, c.Rounds)
+	}
+	return keys[0].Value.(int) + c.SearchRounds
+}
+
 // likeRounds returns the keys that divide a number of samples into the growing rounds of hone make --like. A project
 // keeps its own rounds if each costs a training.
 func (d *Design) likeRounds(samples uint64) ([]yaml.MapItem, error) {
@@ -187,7 +208,7 @@ func (d *Design) likeRounds(samples uint64) ([]yaml.MapItem, error) {
 
 // likeKeys returns the keys that tilt a campaign towards the photographs, and give it the camera once that is fitted.
 func (d *Design) likeKeys(arm string) []yaml.MapItem {
-	if d.Like == "" || isUnsteered(arm) {
+	if d.Like == "" || d.isUnsteered(arm) {
 		return nil
 	}
 

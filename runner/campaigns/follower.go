@@ -96,18 +96,14 @@ func (f Follower) Watch(ctx context.Context, name string, poll func(*api.Campaig
 // no models, that is its last round. A job that chooses the scenarios must start before any round.
 func (f Follower) AwaitSamples(ctx context.Context, name string) error {
 	return f.Watch(ctx, name, func(c *api.Campaign) (bool, error) {
-		if c.Proposal != nil && c.Proposal.AwaitedScenarios > 0 {
+		if awaitsScenarios(c) {
 			return true, f.checkCanSubmit(c)
 		}
 		if !c.Ended() {
 			if trainer.TrainsOnce(c) || len(c.ModelLines) == 0 {
 				return false, nil
 			}
-			round, err := f.Client.Round(ctx, name, 1, pollEvery)
-			if errors.Is(err, loop.ErrNotFound) { // it is not decided yet
-				return false, nil
-			}
-			return round.State == api.RoundPublished, err
+			return f.hasFirstRound(ctx, name)
 		}
 
 		next := f.nextCount(c)
@@ -121,6 +117,10 @@ func (f Follower) AwaitSamples(ctx context.Context, name string) error {
 	})
 }
 
+func awaitsScenarios(c *api.Campaign) bool {
+	return c.Proposal != nil && c.Proposal.AwaitedScenarios > 0
+}
+
 // checkCanSubmit returns an error if no job of the run could submit a campaign's scenarios.
 func (f Follower) checkCanSubmit(c *api.Campaign) error {
 	switch {
@@ -132,6 +132,23 @@ func (f Follower) checkCanSubmit(c *api.Campaign) error {
 			`set "train_once: control" in hone.yaml`, c.Name)
 	}
 	return nil
+}
+
+// AwaitFirstRound waits until a campaign has published its first round, unless a job has yet to choose its scenarios.
+func (f Follower) AwaitFirstRound(ctx context.Context, name string) (isPublished bool, err error) {
+	err = f.Watch(ctx, name, func(c *api.Campaign) (done bool, err error) {
+		isPublished, err = f.hasFirstRound(ctx, name)
+		return isPublished || awaitsScenarios(c), err
+	})
+	return isPublished, err
+}
+
+func (f Follower) hasFirstRound(ctx context.Context, name string) (bool, error) {
+	round, err := f.Client.Round(ctx, name, 1, pollEvery)
+	if errors.Is(err, loop.ErrNotFound) { // it is not decided yet
+		return false, nil
+	}
+	return round.State == api.RoundPublished, err
 }
 
 // AwaitEnd waits until a campaign has all its samples.

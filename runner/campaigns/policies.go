@@ -31,7 +31,7 @@ func (d *Design) ownPolicy(name string) string {
 // policy sets it.
 func (d *Design) policyOf(arm string) string {
 	switch {
-	case isUnsteered(arm):
+	case d.isUnsteered(arm):
 		return d.ownPolicy(loop.StrategyTarget)
 	case d.Arms[arm].Policy != "":
 		return d.ownPolicy("arm." + arm)
@@ -43,7 +43,7 @@ func (d *Design) policyOf(arm string) string {
 
 // policyDocument returns the text of the policy that policyOf names, with its original name.
 func (s *Set) policyDocument(ctx context.Context, arm string) ([]byte, error) {
-	if isUnsteered(arm) {
+	if s.isUnsteered(arm) {
 		return []byte("strategy: " + loop.StrategyTarget), nil
 	}
 

@@ -86,6 +86,8 @@ func (s *Set) SettleTerms(ctx context.Context) error {
 	case err != nil:
 	case !hasBegun:
 		s.Entry.Terms = s.NewTerms()
+	case s.Train != "" && s.Entry.Terms.Before != s.Before:
+		err = loop.Conflict("", "the key before has changed, so %s cannot continue: omit --resume", s.Entry.Name)
 	case s.Entry.Terms.LearnFrom == nil:
 		s.Entry.Terms, err = s.RecoverTerms(s.Entry.Terms, c.Name, c.Document)
 	}
@@ -103,7 +105,7 @@ func (s *Set) CreateArm(ctx context.Context, seed int, arm string) error {
 
 	for i, campaign := range slices.Backward(s.CampaignsOf(name)) { // the control last, so that it never runs alone
 		other := s.ArmNames()[i]
-		if other == arm || (other == arms.Hone && arm == arms.Control) {
+		if other == arm || (other == arms.Hone && arm == s.ControlArm()) {
 			if err := s.Create(ctx, campaign, documents[i]); err != nil {
 				return err
 			}
@@ -178,7 +180,7 @@ func (s *Set) CanTakeOver(ctx context.Context, previous *history.Entry) (bool, e
 		}
 
 		isSame := c.Document == string(documents[i]) && isUnchanged(s.SpaceFile) && isUnchanged(s.PolicyFile) &&
-			isUnchanged(s.Arms[s.ArmNames()[i]].PolicyFile)
+			isUnchanged(s.Arms[s.ArmNames()[i]].PolicyFile) && previous.Terms.Before == s.Before
 		isEmpty := c.Committed+c.Abandoned == 0 && !c.Ended()
 		if found && (!isSame || !isEmpty) {
 			return false, nil
@@ -251,7 +253,7 @@ func (s *Set) Remaining(ctx context.Context, seeds int) (samples uint64, trainin
 			return 0, 0, err
 		}
 
-		usesSamples := s.ArmNames()[i%len(documents)] != arms.LabelsAlone
+		usesSamples := s.TrainsOnCampaign(s.ArmNames()[i%len(documents)])
 		if usesSamples && (!c.Ended() || s.nextCount(&c) > 0) {
 			wanted := s.BaseCampaign.Samples + planned.Evaluation.Samples()*uint64(planned.Rounds)
 			samples += wanted - min(wanted, c.Committed)

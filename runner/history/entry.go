@@ -34,6 +34,7 @@ type Entry struct {
 	// Photographs is the dataset of the key like, and Camera the camera that is fitted to it.
 	Photographs string `json:"photographs,omitempty"`
 	Camera      Camera `json:"camera,omitzero"`
+	Before      Before `json:"before,omitzero"`
 
 	// Store is the ID of the campaigns' stored samples. Outdated is set once the generator no longer makes those samples.
 	Store    string `json:"store,omitempty"`
@@ -60,6 +61,14 @@ type Entry struct {
 	Unread *project.TrainingInputs `json:"unread,omitempty"`
 	// Corrects has, by name, the Suffix of each entry whose finished trainings this one may take over.
 	Corrects map[string]string `json:"corrects,omitempty"`
+}
+
+// Before says where the data of the key before are.
+type Before struct {
+	// Experiment is the one after which their datasets are named. It may be an earlier one.
+	Experiment string `json:"experiment"`
+	// Inputs identifies everything that they depend on.
+	Inputs string `json:"inputs"`
 }
 
 // Camera is a camera in the history.

@@ -214,6 +214,16 @@ func (h *History) EarlierCamera(inputs string) (Camera, bool) {
 	return Camera{}, false
 }
 
+// PlanBefore sets Current.Before. With mayReuse, it takes that of the last entry with the same inputs.
+func (h *History) PlanBefore(inputs string, mayReuse bool) {
+	h.Current.Before = Before{Experiment: h.Current.Name, Inputs: inputs}
+	for _, e := range h.entries {
+		if mayReuse && e.Server == h.server && e.Before.Inputs == inputs && !e.EditedMidway {
+			h.Current.Before = e.Before
+		}
+	}
+}
+
 // Names returns the names of the runs on the project's own server, the latest first.
 func Names() (names []string) {
 	var entries []Entry

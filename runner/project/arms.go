@@ -28,11 +28,24 @@ func (a FurtherArm) DropsCamera() bool { return a.Camera != nil && !*a.Camera }
 
 // ArmNames returns the arms in the order of their training: the control, Hone's, the further ones, and the labels alone.
 func (p *Project) ArmNames() []string {
-	names := append([]string{arms.Control, arms.Hone}, lists.SortedKeys(p.Arms)...)
+	names := append([]string{p.ControlArm(), arms.Hone}, lists.SortedKeys(p.Arms)...)
 	if labels := p.Script.Labels; labels != nil && labels.Alone {
 		names = append(names, arms.LabelsAlone)
 	}
 	return names
+}
+
+// ControlArm returns the arm with which the others are compared.
+func (p *Project) ControlArm() string {
+	if p.Before != "" {
+		return arms.Before
+	}
+	return arms.Control
+}
+
+// TrainsOnCampaign reports whether an arm trains on samples of its own campaign.
+func (p *Project) TrainsOnCampaign(arm string) bool {
+	return arm != arms.LabelsAlone && (arm != arms.Before || p.Before == "")
 }
 
 // CampaignsOf returns a campaign for each of the ArmNames, given the name that a seed's campaigns share. Without a
@@ -74,6 +87,10 @@ func (p *Project) armProblem(name string) string {
 	switch {
 	case len(p.Arms) > maxFurtherArms:
 		return fmt.Sprintf("a project has at most %d further arms", maxFurtherArms)
+	case p.Before != "" && name == arms.Control && arm.Policy == "" && arm.Camera == nil:
+		return "" // the unsteered arm, which is no longer the control
+	case p.Before != "" && strings.EqualFold(name, arms.Before):
+		return "the key before adds that arm; choose another name"
 	case !arms.ValidName(name) || strings.EqualFold(name, arms.Control) || strings.EqualFold(name, arms.Hone):
 		return "choose a name of letters, digits, '_' and '-', other than control, hone and eval"
 	case strings.EqualFold(name, arms.LabelsAlone):

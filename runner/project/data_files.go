@@ -3,6 +3,7 @@ package project
 import (
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -92,6 +93,7 @@ func (s *Sources) dataDigests(skip func(name string) bool) map[string]string {
 	for _, path := range generator.paths() {
 		addDataDigest(digests, path, skip, &budget)
 	}
+	maps.Copy(digests, s.BeforeDigests())
 	for name := range s.files {
 		delete(digests, name)
 	}

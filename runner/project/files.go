@@ -89,7 +89,7 @@ var slotsLine = regexp.MustCompile(`(?m)^(slots|unit_timeout):.*\n?`)
 
 // commandLines returns all of the project's commands as one text.
 func (p *Project) commandLines() string {
-	return strings.Join(append(lists.SortedValues(p.Gates), p.Setup, p.generatorText(), p.Train), "\n")
+	return strings.Join(append(lists.SortedValues(p.Gates), p.Setup, p.generatorText(), p.BeforeCommand(), p.Train), "\n")
 }
 
 // listFiles returns the files that may be code or configuration: those in the project's folder, at any depth and

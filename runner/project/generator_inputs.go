@@ -59,7 +59,7 @@ func OpenInputs(s *Sources) (*GeneratorInputs, error) {
 	p := s.project
 	generator := s.readGenerator(p.generatorText())
 	training := readProgram(strings.Join(append(lists.SortedValues(p.Gates), p.Train), "\n"), s.names())
-	realData := lists.Map(append(p.Script.labelledData(), p.Like), filepath.Clean)
+	realData := lists.Map(append(p.Script.labelledData(), p.Like, p.BeforeFolder()), filepath.Clean)
 	in := &GeneratorInputs{
 		sources:        s,
 		Files:          map[string]FileVersion{},

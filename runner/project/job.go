@@ -15,6 +15,8 @@ type Job struct {
 	Slot string `json:"HONE_SLOT"`
 	// FirstRound is the first round to train on: 1, or the last if the arm trains once.
 	FirstRound string `json:"HONE_FIRST_ROUND"`
+	// Dataset replaces that of each round, unless it is empty. It is nil for a script, and without the key before.
+	Dataset *string `json:"HONE_ARM_DATASET,omitempty"`
 
 	SeedIndex int    `json:"-"` // numbers the repetitions of the experiment from 0
 	History   string `json:"-"` // identifies the version of the project that the job belongs to
@@ -28,13 +30,17 @@ type Job struct {
 
 // Variables returns the job's environment variables, apart from the server's.
 func (j Job) Variables() []string {
-	return []string{
+	variables := []string{
 		"HONE_CAMPAIGN=" + cmp.Or(j.TrainsAs, j.Campaign),
 		"HONE_ARM=" + j.Arm,
 		"HONE_SEED=" + j.Seed,
 		"HONE_SLOT=" + j.Slot,
 		"HONE_FIRST_ROUND=" + j.FirstRound,
 	}
+	if j.Dataset != nil {
+		variables = append(variables, "HONE_ARM_DATASET="+*j.Dataset)
+	}
+	return variables
 }
 
 // Exports returns the shell command that sets the job's variables. Their values need no quotes.

@@ -193,7 +193,7 @@ func (p *Project) parse() error {
 
 // CheckTraining checks that the campaign fits the training job, or the lack of one.
 func (p *Project) CheckTraining() error {
-	if err := cmp.Or(p.checkSteering(), p.checkCamera(), p.checkLabels()); err != nil {
+	if err := cmp.Or(p.checkSteering(), p.checkCamera(), p.checkLabels(), p.checkBefore()); err != nil {
 		return p.KeyErrorf("%w", err)
 	}
 

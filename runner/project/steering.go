@@ -111,7 +111,8 @@ func (p *Project) learnsFromOutcomes() bool {
 
 // PlansOneTraining reports whether the project's new campaigns of an arm train only on their last round.
 func (p *Project) PlansOneTraining(arm string) bool {
-	return arm == arms.LabelsAlone || p.TrainOnce == TrainOnceBoth || (p.TrainOnce == trainOnceControl && arm == arms.Control)
+	isControl := arm == arms.Control || arm == p.ControlArm()
+	return arm == arms.LabelsAlone || p.TrainOnce == TrainOnceBoth || (p.TrainOnce == trainOnceControl && isControl)
 }
 
 // SteersWithoutModels reports whether something other than the models' results steers Hone's arm.

@@ -22,6 +22,8 @@ type Terms struct {
 	LearnFrom []loop.LearnFrom `json:"learn_from,omitempty"`
 	// CodeExtensions mark the files whose addition or removal is always an edit.
 	CodeExtensions []string `json:"code_extensions,omitempty"`
+	// Before is that key. It decides the arms, so not even --resume can change it.
+	Before string `json:"before,omitempty"`
 }
 
 const ownName = "{campaign}"
@@ -41,6 +43,7 @@ func (p *Project) NewTerms() Terms {
 		Reader:         evalversion.Latest,
 		LearnFrom:      renameOwnSets(p.steeringSets(), p.BaseCampaign.Name, ownName, ""),
 		CodeExtensions: codeExtensions,
+		Before:         p.Before,
 	}
 }
 

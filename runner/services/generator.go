@@ -23,8 +23,11 @@ import (
 	"hone/runner/project"
 )
 
-// generatorLog receives the generator's standard error.
-const generatorLog = project.StateDir + "/generator.log"
+// These receive the standard error of the generator, and of the command of the key before.
+const (
+	generatorLog = project.StateDir + "/generator.log"
+	beforeLog    = project.StateDir + "/before.log"
+)
 
 // Generator is the project's running generator.
 type Generator struct {
@@ -57,17 +60,29 @@ func (g *Generator) Stop() {
 
 // OpenGenerator starts the project's generator program, under the name that campaigns will use for it.
 func (w *Worker) OpenGenerator(ctx context.Context, name string) (*Generator, error) {
+	return w.open(ctx, name, w.GeneratorCommand(), generatorLog)
+}
+
+// OpenBefore starts the command of the key before. A call makes many samples, even if the command lacks {count}.
+func (w *Worker) OpenBefore(ctx context.Context) (*Generator, error) {
+	return w.open(ctx, "before", ": {count}; "+w.BeforeCommand(), beforeLog)
+}
+
+// BeforeFailed adds the end of that command's output to an error.
+func (w *Worker) BeforeFailed(cause error) error { return w.withEndOfLog(cause, beforeLog) }
+
+func (w *Worker) open(ctx context.Context, name, command, log string) (*Generator, error) {
 	dir, err := filepath.Abs(WorkerDir)
 	if err != nil {
 		return nil, err
 	}
-	if err := os.WriteFile(generatorLog, nil, 0o644); err != nil {
+	if err := os.WriteFile(log, nil, 0o644); err != nil {
 		return nil, err
 	}
 
 	generator := &Generator{options: program.Options{
 		Name:        name,
-		Command:     "exec 2>>" + generatorLog + "; " + w.GeneratorCommand(), // the shell redirects standard error
+		Command:     "exec 2>>" + log + "; " + command, // the shell redirects standard error
 		Dir:         filepath.Join(dir, "programs"),
 		Logger:      slog.New(noticeHandler{w.Logger.Handler(), w.Warn}),
 		UnitTimeout: w.unitTimeout(),
@@ -76,7 +91,7 @@ func (w *Worker) OpenGenerator(ctx context.Context, name string) (*Generator, er
 		Processes:   max(1, w.Slots),
 	}}
 	if err := generator.Restart(ctx); err != nil {
-		return nil, w.generatorFailed(err)
+		return nil, w.withEndOfLog(err, log)
 	}
 	return generator, nil
 }
@@ -190,10 +205,12 @@ func (w *Worker) checkLabels(s *loop.Space, members []loop.Member) error {
 // one.
 var completeTraceback = regexp.MustCompile(`Traceback \(most recent call last\):\r?\n([ \t].*\n)+\S.*\n`)
 
-// generatorFailed adds the end of the generator's output to an error: its last traceback, or its last lines.
-func (w *Worker) generatorFailed(cause error) error {
+func (w *Worker) generatorFailed(cause error) error { return w.withEndOfLog(cause, generatorLog) }
+
+// withEndOfLog adds the end of a program's output to an error: its last traceback, or its last lines.
+func (w *Worker) withEndOfLog(cause error, log string) error {
 	const maxTail = 4 << 10
-	f, err := os.Open(generatorLog)
+	f, err := os.Open(log)
 	if err != nil {
 		return cause
 	}
@@ -209,5 +226,5 @@ func (w *Worker) generatorFailed(cause error) error {
 	if len(tail) == 0 {
 		return cause
 	}
-	return fmt.Errorf("%w\nThe end of %s:\n%s", cause, w.Path(generatorLog), tail)
+	return fmt.Errorf("%w\nThe end of %s:\n%s", cause, w.Path(log), tail)
 }

@@ -35,6 +35,8 @@ type Runner struct {
 	// Warn receives the warnings of exports and results, and AfterRound is called when a script's model is sealed.
 	Warn       func(warning string)
 	AfterRound func(context.Context, project.Job) error
+	// DatasetOf, if set, returns the version that replaces that of a published round, or "".
+	DatasetOf func(ctx context.Context, j project.Job, round int) (string, error)
 	// CheckData is called when {data} is complete, before a script trains on it.
 	CheckData func(ctx context.Context, campaign string, round int, folder *export.Folder) error
 

@@ -69,8 +69,12 @@ func (t *Runner) RunScript(ctx, roundCtx context.Context, j project.Job) (err er
 		if err == nil && round.Dataset == "" {
 			return fmt.Errorf("round %d of %s has no training samples: all were abandoned", number, j.Campaign)
 		}
+		replacement := ""
+		if err == nil && t.DatasetOf != nil {
+			replacement, err = t.DatasetOf(ctx, j, number)
+		}
 		if err == nil {
-			err = t.trainRound(roundCtx, j, number, round.Dataset, folder)
+			err = t.trainRound(roundCtx, j, number, cmp.Or(replacement, round.Dataset), folder)
 		}
 		if err == nil {
 			err = t.AfterRound(roundCtx, j)
@@ -152,7 +156,12 @@ func (t *Runner) trainRound(ctx context.Context, j project.Job, round int, datas
 		return err
 	}
 
+	isReplaced := humanize.Unversioned(dataset) != j.Campaign
+	if isReplaced && j.Arm == arms.LabelsAlone { // the control's data have given it only their size
+		dataset = humanize.Versioned(j.Campaign, round)
+	}
 	outputs := scriptResults{
+		isReplaced:   isReplaced,
 		Runner:       t,
 		resultsDir:   dir,
 		dataFolder:   folder,
@@ -175,6 +184,9 @@ func (t *Runner) export(ctx context.Context, j project.Job, dataset string, fold
 		err := folder.Update(ctx, t.Client, dataset, progress)
 		t.wrotePolygons.Store(folder.HasPolygons)
 		return err
+	}
+	if t.Before != "" { // the dataset is the control's already
+		return folder.Update(ctx, t.Client, dataset, progress)
 	}
 
 	control, err := t.Client.Dataset(ctx, strings.TrimSuffix(j.Campaign, j.Arm)+arms.Control, 0 /* the latest version */)

@@ -36,6 +36,8 @@ type scriptResults struct {
 	resultsDir              string         // {results}
 	dataFolder              *export.Folder // {data}
 	modelLine, modelVersion string
+	// isReplaced is set if {data} is not the campaign's dataset. Results on its samples then steer no round.
+	isReplaced bool
 	// examples counts the distinct examples and totals that were posted.
 	examples int64
 	// origins maps each [evalfile.Results].Origin to the set that was read from it.
@@ -59,7 +61,7 @@ func (s *scriptResults) post(ctx context.Context, dataset string) error {
 	}
 
 	// A command may leave embeddings instead of scores. The scores are then computed from them.
-	if embeddings := s.find(embeddingsFile); embeddings != nil && s.find("scores.*") == nil {
+	if embeddings := s.find(embeddingsFile); embeddings != nil && s.find("scores.*") == nil && !s.isReplaced {
 		command := "python3 -m hone._embeddings " + placeholder.Quote(embeddings[0])
 		if err := runCommand(ctx, "scoring "+embeddingsFile, command, s.jobEnvironment(), s.Stderr); err != nil {
 			return err
@@ -153,6 +155,9 @@ func (s *scriptResults) postSet(ctx context.Context, set, source, dataset string
 		return err
 	}
 	defer results.NDJSON.Close()
+	if s.isReplaced && (results.Unseen > 0 || set == s.BaseCampaign.Name) {
+		return nil
+	}
 
 	if err := s.checkOrigin(set, strings.TrimSpace(path+" "+options.Table.Sheet), results); err != nil {
 		return err
@@ -216,6 +221,10 @@ func (s *scriptResults) findFile(pattern string) (path, part string, _ error) {
 
 // postScores posts a table of sample scores.
 func (s *scriptResults) postScores(ctx context.Context, path string) error {
+	if s.isReplaced {
+		return nil
+	}
+
 	options := s.readOptions()
 	options.Columns.Scored = true
 	results, err := evalfile.Read(ctx, path, options)

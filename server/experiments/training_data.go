@@ -28,6 +28,11 @@ func (e *subject) describeData(s *state.State, v *api.Verdict) {
 	}
 	v.Data = meanData(lists.Map(v.Runs, func(run api.PairedRun) api.ArmData { return dataOf(s, run.Campaign) }))
 
+	if v.Before.Samples == 0 || v.Data.Samples == 0 {
+		v.Scope += " Some training data are no longer available, so the arms' sizes are unknown."
+		return
+	}
+
 	title := comparison.ArmTitle(v.Arm)
 	v.Scope += fmt.Sprintf(" For each seed, %s cost %s, and before %s.",
 		title, humanize.Count(v.Data.Renders, "render"), humanize.Thousands(v.Before.Renders))
@@ -70,7 +75,12 @@ func dataOf(s *state.State, campaign string) (data api.ArmData) {
 	return data
 }
 
+// meanData has no numbers if the data of some seed are gone.
 func meanData(seeds []api.ArmData) *api.ArmData {
+	if slices.ContainsFunc(seeds, func(d api.ArmData) bool { return d.Samples == 0 }) {
+		return &api.ArmData{Dataset: seeds[0].Dataset}
+	}
+
 	mean := func(of func(api.ArmData) uint64) uint64 { return lists.SumOf(seeds, of) / uint64(len(seeds)) }
 	return &api.ArmData{
 		Dataset:    seeds[0].Dataset,

@@ -81,6 +81,9 @@ func (e *Experiment) findSampleDifferences(own, control *armFacts) {
 	if e.Before != nil {
 		own.Samples = int(e.Data.Samples)
 		control = &armFacts{Samples: int(e.Before.Samples), generator: own.generator}
+	}
+	hasSizes := e.Before == nil || min(own.Samples, control.Samples) > 0 // a dataset may have been deleted
+	if e.Before != nil && hasSizes {
 		e.differ("Data", "", "This arm draws from the space. For each seed, it cost %s, and the control %s.%s",
 			humanize.Count(e.Data.Renders, "render"), humanize.Thousands(e.Before.Renders),
 			humanize.Optional(" Its first %d samples, which explore, are replaced by the control's.", e.Data.FromBefore))
@@ -111,7 +114,7 @@ func (e *Experiment) findSampleDifferences(own, control *armFacts) {
 	if !slices.Equal(own.gates, control.gates) {
 		e.differ("Gates", "other gates", "This arm has %v, and the control %v.", own.gates, control.gates)
 	}
-	if own.Samples != control.Samples {
+	if hasSizes && own.Samples != control.Samples {
 		e.differ("Size", "", "This arm has %s, and the control %s.",
 			humanize.Count(own.Samples, "sample"), humanize.Thousands(control.Samples))
 	}

@@ -27,6 +27,7 @@ func init() {
 		"RunKeepsAFolderAndPrintsCommandsThatWork",
 		"RunSteersByAPrintedReport", "RunSteersByTheSamplesThatAScriptNames", "RunRefusesOneSummaryForTwoSets",
 		"RunEndsShortIfAScriptDeclinesALevel", "RunRepeatsNoTrainingAfterACorrection", "ReleasedProjects",
+		"RunComparesWithTheCommandOfBefore", "RunGivesTheFolderOfBeforeToAJobThatFollowsTheRounds",
 		"DemoInterrupted", "DemoQuick", "DirectUploads", "EraseBehindASlowGateC35", "ErasedPersonIsInNoFileC35",
 		"ErasureReachesEveryStateC35", "EveryBodyIsLimited", "EveryRouteWithEveryRoleC33", "Experiment",
 		"ExperimentOnFidelity", "FiguresAgreeEverywhere", "ForecastEstimatesAgainstExactCounts", "GatePool",

@@ -181,7 +181,8 @@ func TestRunResumesAndRepeats(t *testing.T) {
 	code, stdout, stderr := runProject(t, dir)
 	if code != cmdutil.ExitOK || strings.Contains(stderr, "trained c.control") || !strings.Contains(stderr, "trained c.hone@2 seed 7") ||
 		!strings.Contains(stdout, "different invocations") ||
-		!strings.HasSuffix(stdout, "\nHone 80.0 %, control 60.0 %: +20.0 points on 100 held-out examples. Verdict after 1 seed: undecided\n") {
+		!strings.HasSuffix(stdout, "\nHone 80.0 %, control 60.0 %: +20.0 points on 100 held-out examples. Verdict after 1 seed: undecided"+
+			" (not compared with the data that you had before)\n") {
 		t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 

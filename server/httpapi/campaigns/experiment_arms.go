@@ -25,6 +25,12 @@ func describeArms(s *state.State, e *api.Experiment) {
 			continue
 		}
 
+		if i == 0 && e.Summary.Training.Before != "" { // its campaign does not make its data
+			data, _ := s.TrainingData(arm.Campaign)
+			arm.Requested = data.Samples
+			arm.Committed = data.Samples
+		}
+
 		traits := experiments.SettingTraits(s, &campaign)
 
 		// Keep the rules that apply to evaluation samples. The first arm is the control.

@@ -60,7 +60,7 @@ train_once: control`,
     const text = async (page) => (await page.locator("#experiment").textContent()).replace(/.*hone dataset export.*/, "").trim();
 
     assert.deepEqual(await headings(page), [
-      "Steering the generator, together with any difference in training, made the model worse.",
+      "Steering the generator, together with any difference in training, made the model worse. It was not compared with the data that you had before.",
       "How Hone differs from the control",
       "The samples",
       "What Hone changed",

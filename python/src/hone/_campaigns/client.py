@@ -422,7 +422,7 @@ class Client(Transport):
                 if response["state"] == "published":
                     dataset = response.get("dataset", "")
                     if campaign == os.environ.get("HONE_CAMPAIGN"):  # with the key before, an arm has other data
-                        dataset = os.environ.get("HONE_DATASET") or dataset
+                        dataset = os.environ.get("HONE_ARM_DATASET") or dataset
                     round = Round(campaign, number, dataset, response.get("eval_dataset", ""))
                     object.__setattr__(round, "_client", self)  # not a field: equality and asdict() ignore it
                     return round

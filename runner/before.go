@@ -1,0 +1,130 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"hone/api"
+	"hone/dataio/labelled"
+	"hone/internal/humanize"
+	"hone/loop"
+	"hone/loop/arms"
+	"hone/runner/before"
+	"hone/runner/overlap"
+	"hone/runner/project"
+	"hone/runner/services"
+	"hone/runner/trainer"
+)
+
+// This file connects the key before with a run.
+
+// openBefore sets r.before, if the project has the key, and says what the control trains on.
+func (r *run) openBefore(ctx context.Context) (err error) {
+	if r.Before == "" {
+		return nil
+	}
+	r.before = &before.Data{Follower: &r.follower}
+	r.trainer.DatasetOf = r.before.DatasetOf
+
+	if dir := r.BeforeFolder(); dir != "" {
+		r.before.Folder, err = r.readBeforeFolder(ctx, dir)
+		if err != nil {
+			return r.KeyErrorf("before: %w", err)
+		}
+		return nil
+	}
+
+	r.before.Worker = &services.Worker{
+		Project: r.Project,
+		Client:  r.client,
+		PassEnv: r.passEnv,
+		Logger:  r.logger,
+		Warn:    func(warning string) { r.WarnNow("before: " + warning) },
+	}
+	r.Notef("before: Hone is compared with your own command, which is called once for each seed.")
+	if !strings.Contains(r.Before, "{seed}") {
+		r.Notef("That command gets no {seed}. If its own is fixed, all seeds train on the same samples of before.")
+	}
+	return nil
+}
+
+func (r *run) readBeforeFolder(ctx context.Context, dir string) (*labelled.Set, error) {
+	if !project.Exists(dir) {
+		if err := r.runSetup(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if !project.Exists(dir) {
+		return nil, fmt.Errorf("there is no folder %q; a command needs {dir} for its output, and {count}", r.Before)
+	}
+
+	options := r.Reading("")
+	options.Format = cmp.Or(options.Format, "files")
+	set, err := labelled.Read(dir, options)
+	if err != nil {
+		return nil, err
+	}
+	r.showSet("before", dir, set.Source)
+	if size := r.BaseCampaign.Samples - r.BaseCampaign.SearchSamples; size != uint64(len(set.Examples)) {
+		r.Notef(`Hone's arm has %s. For equal sizes, write "samples: %d" in %s.`,
+			humanize.Count(size, "sample"), len(set.Examples), r.CampaignFile.Name)
+	}
+
+	err = overlap.RefuseTestImages(ctx, r.Project, r.sources.TrainingPaths(), set.Paths(), r.WarnNow)
+	return set, cmp.Or(err, r.tests.CheckRows(ctx, set))
+}
+
+// planBefore names the datasets of before. They are those of an earlier run if that also supplies Hone's samples, and
+// nothing that the key names has changed.
+func (r *run) planBefore() error {
+	if r.before == nil {
+		return nil
+	}
+	for _, campaign := range r.campaigns.Names(r.seeds) {
+		if name := arms.Dataset(campaign); !loop.ValidName(name) {
+			return fmt.Errorf("%s is too long for a dataset: shorten the name in %s", name, r.Path(r.CampaignFile.Name))
+		}
+	}
+	if r.entry.Before.Experiment != "" {
+		return nil
+	}
+
+	c := &r.BaseCampaign
+	inputs := project.DigestOfValues(r.Before, r.sources.BeforeDigests(), r.reuse.StoreID(),
+		c.Space, c.Owner, c.Seed, c.Samples-c.SearchSamples, r.ClassFactor(), r.Script.Format)
+	r.history.PlanBefore(inputs, r.reuse.IsActive())
+	return r.history.Save()
+}
+
+// importBefore imports the data of the arm before, unless its job is finished.
+func (s *schedule) importBefore(ctx context.Context, j project.Job) error {
+	missing, err := s.trainer.MissingRound(ctx, j.Campaign)
+	if err == nil && missing > 0 {
+		_, err = s.before.Import(ctx, j.SeedIndex)
+	}
+	return err
+}
+
+// datasetOfProgram returns [project.Job].Dataset for a job that follows the rounds itself. A mixture can be named only
+// if the job starts after the last round.
+func (s *schedule) datasetOfProgram(ctx context.Context, j project.Job, c *api.Campaign) (*string, error) {
+	if j.Arm != arms.Before && !trainer.TrainsOnce(c) {
+		return new(""), nil
+	}
+	dataset, err := s.before.DatasetOf(ctx, j, c.Round)
+	return &dataset, err
+}
+
+// checkTrainedOnBefore returns an error unless a model of the arm before has trained on that arm's data.
+func checkTrainedOnBefore(model api.Model) error {
+	isOfArm := func(dataset string) bool { return arms.IsDataset(humanize.Unversioned(dataset)) }
+	if slices.ContainsFunc(datasetsOf(model), isOfArm) {
+		return nil
+	}
+	return fmt.Errorf("the job of %s has not reported that it trained on the data of before. It must read round.dataset "+
+		"with this release's Python package, or else $HONE_ARM_DATASET; if it has, write "+
+		"round.run(trained_on=round.dataset). Then run again with --fresh", model.ModelLine)
+}

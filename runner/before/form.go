@@ -1,0 +1,169 @@
+package before
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"hone/api"
+	"hone/dataio/export"
+	"hone/dataio/labelled"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/media/annotation"
+	"hone/runner/project"
+)
+
+const (
+	classFile = "class.txt"
+	textFile  = "text.txt"
+)
+
+// form is what the trainer can expect of a sample, going by some of Hone's.
+type form struct {
+	project *project.Project
+	warn    func(string)
+
+	samples int
+	// files counts the samples that have a file, other than their image. In the format jsonl, it counts keys.
+	files map[string]int
+	// imageTypes has the extensions of the images, in the order in which they occurred.
+	imageTypes []string
+	classes    classCounts
+	// classIsFactor is set if the samples have their class from their scenario, and no other label.
+	classIsFactor bool
+}
+
+func newForm(p *project.Project, warn func(string)) *form {
+	return &form{project: p, warn: warn, files: map[string]int{}, classes: classCounts{}}
+}
+
+func (f *form) hasFormat(formats ...string) bool {
+	return slices.Contains(formats, f.project.Script.Format)
+}
+
+// learn notes one of Hone's samples.
+func (f *form) learn(scenario *api.Described, members []loop.Member) {
+	f.samples++
+	files := f.filesOf(annotation.WithoutImageCopy(members))
+	for _, name := range files {
+		f.files[name]++
+	}
+	if image, ok := annotation.MainImage(members); ok {
+		f.imageTypes = lists.AppendUnique(f.imageTypes, path.Ext("."+image.Ext))
+	}
+
+	classes := f.classesOf(members)
+	level := export.ClassOfScenario(scenario, f.project.ClassFactor())
+	needsClass := f.hasFormat("imagefolder") || !slices.ContainsFunc(files, f.isLabel)
+	if classes == nil && level != "" && needsClass {
+		f.classIsFactor = true
+		classes = []string{level}
+	}
+	f.classes.add(classes...)
+}
+
+func namesOf(members []loop.Member) []string {
+	return lists.Map(members, func(m loop.Member) string { return m.Ext })
+}
+
+// filesOf returns the names that count in f.files.
+func (f *form) filesOf(members []loop.Member) []string {
+	if f.hasFormat("jsonl") {
+		keys, _ := export.LineKeys(members) // the export reports a file that is no text
+		return keys
+	}
+	image, _ := annotation.MainImage(members)
+	return lists.Filter(namesOf(members), func(name string) bool { return name != image.Ext })
+}
+
+func (f *form) isLabel(file string) bool {
+	return f.hasFormat("jsonl") || file == textFile || annotation.KindOf(file) != ""
+}
+
+// missing returns what all of Hone's samples give the trainer, and another sample lacks.
+func (f *form) missing(members []loop.Member) []string {
+	wanted := lists.Filter(lists.SortedKeys(f.files), func(name string) bool { return f.files[name] == f.samples })
+	switch {
+	case f.hasFormat("imagefolder"):
+		wanted = []string{classFile}
+	case f.hasFormat("yolo", "coco"): // boxes may come in several forms
+		wanted = lists.Filter(wanted, func(name string) bool { return annotation.KindOf(name) == annotation.Keypoints })
+	case f.classIsFactor:
+		wanted = append(wanted, classFile)
+	}
+
+	has := lists.Set(f.filesOf(members))
+	has[classFile] = annotation.StatedClass(members) != ""
+	return lists.Filter(wanted, func(name string) bool { return !has[name] })
+}
+
+// apply gives a sample the names and the type of image that the trainer expects. A missing label is an error.
+func (f *form) apply(members []loop.Member) ([]loop.Member, error) {
+	members = slices.Clone(members)
+	for _, name := range f.missing(members) {
+		f.rename(members, name)
+	}
+	if err := f.convertImage(members); err != nil {
+		return nil, err
+	}
+
+	missing := f.missing(members)
+	if labels := lists.Filter(missing, f.isLabel); labels != nil {
+		return nil, fmt.Errorf("it lacks the label %s, which Hone's samples have, and has only %s: %s",
+			describe(labels), describe(namesOf(members)), f.labelRemedy())
+	}
+	if missing != nil {
+		f.warn(fmt.Sprintf("Hone's samples have %s, which those of before lack. If the trainer reads that, "+
+			"the verdict is invalid.", describe(missing)))
+	}
+	return members, f.project.CheckLabels(members, true /* its class was checked above */)
+}
+
+func (f *form) labelRemedy() string {
+	if f.project.BeforeFolder() != "" || f.hasFormat("jsonl") {
+		return "name a folder with " + labelled.Needs(cmp.Or(f.project.Script.Format, "files"))
+	}
+	return "say in the command where its labels are, as in {class=(*)/*.png}, {text=labels.txt} or {mask=masks/*.png}"
+}
+
+// rename gives a missing name to the only file that can be meant: a list does not say whether it has texts or classes,
+// and a sound has no standard name. The names of images and JSON files say what they contain, and stay.
+func (f *form) rename(members []loop.Member, name string) {
+	candidates := lists.Filter(lists.Indices(len(members)), func(i int) bool {
+		own := members[i].Ext
+		if path.Ext(name) == ".txt" {
+			return (own == textFile || own == classFile) && f.files[own] == 0
+		}
+		isSelfDescribing := path.Ext(own) == ".json" || annotation.HasImages(members[i:i+1])
+		return path.Ext("."+own) == path.Ext(name) && f.files[own] == 0 && !isSelfDescribing
+	})
+	if len(candidates) == 1 {
+		members[candidates[0]].Ext = name
+	}
+}
+
+// convertImage changes an image of a type that Hone's samples lack, because a trainer that reads *.png would skip it.
+func (f *form) convertImage(members []loop.Member) (err error) {
+	image, hasImage := annotation.MainImage(members)
+	own := path.Ext(image.Ext)
+	if !hasImage || f.imageTypes == nil || slices.Contains(f.imageTypes, own) {
+		return nil
+	}
+
+	f.warn(fmt.Sprintf("Images of before are *%s, and Hone's *%s. They are converted, if that is PNG or JPEG.",
+		own, f.imageTypes[0]))
+	members[slices.Index(namesOf(members), image.Ext)], err = labelled.Convert(image, f.imageTypes[0])
+	return err
+}
+
+// labelOf returns a sample's only class, or else its text, or "". It may be a level of the class factor.
+func (f *form) labelOf(members []loop.Member) string {
+	if classes := f.classesOf(members); len(classes) == 1 {
+		return classes[0]
+	}
+	text, _ := lists.First(members, func(m loop.Member) bool { return m.Ext == textFile })
+	return strings.TrimSpace(string(text.Bytes))
+}

@@ -1,0 +1,67 @@
+package before
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"hone/api"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/runner/project"
+)
+
+func formOf(format string) (_ *form, warnings *strings.Builder) {
+	p := &project.Project{}
+	p.Script.Format = format
+	warnings = &strings.Builder{}
+	return newForm(p, func(warning string) { warnings.WriteString(warning) }), warnings
+}
+
+func membersNamed(names string) []loop.Member {
+	return lists.Map(strings.Fields(names), func(name string) loop.Member {
+		return loop.Member{Ext: name, Bytes: []byte("7")}
+	})
+}
+
+func TestASampleGetsTheFormOfHonesOrIsRefused(t *testing.T) {
+	for _, c := range []struct{ format, hone, before, want string }{
+		{"files", "image.png text.txt", "image.png class.txt", "[image.png text.txt] <nil>"},
+		{"files", "speech.wav text.txt", "file.wav text.txt", "[speech.wav text.txt] <nil>"},
+		{"files", "image.png text.txt", "image.png", "lacks the label text.txt"},
+		{"files", "image.png mask.png", "image.png depth.png", "lacks the label mask.png"},
+		{"files", "image.png meta.json", "image.png", "<nil> Hone's samples have meta.json"},
+		{"imagefolder", "image.png class.txt", "image.png", "lacks the label class.txt"},
+		{"jsonl", "prompt.txt answer.txt", "prompt.txt reply.txt", "lacks the label answer"},
+	} {
+		f, warnings := formOf(c.format)
+		f.learn(&api.Described{}, membersNamed(c.hone))
+
+		members, err := f.apply(membersNamed(c.before))
+		if got := fmt.Sprint(namesOf(members), err, warnings); !strings.Contains(got, c.want) {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
+}
+
+func TestClassesMustAgreeWithHones(t *testing.T) {
+	for name, c := range map[string]struct {
+		format string
+		before classCounts
+		want   string
+	}{
+		"other rare classes":       {"yolo", classCounts{"cat": 90, "dog": 90, "elk": 1}, "<nil>; ."},
+		"numbers for names":        {"yolo", classCounts{"0": 3, "1": 3}, "only before has [0, 1]"},
+		"another spelling":         {"coco", classCounts{"cat": 90, "Dog": 90}, "only before has [Dog]"},
+		"a missing folder":         {"imagefolder", classCounts{"dog": 90}, "only Hone [cat, fox]"},
+		"a missing kind of object": {"yolo", classCounts{"dog": 90}, "<nil>; No sample of before has cat"},
+	} {
+		f, warnings := formOf(c.format)
+		f.classes = classCounts{"cat": 20, "dog": 20, "fox": 1}
+
+		err := f.checkClasses(c.before)
+		if got := fmt.Sprintf("%v; %s.", err, warnings); !strings.Contains(got, c.want) {
+			t.Errorf("%s: %s", name, got)
+		}
+	}
+}

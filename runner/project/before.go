@@ -1,0 +1,67 @@
+package project
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/program/placeholder"
+)
+
+// BeforeCommand returns the key before if it is a command, and otherwise "".
+func (p *Project) BeforeCommand() string {
+	if !strings.Contains(p.Before, "{dir}") {
+		return ""
+	}
+	return p.Before
+}
+
+// BeforeFolder returns the key before if it is a folder, and otherwise "".
+func (p *Project) BeforeFolder() string {
+	if p.Before == "" || p.BeforeCommand() != "" {
+		return ""
+	}
+	return filepath.Clean(p.Before)
+}
+
+// checkBefore validates the key before. The setup may yet create its files.
+func (p *Project) checkBefore() error {
+	switch {
+	case p.Before != "" && p.Train == "":
+		return errors.New("before: only trained models can be compared; add the key train")
+	case p.BeforeCommand() == "":
+		return nil
+	case p.BaseCampaign.ByMoney:
+		return errors.New("before: a command needs a number for {count}; give the campaign samples, or name a folder")
+	}
+
+	command := placeholder.Parse(p.Before)
+	if command.PerUnit() || !command.Passes("dir") {
+		return errors.New("before: the command gets no scenarios; pass it {dir} and {count} as arguments")
+	}
+	dir, _ := filepath.Abs(StateDir) // the project has been opened there
+	if _, err := command.CheckSpace(&loop.Space{}, dir); err != nil {
+		return fmt.Errorf("before: it runs with your own settings, and gets no factors: %w", err)
+	}
+	return nil
+}
+
+// BeforeDigests identifies the folder of the key before, or the files that its command names.
+func (s *Sources) BeforeDigests() map[string]string {
+	p := s.project
+	paths := []string{p.BeforeFolder()}
+	if command := p.BeforeCommand(); command != "" {
+		program := s.readGenerator(command)
+		paths = append(lists.SortedKeys(program.files), program.paths()...)
+	}
+
+	digests := map[string]string{}
+	budget := maxHashedBytes
+	for _, path := range paths {
+		addDataDigest(digests, path, p.ignoresNamed, &budget)
+	}
+	return digests
+}

@@ -1,0 +1,77 @@
+package integration
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"hone/cli/cmdutil"
+	"hone/runner"
+)
+
+// soundsProject returns a project whose samples are sounds of the classes a and b. Its script prints what it trains on.
+func soundsProject(t *testing.T, settings string) string {
+	return smallProject(t, map[string]string{
+		"hone.yaml":     settings,
+		"campaign.yaml": "{name: c, space: s, generator: g, samples: 40, rounds: 2, seed: 7, quota_by: kind}",
+		"space.yaml":    "{name: s, factors: [{name: kind, levels: [a, b]}, {name: pitch, range: [0, 1]}]}",
+		"generator.py":  strings.NewReplacer("text.txt", "sound.wav", "str(draft.seed)", `b"new %d" % draft.seed`).Replace(smallGenerator),
+		"own.sh": `mkdir "$1"/a "$1"/b
+for i in $(seq $2); do [ $((i % 4)) = 0 ] && class=b || class=a; echo old $3 $i > "$1"/$class/$i.wav; done`,
+		"fit.sh": `cd "$1"
+echo $HONE_ARM has $(grep -l old sound/* | wc -l) old of $(ls sound | wc -l), and $(grep -c 'b$' classes.tsv) of class b
+(echo sample,score; ls sound | sed 's/$/,1/') > "$2"/scores.csv
+printf 'example,correct\nx,true\ny,false\n' > "$2"/outcomes.csv`,
+	})
+}
+
+func TestRunComparesWithTheCommandOfBefore(t *testing.T) {
+	t.Parallel()
+	const training = "train: sh fit.sh {data} {results}\nformat: files\n"
+	dir := soundsProject(t, training+"before: sh own.sh {dir} {count} {seed} {class=(*)/*.wav}\narms: {control: {}}")
+
+	_, stdout, stderr := runProject(t, dir, "--output", "json")
+	var result runner.Result
+	if err := json.Unmarshal([]byte(stdout), &result); err != nil || result.Verdict == nil {
+		t.Fatal(err, stdout, stderr)
+	}
+	page, _ := os.ReadFile(result.Report)
+	for want, text := range map[string]string{
+		"before has 40 old of 40, and 10 of class b": stderr,
+		"hone has 0 old of 20, and 10 of class b":    stderr,
+		"hone has 20 old of 40, and 20 of class b":   stderr,
+		"control has 0 old of 40, and 20 of class b": stderr,
+		"Hone 50.0 %, before 50.0 %":                 result.Sentence,
+		"Hone cost 40 renders, and before 40.":       result.Scope,
+		"export c.hone.trained@1 ":                   result.ExportCommand,
+		"helps, compared with the data that you had": string(page),
+	} {
+		if !strings.Contains(text, want) {
+			t.Errorf("%q is missing from %.3000s", want, text)
+		}
+	}
+
+	writeProjectFile(t, dir, "hone.yaml", training)
+	if code, _, stderr := runProject(t, dir, "--resume"); code != cmdutil.ExitConflict {
+		t.Errorf("--resume without the key: exit code %d, %s", code, stderr)
+	}
+}
+
+func TestRunGivesTheFolderOfBeforeToAJobThatFollowsTheRounds(t *testing.T) {
+	t.Parallel()
+	dir := soundsProject(t, "before: old")
+	for i, class := range []string{"a", "a", "b"} {
+		if err := os.MkdirAll(filepath.Join(dir, "old", class), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		writeProjectFile(t, dir, fmt.Sprintf("old/%s/%d.wav", class, i), fmt.Sprint("old ", i))
+	}
+
+	_, stdout, stderr := runProject(t, dir)
+	if !strings.HasSuffix(stdout, "(the sizes differ: Hone has 40 samples, and before 3)\n") {
+		t.Error(stdout, stderr)
+	}
+}
