@@ -13,4 +13,5 @@
 //   - [hone/media/quality/fingerprint]: similarity hashes of images and text, and the index of duplicates
 //   - [hone/media/quality/membership]: the statistics of the membership audit
 //   - [hone/media/quality/neighbours]: nearest references, copy ratios, MMD and likeness of images
+//   - [hone/media/quality/objects]: the likeness of generated objects to labelled real ones
 package media

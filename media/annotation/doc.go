@@ -15,7 +15,7 @@
 //
 // Coordinates refer to the image as viewers and training loaders show it, that is after its EXIF orientation.
 // [ReadImported] also reads the COCO and YOLO labels of imported samples, and [StandardFiles] converts those.
-// [Summarise] reduces the labels to a class and the number, size and contrast of the objects.
+// [Summarise] reduces the labels to a class and the number, size and contrast of the objects, and [Locate] to boxes.
 //
 // # Failures
 //

@@ -56,7 +56,7 @@ func gridOfMask(mask image.Image) *objectGrid {
 	g := newObjectGrid(mask.Bounds().Size())
 	for y := range g.pixels.Y {
 		for x := range g.pixels.X {
-			if isForeground(mask, x, y) {
+			if maskValue(mask, x, y) != 0 {
 				g.cover(x, y)
 				g.area++
 			}
@@ -65,15 +65,18 @@ func gridOfMask(mask image.Image) *objectGrid {
 	return g
 }
 
-// isForeground reports whether a mask's pixel is non-zero. In a paletted mask the index counts, whatever its colour.
-func isForeground(mask image.Image, x, y int) bool {
+// maskValue returns a mask's pixel as a number, which is 0 for the background. In a paletted mask the index counts,
+// whatever its colour.
+func maskValue(mask image.Image, x, y int) uint64 {
 	switch mask := mask.(type) {
 	case *image.Gray:
-		return mask.Pix[y*mask.Stride+x] != 0
+		return uint64(mask.Pix[y*mask.Stride+x])
 	case *image.Paletted:
-		return mask.Pix[y*mask.Stride+x] != 0
+		return uint64(mask.Pix[y*mask.Stride+x])
 	}
-	return colourAt(mask, x, y) != [3]float64{}
+	origin := mask.Bounds().Min
+	r, g, b, _ := mask.At(origin.X+x, origin.Y+y).RGBA()
+	return uint64(r)<<32 | uint64(g)<<16 | uint64(b)
 }
 
 // colourAt returns red, green and blue, from 0 to 1, at an offset from the image's top-left corner.
@@ -127,28 +130,39 @@ func (g *objectGrid) near(cell, distance int) iter.Seq[int] {
 
 // regions returns the cells of each 8-connected region of covered cells.
 func (g *objectGrid) regions() [][]int {
-	var regions [][]int
-	visited := make([]bool, len(g.cells))
-	for start, cell := range g.cells {
-		if !cell.covered || visited[start] {
-			continue
+	values := make([]uint64, len(g.cells))
+	for i, cell := range g.cells {
+		if cell.covered {
+			values[i] = 1
 		}
+	}
+	return slices.Collect(g.regionsOf(values))
+}
 
-		// A breadth-first search, in which the region is its own queue.
-		visited[start] = true
-		region := []int{start}
-		for i := 0; i < len(region); i++ {
-			for neighbour := range g.near(region[i], 1) {
-				if g.cells[neighbour].covered && !visited[neighbour] {
-					visited[neighbour] = true
-					region = append(region, neighbour)
+// regionsOf yields each 8-connected region of cells that have the same value, other than 0. It clears the values.
+func (g *objectGrid) regionsOf(values []uint64) iter.Seq[[]int] {
+	return func(yield func([]int) bool) {
+		for start, value := range values {
+			if value == 0 {
+				continue
+			}
+
+			// A breadth-first search, in which the region is its own queue.
+			values[start] = 0
+			region := []int{start}
+			for i := 0; i < len(region); i++ {
+				for neighbour := range g.near(region[i], 1) {
+					if values[neighbour] == value {
+						values[neighbour] = 0
+						region = append(region, neighbour)
+					}
 				}
 			}
+			if !yield(region) {
+				return
+			}
 		}
-		regions = append(regions, region)
 	}
-
-	return regions
 }
 
 // contrast returns [Summary.Contrast] and [Summary.Background], which are NaN if the objects leave no background. Both

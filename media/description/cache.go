@@ -18,15 +18,18 @@ type key struct {
 type kind int
 
 const (
-	kindWhite   kind = iota // the value is an int
-	kindViews               // a *neighbours.Views
-	kindSummary             // an annotation.Summary
+	kindWhite       kind = iota // the value is an int
+	kindViews                   // a *neighbours.Views
+	kindSummary                 // an annotation.Summary
+	kindObjectClass             // a string
 )
 
 // store caches a result, with an estimate of its bytes.
 func (d *Describer) store(k key, value any) {
 	size := 400 // the key, the value's header, and the map's unused room
 	switch value := value.(type) {
+	case string:
+		size += len(value)
 	case annotation.Summary:
 		size += len(value.Class)
 	case *neighbours.Views:

@@ -8,7 +8,8 @@
 // so the tilt usually neither reads nor decodes a sample. On a miss, as after a failover, an eviction or a gate
 // machine's verdict, the describer reads the sample and gets the same result.
 //
-// A [Reference] holds the real images that samples are compared with, and an [Inspector] does that for the tilt.
+// A [Reference] holds the real images that samples are compared with, and an [Inspector] does that for the tilt:
+// as whole images, or by their labelled objects (package objects).
 //
 // # Failures
 //

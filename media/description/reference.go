@@ -9,6 +9,7 @@ import (
 
 	"hone/loop"
 	"hone/media/quality/neighbours"
+	"hone/media/quality/objects"
 )
 
 const (
@@ -23,6 +24,9 @@ const (
 // Reference is a dataset of real images. It caches their views, which depend on the framing and so on the samples, and
 // are therefore computed on demand. It is safe for concurrent use.
 type Reference struct {
+	// Labelled returns the photographs whose objects steer, if the campaign has any.
+	Labelled func(ctx context.Context) Set
+
 	size     int
 	steering func(ctx context.Context, limit int) Set
 	latest   atomic.Pointer[neighbours.Framing]
@@ -30,6 +34,7 @@ type Reference struct {
 	mu      sync.Mutex
 	choices map[loop.Digest]neighbours.Framing // by a hash of the digests of the samples that decided
 	views   map[neighbours.Framing][]*neighbours.Views
+	objects map[int][]objects.Object // by the pixels of an image
 }
 
 // NewReference returns a reference of size images. steering thins them to about limit, and returns those of the rest
@@ -40,6 +45,7 @@ func NewReference(size int, steering func(ctx context.Context, limit int) Set) *
 		steering: steering,
 		choices:  map[loop.Digest]neighbours.Framing{},
 		views:    map[neighbours.Framing][]*neighbours.Views{},
+		objects:  map[int][]objects.Object{},
 	}
 }
 
