@@ -111,6 +111,10 @@ const maxEdgeRatio = 4
 // piledRanges is NarrowRanges for a tilt that accumulates. It advises on one end of a factor only, the lower if both
 // qualify.
 func piledRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
+	if comparesWholeScenes(r) {
+		return nil
+	}
+
 	factors, _ := ranges.Fit(s, r) // an invalid round gets no advice
 	for _, f := range factors {
 		atLow, atHigh := f.PilesUp()
@@ -149,6 +153,17 @@ func piledRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
 	}
 
 	return out
+}
+
+// comparesWholeScenes reports whether a round was tilted by whole images that have several objects. Values then pile up
+// wherever objects imitate the real backgrounds, as rotated signs imitate branches, and a wider range would do harm.
+//
+// A round records this only in its notes on protected factors, whose wording is fixed (I4).
+func comparesWholeScenes(r *space.Round) bool {
+	return slices.ContainsFunc(r.Notes, func(note string) bool {
+		return strings.Contains(note, "a comparison of whole scenes cannot judge") ||
+			strings.Contains(note, "the number of labelled objects, which real images may lack")
+	})
 }
 
 // piledSentence words the advice to extend an end from one edge to another. moves is set if the other end is cut.
@@ -381,7 +396,7 @@ func widerRange(f *space.Factor) (low, high float64) {
 //	[1, 6]        [1, 100]      a count or ratio that starts at 1 stays there
 //	[2.4, 6]      [0.6, 100]    a positive range stays positive
 func likelyLimits(from, to float64, scale space.Scale) (low, high float64) {
-	stops := []float64{1, 100, 255, 256, 360, math.Inf(1)}
+	stops := []float64{1, 100, 180, 255, 256, 360, math.Inf(1)}
 	if from < 0 {
 		stops = []float64{0, 1, 100, 180, 255, 360, math.Inf(1)}
 	}
