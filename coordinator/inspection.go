@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -29,6 +30,9 @@ const (
 	// images.
 	maxRecent    = 1500
 	recentRounds = 3
+	// Objects are compared in the last round, and in earlier recent ones only to reach minForObjects samples.
+	minForObjects = 150
+	maxForObjects = 1000
 	// Labels are summarised in the earliest samples, in which the factors still vary most.
 	maxSummarised = 500
 )
@@ -41,13 +45,15 @@ type inspection struct {
 	gating *loop.Gating
 	// count returns the number of samples in a range of rounds.
 	count func(first, last int) uint64
+	// hasScoredObjects is set once the evidence has scores of objects.
+	hasScoredObjects bool
 }
 
 // inspectSamples adds the evidence that comes from the samples' bytes: their likeness to real images, and their labels.
 // It is stored with the round's other evidence, so a replay reads no sample (I4).
 //
 //	tilt by        does not accumulate  accumulates
-//	likeness       likeness             likenessByComparison, and labels
+//	likeness       likeness             objectsAndViews, and labels
 //	stored scores  nothing              labels
 func (c *Coordinator) inspectSamples(ctx context.Context, q *loop.EvidenceQuery, e *loop.Evidence) error {
 	needsLikeness := q.TiltBy == loop.LikenessGate
@@ -66,7 +72,7 @@ func (c *Coordinator) inspectSamples(ctx context.Context, q *loop.EvidenceQuery,
 	if needsLikeness {
 		compare := x.likeness
 		if q.Accumulate {
-			compare = x.likenessByComparison
+			compare = x.objectsAndViews
 		}
 		scores, err := compare(ctx)
 		if err != nil {
@@ -117,22 +123,57 @@ func (x *inspection) likeness(ctx context.Context) ([]loop.SampleScores, error) 
 	return []loop.SampleScores{x.scoreTable(x.query.TiltBy, scenarios, values)}, nil
 }
 
+// objectsAndViews scores the objects of recent samples, if the campaign has labelled photographs. It compares whole
+// images too if the reference has other photographs, or if there are too few objects.
+func (x *inspection) objectsAndViews(ctx context.Context) ([]loop.SampleScores, error) {
+	var references map[string]loop.Reference
+	if x.gating != nil { // a program that replaces the gate needs no parameters
+		references = x.gating.Setups[loop.LikenessGate].References
+	}
+	labelled, hasLabelled := references[evidence.LabelledObjects]
+	if !hasLabelled {
+		return x.likenessByComparison(ctx)
+	}
+
+	scores, err := x.objects(ctx)
+	needsViews := scores == nil || references["reference"] != labelled
+	if err != nil || !needsViews || references["reference"].Samples < neighbours.MinReal {
+		return scores, err
+	}
+	views, err := x.likenessByComparison(ctx)
+	return append(scores, views...), err
+}
+
+// objects scores recent samples by their objects. It returns nil if they or the photographs have too few.
+func (x *inspection) objects(ctx context.Context) ([]loop.SampleScores, error) {
+	recent, err := x.chooseRecent(ctx, minForObjects, maxForObjects)
+	if err != nil {
+		return nil, err
+	}
+	values, err := x.c.options.Inspector.ScoreObjects(ctx, x.space, x.gating, recent.set)
+	if err != nil || values == nil {
+		return nil, err
+	}
+	scenarios, err := x.scenarios(recent.names)
+	if err != nil {
+		return nil, err
+	}
+
+	x.hasScoredObjects = true
+	scores := x.scoreTable(evidence.LabelledObjects, scenarios, values)
+	scores.Unscored = 0 // samples without objects deserve no warning
+	return []loop.SampleScores{scores}, nil
+}
+
 // likenessByComparison scores the samples of the recent rounds once per way of comparing images, such as by colour.
 // Each result names that way (View), and says how well it tells samples from real images (Gap).
 func (x *inspection) likenessByComparison(ctx context.Context) ([]loop.SampleScores, error) {
-	// Go back until there are enough samples, by at most recentRounds.
-	last := x.query.LastRound
-	first := last
-	for first > max(1, last-recentRounds+1) && x.count(first, last) < maxRecent {
-		first--
-	}
-
 	// Samples of the first round, which has no tilt, decide whether the real images are compared whole or in tiles.
 	untilted, err := x.choose(ctx, 1, 1, neighbours.FramingImages)
 	if err != nil {
 		return nil, err
 	}
-	recent, err := x.choose(ctx, first, last, maxRecent)
+	recent, err := x.chooseRecent(ctx, maxRecent, maxRecent)
 	if err != nil {
 		return nil, err
 	}
@@ -176,6 +217,17 @@ func (x *inspection) labels(ctx context.Context) ([]loop.SampleScores, error) {
 		return nil, err
 	}
 
+	// A class must keep its share even if none of its objects was labelled.
+	if x.hasScoredObjects {
+		classes, err := x.c.options.Inspector.ObjectClasses(ctx, samples.set)
+		if err != nil {
+			return nil, err
+		}
+		for i, class := range classes {
+			summaries[i].Class = cmp.Or(summaries[i].Class, class)
+		}
+	}
+
 	var labels []loop.SampleScores
 	add := func(property string, value func(annotation.Summary) float64) {
 		scores := x.scoreTable(property, scenarios, lists.Map(summaries, value))
@@ -200,6 +252,16 @@ func (x *inspection) labels(ctx context.Context) ([]loop.SampleScores, error) {
 type chosenSamples struct {
 	set   description.Set
 	names []loop.Name
+}
+
+// chooseRecent is choose for the last round. It goes back until there are enough samples, by at most recentRounds.
+func (x *inspection) chooseRecent(ctx context.Context, enough, limit uint64) (chosenSamples, error) {
+	last := x.query.LastRound
+	first := last
+	for first > max(1, last-recentRounds+1) && x.count(first, last) < enough {
+		first--
+	}
+	return x.choose(ctx, first, last, limit)
 }
 
 // choose lists about limit samples of a range of rounds, or all if they are fewer. It reads none of them.

@@ -8,12 +8,15 @@ import (
 
 	released "hone/internal/description"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/evidence"
 	"hone/media/annotation"
 	"hone/media/description"
 	"hone/media/imagefile"
 	"hone/media/quality/fastpng"
 	"hone/media/quality/neighbours"
+	"hone/media/quality/objects"
 )
 
 // likeness is the gate "likeness". It rejects only samples without a readable image, and holds the real images for
@@ -21,7 +24,7 @@ import (
 //
 // The server uses likeness scores for the tilt, which shifts a campaign's next round towards the scenarios whose
 // samples resemble real images. The real images that are compared are said to steer the tilt. A quarter of the
-// reference is held out, and never steers.
+// reference is held out, and never steers. With the parameter objects, labelled objects steer; none is held out.
 type likeness struct {
 	Unconfigured
 	// real is nil until the gate is loaded.
@@ -41,6 +44,10 @@ func (likeness) Parameters() []loop.GateParameter {
 		Type:     loop.ParameterDataset,
 		Required: true,
 		Doc:      "A dataset of real images. It needs no labels or factors",
+	}, {
+		Name: evidence.LabelledObjects,
+		Type: loop.ParameterDataset,
+		Doc:  "A dataset of real images with boxes or masks. If it is also the reference, only its objects are compared",
 	}}
 }
 
@@ -48,12 +55,14 @@ func (likeness) Configure(*loop.Space, json.RawMessage) (Plan, error) {
 	return Plan{
 		Load: loadLikeness,
 		CheckReferences: func(references map[string]loop.Reference) error {
-			r := references["reference"]
-			switch {
-			case r.Protected:
-				return invalid.Errorf("reference", "%s is protected, and the tilt would describe its records", r).
-					WithRemedy("name a dataset that is not protected")
-			case r.Samples < neighbours.MinReal:
+			for _, parameter := range lists.SortedKeys(references) {
+				if r := references[parameter]; r.Protected {
+					return invalid.Errorf(parameter, "%s is protected, and the tilt would describe its records", r).
+						WithRemedy("name a dataset that is not protected")
+				}
+			}
+
+			if r := references["reference"]; r.Samples < neighbours.MinReal && r != references[evidence.LabelledObjects] {
 				return invalid.Errorf("reference", "%s has %d images, but at least %d are needed",
 					r, r.Samples, neighbours.MinReal).
 					WithRemedy("add more real images")
@@ -105,15 +114,31 @@ func steeringSamples(ctx context.Context, data *Data, limit int) iter.Seq2[*Samp
 	})
 }
 
+// labelledSamples thins the labelled photographs likewise, and yields them.
+func labelledSamples(ctx context.Context, data *Data) iter.Seq2[*Sample, error] {
+	total := float64(data.Setup.References[evidence.LabelledObjects].Samples)
+	return data.samples(ctx, evidence.LabelledObjects, func(d loop.Digest) bool {
+		return uniformOf(d, 0)*total < objects.MaxPhotographs
+	})
+}
+
+func setOf(samples iter.Seq2[*Sample, error]) description.Set {
+	return description.SetOf(samples, func(s *Sample) (description.Sample, error) {
+		return description.InMemory(s.Digest, s.Members), nil
+	})
+}
+
 // loadLikeness returns the gate, if enough real images are readable. They are described when they are first compared.
 func loadLikeness(ctx context.Context, data *Data) (Gate, error) {
-	steering := func(ctx context.Context, limit int) description.Set {
-		return description.SetOf(steeringSamples(ctx, data, limit), func(s *Sample) (description.Sample, error) {
-			return description.InMemory(s.Digest, s.Members), nil
-		})
+	r := data.Setup.References["reference"]
+	real := description.NewReference(int(r.Samples), func(ctx context.Context, limit int) description.Set {
+		return setOf(steeringSamples(ctx, data, limit))
+	})
+	real.Labelled = func(ctx context.Context) description.Set { return setOf(labelledSamples(ctx, data)) }
+	if r == data.Setup.References[evidence.LabelledObjects] { // one photograph may have enough objects
+		return likeness{real: real}, nil
 	}
 
-	r := data.Setup.References["reference"]
 	readable := 0
 	problem := errors.New("the others are held out or erased") // explains a shortage, unless an image is unreadable
 	for s, err := range steeringSamples(ctx, data, neighbours.MaxReal) {
@@ -127,7 +152,7 @@ func loadLikeness(ctx context.Context, data *Data) (Gate, error) {
 
 		readable++
 		if readable == neighbours.K {
-			return likeness{real: description.NewReference(int(r.Samples), steering)}, nil
+			return likeness{real: real}, nil
 		}
 	}
 	return nil, invalid.Errorf("tilt_by", "%s has only %d usable images: %v", r, readable, problem).

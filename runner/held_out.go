@@ -46,6 +46,12 @@ func (r *run) readKnownExamples(ctx context.Context) {
 		folder = r.Like
 	}
 
+	if r.Terms.Objects.Alone { // the folder's other splits do not steer
+		r.known.AddSteering(ctx, r.objects.Files())
+		dataset = ""
+		folder = ""
+	}
+
 	if err := r.known.Load(ctx, folder, dataset, r.sources.TrainingPaths()); err != nil {
 		r.Warnf("It is unknown whether the test examples are held out: %v.", err)
 	}

@@ -38,7 +38,7 @@ func (r *run) reuseCamera() {
 
 	c := r.campaigns.FirstCampaign()
 	r.entry.Camera.Inputs = project.DigestOfValues(r.reuse.StoreID(), r.Space,
-		r.entry.Photographs, r.Camera.Values, like.RenderCount(&c), c.Seed, c.Hold, c.Settings, c.QuotaBy)
+		r.entry.Reference(), r.Camera.Values, like.RenderCount(&c), c.Seed, c.Hold, c.Settings, c.QuotaBy)
 	if earlier, found := r.history.EarlierCamera(r.entry.Camera.Inputs); found && r.reuse.IsActive() {
 		r.entry.Camera = earlier
 	}
@@ -52,7 +52,12 @@ func (r *run) needsCameraFit() bool { return r.Camera.Enabled && r.entry.Camera.
 // The arms must be of one space to be compared, so the camera's factors go into a version of the project's space, which
 // only Hone's arm names. The project's own document then becomes the latest version again.
 func (r *run) prepareLike(ctx context.Context) error {
-	if r.photographs.Dataset == r.entry.Photographs { // otherwise a resumed run keeps its first photographs
+	if !r.campaigns.HasBegun { // erased photographs must not return
+		if err := r.objects.Import(ctx, r.likeSession(), r.BaseCampaign.Space); err != nil {
+			return err
+		}
+	}
+	if r.photographs.Dataset == r.entry.Reference() { // a resumed run keeps its first photographs
 		if err := r.photographs.Import(ctx, r.likeSession(), r.BaseCampaign.Space); err != nil {
 			return err
 		}
@@ -91,7 +96,7 @@ func (r *run) prepareLike(ctx context.Context) error {
 		return err
 	}
 
-	put, err := camera.Fit(ctx, r.likeSession(), name, like.Images{Dataset: r.entry.Photographs}, base.Name)
+	put, err := camera.Fit(ctx, r.likeSession(), name, like.Images{Dataset: r.entry.Reference()}, base.Name)
 	if err != nil {
 		return err
 	}

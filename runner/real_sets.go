@@ -33,10 +33,10 @@ func (r *run) readRealSets(ctx context.Context) error {
 	if err != nil {
 		r.WarnNow(fmt.Sprintf("The verdict may be wrong: %v.", err))
 	}
-	if images := r.photographs.Folder; images != nil {
-		r.noteRealSet("like: read %s as %s.", r.Path(r.Like), images.Summary())
-	}
 	if err := r.readLabels(ctx); err != nil {
+		return err
+	}
+	if err := r.chooseObjects(ctx); err != nil {
 		return err
 	}
 	return r.openBefore(ctx)

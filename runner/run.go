@@ -79,6 +79,7 @@ type run struct {
 
 	realSets       []string          // the lines that describe the real data
 	photographs    like.Images       // those of the key like
+	objects        like.Objects      // those of the key like or labels
 	record         *experimentRecord // nil without a training job
 	before         *before.Data      // nil without that key
 	known          *overlap.Checker

@@ -65,7 +65,8 @@ target distribution.
 --like generates in up to 8 growing rounds instead, and tilts each towards the levels whose samples
 resemble real images. It takes a dataset, or a folder with at least 20 JPEG, PNG, WebP, TIFF or BMP images,
 of which up to 3,000 are imported, with up to 1,024 pixels a side. They need no labels. Samples need an
-image. Pass the class factor as --quota-by, so that the classes keep their shares.
+image. Pass the class factor as --quota-by, so that the classes keep their shares. If the folder and
+the samples have boxes or masks, their objects are compared: see docs/signals.md.
 At the end it says which ranges are too wide or too narrow, and how similar the samples look, and
 writes a report and the fitted space into hone-results/CAMPAIGN. --tilt-by does the same with the
 score of any gate in --gates.
@@ -109,6 +110,7 @@ Examples:
 			},
 			flags.String("scenarios", "generate the scenarios listed in `FILE`, or - for stdin"),
 			flags.String("like", "tilt towards the real images in `FOLDER`, or in a dataset"),
+			flags.Bool("no-objects", "with --like, ignore the folder's boxes and masks, and compare whole images"),
 			flags.Bool("camera", "with --like, apply a camera to each image, and fit it to the real images"),
 			flags.Strings("camera-set",
 				"drop, add or bound a parameter of the camera as `NAME=VALUE`: blur=off, framing=on, invert=on or zoom=0.9..1.2; repeatable"),
@@ -170,6 +172,7 @@ type makeRun struct {
 	request  *request.Request
 	space    string       // that of --space; with a camera, the request has another
 	real     like.Images  // those of --like; zero without that flag
+	objects  like.Images  // those whose labelled objects steer; may be zero, or equal to real
 	camera   *like.Camera // nil unless a camera is fitted
 	resuming bool         // whether the campaign was created by an earlier run
 	stderr   io.Writer
@@ -208,7 +211,10 @@ func (m *makeRun) execute(c *cli.Context) error {
 		m.camera, err = planCamera(c, space)
 	}
 	if err == nil {
-		m.request, err = makeRequest(c, space, m.real, m.camera)
+		m.request, err = m.newRequest(c, space)
+	}
+	if err == nil {
+		err = m.addObjects(c, space)
 	}
 	if err == nil && m.inProject && !c.IsSet("to") {
 		options, err = defaultExport(c, m.request.Campaign.Name)
@@ -343,6 +349,9 @@ func (m *makeRun) create(c *cli.Context, exportDir string) error {
 			"make a new campaign, so choose another directory, or remove both it and %[1]s.about", exportDir)
 	}
 	if err := m.real.Import(c.Context, likeSession(c), m.space); err != nil {
+		return err
+	}
+	if err := m.objects.Import(c.Context, likeSession(c), m.space); err != nil {
 		return err
 	}
 	if m.camera != nil {

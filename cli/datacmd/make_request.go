@@ -27,8 +27,8 @@ import (
 // A tilt shifts a campaign's later rounds towards the scenarios whose samples scored well. --tilt-by names the score.
 // A search (--search) is a number of extra samples that come first, only to find the tilt, and are not in the dataset.
 
-// makeRequest builds the campaign request from the flags.
-func makeRequest(c *cli.Context, space *loop.Space, real like.Images, camera *like.Camera) (*request.Request, error) {
+// newRequest builds the campaign request from the flags.
+func (m *makeRun) newRequest(c *cli.Context, space *loop.Space) (*request.Request, error) {
 	wanted, err := requestedSamples(c, space)
 	if err != nil {
 		return nil, err
@@ -54,17 +54,21 @@ func makeRequest(c *cli.Context, space *loop.Space, real like.Images, camera *li
 	}
 
 	options.Encoder = encoderName(c)
-	if options.Encoder != "" && real.Dataset == "" {
+	if options.Encoder != "" && m.real.Dataset == "" {
 		return nil, usage.Errorf("--encoder compares the samples with real images; name those with --like")
 	}
 
 	// --like is shorthand for the gate likeness with the real images as its reference, and a tilt by that gate's score.
-	if real.Dataset != "" {
+	if m.real.Dataset != "" {
 		if c.IsSet("tilt-by") || slices.Contains(options.Gates, loop.LikenessGate) {
 			return nil, usage.Errorf(
 				"--like adds the gate likeness, and tilts by it; omit --tilt-by and that gate, or --like")
 		}
-		setups := loop.GateSetups{loop.LikenessGate: {Parameters: fmt.Appendf(nil, `{"reference":%q}`, real.Dataset)}}
+		parameters, err := loop.CanonicalParameters(like.GateParameters(m.real.Dataset, m.objects.Dataset))
+		if err != nil {
+			return nil, err
+		}
+		setups := loop.GateSetups{loop.LikenessGate: {Parameters: parameters}}
 		maps.Copy(setups, options.GateSetups)
 		options.Gates = append(options.Gates, loop.LikenessGate)
 		options.GateSetups = setups
@@ -86,12 +90,15 @@ func makeRequest(c *cli.Context, space *loop.Space, real like.Images, camera *li
 	if c.IsSet("seed") {
 		options.Seed = new(c.Uint64("seed"))
 	}
-	if camera != nil {
-		space, err = provisionalSpace(c, camera)
+	if m.camera != nil {
+		space, err = provisionalSpace(c, m.camera)
 		if err != nil {
 			return nil, err
 		}
-		options.Variant = camera.Description
+		options.Variant = m.camera.Description
+	}
+	if c.Bool("no-objects") { // the same command without the flag must not continue this campaign
+		options.Variant += " without objects"
 	}
 	return request.New(space, wanted, options)
 }

@@ -8,6 +8,7 @@ import (
 
 	"hone/loop"
 	"hone/loop/decide"
+	"hone/loop/evidence"
 	"hone/loop/space"
 )
 
@@ -142,6 +143,8 @@ const (
 	RecordingSignals = 10
 	// OwnControls adds experiments whose control trains on the data that a team had before.
 	OwnControls = 10
+	// LabelledObjects adds the parameter objects of the gate likeness.
+	LabelledObjects = 10
 
 	// LatestVersion is the latest version that this build supports.
 	LatestVersion = 10
@@ -314,6 +317,8 @@ func (c *Command) operationVersion() int {
 	// Version 10.
 	case c.PutPolicy != nil && decide.TakesSubmissions(&c.PutPolicy.Policy):
 		return OwnSamplers
+	case c.ChangeGates != nil && hasLabelledObjects(c.ChangeGates.Setups):
+		return LabelledObjects
 
 	// Version 9.
 	case c.RegisterGenerator != nil && c.RegisterGenerator.Kronecker != nil:
@@ -475,11 +480,18 @@ func (c *NoteTraining) requiredVersion() int {
 	return Mixing
 }
 
+func hasLabelledObjects(setups loop.GateSetups) bool {
+	_, found := setups[loop.LikenessGate].References[evidence.LabelledObjects]
+	return found
+}
+
 // campaignSpecVersion returns the encoding version that a campaign's definition requires.
 func campaignSpecVersion(c *loop.Campaign) int {
 	switch {
 	case hasExactValues(c.Make):
 		return OwnSamplers
+	case hasLabelledObjects(c.GateSetups):
+		return LabelledObjects
 	case c.Block != 0:
 		return Blocks
 	case c.Draws != "":

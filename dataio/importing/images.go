@@ -33,6 +33,8 @@ import (
 type Images struct {
 	dir   string
 	paths []string
+	// boxes has the file boxes.json of each path. It is nil except in [Labelled].
+	boxes map[string][]byte
 	// leftOut counts the image files that are not among them.
 	leftOut folder.Omissions
 	// Digest identifies the paths and contents.
@@ -79,12 +81,7 @@ func FindImages(ctx context.Context, dir string) (*Images, error) {
 		return nil, fmt.Errorf("read %s: %w", dir, err)
 	}
 
-	// Sorting by a hash of the path is a repeatable shuffle, so the first MaxReal images are the fixed random subset.
-	slices.SortFunc(found, func(a, b string) int {
-		x := sha256.Sum256([]byte(a))
-		y := sha256.Sum256([]byte(b))
-		return bytes.Compare(x[:], y[:])
-	})
+	shuffle(found)
 
 	const overLimit = "images beyond the random subset that is compared"
 	pixels := 0
@@ -127,6 +124,15 @@ func FindImages(ctx context.Context, dir string) (*Images, error) {
 	return images, images.checkCount(len(images.paths))
 }
 
+// shuffle sorts paths by their hashes, so that the first are a fixed random subset.
+func shuffle(paths []string) {
+	slices.SortFunc(paths, func(a, b string) int {
+		x := sha256.Sum256([]byte(a))
+		y := sha256.Sum256([]byte(b))
+		return bytes.Compare(x[:], y[:])
+	})
+}
+
 // Summary counts the images, and those that are left out.
 func (m *Images) Summary() string {
 	return humanize.Count(m.Len(), "image") + " without labels" + humanize.Optional(". Left out: %s", m.leftOut.String())
@@ -140,7 +146,7 @@ func (m *Images) Paths() []string { return m.paths }
 
 // checkCount returns an error if n usable images are too few for the likeness gate.
 func (m *Images) checkCount(n int) error {
-	if n >= neighbours.MinReal {
+	if n >= neighbours.MinReal || (m.boxes != nil && n > 0) {
 		return nil
 	}
 
@@ -253,6 +259,11 @@ func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err erro
 			m.Skipped = append(m.Skipped, fmt.Sprintf("%s: %v", path, problems[i]))
 			continue
 		}
+
+		var labels []loop.Member
+		if boxes := m.boxes[path]; boxes != nil {
+			labels = []loop.Member{{Ext: "boxes.json", Bytes: boxes}}
+		}
 		if !api.ValidExample(path) {
 			path = strconv.QuoteToASCII(path)
 		}
@@ -261,6 +272,7 @@ func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err erro
 			id:       path,
 			location: path,
 			files:    []folder.File{converted[i]},
+			listed:   labels,
 		})
 	}
 

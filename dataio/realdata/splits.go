@@ -256,6 +256,15 @@ func (s *Set) checkUndivided(examples []string) error {
 		s.Path(other.path), s.Path(path.Dir(outside)))
 }
 
+// WithoutEvaluationFolders drops the images in folders such as val and test, unless the chosen split has them.
+func (s *Set) WithoutEvaluationFolders(images []string) []string {
+	folders := splitFolders(images)
+	return lists.Filter(images, func(image string) bool {
+		role := folders[path.Dir(image)].role
+		return s.Split != "" || (role != validation && role != test)
+	})
+}
+
 // warnOfSplitWords warns of folders such as old_train and test_photos, which may also be named after what they show.
 func (s *Set) warnOfSplitWords(examples []string) {
 	byRole := map[string]string{}

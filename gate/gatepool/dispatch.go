@@ -191,6 +191,16 @@ var errOutdated = errors.New("the round has blocks or exact values, draws numeri
 	"is tilted inside numeric bins, or was calibrated for another gate version, " +
 	"and the gate machines run a release that cannot judge such rounds (upgrade them)")
 
+// needsNewerParameter reports whether a job names a dataset under a parameter that a machine's gate likeness lacks.
+func (j *job) needsNewerParameter(s *session) bool {
+	if len(j.rounds) == 0 || j.rounds[0].Gating == nil {
+		return false
+	}
+	declared := lists.Map(s.Gates[loop.LikenessGate].Parameters, func(p loop.GateParameter) string { return p.Name })
+	named := lists.SortedKeys(j.rounds[0].Gating.Setups[loop.LikenessGate].References)
+	return slices.ContainsFunc(named, func(name string) bool { return !slices.Contains(declared, name) })
+}
+
 // eligibleFor returns the machines that have a job's gates and can judge its rounds (C25). The caller holds the lock.
 func (p *Pool) eligibleFor(j *job) []*session {
 	shaped := slices.ContainsFunc(j.rounds, func(d *loop.Definition) bool { return space.Shaped(&d.Round) })
@@ -198,6 +208,10 @@ func (p *Pool) eligibleFor(j *job) []*session {
 	hasBlocks := slices.ContainsFunc(j.rounds, func(d *loop.Definition) bool { return d.Round.Block > 1 })
 	exact := slices.ContainsFunc(j.rounds, func(d *loop.Definition) bool { return space.HasChosenScenarios(&d.Round) })
 	return slices.DeleteFunc(p.eligible(j.gates), func(s *session) bool {
+		if j.needsNewerParameter(s) {
+			return true
+		}
+
 		// Machines of older releases lack these features; see hello.
 		lacksShapes := shaped && !s.Shapes
 		lacksKronecker := kronecker && !s.Kronecker

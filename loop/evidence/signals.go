@@ -40,6 +40,10 @@ type Scores struct {
 	Scored, Unscored, Withdrawn int64
 }
 
+// LabelledObjects is the Source of the scores that compare the samples' objects with those of labelled photographs. It
+// also names the parameter of the gate likeness that has those photographs.
+const LabelledObjects = "objects"
+
 // View holds scores that compare samples with real images in one aspect, such as colour.
 type View struct {
 	Scores

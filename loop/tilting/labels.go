@@ -106,6 +106,19 @@ func objectsAreSparse(labels []evidence.LabelProperty) bool {
 	return coverage < minCoverage || mean(labels, evidence.LabelPresence, 1) <= 1-minEmpty
 }
 
+// followsObjects reports whether a factor determines the size or contrast of the objects, and labelled real objects
+// show what those should be. It then needs no protection, unless it also determines which labels a sample has.
+func (x *stepper) followsObjects(g *grid) bool {
+	determines := func(properties ...string) bool {
+		return slices.ContainsFunc(x.labels[g], func(e labelEffect) bool { return slices.Contains(properties, e.property) })
+	}
+	hasObjects := slices.ContainsFunc(x.Signals.Scores, func(s evidence.Scores) bool {
+		return s.Source == evidence.LabelledObjects
+	})
+	changesLabels := determines(evidence.LabelClass, evidence.LabelPresence) || x.derivedLabel(g) != ""
+	return hasObjects && determines(evidence.LabelSize, evidence.LabelContrast) && !changesLabels
+}
+
 // fixedBecause says why a factor keeps its shares whatever the scores, or returns "".
 func (x *stepper) fixedBecause(g *grid) string {
 	// A view is a set of scores that compare samples with real images in one aspect, such as colour. The real images
@@ -136,10 +149,18 @@ func (x *stepper) fixedBecause(g *grid) string {
 		}
 	}
 
+	if name := x.derivedLabel(g); name != "" {
+		return "it determines the derived label " + name
+	}
+	return ""
+}
+
+// derivedLabel returns the first derived label that depends on a factor, or "".
+func (x *stepper) derivedLabel(g *grid) string {
 	for _, derived := range x.Space.Derived {
 		for _, rule := range derived.Rules {
 			if slices.ContainsFunc(rule.When, func(set space.LevelSet) bool { return set.Factor == g.index }) {
-				return "it determines the derived label " + derived.Name
+				return derived.Name
 			}
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"hone/loop/decide"
 	"hone/loop/evidence"
 	"hone/loop/roundnote"
 	"hone/loop/space"
@@ -67,6 +68,41 @@ func TestTiltTrueOverridesTheProtectionOfAFactor(t *testing.T) {
 
 			c.checkMean("mean size", value(size), 0, 0.3)
 		})
+	}
+}
+
+func TestLabelledObjectsLiftOnlyTheProtectionOfSizeAndContrast(t *testing.T) {
+	for name, p := range protections() {
+		t.Run(name, func(t *testing.T) {
+			c := newCampaign(t, 1)
+			p.setUp(c)
+
+			c.run(5, prefersDarkAndSmall, func(s *evidence.SampleScores) { s.Model = evidence.LabelledObjects })
+
+			if strings.HasPrefix(p.note, "minimise") {
+				c.checkMean("mean size", value(size), 0, 0.3)
+			} else {
+				c.checkMean("mean size", value(size), 0.48, 0.52)
+			}
+		})
+	}
+}
+
+func TestWholeScenesGiveNoAdviceToExtendARange(t *testing.T) {
+	for objects, wantsAdvice := range map[float64]bool{1: true, 4: false} {
+		c := newCampaign(t, 1)
+		c.budget.ProtectLabels = true
+		c.labels = map[string]measure{
+			evidence.LabelSize:   value(size),
+			evidence.LabelNumber: func([]float64) float64 { return objects },
+		}
+		c.space.Factors[light].Limits = &space.Limits{High: new(3.0)}
+
+		c.run(5, scaled(5, value(light)), asView(1))
+
+		if advice := decide.NarrowRanges(c.space, c.round); (advice != nil) != wantsAdvice {
+			t.Errorf("with %g objects in an image, got the advice %+v", objects, advice)
+		}
 	}
 }
 

@@ -320,6 +320,7 @@ func (x *stepper) regress(scores *evidence.Scores, how ranking, stratified []*gr
 //
 //	the space says tilt: false                          no tilt
 //	the space says tilt: true                           the step
+//	labelled objects judge it (followsObjects)          the step along their scores alone
 //	the factor must stay fixed (fixedBecause)           no tilt, with a note
 //	the step would minimise a property of the labels    the previous odds, or no tilt if they do so too; with a note
 //	otherwise                                           the step
@@ -327,6 +328,11 @@ func (x *stepper) move(g *grid, fits []fit) table {
 	if g.Tilt != nil && !*g.Tilt {
 		return g.newTable()
 	}
+	followsObjects := x.followsObjects(g)
+	if followsObjects {
+		fits = lists.Filter(fits, func(f fit) bool { return f.model == evidence.LabelledObjects })
+	}
+
 	before := g.logOdds(x.Previous)
 	after := before
 	if len(fits) > 0 {
@@ -339,7 +345,7 @@ func (x *stepper) move(g *grid, fits []fit) table {
 	if penalty := x.penalties[g]; penalty != nil {
 		after = after.plus(1, penalty)
 	}
-	if g.Tilt != nil {
+	if g.Tilt != nil || followsObjects {
 		return after
 	}
 

@@ -11,6 +11,7 @@ import (
 	"hone/loop/arms"
 	"hone/loop/space"
 	"hone/runner/history"
+	"hone/runner/like"
 	"hone/runner/project"
 	"hone/runner/request"
 	"hone/spec"
@@ -186,7 +187,7 @@ func (d *Design) plannedRounds() int {
 // keeps its own rounds if each costs a training.
 func (d *Design) likeRounds(samples uint64) ([]yaml.MapItem, error) {
 	trainsEachRound := d.Train != "" && d.TrainOnce != project.TrainOnceBoth
-	if d.Like == "" || (trainsEachRound && d.BaseCampaign.Rounds > 1) {
+	if !d.HasPhotographs() || (trainsEachRound && d.BaseCampaign.Rounds > 1) {
 		return nil, nil
 	}
 
@@ -208,13 +209,13 @@ func (d *Design) likeRounds(samples uint64) ([]yaml.MapItem, error) {
 
 // likeKeys returns the keys that tilt a campaign towards the photographs, and give it the camera once that is fitted.
 func (d *Design) likeKeys(arm string) []yaml.MapItem {
-	if d.Like == "" || d.isUnsteered(arm) {
+	if !d.HasPhotographs() || d.isUnsteered(arm) {
 		return nil
 	}
 
 	var campaign struct{ Gates []any }
 	_ = yaml.Unmarshal(d.CampaignFile.Text, &campaign) // parse has validated the document
-	likeness := map[string]any{loop.LikenessGate: map[string]string{"reference": d.Entry.Photographs}}
+	likeness := map[string]any{loop.LikenessGate: like.GateParameters(d.Entry.Reference(), d.Terms.Objects.Dataset)}
 	keys := []yaml.MapItem{
 		{Key: "gates", Value: append(campaign.Gates, likeness)},
 		{Key: "tilt_by", Value: loop.LikenessGate},

@@ -33,6 +33,9 @@ type Set struct {
 	Trainer *trainer.Runner
 	// Created is set once the run has created a campaign.
 	Created bool
+
+	// HasBegun is set by [Set.SettleTerms] if an earlier run has fixed the terms.
+	HasBegun bool
 }
 
 // SubmitSpace stores the project's space on the server.
@@ -92,6 +95,7 @@ func (s *Set) SettleTerms(ctx context.Context) error {
 		s.Entry.Terms, err = s.RecoverTerms(s.Entry.Terms, c.Name, c.Document)
 	}
 	s.Terms = s.Entry.Terms
+	s.HasBegun = hasBegun
 	return err
 }
 

@@ -17,7 +17,7 @@ const maxGrowth = 4
 // tilt, and with it every later scenario. So the campaigns repeat the earlier rounds, and then get one more.
 func (h *History) PlanCounts(storeID string, isReused bool) {
 	c := &h.project.BaseCampaign
-	isSteeredByGate := h.project.Like != "" || c.TiltBy != ""
+	isSteeredByGate := h.project.HasPhotographs() || c.TiltBy != ""
 	waitsForModels := h.project.Train != "" && h.project.TrainOnce != project.TrainOnceBoth
 	if h.Current.Counts != nil || !isSteeredByGate || waitsForModels || storeID == "" {
 		return
@@ -27,8 +27,8 @@ func (h *History) PlanCounts(storeID string, isReused bool) {
 	design.Samples = 0
 	design.Gates = nil
 	design.GateSetups = nil
-	h.Current.Design = project.DigestOfValues(
-		design, storeID, h.project.Space.Factors, h.Current.Photographs, h.project.Camera.Values)
+	datasets := h.Current.Photographs + h.Current.Terms.Objects.Dataset
+	h.Current.Design = project.DigestOfValues(design, storeID, h.project.Space.Factors, datasets, h.project.Camera.Values)
 
 	var earlier []uint64
 	for _, entry := range h.entries {

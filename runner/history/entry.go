@@ -79,6 +79,14 @@ type Camera struct {
 	Inputs string `json:"inputs"`
 }
 
+// Reference returns the dataset with which whole images are compared, and to which the camera is fitted.
+func (e *Entry) Reference() string {
+	if e.Terms.Objects.Alone {
+		return e.Terms.Objects.Dataset
+	}
+	return e.Photographs
+}
+
 // TrainedTogether reports whether one run has trained all the campaigns, as far as the history tells. A history that
 // lists no invocation for any of them counts as yes.
 func (e *Entry) TrainedTogether(campaigns []string) bool {

@@ -3,7 +3,7 @@
 //
 // [Find] resolves the user's folder or dataset, and [Images.Import] stores a folder as the reference of the gate
 // likeness. A [Camera] is fitted before the campaign is created: a small campaign renders images without it, and the
-// result is the user's space with the camera's factors.
+// result is the user's space with the camera's factors. [FindObjects] finds the photographs that have boxes or masks.
 //
 // # Failures
 //

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"regexp"
+	"slices"
 	"sync"
 
 	"hone/api"
@@ -20,6 +22,9 @@ import (
 
 // maxSensorBits is the greatest depth that cameras commonly store in the low bits of a 16-bit image.
 const maxSensorBits = 14
+
+// labelFile matches the files that [FindObjects] may read, so they are not reported as ignored.
+var labelFile = regexp.MustCompile(`(?i)\.(json|xml|txt|csv|ya?ml|names)$`)
 
 // Images is a dataset or a folder of real images.
 type Images struct {
@@ -40,12 +45,13 @@ func Find(ctx context.Context, s Session, option, value, space string) (Images, 
 		if err != nil {
 			return Images{}, err
 		}
-		if n := len(images.Ignored); n > 0 {
+		ignored := slices.DeleteFunc(slices.Clone(images.Ignored), labelFile.MatchString)
+		if n := len(ignored); n > 0 {
 			s.Notef(
 				"Warning: only JPEG, PNG, WebP, TIFF and BMP files are used, without thumbnails and links to folders; ignoring %s: %s.",
-				humanize.Count(n, "file"), firstFew(images.Ignored))
+				humanize.Count(n, "file"), firstFew(ignored))
 		}
-		return Images{fmt.Sprintf("like-%.40s-%x", space, images.Digest[:5]), images, option}, nil
+		return folderImages(option, space, images), nil
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return Images{}, err
 	case err == nil && importing.Conversion(value) != "":
@@ -61,6 +67,11 @@ func Find(ctx context.Context, s Session, option, value, space string) (Images, 
 	}
 	return Images{}, invalid.Errorf(option, "%q is neither a folder nor a dataset", value).
 		WithRemedy("name a folder with at least %d images", neighbours.MinReal)
+}
+
+// folderImages names a folder's dataset. An erasure looks for reduced copies only if a dataset has this prefix.
+func folderImages(option, space string, images *importing.Images) Images {
+	return Images{fmt.Sprintf("like-%.40s-%x", space, images.Digest[:5]), images, option}
 }
 
 // firstFew lists up to five items.

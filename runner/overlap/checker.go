@@ -74,6 +74,11 @@ func (k *Checker) Load(ctx context.Context, folder, dataset string, trainingPath
 	return err
 }
 
+// AddSteering adds files to the images that steer.
+func (k *Checker) AddSteering(ctx context.Context, images []string) {
+	maps.Copy(k.steering, contentsOf(ctx, images))
+}
+
 // Example is an example that a model was tested on. Its Sample and URI may be empty.
 type Example struct{ EvalSet, Example, Sample, URI string }
 

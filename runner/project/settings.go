@@ -28,6 +28,8 @@ type Settings struct {
 	Like   string    `json:"like" example:"photos" doc:"The folder or dataset of real images that steer Hone's arm."`
 	Camera CameraKey `json:"camera" ref:"camera" example:"true, or camera: {rotation: off, zoom: 0.9..1.2}" doc:"Fits a camera to those images. A mapping, such as {rotation: off}, also changes its parameters. See docs/camera.md."`
 
+	Objects *bool `json:"objects" schema:"default: true" example:"false" doc:"Lets the boxes or masks under like or labels steer Hone's arm. See docs/signals.md#labelled-objects."`
+
 	TrainOnce string                `json:"train_once" schema:"examples: [both, control, none]" example:"control" doc:"The arms that train only on their last round: both, control or none. See docs/runs.md."`
 	Arms      map[string]FurtherArm `json:"arms" example:"{gentle: {policy: gentle.yaml}, plain: {camera: false}}" doc:"The arms besides the control and Hone's, by name. See docs/projects.md#further-arms."`
 

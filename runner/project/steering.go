@@ -22,6 +22,8 @@ const (
 // LikeRemedy ends the messages about a project that nothing steers.
 const LikeRemedy = `To steer by 20 or more unlabelled photographs, add "like: FOLDER" to hone.yaml, and ask for 200 samples or more.`
 
+const nothingSteers = "nothing can steer an arm that trains only once. " + LikeRemedy
+
 // checkSteering validates the keys like, camera and train_once, and sets the default of train_once.
 func (p *Project) checkSteering() error {
 	c := &p.BaseCampaign
@@ -39,8 +41,8 @@ func (p *Project) checkSteering() error {
 		problem = "train_once: name the arms that train only on the last round: both, control or none"
 	case p.TrainOnce != trainOnceNone && len(c.Until) > 0:
 		problem = "train_once: the campaign's until needs a model in every round; remove one of the two keys"
-	case p.TrainOnce == TrainOnceBoth && p.Like == "" && c.TiltBy == "":
-		problem = "nothing can steer an arm that trains only once. " + LikeRemedy
+	case p.TrainOnce == TrainOnceBoth && p.Like == "" && c.TiltBy == "" && p.Script.Labels == nil:
+		problem = nothingSteers
 	case p.Camera.Enabled && p.Like == "":
 		problem = `camera: the camera is fitted to photographs; name their folder, as in "like: photos"`
 	case p.Like != "" && (c.TiltBy != "" || slices.Contains(c.Gates, loop.LikenessGate)):
@@ -51,6 +53,27 @@ func (p *Project) checkSteering() error {
 		return nil
 	}
 	return errors.New(problem)
+}
+
+// AllowsObjects reports whether labelled objects may steer.
+func (p *Project) AllowsObjects() bool { return p.Objects == nil || *p.Objects }
+
+// HasPhotographs reports whether photographs steer: those of the key like, or labelled ones.
+func (p *Project) HasPhotographs() bool { return p.Like != "" || p.Terms.Objects.Dataset != "" }
+
+// SteerByObjects completes checkSteering, once the labels have been read. terms may be zero.
+func (p *Project) SteerByObjects(terms ObjectTerms) error {
+	p.Terms.Objects = terms
+
+	// A single round is divided into several, which must not cost further trainings.
+	if terms.Dataset != "" && p.Like == "" && p.BaseCampaign.Rounds == 1 {
+		p.TrainOnce = TrainOnceBoth
+	}
+	hasOnlyLabels := p.Script.Labels != nil && p.Like == "" && p.BaseCampaign.TiltBy == ""
+	if hasOnlyLabels && p.TrainOnce == TrainOnceBoth && terms.Dataset == "" {
+		return p.KeyErrorf("%s", nothingSteers)
+	}
+	return nil
 }
 
 // learnFromValidation makes a script's validation set steer a campaign that has no learn_from of its own, if nothing
@@ -117,5 +140,5 @@ func (p *Project) PlansOneTraining(arm string) bool {
 
 // SteersWithoutModels reports whether something other than the models' results steers Hone's arm.
 func (p *Project) SteersWithoutModels() bool {
-	return p.Like != "" || p.BaseCampaign.TiltBy != "" || p.Policy.Curriculum.Schedule == decide.ScheduleEasyToHard
+	return p.HasPhotographs() || p.BaseCampaign.TiltBy != "" || p.Policy.Curriculum.Schedule == decide.ScheduleEasyToHard
 }

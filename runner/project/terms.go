@@ -20,10 +20,19 @@ type Terms struct {
 	Reader evalversion.Version `json:"reader,omitempty"`
 	// LearnFrom has the sets that steer, without model lines. In their names, ownName stands for an arm's campaign.
 	LearnFrom []loop.LearnFrom `json:"learn_from,omitempty"`
+	// Objects is zero unless labelled objects steer.
+	Objects ObjectTerms `json:"objects,omitzero"`
 	// CodeExtensions mark the files whose addition or removal is always an edit.
 	CodeExtensions []string `json:"code_extensions,omitempty"`
 	// Before is that key. It decides the arms, so not even --resume can change it.
 	Before string `json:"before,omitempty"`
+}
+
+// ObjectTerms name the labelled photographs whose objects steer an experiment.
+type ObjectTerms struct {
+	Dataset string `json:"dataset"`
+	// Alone is set unless other photographs steer too, as whole images.
+	Alone bool `json:"alone,omitempty"`
 }
 
 const ownName = "{campaign}"

@@ -53,7 +53,9 @@ type Experiment struct {
 	Differences []difference
 	// Galleries has real images, if the space has any, and samples of both arms.
 	Galleries []gallery
-	Moved     []*movedFactor
+	// Objects is nil unless the arm has labelled photographs.
+	Objects *Objects
+	Moved   []*movedFactor
 	// Camera describes the arm's camera, unless the control has the same.
 	Camera []cameraEffect
 	// Advice is that of the first seed's last round, or nil. Protections say which factors its tilt left alone.

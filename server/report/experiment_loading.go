@@ -75,6 +75,10 @@ func DescribeExperiment(
 	if err := e.addAdvice(ctx, ofArm); err != nil {
 		return nil, err
 	}
+	e.Objects, err = ofArm.objects(ctx)
+	if err != nil {
+		return nil, err
+	}
 	e.History, err = historyOf(ctx, client, summary)
 	return e, err
 }

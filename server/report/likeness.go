@@ -39,6 +39,8 @@ type GateTilt struct {
 	Advice *api.Advice `json:"advice,omitempty"`
 	// Likeness is set if the gate likeness tilts the campaign.
 	Likeness *Likeness `json:"likeness,omitempty"`
+	// Objects is set if that gate has labelled photographs. Likeness is nil if only their objects steer.
+	Objects *Objects `json:"objects,omitempty"`
 
 	// modelsCompared is set if the report has a verdict.
 	modelsCompared bool
@@ -129,6 +131,12 @@ func (q *querier) gateTilt(ctx context.Context) (*GateTilt, error) {
 			out.Notes = append(out.Notes, fmt.Sprintf(
 				"Images of %s were erased. They are left out here, but may have steered the campaign.", reference))
 		}
+
+		out.Objects, err = q.objects(ctx)
+		if labelled, _ := q.arm.labelledPhotographs(); err != nil || (labelled == reference && out.Objects.Steers()) {
+			return out, err
+		}
+
 		out.Likeness, err = q.likeness(ctx, reference)
 		// The real images may have been deleted.
 		if problem, ok := errors.AsType[*api.Problem](err); ok && problem.Status < 500 {
@@ -424,7 +432,11 @@ func (t *GateTilt) Sentences() (out []string) {
 	}
 
 	out = append(out, t.Notes...)
+	out = append(out, t.Objects.Sentences()...)
 	likeness := t.Likeness
+	if likeness == nil && t.Objects.Steers() && !t.modelsCompared {
+		out = append(out, appearanceOnly)
+	}
 	if likeness == nil {
 		return out
 	}

@@ -37,8 +37,8 @@ type possibleCopy struct {
 type fingerprints struct {
 	file, reduced loop.Digest
 	// reducedSample is the digest of the sample that consists of the reduced copy.
-	reducedSample loop.Digest
-	size          int
+	reducedSample     loop.Digest
+	size, reducedSize int
 }
 
 // findCopies returns the digests of the other imported samples that have the main image of one in s.imported.
@@ -66,7 +66,7 @@ func (s *traceSearch) findCopies(ctx context.Context) (copies []loop.Digest, _ e
 			erased[image.file] = true
 			erased[image.reduced] = true
 			reducedSamples = append(reducedSamples, api.SQLText(image.reducedSample.String()))
-			sizes = append(sizes, strconv.Itoa(image.size))
+			sizes = append(sizes, strconv.Itoa(image.size), strconv.Itoa(image.reducedSize)) // a reduced copy may have boxes
 		}
 	}
 	if len(erased) == 0 {
@@ -142,5 +142,6 @@ func (s *traceSearch) fingerprintsAt(
 		reduced:       sha256.Sum256(reduced.Bytes),
 		reducedSample: reducedSample,
 		size:          len(image.Bytes),
+		reducedSize:   len(reduced.Bytes),
 	}, ok, nil
 }

@@ -1,0 +1,41 @@
+package datacmd
+
+import (
+	"errors"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/dataio/realdata"
+	"hone/loop"
+	"hone/runner/like"
+)
+
+// addObjects changes the request so that labelled objects steer it, if the folder of --like has any.
+func (m *makeRun) addObjects(c *cli.Context, space *loop.Space) error {
+	if m.real.Folder == nil || c.Bool("no-objects") {
+		return nil
+	}
+	session := likeSession(c)
+	found := like.FindObjects(c.Context, session, "--like", c.String("like"), realdata.Options{Space: space})
+	if found.Dataset == "" {
+		return nil
+	}
+
+	// An earlier release may have begun this request, and has then ignored the labels.
+	existing, err := m.client.Campaign(c.Context, m.request.Campaign.Name)
+	switch {
+	case err == nil && m.request.Is(existing.Document):
+		session.NoteUnusedObjects(c.String("like"), "the campaign began without them; to use them, pass another --name")
+		return nil
+	case err != nil && !errors.Is(err, loop.ErrNotFound):
+		return err
+	}
+
+	m.notef("Steering by %s. To compare only whole images, pass --no-objects.", found.Summary())
+	m.objects = found.Images
+	if found.Labelled.IsWholeFolder {
+		m.real = found.Images
+	}
+	m.request, err = m.newRequest(c, space)
+	return err
+}
