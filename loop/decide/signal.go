@@ -63,6 +63,16 @@ const scoresIneffective = "the sample scores did not lead to a tilt. " +
 // source of scores belongs to the first signal that selects it.
 var Signals = []*Signal{
 	{
+		Name:        "labelled_objects",
+		Subject:     "The labelled objects",
+		Needs:       "boxes or masks, under `like` or `labels`",
+		Effect:      "tilts the base towards samples whose objects resemble them",
+		Guide:       "signals.md#labelled-objects",
+		When:        whenTilting,
+		Ineffective: scoresIneffective,
+		tiltsBy:     func(source string) bool { return source == evidence.LabelledObjects },
+	},
+	{
 		Name:    "photographs",
 		Subject: "The photographs",
 		Needs:   "real images, under `like`",
