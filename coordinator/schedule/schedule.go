@@ -380,6 +380,7 @@ func (s *Schedule) track(p Place, attempt int) *track {
 		t.shaped = other.shaped
 		t.kronecker = other.kronecker
 		t.exact = other.exact
+		t.block = other.block
 		t.needsAssets = other.needsAssets
 		t.needsCamera = other.needsCamera
 		t.needsUsage = other.needsUsage

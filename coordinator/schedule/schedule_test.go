@@ -758,3 +758,14 @@ func TestCameraRoundsGoToWorkersWithTheCamera(t *testing.T) {
 	s.Join(current, at(0))
 	wantIDs(t, s.Next("current", 9, at(0)), "camera.1-t0-0-0-25")
 }
+
+// C25: an attempt that a worker announces after a failover has no offer of its own.
+func TestALaterAttemptKeepsTheBlocksOfItsPlace(t *testing.T) {
+	s := New(Options{})
+	at := Place{Campaign: "c", Round: 1}
+	s.Offer(Run{Place: at, Generator: "g", Count: 8, UnitSize: 8, Block: 4}, time.Time{})
+
+	if new(worker).supports(s.track(at, 1)) {
+		t.Error("a worker without blocks may take the second attempt")
+	}
+}
