@@ -6,6 +6,7 @@ import (
 
 	"hone/loop/aggregate"
 	"hone/loop/arms"
+	"hone/loop/decide"
 	"hone/runner/project"
 )
 
@@ -51,7 +52,7 @@ func (s *schedule) warnOfFirstModel(ctx context.Context, j project.Job) error {
 		s.Notef(`The model's scores steer nothing, because each arm trains only once. ` +
 			`With "train_once: control" in hone.yaml, Hone's arm trains in every round.`)
 	}
-	if hasScores || s.SteersWithoutModels() {
+	if hasScores || s.SteersWithoutModels() || s.Policy.Strategy == decide.StrategySubmitted {
 		return nil
 	}
 
