@@ -9,7 +9,9 @@ import (
 
 	"hone/loop/internal/display"
 	"hone/loop/ranges"
+	"hone/loop/roundnote"
 	"hone/loop/space"
+	"hone/loop/tilting"
 )
 
 // This file advises users to widen the range of a numeric factor. A round's tilt holds odds that multiply the share
@@ -157,13 +159,8 @@ func piledRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
 
 // comparesWholeScenes reports whether a round was tilted by whole images that have several objects. Values then pile up
 // wherever objects imitate the real backgrounds, as rotated signs imitate branches, and a wider range would do harm.
-//
-// A round records this only in its notes on protected factors, whose wording is fixed (I4).
 func comparesWholeScenes(r *space.Round) bool {
-	return slices.ContainsFunc(r.Notes, func(note string) bool {
-		return strings.Contains(note, "a comparison of whole scenes cannot judge") ||
-			strings.Contains(note, "the number of labelled objects, which real images may lack")
-	})
+	return slices.ContainsFunc(roundnote.ArgumentsOf(roundnote.FactorFixed, r.Notes, r.CodedNotes), tilting.ConcernsScenes)
 }
 
 // piledSentence words the advice to extend an end from one edge to another. moves is set if the other end is cut.

@@ -63,6 +63,16 @@ var examined = []*Kind{
 	MissingValuesDiffer, ScoresUnverified, FactorFixed, FactorRestrained,
 }
 
+// ArgumentsOf returns the arguments of all of a round's notes of an examined kind.
+func ArgumentsOf(wanted *Kind, sentences []string, coded []Note) (all []string) {
+	for _, sentence := range sentences {
+		if kind, args := identify(sentence, coded); kind == wanted {
+			all = append(all, args...)
+		}
+	}
+	return all
+}
+
 // identify returns the kind and arguments of one of a round's sentences. The kind may be nil unless it is examined.
 func identify(sentence string, coded []Note) (*Kind, []string) {
 	if i := slices.IndexFunc(coded, func(note Note) bool { return Sentence(note) == sentence }); i >= 0 {

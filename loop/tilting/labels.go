@@ -138,14 +138,14 @@ func (x *stepper) fixedBecause(g *grid) string {
 			return "it determines whether a sample has a labelled object"
 		}
 		if hasViews && effect.share > minObjectShare && objectsAreSparse(x.Signals.Labels) {
-			return "it determines the " + effect.property + " of labelled objects, which real images may lack"
+			return sparseReason(effect.property)
 		}
 
 		// Many small objects would imitate the detail of a real background.
 		isGeometry := effect.property == evidence.LabelSize || effect.property == evidence.LabelNumber
 		hasScenes := x.Budget.ProtectLabels && mean(x.Signals.Labels, evidence.LabelNumber, 1) > minSceneObjects
 		if hasViews && hasScenes && isGeometry && effect.share > minObjectShare {
-			return "it determines the " + effect.property + " of labelled objects, which a comparison of whole scenes cannot judge"
+			return sceneReason(effect.property)
 		}
 	}
 
@@ -153,6 +153,20 @@ func (x *stepper) fixedBecause(g *grid) string {
 		return "it determines the derived label " + name
 	}
 	return ""
+}
+
+func sparseReason(property string) string {
+	return "it determines the " + property + " of labelled objects, which real images may lack"
+}
+
+func sceneReason(property string) string {
+	return "it determines the " + property + " of labelled objects, which a comparison of whole scenes cannot judge"
+}
+
+// ConcernsScenes reports whether the reason in a note FactorFixed implies that images have several objects.
+func ConcernsScenes(reason string) bool {
+	isOfScenes := reason == sceneReason(evidence.LabelSize) || reason == sceneReason(evidence.LabelNumber)
+	return isOfScenes || reason == sparseReason(evidence.LabelNumber)
 }
 
 // derivedLabel returns the first derived label that depends on a factor, or "".
