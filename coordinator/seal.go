@@ -256,7 +256,10 @@ func (c *Coordinator) evalSetSizes(sets []loop.PostedSet) []int64 {
 
 			// Mixture marks outcomes on generated samples that the model has not been trained on. Of a campaign's
 			// training set, only the newest samples can be such, so its size does not say how many to expect.
-			onlyUnseen := set.Mixture && d.Campaign == name
+			// Submitted samples are no mixture, but are tested in the same way.
+			round, isRound := s.Round(name, version)
+			isSubmitted := isRound && round.Decided.Round.Strategy == decide.StrategySubmitted
+			onlyUnseen := (set.Mixture || isSubmitted) && d.Campaign == name
 			if ok && err == nil && version > 0 && !onlyUnseen {
 				sizes[i] = int64(d.Samples - d.Erased())
 			}

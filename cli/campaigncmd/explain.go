@@ -1,6 +1,7 @@
 package campaigncmd
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -236,6 +237,7 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 	var baseShare float64
 	var baseQuota, evaluationQuota, replayQuota, curriculumQuota, submittedQuota uint64
 	var coverage, replay, curriculum *loop.Reason
+	var curriculumSignal string
 
 	// A source is a phrase that says where evaluation samples come from. sources keeps the order of the components.
 	var sources []string
@@ -254,6 +256,7 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 			coverage = component.Reason
 		case component.Over == string(loop.OverCurriculum) && component.Reason != nil:
 			curriculum = component.Reason
+			curriculumSignal = cmp.Or(component.Signal, component.Name)
 			curriculumQuota += component.Quota
 		case isTraining && len(component.Slice) == 0:
 			baseShare += component.Share
@@ -286,7 +289,7 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 	}
 	if curriculum != nil {
 		cmdutil.NewParagraph(w,
-			fmt.Sprintf("Curriculum, %s samples: %s", humanize.Thousands(curriculumQuota), curriculum.Sentence))
+			fmt.Sprintf("Signal %s, %s samples: %s", curriculumSignal, humanize.Thousands(curriculumQuota), curriculum.Sentence))
 	}
 	if replay != nil {
 		cmdutil.NewParagraph(w, fmt.Sprintf("Replay, %s samples: %s", humanize.Thousands(replayQuota), replay.Sentence))

@@ -43,6 +43,11 @@ func writeResult(w io.Writer, result *runner.Result) {
 	if steering := comparison.SteeringText(result.Verdict); steering != "" {
 		cmdutil.NewParagraph(w, steering)
 	}
+	for _, further := range result.FurtherArms {
+		if steering := comparison.SteeringText(&further); steering != "" {
+			cmdutil.NewParagraph(w, "Arm "+further.Arm+": "+steering)
+		}
+	}
 	for _, finding := range result.Findings {
 		cmdutil.NewParagraph(w, finding)
 	}

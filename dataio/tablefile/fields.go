@@ -3,6 +3,7 @@
 package tablefile
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -42,7 +43,9 @@ func ScenarioFields(f *TableFile, space *loop.Space) ([]OutputField, error) {
 		if factor := spec.FactorOf(space, name); factor != nil {
 			field.setFactor(factor)
 			if field.As == AsNumber {
-				field.As = AsText // the value names a bin or a range of bins
+				if err := f.readBinsOrValues(&field, &c, factor); err != nil {
+					return nil, err
+				}
 			}
 		} else if spec.Alike(name, []string{count}) == 0 { // the name is "count", ignoring case and punctuation
 			// A marker such as NA would be read as an empty cell, and so silently mean one sample.
@@ -70,6 +73,23 @@ func ScenarioFields(f *TableFile, space *loop.Space) ([]OutputField, error) {
 	}
 
 	return fields, nil
+}
+
+// readBinsOrValues sets a field up for a numeric factor of a scenario, whose cells are bins, ranges or exact values.
+func (f *TableFile) readBinsOrValues(field *OutputField, c *FileColumn, factor *loop.Factor) error {
+	if c.Kind != KindNumber || c.storedType != "VARCHAR" { // there is no notation to interpret
+		field.As = AsText
+	}
+	field.Levels = spec.LevelNames(factor)
+
+	for _, word := range lists.SortedKeys(f.markerCounts[c.Name]) {
+		if c.Kind == KindNumber && strings.HasPrefix(word, "#") {
+			return invalid.Errorf(f.Name+", column "+c.Name, "%q is a spreadsheet's error, not a value", word).
+				WithRemedy("write a number, or nothing to let Hone draw one")
+		}
+		f.notes = append(f.notes, fmt.Sprintf("%s: %q counts as an empty cell, so Hone draws that value", c.Name, word))
+	}
+	return nil
 }
 
 // ExampleFields maps the columns of a table of labelled examples to output fields: factors by name, and other columns

@@ -3,7 +3,9 @@
 package tablefile
 
 import (
+	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -217,14 +219,46 @@ func TestScenariosOfTables(t *testing.T) {
 
 	equalLines(t, "scenarios", got, []string{`{"light":"low","moving":"false","distance_m":null,"count":40}`, `{"light":"day","moving":null,"distance_m":"near","count":3}`})
 	for text, want := range map[string]string{
-		"light,remarks,count\nlow,x,40\n":    "--column remarks=ignore leaves it out",
-		"light,count\nlow,40\nday,#DIV/0!\n": `column count: "#DIV/0!" is not a number of samples`,
+		"light,remarks,count\nlow,x,40\n":       "--column remarks=ignore leaves it out",
+		"light,distance_m\nlow,2.5\nday,#N/A\n": "a spreadsheet's error",
+		"light,count\nlow,40\nday,#DIV/0!\n":    `column count: "#DIV/0!" is not a number of samples`,
 	} {
 		if f, err = fileOf(t, "a.csv", text, ReadOptions{}); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := ScenarioFields(f, road()); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
+
+func TestExactValuesAreReadInTheNotationOfTheirColumn(t *testing.T) {
+	for _, c := range []struct{ cells, column, want string }{
+		{"3,25\nday;0,5", "", "3.25 0.5"},
+		{"1.000\nday;25.000", "distance_m=number:comma", "1000 25000"},
+		{"0.30000000000000004\nday;1e-7", "", "0.30000000000000004 1e-07"},
+		{"near\nday;2,5", "distance_m=number:comma", "near 2.5"},
+	} {
+		r := newReader(t)
+		f, err := r.read("a.csv", "light;distance_m\nlow;"+c.cells+"\n", ReadOptions{Columns: strings.Fields(c.column)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		fields, err := ScenarioFields(f, road())
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		var got []string
+		for line := range strings.Lines(r.rows(f, fields)) {
+			var row map[string]any
+			if err := json.Unmarshal([]byte(line), &row); err != nil {
+				t.Fatal(err)
+			}
+			got = append(got, fmt.Sprint(row["distance_m"]))
+		}
+		if strings.Join(got, " ") != c.want {
+			t.Errorf("%q: got %q, want %s", c.cells, got, c.want)
 		}
 	}
 }

@@ -41,7 +41,7 @@ const (
 	// AsText is the text as the file has it: 007 stays 007.
 	AsText
 	// AsNumber is the number, parsed in the column's notation. NaN is missing; any other value that is not a finite
-	// number stays a string, for the consumer to validate.
+	// number stays a string, for the consumer to validate. So does an element of Levels.
 	AsNumber
 	// AsBool is a boolean, in any recognised spelling. Other values stay strings.
 	AsBool
@@ -144,6 +144,10 @@ func (f *TableFile) conversionSQL(ctx context.Context, c *FileColumn, field Outp
 		number := c.sql
 		if c.Kind != KindNumber {
 			number = "TRY_CAST(" + c.text + " AS DOUBLE)"
+		}
+		if field.Levels != nil { // a bin may have a name such as 10m
+			bins := humanize.List(lists.Map(field.Levels, literal))
+			number = fmt.Sprintf("CASE WHEN %s NOT IN (%s) THEN %s END", c.text, bins, number)
 		}
 		return fmt.Sprintf(
 			"CASE WHEN isfinite((%s)::DOUBLE) THEN to_json(%[1]s) WHEN NOT coalesce(isnan((%[1]s)::DOUBLE), false) THEN to_json(%s) END",

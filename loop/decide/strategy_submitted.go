@@ -64,8 +64,16 @@ func (d *decision) assignSubmitted() error {
 		candidates[i] = lists.Filter(parts, func(c *space.Component) bool { return d.canTake(c, scenario.Slice) })
 	}
 
-	// Scenarios that fit few levels of quota_by choose first.
+	// Scenarios that fit few levels of quota_by choose first. Those with a choice come in random order: the levels take
+	// turns, so a grid or a low-discrepancy sequence would otherwise predict the class.
 	order := lists.Indices(len(scenarios))
+	key := sample.HashInts("hone/submitted/1", d.round.Seed, uint64(d.round.Number))
+	lists.SortBy(order, func(i int) uint64 {
+		if len(candidates[i]) <= 1 {
+			return uint64(i)
+		}
+		return sample.Mix64(key + uint64(i))
+	})
 	slices.SortStableFunc(order, func(a, b int) int { return len(candidates[a]) - len(candidates[b]) })
 	for _, i := range order {
 		part := leastFilled(candidates[i])
@@ -141,7 +149,8 @@ func (d *decision) whyInvalid(slice space.Slice) *invalid.Error {
 		}
 	}
 
-	if at := slices.IndexFunc(d.protected.bans, slice.Within); at >= 0 {
+	isImplied := func(ban space.Slice) bool { return d.implies(slice, ban) }
+	if at := slices.IndexFunc(d.protected.bans, isImplied); at >= 0 {
 		return invalid.Errorf("", "%s is banned", d.space.Describe(d.protected.bans[at])).
 			WithRemedy("choose another scenario, or lift the ban")
 	}
@@ -150,4 +159,23 @@ func (d *decision) whyInvalid(slice space.Slice) *invalid.Error {
 			WithRemedy("choose another scenario")
 	}
 	return nil
+}
+
+// implies reports whether all scenarios of a slice lie in another, also if only a condition or a constraint fixes a
+// factor of that one.
+func (d *decision) implies(slice, other space.Slice) bool {
+	both := slice
+	for _, p := range other {
+		if slice.Of(p.Factor) == nil {
+			both = both.With(p)
+		}
+	}
+	if !both.Within(other) {
+		return false
+	}
+
+	const tolerance = 1e-9
+	whole, wholeErr := d.feasibility.Mass(d.round.Base, slice)
+	inside, insideErr := d.feasibility.Mass(d.round.Base, both)
+	return wholeErr == nil && insideErr == nil && inside > whole*(1-tolerance)
 }

@@ -82,8 +82,8 @@ func (f *Factor) binOfExact(field string, value float64) (int, error) {
 	low, high := Extent(f)
 	code, hasBin := f.Code(value)
 	if !hasBin || value < low || value > high {
-		return 0, invalid.Errorf(field, "%v is outside the range of factor %q", value, f.Name).
-			WithRemedy("a number from %v to %v, or widen the range in the space", low, high)
+		return 0, invalid.Errorf(field, "%.15g is outside the range of factor %q", value, f.Name).
+			WithRemedy("a number from %.15g to %.15g, or widen the range in the space", low, high)
 	}
 	if f.Integer && value != math.Floor(value) {
 		return 0, invalid.Errorf(field, "factor %q takes whole numbers, not %v", f.Name, value).WithRemedy("round it")

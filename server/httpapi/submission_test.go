@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
 	"hone/tests/coordinatortest"
@@ -23,6 +24,7 @@ factors:
   - {name: parts, range: [1, 100], kind: integer}
   - {name: gain, edges: [0.001, 1, 1000], scale: log}
   - {name: lamp, edges: [0, 1], when: {light: low}}
+  - {name: zoom, levels: ["0.5", "1.0"]}
 constraints:
   - forbid: {light: low, size: "[5,10)"}
 `
@@ -214,5 +216,26 @@ func TestACampaignWhoseRoundsAreTooLargeToSubmitIsRejected(t *testing.T) {
 
 		w.Refused(422, "at most 10000", "POST", "/v1/campaigns",
 			"{name: d, space: lab, policy: own, generator: shapes, samples: 10001}")
+	})
+}
+
+func TestTheOrderOfASubmissionDoesNotPredictTheClass(t *testing.T) {
+	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
+		w.submitting("", "", "samples: 80\nseed: 1\nquota_by: zoom")
+		w.Must("POST", submitRoute, w.submission(strings.Repeat(`,{"size":1},{"size":2}`, 40)[1:]))
+
+		firstClass := w.valuesOf("size")[:40]
+		if small := lists.Count(firstClass, func(size any) bool { return size == 1.0 }); small < 12 || small > 28 {
+			t.Errorf("%d of a class's 40 samples have the first of two alternating sizes", small)
+		}
+	})
+}
+
+func TestABanHoldsWhereAConditionImpliesItsLevel(t *testing.T) {
+	inWorld(t, coordinator.Options{}, func(_ *testing.T, w *world) {
+		w.submitting("", `bans: [{slice: {light: low, zoom: "1.0"}}]`, "samples: 1")
+
+		w.Refused(422, "banned", "POST", submitRoute, w.submission(`{"zoom":1,"lamp":0.5}`))
+		w.Must("POST", submitRoute, w.submission(`{"zoom":1}`))
 	})
 }

@@ -131,7 +131,7 @@ func (c *routes) readSimulationInputs(
 	}
 	if decide.TakesSubmissions(sim.current) || decide.TakesSubmissions(&candidate) {
 		return nil, loop.Conflict("policy",
-			"the strategy submitted cannot be simulated, because a job chooses its scenarios: run it as an arm instead")
+			"one of the two policies has the strategy submitted, whose scenarios a job chooses: compare them as arms instead")
 	}
 
 	for i := max(0, len(sim.rounds)-maxPastRounds); i < len(sim.rounds); i++ {

@@ -8,6 +8,7 @@ import (
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 	spaces "hone/loop/space"
 )
@@ -23,7 +24,7 @@ func (c *routes) readSubmission(
 	}
 
 	for i, scenario := range in.Body.Scenarios {
-		r, err := spaces.ParseRequest(space, invalid.Index("scenarios", i), scenarioTexts(scenario))
+		r, err := spaces.ParseRequest(space, invalid.Index("scenarios", i), scenarioTexts(space, scenario))
 		if err != nil {
 			return nil, err
 		}
@@ -33,16 +34,32 @@ func (c *routes) readSubmission(
 }
 
 // scenarioTexts formats the JSON values of a scenario without loss, and omits those that are null.
-func scenarioTexts(scenario map[string]any) map[string]string {
+func scenarioTexts(space *loop.Space, scenario map[string]any) map[string]string {
 	texts := make(map[string]string, len(scenario))
 	for factor, value := range scenario {
 		switch value := value.(type) {
 		case nil:
 		case float64:
-			texts[factor] = strconv.FormatFloat(value, 'f', -1, 64)
+			texts[factor] = numberText(space, factor, value)
 		default:
 			texts[factor] = fmt.Sprint(value)
 		}
 	}
 	return texts
+}
+
+// numberText spells a number as the only level that equals it, if there is one: JSON does not tell 1 from 1.0.
+func numberText(space *loop.Space, factor string, value float64) string {
+	var equal []loop.Level
+	if f := space.Factor(factor); f >= 0 && space.Factors[f].Kind != loop.Numeric {
+		equal = lists.Filter(space.Factors[f].Levels, func(level loop.Level) bool {
+			number, err := strconv.ParseFloat(level.Name, 64)
+			return err == nil && number == value
+		})
+	}
+
+	if len(equal) == 1 {
+		return equal[0].Name
+	}
+	return strconv.FormatFloat(value, 'f', -1, 64)
 }

@@ -81,6 +81,8 @@ def _encodable(scenario: Mapping[str, Any], position: int) -> dict[str, Any]:
         raise TypeError(f"scenarios[{position}] is {scenario!r}: return a dict from factor to value for each sample")
 
     def encode(value: Any) -> Any:
+        if type(value).__name__ in ("float16", "float32"):  # widened, numpy's 0.1 would exceed a range that ends there
+            value = float(str(value))
         value = value.item() if hasattr(value, "item") else value  # a scalar of numpy or PyTorch
         return str(value) if isinstance(value, float) and not math.isfinite(value) else value
 
