@@ -15,6 +15,7 @@ import (
 	"hone/runner/before"
 	"hone/runner/overlap"
 	"hone/runner/project"
+	"hone/runner/request"
 	"hone/runner/services"
 	"hone/runner/trainer"
 )
@@ -69,8 +70,11 @@ func (r *run) readBeforeFolder(ctx context.Context, dir string) (*labelled.Set, 
 	}
 	r.showSet("before", dir, set.Source)
 	if size := r.BaseCampaign.Samples - r.BaseCampaign.SearchSamples; size != uint64(len(set.Examples)) {
-		r.Notef(`Hone's arm has %s. For equal sizes, write "samples: %d" in %s.`,
-			humanize.Count(size, "sample"), len(set.Examples), r.CampaignFile.Name)
+		remedy := fmt.Sprintf(`For equal sizes, write "samples: %d" in %s.`, len(set.Examples), r.CampaignFile.Name)
+		if len(set.Examples) < request.MinTilted {
+			remedy += " Photographs steer so few samples only after a search."
+		}
+		r.Notef("Hone's arm has %s. %s", humanize.Count(size, "sample"), remedy)
 	}
 
 	err = overlap.RefuseTestImages(ctx, r.Project, r.sources.TrainingPaths(), set.Paths(), r.WarnNow)

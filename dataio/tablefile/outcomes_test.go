@@ -237,12 +237,12 @@ func TestExactValuesAreReadInTheNotationOfTheirColumn(t *testing.T) {
 		{"3,25\nday;0,5", "", "3.25 0.5"},
 		{"1.000\nday;25.000", "distance_m=number:comma", "1000 25000"},
 		{"0.30000000000000004\nday;1e-7", "", "0.30000000000000004 1e-07"},
-		{"near\nday;2,5", "distance_m=number:comma", "near 2.5"},
+		{"near\nday;2,5\nday;0,5", "distance_m=number:comma", "near 2.5 0.5"},
 	} {
 		r := newReader(t)
 		f, err := r.read("a.csv", "light;distance_m\nlow;"+c.cells+"\n", ReadOptions{Columns: strings.Fields(c.column)})
 		if err != nil {
-			t.Fatal(err)
+			t.Fatalf("%q: %v", c.cells, err)
 		}
 		fields, err := ScenarioFields(f, road())
 		if err != nil {

@@ -50,7 +50,7 @@ func FindObjects(ctx context.Context, s Session, option, dir string, options rea
 
 // NoteUnusedObjects says why the labels of a folder do not steer.
 func (s Session) NoteUnusedObjects(dir, reason string) {
-	s.Notef("No labelled objects of %s steer: %s.", dir, humanize.Printable(reason))
+	s.Notef("Warning: no labelled objects of %s steer: %s.", dir, humanize.Printable(reason))
 }
 
 // lacksObjects reports whether the server's gate likeness is known to lack the parameter objects.

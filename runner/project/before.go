@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"hone/internal/lists"
@@ -54,7 +55,8 @@ func (s *Sources) BeforeDigests() map[string]string {
 	p := s.project
 	paths := []string{p.BeforeFolder()}
 	if command := p.BeforeCommand(); command != "" {
-		program := s.readGenerator(command)
+		// Its samples are not generated again as a check, so follow a wrapper into other languages too.
+		program := s.readGenerator(command, slices.Concat(codeExtensions, configExtensions, []string{".json"})...)
 		paths = append(lists.SortedKeys(program.files), program.paths()...)
 	}
 

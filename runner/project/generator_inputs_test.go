@@ -1,6 +1,7 @@
 package project
 
 import (
+	"maps"
 	"os"
 	"testing"
 
@@ -144,5 +145,19 @@ func TestAnEditOfAnInputDuringARunIsDetected(t *testing.T) {
 
 	if got, err := in.Close(); got != "art/1.png" || err != nil {
 		t.Errorf("got the edited input %q (%v), want art/1.png", got, err)
+	}
+}
+
+func TestBeforeFollowsAWrapperIntoAnotherLanguage(t *testing.T) {
+	foldertest.EnterEmptyProject(t)
+	p := &Project{Settings: Settings{Before: "sh ../tools/run.sh {dir}"}}
+	foldertest.AppendTo(t, "../tools/run.sh", `python3 "$(dirname "$0")/draw.py"`)
+	foldertest.AppendTo(t, "../tools/draw.py", "size = 1")
+	first := completeRun(t, p).BeforeDigests()
+
+	foldertest.AppendTo(t, "../tools/draw.py", "0")
+
+	if maps.Equal(first, completeRun(t, p).BeforeDigests()) {
+		t.Errorf("the edit changes none of %v", first)
 	}
 }

@@ -45,16 +45,19 @@ func readProgram(commands string, candidates []string) *programText {
 }
 
 // readGenerator reads the generator's commands with their code, which may lie beside a script outside the project. It
-// adds the levels and the settings, which may be paths too.
-func (s *Sources) readGenerator(commands string) *programText {
+// adds the levels and the settings, which may be paths too. It reads the files beside a script that have its own
+// extension, or one of the further ones.
+func (s *Sources) readGenerator(commands string, furtherExtensions ...string) *programText {
 	candidates := s.names()
 	for _, name := range s.names() {
 		if filepath.IsLocal(name) || !hasExtension(name, codeExtensions) {
 			continue
 		}
 		for _, pattern := range []string{"*", "*/*"} {
-			beside, _ := filepath.Glob(filepath.Join(filepath.Dir(name), pattern+filepath.Ext(name)))
-			candidates = append(candidates, beside...)
+			beside, _ := filepath.Glob(filepath.Join(filepath.Dir(name), pattern))
+			candidates = append(candidates, lists.Filter(beside, func(other string) bool {
+				return filepath.Ext(other) == filepath.Ext(name) || hasExtension(other, furtherExtensions)
+			})...)
 		}
 	}
 

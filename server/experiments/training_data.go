@@ -45,6 +45,14 @@ func (e *subject) describeData(s *state.State, v *api.Verdict) {
 			title, humanize.Count(v.Data.FromBefore, "sample"))
 	}
 
+	hasErasures := slices.ContainsFunc(v.Runs, func(run api.PairedRun) bool {
+		version, _ := s.TrainingData(run.ControlCampaign)
+		return version.Erased() > 0
+	})
+	if hasErasures {
+		v.Warnings = append(slices.Clip(v.Warnings), "Samples of before have been erased. The stated sizes include them, "+
+			"but later trainings lacked them. For equal conditions, correct the data, and run with --fresh.")
+	}
 	if v.Data.Samples != v.Before.Samples {
 		sizes := fmt.Sprintf("%s has %s, and before %s",
 			title, humanize.Count(v.Data.Samples, "sample"), humanize.Thousands(v.Before.Samples))

@@ -6,6 +6,7 @@ import (
 
 	"hone/api"
 	"hone/internal/sqlfile"
+	"hone/loop/arms"
 	"hone/loop/statistics"
 )
 
@@ -101,3 +102,8 @@ func accuracy(
 
 // wilson returns the 95% Wilson confidence interval of a rate over n independent rows.
 func wilson(rate, n float64) (lower, upper float64) { return statistics.Wilson(rate*n, n) }
+
+// isBefore reports whether the arm trains on the data that a team had before. Those do not grow, so it has no curve.
+func (a *arm) isBefore() bool {
+	return a.Membership.Arm == arms.Before && a.Membership.ControlArm == arms.Before
+}

@@ -164,7 +164,7 @@ func (b *Basis) describeComparison(campaign string) {
 func (b *Basis) addCurves(ctx context.Context, sql Query, arms []*arm, wanted []SliceAccuracy) error {
 	campaignCurves, err := accuracy(ctx, sql, arms[0], wanted, b.Exam)
 	controlCurves := make([][]AccuracyPoint, len(wanted))
-	if err == nil && len(arms) > 1 {
+	if err == nil && len(arms) > 1 && !arms[1].isBefore() {
 		controlCurves, err = accuracy(ctx, sql, arms[1], wanted, b.controlEvalSet)
 	}
 	if err != nil {

@@ -458,7 +458,7 @@ func (t *GateTilt) Sentences() (out []string) {
 				minHeldOut))
 	} else {
 		out = append(out,
-			fmt.Sprintf("On %s that did not steer, the mean distance to the nearest sample went from %.2f (first round) to %.2f (whole dataset); to other real images it is %.2f. %s",
+			fmt.Sprintf("On %s that did not steer, the mean distance to the nearest sample went from %.2f (first round) to %.2f (the campaign's dataset); to other real images it is %.2f. %s",
 				humanize.Count(likeness.HeldOut, "real image"), gap.Untilted, gap.Dataset, gap.Floor, gap.verdict()))
 		if !t.modelsCompared {
 			out = append(out, appearanceOnly)
