@@ -39,7 +39,7 @@ func TestNewDecision(t *testing.T) {
 			{Domain: "train", Name: "everything", Over: "base", Slice: map[string]string{}, Share: .5, Quota: 5},
 			{Domain: "train", Number: 1, Name: "light=low ∧ glove=no", Over: "base", Slice: map[string]string{"light": "low"},
 				By: map[string]string{"glove": "no"}, Share: .5, Quota: 5, Reason: &loop.Reason{Sentence: "why"},
-Signal: "failing_slices"},
+				Signal: "failing_slices"},
 			{Domain: "evaluation", Name: "everything", Over: "target", Slice: map[string]string{}, Share: 1, Quota: 7, Source: "target"},
 		},
 		Base: []Marginal{
