@@ -114,7 +114,7 @@ func (w *world) approve() {
 	w.Rule("approve", proposal, "ann", "")
 }
 
-// Simulating a campaign's own policy gives its next round, whichever policy it is compared with.
+// I4: simulating a campaign's own policy gives its next round, whichever policy it is compared with.
 func TestASimulationPredictsTheNextRound(t *testing.T) {
 	const other = "name: other\nstrategy: uniform\nwindow: 5"
 	current := func(m api.Move) float64 { return m.From }
