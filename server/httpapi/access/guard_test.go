@@ -242,7 +242,7 @@ func TestOnlyACampaignsOwnerSubmitsItsScenariosC33(t *testing.T) {
 		f.Must("POST", "/v1/policies", "{name: own, strategy: submitted}")
 		f.Must("POST", "/v1/campaigns", "{name: c, owner: vision, space: lab, policy: own, generator: shapes, samples: 1}")
 		const submit = "POST /v1/campaigns/c/rounds/1/amend"
-		body := coordinatortest.Ruling(f.Proposal(), "somebody", `,"scenarios":[{"light":"low"}]`)
+		body := coordinatortest.Ruling(f.Proposal(), "job", `,"scenarios":[{"light":"low"}]`)
 
 		f.wants(403, f.token(api.RoleTuner, time.Hour, "speech").Encode(), submit, body)
 		f.wants(200, f.token(api.RoleTuner, time.Hour, "vision").Encode(), submit, body)
