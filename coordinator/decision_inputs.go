@@ -53,6 +53,7 @@ func (t *term) decisionInputs(
 	if previous == nil {
 		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) {
 			d.Budget.KroneckerStart = l.FirstKroneckerStart(s, campaign.Campaign)
+			d.Budget.EvenAssets = d.Budget.EvenAssets && l.SupportsEvenAssets(s, campaign.Campaign)
 		})
 	}
 	return d, evidence, nil

@@ -281,6 +281,9 @@ type AssetMatch = space.AssetMatch
 // AssetList is an alias of [space.AssetList].
 type AssetList = space.AssetList
 
+// AssetDraws is an alias of [space.AssetDraws].
+type AssetDraws = space.AssetDraws
+
 // AssetSlot is an alias of [space.AssetSlot].
 type AssetSlot = space.AssetSlot
 

@@ -33,7 +33,7 @@ type Campaign struct {
 	Hold        Slice         `json:"hold,omitempty" read:"predicates" doc:"Factors to keep at one level in all training samples, such as light: day. Evaluation samples still follow the target."`
 	Seed        uint64        `json:"seed" limit:"18446744073709551615" schema:"minimum: 0, maximum: 18446744073709551615" doc:"Default: derived from the campaign's name by SHA-256."`
 	// Draws is empty for joint draws of numeric factors (C5), or DrawsSeparate.
-	Draws string `json:"draws,omitempty" schema:"enum: [joint, separate], default: joint" doc:"How numeric factors are drawn. joint covers their combinations more evenly, and applies if the workers support it. separate repeats the draws of version 0.2."`
+	Draws string `json:"draws,omitempty" schema:"enum: [joint, separate], default: joint" doc:"How numeric factors and assets are drawn. joint covers them more evenly, and applies if the workers support it. separate repeats the draws of version 0.2."`
 
 	// Samples is the number of training samples over all rounds, and Rounds the number of rounds. Rounds are
 	// of equal size unless FirstSamples sets the size of the first; then they grow geometrically.

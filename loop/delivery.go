@@ -63,7 +63,7 @@ type Worker struct {
 	Kronecker bool `json:"kronecker,omitempty"`
 	// Blocks is set if the worker's build draws by Round.Block.
 	Blocks bool `json:"blocks,omitempty"`
-	// ExactValues is set if the worker's build applies Component.Values and Component.Submitted.
+	// ExactValues is set if the worker's build applies Component.Values, Component.Submitted and Round.AssetDraws.
 	ExactValues bool `json:"exact_values,omitempty"`
 	// SettingsFor is set if the worker's build applies [SettingsRules].
 	SettingsFor bool `json:"settings_for,omitempty"`

@@ -24,6 +24,8 @@ type GateCapacity struct {
 	WholeBins bool
 	// LacksKronecker is set if one of the machines runs a release that ignores Component.KroneckerStart.
 	LacksKronecker bool
+	// LacksEvenAssets says the same for Round.AssetDraws.
+	LacksEvenAssets bool
 }
 
 // Pooled reports whether the samples are judged by gate machines, or wait for one.

@@ -81,8 +81,8 @@ var workerFeatures = []workerFeature{
 	{
 		supportedBy: func(w *loop.Worker) bool { return w.ExactValues },
 		neededBy:    func(p *place) bool { return p.run.Exact },
-		problem: "it has exact values or submitted scenarios, and all workers that have its generator run a release " +
-			"without them (upgrade them)",
+		problem: "it has exact values or submitted scenarios, or draws assets without replacement, and all workers " +
+			"that have its generator run a release without that (upgrade them)",
 	},
 	{
 		supportedBy: func(w *loop.Worker) bool { return w.Usage },

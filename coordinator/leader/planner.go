@@ -39,7 +39,8 @@ func NewPlanner(c *loop.Campaign, s *loop.Space, now time.Time) Planner {
 }
 
 // PlannerOf returns the planner of a stored campaign. The state does not know the workers, so the leader completes the
-// budget with [Leader.WholeBins] and, in the first round, [Leader.FirstKroneckerStart].
+// budget with [Leader.WholeBins] and, in the first round, [Leader.FirstKroneckerStart] and
+// [Leader.SupportsEvenAssets].
 func PlannerOf(s *state.State, campaign *state.Campaign, now time.Time) Planner {
 	c := campaign.Campaign
 	p := Planner{
@@ -89,6 +90,7 @@ func (p Planner) Next() loop.Budget {
 		AfterSearch:    c.SearchRounds > 0 && number == c.SearchRounds+1,
 		Block:          c.Block,
 		KroneckerStart: p.kroneckerStart(),
+		EvenAssets:     p.hasEvenAssets(),
 		Revision:       p.rules.Revision,
 		Accumulate:     p.rules.Accumulate,
 		CodedNotes:     p.rules.CodedNotes,
@@ -123,6 +125,14 @@ func (p Planner) kroneckerStart() uint64 {
 		return start + space.TrainingBlocks(&last.Round)
 	}
 	return 0
+}
+
+// hasEvenAssets reports whether the campaign draws assets without replacement, which its first round decides.
+func (p Planner) hasEvenAssets() bool {
+	if last := p.recent[p.lastRound]; last != nil {
+		return last.BudgetOf(p.campaign).EvenAssets
+	}
+	return p.space.Assets != nil && p.rules.Revision >= space.RecordedSignals && p.campaign.Draws != loop.DrawsSeparate
 }
 
 // deficits returns what each level of quota_by is still due, so that its count is exact over the campaign (C6). It

@@ -46,6 +46,15 @@ func (l *Leader) FirstKroneckerStart(s *state.State, campaign *loop.Campaign) ui
 	return 1
 }
 
+// SupportsEvenAssets reports whether a campaign's workers and gate machines allow [loop.Budget.EvenAssets].
+func (l *Leader) SupportsEvenAssets(s *state.State, campaign *loop.Campaign) bool {
+	lacking, known := l.someWorkerLacks(campaign.Generator, func(w *loop.Worker) bool { return w.ExactValues })
+	if !known {
+		lacking = !s.ExpectsEvenAssets(campaign.Generator)
+	}
+	return !lacking && !l.gateMachines(s, campaign.Name, campaign.Generator).LacksEvenAssets
+}
+
 // someWorkerLacks reports whether a worker of a generator lacks a feature, and whether this leader has seen any.
 func (l *Leader) someWorkerLacks(generator string, supportedBy func(*loop.Worker) bool) (lacking, known bool) {
 	for _, sess := range l.sessions {

@@ -221,7 +221,7 @@ func (l *Leader) scanPlace(
 			Tilted:    decided.Tilted(),
 			Shaped:    space.Shaped(decided),
 			Kronecker: space.UsesKronecker(decided),
-			Exact:     space.HasChosenScenarios(decided),
+			Exact:     space.HasChosenScenarios(decided) || decided.AssetDraws != nil,
 			Usage:     campaign.Price.PerMillion != nil,
 			UnitSize:  wholeBlocks(campaign.UnitSize, block),
 			Block:     block,

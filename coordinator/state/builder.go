@@ -48,6 +48,7 @@ func (b *builder) add(r *record) error {
 		b.s.version = b.version
 		b.s.tenures = r.Header.Tenures
 		maps.Copy(b.s.kronecker, r.Header.Kronecker)
+		maps.Copy(b.s.evenAssets, r.Header.EvenAssets)
 		return nil
 	}
 

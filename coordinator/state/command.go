@@ -264,6 +264,8 @@ type RegisterGenerator struct {
 	Generator loop.Generator `cbor:"1,keyasint"`
 	// Kronecker, if set, is the worker's [loop.Worker.Kronecker]. It replaces that of the generator's earlier workers.
 	Kronecker *bool `cbor:"2,keyasint,omitempty"`
+	// EvenAssets accompanies Kronecker, and is set if the worker can draw assets without replacement.
+	EvenAssets bool `cbor:"3,keyasint,omitempty"`
 }
 
 // OpenRound opens a campaign's next round and supersedes the previous one (C3, C15). The command is idempotent. Result:

@@ -173,6 +173,10 @@ func (s *State) registerGenerator(c *RegisterGenerator) Event {
 
 	if c.Kronecker != nil {
 		s.kronecker[g.Name] = *c.Kronecker
+		delete(s.evenAssets, g.Name)
+	}
+	if c.EvenAssets {
+		s.evenAssets[g.Name] = true
 	}
 	if slices.Contains(s.generators[g.Name], g) {
 		return GeneratorRegistered{Generator: g}
@@ -184,9 +188,10 @@ func (s *State) registerGenerator(c *RegisterGenerator) Event {
 // Registration returns the command that records a generator of a connecting worker, or nil if it would change nothing.
 func (s *State) Registration(w *loop.Worker, g loop.Generator) *RegisterGenerator {
 	kronecker, isRecorded := s.kronecker[g.Name]
+	evenAssets := w.ExactValues && s.version >= EvenAssets
 	switch {
-	case s.version >= WorkerSupport && (!isRecorded || kronecker != w.Kronecker):
-		return &RegisterGenerator{Generator: g, Kronecker: new(w.Kronecker)}
+	case s.version >= WorkerSupport && (!isRecorded || kronecker != w.Kronecker || evenAssets != s.evenAssets[g.Name]):
+		return &RegisterGenerator{Generator: g, Kronecker: new(w.Kronecker), EvenAssets: evenAssets}
 	case !slices.Contains(s.generators[g.Name], g):
 		return &RegisterGenerator{Generator: g}
 	}
@@ -215,6 +220,14 @@ func (s *State) ExpectsKronecker(generator string) bool {
 		}
 	}
 	return false
+}
+
+// ExpectsEvenAssets is like [State.ExpectsKronecker], for drawing assets without replacement.
+func (s *State) ExpectsEvenAssets(generator string) bool {
+	if s.generators[generator] == nil {
+		return len(s.generators) == 0 || len(s.evenAssets) > 0
+	}
+	return s.evenAssets[generator]
 }
 
 // maxVersionLength bounds the version of a generator or model, in bytes.

@@ -226,7 +226,7 @@ func TestEveryFieldOfTheStateIsFilteredOrKnownToBeSharedC39(t *testing.T) {
 	}
 	public := []string{
 		"cluster", "logTime", "epoch", "version", "generators", "nodes", "removedInstances", "workers", "holds",
-		"assets", "sequence", "kronecker",
+		"assets", "sequence", "kronecker", "evenAssets",
 	}
 	// No response lists these, except to operators or through package access.
 	internal := []string{

@@ -57,6 +57,7 @@ type headerRecord struct {
 	KeysPerGeneration int             `cbor:"4,keyasint"`
 	Tenures           []Tenure        `cbor:"5,keyasint,omitempty"`
 	Kronecker         map[string]bool `cbor:"6,keyasint,omitempty"`
+	EvenAssets        map[string]bool `cbor:"7,keyasint,omitempty"`
 }
 
 // campaignRecord is followed by its rounds. Campaign is the definition as created, before any amendment.

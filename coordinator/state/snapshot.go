@@ -34,6 +34,7 @@ func (s *State) Snapshot() *Snapshot {
 	frozen.state.policies = maps.Clone(s.policies)
 	frozen.state.generators = maps.Clone(s.generators)
 	frozen.state.kronecker = maps.Clone(s.kronecker)
+	frozen.state.evenAssets = maps.Clone(s.evenAssets)
 	frozen.state.classes = maps.Clone(s.classes)
 	frozen.state.campaigns = maps.Clone(s.campaigns)
 	frozen.state.budgeting = s.budgeting.clone()
@@ -141,6 +142,7 @@ func (s *State) records(emit func(*record) error) error {
 		KeysPerGeneration: s.keys.size,
 		Tenures:           s.tenures,
 		Kronecker:         s.kronecker,
+		EvenAssets:        s.evenAssets,
 	}})
 
 	for _, name := range lists.SortedKeys(s.spaces) {

@@ -50,6 +50,8 @@ type State struct {
 	workers map[string]SteeredWorker
 	// kronecker says, by generator, whether the last worker to connect knew the Kronecker sequence.
 	kronecker map[string]bool
+	// evenAssets has the generators whose last worker could draw assets without replacement.
+	evenAssets map[string]bool
 	// holds lists the leader's automatic holds, oldest first. The slice is replaced, never modified.
 	holds []Hold
 
@@ -105,6 +107,7 @@ func newSized(clusterID string, keysPerGeneration int) *State {
 		nodes:        map[string]Node{},
 		workers:      map[string]SteeredWorker{},
 		kronecker:    map[string]bool{},
+		evenAssets:   map[string]bool{},
 		retention:    newRetention(),
 		labelling:    map[string]Labelling{},
 		experiments:  map[string]*Experiment{},

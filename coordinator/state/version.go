@@ -145,6 +145,8 @@ const (
 	OwnControls = 10
 	// LabelledObjects adds the parameter objects of the gate likeness.
 	LabelledObjects = 10
+	// EvenAssets adds the EvenAssets of budgets and registrations, Round.AssetDraws and Component.AssetStart.
+	EvenAssets = 10
 
 	// LatestVersion is the latest version that this build supports.
 	LatestVersion = 10
@@ -314,7 +316,9 @@ func (c *Command) operationVersion() int {
 	case c.PutExperiment != nil:
 		return c.PutExperiment.requiredVersion()
 
-	// Version 10.
+		// Version 10.
+	case c.RegisterGenerator != nil && c.RegisterGenerator.EvenAssets:
+		return EvenAssets
 	case c.PutPolicy != nil && decide.TakesSubmissions(&c.PutPolicy.Policy):
 		return OwnSamplers
 	case c.ChangeGates != nil && hasLabelledObjects(c.ChangeGates.Setups):
@@ -527,6 +531,8 @@ func (c *OpenRound) requiredVersion() int {
 	switch {
 	case budget.Revision >= space.RecordedSignals, slices.ContainsFunc(c.Round.Components, hasSignal):
 		return RecordingSignals
+	case budget.EvenAssets, c.Round.AssetDraws != nil, slices.ContainsFunc(c.Round.Components, hasAssetStart):
+		return EvenAssets
 	case hasExactValues(budget.Make), len(budget.Submitted) > 0, space.HasChosenScenarios(&c.Round):
 		return OwnSamplers
 	case budget.FollowFailures, slices.ContainsFunc(c.Round.Components, space.IsForWeakClass):
@@ -552,6 +558,8 @@ func (c *OpenRound) requiredVersion() int {
 	}
 	return FirstVersion
 }
+
+func hasAssetStart(c loop.Component) bool { return c.AssetStart != 0 }
 
 func hasSignal(c loop.Component) bool { return c.Signal != "" }
 

@@ -187,7 +187,7 @@ type judgeResult struct {
 var errNoJudge = errors.New("no other judge has the gates")
 
 // errOutdated means that the only machines with a job's gates run too old a release for it.
-var errOutdated = errors.New("the round has blocks or exact values, draws numeric factors jointly, " +
+var errOutdated = errors.New("the round has blocks or exact values, draws assets or numeric factors jointly, " +
 	"is tilted inside numeric bins, or was calibrated for another gate version, " +
 	"and the gate machines run a release that cannot judge such rounds (upgrade them)")
 
@@ -206,7 +206,9 @@ func (p *Pool) eligibleFor(j *job) []*session {
 	shaped := slices.ContainsFunc(j.rounds, func(d *loop.Definition) bool { return space.Shaped(&d.Round) })
 	kronecker := slices.ContainsFunc(j.rounds, func(d *loop.Definition) bool { return space.UsesKronecker(&d.Round) })
 	hasBlocks := slices.ContainsFunc(j.rounds, func(d *loop.Definition) bool { return d.Round.Block > 1 })
-	exact := slices.ContainsFunc(j.rounds, func(d *loop.Definition) bool { return space.HasChosenScenarios(&d.Round) })
+	exact := slices.ContainsFunc(j.rounds, func(d *loop.Definition) bool {
+		return space.HasChosenScenarios(&d.Round) || d.Round.AssetDraws != nil
+	})
 	return slices.DeleteFunc(p.eligible(j.gates), func(s *session) bool {
 		if j.needsNewerParameter(s) {
 			return true

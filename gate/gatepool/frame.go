@@ -61,7 +61,7 @@ type hello struct {
 	Kronecker bool
 	// Blocks says the same for rounds with blocks.
 	Blocks bool
-	// ExactValues says the same for rounds with exact values or submitted scenarios.
+	// ExactValues says the same for rounds with exact values, submitted scenarios or AssetDraws.
 	ExactValues bool
 	// Rescores says that the machine scores again the reviewed samples that another version of a gate scored. Older
 	// builds would ignore them, and accept everything.

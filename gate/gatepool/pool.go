@@ -179,6 +179,7 @@ func (p *Pool) Capacity(gates []string, generator string) (c loop.GateCapacity) 
 		slots += s.Slots
 		c.WholeBins = c.WholeBins || !s.Shapes // an older release cannot tilt inside numeric bins
 		c.LacksKronecker = c.LacksKronecker || !s.Kronecker
+		c.LacksEvenAssets = c.LacksEvenAssets || !s.ExactValues
 	}
 
 	if cost := p.costs[keyOf(gates, generator)]; cost != nil && c.Slots > 0 {

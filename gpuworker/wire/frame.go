@@ -116,7 +116,7 @@ type Hello struct {
 	Kronecker bool `cbor:"16,keyasint,omitempty"`
 	// Blocks: it gives the samples of a block one scenario (it would draw one for each).
 	Blocks bool `cbor:"17,keyasint,omitempty"`
-	// ExactValues: it applies exact values and submitted scenarios (it would draw others).
+	// ExactValues: it applies exact values, submitted scenarios and a round's AssetDraws (it would draw others).
 	ExactValues bool `cbor:"18,keyasint,omitempty"`
 	// Usage: it reports its generators' usage (they would seem to cost nothing).
 	Usage bool `cbor:"75,keyasint,omitempty"`

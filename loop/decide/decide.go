@@ -159,7 +159,9 @@ func decideMake(s *space.Space, b space.Budget, seed uint64) (space.Round, error
 	if err := d.addRequestedComponents(); err != nil {
 		return space.Round{}, err
 	}
-	space.AssignKronecker(s, &r, b.KroneckerStart)
+	if err := d.assignSequences(); err != nil {
+		return space.Round{}, err
+	}
 	return r, nil
 }
 
@@ -262,7 +264,9 @@ func (d *decision) complete() (space.Round, error) {
 		return space.Round{}, err
 	}
 	d.addEvaluationComponents()
-	space.AssignKronecker(d.space, d.round, d.budget.KroneckerStart)
+	if err := d.assignSequences(); err != nil {
+		return space.Round{}, err
+	}
 	sampler, err := space.NewSampler(d.space, d.round) // rejects components that cannot be drawn
 	if err != nil {
 		return space.Round{}, err
@@ -275,6 +279,18 @@ func (d *decision) complete() (space.Round, error) {
 		}
 	}
 	return *d.round, nil
+}
+
+// assignSequences gives the training components their positions in the sequences that continue across rounds.
+func (d *decision) assignSequences() error {
+	space.AssignKronecker(d.space, d.round, d.budget.KroneckerStart)
+	switch {
+	case !d.budget.EvenAssets:
+		return nil
+	case d.budget.AfterSearch: // the training set starts anew
+		return space.AssignAssets(d.space, d.round, nil)
+	}
+	return space.AssignAssets(d.space, d.round, d.previous)
 }
 
 // note adds a note of the given kind to the round.

@@ -50,6 +50,8 @@ type Component struct {
 	// KroneckerStart is the position of the component's first sample in the campaign's Kronecker sequence, from which
 	// numeric factors get their values. If it is 0, each factor has a sequence of its own.
 	KroneckerStart uint64 `json:"kronecker_start,omitempty"`
+	// AssetStart is 1 plus the campaign's training scenarios before this component, or 0 without Round.AssetDraws.
+	AssetStart uint64 `json:"asset_start,omitempty"`
 	// Source is the source of an evaluation component, and empty for other components.
 	Source Source `json:"source,omitempty"`
 	// Canary marks a component of the canary arm: see Round.Canary.
@@ -111,6 +113,8 @@ type Round struct {
 	Focus *Focus `json:"focus,omitempty"`
 	// Block is the number of consecutive samples of a component that share a scenario, or 0 without blocks.
 	Block int `json:"block,omitempty"`
+	// AssetDraws is set if the training components draw assets without replacement.
+	AssetDraws *AssetDraws `json:"asset_draws,omitempty"`
 	// Components are ordered by domain, then number.
 	Components []Component `json:"components"`
 	// The policy's trust region may let a round move only part of the way to the mixture that its strategy wants. Step

@@ -107,8 +107,12 @@ func hasIndependentCamera(s *Space) bool {
 func (s *Sampler) drawSample(p *ComponentSampler, index uint32) (Scenario, error) {
 	size := uint32(BlockOf(s.round, p.Component))
 	shared, err := DrawScenario(s.space, p, index/size)
-	if size == 1 || err != nil || p.focus != nil || !hasIndependentCamera(s.space) {
-		return shared, err
+	if err != nil {
+		return Scenario{}, err
+	}
+	s.selectAssets(p.Component, index/size, shared)
+	if size == 1 || p.focus != nil || !hasIndependentCamera(s.space) {
+		return shared, nil
 	}
 
 	// Draw the block's stratum again, from sequences that the blocks do not use.

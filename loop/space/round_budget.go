@@ -61,6 +61,8 @@ type Budget struct {
 	// KroneckerStart is 1 plus the training scenarios of all earlier rounds, or 0 in a campaign that draws each factor
 	// separately: see Component.KroneckerStart.
 	KroneckerStart uint64 `json:"kronecker_start,omitempty"`
+	// EvenAssets draws assets without replacement. All rounds of a campaign should have the same value.
+	EvenAssets bool `json:"even_assets,omitempty"`
 	// CodedNotes makes the round store its notes as codes too: see Round.CodedNotes.
 	CodedNotes bool `json:"coded_notes,omitempty"`
 	// KeepZeroShares exempts the levels whose target share is 0 from the policy's floor, so that they are not drawn.

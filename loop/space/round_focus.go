@@ -197,4 +197,5 @@ func (f *focusSampler) draw(index uint32) (x Scenario, err error) {
 func (p *ComponentSampler) rekey() {
 	p.keys = lists.Map(p.keys, sample.Mix64)
 	p.redrawKey = sample.Mix64(p.redrawKey)
+	p.assetLevels = nil
 }

@@ -2,6 +2,7 @@ package space
 
 import (
 	"math"
+	"sync"
 
 	"hone/internal/invalid"
 	"hone/internal/lists"
@@ -38,6 +39,8 @@ type Sampler struct {
 	target ComponentSampler
 	// unweighted is set if the training samples have no importance weights: see HasChosenScenarios.
 	unweighted bool
+	// cellRanks returns the result of rankDraws, which is computed on first use.
+	cellRanks func() []cellRanks
 }
 
 type componentName struct {
@@ -72,6 +75,8 @@ type ComponentSampler struct {
 	redrawKey uint64
 	// kronecker holds the coordinates that replace the sequences of some nodes; nil without Component.KroneckerStart.
 	kronecker []kroneckerCoordinate
+	// assetLevels replaces the sequences of the factors whose levels are single assets.
+	assetLevels map[int]levelSequence
 	// Sticky describes how samples share each factor's value. It is nil if no factor is sticky.
 	Sticky []StickyBlock
 	// Acceptance is the fraction of draws that satisfy the constraints.
@@ -141,6 +146,7 @@ func NewSampler(s *Space, r *Round) (*Sampler, error) {
 		return nil, err
 	}
 	sampler.target = target
+	sampler.cellRanks = sync.OnceValue(sampler.rankDraws)
 	return sampler, nil
 }
 
@@ -216,6 +222,7 @@ func NewComponentSampler(x *Feasibility, r *Round, c *Component, tilted *Distrib
 		keys:        lists.Tabulate(NumNodes(s), func(f int) uint64 { return sample.Mix64(seed + uint64(f) + 1) }),
 		redrawKey:   sample.Mix64(seed),
 		kronecker:   kroneckerCoordinates(s, r, c),
+		assetLevels: levelSequences(x, r, c),
 		Sticky:      x.sticky(),
 	}
 	if stratified {
@@ -377,6 +384,11 @@ func (p *ComponentSampler) coverPart(index uint32) *ComponentSampler {
 func (p *ComponentSampler) variate(node int, index uint32, draw uint64) uint32 {
 	if p.Sticky != nil {
 		index, draw = p.Sticky[node].sharedDraw(index, draw)
+	}
+	if p.assetLevels != nil {
+		if levels, ok := p.assetLevels[node]; ok && (draw == 0 || levels.unconstrained) {
+			return levels.at(index)
+		}
 	}
 	if draw == 0 {
 		if p.kronecker != nil && p.kronecker[node].step != 0 {
