@@ -49,6 +49,13 @@ type View struct {
 	Scores
 	// Gap is how well the view tells samples from real images, from 0 (not significantly) to 1.
 	Gap float64
+	// OfShape marks a view that compares outlines, whatever their light and colour.
+	OfShape bool
+}
+
+// IsViewOfShape reports whether the view with that name has [View.OfShape].
+func IsViewOfShape(name string) bool {
+	return slices.Contains([]string{"layout", "detail", "edges", "orientation"}, name)
 }
 
 // LabelProperty holds one property of the samples' labels.
@@ -100,7 +107,8 @@ func SignalsOf(e *Evidence) *Signals {
 		case Measured:
 			measured = append(measured, stored)
 		default:
-			signals.Views = append(signals.Views, View{Scores: stored.scores(), Gap: stored.Gap})
+			view := View{Scores: stored.scores(), Gap: stored.Gap, OfShape: IsViewOfShape(stored.View)}
+			signals.Views = append(signals.Views, view)
 		}
 	}
 

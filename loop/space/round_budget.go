@@ -88,7 +88,8 @@ const (
 	//   - Explanations write a run of numeric bins as an interval.
 	//   - Explanations state shares of the whole round, even if a policy on trial (a canary) decides part of it.
 	MainEffects = 2
-	// RecordedSignals sets Component.Signal. A server decides new campaigns with it.
+	// RecordedSignals sets Component.Signal, and lets classes differ in shape despite ProtectLabels. A server decides new
+	// campaigns with it.
 	RecordedSignals = 3
 	// LatestRevision is the revision for programs that call Decide themselves. Its value is part of the public API, so
 	// that their rounds do not change.

@@ -8,6 +8,7 @@
 //   - regression.go: the effects of the factors on one set of scores
 //   - clusters.go: the correlation of samples that share a block or a sticky value
 //   - labels.go: the protection of factors that determine labels
+//   - shape.go: the factors in which real images may make the classes differ
 //   - failures.go: the regions in which samples fail, which a step avoids
 //
 // A stratum is a level of the factor within which scores are ranked, typically the class. A cell is a level or, for a

@@ -56,7 +56,7 @@ func labelEffects(
 		}
 
 		// Without strata, an effect has one row.
-		r := regress(s, shared, &labels[i].SampleValues, rankWithinStrata, -1, grids, nil)
+		r := regress(s, shared, &labels[i].SampleValues, rankWithinStrata, -1, grids, interactions{})
 		if !r.significant() {
 			continue
 		}

@@ -161,7 +161,7 @@ func TestAViewDoesNotTiltAFactorThatOnlySomeClassesHave(t *testing.T) {
 	c.checkNote("only some classes")
 }
 
-func TestAViewTiltsAllClassesAlike(t *testing.T) {
+func TestAViewOfAppearanceTiltsAllClassesAlike(t *testing.T) {
 	c := newCampaign(t, 1)
 	c.budget.ProtectLabels = true
 	signedLight := func(v []float64) float64 { return (2*v[class] - 1) * v[light] }

@@ -95,10 +95,27 @@ const (
 	rankTogether
 )
 
-// regress fits the effects of the factors. stratifier is the stratifying factor, or -1. Only the factors in
-// stratified may have effects that differ between strata.
+// interactions says which effects may differ between strata.
+type interactions struct {
+	grids []*grid
+	// onlyShifts excludes the curve that narrows a numeric factor. That curve differs between strata that are unequally
+	// sensitive to the factor, even if the same values suit them all: a round object looks alike at every angle.
+	onlyShifts bool
+}
+
+// allows reports whether the curve with that index in [regression.curves] may differ between strata.
+func (i interactions) allows(g *grid, curve int) bool {
+	narrows := curve > 0 && g.Scale != space.Circular
+	if narrows && i.onlyShifts {
+		return false
+	}
+	return slices.Contains(i.grids, g)
+}
+
+// regress fits the effects of the factors. stratifier is the stratifying factor, or -1.
 func regress(
-	s *space.Space, shared sharing, scores *evidence.SampleValues, how ranking, stratifier int, grids, stratified []*grid,
+	s *space.Space, shared sharing, scores *evidence.SampleValues, how ranking, stratifier int, grids []*grid,
+	allowed interactions,
 ) *regression {
 	r := &regression{cellOf: map[*grid][]int32{}}
 	rows := r.rank(s, scores, how, stratifier)
@@ -108,17 +125,17 @@ func regress(
 	r.clusters = shared.clustersOf(grids, scores, rows)
 
 	// Interactions come last, so that they are fitted only to what the main effects leave unexplained.
-	var interactions []*term
+	var byStratum []*term
 	for _, g := range grids {
 		r.cellOf[g] = lists.Map(rows, func(row int) int32 { return int32(g.cellOf(scores, row)) })
-		for _, curve := range r.curves(g) {
+		for i, curve := range r.curves(g) {
 			r.terms = append(r.terms, r.newTerm(g, curve, false))
-			if slices.Contains(stratified, g) {
-				interactions = append(interactions, r.newTerm(g, curve, true))
+			if allowed.allows(g, i) {
+				byStratum = append(byStratum, r.newTerm(g, curve, true))
 			}
 		}
 	}
-	r.terms = append(r.terms, interactions...)
+	r.terms = append(r.terms, byStratum...)
 	r.backfit()
 	return r
 }

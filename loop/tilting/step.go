@@ -92,6 +92,8 @@ type stepper struct {
 	by int
 	// grids has the other factors that vary, and stratified those of them that may get odds for each stratum.
 	grids, stratified []*grid
+	// ofShape has those of stratified in which real images may make the strata differ (shape.go).
+	ofShape []*grid
 	// labels holds each factor's effects on properties of the samples' labels, such as their class.
 	labels map[*grid][]labelEffect
 	// penalties holds the log odds that lower the regions in which samples fail.
@@ -163,7 +165,7 @@ func (x *stepper) note(kind *roundnote.Kind, args ...any) {
 	x.Notes = append(x.Notes, kind.With(args...))
 }
 
-// chooseFactors sets by, grids, stratified and labels.
+// chooseFactors sets by, grids, stratified, ofShape and labels.
 func (x *stepper) chooseFactors() {
 	s := x.Space
 	for f, shares := range s.Shares(x.Base) {
@@ -187,6 +189,7 @@ func (x *stepper) chooseFactors() {
 			x.stratified = append(x.stratified, g)
 		}
 	}
+	x.ofShape = x.factorsOfShape()
 }
 
 // stratifier returns the factor within whose levels scores are ranked. That is the first of:
@@ -252,7 +255,7 @@ func (x *stepper) fitScores() (fits []fit) {
 
 // fitUsefulness fits the scores of a model or a gate, or says why they call for no step.
 func (x *stepper) fitUsefulness(scores *evidence.Scores) (_ fit, reason string) {
-	r, reason := x.regress(scores, rankWithinStrata, x.stratified)
+	r, reason := x.regress(scores, rankWithinStrata, interactions{grids: x.stratified})
 	if reason != "" {
 		return fit{}, reason
 	}
@@ -275,14 +278,7 @@ func (x *stepper) fitView(view *evidence.View) (_ fit, reason string) {
 		return fit{}, "the recent samples do not differ significantly from the real images"
 	}
 
-	// The real images have no labels. A tilt for each class would make up for that class's flaws with light or blur, from
-	// which a model could then tell the class.
-	stratified := x.stratified
-	if x.Budget.ProtectLabels {
-		stratified = nil
-	}
-
-	r, reason := x.regress(&view.Scores, rankTogether, stratified)
+	r, reason := x.regress(&view.Scores, rankTogether, x.viewInteractions(view))
 	size := stepSize{gain: viewStepSize.gain * view.Gap * view.Gap, limit: viewStepSize.limit}
 	return fit{regression: r, stepSize: size, model: view.Source}, reason
 }
@@ -300,13 +296,13 @@ func (x *stepper) noteNoStep(reasons []string) {
 }
 
 // regress fits one set of scores, or says why they call for no step.
-func (x *stepper) regress(scores *evidence.Scores, how ranking, stratified []*grid) (_ *regression, reason string) {
+func (x *stepper) regress(scores *evidence.Scores, how ranking, allowed interactions) (_ *regression, reason string) {
 	if x.Previous != nil && scores.Age > 0 {
 		return nil, fmt.Sprintf("the newest model version posted no sample scores, and those of %s are stale",
 			scores.Source)
 	}
 
-	r := regress(x.Space, x.shared, &scores.SampleValues, how, x.by, x.grids, stratified)
+	r := regress(x.Space, x.shared, &scores.SampleValues, how, x.by, x.grids, allowed)
 	switch {
 	case len(r.ranks) == 0 && x.by >= 0:
 		return nil, fmt.Sprintf("within each level of %s, all sample scores are equal", x.Space.Factors[x.by].Name)
