@@ -47,6 +47,44 @@ def open_coco(folder: Path) -> Any:
         return COCO(folder / "annotations.json")
 
 
+def classes_of(coco: Any) -> list[str]:
+    return [category["name"] for category in coco.cats.values()]
+
+
+def read_scenes(folder: Path, classes: list[str]) -> list[Scene]:
+    coco = open_coco(folder)
+    scenes = []
+    for number, image in coco.imgs.items():
+        boxes = []
+        for annotation in coco.imgToAnns[number]:
+            x, y, width, height = annotation["bbox"]
+            label = classes.index(coco.cats[annotation["category_id"]]["name"])
+            boxes.append([x, y, x + width, y + height, IGNORED if annotation.get("iscrowd") else label])
+        pixels = np.asarray(Image.open(folder / "images" / image["file_name"]).convert("RGB"))
+        scenes.append(Scene(pixels, np.reshape(boxes, (-1, 5))))
+    return scenes
+
+
+def measure(detector: Detector, truth: Any, test: list[Example]) -> float:
+    """The mAP at an IoU of 0.5 on the test set, in percent, by pycocotools."""
+    categories = list(truth.cats)
+    rows = []
+    for image, example in zip(truth.imgs, test):
+        for left, top, right, bottom, label, score in detector.detect(example):
+            rows.append([image, left, top, right - left, bottom - top, score, categories[int(label)]])
+    if not rows:
+        return 0
+
+    with contextlib.redirect_stdout(io.StringIO()):
+        evaluation = COCOeval(truth, truth.loadRes(np.array(rows)), "bbox")
+        evaluation.params.iouThrs = np.array([0.5])
+        evaluation.params.maxDets = [100]
+        evaluation.params.areaRng = [[0, np.inf]]
+        evaluation.evaluate()
+        evaluation.accumulate()
+    return 100 * float(evaluation.eval["precision"].mean())
+
+
 class Task:
     """The photographs of a task: a pool to steer by and to label, and a test set."""
 
@@ -55,22 +93,9 @@ class Task:
         self.options = options
         self.folder = options.data.resolve() / name
         self.truth = open_coco(self.folder / "test")
-        self.classes = [category["name"] for category in self.truth.cats.values()]
-        self.pool = self.read(self.folder / "pool")
-        self.test = encode(self.read(self.folder / "test"), len(self.classes), options.fine_tune)
-
-    def read(self, folder: Path) -> list[Scene]:
-        coco = open_coco(folder)
-        scenes = []
-        for number, image in coco.imgs.items():
-            boxes = []
-            for annotation in coco.imgToAnns[number]:
-                x, y, width, height = annotation["bbox"]
-                label = self.classes.index(coco.cats[annotation["category_id"]]["name"])
-                boxes.append([x, y, x + width, y + height, IGNORED if annotation.get("iscrowd") else label])
-            pixels = np.asarray(Image.open(folder / "images" / image["file_name"]).convert("RGB"))
-            scenes.append(Scene(pixels, np.reshape(boxes, (-1, 5))))
-        return scenes
+        self.classes = classes_of(self.truth)
+        self.pool = read_scenes(self.folder / "pool", self.classes)
+        self.test = encode(read_scenes(self.folder / "test", self.classes), len(self.classes), options.fine_tune)
 
     def examples(self, scenes: Sequence[Scene], seed: int) -> list[Example]:
         rng = np.random.default_rng(seed)
@@ -92,7 +117,7 @@ class Task:
         ):
             server.run("space", "put", str(Path(__file__).with_name("spaces") / f"{self.name}.yaml"))
             server.run("make", "--generator", "scenes", "--yes", "--to", f"{folder}/export", *flags)
-            return self.examples(self.read(Path(folder, "export")), seed)
+            return self.examples(read_scenes(Path(folder, "export"), self.classes), seed)
 
     def train(self, samples: list[Example], real: list[Example], seed: int) -> Detector:
         examples = samples + real
@@ -100,25 +125,6 @@ class Task:
         return Detector(
             ([examples[row] for row in rows] for rows in batches), len(self.classes), seed, self.options.fine_tune
         )
-
-    def measure(self, detector: Detector) -> float:
-        """The mAP at an IoU of 0.5 on the test set, in percent, by pycocotools."""
-        categories = list(self.truth.cats)
-        rows = []
-        for image, example in zip(self.truth.imgs, self.test):
-            for left, top, right, bottom, label, score in detector.detect(example):
-                rows.append([image, left, top, right - left, bottom - top, score, categories[int(label)]])
-        if not rows:
-            return 0
-
-        with contextlib.redirect_stdout(io.StringIO()):
-            evaluation = COCOeval(self.truth, self.truth.loadRes(np.array(rows)), "bbox")
-            evaluation.params.iouThrs = np.array([0.5])
-            evaluation.params.maxDets = [100]
-            evaluation.params.areaRng = [[0, np.inf]]
-            evaluation.evaluate()
-            evaluation.accumulate()
-        return 100 * float(evaluation.eval["precision"].mean())
 
     def run_seed(self, seed: int, arms: list[str]) -> dict[str, float]:
         real = self.labelled(seed) if any(ARMS[arm][1] for arm in arms) else []
@@ -128,7 +134,7 @@ class Task:
             kind, has_labels = ARMS[arm]
             if kind and kind not in samples:
                 samples[kind] = self.generate(kind, seed)
-            results[arm] = self.measure(self.train(samples[kind], real if has_labels else [], seed))
+            results[arm] = measure(self.train(samples[kind], real if has_labels else [], seed), self.truth, self.test)
         return results
 
 
