@@ -27,12 +27,19 @@ type file struct {
 	mode     os.FileMode
 	language language
 	keys     []key
+	// located has the same keys with their places, in the order in which to apply them. It may be nil.
+	located []locatedKey
 }
 
 // key is one edit: a dotted path, and its new value with placeholders.
 type key struct {
 	path  string
 	value any
+}
+
+type locatedKey struct {
+	key
+	place span
 }
 
 // language returns a text in which the value at a path is replaced. newValue gets the type of the old value.
@@ -51,8 +58,9 @@ const (
 	form          = `write FILE: {KEY: VALUE}, as in config.yaml: {blur.sigma: "{blur}"}`
 )
 
-// Load reads the key edit of a YAML file, and the files that it names. It returns nil if there is no such key.
-func Load(settings string) (*Set, error) {
+// Load reads the key edit of a YAML file, and the files that it names. It returns nil if there is no such key. If
+// placeholders are given, it leaves out the edits that have any other.
+func Load(settings string, only ...string) (*Set, error) {
 	text, err := os.ReadFile(settings)
 	if err != nil {
 		return nil, err
@@ -71,16 +79,18 @@ func Load(settings string) (*Set, error) {
 	}
 	s := &Set{}
 	for _, entry := range edits {
-		f, err := loadFile(entry)
+		f, err := loadFile(entry, only)
 		if err != nil {
 			return nil, fmt.Errorf("%s: edit: %s: %w", settings, entry.key, err)
 		}
-		s.files = append(s.files, f)
+		if len(f.keys) > 0 || len(only) == 0 {
+			s.files = append(s.files, f)
+		}
 	}
 	return s, nil
 }
 
-func loadFile(edits entry) (*file, error) {
+func loadFile(edits entry, only []string) (*file, error) {
 	f := &file{path: filepath.Clean(edits.key), language: languages[strings.ToLower(filepath.Ext(edits.key))]}
 	keys, isMap := edits.value.(mapping)
 	switch {
@@ -107,10 +117,24 @@ func loadFile(edits entry) (*file, error) {
 
 	// Try each key with a value that every language accepts.
 	trial := map[string]any{}
+	isOther := func(name string) bool { return len(only) > 0 && !slices.Contains(only, name) }
 	for _, k := range keys {
+		if slices.ContainsFunc(placeholdersIn(k.value), isOther) {
+			continue
+		}
 		f.keys = append(f.keys, key{k.key, k.value})
 		for _, name := range placeholdersIn(k.value) {
 			trial[name] = 1.0
+		}
+	}
+
+	if strings.EqualFold(filepath.Ext(f.path), ".py") {
+		f.located, err = locatePython(strings.TrimPrefix(string(f.content), byteOrderMark), f.keys)
+
+		// Plain names can also be set in turn, so that one edit continues another.
+		isByPosition := func(k key) bool { return strings.ContainsAny(k.path, "(#") }
+		if err != nil && slices.ContainsFunc(f.keys, isByPosition) {
+			return nil, err
 		}
 	}
 	_, err = f.edited(trial)
@@ -142,13 +166,18 @@ func (s *Set) Files(values map[string]any) (files []File, _ error) {
 // edited returns the file's content for the values of a call.
 func (f *file) edited(values map[string]any) ([]byte, error) {
 	text, hasMark := strings.CutPrefix(string(f.content), byteOrderMark)
-	for _, k := range f.keys {
+	for i, k := range f.keys {
+		set := f.language
+		if f.located != nil {
+			k = f.located[i].key
+			set = f.located[i].set
+		}
 		if isAbsent(k.value, values) {
 			continue
 		}
 
 		var err error
-		text, err = f.language(text, k.path, func(old kind) any { return fill(k.value, values, old) })
+		text, err = set(text, k.path, func(old kind) any { return fill(k.value, values, old) })
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", k.path, err)
 		}

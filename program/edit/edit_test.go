@@ -62,6 +62,17 @@ func TestAnEditChangesOnlyItsValue(t *testing.T) {
 			`{A: "{word}", B: "{no}", R: ["{size}"], D.k.0: "{size}"}`,
 			"\"\"\"\nA = 0\n\"\"\"\nA: str = \"it's \\\"\\u00e9\\\"\\n\"; B = False\ndef f():\n    A = 2\nR = (12,)\nD = {'k': [12]}\n",
 		},
+		"Python has names in functions, classes and blocks": {
+			"a.py", "a = 0\nclass C:\n  def f(self, n: int = 3):\n# note\n    a = uniform(1, 2)\n    self.b, c = 1, 2\nif a:\n  d = 1\n",
+			`{C.f.a: "{size}", C.f.n: 4, C.f.self.b: 5, d: 6}`,
+			"a = 0\nclass C:\n  def f(self, n: int = 4):\n# note\n    a = 12\n    self.b, c = 5, 2\nif a:\n  d = 6\n",
+		},
+		"Python calls are named as the unedited file has them": {
+			"a.py", "def f():\n  g('r(1, 2)', r(1, 2), r(1, 2) ** 2, r(1, 2))\nmake(9, to='x')\nwhile i < 9:\n  h(\n n=1)\n",
+			`{"f.r(1, 2)#1": 7, "f.r(1, 2)#2": -8, "make(9, to='x').0": 1, "make(9, to='x').to": y, while i <: 2, h(...).n: 3}`,
+			"def f():\n  g('r(1, 2)', 7, (-8) ** 2, r(1, 2))\nmake(1, to=\"y\")\nwhile i < 2:\n  h(\n n=3)\n",
+		},
+		"a Python edit may continue an earlier one": {"a.py", "A = None", `{A: [1, 2], A.1: 3}`, "A = [1, 3]"},
 		"YAML keeps the spelling of other scalars": {
 			"a.yaml", "upper: no\nfloor: 1.0e-05\nword: x\nsize: !!python/tuple [1, 2]\n",
 			`{word: "{no}", size.0: "{blur}"}`,
@@ -90,23 +101,48 @@ func TestAnEditChangesOnlyItsValue(t *testing.T) {
 
 func TestAnEditThatCannotWorkIsRefusedWithItsCause(t *testing.T) {
 	files := map[string]string{
-		"a.yaml": "blur: {sigma: 1}", "a.py": "A = 1\nA = 2\nB = C = 3\ndef f():\n    D = 4\nE = 1\nif A:\n\n  E = 2\n", "a.json": "{", "a.xml": "",
+		"a.yaml": "blur: {sigma: 1}", "a.py": "A = 1\nA = 2\nB = C = 3\ndef f():\n    D = g(4)\nE = 1\nif A:\n\n  E = 2\n", "a.json": "{", "a.xml": "",
 	}
 	for edits, want := range map[string]string{
-		`{a.yaml: {blur.simga: 1}}`:   "has no simga; it has sigma there",
-		`{a.yaml: {blur.sigma.0: 1}}`: "has no 0",
-		`{a.py: {A: 1}}`:              "several times",
-		`{a.py: {E: 1}}`:              "several times",
-		`{a.py: {B: 1}}`:              "another name too",
-		`{a.py: {D: 1}}`:              "has no D",
-		`{a.json: {a: 1}}`:            "not valid JSON",
-		`{a.xml: {a: 1}}`:             "only these files",
-		`{b.yaml: {a: 1}}`:            "no such file",
-		`{../a.yaml: {a: 1}}`:         "outside the project",
-		`[a.yaml]`:                    "write FILE: {KEY: VALUE}",
+		`{a.yaml: {blur.simga: 1}}`:     "has no simga; it has sigma there",
+		`{a.yaml: {blur.sigma.0: 1}}`:   "has no 0",
+		`{a.py: {A: 1}}`:                "several times",
+		`{a.py: {E: 1}}`:                "several times",
+		`{a.py: {B: 1}}`:                "another name too",
+		`{a.py: {D: 1}}`:                "has no D",
+		`{a.py: {f.d: 1}}`:              "it has f.D there",
+		`{a.py: {f.D: 1, f.g(4).0: 1}}`: "replace the same code",
+		`{a.json: {a: 1}}`:              "not valid JSON",
+		`{a.xml: {a: 1}}`:               "only these files",
+		`{b.yaml: {a: 1}}`:              "no such file",
+		`{../a.yaml: {a: 1}}`:           "outside the project",
+		`[a.yaml]`:                      "write FILE: {KEY: VALUE}",
 	} {
 		if _, err := load(t, edits, files); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", edits, err, want)
+		}
+	}
+}
+
+func TestEveryListedValueCanBeEdited(t *testing.T) {
+	for file, text := range map[string]string{
+		"a.py":   "def f(blur): pass\nf((1, 2))\nx = g().h(3)\nx = {k: 1 for k in y}\nz = {1, 2}\n",
+		"a.yaml": "a: &a {blur: [1, 2]}\nb: *a\n",
+		"a.json": `{"a": [{"blur": [1, 2]}]}`,
+		"a.toml": "[a]\nblur = [1, 2]\n",
+		"a.ini":  "[a]\nblur = [1, 2]\n",
+	} {
+		load(t, "{}", map[string]string{file: text})
+
+		hasRange := false
+		for _, v := range Values(file) {
+			hasRange = hasRange || (v.Name == "blur" && strings.Join(v.Items, " ") == "1 2")
+			if _, err := languages[filepath.Ext(file)](text, v.Key, func(kind) any { return true }); err != nil {
+				t.Errorf("%s: %s: %v", file, v.Key, err)
+			}
+		}
+		if !hasRange {
+			t.Errorf("%s: blur is not among %+v", file, Values(file))
 		}
 	}
 }

@@ -14,10 +14,7 @@ var (
 	unsafeInINI = regexp.MustCompile(`^\s|\s$|[\r\n%]|\$\{|(^|\s)[#;]`)
 )
 
-// setINI replaces the value of SECTION.KEY, or of a KEY before the first section.
-func setINI(text, path string, newValue func(kind) any) (string, error) {
-	var names []string
-	var values []span
+func iniEntries(text string) (names []string, values []span) {
 	section := ""
 	keyIndent := -1 // that of the last key of the section
 	from := 0
@@ -41,7 +38,12 @@ func setINI(text, path string, newValue func(kind) any) (string, error) {
 		}
 		from += len(line)
 	}
+	return names, values
+}
 
+// setINI replaces the value of SECTION.KEY, or of a KEY before the first section.
+func setINI(text, path string, newValue func(kind) any) (string, error) {
+	names, values := iniEntries(text)
 	index, rest, err := step(path, names)
 	if err != nil || rest != "" {
 		return "", noKey(path, names)

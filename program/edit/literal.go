@@ -23,6 +23,8 @@ type scanner struct {
 	syntax syntax
 	// hasRawSingleQuotes is set for TOML, where a backslash between single quotes is itself.
 	hasRawSingleQuotes bool
+	// hasCalls is set for Python.
+	hasCalls bool
 }
 
 // skipBlank returns the first position, from i on, that is not in white space or a comment.
@@ -100,6 +102,9 @@ func (s scanner) scanTo(from int, delimiters string) (read span, next int) {
 
 // children returns the names and the values in a list or a mapping. The names of a list's elements are their indices.
 func (s scanner) children(value span) (names []string, values []span) {
+	if function := s.callee(value); function != "" {
+		return s.arguments(span{value.from + len(function), value.to})
+	}
 	if value.from == value.to || strings.IndexByte("([{", s.text[value.from]) < 0 {
 		return nil, nil
 	}
@@ -132,16 +137,25 @@ func unquote(key string) string {
 	return strings.Trim(key, `"'`)
 }
 
-// replace returns the text in which a value is replaced or, if path is not empty, a value within it.
-func (s scanner) replace(value span, path string, newValue func(kind) any) (string, error) {
+// descend returns the value at a path within another.
+func (s scanner) descend(value span, path string) (span, error) {
 	for path != "" {
 		names, values := s.children(value)
 		index, rest, err := step(path, names)
 		if err != nil {
-			return "", err
+			return span{}, err
 		}
 		value = values[index]
 		path = rest
+	}
+	return value, nil
+}
+
+// replace returns the text in which a value is replaced or, if path is not empty, a value within it.
+func (s scanner) replace(value span, path string, newValue func(kind) any) (string, error) {
+	value, err := s.descend(value, path)
+	if err != nil {
+		return "", err
 	}
 
 	old := value.of(s.text)
@@ -152,6 +166,12 @@ func (s scanner) replace(value span, path string, newValue func(kind) any) (stri
 	if items, isList := replacement.([]any); isList && strings.HasPrefix(old, "(") {
 		formatted := lists.Map(items, func(item any) string { return s.syntax.format(item) + "," })
 		literal = "(" + strings.Join(formatted, " ") + ")"
+	}
+
+	// A power binds more tightly than a sign, and a dot would continue a number.
+	following := strings.TrimLeft(s.text[value.to:], " ")
+	if s.hasCalls && (strings.HasPrefix(following, "**") || strings.HasPrefix(following, ".")) {
+		literal = "(" + literal + ")"
 	}
 	return s.text[:value.from] + literal + s.text[value.to:], nil
 }

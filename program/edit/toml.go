@@ -8,8 +8,16 @@ import (
 // setTOML replaces a value. The tables of an array, [[NAME]], are numbered from 0.
 func setTOML(text, path string, newValue func(kind) any) (string, error) {
 	s := scanner{text: text, syntax: tomlSyntax, hasRawSingleQuotes: true}
-	var names []string
-	var values []span
+	names, values := s.tomlEntries()
+	index, rest, err := step(path, names)
+	if err != nil {
+		return "", err
+	}
+	return s.replace(values[index], rest, newValue)
+}
+
+func (s scanner) tomlEntries() (names []string, values []span) {
+	text := s.text
 	table := ""
 	lengths := map[string]int{} // of the arrays of tables so far, by path
 	for i := s.skipBlank(0); i < len(text); {
@@ -27,12 +35,7 @@ func setTOML(text, path string, newValue func(kind) any) (string, error) {
 		}
 		i = s.skipBlank(min(end+1, len(text)))
 	}
-
-	index, rest, err := step(path, names)
-	if err != nil {
-		return "", err
-	}
-	return s.replace(values[index], rest, newValue)
+	return names, values
 }
 
 // keyParts splits a dotted key.

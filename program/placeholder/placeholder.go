@@ -105,6 +105,9 @@ func firstUnquoted(pattern *regexp.Regexp, line string) (first []string) {
 	return first
 }
 
+// editSelection matches FILE#count,seed, which selects the edits that need no other placeholders.
+var editSelection = regexp.MustCompile(`^(.+)#([\w,]+)$`)
+
 // ParseGenerator reads a generator's command, and the edits in the file that {edit=FILE} names.
 func ParseGenerator(line string) (*Command, error) {
 	c := Parse(line)
@@ -119,8 +122,14 @@ func ParseGenerator(line string) (*Command, error) {
 	}
 	delete(c.Files, "edit")
 
+	var only []string
+	if match := editSelection.FindStringSubmatch(settings); match != nil {
+		settings = match[1]
+		only = strings.Split(match[2], ",")
+	}
+
 	var err error
-	c.Edits, err = edit.Load(settings)
+	c.Edits, err = edit.Load(settings, only...)
 	switch {
 	case err != nil:
 		return nil, err
