@@ -94,6 +94,7 @@ func (o *scriptOutput) runCalls(ctx context.Context, x *exchange, timeout time.D
 				status, err = o.execute(ctx, x, command, log)
 				return isolation.Exit{HasFailed: status != "0" && status != declinedStatus, Output: tailOf(log)}, err
 			}
+			call.Trial = isolation.TrialOf(ctx)
 			err = o.project.Run(call)
 		}
 

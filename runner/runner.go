@@ -115,6 +115,10 @@ func (r *run) openForTraining(dir string) error {
 		r.Train = cmp.Or(r.Train, "python3 train.py")
 		r.Ignore = append(r.Ignore, "*.ipynb") // a running notebook saves its outputs
 	}
+	if r.Train == "" && r.Before != "" {
+		r.Notef("before: it is not used, because only trained models can be compared; add the key train.")
+		r.Before = ""
+	}
 	if err := r.CheckTraining(); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package spacecmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -33,7 +34,7 @@ func GeneratorCommand() *cli.Command {
 		Subcommands: []*cli.Command{{
 			Name:      "check",
 			Usage:     "test that a generator follows the protocol",
-			ArgsUsage: "CMD ...",
+			ArgsUsage: "[CMD ...]",
 			Description: `Runs the program, requests a few units, and reports whether it follows the protocol (see
 docs/generators.md; hone schema generator prints the message schema). Each failed check shows the
 expected result, the actual result and a fix. Also reports the program's startup time and memory
@@ -41,6 +42,7 @@ use. Stores nothing and needs no server. Exits with 1 if a check fails.
 
 A script with the placeholder {dir} or {scenarios} needs no protocol, and is checked the same way.
 Flags after CMD are parsed by hone, unless CMD is a single quoted argument or follows --.
+In a project, omit CMD to check the generator of hone.yaml, with its edits and its space.
 
 Examples:
    hone generator check --space space.yaml "python3 generator.py --size 64"
@@ -48,6 +50,10 @@ Examples:
 			Flags: append(checkFlags(),
 				flags.String("builtin", "check the built-in generator `NAME`: "+shapes.GeneratorName)),
 			Action: func(c *cli.Context) error {
+				command, err := commandToCheck(c)
+				if err != nil {
+					return err
+				}
 				space, options, err := checkOptions(c, c.IsSet("builtin"))
 				if err != nil {
 					return err
@@ -58,11 +64,7 @@ Examples:
 				if c.IsSet("builtin") {
 					findings, err = checkBuiltIn(c, space)
 				} else {
-					options.Command, err = commandLine(c)
-					if err != nil {
-						return err
-					}
-					options.Command = worker.WithProjectEdits(options.Command, c.App.ErrWriter)
+					options.Command = worker.WithProjectEdits(command, c.App.ErrWriter)
 
 					// A Room loads programs into GPU memory and measures them, so the check can report their use of it.
 					options.Room, err = worker.TrialRoom(c.Context)
@@ -79,6 +81,25 @@ Examples:
 			},
 		}},
 	}
+}
+
+// commandToCheck returns the arguments, or else the project's generator, whose space then is the default.
+func commandToCheck(c *cli.Context) (string, error) {
+	if c.IsSet("builtin") {
+		return "", nil
+	}
+	if c.NArg() > 0 {
+		return commandLine(c)
+	}
+
+	p, err := openProjectWithGenerator(c, "CMD, a command to run")
+	if err != nil {
+		return "", err
+	}
+	if p.UnitTimeout > 0 && !c.IsSet("unit-timeout") {
+		err = c.Set("unit-timeout", p.UnitTimeout.String())
+	}
+	return p.Generator, cmp.Or(err, c.Set("space", cmp.Or(c.String("space"), p.SpaceFile.Name)))
 }
 
 func checkFlags() []cli.Flag {

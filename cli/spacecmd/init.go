@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -22,6 +23,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/runner/preview"
 	"hone/spec/usage"
 )
 
@@ -29,13 +31,16 @@ import (
 type initResult struct {
 	Dir   string   `json:"dir"`
 	Files []string `json:"files"`
+	// Samples and Warnings are those of --from.
+	Samples  []preview.Sample `json:"samples,omitempty"`
+	Warnings []string         `json:"warnings,omitempty"`
 }
 
 // InitCommand returns `hone init`.
 func InitCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "init",
-		Usage:     "create a project for hone run: the starter, or an example",
+		Usage:     "create a project for hone run: the starter, an example, or a draft for your own generator",
 		ArgsUsage: "DIR",
 		Description: `The starter has a generator, a training script and simulated photographs to steer by. It runs as is
 with Python 3.10 or newer. Replace its parts with your own, one at a time. Existing files are never
@@ -44,11 +49,25 @@ overwritten.
 The example python uses the package hone, and includes a copy of it. The other examples need the
 packages in their requirements.txt. With --example, DIR defaults to the current folder.
 
+With --from, Hone tries your generator's command in a private copy of DIR, by default the current
+folder. It writes hone.yaml, space.yaml and campaign.yaml there, and prints three samples with their
+labels. See docs/drafts.md.
+
 Examples:
    hone init my-task
+   hone init --from 'python3 draw.py --count 5000 --out data'
    hone init --example handwriting digits`,
-		Flags: []cli.Flag{flags.String("example", "write the example `NAME`: "+humanize.List(examples))},
+		Flags: []cli.Flag{
+			flags.String("example", "write the example `NAME`: "+humanize.List(examples)),
+			flags.String("from", "draft a project from the shell `COMMAND` that runs your generator"),
+			flags.Duration("timeout", 2*time.Minute, "with --from, the `TIME` limit for each call"),
+			flags.Bool("verbose", "with --from, show each call"),
+		},
 		Action: func(c *cli.Context) error {
+			if c.IsSet("from") {
+				return initFromCommand(c)
+			}
+
 			example := c.String("example")
 			out := initResult{Dir: "."}
 			if c.IsSet("example") && !slices.Contains(examples, example) {

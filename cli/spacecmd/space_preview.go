@@ -23,6 +23,7 @@ import (
 	spaces "hone/loop/space"
 	"hone/media/camera"
 	"hone/program"
+	"hone/runner/services"
 	"hone/server/report"
 	"hone/spec/usage"
 )
@@ -39,12 +40,13 @@ func spacePreviewCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "preview",
 		Usage:     "generate a few samples of a space and show them on a contact sheet; needs no server",
-		ArgsUsage: "FILE|-",
+		ArgsUsage: "[FILE|-]",
 		Description: `Shows scenarios drawn from the target distribution or from a slice, each next to the sample that the
 generator produced for it. If the output name ends in .png, the sheet is an image; otherwise it is a
-self-contained HTML page.
+self-contained HTML page. In a project, the defaults are its space, and the generator of hone.yaml.
 
 Examples:
+   hone space preview
    hone space preview space.yaml --generator-cmd "python3 generator.py"
    hone space preview examples/shapes/space.yaml --generator shapes --where 'light=glare' --to glare.png`,
 		Flags: []cli.Flag{
@@ -57,7 +59,16 @@ Examples:
 			flags.Bool("verbose", "show what the program writes to stderr"),
 			flags.OptionalString("to", "write the sheet to `FILE`", "SPACE-preview.html"),
 		},
-		Action: cmdutil.OneArg("FILE", previewSpaceFile),
+		Action: func(c *cli.Context) error {
+			if c.NArg() > 0 {
+				return cmdutil.OneArg("FILE", previewSpaceFile)(c)
+			}
+			p, err := openProject(c, "FILE")
+			if err != nil {
+				return err
+			}
+			return previewSpaceFile(c, p.SpaceFile.Name)
+		},
 	}
 }
 
@@ -229,8 +240,9 @@ func contactOf(space *loop.Space, scenario loop.Scenario, members []loop.Member)
 func previewGenerator(c *cli.Context, dir string, assets program.AssetSource) (gpuworker.Generator, func(), error) {
 	command := c.String("generator-cmd")
 	name := c.String("generator")
-	if (command == "") == (name == "") { // both or neither
-		return nil, nil, cmdutil.Misusef(c, "needs one of --generator-cmd and --generator")
+	const choice = "one of --generator-cmd and --generator"
+	if command != "" && name != "" {
+		return nil, nil, cmdutil.Misusef(c, "needs %s", choice)
 	}
 
 	if name != "" {
@@ -244,6 +256,17 @@ func previewGenerator(c *cli.Context, dir string, assets program.AssetSource) (g
 	if err := cmdutil.RejectNamePrefix("--generator-cmd", command); err != nil {
 		return nil, nil, err
 	}
+	if command == "" {
+		p, err := openProjectWithGenerator(c, choice)
+		if err != nil {
+			return nil, nil, err
+		}
+		if err := services.ProvidePython(filepath.Join(dir, "python")); err != nil {
+			return nil, nil, err
+		}
+		command = p.Generator
+	}
+
 	opened, err := program.OpenGenerator(c.Context, program.Options{
 		Name:         "preview",
 		Command:      worker.WithProjectEdits(command, c.App.ErrWriter),

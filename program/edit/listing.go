@@ -110,10 +110,16 @@ func (l *listing) add(v Value, at span, statement int) {
 	if i, isListed := l.index[at]; !isListed {
 		l.index[at] = len(l.values)
 		l.values = append(l.values, v)
-	} else if fragility(v.Key) < fragility(l.values[i].Key) {
+	} else if isBetterKey(v.Key, l.values[i].Key) {
 		l.values[i].Key = v.Key
 	}
 	l.addChildren(v, at, statement)
+}
+
+// isBetterKey prefers the less fragile key, and then a call to the argument of an outer one.
+func isBetterKey(key, earlier string) bool {
+	isInnerCall := strings.Contains(earlier, "(") && len(key) < len(earlier)
+	return fragility(key) < fragility(earlier) || (fragility(key) == fragility(earlier) && isInnerCall)
 }
 
 // fragility is higher for a key that may name another value after a change of the file, because it has numbers.

@@ -31,6 +31,8 @@ type Call struct {
 	Assets []string
 	// IsPrivate discards the call's new files too, because they may depend on its edits.
 	IsPrivate bool
+	// Trial is nil for the call of a run.
+	Trial *Trial
 	// Execute runs a shell command. It returns an error only if the command may still be running.
 	Execute func(command string) (Exit, error)
 }
@@ -80,6 +82,8 @@ func (c *Call) viewDir() string { return c.Dir + ".view" }
 // Run executes a call, and repeats it if its result may contain files that it has not made. The last execution counts.
 // After an error, the caller must pass the folder above {dir} to [rescue.Sweep] before deleting it.
 func (p *Project) Run(c *Call) error {
+	defer p.reportHarm(c.Trial)
+
 	p.mu.Lock()
 	m := p.method
 	p.mu.Unlock()
@@ -143,6 +147,10 @@ func (p *Project) execute(c *Call, m method) (*attempt, error) {
 	a.foreign = p.findForeign(a)
 	if len(a.foreign) == 0 {
 		rescue.Unmark(a.base)
+	}
+
+	if c.Trial != nil {
+		c.Trial.Inspect(c.Dir, lists.SortedKeys(a.written), a.Exit)
 	}
 
 	harm := p.stopAt(p.checkOriginals(a))
@@ -223,7 +231,9 @@ func (p *Project) review(a, previous *attempt) (next method, isFinal bool, _ err
 	}
 	p.copyFailsToo = p.copyFailsToo || (!hasSucceeded && a.method.copy)
 	p.hasSucceeded = p.hasSucceeded || hasSucceeded
-	p.publish(a)
+	if a.Trial == nil {
+		p.publish(a)
+	}
 	return a.method, true, nil
 }
 

@@ -5,6 +5,7 @@
 //   - project.go: the state that calls share
 //   - survey.go: the folders that are isolated, and those that are not
 //   - call.go: the attempts of a call
+//   - trial.go: calls that are observed, and publish nothing
 //   - view.go: what a view has, and what a call has changed in it
 //   - overlay.go, spare.go: a view by a copy-on-write mount, on Linux
 //   - copy.go, copy_plan.go, copy_check.go: a view by a copy that calls reuse, on any system

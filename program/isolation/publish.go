@@ -104,7 +104,7 @@ func (p *Project) publishLogs(a *attempt) {
 	defer p.mu.Unlock()
 
 	for path := range a.written {
-		if isLog(path) && !a.layout.isPrivate(path) {
+		if isLog(path) && !a.layout.isPrivate(path) && a.Trial == nil {
 			_ = p.publishFile(path, a) // the caller reports why the call has not ended
 		}
 	}

@@ -31,8 +31,6 @@ func (p *Project) BeforeFolder() string {
 // checkBefore validates the key before. The setup may yet create its files.
 func (p *Project) checkBefore() error {
 	switch {
-	case p.Before != "" && p.Train == "":
-		return errors.New("before: only trained models can be compared; add the key train")
 	case p.BeforeCommand() == "":
 		return nil
 	case p.BaseCampaign.ByMoney:

@@ -116,3 +116,19 @@ func TestSpacePreviewOfAProgram(t *testing.T) {
 		t.Errorf("left behind: %s", after)
 	}
 }
+
+func TestADraftedProjectIsPreviewedAndCheckedWithoutArguments(t *testing.T) {
+	t.Chdir(t.TempDir())
+	t.Setenv("PYTHONPATH", "") // the commands extend it
+	os.WriteFile("g.sh", []byte(`mkdir -p $2; for i in $(seq $1); do echo $4 $i > $2/$i.txt; done`), 0o644)
+	draft := []string{"init", "--from", "sh g.sh 500 out --seed 1"}
+
+	for _, args := range [][]string{draft, {"space", "preview", "-n", "2"}, {"generator", "check"}} {
+		if code, stdout, stderr := hone(t, "", args...); code != 0 {
+			t.Fatalf("%v: %s%s", args, stdout, stderr)
+		}
+	}
+	if code, _, stderr := hone(t, "", draft...); code == 0 || !strings.Contains(stderr, "already exists") {
+		t.Errorf("a second draft: %d, %s", code, stderr)
+	}
+}

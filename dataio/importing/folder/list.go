@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -69,8 +70,12 @@ func (t *listTable) fileOf(r row) string { return t.find(r.cell(t.fileColumn)) }
 // split takes the separator and the column with which the rows name most files. It leaves no rows if they name none.
 func (t *listTable) split(text string) error {
 	var readings [][]row
-	if isJSONLines(t.path) {
-		rows, err := jsonRows(text)
+	converted := ""
+	if Type(t.path) == "json" {
+		converted = t.asJSONLines(text)
+	}
+	if isJSONLines(t.path) || converted != "" {
+		rows, err := jsonRows(cmp.Or(converted, text))
 		if err != nil {
 			return err
 		}

@@ -1,0 +1,74 @@
+package spacecmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/cli/cmdutil"
+	"hone/internal/filetree"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/runner/drafting"
+	"hone/spec/usage"
+)
+
+// initFromCommand drafts a project in the folder in which the user's command runs.
+func initFromCommand(c *cli.Context) error {
+	switch {
+	case c.IsSet("example"):
+		return usage.Errorf("--from and --example each write a project: give one of them")
+	case c.NArg() > 1:
+		return usage.Errorf("--from takes the whole command as one argument: put it in quotes")
+	case c.Duration("timeout") <= 0:
+		return usage.Errorf("--timeout must be more than 0s")
+	}
+
+	dir := cmp.Or(c.Args().First(), ".")
+	if err := os.Chdir(dir); err != nil {
+		return usage.Errorf("%s: %v; with --from, DIR is the folder in which you run the command, and the command "+
+			"needs quotes", dir, errors.Unwrap(err))
+	}
+	documents := []string{"hone.yaml", "hone.yml", "space.yaml", "space.yml", "campaign.yaml", "campaign.yml"}
+	if name, exists := lists.First(documents, filetree.Exists); exists {
+		return loop.Conflict("", "%s already exists; to draft a new project, move it away", filepath.Join(dir, name))
+	}
+
+	handler := slog.DiscardHandler
+	if c.Bool("verbose") {
+		handler = slog.NewTextHandler(c.App.ErrWriter, &slog.HandlerOptions{Level: slog.LevelDebug})
+	}
+	draft, err := drafting.New(c.Context, drafting.Options{
+		Command: c.String("from"),
+		Timeout: c.Duration("timeout"),
+		Notef:   func(format string, args ...any) { cmdutil.Notef(c, format, args...) },
+		Logger:  slog.New(handler),
+	})
+	if err != nil {
+		return err
+	}
+
+	out := initResult{Dir: dir, Files: lists.SortedKeys(draft.Files), Samples: draft.Samples, Warnings: draft.Warnings}
+	files := lists.Map(out.Files, func(name string) starterFile { return starterFile{name, []byte(draft.Files[name])} })
+	if err := writeStarter(".", files); err != nil {
+		return err
+	}
+
+	return cmdutil.Show(c, out, func(w io.Writer) {
+		for _, warning := range out.Warnings {
+			fmt.Fprintln(w, "Warning:", warning)
+		}
+		fmt.Fprintf(w, "Wrote %s. They are guesses, so read them. Next:\n\n", humanize.List(out.Files))
+		if dir != "." {
+			fmt.Fprintf(w, "   cd %s\n", humanize.ShellQuote(dir))
+		}
+		fmt.Fprint(w, "   hone space preview\n   # name your trainer and your real data in hone.yaml\n   hone run --check\n")
+	})
+}
