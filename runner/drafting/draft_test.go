@@ -233,3 +233,15 @@ func TestAWidenedRangeKeepsItsSignAndItsUsualLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestClassesAreNamedByAListOrAMapping(t *testing.T) {
+	for _, literal := range []string{`["a", "b"]`, `{1: "b", 0: "a"}`, `{"b": 1, "a": 0}`} {
+		d := &drafter{root: t.TempDir(), inputs: map[string]bool{}, filesOfAKind: map[string]int{}}
+		os.WriteFile(d.root+"/g.py", []byte("CLASSES = "+literal), 0o644)
+		d.addInput(d.root + "/g.py")
+
+		if got := d.namesIn(d.inFiles[0]); strings.Join(got, " ") != "a b" {
+			t.Errorf("%s: got %q", literal, got)
+		}
+	}
+}

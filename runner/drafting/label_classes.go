@@ -64,7 +64,7 @@ func (d *drafter) namesIn(p *parameter) (names []string) {
 		case !isWithin || entry.file != p.file || p.Calls != "":
 		case isInteger(entry.Text) && !isInteger(key):
 			byNumber[entry.Text] = key
-		case entry.Items == nil:
+		case len(entry.Items) == 0:
 			byNumber[key] = entry.unquoted()
 		}
 	}
