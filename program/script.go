@@ -51,6 +51,8 @@ type script struct {
 	hasWorked atomic.Bool
 	// hasReadObjects is set once a block's objects have been read.
 	hasReadObjects atomic.Bool
+	// writesFiles is set once a call has written a file for each sample. A table alone then is only their index.
+	writesFiles atomic.Bool
 }
 
 // adapter is the shell that runs a script, as a format that takes the version and the batch size. It reads the request
@@ -195,6 +197,7 @@ func (s *script) prepare(dir string, u *Unit, c scriptCall) (_ *isolation.Call, 
 			call.Assets = append(call.Assets, asset.Path)
 		}
 	}
+	s.addAttributes(u, u.Samples[c.first:][:len(rows)], rows)
 
 	values := rows[0]
 	if s.perUnit {
@@ -263,7 +266,12 @@ func asText(row map[string]any) map[string]string {
 
 // writeScenarios writes a unit's rows as CSV and as JSON, and returns the placeholders of the call that reads them.
 func writeScenarios(dir string, rows []map[string]any) (map[string]any, error) {
-	header := lists.SortedKeys(rows[0])
+	// Attributes come last, so that the other columns keep their positions.
+	names := lists.SortedKeys(rows[0])
+	isAttribute := func(name string) bool { return strings.Contains(name, ".") }
+	attributes := lists.Filter(names, isAttribute)
+	header := append(slices.DeleteFunc(names, isAttribute), attributes...)
+
 	records := [][]string{header}
 	for _, row := range rows {
 		texts := asText(row)

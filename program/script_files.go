@@ -43,6 +43,8 @@ type scriptOutput struct {
 	// block and blockErr are the result of reading the latest call that has made a block.
 	block    *blockOutput
 	blockErr error
+	// table is set if the latest call has written its samples as rows.
+	table *tableOutput
 }
 
 func (s *script) outputOf(dir string, u *Unit) *scriptOutput {
@@ -71,13 +73,14 @@ func (o *scriptOutput) collect(row int, status string) (files map[string]string,
 	case err != nil && o.perUnit:
 		return nil, nil, failedError(failed{Error: err.Error()})
 	case err != nil:
+	case o.table != nil:
+		files, err = o.table.membersOf(row - c.first)
+		o.reportFailure(err)
 	case o.loops && o.blockErr != nil:
 		err = o.blockErr
 	case o.loops:
 		files, err = o.block.membersOf(row - c.first)
-		if err != nil {
-			o.notify("failed", fmt.Sprintf("A sample is generated again, because %v.", err))
-		}
+		o.reportFailure(err)
 	default:
 		files, err = o.membersOf(o.dir, row, scriptSeed(o.unit.Samples[row].Seed), values)
 	}
@@ -125,6 +128,9 @@ func (o *scriptOutput) checkSingle(files map[string]string) error {
 
 // readCall prepares the files of a call that has succeeded. It returns an error if further calls would be wasted.
 func (o *scriptOutput) readCall(c scriptCall, values map[string]any) error {
+	if err := o.readRows(c); err != nil || o.table != nil {
+		return err
+	}
 	if o.perUnit {
 		return sortIntoRows(o.dir, o.unit.Samples)
 	}
@@ -240,7 +246,8 @@ func sortIntoRows(dir string, samples []Sample) error {
 		if !isRow || len(numbers) > 1 {
 			return fmt.Errorf(
 				"the file %s is of no row: its name must have one number, the row's seed or its position "+
-					"from 0; or write it into the folder in the row's column dir", quoted(path))
+					"from 0; or write it into the folder in the row's column dir; or, if its rows are the samples, "+
+					"add {rows=PATTERN} to the command", quoted(path))
 		}
 
 		// Unlike Rename, Link replaces no file.

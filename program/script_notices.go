@@ -46,6 +46,12 @@ func (s *script) reportOmissions(omissions folder.Omissions) {
 	}
 }
 
+func (s *script) reportFailure(err error) {
+	if err != nil {
+		s.notify("failed", fmt.Sprintf("A sample is generated again, because %v.", err))
+	}
+}
+
 func (s *script) reportUnreadable(err error) {
 	s.notify("labels", fmt.Sprintf("The samples get no boxes.json, because of their %v.", err))
 }

@@ -5,7 +5,8 @@ import "context"
 type firstReadingKey struct{}
 
 // WithFirstReading has a script's output read as up to version 0.4, so that an experiment that began then gets the same
-// samples: the first ones of a surplus, without the objects of the formats that were added later.
+// samples: the first ones of a surplus, without the objects of the formats that were added later. No row of a
+// table is a sample, and {scenarios} has no attributes of assets.
 func WithFirstReading(ctx context.Context) context.Context {
 	return context.WithValue(ctx, firstReadingKey{}, true)
 }

@@ -33,9 +33,9 @@ var (
 	// conditional matches {name?TEXT}, and the shell's ${name?TEXT}. The text may have placeholders.
 	conditional = regexp.MustCompile(`\$?\{(\pL\w*)\?((?:[^{}]|\{\pL\w*\})+)\}`)
 	// fileMapping matches {KIND=FILE} as a word of its own.
-	fileMapping = regexp.MustCompile(`\s\{(image|mask|depth|boxes|keypoints|class|text|names|edit)=([^{}]+)\}`)
+	fileMapping = regexp.MustCompile(`\s\{(image|mask|depth|boxes|keypoints|class|text|rows|names|edit)=([^{}]+)\}`)
 	// nestedMapping matches the same with placeholders in place of the file.
-	nestedMapping = regexp.MustCompile(`\s\{(image|mask|depth|boxes|keypoints|class|text|names|edit|lines)=` +
+	nestedMapping = regexp.MustCompile(`\s\{(image|mask|depth|boxes|keypoints|class|text|rows|names|edit|lines)=` +
 		`((?:[^{}]*\{\pL\w*\})+[^{}]*)\}`)
 	lonePlaceholder = regexp.MustCompile(`^["']?\{(\pL\w*)\}["']?$`)
 	// lineFile matches {lines=FILE}, and the shell's ${lines=TEXT}.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -19,6 +20,19 @@ func (c *Command) Loops(space *loop.Space) bool {
 	isTaken := slices.ContainsFunc(space.Columns(), func(column loop.Column) bool { return column.Name == "count" })
 	isLabel := slices.ContainsFunc(space.Derived, func(label loop.Derived) bool { return label.Name == "count" })
 	return !isTaken && !isLabel && !c.PerUnit() && c.Passes("count") && c.Passes("dir")
+}
+
+// Attributes returns the placeholders of a generator's command that name an attribute of an asset, as FACTOR.ATTRIBUTE.
+func (c *Command) Attributes(space *loop.Space) []string {
+	if !space.DrawsAssets() {
+		return nil
+	}
+	names := lists.Map(analyse(c.line).uses, func(u use) string { return u.name })
+	return lists.Filter(append(names, c.Edits.Placeholders()...), func(name string) bool {
+		factor, _, hasDot := strings.Cut(name, ".")
+		f := space.Factor(factor)
+		return hasDot && f >= 0 && space.Factors[f].Assets != nil
+	})
 }
 
 // CheckSpace fills a generator's command with every level of a space, and returns the first error. It also returns a
@@ -47,10 +61,17 @@ func (c *Command) CheckSpace(space *loop.Space, dir string) (warning string, _ e
 	for name := range c.LineFiles {
 		levels[name] = []string{dir}
 	}
+	for _, name := range c.Attributes(space) {
+		levels[name] = []string{"1"}
+	}
 
 	isUsed, err := c.usedPlaceholders(levels)
 	if err != nil {
 		return "", err
+	}
+	for _, name := range c.Attributes(space) {
+		factor, _, _ := strings.Cut(name, ".")
+		isUsed[factor] = true
 	}
 	markSources(space, isUsed)
 

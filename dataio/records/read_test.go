@@ -1,0 +1,119 @@
+package records
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/ipc"
+	"github.com/apache/arrow-go/v18/arrow/memory"
+	"github.com/apache/arrow-go/v18/parquet/pqarrow"
+)
+
+// read returns a file's rows, or else the error.
+func read(t *testing.T, name, content string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), name)
+	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	rows, err := Read(path)
+	if err != nil {
+		return err.Error()
+	}
+
+	var text []byte
+	for _, row := range rows {
+		text = append(text, row.AsMember().Bytes...)
+	}
+	return string(text)
+}
+
+func TestValuesStayAsTheyAreWritten(t *testing.T) {
+	const chat = `[{"role":"user","content":"hi"}]`
+	for _, c := range []struct{ file, content, want string }{
+		{"a.jsonl", "\uFEFF{\"N\": 12345678901234567890}\r\n\r\n{\"x\": 1.50}", `{"N":12345678901234567890}{"x":1.50}`},
+		{"a.jsonl", `{"a": NaN, "b": "<NaN>"}`, `{"a":null,"b":"<NaN>"}`},
+		{"a.json", `[{"a": 1}, {"a": 2}]`, `{"a":1}{"a":2}`},
+		{"a.json", `{"model": "m", "data": [{"a": 1}]}`, `{"a":1}`},
+		{"a.json", chat, `{"messages":` + chat + `}`},
+		{"a.csv", ",id,text\n0,007,\" a,\nb\"\n1,NA,\n", `{"id":"007","text":" a,\nb"}{"id":"NA","text":""}`},
+		{"a.csv", "a;b\n1,5;2\n", `{"a":"1,5","b":"2"}`},
+		{"a.tsv", "a\tb\n\"no\" she said\t2\n", `{"a":"\"no\" she said","b":"2"}`},
+	} {
+		if got := read(t, c.file, c.content); got != c.want {
+			t.Errorf("%q: got %s, want %s", c.content, got, c.want)
+		}
+	}
+}
+
+func TestAMalformedTableIsRefused(t *testing.T) {
+	for _, c := range []struct{ file, content, want string }{
+		{"a.jsonl", "{\"a\": 1}\n{\"a\": ", "row 2 is no JSON object"},
+		{"a.csv", "text,label\nyes, please,1\n", "line 2"},
+		{"a.csv", "a,a\n1,2\n", "a name of its own"},
+		{"a.csv", "a\n\xe9\n", "UTF-8"},
+		{"a.parquet", "PAR1", "parquet"},
+	} {
+		if got := read(t, c.file, c.content); !strings.Contains(got, c.want) {
+			t.Errorf("%q: got %s, want %s", c.content, got, c.want)
+		}
+	}
+}
+
+func TestParquetAndArrowKeepTheirTypes(t *testing.T) {
+	const row = `{"score":1.0,"tags":["a"],"text":null}`
+	schema := arrow.NewSchema([]arrow.Field{
+		{Name: "score", Type: arrow.PrimitiveTypes.Float64},
+		{Name: "tags", Type: arrow.ListOf(arrow.BinaryTypes.String)},
+		{Name: "text", Type: arrow.BinaryTypes.String, Nullable: true},
+	}, nil)
+	batch, _, err := array.RecordFromJSON(memory.DefaultAllocator, schema, strings.NewReader("["+row+"]"))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var parquet, file bytes.Buffer // a failed write shows below
+	table := array.NewTableFromRecords(schema, []arrow.RecordBatch{batch})
+	_ = pqarrow.WriteTable(table, &parquet, 1, nil, pqarrow.DefaultWriterProps())
+	writer, _ := ipc.NewFileWriter(&file, ipc.WithSchema(schema))
+	_ = writer.Write(batch)
+	_ = writer.Close()
+
+	for name, content := range map[string]string{"a.parquet": parquet.String(), "a.arrow": file.String()} {
+		if got := read(t, name, content); got != row {
+			t.Errorf("%s: got %s", name, got)
+		}
+	}
+}
+
+func TestCellsGetTheTypesOfAnotherRecord(t *testing.T) {
+	rows, _ := decodeObjects([]byte(`{"a": "1", "b": "True", "c": "1", "d": "007", "e": 2}
+		{"a": 0, "b": false, "c": "x", "d": 0, "e": "x"}`))
+
+	rows[0].MatchTypes(rows[1])
+
+	if got := fmt.Sprintf("%s", rows[0]); got != `map[a:1 b:true c:"1" d:"007" e:"2"]` {
+		t.Errorf("got %s", got)
+	}
+}
+
+func FuzzTextRowsAreValidJSON(f *testing.F) {
+	f.Add([]byte(`{"data": [{"a": NaN}]}`))
+	f.Add([]byte("a,b\n1,\"2\"\n"))
+	f.Fuzz(func(t *testing.T, content []byte) {
+		for _, extension := range []string{".json", ".csv", ".tsv"} {
+			rows, _ := decoders[extension](content)
+			for _, row := range rows {
+				if len(row.AsMember().Bytes) == 0 {
+					t.Errorf("%s cannot be encoded", row)
+				}
+			}
+		}
+	})
+}
