@@ -3,12 +3,14 @@ package runner
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"hone/api"
 	"hone/dataio/labelled"
+	"hone/dataio/records"
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/loop/arms"
@@ -65,6 +67,10 @@ func (r *run) readBeforeFolder(ctx context.Context, dir string) (*labelled.Set, 
 	options := r.Reading("")
 	options.Format = cmp.Or(options.Format, "files")
 	set, err := labelled.Read(dir, options)
+	if errors.Is(err, labelled.ErrNoLabels) && !r.IsScript && records.IsTable(dir) {
+		options.Format = "jsonl"
+		set, err = labelled.Read(dir, options)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"hone/dataio/export"
 	"hone/dataio/groundtruth"
 	"hone/dataio/realdata"
+	"hone/dataio/records"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop/arms"
@@ -90,6 +91,13 @@ func (r *run) showValidation(name string) error {
 
 // showSet prints a set's size and classes, and what was left out.
 func (r *run) showSet(key, name string, set *realdata.Set) {
+	if len(set.Examples) == 0 && r.Script.Format == "jsonl" {
+		if rows, _ := records.Read(name); len(rows) > 0 { // the trainer may know other formats
+			r.noteRealSet("%s: read %s as a table of %s, with the columns %s.", key, r.Path(name),
+				humanize.Count(len(rows), "row"), humanize.Printable(humanize.List(lists.SortedKeys(rows[0]))))
+			return
+		}
+	}
 	if len(set.Examples) == 0 {
 		r.noteRealSet("%s: %s has %s%s, whose labels only the trainer reads.",
 			key, r.Path(name), humanize.Count(set.Size(), "file"), humanize.Optional(" in the split %s", set.Split))
@@ -97,6 +105,9 @@ func (r *run) showSet(key, name string, set *realdata.Set) {
 	}
 
 	r.noteRealSet("%s: read %s as %s.", key, r.Path(name), set.Summary())
+	if r.Script.Format == "jsonl" && records.IsTable(name) { // the files beside it are unrelated
+		return
+	}
 	notes, warnings := set.Remarks()
 	for _, note := range notes {
 		r.Notef("%s", note)

@@ -10,11 +10,14 @@
 //	a report, matrix, table or log   package summary  as for a pattern
 //	any other table                  examples.go      an example for each row
 //
+// Before that, selection.go may select rows, and join the logs of several tasks. Predictions get their labels in
+// labels.go and truth_table.go.
+//
 // Package aggregate has the names of the outcomes that identify no example. An experiment keeps the [Version] of these
 // rules with which it began.
 //
 // # Failures
 //
 // An error names the file, the cause and a remedy, as a flag or as a key of hone.yaml. The package posts nothing, and
-// writes only to [Options].Output.
+// writes only to and beside [Options].Output.
 package evalfile

@@ -1,6 +1,7 @@
 package evalfile
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -8,6 +9,7 @@ import (
 	"strings"
 	"unicode"
 
+	"hone/dataio/records"
 	"hone/dataio/tablefile"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
@@ -33,7 +35,8 @@ func (r *reading) hasExamples(table *tablefile.TableFile) bool {
 
 	// A matrix may have the heading prediction above the names of its rows.
 	hasClass := r.column(table, labelField, r.reader.Classes.Factor) != "" || r.column(table, fileHeadings...) != ""
-	return hasClass && r.column(table, predictionField) != ""
+	hasID := r.hasTruthTable() && r.column(table, "id") != ""
+	return (hasClass || hasID) && r.column(table, predictionField) != ""
 }
 
 // mayHaveClassesAsKeys reports whether a table's examples are only the keys of a JSON object, which may as well be
@@ -72,6 +75,9 @@ func (r *reading) writeExamples(ctx context.Context, table *tablefile.TableFile)
 		columns.Named = map[string]string{}
 		maps.Copy(columns.Named, r.Columns.Named)
 		columns.Named[exampleField] = r.column(table, fileHeadings...)
+		if r.hasTruthTable() {
+			columns.Named[exampleField] = cmp.Or(r.column(table, "id"), columns.Named[exampleField])
+		}
 		columns.FindsLabels = columns.Named[exampleField] != "" || r.column(table, r.reader.Classes.Factor) != ""
 	}
 	namesExamples := r.column(table, exampleField, sampleField) != ""
@@ -86,9 +92,8 @@ func (r *reading) writeExamples(ctx context.Context, table *tablefile.TableFile)
 	// Without ground truth or a numbering, the rows need no second look.
 	hasClasses := holdsOutcomes && r.column(table, labelField, predictionField) != ""
 	if columns.FindsLabels || (hasClasses && r.reader.Classes.Numberings != nil) {
-		if err := r.completeClasses(columns.FindsLabels); err != nil {
-			remedy := humanize.Optional(". If the table has the labels, set %s", r.answersRemedy(table))
-			return fmt.Errorf("%w%s", err, remedy)
+		if err := r.completeLabels(table, columns.FindsLabels); err != nil {
+			return err
 		}
 	}
 
@@ -101,6 +106,27 @@ func (r *reading) writeExamples(ctx context.Context, table *tablefile.TableFile)
 		return r.editSampleRows(r.nameSample)
 	}
 	return r.checkExamples()
+}
+
+func (r *reading) hasTruthTable() bool {
+	return r.folders == nil && records.IsTable(r.GroundTruth) && !r.Version.PrecedesSplits()
+}
+
+// completeLabels takes missing labels from the ground truth's table, or else from the rows' files and factors.
+func (r *reading) completeLabels(table *tablefile.TableFile, needsLabels bool) error {
+	var joinErr error
+	if needsLabels && r.hasTruthTable() && r.column(table, sampleField) == "" {
+		joinErr = r.joinTruthTable()
+		if joinErr == nil {
+			return nil
+		}
+	}
+
+	if err := r.completeClasses(needsLabels); err != nil {
+		remedy := humanize.Optional(". If the table has the labels, set %s", r.answersRemedy(table))
+		return fmt.Errorf("%w%s", cmp.Or(joinErr, err), remedy)
+	}
+	return nil
 }
 
 // convertTable writes a table's rows to Output.
@@ -140,15 +166,7 @@ func (r *reading) checkExamples() error {
 	defer func() { r.results.Distinct = int64(len(seen)) }()
 
 	return r.editSampleRows(func(outcome row) error {
-		// Beside correct, these are optional. A text that is no class, such as a model's whole answer, is left out.
-		for _, field := range []string{labelField, predictionField} {
-			text := outcome.text(field)
-			isClass := len(text) <= loop.MaxOutcomeName && !strings.ContainsFunc(text, unicode.IsControl)
-			if outcome[correctField] != nil && !isClass {
-				delete(outcome, field)
-			}
-		}
-
+		dropLongAnswers(outcome)
 		if outcome[sampleField] != nil {
 			if err := r.nameTestedSample(outcome); err != nil {
 				return err
@@ -157,11 +175,34 @@ func (r *reading) checkExamples() error {
 
 		example := key{outcome.text(exampleField), outcome.text("object"), outcome.text(sampleField)}
 		if seen[example] && example != (key{}) {
-			return fmt.Errorf("the example %q is repeated: give each its own name, such as its whole path", example.example)
+			return fmt.Errorf("the example %q is repeated: give each its own name, such as its whole path, "+
+				"or select rows, as in FILE#filter=strict-match", example.example)
 		}
 		seen[example] = true
 		return nil
 	})
+}
+
+// isName reports whether the server accepts a text as the name of a class or an example.
+func isName(text string) bool {
+	return len(text) <= loop.MaxOutcomeName && !strings.ContainsFunc(text, unicode.IsControl)
+}
+
+// dropLongAnswers leaves out a label or prediction that is no name, such as a model's whole answer. It first compares
+// the two, as the server would have.
+func dropLongAnswers(outcome row) {
+	label := strings.TrimSpace(cmp.Or(outcome.text(labelField), outcome.scenario().text(labelField)))
+	for _, field := range []string{labelField, predictionField} {
+		if isName(outcome.text(field)) {
+			continue
+		}
+		if outcome[correctField] == nil && label != "" && outcome[predictionField] != nil {
+			outcome[correctField] = strings.TrimSpace(outcome.text(predictionField)) == label
+		}
+		if outcome[correctField] != nil {
+			delete(outcome, field)
+		}
+	}
 }
 
 // editSampleRows is like editRows, but drops the rows about real examples in {data}, which have no scenario to steer by.

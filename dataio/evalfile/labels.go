@@ -127,7 +127,7 @@ func (r *reading) unlabelledError(outcome row) error {
 	case r.folders != nil:
 		return fmt.Errorf("%q is no file in %s: add the column label, or %s", name, r.GroundTruth, r.groundTruthRemedy())
 	}
-	return fmt.Errorf("%q has no label: add that column, or %s, which must have a folder for each class",
+	return fmt.Errorf("%q has no label: add that column, or %s, which must be a table or have a folder for each class",
 		name, r.groundTruthRemedy())
 }
 

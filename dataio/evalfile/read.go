@@ -24,12 +24,14 @@ import (
 type Options struct {
 	// Output is the file to which the outcomes are written, as NDJSON.
 	Output string
-	// Table says how to parse a table, and Columns what its columns mean.
+	// Table says how to parse a table, and Columns what its columns mean. Its Sheet may be COLUMN=VALUE.
 	Table   tablefile.ReadOptions
 	Columns tablefile.OutcomeNames
+	// TaskLogs, if set, has the file and those that form one table with it: see [AreTaskLogs].
+	TaskLogs []string
 	// Pattern, if set, names the figures in a printed text.
 	Pattern string
-	// GroundTruth is the folder or COCO file with the examples' labels, or "".
+	// GroundTruth is the folder, table or COCO file with the examples' labels, or "".
 	GroundTruth string
 	// EvalSet, if it is named after one of the ground truth's splits, chooses that split.
 	EvalSet string
@@ -81,20 +83,23 @@ type Results struct {
 // reading is the state of a call of Read.
 type reading struct {
 	Options
-	path    string
-	space   *loop.Space
-	reader  *summary.Reader
-	results *Results
+	// source is the user's file, and path that or a selection of its rows.
+	source, path string
+	space        *loop.Space
+	reader       *summary.Reader
+	results      *Results
 	// folders is the ground truth if that has class folders, and otherwise nil.
 	folders *groundtruth.Set
 }
 
 // Read converts the file at path. After an error, the results have only notes, which may explain it.
 func Read(ctx context.Context, path string, options Options) (*Results, error) {
-	r := &reading{Options: options, path: path, space: options.Columns.Space, results: new(Results)}
+	r := &reading{Options: options, source: path, path: path, space: options.Columns.Space, results: new(Results)}
 	r.results.Name = cmp.Or(options.Table.Name, path)
 	r.reader = summary.NewReader(r.space, options.Columns.Metrics, options.Table.Rename)
 	r.reader.UsesFlags = options.Training == nil
+	r.reader.IgnoresHarness = options.Version.PrecedesSplits()
+	defer os.Remove(r.selectionFile())
 
 	err := r.read(ctx)
 	if err == nil {
@@ -117,6 +122,14 @@ func (r *reading) read(ctx context.Context) error {
 	}
 	if holdsOutcomes && r.hasDetections(head) {
 		return r.writeSummary(r.readDetections())
+	}
+	if holdsOutcomes && r.mayBeOfHarness(head) {
+		if s, err := r.readHarness(); s != nil || err != nil {
+			return r.writeSummary(s, err)
+		}
+	}
+	if err := r.selectRows(ctx); err != nil {
+		return err
 	}
 
 	// A file that is no ordinary table may still be a summary.

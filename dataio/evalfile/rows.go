@@ -58,10 +58,14 @@ func (r *reading) setClass(outcome row, class string) {
 	if factor == nil || !slices.ContainsFunc(factor.Levels, func(l loop.Level) bool { return l.Name == class }) {
 		return
 	}
-	if outcome.scenario() == nil {
-		outcome[scenarioField] = map[string]any{}
+	outcome.setLevel(factor.Name, class)
+}
+
+func (o row) setLevel(factor, level string) {
+	if o.scenario() == nil {
+		o[scenarioField] = map[string]any{}
 	}
-	outcome.scenario()[factor.Name] = class
+	o.scenario()[factor] = level
 }
 
 // writeRows replaces Output with the rows that produce passes to write.

@@ -68,6 +68,22 @@ func (r *reading) readPrinted() (*summary.Summary, error) {
 	return r.reader.ReadPattern(text, r.Pattern)
 }
 
+// mayBeOfHarness reports whether a file begins like the results of lm-evaluation-harness, and the user has not chosen a
+// part or a figure by its path.
+func (r *reading) mayBeOfHarness(head string) bool {
+	isPath := func(name string) bool { return strings.Contains(name, ".") && strings.Contains(name, ",") }
+	isChosen := cmp.Or(r.Table.Sheet, "results") != "results" || slices.ContainsFunc(r.Table.Rename, isPath)
+	return !isChosen && !r.reader.IgnoresHarness && strings.Contains(head, `"results"`) && strings.Contains(head, `"alias"`)
+}
+
+func (r *reading) readHarness() (*summary.Summary, error) {
+	text, _, err := readTail(r.path)
+	if err != nil {
+		return nil, err
+	}
+	return r.reader.ReadHarness(r.decodeDocument(text))
+}
+
 // findSummary returns the file's summary, or nil if it has none. table is nil if the file is no ordinary table. isKeyed
 // says that its rows are the members of a JSON object, and so no log.
 func (r *reading) findSummary(ctx context.Context, table *tablefile.TableFile, isKeyed bool) (*summary.Summary, error) {
@@ -303,7 +319,7 @@ func (r *reading) originOf(s *summary.Summary) string {
 	if s.Line > 0 {
 		return fmt.Sprintf("%s, line %d", r.path, s.Line)
 	}
-	return strings.TrimSpace(r.path + " " + cmp.Or(s.Part, r.Table.Sheet))
+	return strings.TrimSpace(r.source + " " + cmp.Or(s.Part, r.Table.Sheet))
 }
 
 func totalRow(name string, metrics summary.Metrics) row {

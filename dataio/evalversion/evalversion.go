@@ -10,7 +10,8 @@ const (
 	RowsAndLogs Version = iota + 1
 	// Summaries adds counts, class numbers, ground truth, reports, matrices, tables of classes and printed results.
 	Summaries
-	// InterruptedTables adds printed tables with other output between their lines.
+	// InterruptedTables adds printed tables with other output between their lines, and the groups of
+	// lm-evaluation-harness.
 	InterruptedTables
 
 	// Latest is the version of a new experiment.

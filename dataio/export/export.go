@@ -152,6 +152,7 @@ func Open(ctx context.Context, client *api.Client, d api.Dataset, o Options) (*E
 	erased := d.Erased.Rows()
 	head := Head{
 		LayoutVersion: currentLayout,
+		RecordKeys:    o.Format == "jsonl",
 		Erased:        int64(len(erased)),
 		Dataset:       humanize.Versioned(d.Name, d.Version),
 		Manifest:      d.Manifest,

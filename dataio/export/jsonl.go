@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/dataio/records"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -49,6 +50,9 @@ func (w *jsonLines) write(group []entry, _ []string) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", item.row.Key, err)
 		}
+		if w.e.target.head.RecordKeys {
+			liftRecord(values, item.sample.Members)
+		}
 
 		for key, value := range values {
 			if repaired := withoutLoneSurrogates(value); repaired != nil { // nil if there are none
@@ -75,10 +79,36 @@ func (w *jsonLines) write(group []entry, _ []string) error {
 
 func (w *jsonLines) end() (Shard, error) { return Shard{Features: w.features}, nil }
 
-// LineKeys returns the sorted keys that a sample has in the format jsonl, apart from that of its metadata.
-func LineKeys(members []loop.Member) ([]string, error) {
+// Line returns what a sample has in the format jsonl, without its metadata and the nested copy of a record. It is empty
+// for a sample that the format cannot hold.
+func Line(members []loop.Member) records.Record {
 	values, err := lineOf(members)
-	return lists.SortedKeys(values), err
+	if err == nil {
+		delete(values, liftRecord(values, members))
+	}
+	return values
+}
+
+// liftRecord copies the keys of a sample's only JSON object into its line, and returns the key that has the object, or "".
+// Beside a text or a conversation, an object is metadata, whose keys could change how a trainer reads the line.
+func liftRecord(line records.Record, members []loop.Member) (nested string) {
+	objects := lists.Filter(members, func(m loop.Member) bool { return strings.HasPrefix(extensionOf(m.Ext), "json") })
+	hasContent := line["text"] != nil || slices.ContainsFunc(trainerKeys, func(key string) bool { return line[key] != nil })
+	if len(objects) != 1 || hasContent {
+		return ""
+	}
+
+	var record records.Record
+	nested = lineKey(objects[0].Ext)
+	if json.Unmarshal([]byte(line.Text(nested)), &record) != nil {
+		return ""
+	}
+	for key, value := range record {
+		if line[key] == nil && key != metadataKey {
+			line[key] = value
+		}
+	}
+	return nested
 }
 
 // lineOf returns the keys and values for a sample's members. Each member takes the first of its keyChoices whose keys
@@ -91,6 +121,14 @@ func lineOf(members []loop.Member) (map[string]json.RawMessage, error) {
 	trainerRank := func(m loop.Member) int { return slices.Index(trainerKeys, lineKey(m.Ext)) }
 	members = slices.Clone(members)
 	lists.SortByDescending(members, trainerRank)
+
+	// The row of a table keeps all its keys.
+	var row records.Record
+	at := slices.IndexFunc(members, func(m loop.Member) bool { return m.Ext == records.Member })
+	if at >= 0 && isValidText(members[at]) && json.Unmarshal(members[at].Bytes, &row) == nil {
+		maps.Copy(values, row)
+		members = slices.Delete(members, at, at+1)
+	}
 
 	for _, m := range members {
 		value, err := valueOf(m)

@@ -138,3 +138,19 @@ func TestNotesOfChangedValues(t *testing.T) {
 		}
 	}
 }
+
+func TestARecordHasItsKeysAtTheTopLevel(t *testing.T) {
+	for want, members := range map[string][]loop.Member{
+		`map[Text:"a" class:"b"]`:           membersOf("class.txt", "b", "table_row.json", `{"Text":"a","hone":1}`),
+		`map[row:{"text":"a"} text:"a"]`:    membersOf("row.json", `{"text":"a"}`),
+		`map[n:1 row:"{\"n\":1}"]`:          membersOf("row.jsonl", `{"n":1}`),
+		`map[n:"2" row:{"n":1}]`:            membersOf("n.txt", "2", "row.json", `{"n":1}`),
+		`map[meta:{"prompt":"p"} text:"a"]`: membersOf("meta.json", `{"prompt":"p"}`, "text.txt", "a"),
+	} {
+		line, err := lineOf(members)
+		liftRecord(line, members)
+		if got := fmt.Sprintf("%s", line); err != nil || got != want {
+			t.Errorf("got %s, %v, want %s", got, err, want)
+		}
+	}
+}

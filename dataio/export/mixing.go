@@ -163,6 +163,9 @@ func (m *mixer) add(example *labelled.Example, keys []string) error {
 		return err
 	}
 	if content.Record != nil {
+		if !labelled.IsJSONLines(example.Path) {
+			content.Record.MatchTypes(m.sample)
+		}
 		return m.addRecord(content.Record, keys)
 	}
 

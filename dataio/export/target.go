@@ -184,6 +184,7 @@ func (t *target) close() error {
 
 // checkHead returns a conflict error unless the existing export has the same head.
 func (t *target) checkHead(existing Head) error {
+	t.head.RecordKeys = existing.RecordKeys // all shards of an export have the same keys
 	switch {
 	case existing == t.head:
 		return nil

@@ -2,7 +2,8 @@
 // such a folder. Package realdata chooses its images and labels.
 //
 //   - set.go: [Read], and the content of an example
-//   - layouts.go: objects, classes, texts, masks and JSON lines
+//   - layouts.go: objects, classes, texts and masks
+//   - tables.go: the rows of tables
 //   - convert.go: [Convert], which gives an image the samples' file type
 //   - choose.go: [Choose], which selects varied photographs without a model
 //   - answers.go: [WriteAnswers], which stores the answers of a label request in the folder

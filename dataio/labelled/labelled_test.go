@@ -101,6 +101,7 @@ func TestEachLayoutIsRead(t *testing.T) {
 		}},
 		"a list of texts": {"files", "text.txt=two words", files{"images/a.jpg": photo, "labels.txt": "images/a.jpg\ttwo words\n"}},
 		"a text for each": {"files", "text.txt=1 2 3 4 5", files{"a.wav": "sound", "a.gt.txt": "1 2 3 4 5"}},
+		"tables by split": {"jsonl", `"a"`, files{"train.csv": "text\na\n", "test.csv": "text\nb\n"}},
 		"JSON lines":      {"jsonl", `"a"; "b"`, files{"x.jsonl": "{\"text\": \"a\"}\r\n\r\n{\"text\": \"b\"}"}},
 	} {
 		t.Run(name, func(t *testing.T) {

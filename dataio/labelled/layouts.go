@@ -1,9 +1,7 @@
 package labelled
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -28,7 +26,7 @@ var layouts = map[string]struct {
 	"yolo":        {(*reader).readObjects, needsObjects},
 	"coco":        {(*reader).readObjects, needsObjects},
 	"files":       {(*reader).readFiles, "the layout of {data}, such as images and masks, or labels.txt with each file and its text"},
-	"jsonl":       {(*reader).readRecords, "a file *.jsonl whose lines have the keys of the samples"},
+	"jsonl":       {(*reader).readTables, "a table, such as *.jsonl or *.csv, whose rows have the keys of the samples"},
 }
 
 // readClasses reads a list of files with their classes, or else a folder for each class.
@@ -179,37 +177,4 @@ func asPicture(content *Content, err error) (*Content, error) {
 		err = imagefile.ErrUnreadable
 	}
 	return &Content{Picture: picture, files: content.Members}, err
-}
-
-// readRecords reads a JSON object from each line.
-func (r *reader) readRecords() error {
-	r.Source.Format = "JSON lines"
-	splits := map[string]bool{}
-	for _, file := range r.Source.Paths {
-		if fileType := folder.Type(file); fileType != "jsonl" && fileType != "ndjson" {
-			continue
-		}
-		text, err := fs.ReadFile(r.Source.Files, file)
-		if err != nil {
-			return err
-		}
-
-		for i, line := range bytes.Split(bytes.TrimPrefix(text, []byte("\uFEFF")), []byte("\n")) {
-			if len(bytes.TrimSpace(line)) == 0 {
-				continue
-			}
-			var record struct{ Split string }
-			_ = json.Unmarshal(line, &record) // the example reports an invalid line
-			splits[record.Split] = true
-
-			r.add(file, func() (*Content, error) {
-				content := &Content{}
-				if json.Unmarshal(line, &content.Record) != nil || len(content.Record) == 0 {
-					return nil, fmt.Errorf("line %d is no JSON object in UTF-8", i+1)
-				}
-				return content, nil
-			})
-		}
-	}
-	return r.Source.CheckRecordSplits(lists.SortedKeys(splits))
 }

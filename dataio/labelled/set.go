@@ -8,6 +8,7 @@ import (
 
 	"hone/dataio/importing/folder"
 	"hone/dataio/realdata"
+	"hone/dataio/records"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -44,7 +45,7 @@ type Content struct {
 	// Members is for files. They have the names that a generator would give them, and the main file comes first.
 	Members []loop.Member
 	// Record is for jsonl.
-	Record map[string]json.RawMessage
+	Record records.Record
 
 	// files has those from which Picture was read, if they have the standard names.
 	files []loop.Member
@@ -56,6 +57,8 @@ func (c *Content) AsSample() (members []loop.Member, err error) {
 	switch {
 	case c.Members != nil:
 		return c.Members, nil
+	case c.Record != nil:
+		return []loop.Member{c.Record.AsMember()}, nil
 	case c.files != nil:
 		return c.files, nil
 	case c.Picture != nil:
@@ -63,14 +66,6 @@ func (c *Content) AsSample() (members []loop.Member, err error) {
 		files, err = annotation.StandardFiles(c.Picture)
 	}
 
-	for key, value := range c.Record {
-		var text *string
-		if json.Unmarshal(value, &text) == nil && text != nil {
-			files[key+".txt"] = []byte(*text)
-		} else if key != "hone" { // the metadata of an export
-			files[key+".json"] = value
-		}
-	}
 	for _, name := range lists.SortedKeys(files) {
 		members = append(members, loop.Member{Ext: name, Bytes: files[name]})
 	}

@@ -30,6 +30,8 @@ type Reader struct {
 	Earlier *Margins
 	// UsesFlags makes remedies name the flags of a command, instead of the keys of hone.yaml.
 	UsesFlags bool
+	// IgnoresHarness reads the table of lm-evaluation-harness like any other, as releases up to 0.4 did.
+	IgnoresHarness bool
 }
 
 // NewReader returns a reader for some metrics of a space. rename has entries OLD=NEW.

@@ -123,6 +123,11 @@ func (r *Reader) printedResults(lines []string, first int) (results []printedRes
 
 // readTableAt reads the table that begins at the first line, including the rows that follow an interruption.
 func (r *Reader) readTableAt(lines []string) (s *Summary, t Table, length int, err error) {
+	if entries, length := harnessTable(lines, "Tasks"); entries != nil && !r.IgnoresHarness {
+		s, err = r.readHarnessEntries(entries)
+		return s, Table{{"Tasks"}}, length, err
+	}
+
 	t, length = r.tableAt(lines)
 	var resumed Table
 	if headings := r.headingsOf(lines[0]); r.isResultsHeader(headings) {

@@ -76,7 +76,7 @@ func (f *TableFile) load(ctx context.Context, part, path, name string, options R
 	case formatJSON:
 		return f.loadJSON(ctx, part, name, contents, options)
 	case formatWorkbook:
-		return f.loadWorkbook(ctx, part, path, name, options.Sheet)
+		return f.loadArchive(ctx, part, path, name, options)
 	}
 
 	// Any other file is delimited text.

@@ -1,10 +1,11 @@
 package before
 
 import (
+	"cmp"
 	"fmt"
-	"path"
 	"strings"
 
+	"hone/dataio/export"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/evidence"
@@ -47,10 +48,10 @@ func (f *form) classesOf(members []loop.Member) (classes []string) {
 		return nil
 	}
 
-	for _, m := range members {
-		key := strings.TrimSuffix(m.Ext, path.Ext(m.Ext))
-		if f.hasFormat("jsonl") && (key == "label" || key == f.project.ClassFactor()) {
-			return []string{strings.Trim(string(m.Bytes), "\" \r\n")}
+	if f.hasFormat("jsonl") {
+		line := export.Line(members)
+		if class := cmp.Or(line.Text("label"), line.Text(f.project.ClassFactor())); class != "" {
+			return []string{strings.TrimSpace(class)}
 		}
 	}
 	if picture, _ := annotation.Read(members); picture != nil { // the export reports invalid labels

@@ -87,7 +87,7 @@ func (c *collection) add(name string, members []loop.Member, skipped map[loop.Di
 	c.size += int64(len(encoded))
 	c.digests[digest] = true
 	c.classes.add(c.form.classesOf(members)...)
-	c.first = cmp.Or(c.first, describe(namesOf(members))+humanize.Optional(" with the label %.60q", label))
+	c.first = cmp.Or(c.first, describe(c.form.contentsOf(members))+humanize.Optional(" with the label %.60q", label))
 	return nil
 }
 

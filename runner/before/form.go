@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
 	"hone/api"
 	"hone/dataio/export"
 	"hone/dataio/labelled"
+	"hone/dataio/records"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/annotation"
@@ -34,6 +36,8 @@ type form struct {
 	classes    classCounts
 	// classIsFactor is set if the samples have their class from their scenario, and no other label.
 	classIsFactor bool
+	// line is that of one sample in the format jsonl.
+	line records.Record
 }
 
 func newForm(p *project.Project, warn func(string)) *form {
@@ -47,6 +51,9 @@ func (f *form) hasFormat(formats ...string) bool {
 // learn notes one of Hone's samples.
 func (f *form) learn(scenario *api.Described, members []loop.Member) {
 	f.samples++
+	if f.hasFormat("jsonl") {
+		f.line = export.Line(members)
+	}
 	files := f.filesOf(annotation.WithoutImageCopy(members))
 	for _, name := range files {
 		f.files[name]++
@@ -69,18 +76,37 @@ func namesOf(members []loop.Member) []string {
 	return lists.Map(members, func(m loop.Member) string { return m.Ext })
 }
 
+// contentsOf returns a sample's files, or its keys in the format jsonl.
+func (f *form) contentsOf(members []loop.Member) []string {
+	if f.hasFormat("jsonl") {
+		return f.filesOf(members)
+	}
+	return namesOf(members)
+}
+
 // filesOf returns the names that count in f.files.
 func (f *form) filesOf(members []loop.Member) []string {
 	if f.hasFormat("jsonl") {
-		keys, _ := export.LineKeys(members) // the export reports a file that is no text
-		return keys
+		return lists.SortedKeys(export.Line(members))
 	}
 	image, _ := annotation.MainImage(members)
 	return lists.Filter(namesOf(members), func(name string) bool { return name != image.Ext })
 }
 
 func (f *form) isLabel(file string) bool {
-	return f.hasFormat("jsonl") || file == textFile || annotation.KindOf(file) != ""
+	if f.hasFormat("jsonl") {
+		return !f.isProvenance(file)
+	}
+	return file == textFile || annotation.KindOf(file) != ""
+}
+
+var provenanceKey = regexp.MustCompile(`^(seed|id|model(_name)?|\w*metadata)$`)
+
+// isProvenance reports whether a key only says how a row was made, as do the columns that it copies from {scenarios}.
+func (f *form) isProvenance(key string) bool {
+	factor, _, _ := strings.Cut(key, ".")
+	isClass := key == "label" || (key == f.project.ClassFactor() && f.files["label"] == 0)
+	return !isClass && (provenanceKey.MatchString(key) || f.project.Space.HasColumn(factor))
 }
 
 // missing returns what all of Hone's samples give the trainer, and another sample lacks.
@@ -106,6 +132,11 @@ func (f *form) apply(members []loop.Member) ([]loop.Member, error) {
 	for _, name := range f.missing(members) {
 		f.rename(members, name)
 	}
+	if len(members) == 1 && members[0].Ext == records.Member {
+		row := export.Line(members)
+		row.MatchTypes(f.line)
+		members[0] = row.AsMember()
+	}
 	if err := f.convertImage(members); err != nil {
 		return nil, err
 	}
@@ -113,7 +144,7 @@ func (f *form) apply(members []loop.Member) ([]loop.Member, error) {
 	missing := f.missing(members)
 	if labels := lists.Filter(missing, f.isLabel); labels != nil {
 		return nil, fmt.Errorf("it lacks the label %s, which Hone's samples have, and has only %s: %s",
-			describe(labels), describe(namesOf(members)), f.labelRemedy())
+			describe(labels), describe(f.contentsOf(members)), f.labelRemedy())
 	}
 	if missing != nil {
 		f.warn(fmt.Sprintf("Hone's samples have %s, which those of before lack. If the trainer reads that, "+
@@ -123,7 +154,10 @@ func (f *form) apply(members []loop.Member) ([]loop.Member, error) {
 }
 
 func (f *form) labelRemedy() string {
-	if f.project.BeforeFolder() != "" || f.hasFormat("jsonl") {
+	if f.hasFormat("jsonl") {
+		return "give the rows of both the same keys"
+	}
+	if f.project.BeforeFolder() != "" {
 		return "name a folder with " + labelled.Needs(cmp.Or(f.project.Script.Format, "files"))
 	}
 	return "say in the command where its labels are, as in {class=(*)/*.png}, {text=labels.txt} or {mask=masks/*.png}"

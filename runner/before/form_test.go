@@ -65,3 +65,15 @@ func TestClassesMustAgreeWithHones(t *testing.T) {
 		}
 	}
 }
+
+func TestARowGetsTheTypesOfHonesAndNeedsNoSeed(t *testing.T) {
+	row := func(text string) []loop.Member { return []loop.Member{{Ext: "table_row.json", Bytes: []byte(text)}} }
+	f, _ := formOf("jsonl")
+	f.learn(&api.Described{}, row(`{"text": "a", "label": 0, "seed": 7}`))
+
+	members, err := f.apply(row(`{"text": "2", "label": "1"}`))
+
+	if err != nil || string(members[0].Bytes) != `{"label":1,"text":"2"}` || f.labelOf(members) != "1" {
+		t.Errorf("got %v, %v", members, err)
+	}
+}

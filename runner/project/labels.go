@@ -16,7 +16,7 @@ const maxLabelShare = 0.9
 
 // LabelsKey is the key labels: a folder of labelled real examples, alone or in a map with these fields.
 type LabelsKey struct {
-	Folder string  `json:"folder" default:"labelled" doc:"The folder of the examples."`
+	Folder string  `json:"folder" default:"labelled" doc:"The folder of the examples, or their table."`
 	Share  float64 `json:"share" default:"0.4" example:"0.4" doc:"Their share of the training data, above 0 and up to 0.9."`
 	Alone  bool    `json:"alone" default:"true" doc:"Adds an arm that trains on them without samples."`
 	Ask    int     `json:"ask" example:"20" doc:"The number of photographs that Hone chooses for labelling, while the folder has no labels."`

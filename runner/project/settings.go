@@ -16,7 +16,7 @@ type Settings struct {
 	Setup     string `json:"setup" example:"python3 prepare.py" doc:"A shell command that runs before the first run and after each edit. To import data, it must first submit the space. See docs/projects.md#with-the-python-package."`
 	Generator string `json:"generator" example:"python3 render.py {dir}" doc:"The generator's shell command. Default: python3 generator.py, if that file exists."`
 	Train     string `json:"train" example:"python3 train.py {data} {results}" doc:"The trainer's shell command. Default: python3 train.py, if that file exists."`
-	Before    string `json:"before" example:"python3 render.py {dir} {count}" doc:"What Hone is compared with: your own command, with {dir}, {count} and perhaps {seed}, or the folder of your present dataset. See docs/before.md."`
+	Before    string `json:"before" example:"python3 render.py {dir} {count}" doc:"What Hone is compared with: your own command, with {dir}, {count} and perhaps {seed}, or the folder or table of your present dataset. See docs/before.md."`
 
 	Edit  map[string]map[string]any `json:"edit" example:"{config.yaml: {blur.sigma: '{blur}'}}" doc:"The values to set in each of the generator's files. See docs/public-generators.md#edits."`
 	Gates map[string]string         `json:"gates" example:"{sharp: python3 sharp.py}" doc:"The shell command of each gate program, by name. See docs/gates.md."`

@@ -100,7 +100,7 @@ func (s *scriptResults) find(pattern string) (paths []string) {
 
 // listTables returns the files in and below the folder that may be tables, relative to it.
 func (s *scriptResults) listTables() (names []string) {
-	extensions := strings.Fields(".csv .tsv .json .jsonl .ndjson .parquet .xlsx .npy")
+	extensions := strings.Fields(".csv .tsv .json .jsonl .ndjson .parquet .xlsx .npy .eval")
 	_ = fs.WalkDir(os.DirFS(s.resultsDir), ".", func(name string, _ fs.DirEntry, _ error) error { // it serves only a hint
 		if slices.Contains(extensions, filepath.Ext(name)) {
 			names = append(names, name)
@@ -144,7 +144,7 @@ func (s *scriptResults) postSet(ctx context.Context, set, source, dataset string
 	if summary.IsPattern(source) {
 		options.Pattern = source
 	} else {
-		path, options.Table.Sheet, err = s.findFile(source)
+		path, err = s.findFile(source, &options)
 	}
 	if err != nil {
 		return err
@@ -202,21 +202,23 @@ func (s *scriptResults) isDataset(ctx context.Context, set string) bool {
 	return err == nil
 }
 
-// findFile returns the one file that matches a pattern. A # in the pattern may be followed by a sheet, or by a path
-// within a JSON document.
-func (s *scriptResults) findFile(pattern string) (path, part string, _ error) {
+// findFile returns the one file that matches a pattern. It sets the options for the logs of further tasks, and for
+// what follows a # in the pattern: a sheet, a path within a JSON document, or COLUMN=VALUE.
+func (s *scriptResults) findFile(pattern string, options *evalfile.Options) (string, error) {
 	if s.find(pattern) == nil {
-		pattern, part, _ = strings.Cut(pattern, "#")
+		pattern, options.Table.Sheet, _ = strings.Cut(pattern, "#")
 	}
 
 	paths := lastCheckpoint(s.find(pattern))
-	if len(paths) != 1 {
-		return "", "", fmt.Errorf("the training command left %d files that match %s in %s: name the table of its results "+
+	if len(paths) > 1 && evalfile.AreTaskLogs(paths) {
+		options.TaskLogs = paths
+	} else if len(paths) != 1 {
+		return "", fmt.Errorf("the training command left %d files that match %s in %s: name the table of its results "+
 			"in hone.yaml, as in outcomes: {held-out: predictions.csv}, or a line that it prints, as in "+
 			`"test accuracy {top1}"%s`, len(paths), pattern, s.resultsDir,
 			humanize.Optional(". The tables there are %s", humanize.List(lists.Head(s.listTables(), 12))))
 	}
-	return paths[0], part, nil
+	return paths[0], nil
 }
 
 // postScores posts a table of sample scores.
