@@ -2,7 +2,9 @@ name: chats
 space: support
 generator: writer
 settings: {model: default} # a hosted API needs a model's name, here and for the judge
-make: [{count: 12}] # to follow a model's failures instead, give samples and rounds, and write train.py
+samples: 40
+rounds: 2
+quota_by: task # the class that fit.py learns
 gates:
   - judge: {model: default, least: 3}
   - duplicates

@@ -29,6 +29,9 @@ from servers import ROOT, Server
 os.environ["HF_HUB_OFFLINE"] = os.environ["HF_DATASETS_OFFLINE"] = "1"  # before they are imported
 PYTHON = shlex.quote(sys.executable)
 REASONED = {"completion_tokens": 4, "total_tokens": 110}
+ROUNDS = "samples: 40\nrounds: 2\nquota_by: task"
+LISTED = (ROOT / "examples/text/campaign.yaml").read_text().replace(ROUNDS, "make: [{count: 12}]")
+"""The example's campaign, without rounds that wait for a model."""
 
 
 class Endpoint(ThreadingHTTPServer):
@@ -108,7 +111,9 @@ def served(binary: str, endpoint: Endpoint, tmp_path_factory: pytest.TempPathFac
             server.hone("asset", "import", "examples/text/seeds.csv")
             server.hone("space", "put", "examples/text/space.yaml")
             server.work("--generator-cmd", f"writer={PYTHON} examples/text/generator.py")
-            server.hone("campaign", "create", "examples/text/campaign.yaml")
+            document = tmp_path_factory.mktemp("listed") / "campaign.yaml"
+            document.write_text(LISTED)
+            server.hone("campaign", "create", str(document))
             server.client.wait_for_round("chats", 1, timeout=120)
             yield server
         finally:
@@ -116,13 +121,28 @@ def served(binary: str, endpoint: Endpoint, tmp_path_factory: pytest.TempPathFac
 
 
 def run_project(
-    binary: str, folder: Path, fault: Callable[[dict[str, Any]], Any] = lambda _: None
+    binary: str, folder: Path, fault: Callable[[dict[str, Any]], Any] = lambda _: None, *, trains: bool = False
 ) -> tuple[subprocess.CompletedProcess[str], Endpoint]:
     with mock_api() as mock:
         mock.seen.update({"": 20, "judge.": 20})  # past its rate limit and its bad answers
         mock.fault = fault
         project = Project("text", binary, folder)
+        if trains:
+            project.edit("campaign.yaml", "samples: 40", "samples: 12")
+        else:
+            (project.folder / "campaign.yaml").write_text(LISTED)
+            settings = project.folder / "hone.yaml"
+            settings.write_text(settings.read_text().partition("train:")[0])
         return project.run(OPENAI_BASE_URL=f"http://127.0.0.1:{mock.server_port}", OPENAI_API_KEY="none"), mock
+
+
+def test_random_words_end_with_a_verdict_of_no_gain(binary: str, tmp_path: Path) -> None:
+    done, _ = run_project(binary, tmp_path, trains=True)
+
+    assert done.returncode == 0, done.stderr
+    verdict = json.loads(done.stdout)
+    assert verdict["conclusion"] != "better"
+    assert verdict["accuracy"] == verdict["control_accuracy"] == 0.25
 
 
 def test_the_project_ends_with_judged_conversations_despite_server_errors(binary: str, tmp_path: Path) -> None:
@@ -255,7 +275,7 @@ def test_datasets_and_trl_read_messages(served: Server, tmp_path: Path) -> None:
 @pytest.mark.parametrize("who", ["", "judge."], ids=["generator", "gate"])
 def test_an_exhausted_quota_pauses_the_campaign(served: Server, endpoint: Endpoint, tmp_path: Path, who: str) -> None:
     name, document = f"unpaid-{len(who)}", tmp_path / "campaign.yaml"
-    document.write_text((ROOT / "examples/text/campaign.yaml").read_text().replace("name: chats", f"name: {name}"))
+    document.write_text(LISTED.replace("name: chats", f"name: {name}"))
     endpoint.unpaid = who
     served.hone("campaign", "create", str(document))
     deadline = time.monotonic() + 60
