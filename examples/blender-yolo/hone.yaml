@@ -1,6 +1,8 @@
 generator: python3 render.py --out {dir} --count {count} --seed {seed}
 edit:
   render.py: {SUN_STRENGTH: "{sun}", CAMERA_HEIGHT: "{height}", SIZE: "{size}"}
+# The comparison: the same command, with the constants as they are.
+before: python3 render.py --out {dir} --count {count} --seed {seed}
 train: >-
   yolo detect train model=yolo11n.yaml data={data}/data.yaml project={results} seed={seed}
   imgsz=96 epochs=30 optimizer=AdamW lr0=0.003 nbs=16 mosaic=0 workers=0 val=False plots=False

@@ -3,6 +3,7 @@ setup: python3 split.py real
 
 # The matrices are small, so more threads would only contend with the server.
 generator: OMP_NUM_THREADS=1 python3 generator.py
+before: OMP_NUM_THREADS=1 python3 before.py {dir} {count} {seed} # what Hone must beat
 train: OMP_NUM_THREADS=1 python3 train.py {data} real/test {results}/detections.json {seed}
 format: coco
 

@@ -120,7 +120,7 @@ def write_coco(data: Labelled, folder: Path) -> None:
 
     width, height = data.size
     images = [
-        {"id": row, "file_name": f"{row}.png", "width": width, "height": height} for row in range(len(data.paths))
+        {"id": row, "file_name": f"{row}.png", "width": width, "height": height} for row in range(len(data.images))
     ]
     categories = [{"id": label + 1, "name": name} for label, name in enumerate(data.classes)]
     coco = {"images": images, "annotations": annotations, "categories": categories}

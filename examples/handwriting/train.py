@@ -69,4 +69,5 @@ if __name__ == "__main__":
     if not 0 <= wanted <= POOL:
         parser.error(f"--labels must be from 0 to {POOL}, the size of the pool")
 
-    follow(wanted, int(os.environ.get("HONE_SEED", "0")), steered=os.environ.get("HONE_ARM") != "control")
+    is_control = os.environ.get("HONE_ARM") in ("before", "control")
+    follow(wanted, int(os.environ.get("HONE_SEED", "0")), steered=not is_control)

@@ -1,4 +1,5 @@
 generator: python3 render.py --out {dir} --seed {seed} --part {part} --radius {radius} --shift {shift} --light {light}
+before: python3 before.py --out {dir} --seed {seed} --count {count} {class=(*)/*.png} # what Hone must beat
 train: python3 train.py --data {data} --out {results} --seed {seed}
 format: imagefolder # {data}/train/CLASS/NAME.png
 validation: test    # {data}/val leads to these labelled images, which only measure the result
