@@ -137,6 +137,7 @@ func (f *form) apply(members []loop.Member) ([]loop.Member, error) {
 		row.MatchTypes(f.line)
 		members[0] = row.AsMember()
 	}
+	members = f.stateClass(members)
 	if err := f.convertImage(members); err != nil {
 		return nil, err
 	}
@@ -177,6 +178,20 @@ func (f *form) rename(members []loop.Member, name string) {
 	if len(candidates) == 1 {
 		members[candidates[0]].Ext = name
 	}
+}
+
+// stateClass adds a missing class file, if another file has the class, such as label.json.
+func (f *form) stateClass(members []loop.Member) []loop.Member {
+	isAbsent := !slices.Contains(namesOf(members), classFile)
+	if !isAbsent || !slices.Contains(f.missing(members), classFile) {
+		return members
+	}
+
+	class := annotation.Summarise(members, nil /* img */).Class
+	if class == "" {
+		return members
+	}
+	return append(members, loop.Member{Ext: classFile, Bytes: []byte(class)})
 }
 
 // convertImage changes an image of a type that Hone's samples lack, because a trainer that reads *.png would skip it.

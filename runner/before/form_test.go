@@ -44,6 +44,17 @@ func TestASampleGetsTheFormOfHonesOrIsRefused(t *testing.T) {
 	}
 }
 
+func TestTheClassMayBeInTheGeneratorsOwnLabelFile(t *testing.T) {
+	f, _ := formOf("")
+	f.classIsFactor = true
+	label := loop.Member{Ext: "label.json", Bytes: []byte(`{"class": 4}`)}
+
+	members, err := f.apply(append(membersNamed("image.png"), label))
+	if class := f.labelOf(members); err != nil || class != "4" {
+		t.Errorf("class %q, %v", class, err)
+	}
+}
+
 func TestClassesMustAgreeWithHones(t *testing.T) {
 	for name, c := range map[string]struct {
 		format string
