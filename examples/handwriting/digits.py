@@ -21,7 +21,7 @@ SIZE = 28
 BOX = 20
 POINTS = 90  # on the centre line of a glyph
 GRID = np.arange(SIZE, dtype=np.float32)  # the pixel coordinates along one side
-RANGES = {"slant": (-1.2, 1.2), "stroke": (0.5, 8), "width": (0.05, 1.1)}  # as in space.yaml
+RANGES = {"slant": (-0.6, 0.6), "stroke": (1, 5.5), "width": (0.05, 1.1)}  # as in space.yaml
 
 
 @cache

@@ -1,5 +1,4 @@
-# What may vary in a rendered digit. The ranges are very wide and every level is equally likely: the space knows
-# nothing about real handwriting.
+# What may vary in a rendered digit. The ranges are those of before.py, about twice as wide.
 
 name: handwriting
 description: A digit, drawn with a round pen along the centre line of a font's glyph
@@ -12,15 +11,15 @@ factors:
     levels: [caveat, dancing-script, indie-flower, kalam, permanent-marker, satisfy, shadows-into-light,
              abeezee, abel, alegreya-sans, amiri, arimo, arvo, quicksand]
   - name: slant # horizontal shear; positive leans right
-    range: [-1.2, 1.2]
+    range: [-0.6, 0.6]
   - name: stroke # width of the pen, in pixels
-    range: [0.5, 8]
+    range: [1, 5.5]
   - name: width # standard deviation of x over that of y
     edges: [0.05, 0.2, 0.35, 0.5, 0.65, 0.8, 1.1]
   - name: warp # amplitude of a random smooth distortion, in glyph heights
-    range: [0, 0.4]
+    range: [0, 0.2]
   - name: rotation # degrees
-    range: [-90, 90]
+    range: [-30, 30]
     limits: [-180, 180] # advice on the range stays within these
 
 constraints:
