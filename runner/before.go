@@ -102,6 +102,10 @@ func (r *run) planBefore() error {
 		return nil
 	}
 
+	if r.sources.Mentions("HONE_ARM") && !r.sources.Mentions(`"before"`) {
+		r.Notef(`Your code reads HONE_ARM. Check that it treats the arm "before" as the control.`)
+	}
+
 	c := &r.BaseCampaign
 	inputs := project.DigestOfValues(r.Before, r.sources.BeforeDigests(), r.reuse.StoreID(),
 		c.Space, c.Owner, c.Seed, c.Samples-c.SearchSamples, r.ClassFactor(), r.Script.Format)

@@ -3,6 +3,7 @@ package campaigns
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/goccy/go-yaml"
 
@@ -82,15 +83,17 @@ func (d *Design) Documents(name string, seed int) ([][]byte, error) {
 
 // withSingleSamples reduces an arm's campaign to one sample in each round, which no gate can reject. The arm before
 // keeps the evaluation samples, and trains as often as a control, because a trainer may continue from its last model.
+// Its last round has the control's number if the trainer sees that, because labels or epochs may depend on it.
 func (d *Design) withSingleSamples(document []byte, arm string) ([]byte, error) {
 	keys := []any{
 		"samples", "rounds", "first_samples", "search", "money", "until",
 		"gates", "false_rejections", "tilt_by", "quota_by",
 	}
 	rounds := 1
+	seesRound := !d.IsScript || strings.Contains(d.Train, "{round}")
 	if arm == arms.LabelsAlone {
 		keys = append(keys, "evaluation")
-	} else if !d.PlansOneTraining(arm) || d.BaseCampaign.Evaluation.Samples() > 0 {
+	} else if seesRound || !d.PlansOneTraining(arm) || d.BaseCampaign.Evaluation.Samples() > 0 {
 		rounds = d.plannedRounds()
 	}
 

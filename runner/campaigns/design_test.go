@@ -61,6 +61,26 @@ func TestPhotographsSteerEveryArmButTheControl(t *testing.T) {
 	}
 }
 
+func TestATrainerSeesTheSameLastRoundInTheArmBefore(t *testing.T) {
+	d := newDesign(t, "before: old\ntrain_once: control")
+
+	for _, c := range []struct {
+		train    string
+		isScript bool
+		rounds   int
+	}{
+		{"python3 train.py", false, 2},
+		{"fit {data} {results} --epochs {round}0", true, 2},
+		{"fit {data} {results}", true, 1},
+	} {
+		d.Train = c.train
+		d.IsScript = c.isScript
+		if got := campaignsOf(t, d, "c", 0)[0].Rounds; got != c.rounds {
+			t.Errorf("%+v: before has %d rounds", c, got)
+		}
+	}
+}
+
 func TestARoundHasAUnitForEachSlot(t *testing.T) {
 	d := newDesign(t, "")
 	d.Slots = 8
