@@ -20,7 +20,7 @@ PRINTED = ["abeezee", "abel", "alegreya-sans", "amiri", "arimo", "arvo", "quicks
 
 
 def draw(digit: int, rng: random.Random) -> dict[str, Any]:
-    """The parameters of one image. The ranges were set by eye, to resemble the real digits."""
+    """The parameters of one image. The ranges suit upright digits with a thick stroke, like the real ones."""
     return {
         "digit": str(digit),
         "font": rng.choice(HANDWRITTEN + PRINTED),

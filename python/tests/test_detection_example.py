@@ -380,6 +380,7 @@ def test_all_arms_learn_a_generated_folder_from_the_same_number_of_labels(projec
     [alone] = verdict["further_arms"]
     assert (verdict["eval_set"], verdict["held_out"], alone["arm"]) == ("held-out", True, "labels-alone")
     assert verdict["metric"] == "map50 of the whole set"
+    assert verdict["before"]["samples"] == verdict["data"]["samples"] == 200
     assert min(verdict["accuracy"], verdict["accuracy"] - verdict["gain"], alone["accuracy"]) > 0.7
 
 

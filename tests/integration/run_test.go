@@ -127,7 +127,7 @@ func verdictOf(t *testing.T, dir string, args ...string) (result runResult, stde
 	return result, stderr
 }
 
-// TestRunStarter: the unchanged starter shows a gain on held-out examples, and the report shows the tilt behind it.
+// TestRunStarter: the unchanged starter beats its before on held-out examples, and the report shows the tilt.
 func TestRunStarter(t *testing.T) {
 	t.Parallel()
 	dir := smallProject(t, map[string]string{"space.yaml": "", "campaign.yaml": "", "generator.py": "", "train.py": ""})
@@ -138,6 +138,9 @@ func TestRunStarter(t *testing.T) {
 	result, stderr := verdictOf(t, dir)
 	if result.EvalSet != "held-out" || !result.HeldOut || result.Gain < .02 || strings.Contains(stderr, "Warning") {
 		t.Errorf("%+v\n%s", result, stderr)
+	}
+	if result.Before == nil {
+		t.Errorf("the verdict does not compare with before: %s", result.Sentence)
 	}
 	if page, err := os.ReadFile(result.Report); err != nil || !strings.Contains(string(page), `id="tilt"`) {
 		t.Errorf("the report has no tilt (%v)", err)

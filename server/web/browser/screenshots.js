@@ -243,7 +243,7 @@ async function fixed(cluster) {
     const sql = `SELECT arg_max(model_line || '@' || model_version, first_post) AS model FROM campaign_models WHERE campaign = 'digits.${arm}'`;
     return encodeURIComponent(JSON.parse(await cluster.hone("sql", "--output", "json", sql))[0].model);
   };
-  return `/models/${await last("hone")}?vs=${await last("control")}&result=fixed`;
+  return `/models/${await last("hone")}?vs=${await last("before")}&result=fixed`;
 }
 
 // belt is a campaign whose third round awaits approval. fixtures/parts.js draws its samples, and its outcomes are simulated.
