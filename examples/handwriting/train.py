@@ -8,14 +8,14 @@ import os
 import numpy as np
 
 import hone
-from digits import POOL, features, handwritten
+from digits import POOL, Labels, features, handwritten
 from model import Data, Model, read
 
 ROUNDS = 4
 
 
 def follow(budget: int, seed: int, steered: bool) -> None:
-    """Trains a model on each round. The control labels random digits, and its policy ignores scores."""
+    """Trains a model on each round. The control labels random digits of each class, and its policy ignores scores."""
     images, digits = handwritten()
     pool = features(images[:POOL])
     held_out = hone.dataset("handwritten")  # imported by the setup in hone.yaml
@@ -27,7 +27,7 @@ def follow(budget: int, seed: int, steered: bool) -> None:
         data = hone.dataset(round.dataset)
         inputs, labels = read(data)
         if not steered:  # random labels need no earlier model, so the control can skip to its last round
-            rows = np.random.default_rng(seed).permutation(POOL)[: allowed(budget, round.number - 1)].tolist()
+            rows = balanced_order(digits[:POOL], seed)[: allowed(budget, round.number - 1)]
             known[rows] = digits[rows]
         labelled = np.flatnonzero(known >= 0)
         model = Model((inputs, labels), (pool[labelled], known[labelled]), seed)
@@ -43,6 +43,13 @@ def follow(budget: int, seed: int, steered: bool) -> None:
                 scores = hone.usefulness(*model(inputs), labels, *model(pool), known)
                 run.log_scores(data, scores)
         print(f"{len(data):,} samples, {len(labelled)} labels: accuracy {accuracy:.1%}")
+
+
+def balanced_order(digits: Labels, seed: int) -> list[int]:
+    """The rows in a random order, in which the classes take turns. Finding them costs the control no labels."""
+    rows = np.random.default_rng(seed).permutation(len(digits))
+    turns = [np.sum(digits[rows[:position]] == digits[row]) for position, row in enumerate(rows)]
+    return [int(row) for row in rows[np.argsort(turns, kind="stable")]]
 
 
 def allowed(budget: int, rounds: int) -> int:

@@ -47,7 +47,7 @@ export async function drawLoop(page) {
   await page.setContent(`<style>${style}</style><main>
     ${steps.join('<div class="arrow">→</div>')}
     <div class="return">each round</div>
-    <footer>On real handwriting: <b>${hone}</b> with steered samples and chosen labels, <b>${control}</b> with the usual augmentation and random labels</footer>
+    <footer>On real handwriting: <b>${hone}</b> with steered samples and chosen labels, <b>${control}</b> with the usual augmentation and 3 labels per digit</footer>
   </main>`);
   return page.locator("main");
 }
