@@ -10,8 +10,8 @@
 // it is used.
 //
 // A generator may also be a script: a command with placeholders, for which a small shell program speaks the protocol.
-// Its call makes a sample, a block or a unit, in a private view of the working directory (package isolation). The
-// package converts its own labels to standard ones.
+// Its call makes a sample, a block or a unit, in a private view of the working directory (package isolation), and
+// may start with its Python libraries loaded (package warm). The package converts its own labels to standard ones.
 //
 // # Terms
 //

@@ -12,6 +12,8 @@ import (
 	"hone/loop"
 	"hone/program/child"
 	"hone/program/isolation"
+	"hone/program/placeholder"
+	"hone/program/warm"
 )
 
 // Generator is a program that makes samples.
@@ -84,9 +86,9 @@ type AssetSource interface {
 func OpenGenerator(ctx context.Context, o Options) (*Generator, error) {
 	o.isGenerator = true
 	g := &Generator{}
-	command := o.Command
+	command, isCold := placeholder.CutColdMark(o.Command) // the mark does not count towards the version
 	var err error
-	g.script, o.Command, err = parseScript(o.Command)
+	g.script, o.Command, err = parseScript(command)
 	if err != nil {
 		return nil, fmt.Errorf("generator %s: %w", o.Name, err)
 	}
@@ -104,6 +106,9 @@ func OpenGenerator(ctx context.Context, o Options) (*Generator, error) {
 		g.script.log = g.pool.o.Logger
 		g.script.project, err = isolation.Open(g.pool.scratch.dir, command, g.script.notify)
 	}
+	if g.script != nil && err == nil && !isCold {
+		g.script.starter, err = warm.Open(g.pool.scratch.dir, command, g.script.project, g.script.log)
+	}
 	if err != nil {
 		return nil, errors.Join(err, g.Close())
 	}
@@ -114,6 +119,9 @@ func OpenGenerator(ctx context.Context, o Options) (*Generator, error) {
 func (g *Generator) Close() error {
 	if g.script != nil && g.script.project != nil {
 		defer g.script.project.Close()
+	}
+	if g.script != nil && g.script.starter != nil {
+		defer g.script.starter.Close()
 	}
 	return g.pool.close()
 }

@@ -24,6 +24,7 @@ import (
 	"hone/program/edit"
 	"hone/program/isolation"
 	"hone/program/placeholder"
+	"hone/program/warm"
 )
 
 // script is a generator that knows nothing of the protocol: a command with placeholders, which leaves files. With
@@ -38,6 +39,8 @@ type script struct {
 	perUnit bool
 	// project isolates the calls.
 	project *isolation.Project
+	// starter starts them warm where it can. It is nil if the command has {warm=false}.
+	starter *warm.Starter
 	// logFile, if set, receives the output of the calls in place of the log.
 	logFile string
 	// lines has the lines of each file in {lines=FILE}.

@@ -14,8 +14,10 @@ import (
 
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/program/child"
 	"hone/program/isolation"
 	"hone/program/placeholder"
+	"hone/program/warm"
 )
 
 // This file runs the calls of a unit, one after another. The next call runs while the files of the last one are read.
@@ -85,24 +87,45 @@ func (o *scriptOutput) runCalls(ctx context.Context, x *exchange, timeout time.D
 	})
 
 	for _, c := range slices.Compact(slices.Clone(o.calls)) {
-		var status string
-		call, err := o.prepare(o.dir, o.unit, c)
-		if err == nil {
-			log := filepath.Join(o.dir, c.logFile())
-			call.Execute = func(command string) (_ isolation.Exit, err error) {
-				lastStart.Store(new(time.Now()))
-				status, err = o.execute(ctx, x, command, log)
-				return isolation.Exit{HasFailed: status != "0" && status != declinedStatus, Output: tailOf(log)}, err
-			}
-			call.Trial = isolation.TrialOf(ctx)
-			err = o.project.Run(call)
-		}
-
+		status, err := o.runCall(ctx, x, c, func() { lastStart.Store(new(time.Now())) })
 		results <- callResult{status: status, err: err}
 		if err != nil {
 			return
 		}
 	}
+}
+
+// runCall returns the exit status of a call. It calls onStart before each execution.
+func (o *scriptOutput) runCall(ctx context.Context, x *exchange, c scriptCall, onStart func()) (status string, _ error) {
+	call, err := o.prepare(o.dir, o.unit, c)
+	if err != nil {
+		return "", err
+	}
+
+	executor := func(logFile string, status *string) func(string) (isolation.Exit, error) {
+		log := filepath.Join(o.dir, logFile)
+		return func(command string) (_ isolation.Exit, err error) {
+			onStart()
+			*status, err = o.execute(ctx, x, command, log)
+			return isolation.Exit{HasFailed: *status != "0" && *status != declinedStatus, Output: tailOf(log)}, err
+		}
+	}
+	call.Execute = executor(c.logFile(), &status)
+	call.Trial = isolation.TrialOf(ctx)
+	if o.starter == nil || call.Trial != nil || child.HasPlainStart(ctx) {
+		err = o.project.Run(call)
+		return status, err
+	}
+
+	first := &o.unit.Samples[c.first]
+	err = o.starter.Run(&warm.Call{
+		Call:         call,
+		Process:      warm.Process{Group: x.process.cmd.Process.Pid, Exited: x.process.exited},
+		Seed:         first.Seed,
+		Scenario:     fmt.Sprint(first.Scenario),
+		ExecuteAgain: executor("repetition.log", new("")),
+	})
+	return status, err
 }
 
 // execute has the adapter run a command, whose output goes into the file log.

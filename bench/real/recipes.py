@@ -1,15 +1,17 @@
 """Measures the CPU time of public generators under `hone make --like`, beside their own loops.
 
-Run it in an environment with the example's requirements. It prints a row of a Markdown table for each block size.
+Run it in an environment with the example's requirements. It prints a row of a Markdown table for each size and block.
 """
 
 from __future__ import annotations
 
 import argparse
-import resource
+import os
 import shlex
+import shutil
 import subprocess
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 # Each tool's own loop draws its parameters from about the ranges of the example's space.
@@ -23,10 +25,12 @@ OWN_LOOPS = {
 
 def cpu_seconds(command: list[str], folder: Path) -> float:
     """The CPU time of a command and all its descendants."""
-    before = resource.getrusage(resource.RUSAGE_CHILDREN)
-    subprocess.run(command, cwd=folder, check=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    after = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+    process = subprocess.Popen(command, cwd=folder, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    _, status, usage = os.wait4(process.pid, 0)
+    process.returncode = os.waitstatus_to_exitcode(status)
+    if process.returncode:
+        raise subprocess.CalledProcessError(process.returncode, command)
+    return usage.ru_utime + usage.ru_stime
 
 
 def prepare(hone: str, example: str, folder: Path) -> str:
@@ -43,22 +47,32 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("example", choices=OWN_LOOPS)
     parser.add_argument("--hone", required=True)
-    parser.add_argument("--samples", type=int, default=10_000)
+    parser.add_argument("--samples", type=int, nargs="+", default=[1_000, 10_000])
     parser.add_argument("--blocks", nargs="+", default=["auto"])
     args = parser.parse_args()
 
-    with tempfile.TemporaryDirectory() as temporary:
-        folder = Path(temporary, "project")
-        photographs = prepare(args.hone, args.example, folder)
-
-        make = [args.hone, "make", f"--like={photographs}", f"--samples={args.samples}", "--format=files"]
-        steered = {block: cpu_seconds([*make, f"--block={block}"], folder) for block in args.blocks}
-        own = cpu_seconds(shlex.split(OWN_LOOPS[args.example].format(count=args.samples)), folder)
+    os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 
     print("| generator | samples | block | own loop, CPU s | with Hone | ratio |")
     print("| --- | --- | --- | --- | --- | --- |")
-    for block, seconds in steered.items():
-        print(f"| {args.example} | {args.samples:,} | {block} | {own:.0f} | {seconds:.0f} | {seconds / own:.1f} |")
+    with tempfile.TemporaryDirectory() as temporary:
+        project = Path(temporary, "project")
+        photographs = prepare(args.hone, args.example, project)
+        make = [args.hone, "make", f"--like={photographs}", "--format=files"]
+
+        def measure(command: list[str]) -> float:
+            """Runs in a copy of the project, which has nothing to reuse."""
+            return cpu_seconds(command, shutil.copytree(project, Path(tempfile.mkdtemp(dir=temporary), "project")))
+
+        own_loop = OWN_LOOPS[args.example]
+        measure(shlex.split(own_loop.format(count=1)))  # fills the bytecode cache
+        for samples in args.samples:
+            commands = [[*make, f"--samples={samples}", f"--block={block}"] for block in args.blocks]
+            with ThreadPoolExecutor() as pool:  # side by side, so that a shared machine slows all alike
+                own, *others = pool.map(measure, [shlex.split(own_loop.format(count=samples)), *commands])
+            for block, steered in zip(args.blocks, others):
+                figures = f"{own:.1f} | {steered:.1f} | {steered / own:.2f}"
+                print(f"| {args.example} | {samples:,} | {block} | {figures} |", flush=True)
 
 
 if __name__ == "__main__":

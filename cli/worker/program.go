@@ -32,23 +32,29 @@ type prefetchingProgram struct{ adapter.Program }
 func (prefetchingProgram) Ahead() {}
 
 // WithProjectEdits adds the edits of the project in the working directory to a command, if it is that project's generator.
+// The project's key warm applies to any command.
 func WithProjectEdits(command string, warnings io.Writer) string {
 	for _, file := range []string{"hone.yaml", "hone.yml"} {
 		var settings struct {
 			Generator string
 			Edit      map[string]any
+			Warm      *bool
 		}
 		text, _ := os.ReadFile(file) // the folder need not be a project
-		if yaml.Unmarshal(bytes.TrimPrefix(text, []byte("\uFEFF")), &settings) != nil || settings.Edit == nil {
+		if yaml.Unmarshal(bytes.TrimPrefix(text, []byte("\uFEFF")), &settings) != nil {
 			continue
 		}
 
-		if strings.TrimSpace(settings.Generator) == strings.TrimSpace(command) {
-			return placeholder.WithEdits(settings.Generator, file)
-		}
-		if placeholder.Parse(command).Files["edit"] == "" {
+		switch {
+		case settings.Edit == nil:
+		case strings.TrimSpace(settings.Generator) == strings.TrimSpace(command):
+			command = placeholder.WithEdits(settings.Generator, file)
+		case placeholder.Parse(command).Files["edit"] == "":
 			fmt.Fprintf(warnings, "Warning: the edits of %s are not applied, because its generator is another command. "+
 				"To apply them, add {edit=%[1]s} to this one.\n", file)
+		}
+		if settings.Warm != nil && !*settings.Warm {
+			command = placeholder.WithColdCalls(command)
 		}
 	}
 	return command

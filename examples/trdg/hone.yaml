@@ -8,7 +8,7 @@ train: python3 train.py {data} {results} --seed {seed}
 format: files # {data}/images, and their texts in {data}/labels.txt
 validation: test
 like: photos
-inputs: [] # trdg takes no seed, so this allows Hone to reuse its samples
+inputs: [] # trdg takes no seed, so this allows Hone to reuse its samples on systems other than Linux
 slots: 2
 
 setup: python3 prepare.py # writes digits.txt, photos and test

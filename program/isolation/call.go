@@ -33,6 +33,8 @@ type Call struct {
 	IsPrivate bool
 	// Trial is nil for the call of a run.
 	Trial *Trial
+	// IsRepetition discards all its changes, and keeps the method whatever the result.
+	IsRepetition bool
 	// Execute runs a shell command. It returns an error only if the command may still be running.
 	Execute func(command string) (Exit, error)
 }
@@ -215,6 +217,8 @@ func (p *Project) review(a, previous *attempt) (next method, isFinal bool, _ err
 	}
 
 	switch {
+	case a.IsRepetition && !mayHaveMoved:
+		return a.method, true, nil
 	case a.HasFailed && slices.ContainsFunc(previous.inputNames, a.mentions):
 		p.showAgain(previous.mayBeInputs)
 		return a.method, false, nil

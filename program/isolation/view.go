@@ -3,6 +3,7 @@ package isolation
 import (
 	"cmp"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"maps"
 	"os"
@@ -90,13 +91,23 @@ func (l *layout) writeEdited(base string) error {
 		err := cmp.Or(
 			os.MkdirAll(filepath.Dir(base+path), 0o750),
 			os.WriteFile(base+path, file.Content, file.Mode),
-			os.Chtimes(base+path, neverRead, time.Time{}),
+			os.Chtimes(base+path, neverRead, modificationTime(file)),
 		)
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// modificationTime returns the time for an edited file, or zero for the present. Bytecode outside the view is valid for
+// any source of the same size and second, so different edits of a module need different times. They lie in the future,
+// because the file must not count as an earlier one.
+func modificationTime(file edit.File) time.Time {
+	if filepath.Ext(file.Path) != ".py" || os.Getenv("PYTHONPYCACHEPREFIX") == "" {
+		return time.Time{}
+	}
+	return time.Now().Add(time.Duration(crc32.ChecksumIEEE(file.Content)>>4) * time.Second)
 }
 
 func isUnread(path string) bool {

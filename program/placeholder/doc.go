@@ -6,6 +6,7 @@
 //	{text={name}}  nothing; the value is the sample's text, and likewise for class
 //	{lines=FILE}   the path of a file with the call's own lines of FILE
 //	{edit=FILE}    nothing; a generator gets the edits in that YAML file: see package edit
+//	{warm=false}   nothing; a generator's calls start cold: see package warm
 //	{{name}}       the text {name}
 //
 // All other braces are left alone.

@@ -24,6 +24,8 @@ type Command struct {
 	Edits *edit.Set
 
 	line string // without the placeholders of Files
+	// uses are those of line. Every call asks for them several times.
+	uses []use
 }
 
 var (
@@ -49,6 +51,8 @@ var (
 // Parse reads a command.
 func Parse(line string) *Command {
 	c := &Command{Files: map[string]string{}, Labels: map[string]string{}, LineFiles: map[string]string{}}
+
+	line, _ = CutColdMark(line)
 
 	// In quotes, the braces may be code, such as awk's {depth=0}.
 	line = replaceMatches(fileMapping, line, func(match []string, isQuoted bool) string {
@@ -77,6 +81,7 @@ func Parse(line string) *Command {
 		c.LineFiles[name] = strings.Trim(match[1], `'"`)
 		return "{" + name + "}"
 	})
+	c.uses = analyse(c.line).uses
 	return c
 }
 
@@ -145,6 +150,17 @@ func ParseGenerator(line string) (*Command, error) {
 // WithEdits returns a generator's command that applies the key edit of a YAML file.
 func WithEdits(line, settings string) string { return " {edit=" + settings + "} " + line }
 
+// coldMark is the word of a generator's command that turns warm calls off.
+const coldMark = " {warm=false}"
+
+// WithColdCalls returns a generator's command whose calls are never warm.
+func WithColdCalls(line string) string { return coldMark + line }
+
+// CutColdMark returns a command without {warm=false}, and reports whether it had that.
+func CutColdMark(line string) (rest string, isCold bool) {
+	return strings.ReplaceAll(line, coldMark, ""), strings.Contains(line, coldMark)
+}
+
 // movedOutput matches the path that a command moves into {dir}, or the folder that it copies there after the generator.
 var movedOutput = regexp.MustCompile(`(?:\bmv|(?:&&|;)\s*(?:cp\s+-\w*[arR]\w*|rsync))\s+(?:-\S+\s+)*` +
 	`["']?([^\s"';&|]+?)(?:/\*\S*|/)?["']?\s+["']?\{dir\}`)
@@ -209,7 +225,7 @@ func reference(variable int, quote string) string {
 // line, such as those of a Python f-string, do not count.
 func (c *Command) Passes(names ...string) bool {
 	isEdited := slices.ContainsFunc(c.Edits.Placeholders(), func(name string) bool { return slices.Contains(names, name) })
-	return isEdited || slices.ContainsFunc(analyse(c.line).uses, func(u use) bool {
+	return isEdited || slices.ContainsFunc(c.uses, func(u use) bool {
 		return slices.Contains(names, u.name) && !u.mayBeSyntax
 	})
 }

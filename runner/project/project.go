@@ -106,12 +106,16 @@ func Open(dir string) (*Project, error) {
 	return p, p.readArms()
 }
 
-// GeneratorCommand returns the generator's command with the project's edits.
+// GeneratorCommand returns the generator's command with the project's keys edit and warm.
 func (p *Project) GeneratorCommand() string {
-	if p.Edit == nil {
-		return p.Generator
+	command := p.Generator
+	if p.Edit != nil {
+		command = placeholder.WithEdits(command, p.SettingsFile.Name)
 	}
-	return placeholder.WithEdits(p.Generator, p.SettingsFile.Name)
+	if p.Warm != nil && !*p.Warm {
+		command = placeholder.WithColdCalls(command)
+	}
+	return command
 }
 
 // generatorText returns the generator's command, followed by the files and values of its edits.

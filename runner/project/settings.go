@@ -37,6 +37,8 @@ type Settings struct {
 	Slots       int           `json:"slots" schema:"default: 1" example:"2" doc:"The number of generator processes, up to 1024."`
 	UnitTimeout time.Duration `json:"unit_timeout" schema:"default: 30m" example:"2h" doc:"The time limit for the generator's next sample, at least 1s. See docs/public-generators.md#slow-renderers."`
 
+	Warm *bool `json:"warm" schema:"default: true" example:"false" doc:"Lets the calls of a Python generator share its imports, and seeds them. See docs/public-generators.md#warm-calls."`
+
 	Script `json:",inline"`
 }
 

@@ -20,7 +20,7 @@ type TrainingInputs struct {
 // resultKeys lists, by document, the keys that cannot affect a training on given samples.
 func (p *Project) resultKeys() map[*Document][]string {
 	return map[*Document][]string{
-		&p.SettingsFile: {"outcomes", "rename", "ground_truth", "classes", "slots", "unit_timeout", "inputs"},
+		&p.SettingsFile: {"outcomes", "rename", "ground_truth", "classes", "slots", "unit_timeout", "warm", "inputs"},
 		&p.SpaceFile:    {"tasks"},
 		&p.CampaignFile: {"learn_from"},
 	}

@@ -18,6 +18,7 @@ import (
 	"hone/internal/wait"
 	"hone/loop"
 	"hone/program"
+	"hone/program/child"
 	"hone/program/decline"
 	"hone/runner/project"
 )
@@ -159,6 +160,8 @@ func (c *sampleCheck) varies(ctx context.Context, first map[string]loop.Digest, 
 	}
 	wait.Sleep(ctx, time.Second)
 
+	// A generator that only Hone's seeding makes repeatable counts as varying: its samples may be from before that.
+	ctx = child.WithPlainStart(ctx)
 	for _, pass := range passes {
 		again, err := c.generate(ctx, pass)
 		if err != nil {

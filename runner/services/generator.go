@@ -20,6 +20,7 @@ import (
 	"hone/program"
 	"hone/program/child"
 	"hone/program/decline"
+	"hone/program/placeholder"
 	"hone/runner/project"
 )
 
@@ -64,8 +65,9 @@ func (w *Worker) OpenGenerator(ctx context.Context, name string) (*Generator, er
 }
 
 // OpenBefore starts the command of the key before. A call makes many samples, even if the command lacks {count}.
+// It runs as its user runs it, and so cold.
 func (w *Worker) OpenBefore(ctx context.Context) (*Generator, error) {
-	return w.open(ctx, "before", ": {count}; "+w.BeforeCommand(), beforeLog)
+	return w.open(ctx, "before", placeholder.WithColdCalls(": {count}; "+w.BeforeCommand()), beforeLog)
 }
 
 // BeforeFailed adds the end of that command's output to an error.
