@@ -256,6 +256,8 @@ func noVerdictError(p *project.Project, err error) error {
 	switch {
 	case !ok:
 		return fmt.Errorf("compare the models: %w", err)
+	case problem.Field == "query": // such as a timeout on a busy machine
+		return fmt.Errorf("the query that compares the models failed: %s. Run the same command again", problem.Problem)
 	case problem.Field == "verdict": // it has a remedy of its own
 		return fmt.Errorf("there is no verdict: %s; %s", problem.Problem, problem.Remedy)
 	case p.IsScript:
