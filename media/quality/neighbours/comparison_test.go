@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"hone/internal/lists"
+	"hone/loop/evidence"
 )
 
 // drawn is a grey image whose brightness is a function of the pixel's position, plus noise.
@@ -130,4 +131,12 @@ func framingOf(samples, real []image.Image) Framing {
 	}
 	describe := func(whole Framing) []*Views { return lists.Map(samples, whole.Describe) }
 	return ChooseFraming(medianSize(samples), medianSize(real), describe, slices.Values(real))
+}
+
+func TestTheTiltKnowsWhichViewsCompareShape(t *testing.T) {
+	for view, name := range viewNames {
+		if want := view < MapViews && view != viewColourLayout; evidence.IsViewOfShape(name) != want {
+			t.Errorf("IsViewOfShape(%q) is not %v", name, want)
+		}
+	}
 }
