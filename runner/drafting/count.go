@@ -18,7 +18,7 @@ var (
 	fillerWords  = newVocabulary(`of to per each generate gen class category size max default set`)
 	notCounts    = newVocabulary(`workers? threads? process(es)? jobs cpus? gpus? cores classes channels width height w h
 		dim seed start offset index idx attempts retries tries len length chars? min ratio split epochs?`)
-	countHelp = regexp.MustCompile(`(?i)(number of|how many) (\w+ ){0,2}` +
+	countHelp = regexp.MustCompile(`(?i)(number of|count of|amount of|how many) (\w+ ){0,2}` +
 		`(images|samples|examples|to (be )?(generate|create))`)
 	// perSample matches the names of a sample's size and contents.
 	perSample = regexp.MustCompile(`(image|img|pic|picture|captcha)_size|per_(image|img|sample|scene)`)

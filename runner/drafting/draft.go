@@ -102,6 +102,10 @@ func New(ctx context.Context, o Options) (*Draft, error) {
 	d.findClassFlag()
 	nameFactors(d.factors)
 	d.tryRanges(ctx)
+	d.checkFactors()
+	if err := cmp.Or(d.harm, ctx.Err()); err != nil {
+		return nil, err
+	}
 
 	for _, finding := range d.findings() {
 		d.Notef("%s", humanize.Printable(finding))
@@ -232,6 +236,12 @@ func (d *drafter) readLabels(ctx context.Context) {
 	d.labels = d.explored.labels
 	d.plan.labels = d.labels.mapping
 	d.baseline = d.try(ctx, d.plan, request{count: d.count})
+
+	if d.labels.unread != "" {
+		d.warnf("The draft takes no labels from %s. If it has yours, append a command to generator and before that "+
+			"converts it, such as to a table with the columns filename,label and, for boxes, xmin,ymin,xmax,ymax.",
+			d.labels.unread)
+	}
 }
 
 // tryBefore writes the user's own command for the key before.
@@ -322,6 +332,28 @@ func (d *drafter) findClassFlag() {
 		d.labels.format = "imagefolder"
 	}
 	d.beforeDoubt = "It makes only one class"
+}
+
+// noFactor begins the warning about a space without factors.
+const noFactor = "No factor is active, so Hone cannot steer the generator yet."
+
+// checkFactors says how to add the first factor, if the draft has none.
+func (d *drafter) checkFactors() {
+	certain, doubtful := d.listedFactors()
+	if len(certain) > 0 {
+		return
+	}
+	if len(doubtful) == 0 {
+		d.warnf("%s Choose a setting that changes the samples, such as a blur. In space.yaml, write "+
+			"`factors: [{name: blur, range: [0, 2]}]`. In hone.yaml, pass {blur} to a flag in generator, or to a value "+
+			"in your code with the key edit (docs/public-generators.md#edits).", noFactor)
+		return
+	}
+
+	example := doubtful[0]
+	steps := lists.Map(example.placeholders(), setting.instruction)
+	d.warnf("%s In space.yaml, delete the [] after factors, remove the # before each factor that you want, and check "+
+		"its values. Then connect it in hone.yaml: for %s, %s.", noFactor, example.name, strings.Join(steps, ", and "))
 }
 
 // steered returns the plan with the placeholders of the factors.

@@ -114,6 +114,32 @@ for split, n in ("train", N_TRAIN), ("val", N_VAL):
         open(f"{ROOT}/{split}/{i}.txt", "w").write("0 0.5 0.5 0.5 0.5")`},
 			[]string{`ROOT: "{dir}"`, `N_TRAIN: "{count}"`, "N_VAL: 0", "format: yolo", "'hex nut' bolt > {dir}/classes.txt"},
 		},
+		"an earlier dataset that the generator skips, and a count that only its help explains": {
+			"python3 g.py -n 1 -c 20",
+			files{"data/set/train/a_0.png": "old", "g.py": `
+p = argparse.ArgumentParser()
+p.add_argument("--base", default="data/set")
+p.add_argument("-n", type=int, help="epochs")
+p.add_argument("-c", type=int, help="the count of images")
+a = p.parse_args()
+if os.path.isdir(a.base + "/train"):
+    sys.exit(print(f"Already generated: {a.base}/train"))
+os.makedirs(a.base + "/train")
+for i in range(a.n * a.c):
+    save(f"{a.base}/train/{'ab'[i % 2]}_{i}.png")`},
+			[]string{"g.py -n 1 -c {count} --base {dir} {class=(*)_*.png}"},
+		},
+		"a constant folder that the generator refuses": {
+			"python3 g.py",
+			files{"set/a_0.png": "old", "g.py": `
+OUT = "set"
+if os.path.isdir(OUT):
+    sys.exit(OUT + " already exists")
+os.mkdir(OUT)
+for i in range(500):
+    save(f"{OUT}/{'ab'[i % 2]}_{i}.png")`},
+			[]string{"python3 g.py && mv set {dir}"},
+		},
 		"a list of words": {
 			"python3 g.py words.txt 20",
 			files{"words.txt": strings.ReplaceAll("ax by cz do ex fy go hi it jo ko lo mu", " ", "\n"), "g.py": `
@@ -150,7 +176,8 @@ for i in $(seq $1); do echo "image $$ $i" > $2/$i.png; echo $i.png,s$((i % 2)),$
 					t.Errorf("the draft lacks %q:\n%s", want, text)
 				}
 			}
-			if len(draft.Samples) != 3 || len(draft.Warnings) > 0 || len(draft.Samples[0].Files) < 2 {
+			hasProblem := !all(draft.Warnings, func(warning string) bool { return strings.HasPrefix(warning, noFactor) })
+			if len(draft.Samples) != 3 || hasProblem || len(draft.Samples[0].Files) < 2 {
 				t.Errorf("samples %v, warnings %q", draft.Samples, draft.Warnings)
 			}
 			checkProject(t, draft)
@@ -196,6 +223,41 @@ func TestACommandWithoutSamplesGivesNoDraft(t *testing.T) {
 	}
 }
 
+func TestATracebackHasOnlyTheUsersFrames(t *testing.T) {
+	_, err := draftIn(t, "python3 g.py", files{"g.py": "import part", "part.py": "import missing"})
+
+	if err == nil || !strings.Contains(err.Error(), "part.py") || strings.Contains(err.Error(), "exec") {
+		t.Error(err)
+	}
+}
+
+func TestAWarningSaysWhatToDoNext(t *testing.T) {
+	own := files{"g.sh": `mkdir -p out; for i in $(seq $1); do echo $$ $i > out/s$((i % 2))_$i.png; done
+if [ "$2" = boxes ]; then for f in out/*.png; do echo '[[1, 2, 3, 4]]' > ${f%png}json; done; fi`}
+	for command, want := range map[string]string{
+		"sh g.sh 300":          "write `factors: [{name: blur",
+		"sh g.sh 300 --tilt 2": "replace `--tilt 2` with `--tilt {tilt}` in generator",
+		"sh g.sh 300 boxes":    "takes no labels from out/s0_10.json",
+	} {
+		draft, err := draftIn(t, command, own)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(strings.Join(draft.Warnings, "\n"), want) {
+			t.Errorf("%s: got %q, want %q", command, draft.Warnings, want)
+		}
+	}
+}
+
+func TestAPatternDoesNotDependOnTheTimeOfACall(t *testing.T) {
+	const dir = "20240131_120000/"
+	s := labelSearch{files: []string{dir + "a-x.jpg", dir + "a-x_mask.png", dir + "b-y.jpg", dir + "b-y_mask.png"}}
+
+	if got := s.patternOfOnly([]string{dir + "a-x.jpg", dir + "b-y.jpg"}); got != "*.jpg" {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestACallEndsAtTheTimeLimit(t *testing.T) {
 	t.Chdir(t.TempDir())
 	o := Options{Command: "tail -f /dev/null", Timeout: 50 * time.Millisecond, Notef: t.Logf, Logger: slog.New(slog.DiscardHandler)}
@@ -230,6 +292,14 @@ func TestAWidenedRangeKeepsItsSignAndItsUsualLimit(t *testing.T) {
 	} {
 		if got := own.widened(false); got != want {
 			t.Errorf("%v: got %v, want %v", own, got, want)
+		}
+	}
+}
+
+func TestAnUpperEndAtItsLimitIsNotCalledWidened(t *testing.T) {
+	for _, form := range newRange("size", "15", "100", &parameter{}, &parameter{}).alternatives() {
+		if form.lowerEnd != "" && form.remark != "only the upper end" {
+			t.Errorf("%v: %s", form.interval, form.remark)
 		}
 	}
 }

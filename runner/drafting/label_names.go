@@ -34,7 +34,7 @@ func (s *labelSearch) folders() labelGuess {
 }
 
 func (s *labelSearch) names() labelGuess {
-	stems := lists.Map(s.mains, func(file string) string { return strings.TrimSuffix(path.Base(file), path.Ext(file)) })
+	stems := lists.Map(s.mains, stemOf)
 	pattern := namePattern(slices.Compact(slices.Sorted(slices.Values(stems))))
 	if pattern == "" {
 		return labelGuess{}

@@ -24,6 +24,8 @@ type labelGuess struct {
 	mapping, format string
 	// source describes the labels. It is empty if none were found, and problem then may say why.
 	source, problem string
+	// unread is a file that describes a sample, although the labels come from paths or masks, or "".
+	unread string
 	// texts has the class or the text of each sample, if those are the labels.
 	texts []string
 	// samples counts the main files.
@@ -82,9 +84,12 @@ func (d *drafter) guessLabels(dir string, files []string) labelGuess {
 			guess = read()
 		}
 	}
+	if isFromPaths := strings.Contains(guess.mapping, "(*"); isFromPaths || guess.source == "" {
+		guess.unread = s.description()
+	}
 	if pattern := s.patternOfOnly(masks); hasMasks && pattern != "" && guess.format != "yolo" && guess.format != "coco" {
 		guess.mapping += " {mask=" + pattern + "}"
-		guess.source = "masks in " + pattern + humanize.Optional(", and %s", guess.source)
+		guess.source = "masks in " + pattern + " (each value is one object)" + humanize.Optional(", and %s", guess.source)
 		guess.format = "files"
 	}
 	if pattern := s.patternOfOnly(s.mains); len(s.mains) < len(media) && pattern != "" {
@@ -100,6 +105,16 @@ func (d *drafter) guessLabels(dir string, files []string) labelGuess {
 	}
 	return guess
 }
+
+// description returns a text file that is named after the first sample, or mentions it, or "".
+func (s *labelSearch) description() string {
+	file, _ := lists.First(lists.Filter(s.files, isText), func(file string) bool {
+		return stemOf(file) == stemOf(s.mains[0]) || strings.Contains(s.textOf(file), path.Base(s.mains[0]))
+	})
+	return file
+}
+
+func stemOf(file string) string { return strings.TrimSuffix(path.Base(file), path.Ext(file)) }
 
 // guessRecords describes an output without images or sounds.
 func guessRecords(dir string, files []string) labelGuess {
@@ -122,7 +137,7 @@ func guessRecords(dir string, files []string) labelGuess {
 	return guess
 }
 
-// patternOfOnly returns a pattern that matches the given files and no others, or "".
+// patternOfOnly returns a pattern that matches the given files and no others, and has no time in it, or "".
 func (s *labelSearch) patternOfOnly(files []string) string {
 	if len(files) == 0 {
 		return ""
@@ -133,11 +148,12 @@ func (s *labelSearch) patternOfOnly(files []string) string {
 		path.Base(path.Dir(files[0])) + "/*" + extension,
 		"*" + name[max(0, strings.LastIndexAny(name, "_-")):],
 		name[:strings.IndexAny(name, "_-")+1] + "*" + extension,
+		"*" + extension,
 		"*[0-9]" + extension,
 	}
 	pattern, _ := lists.First(patterns, func(pattern string) bool {
 		matching, _ := folder.Matching(s.files, pattern) // a malformed pattern matches nothing
-		return slices.Equal(matching, files)
+		return slices.Equal(matching, files) && !timestamp.MatchString(pattern)
 	})
 	return pattern
 }

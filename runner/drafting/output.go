@@ -100,6 +100,9 @@ func (d *drafter) noteOutput(t *trial) {
 	}
 
 	// A generator may refuse or skip its earlier output.
+	if len(paths)+len(t.delivered) == 0 {
+		paths = d.skippedFolders(t.Output)
+	}
 	isIdle := t.hasEnded() && len(paths)+len(t.delivered) == 0
 	if t.existing != "" && (isIdle || strings.Contains(t.Output, "FileExistsError")) {
 		paths = append(paths, t.existing)
@@ -107,6 +110,27 @@ func (d *drafter) noteOutput(t *trial) {
 	for _, path := range paths {
 		d.outputs[path] = true
 	}
+}
+
+var skipMessage = regexp.MustCompile(`(?i).*\b(already (exist|generated|created)|not empty).*`)
+
+// skippedFolders returns a pattern for the contents of each folder that a generator says it has filled already.
+func (d *drafter) skippedFolders(output string) (patterns []string) {
+	messages := strings.Join(skipMessage.FindAllString(output, -1), "\n")
+	for _, p := range d.parameters() {
+		dir := d.pathOf(p)
+		if messages == "" || !filetree.IsDir(dir) || d.hasInputs(dir) {
+			continue
+		}
+
+		// A bare word, such as "images", may be a part of the sentence, and also a folder of inputs.
+		name := filepath.Clean(p.unquoted())
+		isPath := strings.Contains(name, "/") || outputWords.occursIn(p.Name)
+		if isPath && strings.Contains(messages, name) {
+			patterns = append(patterns, dir+"/*")
+		}
+	}
+	return patterns
 }
 
 // hasInputs reports whether the generator needs something in a folder. It may also read its earlier output.

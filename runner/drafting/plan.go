@@ -33,6 +33,19 @@ func (s setting) yaml() string {
 	return humanize.YAMLText(s.Key) + ": " + value
 }
 
+// instruction tells the user how to enable a suggested setting in hone.yaml.
+func (s setting) instruction() string {
+	if !s.isInCommand() {
+		return "remove the # before `" + s.yaml() + "`, and any before `edit:` and `" + s.file + ":`"
+	}
+
+	argument := strings.TrimSpace(s.flag + " " + strings.Join(s.values, s.separator))
+	if s.isGiven() {
+		return "replace `" + strings.TrimSpace(s.flag+" "+s.Text) + "` with `" + argument + "` in generator"
+	}
+	return "add `" + argument + "` to your program's flags in generator"
+}
+
 // plan is a way to call the generator.
 type plan struct {
 	delivery

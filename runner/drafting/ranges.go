@@ -85,7 +85,9 @@ func (f *factor) alternatives() (forms []factor) {
 
 	// NumPy's randint refuses equal ends.
 	if f.setsBothEnds() && f.isInteger {
-		add(interval{f.low + 1, wide.high}, formatNumber(f.low), "only the upper end, widened")
+		if wide.high > f.high {
+			add(interval{f.low + 1, wide.high}, formatNumber(f.low), "only the upper end, widened")
+		}
 		add(interval{f.low + 1, f.high}, formatNumber(f.low), "only the upper end")
 	}
 	return forms

@@ -110,6 +110,9 @@ func (d *drafter) tryLine(ctx context.Context, line string, p plan, r request) *
 	t.elapsed = time.Since(began)
 	t.hasTimedOut = ctx.Err() != nil
 	d.readProbe(t)
+	if t.isCutShort {
+		t.err = fmt.Errorf("stopped by Hone after %d files", r.maxFiles)
+	}
 	d.Logger.Debug("called the generator", "command", t.line, "edits", edits, "files", len(t.delivered), "error", t.err)
 	return t
 }
@@ -186,10 +189,13 @@ func amountOf(dir string, files []string) int {
 	})
 }
 
+// probeFrame matches the probe's own entries in a traceback.
+var probeFrame = regexp.MustCompile(`  File ".*/probe/sitecustomize\.py".*\n(    .*\n)*`)
+
 // failure explains why a trial has delivered nothing.
 func (d *drafter) failure(t *trial) error {
 	const maxLines = 12
-	lines := strings.Split(strings.TrimSpace(t.Output), "\n")
+	lines := strings.Split(strings.TrimSpace(probeFrame.ReplaceAllString(t.Output, "")), "\n")
 	output := strings.Join(lists.Map(lines[max(0, len(lines)-maxLines):], humanize.Printable), "\n   ")
 	output = humanize.Optional("\nIts output ends with:\n   %s", output)
 
@@ -206,5 +212,5 @@ func (d *drafter) failure(t *trial) error {
 		return fmt.Errorf("the command failed: check that it runs in this folder and environment, without input%s", output)
 	}
 	return fmt.Errorf("the command wrote no file in this folder: add its flag for the output or, if it prints its "+
-		"samples, > FILE%s", output)
+		"samples, > FILE. If it skips an existing dataset, give it a new folder%s", output)
 }

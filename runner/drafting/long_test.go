@@ -1,0 +1,5 @@
+package drafting
+
+import "hone/tests/long"
+
+func init() { long.Tests("ADraftIsAProjectWithLabelledSamples") }
