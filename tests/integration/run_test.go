@@ -116,6 +116,7 @@ type runResult struct {
 	Report     string      `json:"report"`
 	Warnings   []string    `json:"warnings"`
 	Cost       runner.Cost `json:"cost"`
+	Before     any         `json:"before"`
 }
 
 func verdictOf(t *testing.T, dir string, args ...string) (result runResult, stderr string) {
@@ -140,7 +141,7 @@ func TestRunStarter(t *testing.T) {
 		t.Errorf("%+v\n%s", result, stderr)
 	}
 	if result.Before == nil {
-		t.Errorf("the verdict does not compare with before: %s", result.Sentence)
+		t.Errorf("the verdict does not compare with before:\n%s", stderr)
 	}
 	if page, err := os.ReadFile(result.Report); err != nil || !strings.Contains(string(page), `id="tilt"`) {
 		t.Errorf("the report has no tilt (%v)", err)
