@@ -50,6 +50,11 @@ func (o *scriptOutput) readRows(c scriptCall) error {
 		o.table.failure = fmt.Errorf("the command was asked for %s, and wrote %d, but none for this sample",
 			humanize.Count(c.count, "row"), written)
 		o.reportRows(written)
+		if !o.perUnit && written > 0 && written == c.count-1 {
+			columns := humanize.List(lists.SortedKeys(rows[0]))
+			o.notify("header", fmt.Sprintf("A call wrote one row too few. If the columns of its table are not %.120q, "+
+				"the table lacks a header.", columns))
+		}
 	}
 	return nil
 }

@@ -8,10 +8,12 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 
 	"hone/api"
 	"hone/dataio/labelled"
+	"hone/dataio/records"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -129,8 +131,11 @@ func (f *Folder) recordOf(key string) (record imageRecord) {
 
 // matchClasses sets the spelling, and reports classes that only the real examples have.
 func (m *mixer) matchClasses() error {
-	if m.Format == plainFiles || m.Format == "jsonl" {
+	switch m.Format {
+	case plainFiles:
 		return nil
+	case "jsonl":
+		return m.checkClassesOfRows()
 	}
 	generated := m.presentClasses()
 	known := sortedUnion(generated, m.Levels)
@@ -140,20 +145,50 @@ func (m *mixer) matchClasses() error {
 	}
 	classes := sortedUnion(lists.SortedValues(m.spelling), nil)
 
-	describe := func(classes []string) string { return cmp.Or(humanize.List(humanize.Abbreviate(classes, 12)), "none") }
 	unknown := missingFrom(generated, classes)
 	if len(unknown) == len(classes) {
 		return fmt.Errorf("labels: the classes in %s are %s, but those of the samples are %s: give both the same names",
-			m.Mixing.Dir, describe(classes), describe(generated))
+			m.Mixing.Dir, classList(classes), classList(generated))
 	}
-	if len(unknown) > 0 {
-		m.Warn(fmt.Sprintf("Only the examples in %s have %s. The samples have %s: if these mean the same, give both "+
-			"the same names.", m.Mixing.Dir, describe(unknown), describe(generated)))
-	}
+	m.warnOfUnknown(unknown, generated)
 	if absent := missingFrom(classes, generated); len(absent) > 0 && m.Mixing.Alone {
-		m.Warn(fmt.Sprintf("No example in %s has %s, so the labels alone cannot teach that.", m.Mixing.Dir, describe(absent)))
+		m.Warn(fmt.Sprintf("No example in %s has %s, so the labels alone cannot teach that.", m.Mixing.Dir, classList(absent)))
 	}
 	return nil
+}
+
+// checkClassesOfRows reports the labels that are no level, if the samples' labels are. Rows keep their own values.
+func (m *mixer) checkClassesOfRows() error {
+	isLevel := lists.Set(m.Levels)
+	hasLevel := func(key string) bool { return isLevel[records.Record(m.sample).Text(key)] }
+	key, isFound := lists.First([]string{"label", "class", m.ClassFactor}, hasLevel)
+	if !isFound {
+		return nil
+	}
+
+	unknown := map[string]bool{}
+	for _, example := range m.Mixing.Examples {
+		content, err := example.Load()
+		if err != nil {
+			return err
+		}
+		if class := content.Record.Text(key); class != "" && !isLevel[class] {
+			unknown[strconv.Quote(class)] = true
+		}
+	}
+	m.warnOfUnknown(lists.SortedKeys(unknown), m.Levels)
+	return nil
+}
+
+func (m *mixer) warnOfUnknown(unknown, generated []string) {
+	if len(unknown) > 0 {
+		m.Warn(fmt.Sprintf("Only the examples in %s have %s. The samples have %s: if these mean the same, give both "+
+			"the same names.", m.Mixing.Dir, classList(unknown), classList(generated)))
+	}
+}
+
+func classList(classes []string) string {
+	return cmp.Or(humanize.List(humanize.Abbreviate(classes, 12)), "none")
 }
 
 // add writes an example under each of the keys.

@@ -44,6 +44,9 @@ func TestValuesStayAsTheyAreWritten(t *testing.T) {
 		{"a.json", chat, `{"messages":` + chat + `}`},
 		{"a.csv", ",id,text\n0,007,\" a,\nb\"\n1,NA,\n", `{"id":"007","text":" a,\nb"}{"id":"NA","text":""}`},
 		{"a.csv", "a;b\n1,5;2\n", `{"a":"1,5","b":"2"}`},
+		{"a.csv", "a;b;;\r\n1;2;;\r\n;;;\r\n", `{"a":"1","b":"2"}`},
+		{"a.tsv", "a\tb\n\"x\t1\n5\"\t2\n", `{"a":"\"x","b":"1"}{"a":"5\"","b":"2"}`},
+		{"a.tsv", "a\tb\n\"x\ny\"\t1\n", `{"a":"x\ny","b":"1"}`},
 		{"a.tsv", "a\tb\n\"no\" she said\t2\n", `{"a":"\"no\" she said","b":"2"}`},
 	} {
 		if got := read(t, c.file, c.content); got != c.want {

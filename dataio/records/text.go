@@ -103,20 +103,29 @@ func decodeTSV(content []byte) ([]Record, error) {
 	reader := csv.NewReader(bytes.NewReader(content))
 	reader.Comma = '\t'
 	lines, err := reader.ReadAll()
-	if err != nil {
-		texts := strings.FieldsFunc(string(content), func(r rune) bool { return r == '\n' || r == '\r' })
-		lines = lists.Map(texts, func(line string) []string { return strings.Split(line, "\t") })
+
+	// Two stray quotes would join all rows between them into one cell.
+	texts := strings.FieldsFunc(string(content), func(r rune) bool { return r == '\n' || r == '\r' })
+	plain := lists.Map(texts, func(line string) []string { return strings.Split(line, "\t") })
+	isRagged := slices.ContainsFunc(plain, func(cells []string) bool { return len(cells) != max(2, len(plain[0])) })
+	if err != nil || (len(plain) > len(lines) && !isRagged) {
+		lines = plain
 	}
 	return withHeader(lines)
 }
 
-// withHeader names cells by the first line. It leaves out a column without a name, which is the index of pandas.
+// withHeader names cells by the first line. It leaves out a column without a name, which is the index of pandas,
+// and the empty rows that a spreadsheet saves at the end.
 func withHeader(lines [][]string) (rows []Record, _ error) {
+	for len(lines) > 0 && slices.Max(lines[len(lines)-1]) == "" {
+		lines = lines[:len(lines)-1]
+	}
 	if len(lines) == 0 {
 		return nil, nil
 	}
 	header := lines[0]
-	if len(lists.Set(header)) < len(header) || slices.Max(header) == "" {
+	names := lists.Filter(header, func(name string) bool { return name != "" })
+	if len(names) == 0 || len(lists.Set(names)) < len(names) {
 		return nil, errors.New("its first line must give each column a name of its own")
 	}
 

@@ -66,7 +66,8 @@ func (f *form) classesOf(members []loop.Member) (classes []string) {
 func (f *form) levels() []string {
 	space := &f.project.Space
 	factor := space.Factor(f.project.ClassFactor())
-	if !f.classIsFactor || (factor >= 0 && space.Factors[factor].Kind == loop.Numeric) {
+	classesAreLevels := f.classIsFactor || (f.samples > 0 && f.statedLevels == f.samples)
+	if !classesAreLevels || (factor >= 0 && space.Factors[factor].Kind == loop.Numeric) {
 		return nil
 	}
 	return evidence.ClassNames(space, f.project.ClassFactor())

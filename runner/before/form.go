@@ -36,6 +36,8 @@ type form struct {
 	classes    classCounts
 	// classIsFactor is set if the samples have their class from their scenario, and no other label.
 	classIsFactor bool
+	// statedLevels counts the samples whose own label is their level of the class factor.
+	statedLevels int
 	// line is that of one sample in the format jsonl.
 	line records.Record
 }
@@ -64,6 +66,9 @@ func (f *form) learn(scenario *api.Described, members []loop.Member) {
 
 	classes := f.classesOf(members)
 	level := export.ClassOfScenario(scenario, f.project.ClassFactor())
+	if slices.Equal(classes, []string{level}) {
+		f.statedLevels++
+	}
 	needsClass := f.hasFormat("imagefolder") || !slices.ContainsFunc(files, f.isLabel)
 	if classes == nil && level != "" && needsClass {
 		f.classIsFactor = true

@@ -88,3 +88,17 @@ func TestARowGetsTheTypesOfHonesAndNeedsNoSeed(t *testing.T) {
 		t.Errorf("got %v, %v", members, err)
 	}
 }
+
+func TestIfHonesRowsStateTheirLevelsThoseOfBeforeMustToo(t *testing.T) {
+	f, _ := formOf("jsonl")
+	f.project.Space.Factors = []loop.Factor{{Name: "label", Levels: []loop.Level{{Name: "fee"}, {Name: "lost_card"}}}}
+	row := loop.Member{Ext: "table_row.json", Bytes: []byte(`{"text": "a", "label": "fee"}`)}
+	f.learn(&api.Described{Scenario: map[string]any{"label": "fee"}}, []loop.Member{row})
+
+	if err := f.checkClasses(classCounts{"fee": 1, "lost_card": 1}); err != nil {
+		t.Error(err)
+	}
+	if f.checkClasses(classCounts{"fee": 1, "Lost Card": 1}) == nil {
+		t.Error("another spelling was accepted")
+	}
+}
