@@ -164,6 +164,7 @@ func TestUnsafeGeneratorsStartColdAndSayWhy(t *testing.T) {
 		"the variable SIZE differs":   {prefix: "SIZE={seed} "},
 		"its libraries start threads": {library: "import _thread, signal\n_thread.start_new_thread(signal.pause, ())"},
 		"keep /dev/zero open":         {library: "device = open('/dev/zero')"},
+		"it uses the network":         {script: "os.system(': curl')"},
 		"it imports bpy":              {script: "import bpy", file: "bpy.py"},
 		"its module colorsys":         {script: "import colorsys", file: "colorsys.py"},
 		"changes the limits":          {prefix: "ulimit -n 99; "},

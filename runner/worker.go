@@ -125,8 +125,8 @@ func (r *run) checkGenerator() error {
 	r.PrintWarning(warning)
 
 	if (command.Loops(&r.Space) || command.Edits != nil) && !command.Passes("seed") && r.Inputs == nil {
-		r.Notef("The generator gets no {seed}, so its scenarios can be repeated, but not its samples. " +
-			`To reuse those after an edit, add "inputs: []" to hone.yaml.`)
+		r.Notef("The generator gets no {seed}, so its samples may differ in each run. " +
+			`To reuse them after an edit all the same, add "inputs: []" to hone.yaml.`)
 	}
 
 	if placeholder.HidesFailures(r.Generator) || placeholder.HidesFailures(r.Train) {

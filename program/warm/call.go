@@ -33,6 +33,7 @@ type execution struct {
 
 // Run is [isolation.Project.Run], with a warm start if that is known to be safe. A process has one call at a time.
 func (s *Starter) Run(c *Call) error {
+	s.awaitComparisons()
 	m := s.currentMode()
 	if m == unchanged {
 		return s.project.Run(c.Call)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"hone/internal/humanize"
 	"hone/program/child"
@@ -33,6 +34,8 @@ const (
 	minComparisons = 2
 	// maxComparisons suffice if they all have the same scenario.
 	maxComparisons = 4
+	// maxWait bounds the wait for other slots' comparisons. It is about the cold start of a large library.
+	maxWait = 10 * time.Second
 )
 
 // Starter runs the calls of one generator. It is safe for concurrent use.
@@ -49,6 +52,8 @@ type Starter struct {
 	slots  map[Process]*slot
 	// comparing has the calls whose comparison is in progress, and equal those that have passed it.
 	comparing, equal []*Call
+	// compared is closed when the comparisons in progress have ended.
+	compared chan struct{}
 }
 
 // Open prepares a generator's calls. The caller deletes scratch, which the calls' views must share.
@@ -133,6 +138,9 @@ func (s *Starter) beginComparison(c *Call, r *report) bool {
 	if s.mode != observed || r.name != s.served.name || isRepeated || suffice(chosen) {
 		return false
 	}
+	if len(s.comparing) == 0 {
+		s.compared = make(chan struct{})
+	}
 	s.comparing = append(s.comparing, c)
 	return true
 }
@@ -148,6 +156,24 @@ func (s *Starter) endComparison(c *Call, isEqual bool) {
 	if s.mode == observed && suffice(s.equal) {
 		s.mode = forked
 		s.log.Info("The generator's calls start warm.")
+	}
+	if len(s.comparing) == 0 {
+		close(s.compared)
+	}
+}
+
+// awaitComparisons waits briefly if the comparisons in progress will decide the mode, which may save a cold start.
+func (s *Starter) awaitComparisons() {
+	s.mu.Lock()
+	willDecide := s.mode == observed && suffice(slices.Concat(s.equal, s.comparing))
+	compared := s.compared
+	s.mu.Unlock()
+
+	if willDecide {
+		select {
+		case <-compared:
+		case <-time.After(maxWait):
+		}
 	}
 }
 

@@ -12,6 +12,11 @@ if TYPE_CHECKING:
     from types import FrameType
     from typing import Any
 
+USES_NETWORK = "it uses the network, so a repeated call might be charged"
+# These clients connect without Python's sockets.
+NETWORK_MODULES = ("grpc", "pycurl", "curl_cffi")
+NETWORK_COMMANDS = ("curl", "wget", "://")
+
 
 def importing_library() -> str:
     """The name of the installed module that is being imported, or an empty string."""
@@ -35,6 +40,8 @@ class Observer:
         self.variable = ""  # the first that the script has set; later imports may depend on it
 
     def on_import(self, name: str, *_: object) -> None:
+        if name in NETWORK_MODULES:
+            process.note(self.report, "unsafe", USES_NETWORK)
         if not self.variable:
             process.note(self.report, "import", name)
 
@@ -67,7 +74,12 @@ class Observer:
 
     def on_connect(self, _: object, address: object) -> None:
         if isinstance(address, tuple):
-            process.note(self.report, "unsafe", "it uses the network, so a repeated call might be charged")
+            process.note(self.report, "unsafe", USES_NETWORK)
+
+    def on_command(self, *arguments: object) -> None:
+        command = repr(arguments[:2])  # the others are the folder and the environment
+        if any(sign in command for sign in NETWORK_COMMANDS):
+            process.note(self.report, "unsafe", USES_NETWORK)
 
 
 def install(report: str, program: str) -> None:
@@ -81,6 +93,8 @@ def install(report: str, program: str) -> None:
         "os.putenv": observer.on_putenv,
         "open": observer.on_open,
         "socket.connect": observer.on_connect,
+        "subprocess.Popen": observer.on_command,
+        "os.system": observer.on_command,
     }
 
     def on_event(event: str, arguments: tuple[Any, ...]) -> None:

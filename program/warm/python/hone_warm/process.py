@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import os
 import site
+import sys
 
+# A .pth file can add the packages of another environment.
+ADDED = [entry for entry in sys.path if os.path.isabs(entry) and entry.endswith(("/site-packages", "/dist-packages"))]
 INSTALLED = tuple(
     os.path.realpath(folder) + "/"
-    for folder in (os.path.dirname(os.__file__), site.getusersitepackages(), *site.getsitepackages())
+    for folder in (os.path.dirname(os.__file__), site.getusersitepackages(), *site.getsitepackages(), *ADDED)
 )
 
 
