@@ -58,7 +58,7 @@ func (o *scriptOutput) findTable(dir string, c scriptCall) (rows []records.Recor
 	if isSingle && (len(rows) > 1 || err != nil) {
 		o.notify("table", fmt.Sprintf("The whole of %s counts as one sample. If each row is one, add {rows=%[1]s} to the "+
 			"generator's command.", data[0]))
-		return nil, false, nil
+		return nil, false, nil //nolint:nilerr // a file that is no valid table can still be one sample
 	}
 	return rows, true, err
 }
