@@ -23,7 +23,7 @@ func TestHoneworker(t *testing.T) {
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	if file, err := os.Stat(program); err != nil || file.Size() > 40<<20 {
+	if file, err := os.Stat(program); err != nil || file.Size() > 52<<20 { // including the readers of Parquet and Arrow
 		t.Errorf("%v, %d bytes", err, file.Size())
 	}
 
