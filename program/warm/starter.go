@@ -75,7 +75,7 @@ func Open(scratch, command string, project *isolation.Project, log *slog.Logger)
 	}
 
 	s.mode = observed
-	if err := os.Mkdir(s.dir, 0o700); err != nil { // whoever reaches a socket can run code
+	if err := os.Mkdir(s.dir, 0o700); err != nil { // any user with access to a socket can run code
 		return nil, err
 	}
 	return s, os.CopyFS(s.dir, sources)
