@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"net/url"
+	"strconv"
 )
 
 // The states of a campaign.
@@ -80,6 +81,7 @@ type Campaign struct {
 	// Origin.
 	Owner string `json:"owner,omitempty"`
 	Seed  uint64 `json:"seed"`
+	From  string `json:"from,omitempty" example:"signs.hone@5" doc:"The dataset version whose distribution its first round repeats"`
 
 	// What it has used, and what holds it up (see the table above).
 	Spent    float64   `json:"generator_seconds,omitempty" doc:"Generator time used, summed over all slots, as measured by the workers"`
@@ -274,6 +276,14 @@ type SetDeadline struct {
 // CreateCampaign creates a campaign from a YAML or JSON document and starts it.
 func (c *Client) CreateCampaign(ctx context.Context, document []byte) (Put, error) {
 	return post[Put](ctx, c, "/v1/campaigns", documentType, document)
+}
+
+// CreateCampaignFrom creates a campaign whose first round repeats the distribution of another campaign's dataset,
+// NAME@VERSION. With force, it does so even if the deadline cannot be met.
+func (c *Client) CreateCampaignFrom(ctx context.Context, document []byte, dataset string, force bool) (Put, error) {
+	r := postRequest("/v1/repetitions", documentType, document)
+	r.query = url.Values{"from": {dataset}, "force": {strconv.FormatBool(force)}}
+	return do[Put](ctx, c, r)
 }
 
 // ForceCampaign is like CreateCampaign, but accepts a deadline that cannot be met.

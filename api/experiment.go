@@ -83,6 +83,31 @@ type ExperimentPlan struct {
 	State      string   `json:"state,omitempty" enum:"running,interrupted,failed,done" doc:"Set by a program that trains the models. It must repeat running at least once a minute"`
 
 	Training ExperimentTraining `json:"training,omitzero" required:"false"`
+	Terms    *ExperimentTerms   `json:"terms,omitempty" doc:"Replaces the stored terms"`
+}
+
+// ExperimentTerms let any machine continue an experiment of hone run, or export data as its trainings had them.
+type ExperimentTerms struct {
+	ID           string            `json:"id,omitempty" maxLength:"63" doc:"Tells apart experiments that want the same name. Omitted if no terms are stored"`
+	Runner       string            `json:"runner,omitempty" maxLength:"63" doc:"The copy of the project that ran last. Another can take over only while the experiment is not running, and with a higher run"`
+	Run          int               `json:"run,omitempty" minimum:"0" doc:"The number of runs so far"`
+	SpaceVersion int               `json:"space_version,omitempty" minimum:"0" doc:"The version of the space from which all seeds draw"`
+	Sources      map[string]string `json:"sources,omitempty" doc:"The digests of the project's files and folders"`
+	History      string            `json:"history,omitempty" doc:"What else hone run needs to continue. Its format is not public"`
+	Format       string            `json:"format,omitempty" example:"yolo" doc:"The layout of the training data"`
+	Classes      []NumberedClass   `json:"classes,omitempty" doc:"The classes of the training data"`
+}
+
+// NumberedClass is a class, with the number by which a model knows it.
+type NumberedClass struct {
+	Number    int      `json:"number"`
+	Name      string   `json:"name"`
+	Keypoints []string `json:"keypoints,omitempty"`
+}
+
+// ExperimentTerms returns the terms of an experiment. They are zero unless hone run has stored them.
+func (c *Client) ExperimentTerms(ctx context.Context, name string) (ExperimentTerms, error) {
+	return get[ExperimentTerms](ctx, c, v1Path("experiments", name, "terms"), nil)
 }
 
 // ExperimentTraining says what an experiment's models depend on besides their samples. Only the program that trains

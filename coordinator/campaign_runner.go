@@ -265,6 +265,17 @@ func (t *term) decide(
 		return nil, err
 	}
 
+	if campaign.From != nil && previous == nil {
+		var rounds leader.Repetition
+		t.node.View(func(s *state.State) { rounds = leader.RepetitionOf(s, *campaign.From) })
+		round, err := rounds.Decide(d.Space, d.Arms.Stable, d.Budget, campaign.Campaign.Seed)
+		if err != nil {
+			return nil, err
+		}
+		d.SetRound(round)
+		return d.Open, nil
+	}
+
 	// Store the evidence in the lake, so that the decision can be replayed.
 	dryRun := options.epoch == 0
 	var digest loop.Digest

@@ -7,7 +7,7 @@
 // also train on real examples (labels.go). A run begins by showing its real data (real_sets.go), and checks the data of
 // every training (training_data.go). [Check] tries all of this on a few samples (check.go).
 //
-// [Host] lends a project's server and worker to hone make, and [Read] its data to commands that only read.
+// [Host] and [Produce] lend a project's server and worker to hone make, and [Read] its data to commands that only read.
 //
 // A process runs one project at a time, because a run changes the working directory and the environment.
 //

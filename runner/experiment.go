@@ -6,10 +6,11 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"time"
 
 	"hone/api"
+	"hone/dataio/export"
 	"hone/internal/lists"
-	"hone/internal/wait"
 	"hone/loop"
 	"hone/loop/arms"
 	"hone/runner/like"
@@ -24,6 +25,11 @@ type experimentRecord struct {
 	plan   api.ExperimentPlan
 	// stopHeartbeats returns once no heartbeat is in flight. It is nil if the server is too old to keep records.
 	stopHeartbeats func()
+
+	// mu guards terms, which is nil if the server is too old to keep them. changed wakes the heartbeat that sends them.
+	mu      sync.Mutex
+	terms   *api.ExperimentTerms
+	changed chan struct{}
 }
 
 // describeTraining says what the server cannot see of the training job. It judges the job by the project's source code.
@@ -50,36 +56,154 @@ func (r *run) describeTraining() api.ExperimentTraining {
 	return training
 }
 
-// beginExperiment records that an experiment is running. The caller must call finish or abandon.
-func beginExperiment(ctx context.Context, client *api.Client, plan api.ExperimentPlan) (*experimentRecord, error) {
-	plan.State = api.ExperimentRunning
-	e := &experimentRecord{client: client, plan: plan}
-	err := client.PutExperiment(ctx, plan)
+// recordExperiment sets r.record, if the project has a training job. The caller must call finish or abandon.
+func (r *run) recordExperiment(ctx context.Context) error {
+	if r.Train == "" {
+		return nil
+	}
+	terms, err := r.nextTerms(ctx)
+	if err != nil {
+		return err
+	}
+
+	plan := api.ExperimentPlan{
+		Experiment: r.entry.Name,
+		Project:    r.BaseCampaign.Name,
+		Owner:      r.BaseCampaign.Owner,
+		Space:      r.BaseCampaign.Space,
+		Arms:       r.ArmNames(),
+		Seeds:      r.seeds,
+		State:      api.ExperimentRunning,
+		Training:   r.describeTraining(),
+	}
+	r.record = &experimentRecord{client: r.client, plan: plan, terms: &terms, changed: make(chan struct{}, 1)}
+	if !r.isEmbedded() {
+		r.history.OnSave = func() { r.record.update(func(t *api.ExperimentTerms) { t.History = r.entry.Shared() }) }
+	}
+	return r.record.begin(ctx, r.fail)
+}
+
+// nextTerms returns the terms with which the run begins or continues its experiment.
+func (r *run) nextTerms(ctx context.Context) (api.ExperimentTerms, error) {
+	terms, err := storedTerms(ctx, r.client, r.entry.Name)
+	if terms.ID != r.entry.Suffix {
+		numbering := r.validationNumbering() // an earlier release may have done all trainings
+		terms = api.ExperimentTerms{ID: r.entry.Suffix, Format: numbering.Format, Classes: numbering.Classes}
+		if !r.isEmbedded() && !r.entry.EditedMidway {
+			terms.Sources = r.summariseSources()
+		}
+	}
+
+	terms.Run++
+	terms.Runner = r.entry.Runner
+	terms.SpaceVersion = r.entry.SpaceVersion
+	if !r.isEmbedded() {
+		terms.History = r.entry.Shared()
+	}
+	return terms, err
+}
+
+func (r *run) validationNumbering() export.Numbering {
+	return export.ValidationNumbering(r.Script.Validation, r.Reading(""))
+}
+
+// begin records that the experiment is running. It calls fail if another machine takes the experiment over.
+func (e *experimentRecord) begin(ctx context.Context, fail func(error)) error {
+	err := e.put(ctx)
+	if err != nil && strings.Contains(err.Error(), "terms") && !errors.Is(err, loop.ErrConflict) {
+		e.terms = nil
+		err = e.put(ctx)
+	}
+
 	lacksRoute := errors.Is(err, loop.ErrNotFound)
 	switch {
-	case plan.Training.Before != "" && err != nil && (lacksRoute || strings.Contains(err.Error(), "training")):
-		return nil, fmt.Errorf("the key before needs a server of this release: %w", err)
-	case lacksRoute && len(plan.Arms) == 2:
-		return e, nil
+	case e.plan.Training.Before != "" && err != nil && (lacksRoute || strings.Contains(err.Error(), "training")):
+		return fmt.Errorf("the key before needs a server of this release: %w", err)
+	case lacksRoute && len(e.plan.Arms) == 2:
+		return nil
 	case lacksRoute:
-		return nil, errors.New("the key arms needs a newer server: upgrade it")
+		return errors.New("the key arms needs a newer server: upgrade it")
 	case err != nil:
-		return nil, fmt.Errorf("record the experiment: %w", err)
+		return fmt.Errorf("record the experiment: %w", err)
 	}
 
 	// Trainings may go on after a failure has ended ctx.
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	stop := make(chan struct{})
 	var heartbeats sync.WaitGroup
-	heartbeats.Go(func() {
-		for wait.Sleep(ctx, experiments.HeartbeatInterval) {
-			_ = client.PutExperiment(ctx, plan) // the next heartbeat is the retry
-		}
-	})
+	heartbeats.Go(func() { e.sendHeartbeats(ctx, stop, fail) })
 	e.stopHeartbeats = func() {
-		cancel()
+		defer cancel()
+		close(stop)
+
+		// A cancelled heartbeat could still arrive after the final state.
+		timeout := time.AfterFunc(time.Second, cancel)
 		heartbeats.Wait()
+		timeout.Stop()
 	}
-	return e, nil
+	return nil
+}
+
+func (e *experimentRecord) sendHeartbeats(ctx context.Context, stop <-chan struct{}, fail func(error)) {
+	for {
+		select {
+		case <-stop:
+			return
+		case <-e.changed:
+		case <-time.After(experiments.HeartbeatInterval):
+		}
+
+		// After any other error, the next heartbeat is the retry.
+		if err := e.put(ctx); errors.Is(err, loop.ErrConflict) && strings.Contains(err.Error(), "another") {
+			fail(err)
+		}
+	}
+}
+
+// put sends the plan with the present terms.
+func (e *experimentRecord) put(ctx context.Context) error {
+	plan := e.plan
+	e.mu.Lock()
+	if e.terms != nil {
+		plan.Terms = new(*e.terms)
+	}
+	e.mu.Unlock()
+	return e.client.PutExperiment(ctx, plan)
+}
+
+// update changes the terms, and has them sent soon.
+func (e *experimentRecord) update(change func(*api.ExperimentTerms)) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.terms == nil {
+		return
+	}
+	change(e.terms)
+	select {
+	case e.changed <- struct{}{}:
+	default:
+	}
+}
+
+// noteClasses records the classes of a training, if it is of the first seed of Hone's arm. e may be nil.
+func (e *experimentRecord) noteClasses(campaign string, numbering export.Numbering) {
+	if e == nil || campaign != e.pair(arms.Hone, 0).Campaign {
+		return
+	}
+	e.update(func(t *api.ExperimentTerms) {
+		t.Format = numbering.Format
+		t.Classes = numbering.Classes
+	})
+}
+
+// format returns the layout of the training data, or "" if it is unknown. e may be nil.
+func (e *experimentRecord) format() (format string) {
+	if e == nil || e.terms == nil {
+		return ""
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.terms.Format
 }
 
 // finish records the experiment's final state. Later calls do nothing.
@@ -89,7 +213,7 @@ func (e *experimentRecord) finish(ctx context.Context, state string) error {
 	}
 	e.stopHeartbeats()
 	e.plan.State = state
-	return e.client.PutExperiment(ctx, e.plan)
+	return e.put(ctx)
 }
 
 // abandon records that the run has ended early, unless it is finished.

@@ -7,10 +7,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/google/renameio/v2"
 
+	"hone/api"
 	"hone/internal/humanize"
+	"hone/loop/arms"
 	"hone/runner/project"
 	"hone/runner/results"
 	"hone/runner/services"
@@ -20,6 +23,8 @@ import (
 
 // This file fills the folder that a run keeps. It is that of Hone's first campaign, and so already has the fitted space
 // and the results of that campaign's trainings.
+
+const verdictFile = "verdict.json"
 
 // saveFolder writes the report, the result and the space's labels into the run's folder, and the report into the project.
 func (r *run) saveFolder(ctx context.Context, result *Result, figures *report.Numbers) error {
@@ -33,7 +38,7 @@ func (r *run) saveFolder(ctx context.Context, result *Result, figures *report.Nu
 		e.ExportCommand = result.ExportCommand
 	}
 
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := cmp.Or(os.MkdirAll(dir, 0o755), r.keepOtherVerdict(dir, result)); err != nil {
 		return err
 	}
 	if err := cmp.Or(report.Save(reportFile, figures), report.Save(filepath.Join(dir, reportFile), figures)); err != nil {
@@ -51,7 +56,26 @@ func (r *run) saveFolder(ctx context.Context, result *Result, figures *report.Nu
 	}
 
 	verdict, err := json.MarshalIndent(result, "", "  ")
-	return cmp.Or(err, renameio.WriteFile(filepath.Join(dir, "verdict.json"), append(verdict, '\n'), 0o644))
+	return cmp.Or(err, renameio.WriteFile(filepath.Join(dir, verdictFile), append(verdict, '\n'), 0o644))
+}
+
+// keepOtherVerdict renames the verdict and the report that a run of the same name on another server has left in dir.
+// A new experiment avoids such a name, but an earlier release or another copy of the project may have chosen it.
+func (r *run) keepOtherVerdict(dir string, result *Result) error {
+	var earlier Result
+	text, _ := os.ReadFile(filepath.Join(dir, verdictFile)) // there may be none
+	isOfOther := json.Unmarshal(text, &earlier) == nil && earlier.ExportCommand != result.ExportCommand
+	if !isOfOther || !r.history.SharesName() {
+		return nil
+	}
+
+	for n := 1; ; n++ {
+		prefix := filepath.Join(dir, fmt.Sprintf("earlier-%d-", n))
+		if !project.Exists(prefix + verdictFile) {
+			_ = os.Rename(filepath.Join(dir, reportFile), prefix+reportFile) // the user may have moved it
+			return os.Rename(filepath.Join(dir, verdictFile), prefix+verdictFile)
+		}
+	}
 }
 
 // addCommands adds the commands that export the run's samples, and that generate more.
@@ -61,7 +85,7 @@ func (r *run) addCommands(result *Result) {
 		prefix = "cd " + humanize.ShellQuote(r.Dir) + " && "
 	}
 	dir := project.ResultsDir(result.Campaign)
-	format := humanize.Optional(" --format %s", r.Script.Format)
+	format := humanize.Optional(" --format %s", cmp.Or(r.record.format(), r.Script.Format))
 	if r.trainer.HasPolygons() {
 		format = " --format yolo-seg"
 	}
@@ -80,8 +104,13 @@ func (r *run) addCommands(result *Result) {
 	if !r.isEmbedded() || isElsewhere {
 		result.ExportCommand += " --server " + humanize.ShellQuote(cmp.Or(r.remoteURL, r.serverURL))
 	}
-	if r.isEmbedded() && result.FittedSpace != "" && !isWorse {
-		fitted := filepath.Join(dir, filepath.Base(result.FittedSpace))
-		result.MakeCommand = fmt.Sprintf("%shone make --space %s -n %d%s", prefix, fitted, r.BaseCampaign.Samples, format)
+
+	isBetter := func(v api.Verdict) bool { return v.Conclusion == comparison.Better && v.Arm != arms.LabelsAlone }
+	if isWorse && !slices.ContainsFunc(result.FurtherArms, isBetter) {
+		return
+	}
+	result.MakeCommand = fmt.Sprintf("%shone make --from %s -n %d", prefix, r.entry.Name, r.BaseCampaign.Samples)
+	if !r.isEmbedded() {
+		result.MakeCommand += " --server " + humanize.ShellQuote(r.remoteURL)
 	}
 }

@@ -18,6 +18,11 @@ import (
 
 // chooseEntry finds or adds the run's entry in the history.
 func (r *run) chooseEntry(ctx context.Context) error {
+	if err := r.identifyCluster(ctx); err != nil {
+		return err
+	}
+	r.setupDone = false // another entry has other policies
+
 	replaces, err := r.history.Choose(history.Request{
 		Sources:        r.sources,
 		Fresh:          r.fresh,
@@ -25,14 +30,18 @@ func (r *run) chooseEntry(ctx context.Context) error {
 		Photographs:    r.photographs.Dataset,
 		AnyPhotographs: r.hosting, // hone make neither reads nor records the key like
 		IsTaken:        func(name string) (bool, error) { return r.campaigns.IsTaken(ctx, name) },
+		FindShared:     func() (string, api.ExperimentTerms, error) { return r.findShared(ctx) },
 	})
+	if err == nil {
+		err = r.updateEntry(ctx)
+	}
 	if err != nil {
 		return err
 	}
 
 	// Retire the previous run's work: an edited generator must not continue its campaigns.
 	if replaces {
-		if err := r.campaigns.Pause(ctx, &r.history.Previous); err != nil {
+		if err := r.pausePrevious(ctx); err != nil {
 			return err
 		}
 		if err := os.RemoveAll(services.WorkerDir); err != nil { // it may hold undelivered samples of the other sources

@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 
+	"hone/dataio/export"
 	"hone/loop"
 	"hone/runner/project"
+	"hone/runner/request"
 	"hone/runner/services"
 )
 
@@ -16,23 +18,25 @@ func IsProject() bool {
 	return hasScripts || project.Exists("hone.yaml") || project.Exists("hone.yml")
 }
 
-// serve opens a project, starts its server and calls action.
+// serve opens a project, starts its server unless a shared one is named, and calls action.
 func serve(ctx context.Context, options Options, action func(context.Context, *run) error) error {
 	r := newRun(options)
 	r.hosting = true
 	r.listen = services.AnyFreePort
-	if err := r.open(options.Dir); err != nil {
+	if err := cmp.Or(r.connect(ctx, options.Client), r.open(options.Dir)); err != nil {
 		return err
 	}
 
 	return r.withProjectLocked(ctx, func(ctx context.Context) error {
-		stopServer, err := r.startServer(ctx)
-		if err != nil {
-			return err
+		if r.isEmbedded() {
+			stopServer, err := r.startServer(ctx)
+			if err != nil {
+				return err
+			}
+			defer stopServer()
+			services.PublishAddress(r.serverURL)
+			defer services.UnpublishAddress()
 		}
-		defer stopServer()
-		services.PublishAddress(r.serverURL)
-		defer services.UnpublishAddress()
 
 		if err := r.useServer(ctx); err != nil {
 			return err
@@ -41,12 +45,23 @@ func serve(ctx context.Context, options Options, action func(context.Context, *r
 	})
 }
 
+// Hosted is what hone make takes from a project or an experiment.
+type Hosted struct {
+	// Campaign has the defaults of the request.
+	Campaign *loop.Campaign
+	// Generator is the name under which workers offer its generator. That name changes with each edit of the project, so
+	// no campaign mixes or reuses the samples of other sources.
+	Generator string
+	// Numbering has the format and the classes of the training.
+	Numbering export.Numbering
+	// Origin is set by [Produce], and Mixing too if the project has the key labels.
+	Origin *request.Origin
+	Mixing *export.Mixing
+}
+
 // Host runs another command's action with the server and the worker of a project. It creates no campaign, and
 // ignores the training job.
-//
-// The action receives the project's campaign, and the name under which the worker offers the project's generator.
-// That name changes with each edit of the project, so no campaign mixes or reuses the samples of other sources.
-func Host(ctx context.Context, options Options, action func(project *loop.Campaign, generator string) error) error {
+func Host(ctx context.Context, options Options, action func(*Hosted) error) error {
 	return serve(ctx, options, func(ctx context.Context, r *run) error {
 		r.Notef("Using the project in this folder. Web UI: %s", r.serverURL)
 		stopWorker, err := r.startHostedWorker(ctx)
@@ -64,7 +79,16 @@ func Host(ctx context.Context, options Options, action func(project *loop.Campai
 			return loop.Conflict("", "%s pins version %s of the generator, but the project's has version %s: "+
 				"change one of them", r.CampaignFile.Name, pinned, version)
 		}
-		return action(&r.BaseCampaign, cmp.Or(r.campaigns.PinnedGenerator, r.BaseCampaign.Generator))
+
+		hosted := &Hosted{Campaign: &r.BaseCampaign, Generator: cmp.Or(r.campaigns.PinnedGenerator, r.BaseCampaign.Generator)}
+		latest, _ := LatestExperiment(ctx, r.client)
+		if err := hosted.readNumbering(ctx, r.client, latest); err != nil {
+			return err
+		}
+		if hosted.Numbering.Format == "" {
+			hosted.Numbering = r.validationNumbering()
+		}
+		return action(hosted)
 	})
 }
 

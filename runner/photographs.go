@@ -3,6 +3,8 @@ package runner
 import (
 	"context"
 
+	"github.com/goccy/go-yaml"
+
 	"hone/internal/humanize"
 	"hone/runner/like"
 	"hone/runner/project"
@@ -66,7 +68,7 @@ func (r *run) prepareLike(ctx context.Context) error {
 		return nil
 	}
 
-	base, err := request.FetchSpace(ctx, r.client, r.BaseCampaign.Space, 0)
+	base, err := request.FetchSpace(ctx, r.client, r.BaseCampaign.Space, r.entry.SpaceVersion)
 	if err != nil {
 		return err
 	}
@@ -89,7 +91,12 @@ func (r *run) prepareLike(ctx context.Context) error {
 
 	name := renders.Campaign.Name
 	r.Notef("Rendering %d images to fit the camera on.", renders.Campaign.Samples)
-	if err := r.campaigns.Create(ctx, name, renders.Document); err != nil {
+	pin := yaml.MapItem{Key: "space", Value: humanize.Versioned(base.Name, base.Version)}
+	document, err := project.WithKeys(renders.Document, true /* replace */, pin)
+	if err != nil {
+		return err
+	}
+	if err := r.campaigns.Create(ctx, name, document); err != nil {
 		return err
 	}
 	if err := r.follower.AwaitSamples(ctx, name); err != nil {

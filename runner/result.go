@@ -39,7 +39,7 @@ type Result struct {
 	// Folder has the run's files, and Training the results of the last training in Hone's arm, if it left any.
 	Folder   string `json:"folder"`
 	Training string `json:"training,omitempty"`
-	// ExportCommand exports the dataset in the training format, and MakeCommand generates more from the fitted space.
+	// ExportCommand exports the dataset in the training format, and MakeCommand generates more of the best arm.
 	ExportCommand string `json:"export_command"`
 	MakeCommand   string `json:"make_command,omitempty"`
 	// Tilt is set if the campaign has tilt_by, which steers it by the scores that a gate gives to training samples.

@@ -49,6 +49,7 @@ type run struct {
 	keep          bool
 	external      bool // set if the user runs the training jobs
 	hosting       bool // set if another command uses the services: see Host
+	producing     bool // set, with hosting, by Produce
 	checking      bool // set by --check
 	passEnv       []string
 
@@ -307,6 +308,9 @@ func (r *run) prepare(ctx context.Context) error {
 		err = r.setUp(ctx)
 	}
 	if err == nil {
+		err = r.campaigns.PinSpace(ctx)
+	}
+	if err == nil {
 		r.entry.Declared, err = r.DeclaredInputs()
 	}
 	if err == nil && r.entry.Photographs == "" && r.setupRan && !foundAfterSetup { // the setup may have changed them
@@ -341,19 +345,8 @@ func (r *run) createFirstSeed(ctx context.Context) error {
 	if err == nil {
 		err = r.prepareLike(ctx)
 	}
-	if err == nil && r.Train != "" {
-		r.record, err = beginExperiment(ctx, r.client, api.ExperimentPlan{
-			Experiment: r.entry.Name,
-			Project:    r.BaseCampaign.Name,
-			Owner:      r.BaseCampaign.Owner,
-			Space:      r.BaseCampaign.Space,
-			Arms:       r.ArmNames(),
-			Seeds:      r.seeds,
-			Training:   r.describeTraining(),
-		})
-	}
 	if err != nil {
 		return err
 	}
-	return r.campaigns.CreateArm(ctx, 0, r.ControlArm())
+	return r.beginUnderFreeName(ctx)
 }

@@ -51,13 +51,8 @@ type Terminal interface {
 // Run takes a project to its verdict. It calls show while the server is still running.
 func Run(ctx context.Context, options Options, show func(*Result) error) error {
 	r := newRun(options)
-	if options.Client != nil {
-		r.client = options.Client
-		if _, err := r.client.Status(ctx); err != nil {
-			return err
-		}
-		r.client.Patience = time.Minute         // the server has responded, so retry for longer if it is interrupted
-		r.remoteURL = r.client.Servers.String() // this form of the address has no password
+	if err := r.connect(ctx, options.Client); err != nil {
+		return err
 	}
 
 	if err := r.openForTraining(options.Dir); err != nil {
@@ -94,6 +89,20 @@ func newRun(options Options) *run {
 		binary:    binaryPath(), // before the working directory changes
 		began:     time.Now(),
 	}
+}
+
+// connect makes the run use a shared server, unless client is nil.
+func (r *run) connect(ctx context.Context, client *api.Client) error {
+	if client == nil {
+		return nil
+	}
+	if _, err := client.Status(ctx); err != nil {
+		return err
+	}
+	r.client = client
+	r.client.Patience = time.Minute         // the server has responded, so retry for longer if it is interrupted
+	r.remoteURL = r.client.Servers.String() // this form of the address has no password
+	return nil
 }
 
 // open reads the project in dir.

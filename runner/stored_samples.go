@@ -60,6 +60,13 @@ func (r *run) openStore(ctx context.Context, generator *services.Generator) (err
 // openDigestStore is the part of openStore for hone make. That command keeps no copies of samples, but it continues its
 // earlier campaigns, so their samples need the same check.
 func (r *run) openDigestStore(ctx context.Context) error {
+	if r.producing { // it repeats an experiment, so that one's samples are checked
+		if r.entry.Outdated || r.reuse.IsOutdated(ctx, r.entry.Store, r.setupRan) {
+			return errOutdated
+		}
+		return nil
+	}
+
 	if r.reuse.IsOutdated(ctx, r.entry.DigestStore, r.setupRan) {
 		r.entry.Outdated = true
 		return cmp.Or(r.history.Save(), errOutdated)

@@ -18,6 +18,8 @@ func (r *run) checkTrainingData(ctx context.Context, campaign string, round int,
 		return fmt.Errorf("labels: %w", err)
 	}
 
+	r.record.noteClasses(campaign, folder.Numbering())
+
 	sizes, err := r.blockSizes(ctx, campaign, round)
 	if err != nil {
 		return err

@@ -4,6 +4,7 @@ package server
 
 import "io/fs"
 
-func freeSpace(string) (free, capacity int64) { return 0, 0 }
+// FreeSpace returns zeros, because the space is unknown on this system.
+func FreeSpace(string) (free, capacity int64) { return 0, 0 }
 
 func allocated(info fs.FileInfo) int64 { return info.Size() }

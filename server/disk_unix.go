@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// freeSpace returns the available and total bytes of a directory's file system, or zeros if they are unknown.
-func freeSpace(dir string) (free, capacity int64) {
+// FreeSpace returns the available and total bytes of a directory's file system, or zeros if they are unknown.
+func FreeSpace(dir string) (free, capacity int64) {
 	var s syscall.Statfs_t
 	if syscall.Statfs(dir, &s) != nil {
 		return 0, 0

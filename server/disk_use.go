@@ -57,8 +57,8 @@ func (m *diskUsageCache) Usage() *api.Disk {
 		return nil
 	}
 	disk := *m.last
-	disk.Free, disk.Capacity = freeSpace(m.dir)
-	disk.LakeFree, disk.LakeCapacity = freeSpace(m.lakeLocation)
+	disk.Free, disk.Capacity = FreeSpace(m.dir)
+	disk.LakeFree, disk.LakeCapacity = FreeSpace(m.lakeLocation)
 	return &disk
 }
 

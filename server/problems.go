@@ -22,7 +22,7 @@ func nodeProblems(view *analytics.View, disk *diskUsageCache, coord *coordinator
 }
 
 func diskFullMessage(disk, dir string) string {
-	if free, capacity := freeSpace(dir); capacity > 0 && free < minFreeSpace {
+	if free, capacity := FreeSpace(dir); capacity > 0 && free < minFreeSpace {
 		return disk + " is full (" + humanize.Size(free) + " free)"
 	}
 	return ""

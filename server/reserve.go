@@ -26,7 +26,7 @@ const (
 // reserveFor returns the reserve of a lake. If that is a bucket, its drafts are written in the data directory.
 func reserveFor(o *Options) reserve {
 	dir := lakeLocation(o)
-	if _, capacity := freeSpace(dir); capacity == 0 {
+	if _, capacity := FreeSpace(dir); capacity == 0 {
 		dir = o.Dir
 	}
 	return reserve(filepath.Join(dir, "reserve"))
@@ -49,7 +49,7 @@ func (r reserve) release() {
 // keep resizes the reserve every second, until ctx ends.
 func (r reserve) keep(ctx context.Context) error {
 	for wait.Sleep(ctx, time.Second) {
-		free, _ := freeSpace(filepath.Dir(string(r)))
+		free, _ := FreeSpace(filepath.Dir(string(r)))
 		r.resize(free)
 	}
 	return ctx.Err()

@@ -262,7 +262,7 @@ func (p *process) serve(
 		Machines:  late,
 		Records:   late,
 		Scope:     late.scope,
-		DiskSpace: func() (int64, int64) { return freeSpace(o.Dir) },
+		DiskSpace: func() (int64, int64) { return FreeSpace(o.Dir) },
 		Logger:    o.Logger,
 	}
 	memory.configureView(&viewOptions)

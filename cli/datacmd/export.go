@@ -57,7 +57,8 @@ under messages, any other file under its name (prompt.txt becomes prompt), and t
 
 coco: images/KEY.png, ... and annotations.json, built from boxes.json, keypoints.json and mask.png,
 or from imported COCO and YOLO labels. yolo: images/, labels/ and data.yaml; yolo-seg has polygons
-in place of boxes. Class IDs are the same in all exports of a space.
+in place of boxes. Class IDs are the same in all exports of a space, except that the data of a
+project's experiment keep those of its training.
 
 imagefolder: CLASS/KEY.png, ... by class.txt, the campaign's quota_by, or the factor label.
 
@@ -139,6 +140,14 @@ func exportDataset(
 	if dataset.Unweighted {
 		fmt.Fprintln(stderr, "Samples with exact values or submitted scenarios have no importance weights: "+
 			"the export has 1 in their place.")
+	}
+
+	if len(options.Numbering.Classes) == 0 {
+		var err error
+		options.Numbering, err = export.DatasetNumbering(ctx, client, &dataset)
+		if err != nil {
+			return nil, err
+		}
 	}
 
 	e, err := export.Open(ctx, client, dataset, options)

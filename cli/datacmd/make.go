@@ -20,6 +20,7 @@ import (
 	"hone/dataio/export"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/runner"
 	"hone/runner/like"
 	"hone/runner/project"
 	"hone/runner/request"
@@ -62,6 +63,11 @@ func MakeCommand() *cli.Command {
 It does not affect other campaigns' mixtures. Factors that --where leaves open are drawn from the
 target distribution.
 
+--from generates more of the arm that has won an experiment, with its distribution, camera, gates and
+generator. It first states the time and the disk space. The export has the format and the class numbers
+of the training and, in the project's folder, its real examples. With --like, it starts from that
+distribution, and adapts it to new photographs. See docs/campaigns.md.
+
 --like generates in up to 8 growing rounds instead, and tilts each towards the levels whose samples
 resemble real images. It takes a dataset, or a folder with at least 20 JPEG, PNG, WebP, TIFF or BMP images,
 of which up to 3,000 are imported, with up to 1,024 pixels a side. They need no labels. Samples need an
@@ -93,6 +99,7 @@ The campaign's name is derived from the request, so repeating the command resume
 and its export. To generate another batch, pass a different --seed or --name.
 
 Examples:
+   hone make --from signs -n 100000
    hone make --like ./photos --camera
    hone make --space shapes --where 'light=low & background=metal' -n 5000 --generator shapes --to ./metal
    hone make --space shapes --like ./real-photos --quota-by shape -n 10000 --generator shapes --to ./data
@@ -108,6 +115,7 @@ Examples:
 				Usage:       "generate `N` samples",
 				DefaultText: "the counts in --scenarios",
 			},
+			flags.String("from", "generate more of the best arm of `EXPERIMENT`, or of an arm's campaign"),
 			flags.String("scenarios", "generate the scenarios listed in `FILE`, or - for stdin"),
 			flags.String("like", "tilt towards the real images in `FOLDER`, or in a dataset"),
 			flags.Bool("no-objects", "with --like, ignore the folder's boxes and masks, and compare whole images"),
@@ -149,13 +157,17 @@ Examples:
 		}, append(exportFlags(), tableinput.ReadFlags()...)...),
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			m := &makeRun{stderr: c.App.ErrWriter, start: time.Now(), inProject: usesProject(c)}
+			if c.IsSet("from") {
+				return m.produce(c)
+			}
 			if !m.inProject {
 				return m.execute(c)
 			}
 
 			// Host runs the project's server and worker for as long as the function runs.
-			return runcmd.Host(c, func(base *loop.Campaign, generator string) error {
-				if err := applyProject(c, base, generator); err != nil {
+			return runcmd.Host(c, func(hosted *runner.Hosted) error {
+				m.hosted = *hosted
+				if err := applyProject(c, hosted.Campaign, hosted.Generator); err != nil {
 					return err
 				}
 				return m.execute(c)
@@ -180,6 +192,8 @@ type makeRun struct {
 	out      MakeResult // filled in as the run proceeds
 	// inProject is set if the command started the project's own server, which stops when the command ends.
 	inProject bool
+	// hosted is zero without a project or --from.
+	hosted runner.Hosted
 }
 
 func (m *makeRun) notef(format string, args ...any) { fmt.Fprintf(m.stderr, format+"\n", args...) }
@@ -202,7 +216,7 @@ func (m *makeRun) execute(c *cli.Context) error {
 	m.client = cmdutil.NewClient(c)
 
 	// Each step runs only if the earlier ones succeeded.
-	space, err := cmdutil.FetchSpace(c, m.client, c.String("space"), 0) // 0 is the latest version
+	space, err := m.fetchSpace(c)
 	if err == nil && c.IsSet("like") {
 		m.real, err = like.Find(c.Context, likeSession(c), "--like", c.String("like"), space.Name)
 	}
@@ -216,12 +230,16 @@ func (m *makeRun) execute(c *cli.Context) error {
 	if err == nil {
 		err = m.addObjects(c, space)
 	}
-	if err == nil && m.inProject && !c.IsSet("to") {
+	exportsByDefault := m.inProject || (m.hosted.Origin != nil && runner.IsProject())
+	if err == nil && exportsByDefault && !c.IsSet("to") {
 		options, err = defaultExport(c, m.request.Campaign.Name)
 	}
 	if err != nil {
 		return err
 	}
+
+	options.Numbering = m.hosted.Numbering
+	options.Mixing = m.realExamples(&options)
 
 	confirmed, err := m.confirm(c)
 	if err != nil || !confirmed {
@@ -241,7 +259,7 @@ func (m *makeRun) confirm(c *cli.Context) (start bool, err error) {
 
 	existing, err := m.client.Campaign(c.Context, name)
 	switch {
-	case err == nil && !m.request.Is(existing.Document): // Is ignores priority, deadline and the rounds
+	case err == nil && (!m.request.Is(existing.Document) || existing.From != m.request.From):
 		return false, loop.Conflict("--name", "a different campaign %q already exists; choose another name", name)
 	case err != nil && !errors.Is(err, loop.ErrNotFound):
 		return false, err
@@ -285,14 +303,14 @@ func (m *makeRun) confirm(c *cli.Context) (start bool, err error) {
 
 	generator := m.request.Campaign.Generator
 	price := c.Float64("price-per-hour")
-	estimate, err := request.Measure(c.Context, m.client, m.space, generator,
-		m.request.Campaign.Settings, remaining, price)
+	estimate, err := m.measure(c.Context, remaining, price)
 	if err != nil {
 		return false, err
 	}
 
 	m.out.Estimate = &estimate
 	m.notef("%s\n%s", estimate.Time(generator), estimate.Cost(price))
+	m.noteDiskSpace(c, estimate.Bytes)
 	if m.resuming || c.Bool("yes") || !cmdutil.Interactive(c) {
 		return true, nil
 	}
@@ -360,6 +378,9 @@ func (m *makeRun) create(c *cli.Context, exportDir string) error {
 		}
 	}
 
+	if m.request.From != "" {
+		return m.createFromOrigin(c)
+	}
 	create := m.client.CreateCampaign
 	if c.Bool("force") {
 		create = m.client.ForceCampaign

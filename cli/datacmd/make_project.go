@@ -89,13 +89,17 @@ func applyProject(c *cli.Context, base *loop.Campaign, generator string) error {
 		err = putSpaceFile(c, base)
 	}
 
-	// Flags and settings from the command line take precedence. err keeps the first failure.
+	return cmp.Or(err, setDefaults(c, defaults, base.Settings), c.Set("generator", generator))
+}
+
+// setDefaults sets the flags and the generator's settings that the command line omits.
+func setDefaults(c *cli.Context, defaults map[string]string, settings loop.Settings) (err error) {
 	for flag, value := range defaults {
 		if value != "" && !c.IsSet(flag) {
 			err = cmp.Or(err, c.Set(flag, value))
 		}
 	}
-	for name, value := range base.Settings {
+	for name, value := range settings {
 		given := slices.ContainsFunc(c.StringSlice("set"), func(s string) bool {
 			return strings.HasPrefix(s, name+"=")
 		})
@@ -103,7 +107,7 @@ func applyProject(c *cli.Context, base *loop.Campaign, generator string) error {
 			err = cmp.Or(err, c.Set("set", name+"="+value))
 		}
 	}
-	return cmp.Or(err, c.Set("generator", generator))
+	return err
 }
 
 // projectFlags returns a campaign's keys as the values of the flags of hone make, by flag name.

@@ -47,6 +47,7 @@ func (m *makeRun) newRequest(c *cli.Context, space *loop.Space) (*request.Reques
 		Deadline:        c.String("deadline"),
 		TiltBy:          c.String("tilt-by"),
 		Search:          c.Uint64("search"),
+		Origin:          m.hosted.Origin,
 	}
 	options.Gates, options.GateSetups, err = spec.ParseGates(c.String("gates"))
 	if err != nil {

@@ -6,7 +6,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/cli/cmdutil"
-	"hone/loop"
 	"hone/runner"
 	"hone/runner/project"
 	"hone/runner/services"
@@ -15,7 +14,7 @@ import (
 // This file points other commands at the server of the project in the working directory.
 
 // Host is [runner.Host] for a command. While action runs, the command's clients use the project's server.
-func Host(c *cli.Context, action func(base *loop.Campaign, generator string) error) error {
+func Host(c *cli.Context, action func(*runner.Hosted) error) error {
 	options := runner.Options{Stderr: c.App.ErrWriter, Terminal: cmdutil.Terminal{Command: c}}
 	return runner.Host(c.Context, options, action)
 }

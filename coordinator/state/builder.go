@@ -171,6 +171,7 @@ func (b *builder) addCampaign(r *campaignRecord) error {
 		policyVersion: r.PolicyVersion,
 		document:      r.Document,
 		createdAt:     r.At,
+		from:          r.From,
 		lastRevoke:    r.LastRevoke,
 	}
 

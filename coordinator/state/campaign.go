@@ -3,6 +3,7 @@ package state
 import (
 	"bytes"
 	"cmp"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -31,6 +32,7 @@ type campaign struct {
 	// document is the definition as the user wrote it.
 	document  string
 	createdAt int64
+	from      *DatasetName // see CreateCampaign
 	// lastRevoke is the catalogue sequence at which a committed sample was last taken back, or 0.
 	lastRevoke    uint64
 	deduplication Deduplication
@@ -65,8 +67,9 @@ func (s *State) createCampaign(c *CreateCampaign) Event {
 	}
 	if old != nil {
 		// The command is a duplicate if it matches the original or the amended definition.
-		if !bytes.Equal(must(encoding.Marshal(old.original)), content) &&
-			!bytes.Equal(must(encoding.Marshal(old.spec)), content) {
+		isSame := bytes.Equal(must(encoding.Marshal(old.original)), content) ||
+			bytes.Equal(must(encoding.Marshal(old.spec)), content)
+		if !isSame || !reflect.DeepEqual(old.from, c.From) {
 			return *refused(Conflict, "name", "there is another campaign %q", campaignName).remedy(anotherName)
 		}
 		return CampaignCreated{
@@ -104,6 +107,7 @@ func (s *State) createCampaign(c *CreateCampaign) Event {
 		policyVersion: c.PolicyVersion,
 		document:      c.Document,
 		createdAt:     s.logTime,
+		from:          c.From,
 	}
 	s.migrateCampaign(campaignName)
 
@@ -208,6 +212,7 @@ func (s *State) Campaign(name string) (Campaign, bool) {
 		Canary:          s.canary(c),
 		Document:        c.document,
 		At:              c.createdAt,
+		From:            c.from,
 		Round:           len(c.rounds),
 		State:           c.state(),
 		Steered:         c.steered,

@@ -107,6 +107,8 @@ type CreateCampaign struct {
 	SpaceVersion  int           `cbor:"2,keyasint"`
 	PolicyVersion int           `cbor:"3,keyasint"`
 	Document      string        `cbor:"4,keyasint"`
+	// From is the version of another campaign's dataset whose distribution the first round repeats, or nil.
+	From *DatasetName `cbor:"5,keyasint,omitempty"`
 }
 
 // SteerCampaign pauses, resumes or permanently closes a campaign. If the campaign is already in that state, the command

@@ -15,6 +15,7 @@ import (
 const (
 	maxExperimentArms  = 64
 	maxExperimentSeeds = 100
+	maxTermsBytes      = 2 << 20
 )
 
 // Experiment is the record of a comparison of arms, each with a campaign for every seed (C41). A stored record is
@@ -41,7 +42,17 @@ type Experiment struct {
 	Verdicts      []ArmVerdict `cbor:"11,keyasint,omitempty"`
 	VerdictInputs uint64       `cbor:"12,keyasint,omitempty"`
 
-	Training *Training `cbor:"13,keyasint,omitempty"`
+	Training *Training        `cbor:"13,keyasint,omitempty"`
+	Terms    *ExperimentTerms `cbor:"14,keyasint,omitempty"`
+}
+
+// ExperimentTerms has the API's type of that name as a Document in JSON, and those of its fields that the state checks.
+type ExperimentTerms struct {
+	ID           string `cbor:"1,keyasint,omitempty"`
+	Runner       string `cbor:"2,keyasint,omitempty"`
+	Run          int    `cbor:"3,keyasint,omitempty"`
+	SpaceVersion int    `cbor:"4,keyasint,omitempty"`
+	Document     string `cbor:"5,keyasint,omitempty"`
 }
 
 // Training is what the program that trains an experiment's models has reported about its job. The API's type
@@ -111,8 +122,9 @@ type PutExperiment struct {
 	Arms     []string `cbor:"5,keyasint,omitempty"`
 	Seeds    int      `cbor:"6,keyasint"`
 	Reported string   `cbor:"7,keyasint,omitempty"`
-	// Training replaces the record's, unless it is nil.
-	Training *Training `cbor:"8,keyasint,omitempty"`
+	// Training and Terms replace the record's, unless they are nil.
+	Training *Training        `cbor:"8,keyasint,omitempty"`
+	Terms    *ExperimentTerms `cbor:"9,keyasint,omitempty"`
 }
 
 // RecordVerdicts stores the verdicts that the leader has computed. It is stale if their inputs have changed since.
@@ -131,6 +143,8 @@ func (c *PutExperiment) check() *Refused {
 		return refuseName("project", c.Project)
 	case c.Seeds < 1 || c.Seeds > maxExperimentSeeds:
 		return refused(Invalid, "seeds", "%d; 1 to %d are allowed", c.Seeds, maxExperimentSeeds)
+	case c.Terms != nil && len(c.Terms.Document) > maxTermsBytes:
+		return refused(Invalid, "terms", "%d bytes; at most %d are allowed", len(c.Terms.Document), maxTermsBytes)
 	}
 
 	for _, arm := range append([]string{arms.Control}, c.Arms...) {
@@ -148,7 +162,7 @@ func (s *State) putExperiment(c *PutExperiment) Event {
 	if r := c.check(); r != nil {
 		return *r
 	}
-	space, ok := s.Space(c.Space, 0)
+	space, ok := s.Space(c.Space, cmp.Or(c.Terms, &ExperimentTerms{}).SpaceVersion)
 	if !ok {
 		return *notFound(SpaceKind, c.Space)
 	}
@@ -168,7 +182,11 @@ func (s *State) putExperiment(c *PutExperiment) Event {
 	case isStarted:
 		return *refused(Conflict, "name", "there is another experiment %q", c.Name).remedy(anotherName)
 	}
+	if r := next.checkRunner(c.Terms, isStarted); r != nil {
+		return *r
+	}
 	if !isStarted {
+		next.Terms = nil
 		next.Arms = nil
 		next.Training = nil
 		next.CriterionVersion = 0
@@ -203,6 +221,24 @@ func (s *State) putExperiment(c *PutExperiment) Event {
 	return Configured{}
 }
 
+// checkRunner lets one copy of a project run an experiment at a time, and keeps other projects from joining it.
+func (e *Experiment) checkRunner(next *ExperimentTerms, isStarted bool) *Refused {
+	isRunning := e.Reported == "running"
+	switch {
+	case e.Terms == nil, next == nil, next.Runner == e.Terms.Runner, !isStarted && !isRunning:
+		return nil
+	case next.ID != e.Terms.ID:
+		return refused(Conflict, "name", "there is another experiment %q", e.Name).remedy(anotherName)
+	case next.Run <= e.Terms.Run:
+		return refused(Conflict, "runner", "another copy of the project has taken over experiment %q", e.Name).
+			remedy("repeat the command when that run has ended")
+	case isRunning:
+		return refused(Conflict, "runner", "another copy of the project is running experiment %q", e.Name).
+			remedy("stop that run first; if it was killed, repeat the command in two minutes")
+	}
+	return nil
+}
+
 // committedSeeds returns the number of seeds below which a plan cannot go: those that are trained, and those that were
 // planned when a third seed was, because a verdict's interval then allows for that plan.
 func (s *State) committedSeeds(e *Experiment) (seeds int) {
@@ -227,6 +263,7 @@ func (e *Experiment) plan(c *PutExperiment) {
 	e.Project = cmp.Or(c.Project, e.Project)
 	e.Reported = cmp.Or(c.Reported, e.Reported)
 	e.Training = cmp.Or(c.Training, e.Training)
+	e.Terms = cmp.Or(c.Terms, e.Terms)
 	e.Seeds = c.Seeds
 	e.Migrated = false
 

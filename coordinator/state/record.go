@@ -74,6 +74,7 @@ type campaignRecord struct {
 	Meters        *metersRecord    `cbor:"9,keyasint,omitempty"`
 	Streak        *rejectionStreak `cbor:"10,keyasint,omitempty"`
 	Deduplication *Deduplication   `cbor:"14,keyasint,omitempty"`
+	From          *DatasetName     `cbor:"15,keyasint,omitempty"`
 }
 
 // metersRecord is a campaign's total usage and the per-connection readings that are still kept.

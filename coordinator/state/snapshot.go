@@ -243,6 +243,7 @@ func (e *emitter) campaign(c *campaign) {
 		PolicyVersion: c.policyVersion,
 		Document:      c.document,
 		At:            c.createdAt,
+		From:          c.from,
 		LastRevoke:    c.lastRevoke,
 		Amendments:    c.amendments,
 		Meters:        c.meters.toRecord(),

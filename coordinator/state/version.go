@@ -143,6 +143,8 @@ const (
 	RecordingSignals = 10
 	// OwnControls adds experiments whose control trains on the data that a team had before.
 	OwnControls = 10
+	// FixedTerms adds the terms of experiments, and campaigns that repeat the distribution of a dataset.
+	FixedTerms = 10
 	// LabelledObjects adds the parameter objects of the gate likeness.
 	LabelledObjects = 10
 	// EvenAssets adds the EvenAssets of budgets and registrations, Round.AssetDraws and Component.AssetStart.
@@ -281,6 +283,9 @@ func (c *Command) requestVersion() int {
 }
 
 func (c *PutExperiment) requiredVersion() int {
+	if c.Terms != nil {
+		return FixedTerms
+	}
 	if t := c.Training; t != nil && (t.Before != "" || t.CameraRenders != 0) {
 		return OwnControls
 	}
@@ -299,6 +304,8 @@ func (c *Command) operationVersion() int {
 		return c.Append.requiredVersion()
 	case c.PutSpace != nil:
 		return c.PutSpace.requiredVersion()
+	case c.CreateCampaign != nil && c.CreateCampaign.From != nil:
+		return FixedTerms
 	case c.CreateCampaign != nil:
 		return campaignSpecVersion(&c.CreateCampaign.Campaign)
 	case c.OpenRound != nil:

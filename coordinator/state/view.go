@@ -139,6 +139,8 @@ type Campaign struct {
 	Usage loop.Usage
 	// LastRevoke is the sequence of the last revoke; 0 if none (C26).
 	LastRevoke uint64
+	// From is that of [CreateCampaign].
+	From *DatasetName
 }
 
 // Counts holds the index counts of a component, or their sums. Quota = Committed + Abandoned + Pending. Pending

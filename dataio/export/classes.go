@@ -79,39 +79,46 @@ func (e *Export) indexClasses(ctx context.Context, firstID int, clip bool) (*cla
 
 	// The server numbers the classes. If it rejects the request, fall back to the local order.
 	local := e.orderClasses(found)
-	if v := e.validation; v != nil { // so that later exports number the classes like the user's data
-		names := respell(v.names(), lists.SortedKeys(found))
-		lists.SortBy(local, func(class loop.ObjectClass) uint { return uint(slices.Index(names, class.Name)) })
+	declared := cmp.Or(e.validation, e.options.Numbering.declared(e.options.Format, firstID))
+	if declared != nil {
+		local = inDeclaredOrder(local, respell(declared.names(), lists.SortedKeys(found)))
 	}
+	isDeclared := declared != nil && declared.file != ""
 	space := humanize.Unversioned(e.header.Space)
 	var err error
 	index.classes, err = e.client.RegisterClasses(ctx, space, local)
 	_, isProblem := errors.AsType[*api.Problem](err)
 	rejected := isProblem && !errors.Is(err, loop.ErrUnavailable) // an outage is a Problem too, but may pass
-	if rejected {
+	if rejected && !isDeclared {
 		e.progress.Note(
 			"Warning: the server did not number the classes (%v), so another export may number them differently. Use a trainer's token or upgrade all servers, and export again.", err)
+	}
+	if rejected {
 		index.classes = local
 	} else if err != nil {
 		return nil, err
 	}
 
 	index.ids = lists.Tabulate(len(index.classes), func(i int) int { return firstID + i })
-	if v := e.validation; v != nil && v.file != "" {
-		warnings, err := index.renumber(v, lists.SortedKeys(found))
+	if isDeclared {
+		warnings, err := index.renumber(declared, lists.SortedKeys(found))
 		if err != nil {
 			return nil, err
 		}
 		for _, warning := range warnings {
-			e.warn(warning)
+			if e.validation != nil { // otherwise the training has warned
+				e.warn(warning)
+			}
 		}
 	}
 
 	index.number = make(map[string]int, len(index.classes))
 	e.wroteClasses = map[int]string{}
+	e.wroteKeypoints = map[string][]string{}
 	for i := range index.classes {
 		index.number[index.classes[i].Name] = i
 		e.wroteClasses[index.ids[i]] = index.classes[i].Name
+		e.wroteKeypoints[index.classes[i].Name] = index.classes[i].Keypoints
 	}
 
 	e.noteLabelChanges(index)

@@ -26,8 +26,8 @@
 // the same version and options give identical files however often the export is interrupted. All shards of a table have
 // the same columns: a shard written before a new member appeared is rewritten at the end.
 //
-// A [Folder] is the training data of hone run: plain files that follow a campaign from version to version. It may
-// also have labelled real examples (mixing.go, mixing_masks.go).
+// A [Folder] is the training data of hone run: plain files that follow a campaign from version to version. Both may
+// also have labelled real examples (mixing*.go). A [Numbering] gives an export the class numbers of a training.
 //
 // Both warn of truncated images and of identical samples, and still write them (defects.go).
 //

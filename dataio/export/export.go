@@ -42,6 +42,10 @@ type Options struct {
 	OrderSeed int64
 	// ShardBy names a factor or derived label. Each of its levels then gets its own shards.
 	ShardBy string
+	// Numbering, if it has classes, replaces the space's numbers.
+	Numbering Numbering
+	// Mixing, if set, adds real examples. They must have been read for Format, and Dir must be local.
+	Mixing *Mixing
 }
 
 // metadataLocation returns the location of the export's metadata files.
@@ -118,7 +122,8 @@ type Export struct {
 	// wrotePolygons is set once YOLO labels have been written as polygons.
 	wrotePolygons bool
 	// wroteClasses has the classes by their numbers in the annotation files.
-	wroteClasses map[int]string
+	wroteClasses   map[int]string
+	wroteKeypoints map[string][]string // by class
 	// quotaBy is that key of the campaign. classFactor is nil until a sample has needed it for its class.
 	quotaBy     string
 	classFactor *string
@@ -272,11 +277,8 @@ func (e *Export) run(ctx context.Context) (*Description, error) {
 		return nil, err
 	}
 
-	// The formats with a file for each sample write their annotation files after the last shard.
-	if finish := e.target.format.finish; finish != nil {
-		if err := finish(ctx, e); err != nil {
-			return nil, err
-		}
+	if err := e.finish(ctx); err != nil {
+		return nil, err
 	}
 
 	if err := cmp.Or(e.writeAttribution(), e.noteDefects()); err != nil {

@@ -56,6 +56,8 @@ type Folder struct {
 
 	// samples has the samples in the folder, by key. It is nil before the first Update, and after Remove.
 	samples map[string]folderSample
+	// keypoints has the keypoints of each of the Classes.
+	keypoints map[string][]string
 	// warnedDefects counts the kinds of defects that Warn has been told of.
 	warnedDefects int
 	// real has the validation data once they have been read. isConverted is set if the trainer gets a converted copy.
@@ -307,5 +309,6 @@ func (f *Folder) writeIndex(ctx context.Context, e *Export, keys []string) error
 	err := e.target.format.finish(ctx, e)
 	f.HasPolygons = e.wrotePolygons
 	f.Classes = e.wroteClasses
+	f.keypoints = e.wroteKeypoints
 	return err
 }

@@ -190,7 +190,7 @@ func finishImageFolder(_ context.Context, e *Export) error {
 	for _, warning := range classFolderWarnings(subfolders(e.target.dir)) {
 		e.progress.Note("Warning: %s", warning)
 	}
-	return nil
+	return e.addClassFolders()
 }
 
 func (e *Export) unlabelledError() error {

@@ -57,6 +57,8 @@ type mixer struct {
 	spelling map[string]string
 	// missing has the keys or kinds of files that the sample has, and some real example lacks.
 	missing []string
+	// list receives the line of each copy.
+	list func(key string, line []byte)
 }
 
 // mix adds the real examples, and returns the keys of all that the folder then has. keys are those of the samples.
@@ -64,45 +66,68 @@ func (f *Folder) mix(e *Export, keys []string) ([]string, error) {
 	if f.Mixing == nil || len(keys) == 0 {
 		return keys, nil
 	}
-	m := &mixer{Folder: f, e: e}
-	_ = json.Unmarshal(f.samples[keys[0]].line, &m.sample) // a writer has encoded it
-	m.record = f.recordOf(keys[0])
-	if err := m.matchClasses(); err != nil {
+	m, err := f.newMixer(e, keys[0])
+	if err != nil {
 		return nil, err
 	}
 
-	examples := f.Mixing.Examples
-	total := int(math.Round(float64(len(keys)) * f.Mixing.Share / (1 - f.Mixing.Share)))
-	if total < len(examples) {
-		total = len(examples)
-		e.progress.Note("The %d real examples are not repeated, and are still %d %% of the data.", total, 100*total/(total+len(keys)))
-	}
+	total := m.copiesFor(len(keys))
 	if f.Mixing.Alone {
 		total += len(keys)
 		keys = m.dropSamples(keys)
-		total = max(len(examples), total-len(keys))
+		total = max(len(f.Mixing.Examples), total-len(keys))
 		if err := f.removeOtherFiles(); err != nil {
 			return nil, err
 		}
 	}
 
+	m.list = func(key string, line []byte) {
+		f.samples[key] = folderSample{line: line}
+		keys = append(keys, key)
+	}
+	if err := m.addAll(total); err != nil {
+		return nil, err
+	}
+	if f.Format == plainFiles {
+		f.warnOfMasks(keys)
+	}
+	return keys, nil
+}
+
+// newMixer returns a mixer that gives the real examples the form of the sample with a key.
+func (f *Folder) newMixer(e *Export, key string) (*mixer, error) {
+	m := &mixer{Folder: f, e: e, record: f.recordOf(key)}
+	_ = json.Unmarshal(f.samples[key].line, &m.sample) // a writer has encoded it
+	return m, m.matchClasses()
+}
+
+// copiesFor returns the number of copies that gives the real examples their share beside a number of samples.
+func (m *mixer) copiesFor(samples int) int {
+	total := int(math.Round(float64(samples) * m.Mixing.Share / (1 - m.Mixing.Share)))
+	if total < len(m.Mixing.Examples) {
+		total = len(m.Mixing.Examples)
+		m.e.progress.Note("The %d real examples are not repeated, and are still %d %% of the data.",
+			total, 100*total/(total+samples))
+	}
+	return total
+}
+
+// addAll writes a total number of copies of the real examples.
+func (m *mixer) addAll(total int) error {
 	// The examples may be sorted by class, so those that get one more copy are spread evenly.
+	examples := m.Mixing.Examples
 	for i := range examples {
 		copies := total*(i+1)/len(examples) - total*i/len(examples)
 		names := lists.Tabulate(copies, func(n int) string { return fmt.Sprintf("%s%d-%d", realPrefix, i+1, n+1) })
 		if err := m.add(&examples[i], names); err != nil {
-			return nil, fmt.Errorf("labels: %w", err)
+			return fmt.Errorf("labels: %w", err)
 		}
-		keys = append(keys, names...)
 	}
 
-	if f.Format == plainFiles {
-		f.warnOfMasks(keys)
-	}
 	if len(m.missing) > 0 {
-		f.Warn(fmt.Sprintf("The samples have %s, which examples in %s lack.", humanize.List(m.missing), f.Mixing.Dir))
+		m.Warn(fmt.Sprintf("The samples have %s, which examples in %s lack.", humanize.List(m.missing), m.Mixing.Dir))
 	}
-	return keys, nil
+	return nil
 }
 
 // dropSamples removes the samples from the index, and returns the keys that remain. In an image folder, a class without
@@ -208,6 +233,7 @@ func (m *mixer) add(example *labelled.Example, keys []string) error {
 	if err := m.writeFiles(content, realRow(first, example.Path)); err != nil {
 		return fmt.Errorf("%s: %w", example.Path, err)
 	}
+	m.list(first, m.samples[first].line)
 	record := m.recordOf(first)
 	others := lists.SortedKeys(record.Others)
 	m.noteMissing(lists.Map(others, kindOfFile), lists.Map(lists.SortedKeys(m.record.Others), kindOfFile))
@@ -215,7 +241,7 @@ func (m *mixer) add(example *labelled.Example, keys []string) error {
 	root := m.e.target.imageRoot()
 	for _, key := range keys[1:] {
 		rename := strings.NewReplacer(first+".", key+".").Replace
-		m.samples[key] = folderSample{line: []byte(rename(string(m.samples[first].line)))}
+		m.list(key, []byte(rename(string(m.samples[first].line))))
 		for _, file := range append(others, record.File) {
 			if err := linkOrCopy(filepath.Join(root, file), filepath.Join(root, rename(file))); err != nil {
 				return err
@@ -247,7 +273,7 @@ func (m *mixer) addRecord(values map[string]json.RawMessage, keys []string) erro
 		if err != nil {
 			return err
 		}
-		m.samples[key] = folderSample{line: append(line, '\n')}
+		m.list(key, append(line, '\n'))
 	}
 	m.noteMissing(lists.SortedKeys(values), lists.SortedKeys(m.sample))
 	return nil

@@ -8,6 +8,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/loop"
 	"hone/loop/arms"
 	"hone/loop/space"
@@ -130,6 +131,10 @@ func (d *Design) commonDocument(name string, seed uint64) ([]byte, error) {
 	keys := []yaml.MapItem{{Key: "name", Value: name}, {Key: "seed", Value: seed}}
 	if d.PinnedGenerator != "" {
 		keys = append(keys, yaml.MapItem{Key: "generator", Value: d.PinnedGenerator})
+	}
+
+	if version := d.Entry.SpaceVersion; version > 0 {
+		keys = append(keys, yaml.MapItem{Key: "space", Value: humanize.Versioned(base.Space, version)})
 	}
 
 	if base.Block == space.BlockAuto {

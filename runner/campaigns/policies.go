@@ -26,6 +26,18 @@ func (d *Design) ownPolicy(name string) string {
 	return ownPrefix + name
 }
 
+// Suffixes returns [history.Cluster].Suffixes. Each experiment on a shared server has a policy for its control.
+func Suffixes(ctx context.Context, client *api.Client) (map[string]bool, error) {
+	policies, err := client.ListPolicies(ctx)
+	suffixes := map[string]bool{}
+	for _, policy := range policies {
+		if suffix, isOwn := strings.CutPrefix(policy.Name, ownPrefix+loop.StrategyTarget+"."); isOwn {
+			suffixes[suffix] = true
+		}
+	}
+	return suffixes, err
+}
+
 // policyOf returns the policy of an arm. The default floor would blend an uneven target with the uniform distribution,
 // and so set the arms apart before any steering. An arm then gets a copy of its policy, whose floor is 0 unless the
 // policy sets it.
@@ -35,7 +47,7 @@ func (d *Design) policyOf(arm string) string {
 		return d.ownPolicy(loop.StrategyTarget)
 	case d.Arms[arm].Policy != "":
 		return d.ownPolicy("arm." + arm)
-	case d.EvenTarget:
+	case d.EvenTarget && !d.Entry.CopiesPolicy:
 		return d.BaseCampaign.Policy
 	}
 	return d.ownPolicy(loop.StrategyHone)
@@ -48,6 +60,9 @@ func (s *Set) policyDocument(ctx context.Context, arm string) ([]byte, error) {
 	}
 
 	text := s.Arms[arm].PolicyFile.Text
+	if s.Arms[arm].Policy == "" {
+		text = s.PolicyFile.Text
+	}
 	if text == nil {
 		original, err := s.Client.ShowPolicy(ctx, cmp.Or(s.Arms[arm].Policy, s.BaseCampaign.Policy), 0)
 		if err != nil {

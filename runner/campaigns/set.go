@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"hone/api"
 	"hone/internal/humanize"
@@ -20,11 +21,12 @@ import (
 	"hone/server/experiments"
 	"hone/spec"
 	"hone/spec/specfile"
+	"hone/spec/usage"
 )
 
 // author is the name under which a run changes things on the server. It marks the campaigns that a run has paused, and
 // that a later run may therefore resume.
-const author = "hone run"
+const author = experiments.RunAuthor
 
 // Set is a run's campaigns on a server.
 type Set struct {
@@ -36,11 +38,15 @@ type Set struct {
 
 	// HasBegun is set by [Set.SettleTerms] if an earlier run has fixed the terms.
 	HasBegun bool
+
+	// submittedSpace is the version that the project's document has on the server, or 0 until it is submitted.
+	submittedSpace int
 }
 
 // SubmitSpace stores the project's space on the server.
 func (s *Set) SubmitSpace(ctx context.Context) error {
-	if _, err := s.Client.PutSpace(ctx, s.SpaceFile.Text); err != nil {
+	put, err := s.Client.PutSpace(ctx, s.SpaceFile.Text)
+	if err != nil {
 		err = specfile.WithPath(s.Path(s.SpaceFile.Name), err)
 		if _, showErr := s.Client.ShowSpace(ctx, s.BaseCampaign.Space, 0); showErr == nil {
 			return fmt.Errorf(
@@ -49,7 +55,23 @@ func (s *Set) SubmitSpace(ctx context.Context) error {
 		}
 		return err
 	}
+	s.submittedSpace = put.Version
 	return nil
+}
+
+// PinSpace fixes the version of the space for all seeds. It follows [Set.SettleTerms] and any submission.
+func (s *Set) PinSpace(ctx context.Context) error {
+	if s.HasBegun && s.Entry.SpaceVersion > 0 {
+		return nil
+	}
+	s.Entry.SpaceVersion = s.submittedSpace
+
+	// An earlier release may have begun the experiment.
+	control, found, err := s.Find(ctx, s.CampaignsOf(s.Entry.Name)[0])
+	if found {
+		_, s.Entry.SpaceVersion, err = usage.ParseVersioned(control.Space)
+	}
+	return err
 }
 
 // Submit stores the project's space and policies on the server.
@@ -168,6 +190,9 @@ func (s *Set) explainCreateError(err error) error {
 // would create. The first seed suffices: a later one starts only after the first has samples.
 func (s *Set) CanTakeOver(ctx context.Context, previous *history.Entry) (bool, error) {
 	name := previous.Name
+	if name != s.BaseCampaign.Name && !strings.HasPrefix(name, s.BaseCampaign.Name+"-") { // the user has chosen another
+		return false, nil
+	}
 	documents, err := s.Documents(name, 0) // of the first seed, in the order of CampaignsOf
 	if err != nil {
 		return false, err

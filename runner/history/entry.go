@@ -16,6 +16,14 @@ type Entry struct {
 	Files       map[string]string `json:"files,omitempty"`
 	Fingerprint string            `json:"fingerprint,omitempty"`
 	Server      string            `json:"server,omitempty"` // empty for the embedded server
+	// Cluster is the ID of a shared server, which may have several addresses.
+	Cluster string `json:"cluster,omitempty"`
+	// Runner identifies this copy of the project to a shared server.
+	Runner string `json:"runner,omitempty"`
+	// SpaceVersion is the version of the project's space from which all seeds draw.
+	SpaceVersion int `json:"space_version,omitempty"`
+	// CopiesPolicy is set if the arms use a copy of the project's policy, which no colleague's run replaces.
+	CopiesPolicy bool `json:"copies_policy,omitempty"`
 	// Suffix makes the generator's name unique on a shared server, where other projects' workers may have the same
 	// name.
 	Suffix string `json:"suffix"`

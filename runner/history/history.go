@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"hone/api"
+	"hone/internal/lists"
 	"hone/runner/project"
 )
 
@@ -19,11 +21,18 @@ type History struct {
 	// Current is the run's entry. Previous is that of the last run on the same server, if the run has replaced it.
 	Current, Previous Entry
 
+	// Cluster is zero for the embedded server.
+	Cluster Cluster
+	// OnSave, if set, is called after Current is stored.
+	OnSave func()
+
 	project *project.Project
 	server  string // empty for the embedded server
 	entries []Entry
 	// changedData names data that have changed since the last run, if any.
 	changedData string
+	// isReadOnly is set by [History.Borrow].
+	isReadOnly bool
 }
 
 // New returns the history of a project's runs on a server. [History.Choose] reads it.
@@ -38,17 +47,20 @@ type Request struct {
 	AnyPhotographs bool
 	// IsTaken reports whether the server has, or had, campaigns of a name.
 	IsTaken func(name string) (bool, error)
+	// FindShared, if set, returns the terms of an experiment that a copy of the project has begun, and its name or "".
+	FindShared func() (string, api.ExperimentTerms, error)
 }
 
 // Choose sets Current, and reports whether that replaces the entry of the last run. The first line that applies decides:
 //
+//	Resume, no entry has the sources, and     an entry for that experiment
+//	FindShared finds an experiment
 //	Resume, and the server has an entry       the server's last entry
 //	no Fresh, and an entry has the sources    the last such entry
 //	and the same photographs and data
 //	otherwise                                 a new entry, with an unused name
 func (h *History) Choose(run Request) (replaces bool, err error) {
-	h.entries = nil
-	if err := h.project.ReadState(File, &h.entries); err != nil {
+	if err := h.read(); err != nil {
 		return false, err
 	}
 
@@ -58,7 +70,11 @@ func (h *History) Choose(run Request) (replaces bool, err error) {
 
 	var last Entry
 	h.Current, last = h.find(&run)
+	isAdopted, err := h.adopt(&run)
 	switch {
+	case err != nil:
+		return false, err
+	case isAdopted:
 	case run.Resume && last.Name != "" && last.Name != h.Current.Name:
 		h.Current = last
 		h.Current.EditedMidway = true
@@ -68,6 +84,7 @@ func (h *History) Choose(run Request) (replaces bool, err error) {
 			return false, err
 		}
 	}
+	h.Current.Runner = h.runner()
 	h.Current.Data = nil
 	h.Current.Inputs = nil
 
@@ -81,10 +98,12 @@ func (h *History) Choose(run Request) (replaces bool, err error) {
 // find returns the last entry that a run can continue, or else a new one without a name, and the server's last entry.
 func (h *History) find(run *Request) (match, last Entry) {
 	match = Entry{
-		Files:      run.Sources.Digests(),
-		Server:     h.server,
-		Suffix:     strings.ToLower(rand.Text()[:6]),
-		PlansSeeds: true,
+		Files:        run.Sources.Digests(),
+		Server:       h.server,
+		Suffix:       strings.ToLower(rand.Text()[:6]),
+		PlansSeeds:   true,
+		Cluster:      h.Cluster.ID,
+		CopiesPolicy: h.server != "" && h.project.PolicyFile.Text != nil,
 	}
 	data := run.Sources.DataDigests()
 	declared, _ := h.project.DeclaredInputs() // the setup may yet create a missing one
@@ -137,7 +156,8 @@ func (h *History) matchesEarlierRelease(e *Entry, sources *project.Sources) bool
 	return sources.MatchesFingerprint(e.Fingerprint, info.ModTime())
 }
 
-// unusedName returns the campaign's name, with a number if this project or anyone else has used it on the server.
+// unusedName returns the campaign's name, with a number if anyone has used it on the server, or this project on any
+// server: all of its runs share the folder of results.
 func (h *History) unusedName(isTaken func(name string) (bool, error)) (string, error) {
 	name := h.project.BaseCampaign.Name
 	for next := 2; ; next++ {
@@ -145,7 +165,7 @@ func (h *History) unusedName(isTaken func(name string) (bool, error)) (string, e
 		if err != nil {
 			return "", err
 		}
-		if !taken && !slices.ContainsFunc(h.entries, h.isNamed(name)) {
+		if !taken && !slices.ContainsFunc(h.entries, func(e Entry) bool { return e.Name == name }) {
 			return name, nil
 		}
 		name = fmt.Sprintf("%s-%d", h.project.BaseCampaign.Name, next)
@@ -158,6 +178,12 @@ func (h *History) isNamed(name string) func(Entry) bool {
 
 // Save stores Current as the most recent entry.
 func (h *History) Save() error {
+	if h.isReadOnly {
+		return nil
+	}
+	if h.OnSave != nil {
+		defer h.OnSave()
+	}
 	h.entries = append(slices.DeleteFunc(h.entries, h.isNamed(h.Current.Name)), h.Current)
 	return project.WriteState(File, h.entries)
 }
@@ -167,6 +193,33 @@ func (h *History) TakePreviousName() error {
 	h.entries = slices.DeleteFunc(h.entries, h.isNamed(h.Current.Name))
 	h.Current.Name = h.Previous.Name
 	return h.Save()
+}
+
+// Rename gives Current an unused name, because another user has taken its own.
+func (h *History) Rename(isTaken func(name string) (bool, error)) error {
+	name, err := h.unusedName(isTaken)
+	if err != nil {
+		return err
+	}
+	h.entries = slices.DeleteFunc(h.entries, h.isNamed(h.Current.Name))
+	if h.Current.Before.Experiment == h.Current.Name {
+		h.Current.Before.Experiment = name
+	}
+	h.Current.Name = name
+	return h.Save()
+}
+
+// Borrow sets Current to the entry of a name, if there is one, for a command that leaves the history as it is.
+func (h *History) Borrow(name string) (isFound bool, _ error) {
+	h.isReadOnly = true
+	err := h.read()
+	h.Current, isFound = lists.First(h.entries, h.isNamed(name))
+	return isFound, err
+}
+
+// SharesName reports whether the project has run under the name of Current on another server.
+func (h *History) SharesName() bool {
+	return slices.ContainsFunc(h.entries, func(e Entry) bool { return e.Name == h.Current.Name && e.Server != h.server })
 }
 
 // Change names a file or folder that differs from that of Previous, or returns "".

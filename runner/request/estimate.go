@@ -31,6 +31,8 @@ type Estimate struct {
 	Slots   int      `json:"slots"`
 	Seconds float64  `json:"seconds,omitempty"`
 	Price   *float64 `json:"price,omitempty"`
+	// Bytes is the size of the samples. It is known only for a request with an [Origin].
+	Bytes int64 `json:"bytes,omitempty"`
 	// Unknown is the error message if the throughput query failed.
 	Unknown string `json:"unknown,omitempty"`
 }
@@ -99,6 +101,40 @@ func Measure(
 		e.Price = new(e.SlotHours * pricePerHour)
 	}
 	return e, nil
+}
+
+// Measure is like the function [Measure], from the origin's samples, and adds their size. generator is the name under
+// which workers now offer the origin's.
+func (o *Origin) Measure(
+	ctx context.Context, server Measurer, generator string, settings loop.Settings, samples uint64, pricePerHour float64,
+) (Estimate, error) {
+	status, err := server.Status(ctx)
+	if err != nil {
+		return Estimate{}, err
+	}
+
+	// These queries wait for a server that has just started.
+	schema, err := api.Schema(ctx, server.SQL, o.Space.Name, status.Sequence)
+	if err != nil {
+		return Estimate{}, err
+	}
+	table, err := server.SQL(ctx, queries.Text("sample_size", schema, o.Campaign.Name), status.Sequence)
+	if err != nil {
+		return Estimate{}, err
+	}
+	sizes, err := sqlfile.Decode[float64](table.Columns, table.Rows)
+	if err != nil {
+		return Estimate{}, err
+	}
+
+	e, err := Measure(ctx, server, o.Space.Name, o.Campaign.Generator, settings, samples, pricePerHour)
+	e.Bytes = int64(lists.Sum(sizes) * float64(samples))
+	e.Slots = slotsOf(&status, generator)
+	e.Seconds = 0
+	if e.Slots > 0 {
+		e.Seconds = 3600 * e.SlotHours / float64(e.Slots)
+	}
+	return e, err
 }
 
 // hasSettings returns the SQL condition that a row's campaign has exactly these generator settings.

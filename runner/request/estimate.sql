@@ -29,3 +29,9 @@ campaign IN (
 	FROM main.rounds
 	WHERE len(settings_for) = 0 AND cardinality(settings) = $count AND {settings}
 )
+
+-- name: sample_size(schema, campaign)
+-- The mean size of a campaign's samples, in bytes.
+SELECT coalesce(avg(length), 0) AS bytes
+FROM "$schema".samples
+WHERE campaign = $campaign

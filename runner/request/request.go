@@ -30,6 +30,8 @@ type Request struct {
 	Campaign loop.Campaign
 	// Document is the campaign document to submit; see [Request.Is].
 	Document []byte
+	// From is the dataset whose distribution the first round repeats, or "".
+	From string
 }
 
 // Options are a request's settings other than the scenarios. Only Generator is required; the server has defaults for
@@ -61,6 +63,8 @@ type Options struct {
 	Variant string
 	// Priority and Deadline are as in a campaign document. They do not affect the derived name.
 	Priority, Deadline string
+	// Origin, if set, gives the first round its distribution. It needs a single entry of samples, without a slice.
+	Origin *Origin
 }
 
 // document is a campaign's document, in JSON.
@@ -88,6 +92,7 @@ type document struct {
 
 	LearnFrom []map[string]string `json:"learn_from,omitempty"`
 	Search    search              `json:"search,omitzero"`
+	inherited
 }
 
 type search struct {
@@ -166,6 +171,13 @@ func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error)
 		doc.planRounds(max(minFirstSamples, doc.Samples/20))
 	}
 
+	r := &Request{Space: space}
+	if o.Origin != nil {
+		doc.repeat(o.Origin, samples[0].Count)
+		r.From = o.Origin.Dataset
+		o.Variant += r.From
+	}
+
 	// A search takes the place of the small first round.
 	if o.Search > 0 {
 		doc.Search.Samples = o.Search
@@ -197,7 +209,6 @@ func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error)
 	// These too are set after the name is derived, so that changing them finds the same campaign.
 	doc.Priority = o.Priority
 	doc.Deadline = o.Deadline
-	r := &Request{Space: space}
 	r.Document, err = json.Marshal(&doc)
 	if err != nil {
 		return nil, err
@@ -280,6 +291,10 @@ func (r *Request) Describe() string {
 		subject = spaces.DescribeWithValues(r.Space, c.Make[0].Slice, c.Make[0].Values)
 	default:
 		subject = humanize.Thousands(len(c.Make)) + " scenarios"
+	}
+
+	if r.From != "" {
+		subject = "the distribution of " + r.From + humanize.Optional(", tilted further by %s", r.Campaign.TiltBy)
 	}
 
 	generator := r.Campaign.PinnedGenerator()

@@ -65,6 +65,11 @@ func authoriseCampaign(ctx context.Context, campaign *loop.Campaign, force bool)
 
 // createCampaign creates a campaign that uses the latest versions of its space and policy.
 func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.Put, error) {
+	return c.createFrom(ctx, in, nil)
+}
+
+// createFrom creates a campaign. from is nil unless its first round repeats the distribution of a dataset.
+func (c *routes) createFrom(ctx context.Context, in *campaignDocument, from *state.DatasetName) (api.Put, error) {
 	campaign, space, err := c.parseCampaign(ctx, in.RawBody)
 	if err == nil {
 		err = c.checkLearnFrom(ctx, &campaign)
@@ -107,7 +112,12 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 	// Dry-run the first round, which has no previous round and no evidence. If it cannot be decided, the campaign would
 	// silently never start.
 	firstBudget := leader.NewPlanner(&campaign, space, time.Now()).Next()
-	if _, err := policy.arms.Decide(space, nil, nil, firstBudget, campaign.Seed); err != nil {
+	if from == nil {
+		_, err = policy.arms.Decide(space, nil, nil, firstBudget, campaign.Seed)
+	} else {
+		err = c.checkRepetition(ctx, *from, &campaign, space, firstBudget)
+	}
+	if err != nil {
 		return api.Put{}, err
 	}
 
@@ -123,6 +133,7 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 		Document:      string(in.RawBody),
 		SpaceVersion:  space.Version,
 		PolicyVersion: policy.version,
+		From:          from,
 	}
 	var event state.Event
 	err = c.withinBudgets(ctx, func(b *budget.Ledger) error { return b.CheckCreate(&command.Campaign) },

@@ -31,6 +31,9 @@ func (c *routes) registerExperiments(to huma.API) {
 	route.Add(to, c, c.showExperiment,
 		route.Get("/v1/experiments/{name}", "show-experiment",
 			"Compare the accuracy and cost of an experiment's arms", "Campaigns", api.RoleViewer))
+	route.Add(to, c, c.showExperimentTerms,
+		route.Get("/v1/experiments/{name}/terms", "show-experiment-terms",
+			"Get the space's version, the sources and the classes of an experiment", "Campaigns", api.RoleViewer))
 	route.Add(to, c, c.showVerdict,
 		route.Get("/v1/experiments/{name}/verdict", "show-verdict",
 			"Compare an arm with the control, over all finished seeds", "Campaigns", api.RoleViewer))
@@ -66,6 +69,10 @@ func (c *routes) putExperiment(ctx context.Context, in *route.Body[api.Experimen
 	if plan.Training != (api.ExperimentTraining{}) {
 		training = new(state.Training(plan.Training))
 	}
+	var terms *state.ExperimentTerms
+	if plan.Terms != nil && c.Node.EncodingVersion() >= state.FixedTerms { // a later heartbeat repeats them
+		terms = experiments.EncodeTerms(plan.Terms)
+	}
 	_, err := c.Node.Propose(ctx, state.Command{PutExperiment: &state.PutExperiment{
 		Name:     plan.Experiment,
 		Project:  plan.Project,
@@ -75,6 +82,7 @@ func (c *routes) putExperiment(ctx context.Context, in *route.Body[api.Experimen
 		Seeds:    plan.Seeds,
 		Reported: plan.State,
 		Training: training,
+		Terms:    terms,
 	}})
 
 	// During an upgrade, the migration's record stands in, if it has all that the plan has (C25).
@@ -113,6 +121,15 @@ func (c *routes) listExperiments(ctx context.Context, in *api.ListQuery) (api.Ex
 		}
 	})
 	return out, nil
+}
+
+type experimentPath struct {
+	Name string `path:"name" doc:"The experiment" example:"signs"`
+}
+
+func (c *routes) showExperimentTerms(ctx context.Context, in *experimentPath) (terms api.ExperimentTerms, err error) {
+	c.View(ctx, func(s *state.State) { terms, err = experiments.Terms(s, in.Name) })
+	return terms, err
 }
 
 type verdictRequest struct {

@@ -13,6 +13,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
+	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/loop"
 	"hone/server/httpapi/route"
@@ -37,6 +38,7 @@ type decisionInputs struct {
 	previous *loop.Round // nil for the first round
 	budget   loop.Budget
 	seed     uint64
+	repeated *leader.Repetition // nil unless the round repeats a dataset
 }
 
 // decisionInputsOf gathers the inputs of a decided round, which need not have opened.
@@ -71,6 +73,9 @@ func decisionInputsOf(s *state.State, decided *loop.DecidedRound) (inputs decisi
 		}
 	}
 
+	if campaign.From != nil && r.Number == 1 {
+		inputs.repeated = new(leader.RepetitionOf(s, *campaign.From))
+	}
 	if previous, ok := s.Round(r.Campaign, r.Number-1); ok {
 		inputs.previous = &previous.Decided.Round
 	}
@@ -79,6 +84,9 @@ func decisionInputsOf(s *state.State, decided *loop.DecidedRound) (inputs decisi
 
 // decide decides the round again; evidence is nil if it had no evidence.
 func (inputs *decisionInputs) decide(evidence *loop.Evidence) (loop.Round, error) {
+	if inputs.repeated != nil {
+		return inputs.repeated.Decide(inputs.space, inputs.arms.Stable, inputs.budget, inputs.seed)
+	}
 	return inputs.arms.Decide(inputs.space, inputs.previous, evidence, inputs.budget, inputs.seed)
 }
 

@@ -69,5 +69,6 @@ func Register(to huma.API, s *route.Server) {
 	c.registerSimulations(to)
 	c.registerRounds(to)
 	c.registerReplays(to)
+	c.registerRepetitions(to)
 	c.registerProposals(to)
 }

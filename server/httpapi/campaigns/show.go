@@ -72,6 +72,7 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			Owner:            definition.Owner,
 			Seed:             definition.Seed,
 			Document:         campaign.Document,
+			From:             repeatedDataset(&campaign),
 			Membership:       api.Membership(s.MembershipOf(in.Name)),
 			Sequence:         s.Sequence(),
 			Version:          campaign.Version,

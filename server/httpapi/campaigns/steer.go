@@ -13,6 +13,7 @@ import (
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/server/experiments"
 	"hone/server/httpapi/route"
 )
 
@@ -114,7 +115,12 @@ func (c *routes) respondAfterChange(ctx context.Context, name string, err error)
 func (c *routes) extendCampaign(ctx context.Context, in *extendRequest) (api.Campaign, error) {
 	var command state.Command
 	var err error
-	c.View(ctx, func(s *state.State) { command, err = in.command(s) })
+	c.View(ctx, func(s *state.State) {
+		command, err = in.command(s)
+		if err == nil {
+			err = experiments.CheckExtension(s, command.ExtendCampaign, in.Body.Author)
+		}
+	})
 	if err != nil {
 		return api.Campaign{}, err
 	}
