@@ -11,8 +11,22 @@ import (
 )
 
 // makeWork has a generator make some work. If the space has camera factors, the generator gets the work without them,
-// and the camera changes each sample that it emits.
+// and the camera changes each sample that it emits. Reused samples have passed the camera already.
 func makeWork(ctx context.Context, g Generator, work Work, emit func(index uint64, members []loop.Member) error) error {
+	if work.reuse != nil {
+		rest, err := work.reuse(&work)
+		if err != nil {
+			return err
+		}
+		work.Samples = rest
+	}
+	if len(work.Samples) == 0 {
+		work.Take()
+		work.Begin(0)
+		work.Took(0) // so that the scheduler does not expect the generator to be this fast
+		return nil
+	}
+
 	if !space.HasCamera(work.Space) {
 		return g.Make(ctx, work, emit)
 	}

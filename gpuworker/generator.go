@@ -58,7 +58,7 @@ type Work struct {
 	Offset uint64
 	// Samples are the unit's samples in the order of their indices. If their settings differ, Make is called once for
 	// each group of samples with equal settings, and likewise if their assets do not fit on the disk together. Samples
-	// with a withdrawn asset are left out.
+	// with a withdrawn asset are left out, and so are those that are reused from another campaign.
 	Samples []Sample
 
 	// The agent's callbacks behind Begin, Take, Took, Fail, Use and Wait. Each may be nil.
@@ -70,6 +70,8 @@ type Work struct {
 	onRateLimited func(reason string)
 	// onUnframed is told why the camera could not change a sample's geometry.
 	onUnframed func(obstacle string)
+	// reuse, if set, emits the samples that the lake has, and returns the others.
+	reuse func(*Work) (rest []Sample, _ error)
 }
 
 // Use adds to the unit's usage of an outside service, such as tokens. It counts even if the unit fails. The usage must

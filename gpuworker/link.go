@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"hone/api/leadersocket"
@@ -67,6 +68,8 @@ type expander struct {
 	health generatorHealth
 	// warnUnframed limits the camera's warnings to one per round.
 	warnUnframed sync.Once
+	// hasNothingToReuse is set once the server has said so of the round.
+	hasNothingToReuse atomic.Bool
 }
 
 // work expands a unit into its samples. The first call builds the round's sampler.

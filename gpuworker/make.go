@@ -307,6 +307,12 @@ func (a *Agent) callGenerator(ctx context.Context, t task, d *draft, timer *unit
 		health.sampleMade()
 		return d.emit(index, members)
 	}
+	work.reuse = func(part *Work) ([]Sample, error) {
+		return a.reuse(ctx, t, part, func(index uint64, members []loop.Member) error {
+			health.sampleMade() // the generator may get only those samples on which it has failed before
+			return d.emit(index, members)
+		})
+	}
 
 	// The unit is made in parts if its samples have assets, or may differ in their settings.
 	rules := t.expander.definition.SettingsFor

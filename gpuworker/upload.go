@@ -17,6 +17,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"hone/gpuworker/wire"
@@ -139,7 +140,13 @@ func (a *Agent) uploadDirectly(ctx context.Context, l *link, spooled *spooledUni
 		select {
 		case target := <-targets:
 			targets = nil // disables this case
-			go func() { done <- a.transfer(ctx, target, unit, body, spooled.size) }()
+			go func() {
+				if a.linkBundle(target, spooled) {
+					done <- nil
+					return
+				}
+				done <- a.transfer(ctx, target, unit, body, spooled.size)
+			}()
 		case err := <-done:
 			return err
 		case <-ticker.C:
@@ -171,6 +178,34 @@ func (l *link) handleTarget(t *wire.Target) {
 	if waiting, ok := l.targets.LoadAndDelete(t.Unit); ok {
 		waiting.(chan *wire.Target) <- t
 	}
+}
+
+// linkBundle stages a bundle by a hard link, and reports whether that has worked. The spool must be on the lake's file
+// system, and belong to the server's user, so that the server can read it. As in fillDraft, the draft identifies the lake.
+func (a *Agent) linkBundle(t *wire.Target, spooled *spooledUnit) bool {
+	area := path.Join(cmp.Or(a.o.Lake, t.Dir), "staging", a.o.Name, spooled.delivery.Unit.ID())
+	draft := path.Join(area, t.Draft)
+	if !isDraftName(t.Draft) || !isOwnEmptyFile(draft) {
+		return false
+	}
+	if os.Link(path.Join(spooled.dir, loop.Bundle), path.Join(area, loop.Bundle)) != nil {
+		return false
+	}
+	_ = os.Remove(draft) // otherwise the leader sweeps it
+	return true
+}
+
+func isDraftName(name string) bool {
+	return strings.HasPrefix(name, loop.UploadDraftPrefix) && path.Base(name) == name
+}
+
+func isOwnEmptyFile(name string) bool {
+	info, err := os.Lstat(name)
+	if err != nil || !info.Mode().IsRegular() || info.Size() != 0 {
+		return false
+	}
+	status, ok := info.Sys().(*syscall.Stat_t)
+	return ok && int(status.Uid) == os.Geteuid()
 }
 
 // transfer writes a bundle to its target. A PUT is retried after transient errors.
@@ -232,7 +267,7 @@ func (a *Agent) put(ctx context.Context, presigned string, body io.Reader, size 
 // renames it. The file's name is random, so finding it proves that dir is the cluster's lake, and not another lake or a
 // copy at the same path. The worker creates nothing, so a write after a sweep leaves nothing behind.
 func fillDraft(dir, worker string, u loop.Unit, draft string, body io.Reader) (err error) {
-	if !strings.HasPrefix(draft, loop.UploadDraftPrefix) || path.Base(draft) != draft {
+	if !isDraftName(draft) {
 		return fmt.Errorf("%q is not the name of a draft", wire.Clip(draft))
 	}
 

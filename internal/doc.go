@@ -8,6 +8,7 @@
 //   - [hone/internal/filelock]: exclusive locks on files and directories
 //   - [hone/internal/flatbuffer]: reading the metadata of Arrow messages, to validate it
 //   - [hone/internal/fsync]: making changes to a directory durable
+//   - [hone/internal/fulldisk]: recognising a full disk
 //   - [hone/internal/humanize]: formatting of numbers and external text
 //   - [hone/internal/invalid]: validation errors
 //   - [hone/internal/license]: SPDX licence expressions

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"hone/internal/fulldisk"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/program/child"
@@ -191,7 +192,13 @@ func (g *Generator) Make(ctx context.Context, u Unit, emit func(index uint64, me
 		onWaiting: u.Waits,
 		encode:    func(dir string) ([]byte, error) { return encode(dir, &u) },
 		receive: func(ctx context.Context, x *exchange, dir string) error {
-			return g.receive(ctx, x, dir, &u, emit)
+			err := g.receive(ctx, x, dir, &u, emit)
+			if err != nil && !fulldisk.IsNamedIn(err.Error()) {
+				if full := fulldisk.Check(dir); full != nil {
+					return fmt.Errorf("%w; %w", full, err)
+				}
+			}
+			return err
 		},
 	})
 	if err != nil {
@@ -306,8 +313,8 @@ func (g *Generator) receive(
 // sampleFailed reports a failed sample, and returns an error if the whole unit fails with it.
 func (g *Generator) sampleFailed(u *Unit, index uint64, reason string) error {
 	unitErr := failedError(failed{Error: fmt.Sprintf("sample %d: %s", index, reason)})
-	// Programs in a Room share GPU memory. Running out of it is not the sample's fault, so the unit fails instead.
-	if u.Failed == nil || (g.pool.o.Room != nil && LacksMemory(unitErr)) {
+	// Programs in a Room share GPU memory. A lack of it, or of disk space, is not the sample's fault, so the unit fails.
+	if u.Failed == nil || fulldisk.IsNamedIn(reason) || (g.pool.o.Room != nil && LacksMemory(unitErr)) {
 		return unitErr
 	}
 	if err := u.Failed(index, errors.New(reason)); err != nil {

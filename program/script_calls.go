@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hone/internal/fulldisk"
 	"hone/internal/wait"
 	"hone/loop"
 	"hone/program/child"
@@ -156,7 +157,9 @@ func (o *scriptOutput) execute(ctx context.Context, x *exchange, command, log st
 		return "", err
 	}
 	x.restartTimeout()
-	return *cmp.Or(response.Error, new("")), nil
+
+	// On a full disk, the command can log no cause, and may even report success with truncated files.
+	return *cmp.Or(response.Error, new("")), fulldisk.Check(o.dir)
 }
 
 // forward copies the output of a call to the log, while the call runs. A pipe would keep the call from ending if it

@@ -107,9 +107,10 @@ func (r *run) planBefore() error {
 	}
 
 	c := &r.BaseCampaign
-	inputs := project.DigestOfValues(r.Before, r.sources.BeforeDigests(), r.reuse.StoreID(),
+	source, isReused := r.sampleSource()
+	inputs := project.DigestOfValues(r.Before, r.sources.BeforeDigests(), source,
 		c.Space, c.Owner, c.Seed, c.Samples-c.SearchSamples, r.ClassFactor(), r.Script.Format)
-	r.history.PlanBefore(inputs, r.reuse.IsActive())
+	r.history.PlanBefore(inputs, isReused)
 	return r.history.Save()
 }
 

@@ -5,10 +5,14 @@ import (
 	"fmt"
 	"time"
 
+	"hone/api"
+	"hone/api/code"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/runner/like"
 	"hone/runner/request"
+	"hone/runner/reuse"
 )
 
 // This file tells the user what a run will need, and what it has used.
@@ -55,7 +59,8 @@ func (c *Cost) String() string {
 
 // totalCost returns what the run's campaigns have used so far, in all executions.
 func (r *run) totalCost(ctx context.Context) (total Cost, _ error) {
-	for _, name := range append(r.campaigns.Names(r.seeds), like.RendersName(r.BaseCampaign.Space, r.entry.Suffix)) {
+	names := append(r.campaigns.Names(r.seeds), like.RendersName(r.BaseCampaign.Space, r.entry.Suffix))
+	for _, name := range append(names, reuse.CheckNames(r.entry.Suffix)...) {
 		c, found, err := r.campaigns.Find(ctx, name)
 		if err != nil && !request.IsGone(err) {
 			return total, err
@@ -64,10 +69,18 @@ func (r *run) totalCost(ctx context.Context) (total Cost, _ error) {
 			continue
 		}
 
-		total.Generated += c.Committed + c.Rejected
+		attempts := c.Committed + c.Rejected
 		if c.Evaluation != nil && c.Samples > 0 { // otherwise the counts above are those of the evaluation samples
-			total.Generated += c.Evaluation.Committed + c.Evaluation.Rejected
+			attempts += c.Evaluation.Committed + c.Evaluation.Rejected
 		}
+		if reuse.IsCheck(name) {
+			total.Checked += int(attempts)
+		} else {
+			total.Generated += attempts
+		}
+		reused, _ := lists.First(c.Usage, func(u api.Usage) bool { return u.Name == code.ReusedSamples })
+		total.Reused += min(reused.Amount, attempts) // two workers may have had the same unit
+
 		total.GeneratorSeconds += c.Spent
 		if c.Cost != nil && c.Cost.Money != nil {
 			total.Money += *c.Cost.Money
@@ -87,7 +100,9 @@ func (r *run) totalCost(ctx context.Context) (total Cost, _ error) {
 // costSince returns what the run has used since totalCost returned earlier.
 func (r *run) costSince(ctx context.Context, earlier Cost) (*Cost, error) {
 	cost, err := r.totalCost(ctx)
-	cost.Reused, cost.Checked = r.reuse.Counts()
+	reused, checked := r.reuse.Counts()
+	cost.Reused = reused + cost.Reused - min(cost.Reused, earlier.Reused)
+	cost.Checked += checked - earlier.Checked
 	cost.Generated -= min(cost.Generated, earlier.Generated+cost.Reused)
 	cost.Trainings -= earlier.Trainings + r.trainer.TakenOver()
 	cost.GeneratorSeconds -= earlier.GeneratorSeconds

@@ -39,9 +39,10 @@ func (r *run) reuseCamera() {
 	}
 
 	c := r.campaigns.FirstCampaign()
-	r.entry.Camera.Inputs = project.DigestOfValues(r.reuse.StoreID(), r.Space,
+	source, isReused := r.sampleSource()
+	r.entry.Camera.Inputs = project.DigestOfValues(source, r.Space,
 		r.entry.Reference(), r.Camera.Values, like.RenderCount(&c), c.Seed, c.Hold, c.Settings, c.QuotaBy)
-	if earlier, found := r.history.EarlierCamera(r.entry.Camera.Inputs); found && r.reuse.IsActive() {
+	if earlier, found := r.history.EarlierCamera(r.entry.Camera.Inputs); found && isReused {
 		r.entry.Camera = earlier
 	}
 }
@@ -85,6 +86,9 @@ func (r *run) prepareLike(ctx context.Context) error {
 		campaign.GeneratorVersion = ""
 	}
 	renders, err := camera.Renders(&campaign, r.entry.Suffix, "")
+	if err == nil {
+		renders.Document, err = r.campaigns.WithReuseLabel(renders.Document, "")
+	}
 	if err != nil {
 		return err
 	}

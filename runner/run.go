@@ -124,11 +124,11 @@ func (r *run) withProjectLocked(parent context.Context, body func(context.Contex
 		return err
 	}
 	defer log.Close()
-	r.logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))
 
 	ctx, fail := context.WithCancelCause(parent)
 	defer fail(nil)
 	r.fail = fail
+	r.logger = slog.New(slog.NewTextHandler(fullDiskLog{log, fail}, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	r.untilInterrupt = parent
 
 	r.history = history.New(r.Project, r.remoteURL)
@@ -154,7 +154,7 @@ func (r *run) withProjectLocked(parent context.Context, body func(context.Contex
 	}
 
 	// If a service called r.fail, its error is the cause, and err only reports the cancellation.
-	return r.WithRemedy(cmp.Or(context.Cause(ctx), err))
+	return r.WithRemedy(explainFullDisk(cmp.Or(context.Cause(ctx), err)))
 }
 
 // rescueFiles keeps the user's files that a command has left in a folder that may be deleted (C42).
@@ -323,7 +323,10 @@ func (r *run) prepare(ctx context.Context) error {
 // createFirstSeed makes the run's name final, says what the run needs, and creates the first campaigns. The worker
 // must have started, because the documents name its generator's version.
 func (r *run) createFirstSeed(ctx context.Context) error {
-	r.history.PlanCounts(r.reuse.StoreID(), r.reuse.IsActive())
+	if err := r.chooseReuseLabel(ctx); err != nil {
+		return err
+	}
+	r.history.PlanCounts(r.sampleSource())
 	r.reuseCamera()
 
 	// Each step runs only if the earlier ones succeeded.

@@ -24,8 +24,7 @@ func (r *run) openStore(ctx context.Context, generator *services.Generator) (err
 	if r.fresh {
 		err = os.RemoveAll(reuse.Dir)
 	}
-	// A campaign that plans by the time or the cost of its samples would plan differently with free ones.
-	keepsSamples := r.hosting || (!r.BaseCampaign.ByMoney && !r.Policy.Value.Time)
+	keepsSamples := r.hosting || !r.plansByCost()
 	if keepsSamples {
 		err = cmp.Or(err, os.MkdirAll(reuse.Dir, 0o755))
 	}
@@ -80,6 +79,7 @@ func (r *run) openDigestStore(ctx context.Context) error {
 // closeStore ends the use of the store. With --keep, the user may have erased samples; if that check fails, the next
 // run repeats it.
 func (r *run) closeStore(ctx context.Context) {
+	_ = r.reuse.Prune(ctx) // after an interruption, the next run does it
 	r.reuse.Close()
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), trainer.StopGrace)

@@ -21,6 +21,7 @@ const defaultPolicy = "hone"
 // campaignDocument declares the keys of a campaign.
 type campaignDocument struct {
 	loop.Campaign
+	Reuse  string         `key:"reuse" after:"draws" doc:"A label, which hone run sets on a fleet. Campaigns with the same label, owner and space take equal samples from each other, if their generator is that of a project."`
 	Search *searchSection `key:"search" after:"first_samples" doc:"Additional rounds that come first, and steer as any round does. The dataset versions of the later rounds omit their samples."`
 }
 

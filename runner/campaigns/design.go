@@ -52,6 +52,9 @@ func (d *Design) Documents(name string, seed int) ([][]byte, error) {
 	}
 	if d.Train == "" {
 		text, err = project.WithKeys(text, true /* replace */, d.likeKeys(arms.Hone)...)
+		if err == nil {
+			text, err = d.WithReuseLabel(text, arms.Hone)
+		}
 		return [][]byte{text}, err
 	}
 
@@ -68,6 +71,9 @@ func (d *Design) Documents(name string, seed int) ([][]byte, error) {
 			keys = append(keys, yaml.MapItem{Key: "advance", Value: loop.AdvancePublished})
 		}
 		document, err := project.WithKeys(text, true /* replace */, keys...)
+		if err == nil {
+			document, err = d.WithReuseLabel(document, arm)
+		}
 		if err == nil && !d.TrainsOnCampaign(arm) {
 			document, err = d.withSingleSamples(document, arm)
 		}

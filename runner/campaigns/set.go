@@ -16,6 +16,7 @@ import (
 	"hone/runner/like"
 	"hone/runner/project"
 	"hone/runner/request"
+	"hone/runner/reuse"
 	"hone/runner/trainer"
 	"hone/server/comparison"
 	"hone/server/experiments"
@@ -218,7 +219,7 @@ func (s *Set) CanTakeOver(ctx context.Context, previous *history.Entry) (bool, e
 	return true, nil
 }
 
-// Pause pauses the running campaigns of an entry: those of its experiment, and the camera's renders.
+// Pause pauses the running campaigns of an entry: those of its experiment, its checks, and the camera's renders.
 func (s *Set) Pause(ctx context.Context, entry *history.Entry) error {
 	campaigns, err := s.Client.Campaigns(ctx)
 	if err != nil {
@@ -226,7 +227,7 @@ func (s *Set) Pause(ctx context.Context, entry *history.Entry) error {
 	}
 
 	// An older server does not say which campaigns an experiment has.
-	names := []string{like.RendersName(s.BaseCampaign.Space, entry.Suffix)}
+	names := append(reuse.CheckNames(entry.Suffix), like.RendersName(s.BaseCampaign.Space, entry.Suffix))
 	for seed := range comparison.MaxSeeds {
 		names = append(names, s.CampaignsOf(arms.SeedName(entry.Name, seed))...)
 	}

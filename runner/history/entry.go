@@ -47,6 +47,8 @@ type Entry struct {
 	// Store is the ID of the campaigns' stored samples. Outdated is set once the generator no longer makes those samples.
 	Store    string `json:"store,omitempty"`
 	Outdated bool   `json:"outdated,omitempty"`
+	// Reuse is the label under which the campaigns share samples on a fleet.
+	Reuse string `json:"reuse,omitempty"`
 	// DigestStore is like Store, for the campaigns of hone make.
 	DigestStore string `json:"digest_store,omitempty"`
 	// Declared has the result of [project.Project.DeclaredInputs] at the start of the entry's last run.

@@ -10,7 +10,16 @@ WITH latest AS (
 )
 SELECT
 	count(*) AS samples,
-	avg(millis) AS millis,
+	(
+		SELECT coalesce(avg(millis), 0)
+		FROM (
+			SELECT millis
+			FROM "$schema".samples
+			WHERE starts_with(generator, $generator || '@') AND {condition} AND millis > 0 -- reused samples took no time
+			ORDER BY committed_at DESC
+			LIMIT $limit
+		)
+	) AS millis,
 	(
 		SELECT count(*)
 		FROM "$schema".verdicts

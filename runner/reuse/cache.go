@@ -182,6 +182,7 @@ func (u *Cache) Choose(ctx context.Context, own string) error {
 	store.Settings = u.settings
 	store.NotDeterministic = found == notDeterministic
 	store.maxAttempts = u.project.BaseCampaign.MaxAttempts
+	store.loadContents(u.project)
 	u.store = store
 	return store.save()
 }
@@ -190,6 +191,10 @@ func (u *Cache) Choose(ctx context.Context, own string) error {
 func (u *Cache) Close() {
 	if u.store == nil {
 		return
+	}
+
+	if u.store.isDistrusted.Load() {
+		_ = os.RemoveAll(u.store.dir())
 	}
 
 	edited, _ := u.inputs.Close()             // without its record, the next run may generate again

@@ -53,9 +53,13 @@ type sampleStore struct {
 	isNew       bool   // set if all samples are this run's
 	maxAttempts int    // that of the campaigns
 	reused      atomic.Uint64
+
+	isDistrusted                atomic.Bool
+	hasCamera, controlHasCamera bool
+	contents                    contents
 }
 
-// Besides these files, a store has one for each sample and for each version of the space.
+// Besides these files, a store has one for each version of the space, and for each sample that the lake lacks.
 const (
 	storeManifest = "store.json"
 	storeIndex    = "samples.ndjson" // a storedSample on each line
@@ -250,12 +254,13 @@ func (s *sampleStore) path(sample *storedSample) string {
 }
 
 // add stores a sample. Its file comes last, so that a check can find every sample that a run can reuse.
-func (s *sampleStore) add(sample storedSample, members []loop.Member) (err error) {
+func (s *sampleStore) add(sample storedSample, members []loop.Member) error {
 	if info, err := os.Stat(s.file(storeIndex)); err == nil && s.OnlyDigests && info.Size() >= maxDigestIndex {
 		return nil
 	}
 
-	sample.Digest, err = loop.SampleDigest(members)
+	content, digest, err := encodeSample(members)
+	sample.Digest = digest
 	if err == nil && !project.Exists(s.file(sample.SpaceFile)) {
 		err = project.WriteState(s.file(sample.SpaceFile), sample.space)
 	}
@@ -271,7 +276,9 @@ func (s *sampleStore) add(sample storedSample, members []loop.Member) (err error
 		return err
 	}
 	if !s.OnlyDigests {
-		writeSample(s.path(&sample), members)
+		path := s.path(&sample)
+		writeEncoded(path, content)
+		s.contents.add(path, digest, !s.isRender(&sample), len(content))
 	}
 	return nil
 }
@@ -297,25 +304,47 @@ func (s *sampleStore) samples() []storedSample {
 }
 
 // find returns a sample's files, or nil. hasFailed is set if the store has only a later attempt at the sample.
-func (s *sampleStore) find(sample storedSample) (members []loop.Member, hasFailed bool) {
+func (s *sampleStore) find(
+	ctx context.Context, sample storedSample, lake *lakeReader,
+) (members []loop.Member, hasFailed bool) {
 	// A sample that this run has generated needs no check.
 	isShared := sample.isOfFurtherArm() && s.isNew
 	if !s.isReusable && !s.isResumed && !isShared {
 		return nil, false
 	}
-	members = readSample(s.path(&sample))
-	for members == nil && !hasFailed && sample.Name.Attempt+1 < s.maxAttempts {
+
+	path := s.path(&sample)
+	members = readSample(path)
+	digest, isStored := s.contents.digestOf(path)
+	if isStored && members == nil {
+		members = lake.read(ctx, digest)
+		if members != nil && s.isRender(&sample) {
+			writeSample(path, members)
+		}
+	}
+
+	for members == nil && !isStored && !hasFailed && sample.Name.Attempt+1 < s.maxAttempts {
 		sample.Name.Attempt++
-		hasFailed = project.Exists(s.path(&sample))
+		_, hasFailed = s.contents.digestOf(s.path(&sample))
 	}
 	return members, hasFailed
 }
 
-// writeSample stores a sample's files after their digest, by which readSample detects an incomplete file.
-func writeSample(path string, members []loop.Member) {
+// encodeSample puts a sample's files after their digest, by which readSample detects an incomplete file.
+func encodeSample(members []loop.Member) ([]byte, loop.Digest, error) {
 	content, digest, err := loop.AppendSample(make([]byte, len(loop.Digest{})), "sample", members)
-	if err == nil && os.MkdirAll(filepath.Dir(path), 0o755) == nil {
-		copy(content, digest[:])
+	copy(content, digest[:])
+	return content, digest, err
+}
+
+func writeSample(path string, members []loop.Member) {
+	if content, _, err := encodeSample(members); err == nil {
+		writeEncoded(path, content)
+	}
+}
+
+func writeEncoded(path string, content []byte) {
+	if os.MkdirAll(filepath.Dir(path), 0o755) == nil {
 		_ = os.WriteFile(path, content, 0o644)
 	}
 }
@@ -342,10 +371,12 @@ type emitter = func(index uint64, members []loop.Member) error
 
 // emitCall emits the samples of one call, if the store has the result of each. The bytes of a block depend on where its
 // call begins, so a part of it is not reused.
-func (s *sampleStore) emitCall(work *gpuworker.Work, call []storedSample, emit emitter) (isStored bool, _ error) {
+func (s *sampleStore) emitCall(
+	ctx context.Context, work *gpuworker.Work, call []storedSample, lake *lakeReader, emit emitter,
+) (isStored bool, _ error) {
 	var found [][]loop.Member
 	for _, request := range call {
-		members, hasFailed := s.find(request)
+		members, hasFailed := s.find(ctx, request, lake)
 		if members == nil && !hasFailed {
 			return false, nil
 		}
@@ -372,8 +403,11 @@ func (u *Cache) Generate(
 	ctx context.Context, work gpuworker.Work, arm string, emit emitter,
 	generator func(context.Context, gpuworker.Work, emitter) error,
 ) error {
-	if u.store == nil {
+	if u.store == nil || u.store.isDistrusted.Load() || IsCheck(work.Unit.Campaign) {
 		return generator(ctx, work, emit)
+	}
+	if u.store.contents.needsPruning() {
+		_ = u.Prune(ctx) // the files only take space
 	}
 
 	all := requestsOf(&work)
@@ -386,10 +420,11 @@ func (u *Cache) Generate(
 		requests[all[i].Name.Index] = all[i]
 	}
 
+	lake := u.newLakeReader(all)
 	var missing []gpuworker.Sample
 	for first := 0; first < len(all); {
 		end := first + max(1, all[first].Call.Count)
-		isStored, err := u.store.emitCall(&work, all[first:end], emit)
+		isStored, err := u.store.emitCall(ctx, &work, all[first:end], lake, emit)
 		if err != nil {
 			return err
 		}

@@ -327,7 +327,8 @@ func TestOpenAPI(t *testing.T) {
 			"/v1/campaigns/{name}/rates": {"get"}, "/v1/campaigns/{name}/pass-rates": {"get"}, "/v1/campaigns/{name}/coverage": {"get"}, "/v1/campaigns/{name}/accuracy": {"get"},
 			"/v1/campaigns/{name}/samples": {"get"}, "/v1/samples/{digest}/preview": {"get"}, "/v1/samples/{digest}/thumbnail": {"get"},
 			"/v1/staging/{worker}/{unit}/{name}/content": {"get"},
-			"/v1/operations": {"get", "post"}, "/v1/operations/{id}": {"get"},
+			"/v1/units/{unit}/reusable":                  {"get"},
+			"/v1/operations":                             {"get", "post"}, "/v1/operations/{id}": {"get"},
 		}
 
 		ids := map[string]bool{}

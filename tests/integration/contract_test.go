@@ -524,6 +524,7 @@ func TestContract(t *testing.T) {
 		{"GET /v1/staging/{worker}/{unit}/{name}", "/v1/staging/bob/" + unit + "/" + loop.Bundle, "", "", 404},
 		{"GET /v1/staging/{worker}/{unit}/{name}/content", "/v1/staging/ann/" + unit + "/" + loop.Bundle + "/content", "", "", 200},
 		{"GET /v1/staging/{worker}/{unit}/{name}/content", "/v1/staging/bob/" + unit + "/" + loop.Bundle + "/content", "", "", 404},
+		{"GET /v1/units/{unit}/reusable", "/v1/units/" + unit + "/reusable", "", "", 404},
 		{"PUT /v1/staging/{worker}/{unit}/{name}", "/v1/staging/ann/unit/" + loop.Bundle, "application/octet-stream", "bytes", 422},
 		{"POST /v1/observations", observations + "&source=night", api.NDJSON, `{"light":"low","count":100000}`, 200},
 		{"POST /v1/spaces/{name}/retarget", "/v1/spaces/shapes/retarget", jsonType, `{"source":"night","author":"ann"}`, 200},
@@ -632,6 +633,9 @@ func TestContract(t *testing.T) {
 			t.Errorf("suspects %s: %d\n%s\nwant\n%s\n%s", x.more, code, stdout, x.want, stderr)
 		}
 	}
+
+	status, kind, body := send("GET", "/v1/units/"+unitWithASource(t, api.New(c.server))+"/reusable", "", "")
+	held.hold("GET /v1/units/{unit}/reusable", status, kind, body)
 
 	holdAccessRoutes(t, held)
 

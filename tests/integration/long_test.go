@@ -12,6 +12,7 @@ func init() {
 		"ErasingARecordSparesOthersThatShareItsImageC35",
 		"EveryCampaignFinishesOrFailsWithTheCause", "MakeLikeAvoidsFailures", "ObjectivesSteerTheSecondRound",
 		"UnseenFailuresSteerTheSecondRound",
+		"WorkersReuseOnlyEqualAndLiveSamplesC43", "RunKeepsNoCopyOfASampleThatTheLakeHas",
 		"LabelledObjectsSteerTheSizeButNotTheClasses", "WholeImagesSteerIfTheGeneratorWritesNoBoxes",
 		"ACheckShowsSamplesAndResultsAndLeavesNothing", "AnInterruptedCheckLeavesNothing",
 		"ACheckWarnsLikeARunAndLeavesItsResultValid", "ACheckKeepsTheFilesThatATrainerMovesIntoItsResults",

@@ -30,6 +30,11 @@ func (c *routes) registerSamples(to huma.API) {
 			"Download a batch of samples", "Samples", api.RoleViewer),
 		tarType, "A tar in WebDataset layout: samples in request order, with the members of each adjacent")
 
+	route.AddStream(to, c, c.reusable,
+		route.Get("/v1/units/{unit}/reusable", "reusable-samples",
+			"Download the samples of an open unit that other campaigns already have", "Workers", api.RoleWorker),
+		tarType, "A tar in WebDataset layout, in the order of the indices")
+
 	route.Add(to, c, c.why,
 		route.Get("/v1/samples/{digest}/why", "sample-why",
 			"Get a sample's lineage", "Samples", api.RoleViewer))

@@ -1,0 +1,34 @@
+package runner
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+
+	"hone/internal/fulldisk"
+	"hone/runner/project"
+)
+
+// fullDiskLog is the log of the run's server and worker. On a full disk those retry, and cannot even write their
+// warning, so it ends the run with that warning.
+type fullDiskLog struct {
+	file io.Writer
+	fail context.CancelCauseFunc
+}
+
+func (l fullDiskLog) Write(record []byte) (int, error) {
+	if fulldisk.IsNamedIn(string(record)) {
+		_, warning, _ := bytes.Cut(record, []byte(" msg="))
+		l.fail(fmt.Errorf("%s", bytes.TrimSpace(warning)))
+	}
+	return l.file.Write(record)
+}
+
+// explainFullDisk names the cause of a run's failure, if that is a full disk.
+func explainFullDisk(err error) error {
+	if !fulldisk.IsNamedIn(err.Error()) && fulldisk.Check(project.StateDir) == nil {
+		return err
+	}
+	return fmt.Errorf("the disk is full: free some space, and repeat the command to resume\n%w", err)
+}
