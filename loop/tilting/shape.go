@@ -12,7 +12,7 @@ import (
 // views of shape.
 
 // factorsOfShape returns the stratified factors that affect the views of shape more than those of appearance. Views
-// without a gap count too, since they still show what a factor changes.
+// without a gap count too, since they still show what a factor changes. A camera frames all classes alike.
 func (x *stepper) factorsOfShape() []*grid {
 	if x.Budget.Revision < space.RecordedSignals || len(x.stratified) == 0 {
 		return nil
@@ -33,7 +33,7 @@ func (x *stepper) factorsOfShape() []*grid {
 			relevance[g] = max(relevance[g], r.relevance(g))
 		}
 	}
-	return lists.Filter(x.stratified, func(g *grid) bool { return onShape[g] > onAppearance[g] })
+	return lists.Filter(x.stratified, func(g *grid) bool { return g.Camera == "" && onShape[g] > onAppearance[g] })
 }
 
 // viewInteractions returns the effects that may differ between strata in a view.
