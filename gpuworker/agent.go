@@ -90,8 +90,7 @@ type Stage func(ctx context.Context, unit loop.Unit, bundle io.ReadSeeker, size 
 type Agent struct {
 	o AgentOptions
 	// client calls the servers and holds their addresses.
-	client     *api.Client
-	generators map[string]Generator
+	client *api.Client
 	// process is a random ID that distinguishes this run of the agent from the next.
 	process string
 	spool   *spool
@@ -107,6 +106,8 @@ type Agent struct {
 	lifecycle
 
 	mu sync.Mutex
+	// generators has o.Generators by name. Both are replaced, and never modified.
+	generators map[string]Generator
 	// link is the current connection, once its hello is sent; otherwise nil.
 	link *link
 	// busy holds the units that are queued or being made, and spooled the finished units that await a verdict.
@@ -205,7 +206,6 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 		o:           o,
 		client:      client,
 		customStage: customStage,
-		generators:  make(map[string]Generator),
 		process:     rand.Text(),
 		tasks:       make(chan task, maxBusy),
 		uploads:     make(chan struct{}, maxUploads),
@@ -221,21 +221,49 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 	retrying.Patience = time.Minute
 	a.assets.client = &retrying
 
-	for _, g := range o.Generators {
-		name := g.Describe().Name
-		if a.generators[name] != nil {
-			return nil, invalid.Errorf("generators", "generator %q is there twice", name)
-		}
-		a.generators[name] = g
-		a.cooldowns[name] = &cooldown{backoff: wait.Backoff{Min: o.MinBackoff, Max: o.MaxBackoff}}
-	}
-
-	// Fail early on a hello that the hub would reject. The real instance ID is in the spool directory, which is not
-	// open yet, so use a placeholder of the minimum length.
-	if _, err := a.hello(strings.Repeat("0", 16)).Parse(); err != nil {
+	if err := a.SetGenerators(o.Generators); err != nil {
 		return nil, err
 	}
 	return a, nil
+}
+
+// errNewGenerators ends a connection whose hello is outdated.
+var errNewGenerators = errors.New("the worker's generators have changed")
+
+// SetGenerators replaces the generators that the agent offers. A running agent reconnects, and keeps its units, which
+// the former generators finish. After an error, nothing has changed.
+func (a *Agent) SetGenerators(generators []Generator) error {
+	byName := make(map[string]Generator)
+	for _, g := range generators {
+		name := g.Describe().Name
+		if byName[name] != nil {
+			return invalid.Errorf("generators", "generator %q is there twice", name)
+		}
+		byName[name] = g
+	}
+
+	a.mu.Lock()
+	defer a.mu.Unlock()
+
+	// Fail early on a hello that the hub would reject. The real instance ID is in the spool directory, which may not be
+	// open yet, so use a placeholder of the minimum length.
+	former := a.o.Generators
+	a.o.Generators = generators
+	if _, err := a.hello(strings.Repeat("0", 16)).Parse(); err != nil {
+		a.o.Generators = former
+		return err
+	}
+
+	a.generators = byName
+	for name := range byName {
+		if a.cooldowns[name] == nil {
+			a.cooldowns[name] = &cooldown{backoff: wait.Backoff{Min: a.o.MinBackoff, Max: a.o.MaxBackoff}}
+		}
+	}
+	if a.link != nil {
+		a.link.socket.end(errNewGenerators)
+	}
+	return nil
 }
 
 // hello builds the agent's hello frame. instance is the secret by which the hub recognises a reconnecting worker. The
@@ -326,7 +354,12 @@ func (a *Agent) Run(ctx context.Context) error {
 		return fmt.Errorf("gpuworker: %s: %w", a.o.Dir, err)
 	}
 
+	a.mu.Lock()
 	a.paces = spool.loadPaces(a.o.Logger)
+	for _, spooled := range leftover {
+		a.spooled[spooled.delivery.Unit] = spooled
+	}
+	a.mu.Unlock()
 	defer func() { spool.savePaces(a.paces, a.o.Logger) }()
 
 	// See [lifecycle] for what ends each context.
@@ -343,7 +376,6 @@ func (a *Agent) Run(ctx context.Context) error {
 	a.graceCtx = graceCtx
 
 	for _, spooled := range leftover {
-		a.spooled[spooled.delivery.Unit] = spooled
 		a.wg.Go(func() { a.deliver(spooled) })
 	}
 	if len(leftover) > 0 {

@@ -31,6 +31,8 @@ type link struct {
 	agent  *Agent
 	server string
 	socket *socket
+	// generators are those of the hello.
+	generators map[string]Generator
 	// The agent's lock guards welcomed and credit, the number of units requested but not yet leased.
 	welcomed bool
 	credit   int
@@ -136,6 +138,9 @@ func (a *Agent) stayConnected() {
 		if a.runCtx.Err() != nil {
 			return
 		}
+		if errors.Is(err, errNewGenerators) {
+			continue
+		}
 		if time.Since(start) > maxReconnect || errors.Is(err, leadersocket.ErrLeaderChanged) {
 			backoff.Reset() // the connection was healthy, or the new leader is known
 			lastWarning = time.Time{}
@@ -190,6 +195,7 @@ func (a *Agent) connect() error {
 	// From here on, units are returned over this link: each is listed in its hello or leased over it.
 	a.mu.Lock()
 	a.link = l
+	l.generators = a.generators
 	l.socket.post(wire.Frame{Hello: a.hello(a.spool.instance)})
 	a.mu.Unlock()
 
@@ -201,7 +207,9 @@ func (a *Agent) connect() error {
 	a.broadcast()
 	a.mu.Unlock()
 
-	a.client.Servers.Failed(l.server)
+	if !errors.Is(context.Cause(l.socket.ctx), errNewGenerators) {
+		a.client.Servers.Failed(l.server)
+	}
 
 	// A fault is the hub's own reason for closing the connection, and says more than the socket's cause.
 	if _, ok := errors.AsType[*wire.Fault](err); ok {
@@ -316,7 +324,7 @@ func (l *link) handleLeases(leases []wire.Lease) error {
 		}
 
 		t := task{unit: u, link: l, cluster: l.cluster}
-		t.generator = a.generators[item.Generator]
+		t.generator = l.generators[item.Generator]
 		t.expander, _ = l.expanders.get(roundKey{u.Campaign, u.Round})
 
 		var problem error

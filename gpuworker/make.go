@@ -85,7 +85,7 @@ func (a *Agent) serve(t task) {
 		Usage:     used,
 		Meter:     meterTotal,
 	}
-	a.wg.Go(func() { a.spoolAndDeliver(d, delivery) })
+	a.wg.Go(func() { a.spoolAndDeliver(t.generator, d, delivery) })
 }
 
 // makeUnit has the generator make a unit.
@@ -102,11 +102,11 @@ func (a *Agent) makeUnit(t task, timer *unitTimer) (*draft, error) {
 }
 
 // spoolAndDeliver writes a finished unit to the spool, and delivers it.
-func (a *Agent) spoolAndDeliver(d *draft, delivery loop.Delivery) {
+func (a *Agent) spoolAndDeliver(g Generator, d *draft, delivery loop.Delivery) {
 	spooled, err := a.spool.put(d, delivery)
 	d.discard() // a successful put has moved the files away
 	if err != nil {
-		a.failUnit(d.unit, a.generators[delivery.Generator.Name], fmt.Errorf("keep: %w", err))
+		a.failUnit(d.unit, g, fmt.Errorf("keep: %w", err))
 		return
 	}
 

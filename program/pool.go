@@ -15,6 +15,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/program/child"
 )
 
 // Options configure which program is run, and how.
@@ -49,6 +50,8 @@ type Options struct {
 	// Logger defaults to one that discards.
 	Logger *slog.Logger
 
+	// folder is where a generator runs.
+	folder child.Folder
 	// grace is how long a program has to exit on its own before each signal.
 	grace time.Duration
 	// linger is how long a process may continue an abandoned request and still be kept; reloading it may take
@@ -468,8 +471,8 @@ func (p *pool) startInSlot(slot int) (*process, error) {
 		environment = append(environment, p.o.Places.Environment(slot)...)
 	}
 
-	process, err := startProcess(p.o.Command, append(p.o.Credentials.environment(), environment...),
-		p.o.grace, p.reaper, p.o.Logger)
+	process, err := startProcess(p.o.Command, p.o.folder.Dir,
+		slices.Concat(p.o.Credentials.environment(), p.o.folder.Environment, environment), p.o.grace, p.reaper, p.o.Logger)
 	if err != nil {
 		return nil, err
 	}

@@ -85,7 +85,7 @@ var closedChan = func() chan struct{} {
 
 // startProcess runs a shell command line in the given environment. The caller must stop or kill the process.
 func startProcess(
-	commandLine string, environment []string, grace time.Duration, groupReaper *reaper, log *slog.Logger,
+	commandLine, dir string, environment []string, grace time.Duration, groupReaper *reaper, log *slog.Logger,
 ) (*process, error) {
 	// Create the pipes for standard input, output and error, in that order. The child reads the first, and writes the
 	// other two.
@@ -115,6 +115,7 @@ func startProcess(
 	// The shell first registers its process group with the reaper, a helper process that kills the group if this
 	// process dies.
 	cmd := child.Command(context.Background(), "/bin/sh", "-c", reaperRegistration+shellCommand(commandLine))
+	cmd.Dir = dir
 	cmd.Env = environment
 	cmd.ExtraFiles = []*os.File{groupReaper.input} // file descriptor 3, for the registration
 	cmd.Stdin = childEnds[0]

@@ -75,10 +75,10 @@ var redirection = regexp.MustCompile(`^exec 2>>\S+; `)
 
 // parseScript returns the script and the command line of its adapter. It returns nil and the unchanged line for a
 // program that speaks the protocol.
-func parseScript(line string) (_ *script, adapterLine string, _ error) {
+func parseScript(line string, in child.Folder) (_ *script, adapterLine string, _ error) {
 	prefix := redirection.FindString(line)
 	text := line[len(prefix):] // the user's command
-	command, err := placeholder.ParseGenerator(text)
+	command, err := placeholder.ParseGeneratorIn(in, text)
 	if err != nil {
 		return nil, "", err
 	}
@@ -88,7 +88,7 @@ func parseScript(line string) (_ *script, adapterLine string, _ error) {
 	}
 
 	s.logFile = strings.TrimSuffix(strings.TrimPrefix(prefix, "exec 2>>"), "; ")
-	s.lines, err = readLines(command.LineFiles)
+	s.lines, err = readLines(in, command.LineFiles)
 	if err != nil {
 		return nil, "", err
 	}
@@ -99,7 +99,7 @@ func parseScript(line string) (_ *script, adapterLine string, _ error) {
 	}
 	if file := command.Files["names"]; file != "" {
 		delete(command.Files, "names")
-		s.names, err = folder.ReadYOLONames(file)
+		s.names, err = folder.ReadYOLONames(in.Locate(file))
 		if s.names == nil {
 			return nil, "", fmt.Errorf("{names=%s}: %w", file, cmp.Or(err, errors.New("the file has no key names")))
 		}
@@ -110,19 +110,19 @@ func parseScript(line string) (_ *script, adapterLine string, _ error) {
 	if s.perUnit {
 		batch = scriptBatch
 	}
-	return s, prefix + fmt.Sprintf(adapter, scriptVersion(text, inputs), batch), nil
+	return s, prefix + fmt.Sprintf(adapter, scriptVersion(in, text, inputs), batch), nil
 }
 
 // scriptVersion returns a short digest of a command and of the small files that it names by relative paths, so that
 // editing the script changes the generator's version. inputs is the content of any other files that count.
-func scriptVersion(line string, inputs []byte) string {
+func scriptVersion(in child.Folder, line string, inputs []byte) string {
 	const maxFile = 4 << 20
 	content := append([]byte(line), inputs...)
 	for word := range strings.FieldsFuncSeq(line, func(r rune) bool { return strings.ContainsRune(" \t\n\"'=;", r) }) {
-		info, err := os.Stat(word)
+		info, err := os.Stat(in.Locate(word))
 		isSource := err == nil && info.Mode().IsRegular() && info.Size() <= maxFile && !filepath.IsAbs(word)
 		if isSource {
-			text, _ := os.ReadFile(word) // the script cannot read it either
+			text, _ := os.ReadFile(in.Locate(word)) // the script cannot read it either
 			content = append(content, text...)
 		}
 	}

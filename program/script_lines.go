@@ -7,16 +7,18 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"hone/program/child"
 )
 
 // A generator that takes its texts from the start of a list would repeat them in every call. {lines=FILE} gives each
 // call a list of its own, with one line for each of its samples.
 
 // readLines reads the lines that are not blank from each file. Both maps are by placeholder.
-func readLines(files map[string]string) (map[string][]string, error) {
+func readLines(in child.Folder, files map[string]string) (map[string][]string, error) {
 	lines := map[string][]string{}
 	for name, path := range files {
-		content, err := os.ReadFile(path)
+		content, err := os.ReadFile(in.Locate(path))
 		if err != nil {
 			return nil, fmt.Errorf("{lines=%s}: %w", path, errors.Unwrap(err))
 		}

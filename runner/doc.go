@@ -16,6 +16,8 @@
 //   - project: the project's files, and their edits; a worker may import it, so it needs neither cgo nor the server
 //   - history: the name under which each version of those files has run
 //   - services: the server, the worker and the generator program
+//   - fleet: sending the generator to a shared server
+//   - serving: offering it there, for hone work
 //   - campaigns: the documents of the arms, their campaigns on the server, and their progress
 //   - trainer: calling the training command, and posting its results
 //   - before: the data that the team had before, as the control and in place of the samples that explore

@@ -9,12 +9,31 @@ import (
 	"hone/internal/humanize"
 	"hone/loop/arms"
 	"hone/program/placeholder"
+	"hone/runner/fleet"
 	"hone/runner/services"
 	"hone/server/comparison"
 )
 
-// startWorker starts a worker with the project's generator, if the run needs one.
+// startWorker provides the project's generator: to a shared server's fleet, and in a worker of the run's own.
 func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
+	session, leaveFleet, err := r.joinFleet(ctx)
+	if err != nil || session.IsFleetOnly {
+		return leaveFleet, err
+	}
+
+	stopOwn, err := r.startOwnWorker(ctx, session)
+	if err != nil {
+		leaveFleet()
+		return nil, err
+	}
+	return func() {
+		stopOwn()
+		leaveFleet()
+	}, nil
+}
+
+// startOwnWorker starts a worker with the project's generator, if the run needs one.
+func (r *run) startOwnWorker(ctx context.Context, session *fleet.Session) (stop func(), err error) {
 	w := &services.Worker{
 		Project:           r.Project,
 		Client:            r.client,
@@ -30,6 +49,9 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 		Cache:             r.reuse,
 		ArmOf:             func(campaign string) string { return (*r.armsByCampaign.Load())[campaign] },
 	}
+	if session.Identity != "" {
+		w.Files = session.Watch()
+	}
 	if r.checking {
 		w.SpoolDir = checkSpoolDir
 	}
@@ -42,7 +64,7 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 	var generator *services.Generator
 	stopGenerator := func() {}
 	if r.Generator != "" {
-		generator, err = r.openGenerator(ctx, w)
+		generator, err = r.openGenerator(ctx, w, session.Identity)
 		if err != nil {
 			return nil, err
 		}
@@ -67,20 +89,20 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 }
 
 // openGenerator starts the project's generator program, pins the campaigns to it, and chooses its stored samples.
-func (r *run) openGenerator(ctx context.Context, w *services.Worker) (*services.Generator, error) {
+func (r *run) openGenerator(ctx context.Context, w *services.Worker, identity string) (*services.Generator, error) {
 	if r.editsAwaitSetup() {
 		if err := r.checkGenerator(); err != nil {
 			return nil, err
 		}
 	}
 
-	// A suffix keeps this version of the project apart from other generators of that name.
+	// Without an identity, a suffix keeps this version of the project apart from other generators of that name.
 	name := r.BaseCampaign.Generator
 	isUnpinnedOnSharedServer := !r.isEmbedded() && r.BaseCampaign.GeneratorVersion == ""
 	if r.hosting || isUnpinnedOnSharedServer {
 		name = fmt.Sprintf("%.55s.%s", name, r.entry.Suffix) // truncated, because a name has at most 63 bytes
 	}
-	generator, err := w.OpenGenerator(ctx, name)
+	generator, err := w.OpenGenerator(ctx, cmp.Or(identity, name))
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +110,9 @@ func (r *run) openGenerator(ctx context.Context, w *services.Worker) (*services.
 	// Pin the version, so that a worker with an earlier one makes no samples.
 	version := generator.Describe().Version
 	r.campaigns.ProgramVersion = version
-	r.campaigns.PinnedGenerator = name + humanize.Optional("@%s", cmp.Or(r.BaseCampaign.GeneratorVersion, version))
+	if identity == "" {
+		r.campaigns.PinnedGenerator = name + humanize.Optional("@%s", cmp.Or(r.BaseCampaign.GeneratorVersion, version))
+	}
 	if err := r.openStore(ctx, generator); err != nil {
 		generator.Stop()
 		return nil, err

@@ -17,6 +17,7 @@ import (
 	"hone/gpuworker"
 	"hone/internal/cleanup"
 	"hone/program"
+	"hone/runner/serving"
 	"hone/spec/usage"
 )
 
@@ -45,6 +46,7 @@ HONE_GPU_BUS_ID (see docs/fleet.md). HONE_SLOT is the number of the process.
 Examples:
    hone work --server http://127.0.0.1:7070 --name gpu-1 --slots 2 --data ./gpu-1
    hone work --server n1:7070,n2:7070,n3:7070
+   hone work --run-code-of perception
    hone work --generator-cmd parts="python3 generator.py"
    hone work --generator-cmd parts="python3 generator.py" --gpus all --per-gpu 2`,
 		Flags: slices.Concat([]cli.Flag{
@@ -60,6 +62,7 @@ Examples:
 				Usage: "keep at most `GIB` of assets in --data, and less if the disk has no room",
 			},
 			flags.Strings("generator-cmd", "run a program as a generator: `NAME=\"CMD ...\"`, repeatable"),
+			flags.Strings("run-code-of", "fetch and run the generators that hone run sends for this `OWNER`, who can then run any command here; repeatable"),
 			PassEnvFlag(),
 			StartTimeoutFlag(),
 			flags.Duration("unit-timeout", 30*time.Minute, "the `TIME` limit for a unit's next sample, such as 90s"),
@@ -127,13 +130,14 @@ func run(c *cli.Context) (err error) {
 
 	start := time.Now()
 	var room *program.Room // loads and evicts the processes of several programs
-	if len(commands) > 1 && len(machine.cards) > 0 {
+	mayRunSeveral := len(commands) > 1 || c.IsSet("run-code-of")
+	if mayRunSeveral && len(machine.cards) > 0 {
 		room = program.NewRoom(machine) // the programs may not fit on a GPU together
 	}
 
 	// A shutdown has three deadlines: the agent stops after 90% of --grace, the programs are killed after 95%, and the
 	// rest is for cleaning up.
-	generators, stop, err := openGenerators(c.Context, commands, program.Options{
+	programOptions := program.Options{
 		Dir:          filepath.Join(dir, "programs"),
 		Processes:    machine.slots,
 		Places:       machine,
@@ -143,7 +147,8 @@ func run(c *cli.Context) (err error) {
 		StartTimeout: startTimeout,
 		UnitTimeout:  unitTimeout,
 		StopWithin:   grace - grace/20,
-	}, c.App.ErrWriter)
+	}
+	generators, stop, err := openGenerators(c.Context, commands, programOptions, c.App.ErrWriter)
 	if err != nil {
 		return err
 	}
@@ -158,6 +163,20 @@ func run(c *cli.Context) (err error) {
 		return err
 	}
 
+	host, err := openHost(c, dir, int64(cacheGiB*(1<<30)), log)
+	if err != nil {
+		return err
+	}
+	offers := &serving.Worker{
+		Name:    c.String("name"),
+		Client:  client,
+		Locals:  generators,
+		BuiltIn: []gpuworker.Generator{shapes.Generator{}},
+		Host:    host,
+		Options: programOptions,
+	}
+	defer offers.Close()
+
 	// Run the agent, which requests units from the server.
 	options := gpuworker.AgentOptions{
 		Server:      Servers(c),
@@ -171,26 +190,26 @@ func run(c *cli.Context) (err error) {
 		Lake:        c.String("lake"),
 		Logger:      log,
 		AssetCache:  int64(cacheGiB * (1 << 30)),
-		Generators:  append(generators, shapes.Generator{}),
 		UnitTimeout: unitTimeout,
 		Cards:       machine.telemetryReader(),
 		Grace:       grace - grace/10, // before the programs: see StopWithin above
 	}
 
-	if len(generators) > 0 {
+	if len(generators) > 0 || host != nil {
 		// Programs enforce the unit timeout themselves, and may have to start first. The agent's limit is only a
 		// fallback, so it must end later.
 		options.UnitTimeout += startTimeout + time.Minute
 	}
 
 	work := func(ctx context.Context) error {
+		options.Generators = offers.Generators()
 		agent, err := gpuworker.NewAgent(options)
 		if err != nil {
 			return err
 		}
 		// Servers omits any password.
 		fmt.Fprintf(c.App.ErrWriter, "worker %s generates samples for %s\n", options.Name, client.Servers)
-		return agent.Run(ctx)
+		return offers.Run(ctx, c.Context, agent)
 	}
 	if watcher != nil {
 		return watcher.runUnlessPreempted(c.Context, work)

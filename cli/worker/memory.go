@@ -11,11 +11,10 @@ import (
 	"strconv"
 	"strings"
 
-	"hone/gpuworker"
 	"hone/gpuworker/gpu"
 	"hone/internal/lists"
-	"hone/loop"
 	"hone/program"
+	"hone/runner/serving"
 )
 
 // Sizes returns the memory of each GPU (card) that is available to the worker's programs, in MiB: the capacity minus
@@ -33,14 +32,13 @@ func (h *hardware) Sizes() []int64 {
 }
 
 // warnOfOversized warns about generators that need more memory than any GPU has, since they get no work.
-func (h *hardware) warnOfOversized(generators []gpuworker.Generator, warnings io.Writer) {
+func (h *hardware) warnOfOversized(generators []*serving.Local, warnings io.Writer) {
 	for _, g := range generators {
-		needer, declares := g.(interface{ Need() loop.Need })
 		largest := h.maxMemory()
-		if declares && largest > 0 && needer.Need().Memory > largest {
+		if largest > 0 && g.Need().Memory > largest {
 			fmt.Fprintf(warnings,
 				"generator %s gets no work here: it needs %d MiB of GPU memory, and the largest GPU has %d MiB\n",
-				g.Describe().Name, needer.Need().Memory, largest)
+				g.Describe().Name, g.Need().Memory, largest)
 		}
 	}
 }

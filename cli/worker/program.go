@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -17,19 +19,11 @@ import (
 
 	"hone/cli/flags"
 	"hone/examples/shapes"
-	"hone/gpuworker"
-	"hone/gpuworker/adapter"
 	"hone/program"
 	"hone/program/placeholder"
+	"hone/runner/serving"
 	"hone/spec/usage"
 )
-
-// prefetchingProgram is a program that may receive units ahead of time, because it limits its own concurrency to the
-// number of slots: it is the worker's only program, shares a Room with the others, or declares its concurrency.
-type prefetchingProgram struct{ adapter.Program }
-
-// Ahead tells the agent that the program accepts units ahead of time.
-func (prefetchingProgram) Ahead() {}
 
 // WithProjectEdits adds the edits of the project in the working directory to a command, if it is that project's generator.
 // The project's key warm applies to any command.
@@ -72,7 +66,7 @@ func StartTimeoutFlag() cli.Flag {
 // stops them.
 func openGenerators(
 	ctx context.Context, commands []string, common program.Options, warnings io.Writer,
-) (generators []gpuworker.Generator, stop func() error, err error) {
+) (generators []*serving.Local, stop func() error, err error) {
 	options := make([]program.Options, len(commands))
 	usedNames := map[string]bool{shapes.GeneratorName: true}
 	for i, value := range commands {
@@ -87,15 +81,17 @@ func openGenerators(
 		usedNames[name] = true
 		options[i] = common
 		options[i].Name = name
-		options[i].Command = WithProjectEdits(command, warnings)
-		options[i].AtOnce = len(commands) == 1
+		options[i].Command = command
+		WithProjectEdits(command, warnings) // only its first reading warns
+		options[i].AtOnce = len(commands) == 1 && common.Room == nil
 	}
 
-	opened := make([]*program.Generator, len(commands)) // nil for a program that fails to start
+	opened := make([]*serving.Local, len(commands)) // nil for a program that fails to start
 	errs := make([]error, len(commands))
 	var opening sync.WaitGroup
 	for i := range options {
-		opening.Go(func() { opened[i], errs[i] = program.OpenGenerator(ctx, options[i]) })
+		command := func() string { return WithProjectEdits(options[i].Command, io.Discard) }
+		opening.Go(func() { opened[i], errs[i] = serving.OpenLocal(ctx, options[i], command) })
 	}
 	opening.Wait()
 
@@ -112,7 +108,7 @@ func openGenerators(
 	}
 
 	// A lack of GPU memory is only a warning, provided that some program is left to work with.
-	anyStarted := slices.ContainsFunc(opened, func(g *program.Generator) bool { return g != nil })
+	anyStarted := slices.ContainsFunc(opened, func(g *serving.Local) bool { return g != nil })
 	for i, err := range errs {
 		if anyStarted && program.LacksMemory(err) {
 			fmt.Fprintf(warnings, "%v\nThe worker continues without it.\n", err)
@@ -129,14 +125,26 @@ func openGenerators(
 			continue
 		}
 
-		limitsItsConcurrency := len(opened) == 1 || common.Room != nil || g.Concurrency() > 0
-		if limitsItsConcurrency {
-			generators = append(generators, prefetchingProgram{adapter.Program{Generator: g}})
-		} else {
-			generators = append(generators, adapter.Program{Generator: g})
-		}
+		generators = append(generators, g)
 		d := g.Describe()
 		common.Logger.Info("generator", "name", d.Name, "version", d.Version, "deterministic", d.Deterministic)
 	}
 	return generators, stop, nil
+}
+
+// openHost returns nil unless --run-code-of names owners.
+func openHost(c *cli.Context, dir string, cacheBytes int64, log *slog.Logger) (*serving.Host, error) {
+	owners := c.StringSlice("run-code-of")
+	if len(owners) == 0 {
+		return nil, nil
+	}
+	if slices.ContainsFunc(owners, func(owner string) bool { return owner == "" || strings.ContainsAny(owner, "*,") }) {
+		return nil, usage.Errorf("--run-code-of takes the name of one owner; repeat it for others")
+	}
+
+	client := Client(c)
+	if ProgramCredentials(client, nil) == nil {
+		fmt.Fprintln(c.App.ErrWriter, "Warning: the server needs no token, so anyone who can reach it can run commands on this machine.")
+	}
+	return serving.OpenHost(filepath.Join(dir, "code"), owners, client, cacheBytes, log)
 }

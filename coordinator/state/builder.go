@@ -80,6 +80,8 @@ func (b *builder) add(r *record) error {
 		return b.addProposal(r.Proposal)
 	case r.Review != nil:
 		return b.addReviewing(r.Review)
+	case r.Code != nil:
+		return b.addCode(r.Code)
 	case r.Labelling != nil:
 		return b.addLabelling(r.Labelling)
 	case r.Experiment != nil:

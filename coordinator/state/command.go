@@ -70,6 +70,7 @@ type Command struct {
 	PutExperiment     *PutExperiment     `cbor:"48,keyasint,omitempty"`
 	RecordVerdicts    *RecordVerdicts    `cbor:"49,keyasint,omitempty"`
 	ChangeAssets      *loop.AssetChange  `cbor:"70,keyasint,omitempty"`
+	PutCode           *PutCode           `cbor:"80,keyasint,omitempty"`
 }
 
 // PutSpace stores the next version of a space. If the content equals the latest version's, ignoring version number and

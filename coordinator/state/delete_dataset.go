@@ -215,6 +215,7 @@ func (s *State) removeCampaign(name string) {
 	c.steered = Steered{To: Closed, At: s.logTime, Advances: c.steered.Advances + 1}
 	c.deleted = true
 	s.removeEmptyExperiment(name)
+	s.dropCodeOf(c)
 }
 
 // dropKept releases the packs that drop selects, among those in which a campaign keeps rejected samples for review.

@@ -179,6 +179,7 @@ func (s *State) VisibleTo(canSee func(owner string) bool) *State {
 	visible.campaigns = withoutHidden(s.campaigns, CampaignKind, hide)
 	visible.experiments = maps.Clone(s.experiments)
 	maps.DeleteFunc(visible.experiments, func(_ string, e *Experiment) bool { return visible.Hides(SpaceKind, e.Space) })
+	visible.code = lists.Filter(s.code, func(c Code) bool { return !visible.Hides(SpaceKind, c.Space) })
 	visible.datasets = withoutHidden(s.datasets, DatasetKind, hide)
 	visible.policies = withoutHidden(s.policies, PolicyKind, hide)
 	visible.models = withoutHidden(s.models, ModelKind, hide)

@@ -14,7 +14,7 @@ import "hone/loop"
 //	Header, Space, Policy, Generator, Classes
 //	for each campaign: Campaign, each Round with its Components, Proposal, Review
 //	Model, Changes, Keys, Packs, Dataset, Deletion, Retention
-//	Node, RemovedInstances, Token, Assignment, AuditLog, Budgeting, Worker, Hold, Labelling, Experiment
+//	Node, RemovedInstances, Token, Assignment, AuditLog, Budgeting, Worker, Hold, Labelling, Experiment, Code
 type record struct {
 	Header     *headerRecord    `cbor:"1,keyasint,omitempty"`
 	Space      *SpaceVersion    `cbor:"2,keyasint,omitempty"`
@@ -46,6 +46,7 @@ type record struct {
 	Labelling *Labelling       `cbor:"25,keyasint,omitempty"`
 
 	Experiment *Experiment `cbor:"26,keyasint,omitempty"`
+	Code       *Code       `cbor:"80,keyasint,omitempty"`
 }
 
 type headerRecord struct {

@@ -218,6 +218,9 @@ func (s *State) records(emit func(*record) error) error {
 			e.put(&record{Experiment: experiment})
 		}
 	}
+	for _, c := range s.code {
+		e.put(&record{Code: &c})
+	}
 	return e.err
 }
 

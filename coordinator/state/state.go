@@ -31,6 +31,7 @@ type State struct {
 	datasets    map[string][]*DatasetVersion
 	labelling   map[string]Labelling // by space
 	experiments map[string]*Experiment
+	code        []Code // oldest first; only appended to, or replaced
 	// changes is the catalogue, in order. Compaction removes the changes that it replaces.
 	changes  list[loop.Change]
 	keys     idempotencyKeys
@@ -144,6 +145,8 @@ func (s *State) apply(c *Command) Event {
 		return s.putPolicy(c.PutPolicy)
 	case c.CreateCampaign != nil:
 		return s.createCampaign(c.CreateCampaign)
+	case c.PutCode != nil:
+		return s.putCode(c.PutCode)
 	case c.ChangeAssets != nil:
 		return s.changeAssets(c.ChangeAssets)
 	case c.RegisterClasses != nil:
@@ -293,7 +296,7 @@ func invariant(holds bool, format string, args ...any) {
 // checkable lists the commands that call [State.beginWrite] before their first write. Deletions have
 // [State.CheckDelete].
 var checkable = []string{
-	"PutSpace", "PutPolicy", "CreateCampaign", "ChangeAssets", "RegisterClasses",
+	"PutSpace", "PutPolicy", "CreateCampaign", "ChangeAssets", "RegisterClasses", "PutCode",
 	"SealModel", "Publish", "Revoke", "RecordReviews",
 	"SteerCampaign", "ExtendCampaign", "AdoptPolicy", "AdoptSpace",
 	"RetireDataset", "ChangeGates", "ChangeTerms", "SteerWorker",

@@ -139,6 +139,8 @@ const (
 	ProtectLabels = 9
 	// OwnSamplers adds exact values in requests and components, and rounds whose scenarios a job submits.
 	OwnSamplers = 10
+	// SendingCode adds PutCode, and the records of code in snapshots.
+	SendingCode = 10
 	// RecordingSignals adds the revision space.RecordedSignals, and Component.Signal.
 	RecordingSignals = 10
 	// OwnControls adds experiments whose control trains on the data that a team had before.
@@ -326,6 +328,8 @@ func (c *Command) operationVersion() int {
 		// Version 10.
 	case c.RegisterGenerator != nil && c.RegisterGenerator.EvenAssets:
 		return EvenAssets
+	case c.PutCode != nil:
+		return SendingCode
 	case c.PutPolicy != nil && decide.TakesSubmissions(&c.PutPolicy.Policy):
 		return OwnSamplers
 	case c.ChangeGates != nil && hasLabelledObjects(c.ChangeGates.Setups):

@@ -58,9 +58,9 @@ const (
 	form          = `write FILE: {KEY: VALUE}, as in config.yaml: {blur.sigma: "{blur}"}`
 )
 
-// Load reads the key edit of a YAML file, and the files that it names. It returns nil if there is no such key. If
-// placeholders are given, it leaves out the edits that have any other.
-func Load(settings string, only ...string) (*Set, error) {
+// Load reads the key edit of a YAML file, and the files in dir that it names. It returns nil if there is no such key.
+// If placeholders are given, it leaves out the edits that have any other.
+func Load(dir, settings string, only ...string) (*Set, error) {
 	text, err := os.ReadFile(settings)
 	if err != nil {
 		return nil, err
@@ -79,7 +79,7 @@ func Load(settings string, only ...string) (*Set, error) {
 	}
 	s := &Set{}
 	for _, entry := range edits {
-		f, err := loadFile(entry, only)
+		f, err := loadFile(dir, entry, only)
 		if err != nil {
 			return nil, fmt.Errorf("%s: edit: %s: %w", settings, entry.key, err)
 		}
@@ -90,7 +90,7 @@ func Load(settings string, only ...string) (*Set, error) {
 	return s, nil
 }
 
-func loadFile(edits entry, only []string) (*file, error) {
+func loadFile(dir string, edits entry, only []string) (*file, error) {
 	f := &file{path: filepath.Clean(edits.key), language: languages[strings.ToLower(filepath.Ext(edits.key))]}
 	keys, isMap := edits.value.(mapping)
 	switch {
@@ -102,12 +102,12 @@ func loadFile(edits entry, only []string) (*file, error) {
 		return nil, fmt.Errorf("only these files can be edited: %s", humanize.List(lists.SortedKeys(languages)))
 	}
 
-	info, err := os.Stat(f.path)
+	info, err := os.Stat(filepath.Join(dir, f.path))
 	if err != nil {
 		return nil, errors.Unwrap(err)
 	}
 	f.mode = info.Mode().Perm()
-	f.content, err = os.ReadFile(f.path)
+	f.content, err = os.ReadFile(filepath.Join(dir, f.path))
 	if err != nil {
 		return nil, errors.Unwrap(err)
 	}

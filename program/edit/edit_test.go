@@ -22,7 +22,7 @@ func load(t *testing.T, edits string, files map[string]string) (*Set, error) {
 		}
 	}
 	t.Chdir(project)
-	return Load("hone.yaml")
+	return Load("", "hone.yaml")
 }
 
 var values = map[string]any{

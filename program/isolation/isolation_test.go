@@ -69,7 +69,7 @@ func newFixture(t *testing.T, files map[string]string) *fixture {
 
 	f := &fixture{}
 	var err error
-	f.Project, err = Open(scratch, "cd ../tool", func(topic, warning string) { f.notices.LoadOrStore(topic, warning) })
+	f.Project, err = Open("", scratch, "cd ../tool", func(topic, warning string) { f.notices.LoadOrStore(topic, warning) })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -449,7 +449,7 @@ func TestTheNextRunMayChangeWhatCallsHaveMade(t *testing.T) {
 	f.Close()
 
 	f.scratch = t.TempDir()
-	f.Project, _ = Open(f.scratch, "", func(_, warning string) { t.Error(warning) })
+	f.Project, _ = Open("", f.scratch, "", func(_, warning string) { t.Error(warning) })
 	f.expect(t, `test -d work/frames; printf 2 > work/counter`, "")
 
 	expectFiles(t, map[string]string{"work/counter": "2"})

@@ -23,9 +23,9 @@ const guide = "See docs/public-generators.md#your-files."
 // method is the way to make a view. With both fields, the call runs in a copy, and the overlay guards the originals.
 type method struct{ overlay, copy bool }
 
-// Project runs calls in views of the working directory. It is safe for concurrent use.
+// Project runs calls in views of a folder. It is safe for concurrent use.
 type Project struct {
-	// root is the working directory. scratch is a folder on the file system of the calls' folders.
+	// root is that folder. scratch is a folder on the file system of the calls' folders.
 	root, scratch string
 	notify        func(topic, warning string)
 	roots         []string
@@ -61,10 +61,10 @@ type Project struct {
 	harm error
 }
 
-// Open surveys the working directory and the folders that a command names, and chooses the method. The caller deletes
+// Open surveys the project in dir and the folders that a command names, and chooses the method. The caller deletes
 // scratch after the last call. notify shows a warning to the user, once for each topic.
-func Open(scratch, command string, notify func(topic, warning string)) (*Project, error) {
-	root, err := os.Getwd()
+func Open(dir, scratch, command string, notify func(topic, warning string)) (*Project, error) {
+	root, err := filepath.Abs(dir)
 	if err != nil {
 		return nil, err
 	}

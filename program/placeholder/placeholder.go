@@ -9,6 +9,7 @@ import (
 
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/program/child"
 	"hone/program/edit"
 )
 
@@ -114,7 +115,10 @@ func firstUnquoted(pattern *regexp.Regexp, line string) (first []string) {
 var editSelection = regexp.MustCompile(`^(.+)#([\w,]+)$`)
 
 // ParseGenerator reads a generator's command, and the edits in the file that {edit=FILE} names.
-func ParseGenerator(line string) (*Command, error) {
+func ParseGenerator(line string) (*Command, error) { return ParseGeneratorIn(child.Folder{}, line) }
+
+// ParseGeneratorIn is like [ParseGenerator], for a generator that runs in another folder.
+func ParseGeneratorIn(in child.Folder, line string) (*Command, error) {
 	c := Parse(line)
 	if match := firstUnquoted(nestedMapping, c.line); match != nil {
 		return nil, invalid.Errorf("command", "%s has a placeholder within a file's name", strings.TrimSpace(match[0])).
@@ -134,7 +138,7 @@ func ParseGenerator(line string) (*Command, error) {
 	}
 
 	var err error
-	c.Edits, err = edit.Load(settings, only...)
+	c.Edits, err = edit.Load(in.Dir, in.Locate(settings), only...)
 	switch {
 	case err != nil:
 		return nil, err

@@ -123,15 +123,17 @@ func (p *Project) DeclaredInputs() (digests map[string]string, err error) {
 
 		listing := []string{value}
 		budget := maxHashedBytes
-		for _, path := range paths {
-			skip := func(name string) bool { return name != path && matchesAny(name, otherNames) }
-			walkData(path, skip, func(name string, info fs.FileInfo) {
-				listing = append(listing, name, budget.digestOf(name, info))
-			})
-		}
+		walkDeclared(paths, func(name string, info fs.FileInfo) { listing = append(listing, name, budget.digestOf(name, info)) })
 		digests[entry] = DigestOfValues(listing) // and not the value, which may be a secret
 	}
 	return digests, err
+}
+
+// walkDeclared visits the files of an entry of the key inputs.
+func walkDeclared(paths []string, visit func(name string, info fs.FileInfo)) {
+	for _, path := range paths {
+		walkData(path, func(name string) bool { return name != path && matchesAny(name, otherNames) }, visit)
+	}
 }
 
 // expandPattern returns the paths that match a shell pattern. One with ** stands for the whole folder before it.

@@ -28,6 +28,9 @@ type GeneratorInputs struct {
 	// ofGenerator has the paths that the generator names, and ofTraining those of the training job and the gates.
 	ofGenerator, ofTraining pathSet
 	generatorWords          map[string]bool
+	// generator is its text, and trainingPaths the part of ofTraining that is named by a path.
+	generator     *programText
+	trainingPaths pathSet
 }
 
 // FileVersion identifies a file's content.
@@ -60,12 +63,15 @@ func OpenInputs(s *Sources) (*GeneratorInputs, error) {
 	generator := s.readGenerator(p.generatorText())
 	training := readProgram(strings.Join(append(lists.SortedValues(p.Gates), p.Train), "\n"), s.names())
 	realData := lists.Map(append(p.Script.labelledData(), p.Like, p.BeforeFolder()), filepath.Clean)
+	trainingPaths := slices.Concat(training.explicitPaths(), realData)
 	in := &GeneratorInputs{
 		sources:        s,
 		Files:          map[string]FileVersion{},
 		written:        map[string]Stamp{},
 		ofGenerator:    lists.Set(lists.SortedKeys(generator.files)),
-		ofTraining:     lists.Set(slices.Concat(lists.SortedKeys(training.files), training.explicitPaths(), realData)),
+		ofTraining:     lists.Set(slices.Concat(lists.SortedKeys(training.files), trainingPaths)),
+		generator:      generator,
+		trainingPaths:  lists.Set(trainingPaths),
 		generatorWords: lists.Set(word.FindAllString(generator.text, -1)),
 	}
 	for _, path := range generator.withIndirectPaths().paths() {

@@ -14,6 +14,7 @@ import (
 // Settings is the content of hone.yaml. Package keytag describes the tags.
 type Settings struct {
 	Setup     string `json:"setup" example:"python3 prepare.py" doc:"A shell command that runs before the first run and after each edit. To import data, it must first submit the space. See docs/projects.md#with-the-python-package."`
+	Install   string `json:"install" example:"uv sync --frozen" doc:"The shell command with which a fleet's workers install the generator's packages. See docs/team.md#installation."`
 	Generator string `json:"generator" example:"python3 render.py {dir}" doc:"The generator's shell command. Default: python3 generator.py, if that file exists."`
 	Train     string `json:"train" example:"python3 train.py {data} {results}" doc:"The trainer's shell command. Default: python3 train.py, if that file exists."`
 	Before    string `json:"before" example:"python3 render.py {dir} {count}" doc:"What Hone is compared with: your own command, with {dir}, {count} and perhaps {seed}, or the folder or table of your present dataset. See docs/before.md."`

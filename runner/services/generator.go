@@ -164,13 +164,14 @@ func (g strictGenerator) generate(
 		return work.Fail(index, cause)
 	}
 
-	err := g.Generator.Make(ctx, unit, func(index uint64, members []loop.Member) error {
+	checkAndEmit := func(index uint64, members []loop.Member) error {
 		if err := cmp.Or(g.owner.CheckImage(members), g.owner.checkLabels(work.Space, members)); err != nil {
 			return err
 		}
 		g.owner.Pace.Made(work.Unit.Campaign)
 		return emit(index, members)
-	})
+	}
+	err := g.owner.Files.Guard(func() error { return g.Generator.Make(ctx, unit, checkAndEmit) })
 
 	isLastAttempt := work.Unit.Attempt+1 >= g.owner.BaseCampaign.MaxAttempts // attempts are numbered from 0
 	switch {

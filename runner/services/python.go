@@ -2,12 +2,11 @@ package services
 
 import (
 	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 
-	root "hone"
+	"hone/runner/project"
 )
 
 // ProvidePython writes this binary's version of the Python package into dir, from where child processes import it.
@@ -16,11 +15,7 @@ func ProvidePython(dir string) error {
 	if err != nil {
 		return err
 	}
-	source, err := fs.Sub(root.Python, "python/src")
-	if err != nil {
-		return err
-	}
-	return errors.Join(os.RemoveAll(dir), os.CopyFS(dir, source), prependPath("PYTHONPATH", dir))
+	return errors.Join(project.WritePython(dir), prependPath("PYTHONPATH", dir))
 }
 
 // prependPath puts a folder first in an environment variable that lists folders.

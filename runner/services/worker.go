@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/api/code"
 	"hone/examples/shapes"
 	"hone/gpuworker"
 	"hone/gpuworker/adapter"
@@ -51,6 +52,9 @@ type Worker struct {
 	// ToleratesFailures lets a campaign go on without a sample whose attempts have all failed. The tilt of hone make
 	// learns to avoid such scenarios.
 	ToleratesFailures bool
+	// Files, if set, has those that the generator's name stands for.
+	Files *code.Watch
+
 	// Cache supplies the stored samples, and ArmOf the arm of a campaign.
 	Cache *reuse.Cache
 	ArmOf func(campaign string) string

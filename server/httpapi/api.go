@@ -25,6 +25,7 @@ import (
 	"hone/server/httpapi/models"
 	"hone/server/httpapi/reviews"
 	"hone/server/httpapi/route"
+	"hone/server/httpapi/shipping"
 	"hone/server/httpapi/spaces"
 )
 
@@ -183,6 +184,7 @@ func Register(routes huma.API, o Options) {
 	s := route.NewServer(o)
 	spaces.Register(routes, s)
 	assets.Register(routes, s)
+	shipping.Register(routes, s)
 	campaigns.Register(routes, s)
 	models.Register(routes, s)
 	datasets.Register(routes, s)

@@ -61,7 +61,8 @@ func (l *RequestLog) Wrap(next http.Handler) http.Handler {
 			l.responses[response.status]++
 			l.mu.Unlock()
 			// Rejected credentials are logged as counts, so that an unknown client cannot flood the log.
-			if response.status != http.StatusUnauthorized && l.logger.Enabled(ctx, slog.LevelInfo) {
+			isRoutine := response.status == http.StatusOK && pollPath.MatchString(r.URL.Path)
+			if response.status != http.StatusUnauthorized && !isRoutine && l.logger.Enabled(ctx, slog.LevelInfo) {
 				l.logger.InfoContext(ctx, "request", "method", r.Method,
 					"path", loggedPath(r.URL.Path), "status", response.status,
 					"seconds", time.Since(start).Round(time.Microsecond).Seconds(), "client", r.RemoteAddr)
@@ -70,6 +71,9 @@ func (l *RequestLog) Wrap(next http.Handler) http.Handler {
 		next.ServeHTTP(response, r.WithContext(ctx))
 	})
 }
+
+// pollPath matches the request that idle workers repeat every second.
+var pollPath = regexp.MustCompile(`^/v1/workers/[^/]+/code$`)
 
 // tokenText matches a token, which a user may have pasted into a path by mistake.
 var tokenText = regexp.MustCompile(`hone1_[^/]*`)

@@ -119,7 +119,7 @@ func (c *routes) content(ctx context.Context, in *contentRequest) (*huma.StreamR
 	if err != nil {
 		return nil, err
 	}
-	return c.send(ctx, found[0].Content, in.From, "application/octet-stream")
+	return Send(ctx, c.Objects, found[0].Content, in.From, "application/octet-stream")
 }
 
 // thumbnail sends the thumbnail of the first asset with that digest that has one.
@@ -132,7 +132,7 @@ func (c *routes) thumbnail(ctx context.Context, in *route.DigestPath) (*huma.Str
 	if err != nil {
 		return nil, err
 	}
-	return c.send(ctx, found[i].Thumbnail, 0, "image/jpeg")
+	return Send(ctx, c.Objects, found[i].Thumbnail, 0, "image/jpeg")
 }
 
 func (c *routes) spaceAssets(ctx context.Context, in *spaceAssetsRequest) (*huma.StreamResponse, error) {
@@ -145,22 +145,22 @@ func (c *routes) spaceAssets(ctx context.Context, in *spaceAssetsRequest) (*huma
 	if list == nil {
 		return nil, loop.NotFound("space", "there is no space %s@%d that draws assets", in.Name, in.Version)
 	}
-	return c.send(ctx, loop.Address{Key: list.Key, Length: list.Bytes}, in.From, api.NDJSON)
+	return Send(ctx, c.Objects, loop.Address{Key: list.Key, Length: list.Bytes}, in.From, api.NDJSON)
 }
 
 // chunkSize bounds the memory of one download.
 const chunkSize = 4 << 20
 
-// send streams a range of an object, from one of its bytes on.
-func (c *routes) send(
-	ctx context.Context, address loop.Address, from int64, contentType string,
+// Send streams a range of an object, from one of its bytes on.
+func Send(
+	ctx context.Context, objects route.Objects, address loop.Address, from int64, contentType string,
 ) (*huma.StreamResponse, error) {
 	if from >= address.Length {
 		return nil, invalid.Errorf("from", "there are only %d bytes", address.Length)
 	}
 
 	nextChunk := func() ([]byte, error) {
-		b, err := c.Objects.ReadRange(ctx, address.Key, address.Offset+from, min(chunkSize, address.Length-from))
+		b, err := objects.ReadRange(ctx, address.Key, address.Offset+from, min(chunkSize, address.Length-from))
 		from += int64(len(b))
 		return b, err
 	}

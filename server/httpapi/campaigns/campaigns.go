@@ -1,6 +1,7 @@
 package campaigns
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -100,7 +101,7 @@ func (c *routes) createFrom(ctx context.Context, in *campaignDocument, from *sta
 	// If the campaign exists, the request is a retry, and is accepted on any date and whatever its generator produces.
 	isNew := !c.campaignExists(ctx, campaign.Name)
 	if err == nil && isNew {
-		err = checkEndDate(&campaign)
+		err = cmp.Or(checkEndDate(&campaign), c.checkCode(ctx, campaign.Generator))
 	}
 	if err == nil && isNew {
 		err = c.Coordinator.Incompatibility(&campaign)
@@ -320,4 +321,14 @@ func checkEndDate(campaign *loop.Campaign) error {
 		}
 	}
 	return nil
+}
+
+// checkCode rejects a generator whose code the caller may not see, because its samples would reveal that code (C43).
+func (c *routes) checkCode(ctx context.Context, generator string) (err error) {
+	c.View(ctx, func(s *state.State) {
+		if s.HidesCode(generator) {
+			err = route.Forbidden("generator %s belongs to a private space", generator)
+		}
+	})
+	return err
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
+	"hone/api/code"
 	"hone/coordinator"
 	"hone/coordinator/state"
 	"hone/server/httpapi/route"
@@ -83,7 +84,7 @@ func (c *routes) ready(ctx context.Context, in *readiness) (api.Node, error) {
 func (c *routes) demand(_ context.Context, in *demandRequest) (out api.Demand, _ error) {
 	c.Coordinator.View(func(s *state.State, _ *coordinator.Leadership) {
 		for _, campaign := range s.Campaigns() {
-			if campaign.State == state.Running && campaign.Campaign.Generator == in.Generator {
+			if campaign.State == state.Running && code.IsNamed(campaign.Campaign.Generator, in.Generator) {
 				out.Samples += campaign.Total.Pending
 			}
 		}

@@ -1,0 +1,81 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+
+	"hone/api"
+	"hone/api/code"
+	"hone/internal/humanize"
+	"hone/loop"
+	"hone/runner/fleet"
+	"hone/runner/project"
+	"hone/runner/services"
+)
+
+// joinFleet gives the generator to the workers of a shared server, and follows them until stop is called. It returns
+// errOutdated if the campaigns began with other files.
+func (r *run) joinFleet(ctx context.Context) (_ *fleet.Session, stop func(), _ error) {
+	session := &fleet.Session{Project: r.Project, Console: r.Console, Client: r.client}
+	stop = func() {}
+	if r.isEmbedded() || r.Generator == "" {
+		return session, stop, nil
+	}
+
+	first, hasBegun, err := r.campaigns.Find(ctx, r.CampaignsOf(r.entry.Name)[0])
+	if err != nil || (hasBegun && !code.IsIdentity(first.Generator)) {
+		return session, stop, err
+	}
+	caller, err := r.client.Whoami(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	session.MayWork = caller.Role == api.RoleOperator
+
+	inputs, err := project.OpenInputs(r.sources)
+	if err == nil {
+		err = session.Describe(ctx, inputs)
+	}
+	if err == nil && hasBegun {
+		err = r.continueIdentity(ctx, session, first.Generator)
+	}
+	if err == nil && session.Identity != "" {
+		err = session.Join(ctx, hasBegun)
+	}
+	if err != nil || session.Identity == "" {
+		return session, stop, err
+	}
+
+	r.campaigns.PinnedGenerator = session.Identity + humanize.Optional("@%s", r.BaseCampaign.GeneratorVersion)
+	stopFollowing := services.Background(ctx, "fleet", r.fail, session.Follow)
+	return session, func() {
+		stopFollowing()
+		_, _ = inputs.Close() // without its record, the next run takes the trainer's output for an input
+	}, nil
+}
+
+// continueIdentity keeps the generator of an experiment that has begun. With --resume, its further seeds may have another.
+func (r *run) continueIdentity(ctx context.Context, session *fleet.Session, begun string) error {
+	edited, err := session.Continue(ctx, begun)
+	if err != nil || edited == "" {
+		return err
+	}
+	if !r.resume {
+		r.Notef("The generator has changed: %s.", edited)
+		r.entry.Outdated = true
+		return cmp.Or(r.history.Save(), errOutdated)
+	}
+
+	for _, name := range r.campaigns.Names(r.seeds) {
+		c, found, err := r.campaigns.Find(ctx, name)
+		if err != nil {
+			return err
+		}
+		if found && !c.Ended() && c.Generator != session.Identity {
+			return loop.Conflict("", "%s has changed, and on a shared server a campaign cannot mix the samples of two generators: "+
+				"undo the edit to finish %s, or omit --resume", edited, name)
+		}
+	}
+	r.entry.EditedMidway = true
+	return nil
+}

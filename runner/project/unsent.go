@@ -1,0 +1,110 @@
+package project
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"hone/internal/lists"
+	"hone/program/child"
+)
+
+// This file recognises the files that must not leave the user's machine.
+
+var (
+	secretNames = strings.Fields(`.env .env.* *.env .envrc .netrc .pypirc .npmrc .aws .ssh *.pem *.key *.token *.secret
+		id_rsa* id_ed25519*`)
+	// toolMarkers identify environments, caches, and the data of Hone's servers and workers. A folder needs all the
+	// entries of one line.
+	toolMarkers = [][]string{{"pyvenv.cfg"}, {"conda-meta"}, {"CACHEDIR.TAG"}, {"lock", "raft"}, {"lock", "instance"}}
+)
+
+func isSecret(name string) bool {
+	tokenFile := os.Getenv("HONE_TOKEN_FILE")
+	isToken := filepath.Base(tokenFile) == filepath.Base(name) && resolve(tokenFile) == resolve(name)
+	return isToken || slices.ContainsFunc(strings.Split(name, "/"), func(part string) bool { return matchesAny(part, secretNames) })
+}
+
+// parentsOf returns the folders that contain a path, without the project's own and those above it.
+func parentsOf(path string) (dirs []string) {
+	for dir := filepath.Dir(path); !slices.Contains([]string{".", "..", "/"}, filepath.Base(dir)); dir = filepath.Dir(dir) {
+		dirs = append(dirs, dir)
+	}
+	return dirs
+}
+
+// toolStateTest returns a function that reports whether a file lies in a folder with one of the toolMarkers.
+func toolStateTest() func(name string) bool {
+	known := map[string]bool{}
+	hasMarker := func(dir string) bool {
+		if _, isKnown := known[dir]; !isKnown {
+			isMissing := func(entry string) bool { return !Exists(filepath.Join(dir, entry)) }
+			known[dir] = slices.ContainsFunc(toolMarkers, func(m []string) bool { return !slices.ContainsFunc(m, isMissing) })
+		}
+		return known[dir]
+	}
+	return func(name string) bool { return slices.ContainsFunc(parentsOf(name), hasMarker) }
+}
+
+// isExported reports whether a file belongs to a dataset that Hone has exported.
+func isExported(name string) bool {
+	const about = ".about"
+	return slices.ContainsFunc(parentsOf(name), func(dir string) bool {
+		return Exists(strings.TrimSuffix(dir, about) + about + "/dataset.json")
+	})
+}
+
+// ignoredByGit returns the files and folders that Git ignores, also in the repositories below the project.
+func ignoredByGit(ctx context.Context, names []string) (pathSet, error) {
+	dirs := pathSet{".": true}
+	for _, name := range lists.Filter(names, filepath.IsLocal) {
+		for _, dir := range parentsOf(name) {
+			dirs[dir] = true
+		}
+	}
+	hasRules := slices.ContainsFunc(lists.SortedKeys(dirs), func(dir string) bool { return Exists(dir + "/.gitignore") })
+
+	ignored := pathSet{}
+	for dir := range dirs {
+		if dir != "." && !Exists(dir+"/.git") {
+			continue
+		}
+
+		paths, err := listIgnored(ctx, dir)
+		if isOutsideRepository := err != nil || slices.Contains(paths, "./"); isOutsideRepository {
+			if !hasRules {
+				continue
+			}
+			paths, err = listIgnoredWithoutRepository(ctx, dir)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("git is needed to tell which files .gitignore leaves out: %w", err)
+		}
+		for _, path := range paths {
+			ignored[filepath.Join(dir, path)] = true
+		}
+	}
+	return ignored, nil
+}
+
+func listIgnored(ctx context.Context, dir string, options ...string) ([]string, error) {
+	arguments := strings.Fields("ls-files -z --others --ignored --exclude-standard --directory")
+	output, err := child.Command(ctx, "git", slices.Concat([]string{"-C", dir}, options, arguments)...).Output()
+	return strings.FieldsFunc(string(output), func(r rune) bool { return r == 0 }), err
+}
+
+func listIgnoredWithoutRepository(ctx context.Context, dir string) ([]string, error) {
+	empty, err := os.MkdirTemp("", "hone-git-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(empty)
+
+	if err := child.Command(ctx, "git", "init", "--quiet", "--bare", empty).Run(); err != nil {
+		return nil, err
+	}
+	return listIgnored(ctx, dir, "--git-dir", empty, "--work-tree", ".")
+}

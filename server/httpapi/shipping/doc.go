@@ -1,0 +1,8 @@
+// Package shipping has the routes that take a project's code from a run to the workers (C43).
+//
+// An upload becomes a list in the lake, and a pack with the contents that the space's recent versions lack. The server
+// hashes the files, but never runs them.
+//
+// Workers poll for the code that is wanted, less often in a larger fleet. Their reports are the leader's soft state:
+// after a failover, the next polls restore them.
+package shipping
