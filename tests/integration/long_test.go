@@ -13,6 +13,7 @@ func init() {
 		"EveryCampaignFinishesOrFailsWithTheCause", "MakeLikeAvoidsFailures", "ObjectivesSteerTheSecondRound",
 		"UnseenFailuresSteerTheSecondRound",
 		"WorkersReuseOnlyEqualAndLiveSamplesC43", "RunKeepsNoCopyOfASampleThatTheLakeHas",
+		"ACloneReusesTheServersSamplesUnlessItIsFresh",
 		"LabelledObjectsSteerTheSizeButNotTheClasses", "WholeImagesSteerIfTheGeneratorWritesNoBoxes",
 		"ACheckShowsSamplesAndResultsAndLeavesNothing", "AnInterruptedCheckLeavesNothing",
 		"ACheckWarnsLikeARunAndLeavesItsResultValid", "ACheckKeepsTheFilesThatATrainerMovesIntoItsResults",

@@ -155,3 +155,24 @@ func TestRunKeepsNoCopyOfASampleThatTheLakeHas(t *testing.T) {
 		t.Errorf("%d copies, and the cost %+v\n%s", len(copies), result.Cost, stderr)
 	}
 }
+
+func TestACloneReusesTheServersSamplesUnlessItIsFresh(t *testing.T) {
+	t.Parallel()
+	address, _ := serveForReuse(t)
+	for _, step := range []struct {
+		flag      string
+		generated int
+	}{{"--fresh=false", 8}, {"--fresh=false", 0}, {"--fresh", 8}} {
+		clone := smallProject(t, map[string]string{
+			"campaign.yaml": "{name: c, space: s, generator: g, samples: 8}",
+			"hone.yaml":     "generator: echo {seed} {kind} > {dir}/text.txt",
+			"train.py":      "",
+		})
+
+		result, stderr := verdictOf(t, clone, "--server", address, step.flag)
+
+		if int(result.Cost.Generated) != step.generated || result.Cost.Checked != 6 {
+			t.Fatalf("%+v: the cost is %+v\n%s", step, result.Cost, stderr)
+		}
+	}
+}
