@@ -1,0 +1,81 @@
+package project
+
+import (
+	"strings"
+	"testing"
+
+	"hone/api/code"
+	"hone/internal/lists"
+	"hone/runner/foldertest"
+)
+
+func enterFleetProject(t *testing.T) {
+	t.Helper()
+	foldertest.EnterEmptyProject(t)
+	for name, text := range map[string]string{
+		"space.yaml":    "{name: s, factors: [{name: kind, levels: [a, b]}]}",
+		"campaign.yaml": "{name: c, space: s, generator: g, samples: 8}",
+		"hone.yaml": "generator: python3 render.py {dir}\ntrain: python3 fit.py {data} {results}\nformat: files\n" +
+			"validation: data/real\nignore: [notes]\ninputs: [fonts, ../meshes, .env]\ninstall: uv sync\n" +
+			"edit: {scene.py: {KIND: '{kind}'}}\n",
+		"render.py":  "import csv, scene\nload('data', 'weights/net.bin', '.venv/lib')\n",
+		"scene.py":   "KIND = 'a'\n",
+		"fit.py":     "load('held.csv', 'data/other')\n",
+		".gitignore": "weights\nfonts\nscratch\n",
+	} {
+		foldertest.AppendTo(t, name, text)
+	}
+	foldertest.Edit(t, strings.Fields(`data/wood.png data/real/1.png data/other/1.png held.csv linked/by-blender.png uv.lock
+		weights/net.bin fonts/a.ttf scratch/a.py notes/a.txt ../meshes/a.obj .env gpus.token .venv/pyvenv.cfg .venv/lib/a.py
+		node/lock node/raft/log export/a.png export.about/dataset.json`)...)
+}
+
+func readManifest(t *testing.T) *code.Manifest {
+	t.Helper()
+	p, err := Open(".")
+	foldertest.Must(t, err)
+	sources, err := p.OpenSources()
+	foldertest.Must(t, err)
+	inputs, err := OpenInputs(sources)
+	foldertest.Must(t, err)
+	m, err := inputs.Manifest(t.Context())
+	foldertest.Must(t, err)
+	foldertest.Must(t, m.Read())
+	foldertest.Must(t, sources.Close())
+	return m
+}
+
+func TestSecretsTestDataAndIgnoredFilesAreNotSentC44(t *testing.T) {
+	enterFleetProject(t)
+
+	m := readManifest(t)
+
+	for want, selects := range map[string]func(code.InputFile) bool{
+		"../meshes/a.obj data/wood.png fonts/a.ttf linked/by-blender.png render.py scene.py uv.lock": func(f code.InputFile) bool {
+			return !f.IsUnsent
+		},
+		"weights/net.bin": func(f code.InputFile) bool { return f.IsUnsent },
+		"uv.lock":         func(f code.InputFile) bool { return f.IsInstalled },
+	} {
+		paths := lists.Map(m.Only(selects).Files, func(f code.InputFile) string { return f.Path })
+		if got := strings.Join(paths, " "); got != want {
+			t.Errorf("got  %s\nwant %s", got, want)
+		}
+	}
+}
+
+func TestOnlyTheGeneratorsInputsChangeItsIdentity(t *testing.T) {
+	for name, changes := range map[string]bool{
+		"scene.py": true, "data/wood.png": true, "data/new.png": true, "weights/net.bin": true, "uv.lock": true,
+		"fit.py": false, "hone.yaml": false, "data/real/1.png": false, "scratch/a.py": false,
+	} {
+		enterFleetProject(t)
+		before := readManifest(t).Identity("s", "g")
+
+		foldertest.AppendTo(t, name, "# edited\n")
+
+		if hasChanged := readManifest(t).Identity("s", "g") != before; hasChanged != changes {
+			t.Errorf("%s: the identity has changed: %t", name, hasChanged)
+		}
+	}
+}

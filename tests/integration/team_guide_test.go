@@ -1,0 +1,72 @@
+package integration
+
+import (
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"hone/lake/laketest"
+	"hone/runner/foldertest"
+)
+
+// freeNodeAddress returns an address whose next port, which a node takes for Raft, is free too.
+func freeNodeAddress(t *testing.T) string {
+	t.Helper()
+	for {
+		address := freeAddress(t)
+		next := fmt.Sprint("127.0.0.1:", netip.MustParseAddrPort(address).Port()+1)
+		if _, isTaken := addresses.LoadOrStore(next, true); isTaken {
+			continue
+		}
+		if listener, err := net.Listen("tcp", next); err == nil {
+			listener.Close()
+			return address
+		}
+	}
+}
+
+// With HONE_LONG=all, the dataset has the guide's full size.
+func TestTeamGuide(t *testing.T) {
+	laketest.Bucket(t)
+	samples := 2400
+	if os.Getenv("HONE_LONG") == "all" {
+		samples = 24000
+	}
+
+	lines := []string{"exec > output.log 2>&1"} // a pipe would stay open in the background processes
+	for _, b := range readPage(t, "docs/team.md").blocks {
+		if b.language == "sh" {
+			lines = append(lines, b.lines...)
+		}
+	}
+	script := strings.NewReplacer("127.0.0.1:7070", freeNodeAddress(t), "127.0.0.1:7080", freeNodeAddress(t),
+		"127.0.0.1:7090", freeNodeAddress(t), "24000", fmt.Sprint(samples)).Replace(strings.Join(lines, "\n"))
+
+	shell := exec.CommandContext(patient(t), "bash", "-ec", script+"\nkill $(jobs -pr); wait")
+	shell.Dir = t.TempDir()
+	shell.Env = append(os.Environ(), "PATH="+filepath.Dir(honeBinary(t))+":"+os.Getenv("PATH"))
+	shell.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	foldertest.Must(t, shell.Start())
+	defer func() { _ = syscall.Kill(-shell.Process.Pid, syscall.SIGKILL) }()
+	err := shell.Wait()
+
+	output, _ := os.ReadFile(filepath.Join(shell.Dir, "output.log"))
+	t.Logf("%s", output)
+	foldertest.Must(t, err)
+	want := []string{
+		"Sending ... greyscale.py, render.py...", "The generator is ready on worker...",
+		"Sending 1 file, ... render_all.py. ...", "Verdict after 3 seeds: better...", "Using parts-2.hone, which has won.",
+	}
+	if !shows(string(output), want) {
+		t.Errorf("the output lacks one of %q", want)
+	}
+	if images, _ := filepath.Glob(shell.Dir + "/dataset/train/*/*.png"); len(images) != samples {
+		t.Errorf("the dataset has %d images, want %d", len(images), samples)
+	}
+}
