@@ -131,12 +131,13 @@ func median(values []float64) float64 { return slices.Sorted(slices.Values(value
 
 // gap returns [Comparison.Gap], from a Mann-Whitney test of the real images' scores against the samples'.
 func (d *distances) gap() float64 {
+	sampleScores := lists.Tabulate(len(d.toReal), func(j int) float64 { return roundScore(d.amongSamples[j] - d.toReal[j]) })
+
 	// lead is the number of pairs in which the real image scores higher, minus that in which the sample does.
 	lead := 0.0
 	for i := range d.amongReal {
 		realScore := roundScore(d.toSamples[i] - d.amongReal[i])
-		for j := range d.amongSamples {
-			sampleScore := roundScore(d.amongSamples[j] - d.toReal[j])
+		for _, sampleScore := range sampleScores {
 			switch {
 			case realScore > sampleScore:
 				lead++

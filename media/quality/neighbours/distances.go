@@ -14,7 +14,12 @@ const blockSize = 32
 // nearest returns each image's mean squared distance to the k nearest of others. If skipSelf is set, others starts with
 // images, and an image is not its own neighbour.
 func (r *Real) nearest(images, others [][]float32, k int, skipSelf bool) []float64 {
-	best := r.search(images, others, k, func(image, other int) bool { return skipSelf && image == other })
+	var best []shortlist
+	if skipSelf && len(images) == len(others) {
+		best = r.searchAmong(images, k)
+	} else {
+		best = r.search(images, others, k, func(image, other int) bool { return skipSelf && image == other })
+	}
 	return lists.Map(best, func(s shortlist) float64 {
 		return lists.SumOf(s.entries, func(neighbour entry) float64 { return float64(neighbour.cost) / float64(k) })
 	})
@@ -56,6 +61,35 @@ func (r *Real) search(images, others [][]float32, k int, skip func(image, other 
 			for j, square := range squares[:len(members)] {
 				if best[i].admits(square) && !skip(i, first+j) {
 					best[i].offer(first+j, square)
+				}
+			}
+		}
+	}
+	return best
+}
+
+// searchAmong is like search within one set. It computes each distance once, for both images.
+func (r *Real) searchAmong(images [][]float32, k int) []shortlist {
+	vectors := lists.Map(images, r.scaled)
+	best := lists.Tabulate(len(images), func(int) shortlist { return newShortlist(k) })
+
+	block := make([][blockSize]float32, len(r.scale))
+	var squares [blockSize]float32
+	for first := 0; first < len(vectors); first += blockSize {
+		for j, member := range lists.Head(vectors[first:], blockSize) {
+			for dimension, v := range member {
+				block[dimension][j] = v
+			}
+		}
+
+		for i := first + 1; i < len(vectors); i++ {
+			squaredDistances(vectors[i], block, &squares)
+			for j, square := range squares[:min(blockSize, i-first)] {
+				if best[i].admits(square) {
+					best[i].offer(first+j, square)
+				}
+				if best[first+j].admits(square) {
+					best[first+j].offer(i, square)
 				}
 			}
 		}

@@ -52,3 +52,16 @@ func TestSquaredDistancesAreTheSameOnEveryCPU(t *testing.T) {
 		}
 	}
 }
+
+func TestASearchWithinOneSetFindsTheSameNeighbours(t *testing.T) {
+	images := randomVectors(rand.New(rand.NewPCG(1, 2)), 2*blockSize+5, 2)
+	metric := &Real{means: []float32{0.5, 0.5}, scale: []float32{1, 2}}
+
+	want := metric.search(images, images, 3, func(image, other int) bool { return image == other })
+
+	for i, got := range metric.searchAmong(images, 3) {
+		if !slices.Equal(got.entries, want[i].entries) {
+			t.Errorf("image %d: got %v, want %v", i, got, want[i])
+		}
+	}
+}
