@@ -60,6 +60,9 @@ func (r *run) continueIdentity(ctx context.Context, session *fleet.Session, begu
 	if err != nil || edited == "" {
 		return err
 	}
+	if r.producing { // hone make --from leaves the history alone
+		return errOutdated
+	}
 	if !r.resume {
 		r.Notef("The generator has changed: %s.", edited)
 		r.entry.Outdated = true

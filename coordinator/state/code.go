@@ -9,7 +9,7 @@ import (
 	"hone/loop"
 )
 
-// Code is a version of a project's generator (C43). The lake has its manifest, and perhaps its files.
+// Code is a version of a project's generator (C44). The lake has its manifest, and perhaps its files.
 type Code struct {
 	Space     string `cbor:"1,keyasint"`
 	Generator string `cbor:"2,keyasint"`

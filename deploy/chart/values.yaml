@@ -40,6 +40,8 @@ servers:
 workers:
   # Commands by generator name, such as {parts: python3 generator.py}. Without any, workers run the built-in "shapes".
   generators: {}
+  # The owners whose projects these workers fetch and run, such as [perception]. See docs/security.md#code-on-workers.
+  runCodeOf: []
   # NVIDIA GPUs per worker; 0 for none.
   gpus: 1
   # The size of /dev/shm, for PyTorch's shared tensors. It counts against the memory limit.
@@ -59,7 +61,7 @@ workers:
   price: 0
   # Preemptions per machine and hour.
   preemptions: 0
-  # The image needs honeworker and your generators.
+  # The image needs honeworker and your generators, or the tools that install them, such as uv.
   image: ""
   args: []
   env: []

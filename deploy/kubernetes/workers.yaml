@@ -77,6 +77,7 @@ spec:
             - --grace=25s
             - --gpus=all
             # - --generator-cmd=parts=python3 generator.py
+            # - --run-code-of=perception
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: cache, mountPath: /cache}

@@ -1,4 +1,4 @@
-// Package serving keeps a worker's generators in step with the code that runs need (C43).
+// Package serving keeps a worker's generators in step with the code that runs need (C44).
 //
 // [Worker.Run] polls the leader for the wanted identities. The worker offers one if a [Local] generator has the same
 // command and files. Otherwise it fetches the files, provided that its operator has named their owner.

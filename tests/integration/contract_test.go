@@ -637,6 +637,13 @@ func TestContract(t *testing.T) {
 	status, kind, body := send("GET", "/v1/units/"+unitWithASource(t, api.New(c.server))+"/reusable", "", "")
 	held.hold("GET /v1/units/{unit}/reusable", status, kind, body)
 
+	holdCodeRoutes(t, api.New(c.server), func(operation, path, kind, body string, want int) {
+		status, kind, response := send(strings.Fields(operation)[0], path, kind, body)
+		if status != want {
+			t.Errorf("%s: %d, want %d: %s", path, status, want, response)
+		}
+		held.hold(operation, status, kind, response)
+	})
 	holdAccessRoutes(t, held)
 
 	// These take nothing that could be wrong.

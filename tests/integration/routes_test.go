@@ -159,6 +159,8 @@ var commandRoutes = map[string][]string{
 
 // programRoutes are for programs, and no command's.
 var programRoutes = []string{
+	"POST /v1/spaces/{name}/code/{generator}", "GET /v1/spaces/{name}/code/{generator}/workers", "POST /v1/workers/{name}/code",
+	"GET /v1/spaces/{name}/code/{generator}/manifest", "GET /v1/spaces/{name}/code/{generator}/files/{digest}",
 	"GET /v1/assets", "GET /v1/assets/{digest}/thumbnail", "GET /v1/assets/{digest}/content", "GET /v1/spaces/{name}/{version}/assets",
 	"GET /v1/fleet", "GET /v1/workers/{name}", "GET /v1/disk",
 	"GET /v1/campaigns/{name}/rates", "GET /v1/campaigns/{name}/pass-rates", "GET /v1/campaigns/{name}/coverage", "GET /v1/campaigns/{name}/accuracy",
@@ -193,7 +195,7 @@ func TestEveryBodyMayBeJSON(t *testing.T) {
 
 	for path, methods := range document.Paths {
 		for method, o := range methods {
-			if o.RequestBody != nil && o.RequestBody.Content["application/json"] == nil && !strings.HasPrefix(path, "/v1/staging/") && path != "/v1/assets" {
+			if o.RequestBody != nil && o.RequestBody.Content["application/json"] == nil && !strings.HasPrefix(path, "/v1/staging/") && path != "/v1/assets" && !strings.HasSuffix(path, "/code/{generator}") {
 				t.Errorf("%s %s takes no JSON", method, path)
 			}
 		}

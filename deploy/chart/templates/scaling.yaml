@@ -22,6 +22,9 @@ spec:
     {{- range $generator, $_ := $pool.generators | default (dict "shapes" "") }}
     {{- include "hone.trigger" (list $ (print "/v1/demand?generator=" (urlquery $generator)) "samples" $pool.samplesPerWorker) | nindent 4 }}
     {{- end }}
+    {{- range $pool.runCodeOf }}
+    {{- include "hone.trigger" (list $ (print "/v1/demand?code_of=" (urlquery .)) "samples" $pool.samplesPerWorker) | nindent 4 }}
+    {{- end }}
     {{- end }}
 {{- end }}
 {{- end }}

@@ -51,6 +51,11 @@ spec:
             {{- else }}
             # - --generator-cmd=parts=python3 generator.py
             {{- end }}
+            {{- range $pool.runCodeOf }}
+            - {{ print "--run-code-of=" . | quote }}
+            {{- else }}
+            # - --run-code-of=perception
+            {{- end }}
             {{- with $pool.args }}
             {{- toYaml . | nindent 12 }}
             {{- end }}

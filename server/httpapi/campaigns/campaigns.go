@@ -323,7 +323,7 @@ func checkEndDate(campaign *loop.Campaign) error {
 	return nil
 }
 
-// checkCode rejects a generator whose code the caller may not see, because its samples would reveal that code (C43).
+// checkCode rejects a generator whose code the caller may not see, because its samples would reveal that code (C44).
 func (c *routes) checkCode(ctx context.Context, generator string) (err error) {
 	c.View(ctx, func(s *state.State) {
 		if s.HidesCode(generator) {

@@ -11,6 +11,7 @@ import (
 	"hone/api/code"
 	"hone/coordinator"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/server/httpapi/route"
 )
 
@@ -31,7 +32,8 @@ func (r *readiness) Resolve(ctx huma.Context) []error {
 }
 
 type demandRequest struct {
-	Generator string `query:"generator" required:"true" doc:"The generator's name" example:"shapes"`
+	Generator string `query:"generator" doc:"The generator's name. Required without code_of" example:"shapes"`
+	CodeOf    string `query:"code_of" doc:"An owner, for the backlog of the workers that run its code"`
 }
 
 // registerProbes adds the routes for orchestrators and autoscalers, such as Kubernetes.
@@ -82,9 +84,17 @@ func (c *routes) ready(ctx context.Context, in *readiness) (api.Node, error) {
 // demand counts the outstanding samples that can be generated now. It excludes those of paused campaigns and of
 // rounds that still wait for a model.
 func (c *routes) demand(_ context.Context, in *demandRequest) (out api.Demand, _ error) {
+	if in.Generator == "" && in.CodeOf == "" {
+		return out, invalid.Errorf("generator", "name a generator, or an owner in code_of")
+	}
+
 	c.Coordinator.View(func(s *state.State, _ *coordinator.Leadership) {
 		for _, campaign := range s.Campaigns() {
-			if campaign.State == state.Running && code.IsNamed(campaign.Campaign.Generator, in.Generator) {
+			if campaign.State != state.Running {
+				continue
+			}
+			sent, _ := s.Code(campaign.Campaign.Generator)
+			if code.IsNamed(campaign.Campaign.Generator, in.Generator) || (in.CodeOf != "" && sent.Owner == in.CodeOf) {
 				out.Samples += campaign.Total.Pending
 			}
 		}

@@ -1,4 +1,4 @@
-// Package shipping has the routes that take a project's code from a run to the workers (C43).
+// Package shipping has the routes that take a project's code from a run to the workers (C44).
 //
 // An upload becomes a list in the lake, and a pack with the contents that the space's recent versions lack. The server
 // hashes the files, but never runs them.

@@ -143,7 +143,7 @@ func (c *routes) candidates(ctx context.Context, in *CodePath) (out code.Candida
 	var workers []connected
 	isOwn := func(g loop.Generator) bool { return !code.IsIdentity(g.Name) && code.IsNamed(in.Generator, g.Name) }
 	var generators [][]loop.Generator
-	c.Coordinator.View(func(_ *state.State, l *coordinator.Leadership) {
+	c.Coordinator.ViewAs(ctx, func(_ *state.State, l *coordinator.Leadership) {
 		if l == nil {
 			return
 		}
