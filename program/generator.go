@@ -86,11 +86,11 @@ type AssetSource interface {
 // docs/generators.md describes.
 func OpenGenerator(ctx context.Context, o Options) (*Generator, error) {
 	o.isGenerator = true
-	o.folder = child.FolderOf(ctx)
+	folder := child.FolderOf(ctx)
 	g := &Generator{}
 	command, isCold := placeholder.CutColdMark(o.Command) // the mark does not count towards the version
 	var err error
-	g.script, o.Command, err = parseScript(command, o.folder)
+	g.script, o.Command, err = parseScript(command, folder)
 	if err != nil {
 		return nil, fmt.Errorf("generator %s: %w", o.Name, err)
 	}
@@ -106,7 +106,7 @@ func OpenGenerator(ctx context.Context, o Options) (*Generator, error) {
 	}
 	if g.script != nil {
 		g.script.log = g.pool.o.Logger
-		g.script.project, err = isolation.Open(o.folder.Dir, g.pool.scratch.dir, command, g.script.notify)
+		g.script.project, err = isolation.Open(folder.Dir, g.pool.scratch.dir, command, g.script.notify)
 	}
 	if g.script != nil && err == nil && !isCold {
 		g.script.starter, err = warm.Open(g.pool.scratch.dir, command, g.script.project, g.script.log)

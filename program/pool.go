@@ -50,8 +50,6 @@ type Options struct {
 	// Logger defaults to one that discards.
 	Logger *slog.Logger
 
-	// folder is where a generator runs.
-	folder child.Folder
 	// grace is how long a program has to exit on its own before each signal.
 	grace time.Duration
 	// linger is how long a process may continue an abandoned request and still be kept; reloading it may take
@@ -89,6 +87,7 @@ var errClosed = errors.New("the program is being stopped")
 // which is a tenant of it; it then decides when a process starts or is evicted.
 type pool struct {
 	o       Options
+	folder  child.Folder
 	reaper  *reaper
 	scratch *scratch
 	// description is the first process's description. All others must match it, because samples are recorded under
@@ -163,6 +162,7 @@ func openPool(ctx context.Context, o Options) (*pool, error) {
 
 	p := &pool{
 		o:           o,
+		folder:      child.FolderOf(ctx),
 		reaper:      reaper,
 		scratch:     scratch,
 		semaphore:   make(chan struct{}, capacity),
@@ -471,8 +471,8 @@ func (p *pool) startInSlot(slot int) (*process, error) {
 		environment = append(environment, p.o.Places.Environment(slot)...)
 	}
 
-	process, err := startProcess(p.o.Command, p.o.folder.Dir,
-		slices.Concat(p.o.Credentials.environment(), p.o.folder.Environment, environment), p.o.grace, p.reaper, p.o.Logger)
+	process, err := startProcess(p.o.Command, p.folder.Dir,
+		slices.Concat(p.o.Credentials.environment(), p.folder.Environment, environment), p.o.grace, p.reaper, p.o.Logger)
 	if err != nil {
 		return nil, err
 	}
