@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"hone/internal/filetree"
 	"hone/lake/laketest"
 	"hone/runner/foldertest"
 )
@@ -61,12 +62,17 @@ func TestTeamGuide(t *testing.T) {
 	foldertest.Must(t, err)
 	want := []string{
 		"Sending ... greyscale.py, render.py...", "The generator is ready on worker...",
-		"Sending 1 file, ... render_all.py. ...", "Verdict after 3 seeds: better...", "Using parts-2.hone, which has won.",
+		"Sending 1 file, ... render_all.py. ...", "Verdict after 5 seeds: better...", "Using parts-2.hone, which has won.",
 	}
 	if !shows(string(output), want) {
 		t.Errorf("the output lacks one of %q", want)
 	}
-	if images, _ := filepath.Glob(shell.Dir + "/dataset/train/*/*.png"); len(images) != samples {
-		t.Errorf("the dataset has %d images, want %d", len(images), samples)
+
+	images := 0
+	for path := range filetree.Walk(shell.Dir + "/dataset") {
+		images += strings.Count(path, ".png")
+	}
+	if images != samples {
+		t.Errorf("the dataset has %d images, want %d", images, samples)
 	}
 }
