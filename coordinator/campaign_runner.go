@@ -268,7 +268,7 @@ func (t *term) decide(
 	if campaign.From != nil && previous == nil {
 		var rounds leader.Repetition
 		t.node.View(func(s *state.State) { rounds = leader.RepetitionOf(s, *campaign.From) })
-		round, err := rounds.Decide(d.Space, d.Arms.Stable, d.Budget, campaign.Campaign.Seed)
+		round, err := rounds.Decide(d.Space, d.Arms.Stable, d.Budget, campaign.Campaign)
 		if err != nil {
 			return nil, err
 		}

@@ -67,7 +67,7 @@ func (r *run) findShared(ctx context.Context) (name string, none api.ExperimentT
 		case changed != "":
 			obstacle = cmp.Or(obstacle, e.Experiment+" differs in "+humanize.Printable(changed))
 		default:
-			r.Notef("Continuing %s, which has this project's files.", e.Experiment)
+			r.Notef("The server's experiment %s has this project's files.", e.Experiment)
 			return e.Experiment, terms, nil
 		}
 	}

@@ -106,7 +106,8 @@ func (r *run) addCommands(result *Result) {
 	}
 
 	isBetter := func(v api.Verdict) bool { return v.Conclusion == comparison.Better && v.Arm != arms.LabelsAlone }
-	if isWorse && !slices.ContainsFunc(result.FurtherArms, isBetter) {
+	isServerTooOld := r.record != nil && r.record.terms == nil
+	if isServerTooOld || (isWorse && !slices.ContainsFunc(result.FurtherArms, isBetter)) {
 		return
 	}
 	result.MakeCommand = fmt.Sprintf("%shone make --from %s -n %d", prefix, r.entry.Name, r.BaseCampaign.Samples)

@@ -80,12 +80,13 @@ func Host(ctx context.Context, options Options, action func(*Hosted) error) erro
 				"change one of them", r.CampaignFile.Name, pinned, version)
 		}
 
-		hosted := &Hosted{Campaign: &r.BaseCampaign, Generator: cmp.Or(r.campaigns.PinnedGenerator, r.BaseCampaign.Generator)}
+		generator := cmp.Or(r.campaigns.PinnedGenerator, r.BaseCampaign.Generator)
+		hosted := &Hosted{Campaign: &r.BaseCampaign, Generator: generator}
 		latest, _ := LatestExperiment(ctx, r.client)
 		if err := hosted.readNumbering(ctx, r.client, latest); err != nil {
 			return err
 		}
-		if hosted.Numbering.Format == "" {
+		if format := hosted.Numbering.Format; format == "" || format == "imagefolder" { // a request may omit classes
 			hosted.Numbering = r.validationNumbering()
 		}
 		return action(hosted)

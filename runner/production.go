@@ -67,7 +67,8 @@ func (r *run) addProject(ctx context.Context, hosted *Hosted) (stopWorker func()
 	if err := r.identifyCluster(ctx); err != nil {
 		return nil, err
 	}
-	hasRun, err := r.history.Borrow(cmp.Or(experiment.Experiment, hosted.Campaign.Name))
+	name := cmp.Or(experiment.Experiment, hosted.Campaign.Name)
+	hasRun, err := r.history.Borrow(name)
 	isUnrelated := !hasRun && !r.isEmbedded() && hosted.Campaign.Space != r.BaseCampaign.Space
 	if err != nil || isUnrelated {
 		return func() {}, err
@@ -76,7 +77,7 @@ func (r *run) addProject(ctx context.Context, hosted *Hosted) (stopWorker func()
 	r.Terms = r.entry.Terms
 	if !hasRun {
 		r.entry.Suffix = project.DigestOfValues(r.sources.Digests())[:6]
-		r.entry.Name = "make-" + r.entry.Suffix
+		r.entry.Name = name
 	}
 	if hosted.Numbering.Format == "" {
 		hosted.Numbering = r.validationNumbering()

@@ -31,7 +31,7 @@ func RepetitionOf(s *state.State, dataset state.DatasetName) (rounds Repetition)
 }
 
 // Decide returns the first round of the campaign. It is as deterministic as any decision (I4).
-func (rounds Repetition) Decide(s *loop.Space, policy *loop.Policy, b loop.Budget, seed uint64) (loop.Round, error) {
+func (rounds Repetition) Decide(s *loop.Space, p *loop.Policy, b loop.Budget, c *loop.Campaign) (loop.Round, error) {
 	components := rounds.components()
 	switch {
 	case len(components) == 0:
@@ -45,13 +45,13 @@ func (rounds Repetition) Decide(s *loop.Space, policy *loop.Policy, b loop.Budge
 	r := loop.Round{
 		Campaign:      b.Campaign,
 		Number:        b.Number,
-		Seed:          seed,
+		Seed:          c.Seed,
 		SpaceVersion:  s.Version,
-		PolicyVersion: policy.Version,
-		Strategy:      policy.Strategy,
+		PolicyVersion: p.Version,
+		Strategy:      p.Strategy,
 		Base:          last.Base,
 		Target:        last.Target,
-		Tilt:          restartedTilt(last.Tilt, b.WholeBins),
+		Tilt:          restartedTilt(last.Tilt, b.WholeBins, c.TiltBy != ""),
 		Block:         space.BlockSize(s, &b),
 		Components:    components,
 		Step:          1,
@@ -134,18 +134,32 @@ func assignQuotas(components []loop.Component, samples uint64) {
 	}
 }
 
-// restartedTilt returns a copy of a tilt, which may be nil, whose next step is as large as in a new campaign.
-func restartedTilt(tilt *loop.Tilt, wholeBins bool) *loop.Tilt {
+// restartedTilt returns a copy of a tilt, which may be nil. If it adapts to other scores, its steps are large again,
+// and it draws every level: one without samples would get no scores, and could never return.
+func restartedTilt(tilt *loop.Tilt, wholeBins, adapts bool) *loop.Tilt {
 	if tilt == nil {
 		return nil
 	}
 	t := *tilt
-	t.Steps = min(t.Steps, 1)
-	if wholeBins {
-		t.Factors = slices.Clone(t.Factors)
-		for i := range t.Factors {
-			t.Factors[i].Shape = nil
+	if adapts {
+		t.Steps = min(t.Steps, 1)
+	}
+
+	t.Factors = slices.Clone(t.Factors)
+	for i := range t.Factors {
+		f := &t.Factors[i]
+		if wholeBins {
+			f.Shape = nil
+		}
+		if adapts {
+			f.Odds = lists.Map(f.Odds, withExploration)
 		}
 	}
 	return &t
+}
+
+// withExploration raises the odds of a factor's levels to a tenth of the highest.
+func withExploration(odds []float64) []float64 {
+	lowest := slices.Max(odds) / 10
+	return lists.Map(odds, func(x float64) float64 { return max(x, lowest) })
 }

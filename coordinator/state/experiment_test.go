@@ -190,3 +190,37 @@ func TestAnExperimentKeepsTheControlWithWhichItBeganC41(t *testing.T) {
 	other.PutExperiment.Training = &Training{Labels: 1}
 	mustApply[Refused](t, s, other)
 }
+
+func TestOneCopyOfAProjectRunsAnExperimentAtATimeC41(t *testing.T) {
+	report := func(state, id, runner string, run int) Command {
+		command := planExperiment("e", 1, "hone")
+		command.PutExperiment.Reported = state
+		command.PutExperiment.Terms = &ExperimentTerms{ID: id, Runner: runner, Run: run, SpaceVersion: 1}
+		return command
+	}
+	s := atVersion(t, FixedTerms)
+	mustApply[Configured](t, s, report("running", "a", "laptop", 1))
+	wantRefused(t, s, Conflict, report("running", "b", "colleague", 1))
+	createArms(t, s, 7, "e.control")
+	wantRefused(t, s, Conflict, report("running", "a", "clone", 2))
+
+	mustApply[Configured](t, s, report("interrupted", "a", "laptop", 1))
+	mustApply[Configured](t, s, report("done", "a", "clone", 2))
+
+	s = restored(t, s)
+	wantRefused(t, s, Conflict, report("running", "a", "laptop", 1)) // it has woken up
+	wantRefused(t, s, Conflict, report("running", "b", "colleague", 3))
+	mustApply[Configured](t, s, report("running", "a", "laptop", 3))
+}
+
+func TestACampaignKeepsTheDatasetThatItRepeats(t *testing.T) {
+	s := atVersion(t, FixedTerms)
+	command := createCampaign(testCampaign("more", 4, 1))
+	command.CreateCampaign.From = &DatasetName{"e.hone", 3}
+
+	mustApply[CampaignCreated](t, s, command)
+
+	c, _ := restored(t, s).Campaign("more")
+	wantEqual(t, "dataset", *c.From, DatasetName{"e.hone", 3})
+	wantRefused(t, s, Conflict, createCampaign(testCampaign("more", 4, 1)))
+}

@@ -128,3 +128,29 @@ func TestAnEntryKeepsTheSourcesOfTheReleaseThatBeganIt(t *testing.T) {
 		}
 	}
 }
+
+func TestRunsOnTwoServersDoNotShareAName(t *testing.T) {
+	p := newProject(t)
+	completeRun(t, p, "", Request{})
+
+	if h := completeRun(t, p, "http://team.test", Request{}); h.Current.Name != "parts-2" {
+		t.Errorf("got %q, whose results would replace those of the first run", h.Current.Name)
+	}
+}
+
+func TestAServerIsKnownByItsClusterAndNotByItsAddress(t *testing.T) {
+	p := newProject(t)
+	foldertest.Must(t, project.WriteState(File, []Entry{
+		{Name: "other-node", Server: "http://n2.test", Cluster: "ours"},
+		{Name: "other-cluster", Server: "http://n1.test", Cluster: "theirs"},
+		{Name: "earlier-release", Server: "http://n2.test", Suffix: "abc"},
+	}))
+	h := New(p, "http://n1.test")
+	h.Cluster = Cluster{ID: "ours", Suffixes: map[string]bool{"abc": true}}
+
+	for name, want := range map[string]bool{"other-node": true, "other-cluster": false, "earlier-release": true} {
+		if isFound, err := h.Borrow(name); isFound != want || err != nil {
+			t.Errorf("%s: got %v, %v", name, isFound, err)
+		}
+	}
+}

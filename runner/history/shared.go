@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"hone/api"
 	"hone/loop"
@@ -58,7 +59,8 @@ func (h *History) adopt(run *Request) (isAdopted bool, _ error) {
 		return false, nil
 	}
 	name, terms, err := run.FindShared()
-	if name == "" || err != nil {
+	isKnown := slices.ContainsFunc(h.entries, h.isNamed(name)) // its own entry, which notices more edits, did not match
+	if name == "" || isKnown || err != nil {
 		return false, err
 	}
 	h.Current.Name = name

@@ -310,7 +310,7 @@ func TestOpenAPI(t *testing.T) {
 			"/v1/campaigns/{name}/proposals":                {"get"}, "/v1/campaigns/{name}/propose": {"post"},
 			"/v1/campaigns/{name}/rounds/{number}/approve": {"post"}, "/v1/campaigns/{name}/rounds/{number}/reject": {"post"},
 			"/v1/campaigns/{name}/rounds/{number}/amend": {"post"},
-			"/v1/models": {"get"}, "/v1/models/{line}/{version}/outcomes": {"get"}, "/v1/experiments": {"get", "post"}, "/v1/experiments/{name}": {"get"}, "/v1/experiments/{name}/verdict": {"get"}, "/v1/models/{line}/{version}/seal": {"post"}, "/v1/models/{line}/{version}/trained-on": {"post"}, "/v1/datasets": {"get", "post"}, "/v1/datasets/{name}": {"get"},
+			"/v1/models": {"get"}, "/v1/models/{line}/{version}/outcomes": {"get"}, "/v1/experiments": {"get", "post"}, "/v1/experiments/{name}": {"get"}, "/v1/experiments/{name}/verdict": {"get"}, "/v1/experiments/{name}/terms": {"get"}, "/v1/repetitions": {"post"}, "/v1/models/{line}/{version}/seal": {"post"}, "/v1/models/{line}/{version}/trained-on": {"post"}, "/v1/datasets": {"get", "post"}, "/v1/datasets/{name}": {"get"},
 			"/v1/datasets/{name}/{version}/provenance": {"get"}, "/v1/spaces/{name}/classes": {"post"},
 			"/v1/assets": {"get", "post"}, "/v1/assets/withdraw": {"post"}, "/v1/assets/withdrawals": {"get"}, "/v1/assets/{digest}/content": {"get"}, "/v1/assets/{digest}/thumbnail": {"get"},
 			"/v1/spaces/{name}/{version}/assets": {"get"}, "/v1/datasets/{name}/{version}/assets": {"get"},

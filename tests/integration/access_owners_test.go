@@ -42,6 +42,7 @@ func foreignChanges(digest string) map[string][]attempt {
 		"POST /v1/policies":              {{body: `{"name":"flat"}`}, {body: `{"name":"new","owner":"vision"}`}, {body: `{"name":"hone"}`}},
 		"POST /v1/campaigns":             {{body: fmt.Sprintf(ownedCampaign, "c", "none", "")}, {body: fmt.Sprintf(ownedCampaign, "new", "none", `,"owner":"vision"`)}},
 		"POST /v1/experiments":           {{body: `{"experiment":"e","space":"shapes","owner":"vision","arms":["a"],"seeds":1}`}},
+		"POST /v1/repetitions":           {{query: "?from=c@1", body: fmt.Sprintf(ownedCampaign, "new", "none", `,"owner":"vision"`)}},
 		"POST /v1/samples/withdraw":      {{body: `{"digests":["` + digest + `"],"reason":"mine"}`}},
 		"POST /v1/observations":          {{query: "?space=shapes", body: `[{"light":"low"}]`}},
 	}

@@ -5,6 +5,7 @@ import "hone/tests/long"
 func init() {
 	long.Tests(
 		"TeamGuide", "AnEmptyWorkerServesItsOwnersProjectsC44", "ARunUsesOnlyTheWorkersWhoseFilesMatchC44",
+		"ACloneResumesAnExperimentWhoseTermsOthersCannotChangeC41",
 		"AdviceOnANarrowRange", "AlignmentReport", "AssetsC37", "BadMachine", "BehindNginx", "CampaignByPrograms",
 		"CanaryByCommands", "ClusterSharesABucket", "CollectionCountsARewrittenPack", "ComparisonChoosesTheSet",
 		"ComparisonPairsExamples", "Contract", "DeleteAssetsAndReuseIDsC35", "DeleteDatasetsAndCampaignsC35",

@@ -162,6 +162,7 @@ func findsNothing(g *guarded, outsider string, private, public *team) {
 		{"POST /v1/policies", `{"name":"hushpolicy","strategy":"target"}`},
 		{"POST /v1/campaigns", fmt.Sprintf(campaign, "x", "hushspace", "~policy", "")}, {"POST /v1/campaigns", fmt.Sprintf(campaign, "x", "hushspac", "~policy", "")},
 		{"POST /v1/campaigns", fmt.Sprintf(campaign, "x", "~space", "hushpolicy", "")}, {"POST /v1/campaigns", fmt.Sprintf(campaign, "x", "~space", "hushpolic", "")},
+		{"POST /v1/repetitions?from=hushrun@1", fmt.Sprintf(campaign, "x", "~space", "~policy", "")},
 		{"POST /v1/campaigns", fmt.Sprintf(campaign, "hushrun", "~space", "~policy", "")},
 		{"POST /v1/campaigns", fmt.Sprintf(campaign, "x", "~space", "~policy", `,"learn_from":[{"model_line":"hushnet"}]`)},
 		{"POST /v1/campaigns", fmt.Sprintf(campaign, "x", "~space", "~policy", `,"gates":[{"duplicates":{"against":"hushset"}}]`)},

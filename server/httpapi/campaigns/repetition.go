@@ -68,7 +68,7 @@ func (c *routes) checkRepetition(
 		return invalid.Errorf("", "%s decides the whole first round", from.Name).
 			WithRemedy(`omit make, evaluation and decide, and write "canaries: none"`)
 	}
-	_, err := rounds.Decide(space, &loop.Policy{}, budget, campaign.Seed)
+	_, err := rounds.Decide(space, &loop.Policy{}, budget, campaign)
 	return err
 }
 

@@ -38,7 +38,9 @@ type decisionInputs struct {
 	previous *loop.Round // nil for the first round
 	budget   loop.Budget
 	seed     uint64
-	repeated *leader.Repetition // nil unless the round repeats a dataset
+	// repeating is the campaign if the round repeats a dataset, and repeated has that dataset's rounds.
+	repeating *loop.Campaign
+	repeated  leader.Repetition
 }
 
 // decisionInputsOf gathers the inputs of a decided round, which need not have opened.
@@ -74,7 +76,8 @@ func decisionInputsOf(s *state.State, decided *loop.DecidedRound) (inputs decisi
 	}
 
 	if campaign.From != nil && r.Number == 1 {
-		inputs.repeated = new(leader.RepetitionOf(s, *campaign.From))
+		inputs.repeating = campaign.Campaign
+		inputs.repeated = leader.RepetitionOf(s, *campaign.From)
 	}
 	if previous, ok := s.Round(r.Campaign, r.Number-1); ok {
 		inputs.previous = &previous.Decided.Round
@@ -84,8 +87,8 @@ func decisionInputsOf(s *state.State, decided *loop.DecidedRound) (inputs decisi
 
 // decide decides the round again; evidence is nil if it had no evidence.
 func (inputs *decisionInputs) decide(evidence *loop.Evidence) (loop.Round, error) {
-	if inputs.repeated != nil {
-		return inputs.repeated.Decide(inputs.space, inputs.arms.Stable, inputs.budget, inputs.seed)
+	if inputs.repeating != nil {
+		return inputs.repeated.Decide(inputs.space, inputs.arms.Stable, inputs.budget, inputs.repeating)
 	}
 	return inputs.arms.Decide(inputs.space, inputs.previous, evidence, inputs.budget, inputs.seed)
 }
