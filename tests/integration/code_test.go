@@ -48,7 +48,9 @@ func newTeamServer(t *testing.T) *teamServer {
 	return s
 }
 
-func (s *teamServer) client(user string) *api.Client { return api.NewWithToken(s.address, s.tokens[user]) }
+func (s *teamServer) client(user string) *api.Client {
+	return api.NewWithToken(s.address, s.tokens[user])
+}
 
 func (s *teamServer) command(user, dir string, args ...string) *exec.Cmd {
 	cmd := exec.Command(honeBinary(s.t), args...)
