@@ -16,6 +16,7 @@ import (
 	"hone/runner/console"
 	"hone/runner/pace"
 	"hone/runner/trainer"
+	"hone/server/experiments"
 )
 
 const (
@@ -111,7 +112,7 @@ func (f Follower) AwaitSamples(ctx context.Context, name string) error {
 			return true, nil
 		}
 		extension := api.Extend{Samples: &next, Rounds: new(c.Rounds + 1), Version: c.Version}
-		extension.Author = author
+		extension.Steer = api.Steer{Author: author, Reason: experiments.GrowthReason}
 		_, err := f.Client.ExtendCampaign(ctx, name, extension)
 		return false, err
 	})

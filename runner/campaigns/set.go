@@ -25,9 +25,8 @@ import (
 	"hone/spec/usage"
 )
 
-// author is the name under which a run changes things on the server. It marks the campaigns that a run has paused, and
-// that a later run may therefore resume.
-const author = experiments.RunAuthor
+// author is the name under which a run changes things on the server. A secure server records the token's name instead.
+const author = "hone run"
 
 // Set is a run's campaigns on a server.
 type Set struct {
@@ -151,7 +150,8 @@ func (s *Set) Create(ctx context.Context, name string, document []byte) error {
 		return err
 	}
 
-	pausedByRun := c.State == api.CampaignPaused && c.Steered != nil && c.Steered.Author == author
+	pausedByRun := c.State == api.CampaignPaused && c.Steered != nil &&
+		(c.Steered.Author == author || c.Steered.Reason == experiments.AbandonReason)
 	switch {
 	case !found:
 		if _, err := s.Client.CreateCampaign(ctx, document); err != nil {

@@ -8,18 +8,20 @@ import (
 	"hone/loop"
 )
 
-// RunAuthor is the name under which hone run changes things on the server.
-const RunAuthor = "hone run"
+// GrowthReason marks an extension by hone run. Its author cannot, because a token's name replaces that.
+const GrowthReason = "the project asks for more samples"
 
 // CheckExtension keeps the size and the compared round of a project's arms (C41). Only hone run extends them, all alike
 // and before they are trained.
-func CheckExtension(s *state.State, extension *state.ExtendCampaign, statedAuthor string) error {
+func CheckExtension(s *state.State, extension *state.ExtendCampaign) error {
 	c, _ := s.Campaign(extension.Campaign)
 	e, isArm := s.Experiment(s.MembershipOf(extension.Campaign).Experiment)
-	if !isArm || e.Reported == "" || e.Project == "" || statedAuthor == RunAuthor {
+	if !isArm || e.Reported == "" || e.Project == "" || extension.Reason == GrowthReason {
 		return nil
 	}
-	if extension.Samples == c.Campaign.Samples && extension.Rounds == c.Campaign.Rounds {
+	isRunByEarlierRelease := e.Terms == nil && e.Reported == api.ExperimentRunning // which gives no reason
+	keepsSize := extension.Samples == c.Campaign.Samples && extension.Rounds == c.Campaign.Rounds
+	if isRunByEarlierRelease || keepsSize {
 		return nil
 	}
 	return loop.Conflict("", "%s is an arm of experiment %s, whose verdict another size would change. "+

@@ -19,6 +19,7 @@ import (
 	"hone/internal/wait"
 	"hone/loop"
 	"hone/runner/foldertest"
+	"hone/server/experiments"
 )
 
 // teamServer is a secure server, with the tokens of two owners' tuners and of their workers.
@@ -135,6 +136,15 @@ func TestAnEmptyWorkerServesItsOwnersProjectsC44(t *testing.T) {
 	_, err = s.client("bob").CreateCampaign(t.Context(), []byte("{name: c, space: bob, samples: 1, generator: "+campaign.Generator+"}"))
 	if err == nil || !strings.Contains(err.Error(), "private") {
 		t.Errorf("another owner's campaign with the generator: %v", err)
+	}
+
+	extension := api.Extend{Samples: new(uint64(8)), Rounds: new(2)}
+	if _, err := s.client("ann").ExtendCampaign(t.Context(), "ann.hone", extension); !errors.Is(err, loop.ErrConflict) {
+		t.Errorf("a user's extension of an arm: %v", err)
+	}
+	extension.Reason = experiments.GrowthReason
+	if _, err := s.client("ann").ExtendCampaign(t.Context(), "ann.hone", extension); err != nil {
+		t.Errorf("a run's extension with a token: %v", err)
 	}
 
 	audit, err := s.client("ann").OwnSQL(t.Context(), "SELECT author FROM audit WHERE reason LIKE 'sent 3 files%render.sh%'", 0)

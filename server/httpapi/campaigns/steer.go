@@ -118,7 +118,7 @@ func (c *routes) extendCampaign(ctx context.Context, in *extendRequest) (api.Cam
 	c.View(ctx, func(s *state.State) {
 		command, err = in.command(s)
 		if err == nil {
-			err = experiments.CheckExtension(s, command.ExtendCampaign, in.Body.Author)
+			err = experiments.CheckExtension(s, command.ExtendCampaign)
 		}
 	})
 	if err != nil {
