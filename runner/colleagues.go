@@ -71,7 +71,8 @@ func (r *run) findShared(ctx context.Context) (name string, none api.ExperimentT
 			return e.Experiment, terms, nil
 		}
 	}
-	r.Notef("No experiment on the server has this project's files: %s.", obstacle)
+	r.Notef("No experiment on the server has this project's files: %s. A new one starts. "+
+		"If that file is a trainer's output, delete it and .hone, and run again.", obstacle)
 	return "", none, nil
 }
 

@@ -105,6 +105,14 @@ func (m *makeRun) realExamples(options *export.Options) *export.Mixing {
 	return nil
 }
 
+// warnOfValidation says that Ultralytics would validate on the exported samples themselves.
+func (m *makeRun) warnOfValidation(options *export.Options) {
+	if m.hosted.Origin != nil && export.FolderFormat(options.Format) == "yolo" {
+		m.notef("Warning: the export has no validation data, so val in its data.yaml names the training images. " +
+			"Before you train, set val to your real images.")
+	}
+}
+
 func (m *makeRun) measure(ctx context.Context, samples uint64, price float64) (request.Estimate, error) {
 	c := &m.request.Campaign
 	if origin := m.hosted.Origin; origin != nil {

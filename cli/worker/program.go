@@ -17,6 +17,7 @@ import (
 	"github.com/goccy/go-yaml"
 	"github.com/urfave/cli/v2"
 
+	"hone/api/code"
 	"hone/cli/flags"
 	"hone/examples/shapes"
 	"hone/program"
@@ -71,6 +72,9 @@ func openGenerators(
 	usedNames := map[string]bool{shapes.GeneratorName: true}
 	for i, value := range commands {
 		name, command, err := usage.NamedCommand("generator-cmd", value)
+		if err == nil && code.IsIdentity(name) {
+			err = usage.Errorf("--generator-cmd: omit the digest from %q; the worker adds it if its files match", name)
+		}
 		if err == nil && usedNames[name] {
 			err = usage.Errorf("--generator-cmd: there is a generator %q already; give this one another name", name)
 		}

@@ -12,8 +12,7 @@ import (
 func byClass(m measure) measure { return func(v []float64) float64 { return (2*v[class] - 1) * m(v) } }
 
 // steerByViews runs four steps along a view of shape. The tone depends on the light, and matches the real images.
-func steerByViews(t *testing.T, revision int, shape measure) *campaign {
-	c := newCampaign(t, 1)
+func (c *campaign) steerByViews(revision int, shape measure) *campaign {
 	c.budget.ProtectLabels = true
 	c.budget.Revision = revision
 	c.decide(nil)
@@ -31,14 +30,14 @@ func steerByViews(t *testing.T, revision int, shape measure) *campaign {
 var opposedClasses = byClass(func(v []float64) float64 { return 3 * (v[size] + v[light] - 1) })
 
 func TestRealImagesMakeClassesDifferInShapeButNotInLight(t *testing.T) {
-	c := steerByViews(t, space.RecordedSignals, opposedClasses)
+	c := newCampaign(t, 1).steerByViews(space.RecordedSignals, opposedClasses)
 
 	c.checkMean("half the difference in size", byClass(value(size)), 0.2, 0.5)
 	c.checkMean("half the difference in light", byClass(value(light)), -0.04, 0.04)
 }
 
 func TestClassesKeepOneShapeUnderAnEarlierRevision(t *testing.T) {
-	c := steerByViews(t, space.MainEffects, opposedClasses)
+	c := newCampaign(t, 1).steerByViews(space.MainEffects, opposedClasses)
 
 	c.checkMean("half the difference in size", byClass(value(size)), -0.04, 0.04)
 }
@@ -46,8 +45,17 @@ func TestClassesKeepOneShapeUnderAnEarlierRevision(t *testing.T) {
 func TestAClassThatIsInsensitiveToAFactorNarrowsItLikeTheOthers(t *testing.T) {
 	deviation := func(v []float64) float64 { return math.Abs(v[size] - 0.5) }
 
-	c := steerByViews(t, space.RecordedSignals, func(v []float64) float64 { return -10 * v[class] * deviation(v) })
+	c := newCampaign(t, 1).steerByViews(space.RecordedSignals, func(v []float64) float64 { return -10 * v[class] * deviation(v) })
 
 	c.checkMean("deviation from the best size", deviation, 0, 0.15)
 	c.checkMean("half the difference in that deviation", byClass(deviation), -0.02, 0.02)
+}
+
+func TestAllClassesHaveTheSameCamera(t *testing.T) {
+	c := newCampaign(t, 1)
+	c.space.Factors[size].Camera = "zoom"
+
+	c.steerByViews(space.RecordedSignals, opposedClasses)
+
+	c.checkMean("half the difference in zoom", byClass(value(size)), -0.04, 0.04)
 }

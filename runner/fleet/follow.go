@@ -68,7 +68,7 @@ func (s *Session) show() {
 		}
 		isSilent := (g.State == code.Preparing && !g.Fetches) || (g.State == code.Failed && willFail)
 		if !isSilent && s.fitsPin(g) && s.isNew(key) {
-			s.Notef("%s", describe(g))
+			s.Notef("%s", Describe(g))
 		}
 	}
 
@@ -92,9 +92,10 @@ func (s *Session) showOnce(line string) {
 	}
 }
 
-func (s *Session) describeAll() []string { return lists.Map(s.candidates.Groups, describe) }
+func (s *Session) describeAll() []string { return lists.Map(s.candidates.Groups, Describe) }
 
-func describe(g code.CandidateGroup) string {
+// Describe says what some workers do with a generator.
+func Describe(g code.CandidateGroup) string {
 	workers := nameWorkers(g)
 	problem := strings.Join(lists.Map(strings.Split(g.Problem, "\n"), humanize.Printable), "\n   ")
 	switch g.State {

@@ -44,7 +44,6 @@ func (in *GeneratorInputs) Manifest(ctx context.Context) (*code.Manifest, error)
 		GeneratorInputs: in,
 		declared:        p.addDeclared(m),
 		installed:       in.installedFiles(),
-		explicit:        lists.Set(append(in.generator.explicitPaths(), lists.SortedKeys(in.generator.files)...)),
 		tests:           lists.Set(lists.Map(p.Script.EvaluationData(), resolve)),
 		isToolState:     toolStateTest(),
 	}
@@ -59,6 +58,7 @@ func (in *GeneratorInputs) Manifest(ctx context.Context) (*code.Manifest, error)
 		return nil, err
 	}
 
+	s.explicit = s.explicitPaths()
 	installsSources := p.Install != "" && isPackage()
 	for _, name := range lists.Filter(names, s.includes) {
 		info, err := os.Stat(name)
@@ -79,6 +79,16 @@ func (in *GeneratorInputs) Manifest(ctx context.Context) (*code.Manifest, error)
 	return m, nil
 }
 
+// explicitPaths returns what the generator names. The bare name of an ignored file or of the trainer's data does not
+// count, because the generator may write a labels.csv of its own.
+func (s *selection) explicitPaths() pathSet {
+	generator := *s.generator
+	generator.files = lists.Set(lists.Filter(lists.SortedKeys(generator.files), func(name string) bool {
+		return isCode(name) || (!s.trainingPaths.covers(name) && !s.ignored.covers(name))
+	}))
+	return lists.Set(append(generator.explicitPaths(), lists.SortedKeys(generator.files)...))
+}
+
 func inputFile(name string, info fs.FileInfo) code.InputFile {
 	return code.InputFile{
 		Path:         name,
@@ -96,6 +106,8 @@ func (s *selection) includes(name string) bool {
 		return true
 	case s.isExempt(name), s.isTrainingData(name), machinePath.MatchString(name):
 		return false
+	case hasExtension(name, modelExtensions) && !s.generatorWords[strings.TrimPrefix(filepath.Ext(name), ".")]:
+		return s.explicit.covers(name) // otherwise it is probably the trainer's
 	case s.ignored.covers(name), !filepath.IsLocal(name), isExported(name):
 		return s.explicit.covers(name)
 	}

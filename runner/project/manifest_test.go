@@ -18,16 +18,16 @@ func enterFleetProject(t *testing.T) {
 		"hone.yaml": "generator: python3 render.py {dir}\ntrain: python3 fit.py {data} {results}\nformat: files\n" +
 			"validation: data/real\nignore: [notes]\ninputs: [fonts, ../meshes, .env]\ninstall: uv sync\n" +
 			"edit: {scene.py: {KIND: '{kind}'}}\n",
-		"render.py":  "import csv, scene\nload('data', 'weights/net.bin', '.venv/lib')\n",
+		"render.py":  "import csv, scene\nload('data', 'weights/net.bin', '.venv/lib')\nsave('truth.csv')\n",
 		"scene.py":   "KIND = 'a'\n",
-		"fit.py":     "load('held.csv', 'data/other')\n",
+		"fit.py":     "load('held.csv', 'data/other', 'exam')\n",
 		".gitignore": "weights\nfonts\nscratch\n",
 	} {
 		foldertest.AppendTo(t, name, text)
 	}
 	foldertest.Edit(t, strings.Fields(`data/wood.png data/real/1.png data/other/1.png held.csv linked/by-blender.png uv.lock
 		weights/net.bin fonts/a.ttf scratch/a.py notes/a.txt ../meshes/a.obj .env gpus.token .venv/pyvenv.cfg .venv/lib/a.py
-		node/lock node/raft/log export/a.png export.about/dataset.json`)...)
+		exam/truth.csv c.hone.pt node/lock node/raft/log export/a.png export.about/dataset.json`)...)
 }
 
 func readManifest(t *testing.T) *code.Manifest {

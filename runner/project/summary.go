@@ -65,11 +65,14 @@ func (s *Sources) Summary() map[string]string {
 func isHiddenFile(name string) bool { return strings.HasPrefix(filepath.Base(name), ".") }
 
 // FirstDifference names an entry in which two summaries differ, or returns "". As for sources, one that only one of them
-// has counts only if code could notice it.
+// has counts only if code could notice it. A copy may have files that the trainer has written.
 func (s *Sources) FirstDifference(own, other map[string]string) string {
+	writes := writtenFile.FindAllString(readProgram(s.project.Train, s.names()).text, -1)
+	isOutput := lists.Set(pathWord.FindAllString(strings.Join(writes, " "), -1))
+
 	name, _ := lists.First(append(lists.SortedKeys(own), lists.SortedKeys(other)...), func(name string) bool {
 		isInBoth := own[name] != "" && other[name] != ""
-		return own[name] != other[name] && (isInBoth || s.mayBeRead(name, nil))
+		return own[name] != other[name] && (isCode(name) || !isOutput[name]) && (isInBoth || s.mayBeRead(name, nil))
 	})
 	return name
 }

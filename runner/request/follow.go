@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/api/code"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/runner/fleet"
 	"hone/spec"
 )
 
@@ -110,6 +112,8 @@ func (f *Follower) blocker(ctx context.Context, c *api.Campaign) string {
 		return "" // Follow returns instead
 	case c.State == api.CampaignPaused:
 		return fmt.Sprintf("Campaign %s is paused: hone campaign resume %s", c.Name, c.Name)
+	case noWorker && code.IsIdentity(c.Generator):
+		return f.describeFetching(ctx, c)
 	case noWorker:
 		return fmt.Sprintf("No connected worker has generator %s%s; waiting for one. To start one:\n   %s",
 			generator, f.suggestGenerator(ctx, generator), f.Worker)
@@ -152,6 +156,21 @@ func (f *Follower) admit(blocker string) bool {
 		f.failures = append(f.failures, last)
 	}
 	return !seen
+}
+
+// describeFetching says why no worker offers a project's generator yet.
+func (f *Follower) describeFetching(ctx context.Context, c *api.Campaign) string {
+	var candidates code.Candidates
+	if client, ok := f.Server.(*api.Client); ok {
+		candidates, _ = client.CodeWorkers(ctx, humanize.Unversioned(c.Space), c.Generator) // the last message fits any error
+	}
+
+	willServe := func(g code.CandidateGroup) bool { return g.State == code.Preparing || g.State == code.Ready }
+	if slices.ContainsFunc(candidates.Groups, willServe) {
+		return "Waiting for the workers to prepare the generator."
+	}
+	lines := lists.Map(candidates.Groups, fleet.Describe)
+	return strings.Join(append(lines, "Waiting for a worker that runs this project's code: see docs/team.md#which-workers-generate."), "\n")
 }
 
 // suggestGenerator suggests a generator that the connected workers have, in case the name was mistyped.

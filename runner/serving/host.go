@@ -153,7 +153,7 @@ func (f *fetched) start(ctx context.Context, options program.Options) (*offer, e
 	}
 	if m.Install != "" {
 		if err := f.install(ctx); err != nil {
-			return nil, err
+			return nil, withUnsentFiles(err, m)
 		}
 	}
 	if err := f.complete(dir); err != nil {
@@ -174,6 +174,16 @@ func (f *fetched) start(ctx context.Context, options program.Options) (*offer, e
 		return nil, err
 	}
 	return &offer{Program: adapter.Program{Generator: generator}, description: generator.Describe(), watch: unsent}, nil
+}
+
+// withUnsentFiles adds a likely cause to an installation's error.
+func withUnsentFiles(err error, m *code.Manifest) error {
+	unsent, isLacking := lists.First(m.Files, func(f code.InputFile) bool { return f.IsInstalled && f.IsUnsent })
+	if !isLacking {
+		return err
+	}
+	return fmt.Errorf("%w\n%s was not sent, because Git ignores it or it lies outside the project: list it under inputs in hone.yaml",
+		err, unsent.Path)
 }
 
 // complete adds the project's edits and empty folders.
