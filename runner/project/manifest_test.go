@@ -1,6 +1,7 @@
 package project
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -76,6 +77,25 @@ func TestOnlyTheGeneratorsInputsChangeItsIdentity(t *testing.T) {
 
 		if hasChanged := readManifest(t).Identity("s", "g") != before; hasChanged != changes {
 			t.Errorf("%s: the identity has changed: %t", name, hasChanged)
+		}
+	}
+}
+
+func TestAWorkerWatchesOnlyTheNearestCodeOfALargeRepository(t *testing.T) {
+	for modules, want := range map[int]string{
+		1:                "lib/m0.py render.py textures/a.png",
+		maxSearchedFiles: "render.py",
+	} {
+		foldertest.EnterEmptyProject(t)
+		foldertest.AppendTo(t, "render.py", "import lib\nload('textures')\n")
+		foldertest.Edit(t, "textures/a.png", "other/a.py")
+		foldertest.Edit(t, lists.Tabulate(modules, func(i int) string { return fmt.Sprintf("lib/m%d.py", i) })...)
+
+		m, err := NamedFiles("python3 render.py {dir}")
+
+		foldertest.Must(t, err)
+		if got := strings.Join(lists.Map(m.Files, func(f code.InputFile) string { return f.Path }), " "); got != want {
+			t.Errorf("%d modules: got %s, want %s", modules, got, want)
 		}
 	}
 }

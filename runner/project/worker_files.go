@@ -53,31 +53,53 @@ func plainNode(n *yaml.Node, depth int) *yaml.Node {
 	return &yaml.Node{Kind: n.Kind, Style: n.Style, Tag: n.Tag, Value: n.Value, Content: content}
 }
 
+// maxSearchedFiles bounds the search for a generator's code, whose time grows with the square of the files.
+const maxSearchedFiles = 300
+
+// readInAnyFolder reads the generator's code in a folder that may be a home or a large repository. It searches only the
+// subfolders that the code mentions. If those have too many files, it returns what it has found without them.
+func (p *Project) readInAnyFolder() (generator *programText, isComplete bool) {
+	scripts := lists.Filter(lists.Map(pathWord.FindAllString(p.Generator, -1), filepath.Clean), func(name string) bool {
+		return Exists(name) && hasExtension(name, slices.Concat(codeExtensions, configExtensions))
+	})
+	generator = readProgram(p.Generator, scripts)
+	if resolve(".") == "/" {
+		return generator, false
+	}
+
+	searched := map[string]bool{}
+	for range 3 {
+		visited := 0
+		candidates := p.listFilesExcept(func(name string) bool {
+			visited++
+			isOtherFolder := filepath.Dir(name) == "." && !searched[name] && filetree.IsDir(name)
+			return isOtherFolder || p.ignores(name) || visited > code.MaxFiles
+		})
+		if len(candidates) > maxSearchedFiles {
+			return generator, false
+		}
+		generator = readProgram(p.Generator, append(lists.SortedKeys(candidates), scripts...))
+		searched = lists.Set(word.FindAllString(generator.text, -1))
+	}
+	return generator, true
+}
+
 // NamedFiles returns a manifest of the files that a command names, directly or through its code.
 func NamedFiles(command string) (*code.Manifest, error) {
 	m := &code.Manifest{Command: command, Edits: ReadEdits(command)}
 	p := &Project{Settings: Settings{Generator: strings.ReplaceAll(command, "{edit=hone.", "") + "\n" + m.Edits}}
 
-	// The folder may be a home or the root, so only the subfolders that the code mentions are searched.
-	var generator *programText
-	searched := map[string]bool{}
-	for range 3 {
-		candidates := p.listFilesExcept(func(name string) bool {
-			isOtherFolder := filepath.Dir(name) == "." && !searched[name] && filetree.IsDir(name)
-			return isOtherFolder || p.ignores(name)
-		})
-		generator = readProgram(p.Generator, lists.SortedKeys(candidates))
-		if resolve(".") != "/" {
-			searched = lists.Set(word.FindAllString(generator.text, -1))
-		}
-	}
+	generator, isComplete := p.readInAnyFolder()
 
 	files := map[string]code.InputFile{}
 	isToolState := toolStateTest()
 	skip := func(name string) bool {
 		return len(files) >= code.MaxFiles || isScratch(name) || isCheckpoint(name) || isSecret(name) || isToolState(name)
 	}
-	data := lists.Filter(generator.explicitPaths(), func(path string) bool { return !filepath.IsAbs(path) && resolve(".") != "/" })
+	var data []string
+	if isComplete {
+		data = slices.DeleteFunc(generator.explicitPaths(), filepath.IsAbs)
+	}
 	for _, path := range slices.Concat(lists.SortedKeys(generator.files), data) {
 		walkData(path, skip, func(name string, info fs.FileInfo) {
 			f := inputFile(name, info)
