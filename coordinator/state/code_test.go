@@ -5,22 +5,22 @@ import (
 	"testing"
 )
 
-func putCode(generator string) Command {
-	list := object("manifests", 1, generator, 1).Key
-	pack := object("packs", 1, generator, 1).Key
+func putCode(s *State, generator string) Command {
+	list := object("manifests", int(s.Epoch()), generator, 1).Key
+	pack := object("packs", int(s.Epoch()), generator, 1).Key
 	return Command{PutCode: &PutCode{Code: Code{Space: "lab", Generator: generator, List: list, Packs: []string{pack}}}}
 }
 
 func TestCodeIsKeptUntilItsLastCampaignIsDeletedC44(t *testing.T) {
 	s, samples := readyForDeletion(t)
 	mustApply[VersionRaised](t, s, raise(LatestVersion))
-	used := putCode("shapes")
+	used := putCode(s, "shapes")
 	pack := used.PutCode.Code.Packs[0]
 
 	mustApply[Configured](t, s, used)
 	wantEqual(t, "a retry is a duplicate", mustApply[Configured](t, s, used).Duplicate, true)
 	for i := range maxUnusedCode + 5 {
-		mustApply[Configured](t, s, putCode(fmt.Sprint("unused", i)))
+		mustApply[Configured](t, s, putCode(s, fmt.Sprint("unused", i)))
 	}
 	s = restored(t, s)
 	wantEqual(t, "versions", len(s.AllCode()), maxUnusedCode+1)
@@ -33,7 +33,7 @@ func TestCodeIsKeptUntilItsLastCampaignIsDeletedC44(t *testing.T) {
 func TestCodeCannotNameAnotherOwnerThanThatOfItsSpaceC44(t *testing.T) {
 	s := withAssetCatalogue(t)
 	mustApply[SpacePut](t, s, putSpace("lab", "bob"))
-	c := putCode("shapes")
+	c := putCode(s, "shapes")
 	c.PutCode.Code.Owner = "ann"
 
 	wantRefused(t, s, Conflict, c)
