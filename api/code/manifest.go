@@ -16,8 +16,9 @@ import (
 )
 
 const (
-	// MaxFiles bounds a manifest, and MaxBytes the files that are sent.
+	// MaxFiles bounds a manifest.
 	MaxFiles = 20_000
+	// MaxBytes bounds the files that are sent.
 	MaxBytes = 1 << 30
 	// maxParents bounds the leading ".." of a file that is sent.
 	maxParents = 8
