@@ -229,8 +229,8 @@ func awaitExit(t *testing.T, pid int) {
 	t.Fatalf("process %d outlives the run", pid)
 }
 
-// TestRunOnASharedServer: two projects of the same name get their own campaigns and generators. A project without a
-// training job ends with its dataset, after its setup has run against the server.
+// TestRunOnASharedServer: two projects of the same name get their own campaigns, and one generator if their files are
+// equal. A project without a training job ends with its dataset, after its setup has run against the server.
 func TestRunOnASharedServer(t *testing.T) {
 	t.Parallel()
 	address := freeAddress(t)
@@ -249,7 +249,7 @@ func TestRunOnASharedServer(t *testing.T) {
 
 	first, err := client.Campaign(t.Context(), "c.control")
 	second, _ := client.Campaign(t.Context(), "c-2.control")
-	if err != nil || !strings.HasPrefix(first.Policy, "run.target.") || first.Committed != 40 || first.Generator == second.Generator || first.GeneratorVersion != "1" {
+	if err != nil || !strings.HasPrefix(first.Policy, "run.target.") || first.Committed != 40 || first.Generator != second.Generator || !strings.HasPrefix(first.Generator, "g.") {
 		t.Errorf("%+v, %v; the other project's generator is %s", first, err, second.Generator)
 	}
 	if _, stdout, _ := hone(t, "", "--server", address, "report", "c.hone", "--output", "json"); !strings.Contains(stdout, "c.hone 80.0 %, c.control 60.0 %") {
