@@ -31,12 +31,12 @@ import (
 // bodyRoute is an operation that takes a body, with one of its content types.
 type bodyRoute struct {
 	method, target, contentType string
-	// kind is "rows" for the routes of package ingest, "file" for staging, "assets" for their import, "sign-in", else "document".
+	// kind is "rows" for the routes of package ingest, "file" for staging, "assets" for their import, "code", "sign-in", else "document".
 	kind string
 }
 
 // statedLimits are those of docs/http.md.
-var statedLimits = map[string]int64{"document": 4 << 20, "rows": 256 << 20, "file": 1 << 30, "assets": 33 << 30, "sign-in": 8 << 10}
+var statedLimits = map[string]int64{"document": 4 << 20, "rows": 256 << 20, "file": 1 << 30, "assets": 33 << 30, "code": 1<<30 + 16<<20, "sign-in": 8 << 10}
 
 // bodyRoutes lists what the OpenAPI document says takes a body.
 func bodyRoutes(t *testing.T) (routes []bodyRoute) {
@@ -76,6 +76,8 @@ func bodyRoutes(t *testing.T) (routes []bodyRoute) {
 				kind = "rows"
 			} else if strings.HasPrefix(path, "/v1/staging/") {
 				kind = "file"
+			} else if strings.HasSuffix(path, "/code/{generator}") {
+				kind = "code"
 			} else if path == "/v1/assets" {
 				kind = "assets"
 			} else if path == "/v1/session" || path == "/v1/sso" {
@@ -145,6 +147,7 @@ func costlyBodies(t *testing.T) map[string][]costlyBody {
 		"rows " + api.Arrow:        {bomb("metadata", "\xff\xff\xff\xff\xff\xff\xff\x0f", "\x00", "bytes of metadata")},
 
 		"rows " + api.Parquet:           {bomb("a file", "PAR1", "\x00", tooMuch)},
+		"code application/octet-stream": {{name: "a million files", content: []byte(`{"manifest":{"files":[` + strings.Repeat("{},", 1_000_000) + "{}]}}"), says: "does not begin with"}},
 		"assets application/x-tar":      {{name: "no list", content: make([]byte, 100_000), chunked: true, says: "does not begin with"}},
 		"file application/octet-stream": {{name: "no such campaign", content: make([]byte, 100_000), chunked: true, says: "not a unit of this cluster"}},
 	}

@@ -2,6 +2,7 @@ package shipping
 
 import (
 	"archive/tar"
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -25,6 +26,8 @@ import (
 
 const (
 	maxManifestBytes = 16 << 20
+	// maxValues bounds the memory for decoding, in which an empty value takes as much as any other.
+	maxValues = 20 * code.MaxFiles
 	// recentVersions is the number of a space's versions whose contents need not be sent again.
 	recentVersions = 8
 	tarBlock       = 512
@@ -44,8 +47,10 @@ func (r *uploadRequest) Resolve(ctx huma.Context) []error {
 // read decodes and validates the start of the body, and leaves the contents.
 func (r *uploadRequest) read() (upload code.Upload, _ error) {
 	decoder := json.NewDecoder(io.LimitReader(r.body, maxManifestBytes))
-	if err := decoder.Decode(&upload); err != nil {
-		return upload, invalid.Errorf("body", "it does not begin with a manifest of at most %d MiB", maxManifestBytes>>20)
+	var text json.RawMessage
+	if decoder.Decode(&text) != nil || bytes.Count(text, []byte(",")) > maxValues || json.Unmarshal(text, &upload) != nil {
+		return upload, invalid.Errorf("body", "it does not begin with a manifest of at most %d MiB and %d files",
+			maxManifestBytes>>20, code.MaxFiles)
 	}
 	r.body = io.MultiReader(decoder.Buffered(), r.body)
 
