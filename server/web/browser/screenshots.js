@@ -34,7 +34,10 @@ const scenes = {
       login: "/login",
       problem: "/fleet/gone",
     },
-    pictures: { "docs/web-overview.png": ["overview", "light"], "docs/web-fleet.png": ["fleet", "dark"] },
+    pictures: {
+      "docs/images/web-overview.png": ["overview", "light"],
+      "docs/images/web-fleet.png": ["fleet", "dark"],
+    },
   },
   demo: {
     start: demo,
@@ -43,12 +46,15 @@ const scenes = {
       slice: "/campaigns/loop/slice?where=background=metal&where=light=low",
       report: (cluster) => `file://${join(cluster.dir, "demo", "report.html")}`,
     },
-    pictures: { "docs/web-campaign.png": ["campaign", "light"], "docs/report.png": ["report", "light", 1000] },
+    pictures: {
+      "docs/images/web-campaign.png": ["campaign", "light"],
+      "docs/images/report.png": ["report", "light", 1000],
+    },
   },
   starter: {
     start: starter,
     views: { starter: "/experiments/parts" },
-    pictures: { "docs/web-starter.png": ["starter", "light", 1280, verdictWithSamples] },
+    pictures: { "docs/images/web-starter.png": ["starter", "light", 1280, verdictWithSamples] },
   },
   belt: {
     start: belt,
@@ -61,33 +67,33 @@ const scenes = {
       sql: `/sql?q=${encodeURIComponent(query)}`,
     },
     pictures: {
-      "docs/web-samples.jpg": ["samples", "light"],
-      "docs/web-decisions.png": ["decisions", "light"],
-      "docs/web-mixture.png": ["mixture", "light", 1000, (page) => page.locator("#mixture")],
-      "docs/web-slice.jpg": ["failing", "light", 1100, sliceWithSamples],
-      "docs/web-review.jpg": ["review", "dark"],
-      "docs/web-sql.png": ["sql", "light"],
+      "docs/images/web-samples.jpg": ["samples", "light"],
+      "docs/images/web-decisions.png": ["decisions", "light"],
+      "docs/images/web-mixture.png": ["mixture", "light", 1000, (page) => page.locator("#mixture")],
+      "docs/images/web-slice.jpg": ["failing", "light", 1100, sliceWithSamples],
+      "docs/images/web-review.jpg": ["review", "dark"],
+      "docs/images/web-sql.png": ["sql", "light"],
     },
   },
   handwriting: {
     start: handwriting,
     views: { experiment: "/experiments/digits", digits: "/campaigns/digits.hone", fixed, labelling },
     pictures: {
-      "docs/web-experiment.png": ["experiment", "light", 1280, verdictWithSamples],
-      "docs/web-fixed.png": ["fixed", "light"],
-      "docs/web-labelling.png": ["labelling", "light", 1000],
-      "docs/loop.png": ["experiment", "light", 1000, drawLoop],
+      "docs/images/web-experiment.png": ["experiment", "light", 1280, verdictWithSamples],
+      "docs/images/web-fixed.png": ["fixed", "light"],
+      "docs/images/web-labelling.png": ["labelling", "light", 1000],
+      "docs/images/loop.png": ["experiment", "light", 1000, drawLoop],
     },
   },
   camera: {
     start: camera,
     views: { camera: "/experiments/parts", filters: "/campaigns/parts.hone/samples" },
-    pictures: { "docs/web-camera.jpg": ["camera", "light", 1100, enlargeSample] },
+    pictures: { "docs/images/web-camera.jpg": ["camera", "light", 1100, enlargeSample] },
   },
   detection: {
     start: detection,
     views: { detection: "/experiments/objects" },
-    pictures: { "docs/web-detection.jpg": ["detection", "light", 1280, firstRows] },
+    pictures: { "docs/images/web-detection.jpg": ["detection", "light", 1280, firstRows] },
   },
 };
 
