@@ -35,6 +35,10 @@ python *args:
 web *args:
     .ci/web {{args}}
 
+# Build the manual as a site with search, into site or the named folder; fails on a broken link.
+docs *folder:
+    .ci/docs {{folder}}
+
 # Take the docs' screenshots again, of all scenes or the named ones; given ./DIR, of every view in both themes and at 400 px.
 screenshots *args:
     .ci/web --screenshots {{args}}
