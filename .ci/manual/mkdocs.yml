@@ -30,6 +30,7 @@ theme:
 markdown_extensions:
   - tables
   - sane_lists
+  - pymdownx.escapeall
   - pymdownx.highlight
   - pymdownx.superfences:
       custom_fences: [{name: mermaid, class: mermaid}]
