@@ -13,7 +13,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 )
 
-// conversation is one of the transcripts of docs/generators.md.
+// conversation is one of the transcripts of docs/reference/protocol.md.
 type conversation struct {
 	schema *jsonschema.Schema
 	lines  []string // as they stand on the page, with their arrow
@@ -21,7 +21,7 @@ type conversation struct {
 
 func conversations(t *testing.T) map[string]*conversation {
 	t.Helper()
-	page, err := os.ReadFile("../docs/generators.md")
+	page, err := os.ReadFile("../docs/reference/protocol.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,7 +30,7 @@ func conversations(t *testing.T) map[string]*conversation {
 	for name, raw := range map[string][]byte{"generator": GeneratorSchema(), "gate": GateSchema()} {
 		_, section, ok := strings.Cut(string(page), "\n## A "+name+"\n")
 		if !ok {
-			t.Fatalf("docs/generators.md has no section on a %s", name)
+			t.Fatalf("docs/reference/protocol.md has no section on a %s", name)
 		}
 
 		section, _, _ = strings.Cut(section, "\n## ")

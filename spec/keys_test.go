@@ -20,7 +20,7 @@ import (
 
 var update = flag.Bool("update", false, "write the tables of keys in docs/, and the derived files in schemas/, anew")
 
-// TestKeys: the pages list every key of a document as in its schema, and every column of an outcome; the files for
+// TestKeys: the reference lists every key of a document as in its schema, and every column of an outcome; the files for
 // editors have the derived schemas. After changing a key or a column, regenerate both:
 //
 //	go test ./spec -run TestKeys -update
@@ -31,11 +31,11 @@ func TestKeys(t *testing.T) {
 	copied(t, "schemas/fleet.json", spec.FleetSchema())
 	copied(t, "schemas/project.json", project.Schema())
 
-	listed(t, "../docs/spaces.md", "keys of a space", tableOf(t, spec.SpaceSchema()))
-	listed(t, "../docs/policies.md", "keys of a policy", tableOf(t, spec.PolicySchema()))
-	listed(t, "../docs/campaigns.md", "keys of a campaign", tableOf(t, spec.CampaignSchema()))
-	listed(t, "../docs/capacity.md", "keys of a fleet", tableOf(t, spec.FleetSchema()))
-	listed(t, "../docs/projects.md", "keys of a project", withLinks(tableOf(t, project.Schema())))
+	listed(t, "keys of a space", tableOf(t, spec.SpaceSchema()))
+	listed(t, "keys of a policy", tableOf(t, spec.PolicySchema()))
+	listed(t, "keys of a campaign", tableOf(t, spec.CampaignSchema()))
+	listed(t, "keys of a fleet", tableOf(t, spec.FleetSchema()))
+	listed(t, "keys of a project", withLinks(tableOf(t, project.Schema())))
 	columns := &keyTable{t: t}
 	columns.rows.WriteString("\n| column | |\n| --- | --- |\n")
 
@@ -44,12 +44,12 @@ func TestKeys(t *testing.T) {
 			columns.row("`"+c.Name+"`", c.Doc)
 		}
 	}
-	listed(t, "../docs/outcomes.md", "columns of outcomes", columns.rows.String()+"\n")
+	listed(t, "columns of outcomes", columns.rows.String()+"\n")
 }
 
 // withLinks turns the paths of pages in a table into links.
 func withLinks(table string) string {
-	return regexp.MustCompile(`docs/([a-z-]+\.md(#[a-z-]+)?)`).ReplaceAllString(table, "[$1]($1)")
+	return regexp.MustCompile(`docs/([a-z/-]+\.md(#[a-z-]+)?)`).ReplaceAllString(table, "[$1](../$1)")
 }
 
 // copied compares a derived schema with its file, or writes it there.
@@ -64,9 +64,10 @@ func copied(t *testing.T, path string, derived []byte) {
 	}
 }
 
-// listed compares a table with that between two comments of a page, or writes it there.
-func listed(t *testing.T, path, what, table string) {
+// listed compares a table with that between two comments of the reference, or writes it there.
+func listed(t *testing.T, what, table string) {
 	t.Helper()
+	const path = "../docs/reference/keys.md"
 	page := string(read(t, path))
 	begin, end := "<!-- "+what+": written by go test ./spec -run TestKeys -update -->\n", "<!-- end of "+what+" -->\n"
 	before, rest, found := strings.Cut(page, begin)

@@ -110,13 +110,12 @@ func TestOneDocumentedName(t *testing.T) {
 		t.Fatalf("the aliases are only %q", aliases)
 	}
 
-	pages, _ := filepath.Glob("../../docs/*.md")
-	for _, page := range append(pages, "../../README.md") {
-		text, err := os.ReadFile(page)
+	for _, page := range documentation(t) {
+		text, err := os.ReadFile(filepath.Join("../..", page.path))
 		if err != nil {
 			t.Fatal(err)
 		}
-		texts[page] = string(text)
+		texts[page.path] = string(text)
 	}
 
 	for _, alias := range aliases {

@@ -222,13 +222,15 @@ const clusterPage = "docs/operations.md"
 // documentation is every page that tells what to type.
 func documentation(t *testing.T) []page {
 	t.Helper()
-	paths, err := filepath.Glob("../../docs/*.md")
-	if err != nil || len(paths) < 8 {
-		t.Fatalf("%q, %v", paths, err)
-	}
 	all := []page{readPage(t, "README.md")}
-	for _, path := range paths {
-		all = append(all, readPage(t, "docs/"+filepath.Base(path)))
+	for _, folder := range []string{"docs/", "docs/reference/"} {
+		paths, err := filepath.Glob("../../" + folder + "*.md")
+		if err != nil || len(paths) == 0 {
+			t.Fatalf("%s has no pages (%v)", folder, err)
+		}
+		for _, path := range paths {
+			all = append(all, readPage(t, folder+filepath.Base(path)))
+		}
 	}
 	return all
 }

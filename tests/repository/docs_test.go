@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"unicode"
@@ -70,6 +72,27 @@ func TestLinks(t *testing.T) {
 	}
 }
 
+// TestCitedPages checks that the pages and headings exist that messages, comments and schemas cite.
+func TestCitedPages(t *testing.T) {
+	t.Chdir(root)
+	const citation = `docs/[a-z/-]+\.md(#[a-z0-9_-]+)?`
+	search := exec.CommandContext(t.Context(), "git", "grep", "--no-index", "--exclude-standard", "-IonE", citation,
+		"--", ":!*.md", ":!*_test.go")
+	found, err := search.Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for line := range strings.Lines(string(found)) {
+		where, target, _ := strings.Cut(strings.TrimSpace(line), ":docs/")
+		page, anchor, _ := strings.Cut(target, "#")
+		text, err := os.ReadFile("docs/" + page)
+		if err != nil || (anchor != "" && !anchors(prose(text))[anchor]) {
+			t.Errorf("%s cites docs/%s, which is not there", where, target)
+		}
+	}
+}
+
 // TestPictures checks that a command reproduces every picture in the README and in docs/.
 func TestPictures(t *testing.T) {
 	t.Chdir(root)
@@ -93,8 +116,9 @@ func TestPictures(t *testing.T) {
 	}
 
 	written["bench/STEERING.svg"] = bytes.Contains(read("bench/REAL.md"), []byte("--steering-plot bench/STEERING.svg"))
-	pages, _ := filepath.Glob("docs/*.md")
-	for _, page := range append(pages, "README.md") {
+	guides, _ := filepath.Glob("docs/*.md")
+	references, _ := filepath.Glob("docs/reference/*.md")
+	for _, page := range slices.Concat(guides, references, []string{"README.md"}) {
 		for _, found := range picture.FindAllStringSubmatch(prose(read(page)), -1) {
 			if file := path.Join(path.Dir(page), found[1]); !written[file] {
 				t.Errorf("%s shows %s, which no command writes: add it to a scene in %s", page, file, script)
