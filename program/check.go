@@ -608,7 +608,7 @@ func perSecond(n int, elapsed time.Duration) string {
 	return strconv.FormatFloat(rate, 'f', 0, 64)
 }
 
-// CheckSpace returns the space of the transcripts in docs/generators.md, for programs that have no space yet.
+// CheckSpace returns the space of the transcripts in docs/reference/protocol.md, for programs without a space.
 // It has a categorical, a numeric and a conditional factor, and a derived label.
 func CheckSpace() *loop.Space {
 	return &loop.Space{

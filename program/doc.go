@@ -1,5 +1,5 @@
 // Package program runs user-supplied generators and gates as pools of long-lived child processes that exchange
-// JSON lines on standard input and output. docs/generators.md specifies the protocol for their authors.
+// JSON lines on standard input and output. docs/reference/protocol.md specifies the protocol for their authors.
 //
 // The package owns the processes. Each has its own process group, which is killed when the process pool closes
 // or this process dies, even by kill -9; only descendants that leave the group escape. Program output is

@@ -18,7 +18,7 @@ import (
 	"hone/loop/statistics"
 )
 
-// Protocol is the version of the protocol that docs/generators.md describes.
+// Protocol is the version of the protocol that docs/reference/protocol.md describes.
 const Protocol = 1
 
 // Limits on a program's messages.

@@ -325,7 +325,7 @@ func (p *process) awaitGone() {
 	}
 }
 
-// stop shuts the process down gracefully, as docs/generators.md specifies, and waits until it is gone.
+// stop shuts the process down gracefully, as docs/reference/protocol.md specifies, and waits until it is gone.
 func (p *process) stop() (result stopResult) {
 	startedAt := time.Now()
 	p.closeStopping.Do(func() { close(p.stopping) })

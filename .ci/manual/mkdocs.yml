@@ -8,7 +8,11 @@ validation:
   invalid_links: true
   invalid_link_anchors: true
 
-plugins: [search, offline]
+plugins:
+  - offline
+  - search:
+      separator: '[\s\-,;:!=\[\](){}\\"`/]+|\.(?!\d)' # no underscore, so that a key such as quota_by is one word
+
 extra_css: [assets/hone.css]
 extra:
   polyfills: [{path: assets/iframe-worker.js}]

@@ -18,9 +18,11 @@ COPIED = {".csv", ".gif", ".jpeg", ".jpg", ".png", ".svg", ".webp"}
 UNSEARCHED = "---\nsearch: {exclude: true}\n---\n"
 
 # Code is matched first, so that nothing within it counts as a link.
-CODE_OR_LINK = re.compile(r"^```.*?^```$|`[^`]+`|\]\((?P<path>[^)\s#:]+)(?P<anchor>#[^)\s]*)?\)", re.M | re.S)
-TABLE_ROW = re.compile(r"^\|.*\|$", re.M)
-ENTRY = re.compile(r"^(?:- |(?P<number>\d+\. ))\[(?P<title>[^]]+)\]\((?P<path>[^)#]+)\)", re.M)
+CODE_OR_LINK = re.compile(
+    r"^```.*?^```$|`[^`]+`|\]\((?P<path>[^)\s#:]+)(?P<anchor>#[^)\s]*)?\)", re.MULTILINE | re.DOTALL
+)
+TABLE_ROW = re.compile(r"^\|.*\|$", re.MULTILINE)
+ENTRY = re.compile(r"^(?:- |(?P<number>\d+\. ))\[(?P<title>[^]]+)\]\((?P<path>[^)#]+)\)", re.MULTILINE)
 
 
 def resolve(page: Path, link: str) -> Path:
@@ -72,7 +74,11 @@ class Site:
         if source.is_dir():
             return self.folder_page(source)
 
-        text = source.read_text(encoding="utf-8")
+        try:
+            text = source.read_text(encoding="utf-8")
+        except UnicodeDecodeError:
+            sys.exit(f"{source} is linked, but is no UTF-8 text: add its suffix to COPIED in {__file__}")
+
         if source.suffix != ".md":
             return f"{UNSEARCHED}# `{source}`\n\n``````{source.suffix[1:]}\n{text}\n``````\n"
 
