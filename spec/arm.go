@@ -9,6 +9,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/spec/spelling"
 )
 
 // Arm holds the settings in which one experiment arm's campaign differs from the base document. An experiment compares
@@ -33,7 +34,7 @@ func (v *Variation) Apply(doc []byte) ([]byte, error) {
 	}
 
 	var root yaml.MapSlice
-	if err := yaml.UnmarshalWithOptions(doc, &root, yaml.UseOrderedMap()); err != nil {
+	if err := spelling.Unmarshal(doc, &root, spelling.Levels, yaml.UseOrderedMap()); err != nil {
 		return nil, fmt.Errorf("read the arm's document: %w", err)
 	}
 
@@ -78,7 +79,7 @@ func (a Arm) Campaign() string { return a.Experiment + "." + a.Name }
 // the base's seed, so they draw the same evaluation scenarios from the target. Comments are dropped.
 func (a Arm) Document(doc []byte, base *loop.Campaign) ([]byte, error) {
 	var root yaml.MapSlice
-	if err := yaml.UnmarshalWithOptions(doc, &root, yaml.UseOrderedMap()); err != nil {
+	if err := spelling.Unmarshal(doc, &root, spelling.Levels, yaml.UseOrderedMap()); err != nil {
 		return nil, fmt.Errorf("read the campaign's document: %w", err)
 	}
 

@@ -9,16 +9,16 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/goccy/go-yaml"
 
 	"hone/dataio/evalversion"
 	"hone/dataio/summary"
 	"hone/dataio/tablefile"
 	"hone/internal/lists"
 	"hone/loop/aggregate"
+	"hone/spec/spelling"
 )
 
 // This file hands the contents of a file to package summary, and writes its results as outcomes.
@@ -173,12 +173,16 @@ func (r *reading) readContents(table *tablefile.TableFile) (_ *summary.Summary, 
 	return nil, nil, nil
 }
 
+// classPaths matches the places where a YAML document may name a class.
+var classPaths = regexp.MustCompile(
+	`^key$|/-/(class|label|name)$|/(class|label|name|classes|labels|names|class_names|target_names|columns|index)/-$`)
+
 // decodeDocument returns the one JSON or YAML document that a text is, or nil. Python prints a dictionary as valid YAML.
 func (r *reading) decodeDocument(text string) (document any) {
 	extension := strings.ToLower(filepath.Ext(r.results.Name))
 	isYAML := extension == ".yaml" || extension == ".yml" || (strings.HasPrefix(text, "{'") && extension != ".log")
 	if isYAML && len(text) <= maxYAMLBytes {
-		converted, _ := yaml.YAMLToJSON([]byte(text)) // any other text gives no document
+		converted, _ := spelling.ToJSON([]byte(text), classPaths) // any other text gives no document
 		text = string(converted)
 	}
 

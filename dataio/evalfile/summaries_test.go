@@ -43,6 +43,7 @@ func TestAClassificationReportGivesCounts(t *testing.T) {
 		"text":                {file: "r.txt", content: textReport, want: counts, says: "report (3 classes, 20 examples)"},
 		"JSON":                {file: "r.json", content: jsonReport, want: counts},
 		"YAML":                {file: "r.yaml", content: "bolt:\n  recall: 0.9\n  support: 10.0\n", want: "bolt 9/10"},
+		"a numeral in YAML":   {file: "r.yaml", content: "1.10:\n  recall: 0.90\n  support: 10\n", want: "1.10 9/10"},
 		"as Python prints it": {file: "r.txt", content: replaced(jsonReport, `"`, "'", "\n\t", " "), want: counts},
 		"as text in JSON":     {file: "r.json", content: fmt.Sprintf(`{"report": %q}`, textReport), want: counts},
 		"with thousands":      {content: "class;correct;total\nbolt;1 000;1.260,0\n", want: "bolt 1000/1260"},

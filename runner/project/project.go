@@ -22,6 +22,7 @@ import (
 	"hone/program/placeholder"
 	"hone/spec"
 	"hone/spec/specfile"
+	"hone/spec/spelling"
 )
 
 // Document is a file of the project. Its text is nil if the file does not exist.
@@ -228,7 +229,7 @@ func (p *Project) CheckTraining() error {
 // WithKeys returns a document with more keys. A key that it has already is changed only if replace is set.
 func WithKeys(document []byte, replace bool, items ...yaml.MapItem) ([]byte, error) {
 	var root yaml.MapSlice
-	if err := yaml.UnmarshalWithOptions(document, &root, yaml.UseOrderedMap()); err != nil {
+	if err := spelling.Unmarshal(document, &root, spelling.Levels, yaml.UseOrderedMap()); err != nil {
 		return nil, err
 	}
 

@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"strings"
 	"time"
 
 	"hone/spec/keyschema"
 	"hone/spec/specfile"
+	"hone/spec/spelling"
 )
 
 // Settings is the content of hone.yaml. Package keytag describes the tags.
@@ -61,11 +63,21 @@ func Schema() []byte {
 	}.Schema()
 }
 
+var classPaths = regexp.MustCompile(`^/classes/-$`)
+
 // readSettings parses hone.yaml, and validates the keys that depend on no other file.
 func (p *Project) readSettings() (err error) {
 	p.Settings, err = specfile.Decode[Settings](p.SettingsFile.Text)
 	if err != nil {
 		return specfile.WithPath(p.Path(p.SettingsFile.Name), err)
+	}
+
+	if len(p.Script.Classes) > 0 {
+		var spelled struct{ Classes []string }
+		if err := spelling.Unmarshal(p.SettingsFile.Text, &spelled, classPaths); err != nil {
+			return p.KeyErrorf("classes: %w", err)
+		}
+		p.Script.Classes = spelled.Classes
 	}
 
 	for _, pattern := range p.Ignore {

@@ -88,7 +88,7 @@ func TestReleasedSpellingsKeepTheirMeaningAndFitTheSchema(t *testing.T) {
 		"# nothing":                              "{}",
 		"inputs:\nlabels: ~\ncamera:":            "{}",
 		"train: true\r\nlike: 2024\r\n":          "{train: 'true', like: '2024'}",
-		"classes: [0, 01, 1.50, no]":             "classes: ['0', '1', '1.5', 'no']",
+		"classes: [0, 1.5, no]":                  "classes: ['0', '1.5', 'no']",
 		"slots: '2'":                             "slots: 2",
 		"slots: 2.5":                             "slots: 2",
 		"like: !!str a\n---\nb: c":               "like: a",
@@ -115,5 +115,19 @@ func TestEveryKeyHasAValidExample(t *testing.T) {
 				t.Errorf("%q: %v", text, err)
 			}
 		}
+	}
+}
+
+func TestClassesKeepTheirSpelling(t *testing.T) {
+	got, err := settingsOf("classes: [007, 1.10, 1e3, yes, null, 0x1F]")
+	if err != nil || strings.Join(got.Classes, " ") != "007 1.10 1e3 yes null 0x1F" {
+		t.Errorf("got %q, %v", got.Classes, err)
+	}
+}
+
+func TestLevelsKeepTheirSpellingInDerivedDocuments(t *testing.T) {
+	got, err := WithKeys([]byte("{hold: {lens: 1.10}, bans: [{slice: {kind: 007}}]}"), false /* replace */)
+	if err != nil || !strings.Contains(string(got), `"1.10"`) || !strings.Contains(string(got), `"007"`) {
+		t.Errorf("got %s, %v", got, err)
 	}
 }

@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/goccy/go-yaml"
-
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -18,6 +16,7 @@ import (
 	spaces "hone/loop/space"
 	"hone/server/comparison"
 	"hone/spec"
+	"hone/spec/spelling"
 	"hone/spec/usage"
 )
 
@@ -116,7 +115,7 @@ func (o *Origin) readCampaign(ctx context.Context, client *api.Client, c *api.Ca
 	}
 
 	o.Dataset = humanize.Versioned(c.Name, c.Round)
-	document, err := yaml.YAMLToJSON([]byte(c.Document))
+	document, err := spelling.ToJSON([]byte(c.Document), spelling.Levels)
 	if err := cmp.Or(err, json.Unmarshal(document, &o.inherited)); err != nil {
 		return err
 	}

@@ -10,13 +10,12 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/goccy/go-yaml"
-
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/media/annotation"
 	"hone/media/imagefile"
+	"hone/spec/spelling"
 )
 
 func isYAML(file string) bool { return Type(file) == "yaml" || Type(file) == "yml" }
@@ -162,6 +161,9 @@ func byNumber[T any](names []T) map[string]string {
 	return numbered
 }
 
+// yoloNamePaths matches the names of classes and keypoints in a data.yaml.
+var yoloNamePaths = regexp.MustCompile(`^/names/|^/kpt_names/.+/-$`)
+
 // parseYOLOData reads a data.yaml; it returns nil for other YAML.
 func parseYOLOData(file string, text []byte) (*annotation.YOLOLabel, error) {
 	if !bytes.HasPrefix(text, []byte("names:")) && !bytes.Contains(text, []byte("\nnames:")) {
@@ -174,7 +176,7 @@ func parseYOLOData(file string, text []byte) (*annotation.YOLOLabel, error) {
 		Flip      []int            `yaml:"flip_idx"`  // what each keypoint becomes in a mirrored image
 		Keypoints map[int][]string `yaml:"kpt_names"` // by class number
 	}
-	if err := yaml.Unmarshal(text, &data); err != nil {
+	if err := spelling.Unmarshal(text, &data, yoloNamePaths); err != nil {
 		problem, _, _ := strings.Cut(err.Error(), "\n")
 		return nil, invalid.Errorf(file, "its class names cannot be read: %s", problem)
 	}
