@@ -292,7 +292,7 @@ func notStarted(err error) []Finding {
 
 // gotWithStderr returns what the program did, followed by the end of its standard error.
 func (v *ProtocolViolation) gotWithStderr() string {
-	return v.Got + humanize.Optional("; standard error ends with:\n%s", v.Last)
+	return v.Got + humanize.Optional("; %s", v.sample) + humanize.Optional("; standard error ends with:\n%s", v.Last)
 }
 
 // Parameters of the test unit.

@@ -269,9 +269,9 @@ func (g *Generator) receive(
 		kind, err := x.next(ctx, map[string]any{"sample": &response, "done": &end, "failed": &failure})
 		switch {
 		case err != nil:
-			return err
+			return g.withFirstPending(err, x, u, pending)
 		case kind == "failed":
-			return failedError(failure)
+			return g.withFirstPending(failedError(failure), x, u, pending)
 		case kind == "done":
 			if end.Millis != nil && u.Took != nil {
 				u.Took(time.Duration(*end.Millis) * time.Millisecond)
@@ -313,13 +313,14 @@ func (g *Generator) receive(
 
 // sampleFailed reports a failed sample, and returns an error if the whole unit fails with it.
 func (g *Generator) sampleFailed(u *Unit, index uint64, reason string) error {
+	factors := g.factorsOf(u, index)
 	unitErr := failedError(failed{Error: fmt.Sprintf("sample %d: %s", index, reason)})
 	// Programs in a Room share GPU memory. A lack of it, or of disk space, is not the sample's fault, so the unit fails.
 	if u.Failed == nil || fulldisk.IsNamedIn(reason) || (g.pool.o.Room != nil && LacksMemory(unitErr)) {
-		return unitErr
+		return withSample(unitErr, "the sample", factors)
 	}
-	if err := u.Failed(index, errors.New(reason)); err != nil {
-		return failedError(failed{Error: err.Error()})
+	if err := u.Failed(index, &sampleError{reason: reason, factors: factors}); err != nil {
+		return withSample(failedError(failed{Error: err.Error()}), "the sample", factors)
 	}
 	return nil
 }

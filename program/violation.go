@@ -32,6 +32,9 @@ type ProtocolViolation struct {
 	Remedy string
 	// Last is the tail of the program's standard error; it may be empty.
 	Last string
+
+	// sample names the factors of the sample at which a generator has failed; it may be empty.
+	sample string
 }
 
 // Breach is the former name of [ProtocolViolation].
@@ -42,7 +45,8 @@ func (v *ProtocolViolation) Error() string {
 	if v.Rule == RuleMade {
 		s = v.Got
 	}
-	return s + humanize.Optional(" (%s)", v.Remedy) + humanize.Optional("; the program's last words:\n%s", v.Last)
+	s += humanize.Optional(" (%s)", v.Remedy) + humanize.Optional("; %s", v.sample)
+	return s + humanize.Optional("; the program's last words:\n%s", v.Last)
 }
 
 // quoted quotes a line or a name for an error message, truncating it if it is long.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -180,9 +181,18 @@ func (g strictGenerator) generate(
 		g.owner.Fail(g.owner.generatorFailed(err))
 	case failure != nil && isLastAttempt && !g.owner.ToleratesFailures:
 		g.owner.Fail(g.owner.generatorFailed(fmt.Errorf("the generator failed the last of %d attempts at a sample of %s: %w",
-			g.owner.BaseCampaign.MaxAttempts, work.Unit.Campaign, failure)))
+			g.owner.BaseCampaign.MaxAttempts, work.Unit.Campaign, withFactors(failure))))
 	}
 	return err
+}
+
+// withFactors adds a sample's factors to the error with which a program has failed it.
+func withFactors(failure error) error {
+	var sample interface{ WithFactors() error }
+	if errors.As(failure, &sample) {
+		return sample.WithFactors()
+	}
+	return failure
 }
 
 // maxUnlabelled is the number of first samples that may lack labels if a gate could reject them.
