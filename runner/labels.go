@@ -82,3 +82,14 @@ func (r *run) askForLabels(ctx context.Context) error {
 	// The folder's new files are a part of the project, and not an edit during the run.
 	return cmp.Or(r.sources.Close(), r.openSources())
 }
+
+// recordAnswers gives the label request the answers that people have put into the folder.
+func (r *run) recordAnswers(ctx context.Context) {
+	if r.trainer.Labelled == nil || r.Script.Labels.Ask == 0 {
+		return
+	}
+	asker := asking.Asker{Project: r.Project, Session: r.likeSession()}
+	if err := asker.RecordAnswers(ctx, r.trainer.Labelled); err != nil {
+		r.Notef("Warning: the label request stays open, which does not affect the run: %v.", err)
+	}
+}

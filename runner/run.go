@@ -216,6 +216,7 @@ func (r *run) runExperiment(ctx context.Context, show func(*Result) error) (fail
 		if err := r.readRealSets(ctx); err != nil {
 			return nil, err
 		}
+		r.recordAnswers(ctx)
 		earlierCost, err = r.totalCost(ctx)
 		if err != nil {
 			return nil, err

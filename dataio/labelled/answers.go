@@ -6,12 +6,15 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/google/renameio/v2"
 
 	"hone/api"
 	"hone/dataio/realdata"
 	"hone/internal/lists"
+	"hone/loop"
+	"hone/media/annotation"
 )
 
 // WriteAnswers stores labels in a folder, so that [Read] finds them for the format. Each label's example is the name of
@@ -31,6 +34,51 @@ func WriteAnswers(dir, format string, answers []api.Label) (string, error) {
 	return path, renameio.WriteFile(path, content, 0o644)
 }
 
+// Answers returns the set's labels as answers to a request. Each label's example is the path of its file.
+func (s *Set) Answers() ([]api.Label, error) {
+	answers := lists.Map(s.Source.WithoutClass(), func(file string) api.Label {
+		return api.Label{Example: s.Source.Path(file), None: true}
+	})
+	for _, example := range s.Examples {
+		content, err := example.Load()
+		if err != nil {
+			return nil, err
+		}
+		answer := content.answer()
+		answer.Example = example.Path
+		answers = append(answers, answer)
+	}
+	return answers, nil
+}
+
+// answer returns an example's class, text or boxes. Of any other labels, it only names the files.
+func (c *Content) answer() (answer api.Label) {
+	if c.Picture == nil {
+		return answerOfFiles(c.Members)
+	}
+	if len(c.Picture.Objects) == 0 {
+		return api.Label{Class: c.Picture.Class, None: c.Picture.Class == ""}
+	}
+
+	regions := lists.Map(c.Picture.Objects, func(o annotation.Object) region {
+		return region{Class: o.Class, Box: []float64{o.Box.X, o.Box.Y, o.Box.Width, o.Box.Height}}
+	})
+	answer.Annotation, _ = json.Marshal(regions) // the numbers were validated when they were read
+	return answer
+}
+
+func answerOfFiles(members []loop.Member) (answer api.Label) {
+	if len(members) == 2 && (members[1].Ext == "text.txt" || members[1].Ext == "class.txt") {
+		if text := strings.TrimSpace(string(members[1].Bytes)); api.ValidExample(text) {
+			return api.Label{Class: text}
+		}
+	}
+
+	names := lists.Map(members, func(m loop.Member) string { return m.Ext })
+	answer.Annotation, _ = json.Marshal(map[string][]string{"files": names}) // strings always marshal
+	return answer
+}
+
 // encodeList lists each file with its class or text.
 func encodeList(answers []api.Label) (list []byte, _ error) {
 	for _, answer := range answers {
@@ -44,9 +92,9 @@ func encodeList(answers []api.Label) (list []byte, _ error) {
 
 // region is an object in an answer.
 type region struct {
-	Class   string
-	Box     []float64
-	Polygon [][2]float64
+	Class   string       `json:"class"`
+	Box     []float64    `json:"box"`
+	Polygon [][2]float64 `json:"polygon,omitempty"`
 }
 
 type cocoEntry map[string]any

@@ -11,6 +11,7 @@ import (
 	"image/png"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -151,6 +152,33 @@ func TestWrittenAnswersAreReadAgain(t *testing.T) {
 
 		if got := labelsOf(t, dir, c.format); err != nil || got != c.want {
 			t.Errorf("%s: got %s, %v; want %s", c.format, got, err, c.want)
+		}
+	}
+}
+
+func TestAFolderGivesAnswers(t *testing.T) {
+	const boxes = `[{"class":"nut","box":[1,2,3,4]}]`
+	for format, answer := range map[string]api.Label{
+		"imagefolder": {Example: "a.jpg", Class: "hex nut"},
+		"files":       {Example: "a.jpg", Class: "a line of text"},
+		"yolo":        {Example: "a.jpg", Annotation: []byte(boxes)},
+	} {
+		dir := files{"a.jpg": photograph(1), "b.jpg": photograph(2)}.write(t, t.TempDir())
+		want := []api.Label{answer, {Example: "b.jpg", None: true}}
+		_, writeErr := WriteAnswers(dir, format, want)
+		set, err := Read(dir, realdata.Options{Format: format})
+		if err := errors.Join(writeErr, err); err != nil {
+			t.Fatal(err)
+		}
+
+		got, err := set.Answers()
+
+		for i := range got {
+			got[i].Example = filepath.Base(got[i].Example)
+		}
+		lists.SortBy(got, func(l api.Label) string { return l.Example })
+		if err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: got %+v, %v; want %+v", format, got, err, want)
 		}
 	}
 }

@@ -1,7 +1,7 @@
 // Package asking has people label photographs for a project with a training script.
 //
 // It copies the chosen photographs into the folder of the key labels, and opens a label request for them. People answer
-// in either place. The request's answers end up in the folder too, so later runs read only that.
+// in either place. Each gets the answers of the other, and later runs read only the folder.
 package asking
 
 import (
@@ -30,7 +30,10 @@ import (
 	"hone/runner/project"
 )
 
-const pollInterval = 500 * time.Millisecond
+const (
+	pollInterval  = 500 * time.Millisecond
+	requestPrefix = "labels-"
+)
 
 // Asker asks for a project's labels.
 type Asker struct {
@@ -72,6 +75,10 @@ func (a *Asker) Ask(ctx context.Context) error {
 			err, request.Name, a.Path(a.Script.Labels.Folder))
 	}
 	a.Notef("The labels are now in %s. Make any corrections there.", a.Path(file))
+	if n := lists.Count(request.Examples, isFromFolder); n > 0 {
+		a.Notef("Warning: the request had %s from an earlier folder, without any outlines, keypoints or later corrections.",
+			humanize.Count(n, "label"))
+	}
 	return nil
 }
 
@@ -89,7 +96,7 @@ func (a *Asker) openRequest(ctx context.Context) (request api.LabelRequest, _ er
 
 	// A stored request never changes, so other photographs or classes need another name.
 	classes := a.classes()
-	name := fmt.Sprintf("labels-%.6s", project.DigestOfValues(pool.Dataset, key.Ask, classes))
+	name := fmt.Sprintf("%s%.6s", requestPrefix, project.DigestOfValues(pool.Dataset, key.Ask, classes))
 	request, err = a.Client.LabelRequest(ctx, space, name)
 	if !errors.Is(err, loop.ErrNotFound) {
 		return request, err

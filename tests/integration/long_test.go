@@ -29,7 +29,7 @@ func init() {
 		"RunUnchangedScripts", "RunScriptFormats", "RunScriptFailures", "RunExternalTraining",
 		"RunTakesTheLastEvaluationOfATrainersLog", "RunGivesEveryClassAFolderInBothSplits",
 		"RunNumbersClassesAsTheValidationDataDo", "RunKeepsLabelsAndDropsLongAnswers", "RunPassesValuesThroughALauncher",
-		"RunKeepsAFolderAndPrintsCommandsThatWork",
+		"RunKeepsAFolderAndPrintsCommandsThatWork", "RunAnswersItsRequestWithTheLabelsInTheFolder",
 		"RunSteersByAPrintedReport", "RunSteersByTheSamplesThatAScriptNames", "RunRefusesOneSummaryForTwoSets",
 		"RunEndsShortIfAScriptDeclinesALevel", "RunRepeatsNoTrainingAfterACorrection", "ReleasedProjects",
 		"RunComparesWithTheCommandOfBefore", "RunGivesTheFolderOfBeforeToAJobThatFollowsTheRounds",

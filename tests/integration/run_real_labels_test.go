@@ -3,6 +3,7 @@ package integration
 import (
 	"bufio"
 	"bytes"
+	"errors"
 	"fmt"
 	"image"
 	"image/jpeg"
@@ -16,6 +17,7 @@ import (
 	"testing"
 
 	"hone/cli/cmdutil"
+	"hone/runner/foldertest"
 )
 
 // texturedJPEG returns an image that depends on a number.
@@ -164,6 +166,36 @@ func TestRunKeepsTheAnswersToItsRequestAfterAnInterruption(t *testing.T) {
 	if result, stderr := verdictOf(t, dir); !result.Reused {
 		t.Errorf("the answers count as an edit:\n%s", stderr)
 	}
+}
+
+func TestRunAnswersItsRequestWithTheLabelsInTheFolder(t *testing.T) {
+	t.Parallel()
+	files := map[string]string{}
+	for n := range 24 {
+		files[fmt.Sprintf("photos/%d.jpg", n)] = texturedJPEG(n, 90)
+	}
+	dir := labelledProject(t, "labels: {ask: 3, from: photos, alone: false}\nformat: imagefolder", "ls */*.jpg", files)
+	cmd := runCommand(t, dir)
+	stderr, _ := cmd.StderrPipe()
+	foldertest.Must(t, cmd.Start())
+	for lines := bufio.NewScanner(stderr); lines.Scan(); {
+		if strings.Contains(lines.Text(), "label import") {
+			_ = cmd.Process.Signal(os.Interrupt)
+		}
+	}
+	_ = cmd.Wait()
+
+	// Two copies are sorted into class folders under another name, and the third is deleted.
+	copies, _ := filepath.Glob(dir + "/labelled/*")
+	for i, folder := range []string{dir + "/labelled/A", dir + "/labelled/b"} {
+		foldertest.Must(t, errors.Join(os.Mkdir(folder, 0o755), os.Rename(copies[i], folder+"/x.jpg")))
+	}
+	foldertest.Must(t, os.Remove(copies[2]))
+	verdictOf(t, dir)
+
+	labels, _ := os.ReadFile(dir + "/hone-results/c.hone/labels.csv")
+	requireOutput(t, string(labels), filepath.Base(copies[0])+`","a","hone run"`, filepath.Base(copies[1])+`","b"`)
+	wantInProject(t, dir, strings.Fields("label list -o yaml"), "open: 1")
 }
 
 func TestRunRefusesValidationImagesWithoutLabels(t *testing.T) {
