@@ -186,7 +186,8 @@ func createExperiment(c *cli.Context, path string) error {
 	created := make([]api.Put, len(arms))
 	for i, arm := range slices.Backward(arms) {
 		if arm.policyDocument != nil {
-			if _, err := client.PutPolicy(c.Context, arm.policyDocument, api.Because{}); err != nil {
+			because := api.Because{Author: cmdutil.AuditInfo(c).Author}
+			if _, err := client.PutPolicy(c.Context, arm.policyDocument, because); err != nil {
 				return fmt.Errorf("arm %s: %w", arm.Name, err)
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"hone/api"
 	"hone/cli/worker"
 	"hone/loop"
+	"hone/runner/author"
 	"hone/runner/request"
 )
 
@@ -18,6 +19,7 @@ import (
 // but waits long enough for a cluster to elect a leader.
 func NewClient(c *cli.Context) *api.Client {
 	client := worker.Client(c)
+	author.Set(client, AuditInfo(c).Author)
 
 	// Patience limits the retries after a failed connection, and Election the wait for a leader. With several servers
 	// (Turn lists them), a failed connection may mean that the leader has just died.

@@ -2,14 +2,13 @@ package cmdutil
 
 import (
 	"cmp"
-	"os"
-	"os/user"
 
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
 	"hone/cli/flags"
 	"hone/internal/lists"
+	"hone/runner/author"
 	"hone/spec/usage"
 )
 
@@ -56,13 +55,7 @@ func WithAuditFlags(own ...cli.Flag) []cli.Flag { return append(own, AuditFlags(
 
 // AuditInfo returns the author and reason from the flags. The author defaults to the login name.
 func AuditInfo(c *cli.Context) api.Steer {
-	author := cmp.Or(c.String("author"), os.Getenv("USER"))
-	if author == "" {
-		if u, err := user.Current(); err == nil {
-			author = u.Username
-		}
-	}
-	return api.Steer{Author: author, Reason: c.String("reason")}
+	return api.Steer{Author: cmp.Or(c.String("author"), author.Default()), Reason: c.String("reason")}
 }
 
 // EvalSetFlag returns the flag --eval-set of a command that compares models.

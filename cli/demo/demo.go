@@ -19,6 +19,7 @@ import (
 	"hone/cli/worker"
 	"hone/examples/shapes"
 	"hone/internal/wait"
+	"hone/runner/author"
 	"hone/server"
 	"hone/spec/usage"
 )
@@ -197,6 +198,7 @@ func (d *demo) useServer(ctx, serverCtx context.Context, ready <-chan string) er
 	}
 
 	d.client = api.New(d.url)
+	author.Set(d.client, author.Default())
 
 	// Workers and jobs stop when ctx ends or the server stops.
 	workCtx, stop := context.WithCancelCause(ctx)

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 
 	"hone/coordinator/state"
@@ -40,7 +41,13 @@ func (n *Node) ShouldAudit(ctx context.Context) bool {
 func (n *Node) attribute(ctx context.Context, c *state.Command) {
 	if c.Checkpoint == nil && n.ShouldAudit(ctx) {
 		describe := ctx.Value(requestKey{}).(func() state.Request)
-		c.Attribute(describe())
+		request := describe()
+		fallback := request.Author
+		if request.Role == "" { // no token proves the author, so the command's own comes first
+			request.Author = ""
+		}
+		c.Attribute(request)
+		c.By.Author = cmp.Or(c.By.Author, fallback)
 	}
 
 	requests, _ := ctx.Value(batchKey{}).([]context.Context)

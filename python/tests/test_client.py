@@ -321,3 +321,12 @@ def test_any_answer_is_an_error_of_ours() -> None:
             assert 0 < len(str(problem(500, kind, body))) < 300
     for _ in range(500):
         assert str(problem(500, "application/json", rng.randbytes(rng.randrange(50))))
+
+
+def test_a_change_has_an_author(new_server: Callable[[], Server], monkeypatch: pytest.MonkeyPatch) -> None:
+    server = new_server()
+    monkeypatch.setenv("HONE_AUTHOR", "Zoë")
+
+    server.client.post("/v1/spaces/shapes/label-requests", {"name": "authored", "examples": ["a"]})
+
+    assert "Zoë" in server.hone("sql", "SELECT author FROM audit WHERE operation = 'request-labels'")

@@ -1,10 +1,12 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -125,9 +127,10 @@ func (r *request) attribute(ctx context.Context, c huma.Context, path string) (_
 		version = clip(c.Param("version"))
 	}
 
+	stated, _ := url.PathUnescape(c.Header("Hone-Author")) // a malformed header names nobody
 	return replica.WithRequest(ctx, func() state.Request {
 		entry := state.Request{
-			Author:    r.caller.Name,
+			Author:    cmp.Or(r.caller.Name, clip(humanize.Printable(stated))),
 			TokenID:   r.caller.TokenID,
 			Operation: op.OperationID,
 			Path:      clip(path),

@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import contextlib
+import getpass
 import http.client
 import io
+import os
 import selectors
 import socket
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, cast
-from urllib.parse import SplitResult, urlsplit
+from urllib.parse import SplitResult, quote, urlsplit
 
 from ..errors import HoneError, Unavailable, problem
 from .nodes import redirected
@@ -53,6 +55,14 @@ class Elsewhere(Unavailable):
         self.server = server
 
 
+def _author() -> str:
+    """The percent-encoded name that a server without tokens records in its audit log."""
+    try:
+        return quote(os.environ.get("HONE_AUTHOR") or getpass.getuser(), errors="replace")
+    except (ImportError, KeyError, OSError):  # the user has no name, as in some containers
+        return ""
+
+
 def send(
     server: str,
     request: Request,
@@ -69,7 +79,7 @@ def send(
     """
     url = urlsplit(server)
     connection = _connect(url, trust, min(timeout, CONNECT_TIMEOUT))
-    headers = {"User-Agent": "hone-python", "Connection": "close", **request.headers}
+    headers = {"User-Agent": "hone-python", "Hone-Author": _author(), "Connection": "close", **request.headers}
     if credentials:
         headers["Authorization"] = credentials
 
