@@ -13,10 +13,7 @@ import (
 )
 
 // IsProject reports whether the working directory is meant as a project. Its documents may still be invalid.
-func IsProject() bool {
-	hasScripts := project.Exists("generator.py") && (project.Exists("campaign.yaml") || project.Exists("campaign.yml"))
-	return hasScripts || project.Exists("hone.yaml") || project.Exists("hone.yml")
-}
+func IsProject() bool { return project.IsIn(".") }
 
 // serve opens a project, starts its server unless a shared one is named, and calls action.
 func serve(ctx context.Context, options Options, action func(context.Context, *run) error) error {

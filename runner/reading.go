@@ -22,15 +22,15 @@ import (
 	"hone/server"
 )
 
-// This file lets other commands use the data of the project in the working directory. It needs none of the project's
-// documents, runs none of its programs, and leaves its history alone.
+// This file lets other commands use the data of the project that contains the working directory. It needs none of the
+// project's documents, runs none of its programs, and leaves its history alone.
 
 const pollInterval = 200 * time.Millisecond
 
 // Read finds or starts the project's server, and calls action. It waits while a short command is using the data.
 // With keep, a server that it has to start stays up until ctx ends.
 func Read(ctx context.Context, stderr io.Writer, keep bool, action func(serverURL string) error) error {
-	lock, err := os.Open(project.StateDir)
+	lock, err := os.Open(project.InRoot(project.StateDir))
 	if err != nil {
 		return err
 	}

@@ -2,6 +2,8 @@ package analysiscmd
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -9,6 +11,7 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
+	"hone/runner/project"
 	"hone/runner/reuse"
 	"hone/server/comparison"
 	"hone/server/report"
@@ -26,7 +29,7 @@ the budget was spent and why, damped and seemingly unlearnable slices, coverage,
 with real data, cost, the forecast for more samples, and the newest samples of boosted slices.
 
 With --output json or yaml, prints the report's data instead, and writes a file only if --to is
-given.
+given. If report.html is a project's own, the default is hone-results/report-CAMPAIGN.html.
 
 Examples:
    hone report loop --to report.html --control uniform --eval-set test
@@ -90,7 +93,7 @@ func runReport(c *cli.Context, campaign string) error {
 	// The default format writes the HTML file. JSON and YAML print the data, and write the file only if --to is set.
 	tableOutput := c.String("output") == cmdutil.OutputTable
 	if tableOutput || c.IsSet("to") {
-		if err := writeReport(c, numbers); err != nil {
+		if err := writeReport(c, campaign, numbers); err != nil {
 			return err
 		}
 	}
@@ -119,14 +122,37 @@ func resolveShortFlag(c *cli.Context) error {
 }
 
 // writeReport writes the report to the destination given by --to.
-func writeReport(c *cli.Context, n *report.Numbers) error {
+func writeReport(c *cli.Context, campaign string, n *report.Numbers) error {
 	path := c.String("to")
 	if path == "-" {
 		return n.WriteHTML(c.App.Writer)
+	}
+
+	if !c.IsSet("to") && isReportOfRun(c, path) {
+		dir := project.InRoot(project.ResultsDir(""))
+		if err := os.MkdirAll(dir, 0o755); err != nil {
+			return err
+		}
+		path = filepath.Join(dir, "report-"+campaign+".html")
 	}
 	if err := report.Save(path, n); err != nil {
 		return err
 	}
 	cmdutil.Notef(c, "wrote %s", path)
 	return nil
+}
+
+// isReportOfRun reports whether a file of the working directory is a run's report, which the command must not replace.
+// It may renew the project's copy with the report on the latest run.
+func isReportOfRun(c *cli.Context, name string) bool {
+	if !project.Exists(name) {
+		return false
+	}
+	if project.Exists(project.StateDir) {
+		isSameComparison := c.NArg() == 0 && !c.IsSet("control") && !c.IsSet("eval-set")
+		return !isSameComparison || cmdutil.LatestRun(c) == ""
+	}
+
+	parent, _ := filepath.Abs("..") // the file exists, and so does its folder
+	return parent == project.InRoot(project.ResultsDir(""))
 }

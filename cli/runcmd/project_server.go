@@ -11,7 +11,7 @@ import (
 	"hone/runner/services"
 )
 
-// This file points other commands at the server of the project in the working directory.
+// This file points other commands at the server of the project that contains the working directory.
 
 // Host is [runner.Host] for a command. While action runs, the command's clients use the project's server.
 func Host(c *cli.Context, action func(*runner.Hosted) error) error {
@@ -23,7 +23,7 @@ func Host(c *cli.Context, action func(*runner.Hosted) error) error {
 // With keep, a server that it has to start stays up until Ctrl-C.
 func Reading(action cli.ActionFunc, keep bool) cli.ActionFunc {
 	return func(c *cli.Context) error {
-		if cmdutil.NamesServer(c) || !project.Exists(services.ServerDir) {
+		if cmdutil.NamesServer(c) || !project.Exists(project.InRoot(services.ServerDir)) {
 			return action(c)
 		}
 		if services.DefaultAddressIsFree(c.Context) {
@@ -33,16 +33,18 @@ func Reading(action cli.ActionFunc, keep bool) cli.ActionFunc {
 		if published := services.PublishedAddress(); published == "http://"+services.DefaultAddress {
 			return onRunningServer(c, published, action)
 		}
-		cmdutil.Notef(c, "reading the server at %s, and not the data of the project in this folder", services.DefaultAddress)
+		cmdutil.Notef(c, "reading the server at %s, and not the data of the project in %s",
+			services.DefaultAddress, projectFolder())
 		return action(c)
 	}
 }
 
-// WithServer is like [Reading], but prefers a project whose server is stopped to a server at the default address.
+// WithServer is like [Reading], but in a project's own folder it prefers that project to a server at the default
+// address.
 func WithServer(action cli.ActionFunc) cli.ActionFunc {
 	return func(c *cli.Context) error {
 		if cmdutil.NamesServer(c) || !project.Exists(services.ServerDir) {
-			return action(c)
+			return Reading(action, false /* keep */)(c)
 		}
 		return onProjectServer(c, action, false /* keep */)
 	}
@@ -59,10 +61,18 @@ func onRunningServer(c *cli.Context, serverURL string, action cli.ActionFunc) er
 	if err := errors.Join(c.Set("server", serverURL), services.UseProjectToken()); err != nil {
 		return err
 	}
-	cmdutil.Notef(c, "reading the data of the project in this folder (%s)", services.ServerDir)
+	cmdutil.Notef(c, "reading the data of the project in %s (%s)", projectFolder(), services.ServerDir)
 
 	if latest, found := runner.LatestExperiment(c.Context, cmdutil.NewClient(c)); found {
 		cmdutil.SetLatestRun(c, latest)
 	}
 	return action(c)
+}
+
+// projectFolder names the project's folder in a message.
+func projectFolder() string {
+	if root := project.Root(); root != "." {
+		return root
+	}
+	return "this folder"
 }

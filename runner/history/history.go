@@ -280,7 +280,7 @@ func (h *History) PlanBefore(inputs string, mayReuse bool) {
 // Names returns the names of the runs on the project's own server, the latest first.
 func Names() (names []string) {
 	var entries []Entry
-	_ = new(project.Project).ReadState(File, &entries) // hone run reports a damaged history
+	_ = new(project.Project).ReadState(project.InRoot(File), &entries) // hone run reports a damaged history
 	for _, e := range slices.Backward(entries) {
 		if e.Server == "" {
 			names = append(names, e.Name)

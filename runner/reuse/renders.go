@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"iter"
 	"os"
+	"path/filepath"
 
 	"hone/loop"
 	"hone/loop/arms"
+	"hone/runner/project"
 )
 
 // Renders yields the files of each stored sample with a seed, as the generator made them. The control's come last,
@@ -17,9 +19,10 @@ import (
 func Renders(seed uint64) iter.Seq[[]loop.Member] {
 	return func(yield func([]loop.Member) bool) {
 		var paths, controlPaths []string
-		entries, _ := os.ReadDir(Dir) // outside a project there are none
+		root := project.Root()
+		entries, _ := os.ReadDir(filepath.Join(root, Dir)) // outside a project there are none
 		for _, entry := range entries {
-			store := &sampleStore{id: entry.Name()}
+			store := &sampleStore{root: root, id: entry.Name()}
 			for _, sample := range store.withSeed(seed) {
 				if sample.Arm == arms.Control {
 					controlPaths = append(controlPaths, store.path(&sample))

@@ -47,6 +47,7 @@ type sampleStore struct {
 	// Reading is the version of the rules by which a script's files became the samples. It is 0 up to version 0.4.
 	Reading int `json:"reading,omitempty"`
 
+	root        string // the project's folder, or "" for the working directory
 	id          string // the name of its folder
 	isReusable  bool   // otherwise the run only adds samples
 	isResumed   bool   // set if its samples are those of the campaigns that the run continues
@@ -107,7 +108,7 @@ func readStores() (stores []*sampleStore, hadLegacy bool) {
 	return stores, hadLegacy
 }
 
-func (s *sampleStore) dir() string { return filepath.Join(Dir, s.id) }
+func (s *sampleStore) dir() string { return filepath.Join(s.root, Dir, s.id) }
 
 func (s *sampleStore) file(name string) string { return filepath.Join(s.dir(), name) }
 

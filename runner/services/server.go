@@ -13,6 +13,7 @@ import (
 
 	"hone/api"
 	"hone/internal/invalid"
+	"hone/runner/author"
 	"hone/runner/project"
 	"hone/runner/reuse"
 	"hone/server"
@@ -38,14 +39,16 @@ func DefaultAddressIsFree(ctx context.Context) bool {
 }
 
 // PublishAddress lets other commands find the project's server. Without that, they wait for its end.
-func PublishAddress(serverURL string) { _ = renameio.WriteFile(addressFile, []byte(serverURL), 0o644) }
+func PublishAddress(serverURL string) {
+	_ = renameio.WriteFile(project.InRoot(addressFile), []byte(serverURL), 0o644)
+}
 
 // UnpublishAddress undoes [PublishAddress].
-func UnpublishAddress() { _ = os.Remove(addressFile) }
+func UnpublishAddress() { _ = os.Remove(project.InRoot(addressFile)) }
 
 // PublishedAddress returns the URL of the project's server, or "".
 func PublishedAddress() string {
-	serverURL, _ := os.ReadFile(addressFile)
+	serverURL, _ := os.ReadFile(project.InRoot(addressFile))
 	return string(serverURL)
 }
 
@@ -73,7 +76,7 @@ func StartServer(ctx context.Context, options server.Options, fail context.Cance
 	}
 
 	ready := make(chan string, 1)
-	options.Dir = cmp.Or(options.Dir, ServerDir)
+	options.Dir = cmp.Or(options.Dir, project.InRoot(ServerDir))
 	options.Project = true
 	options.Renders = reuse.Renders
 	options.Ready = func(url string) { ready <- url }
@@ -97,13 +100,14 @@ func StartServer(ctx context.Context, options server.Options, fail context.Cance
 			return Server{}, err
 		}
 		client := api.FromEnv(url)
+		author.Set(client, author.Default())
 		client.Patience = time.Minute
 		return Server{URL: url, Client: client, Stop: stop}, nil
 	}
 }
 
 // UseProjectToken makes clients use the embedded server's token. It has one only if --listen is not on loopback.
-func UseProjectToken() error { return useTokenIn(ServerDir) }
+func UseProjectToken() error { return useTokenIn(project.InRoot(ServerDir)) }
 
 func useTokenIn(dir string) error {
 	if token, _ := filepath.Abs(server.OperatorTokenPath(dir)); project.Exists(token) {

@@ -67,6 +67,15 @@ func TestAFinishedProjectWithAFurtherArmIsReadWithoutAServer(t *testing.T) {
 	wantInProject(t, dir, strings.Fields("policy simulate flat.yaml"), "c.hone", "light")
 	wantInProject(t, dir, strings.Fields("policy explain"), "c.hone")
 	wantInProject(t, dir, strings.Fields("experiment show"), "tilt_strength of 0")
+
+	// Subfolders work too, and an arm's report replaces neither copy of the run's.
+	for _, folder := range []string{dir, filepath.Join(dir, "hone-results/c.hone")} {
+		writeProjectFile(t, folder, "report.html", "the run's")
+		wantInProject(t, folder, strings.Fields("report c.control"), "hone-results/report-c.control.html")
+		if page, _ := os.ReadFile(filepath.Join(folder, "report.html")); string(page) != "the run's" {
+			t.Errorf("the report in %s was replaced", folder)
+		}
+	}
 }
 
 func TestEveryReaderShowsTheSameVerdictAfterAFailoverC41(t *testing.T) {
