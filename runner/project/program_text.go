@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode"
 
+	"hone/internal/filetree"
 	"hone/internal/lists"
 )
 
@@ -27,21 +28,18 @@ var comment = regexp.MustCompile(`(?m)(^|\s)#\s.*$`)
 
 // readProgram follows the references from some commands to any of the candidate files.
 func readProgram(commands string, candidates []string) *programText {
-	p := &programText{commands: commands, text: commands, files: map[string]bool{}}
-	for unread := []string{commands}; len(unread) > 0; unread = unread[1:] {
-		refers := referencesIn(unread[0])
-		for _, name := range candidates {
-			if p.files[name] || !refers(name) {
-				continue
+	references := indexReferences(candidates)
+	files := map[string]bool{}
+	texts := []string{commands}
+	for next := 0; next < len(texts); next++ {
+		for _, name := range references.take(texts[next]) {
+			if !files[name] {
+				files[name] = true
+				texts = append(texts, textOf(name))
 			}
-			p.files[name] = true
-
-			text := textOf(name)
-			p.text += "\n" + text
-			unread = append(unread, text)
 		}
 	}
-	return p
+	return &programText{commands: commands, text: strings.Join(texts, "\n"), files: files}
 }
 
 // readGenerator reads the generator's commands with their code, which may lie beside a script outside the project. It
@@ -80,12 +78,7 @@ func textOf(name string) string {
 }
 
 var (
-	// loadsModule matches the lines that may load a module by its name: those of Python, JavaScript, Lua, R and others.
-	loadsModule = regexp.MustCompile(
-		`(?m)^.*(\bimport\s*\([^)]*\)|\b(import|require|source|include|use|using)\b|\s-m\s).*$`)
-	// loadsAnyModule matches code that computes the name of a module.
-	loadsAnyModule = regexp.MustCompile(`\b(importlib|__import__|runpy|hydra)\b`)
-	word           = regexp.MustCompile(`\w+`)
+	word = regexp.MustCompile(`\w+`)
 	// pathJoint matches what stands between two quoted parts of a path, as in join("..", "assets") and ".." / "assets".
 	pathJoint = regexp.MustCompile(`["']\s*[,/]\s*["']`)
 	// pathWord matches a run of characters that may be a path.
@@ -93,26 +86,6 @@ var (
 	// quotedWords matches a short quoted text, which may be a path with spaces.
 	quotedWords = regexp.MustCompile(`"[^"\n]{1,200}"|'[^'\n]{1,200}'`)
 )
-
-// referencesIn returns a function that reports whether a text refers to a file: by its name, by a pattern such as
-// *.csv, or by importing it or the package that it is in.
-func referencesIn(text string) func(name string) bool {
-	imports := strings.Join(loadsModule.FindAllString(text, -1), "\n")
-	if loadsAnyModule.MatchString(text) {
-		imports = text
-	}
-	modules := lists.Set(word.FindAllString(imports, -1))
-
-	return func(name string) bool {
-		extension := filepath.Ext(name)
-		if strings.Contains(text, filepath.Base(name)) || (extension != "" && strings.Contains(text, "*"+extension)) {
-			return true
-		}
-		path := strings.Split(strings.TrimSuffix(name, extension), "/")
-		isImported := slices.ContainsFunc(path, func(part string) bool { return modules[part] })
-		return isImported && hasExtension(name, codeExtensions)
-	}
-}
 
 var (
 	// writtenFile matches where a command or a Python program names a file in order to write it.
@@ -146,11 +119,11 @@ func (p *programText) paths() []string {
 		}
 	}
 
-	folders := lists.Set(append(lists.Map(lists.SortedKeys(p.files), filepath.Dir), "."))
+	foldersFor := p.indexFolders()
 	found := map[string]bool{}
 	for word := range lists.Set(words) {
 		word = os.ExpandEnv(strings.Replace(word, "~/", home+"/", 1))
-		for folder := range folders {
+		for _, folder := range foldersFor(word) {
 			name := filepath.Clean(word)
 			if !filepath.IsAbs(word) {
 				name = filepath.Join(folder, word)
@@ -167,6 +140,24 @@ func (p *programText) paths() []string {
 	return lists.SortedKeys(found)
 }
 
+// indexFolders returns a function that lists the folders from which a path may lead to a file: the project's, and those
+// of the program's files that have the path's first part. It ignores case, as some file systems do.
+func (p *programText) indexFolders() func(path string) []string {
+	byEntry := map[string][]string{}
+	for folder := range lists.Set(lists.Map(lists.SortedKeys(p.files), filepath.Dir)) {
+		byEntry[".."] = append(byEntry[".."], folder)
+		for _, entry := range filetree.Entries(folder) {
+			name := strings.ToLower(entry.Name())
+			byEntry[name] = append(byEntry[name], folder)
+		}
+	}
+
+	return func(path string) []string {
+		first, _, _ := strings.Cut(filepath.Clean(path), "/")
+		return append([]string{"."}, byEntry[strings.ToLower(first)]...)
+	}
+}
+
 // explicitPaths is like paths, but takes a plain word, such as data, for a path only if it is in quotes or an argument
 // of the command. Elsewhere it is more often a variable or a placeholder.
 func (p *programText) explicitPaths() []string {
@@ -174,8 +165,8 @@ func (p *programText) explicitPaths() []string {
 	return lists.Filter(p.paths(), func(path string) bool {
 		occurs := func(form string) bool { return strings.Contains(p.text, fmt.Sprintf(form, path)) }
 		isPlainWord := word.FindString(path) == path
-		isWrittenAsPath := slices.ContainsFunc([]string{`"%s"`, `'%s'`, "%s/", "./%s"}, occurs)
-		return !isPlainWord || isWrittenAsPath || slices.Contains(arguments, path)
+		pathForms := []string{`"%s"`, `'%s'`, "%s/", "./%s"}
+		return !isPlainWord || slices.Contains(arguments, path) || slices.ContainsFunc(pathForms, occurs)
 	})
 }
 

@@ -53,7 +53,7 @@ func plainNode(n *yaml.Node, depth int) *yaml.Node {
 	return &yaml.Node{Kind: n.Kind, Style: n.Style, Tag: n.Tag, Value: n.Value, Content: content}
 }
 
-// maxSearchedFiles bounds the search for a generator's code, whose time grows with the square of the files.
+// maxSearchedFiles bounds the search for a generator's code, which delays a worker's start.
 const maxSearchedFiles = 300
 
 // readInAnyFolder reads the generator's code in a folder that may be a home or a large repository. It searches only the
