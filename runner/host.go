@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"hone/dataio/export"
+	"hone/dataio/realdata"
 	"hone/loop"
 	"hone/runner/project"
 	"hone/runner/request"
@@ -54,6 +55,9 @@ type Hosted struct {
 	// Origin is set by [Produce], and Mixing too if the project has the key labels.
 	Origin *request.Origin
 	Mixing *export.Mixing
+	// Validation is the absolute path under that key, and Reading says how to read it. Only [Produce] sets them.
+	Validation string
+	Reading    realdata.Options
 }
 
 // Host runs another command's action with the server and the worker of a project. It creates no campaign, and

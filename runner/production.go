@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"path/filepath"
 
 	"hone/api"
 	"hone/dataio/export"
@@ -61,7 +62,7 @@ func (h *Hosted) readNumbering(ctx context.Context, client *api.Client, experime
 	return err
 }
 
-// addProject adds what only the project has: its real examples, and a worker.
+// addProject adds what only the project has: its real examples, its validation data, and a worker.
 func (r *run) addProject(ctx context.Context, hosted *Hosted) (stopWorker func(), err error) {
 	experiment := &hosted.Origin.Experiment
 	if err := r.identifyCluster(ctx); err != nil {
@@ -81,6 +82,11 @@ func (r *run) addProject(ctx context.Context, hosted *Hosted) (stopWorker func()
 	}
 	if hosted.Numbering.Format == "" {
 		hosted.Numbering = r.validationNumbering()
+	}
+
+	if r.Script.Validation != "" {
+		hosted.Validation, _ = filepath.Abs(r.Script.Validation) // the working directory is the project's
+		hosted.Reading = r.Reading("")
 	}
 
 	if r.Script.Labels != nil && experiment.Training.Labels > 0 {

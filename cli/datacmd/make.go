@@ -240,7 +240,7 @@ func (m *makeRun) execute(c *cli.Context) error {
 
 	options.Numbering = m.hosted.Numbering
 	options.Mixing = m.realExamples(&options)
-	m.warnOfValidation(&options)
+	m.addValidation(&options)
 
 	confirmed, err := m.confirm(c)
 	if err != nil || !confirmed {

@@ -105,11 +105,26 @@ func (m *makeRun) realExamples(options *export.Options) *export.Mixing {
 	return nil
 }
 
-// warnOfValidation says that Ultralytics would validate on the exported samples themselves.
-func (m *makeRun) warnOfValidation(options *export.Options) {
-	if m.hosted.Origin != nil && export.FolderFormat(options.Format) == "yolo" {
+// addValidation gives an export in the training's format the project's validation data, or says what a trainer will miss.
+func (m *makeRun) addValidation(options *export.Options) {
+	if m.hosted.Origin == nil || options.Dir == "" {
+		return
+	}
+
+	validation := m.hosted.Validation
+	isLikeTraining := options.Format == m.hosted.Numbering.Format
+	switch {
+	case isLikeTraining && options.Format == "jsonl":
+		m.notef("The export has shards. For a trainer that reads train.jsonl, concatenate its *.jsonl files.")
+	case isLikeTraining && project.Exists(validation):
+		options.Validation = validation
+		options.Reading = m.hosted.Reading
+		m.notef("%s will link to the validation data in %s.", filepath.Join(options.Dir, "val"), validation)
+	case export.FolderFormat(options.Format) == "yolo":
 		m.notef("Warning: the export has no validation data, so val in its data.yaml names the training images. " +
 			"Before you train, set val to your real images.")
+	case isLikeTraining && validation != "":
+		m.notef("Warning: the export has no validation data, because %s is missing.", validation)
 	}
 }
 

@@ -39,7 +39,9 @@ func (e *Export) writeCard(d *Description) error {
 
 	// `datasets` loads shards and image folders. Without data_files, it would take a class such as train for a split.
 	const configs = "configs:\n- config_name: default\n  data_files:\n  - split: %s\n    path: %s\n"
-	if e.options.Format == imageFolder {
+	if d.TrainFolder {
+		fmt.Fprintf(&card, configs, "train", quoted(trainDir+"/*/*"))
+	} else if e.options.Format == imageFolder {
 		fmt.Fprintf(&card, configs, "train", quoted("*/*"))
 	}
 	if !e.target.hasFilePerSample() {

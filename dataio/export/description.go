@@ -88,6 +88,8 @@ type Head struct {
 	Erased int64 `json:"erased,omitempty"`
 	// RecordKeys is set if JSON lines repeat the keys of a record at their top level. Up to version 0.4 they did not.
 	RecordKeys bool `json:"record_keys,omitempty"`
+	// TrainFolder is set if the classes of an image folder are in train, beside val.
+	TrainFolder bool `json:"train_folder,omitempty"`
 }
 
 func (h *Head) describeOrder() string {

@@ -16,6 +16,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"hone/api"
+	"hone/dataio/realdata"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
@@ -46,6 +47,9 @@ type Options struct {
 	Numbering Numbering
 	// Mixing, if set, adds real examples. They must have been read for Format, and Dir must be local.
 	Mixing *Mixing
+	// Validation and Reading are those of a [Folder]. They need the format of Numbering, with a file for each sample.
+	Validation string
+	Reading    realdata.Options
 }
 
 // metadataLocation returns the location of the export's metadata files.
@@ -128,7 +132,7 @@ type Export struct {
 	quotaBy     string
 	classFactor *string
 	defects     defects
-	// validation is set only for a [Folder].
+	// validation is set only for a [Folder], and with Options.Validation.
 	validation *validationSet
 	warn       func(warning string)
 }
@@ -158,6 +162,7 @@ func Open(ctx context.Context, client *api.Client, d api.Dataset, o Options) (*E
 	head := Head{
 		LayoutVersion: currentLayout,
 		RecordKeys:    o.Format == "jsonl",
+		TrainFolder:   o.Format == imageFolder && o.Validation != "",
 		Erased:        int64(len(erased)),
 		Dataset:       humanize.Versioned(d.Name, d.Version),
 		Manifest:      d.Manifest,

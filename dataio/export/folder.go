@@ -28,6 +28,7 @@ const imageFolder = "imagefolder"
 
 // Names within a [Folder].
 const (
+	trainDir      = "train"
 	validationDir = "val"
 	indexFile     = "train.jsonl"
 )
@@ -196,7 +197,7 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 		return err
 	}
 	if f.Format == imageFolder {
-		return f.completeClassFolders()
+		return f.completeClassFolders(f.presentClasses())
 	}
 	if err := f.linkValidation(); err != nil {
 		return err
@@ -274,7 +275,7 @@ func canNameFolder(class string) bool {
 // classDir returns the folder of a class's samples.
 func (f *Folder) classDir(class string) string {
 	if f.Validation != "" {
-		return filepath.Join(f.Dir, "train", class) // beside val, which would otherwise look like a class
+		return filepath.Join(f.Dir, trainDir, class) // beside val, which would otherwise look like a class
 	}
 	return filepath.Join(f.Dir, class)
 }

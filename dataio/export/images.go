@@ -147,6 +147,9 @@ func (w *imageWriter) writePicture(row *api.Row, annotated *annotation.Picture, 
 
 // imageRoot returns the folder of the images, or that of the folders for classes or for kinds of files.
 func (t *target) imageRoot() string {
+	if t.head.TrainFolder {
+		return filepath.Join(t.dir, trainDir)
+	}
 	if t.head.Format == imageFolder || t.head.Format == plainFiles {
 		return t.dir
 	}
@@ -187,7 +190,7 @@ func classFolderWarnings(classes []string) (warnings []string) {
 }
 
 func finishImageFolder(_ context.Context, e *Export) error {
-	for _, warning := range classFolderWarnings(subfolders(e.target.dir)) {
+	for _, warning := range classFolderWarnings(subfolders(e.target.imageRoot())) {
 		e.progress.Note("Warning: %s", warning)
 	}
 	return e.addClassFolders()

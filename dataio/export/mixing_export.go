@@ -42,6 +42,9 @@ func (e *Export) finish(ctx context.Context) error {
 	if !e.target.hasFilePerSample() {
 		return nil
 	}
+	if e.options.Validation != "" {
+		return e.finishWithValidation(ctx)
+	}
 	return e.target.format.finish(ctx, e)
 }
 

@@ -117,7 +117,7 @@ func (e *Export) addClassFolders() (err error) {
 	}
 
 	trained := lists.Map(n.Classes, func(class api.NumberedClass) string { return class.Name })
-	present := subfolders(e.target.dir)
+	present := subfolders(e.target.imageRoot())
 	if added := missingFrom(trained, present); len(added) > 0 {
 		e.warn("The training did not have " + classList(added) + ", so readers number the classes differently.")
 	}
@@ -127,7 +127,7 @@ func (e *Export) addClassFolders() (err error) {
 			"torchvision needs allow_empty=True for them.")
 	}
 	for _, class := range empty {
-		err = cmp.Or(err, os.MkdirAll(filepath.Join(e.target.dir, class), 0o777))
+		err = cmp.Or(err, os.MkdirAll(filepath.Join(e.target.imageRoot(), class), 0o777))
 	}
 	return err
 }

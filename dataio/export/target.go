@@ -185,6 +185,7 @@ func (t *target) close() error {
 // checkHead returns a conflict error unless the existing export has the same head.
 func (t *target) checkHead(existing Head) error {
 	t.head.RecordKeys = existing.RecordKeys // all shards of an export have the same keys
+	t.head.TrainFolder = t.head.TrainFolder || existing.TrainFolder
 	switch {
 	case existing == t.head:
 		return nil
@@ -196,6 +197,9 @@ func (t *target) checkHead(existing Head) error {
 		return loop.Conflict("--to",
 			"%s may hold samples of %s that were erased since; delete it and %s, and export again",
 			t.displayName, existing.Dataset, t.metadataDir)
+	case existing.TrainFolder != t.head.TrainFolder:
+		return loop.Conflict("--to", "%s holds an export without the folders train and val; choose another directory",
+			t.displayName)
 	case existing.LayoutVersion == legacyLayout:
 		return loop.Conflict("--to",
 			"%s holds an unfinished export by an older hone with a different shard layout; remove it, or choose another directory",

@@ -145,10 +145,8 @@ func (f *Folder) presentClasses() []string {
 }
 
 // completeClassFolders gives every class a folder in both splits of an image folder, because readers number the classes
-// by each split's sorted folders. It creates val.
-func (f *Folder) completeClassFolders() error {
-	generated := f.presentClasses()
-
+// by each split's sorted folders. It creates val. generated has the samples' classes, sorted.
+func (f *Folder) completeClassFolders(generated []string) error {
 	// A validation class takes the samples' spelling, so that both splits sort alike.
 	var folders []string
 	if f.Validation != "" {

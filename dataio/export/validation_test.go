@@ -88,7 +88,7 @@ func TestAClassifierGetsTheClassFoldersOfTheValidationSplit(t *testing.T) {
 		line, _ := json.Marshal(imageRecord{File: "nut/sample.png"})
 		f.samples = map[string]folderSample{"sample": {line: line}}
 
-		err := cmp.Or(f.loadValidation(), f.completeClassFolders())
+		err := cmp.Or(f.loadValidation(), f.completeClassFolders(f.presentClasses()))
 
 		dir, _, _ := strings.Cut(want, "/")
 		images, _ := filepath.Glob(filepath.Join(f.Dir, dir, strings.Repeat("*/", strings.Count(want, "/")-1), "*.??g"))
