@@ -150,7 +150,7 @@ func (r *run) beginUnderFreeName(ctx context.Context) error {
 			err = r.campaigns.CreateArm(ctx, 0, r.ControlArm())
 		}
 		if err == nil && len(refused) > 0 {
-			r.Notef("Another user has taken the name, so the project runs as %s.", r.entry.Name)
+			r.Notef("Another user or a deleted campaign has the name, so the project runs as %s.", r.entry.Name)
 		}
 		isRefused := errors.Is(err, loop.ErrConflict) && strings.Contains(err.Error(), "choose another")
 		if !isRefused || r.campaigns.HasBegun || len(refused) == maxRefusedNames {

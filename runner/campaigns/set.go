@@ -215,6 +215,12 @@ func (s *Set) CanTakeOver(ctx context.Context, previous *history.Entry) (bool, e
 		if found && (!isSame || !isEmpty) {
 			return false, nil
 		}
+
+		// A deleted campaign is missing too, but leaves its models.
+		models, err := s.Trainer.SealedModels(ctx, campaign)
+		if err != nil || (!found && len(models) > 0) {
+			return false, err
+		}
 	}
 	return true, nil
 }

@@ -166,11 +166,16 @@ func TestARunUsesOnlyTheWorkersWhoseFilesMatchC44(t *testing.T) {
 		t.Errorf("the other texture was used:\n%s", output)
 	}
 
+	// The next run does not try the name of a deleted experiment.
+	for _, name := range []string{"ann.control", "ann.hone"} {
+		foldertest.Must(t, s.command("ann", project, "campaign", "delete", name, "--reason", name, "--yes").Run())
+	}
+
 	// A worker whose folder is updated needs no restart.
 	for _, dir := range []string{project, other} {
 		foldertest.Must(t, os.WriteFile(dir+"/textures/a.txt", []byte("glass"), 0o644))
 	}
-	s.run("ann", project, "Not using worker equal", "made of glass[")
+	s.run("ann", project, "Not using worker equal", "made of glass[", "It runs as ann-2")
 }
 
 // holdCodeRoutes sends a valid and an invalid request to each route of code.
