@@ -123,7 +123,7 @@ func addFiles(files map[string]fs.FileInfo, path string, skip func(name string) 
 	if err == nil && info.Mode().IsRegular() {
 		files[path] = info
 	}
-	if err != nil || !info.IsDir() {
+	if err != nil || !info.IsDir() || isExportedValidation(path) { // its link would hide the originals
 		return
 	}
 

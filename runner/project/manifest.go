@@ -102,6 +102,8 @@ func (s *selection) includes(name string) bool {
 	switch {
 	case isSecret(name), s.isToolState(name), s.tests.covers(resolve(name)):
 		return false
+	case slices.ContainsFunc(parentsOf(name), isExportedValidation):
+		return false
 	case s.declared[name], s.installed[name]:
 		return true
 	case s.isExempt(name), s.isTrainingData(name), machinePath.MatchString(name):

@@ -46,6 +46,15 @@ func TestAnEditIsDetectedAtAnyDepthAndInAnyFormat(t *testing.T) {
 	}
 }
 
+func TestAnExportsLinkToTheValidationDataIsNotAnEdit(t *testing.T) {
+	p := newProject(t, "test/data.yaml", "export/images/a.png", "export.about/dataset.json")
+	before := completeRun(t, p)
+
+	foldertest.Must(t, os.Symlink("../test", "export/val"))
+
+	checkUnchanged(t, p, before)
+}
+
 func TestTouchingAFileIsNotAnEdit(t *testing.T) {
 	p := newProject(t)
 	before := completeRun(t, p)

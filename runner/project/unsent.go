@@ -57,6 +57,17 @@ func isExported(name string) bool {
 	})
 }
 
+// isExportedValidation reports whether a folder has the validation data of an export of hone make --from.
+func isExportedValidation(dir string) bool {
+	export, name := filepath.Split(dir)
+	if name != "val" && name != "val_converted" {
+		return false
+	}
+	_, err := os.Readlink(dir)
+	isClass := err != nil && !Exists(export+"train") && !Exists(export+"images")
+	return !isClass && isExported(dir)
+}
+
 // ignoredByGit returns the files and folders that Git ignores, also in the repositories below the project.
 func ignoredByGit(ctx context.Context, names []string) (pathSet, error) {
 	dirs := pathSet{".": true}

@@ -24,8 +24,9 @@ func TestACloneResumesAnExperimentWhoseTermsOthersCannotChangeC41(t *testing.T) 
 	files := map[string]string{
 		"campaign.yaml": "{name: c, space: s, generator: g, samples: 4, quota_by: kind}",
 		"space.yaml":    "{name: s, factors: [{name: kind, levels: [cat, dog]}]}",
-		"hone.yaml": "generator: python3 -S render.py {dir} {seed} {kind}\nformat: imagefolder\n" +
-			"train: test -d {data} && " + writeOutcome,
+		"hone.yaml": "generator: python3 -S render.py {dir} {seed} {kind}\nformat: imagefolder\nvalidation: real\n" +
+			"train: test -d {data}/val && " + writeOutcome,
+		"real/notes.txt": "The trainer reads these data itself.",
 	}
 	verdictOf(t, toolProject(t, files), "--server", server)
 	_, err = client.PutSpace(t.Context(), []byte("{name: s, factors: [{name: kind, levels: {cat: 0.9, dog: 0.1}}]}"))
@@ -42,7 +43,7 @@ func TestACloneResumesAnExperimentWhoseTermsOthersCannotChangeC41(t *testing.T) 
 	if err != nil || second.Space != "s@1" || result.Cost.Trainings != 2 {
 		t.Errorf("%v; the second seed has space %s, after %d trainings\n%s", err, second.Space, result.Cost.Trainings, stderr)
 	}
-	if dogs, _ := filepath.Glob(clone + "/more/dog/*.png"); len(dogs) != 5 {
+	if dogs, _ := filepath.Glob(clone + "/more/train/dog/*.png"); len(dogs) != 5 {
 		t.Errorf("%d of 10 further samples are dogs", len(dogs))
 	}
 }
