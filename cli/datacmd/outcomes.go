@@ -48,6 +48,7 @@ factors: {"example":"a17","scenario":{"light":"low"},"correct":false}.
 
 FILE may instead be what a trainer writes: a classification report, a confusion matrix, rows with
 counts, metrics by class, a log, or COCO's results. The command says how it has read such a file.
+For TensorBoard, W&B and MLflow, it may be a folder; --sheet run=NAME,val chooses a run and a set.
 
 The post is atomic. More than 500,000 rows are posted in chunks, each of which is atomic. For an
 imported evaluation set (hone import), a row names an example and Hone fills in its scenario. With

@@ -19,8 +19,10 @@ import (
 	"hone/dataio/evalfile"
 	"hone/dataio/outcomes"
 	"hone/dataio/tablefile"
+	"hone/dataio/tracker"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/program/child"
 )
 
 // ColumnFlags returns one flag per outcome or observation column. Each flag names the table column to read it
@@ -103,6 +105,7 @@ func Push(
 		Output:      filepath.Join(dir, "rows.ndjson"),
 		Table:       options,
 		Columns:     columns,
+		Tracker:     tracker.Reader{Command: child.Command},
 		Pattern:     c.String("printed"),
 		GroundTruth: c.String("ground-truth"),
 		EvalSet:     c.String("eval-set"),

@@ -155,3 +155,13 @@ func TestAnExperimentKeepsTheRulesOfItsFirstReader(t *testing.T) {
 		},
 	})
 }
+
+func TestRowsAreSelectedFromCSV(t *testing.T) {
+	const table = "example,label,correct,split\na,bolt,1,test\nb,bolt,0,test\nc,bolt,1,val\n"
+	where := func(condition string) func(*Options) { return func(o *Options) { o.Table.Sheet = condition } }
+
+	runTrials(t, map[string]trial{
+		"two rows": {content: table, change: where("split=test"), want: "bolt 1/2"},
+		"one row":  {content: table, change: where("split=val"), want: "bolt 1/1"},
+	})
+}

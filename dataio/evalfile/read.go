@@ -14,6 +14,7 @@ import (
 	"hone/dataio/outcomes"
 	"hone/dataio/summary"
 	"hone/dataio/tablefile"
+	"hone/dataio/tracker"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -29,6 +30,9 @@ type Options struct {
 	Columns tablefile.OutcomeNames
 	// TaskLogs, if set, has the file and those that form one table with it: see [AreTaskLogs].
 	TaskLogs []string
+	// TrackerLogs, if set, has the file and the others that match the user's pattern: see [AreTrackerLogs].
+	TrackerLogs []string
+	Tracker     tracker.Reader
 	// Pattern, if set, names the figures in a printed text.
 	Pattern string
 	// GroundTruth is the folder, table or COCO file with the examples' labels, or "".
@@ -110,6 +114,16 @@ func Read(ctx context.Context, path string, options Options) (*Results, error) {
 
 func (r *reading) read(ctx context.Context) error {
 	holdsOutcomes := !r.Columns.Scored && !r.Columns.Observed
+	if holdsOutcomes && r.Pattern == "" {
+		logs, err := r.findTrackerLogs()
+		if err != nil {
+			return err
+		}
+		if logs != nil {
+			return r.readTrackerLogs(ctx, logs)
+		}
+	}
+
 	head := readHead(r.path)
 	if holdsOutcomes {
 		if err := r.findClasses(head); err != nil {

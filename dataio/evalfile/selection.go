@@ -13,7 +13,6 @@ import (
 
 	"hone/dataio/records"
 	"hone/dataio/tablefile"
-	"hone/internal/humanize"
 	"hone/internal/lists"
 )
 
@@ -69,8 +68,7 @@ func (r *reading) selectRows(ctx context.Context) error {
 		}
 	}
 	if hasCondition && !values[value] {
-		return r.errorf("no row has %s: choose one of %s", r.Table.Sheet,
-			humanize.Printable(humanize.List(humanize.Abbreviate(lists.SortedKeys(values), 12))))
+		return r.errorf("no row has %s: choose one of %s", r.Table.Sheet, listNames(lists.SortedKeys(values)))
 	}
 
 	r.path = r.selectionFile()
@@ -79,7 +77,7 @@ func (r *reading) selectRows(ctx context.Context) error {
 		r.results.Name += " and the other tasks"
 		r.results.Kind = fmt.Sprintf("one table with the logs of all %d tasks", len(r.TaskLogs))
 	}
-	r.Table.Name = r.results.Name
+	r.Table.Name = r.results.Name + " (as JSON)" // an extension at its end would choose the format
 	return os.WriteFile(r.path, lines.Bytes(), 0o600)
 }
 

@@ -48,11 +48,7 @@ func (r *Reader) ReadJSON(document any, path string) (*Summary, error) {
 	lists.SortBy(paths, func(at string) int { return len(found[at].Warnings) })
 	best := found[paths[0]]
 	if slices.ContainsFunc(paths[1:], func(at string) bool { return !haveSameCounts(best, found[at]) }) {
-		remedy := "add #" + paths[0] + " to the file's name in hone.yaml"
-		if r.UsesFlags {
-			remedy = "pass --sheet " + paths[0]
-		}
-		return nil, fmt.Errorf("it has several results (%s): to choose one, %s", listOf(paths), remedy)
+		return nil, fmt.Errorf("it has several results (%s): to choose one, %s", listOf(paths), r.PartRemedy(paths[0]))
 	}
 
 	if paths[0] != "" {

@@ -74,6 +74,23 @@ func (r *Reader) ReadLog(t Table) (*Summary, error) {
 	return r.finish(s), nil
 }
 
+// ReadScalars reads the last value of each scalar that a tracker has logged. It returns a summary or an error.
+func (r *Reader) ReadScalars(tracker string, names, values []string) (*Summary, error) {
+	kind := "a log of " + tracker
+	s, err := r.ReadLog(Table{names, values})
+	switch {
+	case err != nil:
+		return nil, err
+	case s != nil:
+		s.Kind = kind + ", whose last values count"
+		return s, nil
+	case r.column(names, r.mainMetric()) >= 0:
+		return nil, fmt.Errorf("it has one %s for the whole set: give the space's task "+
+			"verdict: {metric: %[1]s, whole_set: true}", r.mainMetric())
+	}
+	return nil, r.noMetricError(kind, names)
+}
+
 // mayBeClasses reports whether there is a row for each class, perhaps with a total, or the rows have different names.
 func (r *Reader) mayBeClasses(rows Table) bool {
 	isNames := func(column []string) bool {

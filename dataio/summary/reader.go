@@ -94,6 +94,14 @@ func (r *Reader) RenameRemedy(names ...string) string {
 	return fmt.Sprintf("rename: {%s} in hone.yaml", strings.Join(entries, ", "))
 }
 
+// PartRemedy says how to choose a part of a file.
+func (r *Reader) PartRemedy(part string) string {
+	if r.UsesFlags {
+		return "pass --sheet " + part
+	}
+	return "add #" + part + " to the file's name in hone.yaml"
+}
+
 // TaskRemedy says how a space declares a metric of whole sets.
 func TaskRemedy(metric string) string {
 	return fmt.Sprintf("add a task to the space, as in "+

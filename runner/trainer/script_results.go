@@ -19,9 +19,11 @@ import (
 	"hone/dataio/outcomes"
 	"hone/dataio/summary"
 	"hone/dataio/tablefile"
+	"hone/dataio/tracker"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop/space"
+	"hone/program/child"
 	"hone/program/placeholder"
 	"hone/runner/project"
 )
@@ -100,9 +102,9 @@ func (s *scriptResults) find(pattern string) (paths []string) {
 
 // listTables returns the files in and below the folder that may be tables, relative to it.
 func (s *scriptResults) listTables() (names []string) {
-	extensions := strings.Fields(".csv .tsv .json .jsonl .ndjson .parquet .xlsx .npy .eval")
+	extensions := strings.Fields(".csv .tsv .json .jsonl .ndjson .parquet .xlsx .npy .eval .wandb .db")
 	_ = fs.WalkDir(os.DirFS(s.resultsDir), ".", func(name string, _ fs.DirEntry, _ error) error { // it serves only a hint
-		if slices.Contains(extensions, filepath.Ext(name)) {
+		if slices.Contains(extensions, filepath.Ext(name)) || strings.Contains(name, "tfevents") {
 			names = append(names, name)
 		}
 		return nil
@@ -202,7 +204,7 @@ func (s *scriptResults) isDataset(ctx context.Context, set string) bool {
 	return err == nil
 }
 
-// findFile returns the one file that matches a pattern. It sets the options for the logs of further tasks, and for
+// findFile returns the one file that matches a pattern. It sets the options for further logs, and for
 // what follows a # in the pattern: a sheet, a path within a JSON document, or COLUMN=VALUE.
 func (s *scriptResults) findFile(pattern string, options *evalfile.Options) (string, error) {
 	if s.find(pattern) == nil {
@@ -212,6 +214,8 @@ func (s *scriptResults) findFile(pattern string, options *evalfile.Options) (str
 	paths := lastCheckpoint(s.find(pattern))
 	if len(paths) > 1 && evalfile.AreTaskLogs(paths) {
 		options.TaskLogs = paths
+	} else if len(paths) > 1 && evalfile.AreTrackerLogs(paths) {
+		options.TrackerLogs = paths
 	} else if len(paths) != 1 {
 		return "", fmt.Errorf("the training command left %d files that match %s in %s: name the table of its results "+
 			"in hone.yaml, as in outcomes: {held-out: predictions.csv}, or a line that it prints, as in "+
@@ -246,6 +250,7 @@ func (s *scriptResults) readOptions() evalfile.Options {
 	return evalfile.Options{
 		Output:  s.rowsFile(),
 		Table:   tablefile.ReadOptions{Rename: project.Assignments(s.Script.Rename), RenameReplaces: true},
+		Tracker: tracker.Reader{Command: child.Command},
 		Classes: s.Script.Classes,
 		Version: s.Terms.Reader,
 		Columns: tablefile.OutcomeNames{

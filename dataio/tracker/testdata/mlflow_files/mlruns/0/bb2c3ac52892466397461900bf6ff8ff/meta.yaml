@@ -1,0 +1,14 @@
+artifact_uri: /tmp/runs/mlflow_files/mlruns/0/bb2c3ac52892466397461900bf6ff8ff/artifacts
+end_time: 1798782103867
+entry_point_name: ''
+experiment_id: '0'
+lifecycle_stage: active
+run_id: bb2c3ac52892466397461900bf6ff8ff
+run_name: control-1
+source_name: ''
+source_type: 4
+source_version: ''
+start_time: 1798782103740
+status: 3
+tags: []
+user_id: root

@@ -1,0 +1,9 @@
+artifact_location: /tmp/runs/mlflow_files/mlruns/0
+creation_time: 1798782103273
+effective_trace_archival_retention: null
+experiment_id: '0'
+last_update_time: 1798782103273
+lifecycle_stage: active
+name: Default
+trace_location: null
+workspace: default
