@@ -16,6 +16,7 @@ os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # matrices are small, and ot
 
 import hone
 from hone._data.provenance import lessons
+from parts import with_space
 from servers import ROOT, Server
 
 # The reasons why CI may skip a test: bpy, which is for examples/blender; docstring examples that are marked +SKIP;
@@ -32,7 +33,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 def may_be_skipped(item: Any) -> bool:
     """Whether a test, or its module as a whole, depends on an optional library."""
-    if item.get_closest_marker("skipif"):
+    if item.get_closest_marker("skipif") or "logs" in item.fixturenames:  # the installed trackers write the logs
         return True
     imports = r'importorskip\("(diffusers|lightning|mlcroissant|timm|torch|transformers|trl)"'
     in_module = re.search(rf"^\S.*{imports}", inspect.getsource(item.module), re.MULTILINE)
@@ -97,3 +98,9 @@ def server(new_server: Callable[[], Server]) -> Server:
     server.campaign("made", line="maker", samples=1200)
     server.client.wait_for_round("made", 1, timeout=60)
     return server
+
+
+@pytest.fixture(scope="session")
+def parts(new_server: Callable[[], Server]) -> Server:
+    """A server with the space of the module parts."""
+    return with_space(new_server())

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,7 +23,9 @@ import (
 const jobFile = project.StateDir + "/job.json"
 
 // runJob runs a training command on this machine. transcript, unless it is nil, gets a copy of the output.
-func (t *Runner) runJob(ctx context.Context, j project.Job, command string, transcript io.Writer) error {
+func (t *Runner) runJob(
+	ctx context.Context, j project.Job, command string, transcript io.Writer, variables ...string,
+) error {
 	defer t.addTrainingTime(time.Now())
 	output := t.Stderr
 	if t.Parallel {
@@ -31,7 +34,7 @@ func (t *Runner) runJob(ctx context.Context, j project.Job, command string, tran
 		output = labelled
 	}
 
-	environment := append(t.jobEnvironment(), j.Variables()...)
+	environment := slices.Concat(t.jobEnvironment(), j.Variables(), variables)
 	if transcript != nil {
 		output = io.MultiWriter(transcript, output)
 		environment = append(environment, unbuffered)
@@ -44,6 +47,8 @@ const (
 	outputFile = "hone-output.log"
 	// unbuffered keeps a Python script's standard output and standard error in order.
 	unbuffered = "PYTHONUNBUFFERED=1"
+	// resultsVariable names {results} for the callbacks of the Python package.
+	resultsVariable = "HONE_RESULTS="
 )
 
 // runScript runs a round's training command, whose {results} is dir.
@@ -53,7 +58,7 @@ func (t *Runner) runScript(ctx context.Context, j project.Job, command, dir stri
 	if err != nil {
 		return err
 	}
-	err = errors.Join(t.runJob(ctx, j, command, transcript), transcript.Close())
+	err = errors.Join(t.runJob(ctx, j, command, transcript, resultsVariable+dir), transcript.Close())
 	return cmp.Or(err, os.Rename(transcript.Name(), filepath.Join(dir, outputFile)))
 }
 
@@ -109,6 +114,7 @@ func (t *Runner) awaitScript(ctx context.Context, j project.Job, command, marker
 		"set -e",
 		"cd " + placeholder.Quote(dir),
 		j.Exports(),
+		"export " + resultsVariable + placeholder.Quote(filepath.Dir(marker)),
 		call,
 		"mv " + output + " " + placeholder.Quote(filepath.Join(filepath.Dir(marker), outputFile)),
 		"status=$(cat " + status + ")",

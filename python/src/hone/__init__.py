@@ -36,6 +36,7 @@ Import every name from ``hone`` itself. The source is organised as follows:
 
 - ``_campaigns``: the client, rounds, submissions, label requests, streams of problems, and projects
 - ``_outcomes``: runs, which log outcomes and scores, and slice discovery; ``posting`` uploads a run's rows
+- ``_trainers``: callbacks for Hugging Face's Trainer, Lightning and Ultralytics
 - ``dataset``, ``collate`` and ``_data``: datasets, samples and batches
 - ``program`` and ``_programs``: generators and gates; ``blame`` locates their errors in the user's code
 - ``_scores``: scores and weights of samples, and the choice of examples to label
@@ -59,6 +60,7 @@ from ._programs.asset import Asset
 from ._programs.ratelimit import Misconfigured, RateLimited
 from ._scores.labelling import to_label
 from ._scores.scores import ScoreCheck, check_scores, sample_weights, usefulness
+from ._trainers.callback import add_callback
 from .blame import Declined
 from .collate import collate
 from .dataset import Dataset, Sample, dataset
@@ -129,6 +131,7 @@ __all__ = [
     "TargetComparison",
     "Unavailable",
     "Verdict",
+    "add_callback",
     "check_scores",
     "collate",
     "compare_targets",

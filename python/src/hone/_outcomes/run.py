@@ -7,7 +7,7 @@ import os
 import threading
 import time
 from array import array
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -148,6 +148,7 @@ class Run(Posting):
         self._open_batches: dict[tuple[str, str], Batch] = {}  # by task and evaluation set, the oldest first
         self._spool = Spool()  # the lines of scores
         self._thread: threading.Thread | None = None
+        self._log_at_end: list[Callable[[], None]] = []  # each logs the last evaluations of a trainer's callback
 
         self._recorded = False  # whether the training data has been recorded
         self._failed = False  # whether the block ended in an exception
@@ -354,9 +355,8 @@ class Run(Posting):
             return
 
         try:
-            self.flush(timeout)
+            self._finish_posting(timeout)
         finally:
-            self._stop()
             if self._siblings:
                 self._siblings.leave()
 
@@ -383,10 +383,7 @@ class Run(Posting):
 
         try:
             if not self._closed:
-                try:
-                    self.flush(timeout)
-                finally:
-                    self._stop()
+                self._finish_posting(timeout)
             if rows is None:
                 self._raise_if_incomplete()
         except HoneError:
@@ -422,6 +419,15 @@ class Run(Posting):
         if shares:
             self._reported = True
             self._warn_about_seal(response)
+
+    def _finish_posting(self, timeout: float) -> None:
+        """Posts the remaining rows, and stops."""
+        try:
+            while self._log_at_end and not self._failed:
+                self._log_at_end.pop(0)()
+            self.flush(timeout)
+        finally:
+            self._stop()
 
     def _record_training_data(self, patience: float) -> None:
         """Records what the model was trained on. A failure is logged, and does not prevent sealing."""

@@ -1,0 +1,1 @@
+"""Callbacks for training libraries: their hooks, the rows of an evaluation, and where those go."""

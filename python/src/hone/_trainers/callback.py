@@ -1,0 +1,73 @@
+"""The public function that adds a callback to a trainer."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+from typing import Any
+
+from .._data.provenance import TrainedOn, named
+from .._outcomes.model_names import check_version
+from .._outcomes.run import Run
+from .destinations import TEST_SUFFIX, ModelLine, ResultsFolder, end_of
+from .hooks import Reporter, install
+
+
+def add_callback(
+    trainer: Any,
+    metrics: Mapping[str, str],
+    *,
+    space: str = "",
+    model: str = "",
+    run: Run | None = None,
+    classes: Iterable[object] = (),
+    eval_sets: Mapping[str, str] | None = None,
+    task: str = "",
+    trained_on: TrainedOn = (),
+    server: str | None = None,
+) -> None:
+    """Makes a ``Trainer`` of Hugging Face or Lightning, or a model of Ultralytics, post its evaluations.
+
+    >>> hone.add_callback(trainer, {"accuracy": "top1"}, space="parts", model="sorter")  # doctest: +SKIP
+
+    ``metrics`` maps the trainer's figures to metrics of the space's ``task``. ``accuracy`` also finds ``eval_accuracy``
+    and ``test/accuracy``, and the figures of ``classes``, such as ``accuracy_nut``. ``classes`` are in the order of
+    their numbers, and default to those that the trainer knows. The evaluation sets are ``validation`` and ``held-out``,
+    unless ``eval_sets`` renames them, as in ``{"validation": "field@3"}``.
+
+    Each validation becomes a sealed version of the line ``model``, and each test one of ``MODEL.test``. Both record
+    ``trained_on``. Only rank 0 posts, in the background, and nothing raises or waits during training. While ``server``
+    is unreachable, results wait in memory. When the process ends, it waits until the server has been silent for ten
+    seconds. A result that is lost or rejected is logged with its rows, on the logger ``hone``.
+
+    With ``run`` in place of those arguments, the training is one version. The :class:`Run` gets the last evaluation of
+    each set when its block ends. Call this in every rank. A further call replaces the callback.
+
+    >>> with round.run() as run:                                                # doctest: +SKIP
+    ...     hone.add_callback(trainer, {"accuracy": "top1"}, run=run)
+    ...     trainer.train()
+
+    In a project's training command with placeholders, it posts nothing, and saves ``{results}/hone-SET.json``.
+    """
+    if not isinstance(metrics, Mapping) or not metrics:
+        raise ValueError('metrics must map the trainer\'s figures to those of the space, as in {"accuracy": "top1"}')
+
+    if run is not None:
+        if space or model or server or named(trained_on):
+            raise ValueError("a run has its own space, model, server and trained_on: pass them to the run instead")
+        destination = end_of(run, task)
+    elif os.environ.get("HONE_RESULTS"):
+        destination = ResultsFolder(Path(os.environ["HONE_RESULTS"]))
+    elif os.environ.get("HONE_ARM"):
+        raise ValueError("a job of hone run posts one model for each round: pass run=, from `with round.run() as run`")
+    elif not space or not model or "@" in model:
+        raise ValueError(
+            'name a space and a model line, as in space="parts", model="sorter"; for one version, pass run='
+        )
+    else:
+        for line in (model, model + TEST_SUFFIX):
+            check_version(line + "@1")
+        destination = ModelLine(server, space, model, task, named(trained_on))
+
+    install(trainer, Reporter(destination, dict(metrics), list(map(str, classes)), dict(eval_sets or {})))

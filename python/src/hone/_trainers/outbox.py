@@ -1,0 +1,122 @@
+"""Posts and seals model versions from one thread, in their order, for as long as the process lives."""
+
+from __future__ import annotations
+
+import json
+import multiprocessing.util
+import os
+import threading
+import time
+from collections import deque
+from dataclasses import dataclass
+from typing import Any
+
+from .._data.provenance import record_training_data
+from .._http.retry import pause_after, pauses
+from .._http.transport import Transport
+from .._outcomes.run import FLUSH_TIMEOUT
+from ..errors import HoneError, Unavailable, log
+
+
+@dataclass
+class Version:
+    """A model version, with the rows of each evaluation set."""
+
+    client: Transport
+    space: str
+    model: str
+    task: str
+    trained_on: list[str]
+    sets: dict[str, list[dict[str, Any]]]
+
+    def post(self) -> None:
+        """Makes one attempt, which is safe to repeat. A Run would start a thread, which fails while Python exits."""
+        for number, (eval_set, rows) in enumerate(self.sets.items()):
+            query = {"space": self.space, "model": self.model, "task": self.task, "eval_set": eval_set}
+            query = {name: value for name, value in query.items() if value}
+            headers = {"Content-Type": "application/json", "Idempotency-Key": f"{self.model}-{number}"}
+            body = json.dumps(rows).encode()
+            with self.client.stream("POST", "/v1/outcomes", query=query, body=body, headers=headers, patience=0):
+                pass
+
+        if self.trained_on:
+            record_training_data(self.client, self.model, self.trained_on, patience=0)
+
+        count = {"rows": sum(map(len, self.sets.values()))}
+        sealed = self.client.post(f"/v1/models/{self.model.replace('@', '/')}/seal", count, patience=0)
+        for line in sealed.get("warning", "").splitlines():
+            log.warning("%s: %s", self.model, line)
+
+    def report_loss(self, cause: object) -> None:
+        """Logs the rows, so that they can be posted later."""
+        log.warning("%s was not posted: %s. Its results were %s", self.model, cause, json.dumps(self.sets))
+
+
+class Outbox:
+    """The versions that await posting."""
+
+    def __init__(self) -> None:
+        self.reset()
+
+    def reset(self) -> None:
+        """Starts empty, as in a forked child, which lacks its parent's thread."""
+        self._changed = threading.Condition()
+        self._queue: deque[Version] = deque()  # the first is being posted
+        self._is_started = False
+
+    def put(self, version: Version) -> None:
+        """Queues a version, without waiting."""
+        with self._changed:
+            if not self._is_started:
+                threading.Thread(target=self._post_all, name="hone-callback", daemon=True).start()
+                # Unlike atexit, this also runs in a rank that multiprocessing has forked.
+                multiprocessing.util.Finalize(None, self.flush, exitpriority=0)
+                self._is_started = True
+
+            self._queue.append(version)
+            self._changed.notify_all()
+
+    def flush(self) -> None:
+        """Waits while the server makes progress, and reports the versions that remain."""
+        with self._changed:
+            try:
+                while self._queue and self._changed.wait(FLUSH_TIMEOUT):
+                    pass
+            finally:  # also after Ctrl-C
+                for version in self._queue:
+                    version.report_loss(f"{version.client.server} did not acknowledge it before the process ended")
+
+    def _post_all(self) -> None:
+        while True:
+            with self._changed:
+                self._changed.wait_for(lambda: self._queue)
+                version = self._queue[0]
+
+            try:
+                _post_through_outages(version)
+            except Exception as error:  # later versions still need this thread
+                version.report_loss(error)
+
+            with self._changed:
+                self._queue.popleft()
+                self._changed.notify_all()
+
+
+def _post_through_outages(version: Version) -> None:
+    for attempt, pause in enumerate(pauses()):
+        try:
+            version.post()
+            return
+        except HoneError as error:
+            if not isinstance(error, Unavailable) and error.status < 500:
+                raise
+            if attempt == 0:
+                log.warning("%s; training continues, and %s and later versions wait in memory", error, version.model)
+            time.sleep(pause_after(error, pause))
+
+
+outbox = Outbox()
+"""This process's outbox."""
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=outbox.reset)

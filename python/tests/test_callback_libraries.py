@@ -1,0 +1,198 @@
+"""The real trainers post their evaluations. Each job is a fork of this process, which saves importing them again."""
+
+import importlib
+import json
+import multiprocessing
+import os
+import pickle
+import socket
+import sys
+from pathlib import Path
+
+import pytest
+from PIL import Image
+
+import hone
+import offline  # noqa: F401
+from parts import CLASSES, FIGURES, posted
+
+torch = pytest.importorskip("torch")
+
+
+@pytest.fixture
+def launch(parts, tmp_path, monkeypatch):
+    """Runs a function in each rank of a job, until the processes have ended."""
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        monkeypatch.setenv("MASTER_PORT", str(free.getsockname()[1]))
+    monkeypatch.setenv("MASTER_ADDR", "127.0.0.1")
+    monkeypatch.setenv("GLOO_SOCKET_IFNAME", "lo" if sys.platform == "linux" else "lo0")
+    monkeypatch.setenv("HONE_SERVER", parts.url)
+    monkeypatch.chdir(tmp_path)
+
+    def as_rank(job, rank, ranks):
+        torch.set_num_threads(1)
+        if ranks > 1:
+            os.environ.update(RANK=str(rank), LOCAL_RANK=str(rank), WORLD_SIZE=str(ranks), LOCAL_WORLD_SIZE=str(ranks))
+        job()
+
+    def start(job, ranks=1):
+        context = multiprocessing.get_context("fork")
+        processes = [context.Process(target=as_rank, args=(job, rank, ranks)) for rank in range(ranks)]
+        for process in processes:
+            process.start()
+        for process in processes:
+            process.join(300)
+            process.kill()
+        assert [process.exitcode for process in processes] == [0] * ranks
+
+    return start
+
+
+def steps(server, line):
+    """The step and the sets of each version, all of which must be sealed."""
+    sets = {}
+    for version, eval_set in sorted(posted(server, line)):
+        assert server.client.sealed(f"{line}@{version}")
+        sets.setdefault(version, [version.rpartition(".")[2]]).append(eval_set)
+    return sorted(map(" ".join, sets.values()))
+
+
+def test_transformers_in_two_ranks_and_resumed(parts, launch):
+    from transformers import PretrainedConfig, Trainer, TrainingArguments
+
+    class Model(torch.nn.Linear):
+        config = PretrainedConfig(id2label=dict(enumerate(CLASSES)))
+
+        def forward(self, x, labels):
+            logits = super().forward(x)
+            return {"loss": torch.nn.functional.cross_entropy(logits, labels), "logits": logits}
+
+    data = [{"x": [1.0], "labels": 0}] * 4
+
+    def new_trainer(sets):
+        arguments = TrainingArguments(
+            "out", max_steps=2, eval_strategy="steps", eval_steps=1, save_steps=1, use_cpu=True, report_to="none"
+        )
+        arguments.save_only_model = True
+        figures = {"ap": 0.6, "ap_50": 1, "ap_bolt": 0.9, "ap_hex_nut": 0.2, "ap_screw": 0.7}
+        return Trainer(Model(1, 3), arguments, None, data, sets, compute_metrics=lambda _: dict(figures))
+
+    def job():
+        trainer = new_trainer({"day": data, "night": data})
+        assert trainer.args.world_size == 2
+        hone.add_callback(trainer, {"ap": "map"}, space="parts", model="hf")
+        trainer.train()
+        trainer.predict(data)
+
+        trainer = new_trainer(data)
+        hone.add_callback(trainer, {"eval_ap": "map"}, space="parts", model="hf")
+        trainer.train(resume_from_checkpoint="out/checkpoint-1")
+        trainer.evaluate(data * 2)
+
+        with hone.Run(space="parts", model="hf-run@1") as run:
+            hone.add_callback(trainer, {"ap": "map"}, run=run)
+            trainer.evaluate()
+
+    launch(job, ranks=2)
+
+    assert steps(parts, "hf") == ["1 day night", "2 day night", "2 validation"]
+    assert steps(parts, "hf.test") == ["2 held-out", "2 validation-of-8"]
+    assert all(figures == FIGURES for figures in posted(parts, "hf").values())
+    assert steps(parts, "hf-run") == ["1 validation"]
+
+
+@pytest.mark.parametrize("package", ["lightning", "pytorch_lightning"])
+def test_lightning_in_two_ranks_and_resumed(parts, launch, package):
+    lightning = importlib.import_module(package)
+
+    class Model(lightning.LightningModule):
+        def __init__(self):
+            super().__init__()
+            self.weight = torch.nn.Parameter(torch.ones(()))
+
+        def configure_optimizers(self):
+            return torch.optim.SGD(self.parameters())
+
+        def training_step(self, _batch):
+            self.log_dict({f"ap_{name}": 1.0 for name in CLASSES})  # these are no evaluation
+            return self.weight * 2
+
+        def validation_step(self, _batch, _index, dataloader_idx=0):  # noqa: ARG002
+            self.log_dict({"val_ap": 0.6, "val_ap_0": 0.9, "val_ap_1": 0.2, "val_ap_2": 0.7}, sync_dist=True)
+
+        test_step = validation_step
+
+    def new_trainer(**options):
+        trainer = lightning.Trainer(accelerator="cpu", logger=False, enable_progress_bar=False, **options)
+        hone.add_callback(trainer, {"ap": "map"}, space="parts", model=package, classes=CLASSES)
+        trainer.callbacks = pickle.loads(pickle.dumps(trainer.callbacks))  # as ddp_spawn does
+        return trainer
+
+    def job():
+        data = torch.utils.data.DataLoader(range(4), batch_size=4)
+        new_trainer(max_epochs=2, devices=2, strategy="ddp_fork").fit(Model(), data, data)
+
+        trainer = new_trainer(max_epochs=3)
+        trainer.fit(Model(), data, [data, data], ckpt_path=next(Path("checkpoints").iterdir()))
+        trainer.test(Model(), data, verbose=False)
+
+    launch(job)
+
+    # The sanity check would be step 0.
+    assert steps(parts, package) == ["1 validation", "2 validation", "3 validation validation-1"]
+    assert steps(parts, package + ".test") == ["3 held-out"]
+    assert all(figures == FIGURES for figures in posted(parts, package).values())
+
+
+def write_yolo_files(folder):
+    """Two tiny models, and images. The first class has no box, and the second has a large one."""
+    for number, name in enumerate(CLASSES):
+        for path in (f"images/{name}.png", f"sorted/train/{name}/a.png", f"sorted/val/{name}/a.png"):
+            (folder / path).parent.mkdir(parents=True, exist_ok=True)
+            Image.new("RGB", (32, 32), (100 * number, 0, 0)).save(folder / path)
+        (folder / "labels").mkdir(exist_ok=True)
+        (folder / f"labels/{name}.txt").write_text(f"{number} 0.5 0.5 {0.9 / number**3} 0.9" if number else "")
+
+    data = {"path": str(folder), "train": "images", "val": "images", "test": "images", "names": CLASSES}
+    (folder / "data.yaml").write_text(json.dumps(data))
+    for head, inputs in [("Detect", [0]), ("Classify", 0)]:
+        model = {"nc": 3, "backbone": [[-1, 1, "Conv", [8, 3, 8]]], "head": [[inputs, 1, head, ["nc"]]]}
+        (folder / f"{head}.yaml").write_text(json.dumps(model))
+
+
+def test_ultralytics_detects_and_classifies(parts, launch, tmp_path, monkeypatch):
+    write_yolo_files(tmp_path)
+    monkeypatch.setenv("YOLO_CONFIG_DIR", str(tmp_path))
+    monkeypatch.delenv("ULTRALYTICS_API_KEY", raising=False)
+    options = {"imgsz": 32, "device": "cpu", "plots": False, "project": str(tmp_path / "runs")}
+
+    def job():
+        from ultralytics import YOLO, settings, utils  # only here, because it patches other libraries
+
+        settings.update({name: False for name, value in settings.items() if value is True})  # telemetry and trackers
+        (utils.USER_CONFIG_DIR / "Arial.ttf").touch()  # it would download this font even when offline
+
+        model = YOLO("Detect.yaml")
+        hone.add_callback(model, {"mAP50": "map"}, space="parts", model="yolo")
+        model.train(data="data.yaml", epochs=2, amp=False, **options)
+        model.model.model[-1].cv2[0][-1].bias.data[2::16] = 100  # boxes reach two cells to each side
+        tested = model.val(split="test", conf=1e-9, **options)
+        table = {f"(class) {row['Class']}": row["mAP50"] for row in tested.summary()}
+        Path("table.json").write_text(json.dumps(table | {"(whole set)": tested.box.map50}))
+
+        model = YOLO("Classify.yaml")
+        with hone.Run(space="parts", model="yolo-classes@1") as run:
+            hone.add_callback(model, {"top1": "map"}, run=run)
+            model.train(data=str(tmp_path / "sorted"), epochs=1, amp=False, **options)
+
+    launch(job)
+
+    # After the last epoch, it validates the best checkpoint.
+    assert steps(parts, "yolo") == ["1 validation", "2 validation", "2 validation"]
+    (tested,) = posted(parts, "yolo.test").values()
+    assert tested == pytest.approx(json.loads(Path("table.json").read_text()), abs=1e-4)
+    assert tested["(class) hex_nut"] != tested["(class) screw"]
+
+    classified = posted(parts, "yolo-classes")["1", "validation"]
+    assert classified.keys() == FIGURES.keys()
+    assert classified.pop("(whole set)") == round(sum(classified.values()) / 3, 4)

@@ -1,0 +1,118 @@
+"""What a callback does with evaluations. test_callback_libraries.py gets them from the real trainers."""
+
+import math
+import pickle
+import socket
+
+import pytest
+
+import hone
+from fake_trainer import evaluate, with_callback
+from hone._trainers import destinations, outbox
+from hone._trainers.figures import select
+from parts import FIGURES, posted, with_space
+
+
+@pytest.fixture
+def flush(monkeypatch):
+    """Does what the end of the process does."""
+    monkeypatch.setattr(destinations, "outbox", outbox.Outbox())
+    return destinations.outbox.flush
+
+
+@pytest.mark.parametrize(
+    ("figures", "source", "expected"),
+    [
+        ({"val/acc": 5, "acc": 9, "val/acc_a": 1, "val/acc_b": 2, "val/acc_best": 7}, "acc", {"": 5, "a": 1, "b": 2}),
+        ({"test_acc": 5, "test_acc_0": 1, "test_acc_1": 2}, "val_acc", {"": 5, "a": 1, "b": 2}),
+        ({"acc": 5, "acc_1": 1, "acc_5": 2}, "acc", {"": 5}),
+        ({"map": 5, "map_50": 6, "map_per_class": [-1, 2]}, "map", {"": 5, "b": 2}),
+        ({"mean_iou": 5, "iou_a": math.nan, "iou_b": 2}, "mean_iou", {"": 5, "b": 2}),
+        ({"recall of a": 1, "recall of all": 2}, "recall of {label}", {"a": 1}),
+        ({"f1": [1, 2]}, "f1", {"a": 1, "b": 2}),
+    ],
+)
+def test_the_figures_of_classes_are_found(figures, source, expected):
+    rows = select(figures, {source: "m"}, ["a", "b"]).rows()
+    assert {row.get("label", ""): row["m"] for row in rows} == expected
+
+
+@pytest.mark.parametrize(
+    ("metrics", "whole", "cause"),
+    [
+        ({"AP": "map"}, 0.6, "no figure AP: in metrics, name one of mAP50"),
+        ({"mAP50": "typo"}, 0.6, "typo"),
+        ({"mAP50": "map"}, math.nan, "diverged"),
+    ],
+)
+def test_an_unusable_evaluation_is_reported(parts, flush, caplog, *, metrics, whole, cause):
+    evaluate(with_callback(metrics=metrics, space="parts", model="unusable", server=parts.url), whole)
+    flush()
+
+    assert "was not posted" in caplog.text
+    assert cause in caplog.text
+    assert not posted(parts, "unusable")
+
+
+def test_other_data_do_not_count_as_the_validation_set(parts, flush):
+    model = with_callback(space="parts", model="sets", server=parts.url, eval_sets={"validation": "field"})
+    evaluate(model)
+    evaluate(model, examples=50)
+    flush()
+
+    assert {eval_set for _, eval_set in posted(parts, "sets")} == {"field"}
+    assert {eval_set for _, eval_set in posted(parts, "sets.test")} == {"validation-of-50"}
+
+
+def test_results_outlast_a_hanging_and_a_stopped_server(new_server, flush, monkeypatch, caplog):
+    server = with_space(new_server())
+    server.kill()
+    model = with_callback(space="parts", model="outage", server=server.url)
+
+    with socket.create_server(("127.0.0.1", server.port)) as silent, monkeypatch.context() as patch:
+        evaluate(model)
+        with silent.accept()[0]:
+            evaluate(model)
+            patch.setattr(outbox, "FLUSH_TIMEOUT", 0.01)
+            flush()
+    assert caplog.text.count("before the process ended") == 2
+    assert '{"label": "bolt", "map": 0.9}' in caplog.text
+
+    server.start()
+    flush()
+    assert list(posted(server, "outage").values()) == [FIGURES, FIGURES]
+
+
+def test_a_run_gets_the_last_evaluation_of_each_set_also_from_a_copy_of_the_callback(parts, caplog):
+    with hone.Run(parts.url, space="parts", model="last@1") as run:
+        model = with_callback(run=run)
+        model.callbacks = pickle.loads(pickle.dumps(model.callbacks))
+        evaluate(model, math.nan)
+        evaluate(model)
+        evaluate(model, 0.5, "test", classes=0)
+    assert posted(parts, "last") == {("1", "validation"): FIGURES, ("1", "held-out"): {"(whole set)": 0.5}}
+
+    evaluate(model)
+    assert "the run has ended" in caplog.text
+
+
+@pytest.mark.parametrize(("values", "cause"), [([], "no evaluation"), ([0.6, math.nan], "diverged")])
+def test_a_run_without_a_result_is_not_sealed(parts, values, cause):
+    run = hone.Run(parts.url, space="parts", model="none@1")
+    model = with_callback(run=run)
+    for value in values:
+        evaluate(model, value)
+
+    with pytest.raises(hone.HoneError, match=cause):
+        run.seal()
+
+
+def test_wrong_arguments_fail_before_the_training(monkeypatch):
+    with pytest.raises(TypeError, match="pass a Trainer"):
+        hone.add_callback(object(), {"a": "b"}, space="parts", model="m")
+    with pytest.raises(ValueError, match="for one version, pass run="):
+        with_callback(space="parts", model="m@1")
+
+    monkeypatch.setenv("HONE_ARM", "control")
+    with pytest.raises(ValueError, match="one model for each round"):
+        with_callback(space="parts", model="m")
