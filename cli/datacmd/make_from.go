@@ -105,7 +105,7 @@ func (m *makeRun) realExamples(options *export.Options) *export.Mixing {
 	return nil
 }
 
-// addValidation gives an export in the training's format the project's validation data, or says what a trainer will miss.
+// addValidation gives an export in the training's format the validation data, or says what a trainer will miss.
 func (m *makeRun) addValidation(options *export.Options) {
 	if m.hosted.Origin == nil || options.Dir == "" {
 		return

@@ -16,7 +16,7 @@ var (
 	loadsAnyModule = regexp.MustCompile(`\b(importlib|__import__|runpy|hydra)\b`)
 )
 
-// referenceIndex finds the files to which a text refers: by their name, by a pattern such as *.csv, or by importing them
+// referenceIndex finds the files to which a text refers: by name, by a pattern such as *.csv, or by importing them
 // or the package that they are in. The time of a search does not depend on the number of other files.
 type referenceIndex struct {
 	// byName has the files of each name and pattern, and isPrefix all prefixes of its keys.
