@@ -139,7 +139,7 @@ dispatch *args:
     cd bench/peers && go build -o ../../.peers .
     go run -tags {{tags}} ./bench dispatch --peers ./.peers {{args}}
 
-# Measure each operation on campaigns of 500,000 and 5 million samples; needs 20 GB of disk. E.g. `just scale --samples 50000`.
+# Measure each operation on campaigns of 500,000 and 5 million samples; needs 25 GB of disk. E.g. `just scale --samples 50000`.
 scale *args:
     go run -tags {{tags}} ./bench scale {{args}}
 

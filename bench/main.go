@@ -9,10 +9,19 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hone/bench/accept"
+	"hone/bench/analytics"
 	"hone/bench/decision"
+	"hone/bench/dispatch"
 	"hone/bench/gates"
+	"hone/bench/lineage"
+	"hone/bench/loader"
 	"hone/bench/measure"
+	"hone/bench/real"
+	"hone/bench/scale"
 	"hone/bench/scheduling"
+	"hone/bench/web"
+	"hone/bench/worker"
 )
 
 func main() {
@@ -35,9 +44,9 @@ func main() {
 			return nil
 		},
 		Commands: []*cli.Command{
-			decision.Command(), acceptCommand(), scheduling.Command(), dispatchCommand(), workerCommand(),
-			loaderCommand(), analyticsCommand(), lineageCommand(), scaleCommand(),
-			realCommand(), gates.Command(writeGates), webCommand(), coreNodeCommand(),
+			decision.Command(), accept.Command(), scheduling.Command(), dispatch.Command(), worker.Command(),
+			loader.Command(), analytics.Command(), lineage.Command(), scale.Command(),
+			real.Command(), gates.Command(writeGates), web.Command(), dispatch.CoreNodeCommand(),
 		},
 	}
 

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/bench/testbed"
 )
 
 //go:embed programs.py
@@ -45,16 +46,11 @@ const timeout = 5 * time.Minute
 
 // binary returns the program of --hone, or builds one.
 func (o *options) binary(ctx context.Context) (string, error) {
-	if hone := o.flags.String("hone"); hone != "" {
-		return filepath.Abs(hone)
+	hone, err := testbed.Build(ctx, o.flags.String("hone"), o.dir)
+	if err != nil {
+		return "", err
 	}
-	hone := filepath.Join(o.dir, "hone")
-	build := exec.CommandContext(ctx, "go", "build", "-tags", "duckdb_arrow", "-o", hone, "hone/cmd/hone")
-	build.Stderr = o.log
-	if err := build.Run(); err != nil {
-		return "", fmt.Errorf("build hone: %w; run the benchmark in the repository, or pass --hone", err)
-	}
-	return hone, nil
+	return filepath.Abs(hone)
 }
 
 // withCluster calls use with an empty cluster, and then stops its processes and removes its files.

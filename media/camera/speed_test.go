@@ -13,7 +13,7 @@ import (
 	"hone/loop"
 )
 
-// bench/camera.py sets these flags.
+// bench/gates/camera.py sets these flags.
 var (
 	sampleFlag   = flag.String("sample", "", "a directory with the files of the sample for BenchmarkApply")
 	settingsFlag = flag.String("settings", "", "the settings for that sample, as JSON")

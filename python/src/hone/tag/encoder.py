@@ -16,7 +16,7 @@ __all__ = ["DEFAULT", "Encoder"]
 DEFAULT = "facebook/dinov2-small"
 INPUT_SIDE = 98
 """The side of the square that images are resized to. With 140, taggers are no more accurate on the images of
-bench/belts.py, and take twice the time. A model that rejects this size gets the one that it was trained on.
+bench/tagging/belts.py, and take twice the time. A model that rejects this size gets the one that it was trained on.
 """
 INSTALL_HINT = 'pip install torch transformers timm, or ".[tag]" in a clone of Hone; --encoder none needs none'
 
