@@ -46,7 +46,7 @@ def banking77(path: Path, rows: int) -> None:
 if __name__ == "__main__":
     directory = Path(sys.argv[1])
     adult(directory / "adult-train.csv", 2000)
-    adult(directory / "adult-test.csv", 19_000)
+    adult(directory / "adult-test.csv", 1000)
     (directory / "mnist").mkdir()
     mnist(directory / "mnist", "train", 6000)
     banking77(directory / "banking77.csv", 90)

@@ -225,6 +225,7 @@ def print_table(title: str, arms: list[str], errors: Array) -> None:
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--hone", default="hone", help="the binary")
+    parser.add_argument("--simulators", nargs="+", choices=SIMULATORS, default=list(SIMULATORS))
     parser.add_argument("--seeds", type=int, default=5)
     parser.add_argument("--samples", type=int, default=4000)
     parser.add_argument("--rounds", type=int, default=10)
@@ -239,7 +240,7 @@ def parse_arguments() -> argparse.Namespace:
 def compare(arguments: argparse.Namespace, server: Service, store: Path) -> None:
     scores = json.loads(store.read_text()) if store.exists() else {}
     errors = []
-    for name in SIMULATORS:
+    for name in arguments.simulators:
         task = Task(name, arguments.test)
         task_errors = []
         for seed in range(FIRST_SEED, FIRST_SEED + arguments.seeds):
@@ -253,7 +254,8 @@ def compare(arguments: argparse.Namespace, server: Service, store: Path) -> None
 
         print_table(name, list(arms), np.array([task_errors]))
         errors.append(task_errors)
-    print_table("all three", list(arms), np.array(errors))
+    if len(errors) == len(SIMULATORS):
+        print_table("all three", list(arms), np.array(errors))
 
 
 def main() -> None:

@@ -21,9 +21,11 @@ func (determinism) name() string { return "determinism" }
 
 const (
 	chainRounds = 4
-	chainRows   = 6000 // evidence rows per round
-	chainSeeds  = 2    // at most: nondeterminism shows up immediately
+	chainSeeds  = 2 // at most: nondeterminism shows up immediately
 )
+
+// chainRows returns the number of evidence rows per round.
+func chainRows() uint64 { return measure.OrQuick[uint64](6000, 500) }
 
 // conditions are the variations that must not affect a decision.
 var conditions = []struct {
@@ -209,7 +211,7 @@ func (c chain) evidence(number int) (*loop.Evidence, error) {
 		round, err := loop.Decide(c.world.space, &policy, nil, nil, loop.Budget{
 			Campaign: "exam",
 			Number:   number - age,
-			Train:    chainRows,
+			Train:    chainRows(),
 		}, c.seed)
 		if err != nil {
 			return nil, err
@@ -220,7 +222,7 @@ func (c chain) evidence(number int) (*loop.Evidence, error) {
 			return nil, err
 		}
 
-		for index := range uint64(chainRows) {
+		for index := range chainRows() {
 			scenario, err := sampler.Scenario(loop.Train, 0, index)
 			if err != nil {
 				return nil, err

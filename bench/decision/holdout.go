@@ -17,12 +17,11 @@ type holdout struct{}
 
 func (holdout) name() string { return "holdout" }
 
-const (
-	// splitRows is the size of the search split and of the verification split.
-	splitRows = 10_000
-	// splitsPerModel is the number of splits on which each model is trained.
-	splitsPerModel = 6
-)
+// splitsPerModel is the number of splits on which each model is trained.
+const splitsPerModel = 6
+
+// splitRows returns the size of the search split and of the verification split.
+func splitRows() int { return measure.OrQuick(10_000, 1000) }
 
 // splitTable is a table with a search split and a verification split. The search yields findings: slices (combinations
 // of levels) with a high failure rate. A verdict says whether a finding holds on the verification split.
@@ -70,8 +69,8 @@ func (holdout) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(table) < 2*splitRows {
-		return nil, fmt.Errorf("%s has %d rows; %d are needed", o.adult, len(table), 2*splitRows)
+	if len(table) < 2*splitRows() {
+		return nil, fmt.Errorf("%s has %d rows; %d are needed", o.adult, len(table), 2*splitRows())
 	}
 
 	columns, err := typedRows(table)
@@ -125,8 +124,8 @@ func knownTruth(ctx context.Context, o *options, codings []encoding, predictions
 				}
 
 				order := random.Perm(len(predictions))
-				table.search = order[:splitRows]
-				table.verify = order[splitRows : 2*splitRows]
+				table.search = order[:splitRows()]
+				table.verify = order[splitRows() : 2*splitRows()]
 				found, err := table.find()
 				if err != nil {
 					return nil, err

@@ -20,8 +20,8 @@ import (
 // the same number of slices in the same tables.
 func realErrors(ctx context.Context, o *options, codings []encoding) ([]measure.Measure, error) {
 	fmt.Fprintln(o.log, "holdout: training models")
-	output, err := o.runScript(ctx, "bench/peers/adult_errors.py",
-		append([]string{strconv.Itoa(measure.OrQuick(splitsPerModel, 1))}, adultFiles(o.adult)...)...)
+	sizes := []string{strconv.Itoa(measure.OrQuick(splitsPerModel, 1)), strconv.Itoa(splitRows())}
+	output, err := o.runScript(ctx, "bench/peers/adult_errors.py", append(sizes, adultFiles(o.adult)...)...)
 	if err != nil {
 		return nil, err
 	}
@@ -110,7 +110,7 @@ func otherPackages(
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 
-	var args []string
+	args := []string{strconv.Itoa(slicelineDepth())}
 	for i, split := range splits {
 		path := filepath.Join(dir, fmt.Sprintf("%d.csv", i))
 		if err := writeCodes(path, split.part(split.search)); err != nil {

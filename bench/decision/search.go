@@ -59,7 +59,7 @@ func parallel(n int, do func(i int)) {
 // The synthetic table: 5 % of its rows fail, 20 % of those in four planted slices.
 const (
 	largeRows    = 10_000_000
-	quickRows    = 10_000
+	quickRows    = 1000
 	largeFactors = 20
 	largeLevels  = 20
 )
@@ -205,6 +205,9 @@ const (
 	adultTop     = 10
 )
 
+// slicelineDepth returns the most conditions that a slice has in comparisons with the package sliceline.
+func slicelineDepth() int { return measure.OrQuick(3, 2) }
+
 // searchAdult times the search for the best slices of Adult by SliceLine's objective.
 func searchAdult(ctx context.Context, o *options) ([]measure.Measure, error) {
 	rows, err := readAdult(o.adult)
@@ -258,7 +261,7 @@ func searchAdult(ctx context.Context, o *options) ([]measure.Measure, error) {
 		Within(lower, upper).WithGoal(median <= 40, "<= 40")}
 
 	// Repeat with slices of up to three predicates, and compare time and scores with the package sliceline.
-	objective.Depth = 3
+	objective.Depth = slicelineDepth()
 	shallow, median, durations, err := timed(objective)
 	if err != nil {
 		return nil, err

@@ -3,6 +3,7 @@ package decision
 import (
 	"fmt"
 
+	"hone/bench/measure"
 	"hone/examples/shapes"
 	"hone/loop"
 	"hone/spec"
@@ -168,9 +169,10 @@ const (
 
 // testSet generates the fixed test set for all campaigns of a seed, as a campaign of evaluation samples only.
 func (w *world) testSet(seed uint64) (*shapes.Exam, error) {
-	plan := loop.EvaluationPlan{Target: testSetTarget}
+	perSlice := measure.OrQuick[uint64](testSetPerSlice, 10)
+	plan := loop.EvaluationPlan{Target: measure.OrQuick[uint64](testSetTarget, 40)}
 	for _, slice := range w.learnable {
-		plan.Pinned = append(plan.Pinned, loop.Pinned{Slice: slice, Count: testSetPerSlice})
+		plan.Pinned = append(plan.Pinned, loop.Pinned{Slice: slice, Count: perSlice})
 	}
 
 	policy := loop.DefaultPolicy()

@@ -52,6 +52,10 @@ func realSets(o *options) ([]realSet, error) {
 			return nil, fmt.Errorf("--%s: %w", source.flag, err)
 		}
 		set.name = source.name
+		if set.images != nil {
+			set.count = o.orQuick(set.count, min(set.count, 200))
+			set.images = set.images[:set.count]
+		}
 		sets = append(sets, set)
 	}
 

@@ -23,8 +23,7 @@ from PIL import Image
 
 import hone
 
-WIDTH = 640
-HEIGHT = 480
+WIDTH, HEIGHT = (64, 48) if os.environ.get("BENCH_QUICK") == "1" else (640, 480)
 SPACE = {"name": "scenes", "factors": [{"name": "tone", "range": [40, 215]}, {"name": "tint", "range": [-30, 30]}]}
 
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hone/bench/measure"
 	"hone/gate"
 	"hone/loop"
 )
@@ -31,7 +32,7 @@ var recallPart = part{
 }
 
 // recallBudget is the false-rejection rate that Hone and cleanvision are calibrated for.
-const recallBudget = 0.01
+func recallBudget() float64 { return measure.OrQuick(0.01, 0.1) }
 
 // The number of crops per class: references and valid ones in each slice, and those with each fault. Four checks that
 // share the budget need 399 references: a threshold from n references rejects at least 1/(n+1) of valid images, and
@@ -63,7 +64,7 @@ func artifactRecall(ctx context.Context, o *options) ([]Measure, error) {
 	args := []string{
 		o.dir,
 		strconv.FormatUint(o.seed, 10),
-		strconv.Itoa(referenceCrops),
+		strconv.Itoa(o.orQuick(referenceCrops, referenceCrops/10)),
 		strconv.Itoa(o.orQuick(validCrops, 2)),
 		strconv.Itoa(o.orQuick(faultyCrops, 2)),
 	}
@@ -196,7 +197,7 @@ func calibratedArtifacts(
 	}
 	loaded, err := stage.Load(ctx, space, []string{"artifacts"}, &loop.Gating{
 		Setups:          loop.GateSetups{"artifacts": setup},
-		FalseRejections: recallBudget,
+		FalseRejections: recallBudget(),
 	})
 	if err != nil {
 		return nil, err
@@ -229,7 +230,7 @@ func calibratedCleanvision(crops []*crop) (detectors []detector) {
 			}
 			detectors = append(detectors, func(c *crop) (bool, error) {
 				scores := byClass[c.Class]
-				rank := int(math.Ceil(float64(len(scores)+1) * (1 - recallBudget)))
+				rank := int(math.Ceil(float64(len(scores)+1) * (1 - recallBudget())))
 				return sign*c.Scores[score] > scores[rank-1], nil
 			})
 		}

@@ -25,7 +25,8 @@ func leaderBytes(ctx context.Context, o *options) (all []Measure, err error) {
 
 	samples := o.flags.Int("large-samples")
 	megabytes := float64(samples) * 3 * largeSide * largeSide / 1e6 // 3 bytes per pixel
-	for _, lake := range []string{"directory", "s3"} {
+	lakes := []string{"directory", "s3"}
+	for _, lake := range lakes[o.orQuick(0, 1):] {
 		if lake == "s3" && !hasS3(ctx) {
 			fmt.Fprintf(o.log,
 				"bytes/s3 is skipped: in the repository, run %s versitygw --version to install the S3 server\n", s3Tool)

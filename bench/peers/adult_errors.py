@@ -1,7 +1,7 @@
 """Trains models on UCI Adult and prints which rows they misclassify, for `bench decision --part holdout`.
 
-The arguments are the table's files and the number of splits. Each split assigns the rows at random: 10,000 to
-search, 10,000 to verify, and the rest to train on. The output has a line per model and split, with a letter per row:
+The arguments are the number of splits, a size N, and the table's files. Each split assigns the rows at random: N to
+search, N to verify, and the rest to train on. The output has a line per model and split, with a letter per row:
 "." for training, "s" for search and "v" for verification, in upper case if the model is wrong.
 """
 
@@ -19,7 +19,6 @@ from sklearn.preprocessing import OneHotEncoder, OrdinalEncoder, StandardScaler
 
 NUMBERS = [0, 4, 10, 11, 12]  # the numeric columns
 NAMES = [1, 3, 5, 6, 7, 8, 9, 13]  # the categorical columns
-HELD = 10_000  # rows to search, and as many to verify
 
 
 def read(paths: list[str]) -> tuple[NDArray[Any], NDArray[Any]]:
@@ -33,12 +32,13 @@ def read(paths: list[str]) -> tuple[NDArray[Any], NDArray[Any]]:
 
 
 def main() -> None:
-    columns, label = read(sys.argv[2:])
+    held = int(sys.argv[2])
+    columns, label = read(sys.argv[3:])
     for split in range(int(sys.argv[1])):
         order = np.random.default_rng(split).permutation(len(label))
-        search = order[:HELD]
-        verify = order[HELD : 2 * HELD]
-        train = order[2 * HELD :]
+        search = order[:held]
+        verify = order[held : 2 * held]
+        train = order[2 * held :]
 
         linear = make_pipeline(
             make_column_transformer((StandardScaler(), NUMBERS), (OneHotEncoder(handle_unknown="ignore"), NAMES)),

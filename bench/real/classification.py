@@ -33,6 +33,7 @@ PRINTED_SAMPLES = 1500
 # wide ranges, which steering has to narrow.
 POOL = 3000
 WIDE_POOL = 1000
+QUICK_WIDE_POOL = 50
 PRINTED_POOL = 400
 # How often a learner sees each sample, rounded up.
 SIGN_EPOCHS = 9
@@ -97,7 +98,10 @@ def load(name: str, data: Path, cache: Path, seed: int, quick: bool) -> Classifi
     if name.startswith("trdg"):
         return _printed_digits(name, data / "chars74k-digits.npz", seed)
 
-    task = _handwriting(name, data, seed)
+    pool_size = WIDE_POOL if name == "mnist-wide" else POOL
+    if quick and name == "mnist-wide":
+        pool_size = QUICK_WIDE_POOL
+    task = _handwriting(name, data, pool_size, seed)
     if name == "mnist-wide":
         import wide_digits
 
@@ -105,11 +109,13 @@ def load(name: str, data: Path, cache: Path, seed: int, quick: bool) -> Classifi
         task.generator = Path(wide_digits.__file__)
         by_eye = (SPACES / "handwriting-by-eye.yaml").read_text()
         task.steering = Steering(wide_digits.render, digits.features, by_eye)
-        task.learner = learners.perceptron if quick else learners.cnn  # CI has no PyTorch
+        task.learner = learners.cnn
+    if quick and name != "mnist-cnn":
+        task.learner = learners.quick_perceptron  # CI has no PyTorch
     return task
 
 
-def _handwriting(name: str, data: Path, seed: int) -> Classification:
+def _handwriting(name: str, data: Path, pool_size: int, seed: int) -> Classification:
     if name == "digits":
         both = digits.handwritten()
         train = taken(both, slice(digits.POOL))
@@ -118,7 +124,7 @@ def _handwriting(name: str, data: Path, seed: int) -> Classification:
         train = _mnist(data / "mnist", "train")
         test = _mnist(data / "mnist", "t10k")
 
-    (images, labels), test = _pool_and_test(train, test, WIDE_POOL if name == "mnist-wide" else POOL, seed)
+    (images, labels), test = _pool_and_test(train, test, pool_size, seed)
     return Classification(
         space=(SPACES / "fonts.yaml").read_text(),
         generator=HANDWRITING / "generator.py",

@@ -10,6 +10,7 @@ class probabilities.
 from __future__ import annotations
 
 import argparse
+import os
 import tempfile
 import zlib
 from collections.abc import Callable, Iterator
@@ -29,7 +30,9 @@ from task import SPACES, Data, taken
 import digits
 import hone
 
-SAMPLES = 2000
+QUICK = os.environ.get("BENCH_QUICK") == "1"
+SAMPLES = 80 if QUICK else 2000
+EFFORT = 0.02 if QUICK else 0.5
 BATCHES = (34, 33, 33)
 DUPLICATES = 0.27  # shares of a messy pool
 OUTLIERS = 0.19
@@ -52,7 +55,7 @@ class Problem:
 
     def fit(self, rows: list[int]) -> learners.Predict:
         real = taken(self.pool, [row for row in rows if self.pool[1][row] != NONE])
-        return self.learner(self.made, real, learners.Training(self.seed, self.share, effort=0.5, weights=None))
+        return self.learner(self.made, real, learners.Training(self.seed, self.share, effort=EFFORT, weights=None))
 
     def measure(self, arms: dict[str, Arm]) -> Iterator[tuple[float, float]]:
         """For each arm, the percentage of its labels that were out of scope, and its accuracy."""

@@ -6,7 +6,7 @@ A learner takes the generated samples (made) and the labelled real ones (real), 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 import numpy as np
@@ -71,6 +71,11 @@ def perceptron(made: Data, real: Data, how: Training) -> Predict:
             square += 0.001 * (gradient**2 - square)  # noqa: PLW2901
             layer -= 0.003 * rate * (1 - 0.999**step) ** 0.5 / (1 - 0.9**step) * mean / (np.sqrt(square) + 1e-8)  # noqa: PLW2901
     return predict
+
+
+def quick_perceptron(made: Data, real: Data, how: Training) -> Predict:
+    """Trains for a few steps, to check that a benchmark runs."""
+    return perceptron(made, real, replace(how, effort=0.05))
 
 
 def cnn(made: Data, real: Data, how: Training) -> Predict:

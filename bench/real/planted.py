@@ -21,11 +21,12 @@ from service import Service, service
 import hone
 
 Ranges = Mapping[str, tuple[float, float]]
+Cases = Mapping[str, Ranges]
 
 SIDE = 64
 PHOTOGRAPHS = 60
 RANGES: Ranges = {"tone": (20, 235), "grain": (0, 40), "radius": (0.05, 0.4)}
-PLANTED: Mapping[str, Ranges] = {
+PLANTED: Cases = {
     "dark, smooth": {"tone": (42, 50), "grain": (5.5, 7.5), "radius": (0.18, 0.22)},
     "very dark, very smooth": {"tone": (25, 35), "grain": (1, 3), "radius": (0.28, 0.34)},
     "dark, grainy": {"tone": (55, 70), "grain": (26, 32), "radius": (0.25, 0.3)},
@@ -74,10 +75,10 @@ def closed_share(values: Mapping[str, list[float]], planted: Ranges) -> float:
     return float(np.mean(shares))
 
 
-def print_ranges(server: Service, folder: Path, samples: int, seeds: list[int]) -> None:
+def print_ranges(server: Service, folder: Path, cases: Cases, samples: int, seeds: list[int]) -> None:
     print("| photographs | factor | planted | last round, middle 80 % | seeds in which they overlap |")
     print("| --- | --- | --- | --- | --- |")
-    for case, planted in PLANTED.items():
+    for case, planted in cases.items():
         runs = [last_round(server, folder / f"{case} {s}", planted, s, [f"--samples={samples}"]) for s in seeds]
         for factor, (low, high) in planted.items():
             found = np.array([np.percentile(run[factor], [10, 90]) for run in runs])
@@ -86,14 +87,16 @@ def print_ranges(server: Service, folder: Path, samples: int, seeds: list[int]) 
             print(f"| {case} | {factor} | {low} to {high} | {first:.3g} to {last:.3g} | {overlaps} of {len(runs)} |")
 
 
-def print_blocks(server: Service, folder: Path, samples: int, seeds: list[int], blocks: list[str]) -> None:
+def print_blocks(
+    server: Service, folder: Path, cases: Cases, samples: int, seeds: list[int], *, blocks: list[str]
+) -> None:
     print("| samples | block | distance closed | standard error |")
     print("| --- | --- | --- | --- |")
     for block in blocks:
         options = [f"--samples={samples}", f"--block={block}"]
         shares = [
             closed_share(last_round(server, folder / f"{case} {seed}", planted, seed, options), planted)
-            for case, planted in PLANTED.items()
+            for case, planted in cases.items()
             for seed in seeds
         ]
         error = np.std(shares, ddof=1) / np.sqrt(len(shares))
@@ -106,7 +109,9 @@ def main() -> None:
     parser.add_argument("--samples", type=int, default=600)
     parser.add_argument("--seeds", type=int, nargs="+", default=[10, 11, 12, 13, 14])
     parser.add_argument("--blocks", nargs="+", help="compare these block sizes instead")
+    parser.add_argument("--cases", nargs="+", choices=PLANTED, default=list(PLANTED))
     args = parser.parse_args()
+    cases = {case: PLANTED[case] for case in args.cases}
 
     with tempfile.TemporaryDirectory() as temporary:
         folder = Path(temporary)
@@ -115,9 +120,9 @@ def main() -> None:
             server.run("space", "put", "-", document={"name": "discs", "factors": factors})
 
             if args.blocks:
-                print_blocks(server, folder, args.samples, args.seeds, args.blocks)
+                print_blocks(server, folder, cases, args.samples, args.seeds, blocks=args.blocks)
             else:
-                print_ranges(server, folder, args.samples, args.seeds)
+                print_ranges(server, folder, cases, args.samples, args.seeds)
 
 
 if __name__ == "__main__":

@@ -98,7 +98,7 @@ func (s *workerBench) measureAPI(ctx context.Context, turns int) (all []measure.
 	serverFlags := []string{"--gate-cmd", "judge=" + program + " judge"}
 
 	runCases := func(ctx context.Context, run runHone) error {
-		for _, c := range apiCases {
+		for _, c := range apiCases[measure.OrQuick(0, len(apiCases)-1):] {
 			row, err := s.alternateCallers(ctx, run, mock, c, turns)
 			if err != nil {
 				return err

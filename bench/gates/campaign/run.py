@@ -1,6 +1,6 @@
 """Runs a campaign over a real S3 server with a faulty generator, kills gate machines, and checks the export.
 
-    PYTHONPATH=python/src python3 bench/gates/campaign/run.py [SAMPLES]
+    PYTHONPATH=python/src python3 bench/gates/campaign/run.py [SAMPLES [FALSE_REJECTIONS]]
 
 It needs hone on the PATH, numpy and Pillow, and takes a few minutes.
 """
@@ -27,7 +27,6 @@ from generator import GAIN, render
 
 HERE = Path(__file__).resolve().parent
 LAKE = "s3://lake"
-REFERENCES = 1000  # per level of light
 SPACE = "name: discs\nfactors:\n  - {name: light, kind: categorical, levels: {dark: 0.25, day: 0.75}}\n"
 GATES = "format,blank,{labels: {geometry: modal}},{artifacts: {reference: valid, by: [light]}},duplicates"
 
@@ -80,25 +79,26 @@ def start_cluster(stack: ExitStack) -> None:
         start(stack, name, "hone", "work", "--name", name, "--data", name, "--generator-cmd", generator)
 
 
-def import_reference() -> None:
-    """Imports valid images, with seeds that the campaign does not use."""
+def import_reference(count: int) -> None:
+    """Imports count valid images per level of light, with seeds that the campaign does not use."""
     Path("space.yaml").write_text(SPACE)
     hone("space", "put", "space.yaml")
     for level, light in enumerate(GAIN):
         Path("valid", light).mkdir(parents=True)
-        for seed in range(level * REFERENCES, (level + 1) * REFERENCES):
+        for seed in range(level * count, (level + 1) * count):
             Path("valid", light, f"{seed}.png").write_bytes(render(seed, light, None)["image.png"])
     hone("import", "valid", "--space", "discs", "--name", "valid", "--as", "png=image.png")
 
 
-def run_campaign(stack: ExitStack, samples: int) -> int:
+def run_campaign(stack: ExitStack, samples: int, false_rejections: float) -> int:
     """Runs the campaign and exports it, while one of three gate machines is killed every 5 s. Returns the kills."""
 
     def gate_machine(name: str) -> subprocess.Popen[bytes]:
         return start(stack, name, "hone", "gate", "work", "--name", name, "--lake", LAKE, "--slots", "2")
 
     machines = {name: gate_machine(name) for name in ("g1", "g2", "g3")}
-    options = f"--space discs --generator discs --name faulty -n {samples} --quota-by light --false-rejections 0.01"
+    options = f"--space discs --generator discs --name faulty -n {samples} --quota-by light"
+    options += f" --false-rejections {false_rejections}"
     make = start(stack, "make", "hone", "make", *options.split(), "--gates", GATES, "--yes", "--to", "export")
 
     rng = random.Random(1)
@@ -137,13 +137,14 @@ def report_rejections() -> None:
 def main() -> None:
     # A multiple of 4, so that the quotas of 25 % and 75 % are whole numbers.
     samples = int(sys.argv[1]) // 4 * 4 if len(sys.argv) > 1 else 4000
+    false_rejections = float(sys.argv[2]) if len(sys.argv) > 2 else 0.01
     os.environ["PYTHONPATH"] = str(HERE.parents[2] / "python/src")
     os.environ.update(ROOT_ACCESS_KEY="bench", ROOT_SECRET_KEY="bench", OPENBLAS_NUM_THREADS="1")
     with tempfile.TemporaryDirectory() as directory, ExitStack() as stack:
         os.chdir(directory)
         start_cluster(stack)
-        import_reference()
-        kills = run_campaign(stack, samples)
+        import_reference(round(10 / false_rejections))  # a lower rate needs more references
+        kills = run_campaign(stack, samples, false_rejections)
         print(f"{kills} gate machines killed")
         report_rejections()
 
