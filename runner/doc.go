@@ -27,6 +27,7 @@
 //   - labelcheck: labels that are missing or that repeat
 //   - textrows: the texts of rows, for those two
 //   - preview: printing the first samples
+//   - realimages: the labelled real images on the experiment's page
 //   - asking: choosing photographs for the key labels, and waiting for the answers
 //   - pace: the generator's throughput
 //   - console: messages and warnings

@@ -65,6 +65,9 @@ func (r *run) recordExperiment(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := r.saveRealImages(); err != nil {
+		return err
+	}
 
 	plan := api.ExperimentPlan{
 		Experiment: r.entry.Name,

@@ -11,6 +11,7 @@ import (
 	"hone/internal/humanize"
 	"hone/runner/history"
 	"hone/runner/project"
+	"hone/runner/realimages"
 	"hone/runner/reuse"
 	"hone/runner/services"
 	"hone/runner/trainer"
@@ -97,7 +98,7 @@ func serverHasNoWork(ctx context.Context, client *api.Client) bool {
 // discardState undoes a project's first run, so that the next is free to change any document under the same names.
 func discardState() error {
 	return errors.Join(os.RemoveAll(services.ServerDir), os.RemoveAll(services.WorkerDir), os.RemoveAll(history.File),
-		os.RemoveAll(reuse.Dir))
+		os.RemoveAll(reuse.Dir), os.RemoveAll(realimages.Dir))
 }
 
 // recordFiles notes the state in which the run leaves the project's files, so that the next can tell the user's changes

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"regexp"
+	"slices"
 
 	"hone/dataio/export"
 	"hone/dataio/groundtruth"
@@ -14,6 +15,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop/arms"
 	"hone/runner/project"
+	"hone/runner/realimages"
 )
 
 // This file shows what the project's real data were read as, before anything is generated.
@@ -44,6 +46,7 @@ func (r *run) readRealSets(ctx context.Context) error {
 }
 
 func (r *run) showEvaluationSets() error {
+	r.realImages = nil
 	if name := r.Script.Validation; project.Exists(name) {
 		if err := r.showValidation(name); err != nil {
 			return fmt.Errorf("validation: %s: %w", name, err)
@@ -61,6 +64,7 @@ func (r *run) showEvaluationSets() error {
 			return fmt.Errorf("ground_truth: %s: %w", name, err)
 		}
 		r.showSet("ground_truth of "+evalSet, name, set)
+		r.realImages = append(r.realImages, realimages.OfEvaluation("ground truth of "+evalSet, set))
 		r.warnOfEarlierRules(set, evalSet, read)
 	}
 	return nil
@@ -79,6 +83,7 @@ func (r *run) showValidation(name string) error {
 		return err
 	}
 	r.showSet("validation", name, set)
+	r.realImages = append(r.realImages, realimages.OfEvaluation("validation", set))
 	r.warnOfEarlierRules(set, "", read)
 	if r.Script.Format == "coco" && set.Split != "" && set.Examples != nil {
 		r.Notef("The trainer finds this split's labels in {data}/%s.", export.COCOFileOf(name, set))
@@ -87,6 +92,20 @@ func (r *run) showValidation(name string) error {
 		r.Notef("{data}/val_converted has these images in a folder for each class.")
 	}
 	return nil
+}
+
+// saveRealImages records the labelled real images that the experiment's page shows.
+func (r *run) saveRealImages() error {
+	sets := slices.Clone(r.realImages)
+	if labels := r.trainer.Labelled; labels != nil {
+		set := realimages.OfLabels(labels)
+		steering := r.objects.Files()
+		if r.Like == "" || (len(steering) > 0 && slices.Contains(labels.Paths(), steering[0])) {
+			set.Dataset = r.entry.Terms.Objects.Dataset
+		}
+		sets = append(sets, set)
+	}
+	return realimages.Save(r.entry.Name, r.entry.Suffix, sets)
 }
 
 // showSet prints a set's size and classes, and what was left out.

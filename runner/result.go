@@ -16,6 +16,7 @@ import (
 	"hone/loop/arms"
 	"hone/runner/like"
 	"hone/runner/project"
+	"hone/runner/realimages"
 	"hone/runner/results"
 	"hone/runner/reuse"
 	"hone/server/comparison"
@@ -101,6 +102,7 @@ func (r *run) complete(ctx context.Context, name string) (*Result, *report.Numbe
 		Control:    result.ControlCampaign,
 		Comparison: result.Verdict,
 		Renders:    reuse.Renders,
+		RealSets:   realimages.Load,
 		Now:        time.Now(),
 	})
 	if err != nil {

@@ -23,6 +23,7 @@ import (
 	"hone/runner/overlap"
 	"hone/runner/preview"
 	"hone/runner/project"
+	"hone/runner/realimages"
 	"hone/runner/reuse"
 	"hone/runner/services"
 	"hone/runner/trainer"
@@ -79,6 +80,7 @@ type run struct {
 	setupRan, setupDone bool
 
 	realSets       []string          // the lines that describe the real data
+	realImages     []realimages.Set  // those of the keys validation and ground_truth, for the page
 	photographs    like.Images       // those of the key like
 	objects        like.Objects      // those of the key like or labels
 	record         *experimentRecord // nil without a training job

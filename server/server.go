@@ -78,9 +78,10 @@ type Options struct {
 	Programs program.Options
 	// PassEnv lists the credentials that gate programs inherit even on a secure server.
 	PassEnv []string
-	// Project and Renders are set if the server is that of one project: see [web.Options].
-	Project bool
-	Renders report.Renders
+	// Project, Renders and RealSets are set if the server is that of one project: see [web.Options].
+	Project  bool
+	Renders  report.Renders
+	RealSets report.RealSets
 	// Ready is called with the server's URL once it can serve requests.
 	Ready func(url string)
 }
@@ -394,10 +395,11 @@ func (p *process) serve(
 	RegisterWorkers(routes, hub)
 	RegisterGateMachines(routes, pool)
 	ui := web.New(web.Options{
-		API:     httpapi.RouteToLeader(coord, p.secure.clientConfig(), mux),
-		Logger:  o.Logger,
-		Project: o.Project,
-		Renders: o.Renders,
+		API:      httpapi.RouteToLeader(coord, p.secure.clientConfig(), mux),
+		Logger:   o.Logger,
+		Project:  o.Project,
+		Renders:  o.Renders,
+		RealSets: o.RealSets,
 	})
 
 	// A request passes the log, Drain, the TLS check, the Host and Origin check and access control, in that order.

@@ -12,6 +12,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/runner/project"
+	"hone/runner/realimages"
 	"hone/runner/reuse"
 	"hone/server/comparison"
 	"hone/server/report"
@@ -70,6 +71,7 @@ func runReport(c *cli.Context, campaign string) error {
 		Exam:     c.String("eval-set"),
 		Price:    c.Float64("price-per-hour"),
 		Renders:  reuse.Renders,
+		RealSets: realimages.Load,
 		Now:      time.Now(),
 	}
 	if !(options.Price >= 0 && options.Price <= 1e9) { // also rejects NaN

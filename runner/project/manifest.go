@@ -100,7 +100,7 @@ func inputFile(name string, info fs.FileInfo) code.InputFile {
 
 func (s *selection) includes(name string) bool {
 	switch {
-	case isSecret(name), s.isToolState(name), s.tests.covers(resolve(name)):
+	case isSecret(name), s.isToolState(name), s.tests.covers(resolve(name)), isReport(name):
 		return false
 	case slices.ContainsFunc(parentsOf(name), isExportedValidation):
 		return false

@@ -19,10 +19,11 @@ func enterFleetProject(t *testing.T) {
 		"hone.yaml": "generator: python3 render.py {dir}\ntrain: python3 fit.py {data} {results}\nformat: files\n" +
 			"validation: data/real\nignore: [notes]\ninputs: [fonts, ../meshes, .env]\ninstall: uv sync\n" +
 			"edit: {scene.py: {KIND: '{kind}'}}\n",
-		"render.py":  "import csv, scene\nload('data', 'weights/net.bin', '.venv/lib')\nsave('truth.csv')\n",
-		"scene.py":   "KIND = 'a'\n",
-		"fit.py":     "load('held.csv', 'data/other', 'exam')\n",
-		".gitignore": "weights\nfonts\nscratch\n",
+		"render.py":      "import csv, scene\nload('data', 'weights/net.bin', '.venv/lib')\nsave('truth.csv')\n",
+		"scene.py":       "KIND = 'a'\n",
+		"fit.py":         "load('held.csv', 'data/other', 'exam')\n",
+		"fonts/old.html": `<meta name="generator" content="Hone">`,
+		".gitignore":     "weights\nfonts\nscratch\n",
 	} {
 		foldertest.AppendTo(t, name, text)
 	}

@@ -3,6 +3,7 @@ package project
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -26,6 +27,21 @@ func isSecret(name string) bool {
 	tokenFile := os.Getenv("HONE_TOKEN_FILE")
 	isToken := filepath.Base(tokenFile) == filepath.Base(name) && resolve(tokenFile) == resolve(name)
 	return isToken || slices.ContainsFunc(strings.Split(name, "/"), func(part string) bool { return matchesAny(part, secretNames) })
+}
+
+// isReport recognises a report of Hone, also a renamed one. It may show test images.
+func isReport(name string) bool {
+	if !hasExtension(name, []string{".html", ".htm"}) {
+		return false
+	}
+	file, err := os.Open(name)
+	if err != nil { // it cannot be sent either
+		return false
+	}
+	defer file.Close()
+
+	head, _ := io.ReadAll(io.LimitReader(file, 1024))
+	return strings.Contains(string(head), `<meta name="generator" content="Hone">`)
 }
 
 // parentsOf returns the folders that contain a path, without the project's own and those above it.

@@ -59,14 +59,12 @@ func FindOrigin(ctx context.Context, client *api.Client, name string) (*Origin, 
 	}
 
 	c, err := client.Campaign(ctx, name)
-	hasNoSamples := c.Membership.Arm == arms.LabelsAlone ||
-		(c.Membership.Arm == arms.Before && c.Membership.ControlArm == arms.Before)
 	switch {
 	case errors.Is(err, loop.ErrNotFound):
 		return nil, loop.NotFound("--from", "there is no experiment or campaign %q (hone experiment list)", name)
 	case err != nil:
 		return nil, err
-	case hasNoSamples:
+	case comparison.IsPlaceholder(c.Membership):
 		return nil, loop.Conflict("--from", "%s did not train on Hone's samples: name another arm", name)
 	case !c.Ended() || c.Round == 0:
 		return nil, loop.Conflict("--from", "campaign %s has not generated its rounds: finish it first", name)

@@ -15,6 +15,7 @@ import (
 	"hone/internal/invalid"
 	"hone/runner/author"
 	"hone/runner/project"
+	"hone/runner/realimages"
 	"hone/runner/reuse"
 	"hone/server"
 )
@@ -79,6 +80,7 @@ func StartServer(ctx context.Context, options server.Options, fail context.Cance
 	options.Dir = cmp.Or(options.Dir, project.InRoot(ServerDir))
 	options.Project = true
 	options.Renders = reuse.Renders
+	options.RealSets = realimages.Load
 	options.Ready = func(url string) { ready <- url }
 	stop := Background(ctx, "server", fail, func(ctx context.Context) error {
 		err := server.Run(ctx, options)

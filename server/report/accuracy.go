@@ -44,6 +44,9 @@ func accuracy(
 			p.Samples += points[i-1].Samples
 			p.Round = max(p.Round, points[i-1].Round)
 		}
+		if a.Membership.Arm == arms.LabelsAlone {
+			p.Samples = 0
+		}
 		versionIndex[p.ModelVersion] = i
 	}
 

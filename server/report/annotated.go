@@ -2,7 +2,6 @@ package report
 
 import (
 	"fmt"
-	"hash/fnv"
 	"image"
 	"image/color"
 	"math"
@@ -14,29 +13,6 @@ import (
 	"hone/loop"
 	"hone/media/annotation"
 )
-
-// classColour derives a bright colour from a class name, so that a class looks the same in every image.
-func classColour(class string) color.RGBA {
-	h := fnv.New32a()
-	_, _ = h.Write([]byte(class))
-	return brightColour(int(h.Sum32() % 360))
-}
-
-// brightColour returns the colour at an angle on the colour wheel.
-func brightColour(degrees int) color.RGBA {
-	// The hue is in sixths of the wheel. A channel is full within 1 of its own hue, and dimmest from 2 on.
-	hue := float64(degrees%360) / 60
-	channel := func(at float64) uint8 { // at is the channel's hue: 0 for red, 2 for green, 4 for blue
-		distance := math.Abs(math.Mod(hue-at+9, 6) - 3)   // the shorter way round the wheel, from 0 to 3
-		return uint8(55 + 200*min(1, max(0, 2-distance))) // from 55 to 255
-	}
-	return color.RGBA{channel(0), channel(2), channel(4), 255}
-}
-
-// hexColour returns a colour as CSS writes it.
-func hexColour(colour color.RGBA) string {
-	return fmt.Sprintf("#%02x%02x%02x", colour.R, colour.G, colour.B)
-}
 
 // readLabels reads a sample's annotations, including the COCO and YOLO labels of an imported one. If those cannot be
 // read, it falls back to Hone's own format, because a text file beside an image need not be a label.
@@ -75,6 +51,7 @@ func annotated(img image.Image, name string, members []loop.Member, missed strin
 	scale := float64(bounds.Dx()) / float64(labels.Width)
 	scaled := func(x float64) int { return int(math.Round(x * scale)) }
 	isMissed := findMissed(labels.Objects, missed)
+	nameMaskValues(labels)
 	for i := range labels.Objects {
 		object := &labels.Objects[i]
 		colour := classColour(object.Class)
@@ -135,8 +112,7 @@ func findMissed(objects []annotation.Object, missed string) map[int]bool {
 // and height is that image's. out is that image scaled by scale, so several pixels may fall on one, which is tinted
 // once.
 func tint(out *image.RGBA, runs []annotation.Run, height int, scale float64, colour color.RGBA) {
-	colour.A = 128
-	overlay := image.NewUniform(color.NRGBA(colour))
+	overlay := image.NewUniform(maskColour(colour))
 	isTinted := make([]bool, out.Rect.Dx()*out.Rect.Dy())
 	for _, r := range runs {
 		for i := r.From; i < r.From+r.Length; i++ {

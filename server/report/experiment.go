@@ -33,6 +33,11 @@ var (
 	galleryStyle string
 )
 
+// GalleryScript adds next and previous to the enlarged samples of [Experiment.HTML], which also works without it.
+//
+//go:embed gallery.js
+var GalleryScript string
+
 // ExperimentStyle has the styles of [Experiment.HTML]. It takes its colours from the surrounding page.
 var ExperimentStyle = experimentStyle + galleryStyle
 
@@ -51,7 +56,7 @@ type Experiment struct {
 	*api.Verdict
 	Summary     *api.ExperimentSummary
 	Differences []difference
-	// Galleries has real images, if the space has any, and samples of both arms.
+	// Galleries has real images, if the project or the space has any, and samples of both arms.
 	Galleries []gallery
 	// Objects is nil unless the arm has labelled photographs.
 	Objects *Objects

@@ -102,7 +102,11 @@ func (e *Experiment) addGalleries(ctx context.Context, loader *galleryLoader, st
 		return err
 	}
 
-	err := add(loader.real(ctx, steered))
+	sets, err := loader.realSets(ctx, e.Name)
+	e.Galleries = loader.ofRealSets(sets)
+	if err == nil && !hasReference(sets, steered.arm) {
+		err = add(loader.real(ctx, steered))
+	}
 	if err == nil && e.Before != nil {
 		err = add(loader.before(ctx, control, e.Before.Dataset))
 	} else if err == nil {
@@ -153,7 +157,12 @@ func FirstSamples(
 	ctx context.Context, client *api.Client, summary *api.ExperimentSummary, o ExperimentOptions,
 ) (template.HTML, error) {
 	loader := newGalleryLoader(client, o)
-	var galleries []gallery
+	sets, err := loader.realSets(ctx, summary.Experiment)
+	if err != nil {
+		return "", err
+	}
+
+	galleries := loader.ofRealSets(sets)
 	shown := lists.Head(summary.Arms, 2)
 	if summary.Training.Before != "" { // its campaign does not make its data
 		shown = shown[1:]
@@ -176,6 +185,6 @@ func FirstSamples(
 	}
 
 	var out strings.Builder
-	err := experimentLayout.ExecuteTemplate(&out, "first-samples", galleries)
+	err = experimentLayout.ExecuteTemplate(&out, "first-samples", galleries)
 	return template.HTML(out.String()), err
 }

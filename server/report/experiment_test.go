@@ -129,15 +129,14 @@ func TestARenderIsShownOnlyIfItReproducesTheSample(t *testing.T) {
 	}
 }
 
-func TestEachValueOfAMaskKeepsItsOwnColourOnAPage(t *testing.T) {
-	colours := palette{}
+func TestEachValueOfAMaskKeepsItsOwnColour(t *testing.T) {
 	objectsOf := func(values ...byte) []drawnObject {
 		mask := image.NewGray(image.Rect(0, 0, 2, 2))
 		copy(mask.Pix, values)
 		var file bytes.Buffer
 		_ = png.Encode(&file, mask)
 		files := append(noiseImage(t, 2, 1), loop.Member{Ext: "mask.png", Bytes: file.Bytes()})
-		return colours.apply(newLabelledImage(files, 640)).Overlay.Objects
+		return newLabelledImage(files, 640).Overlay.Objects
 	}
 
 	both := objectsOf(1, 3)

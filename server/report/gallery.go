@@ -45,6 +45,9 @@ type galleryItem struct {
 
 type namedValue struct{ Name, Value string }
 
+// Position says which of the gallery's items an index is.
+func (g gallery) Position(index int) string { return fmt.Sprintf("%d of %d", index+1, len(g.Items)) }
+
 // Shape names the CSS classes whose cells suit the gallery's first sample.
 func (g gallery) Shape() string {
 	first := g.Items[0].Image
@@ -67,13 +70,17 @@ func (g gallery) Shape() string {
 type galleryLoader struct {
 	client *api.Client
 	ExperimentOptions
-	rounds  map[roundKey]*drawnRound
-	items   int
-	colours palette
+	rounds map[roundKey]*drawnRound
+	items  int
 }
 
 func newGalleryLoader(client *api.Client, o ExperimentOptions) *galleryLoader {
-	return &galleryLoader{client: client, ExperimentOptions: o, rounds: map[roundKey]*drawnRound{}, colours: palette{}}
+	return &galleryLoader{client: client, ExperimentOptions: o, rounds: map[roundKey]*drawnRound{}}
+}
+
+func (l *galleryLoader) nextID() string {
+	l.items++
+	return fmt.Sprint("sample-", l.items)
 }
 
 type roundKey struct {
@@ -173,7 +180,7 @@ func (l *galleryLoader) generated(
 		}
 		item.describe(origin.space, api.Describe(origin.space, origin.scenario), a.config.QuotaBy)
 		if space.HasCamera(origin.space) {
-			item.Render = l.colours.apply(l.Images.render(sample, size.side, origin))
+			item.Render = l.Images.render(sample, size.side, origin)
 		}
 		return nil
 	})
@@ -191,8 +198,7 @@ func (l *galleryLoader) load(
 		}
 		position++
 
-		l.items++
-		item := &galleryItem{ID: fmt.Sprint("sample-", l.items), Image: l.colours.apply(l.Images.image(&sample, size.side))}
+		item := &galleryItem{ID: l.nextID(), Image: l.Images.image(&sample, size.side)}
 		if item.Image == nil {
 			item.Text = Excerpt(sample.Members, previewBytes/4)
 		}

@@ -16,9 +16,10 @@ type Renders func(seed uint64) iter.Seq[[]loop.Member]
 // ImageSource prepares the images of experiments, and caches them. A caller must have downloaded a sample to look it up,
 // so the cache never shows one that is erased or private. It is safe for concurrent use.
 type ImageSource struct {
-	// Renders may be nil.
-	Renders Renders
-	cache   lru.Cache[imageKey, *labelledImage]
+	// Renders and RealSets may be nil.
+	Renders  Renders
+	RealSets RealSets
+	cache    lru.Cache[imageKey, *labelledImage]
 }
 
 type imageKey struct {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/base64"
-	"fmt"
 	"html/template"
 	"image"
 	"image/jpeg"
@@ -65,9 +64,7 @@ func newLabelledImage(members []loop.Member, side int) *labelledImage {
 		out.Problem = err.Error()
 	} else if labels != nil {
 		out.Caption = cmp.Or(out.Caption, labels.Class)
-		for i, value := range lists.Head(labels.MaskValues, len(labels.Objects)) { // a mask alone may number classes
-			labels.Objects[i].Class = fmt.Sprint("mask ", value)
-		}
+		nameMaskValues(labels)
 		out.Objects = countObjects(labels.Objects)
 		if canDraw(labels, shown, file.Ext) {
 			out.Overlay = newOverlay(labels, shown.Bounds().Size())
@@ -89,10 +86,7 @@ func (l *labelledImage) bytes() int {
 
 	total := len(l.Source)
 	if o := l.Overlay; o != nil {
-		total += bytesPerObject * len(o.Objects)
-		if o.objectAt != nil {
-			total += len(o.objectAt.Pix)
-		}
+		total += bytesPerObject*len(o.Objects) + len(o.Masks)
 	}
 	return total
 }

@@ -22,8 +22,9 @@ type Options struct {
 	// Price is the cost of one hour of generation, in the reader's currency. If it is 0, the campaign's price is used,
 	// if any.
 	Price float64
-	// Renders, if set, supplies an experiment's images from before the camera.
-	Renders Renders
+	// Renders and RealSets, if set, supply the images that only the folder of an experiment's project has.
+	Renders  Renders
+	RealSets RealSets
 	// Now is the timestamp shown in the report.
 	Now time.Time
 }
@@ -293,7 +294,7 @@ func (n *Numbers) addComparison(ctx context.Context, client *api.Client, arms []
 	}
 	summary, err := FindExperiment(ctx, client, name)
 	if err == nil && summary.Project != "" {
-		options := ExperimentOptions{Images: &ImageSource{Renders: o.Renders}}
+		options := ExperimentOptions{Images: &ImageSource{Renders: o.Renders, RealSets: o.RealSets}}
 		n.experiment, err = DescribeExperiment(ctx, client, &summary, verdict, options)
 	}
 	return err

@@ -29,8 +29,6 @@ type overlay struct {
 	Objects []drawnObject
 	// Omitted counts the objects that are not drawn.
 	Omitted int
-	// objectAt numbers the object whose mask has each pixel, from 1. It is nil without masks.
-	objectAt *image.Paletted
 }
 
 // drawnObject is an object in an overlay's coordinates. Box, Polygons and Skeleton are SVG paths.
@@ -52,7 +50,7 @@ type drawnPoint struct {
 // IsCrowded reports whether the names of the classes would hide a thumbnail.
 func (o *overlay) IsCrowded() bool { return len(o.Objects) > maxNamedObjects }
 
-// newOverlay draws labels for an image that is shown at a size. [palette.apply] adds the colours and Masks.
+// newOverlay draws labels for an image that is shown at a size.
 func newOverlay(labels *annotation.Picture, size image.Point) *overlay {
 	scale := overlaySide / float64(max(labels.Width, labels.Height))
 	objects := lists.Head(labels.Objects, maxDrawnObjects)
@@ -68,65 +66,31 @@ func newOverlay(labels *annotation.Picture, size image.Point) *overlay {
 	}
 
 	if slices.ContainsFunc(objects, func(o annotation.Object) bool { return len(o.Runs) > 0 }) {
-		out.objectAt = image.NewPaletted(image.Rectangle{Max: size}, nil)
-		for i, object := range objects {
-			out.fill(object.Runs, labels, uint8(i+1))
-		}
+		out.Masks = losslessURI(drawMasks(objects, labels, size))
 	}
 	return out
 }
 
-// fill gives the pixels of a mask an object's number. The runs count the original image's pixels column by column.
-func (o *overlay) fill(runs []annotation.Run, labels *annotation.Picture, number uint8) {
-	size := o.objectAt.Rect.Size()
-	for _, run := range runs {
-		for i := run.From; i < run.From+run.Length; i++ {
-			x := i / labels.Height
-			y := i % labels.Height
-			o.objectAt.SetColorIndex(x*size.X/labels.Width, y*size.Y/labels.Height, number)
+// drawMasks tints the objects' masks in a transparent image. Their runs count the original's pixels column by column.
+func drawMasks(objects []annotation.Object, labels *annotation.Picture, size image.Point) image.Image {
+	masks := image.NewPaletted(image.Rectangle{Max: size}, color.Palette{color.Transparent})
+	for _, object := range objects {
+		index := uint8(len(masks.Palette))
+		masks.Palette = append(masks.Palette, maskColour(classColour(object.Class)))
+		for _, run := range object.Runs {
+			for i := run.From; i < run.From+run.Length; i++ {
+				x := i / labels.Height
+				y := i % labels.Height
+				masks.SetColorIndex(x*size.X/labels.Width, y*size.Y/labels.Height, index)
+			}
 		}
 	}
-}
-
-// palette gives the classes of one page distinct colours, in the order in which they appear.
-type palette map[string]color.RGBA
-
-func (p palette) colourOf(class string) color.RGBA {
-	const green, goldenAngle = 120, 137
-	if _, isKnown := p[class]; !isKnown {
-		p[class] = brightColour(green + (360-goldenAngle)*len(p))
-	}
-	return p[class]
-}
-
-// apply returns a copy of an image, which may be nil, whose labels have the palette's colours.
-func (p palette) apply(img *labelledImage) *labelledImage {
-	if img == nil || img.Overlay == nil {
-		return img
-	}
-
-	coloured := *img.Overlay
-	coloured.Objects = slices.Clone(coloured.Objects)
-	tints := color.Palette{color.Transparent}
-	for i, object := range coloured.Objects {
-		colour := p.colourOf(object.Class)
-		coloured.Objects[i].Colour = hexColour(colour)
-		tints = append(tints, color.NRGBA{R: colour.R, G: colour.G, B: colour.B, A: 128})
-	}
-	if coloured.objectAt != nil {
-		masks := *coloured.objectAt
-		masks.Palette = tints
-		coloured.Masks = losslessURI(&masks)
-	}
-
-	out := *img
-	out.Overlay = &coloured
-	return &out
+	return masks
 }
 
 func (o *overlay) drawObject(object *annotation.Object, scale float64, hasBox bool) drawnObject {
 	at := func(x, y float64) string { return xy(scale*x, scale*y) }
-	out := drawnObject{Class: humanize.Truncate(object.Class, 40, "…")}
+	out := drawnObject{Class: humanize.Truncate(object.Class, 40, "…"), Colour: hexColour(classColour(object.Class))}
 
 	box := object.Box
 	if hasBox {

@@ -2,7 +2,9 @@ package report
 
 import (
 	"bytes"
+	"crypto/sha256"
 	_ "embed"
+	"encoding/base64"
 	"fmt"
 	"html/template"
 	"io"
@@ -93,6 +95,17 @@ func newPage(n *Numbers) *page {
 	p.addSampleTiles()
 	return p
 }
+
+// Script is the only one that the page's content security policy allows, by its ScriptHash.
+func (*page) Script() template.JS { return template.JS(GalleryScript) }
+
+func (*page) ScriptHash() string {
+	hash := sha256.Sum256([]byte(GalleryScript))
+	return "sha256-" + base64.StdEncoding.EncodeToString(hash[:])
+}
+
+// HasDetails reports whether the page describes the campaign. That of an arm without samples is only a placeholder.
+func (p *page) HasDetails() bool { return p.experiment == nil || p.experiment.UsesSamples() }
 
 // OnlyBase reports whether every training sample was drawn from the whole space, so that no boost needs explaining.
 func (p *page) OnlyBase() bool {

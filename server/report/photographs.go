@@ -30,10 +30,18 @@ func (q *querier) photographs(ctx context.Context) ([]*api.Row, error) {
 // realDatasets returns the dataset versions that may supply the photographs, the best first. Nothing replaces those
 // that steer the campaign: another import of the space may have images that the user has since removed.
 func (q *querier) realDatasets(ctx context.Context) ([]loop.Reference, error) {
-	for _, setup := range q.arm.GateSetups {
-		if setup.Gate == loop.LikenessGate {
-			return []loop.Reference{setup.References["reference"]}, nil
-		}
+	if reference, found := q.arm.likenessReference(); found {
+		return []loop.Reference{reference}, nil
 	}
 	return queryRows[loop.Reference](ctx, q, queries.Text("real_datasets", q.arm.schema, q.arm.Name))
+}
+
+// likenessReference returns the photographs that steer the arm.
+func (a *arm) likenessReference() (_ loop.Reference, found bool) {
+	for _, setup := range a.GateSetups {
+		if setup.Gate == loop.LikenessGate {
+			return setup.References["reference"], true
+		}
+	}
+	return loop.Reference{}, false
 }

@@ -35,6 +35,7 @@ func Preview(members []loop.Member) api.SamplePreview {
 		var labels *annotation.Picture
 		labels, err = readLabels(members)
 		if labels != nil {
+			nameMaskValues(labels)
 			out.Class = labels.Class
 			out.Objects = countObjects(labels.Objects)
 		}

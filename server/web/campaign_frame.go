@@ -32,6 +32,12 @@ type campaignFrame struct {
 	r *request
 }
 
+// IsPlaceholder reports whether nothing trains on the campaign's samples.
+func (f *campaignFrame) IsPlaceholder() bool { return comparison.IsPlaceholder(f.Membership) }
+
+// ArmURL returns the page with the verdict on the campaign's arm.
+func (f *campaignFrame) ArmURL() string { return armURL(f.Membership) }
+
 func campaignURL(name string) string { return "/campaigns/" + url.PathEscape(name) }
 
 // openCampaign loads the campaign that the request's path names.

@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"net/url"
 	"strconv"
+	"strings"
 
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/loop/arms"
 )
 
 type datasetsView struct {
@@ -42,6 +44,8 @@ func loadDatasets(r *request) (page, error) {
 			row.Status = badge{"advisory", "warn"}
 		case d.Protected:
 			row.Status = badge{"protected", "info"}
+		case strings.HasSuffix(d.Campaign, "."+arms.LabelsAlone):
+			row.Status = badge{Text: "unused"}
 		}
 
 		// Only the page of one dataset offers to retire its versions.

@@ -24,8 +24,9 @@ type Options struct {
 	Logger *slog.Logger
 	// Project is set on the server of one project. The UI then hides what only shared servers need.
 	Project bool
-	// Renders finds that project's images from before the camera.
-	Renders report.Renders
+	// Renders finds that project's images from before the camera, and RealSets its labelled real images.
+	Renders  report.Renders
+	RealSets report.RealSets
 }
 
 // Handler serves the UI, and passes all other requests to the API.
@@ -46,6 +47,7 @@ func New(o Options) *Handler {
 
 	h := &Handler{Options: o, mux: http.NewServeMux(), client: api.New("http://localhost")}
 	h.images.Renders = o.Renders
+	h.images.RealSets = o.RealSets
 	for _, v := range views {
 		h.mux.HandleFunc("GET "+v.pattern, func(w http.ResponseWriter, r *http.Request) {
 			if r.Header.Get("Accept") == eventStream {

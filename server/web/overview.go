@@ -8,6 +8,7 @@ import (
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/server/comparison"
 	"hone/server/report"
 )
 
@@ -46,6 +47,9 @@ type campaignRow struct {
 	Tone, ETATone string
 	Accuracy      deferred[accuracyChart]
 }
+
+// IsPlaceholder reports whether nothing trains on the campaign's samples.
+func (c campaignRow) IsPlaceholder() bool { return comparison.IsPlaceholder(c.Membership) }
 
 // overviewQueries is the number of campaigns whose accuracy an overview requests at a time.
 const overviewQueries = 3

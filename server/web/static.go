@@ -19,9 +19,10 @@ var files embed.FS
 // staticFiles are the files under /static/VERSION/, by name. version is a digest of them all, so browsers can cache
 // them forever.
 var staticFiles = sync.OnceValues(func() (content map[string][]byte, version string) {
-	content = map[string][]byte{"hone.css": []byte(report.ExperimentStyle)}
+	content = map[string][]byte{"hone.css": []byte(report.ExperimentStyle), "gallery.js": []byte(report.GalleryScript)}
 	digest := sha256.New()
 	digest.Write(content["hone.css"])
+	digest.Write(content["gallery.js"])
 
 	// Reading an embedded file system does not fail.
 	_ = fs.WalkDir(files, ".", func(name string, entry fs.DirEntry, _ error) error {

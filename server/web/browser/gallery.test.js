@@ -1,10 +1,12 @@
 // The images of an experiment's page and report, for a project with every kind of label, and a camera that halves the object's size.
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { audit, launch, open } from "./browser.js";
 import { Cluster, fixtures, until } from "./cluster.js";
+import { png } from "./fixtures/png.js";
 
 const space = {
   name: "parts",
@@ -18,7 +20,22 @@ const settings = {
   generator: `MILLIS=0 "${process.execPath}" "${join(fixtures, "generator.js")}" labelled`,
   train: "test -d {data} && printf 'example,correct\\na,1\\nb,0\\n' > {results}/outcomes.csv",
   format: "files",
+  ground_truth: { "held-out": "test" },
+  labels: "own",
 };
+
+// writePhotographs writes three images of noise, each with a box of half its size.
+function writePhotographs(project, folder) {
+  const write = (name, content) => writeFileSync(join(project, folder, name), content);
+  mkdirSync(join(project, folder));
+  write("classes.txt", "<b>nut");
+  for (const name of ["a", "b", "c"]) {
+    const noise = createHash("shake256", { outputLength: 33 * 16 }).update(folder + name);
+    const rows = noise.digest().map((value, i) => (i % 33 ? value : 0)); // a row begins with its filter
+    write(`${name}.png`, png(rows, 32, 8, 0, 16));
+    write(`${name}.txt`, "0 .5 .5 .5 .5");
+  }
+}
 
 // assertBox checks that a figure's box is centred on its image, and has a share of the image's width.
 async function assertBox(figure, share) {
@@ -52,6 +69,7 @@ describe("an experiment's images", () => {
     write("space.yaml", space);
     write("campaign.yaml", { name: "parts", space: "parts", generator: "parts", samples: 16, rounds: 1 });
     write("hone.yaml", settings);
+    for (const folder of ["test", "own"]) writePhotographs(join(cluster.dir, "task"), folder);
 
     const run = cluster.spawn(["run", "task", "--keep", "--listen", "127.0.0.1:0"]);
     [, url] = await run.prints(/stays at (http:\/\/[^/]+)/, 200_000);
@@ -83,7 +101,45 @@ describe("an experiment's images", () => {
         assert.match(await viewer.innerText(), /Sensor noise\s+\d\.\d\d % of white/);
       });
     }
+
+    test(`the ${place} draws the real labels, and steps through them with buttons and arrow keys`, async (t) => {
+      const page = await open(t, browser, address());
+      const gallery = (title) => page.locator(`h3:has-text("${title}") + .sample-grid`);
+      const viewer = page.locator(":popover-open");
+      const shows = (name) => viewer.getByRole("group", { name }).waitFor();
+      await assertBox(gallery("Real training images").locator(".final").first(), 1 / 2);
+
+      await gallery("Real evaluation images").getByLabel("Enlarge: a.png").click();
+      await assertBox(viewer.locator(".final"), 1 / 2);
+      await viewer.getByLabel("Show labels").uncheck();
+
+      await viewer.getByRole("button", { name: "Next" }).click();
+      await shows("b.png, 2 of 3");
+      assert.equal(await viewer.locator(".overlay").isVisible(), false);
+      for (const [key, name] of Object.entries({ Enter: "c.png", ArrowRight: "a.png", ArrowLeft: "c.png" })) {
+        await page.keyboard.press(key);
+        await shows(name);
+      }
+
+      await page.keyboard.press("Escape");
+      assert.equal(await viewer.count(), 0);
+      assert.equal(await page.locator(":focus").getAttribute("aria-label"), "Enlarge: c.png");
+    });
   }
+
+  test("the server stores no test image", async () => {
+    assert.deepEqual(JSON.parse(await cluster.hone("sql", "--output", "json", "FROM datasets WHERE campaign IS NULL")), []);
+  });
+
+  test("the unused sample of labels-alone does not count as training data", async (t) => {
+    const page = await open(t, browser, places.page());
+    assert.match(await page.locator("#verdict").innerText(), /Cost: 32 samples/);
+
+    await page.locator("#arms tr", { hasText: "none used" }).getByRole("link", { name: "parts.labels-alone" }).click();
+    await page.locator("#unused").waitFor();
+    assert.doesNotMatch(await page.locator("#totals").innerText(), /Samples/);
+    assert.equal(await page.locator("#coverage").count(), 0);
+  });
 
   test("an enlarged image can hide its labels, closes with Escape, and leads to its lineage", async (t) => {
     const page = await open(t, browser, places.page());

@@ -1,5 +1,6 @@
 // The entry point. Pages work without it; it adds live updates, forms without reloading, and keys.
 import "./forms.js";
+import "./gallery.js"; // from package report
 import { start } from "./live.js";
 import { localiseTimes } from "./update.js";
 
