@@ -14,6 +14,7 @@ import (
 	"runtime/debug"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -126,7 +127,11 @@ func childMain(in io.Reader, out io.Writer) int {
 	db.SetMaxIdleConns(0)
 	for {
 		reply := req.withConn(ctx, db, req.readRows)
-		reply.Reusable = cpuTime() < demoteAfter/2 // the next query should begin at the higher priority
+
+		// The next query must begin at the higher priority, which a process cannot regain.
+		used := cpuTime()
+		reply.Reusable = queryCPUTime() < demoteAfter/2 && used < retireAfter
+		earlierCPUTime.Store(int64(used))
 		if err := json.NewEncoder(out).Encode(reply); err != nil {
 			return 1
 		}
@@ -141,6 +146,15 @@ func cpuTime() time.Duration {
 	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
 }
 
+// retireAfter is the CPU time after which a process takes no further query, so that its heap stays small.
+const retireAfter = 5 * time.Second
+
+// earlierCPUTime is the CPU time of this process's finished queries, in nanoseconds.
+var earlierCPUTime atomic.Int64
+
+// queryCPUTime returns the CPU time of the current query.
+func queryCPUTime() time.Duration { return cpuTime() - time.Duration(earlierCPUTime.Load()) }
+
 // A query process runs at a lower priority than the server. Under CPU contention it gets a third of the server's share
 // and, after demoteAfter of CPU time, a ninth, so that endless queries hardly delay posts. A ninth from the start would
 // be too little: a short query would take half a minute while a training job saturates the machine.
@@ -150,12 +164,12 @@ const (
 	demoteAfter   = time.Second
 )
 
-// deprioritize lowers the priority of this process, and lowers it further after demoteAfter of CPU time.
+// deprioritize lowers the priority of this process, and lowers it further once a query has used demoteAfter.
 func deprioritize() {
 	lowerPriority(niceness)
 	go func() {
 		for range time.Tick(demoteAfter / 10) {
-			if cpuTime() > demoteAfter {
+			if queryCPUTime() > demoteAfter {
 				lowerPriority(laterNiceness)
 				return
 			}
