@@ -89,6 +89,25 @@ def test_killed_workers_and_actors_are_replaced(ray: Ray) -> None:
     assert script.wait(120) == 0
 
 
+def test_an_empty_worker_runs_the_code_of_a_project(ray: Ray) -> None:
+    project = ray.processes.directory / "project"
+    project.mkdir()
+    (project / "space.yaml").write_text("{name: words, factors: [{name: kind, levels: [a, b]}]}")
+    (project / "campaign.yaml").write_text("{name: words, space: words, generator: writer, samples: 8, rounds: 1}")
+    (project / "write.sh").write_text('echo "$2 $3" > "$1/text.txt"')
+    (project / "train.sh").write_text('printf "example,correct\\n1,true\\n" > "$1/outcomes.csv"')
+    (project / "hone.yaml").write_text("generator: sh write.sh {dir} {kind} {seed}\ntrain: sh train.sh {results} {data}")
+    token = ray.hone("token create engineer --role tuner --owner vision").strip()  # its run starts no worker
+
+    script = ray.script("empty", "--", "--run-code-of=vision")
+    until("the worker", lambda: ray.connected("empty") == 1)
+    ray.processes.run("hone", "run", "project", HONE_TOKEN=token, HONE_SERVER="127.0.0.1:7070")
+
+    assert json.loads(ray.hone("campaign show words.hone -o json"))["committed"] == 8
+    script.terminate()
+    assert script.wait(120) == 0
+
+
 def test_sigterm_drains_although_a_worker_has_no_machine(ray: Ray) -> None:
     script = ray.script("pending", "--workers=3", "--", "--verbose")
     until("two workers", lambda: ray.connected("pending") == 2)
