@@ -3,6 +3,9 @@
 # The DuckDB driver's build tag for Arrow; package analytics does not build without it.
 tags := "duckdb_arrow"
 
+# pip and CI build with -trimpath. Without it, Go would compile every package a second time.
+export GOFLAGS := trim(env_var_or_default("GOFLAGS", "") + " -trimpath")
+
 # List the recipes.
 default:
     @just --list
@@ -18,6 +21,10 @@ demo *args:
 # Run all tests, as in the README.
 test *args:
     go test -tags {{tags}} {{args}} ./...
+
+# Test the Go packages that uncommitted edits affect directly; `just affected --all` adds all that depend on them.
+affected *args:
+    .ci/affected {{args}}
 
 # Run the tests that the README's command leaves out: the manual's pages, the demo, crashes, statistics and mutation tests.
 long *args:

@@ -39,7 +39,7 @@ func inRepository(t *testing.T, script string) (string, error) {
 func TestCISelectsStagesByChanges(t *testing.T) {
 	t.Chdir(root)
 	const (
-		quick = "stages: format nocgo lint vulnerabilities tests python install long\n"
+		quick = "stages: format nocgo cross lint vulnerabilities docs tests python install long\n"
 		all   = " deploy tests python install clients long bench web race race-servers\n"
 	)
 	for name, test := range map[string]struct{ script, arguments, want string }{
@@ -58,6 +58,37 @@ func TestCISelectsStagesByChanges(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			output, err := inRepository(t, test.script+"\n.ci/run --plan "+test.arguments)
+			if err != nil || !strings.Contains(output, test.want) {
+				t.Errorf("got error %v and output\n%s\nwant %q", err, output, test.want)
+			}
+		})
+	}
+}
+
+func TestAnEditSelectsItsPackageAndTheUsersOfItsNames(t *testing.T) {
+	t.Chdir(root)
+	const module = `
+mkdir reader user other top
+echo 'module hone' >go.mod
+printf 'package reader\nfunc Read() {}\n' >reader/read.go
+printf 'package reader\nconst (\n\tLimit = 1\n)\n' >reader/limit.go
+printf 'package reader\nfunc parse() {}\n' >reader/parse.go
+echo 'package user; import "hone/reader"; var _ = reader.Read' >user/a.go
+echo 'package other; import "hone/reader"; var _ = reader.Limit' >other/a.go
+echo 'package top; import _ "hone/user"' >top/a_test.go
+commit README.md
+`
+	for name, test := range map[string]struct{ script, arguments, want string }{
+		"no edit":           {want: "packages: none\n"},
+		"unexported code":   {script: "change reader/parse.go", want: "packages: reader\n--all adds the 3 "},
+		"exported function": {script: "change reader/read.go", want: "packages: reader user\n"},
+		"deleted constant":  {script: "rm reader/limit.go", want: "packages: other reader\n"},
+		"test data":         {script: "change reader/testdata/a.txt", arguments: "--all", want: "packages: reader\n"},
+		"all":               {script: "change reader/parse.go", arguments: "--all", want: ": other reader top user\n"},
+		"not Go":            {script: "change python/a.py", want: "python/a.py is in no Go package"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			output, err := inRepository(t, "go telemetry off\n"+module+test.script+"\n.ci/affected --plan "+test.arguments)
 			if err != nil || !strings.Contains(output, test.want) {
 				t.Errorf("got error %v and output\n%s\nwant %q", err, output, test.want)
 			}
