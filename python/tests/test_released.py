@@ -86,9 +86,16 @@ def import_programs(released: Path) -> list[str]:
     return programs
 
 
-def test_each_released_module_can_be_the_first_import(released: Path) -> None:
-    programs = import_programs(released)
+@pytest.fixture(scope="module")
+def passed_programs() -> set[str]:
+    """Most modules have the same names in several releases."""
+    return set()
+
+
+def test_each_released_module_can_be_the_first_import(released: Path, passed_programs: set[str]) -> None:
+    programs = sorted(set(import_programs(released)) - passed_programs)
     run_with(CURRENT, FIRST_IMPORTS, *programs, PYTHONDONTWRITEBYTECODE="")  # compile the package only once
+    passed_programs.update(programs)
 
 
 def test_released_imports_pass_a_type_checker(released: Path, tmp_path_factory: pytest.TempPathFactory) -> None:

@@ -43,7 +43,7 @@ func newReader(t *testing.T) *reader {
 	r := &reader{t: t, dir: t.TempDir(), url: "http://" + address, answers: map[string]echoed{}, servers: map[string]*process{},
 		here: strings.NewReplacer("127.0.0.1:7070", address, "localhost:7070", address, "127.0.0.1:7080", freeAddress(t), "127.0.0.1:7090", freeAddress(t))}
 	r.env = append(os.Environ(), "PATH="+filepath.Dir(binary)+string(os.PathListSeparator)+os.Getenv("PATH"),
-		"HONE_SERVER="+r.url, "HONE_LISTEN="+address, "HONE_AUTHOR=reader", "PYTHONDONTWRITEBYTECODE=1")
+		"HONE_SERVER="+r.url, "HONE_LISTEN="+address, "HONE_AUTHOR=reader")
 	if err := os.CopyFS(filepath.Join(r.dir, "examples"), os.DirFS("../../examples")); err != nil {
 		t.Fatal(err)
 	}

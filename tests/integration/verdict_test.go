@@ -11,6 +11,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/loop/arms"
 	"hone/server/comparison"
+	"hone/tests/long"
 )
 
 // seeds creates an experiment with three seeds in a space with a criterion, and posts 200 rows for each model.
@@ -120,8 +121,10 @@ func TestVerdictFollowsTheCriterion(t *testing.T) {
 
 		verdict := "Verdict after 3 seeds: " + x.conclusion
 		lastSeed := x.name + "-seed3.hone<"
-		c.page("/campaigns/"+x.name+"-seed2.hone?wait=1", verdict, `/experiments/`+x.name+`"`)
-		c.page("/experiments/"+x.name+"?wait=1", verdict, lastSeed)
+		if x.name == "mean" || long.Exhaustive() { // the pages share the report's code
+			c.page("/campaigns/"+x.name+"-seed2.hone?wait=1", verdict, `/experiments/`+x.name+`"`)
+			c.page("/experiments/"+x.name+"?wait=1", verdict, lastSeed)
+		}
 		c.expect("report "+x.name+".hone --to -", cmdutil.ExitOK, x.text, verdict, lastSeed)
 		c.expect("experiment show "+x.name, cmdutil.ExitOK, r.Metric, verdict)
 	}
