@@ -28,11 +28,14 @@ jobs:
           check-latest: true # the newest patch release of it
       - uses: actions/setup-python@v5
         with:
-          python-version: "3.10" # the oldest that the package promises
+          # The last is the default, and the oldest that the package promises. The manual's generator needs the other.
+          python-version: |
+            3.12
+            3.10
       - uses: actions/cache@v4 # the pinned linter and Python tools, installed once
         with:
           path: ~/.cache/hone-ci
-          key: hone-ci-${{ runner.os }}-${{ hashFiles('.ci/*', 'go.mod', 'python/requirements-*.txt', 'bench/**/requirements.txt', 'server/web/browser/package-lock.json') }}
+          key: hone-ci-${{ runner.os }}-${{ hashFiles('.ci/**', 'go.mod', 'python/requirements-*.txt', 'bench/**/requirements.txt', 'server/web/browser/package-lock.json') }}
       - run: bash .ci/run ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'all' || '' }}
         env:
           HONE_BASE: ${{ github.event.pull_request.base.sha }} # a push is compared with the last release
