@@ -95,8 +95,10 @@ def test_an_empty_worker_runs_the_code_of_a_project(ray: Ray) -> None:
     (project / "space.yaml").write_text("{name: words, factors: [{name: kind, levels: [a, b]}]}")
     (project / "campaign.yaml").write_text("{name: words, space: words, generator: writer, samples: 8, rounds: 1}")
     (project / "write.sh").write_text('echo "$2 $3" > "$1/text.txt"')
-    (project / "train.sh").write_text('printf "example,correct\\n1,true\\n" > "$1/outcomes.csv"')
-    (project / "hone.yaml").write_text("generator: sh write.sh {dir} {kind} {seed}\ntrain: sh train.sh {results} {data}")
+    (project / "train.sh").write_text('printf "example,correct\\n1,true\\n2,false\\n" > "$1/outcomes.csv"')
+    (project / "hone.yaml").write_text(
+        "generator: sh write.sh {dir} {kind} {seed}\ntrain: sh train.sh {results} {data}\nformat: files"
+    )
     token = ray.hone("token create engineer --role tuner --owner vision").strip()  # its run starts no worker
 
     script = ray.script("empty", "--", "--run-code-of=vision")
