@@ -147,7 +147,7 @@ func (d *drafter) spaceDocument() string {
 		text += "  " + f.yaml()
 	}
 	if len(doubtful) > 0 {
-		text += "\n  " + comment("To use one of these, also enable its line in hone.yaml.")
+		text += "\n  " + comment("To use one of these, also connect it in hone.yaml, where a comment has its placeholder.")
 	}
 	for _, f := range doubtful {
 		text += "  # " + f.yaml()

@@ -271,11 +271,21 @@ func (d *drafter) checkRepetition(ctx context.Context) {
 	areAllDifferent := len(texts) == usualCount && len(d.labels.texts) == usualCount
 
 	if areAllDifferent && all(other.labels.texts, isEarlier) {
-		if !d.passLines(ctx) {
+		hasFirstLabel := func(lines []string) bool { return slices.Contains(lines, d.labels.texts[0]) }
+		if !d.passLines(ctx, hasFirstLabel) {
 			d.warnf("Two calls gave the same labels. If the generator works through a list, pass it as {lines=FILE}.")
 		}
 		return
 	}
+
+	// A short list repeats within a call. If each call begins at its first line, small blocks never reach the last ones.
+	isRepeated := func(lines []string) bool {
+		return cyclesThrough(lines, d.labels.texts) && cyclesThrough(lines, other.labels.texts)
+	}
+	if len(texts) > 1 && d.passLines(ctx, isRepeated) {
+		return
+	}
+
 	both := trial{samples: slices.Concat(d.baseline.samples, other.samples)}
 	if len(other.samples) > 0 && len(both.digests()) == len(d.baseline.digests()) {
 		d.warnf("Two calls gave the same samples. If the generator has a fixed seed, set it to {seed}.")
@@ -283,20 +293,27 @@ func (d *drafter) checkRepetition(ctx context.Context) {
 }
 
 // passLines gives each call its own part of the file whose lines are the labels, if the command line can name it.
-func (d *drafter) passLines(ctx context.Context) bool {
+func (d *drafter) passLines(ctx context.Context, areLabels func(lines []string) bool) bool {
 	for _, p := range d.command.parameters {
 		if !d.inputs[d.pathOf(p)] {
 			continue
 		}
 		content, _ := os.ReadFile(d.pathOf(p)) // an unreadable file has no lines
-		isLine := lists.Set(lists.Map(strings.Split(string(content), "\n"), strings.TrimSpace))
+		lines := lists.Map(strings.Split(strings.TrimSpace(string(content)), "\n"), strings.TrimSpace)
 		withLines := d.plan.with(set(p, "{lines="+d.relative(d.pathOf(p))+"}"))
-		if isLine[d.labels.texts[0]] && d.try(ctx, withLines, request{count: d.count}).hasDelivered() {
+		if areLabels(lines) && d.try(ctx, withLines, request{count: d.count}).hasDelivered() {
 			d.plan = withLines
 			return true
 		}
 	}
 	return false
+}
+
+// cyclesThrough reports whether some labels, in any order, are those that repeating a list from its start gives.
+func cyclesThrough(lines, labels []string) bool {
+	expected := lists.Tabulate(len(labels), func(i int) string { return lines[i%len(lines)] })
+	slices.Sort(expected)
+	return slices.Equal(expected, slices.Sorted(slices.Values(labels)))
 }
 
 var (

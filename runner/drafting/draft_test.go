@@ -147,6 +147,14 @@ for i, word in enumerate(open(sys.argv[1]).read().split()[:int(sys.argv[2])]):
     save(f"{word}_{i}.png")`},
 			[]string{"g.py {lines=words.txt} {count} && mv *.png {dir} {text=(*)_*.png}", "g.py words.txt {count}"},
 		},
+		"a short list that repeats": {
+			"python3 g.py kinds.txt 20",
+			files{"kinds.txt": "nut\r\nbolt\r\npin\r\nclip\r\nscrew\r\n", "g.py": `
+kinds = open(sys.argv[1]).read().split()
+for i in range(int(sys.argv[2])):
+    save(f"{kinds[i % len(kinds)]}_{i}.png")`},
+			[]string{"g.py {lines=kinds.txt} {count}", "{class=(*)_*.png}", "g.py kinds.txt {count}"},
+		},
 		"another language, and a table with further columns": {
 			"sh g.sh 300 out --blur 2",
 			files{"out/1.png": "old", "g.sh": `echo file,shape,size > $2/meta.csv
