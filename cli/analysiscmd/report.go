@@ -78,10 +78,18 @@ func runReport(c *cli.Context, campaign string) error {
 		return usage.Errorf("--price-per-hour %v: 0 or more", options.Price)
 	}
 
+	tableOutput := c.String("output") == cmdutil.OutputTable
 	client := cmdutil.NewClient(c)
 	if !c.IsSet("control") {
 		shown, _ := client.Campaign(c.Context, campaign) // Gather reports any error
 		options.Control = comparison.ControlOf(shown.Membership)
+
+		// The data and the results of before are in the comparison, and not in its campaign.
+		isBefore := comparison.IsPlaceholder(shown.Membership) && comparison.IsControl(shown.Membership)
+		if isBefore && tableOutput {
+			options.Campaign = shown.Membership.Counterpart
+			options.Control = campaign
+		}
 	}
 
 	numbers, err := report.Gather(c.Context, client, options)
@@ -93,7 +101,6 @@ func runReport(c *cli.Context, campaign string) error {
 	}
 
 	// The default format writes the HTML file. JSON and YAML print the data, and write the file only if --to is set.
-	tableOutput := c.String("output") == cmdutil.OutputTable
 	if tableOutput || c.IsSet("to") {
 		if err := writeReport(c, campaign, numbers); err != nil {
 			return err

@@ -54,6 +54,13 @@ func TestRunComparesWithTheCommandOfBefore(t *testing.T) {
 		}
 	}
 
+	server, stop := keepProject(t, dir)
+	_, ofBefore, stderr := hone(t, "", "--server", server, "report", "c.before", "--to", "-")
+	stop()
+	if !strings.Contains(ofBefore, "compared with the data that you had") {
+		t.Errorf("the report of before lacks the comparison: %s", stderr)
+	}
+
 	writeProjectFile(t, dir, "hone.yaml", training)
 	if code, _, stderr := runProject(t, dir, "--resume"); code != cmdutil.ExitConflict {
 		t.Errorf("--resume without the key: exit code %d, %s", code, stderr)
