@@ -92,7 +92,7 @@ linters:
       - path: _test\.go$
         linters: [errcheck, errorlint, exhaustive]
       # Deferred cleanup. A writer is closed explicitly, and that error is checked.
-      - source: '^\s*defer .*\b(Close|Cleanup|Remove|RemoveAll|Rollback|stop)\('
+      - source: '^\s*defer .*\b(Close|Cleanup|Remove|RemoveAll|Rollback|[Ss]top)\('
         linters: [errcheck]
 
 issues:
