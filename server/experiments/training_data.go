@@ -100,9 +100,6 @@ func meanData(seeds []api.ArmData) *api.ArmData {
 
 // samplesOf returns the number of training samples of an arm and a seed. That of before is 0 until it is trained.
 func samplesOf(s *state.State, e *state.ExperimentView, member state.Member) uint64 {
-	if e.Arms[member.Arm].Name == arms.LabelsAlone {
-		return 0
-	}
 	if e.HasBefore() && member.Arm == 0 {
 		version, _ := s.TrainingData(member.Campaign)
 		return version.Samples

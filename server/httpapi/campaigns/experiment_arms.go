@@ -9,7 +9,6 @@ import (
 	"hone/coordinator/budget"
 	"hone/coordinator/state"
 	"hone/loop"
-	"hone/loop/arms"
 	"hone/server/experiments"
 	"hone/server/httpapi/route"
 )
@@ -30,10 +29,6 @@ func describeArms(s *state.State, e *api.Experiment) {
 			data, _ := s.TrainingData(arm.Campaign)
 			arm.Requested = data.Samples
 			arm.Committed = data.Samples
-		}
-		if arm.Arm == arms.LabelsAlone {
-			arm.Requested = 0
-			arm.Committed = 0
 		}
 
 		traits := experiments.SettingTraits(s, &campaign)
