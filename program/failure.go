@@ -3,8 +3,10 @@ package program
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 
+	"hone/internal/filetree"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/program/edit"
@@ -70,10 +72,18 @@ func (g *Generator) withFirstPending(err error, x *exchange, u *Unit, pending ma
 	return withSample(err, "the first unanswered sample", g.factorsOf(u, first.Index))
 }
 
-// withCall names the factors of a script's call, unless it has several scenarios.
-func (g *Generator) withCall(err error, u *Unit, c scriptCall) error {
-	if g.script.perUnit && c.count > 1 {
-		return err
+// withCall names the factors of a script's call. Of several scenarios, it names the one at which the script has probably
+// stopped.
+func (g *Generator) withCall(err error, o *scriptOutput, c scriptCall) error {
+	factorsOf := func(row int) string { return g.factorsOf(o.unit, o.unit.Samples[row].Index) }
+	if !g.script.perUnit || c.count == 1 {
+		return withSample(err, "the call", factorsOf(c.first))
 	}
-	return withSample(err, "the call", g.factorsOf(u, u.Samples[c.first].Index))
+
+	for row := c.first; row < c.first+c.count; row++ {
+		if len(filetree.Entries(filepath.Join(o.dir, outputDir(row)))) == 0 {
+			return withSample(err, "the first scenario with an empty folder", factorsOf(row))
+		}
+	}
+	return err
 }

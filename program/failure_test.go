@@ -10,6 +10,8 @@ func TestAFailedCallNamesItsFactors(t *testing.T) {
 		`exit 3; {dir}`: "light=low, seed=1000",
 		`: {dir}`:       "the sample has distance=7.5",
 		`test {light} = low || exit 3; : > {dir}/a.txt`: "the sample has distance=2.5",
+		`exit 3; {scenarios}`:                           "an empty folder has distance=7.5",
+		`: {scenarios} > {dir}/0/a.txt; exit 3`:         "an empty folder has distance=2.5",
 	} {
 		_, err := makeUnit(t.Context(), openScript(t, command), scriptUnit())
 		if err == nil || !strings.Contains(err.Error(), want) {

@@ -48,7 +48,7 @@ func (g *Generator) runScript(
 			result = <-results
 		}
 		if result.err != nil {
-			return g.withCall(result.err, o.unit, c)
+			return g.withCall(result.err, o, c)
 		}
 		if unitErr != nil {
 			continue
@@ -57,7 +57,7 @@ func (g *Generator) runScript(
 		index := o.unit.Samples[row].Index
 		paths, failure, err := o.collect(row, result.status)
 		if err != nil { // further calls could take hours, and would fail alike
-			return g.withCall(err, o.unit, c)
+			return g.withCall(err, o, c)
 		}
 		if failure != nil {
 			unitErr = g.sampleFailed(o.unit, index, failure.Error())
