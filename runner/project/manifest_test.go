@@ -100,3 +100,16 @@ func TestAWorkerWatchesOnlyTheNearestCodeOfALargeRepository(t *testing.T) {
 		}
 	}
 }
+
+func TestAFolderOfAllProgramsIsNoInputButItsNamedPartsAre(t *testing.T) {
+	enterFleetProject(t)
+	home := t.TempDir()
+	t.Setenv("HOME", home)
+	foldertest.Edit(t, home+"/.cache/pip/a.whl", home+"/.local/share/b.db", home+"/.cache/skies/a.hdr")
+
+	paths := readProgram(`load("~/.cache", "~/.local/share/", "/usr/lib", "/var/tmp", "~/.cache/skies")`, nil).paths()
+
+	if got, want := strings.Join(paths, " "), home+"/.cache/skies"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

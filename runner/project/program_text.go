@@ -92,9 +92,19 @@ var (
 	writtenFile = regexp.MustCompile(`>>? ?[\w./-]+\.\w+|open\(["'][^"']+["'], ["'][aw]`)
 	// format matches the text before the first field of a format, such as "sky_{n}.hdr".
 	format = regexp.MustCompile(`^([\w/-]*\w)[{%]`)
-	// systemPath matches the folders that hold no particular program's data.
-	systemPath = regexp.MustCompile(`^/((proc|sys|dev/fd)(/.*)?|dev(/[^/]*)?|bin|etc|home|lib|opt|run|tmp|usr|var)$`)
+	// systemPath matches the folders that hold no particular program's data, and sharedInHome those of a user.
+	systemPath = regexp.MustCompile(`^/((proc|sys|dev/fd)(/.*)?|dev(/[^/]*)?|s?bin|etc(/xdg)?|home|lib(64)?|opt|tmp|` +
+		`(var/)?run(/user)?|usr(/local)?(/(s?bin|include|lib(64)?|share))?|var(/(cache|lib|log|tmp))?)$`)
+	sharedInHome = regexp.MustCompile(`^(\.|\.cache|\.config|\.local(/(bin|lib|share|state))?|` +
+		`Library(/(Application Support|Caches|Logs))?)$`)
 )
+
+// isSharedFolder reports whether unrelated programs write to a folder, whose path is absolute. Code that mentions such a
+// folder reads at most a small part of it.
+func isSharedFolder(path, home string) bool {
+	fromHome, _ := filepath.Rel(home, path) // it is empty if there is no home
+	return systemPath.MatchString(path) || sharedInHome.MatchString(fromHome)
+}
 
 // paths returns the existing files and folders that the program names, from the project's folder or from that of any of
 // its files. It leaves out the folders that contain the project.
@@ -131,7 +141,7 @@ func (p *programText) paths() []string {
 
 			absolute, _ := filepath.Abs(name)
 			containsProject := strings.HasPrefix(project+"/", strings.TrimSuffix(absolute, "/")+"/")
-			isGeneral := containsProject || name == folder || absolute == home || systemPath.MatchString(absolute)
+			isGeneral := containsProject || name == folder || isSharedFolder(absolute, home)
 			if !isGeneral && Exists(name) {
 				found[name] = true
 			}
