@@ -223,6 +223,8 @@ func prepare(c *cli.Command, path string) {
 	addCommonFlags(c, path)
 	if slices.Contains(readingCommands, path) {
 		c.Action = runcmd.Reading(c.Action, path == "open")
+	} else {
+		c.Action = runcmd.Changing(c.Action)
 	}
 	c.Action = withOutputCheck(c.Action, path)
 }

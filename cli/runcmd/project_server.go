@@ -5,7 +5,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/internal/humanize"
 	"hone/runner"
 	"hone/runner/project"
 	"hone/runner/services"
@@ -36,6 +38,24 @@ func Reading(action cli.ActionFunc, keep bool) cli.ActionFunc {
 		cmdutil.Notef(c, "reading the server at %s, and not the data of the project in %s",
 			services.DefaultAddress, projectFolder())
 		return action(c)
+	}
+}
+
+// Changing wraps a command that needs a running server. If it finds none in a project, it says how to start the
+// project's own, because a plain hone serve would have other data.
+func Changing(action cli.ActionFunc) cli.ActionFunc {
+	return func(c *cli.Context) error {
+		err := action(c)
+		problem, isProblem := errors.AsType[*api.Problem](err)
+		if !isProblem || !problem.Unreached || cmdutil.NamesServer(c) {
+			return err
+		}
+
+		if data := project.InRoot(services.ServerDir); project.Exists(data) {
+			cmdutil.Notef(c, "to change this project's data, first start its server: hone serve --data %s",
+				humanize.ShellQuote(data))
+		}
+		return err
 	}
 }
 
