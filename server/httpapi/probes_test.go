@@ -13,9 +13,11 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/api/code"
 	"hone/coordinator"
 	"hone/coordinator/replica"
 	"hone/coordinator/replica/replicatest"
+	"hone/coordinator/state"
 	"hone/server/httpapi"
 	"hone/server/httpapi/route"
 	"hone/tests/coordinatortest"
@@ -121,6 +123,27 @@ func TestDemand(t *testing.T) {
 		for _, line := range []string{`hone_samples_owed{generator="shapes"} 0`, `hone_samples_committed 50`, `hone_campaigns{state="running"} 1`, `hone_workers{standing="sound"} 1`, `hone_workers{standing="held"} 0`} {
 			if !strings.Contains(metrics, "\n"+line+"\n") {
 				t.Errorf("no %s in\n%s", line, metrics)
+			}
+		}
+	})
+}
+
+func TestTheDemandForAnOwnersCodeCountsOnlyItsCampaigns(t *testing.T) {
+	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
+		generator := (&code.Manifest{Command: "render"}).Identity("own", "g")
+		w.Must("POST", "/v1/spaces", "{name: own, owner: ann, factors: [{name: kind, levels: [a, b]}]}")
+		w.Propose(state.Command{PutCode: &state.PutCode{Code: state.Code{
+			Space:     "own",
+			Generator: generator,
+			Owner:     "ann",
+			List:      fmt.Sprintf("manifests/%d/00/%064d.bin", w.Node.Epoch(), 0),
+		}}})
+		w.Campaign(coordinatortest.ThreeRounds)
+		w.Must("POST", "/v1/campaigns", "{name: sent, space: own, policy: plain, samples: 7, rounds: 1, generator: "+generator+"}")
+
+		for owner, want := range map[string]string{"ann": `{"samples":7}`, "bob": `{"samples":0}`} {
+			if got := w.Must("GET", "/v1/demand?code_of="+owner, ""); strings.TrimSpace(got) != want {
+				t.Errorf("%s: got %s, want %s", owner, got, want)
 			}
 		}
 	})
