@@ -3,6 +3,8 @@ package testbed
 import (
 	"fmt"
 	"strings"
+
+	"hone/internal/lists"
 )
 
 // A posted row has eight factors of five levels, a boolean and a loss.
@@ -16,11 +18,12 @@ var Levels = []string{"a", "b", "c", "d", "e"}
 
 // SpaceDocument returns the space of the rows.
 func SpaceDocument() []byte {
+	levels := lists.Map(Levels, func(name string) string { return "{name: " + name + ", target: 0.2}" })
+
 	var s strings.Builder
 	fmt.Fprintf(&s, "name: %s\nfactors:\n", Space)
 	for f := range Factors {
-		fmt.Fprintf(&s,
-			"  - {name: f%d, levels: [{name: a, target: 0.2}, {name: b, target: 0.2}, {name: c, target: 0.2}, {name: d, target: 0.2}, {name: e, target: 0.2}]}\n", f)
+		fmt.Fprintf(&s, "  - {name: f%d, levels: [%s]}\n", f, strings.Join(levels, ", "))
 	}
 	return []byte(s.String())
 }

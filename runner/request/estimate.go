@@ -197,6 +197,10 @@ func (e *Estimate) Time(generator string) string {
 	if e.Slots == 0 {
 		return fmt.Sprintf("It takes about %s of one slot: %s.", duration(e.SlotHours*3600), rate)
 	}
+	if e.Slots == 1 {
+		return fmt.Sprintf("It takes about %s on the one slot that is connected, if it runs nothing else: %s.",
+			duration(e.Seconds), rate)
+	}
 	return fmt.Sprintf("It takes about %s on the %d slots that are connected, if they run nothing else: %s.",
 		duration(e.Seconds), e.Slots, rate)
 }
