@@ -18,7 +18,7 @@ packages *platforms:
 demo *args:
     go run -tags {{tags}} ./cmd/hone demo {{args}}
 
-# Run all tests, as in the README.
+# Run the quick tests, as in the README.
 test *args:
     go test -tags {{tags}} {{args}} ./...
 
@@ -26,9 +26,9 @@ test *args:
 affected *args:
     .ci/affected {{args}}
 
-# Run the tests that the README's command leaves out: the manual's pages, the demo, crashes, statistics and mutation tests.
+# Run the Go tests of all sizes: also the manual's pages, the demo, crashes, statistics and mutation tests.
 long *args:
-    CI=1 HONE_LONG=1 HONE_EXHAUSTIVE=1 go test -count 1 -timeout 1h -tags {{tags}} {{args}} $(git ls-files '*/long_test.go' | sed 's|^|./|; s|/[^/]*$||')
+    CI=1 HONE_LONG=all HONE_EXHAUSTIVE=1 go test -count 1 -timeout 2h -tags {{tags}} {{args}} ./...
 
 # Run the pinned linter, which is installed on first use.
 lint *args:

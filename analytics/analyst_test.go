@@ -19,6 +19,7 @@ import (
 
 	"hone/internal/duck"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // refused asks a query and expects a *loop.Error.
@@ -35,6 +36,7 @@ func refused(t *testing.T, v *running, query string) *loop.Error {
 
 // Analysts can read the tables, and nothing else in the world.
 func TestLockDown(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	w := newWorld(t)
 	s := shapes()
@@ -108,6 +110,7 @@ func TestLockDown(t *testing.T) {
 
 // Every form of a query is answered.
 func TestForms(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	w := newWorld(t)
 	s := shapes()
@@ -150,6 +153,7 @@ func TestForms(t *testing.T) {
 
 // Mistakes are told in DuckDB's words about the text as it was written.
 func TestMistakes(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	w := newWorld(t)
 	w.addSpace(shapes())
@@ -179,6 +183,7 @@ func TestMistakes(t *testing.T) {
 // A query that runs away is stopped, by its time or by its caller, and so is
 // one that wants too much memory or disk; others go on.
 func TestRunaway(t *testing.T) {
+	long.Large(t)
 	w := newWorld(t)
 	w.addSpace(shapes())
 
@@ -266,6 +271,7 @@ func TestBytes(t *testing.T) {
 // The copies follow the view: an answer has seen what was asked for, a query
 // that runs keeps its copy, and queries at once never mix up.
 func TestCopiesFollow(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	w := newWorld(t)
 	s := shapes()
@@ -348,6 +354,7 @@ func TestHeldViewSaysWhy(t *testing.T) {
 // Long queries keep the snapshot that they began with, and block nothing: other queries see new rows meanwhile. The
 // snapshot is released when they end.
 func TestSlowQueriesKeepTheirCopy(t *testing.T) {
+	long.Large(t)
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)
@@ -388,6 +395,7 @@ func TestSlowQueriesKeepTheirCopy(t *testing.T) {
 
 // A damaged copy is built again; one that failed from within is left.
 func TestCopiesAreRebuilt(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	w := newWorld(t)
 	s := shapes()
@@ -428,6 +436,7 @@ func TestCopiesAreRebuilt(t *testing.T) {
 
 // Every type of value is returned as unambiguous JSON.
 func TestValues(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	w := newWorld(t)
 	w.addSpace(shapes())
@@ -562,6 +571,7 @@ func FuzzStatement(f *testing.F) {
 // Queries that need more than their memory at the same time do not spill into each other's
 // files; nothing is left of them.
 func TestSpillingQueries(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	w := newWorld(t)
 	w.addSpace(shapes())

@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // Every table, view and column has a comment in DuckDB's catalogue, even in a space whose factors are named like the
 // views' columns, and after a new version.
 func TestEverythingHasAComment(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	w := newWorld(t)
 	s := measured()

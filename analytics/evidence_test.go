@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // measured is a space whose tasks have metrics of every kind: with and without a
@@ -247,6 +248,7 @@ func kept(posts []loop.PostRows, void [][]uint32) []loop.PostRows {
 // models, eval sets, tasks, metrics, sources, origins and groups, some of them
 // void, in whatever order they came, and after a restart (C11, I4).
 func TestEvidenceIsExact(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	s := measured()
 	posts, void := randomPosts(s, rand.New(rand.NewPCG(1, 2)))

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // killedEnv names the directory of the world that a child process follows.
@@ -48,6 +49,7 @@ func TestChild(t *testing.T) {
 // C20: a view that is killed at any moment has applied each change wholly or
 // not at all, and once.
 func TestKilled(t *testing.T) {
+	long.Large(t)
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)

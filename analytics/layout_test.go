@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 func outcome(example string, correct bool, metrics []float64, codes ...loop.Code) loop.Outcome {
@@ -22,6 +23,7 @@ func outcome(example string, correct bool, metrics []float64, codes ...loop.Code
 // Metrics are columns of the outcomes, over all versions: rows from before a
 // metric was declared have NULL, and a metric that was dropped keeps its values.
 func TestMetrics(t *testing.T) {
+	long.Medium(t)
 	w := newWorld(t)
 	one, nan := shapes(), math.NaN()
 	w.addSpace(one)
@@ -57,6 +59,7 @@ func TestMetrics(t *testing.T) {
 // A later version may give a name to another thing: the new one gets the name, and
 // the rows of what had it stay, under another.
 func TestNamesTakenOver(t *testing.T) {
+	long.Medium(t)
 	w := newWorld(t)
 	one := shapes()
 	one.Tasks = []loop.Task{{Name: "t", Metrics: []loop.Metric{{Name: "iou", Better: loop.Higher}}}}
@@ -93,6 +96,7 @@ func TestNamesTakenOver(t *testing.T) {
 
 // All names in generated SQL are quoted: SQL keywords, levels with quotes and emoji, and the maximum number of levels.
 func TestHostileSpace(t *testing.T) {
+	long.Large(t)
 	many := make([]loop.Level, loop.MaxLevels)
 	set := make([]int, 0, len(many))
 	for l := range many {
@@ -166,6 +170,7 @@ func TestHostileSpace(t *testing.T) {
 
 // A label that would make too much SQL is NULL, and the view opens all the same.
 func TestLabelTooLong(t *testing.T) {
+	long.Medium(t)
 	space := shapes()
 	space.Factors[0].Levels = nil
 	for l := range loop.MaxLevels {
@@ -187,6 +192,7 @@ func TestLabelTooLong(t *testing.T) {
 
 // Derived labels equal loop.Space.Derive on the newest version's codes, for any definition, rows and versions.
 func TestDerivedProperty(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	db := newWorld(t).db
 	rapid.Check(t, func(rt *rapid.T) {
@@ -317,6 +323,7 @@ func TestDerivedProperty(t *testing.T) {
 
 // A space and its factors may be named like the tables and aliases that the queries use.
 func TestNamesLikeAliases(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	w := newWorld(t)
 	s := &loop.Space{Name: "samples", Version: 1}

@@ -18,6 +18,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // load plays queries in virtual time.
@@ -153,6 +154,7 @@ func (f writerFunc) Write(p []byte) (int, error) { return f(p) }
 // With real processes: while more queries than there are places never end, or are not read, short
 // ones are answered in every form, and so is the coordinator. What was preempted sends its rows once.
 func TestQueriesBesideSlowOnes(t *testing.T) {
+	long.Large(t)
 	w := newWorld(t)
 	w.addSpace(shapes())
 	v := w.run(t.TempDir(), func(o *Options) { o.Queries.AtOnce, o.Queries.Time = 1, time.Hour }).latest(w)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // asked are the rows of an analyst's query, with | between values.
@@ -44,6 +45,7 @@ func (f *fleet) Promises() []loop.Promise { return f.promises }
 // Analysts see who was held and why, how cards fared, and which samples a worker had made when
 // something already spoke against it.
 func TestWorkersInSQL(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	w := newWorld(t)
 	s := shapes()

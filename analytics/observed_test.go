@@ -8,12 +8,14 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // Deployment is counted by things: a group of rows is one, whatever its rows show, and each stands
 // for as many as its source says. Values that were new when they were observed are those of the
 // levels that later versions have.
 func TestObserved(t *testing.T) {
+	long.Medium(t)
 	w := newWorld(t)
 	space := &loop.Space{Name: "parts", Version: 1, Factors: []loop.Factor{
 		{Name: "light", Kind: loop.Ordinal, Levels: []loop.Level{{Name: "low", Target: .25}, {Name: "day", Target: .75}}},
@@ -82,6 +84,7 @@ func TestObserved(t *testing.T) {
 // Observations that give the hidden fraction of a part, but no direction, imply for unhidden parts that nothing comes
 // from the left. That does not make the level left rare.
 func TestGapsWhereLittleIsTold(t *testing.T) {
+	long.Large(t)
 	w := newWorld(t)
 	space := &loop.Space{Name: "parts", Version: 1, Factors: []loop.Factor{
 		{Name: "hidden", Kind: loop.Ordinal, Levels: []loop.Level{{Name: "no", Target: .5}, {Name: "yes", Target: .5}}},

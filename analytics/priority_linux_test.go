@@ -11,10 +11,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"hone/tests/long"
 )
 
 // All threads of a process that answers a query let others go first, and more so after a while.
 func TestQueriesHaveLowPriority(t *testing.T) {
+	long.Large(t)
 	w := newWorld(t)
 	w.addSpace(shapes())
 	v := w.run(t.TempDir()).latest(w)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // viewWithIdleProcess returns a view whose only idle process has served the reader of ctx, and never expires.
@@ -38,6 +39,7 @@ func mustQuery(ctx context.Context, v *running, query string) string {
 func hasExited(p *pooledProcess) bool { return p.command.ProcessState != nil }
 
 func TestTheNextQueryReusesTheProcessWithoutItsTemporaryTables(t *testing.T) {
+	long.Medium(t)
 	_, v, first := viewWithIdleProcess(t.Context(), t)
 
 	// Each query creates the temporary table campaigns, which would fail if that still existed.
@@ -62,6 +64,7 @@ func TestAnIdleProcessDoesNotHideNewRows(t *testing.T) {
 }
 
 func TestAudiencesShareNoProcessC39(t *testing.T) {
+	long.Medium(t)
 	as := func(audience string) context.Context {
 		public := []string{"shapes"}
 		scope := &Scope{Audience: audience, Spaces: public, Public: public, Sequence: 1}

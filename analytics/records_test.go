@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 type records loop.Records
@@ -15,6 +16,7 @@ func (r *records) Records() loop.Records { return loop.Records(*r) }
 
 // Analysts see how campaigns stand, what their slices have cost, and what gates let pass.
 func TestRecordsInSQL(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	w := firstParts(t)
 	s := w.spaces["parts"]

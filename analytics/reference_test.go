@@ -13,12 +13,14 @@ import (
 	"text/template"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 var update = flag.Bool("update", false, "write docs/sql.md anew")
 
 // docs/sql.md has the DuckDB comment of every table, view and column.
 func TestSQLPage(t *testing.T) {
+	long.Medium(t)
 	const page = "../docs/sql.md"
 	w := firstParts(t)
 	v := w.run(t.TempDir()).latest(w)

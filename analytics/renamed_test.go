@@ -7,12 +7,14 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // Where a version calls a factor or a level otherwise, and says how it was called, outcomes from
 // before count as its own: in evidence, in views, and in the factor's column. Campaigns of the
 // earlier version know later ones, too. What was renamed stays readable as it was.
 func TestRenamed(t *testing.T) {
+	long.Large(t)
 	w := newWorld(t)
 	level := func(name, was string) loop.Level { return loop.Level{Name: name, Was: was, Target: .5} }
 	one := &loop.Space{Name: "parts", Version: 1, Factors: []loop.Factor{

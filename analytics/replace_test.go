@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // dump is all that tables say of samples, but for by what they are told.
@@ -49,6 +50,7 @@ func compacted(t *testing.T) (w *world, parts []uint64) {
 // same, to the time and the change that a row came in by; and rows of the part in their
 // place can be voided.
 func TestReplace(t *testing.T) {
+	long.Medium(t)
 	w, parts := compacted(t)
 	tailing := w.run(t.TempDir()).latest(w)
 	before := tailing.table(dump)
@@ -83,6 +85,7 @@ func TestReplace(t *testing.T) {
 // C15: a view that lags behind a compaction serves no query until it has reached the replacement part, because it
 // would lack old rows.
 func TestReplaceBehind(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	for have := range 5 {
 		t.Run(fmt.Sprint("have=", have), func(t *testing.T) {
@@ -117,6 +120,7 @@ func TestReplaceBehind(t *testing.T) {
 // A part that was merged and deleted between being told of and being read is no reason to
 // build the view again: the catalogue, asked once more, names the one in its place.
 func TestReplacedBeforeRead(t *testing.T) {
+	long.Medium(t)
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)
@@ -144,6 +148,7 @@ func TestReplacedBeforeRead(t *testing.T) {
 // C21: a factor may have the name of one of DuckDB's virtual columns. A void after a compaction still removes exactly
 // its row, also in a rebuilt view.
 func TestFactorsNamedLikeVirtualColumns(t *testing.T) {
+	long.Large(t)
 	for _, name := range []string{"rowid", "File_Index", "file_row_number", "filename"} {
 		w, s := newWorld(t), shapes()
 		s.Factors = append(s.Factors, loop.Factor{Name: name, Kind: loop.Categorical, Levels: []loop.Level{{Name: "a", Target: .5}, {Name: "b", Target: .5}}})

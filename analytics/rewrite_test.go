@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // DuckDB keeps the first eight bytes of a column's minimum and maximum.
@@ -85,6 +86,7 @@ func wantCount(t *testing.T, v *running, atLeast uint64, want int) {
 // C35: the view follows new changes while its replacement is built. Afterwards no file has the purged value, also if
 // the process was stopped in between. The purge reads each part once, however many copies analysts use.
 func TestPurgeRewritesInTheBackgroundC35(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	for _, restart := range []bool{false, true} {
 		w, staying, part := withSecret(t)
@@ -141,6 +143,7 @@ func TestAViewThatMissedADeletionIsRebuiltC35(t *testing.T) {
 
 // A copy applies a few changes itself, and takes many from the view's file.
 func TestCopiesThatAreFarBehindAreCloned(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	w, first, _ := withSecret(t)
 	v := w.run(t.TempDir()).latest(w)

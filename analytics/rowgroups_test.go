@@ -10,10 +10,12 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // Bulk inserts are written once. Small inserts are merged, or they would be slow to read.
 func TestRowGroups(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	w := newWorld(t)
 	s := &loop.Space{Name: "groups", Version: 1, Factors: []loop.Factor{{Name: "f", Kind: loop.Categorical, Levels: []loop.Level{{Name: "a", Target: 1}}}}}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // decided is a round of the shapes space with a boost and evaluation components.
@@ -274,6 +275,7 @@ func TestImported(t *testing.T) {
 
 // Committed yields a selection in the order of a manifest, and nothing else (I7).
 func TestCommitted(t *testing.T) {
+	long.Medium(t)
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)
@@ -334,6 +336,7 @@ func TestCommitted(t *testing.T) {
 // Nothing is lost of 10,000 rows in one part, asked for at once. What the log says of times is a hint
 // only: the benchmark measures.
 func TestManyAtOnce(t *testing.T) {
+	long.Large(t)
 	const n = 10_000
 	w := newWorld(t)
 	s := shapes()
@@ -423,6 +426,7 @@ func TestManyAtOnce(t *testing.T) {
 // A round of as many components as a campaign may list costs the view a
 // moment, not its memory.
 func TestLargestRound(t *testing.T) {
+	long.Large(t)
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)

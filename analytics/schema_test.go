@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // A new version moves the rows that are there: levels and factors are added, a
 // kind changes, what was dropped stays, and parts of older versions still fit.
 func TestNewVersion(t *testing.T) {
+	long.Medium(t)
 	w := newWorld(t)
 	one := shapes()
 	w.addSpace(one)
@@ -80,6 +82,7 @@ func TestNewVersion(t *testing.T) {
 // Names of spaces that SQL knows already, or does not tell apart, get schemas
 // of their own.
 func TestSchemaNames(t *testing.T) {
+	long.Medium(t)
 	w := newWorld(t)
 	names := []string{"main", "Shapes", "shapes", "shapes_2", "temp", "pg_catalog", "a.b-c", "select", "information_schema"}
 	for i, name := range names {

@@ -13,12 +13,14 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 type scopeKey struct{}
 
 // C39: an audience's files never have the rows of other spaces, and follow a change of its spaces.
 func TestScopeC39(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	w, dir := newWorld(t), t.TempDir()
 	var last uint64
@@ -84,6 +86,7 @@ func TestStorageIsUnreadableC35(t *testing.T) {
 
 // C35: every audience's copy follows a deletion at once, however much it may lag otherwise.
 func TestNoCopyLagsBehindADeletionC35(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	w, s := newWorld(t), shapes()
 	w.addSpace(s)
@@ -116,6 +119,7 @@ func withScopes(o *Options) {
 
 // C39: teams share one copy of the public spaces, and each sees it as one database with its private space.
 func TestTeamsShareThePublicCopyC39(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	w, dir := newWorld(t), t.TempDir()
 	var last uint64

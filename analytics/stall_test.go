@@ -13,6 +13,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // hangingParts blocks every request for an object until resume is closed.
@@ -31,6 +32,7 @@ func (p hangingParts) Path(ctx context.Context, key string) (string, func(), err
 
 // No read waits for a view that fails or hangs. Clients get the cause, with a status that they retry.
 func TestStalledViewFailsReads(t *testing.T) {
+	long.Medium(t)
 	for _, cause := range []string{"unavailable", "has applied no change"} {
 		w, s := newWorld(t), shapes()
 		w.addSpace(s)
@@ -76,6 +78,7 @@ func TestStalledViewFailsReads(t *testing.T) {
 
 // Queries leave half of the free disk space to the Raft log, with their copies and with their spill files.
 func TestQueriesLeaveDiskSpace(t *testing.T) {
+	long.Large(t)
 	w := newWorld(t)
 	w.addSpace(shapes())
 	var free atomic.Int64

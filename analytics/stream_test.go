@@ -20,6 +20,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 func TestCSVHeadersAreNoFormulas(t *testing.T) {
@@ -36,6 +37,7 @@ func TestCSVHeadersAreNoFormulas(t *testing.T) {
 
 // A stream has all rows, of which an answer has but so many, in an order that the query gives them.
 func TestStreamsHaveAllRows(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	w := newWorld(t)
 	v := w.run(t.TempDir()).latest(w)
@@ -74,6 +76,7 @@ func TestStreamsHaveAllRows(t *testing.T) {
 
 // A file of Parquet has what its format can say, and the rest as text.
 func TestStreamOfParquet(t *testing.T) {
+	long.Large(t)
 	if testing.Short() {
 		t.Skip("under the race detector, shadow memory exceeds the query process's limit on address space")
 	}
@@ -109,6 +112,7 @@ func TestStreamOfParquet(t *testing.T) {
 
 // An error that is known in advance is reported before any output, and a truncated stream does not look complete.
 func TestStreamsSayWhatIsWrong(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	w := newWorld(t)
 
@@ -181,6 +185,7 @@ func TestIntervalsAreTexts(t *testing.T) {
 
 // A query of which values are left open is asked with them.
 func TestParameters(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	w := newWorld(t)
 	v := w.run(t.TempDir()).latest(w)

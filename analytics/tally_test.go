@@ -7,10 +7,12 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // The tallies equal the sums over the rows after each kind of change, also in a view that has missed a compaction.
 func TestTalliesFollowTheRows(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	w, s := newWorld(t), shapes()
 	w.addSpace(s)

@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // posted is what was posted of one outcome, by name in lower case.
@@ -25,6 +26,7 @@ type posted struct {
 // For any sequence of space versions, and whenever parts of older versions are added, each row has its posted values
 // and is unknown elsewhere. The layout that is read back from the file equals the one that the changes built.
 func TestVersionsProperty(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	w := newWorld(t)
 	rapid.Check(t, func(rt *rapid.T) {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // The tables are as promised, with hostile names and every kind of value.
@@ -108,6 +109,7 @@ func TestVoid(t *testing.T) {
 
 // C20: a view that stops anywhere goes on where it was, and repeats nothing.
 func TestReopen(t *testing.T) {
+	long.Medium(t)
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)
@@ -217,6 +219,7 @@ func TestBatchIsAtomic(t *testing.T) {
 
 // A view builds itself again when it has to, and ends with the same rows.
 func TestRebuild(t *testing.T) {
+	long.Medium(t)
 	build := func(t *testing.T) (*world, string, []string) {
 		w := newWorld(t)
 		s := shapes()
@@ -306,6 +309,7 @@ func (g *gap) Changes(ctx context.Context, after uint64, limit int) ([]loop.Chan
 // A missing part causes one rebuild. While the part stays missing, the view stops just before it, never serves a lower
 // sequence, and reports why; it continues when the part is back.
 func TestMissingPart(t *testing.T) {
+	long.Medium(t)
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)
@@ -369,6 +373,7 @@ func TestPartAway(t *testing.T) {
 
 // A part that has not the rows that the catalogue promises is not taken.
 func TestPartOfOtherLength(t *testing.T) {
+	long.Medium(t)
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)

@@ -5,11 +5,13 @@ import (
 	"testing"
 
 	"hone/coordinator/state"
+	"hone/tests/long"
 )
 
 // However many commits there are, references grow with rows alone (C21): of parts of
 // so many rows each, merged as they come, few are left, and each row is written seldom.
 func TestRipe(t *testing.T) {
+	long.Large(t)
 	for _, rows := range []int64{1, 50, 4095, 4096, 8192, 70_000} {
 		var parts []state.PartSummary
 		written, next := int64(0), uint64(0)

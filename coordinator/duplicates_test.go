@@ -15,6 +15,7 @@ import (
 	"hone/loop"
 	"hone/media/quality/fingerprint"
 	"hone/tests/coordinatortest"
+	"hone/tests/long"
 )
 
 // setContent makes samples with the same content exact copies. If content returns "", the sample is unique.
@@ -50,6 +51,7 @@ func (w *world) duplicateVerdicts() map[string]string {
 // C28: duplicates within a round, between splits and across rounds are rejected before publishing, and the result is
 // the same under one leader and under a new leader for each unit.
 func TestDuplicatesAreRejectedC28(t *testing.T) {
+	long.Medium(t)
 	contents := map[string]string{
 		"r1-t0-i2-a0": "a", "r1-t0-i17-a0": "a", "r1-t0-i17-a1": "a", // the replacement is a duplicate, too
 		"r1-t0-i3-a0": "b", "r1-e0-i9-a0": "b", // within a round, the evaluation sample is kept

@@ -10,6 +10,7 @@ import (
 	"hone/api"
 	"hone/coordinator"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // pool stands for gate machines of 16 slots, which take one second for a sample. The server has no gate.
@@ -84,6 +85,7 @@ func withPool(t *testing.T, test func(w *world, p *pool, resize func(machines in
 
 // C29: throughput, batches in flight, backpressure and the ETA follow the pool's slots as they change.
 func TestPoolChangesSize(t *testing.T) {
+	long.Medium(t)
 	withPool(t, func(w *world, p *pool, resize func(int)) {
 		w.Must("POST", "/v1/campaigns", document("c", 100_000, 16, "gates: [blank]"))
 		for _, machines := range []int{1, 8, 2} {

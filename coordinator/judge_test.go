@@ -16,6 +16,7 @@ import (
 	"hone/coordinator/state"
 	"hone/loop"
 	"hone/tests/coordinatortest"
+	"hone/tests/long"
 )
 
 // Swept staging files that reappear after a power loss are swept again when their worker reconnects. Open or announced
@@ -392,6 +393,7 @@ func TestUnitThatIsNeverJudged(t *testing.T) {
 // A gate that cannot tell is not asked about everything that workers keep, again and again:
 // what is of other campaigns waits before it.
 func TestGateThatCannotTellIsSpared(t *testing.T) {
+	long.Large(t)
 	inWorld(t, coordinator.Options{Linger: time.Millisecond}, func(t *testing.T, w *world) {
 		w.Campaign("name: c\nseed: 7\nsamples: 5000\nlearn_from: [{model_line: net}]\n")
 		s := w.Join("ann")
@@ -444,6 +446,7 @@ func TestGateThatCannotTellIsSpared(t *testing.T) {
 
 // In an outage of hours nothing that was made is thrown away, and little more is made.
 func TestLongOutage(t *testing.T) {
+	long.Large(t)
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign("name: c\nseed: 7\nsamples: 5000\nlearn_from: [{model_line: net}]\n")
 		s := w.Join("ann")

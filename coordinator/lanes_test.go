@@ -19,6 +19,7 @@ import (
 	"hone/gate"
 	"hone/loop"
 	"hone/tests/coordinatortest"
+	"hone/tests/long"
 )
 
 // slowGate accepts every sample after a latency, in virtual time.
@@ -195,6 +196,7 @@ func TestCollectKeepsVerdicts(t *testing.T) {
 // Admission accounts for the gate's throughput. A user who endangers an admitted deadline is warned. A finished
 // campaign reports whether it met its deadline, also after a failover.
 func TestDeadlinesAtGates(t *testing.T) {
+	long.Medium(t)
 	withGate(t, &slowGate{slots: 2, latency: constant(time.Second)}, 1, 10*time.Millisecond, func(w *world) {
 		w.takes("first", 20, 10, "gates: [blank], deadline: 1h")
 		w.Refused(409, "cannot be kept", "POST", "/v1/campaigns", document("hasty", 600, 10, "gates: [blank], deadline: 2m"))
@@ -226,6 +228,7 @@ var (
 
 // Where a gate is the bottleneck, a campaign ends within its interval in 9 of 10 cases.
 func TestForecastAtGates(t *testing.T) {
+	long.Large(t)
 	var within, early, late int
 	var widths []float64
 	for n := range *gateSeeds {

@@ -8,11 +8,13 @@ import (
 	"hone/api"
 	"hone/coordinator"
 	"hone/tests/coordinatortest"
+	"hone/tests/long"
 )
 
 // A generator that dies at one sample costs this one, which is named; all others are made. One
 // that dies at every sample costs none: its campaign is paused.
 func TestPoisonSample(t *testing.T) {
+	long.Medium(t)
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign("name: c\n" + twoHundred)
 		s := w.Join("ann")

@@ -16,6 +16,7 @@ import (
 	"hone/coordinator/state"
 	"hone/loop"
 	"hone/tests/coordinatortest"
+	"hone/tests/long"
 )
 
 // fleet is workers that do everything that workers do, in an order that a seed
@@ -47,6 +48,7 @@ type hand struct {
 // For any actions of workers in any order, nothing is counted twice (I2), every index is accounted for (I3), and
 // acknowledged samples stay (I1). The campaign ends with exact counts, and its versions hold all samples.
 func TestAnyFleet(t *testing.T) {
+	long.Large(t)
 	seeds := uint64(16)
 	if testing.Short() {
 		seeds = 4

@@ -11,6 +11,7 @@ import (
 	"hone/coordinator"
 	"hone/loop"
 	"hone/tests/coordinatortest"
+	"hone/tests/long"
 )
 
 // stalledBy is like stalled, and also asserts the metric's label for the cause.
@@ -57,6 +58,7 @@ func (w *world) evidence(of func(loop.EvidenceQuery) (loop.Evidence, error)) {
 }
 
 func TestStalledBetweenRounds(t *testing.T) {
+	long.Medium(t)
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.ThreeRounds)
 		w.stalledBy("workers", "no connected worker has generator shapes")
@@ -95,6 +97,7 @@ func TestStalledBetweenRounds(t *testing.T) {
 }
 
 func TestStalledWithinARound(t *testing.T) {
+	long.Medium(t)
 	for name, test := range map[string]func(w *world, s string, u loop.Unit){
 		"a full lake, with too few units to trip the circuit breaker": func(w *world, s string, u loop.Unit) {
 			w.FailWrites("parts", errors.New("no space left on device"))

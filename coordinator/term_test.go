@@ -17,6 +17,7 @@ import (
 	"hone/coordinator/state"
 	"hone/loop"
 	"hone/tests/coordinatortest"
+	"hone/tests/long"
 )
 
 // An ordinary campaign ends exact, and its dataset is published (I2, I3).
@@ -520,6 +521,7 @@ func TestLostTerm(t *testing.T) {
 
 // Reads run while samples are committed: the two locks are always taken in the same order.
 func TestShownWhileCommitting(t *testing.T) {
+	long.Large(t)
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign("name: c\nsamples: 200\n")
 		looked := make(chan int, 4)

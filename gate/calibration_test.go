@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // meter is a calibrated gate whose two checks read their scores from the member "scores".
@@ -76,6 +77,7 @@ func loadMeter(t *testing.T, m meter, space *loop.Space, reference []*Sample, ga
 // C30: averaged over references, the checks together reject at most the budget of each stratum's valid samples. That
 // includes a rare stratum whose valid scores are far higher, which a single threshold would reject.
 func TestFalseRejectionsStayWithinBudgetC30(t *testing.T) {
+	long.Medium(t)
 	const budget, references, heldOut = 0.04, 100, 200
 	space := &world(t).Space
 	rate := func(by string) (rates [2]float64) {

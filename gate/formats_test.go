@@ -12,6 +12,7 @@ import (
 	"golang.org/x/image/tiff"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // sidewaysJPEG stores a square image mirrored along its diagonal, with the EXIF orientation that undoes that.
@@ -70,6 +71,7 @@ func TestGatesReadSamplesOfEveryFormat(t *testing.T) {
 }
 
 func TestPrivacyFindsCopiesOfRecordsOfEveryFormat(t *testing.T) {
+	long.Medium(t)
 	for name, store := range map[string]func(image.Image) []byte{
 		"jpg":       func(img image.Image) []byte { return sidewaysJPEG(t, img) }, // as an import names it
 		"image.png": func(img image.Image) []byte { return tiffOf(t, img) },

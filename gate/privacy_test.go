@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // blobs returns the brightness of a smooth random image of 12 x 12 pixels.
@@ -95,6 +96,7 @@ func (c *clinic) load(gate, parameters string) (*Stage, *loop.Gating, Gate) {
 const bothDatasets = `{"protected":"patients","holdout":"others"`
 
 func TestPrivacyRejectsCopiesAndRevealsNothingC31(t *testing.T) {
+	long.Medium(t)
 	c := newClinic(t)
 
 	// Records that are also in the holdout must not raise the threshold.
@@ -153,6 +155,7 @@ func TestPrivacyRefusesUnsafeSetupsC31(t *testing.T) {
 }
 
 func TestAuditFindsWhatTheFilterPassesC31(t *testing.T) {
+	long.Medium(t)
 	c := newClinic(t)
 	stage, gating, filter := c.load("privacy", bothDatasets+`,"max_tpr":0.15}`)
 	audit := func(samples []*Sample) loop.Audit {

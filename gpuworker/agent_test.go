@@ -15,6 +15,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // The whole way: hello, credits, leases, samples, staging, both answers; and an
@@ -246,6 +247,7 @@ func TestRefusedDeliveryIsDropped(t *testing.T) {
 // A generator may fail in every way: its unit is reported and leased again, the
 // worker lives.
 func TestBadGenerators(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	type emit = func(uint64, []loop.Member) error
 	sample := []loop.Member{{Ext: "txt", Bytes: []byte("x")}}
@@ -322,6 +324,7 @@ func (lazy) Make(context.Context, Work, func(uint64, []loop.Member) error) error
 // A generator that does not even return is left behind, and does not keep the
 // others from working; too many of them end the worker.
 func TestGeneratorsThatNeverReturn(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	d := newDesk(units(1, 1)...)
 	s := serve(t, d, "127.0.0.1:0", nil)

@@ -19,6 +19,7 @@ import (
 
 	"hone/gpuworker/wire"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // ensemble is a cluster of three in memory, in virtual time: a hub each, one desk
@@ -467,6 +468,7 @@ func TestNoStampede(t *testing.T) {
 // Work goes on over leaders that are killed, stopped, cut off and deposed at any
 // moment, also in the middle of staging, and each unit is committed (C9, I1).
 func TestWorkOverLeaders(t *testing.T) {
+	long.Medium(t)
 	all := units(300, 2)
 	inEnsemble(t, all, func(e *ensemble) {
 		slow := echo{before: func(ctx context.Context, _ Work, _ func(uint64, []loop.Member) error) error {

@@ -13,6 +13,7 @@ import (
 
 	"hone/gpuworker/wire"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // raw is a client without manners.
@@ -116,6 +117,7 @@ func delivered(worker string, units ...loop.Unit) wire.Frame {
 // A worker that violates the protocol is told so and disconnected. A healthy worker beside it still has its units
 // committed.
 func TestBadWorkersAreToldAndCutOff(t *testing.T) {
+	long.Medium(t)
 	u := units(24, 2)
 	other := u[12]
 	cases := map[string]struct {
@@ -265,6 +267,7 @@ func TestDeliveryOfSeveral(t *testing.T) {
 // A worker that reconnects with thousands of small units is not treated as a slow reader, although their only response
 // so far is staged.
 func TestDeliveriesWithoutAVerdict(t *testing.T) {
+	long.Medium(t)
 	u := units(maxQueued+100, 1)
 	d, judged := newDesk(), make(chan struct{})
 	d.verdict = func(int, loop.Delivery) (loop.Standing, error, bool) {
@@ -289,6 +292,7 @@ func TestDeliveriesWithoutAVerdict(t *testing.T) {
 // A session from the same directory takes over immediately, before the old connection is known to be dead; one from
 // another directory does not. The worker's units are not leased to waiting workers meanwhile.
 func TestOneWorkerOfAName(t *testing.T) {
+	long.Medium(t)
 	held := units(1, 3)[0]
 	d := newDesk(held)
 	s := serve(t, d, "127.0.0.1:0", nil)
@@ -324,6 +328,7 @@ func TestOneWorkerOfAName(t *testing.T) {
 
 // A worker that comes back and is not let in has left.
 func TestComesBackInVain(t *testing.T) {
+	long.Medium(t)
 	d := newDesk(units(1, 3)...)
 	s := serve(t, d, "127.0.0.1:0", nil)
 	old := dial(t, s)
@@ -349,6 +354,7 @@ func TestComesBackInVain(t *testing.T) {
 
 // A worker that does not read is disconnected, and blocks nothing.
 func TestSlowReader(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	u := units(4, 2)
 	d := newDesk(u...)
@@ -370,6 +376,7 @@ func TestSlowReader(t *testing.T) {
 
 // A peer that has gone silent is noticed, at both ends.
 func TestSilence(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	d := newDesk()
 	s := serve(t, d, "127.0.0.1:0", func(o *HubOptions) { o.PingEvery, o.PongWithin = 50*time.Millisecond, 3*time.Second })
@@ -427,6 +434,7 @@ func TestDrainFrame(t *testing.T) {
 // A stopping hub accepts no more work, but does not abandon finished work: it says bye, waits for the verdict, and
 // forwards it.
 func TestStoppingHubFinishesVerdicts(t *testing.T) {
+	long.Medium(t)
 	u := units(3, 1)
 	d := newDesk()
 	began, finish := make(chan struct{}), make(chan struct{})

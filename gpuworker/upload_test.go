@@ -19,6 +19,7 @@ import (
 
 	"hone/gpuworker/wire"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // targets is an Uploads that counts its requests.
@@ -168,6 +169,7 @@ func TestDirectUploadsC19(t *testing.T) {
 
 // A transient error of the store is retried with the whole bundle, a bounded number of times; other errors are not.
 func TestTransientUploadErrorsAreRetried(t *testing.T) {
+	long.Medium(t)
 	const disconnect = 0
 	for name, c := range map[string]struct {
 		status, failures int

@@ -20,6 +20,7 @@ import (
 
 	"hone/gpuworker/wire"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // byteConn is a client connection that writes raw bytes instead of frames.
@@ -112,6 +113,7 @@ func pieces(f wire.Frame, size int) (out []byte) {
 // Invalid bytes on a worker's connection end only that connection: a healthy worker beside it has its units committed,
 // over one connection.
 func TestBadBytes(t *testing.T) {
+	long.Medium(t)
 	ping := func(n int) []byte { return piece{opcode: websocket.PingMessage, payload: make([]byte, n)}.bytes() }
 	closing := func(b ...byte) []byte { return piece{opcode: websocket.CloseMessage, payload: b}.bytes() }
 	for name, b := range map[string][]byte{

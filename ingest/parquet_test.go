@@ -19,6 +19,7 @@ import (
 
 	"hone/api"
 	"hone/internal/flatbuffer"
+	"hone/tests/long"
 )
 
 // parquetFile writes a row group per rows text, as stream does batches.
@@ -95,6 +96,7 @@ func TestUnpackedSize(t *testing.T) {
 
 // Every byte of a file, changed, is a post or a refusal, and never a crash.
 func TestParquetFlipped(t *testing.T) {
+	long.Medium(t)
 	good := parquetFile(t, append(common[:2:2], field("light", dictionary), field("size", arrow.PrimitiveTypes.Float64)),
 		[]string{`[{"example":"a","correct":true,"light":"low","size":3},{"example":"b","correct":false,"light":"high"}]`}, compress.Codecs.Zstd)
 	for at := range good {

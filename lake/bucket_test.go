@@ -26,6 +26,7 @@ import (
 
 	"hone/lake/laketest"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // Starting an S3 server is slow, so related behaviours are subtests that share one.
@@ -40,6 +41,7 @@ func bucketOf(l *Lake) *bucket { return l.store.(*bucket) }
 
 // Each of the listed tests also runs on its own, in a directory.
 func TestALakeInABucketBehavesLikeOneInADirectory(t *testing.T) {
+	long.Medium(t)
 	bucketURL, _ := laketest.Bucket(t)
 	t.Setenv(bucketVariable, bucketURL)
 
@@ -164,6 +166,7 @@ func TestNodesWithTheSamePrefixShareALake(t *testing.T) {
 const minPartSize = 5 << 20
 
 func TestAMultipartUploadStoresOneObject(t *testing.T) {
+	long.Medium(t)
 	bucketURL, storeDir := laketest.Bucket(t)
 	setForTest(t, &maxSinglePut, minPartSize)
 
@@ -253,6 +256,7 @@ func stall(w http.ResponseWriter, r *http.Request) {
 }
 
 func TestAFailingRequestIsRetriedUntilItsContextEnds(t *testing.T) {
+	long.Large(t)
 	bucketURL, storeDir := laketest.Bucket(t)
 	proxy := startFaultyProxy(t)
 	setForTest(t, &idleTimeout, time.Second)
@@ -316,6 +320,7 @@ func TestAFailingRequestIsRetriedUntilItsContextEnds(t *testing.T) {
 }
 
 func TestAnInvalidBucketSettingIsReportedAtTheStartWithARemedy(t *testing.T) {
+	long.Large(t)
 	bucketURL, _ := laketest.Bucket(t)
 	stopped := httptest.NewServer(nil)
 	stopped.Close()

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"hone/tests/long"
 )
 
 // clearAWSSettings hides the machine's AWS settings, and disables requests for instance metadata. It returns the
@@ -155,6 +157,7 @@ func respondNoSuchKey(w http.ResponseWriter, _ *http.Request) {
 }
 
 func TestAnUntrustedStoreIsReportedAndNotRetriedForever(t *testing.T) {
+	long.Large(t)
 	useTLSStore(t, respondNoSuchKey)
 
 	_, err := openNode(t, "s3://bucket").Owner(t.Context())

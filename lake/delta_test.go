@@ -14,6 +14,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // writeNextVersion stores a version as a delta of base, or in full if base is the zero version.
@@ -75,6 +76,7 @@ func trainingEntry(index int, pack byte) entry {
 
 // C26, I8
 func TestAChainOfDeltasReadsLikeTheFullManifest(t *testing.T) {
+	long.Medium(t)
 	l := openUnsynced(t)
 
 	rapid.Check(t, func(t *rapid.T) {

@@ -19,6 +19,7 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // entry is one sample of a dataset version.
@@ -302,6 +303,7 @@ func openObject(t *testing.T, l *Lake, key string) io.Reader {
 }
 
 func TestALargeManifestIsWrittenAndReadInBoundedMemory(t *testing.T) {
+	long.Medium(t)
 	const rowCount = 200_000
 	const maxBytes = 8 << 20
 	l := openLake(t)

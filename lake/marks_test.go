@@ -5,9 +5,11 @@ import (
 	"time"
 
 	"hone/lake/laketest"
+	"hone/tests/long"
 )
 
 func TestAMarkInABucketIsWrittenAtMostOnceASecond(t *testing.T) {
+	long.Medium(t)
 	const name = "cluster.tenure"
 	bucketURL, _ := laketest.Bucket(t)
 	l := openNode(t, bucketURL)

@@ -12,6 +12,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // addedPart returns the state's record of a part of samples, which the change with the given sequence added.
@@ -97,6 +98,7 @@ func checkMergedRows(t *testing.T, l *Lake, merged loop.Object, want []string) {
 // The rows are unchanged and in order, and each has the sequence and time of the change that added it. The subtests
 // share the parts, which are slow to write.
 func TestAMergedPartHasTheLiveRowsOfItsInputs(t *testing.T) {
+	long.Medium(t)
 	l := openLake(t)
 	var inputs []mergeInput
 	for seed := range uint64(10) {

@@ -14,6 +14,7 @@ import (
 	"github.com/apache/arrow-go/v18/parquet/pqarrow"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // readTable reads a part with Arrow's own reader, as another program would.
@@ -124,6 +125,7 @@ func TestAPartHasItsKindEpochAndRowCount(t *testing.T) {
 
 // C11: void rows are identified by their position.
 func TestRowsKeepTheirOrderAcrossRowGroups(t *testing.T) {
+	long.Medium(t)
 	l := openLake(t)
 	space := &loop.Space{Name: "s", Factors: []loop.Factor{evenFactor("f", "a", "b")}}
 	rows := make([]loop.VerdictRow, rowGroupSize+1000)

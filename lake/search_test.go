@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // C26: each row is that of the requested version, although its bases may have other attempts of the sample.
 func TestRowsAreFoundByNameThroughAChainOfDeltas(t *testing.T) {
+	long.Medium(t)
 	l := openUnsynced(t)
 	random := rand.New(rand.NewPCG(1, 2))
 	var latest version

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hone/loop/internal/looptest"
+	"hone/tests/long"
 )
 
 // law is a true curve, for simulations.
@@ -32,6 +33,7 @@ func (l lawCurve) observe(random *rand.Rand, versions int, step uint64, rows int
 // The 90 % interval of the gain holds the true gain about nine times out of ten,
 // over curves that the grid does not hold, of any steepness, floor and noise.
 func TestForecastIsCalibrated(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2))
 	curves := looptest.Effort(100, 200)
@@ -67,6 +69,7 @@ func TestForecastIsCalibrated(t *testing.T) {
 }
 
 func TestForecastOutlook(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	for _, c := range []struct {
 		name   string
@@ -103,6 +106,7 @@ func TestForecastOutlook(t *testing.T) {
 
 // A slice that improves is hardly ever called unlearnable.
 func TestForecastDoesNotGiveUp(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	random := rand.New(rand.NewPCG(5, 6))
 	given := 0

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 func found(findings []Finding, check string) *Finding {
@@ -66,6 +67,7 @@ func TestCheckPassesWhatIsRight(t *testing.T) {
 
 // Every breach is found by the check that it belongs to, and explained.
 func TestCheckFindsWhatIsWrong(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	for mode, check := range map[string]string{
 		"exits at start":                  "describes itself",
@@ -194,6 +196,7 @@ func TestCheckOfLabels(t *testing.T) {
 }
 
 func TestCheckWarnsOfAScriptsProblems(t *testing.T) {
+	long.Medium(t)
 	space := CheckSpace()
 	space.Name = "mine"
 	options := Options{

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // scripted returns the options of a shell program that describes itself with the given fields and then runs script.
@@ -120,6 +121,7 @@ func TestConcurrentProcessDies(t *testing.T) {
 
 // A program that says it is waiting outlasts its timeout, with or without concurrency.
 func TestWaitingRestartsTheTimeout(t *testing.T) {
+	long.Medium(t)
 	for _, fields := range []string{"", `,"concurrency":2`} {
 		t.Run(fields, func(t *testing.T) {
 			t.Parallel()

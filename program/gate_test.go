@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 func specimenOf(text string) TestSample {
@@ -56,6 +57,7 @@ func TestGateJudges(t *testing.T) {
 }
 
 func TestGateThatDoesWrong(t *testing.T) {
+	long.Medium(t)
 	for _, c := range []struct {
 		mode string
 		rule Rule
@@ -194,6 +196,7 @@ func TestGateJudgesBatches(t *testing.T) {
 
 // A batch has all of its verdicts or none, and its samples can then be judged alone.
 func TestGateThatFailsInABatch(t *testing.T) {
+	long.Medium(t)
 	for _, mode := range []string{"no verdict", "the verdict of another", "two verdicts", "dies"} {
 		p := newProgram(t, mode)
 		g, err := OpenGate(t.Context(), p.options)

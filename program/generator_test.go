@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // world is a space with every kind of factor.
@@ -296,6 +297,7 @@ func TestLoading(t *testing.T) {
 }
 
 func TestGeneratorThatDoesWrong(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	for _, c := range []struct {
 		mode string
@@ -384,6 +386,7 @@ func TestGeneratorThatDoesWrong(t *testing.T) {
 
 // Unusual but valid behaviour.
 func TestGeneratorThatIsOdd(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	for _, mode := range []string{"floods stderr", "read-only directories", "closes stdin", "ends after the unit", "talks on", "ignores the end",
 		"garbage", "an empty line", "a list", "deep", "progress before an answer"} {
@@ -592,6 +595,7 @@ func TestPausesGrow(t *testing.T) {
 
 // Cancelling a unit returns immediately; the process is kept if possible.
 func TestGiveUp(t *testing.T) {
+	long.Large(t)
 	t.Run("the program finishes", func(t *testing.T) {
 		p := newProgram(t, "right")
 		g := open(t, p)

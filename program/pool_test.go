@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // erratic is a generator that asks for units far ahead. A unit's ID is the mode in which it is made.
@@ -37,6 +38,7 @@ func erratic() {
 // For any behaviour of the processes, and whenever callers or the pool give up, every unit ends, Close returns, and no
 // goroutine, file or process is left.
 func TestEveryUnitEnds(t *testing.T) {
+	long.Medium(t)
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 func openScript(t *testing.T, command string) *Generator {
@@ -109,6 +110,7 @@ func TestScriptReadsScenariosAsJSON(t *testing.T) {
 }
 
 func TestScriptFailuresNameTheirCause(t *testing.T) {
+	long.Medium(t)
 	for command, want := range map[string]string{
 		`render {dir} {ligth}`:                                            "unknown placeholder {ligth}",
 		`true {scenarios} {light}`:                                        "unknown placeholder {light}",
@@ -191,6 +193,7 @@ func TestProgramWithBracesStillSpeaksTheProtocol(t *testing.T) {
 }
 
 func TestEachSampleRestartsTheTimeoutOfItsUnit(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	g := openScript(t, "sleep 0.1; echo {seed} > {dir}/a.txt")
 	g.pool.o.UnitTimeout = 2500 * time.Millisecond

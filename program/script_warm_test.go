@@ -18,6 +18,7 @@ import (
 	"hone/loop"
 	"hone/program/child"
 	"hone/program/isolation"
+	"hone/tests/long"
 )
 
 // warmScript prints the kind of its call, and leaves its file open.
@@ -157,6 +158,7 @@ open("notes", "w").write("changed")`)
 }
 
 func TestUnsafeGeneratorsStartColdAndSayWhy(t *testing.T) {
+	long.Medium(t)
 	for reason, c := range map[string]struct{ library, script, prefix, file string }{
 		"differ in a.txt":             {library: "import random\nnumber = random.random()", script: "print(library.number, file=out)"},
 		"library opens settings":      {library: "open('settings').close()", file: "settings"},

@@ -26,7 +26,9 @@ OPTIONAL = re.compile(rf"\b(bpy{TRAINING})\b|\+SKIP", re.IGNORECASE)
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """In .ci/clients, leave out the tests that .ci/python has run, unless the run is exhaustive."""
+    """Leave out the large tests if HONE_LONG is medium, and in .ci/clients the tests that .ci/python has run."""
+    if os.environ.get("HONE_LONG") == "medium":
+        items[:] = [item for item in items if not item.get_closest_marker("large")]
     if os.environ.get("HONE_CLIENTS") and not os.environ.get("HONE_EXHAUSTIVE"):
         items[:] = filter(may_be_skipped, items)
 

@@ -9,12 +9,14 @@ import (
 
 	"hone/loop"
 	"hone/spec"
+	"hone/tests/long"
 )
 
 // Documents made to hurt are refused, in a time that a server can afford. The
 // limit is many times what they take, so that a slow machine passes and a
 // square or an exponential does not.
 func TestHostileDocumentsAreBounded(t *testing.T) {
+	long.Large(t)
 	const size = spec.MaxBytes / 4 // enough to tell a square: tens of seconds, not tenths of one
 	fill := func(unit string) string { return strings.Repeat(unit, size/len(unit)) }
 	keys := func(limit int) string {
@@ -86,6 +88,7 @@ func TestHostileDocumentsAreBounded(t *testing.T) {
 // A space that names many things wrong, or many things often, costs no more
 // than its size.
 func TestHostileSpacesAreBounded(t *testing.T) {
+	long.Large(t)
 	levels := func(n int) string {
 		names := make([]string, n)
 		for i := range names {
@@ -131,6 +134,7 @@ func TestHostileSpacesAreBounded(t *testing.T) {
 // Unusual but valid spaces are accepted quickly: SQL keywords as names, any script in the names of levels, ten thousand
 // levels, and every limit at once.
 func TestUnusualSpacesAreTaken(t *testing.T) {
+	long.Medium(t)
 	var many strings.Builder
 	many.WriteString("name: many\nfactors:\n- name: select\n  levels:\n")
 	for l := range loop.MaxLevels {

@@ -7,11 +7,14 @@ import (
 	"testing"
 
 	"github.com/goccy/go-yaml/lexer"
+
+	"hone/tests/long"
 )
 
 // Documents that would cost the YAML library gigabytes or minutes are refused before they do. All
 // that is allocated for them, live or not, is within what a server reserves.
 func TestCostlyYAMLIsRefused(t *testing.T) {
+	long.Medium(t)
 	r := strings.Repeat
 	for name, c := range map[string]struct{ doc, says string }{
 		"a dense list":             {"a: [" + r("1,", 2_000_000) + "1]", "more than 250000 tokens"},
@@ -40,6 +43,7 @@ func TestCostlyYAMLIsRefused(t *testing.T) {
 
 // Punctuation in text is no token, wherever a prefix ends.
 func TestTokensOfPrefixes(t *testing.T) {
+	long.Medium(t)
 	text := strings.Repeat("é, [b]: ", maxTokens/4)
 	for _, doc := range []string{`a: ["` + text + `", 1]`, "a: ['" + text + "', 1]", "a: |\n " + text + "\nb: 1", "# " + text + "\nb: 1"} {
 		got, err := tokenize(doc)

@@ -4,7 +4,7 @@ on:
     branches: [main]
   pull_request:
   schedule:
-    - cron: "0 3 * * 1" # every stage, weekly
+    - cron: "0 3 * * 1" # weekly
   workflow_dispatch:
 
 permissions:
@@ -36,6 +36,6 @@ jobs:
         with:
           path: ~/.cache/hone-ci
           key: hone-ci-${{ runner.os }}-${{ hashFiles('.ci/**', 'go.mod', 'python/requirements-*.txt', 'bench/**/requirements.txt', 'server/web/browser/package-lock.json') }}
-      - run: bash .ci/run ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'all' || '' }}
+      - run: bash .ci/run ${{ github.event_name != 'pull_request' && 'all' || '' }}
         env:
-          HONE_BASE: ${{ github.event.pull_request.base.sha }} # a push is compared with the last release
+          HONE_BASE: ${{ github.event.pull_request.base.sha }}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 func small(t *testing.T) *options {
@@ -21,6 +22,7 @@ func small(t *testing.T) *options {
 // TestCampaigns: equal settings give equal results (I4), although campaigns run
 // side by side; what stands in the store is not run again.
 func TestCampaigns(t *testing.T) {
+	long.Large(t)
 	o := small(t)
 	o.seeds = 1
 	wanted := o.samplesSettings()
@@ -88,6 +90,7 @@ func TestCampaigns(t *testing.T) {
 // TestGrowing: rounds grow from a small first one to the same samples, those after
 // them are as large as even ones, and each is held against both uniforms.
 func TestGrowing(t *testing.T) {
+	long.Large(t)
 	o := small(t)
 	o.seeds, o.worlds = 1, []string{"nose"}
 	measures, err := growing{}.run(t.Context(), o)

@@ -5,11 +5,13 @@ import (
 
 	"hone/examples/shapes"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // TestNoseCanBeLearned: a larger share of samples fixes the failures that remain with the natural share, except in the
 // flooded slice. Otherwise no strategy could win, and the world would measure nothing.
 func TestNoseCanBeLearned(t *testing.T) {
+	long.Large(t)
 	if testing.Short() {
 		t.Skip("trains a network")
 	}

@@ -11,11 +11,13 @@ import (
 
 	"hone/bench/measure"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // TestResults: a section is rewritten and those of other parts are unchanged; the plot is XML and has a line per
 // strategy and world.
 func TestResults(t *testing.T) {
+	long.Large(t)
 	o := small(t)
 	o.strategies = []string{loop.StrategyHone, loop.StrategyTarget}
 	o.seeds, o.rounds, o.maxRounds = 1, 2, 2

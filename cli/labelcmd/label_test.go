@@ -19,6 +19,7 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/runner/results"
+	"hone/tests/long"
 )
 
 // The round trips through a real server are in python/tests/test_ask.py.
@@ -69,6 +70,7 @@ func inUTF16(text string) string {
 }
 
 func TestTablesAsSpreadsheetsSaveThem(t *testing.T) {
+	long.Medium(t)
 	r := request([]string{"1", "größe", "None", "NA"}, "007", "é.png", "c", "1e3", "01", "001")
 	for name, c := range map[string]struct{ text, want string }{
 		"a byte order mark":  {"\ufeffexample,label\r\n'007,1\r\né.png,größe\r\n", "007=1|é.png=größe"},

@@ -13,6 +13,7 @@ import (
 	"hone/coordinator/fleet"
 	"hone/coordinator/schedule"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // fleets is how many fleets TestForecast plays.
@@ -22,6 +23,7 @@ var fleets = flag.Uint64("fleets", 200, "play so many fleets")
 // three, with preemptions, and with other campaigns of any size, priority and deadline. The intervals are also narrow
 // enough to be useful.
 func TestForecast(t *testing.T) {
+	long.Medium(t)
 	var within, early, late int
 	var widths []float64
 	for seed := range *fleets {

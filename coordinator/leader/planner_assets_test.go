@@ -13,6 +13,7 @@ import (
 	"hone/coordinator/state"
 	"hone/loop"
 	"hone/spec"
+	"hone/tests/long"
 )
 
 // spaceOfDocuments has n documents, which alternate between two topics. rest completes their factor and the space.
@@ -80,6 +81,7 @@ func drawnSlots(t *testing.T, s *loop.Space, c loop.Campaign) (slots []int) {
 }
 
 func TestACampaignUsesEveryAssetEquallyOftenC37(t *testing.T) {
+	long.Medium(t)
 	const match = "    match: [topic]\n"
 	const constraint = "constraints:\n- forbid: {topic: a, tone: dry}\n"
 	for name, test := range map[string]struct {

@@ -9,11 +9,13 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // C24: a leader whose clock differs from the log's by more than five minutes proposes nothing until an operator
 // confirms it. A leader that restarts after a night's downtime does propose.
 func TestClock(t *testing.T) {
+	long.Large(t)
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		var offset atomic.Int64 // what the operator's clock is ahead of the true one

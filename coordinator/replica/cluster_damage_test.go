@@ -12,12 +12,15 @@ import (
 	"hone/coordinator/replica/replicatest"
 
 	"github.com/hashicorp/raft"
+
+	"hone/tests/long"
 )
 
 // Other nodes hold the data that a damaged node rejects: that node is removed, its folder is emptied, and it joins
 // again. Damage that no crash explains is never repaired silently: the node may have acknowledged those bytes, and must
 // not vote as if it had not.
 func TestDamagedNodeJoinsAgain(t *testing.T) {
+	long.Medium(t)
 	for _, file := range []string{"log/*.wal", "log/meta", "snapshots/*/state.bin", "snapshots/*/meta.json"} {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			replicatest.InCluster(t, 3, func(t *testing.T, c *replicatest.Cluster) {

@@ -13,11 +13,13 @@ import (
 	"hone/coordinator/replica/replicatest"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // C25: three nodes are upgraded one by one under load. No acknowledged write is lost (I1), and the version rises when
 // the last node is back. A node that is then downgraded stops without affecting the others.
 func TestRollingUpgrade(t *testing.T) {
+	long.Medium(t)
 	understands := map[string]int{"n1": 1, "n2": 1, "n3": 1}
 	replicatest.InBubble(t, t.TempDir(), func(t *testing.T, c *replicatest.Cluster) {
 		c.Options = func(o *replica.Options) { o.MaxVersion = understands[o.Name] }

@@ -20,6 +20,7 @@ import (
 
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // keep is a copy of a directory in memory, of files without what is only
@@ -139,6 +140,7 @@ func readNode(dir string) (r nodeFiles, err error) {
 // every byte of its log, its snapshots and what describes them; HONE_CORRUPTION=all
 // takes all of them and every bit, otherwise it is some of each file.
 func TestEveryByteOfANode(t *testing.T) {
+	long.Large(t)
 	dir := filepath.Join(t.TempDir(), "node")
 	synctest.Test(t, func(t *testing.T) {
 		n := run(t, dir).leading()
@@ -285,6 +287,7 @@ func (k kept) kinds() map[string]bool {
 // The same of a log of several segments, all but one of them sealed. raft-wal
 // reads those without checking anything.
 func TestEveryByteOfSealedSegments(t *testing.T) {
+	long.Large(t)
 	dir := t.TempDir()
 	path := filepath.Join(dir, "log")
 	if err := os.Mkdir(path, 0o755); err != nil {

@@ -15,6 +15,7 @@ import (
 	"hone/coordinator/replica"
 	"hone/coordinator/replica/replicatest"
 	"hone/internal/wait"
+	"hone/tests/long"
 )
 
 // latency is the time that a Raft request, and then its response, takes on the network.
@@ -71,6 +72,7 @@ func others(c *replicatest.Cluster, but *replicatest.Member) []string {
 // One election replaces a lost leader within a second, also if the candidates whose turn is first lack an entry and
 // cannot win.
 func TestFailoverTakesOneElection(t *testing.T) {
+	long.Medium(t)
 	for _, x := range []struct {
 		size, behind   int
 		oneWay, within time.Duration

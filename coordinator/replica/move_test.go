@@ -16,6 +16,7 @@ import (
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // directory finds nodes by their URLs, as HTTP would.
@@ -53,6 +54,7 @@ func (d *directory) Join(ctx context.Context, url string, j api.Join) error {
 // nodes find each other through --join, although there is no leader to announce addresses. Afterwards they do not need
 // --join: the log has every address.
 func TestAllNodesMove(t *testing.T) {
+	long.Large(t)
 	dir := t.TempDir()
 	join := []string{"http://n1", "http://n2", "http://n3"}
 	all := func(cluster string, join []string, at ...string) (nodes []*running) {

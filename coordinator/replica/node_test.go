@@ -17,6 +17,7 @@ import (
 
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // running is a node without a coordinator, in a bubble.
@@ -150,6 +151,7 @@ func TestNodeRestart(t *testing.T) {
 // A long log replay is not mistaken for a hung disk: a node that no other can replace as the leader still starts. This
 // test uses real time, because readers of the state wait for a lock meanwhile, which would stop a bubble's clock.
 func TestLongReplay(t *testing.T) {
+	long.Large(t)
 	o := Options{Dir: t.TempDir(), Name: "n1"}
 	_, o.Hooks.Transport = raft.NewInmemTransport("n1")
 	n := runWith(t, o).leading()
@@ -512,6 +514,7 @@ func pause(d time.Duration) { time.Sleep(d) }
 
 // A node that cannot persist its term, as its disk is full, ends and says so; raft would panic.
 func TestTermThatCannotBeNoted(t *testing.T) {
+	long.Medium(t)
 	dir := t.TempDir()
 	_, transport := raft.NewInmemTransport("n1")
 	n := runWith(t, Options{Dir: dir, Hooks: Hooks{Transport: transport}}).leading()

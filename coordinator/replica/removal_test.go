@@ -15,11 +15,13 @@ import (
 	"hone/coordinator/replica/replicatest"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // A briefly silent node keeps its vote, even if the others could do without it. A node that is silent beyond the limit
 // loses it.
 func TestSilentNodes(t *testing.T) {
+	long.Large(t)
 	replicatest.InBubble(t, t.TempDir(), func(t *testing.T, c *replicatest.Cluster) {
 		c.Options = func(o *replica.Options) { o.DeadAfter = 5 * time.Minute }
 		c.Grow(5)
@@ -68,6 +70,7 @@ func TestToleranceFollowsRemovals(t *testing.T) {
 
 // A node that replaces a dead one gets its own timeout, and removing the dead one again has no effect.
 func TestPlaceOfTheDead(t *testing.T) {
+	long.Medium(t)
 	replicatest.InBubble(t, t.TempDir(), func(t *testing.T, c *replicatest.Cluster) {
 		c.Options = func(o *replica.Options) { o.DeadAfter = 5 * time.Minute }
 		c.Grow(5)

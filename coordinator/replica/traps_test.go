@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"hone/tests/long"
 )
 
 // hashicorp/raft #695: a transport with a fast path for heartbeats answers them
@@ -99,6 +101,7 @@ func TestHeartbeatBesideTheMainLoop(t *testing.T) {
 // rejects the entries after it, and gets the snapshot again, forever. A monotonic log store, which the installation
 // empties, does not help, because raft keeps its old last index. Our store signals that raft must be restarted.
 func TestSnapshotOverAConflict(t *testing.T) {
+	long.Medium(t)
 	for _, tt := range []struct {
 		name   string
 		stores func(*testing.T, *replica)
@@ -330,6 +333,7 @@ func TestSnapshotBeforeWhatWasAcknowledged(t *testing.T) {
 // the loop that waits for the disk, and so leads for ever without getting anything
 // done. A Node has a watchdog: see TestHangingDisk.
 func TestStockLeaderWithAHangingDisk(t *testing.T) {
+	long.Medium(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t, parts{stores: func(t *testing.T, n *replica) {
 			inMemory(t, n)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"hone/internal/lists"
+	"hone/tests/long"
 )
 
 func TestTheAuditLogOmitsDuplicatesAndRejectedCommandsC33(t *testing.T) {
@@ -52,6 +53,7 @@ func withOverflowedAuditLog() *State {
 }
 
 func TestBeforeClaimsTheAuditLogIsTrimmedAsByOlderBuildsC33(t *testing.T) {
+	long.Large(t)
 	entries := withOverflowedAuditLog().AuditLog()
 
 	wantEqual(t, "entries", len(entries), entriesAfterOverflow)
@@ -60,6 +62,7 @@ func TestBeforeClaimsTheAuditLogIsTrimmedAsByOlderBuildsC33(t *testing.T) {
 }
 
 func TestAnAuthorDisplacesOnlyItsOwnAuditRowsC33(t *testing.T) {
+	long.Large(t)
 	s := withOverflowedAuditLog()
 	mustApply[VersionRaised](t, s, raise(Claiming))
 	addAuditEntry(s, "ann", "tuner")

@@ -9,11 +9,13 @@ import (
 	"pgregory.net/rapid"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // C11, C13, C18, C20, C21: commands and the garbage collector's deletions arrive at any time, any number of times, or
 // never, while views read the catalogue at their own speed.
 func TestCompactionAndGarbageCollectionLoseNoSample(t *testing.T) {
+	long.Medium(t)
 	rapid.Check(t, func(t *rapid.T) {
 		l := newLakeSimulation(t)
 		actions := actionSet{

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 func withoutChecksum(snapshot []byte) []byte {
@@ -40,6 +41,7 @@ func wantUsable(t *testing.T, s *State, entries [][]byte) {
 
 // Blind fuzzing seldom gets past the decoder. Changing one byte of valid data, with a matching checksum, does.
 func TestAChangedByteIsRejectedOrLeavesAUsableState(t *testing.T) {
+	long.Large(t)
 	snapshot := validSnapshot(t)
 	entries := encodeEntries(t,
 		[]Command{

@@ -9,10 +9,13 @@ import (
 
 	"github.com/RoaringBitmap/roaring/v2"
 	"pgregory.net/rapid"
+
+	"hone/tests/long"
 )
 
 // C23.
 func TestASetAgreesWithAMapAndLeavesItsCopiesUnchanged(t *testing.T) {
+	long.Medium(t)
 	rapid.Check(t, func(t *rapid.T) {
 		m := &setMachine{modelledSet: modelledSet{model: map[uint64]bool{}}}
 

@@ -9,10 +9,12 @@ import (
 	"pgregory.net/rapid"
 
 	"hone/internal/lists"
+	"hone/tests/long"
 )
 
 // C23: the commands also never change an earlier snapshot.
 func TestLabelsAgreeWithAReferenceModelC40(t *testing.T) {
+	long.Medium(t)
 	rapid.Check(t, func(t *rapid.T) {
 		m := &labelMachine{state: New("cluster"), model: newLabelModel()}
 		applyDirectly(m.state, putSpace("lab", ""))

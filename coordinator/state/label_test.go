@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hone/internal/lists"
+	"hone/tests/long"
 )
 
 func requestLabels(name string, examples ...string) Command {
@@ -54,6 +55,7 @@ func TestADelayedRetryKeepsTheNewerLabelC40(t *testing.T) {
 }
 
 func TestLabelsBeyondTheSizeLimitAreRejectedUntilAnErasureC40(t *testing.T) {
+	long.Medium(t)
 	s := prepared(t, 10, 1, 1)
 	mustApply[Configured](t, s, requestLabels("r", "a", "b"))
 	half := Answer{Annotation: strings.Repeat("1", MaxLabellingBytes/2)}
@@ -68,6 +70,7 @@ func TestLabelsBeyondTheSizeLimitAreRejectedUntilAnErasureC40(t *testing.T) {
 }
 
 func TestAcceptedRequestsHaveSpaceForTheirAnswersC40(t *testing.T) {
+	long.Medium(t)
 	for _, test := range []struct {
 		name     string
 		examples int

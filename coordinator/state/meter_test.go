@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 func reading(connection, campaign string, millis, micros uint64) Meter {
@@ -105,6 +106,7 @@ func TestMetersAgreeWithTheReferenceModel(t *testing.T) {
 }
 
 func TestAConnectionThatReportsRegularlyCountsOnceWhileOthersAreForgotten(t *testing.T) {
+	long.Large(t)
 	const others = 2*metersPerGeneration + 100
 	s := prepared(t, 4, 1, 3)
 

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // I2, I3, I5, I6, I7, I8, C1 to C4, C8, C10, C11, C13, C15, C20 to C24 and C26.
@@ -22,6 +23,7 @@ func TestStateAgreesWithTheReferenceModel(t *testing.T) {
 
 // The gates reject most samples, so that campaigns are halted.
 func TestHaltsAgreeWithTheReferenceModel(t *testing.T) {
+	long.Medium(t)
 	rapid.Check(t, func(t *rapid.T) {
 		m := newMachineAt(t, Halting)
 		m.rejectsMost = true
@@ -37,6 +39,7 @@ var unrelatedToSamples = []string{
 
 // C28: duplicates count as rejections, and no unchecked sample is published.
 func TestDeduplicationAgreesWithTheReferenceModel(t *testing.T) {
+	long.Medium(t)
 	rapid.Check(t, func(t *rapid.T) {
 		m := newMachineAt(t, Deduplicating)
 		m.fingerprints = true
@@ -50,6 +53,7 @@ func TestDeduplicationAgreesWithTheReferenceModel(t *testing.T) {
 
 // C32: verdicts are atomic with their withdrawals, are idempotent, and survive snapshots.
 func TestReviewsAgreeWithTheReferenceModel(t *testing.T) {
+	long.Medium(t)
 	rapid.Check(t, func(t *rapid.T) {
 		m := newMachineAt(t, Reviewing)
 		actions := m.actionsWithout(unrelatedToSamples...)
@@ -62,6 +66,7 @@ func TestReviewsAgreeWithTheReferenceModel(t *testing.T) {
 }
 
 func TestAssetsAgreeWithTheReferenceModel(t *testing.T) {
+	long.Medium(t)
 	rapid.Check(t, func(t *rapid.T) {
 		m := newMachineAt(t, AssetCatalogue)
 
@@ -76,6 +81,7 @@ func TestAssetsAgreeWithTheReferenceModel(t *testing.T) {
 }
 
 func TestBudgetsAndWebhooksAgreeWithTheReferenceModel(t *testing.T) {
+	long.Medium(t)
 	rapid.Check(t, func(t *rapid.T) {
 		m := newMachineAt(t, Budgeting)
 
@@ -90,6 +96,7 @@ func TestBudgetsAndWebhooksAgreeWithTheReferenceModel(t *testing.T) {
 
 // C14, C35, C36: readings count once in any order, and neither an erasure nor the deletion of a campaign refunds them.
 func TestSpendingAgreesWithTheReferenceModel(t *testing.T) {
+	long.Medium(t)
 	rapid.Check(t, func(t *rapid.T) {
 		m := newMachineAt(t, LatestVersion)
 		m.proposeRound(t)

@@ -10,11 +10,13 @@ import (
 	"pgregory.net/rapid"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // C18, C23: under any order of imports, erasures, deletions, purges and restores, the state and the model agree on
 // which versions exist, which rows are erased and visible, and which packs are live.
 func TestRetentionAgreesWithAReferenceModelC35(t *testing.T) {
+	long.Medium(t)
 	rapid.Check(t, func(r *rapid.T) {
 		m := &retentionMachine{test: t, state: prepared(t, 8, 2, 2), versions: map[int]*retainedVersion{}}
 

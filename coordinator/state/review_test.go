@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 func TestNoRejectedSamplesAreKeptUntilAllNodesSupportReviewC32(t *testing.T) {
@@ -57,6 +58,7 @@ func TestTooLargeABatchOfReviewsIsRejectedC32(t *testing.T) {
 }
 
 func TestACampaignAtItsLimitOfReviewsAcceptsOnlyDuplicatesC32(t *testing.T) {
+	long.Medium(t)
 	s := withOpenRound(t, 100, 5)
 	for first := 0; first < MaxReviews; first += MaxReviewBatch {
 		applyDirectly(s, acceptRejected(first, MaxReviewBatch))

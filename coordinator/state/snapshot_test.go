@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // populated returns a state with rounds, samples in every state, model versions, datasets, a generator, a node and a
@@ -149,6 +150,7 @@ func TestASnapshotWithATrailingByteIsRejected(t *testing.T) {
 }
 
 func TestASnapshotWithAFlippedBitIsRejected(t *testing.T) {
+	long.Large(t)
 	valid := validSnapshot(t)
 
 	for i := range valid {

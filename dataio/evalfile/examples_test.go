@@ -8,9 +8,11 @@ import (
 	"hone/dataio/evalversion"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 func TestARowWithACountStandsForThatManyExamples(t *testing.T) {
+	long.Medium(t)
 	const table = "label,prediction,count\nbolt,bolt,9\nbolt,screw,1\nscrew,screw,3\nscrew,bolt,3\n"
 	const want = "bolt 9/10 screw 3/6"
 
@@ -74,6 +76,7 @@ func TestClassNumbersBecomeNames(t *testing.T) {
 }
 
 func TestPredictionsGetTheLabelsOfTheirFiles(t *testing.T) {
+	long.Medium(t)
 	truth := map[string]string{"bolt/1.png": "", "bolt/2.png": "", "Hex-Nut/1.png": ""}
 	const table = "file,prediction\n/data/val/bolt/1.png,bolt\n2.png,screw\nHex-Nut\\1,Hex Nut\n"
 	const want = "bolt 1/2 hex_nut 1/1"
@@ -118,6 +121,7 @@ func TestAScriptNamesSamplesByTheirFiles(t *testing.T) {
 }
 
 func TestPredictionsUnderOtherHeadingsGetARemedyThatWorks(t *testing.T) {
+	long.Medium(t)
 	const rows = "\na.png,bolt,bolt\nb.png,bolt,screw\nc.png,screw,screw\n"
 	trials := map[string]trial{}
 	for _, names := range []string{"y_true,y_pred", "actual,predicted", "true_label,predicted_label", "class,pred_class"} {

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/xuri/excelize/v2"
+
+	"hone/tests/long"
 )
 
 // Most files have the results of one model: these counts, or these metrics.
@@ -35,6 +37,7 @@ func replaced(text string, pairs ...string) string {
 }
 
 func TestAClassificationReportGivesCounts(t *testing.T) {
+	long.Medium(t)
 	perfect := replaced(textReport, "0.90", "1.00", "0.25", "1.00", "0.50", "1.00", "0.65", "1.00")
 	twoReports := "Validation:\n" + textReport + "Test:\n" + perfect
 	nested := `{"val": ` + jsonReport + `, "test": ` + replaced(jsonReport, "0.25", "0.5") + "}"
@@ -116,6 +119,7 @@ func workbookOf(csv string) string {
 }
 
 func TestAConfusionMatrixGivesCounts(t *testing.T) {
+	long.Medium(t)
 	const assumed = "could be transposed"
 	const header = "\x93NUMPY\x01\x00v\x00{'descr': '<i8', 'fortran_order': False, 'shape': (3, 3), }  \n"
 	array, _ := binary.Append([]byte(header), binary.LittleEndian, []int64{9, 0, 1, 1, 1, 2, 3, 0, 3})
@@ -193,6 +197,7 @@ const ultralyticsOutput = "\x1b[K Class Images Instances Box(P R mAP50 mAP50-95)
 	"Speed: 0.1ms preprocess\n"
 
 func TestATableOfClassesGivesTheirMetrics(t *testing.T) {
+	long.Medium(t)
 	const table = "class,AP\nbolt,0.9\nhex_nut,0.2\nscrew,0.7\n"
 	const withTotal = "all=0.6 " + metrics
 
@@ -263,6 +268,7 @@ func TestATableOfClassesGivesTheirMetrics(t *testing.T) {
 }
 
 func TestALogGivesItsLastEvaluation(t *testing.T) {
+	long.Medium(t)
 	const withTotal = "all=0.6 " + metrics
 	const detectron = `{"bbox/AP": 0.1, "bbox/AP-bolt": 0.1, "iteration": 9}
 {"bbox/AP": 0.6, "bbox/AP-bolt": 0.9, "bbox/AP-hex nut": 0.2, "bbox/AP-screw": 0.7, "bbox/AP50": 0.8, "bbox/APs": NaN, "iteration": 19}

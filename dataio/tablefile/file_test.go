@@ -17,6 +17,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // reader reads small files in one DuckDB, which takes longer to start than to read.
@@ -113,6 +114,7 @@ func packed(t *testing.T, text string) (gz, zst string) {
 // One table, however people and programs save it, gives the same rows. What is
 // passed over without being empty is said.
 func TestTableLayouts(t *testing.T) {
+	long.Medium(t)
 	const clean = "light,wide,correct\nday,1.5,true\nlow,2,false\nday,3.25,true\n"
 	const want = `{"light":"day","wide":1.5,"correct":true}
 {"light":"low","wide":2.0,"correct":false}
@@ -187,6 +189,7 @@ func TestTableLayouts(t *testing.T) {
 
 // A column's kind is inferred from its values in any common notation, with a note if they are ambiguous.
 func TestColumnKinds(t *testing.T) {
+	long.Medium(t)
 	r := newReader(t)
 	for _, c := range []struct {
 		name, values string // divided by bars

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // road is a space whose levels are written as people write them.
@@ -64,6 +65,7 @@ func written(t *testing.T, write func(to string) error) ([]string, error) {
 // The rows of a table as outcomes, whatever people call its columns and however they
 // write its values.
 func TestOutcomesOfTables(t *testing.T) {
+	long.Medium(t)
 	ours := OutcomeNames{Space: road(), Metrics: []loop.Metric{{Name: "iou", Better: loop.Higher}}}
 	named := ours
 	named.Named = map[string]string{"example": "clip,frame", "group": "clip", "correct": "prediction_ok"}

@@ -20,6 +20,7 @@ import (
 
 	"hone/internal/duck"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // evalRows is SQL for rows of every kind of column.
@@ -109,6 +110,7 @@ func openTable(t *testing.T, path, where string) *LoadedTable {
 
 // The same rows say the same in whatever format they come.
 func TestFormatsAgree(t *testing.T) {
+	long.Medium(t)
 	dir := t.TempDir()
 	var first *Encoded
 	for _, name := range []string{"a.parquet", "a.csv", "a.ndjson", "a.json", "a.arrow", "a.feather", "a.arrows", "a.csv.gz"} {
@@ -260,6 +262,7 @@ func TestEdgesAreRound(t *testing.T) {
 // The result of an expression defines the error. An invalid expression is rejected with the name of the flag and the
 // available columns.
 func TestErrorExpressions(t *testing.T) {
+	long.Medium(t)
 	table := openTable(t, write(t, evalRows, filepath.Join(t.TempDir(), "a.parquet")), "")
 	for text, want := range map[string]float64{
 		"correct = false": 47, "not correct": 47, "correct::int": 553, "loss": 675, "LOSS > 1": 300, "loss -- in metres": 675, "light in ('low', ';')": 200,

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 func newRenderer(t testing.TB, world World) (*loop.Space, *Renderer) {
@@ -146,6 +147,7 @@ func TestGolden(t *testing.T) {
 }
 
 func TestSpoiledSeeds(t *testing.T) {
+	long.Medium(t)
 	space, r := newRenderer(t, World{})
 	random := rand.New(rand.NewPCG(5, 6))
 	spoiled := 0

@@ -14,6 +14,7 @@ import (
 	"hone/loop/internal/looptest"
 	"hone/loop/sample"
 	"hone/loop/space"
+	"hone/tests/long"
 )
 
 // tenPercent is a canary's share, in micro-units.
@@ -254,6 +255,7 @@ func TestAComparisonWithAnArmWithoutRowsAllowsAnyDifference(t *testing.T) {
 
 // I4, I9: each arm is what its policy decides alone after its own previous arm, so it keeps the invariants by itself.
 func TestARoundWithACanaryCombinesWhatEachPolicyDecidesAlone(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	seen := caseCounts{}
 

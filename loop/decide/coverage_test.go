@@ -12,6 +12,7 @@ import (
 	"hone/loop/internal/looptest"
 	"hone/loop/sample"
 	"hone/loop/space"
+	"hone/tests/long"
 )
 
 // pairCoveragePolicy returns a policy that asks for samples of every pair of levels.
@@ -139,6 +140,7 @@ func TestTheDensityOfACoverageComponentSumsToOne(t *testing.T) {
 
 // Coverage takes samples from the base, which alone was just enough for the slice.
 func TestAProtectedSliceGetsAComponentIfCoverageLeavesTooLittleOfTheBase(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	s := looptest.Shapes()
 	p := pairCoveragePolicy()
@@ -157,6 +159,7 @@ func TestAProtectedSliceGetsAComponentIfCoverageLeavesTooLittleOfTheBase(t *test
 }
 
 func TestCoverageAndAPinBothGetTheirExactShares(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	const train = 10_000
 	for _, c := range []struct{ pinned, protected float64 }{{.3, 0}, {.3, .2}, {.64, 0}, {.64, .2}, {.998, 0}} {

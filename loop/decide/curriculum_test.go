@@ -12,6 +12,7 @@ import (
 	"hone/loop/internal/looptest"
 	"hone/loop/sample"
 	"hone/loop/space"
+	"hone/tests/long"
 )
 
 // scriptedStrategy proposes whatever the test has stored in next.
@@ -157,6 +158,7 @@ func TestACurriculumMovesAsFastAsTheTrustRegionAllows(t *testing.T) {
 
 // I4, I9.
 func TestRoundsWithAnyCurriculumAreReproducibleAndKeepTheInvariants(t *testing.T) {
+	long.Medium(t)
 	seen := caseCounts{}
 	p, next := scriptedPolicy(t)
 

@@ -9,6 +9,7 @@ import (
 	"hone/loop/evidence"
 	"hone/loop/internal/looptest"
 	"hone/loop/space"
+	"hone/tests/long"
 )
 
 // A slice's anchor is its failure rate when it was first boosted. Progress is measured against it.
@@ -59,6 +60,7 @@ func mustRemember(t testing.TB, r *space.Round, slice space.Slice) *space.Rememb
 
 // No single round's improvement counts as progress, but their sum since the anchor does.
 func TestASliceThatImprovesSlowlyKeepsItsBoost(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	c := newGlareCampaign(t)
 
@@ -74,6 +76,7 @@ func TestASliceThatImprovesSlowlyKeepsItsBoost(t *testing.T) {
 }
 
 func TestASliceThatNeverImprovesIsQuarantined(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	c := newGlareCampaign(t)
 
@@ -105,6 +108,7 @@ func checkNoOtherSlice(t *testing.T, r *space.Round, slice space.Slice) {
 }
 
 func TestASliceThatStillFailsAfterQuarantineReturnsToIt(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	c := newGlareCampaign(t)
 
@@ -116,6 +120,7 @@ func TestASliceThatStillFailsAfterQuarantineReturnsToIt(t *testing.T) {
 }
 
 func TestASliceThatImprovesAfterQuarantineIsBoostedAgain(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	c := newGlareCampaign(t)
 	c.runWithoutProgress(8)

@@ -8,6 +8,7 @@ import (
 	"hone/loop/evidence"
 	"hone/loop/internal/looptest"
 	"hone/loop/space"
+	"hone/tests/long"
 )
 
 // mostRowsAllowed returns the largest valid evidence on three levels. The last fails twice as often as the others.
@@ -53,6 +54,7 @@ func TestOnlyAPlantedLevelIsBoostedOnExtremeEvidence(t *testing.T) {
 }
 
 func TestEveryStrategyDecidesAndSimulatesFiniteNumbersOnExtremeEvidence(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	const most = space.MaxLevels
 	three := looptest.OneFactor(3)

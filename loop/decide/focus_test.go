@@ -13,6 +13,7 @@ import (
 	"hone/loop/decide"
 	"hone/loop/evidence"
 	"hone/spec"
+	"hone/tests/long"
 )
 
 // These tests parse their policies, because an objective changes the defaults of other keys.
@@ -233,6 +234,7 @@ func TestRewardPrefersRareSuccessesToRareFailures(t *testing.T) {
 }
 
 func TestRewardDoesNotFocusOnRolloutsThatDisagreeOnlyByChance(t *testing.T) {
+	long.Medium(t)
 	c := newCampaign(t, "objective: reward", 600)
 	random := rand.New(rand.NewPCG(3, 4))
 	isNoisy := func(p point) bool { return p.x >= 0.75 }
@@ -285,6 +287,7 @@ func TestTailKeepsSamplingEasyScenarios(t *testing.T) {
 }
 
 func TestTailDoesNotFocusOnLossesThatNeverFall(t *testing.T) {
+	long.Medium(t)
 	c := newCampaign(t, "objective: tail", 600)
 	random := rand.New(rand.NewPCG(3, 4))
 	isNoisy := func(p point) bool { return p.x >= 0.75 }
@@ -302,6 +305,7 @@ func TestTailDoesNotFocusOnLossesThatNeverFall(t *testing.T) {
 }
 
 func TestTailRecognisesANoisyLevelInSmallRounds(t *testing.T) {
+	long.Medium(t)
 	c := newCampaign(t, "objective: tail", 150)
 	random := rand.New(rand.NewPCG(5, 6))
 	isNoisy := func(p point) bool { return p.size() == largest }

@@ -13,6 +13,7 @@ import (
 	"hone/loop/internal/looptest"
 	"hone/loop/sample"
 	"hone/loop/space"
+	"hone/tests/long"
 )
 
 // This file checks the rules that every round obeys (I4, I9, C6) on random spaces, policies, evidence and chains of
@@ -30,6 +31,7 @@ func TestEveryRoundIsReproducibleAndKeepsTheInvariants(t *testing.T) {
 
 // I4, I9.
 func TestRoundsWithATiltOrAReplayAreReproducibleAndKeepTheInvariants(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	seen := caseCounts{}
 
@@ -40,6 +42,7 @@ func TestRoundsWithATiltOrAReplayAreReproducibleAndKeepTheInvariants(t *testing.
 
 // I4, I9.
 func TestEveryStrategyIsReproducibleAndKeepsTheInvariants(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	for _, strategy := range Strategies() {
 		t.Run(strategy, rapid.MakeCheck(func(t *rapid.T) {

@@ -8,6 +8,7 @@ import (
 	"hone/loop/internal/looptest"
 	"hone/loop/sample"
 	"hone/loop/space"
+	"hone/tests/long"
 )
 
 // These spaces are too large to enumerate, so a test that ends has shown that Decide does not enumerate them.
@@ -68,6 +69,7 @@ func TestASpaceOfTwentyDependentFactorsCanBeDecided(t *testing.T) {
 }
 
 func TestASpaceWithTheLargestJointTableCanBeDecided(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	largest := looptest.Joint(space.MaxClasses)
 	mustBeValid(t, largest)
@@ -101,6 +103,7 @@ func TestASpaceWithTheLargestJointTableCanBeDecided(t *testing.T) {
 
 // The probability of a scenario of 256 factors is below the smallest float64.
 func TestAPinCanEndInASpaceWhoseProbabilitiesUnderflow(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	s := &space.Space{Name: "wide", Version: 1}
 	for f := range space.MaxFactors {
@@ -117,6 +120,7 @@ func TestAPinCanEndInASpaceWhoseProbabilitiesUnderflow(t *testing.T) {
 }
 
 func TestRatiosOfProbabilitiesStayAccurateWhenTheProbabilitiesUnderflow(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	for _, classes := range []int{0, 4} {
 		t.Run(fmt.Sprint(classes, " hidden classes"), func(t *testing.T) {

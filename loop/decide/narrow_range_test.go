@@ -11,6 +11,7 @@ import (
 	"hone/loop/internal/looptest"
 	"hone/loop/sample"
 	"hone/loop/space"
+	"hone/tests/long"
 )
 
 // xFactor is the index of the numeric factor x, which follows the class and the font.
@@ -115,6 +116,7 @@ func checkAdviceRates(t *testing.T, accumulate bool, cases map[string]adviceRate
 }
 
 func TestAdviceIsFrequentOnlyIfTheBestValueLiesBeyondTheRange(t *testing.T) {
+	long.Medium(t)
 	checkAdviceRates(t, true /* accumulate */, map[string]adviceRate{
 		"a rise of 0.5 standard deviations a level":  {risingBy(.5), .9, 1},
 		"a rise of 0.25 standard deviations a level": {risingBy(.25), .9, 1},
@@ -129,6 +131,7 @@ func TestAdviceIsFrequentOnlyIfTheBestValueLiesBeyondTheRange(t *testing.T) {
 // The tests below use the superseded tilt, whose advice compares the effects of an end level and its neighbour.
 
 func TestTheSupersededAdviceIsFrequentOnlyIfTheBestValueLiesBeyondTheRange(t *testing.T) {
+	long.Medium(t)
 	checkAdviceRates(t, false /* accumulate */, map[string]adviceRate{
 		"a rise of 0.5 standard deviations a level":  {risingBy(.5), .85, 1},
 		"a rise of 0.25 standard deviations a level": {risingBy(.25), .1, 1},

@@ -12,6 +12,7 @@ import (
 	"hone/loop/internal/looptest"
 	"hone/loop/sample"
 	"hone/loop/space"
+	"hone/tests/long"
 )
 
 func quotasOf(components []space.Component) []uint64 {
@@ -95,6 +96,7 @@ func TestQuotaByGivesEvenTheRarestLevelAPositiveShare(t *testing.T) {
 
 // C6, I9.
 func TestTheSmallestPinCanBeSplitAmongTheMostLevelsBesideCoverage(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	s := looptest.OneFactor(3)
 	s.Factors = append(s.Factors, uniformFactor("class", space.MaxQuotaLevels))

@@ -10,9 +10,11 @@ import (
 	"hone/loop/evidence"
 	"hone/loop/internal/looptest"
 	"hone/loop/space"
+	"hone/tests/long"
 )
 
 func TestSimulatingACampaignWithItsOwnPolicyChangesNothing(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	s := skewedSpace(4)
 	p := newPolicy()

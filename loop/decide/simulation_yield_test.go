@@ -12,6 +12,7 @@ import (
 	"hone/internal/invalid"
 	"hone/loop/internal/looptest"
 	"hone/loop/space"
+	"hone/tests/long"
 )
 
 // A yield is the estimated failure rate of a mixture that was never generated.
@@ -146,6 +147,7 @@ func selfNormalisedEstimate(pool *yieldPool, mixture *space.Sampler) float64 {
 }
 
 func TestTheIntervalsOfYieldsContainTheTruthIn95PercentOfRuns(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	s := skewedSpace(4)
 	runs := looptest.Effort(60, 500)
@@ -176,6 +178,7 @@ func TestTheIntervalsOfYieldsContainTheTruthIn95PercentOfRuns(t *testing.T) {
 
 // The rows that selected a mixture's slices overstate how often those slices fail: the winner's curse.
 func TestHeldOutFoldsCorrectTheYieldOfAMixtureThatTheSameRowsSelected(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	s := skewedSpace(5)
 	world := knownWorld{space: s, generated: mixtureOf(t, s, .2)}
@@ -261,6 +264,7 @@ func TestAYieldFromTooLittleEvidenceIsRejectedWithARemedy(t *testing.T) {
 }
 
 func TestEveryYieldIsAProbabilityInsideItsInterval(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	estimates := 0
 

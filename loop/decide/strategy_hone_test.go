@@ -11,6 +11,7 @@ import (
 	"hone/loop/internal/looptest"
 	"hone/loop/sample"
 	"hone/loop/space"
+	"hone/tests/long"
 )
 
 // demoRows returns the rows that the demo decided its last round from, with seed 1, but without their failures. Each of
@@ -64,6 +65,7 @@ func failAtRandom(rows []evidence.Line, rate float64, seed uint64) *evidence.Evi
 }
 
 func TestRandomFailuresCauseABoostInAtMostOneRoundOfTwenty(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	s := looptest.Shapes()
 	rows := demoRows(t, s)

@@ -12,6 +12,7 @@ import (
 	"hone/loop/evidence"
 	"hone/loop/internal/looptest"
 	"hone/loop/space"
+	"hone/tests/long"
 )
 
 // This file specifies the strategies other than hone. invariants_test.go checks the rules that all of them obey.
@@ -114,6 +115,7 @@ func TestFailureDoesNotDependOnHowOftenALevelWasEvaluated(t *testing.T) {
 // Strategy learnability.
 
 func TestLearnabilityPrefersPairsThatFailHalfOfTheTime(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	s := looptest.Shapes()
 	alwaysFails := looptest.Slice(t, s, "background", "stripes", "light", "glare")
@@ -263,6 +265,7 @@ func TestDoReMiIgnoresTheMemoryOfAnotherStrategy(t *testing.T) {
 // Strategy odm: a bandit with one arm for each of a factor's K levels.
 
 func TestODMStartsUniformAndLaterFavoursTheLevelThatFails(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	s := looptest.Shapes()
 	uniform := 1 / float64(len(s.Factors[s.Factor("light")].Levels))

@@ -6,6 +6,7 @@ import (
 	"hone/loop/evidence"
 	"hone/loop/internal/looptest"
 	"hone/loop/space"
+	"hone/tests/long"
 )
 
 // This file specifies the superseded tilt, which each round fits afresh (Budget.Accumulate is false). A campaign keeps
@@ -62,6 +63,7 @@ func TestTheSupersededTiltDependsOnNeitherTheScaleOfScoresNorTheTrustRegion(t *t
 
 // Noise passes the permutation test in 1 round of 100.
 func TestTheSupersededTiltRarelyFollowsNoise(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	s := glyphSpace()
 

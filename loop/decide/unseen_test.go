@@ -8,6 +8,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/decide"
+	"hone/tests/long"
 )
 
 // newTestedCampaign returns a campaign in rounds of 200 that follows failures on unseen samples.
@@ -143,6 +144,7 @@ func TestFailuresOnUnseenSamplesObeyPinsAndBans(t *testing.T) {
 }
 
 func TestFailuresThatAreUnrelatedToTheFactorsRarelySteer(t *testing.T) {
+	long.Medium(t)
 	c := newTestedCampaign(t, "window: 1")
 	failsAnywhere := failsAt(isLargest, 0.1, 0.1)
 

@@ -11,6 +11,7 @@ import (
 
 	"hone/loop/internal/looptest"
 	"hone/loop/space"
+	"hone/tests/long"
 )
 
 // gloves is evidence of clips of rows: whether the glove is known is the clip's,
@@ -55,6 +56,7 @@ func gloves(r *rand.Rand, s *space.Space, clips, rows int, correlation, more flo
 // fewer, however much the frames of a clip are alike; rows that are taken for
 // independent would tell so most of the time.
 func TestKnownHoldsItsLevelInGroups(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	s := looptest.Shapes()
 	r := rand.New(rand.NewPCG(5, 6))

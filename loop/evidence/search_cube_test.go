@@ -7,11 +7,13 @@ import (
 
 	"hone/loop/internal/looptest"
 	"hone/loop/space"
+	"hone/tests/long"
 )
 
 // Counts from cubes equal counts made row by row, for plain rows, weighted rows and lines of many rows, and for any
 // number of levels.
 func TestCubesEqualTheirTwin(t *testing.T) {
+	long.Medium(t)
 	columns, tuples := make(map[int]int), 0
 	for seed := range uint64(100) {
 		rng := rand.New(rand.NewPCG(seed, 0))

@@ -6,12 +6,14 @@ import (
 	"testing"
 
 	"hone/loop/space"
+	"hone/tests/long"
 )
 
 // How rows fall into groups is the same whether cubes count it or each line is looked at: where all rows of a group
 // show the same, as when several versions of a model answer the same questions, and where they do not. Cubes
 // also take slices away exactly.
 func TestGroupsInCubesEqualTheirTwin(t *testing.T) {
+	long.Medium(t)
 	same, several, unsure, removed := 0, 0, 0, 0
 	for seed := range uint64(60) {
 		rng := rand.New(rand.NewPCG(seed, 0))

@@ -11,6 +11,7 @@ import (
 
 	"hone/loop/internal/looptest"
 	"hone/loop/space"
+	"hone/tests/long"
 )
 
 // keepRuns is the twin of what is counted with runs: every slice of one or two
@@ -102,6 +103,7 @@ func (n *naive) tells(slice space.Slice, rows func(space.Slice) float64) bool {
 // The search over runs matches its reference model on weighted and grouped rows, with failures or graded errors, after
 // any slices have been removed.
 func TestRunsCoverEqualsItsTwin(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		var s *space.Space
@@ -159,6 +161,7 @@ func ordered(seed uint64, rows int, bad space.Slice, inside, outside float64) *R
 
 // The twin finds the runs that are planted, too.
 func TestPlantedRunsCoverEqualsItsTwin(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	settings := DefaultPolicySearch()
 	settings.Order, settings.Runs, settings.Slices = 2, 4, 3
@@ -256,6 +259,7 @@ func TestRunsOfAddedRows(t *testing.T) {
 // However many levels there are, a search over runs stays within bounds: long
 // factors have runs alone, and none where even those are too many.
 func TestRunsAreBounded(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	long := func(name string, levels int) space.Factor {
 		f := space.Factor{Name: name, Kind: space.Ordinal}

@@ -10,11 +10,13 @@ import (
 
 	"hone/loop/internal/looptest"
 	"hone/loop/space"
+	"hone/tests/long"
 )
 
 // Planted conjunctions of two and three predicates are found, by the search and
 // by its twin alike.
 func TestCoverOfPlantedSlices(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	s := looptest.Shapes()
 	e := sized(t, s, looptest.Effort(3000, 6000), .04, map[string]float64{"background=metal light=low": .9, "occlusion=strong rotation=r225": .9,

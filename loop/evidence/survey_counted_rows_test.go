@@ -8,11 +8,13 @@ import (
 	"pgregory.net/rapid"
 
 	"hone/loop/space"
+	"hone/tests/long"
 )
 
 // Rows that are added are counted as if they had been there from the start,
 // whatever they bring, and a survey leaves nothing behind.
 func TestAddedRowsAreCounted(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		r := drawRows(t)

@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"hone/loop/space"
+	"hone/tests/long"
 )
 
 // independent makes rows of so many factors, of so many levels of unequal shares,
@@ -30,6 +31,7 @@ func independent(rng *rand.Rand, rows, factors, levels int) *Rows {
 // Factors that are independent stay so, whatever their number of levels, with few
 // rows as with many; also in clips whose frames are all alike.
 func TestTreeOfIndependentFactors(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	for _, c := range []struct{ rows, levels, frames int }{{200, 20, 1}, {1000, 20, 1}, {5000, 20, 1}, {1000, 5, 1}, {10_000, 3, 1}, {300, 2, 1}, {4000, 6, 40}, {8000, 4, 10}} {
 		found := 0

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"hone/loop/space"
+	"hone/tests/long"
 )
 
 // A factor that has a value only at certain levels of another is conditional on it, and is ordered after it. A factor
@@ -93,6 +94,7 @@ func TestShares(t *testing.T) {
 // So many factors that conjunctions of four would take minutes are searched for
 // triples.
 func TestWideTablesAreSearchedForFewerConditions(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	rng := rand.New(rand.NewPCG(1, 8))
 	r := clips(rng, 300, 1, 130, 6, func(codes []space.Code, _ float64) float64 { return bernoulli(rng, .02+.6*float64(codes[7]/4)) })

@@ -12,6 +12,7 @@ import (
 	"hone/loop/internal/looptest"
 	"hone/loop/space"
 	"hone/loop/statistics"
+	"hone/tests/long"
 )
 
 // clips draws rows in groups, as frames come in clips. The first half of the
@@ -66,6 +67,7 @@ func bernoulli(rng *rand.Rand, p float64) float64 {
 // failures, whole clips that fail are no slices. One that takes the rows for
 // independent finds many.
 func TestClipsAreNotSlices(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	beta05, beta2, rare2 := betaRate(.1, .05), betaRate(.1, .2), betaRate(.03, .2)
 	for name, rate := range map[string]func(u float64) float64{
@@ -115,6 +117,7 @@ func TestClipsAreNotSlices(t *testing.T) {
 // Slices that are there are found, whether a clip lies in them as a whole or with
 // some of its frames.
 func TestSlicesOfClipsAreFound(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	rate := betaRate(.06, .05)
 	for name, planted := range map[string]space.Slice{"whole clips": {{Factor: 0, Level: 1}, {Factor: 1, Level: 1}}, "both": {{Factor: 1, Level: 1}, {Factor: 4, Level: 1}}, "frames": {{Factor: 4, Level: 1}, {Factor: 5, Level: 1}}} {
@@ -158,6 +161,7 @@ func TestSlicesOfClipsAreFound(t *testing.T) {
 // Where what fails has been shuffled, nothing is found: neither with failures,
 // rare or frequent, nor with losses of a heavy tail, nor with many ties.
 func TestShuffledErrorsAreNotSlices(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	for name, draw := range map[string]func(rng *rand.Rand) float64{
 		"failures":        func(rng *rand.Rand) float64 { return bernoulli(rng, .06) },
@@ -195,6 +199,7 @@ func TestShuffledErrorsAreNotSlices(t *testing.T) {
 // Slices of the reported detectable size are found with about the reported power, and so are slices of half that size
 // given the reported number of additional rows.
 func TestDetectableSlicesAreDetected(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	const rate, levels = .05, 40
 
@@ -253,6 +258,7 @@ func TestDetectableSlicesAreDetected(t *testing.T) {
 // more or less: what is expected of those that stand out holds, groups or not, though
 // more of them failed than will again.
 func TestWhatIsExpectedHolds(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	const factors, levels = 5, 4
 	for name, size := range map[string]int{"rows": 1, "groups": 10} {

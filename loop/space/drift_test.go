@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"hone/loop/space"
+	"hone/tests/long"
 )
 
 // driftSpace has six factors, as spaces that people write have.
@@ -115,6 +116,7 @@ func drifted(d space.Drift) (names string) {
 // Repeated checks of a deployment that matches the target give a false alarm in at most 5% of cases, even if rows are
 // grouped in clips.
 func TestNoDriftNoAlarm(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	for _, c := range []struct{ things, group int }{{2000, 1}, {200, 20}} {
 		if n := alarms(t, driftSpace(), driftSpace(), 1000, c.things, c.group); n > 50 {
@@ -126,6 +128,7 @@ func TestNoDriftNoAlarm(t *testing.T) {
 // A shift of five points in one level is found within 2,000 things in nine of ten cases, however
 // near to a half the level is.
 func TestShiftIsFound(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	for _, c := range []struct{ Categorical, level int }{{0, 0}, {1, 0}, {2, 1}, {3, 0}, {4, 1}} {
 		deployed := driftSpace()

@@ -4,6 +4,8 @@ import (
 	"math"
 	"math/rand/v2"
 	"testing"
+
+	"hone/tests/long"
 )
 
 // The interval is Wilson's, and never leaves [0, 1].
@@ -22,6 +24,7 @@ func TestWilson(t *testing.T) {
 // growing sample, at most one run in twenty ever excludes the truth, where Wilson's
 // does in one of five. It contains k/n and never leaves [0, 1].
 func TestAlwaysValid(t *testing.T) {
+	long.Medium(t)
 	for _, test := range []struct{ k, n, lower, upper float64 }{
 		{10, 20, .19, .81}, {25, 50, .28, .72}, {50, 500, .060, .154}, {0, 0, 0, 1}, {0, 10, 0, .377}, {10, 10, .623, 1}, {2.5, 7.25, .03, .83},
 	} {

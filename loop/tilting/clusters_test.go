@@ -1,6 +1,10 @@
 package tilting_test
 
-import "testing"
+import (
+	"testing"
+
+	"hone/tests/long"
+)
 
 // withSharedNoise adds to a score a normal term that all samples of a scenario share.
 func (c *campaign) withSharedNoise(score measure) measure {
@@ -28,6 +32,7 @@ func countTilted(t *testing.T, share func(*campaign), score measure) (tilted int
 }
 
 func TestTheTiltCountsSamplesThatShareAScenarioAsOneGroup(t *testing.T) {
+	long.Medium(t)
 	for name, share := range map[string]func(*campaign){
 		"blocks": func(c *campaign) { c.budget.Block = 20 },
 		"sticky factors": func(c *campaign) {

@@ -11,6 +11,7 @@ import (
 	"hone/loop/evidence"
 	"hone/loop/sample"
 	"hone/loop/space"
+	"hone/tests/long"
 )
 
 // The light of the real examples is normal, with a mean of 0.3 and a standard deviation of 0.06.
@@ -43,6 +44,7 @@ func logDensityRatio(generated []float64) measure {
 }
 
 func TestMeaninglessScoresRarelyCauseATiltInTenRounds(t *testing.T) {
+	long.Medium(t)
 	tilted := 0
 	for seed := range uint64(30) {
 		c := newCampaign(t, seed)

@@ -13,6 +13,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
+	"hone/tests/long"
 )
 
 // randomSettings sets a random subset of the parameters: mostly to mild values, and sometimes to a limit.
@@ -117,6 +118,7 @@ func randomSample(random *rand.Rand) []loop.Member {
 
 // I4: as TestBytesAreTheSameOnEveryMachineI4, for the paths that depend on sizes, types and subsets of parameters.
 func TestRandomSamplesAreTheSameOnEveryMachineI4(t *testing.T) {
+	long.Medium(t)
 	hash := sha256.New()
 	for seed := range uint64(500) {
 		random := rand.New(rand.NewPCG(seed, 0))

@@ -1,8 +1,13 @@
 package camera
 
-import "testing"
+import (
+	"testing"
+
+	"hone/tests/long"
+)
 
 func TestBytesAreTheSameWithoutAVX2I4(t *testing.T) {
+	long.Medium(t)
 	defer func(before bool) { useAVX2 = before }(useAVX2)
 	useAVX2 = false
 

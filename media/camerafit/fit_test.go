@@ -16,6 +16,7 @@ import (
 	"hone/loop"
 	"hone/media/camera"
 	"hone/media/description"
+	"hone/tests/long"
 )
 
 // scene is a generator of grey images: a dark disc and a bar on a light ground.
@@ -93,6 +94,7 @@ func requireNear(t *testing.T, r *Result, parameter string, planted interval, to
 }
 
 func TestTheFitRecoversAPlantedCameraAndItsVariety(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	planted := map[string]interval{"zoom": {1.2, 1.7}, "shift_x": {0.02, 0.12}, "exposure": {0.2, 0.45}}
 
@@ -104,6 +106,7 @@ func TestTheFitRecoversAPlantedCameraAndItsVariety(t *testing.T) {
 }
 
 func TestTheBlurAndNoiseOfLargeImagesAreFittedAtFullResolution(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	planted := map[string]interval{"blur": {2, 3.5}, "noise": {0.02, 0.04}}
 
@@ -114,6 +117,7 @@ func TestTheBlurAndNoiseOfLargeImagesAreFittedAtFullResolution(t *testing.T) {
 }
 
 func TestAGeneratorThatIsRightGetsNoCamera(t *testing.T) {
+	long.Medium(t)
 	for _, side := range []int{24, 128} {
 		result := scene{side: side}.fit(t, nil)
 
@@ -138,6 +142,7 @@ func TestAGeneratorThatIsOnlyTooWideGetsNoCamera(t *testing.T) {
 
 // Objects lie anywhere in a scene, and the photographed ones have a texture that the generator lacks.
 func TestOtherContentIsNotMistakenForAnotherFraming(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	random := rand.New(rand.NewPCG(3, 0))
 	scenes := func(count, texture int) description.Set {
@@ -164,6 +169,7 @@ func TestOtherContentIsNotMistakenForAnotherFraming(t *testing.T) {
 }
 
 func TestOptionsDropBoundAndAddParameters(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	planted := map[string]interval{"zoom": {1.5, 1.7}, "invert": {1, 1}}
 

@@ -12,6 +12,7 @@ import (
 	"hone/loop"
 	"hone/media/camera"
 	"hone/media/description"
+	"hone/tests/long"
 )
 
 // surface is what some white cards lie on.
@@ -49,6 +50,7 @@ func (s surface) scenes(t *testing.T, seed uint64, settings camera.Settings) des
 }
 
 func TestTheContentOfScenesIsNotMistakenForACamera(t *testing.T) {
+	long.Medium(t)
 	for seed, s := range []surface{carpet, lawn} {
 		renders := table.scenes(t, uint64(seed), nil)
 		photographs := s.scenes(t, 7, nil)
@@ -65,6 +67,7 @@ func TestTheContentOfScenesIsNotMistakenForACamera(t *testing.T) {
 }
 
 func TestScenesGetOnlyTheEffectThatThePhotographsHave(t *testing.T) {
+	long.Medium(t)
 	renders := table.scenes(t, 1, nil)
 	for name, planted := range (camera.Settings{"noise": 0.04, "blur": 2, "exposure": 0.4, "warmth": 0.2, "saturation": 0.1}) {
 		photographs := carpet.scenes(t, 2, camera.Settings{name: planted})

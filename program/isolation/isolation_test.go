@@ -19,6 +19,7 @@ import (
 	"hone/internal/rescue"
 	"hone/program/edit"
 	"hone/program/placeholder"
+	"hone/tests/long"
 )
 
 // fixture is a project in the working directory.
@@ -138,6 +139,7 @@ func expectFiles(t *testing.T, files map[string]string) {
 }
 
 func TestNoCommandChangesOrDeliversTheUsersFilesC42(t *testing.T) {
+	long.Medium(t)
 	deliveries := []string{
 		`mv "$O" "$D"`,
 		`mv "$O/images" "$O/labels" "$D"`,
@@ -341,6 +343,7 @@ func TestWithoutAnOverlayAChangeOfAnOriginalStopsTheCallsC42(t *testing.T) {
 }
 
 func TestAFolderThatIsTooLargeToCopyIsBackedUpForTheFirstCallC42(t *testing.T) {
+	long.Medium(t)
 	t.Setenv(Variable, "copy")
 	files := map[string]string{}
 	for i := range maxCopiedEntries/2 + 1 {

@@ -368,6 +368,7 @@ def test_the_setup_names_the_setting_to_change(project, old, new, status, messag
 
 
 @needs_torch
+@pytest.mark.large
 def test_all_arms_learn_a_generated_folder_from_the_same_number_of_labels(project):
     project.edit("settings.py", "SIDE = 222", "SIDE = 111")
     project.edit("campaign.yaml", "samples: 320", "samples: 200")

@@ -50,6 +50,7 @@ def test_the_project_runs_with_the_prompts(binary: str, tmp_path: Path) -> None:
 
 
 @pytest.mark.skipif(find_spec("diffusers") is None, reason="needs diffusers; see examples/diffusion/requirements.txt")
+@pytest.mark.large
 def test_the_pipeline_follows_seed_and_settings(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     numpy = pytest.importorskip("numpy")
     subprocess.run([sys.executable, EXAMPLE / "tiny.py", "--to", tmp_path, "--steps", "24"], check=True)

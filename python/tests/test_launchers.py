@@ -70,6 +70,7 @@ def correct(server: Server, line: str) -> int:
     return int(server.client.sql(query, at_least=server.client.status()["sequence"])[0]["n"])
 
 
+@pytest.mark.large
 def test_lightning_starts_its_ranks_inside_the_run(server: Server, tmp_path: Path) -> None:
     (tmp_path / "job.py").write_text(LIGHTNING)
     launch(server, tmp_path, "job.py")

@@ -43,6 +43,7 @@ sys.modules["hone.tag.encoder"] = types.SimpleNamespace(Encoder=Encoder, DEFAULT
 """
 
 
+@pytest.mark.large
 def test_an_encoder_scores_recent_rounds_and_resumes_after_a_failure(
     new_server: Callable[[], Server], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -101,6 +101,7 @@ json.dump({"size": sizes.mean()}, open(out + "/outcomes.json", "w"), indent=2)
 """
 
 
+@pytest.mark.large
 def test_embeddings_steer_towards_the_real_examples(folder):
     task = "{name: t, metrics: [{name: mean, better: higher}], verdict: {metric: mean, whole_set: true}}"
     (folder / "space.yaml").write_text(f"{{name: s, factors: [{{name: size, range: [0, 10]}}], tasks: [{task}]}}")

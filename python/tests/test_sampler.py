@@ -127,6 +127,7 @@ def test_a_job_learns_that_another_one_submitted_first(served: Server) -> None:
         next(served.client.rounds(name, sampler=slow))
 
 
+@pytest.mark.large
 def test_optuna_gets_a_verdict_beside_hone(binary: str, tmp_path: Path) -> None:
     project = shutil.copytree(ROOT / "examples" / "optuna", tmp_path / "project")
     campaign = project / "campaign.yaml"

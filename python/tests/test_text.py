@@ -167,6 +167,7 @@ def test_the_project_ends_with_judged_conversations_despite_server_errors(binary
     ],
     ids=["filtered answer", "filtered prompt"],
 )
+@pytest.mark.large
 def test_a_refused_level_shortens_the_dataset_and_is_named(binary: str, tmp_path: Path, refusal: Any) -> None:
     done, _ = run_project(binary, tmp_path, lambda request: refusal if "this travel company" in str(request) else None)
 
@@ -177,6 +178,7 @@ def test_a_refused_level_shortens_the_dataset_and_is_named(binary: str, tmp_path
 
 
 @pytest.mark.parametrize("is_judge", [False, True], ids=["generator", "gate"])
+@pytest.mark.large
 def test_a_rejected_setting_ends_the_run_without_retries(binary: str, tmp_path: Path, is_judge: bool) -> None:
     rejected = []
 

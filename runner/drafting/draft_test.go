@@ -12,6 +12,7 @@ import (
 	"hone/internal/rescue"
 	"hone/program/placeholder"
 	"hone/runner/project"
+	"hone/tests/long"
 )
 
 // prelude begins each script. Its function save writes a file that differs from all others.
@@ -54,6 +55,7 @@ func draftIn(t *testing.T, command string, own files) (*Draft, error) {
 }
 
 func TestADraftIsAProjectWithLabelledSamples(t *testing.T) {
+	long.Medium(t)
 	for name, c := range map[string]struct {
 		command string
 		files   files
@@ -240,6 +242,7 @@ func TestATracebackHasOnlyTheUsersFrames(t *testing.T) {
 }
 
 func TestAWarningSaysWhatToDoNext(t *testing.T) {
+	long.Medium(t)
 	own := files{"g.sh": `mkdir -p out; for i in $(seq $1); do echo $$ $i > out/s$((i % 2))_$i.png; done
 if [ "$2" = boxes ]; then for f in out/*.png; do echo '[[1, 2, 3, 4]]' > ${f%png}json; done; fi`}
 	for command, want := range map[string]string{

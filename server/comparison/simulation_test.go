@@ -12,6 +12,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
+	"hone/tests/long"
 )
 
 // These tests simulate experiments whose true gain is known. With -v they print the tables of bench/SIMULATIONS.md.
@@ -120,6 +121,7 @@ func (c runs) draw(random *rand.Rand, seeds int, gain float64) experiment {
 func percent(count, trials int) float64 { return 100 * float64(count) / float64(trials) }
 
 func TestEqualArmsAreRarelyCalledDifferent(t *testing.T) {
+	long.Large(t)
 	const trials = 2000
 	for _, c := range []struct {
 		name string
@@ -168,6 +170,7 @@ func TestEqualArmsAreRarelyCalledDifferent(t *testing.T) {
 
 // The arms share the control's runs, and its luck with the examples.
 func TestNoneOfSeveralEqualArmsIsOftenCalledDifferent(t *testing.T) {
+	long.Large(t)
 	const trials = 4000
 	for _, c := range []struct {
 		arms, seeds  int
@@ -374,6 +377,7 @@ func (c *examples) cells(slice string, outcomes [][2]float64, order []int) (cell
 }
 
 func TestIntervalsCoverTheGainOfEveryKindOfMetric(t *testing.T) {
+	long.Large(t)
 	const trials, seeds = 400, 5
 	mean := loop.Criterion{Metric: loop.MetricLoss}
 	tail := loop.Criterion{Metric: loop.MetricLoss, Quantile: .9}

@@ -15,10 +15,13 @@ import (
 	pb "github.com/apache/arrow-go/v18/arrow/flight/gen/flight"
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 	"github.com/apache/arrow-go/v18/arrow/memory"
+
+	"hone/tests/long"
 )
 
 // A batch of wide rows reaches a client that has gRPC's default limit, whole and in order.
 func TestWideRows(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	c, _ := serve(t, time.Hour)
 	even, skewed := slices.Repeat([]int{10_000}, 600), make([]int, 2048)

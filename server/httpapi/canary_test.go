@@ -9,6 +9,7 @@ import (
 	"hone/api"
 	"hone/coordinator"
 	"hone/tests/coordinatortest"
+	"hone/tests/long"
 )
 
 const (
@@ -39,6 +40,7 @@ func quotas(d *api.Decision) (train, mixture [2]uint64) {
 // have both arms and replay byte for byte (I4), even after a restart. A campaign that is created meanwhile gets the
 // stable version.
 func TestCanaryIsTried(t *testing.T) {
+	long.Medium(t)
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		session := w.learning(fiveRounds)
 		put := asked[api.PolicyPut](w, "POST", tenPercent, boldPolicy)

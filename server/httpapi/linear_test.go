@@ -27,6 +27,7 @@ import (
 	"hone/loop"
 	"hone/server/httpapi"
 	"hone/tests/coordinatortest"
+	"hone/tests/long"
 )
 
 // question is what a client asks of one thing: of a policy, a campaign, or the
@@ -389,6 +390,7 @@ func (o *open) trouble(dice *rand.Rand, end time.Time) {
 // The HTTP API responds as a single sequential node would (C10, and linearizable reads), whatever happens to the
 // leaders.
 func TestLinearizable(t *testing.T) {
+	long.Medium(t)
 	seeds := 2 // HONE_HISTORIES=N for more
 	if n, err := strconv.Atoi(os.Getenv("HONE_HISTORIES")); err == nil {
 		seeds = n

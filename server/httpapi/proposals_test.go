@@ -12,6 +12,7 @@ import (
 	"hone/coordinator/state"
 	"hone/loop"
 	"hone/tests/coordinatortest"
+	"hone/tests/long"
 )
 
 const askedRounds = twoRounds + "decide: propose\n"
@@ -27,6 +28,7 @@ func (w *world) preview(n int) (p api.Preview) {
 // C8: a decided round waits for approval indefinitely, also across a restart, and opens exactly as reviewed. An
 // amended round waits again, and can be replayed.
 func TestProposeAmendApprove(t *testing.T) {
+	long.Medium(t)
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Must("POST", "/v1/spaces", coordinatortest.SpaceDocument)
 		w.Must("POST", "/v1/policies", eagerPolicy)
@@ -138,6 +140,7 @@ func sum(shares []api.ShareChange) (from, to float64) {
 // C8: after a rejection, a campaign proposes again when it has new evidence, a new version of its specification, or a
 // user's request.
 func TestRejectedRoundIsProposedAgain(t *testing.T) {
+	long.Medium(t)
 	for name, x := range map[string]struct {
 		again  func(w *world)
 		author string

@@ -14,6 +14,7 @@ import (
 	"hone/loop/decide"
 	"hone/loop/evidence"
 	"hone/tests/coordinatortest"
+	"hone/tests/long"
 )
 
 // randomCampaign has the documents of a campaign over the factors part, light and size.
@@ -116,6 +117,7 @@ func (w *world) approve() {
 
 // I4: simulating a campaign's own policy gives its next round, whichever policy it is compared with.
 func TestASimulationPredictsTheNextRound(t *testing.T) {
+	long.Large(t)
 	const other = "name: other\nstrategy: uniform\nwindow: 5"
 	current := func(m api.Move) float64 { return m.From }
 	candidate := func(m api.Move) float64 { return m.To }

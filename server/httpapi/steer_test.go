@@ -17,6 +17,7 @@ import (
 	"hone/coordinator/schedule"
 	"hone/loop"
 	"hone/tests/coordinatortest"
+	"hone/tests/long"
 )
 
 // A paused campaign leases and decides nothing, but counts the units in flight and publishes the rounds that they
@@ -94,6 +95,7 @@ func TestPausedRoundIsPublished(t *testing.T) {
 // A closed campaign counts what was in flight, gives up the rest, and adds up to
 // what it was asked for; its last round is published with what there is.
 func TestClose(t *testing.T) {
+	long.Medium(t)
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.FourRounds)
 		s := w.Join("ann")
@@ -347,6 +349,7 @@ func (w *world) makes(session, version string, want ...uint64) {
 // Rounds grow from a small first one to what was asked for. An extension leaves
 // those that were decided as they are, and the others grow to the new sum.
 func TestExtendGrowing(t *testing.T) {
+	long.Medium(t)
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign("name: c\nsamples: 300\nrounds: 4\nfirst_samples: 20\nlearn_from: [{model_line: net}]\n")
 		s := w.Join("ann")

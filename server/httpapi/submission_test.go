@@ -13,6 +13,7 @@ import (
 	"hone/loop"
 	"hone/spec"
 	"hone/tests/coordinatortest"
+	"hone/tests/long"
 )
 
 const (
@@ -70,6 +71,7 @@ func (w *world) valuesOf(factor string) (values []any) {
 }
 
 func TestAMakeListGivesExactValues(t *testing.T) {
+	long.Medium(t)
 	for _, c := range []struct {
 		factor, text string
 		want         float64

@@ -14,6 +14,7 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // newCampaignUI returns the UI of a campaign c of the owner vision, whose second round waits for approval. Each of its
@@ -155,6 +156,7 @@ func TestAnAssignedOwnerIsOfferedTheActions(t *testing.T) {
 }
 
 func TestACampaignsViewsStaySmall(t *testing.T) {
+	long.Medium(t)
 	h, _ := newCampaignUI(1000)
 	for path := range campaignViews {
 		if body := complete(h, path); len(body) > 110_000 || !strings.Contains(body, `id="tabs"`) || strings.Contains(body, "notice warn\">") {

@@ -13,6 +13,7 @@ import (
 
 	"hone/api"
 	"hone/server/sqlconsole"
+	"hone/tests/long"
 )
 
 // newSQLUI returns a UI whose API has the given number of tables, and gives any other query the response of respond.
@@ -89,6 +90,7 @@ func TestWithoutALeaderAQueryReadsTheNodesOwnTables(t *testing.T) {
 }
 
 func TestALargeResultGivesASmallPage(t *testing.T) {
+	long.Medium(t)
 	for name, test := range map[string]struct {
 		rows, columns, characters int
 		want                      string

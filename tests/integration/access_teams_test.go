@@ -24,6 +24,7 @@ import (
 	"hone/api"
 	"hone/examples/shapes"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // command returns a hone command that has only a token to find the server by.
@@ -45,6 +46,7 @@ func (g *guarded) output(token string, args ...string) string {
 
 // Two teams, their workers and a browser share one server. The steps build on each other.
 func TestTeamsOnOneServerC33(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	g := newGuarded(t)
 	ann, bob := g.token("ann", api.RoleTuner, "vision"), g.token("bob", api.RoleTuner, "speech")

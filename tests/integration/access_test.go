@@ -18,6 +18,7 @@ import (
 	"hone/api"
 	"hone/server"
 	"hone/server/sso/ssotest"
+	"hone/tests/long"
 )
 
 // guarded is a server that requires tokens, whose client is the first operator.
@@ -134,6 +135,7 @@ var pathParameter = regexp.MustCompile(`\{[^}]*\}`)
 // docs/security.md; -update rewrites it. Bodies are malformed, so that nothing is changed. Then every changing route is
 // tried with another owner's token.
 func TestEveryRouteWithEveryRoleC33(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	g := newGuarded(t)
 	var document struct {

@@ -17,6 +17,7 @@ import (
 	"hone/api"
 	"hone/cli/assetcmd"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // assetBatch returns a text asset, and the body that imports it.
@@ -130,9 +131,7 @@ func writeModels(t *testing.T, dir string, n int) (table string) {
 // C37: a campaign draws assets on two workers, and lineage names exactly the assets that the generators read. A
 // withdrawal names and replaces exactly their samples. HONE_ASSETS sets the number of assets.
 func TestAssetsC37(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a server and two workers")
-	}
+	long.Medium(t)
 	t.Parallel()
 	n, _ := strconv.Atoi(os.Getenv("HONE_ASSETS"))
 	n = max(n, 60)

@@ -9,14 +9,13 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/tests/long"
 )
 
 // Three healthy workers run beside a faulty one that returns blank images immediately. The campaign gets all its
 // samples with few rejections, and the faulty worker is reported, even after it has left.
 func TestBadMachine(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
+	long.Medium(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	text, err := os.ReadFile("../../examples/programs/generator.sh")

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"hone/examples/shapes"
+	"hone/tests/long"
 )
 
 // found is the faults that a checker finds in a directory. A fatal one ends the
@@ -29,9 +30,7 @@ func (f *found) Fatalf(s string, args ...any) { f.Errorf(s, args...); runtime.Go
 // The judge of the tests with kill -9 is not blind: what could be wrong with a
 // directory, it finds.
 func TestTheCheckerIsNotBlind(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a server and a worker")
-	}
+	long.OnlyExhaustive(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	// The judge looks at all of it two dozen times, so there is little.

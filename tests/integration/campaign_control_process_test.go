@@ -13,6 +13,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/examples/shapes"
+	"hone/tests/long"
 )
 
 // hone runs a command of the program against the crew's server and returns its exit code and output. It starts a
@@ -75,9 +76,7 @@ func (c *crew) now(args ...string) api.Campaign {
 // resumed, extended and closed while workers make it, and its counts are exact at
 // the end, by every way of asking.
 func TestSteeredWhileWorkersMakeIt(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a server and workers")
-	}
+	long.Medium(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	c.worker("w1", 2)

@@ -12,15 +12,14 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/tests/long"
 )
 
 // A canary by commands as they are typed, beside a real server and a worker: a round
 // has two arms, what the models fail is counted by arm from the analysts' tables, and
 // what was decided replays to the byte, also when the canary has ended (I4).
 func TestCanaryByCommands(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a server and a worker")
-	}
+	long.Medium(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	c.worker("w1", 2)

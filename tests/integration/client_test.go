@@ -22,6 +22,7 @@ import (
 	"hone/api"
 	honecli "hone/cli"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 var update = flag.Bool("update", false, "write the golden files anew")
@@ -216,6 +217,7 @@ func TestCampaignShowWords(t *testing.T) {
 
 // TestExitCodes: a script tells by the code what went wrong; stdout stays empty.
 func TestExitCodes(t *testing.T) {
+	long.Medium(t)
 	s := newService(t)
 	s.answers()
 	s.answer("GET /v1/spaces/none", api.NewProblem(404, `there is no space "none"`))

@@ -19,6 +19,7 @@ import (
 	"hone/cli/datacmd"
 	"hone/examples/shapes"
 	"hone/lake/laketest"
+	"hone/tests/long"
 )
 
 // threeServers starts n1 to n3, which all vote; n1 leads.
@@ -50,9 +51,7 @@ func threeServers(t *testing.T, ctx context.Context, lake string) (c *crew, addr
 
 // A leader transfers leadership before it stops, so that a rolling upgrade does not block clients for an election.
 func TestStoppedLeaderHandsOver(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts three servers")
-	}
+	long.Medium(t)
 
 	// Not parallel: the transfer has a deadline, which the servers miss on a busy machine.
 	c, addresses := threeServers(t, patient(t), filepath.Join(t.TempDir(), "lake"))
@@ -112,9 +111,7 @@ func keepsOut(t *testing.T, address string) {
 // one that leads is killed while it holds what workers have staged; and each of the
 // others has all of it, bytes and rows (I1, C9, C17).
 func TestClusterSharesABucket(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts servers and a worker")
-	}
+	long.Medium(t)
 
 	bucket, files := laketest.Bucket(t)
 	c, addresses := threeServers(t, patient(t), bucket+"/lake")

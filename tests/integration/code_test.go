@@ -20,6 +20,7 @@ import (
 	"hone/loop"
 	"hone/runner/foldertest"
 	"hone/server/experiments"
+	"hone/tests/long"
 )
 
 // teamServer is a secure server, with the tokens of two owners' tuners and of their workers.
@@ -106,6 +107,7 @@ func teamProject(t *testing.T, owner string, further map[string]string) (dir str
 }
 
 func TestAnEmptyWorkerServesItsOwnersProjectsC44(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	s := newTeamServer(t)
 	s.addWorker("gpu", t.TempDir(), "--run-code-of", "ann", "--run-code-of", "bob")
@@ -154,6 +156,7 @@ func TestAnEmptyWorkerServesItsOwnersProjectsC44(t *testing.T) {
 }
 
 func TestARunUsesOnlyTheWorkersWhoseFilesMatchC44(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	s := newTeamServer(t)
 	other := teamProject(t, "ann", map[string]string{"textures/a.txt": "steel"})

@@ -13,15 +13,14 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/tests/long"
 )
 
 // C20, C21: while a cluster works its parts are merged, and what they were merged from is
 // deleted. Every node's DuckDB says the same, and all that was acknowledged, also that of
 // a node that was down meanwhile, for which most of what it had not read is gone.
 func TestViewsAfterCompaction(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts three servers and a worker")
-	}
+	long.Large(t)
 
 	t.Parallel()
 	r := newRack(t, patient(t))

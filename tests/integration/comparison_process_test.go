@@ -17,6 +17,7 @@ import (
 	"hone/gpuworker"
 	"hone/loop"
 	"hone/server/comparison"
+	"hone/tests/long"
 )
 
 // trial is a server with one space, on which tests create experiments and post outcomes.
@@ -146,6 +147,7 @@ func (c *trial) refuse(pairs []comparison.Pair, asked, problem string) {
 
 // A comparison prefers a set that no decision has used, and says so if there is none.
 func TestComparisonChoosesTheSet(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	c := newTrial(t)
 
@@ -204,6 +206,7 @@ func TestComparisonChoosesTheSet(t *testing.T) {
 
 // Only examples that both sides were evaluated on count, each with all its rows.
 func TestComparisonPairsExamples(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	c := newTrial(t)
 	x := c.arms("x", "eval_set: pool", "")
@@ -313,6 +316,7 @@ func (c *trial) loadPage(path string) string {
 
 // The experiment, the impact of a dataset, the report and the web UI state one verdict, on the held-out set.
 func TestOneVerdictEverywhere(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	c := newTrial(t)
 	c.arms("x", "eval_set: pool", "")

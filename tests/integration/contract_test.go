@@ -26,6 +26,7 @@ import (
 	"hone/gate/gatepool"
 	"hone/gpuworker"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // contract is /openapi.json, against which answers are held.
@@ -135,9 +136,7 @@ func stagedPhoto(t *testing.T) photo {
 // Every route responds as /openapi.json describes, on success and on error. The responses come from a real server with
 // real data.
 func TestContract(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a server and a worker")
-	}
+	long.Medium(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	c.worker("w", 2)

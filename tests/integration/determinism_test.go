@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/tests/long"
 )
 
 // The campaigns of the tests with processes. Few rows make evidence here, so
@@ -137,9 +138,7 @@ func referenceCourse(t *testing.T) course {
 
 // I4, C26: generated and published samples depend only on the seed, not on the workers, their number or their cost.
 func TestTheSeedDecidesEverything(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts servers and workers")
-	}
+	long.Medium(t)
 
 	t.Parallel()
 	one := referenceCourse(t)

@@ -2,5 +2,5 @@
 // process and as child processes. They form one package because each test binary that links DuckDB is slow to build.
 // The test binary is also the hone binary of those child processes.
 //
-// A plain go test leaves out the tests listed in long_test.go; `just long` runs them.
+// A plain go test leaves out most of them: see package long.
 package integration

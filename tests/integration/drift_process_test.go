@@ -11,14 +11,13 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/tests/long"
 )
 
 // Deployment gets dark while a campaign runs: that is posted, seen and approved, and the next
 // round follows it, by commands as they are typed.
 func TestNextRoundFollowsDeployment(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a server and a worker")
-	}
+	long.Medium(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	c.worker("w1", 2)

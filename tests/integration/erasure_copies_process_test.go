@@ -11,6 +11,7 @@ import (
 
 	"hone/examples/shapes"
 	"hone/media/imagefile"
+	"hone/tests/long"
 )
 
 // greyPhotograph returns a PNG file that is too wide to be stored unchanged by --like.
@@ -35,9 +36,7 @@ func (s signals) importFiles(dataset string, files map[string][]byte, flags ...s
 }
 
 func TestErasingAPhotographErasesItsOtherImportsC35(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a server")
-	}
+	long.Medium(t)
 
 	t.Parallel()
 	s := signals{newCrew(t, patient(t))}
@@ -68,9 +67,7 @@ func TestErasingAPhotographErasesItsOtherImportsC35(t *testing.T) {
 }
 
 func TestErasingARecordSparesOthersThatShareItsImageC35(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a server")
-	}
+	long.Large(t)
 
 	t.Parallel()
 	s := signals{newCrew(t, patient(t))}

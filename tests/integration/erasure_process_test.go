@@ -19,6 +19,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/gpuworker"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // markerOf is the text of the sample that a test erases: the first attempt at index 1 of a campaign, or an imported file.
@@ -189,9 +190,7 @@ var sampleStates = []struct {
 // C35: right after its erasure no route returns a sample, whatever its state, and after garbage collection no file
 // holds it. The other samples stay.
 func TestErasureReachesEveryStateC35(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts servers")
-	}
+	long.Large(t)
 
 	for _, by := range []string{"digest", "condition"} {
 		t.Run(by, func(t *testing.T) {
@@ -308,9 +307,7 @@ func newErasing(t *testing.T) erasing {
 // C35: a deleted asset cannot be downloaded, and garbage collection removes every copy of it, but no other asset.
 // A request that reuses a deletion's ID is refused, unless it is a retry.
 func TestDeleteAssetsAndReuseIDsC35(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a server")
-	}
+	long.Large(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	c.start("server")

@@ -11,6 +11,7 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // markerGenerator makes a campaign's marker for the first seed that it gets, every time. In the campaign "inline" the
@@ -62,9 +63,7 @@ const lightSpace = "{name: people, factors: [{name: light, levels: {low: 0.5, da
 // C35: a sample that waits for a gate is erased and replaced, whether it came inline, is staged, or was staged for a
 // previous leader by a worker that delivers it again afterwards.
 func TestEraseBehindASlowGateC35(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts servers and workers")
-	}
+	long.Medium(t)
 
 	for _, name := range []string{"inline", "staged", "restarted"} {
 		t.Run(name, func(t *testing.T) {
@@ -130,9 +129,7 @@ hone.serve(make)
 
 // C35: a running gate machine drops a reference that has lost a sample, and a running worker drops a deleted asset.
 func TestMachinesDropDeletedDataC35(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a server, a worker and a gate machine")
-	}
+	long.Medium(t)
 	t.Parallel()
 	c, dir, assets := newCrew(t, patient(t)), t.TempDir(), t.TempDir()
 	e := erasing{signals{c}}

@@ -15,14 +15,13 @@ import (
 	"hone/examples/shapes"
 	"hone/gpuworker"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // An experiment's arms have the same budget and the same evaluation, train on what
 // is their own, and are compared by how their models do.
 func TestExperiment(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a server and a worker")
-	}
+	long.Large(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	c.worker("w", 2)
@@ -131,9 +130,7 @@ func (noisyRenderer) Make(_ context.Context, w gpuworker.Work, emit func(uint64,
 // Arms that vary a setting or hold a factor differ only in their training samples. Every record of a sample names the
 // settings that the generator got, and the cost report and the experiment agree on what they cost.
 func TestExperimentOnFidelity(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a server")
-	}
+	long.Medium(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	c.start("server")

@@ -13,6 +13,8 @@ import (
 	"hone/cli/cmdutil"
 	"hone/internal/wait"
 	"hone/loop/arms"
+	"hone/runner/foldertest"
+	"hone/tests/long"
 )
 
 // reserveDefaultAddress keeps other tests' servers from the default address, without listening there itself.
@@ -49,6 +51,7 @@ func wantInProject(t *testing.T, dir string, args []string, wanted ...string) {
 }
 
 func TestAFinishedProjectWithAFurtherArmIsReadWithoutAServer(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	dir := likeProject(t, map[string]string{
 		"hone.yaml": likeSettings + "arms: {flat: {policy: flat.yaml}}",
@@ -79,6 +82,7 @@ func TestAFinishedProjectWithAFurtherArmIsReadWithoutAServer(t *testing.T) {
 }
 
 func TestEveryReaderShowsTheSameVerdictAfterAFailoverC41(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	c, addresses := threeServers(t, patient(t), filepath.Join(t.TempDir(), "lake"))
 	servers := "http://" + strings.Join(addresses, ",http://")
@@ -101,6 +105,7 @@ func TestEveryReaderShowsTheSameVerdictAfterAFailoverC41(t *testing.T) {
 }
 
 func TestAKilledRunIsListedAsInterruptedAndAFailedOneAsFailed(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	failed := smallProject(t, map[string]string{"hone.yaml": "train: exit 1"})
 	killed := smallProject(t, map[string]string{"hone.yaml": "train: kill -s KILL $PPID"})
@@ -112,7 +117,23 @@ func TestAKilledRunIsListedAsInterruptedAndAFailedOneAsFailed(t *testing.T) {
 	wantInProject(t, killed, strings.Fields("experiment list"), "interrupted")
 }
 
+func TestAChangeInAProjectSaysHowToStartItsServer(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	reserveDefaultAddress(t)
+	pause := exec.Command(honeBinary(t), "campaign", "pause", "c")
+	pause.Dir = t.TempDir()
+	foldertest.Edit(t, pause.Dir+"/.hone/server/lock")
+
+	output, err := pause.CombinedOutput()
+
+	if err == nil || !strings.Contains(string(output), "hone serve --data .hone/server") {
+		t.Errorf("got %v and\n%s", err, output)
+	}
+}
+
 func TestARunAfterADeletionLeavesTheVerdictOfTheOtherSeeds(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	c.start("server")
@@ -133,6 +154,7 @@ func TestARunAfterADeletionLeavesTheVerdictOfTheOtherSeeds(t *testing.T) {
 }
 
 func TestAnExperimentCreatedWithThreeSeedsReachesAConclusion(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	c := newTrial(t)
 	dir := t.TempDir()

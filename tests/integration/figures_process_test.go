@@ -21,6 +21,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/gpuworker"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // steadyRenderer takes a second for each attempt. In the campaign short, it fails on every fifth sample.
@@ -159,6 +160,7 @@ func (c figures) states(where, text string, parts ...string) {
 
 // Commands, JSON, SQL, the report and the web UI give the same figures, and leave out those that do not apply.
 func TestFiguresAgreeEverywhere(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	c := newFigures(t)
 	overview, status := c.web("/"), c.signals.printed("status")

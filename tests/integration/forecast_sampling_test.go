@@ -9,11 +9,13 @@ import (
 	"hone/internal/duck"
 	"hone/loop"
 	"hone/server/httpapi/campaigns"
+	"hone/tests/long"
 )
 
 // A large campaign's total is exact. Each slice is estimated as well as from a simple random sample of 50,000, although
 // most components are small.
 func TestForecastEstimatesAgainstExactCounts(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	db, err := duck.Open("", "threads=1")
 	noError(t, err)

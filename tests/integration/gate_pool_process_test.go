@@ -14,6 +14,7 @@ import (
 	"hone/examples/shapes"
 	"hone/lake/laketest"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // oddGate rejects the images whose size is a multiple of 16 bytes. If the file $1 exists, it passes everything.
@@ -31,6 +32,7 @@ done`
 // C29 with real processes over an S3 server: campaigns with a gate that only gate machines have come out exact and
 // clean, although one machine passes everything, another is killed, and so is the server.
 func TestGatePool(t *testing.T) {
+	long.Medium(t)
 	bucket, _ := laketest.Bucket(t)
 	c := newCrew(t, patient(t))
 	script := c.data("odd.sh")

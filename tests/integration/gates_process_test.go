@@ -4,10 +4,13 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"hone/tests/long"
 )
 
 // C30, I7: a campaign's gate is calibrated on a pinned reference, which lineage records, and which may be retired.
 func TestGateWithReference(t *testing.T) {
+	long.Large(t)
 	s := newSignals(t, "", "samples: 200, rounds: 1")
 	s.published(1)
 	create := func(name, gates string) (int, string) {

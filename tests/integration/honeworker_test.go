@@ -7,14 +7,13 @@ import (
 	"testing"
 
 	"hone/examples/shapes"
+	"hone/tests/long"
 )
 
 // A worker for machines with old libraries is one static file, small enough to be copied to a
 // thousand of them, and makes samples like any other.
 func TestHoneworker(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
+	long.Medium(t)
 
 	t.Parallel()
 	program := filepath.Join(t.TempDir(), "honeworker")

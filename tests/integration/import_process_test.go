@@ -15,15 +15,14 @@ import (
 	"hone/api"
 	"hone/dataio/importing"
 	"hone/examples/shapes"
+	"hone/tests/long"
 )
 
 // Labelled data goes in whole and once, though the command and then the server are
 // killed in the middle; it comes out as it was, and what is posted of it by example
 // is what the next round learns from.
 func TestImportKilled(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
+	long.Medium(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	c.worker("w1", 2)

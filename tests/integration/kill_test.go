@@ -15,6 +15,7 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/tests/long"
 )
 
 const oneRoundDocument = `name: one
@@ -99,9 +100,7 @@ func plan(random *rand.Rand) []*moment {
 // HONE_KILLS=20 runs it 20 times over, each with other moments; HONE_KILL_SEED=N
 // runs the moments of one run again, as its log names them.
 func TestKilledAtAnyMoment(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts, kills and starts again servers, workers and training jobs")
-	}
+	long.OnlyExhaustive(t)
 
 	t.Parallel()
 	runs, first := 1, rand.Uint64N(1e6)

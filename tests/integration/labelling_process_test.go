@@ -11,11 +11,13 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/tests/long"
 )
 
 // C40, C35, C33: a request is announced, answered by its owner's people, and survives a crash. Each kind of erasure
 // removes examples from it, from SQL and from backups.
 func TestLabelsOutliveARestartUntilErasedC40(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	g := newGuarded(t)
 	operator := g.client.Token

@@ -17,6 +17,7 @@ import (
 	"hone/api"
 	"hone/examples/shapes"
 	"hone/lake/laketest"
+	"hone/tests/long"
 )
 
 // serverOn prepares a server that uses a lake and takes no snapshots.
@@ -54,6 +55,7 @@ const otherCopy = "another copy of this data directory"
 
 // C18: a server that starts from a copy of a data directory deletes nothing that the original needs.
 func TestCopiedDataDirectoryC18(t *testing.T) {
+	long.Large(t)
 	lakes := map[string]func(*testing.T) (location, files string){
 		"directory": func(t *testing.T) (string, string) { dir := t.TempDir(); return dir, dir },
 		"bucket":    func(t *testing.T) (string, string) { return laketest.Bucket(t) },
@@ -123,6 +125,7 @@ func (s signals) expectPurged(want ...bool) {
 
 // C35: one collection purges a pack that has an erased sample, although its other samples were deleted as well.
 func TestErasureInADeletedDatasetC35(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	lake := t.TempDir()
 	s := startedOn(t, lake)
@@ -143,6 +146,7 @@ func TestErasureInADeletedDatasetC35(t *testing.T) {
 
 // C35: a pack that cannot be rewritten is named, keeps its own erasure unfinished, and blocks no other.
 func TestDamagedPackIsSetAsideC35(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	for _, damage := range []string{"truncated, then its dataset is deleted", "missing, then restored"} {
 		t.Run(damage, func(t *testing.T) {
@@ -189,6 +193,7 @@ func TestDamagedPackIsSetAsideC35(t *testing.T) {
 
 // C35: beside a damaged part, erased bytes leave the lake, the packs that the part lists stay, and no purge is reported.
 func TestDamagedPartIsSetAsideC35(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	lake := t.TempDir()
 	s := startedOn(t, lake)
@@ -222,6 +227,7 @@ func TestDamagedPartIsSetAsideC35(t *testing.T) {
 
 // C35: an erasure completes while others import without a pause.
 func TestErasureBesideImportsC35(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	s := startedOn(t, t.TempDir())
 	s.importTexts("field", "", "first", "other")
@@ -245,6 +251,7 @@ func TestErasureBesideImportsC35(t *testing.T) {
 
 // C35: an erasure whose leader dies is listed as unfinished until it is repeated. A refused one is not listed.
 func TestInterruptedErasureIsListedC35(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	s := startedOn(t, t.TempDir())
 	s.importTexts("field", "", "first", "other")

@@ -26,6 +26,7 @@ import (
 
 	"hone/api"
 	"hone/server"
+	"hone/tests/long"
 )
 
 // bodyRoute is an operation that takes a body, with one of its content types.
@@ -158,9 +159,7 @@ func costlyBodies(t *testing.T) map[string][]costlyBody {
 // --memory, which it must keep to. Routes come from the OpenAPI document: a new one is covered, or
 // fails here until costlyBodies has its content type.
 func TestEveryBodyIsLimited(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
+	long.Large(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	serve := c.commands["server"]

@@ -18,6 +18,7 @@ import (
 	"hone/cli/datacmd"
 	"hone/loop"
 	"hone/media/annotation"
+	"hone/tests/long"
 )
 
 // squareGenerator draws a white square of 8 pixels on grey, with its box. It fails if it sees a factor of the camera.
@@ -59,6 +60,7 @@ func writeSquarePhotographs(t *testing.T, dir string) {
 }
 
 func TestMakeWithACameraInAProject(t *testing.T) {
+	long.Medium(t)
 	dir := smallProject(t, map[string]string{
 		"space.yaml":    "name: s\nfactors:\n  - {name: kind, levels: [a, b]}\n",
 		"campaign.yaml": "{name: c, space: s, generator: g, samples: 200, seed: 7, quota_by: kind, gates: [labels]}",
@@ -96,6 +98,7 @@ func TestMakeWithACameraInAProject(t *testing.T) {
 }
 
 func TestCameraFactorsAreOrdinaryFactors(t *testing.T) {
+	long.Large(t)
 	defer os.RemoveAll("hone-results")
 	s := newSignals(t, "", "samples: 10, rounds: 1")
 	photos := s.data("photos")
@@ -140,6 +143,7 @@ func TestCameraFactorsAreOrdinaryFactors(t *testing.T) {
 }
 
 func TestAWorkerMovesBoxesWithTheCamera(t *testing.T) {
+	long.Medium(t)
 	s := newSignals(t, "", "samples: 10, rounds: 1")
 	script := s.data("squares.py")
 	noError(t, os.WriteFile(script, []byte(squareGenerator), 0o600))
@@ -173,6 +177,7 @@ func TestAWorkerMovesBoxesWithTheCamera(t *testing.T) {
 
 // C39: a camera's space uses the datasets of its base only if the same callers see both.
 func TestACameraSpaceSharesNoPrivateReferenceC39(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	g := newGuarded(t)
 	token := g.token("lab", api.RoleTuner, "vision")

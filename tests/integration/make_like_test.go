@@ -20,10 +20,12 @@ import (
 	"hone/cli/datacmd"
 	"hone/loop"
 	"hone/server/report"
+	"hone/tests/long"
 )
 
 // The real images are dark, so the later rounds are, too; also if the command and the server are killed on the way.
 func TestMakeLike(t *testing.T) {
+	long.Large(t)
 	defer os.RemoveAll("hone-results")
 	s := newSignals(t, "", "samples: 10, rounds: 1")
 	s.expect("make --space shapes --generator shapes --where light=low -n 200 --name night", 0)
@@ -96,6 +98,7 @@ func TestMakeLike(t *testing.T) {
 }
 
 func TestMakeTiltedByAStoredScore(t *testing.T) {
+	long.Large(t)
 	defer os.RemoveAll("hone-results")
 	s := newSignals(t, "", "samples: 10, rounds: 1")
 	for name, score := range map[string]string{"high": "artifacts.noise", "low": "-artifacts.noise"} {

@@ -15,15 +15,14 @@ import (
 	"hone/api"
 	"hone/cli/datacmd"
 	"hone/examples/shapes"
+	"hone/tests/long"
 )
 
 // From nothing to files, with real processes: asked for before there is a
 // worker, killed while it waits and in the middle of its export, the same
 // command ends with what was asked for, once.
 func TestMakeKilled(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
+	long.Medium(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	c.worker("w1", 2)

@@ -15,6 +15,7 @@ import (
 
 	"hone/cli/datacmd"
 	"hone/spec"
+	"hone/tests/long"
 )
 
 // greyGenerator draws noise above the grey value tone.
@@ -61,6 +62,7 @@ factors:
 }
 
 func TestMakeLikeInAProject(t *testing.T) {
+	long.Large(t)
 	dir := greyProject(t)
 	makeLike := func(args ...string) (made datacmd.MakeResult, stderr string) {
 		t.Helper()
@@ -139,6 +141,7 @@ hone.serve(make)
 
 // No photograph has a defect. The tone follows them, but the samples keep their defects.
 func TestMakeLikeKeepsDefects(t *testing.T) {
+	long.Medium(t)
 	dir := greyProject(t)
 	writeProjectFile(t, dir, "generator.py", defectGenerator)
 	writeProjectFile(t, dir, "campaign.yaml", "{name: c, space: s, generator: g, samples: 600, rounds: 2, seed: 7}")
@@ -163,6 +166,7 @@ func TestMakeLikeKeepsDefects(t *testing.T) {
 
 // At most tones of the photographs the generator draws blank images, which a gate rejects. Later rounds avoid those.
 func TestMakeLikeAvoidsFailures(t *testing.T) {
+	long.Large(t)
 	for cause, generator := range map[string]string{
 		"a gate":       strings.Replace(greyGenerator, `noise.randrange(40)`, `noise.randrange(40) * (tone < 135)`, 1),
 		"an exception": strings.Replace(greyGenerator, `["side"] == "left"`, `["tone"] < 135`, 1),
@@ -187,6 +191,7 @@ func TestMakeLikeAvoidsFailures(t *testing.T) {
 }
 
 func TestMakeContinuesACampaignOnlyIfTheGeneratorMakesTheSameBytes(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	dir := smallProject(t, map[string]string{
 		"hone.yaml": "generator: cat ../{kind} > {dir}/text.txt",

@@ -4,9 +4,12 @@ import (
 	"fmt"
 	"os"
 	"testing"
+
+	"hone/tests/long"
 )
 
 func TestMakeSearchesFirst(t *testing.T) {
+	long.Medium(t)
 	defer os.RemoveAll("hone-results")
 	s := newSignals(t, "", "search: {samples: 20, rounds: 2}, samples: 10")
 	s.published(1)

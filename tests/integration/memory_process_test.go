@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/tests/long"
 )
 
 // model is a generator that records when it is loaded, and uses the given amount of GPU memory.
@@ -31,9 +32,7 @@ esac
 // loaded once for a campaign, though units of two campaigns come by turns. What needs more than the
 // card has is refused before it begins.
 func TestModelsShareAGPU(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
+	long.Medium(t)
 
 	t.Parallel()
 	c := newCrew(t, patient(t))

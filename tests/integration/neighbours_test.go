@@ -26,6 +26,7 @@ import (
 	"hone/examples/shapes"
 	"hone/server"
 	"hone/server/report/reporttest"
+	"hone/tests/long"
 )
 
 // refused runs the program, which must end with that exit code and say so.
@@ -41,9 +42,7 @@ func refused(t *testing.T, code int, says string, args ...string) {
 // A directory and an address belong to one server: another one is told so, and
 // does the first no harm.
 func TestTwoServersOnOneDirectory(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts servers")
-	}
+	long.Medium(t)
 
 	t.Parallel()
 	c := newCrew(t, patient(t))
@@ -68,9 +67,7 @@ func TestTwoServersOnOneDirectory(t *testing.T) {
 // SIGTERM stops a server while a worker is generating samples and a client is waiting for a round that never ends;
 // then it stops the worker.
 func TestTerm(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a server and a worker")
-	}
+	long.Medium(t)
 
 	t.Parallel()
 	c := newCrew(t, patient(t))
@@ -163,9 +160,7 @@ func tinyDemoCommand(t *testing.T, args ...string) *exec.Cmd {
 
 // Ctrl-C stops the demo at any moment, with all that it has started.
 func TestDemoInterrupted(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts demos")
-	}
+	long.Medium(t)
 
 	t.Parallel()
 	for _, when := range []string{"", "Hone runs on", "samples generated", "LOOP ROUND", "uniform, round 1"} {
@@ -220,9 +215,7 @@ func TestDemoInterrupted(t *testing.T) {
 // workers, decides from the same evidence and publishes the same manifests (I4):
 // its two arms have one seed, so whose sample comes first must not matter.
 func TestDemoQuick(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs a demo to its end")
-	}
+	long.Medium(t)
 	t.Parallel()
 	p := launch(t, t.ArtifactDir(), "demo", tinyDemoCommand(t, "--output", "json", "--data", filepath.Join(t.TempDir(), "demo")), nil)
 	twinDir := filepath.Join(t.TempDir(), "twin")

@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"hone/tests/long"
 )
 
 // network is hosts, each a network namespace of its own, on one bridge to which
@@ -160,6 +162,7 @@ func (n *network) remove() {
 // A link that is cut one way carries nothing that way, and all the other way;
 // connections that were open are cut as well, and go on when it is healed.
 func TestNetworkCuts(t *testing.T) {
+	long.Large(t)
 	n, err := newNetwork(t)
 	if err != nil {
 		t.Skip("no network namespaces here: ", err)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/tests/long"
 )
 
 var privacySeed = flag.Uint64("privacy-seed", 1, "the seed of TestPrivateDataChangesNoResponseC39")
@@ -352,6 +353,7 @@ func firstDifference(a, b string) string {
 
 // C39: two installations that differ only in one team's private data give other teams the same responses.
 func TestPrivateDataChangesNoResponseC39(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	random := rand.New(rand.NewPCG(*privacySeed, 0))
 	one := newInstallation(t, "apple", 3)

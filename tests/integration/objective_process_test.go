@@ -4,10 +4,13 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"hone/tests/long"
 )
 
 // Rewards and losses, posted in each of their forms, steer the second round of a small campaign, across a restart.
 func TestObjectivesSteerTheSecondRound(t *testing.T) {
+	long.Large(t)
 	const low = "(light = 'low')::INT"
 	for name, k := range map[string]struct{ objective, columns, from string }{
 		"losses":            {"tail", "0.01 + " + low + " AS loss", ""},
@@ -39,6 +42,7 @@ func TestObjectivesSteerTheSecondRound(t *testing.T) {
 
 // The default policy follows a few hundred outcomes on samples that the model has not seen, and on no others.
 func TestUnseenFailuresSteerTheSecondRound(t *testing.T) {
+	long.Large(t)
 	for name, k := range map[string]struct {
 		campaign, unseen string
 		outcomes         int
@@ -69,6 +73,7 @@ func TestUnseenFailuresSteerTheSecondRound(t *testing.T) {
 }
 
 func TestCampaignBelowMinimumRowsWarns(t *testing.T) {
+	long.Medium(t)
 	s := newSignals(t, ", failures: slices", "samples: 2, rounds: 1")
 	campaign := "{name: small, space: shapes, policy: p, generator: absent, samples: 400, rounds: 4, learn_from: [{model_line: net}]}"
 	s.try(campaign, 0, "at most 100 outcomes, but minimum_rows is 2000", "campaign", "create", "-")

@@ -15,6 +15,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/server/sqlconsole"
+	"hone/tests/long"
 )
 
 const partsSpace = `
@@ -42,9 +43,7 @@ derived:
 // TestOutcomesOfTables: CSV and Parquet files go through a real server, and are
 // found there as they were written; what cannot be is named by row and column.
 func TestOutcomesOfTables(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a server")
-	}
+	long.Medium(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	serve, flight := c.commands["server"], freeAddress(t)
@@ -192,9 +191,7 @@ func copyTable(t *testing.T, query, path string) {
 // A summary gives each factor's failure rate for known and for unknown values: a difference means that missing values
 // hide failures. Absent values count for neither, and a rate or mean of no rows is null.
 func TestOutcomeSummary(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a server")
-	}
+	long.Medium(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	c.start("server")

@@ -9,14 +9,13 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/tests/long"
 )
 
 // A policy is tuned with CLI commands against a real server. Each prints its change, the campaigns on older versions,
 // and the next command; a round names the author of each pin.
 func TestPolicyIsTunedByCommands(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a server")
-	}
+	long.Medium(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	c.start("server")

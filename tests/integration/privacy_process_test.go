@@ -14,6 +14,7 @@ import (
 	"hone/api"
 	"hone/loop"
 	"hone/server/report"
+	"hone/tests/long"
 )
 
 // importImages imports the images of some rows of a dataset version under a name, after alter has changed them.
@@ -52,6 +53,7 @@ func (s signals) create(name, keys string) (int, string) {
 
 // C31: protected records stay out of SQL, versions are audited, and one above the bound is not published.
 func TestPrivacyC31(t *testing.T) {
+	long.Medium(t)
 	s := newSignals(t, "", "samples: 600, rounds: 1")
 	s.published(1)
 	s.importImages("c", 0, 300, "patients", "--protected", nil)
@@ -106,6 +108,7 @@ func TestPrivacyC31(t *testing.T) {
 
 // The report tells a boosted round, which is valid, from one that looks different.
 func TestAlignmentReport(t *testing.T) {
+	long.Medium(t)
 	s := newSignals(t, "", "samples: 10, rounds: 1, evaluation: {target: 400}")
 	s.published(1)
 	s.importImages("c.eval", 0, 400, "real", "", nil)

@@ -25,6 +25,7 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/tests/long"
 )
 
 // hush starts every name, reason and file of the private team.
@@ -223,6 +224,7 @@ func flown(g *guarded, token, query string) string {
 
 // C39: nobody but its owner's tokens and operators finds a trace of a private space, and a shared worker generates for it.
 func TestPrivateSpaceC39(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	g := newGuarded(t)
 	gpus := g.token("gpus", api.RoleWorker)

@@ -16,6 +16,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/loop"
 	"hone/program"
+	"hone/tests/long"
 )
 
 const (
@@ -50,9 +51,7 @@ factors:
 // A campaign with shell programs ends with exact counts, although a gate fails for a while and every process gets a
 // kill -9. No child process outlives its parent.
 func TestCampaignByPrograms(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
+	long.Medium(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	mood, asked, script := c.data("mood"), c.data("asked"), c.data("moody.sh")

@@ -10,6 +10,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/examples/shapes"
+	"hone/tests/long"
 )
 
 // proposal waits until a round of a campaign is proposed and waits for approval.
@@ -41,9 +42,7 @@ func (c *crew) proposes(args ...string) (p api.Proposal) {
 // opens is what was approved, every sample is counted once (I2, I3), and every
 // round replays, with what people decided about it (I4).
 func TestProposedRounds(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a server, a worker and a training job")
-	}
+	long.Large(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	c.trainer("trainer", "three", rounds, false)

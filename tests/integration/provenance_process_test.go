@@ -16,10 +16,12 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/tests/long"
 )
 
 // C13: the replacement of a withdrawn sample is published, and every sample records its provenance.
 func TestReplacementsAndProvenance(t *testing.T) {
+	long.Large(t)
 	s := newSignals(t, "", "samples: 40, rounds: 1, gates: [format], evaluation: {target: 10}")
 	s.published(1)
 	version := s.query("SELECT DISTINCT generator FROM shapes.samples")
@@ -50,6 +52,7 @@ func TestReplacementsAndProvenance(t *testing.T) {
 
 // A version and its mixtures keep the generator version and gates of samples that are withdrawn, rejected or erased (C13).
 func TestProvenanceOutlastsRevocation(t *testing.T) {
+	long.Medium(t)
 	s := newSignals(t, "", "samples: 6, rounds: 1, gates: [format]")
 	s.published(1)
 	want := api.MadeBy{Generator: s.query("SELECT DISTINCT generator FROM shapes.samples"), Gates: "format@2"}
@@ -79,6 +82,7 @@ func TestProvenanceOutlastsRevocation(t *testing.T) {
 
 // The CLI reads its own writes, and SQL compares ordinal levels in the order of the space.
 func TestOrdinalLevelsInSQL(t *testing.T) {
+	long.Large(t)
 	s := newSignals(t, "", "samples: 10, rounds: 1")
 	s.push(1, "example,light,correct", "a,low,true\nb,dusk,true\nc,overcast,false\nd,day,true\ne,glare,true\nf,,true", "--eval-set field", 0)
 	for where, want := range map[string]string{
@@ -134,6 +138,7 @@ func cocoObjects(t *testing.T, path string) (objects []string, ids map[string]in
 // Random COCO labels survive import, export as YOLO, import and export as COCO, and a class keeps its
 // number in every dataset of the space.
 func TestLabelsRoundTrip(t *testing.T) {
+	long.Medium(t)
 	s := newSignals(t, "", "samples: 10, rounds: 1")
 	numbers := map[string]int{}
 	for seed := range uint64(4) {
@@ -200,6 +205,7 @@ func TestLabelsRoundTrip(t *testing.T) {
 
 // A policy file is checked, and compared with the stored version, before it is put.
 func TestPolicyFile(t *testing.T) {
+	long.Medium(t)
 	s := newSignals(t, "", "samples: 10, rounds: 1")
 	file := saved(t, "p.yaml", "name: p\npins:\n  - {slice: {light: low}, share: 0.1, reason: night}\n")
 	if code, stdout, stderr := hone(t, "", "policy", "check", file); code != 0 || !strings.Contains(stdout, "night") {

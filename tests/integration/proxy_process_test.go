@@ -13,6 +13,7 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/examples/shapes"
+	"hone/tests/long"
 )
 
 // nginx runs nginx before three servers: at the first address as the page about proxies has it, and
@@ -78,9 +79,7 @@ print(run.posted)
 // Clients that know only a proxy's address work normally: through the documented configuration and, except for
 // workers, through one with a 1 MB body limit and round-robin routing (C10).
 func TestBehindNginx(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts three servers and a worker")
-	}
+	long.Large(t)
 	t.Parallel()
 	c, addresses := threeServers(t, patient(t), filepath.Join(t.TempDir(), "lake"))
 	asPage, byDefault := c.nginx("letmein", addresses)

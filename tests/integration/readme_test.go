@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/tests/long"
 )
 
 // reader types the commands of pages one after the other, as they are written, in a clone
@@ -238,9 +239,7 @@ func documentation(t *testing.T) []page {
 // TestPages: the commands in the README and in docs/ succeed, and print the output that the pages show. The pages that
 // need the setup are run after it, in the same environment.
 func TestPages(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs servers, workers and a training job in Python")
-	}
+	long.Medium(t)
 
 	t.Parallel()
 	pages := documentation(t)
@@ -275,9 +274,7 @@ func TestPages(t *testing.T) {
 
 // TestOperations: a cluster of three that is set up as the page describes survives the loss of its leader.
 func TestOperations(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs three servers and a worker")
-	}
+	long.Medium(t)
 
 	t.Parallel()
 	r := newReader(t)

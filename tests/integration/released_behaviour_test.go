@@ -20,6 +20,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"hone/spec"
+	"hone/tests/long"
 )
 
 var (
@@ -47,9 +48,7 @@ var upgradeSteps = map[string]struct{ initFlags, makeFlags, removedFiles []strin
 
 // Each release's starter and command generators still make the same draws and members. Further members are allowed.
 func TestReleasedBehaviour(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts servers")
-	}
+	long.Medium(t)
 	if *release {
 		recordBehaviour(t)
 		return

@@ -13,6 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	honecli "hone/cli"
+	"hone/tests/long"
 	"hone/tests/released"
 )
 
@@ -75,6 +76,7 @@ func offered() (lines []string) {
 // Scripts call what a release offered: each of its commands is there, and each of their
 // flags takes what it took.
 func TestReleasedFlags(t *testing.T) {
+	long.Medium(t)
 	promised := strings.Split(strings.TrimSuffix(released.Flags, "\n"), "\n")
 	if len(promised) < 500 {
 		t.Fatalf("only %d lines are promised", len(promised))

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"hone/tests/long"
 	"hone/tests/released"
 )
 
@@ -36,9 +37,7 @@ awk 'BEGIN {
 
 // Each release's half-finished project ends as it does with that release, also with a further seed.
 func TestReleasedProjects(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts servers")
-	}
+	long.Medium(t)
 	if *release {
 		recordProject(t)
 		return

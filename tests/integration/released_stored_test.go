@@ -30,9 +30,7 @@ import (
 // and gives the answers that were recorded, and so does a server that is restored of its
 // snapshot.
 func TestReleasedData(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts servers")
-	}
+	long.Medium(t)
 
 	archives, err := released.Stored.ReadDir("testdata/stored")
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 	"hone/server/report"
 	"hone/server/report/reporttest"
 	"hone/spec"
+	"hone/tests/long"
 )
 
 // A report is written atomically, and a failure names its cause.
@@ -78,9 +79,7 @@ func inSlice(t *testing.T, slice map[string]string) string {
 // A real server that has made nothing yet, of a space whose words are hostile to
 // SQL and HTML; and of a campaign whose models were evaluated.
 func TestReportOfAServer(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs a campaign to its end")
-	}
+	long.Medium(t)
 
 	t.Parallel()
 	c := newCrew(t, patient(t))

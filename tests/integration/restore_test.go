@@ -13,15 +13,14 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/examples/shapes"
+	"hone/tests/long"
 )
 
 // After the loss of all nodes, a cluster is restored from a snapshot with the same lake, and the lost nodes do not
 // touch that lake if they return. A restore fails with a clear error if the nodes were not lost, or if data that the
 // snapshot needs is missing.
 func TestRestore(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts servers")
-	}
+	long.Medium(t)
 
 	t.Parallel()
 	c := newCrew(t, patient(t))
@@ -96,9 +95,7 @@ func TestRestore(t *testing.T) {
 
 // C38: after the loss of every node, the lake alone restores the cluster. A corrupt snapshot is skipped with a warning.
 func TestRestoreLatest(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts servers")
-	}
+	long.Medium(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	lake, address := c.data("lake"), freeAddress(t)

@@ -19,6 +19,7 @@ import (
 	"hone/examples/shapes"
 	"hone/lake/laketest"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // person occurs in every name, row and file of the person whose data is erased.
@@ -69,9 +70,7 @@ func (s signals) importTexts(dataset, flags string, names ...string) {
 // C35: after an erasure and a garbage collection, no file of the lake or of any node holds a person's data, although
 // the leader is killed while it purges. Everything else stays readable.
 func TestErasedPersonIsInNoFileC35(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts servers and a worker")
-	}
+	long.OnlyExhaustive(t)
 
 	t.Run("one node and a directory", func(t *testing.T) {
 		t.Parallel()
@@ -202,6 +201,7 @@ func erasePerson(s signals, lake string, nodes map[string]string) {
 
 // C35: deleting datasets and campaigns respects their users, frees their bytes, and leaves the rest whole.
 func TestDeleteDatasetsAndCampaignsC35(t *testing.T) {
+	long.Large(t)
 	s := newSignals(t, "", "samples: 30, rounds: 3")
 	remove := func(code int, want string, args ...string) {
 		t.Helper()
@@ -277,9 +277,7 @@ func TestDeleteDatasetsAndCampaignsC35(t *testing.T) {
 
 // C35: an erasure by condition rewrites the sample's pack, and the collection reports the new pack as kept.
 func TestCollectionCountsARewrittenPack(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a server")
-	}
+	long.Medium(t)
 
 	t.Parallel()
 	s := signals{newCrew(t, patient(t))}

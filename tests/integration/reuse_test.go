@@ -16,6 +16,7 @@ import (
 	"hone/internal/wait"
 	"hone/loop"
 	"hone/runner/foldertest"
+	"hone/tests/long"
 )
 
 const identityName = "g.0123456789abcdef01234567"
@@ -72,6 +73,7 @@ func unitWithASource(t *testing.T, client *api.Client) string {
 }
 
 func TestWorkersReuseOnlyEqualAndLiveSamplesC43(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	address, client := serveForReuse(t)
 	for _, name := range []string{"s", "other"} {
@@ -139,6 +141,7 @@ func TestWorkersReuseOnlyEqualAndLiveSamplesC43(t *testing.T) {
 }
 
 func TestRunKeepsNoCopyOfASampleThatTheLakeHas(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	dir := smallProject(t, map[string]string{
 		"campaign.yaml": "{name: c, space: s, generator: g, samples: 8}",
@@ -157,6 +160,7 @@ func TestRunKeepsNoCopyOfASampleThatTheLakeHas(t *testing.T) {
 }
 
 func TestACloneReusesTheServersSamplesUnlessItIsFresh(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	address, _ := serveForReuse(t)
 	for _, step := range []struct {

@@ -12,6 +12,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // queued lists pending samples of one of campaign d's queues through the CLI.
@@ -29,6 +30,7 @@ func (s signals) queued(queue string) (items []api.ReviewItem, names []string) {
 
 // C32: reviewers calibrate a gate that has no reference, appeal its rejections, disagree, and withdraw samples.
 func TestReviewC32(t *testing.T) {
+	long.Medium(t)
 	s := newSignals(t, "", "samples: 1, rounds: 1")
 	// With a budget of 5%, the one check needs 19 scores in each stratum. The gate is calibrated before the replacements.
 	document := `{name: d, space: shapes, generator: shapes, seed: 3, max_attempts: 20, unit_size: 10, false_rejections: 0.05,

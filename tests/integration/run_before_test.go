@@ -10,6 +10,7 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/runner"
+	"hone/tests/long"
 )
 
 // soundsProject returns a project whose samples are sounds of the classes a and b. Its script prints what it trains on.
@@ -29,6 +30,7 @@ printf 'example,correct\nx,true\ny,false\n' > "$2"/outcomes.csv`,
 }
 
 func TestRunComparesWithTheCommandOfBefore(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	const training = "train: sh fit.sh {data} {results}\nformat: files\n"
 	dir := soundsProject(t, training+"before: sh own.sh {dir} {count} {seed} {class=(*)/*.wav}\narms: {control: {}}")
@@ -68,6 +70,7 @@ func TestRunComparesWithTheCommandOfBefore(t *testing.T) {
 }
 
 func TestRunGivesTheFolderOfBeforeToAJobThatFollowsTheRounds(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	dir := soundsProject(t, "before: old")
 	for i, class := range []string{"a", "a", "b"} {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"hone/cli/cmdutil"
+	"hone/tests/long"
 )
 
 // loopingRenderer takes no flags, loops by itself, and writes YOLO labels. Its third image of each call is missing.
@@ -42,6 +43,7 @@ format: yolo`,
 }
 
 func TestRunGivesALoopingGeneratorExactQuotasWithItsOwnLabels(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	dir := blockProject(t, "{names=names.txt}")
 
@@ -53,6 +55,7 @@ func TestRunGivesALoopingGeneratorExactQuotasWithItsOwnLabels(t *testing.T) {
 }
 
 func TestRunNamesTheLineThatMakesLabelsReadable(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	dir := blockProject(t, "")
 
@@ -64,6 +67,7 @@ func TestRunNamesTheLineThatMakesLabelsReadable(t *testing.T) {
 }
 
 func TestRunCoversAListAcrossRoundsWithoutAnyFactor(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	dir := scriptProject(t, map[string]string{
 		"space.yaml":    `{name: s, factors: []}`,
@@ -82,6 +86,7 @@ format: files`,
 }
 
 func TestRunKeepsTheFilesThatATrainerMovesIntoItsDataC42(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	dir := scriptProject(t, map[string]string{
 		"space.yaml":    `{name: s, factors: []}`,

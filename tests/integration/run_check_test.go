@@ -11,6 +11,7 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/runner"
+	"hone/tests/long"
 )
 
 func checkOf(t *testing.T, dir string, args ...string) (result runner.CheckResult) {
@@ -32,6 +33,7 @@ func requireNoRun(t *testing.T, dir string) {
 }
 
 func TestACheckShowsSamplesAndResultsAndLeavesNothing(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	dir := smallProject(t, nil)
 	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -51,6 +53,7 @@ func TestACheckShowsSamplesAndResultsAndLeavesNothing(t *testing.T) {
 }
 
 func TestAnInterruptedCheckLeavesNothing(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	dir := labelledProject(t, "format: imagefolder", "echo holding >&2; exec tail -f /dev/null", nil)
 	check := launchUntil(t, runCommand(t, dir, "--check"), "holding")
@@ -62,6 +65,7 @@ func TestAnInterruptedCheckLeavesNothing(t *testing.T) {
 }
 
 func TestACheckKeepsTheFilesThatATrainerMovesIntoItsResults(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	dir := labelledProject(t, "format: imagefolder", "", map[string]string{"train.sh": `mv runs "$2"`, "runs/best.pt": "mine"})
 
@@ -75,6 +79,7 @@ func TestACheckKeepsTheFilesThatATrainerMovesIntoItsResults(t *testing.T) {
 }
 
 func TestACheckWarnsLikeARunAndLeavesItsResultValid(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	dir := labelledProject(t, "", "", map[string]string{
 		"campaign.yaml": "{name: c, space: s, generator: g, samples: 48, quota_by: kind}",

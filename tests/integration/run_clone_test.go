@@ -10,9 +10,11 @@ import (
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 func TestACloneResumesAnExperimentWhoseTermsOthersCannotChangeC41(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	server := freeAddress(t)
 	launch(t, t.TempDir(), "serve", exec.Command(honeBinary(t), "serve", "--data", t.TempDir(), "--listen", server), nil)

@@ -12,6 +12,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/tests/long"
 )
 
 // lightRenderer draws noisy grey images for the rows of a table, and logs each. With the argument photos, it draws dark
@@ -109,6 +110,7 @@ func firstPhotograph(t *testing.T, dir string) string {
 }
 
 func TestRunLikeTrainsOnceAndReusesSamples(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	dir := likeProject(t, nil)
 	withCampaign := func(keys string) func() {
@@ -161,6 +163,7 @@ func TestRunLikeTrainsOnceAndReusesSamples(t *testing.T) {
 }
 
 func TestRunStartsAgainIfTheGeneratorMakesOtherBytes(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	dir := smallProject(t, map[string]string{
 		"campaign.yaml": "{name: c, space: s, generator: g, samples: 8, quota_by: kind}",
@@ -181,6 +184,7 @@ func TestRunStartsAgainIfTheGeneratorMakesOtherBytes(t *testing.T) {
 
 // Only Hone's arm has the camera, and an edit of the training script neither renders nor fits again.
 func TestRunWithACamera(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	dir := likeProject(t, map[string]string{"hone.yaml": likeSettings + "camera: {noise: 0.01..0.02, rotation: off}"})
 	if result, stderr := verdictOf(t, dir); result.Cost.Generated != 450 || len(result.Warnings) > 0 {
@@ -238,6 +242,7 @@ func launchUntil(t *testing.T, command *exec.Cmd, texts ...string) *process {
 }
 
 func TestRunResumesParallelJobs(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	dir := likeProject(t, map[string]string{"c.hone.hold": "yes", "c-seed2.hone.hold": "yes"})
 	flags := []string{"--seeds", "3", "--jobs", "2"}
@@ -271,6 +276,7 @@ func TestRunResumesParallelJobs(t *testing.T) {
 }
 
 func TestRunLetsJobsFinishAfterAFailure(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	dir := likeProject(t, map[string]string{"c.control.hold": "yes", "c.hone.fail": "yes"})
 	flags := []string{"--seeds", "2", "--jobs", "2"}
@@ -291,6 +297,7 @@ func TestRunLetsJobsFinishAfterAFailure(t *testing.T) {
 
 // A job that the user has started outlives the run, and the next run takes its results.
 func TestRunWaitsForAnExternalJobOfAnEarlierRun(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	dir := likeProject(t, nil)
 	flags := []string{"--external-training", "--jobs", "2"}
@@ -311,6 +318,7 @@ func TestRunWaitsForAnExternalJobOfAnEarlierRun(t *testing.T) {
 }
 
 func TestRunKeepsATrainingWhoseResultsItCannotPost(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	dir := likeProject(t, map[string]string{"hone.yaml": likeSettings + "outcomes: {test: misspelt.csv}"})
 	if code, _, stderr := runProject(t, dir); code == cmdutil.ExitOK {
@@ -325,6 +333,7 @@ func TestRunKeepsATrainingWhoseResultsItCannotPost(t *testing.T) {
 }
 
 func TestRunTrainsTheControlOnce(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	dir := smallProject(t, map[string]string{"hone.yaml": "train_once: control"})
 	result, stderr := verdictOf(t, dir, "--seeds", "3")
@@ -343,6 +352,7 @@ func TestRunTrainsTheControlOnce(t *testing.T) {
 }
 
 func TestRunSaysEarlyThatNothingSteers(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	unsteered := strings.Replace(likeSettings, "like: photos\n", "", 1)
 	for name, c := range map[string]struct {
@@ -362,6 +372,7 @@ func TestRunSaysEarlyThatNothingSteers(t *testing.T) {
 }
 
 func TestRunRecognisesExamplesThatAreNotHeldOut(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	const copies = "mkdir -p test/a; for n in 1 2 3; do cp photos/$n.png test/a/other-$n.png; done"
 	for name, c := range map[string]struct{ prepare, settings string }{
@@ -413,6 +424,7 @@ outcomes: {dev@1: dev.csv, test: test.csv}`,
 }
 
 func TestRunForgetsErasedSamples(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	dir := likeProject(t, nil)
 	stored := func() int {

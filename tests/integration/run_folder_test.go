@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"hone/tests/long"
 )
 
 // runPrinted runs a command that hone run has printed, outside the project, while no server is running.
@@ -20,6 +22,7 @@ func runPrinted(t *testing.T, command string) {
 }
 
 func TestRunKeepsAFolderAndPrintsCommandsThatWork(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	dir := toolProject(t, map[string]string{
 		"space.yaml":    "{name: s, factors: [{name: kind, levels: [cat, dog]}, {name: size, kind: integer, range: [1, 3]}]}",

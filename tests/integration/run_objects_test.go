@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"hone/server/report"
+	"hone/tests/long"
 )
 
 // projectWithObjects has objects of the kinds a and b, with sides from 8 to 48 pixels. Its 20 photographs have only
@@ -31,6 +32,7 @@ echo '[{"class": "'$2'", "box": [1, 1, '$3, $3']}]' > "$1/` + labelFile + `"`,
 }
 
 func TestLabelledObjectsSteerTheSizeButNotTheClasses(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	const keys = "train: echo right 5/10 {data}\nformat: yolo\noutcomes: {held-out: 'right {correct}/{total}'}\n" +
 		"labels: {folder: own, alone: false}"
@@ -56,6 +58,7 @@ func TestLabelledObjectsSteerTheSizeButNotTheClasses(t *testing.T) {
 }
 
 func TestWholeImagesSteerIfTheGeneratorWritesNoBoxes(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 
 	_, stdout, stderr := runProject(t, projectWithObjects(t, "like: own", "notes.txt"))

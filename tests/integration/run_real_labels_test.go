@@ -18,6 +18,7 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/runner/foldertest"
+	"hone/tests/long"
 )
 
 // texturedJPEG returns an image that depends on a number.
@@ -61,6 +62,7 @@ echo "$HONE_ARM has $(grep -c real- "$2/list") real and $samples generated; righ
 }
 
 func TestRunMixesLabelsIntoEveryLayout(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	photo := texturedJPEG(1, 90)
 	boxes := map[string]string{"own/x.jpeg": photo, "own/x.txt": "0 .5 .5 .5 .5\n1 .2 .2 .1 .1", "own/classes.txt": "B\nA"}
@@ -89,6 +91,7 @@ func TestRunMixesLabelsIntoEveryLayout(t *testing.T) {
 }
 
 func TestRunSaysWhetherSamplesAddToTheLabels(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	files := map[string]string{"own/a/x.jpg": texturedJPEG(1, 90)}
 	dir := labelledProject(t, "labels: {folder: own, share: 0.5}\nformat: imagefolder", "ls */*.jpg", files)
@@ -107,6 +110,7 @@ func TestRunSaysWhetherSamplesAddToTheLabels(t *testing.T) {
 }
 
 func TestRunRefusesALabelledTestImage(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	for quality, want := range map[int]string{90: "own/a/x.jpg is test/a/3.jpg", 60: "nearly the same as test/a/3.jpg"} {
 		files := map[string]string{"own/a/x.jpg": texturedJPEG(3, quality)}
@@ -124,6 +128,7 @@ func TestRunRefusesALabelledTestImage(t *testing.T) {
 }
 
 func TestRunKeepsTheAnswersToItsRequestAfterAnInterruption(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	files := map[string]string{}
 	for n := range 24 {
@@ -169,6 +174,7 @@ func TestRunKeepsTheAnswersToItsRequestAfterAnInterruption(t *testing.T) {
 }
 
 func TestRunAnswersItsRequestWithTheLabelsInTheFolder(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	files := map[string]string{}
 	for n := range 24 {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hone/cli/cmdutil"
+	"hone/tests/long"
 )
 
 // These tests steer `hone run` by what an unchanged script reports.
@@ -47,6 +48,7 @@ func requireMoreDogs(t *testing.T, output string) {
 }
 
 func TestRunSteersByAPrintedReport(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	dir := reportingProject(t, "true", `{validation: "Validation {table}", held-out: "Test {table}"}`)
 
@@ -60,6 +62,7 @@ func TestRunSteersByAPrintedReport(t *testing.T) {
 }
 
 func TestRunSteersByTheSamplesThatAScriptNames(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	dir := reportingProject(t, "python3 -S test.py {data} > {results}/new.csv", `{new: new.csv, held-out: "Test {table}"}`)
 
@@ -69,6 +72,7 @@ func TestRunSteersByTheSamplesThatAScriptNames(t *testing.T) {
 }
 
 func TestRunRefusesOneSummaryForTwoSets(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	dir := reportingProject(t, "true", `{validation: "Validation {table}", held-out: "Valid {table}"}`)
 
@@ -81,6 +85,7 @@ func TestRunRefusesOneSummaryForTwoSets(t *testing.T) {
 }
 
 func TestRunRepeatsNoTrainingAfterACorrection(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	// The generator is not deterministic, and each training continues from a checkpoint. Only the control saves results.
 	const settings = `generator: echo {kind} $(od -N8 -x /dev/urandom) > {dir}/a.txt

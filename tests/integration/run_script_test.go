@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"hone/cli/cmdutil"
+	"hone/tests/long"
 )
 
 // flagRenderer knows nothing of Hone. It writes a grey PNG that is named after the seed, and a box.
@@ -71,6 +72,7 @@ ignore: [fail]`,
 }
 
 func TestRunUnchangedScripts(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	dir := scriptProject(t, map[string]string{"fail": "yes"})
 
@@ -100,6 +102,7 @@ func TestRunUnchangedScripts(t *testing.T) {
 
 // The folder lists the samples of all rounds but those of a search, and a table of epochs gives its last figure.
 func TestRunScriptFormats(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	for format, count := range map[string]string{
 		"yolo":  `grep -q '^val: val' {data}/data.yaml; ls {data}/images | wc -l; cat {data}/labels/*.txt | grep -c ' 0.5 0.5 0.5 0.5$'`,
@@ -133,6 +136,7 @@ train: |
 }
 
 func TestRunScriptFailures(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	const train = "format: imagefolder\ntrain: cd {results}; "
 	const outcomes = `printf 'example,correct\na,true\n' > outcomes.csv; `
@@ -160,6 +164,7 @@ func TestRunScriptFailures(t *testing.T) {
 
 // The commands that hone run prints do the training, in both forms of the job.
 func TestRunExternalTraining(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	for _, dir := range []string{smallProject(t, nil), scriptProject(t, nil)} {
 		commands := make(chan string, 4)

@@ -18,6 +18,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/runner"
+	"hone/tests/long"
 )
 
 // smallJob is a training job whose model is right on 60 of 100 held-out examples in the control, and on 80 otherwise.
@@ -130,6 +131,7 @@ func verdictOf(t *testing.T, dir string, args ...string) (result runResult, stde
 
 // TestRunStarter: the unchanged starter beats its before on held-out examples, and the report shows the tilt.
 func TestRunStarter(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	dir := smallProject(t, map[string]string{"space.yaml": "", "campaign.yaml": "", "generator.py": "", "train.py": ""})
 	if code, _, stderr := hone(t, "", "init", dir); code != cmdutil.ExitOK {
@@ -150,6 +152,7 @@ func TestRunStarter(t *testing.T) {
 
 // TestRunResumesAndRepeats: a run that is stopped in any way leaves no process, and the next one goes on from there.
 func TestRunResumesAndRepeats(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	dir := smallProject(t, map[string]string{"hold": "yes", "hone.yaml": "ignore: [hold]"})
 	for _, signal := range []syscall.Signal{syscall.SIGINT, syscall.SIGKILL} {
@@ -232,6 +235,7 @@ func awaitExit(t *testing.T, pid int) {
 // TestRunOnASharedServer: two projects of the same name get their own campaigns, and one generator if their files are
 // equal. A project without a training job ends with its dataset, after its setup has run against the server.
 func TestRunOnASharedServer(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	address := freeAddress(t)
 	launch(t, t.TempDir(), "serve", exec.Command(honeBinary(t), "serve", "--data", t.TempDir(), "--listen", address), nil)
@@ -266,6 +270,7 @@ func TestRunOnASharedServer(t *testing.T) {
 
 // TestRunFailures: each failure ends the run with its cause, and without a result.
 func TestRunFailures(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	busy, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

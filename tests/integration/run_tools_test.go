@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"hone/cli/cmdutil"
+	"hone/tests/long"
 )
 
 // These tests connect `hone run` to commands and files as other tools have them.
@@ -59,6 +60,7 @@ func logProject(t *testing.T, keys string, files map[string]string) string {
 }
 
 func TestRunTakesTheLastEvaluationOfATrainersLog(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	for trainer, c := range map[string]struct {
 		keys  string
@@ -98,6 +100,7 @@ func TestRunTakesTheLastEvaluationOfATrainersLog(t *testing.T) {
 }
 
 func TestRunGivesEveryClassAFolderInBothSplits(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	dir := toolProject(t, map[string]string{
 		"real/Big Cat/1.txt": "a",
@@ -116,6 +119,7 @@ func TestRunGivesEveryClassAFolderInBothSplits(t *testing.T) {
 }
 
 func TestRunNumbersClassesAsTheValidationDataDo(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	const polygon = `[{"class": "dog", "box": [2, 2, 4, 4], "segmentation": [[2, 2, 6, 2, 6, 6]]}]`
 	var photograph strings.Builder
@@ -163,6 +167,7 @@ func TestRunNumbersClassesAsTheValidationDataDo(t *testing.T) {
 }
 
 func TestRunKeepsLabelsAndDropsLongAnswers(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	rows := strings.Repeat("cat,cat,true\ndog,cat,false\ndog,dog,true\n", 20) + "cat,\"two\nlines\",false\n"
 	dir := toolProject(t, map[string]string{
@@ -181,6 +186,7 @@ func TestRunKeepsLabelsAndDropsLongAnswers(t *testing.T) {
 }
 
 func TestRunPassesValuesThroughALauncher(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	dir := toolProject(t, map[string]string{
 		"space.yaml": `{name: s, factors: [{name: kind, levels: ["it's $5", "a; b"]}, {name: unused, range: [0, 1]}]}`,
@@ -196,6 +202,7 @@ train: |
 }
 
 func TestRunEndsShortIfAScriptDeclinesALevel(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	dir := toolProject(t, map[string]string{
 		"campaign.yaml": "{name: c, space: s, generator: g, samples: 40, quota_by: kind}",

@@ -21,6 +21,7 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/tests/long"
 )
 
 // withToken returns a command whose only Hone setting is a token.
@@ -85,9 +86,7 @@ func mustFail(t *testing.T, cmd *exec.Cmd, want string) {
 
 // C34: nodes join with one-time tokens, and a token is all that each kind of client needs, before and after a failover.
 func TestSecureClusterC34(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts three servers, a worker and a gate machine")
-	}
+	long.Medium(t)
 	t.Parallel()
 	c, binary := crewOf(t, patient(t), ""), honeBinary(t)
 	address := map[string]string{"n1": freeAddress(t), "n2": freeAddress(t), "n3": freeAddress(t), "n4": freeAddress(t), "flight": freeAddress(t)}

@@ -15,6 +15,7 @@ import (
 	"hone/cli"
 	"hone/cli/cmdutil"
 	"hone/examples/shapes"
+	"hone/tests/long"
 )
 
 // signals is a server with a campaign c on the space shapes, steered by commands as they are typed.
@@ -120,6 +121,7 @@ func metal(round int) string {
 
 // C7, C22: scores are those of training samples, count once, survive a crash, and tilt the next round.
 func TestScoresTiltTheNextRound(t *testing.T) {
+	long.Large(t)
 	s := newSignals(t, "", "samples: 2400, rounds: 4, quota_by: shape, evaluation: {target: 20}")
 	s.published(1)
 	const useful = "(background = 'metal')::INT + hash(digest) % 100 / 200"
@@ -170,6 +172,7 @@ func TestScoresTiltTheNextRound(t *testing.T) {
 
 // A detection team posts a score for each object, and real outcomes without factors.
 func TestScoresOfObjectsAndOutcomesWithoutFactors(t *testing.T) {
+	long.Large(t)
 	s := newSignals(t, "", "samples: 1200, rounds: 4")
 	push := func(version int, table, flags string, want ...string) string {
 		t.Helper()
@@ -215,6 +218,7 @@ func TestScoresOfObjectsAndOutcomesWithoutFactors(t *testing.T) {
 
 // Real examples fail in low light and with glare. The generator reproduces only the first.
 func TestTwinTestByUnseenTrainingSamples(t *testing.T) {
+	long.Medium(t)
 	s := newSignals(t, ", minimum_rows: 500", "samples: 1600, rounds: 2")
 	s.published(1)
 	rows := s.push(1, "example,light,correct", s.query(`SELECT i, ['low', 'glare', 'day', 'day', 'dusk', 'dusk', 'overcast', 'overcast'][i %% 8 + 1],
@@ -229,6 +233,7 @@ func TestTwinTestByUnseenTrainingSamples(t *testing.T) {
 
 // Scores that rise with a numeric factor yield advice, with a line that hone space put accepts.
 func TestAdviceOnANarrowRange(t *testing.T) {
+	long.Medium(t)
 	space := strings.Replace(string(shapes.SpaceDocument), "\nfactors:\n", "\nfactors:\n  - name: depth\n    edges: [-0.1, 0.1, 0.35]\n    target: [0.6, 0.4]\n", 1)
 	s := newSignalsOn(t, space, "", "samples: 1200, rounds: 2")
 	s.published(1)
@@ -277,6 +282,7 @@ func TestAdviceOnANarrowRange(t *testing.T) {
 
 // Deployment has metal only in low light, with the shares that the target has for each alone.
 func TestRetargetFollowsDependence(t *testing.T) {
+	long.Medium(t)
 	s := newSignals(t, ", strategy: target", "samples: 1600, rounds: 2, follow_target: true")
 	s.published(1)
 

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/xuri/excelize/v2"
+
+	"hone/tests/long"
 )
 
 // plantedRows returns 900 rows. Every third is in the planted slice, which fails at the given
@@ -68,6 +70,7 @@ func TestUnknownErrorSentence(t *testing.T) {
 // However a table spells the slice that fails, that slice is the first finding, with exactly its
 // 300 rows, and the finding's SQL selects those rows.
 func TestPlantedSliceInEveryNotation(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	column := func(header string, rate float64, inside string, outside ...string) string {
 		return header + ";correct\n" + strings.Join(plantedRows(rate, func(i int, in, correct bool) string {

@@ -12,6 +12,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/loop"
 	"hone/spec"
+	"hone/tests/long"
 )
 
 // evaluations is a small table such as people have: a failing conjunction, a
@@ -52,6 +53,7 @@ func evaluations(t *testing.T) string {
 
 // TestGoldenSlices: what people see of a table, notes and all.
 func TestGoldenSlices(t *testing.T) {
+	long.Medium(t)
 	testdata, err := filepath.Abs("testdata")
 	if err != nil {
 		t.Fatal(err)
@@ -128,6 +130,7 @@ func TestSlicesWords(t *testing.T) {
 // A file that is not a table, or not in its stated format, is rejected with a message and the documented exit code,
 // and no result is printed.
 func TestHostileTables(t *testing.T) {
+	long.Large(t)
 	file := evaluations(t)
 	whole, err := os.ReadFile(file)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/cli/spacecmd"
+	"hone/tests/long"
 )
 
 // A generator in shell: a text file per sample, and no image.
@@ -118,6 +119,7 @@ func TestSpacePreviewOfAProgram(t *testing.T) {
 }
 
 func TestADraftedProjectIsPreviewedAndCheckedWithoutArguments(t *testing.T) {
+	long.Medium(t)
 	t.Chdir(t.TempDir())
 	t.Setenv("PYTHONPATH", "") // the commands extend it
 	os.WriteFile("g.sh", []byte(`mkdir -p $2; for i in $(seq $1); do echo $4 $i > $2/$i.txt; done`), 0o644)

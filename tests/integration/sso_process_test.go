@@ -16,6 +16,7 @@ import (
 
 	"hone/api"
 	"hone/server/sso/ssotest"
+	"hone/tests/long"
 )
 
 // ssoSettings returns the end of a file for --sso, for a web UI at these addresses.
@@ -48,9 +49,7 @@ func (g *guarded) viaProvider(p *ssotest.Provider) string {
 
 // C33: people sign in on any node, in a browser and in a terminal, although the leader dies in between.
 func TestSingleSignOnC33(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts three servers")
-	}
+	long.Medium(t)
 	t.Parallel()
 	c, provider := crewOf(t, patient(t), ""), ssotest.New(t)
 	address := []string{freeAddress(t), freeAddress(t), freeAddress(t)}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/tests/long"
 )
 
 // stuckGenerator describes itself as the example does, and comes to no end of a unit.
@@ -17,9 +18,7 @@ done'`
 
 // A campaign ends though a worker would need hours for what it has begun: others make that, too.
 func TestStragglerRunsSpeculatively(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
+	long.Medium(t)
 
 	t.Parallel()
 	c := newCrew(t, patient(t))

@@ -14,6 +14,7 @@ import (
 	"hone/internal/filetree"
 	"hone/lake/laketest"
 	"hone/runner/foldertest"
+	"hone/tests/long"
 )
 
 // freeNodeAddress returns an address whose next port, which a node takes for Raft, is free too.
@@ -34,6 +35,7 @@ func freeNodeAddress(t *testing.T) string {
 
 // With HONE_LONG=all, the dataset has the guide's full size.
 func TestTeamGuide(t *testing.T) {
+	long.Large(t)
 	laketest.Bucket(t)
 	samples := 2400
 	if os.Getenv("HONE_LONG") == "all" {

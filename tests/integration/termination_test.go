@@ -20,11 +20,13 @@ import (
 	"hone/loop"
 	"hone/program/decline"
 	"hone/runner/request"
+	"hone/tests/long"
 )
 
 // Every campaign that the server accepts finishes with all of its samples, or fails with the generator's reason (I3).
 // HONE_SPACES sets the number of random spaces.
 func TestEveryCampaignFinishesOrFailsWithTheCause(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	const campaignsPerSpace = 5
 	spaces := 5
@@ -75,6 +77,7 @@ func TestEveryCampaignFinishesOrFailsWithTheCause(t *testing.T) {
 }
 
 func TestWaitingForARoundWithoutSamplesFailsWithTheCause(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	c.start("server")

@@ -19,6 +19,7 @@ import (
 	"hone/api"
 	"hone/examples/shapes"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // A campaign of the torture test. The first is the three-round campaign, so that it can be compared with a run without
@@ -64,9 +65,7 @@ type tally struct {
 // form runs, in CI. HONE_TORTURE_SEED=N draws the torments of one again. Where there are no network
 // namespaces, or no FUSE, it does what is left, and says so.
 func TestTorture(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts, kills and starts again servers, workers and training jobs")
-	}
+	long.Large(t)
 	if os.Getenv("CI") == "" && os.Getenv("HONE_TORTURE") == "" {
 		t.Skip("tortures a cluster of three servers and ten workers: CI does, and `just torture`")
 	}

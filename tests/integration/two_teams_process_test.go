@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/tests/long"
 )
 
 // billingGenerator reports a million tokens for each sample, and appends a byte for each to its campaign's ledger.
@@ -32,6 +33,7 @@ for line in sys.stdin:
 // C39: two teams share a secure cluster whose leader is killed six times. The public team finds nothing of the private
 // one on any leader, both pay what their generators made, and an erased person is in no file.
 func TestTwoTeamsAcrossFailovers(t *testing.T) {
+	long.OnlyExhaustive(t)
 	if _, err := exec.LookPath("python3"); err != nil || testing.Short() {
 		t.Skip("starts three servers, and needs python3")
 	}

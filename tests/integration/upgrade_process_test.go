@@ -14,6 +14,7 @@ import (
 	"hone/api"
 	"hone/gate"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // upgrade is a crew that runs the campaign c with the faulty generator of testdata/upgrade.py.
@@ -118,9 +119,7 @@ func (u *upgrade) expectNoFaults(gates ...string) {
 
 // C30: a gate program's new version is calibrated from the reviewed samples. If too few remain, the campaign waits.
 func TestNewGateVersionKeepsCalibrationC30(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a server and a worker")
-	}
+	long.Medium(t)
 	t.Parallel()
 	u := newUpgrade(newCrew(t, patient(t)), honeBinary(t))
 	useVersion := func(version int) {

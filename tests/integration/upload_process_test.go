@@ -21,11 +21,13 @@ import (
 	"hone/examples/shapes"
 	"hone/lake/laketest"
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // C19 with real processes: a worker without credentials uploads directly into a directory or a bucket, and nothing
 // stays staged. If the store loses a worker's uploads, they go through the leader and cost no attempt.
 func TestDirectUploads(t *testing.T) {
+	long.Medium(t)
 	bucket, files := laketest.Bucket(t)
 	store, err := url.Parse(os.Getenv("AWS_ENDPOINT_URL"))
 	if err != nil {

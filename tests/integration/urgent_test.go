@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/cli/datacmd"
+	"hone/tests/long"
 )
 
 // unhurriedGenerator waits for a second before each unit.
@@ -17,9 +18,7 @@ const unhurriedGenerator = `while read -r line; do sleep 1; echo "$line"; done |
 // An urgent request for 50 samples goes ahead of an earlier campaign of 3,000: workers finish their current units, and
 // then generate the 50.
 func TestUrgentMake(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
+	long.Medium(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	c.commands["w1"] = func() *exec.Cmd {

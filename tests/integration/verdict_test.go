@@ -36,6 +36,7 @@ func measuredRow(example int, column string, value any) string {
 }
 
 func TestAModelDoesNotWinByOmittingItsFailures(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	c := newTrial(t)
 	answer := func(i int, correct bool) string { return measuredRow(i, "correct", correct) }
@@ -77,6 +78,7 @@ func TestAModelDoesNotWinByOmittingItsFailures(t *testing.T) {
 }
 
 func TestVerdictFollowsTheCriterion(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	c := newTrial(t)
 
@@ -141,6 +143,7 @@ func TestVerdictFollowsTheCriterion(t *testing.T) {
 
 // The report and the web UI count only finished repetitions of an experiment, whatever else has a similar name.
 func TestVerdictFindsItsSeeds(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	c := newTrial(t)
 	c.seeds("x", "correct", func(side, _, i int) string { return measuredRow(i, "correct", i < 100+50*side) })
@@ -162,6 +165,7 @@ func TestVerdictFindsItsSeeds(t *testing.T) {
 
 // Without steering, both arms get the same samples, even if the target is uneven.
 func TestRunWithoutSteering(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	dir := smallProject(t, map[string]string{
 		"space.yaml": "{name: s, factors: [{name: kind, levels: {a: 0.95, b: 0.05}}], " +
@@ -184,6 +188,7 @@ for round in hone.Client().rounds():
 }
 
 func TestRunNamesWhatToLookAt(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	dir := smallProject(t, map[string]string{
 		"campaign.yaml": "{name: c, space: s, generator: g, samples: 400, rounds: 2}",
@@ -207,6 +212,7 @@ for round in hone.Client().rounds():
 }
 
 func TestRunKeepsItsNameAfterAnEarlyFailure(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	raising := strings.Replace(smallGenerator, "str(draft.seed)", "1 / 0", 1)
 	dir := smallProject(t, nil)
@@ -228,6 +234,7 @@ func TestRunKeepsItsNameAfterAnEarlyFailure(t *testing.T) {
 
 // The queries of a verdict stay within their memory limit, because they take the seeds in batches.
 func TestVerdictOfManySeeds(t *testing.T) {
+	long.OnlyExhaustive(t)
 	t.Parallel()
 	c := newTrial(t)
 	var pairs []comparison.Pair
@@ -254,6 +261,7 @@ func TestVerdictOfManySeeds(t *testing.T) {
 
 // Queries have the lowest priority, and these take seconds. Beside parallel tests, they would exceed their time limit.
 func TestVerdictFindsAChangeAmongManyFactors(t *testing.T) {
+	long.Large(t)
 	c := newTrial(t)
 	further := 38
 	if os.Getenv("HONE_EXHAUSTIVE") != "" {
@@ -288,6 +296,7 @@ func TestVerdictFindsAChangeAmongManyFactors(t *testing.T) {
 }
 
 func TestASetThatSteersGivesNoVerdict(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	dir := smallProject(t, map[string]string{
 		"campaign.yaml": "{name: c, space: s, generator: g, samples: 80, rounds: 2, quota_by: kind, " +

@@ -8,6 +8,7 @@ import (
 
 	"hone/loop/aggregate"
 	"hone/server/comparison"
+	"hone/tests/long"
 )
 
 // totalRow returns a row with a reserved name. It escapes spaces, at which trial.seeds separates rows.
@@ -27,6 +28,7 @@ func classRows(control, hone []float64) func(side, seed, i int) string {
 }
 
 func TestVerdictOnMetricsOfClasses(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	c := newTrial(t)
 	const wholeSet = "{metric: map, whole_set: true}"
@@ -82,6 +84,7 @@ func countedRows(failures, totals [2]int) func(side, seed, i int) string {
 }
 
 func TestVerdictOnCountsIsUnpairedAndDoesNotNarrowWithSeeds(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	c := newTrial(t)
 	want := 1.96 * math.Sqrt((.5*.5+.45*.55)/200) // as pairs, the rows would give a third of this
@@ -104,6 +107,7 @@ func TestVerdictOnCountsIsUnpairedAndDoesNotNarrowWithSeeds(t *testing.T) {
 }
 
 func TestVerdictTakesASmallerTotalForMissingOutcomes(t *testing.T) {
+	long.Large(t)
 	t.Parallel()
 	c := newTrial(t)
 

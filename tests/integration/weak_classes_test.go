@@ -7,9 +7,11 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/tests/long"
 )
 
 func TestThePageLeadsFromAWeakClassToItsSamples(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	c := newTrial(t)
 	const factors = `name: lab, factors: [{name: light, levels: [low, high]}, {name: part, levels: [hex_nut, bolt]}],

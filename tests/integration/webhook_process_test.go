@@ -8,11 +8,13 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/tests/long"
 )
 
 // A real server announces a paused campaign. Viewers cannot list webhooks, and neither the audit log nor the server's
 // log has the URL or the secret.
 func TestWebhookOnASecureServerC36(t *testing.T) {
+	long.Medium(t)
 	t.Parallel()
 	g := newGuarded(t)
 	messages := make(chan string, 16)

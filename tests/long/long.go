@@ -1,11 +1,12 @@
-// Package long keeps the slowest tests out of a plain go test, which must take less than four minutes on two cores.
-// A package lists its long tests in long_test.go. HONE_LONG selects which tests run:
+// Package long keeps slow tests out of a plain go test. Such a test declares its size in its first statement, and
+// HONE_LONG names the largest size that runs:
 //
-//   - unset: all but the long tests
+//   - unset: only the tests that declare none
+//   - medium: also [Medium] tests, as in .ci/run
+//   - large, or any other value: also [Large] tests, as in .ci/run all
 //   - all: every test
-//   - any other value: only the long tests, as in `just long` and in CI
 //
-// A -run or -skip flag replaces this selection. Pass -count 1 with HONE_LONG: the test cache does not see the variable.
+// A test that the flag -run selects always runs.
 //
 // Repetitions of an expensive check run only if HONE_EXHAUSTIVE is set, as in `just exhaustive`.
 package long
@@ -13,31 +14,56 @@ package long
 import (
 	"flag"
 	"os"
-	"slices"
-	"strings"
 	"testing"
 )
 
-// Tests declares the long tests of a package, by their names without the prefix Test. Call it once, from init.
-func Tests(names ...string) {
-	if name, value := selection(names, os.Getenv("HONE_LONG"), os.Args[1:]); name != "" {
-		testing.Init() // registers the flags
-		if err := flag.Set(name, value); err != nil {
-			panic(err)
-		}
+// size orders tests by how rarely they run.
+type size int
+
+const (
+	small size = iota
+	medium
+	large
+	exhaustive
+)
+
+// Medium declares a test that takes more than a second, and that CI runs for every change.
+func Medium(t *testing.T) {
+	t.Helper()
+	skipUnlessSelected(t, medium)
+}
+
+// Large declares a slow test that adds cases or statistical power to what smaller tests check.
+func Large(t *testing.T) {
+	t.Helper()
+	skipUnlessSelected(t, large)
+}
+
+// OnlyExhaustive declares a test that repeats a large test's checks at a greater size or under further faults, or that
+// tests other tests.
+func OnlyExhaustive(t *testing.T) {
+	t.Helper()
+	skipUnlessSelected(t, exhaustive)
+}
+
+func skipUnlessSelected(t *testing.T, s size) {
+	t.Helper()
+	if s > largestSize(os.Getenv("HONE_LONG"), flag.Lookup("test.run").Value.String()) {
+		t.Skip("this test is long: select it with -run or HONE_LONG") // .ci/run recognises this text
 	}
 }
 
-// OnlyExhaustive leaves some of the long tests to exhaustive runs: those that repeat another test's checks at a greater
-// size or under further faults, and those that test other tests. Call it once, from init, after Tests.
-func OnlyExhaustive(names ...string) {
-	name, pattern := selection(names, os.Getenv("HONE_LONG"), os.Args[1:])
-	if name != "test.run" || Exhaustive() {
-		return
+// largestSize interprets the values of HONE_LONG and of the flag -run.
+func largestSize(mode, pattern string) size {
+	switch {
+	case mode == "all", pattern != "":
+		return exhaustive
+	case mode == "":
+		return small
+	case mode == "medium":
+		return medium
 	}
-	if err := flag.Set("test.skip", pattern); err != nil {
-		panic(err)
-	}
+	return large
 }
 
 // Exhaustive reports whether tests should run all their repetitions.
@@ -49,19 +75,4 @@ func Repetitions[T any](inputs ...T) []T {
 		return inputs
 	}
 	return inputs[:1]
-}
-
-// selection returns the flag of the test binary that selects the tests, or "" if no flag is needed.
-func selection(names []string, mode string, args []string) (name, value string) {
-	selects := func(arg string) bool {
-		return strings.HasPrefix(arg, "-test.run") || strings.HasPrefix(arg, "-test.skip")
-	}
-	pattern := "^Test(" + strings.Join(names, "|") + ")$"
-	switch {
-	case mode == "all" || slices.ContainsFunc(args, selects):
-		return "", ""
-	case mode == "":
-		return "test.skip", pattern
-	}
-	return "test.run", pattern
 }

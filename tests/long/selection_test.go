@@ -2,16 +2,21 @@ package long
 
 import "testing"
 
-func TestSelection(t *testing.T) {
-	for _, c := range []struct{ mode, arg, want string }{
-		{"", "-test.v", "test.skip ^Test(A|B)$"},
-		{"1", "-test.v", "test.run ^Test(A|B)$"},
-		{"all", "-test.v", " "},
-		{"", "-test.run=TestA", " "},
-		{"1", "-test.skip=TestA", " "},
+func TestTheVariableOrAPatternSelectsTheLargestSize(t *testing.T) {
+	for _, c := range []struct {
+		mode, pattern string
+		want          size
+	}{
+		{"", "", small},
+		{"medium", "", medium},
+		{"large", "", large},
+		{"1", "", large},
+		{"all", "", exhaustive},
+		{"", "TestA", exhaustive},
+		{"medium", "TestA", exhaustive},
 	} {
-		if name, value := selection([]string{"A", "B"}, c.mode, []string{c.arg}); name+" "+value != c.want {
-			t.Errorf("HONE_LONG=%s and %s give %s %s, want %q", c.mode, c.arg, name, value, c.want)
+		if got := largestSize(c.mode, c.pattern); got != c.want {
+			t.Errorf("HONE_LONG=%q and -run %q give size %d, want %d", c.mode, c.pattern, got, c.want)
 		}
 	}
 }

@@ -20,6 +20,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"hone/tests/long"
 )
 
 // mounted is a disk at a directory, for as long as the test runs.
@@ -351,6 +353,7 @@ func newDirectory() *node {
 
 // For any operations through the kernel, the disk equals its naive reference model.
 func TestTwin(t *testing.T) {
+	long.Medium(t)
 	if err := Supported(); err != nil {
 		t.Skip(err)
 	}

@@ -21,6 +21,8 @@ import (
 	walfs "github.com/hashicorp/raft-wal/fs"
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
+
+	"hone/tests/long"
 )
 
 // The log of the coordinators, and the bbolt file beside it, by a child that
@@ -110,6 +112,7 @@ func (f onlyFile) Sync() error { return f.File.File.Sync() }
 // Entries that the log has acknowledged survive any power loss, however torn the writes. Without the log's sync, they
 // do not.
 func TestLogOutlivesLossOfPower(t *testing.T) {
+	long.Medium(t)
 	for _, tc := range []struct {
 		forgets string
 		cuts    int

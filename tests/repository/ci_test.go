@@ -4,8 +4,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
+
+	"hone/tests/long"
 )
 
 // releasedRepository is a script that makes a repository with a recorded release.
@@ -37,22 +40,24 @@ func inRepository(t *testing.T, script string) (string, error) {
 }
 
 func TestCISelectsStagesByChanges(t *testing.T) {
+	long.Medium(t)
 	t.Chdir(root)
 	const (
-		quick = "stages: format nocgo cross lint vulnerabilities docs tests python install long\n"
+		quick = "stages: format nocgo cross lint vulnerabilities docs tests python\n"
 		all   = " deploy tests python install clients long bench web race race-servers\n"
 	)
 	for name, test := range map[string]struct{ script, arguments, want string }{
 		"ordinary change":  {script: "commit loop/a.go; commit bench/REAL.md", want: quick},
-		"fresh clone":      {script: "commit bench/a.go; commit loop/a.go; clone", want: " long bench\n"},
-		"ahead of origin":  {script: "commit bench/a.go; clone; commit loop/a.go", want: quick},
-		"shallow clone":    {script: "clone --depth 1", want: all},
-		"explicit base":    {script: "commit bench/a.go; export HONE_BASE=HEAD", want: quick},
-		"untracked file":   {script: "change server/web/a.js", want: " long web\n"},
+		"fresh clone":      {script: "commit deploy/a; commit loop/a.go; clone", want: "run  deploy:"},
+		"ahead of origin":  {script: "commit deploy/a; clone; commit loop/a.go", want: quick},
+		"shallow clone":    {script: "clone --depth 1", want: " deploy tests python install clients web\n"},
+		"explicit base":    {script: "commit deploy/a; export HONE_BASE=HEAD", want: quick},
+		"untracked file":   {script: "change server/web/a.js", want: " python web\n"},
 		"moved file":       {script: "git mv deploy/build build", want: "run  deploy: deploy/build has changed"},
 		"PyTorch code":     {script: "mkdir python; echo import torch >python/a.py", want: "run  clients:"},
 		"one race package": {script: "commit gate/gatepool/a.go", want: "race detector: gate/gatepool\n"},
-		"HTTP handler":     {script: "commit server/httpapi/a/a.go", want: " long race-servers\n"},
+		"HTTP handler":     {script: "commit server/httpapi/a/a.go", want: "skip race-servers: server/httpapi/a/a.go has changed"},
+		"packaging":        {script: "commit pyproject.toml", want: " python install\n"},
 		"all":              {arguments: "all", want: all},
 		"named stages":     {arguments: "web lint", want: "stages: web lint\n"},
 	} {
@@ -66,6 +71,7 @@ func TestCISelectsStagesByChanges(t *testing.T) {
 }
 
 func TestAnEditSelectsItsPackageAndTheUsersOfItsNames(t *testing.T) {
+	long.Medium(t)
 	t.Chdir(root)
 	const module = `
 mkdir reader user other top
@@ -124,5 +130,21 @@ version 0.2.0; .ci/release
 	output, err := inRepository(t, script)
 	if want := "0.1.0 0.2.0 0.3.0\nversion 0.2.0 was already released"; err == nil || !strings.Contains(output, want) {
 		t.Errorf("got error %v and output\n%s\nwant %q", err, output, want)
+	}
+}
+
+// The stage long would not find a test that declares its size further down, and so no stage would run it.
+func TestALongTestDeclaresItsSizeFirst(t *testing.T) {
+	t.Chdir(root)
+	_, texts := declarations(t)
+	declaration := regexp.MustCompile(`\tlong\.(Medium|Large|OnlyExhaustive)\(`)
+
+	for file, text := range texts {
+		for _, match := range declaration.FindAllStringIndex(text, -1) {
+			before := strings.TrimSuffix(text[:match[0]], "\n")
+			if line := before[strings.LastIndex(before, "\n")+1:]; !strings.HasPrefix(line, "func Test") {
+				t.Errorf("%s: move the size after %q to the first line of its test", file, line)
+			}
+		}
 	}
 }

@@ -160,7 +160,7 @@ func TestRulebook(t *testing.T) {
 
 	tested := make(map[string]bool)
 	for _, file := range slices.Sorted(maps.Keys(texts)) {
-		for _, cited := range number.FindAllStringSubmatch(texts[file], -1) {
+		for _, cited := range citations(texts[file]) {
 			if rules[cited[1]] == "" {
 				t.Errorf("%s cites %s, which %s does not explain: cite the rule that is meant, or write the new one there, under the next free number", file, cited[1], rulebook)
 			}
@@ -203,6 +203,16 @@ func TestRulebook(t *testing.T) {
 	}
 }
 
+// citations returns the matches of number. That expression is slow, so it reads only the lines that may have one.
+func citations(text string) (matches [][]string) {
+	for line := range strings.Lines(text) {
+		if strings.ContainsAny(line, "IC") && strings.ContainsAny(line, "123456789") {
+			matches = append(matches, number.FindAllStringSubmatch(line, -1)...)
+		}
+	}
+	return matches
+}
+
 func cites(text, rule string) bool {
-	return slices.ContainsFunc(number.FindAllStringSubmatch(text, -1), func(cited []string) bool { return cited[1] == rule })
+	return slices.ContainsFunc(citations(text), func(cited []string) bool { return cited[1] == rule })
 }

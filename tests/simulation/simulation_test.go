@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"hone/tests/long"
 )
 
 // seedsInShort is how many seeds the short form plays: some seconds.
@@ -19,6 +21,7 @@ const seedsInShort = 260
 // HONE_SIMULATION=10m runs new seeds for that long, HONE_SIMULATION=5000 runs the first 5000 seeds, and
 // HONE_SIMULATION_SEED=N runs one.
 func TestSimulation(t *testing.T) {
+	long.Medium(t)
 	if text := os.Getenv("HONE_SIMULATION_SEED"); text != "" {
 		seed, err := strconv.ParseUint(text, 10, 64)
 		if err != nil {
@@ -117,6 +120,7 @@ func playAll(first uint64, goes func(played uint64) bool) (sum sum, least *Failu
 // A seed that failed fails again in the same way: equal seeds play equally, to the
 // last step.
 func TestSeedsReplay(t *testing.T) {
+	long.Medium(t)
 	for seed := range uint64(10) {
 		a, errA := Run(seed)
 		b, errB := Run(seed)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/tests/long"
 )
 
 // judge gives a verdict on a sample that is faulty or not.
@@ -101,6 +102,7 @@ func TestWhoIsWrong(t *testing.T) {
 // C29: among ten machines, one that starts to pass everything is caught after few faults, however rare they are, and
 // the period to withdraw covers all that it passed since. Sound machines are never held, and audits stay cheap.
 func TestLenientMachineIsCaughtWhenFaultsAreRare(t *testing.T) {
+	long.Medium(t)
 	const batch, machines = 200, 10
 	for _, rate := range []float64{0.03, 0.001, 0.0001} {
 		missed, checked, judged := 0, 0, 0

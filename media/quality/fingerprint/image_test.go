@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"hone/loop/sample"
+	"hone/tests/long"
 )
 
 // blocky returns an image of 23 x 19 blocks with colours that depend only on the seed.
@@ -28,6 +29,7 @@ func blocky(width, height int, seed uint64) *image.NRGBA {
 
 // The fixed-point transform of averaged cells agrees with the DCT of all pixels in floating point.
 func TestSpectrumAgreesWithTheDCT(t *testing.T) {
+	long.Medium(t)
 	for _, size := range []image.Point{{24, 24}, {28, 51}, {64, 64}, {100, 70}, {200, 130}} {
 		img := blocky(size.X, size.Y, 1)
 		s, _ := SpectrumOf(img)

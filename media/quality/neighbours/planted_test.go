@@ -11,6 +11,7 @@ import (
 	"hone/loop"
 	"hone/loop/evidence"
 	"hone/spec"
+	"hone/tests/long"
 )
 
 const discSide = 48
@@ -86,6 +87,7 @@ func compared(scenarios []loop.Scenario, views, real []*Views) *loop.Evidence {
 
 // Most views depend only on the ratio of grain to tone, so a tilt can settle anywhere on the line of the right ratio.
 func TestTheTiltRecoversPlantedValues(t *testing.T) {
+	long.Medium(t)
 	framing := WholeFraming(image.Pt(discSide, discSide), image.Pt(discSide, discSide))
 	for name, planted := range map[string][2][2]float64{
 		"dark and smooth":   {{42, 50}, {5.5, 7.5}},

@@ -1,5 +1,0 @@
-package decision
-
-import "hone/tests/long"
-
-func init() { long.Tests("Campaigns", "Growing", "NoseCanBeLearned", "Results") }

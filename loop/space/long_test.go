@@ -1,5 +1,0 @@
-package space
-
-import "hone/tests/long"
-
-func init() { long.Tests("NoDriftNoAlarm", "ShiftIsFound") }

@@ -1,7 +1,0 @@
-package camerafit
-
-import "hone/tests/long"
-
-func init() {
-	long.Tests("TheBlurAndNoiseOfLargeImagesAreFittedAtFullResolution", "OtherContentIsNotMistakenForAnotherFraming")
-}

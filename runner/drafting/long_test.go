@@ -1,5 +1,0 @@
-package drafting
-
-import "hone/tests/long"
-
-func init() { long.Tests("ADraftIsAProjectWithLabelledSamples") }

@@ -1,5 +1,0 @@
-package spec
-
-import "hone/tests/long"
-
-func init() { long.Tests("HostileDocumentsAreBounded", "HostileSpacesAreBounded") }

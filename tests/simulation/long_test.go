@@ -1,8 +1,0 @@
-package simulation
-
-import "hone/tests/long"
-
-func init() {
-	long.Tests("Plants", "Simulation")
-	long.OnlyExhaustive("Plants")
-}
