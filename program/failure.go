@@ -72,18 +72,24 @@ func (g *Generator) withFirstPending(err error, x *exchange, u *Unit, pending ma
 	return withSample(err, "the first unanswered sample", g.factorsOf(u, first.Index))
 }
 
-// withCall names the factors of a script's call. Of several scenarios, it names the one at which the script has probably
-// stopped.
+// withCall names the factors of a script's call. Of several scenarios, it names the two at which the script may have
+// stopped: the last that has a file, and the next.
 func (g *Generator) withCall(err error, o *scriptOutput, c scriptCall) error {
 	factorsOf := func(row int) string { return g.factorsOf(o.unit, o.unit.Samples[row].Index) }
-	if !g.script.perUnit || c.count == 1 {
+	if !g.script.perUnit || c.count == 1 || factorsOf(c.first) == "" {
 		return withSample(err, "the call", factorsOf(c.first))
 	}
 
-	for row := c.first; row < c.first+c.count; row++ {
+	end := c.first + c.count
+	for row := end - 1; row >= c.first; row-- {
 		if len(filetree.Entries(filepath.Join(o.dir, outputDir(row)))) == 0 {
-			return withSample(err, "the first scenario with an empty folder", factorsOf(row))
+			continue
 		}
+		factors := factorsOf(row)
+		if row+1 < end {
+			factors += "; the next has " + factorsOf(row+1)
+		}
+		return withSample(err, "the last scenario with a file", factors)
 	}
-	return err
+	return err // the script may write one table, or have failed before it read a scenario
 }
