@@ -9,6 +9,7 @@ import shutil
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from importlib.util import find_spec
 from typing import Any
 
 import pytest
@@ -19,6 +20,7 @@ from servers import Server
 ROUND = 12
 CHECK_INTERVAL = 0.3
 numbers = itertools.count()
+needs_torch = pytest.mark.skipif(not find_spec("torch"), reason="torch is not installed")
 
 NewServer = Callable[[], Server]
 
@@ -232,16 +234,19 @@ def load_in_workers(server: Server, options: Callable[[int], dict[str, int] | No
     return list(loading.DataLoader(Stream(), batch_size=None, num_workers=2, multiprocessing_context="fork"))
 
 
+@needs_torch
 def test_loader_workers_with_the_same_rank_are_refused(served: Server) -> None:
     with pytest.raises(hone.HoneError, match="each DataLoader worker would get the same problems"):
         load_in_workers(served, lambda _: {"rank": 0, "ranks": 1})
 
 
+@needs_torch
 def test_loader_workers_that_are_ranks_yield_each_problem_once(served: Server) -> None:
     digests = load_in_workers(served, lambda worker: {"rank": worker, "ranks": 2})
     assert len(digests) == len(set(digests)) == ROUND
 
 
+@needs_torch
 def test_the_first_loader_worker_may_read_alone(served: Server) -> None:
     digests = load_in_workers(served, lambda worker: None if worker else {})
     assert len(digests) == len(set(digests)) == ROUND
