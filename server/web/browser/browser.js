@@ -1,5 +1,6 @@
 // Chromium for the browser tests, and the checks that apply to every page.
 import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
 import axeCore from "axe-core";
 import { chromium } from "playwright-core";
 import { patience } from "./cluster.js";
@@ -24,7 +25,8 @@ export async function open(t, browser, url, options = {}) {
     document.addEventListener("hone:update", () => window.updateCount++);
   });
   t.after(async () => {
-    await context.close();
+    // Closing a profile has no timeout, and can hang. Closing the browser then ends the profile.
+    await Promise.race([context.close(), sleep(patience, undefined, { ref: false })]);
     assert.deepEqual(problems, []);
   });
   const page = await context.newPage();
