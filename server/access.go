@@ -96,11 +96,16 @@ func (f *firstToken) run(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// create returns once the cluster has a token, from this node or another. It writes the file before it proposes the
-// token, so that a crash cannot lose the cluster's only token.
+// create returns once the cluster has a token, from this node or another. It saves the token before it proposes it, so
+// that a crash cannot lose the cluster's only token. The file gets its final name only after the commit, because
+// scripts use the token as soon as they see the file.
 func (f *firstToken) create(ctx context.Context) error {
+	token, err := f.pendingToken()
+	if err != nil {
+		return fmt.Errorf("read the operator's token from %s: %w", f.pendingPath(), err)
+	}
+
 	node := f.coord.Node()
-	token := api.GenerateToken()
 	token.Servers = []string{withTLS(f.url)}
 	token.Pins = f.secure.authority.Pins()
 	command := state.CreateTokens{
@@ -119,29 +124,29 @@ func (f *firstToken) create(ctx context.Context) error {
 	})
 
 	// Poll until the cluster has a token. Only while it leads does this node propose its own.
-	for written, warned := false, false; ; {
+	for warned := false; ; {
 		var hasTokens, hasOurToken bool
 		node.View(func(s *state.State) {
 			_, hasOurToken = s.Token(token.ID)
 			hasTokens = s.HasTokens()
 		})
+		if hasOurToken {
+			return os.Rename(f.pendingPath(), f.path)
+		}
 		if hasTokens {
-			if written && !hasOurToken { // another leader was first
-				_ = os.Remove(f.path) // the token in the file was never registered
-			}
+			_ = os.Remove(f.pendingPath()) // it exists if another leader was first, and was never valid
 			return nil
 		}
 
 		delay := 50 * time.Millisecond
 		if _, leads := f.coord.LeadsSince(); leads {
-			if err := ca.WriteSecret(f.path, []byte(token.Encode()+"\n")); err != nil {
+			if err := ca.WriteSecret(f.pendingPath(), []byte(token.Encode()+"\n")); err != nil {
 				return fmt.Errorf("write the operator's token: %w", err)
 			}
 
-			written = true
 			_, err := node.Propose(authoredCtx, state.Command{CreateTokens: &command})
 			if err == nil {
-				return nil
+				continue
 			}
 
 			// A conflict can last, for example until the other nodes are upgraded, so poll more slowly.
@@ -158,4 +163,19 @@ func (f *firstToken) create(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
+}
+
+// pendingPath returns the file that has the token until it is committed.
+func (f *firstToken) pendingPath() string { return f.path + ".pending" }
+
+// pendingToken returns the token that an interrupted start may have proposed, or else a new one.
+func (f *firstToken) pendingToken() (api.Token, error) {
+	text, err := os.ReadFile(f.pendingPath())
+	if errors.Is(err, os.ErrNotExist) {
+		return api.GenerateToken(), nil
+	}
+	if err != nil {
+		return api.Token{}, err
+	}
+	return api.ParseToken(string(text))
 }
