@@ -89,6 +89,7 @@ func runReport(c *cli.Context, campaign string) error {
 		if isBefore && tableOutput {
 			options.Campaign = shown.Membership.Counterpart
 			options.Control = campaign
+			cmdutil.Notef(c, "%s has no report of its own, so this report compares %s with it", campaign, options.Campaign)
 		}
 	}
 

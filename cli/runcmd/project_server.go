@@ -2,6 +2,7 @@ package runcmd
 
 import (
 	"errors"
+	"fmt"
 
 	"github.com/urfave/cli/v2"
 
@@ -51,11 +52,14 @@ func Changing(action cli.ActionFunc) cli.ActionFunc {
 			return err
 		}
 
-		if data := project.InRoot(services.ServerDir); project.Exists(data) {
-			cmdutil.Notef(c, "to change this project's data, first start its server: hone serve --data %s",
-				humanize.ShellQuote(data))
+		data := project.InRoot(services.ServerDir)
+		if !project.Exists(data) {
+			return err
 		}
-		return err
+
+		problem.Unreached = false // or cmdutil.ExitCode would add its general hint
+		return fmt.Errorf("%w (to change this project's data, first start its server: hone serve --data %s)",
+			err, humanize.ShellQuote(data))
 	}
 }
 

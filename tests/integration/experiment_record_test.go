@@ -127,7 +127,7 @@ func TestAChangeInAProjectSaysHowToStartItsServer(t *testing.T) {
 
 	output, err := pause.CombinedOutput()
 
-	if err == nil || !strings.Contains(string(output), "hone serve --data .hone/server") {
+	if err == nil || !strings.Contains(string(output), "hone serve --data .hone/server") || strings.Count(string(output), "hone serve") != 1 {
 		t.Errorf("got %v and\n%s", err, output)
 	}
 }
