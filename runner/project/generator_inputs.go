@@ -72,7 +72,7 @@ func OpenInputs(s *Sources) (*GeneratorInputs, error) {
 		ofTraining:     lists.Set(slices.Concat(lists.SortedKeys(training.files), trainingPaths)),
 		generator:      generator,
 		trainingPaths:  lists.Set(trainingPaths),
-		generatorWords: lists.Set(word.FindAllString(generator.text, -1)),
+		generatorWords: lists.Set(wordsOf(generator.text)),
 	}
 	for _, path := range generator.withIndirectPaths().paths() {
 		if !isCode(path) || s.files[path] == nil { // otherwise its name may only begin like a format

@@ -26,6 +26,8 @@ type programText struct {
 // comment matches a comment of Python, YAML and shells.
 var comment = regexp.MustCompile(`(?m)(^|\s)#\s.*$`)
 
+var withoutComments = cachedByText(func(text string) string { return comment.ReplaceAllString(text, "") })
+
 // readProgram follows the references from some commands to any of the candidate files.
 func readProgram(commands string, candidates []string) *programText {
 	references := indexReferences(candidates)
@@ -60,7 +62,7 @@ func (s *Sources) readGenerator(commands string, furtherExtensions ...string) *p
 	}
 
 	generator := readProgram(commands, candidates)
-	space := comment.ReplaceAllString(string(s.project.SpaceFile.Text), "")
+	space := withoutComments(string(s.project.SpaceFile.Text))
 	generator.text += fmt.Sprintln("", space, s.project.BaseCampaign.Settings, s.project.BaseCampaign.SettingsFor)
 	return generator
 }
@@ -74,15 +76,13 @@ func textOf(name string) string {
 		return ""
 	}
 	content, _ := os.ReadFile(name) // the program cannot read it either
-	return comment.ReplaceAllString(string(content), "")
+	return withoutComments(string(content))
 }
 
 var (
 	word = regexp.MustCompile(`\w+`)
 	// pathJoint matches what stands between two quoted parts of a path, as in join("..", "assets") and ".." / "assets".
 	pathJoint = regexp.MustCompile(`["']\s*[,/]\s*["']`)
-	// pathWord matches a run of characters that may be a path.
-	pathWord = regexp.MustCompile(`[\pL\pN_./~$@+-]+`)
 	// quotedWords matches a short quoted text, which may be a path with spaces.
 	quotedWords = regexp.MustCompile(`"[^"\n]{1,200}"|'[^'\n]{1,200}'`)
 )
@@ -106,14 +106,24 @@ func isSharedFolder(path, home string) bool {
 	return systemPath.MatchString(path) || sharedInHome.MatchString(fromHome)
 }
 
-// paths returns the existing files and folders that the program names, from the project's folder or from that of any of
-// its files. It leaves out the folders that contain the project.
-func (p *programText) paths() []string {
-	project, _ := os.Getwd() // without it, no folder is left out
-	home, _ := os.UserHomeDir()
+// pathWords returns the runs of characters that may be paths.
+func pathWords(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsNumber(r) && !strings.ContainsRune("_./~$@+-", r)
+	})
+}
 
-	text := writtenFile.ReplaceAllString(p.text, "")
-	words := pathWord.FindAllString(text+"\n"+pathJoint.ReplaceAllString(text, "/"), -1)
+// wordsOf returns the distinct words of a text.
+var wordsOf = cachedByText(func(text string) []string { return distinctCopies(word.FindAllString(text, -1)) })
+
+// pathCandidates has the parts of a text that may be paths, and those that may be patterns of paths.
+type pathCandidates struct{ words, patterns []string }
+
+var pathCandidatesOf = cachedByText(func(text string) pathCandidates {
+	text = writtenFile.ReplaceAllString(text, "")
+	words := pathWords(text + "\n" + pathJoint.ReplaceAllString(text, "/"))
+
+	var patterns []string
 	for _, quoted := range quotedWords.FindAllString(text, -1) {
 		quoted = quoted[1 : len(quoted)-1]
 		words = append(words, quoted)
@@ -124,9 +134,23 @@ func (p *programText) paths() []string {
 			pattern = start[1] + "*"
 		}
 		if pattern != quoted || filepath.Ext(pattern) != "" {
-			matches, _ := filepath.Glob(pattern) // a malformed pattern matches nothing
-			words = append(words, matches...)
+			patterns = append(patterns, pattern)
 		}
+	}
+	return pathCandidates{words: distinctCopies(words), patterns: distinctCopies(patterns)}
+})
+
+// paths returns the existing files and folders that the program names, from the project's folder or from that of any of
+// its files. It leaves out the folders that contain the project.
+func (p *programText) paths() []string {
+	project, _ := os.Getwd() // without it, no folder is left out
+	home, _ := os.UserHomeDir()
+
+	candidates := pathCandidatesOf(p.text)
+	words := slices.Clone(candidates.words)
+	for _, pattern := range candidates.patterns {
+		matches, _ := filepath.Glob(pattern) // a malformed pattern matches nothing
+		words = append(words, matches...)
 	}
 
 	foldersFor := p.indexFolders()
@@ -138,11 +162,14 @@ func (p *programText) paths() []string {
 			if !filepath.IsAbs(word) {
 				name = filepath.Join(folder, word)
 			}
+			if !Exists(name) {
+				continue
+			}
 
 			absolute, _ := filepath.Abs(name)
 			containsProject := strings.HasPrefix(project+"/", strings.TrimSuffix(absolute, "/")+"/")
 			isGeneral := containsProject || name == folder || isSharedFolder(absolute, home)
-			if !isGeneral && Exists(name) {
+			if !isGeneral {
 				found[name] = true
 			}
 		}
@@ -183,7 +210,7 @@ func (p *programText) explicitPaths() []string {
 // withIndirectPaths returns the text together with the lists of files and the environment variables that it names.
 func (p *programText) withIndirectPaths() *programText {
 	parts := []string{p.text}
-	for name := range lists.Set(word.FindAllString(p.text, -1)) {
+	for _, name := range wordsOf(p.text) {
 		if value := os.Getenv(name); filepath.IsLocal(value) {
 			parts = append(parts, value)
 		}
@@ -194,7 +221,7 @@ func (p *programText) withIndirectPaths() *programText {
 		info, err := os.Stat(name)
 		if err == nil && info.Size() <= maxRead && hasExtension(name, []string{".txt", ".lst", ".csv", ".tsv"}) {
 			content, _ := os.ReadFile(name) // the program cannot read it either
-			parts = append(parts, lists.Filter(pathWord.FindAllString(string(content), -1), isPath)...)
+			parts = append(parts, lists.Filter(pathWords(string(content)), isPath)...)
 		}
 	}
 	return &programText{text: strings.Join(parts, "\n"), files: p.files}

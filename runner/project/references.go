@@ -68,9 +68,9 @@ func (x *referenceIndex) take(text string) []string {
 }
 
 // importedWords returns the words of a text that may name a module.
-func importedWords(text string) []string {
+var importedWords = cachedByText(func(text string) []string {
 	if !loadsAnyModule.MatchString(text) {
 		text = strings.Join(loadsModule.FindAllString(text, -1), "\n")
 	}
-	return word.FindAllString(text, -1)
-}
+	return wordsOf(text)
+})

@@ -1,6 +1,7 @@
 package project
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -38,4 +39,22 @@ func TestTheIndexFindsTheReferencesThatANaiveSearchDoes(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestARepeatedScanSeesNewFilesAndEdits(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, step := range []struct{ file, content, want string }{
+		{"render.py", `load("sky_{n}.hdr")`, "render.py"},
+		{"sky_1.hdr", "", "render.py sky_1.hdr"},
+		{"sea_1.hdr", "", "render.py sky_1.hdr"},
+		{"render.py", `load("sea_{n}.hdr")`, "render.py sea_1.hdr"},
+	} {
+		if err := os.WriteFile(step.file, []byte(step.content), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		paths := readProgram("python render.py", []string{"render.py"}).paths()
+		if got := strings.Join(paths, " "); got != step.want {
+			t.Errorf("after writing %s, the paths are %q, want %q", step.file, got, step.want)
+		}
+	}
 }

@@ -68,7 +68,7 @@ func isHiddenFile(name string) bool { return strings.HasPrefix(filepath.Base(nam
 // has counts only if code could notice it. A copy may have files that the trainer has written.
 func (s *Sources) FirstDifference(own, other map[string]string) string {
 	writes := writtenFile.FindAllString(readProgram(s.project.Train, s.names()).text, -1)
-	isOutput := lists.Set(pathWord.FindAllString(strings.Join(writes, " "), -1))
+	isOutput := lists.Set(pathWords(strings.Join(writes, " ")))
 
 	name, _ := lists.First(append(lists.SortedKeys(own), lists.SortedKeys(other)...), func(name string) bool {
 		isInBoth := own[name] != "" && other[name] != ""

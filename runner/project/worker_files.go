@@ -59,7 +59,7 @@ const maxSearchedFiles = 300
 // readInAnyFolder reads the generator's code in a folder that may be a home or a large repository. It searches only the
 // subfolders that the code mentions. If those have too many files, it returns what it has found without them.
 func (p *Project) readInAnyFolder() (generator *programText, isComplete bool) {
-	scripts := lists.Filter(lists.Map(pathWord.FindAllString(p.Generator, -1), filepath.Clean), func(name string) bool {
+	scripts := lists.Filter(lists.Map(pathWords(p.Generator), filepath.Clean), func(name string) bool {
 		return Exists(name) && hasExtension(name, slices.Concat(codeExtensions, configExtensions))
 	})
 	generator = readProgram(p.Generator, scripts)
@@ -79,7 +79,7 @@ func (p *Project) readInAnyFolder() (generator *programText, isComplete bool) {
 			return generator, false
 		}
 		generator = readProgram(p.Generator, append(lists.SortedKeys(candidates), scripts...))
-		searched = lists.Set(word.FindAllString(generator.text, -1))
+		searched = lists.Set(wordsOf(generator.text))
 	}
 	return generator, true
 }
