@@ -11,6 +11,7 @@ import (
 	x509 "crypto/x509"
 	json "encoding/json"
 	api "hone/api"
+	code "hone/api/code"
 	loop "hone/loop"
 	io "io"
 	iter "iter"
@@ -92,6 +93,7 @@ func _(x api.Amend) {
 	var _ *api.Rule = &x.Rule
 	var _ *[]loop.Override = &x.Pins
 	var _ *[]loop.Override = &x.Bans
+	var _ *[]map[string]any = &x.Scenarios
 }
 func _(x api.Amendment) {
 	var _ *int = &x.Version
@@ -109,6 +111,15 @@ func _(x api.Amendment) {
 }
 
 var _ map[api.Amendment]bool
+
+func _(x api.ArmData) {
+	var _ *string = &x.Dataset
+	var _ *uint64 = &x.Samples
+	var _ *uint64 = &x.FromBefore
+	var _ *uint64 = &x.Renders
+}
+
+var _ map[api.ArmData]bool
 
 func _(x api.ArmSummary) {
 	var _ *string = &x.Arm
@@ -296,6 +307,7 @@ func _(x api.Campaign) {
 	var _ *[]string = &x.RetiredReferences
 	var _ *string = &x.Owner
 	var _ *uint64 = &x.Seed
+	var _ *string = &x.From
 	var _ *float64 = &x.Spent
 	var _ *float64 = &x.Loading
 	var _ **api.Cost = &x.Cost
@@ -507,11 +519,15 @@ var _ func(*api.Client, context.Context, string, int) ([]byte, error) = (*api.Cl
 var _ func(*api.Client, context.Context, string, api.ChangeGates) (api.Campaign, error) = (*api.Client).ChangeGates
 var _ func(*api.Client, context.Context, string, api.Steer) (api.Campaign, error) = (*api.Client).CloseCampaign
 var _ func(*api.Client, context.Context) (api.Cluster, error) = (*api.Client).Cluster
+var _ func(*api.Client, context.Context, string, string) (code.Manifest, error) = (*api.Client).Code
+var _ func(*api.Client, context.Context, string, string, loop.Digest, int64, io.Writer) error = (*api.Client).CodeFile
+var _ func(*api.Client, context.Context, string, string) (code.Candidates, error) = (*api.Client).CodeWorkers
 var _ func(*api.Client, context.Context, api.Collect) (api.Collected, error) = (*api.Client).CollectLake
 var _ func(*api.Client, context.Context) (api.Cluster, error) = (*api.Client).ConfirmClock
 var _ func(*api.Client, context.Context, api.CostQuery) (api.CostReport, error) = (*api.Client).Costs
 var _ func(*api.Client, context.Context, string, api.CoverageOptions) (api.Coverage, error) = (*api.Client).Coverage
 var _ func(*api.Client, context.Context, []byte) (api.Put, error) = (*api.Client).CreateCampaign
+var _ func(*api.Client, context.Context, []byte, string, bool) (api.Put, error) = (*api.Client).CreateCampaignFrom
 var _ func(*api.Client, context.Context, ...api.NewToken) ([]api.TokenInfo, error) = (*api.Client).CreateTokens
 var _ func(*api.Client, string) string = (*api.Client).Credentials
 var _ func(*api.Client, context.Context, string, int) (api.Dataset, error) = (*api.Client).Dataset
@@ -539,6 +555,7 @@ var _ func(*api.Client, context.Context, api.Erase) (api.Deletion, error) = (*ap
 var _ func(*api.Client) error = (*api.Client).Err
 var _ func(*api.Client, context.Context, string) (api.Experiment, error) = (*api.Client).Experiment
 var _ func(*api.Client, context.Context, string, string) (api.Experiment, error) = (*api.Client).ExperimentOn
+var _ func(*api.Client, context.Context, string) (api.ExperimentTerms, error) = (*api.Client).ExperimentTerms
 var _ func(*api.Client, context.Context, api.ListQuery) (api.ExperimentList, error) = (*api.Client).Experiments
 var _ func(*api.Client, context.Context, string, api.Extend) (api.Campaign, error) = (*api.Client).ExtendCampaign
 var _ func(*api.Client, context.Context, string, api.ListQuery) (api.Fleet, error) = (*api.Client).Fleet
@@ -575,6 +592,7 @@ var _ func(*api.Client, context.Context, string, api.Pin) (api.PolicyEdited, err
 var _ func(*api.Client, context.Context, string, int, string) (api.CanaryComparison, error) = (*api.Client).PolicyCanary
 var _ func(*api.Client, context.Context, string, int, int) (api.PolicyDiff, error) = (*api.Client).PolicyDiff
 var _ func(*api.Client, context.Context, string) (api.PolicyHistory, error) = (*api.Client).PolicyHistory
+var _ func(*api.Client, context.Context, string, code.Poll) (code.PollResult, error) = (*api.Client).PollCode
 var _ func(*api.Client, context.Context, api.ObservationsOptions, io.Reader) (api.Posted, error) = (*api.Client).PostObservations
 var _ func(*api.Client, context.Context, api.OutcomesOptions, io.Reader) (api.Posted, error) = (*api.Client).PostOutcomes
 var _ func(*api.Client, context.Context, api.OutcomesOptions, io.Reader) (api.Posted, error) = (*api.Client).PostScores
@@ -605,6 +623,7 @@ var _ func(*api.Client, context.Context, string, api.NewLabelRequest) (api.Label
 var _ func(*api.Client, context.Context, string, api.Steer) (api.Campaign, error) = (*api.Client).ResumeCampaign
 var _ func(*api.Client, context.Context, string, api.Retarget) (api.Retargeted, error) = (*api.Client).Retarget
 var _ func(*api.Client, context.Context, string, int, api.Steer) (api.Dataset, error) = (*api.Client).RetireDataset
+var _ func(*api.Client, context.Context, loop.Unit, string) (io.ReadCloser, error) = (*api.Client).ReusableSamples
 var _ func(*api.Client, context.Context, string, *api.ReviewItem) ([]loop.Member, error) = (*api.Client).ReviewFiles
 var _ func(*api.Client, context.Context, string, string) (api.ReviewItem, error) = (*api.Client).ReviewItem
 var _ func(*api.Client, context.Context, string, api.ReviewFilter) (api.ReviewQueue, error) = (*api.Client).ReviewQueue
@@ -617,6 +636,7 @@ var _ func(*api.Client, context.Context, string, uint64) (api.Table, error) = (*
 var _ func(*api.Client, context.Context, string, uint64, string) (io.ReadCloser, error) = (*api.Client).SQLRows
 var _ func(*api.Client, context.Context, []loop.Digest) iter.Seq2[api.Sample, error] = (*api.Client).Samples
 var _ func(*api.Client, context.Context, string, string, int64) (api.Model, error) = (*api.Client).SealModel
+var _ func(*api.Client, context.Context, string, string, func() (io.ReadCloser, error)) (code.UploadResult, error) = (*api.Client).SendCode
 var _ func(*api.Client, context.Context, api.SetBudget) (api.BudgetList, error) = (*api.Client).SetBudget
 var _ func(*api.Client, context.Context, string, api.SetDeadline) (api.Campaign, error) = (*api.Client).SetDeadline
 var _ func(*api.Client, context.Context, api.Ownership) error = (*api.Client).SetOwner
@@ -729,6 +749,8 @@ func _(x api.Component) {
 	var _ *bool = &x.Canary
 	var _ *float64 = &x.Accepted
 	var _ **loop.Reason = &x.Reason
+	var _ *string = &x.Signal
+	var _ *[]int = &x.Positions
 }
 func _(x api.Cost) {
 	var _ *float64 = &x.GPUSeconds
@@ -839,6 +861,7 @@ func _(x api.Dataset) {
 	var _ *bool = &x.Protected
 	var _ **loop.Audit = &x.Audit
 	var _ **api.Erased = &x.Erased
+	var _ *bool = &x.Unweighted
 }
 
 var _ map[api.Dataset]bool
@@ -1128,6 +1151,7 @@ func _(x api.ExperimentPlan) {
 	var _ *int = &x.Seeds
 	var _ *string = &x.State
 	var _ *api.ExperimentTraining = &x.Training
+	var _ **api.ExperimentTerms = &x.Terms
 }
 
 var _ = map[bool]int{false: 0, api.ExperimentRunning == "running": 1}
@@ -1149,11 +1173,23 @@ func _(x api.ExperimentSummary) {
 	var _ *string = &x.CreatedAt
 	var _ *api.ExperimentTraining = &x.Training
 }
+func _(x api.ExperimentTerms) {
+	var _ *string = &x.ID
+	var _ *string = &x.Runner
+	var _ *int = &x.Run
+	var _ *int = &x.SpaceVersion
+	var _ *map[string]string = &x.Sources
+	var _ *string = &x.History
+	var _ *string = &x.Format
+	var _ *[]api.NumberedClass = &x.Classes
+}
 func _(x api.ExperimentTraining) {
 	var _ *bool = &x.ReadsArm
 	var _ *bool = &x.ChoosesLabels
 	var _ *int = &x.Labels
 	var _ *float64 = &x.LabelShare
+	var _ *string = &x.Before
+	var _ *uint64 = &x.CameraRenders
 }
 
 var _ map[api.ExperimentTraining]bool
@@ -1664,6 +1700,7 @@ func _(x api.Membership) {
 	var _ *string = &x.Experiment
 	var _ *string = &x.Arm
 	var _ *string = &x.Counterpart
+	var _ *string = &x.ControlArm
 }
 
 var _ map[api.Membership]bool
@@ -1794,6 +1831,11 @@ func _(x api.NodeDigest) {
 var _ map[api.NodeDigest]bool
 var _ = map[bool]int{false: 0, api.None == "-": 1}
 
+func _(x api.NumberedClass) {
+	var _ *int = &x.Number
+	var _ *string = &x.Name
+	var _ *[]string = &x.Keypoints
+}
 func _(x api.ObjectCount) {
 	var _ *string = &x.Class
 	var _ *int = &x.Count
@@ -2117,6 +2159,7 @@ func _(x api.Proposal) {
 	var _ *string = &x.Reason
 	var _ **api.Ruling = &x.Ruling
 	var _ *[]api.ShareChange = &x.Changes
+	var _ *int = &x.AwaitedScenarios
 }
 
 var _ = map[bool]int{false: 0, api.ProposalAmended == "amended": 1}
@@ -2142,6 +2185,7 @@ func _(x api.Publish) {
 	var _ *map[string]string = &x.Where
 	var _ *[]string = &x.Sources
 	var _ *map[string]float64 = &x.Mix
+	var _ *[][][2]uint64 = &x.Rows
 	var _ *string = &x.Owner
 	var _ *string = &x.Reason
 }
@@ -3029,6 +3073,8 @@ func _(x api.Verdict) {
 	var _ *string = &x.ChangeMetric
 	var _ *[]api.FactorShift = &x.Shifts
 	var _ *[]api.Steering = &x.Steering
+	var _ **api.ArmData = &x.Data
+	var _ **api.ArmData = &x.Before
 }
 func _(x api.VerdictOptions) {
 	var _ *string = &x.Arm

@@ -16,6 +16,7 @@ import (
 )
 
 var _ func(*gpuworker.Agent, context.Context) error = (*gpuworker.Agent).Run
+var _ func(*gpuworker.Agent, []gpuworker.Generator) error = (*gpuworker.Agent).SetGenerators
 
 func _(x gpuworker.AgentOptions) {
 	var _ *string = &x.Server
@@ -161,6 +162,7 @@ func _(x gpuworker.Work) {
 	var _ *uint64 = &x.Seed
 	var _ *loop.Settings = &x.Settings
 	var _ *int = &x.Block
+	var _ *uint64 = &x.Offset
 	var _ *[]gpuworker.Sample = &x.Samples
 }
 

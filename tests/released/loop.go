@@ -85,6 +85,10 @@ func _(x loop.AssetChange) {
 
 var _ map[loop.AssetChange]bool
 
+func _(x loop.AssetDraws) {
+	var _ *uint64 = &x.Scenarios
+	var _ *[][]uint64 = &x.Cells
+}
 func _(x loop.AssetImport) {
 	var _ *loop.Object = &x.List
 	var _ *loop.Object = &x.Pack
@@ -189,6 +193,7 @@ func _(x loop.Budget) {
 	var _ *string = &x.QuotaBy
 	var _ *loop.Slice = &x.Hold
 	var _ *[]loop.Request = &x.Make
+	var _ *[]loop.SubmittedScenario = &x.Submitted
 	var _ *[]loop.Override = &x.Pins
 	var _ *[]loop.Override = &x.Bans
 	var _ *int = &x.Revision
@@ -198,6 +203,7 @@ func _(x loop.Budget) {
 	var _ *[]float64 = &x.Deficits
 	var _ *bool = &x.TargetQuotas
 	var _ *uint64 = &x.KroneckerStart
+	var _ *bool = &x.EvenAssets
 	var _ *bool = &x.CodedNotes
 	var _ *bool = &x.KeepZeroShares
 	var _ *int = &x.Block
@@ -411,14 +417,18 @@ func _(x loop.Component) {
 	var _ *int = &x.Number
 	var _ *loop.Over = &x.Over
 	var _ *loop.Slice = &x.Slice
+	var _ *[]loop.ExactValue = &x.Values
+	var _ *[]loop.SubmittedScenario = &x.Submitted
 	var _ *[]loop.Slice = &x.Cover
 	var _ *bool = &x.Replay
 	var _ **loop.Predicate = &x.By
 	var _ *uint64 = &x.Share
 	var _ *uint64 = &x.Quota
 	var _ *uint64 = &x.KroneckerStart
+	var _ *uint64 = &x.AssetStart
 	var _ *loop.Source = &x.Source
 	var _ *bool = &x.Canary
+	var _ *string = &x.Signal
 	var _ **loop.Reason = &x.Reason
 }
 
@@ -569,6 +579,7 @@ func _(x loop.Definition) {
 	var _ *loop.Space = &x.Space
 	var _ *loop.Round = &x.Round
 	var _ *loop.SettingsRules = &x.SettingsFor
+	var _ *uint64 = &x.Earlier
 	var _ **loop.Gating = &x.Gating
 }
 func _(x loop.Deleted) {
@@ -783,6 +794,13 @@ func _(x loop.EvidenceRows) {
 
 var _ func(*loop.EvidenceRows, []int, loop.Executor) loop.Evidence = (*loop.EvidenceRows).Evidence
 
+func _(x loop.ExactValue) {
+	var _ *int = &x.Factor
+	var _ *float64 = &x.Value
+}
+
+var _ map[loop.ExactValue]bool
+
 type loopKind6[T interface{ ~func(n int, do func(i int)) }] struct{}
 
 var _ loopKind6[loop.Executor]
@@ -905,6 +923,7 @@ func _(x loop.GateCapacity) {
 	var _ *string = &x.Missing
 	var _ *bool = &x.WholeBins
 	var _ *bool = &x.LacksKronecker
+	var _ *bool = &x.LacksEvenAssets
 }
 
 var _ map[loop.GateCapacity]bool
@@ -1996,6 +2015,7 @@ var _ func(*loop.Represented, float64) float64 = (*loop.Represented).Deployed
 func _(x loop.Request) {
 	var _ *loop.Slice = &x.Slice
 	var _ *uint64 = &x.Count
+	var _ *[]loop.ExactValue = &x.Values
 }
 
 var _ func(requests []loop.Request) (n uint64) = loop.Requested
@@ -2107,6 +2127,7 @@ func _(x loop.Round) {
 	var _ **loop.Tilt = &x.Tilt
 	var _ **loop.Focus = &x.Focus
 	var _ *int = &x.Block
+	var _ **loop.AssetDraws = &x.AssetDraws
 	var _ *[]loop.Component = &x.Components
 	var _ *float64 = &x.Step
 	var _ *float64 = &x.KL
@@ -2208,6 +2229,7 @@ var _ map[loop.Scale]bool
 func _(x loop.Scenario) {
 	var _ *[]loop.Code = &x.Codes
 	var _ *[]uint32 = &x.Fractions
+	var _ *[]loop.ExactValue = &x.Values
 }
 
 var _ = map[bool]int{false: 0, loop.ScheduleCompetence == "competence": 1}
@@ -2506,6 +2528,11 @@ var _ = map[bool]int{false: 0, loop.StrategyStratified == "stratified": 1}
 var _ = map[bool]int{false: 0, loop.StrategyTarget == "target": 1}
 var _ = map[bool]int{false: 0, loop.StrategyUniform == "uniform": 1}
 
+func _(x loop.SubmittedScenario) {
+	var _ *int = &x.Position
+	var _ *loop.Slice = &x.Slice
+	var _ *[]loop.ExactValue = &x.Values
+}
 func _(x loop.Survey) {
 	var _ *int = &x.Rows
 	var _ *int = &x.Groups
@@ -2729,6 +2756,7 @@ func _(x loop.Worker) {
 	var _ *bool = &x.Camera
 	var _ *bool = &x.Kronecker
 	var _ *bool = &x.Blocks
+	var _ *bool = &x.ExactValues
 	var _ *bool = &x.SettingsFor
 	var _ *bool = &x.Usage
 	var _ *bool = &x.Metered

@@ -205,6 +205,7 @@ func _(x program.Unit) {
 	var _ **loop.Space = &x.Space
 	var _ *[]program.Sample = &x.Samples
 	var _ *int = &x.Block
+	var _ *uint64 = &x.Offset
 	var _ *func() = &x.Taken
 	var _ *func(loading time.Duration) = &x.Begun
 	var _ *func(time.Duration) = &x.Took

@@ -99,7 +99,7 @@ from ._utils import keys as known, prefetch as ahead, ranks, spool
 
 _compat.register_old_names(globals())
 
-__version__ = "0.5.0"
+__version__ = "0.6.0"
 
 __all__ = [
     "Asset",
