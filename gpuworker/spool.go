@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"hone/internal/datadir"
 	"hone/internal/filelock"
 	"hone/internal/fsync"
 	"hone/loop"
@@ -19,6 +20,7 @@ import (
 
 // spool is a worker's spool directory:
 //
+//	.hone-data                the marker of package datadir
 //	lock                      one agent at a time
 //	instance                  a secret that identifies the directory to the hub
 //	paces.json                measured throughput, saved when an agent exits cleanly
@@ -77,6 +79,8 @@ func lockDir(dir string) (*os.File, error) {
 		}
 		return nil, errors.Join(fmt.Errorf("%s: %w", reason, err), lock.Close())
 	}
+
+	datadir.Mark(dir)
 	return lock, nil
 }
 

@@ -3,6 +3,7 @@
 // # Subpackages
 //
 //   - [hone/internal/cleanup]: the errors of deferred calls
+//   - [hone/internal/datadir]: recognising the data directories of servers and workers
 //   - [hone/internal/duck]: DuckDB helpers, which need cgo
 //   - [hone/internal/fault], [hone/internal/fault/faulttest]: fault injection, and the tests that must catch each bug
 //   - [hone/internal/filelock]: exclusive locks on files and directories

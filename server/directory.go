@@ -8,13 +8,14 @@ import (
 	"path/filepath"
 	"strings"
 
+	"hone/internal/datadir"
 	"hone/internal/filelock"
 	"hone/internal/invalid"
 	"hone/lake"
 	"hone/loop"
 )
 
-// LockDir creates the directory and takes an exclusive lock on it.
+// LockDir creates a data directory and takes an exclusive lock on it.
 func LockDir(dir string) (unlock func(), err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("open %s: %w", dir, err)
@@ -34,6 +35,8 @@ func LockDir(dir string) (unlock func(), err error) {
 		return nil, loop.Conflict("data",
 			"%s is in use by another process: stop that one, or choose another --data", dir)
 	}
+
+	datadir.Mark(dir)
 	return func() { _ = file.Close() }, nil
 }
 

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"hone/internal/datadir"
 )
 
 // This file identifies data, such as textures and weights, whose change outdates a result although they are no sources.
@@ -33,7 +35,7 @@ func walkData(path string, skip func(name string) bool, visit func(name string, 
 	walk = func(name string) {
 		info, err := os.Stat(name)
 		switch {
-		case err != nil, skip(name):
+		case err != nil, skip(name), datadir.Owns(name):
 		case info.IsDir():
 			resolved, _ := filepath.EvalSymlinks(name)
 			entries, _ := os.ReadDir(name) // the project's programs cannot list it either

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/datadir"
 	"hone/internal/lists"
 	"hone/media/imagefile"
 )
@@ -40,6 +41,8 @@ var (
 	// otherNames are patterns for the names of files and folders that are neither code nor configuration.
 	otherNames = strings.Fields(`.hone hone-results hone-kept report.html .git* .hg .svn .dvc .idea .vscode
 		.ipynb_checkpoints .*cache __pycache__ node_modules wandb mlruns lightning_logs .DS_Store ._* .#* #*# *~ README*`)
+	// toolMarkers are the entries that identify an environment or a cache.
+	toolMarkers = []string{"pyvenv.cfg", "conda-meta", "CACHEDIR.TAG"}
 )
 
 func hasExtension(name string, extensions []string) bool {
@@ -116,7 +119,7 @@ func (p *Project) listFilesExcept(skip func(name string) bool) map[string]fs.Fil
 // addFiles adds a file, or the files in and below a folder. visited has the resolved paths of the folders so far, so
 // that a cycle of links ends.
 func addFiles(files map[string]fs.FileInfo, path string, skip func(name string) bool, visited map[string]bool) {
-	if path != "." && skip(path) {
+	if path != "." && (skip(path) || datadir.Owns(path)) {
 		return
 	}
 	info, err := os.Stat(path)
@@ -146,9 +149,9 @@ func sourceEntries(dir string) []string {
 	}
 	defer folder.Close()
 
-	// Read only enough names to recognise a dataset. A marker is a file that identifies an environment or a cache.
+	// Read only enough names to recognise a dataset.
 	names, _ := folder.Readdirnames(maxEntries + 1)
-	isMarker := func(name string) bool { return name == "pyvenv.cfg" || name == "conda-meta" || name == "CACHEDIR.TAG" }
+	isMarker := func(name string) bool { return slices.Contains(toolMarkers, name) }
 	if dir != "." && (len(names) > maxEntries || slices.ContainsFunc(names, isMarker)) {
 		return nil
 	}
@@ -167,7 +170,7 @@ func (p *Project) ignores(name string) bool {
 func isNeverSource(name string) bool {
 	parent := filepath.Dir(name)
 	hasParent := parent != "." && filepath.IsLocal(parent)
-	return new(Project).ignores(name) || (hasParent && isNeverSource(parent))
+	return new(Project).ignores(name) || datadir.Owns(name) || (hasParent && isNeverSource(parent))
 }
 
 // ignoresData is like ignores, but keeps data such as images and checkpoints.

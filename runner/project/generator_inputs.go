@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/datadir"
 	"hone/internal/lists"
 )
 
@@ -154,7 +155,7 @@ func (in *GeneratorInputs) FirstEdited(earlier map[string]FileVersion) string {
 			return false
 		case existed && isPresent:
 			return true
-		case existed && Exists(name): // it is ignored now
+		case existed && (Exists(name) || slices.ContainsFunc(parentsOf(name), datadir.Owns)): // it is ignored now
 			return false
 		}
 		return in.ofGenerator.covers(name) || (!isOutput && in.sources.mayBeRead(name, nil))

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hone/api/code"
+	"hone/internal/datadir"
 	"hone/internal/lists"
 	"hone/runner/foldertest"
 )
@@ -30,6 +31,7 @@ func enterFleetProject(t *testing.T) {
 	foldertest.Edit(t, strings.Fields(`data/wood.png data/real/1.png data/other/1.png held.csv linked/by-blender.png uv.lock
 		weights/net.bin fonts/a.ttf scratch/a.py notes/a.txt ../meshes/a.obj .env gpus.token .venv/pyvenv.cfg .venv/lib/a.py
 		exam/truth.csv c.hone.pt node/lock node/raft/log export/a.png export.about/dataset.json`)...)
+	datadir.Mark("node")
 }
 
 func readManifest(t *testing.T) *code.Manifest {

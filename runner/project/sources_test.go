@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"hone/internal/datadir"
 	"hone/runner/foldertest"
 )
 
@@ -244,4 +245,14 @@ func TestEditingANewFileDuringAJobCountsOnlyIfCodeMayReadIt(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAWorkersFilesAreNoSourcesEvenIfAnEarlierReleaseCountedThem(t *testing.T) {
+	p := newProject(t, "spool/programs/first/site.py")
+	before := completeRun(t, p)
+
+	datadir.Mark("spool")
+	foldertest.Must(t, os.Rename("spool/programs/first", "spool/programs/second"))
+
+	checkUnchanged(t, p, before)
 }

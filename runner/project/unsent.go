@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/datadir"
 	"hone/internal/lists"
 	"hone/program/child"
 )
@@ -18,9 +19,6 @@ import (
 var (
 	secretNames = strings.Fields(`.env .env.* *.env .envrc .netrc .pypirc .npmrc .aws .ssh *.pem *.key *.token *.secret
 		id_rsa* id_ed25519*`)
-	// toolMarkers identify environments, caches, and the data of Hone's servers and workers. A folder needs all the
-	// entries of one line.
-	toolMarkers = [][]string{{"pyvenv.cfg"}, {"conda-meta"}, {"CACHEDIR.TAG"}, {"lock", "raft"}, {"lock", "instance"}}
 )
 
 func isSecret(name string) bool {
@@ -52,13 +50,13 @@ func parentsOf(path string) (dirs []string) {
 	return dirs
 }
 
-// toolStateTest returns a function that reports whether a file lies in a folder with one of the toolMarkers.
+// toolStateTest returns a function that reports whether a file lies in an environment, a cache or Hone's data.
 func toolStateTest() func(name string) bool {
 	known := map[string]bool{}
 	hasMarker := func(dir string) bool {
 		if _, isKnown := known[dir]; !isKnown {
-			isMissing := func(entry string) bool { return !Exists(filepath.Join(dir, entry)) }
-			known[dir] = slices.ContainsFunc(toolMarkers, func(m []string) bool { return !slices.ContainsFunc(m, isMissing) })
+			has := func(entry string) bool { return Exists(filepath.Join(dir, entry)) }
+			known[dir] = slices.ContainsFunc(toolMarkers, has) || datadir.Owns(dir)
 		}
 		return known[dir]
 	}

@@ -1,0 +1,51 @@
+package datadir
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func folderWith(t *testing.T, files map[string]string) string {
+	t.Helper()
+	dir := t.TempDir()
+	for name, text := range files {
+		path := filepath.Join(dir, name)
+		if err := cmp.Or(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(text), 0o644)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}
+
+func TestAFolderIsRecognisedByContentAndNotByNames(t *testing.T) {
+	const id = "00112233445566778899aabbccddeeff"
+	for name, c := range map[string]struct {
+		files map[string]string
+		want  bool
+	}{
+		"a marked folder":     {map[string]string{markerFile: markerText, "programs/a.py": ""}, true},
+		"an earlier worker's": {map[string]string{"lock": "", "instance": id}, true},
+		"an earlier server's": {map[string]string{"lock": "", "raft/cluster": id + " joined\n"}, true},
+		"classes":             {map[string]string{"lock/0.png": "", "instance/0.png": "", "raft/0.png": ""}, false},
+		"files of words":      {map[string]string{"lock": "", "instance": "an example"}, false},
+		"the marker's name":   {map[string]string{markerFile: "mine"}, false},
+	} {
+		if got := Owns(folderWith(t, c.files)); got != c.want {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}
+
+func TestTheUsersFilesInADataDirectoryStayTheUsers(t *testing.T) {
+	dir := folderWith(t, map[string]string{"raft/log": "", "operator.token": "", "assets/a.png": "", "train.py": ""})
+
+	Mark(dir)
+
+	for name, want := range map[string]bool{".": false, "assets": false, "train.py": false, "raft": true, "operator.token": true} {
+		if got := Owns(filepath.Join(dir, name)); got != want {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}
