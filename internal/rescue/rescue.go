@@ -120,17 +120,22 @@ func Folder(dir string) (message string, _ error) { return keepForeign(dir, fals
 // Sweep is like [Folder] for all marked folders below dir, whose commands were interrupted. It also keeps newer files
 // beside the foreign ones, which may be the user's files that the command has appended to.
 func Sweep(dir string) (messages []string, _ error) {
-	for path := range filetree.Walk(dir) {
+	for path, entry := range filetree.Walk(dir) {
+		var message string
+		var err error
 		marked, isMark := strings.CutSuffix(path, markSuffix)
-		if !isMark {
-			continue
+		if isMark {
+			message, err = keepForeign(marked, true /* withOthers */)
+		} else if entry.Name() == backupIndex {
+			message, err = keepChanged(filepath.Dir(path))
 		}
-
-		message, err := keepForeign(marked, true /* withOthers */)
 		if err != nil {
 			return messages, err
 		}
-		Unmark(marked)
+
+		if isMark {
+			Unmark(marked)
+		}
 		if message != "" {
 			messages = append(messages, message)
 		}
@@ -144,7 +149,10 @@ func keepForeign(dir string, withOthers bool) (message string, _ error) {
 		return "", nil //nolint:nilerr // no command has used the folder
 	}
 
+	// A copy of the project has each file at its whole path.
 	files := Below(dir)
+	maps.DeleteFunc(files, func(name, path string) bool { return filetree.StampAt("/"+name) == filetree.StampAt(path) })
+
 	sources, _ := os.ReadFile(dir + markSuffix) // without them, more files are kept
 	foreign := new(Originals).Foreign(files, mark.ModTime(), strings.Split(string(sources), "\x00")...)
 	if len(foreign) > 0 {
