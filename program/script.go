@@ -182,7 +182,7 @@ func (s *script) callsOf(u *Unit) (byRow []scriptCall) {
 
 // prepare returns a call with its command and its files.
 func (s *script) prepare(dir string, u *Unit, c scriptCall) (_ *isolation.Call, err error) {
-	call := &isolation.Call{Dir: filepath.Join(dir, outputDir(c.first))}
+	call := &isolation.Call{Dir: filepath.Join(dir, outputDir(c.first)), Scenario: fmt.Sprint(u.Samples[c.first].Scenario)}
 
 	// A call gets the values of its first row or, if it makes the whole unit, a file with those of all rows.
 	rows := make([]map[string]any, 1)

@@ -112,6 +112,14 @@ func (o *scriptOutput) runCall(ctx context.Context, x *exchange, c scriptCall, o
 		}
 	}
 	call.Execute = executor(c.logFile(), &status)
+	call.OnWait = func() error {
+		onStart()
+		x.restartTimeout()
+		if o.unit.Waits != nil {
+			o.unit.Waits("")
+		}
+		return context.Cause(ctx)
+	}
 	call.Trial = isolation.TrialOf(ctx)
 	if o.starter == nil || call.Trial != nil || child.HasPlainStart(ctx) {
 		err = o.project.Run(call)

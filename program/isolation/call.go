@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +19,8 @@ import (
 // Call is one run of a generator's command.
 type Call struct {
 	Script string
+	// Scenario is equal for calls with the same values.
+	Scenario string
 	// Dir is {dir}, below the scratch folder. Each attempt finds it empty, except for the empty folders in Subfolders.
 	Dir        string
 	Subfolders []string
@@ -29,7 +30,7 @@ type Call struct {
 	Outputs []string
 	// Assets are files and folders outside the project that the call may copy.
 	Assets []string
-	// IsPrivate discards the call's new files too, because they may depend on its edits.
+	// IsPrivate keeps the call's new files out of the project, because they may depend on its edits.
 	IsPrivate bool
 	// Trial is nil for the call of a run.
 	Trial *Trial
@@ -37,6 +38,8 @@ type Call struct {
 	IsRepetition bool
 	// Execute runs a shell command. It returns an error only if the command may still be running.
 	Execute func(command string) (Exit, error)
+	// OnWait, if set, is called regularly while the call waits for its view or for other calls. An error ends the call.
+	OnWait func() error
 }
 
 // Exit is the end of a command.
@@ -47,14 +50,25 @@ type Exit struct {
 }
 
 // maxAttempts bounds the attempts of a call that finds further earlier files each time.
-const maxAttempts = 8
+const maxAttempts = 16
+
+// strategy is what the earlier attempts of a call have decided for the next one.
+type strategy struct {
+	method method
+	// conflicts counts the attempts that concurrent calls have invalidated.
+	conflicts int
+	// observed are further files to place. The view has the originals of withoutVersions.
+	observed, withoutVersions []string
+	// testsFailure is set if those versions may have made the last attempt fail, and hasTestedFailure afterwards.
+	testsFailure, hasTestedFailure bool
+}
 
 // attempt is one execution of a call.
 type attempt struct {
 	*Call
 	Exit
 	changes
-	method  method
+	strategy
 	layout  *layout
 	started time.Time
 	// copy is nil unless the method has one.
@@ -74,6 +88,20 @@ type attempt struct {
 	// mayBeInputs has the paths that were hidden after this attempt, if it has succeeded and moved none into {dir}.
 	// inputNames has the names of their earlier files.
 	mayBeInputs, inputNames []string
+	// taken has the user's paths that it has removed, if they were hidden afterwards.
+	taken []string
+
+	placed []*placedFile
+	events *eventQueue
+	uses   map[string]use
+	// current has the versions at its end, and changedByOthers what this process has published since its start.
+	current         map[string]version
+	changedByOthers pathSet
+
+	// isExclusive is set if it has the turn from its start to its end.
+	hasTurn, isExclusive bool
+	lock                 *os.File
+	lastReport           time.Time
 }
 
 func (e *Exit) mentions(text string) bool { return strings.Contains(e.Output, text) }
@@ -87,114 +115,145 @@ func (p *Project) Run(c *Call) error {
 	defer p.reportHarm(c.Trial)
 
 	p.mu.Lock()
-	m := p.method
+	next := strategy{method: p.method}
 	p.mu.Unlock()
 
 	previous := &attempt{}
 	for range maxAttempts {
-		a, err := p.execute(c, m)
-		if err != nil {
-			return err
+		a := &attempt{
+			Call:            c,
+			changes:         changes{written: map[string]string{}},
+			strategy:        next,
+			overlay:         &overlay{dir: c.viewDir(), roots: p.roots, files: p.linkedFiles},
+			uses:            map[string]use{},
+			changedByOthers: pathSet{},
+			lastReport:      time.Now(),
 		}
-
-		var isFinal bool
-		m, isFinal, err = p.review(a, previous)
+		isFinal := false
+		err := p.execute(a)
+		if err == nil {
+			next.method = a.method
+			isFinal, err = p.review(a, previous, &next)
+		}
+		p.release(a, err)
 		if err != nil {
 			return err
 		}
 
 		rescue.Unmark(c.Dir)
-		if a.copy != nil {
-			p.returnCopy(a.copy)
-		}
 		if err := filetree.RemoveAll(c.viewDir()); err != nil || isFinal {
 			return cmp.Or(err, a.unread)
 		}
 		previous = a
 	}
-	return fmt.Errorf("each call moves or deletes further files of the project, which remain unchanged: "+
-		"have the command copy the files that it needs. %s", guide)
+	return fmt.Errorf("each call moves, deletes or overwrites further files of the project, such as %s. They remain "+
+		"unchanged: have the command copy the files that it needs. %s",
+		p.describe(slices.Concat(previous.removed, lists.SortedKeys(previous.written))...), guide)
+}
+
+// release frees what an attempt holds. After an error, its copy stays in the call's folder.
+func (p *Project) release(a *attempt, err error) {
+	p.mu.Lock()
+	delete(p.running, a)
+	p.mu.Unlock()
+	p.endTurn(a)
+	a.events.close()
+
+	if a.copy != nil && err == nil {
+		p.returnCopy(a.copy)
+	} else if a.copy != nil {
+		a.copy.close()
+	}
 }
 
 // execute runs the call in a new view, and finds its changes.
-func (p *Project) execute(c *Call, m method) (*attempt, error) {
-	if err := cmp.Or(p.stopped(), c.createFolders()); err != nil {
-		return nil, err
+func (p *Project) execute(a *attempt) error {
+	if err := cmp.Or(p.stopped(), a.createFolders()); err != nil {
+		return err
 	}
-	a := &attempt{
-		Call:    c,
-		changes: changes{written: map[string]string{}},
-		method:  m,
-		layout:  p.layoutFor(c),
-		overlay: &overlay{dir: c.viewDir(), roots: p.roots},
+	if err := p.takeTurn(a); err != nil {
+		return err
 	}
 	command, err := p.prepareView(a)
 	if err != nil {
-		return nil, err
+		rescue.Unmark(a.base)
+		return err
+	}
+	if !a.isExclusive {
+		p.endTurn(a)
 	}
 
-	a.Exit, err = c.Execute(command)
+	a.Exit, err = a.Execute(command)
 
-	if m.overlay {
-		a.overlay.addChanges(&a.changes, a.layout)
-	}
-	if m.overlay && err == nil {
-		p.collectSpares(a)
-	}
-	if a.copy != nil {
-		a.copy.addChanges(&a.changes, a.layout)
-	}
-	a.delivered = rescue.Below(c.Dir)
-	a.delivery = newContentIndex(a.delivered)
+	harm := p.stopAt(p.findChanges(a))
 	a.foreign = p.findForeign(a)
 	if len(a.foreign) == 0 {
 		rescue.Unmark(a.base)
 	}
-
-	if c.Trial != nil {
-		c.Trial.Inspect(c.Dir, lists.SortedKeys(a.written), a.Exit)
+	if a.Trial != nil {
+		a.Trial.Inspect(a.Dir, lists.SortedKeys(a.written), a.Exit)
 	}
 
-	harm := p.stopAt(p.checkOriginals(a))
 	if err != nil {
 		p.publishLogs(a) // they may show why the call hangs
 	} else if !a.HasFailed && len(a.delivered) > 0 {
 		a.unread = p.checkRead(a.base, a.layout)
 	}
-	return a, cmp.Or(err, harm)
+	return cmp.Or(err, harm)
+}
+
+// findChanges reads the view and {dir} after an execution. It returns an error if the call has harmed the user's files.
+func (p *Project) findChanges(a *attempt) error {
+	var writtenThrough []string
+	if a.method.overlay {
+		a.overlay.addChanges(&a.changes, a.layout)
+	}
+	if a.copy != nil {
+		writtenThrough = a.copy.addChanges(&a.changes, a.layout)
+	}
+	p.observePlaced(a)
+
+	a.delivered = rescue.Below(a.Dir)
+	if a.copy == nil {
+		a.delivery = newContentIndex(a.delivered)
+		return nil
+	}
+
+	for _, own := range p.files(a) {
+		a.copy.restorePaths(own)
+	}
+	a.delivery = newContentIndex(a.delivered)
+	return p.checkOriginals(a, writtenThrough)
 }
 
 // prepareView makes an attempt's view, and returns the shell command that runs the call in it.
 func (p *Project) prepareView(a *attempt) (command string, err error) {
-	// Only a copy can make a path private that no overlay covers.
-	isUncovered := func(path string) bool {
-		return !a.method.overlay || !p.isInRoots(filepath.Dir(path)) || covers(a.layout.shared, path)
-	}
-	a.method.copy = a.method.copy || slices.ContainsFunc(a.layout.privatePaths(), isUncovered)
-
 	a.base = a.overlay.base()
+	if err := p.begin(a); err != nil {
+		return "", err
+	}
+
 	workDir := p.root
 	if a.method.copy {
 		a.base = filepath.Join(a.viewDir(), "copy")
 		workDir = a.base + p.root
+		if err := p.prepareCopy(a); err != nil {
+			return "", err
+		}
+	}
+
+	command = "/bin/sh -ec " + placeholder.Quote("cd "+placeholder.Quote(workDir)+"; "+a.Script)
+	if a.method.overlay {
+		command = a.overlay.wrap(workDir, a.Script)
+		if err := cmp.Or(a.overlay.prepare(a.layout), p.place(a, a.overlay.base(), p.overlayHasEvents)); err != nil {
+			return "", err
+		}
 	}
 
 	// A command may also move the user's files into the view.
-	sources := slices.Concat(a.Assets, p.roots)
-	_, viewErr := rescue.Mark(a.base, sources...)
-	a.started, err = rescue.Mark(a.Dir, sources...)
-	if err == nil && a.method.copy {
-		a.copy, err = p.takeCopy(a.base, a.layout, a.method.overlay)
-	}
-	if err := cmp.Or(viewErr, err); err != nil {
-		return "", err
-	}
-
-	if !a.method.overlay {
-		return "/bin/sh -ec " + placeholder.Quote("cd "+placeholder.Quote(workDir)+"; "+a.Script), nil
-	}
-	p.placeSpares(a.overlay.base(), a.layout)
-	return a.overlay.wrap(workDir, a.Script), a.overlay.prepare(a.layout)
+	_, viewErr := rescue.Mark(a.base, p.sourcesOf(a)...)
+	a.started, err = rescue.Mark(a.Dir, p.sourcesOf(a)...)
+	return command, cmp.Or(viewErr, err)
 }
 
 func (c *Call) createFolders() error {
@@ -203,80 +262,4 @@ func (c *Call) createFolders() error {
 		err = cmp.Or(err, os.MkdirAll(dir, 0o750))
 	}
 	return err
-}
-
-// review decides whether an attempt counts, and then publishes its files. Otherwise it returns the next one's method.
-func (p *Project) review(a, previous *attempt) (next method, isFinal bool, _ error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-
-	mayHaveMoved, err := p.reviewForeign(a, previous)
-	if err != nil {
-		p.harm = err
-		return a.method, false, err
-	}
-
-	switch {
-	case a.IsRepetition && !mayHaveMoved:
-		return a.method, true, nil
-	case a.HasFailed && slices.ContainsFunc(previous.inputNames, a.mentions):
-		p.showAgain(previous.mayBeInputs)
-		return a.method, false, nil
-	case p.hideEarlierOutput(a), mayHaveMoved:
-		return a.method, false, nil
-	}
-	if other, mayWork := p.otherMethod(a); mayWork {
-		return other, false, nil
-	}
-
-	hasSucceeded := !a.HasFailed && a.unread == nil
-	if hasSucceeded && a.method.copy {
-		p.method = a.method
-	}
-	p.copyFailsToo = p.copyFailsToo || (!hasSucceeded && a.method.copy)
-	p.hasSucceeded = p.hasSucceeded || hasSucceeded
-	if a.Trial == nil {
-		p.publish(a)
-	}
-	return a.method, true, nil
-}
-
-// mountError matches the errors of renaming or linking a file from one mount to another, and of removing a mount.
-var mountError = regexp.MustCompile(`(?i)cross-device|EXDEV|(errno|os error) 18\b|resource busy`)
-
-// otherMethod returns the method to try if the overlay may be the cause of a failure. It is a mount of its own, other
-// processes such as Docker's daemon do not see its edits, and a user namespace denies privileges.
-func (p *Project) otherMethod(a *attempt) (_ method, mayWork bool) {
-	if !a.method.overlay || p.copyFailsToo {
-		return a.method, false
-	}
-	hasMountError := a.HasFailed && mountError.MatchString(a.Output)
-	isHarmless := len(p.overwritten(a)) == 0 && len(a.removed) == 0 && len(p.hidden) == 0
-
-	if !a.method.copy {
-		mayLackPrivileges := a.HasFailed && needsUserNamespace && !p.hasSucceeded
-		return method{copy: true, overlay: hasMountError || !isHarmless}, hasMountError || mayLackPrivileges || a.unread != nil
-	}
-
-	// The call has tried to rename files that it has written through a link of the copy, or by an absolute path.
-	for dir := range p.plan.tooLarge {
-		isWritten := func(path string) bool { return filetree.IsWithin(path, dir) }
-		if hasMountError && !covers(a.layout.hidden, dir) && slices.ContainsFunc(lists.SortedKeys(a.written), isWritten) {
-			p.hide(dir)
-			mayWork = true
-		}
-	}
-	if mayWork {
-		return a.method, true
-	}
-	return method{copy: true}, hasMountError && isHarmless
-}
-
-// Remedy returns advice for a command's error that its isolation may have caused, or "".
-func Remedy(output string) string {
-	if !mountError.MatchString(output) {
-		return ""
-	}
-	return "if Hone's protection of your files is the cause, move your earlier files out of the generator's folder, or " +
-		"use a relative path"
 }

@@ -1,77 +1,128 @@
 package isolation
 
 import (
-	"cmp"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
+	"time"
 
 	"hone/internal/filetree"
-	"hone/internal/lists"
 )
 
-// A copy has the roots at their whole paths below its base. The folders above them have links to their other entries,
-// so that paths such as ../assets stay valid. Calls use a copy one after another, and only what has changed on either
-// side is copied again.
-
-// maxLinkedSiblings is the most entries of a folder above a root that get links. A larger one, such as /tmp, gets none.
-const maxLinkedSiblings = 1000
+// A copy has the roots at their whole paths below its base. The folders above them have symbolic links to their other
+// entries, so that paths such as ../assets stay valid. Calls use a copy one after another, and only what has changed on
+// either side is copied again.
 
 // projectCopy is a copy of the project.
 type projectCopy struct {
+	plan *copyPlan
 	// base is within the folder of the call that uses the copy, and otherwise equals idleBase.
 	base, idleBase string
-	entries        map[string]copyEntry
+	// folders has the entries of each folder, by name.
+	folders map[string]map[string]copyEntry
+	// outdated has the paths that the next call needs anew, and special those that the last layout has named.
+	outdated, special pathSet
+	// originals watches the user's folders, and own their copies.
+	originals, own *folderWatch
+	revision       int
+	nextScan       time.Time
+	// copiedBytes is the size of its copied files.
+	copiedBytes int64
 	// copiedAt has the modification time of each file that the last call has written, before that call.
 	copiedAt map[string]int64
 }
 
-// copyEntry describes a folder, a link or a copied file.
+type entryKind uint8
+
+const (
+	noEntry entryKind = iota
+	folderEntry
+	emptiedFolder
+	symbolicLink
+	copiedFile
+	linkedFile
+	sharedFile
+)
+
+// copyEntry describes an entry of a copy.
 type copyEntry struct {
-	isFolder bool
-	target   string
+	kind entryKind
+	// target is set for a symbolic link, and for a file that could be neither copied nor hard-linked.
+	target string
 	// original and own are the stamps of a file and its copy, whose file systems may round times differently.
 	original, own filetree.Stamp
+	// isCopy is set if a write does not reach the original.
+	isCopy bool
+	// mode and inode tell a changed or a replaced entry from the one that the copy got.
+	mode  fs.FileMode
+	inode uint64
 }
 
-// takeCopy moves an idle or a new copy to base, and brings it up to date.
-func (p *Project) takeCopy(base string, l *layout, isGuarded bool) (*projectCopy, error) {
-	p.mu.Lock()
-	if p.plan == nil {
-		p.plan = p.planCopy(l)
-	}
-	var backupErr error
-	if !isGuarded {
-		p.noteTooLarge()
-		backupErr = p.backUpLinked()
-	}
-	wanted := p.copyEntries(l)
+func (e *copyEntry) isFolder() bool { return e.kind == folderEntry || e.kind == emptiedFolder }
 
-	var c *projectCopy
-	if last := len(p.idleCopies) - 1; last >= 0 {
-		c = p.idleCopies[last]
-		p.idleCopies = p.idleCopies[:last]
-	} else {
-		p.copyCount++
-		c = &projectCopy{idleBase: filepath.Join(p.scratch, fmt.Sprint("copy-", p.copyCount))}
-	}
-	p.mu.Unlock()
+func (c *projectCopy) entry(path string) copyEntry {
+	return c.folders[filepath.Dir(path)][filepath.Base(path)]
+}
 
-	c.base = base
-	if err := cmp.Or(backupErr, os.MkdirAll(c.idleBase, 0o700), os.Rename(c.idleBase, base)); err != nil {
+// addEntries adds the paths of the entries at any depth below a folder.
+func (c *projectCopy) addEntries(paths pathSet, dir string) {
+	for name := range c.folders[dir] {
+		path := filepath.Join(dir, name)
+		paths[path] = true
+		c.addEntries(paths, path)
+	}
+}
+
+// prepareCopy gives an attempt a copy that matches its layout.
+func (p *Project) prepareCopy(a *attempt) (err error) {
+	progress := time.AfterFunc(4*time.Second, func() {
+		p.notify("copying", "Each slot of the generator needs a copy of the project, which takes a while for so many files.")
+	})
+	defer progress.Stop()
+
+	a.copy, err = p.takeCopy(a)
+	if err != nil {
+		return err
+	}
+	if err := p.updateCopy(a); err != nil {
+		return err
+	}
+	return p.place(a, a.base, true /* hasEvents */)
+}
+
+// takeCopy moves an idle or a new copy to the base of an attempt.
+func (p *Project) takeCopy(a *attempt) (*projectCopy, error) {
+	plan, err := p.planCopy(a)
+	if err != nil {
 		return nil, err
 	}
-	if err := c.update(wanted); err != nil {
-		return nil, fmt.Errorf("copy the project: %w", err)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	if last := len(p.idleCopies) - 1; last >= 0 {
+		c := p.idleCopies[last]
+		p.idleCopies = p.idleCopies[:last]
+		c.base = a.base
+		return c, os.Rename(c.idleBase, c.base)
 	}
-	return c, l.writeEdited(base)
+
+	p.copyCount++
+	return &projectCopy{
+		plan:      plan,
+		base:      a.base,
+		idleBase:  filepath.Join(p.scratch, fmt.Sprint("copy-", p.copyCount)),
+		folders:   map[string]map[string]copyEntry{},
+		outdated:  pathSet{},
+		originals: newFolderWatch(),
+		own:       newFolderWatch(),
+	}, os.Mkdir(a.base, 0o700)
 }
 
 // returnCopy lets another call use a copy.
 func (p *Project) returnCopy(c *projectCopy) {
 	if os.Rename(c.base, c.idleBase) != nil { // it is deleted with the call's folder
+		c.close()
 		return
 	}
 	p.mu.Lock()
@@ -79,160 +130,7 @@ func (p *Project) returnCopy(c *projectCopy) {
 	p.idleCopies = append(p.idleCopies, c)
 }
 
-// copyEntries returns what a copy must have now, apart from the edited files.
-func (p *Project) copyEntries(l *layout) map[string]copyEntry {
-	wanted := map[string]copyEntry{}
-	isAbove := pathSet{}
-	for _, path := range append(l.privatePaths(), p.roots...) {
-		for dir := filepath.Dir(path); !isAbove[dir]; dir = filepath.Dir(dir) {
-			isAbove[dir] = true
-		}
-		if l.hidden[path] {
-			wanted[path] = copyEntry{isFolder: true}
-		}
-	}
-
-	var addFolder func(dir string)
-	addFolder = func(dir string) {
-		wanted[dir] = copyEntry{isFolder: true}
-		entries := filetree.Entries(dir)
-		isInRoots := p.isInRoots(dir)
-		if !isInRoots && len(entries) > maxLinkedSiblings {
-			return
-		}
-
-		for _, entry := range entries {
-			path := filepath.Join(dir, entry.Name())
-			isCopiedFolder := entry.IsDir() && (p.plan.folders[path] || p.published[path] != nil)
-			switch {
-			case l.isPrivate(path), isAbove[path]:
-			case isCopiedFolder && !l.shared[path]:
-				addFolder(path)
-			case !isInRoots, l.shared[path], covers(p.plan.tooLarge, path):
-				wanted[path] = copyEntry{target: path}
-			default:
-				wanted[path] = p.entryFor(path, entry)
-			}
-		}
-	}
-
-	for dir := range isAbove {
-		if filetree.IsDir(dir) {
-			addFolder(dir)
-		}
-	}
-	for _, root := range p.roots { // a folder above may be too large, or forbid listing
-		if _, isAdded := wanted[root]; !isAdded && p.plan.folders[root] {
-			addFolder(root)
-		} else if !isAdded {
-			wanted[root] = copyEntry{target: root}
-		}
-	}
-	delete(wanted, "/")
-	return wanted
-}
-
-// entryFor returns the entry for a path within a root, other than a copied folder.
-func (p *Project) entryFor(path string, entry fs.DirEntry) copyEntry {
-	if entry.Type().IsRegular() {
-		if stamp := filetree.StampAt(path); stamp.Size <= maxCopiedBytes {
-			return copyEntry{original: stamp}
-		}
-	}
-
-	// A link to another place in the roots leads to the copy of that place.
-	if target := resolve(path); target != path && p.isInRoots(target) {
-		relative, _ := filepath.Rel(filepath.Dir(path), target) // both are absolute
-		return copyEntry{target: relative}
-	}
-	return copyEntry{target: path}
-}
-
-// update makes the copy have exactly the wanted entries. It relies on [projectCopy.addChanges] after the last call.
-func (c *projectCopy) update(wanted map[string]copyEntry) error {
-	var outdated []string
-	for path, entry := range c.entries {
-		entry.own = filetree.Stamp{}
-		if want, isWanted := wanted[path]; !isWanted || want != entry {
-			outdated = append(outdated, path)
-		}
-	}
-	for _, path := range outdated {
-		delete(c.entries, path)
-		if err := filetree.RemoveAll(c.base + path); err != nil {
-			return err
-		}
-	}
-
-	if c.entries == nil {
-		c.entries = map[string]copyEntry{}
-	}
-	for path := range c.entries {
-		delete(wanted, path)
-	}
-	for _, path := range lists.SortedKeys(wanted) {
-		entry := wanted[path]
-		var err error
-		switch {
-		case entry.isFolder:
-			err = os.MkdirAll(c.base+path, 0o750)
-		case entry.target != "":
-			err = os.Symlink(entry.target, c.base+path)
-		default:
-			err = filetree.Copy(path, c.base+path)
-			entry.own = filetree.StampAt(c.base + path)
-		}
-
-		if err == nil {
-			c.entries[path] = entry
-		} else if !os.IsNotExist(err) && !os.IsPermission(err) { // the generator could not read such a file either
-			return err
-		}
-	}
-	return nil
-}
-
-// changedEntry stands for whatever a call has written. It equals no wanted entry.
-var changedEntry = copyEntry{isFolder: true, target: "changed"}
-
-// addChanges compares the copy with its entries, and marks those that the next call needs again.
-func (c *projectCopy) addChanges(found *changes, l *layout) {
-	c.copiedAt = map[string]int64{}
-	present := make(map[string]copyEntry, len(c.entries))
-	for own, entry := range filetree.Walk(c.base) {
-		path := strings.TrimPrefix(own, c.base)
-		before, existed := c.entries[path]
-		switch {
-		case path == "":
-		case existed && before.describes(own, entry):
-			present[path] = before
-		default:
-			present[path] = changedEntry
-			c.copiedAt[path] = before.own.Modified
-			found.addWritten(c.base, path, entry, l)
-		}
-	}
-
-	removed := pathSet{}
-	for path, before := range c.entries {
-		now, exists := present[path]
-		isReplacedLink := before.target != "" && now == changedEntry && filetree.IsDir(path)
-		if (!exists || isReplacedLink) && !l.isPrivate(path) {
-			removed[path] = true
-		}
-	}
-	found.removed = append(found.removed, outermost(removed)...)
-	c.entries = present
-}
-
-func (e *copyEntry) describes(path string, entry fs.DirEntry) bool {
-	switch {
-	case e.isFolder:
-		return entry.IsDir()
-	case e.target != "":
-		target, _ := os.Readlink(path) // another kind of file has none
-		return target == e.target
-	default:
-		return filetree.StampAt(path) == e.own
-	}
+func (c *projectCopy) close() {
+	c.originals.queue.close()
+	c.own.queue.close()
 }

@@ -2,9 +2,8 @@ package isolation
 
 import (
 	"fmt"
-	"os"
+	"maps"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"hone/internal/filetree"
@@ -13,131 +12,88 @@ import (
 	"hone/internal/rescue"
 )
 
-// Without an overlay, a call reaches the user's files by absolute paths, and through the links of its copy.
+// A call in a copy reaches the user's files through hard links and, without an overlay, by absolute paths.
 
-// backedUpFiles is the number of files of each linked folder whose content is saved before the first call.
-const backedUpFiles = 256
-
-// checkPause is the time between two checks of the linked files, as a multiple of the time that one takes.
-const checkPause = 20
-
-// linkedFiles are the files that a copy has only as links.
-type linkedFiles struct {
-	backupDir string
-	stamps    map[string]filetree.Stamp
-	nextCheck time.Time
-}
-
-// backUpLinked backs up the linked files before the first call that can reach them.
-func (p *Project) backUpLinked() error {
-	if p.linked != nil {
-		return nil
-	}
-
-	l := &linkedFiles{backupDir: filepath.Join(p.scratch, "backup"), stamps: map[string]filetree.Stamp{}}
-	for linked := range p.plan.tooLarge {
-		limit := len(l.stamps) + maxSurveyed
-		for path, entry := range filetree.Walk(linked) {
-			if len(l.stamps) == limit {
-				break
-			}
-			if entry.Type().IsRegular() {
-				l.stamps[path] = filetree.StampAt(path)
-			}
-		}
-	}
-	p.linked = l
-	backUp(l.backupDir, l.stamps)
-
-	// With the mark, a file that has lost its original since the last check outlives the scratch folder.
-	_, err := rescue.Mark(l.backupDir, lists.SortedKeys(p.plan.tooLarge)...)
-	return err
-}
-
-// backUp saves files below dir, as far as that is cheap and possible. A hard link survives the deletion of its file, but
-// only a copy survives a write. A generator counts upwards, so it would overwrite the lowest numbers of a folder.
-func backUp(dir string, stamps map[string]filetree.Stamp) {
-	paths := lists.SortedKeys(stamps)
-	slices.SortStableFunc(paths, func(a, b string) int { return len(a) - len(b) })
-
-	saved := map[string]int{} // by folder
-	remainingBytes := int64(maxCopiedBytes)
-	for _, path := range paths {
-		folder := filepath.Dir(path)
-		if saved[folder] == 0 {
-			_ = os.MkdirAll(dir+folder, 0o700)
-		}
-		saved[folder]++
-
-		if saved[folder] <= backedUpFiles && stamps[path].Size <= remainingBytes {
-			remainingBytes -= stamps[path].Size
-			_ = filetree.Copy(path, dir+path)
-		} else {
-			_ = os.Link(path, dir+path)
-		}
-	}
-}
-
-// changedOriginals maps the user's files that have changed during an attempt to their earlier content, or to "".
-func (p *Project) changedOriginals(a *attempt) map[string]string {
-	hasChanged := func(path string, before filetree.Stamp) bool {
-		isUsers := p.published[path] == nil && !isLog(path) && !isBytecode(path) && before.Modified < p.opened.UnixNano()
-		return isUsers && filetree.StampAt(path) != before
-	}
-
-	changed := map[string]string{}
-	for path, entry := range a.copy.entries {
-		isFile := entry.original != filetree.Stamp{}
-		if isFile && hasChanged(path, entry.original) && !isExtensionOf(path, a.copy.base+path) {
-			changed[path] = a.copy.base + path
-		}
-	}
-
-	started := time.Now()
-	isTouched := func(path string) bool { return filetree.StampAt(path).Modified >= a.started.UnixNano() }
-	isDue := started.After(p.linked.nextCheck) || slices.ContainsFunc(lists.SortedKeys(p.plan.tooLarge), isTouched)
-	if p.hasSucceeded && !isDue {
-		return changed
-	}
-	for path, before := range p.linked.stamps {
-		if !hasChanged(path, before) {
-			continue
-		}
-		changed[path] = ""
-		if backup := p.linked.backupDir + path; filetree.StampAt(backup) == before {
-			changed[path] = backup
-		}
-		delete(p.linked.stamps, path)
-	}
-	p.linked.nextCheck = time.Now().Add(checkPause * time.Since(started))
-	return changed
-}
-
-// checkOriginals keeps the earlier content of the user's files that have changed during a call in a copy. It returns an
-// error if the call is the likely cause, and not the user or a trainer.
-func (p *Project) checkOriginals(a *attempt) error {
-	if a.copy == nil || a.method.overlay {
-		return nil
-	}
+// checkOriginals repairs or reports what has happened to the user's files during a call in a copy. writtenThrough are the
+// linked files that the call has written to.
+func (p *Project) checkOriginals(a *attempt, writtenThrough []string) error {
+	c := a.copy
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	backups := p.changedOriginals(a)
-	changed := lists.SortedKeys(backups)
+	isUnsaved := p.restoreOriginals(a, writtenThrough)
+
+	// Without events, only a scan finds a write through a hard link.
+	started := time.Now()
+	isFullScan := started.After(c.nextScan) || (!p.hasSucceeded && len(c.own.unwatched) > 0)
+	paths := c.changedOriginals(isFullScan)
+	maps.Copy(paths, isUnsaved)
+
+	var changed []string
+	for _, path := range lists.SortedKeys(paths) {
+		before := c.entry(path).original
+		isFile := before != filetree.Stamp{}
+		if isFile && filetree.StampAt(path) == before {
+			continue
+		}
+		c.special[path] = true // the next call's update looks at it
+
+		isUsers := p.published[path] == nil && !isLog(path) && !isBytecode(path) && before.Modified < p.opened.UnixNano()
+		hasOnlyGrown := c.entry(path).isCopy && isExtensionOf(path, c.base+path)
+		if isFile && isUsers && !hasOnlyGrown && (!a.method.overlay || isUnsaved[path]) {
+			changed = append(changed, path)
+		}
+	}
+	if isFullScan {
+		c.nextScan = time.Now().Add(scanPause * time.Since(started))
+	}
 	if len(changed) == 0 {
 		return nil
 	}
+	return p.keepEarlierContent(a, changed, isUnsaved)
+}
 
+// restoreOriginals undoes the writes through hard links, and has the calls repeated with copies of those files. It returns
+// the files for which that is impossible.
+func (p *Project) restoreOriginals(a *attempt, writtenThrough []string) (isUnsaved pathSet) {
+	c := a.copy
+	isUnsaved = pathSet{}
+	for _, path := range writtenThrough {
+		isIntact := filetree.StampAt(path) == c.entry(path).original // the call has replaced the link first
+		switch {
+		case isIntact:
+		case c.entry(path).kind == linkedFile && c.plan.backup.Restore(path) == nil:
+			c.plan.copiesBackedUp.Store(true)
+			p.revision++
+		case p.published[path] != nil:
+			p.published[path].stamp = filetree.StampAt(path)
+			delete(a.written, path)
+		default:
+			isUnsaved[path] = true
+		}
+	}
+	return isUnsaved
+}
+
+// keepEarlierContent keeps what the changed files had before a call. It returns an error if the call is the likely cause,
+// and not the user or a trainer.
+func (p *Project) keepEarlierContent(a *attempt, changed []string, isUnsaved pathSet) error {
+	c := a.copy
 	isHarm := false
 	isSampleType := lists.Set(lists.Map(lists.SortedKeys(a.delivered), filepath.Ext))
 	earlier := map[string]string{}
-	for path, backup := range backups {
+	for _, path := range changed {
+		entry := c.entry(path)
 		isRemovedSample := !filetree.Exists(path) && isSampleType[filepath.Ext(path)]
 		isDelivered := len(a.delivery.copiesOf(path)) > 0
-		isLinkedAtFirstCall := !p.hasSucceeded && covers(p.plan.tooLarge, path)
-		isHarm = isHarm || isRemovedSample || isDelivered || isLinkedAtFirstCall
-		if backup != "" {
-			earlier[p.keptName(path)] = backup
+		isLinkedAtFirstCall := !p.hasSucceeded && !entry.isCopy
+		isHarm = isHarm || isUnsaved[path] || isRemovedSample || isDelivered || isLinkedAtFirstCall
+
+		if filetree.StampAt(c.base+path) == entry.own {
+			earlier[p.keptName(path)] = c.base + path
+			c.outdated[path] = true
+		} else if saved, err := c.plan.backup.Extract(path); err == nil {
+			earlier[p.keptName(path)] = saved
 		}
 	}
 
@@ -147,20 +103,18 @@ func (p *Project) checkOriginals(a *attempt) error {
 		if err != nil {
 			return err
 		}
-		for _, backup := range earlier {
-			_ = os.Remove(backup) // so that it is not kept twice
-		}
 		whereKept = fmt.Sprintf(" The earlier content of %s is kept below %s.",
 			humanize.Count(len(earlier), "file"), filepath.Dir(kept))
 	}
 
 	if !isHarm {
-		p.notify("changed "+filepath.Dir(changed[0]), fmt.Sprintf("%s changed during a call of the generator.%s", p.describe(changed...), whereKept))
+		p.notify("changed "+filepath.Dir(changed[0]),
+			fmt.Sprintf("%s changed during a call of the generator.%s", p.describe(changed...), whereKept))
 		return nil
 	}
 	return fmt.Errorf("the command has changed %s of the project, by an absolute path or in a part that is too large to "+
-		"copy: %s.%s Let the generator write into {dir}, or into a new folder by a relative path. %s",
-		humanize.Count(len(changed), "file"), p.describe(changed...), whereKept, guide)
+		"copy: %s.%s Let the generator write into {dir}, or into a new folder by a relative path. %s %s",
+		humanize.Count(len(changed), "file"), p.describe(changed...), whereKept, sharingAdvice, guide)
 }
 
 // isExtensionOf reports whether a file begins with all the bytes of another.

@@ -20,31 +20,41 @@ const maxKeptFolders = 256
 // maxInputs is the most hidden files that are shown again, because the repeated call fails and names one of them.
 const maxInputs = 3
 
-// hideEarlierOutput hides the files that an attempt has removed, or has delivered with its own. It reports whether
-// there are any.
-func (p *Project) hideEarlierOutput(a *attempt) bool {
+// maxRemovedState is the most files whose removal can be a change of state, and not the clearing of an output.
+const maxRemovedState = 16
+
+// hideEarlierOutput hides the samples that an attempt has removed, or has delivered with its own. It reports whether the
+// call must be repeated.
+func (p *Project) hideEarlierOutput(a, previous *attempt, next *strategy) bool {
 	if len(a.written) == 0 && len(a.removed) == 0 {
 		return false
 	}
 
-	earlier := pathSet{}
-	for _, path := range a.removed {
-		if !covers(p.inputs, path) && p.hasEarlierFile(path, a) {
-			earlier[path] = true
-		}
+	isInput := func(path string) bool { return covers(p.inputs, path) || covers(p.queues, path) }
+	taken := lists.Filter(a.removed, func(path string) bool { return !isInput(path) && p.hasEarlierFile(path, a) })
+	if p.findQueues(a, previous, taken) {
+		return true
 	}
-	hasMoved := slices.ContainsFunc(lists.SortedKeys(earlier), a.deliversFileOf)
+	hasMoved := slices.ContainsFunc(taken, a.deliversFileOf)
 
 	made, copied := a.copiedFiles()
-	for _, path := range append(copied, a.convertedFiles(made)...) {
-		if !covers(p.inputs, path) {
-			earlier[path] = true
+	copied = slices.DeleteFunc(append(copied, a.convertedFiles(made)...), isInput)
+
+	// A list is state if the call has read it before appending to it, and no earlier samples belong to it.
+	isUnwritten := func(path string) bool { return a.written[path] == "" }
+	if !slices.ContainsFunc(copied, isUnwritten) && !hasMoved && !a.mayHaveSamples(taken) {
+		unobserved := lists.Filter(copied, func(path string) bool {
+			return a.layout.placed[path] == "" && !slices.Contains(a.observed, path)
+		})
+		next.observed = append(next.observed, unobserved...)
+		copied = slices.DeleteFunc(copied, func(path string) bool { return a.uses[path].isReadFirst })
+		if len(copied) == 0 || len(unobserved) > 0 {
+			return len(unobserved) > 0
 		}
 	}
-	if len(earlier) == 0 {
-		return false
-	}
 
+	a.taken = taken
+	earlier := lists.Set(slices.Concat(taken, copied))
 	isUsers := slices.ContainsFunc(lists.SortedKeys(earlier), func(path string) bool { return p.published[path] == nil })
 	names := lists.Map(lists.SortedKeys(earlier), filepath.Base)
 	p.addWholeFolders(earlier, made)
@@ -56,12 +66,45 @@ func (p *Project) hideEarlierOutput(a *attempt) bool {
 		a.inputNames = names
 		a.mayBeInputs = paths
 	}
-	if isUsers {
+	hasList := slices.ContainsFunc(copied, func(path string) bool { return !isUnwritten(path) })
+	if isUsers || hasList {
 		p.notify("earlier", fmt.Sprintf("The generator's command moves, copies or deletes files that were there before "+
 			"the call: %s. They remain unchanged, and the calls no longer see them. If they are many, move them "+
 			"elsewhere for a faster start.", p.describe(paths...)))
 	}
 	return true
+}
+
+// findQueues recognises the folders from which a call takes other files once the first ones are hidden. Calls see those
+// folders again, and each finds what the last one has left.
+func (p *Project) findQueues(a, previous *attempt, taken []string) bool {
+	wasTakenFrom := lists.Set(lists.Map(previous.taken, filepath.Dir))
+	queues := lists.Set(lists.Filter(lists.Map(taken, filepath.Dir), func(dir string) bool { return wasTakenFrom[dir] }))
+	if len(queues) == 0 || a.HasFailed || previous.HasFailed || a.Trial != nil {
+		return false
+	}
+
+	maps.Copy(p.queues, queues)
+	maps.DeleteFunc(p.hidden, func(path string, _ bool) bool { return covers(queues, path) })
+	p.revision++
+	p.runSerially(lists.SortedKeys(queues)...)
+	return true
+}
+
+// mayHaveSamples reports whether removed paths may have an earlier output, which the call could have converted or extended.
+func (a *attempt) mayHaveSamples(removed []string) bool {
+	isDeliveredName := lists.Set(lists.Map(lists.SortedKeys(a.delivered), filepath.Base))
+	count := 0
+	for _, root := range removed {
+		for path, entry := range filetree.Walk(resolve(root)) {
+			count++
+			isSample := !entry.IsDir() && (isNumbered(path) || isImage(path) || isDeliveredName[entry.Name()])
+			if isSample || count > maxRemovedState {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // hasEarlierFile reports whether a removed path has a file of the user, or one of an earlier call that is now in {dir}.
@@ -80,7 +123,7 @@ func (p *Project) hasEarlierFile(removed string, a *attempt) bool {
 // deliversFileOf reports whether {dir} has a copy of a file at or below a path.
 func (a *attempt) deliversFileOf(path string) bool {
 	for below := range filetree.Walk(resolve(path)) {
-		if len(a.delivery.copiesOf(below)) > 0 {
+		if len(a.delivery.copiesOf(a.layout.fileOf(below))) > 0 {
 			return true
 		}
 	}
@@ -107,9 +150,9 @@ func (a *attempt) copiedFiles() (made pathSet, earlier []string) {
 		}
 
 		// A list to which the call has appended has the earlier lines.
-		size := filetree.StampAt(path).Size
+		size := filetree.StampAt(a.layout.fileOf(path)).Size
 		isLonger := size > 0 && size < filetree.StampAt(own).Size
-		if made[path] && isLonger && !a.layout.isPrivate(path) && isExtensionOf(own, path) {
+		if made[path] && isLonger && !a.layout.isPrivate(path) && isExtensionOf(own, a.layout.fileOf(path)) {
 			earlier = append(earlier, path)
 		}
 	}
@@ -117,11 +160,11 @@ func (a *attempt) copiedFiles() (made pathSet, earlier []string) {
 		return a.written[path] == "" && types[filepath.Ext(path)] && !a.layout.isPrivate(path)
 	}
 
-	// A copied folder keeps the names of its files. A copy may have delivered links in their place.
+	// A copied folder keeps the names of its files.
 	for target, source := range sourceOf {
 		for delivered := range filetree.Walk(target) {
 			path := source + delivered[len(target):]
-			if mayBeEarlier(path) && filetree.HaveEqualContent(path, delivered) {
+			if mayBeEarlier(path) && filetree.HaveEqualContent(a.layout.fileOf(path), delivered) {
 				earlier = append(earlier, path)
 			}
 		}
@@ -133,9 +176,8 @@ func (a *attempt) copiedFiles() (made pathSet, earlier []string) {
 	}
 	isUnexplained := func(delivered string) bool { return !isMade[delivered] }
 	for dir := range folders {
-		for _, entry := range filetree.Entries(dir) {
-			path := filepath.Join(dir, entry.Name())
-			if mayBeEarlier(path) && slices.ContainsFunc(a.delivery.copiesOf(path), isUnexplained) {
+		for _, path := range a.layout.pathsIn(dir) {
+			if mayBeEarlier(path) && slices.ContainsFunc(a.delivery.copiesOf(a.layout.fileOf(path)), isUnexplained) {
 				earlier = append(earlier, path)
 			}
 		}
@@ -172,8 +214,7 @@ func (a *attempt) convertedFiles(made pathSet) (earlier []string) {
 		}
 
 		var others []string
-		for _, entry := range filetree.Entries(filepath.Dir(series)) {
-			path := filepath.Join(filepath.Dir(series), entry.Name())
+		for _, path := range a.layout.pathsIn(filepath.Dir(series)) {
 			if a.written[path] == "" && !a.layout.isPrivate(path) && seriesOf(path) == series {
 				others = append(others, path)
 			}

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"hone/internal/filetree"
 	"hone/internal/humanize"
@@ -32,9 +31,7 @@ func (p *Project) stopAt(err error) error {
 const maxForeignTests = 8
 
 // keptName returns the name under which a file of the project is kept.
-func (p *Project) keptName(path string) string {
-	return filepath.Join("project", strings.TrimPrefix(path, p.root+"/"))
-}
+func (p *Project) keptName(path string) string { return rescue.ProjectName(p.root, path) }
 
 // files maps names to all the files that an attempt has left.
 func (p *Project) files(a *attempt) map[string]string {
@@ -48,11 +45,20 @@ func (p *Project) files(a *attempt) map[string]string {
 // findForeign returns the older files that an attempt may have moved in from outside its view.
 func (p *Project) findForeign(a *attempt) map[string]string {
 	suspects := p.files(a)
+	isPlaced := lists.Set(lists.Map(a.placed, func(f *placedFile) filetree.Stamp { return f.stamp }))
 	p.mu.Lock()
-	maps.DeleteFunc(suspects, func(_, path string) bool { return p.isCopiedIn[filetree.StampAt(path)] })
+	maps.DeleteFunc(suspects, func(_, path string) bool {
+		stamp := filetree.StampAt(path)
+		return p.isCopiedIn[stamp] || isPlaced[stamp]
+	})
 	p.mu.Unlock()
 
-	return p.originals.Foreign(suspects, a.started, slices.Concat(a.Assets, p.roots, a.removed)...)
+	return p.originals.Foreign(suspects, a.started, slices.Concat(p.sourcesOf(a), a.removed)...)
+}
+
+// sourcesOf returns the files and folders from which an attempt may copy.
+func (p *Project) sourcesOf(a *attempt) []string {
+	return slices.Concat(a.Assets, p.roots, lists.SortedValues(a.layout.placed))
 }
 
 // reviewForeign keeps the foreign files that may have been moved. It reports whether the call must be repeated to tell.

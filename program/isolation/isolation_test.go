@@ -45,7 +45,7 @@ func withEachMethod(t *testing.T, test func(t *testing.T, hasOverlay bool)) {
 }
 
 // newFixture writes files that are a day old. The content "-> TARGET" makes a link.
-func newFixture(t *testing.T, files map[string]string) *fixture {
+func newFixture(t testing.TB, files map[string]string) *fixture {
 	t.Helper()
 	root := filepath.Join(t.TempDir(), "my project, it's: #1")
 	scratch := filepath.Join(root, ".hone", "units-1")
@@ -74,6 +74,7 @@ func newFixture(t *testing.T, files map[string]string) *fixture {
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(f.Close)
 	return f
 }
 
@@ -82,6 +83,7 @@ func newFixture(t *testing.T, files map[string]string) *fixture {
 func (f *fixture) run(script string, edited ...edit.File) (string, error) {
 	number := fmt.Sprint("call", f.calls.Add(1))
 	c := &Call{Dir: filepath.Join(f.scratch, number), Edited: edited, IsPrivate: edited != nil}
+	c.Scenario = script
 	c.Script = fmt.Sprintf("export D=%s P=%s N=%s; %s", placeholder.Quote(c.Dir), placeholder.Quote(f.root), number, script)
 	var exit Exit
 	c.Execute = func(command string) (Exit, error) {
@@ -101,7 +103,7 @@ func (f *fixture) run(script string, edited ...edit.File) (string, error) {
 	return strings.ReplaceAll(strings.Join(contents, " "), number, "N"), nil
 }
 
-func (f *fixture) expect(t *testing.T, script, want string, edited ...edit.File) {
+func (f *fixture) expect(t testing.TB, script, want string, edited ...edit.File) {
 	t.Helper()
 	if got, err := f.run(script, edited...); err != nil || got != want {
 		t.Errorf("%s\ndelivers %q, with the error %v; want %q", script, got, err, want)
@@ -339,22 +341,7 @@ func TestWithoutAnOverlayAChangeOfAnOriginalStopsTheCallsC42(t *testing.T) {
 	if _, err := f.run(`: > scene.bin`); err == nil || !strings.Contains(err.Error(), "scene.bin") {
 		t.Errorf("a large file gives %v", err)
 	}
-	f.expectNotice(t, "too large", "scene.bin")
-}
-
-func TestAFolderThatIsTooLargeToCopyIsBackedUpForTheFirstCallC42(t *testing.T) {
-	long.Medium(t)
-	t.Setenv(Variable, "copy")
-	files := map[string]string{}
-	for i := range maxCopiedEntries/2 + 1 {
-		files[fmt.Sprintf("out/%d.png", i)] = fmt.Sprint(i)
-	}
-
-	_, err := newFixture(t, files).run(`printf new > out/9.png; mv out/9.png "$D"; rm out/*`)
-
-	if kept := contentsOf("hone-kept/1/project"); err == nil || !maps.Equal(kept, files) {
-		t.Errorf("%d of %d files are kept, and the error is %v", len(kept), len(files), err)
-	}
+	f.expectNotice(t, "unprotected: they are too large to copy", "scene.bin")
 }
 
 func TestAnInputThatTheCommandDeletesStaysVisible(t *testing.T) {
@@ -437,7 +424,7 @@ func TestALargeFileThatIsOnlyOpenedForWritingIsCopiedOnce(t *testing.T) {
 		}
 		spares := len(f.spares[f.locate("assets.db")])
 		f.expect(t, `printf b 1<> assets.db`, "")
-		f.expect(t, `head -c 1 assets.db > "$D/a"`, "a")
+		f.expect(t, `head -c 1 assets.db > "$D/a"`, "b")
 
 		expectFiles(t, files)
 		if hasOverlay && spares != 1 {

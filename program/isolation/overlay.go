@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -36,6 +37,8 @@ var needsUserNamespace = os.Geteuid() != 0
 type overlay struct {
 	dir   string
 	roots []string
+	// files lie outside the roots. Each is covered by its placed copy.
+	files []string
 }
 
 func (o *overlay) base() string { return filepath.Join(o.dir, "upper") }
@@ -52,13 +55,22 @@ func (p *Project) canMount(roots ...string) bool {
 	o := &overlay{dir: filepath.Join(p.scratch, "probe"), roots: roots}
 	defer filetree.RemoveAll(o.dir)
 	probe := &layout{shared: p.shared, hidden: map[string]bool{roots[0] + "/.hone-probe": true}}
-	if o.prepare(probe) != nil {
+	file := o.base() + roots[0] + "/.hone-probe/file"
+	if cmp.Or(o.prepare(probe), os.WriteFile(file, []byte("\n"), 0o600)) != nil {
 		return false
 	}
 
+	// Some kernels report no reads of the upper layer.
+	queue := openEventQueue()
+	defer queue.close()
+	queue.watchFirstUse(file)
+
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	return child.Command(ctx, "/bin/sh", "-c", o.wrap(roots[0], "rmdir .hone-probe")).Run() == nil
+	err = child.Command(ctx, "/bin/sh", "-c", o.wrap(roots[0], "read -r _ < .hone-probe/file; rm -r .hone-probe")).Run()
+	events, _ := queue.take()
+	p.overlayHasEvents = p.overlayHasEvents || (len(events) > 0 && !events[0].hasEnded)
+	return err == nil
 }
 
 // prepare writes the upper layer and the table of mounts.
@@ -84,7 +96,7 @@ func (o *overlay) prepare(l *layout) error {
 		options := fmt.Sprintf("overlay lowerdir=lower%d,upperdir=upper%[1]d,workdir=work%[1]d,userxattr,volatile", i)
 		assemble += mountLine("overlay", part("merged"), options)
 		for _, path := range outermost(l.shared) {
-			isVisible := filetree.Exists(path) && !covers(l.hidden, path) && resolve(path) == path
+			isVisible := filetree.Exists(path) && !covers(l.hidden, path) && !covers(l.removed, path) && resolve(path) == path
 			if filetree.IsWithin(path, root) && isVisible {
 				assemble += mountLine(path, part("merged")+path[len(root):], "none bind")
 			}
@@ -99,8 +111,18 @@ func (o *overlay) prepare(l *layout) error {
 		}
 	}
 
+	for _, path := range o.files {
+		if l.placed[path] != "" {
+			assemble += mountLine(o.base()+path, path, "none bind")
+		}
+	}
+
+	hidden := maps.Clone(l.hidden)
+	for _, path := range outermost(l.removed) {
+		hidden[path] = false
+	}
 	table := []byte(assemble + cover)
-	return cmp.Or(os.WriteFile(filepath.Join(o.dir, "fstab"), table, 0o640), o.hide(l.hidden), l.writeEdited(o.base()))
+	return cmp.Or(os.WriteFile(filepath.Join(o.dir, "fstab"), table, 0o640), o.hide(hidden), l.writeEdited(o.base()))
 }
 
 func mountLine(source, target, typeAndOptions string) string {
@@ -145,7 +167,7 @@ func (o *overlay) addChanges(c *changes, l *layout) {
 		for upper, entry := range filetree.Walk(o.base() + root) {
 			path := strings.TrimPrefix(upper, o.base())
 			isRemoved := entry.Type()&fs.ModeCharDevice != 0 || (entry.IsDir() && isOpaque(upper))
-			if isRemoved && !l.isPrivate(path) && filetree.Exists(path) {
+			if isRemoved && !l.isPrivate(path) && !covers(l.removed, path) && filetree.Exists(path) {
 				c.removed = append(c.removed, path)
 			}
 			c.addWritten(o.base(), path, entry, l)

@@ -2,11 +2,14 @@ package isolation
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"sync"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"hone/internal/filetree"
 	"hone/internal/humanize"
@@ -28,9 +31,18 @@ type Project struct {
 	// root is that folder. scratch is a folder on the file system of the calls' folders.
 	root, scratch string
 	notify        func(topic, warning string)
-	roots         []string
-	opened        time.Time
-	originals     rescue.Originals
+	scope
+	store     versionStore
+	limits    copyLimits
+	opened    time.Time
+	originals rescue.Originals
+
+	// overlayHasEvents is set if the kernel reports the use of a placed file under an overlay.
+	overlayHasEvents bool
+
+	// turn has a token unless a call has the turn, which also guards plan. A call takes the turn before it locks mu.
+	turn chan struct{}
+	plan *copyPlan // nil before the first copy
 
 	// mu guards the fields below, and the publishing of files.
 	mu     sync.Mutex
@@ -48,10 +60,19 @@ type Project struct {
 	isCopiedIn   map[filetree.Stamp]bool
 	foreignTests int
 
-	plan       *copyPlan // nil before the first copy
+	running map[*attempt]bool
+	// revision grows when Hone learns that the views of the running attempts are wrong. They are then repeated.
+	revision int
+	// observed says for how many further calls each published file is placed.
+	observed map[string]int
+	// queues are the folders from which each call takes other files. alwaysOriginal has the files that get no version.
+	queues, alwaysOriginal pathSet
+	// testedScenarios were repeated to recognise a template.
+	testedScenarios                     map[string]bool
+	hasState, isSerial, hasCacheOfEdits bool
+
 	idleCopies []*projectCopy
-	linked     *linkedFiles // nil before the first call without an overlay
-	spares     map[string][]string
+	spares     map[string][]placedFile
 	copyCount  int
 
 	hasSucceeded bool
@@ -69,16 +90,31 @@ func Open(dir, scratch, command string, notify func(topic, warning string)) (*Pr
 		return nil, err
 	}
 	p := &Project{
-		root:       resolve(root),
-		scratch:    resolve(scratch),
-		notify:     notify,
-		hidden:     map[string]bool{},
-		inputs:     pathSet{},
-		published:  map[string]*publishedFile{},
-		wasRead:    pathSet{},
-		isCopiedIn: map[filetree.Stamp]bool{},
-		spares:     map[string][]string{},
-		opened:     time.Now(),
+		root:            resolve(root),
+		scratch:         resolve(scratch),
+		notify:          notify,
+		hidden:          map[string]bool{},
+		inputs:          pathSet{},
+		published:       map[string]*publishedFile{},
+		wasRead:         pathSet{},
+		isCopiedIn:      map[filetree.Stamp]bool{},
+		spares:          map[string][]placedFile{},
+		opened:          time.Now(),
+		limits:          defaultLimits,
+		turn:            make(chan struct{}, 1),
+		running:         map[*attempt]bool{},
+		observed:        map[string]int{},
+		queues:          pathSet{},
+		alwaysOriginal:  pathSet{},
+		testedScenarios: map[string]bool{},
+	}
+	p.turn <- struct{}{}
+
+	// In a read-only project, the versions last only as long as this process.
+	p.store = versionStore{root: p.root, dir: p.locate(versionsDir)}
+	isWritable := func(dir string) bool { return unix.Access(dir, unix.W_OK) == nil }
+	if state := filepath.Dir(p.store.dir); !isWritable(state) && (filetree.Exists(state) || !isWritable(p.root)) {
+		p.store.dir = filepath.Join(p.scratch, "state")
 	}
 
 	choice := os.Getenv(Variable)
@@ -87,19 +123,51 @@ func Open(dir, scratch, command string, notify func(topic, warning string)) (*Pr
 	}
 
 	p.readRecord()
-	p.roots, p.shared = survey(p.root, p.scratch, namedFolders(p.root, command))
+	unprotected := p.survey(command)
 	if choice == "off" || p.root == "/" { // a service that starts in / has no project
 		return p, nil
+	}
+
+	for _, reason := range lists.SortedKeys(unprotected) {
+		p.noteUnprotected(reason, unprotected[reason]...)
 	}
 
 	// Another root may be on a file system that allows no overlay, which must not cost the project its own.
 	p.method.overlay = choice == "" && p.canMount(p.roots...)
 	if choice == "" && !p.method.overlay && len(p.roots) > 1 && p.canMount(p.root) {
-		p.roots = lists.Filter(p.roots, func(root string) bool { return p.canMount(root) })
+		others := lists.Filter(p.roots, func(root string) bool { return !p.canMount(root) })
+		p.noteUnprotected("their file systems allow no overlay mount", others...)
+		p.roots = slices.DeleteFunc(p.roots, func(root string) bool { return slices.Contains(others, root) })
 		p.method.overlay = true
 	}
-	p.method.copy = !p.method.overlay
+	p.method.copy = !p.method.overlay || p.hasOtherOwners
 	return p, nil
+}
+
+// noteUnprotected names paths that a call could change.
+func (p *Project) noteUnprotected(reason string, paths ...string) {
+	if len(paths) > 0 {
+		p.notify("unprotected: "+reason, fmt.Sprintf("Hone cannot protect these paths from the generator, because %s: %s. "+
+			"The generator must not overwrite your files there. %s", reason, p.summarise(paths), guide))
+	}
+}
+
+// summarise is like describe, but names the folders of paths that are too many to list.
+func (p *Project) summarise(paths []string) string {
+	set := lists.Set(paths)
+	for len(set) > maxDescribed {
+		parents := lists.Set(lists.Map(lists.SortedKeys(set), func(path string) string {
+			if dir := filepath.Dir(path); dir != p.root && p.isInRoots(dir) {
+				return dir
+			}
+			return path
+		}))
+		if maps.Equal(parents, set) {
+			break
+		}
+		set = parents
+	}
+	return p.describe(outermost(set)...)
 }
 
 // resolve returns a path without links, as far as it exists.
@@ -122,6 +190,8 @@ func (p *Project) isInRoots(path string) bool {
 	return slices.ContainsFunc(p.roots, func(root string) bool { return filetree.IsWithin(path, root) })
 }
 
+const maxDescribed = 8
+
 // describe lists the first few paths as the user would write them.
 func (p *Project) describe(paths ...string) string {
 	names := lists.Map(slices.Sorted(slices.Values(paths)), func(path string) string {
@@ -130,7 +200,7 @@ func (p *Project) describe(paths ...string) string {
 		}
 		return humanize.Printable(path)
 	})
-	return humanize.List(humanize.Abbreviate(names, 4))
+	return humanize.List(humanize.Abbreviate(names, maxDescribed))
 }
 
 // pathSet is a set of paths.
@@ -138,7 +208,7 @@ type pathSet map[string]bool
 
 // covers reports whether a path, or a folder above it, is a key of the map.
 func covers[M ~map[string]bool](paths M, path string) bool {
-	for ; path != "/"; path = filepath.Dir(path) {
+	for ; len(paths) > 0 && path != "/"; path = filepath.Dir(path) {
 		if _, isKey := paths[path]; isKey {
 			return true
 		}

@@ -14,13 +14,13 @@ import (
 )
 
 // A generator may keep caches and logs in the project. So when a call ends, its new files are published: they are added
-// to the project, and later calls may change or remove them. Of the user's files, only logs grow.
+// to the project, and later calls may change or remove them. Of the user's files, only logs grow; the others get versions.
 
 // publishedFile is a file or folder that calls have written to the project.
 type publishedFile struct {
 	// stamp shows whether the user has changed the file since. It is zero for a log of the user.
 	stamp filetree.Stamp
-	// versions are its latest stamps while calls have only appended to it. A concurrent call has begun with one of them.
+	// versions are the latest stamps of a log while calls have only appended to it. A concurrent call has begun with one of them.
 	versions []filetree.Stamp
 }
 
@@ -45,56 +45,114 @@ func (p *Project) mayChange(path string, a *attempt) bool {
 	return stamp.Modified > a.started.UnixNano() && len(a.delivery.copiesOf(path)) > 0
 }
 
-// overwritten returns the user's files that an attempt has changed in its view, other than by appending to a log.
-func (p *Project) overwritten(a *attempt) []string {
+// versioned returns the files that an attempt has changed, and that must not reach the project.
+func (p *Project) versioned(a *attempt) []string {
 	return lists.Filter(lists.SortedKeys(a.written), func(path string) bool {
-		if a.layout.isPrivate(path) || p.mayChange(path, a) {
-			return false
-		}
-		isLonger := isLog(path) && p.appendedFrom(path, a) >= 0
-		return !isLonger && !filetree.HaveEqualContent(path, a.written[path])
+		return !a.layout.isPrivate(path) && p.needsVersion(path, a) && p.hasChanged(path, a)
 	})
 }
 
-// publish applies the harmless changes of an attempt to the project, and tells the user of the others.
-func (p *Project) publish(a *attempt) {
-	discarded := p.overwritten(a)
+func (p *Project) needsVersion(path string, a *attempt) bool {
+	_, hasVersion := a.current[path]
+	database := databaseOf(path)
+	switch {
+	case hasVersion:
+		return true
+	case isBytecode(path), isLock(a.written[path]):
+		return false
+	case isLog(path):
+		return !p.mayChange(path, a) && p.appendedFrom(path, a) < 0
+	case database != "" && p.needsVersion(database, a):
+		return true
+	}
+	return a.IsPrivate || !p.mayChange(path, a)
+}
 
-	// New files would not fit the unchanged ones beside them, as in an earlier dataset.
-	frozen := pathSet{}
-	for _, path := range discarded {
-		if dir := filepath.Dir(path); dir != p.root && !isLog(path) {
-			frozen[dir] = true
+// publish passes the changes of an attempt on to later calls.
+func (p *Project) publish(a *attempt) error {
+	versioned := p.versioned(a)
+	p.announce(a)
+
+	// New samples would not fit the unchanged files beside them, as in an earlier dataset.
+	isFrozen := map[string]bool{} // the value is set if no new file fits
+	for _, path := range versioned {
+		if dir := filepath.Dir(path); dir != p.root && !isLog(path) && filetree.Exists(path) {
+			isFrozen[dir] = isFrozen[dir] || a.isSample(path)
 		}
 	}
-	isPublic := func(path string) bool { return !a.IsPrivate && !a.layout.isPrivate(path) && !covers(frozen, path) }
-
-	for _, path := range lists.Filter(a.removed, isPublic) {
-		p.removePublished(path, a)
+	isPublic := func(path string) bool {
+		isMisfit := isFrozen[filepath.Dir(path)] || (covers(isFrozen, path) && a.isSample(path))
+		return !a.IsPrivate && !a.layout.isPrivate(path) && !isMisfit
 	}
+
+	var published []string
+	for _, path := range lists.SortedKeys(a.written) {
+		switch {
+		case a.layout.isPrivate(path), p.needsVersion(path, a):
+		case isPublic(path), isLog(path) && filetree.IsDir(filepath.Dir(path)):
+			published = append(published, path)
+		case !a.IsPrivate && !isBytecode(path):
+			versioned = append(versioned, path)
+		}
+	}
+
+	discarded, err := p.saveVersions(a, versioned, p.removePublished(a))
+	if err != nil {
+		return err
+	}
+	p.noteDiscarded(discarded, a)
+
 	for _, dir := range lists.Filter(a.folders, isPublic) {
 		if os.Mkdir(dir, 0o777) == nil {
 			p.published[dir] = &publishedFile{}
+			p.tellOthers(dir)
+		}
+	}
+	for _, path := range published {
+		if err := p.publishFile(path, a); err != nil && !isBytecode(path) {
+			p.notify("unpublished", fmt.Sprintf("The generator's file %s is not kept: %v.", p.describe(path), err))
+		}
+	}
+	return nil
+}
+
+// announce tells the running and the next attempts which files an attempt changes.
+func (p *Project) announce(a *attempt) {
+	for path := range p.observed {
+		p.observed[path]--
+		if p.observed[path] == 0 {
+			delete(p.observed, path)
 		}
 	}
 
 	for path := range a.written {
-		dir := filepath.Dir(path)
-		switch {
-		case a.layout.isPrivate(path):
-		case isPublic(path), isLog(path) && filetree.IsDir(dir):
-			if err := p.publishFile(path, a); err != nil && !isBytecode(path) {
-				p.notify("unpublished", fmt.Sprintf("The generator's file %s is not kept: %v.", p.describe(path), err))
-			}
-		case dir != p.root && filetree.IsDir(dir) && !filetree.Exists(path) && !isBytecode(path):
-			discarded = append(discarded, path)
+		if a.layout.isPrivate(path) || !p.mayBeState(path, a) || !p.hasChanged(path, a) {
+			continue
+		}
+		p.hasState = p.hasState || a.uses[path].hasRead
+		if !p.needsVersion(path, a) {
+			p.tellOthers(path)
+		}
+		isFirstOfFew := !isNumbered(path) && len(p.observed) < maxTentative && filetree.StampAt(a.written[path]).Size < minSpareBytes
+		if p.published[path] != nil || isFirstOfFew {
+			p.observed[path] = observedFor
 		}
 	}
+}
 
-	if len(discarded) > 0 {
+func (p *Project) tellOthers(path string) {
+	for other := range p.running {
+		other.changedByOthers[path] = true
+	}
+}
+
+// noteDiscarded names the files that later calls will not find, apart from the output that the call has delivered.
+func (p *Project) noteDiscarded(paths []string, a *attempt) {
+	paths = lists.Filter(paths, func(path string) bool { return filetree.Exists(path) || !a.isDelivered(path) })
+	if len(paths) > 0 {
 		p.notify("discarded", fmt.Sprintf("The generator writes %s. Each call has its own version, and your files remain "+
 			"unchanged. If that folder has earlier samples, move them elsewhere, so that the command cannot take them "+
-			"for new ones. %s", p.describe(discarded...), sharingAdvice))
+			"for new ones. %s", p.describe(paths...), sharingAdvice))
 	}
 }
 
@@ -110,41 +168,59 @@ func (p *Project) publishLogs(a *attempt) {
 	}
 }
 
-// removePublished removes the files of calls at and below a path. Folders stay, because other calls may be using them.
-func (p *Project) removePublished(removed string, a *attempt) {
-	for path, entry := range filetree.Walk(removed) {
-		if !entry.IsDir() && p.mayChange(path, a) && os.Remove(path) == nil {
-			delete(p.published, path)
+// removePublished removes what calls have added at the paths that an attempt has removed. It returns the other paths there.
+func (p *Project) removePublished(a *attempt) (others []string) {
+	isRemoved := lists.Set(a.removed)
+	paths := lists.Set(lists.Filter(lists.SortedKeys(a.current), func(path string) bool { return covers(isRemoved, path) }))
+	for _, removed := range a.removed {
+		for path := range filetree.Walk(removed) {
+			paths[path] = true
 		}
 	}
+
+	isBack := lists.Set(a.folders)
+	for _, path := range slices.Backward(lists.SortedKeys(paths)) { // each folder comes after its entries
+		v, hasVersion := a.current[path]
+		isFolder := filetree.IsDir(path) && !isSymlink(path)
+		switch {
+		case a.written[path] != "", isBack[path], v.IsRemoved, covers(p.inputs, path):
+		case isFolder && p.published[path] != nil:
+			if len(p.running) == 1 && os.Remove(path) == nil { // other calls may be using it
+				delete(p.published, path)
+			}
+		case isFolder, hasVersion, !p.mayChange(path, a):
+			others = append(others, path)
+		case !a.IsPrivate && os.Remove(path) == nil:
+			delete(p.published, path)
+			p.tellOthers(path)
+		}
+	}
+	return others
 }
 
 func (p *Project) publishFile(path string, a *attempt) error {
 	own := a.written[path]
 	mayChange := p.mayChange(path, a)
 	file := cmp.Or(p.published[path], &publishedFile{versions: []filetree.Stamp{filetree.StampAt(path)}})
-	offset := p.appendedFrom(path, a)
+	offset := int64(-1)
+	if isLog(path) {
+		offset = p.appendedFrom(path, a)
+	}
 
 	var err error
 	switch {
 	case isLock(path) && p.shared[path]: // another call may hold it
 		return nil
-	case offset >= 0 && (mayChange || isLog(path)):
+	case offset >= 0:
 		err = appendFrom(own, offset, path)
 
 		// Further calls append to a log directly, so that they need not copy it.
-		if offset > 0 && isLog(path) && len(a.delivery.copiesOf(own)) == 0 {
+		if offset > 0 && len(a.delivery.copiesOf(own)) == 0 {
 			p.shared[path] = true
 		}
 	case mayChange:
-		file.versions = nil
-		if isLog(path) { // a concurrent call may have created it too
-			file.versions = []filetree.Stamp{{}}
-		}
-		if p.published[path] != nil && file.stamp.Modified > a.started.UnixNano() && !isBytecode(path) {
-			p.noteConflict(path, a)
-		}
-		err = replace(path, own)
+		file.versions = []filetree.Stamp{{}} // a concurrent call may have created a log too
+		err = a.writeTo(path, path)
 	default:
 		return nil
 	}
@@ -161,20 +237,18 @@ func (p *Project) publishFile(path string, a *attempt) error {
 	return err
 }
 
-// sharingAdvice says how calls can have common state.
-const sharingAdvice = "If the calls must share a file, keep it in a folder that has a file CACHEDIR.TAG."
-
-// noteConflict warns if a call's version of a file replaces another that it may not have seen.
-func (p *Project) noteConflict(path string, a *attempt) {
+// writeTo gives a target the content that an attempt has written at a path. If the attempt has only appended, the target
+// keeps what concurrent calls have added.
+func (a *attempt) writeTo(target, path string) error {
 	own := a.written[path]
-	isSample := len(a.delivery.copiesOf(own)) > 0
-	if !isSample && !filetree.HaveEqualContent(path, own) {
-		p.notify("conflict", fmt.Sprintf("Concurrent calls of the generator write %s. Each has its own version, and "+
-			"the last is kept. %s", p.describe(path), sharingAdvice))
+	u := a.uses[path]
+	if u.hasAppended && !u.hasRead && filetree.Exists(target) {
+		return appendFrom(own, u.stamp.Size, target)
 	}
+	return replace(target, own)
 }
 
-// appendedFrom returns the offset from which a call has appended to its own version of a file, or -1.
+// appendedFrom returns the offset from which a call has appended to its own version of a log, or -1.
 func (p *Project) appendedFrom(path string, a *attempt) int64 {
 	own := a.written[path]
 	versions := []filetree.Stamp{filetree.StampAt(path)}
@@ -192,25 +266,12 @@ func (p *Project) appendedFrom(path string, a *attempt) int64 {
 	ownSize := filetree.StampAt(own).Size
 	for i, version := range slices.Backward(versions) {
 		size := version.Size
-		isPrefix := size <= common && size < ownSize && (isLog(path) || endsLine(own, size))
+		isPrefix := size <= common && size < ownSize
 		if isPrefix && (version.Modified <= copied || i == 0) {
 			return size
 		}
 	}
 	return -1
-}
-
-// endsLine reports whether a file has a line break before an offset.
-func endsLine(path string, offset int64) bool {
-	file, err := os.Open(path)
-	if err != nil {
-		return false
-	}
-	defer file.Close()
-
-	var last [1]byte
-	_, err = file.ReadAt(last[:], offset-1)
-	return err == nil && last[0] == '\n'
 }
 
 // appendFrom appends the bytes of a file from an offset on to another file.

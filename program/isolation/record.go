@@ -28,6 +28,11 @@ func (p *Project) Close() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
+	for _, c := range p.idleCopies {
+		c.close()
+	}
+	p.idleCopies = nil
+
 	stamps := map[string]filetree.Stamp{}
 	for path, file := range p.published {
 		if file.stamp != (filetree.Stamp{}) && !isBytecode(path) {

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hone/internal/filetree"
+	"hone/internal/lists"
 	"hone/program/edit"
 )
 
@@ -22,14 +23,86 @@ type layout struct {
 	hidden map[string]bool
 	shared pathSet
 	edited map[string]edit.File
+	// placed maps paths to the files whose content they get. removed has the user's paths that calls have removed.
+	placed  map[string]string
+	removed pathSet
+	// versions and revision are those with which the attempt has begun.
+	versions map[string]version
+	revision int
 }
 
-// layoutFor returns the present layout for a call.
-func (p *Project) layoutFor(c *Call) *layout {
+// begin registers an attempt, and gives it the present layout. The attempt must have the turn.
+func (p *Project) begin(a *attempt) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	l := &layout{hidden: maps.Clone(p.hidden), shared: maps.Clone(p.shared), edited: map[string]edit.File{}}
+	p.running[a] = true
+	a.isExclusive = p.isSerial || a.conflicts >= maxOptimistic
+	a.layout = p.layoutFor(a.Call)
+
+	// Only a copy can make a path private that no overlay covers.
+	isUncovered := func(path string) bool {
+		return !a.method.overlay || !p.isInRoots(filepath.Dir(path)) || covers(a.layout.shared, path)
+	}
+	a.method.copy = a.method.copy || slices.ContainsFunc(a.layout.privatePaths(), isUncovered)
+	if a.method == (method{}) {
+		return nil
+	}
+	return p.addPlaced(a)
+}
+
+// addPlaced adds the versions and the observed files to the layout of an attempt.
+func (p *Project) addPlaced(a *attempt) (err error) {
+	l := a.layout
+	isIsolated := func(path string) bool {
+		isCovered := a.method.copy || p.isInRoots(path) || slices.Contains(p.linkedFiles, path)
+		return isCovered && !l.isPrivate(path) && !covers(l.shared, path)
+	}
+
+	for _, path := range slices.Concat(a.observed, p.linkedFiles, lists.SortedKeys(p.observed), lists.SortedKeys(p.spares)) {
+		info, err := os.Lstat(path)
+		if err == nil && info.Mode().IsRegular() && isIsolated(path) {
+			l.placed[path] = path
+		}
+	}
+	if a.Trial != nil {
+		return nil
+	}
+
+	l.versions, err = p.store.load()
+	var usersFiles []string
+	for path, v := range l.versions {
+		if !isIsolated(path) || slices.Contains(a.withoutVersions, path) {
+			continue
+		}
+		if v.IsRemoved {
+			delete(l.placed, path)
+			l.removed[path] = true
+		} else {
+			l.placed[path] = p.store.fileOf(path)
+		}
+		if v.Original != (filetree.Stamp{}) && !p.hasSucceeded {
+			usersFiles = append(usersFiles, path)
+		}
+	}
+	p.noteVersions(usersFiles)
+	return err
+}
+
+// layoutFor returns the layout for a call, without the placed files.
+func (p *Project) layoutFor(c *Call) *layout {
+	l := &layout{
+		hidden:   maps.Clone(p.hidden),
+		shared:   maps.Clone(p.shared),
+		edited:   map[string]edit.File{},
+		placed:   map[string]string{},
+		removed:  pathSet{},
+		revision: p.revision,
+	}
+	if c.IsRepetition {
+		maps.DeleteFunc(l.shared, func(path string, _ bool) bool { return isLog(path) })
+	}
+
 	for _, name := range c.Outputs {
 		path := p.locate(name)
 		if !filepath.IsAbs(name) && !filetree.IsWithin(p.root, path) {
@@ -60,11 +133,25 @@ func (l *layout) isPrivate(path string) bool {
 	return isEdited || covers(l.hidden, path)
 }
 
+// fileOf returns the file that has the content with which a view has begun.
+func (l *layout) fileOf(path string) string { return cmp.Or(l.placed[path], path) }
+
+// pathsIn returns the entries with which a view's folder has begun.
+func (l *layout) pathsIn(dir string) []string {
+	paths := lists.Map(filetree.Entries(dir), func(entry fs.DirEntry) string { return filepath.Join(dir, entry.Name()) })
+	for path := range l.placed {
+		if filepath.Dir(path) == dir && !filetree.Exists(path) {
+			paths = append(paths, path)
+		}
+	}
+	return paths
+}
+
 // changes are what a call has done to its view.
 type changes struct {
 	// written maps the files and links that it has created or changed to their versions in the view.
 	written map[string]string
-	// folders are the new folders, each before those below it.
+	// folders are the folders that it has created or written into, each before those below it.
 	folders []string
 	// removed are the files and folders that it has deleted or moved, whether or not it has created them again.
 	removed []string
@@ -73,7 +160,7 @@ type changes struct {
 // addWritten records an entry of the view below base.
 func (c *changes) addWritten(base, path string, entry fs.DirEntry, l *layout) {
 	_, isEdited := l.edited[path]
-	if entry.IsDir() && !filetree.Exists(path) {
+	if entry.IsDir() {
 		c.folders = append(c.folders, path)
 	}
 	if !isEdited && (entry.Type().IsRegular() || entry.Type() == fs.ModeSymlink) {
@@ -115,6 +202,15 @@ func isUnread(path string) bool {
 	return unix.Stat(path, &stat) == nil && int64(stat.Atim.Sec) == neverRead.Unix() //nolint:unconvert // 32 bits on some systems
 }
 
+// isProvenUnread is like isUnread, but false on a file system that records no access times. It reads the file.
+func isProvenUnread(path string) bool {
+	if !isUnread(path) {
+		return false
+	}
+	checksumOf(path, 1)
+	return !isUnread(path)
+}
+
 // checkRead returns an error if neither the call in the view below base nor an earlier one has read an edited file. The
 // generator then uses another file, and ignores its scenario.
 func (p *Project) checkRead(base string, l *layout) error {
@@ -127,8 +223,7 @@ func (p *Project) checkRead(base string, l *layout) error {
 			continue
 		}
 
-		// Some file systems record no access times, and so show nothing.
-		if _, err := os.ReadFile(base + path); err == nil && !isUnread(base+path) {
+		if isProvenUnread(base + path) {
 			return fmt.Errorf("the command did not read its edited copy of %s: it must open that file by a relative path, "+
 				"and not through an absolute one, PYTHONPATH or an installed package", file.Path)
 		}

@@ -1,0 +1,201 @@
+package isolation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"hone/program/edit"
+	"hone/tests/long"
+)
+
+const counter = `n=$(cat position); echo $((n+1)) > position; printf $n > "$D/a"`
+
+// anotherWorker opens the project a second time.
+func (f *fixture) anotherWorker(t *testing.T) *fixture {
+	other := &fixture{}
+	other.Project, _ = Open("", t.TempDir(), "", func(topic, warning string) { other.notices.LoadOrStore(topic, warning) })
+	t.Cleanup(other.Close)
+	return other
+}
+
+// runInSlots makes three calls in each of three slots of each worker, and returns their sorted results.
+func runInSlots(t *testing.T, script string, workers ...*fixture) string {
+	var slots sync.WaitGroup
+	results := make([]string, 9*len(workers))
+	for slot := range 3 * len(workers) {
+		slots.Go(func() {
+			for i := range 3 {
+				var err error
+				results[3*slot+i], err = workers[slot/3].run(script)
+				if err != nil {
+					t.Error(err)
+				}
+			}
+		})
+	}
+	slots.Wait()
+	slices.Sort(results)
+	return strings.Join(results, " ")
+}
+
+// overlap runs a call, and a whole second one before the first has ended.
+func (f *fixture) overlap(t *testing.T, first, second string) (executions int) {
+	err := f.Run(&Call{Script: first, Dir: f.scratch + "/out", Execute: func(command string) (Exit, error) {
+		err := exec.Command("/bin/sh", "-c", command).Run()
+		executions++
+		if executions == 1 {
+			f.expect(t, second, "")
+		}
+		return Exit{}, err
+	}})
+	if err != nil {
+		t.Error(err)
+	}
+	return executions
+}
+
+func withoutEvents(t *testing.T) {
+	openEventQueue = func() *eventQueue { return nil }
+	t.Cleanup(func() { openEventQueue = newEventQueue })
+}
+
+func TestConcurrentCallsLoseNoUpdateC42(t *testing.T) {
+	long.Medium(t)
+	queue := map[string]string{}
+	for i := range 20 {
+		queue[fmt.Sprintf("queue/%02d", i+1)] = fmt.Sprint(i + 1)
+	}
+	one := map[string]string{"position": "1"}
+
+	for name, c := range map[string]struct {
+		files  map[string]string
+		script string
+	}{
+		"a position":            {one, counter},
+		"a new position":        {nil, `test -e position || echo 1 > position; ` + counter},
+		"a delivered position":  {map[string]string{"position": "0"}, `n=$(cat position); printf $((n+1)) > position; cp position "$D"`},
+		"a replaced position":   {one, `n=$(cat position); echo $((n+1)) > new; mv new position; printf $n > "$D/a"`},
+		"a position above":      {map[string]string{"position": "-> ../position", "../position": "1"}, counter},
+		"a table":               {map[string]string{"table": ""}, `echo x >> table; printf $(wc -l < table) > "$D/a"`},
+		"a link":                {map[string]string{"next": "-> 1"}, `n=$(readlink next); ln -sfn $((n+1)) next; printf $n > "$D/a"`},
+		"a folder made anew":    {map[string]string{"s/n": "1\n"}, `n=$(cat s/n); rm -r s; mkdir s; echo $((n+1)) > s/n; printf $n > "$D/a"`},
+		"claimed folders":       {nil, `n=1; until mkdir claim$n; do n=$((n+1)); done; printf $n > "$D/a"`},
+		"a queue that is moved": {queue, `set queue/*; mv $1 "$D/a"`},
+		"a queue that is filed": {queue, `set queue/*; cat $1 > "$D/a"; mkdir -p done; mv $1 done`},
+	} {
+		test := func(t *testing.T, _ bool) {
+			if got := runInSlots(t, c.script, newFixture(t, c.files)); got != "1 2 3 4 5 6 7 8 9" {
+				t.Errorf("the calls deliver %s", got)
+			}
+			expectFiles(t, c.files)
+		}
+		t.Run(name, func(t *testing.T) { withEachMethod(t, test) })
+		t.Run(name+" without events", func(t *testing.T) {
+			withoutEvents(t)
+			withEachMethod(t, test)
+		})
+	}
+}
+
+func TestWorkersInOneFolderShareAPosition(t *testing.T) {
+	f := newFixture(t, map[string]string{"position": "10"})
+
+	got := runInSlots(t, counter, f, f.anotherWorker(t))
+
+	if got != "10 11 12 13 14 15 16 17 18 19 20 21 22 23 24 25 26 27" {
+		t.Errorf("the calls deliver %s", got)
+	}
+}
+
+func TestAPositionLastsUntilTheUserEditsIt(t *testing.T) {
+	f := newFixture(t, map[string]string{"position": "1"})
+	f.expect(t, counter, "1")
+
+	next := f.anotherWorker(t)
+	next.expect(t, counter, "2")
+	next.expectNotice(t, "versions", "position")
+
+	os.WriteFile("position", []byte("1"), 0o644)
+	next.expect(t, counter, "1")
+}
+
+func TestARepetitionChangesNoState(t *testing.T) {
+	f := newFixture(t, map[string]string{"position": "1", "a.log": "x\n"})
+	f.expect(t, counter+"; echo x >> a.log", "1")
+
+	f.Run(&Call{Script: "echo 7 > position; echo y >> a.log", Dir: f.scratch + "/out", IsRepetition: true, Execute: func(command string) (Exit, error) {
+		return Exit{}, exec.Command("/bin/sh", "-c", command).Run()
+	}})
+
+	f.expect(t, counter, "2")
+	expectFiles(t, map[string]string{"a.log": "x\nx\n"})
+}
+
+func TestCallsThatOnlyReplaceOrAppendStayConcurrent(t *testing.T) {
+	withEachMethod(t, func(t *testing.T, _ bool) {
+		f := newFixture(t, map[string]string{"scene": "mine", "table": "mine\n"})
+		script := func(word string) string { return "echo " + word + " > scene; echo " + word + " >> table" }
+		f.expect(t, script("a"), "")
+
+		if executions := f.overlap(t, script("c"), script("b")); executions != 1 || f.HasState() {
+			t.Errorf("the call ran %d times", executions)
+		}
+		f.expect(t, `cat scene table | xargs > "$D/a"`, "c mine a b c\n")
+	})
+}
+
+func TestACallThatWaitsForItsTurnCanBeCancelled(t *testing.T) {
+	f := newFixture(t, nil)
+	<-f.turn
+
+	err := f.Run(&Call{Dir: f.scratch + "/out", OnWait: func() error { return context.Canceled }})
+
+	if !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestEachCallFillsInTheUsersTemplate(t *testing.T) {
+	withEachMethod(t, func(t *testing.T, _ bool) {
+		f := newFixture(t, map[string]string{"scene": "a PART"})
+
+		for _, part := range []string{"nut", "nut", "bolt", "screw"} {
+			f.expect(t, `s=$(sed s/PART/`+part+`/ scene); printf "$s" > scene; cat scene > "$D/a"`, "a "+part)
+		}
+
+		f.expectNotice(t, "template", "scene")
+	})
+}
+
+func TestUnderEditsAPositionContinuesAndACacheDoesNot(t *testing.T) {
+	for _, cache := range []string{"test -e tmp || { mkdir tmp; cp c tmp/c; }", "mkdir tmp; cp c tmp/c"} {
+		withEachMethod(t, func(t *testing.T, _ bool) {
+			f := newFixture(t, map[string]string{"c": "mine"})
+			script := `test -e position || echo 1 > position; ` + counter + "; " + cache + `; cat tmp/c >> "$D/a"`
+
+			for i, value := range []string{"x", "y", "z"} {
+				f.expect(t, script, fmt.Sprint(i+1, value), edit.File{Path: "c", Content: []byte(value), Mode: 0o644})
+			}
+		})
+	}
+}
+
+func TestAJournalStaysWithTheCallsVersionOfItsDatabase(t *testing.T) {
+	f := newFixture(t, map[string]string{"a.db": "mine"})
+
+	f.expect(t, `printf pages > a.db-wal`, "")
+	f.expect(t, `cat a.db* > "$D/a"`, "minepages")
+	if _, err := os.Stat("a.db-wal"); err == nil {
+		t.Error("the journal would change the user's database")
+	}
+
+	os.WriteFile("a.db", []byte("another"), 0o644)
+	f.expect(t, `cat a.db* > "$D/a"`, "another")
+}
