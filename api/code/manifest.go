@@ -47,6 +47,7 @@ type InputFile struct {
 	IsNamed      bool `json:"named,omitempty" doc:"The generator names it, or its folder"`
 	IsInstalled  bool `json:"installed,omitempty" doc:"The installation depends on it"`
 	IsUnsent     bool `json:"unsent,omitempty" doc:"Every worker needs a copy of its own"`
+	IsIncidental bool `json:"incidental,omitempty" doc:"Nothing in the generator leads to it, so workers do not compare it"`
 }
 
 // In returns the file's path for a project in dir.
@@ -136,16 +137,25 @@ func (m *Manifest) Only(keep func(InputFile) bool) *Manifest {
 	return &part
 }
 
+// Compared returns a manifest with the files that the generator can depend on.
+func (m *Manifest) Compared() *Manifest {
+	return m.Only(func(f InputFile) bool { return !f.IsIncidental })
+}
+
 // SizeOf returns the bytes of some files.
 func SizeOf(files []InputFile) int64 {
 	return lists.SumOf(files, func(f InputFile) int64 { return f.Bytes })
 }
 
-// Summarise gives the number and the size of some files, and names the first with their folders.
+// Measure gives the number and the size of some files.
+func Measure(files []InputFile) string {
+	return humanize.Count(len(files), "file") + ", " + humanize.Size(SizeOf(files))
+}
+
+// Summarise is like [Measure], and names the first files with their folders.
 func Summarise(files []InputFile) string {
 	names := slices.Compact(lists.Map(files, func(f InputFile) string { return humanize.Printable(topOf(&f)) }))
-	return fmt.Sprintf("%s, %s%s", humanize.Count(len(files), "file"), humanize.Size(SizeOf(files)),
-		humanize.Optional(": %s", humanize.List(humanize.Abbreviate(names, 8))))
+	return Measure(files) + humanize.Optional(": %s", humanize.List(humanize.Abbreviate(names, 8)))
 }
 
 // topOf returns a file's outermost folder with a slash, or its name if it has none.

@@ -8,6 +8,9 @@ type Upload struct {
 	// WithFiles lets workers fetch the files. Otherwise they can only compare their own.
 	WithFiles bool          `json:"with_files,omitempty"`
 	Attached  []loop.Digest `json:"attached,omitempty"`
+	// IsOffer, without the other fields, says that the sender has the files of a stored manifest, and will send them
+	// when a worker needs them. The sender repeats it every few seconds.
+	IsOffer bool `json:"offer,omitempty"`
 }
 
 // UploadResult is the response to an [Upload].
@@ -62,10 +65,11 @@ type Readiness struct {
 
 // Candidates are the connected workers that could serve a generator.
 type Candidates struct {
-	Owner    string           `json:"owner,omitempty" doc:"The owner of the space"`
-	IsNeeded bool             `json:"needed,omitempty" doc:"Whether a running campaign names the generator"`
-	Groups   []CandidateGroup `json:"groups,omitempty"`
-	Others   int              `json:"others,omitempty" doc:"The number of workers that run only other owners' code"`
+	Owner      string           `json:"owner,omitempty" doc:"The owner of the space"`
+	IsNeeded   bool             `json:"needed,omitempty" doc:"Whether a running campaign names the generator"`
+	LacksFiles bool             `json:"lacks_files,omitempty" doc:"Whether the server has only the manifest"`
+	Groups     []CandidateGroup `json:"groups,omitempty"`
+	Others     int              `json:"others,omitempty" doc:"The number of workers that run only other owners' code"`
 }
 
 // CandidateGroup is some workers in the same state.

@@ -102,6 +102,13 @@ func (w *Watch) difference() string {
 	return ""
 }
 
+// Has reports whether the folder has a file with its content.
+func (w *Watch) Has(f InputFile) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.compare(&f) == ""
+}
+
 func (w *Watch) compare(f *InputFile) (problem string) {
 	info, err := os.Stat(f.In(w.dir))
 	if err != nil || !info.Mode().IsRegular() {

@@ -94,6 +94,9 @@ func (c *routes) demand(_ context.Context, in *demandRequest) (out api.Demand, _
 				continue
 			}
 			sent, _ := s.Code(campaign.Campaign.Generator)
+			if c.CodeOffers.Has(sent.Generator) {
+				sent.Owner = s.SpaceOwner(sent.Space)
+			}
 			if code.IsNamed(campaign.Campaign.Generator, in.Generator) || (in.CodeOf != "" && sent.Owner == in.CodeOf) {
 				out.Samples += campaign.Total.Pending
 			}

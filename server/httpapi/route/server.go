@@ -55,6 +55,8 @@ type Server struct {
 	Options
 	// Node is the coordinator's Raft node.
 	Node *replica.Node
+	// CodeOffers connects the routes of code with those of autoscalers.
+	CodeOffers CodeOffers
 }
 
 // NewServer returns the server for these dependencies. Without a logger, it discards its log.

@@ -38,7 +38,8 @@ type fleet struct {
 
 type lastPoll struct {
 	code.Poll
-	at time.Time
+	at    time.Time
+	token string // its name
 }
 
 type request struct {
@@ -89,6 +90,10 @@ func hasOwn(p *code.Poll, generator string) bool {
 	return slices.ContainsFunc(p.Generators, func(name string) bool { return code.IsNamed(generator, name) })
 }
 
+func canServe(p *code.Poll, generator, owner string) bool {
+	return hasOwn(p, generator) || (owner != "" && slices.Contains(p.Owners, owner))
+}
+
 type pollRequest struct {
 	Name string `path:"name" example:"gpu-1"`
 	Body code.Poll
@@ -104,15 +109,13 @@ func (c *routes) poll(ctx context.Context, in *pollRequest) (out code.PollResult
 	defer f.mu.Unlock()
 
 	now := time.Now()
-	f.polls[in.Name] = lastPoll{in.Body, now}
+	f.polls[in.Name] = lastPoll{in.Body, now, route.Caller(ctx).Name}
 	if now.Sub(f.refreshed) >= minInterval {
 		c.View(ctx, func(s *state.State) { f.refresh(s, now) }) // every caller of this route sees all spaces
 	}
 
-	canServe := func(w code.WantedCode) bool {
-		return hasOwn(&in.Body, w.Generator) || slices.Contains(in.Body.Owners, w.Owner)
-	}
-	out.Wanted = lists.Head(lists.Filter(f.wanted, canServe), code.MaxWanted)
+	isServable := func(w code.WantedCode) bool { return canServe(&in.Body, w.Generator, w.Owner) }
+	out.Wanted = lists.Head(lists.Filter(f.wanted, isServable), code.MaxWanted)
 	out.Millis = interval(len(f.polls)).Milliseconds()
 	return out, nil
 }
@@ -156,7 +159,15 @@ func (c *routes) candidates(ctx context.Context, in *CodePath) (out code.Candida
 		workers[i].own, _ = lists.First(generators[i], isOwn)
 	}
 
+	out.LacksFiles = stored.Space != "" && stored.Owner == ""
 	out.Groups, out.Others = c.fleet.group(workers, &stored)
+	if !isOfSpace(route.Caller(ctx), out.Owner) {
+		for i := range out.Groups { // a log may quote the code
+			if out.Groups[i].Problem != "" {
+				out.Groups[i].Problem = "there is a problem that only the code's owner may read"
+			}
+		}
+	}
 	return out, nil
 }
 

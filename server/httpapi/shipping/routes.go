@@ -39,7 +39,8 @@ func Register(to huma.API, s *route.Server) {
 	o.Metadata = map[string]any{route.StreamedBody: true}
 	route.Add(to, c, c.store, o,
 		"The body is a JSON object with manifest, with_files and attached, a list of digests. Their contents follow it",
-		"directly. The generator's name ends with the manifest's digest. hone run sends this request.")
+		"directly. The generator's name ends with the manifest's digest. hone run sends this request. A body with only",
+		"offer: true says that the sender will add the files to a stored manifest when a worker needs them.")
 
 	route.Add(to, c, c.manifest,
 		route.Get(path+"/manifest", "get-code", "Get a generator's command, and the list of its files", tag, api.RoleViewer, api.RoleWorker))
@@ -65,7 +66,7 @@ type fileRequest struct {
 }
 
 func (c *routes) manifest(ctx context.Context, in *CodePath) (code.Manifest, error) {
-	l, err := c.find(ctx, in)
+	l, err := c.open(ctx, in, c.authoriseManifest)
 	if err != nil {
 		return code.Manifest{}, err
 	}
@@ -73,7 +74,7 @@ func (c *routes) manifest(ctx context.Context, in *CodePath) (code.Manifest, err
 }
 
 func (c *routes) file(ctx context.Context, in *fileRequest) (*huma.StreamResponse, error) {
-	l, err := c.find(ctx, &in.CodePath)
+	l, err := c.open(ctx, &in.CodePath, c.authoriseFiles)
 	if err != nil {
 		return nil, err
 	}
@@ -84,11 +85,24 @@ func (c *routes) file(ctx context.Context, in *fileRequest) (*huma.StreamRespons
 	return assets.Send(ctx, c.Objects, address, in.From, "application/octet-stream")
 }
 
-func (c *routes) find(ctx context.Context, in *CodePath) (*list, error) {
-	var stored state.Code
+func (c *routes) find(ctx context.Context, in *CodePath) (stored state.Code, _ error) {
 	c.View(ctx, func(s *state.State) { stored, _ = s.Code(in.Generator) })
 	if stored.Space != in.Name {
-		return nil, loop.NotFound("generator", "space %s has no code of generator %q", in.Name, in.Generator)
+		return stored, loop.NotFound("generator", "space %s has no code of generator %q", in.Name, in.Generator)
+	}
+	return stored, nil
+}
+
+// open returns a generator's list, if the caller is authorised.
+func (c *routes) open(
+	ctx context.Context, in *CodePath, authorise func(context.Context, *state.Code) error,
+) (*list, error) {
+	stored, err := c.find(ctx, in)
+	if err != nil {
+		return nil, err
+	}
+	if err := authorise(ctx, &stored); err != nil {
+		return nil, err
 	}
 	return c.read(ctx, stored.List)
 }

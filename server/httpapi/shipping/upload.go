@@ -58,7 +58,7 @@ func (r *uploadRequest) read() (upload code.Upload, _ error) {
 	if err == nil && upload.WithFiles {
 		err = upload.Manifest.CheckSize()
 	}
-	if err == nil && !upload.Manifest.Identifies(r.Name, r.Generator) {
+	if err == nil && !upload.IsOffer && !upload.Manifest.Identifies(r.Name, r.Generator) {
 		err = invalid.Errorf("generator", "%q does not end with the manifest's digest", r.Generator)
 	}
 	return upload, err
@@ -69,12 +69,19 @@ func (c *routes) store(ctx context.Context, in *uploadRequest) (out code.UploadR
 	if err != nil {
 		return out, err
 	}
+	if upload.IsOffer {
+		return out, c.renewOffer(ctx, &in.CodePath)
+	}
 
 	epoch := c.Node.Epoch()
 	record := state.Code{Space: in.Name, Generator: in.Generator}
 	var earlier state.Code
+	describe := code.Measure // every token that sees the space can read its audit rows
 	c.View(ctx, func(s *state.State) {
 		earlier, _ = s.Code(in.Generator)
+		if s.PrivateTo(state.SpaceKind, in.Name) != "" {
+			describe = code.Summarise
+		}
 		if upload.WithFiles {
 			record.Owner = s.SpaceOwner(in.Name)
 		}
@@ -85,13 +92,13 @@ func (c *routes) store(ctx context.Context, in *uploadRequest) (out code.UploadR
 	}
 
 	stored := &list{Manifest: upload.Manifest, Addresses: map[string]loop.Address{}}
-	reason := "listed " + code.Summarise(upload.Manifest.Files)
+	reason := "listed " + describe(upload.Manifest.Files)
 	if record.Owner != "" {
 		out.Missing, err = c.storeFiles(ctx, in, &upload, epoch, stored)
 		if err != nil || len(out.Missing) > 0 {
 			return out, err
 		}
-		reason = "sent " + code.Summarise(upload.Manifest.Sent())
+		reason = "sent " + describe(upload.Manifest.Sent())
 	}
 
 	object, err := c.Assets.PutList(ctx, epoch, 1, func(w io.Writer) error { return json.NewEncoder(w).Encode(stored) })
@@ -110,6 +117,14 @@ func (c *routes) store(ctx context.Context, in *uploadRequest) (out code.UploadR
 		c.fleet.request(in.Generator)
 	}
 	return out, err
+}
+
+func (c *routes) renewOffer(ctx context.Context, in *CodePath) error {
+	_, err := c.find(ctx, in)
+	if err == nil {
+		c.CodeOffers.Renew(in.Generator)
+	}
+	return err
 }
 
 // storeFiles sets the addresses of a list. If the upload lacks any content, it returns all that it must have.
@@ -175,12 +190,13 @@ func copyContent(archive *tar.Writer, from io.Reader, digest loop.Digest, size i
 	return nil
 }
 
-// knownContents returns the addresses of the contents that a space has already. Those of other spaces do not count,
-// because knowing a digest must not give access to a file.
+// knownContents returns the addresses of the contents that a space has already. Those of other spaces and former
+// owners do not count, because knowing a digest must not give access to a file.
 func (c *routes) knownContents(ctx context.Context, in *CodePath) (map[string]loop.Address, error) {
 	var versions []state.Code
 	c.View(ctx, func(s *state.State) {
-		versions = lists.Filter(s.AllCode(), func(v state.Code) bool { return v.Space == in.Name && v.Owner != "" })
+		owner := s.SpaceOwner(in.Name)
+		versions = lists.Filter(s.AllCode(), func(v state.Code) bool { return v.Space == in.Name && v.Owner == owner })
 	})
 
 	known := map[string]loop.Address{}
