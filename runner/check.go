@@ -52,6 +52,7 @@ func (r *run) runCheck(ctx context.Context, show func(*CheckResult) error) (err 
 	defer inputs.Close()
 
 	result := &CheckResult{RealSets: append([]string{}, r.realSets...), Results: []SetResult{}}
+	result.Files = r.listSentFiles(ctx, inputs)
 	r.PrintWarning(r.campaigns.BlockWarning())
 	result.Generated, err = r.tryGenerator(ctx)
 	if err == nil && r.before != nil {

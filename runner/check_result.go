@@ -11,6 +11,7 @@ import (
 	"hone/loop/aggregate"
 	"hone/loop/space"
 	"hone/runner/preview"
+	"hone/runner/project"
 )
 
 // CheckResult is the output of `run --check --output json`.
@@ -19,6 +20,8 @@ type CheckResult struct {
 	RealSets []string `json:"real_sets"`
 	// Before describes the samples of that key.
 	Before string `json:"before,omitempty"`
+	// Files says which files a run would send to a fleet, and which would stay.
+	Files []project.FileGroup `json:"files,omitempty"`
 	// Samples are the first of those that were generated.
 	Samples   []preview.Sample `json:"samples"`
 	Generated int64            `json:"generated_samples"`

@@ -3,6 +3,7 @@ package runner
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"hone/api"
 	"hone/api/code"
@@ -50,6 +51,8 @@ func (r *run) joinFleet(ctx context.Context) (_ *fleet.Session, stop func(), _ e
 	stopFollowing := services.Background(ctx, "fleet", r.fail, session.Follow)
 	return session, func() {
 		stopFollowing()
+		r.lacksWorkers = session.IsAbandoned()
+		r.sources.HasUnrecordedCalls = r.sources.HasUnrecordedCalls || session.HasUsedCopies()
 		_, _ = inputs.Close() // without its record, the next run takes the trainer's output for an input
 	}, nil
 }
@@ -81,4 +84,47 @@ func (r *run) continueIdentity(ctx context.Context, session *fleet.Session, begu
 	}
 	r.entry.EditedMidway = true
 	return nil
+}
+
+// withdrawDemand pauses the campaigns of a run that has ended early, so that no autoscaler keeps machines for them.
+// After Ctrl-C, a fleet that can finish the open rounds does so.
+func (r *run) withdrawDemand(ctx context.Context) {
+	isInterrupted := r.untilInterrupt.Err() != nil
+	if r.isEmbedded() || !r.campaigns.HasAny() || (isInterrupted && !r.lacksWorkers) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second) // enough for a failover
+	defer cancel()
+	stop := context.AfterFunc(r.untilInterrupt, func() { time.AfterFunc(time.Second, cancel) })
+	defer stop()
+
+	terms, err := storedTerms(ctx, r.client, r.entry.Name)
+	isTakenOver := r.isRunElsewhere(&terms) && terms.ID == r.entry.Suffix
+	if err == nil && !isTakenOver {
+		err = r.campaigns.PauseOwn(ctx)
+	}
+	if err != nil {
+		r.PrintWarning("The run's campaigns may still ask for workers; see hone campaign list: " + err.Error())
+	}
+}
+
+// listSentFiles prints which files a run would send to a fleet, and which would stay.
+func (r *run) listSentFiles(ctx context.Context, inputs *project.GeneratorInputs) []project.FileGroup {
+	if r.Generator == "" {
+		return nil
+	}
+	selection, err := inputs.Select(ctx)
+	if err != nil {
+		r.Notef("The files could not be sent to a fleet: %v", err)
+		return nil
+	}
+
+	r.Notef("%s", selection.Describe())
+	if err := selection.Manifest.CheckSize(); err != nil {
+		r.Notef("Only workers with a copy of the project could serve it: %v", err)
+	}
+	for _, warning := range selection.Warnings() {
+		r.Notef("%s", warning)
+	}
+	return selection.Groups
 }

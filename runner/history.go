@@ -107,7 +107,7 @@ func (r *run) recordFiles() error {
 	var err error
 	isInHistory := r.entry.Name != "" && !r.checking
 	if isInHistory && r.entry.Data == nil && project.Exists(history.File) { // a failed first run discards the history
-		r.entry.Data = r.sources.DataDigests()
+		r.entry.Data = r.sources.UsedDataDigests()
 
 		// Only a training accounts for a change of its data, so a run without one keeps the earlier inputs.
 		if r.trainer.HasUnread() && (r.entry.Unread == nil || r.trainer.Elapsed() > 0) {

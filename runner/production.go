@@ -115,11 +115,18 @@ func (r *run) startOnlyWorker(ctx context.Context, hosted *Hosted) (stop func(),
 	return stop, err
 }
 
-// startFurtherWorker adds a worker to those of a shared server, if the caller may run one.
+// startFurtherWorker adds a worker to those of a shared server, if the caller may run one. It also provides the
+// generator's files, if no worker has needed them so far.
 func (r *run) startFurtherWorker(ctx context.Context, hosted *Hosted) (stop func(), err error) {
 	caller, err := r.client.Whoami(ctx)
-	if err != nil || caller.Role != api.RoleOperator || r.Generator == "" {
+	if err != nil || r.Generator == "" {
 		return func() {}, err
+	}
+	fleet, _ := r.client.CodeWorkers(ctx, r.BaseCampaign.Space, hosted.Campaign.Generator) // an older server has none
+	mayNeedFiles := fleet.LacksFiles && fleet.Owner != "" && caller.Owns(fleet.Owner) &&
+		hosted.Campaign.GeneratorVersion == ""
+	if caller.Role != api.RoleOperator && !mayNeedFiles {
+		return func() {}, nil
 	}
 
 	stop, changed, err := r.startUnchangedWorker(ctx, hosted.Campaign)

@@ -64,6 +64,7 @@ func (r *run) showEvaluationSets() error {
 			return fmt.Errorf("ground_truth: %s: %w", name, err)
 		}
 		r.showSet("ground_truth of "+evalSet, name, set)
+		r.noteTestFiles(set)
 		r.realImages = append(r.realImages, realimages.OfEvaluation("ground truth of "+evalSet, set))
 		r.warnOfEarlierRules(set, evalSet, read)
 	}
@@ -83,6 +84,7 @@ func (r *run) showValidation(name string) error {
 		return err
 	}
 	r.showSet("validation", name, set)
+	r.noteTestFiles(set)
 	r.realImages = append(r.realImages, realimages.OfEvaluation("validation", set))
 	r.warnOfEarlierRules(set, "", read)
 	if r.Script.Format == "coco" && set.Split != "" && set.Examples != nil {
@@ -92,6 +94,13 @@ func (r *run) showValidation(name string) error {
 		r.Notef("{data}/val_converted has these images in a folder for each class.")
 	}
 	return nil
+}
+
+// noteTestFiles keeps a set's files from a fleet. A table or a data.yaml may name images outside the key's path.
+func (r *run) noteTestFiles(set *realdata.Set) {
+	images := lists.Map(set.Examples, func(example realdata.Example) string { return example.Image })
+	files := lists.Filter(slices.Concat(images, set.LabelFiles), func(file string) bool { return file != "" })
+	r.sources.TestFiles = append(r.sources.TestFiles, lists.Map(files, set.Path)...)
 }
 
 // saveRealImages records the labelled real images that the experiment's page shows.

@@ -78,6 +78,8 @@ type run struct {
 
 	// These record whether this run has run the setup command, and submitted the documents.
 	setupRan, setupDone bool
+	// lacksWorkers is set at the end if no worker of a fleet can continue the campaigns.
+	lacksWorkers bool
 
 	realSets       []string          // the lines that describe the real data
 	realImages     []realimages.Set  // those of the keys validation and ground_truth, for the page
@@ -204,6 +206,11 @@ func (r *run) runExperiment(ctx context.Context, show func(*Result) error) (fail
 	if err := r.useServer(ctx); err != nil {
 		return err
 	}
+	defer func() {
+		if failure != nil && !errors.Is(failure, errComplete) {
+			r.withdrawDemand(ctx)
+		}
+	}()
 	if err := r.askForLabels(ctx); err != nil {
 		return err
 	}

@@ -107,6 +107,8 @@ func (r *run) openGenerator(ctx context.Context, w *services.Worker, identity st
 		return nil, err
 	}
 
+	r.sources.HasUnrecordedCalls = !r.RecordsCalls()
+
 	// Pin the version, so that a worker with an earlier one makes no samples.
 	version := generator.Describe().Version
 	r.campaigns.ProgramVersion = version

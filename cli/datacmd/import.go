@@ -20,6 +20,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/runner/project"
 	"hone/spec"
 	"hone/spec/usage"
 )
@@ -136,6 +137,12 @@ func importPathAsDataset(c *cli.Context, path string) error {
 	result, err := cmdutil.RunImport(c, job, source, serverProgress)
 	if err != nil {
 		return err
+	}
+
+	if request.Split == loop.Evaluation.String() || request.Protected {
+		if err := project.RecordImport(path, source.Paths); err != nil {
+			cmdutil.Notef(c, "Warning: to keep these files from a fleet, list them under ignore in hone.yaml: %v", err)
+		}
 	}
 
 	// Look for samples that are also in the other split, which would leak training data into evaluation.

@@ -35,6 +35,7 @@ starts a worker only for the project's own generator.
 
 --check shows the real data and the first samples, trains once on about 24 samples, shows the results
 that it reads, and stops. It uses a temporary server, even with --server, and keeps nothing.
+It also lists the files that a run would send to a fleet, and those that would stay.
 
 Ctrl-C stops everything, and the same command resumes. After an edit of the project's code or
 configuration it starts new campaigns, which reuse the samples if the edit cannot affect the

@@ -140,6 +140,19 @@ type Source struct {
 	tempDir         string // temporary directory for a table's rows; "" for other sources
 }
 
+// Paths returns the paths of the examples' files.
+func (s *Source) Paths() (paths []string) {
+	for example, err := range s.examples {
+		if err != nil || s.root == nil { // the import reports the error
+			break
+		}
+		for _, f := range example.files {
+			paths = append(paths, filepath.Join(s.root.Name(), f.Path))
+		}
+	}
+	return paths
+}
+
 // Close releases the root and removes temporary files.
 func (s *Source) Close() {
 	if s.root != nil {

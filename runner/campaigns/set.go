@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"hone/api"
 	"hone/internal/humanize"
@@ -41,6 +42,8 @@ type Set struct {
 
 	// submittedSpace is the version that the project's document has on the server, or 0 until it is submitted.
 	submittedSpace int
+	// used has the names of the campaigns that the run has created or continued.
+	used sync.Map
 }
 
 // SubmitSpace stores the project's space on the server.
@@ -150,11 +153,16 @@ func (s *Set) Create(ctx context.Context, name string, document []byte) error {
 		return err
 	}
 
+	reasons := []string{experiments.AbandonReason, experiments.StopReason}
 	pausedByRun := c.State == api.CampaignPaused && c.Steered != nil &&
-		(c.Steered.Author == author || c.Steered.Reason == experiments.AbandonReason)
+		(c.Steered.Author == author || slices.Contains(reasons, c.Steered.Reason))
+	s.used.Store(name, true) // first, because a cancelled request may still take effect
 	switch {
 	case !found:
 		if _, err := s.Client.CreateCampaign(ctx, document); err != nil {
+			if errors.Is(err, loop.ErrConflict) { // another user has the name
+				s.used.Delete(name)
+			}
 			return s.explainCreateError(err)
 		}
 		s.Created = true
@@ -225,25 +233,52 @@ func (s *Set) CanTakeOver(ctx context.Context, previous *history.Entry) (bool, e
 	return true, nil
 }
 
-// Pause pauses the running campaigns of an entry: those of its experiment, its checks, and the camera's renders.
+// Pause pauses the running campaigns of an entry that a run replaces.
 func (s *Set) Pause(ctx context.Context, entry *history.Entry) error {
-	campaigns, err := s.Client.Campaigns(ctx)
-	if err != nil {
-		return err
-	}
+	return s.pause(ctx, experiments.AbandonReason, s.membershipTest(entry))
+}
 
+// HasAny reports whether the run has begun or continued any campaign.
+func (s *Set) HasAny() bool {
+	for range s.used.Range {
+		return true
+	}
+	return s.HasBegun
+}
+
+// PauseOwn pauses the run's campaigns. Until its experiment has begun, another user may take that name, so only those
+// count that the run has used.
+func (s *Set) PauseOwn(ctx context.Context) error {
+	isOfEntry := s.membershipTest(s.Entry)
+	return s.pause(ctx, experiments.StopReason, func(c *api.CampaignSummary) bool {
+		_, isUsed := s.used.Load(c.Name)
+		return isUsed || (s.HasBegun && isOfEntry(c))
+	})
+}
+
+// membershipTest recognises the campaigns of an entry: those of its experiment, its checks, and the camera's renders.
+func (s *Set) membershipTest(entry *history.Entry) func(*api.CampaignSummary) bool {
 	// An older server does not say which campaigns an experiment has.
 	names := append(reuse.CheckNames(entry.Suffix), like.RendersName(s.BaseCampaign.Space, entry.Suffix))
 	for seed := range comparison.MaxSeeds {
 		names = append(names, s.CampaignsOf(arms.SeedName(entry.Name, seed))...)
 	}
+	return func(c *api.CampaignSummary) bool {
+		return c.Membership.Experiment == entry.Name || slices.Contains(names, c.Name)
+	}
+}
+
+func (s *Set) pause(ctx context.Context, reason string, selects func(*api.CampaignSummary) bool) error {
+	campaigns, err := s.Client.Campaigns(ctx)
+	if err != nil {
+		return err
+	}
 
 	for _, c := range campaigns {
-		isOfEntry := c.Membership.Experiment == entry.Name || slices.Contains(names, c.Name)
-		if !isOfEntry || c.State != api.CampaignRunning {
+		if !selects(&c) || c.State != api.CampaignRunning {
 			continue
 		}
-		_, err := s.Client.PauseCampaign(ctx, c.Name, api.Steer{Author: author, Reason: experiments.AbandonReason})
+		_, err := s.Client.PauseCampaign(ctx, c.Name, api.Steer{Author: author, Reason: reason})
 		if err != nil && !request.IsGone(err) && !errors.Is(err, loop.ErrConflict) { // it may just have ended
 			return err
 		}

@@ -15,7 +15,8 @@ import (
 // confirmations is the number of successive polls that must find no usable worker, because one may be restarting.
 const confirmations = 3
 
-// Follow prints the workers' states until ctx ends. It returns an error if samples are due that nobody can generate.
+// Follow prints the workers' states until ctx ends, and sends the files when a worker needs them. It returns an error
+// if samples are due that nobody can generate.
 func (s *Session) Follow(ctx context.Context) error {
 	failures := 0
 	hadWorkers := false
@@ -25,6 +26,10 @@ func (s *Session) Follow(ctx context.Context) error {
 			continue
 		}
 		s.candidates = candidates
+		s.hasCopies = s.hasCopies || s.count(hasOwnFiles) > 0
+		if err := s.sendIfNeeded(ctx); err != nil {
+			return err
+		}
 		s.show()
 
 		hadWorkers = hadWorkers || s.countIn(code.Ready) > 0
@@ -36,7 +41,7 @@ func (s *Session) Follow(ctx context.Context) error {
 		case failures < confirmations:
 		case s.countIn(code.Failed) > 0:
 			return fmt.Errorf("no worker can run the generator:\n%s", strings.Join(s.describeAll(), "\n"))
-		case hadWorkers, s.withFiles: // they may be preempted, or yet to be rented
+		case hadWorkers, s.maySend: // they may be preempted, or yet to be rented
 			s.showOnce("Waiting for a worker. " + s.remedy())
 		default:
 			return fmt.Errorf("no worker has the project's generator. %s", strings.Join(append(s.describeAll(), s.remedy()), "\n"))
@@ -48,7 +53,7 @@ func (s *Session) Follow(ctx context.Context) error {
 func (s *Session) remedy() string {
 	inCopy := "hone work --generator-cmd " + humanize.ShellQuote(s.BaseCampaign.Generator+"="+s.Generator)
 	switch {
-	case s.withFiles:
+	case s.maySend:
 		return "To add one: hone work --run-code-of " + humanize.ShellQuote(s.candidates.Owner)
 	case s.candidates.Owner == "":
 		return fmt.Sprintf(`Add "owner: NAME" to %s, for workers with --run-code-of NAME. Or, in a copy of the project: %s`,
@@ -59,6 +64,10 @@ func (s *Session) remedy() string {
 
 // show prints each state when the first workers reach it.
 func (s *Session) show() {
+	if s.IsFleetOnly || len(s.candidates.Groups) > 0 {
+		s.warnOfNeededFiles()
+	}
+
 	// The run's error will have the logs, unless some worker succeeds.
 	willFail := s.IsFleetOnly && s.countIn(code.Ready) == 0
 	for _, g := range s.candidates.Groups {
@@ -72,8 +81,17 @@ func (s *Session) show() {
 		}
 	}
 
-	if s.candidates.Others > 0 && len(s.candidates.Groups) == 0 {
+	if s.candidates.Others > 0 && len(s.candidates.Groups) == 0 && !s.hasHosts {
 		s.showOnce("The fleet runs only the code of other owners than this space's. " + s.remedy())
+	}
+}
+
+func (s *Session) warnOfNeededFiles() {
+	if s.selection == nil || !s.isNew("needed files") {
+		return
+	}
+	for _, warning := range s.selection.Warnings() {
+		s.WarnNow(warning)
 	}
 }
 

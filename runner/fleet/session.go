@@ -37,8 +37,12 @@ type Session struct {
 	IsFleetOnly bool
 
 	candidates code.Candidates
-	withFiles  bool
+	selection  *project.Selection
 	shown      map[string]bool
+	// maySend says that a worker can get the files, and hasSent that the server has them.
+	maySend, hasSent bool
+	// hasHosts says that a connected worker runs the owner's code, and hasCopies that one has had its own generator.
+	hasHosts, hasCopies bool
 }
 
 func (s *Session) pin() string { return s.BaseCampaign.GeneratorVersion }
@@ -71,20 +75,22 @@ func (s *Session) Describe(ctx context.Context, inputs *project.GeneratorInputs)
 	}
 
 	// A pin means the fleet's own copy, which may have yet to connect.
-	hasHosts := s.count(fetches) > 0
-	hasCopies := s.count(hasOwnFiles) > 0
-	if s.pin() != "" && !hasHosts && !hasCopies {
+	s.hasHosts = s.count(fetches) > 0
+	s.hasCopies = s.count(hasOwnFiles) > 0
+	if s.pin() != "" && !s.hasHosts && !s.hasCopies {
 		return nil
 	}
-	s.withFiles = s.candidates.Owner != "" && (s.pin() == "" || !hasCopies)
-	mustSend := s.withFiles && (hasHosts || (!s.MayWork && !hasCopies))
+	s.maySend = s.candidates.Owner != "" && (s.pin() == "" || !s.hasCopies)
+	mustSend := s.maySend && (s.hasHosts || (!s.MayWork && !s.hasCopies))
 
-	m, err := inputs.Manifest(ctx)
+	var m *code.Manifest
+	s.selection, err = inputs.Select(ctx)
 	if err == nil {
+		m = s.selection.Manifest
 		err = m.CheckSize()
 		if err != nil && !mustSend && len(m.Files) <= code.MaxFiles {
 			s.Notef("Only workers with a copy of the project can serve it: %v", err)
-			s.withFiles = false
+			s.maySend = false
 			err = nil
 		}
 	}
@@ -97,6 +103,7 @@ func (s *Session) Describe(ctx context.Context, inputs *project.GeneratorInputs)
 		s.Manifest = m
 		s.Identity = m.Identity(c.Space, c.Generator)
 	case !mustSend && (s.MayWork || s.pin() != ""):
+		s.maySend = false
 		s.PrintWarning(fmt.Sprintf("The fleet's files cannot be compared with the project's: %v", err))
 		return nil
 	}
@@ -114,23 +121,47 @@ func (s *Session) Continue(ctx context.Context, begun string) (edited string, _ 
 	}
 
 	if s.Manifest != nil {
-		edited = s.Manifest.FirstEdit(&earlier)
+		edited = s.firstEdit(&earlier)
 	}
 	if edited == "" {
 		s.Identity = begun
 		s.Manifest = &earlier
-		s.withFiles = s.withFiles && code.NewWatch(&earlier, ".").Difference() == ""
 	}
 	return edited, nil
 }
 
-// Join sends the code, and decides who generates. Unless the experiment has begun, a pin may replace the identity.
+// firstEdit compares the files on which the generator can depend. It leaves out those in which its calls keep their
+// state, and those that an earlier release sent and that now stay.
+func (s *Session) firstEdit(earlier *code.Manifest) string {
+	isListed := map[string]bool{}
+	isIncidental := map[string]bool{}
+	for _, f := range s.Manifest.Files {
+		isListed[f.Path] = true
+		isIncidental[f.Path] = f.IsIncidental
+	}
+	isOfCalls := project.WrittenByCallsTest()
+	folder := code.NewWatch(earlier, ".")
+	counts := func(f code.InputFile) bool { return !isOfCalls(f.Path) && (isListed[f.Path] || !folder.Has(f)) }
+	present := s.Manifest.Only(counts)
+	earlier = earlier.Only(counts)
+
+	edited := present.Compared().FirstEdit(earlier.Only(func(f code.InputFile) bool { return !isIncidental[f.Path] }))
+	if other := present.FirstEdit(earlier); edited == "" && other != "" {
+		s.Notef("The campaigns keep their generator, although %s has changed. "+
+			"If the generator reads it, list it under inputs in hone.yaml.", other)
+	}
+	return edited
+}
+
+// Join stores the code, and decides who generates. Unless the experiment has begun, a pin may replace the identity.
 func (s *Session) Join(ctx context.Context, hasBegun bool) error {
-	if err := s.send(ctx); err != nil {
-		return fmt.Errorf("send the generator's files: %w", err)
+	usesHosts := s.maySend && s.hasHosts
+	withFiles := usesHosts && !hasBegun // an experiment that has begun may need no further sample
+	if err := s.send(ctx, withFiles); err != nil {
+		return err
 	}
 
-	choosesByPin := s.pin() != "" && !hasBegun && !s.withFiles
+	choosesByPin := s.pin() != "" && !hasBegun && !s.maySend
 	patience := briefWait
 	if choosesByPin {
 		patience = pinnedWait
@@ -139,7 +170,7 @@ func (s *Session) Join(ctx context.Context, hasBegun bool) error {
 		return err
 	}
 
-	s.IsFleetOnly = !s.MayWork || s.count(fetches) > 0
+	s.IsFleetOnly = !s.MayWork || usesHosts || s.count(fetches) > 0
 	if choosesByPin {
 		s.applyPin()
 	}
@@ -177,6 +208,17 @@ func (s *Session) applyPin() {
 	s.WarnNow(fmt.Sprintf("The samples do not come from the project's generator: the campaign pins version %s, and on %s, %s. "+
 		"To use the project's, remove the pin from %s.",
 		s.pin(), nameWorkers(differing), humanize.Printable(differing.Problem), s.Path(s.CampaignFile.Name)))
+}
+
+// HasUsedCopies reports whether a worker with its own generator was connected, which may run in the project's folder.
+// It must not be called during [Session.Follow].
+func (s *Session) HasUsedCopies() bool { return s.hasCopies }
+
+// IsAbandoned reports whether no worker can continue the campaigns without the run. It must not be called during
+// [Session.Follow].
+func (s *Session) IsAbandoned() bool {
+	mayGetWorkers := !s.candidates.LacksFiles && s.countIn(code.Failed) == 0
+	return s.Identity != "" && s.countIn(code.Ready) == 0 && !mayGetWorkers
 }
 
 // Watch guards the units of the run's own worker. The trainer may write the files that the generator does not name.

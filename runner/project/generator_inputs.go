@@ -29,9 +29,9 @@ type GeneratorInputs struct {
 	// ofGenerator has the paths that the generator names, and ofTraining those of the training job and the gates.
 	ofGenerator, ofTraining pathSet
 	generatorWords          map[string]bool
-	// generator is its text, and trainingPaths the part of ofTraining that is named by a path.
-	generator     *programText
-	trainingPaths pathSet
+	// generator and training are their texts, and trainingPaths the part of ofTraining that is named by a path.
+	generator, training *programText
+	trainingPaths       pathSet
 }
 
 // FileVersion identifies a file's content.
@@ -72,6 +72,7 @@ func OpenInputs(s *Sources) (*GeneratorInputs, error) {
 		ofGenerator:    lists.Set(lists.SortedKeys(generator.files)),
 		ofTraining:     lists.Set(slices.Concat(lists.SortedKeys(training.files), trainingPaths)),
 		generator:      generator,
+		training:       training,
 		trainingPaths:  lists.Set(trainingPaths),
 		generatorWords: lists.Set(wordsOf(generator.text)),
 	}
@@ -173,28 +174,4 @@ func (in *GeneratorInputs) FirstEditedData(earlier map[string]FileVersion) strin
 		return isEditedData && (in.ofGenerator.covers(name) || isOfNamedType)
 	})
 	return name
-}
-
-// Close records the files that the run has written, and names an input that was edited during the run, if any.
-func (in *GeneratorInputs) Close() (edited string, _ error) {
-	for name, info := range in.list() {
-		before, existed := in.Files[name]
-		switch {
-		case existed && (before.Stamp == stampOf(info) || before.Digest == digestOf(name)):
-		case !existed || in.mayBeOutput(name):
-			in.written[name] = stampOf(info)
-		case !in.isExempt(name):
-			edited = max(edited, name)
-		}
-	}
-	return edited, WriteState(writtenFilesFile, in.written)
-}
-
-// mayBeOutput reports whether a file that changed during the run is more likely a job's output than a user's edit.
-func (in *GeneratorInputs) mayBeOutput(name string) bool {
-	if in.sources.files[name] != nil {
-		return in.sources.isWrittenByJobs(name)
-	}
-	isJobsModel := isCheckpoint(name) && in.ofTraining.covers(name)
-	return isJobsModel || !in.ofGenerator.covers(name)
 }

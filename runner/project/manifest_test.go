@@ -36,17 +36,22 @@ func enterFleetProject(t *testing.T) {
 
 func readManifest(t *testing.T) *code.Manifest {
 	t.Helper()
+	return readSelection(t).Manifest
+}
+
+func readSelection(t *testing.T) *Selection {
+	t.Helper()
 	p, err := Open(".")
 	foldertest.Must(t, err)
 	sources, err := p.OpenSources()
 	foldertest.Must(t, err)
 	inputs, err := OpenInputs(sources)
 	foldertest.Must(t, err)
-	m, err := inputs.Manifest(t.Context())
+	selection, err := inputs.Select(t.Context())
 	foldertest.Must(t, err)
-	foldertest.Must(t, m.Read())
+	foldertest.Must(t, selection.Manifest.Read())
 	foldertest.Must(t, sources.Close())
-	return m
+	return selection
 }
 
 func TestSecretsTestDataAndIgnoredFilesAreNotSentC44(t *testing.T) {

@@ -35,6 +35,7 @@ const outputsFile = StateDir + "/outputs.json"
 //	              any other                                                 a source
 //	AfterSetup    new, or a source other than code that the setup wrote     an output
 //	close         new, or a source that the jobs wrote (isWrittenByJobs)    an output
+//	              an input of the generator that the user has added         a source of the next run
 type Sources struct {
 	project *Project
 	files   map[string]*source // the sources, by path
@@ -46,6 +47,14 @@ type Sources struct {
 	jobs     int    // the number of training jobs that this run has finished
 	Parallel int    // the most jobs that run at a time
 	text     string // the text that mentions searches; empty until its first call
+
+	// TestFiles has the files that the run has read as evaluation data.
+	TestFiles []string
+	// HasUnrecordedCalls says that a generator may have written into the project without [WrittenByCallsTest] knowing.
+	HasUnrecordedCalls bool
+	// lastJob is when the latest training job began, and userEdits has the inputs that the user has changed meanwhile.
+	lastJob   time.Time
+	userEdits pathSet
 }
 
 // source is a file whose edits start new campaigns.
@@ -76,11 +85,12 @@ func (p *Project) OpenSources() (*Sources, error) {
 	}
 
 	s := &Sources{
-		project:  p,
-		code:     codeExtensions,
-		files:    map[string]*source{},
-		outputs:  outputs{Stamps: map[string]Stamp{}},
-		appeared: map[string]source{},
+		project:   p,
+		code:      codeExtensions,
+		files:     map[string]*source{},
+		outputs:   outputs{Stamps: map[string]Stamp{}},
+		appeared:  map[string]source{},
+		userEdits: pathSet{},
 	}
 	maps.Copy(s.outputs.Stamps, last.Stamps)
 
@@ -226,6 +236,7 @@ func (s *Sources) AfterSetup() {
 
 // BeforeJob returns the last stamps that were seen, for AfterJob. Jobs may overlap, so each keeps its own.
 func (s *Sources) BeforeJob() map[string]Stamp {
+	s.lastJob = time.Now()
 	stamps := map[string]Stamp{}
 	for name, file := range s.files {
 		stamps[name] = file.Stamp
@@ -324,7 +335,7 @@ func (s *Sources) Close() error {
 		_, isSource := s.files[name]
 		recorded, wasOutput := s.outputs.Stamps[name]
 		isStream := wasOutput && recorded == anyStamp
-		if !isStream && (!isSource || s.isWrittenByJobs(name)) {
+		if !isStream && !s.userEdits[name] && (!isSource || s.isWrittenByJobs(name)) {
 			s.outputs.Stamps[name] = stampOf(info)
 		}
 	}

@@ -14,32 +14,24 @@ import (
 	"hone/program/child"
 )
 
-// This file recognises the files that must not leave the user's machine.
-
-var (
-	secretNames = strings.Fields(`.env .env.* *.env .envrc .netrc .pypirc .npmrc .aws .ssh *.pem *.key *.token *.secret
-		id_rsa* id_ed25519*`)
-)
-
-func isSecret(name string) bool {
-	tokenFile := os.Getenv("HONE_TOKEN_FILE")
-	isToken := filepath.Base(tokenFile) == filepath.Base(name) && resolve(tokenFile) == resolve(name)
-	return isToken || slices.ContainsFunc(strings.Split(name, "/"), func(part string) bool { return matchesAny(part, secretNames) })
-}
+// This file recognises the files of tools and of Hone, and those that Git ignores, which stay on the user's machine.
 
 // isReport recognises a report of Hone, also a renamed one. It may show test images.
 func isReport(name string) bool {
-	if !hasExtension(name, []string{".html", ".htm"}) {
-		return false
-	}
+	const mark = `<meta name="generator" content="Hone">`
+	return hasExtension(name, []string{".html", ".htm"}) && strings.Contains(string(headOf(name)), mark)
+}
+
+// headOf returns the first KiB of a file, or nothing if it cannot be read.
+func headOf(name string) []byte {
 	file, err := os.Open(name)
-	if err != nil { // it cannot be sent either
-		return false
+	if err != nil {
+		return nil
 	}
 	defer file.Close()
 
-	head, _ := io.ReadAll(io.LimitReader(file, 1024))
-	return strings.Contains(string(head), `<meta name="generator" content="Hone">`)
+	head, _ := io.ReadAll(io.LimitReader(file, 1<<10))
+	return head
 }
 
 // parentsOf returns the folders that contain a path, without the project's own and those above it.

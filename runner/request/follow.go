@@ -170,6 +170,9 @@ func (f *Follower) describeFetching(ctx context.Context, c *api.Campaign) string
 		return "Waiting for the workers to prepare the generator."
 	}
 	lines := lists.Map(candidates.Groups, fleet.Describe)
+	if candidates.LacksFiles && candidates.Owner != "" {
+		lines = append(lines, "The generator's files are not on the server. Only a command in the project's folder sends them.")
+	}
 	return strings.Join(append(lines, "Waiting for a worker that runs this project's code: see docs/team.md#which-workers-generate."), "\n")
 }
 

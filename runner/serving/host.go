@@ -160,10 +160,11 @@ func (f *fetched) start(ctx context.Context, options program.Options) (*offer, e
 		return nil, err
 	}
 
-	unsent := code.NewWatch(m.Only(func(file code.InputFile) bool { return file.IsUnsent }), dir)
+	unsent := code.NewWatch(m.Compared().Only(func(file code.InputFile) bool { return file.IsUnsent }), dir)
 	if difference := unsent.Difference(); difference != "" {
-		return nil, fmt.Errorf("%s. Variables are not sent, nor files that Git ignores or that lie outside the project. "+
-			"In hone.yaml, list a relative path under inputs to send it, or under ignore if the generator does not need it", difference)
+		return nil, fmt.Errorf("%s. Variables are not sent, nor files that hold a credential, that Git ignores "+
+			"or that lie outside the project. In hone.yaml, list a relative path under inputs to send it, "+
+			"or under ignore if the generator does not need it", difference)
 	}
 
 	options.Name = f.Generator

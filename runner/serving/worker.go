@@ -216,7 +216,7 @@ func (w *Worker) update(ctx context.Context, known *identity, wanted code.Wanted
 		return nil, errors.New("it has another digest")
 	}
 
-	id := &identity{WantedCode: wanted, manifest: manifest, files: code.NewWatch(&manifest, ".")}
+	id := &identity{WantedCode: wanted, manifest: manifest, files: code.NewWatch(manifest.Compared(), ".")}
 	id.local, _ = lists.First(w.Locals, func(l *Local) bool { return code.IsNamed(wanted.Generator, l.options.Name) })
 	return id, manifest.Validate()
 }
@@ -243,7 +243,7 @@ func (w *Worker) offerLocal(ctx context.Context, id *identity) {
 		return
 	}
 
-	if l.offer != nil && l.predates(&id.manifest) {
+	if l.offer != nil && l.predates(id.manifest.Compared()) {
 		w.restart(ctx, l)
 	}
 	if l.offer == nil {

@@ -18,6 +18,9 @@ import (
 // AbandonReason is the reason with which hone run pauses the campaigns of an unfinished experiment after an edit.
 const AbandonReason = "the project was edited"
 
+// StopReason is the reason with which hone run pauses its campaigns when it ends early.
+const StopReason = "its run has stopped; repeat hone run to continue"
+
 const (
 	// HeartbeatInterval is how often a program repeats that its experiment is running.
 	HeartbeatInterval = 15 * time.Second

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"maps"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -42,6 +43,7 @@ func newTeamServer(t *testing.T) *teamServer {
 
 	for name, flags := range map[string]string{
 		"ann": "tuner --owner ann", "bob": "tuner --owner bob", "gpus": "worker --owner ann --owner bob",
+		"anyone": "viewer", "bobs-gpus": "worker --owner bob",
 	} {
 		token, err := s.command("operator", data, strings.Fields("token create "+name+" --role "+flags)...).Output()
 		foldertest.Must(t, err)
@@ -179,6 +181,105 @@ func TestARunUsesOnlyTheWorkersWhoseFilesMatchC44(t *testing.T) {
 		foldertest.Must(t, os.WriteFile(dir+"/textures/a.txt", []byte("glass"), 0o644))
 	}
 	s.run("ann", project, "Not using worker equal", "made of glass[", "It runs as ann-2")
+}
+
+const publicSpace = "{name: ann, owner: ann, factors: [{name: kind, levels: [a, b]}]}"
+
+// demand returns the number of samples that an autoscaler sees for the code of ann.
+func (s *teamServer) demand() uint64 {
+	s.t.Helper()
+	request, err := http.NewRequestWithContext(s.t.Context(), http.MethodGet, "https://"+s.address+"/v1/demand?code_of=ann", nil)
+	foldertest.Must(s.t, err)
+	request.Header.Set("Authorization", "Bearer "+s.tokens["anyone"])
+	response, err := s.client("anyone").HTTP.Do(request)
+	foldertest.Must(s.t, err)
+	defer response.Body.Close()
+
+	var demand api.Demand
+	foldertest.Must(s.t, json.NewDecoder(response.Body).Decode(&demand))
+	return demand.Samples
+}
+
+func (s *teamServer) countUploads() int {
+	s.t.Helper()
+	audit, err := s.client("operator").OwnSQL(s.t.Context(), "SELECT 1 FROM audit WHERE reason LIKE 'sent %'", 0)
+	foldertest.Must(s.t, err)
+	return len(audit.Rows)
+}
+
+func TestFilesAreSentOnlyWhenAWorkerJoinsC44(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	s := newTeamServer(t)
+	project := teamProject(t, "ann", map[string]string{"loss.png": "a figure"})
+	finished := make(chan []byte, 1)
+	run := s.command("ann", project, "run")
+	go func() {
+		output, _ := run.CombinedOutput()
+		finished <- output
+	}()
+
+	for ctx := patient(t); s.demand() == 0; {
+		if !wait.Sleep(ctx, 50*time.Millisecond) {
+			t.Fatal("an autoscaler sees no demand")
+		}
+	}
+	if s.countUploads() > 0 {
+		t.Error("the files were sent without a worker")
+	}
+	foldertest.Edit(t, project+"/loss.png")
+	s.addWorker("gpu", t.TempDir(), "--run-code-of", "ann")
+
+	if output := <-finished; !run.ProcessState.Success() || s.countUploads() != 1 {
+		t.Errorf("%d uploads:\n%s", s.countUploads(), output)
+	}
+}
+
+func TestAFailedRunLeavesNoDemandAndResumes(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	s := newTeamServer(t)
+	s.addWorker("gpu", t.TempDir(), "--run-code-of", "ann")
+	mirror := filepath.Join(t.TempDir(), "mirror")
+	project := teamProject(t, "ann", map[string]string{"install.sh": "test -e " + mirror})
+
+	s.run("ann", project, "no worker can run the generator")
+
+	if samples := s.demand(); samples > 0 {
+		t.Errorf("%d samples are still wanted", samples)
+	}
+	foldertest.Edit(t, mirror)
+	s.run("ann", project, "made of wood")
+}
+
+func TestOnlyOwnersOperatorsAndWorkersReadTheCodeOfAPublicSpaceC44(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	s := newTeamServer(t)
+	s.addWorker("gpu", t.TempDir(), "--run-code-of", "ann")
+	s.run("ann", teamProject(t, "ann", map[string]string{"space.yaml": publicSpace}), "made of wood")
+	campaign, err := s.client("anyone").Campaign(t.Context(), "ann.hone")
+	foldertest.Must(t, err)
+	checkReads := func(user string, want bool) {
+		t.Helper()
+		_, listErr := s.client(user).Code(t.Context(), "ann", campaign.Generator)
+		fileErr := s.client(user).CodeFile(t.Context(), "ann", campaign.Generator, sha256.Sum256([]byte("wood")), 4, io.Discard)
+		if (listErr == nil) != want || (fileErr == nil) != want {
+			t.Errorf("%s gets for the manifest %v, and for a file %v", user, listErr, fileErr)
+		}
+	}
+
+	for user := range s.tokens {
+		checkReads(user, slices.Contains([]string{"ann", "operator", "gpus"}, user))
+	}
+	_, err = s.client("bobs-gpus").PollCode(t.Context(), "lent", code.Poll{Owners: []string{"ann"}})
+	foldertest.Must(t, err)
+	checkReads("bobs-gpus", true)
+
+	audit, err := s.client("anyone").OwnSQL(t.Context(), "SELECT reason FROM audit WHERE reason LIKE '%render.sh%'", 0)
+	if err != nil || len(audit.Rows) > 0 {
+		t.Errorf("the audit log shows %v, %v", audit.Rows, err)
+	}
 }
 
 // holdCodeRoutes sends a valid and an invalid request to each route of code.

@@ -137,7 +137,9 @@ func (c *Campaign) items(now time.Time) (items []api.Attention) {
 		return &items[len(items)-1]
 	}
 
-	if c.State == state.Paused && c.Steered.Reason == experiments.AbandonReason { // a later run has replaced it
+	// A run has reported its own failure, and the next one resumes or replaces the campaign.
+	reasonsOfRuns := []string{experiments.AbandonReason, experiments.StopReason}
+	if c.State == state.Paused && slices.Contains(reasonsOfRuns, c.Steered.Reason) {
 		return nil
 	}
 

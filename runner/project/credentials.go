@@ -1,0 +1,115 @@
+package project
+
+import (
+	"bytes"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"hone/internal/lists"
+)
+
+// This file recognises credentials, by their names and by their content.
+
+var (
+	secretNames = strings.Fields(`.env .env.* *.env .envrc .netrc _netrc .pypirc .npmrc .pgpass pgpass.conf .my.cnf
+		.htpasswd .git-credentials .s3cfg .boto .databrickscfg .dockercfg .vault-token .comet.config .secrets rclone.conf
+		kubeconfig *.kubeconfig kaggle.json token.json token.pickle .*_history .aws .ssh .azure .gnupg .kaggle .kube
+		*.pem *.key *.token *.secret *.p12 *.pfx *.ppk *.jks *.keystore *.keytab *.kdbx *.tfvars *.tfstate*
+		id_rsa* id_dsa* id_ecdsa* id_ed25519*`)
+	// secretPath matches configuration that is named after the credentials in it.
+	secretPath = regexp.MustCompile(`(^|[/._-])(credentials?|creds|secrets|client[_-]secret|service[_-]?account|api[_-]?keys?)` +
+		`([._-][^/]*)?\.(json|ya?ml|toml|ini|cfg|conf|properties)$|(^|/)(\.docker/config\.json|\.?huggingface/token)$`)
+	// likelySecretPath matches names that a generator's data or modules may have too.
+	likelySecretPath = regexp.MustCompile(`^(secrets|credentials)/|` +
+		`(^|[/._-])(credentials|secrets?|token|passwords?|(api|access)[_-]?keys?)(\.(txt|csv|json|ya?ml))?$`)
+	// secretsInHome are where tools keep the user's credentials.
+	secretsInHome = strings.Fields(`.ssh .aws/credentials .netrc .pgpass .pypirc .git-credentials .kaggle/kaggle.json
+		.kube/config .docker/config.json .cache/huggingface/token .config/gcloud/application_default_credentials.json`)
+
+	// keyFormats match private keys, and the tokens of common services. Each begins with a literal, for a fast search.
+	keyFormats = lists.Map([]string{
+		`-----BEGIN [A-Z ]*PRIVATE KEY[A-Z ]*-----(\s|\\[rn])+[\w+/]`,
+		`"type"\s*:\s*"(service_account|authorized_user)"`,
+		`aws_secret_access_key *= *[\w+/]{40}\b`,
+		`AKIA[A-Z2-7]{16}\b`,
+		`AIza[\w-]{35}\b`,
+		`gh[pousr]_[[:alnum:]]{36}\b`,
+		`github_pat_\w{50}`,
+		`glpat-[\w-]{20}`,
+		`hf_[[:alnum:]]{34}\b`,
+		`hone1_[\w-]{40}`,
+		`sk-((proj|ant|svcacct)-[\w-]{32}|[[:alnum:]]{32})`,
+		`xox[bpa]-\d+-[\w-]{10}`,
+	}, regexp.MustCompile)
+	// password matches a setting or a URL with a literal password.
+	password = regexp.MustCompile(`(?im)(password|passwd|secret|(api|access|secret|private)[_-]?key|` +
+		`(api|access|auth|refresh|hf)[_-]?token)["']? *[:=] *["']?[\w+/!@#%.=-]{6,}(["']|\s*$)|` +
+		`://[\w.-]+:[^\s@/${]{4,}@|^machine \S+\s+login \S+\s+password `)
+)
+
+// isSecret reports whether a path is that of a credential.
+func isSecret(name string) bool {
+	tokenFile := os.Getenv("HONE_TOKEN_FILE")
+	isToken := filepath.Base(tokenFile) == filepath.Base(name) && resolve(tokenFile) == resolve(name)
+
+	name = strings.ToLower(name)
+	isSecretPart := func(part string) bool {
+		return slices.ContainsFunc(secretNames, func(pattern string) bool {
+			matches, _ := filepath.Match(pattern, part) // the patterns are valid
+			return matches
+		})
+	}
+	return isToken || secretPath.MatchString(name) || slices.ContainsFunc(strings.Split(name, "/"), isSecretPart)
+}
+
+// hasSuspectName reports whether a path suggests a credential.
+func hasSuspectName(name string) bool {
+	isOther := hasExtension(name, codeExtensions) || hasExtension(name, imageExtensions)
+	return !isOther && likelySecretPath.MatchString(strings.ToLower(name))
+}
+
+// secretsOfUser returns the usual places of credentials outside a project, so that their copies can be recognised.
+func secretsOfUser() []string {
+	variables := []string{"HONE_TOKEN_FILE", "GOOGLE_APPLICATION_CREDENTIALS", "AWS_SHARED_CREDENTIALS_FILE", "KUBECONFIG"}
+	inHome := lists.Map(secretsInHome, func(name string) string { return filepath.Join(os.Getenv("HOME"), name) })
+	return append(inHome, lists.Map(variables, os.Getenv)...)
+}
+
+// hasKey reports whether a text has a private key or a token.
+func hasKey(text []byte) bool {
+	for _, format := range keyFormats {
+		for _, match := range format.FindAllIndex(text, -1) {
+			isWithinWord := match[0] > 0 && word.Match(text[match[0]-1:match[0]])
+			if !isWithinWord {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// hasPassword reports whether a short text sets a password.
+func hasPassword(text []byte) bool {
+	const maxBytes = 8 << 10
+	return len(text) <= maxBytes && password.Match(text)
+}
+
+// leadingText returns up to 1 MiB of a file, or nothing if it is binary or cannot be read.
+func leadingText(name string) []byte {
+	file, err := os.Open(name)
+	if err != nil {
+		return nil
+	}
+	defer file.Close()
+
+	head, _ := io.ReadAll(io.LimitReader(file, 512))
+	if bytes.IndexByte(head, 0) >= 0 {
+		return nil
+	}
+	rest, _ := io.ReadAll(io.LimitReader(file, 1<<20))
+	return append(head, rest...)
+}
