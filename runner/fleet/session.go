@@ -127,6 +127,9 @@ func (s *Session) Continue(ctx context.Context, begun string) (edited string, _ 
 		s.Identity = begun
 		s.Manifest = &earlier
 	}
+	if edited == "" && s.selection != nil {
+		s.selection.Adopt(&earlier)
+	}
 	return edited, nil
 }
 
@@ -147,8 +150,8 @@ func (s *Session) firstEdit(earlier *code.Manifest) string {
 
 	edited := present.Compared().FirstEdit(earlier.Only(func(f code.InputFile) bool { return !isIncidental[f.Path] }))
 	if other := present.FirstEdit(earlier); edited == "" && other != "" {
-		s.Notef("The campaigns keep their generator, although %s has changed. "+
-			"If the generator reads it, list it under inputs in hone.yaml.", other)
+		s.WarnNow(fmt.Sprintf("The campaigns keep their generator, although %s has changed. "+
+			"If the generator reads it, list it under inputs in hone.yaml.", other))
 	}
 	return edited
 }

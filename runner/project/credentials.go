@@ -63,7 +63,8 @@ func isSecret(name string) bool {
 			return matches
 		})
 	}
-	return isToken || secretPath.MatchString(name) || slices.ContainsFunc(strings.Split(name, "/"), isSecretPart)
+	isConfiguration := !IsImageFile(name) && secretPath.MatchString(name)
+	return isToken || isConfiguration || slices.ContainsFunc(strings.Split(name, "/"), isSecretPart)
 }
 
 // hasSuspectName reports whether a path suggests a credential.

@@ -28,6 +28,7 @@ var (
 // selector decides which files are sent.
 type selector struct {
 	*GeneratorInputs
+	root string // the resolved folder of the project
 	// declared has the files of the key inputs, and listed those that an entry names without their folder.
 	declared, listed                   pathSet
 	installed, explicit, ignored       pathSet
@@ -46,6 +47,7 @@ func (in *GeneratorInputs) Select(ctx context.Context) (*Selection, error) {
 	}
 	s := &selector{
 		GeneratorInputs: in,
+		root:            resolve("."),
 		reach:           in.readReach(),
 		isToolState:     toolStateTest(),
 		isOfCalls:       WrittenByCallsTest(),
@@ -138,11 +140,11 @@ func (s *selector) decideByPath(name string) decision {
 	_, isWritten := s.written[name]
 	isModel := hasExtension(name, modelExtensions) && !s.generatorWords[strings.TrimPrefix(filepath.Ext(name), ".")]
 	resolved := resolve(name)
-	target := fromProject(resolved)
+	target, _ := filepath.Rel(s.root, resolved) // both are absolute
 	isExplicit := s.explicit.covers(name)
 
 	switch {
-	case isSecret(name), isSecret(target):
+	case isSecret(name), target != name && isSecret(target):
 		return decision{reason: asCredential, isNeeded: s.isNeeded(name)}
 	case s.tests.paths.covers(resolved), slices.ContainsFunc(parentsOf(name), isExportedValidation):
 		return decision{reason: asTestData, isNeeded: s.needsTestData(name)}
@@ -295,12 +297,6 @@ func resolve(path string) string {
 		return resolved
 	}
 	return absolute
-}
-
-// fromProject returns the path from the project's folder to a result of resolve.
-func fromProject(resolved string) string {
-	path, _ := filepath.Rel(resolve("."), resolved) // both are absolute
-	return path
 }
 
 // addDeclared adds the variables of the key inputs to a manifest, and notes its files.

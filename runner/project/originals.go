@@ -79,7 +79,7 @@ func (s *selector) findOriginals(ctx context.Context, names []string) error {
 	})
 
 	s.imported = listOriginals(ctx, imported)
-	s.tests = listOriginals(ctx, append(p.Script.EvaluationData(), examples...))
+	s.tests = listOriginals(ctx, append(p.Script.EvaluationData(), examples...), "train", "training")
 	s.secrets = listOriginals(ctx, append(secrets, secretsOfUser()...))
 	s.trainers = listOriginals(ctx, lists.Filter(lists.SortedKeys(s.trainingPaths), func(path string) bool {
 		return path != "." && filepath.IsLocal(path) && !s.explicit[path]
@@ -118,22 +118,25 @@ func startOf(name string, size int64) fileStart {
 	return fileStart{size, [sha256.Size]byte(sum.Sum(nil))}
 }
 
-func listOriginals(ctx context.Context, paths []string) *originals {
+// listOriginals does not enter the folders of some other splits, of which a generator may have copies.
+func listOriginals(ctx context.Context, paths []string, otherSplits ...string) *originals {
 	o := &originals{
 		paths:   pathSet{},
 		inodes:  map[inode]bool{},
 		unread:  map[int64][]string{},
 		byStart: map[fileStart][]string{},
 	}
-	isCancelled := func(string) bool { return ctx.Err() != nil }
 	listed := pathSet{}
 	for _, path := range paths {
-		if path == "" || listed.covers(path) {
+		if path == "" || listed[path] || ctx.Err() != nil {
 			continue
 		}
-		listed[filepath.Clean(path)] = true
+		skip := func(name string) bool {
+			return ctx.Err() != nil || (name != path && slices.Contains(otherSplits, filepath.Base(name)))
+		}
 		o.paths[resolve(path)] = true
-		walkData(path, isCancelled, func(name string, info fs.FileInfo) {
+		walkData(path, skip, func(name string, info fs.FileInfo) {
+			listed[name] = true
 			o.inodes[inodeOf(info)] = true
 			o.unread[info.Size()] = append(o.unread[info.Size()], name)
 		})

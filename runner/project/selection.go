@@ -158,6 +158,14 @@ func (s *Selection) Withheld() string {
 	return humanize.List(lists.Map(groups, func(g FileGroup) string { return listPaths(g.brief, 4) }))
 }
 
+// Adopt stops the warnings of files that the manifest of a continued experiment has.
+func (s *Selection) Adopt(m *code.Manifest) {
+	isSent := lists.Set(lists.Map(m.Sent(), func(f code.InputFile) string { return f.Path }))
+	for i := range s.Groups {
+		s.Groups[i].Needed = slices.DeleteFunc(s.Groups[i].Needed, func(name string) bool { return isSent[name] })
+	}
+}
+
 // Warnings names the files that stay although the generator may need them.
 func (s *Selection) Warnings() []string {
 	groups := lists.Filter(s.Groups, func(g FileGroup) bool { return len(g.Needed) > 0 })

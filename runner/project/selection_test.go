@@ -98,10 +98,13 @@ func TestLinksAndCopiesOfWhatStaysStayWithAWarningC44(t *testing.T) {
 	}
 }
 
-func TestAGeneratorMayShareTheClassesOfATestSet(t *testing.T) {
-	enterArtProject(t, map[string]string{"exam/classes.txt": "nut\nbolt\n", "classes.txt": "nut\nbolt\n"})
+func TestAGeneratorMayShareTheClassesAndTheTrainingSplitOfATestSet(t *testing.T) {
+	enterArtProject(t, map[string]string{
+		"exam/classes.txt": "nut\nbolt\n", "classes.txt": "nut\nbolt\n", "exam/train/1.png": "a texture",
+	})
 
 	checkSent(t, readSelection(t), "classes.txt", true)
+	checkSent(t, readSelection(t), "art/wood.png", true)
 }
 
 func TestCodeWithAKeyIsComparedButSentOnlyIfListed(t *testing.T) {
