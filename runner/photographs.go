@@ -6,6 +6,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"hone/internal/humanize"
+	"hone/loop/evidence"
 	"hone/runner/like"
 	"hone/runner/project"
 	"hone/runner/request"
@@ -118,4 +119,6 @@ func (r *run) prepareLike(ctx context.Context) error {
 	return r.history.Save()
 }
 
-func (r *run) likeSession() like.Session { return like.Session{Terminal: r.terminal, Client: r.client} }
+func (r *run) likeSession() like.Session {
+	return like.Session{Terminal: r.terminal, Client: r.client, Classes: evidence.ClassNames(&r.Space, r.ClassFactor())}
+}

@@ -74,7 +74,7 @@ func attachMasks(examples []folder.Example) []folder.Example {
 		byName[examples[i].Name] = &examples[i]
 	}
 
-	isMask := func(f folder.File) bool { return realdata.IsMask(path.Base(f.Path)) }
+	isMask := func(f folder.File) bool { return realdata.HasMaskSuffix(f.Path) }
 	for i, example := range examples {
 		end := strings.LastIndexAny(example.Name, "_-")
 		if len(example.Files) != 1 || !isMask(example.Files[0]) || end < 0 || example.Files[0].Ext != "png" {

@@ -22,7 +22,7 @@ import (
 
 // openFolder finds the examples in a folder, and accounts for its other files.
 func (s *Source) openFolder(ctx context.Context, space *loop.Space, o Options) error {
-	set, err := realdata.Open(s.name, realdata.Options{Use: realdata.Whole, Files: s.root.FS()})
+	set, err := realdata.Open(s.name, realdata.Options{Use: realdata.Whole, Files: s.root.FS(), Space: space})
 	if err != nil {
 		return fmt.Errorf("%s: %w", s.name, err)
 	}
@@ -89,7 +89,7 @@ func (s *Source) openMetadata(ctx context.Context, set *realdata.Set, table stri
 
 // openFiles groups a folder's files into examples. If it has a COCO file, the images that it lists are the examples.
 func (s *Source) openFiles(set *realdata.Set, space *loop.Space, o Options) error {
-	contents, err := folder.Read(s.root.FS(), o.Members)
+	contents, err := folder.Read(s.root.FS(), o.Members, lists.SortedKeys(set.ClassDirs)...)
 	if err != nil {
 		return err
 	}

@@ -61,14 +61,15 @@ func isPhotograph(file string) bool {
 var thumbnailFolder = regexp.MustCompile(`(?i)^(.*?/)??_?thumb(nail)?s/`)
 
 // FindImages lists the images of a folder without decoding their pixels. It returns a *loop.Error if there are too few.
-func FindImages(ctx context.Context, dir string) (*Images, error) {
+// A folder with the name of one of the classes has no thumbnails.
+func FindImages(ctx context.Context, dir string, classes ...string) (*Images, error) {
 	var found []string
 	images := &Images{dir: dir}
 	seen := map[loop.Digest]bool{}
 	hasher := sha256.New()
 	err := folder.Walk(os.DirFS(dir), func(path string) error {
 		switch thumbnails := thumbnailFolder.FindString(path); {
-		case thumbnails != "":
+		case thumbnails != "" && !slices.Contains(classes, filepath.Base(thumbnails)):
 			images.Ignored = lists.AppendUnique(images.Ignored, thumbnails+" (thumbnails)")
 		case isPhotograph(path):
 			found = append(found, path)

@@ -118,14 +118,14 @@ func objectReaders(set *realdata.Set, format string) (map[string]objectReader, e
 
 func maskReaders(set *realdata.Set) (map[string]objectReader, error) {
 	readers := map[string]objectReader{}
-	if !slices.ContainsFunc(set.Paths, realdata.IsMask) {
+	if !slices.ContainsFunc(set.Paths, set.IsMask) {
 		return readers, nil
 	}
 
 	set.KeepMainFiles()
 	companions, err := set.Companions()
 	for path, files := range companions {
-		name, hasMask := lists.First(files, realdata.IsMask)
+		name, hasMask := lists.First(files, set.IsMask)
 		if !hasMask {
 			continue
 		}

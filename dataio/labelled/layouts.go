@@ -65,7 +65,7 @@ func (r *reader) readMasks() error {
 	r.Source.KeepMainFiles()
 	companions, err := r.Source.Companions()
 	for _, image := range r.Source.Images {
-		if masks := lists.Filter(companions[image], realdata.IsMask); len(masks) > 0 {
+		if masks := lists.Filter(companions[image], r.Source.IsMask); len(masks) > 0 {
 			r.Source.MarkUsed(masks...)
 			r.add(image, func() (*Content, error) { return asPicture(r.members(image, masks, nil)) })
 		}
@@ -129,7 +129,7 @@ func (r *reader) members(main string, others []string, labels map[string][]byte)
 	content := &Content{}
 	files := map[string]string{}
 	for _, file := range append([]string{main}, others...) {
-		name := memberName(file, main)
+		name := r.memberName(file, main)
 		if files[name] != "" {
 			return nil, fmt.Errorf("both %s and %s belong to it: keep one", files[name], file)
 		}
@@ -151,13 +151,13 @@ func (r *reader) members(main string, others []string, labels map[string][]byte)
 }
 
 // memberName returns the name that a generator would give a file: depth/7.npy is depth.npy.
-func memberName(file, main string) string {
+func (r *reader) memberName(file, main string) string {
 	fileType := folder.Type(file)
 	isBesideMain := path.Dir(file) == path.Dir(main)
 	switch {
 	case file == main && imagefile.HasExtension(file):
 		return "image." + fileType
-	case realdata.IsMask(file):
+	case r.Source.IsMask(file):
 		return "mask.png"
 	case isBesideMain && fileType == "txt":
 		return "text.txt"

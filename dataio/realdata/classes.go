@@ -113,7 +113,8 @@ func (s *Set) ClassFolders() map[string]string {
 
 	names := lists.SortedKeys(lists.Set(lists.SortedValues(classes)))
 	areSplits := s.options.UsesEarlierRules && lists.Count(names, splitName.MatchString) == len(names)
-	if (s.named != "" && s.Split == "") || areSplits || slices.ContainsFunc(names, layoutFolder.MatchString) {
+	isLayout := func(name string) bool { return layoutFolder.MatchString(name) && !s.ClassDirs[path.Join(root, name)] }
+	if (s.named != "" && s.Split == "") || areSplits || slices.ContainsFunc(names, isLayout) {
 		return nil
 	}
 	return classes
@@ -152,7 +153,7 @@ func (s *Set) subfolders(dir string) (_ []string, hasFiles bool) {
 // in an import, the levels of the space decide. Without any, it must consist of folders.
 func (s *Set) enclosesClasses(dir string) bool {
 	names, hasFiles := s.subfolders(dir)
-	if s.isLevel(path.Base(dir)) {
+	if name := path.Base(dir); s.isLevel(name) && (s.ClassDirs[dir] || !isLayoutName(name)) {
 		return false
 	}
 	if 2*lists.Count(names, s.isLevel) > len(names) {

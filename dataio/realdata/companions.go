@@ -19,17 +19,27 @@ var (
 	lastWord = regexp.MustCompile(`[._ -]\pL[^._ -]*$`)
 )
 
-func isInMaskFolder(file string) bool { return hasType(file, "png") && maskFolder.MatchString(file) }
+func (s *Set) isInMaskFolder(file string) bool {
+	return hasType(file, "png") && maskFolder.MatchString(s.layoutPath(path.Dir(file))+"/")
+}
+
+func (s *Set) isInImageFolder(file string) bool { return folder.InImageFolder(s.layoutPath(file)) }
 
 func isSound(file string) bool { return hasType(file, "wav", "flac", "mp3", "ogg") }
 
 // IsMask reports whether a file is named like masks/7.png or 7_mask.png.
-func IsMask(file string) bool { return isInMaskFolder(file) || maskSuffix.MatchString(file) }
+func (s *Set) IsMask(file string) bool {
+	isNamedAfterClass := s.ClassDirs[path.Dir(file)] && strings.HasSuffix(folder.Stem(file), path.Base(path.Dir(file)))
+	return s.isInMaskFolder(file) || (HasMaskSuffix(file) && !isNamedAfterClass)
+}
+
+// HasMaskSuffix reports whether a file is named like 7_mask.png.
+func HasMaskSuffix(file string) bool { return maskSuffix.MatchString(file) }
 
 // KeepMainFiles reduces Images to those that may have [Set.Companions]. In a folder without images, these are its sounds.
 func (s *Set) KeepMainFiles() {
-	s.Images = prefer(s.Images, folder.InImageFolder)
-	s.Images = prefer(s.Images, func(image string) bool { return !IsMask(image) })
+	s.Images = prefer(s.Images, s.isInImageFolder)
+	s.Images = prefer(s.Images, func(image string) bool { return !s.IsMask(image) })
 	if s.Images == nil {
 		s.Images = lists.Filter(s.Paths, isSound)
 	}

@@ -20,16 +20,17 @@ import (
 type splitFolder struct{ path, name, role string }
 
 // splitFolders returns the first such folder in the path of each folder of some files.
-func splitFolders(files []string) map[string]splitFolder {
+func (s *Set) splitFolders(files []string) map[string]splitFolder {
 	dirs := lists.SortedKeys(lists.Set(lists.Map(files, path.Dir)))
-	isVariant := splitVariants(strings.Split(strings.Join(dirs, "/"), "/"))
+	isVariant := splitVariants(strings.Split(strings.Join(lists.Map(dirs, s.layoutPath), "/"), "/"))
 
 	found := map[string]splitFolder{}
 	for _, dir := range dirs {
 		parts := strings.Split(dir, "/")
-		if i := slices.IndexFunc(parts, splitName.MatchString); i >= 0 {
+		names := strings.Split(s.layoutPath(dir), "/")
+		if i := slices.IndexFunc(names, splitName.MatchString); i >= 0 {
 			found[dir] = splitFolder{path.Join(parts[:i+1]...), parts[i], roleOf(parts[i])}
-		} else if i := slices.IndexFunc(parts, func(name string) bool { return isVariant[name] }); i >= 0 {
+		} else if i := slices.IndexFunc(names, func(name string) bool { return isVariant[name] }); i >= 0 {
 			word := splitWordOf(parts[i])
 			found[dir] = splitFolder{path.Join(parts[:i+1]...), word, roleOf(word)}
 		}
@@ -51,13 +52,13 @@ func splitVariants(names []string) map[string]bool {
 
 // folderSplits divides images by folders such as train/images and images/val.
 func (s *Set) folderSplits(images []string) []split {
-	folders := splitFolders(images)
+	folders := s.splitFolders(images)
 
 	// Two classes may have such names: among many, or where nothing but their folders labels the images.
 	dirs := lists.SortedKeys(lists.Set(lists.Map(images, path.Dir)))
 	isFlat := !slices.ContainsFunc(dirs, func(dir string) bool { return strings.Contains(dir, "/") })
 	hasOtherFolder := slices.ContainsFunc(dirs, func(dir string) bool { return dir != "." && folders[dir].path == "" })
-	hasLabelFiles := slices.ContainsFunc(s.all, mayHaveLabels) || slices.ContainsFunc(images, IsMask)
+	hasLabelFiles := slices.ContainsFunc(s.all, mayHaveLabels) || slices.ContainsFunc(images, s.IsMask)
 	if isFlat && (len(dirs) > 3*len(folders) || (hasOtherFolder && !hasLabelFiles)) {
 		return nil
 	}

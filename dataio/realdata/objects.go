@@ -78,11 +78,11 @@ func hasLabels(found *folder.Annotations, image folder.Annotated) bool {
 
 // possibleBackgrounds returns the set's images, without the plots and previews that lie outside its image folders.
 func (s *Set) possibleBackgrounds(found *folder.Annotations) map[string]bool {
-	isLabelledOutside := func(a folder.Annotated) bool { return a.Lines != "" && !folder.InImageFolder(a.Image) }
+	isLabelledOutside := func(a folder.Annotated) bool { return a.Lines != "" && !s.isInImageFolder(a.Image) }
 	if slices.ContainsFunc(found.Images, isLabelledOutside) {
 		return lists.Set(s.Images)
 	}
-	return lists.Set(prefer(s.Images, folder.InImageFolder))
+	return lists.Set(prefer(s.Images, s.isInImageFolder))
 }
 
 // excludeOtherTasks leaves out the files that COCO has beside instances_NAME.json, for the same images.

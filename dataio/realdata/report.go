@@ -62,7 +62,7 @@ func (s *Set) LeftOut() (leftOut folder.Omissions) {
 		reason := s.reasons[file]
 		switch {
 		case reason != "":
-		case isInMaskFolder(file) && !isImage[file]:
+		case s.isInMaskFolder(file) && !isImage[file]:
 			reason = masks
 		case isImage[file] && s.sharesImages:
 			reason = unlisted

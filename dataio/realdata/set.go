@@ -40,6 +40,8 @@ type Options struct {
 	EvalSet string
 	// Space, if set, tells class folders from the folders around them by its levels.
 	Space *loop.Space
+	// ClassFactor is the factor whose levels are the classes, or "" if any may be.
+	ClassFactor string
 	// UsesEarlierRules is set for an experiment that a release up to 0.4 has begun.
 	UsesEarlierRules bool
 }
@@ -57,6 +59,8 @@ type Set struct {
 	DeclaredPath string
 	// Paths has the files that belong to no other split, and Images the photographs among them.
 	Paths, Images []string
+	// ClassDirs has the folders that the levels of the space show to be classes.
+	ClassDirs map[string]bool
 
 	// Format is "" until labels have been read.
 	Format   string
@@ -109,11 +113,12 @@ func Open(name string, options Options) (*Set, error) {
 	}
 
 	s.Paths = s.all
+	s.findClassDirs()
 	if err := s.chooseSplit(); err != nil {
 		return nil, err
 	}
 	s.Images = lists.Filter(s.Paths, imagefile.HasExtension)
-	s.Images = prefer(s.Images, func(image string) bool { return !isInMaskFolder(image) })
+	s.Images = prefer(s.Images, func(image string) bool { return !s.isInMaskFolder(image) })
 	return s, nil
 }
 
@@ -164,7 +169,7 @@ func (s *Set) search() *folder.Search {
 	isInSplit := lists.Set(s.Paths)
 	paths := lists.Filter(s.all, func(file string) bool {
 		if imagefile.HasExtension(file) {
-			return isImage[file] || !isInMaskFolder(file)
+			return isImage[file] || !s.isInMaskFolder(file)
 		}
 		return isInSplit[file]
 	})

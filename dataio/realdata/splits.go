@@ -204,7 +204,7 @@ func (s *Set) keepSplit(chosen split, splits []split) {
 	isSource := lists.Set(lists.Map(splits, func(x split) string { return x.source }))
 
 	// A list may take its images from the folder of another split.
-	folders := splitFolders(s.all)
+	folders := s.splitFolders(s.all)
 	roles := map[string]bool{"": true, roleOf(chosen.name): true}
 	for _, image := range chosen.images {
 		roles[folders[path.Dir(image)].role] = true
@@ -227,7 +227,7 @@ func (s *Set) keepSplit(chosen split, splits []split) {
 		return (isList && !isOwnList) || (!roles[roleOf(splitOfLabelFile(file))] && s.labelsManyImages(file))
 	})
 	s.exclude(noSplit, func(file string) bool {
-		isImage := imagefile.HasExtension(file) && !isInMaskFolder(file)
+		isImage := imagefile.HasExtension(file) && !s.isInMaskFolder(file)
 		hasRecords := isChosen[chosen.source] && isJSONLines(file)
 		return chosen.images != nil && !isChosen[file] && (isImage || hasRecords)
 	})
@@ -238,7 +238,7 @@ func (s *Set) checkUndivided(examples []string) error {
 	if s.Split != "" || s.named != "" || s.options.Use == Whole || s.options.UsesEarlierRules {
 		return nil
 	}
-	folders := splitFolders(examples)
+	folders := s.splitFolders(examples)
 	other, hasOther := lists.First(lists.SortedValues(folders), func(f splitFolder) bool {
 		return s.options.Use == Evaluation || !slices.Contains(s.roles(), f.role)
 	})
@@ -258,7 +258,7 @@ func (s *Set) checkUndivided(examples []string) error {
 
 // WithoutEvaluationFolders drops the images in folders such as val and test, unless the chosen split has them.
 func (s *Set) WithoutEvaluationFolders(images []string) []string {
-	folders := splitFolders(images)
+	folders := s.splitFolders(images)
 	return lists.Filter(images, func(image string) bool {
 		role := folders[path.Dir(image)].role
 		return s.Split != "" || (role != validation && role != test)
@@ -269,7 +269,7 @@ func (s *Set) WithoutEvaluationFolders(images []string) []string {
 func (s *Set) warnOfSplitWords(examples []string) {
 	byRole := map[string]string{}
 	for _, dir := range lists.SortedKeys(lists.Set(lists.Map(examples, path.Dir))) {
-		if word := splitWordOf(strings.ReplaceAll(dir, "/", " ")); word != "" {
+		if word := splitWordOf(strings.ReplaceAll(s.layoutPath(dir), "/", " ")); word != "" {
 			byRole[roleOf(word)] = s.Path(dir)
 		}
 	}
@@ -282,7 +282,7 @@ func (s *Set) warnOfSplitWords(examples []string) {
 // SplitRoot returns the folder of a split, if that has all of the set's examples, and otherwise ".".
 func (s *Set) SplitRoot() string {
 	files := lists.Filter(prefer(s.Paths, imagefile.HasExtension), func(file string) bool { return path.Dir(file) != "." })
-	folders := splitFolders(s.all)
+	folders := s.splitFolders(s.all)
 	roots := lists.Set(lists.Map(files, func(file string) string { return folders[path.Dir(file)].path }))
 	if len(roots) != 1 || roots[""] {
 		return "."

@@ -19,4 +19,6 @@ type Terminal interface {
 type Session struct {
 	Terminal
 	Client *api.Client
+	// Classes has the levels of the class factor, if that is known.
+	Classes []string
 }

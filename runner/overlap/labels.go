@@ -48,7 +48,7 @@ func refusal(overlap string) error {
 func RefuseTestImages(ctx context.Context, p *project.Project, trainingPaths, images []string, warn func(string)) error {
 	var tests []string
 	for _, source := range append(p.Script.EvaluationData(), lists.Filter(trainingPaths, evaluationFolder.MatchString)...) {
-		tests = append(tests, evaluationFiles(filepath.Clean(source))...)
+		tests = append(tests, evaluationFiles(p, filepath.Clean(source))...)
 	}
 	tests = lists.SortedKeys(lists.Set(tests))
 
@@ -72,18 +72,21 @@ func RefuseTestImages(ctx context.Context, p *project.Project, trainingPaths, im
 }
 
 // evaluationFiles lists the files of a set's examples. Of a whole dataset, it omits only the split for training.
-func evaluationFiles(source string) []string {
-	files := groundtruth.Files(source, realdata.Options{})
+func evaluationFiles(p *project.Project, source string) []string {
+	optionsFor := func(use realdata.Use) realdata.Options {
+		return realdata.Options{Use: use, Space: &p.Space, ClassFactor: p.ClassFactor()}
+	}
+	files := groundtruth.Files(source, optionsFor(realdata.Evaluation))
 	if info, err := os.Stat(source); err == nil && !info.IsDir() {
 		return append(files, source)
 	}
-	whole, err := realdata.Open(source, realdata.Options{Use: realdata.Whole})
+	whole, err := realdata.Open(source, optionsFor(realdata.Whole))
 	if err != nil { // it may be any path that the command names
 		return files
 	}
 
 	var isForTraining map[string]bool
-	training, err := realdata.Open(source, realdata.Options{Use: realdata.Training})
+	training, err := realdata.Open(source, optionsFor(realdata.Training))
 	if err == nil && training.Split != "" {
 		isForTraining = lists.Set(training.Paths)
 	}

@@ -82,7 +82,12 @@ func (p *Project) RecoverTerms(terms Terms, campaign, document string) (Terms, e
 
 // Reading says how the experiment reads real data. evalSet is "" unless they are the ground truth of that set.
 func (p *Project) Reading(evalSet string) realdata.Options {
-	options := realdata.Options{Format: p.Script.Format, Space: &p.Space, UsesEarlierRules: p.Terms.Reader.PrecedesSplits()}
+	options := realdata.Options{
+		Format:           p.Script.Format,
+		Space:            &p.Space,
+		ClassFactor:      p.ClassFactor(),
+		UsesEarlierRules: p.Terms.Reader.PrecedesSplits(),
+	}
 	if p.Script.GroundTruth[evalSet] != "" { // otherwise they are the data on which the trainer validates
 		options.EvalSet = evalSet
 	}

@@ -63,8 +63,9 @@ type Folder struct {
 var Metadata = []string{"metadata.csv", "metadata.jsonl", "metadata.parquet"}
 
 // Read finds the examples in a folder. words lists the name parts that identify members, such as seg in x.seg.png. If
-// it is nil, Read infers them from all file names in the folder.
-func Read(files fs.FS, words []string) (*Folder, error) {
+// it is nil, Read infers them from all file names in the folder. The files in classDirs never join the examples of
+// another folder.
+func Read(files fs.FS, words []string, classDirs ...string) (*Folder, error) {
 	isMemberWord := isWord
 	if words != nil {
 		isMemberWord = func(s string) bool { return slices.Contains(words, s) }
@@ -89,7 +90,7 @@ func Read(files fs.FS, words []string) (*Folder, error) {
 	}
 
 	examples := f.group(names, words != nil)
-	mergeSiblingDirs(examples)
+	mergeSiblingDirs(examples, lists.Set(classDirs))
 	for _, name := range lists.SortedKeys(examples) {
 		f.Examples = append(f.Examples, Example{name, examples[name]})
 	}
@@ -233,7 +234,7 @@ func qualifiersNameMembers(sameStem []parsedName, stemsPerQualifier map[string]i
 var imageDirs = []string{"images", "image", "imgs", "img", "jpegimages"}
 
 // mergeSiblingDirs moves the files of examples such as labels/a and masks/a into the example images/a.
-func mergeSiblingDirs(examples map[string][]File) {
+func mergeSiblingDirs(examples map[string][]File, isClass map[string]bool) {
 	// imageDirsIn maps a parent folder to the image folders in it.
 	imageDirsIn := map[string][]string{}
 	for name := range examples {
@@ -251,7 +252,7 @@ func mergeSiblingDirs(examples map[string][]File) {
 
 	for _, name := range lists.SortedKeys(examples) {
 		target, dir := imageExampleFor(name, examples, imageDirsIn)
-		if target == "" {
+		if target == "" || isClass[dir] {
 			continue
 		}
 		for _, f := range examples[name] {
