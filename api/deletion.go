@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"time"
 
+	"hone/api/erasure"
 	"hone/loop"
 )
 
@@ -154,4 +155,10 @@ func (c *Client) Deletions(ctx context.Context) ([]Deletion, error) {
 // DeletionList is like Deletions, but also returns the requests that have not finished.
 func (c *Client) DeletionList(ctx context.Context) (DeletionList, error) {
 	return get[DeletionList](ctx, c, "/v1/deletions", nil)
+}
+
+// ErasedFingerprints identifies the imported examples that were erased, other than protected ones.
+func (c *Client) ErasedFingerprints(ctx context.Context) ([]erasure.Fingerprint, error) {
+	list, err := get[erasure.FingerprintList](ctx, c, "/v1/deletions/fingerprints", nil)
+	return list.Fingerprints, err
 }

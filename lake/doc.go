@@ -13,6 +13,7 @@
 //	manifests/E/hh/DIGEST.delta      either of the two (.addresses.delta), as its difference from an earlier version's
 //	evidence/E/hh/DIGEST.bin         the input of a round's decision
 //	snapshots/TIME.snapshot          the cluster's state, for a restore (C38)
+//	erasures/ID.json                 the fingerprints of erased examples (C35)
 //	staging/WORKER/UNIT/NAME         a worker's uploads (C19)
 //	tmp/                             drafts (temporary files), invisible to readers
 //	cluster                          the ID of the owning cluster

@@ -10,6 +10,7 @@ import (
 	"hone/dataio/realdata"
 	"hone/internal/humanize"
 	"hone/runner/asking"
+	"hone/runner/erased"
 	"hone/runner/overlap"
 	"hone/runner/project"
 )
@@ -35,6 +36,10 @@ func (r *run) readLabels(ctx context.Context) error {
 	}
 	if err != nil {
 		return r.KeyErrorf("labels: %w", err)
+	}
+
+	if err := erased.Refuse(ctx, r.client, "labels", set.Paths); err != nil {
+		return err
 	}
 
 	r.trainer.Labelled = set

@@ -85,6 +85,9 @@ func (r *run) addProject(ctx context.Context, hosted *Hosted) (stopWorker func()
 	}
 
 	if r.Script.Validation != "" {
+		if err := r.refuseErasedTests(ctx); err != nil {
+			return nil, err
+		}
 		hosted.Validation, _ = filepath.Abs(r.Script.Validation) // the working directory is the project's
 		hosted.Reading = r.Reading("")
 	}

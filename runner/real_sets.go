@@ -14,6 +14,8 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop/arms"
+	"hone/runner/erased"
+	"hone/runner/overlap"
 	"hone/runner/project"
 	"hone/runner/realimages"
 )
@@ -36,13 +38,36 @@ func (r *run) readRealSets(ctx context.Context) error {
 	if err != nil {
 		r.WarnNow(fmt.Sprintf("The verdict may be wrong: %v.", err))
 	}
+	if err := r.refuseErasedTests(ctx); err != nil {
+		return err
+	}
 	if err := r.readLabels(ctx); err != nil {
 		return err
 	}
 	if err := r.chooseObjects(ctx); err != nil {
 		return err
 	}
+	if images := r.photographs.Folder; images != nil && !isBegun { // their import would notice only after the first samples
+		if err := erased.Refuse(ctx, r.client, "like", images.Files); err != nil {
+			return err
+		}
+	}
 	return r.openBefore(ctx)
+}
+
+// refuseErasedTests returns an error if the evaluation data have an erased example.
+func (r *run) refuseErasedTests(ctx context.Context) error {
+	for _, name := range lists.SortedKeys(lists.Set(r.Script.EvaluationData())) {
+		key := "ground_truth"
+		if name == r.Script.Validation {
+			key = "validation"
+		}
+		list := func() []string { return overlap.EvaluationFiles(r.Project, filepath.Clean(name)) }
+		if err := erased.Refuse(ctx, r.client, key, list); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (r *run) showEvaluationSets() error {

@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/cli/deletecmd"
 	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -89,6 +90,7 @@ Example:
 					return cmdutil.OneArg("NAME", showExperiment)(c)
 				},
 			},
+			deletecmd.ExperimentCommand(),
 		},
 	}
 }

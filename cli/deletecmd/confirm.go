@@ -16,6 +16,8 @@ import (
 	"hone/spec/usage"
 )
 
+const purgeHint = "The bytes stay in the lake until garbage collection. To remove them now: hone lake gc --replace-snapshots"
+
 // deletionFlags returns a command's own flags, followed by those of every deletion.
 func deletionFlags(own ...cli.Flag) []cli.Flag {
 	return slices.Concat(own, cmdutil.AuditFlags(), []cli.Flag{
@@ -32,9 +34,9 @@ func deletionFlags(own ...cli.Flag) []cli.Flag {
 // for confirmation.
 func confirmAndDelete(c *cli.Context, send func(*api.Client, api.Delete) (api.Deletion, error)) error {
 	client, _ := cmdutil.OperationClient(c) // a deletion has no total, and so no progress bar to close
-	request := api.Delete{Steer: cmdutil.AuditInfo(c), DryRun: c.Bool("dry-run")}
-	if !request.DryRun && strings.TrimSpace(request.Reason) == "" {
-		return usage.Errorf("--reason is required; it is kept, so it should not name a person")
+	request, err := deletionRequest(c)
+	if err != nil {
+		return err
 	}
 
 	if !request.DryRun && !c.Bool("yes") {
@@ -44,12 +46,8 @@ func confirmAndDelete(c *cli.Context, send func(*api.Client, api.Delete) (api.De
 		}
 
 		writeDeletion(c.App.ErrWriter, &plan)
-		if !cmdutil.Interactive(c) {
-			return usage.Errorf("nothing was deleted: there is no terminal to confirm it on, so pass --yes")
-		}
-		confirmed, err := cmdutil.Confirm(c.App.Reader, c.App.ErrWriter, "This cannot be undone. Delete it?")
-		if err != nil || !confirmed {
-			return errors.Join(err, errors.New("nothing was deleted"))
+		if err := confirm(c); err != nil {
+			return err
 		}
 
 		// The server rejects the deletion if its count is no longer the one that the user confirmed.
@@ -66,14 +64,36 @@ func confirmAndDelete(c *cli.Context, send func(*api.Client, api.Delete) (api.De
 	return cmdutil.ShowResult(c, d, err, writeDeletion)
 }
 
+// deletionRequest reads the flags of every deletion.
+func deletionRequest(c *cli.Context) (api.Delete, error) {
+	request := api.Delete{Steer: cmdutil.AuditInfo(c), DryRun: c.Bool("dry-run")}
+	if !request.DryRun && strings.TrimSpace(request.Reason) == "" {
+		return request, usage.Errorf("--reason is required; it is kept, so it should not name a person")
+	}
+	return request, nil
+}
+
+// confirm returns an error unless the user agrees to the deletion that was shown.
+func confirm(c *cli.Context) error {
+	if !cmdutil.Interactive(c) {
+		return usage.Errorf("nothing was deleted: there is no terminal to confirm it on, so pass --yes")
+	}
+	confirmed, err := cmdutil.Confirm(c.App.Reader, c.App.ErrWriter, "This cannot be undone. Delete it?")
+	if err != nil || !confirmed {
+		return errors.Join(err, errors.New("nothing was deleted"))
+	}
+	return nil
+}
+
+func verbOf(isDryRun bool) string {
+	if isDryRun {
+		return "would delete"
+	}
+	return "deleted"
+}
+
 // writeDeletion describes a deletion or a dry run.
 func writeDeletion(w io.Writer, d *api.Deletion) {
-	verb := "deleted"
-
-	if d.DryRun {
-		verb = "would delete"
-	}
-
 	// The wording depends on the kind. A field that stays empty is not printed.
 	subject := d.Name
 	versionsLabel := "dataset versions"
@@ -105,7 +125,7 @@ func writeDeletion(w io.Writer, d *api.Deletion) {
 	}
 
 	cmdutil.WriteFields(w,
-		verb, subject,
+		verbOf(d.DryRun), subject,
 		versionsLabel, abridged(d.Datasets),
 		"samples", samples,
 		"rows", rows,
@@ -119,8 +139,7 @@ func writeDeletion(w io.Writer, d *api.Deletion) {
 		fmt.Fprintln(w, d.Unexamined)
 	}
 	if !d.DryRun {
-		fmt.Fprintln(w,
-			"The bytes stay in the lake until garbage collection. To remove them now: hone lake gc --replace-snapshots")
+		fmt.Fprintln(w, purgeHint)
 	}
 }
 

@@ -145,6 +145,11 @@ func (m *Images) Len() int { return len(m.paths) }
 // Paths returns the images' paths within the folder, in a fixed random order.
 func (m *Images) Paths() []string { return m.paths }
 
+// Files returns where the images are.
+func (m *Images) Files() []string {
+	return lists.Map(m.paths, func(path string) string { return filepath.Join(m.dir, path) })
+}
+
 // checkCount returns an error if n usable images are too few for the likeness gate.
 func (m *Images) checkCount(n int) error {
 	if n >= neighbours.MinReal || (m.boxes != nil && n > 0) {

@@ -165,9 +165,6 @@ func (m *Labelled) readBoxes(path string, read objectReader) (loop.Digest, []sto
 	return sha256.Sum256(content), boxes, err
 }
 
-// Files returns where the photographs are.
-func (m *Labelled) Files() []string { return lists.Map(m.paths, m.set.Path) }
-
 // HasLabelsElsewhere reports whether all label files lie beside the folder, and not within it.
 func (m *Labelled) HasLabelsElsewhere() bool {
 	return len(m.set.LabelFiles) > 0 && !slices.ContainsFunc(m.set.LabelFiles, filepath.IsLocal)

@@ -14,6 +14,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/runner/erased"
 	"hone/runner/project"
 )
 
@@ -28,14 +29,18 @@ type collection struct {
 	classes  classCounts
 	// first describes the first sample.
 	first string
+
+	// leftOut names the examples that are in erased.
+	erased  *erased.Set
+	leftOut []string
 }
 
-func newCollection(form *form) (*collection, error) {
+func newCollection(form *form, gone *erased.Set) (*collection, error) {
 	file, err := os.CreateTemp(project.StateDir, "before-")
 	if err != nil {
 		return nil, err
 	}
-	c := &collection{form: form, file: file, digests: map[loop.Digest]bool{}, classes: classCounts{}}
+	c := &collection{form: form, file: file, digests: map[loop.Digest]bool{}, classes: classCounts{}, erased: gone}
 	return c, os.Remove(file.Name())
 }
 
@@ -64,12 +69,17 @@ func (c *collection) addFolder(ctx context.Context, folder *labelled.Set) error 
 	return nil
 }
 
-// add stores a sample in the collection's form, unless its digest is to be skipped.
-func (c *collection) add(name string, members []loop.Member, skipped map[loop.Digest]bool) error {
-	members, err := c.form.apply(members)
+// add stores a sample in the collection's form, unless it is erased or its digest is to be skipped.
+func (c *collection) add(name string, original []loop.Member, skipped map[loop.Digest]bool) error {
+	members, err := c.form.apply(original)
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
+	if c.erased.Has(original) || c.erased.Has(members) {
+		c.leftOut = append(c.leftOut, name)
+		return nil
+	}
+
 	encoded, digest, err := loop.AppendSample(nil, "sample", members)
 	if err != nil || skipped[digest] {
 		return err

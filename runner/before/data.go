@@ -15,6 +15,7 @@ import (
 	"hone/loop"
 	"hone/loop/arms"
 	"hone/runner/campaigns"
+	"hone/runner/erased"
 	"hone/runner/project"
 	"hone/runner/services"
 )
@@ -138,7 +139,11 @@ func (d *Data) collect(ctx context.Context, seed int, count uint64, like ...stri
 			return nil, err
 		}
 	}
-	samples, err := newCollection(form)
+	gone, err := erased.Load(ctx, d.Client)
+	if err != nil {
+		return nil, err
+	}
+	samples, err := newCollection(form, gone)
 	if err != nil {
 		return nil, err
 	}
@@ -147,6 +152,9 @@ func (d *Data) collect(ctx context.Context, seed int, count uint64, like ...stri
 		err = samples.addFolder(ctx, d.Folder)
 	} else {
 		err = d.generate(ctx, samples, d.BaseCampaign.Seed+uint64(seed), int(count))
+	}
+	if samples.leftOut != nil {
+		d.WarnNow("before: the server has erased these examples, so they are left out: " + describe(samples.leftOut) + ".")
 	}
 	if err == nil {
 		err = form.checkClasses(samples.classes)

@@ -348,7 +348,7 @@ func (s *Set) CheckNotDeleted(ctx context.Context, seeds int) error {
 	for _, d := range deletions {
 		if d.Kind == "campaign" && slices.Contains(names, d.Name) {
 			return loop.Conflict("", "campaign %s was deleted, and cannot be created again. For the verdict of the "+
-				"others: hone experiment show %s. To run a new experiment, pass --fresh", d.Name, s.Entry.Name)
+				"others, if any: hone experiment show %s. To run a new experiment, pass --fresh", d.Name, s.Entry.Name)
 		}
 	}
 	return nil

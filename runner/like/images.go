@@ -18,6 +18,7 @@ import (
 	"hone/loop"
 	"hone/media/imagefile"
 	"hone/media/quality/neighbours"
+	"hone/runner/erased"
 )
 
 // maxSensorBits is the greatest depth that cameras commonly store in the low bits of a 16-bit image.
@@ -96,6 +97,10 @@ func (m *Images) Import(ctx context.Context, s Session, space string) error {
 		return loop.Conflict(m.option, "this folder was imported as %s, and images of it were erased since; "+
 			"remove those from the folder, or name that dataset to use the others", existing.Name)
 	case !errors.Is(err, loop.ErrNotFound):
+		return err
+	}
+
+	if err := erased.Refuse(ctx, s.Client, m.option, images.Files); err != nil {
 		return err
 	}
 

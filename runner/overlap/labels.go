@@ -48,7 +48,7 @@ func refusal(overlap string) error {
 func RefuseTestImages(ctx context.Context, p *project.Project, trainingPaths, images []string, warn func(string)) error {
 	var tests []string
 	for _, source := range append(p.Script.EvaluationData(), lists.Filter(trainingPaths, evaluationFolder.MatchString)...) {
-		tests = append(tests, evaluationFiles(p, filepath.Clean(source))...)
+		tests = append(tests, EvaluationFiles(p, filepath.Clean(source))...)
 	}
 	tests = lists.SortedKeys(lists.Set(tests))
 
@@ -71,8 +71,8 @@ func RefuseTestImages(ctx context.Context, p *project.Project, trainingPaths, im
 	return ctx.Err()
 }
 
-// evaluationFiles lists the files of a set's examples. Of a whole dataset, it omits only the split for training.
-func evaluationFiles(p *project.Project, source string) []string {
+// EvaluationFiles lists the files of a set's examples. Of a whole dataset, it omits only the split for training.
+func EvaluationFiles(p *project.Project, source string) []string {
 	optionsFor := func(use realdata.Use) realdata.Options {
 		return realdata.Options{Use: use, Space: &p.Space, ClassFactor: p.ClassFactor()}
 	}

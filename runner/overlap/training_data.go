@@ -66,7 +66,7 @@ func (t *Tests) loadNamed(ctx context.Context, paths []string) {
 }
 
 func (t *Tests) readSet(ctx context.Context, path string) *testSet {
-	files := evaluationFiles(t.project, filepath.Clean(path))
+	files := EvaluationFiles(t.project, filepath.Clean(path))
 	set := &testSet{path: path, media: contentsOf(ctx, files)}
 	for _, file := range set.media {
 		t.sizes[sizeOf(file)] = true

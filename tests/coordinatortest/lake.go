@@ -472,3 +472,9 @@ func (l *Lake) Erase(context.Context, uint64, string, []loop.Address) (loop.Obje
 func (l *Lake) UnusedRanges(context.Context, []loop.Part, uint64, bool) (map[string][]loop.Address, error) {
 	return nil, errors.ErrUnsupported
 }
+
+// PutFingerprints stores nothing.
+func (l *Lake) PutFingerprints(context.Context, string, []byte) error { return nil }
+
+// Fingerprints returns none.
+func (l *Lake) Fingerprints(context.Context, string) ([]byte, error) { return nil, nil }

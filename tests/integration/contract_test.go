@@ -549,6 +549,7 @@ func TestContract(t *testing.T) {
 		{"POST /v1/models/{line}/{version}/unseal", "/v1/models/other/9/unseal", jsonType, `{"reason":"too early"}`, 200},
 		{"POST /v1/models/{line}/{version}/unseal", "/v1/models/other/9/unseal", jsonType, `{"reason":"again"}`, 409},
 		{"GET /v1/deletions", "/v1/deletions", "", "", 200},
+		{"GET /v1/deletions/fingerprints", "/v1/deletions/fingerprints", "", "", 200},
 		{"GET /v1/node", "/v1/node", "", "", 200},
 		{"GET /healthz", "/healthz", "", "", 200},
 		{"GET /readyz", "/readyz?leader", "", "", 200},
@@ -650,7 +651,8 @@ func TestContract(t *testing.T) {
 	holdAccessRoutes(t, held)
 
 	// These take nothing that could be wrong.
-	refusesNothing := []string{"GET /v1/deletions", "GET /v1/spaces", "GET /v1/policies", "GET /v1/campaigns", "GET /v1/gates", "GET /v1/datasets", "GET /v1/models", "GET /v1/status",
+	refusesNothing := []string{"GET /v1/deletions/fingerprints",
+		"GET /v1/deletions", "GET /v1/spaces", "GET /v1/policies", "GET /v1/campaigns", "GET /v1/gates", "GET /v1/datasets", "GET /v1/models", "GET /v1/status",
 		"DELETE /v1/session", "GET /v1/budgets", "DELETE /v1/budgets", "GET /v1/attention", "GET /v1/webhooks", "GET /v1/disk",
 		"GET /v1/operations", "GET /v1/node", "GET /healthz", "GET /metrics", "GET /v1/cluster", "GET /v1/cluster/snapshot", "POST /v1/cluster/verify", "POST /v1/cluster/clock"}
 	for path, methods := range held.paths {

@@ -52,7 +52,7 @@ func (s *traceSearch) findCopies(ctx context.Context) (copies []loop.Digest, _ e
 	var reduce bool
 	s.Node.View(func(current *state.State) {
 		spaces = current.Spaces()
-		reduce = slices.ContainsFunc(current.Datasets(), func(name string) bool { return strings.HasPrefix(name, "like-") })
+		reduce = slices.ContainsFunc(current.Datasets(), hasReducedCopies)
 	})
 
 	erased := map[loop.Digest]bool{} // the files and their reduced copies
@@ -105,11 +105,13 @@ func (s *traceSearch) findCopies(ctx context.Context) (copies []loop.Digest, _ e
 	}
 
 	// An image that several examples of a dataset share may be a placeholder in the records of other people.
-	for _, group := range matches {
+	for key, group := range matches {
 		isShared := slices.ContainsFunc(group, func(c possibleCopy) bool { return c.Example != group[0].Example })
 		for _, match := range group {
 			if match.SameExample || !isShared {
 				copies = lists.AppendUnique(copies, match.Digest)
+			} else {
+				s.sharedImages[key.image] = true
 			}
 		}
 	}
@@ -120,14 +122,11 @@ func (s *traceSearch) findCopies(ctx context.Context) (copies []loop.Digest, _ e
 func (s *traceSearch) fingerprintsAt(
 	ctx context.Context, address loop.Address, reduce bool,
 ) (_ fingerprints, ok bool, _ error) {
-	entries, err := s.Objects.ReadRange(ctx, address.Key, address.Offset, address.Length)
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return fingerprints{}, false, nil // a lost or truncated pack must not prevent the erasure
-	} else if err != nil {
+	members, err := s.membersAt(ctx, address)
+	if err != nil {
 		return fingerprints{}, false, err
 	}
 
-	_, members, _, _ := loop.ReadSample(entries, loop.MaxSampleBytes) // a damaged sample has no members
 	image, ok := annotation.MainImage(members)
 	reduced := image
 	if ok && reduce {
@@ -144,4 +143,17 @@ func (s *traceSearch) fingerprintsAt(
 		size:          len(image.Bytes),
 		reducedSize:   len(reduced.Bytes),
 	}, ok, nil
+}
+
+// membersAt reads a sample.
+func (s *traceSearch) membersAt(ctx context.Context, address loop.Address) ([]loop.Member, error) {
+	entries, err := s.Objects.ReadRange(ctx, address.Key, address.Offset, address.Length)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return nil, nil // a lost or truncated pack must not prevent the erasure
+	} else if err != nil {
+		return nil, err
+	}
+
+	_, members, _, _ := loop.ReadSample(entries, loop.MaxSampleBytes) // a damaged sample has no members
+	return members, nil
 }

@@ -51,8 +51,11 @@ func (c *routes) erase(ctx context.Context, in *eraseRequest) (api.Deletion, err
 				return err
 			}
 			copies, err := s.findCopies(ctx)
-			if len(copies) == 0 {
+			if err != nil {
 				return err
+			}
+			if len(copies) == 0 {
+				return s.storeFingerprints(ctx)
 			}
 
 			*command = withoutTraces
@@ -116,6 +119,10 @@ type traceSearch struct {
 	// locations has an address for each present sample, and imported lists those that were imported.
 	locations map[loop.Digest]loop.Address
 	imported  map[loop.Digest]bool
+	// importedInto has the datasets of the imported samples, except protected ones.
+	importedInto map[loop.Digest][]string
+	// sharedImages has the digests of the images that stay, because other examples have them too.
+	sharedImages map[loop.Digest]bool
 }
 
 func (c *routes) newTraceSearch(request *api.Erase, command *state.Delete, digests []loop.Digest) *traceSearch {
@@ -130,6 +137,9 @@ func (c *routes) newTraceSearch(request *api.Erase, command *state.Delete, diges
 		addresses: map[loop.Address]bool{},
 		locations: map[loop.Digest]loop.Address{},
 		imported:  map[loop.Digest]bool{},
+
+		importedInto: map[loop.Digest][]string{},
+		sharedImages: map[loop.Digest]bool{},
 	}
 }
 
@@ -229,6 +239,7 @@ func (s *traceSearch) withdrawCommitted(committed []loop.KeptSample) map[compone
 				state.NewRevokedSample(&sample, s.Node.EncodingVersion()))
 		} else {
 			s.imported[sample.Digest] = true
+			s.importedInto[sample.Digest] = lists.AppendUnique(s.importedInto[sample.Digest], sample.Campaign)
 			importedRows[sample.Reference] = append(importedRows[sample.Reference], uint64(sample.Row))
 			command.Withdraw.Imported = append(command.Withdraw.Imported,
 				state.ImportedSample{Dataset: sample.Campaign, Name: sample.Name})
@@ -430,6 +441,8 @@ func (s *traceSearch) addVersionTraces(
 		if v.Protected() {
 			s.command.Withdraw.Imported = append(s.command.Withdraw.Imported,
 				state.ImportedSample{Dataset: v.Name, Name: o.name})
+		} else if v.Import != nil {
+			s.importedInto[o.digest] = lists.AppendUnique(s.importedInto[o.digest], v.Name)
 		}
 	}
 

@@ -63,6 +63,11 @@ func Register(to huma.API, s *route.Server) {
 	route.Add(to, c, c.list,
 		route.Get("/v1/deletions", "list-deletions",
 			"List deletions", tag, api.RoleViewer))
+
+	route.Add(to, c, c.listFingerprints,
+		route.Get("/v1/deletions/fingerprints", "list-erased-fingerprints",
+			"List the fingerprints of erased examples", tag, api.RoleViewer),
+		"With them, a client can avoid importing such an example again. Generated and protected samples have none.")
 }
 
 // deleteTracked is delete for personal data: the request is listed as unfinished until it has succeeded or is refused.

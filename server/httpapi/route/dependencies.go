@@ -54,6 +54,9 @@ type Objects interface {
 	// AddressesFrom and OpenManifest omit the rows before first.
 	AddressesFrom(ctx context.Context, key string, first int64) iter.Seq2[loop.Address, error]
 	OpenManifest(ctx context.Context, key string, first int64) (io.ReadCloser, error)
+	// PutFingerprints stores those of an erasure. Fingerprints returns them, or nil.
+	PutFingerprints(ctx context.Context, deletionID string, content []byte) error
+	Fingerprints(ctx context.Context, deletionID string) ([]byte, error)
 }
 
 // Samples looks up the generation times, addresses and scenarios of samples. The view in package analytics

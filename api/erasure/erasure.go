@@ -1,0 +1,31 @@
+// Package erasure defines the fingerprints by which a client recognises an erased example among its own files (C35).
+package erasure
+
+import (
+	"crypto/sha256"
+	"slices"
+
+	"hone/loop"
+)
+
+// Reduced is the [Fingerprint].Form of the copy that the key like stores.
+const Reduced = "reduced"
+
+// Fingerprint identifies an erased example, whatever its name and its labels are.
+type Fingerprint struct {
+	Deletion int         `json:"deletion" doc:"The number of the deletion"`
+	Digest   loop.Digest `json:"sha256" doc:"The digest of the example's image, or else of its largest file"`
+	Pixels   int         `json:"pixels,omitempty" doc:"The image's width times its height"`
+	Form     string      `json:"form,omitempty" doc:"Set if Hone may have derived the image from the user's file: reduced, or the extension to which it was converted"`
+}
+
+// FingerprintList is the response to GET /v1/deletions/fingerprints.
+type FingerprintList struct {
+	Fingerprints []Fingerprint `json:"fingerprints"`
+}
+
+// OfLargest returns [Fingerprint].Digest for an example that has files, but no image.
+func OfLargest(members []loop.Member) loop.Digest {
+	bySize := func(a, b loop.Member) int { return len(a.Bytes) - len(b.Bytes) }
+	return sha256.Sum256(slices.MaxFunc(members, bySize).Bytes)
+}

@@ -1,0 +1,96 @@
+package deletions
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"path"
+	"strings"
+
+	"hone/api/erasure"
+	"hone/coordinator/state"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/loop/arms"
+	"hone/media/annotation"
+	"hone/media/imagefile"
+)
+
+// An imported example is still in its owner's folder after an erasure. Its fingerprint keeps a run from using it again.
+
+// storeFingerprints precedes the command, so that no failover leaves an erasure without them.
+func (s *traceSearch) storeFingerprints(ctx context.Context) error {
+	isRetry := false
+	s.View(ctx, func(current *state.State) { _, isRetry = current.DeletionByID(s.command.ID) })
+	if s.request.DryRun || isRetry || len(s.importedInto) == 0 {
+		return nil
+	}
+
+	var all []erasure.Fingerprint
+	for digest, datasets := range s.importedInto {
+		members, err := s.membersAt(ctx, s.locations[digest])
+		if err != nil {
+			return err
+		}
+		if len(members) == 0 {
+			continue
+		}
+		for _, dataset := range datasets {
+			all = append(all, fingerprintOf(members, dataset))
+		}
+	}
+
+	content, err := json.Marshal(lists.Filter(all, func(f erasure.Fingerprint) bool { return !s.sharedImages[f.Digest] }))
+	if err != nil {
+		return err
+	}
+	return s.Objects.PutFingerprints(ctx, s.command.ID, content)
+}
+
+func fingerprintOf(members []loop.Member, dataset string) erasure.Fingerprint {
+	image, hasImage := annotation.MainImage(members)
+	if !hasImage {
+		return erasure.Fingerprint{Digest: erasure.OfLargest(members)}
+	}
+
+	f := erasure.Fingerprint{Digest: sha256.Sum256(image.Bytes)}
+	if file, err := imagefile.Open(image.Bytes, imagefile.MaxPhotographPixels); err == nil {
+		f.Pixels = file.Width * file.Height
+	}
+	switch {
+	case hasReducedCopies(dataset):
+		f.Form = erasure.Reduced
+	case arms.IsDataset(dataset):
+		f.Form = path.Ext(image.Ext)
+	}
+	return f
+}
+
+func hasReducedCopies(dataset string) bool { return strings.HasPrefix(dataset, "like-") }
+
+func (c *routes) listFingerprints(ctx context.Context, _ *struct{}) (out erasure.FingerprintList, _ error) {
+	var erasures []state.Deletion
+	c.View(ctx, func(s *state.State) {
+		all, _ := s.Deletions()
+		erasures = lists.Filter(all, func(d state.Deletion) bool { return d.Kind == state.DeleteSamples })
+	})
+
+	out.Fingerprints = []erasure.Fingerprint{}
+	for _, d := range erasures {
+		var stored []erasure.Fingerprint
+		content, err := c.Objects.Fingerprints(ctx, d.ID)
+		if err == nil && content != nil {
+			err = json.Unmarshal(content, &stored)
+		}
+		if err != nil {
+			return out, fmt.Errorf("read the fingerprints of deletion %d: %w", d.Number, err)
+		}
+
+		for _, f := range stored {
+			f.Deletion = d.Number
+			out.Fingerprints = append(out.Fingerprints, f)
+		}
+	}
+	return out, nil
+}
