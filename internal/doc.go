@@ -2,6 +2,7 @@
 //
 // # Subpackages
 //
+//   - [hone/internal/activity]: the progress of silent steps, and a prompt end after Ctrl-C
 //   - [hone/internal/cleanup]: the errors of deferred calls
 //   - [hone/internal/datadir]: recognising the data directories of servers and workers
 //   - [hone/internal/duck]: DuckDB helpers, which need cgo

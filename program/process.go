@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"hone/internal/activity"
 	"hone/internal/wait"
 	"hone/program/child"
 )
@@ -327,6 +328,8 @@ func (p *process) awaitGone() {
 
 // stop shuts the process down gracefully, as docs/reference/protocol.md specifies, and waits until it is gone.
 func (p *process) stop() (result stopResult) {
+	defer activity.Hold()()
+
 	startedAt := time.Now()
 	p.closeStopping.Do(func() { close(p.stopping) })
 	_ = p.stdin.Close()

@@ -11,6 +11,7 @@ import (
 	"hone/api"
 	"hone/dataio/labelled"
 	"hone/dataio/records"
+	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/loop/arms"
@@ -55,6 +56,8 @@ func (r *run) openBefore(ctx context.Context) (err error) {
 }
 
 func (r *run) readBeforeFolder(ctx context.Context, dir string) (*labelled.Set, error) {
+	defer activity.Begin("Reading the data of the key before")()
+
 	if !project.Exists(dir) {
 		if err := r.runSetup(ctx); err != nil {
 			return nil, err

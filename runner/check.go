@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/activity"
 	"hone/internal/rescue"
 	"hone/loop/arms"
 	"hone/runner/campaigns"
@@ -125,6 +126,8 @@ func onTemporaryServer(err error) error {
 
 // tryGenerator completes the check's campaign, and returns its number of samples.
 func (r *run) tryGenerator(ctx context.Context) (int64, error) {
+	defer activity.Begin("Trying the generator")()
+
 	if !r.hasLocalGenerator() {
 		return 0, fmt.Errorf("--check does not use a server's workers, because their campaign would remain: "+
 			"give the command of %s as generator in hone.yaml", r.BaseCampaign.Generator)

@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/dataio/export"
+	"hone/internal/activity"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
@@ -107,6 +108,8 @@ func (r *run) nextTerms(ctx context.Context) (api.ExperimentTerms, error) {
 }
 
 func (r *run) validationNumbering() export.Numbering {
+	defer activity.Begin("Reading the classes of the validation data")()
+
 	return export.ValidationNumbering(r.Script.Validation, r.Reading(""))
 }
 

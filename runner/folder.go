@@ -12,6 +12,7 @@ import (
 	"github.com/google/renameio/v2"
 
 	"hone/api"
+	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/loop/arms"
 	"hone/runner/project"
@@ -28,6 +29,8 @@ const verdictFile = "verdict.json"
 
 // saveFolder writes the report, the result and the space's labels into the run's folder, and the report into the project.
 func (r *run) saveFolder(ctx context.Context, result *Result, figures *report.Numbers) error {
+	defer activity.Begin("Writing the report")()
+
 	dir := project.ResultsDir(result.Campaign)
 	result.Folder = r.Path(dir)
 	if last := filepath.Join(dir, fmt.Sprint("round-", figures.Campaign.Round)); project.Exists(last) {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/internal/activity"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
@@ -19,6 +20,8 @@ import (
 
 // readKnownExamples fills in r.known, and warns before any training if the test examples steer.
 func (r *run) readKnownExamples(ctx context.Context) {
+	defer activity.Begin("Reading the real examples, to tell whether the tests are held out")()
+
 	r.known = overlap.NewChecker(r.tests, r.client, r.Notef)
 	sets := lists.SortedKeys(r.Script.Sets())
 	if r.IsScript && lists.Count(sets, r.known.ReadsSteeringResults) == len(sets) {
@@ -111,6 +114,8 @@ func datasetsOf(model api.Model) []string {
 
 // overlappingSets returns the evaluation sets of a model whose examples have also trained or steered.
 func (s *schedule) overlappingSets(ctx context.Context, model api.Model) ([]string, error) {
+	defer activity.Begin("Checking whether the tests are held out")()
+
 	query := func(schema string) string {
 		return queries.Text("tested_examples", schema, model.ModelLine, model.Version)
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"hone/api"
+	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/runner/history"
 	"hone/runner/project"
@@ -19,6 +20,8 @@ import (
 
 // chooseEntry finds or adds the run's entry in the history.
 func (r *run) chooseEntry(ctx context.Context) error {
+	defer activity.Begin("Comparing the project with earlier runs")()
+
 	if err := r.identifyCluster(ctx); err != nil {
 		return err
 	}
@@ -107,7 +110,7 @@ func (r *run) recordFiles() error {
 	var err error
 	isInHistory := r.entry.Name != "" && !r.checking
 	if isInHistory && r.entry.Data == nil && project.Exists(history.File) { // a failed first run discards the history
-		r.entry.Data = r.sources.UsedDataDigests()
+		r.entry.SetData(r.sources.UsedDataDigests())
 
 		// Only a training accounts for a change of its data, so a run without one keeps the earlier inputs.
 		if r.trainer.HasUnread() && (r.entry.Unread == nil || r.trainer.Elapsed() > 0) {

@@ -25,7 +25,7 @@ func serve(ctx context.Context, options Options, action func(context.Context, *r
 		return err
 	}
 
-	return r.withProjectLocked(ctx, func(ctx context.Context) error {
+	return r.supervise(ctx, func(ctx context.Context) error {
 		if r.isEmbedded() {
 			stopServer, err := r.startServer(ctx)
 			if err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"hone/dataio/labelled"
 	"hone/dataio/realdata"
+	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/runner/asking"
 	"hone/runner/erased"
@@ -17,6 +18,8 @@ import (
 
 // readLabels reads the examples of the key labels. It follows the setup, which may write them.
 func (r *run) readLabels(ctx context.Context) error {
+	defer activity.Begin("Reading the data of the key labels")()
+
 	key := r.Script.Labels
 	if key == nil {
 		return nil

@@ -11,6 +11,7 @@ import (
 	"hone/dataio/groundtruth"
 	"hone/dataio/realdata"
 	"hone/dataio/records"
+	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop/arms"
@@ -71,6 +72,8 @@ func (r *run) refuseErasedTests(ctx context.Context) error {
 }
 
 func (r *run) showEvaluationSets() error {
+	defer activity.Begin("Reading the evaluation data")()
+
 	r.realImages = nil
 	if name := r.Script.Validation; project.Exists(name) {
 		if err := r.showValidation(name); err != nil {

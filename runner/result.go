@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/dataio/export"
+	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
@@ -66,6 +67,8 @@ func (r *run) complete(ctx context.Context, name string) (*Result, *report.Numbe
 	if result.Reused {
 		r.Notef("This is the earlier result. After a change of data or of the environment, --fresh runs again.")
 	}
+
+	defer activity.Begin("Writing the report")()
 
 	// Collect all warnings before writing the report, which shows those of the comparison.
 	if err := r.recordEdits(); err != nil {

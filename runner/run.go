@@ -13,6 +13,7 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/internal/activity"
 	"hone/internal/rescue"
 	"hone/loop/arms"
 	"hone/runner/before"
@@ -57,8 +58,11 @@ type run struct {
 	terminal Terminal
 	binary   string // the result of binaryPath
 	began    time.Time
+	hasLock  atomic.Bool
 	logger   *slog.Logger
 	fail     context.CancelCauseFunc // stops the run, with the cause as its error
+	// stopReporting ends the lines of progress, so that none follows the result.
+	stopReporting func()
 	// untilInterrupt ends only with Ctrl-C, and not with a failure.
 	untilInterrupt context.Context //nolint:containedctx // the schedule needs it beside the run's own context
 
@@ -118,6 +122,7 @@ func (r *run) withProjectLocked(parent context.Context, body func(context.Contex
 		return err
 	}
 	defer lock.Close()
+	r.hasLock.Store(true)
 
 	if err := cmp.Or(services.PrepareEnvironment(r.binary), r.rescueFiles(services.WorkerDir), r.removeCheck()); err != nil {
 		return err
@@ -135,8 +140,6 @@ func (r *run) withProjectLocked(parent context.Context, body func(context.Contex
 	r.logger = slog.New(slog.NewTextHandler(fullDiskLog{log, fail}, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	r.untilInterrupt = parent
 
-	r.history = history.New(r.Project, r.remoteURL)
-	r.entry = &r.history.Current
 	if err := r.openSources(); err != nil {
 		return err
 	}
@@ -153,7 +156,7 @@ func (r *run) withProjectLocked(parent context.Context, body func(context.Contex
 	case interrupted && r.checking:
 		return parent.Err()
 	case interrupted:
-		r.Notef("Interrupted. Repeat the command to resume.")
+		r.Notef(interruptedNote)
 		return parent.Err()
 	}
 
@@ -163,6 +166,8 @@ func (r *run) withProjectLocked(parent context.Context, body func(context.Contex
 
 // rescueFiles keeps the user's files that a command has left in a folder that may be deleted (C42).
 func (r *run) rescueFiles(dir string) error {
+	defer activity.Begin("Cleaning up after the last run")()
+
 	messages, err := rescue.Sweep(dir)
 	for _, message := range messages {
 		r.WarnNow(message)
@@ -263,6 +268,7 @@ func (r *run) runExperiment(ctx context.Context, show func(*Result) error) (fail
 		err = r.saveFolder(ctx, result, figures)
 	}
 	if err == nil {
+		r.stopReporting()
 		err = show(result)
 	}
 	if err != nil || !r.keep {

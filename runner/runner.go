@@ -58,7 +58,7 @@ func Run(ctx context.Context, options Options, show func(*Result) error) error {
 	if err := r.openForTraining(options.Dir); err != nil {
 		return err
 	}
-	return r.withProjectLocked(ctx, func(ctx context.Context) error { return r.runExperiment(ctx, show) })
+	return r.supervise(ctx, func(ctx context.Context) error { return r.runExperiment(ctx, show) })
 }
 
 // Check tries a project on a few samples and a temporary server, and calls show.
@@ -68,7 +68,7 @@ func Check(ctx context.Context, options Options, show func(*CheckResult) error) 
 	if err := r.openForTraining(options.Dir); err != nil {
 		return err
 	}
-	return r.withProjectLocked(ctx, func(ctx context.Context) error { return r.runCheck(ctx, show) })
+	return r.supervise(ctx, func(ctx context.Context) error { return r.runCheck(ctx, show) })
 }
 
 func newRun(options Options) *run {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 
+	"hone/internal/activity"
 	"hone/runner/campaigns"
 	"hone/runner/overlap"
 	"hone/runner/project"
@@ -17,6 +18,8 @@ import (
 
 // startServer starts the embedded server, and points the run's client at it.
 func (r *run) startServer(ctx context.Context) (stop func(), err error) {
+	defer activity.Begin("Starting the server")()
+
 	options := server.Options{
 		Listen:  r.listen,
 		Logger:  r.logger,
@@ -69,6 +72,7 @@ func (r *run) runSetup(ctx context.Context) error {
 		return nil
 	}
 	r.setupRan = true
+	defer activity.Begin("Running the setup")()
 	defer r.sources.AfterSetup() // so that the files it wrote count as outputs, not as the user's edits
 	return r.trainer.RunSetup(ctx)
 }

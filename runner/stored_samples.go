@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 
+	"hone/internal/activity"
 	"hone/runner/reuse"
 	"hone/runner/services"
 	"hone/runner/trainer"
@@ -18,6 +19,8 @@ var errOutdated = errors.New("the generator has changed since the campaigns bega
 
 // openStore chooses the run's store. It returns errOutdated if the run needs another entry in the history.
 func (r *run) openStore(ctx context.Context, generator *services.Generator) (err error) {
+	defer activity.Begin("Checking the stored samples")()
+
 	if r.checking {
 		return nil
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"hone/dataio/export"
+	"hone/internal/activity"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
@@ -14,6 +15,8 @@ import (
 // checkTrainingData has all checks of the folder {data}. It runs before each training of every arm, once the folder has
 // the samples up to a round, and the real examples.
 func (r *run) checkTrainingData(ctx context.Context, campaign string, round int, folder *export.Folder) error {
+	defer activity.Begin("Checking the training data")()
+
 	if err := r.tests.CheckData(ctx, campaign, folder.Examples()); err != nil {
 		return fmt.Errorf("labels: %w", err)
 	}

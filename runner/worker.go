@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/loop/arms"
 	"hone/program/placeholder"
@@ -90,6 +91,8 @@ func (r *run) startOwnWorker(ctx context.Context, session *fleet.Session) (stop 
 
 // openGenerator starts the project's generator program, pins the campaigns to it, and chooses its stored samples.
 func (r *run) openGenerator(ctx context.Context, w *services.Worker, identity string) (*services.Generator, error) {
+	defer activity.Begin("Starting the generator")()
+
 	if r.editsAwaitSetup() {
 		if err := r.checkGenerator(); err != nil {
 			return nil, err

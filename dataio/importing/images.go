@@ -19,6 +19,7 @@ import (
 
 	"hone/api"
 	"hone/dataio/importing/folder"
+	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -193,6 +194,7 @@ func Conversion(path string) string {
 
 // read returns a file and its header.
 func (m *Images) read(path string) (content []byte, file *imagefile.File, err error) {
+	activity.CountFile()
 	name := filepath.Join(m.dir, filepath.FromSlash(path))
 	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
 		return nil, nil, fs.ErrInvalid

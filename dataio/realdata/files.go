@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"hone/dataio/importing/folder"
+	"hone/internal/activity"
 	"hone/internal/lists"
 	"hone/media/imagefile"
 )
@@ -43,6 +44,7 @@ type surroundings struct {
 }
 
 func (s surroundings) Open(name string) (fs.File, error) {
+	activity.CountFile()
 	if s.inner != nil && filepath.IsLocal(name) {
 		return s.inner.Open(name)
 	}

@@ -20,6 +20,7 @@ import (
 	"hone/api"
 	"hone/dataio/groundtruth"
 	"hone/dataio/labelled"
+	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/wait"
@@ -115,6 +116,8 @@ func (a *Asker) openRequest(ctx context.Context) (request api.LabelRequest, _ er
 
 // choose selects the photographs, and fails before anyone labels a test image.
 func (a *Asker) choose(ctx context.Context, candidates []string) ([]string, error) {
+	defer activity.Begin("Choosing the photographs to label")()
+
 	key := a.Script.Labels
 	chosen, err := labelled.Choose(ctx, key.From, candidates, key.Ask)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"hone/api"
 	"hone/dataio/importing"
 	"hone/dataio/labelled"
+	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -113,6 +114,7 @@ func (d *Data) create(ctx context.Context, name string, seed int) (api.Dataset, 
 	defer samples.Close()
 	d.Notef("%s: %s.", name, samples.summary())
 
+	defer activity.Begin("Importing the data of before")()
 	silent := importing.Progress{Read: func(_, _ int64) {}, Packing: func(int64) {}, Retrying: func(error) {}}
 	result, err := upload.Run(ctx, importing.SourceOf(name, samples.shuffled()), silent)
 	if err != nil {
@@ -143,6 +145,7 @@ func (d *Data) collect(ctx context.Context, seed int, count uint64, like ...stri
 	if err != nil {
 		return nil, err
 	}
+	defer activity.Begin("Collecting the data of before")()
 	samples, err := newCollection(form, gone)
 	if err != nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 
 	"hone/api"
 	"hone/dataio/export"
+	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -28,6 +29,8 @@ type row struct {
 
 // mix publishes an arm's version with samples of before in place of those that explore. It returns "" if none fits.
 func (d *Data) mix(ctx context.Context, own, imported string) (string, error) {
+	defer activity.Begin("Mixing in the data of before")()
+
 	generated, err := d.readRows(ctx, own)
 	if err != nil {
 		return "", err

@@ -23,6 +23,8 @@ const (
 	pollEvery = 200 * time.Millisecond
 	// reportEvery is the time after which the progress of a long round is printed again.
 	reportEvery = 30 * time.Second
+	// firstReportAfter is the silence after which the first line comes early. It doubles with each line.
+	firstReportAfter = 4 * time.Second
 	// maxRetrying is how long a run waits for a stalled campaign whose steps or units keep failing.
 	maxRetrying = 5 * time.Minute
 )
@@ -46,6 +48,7 @@ func (f Follower) Watch(ctx context.Context, name string, poll func(*api.Campaig
 	var earlierSamples *uint64 // those of the campaign that this run has not generated
 	var lastState string
 	reportedAt := time.Now()
+	maxSilence := firstReportAfter
 	lastUnstalled := time.Now()
 	announced := map[string]bool{} // the requests for labels that the user has been told of
 	for {
@@ -73,13 +76,15 @@ func (f Follower) Watch(ctx context.Context, name string, poll func(*api.Campaig
 		// been paused.
 		isNewRound := c.Round != reportedRound && !trainer.TrainsOnce(&c) && len(c.ModelLines) > 0
 		justPaused := c.State == api.CampaignPaused && lastState != c.State
-		reportDue := isNewRound || justPaused || time.Since(reportedAt) > reportEvery
+		isSilent := min(f.Silence(), time.Since(reportedAt)) > maxSilence
+		reportDue := isNewRound || isSilent || justPaused || time.Since(reportedAt) > reportEvery
 		if reportDue && c.Round > 0 && !c.Ended() {
 			// The samples of an unfinished unit count too, unless gates may have rejected enough to finish with them.
 			done := max(c.Committed, min(*earlierSamples+made, max(1, c.Requested)-1))
 			if line := f.progress(ctx, &c, done, !isNewRound); line != lastLine {
 				f.Notef("%s", line)
 				lastLine = line
+				maxSilence = min(2*maxSilence, reportEvery)
 			}
 			reportedRound = c.Round
 			reportedAt = time.Now()

@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"time"
 
 	"hone/internal/lists"
 )
@@ -15,17 +16,26 @@ import (
 type Console struct {
 	mu       sync.Mutex
 	out      io.Writer
+	written  time.Time
 	warnings []string
 	problems sync.Map // see WarnOnce
 }
 
 // New returns a console that writes to out.
-func New(out io.Writer) *Console { return &Console{out: out} }
+func New(out io.Writer) *Console { return &Console{out: out, written: time.Now()} }
+
+// Silence returns the time since the last output.
+func (c *Console) Silence() time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return time.Since(c.written)
+}
 
 // Write passes on the output of a child process.
 func (c *Console) Write(p []byte) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.written = time.Now()
 	return c.out.Write(p)
 }
 

@@ -18,6 +18,7 @@ import (
 	"hone/api/erasure"
 	"hone/dataio/labelled"
 	"hone/dataio/records"
+	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -147,6 +148,7 @@ func derive(original loop.Member, form string) (derived loop.Member) {
 
 // find names a file if it is an erased example, or else those of its rows that are.
 func (s *Set) find(path string) (found []string) {
+	activity.CountFile()
 	content, _ := os.ReadFile(path) // nothing can use a file that cannot be read
 	name := "image" + strings.ToLower(filepath.Ext(path))
 	if len(content) > 0 && s.Has([]loop.Member{{Ext: name, Bytes: content}}) {
@@ -167,6 +169,8 @@ func (s *Set) find(path string) (found []string) {
 
 // Refuse returns a conflict if any of the files, which a key or flag has named, is or has an erased example.
 func Refuse(ctx context.Context, client *api.Client, option string, listFiles func() []string) error {
+	defer activity.Begin("Looking for erased examples")()
+
 	s, err := Load(ctx, client)
 	if err != nil || len(s.digests) == 0 {
 		return err

@@ -12,6 +12,7 @@ import (
 
 	"hone/api"
 	"hone/api/code"
+	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -56,6 +57,8 @@ func (s *Session) isServedWithoutFiles() bool { return !s.IsFleetOnly || s.count
 
 // send stores the manifest, and perhaps the files that the server lacks.
 func (s *Session) send(ctx context.Context, withFiles bool) error {
+	defer activity.Begin("Sending the generator")()
+
 	if withFiles {
 		s.warnOfNeededFiles()
 	}

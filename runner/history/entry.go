@@ -56,6 +56,8 @@ type Entry struct {
 	// Data has the result of [project.Sources.DataDigests] at the end of the entry's last run. It is nil during a
 	// run, whose programs may write to those files.
 	Data map[string]string `json:"data,omitempty"`
+	// SkipsInstallations is set unless a release up to 0.5 has computed Data.
+	SkipsInstallations bool `json:"skips_installations,omitempty"`
 	// Counts has the numbers of samples through which the campaigns grow, and Design identifies what else decides their
 	// scenarios: see [History.PlanCounts].
 	Counts []uint64 `json:"counts,omitempty"`

@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 
 	"hone/api"
 	"hone/internal/lists"
@@ -33,6 +34,13 @@ type History struct {
 	changedData string
 	// isReadOnly is set by [History.Borrow].
 	isReadOnly bool
+	// data has the digests with which the run began.
+	data map[string]string
+
+	// saving guards the file, and the fields for [History.Abandon]. savedData is data, once Current is saved.
+	saving      sync.Mutex
+	savedData   map[string]string
+	isAbandoned bool
 }
 
 // New returns the history of a project's runs on a server. [History.Choose] reads it.
@@ -105,11 +113,11 @@ func (h *History) find(run *Request) (match, last Entry) {
 		Cluster:      h.Cluster.ID,
 		CopiesPolicy: h.server != "" && h.project.PolicyFile.Text != nil,
 	}
-	data := run.Sources.DataDigests()
+	h.data = run.Sources.DataDigests()
 	declared, _ := h.project.DeclaredInputs() // the setup may yet create a missing one
 
 	var corrected []*Entry
-	for _, entry := range h.entries {
+	for i, entry := range h.entries {
 		if entry.Server != h.server {
 			continue
 		}
@@ -121,10 +129,8 @@ func (h *History) find(run *Request) (match, last Entry) {
 		}
 		last = entry
 
-		h.changedData = project.FirstEdited(entry.Data, data)
-		if h.changedData != "" && entry.Inputs != nil {
-			h.changedData = project.FirstEdited(entry.Data, run.Sources.FirstDataDigests())
-		}
+		isLast := !slices.ContainsFunc(h.entries[i+1:], func(e Entry) bool { return e.Server == h.server })
+		h.changedData = entry.firstEditedData(h.data, run.Sources, isLast)
 		h.changedData = cmp.Or(h.changedData, project.FirstChanged(entry.Declared, declared))
 		hasPhotographs := run.AnyPhotographs || entry.Photographs == "" || entry.Photographs == run.Photographs
 		hasData := hasPhotographs && h.changedData == "" && !entry.Outdated
@@ -184,6 +190,13 @@ func (h *History) Save() error {
 	if h.OnSave != nil {
 		defer h.OnSave()
 	}
+
+	h.saving.Lock()
+	defer h.saving.Unlock()
+	if h.isAbandoned {
+		return nil
+	}
+	h.savedData = h.data
 	h.entries = append(slices.DeleteFunc(h.entries, h.isNamed(h.Current.Name)), h.Current)
 	return project.WriteState(File, h.entries)
 }

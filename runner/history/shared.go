@@ -97,6 +97,7 @@ func (e *Entry) setLocal(from *Entry) {
 	e.Runner = from.Runner
 	e.Files = from.Files
 	e.Data = from.Data
+	e.SkipsInstallations = from.SkipsInstallations
 	e.Declared = from.Declared
 	e.Store = from.Store
 	e.DigestStore = from.DigestStore

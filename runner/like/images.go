@@ -13,6 +13,7 @@ import (
 	"hone/api"
 	"hone/dataio/importing"
 	"hone/gate"
+	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
@@ -39,6 +40,8 @@ type Images struct {
 // Find resolves the value of an option, and creates nothing. A folder's dataset is named after its content, so that
 // repeating the command finds both the dataset and the campaign again.
 func Find(ctx context.Context, s Session, option, value, space string) (Images, error) {
+	defer activity.Begin("Reading the real images")()
+
 	info, err := os.Stat(value)
 	switch {
 	case err == nil && info.IsDir():

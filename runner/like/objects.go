@@ -7,6 +7,7 @@ import (
 	"hone/api"
 	"hone/dataio/importing"
 	"hone/dataio/realdata"
+	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -23,6 +24,8 @@ type Objects struct {
 // FindObjects reads the boxes or masks in a folder, and creates nothing. If there are some that cannot steer, it says
 // why. That is no error, because the campaign can do without them. options must have the space.
 func FindObjects(ctx context.Context, s Session, option, dir string, options realdata.Options) Objects {
+	defer activity.Begin("Reading the labelled objects")()
+
 	labelled, err := importing.FindLabelled(ctx, dir, options)
 	if err != nil {
 		s.NoteUnusedObjects(dir, err.Error())

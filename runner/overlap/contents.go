@@ -17,6 +17,7 @@ import (
 
 	"hone/api"
 	imagefolder "hone/dataio/importing/folder"
+	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -34,6 +35,7 @@ const maxDecodedPixels = 512 * 512
 
 // fingerprint identifies an image file's content.
 func fingerprint(content []byte) loop.Digest {
+	activity.CountFile()
 	decoded, err := imagefile.Decode(content, maxDecodedPixels)
 	if err != nil {
 		return sha256.Sum256(content)

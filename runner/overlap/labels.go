@@ -10,6 +10,7 @@ import (
 
 	"hone/dataio/groundtruth"
 	"hone/dataio/realdata"
+	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/media/imagefile"
@@ -46,6 +47,8 @@ func refusal(overlap string) error {
 // validation and ground_truth, and those of the trainingPaths that have a name such as test. It warns of images
 // that may be copies.
 func RefuseTestImages(ctx context.Context, p *project.Project, trainingPaths, images []string, warn func(string)) error {
+	defer activity.Begin("Comparing the real examples with the evaluation data")()
+
 	var tests []string
 	for _, source := range append(p.Script.EvaluationData(), lists.Filter(trainingPaths, evaluationFolder.MatchString)...) {
 		tests = append(tests, EvaluationFiles(p, filepath.Clean(source))...)

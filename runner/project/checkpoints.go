@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/activity"
 	"hone/internal/lists"
 )
 
@@ -74,6 +75,8 @@ func WatchCheckpoints(s *Sources) *Checkpoints {
 
 // scan attributes the changes since the last call to the running jobs.
 func (c *Checkpoints) scan() {
+	defer activity.Begin("Looking for checkpoints")()
+
 	files := c.project.listFilesExcept(c.project.ignoresData)
 	for _, path := range c.training.paths() {
 		if !filepath.IsLocal(path) {

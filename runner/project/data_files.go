@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/activity"
 	"hone/internal/datadir"
 )
 
@@ -24,11 +25,13 @@ func (b *hashBudget) digestOf(name string, info fs.FileInfo) string {
 	if *b < 0 {
 		return fmt.Sprint(stampOf(info))
 	}
-	return digestOf(name)
+	return cachedDigestOf(name, info)
 }
 
 // walkData visits a file, or the files below a folder of any size, in the order of their names.
 func walkData(path string, skip func(name string) bool, visit func(name string, info fs.FileInfo)) {
+	defer activity.Begin("Looking for changes in " + path)()
+
 	visited := map[string]bool{} // the resolved folders, so that a cycle of links ends
 
 	var walk func(name string)
@@ -46,6 +49,7 @@ func walkData(path string, skip func(name string) bool, visit func(name string, 
 				}
 			}
 		case info.Mode().IsRegular():
+			activity.CountFile()
 			visit(name, info)
 		}
 	}
@@ -55,7 +59,8 @@ func walkData(path string, skip func(name string) bool, visit func(name string, 
 // ignoresNamed is like ignoresData, for what a program names. A pattern of the key ignore may cover that by accident,
 // so only a whole name counts.
 func (p *Project) ignoresNamed(name string) bool {
-	return isScratch(name) || slices.Contains(p.Ignore, name) || strings.HasPrefix(name, StateDir+"/")
+	return isScratch(name) || slices.Contains(p.Ignore, name) || strings.HasPrefix(name, StateDir+"/") ||
+		(!p.readsInstallations && isInstallation(name))
 }
 
 // DataDigests identifies the validation data, and the files and folders other than sources that the generator or the

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/activity"
 	"hone/internal/datadir"
 	"hone/internal/lists"
 	"hone/media/imagefile"
@@ -73,6 +74,7 @@ func stampOf(info fs.FileInfo) Stamp {
 // digestOf identifies a file's content. It is "" if the file cannot be read, which the project's programs cannot
 // either.
 func digestOf(name string) string {
+	activity.CountFile()
 	info, err := os.Stat(name)
 	if err == nil && info.Size() > maxRead {
 		return fmt.Sprint(stampOf(info))
@@ -101,6 +103,8 @@ func (p *Project) listFiles() map[string]fs.FileInfo { return p.listFilesExcept(
 
 // listFilesExcept is like listFiles, with another rule for the files and folders to leave out.
 func (p *Project) listFilesExcept(skip func(name string) bool) map[string]fs.FileInfo {
+	defer activity.Begin("Listing the project's files")()
+
 	files := map[string]fs.FileInfo{}
 	addFiles(files, ".", skip, map[string]bool{})
 
@@ -124,6 +128,7 @@ func addFiles(files map[string]fs.FileInfo, path string, skip func(name string) 
 	}
 	info, err := os.Stat(path)
 	if err == nil && info.Mode().IsRegular() {
+		activity.CountFile()
 		files[path] = info
 	}
 	if err != nil || !info.IsDir() || isExportedValidation(path) { // its link would hide the originals

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/activity"
 	"hone/internal/datadir"
 	"hone/internal/lists"
 )
@@ -60,6 +61,8 @@ func (s pathSet) covers(path string) bool {
 
 // OpenInputs reads the generator's inputs, after the setup. The caller must close them.
 func OpenInputs(s *Sources) (*GeneratorInputs, error) {
+	defer activity.Begin("Reading the generator's files")()
+
 	p := s.project
 	generator := s.readGenerator(p.generatorText())
 	training := readProgram(strings.Join(append(lists.SortedValues(p.Gates), p.Train), "\n"), s.names())

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"hone/api/code"
+	"hone/internal/activity"
 	"hone/internal/filetree"
 	"hone/internal/lists"
 )
@@ -39,6 +40,8 @@ type selector struct {
 
 // Select decides which files workers get. The manifest has no digests yet. docs/team.md has the rules.
 func (in *GeneratorInputs) Select(ctx context.Context) (*Selection, error) {
+	defer activity.Begin("Choosing the generator's files")()
+
 	p := in.sources.project
 	m := &code.Manifest{
 		Command: p.GeneratorCommand(),

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode"
 
+	"hone/internal/activity"
 	"hone/internal/filetree"
 	"hone/internal/lists"
 )
@@ -21,6 +22,10 @@ type programText struct {
 	commands string
 	text     string
 	files    map[string]bool
+	// text[codeStart:codeEnd] is that of the files. It is scanned on its own, so that other commands find it in the cache.
+	codeStart, codeEnd int
+	// hasInstallations keeps those among the paths.
+	hasInstallations bool
 }
 
 // comment matches a comment of Python, YAML and shells.
@@ -30,6 +35,12 @@ var withoutComments = cachedByText(func(text string) string { return comment.Rep
 
 // readProgram follows the references from some commands to any of the candidate files.
 func readProgram(commands string, candidates []string) *programText {
+	return readProgramWith(textOf, commands, candidates)
+}
+
+func readProgramWith(read func(name string) string, commands string, candidates []string) *programText {
+	defer activity.Begin("Reading the project's code")()
+
 	references := indexReferences(candidates)
 	files := map[string]bool{}
 	texts := []string{commands}
@@ -37,11 +48,13 @@ func readProgram(commands string, candidates []string) *programText {
 		for _, name := range references.take(texts[next]) {
 			if !files[name] {
 				files[name] = true
-				texts = append(texts, textOf(name))
+				texts = append(texts, read(name))
+				activity.CountFile()
 			}
 		}
 	}
-	return &programText{commands: commands, text: strings.Join(texts, "\n"), files: files}
+	text := strings.Join(texts, "\n")
+	return &programText{commands: commands, text: text, files: files, codeStart: len(commands), codeEnd: len(text)}
 }
 
 // readGenerator reads the generator's commands with their code, which may lie beside a script outside the project. It
@@ -61,14 +74,19 @@ func (s *Sources) readGenerator(commands string, furtherExtensions ...string) *p
 		}
 	}
 
-	generator := readProgram(commands, candidates)
+	read := textOf
+	if s.project.readsInstallations {
+		read = rawTextOf
+	}
+	generator := readProgramWith(read, commands, candidates)
+	generator.hasInstallations = s.project.readsInstallations
 	space := withoutComments(string(s.project.SpaceFile.Text))
 	generator.text += fmt.Sprintln("", space, s.project.BaseCampaign.Settings, s.project.BaseCampaign.SettingsFor)
 	return generator
 }
 
-// textOf returns a file's code or configuration without comments, or "" for any other file.
-func textOf(name string) string {
+// rawTextOf returns a file's code or configuration without comments, or "" for any other file.
+func rawTextOf(name string) string {
 	isText := hasExtension(name, slices.Concat(codeExtensions, configExtensions, []string{"", ".json"}))
 	// A project may have a copy of the package hone, whose messages name the files of any project.
 	isHone := strings.HasPrefix(name, "hone/")
@@ -114,7 +132,11 @@ func pathWords(text string) []string {
 }
 
 // wordsOf returns the distinct words of a text.
-var wordsOf = cachedByText(func(text string) []string { return distinctCopies(word.FindAllString(text, -1)) })
+var wordsOf = cachedByText(func(text string) []string {
+	return distinctCopies(strings.FieldsFunc(text, func(r rune) bool {
+		return r > unicode.MaxASCII || (r != '_' && !unicode.IsLetter(r) && !unicode.IsDigit(r))
+	}))
+})
 
 // pathCandidates has the parts of a text that may be paths, and those that may be patterns of paths.
 type pathCandidates struct{ words, patterns []string }
@@ -141,14 +163,17 @@ var pathCandidatesOf = cachedByText(func(text string) pathCandidates {
 })
 
 // paths returns the existing files and folders that the program names, from the project's folder or from that of any of
-// its files. It leaves out the folders that contain the project.
+// its files. It leaves out the folders that contain the project, and installations.
 func (p *programText) paths() []string {
+	defer activity.Begin("Looking for the paths that the code names")()
+
 	project, _ := os.Getwd() // without it, no folder is left out
 	home, _ := os.UserHomeDir()
 
-	candidates := pathCandidatesOf(p.text)
-	words := slices.Clone(candidates.words)
-	for _, pattern := range candidates.patterns {
+	ofCode := pathCandidatesOf(p.text[p.codeStart:p.codeEnd])
+	ofRest := pathCandidatesOf(p.text[:p.codeStart] + "\n" + p.text[p.codeEnd:])
+	words := slices.Concat(ofCode.words, ofRest.words)
+	for _, pattern := range slices.Concat(ofCode.patterns, ofRest.patterns) {
 		matches, _ := filepath.Glob(pattern) // a malformed pattern matches nothing
 		words = append(words, matches...)
 	}
@@ -169,7 +194,7 @@ func (p *programText) paths() []string {
 			absolute, _ := filepath.Abs(name)
 			containsProject := strings.HasPrefix(project+"/", strings.TrimSuffix(absolute, "/")+"/")
 			isGeneral := containsProject || name == folder || isSharedFolder(absolute, home)
-			if !isGeneral {
+			if !isGeneral && (p.hasInstallations || !isInstallation(name)) {
 				found[name] = true
 			}
 		}
@@ -224,5 +249,6 @@ func (p *programText) withIndirectPaths() *programText {
 			parts = append(parts, lists.Filter(pathWords(string(content)), isPath)...)
 		}
 	}
-	return &programText{text: strings.Join(parts, "\n"), files: p.files}
+	text := strings.Join(parts, "\n")
+	return &programText{text: text, files: p.files, codeStart: p.codeStart, codeEnd: p.codeEnd}
 }

@@ -45,6 +45,9 @@ type Project struct {
 	IsScript bool
 	// Terms are those of the run's experiment. The zero value stands for those of a new one.
 	Terms Terms
+
+	// readsInstallations is set by [Sources.WithInstallations].
+	readsInstallations bool
 }
 
 // Open makes dir the working directory, and reads and validates the project in it.

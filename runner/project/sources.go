@@ -3,6 +3,7 @@ package project
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -11,11 +12,16 @@ import (
 	"strings"
 	"time"
 
+	"hone/internal/activity"
+	"hone/internal/filetree"
 	"hone/internal/lists"
 )
 
 // outputsFile stores the outputs between runs.
 const outputsFile = StateDir + "/outputs.json"
+
+// interruptionFile is as old as the call of [NoteInterruption].
+const interruptionFile = StateDir + "/interrupted"
 
 // Sources divides a project's files into sources, whose edits start new campaigns, and outputs.
 //
@@ -79,6 +85,8 @@ type outputs struct {
 
 // OpenSources reads the sources at the start of a run. The caller must close them.
 func (p *Project) OpenSources() (*Sources, error) {
+	defer activity.Begin("Reading the project's files")()
+
 	var last outputs
 	if err := p.ReadState(outputsFile, &last); err != nil {
 		return nil, err
@@ -93,6 +101,7 @@ func (p *Project) OpenSources() (*Sources, error) {
 		userEdits: pathSet{},
 	}
 	maps.Copy(s.outputs.Stamps, last.Stamps)
+	interruptedAt := filetree.StampAt(interruptionFile).Modified
 
 	for name, info := range p.listFiles() {
 		// The first three cases below are outputs. Every other file is a source.
@@ -100,7 +109,8 @@ func (p *Project) OpenSources() (*Sources, error) {
 		recorded, wasOutput := last.Stamps[name]
 		_, wasSource := slices.BinarySearch(last.Running, name)
 
-		isOfKilledRun := last.Running != nil && !wasSource && !isCode(name)
+		isNewer := interruptedAt != 0 && current.Modified > interruptedAt
+		isOfKilledRun := last.Running != nil && !wasSource && !isCode(name) && !isNewer
 		switch {
 		case isOwnStream(info):
 			s.outputs.Stamps[name] = anyStamp
@@ -123,7 +133,14 @@ func (p *Project) OpenSources() (*Sources, error) {
 	}
 
 	s.outputs.Running = s.names()
-	return s, WriteState(outputsFile, s.outputs)
+	return s, errors.Join(WriteState(outputsFile, s.outputs), os.RemoveAll(interruptionFile))
+}
+
+// NoteInterruption replaces [Sources.Close] if there is no time for that, so that later files do not count as outputs.
+func NoteInterruption() {
+	if !Exists(interruptionFile) {
+		_ = os.WriteFile(interruptionFile, nil, 0o644) // otherwise the run counts as killed
+	}
 }
 
 func (s *Sources) names() []string { return lists.SortedKeys(s.files) }

@@ -256,3 +256,14 @@ func TestAWorkersFilesAreNoSourcesEvenIfAnEarlierReleaseCountedThem(t *testing.T
 
 	checkUnchanged(t, p, before)
 }
+
+func TestAFileThatIsAddedAfterAnAbruptInterruptionIsAnEdit(t *testing.T) {
+	p := newProject(t)
+	interrupted := startRun(t, p)
+	NoteInterruption()
+
+	foldertest.Edit(t, "local.json")
+	foldertest.Must(t, os.Chtimes("local.json", time.Time{}, time.Now().Add(time.Minute)))
+
+	checkChangedFile(t, p, interrupted, "local.json")
+}

@@ -89,6 +89,9 @@ func (s *Sources) FirstGeneratorEdit(files, data map[string]string) (string, err
 		return files[name] != "" && files[name] != s.files[name].digest && !inputs.isExempt(name)
 	})
 	present := s.DataDigests()
+	if source == "" && FirstEdited(data, present) != "" && FirstEdited(data, s.WithInstallations().DataDigests()) == "" {
+		return "", nil // an earlier release has recorded the data
+	}
 	maps.DeleteFunc(present, func(path, _ string) bool { return !inputs.ofGenerator.covers(path) })
 	return cmp.Or(source, FirstEdited(data, present)), nil
 }

@@ -30,8 +30,12 @@ import (
 // WorkerDir has the worker's undelivered samples, and its programs' temporary files.
 const WorkerDir = project.StateDir + "/worker"
 
-// stopGrace is how long a stopping worker waits for its units. The next run generates the unfinished ones again.
-const stopGrace = 3 * time.Second
+const (
+	// unitGrace is how long a stopping worker waits for its units. The next run generates the unfinished ones again.
+	unitGrace = 300 * time.Millisecond
+	// stopGrace is the time that a stopping generator has to save its work.
+	stopGrace = 3 * time.Second
+)
 
 // Worker describes the project's worker.
 type Worker struct {
@@ -113,7 +117,7 @@ func (w *Worker) Start(ctx context.Context, generator *Generator) (stop func(), 
 		Dir:         dir,
 		Logger:      w.Logger,
 		Generators:  []gpuworker.Generator{shapes.Generator{}},
-		Grace:       stopGrace,
+		Grace:       unitGrace,
 		UnitTimeout: w.unitTimeout() + 6*time.Minute, // a program has its own, shorter limits for starting and for a unit
 	}
 	if w.IsShared { // the name must be unique there

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/program/child"
 )
@@ -49,6 +50,8 @@ func (t *Runner) jobEnvironment() []string {
 // runCommand runs a shell command line in a process group of its own, and copies its output to out. No process of the
 // group outlives the call. A failure's error has the last line of the output.
 func runCommand(ctx context.Context, description, line string, environment []string, out io.Writer) error {
+	defer activity.Hold()()
+
 	pipeReader, pipeWriter, err := os.Pipe()
 	if err != nil {
 		return err

@@ -16,6 +16,7 @@ import (
 
 	"hone/api"
 	"hone/dataio/export"
+	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -49,6 +50,7 @@ func (t *Runner) RunScript(ctx, roundCtx context.Context, j project.Job) (err er
 	// A job that the user has started may outlive an interrupted run, and so keeps them until the run is resumed.
 	defer func() {
 		if err == nil || !t.External {
+			defer activity.Begin("Deleting the exported training data")()
 			_ = folder.Remove()
 		}
 	}()
@@ -179,6 +181,8 @@ func (t *Runner) trainRound(ctx context.Context, j project.Job, round int, datas
 
 // export fills the folder {data}. The labels alone replace the control's last samples, and so get their number and form.
 func (t *Runner) export(ctx context.Context, j project.Job, dataset string, folder *export.Folder) error {
+	defer activity.Begin("Exporting the training data")()
+
 	progress := export.Progress{Note: t.notef}
 	if j.Arm != arms.LabelsAlone {
 		err := folder.Update(ctx, t.Client, dataset, progress)

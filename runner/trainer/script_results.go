@@ -20,6 +20,7 @@ import (
 	"hone/dataio/summary"
 	"hone/dataio/tablefile"
 	"hone/dataio/tracker"
+	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop/space"
@@ -53,6 +54,8 @@ func (s *scriptResults) rowsFile() string {
 
 // post posts the outcomes and scores of a model that was trained on a dataset version, and seals the model.
 func (s *scriptResults) post(ctx context.Context, dataset string) error {
+	defer activity.Begin("Reading the training's results")()
+
 	defer os.Remove(s.rowsFile())
 	s.origins = map[string]string{}
 	sets := s.Script.Sets()

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/activity"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 )
@@ -113,6 +114,7 @@ func Walk(files fs.FS, visit func(file string) error) error {
 		case entry.IsDir(), slices.Contains(systemFiles, strings.ToLower(base)), strings.HasPrefix(base, "~$"):
 			// There is nothing to visit. Names with ~$ are the lock files of Microsoft Office.
 		default:
+			activity.CountFile()
 			return visit(file)
 		}
 		return nil
