@@ -21,7 +21,8 @@ var (
 		*.pem *.key *.token *.secret *.p12 *.pfx *.ppk *.jks *.keystore *.keytab *.kdbx *.tfvars *.tfstate*
 		id_rsa* id_dsa* id_ecdsa* id_ed25519*`)
 	// secretPath matches configuration that is named after the credentials in it.
-	secretPath = regexp.MustCompile(`(^|[/._-])(credentials?|creds|secrets|client[_-]secret|service[_-]?account|api[_-]?keys?)` +
+	secretPath = regexp.MustCompile(`(^|[/._-])` +
+		`(credentials?|creds|secrets|client[_-]secret|service[_-]?account|api[_-]?keys?)` +
 		`([._-][^/]*)?\.(json|ya?ml|toml|ini|cfg|conf|properties)$|(^|/)(\.docker/config\.json|\.?huggingface/token)$`)
 	// likelySecretPath matches names that a generator's data or modules may have too.
 	likelySecretPath = regexp.MustCompile(`^(secrets|credentials)/|` +

@@ -171,7 +171,8 @@ func (f *Follower) describeFetching(ctx context.Context, c *api.Campaign) string
 	}
 	lines := lists.Map(candidates.Groups, fleet.Describe)
 	if candidates.LacksFiles && candidates.Owner != "" {
-		lines = append(lines, "The generator's files are not on the server. Only a command in the project's folder sends them.")
+		lines = append(lines, "The generator's files are sent when a worker needs them, "+
+			"provided that this command runs in the project's folder.")
 	}
 	return strings.Join(append(lines, "Waiting for a worker that runs this project's code: see docs/team.md#which-workers-generate."), "\n")
 }

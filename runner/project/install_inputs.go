@@ -66,6 +66,7 @@ func installsProject(installation *programText) bool {
 			texts = append(texts, withoutComments(string(requirements)))
 		}
 	}
-	isPackage := Exists("setup.py") || packageSetting.MatchString(textOf("pyproject.toml")+textOf("pixi.toml")+textOf("Pipfile"))
+	metadata := textOf("pyproject.toml") + textOf("pixi.toml") + textOf("Pipfile")
+	isPackage := Exists("setup.py") || packageSetting.MatchString(metadata)
 	return isPackage || projectArgument.MatchString(strings.Join(texts, "\n"))
 }
