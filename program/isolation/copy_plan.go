@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync/atomic"
 
@@ -54,6 +55,9 @@ func (p *Project) planCopy(a *attempt) (*copyPlan, error) {
 
 	remainingFiles := p.limits.copiedFiles
 	remainingBytes := p.limits.bytes
+	if runtime.GOOS != "linux" { // without events, a write through a hard link stops the run
+		remainingFiles *= 5
+	}
 	var linked []string
 	for _, file := range files {
 		if remainingFiles > 0 && file.stamp.Size <= remainingBytes {

@@ -1,26 +1,28 @@
 // Package isolation gives each call of a generator's command a private view of the project, so that no call can change
-// the user's files or those of another call (C42). It does not interpret the command: it observes what the call has
-// changed. It guards against accidents, and is no security boundary.
+// the user's files (C42). A call still finds what earlier calls have left, as it would without Hone. The package does not
+// interpret the command: it observes what the call has changed. It guards against accidents, and is no security boundary.
 //
-//   - project.go: the state that calls share
-//   - survey.go: the folders that are isolated, and those that are not
-//   - call.go: the attempts of a call
+//   - project.go, turn.go: what calls share, and their exclusive access to it
+//   - survey.go: the paths that are isolated, and those that are not
+//   - call.go, review.go: the attempts of a call, and whether one counts
 //   - trial.go: calls that are observed, and publish nothing
-//   - view.go: what a view has, and what a call has changed in it
-//   - overlay.go, spare.go: a view by a copy-on-write mount, on Linux
-//   - copy.go, copy_plan.go, copy_check.go: a view by a copy that calls reuse, on any system
+//   - view.go, placed.go: what a view has, and what a call has done with it
+//   - overlay.go: a view by a copy-on-write mount, on Linux
+//   - copy*.go, events*.go: a view by a copy that calls reuse, on any system
 //   - earlier.go, content.go: finding and hiding an earlier output of the generator
 //   - publish.go, record.go: the changes that reach the project: new files, and lines of logs
+//   - state.go, versions.go: the changes that reach only later calls
+//   - conflict.go: concurrent changes of one file
 //   - harm.go: files that a call has moved in from outside its view
 //
 // # Terms
 //
 // The project is the working directory. The roots are the project, the folders to which its links lead, and those
 // that the command names. A shared path, such as a virtual environment, is not isolated. A hidden path is missing
-// from the views, or empty if it is a folder.
+// from the views, or empty if it is a folder. A version is what calls have made of a user's file.
 //
 // A call delivers the files that it leaves in {dir}. Paths are absolute, and name the user's file; a view has
-// its own version at the same path below a base folder.
+// its own file at the same path below a base folder.
 //
 // # Failure modes
 //

@@ -111,7 +111,7 @@ func Open(dir, scratch, command string, notify func(topic, warning string)) (*Pr
 	p.turn <- struct{}{}
 
 	// In a read-only project, the versions last only as long as this process.
-	p.store = versionStore{root: p.root, dir: p.locate(versionsDir)}
+	p.store = versionStore{root: p.root, dir: p.locate(versionsDir), onReset: p.noteReset}
 	isWritable := func(dir string) bool { return unix.Access(dir, unix.W_OK) == nil }
 	if state := filepath.Dir(p.store.dir); !isWritable(state) && (filetree.Exists(state) || !isWritable(p.root)) {
 		p.store.dir = filepath.Join(p.scratch, "state")

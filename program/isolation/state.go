@@ -220,8 +220,13 @@ func (p *Project) unsavedError(path string, cause error) error {
 
 func (p *Project) noteVersions(paths []string) {
 	if len(paths) > 0 {
-		p.notify("versions", fmt.Sprintf("The generator changes %s. Your files remain unchanged: later calls and runs "+
-			"continue with the generator's versions, which are in %s. To begin with your files again, delete that folder.",
-			p.describe(paths...), p.describe(p.store.dir)))
+		p.notify("versions", fmt.Sprintf("The generator changes %s. Your files remain unchanged. Later calls and runs in "+
+			"this folder continue with the generator's versions in %s; the trainer and workers in other folders do not see "+
+			"those. To begin with your files again, delete those versions. %s",
+			p.describe(paths...), p.describe(p.store.dir), sharingAdvice))
 	}
+}
+
+func (p *Project) noteReset(paths []string) {
+	p.notify("reset", fmt.Sprintf("The generator begins again with your version of %s, which has changed.", p.describe(paths...)))
 }

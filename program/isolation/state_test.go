@@ -124,6 +124,7 @@ func TestAPositionLastsUntilTheUserEditsIt(t *testing.T) {
 
 	os.WriteFile("position", []byte("1"), 0o644)
 	next.expect(t, counter, "1")
+	next.expectNotice(t, "reset", "position")
 }
 
 func TestARepetitionChangesNoState(t *testing.T) {

@@ -29,7 +29,11 @@ type version struct {
 }
 
 // versionStore keeps versions in a folder. Its callers must have the turn.
-type versionStore struct{ root, dir string }
+type versionStore struct {
+	root, dir string
+	// onReset is called with the paths whose versions have ended.
+	onReset func(paths []string)
+}
 
 func (s versionStore) indexFile() string { return filepath.Join(s.dir, "index.json") }
 
@@ -66,6 +70,9 @@ func (s versionStore) load() (map[string]version, error) {
 		if originalOf(path) != v.Original || (!v.IsRemoved && !filetree.Exists(s.fileOf(path))) {
 			ended = append(ended, path)
 		}
+	}
+	if len(ended) > 0 {
+		s.onReset(ended)
 	}
 	return versions, s.drop(versions, ended...)
 }
