@@ -2,7 +2,6 @@ package isolation
 
 import (
 	"fmt"
-	"path/filepath"
 	"slices"
 
 	"golang.org/x/sys/unix"
@@ -32,7 +31,8 @@ func (p *Project) hasConflict(a *attempt, next *strategy) bool {
 	isEmpty := func(dir string) bool { return len(filetree.Entries(a.base+dir)) == 0 }
 	var unobserved, lost []string
 	for _, path := range slices.Concat(lists.SortedKeys(a.written), a.removed, lists.Filter(a.folders, isEmpty)) {
-		if a.layout.isPrivate(path) || !p.hasChangedMeanwhile(path, a) || !p.mayBeState(path, a) {
+		isContended := a.changedByOthers[path] || (p.hasChangedMeanwhile(path, a) && p.mayBeState(path, a))
+		if a.layout.isPrivate(path) || isBytecode(path) || !isContended {
 			continue
 		}
 
@@ -58,9 +58,9 @@ func (p *Project) hasConflict(a *attempt, next *strategy) bool {
 	return true
 }
 
-// hasChangedMeanwhile reports whether another call has changed a path since an attempt began.
+// hasChangedMeanwhile reports whether a file or its version has changed since an attempt began.
 func (p *Project) hasChangedMeanwhile(path string, a *attempt) bool {
-	if a.changedByOthers[path] || a.current[path].Changes != a.layout.versions[path].Changes {
+	if a.current[path].Changes != a.layout.versions[path].Changes {
 		return true
 	}
 	if u, isObserved := a.uses[path]; isObserved {
@@ -75,9 +75,6 @@ func (p *Project) hasChangedMeanwhile(path string, a *attempt) bool {
 
 // mayBeState reports whether a later call could depend on a file that an attempt has changed.
 func (p *Project) mayBeState(path string, a *attempt) bool {
-	if a.written[path] == "" {
-		return filepath.Base(path) != bytecodeFolder && !isBytecode(path)
-	}
 	return !isLog(path) && !isBytecode(path) && !isLock(path) && !isImage(path) && !a.isSample(path)
 }
 

@@ -109,6 +109,9 @@ func (p *Project) publish(a *attempt) error {
 		}
 	}
 	for _, path := range published {
+		if !filetree.Exists(path) && a.isSample(path) { // its number may have been the first free one
+			p.tellOthers(path)
+		}
 		if err := p.publishFile(path, a); err != nil && !isBytecode(path) {
 			p.notify("unpublished", fmt.Sprintf("The generator's file %s is not kept: %v.", p.describe(path), err))
 		}

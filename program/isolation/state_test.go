@@ -86,6 +86,7 @@ func TestConcurrentCallsLoseNoUpdateC42(t *testing.T) {
 		"a table":               {map[string]string{"table": ""}, `echo x >> table; printf $(wc -l < table) > "$D/a"`},
 		"a link":                {map[string]string{"next": "-> 1"}, `n=$(readlink next); ln -sfn $((n+1)) next; printf $n > "$D/a"`},
 		"a folder made anew":    {map[string]string{"s/n": "1\n"}, `n=$(cat s/n); rm -r s; mkdir s; echo $((n+1)) > s/n; printf $n > "$D/a"`},
+		"claimed numbers":       {nil, `set -C; n=1; until printf $n > $n.txt; do n=$((n+1)); done; cat $n.txt > "$D/a"`},
 		"claimed folders":       {nil, `n=1; until mkdir claim$n; do n=$((n+1)); done; printf $n > "$D/a"`},
 		"a queue that is moved": {queue, `set queue/*; mv $1 "$D/a"`},
 		"a queue that is filed": {queue, `set queue/*; cat $1 > "$D/a"; mkdir -p done; mv $1 done`},
