@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"hone/internal/activity"
 	"hone/internal/filetree"
 )
 
@@ -76,10 +77,7 @@ func (c *projectCopy) addEntries(paths pathSet, dir string) {
 
 // prepareCopy gives an attempt a copy that matches its layout.
 func (p *Project) prepareCopy(a *attempt) (err error) {
-	progress := time.AfterFunc(4*time.Second, func() {
-		p.notify("copying", "Each slot of the generator needs a copy of the project, which takes a while for so many files.")
-	})
-	defer progress.Stop()
+	defer activity.Begin("Copying the project for the generator")()
 
 	a.copy, err = p.takeCopy(a)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"hone/internal/activity"
 	"hone/internal/datadir"
 	"hone/internal/filetree"
 	"hone/internal/lists"
@@ -159,6 +160,7 @@ func (c *projectCopy) forget(path string) {
 
 // create adds an entry, and those below it.
 func (u *copyUpdate) create(path string, entry copyEntry) (err error) {
+	activity.CountFile()
 	delete(u.outdated, path)
 	switch {
 	case entry.kind == noEntry:
