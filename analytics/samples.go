@@ -257,6 +257,20 @@ func (v *View) SamplesByDigest(
 	return samples, nil
 }
 
+// SamplesOfWorker returns the committed samples of a unit that a worker has delivered, at sequence atLeast or later.
+func (v *View) SamplesOfWorker(
+	ctx context.Context, worker string, u loop.Unit, atLeast uint64,
+) (samples []loop.KeptSample, err error) {
+	err = v.readEachSpace(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
+		return appendKept(ctx, conn, &samples, queries.Text("samples_of_worker", l.keptQuery()),
+			worker, u.Campaign, u.Domain.String(), u.Round, u.Component, u.Attempt, u.First, u.First+uint64(u.Count))
+	})
+	if err != nil {
+		return nil, fmt.Errorf("find the samples of a worker: %w", err)
+	}
+	return samples, nil
+}
+
 // digestPrefixes returns an SQL list of the digests' first 64 bits, which the column _digest holds. Queries compare
 // that column first, so that they need not read the whole digests of other rows.
 func digestPrefixes(digests []loop.Digest) string {

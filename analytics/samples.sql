@@ -80,3 +80,9 @@ ORDER BY _sequence, _row
 {kept_samples}
 WHERE "$judge" = ? AND epoch_us(committed_at) >= ? AND epoch_us(committed_at) < ? AND attempt < ?
 LIMIT ?
+
+-- name: samples_of_worker(kept_samples)
+-- The samples of a unit that one worker has delivered.
+{kept_samples}
+WHERE worker = ? AND campaign = ? AND split = ? AND round = ? AND component = ? AND attempt = ?
+	AND "index" >= ? AND "index" < ?

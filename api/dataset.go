@@ -191,6 +191,12 @@ type Withdrawn struct {
 	Names    []string `json:"names,omitempty" example:"loop/r3-t0-i17-a0" doc:"The names of the first 20 withdrawn samples"`
 }
 
+// WithdrawUnits is the request of POST /v1/workers/{name}/withdraw.
+type WithdrawUnits struct {
+	Units  []string `json:"units" minItems:"1" maxItems:"8" example:"loop.3-t2-0-100-50"`
+	Reason string   `json:"reason" maxLength:"1024"`
+}
+
 // MaxWanted is the maximum number of samples that one [Wanted] may select.
 const MaxWanted = 512
 
@@ -239,6 +245,11 @@ func (c *Client) ImportDataset(ctx context.Context, name string, i Import) (Impo
 // Withdraw revokes samples that turned out to be bad.
 func (c *Client) Withdraw(ctx context.Context, w Withdraw) (Withdrawn, error) {
 	return postJSON[Withdrawn](ctx, c, v1Path("samples", "withdraw"), w)
+}
+
+// WithdrawUnits withdraws those samples of some units that a worker has delivered. The response has only their number.
+func (c *Client) WithdrawUnits(ctx context.Context, worker string, w WithdrawUnits) (Withdrawn, error) {
+	return postJSON[Withdrawn](ctx, c, v1Path("workers", worker, "withdraw"), w)
 }
 
 // RetireDataset marks a dataset version as deprecated. Its data is kept.

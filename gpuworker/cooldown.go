@@ -32,7 +32,7 @@ func (a *Agent) failUnit(u loop.Unit, g Generator, err error) {
 	}
 
 	a.mu.Lock()
-	if errors.Is(err, errUnitReturned) { // cancelled because the worker is stopping: not the generator's fault
+	if errors.Is(err, errUnitReturned) { // not the generator's fault
 		a.returnUnit(u)
 		a.mu.Unlock()
 		return

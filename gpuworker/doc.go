@@ -66,6 +66,9 @@
 // Credits are not tied to a generator, so the worker parks one unit per slot for a generator in backoff and
 // returns any further ones.
 //
+// If a generator finds that its earlier units may be wrong, as after a failed audit of warm calls, the agent has the
+// server withdraw their samples, and returns the current unit (C45).
+//
 // # Stopping
 //
 // Shutdown is graceful. When its context is done, an agent requests no more units but finishes and delivers for

@@ -30,7 +30,7 @@ const (
 	spooling               // finished, and being written to the spool
 )
 
-// errUnitReturned cancels a unit that would not finish before the worker must exit.
+// errUnitReturned gives up a unit without a failure, as when it would not finish before the worker must exit.
 var errUnitReturned = errors.New("the worker stops")
 
 // start hands a unit to its generator, or queues it for a slot. The caller holds the lock.

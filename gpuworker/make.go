@@ -58,7 +58,13 @@ func (a *Agent) serve(t task) {
 		a.addToMeter(t)
 		a.sendMeters()
 		a.mu.Unlock()
-		t.expander.health.unitFailed()
+
+		if cause, ok := errors.AsType[invalidUnitsError](err); ok {
+			a.withdrawInvalid(t.unit, cause)
+			err = errUnitReturned
+		} else {
+			t.expander.health.unitFailed()
+		}
 		a.failUnit(t.unit, t.generator, err)
 		return
 	}

@@ -222,6 +222,10 @@ func (noView) Locate(context.Context, []loop.Digest) (map[loop.Digest]loop.Addre
 	return nil, errNoView
 }
 
+func (noView) SamplesOfWorker(context.Context, string, loop.Unit, uint64) ([]loop.KeptSample, error) {
+	return nil, nil
+}
+
 func (noView) SamplesByDigest(context.Context, []loop.Digest, uint64) ([]loop.KeptSample, error) {
 	return nil, nil
 }

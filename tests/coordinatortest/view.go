@@ -182,13 +182,28 @@ func (v *View) Locate(_ context.Context, digests []loop.Digest) (map[loop.Digest
 // SamplesByDigest finds the rows of committed samples.
 func (v *View) SamplesByDigest(
 	ctx context.Context, digests []loop.Digest, atLeast uint64,
+) ([]loop.KeptSample, error) {
+	return v.samplesThat(ctx, atLeast, func(r *loop.SampleRow) bool { return slices.Contains(digests, r.Digest) })
+}
+
+// SamplesOfWorker finds those committed samples of a unit that a worker has delivered.
+func (v *View) SamplesOfWorker(ctx context.Context, worker string, u loop.Unit, atLeast uint64) ([]loop.KeptSample, error) {
+	return v.samplesThat(ctx, atLeast, func(r *loop.SampleRow) bool {
+		offset := r.Name.Index - u.First
+		isInUnit := r.Campaign == u.Campaign && offset < uint64(u.Count) && r.Name == u.Name(int(offset))
+		return isInUnit && r.Worker == worker
+	})
+}
+
+func (v *View) samplesThat(
+	ctx context.Context, atLeast uint64, matches func(*loop.SampleRow) bool,
 ) (kept []loop.KeptSample, err error) {
 	if err := v.await(ctx, atLeast); err != nil {
 		return nil, err
 	}
 
 	v.eachRow(func(r *loop.SampleRow, reference uint64, row uint32, _ uint64) {
-		if slices.Contains(digests, r.Digest) {
+		if matches(r) {
 			kept = append(kept, loop.KeptSample{
 				Digest:    r.Digest,
 				Campaign:  r.Campaign,

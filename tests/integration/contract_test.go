@@ -600,6 +600,8 @@ func TestContract(t *testing.T) {
 		{"GET /v1/campaigns", "/v1/campaigns?progress=true&sort=-rate&limit=2", "", "", 200},
 		{"GET /v1/disk", "/v1/disk", "", "", 200},
 		{"POST /v1/workers/{name}/hold", "/v1/workers/w/hold", jsonType, `{"because":"of it"}`, 422},
+		{"POST /v1/workers/{name}/withdraw", "/v1/workers/w/withdraw", jsonType, `{"units":["none.1-t0-0-0-1"],"reason":"wrong"}`, 200},
+		{"POST /v1/workers/{name}/withdraw", "/v1/workers/w/withdraw", jsonType, `{"units":["none"],"reason":"wrong"}`, 422},
 		{"POST /v1/workers/{name}/drain", "/v1/workers/w/drain", "", "", 200},
 		{"POST /v1/workers/{name}/drain", "/v1/workers/nobody/drain", "", "", 409},
 		{"POST /v1/workers/{name}/release", "/v1/workers/w/release", "", "", 200},

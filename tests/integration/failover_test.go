@@ -212,6 +212,10 @@ func (blank) Committed(context.Context, loop.Selection, ...uint64) iter.Seq2[loo
 func (blank) Locate(context.Context, []loop.Digest) (map[loop.Digest]loop.Address, error) {
 	return nil, nil
 }
+func (blank) SamplesOfWorker(context.Context, string, loop.Unit, uint64) ([]loop.KeptSample, error) {
+	return nil, nil
+}
+
 func (blank) SamplesByDigest(context.Context, []loop.Digest, uint64) ([]loop.KeptSample, error) {
 	return nil, nil
 }

@@ -44,6 +44,10 @@ func (c *routes) registerSamples(to huma.API) {
 			"Withdraw bad samples", "Samples", api.RoleTuner),
 		"Their campaigns generate replacements with new seeds. Published versions keep their bytes, and carry an",
 		"advisory.")
+
+	route.Add(to, c, c.withdrawUnits,
+		route.Post("/v1/workers/{name}/withdraw", "withdraw-units",
+			"Withdraw a worker's own samples of some units", "Workers", api.RoleWorker))
 }
 
 func (c *routes) sample(ctx context.Context, in *route.DigestPath) (*huma.StreamResponse, error) {

@@ -19,12 +19,51 @@ type withdrawRequest struct {
 
 // withdraw revokes samples at a user's request (C13). A sample that was already revoked and replaced is no longer
 // found.
-func (c *routes) withdraw(ctx context.Context, in *withdrawRequest) (out api.Withdrawn, err error) {
+func (c *routes) withdraw(ctx context.Context, in *withdrawRequest) (api.Withdrawn, error) {
+	return c.revoke(ctx, in.Body.Steer, func(command *state.Revoke) error {
+		return c.addSamplesToRevoke(ctx, &in.Body, command)
+	})
+}
+
+type withdrawUnitsRequest struct {
+	Worker string `path:"name" example:"gpu-1"`
+	Body   api.WithdrawUnits
+}
+
+// withdrawUnits revokes a worker's own samples at its request (C45).
+func (c *routes) withdrawUnits(ctx context.Context, in *withdrawUnitsRequest) (api.Withdrawn, error) {
+	if err := route.AccessOf(ctx).RequireOwner(ctx, route.Worker, in.Worker, ""); err != nil {
+		return api.Withdrawn{}, err
+	}
+
+	withdrawn, err := c.revoke(ctx, api.Steer{Author: in.Worker, Reason: in.Body.Reason}, func(command *state.Revoke) error {
+		for _, id := range in.Body.Units {
+			unit, err := loop.ParseUnit(id)
+			if err != nil {
+				return err
+			}
+			samples, err := c.Samples.SamplesOfWorker(ctx, in.Worker, unit, c.Node.Sequence())
+			if err != nil {
+				return err
+			}
+			for i := range samples {
+				command.Samples = append(command.Samples, state.NewRevokedSample(&samples[i], c.Node.EncodingVersion()))
+			}
+		}
+		return nil
+	})
+	return api.Withdrawn{Samples: withdrawn.Samples, Versions: []string{}}, err // their names may be private (C39)
+}
+
+// revoke proposes a command with the samples that addSamples finds.
+func (c *routes) revoke(
+	ctx context.Context, why api.Steer, addSamples func(*state.Revoke) error,
+) (out api.Withdrawn, err error) {
 	for tries := 0; ; tries++ {
-		command := state.Revoke{Author: in.Body.Author, Reason: in.Body.Reason}
+		command := state.Revoke{Author: why.Author, Reason: why.Reason}
 		// Have the affected dataset versions republished with replacements, if all nodes can read that request (C25).
 		command.Revise = c.Node.EncodingVersion() >= state.Revising
-		if err = c.addSamplesToRevoke(ctx, &in.Body, &command); err != nil {
+		if err := addSamples(&command); err != nil || len(command.Samples)+len(command.Imported) == 0 {
 			return out, err
 		}
 

@@ -66,6 +66,8 @@ type Samples interface {
 	Evidence(ctx context.Context, q loop.EvidenceQuery) (loop.Evidence, uint64, error)
 	// Locate returns the addresses of committed samples. It omits unknown digests.
 	Locate(ctx context.Context, digests []loop.Digest) (map[loop.Digest]loop.Address, error)
+	// SamplesOfWorker returns those committed samples of a unit that a worker has delivered.
+	SamplesOfWorker(ctx context.Context, worker string, unit loop.Unit, atLeast uint64) ([]loop.KeptSample, error)
 	// SamplesByDigest returns the rows of committed samples, as of sequence atLeast or later.
 	SamplesByDigest(ctx context.Context, digests []loop.Digest, atLeast uint64) ([]loop.KeptSample, error)
 	// ImportedSamples reads samples of an imported version, starting at an index, and the space that
