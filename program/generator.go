@@ -61,6 +61,8 @@ type Unit struct {
 
 	// hasFirstReading is set by Make: see child.WithFirstReading.
 	hasFirstReading bool
+	// hadWarmCall is set by the calls of a script.
+	hadWarmCall bool
 }
 
 // Sample is one sample of a unit.
@@ -202,6 +204,9 @@ func (g *Generator) Make(ctx context.Context, u Unit, emit func(index uint64, me
 			return err
 		},
 	})
+	if err == nil && g.script != nil && g.script.starter != nil {
+		err = g.script.starter.FinishUnit(u.ID, u.hadWarmCall)
+	}
 	if err != nil {
 		return fmt.Errorf("generator %s: %w", g.pool.o.Name, err)
 	}

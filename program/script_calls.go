@@ -127,14 +127,31 @@ func (o *scriptOutput) runCall(ctx context.Context, x *exchange, c scriptCall, o
 	}
 
 	first := &o.unit.Samples[c.first]
-	err = o.starter.Run(&warm.Call{
-		Call:         call,
-		Process:      warm.Process{Group: x.process.cmd.Process.Pid, Exited: x.process.exited},
-		Seed:         first.Seed,
-		Scenario:     fmt.Sprint(first.Scenario),
-		ExecuteAgain: executor("repetition.log", new("")),
-	})
+	start := &warm.Call{
+		Call:          call,
+		Process:       warm.Process{Group: x.process.cmd.Process.Pid, Exited: x.process.exited},
+		Seed:          first.Seed,
+		Scenario:      fmt.Sprint(first.Scenario),
+		ExecuteAgain:  executor("repetition.log", new("")),
+		Levels:        levelsOf(o.unit.Space, o.unit.Samples[c.first:][:c.count]),
+		MustStartCold: child.HasColdStart(ctx),
+	}
+	err = o.starter.Run(start)
+	o.unit.hadWarmCall = o.unit.hadWarmCall || start.WasWarm
 	return status, err
+}
+
+// levelsOf identifies the levels that some samples have of the categorical factors.
+func levelsOf(space *loop.Space, samples []Sample) (levels []string) {
+	for i := range samples {
+		scenario := samples[i].Scenario
+		for f, code := range scenario.Codes {
+			if _, isNumber := space.Value(f, scenario); !isNumber {
+				levels = append(levels, fmt.Sprint(space.Factors[f].Name, "=", code))
+			}
+		}
+	}
+	return levels
 }
 
 // execute has the adapter run a command, whose output goes into the file log.

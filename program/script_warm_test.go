@@ -31,7 +31,7 @@ out = open(sys.argv[1] + "/a.txt", "w")
 const warmCommand = "python3 draw.py {dir}"
 
 // pythonProject enters a project with the script draw.py, and installs the module library for it.
-func pythonProject(t *testing.T, library, script string) {
+func pythonProject(t *testing.T, library, script string) (packageDir string) {
 	t.Helper()
 	python, err := exec.LookPath("python3")
 	if err != nil {
@@ -55,6 +55,7 @@ func pythonProject(t *testing.T, library, script string) {
 	const slowImport = "import os, time\nimporter = os.getpid()\ntime.monotonic = lambda now=time.monotonic: now() + 3600\n"
 	putFile(t, string(packages)+"/library.py", slowImport+library)
 	putFile(t, "draw.py", warmScript+script)
+	return string(packages)
 }
 
 func putFile(t *testing.T, path, content string) {
@@ -63,6 +64,16 @@ func putFile(t *testing.T, path, content string) {
 	if err := os.WriteFile(path, []byte(content), 0o640); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// seededUnit returns a unit in which a sample's {seed} is its index.
+func seededUnit(first, count int) Unit {
+	u := someUnit(0, first+count)
+	u.Samples = u.Samples[first:]
+	for i := range u.Samples {
+		u.Samples[i].Seed = uint64(first+i) << 33
+	}
+	return u
 }
 
 // warmRun is the result of some calls with different seeds and scenarios.
@@ -85,12 +96,7 @@ func runPython(ctx context.Context, t *testing.T, command string, first, count i
 	}
 	group := g.pool.idle[0].cmd.Process.Pid
 
-	u := someUnit(0, first+count)
-	u.Samples = u.Samples[first:]
-	for i := range u.Samples {
-		u.Samples[i].Seed = uint64(first+i) << 33
-	}
-	err = g.Make(ctx, u, func(_ uint64, members []loop.Member) error {
+	err = g.Make(ctx, seededUnit(first, count), func(_ uint64, members []loop.Member) error {
 		r.samples = append(r.samples, string(members[0].Bytes))
 		return nil
 	})
@@ -160,19 +166,23 @@ open("notes", "w").write("changed")`)
 func TestUnsafeGeneratorsStartColdAndSayWhy(t *testing.T) {
 	long.Medium(t)
 	for reason, c := range map[string]struct{ library, script, prefix, file string }{
-		"differ in a.txt":             {library: "import random\nnumber = random.random()", script: "print(library.number, file=out)"},
-		"library opens settings":      {library: "open('settings').close()", file: "settings"},
-		"outside has changed":         {library: "open(os.environ['OUTSIDE']).close()", prefix: `echo {seed} >>"$OUTSIDE"; `},
-		"the variable SIZE differs":   {prefix: "SIZE={seed} "},
-		"its libraries start threads": {library: "import _thread, signal\n_thread.start_new_thread(signal.pause, ())"},
-		"keep /dev/zero open":         {library: "device = open('/dev/zero')"},
-		"it uses the network":         {script: "os.system(': curl')"},
-		"it imports bpy":              {script: "import bpy", file: "bpy.py"},
-		"its module colorsys":         {script: "import colorsys", file: "colorsys.py"},
-		"changes the limits":          {prefix: "ulimit -n 99; "},
-		"a call failed warm":          {script: "if is_warm and sys.argv[2] == '2': os.kill(os.getpid(), 9)"},
-		"did not answer":              {script: "if is_warm and sys.argv[2] == '2': os.kill(library.importer, 9)"},
-		"if Hone extends PYTHONPATH":  {prefix: "PYTHONPATH=${PYTHONPATH:-src} ", script: "import own", file: "src/own.py"},
+		"differ in a.txt":                {script: "print(is_warm, file=out)"},
+		"a library draws random numbers": {library: "import random\nown = random.Random()\nown.random()"},
+		"or sets a seed":                 {library: "import random\nrandom.seed(1)"},
+		"because library draws":          {library: "import random\nown = random.Random(os.urandom(8))"},
+		"reads the working directory":    {library: "root = os.path.abspath('.')"},
+		"library opens settings":         {library: "open('settings').close()", file: "settings"},
+		"outside has changed":            {library: "open(os.environ['OUTSIDE']).close()", prefix: `echo {seed} >>"$OUTSIDE"; `},
+		"the variable SIZE differs":      {prefix: "SIZE={seed} "},
+		"its libraries start threads":    {library: "import _thread, signal\n_thread.start_new_thread(signal.pause, ())"},
+		"keep /dev/zero open":            {library: "device = open('/dev/zero')"},
+		"it uses the network":            {script: "os.system(': curl')"},
+		"it imports bpy":                 {script: "import bpy", file: "bpy.py"},
+		"its module array":               {script: "import array", file: "array.py"},
+		"changes the limits":             {prefix: "ulimit -n 99; "},
+		"a call failed warm":             {script: "if is_warm and sys.argv[2] == '2': os.kill(os.getpid(), 9)"},
+		"did not answer":                 {script: "if is_warm and sys.argv[2] == '2': os.kill(library.importer, 9)"},
+		"if Hone extends PYTHONPATH":     {prefix: "PYTHONPATH=${PYTHONPATH:-src} ", script: "import own", file: "src/own.py"},
 	} {
 		t.Run(reason, func(t *testing.T) {
 			pythonProject(t, c.library, c.script+"\nprint(sys.argv[2], file=out)")

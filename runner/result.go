@@ -64,6 +64,9 @@ func (r *run) complete(ctx context.Context, name string) (*Result, *report.Numbe
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := r.checkFleetAudits(ctx); err != nil {
+		return nil, nil, err
+	}
 	if result.Reused {
 		r.Notef("This is the earlier result. After a change of data or of the environment, --fresh runs again.")
 	}

@@ -93,6 +93,9 @@ type run struct {
 	before         *before.Data      // nil without that key
 	known          *overlap.Checker
 	armsByCampaign atomic.Pointer[map[string]string]
+
+	// hasWarmDifference is set if a failed audit of warm calls has ended the experiment.
+	hasWarmDifference atomic.Bool
 }
 
 // isEmbedded reports whether the run starts a server of its own.
@@ -143,8 +146,8 @@ func (r *run) withProjectLocked(parent context.Context, body func(context.Contex
 	if err := r.openSources(); err != nil {
 		return err
 	}
-	err = body(ctx)
-	if closeErr := r.recordFiles(); err == nil {
+	err = body(r.withKnownStart(ctx))
+	if closeErr := errors.Join(r.discardWarmSamples(), r.recordFiles()); err == nil {
 		err = closeErr
 	}
 

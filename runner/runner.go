@@ -50,7 +50,23 @@ type Terminal interface {
 
 // Run takes a project to its verdict. It calls show while the server is still running.
 func Run(ctx context.Context, options Options, show func(*Result) error) error {
+	workDir, _ := os.Getwd() // without it, the second run fails
 	r := newRun(options)
+	err := r.runProject(ctx, options, show)
+	if !r.hasWarmDifference.Load() || ctx.Err() != nil {
+		return err
+	}
+
+	r.Notef("The samples of warm calls may be wrong, so the experiment starts again.")
+	if err := os.Chdir(workDir); err != nil {
+		return err
+	}
+	options.Fresh = true
+	options.Resume = false
+	return newRun(options).runProject(ctx, options, show)
+}
+
+func (r *run) runProject(ctx context.Context, options Options, show func(*Result) error) error {
 	if err := r.connect(ctx, options.Client); err != nil {
 		return err
 	}

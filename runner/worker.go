@@ -45,6 +45,7 @@ func (r *run) startOwnWorker(ctx context.Context, session *fleet.Session) (stop 
 		Logger:            r.logger,
 		Warn:              r.WarnNow,
 		Fail:              r.fail,
+		OnWarmDifference:  r.onWarmDifference,
 		ToleratesFailures: r.hosting,
 		Preview:           r.preview,
 		Cache:             r.reuse,

@@ -11,3 +11,13 @@ func WithPlainStart(ctx context.Context) context.Context {
 
 // HasPlainStart reports whether a context derives from [WithPlainStart].
 func HasPlainStart(ctx context.Context) bool { return ctx.Value(plainStartKey{}) != nil }
+
+type coldStartKey struct{}
+
+// WithColdStart has a script's calls start cold, but with their seed, so that they give the same samples.
+func WithColdStart(ctx context.Context) context.Context {
+	return context.WithValue(ctx, coldStartKey{}, true)
+}
+
+// HasColdStart reports whether a context derives from [WithColdStart].
+func HasColdStart(ctx context.Context) bool { return ctx.Value(coldStartKey{}) != nil }

@@ -1,8 +1,8 @@
 package warm
 
 import (
-	"cmp"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +20,10 @@ type Call struct {
 	Seed    uint64
 	// Scenario is equal for calls with the same values.
 	Scenario string
+	// Levels names the levels of its categorical factors.
+	Levels []string
+	// MustStartCold rules out a warm start. Run sets WasWarm if the result is that of one.
+	MustStartCold, WasWarm bool
 	// ExecuteAgain is like Execute, for a repetition whose status and output do not count.
 	ExecuteAgain func(command string) (isolation.Exit, error)
 }
@@ -28,7 +32,8 @@ type Call struct {
 type execution struct {
 	isolation.Exit
 	*report
-	elapsed time.Duration
+	elapsed  time.Duration
+	attempts int
 }
 
 // Run is [isolation.Project.Run], with a warm start if that is known to be safe. A process has one call at a time.
@@ -43,10 +48,15 @@ func (s *Starter) Run(c *Call) error {
 		return err
 	}
 
-	if m == forked {
-		err = s.runWarm(c, slot)
-	} else {
+	switch {
+	case c.MustStartCold:
+		err = s.runCold(c, slot, seeded)
+	case m != forked:
 		err = s.runCold(c, slot, m)
+	case s.needsAudit(c):
+		err = s.audit(c, slot)
+	default:
+		err = s.runWarm(c, slot)
 	}
 	if err == nil && s.currentMode() == seeded {
 		slot.stopServer()
@@ -74,35 +84,46 @@ func (s *Starter) runCold(c *Call, slot *slot, m mode) error {
 
 func (s *Starter) runWarm(c *Call, slot *slot) error {
 	warm, err := s.execute(c, slot, forked, 0)
-	mayBeAtFault := warm.obstacle != "" || (warm.HasFailed && warm.wasForked)
-	if err != nil || !mayBeAtFault {
+	if err != nil {
 		return err
+	}
+	s.explainColdCall(warm.whyCold)
+	if warm.obstacle != "" {
+		s.stayCold(seeded, warm.obstacle)
+	}
+
+	mayBeAtFault := warm.wasForked && (warm.HasFailed || warm.obstacle != "")
+	hasRun := warm.attempts > 0
+	if warm.usesNetwork || (hasRun && !mayBeAtFault) {
+		c.WasWarm = warm.wasForked
+		return nil
 	}
 
 	cold, err := s.execute(c, slot, seeded, 0)
-	if err == nil && (warm.obstacle != "" || !cold.HasFailed) {
-		s.stayCold(seeded, cmp.Or(warm.obstacle, failsWarm))
+	if err == nil && !cold.HasFailed {
+		s.stayCold(seeded, failsWarm)
 	}
 	return err
 }
 
 const failsWarm = "a call failed warm, and succeeded cold"
 
-// execute runs a call in its view. If coldTime is set, this is the repetition of a call that took so long.
+// execute runs a call in its view. coldTime is how long it has taken cold, or 0.
 func (s *Starter) execute(c *Call, slot *slot, m mode, coldTime time.Duration) (execution, error) {
 	result := execution{report: &report{}}
 	served := "-"
-	if m == forked {
-		served = s.served.name
-		if problem := s.startServer(slot); problem != nil {
+	if m == forked || m == repeated {
+		process := s.servedProcess()
+		served = process.name
+		if problem := s.startServer(slot, process); problem != nil {
 			result.obstacle = fmt.Sprintf("no process could be started for its libraries (%v)", problem)
-			return result, nil //nolint:nilerr // the call can run cold
+			return result, os.MkdirAll(c.Dir, 0o750) // the call can run cold
 		}
 	}
 
 	call := *c.Call
 	run := c.Execute
-	if coldTime > 0 {
+	if m == repeated {
 		call.IsRepetition = true
 		run = c.ExecuteAgain
 	}
@@ -118,6 +139,7 @@ func (s *Starter) execute(c *Call, slot *slot, m mode, coldTime time.Duration) (
 		began := time.Now()
 		result.Exit, err = run(variables + command)
 		result.elapsed = time.Since(began)
+		result.attempts++
 		result.report = takeReports(slot.reportDir())
 		return result.Exit, err
 	}

@@ -1,10 +1,10 @@
 package warm
 
 import (
-	"fmt"
+	"cmp"
 	"maps"
 	"os"
-	"slices"
+	"regexp"
 	"strings"
 
 	"hone/internal/filetree"
@@ -12,8 +12,8 @@ import (
 	"hone/internal/rescue"
 )
 
-// graphicsModules bind a process to a GPU or a display, in ways that the server cannot always see.
-var graphicsModules = []string{"bpy", "OpenGL"}
+// networkCommand matches a client that a generator's command calls itself. network.py finds those of a script.
+var networkCommand = regexp.MustCompile(`\b(curl|wget)\s`)
 
 // compare repeats a successful cold call warm, if that is needed and safe.
 func (s *Starter) compare(c *Call, slot *slot, cold execution) error {
@@ -38,13 +38,11 @@ func (s *Starter) compare(c *Call, slot *slot, cold execution) error {
 
 // knownObstacle returns the reason against warm calls that a cold call shows, or "".
 func knownObstacle(c *Call, r *report) string {
-	if !r.hasLibrary {
-		return noLibrary
+	if len(r.imports) == 0 {
+		return cmp.Or(r.whyCold, noLibrary)
 	}
-	for _, module := range graphicsModules {
-		if slices.Contains(r.imports, module) {
-			return "it imports " + module + ", which cannot be forked safely"
-		}
+	if networkCommand.MatchString(c.Script) {
+		return mayCostMoney
 	}
 	for _, file := range c.Edited {
 		if strings.Contains(file.Path, "-packages/") {
@@ -60,7 +58,7 @@ func (s *Starter) repeat(c *Call, slot *slot, cold execution) (obstacle string, 
 	if err := os.Rename(c.Dir, kept); err != nil {
 		return "", err
 	}
-	warm, err := s.execute(c, slot, forked, cold.elapsed)
+	warm, err := s.execute(c, slot, repeated, cold.elapsed)
 	if err != nil {
 		return "", err
 	}
@@ -69,9 +67,9 @@ func (s *Starter) repeat(c *Call, slot *slot, cold execution) (obstacle string, 
 	case warm.obstacle != "":
 		obstacle = warm.obstacle
 	case warm.HasFailed || !warm.wasForked:
-		obstacle = failsWarm
+		obstacle = cmp.Or(warm.whyCold, failsWarm)
 	case name != "":
-		obstacle = fmt.Sprintf("a warm and a cold call with the same seed differ in %s", name)
+		obstacle = differIn(name)
 	}
 
 	if err := filetree.RemoveAll(c.Dir); err != nil {

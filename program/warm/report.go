@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 
 	"hone/internal/filetree"
@@ -15,11 +16,12 @@ type report struct {
 	// name is the same for the corresponding process of each call.
 	name   string
 	python string
-	// imports has the modules that it has asked for, in order, and the paths of outside files that those have read.
-	imports []string
-	// hasLibrary is set if it has run code of an installed package.
-	hasLibrary bool
-	wasForked  bool
+	// imports has an entry for each package that its prologue has imported, in order. modules counts all it has loaded.
+	imports                []string
+	modules                int
+	wasForked, usesNetwork bool
+	// whyCold is the reason against a warm start of this call alone.
+	whyCold string
 	// obstacle is the first reason against warm calls.
 	obstacle string
 }
@@ -28,20 +30,27 @@ type report struct {
 // with the obstacle of any process.
 func takeReports(dir string) *report {
 	chosen := &report{}
-	obstacle := ""
+	var all report
 	for _, entry := range filetree.Entries(dir) {
 		path := filepath.Join(dir, entry.Name())
 		r := readReport(path)
 		_ = os.Remove(path) // at worst, the next call is cold
 
-		obstacle = cmp.Or(obstacle, r.obstacle)
-		if r.wasForked || (r.hasLibrary && len(r.imports) >= len(chosen.imports)) {
+		all.obstacle = cmp.Or(all.obstacle, r.obstacle)
+		all.whyCold = cmp.Or(all.whyCold, r.whyCold)
+		all.usesNetwork = all.usesNetwork || r.usesNetwork
+		if r.wasForked || r.modules > chosen.modules {
 			chosen = r
 		}
 	}
-	chosen.obstacle = obstacle
+
+	chosen.obstacle = all.obstacle
+	chosen.whyCold = all.whyCold
+	chosen.usesNetwork = all.usesNetwork
 	return chosen
 }
+
+const mayCostMoney = "it uses the network, so a repeated call might be charged"
 
 func readReport(path string) *report {
 	r := &report{name: filepath.Base(path)}
@@ -54,10 +63,15 @@ func readReport(path string) *report {
 		switch key, value, _ := strings.Cut(line, " "); key {
 		case "python":
 			r.python = value
-		case "import":
+		case "imports":
 			r.imports = append(r.imports, value)
-		case "library":
-			r.hasLibrary = true
+		case "modules":
+			r.modules, _ = strconv.Atoi(value)
+		case "cold":
+			r.whyCold = cmp.Or(r.whyCold, value)
+		case "network":
+			r.usesNetwork = true
+			r.obstacle = cmp.Or(r.obstacle, mayCostMoney)
 		case "forked":
 			r.wasForked = true
 		case "useless":

@@ -28,6 +28,7 @@ type slot struct {
 	Process
 	dir    string
 	server *os.Process // nil before the first warm call
+	served *report     // has the imports of that server
 }
 
 func (s *slot) reportDir() string { return filepath.Join(s.dir, "reports") }
@@ -49,16 +50,21 @@ func (s *Starter) slotOf(p Process) (*slot, error) {
 	return s.slots[p], os.Mkdir(s.slots[p].reportDir(), 0o700)
 }
 
-// startServer starts a slot's server, unless it has one. Clients can connect at once.
-func (s *Starter) startServer(slot *slot) error {
-	if slot.server != nil {
+// startServer starts a slot's server, unless it has one with these imports. Clients can connect at once.
+func (s *Starter) startServer(slot *slot, served *report) error {
+	if slot.served == served {
 		return nil
 	}
+	slot.stopServer()
 
 	// The server is in no view, so it works in an empty folder, where an import can harm no file of the project.
 	workDir := filepath.Join(slot.dir, "empty")
 	imports := filepath.Join(slot.dir, "imports")
-	err := cmp.Or(os.Mkdir(workDir, 0o700), os.WriteFile(imports, []byte(strings.Join(s.served.imports, "\n")), 0o600))
+	err := cmp.Or(
+		os.MkdirAll(workDir, 0o700),
+		os.WriteFile(imports, []byte(strings.Join(served.imports, "\n")), 0o600),
+		os.RemoveAll(filepath.Join(slot.dir, "socket")),
+	)
 	if err != nil {
 		return err
 	}
@@ -69,7 +75,7 @@ func (s *Starter) startServer(slot *slot) error {
 	defer listener.Close()
 
 	launcher := filepath.Join(s.pythonDir(), "hone_warm", "launcher.py")
-	cmd := child.Command(context.Background(), s.served.python, "-I", "-S", launcher, imports)
+	cmd := child.Command(context.Background(), served.python, "-I", "-S", launcher, imports)
 	cmd.Dir = workDir
 	cmd.ExtraFiles = []*os.File{listener}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: slot.Group}
@@ -81,10 +87,11 @@ func (s *Starter) startServer(slot *slot) error {
 	}
 
 	slot.server = cmd.Process
+	slot.served = served
 	s.servers.Go(func() { _ = cmd.Wait() }) // a client reports an early end
 	go func() {
 		<-slot.Exited
-		slot.stopServer()
+		_ = cmd.Process.Kill() // it may have ended
 	}()
 	return nil
 }

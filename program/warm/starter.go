@@ -27,6 +27,7 @@ const (
 	seeded    mode = "seed"    // cold
 	observed  mode = "observe" // cold, with a report of its imports
 	forked    mode = "warm"
+	repeated  mode = "repeat" // warm, without the network, and with all changes discarded
 )
 
 const (
@@ -40,20 +41,26 @@ const (
 
 // Starter runs the calls of one generator. It is safe for concurrent use.
 type Starter struct {
-	dir     string
-	project *isolation.Project
-	log     *slog.Logger
-	servers sync.WaitGroup
+	dir           string
+	project       *isolation.Project
+	log           *slog.Logger
+	servers       sync.WaitGroup
+	firstColdCall sync.Once
 
 	mu   sync.Mutex
 	mode mode
-	// served is the report of the process that servers replace. It does not change, so all servers are alike.
+	// served is the report of the process that servers replace. It is replaced, and never modified.
 	served *report
 	slots  map[Process]*slot
 	// comparing has the calls whose comparison is in progress, and equal those that have passed it.
 	comparing, equal []*Call
 	// compared is closed when the comparisons in progress have ended.
 	compared chan struct{}
+
+	audits auditPlan
+	// warmUnits has the IDs of the finished units with warm calls, and difference is set once an audit has failed.
+	warmUnits  []string
+	difference *DifferenceError
 }
 
 // Open prepares a generator's calls. The caller deletes scratch, which the calls' views must share.
@@ -97,6 +104,12 @@ func (s *Starter) currentMode() mode {
 	return s.mode
 }
 
+func (s *Starter) servedProcess() *report {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.served
+}
+
 // These reasons for cold calls cost the user nothing, and so are only logged.
 const (
 	noLibrary    = "it loads no Python library that Hone can see"
@@ -122,7 +135,31 @@ func (s *Starter) explain(reason string) {
 		s.log.Info(message)
 		return
 	}
-	s.log.Warn(message+" See docs/public-generators.md#warm-calls.", child.Notice, true)
+	s.log.Warn(message+guide, child.Notice, true)
+}
+
+const guide = " See docs/public-generators.md#warm-calls."
+
+// explainColdCall gives the reason of the first call that has started cold among warm ones. It ignores "".
+func (s *Starter) explainColdCall(reason string) {
+	if reason == "" {
+		return
+	}
+	s.firstColdCall.Do(func() {
+		s.log.Warn("Some calls of the generator start cold, because "+humanize.Printable(reason)+"."+guide, child.Notice, true)
+	})
+}
+
+// keepCommonImports drops the last imports of the servers if another call lacks them. The caller holds the lock.
+func (s *Starter) keepCommonImports(other *report) {
+	common := 0
+	for common < min(len(s.served.imports), len(other.imports)) && s.served.imports[common] == other.imports[common] {
+		common++
+	}
+	if common > 0 && common < len(s.served.imports) {
+		s.served = new(*s.served)
+		s.served.imports = s.served.imports[:common]
+	}
 }
 
 // beginComparison reports whether a call is needed for a comparison. If so, the caller must end that.
@@ -138,6 +175,7 @@ func (s *Starter) beginComparison(c *Call, r *report) bool {
 	if s.mode != observed || r.name != s.served.name || isRepeated || suffice(chosen) {
 		return false
 	}
+	s.keepCommonImports(r)
 	if len(s.comparing) == 0 {
 		s.compared = make(chan struct{})
 	}
@@ -152,6 +190,7 @@ func (s *Starter) endComparison(c *Call, isEqual bool) {
 	s.comparing = slices.DeleteFunc(s.comparing, func(other *Call) bool { return other == c })
 	if isEqual {
 		s.equal = append(s.equal, c)
+		s.audits.cover(c)
 	}
 	if s.mode == observed && suffice(s.equal) {
 		s.mode = forked

@@ -22,6 +22,7 @@ import (
 	"hone/program/child"
 	"hone/program/decline"
 	"hone/program/placeholder"
+	"hone/program/warm"
 	"hone/runner/project"
 )
 
@@ -175,7 +176,10 @@ func (g strictGenerator) generate(
 	err := g.owner.Files.Guard(func() error { return g.Generator.Make(ctx, unit, checkAndEmit) })
 
 	isLastAttempt := work.Unit.Attempt+1 >= g.owner.BaseCampaign.MaxAttempts // attempts are numbered from 0
+	difference, hasDifference := errors.AsType[*warm.DifferenceError](err)
 	switch {
+	case hasDifference:
+		g.owner.OnWarmDifference(difference)
 	case ctx.Err() != nil: // the agent has given up the unit
 	case err != nil:
 		g.owner.Fail(g.owner.generatorFailed(err))

@@ -20,6 +20,7 @@ import (
 	"hone/gpuworker"
 	"hone/gpuworker/adapter"
 	"hone/internal/wait"
+	"hone/program/warm"
 	"hone/runner/console"
 	"hone/runner/pace"
 	"hone/runner/preview"
@@ -53,6 +54,8 @@ type Worker struct {
 	// Warn shows a warning about the generator to the user.
 	Warn func(warning string)
 	Fail context.CancelCauseFunc
+	// OnWarmDifference is called in place of Fail after a failed audit of warm calls.
+	OnWarmDifference func(*warm.DifferenceError)
 	// ToleratesFailures lets a campaign go on without a sample whose attempts have all failed. The tilt of hone make
 	// learns to avoid such scenarios.
 	ToleratesFailures bool

@@ -22,21 +22,30 @@ def begin(call: str) -> None:
 
     name = os.path.basename(report)
     seed += " " + name  # the processes of one call must not draw the same numbers
-    if mode == "warm" and name == served:
+    is_repetition = mode == "repeat"
+    if name == served:
         request = {"options": options, "program": program, "seed": seed, "cold_seconds": float(cold_seconds)}
         try:
-            status = forward(folder, {**request, "report": report})
+            status = forward(folder, {**request, "report": report, "is_repetition": is_repetition})
         except OSError as error:
             process.note(report, "unsafe", f"the process with its libraries did not answer ({error})")
             status = 1
-        os._exit(status)
+        if is_repetition or "forked yes" in process.read(report).splitlines():
+            os._exit(status)
 
     from . import seeding
 
     seeding.install(seed)
+    if mode != "seed":
+        from . import network
+
+        network.watch(report, is_repetition)
     if mode == "observe":
+        known = set(sys.modules)
         from . import observer
 
+        if "opcode" not in known:
+            del sys.modules["opcode"]  # the project may have a module of that name
         process.note(report, "python", executable())
         observer.install(report, program)
 
@@ -73,24 +82,32 @@ def forward(folder: str, request: dict[str, object]) -> int:
     """Sends this process's state to the server, and returns the script's exit status."""
     import _socket  # socket takes as long to import as Python takes to start
 
+    umask = os.umask(0o077)
+    os.umask(umask)
     state = {
         **request,
         "python": executable(),
         "argv": sys.argv,
+        "orig_argv": getattr(sys, "orig_argv", []),
         "path": sys.path,
         "folder": os.getcwd(),
         "environment": dict(os.environ),
-        "umask": os.umask(0o077),
+        "umask": umask,
         "restrictions": process.restrictions(),
     }
     namespaces = [os.open("/proc/self/ns/" + kind, os.O_RDONLY) for kind in ("mnt", "user")]
     descriptors = b"".join(number.to_bytes(4, sys.byteorder) for number in (0, 1, 2, *namespaces))
 
-    os.chdir(folder)  # the whole path may be too long for an address
+    place = os.open(folder, os.O_PATH)  # the whole path may be too long for an address
     server = _socket.socket(_socket.AF_UNIX, _socket.SOCK_SEQPACKET)
-    server.connect("socket")
-    server.sendmsg([marshal.dumps(state)], [(_socket.SOL_SOCKET, _socket.SCM_RIGHTS, descriptors)])
-    answer = server.recv(1)
+    try:
+        server.connect(f"/proc/self/fd/{place}/socket")
+        server.sendmsg([marshal.dumps(state)], [(_socket.SOL_SOCKET, _socket.SCM_RIGHTS, descriptors)])
+        answer = server.recv(1)
+    finally:
+        server.close()
+        for descriptor in (place, *namespaces):
+            os.close(descriptor)
     if not answer:
         raise ConnectionError("it has ended")
     return answer[0]

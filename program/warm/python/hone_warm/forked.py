@@ -2,46 +2,73 @@
 
 from __future__ import annotations
 
-import fcntl
-import gc
 import importlib.machinery
 import os
 import runpy
 import sys
 from typing import Any
 
-from . import linux, process
-from .libraries import Libraries
+from . import ending, linux, network, process, prologue
+from .libraries import Libraries, name_conflict
 
 # The shell sets these variables, which may differ between calls.
 SHELL_VARIABLES = {"PWD", "OLDPWD", "_"}
 
 
-class Call:
+class Call(prologue.Prologue):
+    """Leaves the script to the client, unless its prologue imports exactly the server's libraries, in their order."""
+
     def __init__(self, request: dict[str, Any], descriptors: list[int], libraries: Libraries) -> None:
+        super().__init__()
         self.request = request
         self.descriptors = descriptors
         self.libraries = libraries
+        self.checked_path: list[str] = []
         self.has_succeeded = False
 
     def run(self) -> None:
         try:
             self.replace_client()
         except OSError as error:
-            self.stop_if(f"a forked process cannot enter the call's view of the project ({error})")
-        self.stop_if(self.libraries.name_conflict() or self.libraries.changed_file())
-        self.libraries.entropy.restart(self.request["seed"], self.libraries.generators)
+            self.start_cold_if(f"a forked process cannot enter the call's view of the project ({error})")
+        self.start_cold_if(self.libraries.inputs.difference() if self.libraries.imports else "nothing is preloaded")
+        self.libraries.entropy.restart(self.request["seed"])
+        network.watch(self.request["report"], self.request["is_repetition"])
 
         try:
+            self.follow()
             execute(self.request["program"])
+            self.has_succeeded = True
         except SystemExit as stop:
-            if stop.code not in (None, 0):
-                raise
-        self.has_succeeded = True
+            self.has_succeeded = stop.code is None or (isinstance(stop.code, int) and stop.code == 0)
+            raise
+        finally:
+            self.end()
 
-    def stop_if(self, obstacle: str) -> None:
-        if obstacle:
-            process.note(self.request["report"], "unsafe", obstacle)
+    def load(self, spec: importlib.machinery.ModuleSpec) -> object:
+        expected = self.libraries.imports.pop(0)
+        if spec.name != expected.name:
+            self.start_cold_if(f"{self.place} imports {spec.name} where other calls import {expected.name}")
+        if prologue.describe(spec) != expected.description:
+            self.start_cold_if(f"{self.place} imports {spec.name} with another search path than in other calls")
+        if sys.path != self.checked_path:
+            self.start_cold_if(name_conflict(self.libraries.names))
+            self.checked_path = list(sys.path)
+
+        module = expected.show()
+        if "multiprocessing.process" in expected.modules:
+            vars(sys.modules["multiprocessing.process"])["ORIGINAL_DIR"] = os.getcwd()
+        if not self.libraries.imports:
+            self.is_over = True
+            process.note(self.request["report"], "forked")
+        return module
+
+    def on_side_effect(self) -> None:
+        self.start_cold_if(f"it reaches {self.place} before it has imported {self.libraries.imports[-1].name}")
+
+    def start_cold_if(self, reason: str) -> None:
+        if reason:
+            process.note(self.request["report"], "cold", reason)
             os._exit(1)
 
     def replace_client(self) -> None:
@@ -55,35 +82,25 @@ class Call:
 
         request = self.request
         os.chdir(request["folder"])
-        os.umask(request["umask"])
         os.environ.update({name: value for name, value in request["environment"].items() if name in SHELL_VARIABLES})
-        sys.argv[:] = request["argv"]
-        sys.path[:] = request["path"] + self.libraries.added_path
+        set_arguments(request)
+        sys.path[:] = request["path"]
         if not getattr(sys.flags, "safe_path", False):
             sys.path.insert(0, first_path_entry())
         for entry in request["path"]:
             if not process.is_installed(entry):
                 sys.path_importer_cache.pop(entry, None)  # the server has seen it outside the view
 
-    def finish(self) -> None:
-        """The last exit handler. Unloading the libraries costs more than many calls, so it is skipped if possible."""
-        self.stop_if(self.libraries.name_conflict())  # the script may have extended the search path
-        if not self.has_succeeded or self.has_pending_output():
-            return
-        for stream in (sys.stdout, sys.stderr, sys.__stdout__, sys.__stderr__):
-            if stream and not getattr(stream, "closed", False):
-                stream.flush()
-        linux.LIBC.fflush(None)
-        os._exit(0)
+    def finish(self, is_last_handler: bool) -> None:
+        has_other_path = sys.path != self.checked_path
+        if has_other_path and (conflict := name_conflict(self.libraries.server_modules)):
+            process.note(self.request["report"], "unsafe", conflict)
+        ending.end(may_skip_unloading=is_last_handler and self.has_succeeded and not self.libraries.finalisers.remain())
 
-    def has_pending_output(self) -> bool:
-        """Whether a file is still open for writing, or an object of the project's classes has a finaliser."""
-        for number, target in process.open_files().items() - self.libraries.files_before.items():
-            if target.startswith("/") and fcntl.fcntl(number, fcntl.F_GETFL) & os.O_ACCMODE != os.O_RDONLY:
-                return True
-        finalisers = [getattr(kind, "__del__", None) for kind in set(map(type, gc.get_objects()))]
-        codes = [getattr(finaliser, "__code__", None) for finaliser in finalisers]
-        return any(code and not process.is_installed(code.co_filename) for code in codes)
+
+def set_arguments(request: dict[str, Any]) -> None:
+    sys.argv[:] = request["argv"]
+    getattr(sys, "orig_argv", [])[:] = request["orig_argv"]
 
 
 def first_path_entry() -> str:

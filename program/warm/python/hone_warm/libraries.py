@@ -2,65 +2,98 @@
 
 from __future__ import annotations
 
-import contextlib
 import gc
 import importlib.machinery
-import importlib.util
 import os
 import sys
 import time
 import warnings
 
-from . import process, seeding
+from . import ending, inputs, process, seeding
+
+
+def names_of(module: object) -> dict[str, object]:
+    """Unlike vars, this does not load a lazy module."""
+    try:
+        names: dict[str, object] = object.__getattribute__(module, "__dict__")
+    except AttributeError:
+        return {}
+    return names
 
 
 def file_of(module: object) -> str:
-    """Unlike getattr, this does not load a lazy module."""
-    try:
-        return str(object.__getattribute__(module, "__dict__").get("__file__") or "")
-    except AttributeError:
-        return ""
+    return str(names_of(module).get("__file__") or "")
 
 
-def stamp(path: str) -> tuple[int, int] | None:
-    try:
-        status = os.stat(path)
-    except OSError:
-        return None
-    return status.st_size, status.st_mtime_ns
+class Import:
+    """An import of the prologue, and all modules that it has loaded. They are hidden until a call asks for it."""
 
+    def __init__(self, description: str) -> None:
+        self.description = description
+        self.name = description.partition(" ")[0]
+        known = set(sys.modules)
+        path = list(sys.path)
+        environment = dict(os.environ)
+        __import__(self.name)
 
-def is_library(name: str) -> bool:
-    spec = importlib.util.find_spec(name.partition(".")[0])
-    if spec is None or name.endswith("__main__"):
-        return False
-    places = [spec.origin or ""] if spec.has_location else spec.submodule_search_locations or []
-    return all(process.is_installed(place) for place in places)
+        self.modules = {name: module for name, module in sys.modules.copy().items() if name not in known}
+        first = sys.path.index(path[0])
+        self.path_before = sys.path[:first]
+        self.path_after = sys.path[first + len(path) :]
+        self.variables = dict(os.environ.items() - environment.items())
+        self.earlier_variables = {name: environment.get(name) for name in self.variables}
+        self.attributes: list[tuple[dict[str, object], str, object]] = []  # of packages that were imported earlier
+
+    def hide(self) -> None:
+        for name, module in self.modules.items():
+            sys.modules.pop(name, None)
+            package, _, attribute = name.rpartition(".")
+            names = {} if package in self.modules else names_of(sys.modules.get(package))
+            if attribute in names and names[attribute] is module:
+                self.attributes.append((names, attribute, names.pop(attribute)))
+        for name, value in self.earlier_variables.items():
+            if value is None:
+                os.environ.pop(name, None)
+            else:
+                os.environ[name] = value
+
+    def show(self) -> object:
+        sys.modules.update(self.modules)
+        for names, attribute, module in self.attributes:
+            names[attribute] = module
+        sys.path[:] = self.path_before + sys.path + self.path_after
+        os.environ.update(self.variables)
+        return self.modules[self.name]
 
 
 class Libraries:
     def __init__(self, imports: list[str], at_start: set[str]) -> None:
-        """Imports those of the modules that are installed. at_start has the modules that precede any script."""
-        names = [name for name in imports if not os.path.isabs(name)]
-        self.stamps = {path: stamp(path) for path in imports if os.path.isabs(path)}
+        """Takes the imports that the observer has described. at_start has the modules that precede any script."""
         self.entropy = seeding.install("server")
         self.entropy.issued = {}
-        path = list(sys.path)
         self.files_before = process.open_files()
+        self.server_modules = sys.modules.keys() - at_start
+        self.inputs = inputs.Inputs()
+        self.imports: list[Import] = []
+        self.failure = ""
 
         began = time.monotonic()
         gc.disable()  # imports leave little garbage
-        for name in names:
-            with contextlib.suppress(Exception, SystemExit):  # the call imports it itself, and gets the error
-                if name not in sys.modules and is_library(name):
-                    __import__(name)
+        with self.inputs.recording():
+            try:
+                self.imports = [Import(text) for text in imports if text.partition(" ")[0] not in sys.modules]
+            except (Exception, SystemExit) as error:
+                self.failure = f"its libraries cannot be imported in advance ({error!r})"
         self.seconds = time.monotonic() - began
         sys.stdout.flush()
         sys.stderr.flush()
 
-        self.added_path = [entry for entry in sys.path if entry not in path]
         self.files = {name: file_of(module) for name, module in sys.modules.copy().items() if name not in at_start}
-        self.generators = self.entropy.unused_generators(gc.get_objects() if self.entropy.issued else [])
+        self.names = {name for name in self.files.keys() | self.inputs.missing_modules if "." not in name}
+        self.has_drawn = self.entropy.end_recording(gc.get_objects())
+        self.finalisers = ending.Finalisers()
+        for step in reversed(self.imports):
+            step.hide()
         gc.freeze()  # a collection in a call would copy every page
         gc.enable()
 
@@ -74,23 +107,21 @@ class Libraries:
         for name, file in self.files.items():
             if not name.startswith("hone_warm") and not process.is_installed(file) and os.path.isfile(file):
                 return f"its libraries import {file}, which may be edited"
-        return "its libraries start threads" if has_threads() else ""
+        if self.has_drawn:
+            return "a library draws random numbers, or sets a seed, when it is imported"
+        return "its libraries start threads" if has_threads() else self.inputs.obstacle or self.failure
 
-    def changed_file(self) -> str:
-        """Names a file that has changed since a library read it, or returns an empty string."""
-        changed = [path for path, earlier in self.stamps.items() if stamp(path) != earlier]
-        return f"{changed[0]} has changed, which a library reads when it is imported" if changed else ""
 
-    def name_conflict(self) -> str:
-        """Names a module that a cold call would load from the project, or returns an empty string."""
-        for folder in map(os.path.abspath, sys.path):
-            if process.is_installed(folder) or not os.path.isdir(folder):
-                continue
-            for name in {entry.partition(".")[0] for entry in os.listdir(folder)} & self.files.keys():
-                spec = importlib.machinery.PathFinder.find_spec(name)
-                if spec and spec.origin and not process.is_installed(spec.origin):
-                    return f"its module {name} has the name of an installed one"
-        return ""
+def name_conflict(names: set[str]) -> str:
+    """Names one of these modules that a cold call would load from the project, or returns an empty string."""
+    for folder in map(os.path.abspath, sys.path):
+        if process.is_installed(folder) or not os.path.isdir(folder):
+            continue
+        for name in {entry.partition(".")[0] for entry in os.listdir(folder)} & names:
+            spec = importlib.machinery.PathFinder.find_spec(name)
+            if spec and spec.origin and not process.is_installed(spec.origin):
+                return f"its module {name} has the name of one that a library imports"
+    return ""
 
 
 def has_threads() -> bool:

@@ -33,6 +33,11 @@ def end_with_parent() -> None:
     check(LIBC.prctl(PR_SET_PDEATHSIG, int(signal.SIGKILL), 0, 0, 0))
 
 
+def exit_process(status: int) -> None:
+    """Unlike os._exit, this runs the exit handlers of compiled libraries, and flushes their streams."""
+    ctypes.pythonapi.exit(status)  # keeps the interpreter's lock, so daemon threads do not run meanwhile
+
+
 def adopt_orphans() -> None:
     check(LIBC.prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0))
 

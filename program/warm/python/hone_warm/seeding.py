@@ -21,6 +21,9 @@ class Entropy:
         self.counts: dict[str, int] = {}
         self.forks = 0
         self.issued: dict[int, str] | None = None  # the key of each value, while the server imports
+        self.generators: list[tuple[Any, str]] = []  # those that its libraries have created, with their keys
+        self.modules: list[Any] = []
+        self.torch: Any = None
 
     def value(self, key: str) -> int:
         return _random.Random(int.from_bytes(os.fsencode(f"{self.seed} {key}"), "big")).getrandbits(128)
@@ -80,11 +83,24 @@ class Entropy:
             spec.loader.exec_module = execute_and_attach
         return spec
 
-    def unused_generators(self, objects: list[Any]) -> list[tuple[Any, str]]:
-        """Ends the recording. Returns the generators that are still as the entropy has left them, with their keys."""
+    def end_recording(self, objects: list[Any]) -> bool:
+        """Finds the libraries' generators. Returns whether any was used, which restart cannot reproduce."""
         issued = self.issued or {}
         self.issued = None
-        keys_by_state = {_random.Random(value).getstate(): key for value, key in issued.items()}
+        self.generators = self.unused_generators(objects, issued) if issued else []
+        self.modules = imported_modules()
+        self.torch = sys.modules.get("torch")
+
+        states = list(map(global_state, self.modules))
+        for module in self.modules:
+            self.seed_global(module)
+        used = set(issued.values()) - {key for _, key in self.generators}
+        has_used_own = any(not key.startswith(DRAWS_FOR_DOCSTRINGS) for key in used)
+        return has_used_own or states != list(map(global_state, self.modules))
+
+    def unused_generators(self, objects: list[Any], issued: dict[int, str]) -> list[tuple[Any, str]]:
+        """Returns the generators that are still as the entropy has left them, with their keys."""
+        keys_by_state = {first_state(value): key for value, key in issued.items()}
         bit_generator: Any = getattr(sys.modules.get("numpy.random"), "BitGenerator", ())
 
         found = []
@@ -93,30 +109,47 @@ class Entropy:
                 found.append((item, keys_by_state.get(_random.Random.getstate(item))))
             elif issubclass(type(item), bit_generator):
                 value = getattr(item._seed_seq, "entropy", None)
-                if isinstance(value, int) and repr(item.state) == repr(type(item)(value).state):
+                has_children = getattr(item._seed_seq, "n_children_spawned", 0)
+                if isinstance(value, int) and not has_children and repr(item.state) == repr(type(item)(value).state):
                     found.append((item, issued.get(value)))
         return [(generator, key) for generator, key in found if key]
 
-    def restart(self, seed: str, generators: list[tuple[Any, str]]) -> None:
+    def restart(self, seed: str) -> None:
         """Gives a forked call the state that a cold one has after its imports."""
         self.seed = seed
         self.forks = 0
-        for module in imported_modules():
+        for module in self.modules:
             self.seed_global(module)
-        for generator, key in generators:
+        while self.generators:
+            generator, key = self.generators.pop()
             if isinstance(generator, _random.Random):
                 generator.seed(self.value(key))
             else:
                 generator.__init__(self.value(key))
-        if "torch" in sys.modules:
-            sys.modules["torch"].default_generator.seed()  # from the system, as on import
+        if self.torch:
+            self.torch.default_generator.seed()  # from the system, as on import
 
 
 MODULES = ("random", "numpy.random")
+# On import, this module draws only the examples in its documentation.
+DRAWS_FOR_DOCSTRINGS = "scipy.stats._distribution_infrastructure "
 
 
 def is_numpy(module: object) -> bool:
     return hasattr(module, "bit_generator")
+
+
+def first_state(seed: int) -> object:
+    generator = _random.Random()
+    generator.seed(seed)  # in Python 3.8, the constructor would use a hash of it
+    return generator.getstate()
+
+
+def global_state(module: Any) -> object:
+    if not is_numpy(module):
+        return module.getstate()
+    _, words, *position = module.get_state()
+    return list(words), position
 
 
 def imported_modules() -> list[Any]:

@@ -22,8 +22,10 @@ MIN_IMPORT_SHARE = 0.05
 
 def main(first_client: int, imports: str, at_start: set[str]) -> None:
     call = None
-    atexit.register(lambda: call and call.finish())  # before the libraries' handlers, so that it runs after them
-    call = serve(socket.socket(fileno=first_client), process.read(imports).splitlines(), at_start)
+    is_last_handler = atexit._ncallbacks() == 0  # they run in reverse order
+    atexit.register(lambda: call and call.finish(is_last_handler))
+    descriptions = process.read(imports).replace("\t", "\n").splitlines()
+    call = serve(socket.socket(fileno=first_client), descriptions, at_start)
     call.run()
 
 
@@ -37,6 +39,8 @@ def serve(client: socket.socket, imports: list[str], at_start: set[str]) -> fork
     request, descriptors = receive(client)
     first = {**request, "restrictions": restrictions}
 
+    forked.set_arguments(request)
+    os.umask(request["umask"])
     signal.alarm(math.ceil(time_limit(request) or 0))
     libraries = Libraries(imports, at_start)
     obstacle = libraries.obstacle()
@@ -46,7 +50,7 @@ def serve(client: socket.socket, imports: list[str], at_start: set[str]) -> fork
     while True:
         status = 1
         if reason := obstacle or difference(first, request):
-            process.note(request["report"], "unsafe", reason)
+            process.note(request["report"], "cold", reason)
         elif is_useless:
             process.note(request["report"], "useless")
         elif pid := os.fork():
@@ -82,7 +86,7 @@ def difference(first: dict[str, Any], request: dict[str, Any]) -> str:
         return f"the variable {min(names)} differs between calls, and a library may read it only once"
     if any(first[key] != request[key] for key in ("python", "options")):
         return "its interpreter differs between calls"
-    if first["restrictions"] != request["restrictions"]:
+    if any(first[key] != request[key] for key in ("restrictions", "umask")):
         return "its command changes the limits or privileges of Python"
     return ""
 
@@ -98,7 +102,6 @@ def wait(pid: int, client: socket.socket, request: dict[str, Any]) -> int:
         os.kill(pid, signal.SIGKILL)
 
     status = os.waitpid(pid, 0)[1]
-    process.note(request["report"], "forked")
     with contextlib.suppress(ChildProcessError):  # no orphan is left
         while os.waitpid(-1, os.WNOHANG)[0]:
             pass
