@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"hone/internal/activity"
 	"hone/internal/filetree"
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -56,6 +57,8 @@ func (p *Project) checkOriginals(a *attempt, writtenThrough []string) error {
 // restoreOriginals undoes the writes through hard links, and has the calls repeated with copies of those files. It returns
 // the files for which that is impossible.
 func (p *Project) restoreOriginals(a *attempt, writtenThrough []string) (isUnsaved pathSet) {
+	defer activity.Hold()()
+
 	c := a.copy
 	isUnsaved = pathSet{}
 	for _, path := range writtenThrough {
