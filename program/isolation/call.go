@@ -59,8 +59,11 @@ type strategy struct {
 	conflicts int
 	// observed are further files to place. The view has the originals of withoutVersions.
 	observed, withoutVersions []string
-	// testsFailure is set if those versions may have made the last attempt fail, and hasTestedFailure afterwards.
-	testsFailure, hasTestedFailure bool
+	// testsCache is set if those versions may be a cache under edits, and hasTestedCache afterwards.
+	testsCache, hasTestedCache bool
+	// appended are files that have grown during an earlier attempt, which has appended to them and has delivered files with
+	// the given digests.
+	appended, digests []string
 }
 
 // attempt is one execution of a call.
@@ -90,6 +93,8 @@ type attempt struct {
 	mayBeInputs, inputNames []string
 	// taken has the user's paths that it has removed, if they were hidden afterwards.
 	taken []string
+	// deliversVersion is set if {dir} has a file that another call with edits has left.
+	deliversVersion bool
 
 	placed []*placedFile
 	events *eventQueue

@@ -2,6 +2,7 @@ package isolation
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"golang.org/x/sys/unix"
@@ -12,7 +13,8 @@ import (
 
 // Locks do not work between views, so calls use optimistic concurrency control. A call is repeated if it has read and
 // changed a file that another call has changed meanwhile. From then on, calls run one at a time. If a call only replaces
-// such a file, its version wins. If it only appends, both calls' additions are kept.
+// such a file, its version wins. If it only appends, both calls' additions are kept, once a repetition has given
+// the same samples.
 
 const (
 	// maxOptimistic is the number of conflicts after which a call runs alone.
@@ -23,6 +25,7 @@ const (
 
 // hasConflict reports whether an attempt must be repeated because of a concurrent call, and prepares that.
 func (p *Project) hasConflict(a *attempt, next *strategy) bool {
+	p.compareAppends(a, next)
 	if a.isExclusive {
 		return false
 	}
@@ -40,13 +43,17 @@ func (p *Project) hasConflict(a *attempt, next *strategy) bool {
 		switch {
 		case !isObserved:
 			unobserved = append(unobserved, path)
-		case u.hasRead:
+		case u.hasRead, u.hasAppended && p.isSerial:
 			lost = append(lost, path)
+		case u.hasAppended && !p.mayMerge[path]:
+			next.appended = append(next.appended, path)
 		case u.stamp.Size == 0 && filetree.StampAt(p.currentFile(path, a.current)).Size > 0: // it may have appended
 			unobserved = append(unobserved, path)
 		}
 	}
-	if len(lost) == 0 && len(unobserved) == 0 {
+	if len(next.appended) > 0 {
+		next.digests = a.deliveredDigests()
+	} else if len(lost) == 0 && len(unobserved) == 0 {
 		return false
 	}
 
@@ -56,6 +63,22 @@ func (p *Project) hasConflict(a *attempt, next *strategy) bool {
 		p.runSerially(lost...)
 	}
 	return true
+}
+
+// compareAppends decides whether calls depend on the size of the files to which they append, which no event shows.
+func (p *Project) compareAppends(a *attempt, next *strategy) {
+	next.appended = nil
+	switch {
+	case len(a.appended) == 0:
+	case slices.Equal(a.digests, a.deliveredDigests()):
+		maps.Copy(p.mayMerge, lists.Set(a.appended))
+	default:
+		p.runSerially(a.appended...)
+	}
+}
+
+func (a *attempt) deliveredDigests() []string {
+	return lists.Map(lists.SortedValues(a.delivered), digestOf)
 }
 
 // hasChangedMeanwhile reports whether a file or its version has changed since an attempt began.
@@ -82,7 +105,8 @@ func (p *Project) mayBeState(path string, a *attempt) bool {
 func (p *Project) runSerially(paths ...string) {
 	p.hasState = true
 	p.isSerial = true
-	p.notify("serial", fmt.Sprintf("The generator's calls now run one at a time, because each reads and changes %s. %s",
+	p.notify("serial", fmt.Sprintf("The generator's calls now run one at a time, because each changes %s, and "+
+		"may depend on the last change. %s",
 		p.describe(paths...), sharingAdvice))
 }
 

@@ -11,7 +11,7 @@
 //   - copy*.go, events*.go: a view by a copy that calls reuse, on any system
 //   - earlier.go, content.go: finding and hiding an earlier output of the generator
 //   - publish.go, record.go: the changes that reach the project: new files, and lines of logs
-//   - state.go, versions.go: the changes that reach only later calls
+//   - state*.go, versions.go: the changes that reach only later calls
 //   - conflict.go: concurrent changes of one file
 //   - harm.go: files that a call has moved in from outside its view
 //

@@ -214,20 +214,22 @@ func TestACallSeesItsEditsAndTheFilesAroundTheProject(t *testing.T) {
 		}
 
 		expectFiles(t, files)
-		f.expectNotice(t, "discarded", "build/scene")
+		f.expectNotice(t, "cache", "build/scene")
 	})
 }
 
 func TestCachesAndLogsOutliveTheirCalls(t *testing.T) {
 	withEachMethod(t, func(t *testing.T, _ bool) {
 		f := newFixture(t, map[string]string{"calls.log": "old\n", "models/CACHEDIR.TAG": "", "models/index": "old"})
-		const script = `echo x >> calls.log; echo x >> list.csv; printf new > models/index
+		const script = `echo x >> calls.log; printf new > models/index
 			test -e cache || { mkdir cache; printf ${N#call} > cache/first; }; cat cache/first > "$D/a"`
 
 		f.expect(t, script, "1")
+		f.expect(t, `echo x >> list.csv`, "")
 		var slots sync.WaitGroup
 		for range 4 {
 			slots.Go(func() { f.expect(t, script, "1") })
+			slots.Go(func() { f.expect(t, `echo x >> list.csv`, "") })
 		}
 		slots.Wait()
 

@@ -67,6 +67,8 @@ type Project struct {
 	observed map[string]int
 	// queues are the folders from which each call takes other files. alwaysOriginal has the files that get no version.
 	queues, alwaysOriginal pathSet
+	// mayMerge has the files to which concurrent calls may append.
+	mayMerge pathSet
 	// testedScenarios were repeated to recognise a template.
 	testedScenarios                     map[string]bool
 	hasState, isSerial, hasCacheOfEdits bool
@@ -104,6 +106,7 @@ func Open(dir, scratch, command string, notify func(topic, warning string)) (*Pr
 		turn:            make(chan struct{}, 1),
 		running:         map[*attempt]bool{},
 		observed:        map[string]int{},
+		mayMerge:        pathSet{},
 		queues:          pathSet{},
 		alwaysOriginal:  pathSet{},
 		testedScenarios: map[string]bool{},

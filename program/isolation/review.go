@@ -27,6 +27,8 @@ func (p *Project) review(a, previous *attempt, next *strategy) (isFinal bool, _ 
 	switch {
 	case isOutdated:
 		next.conflicts++
+		next.withoutVersions = nil
+		next.testsCache = false
 		return false, nil
 	case a.IsRepetition && !mayHaveMoved:
 		return true, nil
@@ -36,7 +38,7 @@ func (p *Project) review(a, previous *attempt, next *strategy) (isFinal bool, _ 
 	case p.hasConflict(a, next):
 		return false, nil
 	}
-	if mustRepeat, err := p.needsOriginals(a, next); mustRepeat || err != nil {
+	if mustRepeat, err := p.needsOriginals(a, previous, next); mustRepeat || err != nil {
 		return false, err
 	}
 	if p.hideEarlierOutput(a, previous, next) || mayHaveMoved {

@@ -5,22 +5,16 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"hone/internal/filetree"
 	"hone/internal/lists"
 	"hone/media/imagefile"
 )
 
-// A call finds what earlier calls have made of the user's files, as it would without Hone. There are three exceptions, in
-// which every call needs the original: an input that calls delete, a template that they fill in, and a cache under edits.
+// A call finds what earlier calls have made of the user's files, as it would without Hone.
 
-const (
-	// maxTentative bounds the versions that are probably no state: overwritten samples, and files of calls with edits.
-	maxTentative = 32
-	// maxTemplateTests bounds the calls that are repeated to recognise a template.
-	maxTemplateTests = 16
-)
+// maxTentative bounds the versions that are probably no state: overwritten samples, and files of calls with edits.
+const maxTentative = 32
 
 func isImage(path string) bool { return imagefile.HasExtension(path) }
 
@@ -58,104 +52,6 @@ func (p *Project) hasChanged(path string, a *attempt) bool {
 		return own != "" && ownTarget != target
 	}
 	return own != "" && (a.uses[path].hasAppended || !filetree.HaveEqualContent(current, own))
-}
-
-// needsOriginals reports whether an attempt must be repeated without some versions, and prepares that.
-func (p *Project) needsOriginals(a *attempt, next *strategy) (bool, error) {
-	isMissed := func(path string) bool {
-		return a.HasFailed && !covers(p.queues, path) && !filetree.IsDir(path) && a.mentions(filepath.Base(path))
-	}
-	if missed := lists.Filter(lists.SortedKeys(a.layout.removed), isMissed); len(missed) > 0 {
-		p.showAgain(missed)
-		maps.Copy(p.alwaysOriginal, lists.Set(missed))
-		isAffected := func(removed string) bool {
-			return slices.ContainsFunc(missed, func(path string) bool { return filetree.IsWithin(path, removed) })
-		}
-		return true, p.dropVersions(a, lists.Filter(lists.SortedKeys(a.layout.removed), isAffected))
-	}
-
-	if mustRepeat, err := p.findCacheOfEdits(a, next); mustRepeat || err != nil {
-		return true, err
-	}
-	return p.testTemplates(a, next)
-}
-
-// dropVersions also has the calls repeated that have begun with those versions.
-func (p *Project) dropVersions(a *attempt, paths []string) error {
-	p.revision++
-	return p.store.drop(a.current, paths...)
-}
-
-// findCacheOfEdits recognises files that another call has derived from its own edits. Unlike a position, such a file is
-// read and then left as it is, or is delivered, or makes the call fail.
-func (p *Project) findCacheOfEdits(a *attempt, next *strategy) (mustRepeat bool, _ error) {
-	if !a.IsPrivate {
-		return false, nil
-	}
-
-	versions := a.layout.versions
-	suspects := lists.Filter(lists.SortedKeys(versions), func(path string) bool {
-		isChanged := p.hasChanged(path, a) || p.hasChanged(path+"-wal", a)
-		isUpdated := a.uses[path].hasRead && isChanged && !a.isDelivered(path)
-		return a.layout.placed[path] != "" && !versions[path].IsState && databaseOf(path) == "" && !isUpdated
-	})
-	isUsed := func(path string) bool {
-		isMoved := a.written[path] == "" && len(a.delivery.copiesOf(a.layout.placed[path])) > 0
-		return a.uses[path].hasRead || isMoved
-	}
-
-	switch {
-	case a.testsFailure:
-		next.withoutVersions = nil
-		next.testsFailure = false
-		next.hasTestedFailure = true
-		if a.HasFailed {
-			return true, nil
-		}
-		suspects = a.withoutVersions
-	case a.HasFailed && len(suspects) > 0 && !a.hasTestedFailure:
-		next.withoutVersions = suspects
-		next.testsFailure = true
-		return true, nil
-	case a.HasFailed, !slices.ContainsFunc(suspects, isUsed):
-		return false, nil
-	}
-
-	p.hasCacheOfEdits = true
-	maps.Copy(p.alwaysOriginal, lists.Set(suspects))
-	p.noteDiscarded(suspects, a)
-	return true, p.dropVersions(a, suspects)
-}
-
-// testTemplates recognises a file that each call fills in with its own values, as sed -i does. Only the first call has
-// changed such a file, and a later one rewrites it without effect, but would make something else of the original.
-func (p *Project) testTemplates(a *attempt, next *strategy) (mustRepeat bool, _ error) {
-	if len(a.withoutVersions) == 0 {
-		isSuspect := func(path string) bool {
-			v := a.current[path]
-			return v.Changes == 1 && filetree.Exists(path) && a.uses[path].hasRead && !p.hasChanged(path, a)
-		}
-		suspects := lists.Filter(lists.SortedKeys(a.written), isSuspect)
-		if len(suspects) == 0 || p.testedScenarios[a.Scenario] || len(p.testedScenarios) >= maxTemplateTests {
-			return false, nil
-		}
-		next.withoutVersions = suspects
-		return true, nil
-	}
-
-	next.withoutVersions = nil
-	p.testedScenarios[a.Scenario] = true
-	templates := lists.Filter(a.withoutVersions, func(path string) bool {
-		return p.hasChanged(path, a) && !filetree.HaveEqualContent(path, a.written[path])
-	})
-	if len(templates) == 0 {
-		return true, nil
-	}
-
-	maps.Copy(p.alwaysOriginal, lists.Set(templates))
-	p.notify("template", fmt.Sprintf("The generator fills in %s like a template, so each call now begins with your "+
-		"version. %s", p.describe(templates...), sharingAdvice))
-	return true, p.dropVersions(a, templates)
 }
 
 // saveVersions keeps the written and the removed paths of an attempt for later calls. It returns the files that it

@@ -84,6 +84,7 @@ func TestConcurrentCallsLoseNoUpdateC42(t *testing.T) {
 		"a replaced position":   {one, `n=$(cat position); echo $((n+1)) > new; mv new position; printf $n > "$D/a"`},
 		"a position above":      {map[string]string{"position": "-> ../position", "../position": "1"}, counter},
 		"a table":               {map[string]string{"table": ""}, `echo x >> table; printf $(wc -l < table) > "$D/a"`},
+		"a size":                {map[string]string{"blob": "x"}, `set -- $(ls -n blob); printf x >> blob; printf $5 > "$D/a"`},
 		"a link":                {map[string]string{"next": "-> 1"}, `n=$(readlink next); ln -sfn $((n+1)) next; printf $n > "$D/a"`},
 		"a folder made anew":    {map[string]string{"s/n": "1\n"}, `n=$(cat s/n); rm -r s; mkdir s; echo $((n+1)) > s/n; printf $n > "$D/a"`},
 		"claimed numbers":       {nil, `set -C; n=1; until printf $n > $n.txt; do n=$((n+1)); done; cat $n.txt > "$D/a"`},
@@ -145,11 +146,12 @@ func TestCallsThatOnlyReplaceOrAppendStayConcurrent(t *testing.T) {
 		f := newFixture(t, map[string]string{"scene": "mine", "table": "mine\n"})
 		script := func(word string) string { return "echo " + word + " > scene; echo " + word + " >> table" }
 		f.expect(t, script("a"), "")
+		f.overlap(t, script("a"), script("a")) // this is repeated once
 
 		if executions := f.overlap(t, script("c"), script("b")); executions != 1 || f.HasState() {
 			t.Errorf("the call ran %d times", executions)
 		}
-		f.expect(t, `cat scene table | xargs > "$D/a"`, "c mine a b c\n")
+		f.expect(t, `cat scene table | xargs > "$D/a"`, "c mine a a a b c\n")
 	})
 }
 
@@ -186,6 +188,19 @@ func TestUnderEditsAPositionContinuesAndACacheDoesNot(t *testing.T) {
 				f.expect(t, script, fmt.Sprint(i+1, value), edit.File{Path: "c", Content: []byte(value), Mode: 0o644})
 			}
 		})
+	}
+}
+
+func TestAPositionThatOnlySomeCallsAdvanceContinues(t *testing.T) {
+	for _, edits := range [][]edit.File{nil, {{Path: "c", Content: []byte("x"), Mode: 0o644}}} {
+		for _, otherCall := range []string{`cat position`, `n=$(cat position); echo $n > position`} {
+			f := newFixture(t, map[string]string{"position": "1", "c": "mine"})
+
+			for _, want := range []string{"1", "2", "3"} {
+				f.expect(t, "cat c; "+counter, want, edits...)
+				f.expect(t, otherCall, "", edits...)
+			}
+		}
 	}
 }
 

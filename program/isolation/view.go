@@ -37,7 +37,7 @@ func (p *Project) begin(a *attempt) error {
 	defer p.mu.Unlock()
 
 	p.running[a] = true
-	a.isExclusive = p.isSerial || a.conflicts >= maxOptimistic
+	a.isExclusive = p.isSerial || a.conflicts >= maxOptimistic || len(a.withoutVersions) > 0
 	a.layout = p.layoutFor(a.Call)
 
 	// Only a copy can make a path private that no overlay covers.
@@ -72,7 +72,7 @@ func (p *Project) addPlaced(a *attempt) (err error) {
 	l.versions, err = p.store.load()
 	var usersFiles []string
 	for path, v := range l.versions {
-		if !isIsolated(path) || slices.Contains(a.withoutVersions, path) {
+		if !isIsolated(path) || slices.Contains(a.withoutVersions, cmp.Or(databaseOf(path), path)) {
 			continue
 		}
 		if v.IsRemoved {
