@@ -95,6 +95,8 @@ type attempt struct {
 	taken []string
 	// deliversVersion is set if {dir} has a file that another call with edits has left.
 	deliversVersion bool
+	// filledIn has the texts that it has written to possible templates.
+	filledIn map[string]string
 
 	placed []*placedFile
 	events *eventQueue

@@ -69,8 +69,8 @@ type Project struct {
 	queues, alwaysOriginal pathSet
 	// mayMerge has the files to which concurrent calls may append.
 	mayMerge pathSet
-	// testedScenarios were repeated to recognise a template.
-	testedScenarios                     map[string]bool
+	// testedScenarios and testedLevels were repeated to recognise a template.
+	testedScenarios, testedLevels       map[string]bool
 	hasState, isSerial, hasCacheOfEdits bool
 
 	idleCopies []*projectCopy
@@ -107,6 +107,7 @@ func Open(dir, scratch, command string, notify func(topic, warning string)) (*Pr
 		running:         map[*attempt]bool{},
 		observed:        map[string]int{},
 		mayMerge:        pathSet{},
+		testedLevels:    map[string]bool{},
 		queues:          pathSet{},
 		alwaysOriginal:  pathSet{},
 		testedScenarios: map[string]bool{},

@@ -1,14 +1,13 @@
 package isolation
 
 import (
-	"bytes"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 
 	"hone/internal/filetree"
 	"hone/internal/lists"
@@ -16,9 +15,6 @@ import (
 
 // In three cases, every call needs the user's file and not its version: an input that calls delete, a template that they
 // fill in, and a cache under edits.
-
-// maxTemplateTests bounds the calls that are repeated to recognise a template.
-const maxTemplateTests = 16
 
 // needsOriginals reports whether an attempt must be repeated without some versions, and prepares that.
 func (p *Project) needsOriginals(a, previous *attempt, next *strategy) (bool, error) {
@@ -37,7 +33,7 @@ func (p *Project) needsOriginals(a, previous *attempt, next *strategy) (bool, er
 	if mustRepeat, err := p.findCacheOfEdits(a, previous, next); mustRepeat || err != nil {
 		return true, err
 	}
-	return p.testTemplates(a, next)
+	return p.testTemplates(a, previous, next)
 }
 
 // dropVersions also has the calls repeated that have begun with those versions.
@@ -62,7 +58,7 @@ func (p *Project) findCacheOfEdits(a, previous *attempt, next *strategy) (mustRe
 	versions := a.layout.versions
 	suspects := lists.Filter(lists.SortedKeys(versions), func(path string) bool {
 		isChanged := p.hasChanged(path, a) || p.hasChanged(path+"-wal", a)
-		isUpdated := a.uses[path].hasRead && isChanged && !a.isDelivered(path)
+		isUpdated := a.uses[path].hasRead && isChanged && !a.isDelivered(path) && p.mayBePosition(path, a)
 		return a.layout.placed[path] != "" && !versions[path].IsState && databaseOf(path) == "" && !isUpdated
 	})
 	a.deliversVersion = slices.ContainsFunc(suspects, func(path string) bool {
@@ -77,6 +73,30 @@ func (p *Project) findCacheOfEdits(a, previous *attempt, next *strategy) (mustRe
 	next.observed = append(next.observed, suspects...)
 	next.testsCache = true
 	return true, nil
+}
+
+// mayBePosition reports whether calls with edits may share a file that each updates. Any other new file may be a cache
+// that each call saves again.
+func (p *Project) mayBePosition(path string, a *attempt) bool {
+	dir := filepath.Dir(path)
+	isInUsersFolder := dir != p.root && filetree.IsDir(dir)
+	if len(a.Edited) == 0 || filetree.Exists(path) || isInUsersFolder || a.uses[path].hasAppended {
+		return true
+	}
+	return numberOrDatabase.Match(headOf(a.layout.placed[path]))
+}
+
+var numberOrDatabase = regexp.MustCompile(`^(\d+\s*$|SQLite format 3)`)
+
+// headOf returns up to the first MiB of a file.
+func headOf(path string) []byte {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil
+	}
+	defer file.Close()
+	head, _ := io.ReadAll(io.LimitReader(file, 1<<20))
+	return head
 }
 
 // dropCache compares an attempt that has lacked some versions with the one before it.
@@ -110,56 +130,4 @@ func (p *Project) dropCache(a, previous *attempt) error {
 	p.notify("cache", fmt.Sprintf("Each call of the generator now makes %s anew, because a cache could depend on another "+
 		"call's values. If the generator keeps a position there, create that file before the run.", p.describe(cache...)))
 	return p.dropVersions(a, cache)
-}
-
-var wordPattern = regexp.MustCompile(`[\pL_][\pL\d_]*`)
-
-// lacksWordOf reports whether some files all lack one word of an original, as the results of a template lack its
-// placeholder. A position changes only numbers and constants.
-func lacksWordOf(original string, results ...string) bool {
-	wordsOf := func(path string) []string {
-		if filetree.StampAt(path).Size > maxTextBytes {
-			return nil
-		}
-		text, _ := os.ReadFile(path)
-		if bytes.IndexByte(text, 0) >= 0 {
-			return nil
-		}
-		return wordPattern.FindAllString(string(text), -1)
-	}
-
-	constants := strings.Fields("null true false None True False")
-	isKept := lists.Set(append(constants, slices.Concat(lists.Map(results, wordsOf)...)...))
-	return slices.ContainsFunc(wordsOf(original), func(word string) bool { return !isKept[word] })
-}
-
-// testTemplates recognises a file that each call fills in with its own values, as sed -i does. Only the first call has
-// changed such a file, and a later one rewrites it without effect, but would make something else of the original.
-func (p *Project) testTemplates(a *attempt, next *strategy) (mustRepeat bool, _ error) {
-	if len(a.withoutVersions) == 0 {
-		isSuspect := func(path string) bool {
-			v := a.current[path]
-			return v.Changes == 1 && a.uses[path].hasRead && !p.hasChanged(path, a) && lacksWordOf(path, a.written[path])
-		}
-		suspects := lists.Filter(lists.SortedKeys(a.written), isSuspect)
-		if len(suspects) == 0 || p.testedScenarios[a.Scenario] || len(p.testedScenarios) >= maxTemplateTests {
-			return false, nil
-		}
-		next.withoutVersions = suspects
-		return true, nil
-	}
-
-	next.withoutVersions = nil
-	p.testedScenarios[a.Scenario] = true
-	templates := lists.Filter(a.withoutVersions, func(path string) bool {
-		return p.hasChanged(path, a) && lacksWordOf(path, a.written[path], p.store.fileOf(path))
-	})
-	if len(templates) == 0 {
-		return true, nil
-	}
-
-	maps.Copy(p.alwaysOriginal, lists.Set(templates))
-	p.notify("template", fmt.Sprintf("The generator fills in %s like a template, so each call now begins with your "+
-		"version. %s", p.describe(templates...), sharingAdvice))
-	return true, p.dropVersions(a, templates)
 }

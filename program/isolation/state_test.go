@@ -178,8 +178,26 @@ func TestEachCallFillsInTheUsersTemplate(t *testing.T) {
 	})
 }
 
+func TestATemplateThatChangesInEachCallIsFilledInToo(t *testing.T) {
+	f := newFixture(t, map[string]string{"scene": "PART 0"})
+
+	for seed, part := range []string{"nut", "nut", "nut", "bolt", "screw"} {
+		script := fmt.Sprintf(`s=$(sed "s/PART/%s/; s/ .*/ %d/" scene); printf "$s" > scene; cat scene > "$D/a"`, part, seed)
+		f.expect(t, script, fmt.Sprint(part, " ", seed))
+	}
+}
+
+func TestAPositionBesideAChangingWordIsNoTemplate(t *testing.T) {
+	f := newFixture(t, map[string]string{"last": "nothing 1\n"})
+
+	for i, part := range []string{"nut", "bolt", "screw", "nut"} {
+		f.expect(t, `read _ n < last; echo `+part+` $((n+1)) > last; printf $n > "$D/a"`, fmt.Sprint(i+1))
+	}
+}
+
 func TestUnderEditsAPositionContinuesAndACacheDoesNot(t *testing.T) {
-	for _, cache := range []string{"test -e tmp || { mkdir tmp; cp c tmp/c; }", "mkdir tmp; cp c tmp/c"} {
+	for _, cache := range []string{"test -e tmp || { mkdir tmp; cp c tmp/c; }", "mkdir tmp; cp c tmp/c",
+		`test -e hits || cp c hits; v=$(cut -c1 hits); echo $v$N > hits; mkdir -p tmp; printf $v > tmp/c`} {
 		withEachMethod(t, func(t *testing.T, _ bool) {
 			f := newFixture(t, map[string]string{"c": "mine"})
 			script := `test -e position || echo 1 > position; ` + counter + "; " + cache + `; cat tmp/c >> "$D/a"`

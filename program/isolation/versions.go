@@ -40,6 +40,13 @@ func (s versionStore) indexFile() string { return filepath.Join(s.dir, "index.js
 // nameOf returns a name that stays valid if the project is moved.
 func (s versionStore) nameOf(path string) string { return strings.TrimPrefix(path, s.root+"/") }
 
+func (s versionStore) pathOf(name string) string {
+	if filepath.IsAbs(name) {
+		return name
+	}
+	return filepath.Join(s.root, name)
+}
+
 // fileOf returns the file that has the content of a version.
 func (s versionStore) fileOf(path string) string {
 	name := s.nameOf(path)
@@ -62,10 +69,8 @@ func (s versionStore) load() (map[string]version, error) {
 	}
 
 	var ended []string
-	for path, v := range byName {
-		if !filepath.IsAbs(path) {
-			path = filepath.Join(s.root, path)
-		}
+	for name, v := range byName {
+		path := s.pathOf(name)
 		versions[path] = v
 		if originalOf(path) != v.Original || (!v.IsRemoved && !filetree.Exists(s.fileOf(path))) {
 			ended = append(ended, path)
@@ -105,6 +110,33 @@ func (s versionStore) save(versions map[string]version) error {
 		return err
 	}
 	return os.Rename(temporary, s.indexFile())
+}
+
+// ChangedFile is a user's file of which a generator has its own version.
+type ChangedFile struct {
+	// Name is relative to the project, if the file lies in it.
+	Name string
+	// IsState is set if calls read and change it.
+	IsState bool
+	// HasGrown reports whether they have only appended to it.
+	HasGrown func() bool
+}
+
+// ChangedFiles returns those of the project in a folder. It may be called while calls run.
+func ChangedFiles(dir string) (files []ChangedFile) {
+	s := versionStore{root: dir, dir: filepath.Join(dir, versionsDir)}
+	var byName map[string]version
+	content, _ := os.ReadFile(s.indexFile())
+	_ = json.Unmarshal(content, &byName) // the next call reports a damaged index
+
+	for _, name := range lists.SortedKeys(byName) {
+		path := s.pathOf(name)
+		if v := byName[name]; !v.IsRemoved && filetree.Exists(path) && filetree.StampAt(path) == v.Original {
+			hasGrown := func() bool { return isExtensionOf(s.fileOf(path), path) }
+			files = append(files, ChangedFile{Name: name, IsState: v.IsState, HasGrown: hasGrown})
+		}
+	}
+	return files
 }
 
 // originalOf returns the stamp of the user's file on which a version depends.

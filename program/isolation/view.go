@@ -70,6 +70,11 @@ func (p *Project) addPlaced(a *attempt) (err error) {
 	}
 
 	l.versions, err = p.store.load()
+	if err == nil {
+		isShared := func(path string) bool { return covers(l.shared, path) }
+		err = p.store.drop(l.versions, lists.Filter(lists.SortedKeys(l.versions), isShared)...)
+	}
+
 	var usersFiles []string
 	for path, v := range l.versions {
 		if !isIsolated(path) || slices.Contains(a.withoutVersions, cmp.Or(databaseOf(path), path)) {
