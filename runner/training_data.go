@@ -17,6 +17,9 @@ import (
 func (r *run) checkTrainingData(ctx context.Context, campaign string, round int, folder *export.Folder) error {
 	defer activity.Begin("Checking the training data")()
 
+	if err := r.sources.CheckFilesOfCalls(); err != nil {
+		return err
+	}
 	if err := r.tests.CheckData(ctx, campaign, folder.Examples()); err != nil {
 		return fmt.Errorf("labels: %w", err)
 	}

@@ -71,6 +71,10 @@ func (s *Session) show() {
 	// The run's error will have the logs, unless some worker succeeds.
 	willFail := s.IsFleetOnly && s.countIn(code.Ready) == 0
 	for _, g := range s.candidates.Groups {
+		if g.State == code.Ready && g.Problem != "" && s.isNew("caveat") {
+			s.WarnNow("On the fleet, " + humanize.Printable(g.Problem))
+		}
+
 		key := g.State
 		if g.State == code.Differs {
 			key += g.Problem

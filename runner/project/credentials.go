@@ -26,7 +26,7 @@ var (
 		`([._-][^/]*)?\.(json|ya?ml|toml|ini|cfg|conf|properties)$|(^|/)(\.docker/config\.json|\.?huggingface/token)$`)
 	// likelySecretPath matches names that a generator's data or modules may have too.
 	likelySecretPath = regexp.MustCompile(`^(secrets|credentials)/|` +
-		`(^|[/._-])(credentials|secrets?|token|passwords?|(api|access)[_-]?keys?)(\.(txt|csv|json|ya?ml))?$`)
+		`(^|[/._-])(credentials|secrets?|token|cookies|passwords?|(api|access)[_-]?keys?)(\.(txt|csv|json|ya?ml))?$`)
 	// secretsInHome are where tools keep the user's credentials.
 	secretsInHome = strings.Fields(`.ssh .aws/credentials .netrc .pgpass .pypirc .git-credentials .kaggle/kaggle.json
 		.kube/config .docker/config.json .cache/huggingface/token .config/gcloud/application_default_credentials.json`)
@@ -46,6 +46,9 @@ var (
 		`sk-((proj|ant|svcacct)-[\w-]{32}|[[:alnum:]]{32})`,
 		`xox[bpa]-\d+-[\w-]{10}`,
 	}, regexp.MustCompile)
+	// literalSecret matches code or a notebook that assigns a secret.
+	literalSecret = regexp.MustCompile(`(?im)(password|secret|(api|access|secret)_?key|(api|access|auth|hf)_?token)` +
+		`( *= *\\?["'][^\s"'$\\{]{8}|=[\w+/-]{16,}$)`)
 	// password matches a setting or a URL with a literal password.
 	password = regexp.MustCompile(`(?im)(password|passwd|secret|(api|access|secret|private)[_-]?key|` +
 		`(api|access|auth|refresh|hf)[_-]?token)["']? *[:=] *["']?[\w+/!@#%.=-]{6,}(["']|\s*$)|` +
@@ -98,6 +101,13 @@ func hasKey(text []byte) bool {
 func hasPassword(text []byte) bool {
 	const maxBytes = 8 << 10
 	return len(text) <= maxBytes && password.Match(text)
+}
+
+// assignsSecret reports whether a program or a notebook has a literal secret near its start.
+func assignsSecret(name string, text []byte) bool {
+	const maxBytes = 8 << 10
+	isProgram := hasExtension(name, codeExtensions) || filepath.Ext(name) == ".ipynb"
+	return isProgram && literalSecret.Match(lists.Head(text, maxBytes))
 }
 
 // leadingText returns up to 1 MiB of a file, or nothing if it is binary or cannot be read.

@@ -118,7 +118,8 @@ func (s *selector) decide(ctx context.Context, name string, info fs.FileInfo) de
 	text := leadingText(name)
 	// The generator's own data may be about passwords, so the word counts only in other files, and in top-level names.
 	isSuspectName := hasSuspectName(name) && (!isNeeded || hasSuspectName(topOf(name)))
-	isSuspect := isSuspectName || (!isNeeded && !isProgram && hasPassword(text))
+	hasSetting := func() bool { return (!isProgram && hasPassword(text)) || assignsSecret(name, text) }
+	isSuspect := isSuspectName || (!isNeeded && hasSetting())
 
 	switch {
 	case s.secrets.haveLink(info):
@@ -238,9 +239,10 @@ func skippedEntries(names []string) (skipped []string) {
 
 // explainSkipped says why a file or a folder is not among the inputs.
 func (s *selector) explainSkipped(name string) decision {
+	isRead := s.explicit[name] && !filetree.IsDir(name) && filepath.Ext(name) != ".log" && !s.isOfCalls(name)
 	switch {
 	case matchesAny(name, s.sources.project.Ignore):
-		return decision{reason: asIgnored}
+		return decision{reason: asIgnored, isNeeded: isRead}
 	case isSecret(name):
 		return decision{reason: asCredential}
 	case s.tests.paths.covers(resolve(name)):
@@ -248,7 +250,6 @@ func (s *selector) explainSkipped(name string) decision {
 	case s.imported.paths.covers(resolve(name)):
 		return decision{reason: asImported}
 	case isScratch(name):
-		isRead := s.explicit[name] && !filetree.IsDir(name) && filepath.Ext(name) != ".log" && !s.isOfCalls(name)
 		return decision{reason: asScratch, isNeeded: isRead}
 	case s.isToolState(name + "/any"):
 		return decision{reason: asToolState}

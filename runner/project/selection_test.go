@@ -58,6 +58,7 @@ func TestCredentialsAreRecognisedByNameOrContentC44(t *testing.T) {
 	credentials := map[string]string{
 		"conf/Secrets.prod.yml": "x", "gcp-service_account.json": "x", ".kube/config": "x", "api_key.txt": "x",
 		"art/deploy": "-----BEGIN OPENSSH PRIVATE KEY-----\nabc", "p-1234.json": `{"type": "service_account"}`,
+		"env.sh": "export TRACKER_API_KEY=0123456789abcdef\n", "local.py": "SECRET_KEY = 'swordfish'", "cookies.txt": "x",
 		"upload.py": "login('" + exampleToken + "')", "db.ini": "password = swordfish", "dsn": "pg://ann:swordfish@db",
 	}
 	others := []string{"secrets.py", "tokenizer.json", "art/secrets/1.png", "art/passwords.txt"}

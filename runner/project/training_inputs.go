@@ -1,12 +1,15 @@
 package project
 
 import (
+	"fmt"
 	"maps"
 	"path/filepath"
 
 	"github.com/goccy/go-yaml"
 
+	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/program/isolation"
 )
 
 // TrainingInputs identifies what a script's training depends on, besides its samples and the project's other sources.
@@ -46,6 +49,24 @@ func (s *Sources) TrainingInputs() *TrainingInputs {
 		addDataDigest(inputs.Data, path, p.ignoresNamed, &budget)
 	}
 	return inputs
+}
+
+// CheckFilesOfCalls returns an error if the training names a file that the generator's calls fill. The training would get
+// the user's original, which lacks their changes (C42).
+func (s *Sources) CheckFilesOfCalls() error {
+	filled := lists.Filter(isolation.ChangedFiles("."), func(f isolation.ChangedFile) bool {
+		return matchesAny(f.Name, s.project.Ignore) || f.HasGrown()
+	})
+	if len(filled) == 0 {
+		return nil
+	}
+
+	isNamed := lists.Set(readProgram(s.project.Train, s.names()).explicitPaths())
+	if f, found := lists.First(filled, func(f isolation.ChangedFile) bool { return isNamed[f.Name] }); found {
+		return fmt.Errorf("the generator changes %s and the training names it, but Hone keeps your file unchanged. To let "+
+			"both use it, keep it in a folder that has a file CACHEDIR.TAG, and run with --fresh", humanize.Printable(f.Name))
+	}
+	return nil
 }
 
 // TrainsAlike reports whether the project differs from an earlier version at most in how results are read.

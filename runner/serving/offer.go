@@ -8,7 +8,9 @@ import (
 	"hone/api/code"
 	"hone/gpuworker"
 	"hone/gpuworker/adapter"
+	"hone/internal/lists"
 	"hone/loop"
+	"hone/program/isolation"
 )
 
 // offer is a program under one name and version, which holds as long as its files are unchanged.
@@ -16,6 +18,8 @@ type offer struct {
 	adapter.Program
 	description loop.Generator
 	watch       *code.Watch
+	// dir is the folder of code that was sent.
+	dir string
 	// hasChanged is set by a unit that found other files.
 	hasChanged atomic.Bool
 
@@ -34,6 +38,19 @@ func (o *offer) defect() error {
 		return *o.lastFailure.Load()
 	}
 	return nil
+}
+
+// caveat says if sent code keeps state, which the other workers do not share.
+func (o *offer) caveat() string {
+	if o.dir == "" {
+		return ""
+	}
+	f, hasState := lists.First(isolation.ChangedFiles(o.dir), func(f isolation.ChangedFile) bool { return f.IsState })
+	if !hasState {
+		return ""
+	}
+	return "the generator keeps state in " + f.Name + ". Each worker begins with your version of that file, so workers " +
+		"may repeat each other's samples. Use {seed} or {lines=FILE} in place of a position."
 }
 
 // Describe returns the offered name and version.

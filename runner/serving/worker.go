@@ -278,6 +278,7 @@ func (id *identity) state() (*offer, code.Readiness) {
 		o = nil
 	case o != nil:
 		r.State = code.Ready
+		r.Problem = o.caveat()
 	case id.fetched == nil && id.difference != "":
 		r.State = code.Differs
 		r.Problem = id.difference

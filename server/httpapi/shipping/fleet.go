@@ -1,6 +1,7 @@
 package shipping
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -210,6 +211,7 @@ func (f *fleet) group(workers []connected, stored *state.Code) (_ []code.Candida
 			key += g.Problem
 		}
 		if first, exists := groups[key]; exists {
+			first.Problem = cmp.Or(first.Problem, g.Problem)
 			g = first
 		}
 		g.Count++
