@@ -72,7 +72,7 @@ func (p *Project) testTemplates(a, previous *attempt, next *strategy) (mustRepea
 func (p *Project) possibleTemplates(a *attempt) map[string]string {
 	texts := map[string]string{}
 	for path, own := range a.written {
-		if a.current[path].Changes == 0 || !a.uses[path].hasRead || a.uses[path].hasAppended || !filetree.Exists(path) {
+		if a.current[path].Changes == 0 || !a.uses[path].hasRead || !filetree.Exists(path) {
 			continue
 		}
 		original := textOf(path)

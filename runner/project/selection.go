@@ -42,7 +42,7 @@ var (
 	asOwnCopy          = &reason{text: "ignored by Git or outside the project, so each worker needs a copy"}
 	asTrainers         = &reason{text: "used only by the trainer or a gate"}
 	asDocument         = &reason{text: "Hone's documents"}
-	asIgnored          = &reason{text: "listed under ignore"}
+	asIgnored          = &reason{text: "listed under ignore", remedy: "If it does, remove them from that key"}
 	asIgnoredByGit     = &reason{text: "ignored by Git"}
 	asOutside          = &reason{text: "outside the project"}
 	asUnnamedData      = &reason{text: "models, archives and exports that the generator does not name"}

@@ -200,3 +200,12 @@ func TestAnInstallationOfTheProjectItselfGetsItsSources(t *testing.T) {
 		}
 	}
 }
+
+func TestAnIgnoredFileThatTheGeneratorNamesStaysWithAWarningC44(t *testing.T) {
+	enterArtProject(t, map[string]string{"hone.yaml": "ignore: [position.txt]\n", "render.py": "load('position.txt')", "position.txt": "7"})
+
+	s := readSelection(t)
+
+	checkSent(t, s, "position.txt", false)
+	checkWarnsOf(t, s, "position.txt")
+}
