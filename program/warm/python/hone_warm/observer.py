@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import os
 import sys
 
@@ -25,7 +26,11 @@ class Observer(prologue.Prologue):
     def load(self, spec: ModuleSpec) -> object:
         self.imports.append(prologue.describe(spec))
         events.handlers["open"] = lambda file, *_: self.on_library_open(spec.name, file)
-        module = prologue.load_module(spec)
+        gc.disable()  # as in the server: imports leave little garbage
+        try:
+            module = prologue.load_module(spec)
+        finally:
+            gc.enable()
         del events.handlers["open"]
 
         if prologue.is_package(spec):
