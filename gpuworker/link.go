@@ -334,13 +334,15 @@ func (l *link) handleLeases(leases []wire.Lease) error {
 			problem = errors.New("the round has not been defined")
 		}
 
+		if problem == nil {
+			problem = a.accept(t)
+		}
+
+		// The credit counts until the unit occupies its capacity. Otherwise another goroutine could request that again.
 		a.mu.Lock()
 		l.credit = max(0, l.credit-1)
 		a.mu.Unlock()
 
-		if problem == nil {
-			problem = a.accept(t)
-		}
 		if problem != nil {
 			a.reportFailed(u, problem)
 		}
