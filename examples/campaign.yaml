@@ -12,6 +12,9 @@ owner: perception-team
 
 space: shapes           # pinned to its latest version when the campaign is created
 # follow_target: true   # adopt the space's latest target after hone space retarget
+# follow_deployment: true   # adopt every new version of the space, and follow the recent observations
+# retired_samples: drop     # later dataset versions omit the samples of retired levels
+# weights: present          # weight the whole dataset towards the newest round's target
 policy: careful
 generator: shapes       # workers announce their generators
 # settings: {fidelity: draft}   # generator settings; omitted ones have their defaults
@@ -31,6 +34,7 @@ seed: 20260101
 samples: 18000
 rounds: 12
 # first_samples: 300
+# samples_per_round: 1500   # in place of samples and rounds: the campaign has no last round
 
 # Additional rounds that come first, to find good ranges. Later dataset versions omit their samples.
 # search: {samples: 4000, rounds: 8}

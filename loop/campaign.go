@@ -39,7 +39,7 @@ type Campaign struct {
 	// of equal size unless FirstSamples sets the size of the first; then they grow geometrically.
 	Samples      uint64 `json:"samples" ref:"count" doc:"The number of training samples over all rounds; with money, an upper limit. If omitted with money: as many as the money pays for."`
 	Rounds       int    `json:"rounds" default:"1" schema:"minimum: 1, maximum: 10000" doc:"The number of rounds. The mixture is decided again for each."`
-	FirstSamples uint64 `json:"first_samples,omitempty" ref:"count" doc:"The size of the first round. Later rounds grow by a constant factor, so that all rounds add up to samples. Default: equal rounds."`
+	FirstSamples uint64 `json:"first_samples,omitempty" ref:"count" doc:"The size of the first round. Later rounds grow by a constant factor, so that all rounds add up to samples; with samples_per_round, they have that size. Default: equal rounds."`
 	// A campaign may begin with a search: SearchRounds small rounds, which share SearchSamples equally, and whose
 	// purpose is to fit the [Tilt] to sample scores. Their results inform later decisions like those of any round, but
 	// the dataset versions of later rounds omit their samples. Samples and Rounds include the search, unlike the keys
@@ -98,6 +98,14 @@ type Campaign struct {
 	// Priority and Deadline affect scheduling only, never the content of the samples.
 	Priority Priority `json:"priority,omitempty" schema:"enum: [low, normal, high], default: normal" doc:"The scheduling priority: workers serve campaigns of higher priority first. hone campaign prioritize changes it."`
 	Deadline Deadline `json:"deadline,omitzero" schema:"pattern: '^([0-9]{4}-[0-9]{2}-[0-9]{2}[T ][0-9]{2}:[0-9]{2}(:[0-9]{2}([.][0-9]+)?)?(Z|[+-][0-9]{2}:[0-9]{2})|[0-9]+d([0-9.]+[hms])*|([0-9.]+[hms])+)$'" doc:"When all samples are due: a timestamp with a zone (2027-01-31T18:00Z, or +01:00 in place of Z), or a duration from the campaign's creation (2h, 1h30m, 3d). A late campaign continues. hone campaign deadline changes it."`
+
+	// SamplesPerRound is set in a campaign without a last round. Samples and Rounds then reach up to its next round,
+	// and grow whenever that round opens.
+	SamplesPerRound  uint64 `json:"samples_per_round,omitempty" after:"rounds" limit:"4294967295" schema:"minimum: 1, maximum: 4294967295" doc:"The training samples of each round, in a campaign without a last round. It replaces samples and rounds."`
+	FollowDeployment bool   `json:"follow_deployment,omitempty" after:"canaries" doc:"Whether each round adopts the space's latest version, and takes its target from the recent observations. Default: true with samples_per_round, unless the space's version is pinned."`
+	// Weights is empty or WeightsPresent, and RetiredSamples is empty or RetiredDrop.
+	Weights        string `json:"weights,omitempty" schema:"enum: [round, present], default: round" doc:"What the dataset's weights correct the samples to. round: each to the target of its own round; present: all together to the newest round's target."`
+	RetiredSamples string `json:"retired_samples,omitempty" schema:"enum: [keep, drop], default: keep" doc:"Whether later dataset versions keep the samples that a newly adopted version of the space excludes, such as those of a retired level. Published versions never change."`
 }
 
 // TriesCanaries reports whether a canary of the policy gets a share of the campaign's
@@ -156,6 +164,7 @@ func (c *Campaign) Validate(s *Space) error {
 		space.ValidateQuotaBy(s, c.QuotaBy),
 		c.validateScheduling(),
 		c.validateMake(s),
+		c.validateContinuous(),
 		c.Price.validate(),
 		c.validateMoney(),
 		c.validateUntil(s),

@@ -94,7 +94,7 @@ func (c *Campaign) validateMoney() error {
 	case c.Samples == 0:
 		return invalid.Errorf("money", "money limits training samples, but the campaign requests none").
 			WithRemedy("leave it out")
-	case c.Rounds == 1:
+	case !c.hasSeveralRounds():
 		return invalid.Errorf("money",
 			"money cannot limit a single round: the cost of a sample is known only after the first round").
 			WithRemedy("use several rounds, or omit money")

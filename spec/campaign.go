@@ -108,6 +108,10 @@ func readBlock(root object) (size int) {
 
 // toStoredForm converts the values that a campaign stores differently from its document.
 func toStoredForm(root object, c *loop.Campaign) {
+	if root.get("follow_deployment") == nil {
+		isPinned := strings.Contains(c.Space, "@")
+		c.FollowDeployment = c.SamplesPerRound > 0 && !isPinned
+	}
 	c.Space = humanize.Unversioned(c.Space) // only the lookup needs the version
 	if name, version, _ := strings.Cut(c.Generator, "@"); version != "" {
 		c.Generator = name
@@ -122,6 +126,12 @@ func toStoredForm(root object, c *loop.Campaign) {
 	if c.Draws == "joint" {
 		c.Draws = ""
 	}
+	if c.Weights == "round" {
+		c.Weights = ""
+	}
+	if c.RetiredSamples == "keep" {
+		c.RetiredSamples = ""
+	}
 	if root.get("until") != nil && c.Until == nil {
 		c.Until = []loop.Until{}
 	}
@@ -135,6 +145,8 @@ func planSamples(root object, c *loop.Campaign) {
 	}
 
 	switch {
+	case root.get("samples_per_round") != nil:
+		planFirstRound(root, c)
 	case root.get("samples") != nil:
 	case makeList != nil:
 		c.Samples = loop.Requested(c.Make)
@@ -144,6 +156,21 @@ func planSamples(root object, c *loop.Campaign) {
 		c.ByMoney = true
 		c.Samples = uint64(c.Rounds) * max(loop.PilotSamples, min(c.FirstSamples, loop.MaxQuota))
 	}
+}
+
+// planFirstRound sets the totals of a campaign without a last round, which plans one round at a time.
+func planFirstRound(root object, c *loop.Campaign) {
+	for _, key := range []string{"samples", "rounds", "make"} {
+		if root.get(key) != nil {
+			root.rejectKey(key, "remove one of the two keys", "a campaign with samples_per_round has no last round")
+		}
+	}
+	if c.SamplesPerRound == 0 {
+		root.rejectKey("samples_per_round", "at least 1", "the rounds would have no training samples")
+	}
+
+	c.Samples = cmp.Or(c.FirstSamples, c.SamplesPerRound)
+	c.FirstSamples = 0
 }
 
 // By default, a search has as many rounds as possible within these bounds. Each round is one step of the tilt, which

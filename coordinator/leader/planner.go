@@ -102,7 +102,7 @@ func (p Planner) Next() loop.Budget {
 	if number <= c.Rounds {
 		b.Train = c.NextSamples(number, p.decided)
 	} else {
-		b.Train = c.RoundSamples(c.Rounds)
+		b.Train = cmp.Or(c.SamplesPerRound, c.RoundSamples(c.Rounds))
 	}
 	if p.rules.Blocks && space.HasStickyFactor(p.space) {
 		b.Block = cmp.Or(c.Block, 1)

@@ -229,7 +229,7 @@ func (b *builder) addRound(r *roundRecord) error {
 		return rejection
 	}
 	b.round = &round{decided: r.Decided}
-	b.campaign.rounds = append(b.campaign.rounds, b.round)
+	b.campaign.addRound(b.round)
 	return nil
 }
 

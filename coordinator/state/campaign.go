@@ -177,6 +177,10 @@ func (c *campaign) evaluationQuota() uint64 {
 
 // userRequested returns the size that a user last requested, ignoring Hone's own amendments.
 func (c *campaign) userRequested() loop.Extent {
+	if c.spec.SamplesPerRound > 0 {
+		return loop.Extent{Samples: c.spec.Samples, Rounds: c.spec.Rounds}
+	}
+
 	extent := loop.Extent{Samples: c.original.Samples, Rounds: c.original.Rounds}
 	for i := range c.amendments {
 		if a := &c.amendments[i]; a.Author != SystemAuthor && a.Resizes() {

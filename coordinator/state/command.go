@@ -142,6 +142,8 @@ type ExtendCampaign struct {
 	Reason  string `cbor:"6,keyasint,omitempty"`
 	// Money is the campaign's new cost limit; 0 leaves it unchanged.
 	Money float64 `cbor:"7,keyasint,omitempty"`
+	// SamplesPerRound, if set, replaces Samples and Rounds: the campaign then has no last round.
+	SamplesPerRound uint64 `cbor:"8,keyasint,omitempty"`
 }
 
 // AdoptPolicy switches a campaign to a policy version from its next round on, which creates a new campaign version

@@ -189,7 +189,7 @@ func (s *State) open(name string, o *OpenRound) uint64 {
 	}
 
 	opened.sequence = s.addChange(loop.Change{Round: opened.decided})
-	c.rounds = append(c.rounds, opened)
+	c.addRound(opened)
 	return opened.sequence
 }
 

@@ -277,8 +277,13 @@ func (s *State) extend(cmd *ExtendCampaign) Event {
 		return *r
 	}
 
+	if cmd.SamplesPerRound > 0 {
+		cmd = cmd.UpToNextRound(c.spec, len(c.rounds), c.decidedSamples())
+	}
+
 	sameMoney := cmd.Money == 0 || cmd.Money == c.spec.Money
-	if cmd.Samples == c.spec.Samples && cmd.Rounds == c.spec.Rounds && sameMoney {
+	sameTotals := cmd.Samples == c.spec.Samples && cmd.Rounds == c.spec.Rounds
+	if sameTotals && sameMoney && cmd.SamplesPerRound == c.spec.SamplesPerRound {
 		return CampaignExtended{Name: cmd.Campaign, Version: c.version(), Duplicate: true}
 	}
 	if cmd.Version != 0 && cmd.Version != c.version() {
@@ -300,6 +305,8 @@ func (s *State) extend(cmd *ExtendCampaign) Event {
 		Author:  cmd.Author,
 		Reason:  cmd.Reason,
 		Money:   cmd.Money,
+
+		SamplesPerRound: cmd.SamplesPerRound,
 	})
 	return CampaignExtended{Name: cmd.Campaign, Version: c.version()}
 }
@@ -352,6 +359,9 @@ func (c *campaign) amend(a Amendment) {
 	next := *c.spec
 	next.Samples = a.Samples
 	next.Rounds = a.Rounds
+	if a.Resizes() {
+		next.SamplesPerRound = a.SamplesPerRound
+	}
 	if a.Money > 0 {
 		next.Money = a.Money
 	}

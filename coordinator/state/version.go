@@ -151,9 +151,13 @@ const (
 	LabelledObjects = 10
 	// EvenAssets adds the EvenAssets of budgets and registrations, Round.AssetDraws and Component.AssetStart.
 	EvenAssets = 10
+	// Continuing adds campaigns without a last round, and the keys follow_deployment, weights and retired_samples.
+	Continuing = 11
+	// ChangingSpaces adds Factor.Earlier, and campaigns that adopt other factors and levels.
+	ChangingSpaces = 11
 
 	// LatestVersion is the latest version that this build supports.
-	LatestVersion = 10
+	LatestVersion = 11
 )
 
 // VersionError reports an encoding version that this node does not support. The node must stop (C25).
@@ -307,7 +311,7 @@ func (c *Command) operationVersion() int {
 	case c.PutSpace != nil:
 		return c.PutSpace.requiredVersion()
 	case c.CreateCampaign != nil && c.CreateCampaign.From != nil:
-		return FixedTerms
+		return max(FixedTerms, campaignSpecVersion(&c.CreateCampaign.Campaign))
 	case c.CreateCampaign != nil:
 		return campaignSpecVersion(&c.CreateCampaign.Campaign)
 	case c.OpenRound != nil:
@@ -325,7 +329,11 @@ func (c *Command) operationVersion() int {
 	case c.PutExperiment != nil:
 		return c.PutExperiment.requiredVersion()
 
-		// Version 10.
+	// Version 11.
+	case c.ExtendCampaign != nil && c.ExtendCampaign.SamplesPerRound > 0:
+		return Continuing
+
+	// Version 10.
 	case c.RegisterGenerator != nil && c.RegisterGenerator.EvenAssets:
 		return EvenAssets
 	case c.PutCode != nil:
@@ -466,6 +474,8 @@ func (c *Append) requiredVersion() int {
 func (c *PutSpace) requiredVersion() int {
 	s := &c.Space
 	switch {
+	case slices.ContainsFunc(s.Factors, func(f loop.Factor) bool { return f.Earlier != "" }):
+		return ChangingSpaces
 	case space.HasCamera(s):
 		return Camera
 	case slices.ContainsFunc(s.Factors, func(f loop.Factor) bool { return f.Limits != nil }):
@@ -503,6 +513,8 @@ func hasLabelledObjects(setups loop.GateSetups) bool {
 // campaignSpecVersion returns the encoding version that a campaign's definition requires.
 func campaignSpecVersion(c *loop.Campaign) int {
 	switch {
+	case c.SamplesPerRound > 0, c.FollowDeployment, c.Weights != "", c.RetiredSamples != "":
+		return Continuing
 	case hasExactValues(c.Make):
 		return OwnSamplers
 	case hasLabelledObjects(c.GateSetups):

@@ -83,6 +83,8 @@ type Amendment struct {
 	PolicyVersion int    `cbor:"7,keyasint,omitempty"`
 	// SpaceVersion is 0 if unchanged.
 	SpaceVersion int `cbor:"13,keyasint,omitempty"`
+	// SamplesPerRound is set if the campaign has no last round after a resize.
+	SamplesPerRound uint64 `cbor:"16,keyasint,omitempty"`
 	// Money is 0 if unchanged.
 	Money float64 `cbor:"8,keyasint,omitempty"`
 	// Gates and Setups are the new gates, possibly none, if Gated is set. FalseRejections is 0 if unchanged.

@@ -101,6 +101,9 @@ type Factor struct {
 	// Camera names the parameter of the camera that the factor sets, such as "blur". The camera transforms each image
 	// after the generator, which does not get the factor. It is empty for a factor of the generator.
 	Camera string `json:"camera,omitempty"`
+	// Earlier is what the samples had that were generated before the space had the factor: the name of a level, or the
+	// value of a numeric factor. If it is empty, that is unknown.
+	Earlier string `json:"earlier,omitempty"`
 
 	// dottedEdges selects the earlier spelling of runs of bins: see SpelledAs.
 	dottedEdges bool
