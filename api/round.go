@@ -64,6 +64,24 @@ type Decision struct {
 	CodedNotes    []RoundNote  `json:"coded_notes,omitempty" doc:"The stored notes as codes with arguments; old rounds have none"`
 	Moved         []TargetMove `json:"moved,omitempty" doc:"Target shares that changed by more than half a percentage point since the previous round"`
 	Canary        *CanaryArm   `json:"canary,omitempty" doc:"The canary arm, if the round has one. strategy, step, kl, base, memory and notes above then describe the stable arm"`
+
+	Followed *FollowedTarget `json:"followed,omitempty" doc:"The round's target, if it follows the recent observations"`
+}
+
+// FollowedTarget is the target of a round that follows deployment.
+type FollowedTarget struct {
+	From   string          `json:"from" format:"date-time" doc:"The start of the oldest observation that counts"`
+	Until  string          `json:"until" format:"date-time" doc:"The end of the newest one"`
+	Levels []FollowedLevel `json:"levels,omitempty" doc:"The levels of the observed factors"`
+}
+
+// FollowedLevel has a level's shares among the scenarios in which its factor is present.
+type FollowedLevel struct {
+	Factor   string  `json:"factor"`
+	Level    string  `json:"level"`
+	Declared float64 `json:"declared" doc:"Its share in the space"`
+	Observed float64 `json:"observed" doc:"Its share of the observations, which are discounted by their age"`
+	Target   float64 `json:"target" doc:"Its share in the round's target"`
 }
 
 // CanaryArm is the canary's part of a decision, apart from its components. A canary is a new policy version that is

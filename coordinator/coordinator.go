@@ -76,6 +76,12 @@ type Outcomes interface {
 	CountUnposted(ctx context.Context, post *loop.PostRows, atLeast uint64) (int, error)
 }
 
+// Observations queries the observations of deployment. Package analytics implements it.
+type Observations interface {
+	// RecentObservations waits for atLeast, and returns nil if there are none. lastUntil is from an earlier result.
+	RecentObservations(ctx context.Context, s *loop.Space, lastUntil int64, atLeast uint64) (*loop.RecentObservations, error)
+}
+
 // Options configure a coordinator.
 type Options struct {
 	Node    *replica.Node
@@ -108,6 +114,8 @@ type Options struct {
 	Packs     Packs
 	// Outcomes may be nil: then rows count as they were posted.
 	Outcomes Outcomes
+	// Observations may be nil: then every round has the declared target.
+	Observations Observations
 	// Assets is needed only for spaces that draw assets.
 	Assets AssetSamples
 	// ModelFinder may be nil: then a campaign is judged by all versions of its model lines.

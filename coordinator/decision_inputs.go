@@ -40,6 +40,9 @@ func (t *term) decisionInputs(
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := t.addObservations(ctx, d, previous); err != nil {
+		return nil, nil, err
+	}
 
 	// Some rounds may have shapes: a numeric bin, say 0 to 10, is then drawn with a slope instead of uniformly. Shapes
 	// come from scores, so only with scores is it worth waiting to learn whether all workers can draw them.
@@ -81,6 +84,20 @@ func (t *term) readEvidence(ctx context.Context, d *leader.Decision) (*loop.Evid
 		return nil, err
 	}
 	return &evidence, nil
+}
+
+// addObservations gives the budget the recent observations, if the target follows them. All acknowledged posts count.
+func (t *term) addObservations(ctx context.Context, d *leader.Decision, previous *state.Round) (err error) {
+	if !d.FollowsObservations || t.options.Observations == nil {
+		return nil
+	}
+
+	var lastUntil int64
+	if previous != nil && previous.Decided.Budget != nil && previous.Decided.Budget.Observed != nil {
+		lastUntil = previous.Decided.Budget.Observed.Until
+	}
+	d.Budget.Observed, err = t.options.Observations.RecentObservations(ctx, d.Space, lastUntil, t.node.Sequence())
+	return err
 }
 
 // addAttempts adds to the evidence which samples failed, so that a tilt that accumulates can avoid their scenarios.

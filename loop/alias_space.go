@@ -130,6 +130,9 @@ type Protected = space.Protected
 // Reason is an alias of [space.Reason].
 type Reason = space.Reason
 
+// RecentObservations is an alias of [space.RecentObservations].
+type RecentObservations = space.RecentObservations
+
 // Remembered is an alias of [space.Remembered].
 type Remembered = space.Remembered
 

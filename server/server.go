@@ -312,6 +312,7 @@ func (p *process) serve(
 		Merger:        store,
 		View:          current,
 		Outcomes:      view,
+		Observations:  view,
 		ModelFinder:   view,
 		Assets:        view,
 		Logger:        o.Logger,

@@ -75,7 +75,9 @@ func explain(w io.Writer, r *api.Round) {
 			canaryStep, humanize.Thousands(canary.Quota), canary.PolicyVersion, canary.Strategy, decision.PolicyVersion)
 	}
 
-	writeTargetChange(w, decision)
+	if decision.Followed == nil {
+		writeTargetChange(w, decision)
+	}
 	if decision.Effective > 0 {
 		cmdutil.Paragraphf(w, "",
 			"If training reweights them to the deployment distribution, 100 of these samples count as much as %.0f drawn from it (the effective sample size).",
@@ -160,6 +162,7 @@ func writeBoosts(w io.Writer, d *api.Decision) {
 
 // writeDetails prints what a decision has besides its mixture.
 func writeDetails(w io.Writer, d *api.Decision) {
+	cmdutil.WriteSection(w, describe.FollowedTarget(d))
 	tiltOptions := describe.TiltOptions{Round: "this round", MaxStrata: describe.FewStrata}
 	cmdutil.WriteSection(w, describe.Tilt(d.Tilt, tiltOptions))
 	cmdutil.WriteSection(w, describe.Advice(d.Advice, cmdutil.MaxExplainedRanges))

@@ -16,6 +16,8 @@ type Decision struct {
 	Budget loop.Budget
 	Space  *loop.Space
 	Arms   loop.Arms
+	// FollowsObservations is set if the caller must add the recent observations to the budget.
+	FollowsObservations bool
 	// Last is the previous round; nil before the first.
 	Last *loop.Round
 	// Open is the command. It names all inputs of the round, so that the state machine rejects it if any has changed
@@ -36,6 +38,11 @@ func Decide(s *state.State, campaign *state.Campaign, previous *state.Round, mod
 		planner:  planner,
 		unitSize: campaign.Campaign.UnitSize,
 	}
+
+	// The arms of an experiment are decided at different times, and must have the same target.
+	isArm := s.MembershipOf(campaign.Campaign.Name).Experiment != ""
+	repeatsDataset := campaign.From != nil && previous == nil
+	d.FollowsObservations = campaign.Campaign.FollowDeployment && !isArm && !repeatsDataset
 
 	d.signOffs = signOffs(s, campaign)
 	d.SetArms(s, campaign, ArmsOf(s, campaign), models)
@@ -70,13 +77,14 @@ func (d *Decision) SetArms(s *state.State, campaign *state.Campaign, arms loop.A
 	d.Query.AtLeast = max(d.Query.AtLeast, atLeast)
 }
 
-// Advance moves a simulation on to the budget after the given round, with the same workers and sign-offs.
+// Advance moves a simulation on to the budget after the given round, with the same workers, sign-offs and target.
 func (d *Decision) Advance(round *loop.Round) {
 	last := d.Budget
 	d.planner = d.planner.After(round, last)
 	d.Budget = d.planner.Next()
 	d.Budget.WholeBins = last.WholeBins
 	d.Budget.Bans = last.Bans
+	d.Budget.Observed = last.Observed
 }
 
 // Read records the sequence at which the evidence was read, and rejects a stale one (C15).

@@ -31,6 +31,8 @@ func RulesOf(version int) Rules {
 	}
 
 	switch {
+	case version >= FollowingDeployment:
+		rules.Revision = space.SmallCounts
 	case version >= RecordingSignals:
 		rules.Revision = space.RecordedSignals
 	case version >= Scoring:

@@ -153,6 +153,8 @@ const (
 	EvenAssets = 10
 	// Continuing adds campaigns without a last round, and the keys follow_deployment, weights and retired_samples.
 	Continuing = 11
+	// FollowingDeployment adds Budget.Observed, and the revision space.SmallCounts.
+	FollowingDeployment = 11
 	// ChangingSpaces adds Factor.Earlier, and campaigns that adopt other factors and levels.
 	ChangingSpaces = 11
 
@@ -552,6 +554,8 @@ func (c *OpenRound) requiredVersion() int {
 	}
 
 	switch {
+	case budget.Observed != nil, budget.Revision >= space.SmallCounts:
+		return FollowingDeployment
 	case budget.Revision >= space.RecordedSignals, slices.ContainsFunc(c.Round.Components, hasSignal):
 		return RecordingSignals
 	case budget.EvenAssets, c.Round.AssetDraws != nil, slices.ContainsFunc(c.Round.Components, hasAssetStart):

@@ -76,6 +76,21 @@ func (a Arms) DecideEncoded(
 	b space.Budget,
 	seed uint64,
 ) (space.Round, error) {
+	return decideFollowing(s, b, func(s *space.Space) (space.Round, error) {
+		return a.decideArms(executor, s, previous, e, digest, b, seed)
+	})
+}
+
+// decideArms decides a round for the target that the given space has.
+func (a Arms) decideArms(
+	executor evidence.Executor,
+	s *space.Space,
+	previous *space.Round,
+	e *evidence.Evidence,
+	digest sample.Digest,
+	b space.Budget,
+	seed uint64,
+) (space.Round, error) {
 	// Each arm needs a training sample, and a budget that lists the samples to make follows no policy.
 	if a.Canary == nil || b.Train < 2 || len(b.Make) > 0 {
 		return decideSingleArm(executor, s, a.Stable, previous, e, digest, b, seed)
@@ -132,7 +147,7 @@ func (d *decision) explainJoined() {
 		case c.Replay:
 			c.Reason.Sentence = strings.Replace(c.Reason.Sentence, " of the round ", " of its arm ", 1)
 		case len(c.Slice) > 0 && !hasOwnSentence(c, c.Signal):
-			c.Reason.Sentence = explain(d.space, c)
+			c.Reason.Sentence = explain(d.space, c, d.budget.Revision)
 			if c.Reason.Pin != nil || c.Reason.Protected > 0 {
 				c.Reason.Sentence += " Pins and protected shares apply within each arm."
 			}

@@ -22,7 +22,7 @@ import (
 func Decide(
 	s *space.Space, p *Policy, previous *space.Round, e *evidence.Evidence, b space.Budget, seed uint64,
 ) (space.Round, error) {
-	return decideSingleArm(nil, s, p, previous, e, sample.Digest{}, b, seed)
+	return Arms{Stable: p}.Decide(s, previous, e, b, seed)
 }
 
 // decideSingleArm decides a round without a canary. digest is the evidence's digest, or zero if not yet computed.

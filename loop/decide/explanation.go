@@ -7,8 +7,11 @@ import (
 	"hone/loop/space"
 )
 
+// fewRows is the number of rows below which a reason prefers the rate over several model versions.
+const fewRows = 30
+
 // explain returns a sentence that tells the user why a component is in the round.
-func explain(s *space.Space, c *space.Component) string {
+func explain(s *space.Space, c *space.Component, revision int) string {
 	reason := c.Reason
 	if reason == nil {
 		return ""
@@ -27,6 +30,10 @@ func explain(s *space.Space, c *space.Component) string {
 	case reason.Value == 0 && reason.Protected > 0:
 		return fmt.Sprintf("%s A component of its own gets %s of the round: %d samples.",
 			explainProtection(s, c.Slice, reason.Protected), display.Percent(share), c.Quota)
+	case reason.Value == 0 && reason.Until > 0 && c.Quota == 0 && revision >= space.SmallCounts:
+		return fmt.Sprintf(
+			"%s is in quarantine until round %d, when it is tried again. Its share of %s is less than one sample.",
+			name, reason.Until, display.Percent(share))
 	case reason.Value == 0 && reason.Until > 0:
 		return fmt.Sprintf(
 			"%s is in quarantine until round %d; a trickle of %d samples shows by then whether it has become learnable.",
@@ -55,8 +62,11 @@ func explain(s *space.Space, c *space.Component) string {
 		display.Percent(reason.Lower), display.Percent(reason.Upper), lift)
 
 	// That sentence fits pass-or-fail outcomes of the newest model version. Replace it for a graded metric, which has
-	// severities instead of failures, and for a slice that only older versions were evaluated on.
+	// severities instead of failures, and for a slice of which the newest version has few rows or none.
+	restsOnOlder := reason.Rows > 0 && reason.Rows < fewRows && reason.Support >= float64(reason.Rows+1)
 	switch {
+	case restsOnOlder && revision >= space.SmallCounts:
+		sentence = explainPooled(name, reason)
 	case reason.Graded != nil && reason.Rows == 0:
 		sentence = fmt.Sprintf(
 			"%s had a mean severity of %s in versions before the newest, which has no rows of it: %.1f times that in deployment; %s.",
@@ -123,6 +133,19 @@ func explain(s *space.Space, c *space.Component) string {
 		sentence += " " + explainProtection(s, c.Slice, reason.Protected)
 	}
 	return sentence
+}
+
+// explainPooled states the evidence of all recent model versions, on which a boost rests.
+func explainPooled(name string, reason *space.Reason) string {
+	rate := display.Percent(reason.Rate)
+	if reason.Graded != nil {
+		return fmt.Sprintf("%s has a mean severity of %s in the recent model versions "+
+			"(%.0f weighted rows, %d of the newest), %.1f times that in deployment; %s.",
+			name, rate, reason.Support, reason.Rows, reason.Lift, reason.Graded)
+	}
+	return fmt.Sprintf("%s fails %s of the time in the recent model versions "+
+		"(%.0f weighted rows; the newest fails %d of %d), %.1f times the rate in deployment.",
+		name, rate, reason.Support, reason.Failures, reason.Rows, reason.Lift)
 }
 
 // lossText formats a mean in the metric's unit.

@@ -16,6 +16,18 @@ var (
 		"%d combinations of %d levels lie inside what is banned: they are not completed.")
 )
 
+// A target that follows deployment.
+var (
+	TargetNeedsApproval = declare("target_needs_approval",
+		"The target does not follow the observations, because the space has approve: required. "+
+			"Approve a new target with hone space retarget %s --approve, or remove that key.")
+	TargetNotDrawable = declare("target_not_drawable",
+		"The round keeps the declared target, because it cannot be drawn from the observed one (%v).")
+	ObservedButExcluded = declare("observed_but_excluded",
+		"Deployment shows %s, which the space excludes. "+
+			"The target follows only levels that have a positive share and that the constraints allow.")
+)
+
 // Slice discovery and boosts.
 var (
 	TooFewRows = declare("too_few_rows",

@@ -1,5 +1,7 @@
 package space
 
+import "hone/internal/lists"
+
 // Census holds summary statistics of a space, computed without sampling.
 type Census struct {
 	// Scenarios is the number of level combinations, ignoring constraints.
@@ -33,23 +35,10 @@ func (s *Space) Census() (Census, error) {
 		return Census{}, err
 	}
 
-	constrained := feasibility.groupedNodes()
-
-	shares := s.Shares(target)
 	for f := range s.Factors {
-		// Constraints that involve neither a factor nor its ancestors do not change its shares.
-		if s.unconstrained(f, constrained) {
-			census.Levels[f] = shares[f]
-			continue
-		}
-
-		census.Levels[f] = make([]float64, len(s.Factors[f].Levels))
-		for l := range census.Levels[f] {
-			slice := Slice{{Factor: f, Level: l}}
-			census.Levels[f][l], err = feasibility.Mass(target, slice)
-			if err != nil {
-				return Census{}, err
-			}
+		census.Levels[f], err = feasibility.levelMasses(target, f)
+		if err != nil {
+			return Census{}, err
 		}
 	}
 
@@ -66,6 +55,51 @@ func (s *Space) Census() (Census, error) {
 		}
 	}
 	return census, nil
+}
+
+// LevelShares returns the shares of each factor's levels among the scenarios that satisfy the constraints and have the
+// factor.
+func LevelShares(s *Space, marginals []Marginal) ([][]float64, error) {
+	if err := s.checkMarginals(marginals); err != nil {
+		return nil, err
+	}
+
+	x := NewFeasibility(s)
+	shares := make([][]float64, len(s.Factors))
+	for f := range shares {
+		masses, err := x.levelMasses(marginals, f)
+		if err != nil {
+			return nil, err
+		}
+		shares[f] = fractionsOf(masses)
+	}
+	return shares, nil
+}
+
+// levelMasses returns the shares of a factor's levels among all scenarios that satisfy the constraints.
+func (x *Feasibility) levelMasses(marginals []Marginal, f int) (masses []float64, err error) {
+	// Constraints that involve neither a factor nor its ancestors do not change its shares.
+	if x.space.unconstrained(f, x.groupedNodes()) {
+		return NodeShares(x.space, marginals, f), nil
+	}
+
+	masses = make([]float64, len(x.space.Factors[f].Levels))
+	for l := range masses {
+		masses[l], err = x.Mass(marginals, Slice{{Factor: f, Level: l}})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return masses, nil
+}
+
+// fractionsOf scales amounts to a sum of 1, unless all are 0.
+func fractionsOf(amounts []float64) []float64 {
+	total := lists.Sum(amounts)
+	if total == 0 {
+		return amounts
+	}
+	return lists.Map(amounts, func(amount float64) float64 { return amount / total })
 }
 
 // unconstrained reports whether a node is always present and no constraint involves it or its ancestors.

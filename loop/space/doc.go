@@ -8,6 +8,7 @@
 //
 //   - round*.go: rounds, their budgets and overrides, and the sampler
 //   - drift*.go, gap.go: drift of observations from the target, updates of the target, and underrepresented slices
+//   - following.go, raking.go: a target that follows the recent observations, and weights towards a target
 //   - assets.go: factors that draw assets
 //   - all other files: factors, slices, constraints, marginals and their validation
 //

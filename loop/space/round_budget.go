@@ -39,6 +39,8 @@ type Budget struct {
 	// Pins and Bans are manual overrides for this round only. They take precedence over the policy's.
 	Pins []Override `json:"pins,omitempty"`
 	Bans []Override `json:"bans,omitempty"`
+	// Observed, if set, makes the round's target follow these observations instead of the space's declared shares.
+	Observed *RecentObservations `json:"observed,omitempty"`
 
 	// The remaining fields select the decision procedure.
 
@@ -88,9 +90,11 @@ const (
 	//   - Explanations write a run of numeric bins as an interval.
 	//   - Explanations state shares of the whole round, even if a policy on trial (a canary) decides part of it.
 	MainEffects = 2
-	// RecordedSignals sets Component.Signal, and lets classes differ in shape despite ProtectLabels. A server decides new
-	// campaigns with it.
+	// RecordedSignals sets Component.Signal, and lets classes differ in shape despite ProtectLabels.
 	RecordedSignals = 3
+	// SmallCounts rewords the reasons of slices with few new rows, or without samples. It changes no share. A server
+	// decides new campaigns with it.
+	SmallCounts = 4
 	// LatestRevision is the revision for programs that call Decide themselves. Its value is part of the public API, so
 	// that their rounds do not change.
 	LatestRevision = MainEffects

@@ -80,6 +80,9 @@ func (f *campaignFrame) mixture() (*mixture, error) {
 // Ranges describes the advice on the ranges of the space, or returns nil if there is none.
 func (m *mixture) Ranges() *describe.Document { return describe.Advice(m.Advice, math.MaxInt) }
 
+// Target describes the round's target, or returns nil unless it follows deployment.
+func (m *mixture) Target() *describe.Document { return describe.FollowedTarget(m.Decision) }
+
 // OnlyTilted reports whether the round is a tilted base and nothing else, so that its parts say nothing.
 func (m *mixture) OnlyTilted() bool {
 	return m.Tilt != nil && len(m.Parts) == 1 && len(m.Parts[0].Slice) == 0

@@ -72,6 +72,7 @@ func (c *routes) previewRound(ctx context.Context, in *RoundPath) (api.Preview, 
 	out.Sequence = openCommand.Sequence
 	out.Decision = api.NewDecision(space.Space, &openCommand.Round)
 	addEdits(out.Decision, space.Document)
+	c.View(ctx, func(s *state.State) { addTarget(out.Decision, s, space.Space, &openCommand.Round, openCommand.Budget) })
 
 	if err := compareWithPrevious(&out, space.Space, previous, &openCommand.Round); err != nil {
 		return api.Preview{}, err

@@ -146,7 +146,7 @@ func decidedRound(s *state.State, in *RoundPath) (api.Round, error) {
 	out := roundResponse(s, in.Name, &round)
 	if space, ok := s.Space(round.Decided.Space, round.Decided.Round.SpaceVersion); ok {
 		out.Decision = api.NewDecision(space.Space, &round.Decided.Round)
-		out.Decision.Moved = targetMoves(s, &round)
+		addTarget(out.Decision, s, space.Space, &round.Decided.Round, round.Decided.Budget)
 		out.Decision.Notes = append(partialEvaluationNotes(s, round.Decided.Models), out.Decision.Notes...)
 	}
 	return out, nil

@@ -226,7 +226,7 @@ func (c *routes) simulateFuture(ctx context.Context, sim *simulationInputs, roun
 			"campaign %q has no evidence: its sealed model versions have no usable outcomes; post outcomes of an evaluation set drawn from the target or the mixture", name)
 	}
 
-	estimator, err := loop.NewOffPolicy(sim.space, evidence, sim.recentSamplers)
+	estimator, err := loop.NewOffPolicy(asObserved(sim.space, &current.inputs.Budget), evidence, sim.recentSamplers)
 	if err != nil {
 		return api.Simulation{}, err
 	}
@@ -330,7 +330,7 @@ func (c *routes) simulatePast(ctx context.Context, sim *simulationInputs, rounds
 			if !reported {
 				subsets = subsets[:1]
 			}
-			estimator, err = loop.NewOffPolicy(sim.space, evidence, sim.recentSamplers)
+			estimator, err = loop.NewOffPolicy(asObserved(sim.space, &inputs.budget), evidence, sim.recentSamplers)
 			if err != nil {
 				return api.Simulation{}, err
 			}

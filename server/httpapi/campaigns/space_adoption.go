@@ -3,7 +3,6 @@ package campaigns
 import (
 	"context"
 	"fmt"
-	"math"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -50,43 +49,4 @@ func (c *routes) adoptSpace(ctx context.Context, in *campaignRequest[api.AdoptSp
 				Reason:       in.Body.Reason,
 			}}, check, nil
 		})
-}
-
-// targetMoves returns the target shares that changed by more than half a percentage point since the previous round.
-func targetMoves(s *state.State, round *state.Round) (all []api.TargetMove) {
-	decided := round.Decided
-	last, ok := s.Round(decided.Round.Campaign, decided.Round.Number-1)
-	if !ok || last.Decided.Round.SpaceVersion == decided.Round.SpaceVersion {
-		return nil
-	}
-
-	before, hasBefore := s.Space(decided.Space, last.Decided.Round.SpaceVersion)
-	current, hasCurrent := s.Space(decided.Space, decided.Round.SpaceVersion)
-	// The shares below are compared by index, so both versions must have the same factors and levels.
-	if !hasBefore || !hasCurrent || !before.Space.SameButDependence(current.Space) {
-		return nil
-	}
-
-	from, err := before.Space.TargetShares()
-	if err != nil {
-		return nil
-	}
-	to, err := current.Space.TargetShares()
-	if err != nil {
-		return nil
-	}
-
-	for factor := range to {
-		for level := range to[factor] {
-			if math.Abs(to[factor][level]-from[factor][level]) > .005 {
-				all = append(all, api.TargetMove{
-					Factor: current.Space.Factors[factor].Name,
-					Level:  current.Space.Factors[factor].Levels[level].Name,
-					From:   from[factor][level],
-					To:     to[factor][level],
-				})
-			}
-		}
-	}
-	return all
 }

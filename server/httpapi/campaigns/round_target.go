@@ -1,0 +1,108 @@
+package campaigns
+
+import (
+	"math"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/loop/decide"
+	"hone/loop/space"
+	"hone/server/httpapi/route"
+)
+
+// minTargetMove is the change of a target share above which a round reports it.
+const minTargetMove = 0.005
+
+// addTarget says which observations a round's target follows, and how it differs from the previous round's. The round
+// need not have opened.
+func addTarget(out *api.Decision, s *state.State, current *loop.Space, round *loop.Round, budget *loop.Budget) {
+	recent := decide.FollowedObservations(round, budget)
+	if recent != nil {
+		out.Followed = followedTarget(current, round, recent)
+	}
+
+	last, ok := s.Round(round.Campaign, round.Number-1)
+	if !ok {
+		return
+	}
+	previous := &last.Decided.Round
+	hasFollowed := recent != nil || decide.FollowedObservations(previous, last.Decided.Budget) != nil
+	before, ok := s.Space(current.Name, previous.SpaceVersion)
+	if ok && (hasFollowed || previous.SpaceVersion != round.SpaceVersion) {
+		out.Moved = targetMoves(before.Space, current, previous, round)
+	}
+}
+
+func followedTarget(s *loop.Space, round *loop.Round, recent *space.RecentObservations) *api.FollowedTarget {
+	out := &api.FollowedTarget{From: route.RFC3339(recent.From), Until: route.RFC3339(recent.Until)}
+	declared, declaredErr := space.LevelShares(s, space.TargetMarginals(s))
+	target, targetErr := space.LevelShares(s, round.Target)
+	if declaredErr != nil || targetErr != nil { // the constraints couple too many factors
+		return out
+	}
+
+	for f, counts := range recent.Counts {
+		total := lists.Sum(counts)
+		for l, count := range counts {
+			out.Levels = append(out.Levels, api.FollowedLevel{
+				Factor:   s.Factors[f].Name,
+				Level:    s.Factors[f].Levels[l].Name,
+				Declared: declared[f][l],
+				Observed: count / total,
+				Target:   target[f][l],
+			})
+		}
+	}
+	return out
+}
+
+// targetMoves compares the targets of two rounds, in the factors that both have. An added level moves from 0.
+func targetMoves(before, current *loop.Space, previous, round *loop.Round) (moves []api.TargetMove) {
+	earlier, earlierErr := space.LevelShares(before, previous.Target)
+	to, toErr := space.LevelShares(current, round.Target)
+	if earlierErr != nil || toErr != nil {
+		return nil
+	}
+
+	from := make([][]float64, len(to))
+	for factor := range earlier {
+		for level, share := range earlier[factor] {
+			f, l := current.Successor(before, factor, level)
+			if l < 0 {
+				continue
+			}
+			if from[f] == nil {
+				from[f] = make([]float64, len(to[f]))
+			}
+			from[f][l] += share
+		}
+	}
+
+	for f := range from {
+		for l := range from[f] {
+			if math.Abs(to[f][l]-from[f][l]) > minTargetMove {
+				moves = append(moves, api.TargetMove{
+					Factor: current.Factors[f].Name,
+					Level:  current.Factors[f].Levels[l].Name,
+					From:   from[f][l],
+					To:     to[f][l],
+				})
+			}
+		}
+	}
+	return moves
+}
+
+// asObserved returns the space with the target that a budget's observations give it. Outcomes from deployment were
+// drawn from that target, and not from the declared one.
+func asObserved(s *loop.Space, budget *loop.Budget) *loop.Space {
+	if budget.Observed == nil || s.Approve == loop.ApproveRequired {
+		return s
+	}
+	if followed, _, err := space.Following(s, budget.Observed); err == nil {
+		return followed
+	}
+	return s
+}
