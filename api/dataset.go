@@ -31,6 +31,8 @@ type Dataset struct {
 	Erased    *Erased     `json:"erased,omitempty" doc:"The samples whose bytes were erased. They still count in samples"`
 
 	Unweighted bool `json:"unweighted,omitempty" doc:"Whether it has samples of a round with exact values or submitted scenarios. Their importance weight is unknown, and is given as 1"`
+
+	PresentWeights bool `json:"present_weights,omitempty" doc:"Whether it has training samples of a campaign with weights: present. The route weights then replaces the importance weights of its manifest and rows"`
 }
 
 // Mixture lists the sources of a mixed dataset version.

@@ -85,6 +85,9 @@ func (e *Export) writeCard(d *Description) error {
 	if d.Unweighted {
 		card.WriteString("\nA user chose scenarios of this dataset, so it is no random sample. `importance_weight` is 1 " +
 			"where it is unknown: do not use it to estimate deployment.\n")
+	} else if e.dataset.PresentWeights {
+		card.WriteString("\n`importance_weight` weights the whole dataset towards the target of its newest round, " +
+			"and is meant for the training loss. The manifest has each sample's weight within its own round.\n")
 	} else {
 		card.WriteString(
 			"\n`importance_weight` is how much a sample counts for deployment: use it to estimate deployment. As a weight of the training loss it undoes what the campaign boosted.\n")

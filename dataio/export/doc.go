@@ -20,8 +20,9 @@
 //
 // A [Remote] destination gets the same files under the same names, and at most one shard at a time is stored locally.
 //
-// An [Export] treats the manifest as authoritative for each sample's name, digest and weight. Other metadata comes from
-// the server's rows, and the sample's bytes must match the digest. Each format is a shardWriter registered in
+// An [Export] treats the manifest as authoritative for each sample's name, digest and weight, except that a version with
+// present weights gets those from the server (weights.go). Other metadata comes from the server's rows,
+// and the sample's bytes must match the digest. Each format is a shardWriter registered in
 // shards.go. The sample order depends only on a seed, and shard boundaries only on the samples and the size limits, so
 // the same version and options give identical files however often the export is interrupted. All shards of a table have
 // the same columns: a shard written before a new member appeared is rewritten at the end.

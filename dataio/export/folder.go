@@ -70,6 +70,7 @@ type Folder struct {
 type folderSample struct {
 	digest    loop.Digest
 	place     loop.Place
+	weight    float64
 	imageHash uint64
 	broken    brokenImages
 	// line is the sample's line in the index (indexFile): its JSON object for jsonl, and otherwise its
@@ -138,6 +139,13 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 	if err != nil {
 		return err
 	}
+	info, err := client.Dataset(ctx, name, version)
+	if err != nil {
+		return err
+	}
+	setWeight, stopWeights := weighter(ctx, client, &info)
+	defer stopWeights()
+
 	header, stream, err := client.Rows(ctx, name, version, 0)
 	if err != nil {
 		return err
@@ -161,6 +169,9 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 	var added []api.Row
 	kept := map[string]folderSample{}
 	for row, err := range stream {
+		if err == nil {
+			err = setWeight(&row)
+		}
 		if err != nil {
 			return err
 		}
@@ -170,7 +181,7 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 
 		keys = append(keys, row.Key)
 		if old := f.samples[row.Key]; old.digest == row.Digest {
-			kept[row.Key] = old
+			kept[row.Key] = old.withWeight(row.Weight)
 		} else {
 			added = append(added, row)
 		}
@@ -247,6 +258,7 @@ func (f *Folder) download(ctx context.Context, e *Export, rows []api.Row) error 
 		f.samples[row.Key] = folderSample{
 			digest:    row.Digest,
 			place:     placeOf(row),
+			weight:    row.Weight,
 			imageHash: imageHash(sample.Members),
 			broken:    findBroken(row.Key, sample.Members),
 			line:      bytes.Clone(line.Bytes()),

@@ -26,7 +26,7 @@ type listing struct {
 }
 
 // list fetches the rows and checks them against the manifest, which is authoritative for each sample's name, digest and
-// weight.
+// weight, unless the version has present weights.
 func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 	header, rows, err := e.client.Rows(ctx, e.dataset.Name, e.dataset.Version, 0)
 	if err != nil {
@@ -44,6 +44,9 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 
 	nextManifestRow, stop := iter.Pull2(api.DecodeManifest(manifest))
 	defer stop()
+
+	setWeight, stopWeights := weighter(ctx, e.client, &e.dataset)
+	defer stopWeights()
 
 	spooled := &listing{offsets: []int64{0}}
 	spooled.file, err = createPartial(e.target.metadataDir, "rows.ndjson")
@@ -82,6 +85,9 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 				"row %d was erased after the export began: delete the export, and start again", rowNumber)
 		}
 
+		if err := setWeight(&row); err != nil {
+			return nil, err
+		}
 		if !row.Erased {
 			for _, f := range header.Factors {
 				if _, ok := row.Scenario[f.Name]; !ok {

@@ -76,3 +76,7 @@ func Strategies() []string {
 }
 
 func strategyNames() string { return strings.Join(lists.SortedKeys(strategies), ", ") }
+
+// WeightingFloor returns the floor of the target towards which a dataset is weighted. It is the policy's, unless the
+// strategy uses a lower one.
+func WeightingFloor(p *Policy) float64 { return min(p.Floor, strategies[p.Strategy].floor(p)) }

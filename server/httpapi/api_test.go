@@ -318,7 +318,7 @@ func TestOpenAPI(t *testing.T) {
 			"/v1/datasets/{name}/{version}/diff": {"get"}, "/v1/datasets/{name}/{version}/impact": {"get"}, "/v1/datasets/{name}/{version}/retire": {"post"},
 			"/v1/datasets/{name}/delete": {"post"}, "/v1/campaigns/{name}/delete": {"post"}, "/v1/outcomes/delete": {"post"}, "/v1/samples/erase": {"post"},
 			"/v1/models/{line}/{version}/unseal": {"post"}, "/v1/deletions": {"get"}, "/v1/deletions/fingerprints": {"get"},
-			"/v1/datasets/{name}/{version}": {"get"}, "/v1/datasets/{name}/{version}/manifest": {"get"}, "/v1/datasets/{name}/{version}/rows": {"get"}, "/v1/samples": {"post"},
+			"/v1/datasets/{name}/{version}": {"get"}, "/v1/datasets/{name}/{version}/manifest": {"get"}, "/v1/datasets/{name}/{version}/rows": {"get"}, "/v1/datasets/{name}/{version}/weights": {"get"}, "/v1/samples": {"post"},
 			"/v1/samples/{digest}": {"get"}, "/v1/samples/{digest}/why": {"get"}, "/v1/samples/withdraw": {"post"}, "/v1/status": {"get"}, "/healthz": {"get"}, "/readyz": {"get"}, "/metrics": {"get"}, "/v1/demand": {"get"}, "/v1/machines": {"get"}, "/v1/node": {"get"}, "/v1/cluster": {"get"}, "/v1/cluster/members": {"post"}, "/v1/cluster/members/{name}": {"delete"},
 			"/v1/cluster/members/{name}/vote": {"post"}, "/v1/cluster/ca": {"post"}, "/v1/cluster/transfer": {"post"}, "/v1/cluster/verify": {"post"}, "/v1/cluster/clock": {"post"}, "/v1/cluster/snapshot": {"get"}, "/v1/sql": {"get", "post"}, "/v1/lake/collect": {"post"}, "/v1/staging/{worker}/{unit}/{name}": {"get", "put"},
 			"/v1/campaigns/{name}/review": {"get", "post"}, "/v1/campaigns/{name}/review/{sample}": {"get"}, "/v1/campaigns/{name}/review/{sample}/files": {"get"},

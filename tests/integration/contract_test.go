@@ -466,6 +466,8 @@ func TestContract(t *testing.T) {
 		{"GET /v1/datasets/{name}/{version}/manifest", "/v1/datasets/c/9/manifest", "", "", 404},
 		{"GET /v1/datasets/{name}/{version}/rows", "/v1/datasets/c/1/rows", "", "", 200},
 		{"GET /v1/datasets/{name}/{version}/rows", "/v1/datasets/c/1/rows?from=999", "", "", 422},
+		{"GET /v1/datasets/{name}/{version}/weights", "/v1/datasets/c/1/weights", "", "", 200},
+		{"GET /v1/datasets/{name}/{version}/weights", "/v1/datasets/c/1/weights?from=999", "", "", 422},
 		{"POST /v1/lake/collect", "/v1/lake/collect", jsonType, `{"dry_run":1}`, 422},
 		{"POST /v1/lake/collect", "/v1/lake/collect", jsonType, `{"dry_run":true}`, 200},
 		{"POST /v1/lake/collect", "/v1/lake/collect", jsonType, `{}`, 200},

@@ -108,7 +108,7 @@ var commandRoutes = map[string][]string{
 	"dataset list":          {"GET /v1/datasets"},
 	"dataset show":          {"GET /v1/datasets/{name}", "GET /v1/datasets/{name}/{version}", "GET /v1/datasets/{name}/{version}/provenance"},
 	"dataset verify":        {"GET /v1/datasets/{name}/{version}/manifest", "POST /v1/samples"},
-	"dataset export":        {"GET /v1/datasets/{name}/{version}/rows", "POST /v1/samples", "GET /v1/datasets/{name}/{version}/provenance", "POST /v1/spaces/{name}/classes", "GET /v1/datasets/{name}/{version}/assets"},
+	"dataset export":        {"GET /v1/datasets/{name}/{version}/weights", "GET /v1/datasets/{name}/{version}/rows", "POST /v1/samples", "GET /v1/datasets/{name}/{version}/provenance", "POST /v1/spaces/{name}/classes", "GET /v1/datasets/{name}/{version}/assets"},
 	"dataset publish":       {"POST /v1/operations", "GET /v1/operations/{id}"},
 	"sample why":            {"GET /v1/samples/{digest}/why"},
 	"sample withdraw":       {"POST /v1/samples/withdraw"},

@@ -26,6 +26,7 @@ from ._data.manifest import CHUNK, Row, Rows, lines, read_manifest
 from ._data.provenance import lessons
 from ._data.read_ahead import ReadAhead
 from ._data.sample import Sample, warn_if_unweighted
+from ._data.weights import PresentWeights
 from ._http.retry import patiently, pauses
 from ._http.transport import Transport
 from ._utils.prefetch import ahead
@@ -149,6 +150,8 @@ class Dataset:
         self._shown.spool.expect(samples)  # now, so that processes that start later share the file
 
         self._shown.unweighted = info.get("unweighted", False)
+        if info.get("present_weights"):
+            self._shown.expect_weights(samples)
         self._trains = info["split"] != "evaluation"
         if self._trains:
             lessons.opened(f"{self.name}@{self.version}", self._shown, real=info.get("origin") == "real")
@@ -202,6 +205,9 @@ class Dataset:
     def weights(self) -> list[float]:
         """The importance weight of each sample, in the order of iteration, without fetching any.
 
+        If the campaign has ``weights: present``, they weight the whole version towards its newest round's target, and
+        are meant for training. Read them again for each version.
+
         They give the effective sample size:
 
         >>> weights = data.weights()                                            # doctest: +SKIP
@@ -209,6 +215,8 @@ class Dataset:
         1203.4
         """
         warn_if_unweighted(self._shown)
+        if present := self._shown.present_weights:
+            return present.of_all(self.rows.numbers())
         return self.rows.weights()
 
     def shuffle(self, seed: int) -> Dataset:
@@ -392,6 +400,7 @@ class _ScenarioCache:
     """
 
     unweighted = False  # whether some samples have no importance weight
+    present_weights: PresentWeights | None = None
 
     def __init__(self, client: Transport, path: str, digest: str, imported: bool) -> None:
         self._client = client
@@ -405,8 +414,19 @@ class _ScenarioCache:
     def __reduce__(self) -> tuple[Any, ...]:
         """Pickles only how to fetch the scenarios again, and the spool if a child process can inherit its file."""
         arguments = self._client.made_of(), self._path, self._digest, self.imported
-        state = {"spool": self.spool} if self.spool.inheritable() else None
-        return _shown_here, arguments, state
+        state: dict[str, Any] = {"spool": self.spool} if self.spool.inheritable() else {}
+        if weights := self.present_weights:
+            state["weights"] = weights.rows, weights.spool if weights.spool.inheritable() else None
+        return _shown_here, arguments, state or None
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        self.spool = state.get("spool", self.spool)
+        if "weights" in state and not self.present_weights:
+            self.expect_weights(*state["weights"])
+
+    def expect_weights(self, rows: int, spool: Spool | None = None) -> None:
+        """Notes that the version has other weights than its manifest."""
+        self.present_weights = PresentWeights(self._client, self._path.removesuffix("rows") + "weights", rows, spool)
 
     def load(self, number: int = 0) -> None:
         """Downloads the scenarios that the spool lacks, unless the spool already has that of row ``number``."""

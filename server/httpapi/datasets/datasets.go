@@ -81,6 +81,11 @@ func (c *routes) registerDatasets(to huma.API) {
 		route.Get("/v1/datasets/{name}/{version}/rows", "dataset-rows",
 			"List a dataset version's samples with their scenarios", "Datasets", api.RoleViewer),
 		api.NDJSON, "A header line, then a line per sample")
+
+	route.AddStream(to, c, c.weights,
+		route.Get("/v1/datasets/{name}/{version}/weights", "dataset-weights",
+			"Download the weights of a dataset version's samples", "Datasets", api.RoleViewer),
+		weightsType, "A little-endian 64-bit float for each row of the manifest; 0 for an erased sample")
 }
 
 // datasetResponse converts a dataset version to its API form.

@@ -16,7 +16,7 @@ func (c *routes) describeDataset(ctx context.Context, d *state.DatasetVersion) (
 	return out
 }
 
-// datasetDescriber returns datasetResponse with the field Unweighted, which depends on a version's rounds. It looks
+// datasetDescriber returns datasetResponse with the fields on weights, which depend on a version's rounds. It looks
 // each round up once, because a campaign's versions share them.
 func datasetDescriber(s *state.State) func(*state.DatasetVersion) api.Dataset {
 	type roundKey struct {
@@ -35,10 +35,16 @@ func datasetDescriber(s *state.State) func(*state.DatasetVersion) api.Dataset {
 		})
 	}
 
+	hasPresentWeights := presentWeightsTest(s)
 	return func(d *state.DatasetVersion) api.Dataset {
 		out := datasetResponse(d)
-		own := state.Mixed{Source: state.Source{Campaign: d.Campaign, Selection: d.Selection}}
-		out.Unweighted = hasUnweighted(own) || slices.ContainsFunc(d.Sources, hasUnweighted)
+		for _, source := range selectionsOf(d) {
+			if hasPresentWeights(&source.Source) { // they need no density
+				out.PresentWeights = true
+			} else if hasUnweighted(source) {
+				out.Unweighted = true
+			}
+		}
 		return out
 	}
 }

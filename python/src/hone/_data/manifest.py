@@ -47,7 +47,7 @@ class Row:
     digest: str
     """Of the sample's content: ``sha256:`` and 64 hex digits."""
     importance_weight: float
-    """The sample's density in the target distribution divided by its density in the mixture."""
+    """The sample's density in the target distribution divided by its density in the mixture of its own round."""
     split: str
     """``train``, ``probe`` or ``evaluation``."""
 

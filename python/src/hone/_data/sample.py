@@ -76,9 +76,12 @@ class Sample:
         """The sample's density in deployment divided by its density in its round.
 
         Use it for estimates about deployment, not for the training loss. It is 1, with a warning, in a round with
-        exact values or submitted scenarios, which has no density.
+        exact values or submitted scenarios, which has no density. With ``weights: present``, it is the sample's entry
+        of :meth:`Dataset.weights` instead.
         """
         warn_if_unweighted(self._shown)
+        if present := getattr(self._shown, "present_weights", None):
+            return float(present.of(self._number))
         return self.row.importance_weight
 
     @property
