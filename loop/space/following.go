@@ -33,7 +33,7 @@ const (
 
 // Following returns a copy of the space in which each observed factor has the shares of its counts, plus declaredItems
 // of its declared shares. Dependent factors keep their odds ratios. A level that the declared target excludes stays
-// excluded, and ignored lists those that were observed.
+// excluded, and ignored lists those that count at least one item.
 func Following(s *Space, recent *RecentObservations) (followed *Space, ignored []Predicate, err error) {
 	if err := recent.validate(s); err != nil {
 		return nil, nil, err
@@ -49,8 +49,10 @@ func Following(s *Space, recent *RecentObservations) (followed *Space, ignored [
 	wanted := make([][]float64, len(s.Factors))
 	for f, counts := range recent.Counts {
 		for l, count := range counts {
-			if declared[f][l] == 0 && count > 0 {
+			if declared[f][l] == 0 && count >= 1 {
 				ignored = append(ignored, Predicate{Factor: f, Level: l})
+			}
+			if declared[f][l] == 0 {
 				count = 0
 			}
 			wanted[f] = append(wanted[f], count+declaredItems*declared[f][l])
