@@ -99,7 +99,7 @@ const constantFactor = "{name: variant, levels: [default]}"
 func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor {
 	f := loop.Factor{Kind: loop.Categorical}
 	o := d.object(n, field, "name", "kind", "levels", "edges", "range", "target", "when", "given", "scale", "pin",
-		"sticky", "tilt", "was", "retired", "assets", "camera", "limits")
+		"sticky", "tilt", "was", "retired", "earlier", "assets", "camera", "limits")
 	if !o.present() {
 		return f
 	}
@@ -131,6 +131,12 @@ func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor 
 	}
 	if assets := o.get("assets"); assets != nil {
 		f.Assets = d.readAssets(s, assets, o.path("assets"))
+	}
+	if earlier := o.get("earlier"); earlier != nil {
+		f.Earlier = earlier.text
+		if !earlier.isScalar() {
+			o.rejectKey("earlier", "omit it if the earlier samples differ", "one level or value is expected")
+		}
 	}
 	if pin := o.get("pin"); pin != nil {
 		if l := d.resolveLevelOf(&f, pin, o.path("pin")); l >= 0 {

@@ -206,6 +206,10 @@ $defs:
         description: The factor's name in earlier versions of the space, so that their outcomes and observations
           carry over.
         $ref: '#/$defs/column'
+      earlier:
+        description: 'For an added factor: the level, or the value of a numeric factor, that the samples of earlier
+          versions had. Default: unknown.'
+        $ref: '#/$defs/levelName'
       retired:
         description: Levels that are no longer drawn. They stay in the space for existing samples, observations
           and outcomes.

@@ -177,6 +177,11 @@ func (s *Space) validateFactor(i int, columns columnNames) error {
 			WithRemedy("name a factor of an earlier version that this one lacks")
 	}
 
+	if code, _ := EarlierLevel(f); f.Earlier != "" && code == Unknown {
+		return invalid.Errorf(field+".earlier", "factor %q cannot be %q", f.Name, f.Earlier).
+			WithRemedy("name one of its levels or, for a numeric factor, a value in its range")
+	}
+
 	// A factor with a Given has its shares there instead.
 	if f.Given == nil && math.Abs(sum-1) > 1e-6 {
 		return invalid.Errorf(field+".levels", "the target shares of factor %q sum to %v", f.Name, sum).
