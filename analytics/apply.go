@@ -169,6 +169,9 @@ func (b *batch) applySpace(ctx context.Context, c *loop.Change) error {
 	}
 
 	b.spaces[name] = next
+	if err := b.backfillVersion(ctx, old, next); err != nil {
+		return fmt.Errorf("space %q: %w", name, err)
+	}
 	if err := b.insertSpaceAssets(ctx, c.Space); err != nil {
 		return fmt.Errorf("space %q: %w", name, err)
 	}

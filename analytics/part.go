@@ -166,6 +166,9 @@ func (b *batch) flush(ctx context.Context) error {
 		if err == nil && part.Kind == loop.OutcomeParts {
 			err = b.recordEvaluations(ctx, b.spaces[part.Space], firstReference)
 		}
+		if err == nil {
+			err = b.backfillRows(ctx, b.spaces[part.Space], part.Kind, firstReference)
+		}
 		if err != nil {
 			return fmt.Errorf("summarise the new %s: %w", part.Kind, err)
 		}

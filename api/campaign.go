@@ -53,7 +53,7 @@ type Campaign struct {
 
 	// Progress. The search is the first SearchRounds rounds, whose samples later dataset versions leave out.
 	Round         int     `json:"round" doc:"The latest round, from 1; 0 before the first is decided"`
-	Rounds        int     `json:"rounds" doc:"Total number of rounds"`
+	Rounds        int     `json:"rounds" doc:"Total number of rounds; 0 if the campaign has no last round"`
 	FirstSamples  uint64  `json:"first_samples,omitempty" doc:"Training samples in the first round, if rounds grow in size. Omitted if all rounds have the same size"`
 	SearchSamples uint64  `json:"search_samples,omitempty" doc:"Training samples in the search. The counts include them, but later dataset versions do not"`
 	SearchRounds  int     `json:"search_rounds,omitempty" doc:"How many of the rounds, from the first, are the search"`
@@ -113,6 +113,11 @@ type Campaign struct {
 	Partial  string `json:"partial,omitempty" doc:"The newest model versions that the campaign learns from and that were evaluated on only part of their evaluation set"`
 
 	Membership Membership `json:"membership,omitzero" required:"false" doc:"Its place in an experiment, if any"`
+
+	SamplesPerRound  uint64 `json:"samples_per_round,omitempty" doc:"Set without a last round. The counts then include the next round"`
+	FollowDeployment bool   `json:"follow_deployment,omitempty"`
+	RetiredSamples   string `json:"retired_samples,omitempty" doc:"drop if new dataset versions omit the samples of retired levels"`
+	NewerSpace       string `json:"newer_space,omitempty" doc:"Whether the campaign will adopt a newer version of its space, as text"`
 }
 
 // Staging is a campaign's use of staging space. No unit is leased while Staged and Leased together reach Limit.
@@ -165,7 +170,7 @@ type Amendment struct {
 	Rounds  int     `json:"rounds" doc:"Total rounds"`
 	Money   float64 `json:"money,omitempty" doc:"The new spending limit. Omitted if unchanged"`
 	Policy  string  `json:"policy,omitempty" doc:"The new policy, NAME@VERSION. Omitted if unchanged"`
-	Space   string  `json:"space,omitempty" doc:"The new space version, NAME@VERSION, whose target applies from then on. Omitted if unchanged"`
+	Space   string  `json:"space,omitempty" doc:"The new space version, NAME@VERSION. Omitted if unchanged"`
 	Gates   string  `json:"gates,omitempty" doc:"The new gates, or \"none\". Omitted if unchanged" example:"format, visible"`
 	// Priority and Deadline are set by a change of the scheduling terms.
 	Priority string `json:"priority,omitempty" enum:"low,normal,high" doc:"The new priority. Omitted if unchanged"`
@@ -173,6 +178,8 @@ type Amendment struct {
 	At       string `json:"at" format:"date-time"`
 	Author   string `json:"author,omitempty"`
 	Reason   string `json:"reason,omitempty"`
+
+	SamplesPerRound uint64 `json:"samples_per_round,omitempty" doc:"Set if a resize leaves the campaign without a last round"`
 }
 
 // Steer is the author of and reason for an action, such as pausing, resuming or closing a campaign.
@@ -189,6 +196,8 @@ type Extend struct {
 	Money   *float64 `json:"money,omitempty" exclusiveMinimum:"0" maximum:"1e12" doc:"Total spending limit, at the campaign's price. If the sample count is derived from the limit and samples is omitted, each remaining round is planned like the first"`
 	Version int      `json:"version,omitempty" minimum:"0" doc:"The campaign version that the numbers were computed from. The request is rejected if the campaign has changed since"`
 	Steer
+
+	SamplesPerRound uint64 `json:"samples_per_round,omitempty" doc:"In place of the totals: continue without a last round"`
 }
 
 // ChangeGates names the gates that the samples of a campaign must pass from now on.

@@ -241,10 +241,11 @@ type AdoptSpace struct {
 	Version  int `json:"version,omitempty" minimum:"0" doc:"The version; 0 is the latest"`
 	Expected int `json:"expected,omitempty" minimum:"0" doc:"The expected campaign version. The request fails with 409 if the campaign has changed since. 0 skips the check"`
 	Steer
+
+	RetiredSamples string `json:"retired_samples,omitempty" enum:"keep,drop" doc:"Replaces the campaign's key of that name"`
 }
 
-// AdoptSpace switches a campaign to another version of its space, starting with its next round. The versions may
-// differ only in their target.
+// AdoptSpace switches a campaign to another version of its space, starting with its next round.
 func (c *Client) AdoptSpace(ctx context.Context, campaign string, to AdoptSpace) (Campaign, error) {
 	return postJSON[Campaign](ctx, c, campaignPath(campaign, "space"), to)
 }

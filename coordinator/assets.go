@@ -69,9 +69,9 @@ func (c *Coordinator) RevokeContaining(
 // samples, or that a failed leader did not get to revoke. It reports whether there were any. A version is published
 // only after revokeLate has found none (C37).
 func (c *campaignRunner) revokeLate(ctx context.Context, campaign *state.Campaign) (found bool, err error) {
-	var space state.SpaceVersion
-	c.t.node.View(func(s *state.State) { space = s.CampaignSpace(campaign) })
-	if space.Space == nil || space.Space.Assets == nil {
+	mayHaveAssets := false // the rounds may have used any version of the space
+	c.t.node.View(func(s *state.State) { mayHaveAssets = s.HasDrawnAssets(campaign.Campaign.Space) })
+	if !mayHaveAssets {
 		return false, nil
 	}
 	return c.t.coordinator.revokeRemaining(ctx, c.name)

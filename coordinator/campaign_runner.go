@@ -82,6 +82,7 @@ type campaignRunner struct {
 	audits map[loop.Domain]*auditProgress
 	// duplicates holds the index of the campaign's fingerprints for this term.
 	duplicates leader.Deduplicator
+	retired    leader.RetiredSamples
 	// reviseAfter is the earliest start of the next revised version: one that is published again, with replacements
 	// for its withdrawn samples.
 	reviseAfter time.Time

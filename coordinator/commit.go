@@ -48,7 +48,7 @@ type pendingBatch struct {
 // add adds a group of deliveries to the batch or, if they do not fit, defers them. It reports whether the batch wants
 // more: it is not large enough, and nothing was deferred.
 func (b *pendingBatch) add(judged []*delivery) (more bool) {
-	space := b.t.spaceOf(judged[0].Unit.Campaign)
+	space := b.t.spaceOf(judged[0].Unit)
 	if len(b.deliveries) > 0 && (space != b.space || b.rows > maxPartRows) {
 		b.deferred = append(b.deferred, judged)
 		return false
@@ -159,10 +159,10 @@ func (t *term) canWait(batch []*delivery) (can bool) {
 	return can
 }
 
-// spaceOf returns the space version that a campaign is pinned to, which determines the columns of a part.
-func (t *term) spaceOf(campaign string) (space string) {
+// spaceOf returns the space version of a unit's round, which determines the columns of a part.
+func (t *term) spaceOf(u loop.Unit) (space string) {
 	t.node.View(func(s *state.State) {
-		if d, ok := s.Definition(campaign, 1); ok { // of the first round
+		if d, ok := s.Definition(u.Campaign, u.Round); ok {
 			space = humanize.Versioned(d.Space.Name, d.Space.Version)
 		}
 	})

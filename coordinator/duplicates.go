@@ -156,7 +156,12 @@ func (c *campaignRunner) addRowsAndVerdicts(
 		command.Samples[i] = state.RevokedSample{Campaign: c.name, Name: name, Reference: row.Reference, Row: row.Row}
 	}
 
-	scenarios, definition, err := c.t.coordinator.drawScenarios(c.name, names)
+	// A part has the columns of one version of the space.
+	definition, err := c.t.coordinator.definition(c.name, names[len(names)-1].Round)
+	if err != nil {
+		return err
+	}
+	scenarios, err := c.t.coordinator.drawScenarios(c.name, definition.Space.Version, names)
 	if err != nil {
 		return err
 	}

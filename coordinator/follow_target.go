@@ -5,38 +5,23 @@ import (
 	"errors"
 	"fmt"
 
+	"hone/coordinator/leader"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
 )
 
-// adoptLatestSpace moves a campaign with follow_target to the latest version of its space before its next round is
-// decided. It reports whether the campaign has changed.
+// adoptLatestSpace moves a campaign that follows its space to the latest version, before its next round is decided. It
+// reports whether the campaign has changed.
 func (t *term) adoptLatestSpace(ctx context.Context, campaign *state.Campaign) (bool, error) {
+	var outlook leader.SpaceOutlook
+	t.node.View(func(s *state.State) { outlook = leader.SpaceOutlookOf(s, campaign) })
+	if !outlook.Follows {
+		return false, nil
+	}
+
 	c := campaign.Campaign
-	if !c.FollowTarget {
-		return false, nil
-	}
-
-	var latest state.SpaceVersion
-	adoptable := false
-	t.node.View(func(s *state.State) {
-		current, _ := s.Space(c.Space, campaign.SpaceVersion)
-		latest, _ = s.Space(c.Space, 0)
-		adoptable = latest.Space.Version > campaign.SpaceVersion && s.Adoptable(current.Space, latest.Space)
-	})
-
-	if !adoptable {
-		return false, nil
-	}
-
-	version := latest.Space.Version
-	_, err := t.node.Propose(ctx, state.Command{AdoptSpace: &state.AdoptSpace{
-		Campaign:     c.Name,
-		Version:      campaign.Version,
-		SpaceVersion: version,
-		Author:       state.SystemAuthor,
-		Reason:       "follow_target: the target has moved",
-	}})
+	version := outlook.Adoption.Command.SpaceVersion
+	_, err := t.node.Propose(ctx, state.Command{AdoptSpace: outlook.Adoption.Command})
 	if errors.Is(err, replica.ErrStale) {
 		return true, nil // the campaign changed concurrently: read it again
 	}
@@ -44,6 +29,6 @@ func (t *term) adoptLatestSpace(ctx context.Context, campaign *state.Campaign) (
 		return false, fmt.Errorf("move %s to version %d of space %s: %w", c.Name, version, c.Space, err)
 	}
 
-	t.log.Info("campaign follows the target", "campaign", c.Name, "space", c.Space, "version", version)
+	t.log.Info("campaign follows its space", "campaign", c.Name, "space", c.Space, "version", version)
 	return true, nil
 }

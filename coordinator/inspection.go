@@ -327,35 +327,11 @@ func evenlySpaced(total, limit uint64) func(loop.Name) bool {
 
 // scenarios derives the scenarios of samples from their names.
 func (x *inspection) scenarios(names []loop.Name) ([]loop.Scenario, error) {
-	scenarios, _, err := x.c.drawScenarios(x.query.Campaign, names)
+	scenarios, err := x.c.drawScenarios(x.query.Campaign, x.space.Version, names)
 	if errors.Is(err, loop.ErrNotFound) {
 		err = loop.NotFound("campaign", "campaign %q was deleted", x.query.Campaign)
 	}
 	return scenarios, err
-}
-
-// drawScenarios draws the scenarios of a campaign's samples again, and also returns the definition of the last one's
-// round. The names are grouped by round, so one sampler serves until the round changes.
-func (c *Coordinator) drawScenarios(
-	campaign string, names []loop.Name,
-) (scenarios []loop.Scenario, last loop.Definition, err error) {
-	scenarios = make([]loop.Scenario, len(names))
-	var sampler *loop.Sampler
-	for i, name := range names {
-		if i == 0 || name.Round != names[i-1].Round {
-			last, err = c.definition(campaign, name.Round)
-			if err == nil {
-				sampler, err = loop.NewSampler(&last.Space, &last.Round)
-			}
-		}
-		if err == nil {
-			scenarios[i], err = sampler.Scenario(name.Domain, name.Component, name.Index)
-		}
-		if err != nil {
-			return nil, last, err
-		}
-	}
-	return scenarios, last, nil
 }
 
 // scoreTable joins scenarios with their values, and leaves out those whose value is NaN.

@@ -144,12 +144,13 @@ func (t *term) judgeBatch(ctx context.Context, batch []*delivery) {
 	// appearance.
 	var order []string
 	bySpace := make(map[string][]*delivery)
-	campaign := ""
+	var last loop.Unit
 	space := ""
 	for _, d := range judged {
-		if d.Unit.Campaign != campaign { // consecutive deliveries of a campaign share one lookup
-			campaign = d.Unit.Campaign
-			space = t.spaceOf(d.Unit.Campaign)
+		// Consecutive deliveries of a round share one lookup.
+		if d.Unit.Campaign != last.Campaign || d.Unit.Round != last.Round {
+			last = d.Unit
+			space = t.spaceOf(d.Unit)
 		}
 		if bySpace[space] == nil {
 			order = append(order, space)

@@ -123,6 +123,9 @@ func (l *Leadership) Completion(s *state.State, campaign *state.Campaign) leader
 	if !ended && l != nil {
 		c = l.leader.Completion(l.whole, campaign.Campaign.Name, time.Now())
 	}
+	if !ended && campaign.LastRound() == 0 {
+		return leader.Completion{}
+	}
 	if !c.Expected.IsZero() && l.Stalled(s, campaign) != "" {
 		return leader.Completion{}
 	}

@@ -60,5 +60,12 @@ func (c *Coordinator) Space(_ context.Context, name string) (space *loop.Space, 
 	return space, err
 }
 
+// ExpectsNewLevels reports whether a campaign of the space runs while deployment changes. Outcomes may then name levels
+// that the space does not have yet.
+func (c *Coordinator) ExpectsNewLevels(space string) (expects bool) {
+	c.node.View(func(s *state.State) { expects = s.HasContinuousCampaign(space) })
+	return expects
+}
+
 // Epoch is the open lake epoch.
 func (c *Coordinator) Epoch() uint64 { return c.node.Epoch() }

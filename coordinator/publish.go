@@ -129,8 +129,10 @@ func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, 
 		command.Selection = snapshot.Select(name, domain, selection.FirstRound, selection.LastRound)
 		var current state.Campaign // no older than the snapshot
 		var unchecked bool
+		var withoutRetired func([]state.Selected) ([]state.Selected, error)
 		t.node.View(func(s *state.State) {
 			current, _ = s.Campaign(name)
+			withoutRetired = c.retired.Filter(s, name, round)
 			unchecked = s.Deduplication(name).Due()
 		})
 
@@ -147,6 +149,11 @@ func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, 
 				return state.Command{}, err
 			}
 			command.Audit = &audit.Audit
+		}
+
+		command.Selection, err = withoutRetired(command.Selection)
+		if err != nil {
+			return state.Command{}, err
 		}
 
 		ignoreProgress := func(int64, int64) {}

@@ -135,7 +135,7 @@ func (c *Coordinator) trySeal(
 		return SealResult{}, err
 	}
 	_ = event.(state.ModelSealed) // asserts the type of the result
-	return SealResult{version(), c.sealWarnings(ctx, in.Line, &posted)}, nil
+	return SealResult{version(), append(c.sealWarnings(ctx, in.Line, &posted), c.endNotices(ctx, in.Line)...)}, nil
 }
 
 // sealWarnings warns of scores that were replaced, and of a version from which a campaign can learn nothing. Outcomes

@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -75,7 +76,7 @@ func (b *builder) completeAnswers() {
 		// A factor named label takes the place of the column.
 		label := out.Label
 		if levelOf != nil {
-			label = levelOf(out.Scenario)
+			label = cmp.Or(levelOf(out.Scenario), newValuesOf(out)[labelColumn])
 		}
 		out.Prediction = spellLike(label, out.Prediction)
 		if _, undecided := slices.BinarySearch(b.undecided, i); !undecided {

@@ -52,6 +52,8 @@ type Options struct {
 	Log     Log
 	// Join adds the contexts of a group's requests, one per post, to the context that Log gets. It may be nil.
 	Join func(group context.Context, requests []context.Context) context.Context
+	// ExpectsNewLevels reports whether the outcomes of a space may have values for which it has no level. It may be nil.
+	ExpectsNewLevels func(space string) bool
 	// Logger receives server-side errors. Default: discard them.
 	Logger *slog.Logger
 

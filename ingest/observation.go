@@ -2,7 +2,6 @@ package ingest
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"math"
 	"net/http"
@@ -243,22 +242,6 @@ func (b *builder) examplesAsObservations(now time.Time) (observations []loop.Out
 	return observations, nil
 }
 
-// addNewValue records in the draft a value of factor f that matches none of its levels.
-func (b *builder) addNewValue(f int, value string) {
-	if len(value) > maxNewValue {
-		b.addError(b.factorNames[f], value, "a value of %d bytes is too long for a level of %q (at most %d)",
-			len(value), b.factorNames[f], maxNewValue)
-		return
-	}
-
-	b.checkText(b.factorNames[f], value, maxNewValue)
-	if b.draft.newValues == nil {
-		b.draft.newValues = map[string]string{}
-	}
-	b.draft.newValues[b.factorNames[f]] = value
-	b.uncharged += int64(len(value)) + 64 // with an allowance for the map's entry
-}
-
 // endObservation validates the draft and, if it is valid, keeps it as an observation.
 func (b *builder) endObservation() {
 	d := &b.draft
@@ -296,13 +279,7 @@ func (b *builder) endObservation() {
 	}
 
 	b.inferAbsent()
-	if d.newValues != nil && !d.invalid {
-		text, err := json.Marshal(d.newValues) // sorts the keys
-		if err != nil {
-			panic(err) // a map of strings always marshals
-		}
-		d.out.Observed.NewValues = string(text)
-	}
+	d.out.Observed.NewValues = b.encodeNewValues()
 
 	b.uncharged += observationBytes
 	b.appendRow()

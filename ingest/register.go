@@ -188,6 +188,7 @@ func (in *Ingest) handleOutcomes(c huma.Context) (*api.Posted, error) {
 			post.Task = task.Name
 		}
 		b := newBuilder(space, task, &validationErrors{limit: in.MaxErrors}, in.MaxRows)
+		b.expectsNewLevels = in.ExpectsNewLevels != nil && in.ExpectsNewLevels(space.Name)
 		b.observedBy = c.Query("observed_by")
 		return b, nil
 	})

@@ -74,7 +74,7 @@ type draft struct {
 	hasThresholdMetric bool // whether a metric with a failure threshold was given
 	undecided          bool // whether the label and the prediction determine correct
 	invalid            bool // whether the row has a validation error
-	// newValues holds an observation's values that match no level of the space, by factor name.
+	// newValues holds the values that match no level of the space, by factor name.
 	newValues map[string]string
 }
 
@@ -93,6 +93,8 @@ type builder struct {
 	// observedBy is the parameter observed_by of a post of outcomes: the source of its examples, if they are a
 	// representative sample of deployment.
 	observedBy string
+	// expectsNewLevels is set if outcomes may have values for which the space has no level.
+	expectsNewLevels bool
 
 	// Only for observations:
 
@@ -297,14 +299,13 @@ func location(line int, column string) string {
 	return "row " + strconv.Itoa(line) + ", column " + column
 }
 
-// setLevel sets a factor to the named level, or to absent or unknown. Any other name is kept as a new value in an
-// observation, and is a validation error in an outcome.
+// setLevel sets a factor to the named level, or to absent or unknown. Any other name is a new value.
 func (b *builder) setLevel(f int, name string) {
 	if code, ok := b.levels[f][name]; ok {
 		b.draft.codes[f] = code
 		return
 	}
-	if b.isObservations() {
+	if b.keepsNewValue(f) {
 		b.addNewValue(f, name)
 		return
 	}
@@ -369,7 +370,7 @@ func (b *builder) setNumber(f int, v float64) {
 			b.draft.codes[f] = code
 			return
 		}
-		if b.isObservations() {
+		if b.keepsNewValue(f) {
 			b.addNewValue(f, humanize.Decimal(v))
 			return
 		}
@@ -496,6 +497,7 @@ func (b *builder) endOutcome() {
 	// Only a row without a sample is described by its own factors.
 	if sample == "" {
 		b.inferAbsent()
+		out.NewValues = b.encodeNewValues()
 	}
 	b.appendRow()
 }

@@ -44,6 +44,9 @@ func (b *builder) warnings() string {
 				outOfRange[excess], len(b.outcomes), excess))
 	}
 
+	if warning := b.newValuesWarning(); warning != "" {
+		lines = append(lines, warning)
+	}
 	if b.ambiguous > 0 {
 		lines = append(lines,
 			fmt.Sprintf("%d rows have a digest that several samples share, so the factors in which these differ are unknown. Name the sample in example, too, as r1-c0-i17 (hone.Sample.example).",

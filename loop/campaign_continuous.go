@@ -27,7 +27,7 @@ func (c *Campaign) validateContinuous() error {
 	case c.SamplesPerRound >= MaxQuota:
 		return invalid.TooMany("samples_per_round", c.SamplesPerRound, "samples", MaxQuota-1)
 	case len(c.LearnFrom) == 0:
-		return invalid.Errorf("samples_per_round", "the rounds would wait for no model, and never pause").
+		return invalid.Errorf("learn_from", "with samples_per_round, the rounds would wait for no model, and never pause").
 			WithRemedy("name the model line that is trained on them: learn_from: [{model_line: NAME}]")
 	case c.Advance == AdvancePublished:
 		return invalid.Errorf("advance", "the rounds would wait for no model, and never pause").

@@ -58,6 +58,8 @@ type Outcome struct {
 	Reward, RewardSpread *float64
 	// Observed is set if the row is an observation, a scenario seen in deployment, instead of an outcome.
 	Observed *Observation
+	// NewValues is a JSON object with the levels that the space lacked, by factor, or empty.
+	NewValues string
 }
 
 // MaxLoss bounds a posted loss, so that 10^9 of them sum without overflow.
@@ -318,6 +320,13 @@ var OutcomeColumns = []OutcomeColumn{
 		Doc:      "The standard deviation of the rewards of several rollouts.",
 		Get:      func(_ *Post, o *Outcome) OutcomeValue { return numberValue(o.RewardSpread) },
 		Set:      func(o *Outcome, v OutcomeValue) { o.RewardSpread = new(v.Number) },
+	},
+	{
+		Name:     "new_values",
+		Type:     OutcomeText,
+		Optional: true,
+		Doc:      "Levels that the space lacked when the row was posted, by factor, as JSON. NULL where there are none.",
+		Get:      func(_ *Post, o *Outcome) OutcomeValue { return textValue(o.NewValues) },
 	},
 }
 

@@ -344,6 +344,8 @@ func (p *process) serve(
 	})
 
 	ingestOptions := ingest.Options{
+		ExpectsNewLevels: coord.ExpectsNewLevels,
+
 		Spaces:  coord,
 		Samples: current,
 		Parts:   outcomeParts{store, coord},

@@ -110,13 +110,16 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 		"staging", formatStaging(c.Staging),
 		"partial evaluation", c.Partial,
 		"proposed", summariseProposal(c.Proposal),
-		"round", fmt.Sprintf("%d of %d", c.Round, c.Rounds) + formatGrowth(c),
+		"round", cmdutil.RoundOf(c.Round, c.Rounds) + formatGrowth(c) +
+			humanize.Optional(" (no last round; %d samples in each)", c.SamplesPerRound),
 		"search", formatSearch(c),
 		"priority", unlessNormal(c.Priority),
 		"deadline", formatDeadline(c),
 		"ends", formatETA(c.Completion),
 		"limited by", bottleneck(c),
-		"space", c.Space,
+		"space", formatSpace(c),
+		"newer space", c.NewerSpace,
+		"retired samples", c.RetiredSamples,
 		"policy", c.Policy,
 		"canary", describeCanary(c),
 		"generator", strings.TrimSuffix(c.Generator+"@"+c.GeneratorVersion, "@"),
@@ -161,6 +164,13 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 
 	fmt.Fprintln(w)
 	writeCampaignSampleCounts(w, c)
+}
+
+func formatSpace(c *api.Campaign) string {
+	if c.FollowDeployment {
+		return c.Space + ", following deployment"
+	}
+	return c.Space
 }
 
 // writeCampaignSampleCounts prints the table of sample counts, with a row for training, for evaluation, or for each.
@@ -234,7 +244,7 @@ func WriteCampaignTable(w io.Writer, list []api.CampaignSummary) {
 			deadline += " " + strings.ReplaceAll(completion.Deadline, "_", " ")
 		}
 		return cmdutil.Row(s.Name, humanize.CampaignState(s.State, s.Halt),
-			s.Space, fmt.Sprintf("%d of %d", s.Round, s.Rounds),
+			s.Space, cmdutil.RoundOf(s.Round, s.Rounds),
 			s.Committed, s.Requested, s.Priority, humanize.UTC(completion.Expected), deadline)
 	}, "PRIORITY", "ENDS", "DEADLINE") // these columns are omitted if they are empty
 }

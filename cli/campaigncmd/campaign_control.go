@@ -1,6 +1,7 @@
 package campaigncmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -48,7 +49,7 @@ func extendCommand() *cli.Command {
 		Description: `A number with a sign is relative to the current value. Later rounds share the remaining samples, and
 a finished campaign restarts. The totals cannot go below what past rounds have already decided. If
 the sample count is derived from money, future rounds are planned like the first until their actual
-cost is known.
+cost is known. With --samples-per-round, the campaign has no last round; --rounds gives it one again.
 
 Examples:
    hone campaign extend loop --samples +6000 --rounds +4
@@ -57,11 +58,12 @@ Examples:
 		Flags: cmdutil.WithAuditFlags(
 			flags.String("samples", "`N` training samples in total, or +N more"),
 			flags.String("rounds", "`N` rounds in total, or +N more"),
+			flags.String("samples-per-round", "continue without a last round, with `N` training samples in each"),
 			flags.String("money", "a cost limit of `X` in total, or +X more; the campaign must have a price"),
 		),
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
-			if !c.IsSet("samples") && !c.IsSet("rounds") && !c.IsSet("money") {
-				return cmdutil.Misusef(c, "needs --samples, --rounds or --money")
+			if !c.IsSet("samples") && !c.IsSet("rounds") && !c.IsSet("money") && !c.IsSet("samples-per-round") {
+				return cmdutil.Misusef(c, "needs --samples, --rounds or --money, or --samples-per-round")
 			}
 
 			campaign, err := cmdutil.NewClient(c).Campaign(c.Context, name)
@@ -71,19 +73,9 @@ Examples:
 
 			// Send absolute values with the expected version, which makes a retry idempotent.
 			request := api.Extend{Steer: cmdutil.AuditInfo(c), Version: campaign.Version}
-			samples, err := applyAdjustment("--samples", c.String("samples"), campaign.Samples)
-			if err != nil {
+			if err := setSize(c, &campaign, &request); err != nil {
 				return err
 			}
-
-			newRounds, err := applyAdjustment("--rounds", c.String("rounds"), uint64(campaign.Rounds))
-			if err != nil {
-				return err
-			}
-
-			rounds := int(newRounds)
-			request.Samples = &samples
-			request.Rounds = &rounds
 
 			if text := c.String("money"); text != "" {
 				money, err := strconv.ParseFloat(text, 64)
@@ -104,6 +96,36 @@ Examples:
 			return cmdutil.ShowResult(c, campaign, err, writeCampaign)
 		}),
 	}
+}
+
+// setSize sets an extension's totals, or its samples per round, from the flags.
+func setSize(c *cli.Context, campaign *api.Campaign, request *api.Extend) (err error) {
+	if c.IsSet("samples-per-round") {
+		text := c.String("samples-per-round")
+		request.SamplesPerRound, err = applyAdjustment("--samples-per-round", text, campaign.SamplesPerRound)
+		if err != nil || request.SamplesPerRound == 0 {
+			return cmp.Or(err, usage.Errorf("--samples-per-round must be at least 1"))
+		}
+	}
+
+	samples, err := applyAdjustment("--samples", c.String("samples"), campaign.Samples)
+	if err != nil {
+		return err
+	}
+	rounds, err := applyAdjustment("--rounds", c.String("rounds"), uint64(cmp.Or(campaign.Rounds, campaign.Round)))
+	if err != nil {
+		return err
+	}
+
+	// A campaign with a last round keeps the total that the flags omit. Any total would end another campaign.
+	keepsTotals := campaign.Rounds > 0 && request.SamplesPerRound == 0
+	if keepsTotals || c.IsSet("samples") {
+		request.Samples = &samples
+	}
+	if keepsTotals || c.IsSet("rounds") {
+		request.Rounds = new(int(rounds))
+	}
+	return nil
 }
 
 func gatesCommand() *cli.Command {
@@ -238,8 +260,8 @@ const watchTimeout = time.Minute
 // WatchLine summarises a campaign in one line.
 func WatchLine(at time.Time, c *api.Campaign) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s  %-10s  round %d of %d  %s of %s committed",
-		at.UTC().Format(cmdutil.ClockLayout), humanize.CampaignState(c.State, c.Halt), c.Round, c.Rounds,
+	fmt.Fprintf(&b, "%s  %-10s  round %s  %s of %s committed",
+		at.UTC().Format(cmdutil.ClockLayout), humanize.CampaignState(c.State, c.Halt), cmdutil.RoundOf(c.Round, c.Rounds),
 		humanize.Thousands(c.Committed), humanize.Thousands(c.Requested))
 
 	addCount := func(count uint64, label string) {
@@ -303,9 +325,12 @@ func describeAmendment(a *api.Amendment) (text string) {
 	case a.Gates != "":
 		text = "gates set to " + a.Gates
 	case a.Space != "":
-		text = "target set to that of " + a.Space
+		text = "space set to " + a.Space
 	case a.Policy != "":
 		text = "policy set to " + a.Policy
+	case a.SamplesPerRound > 0:
+		text = humanize.Thousands(a.SamplesPerRound) + " samples in each round, without a last one"
+		text += humanize.Optional(", cost limit %.2f", a.Money)
 	default:
 		text = fmt.Sprintf("total set to %s samples in %d rounds", humanize.Thousands(a.Samples), a.Rounds)
 		text += humanize.Optional(", cost limit %.2f", a.Money)
@@ -363,7 +388,7 @@ func writeNextSteps(w io.Writer, c *api.Campaign) {
 		fmt.Fprintf(w, "Start one:     %s\n", WorkerCommandLine(generator))
 	}
 
-	if c.Rounds > 1 {
+	if c.Rounds != 1 {
 		if c.Samples == 0 { // no training samples: the campaign only generates evaluation samples
 			fmt.Fprintf(w,
 				"Evaluate:      each round is published as %s@ROUND; seal a model evaluated on it, and the next round is decided\n",

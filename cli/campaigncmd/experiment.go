@@ -138,6 +138,9 @@ func createExperiment(c *cli.Context, path string) error {
 	if err != nil {
 		return specfile.WithPath(path, err)
 	}
+	if base.SamplesPerRound > 0 {
+		return fmt.Errorf("%s: an experiment needs a last round: replace samples_per_round with samples and rounds", path)
+	}
 	if len(base.Make) > 0 || base.Samples == 0 {
 		return fmt.Errorf(
 			"%s: the campaign generates a fixed list of samples and uses no policy, so there is nothing to compare", path)

@@ -69,18 +69,21 @@ Example:
 	}
 }
 
-// adoptSpaceCommand switches a campaign to another version's target.
+// adoptSpaceCommand switches a campaign to another version of its space.
 func adoptSpaceCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "space",
-		Usage:     "switch a campaign to the target of another space version from its next round on",
+		Usage:     "switch a campaign to another version of its space from its next round on",
 		ArgsUsage: "NAME SPACE[@VERSION]",
-		Description: `VERSION defaults to the latest, and may differ from the campaign's current version only in its
-target. Decided rounds keep their version. Repeating the command has no effect.
+		Description: `VERSION defaults to the latest, and may have other factors, levels, ranges and shares. The campaign
+keeps its dataset and its evidence, and decided rounds keep their version. An experiment's arm accepts
+only other shares. Repeating the command has no effect.
 
 Example:
    hone campaign space loop shapes@4 --reason "the night shift began"`,
-		Flags: cmdutil.AuditFlags(),
+		Flags: cmdutil.WithAuditFlags(
+			flags.String("retired-samples", "the `CHOICE` for the samples of retired levels in later dataset versions: keep or drop"),
+		),
 		Action: cmdutil.TwoArgs("NAME", "SPACE", func(c *cli.Context, campaign, versioned string) error {
 			space, version, err := usage.ParseVersioned(versioned)
 			if err != nil {
@@ -96,8 +99,9 @@ Example:
 			}
 
 			current, err = cmdutil.NewClient(c).AdoptSpace(c.Context, campaign, api.AdoptSpace{
-				Version: version,
-				Steer:   cmdutil.AuditInfo(c),
+				RetiredSamples: c.String("retired-samples"),
+				Version:        version,
+				Steer:          cmdutil.AuditInfo(c),
 			})
 			return cmdutil.ShowResult(c, current, err, writeCampaign)
 		}),

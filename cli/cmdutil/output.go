@@ -169,3 +169,6 @@ func Digits[T int | int64 | uint64](n T) string { return fmt.Sprint(n) }
 func Notef(c *cli.Context, format string, args ...any) {
 	fmt.Fprintln(c.App.ErrWriter, fmt.Sprintf(format, args...))
 }
+
+// RoundOf formats a campaign's round as "3 of 12", or as "3" if last is 0.
+func RoundOf(round, last int) string { return fmt.Sprint(round) + humanize.Optional(" of %d", last) }

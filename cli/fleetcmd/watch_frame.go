@@ -62,7 +62,7 @@ func (v *liveView) campaignRows() string {
 	cmdutil.WriteList(&b, header, v.Campaigns, func(c api.Campaign) []string {
 		rate := v.campaigns[c.Name].rate()
 		return cmdutil.Row(c.Name, humanize.CampaignState(c.State, c.Halt),
-			fmt.Sprintf("%d of %d", c.Round, c.Rounds), bar(c.Committed, c.Requested),
+			cmdutil.RoundOf(c.Round, c.Rounds), bar(c.Committed, c.Requested),
 			c.Committed, c.Requested, perSecond(rate), timeLeft(&c, rate), rejectedShare(c.Rejected, c.Committed))
 	})
 

@@ -56,7 +56,7 @@ func Decide(s *state.State, campaign *state.Campaign, previous *state.Round, mod
 	}
 
 	if previous != nil {
-		d.Last = &previous.Decided.Round
+		d.Last = s.TranslationOf(previous.Decided, campaign.SpaceVersion).Previous(&previous.Decided.Round)
 
 		// The evidence sequence never decreases (C15).
 		d.Open.Sequence = previous.Decided.Sequence

@@ -70,8 +70,9 @@ func EvidenceQuery(s *state.State, campaign *state.Campaign, policy *loop.Policy
 	// List the components in the window that were drawn from a slice.
 	for number := q.FirstRound; number <= q.LastRound; number++ {
 		round, _ := s.Round(c.Name, number)
-		for i := range round.Decided.Round.Components {
-			if component := &round.Decided.Round.Components[i]; len(component.Slice) > 0 {
+		components := s.TranslationOf(round.Decided, q.SpaceVersion).Slices(&round.Decided.Round).Components
+		for i := range components {
+			if component := &components[i]; len(component.Slice) > 0 {
 				q.Sliced = append(q.Sliced, loop.Sliced{
 					Round:     number,
 					Domain:    component.Domain,

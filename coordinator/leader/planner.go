@@ -25,6 +25,8 @@ type Planner struct {
 	decided   uint64
 	// recent has the last round, and the earlier ones that the deficits depend on, by number.
 	recent map[int]*loop.DecidedRound
+	// otherLevelsUntil is the latest of those rounds that had other levels or constraints, or 0.
+	otherLevelsUntil int
 	// firstKroneckerStart is the KroneckerStart of round 1.
 	firstKroneckerStart uint64
 }
@@ -56,6 +58,12 @@ func PlannerOf(s *state.State, campaign *state.Campaign, now time.Time) Planner 
 	for number := campaign.Round; number > 0; number-- {
 		round, _ := s.Round(c.Name, number)
 		p.recent[number] = round.Decided
+
+		v, _ := s.Space(c.Space, round.Decided.Round.SpaceVersion)
+		if v.Space != p.space && !s.Adoptable(v.Space, p.space) {
+			p.otherLevelsUntil = number
+			break
+		}
 		if c.QuotaBy == "" || len(round.Decided.BudgetOf(c).Deficits) > 0 {
 			break
 		}
@@ -137,9 +145,11 @@ func (p Planner) hasEvenAssets() bool {
 
 // deficits returns what each level of quota_by is still due, so that its count is exact over the campaign (C6). It
 // counts the earlier rounds that share a dataset with the next, including those that were decided without deficits.
+// The count starts anew when the levels change.
 func (p Planner) deficits(levels int) []float64 {
 	deficits := make([]float64, levels)
-	for number := p.lastRound; number >= p.campaign.DatasetStart(p.lastRound+1); number-- {
+	first := max(p.campaign.DatasetStart(p.lastRound+1), p.otherLevelsUntil+1)
+	for number := p.lastRound; number >= first; number-- {
 		decided := p.recent[number]
 		samples := decided.Round.Quota(loop.Train)
 		for _, part := range decided.Round.Components {

@@ -17,15 +17,20 @@ import (
 // gets the share that it has in the whole dataset.
 type Repetition []*loop.Round
 
-// RepetitionOf returns the rounds of a version of a campaign's dataset. It is empty if there is no such version.
+// RepetitionOf returns the rounds of a version of a campaign's dataset, as far as they have the levels of the last one.
+// It is empty if there is no such version.
 func RepetitionOf(s *state.State, dataset state.DatasetName) (rounds Repetition) {
 	campaign, exists := s.Campaign(dataset.Name)
 	if !exists || dataset.Version < 1 || dataset.Version > campaign.Round {
 		return nil
 	}
+
+	last, _ := s.Definition(dataset.Name, dataset.Version)
 	for number := campaign.Campaign.DatasetStart(dataset.Version); number <= dataset.Version; number++ {
-		round, _ := s.Round(dataset.Name, number)
-		rounds = append(rounds, round.Decided.Round.Arm(false /* canary */))
+		round, _ := s.Definition(dataset.Name, number)
+		if round.Space.Version == last.Space.Version || s.Adoptable(&round.Space, &last.Space) {
+			rounds = append(rounds, round.Round.Arm(false /* canary */))
+		}
 	}
 	return rounds
 }

@@ -52,7 +52,7 @@ func NewSlices(s *state.State, campaign *state.Campaign) (all []NewSlice) {
 	size := cmp.Or(required.Samples, loop.DefaultSignOff().Samples) // samples are queued even without a sign-off
 	verdicts := firstVerdicts(s.Reviews(name))
 	seen := map[string]bool{}
-	for _, round := range s.Rounds(name) {
+	for _, round := range s.RoundsIn(name, campaign.SpaceVersion) {
 		for _, components := range bySlice(&round.Decided.Round) {
 			slice := NewSlice{Slice: components[0].Slice, Round: round.Decided.Round.Number}
 			key := fmt.Sprint(slice.Slice)

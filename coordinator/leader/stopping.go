@@ -106,7 +106,7 @@ func (check *StopCheck) Evaluate(evidence *loop.Evidence) *state.ExtendCampaign 
 
 	// Otherwise fit the size that a user last wanted to the budget. That may use half of the amendments; the rest are
 	// reserved for users and the final stop.
-	if len(check.campaign.Amendments) < state.MaxAmendments/2 {
+	if len(check.campaign.Amendments) < state.MaxAmendments/2 || spec.SamplesPerRound > 0 {
 		if samples, rounds, reason := spec.Afford(&check.progress, check.campaign.Wanted); reason != "" {
 			return check.resize(samples, rounds, reason)
 		}

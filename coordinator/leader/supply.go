@@ -208,6 +208,7 @@ func (l *Leader) scanPlace(
 	if p == nil {
 		component := decided.Find(at.Domain, at.Component)
 		block := space.BlockOf(decided, component)
+		definition, _ := s.Definition(campaign.Name, decided.Number)
 
 		// The template lists what a worker must support. Rules change the settings for some samples, and Own summarises
 		// them for this component. Shaped rounds are tilted within numeric bins. Usage is priced, so must be reported.
@@ -216,8 +217,8 @@ func (l *Leader) scanPlace(
 			Generator: campaign.Generator,
 			Version:   campaign.GeneratorVersion,
 			Settings:  campaign.Settings,
-			Rules:     campaign.SettingsFor,
-			Own:       campaign.SettingsFor.Within(campaign.Settings, component),
+			Rules:     definition.SettingsFor,
+			Own:       definition.SettingsFor.Within(campaign.Settings, component),
 			Tilted:    decided.Tilted(),
 			Shaped:    space.Shaped(decided),
 			Kronecker: space.UsesKronecker(decided),

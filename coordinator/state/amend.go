@@ -45,7 +45,7 @@ func (s *State) adoptPolicy(cmd *AdoptPolicy) Event {
 	return event
 }
 
-// Adoptable reports whether a campaign may switch from one version of its space to another. The two may differ in the
+// Adoptable reports whether a campaign may switch between two versions of its space as it is. They may differ in the
 // target distribution and, from encoding version Scoring on, in the dependence between factors. Older nodes reject a
 // change of dependence, and all replicas must agree.
 func (s *State) Adoptable(current, next *loop.Space) bool {
@@ -66,14 +66,15 @@ func (s *State) adoptSpace(cmd *AdoptSpace) Event {
 		return *refused(NotFound, "space", "there is no version %d of space %q", cmd.SpaceVersion, c.spec.Space)
 	}
 
-	if !s.Adoptable(current.Space, next.Space) {
+	if cmd.Restated == nil && !s.Adoptable(current.Space, next.Space) {
 		return *refused(Conflict, "space",
 			"%s@%d differs from version %d, which campaign %q follows, in more than its target",
 			c.spec.Space, cmd.SpaceVersion, c.spaceVersion, cmd.Campaign).
 			remedy("create another campaign")
 	}
 
-	if c.spaceVersion == cmd.SpaceVersion {
+	keepsChoice := cmd.Restated == nil || cmd.Restated.RetiredSamples == c.spec.RetiredSamples
+	if c.spaceVersion == cmd.SpaceVersion && keepsChoice {
 		return SpaceAdopted{Name: cmd.Campaign, Version: c.version(), SpaceVersion: cmd.SpaceVersion, Duplicate: true}
 	}
 
@@ -81,6 +82,7 @@ func (s *State) adoptSpace(cmd *AdoptSpace) Event {
 		Author:       cmd.Author,
 		Reason:       cmd.Reason,
 		SpaceVersion: cmd.SpaceVersion,
+		Restated:     cmd.Restated,
 	})
 	if rejection != nil {
 		return *rejection
@@ -107,9 +109,9 @@ func (s *State) amend(c *campaign, version int, a Amendment) (*campaign, *Refuse
 	switch {
 	case version != 0 && version != c.version():
 		return nil, staleCampaignVersion("version", version, c.version())
-	case len(c.amendments) >= MaxAmendments:
+	case s.hasNoAmendmentLeft(c):
 		return nil, refused(Conflict, "campaign", "campaign %q was changed %d times already",
-			c.spec.Name, MaxAmendments).
+			c.spec.Name, len(c.amendments)).
 			remedy("create another campaign")
 	}
 
@@ -133,6 +135,8 @@ func (s *State) changeTerms(cmd *ChangeTerms) Event {
 		return *refused(Invalid, "", "neither priority nor deadline is named")
 	case cmd.Priority != nil && !cmd.Priority.Valid():
 		return *refused(Invalid, "priority", "%d is not a priority", *cmd.Priority)
+	case cmd.Deadline != nil && *cmd.Deadline > 0 && c.spec.SamplesPerRound > 0:
+		return *refused(Conflict, "deadline", "a campaign without a last round cannot finish by a deadline")
 	case cmd.Deadline != nil && *cmd.Deadline < 0:
 		return *refused(Invalid, "deadline", "%d is not a moment", *cmd.Deadline)
 	}

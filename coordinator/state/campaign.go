@@ -222,6 +222,7 @@ func (s *State) Campaign(name string) (Campaign, bool) {
 		Steered:         c.steered,
 		Amendments:      slices.Clone(c.amendments),
 		Wanted:          c.userRequested(),
+		WantedPerRound:  c.requestedPerRound(),
 		Requested:       c.requested(),
 		LastRevoke:      c.lastRevoke,
 		Usage:           c.meters.usage,

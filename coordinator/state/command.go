@@ -159,8 +159,8 @@ type AdoptPolicy struct {
 }
 
 // AdoptSpace switches a campaign to another version of its space from its next round on, which creates a new campaign
-// version (C15). The two versions may differ only as [State.Adoptable] allows. The command is idempotent. Result:
-// SpaceAdopted.
+// version (C15). Without Restated, the two versions may differ only as [State.Adoptable] allows. The command is
+// idempotent. Result: SpaceAdopted.
 type AdoptSpace struct {
 	Campaign string `cbor:"1,keyasint"`
 	// Version is the campaign version that the proposer saw; 0 skips the check.
@@ -168,6 +168,8 @@ type AdoptSpace struct {
 	SpaceVersion int    `cbor:"3,keyasint"`
 	Author       string `cbor:"4,keyasint,omitempty"`
 	Reason       string `cbor:"5,keyasint,omitempty"`
+	// Restated comes from the proposer, which has checked the campaign against the new version.
+	Restated *Restated `cbor:"6,keyasint,omitempty"`
 }
 
 // ChangeGates sets the gates that a campaign's samples must pass from now on, which creates a new campaign version

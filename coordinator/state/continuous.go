@@ -1,6 +1,10 @@
 package state
 
-import "hone/loop"
+import (
+	"slices"
+
+	"hone/loop"
+)
 
 // A campaign without a last round plans one round ahead: its totals cover the rounds so far and the next one. Quotas,
 // budgets and the scheduler therefore treat it like any campaign that has one round left (C46). A snapshot does not
@@ -30,4 +34,33 @@ func (e ExtendCampaign) UpToNextRound(c *loop.Campaign, rounds int, decided uint
 	e.Rounds = max(rounds, c.SearchRounds) + 1
 	e.Samples = max(decided, c.SearchSamples) + min(e.SamplesPerRound, loop.MaxQuota)
 	return &e
+}
+
+// requestedPerRound returns the SamplesPerRound that a user last requested, ignoring Hone's own amendments.
+func (c *campaign) requestedPerRound() uint64 {
+	for _, a := range slices.Backward(c.amendments) {
+		if a.Author != SystemAuthor && a.Resizes() {
+			return a.SamplesPerRound
+		}
+	}
+	return c.original.SamplesPerRound
+}
+
+// LastRound returns the number of the campaign's last round, or 0 if it has none.
+func (c *Campaign) LastRound() int {
+	if c.Campaign.SamplesPerRound > 0 {
+		return 0
+	}
+	return c.Campaign.Rounds
+}
+
+// HasContinuousCampaign reports whether a space has an open campaign that follows deployment, or has no last round.
+func (s *State) HasContinuousCampaign(space string) bool {
+	for _, c := range s.campaigns {
+		isContinuous := c.spec.FollowDeployment || c.spec.SamplesPerRound > 0
+		if c.spec.Space == space && isContinuous && c.steered.To != Closed && !c.deleted {
+			return true
+		}
+	}
+	return false
 }

@@ -57,9 +57,9 @@ func (v *DatasetVersion) Difference(selection []Selected) (copies []Copied, fres
 			continue
 		}
 
-		valid := old.without(revoked)
-		added := selected.Indices.without(valid)
-		kept := selected.Indices.without(added)
+		valid := old.Without(revoked)
+		added := selected.Indices.Without(valid)
+		kept := selected.Indices.Without(added)
 		if added.Count() > 0 {
 			onlyAdded := selected
 			onlyAdded.Indices = added
@@ -68,7 +68,7 @@ func (v *DatasetVersion) Difference(selection []Selected) (copies []Copied, fres
 
 		// Between two indices that were added or dropped, the kept rows are one run. An added index takes a row only in
 		// the new version, a dropped one only in the base, and one that was revoked and replaced takes a row in both.
-		changed := old.without(kept)
+		changed := old.Without(kept)
 		changed.set.merge(&added.set)
 
 		from := uint64(0)

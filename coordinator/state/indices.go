@@ -43,8 +43,8 @@ func (s Indices) All() iter.Seq[uint64] { return s.set.all() }
 // Equal reports whether two sets hold the same indices.
 func (s Indices) Equal(t Indices) bool { return s.set.equal(&t.set) }
 
-// without returns the indices that are not in t.
-func (s Indices) without(t Indices) Indices {
+// Without returns the indices that are not in t.
+func (s Indices) Without(t Indices) Indices {
 	rest := s.set.clone()
 	rest.subtract(&t.set)
 	return Indices{rest}

@@ -5,6 +5,7 @@ import (
 
 	"hone/loop"
 	"hone/loop/decide"
+	"hone/loop/space"
 )
 
 // ProposalState says how a proposal was resolved.
@@ -165,8 +166,11 @@ func (s *State) proposeRound(cmd *ProposeRound) Event {
 		to := ProposalReplaced
 		if cmd.Amends {
 			to = ProposalAmended
+			before, _ := s.Space(c.spec.Space, pending.Open.SpaceVersion)
+			after, _ := s.Space(c.spec.Space, opening.SpaceVersion)
+			sameLevels := space.SameLevels(before.Space, after.Space) // otherwise their slices are not comparable
 			for _, change := range pending.Open.Round.Shift(&opening.Round) {
-				if change.From != change.To {
+				if change.From != change.To && sameLevels {
 					next.Changes = append(next.Changes, change)
 				}
 			}

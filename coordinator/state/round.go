@@ -357,7 +357,7 @@ func (s *State) Definition(campaign string, n int) (loop.Definition, bool) {
 		Seed:        c.spec.Seed,
 		Generator:   c.spec.Generator,
 		Settings:    c.spec.Settings,
-		SettingsFor: c.spec.SettingsFor,
+		SettingsFor: c.round(n).decided.SettingsFor,
 		Space:       *space.Space,
 		Round:       c.round(n).decided.Round,
 	}, true

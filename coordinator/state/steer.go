@@ -289,7 +289,7 @@ func (s *State) extend(cmd *ExtendCampaign) Event {
 	if cmd.Version != 0 && cmd.Version != c.version() {
 		return *staleCampaignVersion("version", cmd.Version, c.version())
 	}
-	if r := c.checkExtension(cmd); r != nil {
+	if r := s.checkExtension(c, cmd); r != nil {
 		return *r
 	}
 
@@ -315,7 +315,7 @@ func (s *State) extend(cmd *ExtendCampaign) Event {
 const MaxAmendments = 1000
 
 // checkExtension rejects totals that are below what is already decided, or that the remaining rounds cannot meet.
-func (c *campaign) checkExtension(e *ExtendCampaign) *Refused {
+func (s *State) checkExtension(c *campaign, e *ExtendCampaign) *Refused {
 	opened := len(c.rounds)
 	decided := c.decidedSamples()
 	next := *c.spec
@@ -326,9 +326,9 @@ func (c *campaign) checkExtension(e *ExtendCampaign) *Refused {
 	}
 
 	switch {
-	case len(c.amendments) >= MaxAmendments:
+	case s.hasNoAmendmentLeft(c):
 		return refused(Conflict, "campaign", "campaign %q was extended or given a policy %d times already",
-			c.spec.Name, MaxAmendments).
+			c.spec.Name, len(c.amendments)).
 			remedy("create another campaign")
 	case !(e.Money >= 0 && e.Money <= loop.MaxMoney): // also rejects NaN
 		return refused(Invalid, "money", "%v is not an amount", e.Money).remedy("above 0")
@@ -361,6 +361,7 @@ func (c *campaign) amend(a Amendment) {
 	next.Rounds = a.Rounds
 	if a.Resizes() {
 		next.SamplesPerRound = a.SamplesPerRound
+		next.ByMoney = next.ByMoney && a.SamplesPerRound == 0
 	}
 	if a.Money > 0 {
 		next.Money = a.Money
@@ -371,6 +372,9 @@ func (c *campaign) amend(a Amendment) {
 	}
 	if a.SpaceVersion > 0 {
 		c.spaceVersion = a.SpaceVersion
+	}
+	if a.Restated != nil {
+		a.Restated.ApplyTo(&next)
 	}
 
 	if a.Gated {

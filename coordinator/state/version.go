@@ -332,6 +332,8 @@ func (c *Command) operationVersion() int {
 		return c.PutExperiment.requiredVersion()
 
 	// Version 11.
+	case c.AdoptSpace != nil && c.AdoptSpace.Restated != nil:
+		return ChangingSpaces
 	case c.ExtendCampaign != nil && c.ExtendCampaign.SamplesPerRound > 0:
 		return Continuing
 

@@ -83,6 +83,8 @@ type Amendment struct {
 	PolicyVersion int    `cbor:"7,keyasint,omitempty"`
 	// SpaceVersion is 0 if unchanged.
 	SpaceVersion int `cbor:"13,keyasint,omitempty"`
+	// Restated is set if more than the target has changed with SpaceVersion.
+	Restated *Restated `cbor:"17,keyasint,omitempty"`
 	// SamplesPerRound is set if the campaign has no last round after a resize.
 	SamplesPerRound uint64 `cbor:"16,keyasint,omitempty"`
 	// Money is 0 if unchanged.
@@ -126,6 +128,8 @@ type Campaign struct {
 	// Wanted is the size that a user last requested. The size in the field Campaign is smaller if the cost limit or a
 	// stop condition ended the campaign early.
 	Wanted loop.Extent
+	// WantedPerRound is set if that request had no last round, even if Hone has since ended the campaign.
+	WantedPerRound uint64
 	// Requested is the number of samples requested over all rounds, opened or not, by domain. For a closed campaign it
 	// is the sum of the cut quotas, and GivenUp is the rest.
 	Requested [3]uint64

@@ -128,7 +128,7 @@ func (t *trainer) run(ctx context.Context) ([]Score, error) {
 	}
 
 	t.space, _, _ = strings.Cut(campaign.Space, "@")
-	t.Rounds = cmp.Or(t.Rounds, campaign.Rounds)
+	t.Rounds = cmp.Or(t.Rounds, campaign.Rounds, loop.MaxRounds)
 	models, err := t.Client.Models(ctx)
 	if err != nil {
 		return nil, err

@@ -185,6 +185,9 @@ func (p *Project) parse() error {
 	if err != nil {
 		return specfile.WithPath(campaign, err)
 	}
+	if p.BaseCampaign.SamplesPerRound > 0 {
+		return fmt.Errorf("%s: an experiment needs a last round: replace samples_per_round with samples and rounds", campaign)
+	}
 
 	if p.PolicyFile.Text != nil {
 		p.Policy, err = spec.ParsePolicy(p.PolicyFile.Text)

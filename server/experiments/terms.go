@@ -21,7 +21,7 @@ func CheckExtension(s *state.State, extension *state.ExtendCampaign) error {
 	}
 	isRunByEarlierRelease := e.Terms == nil && e.Reported == api.ExperimentRunning // which gives no reason
 	keepsSize := extension.Samples == c.Campaign.Samples && extension.Rounds == c.Campaign.Rounds
-	if isRunByEarlierRelease || keepsSize {
+	if extension.SamplesPerRound == 0 && (isRunByEarlierRelease || keepsSize) {
 		return nil
 	}
 	return loop.Conflict("", "%s is an arm of experiment %s, whose verdict another size would change. "+

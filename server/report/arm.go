@@ -7,6 +7,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	loopspace "hone/loop/space"
 	"hone/spec"
 	"hone/spec/usage"
 )
@@ -36,10 +37,7 @@ func openArm(ctx context.Context, client *api.Client, name string) (*arm, error)
 	if err != nil {
 		return nil, err
 	}
-	a.config, err = spec.ParseCampaign([]byte(campaign.Document), func(string) (*loop.Space, error) {
-		return a.space, nil
-	})
-	if err != nil {
+	if err := a.parseDocument(ctx, client); err != nil {
 		return nil, fmt.Errorf("campaign %s: %w", name, err)
 	}
 
@@ -48,6 +46,30 @@ func openArm(ctx context.Context, client *api.Client, name string) (*arm, error)
 		return nil, err
 	}
 	return a, nil
+}
+
+// parseDocument sets a.config. The document may have names that the space has changed since, so earlier versions of the
+// space are tried too. Reports use no slices of the result.
+func (a *arm) parseDocument(ctx context.Context, client *api.Client) (err error) {
+	tried := []*loop.Space{a.space}
+	for {
+		own := tried[len(tried)-1]
+		a.config, err = spec.ParseCampaign([]byte(a.Document), func(string) (*loop.Space, error) { return own, nil })
+		if old := own.Factor(a.config.QuotaBy); old >= 0 {
+			if f := loopspace.NewTranslation(own, a.space, tried...).Factor(old); f >= 0 {
+				a.config.QuotaBy = a.space.Factors[f].Name
+			}
+		}
+		if err == nil || own.Version <= 1 {
+			return err
+		}
+
+		earlier, err := fetchSpace(ctx, client, own.Name, own.Version-1)
+		if err != nil {
+			return err
+		}
+		tried = append(tried, earlier)
+	}
 }
 
 func fetchSpace(ctx context.Context, client *api.Client, name string, version int) (*loop.Space, error) {

@@ -55,7 +55,7 @@ type shareChange struct {
 }
 
 func loadDecisions(r *request, f *campaignFrame) (_ page, err error) {
-	v := decisionsView{campaignFrame: f, CanPreview: f.Round < f.Rounds && f.State != api.CampaignClosed}
+	v := decisionsView{campaignFrame: f, CanPreview: (f.Rounds == 0 || f.Round < f.Rounds) && f.State != api.CampaignClosed}
 	v.Overrides, err = f.policy()
 	if err != nil {
 		return page{}, err

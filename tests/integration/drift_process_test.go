@@ -73,7 +73,7 @@ func TestNextRoundFollowsDeployment(t *testing.T) {
 		t.Fatal(err)
 	}
 	published(2)
-	hone("campaign show c", 0, "space shapes@2", "target set to that of shapes@2 by hone (follow_target: the target has moved)")
+	hone("campaign show c", 0, "space shapes@2", "space set to shapes@2 by hone (follow_target: the target has moved)")
 	hone("round explain c 2", 0, "The target has changed since the previous round (space version 2).", "light: low from 13.0% to 78.")
 	answer, err := c.client.SQL(c.ctx, "SELECT count(*) FILTER (light = 'low')::INT FROM shapes.samples WHERE campaign = 'c' AND split = 'train' GROUP BY round ORDER BY round", 0)
 	if err != nil || len(answer.Rows) != 2 {

@@ -42,6 +42,7 @@ type Campaign struct {
 	// Stalled says why it makes no progress.
 	Stalled    string
 	Completion leader.Completion
+	Space      leader.SpaceOutlook
 }
 
 // Held is a worker or gate machine that gets no work.
@@ -149,6 +150,11 @@ func (c *Campaign) items(now time.Time) (items []api.Attention) {
 		item.Since = route.RFC3339(c.Steered.At)
 	} else if c.Stalled != "" {
 		add(api.AttentionStalled, "campaign show", "is stalled: "+c.Stalled)
+	}
+
+	if c.Space.Blocked {
+		item := add(api.AttentionStalled, "campaign show", "", "space", c.SpaceVersion)
+		item.Summary = c.Space.Sentence
 	}
 
 	if verb := c.lateness(now); verb != "" {

@@ -74,7 +74,7 @@ func (o *Source) List(ctx context.Context) []api.Attention {
 
 // readCampaign returns a campaign's facts, except for the number of flagged samples.
 func readCampaign(s *state.State, l *coordinator.Leadership, c *state.Campaign) Campaign {
-	out := Campaign{Campaign: *c, Stalled: l.Stalled(s, c)}
+	out := Campaign{Campaign: *c, Stalled: l.Stalled(s, c), Space: leader.SpaceOutlookOf(s, c)}
 	name := c.Campaign.Name
 	if c.State != state.Running {
 		return out

@@ -117,7 +117,7 @@ func (c *routes) curves(
 	if len(slice) == 0 {
 		// Chart the boosted slices and, if another campaign generated the exam, the slices that its first round pinned.
 		c.View(ctx, func(s *state.State) {
-			charted = campaigns.Boosted(s.Rounds(subject.Campaign.Name))
+			charted = campaigns.Boosted(s.RoundsIn(subject.Campaign.Name, subject.Space.Version))
 			examiner := loop.EvaluatedCampaign(out.Exam) // "", which has no rounds, if no campaign generated it
 			if d, ok := s.Definition(examiner, 1); ok && examiner != subject.Campaign.Name {
 				examDecision = api.NewDecision(&d.Space, &d.Round)

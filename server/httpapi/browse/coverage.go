@@ -51,12 +51,12 @@ func (c *routes) coverage(ctx context.Context, in *coverageRequest) (api.Coverag
 				Find:    in.Find,
 				Page:    in.Page,
 			}
-			q.Missing, err = c.missing(ctx, in.Name)
+			q.Missing, err = c.missing(ctx, in.Name, subject.Space.Version)
 			if err != nil {
 				return api.Coverage{}, err
 			}
 			if subject.latest != nil {
-				q.Latest = api.NewDecision(subject.Space, subject.latest)
+				q.Latest = api.NewDecision(subject.sinceLatest.From, subject.latest)
 			}
 
 			out, err := subject.Coverage(ctx, q)
@@ -67,24 +67,13 @@ func (c *routes) coverage(ctx context.Context, in *coverageRequest) (api.Coverag
 
 // missing returns the scenarios of the training samples that a campaign's rounds have asked for, and that are not
 // committed. An index has the same scenario at every attempt.
-func (c *routes) missing(ctx context.Context, campaign string) (all []report.Missing, err error) {
+func (c *routes) missing(ctx context.Context, campaign string, spaceVersion int) (all []report.Missing, err error) {
 	var indices []state.Uncommitted
 	c.View(ctx, func(s *state.State) { indices = s.Uncommitted(campaign, report.CoverageDraws) })
 
-	// The indices are ordered by round, so each round needs one sampler.
-	var sampler *loop.Sampler
-	for i, sample := range indices {
-		if i == 0 || sample.Name.Round != indices[i-1].Name.Round {
-			var definition loop.Definition
-			// If the campaign was deleted meanwhile, the definition is empty, and the request fails below.
-			c.View(ctx, func(s *state.State) { definition, _ = s.Definition(campaign, sample.Name.Round) })
-			sampler, err = loop.NewSampler(&definition.Space, &definition.Round)
-			if err != nil {
-				return nil, err
-			}
-		}
-
-		scenario, err := sampler.Scenario(loop.Train, sample.Name.Component, sample.Name.Index)
+	scenarios := c.Scenarios(ctx, campaign, spaceVersion)
+	for _, sample := range indices {
+		scenario, err := scenarios.Of(sample.Name)
 		if err != nil {
 			return nil, err
 		}
@@ -135,12 +124,13 @@ func (k *campaign) boosted() (out []loop.Slice) {
 		return nil
 	}
 
-	remembered := slices.Clone(k.latest.Memory.Slices)
+	latest := k.sinceLatest.Slices(k.latest)
+	remembered := slices.Clone(latest.Memory.Slices)
 	lists.SortByDescending(remembered, func(r loop.Remembered) uint64 { return r.Samples })
 	for i := range remembered {
 		out = appendSlice(out, remembered[i].Slice)
 	}
-	for _, component := range k.latest.Components {
+	for _, component := range latest.Components {
 		out = appendSlice(out, component.Slice)
 	}
 	return out

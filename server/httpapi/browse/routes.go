@@ -14,6 +14,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	loopspace "hone/loop/space"
 	spaces "hone/loop/space"
 	"hone/server/httpapi/route"
 	"hone/server/report"
@@ -73,8 +74,9 @@ type campaign struct {
 	created int64
 	// epoch is the lake's, which every deletion raises, even a hidden one. No earlier result is served then (C35).
 	epoch uint64
-	// latest is the latest round, or nil.
-	latest *loop.Round
+	// latest is the latest round, or nil. sinceLatest leads from its version of the space to the campaign's.
+	latest      *loop.Round
+	sinceLatest *loopspace.Translation
 	// samples and outcomes are the revisions by which cached results expire. The first changes with the campaign's
 	// samples and verdicts, and the second with its outcomes.
 	samples, outcomes resultcache.Revision
@@ -100,6 +102,7 @@ func (c *routes) find(s *state.State, name string) (*campaign, error) {
 	}
 	if round, ok := s.Round(name, found.Round); ok {
 		subject.latest = &round.Decided.Round
+		subject.sinceLatest = s.TranslationOf(round.Decided, found.SpaceVersion)
 	}
 
 	// A revision's Inputs is any text that changes when the results may.

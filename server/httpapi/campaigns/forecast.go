@@ -75,7 +75,7 @@ func (c *routes) readSnapshot(ctx context.Context, name string) (inputs campaign
 				func(v state.ModelVersion) string { return v.Version })
 		}
 
-		rounds := s.Rounds(name)
+		rounds := s.RoundsIn(name, campaign.SpaceVersion)
 		var largestQuota uint64
 		inputs.slices = append([]loop.Slice{nil}, Boosted(rounds)...)
 

@@ -147,7 +147,7 @@ func summary(
 		Requested:  e.requested,
 		Committed:  e.committed,
 		Round:      e.Round,
-		Rounds:     definition.Rounds,
+		Rounds:     e.LastRound(),
 		Deadline:   formatDeadline(e.Deadline),
 		Completion: completion(l.Completion(s, e.Campaign)),
 		Halt:       l.Stalled(s, e.Campaign),

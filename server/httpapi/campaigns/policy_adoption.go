@@ -54,18 +54,9 @@ func (c *routes) adoptPolicy(ctx context.Context, in *policyRequest[api.Adopt]) 
 // means that the campaign cannot use them.
 func dryRun(s *state.State, campaign *state.Campaign, arms loop.Arms, action string) func() error {
 	c := campaign.Campaign
-	space, _ := s.Space(c.Space, campaign.SpaceVersion)
-	var last *loop.Round
-	if round, ok := s.Round(c.Name, campaign.Round); ok {
-		last = &round.Decided.Round
-	}
-
-	// A budget of two samples is enough to find out whether the round can be decided.
-	next := leader.PlannerOf(s, campaign, time.Now()).Next()
-	next.Train = min(2, c.Samples)
-
+	decide := leader.DryRun(s, campaign, arms, time.Now())
 	return func() error {
-		_, err := arms.Decide(space.Space, last, nil, next, c.Seed)
+		err := decide()
 		if rejection, ok := invalid.As(err); ok {
 			reworded := *rejection
 			reworded.Problem = fmt.Sprintf("campaign %q cannot %s: %s", c.Name, action, rejection.Problem)

@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"hone/api"
+	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
@@ -25,7 +26,8 @@ func (c *routes) previewRound(ctx context.Context, in *RoundPath) (api.Preview, 
 	var previous *state.Round
 	var proposal state.Proposal
 	var invalidated *loop.Error // why the proposal can no longer be opened, if so
-	var proposed bool
+	var described *api.Proposal
+	var sincePrevious *loopspace.Translation
 	var space state.SpaceVersion
 	var policy state.PolicyVersion
 	var err error
@@ -35,12 +37,26 @@ func (c *routes) previewRound(ctx context.Context, in *RoundPath) (api.Preview, 
 		if err != nil {
 			return
 		}
-		if round, ok := s.Round(in.Name, campaign.Round); ok {
-			previous = &round
+
+		var proposed bool
+		proposal, invalidated, proposed = s.Proposed(in.Name)
+		if proposed {
+			described = new(proposalResponse(s, &campaign, &proposal))
 		}
 
-		proposal, invalidated, proposed = s.Proposed(in.Name)
+		// Use the version of the space that the round has, or would get.
+		if proposal.Open != nil {
+			campaign.SpaceVersion = proposal.Open.SpaceVersion
+		} else if outlook := leader.SpaceOutlookOf(s, &campaign); outlook.Follows {
+			campaign = outlook.Adoption.Campaign
+		}
 		space = s.CampaignSpace(&campaign)
+
+		sincePrevious = loopspace.NewTranslation(space.Space, space.Space)
+		if round, ok := s.Round(in.Name, campaign.Round); ok {
+			previous = &round
+			sincePrevious = s.TranslationOf(round.Decided, campaign.SpaceVersion)
+		}
 		policy, _ = s.Policy(campaign.Campaign.Policy, campaign.PolicyVersion)
 	})
 	if err := cmp.Or(notFound, err); err != nil {
@@ -48,10 +64,7 @@ func (c *routes) previewRound(ctx context.Context, in *RoundPath) (api.Preview, 
 	}
 
 	// The status "imagined" is the API's word for a dry run.
-	out := api.Preview{Campaign: in.Name, Round: in.Number, Standing: "imagined"}
-	if proposed {
-		out.Proposal = new(proposalResponse(in.Name, space.Space, &proposal))
-	}
+	out := api.Preview{Campaign: in.Name, Round: in.Number, Standing: "imagined", Proposal: described}
 	if invalidated != nil {
 		out.Void = invalidated.Problem
 	}
@@ -74,7 +87,7 @@ func (c *routes) previewRound(ctx context.Context, in *RoundPath) (api.Preview, 
 	addEdits(out.Decision, space.Document)
 	c.View(ctx, func(s *state.State) { addTarget(out.Decision, s, space.Space, &openCommand.Round, openCommand.Budget) })
 
-	if err := compareWithPrevious(&out, space.Space, previous, &openCommand.Round); err != nil {
+	if err := compareWithPrevious(&out, sincePrevious, previous, &openCommand.Round); err != nil {
 		return api.Preview{}, err
 	}
 	out.Price = c.estimateRoundCost(ctx, in.Name, &openCommand.Round)
@@ -93,18 +106,23 @@ func (c *routes) previewRound(ctx context.Context, in *RoundPath) (api.Preview, 
 }
 
 // compareWithPrevious fills in how the next round differs from the previous one, which is nil before the first round.
-func compareWithPrevious(out *api.Preview, space *loop.Space, previous *state.Round, next *loop.Round) (err error) {
+// t leads from the previous round's version of the space to the next round's.
+func compareWithPrevious(
+	out *api.Preview, t *loopspace.Translation, previous *state.Round, next *loop.Round,
+) (err error) {
 	var before loop.Round // the zero round has no samples
 	if previous != nil {
 		before = previous.Decided.Round
 	}
-	out.Factors, err = factorChanges(space, &before, next)
+	out.Factors, err = factorChanges(t, &before, next)
 	if err != nil {
 		return err
 	}
 
-	out.Slices = sliceChanges(space, &before, next)
-	out.Change, err = mixtureChange(space, &before, next)
+	out.Slices = sliceChanges(t.To, t.Slices(&before), next)
+	if t.IsIdentity() { // densities over different levels are not comparable
+		out.Change, err = mixtureChange(t, &before, next)
+	}
 	return err
 }
 
@@ -136,14 +154,15 @@ func sliceChanges(space *loop.Space, before, next *loop.Round) []api.ShareChange
 	return out
 }
 
-// factorChanges compares the level shares of two rounds. For the first round, all previous shares are 0.
-func factorChanges(space *loop.Space, before, next *loop.Round) ([]api.FactorChange, error) {
+// factorChanges compares the level shares of two rounds. The previous share of a new level is 0.
+func factorChanges(t *loopspace.Translation, before, next *loop.Round) ([]api.FactorChange, error) {
+	space := t.To
 	to, err := next.Levels(space, previewSamples)
 	if err != nil {
 		return nil, err
 	}
 
-	from, err := before.Levels(space, previewSamples)
+	from, err := before.Levels(t.From, previewSamples)
 	if err != nil {
 		return nil, err
 	}
@@ -153,12 +172,17 @@ func factorChanges(space *loop.Space, before, next *loop.Round) ([]api.FactorCha
 		change := api.FactorChange{Factor: space.Factors[f].Name}
 		for l := range to[f] {
 			level := api.LevelChange{Level: space.Factors[f].Levels[l].Name, To: to[f][l]}
-			if from != nil {
-				level.From = from[f][l]
-			}
 			change.Levels = append(change.Levels, level)
 		}
 		out = append(out, change)
+	}
+
+	for f := range from {
+		for l, share := range from[f] {
+			if level := t.Level(f, l); level >= 0 && len(out) > 0 {
+				out[t.Factor(f)].Levels[level].From = share
+			}
+		}
 	}
 	return out, nil
 }
@@ -166,7 +190,7 @@ func factorChanges(space *loop.Space, before, next *loop.Round) ([]api.FactorCha
 // mixtureChange estimates the total variation distance between the training mixtures of two rounds, which is the mean
 // of max(0, 1 - before/next) over draws from next. It returns nil if a round has no training samples, or if the space
 // is so large that the probability of a scenario underflows.
-func mixtureChange(space *loop.Space, before, next *loop.Round) (*float64, error) {
+func mixtureChange(t *loopspace.Translation, before, next *loop.Round) (*float64, error) {
 	if before.Quota(loop.Train) == 0 || next.Quota(loop.Train) == 0 {
 		return nil, nil //nolint:nilnil // the figure does not apply
 	}
@@ -175,8 +199,8 @@ func mixtureChange(space *loop.Space, before, next *loop.Round) (*float64, error
 		return nil, nil //nolint:nilnil // a job's scenarios have no density
 	}
 
-	from, err := loop.NewSampler(space, before)
-	to, nextErr := loop.NewSampler(space, next)
+	from, err := loop.NewSampler(t.From, before)
+	to, nextErr := loop.NewSampler(t.To, next)
 	if err := cmp.Or(err, nextErr); err != nil {
 		return nil, err
 	}

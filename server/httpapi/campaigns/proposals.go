@@ -62,10 +62,10 @@ func (c *routes) registerProposals(to huma.API) {
 		"scenarios opens at once, unless the campaign has decide: propose. The request is idempotent.")
 }
 
-// proposalResponse converts a proposal to its API form. It needs the space to name the slices.
-func proposalResponse(campaign string, space *loop.Space, p *state.Proposal) api.Proposal {
+// proposalResponse converts a proposal to its API form.
+func proposalResponse(s *state.State, campaign *state.Campaign, p *state.Proposal) api.Proposal {
 	out := api.Proposal{
-		Campaign: campaign,
+		Campaign: campaign.Campaign.Name,
 		Round:    p.Number,
 		Serial:   p.Serial,
 		Digest:   p.Digest,
@@ -81,7 +81,10 @@ func proposalResponse(campaign string, space *loop.Space, p *state.Proposal) api
 		out.State = string(p.Ruling.To)
 		out.Ruling = &api.Ruling{At: route.RFC3339(p.Ruling.At), Author: p.Ruling.Author, Reason: p.Ruling.Reason}
 	}
-	out.Changes = shareChanges(space, p.Changes)
+	if len(p.Changes) > 0 {
+		space, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersionAt(p.CampaignVersion))
+		out.Changes = shareChanges(space.Space, p.Changes)
+	}
 	return out
 }
 
@@ -116,14 +119,14 @@ func latestProposal(s *state.State, name string) *api.Proposal {
 		return nil
 	}
 	campaign, _ := s.Campaign(name)
-	response := proposalResponse(name, s.CampaignSpace(&campaign).Space, &p)
+	response := proposalResponse(s, &campaign, &p)
 	return &response
 }
 
 func (c *routes) listProposals(ctx context.Context, in *route.Named) (out api.ProposalList, err error) {
-	err = c.viewCampaign(ctx, in.Name, func(s *state.State, _ *state.Campaign, space *loop.Space) {
+	err = c.viewCampaign(ctx, in.Name, func(s *state.State, campaign *state.Campaign, _ *loop.Space) {
 		out.Proposals = lists.Map(s.Proposals(in.Name), func(p state.Proposal) api.Proposal {
-			return proposalResponse(in.Name, space, &p)
+			return proposalResponse(s, campaign, &p)
 		})
 	})
 	return out, err
@@ -182,9 +185,9 @@ func (c *routes) proposalAfterChange(
 		return out, route.StaleAsConflict(err)
 	}
 
-	_ = c.viewCampaign(ctx, name, func(s *state.State, _ *state.Campaign, space *loop.Space) {
+	_ = c.viewCampaign(ctx, name, func(s *state.State, campaign *state.Campaign, _ *loop.Space) {
 		if all := s.Proposals(name); serial >= 1 && serial <= len(all) {
-			out = proposalResponse(name, space, &all[serial-1])
+			out = proposalResponse(s, campaign, &all[serial-1])
 		}
 	})
 	return out, nil

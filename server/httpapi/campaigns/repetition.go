@@ -47,9 +47,13 @@ func (c *routes) checkRepetition(
 ) error {
 	var source state.Campaign
 	var rounds leader.Repetition
+	hasOtherLevels := false
 	c.View(ctx, func(s *state.State) {
 		source, _ = s.Campaign(from.Name)
 		rounds = leader.RepetitionOf(s, from)
+		if last, ok := s.Definition(from.Name, from.Version); ok {
+			hasOtherLevels = !s.Adoptable(&last.Space, s.CampaignSpace(&source).Space)
+		}
 	})
 	if len(rounds) == 0 {
 		return route.MissingRound(from.Name, from.Version)
@@ -59,6 +63,9 @@ func (c *routes) checkRepetition(
 	hasOtherSamples := len(campaign.Make) > 0 || campaign.Evaluation.Samples() > 0
 	hasOtherDecisions := campaign.TriesCanaries() || campaign.Decide != loop.DecideAuto
 	switch {
+	case hasOtherLevels:
+		return invalid.Errorf("from", "the factors or levels of %s have changed since round %d", from.Name, from.Version).
+			WithRemedy("repeat a round that it generated after the change")
 	case space.Name != original.Space || space.Version != source.SpaceVersion:
 		return invalid.Errorf("space", "%s uses %s@%d", from.Name, original.Space, source.SpaceVersion).
 			WithRemedy("name that version")

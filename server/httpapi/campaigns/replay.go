@@ -79,9 +79,7 @@ func decisionInputsOf(s *state.State, decided *loop.DecidedRound) (inputs decisi
 		inputs.repeating = campaign.Campaign
 		inputs.repeated = leader.RepetitionOf(s, *campaign.From)
 	}
-	if previous, ok := s.Round(r.Campaign, r.Number-1); ok {
-		inputs.previous = &previous.Decided.Round
-	}
+	inputs.previous = s.Previous(r.Campaign, r.Number-1, r.SpaceVersion)
 	return inputs, nil
 }
 

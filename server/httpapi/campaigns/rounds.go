@@ -123,7 +123,7 @@ func checkRoundPossible(s *state.State, in *RoundPath) error {
 	switch {
 	case !ok:
 		return route.MissingCampaign(in.Name)
-	case in.Number > campaign.Campaign.Rounds:
+	case campaign.LastRound() > 0 && in.Number > campaign.LastRound():
 		return loop.NotFound("round", "campaign %q has only %d rounds", in.Name, campaign.Campaign.Rounds)
 	case in.Number > campaign.Round && campaign.State == state.Closed:
 		return loop.NotFound("round", "campaign %q was closed after %d rounds", in.Name, campaign.Round)

@@ -60,7 +60,11 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			Name:             in.Name,
 			State:            coordinator.StateOf(s, &campaign),
 			Round:            campaign.Round,
-			Rounds:           definition.Rounds,
+			Rounds:           campaign.LastRound(),
+			SamplesPerRound:  definition.SamplesPerRound,
+			FollowDeployment: definition.FollowDeployment,
+			RetiredSamples:   definition.RetiredSamples,
+			NewerSpace:       leader.SpaceOutlookOf(s, &campaign).Sentence,
 			FirstSamples:     definition.FirstSamples,
 			SearchSamples:    definition.SearchSamples,
 			SearchRounds:     definition.SearchRounds,
@@ -200,6 +204,8 @@ func amendmentResponse(a *state.Amendment, version int, space string) api.Amendm
 		At:      route.RFC3339(a.At),
 		Author:  a.Author,
 		Reason:  a.Reason,
+
+		SamplesPerRound: a.SamplesPerRound,
 	}
 
 	if a.Policy != "" {

@@ -138,8 +138,10 @@ func (c *routes) readSimulationInputs(
 		// Skip rounds of another space version, whose densities differ. Rows drawn from them are counted
 		// separately.
 		round := &sim.rounds[i].Decided.Round
-		sampler, err := loop.NewSampler(sim.space, round)
-		if err == nil && round.SpaceVersion == sim.space.Version && round.Strategy != decide.StrategySubmitted {
+		if round.SpaceVersion != sim.space.Version || round.Strategy == decide.StrategySubmitted {
+			continue
+		}
+		if sampler, err := loop.NewSampler(sim.space, round); err == nil {
 			sim.recentSamplers = append(sim.recentSamplers, sampler)
 		}
 	}
@@ -164,13 +166,15 @@ func (c *routes) newProjection(ctx context.Context, sim *simulationInputs, polic
 	var previous *state.Round
 	if n := len(sim.rounds); n > 0 {
 		previous = &sim.rounds[n-1]
-		p.chain.Last = []*loop.Round{&previous.Decided.Round}
 	}
 	inputs, evidence, err := c.Coordinator.SimulationInputs(ctx, &sim.campaign, previous, policy)
 	if err != nil {
 		return nil, err
 	}
 
+	if previous != nil {
+		p.chain.Last = []*loop.Round{inputs.Last}
+	}
 	p.inputs = inputs
 	p.evidence = cmp.Or(evidence, p.evidence)
 	return p, nil
@@ -295,7 +299,13 @@ func (c *routes) simulatePast(ctx context.Context, sim *simulationInputs, rounds
 	candidate := sim.chain(sim.candidate)
 	var evidence *loop.Evidence
 	var canaryRoundNumbers []int // rounds with a canary
-	for i := range sim.rounds {
+
+	// Evidence is coded by its round's version of the space, so begin with the first round of the latest version.
+	first := len(sim.rounds) - 1
+	for first > 0 && sim.rounds[first-1].Decided.Round.SpaceVersion == sim.space.Version {
+		first--
+	}
+	for i := first; i < len(sim.rounds); i++ {
 		if err := ctx.Err(); err != nil {
 			return api.Simulation{}, err
 		}
@@ -313,6 +323,9 @@ func (c *routes) simulatePast(ctx context.Context, sim *simulationInputs, rounds
 				number, inputs.space.Version, sim.space.Name, sim.space.Version)
 		}
 
+		if i == first && inputs.previous != nil {
+			candidate.Last = []*loop.Round{inputs.previous}
+		}
 		evidence, err = c.evidence(ctx, inputs.decided)
 		if err != nil {
 			return api.Simulation{}, fmt.Errorf("evidence of round %d: %w", number, err)

@@ -1,6 +1,7 @@
 package campaigns
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -9,6 +10,8 @@ import (
 	"hone/api"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
+	"hone/loop"
+	"hone/server/httpapi/assets"
 	"hone/server/httpapi/route"
 )
 
@@ -16,8 +19,8 @@ func (c *routes) registerSpaceAdoption(to huma.API) {
 	route.Add(to, c, c.adoptSpace,
 		route.Post("/v1/campaigns/{name}/space", "adopt-space",
 			"Switch a campaign to another version of its space", "Campaigns", api.RoleTuner),
-		"Takes effect from the next round. The version may differ from the current one only in its target. Rounds",
-		"already decided keep their version. The request is idempotent.")
+		"Takes effect from the next round. The version may have other factors, levels and ranges, unless the campaign",
+		"belongs to an experiment. Rounds already decided keep their version. The request is idempotent.")
 }
 
 // adoptSpace switches a campaign to another version of its space, provided that its next round can be decided with
@@ -25,28 +28,45 @@ func (c *routes) registerSpaceAdoption(to huma.API) {
 func (c *routes) adoptSpace(ctx context.Context, in *campaignRequest[api.AdoptSpace]) (api.Campaign, error) {
 	return c.amend(ctx, in.Name, in.Body.Expected,
 		func(s *state.State, campaign *state.Campaign, campaignVersion int) (state.Command, func() error, error) {
-			space, ok := s.Space(campaign.Campaign.Space, in.Body.Version)
-			if !ok {
-				return state.Command{}, nil, route.MissingVersion("space", campaign.Campaign.Space, in.Body.Version)
+			adoption, err := requestedAdoption(s, campaign, &in.Body)
+			if err != nil {
+				return state.Command{}, nil, err
 			}
 
-			// Dry-run the next round only if the switch is possible. Otherwise the state machine decides about it. A
-			// campaign that lists its scenarios (Make) has no policy to dry-run.
-			var check func() error
-			version := space.Space.Version
-			current, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
-			if len(campaign.Campaign.Make) == 0 && s.Adoptable(current.Space, space.Space) {
-				campaign.SpaceVersion = version // in amend's copy of the campaign, for the dry run
-				check = dryRun(s, campaign, leader.ArmsOf(s, campaign),
-					fmt.Sprintf("follow %s@%d", campaign.Campaign.Space, version))
+			adoption.Command.Version = campaignVersion
+			adoption.Command.Author = in.Body.Author
+			adoption.Command.Reason = in.Body.Reason
+			command := state.Command{AdoptSpace: adoption.Command}
+			if len(campaign.Campaign.Make) > 0 { // it has no policy to dry-run
+				return command, nil, nil
 			}
 
-			return state.Command{AdoptSpace: &state.AdoptSpace{
-				Campaign:     in.Name,
-				Version:      campaignVersion,
-				SpaceVersion: version,
-				Author:       in.Body.Author,
-				Reason:       in.Body.Reason,
-			}}, check, nil
+			next := s.CampaignSpace(&adoption.Campaign).Space
+			decide := dryRun(s, &adoption.Campaign, leader.ArmsOf(s, campaign),
+				fmt.Sprintf("follow %s@%d", next.Name, next.Version))
+			return command, func() error {
+				if err := decide(); err != nil || adoption.Command.Restated == nil {
+					return err
+				}
+				return assets.CheckLicenses(ctx, c.Server, next, campaign.Campaign.ForbidLicenses)
+			}, nil
 		})
+}
+
+func requestedAdoption(s *state.State, campaign *state.Campaign, request *api.AdoptSpace) (*leader.Adoption, error) {
+	c := campaign.Campaign
+	next, ok := s.Space(c.Space, request.Version)
+	if !ok {
+		return nil, route.MissingVersion("space", c.Space, request.Version)
+	}
+	if c.FollowDeployment && next.Space.Version < campaign.SpaceVersion {
+		return nil, loop.Conflict("version", "campaign %s has follow_deployment, and would return to the latest version; "+
+			"use hone space rollback %s", c.Name, c.Space)
+	}
+
+	retiredSamples := cmp.Or(request.RetiredSamples, c.RetiredSamples)
+	if retiredSamples != loop.RetiredDrop {
+		retiredSamples = ""
+	}
+	return leader.Adopt(s, campaign, next.Space.Version, retiredSamples)
 }

@@ -43,7 +43,7 @@ func (c *routes) readSpending(ctx context.Context, name string) (*spending, erro
 	var sequence uint64
 	c.View(ctx, func(s *state.State) {
 		spent.campaign, _ = s.Campaign(name)
-		spent.rounds = s.Rounds(name)
+		spent.rounds = s.RoundsIn(name, spent.campaign.SpaceVersion)
 		sequence = s.Sequence()
 	})
 	if spent.campaign.Total.Committed == 0 {

@@ -12,6 +12,7 @@ import (
 	"hone/coordinator/budget"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/experiments"
 	"hone/server/httpapi/route"
@@ -145,6 +146,11 @@ func (in *extendRequest) command(s *state.State) (state.Command, error) {
 		return state.Command{}, route.MissingCampaign(in.Name)
 	}
 
+	if in.Body.SamplesPerRound > 0 && in.hasTotals() {
+		return state.Command{}, invalid.Errorf("samples_per_round", "a campaign without a last round has no totals").
+			WithRemedy("omit samples and rounds")
+	}
+
 	next := in.newTotals(&campaign)
 	allDecided := next.Rounds == campaign.Round && next.Samples == campaign.Domains[loop.Train].Quota
 	if allDecided && in.Body.Money != nil && next.Money != campaign.Campaign.Money {
@@ -172,8 +178,12 @@ func (in *extendRequest) command(s *state.State) (state.Command, error) {
 		Money:    newLimit,
 		Author:   in.Body.Author,
 		Reason:   in.Body.Reason,
+
+		SamplesPerRound: next.SamplesPerRound,
 	}}, nil
 }
+
+func (in *extendRequest) hasTotals() bool { return in.Body.Samples != nil || in.Body.Rounds != nil }
 
 // newTotals returns the campaign's definition with the requested samples, rounds and spending limit.
 //
@@ -186,6 +196,22 @@ func (in *extendRequest) newTotals(campaign *state.Campaign) loop.Campaign {
 		// cuts them again if the money is still insufficient.
 		next.Samples = max(next.Samples, campaign.Wanted.Samples)
 		next.Rounds = max(next.Rounds, campaign.Wanted.Rounds)
+	}
+
+	// Totals give a campaign a last round. Without them, one that had none continues, even if its limit has ended it.
+	next.SamplesPerRound = 0
+	if perRound := cmp.Or(in.Body.SamplesPerRound, campaign.WantedPerRound); perRound > 0 {
+		extension := state.ExtendCampaign{SamplesPerRound: perRound}
+		totals := extension.UpToNextRound(&next, campaign.Round, campaign.Domains[loop.Train].Quota)
+		next.Samples = totals.Samples
+		next.Rounds = totals.Rounds
+		if in.Body.Rounds != nil && *in.Body.Rounds >= campaign.Round { // the rounds up to it keep their size
+			next.Samples = next.Samples - perRound + perRound*uint64(max(0, *in.Body.Rounds-next.Rounds+1))
+		}
+		if !in.hasTotals() {
+			next.SamplesPerRound = perRound
+			next.ByMoney = false
+		}
 	}
 
 	if in.Body.Samples != nil {

@@ -56,7 +56,7 @@ func (c *routes) suspects(ctx context.Context, in *suspectsRequest) (api.Suspect
 			err = route.MissingRound(in.Name, in.Number)
 			return
 		}
-		chosen = damped(round.Decided.Round.Memory.Slices)
+		chosen = damped(s.TranslationOf(round.Decided, inputs.space.Version).Slices(&round.Decided.Round).Memory.Slices)
 	})
 
 	if err != nil {

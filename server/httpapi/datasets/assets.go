@@ -11,6 +11,7 @@ import (
 	"hone/internal/license"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/server/httpapi/assets"
 )
 
@@ -28,25 +29,26 @@ type assetID struct {
 // The list is read once: a campaign can switch only to a version of its space that differs in the target distribution,
 // so all its rounds have the same list.
 func (x *expansion) assetsOf(ctx context.Context, scenario loop.Scenario, name loop.Name) (map[string]assetID, error) {
-	slots := x.space.AssetSlots(scenario, name.Attempt)
+	own := x.scenarios.Translation.From // scenario is the latest result of AsGenerated
+	slots := own.AssetSlots(scenario, name.Attempt)
 	if len(slots) == 0 {
 		return nil, nil
 	}
 
-	if x.assets == nil {
-		var list []assetID
-		err := assets.ReadList(ctx, x.objects, x.space.Assets, func(a *loop.ListedAsset) {
+	list := x.assets[own.Assets.Digest]
+	if list == nil {
+		err := assets.ReadList(ctx, x.objects, own.Assets, func(a *loop.ListedAsset) {
 			list = append(list, assetID{a.Name, a.Digest})
 		})
 		if err != nil {
 			return nil, err
 		}
-		x.assets = list
+		x.assets[own.Assets.Digest] = list
 	}
 
 	drawn := make(map[string]assetID, len(slots))
 	for _, s := range slots {
-		drawn[x.space.Factors[s.Factor].Name] = x.assets[s.Slot]
+		drawn[own.Factors[s.Factor].Name] = list[s.Slot]
 	}
 	return drawn, nil
 }
@@ -56,7 +58,8 @@ func (x *expansion) drawsAssets() bool {
 	if x.isMixed() {
 		return slices.ContainsFunc(x.mixed, (*expansion).drawsAssets)
 	}
-	return x.version.Import == nil && x.space.Assets != nil
+	drewEarlier := slices.ContainsFunc(x.earlier, func(t *space.Translation) bool { return t.From.Assets != nil })
+	return x.version.Import == nil && (x.space.Assets != nil || drewEarlier)
 }
 
 // assetUse counts the samples that contain an asset, and lists their campaigns.
@@ -92,7 +95,7 @@ func (x *expansion) countAssets(ctx context.Context) (map[assetID]*assetUse, err
 		if err != nil {
 			return nil, err
 		}
-		scenario, err := source.scenario(ctx, name)
+		scenario, err := source.scenarios.AsGenerated(name)
 		if err != nil {
 			return nil, err
 		}

@@ -245,7 +245,7 @@ func (c *routes) publishSubset(
 	// Scenarios are not stored, so the filter recomputes each sample's scenario from its name.
 	if len(where) > 0 {
 		subset.Contains = func(name loop.Name) (bool, error) {
-			scenario, err := expanded.scenario(ctx, name)
+			scenario, err := expanded.scenarios.Of(name)
 			return err == nil && where.Matches(scenario.Codes), err
 		}
 	}

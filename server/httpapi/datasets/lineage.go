@@ -173,15 +173,16 @@ func (c *routes) describeLineage(ctx context.Context, sample *loop.KeptSample) (
 		return out, err
 	}
 
-	scenario, err := expanded.scenario(ctx, sample.Name)
+	scenario, err := expanded.scenarios.AsGenerated(sample.Name)
 	if err != nil {
 		return out, err
 	}
 
+	own := expanded.scenarios.Translation.From
 	var terms []string
 	for f, code := range scenario.Codes {
 		if code != loop.Absent {
-			terms = append(terms, expanded.space.Factors[f].Name+"="+expanded.space.Factors[f].Levels[code].Name)
+			terms = append(terms, own.Factors[f].Name+"="+own.Factors[f].Levels[code].Name)
 		}
 	}
 
@@ -219,7 +220,7 @@ func (c *routes) describeLineage(ctx context.Context, sample *loop.KeptSample) (
 			out.LearnedFrom = lists.AppendUnique(out.LearnedFrom, m.ModelLine+"@"+m.Version)
 		}
 
-		explainComponent(&out, expanded.space, &decided.Round, sample.Name)
+		explainComponent(&out, own, &decided.Round, sample.Name)
 	})
 
 	return out, nil

@@ -71,7 +71,7 @@ func (c *routes) prefixOf(
 			// Consider only the latest such version. It is a prefix if d copies all its rows, in one range, to row 0.
 			copies, _ := earlier.Difference(d.Selection)
 			last, _ := s.Definition(d.Campaign, earlier.Selection[len(earlier.Selection)-1].Round)
-			sameSpace := last.Round.SpaceVersion == campaign.SpaceVersion
+			sameSpace := last.Round.SpaceVersion == describingSpace(s, &campaign, d).Version
 			if sameSpace && slices.Contains(copies, state.Copied{Count: int64(earlier.Samples)}) {
 				prefix = earlier
 			}

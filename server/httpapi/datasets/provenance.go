@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/coordinator"
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
@@ -91,16 +92,17 @@ type provenanceIndex struct {
 	// runs are ranges of samples with one provenance, in the order of round, component and index.
 	runs []loop.MadeRun
 	// scenarios derives the samples' scenarios, if their settings depend on them.
-	scenarios *expansion
+	scenarios *coordinator.Scenarios
 }
 
 func (c *routes) newProvenanceIndex(ctx context.Context, p versionPart) (m *provenanceIndex, err error) {
 	m = &provenanceIndex{versionPart: p, settings: p.campaign.Settings.String()}
 	if len(p.campaign.SettingsFor) > 0 {
-		m.scenarios, err = c.newCampaignExpansion(ctx, p.campaign.Name)
+		expanded, err := c.newCampaignExpansion(ctx, p.campaign.Name)
 		if err != nil {
 			return nil, err
 		}
+		m.scenarios = expanded.scenarios
 	}
 
 	if view, ok := c.Samples.(Provenances); ok {
@@ -114,14 +116,14 @@ func (m *provenanceIndex) uniform() bool { return len(m.runs) == 1 && m.runs[0].
 
 // lookup returns a sample's provenance. The runs do not describe a withdrawn sample: its row is gone, and the attempt
 // that replaced it has its index. Only m.withdrawnProvenance may still have its provenance.
-func (m *provenanceIndex) lookup(ctx context.Context, name loop.Name) (api.MadeBy, error) {
+func (m *provenanceIndex) lookup(name loop.Name) (api.MadeBy, error) {
 	settings := m.settings
 	if m.scenarios != nil {
-		scenario, err := m.scenarios.scenario(ctx, name)
+		scenario, err := m.scenarios.AsGenerated(name)
 		if err != nil {
 			return api.MadeBy{}, err
 		}
-		settings = m.campaign.SettingsFor.Of(m.campaign.Settings, name.Domain, scenario.Codes).String()
+		settings = m.scenarios.Round.SettingsFor.Of(m.campaign.Settings, name.Domain, scenario.Codes).String()
 	}
 
 	for _, k := range m.withdrawnProvenance {
@@ -162,9 +164,9 @@ func (m *provenanceIndex) runOf(name loop.Name) *loop.MadeRun {
 }
 
 // count adds the samples to counts.
-func (m *provenanceIndex) count(ctx context.Context, counts map[api.MadeBy]int64) error {
+func (m *provenanceIndex) count(counts map[api.MadeBy]int64) error {
 	if m.uniform() && len(m.advisory) == 0 && m.scenarios == nil {
-		madeBy, err := m.lookup(ctx, loop.Name{}) // any name gives the same result
+		madeBy, err := m.lookup(loop.Name{}) // any name gives the same result
 		for _, x := range m.selected {
 			counts[madeBy] += int64(x.Indices.Count())
 		}
@@ -172,7 +174,7 @@ func (m *provenanceIndex) count(ctx context.Context, counts map[api.MadeBy]int64
 	}
 
 	for name := range samplesOf(m.selected) {
-		madeBy, err := m.lookup(ctx, name)
+		madeBy, err := m.lookup(name)
 		if err != nil {
 			return err
 		}
@@ -192,7 +194,7 @@ func (c *routes) madeCounts(ctx context.Context, d *state.DatasetVersion) ([]api
 		if err != nil {
 			return nil, err
 		}
-		if err := m.count(ctx, counts); err != nil {
+		if err := m.count(counts); err != nil {
 			return nil, err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"hone/api"
+	"hone/coordinator"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/internal/lists"
@@ -51,13 +52,13 @@ const (
 //   - [api.QueueSlice]: it belongs to a newly boosted slice, which a person may have to sign off
 //   - [api.QueueTilt]: its round was tilted, which means shifted towards the scenarios of high-scoring samples
 type reviewSet struct {
-	routes   *routes
-	campaign string
-	space    *loop.Space
-	slices   []leader.NewSlice
-	strata   map[string]loop.GateStrata
-	entries  map[loop.Name]*entry
-	samplers map[int]*loop.Sampler // by round
+	routes    *routes
+	campaign  string
+	space     *loop.Space
+	slices    []leader.NewSlice
+	strata    map[string]loop.GateStrata
+	entries   map[loop.Name]*entry
+	scenarios map[int]*coordinator.Scenarios // by round
 }
 
 // entry is a sample that is queued, reviewed or requested by name.
@@ -89,7 +90,8 @@ func (e *entry) queuedFor() []string {
 // buildReviewSet derives a campaign's review set. With onlyNames, it derives only the entries of those samples, which
 // need not be queued.
 func (c *routes) buildReviewSet(ctx context.Context, name string, onlyNames []loop.Name) (*reviewSet, error) {
-	q := &reviewSet{routes: c, campaign: name, entries: map[loop.Name]*entry{}, samplers: map[int]*loop.Sampler{}}
+	q := &reviewSet{routes: c, campaign: name, entries: map[loop.Name]*entry{}}
+	q.scenarios = map[int]*coordinator.Scenarios{}
 	query := loop.ReviewQuery{Campaign: name, Rejected: true}
 	var gates []string
 	var gating *loop.Gating
@@ -280,22 +282,10 @@ func (q *reviewSet) addUncalibrated(ctx context.Context, e *entry, gate string, 
 
 // scenario derives a sample's scenario from its name.
 func (q *reviewSet) scenario(ctx context.Context, name loop.Name) (loop.Scenario, error) {
-	if q.samplers[name.Round] == nil {
-		var d loop.Definition
-		var ok bool
-		q.routes.View(ctx, func(s *state.State) { d, ok = s.Definition(q.campaign, name.Round) })
-		if !ok {
-			return loop.Scenario{}, route.MissingRound(q.campaign, name.Round)
-		}
-
-		sampler, err := loop.NewSampler(&d.Space, &d.Round)
-		if err != nil {
-			return loop.Scenario{}, err
-		}
-		q.samplers[name.Round] = sampler
+	if q.scenarios[name.Round] == nil { // the queue is not ordered by round
+		q.scenarios[name.Round] = q.routes.Scenarios(ctx, q.campaign, q.space.Version)
 	}
-
-	return q.samplers[name.Round].Scenario(name.Domain, name.Component, name.Index)
+	return q.scenarios[name.Round].Of(name)
 }
 
 // levels returns a sample's levels of the named factors.

@@ -122,3 +122,9 @@ func (c *Server) ReadableVersion(ctx context.Context, name string, version int) 
 	}
 	return d, err
 }
+
+// Scenarios returns the scenarios of a campaign's samples in a version of its space, as far as the caller may see them.
+func (c *Server) Scenarios(ctx context.Context, campaign string, spaceVersion int) *coordinator.Scenarios {
+	view := func(read func(*state.State)) { c.View(ctx, read) }
+	return &coordinator.Scenarios{View: view, Campaign: campaign, SpaceVersion: spaceVersion}
+}

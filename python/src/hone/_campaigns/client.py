@@ -477,7 +477,8 @@ class Client(Transport):
 
     def _state(self, campaign: str) -> str:
         state = self.campaign(campaign)
-        return f"it is {state['state']} in round {state['round']} of {state['rounds']}"
+        of_last = f" of {state['rounds']}" if state["rounds"] else ""
+        return f"it is {state['state']} in round {state['round']}{of_last}"
 
 
 def _ends_before(campaign: dict[str, Any], number: int) -> bool:

@@ -51,7 +51,7 @@ def steer(client: Client, encoder: Encoder, *, campaign: str, reference: str, mo
     state = client.campaign(campaign)
     space = state["space"].partition("@")[0]
     scorer = None
-    for round in islice(client.rounds(campaign), state["rounds"] - 1):
+    for round in islice(client.rounds(campaign), state["rounds"] - 1 if state["rounds"] else None):
         model = f"{model_line}@{round.number}"
         if client.sealed(model):
             continue

@@ -1,0 +1,40 @@
+-- example: column = weather
+-- example: assignments = weather = NULL
+-- example: versions = 1
+
+-- name: adopt_new_values(schema, column, value, levels, new_values)
+-- Gives outcomes the level that the space lacked when they were posted. The argument is the first reference to update.
+-- example: new_values = new_values
+-- example: value = new_values->>'weather'
+-- example: levels = 'fog'
+UPDATE "$schema".outcomes
+SET "$column" = {value}
+WHERE _reference >= ?::UBIGINT AND "$new_values" IS NOT NULL AND ({value}) IN ({levels})
+
+-- name: has_new_values(schema, new_values)
+-- example: new_values = new_values
+SELECT count(*) > 0
+FROM "$schema".outcomes
+WHERE _reference >= ?::UBIGINT AND "$new_values" IS NOT NULL
+
+-- name: in_earlier_round(space, versions)
+-- Whether a sample was generated under one of the given versions of its space.
+-- within: FROM s.samples WHERE {}
+EXISTS (
+	FROM main.rounds earlier
+	WHERE earlier.space = $space AND earlier.space_version IN ({versions})
+		AND earlier.campaign = samples.campaign AND earlier.round = samples.round
+)
+
+-- name: fill_earlier_samples(schema, assignments, in_earlier_round)
+UPDATE "$schema".samples
+SET {assignments}
+WHERE _reference >= ?::UBIGINT AND {in_earlier_round}
+
+-- name: fill_earlier_outcomes(schema, assignments, only, in_earlier_round)
+-- example: only = true
+UPDATE "$schema".outcomes
+SET {assignments}
+WHERE _reference >= ?::UBIGINT AND {only} AND "sample" IN (
+	SELECT digest FROM "$schema".samples WHERE {in_earlier_round}
+)

@@ -1,0 +1,61 @@
+package coordinator
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"hone/coordinator/state"
+	"hone/internal/humanize"
+	"hone/loop"
+)
+
+// endNotices tells the job that seals a version of a model line if no campaign will generate further data for it. A
+// scheduled job would otherwise train on the same data every night. Experiments are expected to end.
+func (c *Coordinator) endNotices(ctx context.Context, line string) (notices []string) {
+	isLine := func(l loop.LearnFrom) bool { return l.ModelLine == line }
+	c.node.ViewAs(ctx, func(s *state.State) {
+		var newest *state.Campaign
+		for _, campaign := range s.Campaigns() {
+			spec := campaign.Campaign
+			if !slices.ContainsFunc(spec.LearnFrom, isLine) {
+				continue
+			}
+
+			hasRoundsLeft := campaign.State != state.Closed && campaign.Round < spec.Rounds
+			if hasRoundsLeft || s.MembershipOf(spec.Name).Experiment != "" {
+				return
+			}
+			if newest == nil || campaign.At > newest.At {
+				newest = &campaign
+			}
+		}
+
+		if newest != nil && newest.Campaign.Samples > 0 {
+			notices = []string{endNotice(newest)}
+		}
+	})
+	return notices
+}
+
+func endNotice(campaign *state.Campaign) string {
+	c := campaign.Campaign
+	if campaign.State == state.Closed {
+		return fmt.Sprintf("Campaign %s is closed, so no new samples follow.", c.Name)
+	}
+
+	reason := ""
+	for _, a := range campaign.Amendments {
+		if a.Resizes() {
+			reason = a.Reason
+		}
+	}
+
+	flags := fmt.Sprint("--samples-per-round ", cmp.Or(campaign.WantedPerRound, c.RoundSamples(c.Rounds)))
+	if c.Money > 0 {
+		flags += " --money +AMOUNT"
+	}
+	return fmt.Sprintf("Campaign %s has ended with its last round, %d%s, so no new samples follow. "+
+		"To continue it: hone campaign extend %[1]s %[4]s", c.Name, c.Rounds, humanize.Optional(" (%s)", reason), flags)
+}

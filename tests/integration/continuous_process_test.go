@@ -1,0 +1,243 @@
+package integration
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"hone/api"
+	"hone/tests/long"
+)
+
+// nightlyLoop is a campaign without a last round, whose generator writes each sample's scenario.
+type nightlyLoop struct {
+	*crew
+	round int
+}
+
+const (
+	nightlyParts = "{name: part, levels: [nut, washer, bolt]}"
+	nightlyLight = "{name: light, levels: [low, day]}"
+	nightlySpeed = "{name: speed, edges: [0, 10, 20]}"
+
+	scenarioWriter = `import hone
+
+@hone.generator(version="1", outputs=["label.json"])
+def make(draft):
+    return {"label.json": {**draft.scenario, "noise": draft.rng.random()}}
+
+hone.serve(make)
+`
+)
+
+func nightlySpace(factors ...string) []byte {
+	return []byte("{name: parts, factors: [" + strings.Join(factors, ", ") + "]}")
+}
+
+func startNightlyLoop(t *testing.T, keys string) *nightlyLoop {
+	t.Helper()
+	n := &nightlyLoop{crew: newCrew(t, patient(t))}
+	script := n.data("generator.py")
+	if err := os.WriteFile(script, []byte(scenarioWriter), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	source, _ := filepath.Abs("../../python/src")
+	n.commands["worker"] = func() *exec.Cmd {
+		return exec.Command(honeBinary(t), "work", "--server", n.server, "--data", n.data("worker"),
+			"--generator-cmd", "parts=env PYTHONPATH="+source+" python3 "+script)
+	}
+
+	n.start("server", "worker")
+	n.put(nightlySpace(nightlyParts, nightlyLight, nightlySpeed), []string{"{name: small, minimum_rows: 200}"}, []string{
+		"{name: c, space: parts, policy: small, generator: parts, seed: 1, samples_per_round: 60, quota_by: part, " +
+			"learn_from: [{model_line: net}], " + keys + "}",
+	})
+	n.awaitRound()
+	return n
+}
+
+func (n *nightlyLoop) awaitRound() {
+	n.t.Helper()
+	n.round++
+	n.await(fmt.Sprint("round ", n.round), func() bool {
+		round, err := n.client.Round(n.ctx, "c", n.round, 2*time.Second)
+		return err == nil && round.State == api.RoundPublished
+	})
+}
+
+func (n *nightlyLoop) changeSpace(factors ...string) {
+	n.t.Helper()
+	if _, err := n.client.PutSpace(n.ctx, nightlySpace(factors...)); err != nil {
+		n.t.Fatal(err)
+	}
+}
+
+// post posts 400 real outcomes of the round's model. Half have the first scenario and mostly fail.
+func (n *nightlyLoop) post(failing, passing string) (warning string) {
+	n.t.Helper()
+	var rows strings.Builder
+	for i := range 200 {
+		fmt.Fprintf(&rows, `{"example": "a%d", "scenario": {%s}, "correct": %v}`+"\n", i, failing, i%3 == 0)
+		fmt.Fprintf(&rows, `{"example": "b%d", "scenario": {%s}, "correct": %v}`+"\n", i, passing, i%50 > 0)
+	}
+	options := api.OutcomesOptions{Space: "parts", Model: fmt.Sprint("net@", n.round), EvalSet: fmt.Sprint("field@", n.round)}
+	posted, err := n.client.PostOutcomes(n.ctx, options, strings.NewReader(rows.String()))
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	return posted.Warning
+}
+
+func (n *nightlyLoop) seal(want ...string) {
+	n.t.Helper()
+	n.expect(fmt.Sprintf("model seal net@%d --rows 400", n.round), 0, want...)
+}
+
+// night posts a model that fails in low light, and waits for the next round.
+func (n *nightlyLoop) night() {
+	n.t.Helper()
+	n.post(`"light": "low"`, `"light": "day"`)
+	n.seal()
+	n.awaitRound()
+}
+
+func (n *nightlyLoop) wantRows(query, want string) {
+	n.t.Helper()
+	table, err := n.client.SQL(n.ctx, query, n.look("c").Sequence)
+	if got := fmt.Sprint(table.Rows); err != nil || got != want {
+		n.t.Errorf("%s: got %s, %v; want %s", query, got, err, want)
+	}
+}
+
+// count returns how many samples of a dataset version have each value of a factor.
+func (n *nightlyLoop) count(version int, factor string) map[any]int {
+	n.t.Helper()
+	_, rows, err := n.client.Rows(n.ctx, "c", version, 0)
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	counts := map[any]int{}
+	for row, err := range rows {
+		if err != nil {
+			n.t.Fatal(err)
+		}
+		counts[row.Scenario[factor]]++
+	}
+	return counts
+}
+
+// readEverything runs the commands, and loads the pages, that combine several rounds.
+func (n *nightlyLoop) readEverything() {
+	n.t.Helper()
+	for _, command := range []string{
+		"campaign show c", "round preview c", "round explain c 2", "campaign forecast c", "gaps c", "dataset show c",
+		"dataset diff c@1 c", "report c --to " + n.data("report.html"),
+	} {
+		n.expect(command, 0)
+	}
+	for _, path := range []string{
+		"/v1/campaigns/c/coverage", "/v1/campaigns/c/accuracy", "/v1/campaigns/c/samples", "/v1/campaigns/c/review",
+		"/v1/campaigns/c/pass-rates", "/v1/campaigns/c/rounds/2/suspects", "/ui/campaigns/c", "/ui/campaigns/c/decisions",
+	} {
+		request, _ := http.NewRequestWithContext(n.ctx, http.MethodGet, n.server+path, nil)
+		response, err := http.DefaultClient.Do(request)
+		if err != nil {
+			n.t.Fatal(err)
+		}
+		body, _ := io.ReadAll(response.Body)
+		response.Body.Close()
+		if response.StatusCode != http.StatusOK {
+			n.t.Errorf("%s: %s: %.300s", path, response.Status, body)
+		}
+	}
+}
+
+func TestACampaignOutlivesItsSpaceC47(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	n := startNightlyLoop(t, "evaluation: {pinned: [{slice: {light: low}, count: 5}]}")
+	n.night()
+
+	// Screws appear in deployment and fail, before the space has them.
+	if warning := n.post(`"part": "screw"`, `"part": "nut"`); !strings.Contains(warning, `no level for part="screw"`) {
+		t.Errorf("got the warning %q", warning)
+	}
+	lens := "{name: lens, levels: [clean, smudged], earlier: clean}"
+	n.changeSpace(lens, "{name: speed, edges: [5, 15, 30]}", "{name: dust, levels: [none, some]}", nightlyLight,
+		"{name: item, was: part, levels: [screw, nut, washer, bolt], retired: [bolt]}")
+	n.expect("campaign show c", 0, "uses parts@2 from its next round on")
+	n.expect("round preview c", 0, "screw")
+	n.seal()
+	n.awaitRound()
+
+	checkTables := func() {
+		n.wantRows("SELECT DISTINCT round FROM components WHERE slice = 'item=screw' AND signal = 'failing_slices' AND round <= 3", "[[3]]")
+		n.wantRows("SELECT count(*) FROM parts.outcomes WHERE item = 'screw'", "[[200]]")
+		n.wantRows("SELECT DISTINCT lens, dust FROM parts.samples WHERE round < 3", "[[clean <nil>]]")
+		n.wantRows("SELECT count(*) FROM parts.samples WHERE round = 3 AND item = 'bolt'", "[[0]]")
+		n.wantRows("SELECT DISTINCT light FROM parts.samples WHERE split <> 'train'", "[[low]]")
+	}
+	checkTables()
+	if lenses, dust := n.count(3, "lens"), n.count(3, "dust"); lenses["clean"] <= 120 || dust[nil] != 120 {
+		t.Errorf("got %v and %v, want the 120 earlier samples to be clean, with unknown dust", lenses, dust)
+	}
+	if speeds := n.count(3, "speed"); speeds[nil] > 0 {
+		t.Errorf("%d samples have lost a speed that is now out of range", speeds[nil])
+	}
+	n.readEverything()
+
+	// Retired samples leave the later versions on request, also across a crash.
+	n.expect("campaign space c parts --retired-samples drop", 0)
+	n.kill("server")
+	n.start("server")
+	n.night()
+	checkTables()
+	if got := [3]int{n.count(2, "part")["bolt"], n.count(3, "item")["bolt"], n.count(4, "item")["bolt"]}; got != [3]int{40, 40, 0} {
+		t.Errorf("versions 2 to 4 have %v bolts, want 40, 40 and 0", got)
+	}
+
+	// A version that contradicts the campaign does not stop it.
+	n.changeSpace("{name: item, levels: [nut, washer]}", "{name: light, levels: [day, dusk]}")
+	n.expect("status", 0, "Campaign c stays on parts@2", "light=low")
+	n.night()
+
+	// The first factors return, and with them the bolts.
+	n.changeSpace("{name: part, was: item, levels: [nut, washer, bolt]}", nightlyLight, nightlySpeed)
+	n.expect("campaign space c parts", 0, "parts@4")
+	n.readEverything()
+	n.night()
+	if parts := n.count(6, "part"); parts["bolt"] <= 40 || parts["screw"] > 0 {
+		t.Errorf("got %v, want the earlier bolts and new ones, and no screws", parts)
+	}
+	n.replays("c", 6)
+	n.check()
+}
+
+func TestACampaignRunsUntilItGetsALastRoundC46(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	n := startNightlyLoop(t, "first_samples: 90, follow_deployment: false")
+	n.changeSpace(nightlyParts, nightlyLight)
+	n.night()
+	n.expect("campaign show c", 0, "round 2 (no last round; 60 samples in each)",
+		"stays on parts@1. To move it: hone campaign space c parts@2")
+
+	n.expect("campaign extend c --samples-per-round 30", 0)
+	n.night()
+	n.expect("campaign extend c --rounds +2", 0, "round 3 of 5")
+	n.night()
+	n.night()
+	n.post(`"light": "low"`, `"light": "day"`)
+	n.seal("Campaign c has ended with its last round, 5")
+
+	n.expect("campaign extend c --samples-per-round 12", 0, "no last round")
+	n.awaitRound()
+	n.wantRows("SELECT count(*) FROM parts.samples GROUP BY round ORDER BY round", "[[90] [60] [30] [30] [30] [12]]")
+	n.check()
+}
