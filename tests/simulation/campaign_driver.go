@@ -9,6 +9,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // campaignDriver executes the steps that package leader chooses for a campaign, one at a time.
@@ -92,7 +93,9 @@ func (c *campaignDriver) advance() {
 	case leader.Publish:
 		c.publish(&step.Campaign, step.Domain)
 	case leader.Open, leader.Propose:
-		t.decide(&step, c.afterProposal)
+		if !c.followSpace(&step.Campaign) {
+			t.decide(&step, c.afterProposal)
+		}
 	case leader.GiveUp:
 		t.n.propose(state.Command{GiveUp: step.GiveUp}, c.afterProposal)
 	}
@@ -242,7 +245,7 @@ func (t *term) decide(step *leader.Step, done func(state.Event, error)) {
 			return
 		}
 
-		d.SetRound(w.randomRound(step.Campaign.Campaign, d.Budget.Number, d.Budget.Train))
+		d.SetRound(w.randomRound(d.Space, step.Campaign.Campaign, d.Budget.Number, d.Budget.Train))
 		if w.injectFault(w.rates.staleEvidence) { // a faulty view returns evidence older than requested
 			d.Open.Sequence = uint64(w.random.Int64N(int64(d.Open.Sequence) + 1))
 		}
@@ -280,10 +283,13 @@ var uniformRound = sync.OnceValue(func() loop.Round {
 })
 
 // randomRound returns a round with train training samples in one to three components.
-func (w *world) randomRound(campaign *loop.Campaign, number int, train uint64) loop.Round {
+func (w *world) randomRound(s *loop.Space, campaign *loop.Campaign, number int, train uint64) loop.Round {
 	round := uniformRound()
 	round.Campaign = campaign.Name
 	round.Number = number
+	round.SpaceVersion = s.Version
+	round.Base = space.BaseMarginals(s, 1)
+	round.Target = space.TargetMarginals(s)
 	round.Seed = campaign.Seed
 	round.Components = nil
 	for i, quota := range w.split(train) {

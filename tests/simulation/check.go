@@ -253,6 +253,7 @@ func (l *ledger) checkNewRound(r *state.Round) {
 			number, campaign, r.Decided.Sequence,
 			l.rounds[campaign], l.evidence[campaign])
 	}
+	l.checkContinuity(r)
 	l.rounds[campaign] = number
 	l.evidence[campaign] = r.Decided.Sequence
 	l.recordReference(r.Decided.EvidenceKey)

@@ -45,6 +45,8 @@ func (w *world) startClients() {
 	start("operator", time.Second, 10*time.Second, steerer(w))
 	start("maintainer", time.Second, 15*time.Second, maintainer(w))
 	start("earlyOpener", time.Second/2, 4*time.Second, earlyOpener(w))
+	start("editor", time.Second/2, 4*time.Second, spaceEditor(w))
+	start("planner", time.Second/2, 4*time.Second, continuer(w))
 	start("treasurer", time.Second, 6*time.Second, treasurer(w))
 	if len(w.pool.machines) > 0 {
 		start("repairer", time.Second, 5*time.Second, repairer(w))

@@ -1,8 +1,8 @@
 // Package simulation is a deterministic simulation test of a cluster, driven by one seed. It runs the production
 // code that makes decisions: the replicated state machine on every node, and package leader with its scheduler on the
 // leader. Everything else is simulated: the log, network, disks, lake, gates and workers, and clients that post, train,
-// revoke, erase, steer and set budgets. Time is virtual and execution is single-threaded, so equal seeds give equal
-// runs.
+// revoke, erase, steer, change the space and set budgets. Time is virtual and execution is single-threaded, so equal
+// seeds give equal runs.
 //
 // # Structure
 //
@@ -40,7 +40,7 @@
 // # Checked invariants
 //
 // After every entry and every response, the simulation checks I1 to I8 and the observable guarantees of C1 to C5, C8 to
-// C11, C13 to C15, C17, C18, C20 to C22 and C24 to C26 and C29, against a ledger of acknowledgements and of the lake's
+// C11, C13 to C15, C17, C18, C20 to C22, C24 to C26, C29, C46 and C47, against a ledger of acknowledgements and of the lake's
 // contents. The ledger counts rows, not indices, and shares no code with package state. The leader's leases are checked
 // against [leaseModel], a reference model of which worker has which sample. Charges (C14) are checked against the
 // [books] that the generators keep, and leases against the budget (C36). A test requires that the faults actually

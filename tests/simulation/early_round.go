@@ -41,7 +41,7 @@ func earlyOpener(w *world) func(*client) {
 
 			w.after(w.between(0, 200*maxStepDelay), &n.actor, "decides an early round", func() {
 				d.Open.Sequence = max(d.Open.Sequence, n.view.sequence)
-				d.SetRound(w.randomRound(spec, campaign.Round+1, spec.NextSamples(campaign.Round+1, trainQuota)))
+				d.SetRound(w.randomRound(d.Space, spec, campaign.Round+1, spec.NextSamples(campaign.Round+1, trainQuota)))
 
 				evidence := content{text: fmt.Sprint("evidence at ", d.Open.Sequence)}
 				n.put("evidence", evidence, 1, func(o loop.Object, err error) {

@@ -290,8 +290,17 @@ func (w *world) setUp() {
 		{PutSpace: &state.PutSpace{Space: labSpace, Document: "name: lab"}},
 		{PutPolicy: &state.PutPolicy{Policy: plainPolicy, Document: "name: plain"}},
 	}
+	followsDeployment := w.chance(0.2)
+	if followsDeployment {
+		raise := state.Command{RaiseVersion: &state.RaiseVersion{To: state.LatestVersion}}
+		w.commitEntry(encode(state.Entry{At: startTime.UnixMicro(), Commands: []state.Command{raise}}))
+	}
 	for i := range 1 + w.random.IntN(2) {
 		c := w.drawCampaign(i)
+		if followsDeployment {
+			c.FollowDeployment = true
+			c.Hold = loop.Slice{{Factor: 0, Level: 0}}
+		}
 		w.campaigns = append(w.campaigns, c)
 		commands = append(commands, state.Command{CreateCampaign: &state.CreateCampaign{
 			Campaign:      *c,

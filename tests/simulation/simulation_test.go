@@ -146,6 +146,7 @@ var comesAbout = []string{
 	"the charges equal the generators' books after a failover", "a budget pauses a campaign", "a replacement waits for the budget", "a sample is erased", "an erasure is repeated",
 	"a campaign pauses because its gates fail", "a faulty worker is held",
 	"a duplicate is rejected", "duplicates halt a campaign", "an index of fingerprints is rebuilt", "a partly recorded pass is continued",
+	"a campaign follows its space", "the rounds of a campaign have different factors", "a campaign without a last round opens one",
 	"a copied data directory refuses to collect",
 	"a gate machine dies with a batch", "a gate machine is held", "what a held gate machine passed is withdrawn", "a campaign waits for a gate machine",
 }
