@@ -43,6 +43,16 @@ def banking77(path: Path, rows: int) -> None:
     path.write_text("text,category\n" + "".join(f"{text},other\n" for text in texts))
 
 
+def gtsrb(folder: Path, count: int) -> None:
+    """Writes a template of each of 43 signs, and photographs of 32 x 32 pixels. All are noise."""
+    (folder / "Meta").mkdir(parents=True)
+    for sign in range(43):
+        Image.fromarray(random.integers(0, 256, (8, 8, 4), np.uint8)).save(folder / f"Meta/{sign}.png")
+    for split in ("pool", "dev", "test"):
+        images = random.integers(0, 256, (count, 32, 32, 3), np.uint8)
+        np.savez(folder / f"{split}.npz", images=images, labels=np.arange(count) % 43)
+
+
 if __name__ == "__main__":
     directory = Path(sys.argv[1])
     adult(directory / "adult-train.csv", 2000)
@@ -51,4 +61,5 @@ if __name__ == "__main__":
     mnist(directory / "mnist", "train", 6000)
     banking77(directory / "banking77.csv", 90)
     mnist(directory / "mnist", "t10k", 100)
+    gtsrb(directory / "gtsrb", 86)
     Image.fromarray(skimage.data.camera()).save(directory / "photograph.png")  # one class instead of ten
