@@ -133,3 +133,24 @@ def test_the_target_may_be_a_declared_one(site: Server) -> None:
     submit(site, "space", "put", name="site", factors=[{"name": "light", "levels": ["low", "day"]}])
 
     assert weighted_share(second_version(site, "c"), "light", "low") == pytest.approx(0.5)
+
+
+def test_a_retired_level_has_no_weight_and_a_later_factor_may_be_unknown(site: Server) -> None:
+    start(site, "c", weights="present", follow_deployment=True)
+    site.client.observe("site", [{"light": "fog", "count": 80}, {"light": "low", "count": 500}])
+    factors = [{"name": "lens", "levels": ["old", "new"]}, {"name": "light", "levels": ["fog", "day"]}]
+    submit(site, "space", "put", name="site", factors=factors)
+
+    data = second_version(site, "c")
+
+    assert weighted_share(data, "light", "low") == 0
+    assert weighted_share(data, "light", "fog") == pytest.approx(0.82)
+    assert all(sample.importance_weight > 0 for sample in data if sample.scenario["light"] == "day")
+
+
+def test_earlier_samples_count_for_the_level_that_a_later_factor_states(site: Server) -> None:
+    start(site, "c", weights="present", follow_deployment=True)
+    lens = {"name": "lens", "levels": ["old", "new"], "earlier": "old"}
+    submit(site, "space", "put", name="site", factors=[{"name": "light", "levels": ["low", "day"]}, lens])
+
+    assert weighted_share(second_version(site, "c"), "lens", "new") == pytest.approx(0.5)

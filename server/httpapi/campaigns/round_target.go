@@ -29,9 +29,8 @@ func addTarget(out *api.Decision, s *state.State, current *loop.Space, round *lo
 	}
 	previous := &last.Decided.Round
 	hasFollowed := recent != nil || decide.FollowedObservations(previous, last.Decided.Budget) != nil
-	before, ok := s.Space(current.Name, previous.SpaceVersion)
-	if ok && (hasFollowed || previous.SpaceVersion != round.SpaceVersion) {
-		out.Moved = targetMoves(before.Space, current, previous, round)
+	if hasFollowed || previous.SpaceVersion != round.SpaceVersion {
+		out.Moved = targetMoves(s.TranslationOf(last.Decided, current.Version), previous, round)
 	}
 }
 
@@ -59,8 +58,9 @@ func followedTarget(s *loop.Space, round *loop.Round, recent *space.RecentObserv
 }
 
 // targetMoves compares the targets of two rounds, in the factors that both have. An added level moves from 0.
-func targetMoves(before, current *loop.Space, previous, round *loop.Round) (moves []api.TargetMove) {
-	earlier, earlierErr := space.LevelShares(before, previous.Target)
+func targetMoves(t *space.Translation, previous, round *loop.Round) (moves []api.TargetMove) {
+	current := t.To
+	earlier, earlierErr := space.LevelShares(t.From, previous.Target)
 	to, toErr := space.LevelShares(current, round.Target)
 	if earlierErr != nil || toErr != nil {
 		return nil
@@ -69,7 +69,8 @@ func targetMoves(before, current *loop.Space, previous, round *loop.Round) (move
 	from := make([][]float64, len(to))
 	for factor := range earlier {
 		for level, share := range earlier[factor] {
-			f, l := current.Successor(before, factor, level)
+			f := t.Factor(factor)
+			l := t.Level(factor, level)
 			if l < 0 {
 				continue
 			}

@@ -58,8 +58,7 @@ func (c *routes) weights(ctx context.Context, in *rowsRequest) (*huma.StreamResp
 	var sources []iter.Seq2[float64, error]
 	start := uint64(0)
 	for _, source := range selectionsOf(&d) {
-		var raked *rakedSelection
-		c.View(ctx, func(s *state.State) { raked, err = newRakedSelection(s, &source.Source) })
+		raked, err := c.rake(ctx, &source.Source)
 		if err != nil {
 			return nil, err
 		}
@@ -71,9 +70,6 @@ func (c *routes) weights(ctx context.Context, in *rowsRequest) (*huma.StreamResp
 		case raked == nil:
 			sources = append(sources, c.manifestWeights(ctx, &d, first, end))
 		default:
-			if err := raked.fit(ctx); err != nil {
-				return nil, err
-			}
 			sources = append(sources, raked.weights(first-start))
 		}
 		start = end

@@ -2,9 +2,9 @@ package datasets
 
 import (
 	"context"
-	"fmt"
 	"iter"
 
+	"hone/coordinator"
 	"hone/coordinator/state"
 	"hone/loop"
 	"hone/loop/decide"
@@ -21,50 +21,41 @@ const (
 // rakedSelection weights some training samples of a campaign towards the target of the newest round among them.
 type rakedSelection struct {
 	selection []state.Selected
-	rounds    map[int]roundInSpace
-	newest    roundInSpace
+	// space is the version of the newest round, and scenarios translates to it.
+	space     *loop.Space
+	scenarios *coordinator.Scenarios
+	newest    *loop.Round
 	floor     float64
 	raking    space.Raking
-
-	// sampler is that of the previous sample's round.
-	sampler *loop.Sampler
 }
 
-type roundInSpace struct {
-	round *loop.Round
-	space *loop.Space
-}
-
-// newRakedSelection returns nil for a source that has the weights of its manifest.
-func newRakedSelection(s *state.State, source *state.Source) (*rakedSelection, error) {
-	if !presentWeightsTest(s)(source) {
-		return nil, nil
-	}
-
-	r := &rakedSelection{selection: source.Selection, rounds: map[int]roundInSpace{}}
-	for _, selected := range source.Selection {
-		if _, isKnown := r.rounds[selected.Round]; isKnown {
-			continue
-		}
-		round, ok := s.Round(source.Campaign, selected.Round)
-		if !ok {
-			return nil, fmt.Errorf("campaign %q has no round %d", source.Campaign, selected.Round)
+// rake returns the weights of a source, or nil if it has those of its manifest.
+func (c *routes) rake(ctx context.Context, source *state.Source) (*rakedSelection, error) {
+	var r *rakedSelection
+	c.View(ctx, func(s *state.State) {
+		if !presentWeightsTest(s)(source) {
+			return
 		}
 
+		round, _ := s.Round(source.Campaign, source.Selection[len(source.Selection)-1].Round)
 		decided := round.Decided
 		version, _ := s.Space(decided.Space, decided.Round.SpaceVersion)
-		r.newest = roundInSpace{&decided.Round, version.Space}
-		r.rounds[selected.Round] = r.newest
+		r = &rakedSelection{selection: source.Selection, space: version.Space, newest: &decided.Round}
 		if policy, ok := s.Policy(decided.Policy, decided.Round.PolicyVersion); ok {
 			r.floor = decide.WeightingFloor(policy.Policy)
 		}
+	})
+	if r == nil {
+		return nil, nil
 	}
-	return r, nil
+
+	r.scenarios = c.Scenarios(ctx, source.Campaign, r.space.Version)
+	return r, r.fit(ctx)
 }
 
 // fit prepares the weights. Withdrawn and erased samples take part, so that a version's weights never change.
 func (r *rakedSelection) fit(ctx context.Context) error {
-	shares, err := space.FlooredShares(r.newest.space, r.newest.round, r.floor)
+	shares, err := space.FlooredShares(r.space, r.newest, r.floor)
 	if err != nil {
 		return err
 	}
@@ -119,14 +110,10 @@ func (r *rakedSelection) weights(skipped uint64) iter.Seq2[float64, error] {
 
 // codesOf returns a sample's levels in the space of the newest round, and whether that space excludes the sample.
 func (r *rakedSelection) codesOf(name loop.Name) (codes []loop.Code, isRetired bool, err error) {
-	if r.sampler == nil || space.RoundOf(r.sampler).Number != name.Round {
-		own := r.rounds[name.Round]
-		r.sampler, err = loop.NewSampler(own.space, own.round)
-		if err != nil {
-			return nil, false, err
-		}
+	scenario, err := r.scenarios.AsGenerated(name)
+	if err != nil {
+		return nil, false, err
 	}
-
-	scenario, err := r.sampler.Scenario(name.Domain, name.Component, name.Index)
-	return scenario.Codes, false, err
+	translation := r.scenarios.Translation
+	return translation.Scenario(scenario).Codes, translation.Retires(scenario), nil
 }
