@@ -5,6 +5,7 @@ package analytics
 import (
 	"context"
 	"database/sql"
+	"database/sql/driver"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -22,6 +23,7 @@ import (
 
 	"hone/internal/duck"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
 )
@@ -293,59 +295,79 @@ func (q *request) readRows(ctx context.Context, conn *sql.Conn) (response, error
 func (s *statement) rows(
 	ctx context.Context, conn *sql.Conn, text string, onColumns func([]Column) error, onRow func(row []any) error,
 ) error {
-	// typeInfos has the full type of each column, including nested types, which jsonValue needs.
-	typeInfos, err := checkSingleStatement(conn, text)
+	var readErr error
+	err := conn.Raw(func(c any) error {
+		return runStatement(ctx, c.(*duckdb.Conn), text, func(rows driver.Rows, types []duckdb.TypeInfo) {
+			readErr = convertRows(rows, types, onColumns, onRow)
+		})
+	})
 	if err != nil {
 		return s.originalError(ctx, conn, err)
 	}
+	return readErr
+}
 
-	rows, err := conn.QueryContext(ctx, text)
-	if err != nil {
-		return s.originalError(ctx, conn, err)
-	}
-	defer rows.Close()
-
-	types, err := rows.ColumnTypes()
+// runStatement runs a single statement, and passes its rows to read, with the full types of the columns if they are
+// known. It prepares the statement only once, because planning takes most of a small query's time.
+func runStatement(
+	ctx context.Context, conn *duckdb.Conn, text string, read func(driver.Rows, []duckdb.TypeInfo),
+) error {
+	prepared, err := prepareSingle(conn, text)
 	if err != nil {
 		return err
 	}
 
-	columns := make([]Column, len(types))
-	for i, t := range types {
-		columns[i] = Column{Name: t.Name(), Type: t.DatabaseTypeName()}
+	var rows driver.Rows
+	var types []duckdb.TypeInfo
+	if prepared == nil {
+		rows, err = conn.QueryContext(ctx, text, nil)
+	} else {
+		defer prepared.Close()
+		types = columnTypes(prepared)
+		rows, err = prepared.QueryContext(ctx, nil)
+	}
+	if err != nil {
+		return err
 	}
 
+	read(rows, types)
+	return rows.Close()
+}
+
+// convertRows passes the driver's rows to the callbacks of statement.rows.
+func convertRows(
+	rows driver.Rows, types []duckdb.TypeInfo, onColumns func([]Column) error, onRow func(row []any) error,
+) error {
+	columns := make([]Column, len(rows.Columns()))
+	for i, name := range rows.Columns() {
+		columns[i] = Column{Name: name, Type: rows.(driver.RowsColumnTypeDatabaseTypeName).ColumnTypeDatabaseTypeName(i)}
+	}
 	if err := onColumns(columns); err != nil {
 		return err
 	}
 
-	if len(typeInfos) != len(types) { // the types of a PIVOT are known only once it runs
-		typeInfos = make([]duckdb.TypeInfo, len(types))
-		for i, t := range types {
-			typeInfos[i] = plainType(t.DatabaseTypeName())
+	if len(types) != len(columns) { // the types of a PIVOT are known only once it runs
+		types = lists.Map(columns, func(c Column) duckdb.TypeInfo { return plainType(c.Type) })
+	}
+
+	cells := make([]driver.Value, len(columns))
+	row := make([]any, len(columns))
+	for {
+		err := rows.Next(cells)
+		if errors.Is(err, io.EOF) {
+			return nil
 		}
-	}
-
-	// The driver scans each row into cells, through the pointers in dest. row has the converted values.
-	cells := make([]any, len(types))
-	dest := make([]any, len(types))
-	row := make([]any, len(types))
-	for i := range cells {
-		dest[i] = &cells[i]
-	}
-
-	for rows.Next() {
-		if err := rows.Scan(dest...); err != nil {
+		if err != nil {
 			return err
 		}
+
 		for i, cell := range cells {
-			row[i] = jsonValue(cell, typeInfos[i])
+			row[i] = jsonValue(cell, types[i])
 		}
 		if err := onRow(row); err != nil {
 			return err
 		}
 	}
-	return errors.Join(rows.Err(), rows.Close())
 }
 
 // sandboxSettings returns the settings of a sandboxed instance, except for those that openSandboxed sets last.

@@ -49,6 +49,8 @@ type follower struct {
 	// beforePurge, if set, is called before the file follows a purge. The caller then replaces a tainted file;
 	// otherwise the follower rebuilds it at once.
 	beforePurge func(context.Context) error
+	// walSmallAt is when the WAL last had less than idleWALBytes.
+	walSmallAt time.Time
 	// The WAL is checkpointed when it has at least idleWALBytes and no change arrives for idleTime.
 	idleWALBytes int64
 	idleTime     time.Duration
@@ -207,20 +209,27 @@ func (f *follower) notePurge(ctx context.Context, changes []loop.Change) (mustRe
 // DuckDB commits to its write-ahead log (WAL), and later checkpoints the WAL into the tables. A checkpoint blocks
 // writes for about a second, which would delay a decision that needs the latest change. So the follower checkpoints
 // when the WAL has idleCheckpointBytes and nothing has changed for checkpointIdleTime; a commit triggers a checkpoint
-// only at autoCheckpointBytes.
+// only at autoCheckpointBytes. Until then, the rows are in memory, so after checkpointOverdue a much shorter pause
+// suffices.
 const (
 	idleCheckpointBytes = 8 << 20
 	autoCheckpointBytes = 128 << 20
 	checkpointIdleTime  = time.Second
+	checkpointOverdue   = 30 * time.Second
 )
 
 // next waits for the next changes. It checkpoints a large WAL if none arrives for f.idleTime.
 func (f *follower) next(ctx context.Context, after uint64, limit int) ([]loop.Change, error) {
 	if f.store.walSize() < f.idleWALBytes {
+		f.walSmallAt = time.Now()
 		return f.catalogue.Changes(ctx, after, limit)
 	}
 
-	idleCtx, cancel := context.WithTimeout(ctx, f.idleTime)
+	idleTime := f.idleTime
+	if !f.walSmallAt.IsZero() && time.Since(f.walSmallAt) > checkpointOverdue {
+		idleTime /= 20
+	}
+	idleCtx, cancel := context.WithTimeout(ctx, idleTime)
 	changes, err := f.catalogue.Changes(idleCtx, after, limit)
 	cancel()
 	wasIdle := errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil

@@ -112,8 +112,7 @@ func (b *batch) recordEvaluations(ctx context.Context, l *layout, first uint64) 
 }
 
 // JudgedModels returns the model versions that a campaign is judged by, among the sealed versions, which are listed by
-// model line. A sealed version accepts no more outcomes. JudgedModels waits until the view has applied atLeast. The
-// campaign need not have a round yet.
+// model line. It waits until the view has applied atLeast. The campaign need not have a round yet.
 func (v *View) JudgedModels(
 	ctx context.Context, c *loop.Campaign, sealed map[string][]string, atLeast uint64,
 ) (judged []loop.JudgedModel, err error) {

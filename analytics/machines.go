@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
 )
@@ -120,12 +121,13 @@ type liveRows map[string]json.RawMessage
 
 // liveRowsFor returns the rows of the live tables that the query may read. The result is empty if it names none.
 func (v *View) liveRowsFor(s *statement, scope *Scope) (liveRows, error) {
-	text := strings.ToLower(s.text)
+	isSeparator := func(r rune) bool { return r != '_' && (r < 'a' || r > 'z') }
+	words := lists.Set(strings.FieldsFunc(strings.ToLower(s.text), isSeparator))
 
 	// A query that inspects the schema may see any table without naming it. s.first is the query's first keyword.
 	all := s.wantsComments() || slices.Contains([]string{"show", "describe", "desc"}, s.first)
 	mentions := func(tables ...*sqlTable) bool {
-		return all || slices.ContainsFunc(tables, func(t *sqlTable) bool { return strings.Contains(text, t.name) })
+		return all || slices.ContainsFunc(tables, func(t *sqlTable) bool { return words[t.name] })
 	}
 
 	// addTable collects its errors in err.

@@ -11,6 +11,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"hone/internal/duck"
+	"hone/internal/evalset"
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
@@ -56,9 +57,7 @@ func (v *View) CountPosted(ctx context.Context, line, version string, atLeast ui
 			}
 
 			// Some rows are duplicates: void all but the latest of each key.
-			// Partition by MD5 digests, because a window over ten million long names would not fit in memory.
-			key := l.keySQL(func(column string) string { return "md5_number(" + ident(column) + ")" })
-			if err := voidSuperseded(ctx, conn, outcomes, key, args, voids); err != nil {
+			if err := voidSuperseded(ctx, conn, outcomes, l.digestKeySQL(), args, voids); err != nil {
 				return err
 			}
 		}
@@ -72,6 +71,41 @@ func (v *View) CountPosted(ctx context.Context, line, version string, atLeast ui
 	posted.Repeated = byReference(voids)
 	posted.RepeatedScores = byReference(scoreVoids)
 	return posted, nil
+}
+
+// Superseded returns the rows of a post's model version, task and evaluation set that a later row repeats.
+func (v *View) Superseded(ctx context.Context, post *loop.Post, atLeast uint64) ([]loop.Void, error) {
+	voids := map[uint64]*loop.Void{}
+	_, err := v.readSpace(ctx, post.Space, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
+		outcomes := queries.Text("set_outcomes", l.schema)
+		args := []any{post.ModelLine, post.Version, post.Task, post.EvalSet}
+
+		var hasRepeats bool
+		err := conn.QueryRowContext(ctx, queries.Text("has_repeats", l.keySQL(ident), outcomes), args...).Scan(&hasRepeats)
+		if err != nil || !hasRepeats {
+			return err
+		}
+		return voidSuperseded(ctx, conn, outcomes, l.digestKeySQL(), args, voids)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("find repeated outcomes: %w", err)
+	}
+	return byReference(voids), nil
+}
+
+// Results describes each evaluation set of some versions of a model line, sorted by version and set.
+func (v *View) Results(
+	ctx context.Context, space, line string, versions []string, atLeast uint64,
+) (results []evalset.Results, err error) {
+	_, err = v.readSpace(ctx, space, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
+		query := queries.Text("results_by_set", l.schema, line, literals(versions))
+		results, err = sqlfile.Scan[evalset.Results](conn.QueryContext(ctx, query))
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list the evaluation sets of %s: %w", line, err)
+	}
+	return results, nil
 }
 
 // byReference returns the voids in the order of their references.
@@ -132,6 +166,11 @@ func (l *layout) keySQL(render func(column string) string) string {
 		columns = append(columns, ident(l.columns[i].levelColumn()))
 	}
 	return sqlList(columns)
+}
+
+// digestKeySQL is keySQL with MD5 digests, because a window over ten million long names would not fit in memory.
+func (l *layout) digestKeySQL() string {
+	return l.keySQL(func(column string) string { return "md5_number(" + ident(column) + ")" })
 }
 
 // voidSuperseded adds to voids the rows of a FROM clause that a later row with the same key supersedes.

@@ -52,3 +52,20 @@ ORDER BY ALL
 SELECT count(*)
 FROM (SELECT DISTINCT {posted_columns})
 ANTI JOIN (SELECT {stored_columns} FROM {stored}) USING ({key})
+
+-- name: has_repeats(key, set_outcomes)
+SELECT count(*) > count(DISTINCT hash({key}))
+FROM {set_outcomes}
+
+-- name: results_by_set(schema, line, versions)
+-- example: versions = '1', '2'
+SELECT
+	model_version AS version,
+	coalesce(eval_set, '') AS eval_set,
+	count(*) FILTER (origin = 'real') AS real_rows,
+	min(_sequence) AS first_post,
+	max(_sequence) AS last_post
+FROM "$schema".outcomes
+WHERE model_line = $line AND model_version IN ({versions})
+GROUP BY ALL
+ORDER BY ALL

@@ -63,8 +63,22 @@ var (
 			timestampColumn("published_at", "When it was published."),
 		},
 	}
-	contentsTable = sqlTable{
+	contentRangesTable = sqlTable{
+		name:    "_content_ranges",
+		comment: "Internal: the rows of contents, each with the range of versions that have it.",
+		columns: []sqlColumn{
+			varcharColumn("dataset", "The dataset."),
+			integerColumn("from_version", "The first version that has these samples."),
+			integerColumn("until_version", "The first later version that this row does not describe, if any."),
+			roundColumn,
+			splitNameColumn,
+			componentColumn,
+			ubigintColumn("samples", "The number of the component's samples."),
+		},
+	}
+	contentsView = sqlTable{
 		name:    "contents",
+		view:    true,
 		comment: "The samples of each dataset version, counted by component. Join it with components to get their slices. Imported versions have no rows here.",
 		columns: []sqlColumn{
 			varcharColumn("dataset", "The dataset."),
@@ -86,7 +100,7 @@ var (
 			booleanColumn("sealed", "Whether the outcomes are complete, so that campaigns learn from them."),
 			timestampColumn("sealed_at", "When the version was sealed."),
 			ubigintColumn("sequence",
-				"The catalogue sequence that includes all its outcomes; NULL until it is sealed."),
+				"The catalogue sequence that includes all its outcomes, except for late results; NULL until it is sealed."),
 			textListColumn("trained_on",
 				"The dataset versions that it was trained on, as reported by its training job: list_contains(trained_on, 'loop@3').").
 				emptyIfNull(),
@@ -94,6 +108,11 @@ var (
 			textListColumn("overlapping",
 				"The evaluation sets that are known to share examples with data that trained or steered it.").
 				emptyIfNull(),
+			{
+				name:    "trained_rounds",
+				sqlType: "MAP(VARCHAR, INTEGER)",
+				comment: "The latest round of each campaign that it was trained on, as in trained_rounds['loop']; NULL if none is recorded.",
+			},
 		},
 	}
 	policiesTable = sqlTable{
@@ -194,7 +213,7 @@ var (
 )
 
 var recordTables = []*sqlTable{&campaignsTable, &datasetsTable,
-	&contentsTable, &modelsTable, &policiesTable, &reviewsTable,
+	&contentRangesTable, &contentsView, &modelsTable, &policiesTable, &reviewsTable,
 	&experimentsTable, &experimentArmsTable, &experimentRunsTable,
 	&labelRequestsTable, &labelsTable, &auditTable, &spendingView, &gatesView}
 
@@ -214,6 +233,7 @@ func liveViews(schemas []string) map[*sqlTable]liveView {
 
 	return map[*sqlTable]liveView{
 		&cardsView:    {&gpusTable, "FROM temp.main.gpus"},
+		&contentsView: {&contentRangesTable, queries.Text("contents")},
 		&doubtfulView: {&holdsTable, queries.Text("doubtful", samples)},
 		&spendingView: {&campaignsTable, queries.Text("spending", samples)},
 		&gatesView:    {&campaignsTable, queries.Text("gates", samples, verdicts)},
@@ -236,6 +256,10 @@ func addRecordTables(records func() loop.Records, mentions func(...*sqlTable) bo
 		return
 	}
 	r := records()
+	if mentions(&contentsView, &contentRangesTable) {
+		addTable(&contentRangesTable, lazyRows(r.ContentRanges))
+		addTable(&datasetsTable, r.Datasets)
+	}
 	if mentions(&auditTable) {
 		addTable(&auditTable, lazyRows(r.AuditLog))
 	}
@@ -258,7 +282,6 @@ func addRecordTables(records func() loop.Records, mentions func(...*sqlTable) bo
 	tables := map[*sqlTable]any{
 		&campaignsTable: r.Campaigns,
 		&datasetsTable:  r.Datasets,
-		&contentsTable:  r.Contents,
 		&modelsTable:    r.Models,
 		&policiesTable:  r.Policies,
 		&reviewsTable:   r.Reviews,

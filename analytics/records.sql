@@ -24,6 +24,14 @@ SELECT
 	NULL::VARCHAR AS gate
 WHERE false
 
+-- name: contents
+SELECT ranges.dataset, version, coalesce(campaign, '') AS campaign, round, ranges.split, component, ranges.samples
+FROM temp.main._content_ranges ranges
+JOIN temp.main.datasets
+	ON datasets.dataset = ranges.dataset
+	AND version >= from_version
+	AND version < coalesce(until_version, 2147483647)
+
 -- name: spending(all_samples)
 -- Splits the seconds and money of a campaign among the slices of its components, by their samples' share of the
 -- generation time of all its samples.

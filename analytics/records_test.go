@@ -3,6 +3,7 @@
 package analytics
 
 import (
+	"maps"
 	"slices"
 	"testing"
 
@@ -33,9 +34,14 @@ func TestRecordsInSQL(t *testing.T) {
 	r := &records{
 		Campaigns: []loop.CampaignRecord{{Campaign: "parts-first", State: "running", Owner: "ann", Gates: []string{"blank", "sharp"}, Budget: new(50.0), Spent: new(12.0), Currency: "EUR", Seconds: 60}},
 		Datasets:  []loop.DatasetRecord{{Dataset: "parts-first", Version: 2, Campaign: "parts-first", Split: "train", Samples: 4}},
-		Contents:  []loop.ContentRecord{{Dataset: "parts-first", Version: 2, Campaign: "parts-first", Round: 2, Split: "train", Component: 1, Samples: 3}},
-		Models:    []loop.ModelRecord{{Line: "net", Version: "7", Outcomes: 160, Sealed: true}},
-		Policies:  []loop.PolicyRecord{{Policy: "careful", Version: 3, Author: "ann", Document: "name: careful"}},
+		ContentRanges: func() []map[string]any {
+			return []map[string]any{
+				{"dataset": "parts-first", "from_version": 1, "until_version": 2, "round": 2, "split": "train", "component": 1, "samples": 9},
+				{"dataset": "parts-first", "from_version": 2, "round": 2, "split": "train", "component": 1, "samples": 3},
+			}
+		},
+		Models:   []loop.ModelRecord{{Line: "net", Version: "7", Outcomes: 160, Sealed: true}},
+		Policies: []loop.PolicyRecord{{Policy: "careful", Version: 3, Author: "ann", Document: "name: careful"}},
 	}
 
 	v := w.run(t.TempDir(), func(o *Options) { o.Records = r }).latest(w)
@@ -53,5 +59,28 @@ func TestRecordsInSQL(t *testing.T) {
 		if got := asked(t, v, query); !slices.Equal(got, want) {
 			t.Errorf("%s:\n%q, want\n%q", query, got, want)
 		}
+	}
+}
+
+func TestAQueryGetsOnlyTheLiveTablesThatItNames(t *testing.T) {
+	for query, want := range map[string][]string{
+		"FROM campaign_models":     nil,
+		`FROM main."Models", gpus`: {"gpus", "models"},
+		"FROM contents":            {"_content_ranges", "datasets"},
+	} {
+		rows, err := new(View).liveRowsFor(&statement{text: query}, nil)
+		if got := slices.Sorted(maps.Keys(rows)); !slices.Equal(got, want) || err != nil {
+			t.Errorf("%s: %q, want %q; %v", query, got, want, err)
+		}
+	}
+}
+
+func TestTheViewKeepsNoPartInMemory(t *testing.T) {
+	t.Parallel()
+	w := firstParts(t)
+	v := w.run(t.TempDir()).latest(w)
+	cached, err := v.TrustedQuery(t.Context(), "SELECT path FROM duckdb_external_file_cache()", 0)
+	if len(cached.Rows) > 0 || err != nil {
+		t.Errorf("cached are %v; %v", cached.Rows, err)
 	}
 }

@@ -28,7 +28,7 @@ import (
 // readLatestScores adds, for each model line of the query, the sample scores of its newest version that has
 // any.
 func (r *evidenceReader) readLatestScores(ctx context.Context, q *loop.EvidenceQuery) error {
-	models := slices.Clone(q.Models)
+	models := slices.DeleteFunc(slices.Clone(q.Models), func(m loop.EvidenceModel) bool { return m.Late != 0 })
 	lists.SortBy(models, func(m loop.EvidenceModel) uint8 { return m.Age })
 
 	found := map[string]bool{} // by model line

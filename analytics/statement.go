@@ -5,7 +5,6 @@ package analytics
 import (
 	"context"
 	"database/sql"
-	"database/sql/driver"
 	"errors"
 	"fmt"
 	"regexp"
@@ -130,33 +129,37 @@ func (s *statement) asSubquery() string {
 	return queries.Text("subquery", s.text)
 }
 
-// checkSingleStatement returns an error unless DuckDB parses text as one runnable statement; given several, the driver
-// would run all but the last while preparing. DuckDB expands a PIVOT without listed values into two statements, which
-// is accepted if the text has no semicolon. types are the column types, as far as they are known before execution.
+// checkSingleStatement returns an error unless prepareSingle accepts text. types are the column types, as far as they
+// are known before execution.
 func checkSingleStatement(conn *sql.Conn, text string) (types []duckdb.TypeInfo, err error) {
-	multiple := false
 	err = conn.Raw(func(c any) error {
-		prepared, err := c.(driver.Conn).Prepare(text)
-		if err != nil {
-			// The driver rejects several statements with an error of its own; all other errors come from DuckDB.
-			_, isSQLError := errors.AsType[*duckdb.Error](err)
-			multiple = !isSQLError
+		prepared, err := prepareSingle(c.(*duckdb.Conn), text)
+		if prepared == nil {
 			return err
 		}
-
-		if stmt, ok := prepared.(*duckdb.Stmt); ok {
-			types = columnTypes(stmt)
-		}
+		types = columnTypes(prepared)
 		return prepared.Close()
 	})
-
-	switch {
-	case multiple && strings.Contains(text, ";"):
-		return nil, errMultipleStatements
-	case multiple:
-		return nil, nil
-	}
 	return types, err
+}
+
+// prepareSingle returns an error unless DuckDB parses text as one runnable statement; given several, the driver would
+// run all but the last while preparing. DuckDB expands a PIVOT without listed values into two statements, which is
+// accepted if the text has no semicolon. The result is then nil.
+func prepareSingle(conn *duckdb.Conn, text string) (*duckdb.Stmt, error) {
+	prepared, err := conn.Prepare(text)
+
+	// The driver rejects several statements with an error of its own; all other errors come from DuckDB.
+	_, isSQLError := errors.AsType[*duckdb.Error](err)
+	switch {
+	case err == nil:
+		return prepared.(*duckdb.Stmt), nil
+	case isSQLError:
+		return nil, err
+	case strings.Contains(text, ";"):
+		return nil, errMultipleStatements
+	}
+	return nil, nil
 }
 
 // columnTypes returns the types of a statement's result columns, with nil for those that the driver cannot describe.

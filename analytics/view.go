@@ -209,6 +209,8 @@ func (v *View) newFollower(name string, memory int64, maxThreads int) *follower 
 			"autoinstall_known_extensions": {"false"},
 			"autoload_known_extensions":    {"false"},
 			"wal_autocheckpoint":           {kibibytes(autoCheckpointBytes)},
+			// A part is read once, and the cache would keep every one in memory.
+			"enable_external_file_cache": {"false"},
 			// Only this program reads the file, and the latest storage format is cheaper to write.
 			"storage_compatibility_version": {"latest"},
 		}.Encode(),

@@ -197,7 +197,7 @@ type SliceCurves struct {
 	Name      string            `json:"name" example:"light=low ∧ glove=yes"`
 	Slice     map[string]string `json:"slice"`
 	Pinned    bool              `json:"pinned,omitempty" doc:"Whether the exam has samples drawn from this slice in particular"`
-	Campaign  []AccuracyPoint   `json:"campaign" doc:"One point per model version, in the order of their first outcomes"`
+	Campaign  []AccuracyPoint   `json:"campaign" doc:"One point per model version, in the order of their training data"`
 	Control   []AccuracyPoint   `json:"control,omitempty"`
 	Real      *FailureRate      `json:"real,omitempty" doc:"The failures on real examples, of all evaluation sets"`
 	Synthetic *FailureRate      `json:"synthetic,omitempty" doc:"The same model's failures on synthetic examples"`

@@ -43,9 +43,11 @@ type Model struct {
 	WaitsFor  string `json:"waits_for,omitempty" doc:"The ranks that have not finished posting"`
 	TrainedOn string `json:"trained_on,omitempty" example:"loop@3, real-train@1" doc:"The dataset versions that it is recorded to be trained on"`
 	Warning   string `json:"warning,omitempty" doc:"Only in the response that seals the version: results that may not be intended, one per line"`
+
+	LateSequence uint64 `json:"late_sequence,omitempty" doc:"The sequence of the last change to its late results, if it has any"`
 }
 
-// ModelList is the response to GET /v1/models, by line, in the order of first posts.
+// ModelList is the response to GET /v1/models, by line, oldest first.
 type ModelList struct {
 	Models []Model `json:"models"`
 }

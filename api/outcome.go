@@ -27,6 +27,7 @@ type Posted struct {
 	Sequence    uint64 `json:"sequence,omitempty" doc:"The sequence that added the rows. Pass it as at_least for a query to see them"`
 	DuplicateOf uint64 `json:"duplicate_of,omitempty" doc:"The sequence at which the same post was first accepted"`
 	Sealed      bool   `json:"sealed,omitempty" doc:"True if the model version was already sealed with outcomes for all these examples, so that nothing was added"`
+	Late        bool   `json:"late,omitempty" doc:"True if the rows belong to a further evaluation set of a sealed version. They count without another seal"`
 	Warning     string `json:"warning,omitempty" doc:"Warnings about the accepted rows, one per line: values beyond a factor's edges, ambiguous digests, several scores for one sample"`
 }
 

@@ -15,6 +15,7 @@ import (
 	"hone/coordinator/replica"
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
+	"hone/internal/evalset"
 	"hone/loop"
 	"hone/media/description"
 )
@@ -67,13 +68,17 @@ type View interface {
 	SamplesByName(ctx context.Context, space, campaign string, names []loop.Name, atLeast uint64) (map[loop.Name]loop.KeptSample, error)
 }
 
-// Outcomes queries the outcomes posted for a model version. Both methods wait until the view has reached atLeast.
+// Outcomes queries the outcomes posted for a model version. All methods wait until the view has reached atLeast.
 // Package analytics implements it.
 type Outcomes interface {
 	// CountPosted counts the outcomes and finds duplicates.
 	CountPosted(ctx context.Context, line, version string, atLeast uint64) (loop.Posted, error)
 	// CountUnposted counts the outcomes of a post that are new to its version, task and evaluation set.
 	CountUnposted(ctx context.Context, post *loop.PostRows, atLeast uint64) (int, error)
+	// Results describes each evaluation set of some versions of a line.
+	Results(ctx context.Context, space, line string, versions []string, atLeast uint64) ([]evalset.Results, error)
+	// Superseded finds the rows of a post's version, task and evaluation set whose examples were posted again.
+	Superseded(ctx context.Context, post *loop.Post, atLeast uint64) ([]loop.Void, error)
 }
 
 // Observations queries the observations of deployment. Package analytics implements it.

@@ -17,15 +17,17 @@ type ModelFinder interface {
 }
 
 // Models returns the model versions that count for a campaign. The result is cached until another version is sealed,
-// or something is deleted.
+// late results arrive, or something is deleted.
 func (c *Coordinator) Models(ctx context.Context, name string) (leader.Models, error) {
 	var campaign *loop.Campaign
-	var atLeast uint64
+	var atLeast, lateSequence uint64
 	var deletions []state.Deletion
 
 	// Collect the sealed versions of each line. The view must have reached the latest seal and the latest deletion.
 	sealed := map[string][]string{}
+	changed := map[string][]string{} // since the cached lookup
 	count := map[string]int{}
+	cached := c.KnownModels(name)
 	c.node.View(func(s *state.State) {
 		deletions, _ = s.Deletions()
 		if len(deletions) > 0 {
@@ -38,9 +40,13 @@ func (c *Coordinator) Models(ctx context.Context, name string) (leader.Models, e
 				continue
 			}
 			count[line.Line] = len(line.Sealed)
-			for _, v := range line.Sealed {
-				atLeast = max(atLeast, v.Sequence)
+			for i, v := range line.Sealed {
+				atLeast = max(atLeast, v.Sequence, v.LateSequence)
+				lateSequence = max(lateSequence, v.LateSequence)
 				sealed[line.Line] = append(sealed[line.Line], v.Version)
+				if i >= cached.SealedCounts[line.Line] || v.LateSequence > cached.LateSequence {
+					changed[line.Line] = append(changed[line.Line], v.Version)
+				}
 			}
 		}
 
@@ -51,21 +57,23 @@ func (c *Coordinator) Models(ctx context.Context, name string) (leader.Models, e
 	})
 
 	if c.options.ModelFinder == nil || len(sealed) == 0 {
-		return leader.Models{}, nil
+		return leader.Models{Campaign: name}, nil
 	}
 
-	cached := c.KnownModels(name)
-	if cached.Known && maps.Equal(cached.SealedCounts, count) && cached.Deletions == len(deletions) {
+	if cached.Known && len(changed) == 0 && maps.Equal(cached.SealedCounts, count) && cached.Deletions == len(deletions) {
 		return cached, nil
 	}
 
-	// Only another campaign's claim or a deletion changes whether a version counts. Without them, only the newly sealed
+	// Only another campaign's claim or a deletion changes whether a version counts. Without them, only the changed
 	// versions are looked up, so that the query does not grow with the number of rounds.
 	evalSets := map[string][]string{}
 	if cached.Known && cached.Deletions == len(deletions) && !c.sharesModelLine(name, count) {
 		maps.Copy(evalSets, cached.EvalSets)
-		for line, versions := range sealed {
-			sealed[line] = versions[min(cached.SealedCounts[line], len(versions)):]
+		sealed = changed
+		for line, versions := range changed {
+			for _, version := range versions {
+				delete(evalSets, line+"@"+version)
+			}
 		}
 	}
 
@@ -75,7 +83,9 @@ func (c *Coordinator) Models(ctx context.Context, name string) (leader.Models, e
 	}
 
 	models := leader.Models{
+		Campaign:     name,
 		Known:        true,
+		LateSequence: lateSequence,
 		EvalSets:     evalSets,
 		SealedCounts: count,
 		Deletions:    len(deletions),
@@ -83,6 +93,9 @@ func (c *Coordinator) Models(ctx context.Context, name string) (leader.Models, e
 
 	for _, j := range judged {
 		models.EvalSets[j.ModelLine+"@"+j.Version] = j.EvalSets
+	}
+	if err := c.findLateResults(ctx, campaign.Space, &models, atLeast); err != nil {
+		return leader.Models{}, err
 	}
 	c.modelsCache.Store(name, models)
 	return models, nil
@@ -104,5 +117,6 @@ func (c *Coordinator) sharesModelLine(name string, lines map[string]int) (shares
 func (c *Coordinator) KnownModels(name string) leader.Models {
 	models, _ := c.modelsCache.Load(name)
 	known, _ := models.(leader.Models)
+	known.Campaign = name
 	return known
 }

@@ -25,6 +25,10 @@ func (c *Coordinator) Append(ctx context.Context, posts []loop.PostRows, object 
 		first += uint32(len(p.Rows))
 	}
 
+	if err := c.markLate(ctx, &command); err != nil {
+		return nil, err
+	}
+
 	event, err := c.node.Propose(ctx, state.Command{Append: &command})
 	if leader, ok := c.RemoteLeader(); ok && errors.Is(err, loop.ErrUnavailable) {
 		return nil, fmt.Errorf("ask node %s: %w: %w", leader.Name, loop.ErrNotLeader, err)
@@ -40,6 +44,11 @@ func (c *Coordinator) Append(ctx context.Context, posts []loop.PostRows, object 
 		if a.Refused != nil {
 			receipts[i].Err = replica.RejectionError(*a.Refused)
 			if err := c.acceptIfDuplicate(ctx, &posts[i], &receipts[i]); err != nil {
+				return nil, err
+			}
+		} else if command.Posts[i].AfterSeal != nil {
+			receipts[i].Late = true
+			if err := c.voidSuperseded(ctx, &posts[i].Post, &receipts[i]); err != nil {
 				return nil, err
 			}
 		}

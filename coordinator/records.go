@@ -7,6 +7,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -30,21 +31,11 @@ func RecordsOf(s *state.State) (r loop.Records) {
 		r.Reviews = appendReviews(r.Reviews, campaign.Campaign.Name, s.Reviews(campaign.Campaign.Name))
 	}
 
-	for _, name := range s.Datasets() {
-		for _, d := range s.DatasetVersions(name) {
-			record := datasetRecord(&d)
-			r.Datasets = append(r.Datasets, record)
-			for _, part := range d.Selection {
-				r.Contents = append(r.Contents, loop.ContentRecord{
-					Dataset:   name,
-					Version:   d.Version,
-					Campaign:  record.Campaign,
-					Round:     part.Round,
-					Split:     part.Domain.String(),
-					Component: part.Component,
-					Samples:   part.Indices.Count(),
-				})
-			}
+	datasets := lists.Map(s.Datasets(), s.DatasetVersions)
+	r.ContentRanges = func() []map[string]any { return slices.Concat(lists.Map(datasets, contentRanges)...) }
+	for _, versions := range datasets {
+		for i := range versions {
+			r.Datasets = append(r.Datasets, datasetRecord(&versions[i]))
 		}
 	}
 
@@ -53,6 +44,7 @@ func RecordsOf(s *state.State) (r loop.Records) {
 			m := loop.ModelRecord{Line: line.Line, Version: v.Version, Outcomes: v.Rows, Sealed: v.Sealed}
 			m.PlannedSeeds = v.PlannedSeeds
 			m.Overlapping = v.Overlapping
+			m.TrainedRounds = s.TrainedRounds(&v)
 			if v.Sealed {
 				m.At = new(timeFromMicros(v.At))
 				m.Sequence = new(v.Sequence)
@@ -79,6 +71,34 @@ func RecordsOf(s *state.State) (r loop.Records) {
 		}
 	}
 	return r
+}
+
+// contentRanges returns a row for each component of a dataset, with the range of versions that have it unchanged. A
+// version repeats the components of all earlier rounds, so a row for each version would grow with their square.
+func contentRanges(versions []state.DatasetVersion) (rows []map[string]any) {
+	var previous []state.Selected
+	var open []map[string]any // the rows of previous
+	for _, d := range versions {
+		shared := state.CommonPrefix(previous, d.Selection)
+		for _, row := range open[shared:] {
+			row["until_version"] = d.Version
+		}
+		open = open[:shared]
+
+		for _, part := range d.Selection[shared:] {
+			open = append(open, map[string]any{
+				"dataset":      d.Name,
+				"from_version": d.Version,
+				"round":        part.Round,
+				"split":        part.Domain.String(),
+				"component":    part.Component,
+				"samples":      part.Indices.Count(),
+			})
+		}
+		rows = append(rows, open[shared:]...)
+		previous = d.Selection
+	}
+	return rows
 }
 
 // auditLogRecords returns a function that may be called after the state has changed. Few queries call it, so a partial

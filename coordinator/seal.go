@@ -47,6 +47,10 @@ func (c *Coordinator) Seal(ctx context.Context, in *SealRequest) (SealResult, er
 		return SealResult{ModelVersion: v}, nil // by another rank
 	}
 
+	if v := version(); v.LateSequence != 0 {
+		return SealResult{ModelVersion: v}, c.checkLateRows(ctx, in, &v)
+	}
+
 	// An attempt is stale if the parts that it inspected were compacted meanwhile. Make up to five.
 	sealed, err := c.trySeal(ctx, in, version)
 	for tries := 1; errors.Is(err, replica.ErrStale) && tries < 5 && ctx.Err() == nil; tries++ {
@@ -104,13 +108,15 @@ func (c *Coordinator) trySeal(
 	// Void the repeated outcomes if the number of rows leaves them out. Repeated scores are always voided.
 	dropRepeats := repeated > 0 && rows == distinct
 	if dropRepeats {
-		if err := c.voidRows(ctx, in, posted.Repeated, false /* scores */); err != nil {
+		command := &state.VoidOutcomes{Line: in.Line, Version: in.Version}
+		if err := c.voidRows(ctx, command, posted.Repeated); err != nil {
 			return SealResult{}, err
 		}
 	}
 
 	if len(posted.RepeatedScores) > 0 {
-		if err := c.voidRows(ctx, in, posted.RepeatedScores, true /* scores */); err != nil {
+		command := &state.VoidOutcomes{Line: in.Line, Version: in.Version, Scores: true}
+		if err := c.voidRows(ctx, command, posted.RepeatedScores); err != nil {
 			return SealResult{}, err
 		}
 	}
@@ -184,8 +190,7 @@ func countRepeated(posted *loop.Posted) (n uint64) {
 }
 
 // voidRows removes superseded outcomes or scores from the counts and the views.
-func (c *Coordinator) voidRows(ctx context.Context, in *SealRequest, rows []loop.Void, scores bool) error {
-	command := &state.VoidOutcomes{Line: in.Line, Version: in.Version, Scores: scores}
+func (c *Coordinator) voidRows(ctx context.Context, command *state.VoidOutcomes, rows []loop.Void) error {
 	for _, void := range rows {
 		command.Parts = append(command.Parts, state.RepeatedRows{
 			Reference: void.Reference,

@@ -14,8 +14,9 @@ import (
 
 // outcomes is what a view would find of model versions.
 type outcomes struct {
-	posted   loop.Posted
-	unposted int
+	coordinator.Outcomes // only late results need the other methods
+	posted               loop.Posted
+	unposted             int
 	// merged: the parts that it finds first have been merged when it answers.
 	merged bool
 }

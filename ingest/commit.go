@@ -209,7 +209,7 @@ func (c *committer) commit(space *loop.Space, group []*pendingPost) {
 		receipt := receipts[i]
 		if receipt.DuplicateOf != 0 && resent && p.randomKey {
 			// No client knows this key, so the duplicate is our own earlier attempt, whose response was lost.
-			receipt = loop.Receipt{Sequence: receipt.DuplicateOf, Accepted: int64(len(p.post.Rows))}
+			receipt = loop.Receipt{Sequence: receipt.DuplicateOf, Accepted: int64(len(p.post.Rows)), Late: receipt.Late}
 		}
 		p.result <- commitResult{receipt: receipt}
 	}

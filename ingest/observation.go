@@ -213,33 +213,37 @@ func parseRowTime(text string) (at time.Time, isDate, ok bool) {
 	return time.Time{}, false, false
 }
 
-// examplesAsObservations converts the outcomes on real examples into observations. Examples with the same name
-// count once, however many models are evaluated on them.
-func (b *builder) examplesAsObservations(now time.Time) (observations []loop.Outcome, problem *api.Problem) {
+// examplesAsObservations converts the outcomes on real examples into observations. An example of an evaluation set
+// counts once, however many models are evaluated on it.
+func (b *builder) examplesAsObservations(evalSet string, now time.Time) (observations []loop.Outcome) {
 	if b.observedBy == "" { // the post does not say that its examples represent deployment
-		return nil, nil
+		return nil
 	}
 
 	for i := range b.outcomes {
-		if o := &b.outcomes[i]; o.Origin == loop.Real && !aggregate.IsTotal(o.Example) {
+		if o := &b.outcomes[i]; isRealExample(o) {
 			observations = append(observations, loop.Outcome{
 				Example:  o.Example,
-				Group:    o.Group,
+				Group:    observedGroup(evalSet, o),
 				Scenario: o.Scenario,
 				Values:   o.Values,
 				Observed: &loop.Observation{Count: 1, Weight: 1, From: now.UnixMicro(), Until: now.UnixMicro()},
 			})
 		}
 	}
+	return observations
+}
 
-	if len(observations) == 0 {
-		const message = "no row is real: synthetic samples cannot be observations of deployment"
-		return nil, api.NewProblem(http.StatusUnprocessableEntity, message, api.Mistake{
-			Location: "query.observed_by",
-			Message:  message,
-		})
+func isRealExample(o *loop.Outcome) bool {
+	return o.Origin == loop.Real && !aggregate.IsTotal(o.Example)
+}
+
+// observedGroup returns the group of an outcome's observation. Names are unique only within an evaluation set.
+func observedGroup(evalSet string, o *loop.Outcome) string {
+	if evalSet == "" {
+		return o.Group
 	}
-	return observations, nil
+	return evalSet + "/" + o.Group
 }
 
 // endObservation validates the draft and, if it is valid, keeps it as an observation.

@@ -220,7 +220,7 @@ func TestOutcomesThatAreObserved(t *testing.T) {
 	}
 
 	r := post(t, server, api.NDJSON, strings.NewReader(strings.Split(rows, "\n")[1]), "observed_by", "field")
-	if r.status != http.StatusUnprocessableEntity || !strings.Contains(r.where(), "no row is real") {
+	if r.status != http.StatusOK || !strings.Contains(r.warning, "No row is a real example") || len(w.counted) != 3 {
 		t.Errorf("what was made is observed: %+v", r)
 	}
 }

@@ -78,11 +78,7 @@ func (in *Ingest) processPost(
 
 	// A post of outcomes with observed_by is committed twice: as outcomes, and as observations of its real examples.
 	// For any other post, observations is empty.
-	observations, problem := b.examplesAsObservations(time.Now())
-	if problem != nil {
-		return nil, problem
-	}
-
+	observations := b.examplesAsObservations(post.EvalSet, time.Now())
 	warning := b.warnings()
 
 	handedOver = true
@@ -99,9 +95,12 @@ func (in *Ingest) processPost(
 		return nil, err
 	}
 	if receipt.DuplicateOf != 0 {
-		return &api.Posted{DuplicateOf: receipt.DuplicateOf, Sealed: receipt.Sealed}, nil
+		return &api.Posted{DuplicateOf: receipt.DuplicateOf, Sealed: receipt.Sealed, Late: receipt.Late}, nil
 	}
-	return &api.Posted{Accepted: receipt.Accepted, Sequence: receipt.Sequence, Warning: warning}, nil
+	if receipt.Late {
+		warning = strings.TrimSpace(lateWarning + "\n" + warning)
+	}
+	return &api.Posted{Accepted: receipt.Accepted, Sequence: receipt.Sequence, Late: receipt.Late, Warning: warning}, nil
 }
 
 // commitPost commits the builder's rows, and then the observations, if there are any. It closes the body once neither

@@ -3,11 +3,16 @@ package ingest
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"hone/internal/lists"
 	"hone/loop"
 )
+
+// lateWarning also reaches a job that has reused a version's name by mistake.
+const lateWarning = "The version is already sealed, so these rows count as its late results, and open no round. " +
+	"A retrained model needs another version."
 
 // warnings returns, one per line, the caveats that limit the use of the accepted outcomes or scores.
 func (b *builder) warnings() string {
@@ -51,6 +56,10 @@ func (b *builder) warnings() string {
 		lines = append(lines,
 			fmt.Sprintf("%d rows have a digest that several samples share, so the factors in which these differ are unknown. Name the sample in example, too, as r1-c0-i17 (hone.Sample.example).",
 				b.ambiguous))
+	}
+	mayBeIntended := func(o loop.Outcome) bool { return isRealExample(&o) || !o.Sample.IsZero() }
+	if b.observedBy != "" && !slices.ContainsFunc(b.outcomes, mayBeIntended) {
+		lines = append(lines, "No row is a real example, so none counts as an observation of deployment.")
 	}
 	if warning := b.disjointWarning(); warning != "" {
 		lines = append(lines, warning)

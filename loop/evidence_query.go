@@ -64,6 +64,9 @@ type EvidenceModel struct {
 	// From is the objective that the outcomes count for, as a position in EvidenceQuery.Learn. Metric is its metric.
 	From   uint8  `json:"from,omitempty"`
 	Metric string `json:"metric,omitempty"`
+	// Late is set if the entry selects only one set of late results, and is the sequence of their last post. EvalSet
+	// then includes its version, and Age is that of the results.
+	Late uint64 `json:"late,omitempty"`
 }
 
 // NoEvalSet is the evaluation set name that selects outcomes posted without an evaluation set. No real set

@@ -102,6 +102,8 @@ type Receipt struct {
 	// Sealed reports that the model version was sealed at DuplicateOf and already has outcomes for all of the
 	// post's examples. Sealing declares a version's outcomes complete.
 	Sealed bool
+	// Late reports that the rows belong to a further evaluation set of a sealed version.
+	Late bool
 	// Err rejects only this post, not the batch. It is an *Error, wrapped in ErrConflict if the model version
 	// is sealed.
 	Err error

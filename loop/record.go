@@ -6,7 +6,7 @@ import "time"
 type Records struct {
 	Campaigns []CampaignRecord
 	Datasets  []DatasetRecord
-	Contents  []ContentRecord
+	Contents  []ContentRecord // the server leaves it empty, and sets ContentRanges
 	Models    []ModelRecord
 	Policies  []PolicyRecord
 	Reviews   []ReviewRecord
@@ -14,6 +14,8 @@ type Records struct {
 	AuditLog func() []AuditLogRecord
 	// LabelRequests and Labels return rows by column name, and are functions for the same reason. They may be nil.
 	LabelRequests, Labels func() []map[string]any
+	// ContentRanges does the same for the components of datasets, each with the range of versions that have it.
+	ContentRanges func() []map[string]any
 	// Experiments does the same for three tables.
 	Experiments func() (experiments, arms, runs []map[string]any)
 }
@@ -85,6 +87,8 @@ type ModelRecord struct {
 	// evaluation sets that share examples with data that trained or steered the model.
 	PlannedSeeds int      `json:"planned_seeds"`
 	Overlapping  []string `json:"overlapping"`
+	// TrainedRounds has, by campaign, the latest round whose samples are in TrainedOn.
+	TrainedRounds map[string]int `json:"trained_rounds,omitempty"`
 }
 
 // PolicyRecord is a version of a policy, with its source document. Canary is its share as a canary, from 0 to 1.

@@ -28,9 +28,10 @@ func ModelCommand() *cli.Command {
 				Name:  "rows",
 				Usage: "the number of rows posted; the command fails if the server counted a different number",
 			}},
-			Description: `Campaigns that learn from the model line can then decide their next round. A sealed version accepts
-no more rows. If examples were posted more than once, for example by a restarted job, --rows may be
-the number of distinct examples; the last row of each example is then used.
+			Description: `Campaigns that learn from the model line can then decide their next round. The version's evaluation
+sets accept no more rows; late results on a further set count without another seal. If examples
+were posted more than once, for example by a restarted job, --rows may be the number of distinct
+examples; the last row of each example is then used.
 
 Example:
    hone model seal detector@7 --rows 3000`,
@@ -94,7 +95,7 @@ Example:
 			Name:      "show",
 			Usage:     "show a model version's rows, training data and state",
 			ArgsUsage: "LINE[@VERSION]",
-			Description: `VERSION defaults to the newest, by its first post. hone outcomes show has its failure rates.
+			Description: `VERSION defaults to the newest. hone outcomes show has its failure rates.
 
 Example:
    hone model show detector@7`,

@@ -95,6 +95,10 @@ func EvidenceQuery(s *state.State, campaign *state.Campaign, policy *loop.Policy
 	// List each model line's versions in the window, newest first, once for each evaluation set that counts. A version's
 	// age is the number of newer ones, and is stored in a byte.
 	for sourceIndex, source := range c.LearnFrom {
+		// Late results come first, because an outcome counts for the first model that it matches.
+		q.Models = append(q.Models, models.lateEvidence(s, &source, sourceIndex, policy)...)
+		q.AtLeast = max(q.AtLeast, models.LateSequence)
+
 		sealed := models.Sealed(s, source.ModelLine)
 		for age := 0; age < len(sealed) && age < policy.Window && age <= math.MaxUint8; age++ {
 			version := sealed[len(sealed)-1-age]

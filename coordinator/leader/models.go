@@ -1,9 +1,12 @@
 package leader
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 
 	"hone/coordinator/state"
+	"hone/internal/evalset"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -13,6 +16,8 @@ import (
 // learns from its own versions only: see loop.JudgedModel. The state cannot tell which these are, so the caller looks
 // them up. The zero value takes all sealed versions.
 type Models struct {
+	// Campaign is the campaign whose rounds order the versions.
+	Campaign string
 	// Known is false if no lookup was made; then all versions count.
 	Known bool
 	// EvalSets are the evaluation sets that count, by LINE@VERSION. A version without an
@@ -22,10 +27,42 @@ type Models struct {
 	SealedCounts map[string]int
 	// Deletions is the number of deletions at the time of the lookup.
 	Deletions int
+	// LateSequence is the last change to late results at the time of the lookup.
+	LateSequence uint64
+	// Results has, by line, the evaluation sets of [Models.VersionsForLateResults].
+	Results map[string][]evalset.Results
 }
 
-// Sealed returns the versions of a line that count, in sealing order.
+// Sealed returns the versions of a line that count, oldest first.
 func (m *Models) Sealed(s *state.State, line string) []state.ModelVersion {
+	return lists.Map(m.ordered(s, line), func(v orderedVersion) state.ModelVersion { return *v.ModelVersion })
+}
+
+// orderedVersion is a sealed version with its place in a campaign.
+type orderedVersion struct {
+	*state.ModelVersion
+	// round is the latest round that it was trained on or, without a record, that any version sealed before it was.
+	round int
+	// isLate is set if a version that was trained on a later round was sealed before it.
+	isLate bool
+}
+
+// ordered returns the versions of a line that count, by the round that they were trained on, and then by sealing.
+func (m *Models) ordered(s *state.State, line string) []orderedVersion {
+	sealed := m.inSealingOrder(s, line)
+	versions := make([]orderedVersion, len(sealed))
+	latestRound := 0
+	for i := range sealed {
+		round := cmp.Or(s.TrainedRounds(&sealed[i])[m.Campaign], latestRound)
+		versions[i] = orderedVersion{ModelVersion: &sealed[i], round: round, isLate: round < latestRound}
+		latestRound = max(latestRound, round)
+	}
+
+	slices.SortStableFunc(versions, func(a, b orderedVersion) int { return a.round - b.round })
+	return versions
+}
+
+func (m *Models) inSealingOrder(s *state.State, line string) []state.ModelVersion {
 	all, _ := s.ModelLine(line)
 	if !m.Known {
 		return all.Sealed
@@ -68,12 +105,37 @@ func (m *Models) OtherCampaignHint(s *state.State, lines []string) string {
 	return ""
 }
 
+// OlderDataHint returns a hint for a user waiting for a model if a version was sealed since the round was published,
+// but was trained on an earlier one, and otherwise "".
+func (m *Models) OlderDataHint(s *state.State, lines []string, round int) string {
+	published, _ := s.Dataset(m.Campaign, round)
+	for _, line := range lines {
+		sealed := m.inSealingOrder(s, line)
+		if len(sealed) == 0 {
+			continue
+		}
+
+		last := &sealed[len(sealed)-1]
+		if last.At > published.At && m.isTrainedBefore(s, last, round) {
+			return fmt.Sprintf("; %s@%s was trained on the data of an earlier round", line, last.Version)
+		}
+	}
+	return ""
+}
+
+// isTrainedBefore reports whether a version is recorded to be trained only on rounds before the given one.
+func (m *Models) isTrainedBefore(s *state.State, v *state.ModelVersion, round int) bool {
+	trained, isRecorded := s.TrainedRounds(v)[m.Campaign]
+	return isRecorded && trained < round
+}
+
 // Unsealed returns the model lines that a campaign waits for before it decides its next round (C8): those with no
 // version sealed since the latest round was published.
 //
 // Neither sealing nor publishing changes the catalogue, so sequences alone cannot order the two. If outcomes were
 // posted after the publication, the version has a later sequence; otherwise only its time is later. In either case it
-// must differ from the newest version from which the latest round was decided.
+// must differ from the newest version from which the latest round was decided. A campaign without a last round also
+// passes over a version that was trained on an earlier round.
 func Unsealed(s *state.State, campaign *state.Campaign, round *state.Round, models *Models) (lines []string) {
 	if campaign.Campaign.Advance == loop.AdvancePublished {
 		return nil
@@ -91,7 +153,7 @@ func Unsealed(s *state.State, campaign *state.Campaign, round *state.Round, mode
 	// used has, by line, the newest version from which the latest round was decided.
 	used := make(map[string]string)
 	for _, m := range round.Decided.Models {
-		if m.Age == 0 { // the newest of its line
+		if m.Age == 0 && m.Late == 0 { // the newest of its line
 			used[m.ModelLine] = m.Version
 		}
 	}
@@ -104,7 +166,8 @@ func Unsealed(s *state.State, campaign *state.Campaign, round *state.Round, mode
 			laterByTime := newest.Sequence == publishedSequence && newest.At > publishedAt
 			usedVersion, wasUsed := used[source.ModelLine]
 			isUnused := !wasUsed || newest.Version != usedVersion
-			if (laterBySequence || laterByTime) && isUnused {
+			isOutdated := campaign.Campaign.SamplesPerRound > 0 && models.isTrainedBefore(s, newest, campaign.Round)
+			if (laterBySequence || laterByTime) && isUnused && !isOutdated {
 				continue
 			}
 		}

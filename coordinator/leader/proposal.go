@@ -24,7 +24,7 @@ func Proposed(
 		changed = "a canary of its policy began or ended"
 	case !slices.Equal(last.Models,
 		EvidenceQuery(s, campaign, CoveringPolicy(arms.Stable, arms.Canary), models).Models):
-		// Equal models select the same outcomes, because sealed model versions never get more.
+		// Equal models select the same outcomes, because sealed sets never get more, and late ones have a sequence.
 		changed = "there is new evidence"
 	case invalid != nil:
 		changed = "the one before could not open any more: " + invalid.Problem

@@ -1,7 +1,9 @@
 package leader
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"hone/coordinator/state"
@@ -56,6 +58,9 @@ func (c *Reconciler) stoppingCheck(s *state.State, campaign *state.Campaign, mod
 	check.Query.FirstRound = 1 // spending covers all rounds,
 	check.Query.Sliced = nil   // and all components, not just those that fix a slice,
 	check.Query.Timed = true   // and needs their generator time
+
+	// A condition is about one version, so an older one's late results do not count for it.
+	check.Query.Models = slices.DeleteFunc(check.Query.Models, func(m loop.EvidenceModel) bool { return m.Late != 0 })
 
 	// Only a model that was sealed after the campaign was last resized can stop it.
 	resizedAt := int64(0)
@@ -161,13 +166,15 @@ func afterSearch(s *state.State, campaign *loop.Campaign, sealed []state.ModelVe
 	return nil
 }
 
-// lineProgress returns the campaign's number of training samples at the time each of a line's newest versions was
-// sealed.
+// lineProgress returns the number of samples that each of a line's newest versions was trained on or, without a
+// record, that were published when it was sealed.
 func lineProgress(s *state.State, campaign *loop.Campaign, line string, sealed []state.ModelVersion) loop.ProgressLine {
 	out := loop.ProgressLine{Name: line, Slices: map[int]loop.Proportion{}}
+	rounds := s.Rounds(campaign.Name)
 	for _, model := range sealed[max(0, len(sealed)-versionsNeeded(campaign)):] {
 		var version loop.VersionProgress
-		for _, round := range s.Rounds(campaign.Name) {
+		trainedRound := cmp.Or(s.TrainedRounds(&model)[campaign.Name], len(rounds))
+		for _, round := range lists.Head(rounds, trainedRound) {
 			dataset, ok := s.Dataset(campaign.Name, round.Decided.Round.Number)
 			if !ok || dataset.At > model.At || dataset.Version <= campaign.SearchRounds {
 				continue // the model cannot have been trained on this round

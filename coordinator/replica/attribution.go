@@ -50,6 +50,9 @@ func (n *Node) attribute(ctx context.Context, c *state.Command) {
 		c.By.Author = cmp.Or(c.By.Author, fallback)
 	}
 
+	if c.Append == nil { // late results are deduplicated in the context of their posts
+		return
+	}
 	requests, _ := ctx.Value(batchKey{}).([]context.Context)
 	for i, request := range requests {
 		if describe, ok := request.Value(requestKey{}).(func() state.Request); ok {

@@ -407,6 +407,9 @@ type Posted struct {
 	Rows     uint32    `cbor:"3,keyasint"`
 	// Claim assigns a new model line to the sender's owner.
 	Claim *AssignOwner `cbor:"4,keyasint,omitempty"`
+	// AfterSeal marks late results. It is the sequence of the version's seal, which the proposer has found not to
+	// include the post's evaluation set.
+	AfterSeal *uint64 `cbor:"5,keyasint,omitempty"`
 }
 
 // SealModel closes a model version to further posts. Rows is the number of outcome rows that the caller expects it to
@@ -434,6 +437,8 @@ type VoidOutcomes struct {
 	Parts   []RepeatedRows `cbor:"3,keyasint"`
 	// Scores is set if the rows are sample scores.
 	Scores bool `cbor:"4,keyasint,omitempty"`
+	// Late is set if the rows are late results, so that the version may be sealed.
+	Late bool `cbor:"5,keyasint,omitempty"`
 }
 
 // RepeatedRows are rows of the part added by the change with sequence Reference.

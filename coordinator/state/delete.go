@@ -582,6 +582,8 @@ func (s *State) unseal(m ModelName) {
 	v.At = 0
 	v.Sequence = 0
 	v.Partial = nil
+	v.LateRows = 0
+	v.LateSequence = 0
 	line := s.models[m.Line]
 	line.sealed = slices.DeleteFunc(line.sealed, func(i int) bool { return i == line.positions[m.Version] })
 }

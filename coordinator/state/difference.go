@@ -162,22 +162,23 @@ func sharedWithLatest(selection []Selected, versions []*DatasetVersion) (_ *Shar
 
 	latest := versions[len(versions)-1]
 	from, _ := slices.BinarySearchFunc(latest.Selection, selection[0], compareSelected)
-	earlier := latest.Selection[from:]
-
-	limit := min(len(earlier), len(selection))
-	count := 0
-	if isSameArray := limit > 0 && &earlier[0] == &selection[0]; isSameArray {
-		count = limit
-	}
-	for count < limit && compareSelected(earlier[count], selection[count]) == 0 &&
-		earlier[count].Indices.Equal(selection[count].Indices) {
-		count++
-	}
-
+	count := CommonPrefix(latest.Selection[from:], selection)
 	if count == 0 {
 		return nil, selection
 	}
 	return &Shared{Version: latest.Version, From: from, Count: count}, selection[count:]
+}
+
+// CommonPrefix returns the number of equal components with which two selections begin.
+func CommonPrefix(a, b []Selected) (count int) {
+	limit := min(len(a), len(b))
+	if isSameArray := limit > 0 && &a[0] == &b[0]; isSameArray {
+		return limit
+	}
+	for count < limit && compareSelected(a[count], b[count]) == 0 && a[count].Indices.Equal(b[count].Indices) {
+		count++
+	}
+	return count
 }
 
 // ShareSelection replaces the beginning of a command's selection by a reference to the dataset's latest version.

@@ -224,3 +224,22 @@ func TestACampaignKeepsTheDatasetThatItRepeats(t *testing.T) {
 	wantEqual(t, "dataset", *c.From, DatasetName{"e.hone", 3})
 	wantRefused(t, s, Conflict, createCampaign(testCampaign("more", 4, 1)))
 }
+
+func TestLateResultsLeaveAStoredVerdictC41(t *testing.T) {
+	s := atVersion(t, LateResults)
+	createArms(t, s, 7, "e.control", "e.hone")
+	trainArms(t, s, "e.control", "e.hone")
+	e, _ := s.Experiment("e")
+	mustApply[Configured](t, s, Command{RecordVerdicts: &RecordVerdicts{"e", e.Inputs, []ArmVerdict{{Arm: "hone"}}}})
+	sealed, _ := s.Model("e.hone", "1")
+	late := post("late", "b", 3)
+	late.Append.Posts[0].Post.ModelLine = "e.hone"
+
+	late.Append.Posts[0].AfterSeal = new(sealed.Sequence + 1)
+	wantPostRefused(t, mustPost(t, s, late), Conflict)
+	late.Append.Posts[0].AfterSeal = &sealed.Sequence
+	wantEqual(t, "accepted rows", mustPost(t, s, late).Accepted, 3)
+
+	e, _ = restored(t, s).Experiment("e")
+	wantEqual(t, "verdicts", len(e.Verdicts), 1)
+}

@@ -188,11 +188,11 @@ func (s *State) verdictInputs(v *ExperimentView) uint64 {
 }
 
 // writeModels describes a campaign's sealed models. An erasure lowers a number of rows, and a new round may use a set
-// that was held out.
+// that was held out. Late results change no verdict.
 func (s *State) writeModels(w io.Writer, campaign string) {
 	c := s.campaigns[campaign]
 	fmt.Fprintln(w, campaign, len(c.rounds))
 	for _, m := range s.sealedModelsOf(c) {
-		fmt.Fprintln(w, m.Sequence, m.Rows, m.PlannedSeeds, len(m.Overlapping), len(m.TrainedOn))
+		fmt.Fprintln(w, m.Sequence, m.Rows-m.LateRows, m.PlannedSeeds, len(m.Overlapping), len(m.TrainedOn))
 	}
 }

@@ -12,7 +12,8 @@ import (
 
 // A model line is a model that a user trains repeatedly, and a version is one result of that training. Users post a
 // version's outcomes (its results on examples) and sample scores as rows. The rows are in the lake, and the state only
-// counts them. Sealing closes a version to further posts, after which rounds can be decided from it (C8).
+// counts them. Sealing closes its scores and evaluation sets, after which rounds can be decided from it (C8). Outcomes
+// on further sets are late results.
 
 // modelLine holds the versions of a model line in order of first appearance.
 type modelLine struct {
@@ -76,6 +77,14 @@ func (s *State) countRows(m ModelName, space string, scores bool, rows int64) {
 	}
 	// Rows from before TracingSpaces were never counted here, so removing them would make the count negative.
 	v.Posted[i].Rows = max(0, v.Posted[i].Rows+rows)
+}
+
+// countLateRows notes a change of a version's rows, if it is sealed.
+func (s *State) countLateRows(m ModelName, rows int64, sequence uint64) {
+	if v := s.mutableVersion(m.Line, m.Version); v.Sealed {
+		v.LateRows += uint64(rows)
+		v.LateSequence = sequence
+	}
 }
 
 // hideVersions replaces a model line with a copy that has nothing of the hidden spaces. s is the partial state that
@@ -223,6 +232,32 @@ func (s *State) noteTraining(c *NoteTraining) Event {
 	return TrainingNoted{}
 }
 
+// TrainedRounds returns, by campaign, the latest round whose samples a model version is recorded to be trained on. It
+// ignores datasets that were published after the version was sealed.
+func (s *State) TrainedRounds(v *ModelVersion) map[string]int {
+	rounds := map[string]int{}
+	add := func(campaign string, round int) {
+		if campaign != "" {
+			rounds[campaign] = max(rounds[campaign], round)
+		}
+	}
+
+	for _, name := range v.TrainedOn {
+		d, exists := s.Dataset(name.Name, name.Version)
+		if !exists || (v.Sealed && d.At > v.At) {
+			continue
+		}
+		if d.Name == d.Campaign { // the version's own round may have added no sample
+			add(d.Campaign, d.Version)
+		}
+		add(d.Campaign, lastRound(d.Selection))
+		for _, source := range d.Sources {
+			add(source.Campaign, lastRound(source.Selection))
+		}
+	}
+	return rounds
+}
+
 // Model returns a version of a model line.
 func (s *State) Model(line, version string) (ModelVersion, bool) {
 	l := s.models[line]
@@ -244,6 +279,7 @@ func (s *State) ModelLine(name string) (ModelLine, bool) {
 	}
 
 	view := ModelLine{Line: name}
+	view.Sealed = slices.Grow(view.Sealed, len(l.sealed))
 	for _, i := range l.sealed {
 		view.Sealed = append(view.Sealed, l.versions[i])
 	}
@@ -272,7 +308,7 @@ const (
 	maxJob   = 256
 )
 
-// voidOutcomes removes rows from an unsealed model version's count and from all views (C22). The proposer has inspected
+// voidOutcomes removes rows that are not sealed from a version's count and all views (C22). The proposer has inspected
 // the rows; the state knows only their number. A retry finds them void and changes nothing.
 func (s *State) voidOutcomes(c *VoidOutcomes) Event {
 	v, ok := s.Model(c.Line, c.Version)
@@ -311,7 +347,7 @@ func (s *State) voidOutcomes(c *VoidOutcomes) Event {
 	switch {
 	case total == 0:
 		return OutcomesVoided{Rows: posted, Duplicate: true}
-	case v.Sealed:
+	case v.Sealed && !c.Late:
 		return *refused(Conflict, "model", "%s@%s is sealed", c.Line, c.Version)
 	case total > posted:
 		return *refused(Invalid, "parts", "%d rows, but %s@%s has %d", total, c.Line, c.Version, posted)
@@ -322,6 +358,7 @@ func (s *State) voidOutcomes(c *VoidOutcomes) Event {
 			change, _ := s.findChange(c.Parts[i].Reference)
 			s.countRows(ModelName{c.Line, c.Version}, partOf(change).Space, c.Scores, -int64(len(rows)))
 			s.addChange(loop.Change{Void: &loop.Void{Reference: c.Parts[i].Reference, Rows: rows}})
+			s.countLateRows(ModelName{c.Line, c.Version}, -int64(len(rows)), s.Sequence())
 		}
 	}
 	return OutcomesVoided{Rows: posted - total}

@@ -44,6 +44,7 @@ func (s *State) appendPart(c *Append) Event {
 
 		if !c.Observed {
 			s.countRows(ModelName{p.Post.ModelLine, p.Post.Version}, space, c.Scored, int64(p.Rows))
+			s.countLateRows(ModelName{p.Post.ModelLine, p.Post.Version}, int64(p.Rows), sequence)
 		}
 	}
 
@@ -84,9 +85,12 @@ func (s *State) judgePost(posted *Posted) PostResult {
 		return PostResult{DuplicateOf: use.sequence}
 	}
 
-	if v, ok := s.Model(p.ModelLine, p.Version); ok && v.Sealed {
+	v, _ := s.Model(p.ModelLine, p.Version)
+	isLate := posted.AfterSeal != nil && *posted.AfterSeal == v.Sequence
+	if v.Sealed && !isLate {
 		return PostResult{Refused: refused(Conflict, "model",
-			"%s@%s is sealed", p.ModelLine, p.Version).remedy("post outcomes of another version")}
+			"%s@%s is sealed", p.ModelLine, p.Version).
+			remedy("post outcomes of another version; late results of this model need an evaluation set with a new name")}
 	}
 	return PostResult{Refused: s.checkClaim(posted.Claim)}
 }

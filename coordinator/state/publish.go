@@ -107,7 +107,13 @@ func (v *DatasetVersion) publishedEvent(duplicate bool) Published {
 
 // datasetPosition returns the position of a version among those of its dataset, or -1.
 func (s *State) datasetPosition(name DatasetName) int {
-	return slices.IndexFunc(s.datasets[name.Name], func(v *DatasetVersion) bool { return v.Version == name.Version })
+	i, found := slices.BinarySearchFunc(s.datasets[name.Name], name.Version, func(v *DatasetVersion, wanted int) int {
+		return cmp.Compare(v.Version, wanted)
+	})
+	if !found {
+		return -1
+	}
+	return i
 }
 
 // mutableDataset replaces an existing version by a shallow copy, and returns the copy for modification. A snapshot or
@@ -511,17 +517,19 @@ func withSelected(selection []Selected, names []loop.Name) []Selected {
 // Dataset returns a version of a dataset; version 0 is the latest.
 func (s *State) Dataset(name string, version int) (DatasetVersion, bool) {
 	versions := s.datasets[name]
-	for i := len(versions) - 1; i >= 0; i-- {
-		if version == 0 || versions[i].Version == version {
-			return *versions[i], true
-		}
+	i := len(versions) - 1
+	if version != 0 {
+		i = s.datasetPosition(DatasetName{name, version})
 	}
-	return DatasetVersion{}, false
+	if i < 0 {
+		return DatasetVersion{}, false
+	}
+	return *versions[i], true
 }
 
 // DatasetVersions returns all versions of a dataset, in order.
 func (s *State) DatasetVersions(name string) []DatasetVersion {
-	var all []DatasetVersion
+	all := slices.Grow([]DatasetVersion(nil), len(s.datasets[name]))
 	for _, v := range s.datasets[name] {
 		all = append(all, *v)
 	}

@@ -155,6 +155,8 @@ const (
 	Continuing = 11
 	// FollowingDeployment adds Budget.Observed, and the revision space.SmallCounts.
 	FollowingDeployment = 11
+	// LateResults adds further evaluation sets of sealed model versions, and EvidenceModel.Late.
+	LateResults = 11
 	// ChangingSpaces adds Factor.Earlier, and campaigns that adopt other factors and levels.
 	ChangingSpaces = 11
 
@@ -334,6 +336,8 @@ func (c *Command) operationVersion() int {
 	// Version 11.
 	case c.AdoptSpace != nil && c.AdoptSpace.Restated != nil:
 		return ChangingSpaces
+	case c.VoidOutcomes != nil && c.VoidOutcomes.Late:
+		return LateResults
 	case c.ExtendCampaign != nil && c.ExtendCampaign.SamplesPerRound > 0:
 		return Continuing
 
@@ -465,6 +469,8 @@ func metersVersion(readings []Meter) int {
 
 func (c *Append) requiredVersion() int {
 	switch {
+	case slices.ContainsFunc(c.Posts, func(p Posted) bool { return p.AfterSeal != nil }):
+		return LateResults
 	case slices.ContainsFunc(c.Posts, func(p Posted) bool { return p.Claim != nil }):
 		return Claiming
 	case c.Scored:
@@ -558,6 +564,8 @@ func (c *OpenRound) requiredVersion() int {
 	switch {
 	case budget.Observed != nil, budget.Revision >= space.SmallCounts:
 		return FollowingDeployment
+	case slices.ContainsFunc(c.Models, func(m loop.EvidenceModel) bool { return m.Late != 0 }):
+		return LateResults
 	case budget.Revision >= space.RecordedSignals, slices.ContainsFunc(c.Round.Components, hasSignal):
 		return RecordingSignals
 	case budget.EvenAssets, c.Round.AssetDraws != nil, slices.ContainsFunc(c.Round.Components, hasAssetStart):

@@ -214,7 +214,7 @@ type ModelVersion struct {
 	// A snapshot stores Sealed in the modelRecord of the line.
 	Sealed bool `cbor:"-"`
 	// At and Sequence are the time and catalogue sequence of sealing, if sealed. All outcomes of the version are at or
-	// below Sequence.
+	// below Sequence, except for late results.
 	At       int64  `cbor:"3,keyasint,omitempty"`
 	Sequence uint64 `cbor:"4,keyasint,omitempty"`
 	// Partial lists, once the version is sealed, the evaluation sets that it was only partly evaluated on. The slice is
@@ -237,6 +237,10 @@ type ModelVersion struct {
 	// slice is shared and must not be modified. Both were added in encoding version TrainingConditions.
 	PlannedSeeds int      `cbor:"12,keyasint,omitempty"`
 	Overlapping  []string `cbor:"13,keyasint,omitempty"`
+	// LateRows is what late results have added to Rows, and LateSequence the sequence of their last change. Both were
+	// added in encoding version LateResults.
+	LateRows     uint64 `cbor:"14,keyasint,omitempty"`
+	LateSequence uint64 `cbor:"15,keyasint,omitempty"`
 }
 
 // SpaceRows counts a model version's outcomes, or its scores, in one space.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -37,11 +38,25 @@ func OfModels(names ...string) string {
 	return queries.Text("of_models", inList(lines), inList(versions), inList(names))
 }
 
+// OutcomesOfModels is OfModels for outcomes. It also bounds their time, so that DuckDB skips those of older versions.
+func OutcomesOfModels(names ...string) string {
+	return queries.Text("outcomes_of_models", OfModels(names...))
+}
+
 // Models returns the named model versions that have outcomes, plus the latest maxRecent versions. The latest comes
 // first. It needs no space.
 func (s *Source) Models(ctx context.Context, names []string, maxRecent int) ([]Evaluated, error) {
 	query := queries.Text("evaluated_models", OfModels(names...), maxRecent, setDisplayName, failureDefinitions)
-	return Rows[Evaluated](ctx, s, query)
+
+	type evaluatedRow struct {
+		modelRow
+		Space string
+		Sets  []string
+	}
+	rows, err := Rows[evaluatedRow](ctx, s, query)
+	return lists.Map(rows, func(row evaluatedRow) Evaluated {
+		return Evaluated{Model: row.model(), Space: row.Space, Sets: row.Sets}
+	}), err
 }
 
 // Accuracy is a model version's accuracy on an evaluation set.

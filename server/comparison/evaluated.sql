@@ -4,7 +4,11 @@
 -- name: failure_definitions
 -- The learn_from entry that defines a failure for each model version. If several campaigns learn from a version, the
 -- entry is that of the first by name.
-SELECT space, model_line, model_version, unnest(min({entry: entry, campaign: campaign, metric: metric}))
+SELECT
+	space,
+	model_line,
+	model_version,
+	unnest(min({entry: entry, campaign: campaign, metric: metric, task: task, better: better, threshold: threshold}))
 FROM main.campaign_models
 GROUP BY space, model_line, model_version
 
@@ -15,6 +19,10 @@ GROUP BY space, model_line, model_version
 -- example: versions = '1'
 -- example: names = 'm@1'
 (model_line IN ({lines}) AND model_version IN ({versions}) AND model_line || '@' || model_version IN ({names}))
+
+-- name: outcomes_of_models(of_models)
+-- within: FROM s.outcomes WHERE {}
+{of_models} AND posted_at >= (SELECT min(first_post) FROM main.evaluated_on WHERE {of_models})
 
 -- name: evaluated_models(condition, recent, set_label, failure_definitions)
 -- The model versions with outcomes that meet a condition or are among the most recent, the latest first.
@@ -29,7 +37,7 @@ WITH listed AS (
 	GROUP BY space, model_line, model_version
 	QUALIFY {condition} OR row_number() OVER (ORDER BY began DESC) <= $recent
 )
-SELECT model_line AS line, model_version AS version, campaign, entry, metric, sealed, space, sets
+SELECT model_line AS line, model_version AS version, campaign, entry, metric, task, better, threshold, sealed, space, sets
 FROM listed
 LEFT JOIN ({failure_definitions}) USING (space, model_line, model_version)
 LEFT JOIN main.models USING (model_line, model_version)

@@ -29,9 +29,9 @@ type Model struct {
 	Campaign string
 	Entry    int
 	Metric   string
-	// Round is the campaign's round when the version's first outcome was posted.
+	// Round is the round that it was trained on or, without a record, the round of its first outcome.
 	Round int
-	// Sealed is set once the version accepts no more outcomes.
+	// Sealed is set once the version accepts only late results.
 	Sealed bool
 	// PlannedSeeds is the number of seeds that its experiment was to have when it was trained, or 0 if that is unknown.
 	PlannedSeeds int
@@ -52,23 +52,27 @@ func (s *Source) Newest(ctx context.Context, campaign string, entry int) (Model,
 	return models[campaign], err
 }
 
-// newestRow is a row of the query newest_models: a model, and the rest of its entry's definition of a failure.
-type newestRow struct {
+// modelRow is a model, and the rest of its entry's definition of a failure.
+type modelRow struct {
 	Model
 	Task      string
 	Better    loop.Direction
 	Threshold *float64
 }
 
+func (row *modelRow) model() Model {
+	m := row.Model
+	m.failureSQL = buildFailureSQL(row.Task, &loop.Metric{Name: row.Metric, Better: row.Better, Fail: row.Threshold})
+	return m
+}
+
 // newest is like Newest for several campaigns. It omits those without a model.
 func (s *Source) newest(ctx context.Context, campaigns []string, entry int) (map[string]Model, error) {
-	rows, err := Rows[newestRow](ctx, s, queries.Text("newest_models", inList(campaigns), entry))
+	rows, err := Rows[modelRow](ctx, s, queries.Text("newest_models", inList(campaigns), entry))
 
 	models := map[string]Model{}
 	for _, row := range rows {
-		row.failureSQL = buildFailureSQL(row.Task,
-			&loop.Metric{Name: row.Metric, Better: row.Better, Fail: row.Threshold})
-		models[row.Campaign] = row.Model
+		models[row.Campaign] = row.model()
 	}
 	return models, err
 }

@@ -3,12 +3,25 @@
 -- example: campaigns = 'a', 'b'
 WITH versions AS (
 	SELECT campaign, entry, model_line, model_version, metric, task, better, threshold, sealed, sequence, planned_seeds,
-		min(first_post) AS began
+		trained_rounds[campaign] AS trained_round,
+		-- A version may have only late results.
+		min(least(first_post, sealed_at)) AS began
 	FROM main.campaign_models
-	-- The empty branch supplies a column that an older server lacks.
-	JOIN (FROM main.models UNION ALL BY NAME SELECT 0 AS planned_seeds WHERE false) USING (model_line, model_version)
+	JOIN (
+		-- The empty branch supplies the columns that an older server lacks.
+		FROM main.models
+		UNION ALL BY NAME
+		SELECT 0 AS planned_seeds, MAP {'': 0} AS trained_rounds WHERE false
+	) USING (model_line, model_version)
 	WHERE campaign IN ({campaigns}) AND entry = $entry
 	GROUP BY ALL
+), placed AS (
+	-- A version without a record of its training data follows those that began before it.
+	SELECT *, coalesce(trained_round, max(trained_round) OVER (PARTITION BY campaign ORDER BY began), 0) AS place
+	FROM versions
+), newest AS (
+	FROM placed
+	QUALIFY row_number() OVER (PARTITION BY campaign ORDER BY sealed DESC, place DESC, began DESC, sequence DESC) = 1
 )
 SELECT
 	campaign,
@@ -17,10 +30,12 @@ SELECT
 	model_version AS version,
 	sealed,
 	coalesce(planned_seeds, 0) AS planned_seeds,
-	(SELECT count(*) FROM main.rounds WHERE campaign = versions.campaign AND decided_at <= began) AS round,
+	coalesce(
+		trained_round,
+		(SELECT count(*) FROM main.rounds WHERE campaign = newest.campaign AND decided_at <= began)
+	) AS round,
 	task,
 	metric,
 	better,
 	threshold
-FROM versions
-QUALIFY row_number() OVER (PARTITION BY campaign ORDER BY sealed DESC, began DESC, sequence DESC) = 1
+FROM newest

@@ -20,7 +20,7 @@ FROM ({outcomes})
 -- example: is_summary = false
 WITH compared AS (
 	-- Here and below, the empty branch of a union supplies a column that an older server lacks.
-	FROM (FROM main.models UNION ALL BY NAME SELECT []::VARCHAR[] AS overlapping WHERE false)
+	FROM (FROM main.models UNION ALL BY NAME SELECT []::VARCHAR[] AS overlapping, MAP {'': 0} AS trained_rounds WHERE false)
 	WHERE model_line || '@' || model_version IN $models
 ), training_data AS (
 	SELECT unnest(trained_on) AS data FROM compared
@@ -28,9 +28,9 @@ WITH compared AS (
 	-- The given campaigns, and those that made the models' training data.
 	SELECT unnest($campaigns) AS campaign
 	UNION
-	SELECT campaign
-	FROM main.contents
-	JOIN training_data ON data = dataset || '@' || version
+	SELECT unnest(map_keys(trained_rounds)) FROM compared
+	UNION
+	SELECT split_part(data, '@', 1) FROM training_data
 ), steering AS (
 	-- The sets that the involved campaigns learn from and, if a round used them, the time of its decision.
 	SELECT *, {set_name} AS steering_set

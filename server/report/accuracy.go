@@ -5,9 +5,10 @@ import (
 	"context"
 
 	"hone/api"
-	"hone/internal/sqlfile"
+	"hone/internal/lists"
 	"hone/loop/arms"
 	"hone/loop/statistics"
+	"hone/server/comparison"
 )
 
 // accuracyRow is a row of the query accuracy.
@@ -28,22 +29,20 @@ func accuracy(
 		return curves, nil
 	}
 
-	// Make one point per version, which has no accuracy yet. Its samples and round include those of earlier versions.
+	// Make one point per version, which has no accuracy yet.
 	q := &querier{runSQL: sql, arm: a}
 	judged := api.JudgedBy{Schema: a.schema, Campaign: &a.config, Exam: evalSet, Where: "true"}
-	points, err := queryRows[AccuracyPoint](ctx, q, queries.Text("versions", judged.Versions(), judged.Learned()))
+	query := queries.Text("versions", judged.Versions(), a.schema, a.config.Name, a.config.LearnFrom[0].ModelLine)
+	points, err := queryRows[AccuracyPoint](ctx, q, query)
 	if err != nil {
 		return nil, err
 	}
+	a.versions = lists.Map(points, func(p AccuracyPoint) string { return p.ModelVersion })
 	versionIndex := map[string]int{}
 	for i := range points {
 		p := &points[i]
 		p.ModelLine = a.config.LearnFrom[0].ModelLine
 		p.EvalSet = cmp.Or(evalSet, a.config.LearnFrom[0].EvalSet)
-		if i > 0 {
-			p.Samples += points[i-1].Samples
-			p.Round = max(p.Round, points[i-1].Round)
-		}
 		if a.Membership.Arm == arms.LabelsAlone {
 			p.Samples = 0
 		}
@@ -52,17 +51,17 @@ func accuracy(
 
 	// Count each version's outcomes in each slice. Overall accuracy uses the outcomes drawn from the target. If there
 	// are none it uses all outcomes, which are counted under the index after the last slice.
-	subqueries := []string{queries.Text("slice_accuracy", 0, "_source = 'target'")}
-	for i, s := range wanted[1:] {
-		// The control's version of the space may lack the slice's factors or levels.
+	conditions := []string{"_source = 'target'"}
+	for _, s := range wanted[1:] {
+		condition := "false" // the control's version of the space may lack the slice's factors or levels
 		if slice, ok := sliceOf(a.space, s.Slice); ok {
 			// StandsFor excludes the samples of narrower boosted slices, which would bias this slice's accuracy.
-			condition := api.InSlice(a.space, slice) + " AND " + api.StandsFor(a.space, slice, a.config.QuotaBy)
-			subqueries = append(subqueries, queries.Text("slice_accuracy", i+1, condition))
+			condition = api.InSlice(a.space, slice) + " AND " + api.StandsFor(a.space, slice, a.config.QuotaBy)
 		}
+		conditions = append(conditions, condition)
 	}
-	subqueries = append(subqueries, queries.Text("slice_accuracy", len(wanted), true))
-	rows, err := queryRows[accuracyRow](ctx, q, queries.Text("accuracy", judged.Query(), sqlfile.UnionAll(subqueries)))
+	query = queries.Text("accuracy", judged.Query(), comparison.EachMatch(append(conditions, "true")))
+	rows, err := queryRows[accuracyRow](ctx, q, query)
 	if err != nil {
 		return nil, err
 	}

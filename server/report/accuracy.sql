@@ -1,38 +1,53 @@
--- name: versions(versions, learned)
--- The model versions, oldest first, with the number of training samples that each was the first to be able to use, and
--- the latest round of those samples. The parameters are queries of api.JudgedBy.
+-- name: versions(versions, schema, campaign, line)
+-- The model versions, oldest first, with the number of samples that each was trained on, and their latest round. Without
+-- a record, those are the samples that existed at its first outcome, or at its seal if it has only late results.
 -- example: versions = SELECT model_version, first_post FROM main.campaign_models
--- example: learned = SELECT *, '1' AS learned_by FROM s.samples
-SELECT versions.model_version, count(learned.round) AS samples, max(learned.round) AS round
-FROM ({versions}) versions
-LEFT JOIN ({learned}) learned ON learned_by = versions.model_version
-GROUP BY versions.model_version, versions.first_post
-ORDER BY versions.first_post, versions.model_version
+WITH recorded AS (
+	SELECT
+		model_version,
+		sealed_at,
+		CASE WHEN trained_rounds[$campaign] > 0 THEN coalesce(decided_at, 'infinity') END AS next_round_at
+	-- The empty branch supplies a column that an older server lacks.
+	FROM (FROM main.models UNION ALL BY NAME SELECT MAP {'': 0} AS trained_rounds WHERE false)
+	LEFT JOIN (FROM main.rounds WHERE campaign = $campaign) ON round = trained_rounds[$campaign] + 1
+	WHERE model_line = $line
+), versions AS (
+	SELECT model_version, least(first_post, sealed_at) AS began, coalesce(next_round_at, began) AS data_until
+	FROM ({versions})
+	LEFT JOIN recorded USING (model_version)
+), totals AS (
+	SELECT committed_at, sum(count(*)) OVER so_far AS samples, max(max(round)) OVER so_far AS round
+	FROM "$schema".samples
+	WHERE campaign = $campaign AND split = 'train'
+	GROUP BY committed_at
+	WINDOW so_far AS (ORDER BY committed_at)
+)
+SELECT model_version, samples::BIGINT AS samples, round
+FROM versions
+ASOF LEFT JOIN totals ON data_until >= committed_at
+ORDER BY samples NULLS FIRST, began, model_version
 
--- name: slice_accuracy(slice, condition)
--- Each version's counts in the slice with some index: a part of the query accuracy.
--- within: WITH judged AS (FROM s.judged), fingerprints AS (SELECT '1' AS model_version, '' AS _examples) {}
--- example: condition = _source = 'target'
-SELECT
-	$slice AS slice,
-	model_version,
-	_examples,
-	count(*) AS rows,
-	count(DISTINCT "group") AS groups,
-	count(*) FILTER (NOT failed) AS correct
-FROM judged
-JOIN fingerprints USING (model_version)
-WHERE {condition}
-GROUP BY model_version, _examples
-
--- name: accuracy(judged, slice_accuracy)
--- The counts of several slices. _examples is a fingerprint of the examples that a version was evaluated on.
+-- name: accuracy(judged, slices)
+-- Each version's counts in several slices. _examples is a fingerprint of the examples that it was evaluated on.
 -- example: judged = FROM s.judged
+-- example: slices = unnest([0, 1])
 WITH judged AS (
-	{judged}
+	SELECT model_version, "group", failed, {slices} AS _slice,
+		hash(split_part(eval_set, '@', 1), _task, example, sample) AS _example
+	FROM ({judged})
+), counted AS (
+	SELECT
+		_slice AS slice,
+		model_version,
+		count(*) AS rows,
+		count(DISTINCT "group") AS groups,
+		count(*) FILTER (NOT failed) AS correct
+	FROM judged
+	GROUP BY ALL
 ), fingerprints AS (
-	SELECT model_version, hex(bit_xor(DISTINCT hash(split_part(eval_set, '@', 1), _task, example, sample))) AS _examples
+	SELECT model_version, hex(bit_xor(DISTINCT _example)) AS _examples
 	FROM judged
 	GROUP BY model_version
 )
-{slice_accuracy}
+FROM counted
+JOIN fingerprints USING (model_version)

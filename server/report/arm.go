@@ -18,6 +18,8 @@ type arm struct {
 	config loop.Campaign
 	space  *loop.Space
 	schema string
+	// versions are those of its first model line, oldest first, once its accuracy is loaded.
+	versions []string
 }
 
 // openArm fetches a campaign and parses its campaign and space documents.

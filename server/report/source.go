@@ -6,8 +6,8 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
-	"hone/internal/sqlfile"
 	"hone/loop"
+	"hone/server/comparison"
 )
 
 // Query runs SQL on data that reflects at least a sequence, as [api.Client.SQL] does.
@@ -74,10 +74,11 @@ func (s *Source) Accuracy(
 	ctx context.Context, evalDecision *api.Decision, slices []loop.Slice, control *Source, basis *Basis,
 ) (curves []api.SliceCurves, model string, err error) {
 	wanted := chartedSlices(s.Space, evalDecision, slices)
-	err = basis.addCurves(ctx, s.Query, s.arms(control), wanted)
+	arms := s.arms(control)
+	err = basis.addCurves(ctx, s.Query, arms, wanted)
 	curves = curvesOf(wanted)
-	if err == nil && len(s.Campaign.LearnFrom) > 0 {
-		model, err = s.addOrigins(ctx, wanted[1:], curves)
+	if err == nil && len(arms[0].versions) > 0 {
+		model, err = s.addOrigins(ctx, arms[0].versions, wanted[1:], curves)
 	}
 	return curves, model, err
 }
@@ -85,7 +86,7 @@ func (s *Source) Accuracy(
 // addOrigins adds the failure rates on real and on synthetic examples to the curves of the whole space and of slices.
 // They are those of the newest model version that has outcomes on real examples, which it returns; "" if there is none.
 func (s *Source) addOrigins(
-	ctx context.Context, slices []SliceAccuracy, curves []api.SliceCurves,
+	ctx context.Context, versions []string, slices []SliceAccuracy, curves []api.SliceCurves,
 ) (model string, err error) {
 	// As in accuracy, the overall rate uses the outcomes drawn from the target or, if there are none, all of them.
 	conditions := []string{"_source = 'target'"}
@@ -93,15 +94,12 @@ func (s *Source) addOrigins(
 		conditions = append(conditions,
 			api.InSlice(s.Space, slice.slice)+" AND "+api.StandsFor(s.Space, slice.slice, s.Campaign.QuotaBy))
 	}
-	var parts []string
-	for i, condition := range append(conditions, "true") {
-		parts = append(parts, queries.Text("slice_origins", i, condition))
-	}
+	from := s.Campaign.LearnFrom[0]
 	judged := api.JudgedBy{
 		Schema:   s.Schema,
 		Campaign: s.Campaign,
 		AnySet:   true,
-		Where:    queries.Text("is_newest_on_real", s.Schema, s.Campaign.Name),
+		Where:    queries.Text("is_newest_on_real", s.Schema, from.ModelLine, from.Task, from.Metric, versions),
 	}
 
 	type originRow struct {
@@ -110,7 +108,7 @@ func (s *Source) addOrigins(
 		Model                  string
 		Rows, Groups, Failures float64
 	}
-	query := queries.Text("origins", judged.Query(), sqlfile.UnionAll(parts))
+	query := queries.Text("origins", judged.Query(), comparison.EachMatch(append(conditions, "true")))
 	rows, err := queryRows[originRow](ctx, s.querier(), query)
 	for _, row := range rows {
 		model = row.Model

@@ -1,31 +1,30 @@
--- name: is_newest_on_real(schema, campaign)
--- The condition that an outcome is of the campaign's newest model version with outcomes on real examples.
+-- name: is_newest_on_real(schema, line, task, metric, versions)
+-- The condition that an outcome is of the last of some model versions that has outcomes on real examples.
 -- within: FROM s.examined WHERE {}
+-- example: versions = ['1', '2']
 model_version = (
-	SELECT arg_max(model_version, posted_at)
-	FROM "$schema".examined
-	WHERE campaign = $campaign AND entry = 0 AND origin = 'real'
+	SELECT arg_max(model_version, position)
+	FROM unnest($versions) WITH ORDINALITY versions(model_version, position)
+	SEMI JOIN (
+		SELECT DISTINCT model_version
+		FROM "$schema".outcomes
+		WHERE model_line = $line AND origin = 'real'
+			AND ($task = '' OR _task = $task)
+			AND ($metric <> '' OR correct IS NOT NULL)
+	) USING (model_version)
 )
 
--- name: slice_origins(slice, condition)
--- The counts on real and on synthetic examples in the slice with some index: a part of the query origins.
--- within: WITH judged AS (FROM s.examined) {}
--- example: condition = _source = 'target'
+-- name: origins(judged, slices)
+-- The counts on real and on synthetic examples in several slices.
+-- example: judged = FROM s.examined
+-- example: slices = unnest([0, 1])
 SELECT
-	$slice AS slice,
+	_slice AS slice,
 	origin = 'real' AS is_real,
 	min(model_line || '@' || model_version) AS model,
 	count(*) AS rows,
 	count(DISTINCT "group") AS groups,
 	count(*) FILTER (failed) AS failures
-FROM judged
-WHERE {condition}
-GROUP BY origin
-
--- name: origins(judged, slice_origins)
--- example: judged = FROM s.examined
-WITH judged AS (
-	{judged}
-)
-{slice_origins}
+FROM (SELECT model_line, model_version, origin, "group", failed, {slices} AS _slice FROM ({judged}))
+GROUP BY _slice, origin
 ORDER BY slice

@@ -62,7 +62,7 @@ func (v *datasetView) load(r *request, name string) error {
 	// Only the manifest's header is needed here, which names the space.
 	header, err := cached(ctx, r, immutable, []any{name, v.Sequence},
 		func(ctx context.Context) (api.RowsHeader, error) {
-			header, rows, err := r.API.Rows(ctx, v.Name, v.Version, 0)
+			header, rows, err := r.API.Rows(ctx, v.Name, v.Version, v.Samples)
 			if err == nil {
 				for range rows { // closes the stream
 					break
@@ -81,7 +81,10 @@ func (v *datasetView) load(r *request, name string) error {
 	}
 
 	listing := &comparison.Listing{Sort: r.query("sort"), Offset: r.offset(), Limit: galleryPage}
-	where := v.condition()
+	where, err := v.condition(r, &tables)
+	if err != nil {
+		return err
+	}
 	fromManifest := where == "" // a manifest cannot be filtered or sorted
 	v.Examples, err = r.examples(ctx, tables.Space, listing, []any{name, v.Sequence},
 		func(ctx context.Context) (comparison.Page, error) {
@@ -111,15 +114,30 @@ func (v *datasetView) load(r *request, name string) error {
 
 // condition returns the SQL condition that selects the version's samples, except those that were removed since. It is
 // empty for a subset or a mixture, whose samples only the manifest lists.
-func (v *datasetView) condition() string {
-	switch {
-	case v.Origin != "": // only an imported version has an origin
-		return queries.Text("in_imported_version", v.Name, v.Version)
-	case v.Mixture == nil && (v.Name == v.Campaign || v.Name == loop.EvaluationSet(v.Campaign)):
-		// A campaign's own training or evaluation set.
-		return queries.Text("in_campaign_version", v.Name, v.Version, v.Campaign, v.Split, v.Sequence)
+func (v *datasetView) condition(r *request, tables *comparison.Source) (string, error) {
+	if v.Origin != "" { // only an imported version has an origin
+		return queries.Text("in_imported_version", v.Name, v.Version), nil
 	}
-	return ""
+	isCampaignsOwn := v.Mixture == nil && (v.Name == v.Campaign || v.Name == loop.EvaluationSet(v.Campaign))
+	if !isCampaignsOwn {
+		return "", nil
+	}
+
+	ofCampaign := queries.Text("published_until", v.Campaign, v.Split, v.Sequence, v.Version)
+	if v.Name != v.Campaign {
+		return queries.Text("from_round", ofCampaign, v.Version), nil
+	}
+
+	return cached(r.Context(), r, immutable, []any{v.Name, v.Version, v.Sequence},
+		func(ctx context.Context) (string, error) {
+			type extent struct{ FirstRound, Samples int64 }
+			query := queries.Text("extent_of_version", tables.Schema, v.Name, v.Version, ofCampaign)
+			found, err := comparison.Rows[extent](ctx, tables, query)
+			if err != nil || found[0].Samples > v.Samples { // the version leaves out retired samples
+				return "", err
+			}
+			return queries.Text("from_round", ofCampaign, found[0].FirstRound), nil
+		})
 }
 
 // manifestPage lists a page of the manifest, the file that has one row for each of the version's samples.

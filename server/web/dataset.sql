@@ -9,12 +9,21 @@ eval_set = $set
 -- within: FROM s.samples WHERE {}
 campaign = $dataset AND round = $version
 
--- name: in_campaign_version(dataset, version, campaign, split, sequence)
--- The condition for a version of a campaign's own training or evaluation set: the samples of its rounds that were
--- committed before it was published.
+-- name: published_until(campaign, split, sequence, version)
+-- The condition that a sample was committed before a version of its campaign's own dataset was published.
 -- within: FROM s.samples WHERE {}
-campaign = $campaign AND split = $split AND _sequence <= $sequence
-AND round IN (SELECT round FROM main.contents WHERE dataset = $dataset AND version = $version)
+campaign = $campaign AND split = $split AND _sequence <= $sequence AND round <= $version
+
+-- name: from_round(published_until, round)
+-- within: FROM s.samples WHERE {}
+{published_until} AND round >= $round
+
+-- name: extent_of_version(schema, dataset, version, published_until)
+-- The first round of a version of a campaign's training set, and the number of samples in its rounds.
+SELECT coalesce(min(round), $version) AS first_round, count(*) AS samples
+FROM "$schema".samples
+WHERE {published_until}
+	AND round >= (SELECT min(round) FROM main.contents WHERE dataset = $dataset AND version = $version)
 
 -- name: stored_digests(schema, prefixes)
 -- The digests that begin with one of some 64-bit prefixes. The 0 keeps IN (...) valid without any.

@@ -83,10 +83,10 @@ func cachedForModels[T any](
 	for _, m := range models {
 		// The models' names extend the key, and their row counts, seals and sequences make up the revision.
 		key = append(key, m.Name)
-		revision.Inputs += fmt.Sprint(m.Rows, m.Sealed, m.Sequence, ";")
+		revision.Inputs += fmt.Sprint(m.Rows, m.Sealed, m.Sequence, m.LateSequence, ";")
 		if !r.Live {
 			// The list of models may be newer than r.node.Sequence, which atLeast must not exceed.
-			atLeast = max(atLeast, min(m.Sequence, revision.Sequence))
+			atLeast = max(atLeast, min(max(m.Sequence, m.LateSequence), revision.Sequence))
 		}
 	}
 	return resultcache.Get(ctx, r.results, resultKey[T](r, key), revision, atLeast, fetch)
@@ -180,7 +180,7 @@ func (r *request) modelResults(ctx context.Context, models []modelRow) (modelRes
 		// The limit allows for 100 evaluation sets per model.
 		found, err := cachedForModels(ctx, r, models, []any{e.Space},
 			func(ctx context.Context) ([]comparison.Accuracy, error) {
-				return s.Accuracies(ctx, comparison.OfModels(names...), 100*pageSize)
+				return s.Accuracies(ctx, comparison.OutcomesOfModels(names...), 100*pageSize)
 			})
 		if err != nil {
 			return out, err

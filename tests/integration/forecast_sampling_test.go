@@ -45,7 +45,8 @@ CREATE TABLE campaign_models AS SELECT 'c' AS campaign, 0 AS entry, '1' AS model
 
 	// At half a percent of 50,000, the relative standard error is 6%.
 	for sampling, allowed := range map[campaigns.Sampling]float64{{}: 0, campaigns.NewSampling(total, 150_000): .08} {
-		rows, err := db.QueryContext(t.Context(), sampling.Query(space, slices, &api.JudgedBy{Schema: "s", Campaign: &loop.Campaign{Name: "c"}, Where: "true"}))
+		judged := &api.JudgedBy{Schema: "s", Campaign: &loop.Campaign{Name: "c"}, Where: "true"}
+		rows, err := db.QueryContext(t.Context(), sampling.Query(space, slices, judged, judged.Versions()))
 		noError(t, err)
 
 		counts := make([]float64, len(slices))

@@ -117,8 +117,10 @@ func (c *routes) find(s *state.State, name string) (*campaign, error) {
 	}
 	if learnFrom := found.Campaign.LearnFrom; len(learnFrom) > 0 {
 		line, _ := s.ModelLine(learnFrom[0].ModelLine)
-		rows := lists.SumOf(slices.Concat(line.Sealed, line.Open), func(v state.ModelVersion) uint64 { return v.Rows })
-		subject.outcomes.Inputs += fmt.Sprint(" ", len(line.Sealed), rows)
+		changes := lists.SumOf(slices.Concat(line.Sealed, line.Open), func(v state.ModelVersion) uint64 {
+			return v.Rows + v.LateSequence + uint64(len(v.TrainedOn))
+		})
+		subject.outcomes.Inputs += fmt.Sprint(" ", len(line.Sealed), changes)
 	}
 	return subject, nil
 }

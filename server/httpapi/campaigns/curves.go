@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"hone/api"
-	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/server/comparison"
 	"hone/server/httpapi/route"
 )
 
@@ -69,7 +69,7 @@ type curveRow struct {
 // from the target distribution, because the mixture oversamples failures. If there are none it falls back to all rows,
 // which are counted in the extra curve after the last slice.
 func (c *learningCurves) loadOutcomes(ctx context.Context, view route.Queries, schema string) error {
-	var selects []string
+	var conditions []string
 	for i := range c.points {
 		condition := "_source = 'target'"
 		switch {
@@ -79,10 +79,10 @@ func (c *learningCurves) loadOutcomes(ctx context.Context, view route.Queries, s
 			condition = api.InSlice(c.space, c.slices[i]) +
 				" AND " + api.StandsFor(c.space, c.slices[i], c.campaign.QuotaBy)
 		}
-		selects = append(selects, queries.Text("curve", i, condition))
+		conditions = append(conditions, condition)
 	}
 
-	query := queries.Text("curves", c.outcomeSelection(schema).Query(), strings.Join(selects, " UNION ALL "))
+	query := queries.Text("curves", c.outcomeSelection(schema).Query(), comparison.EachMatch(conditions))
 	rows, err := route.Select[curveRow](ctx, view, query, c.sequence)
 	if err != nil {
 		return err
@@ -102,7 +102,14 @@ func (c *learningCurves) loadOutcomes(ctx context.Context, view route.Queries, s
 // loadSampleCounts sets each point's number of training samples: all samples of the slice that the version could learn
 // from. It also fills latestRoundSamples.
 func (c *learningCurves) loadSampleCounts(ctx context.Context, view route.Queries, schema string) error {
-	query := c.sampling.Query(c.space, c.slices, c.outcomeSelection(schema))
+	var times []string
+	for i, version := range c.sealed[c.modelLine] {
+		t := c.times[c.modelLine+"@"+version]
+		times = append(times, queries.Text("version_times", i, version, t.published, t.sealed))
+	}
+	versions := queries.Text("data_of_versions", strings.Join(times, ", "), c.campaign.Space, c.modelLine)
+
+	query := c.sampling.Query(c.space, c.slices, c.outcomeSelection(schema), versions)
 	rows, err := route.Select[sampleCount](ctx, view, query, c.sequence)
 	if err != nil {
 		return err
@@ -125,12 +132,12 @@ func (c *learningCurves) loadSampleCounts(ctx context.Context, view route.Querie
 
 // outcomeSelection selects the outcomes of the model line's sealed versions that the campaign learns from.
 func (c *learningCurves) outcomeSelection(schema string) *api.JudgedBy {
-	versions := lists.Map(c.sealed[c.modelLine], api.SQLText)
+	names := lists.Map(c.sealed[c.modelLine], func(version string) string { return c.modelLine + "@" + version })
 	return &api.JudgedBy{
 		Schema:   schema,
 		Campaign: c.campaign,
 		Entry:    c.learnFromIndex,
-		Where:    "model_version IN (" + humanize.List(versions) + ")",
+		Where:    comparison.OutcomesOfModels(names...),
 	}
 }
 

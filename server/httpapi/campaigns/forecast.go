@@ -40,13 +40,26 @@ func (c *routes) registerForecasts(to huma.API) {
 type campaignSnapshot struct {
 	campaign *loop.Campaign
 	space    *loop.Space
-	sealed   map[string][]string // the versions that the campaign learns from, by model line, oldest first
-	slices   []loop.Slice        // the empty slice, which matches everything, comes first
+	sealed   map[string][]string     // the versions that the campaign learns from, by model line, oldest first
+	times    map[string]versionTimes // by LINE@VERSION
+	slices   []loop.Slice            // the empty slice, which matches everything, comes first
 	sequence uint64
 	// extraSamples is how many more samples the forecast assumes.
 	extraSamples uint64
 	// sampling says which subset of a large campaign's samples is read.
 	sampling Sampling
+}
+
+// versionTimes says when a model version's training data was published, or 0 without a record, and when it was sealed.
+type versionTimes struct{ published, sealed int64 }
+
+func timesOf(s *state.State, campaign string, v *state.ModelVersion) versionTimes {
+	times := versionTimes{sealed: v.At}
+	if round := s.TrainedRounds(v)[campaign]; round > 0 {
+		dataset, _ := s.Dataset(campaign, round)
+		times.published = dataset.At
+	}
+	return times
 }
 
 type forecastRequest struct {
@@ -58,6 +71,7 @@ type forecastRequest struct {
 // readSnapshot reads a campaign's inputs from one state, with the default number of additional samples.
 func (c *routes) readSnapshot(ctx context.Context, name string) (inputs campaignSnapshot, err error) {
 	inputs.sealed = map[string][]string{}
+	inputs.times = map[string]versionTimes{}
 	inputs.extraSamples = forecastSamples
 	models, err := c.Coordinator.Models(ctx, name)
 	if err != nil {
@@ -71,8 +85,11 @@ func (c *routes) readSnapshot(ctx context.Context, name string) (inputs campaign
 
 		for _, from := range inputs.campaign.LearnFrom {
 			sealed := models.Sealed(s, from.ModelLine)
-			inputs.sealed[from.ModelLine] = lists.Map(sealed[max(0, len(sealed)-forecastVersions):],
-				func(v state.ModelVersion) string { return v.Version })
+			sealed = sealed[max(0, len(sealed)-forecastVersions):]
+			inputs.sealed[from.ModelLine] = lists.Map(sealed, func(v state.ModelVersion) string { return v.Version })
+			for _, v := range sealed {
+				inputs.times[from.ModelLine+"@"+v.Version] = timesOf(s, name, &v)
+			}
 		}
 
 		rounds := s.RoundsIn(name, campaign.SpaceVersion)

@@ -39,10 +39,10 @@ type sampleCount struct {
 	Samples, InLatestRound int64
 }
 
-// Query returns SQL that counts the samples of each slice that each version could first learn from, as
-// [api.JudgedBy.Learned] defines it. The first slice must be the empty one: its counts come from the view's tallies,
+// Query returns SQL that counts the samples of each slice that each version could first learn from. versions is a query
+// like [api.JudgedBy.Versions]. The first slice must be the empty one: its counts come from the view's tallies,
 // and are exact. Any other slice's share of a component is that among the selected samples.
-func (s Sampling) Query(space *loop.Space, slices []loop.Slice, judged *api.JudgedBy) string {
+func (s Sampling) Query(space *loop.Space, slices []loop.Slice, judged *api.JudgedBy, versions string) string {
 	minSelected := uint64(minPerComponent)
 	if s == (Sampling{}) {
 		minSelected = loop.MaxQuota
@@ -54,5 +54,5 @@ func (s Sampling) Query(space *loop.Space, slices []loop.Slice, judged *api.Judg
 	}
 
 	return queries.Text("sampleCounts", judged.Schema, judged.Campaign.Name, judged.Campaign.SearchRounds,
-		humanize.List(sliceCases), judged.Versions(), minSelected, fmt.Sprintf("%e", s.fraction), s.indexLimit)
+		humanize.List(sliceCases), versions, minSelected, fmt.Sprintf("%e", s.fraction), s.indexLimit)
 }

@@ -440,8 +440,7 @@ func (sim *simulationInputs) withNames(out api.Simulation, models []loop.Evidenc
 	out.Current = humanize.Versioned(sim.current.Name, sim.current.Version)
 	out.Models = []string{}
 	for _, m := range models {
-		out.Models = append(out.Models, m.ModelLine+"@"+m.Version)
+		out.Models = lists.AppendUnique(out.Models, m.ModelLine+"@"+m.Version)
 	}
-	out.Models = slices.Compact(out.Models)
 	return out
 }

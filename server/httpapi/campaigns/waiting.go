@@ -102,7 +102,8 @@ func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacl
 			signOff = "; and " + signOff
 		}
 		return fmt.Sprintf("a sealed version of model line %s, %s@%d", strings.Join(lines, " and one of "),
-			relation, number) + models.OtherCampaignHint(s, lines) + describeUnfinished(s, lines) + signOff
+			relation, number) + models.OtherCampaignHint(s, lines) + models.OlderDataHint(s, lines, number) +
+			describeUnfinished(s, lines) + signOff
 	}
 	return cmp.Or(signOff, "the evidence of round "+strconv.Itoa(number))
 }

@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
+	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
@@ -27,7 +28,7 @@ func (c *routes) registerModels(to huma.API) {
 	route.Add(to, c, c.sealModel,
 		route.Post("/v1/models/{line}/{version}/seal", "seal-model",
 			"Seal a model version", "Models", api.RoleTrainer),
-		"Closes the version to further outcomes and advances the campaigns that learn from its line. rows is the",
+		"Closes the version's evaluation sets and advances the campaigns that learn from its line. rows is the",
 		"total over all posts. If examples were posted again, for example by a restarted job, rows may be the number",
 		"of distinct examples; the last row of each then counts. In a distributed evaluation each process sends its",
 		"rank and the number of ranks, and the last one seals the version. A version with outcomes for only part of a",
@@ -105,7 +106,7 @@ func (c *routes) listModels(ctx context.Context, in *listRequest) (out api.Model
 		}
 
 		for _, line := range s.ModelLines() {
-			for _, v := range slices.Concat(line.Sealed, line.Open) {
+			for _, v := range slices.Concat(oldestFirst(s, &line), line.Open) {
 				out.Models = append(out.Models, modelResponse(line.Line, &v))
 			}
 		}
@@ -113,16 +114,30 @@ func (c *routes) listModels(ctx context.Context, in *listRequest) (out api.Model
 	return out, nil
 }
 
+// oldestFirst orders a line's sealed versions as the campaign does on whose data the last one was trained.
+func oldestFirst(s *state.State, line *state.ModelLine) []state.ModelVersion {
+	if len(line.Sealed) == 0 {
+		return nil
+	}
+	campaigns := lists.SortedKeys(s.TrainedRounds(&line.Sealed[len(line.Sealed)-1]))
+	if len(campaigns) == 0 {
+		return line.Sealed
+	}
+	models := leader.Models{Campaign: campaigns[0]}
+	return models.Sealed(s, line.Line)
+}
+
 // modelResponse converts a model version to its API form.
 func modelResponse(line string, v *state.ModelVersion) api.Model {
 	m := api.Model{
-		ModelLine: line,
-		Version:   v.Version,
-		Rows:      int64(v.Rows),
-		Scores:    int64(v.Scores),
-		Sealed:    v.Sealed,
-		Sequence:  v.Sequence,
-		WaitsFor:  coordinator.AwaitedRanks(v),
+		ModelLine:    line,
+		Version:      v.Version,
+		Rows:         int64(v.Rows),
+		Scores:       int64(v.Scores),
+		Sealed:       v.Sealed,
+		Sequence:     v.Sequence,
+		LateSequence: v.LateSequence,
+		WaitsFor:     coordinator.AwaitedRanks(v),
 	}
 
 	parts := make([]string, len(v.Partial))

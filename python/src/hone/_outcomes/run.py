@@ -73,6 +73,9 @@ class Run(Posting):
     restart is unchanged, and the run logs a warning. Name the ``run`` if the job logs identical rows each time: they
     are then deduplicated as they are posted.
 
+    **Labels may come later.** Make another Run of the sealed ``model``, with an ``eval_set`` of a new name. Its rows
+    count as they arrive, each example once, and open no round.
+
     **In a distributed evaluation** each process makes a Run of the same ``model`` and logs its share, and the last one
     seals. The rank and the world size come from torch.distributed, even if it is initialized only inside the block, as
     by Lightning; from the environment of torchrun, srun or mpirun (``RANK`` and ``WORLD_SIZE``, ``SLURM_PROCID`` and
@@ -86,8 +89,8 @@ class Run(Posting):
     several of them, or ``()`` for no Hone dataset.
 
     **Real examples can describe deployment.** If they are a representative sample of it, and not selected for being
-    hard, ``observed_by="field-test"`` also counts them as observations: once, however many models are evaluated on
-    them.
+    hard, ``observed_by="field-test"`` also counts them as observations: once for each evaluation set, however many
+    models are evaluated on it. Generated samples in the same run are no observations.
 
     A Run is thread-safe. It belongs to the process that created it: in a forked child ``log`` drops its rows with a
     warning, so create one Run per process.
@@ -393,6 +396,13 @@ class Run(Posting):
 
         self._record_training_data(patience)
 
+        if self._late and rows is None:  # the server has acknowledged every row, and late results need no seal
+            if siblings:
+                siblings.leave()
+            self._sealed = True
+            self._reported = True
+            return
+
         # Each share is one report of a row count. Siblings are processes of one job that have no ranks.
         #
         #   rows is given       one report of that total
@@ -436,7 +446,10 @@ class Run(Posting):
         self._recorded = True
 
         # ``lessons`` tracks the datasets that this process reads. Asking it attributes later reads to the next model.
-        data = lessons.of(self.model, self._eval_set, self._scored_data, self._trained_on)
+        # Late results are those of an earlier model, which was not trained on them.
+        data = self._trained_on
+        if not self._late:
+            data = lessons.of(self.model, self._eval_set, self._scored_data, self._trained_on)
         if not data:
             return
 

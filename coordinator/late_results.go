@@ -1,0 +1,111 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"hone/coordinator/leader"
+	"hone/coordinator/replica"
+	"hone/coordinator/state"
+	"hone/internal/evalset"
+	"hone/internal/humanize"
+	"hone/loop"
+)
+
+// A sealed model version accepts late results: outcomes on an evaluation set that it had none on when it was sealed.
+// Labels may keep arriving for days, so such a set is never closed, and its repeated examples are removed with each
+// post (C22).
+
+// markLate marks the posts that are late results. Only the view knows which sets a version was sealed with.
+func (c *Coordinator) markLate(ctx context.Context, command *state.Append) error {
+	areOutcomes := !command.Observed && !command.Scored
+	if !areOutcomes || c.options.Outcomes == nil || c.node.EncodingVersion() < state.LateResults {
+		return nil
+	}
+
+	for i := range command.Posts {
+		p := &command.Posts[i].Post
+		var v state.ModelVersion
+		c.node.View(func(s *state.State) { v, _ = s.Model(p.ModelLine, p.Version) })
+		if !v.Sealed || p.EvalSet == "" {
+			continue
+		}
+
+		sets, err := c.options.Outcomes.Results(ctx, p.Space, p.ModelLine, []string{p.Version}, c.node.Sequence())
+		if err != nil {
+			return err
+		}
+		isClosed := slices.ContainsFunc(sets, func(set evalset.Results) bool {
+			return set.FirstPost <= v.Sequence && mayBeOneSet(set.EvalSet, p.EvalSet)
+		})
+		if !isClosed {
+			command.Posts[i].AfterSeal = &v.Sequence
+		}
+	}
+	return nil
+}
+
+// mayBeOneSet reports whether two names of evaluation sets are equal, or one only lacks the other's version.
+func mayBeOneSet(a, b string) bool {
+	return a == b || a == humanize.Unversioned(b) || b == humanize.Unversioned(a)
+}
+
+// voidSuperseded removes the late results that a post has repeated. It also runs for the retry of a post, whose first
+// attempt may have ended before this step.
+func (c *Coordinator) voidSuperseded(ctx context.Context, post *loop.Post, receipt *loop.Receipt) error {
+	for {
+		rows, err := c.options.Outcomes.Superseded(ctx, post, c.node.Sequence())
+		if err != nil || len(rows) == 0 {
+			return err
+		}
+
+		err = c.voidRows(ctx, &state.VoidOutcomes{Line: post.ModelLine, Version: post.Version, Late: true}, rows)
+		if errors.Is(err, replica.ErrStale) { // the parts were compacted meanwhile
+			continue
+		}
+		if receipt.DuplicateOf == 0 {
+			receipt.Sequence = c.node.Sequence() // a query at the receipt's sequence sees each example once
+		}
+		return err
+	}
+}
+
+// checkLateRows checks the number in a request to seal a version that has late results. Its sender may know the rows of
+// the whole version, those that were sealed, those that came late, or those of one set.
+func (c *Coordinator) checkLateRows(ctx context.Context, in *SealRequest, v *state.ModelVersion) error {
+	if slices.Contains([]uint64{v.Rows, v.Rows - v.LateRows, v.LateRows}, uint64(in.Rows)) {
+		return nil
+	}
+
+	posted, err := c.options.Outcomes.CountPosted(ctx, in.Line, in.Version, v.LateSequence)
+	if err != nil || slices.ContainsFunc(posted.Sets, func(set loop.PostedSet) bool { return set.Rows == in.Rows }) {
+		return err
+	}
+	return loop.Conflict("rows",
+		"%d rows, but %s@%s has %d, and none of its evaluation sets has %[1]d: post what is missing; late results count without a seal",
+		in.Rows, in.Line, in.Version, v.Rows)
+}
+
+// findLateResults sets models.Results. It makes no query for a line without recent late results.
+func (c *Coordinator) findLateResults(ctx context.Context, space string, models *leader.Models, atLeast uint64) error {
+	if c.options.Outcomes == nil || c.node.EncodingVersion() < state.LateResults {
+		return nil
+	}
+
+	models.Results = map[string][]evalset.Results{}
+	for line := range models.SealedCounts {
+		var versions []string
+		c.node.View(func(s *state.State) { versions = models.VersionsForLateResults(s, line) })
+		if len(versions) == 0 {
+			continue
+		}
+
+		results, err := c.options.Outcomes.Results(ctx, space, line, versions, atLeast)
+		if err != nil {
+			return err
+		}
+		models.Results[line] = results
+	}
+	return nil
+}

@@ -1,0 +1,47 @@
+"""Labels that arrive after a model version was sealed."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+import hone
+from servers import Server
+
+
+def examples(count: int, *, correct: bool = True) -> list[dict[str, Any]]:
+    return [{"example": f"frame-{i}.png", "scenario": {"light": "day"}, "correct": correct} for i in range(count)]
+
+
+def select(server: Server, query: str) -> list[tuple[Any, ...]]:
+    return [tuple(row.values()) for row in server.client.sql(query, at_least=server.client.status()["sequence"])]
+
+
+def test_late_runs_count_each_example_once_and_leave_sealed_sets_closed(server: Server) -> None:
+    def evaluate(eval_set: str, rows: list[dict[str, Any]]) -> None:
+        with hone.Run(server.url, space="shapes", model="late@1", eval_set=eval_set, batch=4) as run:
+            run.log(rows)
+
+    evaluate("test", examples(3))
+    list(hone.dataset("made@1", server=server.url)[:1])  # the training data of the job's next model
+    evaluate("audit", examples(10))
+    evaluate("audit", examples(6, correct=False))
+    with pytest.raises(hone.HoneError, match="late@1 is sealed"):
+        evaluate("test", examples(4))
+
+    counts = "SELECT eval_set, count(*), count_if(correct)::INT FROM shapes.outcomes WHERE model_line = 'late'"
+    assert select(server, counts + " GROUP BY ALL ORDER BY ALL") == [("audit", 10, 4), ("test", 3, 3)]
+    assert select(server, "SELECT outcomes, trained_on FROM models WHERE model_line = 'late'") == [(13, [])]
+
+
+def test_each_set_is_observed_once_and_samples_are_not(server: Server) -> None:
+    sample = next(iter(hone.dataset("made.eval@1", server=server.url)))
+    for version in 1, 2:
+        with hone.Run(server.url, space="shapes", model=f"watcher@{version}", observed_by="gate") as run:
+            run.log(examples(5, correct=version == 1), eval_set="monday")
+            run.log(examples(5), eval_set="tuesday")
+            run.log({"sample": sample, "correct": True}, eval_set="made.eval@1")
+
+    observed = "SELECT sum(things)::INT FROM shapes.observed WHERE source = 'gate' AND factor = 'light'"
+    assert select(server, observed) == [(10,)]
