@@ -84,18 +84,45 @@ const maxSearchedRows = 200_000
 // Breaking runs slice discovery (Rows.Survey) on the newest model version's outcomes for one objective, to
 // find the slices that fail more than the rest. Large evidence is subsampled. Probes are excluded, because
 // they were drawn where failures are suspected.
+//
+// Real examples are also searched alone, and their findings come first. Samples on which the model succeeds would
+// otherwise hide a failure that the generator does not reproduce.
 func (e *Evidence) Breaking(s *space.Space, from uint8) (Survey, error) {
-	total := int64(0)
-	var lines []int
-	for i := range e.Len() {
-		if e.From[i] == from && e.Age[i] == 0 && e.Source[i] != space.SourceProbe {
-			lines = append(lines, i)
-			total += e.Rows[i]
-		}
+	lines := lists.Filter(lists.Indices(e.Len()), func(i int) bool {
+		return e.From[i] == from && e.Age[i] == 0 && e.Source[i] != space.SourceProbe
+	})
+	realLines := lists.Filter(lines, func(i int) bool { return e.Origin[i] == Real })
+	if len(realLines) == 0 || len(realLines) == len(lines) {
+		return e.searchedRows(s, lines).Survey(DefaultSearch())
 	}
 
-	stride := uint32(total/maxSearchedRows + 1)
-	return e.subsample(s, lines, stride).Survey(DefaultSearch())
+	ofReal, err := e.searchedRows(s, realLines).Survey(DefaultSearch())
+	if err != nil {
+		return Survey{}, err
+	}
+	listed := slices.Concat(ofReal.Findings, ofReal.Uncertain)
+	isListed := func(f Finding) bool {
+		return slices.ContainsFunc(listed, func(other Finding) bool { return f.Slice.Equal(other.Slice) })
+	}
+	merge := func(first, pooled []Finding) []Finding {
+		for i := range first {
+			first[i].Sentence += " Only real examples are counted."
+		}
+		return append(first, slices.DeleteFunc(pooled, isListed)...)
+	}
+
+	rows := e.searchedRows(s, lines)
+	rows.unnumbered = len(listed) > 0
+	all, err := rows.Survey(DefaultSearch())
+	all.Findings = merge(ofReal.Findings, all.Findings)
+	all.Uncertain = merge(ofReal.Uncertain, all.Uncertain)
+	return all, err
+}
+
+// searchedRows returns about maxSearchedRows of the rows of some lines, or all if they are fewer.
+func (e *Evidence) searchedRows(s *space.Space, lines []int) *Rows {
+	total := lists.SumOf(lines, func(i int) int64 { return e.Rows[i] })
+	return e.subsample(s, lines, uint32(total/maxSearchedRows+1))
 }
 
 // subsample expands lines of the evidence into single rows. It keeps every stride-th group, and every stride-th

@@ -116,3 +116,20 @@ func TestBreakingAndCostly(t *testing.T) {
 		t.Errorf("everything costs %v, want %v", all.PerThousand, want)
 	}
 }
+
+// Real examples fail where it is dark on metal. The many samples of that slice do not.
+func TestSamplesDoNotHideRealFailures(t *testing.T) {
+	var e Evidence
+	for at, failures := range []int64{4, 20, 4, 4} {
+		codes := []space.Code{space.Code(at / 2), space.Code(at % 2)}
+		e.Append(Line{Codes: codes, Source: space.SourceTarget, Origin: Real, Rows: 100, Failures: failures})
+	}
+	e.Append(Line{Codes: []space.Code{0, 1}, Source: space.SourceMixture, Origin: Synthetic, Rows: 400})
+	e.Sort()
+
+	survey, err := e.Breaking(gapSpace(), 0)
+	found := append(survey.Findings, survey.Uncertain...)
+	if err != nil || len(found) != 1 || found[0].Failures != 20 || !strings.Contains(found[0].Sentence, "Only real") {
+		t.Errorf("%+v, %v", found, err)
+	}
+}

@@ -30,6 +30,8 @@ type Rows struct {
 
 	// bounded is set if errors already lie between 0 and 1 and must not be capped.
 	bounded bool
+	// unnumbered is set if the findings will be merged with others, so that sentences cannot refer to them by number.
+	unnumbered bool
 }
 
 // Survey is the result of slice discovery on a table: the failing slices, and the smallest detectable ones.

@@ -350,7 +350,7 @@ func (f *findingBuilder) sentence(finding *Finding, counts *findingRows) string 
 	if finding.Repeated > .5 {
 		where := "the findings above"
 		largest := slices.Index(counts.inFinding, slices.Max(counts.inFinding))
-		if float64(counts.inFinding[largest]) >= .9*float64(counts.repeated) {
+		if !f.rows.unnumbered && float64(counts.inFinding[largest]) >= .9*float64(counts.repeated) {
 			where = fmt.Sprintf("finding %d", f.rows.Listed+largest+1) // Listed findings precede this survey's
 		}
 		fmt.Fprintf(&b, " %s of these rows are in %s.", display.Percent(finding.Repeated), where)
