@@ -215,7 +215,7 @@ var (
 var recordTables = []*sqlTable{&campaignsTable, &datasetsTable,
 	&contentRangesTable, &contentsView, &modelsTable, &policiesTable, &reviewsTable,
 	&experimentsTable, &experimentArmsTable, &experimentRunsTable,
-	&labelRequestsTable, &labelsTable, &auditTable, &spendingView, &gatesView}
+	&labelRequestsTable, &labelsTable, &auditTable, &decidedChangesTable, &changesView, &spendingView, &gatesView}
 
 // liveTables lists the tables and views that are created per query instead of being stored, in dependency order.
 var liveTables = slices.Concat(machineTables, recordTables)
@@ -237,6 +237,7 @@ func liveViews(schemas []string) map[*sqlTable]liveView {
 		&doubtfulView: {&holdsTable, queries.Text("doubtful", samples)},
 		&spendingView: {&campaignsTable, queries.Text("spending", samples)},
 		&gatesView:    {&campaignsTable, queries.Text("gates", samples, verdicts)},
+		&changesView:  {&decidedChangesTable, queries.Text("changes", samples)},
 	}
 }
 
@@ -274,6 +275,9 @@ func addRecordTables(records func() loop.Records, mentions func(...*sqlTable) bo
 		addTable(&experimentsTable, experiments)
 		addTable(&experimentArmsTable, arms)
 		addTable(&experimentRunsTable, runs)
+	}
+	if mentions(&changesView, &decidedChangesTable) {
+		addTable(&decidedChangesTable, lazyRows(r.Changes))
 	}
 	if mentions(&labelsTable) {
 		addTable(&labelsTable, lazyRows(r.Labels))

@@ -95,7 +95,9 @@ func tablesOfPage(types map[string]string) string {
 
 	out.WriteString("## Campaigns, datasets, models, policies\n\n")
 	for _, t := range recordTables {
-		list(t, "")
+		if !strings.HasPrefix(t.name, "_") {
+			list(t, "")
+		}
 	}
 
 	out.WriteString("## Workers and promises\n\n")

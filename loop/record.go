@@ -18,6 +18,8 @@ type Records struct {
 	ContentRanges func() []map[string]any
 	// Experiments does the same for three tables.
 	Experiments func() (experiments, arms, runs []map[string]any)
+	// Changes does the same for the changes of campaigns.
+	Changes func() []map[string]any
 }
 
 // CampaignRecord is the status of a campaign. Names are NAME@VERSION. Samples and Rounds are the planned training

@@ -13,6 +13,7 @@
 //   - [hone/server/describe]: the wording of tilts, advice, gaps, drift and forecasts, for commands and pages
 //   - [hone/server/htmltable]: template functions for the headers and cells of tables
 //   - [hone/server/experiments]: the verdicts of experiments, and their summaries
+//   - [hone/server/changes]: the changes of each campaign's policy, space and target, for SQL
 //   - [hone/server/flight]: the Arrow Flight SQL server
 //   - [hone/server/ca]: a secure cluster's CA: node certificates, derived keys and the TLS listener
 //   - [hone/server/sso]: single sign-on with OpenID Connect, and the mapping of groups to roles and owners

@@ -12,6 +12,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/server/changes"
 	"hone/server/experiments"
 	"hone/server/httpapi/route"
 )
@@ -34,6 +35,11 @@ func (w *lateCoordinator) recordsFor(ctx context.Context) (r loop.Records) {
 	r.Experiments = func() (all, arms, runs []map[string]any) {
 		w.Node().ViewAs(ctx, func(s *state.State) { all, arms, runs = experiments.Tables(s) })
 		return all, arms, runs
+	}
+	r.Changes = func() []map[string]any {
+		var rows func() []map[string]any
+		w.Node().ViewAs(ctx, func(s *state.State) { rows = changes.Read(s) })
+		return rows()
 	}
 	return r
 }

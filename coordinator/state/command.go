@@ -82,7 +82,7 @@ type PutSpace struct {
 	// Next is the version number that the proposer expects to create, so that a delayed command (C10) is rejected as
 	// stale instead of undoing a newer one. 0 skips the check.
 	Next int `cbor:"3,keyasint,omitempty"`
-	// Author and Reason are set when the space's target distribution was derived from observations of deployment.
+	// Author and Reason may be empty. A retarget always has a reason.
 	Author string `cbor:"4,keyasint,omitempty"`
 	Reason string `cbor:"5,keyasint,omitempty"`
 }

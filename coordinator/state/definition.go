@@ -238,6 +238,9 @@ func (s *State) Space(name string, version int) (SpaceVersion, bool) {
 	return versionAt(s.spaces[name], version)
 }
 
+// SpaceVersions returns all versions of a space, oldest first. The spaces are shared and must not be modified.
+func (s *State) SpaceVersions(name string) []SpaceVersion { return slices.Clone(s.spaces[name]) }
+
 // Spaces returns the latest version of every space, sorted by name.
 func (s *State) Spaces() []SpaceVersion { return latestVersions(s.spaces) }
 

@@ -13,7 +13,7 @@ type SpaceVersion struct {
 	Document string      `cbor:"2,keyasint"`
 	// At is the creation time in Unix microseconds.
 	At int64 `cbor:"3,keyasint"`
-	// Author and Reason are set if the target was derived from observations; both may be empty.
+	// Author and Reason are those of [PutSpace].
 	Author string `cbor:"4,keyasint,omitempty"`
 	Reason string `cbor:"5,keyasint,omitempty"`
 }
