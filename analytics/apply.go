@@ -190,7 +190,7 @@ func migrationSQL(old, next *layout) (statements []string) {
 	// If the space has tables already, keep them when their columns are unchanged. Otherwise drop the macro and the
 	// views that read them; they are created again at the end.
 	if !isNewSpace {
-		if old.sameShape(next) {
+		if old.sameShape(next) && old.observationsDDL() == next.observationsDDL() { // the latter has the bins
 			if old.gapsDDL() == next.gapsDDL() {
 				return nil
 			}
@@ -203,7 +203,8 @@ func migrationSQL(old, next *layout) (statements []string) {
 
 		// These must be all the views that viewsDDL creates.
 		views := []string{
-			"class_metrics", "gaps", "_things", "drift", "observed", "lineage", "sample_assets", "judged", "examined",
+			"class_metrics", "gaps", "drift", "_uses", "_things", "_periods", "_observations", "observed",
+			"lineage", "sample_assets", "judged", "examined",
 		}
 		for _, view := range views {
 			statements = append(statements, "DROP VIEW "+old.table(view))

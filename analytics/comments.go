@@ -89,10 +89,12 @@ func (l *layout) tablesAndViews() []sqlTable {
 	examined.columns = slices.Concat(examined.columns, l.outcomeColumnsAfter(examinedView.columns))
 	judged.columns = slices.Concat(judged.columns, l.outcomeColumnsAfter(examinedView.columns))
 	lineage.columns = l.lineageColumns()
+	observations := observationsView
+	observations.columns = slices.Concat(l.tableColumns(loop.ObservationParts), observationsView.columns)
 	things := thingsView
-	things.columns = slices.Concat(l.tableColumns(loop.ObservationParts), thingsView.columns)
+	things.columns = slices.Concat(observations.columns, thingsView.columns)
 	all = append(all, examined, judged, lineage, sampleAssetsView, observedView, driftView, things, gapsView,
-		classMetricsView)
+		classMetricsView, observations, periodsView, usesView)
 	for i := range all {
 		all[i].name = l.table(all[i].name)
 	}

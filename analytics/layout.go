@@ -99,12 +99,17 @@ func (l *layout) withVersion(s *loop.Space) *layout {
 	next.versions[s.Version] = s
 
 	for _, c := range s.Columns() {
+		// An outdated document may return to a factor's earlier name without saying so.
+		was := s.Factors[c.Factor].Was
+		if stored := l.storageColumn(c.Name); was == "" && stored != l.column(c.Name) && s.Factor(stored.name) < 0 {
+			was = stored.name
+		}
 		next.columns = append(next.columns, l.mergedFactor(column{
 			name:      c.Name,
 			numeric:   c.Kind == loop.Numeric,
 			hasValues: c.Kind == loop.Numeric,
 			levels:    slices.Clone(c.Levels),
-		}, s.Factors[c.Factor].Was))
+		}, was))
 	}
 
 	for _, m := range s.Metrics() {

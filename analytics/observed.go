@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -37,52 +38,106 @@ var (
 			viewColumn("factor", "The factor."),
 			viewColumn("level", "The level, or a value that matches no level of the space."),
 			viewColumn("target", "Its share in the newest version of the space; NULL if that version lacks the level."),
-			viewColumn("observed", "Its share of the observations; NULL if there are none."),
+			viewColumn("observed", "Its share of the observations of the present week; NULL if there are none."),
 			viewColumn("requested",
 				"Its share of the training samples that rounds requested. If made is lower, gates rejected samples."),
 			viewColumn("made", "Its share of the training samples, which oversample the model's failures."),
 			viewColumn("evaluated", "Its share of the outcomes."),
-			viewColumn("things", "The number of observed items with this level."),
+			viewColumn("things", "The number of items with this level that were observed in that week."),
 		},
 	}
 )
 
-// thingsView is internal. Counts over several factors at once are built on it. A "thing" is one item that was observed
-// in deployment. A row stands for as many items as its count says, but all rows of a group together are one item.
-var thingsView = sqlTable{
-	name:    "_things",
-	view:    true,
-	comment: "Internal: the observations, with the number of items that each represents.",
-	columns: []sqlColumn{
-		viewColumn("_counted",
-			"Internal: the number of items that the row represents. The rows of a group sum to one."),
-		viewColumn("_things", "Internal: that number times the weight."),
-	},
-}
+// The internal views of observations. A "thing" is one item that was observed in deployment. A row stands for as many
+// items as its count says, but all rows of a group together are one item. Days are counted from 1970 in UTC.
+var (
+	observationsView = sqlTable{
+		name:    "_observations",
+		view:    true,
+		comment: "Internal: the observations, with columns whose names no factor can take.",
+		columns: []sqlColumn{
+			viewColumn("_count", "Internal: the count."),
+			viewColumn("_weight", "Internal: the weight."),
+			viewColumn("_from", "Internal: the start of the window."),
+			viewColumn("_until", "Internal: the end of the window."),
+			viewColumn("_day", "Internal: the last day of the window."),
+			viewColumn("_values", "Internal: each factor with its value."),
+		},
+	}
+	periodsView = sqlTable{
+		name:    "_periods",
+		view:    true,
+		comment: "Internal: which observations of each source describe the present.",
+		columns: []sqlColumn{
+			viewColumn("_source", "Internal: the source."),
+			viewColumn("oldest", "Internal: the last day of its first window."),
+			viewColumn("newest", "Internal: the last day of its last window."),
+			viewColumn("has_one_post", "Internal: whether all its rows were posted together."),
+			viewColumn("since", "Internal: the last day of its first present window; NULL if it has none."),
+			viewColumn("since_alone", "Internal: the same day, if the other sources are ignored."),
+		},
+	}
+	thingsView = sqlTable{
+		name:    "_things",
+		view:    true,
+		comment: "Internal: the present observations, with the number of items that each represents.",
+		columns: []sqlColumn{
+			viewColumn("_counted",
+				"Internal: the number of items that the row represents. The rows of a group sum to one."),
+			viewColumn("_things", "Internal: that number times the weight."),
+		},
+	}
+	usesView = sqlTable{
+		name:    "_uses",
+		view:    true,
+		comment: "Internal: how often each level occurs in training and evaluation.",
+		columns: []sqlColumn{
+			viewColumn("factor", "Internal: the factor."),
+			viewColumn("level", "Internal: the level."),
+			viewColumn("requested", "Internal: the training samples that rounds requested."),
+			viewColumn("made", "Internal: the training samples."),
+			viewColumn("evaluated", "Internal: the outcomes."),
+		},
+	}
+)
 
 // unionOverFactors returns the UNION ALL of one query per factor of the space's current version. query receives the
-// factor, and the SQL expression for the name of its level.
+// factor, and the SQL expression for its level.
 func (l *layout) unionOverFactors(query func(f *loop.Factor, level string) string) string {
 	var all []string
 	for i := range l.current.Factors {
 		f := &l.current.Factors[i]
-		all = append(all, query(f, l.levelSQL(f)+"::VARCHAR"))
+		all = append(all, query(f, l.levelSQL(f)))
 	}
 	return strings.Join(all, "\nUNION ALL ")
 }
 
-// observedQuery returns the rows of the view observed for one factor. The column new_values is a JSON object that has,
-// by factor name, the observed values that matched no level.
-func (l *layout) observedQuery(f *loop.Factor, level string) string {
-	return queries.Text("observed_values", f.Name, level,
-		l.builtinName("new_values"), `$."`+f.Name+`"`,
+// observedValueSQL returns the expression for an observation's value of a factor. The column new_values is a JSON
+// object that has, by factor name, the values that matched no level.
+func (l *layout) observedValueSQL(f *loop.Factor) string {
+	return fmt.Sprintf("coalesce(%s::VARCHAR, json_extract_string(%s, %s))",
+		l.levelSQL(f), ident(l.builtinName("new_values")), literal(`$."`+f.Name+`"`))
+}
+
+// observationsDDL returns the statement that creates the view _observations.
+func (l *layout) observationsDDL() string {
+	values := lists.Map(l.current.Factors, func(f loop.Factor) string {
+		return fmt.Sprintf("{factor: %s, value: %s}", literal(f.Name), l.observedValueSQL(&f))
+	})
+	return queries.Text("create_observations", l.schema, l.builtinName("weight"), l.builtinName("count"),
+		l.builtinName("observed_from"), l.builtinName("observed_until"), sqlList(values))
+}
+
+// observedQuery returns the rows of the view observed for one factor.
+func (l *layout) observedQuery(f *loop.Factor, _ string) string {
+	return queries.Text("observed_values", f.Name, l.observedValueSQL(f),
 		l.builtinName("observed_from"), l.builtinName("observed_until"),
 		l.builtinName("weight"), l.builtinName("count"), l.schema)
 }
 
-// driftDDL returns the statement that creates the view drift. Earlier rounds stored their requests under the names that
+// usesDDL returns the statement that creates the view _uses. Earlier rounds stored their requests under the names that
 // factors and levels had then, so the statement maps those to the current names.
-func (l *layout) driftDDL() string {
+func (l *layout) usesDDL() string {
 	count := func(table, where string) string {
 		return l.unionOverFactors(func(f *loop.Factor, level string) string {
 			return queries.Text("level_counts", f.Name, level, l.schema, table, where)
@@ -93,7 +148,7 @@ func (l *layout) driftDDL() string {
 		return queries.Text("requested_levels", f.Name, renameSQL("level", l.levelRenames(f)), l.space, literals(names))
 	})
 
-	return queries.Text("create_drift", l.schema, l.space, loop.AbsentName,
+	return queries.Text("create_uses", l.schema, loop.AbsentName,
 		requested, count("samples", "split = 'train'"), count("outcomes", "true"))
 }
 

@@ -151,8 +151,11 @@ func (l *layout) viewsDDL() []string {
 		queries.Text("create_lineage_of", l.schema, l.lineageQuery("_found")),
 		queries.Text("create_sample_assets", l.schema),
 		createView(l.table("observed"), l.unionOverFactors(l.observedQuery)),
-		l.driftDDL(),
-		queries.Text("create_things", l.schema, l.builtinName("weight"), l.builtinName("count")),
+		l.observationsDDL(),
+		queries.Text("create_periods", l.schema),
+		queries.Text("create_things", l.schema),
+		l.usesDDL(),
+		queries.Text("create_drift", l.schema, l.space, loop.AbsentName),
 		l.gapsDDL(),
 		l.classMetricsDDL(),
 	}
@@ -184,6 +187,9 @@ func (l *layout) migrateSQL(kind loop.PartKind, next *layout, table string) stri
 
 		// Find the factor's old column, under its current name or a former one.
 		old := l.column(c.name)
+		if stored := l.storageColumn(c.name); stored != nil && slices.Contains(c.formerNames, stored.name) {
+			old = stored // the factor returns to an earlier name, whose own column lacks the rows since the rename
+		}
 		for _, was := range c.formerNames {
 			if old == nil {
 				old = l.column(was)

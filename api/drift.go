@@ -26,6 +26,8 @@ type Drift struct {
 	Unobserved []string      `json:"unobserved,omitempty" doc:"Factors without observations, whose drift is unknown"`
 	Pairs      []PairDrift   `json:"pairs,omitempty" doc:"Factor pairs whose dependence differs from the target, regardless of their marginal shares"`
 	Slices     []SliceDrift  `json:"slices,omitempty" doc:"The space's risk slices and protected slices, and the slices that its campaigns boost"`
+	Weekly     bool          `json:"weekly,omitempty" doc:"Whether the window is the present week, and drift must also exceed the usual swings of the weeks before"`
+	Following  []string      `json:"following,omitempty" doc:"The unfinished campaigns with follow_deployment, which need no retarget"`
 }
 
 // FactorDrift compares a factor.
@@ -35,7 +37,7 @@ type FactorDrift struct {
 	OnlyNew  bool         `json:"only_new,omitempty" doc:"Whether the drift is due only to values that the space lacks, so that retargeting would change nothing"`
 	Things   float64      `json:"things" doc:"The number of items in which the factor was observed. A group of rows counts as one item"`
 	Effect   float64      `json:"effect" example:"0.12" doc:"The population stability index"`
-	Evidence float64      `json:"evidence" example:"340" doc:"Anytime-valid evidence of drift: if the target is correct, the probability that any factor ever reaches a value E is at most 1/E. The factor has drifted at 25 or more"`
+	Evidence float64      `json:"evidence" example:"340" doc:"Anytime-valid evidence of drift: if the target is correct, the probability that any factor ever reaches a value E is at most 1/E. Drift needs 25 or more"`
 	Levels   []LevelDrift `json:"levels"`
 	New      []NewValue   `json:"new,omitempty" doc:"Values that match no level of the space, most frequent first. Numbers are grouped as below or above the bin edges"`
 }
@@ -199,7 +201,7 @@ func DriftOf(space *loop.Space, d *loop.Drift) Drift {
 
 // DriftOptions filters observations.
 type DriftOptions struct {
-	// Since is a date, a timestamp or a duration before now, such as 30d. "" means no limit.
+	// Since is a date, a timestamp or a duration before now, such as 30d. "" means the present week.
 	Since string
 	// Source is the source of the observations. "" means all sources.
 	Source string
@@ -215,7 +217,7 @@ func (c *Client) Drift(ctx context.Context, space string, o DriftOptions) (Drift
 
 // Retarget is a request to update a space's target to the observed distribution.
 type Retarget struct {
-	Since   string `json:"since,omitempty" example:"30d" doc:"Use only observations since this date, timestamp or duration before now"`
+	Since   string `json:"since,omitempty" example:"30d" doc:"Use only observations since this date, timestamp or duration before now. Defaults to the present week"`
 	Source  string `json:"source,omitempty" doc:"Use only observations from this source"`
 	Approve bool   `json:"approve,omitempty" doc:"Approve the change, if the space requires approval"`
 	Because
@@ -224,11 +226,14 @@ type Retarget struct {
 // Retargeted is the response to POST /v1/spaces/NAME/retarget.
 type Retargeted struct {
 	Put
-	Waits    bool   `json:"waits,omitempty" doc:"True if nothing was stored because the change needs approval"`
-	Document string `json:"document" doc:"The document with the new shares"`
-	Diff     string `json:"diff" doc:"The change to the document, as a unified diff"`
-	Unfitted string `json:"unfitted,omitempty" doc:"One line per factor pair whose dependence has drifted but cannot be represented in the new target"`
-	Note     string `json:"note,omitempty" doc:"How to read the shares in the document"`
+	Waits     bool        `json:"waits,omitempty" doc:"True if nothing was stored because the change needs approval"`
+	Document  string      `json:"document" doc:"The document with the new shares"`
+	Diff      string      `json:"diff" doc:"The change to the document, as a unified diff"`
+	Unfitted  string      `json:"unfitted,omitempty" doc:"One line per factor pair whose dependence has drifted but cannot be represented in the new target"`
+	Note      string      `json:"note,omitempty" doc:"How to read the shares in the document"`
+	From      string      `json:"from,omitempty" doc:"Start of the observation window"`
+	Until     string      `json:"until,omitempty" doc:"End of the observation window"`
+	Campaigns *SpaceUsers `json:"campaigns,omitempty" doc:"The unfinished campaigns that use an earlier version"`
 }
 
 // Retarget updates a space's target to the observed distribution.

@@ -8,6 +8,8 @@ type Gaps struct {
 	Campaign string   `json:"campaign"`
 	Space    string   `json:"space" example:"shapes@1"`
 	Sources  []string `json:"sources" doc:"The sources of deployment observations. If empty, the space's target represents deployment"`
+	From     string   `json:"from,omitempty" doc:"Start of the window of those observations, which is the present week"`
+	Until    string   `json:"until,omitempty" doc:"End of that window"`
 	Models   []string `json:"models" doc:"The newest model versions that the campaign learns from"`
 	Samples  int64    `json:"samples" doc:"Committed training samples"`
 	Boosted  float64  `json:"boosted" doc:"The fraction of those samples spent on failing slices, which reduces the share of all others"`

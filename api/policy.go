@@ -34,7 +34,12 @@ type Because struct {
 	Expected int    `json:"expected,omitempty" minimum:"0" doc:"The expected latest version. The request fails with 409 if there is a newer one. 0 skips the check"`
 }
 
-// Rollback stores the content of an older policy version as the next version.
+// query returns the parameters of a request whose body is a document.
+func (b Because) query() url.Values {
+	return withOptional(url.Values{}, "author", b.Author, "reason", b.Reason, "expected", max(0, b.Expected))
+}
+
+// Rollback stores the content of an older version of a policy or space as the next version.
 type Rollback struct {
 	Version int `json:"version" minimum:"1" doc:"The version to restore"`
 	Because
@@ -86,7 +91,7 @@ type PolicyVersion struct {
 	Changes []loop.PolicyChange `json:"changes,omitempty" doc:"Changes from the previous version. Omitted for the first"`
 }
 
-// PolicyHistory is the response to GET /v1/policies/NAME/history, from the first version.
+// PolicyHistory is the response to GET /v1/policies/NAME/history, from the first version. A space has the same.
 type PolicyHistory struct {
 	Name     string          `json:"name"`
 	Versions []PolicyVersion `json:"versions"`
@@ -108,7 +113,7 @@ func (c *Client) PutPolicy(ctx context.Context, document []byte, why Because) (P
 // PutCanary stores a policy document as a canary. Campaigns that use the policy give it that share of each round.
 func (c *Client) PutCanary(ctx context.Context, document []byte, share float64, why Because) (PolicyPut, error) {
 	r := postRequest("/v1/policies", documentType, document)
-	r.query = withOptional(url.Values{}, "author", why.Author, "reason", why.Reason, "expected", max(0, why.Expected))
+	r.query = why.query()
 	if share > 0 {
 		r.query.Set("canary", humanize.Decimal(share))
 	}

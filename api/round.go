@@ -66,6 +66,8 @@ type Decision struct {
 	Canary        *CanaryArm   `json:"canary,omitempty" doc:"The canary arm, if the round has one. strategy, step, kl, base, memory and notes above then describe the stable arm"`
 
 	Followed *FollowedTarget `json:"followed,omitempty" doc:"The round's target, if it follows the recent observations"`
+
+	SpaceChanges []loop.PolicyChange `json:"space_changes,omitempty" doc:"How the space differs from the previous round's, if it does in more than its target"`
 }
 
 // FollowedTarget is the target of a round that follows deployment.

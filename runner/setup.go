@@ -60,6 +60,7 @@ func (r *run) useServer(ctx context.Context) error {
 		Design:  campaigns.Design{Project: r.Project, Entry: r.entry, IsShared: !r.isEmbedded(), Slots: r.slots},
 		Client:  r.client,
 		Trainer: r.trainer,
+		Out:     r.Console,
 	}
 	r.follower = campaigns.Follower{Set: r.campaigns, Console: r.Console}
 

@@ -83,9 +83,9 @@ func endCanaryCommand(
 
 Example:
    hone policy %s careful --reason %q`, description, verb, reason),
-		Flags: policyEditFlags(),
+		Flags: editFlags("policy"),
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
-			why, err := policyEditInfo(c)
+			why, err := readEditFlags(c)
 			if err != nil {
 				return err
 			}

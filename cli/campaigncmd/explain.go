@@ -75,6 +75,7 @@ func explain(w io.Writer, r *api.Round) {
 			canaryStep, humanize.Thousands(canary.Quota), canary.PolicyVersion, canary.Strategy, decision.PolicyVersion)
 	}
 
+	writeRoundSpace(w, decision)
 	if decision.Followed == nil {
 		writeTargetChange(w, decision)
 	}

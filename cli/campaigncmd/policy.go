@@ -1,7 +1,6 @@
 package campaigncmd
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -12,7 +11,6 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/internal/humanize"
-	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec/usage"
 )
@@ -27,13 +25,15 @@ func PolicyCommand() *cli.Command {
 				"\n\nCampaigns keep their current version until you run hone campaign policy.\n\n"+
 					"With --canary 10%, they also try the new version on that share of every round, until a later version\nexists. Compare the two with hone policy canary, and end the canary with promote or withdraw.\n"+
 					"Pins and bans cannot be edited while a canary runs: submit another canary instead.",
-				append(policyEditFlags(), canaryFlag()), putPolicy),
+				append(editFlags("policy"), canaryFlag()), putPolicy),
 			cmdutil.ShowCommand("policy"),
 			cmdutil.ListCommand("policy"),
-			policyHistoryCommand(),
+			historyCommand("policy", "careful", (*api.Client).PolicyHistory),
 			policyCheckCommand(),
 			policyDiffCommand(),
-			policyRollbackCommand(),
+			rollbackCommand("policy",
+				"Example:\n   hone policy rollback careful 3 --reason \"the last two made the worst slice worse\"",
+				(*api.Client).RollbackPolicy, writeEdited),
 			policyCanaryCommand(),
 			policyPromoteCommand(),
 			policyWithdrawCommand(),
@@ -47,25 +47,10 @@ func PolicyCommand() *cli.Command {
 	}
 }
 
-func policyEditFlags() []cli.Flag {
-	return append(cmdutil.AuditFlags(),
-		flags.OptionalInt("expect", "fail with exit code 4 unless `VERSION` is the policy's latest", "no check"))
-}
-
-// policyEditInfo reads the flags of policyEditFlags: the author, the reason and the expected latest version.
-func policyEditInfo(c *cli.Context) (api.Because, error) {
-	audit := cmdutil.AuditInfo(c)
-	out := api.Because{Author: audit.Author, Reason: audit.Reason, Expected: c.Int("expect")}
-	if c.IsSet("expect") && out.Expected < 1 {
-		return out, usage.Errorf("--expect must be at least 1, not %d", out.Expected)
-	}
-	return out, nil
-}
-
 // putPolicy submits a policy document as the next version. With --canary, campaigns try that version on a share of each
 // round.
 func putPolicy(c *cli.Context, text []byte) error {
-	editInfo, err := policyEditInfo(c)
+	editInfo, err := readEditFlags(c)
 	if err != nil {
 		return err
 	}
@@ -103,40 +88,6 @@ func writePolicyPut(w io.Writer, put *api.PolicyPut) {
 			"campaign %s follows %s@%d; to switch it to this version from its next round on: hone campaign policy %s %s@%d\n",
 			user.Campaign, put.Name, user.Version, user.Campaign, put.Name, put.Version)
 	}
-}
-
-func policyHistoryCommand() *cli.Command {
-	return &cli.Command{
-		Name:        "history",
-		Usage:       "list a policy's versions with time, author, reason and changes",
-		ArgsUsage:   "NAME",
-		Description: "Example:\n   hone policy history careful",
-		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
-			history, err := cmdutil.NewClient(c).PolicyHistory(c.Context, name)
-			return cmdutil.ShowResult(c, history, err, writeHistory)
-		}),
-	}
-}
-
-func writeHistory(w io.Writer, history *api.PolicyHistory) {
-	rows := make([][]string, len(history.Versions))
-	for i, v := range history.Versions {
-		rows[i] = cmdutil.Row(v.Version, humanize.UTC(v.At), cmp.Or(v.Author, v.Owner),
-			summariseChanges(i == 0, v.Changes), v.Reason)
-	}
-	cmdutil.WriteTable(w, []string{"VERSION", "PUT", "BY", "CHANGED", "WHY"}, rows)
-}
-
-// summariseChanges describes a version's changes in one line.
-func summariseChanges(first bool, changes []loop.PolicyChange) string {
-	const maxShown = 3
-	switch {
-	case first:
-		return "the first"
-	case len(changes) == 0:
-		return "nothing"
-	}
-	return strings.Join(humanize.Abbreviate(lists.Map(changes, loop.PolicyChange.String), maxShown), "; ")
 }
 
 func policyDiffCommand() *cli.Command {
@@ -217,36 +168,6 @@ func writeText(w io.Writer, text string) {
 func writeEdited(w io.Writer, edited *api.PolicyEdited) {
 	writeText(w, edited.Diff.Text)
 	writePolicyPut(w, &edited.PolicyPut)
-}
-
-func policyRollbackCommand() *cli.Command {
-	return &cli.Command{
-		Name:      "rollback",
-		Usage:     "restore an older version of a policy as the next version",
-		ArgsUsage: "NAME VERSION",
-		Description: `No version is ever deleted. The command fails if the latest version already has the same content.
-
-Example:
-   hone policy rollback careful 3 --reason "the last two made the worst slice worse"`,
-		Flags: policyEditFlags(),
-		Action: cmdutil.TwoArgs("NAME", "VERSION", func(c *cli.Context, name, number string) error {
-			version, err := cmdutil.ParseCount("VERSION", number)
-			if err != nil {
-				return err
-			}
-			if err := cmdutil.RequireFlags(c, "reason"); err != nil {
-				return err
-			}
-
-			reason, err := policyEditInfo(c)
-			if err != nil {
-				return err
-			}
-			edited, err := cmdutil.NewClient(c).
-				RollbackPolicy(c.Context, name, api.Rollback{Version: version, Because: reason})
-			return cmdutil.ShowResult(c, edited, err, writeEdited)
-		}),
-	}
 }
 
 // parseShareFlag parses a share such as 10% or .1.

@@ -19,7 +19,7 @@ import (
 // sliceFlags returns the flags that the four commands share, and a command's extra ones.
 func sliceFlags(extra ...cli.Flag) []cli.Flag {
 	where := flags.String("where", "the `SLICE`, as in 'light=low & scale=near'")
-	return slices.Concat([]cli.Flag{where}, extra, policyEditFlags())
+	return slices.Concat([]cli.Flag{where}, extra, editFlags("policy"))
 }
 
 func expiresFlag() cli.Flag {
@@ -50,7 +50,7 @@ func sliceAction(
 			}
 		}
 
-		reason, err := policyEditInfo(c)
+		reason, err := readEditFlags(c)
 		if err != nil {
 			return err
 		}

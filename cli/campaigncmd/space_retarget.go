@@ -31,7 +31,9 @@ func SpaceRetargetCommand() *cli.Command {
 observations. If the dependence between two factors has drifted, the later factor gets shares for
 each level of the earlier one (key given). The rest of the document is unchanged. Campaigns with
 follow_target: true use the new target from their next round on; switch other campaigns with hone
-campaign space.
+campaign space. Campaigns with follow_deployment need no retarget.
+
+The period and the test are those of hone space drift: by default, the newest week.
 
 Example:
    hone space retarget shapes --from observations --since 30d`,
@@ -54,16 +56,14 @@ Example:
 				unfitted := slices.Collect(strings.Lines(out.Unfitted))
 				cmdutil.WriteSection(w, describe.List("unfitted", "Not followed", unfitted))
 				fmt.Fprintln(w)
+				fmt.Fprint(w, humanize.Optional("Fitted to the observations, %s.\n", describe.Period(out.From, out.Until)))
 				if out.Waits {
 					fmt.Fprintf(w,
 						"Nothing was changed: the space requires approval. Repeat the command with --approve.\n")
 					return
 				}
 
-				cmdutil.WritePut(w, "space", &out.Put)
-				cmdutil.Notef(c,
-					"Campaigns with follow_target: true use it from their next round on. To switch another campaign:\n"+
-						"   hone campaign space CAMPAIGN %s@%d", out.Name, out.Version)
+				writeSpacePut(w, &api.SpacePut{Put: out.Put, Campaigns: out.Campaigns})
 			})
 		}),
 	}

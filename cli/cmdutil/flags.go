@@ -67,7 +67,8 @@ func EvalSetFlag() cli.Flag {
 // ObservationFlags returns the flags that select among the posted observations.
 func ObservationFlags() []cli.Flag {
 	return []cli.Flag{
-		flags.OptionalString("since", "use only observations since `WHEN`: a date, or a duration such as 30d", "all"),
+		flags.OptionalString("since", "use only observations since `WHEN`: a date, or a duration such as 30d",
+			"the newest week"),
 		flags.String("source", "use only observations from the source `NAME`"),
 	}
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hone/api"
 	"hone/cli/campaigncmd"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
@@ -23,21 +22,18 @@ func SpaceCommand() *cli.Command {
 		Usage: "manage spaces (factors, constraints and the target distribution)",
 		Subcommands: []*cli.Command{
 			spaceInitCommand(),
-			cmdutil.PutCommand("space", "", nil, putSpace),
+			campaigncmd.SpacePutCommand(),
 			spaceShowCommand(),
 			cmdutil.ListCommand("space"),
+			campaigncmd.SpaceHistoryCommand(),
 			spaceCheckCommand(),
 			spacePreviewCommand(),
 			spaceDiffCommand(),
+			campaigncmd.SpaceRollbackCommand(),
 			spaceDriftCommand(),
 			campaigncmd.SpaceRetargetCommand(),
 		},
 	}
-}
-
-func putSpace(c *cli.Context, text []byte) error {
-	put, err := cmdutil.NewClient(c).PutSpace(c.Context, text)
-	return cmdutil.ShowResult(c, put, err, func(w io.Writer, put *api.Put) { cmdutil.WritePut(w, "space", put) })
 }
 
 // spaceShowCommand extends the generic show command with --fitted.

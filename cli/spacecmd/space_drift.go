@@ -34,10 +34,11 @@ func spaceDriftCommand() *cli.Command {
 			flags.Strings("ignore",
 				"skip these `COLUMNS` of the table, comma-separated; '*' skips all unrecognized columns"),
 		}, tableinput.ReadFlags()),
-		Description: `A factor has drifted if its observed shares differ significantly from the target. If individual rows
-were posted, the command also tests the dependence between pairs of factors, and the slices that the
-space names or campaigns boost. The test is anytime-valid: however often you run it, the probability
-of ever getting a false alarm is at most 5%. The rows of a group count as one observation.
+		Description: `Compares the week that ends with the newest observations. A level has drifted if its share differs
+from the target significantly, by five points, and by 2.5 times its usual change in a week. With
+--since, --field or a single post, every significant difference is drift. If individual rows were
+posted, the command also tests the dependence between pairs of factors, and the slices that the space
+names or campaigns boost. The rows of a group count as one observation.
 
 Exit codes: 0 no drift, 1 drift, 2 no result (no observations, an unreadable file or a usage error),
 3 space not found, 6 server unavailable.

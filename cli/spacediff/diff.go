@@ -5,12 +5,12 @@ import (
 	"io"
 	"math"
 	"slices"
-	"strings"
 
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/spacechange"
 )
 
 // Diff is how space B differs from A.
@@ -21,6 +21,8 @@ type Diff struct {
 	// Removed and Added are constraints.
 	Removed []string `json:"removed"`
 	Added   []string `json:"added"`
+	// Settings are the other keys that differ, such as ranges.
+	Settings []loop.PolicyChange `json:"settings,omitempty"`
 	// Slices are the risk, protected and boosted slices whose share differs in B. Compare leaves them and Campaigns
 	// empty.
 	Slices []sliceDiff `json:"slices"`
@@ -51,6 +53,7 @@ func Compare(a, b *loop.Space) (*Diff, error) {
 		A:         humanize.Versioned(a.Name, a.Version),
 		B:         humanize.Versioned(b.Name, b.Version),
 		Shares:    []shareDiff{},
+		Settings:  spacechange.Settings(a, b),
 		Slices:    []sliceDiff{},
 		Campaigns: []string{},
 	}
@@ -59,8 +62,8 @@ func Compare(a, b *loop.Space) (*Diff, error) {
 		return nil, err
 	}
 
-	before := constraintsOf(a)
-	after := constraintsOf(b)
+	before := spacechange.Constraints(a)
+	after := spacechange.Constraints(b)
 	d.Removed = cmdutil.OrEmpty(lists.Filter(before, func(c string) bool { return !slices.Contains(after, c) }))
 	d.Added = cmdutil.OrEmpty(lists.Filter(after, func(c string) bool { return !slices.Contains(before, c) }))
 	return d, nil
@@ -121,32 +124,11 @@ func (d *Diff) compareShares(a, b *loop.Space) error {
 	return nil
 }
 
-// constraintsOf formats the constraints of a space.
-func constraintsOf(s *loop.Space) []string {
-	format := func(set loop.LevelSet) string {
-		factor := &s.Factors[set.Factor]
-		levels := lists.Map(set.Levels, func(l int) string { return factor.Levels[l].Name })
-		return factor.Name + "=" + strings.Join(levels, "|")
-	}
-
-	// A constraint requires Then wherever When holds. Without Then, it forbids When.
-	return lists.Map(s.Constraints, func(c loop.Constraint) string {
-		when := strings.Join(lists.Map(c.When, format), " ∧ ")
-		then := strings.Join(lists.Map(c.Then, format), " ∧ ")
-		switch {
-		case len(c.Then) == 0 && len(c.When) == 1:
-			return when + " is retired"
-		case len(c.Then) == 0:
-			return "never " + when
-		case len(c.When) == 0:
-			return "always " + then
-		}
-		return then + " where " + when
-	})
-}
-
 // Write prints d as text.
 func Write(w io.Writer, d *Diff) {
+	for _, change := range d.Settings {
+		fmt.Fprintln(w, humanize.Printable(change.String()))
+	}
 	if len(d.Shares)+len(d.Removed)+len(d.Added)+len(d.Slices) == 0 {
 		fmt.Fprintf(w, "%s and %s have the same levels, shares and constraints.\n", d.A, d.B)
 		return

@@ -13,6 +13,7 @@ import (
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/loop/arms"
+	"hone/runner/console"
 	"hone/runner/history"
 	"hone/runner/like"
 	"hone/runner/project"
@@ -34,6 +35,7 @@ type Set struct {
 	Design
 	Client  *api.Client
 	Trainer *trainer.Runner
+	Out     *console.Console
 	// Created is set once the run has created a campaign.
 	Created bool
 
@@ -57,6 +59,9 @@ func (s *Set) SubmitSpace(ctx context.Context) error {
 				err, s.SpaceFile.Name, s.CampaignFile.Name)
 		}
 		return err
+	}
+	if put.Warning != "" {
+		s.Out.Warnf("%s: %s.", s.SpaceFile.Name, put.Warning)
 	}
 	s.submittedSpace = put.Version
 	return nil

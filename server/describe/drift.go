@@ -29,12 +29,7 @@ func Drift(drift *api.Drift, all bool) *Document {
 
 	d := New("deployment", fmt.Sprintf("Deployment compared with the target of %s@%d", drift.Space, drift.Version))
 	if len(drift.Sources) > 0 {
-		from := utcDate(drift.From, 0) + " to"
-		if hasNoStart := drift.From == drift.Until; hasNoStart {
-			from = "until"
-		}
-		until := utcDate(drift.Until, -time.Microsecond) // a window's end is exclusive
-		d.Addf(Paragraph, "Observed by %s, %s %s.", humanize.List(drift.Sources), from, until)
+		d.Addf(Paragraph, "Observed by %s, %s.", humanize.List(drift.Sources), Period(drift.From, drift.Until))
 	}
 
 	addDriftTables(d, drift, true /* drifted */)
@@ -54,12 +49,32 @@ func Drift(drift *api.Drift, all bool) *Document {
 	}
 	unobserved := humanize.List(drift.Unobserved)
 	d.Add(Paragraph, humanize.Optional("Not observed, so drift cannot be detected: %s", unobserved))
+	if CanRetarget(drift) {
+		d.Add(Paragraph, humanize.Optional("These campaigns have follow_deployment, and need no retarget: %s",
+			humanize.List(drift.Following)))
+	}
 
-	if all || drift.Any() {
-		d.Add(Note, "Drift is a significant difference, by an anytime-valid test. Where known, the tables also give "+
-			"the shares that rounds requested, that were made for training, and that models were evaluated on.")
+	const columns = " Where known, the tables also give the shares that rounds requested, that were made for " +
+		"training, and that models were evaluated on."
+	const weekly = "Only the newest week of observations is compared. Drift is a difference beyond the usual swings."
+	switch hasTables := all || drift.Any(); {
+	case hasTables && drift.Weekly:
+		d.Add(Note, weekly+columns)
+	case hasTables:
+		d.Add(Note, "Drift is a significant difference, by an anytime-valid test."+columns)
+	case drift.Weekly:
+		d.Add(Note, weekly)
 	}
 	return d
+}
+
+// Period returns the days of a window of observations, or "" if its timestamps are empty.
+func Period(from, until string) string {
+	lastDay := utcDate(until, -time.Microsecond) // a window's end is exclusive
+	if hasNoStart := from == until; hasNoStart {
+		return humanize.Optional("until %s", lastDay)
+	}
+	return utcDate(from, 0) + " to " + lastDay
 }
 
 // CanRetarget reports whether fitting the target to the observations would change it. It would not if only values that

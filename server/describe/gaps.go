@@ -17,7 +17,8 @@ func Gaps(gaps *api.Gaps, tilted bool) *Document {
 	d := New("gaps", "Gaps")
 	deployment := "as " + gaps.Space + " says"
 	if len(gaps.Sources) > 0 {
-		deployment = "as observed (source: " + humanize.List(gaps.Sources) + ")"
+		deployment = "as observed (source: " + humanize.List(gaps.Sources) + ")" +
+			humanize.Optional(", %s", Period(gaps.From, gaps.Until))
 	}
 	boosted := ""
 	if gaps.Boosted > 0 {

@@ -41,6 +41,8 @@ var commandRoutes = map[string][]string{
 	"open":                  {"GET /v1/whoami", "POST /v1/session/code", "POST /v1/session", "DELETE /v1/session"},
 	"gaps":                  {"GET /v1/campaigns/{name}/gaps"},
 	"space drift":           {"GET /v1/spaces/{name}", "GET /v1/spaces/{name}/drift", "GET /v1/campaigns", "GET /v1/campaigns/{name}", "GET /v1/campaigns/{name}/rounds/{number}"},
+	"space history":         {"GET /v1/spaces/{name}/history"},
+	"space rollback":        {"POST /v1/spaces/{name}/rollback"},
 	"space retarget":        {"POST /v1/spaces/{name}/retarget"},
 	"campaign space":        {"POST /v1/campaigns/{name}/space"},
 	"policy put":            {"POST /v1/policies"},

@@ -120,6 +120,7 @@ type gapRow struct {
 	Samples, AllSamples   float64
 	Examples, AllExamples float64
 	Sources               []string
+	Earliest, Latest      int64
 }
 
 // addUnderrepresented finds the under-represented slices. Boosts lower the share of all other slices on purpose, so
@@ -129,8 +130,10 @@ func (g *gapQueries) addUnderrepresented(ctx context.Context, out *api.Gaps, unb
 	if err != nil {
 		return err
 	}
-	if len(rows) > 0 {
-		out.Sources = append(out.Sources, rows[0].Sources...)
+	if len(rows) > 0 && len(rows[0].Sources) > 0 {
+		out.Sources = rows[0].Sources
+		out.From = route.RFC3339(rows[0].Earliest)
+		out.Until = route.RFC3339(rows[0].Latest)
 	}
 
 	var counts []loop.Represented

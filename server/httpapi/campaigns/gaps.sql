@@ -1,6 +1,6 @@
 -- name: gaps(schema, campaign)
 -- The slices of a campaign, the most common in deployment first. Each count of observed items, training samples and
--- evaluated examples is followed by its denominator. sources is the same in every row.
+-- evaluated examples is followed by its denominator. The last three columns are the same in every row.
 SELECT
 	fixed,
 	things,
@@ -9,11 +9,14 @@ SELECT
 	_samples AS all_samples,
 	examples,
 	_examples AS all_examples,
-	(SELECT list(DISTINCT _source ORDER BY _source) FROM "$schema"._things) AS sources
-FROM "$schema".gaps
+	present.*
+FROM "$schema".gaps, (
+	SELECT list(DISTINCT _source ORDER BY _source) AS sources, epoch_us(min(_from)) AS earliest, epoch_us(max(_until)) AS latest
+	FROM "$schema"._things
+) present
 WHERE campaign = $campaign
 ORDER BY deployment DESC, slice
 
 -- name: observations(schema)
--- The observed items. The column _things has their weight.
+-- The items that were observed in the present week. The column _things has their weight.
 FROM "$schema"._things

@@ -25,11 +25,9 @@ strategy: hone
 
 // putPolicyRequest is a request to store a policy document.
 type putPolicyRequest struct {
-	Author   string  `query:"author" maxLength:"128" doc:"The author of the change"`
-	Reason   string  `query:"reason" maxLength:"1024" doc:"The reason for the change, recorded in the history"`
-	Expected int     `query:"expected" minimum:"0" doc:"The expected latest version. The request fails with 409 if there is a newer one"`
-	Canary   float64 `query:"canary" minimum:"0" maximum:"0.5" example:"0.1" doc:"Store the version as a canary. Campaigns that use the policy give it this share of each round, until there is a newer version"`
-	RawBody  []byte  `contentType:"application/yaml"`
+	route.Change
+	Canary  float64 `query:"canary" minimum:"0" maximum:"0.5" example:"0.1" doc:"Store the version as a canary. Campaigns that use the policy give it this share of each round, until there is a newer version"`
+	RawBody []byte  `contentType:"application/yaml"`
 }
 
 type diffRequest struct {
@@ -114,7 +112,6 @@ func (c *routes) putPolicy(ctx context.Context, in *putPolicyRequest) (api.Polic
 		return api.PolicyPut{}, err
 	}
 
-	request := api.Because{Author: in.Author, Reason: in.Reason, Expected: in.Expected}
 	share, err := c.canaryShare(ctx, &policy, in.Canary)
 	if err != nil {
 		return api.PolicyPut{}, err
@@ -123,7 +120,7 @@ func (c *routes) putPolicy(ctx context.Context, in *putPolicyRequest) (api.Polic
 		return api.PolicyPut{}, err
 	}
 
-	return c.putNextVersion(ctx, policy.Name, request,
+	return c.putNextVersion(ctx, policy.Name, api.Because(in.Change),
 		func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error) {
 			return &state.PutPolicy{Policy: policy, Document: string(in.RawBody), Canary: share}, nil
 		})
@@ -158,10 +155,8 @@ func (c *routes) putNextVersion(
 
 		// If the latest version already has this content, the request is a retry and not a conflict.
 		isRetry := latest != nil && latest.Canary == command.Canary && len(latest.Policy.Changes(&command.Policy)) == 0
-		if request.Expected != 0 && request.Expected != version && !isRetry {
-			return state.Command{}, loop.Conflict("expected",
-				"version %d of policy %q is the latest, not %d: it was changed concurrently",
-				version, name, request.Expected)
+		if err := route.CheckExpected("policy", name, version, request.Expected); err != nil && !isRetry {
+			return state.Command{}, err
 		}
 
 		if latest != nil && latest.Canary > 0 {

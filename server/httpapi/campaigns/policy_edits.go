@@ -11,6 +11,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/server/httpapi/route"
 	"hone/spec"
 )
 
@@ -76,8 +77,7 @@ func (c *routes) rollbackPolicy(ctx context.Context, in *policyRequest[api.Rollb
 			case !ok:
 				return nil, missingPolicy(in.Name, in.Body.Version)
 			case latest.Canary == 0 && len(old.Policy.Changes(latest.Policy)) == 0:
-				return nil, loop.Conflict("version", "version %d, the latest, has the same content as version %d",
-					latest.Policy.Version, in.Body.Version)
+				return nil, route.NeedlessRollback(latest.Policy.Version, in.Body.Version)
 			}
 			return &state.PutPolicy{Policy: *old.Policy, Document: old.Document}, nil
 		})

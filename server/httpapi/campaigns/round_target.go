@@ -9,6 +9,7 @@ import (
 	"hone/loop"
 	"hone/loop/decide"
 	"hone/loop/space"
+	"hone/loop/spacechange"
 	"hone/server/httpapi/route"
 )
 
@@ -31,6 +32,10 @@ func addTarget(out *api.Decision, s *state.State, current *loop.Space, round *lo
 	hasFollowed := recent != nil || decide.FollowedObservations(previous, last.Decided.Budget) != nil
 	if hasFollowed || previous.SpaceVersion != round.SpaceVersion {
 		out.Moved = targetMoves(s.TranslationOf(last.Decided, current.Version), previous, round)
+	}
+	before, ok := s.Space(current.Name, previous.SpaceVersion)
+	if ok && before.Space != current && !before.Space.SameButDependence(current) {
+		out.SpaceChanges = spacechange.Between(before.Space, current)
 	}
 }
 

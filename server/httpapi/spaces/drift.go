@@ -2,29 +2,34 @@ package spaces
 
 import (
 	"context"
-	"fmt"
-	"math"
 	"slices"
-	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
 	"hone/coordinator/state"
-	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
-	spaces "hone/loop/space"
+	"hone/loop/drifting"
 	"hone/server/httpapi/route"
 )
 
-// Drift is a significant difference between a space's target distribution and the observations from deployment. This
-// file measures it for single factors, and drift_together.go for pairs of factors and for slices.
+// Drift is a difference between a space's target distribution and the observations from deployment. period.go selects
+// the observations, drift_counts.go counts them, and this file tests the counts.
+
+const (
+	// maxPairs is the number of level pairs that fit in a query result. Factors that come first in the space take
+	// precedence.
+	maxPairs = 4000
+	// maxNotableSlices limits the slices that are tested for drift; see notableSlices.
+	maxNotableSlices = 100
+)
 
 // driftRequest selects observations of a space.
 type driftRequest struct {
 	Name    string `path:"name" doc:"The space" example:"shapes"`
 	Version int    `query:"version" minimum:"0" doc:"The space version whose target is compared. Defaults to the latest"`
-	Since   string `query:"since" example:"30d" doc:"Use only observations since this date, timestamp or duration before now"`
+	Since   string `query:"since" example:"30d" doc:"Use only observations since this date, timestamp or duration before now. Defaults to the present week"`
 	Source  string `query:"source" example:"line-2" doc:"Use only observations from this source"`
 }
 
@@ -32,9 +37,9 @@ func (c *routes) registerDrift(to huma.API) {
 	route.Add(to, c, c.drift,
 		route.Get("/v1/spaces/{name}/drift", "space-drift",
 			"Compare deployment observations with the target", "Spaces", api.RoleViewer),
-		"A factor has drifted if its observed shares differ significantly from the target. The test is anytime-valid:",
-		"if the target is correct, the probability of ever reporting drift is at most 5%, however often it is run.",
-		"The rows of a group count as one item.")
+		"Compares the week that ends with the newest observations. A level has drifted if its share differs from the",
+		"target significantly, by five points, and by 2.5 times its usual change in a week. With since, or with a",
+		"single post, every significant difference is drift. The rows of a group count as one item.")
 }
 
 func (c *routes) drift(ctx context.Context, in *driftRequest) (api.Drift, error) {
@@ -43,21 +48,27 @@ func (c *routes) drift(ctx context.Context, in *driftRequest) (api.Drift, error)
 		return api.Drift{}, err
 	}
 
-	d, err := factorDrift(ctx, c.Queries, space, in, sequence)
-	if err != nil || len(d.response.Factors) == 0 {
+	d, err := c.measureDrift(ctx, space, in, sequence)
+	if err != nil || len(d.Factors) == 0 {
 		return d.response, err
 	}
+	if d.jointErr != nil {
+		return d.response, d.jointErr
+	}
+	c.View(ctx, func(s *state.State) { d.response.Following = followersOfDeployment(s, in.Name) })
+
 	if err := c.addLevelUses(ctx, d.schema, sequence, &d.response); err != nil {
 		return d.response, err
 	}
-
-	_, err = c.addJointDrift(ctx, space, in, d.schema, sequence, &d.response)
+	err = c.addJointUses(ctx, space, d.schema, sequence, d.Pairs, d.Slices, &d.response)
 	return d.response, err
 }
 
-// driftResult is the drift of a space's factors, and its API form.
+// driftResult is the drift of a space, and its API form.
 type driftResult struct {
-	drift    *loop.Drift
+	drifting.Findings
+	// jointErr is set if the space is too complex for the tests of pairs and slices.
+	jointErr error
 	response api.Drift
 	schema   string // the SQL schema of the space
 }
@@ -78,104 +89,142 @@ func (c *routes) latestSpace(
 	return space, sequence, err
 }
 
-// condition returns the request's Source and Since as an SQL condition. sourceColumn is the column with the source.
-func (in *driftRequest) condition(sourceColumn string, now time.Time) (string, error) {
-	where := "true"
-	if in.Source != "" {
-		where = sourceColumn + " = " + api.SQLText(in.Source)
+// measureDrift compares the requested observations with the target: each factor, each pair, and the notable slices.
+func (c *routes) measureDrift(
+	ctx context.Context, space *loop.Space, in *driftRequest, atLeast uint64,
+) (d driftResult, err error) {
+	d.schema, err = api.Schema(ctx, c.Queries.Query, space.Name, atLeast)
+	if err != nil {
+		return d, err
 	}
-	if in.Since == "" {
-		return where, nil
+	q := &driftQueries{view: c.Queries, space: space, schema: d.schema, atLeast: atLeast}
+	period, err := q.period(ctx, in)
+	if err != nil {
+		return d, err
 	}
 
-	since, err := time.Parse(time.DateOnly, in.Since)
+	counted, err := q.count(ctx, period.compared, subjects{
+		factors: lists.Map(space.Factors, func(f loop.Factor) string { return f.Name }),
+		pairs:   testedPairs(space),
+		slices:  c.notableSlices(ctx, space),
+	})
 	if err != nil {
-		since, err = time.Parse(time.RFC3339, in.Since)
+		return d, err
+	}
+	total := counted.days[0]
+	d.Drift, err = space.Drift(total.Values)
+	if err != nil {
+		return d, err
+	}
+	d.Pairs, d.jointErr = space.DriftOfPairs(total.Pairs)
+	if d.jointErr == nil {
+		d.Slices, d.jointErr = space.DriftOfSlices(total.Slices)
 	}
 
-	if err != nil {
-		span, err := loop.ParseSpan(in.Since)
-		if err != nil || span < 0 {
-			return "", invalid.Errorf("since", "%q is not a date, timestamp or duration", in.Since).
-				WithRemedy("for example 2026-12-01, 30d or 12h")
+	if week := period.week; week != nil {
+		history, err := q.count(ctx, period.history, driftedSubjects(space, &d.Findings))
+		if err != nil {
+			return d, err
 		}
-		since = now.Add(-span)
-	}
-	return where + " AND observed_until >= " + api.SQLText(since.UTC().Format(time.RFC3339Nano)) + "::TIMESTAMPTZ", nil
-}
-
-// beyondEdges returns an SQL expression for an observed value. It replaces a number outside the range of a numeric
-// factor by a text such as "below 0" or "above 30", so that all such numbers count together. Other values are kept.
-func beyondEdges(space *loop.Space) string {
-	// The first case keeps the expression valid if the space has no numeric factor.
-	cases := "CASE WHEN false THEN ''"
-	for i := range space.Factors {
-		if f := &space.Factors[i]; f.Kind == loop.Numeric && f.Scale != loop.Circular {
-			whenNumber := " WHEN factor = " + api.SQLText(f.Name) + " AND TRY_CAST(value AS DOUBLE)"
-			below := api.SQLText(f.Beyond(-math.MaxFloat64))
-			above := api.SQLText(f.Beyond(math.MaxFloat64))
-			low, high := spaces.Extent(f)
-			cases += fmt.Sprintf("%s < %v::DOUBLE THEN %s", whenNumber, low, below)
-			cases += fmt.Sprintf("%s > %v::DOUBLE THEN %s", whenNumber, high, above)
-		}
-	}
-	return cases + " ELSE value END"
-}
-
-// observedValue is a row of the query observedValues.
-type observedValue struct {
-	Factor, Value string
-	// Things is the weighted number of observed items with the value. The rows of a group count as one item.
-	Things           *float64
-	Sources          []string
-	Earliest, Latest int64
-}
-
-// factorDrift compares each factor's observed values with the target. Query results have a row limit, so a value that
-// is rarer than thousands of others is not reported.
-func factorDrift(
-	ctx context.Context, view route.Queries, space *loop.Space, in *driftRequest, atLeast uint64,
-) (driftResult, error) {
-	where, err := in.condition("source", time.Now())
-	if err != nil {
-		return driftResult{}, err
-	}
-	schema, err := api.Schema(ctx, view.Query, space.Name, atLeast)
-	if err != nil {
-		return driftResult{}, err
-	}
-
-	query := queries.Text("observedValues", schema, beyondEdges(space), where)
-	rows, err := route.Select[observedValue](ctx, view, query, atLeast)
-	if err != nil {
-		return driftResult{}, err
-	}
-
-	var sightings []loop.Sighting
-	var sources []string
-	earliest := int64(math.MaxInt64)
-	latest := int64(math.MinInt64)
-	for _, row := range rows {
-		sources = append(sources, row.Sources...)
-		earliest = min(earliest, row.Earliest)
-		latest = max(latest, row.Latest)
-
-		// This version of the space may not have the factor.
-		if f := space.Factor(row.Factor); f >= 0 && row.Things != nil {
-			sightings = append(sightings, loop.Sighting{Factor: f, Value: row.Value, Things: *row.Things})
+		week.Days = history.days
+		week.TargetDay = c.dayOfChange(ctx, space)
+		if err := week.Confirm(space, &d.Findings); err != nil {
+			return d, err
 		}
 	}
 
-	drift, err := space.Drift(sightings)
-	if err != nil {
-		return driftResult{}, err
+	d.response = api.DriftOf(space, &d.Drift)
+	d.response.AddTogether(space, d.Pairs, d.Slices)
+	d.response.Weekly = period.week != nil
+	if len(counted.sources) > 0 {
+		d.response.Sources = lists.SortedKeys(counted.sources)
+		d.response.From = route.RFC3339(counted.earliest)
+		d.response.Until = route.RFC3339(counted.latest)
 	}
-	out := api.DriftOf(space, &drift)
-	if len(rows) > 0 {
-		slices.Sort(sources)
-		out.Sources = slices.Compact(sources)
-		out.From = route.RFC3339(earliest)
-		out.Until = route.RFC3339(latest)
+	return d, nil
+}
+
+// dayOfChange returns the day on which a version replaced another, or 0 for the first.
+func (c *routes) dayOfChange(ctx context.Context, space *loop.Space) (day int) {
+	c.View(ctx, func(s *state.State) {
+		if v, ok := s.Space(space.Name, space.Version); ok && space.Version > 1 {
+			day = int(v.At / microsPerDay)
+		}
+	})
+	return day
+}
+
+// driftedSubjects returns what differs significantly from the target. Only that needs a history.
+func driftedSubjects(space *loop.Space, found *drifting.Findings) (drifted subjects) {
+	for _, f := range found.Factors {
+		if f.Drifted {
+			drifted.factors = append(drifted.factors, space.Factors[f.Factor].Name)
+		}
 	}
-	return driftResult{&drift, out, schema}, nil
+	for _, pair := range found.Pairs {
+		if pair.Drifted {
+			drifted.pairs = append(drifted.pairs, pair.Factors)
+		}
+	}
+	for _, slice := range found.Slices {
+		if slice.Drifted {
+			drifted.slices = append(drifted.slices, slice.Slice)
+		}
+	}
+	return drifted
+}
+
+// testedPairs returns as many pairs of factors as fit into one query result.
+func testedPairs(space *loop.Space) (pairs [][2]int) {
+	levelPairs := 0
+	for second := range space.Factors {
+		for first := range second {
+			height := len(space.Factors[first].Levels)
+			width := len(space.Factors[second].Levels)
+			if max(height, width) <= loop.PairedLevels && levelPairs+height*width <= maxPairs {
+				levelPairs += height * width
+				pairs = append(pairs, [2]int{first, second})
+			}
+		}
+	}
+	return pairs
+}
+
+// notableSlices returns the notable slices: those that the space names, and those that its campaigns currently boost.
+func (c *routes) notableSlices(ctx context.Context, space *loop.Space) (all []loop.Slice) {
+	add := func(slice loop.Slice) {
+		// Factor drift covers single levels.
+		if len(slice) > 1 && len(all) < maxNotableSlices && !slices.ContainsFunc(all, slice.Equal) {
+			all = append(all, slice)
+		}
+	}
+
+	for _, r := range space.Risks {
+		add(r.Slice)
+	}
+
+	for _, p := range space.Protected {
+		add(p.Slice)
+	}
+
+	c.View(ctx, func(s *state.State) {
+		for _, campaign := range s.Campaigns() {
+			round, ok := s.Round(campaign.Campaign.Name, campaign.Round)
+			if !ok || campaign.Campaign.Space != space.Name {
+				continue
+			}
+
+			// A component with a reason is a boost. Its slice is in terms of the round's version of the space.
+			roundSpace, _ := s.Space(space.Name, round.Decided.Round.SpaceVersion)
+			for _, component := range round.Decided.Round.Components {
+				if component.Reason != nil && roundSpace.Space != nil {
+					if slice, ok := space.Translate(roundSpace.Space, component.Slice); ok {
+						add(slice)
+					}
+				}
+			}
+		}
+	})
+
+	return all
 }

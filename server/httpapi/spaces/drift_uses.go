@@ -20,7 +20,7 @@ type levelUses struct {
 // samples that rounds requested (Requested), the committed training samples (Made), and the examples that models were
 // evaluated on (Evaluated).
 func (c *routes) addLevelUses(ctx context.Context, schema string, atLeast uint64, d *api.Drift) error {
-	rows, err := route.Select[levelUses](ctx, c.Queries, queries.Text("levelUses", schema), atLeast)
+	rows, err := route.Select[levelUses](ctx, c.Queries, queries.Text("levelUses", schema, d.Space, d.Version), atLeast)
 	if err != nil {
 		return err
 	}

@@ -6,7 +6,7 @@ FROM ({observations})
 -- name: sliceCounts(weight, in_slice, known, present, expected)
 -- The total weight of the rows that satisfy each condition of one slice. It is NULL if there are none.
 -- within: SELECT {} FROM s._things
--- example: weight = _things
+-- example: weight = _weight
 -- example: in_slice = weather IN ('fog')
 -- example: known = weather IS NOT NULL
 -- example: present = true

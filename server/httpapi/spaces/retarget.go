@@ -12,6 +12,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/server/describe"
 	"hone/server/httpapi/route"
 	"hone/spec"
 )
@@ -24,7 +25,7 @@ func (c *routes) registerRetarget(to huma.API) {
 		"the old ones if observations are few. If the dependence of two factors has drifted, the later factor is",
 		"conditioned on the earlier one. The rest of the document is unchanged. Campaigns that follow the target use",
 		"the new one from their next round. If the space has approve: required, nothing is stored until a user",
-		"approves the change.")
+		"approves the change. The period and the test are those of the route drift.")
 }
 
 // retarget stores the next version of a space, whose target distribution follows the observations.
@@ -34,27 +35,18 @@ func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (
 		return out, err
 	}
 
-	if in.Body.Expected != 0 && in.Body.Expected != space.Version {
-		return out, loop.Conflict("expected",
-			"version %d of space %q is the latest, not %d: it was changed concurrently",
-			space.Version, in.Name, in.Body.Expected)
+	if err := route.CheckExpected("space", in.Name, space.Version, in.Body.Expected); err != nil {
+		return out, err
 	}
 
-	// Measure the drift, which is how the observations differ from the target: for each factor, and then for the
-	// dependence in pairs of factors. If the pairs are refused (a *loop.Error), go on without them.
-	selected := &driftRequest{Name: in.Name, Since: in.Body.Since, Source: in.Body.Source}
-	drift, err := factorDrift(ctx, c.Queries, space, selected, sequence)
+	// If the space is too complex for the test of pairs, go on without them.
+	drift, err := c.measureDrift(ctx, space, &driftRequest{Since: in.Body.Since, Source: in.Body.Source}, sequence)
 	if err != nil {
 		return out, err
 	}
 
-	pairs, err := c.addJointDrift(ctx, space, selected, drift.schema, sequence, &drift.response)
-	if _, tooComplex := invalid.As(err); err != nil && !tooComplex {
-		return out, err
-	}
-
 	// Fit a new target. It fails if no drift can be expressed; name a pair that cannot, if there is one.
-	next, unfittedPairs, err := space.RetargetPairs(drift.drift, pairs)
+	next, unfittedPairs, err := space.RetargetPairs(&drift.Drift, drift.Pairs)
 	if err != nil && len(unfittedPairs) > 0 {
 		return out, &loop.Error{
 			Field:   "target",
@@ -63,6 +55,10 @@ func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (
 		}
 	}
 
+	observed := describe.Period(drift.response.From, drift.response.Until)
+	if refusal, ok := invalid.As(err); ok && drift.response.Weekly {
+		refusal.Remedy += "; the period is " + observed + ", and --since chooses another"
+	}
 	if err != nil {
 		return out, err
 	}
@@ -80,6 +76,8 @@ func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (
 
 	out = api.Retargeted{
 		Put:      api.Put{Name: in.Name, Version: space.Version},
+		From:     drift.response.From,
+		Until:    drift.response.Until,
 		Document: string(document),
 		Diff: spec.Unified(humanize.Versioned(in.Name, space.Version),
 			humanize.Versioned(in.Name, space.Version+1), oldDocument, string(document)),
@@ -96,8 +94,7 @@ func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (
 		return out, nil
 	}
 
-	reason := cmp.Or(in.Body.Reason,
-		fmt.Sprintf("deployment as observed from %s to %s", drift.response.From, drift.response.Until))
+	reason := cmp.Or(in.Body.Reason, "deployment as observed, "+observed)
 	event, err := c.Node.Propose(ctx, state.Command{PutSpace: &state.PutSpace{
 		Space:    *next,
 		Document: string(document),
@@ -112,6 +109,7 @@ func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (
 	put := event.(state.SpacePut)
 	out.Version = put.Version
 	out.Created = put.Created
+	c.View(ctx, func(s *state.State) { out.Campaigns = campaignsBehind(s, in.Name) })
 	return out, nil
 }
 

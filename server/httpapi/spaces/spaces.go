@@ -2,7 +2,6 @@ package spaces
 
 import (
 	"context"
-	"errors"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -10,9 +9,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/server/httpapi/assets"
 	"hone/server/httpapi/route"
-	"hone/spec"
 )
 
 // spaceExample is the document that the page at /docs shows.
@@ -36,6 +33,16 @@ func (c *routes) registerSpaces(to huma.API) {
 	route.Add(to, c, c.showSpace,
 		route.Get("/v1/spaces/{name}", "show-space",
 			"Get a space's document", "Spaces", api.RoleViewer))
+
+	route.Add(to, c, c.spaceHistory,
+		route.Get("/v1/spaces/{name}/history", "space-history",
+			"List a space's versions", "Spaces", api.RoleViewer))
+
+	route.Add(to, c, c.rollbackSpace,
+		route.Post("/v1/spaces/{name}/rollback", "rollback-space",
+			"Roll a space back to an older version", "Spaces", api.RoleTuner),
+		"The older version's document becomes the next version, with the present owner, visibility and assets.",
+		"No version and no row is deleted.")
 
 	route.Add(to, c, c.registerClasses,
 		route.Post("/v1/spaces/{name}/classes", "register-classes",
@@ -78,53 +85,6 @@ func (c *routes) registerClasses(ctx context.Context, in *spaceRequest[api.Class
 
 	out.Classes = append([]loop.ObjectClass{}, out.Classes...) // [] instead of null in JSON
 	return out, nil
-}
-
-// putSpace stores a document as the next version of its space, with the present results of its asset queries.
-func (c *routes) putSpace(ctx context.Context, in *route.Document) (api.Put, error) {
-	space, err := spec.ParseSpace(in.RawBody)
-	if err != nil {
-		return api.Put{}, err
-	}
-	if err := route.AccessOf(ctx).RequireOwner(ctx, route.Space, space.Name, c.futureOwner(ctx, &space)); err != nil {
-		return api.Put{}, err
-	}
-	if space.Visibility == "private" && !route.AccessOf(ctx).CanSee(space.Owner) {
-		return api.Put{}, route.Forbidden(
-			"only a token that was created with --owner %s, or an operator's, may make its space private", space.Owner)
-	}
-
-	frozen, err := assets.Freeze(ctx, c.Server, space, in.RawBody)
-	if err != nil {
-		return api.Put{}, err
-	}
-	if err := frozen.Put(ctx, c.Server, c.Node.Epoch()); err != nil {
-		return api.Put{}, err
-	}
-
-	event, err := c.Node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
-		next := 1
-		if v, ok := s.Space(space.Name, 0); ok {
-			next += v.Space.Version
-		}
-		return state.Command{PutSpace: &state.PutSpace{
-			Space:    frozen.Space,
-			Document: string(frozen.Document),
-			Next:     next,
-		}}, nil
-	})
-	if errors.Is(err, loop.ErrEpochClosed) { // garbage collection may delete the asset list: store it again (C18)
-		return c.putSpace(ctx, in)
-	}
-	if err != nil {
-		return api.Put{}, err
-	}
-
-	put := event.(state.SpacePut)
-	if err := c.updateCameraSpaces(ctx, put.Name); err != nil {
-		return api.Put{}, err
-	}
-	return api.Put{Name: put.Name, Version: put.Version, Created: put.Created, Assets: frozen.Note}, nil
 }
 
 func (c *routes) listSpaces(ctx context.Context, _ *struct{}) (out api.SpaceList, _ error) {

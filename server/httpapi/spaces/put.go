@@ -1,0 +1,86 @@
+package spaces
+
+import (
+	"context"
+	"errors"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/loop/spacechange"
+	"hone/server/httpapi/assets"
+	"hone/server/httpapi/route"
+	"hone/spec"
+)
+
+// putSpaceRequest is a request to store a space's document.
+type putSpaceRequest struct {
+	route.Change
+	RawBody []byte `contentType:"application/yaml"`
+}
+
+func (c *routes) putSpace(ctx context.Context, in *putSpaceRequest) (api.SpacePut, error) {
+	out, err := c.storeDocument(ctx, in.RawBody, api.Because(in.Change))
+	if err != nil || !out.Created {
+		return out, err
+	}
+	if versions := c.versions(ctx, out.Name); len(versions) >= out.Version {
+		out.Warning = replacedRetargets(versions[:out.Version])
+	}
+	return out, nil
+}
+
+// storeDocument stores a document as the next version of its space, with the present results of its asset queries.
+func (c *routes) storeDocument(ctx context.Context, document []byte, why api.Because) (out api.SpacePut, err error) {
+	space, err := spec.ParseSpace(document)
+	if err != nil {
+		return out, err
+	}
+	if err := route.AccessOf(ctx).RequireOwner(ctx, route.Space, space.Name, c.futureOwner(ctx, &space)); err != nil {
+		return out, err
+	}
+	if space.Visibility == "private" && !route.AccessOf(ctx).CanSee(space.Owner) {
+		return out, route.Forbidden(
+			"only a token that was created with --owner %s, or an operator's, may make its space private", space.Owner)
+	}
+
+	frozen, err := assets.Freeze(ctx, c.Server, space, document)
+	if err != nil {
+		return out, err
+	}
+	if err := frozen.Put(ctx, c.Server, c.Node.Epoch()); err != nil {
+		return out, err
+	}
+
+	var previous state.SpaceVersion
+	event, err := c.Node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
+		put := &state.PutSpace{Space: frozen.Space, Document: string(frozen.Document), Next: 1, Reason: why.Reason}
+		if s.Version() >= state.Observing { // clients always name an author, which earlier versions cannot store
+			put.Author = why.Author
+		}
+		previous, _ = s.Space(space.Name, 0)
+		if previous.Space != nil {
+			put.Next += previous.Space.Version
+		}
+
+		isRetry := previous.Document == put.Document
+		if err := route.CheckExpected("space", space.Name, put.Next-1, why.Expected); err != nil && !isRetry {
+			return state.Command{}, err
+		}
+		return state.Command{PutSpace: put}, nil
+	})
+	if errors.Is(err, loop.ErrEpochClosed) { // garbage collection may delete the asset list: store it again (C18)
+		return c.storeDocument(ctx, document, why)
+	}
+	if err != nil {
+		return out, err
+	}
+
+	put := event.(state.SpacePut)
+	out.Put = api.Put{Name: put.Name, Version: put.Version, Created: put.Created, Assets: frozen.Note}
+	if put.Created && previous.Space != nil {
+		out.Changes = spacechange.Between(previous.Space, &frozen.Space)
+	}
+	c.View(ctx, func(s *state.State) { out.Campaigns = campaignsBehind(s, put.Name) })
+	return out, c.updateCameraSpaces(ctx, put.Name)
+}
