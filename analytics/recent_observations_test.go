@@ -83,3 +83,15 @@ func TestRecentObservationsHalveWithEachDay(t *testing.T) {
 		}
 	}
 }
+
+func TestRecentObservationsOfUnnamedAssetsCountAsOther(t *testing.T) {
+	factor := &loop.Factor{Assets: &loop.AssetQuery{}, Levels: []loop.Level{{Name: "bolt"}, {Name: "other"}}}
+	values := []recentValue{{Value: "bolt", Items: 1}, {Value: "nut", Items: 2}, {Value: loop.AbsentName, Items: 4}}
+
+	var recent loop.RecentObservations
+	appendCounts(&recent, factor, values)
+
+	if got, want := recent.Counts[0], []float64{1, 2}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}

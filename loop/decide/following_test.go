@@ -154,3 +154,15 @@ func TestAnyFollowedTargetGivesARoundOfTheDeclaredSpace(t *testing.T) {
 		checkEqual(t, "the declared space", string(after), string(before))
 	})
 }
+
+func TestAFollowedTargetThatCannotBeDrawnGivesWayToTheDeclaredOne(t *testing.T) {
+	s := looptest.UniformSpace("a", 2, "b", 2)
+	s.Constraints = []space.Constraint{implies(levelSet(0, 0), levelSet(1, 0))}
+	b := observedBudget(nil, []float64{0, 1e9})
+	b.Hold = levelSlice(0, 0)
+
+	r, target := decideObserved(t, s, b)
+
+	checkNear(t, "target", target[1][0], 2./3, 1e-6)
+	checkContains(t, strings.Join(r.Notes, " "), "The round keeps the declared target")
+}

@@ -118,3 +118,50 @@ func TestATrainersFolderGetsThePresentWeightsOfEachVersion(t *testing.T) {
 		t.Errorf("got the weights %v, want the unequal ones %v", got, want)
 	}
 }
+
+func TestARevisionHasThePresentWeightsOfItsVersion(t *testing.T) {
+	long.Large(t)
+	t.Parallel()
+	c := startNights(t, "weights: present")
+	want := c.weightsOf("c", 1)
+
+	for row, err := range c.client.Manifest(c.ctx, "c", 1) {
+		noError(t, err)
+		if row.Index == 0 {
+			c.expect("sample withdraw --reason blurred "+row.Digest.String(), 0)
+		}
+	}
+	c.await("the revision", func() bool {
+		revision, err := c.client.Dataset(c.ctx, "c.revised", 1)
+		return err == nil && revision.PresentWeights
+	})
+
+	for _, name := range []string{"c", "c.revised"} {
+		if got := c.weightsOf(name, 1); !slices.Equal(got, want) {
+			t.Errorf("%s@1 has the weights %v, want %v", name, got, want)
+		}
+	}
+}
+
+func TestAnArmOfAnExperimentKeepsTheDeclaredTarget(t *testing.T) {
+	long.Large(t)
+	t.Parallel()
+	c := startNights(t, "follow_deployment: true")
+	plan := api.ExperimentPlan{Experiment: "e", Space: "shapes", Arms: []string{"control", "hone"}, Seeds: 1}
+	noError(t, c.client.PutExperiment(c.ctx, plan))
+
+	c.observeLight("low", "2025-01-30")
+	for name, follows := range map[string]bool{"e.hone": false, "alone": true} {
+		campaign := "{name: " + name + ", space: shapes, policy: plain, generator: shapes, samples: 4, follow_deployment: true}"
+		c.put(shapes.SpaceDocument, nil, []string{campaign})
+
+		var round api.Round
+		c.await("the round of "+name, func() bool {
+			round, _ = c.client.Round(c.ctx, name, 1, time.Second)
+			return round.Decision != nil
+		})
+		if got := round.Decision.Followed != nil; got != follows {
+			t.Errorf("%s follows the observations: got %v, want %v", name, got, follows)
+		}
+	}
+}
