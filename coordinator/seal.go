@@ -127,6 +127,8 @@ func (c *Coordinator) trySeal(
 		}
 	})
 
+	notices := c.endNotices(ctx, in.Line) // before the seal, which may begin the last round
+
 	// The state rejects a wrong number of rows. If there are repeats, tell the user the two numbers that are valid.
 	event, err := c.node.Propose(ctx, state.Command{SealModel: seal})
 	rejection, ok := invalid.As(err)
@@ -141,7 +143,7 @@ func (c *Coordinator) trySeal(
 		return SealResult{}, err
 	}
 	_ = event.(state.ModelSealed) // asserts the type of the result
-	return SealResult{version(), append(c.sealWarnings(ctx, in.Line, &posted), c.endNotices(ctx, in.Line)...)}, nil
+	return SealResult{version(), append(c.sealWarnings(ctx, in.Line, &posted), notices...)}, nil
 }
 
 // sealWarnings warns of scores that were replaced, and of a version from which a campaign can learn nothing. Outcomes

@@ -126,22 +126,24 @@ func proposedBy(p *api.Preview) string {
 // minLevelChange is the smallest change in a level's share that is shown.
 const minLevelChange = .002
 
-// writeFactors prints the levels whose share changes, largest change first. Levels that had no share are left out.
+// writeFactors prints the levels whose share changes, largest change first. It prints none for a first round.
 func writeFactors(w io.Writer, factors []api.FactorChange) {
 	type levelChange struct {
 		factor string
 		api.LevelChange
 	}
 	var changes []levelChange
+	hasPrevious := false
 	for _, f := range factors {
 		for _, l := range f.Levels {
-			if l.From > 0 && math.Abs(l.To-l.From) >= minLevelChange {
+			hasPrevious = hasPrevious || l.From > 0
+			if math.Abs(l.To-l.From) >= minLevelChange {
 				changes = append(changes, levelChange{f.Factor, l})
 			}
 		}
 	}
 
-	if len(changes) == 0 {
+	if len(changes) == 0 || !hasPrevious {
 		return
 	}
 

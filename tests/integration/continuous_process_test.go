@@ -94,16 +94,22 @@ func (n *nightlyLoop) post(failing, passing string) (warning string) {
 	return posted.Warning
 }
 
-func (n *nightlyLoop) seal(want ...string) {
+func (n *nightlyLoop) seal() (warning string) {
 	n.t.Helper()
-	n.expect(fmt.Sprintf("model seal net@%d --rows 400", n.round), 0, want...)
+	model, err := n.client.SealModel(n.ctx, "net", fmt.Sprint(n.round), 400)
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	return model.Warning
 }
 
 // night posts a model that fails in low light, and waits for the next round.
 func (n *nightlyLoop) night() {
 	n.t.Helper()
 	n.post(`"light": "low"`, `"light": "day"`)
-	n.seal()
+	if warning := n.seal(); warning != "" {
+		n.t.Errorf("round %d: %s", n.round, warning)
+	}
 	n.awaitRound()
 }
 
@@ -234,7 +240,9 @@ func TestACampaignRunsUntilItGetsALastRoundC46(t *testing.T) {
 	n.night()
 	n.night()
 	n.post(`"light": "low"`, `"light": "day"`)
-	n.seal("Campaign c has ended with its last round, 5")
+	if warning := n.seal(); !strings.Contains(warning, "Campaign c has ended with its last round, 5") {
+		t.Errorf("got the warning %q", warning)
+	}
 
 	n.expect("campaign extend c --samples-per-round 12", 0, "no last round")
 	n.awaitRound()

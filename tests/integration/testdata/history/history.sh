@@ -107,3 +107,19 @@ await '"manifest_sha256"' hone dataset show like@2
 # A space has a factor with hard limits, and one of the camera.
 echo '{name: lens, factors: [{name: grey, range: [0, 200], limits: [0, 255]}, {name: soft, camera: blur, range: [0, 2]}]}' >lens.yaml
 hone space put lens.yaml
+
+# A campaign without a last round follows observations, and adopts a space with a further factor and a retired level.
+sed 's/^name: shapes/name: line/' "$EXAMPLES/shapes/space.yaml" >line.yaml
+hone space put line.yaml
+cat >nightly.yaml <<-END
+	{name: nightly, space: line, policy: eager, generator: shapes, samples_per_round: 20, hold: {blur: none},
+	weights: present, retired_samples: drop, learn_from: [{model_line: nightly}]}
+END
+hone campaign create nightly.yaml
+await '"manifest_sha256"' hone dataset show nightly@1
+printf '{"example":"%s","scenario":{"light":"%s"},"correct":false}\n' a low b fog >night.ndjson
+hone outcomes push night.ndjson --space line --model nightly@1 --observed-by camera
+sed 's/^factors:/&\n  - {name: lens, levels: [clean, dirty], earlier: clean}/; s/^  - name: light.*/&\n    retired: [glare]/' line.yaml |
+	hone space put - --reason "another lens"
+hone model seal nightly@1 --rows 2
+await '"manifest_sha256"' hone dataset show nightly@2
