@@ -18,6 +18,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	loopspace "hone/loop/space"
 	"hone/media/annotation"
 	"hone/spec"
 )
@@ -142,37 +143,22 @@ func (s ServerReferences) scenarioDecoder(
 // decoderBetween returns a function that codes in space the scenarios that are described in rowSpace.
 func decoderBetween(rowSpace, space *loop.Space) func(map[string]any) loop.Scenario {
 	// For each factor of space, columns has its name in the rows, or "" if they lack it, and levels maps the rows'
-	// level names to those of space. The field Was is the former name of a renamed factor or level.
+	// level names to those of space.
 	columns := make([]string, len(space.Factors))
 	levels := make([]map[string]string, len(space.Factors))
-	for f, factor := range space.Factors {
-		i := rowSpace.Factor(factor.Name)
-		if i < 0 {
-			i = slices.IndexFunc(rowSpace.Factors, func(t loop.Factor) bool {
-				return t.Name == factor.Was || t.Was == factor.Name
-			})
-		}
-
-		if i < 0 {
+	translation := loopspace.NewTranslation(rowSpace, space)
+	for old, factor := range rowSpace.Factors {
+		f := translation.Factor(old)
+		if f < 0 {
 			continue
 		}
 
-		columns[f] = rowSpace.Factors[i].Name
-
-		// Later entries win: a rename in the rows' version, then a rename in space, then an unchanged name.
+		columns[f] = factor.Name
 		levels[f] = map[string]string{}
-		for _, l := range rowSpace.Factors[i].Levels {
-			if l.Was != "" {
-				levels[f][l.Name] = l.Was
+		for i, level := range factor.Levels {
+			if l := translation.Level(old, i); l >= 0 {
+				levels[f][level.Name] = space.Factors[f].Levels[l].Name
 			}
-		}
-		for _, l := range factor.Levels {
-			if l.Was != "" {
-				levels[f][l.Was] = l.Name
-			}
-		}
-		for _, l := range factor.Levels {
-			levels[f][l.Name] = l.Name
 		}
 	}
 

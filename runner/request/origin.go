@@ -66,7 +66,7 @@ func FindOrigin(ctx context.Context, client *api.Client, name string) (*Origin, 
 		return nil, err
 	case comparison.IsPlaceholder(c.Membership):
 		return nil, loop.Conflict("--from", "%s did not train on Hone's samples: name another arm", name)
-	case !c.Ended() || c.Round == 0:
+	case (!c.Ended() && c.SamplesPerRound == 0) || c.Round == 0:
 		return nil, loop.Conflict("--from", "campaign %s has not generated its rounds: finish it first", name)
 	}
 

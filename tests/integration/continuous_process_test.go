@@ -198,6 +198,15 @@ func TestACampaignOutlivesItsSpaceC47(t *testing.T) {
 	}
 	n.readEverything()
 
+	// A replacement belongs to its own round, and gets the earlier level too.
+	for row, err := range n.client.Manifest(n.ctx, "c", 1) {
+		if err == nil && row.Component == 0 && row.Index == 0 {
+			n.expect("sample withdraw --reason blurred "+row.Digest.String(), 0)
+		}
+	}
+	n.await("the replacement", func() bool { return n.look("c").Committed == 180 })
+	n.wantRows("SELECT round, item, lens FROM parts.samples WHERE attempt > 0", "[[1 nut clean]]")
+
 	// Retired samples leave the later versions on request, also across a crash.
 	n.expect("campaign space c parts --retired-samples drop", 0)
 	n.kill("server")
@@ -247,5 +256,19 @@ func TestACampaignRunsUntilItGetsALastRoundC46(t *testing.T) {
 	n.expect("campaign extend c --samples-per-round 12", 0, "no last round")
 	n.awaitRound()
 	n.wantRows("SELECT count(*) FROM parts.samples GROUP BY round ORDER BY round", "[[90] [60] [30] [30] [30] [12]]")
+	n.check()
+}
+
+func TestMoreMoneyContinuesACampaignThatItsLimitHasEnded(t *testing.T) {
+	long.Large(t)
+	t.Parallel()
+	n := startNightlyLoop(t, "price: {gpu_hour: 1}, money: 1000")
+	n.expect("campaign extend c --money 0.000000001", 0)
+	n.post(`"light": "low"`, `"light": "day"`)
+	n.seal()
+	n.await("the end", func() bool { return n.look("c").State == api.CampaignDone })
+
+	n.expect("campaign extend c --money 1000", 0, "no last round")
+	n.awaitRound()
 	n.check()
 }

@@ -146,7 +146,8 @@ func (in *extendRequest) command(s *state.State) (state.Command, error) {
 		return state.Command{}, route.MissingCampaign(in.Name)
 	}
 
-	if in.Body.SamplesPerRound > 0 && in.hasTotals() {
+	hasTotals := in.Body.Samples != nil || in.Body.Rounds != nil
+	if in.Body.SamplesPerRound > 0 && hasTotals {
 		return state.Command{}, invalid.Errorf("samples_per_round", "a campaign without a last round has no totals").
 			WithRemedy("omit samples and rounds")
 	}
@@ -183,8 +184,6 @@ func (in *extendRequest) command(s *state.State) (state.Command, error) {
 	}}, nil
 }
 
-func (in *extendRequest) hasTotals() bool { return in.Body.Samples != nil || in.Body.Rounds != nil }
-
 // newTotals returns the campaign's definition with the requested samples, rounds and spending limit.
 //
 // For example, a user asked for 1,000 samples in 5 rounds, and the limit cut that to 600 in 3. A request in round 2
@@ -198,19 +197,25 @@ func (in *extendRequest) newTotals(campaign *state.Campaign) loop.Campaign {
 		next.Rounds = max(next.Rounds, campaign.Wanted.Rounds)
 	}
 
-	// Totals give a campaign a last round. Without them, one that had none continues, even if its limit has ended it.
+	// Totals give a campaign a last round. The rounds up to it keep their size.
 	next.SamplesPerRound = 0
 	if perRound := cmp.Or(in.Body.SamplesPerRound, campaign.WantedPerRound); perRound > 0 {
 		extension := state.ExtendCampaign{SamplesPerRound: perRound}
 		totals := extension.UpToNextRound(&next, campaign.Round, campaign.Domains[loop.Train].Quota)
 		next.Samples = totals.Samples
 		next.Rounds = totals.Rounds
-		if in.Body.Rounds != nil && *in.Body.Rounds >= campaign.Round { // the rounds up to it keep their size
-			next.Samples = next.Samples - perRound + perRound*uint64(max(0, *in.Body.Rounds-next.Rounds+1))
-		}
-		if !in.hasTotals() {
+
+		// Without other totals it has no last round, even if its spending limit had ended it.
+		keepsRounds := in.Body.Rounds == nil || *in.Body.Rounds == campaign.LastRound()
+		if in.Body.Samples == nil && keepsRounds {
 			next.SamplesPerRound = perRound
 			next.ByMoney = false
+			next.Money = *cmp.Or(in.Body.Money, &next.Money)
+			return next
+		}
+		if in.Body.Rounds != nil {
+			roundsLeft := uint64(max(0, *in.Body.Rounds-next.Rounds+1))
+			next.Samples = next.Samples - perRound + perRound*roundsLeft
 		}
 	}
 
