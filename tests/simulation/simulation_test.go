@@ -17,7 +17,8 @@ import (
 // seedsInShort is how many seeds the short form plays: some seconds.
 const seedsInShort = 260
 
-// Under any faults, nothing acknowledged is lost or counted twice, and all work eventually completes (I1 to I7, C14).
+// Under any faults, nothing acknowledged is lost or counted twice, and all work eventually completes (I1 to I7, C14,
+// C46, C47).
 // HONE_SIMULATION=10m runs new seeds for that long, HONE_SIMULATION=5000 runs the first 5000 seeds, and
 // HONE_SIMULATION_SEED=N runs one.
 func TestSimulation(t *testing.T) {
