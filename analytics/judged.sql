@@ -45,10 +45,15 @@ WITH evaluations AS (
 ), assignments AS (
 	-- Assign each version to the campaigns with the strongest claim: an evaluation beats a name, and a longer name
 	-- beats a shorter one. If no campaign has a claim, all tie. A claim by request always succeeds.
-	SELECT *
+	SELECT claims.*
 	FROM claims
-	QUALIFY by_request OR (by_evaluation, name_length)
-		= max((by_evaluation, name_length)) OVER (PARTITION BY space, model_line, model_version)
+	JOIN (
+		-- A window would cost more, since each version is a partition.
+		SELECT space, model_line, model_version, max((by_evaluation, name_length)) AS strongest
+		FROM claims
+		GROUP BY ALL
+	) USING (space, model_line, model_version)
+	WHERE by_request OR (by_evaluation, name_length) = strongest
 ), assigned AS (
 	-- Keep the candidates of assigned versions.
 	SELECT

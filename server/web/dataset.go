@@ -130,6 +130,12 @@ func (v *datasetView) condition(r *request, tables *comparison.Source) (string, 
 
 	return cached(r.Context(), r, immutable, []any{v.Name, v.Version, v.Sequence},
 		func(ctx context.Context) (string, error) {
+			// Most versions have all of these samples, which is cheaper to find out than their rounds.
+			counts, err := comparison.Rows[int64](ctx, tables, queries.Text("count_published", tables.Schema, ofCampaign))
+			if err != nil || counts[0] == v.Samples {
+				return ofCampaign, err
+			}
+
 			type extent struct{ FirstRound, Samples int64 }
 			query := queries.Text("extent_of_version", tables.Schema, v.Name, v.Version, ofCampaign)
 			found, err := comparison.Rows[extent](ctx, tables, query)

@@ -1,7 +1,7 @@
 -- name: on_set(set)
--- The condition that an outcome is on one version of an evaluation set.
+-- The condition that an outcome is on one version of an evaluation set. The time lets DuckDB skip older rows.
 -- within: FROM s.outcomes WHERE {}
-eval_set = $set
+eval_set = $set AND posted_at >= (SELECT min(first_post) FROM main.evaluated_on WHERE eval_set = $set)
 
 -- name: in_imported_version(dataset, version)
 -- The condition for the samples of an imported version, which is stored like a round of a campaign that has the
@@ -17,6 +17,9 @@ campaign = $campaign AND split = $split AND _sequence <= $sequence AND round <= 
 -- name: from_round(published_until, round)
 -- within: FROM s.samples WHERE {}
 {published_until} AND round >= $round
+
+-- name: count_published(schema, published_until)
+SELECT count(*) FROM "$schema".samples WHERE {published_until}
 
 -- name: extent_of_version(schema, dataset, version, published_until)
 -- The first round of a version of a campaign's training set, and the number of samples in its rounds.
