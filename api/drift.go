@@ -207,11 +207,16 @@ type DriftOptions struct {
 	Source string
 	// Version is the space version. 0 means the latest.
 	Version int
+	// Brief allows the server to omit the [Uses] of what has not drifted, for which it reads all samples and outcomes.
+	Brief bool
 }
 
 // Drift compares observations from deployment with a space's target.
 func (c *Client) Drift(ctx context.Context, space string, o DriftOptions) (Drift, error) {
 	query := withOptional(atVersion(o.Version), "since", o.Since, "source", o.Source)
+	if o.Brief {
+		query.Set("brief", "true")
+	}
 	return get[Drift](ctx, c, v1Path("spaces", space, "drift"), query)
 }
 

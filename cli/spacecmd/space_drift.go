@@ -74,6 +74,8 @@ func showDrift(c *cli.Context) (drift api.Drift, err error) {
 		drift, err = fieldDrift(c, name, version, field)
 	} else {
 		options := api.DriftOptions{Since: c.String("since"), Source: c.String("source"), Version: version}
+		isStructured := slices.Contains([]string{cmdutil.OutputJSON, cmdutil.OutputYAML}, c.String("output"))
+		options.Brief = !c.Bool("all") && !isStructured
 		noData += humanize.Optional(" by %s", options.Source) + humanize.Optional(" since %s", options.Since) +
 			" (post some with hone observations push)"
 		drift, err = cmdutil.NewClient(c).Drift(c.Context, name, options)

@@ -40,7 +40,7 @@ func (f *campaignFrame) drift(ctx context.Context) (drift, error) {
 	var d drift
 	d.Drift, err = cached(ctx, r, revisionAt(f.Sequence), []any{name, latest.Version},
 		func(ctx context.Context) (api.Drift, error) {
-			return r.API.Drift(ctx, name, api.DriftOptions{Version: latest.Version})
+			return r.API.Drift(ctx, name, api.DriftOptions{Version: latest.Version, Brief: true})
 		})
 	if err != nil {
 		return d, err

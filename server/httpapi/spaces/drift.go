@@ -31,6 +31,7 @@ type driftRequest struct {
 	Version int    `query:"version" minimum:"0" doc:"The space version whose target is compared. Defaults to the latest"`
 	Since   string `query:"since" example:"30d" doc:"Use only observations since this date, timestamp or duration before now. Defaults to the present week"`
 	Source  string `query:"source" example:"line-2" doc:"Use only observations from this source"`
+	Brief   bool   `query:"brief" doc:"Whether the shares requested, made and evaluated may be omitted where nothing has drifted, which is faster"`
 }
 
 func (c *routes) registerDrift(to huma.API) {
@@ -57,10 +58,12 @@ func (c *routes) drift(ctx context.Context, in *driftRequest) (api.Drift, error)
 	}
 	c.View(ctx, func(s *state.State) { d.response.Following = followersOfDeployment(s, in.Name) })
 
-	if err := c.addLevelUses(ctx, d.schema, sequence, &d.response); err != nil {
-		return d.response, err
+	if !in.Brief || len(d.response.Drifted) > 0 {
+		if err := c.addLevelUses(ctx, d.schema, sequence, &d.response); err != nil {
+			return d.response, err
+		}
 	}
-	err = c.addJointUses(ctx, space, d.schema, sequence, d.Pairs, d.Slices, &d.response)
+	err = c.addJointUses(ctx, space, sequence, &d, in.Brief)
 	return d.response, err
 }
 

@@ -2,9 +2,11 @@ package spaces
 
 import (
 	"context"
+	"slices"
 
 	"hone/api"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
@@ -55,12 +57,19 @@ func (c *routes) sliceUses(
 		return uses, nil
 	}
 
-	// Every row has the weight 1.
-	made, err := Presences(ctx, c.Queries, space, wanted, queries.Text("trainingSamples", schema), "1", atLeast)
+	// The rows are first counted by their levels, so that the slices' conditions are evaluated on few.
+	var columns []string
+	for _, p := range slices.Concat(wanted...) {
+		columns = lists.AppendUnique(columns, api.LevelColumn(&space.Factors[p.Factor]))
+	}
+	samples := queries.Text("trainingSamples", schema, humanize.List(columns))
+	outcomes := queries.Text("outcomes", schema, humanize.List(columns))
+
+	made, err := Presences(ctx, c.Queries, space, wanted, samples, "_rows", atLeast)
 	if err != nil {
 		return nil, err
 	}
-	evaluated, err := Presences(ctx, c.Queries, space, wanted, queries.Text("outcomes", schema), "1", atLeast)
+	evaluated, err := Presences(ctx, c.Queries, space, wanted, outcomes, "_rows", atLeast)
 	if err != nil {
 		return nil, err
 	}
@@ -133,22 +142,15 @@ func (c *routes) requestedShares(ctx context.Context, space *loop.Space, wanted 
 	return shares
 }
 
-// addJointUses adds the shares from sliceUses to the level pairs and slices in out. out was built from pairs and
-// sliceDrifts, and keeps their order.
-func (c *routes) addJointUses(
-	ctx context.Context,
-	space *loop.Space,
-	schema string,
-	atLeast uint64,
-	pairs []loop.PairDrift,
-	sliceDrifts []loop.SliceDrift,
-	out *api.Drift,
-) error {
+// addJointUses adds the shares from sliceUses to the level pairs and slices of the response, which has the order of the
+// findings. If brief is set, it skips the slices that have not drifted.
+func (c *routes) addJointUses(ctx context.Context, space *loop.Space, atLeast uint64, d *driftResult, brief bool) error {
+	out := &d.response
 	var wanted []loop.Slice
 	var targets []*api.Uses // where in out the uses of each wanted slice go
 
 	// out.Pairs has only the pairs that drifted.
-	for i, pair := range lists.Filter(pairs, func(p loop.PairDrift) bool { return p.Drifted }) {
+	for i, pair := range lists.Filter(d.Pairs, func(p loop.PairDrift) bool { return p.Drifted }) {
 		for l := range out.Pairs[i].Levels {
 			cell := pair.Cells[l]
 			wanted = append(wanted, loop.Slice{
@@ -159,12 +161,14 @@ func (c *routes) addJointUses(
 		}
 	}
 
-	for i := range sliceDrifts {
-		wanted = append(wanted, sliceDrifts[i].Slice)
-		targets = append(targets, &out.Slices[i].Uses)
+	for i, slice := range d.Slices {
+		if slice.Drifted || !brief {
+			wanted = append(wanted, slice.Slice)
+			targets = append(targets, &out.Slices[i].Uses)
+		}
 	}
 
-	uses, err := c.sliceUses(ctx, space, schema, atLeast, wanted)
+	uses, err := c.sliceUses(ctx, space, d.schema, atLeast, wanted)
 	for i := range uses {
 		*targets[i] = uses[i]
 	}

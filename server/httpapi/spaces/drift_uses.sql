@@ -10,9 +10,15 @@ FROM "$schema"._uses
 FULL JOIN (SELECT factor, level FROM main.targets WHERE space = $space AND version = $version) USING (factor, level)
 WINDOW same_factor AS (PARTITION BY factor)
 
--- name: trainingSamples(schema)
+-- name: trainingSamples(schema, columns)
+-- example: columns = weather
+SELECT {columns}, count(*)::DOUBLE AS _rows
 FROM "$schema".samples
 WHERE split = 'train'
+GROUP BY ALL
 
--- name: outcomes(schema)
+-- name: outcomes(schema, columns)
+-- example: columns = weather
+SELECT {columns}, count(*)::DOUBLE AS _rows
 FROM "$schema".outcomes
+GROUP BY ALL

@@ -202,6 +202,9 @@ describe("campaign views", { concurrency: 2 }, () => {
     const observed = table("observed.csv", "light,count\nlow,800\nday,200\n");
     await cluster.hone("observations", "push", observed, "--space", "steered", "--source", "line-2");
     await page.getByRole("row", { name: /low.*30\.0%.*80\.0%/ }).waitFor();
+    const lastColumn = await page.getByRole("columnheader", { name: "new target" }).boundingBox();
+    const panel = await page.locator("#drift").boundingBox();
+    assert.ok(lastColumn.x + lastColumn.width <= panel.x + panel.width, "the new target is cut off");
     await act("Retarget", "Space steered is now at version 2");
     await page.locator("#drift").getByRole("button", { name: "Switch to steered@2" }).click();
     await page.keyboard.press("Enter");
