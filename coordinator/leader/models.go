@@ -43,7 +43,8 @@ type orderedVersion struct {
 	*state.ModelVersion
 	// round is the latest round that it was trained on or, without a record, that any version sealed before it was.
 	round int
-	// isLate is set if a version that was trained on a later round was sealed before it.
+	// isLate is set if a version that was trained on a later round was sealed before it. In a campaign without a last
+	// round, the same round suffices, because a second version of it opens no round.
 	isLate bool
 }
 
@@ -51,10 +52,14 @@ type orderedVersion struct {
 func (m *Models) ordered(s *state.State, line string) []orderedVersion {
 	sealed := m.inSealingOrder(s, line)
 	versions := make([]orderedVersion, len(sealed))
+	campaign, exists := s.CampaignSpec(m.Campaign)
+	hasNoLastRound := exists && campaign.SamplesPerRound > 0
 	latestRound := 0
 	for i := range sealed {
-		round := cmp.Or(s.TrainedRounds(&sealed[i])[m.Campaign], latestRound)
-		versions[i] = orderedVersion{ModelVersion: &sealed[i], round: round, isLate: round < latestRound}
+		recorded := s.TrainedRounds(&sealed[i])[m.Campaign]
+		round := cmp.Or(recorded, latestRound)
+		isRepeat := hasNoLastRound && recorded > 0 && recorded == latestRound
+		versions[i] = orderedVersion{ModelVersion: &sealed[i], round: round, isLate: round < latestRound || isRepeat}
 		latestRound = max(latestRound, round)
 	}
 

@@ -19,15 +19,18 @@ type lateTeam struct {
 	t *testing.T
 }
 
-const labelsPerSet = 600
+const (
+	labelsPerSet = 600
+	tenRounds    = "samples: 200, rounds: 10"
+)
 
-func newLateTeam(t *testing.T) lateTeam {
+func newLateTeam(t *testing.T, size string) lateTeam {
 	c := newCrew(t, patient(t))
 	c.worker("w1", 2)
 	c.start("server", "w1")
 	c.put(shapes.SpaceDocument, []string{"{name: small, minimum_rows: 200}"}, []string{
-		"{name: late, space: shapes, policy: small, generator: shapes, seed: 1, samples: 200, rounds: 10, " +
-			"learn_from: [{model_line: net}]}",
+		"{name: late, space: shapes, policy: small, generator: shapes, seed: 1, " + size +
+			", learn_from: [{model_line: net}]}",
 	})
 	team := lateTeam{c, t}
 	team.awaitRound(1)
@@ -86,7 +89,7 @@ const boostedRounds = "SELECT DISTINCT round FROM components WHERE signal = 'fai
 func TestLabelsThatAreAlwaysLateSteer(t *testing.T) {
 	long.Medium(t)
 	t.Parallel()
-	c := newLateTeam(t)
+	c := newLateTeam(t, tenRounds)
 	for night := 1; night <= 5; night++ {
 		if labelled := night - 3; labelled > 0 {
 			c.label(labelled, fmt.Sprint("field@", labelled), true)
@@ -99,10 +102,23 @@ func TestLabelsThatAreAlwaysLateSteer(t *testing.T) {
 		"[[field@1 1] [field@2 0]]")
 }
 
+func TestASecondVersionOfARoundIsLateWithoutALastRound(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	c := newLateTeam(t, "samples_per_round: 20")
+	c.sealTrainedOn(1, 1, 0)
+	c.label("1-late", "field", true)
+	c.sealTrainedOn("1-late", 1, labelsPerSet)
+	c.sealTrainedOn(2, 2, 0)
+
+	c.wantRows("SELECT model_version FROM evidence_models WHERE round = 3 AND age = 0 ORDER BY 1", "[[1-late] [2]]")
+	c.wantRows(boostedRounds, "[[3]]")
+}
+
 func TestARegularlyLateSetSteersBesideAValidationSet(t *testing.T) {
 	long.Large(t)
 	t.Parallel()
-	c := newLateTeam(t)
+	c := newLateTeam(t, tenRounds)
 	for night := 1; night <= 6; night++ {
 		if labelled := night - 3; labelled > 0 {
 			further := fmt.Sprint(labelled, "-late")
@@ -120,7 +136,7 @@ func TestARegularlyLateSetSteersBesideAValidationSet(t *testing.T) {
 func TestLateResultsMakeNoOldModelTheNewest(t *testing.T) {
 	long.Medium(t)
 	t.Parallel()
-	c := newLateTeam(t)
+	c := newLateTeam(t, tenRounds)
 	for night := 1; night <= 4; night++ { // all are first posted during round 1
 		c.label(night, "field", false)
 	}
