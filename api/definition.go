@@ -14,7 +14,7 @@ type Put struct {
 	Version int    `json:"version" example:"1"`
 	Created bool   `json:"created" doc:"Whether this request created the version; false if identical content was already stored"`
 	Assets  string `json:"assets,omitempty" doc:"For a space that draws assets: a line for each such factor, with their number"`
-	Warning string `json:"warning,omitempty" doc:"For a campaign: why outcomes may not steer it. For a space: which fitted shares it replaces"`
+	Warning string `json:"warning,omitempty" doc:"For a campaign: why outcomes may not steer it. For a space: replaced fitted shares, and renamed levels"`
 }
 
 // Definition is a space or policy as its author wrote it.

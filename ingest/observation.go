@@ -227,7 +227,13 @@ func (b *builder) examplesAsObservations(evalSet string, now time.Time) (observa
 				Group:    observedGroup(evalSet, o),
 				Scenario: o.Scenario,
 				Values:   o.Values,
-				Observed: &loop.Observation{Count: 1, Weight: 1, From: now.UnixMicro(), Until: now.UnixMicro()},
+				Observed: &loop.Observation{
+					Count:     1,
+					Weight:    1,
+					From:      now.UnixMicro(),
+					Until:     now.UnixMicro(),
+					NewValues: o.NewValues,
+				},
 			})
 		}
 	}

@@ -49,7 +49,7 @@ func (c *Campaign) validateTiltBy() error {
 	case !c.CanTilt(c.Gates):
 		return invalid.Errorf("tilt_by", "%.80q is not a score of one of the campaign's gates", c.TiltBy).
 			WithRemedy("write likeness, GATE.SCORE, or -GATE.SCORE if low scores are better, and list that gate in gates")
-	case c.TiltBy != "" && c.Rounds == 1:
+	case c.TiltBy != "" && !c.hasSeveralRounds():
 		return invalid.Errorf("tilt_by", "the campaign has one round, and the first round is never tilted").
 			WithRemedy("use several rounds, such as 4, and no make list")
 	case c.TiltBy != "" && len(c.LearnFrom) == MaxLearned:

@@ -189,12 +189,16 @@ func (h *history) ofFollowedTarget() (all []change) {
 		}
 		follows := decide.FollowedObservations(round, r.Decided.Budget) != nil
 
+		// A change of the space has its own row.
+		previous := h.spaces[h.rounds[max(0, i-1)].Decided.Round.SpaceVersion-1].Space
+		hasOtherLevels := previous != s && !previous.SameButDependence(s)
+
 		var moves []loop.PolicyChange
 		for f, factor := range s.Factors {
 			for l, share := range shares[f] {
 				level := factor.Name + "=" + factor.Levels[l].Name
 				switch before, isKnown := reported[level]; {
-				case !isKnown || !follows:
+				case !isKnown || !follows || hasOtherLevels:
 					reported[level] = share
 				case math.Abs(share-before) >= minTargetMove:
 					reported[level] = share

@@ -18,7 +18,8 @@ import (
 // nightlyLoop is a campaign without a last round, whose generator writes each sample's scenario.
 type nightlyLoop struct {
 	*crew
-	round int
+	round      int
+	observedBy string
 }
 
 const (
@@ -87,6 +88,7 @@ func (n *nightlyLoop) post(failing, passing string) (warning string) {
 		fmt.Fprintf(&rows, `{"example": "b%d", "scenario": {%s}, "correct": %v}`+"\n", i, passing, i%50 > 0)
 	}
 	options := api.OutcomesOptions{Space: "parts", Model: fmt.Sprint("net@", n.round), EvalSet: fmt.Sprint("field@", n.round)}
+	options.ObservedBy = n.observedBy
 	posted, err := n.client.PostOutcomes(n.ctx, options, strings.NewReader(rows.String()))
 	if err != nil {
 		n.t.Fatal(err)
@@ -270,5 +272,25 @@ func TestMoreMoneyContinuesACampaignThatItsLimitHasEnded(t *testing.T) {
 
 	n.expect("campaign extend c --money 1000", 0, "no last round")
 	n.awaitRound()
+	n.check()
+}
+
+func TestAnObservedLevelCountsOnceTheSpaceHasIt(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	n := startNightlyLoop(t, "")
+	n.observedBy = "camera"
+	n.post(`"light": "fog"`, `"light": "day"`)
+
+	renamed := "{name: part, levels: [{name: hexnut, was: nut}, {name: bolt}]}"
+	put, err := n.client.PutSpace(n.ctx, nightlySpace(renamed, "{name: light, levels: [low, day, fog]}"))
+	if err != nil || !strings.Contains(put.Warning, "part=nut, now hexnut") {
+		t.Errorf("got the warning %q, %v", put.Warning, err)
+	}
+	n.seal()
+	n.awaitRound()
+
+	n.expect("round explain c 2", 0, "light=fog 33.3% 50.0%")
+	n.expect("dataset diff c@1 c@2", 0, "part=washer 33.3% 16.7%", "part=hexnut 33.3% 41.7%")
 	n.check()
 }

@@ -169,6 +169,9 @@ func (c *routes) tallyVersion(ctx context.Context, d *state.DatasetVersion) (*ta
 		return nil, err
 	}
 	defer x.close()
+	for _, source := range x.sources() {
+		c.usePresentNames(ctx, source)
+	}
 
 	manifest, _, err := c.Objects.OpenObject(ctx, d.Manifest.Key)
 	if err != nil {

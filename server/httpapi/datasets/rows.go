@@ -247,15 +247,12 @@ func (x *expansion) header() api.RowsHeader {
 		Provenance: slices.ContainsFunc(x.sources(), func(s *expansion) bool { return s.provenanceIndex != nil }),
 	}
 
-	for i := range x.space.Factors {
-		f := &x.space.Factors[i]
+	for _, f := range x.withRemovedLevels().Factors {
 		h.Factors = append(h.Factors, api.RowFactor{Name: f.Name, Kind: f.Kind})
 		for _, level := range f.Levels {
 			h.Levels[f.Name] = append(h.Levels[f.Name], level.Name)
 		}
 	}
-
-	x.addRemovedLevels(h.Levels)
 
 	for i := range x.space.Derived {
 		h.Labels = append(h.Labels, x.space.Derived[i].Name)
@@ -395,7 +392,7 @@ func (x *expansion) scenarioOfRow(ctx context.Context, row *api.ManifestRow) (lo
 	if err != nil {
 		return loop.Scenario{}, err
 	}
-	return x.scenarios.Of(name)
+	return x.generatedScenario(name)
 }
 
 func (x *expansion) close() {

@@ -1,9 +1,11 @@
 package datasets
 
 import (
+	"context"
+	"slices"
+
 	"hone/api"
 	"hone/coordinator/state"
-	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
 )
@@ -42,18 +44,60 @@ func earlierSpaces(s *state.State, d *state.DatasetVersion, describing *loop.Spa
 	return all
 }
 
-// addRemovedLevels appends the levels that only earlier samples have, so that every row's level has a number.
-func (x *expansion) addRemovedLevels(levels map[string][]string) {
+// withRemovedLevels returns the expansion's space, followed in each factor by the levels that only earlier samples have.
+// Every sample's level then has a number.
+func (x *expansion) withRemovedLevels() *loop.Space {
+	extended := *x.space
+	extended.Factors = slices.Clone(extended.Factors)
 	for _, t := range x.earlier {
-		for f, factor := range t.From.Factors {
+		for old, factor := range t.From.Factors {
+			if t.Factor(old) < 0 || factor.Kind == loop.Numeric {
+				continue
+			}
+
+			f := &extended.Factors[t.Factor(old)]
 			for l, level := range factor.Levels {
-				if t.Factor(f) >= 0 && t.Level(f, l) < 0 && factor.Kind != loop.Numeric {
-					name := t.To.Factors[t.Factor(f)].Name
-					levels[name] = lists.AppendUnique(levels[name], level.Name)
+				if t.Level(old, l) < 0 && f.Level(level.Name) < 0 && f.Kind != loop.Numeric {
+					f.Levels = append(slices.Clip(f.Levels), loop.Level{Name: level.Name})
 				}
 			}
 		}
 	}
+	return &extended
+}
+
+// usePresentNames makes a generated version comparable with the campaign's others: scenarioOfRow then refers to the
+// campaign's present space, with the levels that it has removed.
+func (c *routes) usePresentNames(ctx context.Context, x *expansion) {
+	c.View(ctx, func(s *state.State) {
+		if campaign, ok := s.Campaign(x.version.Campaign); ok && x.scenarios != nil {
+			x.space = s.CampaignSpace(&campaign).Space
+			x.earlier = earlierSpaces(s, x.version, x.space)
+			x.scenarios = c.Scenarios(ctx, x.version.Campaign, x.space.Version)
+			x.space = x.withRemovedLevels()
+		}
+	})
+}
+
+// generatedScenario returns a generated sample's scenario in x.space, which may have the removed levels too.
+func (x *expansion) generatedScenario(name loop.Name) (loop.Scenario, error) {
+	generated, err := x.scenarios.AsGenerated(name)
+	if err != nil {
+		return generated, err
+	}
+
+	t := x.scenarios.Translation
+	scenario := t.Scenario(generated)
+	for old, code := range generated.Codes {
+		f := t.Factor(old)
+		if f < 0 || scenario.Codes[f] != loop.Unknown || x.space.Factors[f].Kind == loop.Numeric {
+			continue
+		}
+		if level := x.space.Factors[f].Level(t.From.Text(old, code)); level >= 0 {
+			scenario.Codes[f] = loop.Code(level)
+		}
+	}
+	return scenario, nil
 }
 
 // describeIn describes a scenario of t.From by the factors of t.To. A sample keeps a level or value that t.To lacks. An

@@ -10,6 +10,8 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/loop"
+	loopspace "hone/loop/space"
 	"hone/loop/spacechange"
 	"hone/server/httpapi/route"
 )
@@ -90,4 +92,29 @@ func retargetOf(versions []state.SpaceVersion, f int) int {
 		}
 	}
 	return 0
+}
+
+// renamedLevels returns a warning if next renames a level, and otherwise "". Hone never rewrites a sample's files, so a
+// campaign's dataset would have labels with both names.
+func renamedLevels(previous, next *loop.Space) string {
+	t := loopspace.NewTranslation(previous, next)
+	var renames []string
+	for f, factor := range previous.Factors {
+		for l, level := range factor.Levels {
+			if t.Level(f, l) < 0 {
+				continue
+			}
+			if name := next.Factors[t.Factor(f)].Levels[t.Level(f, l)].Name; name != level.Name {
+				renames = append(renames, fmt.Sprintf("%s=%s, now %s", factor.Name, level.Name, name))
+			}
+		}
+	}
+	if len(renames) == 0 {
+		return ""
+	}
+
+	const maxNamed = 5
+	return fmt.Sprintf("earlier samples keep a level's former name in their files and in SQL (%s). "+
+		"If it is a class, let your generator keep writing that name, or exports will have two classes. "+
+		"Use both names in conditions, also to erase data", strings.Join(humanize.Abbreviate(renames, maxNamed), "; "))
 }

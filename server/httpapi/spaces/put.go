@@ -3,6 +3,8 @@ package spaces
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
 
 	"hone/api"
 	"hone/coordinator/state"
@@ -25,7 +27,8 @@ func (c *routes) putSpace(ctx context.Context, in *putSpaceRequest) (api.SpacePu
 		return out, err
 	}
 	if versions := c.versions(ctx, out.Name); len(versions) >= out.Version {
-		out.Warning = replacedRetargets(versions[:out.Version])
+		warnings := []string{replacedRetargets(versions[:out.Version]), out.Warning}
+		out.Warning = strings.Join(slices.DeleteFunc(warnings, func(w string) bool { return w == "" }), ". Also, ")
 	}
 	return out, nil
 }
@@ -82,5 +85,8 @@ func (c *routes) storeDocument(ctx context.Context, document []byte, why api.Bec
 		out.Changes = spacechange.Between(previous.Space, &frozen.Space)
 	}
 	c.View(ctx, func(s *state.State) { out.Campaigns = campaignsBehind(s, put.Name) })
+	if len(out.Changes) > 0 && out.Campaigns != nil {
+		out.Warning = renamedLevels(previous.Space, &frozen.Space)
+	}
 	return out, c.updateCameraSpaces(ctx, put.Name)
 }
