@@ -129,10 +129,7 @@ func (b *batch) adoptNewValues(ctx context.Context, l *layout, first uint64) err
 	}
 
 	for _, c := range l.columns {
-		byName := lists.Map(slices.Concat([]string{c.name}, c.formerNames), func(name string) string {
-			return "json_extract_string(" + ident(newValues) + ", " + literal(`$."`+name+`"`) + ")"
-		})
-		value := "coalesce(" + sqlList(byName) + ")"
+		value := l.newValueSQL(&c)
 		statement := queries.Text("adopt_new_values", l.schema, c.levelColumn(), value, literals(c.levels), newValues)
 		if err := b.exec(ctx, statement, first); err != nil {
 			return err

@@ -115,8 +115,16 @@ func (l *layout) unionOverFactors(query func(f *loop.Factor, level string) strin
 // observedValueSQL returns the expression for an observation's value of a factor. The column new_values is a JSON
 // object that has, by factor name, the values that matched no level.
 func (l *layout) observedValueSQL(f *loop.Factor) string {
-	return fmt.Sprintf("coalesce(%s::VARCHAR, json_extract_string(%s, %s))",
-		l.levelSQL(f), ident(l.builtinName("new_values")), literal(`$."`+f.Name+`"`))
+	newValue := renameSQL(l.newValueSQL(l.storageColumn(f.Name)), l.levelRenames(f))
+	return fmt.Sprintf("coalesce(%s::VARCHAR, %s)", l.levelSQL(f), newValue)
+}
+
+// newValueSQL returns the expression for a factor's entry in the column new_values, under any of its names.
+func (l *layout) newValueSQL(c *column) string {
+	byName := lists.Map(append([]string{c.name}, c.formerNames...), func(name string) string {
+		return fmt.Sprintf("json_extract_string(%s, %s)", ident(l.builtinName("new_values")), literal(`$."`+name+`"`))
+	})
+	return "coalesce(" + sqlList(byName) + ")"
 }
 
 // observationsDDL returns the statement that creates the view _observations.

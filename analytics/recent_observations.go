@@ -63,8 +63,7 @@ func (l *layout) newestObservation(ctx context.Context, conn *sql.Conn, since in
 }
 
 func (l *layout) recentValuesQuery(f *loop.Factor, since int64) string {
-	return queries.Text("recent_values", l.schema, l.levelSQL(f)+"::VARCHAR",
-		l.builtinName("new_values"), `$."`+f.Name+`"`,
+	return queries.Text("recent_values", l.schema, l.observedValueSQL(f),
 		l.builtinName("observed_from"), l.builtinName("observed_until"),
 		l.builtinName("weight"), l.builtinName("count"), instantSQL(since))
 }

@@ -8,16 +8,15 @@ SELECT coalesce(epoch_us(max("$until")), 0)
 FROM "$schema".observations
 WHERE "$until" >= {since} AND "$count" > 0
 
--- name: recent_values(schema, level, new_values, path, from, until, weight, count, since)
+-- name: recent_values(schema, level, from, until, weight, count, since)
 -- The items with each value of one factor. Their weight halves with each day of age.
 -- example: level = weather::VARCHAR
--- example: new_values = new_values
 -- example: from = observed_from
 -- example: weight = weight
 WITH reported AS (
 	FROM (
 		SELECT
-			coalesce({level}, json_extract_string("$new_values", $path)) AS value,
+			{level} AS value,
 			_source AS source,
 			"group",
 			epoch_us("$from") AS since,

@@ -34,6 +34,7 @@ type RowsHeader struct {
 	Levels     map[string][]string `json:"levels,omitempty" doc:"The levels of each factor and derived label, in the space's order. The levels of a numeric factor are its bins"`
 	Provenance bool                `json:"provenance,omitempty" doc:"Whether rows of generated samples include generator, settings and gates"`
 	Assets     bool                `json:"assets,omitempty" doc:"Whether samples may contain assets"`
+	QuotaBy    string              `json:"quota_by,omitempty" doc:"The campaign's quota_by, if its space has changed"`
 }
 
 // RowFactor is one factor of the rows' space.

@@ -305,6 +305,12 @@ func (b *builder) setLevel(f int, name string) {
 		b.draft.codes[f] = code
 		return
 	}
+	if b.expectsNewLevels { // a job that has not learned of a rename does not name a new level
+		if code, ok := b.levels[f][space.PresentName(&b.space.Factors[f], name)]; ok {
+			b.draft.codes[f] = code
+			return
+		}
+	}
 	if b.keepsNewValue(f) {
 		b.addNewValue(f, name)
 		return

@@ -18,8 +18,12 @@ func Proposed(
 
 	arms := ArmsOf(s, campaign)
 	switch {
+	case campaign.SpaceVersionAt(last.CampaignVersion) != campaign.SpaceVersion:
+		changed = "its space has changed"
 	case last.CampaignVersion < campaign.DecisionVersion:
 		changed = "the campaign was extended, or follows another policy"
+	case campaign.Campaign.FollowDeployment && SpaceOutlookOf(s, campaign).Follows:
+		changed = "its space has changed"
 	case last.Canary != campaign.Canary:
 		changed = "a canary of its policy began or ended"
 	case !slices.Equal(last.Models,

@@ -85,6 +85,8 @@ func (t *Touched) noteCommand(c *state.Command, event state.Event) {
 		t.All = true
 	case state.PolicyPut:
 		t.All = t.All || e.Created
+	case state.SpacePut: // a pending proposal may be outdated
+		t.All = t.All || (e.Created && e.Version > 1)
 	default: // nothing that a campaign waits for
 	}
 }

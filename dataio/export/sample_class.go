@@ -34,13 +34,14 @@ func (e *Export) classOf(row *api.Row, stated string) string {
 
 // chooseClassFactor returns the factor or derived label that is the class, and warns if another may be meant.
 func (e *Export) chooseClassFactor() string {
+	quotaBy := cmp.Or(e.header.QuotaBy, e.quotaBy)
 	names := slices.Concat(factorNames(&e.header), e.header.Labels)
-	chosen := space.ClassFactor(space.ClassForTraining, e.quotaBy, func(name string) bool {
+	chosen := space.ClassFactor(space.ClassForTraining, quotaBy, func(name string) bool {
 		return slices.Contains(names, name)
 	})
 
 	other, hasOther := lists.First(names, func(name string) bool {
-		return name != chosen && space.MayBeClass(name, e.quotaBy)
+		return name != chosen && space.MayBeClass(name, quotaBy)
 	})
 	if hasOther {
 		e.warn(fmt.Sprintf("Both %q and %q may be the class. The training data use %[1]q, whereas steering or gates "+

@@ -65,3 +65,10 @@ func conjunction(sets []LevelSet, codes []Code) constraintState {
 func (c *Constraint) sets() []LevelSet {
 	return slices.Concat(c.When, c.Then)
 }
+
+// isRetired reports whether a constraint forbids a level in every scenario.
+func (s *Space) isRetired(factor, level int) bool {
+	return slices.ContainsFunc(s.Constraints, func(c Constraint) bool {
+		return len(c.Then) == 0 && len(c.When) == 1 && c.When[0].Factor == factor && c.When[0].Contains(level)
+	})
+}

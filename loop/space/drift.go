@@ -162,7 +162,7 @@ func (s *Space) Drift(sightings []Sighting) (Drift, error) {
 
 		// If there are new values, test again without them, to see whether they are the only cause.
 		if d.Drifted && len(d.New) > 0 {
-			hasLevel := func(v Sighting) bool { return v.Factor == f && s.Factors[f].Held(v.Value) >= 0 }
+			hasLevel := func(v Sighting) bool { return v.Factor == f && s.drawnLevel(f, v.Value) >= 0 }
 			// minWeightedP still applies, because it never depends on values without a level.
 			withoutNew, ratio, _ := s.driftOf(f, target[f], lists.Filter(sightings, hasLevel))
 			d.OnlyNew = withoutNew.Effect < minDriftEffect || eValue(ratio, minWeightedP) < minEvidence
@@ -204,7 +204,7 @@ func (s *Space) driftOf(f int, target []float64, sightings []Sighting) (d Factor
 			continue
 		}
 		d.Things += v.Things
-		if l := factor.Held(v.Value); l >= 0 {
+		if l := s.drawnLevel(f, v.Value); l >= 0 {
 			counts[l] += v.Things
 		} else {
 			d.addNew(factor, v)
@@ -329,6 +329,15 @@ func unexpectedRatio(unexpected, n float64) float64 {
 func logGamma(x float64) float64 {
 	y, _ := math.Lgamma(x)
 	return y
+}
+
+// drawnLevel is like [Factor.Held], but a retired level counts as a value that the space lacks: no target can give it a
+// share.
+func (s *Space) drawnLevel(f int, value string) int {
+	if l := s.Factors[f].Held(value); l >= 0 && !s.isRetired(f, l) {
+		return l
+	}
+	return -1
 }
 
 // Held returns the index of the level that matches an observed value by name, former name or bin, or -1.

@@ -177,3 +177,24 @@ func TestDriftSays(t *testing.T) {
 		}
 	}
 }
+
+func TestARetargetFitsOnlyTheLevelsThatAreNotRetired(t *testing.T) {
+	s := driftSpace()
+	s.Constraints = append(s.Constraints, space.Constraint{When: []space.LevelSet{{Factor: 1, Levels: []int{2}}}})
+	seen := []space.Sighting{
+		{Factor: 1, Value: "nut", Things: 6000}, {Factor: 1, Value: "washer", Things: 1500}, {Factor: 1, Value: "bolt", Things: 2500},
+	}
+
+	drift, _ := s.Drift(seen)
+	next, err := s.Retarget(&drift)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	if levels := next.Factors[1].Levels; math.Abs(levels[0].Target-.8) > .01 || levels[2].Target != 0 {
+		t.Errorf("got %+v, want 80%% nuts and no bolts", levels)
+	}
+	if again, _ := next.Drift(seen); !again.Factors[0].OnlyNew {
+		t.Errorf("another retarget is advised: %+v", again)
+	}
+}

@@ -1,6 +1,7 @@
 package space
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -121,14 +122,15 @@ func (o *Override) Resolve(s *Space, field string) (Slice, error) {
 	field = strings.TrimPrefix(field+".slice", ".")
 	var slice Slice
 	for _, factor := range lists.SortedKeys(o.Slice) {
-		f := s.Factor(factor)
+		// A policy may still have the names from before a rename.
+		f := slices.IndexFunc(s.Factors, func(f Factor) bool { return f.Name == factor || (f.Was != "" && f.Was == factor) })
 		if f < 0 {
 			return nil, invalid.Errorf(field+"."+factor, "space %q has no factor %q", s.Name, factor).
 				WithRemedy("its factors are %s",
 					display.List(len(s.Factors), func(i int) string { return s.Factors[i].Name }))
 		}
 
-		p, err := s.Predicate(field+"."+factor, f, o.Slice[factor])
+		p, err := s.Predicate(field+"."+factor, f, PresentName(&s.Factors[f], o.Slice[factor]))
 		if err != nil {
 			return nil, err
 		}

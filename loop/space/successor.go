@@ -45,3 +45,13 @@ func (s *Space) Translate(from *Space, slice Slice) (out Slice, ok bool) {
 	}
 	return out, ValidatePredicates(s, "", out) == nil
 }
+
+// PresentName returns the name of the level that had the given name, or else that name itself.
+func PresentName(f *Factor, name string) string {
+	for _, level := range f.Levels {
+		if level.Was != "" && level.Was == name {
+			return level.Name
+		}
+	}
+	return name
+}

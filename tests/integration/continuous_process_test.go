@@ -59,7 +59,9 @@ func startNightlyLoop(t *testing.T, keys string) *nightlyLoop {
 		"{name: c, space: parts, policy: small, generator: parts, seed: 1, samples_per_round: 60, quota_by: part, " +
 			"learn_from: [{model_line: net}], " + keys + "}",
 	})
-	n.awaitRound()
+	if !strings.Contains(keys, "decide: propose") {
+		n.awaitRound()
+	}
 	return n
 }
 
@@ -195,6 +197,10 @@ func TestACampaignOutlivesItsSpaceC47(t *testing.T) {
 	if lenses, dust := n.count(3, "lens"), n.count(3, "dust"); lenses["clean"] <= 120 || dust[nil] != 120 {
 		t.Errorf("got %v and %v, want the 120 earlier samples to be clean, with unknown dust", lenses, dust)
 	}
+	n.expect("dataset export c@3 --format files --to "+n.data("files"), 0)
+	if classes, err := os.ReadFile(n.data("files/classes.tsv")); !strings.Contains(string(classes), "screw") {
+		t.Errorf("the renamed quota_by gives no classes: %.100s, %v", classes, err)
+	}
 	if speeds := n.count(3, "speed"); speeds[nil] > 0 {
 		t.Errorf("%d samples have lost a speed that is now out of range", speeds[nil])
 	}
@@ -283,14 +289,35 @@ func TestAnObservedLevelCountsOnceTheSpaceHasIt(t *testing.T) {
 	n.post(`"light": "fog"`, `"light": "day"`)
 
 	renamed := "{name: part, levels: [{name: hexnut, was: nut}, {name: bolt}]}"
-	put, err := n.client.PutSpace(n.ctx, nightlySpace(renamed, "{name: light, levels: [low, day, fog]}"))
+	put, err := n.client.PutSpace(n.ctx, nightlySpace(renamed, "{name: lux, was: light, levels: [low, day, fog]}"))
 	if err != nil || !strings.Contains(put.Warning, "part=nut, now hexnut") {
 		t.Errorf("got the warning %q, %v", put.Warning, err)
 	}
 	n.seal()
 	n.awaitRound()
 
-	n.expect("round explain c 2", 0, "light=fog 33.3% 50.0%")
+	n.expect("round explain c 2", 0, "lux=fog 33.3% 50.0%")
+	if warning := n.post(`"part": "nut"`, `"part": "bolt"`); warning != "" {
+		t.Errorf("a level's former name gave the warning %q", warning)
+	}
 	n.expect("dataset diff c@1 c@2", 0, "part=washer 33.3% 16.7%", "part=hexnut 33.3% 41.7%")
+	n.check()
+}
+
+func TestAWaitingProposalFollowsTheSpaceAndKeepsThePolicysPins(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	n := startNightlyLoop(t, "decide: propose")
+	n.expect("policy pin small --where light=low --share 0.2 --reason nights", 0)
+	n.expect("campaign policy c small", 0)
+	n.await("a proposal", func() bool { return n.look("c").Proposal != nil })
+
+	n.changeSpace("{name: part, levels: [nut, bolt], retired: [bolt]}", "{name: light, levels: [{name: dark, was: low}, day]}")
+	n.await("another proposal", func() bool { return n.look("c").Proposal.Reason == "its space has changed" })
+	n.expect("round approve c 1", 0)
+	n.awaitRound()
+
+	n.wantRows("SELECT DISTINCT part FROM parts.samples", "[[nut]]")
+	n.expect("round explain c 1", 0, "light=dark")
 	n.check()
 }

@@ -98,6 +98,7 @@ type expansion struct {
 	// scenarios is set for a version of a campaign. earlier leads to space from the other versions that its rounds have.
 	scenarios *coordinator.Scenarios
 	earlier   []*space.Translation
+	quotaBy   string
 	// page is the current page of an imported version's samples, read from view.
 	view route.Samples
 	page []loop.ImportedSample
@@ -167,6 +168,7 @@ func (c *routes) newExpansion(ctx context.Context, d *state.DatasetVersion) (*ex
 			x.space = describingSpace(s, &campaign, d)
 			x.earlier = earlierSpaces(s, d, x.space)
 			x.scenarios = c.Scenarios(ctx, d.Campaign, x.space.Version)
+			x.quotaBy = restatedQuotaBy(s, &campaign, x.space)
 			x.seed = campaign.Campaign.Seed
 			ok = true
 		}
@@ -244,6 +246,7 @@ func (x *expansion) header() api.RowsHeader {
 		Space:      humanize.Versioned(x.space.Name, x.space.Version),
 		Levels:     make(map[string][]string, len(x.space.Factors)),
 		Assets:     x.drawsAssets(),
+		QuotaBy:    x.quotaBy,
 		Provenance: slices.ContainsFunc(x.sources(), func(s *expansion) bool { return s.provenanceIndex != nil }),
 	}
 

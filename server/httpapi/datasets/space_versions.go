@@ -28,6 +28,18 @@ func describingSpace(s *state.State, campaign *state.Campaign, d *state.DatasetV
 	return &last.Space
 }
 
+// restatedQuotaBy returns the name of a campaign's quota_by in a version of its space. It returns "" if the campaign has
+// adopted no other factors, so that its document has that name.
+func restatedQuotaBy(s *state.State, campaign *state.Campaign, in *loop.Space) string {
+	t := s.Translation(in.Name, campaign.SpaceVersion, in.Version)
+	f := t.From.Factor(campaign.Campaign.QuotaBy)
+	isRestated := slices.ContainsFunc(campaign.Amendments, func(a state.Amendment) bool { return a.Restated != nil })
+	if !isRestated || f < 0 || t.Factor(f) < 0 {
+		return ""
+	}
+	return in.Factors[t.Factor(f)].Name
+}
+
 // earlierSpaces returns a translation to the describing version from each other version of a dataset's rounds.
 func earlierSpaces(s *state.State, d *state.DatasetVersion, describing *loop.Space) (all []*space.Translation) {
 	whole, _ := s.Dataset(d.Name, d.Version) // a resumed download has shortened d's selection
