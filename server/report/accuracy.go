@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"hone/api"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop/arms"
 	"hone/loop/statistics"
@@ -60,6 +61,9 @@ func accuracy(
 		}
 		conditions = append(conditions, condition)
 	}
+	if limit := maxCurvePoints / (len(conditions) + 1); len(a.versions) > limit {
+		judged.Where = "model_version IN (" + humanize.List(lists.Map(thinned(a.versions, limit), api.SQLText)) + ")"
+	}
 	query = queries.Text("accuracy", judged.Query(), comparison.EachMatch(append(conditions, "true")))
 	rows, err := queryRows[accuracyRow](ctx, q, query)
 	if err != nil {
@@ -100,6 +104,17 @@ func accuracy(
 		}
 	}
 	return curves, nil
+}
+
+// maxCurvePoints bounds the points of all curves together. It is the row limit of a query.
+const maxCurvePoints = 10_000
+
+// thinned returns limit of the versions: the newest ones in one half, and evenly spaced older ones in the other.
+func thinned(versions []string, limit int) []string {
+	spaced := limit / 2
+	older := len(versions) - (limit - spaced)
+	chosen := lists.Tabulate(spaced, func(i int) string { return versions[i*older/spaced] })
+	return append(chosen, versions[older:]...)
 }
 
 // wilson returns the 95% Wilson confidence interval of a rate over n independent rows.
