@@ -21,7 +21,8 @@ var gapsView = sqlTable{
 		viewColumn("slice", "The levels, as text."),
 		viewColumn("fixed", "The levels by factor: fixed['light']."),
 		viewColumn("deployment",
-			"The slice's share of deployment, as observed in the present week. With few observations it tends to the target, which is estimated from the importance weights of the training samples."),
+			"The slice's share of deployment, as observed in the present week. "+
+				"With few observations it tends to the target, which is estimated from the importance weights of the training samples."),
 		viewColumn("made", "The slice's share of the campaign's training samples."),
 		viewColumn("evaluated",
 			"The slice's share of the newest model's evaluation examples, among those drawn from the target."),

@@ -206,7 +206,10 @@ var (
 			integerColumn("attempt", "The number of earlier attempts at this index that gates rejected."),
 			ubigintColumn("seed", "The generator's random seed."),
 			doubleColumn("importance_weight",
-				"The scenario's density in the target divided by its density in the round's mixture. Weight samples by it for estimates about deployment at the time of their round; weights: present does not change it. NULL for the training samples of a round with exact values or submitted scenarios.").
+				"The scenario's density in the target divided by its density in the round's mixture. "+
+					"Weight samples by it for estimates about deployment at the time of their round; "+
+					"weights: present does not change it. "+
+					"NULL for the training samples of a round with exact values or submitted scenarios.").
 				from("nullif(p.importance_weight, 0)"),
 			splitColumn, workerColumn, generatorColumn,
 			timestampColumn("committed_at", "When it was committed.").from(changeTime),

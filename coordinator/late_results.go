@@ -83,7 +83,8 @@ func (c *Coordinator) checkLateRows(ctx context.Context, in *SealRequest, v *sta
 		return err
 	}
 	return loop.Conflict("rows",
-		"%d rows, but %s@%s has %d, and none of its evaluation sets has %[1]d: post what is missing; late results count without a seal",
+		"%d rows, but %s@%s has %d, and none of its evaluation sets has %[1]d: "+
+			"post what is missing; late results count without a seal",
 		in.Rows, in.Line, in.Version, v.Rows)
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"strconv"
 	"strings"
@@ -128,7 +129,7 @@ func (t *trainer) run(ctx context.Context) ([]Score, error) {
 	}
 
 	t.space, _, _ = strings.Cut(campaign.Space, "@")
-	t.Rounds = cmp.Or(t.Rounds, campaign.Rounds, loop.MaxRounds)
+	t.Rounds = cmp.Or(t.Rounds, campaign.Rounds, math.MaxInt) // the campaign may have no last round
 	models, err := t.Client.Models(ctx)
 	if err != nil {
 		return nil, err

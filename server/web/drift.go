@@ -54,7 +54,8 @@ func (f *campaignFrame) drift(ctx context.Context) (drift, error) {
 			Title:  "Fit the target of " + name + " to the observations",
 			Reason: true,
 			Text: fmt.Sprintf(
-				"This creates space %s@%d, in which the drifted factors have their shares as observed, %s. A campaign uses it once it is switched to that version, or if it follows the target.",
+				"This creates space %s@%d, in which the drifted factors have their shares as observed, %s. "+
+					"A campaign uses it once it is switched to that version, or if it follows the target.",
 				name, latest.Version+1, describe.Period(d.From, d.Until)),
 			URL:     f.URL + "/retarget",
 			Hidden:  map[string]string{"space": name, "expected": strconv.Itoa(latest.Version)},
