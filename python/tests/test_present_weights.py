@@ -14,7 +14,7 @@ import pytest
 
 import hone
 from proxy import proxy
-from servers import Server
+from servers import ROOT, Server
 
 GENERATOR = """
 import hone
@@ -37,14 +37,14 @@ def start(server: Server, name: str, **keys: Any) -> None:
     learn_from = [{"model_line": name}]
     keys |= {"space": "site", "policy": "floored", "generator": "seeds", "samples": 200, "rounds": 2, "seed": 1}
     submit(server, "campaign", "create", name=name, learn_from=learn_from, evaluation={"target": 4}, **keys)
-    server.client.wait_for_round(name, 1)
+    server.client.wait_for_round(name, 1, timeout=120)
 
 
 def second_version(server: Server, name: str) -> hone.Dataset:
-    first = server.client.wait_for_round(name, 1)
+    first = server.client.wait_for_round(name, 1, timeout=120)
     with first.run(trained_on=first.dataset) as run:
         run.log({"example": "a", "scenario": {"light": "day"}, "correct": True}, eval_set="field")
-    return hone.dataset(server.client.wait_for_round(name, 2).dataset, server=server.url)
+    return hone.dataset(server.client.wait_for_round(name, 2, timeout=120).dataset, server=server.url)
 
 
 def weighted_share(data: hone.Dataset, factor: str, level: str) -> float:
@@ -57,7 +57,8 @@ def manifest_weights(data: hone.Dataset) -> list[float]:
 
 
 @pytest.fixture
-def site(new_server: Callable[[], Server]) -> Server:
+def site(new_server: Callable[[], Server], monkeypatch: pytest.MonkeyPatch) -> Server:
+    monkeypatch.setenv("PYTHONPATH", str(ROOT / "python" / "src"))  # for the generator
     server = new_server()
     (server.directory / "seeds.py").write_text(GENERATOR)
     server.work("--generator-cmd", f"seeds={sys.executable} {server.directory / 'seeds.py'}")
