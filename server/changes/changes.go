@@ -188,13 +188,12 @@ func (h *history) ofFollowedTarget() (all []change) {
 			continue
 		}
 		follows := decide.FollowedObservations(round, r.Decided.Budget) != nil
-
-		// A change of the space has its own row.
 		previous := h.spaces[h.rounds[max(0, i-1)].Decided.Round.SpaceVersion-1].Space
-		hasOtherLevels := previous != s && !previous.SameButDependence(s)
 
 		var moves []loop.PolicyChange
 		for f, factor := range s.Factors {
+			// Other levels move a factor's shares too, and that change of the space has its own row.
+			hasOtherLevels := previous != s && !hasFactorWithLevels(previous, factor)
 			for l, share := range shares[f] {
 				level := factor.Name + "=" + factor.Levels[l].Name
 				switch before, isKnown := reported[level]; {
@@ -221,4 +220,12 @@ func (h *history) ofFollowedTarget() (all []change) {
 		}
 	}
 	return all
+}
+
+// hasFactorWithLevels reports whether a space has a factor with the same name and the same names of levels.
+func hasFactorWithLevels(s *loop.Space, factor space.Factor) bool {
+	isSameLevel := func(a, b space.Level) bool { return a.Name == b.Name }
+	return slices.ContainsFunc(s.Factors, func(other space.Factor) bool {
+		return other.Name == factor.Name && slices.EqualFunc(other.Levels, factor.Levels, isSameLevel)
+	})
 }
