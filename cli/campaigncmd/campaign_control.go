@@ -123,7 +123,8 @@ func setSize(c *cli.Context, campaign *api.Campaign, request *api.Extend) (err e
 		request.Samples = &samples
 	}
 	if keepsTotals || c.IsSet("rounds") {
-		request.Rounds = new(int(rounds))
+		lastRound := int(rounds)
+		request.Rounds = &lastRound
 	}
 	return nil
 }

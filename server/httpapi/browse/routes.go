@@ -15,7 +15,6 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	loopspace "hone/loop/space"
-	spaces "hone/loop/space"
 	"hone/server/httpapi/route"
 	"hone/server/report"
 	"hone/server/resultcache"
@@ -168,7 +167,7 @@ func (k *campaign) factor(field, name string) (int, error) {
 	if f := k.Space.Factor(name); f >= 0 {
 		return f, nil
 	}
-	names := spaces.FactorNames(k.Space)
+	names := loopspace.FactorNames(k.Space)
 	return 0, invalid.Errorf(field, "space %q has no factor %q", k.Space.Name, name).
 		WithRemedy("%s", spec.Suggest(name, names))
 }
