@@ -20,19 +20,19 @@ def select(server: Server, query: str) -> list[tuple[Any, ...]]:
 
 def test_late_runs_count_each_example_once_and_leave_sealed_sets_closed(server: Server) -> None:
     def evaluate(eval_set: str, rows: list[dict[str, Any]]) -> None:
-        with hone.Run(server.url, space="shapes", model="late@1", eval_set=eval_set, batch=4) as run:
+        with hone.Run(server.url, space="shapes", model="audited@1", eval_set=eval_set, batch=4) as run:
             run.log(rows)
 
     evaluate("test", examples(3))
     list(hone.dataset("made@1", server=server.url)[:1])  # the training data of the job's next model
     evaluate("audit", examples(10))
     evaluate("audit", examples(6, correct=False))
-    with pytest.raises(hone.HoneError, match="late@1 is sealed"):
+    with pytest.raises(hone.HoneError, match="audited@1 is sealed"):
         evaluate("test", examples(4))
 
-    counts = "SELECT eval_set, count(*), count_if(correct)::INT FROM shapes.outcomes WHERE model_line = 'late'"
+    counts = "SELECT eval_set, count(*), count_if(correct)::INT FROM shapes.outcomes WHERE model_line = 'audited'"
     assert select(server, counts + " GROUP BY ALL ORDER BY ALL") == [("audit", 10, 4), ("test", 3, 3)]
-    assert select(server, "SELECT outcomes, trained_on FROM models WHERE model_line = 'late'") == [(13, [])]
+    assert select(server, "SELECT outcomes, trained_on FROM models WHERE model_line = 'audited'") == [(13, [])]
 
 
 def test_each_set_is_observed_once_and_samples_are_not(server: Server) -> None:
