@@ -15,7 +15,7 @@ type GateSetup struct {
 	Gate       string                    `json:"gate" example:"artifacts"`
 	ID         string                    `json:"id" example:"5d41402a" doc:"Identifies the parameters and references. Lineage lists the gate as NAME@VERSION+ID"`
 	Parameters map[string]any            `json:"parameters"`
-	References map[string]loop.Reference `json:"references,omitempty" doc:"The pinned dataset version of each parameter that names one"`
+	References map[string]loop.Reference `json:"references,omitempty" doc:"The pinned dataset version of each parameter that names one. Version 0 means that the campaign follows the dataset"`
 }
 
 // NewGateSetups lists setups by gate name.
@@ -33,7 +33,11 @@ func (s GateSetup) String() string {
 	parameters, _ := loop.CanonicalParameters(s.Parameters) // they were decoded from JSON
 	text := fmt.Sprintf("%s+%s %s", s.Gate, s.ID, parameters)
 	for _, name := range lists.SortedKeys(s.References) {
-		text += fmt.Sprintf("; %s is %s", s.References[name], s.References[name].Manifest)
+		if r := s.References[name]; r.Version == 0 {
+			text += fmt.Sprintf("; each round uses the recent versions of %s", r)
+		} else {
+			text += fmt.Sprintf("; %s is %s", r, r.Manifest)
+		}
 	}
 	return text
 }

@@ -67,7 +67,19 @@ type Decision struct {
 
 	Followed *FollowedTarget `json:"followed,omitempty" doc:"The round's target, if it follows the recent observations"`
 
+	Photographs []FollowedPhotographs `json:"photographs,omitempty" doc:"The recent photographs that have steered the round"`
+	TiltMoved   []TargetMove          `json:"tilt_moved,omitempty" doc:"In such a round, the drawing probabilities that moved most since the previous round"`
+
 	SpaceChanges []loop.PolicyChange `json:"space_changes,omitempty" doc:"How the space differs from the previous round's, if it does in more than its target"`
+}
+
+// FollowedPhotographs lists the versions of a dataset that a round has compared its samples with.
+type FollowedPhotographs struct {
+	Dataset  string `json:"dataset"`
+	Versions []int  `json:"versions" doc:"The newest first"`
+	Images   int    `json:"images" doc:"The images among them that are neither blank nor repeated"`
+	Objects  bool   `json:"objects,omitempty" doc:"Their labelled objects were compared, and not the whole images"`
+	Advice   string `json:"advice,omitempty" doc:"What to do, if the photographs have left the camera's ranges"`
 }
 
 // FollowedTarget is the target of a round that follows deployment.

@@ -77,7 +77,7 @@ func (t *term) readEvidence(ctx context.Context, d *leader.Decision) (*loop.Evid
 	if err := d.Read(sequence); err != nil {
 		return nil, err
 	}
-	if err := t.coordinator.inspectSamples(ctx, &d.Query, &evidence); err != nil || evidence.Empty() {
+	if err := t.coordinator.inspectSamples(ctx, d, &evidence); err != nil || evidence.Empty() {
 		return nil, err
 	}
 	if err := t.coordinator.addAttempts(d, &evidence); err != nil {

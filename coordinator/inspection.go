@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
@@ -53,9 +54,10 @@ type inspection struct {
 // It is stored with the round's other evidence, so a replay reads no sample (I4).
 //
 //	tilt by        does not accumulate  accumulates
-//	likeness       likeness             objectsAndViews, and labels
+//	likeness       likeness             objectsAndViews or followPhotographs, and labels
 //	stored scores  nothing              labels
-func (c *Coordinator) inspectSamples(ctx context.Context, q *loop.EvidenceQuery, e *loop.Evidence) error {
+func (c *Coordinator) inspectSamples(ctx context.Context, d *leader.Decision, e *loop.Evidence) error {
+	q := &d.Query
 	needsLikeness := q.TiltBy == loop.LikenessGate
 	// Labels constrain a tilt, so they are needed only if there are scores to tilt by: the likeness, or stored scores.
 	hasTiltScores := evidence.SignalsOf(e).HasScores()
@@ -70,11 +72,15 @@ func (c *Coordinator) inspectSamples(ctx context.Context, q *loop.EvidenceQuery,
 	}
 
 	if needsLikeness {
-		compare := x.likeness
-		if q.Accumulate {
-			compare = x.objectsAndViews
+		var scores []loop.SampleScores
+		switch {
+		case len(d.Photographs) > 0:
+			scores, err = x.followPhotographs(ctx, d)
+		case q.Accumulate:
+			scores, err = x.objectsAndViews(ctx)
+		default:
+			scores, err = x.likeness(ctx)
 		}
-		scores, err := compare(ctx)
 		if err != nil {
 			return err
 		}
@@ -126,31 +132,33 @@ func (x *inspection) likeness(ctx context.Context) ([]loop.SampleScores, error) 
 // objectsAndViews scores the objects of recent samples, if the campaign has labelled photographs. It compares whole
 // images too if the reference has other photographs, or if there are too few objects.
 func (x *inspection) objectsAndViews(ctx context.Context) ([]loop.SampleScores, error) {
-	var references map[string]loop.Reference
-	if x.gating != nil { // a program that replaces the gate needs no parameters
-		references = x.gating.Setups[loop.LikenessGate].References
-	}
-	labelled, hasLabelled := references[evidence.LabelledObjects]
-	if !hasLabelled {
-		return x.likenessByComparison(ctx)
+	real, err := x.c.options.Inspector.Reference(ctx, x.space, x.gating)
+	if err != nil {
+		return nil, err
 	}
 
-	scores, err := x.objects(ctx)
+	references := x.gating.Setups[loop.LikenessGate].References
+	labelled, hasLabelled := references[evidence.LabelledObjects]
+	if !hasLabelled {
+		return x.likenessByComparison(ctx, real)
+	}
+
+	scores, err := x.objects(ctx, real)
 	needsViews := scores == nil || references["reference"] != labelled
 	if err != nil || !needsViews || references["reference"].Samples < neighbours.MinReal {
 		return scores, err
 	}
-	views, err := x.likenessByComparison(ctx)
+	views, err := x.likenessByComparison(ctx, real)
 	return append(scores, views...), err
 }
 
 // objects scores recent samples by their objects. It returns nil if they or the photographs have too few.
-func (x *inspection) objects(ctx context.Context) ([]loop.SampleScores, error) {
+func (x *inspection) objects(ctx context.Context, real *description.Reference) ([]loop.SampleScores, error) {
 	recent, err := x.chooseRecent(ctx, minForObjects, maxForObjects)
 	if err != nil {
 		return nil, err
 	}
-	values, err := x.c.options.Inspector.ScoreObjects(ctx, x.space, x.gating, recent.set)
+	values, err := x.c.options.Inspector.ScoreObjects(ctx, real, recent.set)
 	if err != nil || values == nil {
 		return nil, err
 	}
@@ -167,7 +175,9 @@ func (x *inspection) objects(ctx context.Context) ([]loop.SampleScores, error) {
 
 // likenessByComparison scores the samples of the recent rounds once per way of comparing images, such as by colour.
 // Each result names that way (View), and says how well it tells samples from real images (Gap).
-func (x *inspection) likenessByComparison(ctx context.Context) ([]loop.SampleScores, error) {
+func (x *inspection) likenessByComparison(
+	ctx context.Context, real *description.Reference,
+) ([]loop.SampleScores, error) {
 	// Samples of the first round, which has no tilt, decide whether the real images are compared whole or in tiles.
 	untilted, err := x.choose(ctx, 1, 1, neighbours.FramingImages)
 	if err != nil {
@@ -177,7 +187,7 @@ func (x *inspection) likenessByComparison(ctx context.Context) ([]loop.SampleSco
 	if err != nil {
 		return nil, err
 	}
-	comparisons, usable, err := x.c.options.Inspector.Compare(ctx, x.space, x.gating, untilted.set, recent.set)
+	comparisons, usable, err := x.c.options.Inspector.CompareWith(ctx, real, untilted.set, recent.set)
 	if err != nil {
 		return nil, err
 	}

@@ -27,7 +27,7 @@ import (
 // reference is held out, and never steers. With the parameter objects, labelled objects steer; none is held out.
 type likeness struct {
 	Unconfigured
-	// real is nil until the gate is loaded.
+	// real is nil until the gate is loaded, and if the campaign follows a dataset: the leader then chooses the images.
 	real *description.Reference
 }
 
@@ -62,7 +62,9 @@ func (likeness) Configure(*loop.Space, json.RawMessage) (Plan, error) {
 				}
 			}
 
-			if r := references["reference"]; r.Samples < neighbours.MinReal && r != references[evidence.LabelledObjects] {
+			// A dataset that is followed may begin with few images, because its versions are pooled.
+			r := references["reference"]
+			if isPinned(r) && r.Samples < neighbours.MinReal && r != references[evidence.LabelledObjects] {
 				return invalid.Errorf("reference", "%s has %d images, but at least %d are needed",
 					r, r.Samples, neighbours.MinReal).
 					WithRemedy("add more real images")
@@ -79,7 +81,7 @@ func (g likeness) Judge(_ context.Context, s *Sample) (ok bool, reason string, _
 		return false, err.Error(), nil, nil //nolint:nilerr // a missing or broken image is a verdict
 	}
 
-	if !isLikelyCompared(s) {
+	if g.real == nil || !isLikelyCompared(s) {
 		return true, "", nil, nil
 	}
 
@@ -130,6 +132,12 @@ func setOf(samples iter.Seq2[*Sample, error]) description.Set {
 
 // loadLikeness returns the gate, if enough real images are readable. They are described when they are first compared.
 func loadLikeness(ctx context.Context, data *Data) (Gate, error) {
+	for _, r := range data.Setup.References {
+		if !isPinned(r) {
+			return likeness{}, nil
+		}
+	}
+
 	r := data.Setup.References["reference"]
 	real := description.NewReference(int(r.Samples), func(ctx context.Context, limit int) description.Set {
 		return setOf(steeringSamples(ctx, data, limit))
@@ -200,7 +208,22 @@ func (s *Stage) likenessReference(
 	if err != nil {
 		return nil, err
 	}
-	return loaded.Gates[0].(likeness).real, nil
+
+	real := loaded.Gates[0].(likeness).real
+	if real == nil {
+		return nil, invalid.Errorf("tilt_by", "the gate likeness has no pinned reference").
+			WithRemedy("name it as NAME@VERSION")
+	}
+	return real, nil
+}
+
+// readReference returns those samples of a dataset version whose digest keep accepts.
+func (s *Stage) readReference(
+	ctx context.Context, space *loop.Space, r loop.Reference, keep func(loop.Digest) bool,
+) description.Set {
+	setup := loop.GateSetup{References: map[string]loop.Reference{"reference": r}}
+	data := &Data{Space: space, Setup: setup, references: s.references}
+	return setOf(data.samples(ctx, "reference", keep))
 }
 
 // reserve waits for a CPU slot, and for the memory to decode a sample's images.

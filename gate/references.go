@@ -196,6 +196,8 @@ func SplitDataset(text string) (name string, version int, err error) {
 // Pin validates the parameters of the named gates, and returns their setups with every dataset parameter pinned to a
 // version. resolve finds the version, or the latest for 0. Gates that the stage lacks are passed through. Errors in
 // the parameters are *loop.Error with a field of the campaign document.
+//
+// A parameter of the gate likeness stays unpinned if its setup already has a reference with the version 0.
 func (s *Stage) Pin(ctx context.Context, space *loop.Space, names []string, setups loop.GateSetups,
 	resolve func(dataset string, version int) (loop.Reference, error),
 ) (loop.GateSetups, error) {
@@ -206,9 +208,14 @@ func (s *Stage) Pin(ctx context.Context, space *loop.Space, names []string, setu
 		}
 
 		c := &configuredGate{gate: s.gates[name], setup: loop.GateSetup{Parameters: setups[name].Parameters}}
+		isFollowed := func(parameter string) bool {
+			r, given := setups[name].References[parameter]
+			return name == loop.LikenessGate && given && !isPinned(r)
+		}
+
 		err := c.validate(space)
 		if err == nil && len(c.setup.Parameters) > 0 {
-			err = s.pin(ctx, space, c, resolve)
+			err = s.pin(ctx, space, c, resolve, isFollowed)
 			pinned[name] = c.setup
 		}
 
@@ -222,10 +229,18 @@ func (s *Stage) Pin(ctx context.Context, space *loop.Space, names []string, setu
 	return pinned, nil
 }
 
+// isPinned reports whether a reference names samples. One that a campaign follows names only a dataset.
+func isPinned(r loop.Reference) bool { return r.Version > 0 || r.Samples > 0 }
+
 // pin resolves each dataset parameter of a gate to a version, checks that the gate can use that version, and records
-// it in c.setup, both as a reference and as the parameter's value NAME@VERSION.
+// it in c.setup, both as a reference and as the parameter's value NAME@VERSION. Of a followed parameter, it records
+// only the dataset.
 func (s *Stage) pin(
-	ctx context.Context, space *loop.Space, c *configuredGate, resolve func(string, int) (loop.Reference, error),
+	ctx context.Context,
+	space *loop.Space,
+	c *configuredGate,
+	resolve func(string, int) (loop.Reference, error),
+	isFollowed func(parameter string) bool,
 ) (err error) {
 	var values map[string]any
 	if err := json.Unmarshal(c.setup.Parameters, &values); err != nil {
@@ -260,6 +275,9 @@ func (s *Stage) pin(
 			return invalid.At(p.Name, err)
 		}
 
+		if isFollowed(p.Name) {
+			r = loop.Reference{Dataset: r.Dataset, Protected: r.Protected}
+		}
 		if c.setup.References == nil {
 			c.setup.References = map[string]loop.Reference{}
 		}

@@ -101,6 +101,7 @@ func New(o Options) *Stage {
 	s.inspector.Workers = o.Workers / 2 // the other half is left to the gates
 	s.inspector.Reserve = s.reserve
 	s.inspector.Reference = s.likenessReference
+	s.inspector.Read = s.readReference
 	s.latencies.byGate = map[latencyKey]*latency{}
 	s.loads.byKey = map[string]*gateLoad{}
 	s.loads.ctx, s.loads.cancel = context.WithCancel(context.Background())

@@ -102,7 +102,7 @@ type Campaign struct {
 	// SamplesPerRound is set in a campaign without a last round. Samples and Rounds then reach up to its next round,
 	// and grow whenever that round opens.
 	SamplesPerRound  uint64 `json:"samples_per_round,omitempty" after:"rounds" limit:"4294967295" schema:"minimum: 1, maximum: 4294967295" doc:"The training samples of each round, in a campaign without a last round. It replaces samples and rounds."`
-	FollowDeployment bool   `json:"follow_deployment,omitempty" after:"canaries" doc:"Whether each round adopts the space's latest version, and takes its target from the recent observations. Default: true with samples_per_round, unless the space's version is pinned."`
+	FollowDeployment bool   `json:"follow_deployment,omitempty" after:"canaries" doc:"Whether each round adopts the space's latest version, takes its target from the recent observations, and its photographs from the recent imports of the gate likeness's datasets. Its tilt also forgets. Default: true with samples_per_round, unless the space's version is pinned."`
 	// Weights is empty or WeightsPresent, and RetiredSamples is empty or RetiredDrop.
 	Weights        string `json:"weights,omitempty" schema:"enum: [round, present], default: round" doc:"What the dataset's weights correct the samples to. round: each to the target of its own round; present: all together to the newest round's target."`
 	RetiredSamples string `json:"retired_samples,omitempty" schema:"enum: [keep, drop], default: keep" doc:"Whether later dataset versions keep the samples that a newly adopted version of the space excludes, such as those of a retired level. Published versions never change."`

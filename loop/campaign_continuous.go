@@ -14,6 +14,7 @@ func (c *Campaign) hasSeveralRounds() bool { return c.Rounds > 1 || c.SamplesPer
 // validateContinuous checks the keys of a campaign that runs while deployment changes.
 func (c *Campaign) validateContinuous() error {
 	hasList := len(c.Make) > 0
+	mayAwaitPhotographs := c.FollowDeployment && c.TiltBy == LikenessGate
 	switch {
 	case c.Weights != "" && c.Weights != WeightsPresent:
 		return invalid.Errorf("weights", "%q is not a way of weighting", c.Weights).WithRemedy("round or present")
@@ -26,9 +27,10 @@ func (c *Campaign) validateContinuous() error {
 		return nil
 	case c.SamplesPerRound >= MaxQuota:
 		return invalid.TooMany("samples_per_round", c.SamplesPerRound, "samples", MaxQuota-1)
-	case len(c.LearnFrom) == 0:
+	case len(c.LearnFrom) == 0 && !mayAwaitPhotographs:
 		return invalid.Errorf("learn_from", "with samples_per_round, the rounds would wait for no model, and never pause").
-			WithRemedy("name the model line that is trained on them: learn_from: [{model_line: NAME}]")
+			WithRemedy("name the model line that is trained on them: learn_from: [{model_line: NAME}]; " +
+				"or let new photographs begin each round, with tilt_by: likeness and follow_deployment")
 	case c.Advance == AdvancePublished:
 		return invalid.Errorf("advance", "the rounds would wait for no model, and never pause").
 			WithRemedy("remove advance, or replace samples_per_round with samples and rounds")

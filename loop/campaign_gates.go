@@ -76,7 +76,8 @@ type GateSetup struct {
 // GateSetups holds the setups of a campaign's gates by gate name. Gates without parameters have no entry.
 type GateSetups map[string]GateSetup
 
-// Reference is a pinned dataset version that a gate reads.
+// Reference is a pinned dataset version that a gate reads. The gate likeness of a campaign that follows deployment may
+// have Version 0 instead, and no manifest: each round then uses the dataset's recent versions.
 type Reference struct {
 	Dataset  string `json:"dataset"`
 	Version  int    `json:"version"`
@@ -86,8 +87,13 @@ type Reference struct {
 	Protected bool `json:"protected,omitempty"`
 }
 
-// String returns NAME@VERSION.
-func (r Reference) String() string { return r.Dataset + "@" + strconv.Itoa(r.Version) }
+// String returns NAME@VERSION, or NAME if no version is pinned.
+func (r Reference) String() string {
+	if r.Version == 0 && r.Samples == 0 && r.Dataset != "" {
+		return r.Dataset
+	}
+	return r.Dataset + "@" + strconv.Itoa(r.Version)
+}
 
 // ID identifies the parameters and the content of the references in eight hex digits. It is empty for an empty setup.
 // Lineage records a configured gate as NAME@VERSION+ID.

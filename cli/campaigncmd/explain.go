@@ -164,6 +164,7 @@ func writeBoosts(w io.Writer, d *api.Decision) {
 // writeDetails prints what a decision has besides its mixture.
 func writeDetails(w io.Writer, d *api.Decision) {
 	cmdutil.WriteSection(w, describe.FollowedTarget(d))
+	cmdutil.WriteSection(w, describe.Photographs(d))
 	tiltOptions := describe.TiltOptions{Round: "this round", MaxStrata: describe.FewStrata}
 	cmdutil.WriteSection(w, describe.Tilt(d.Tilt, tiltOptions))
 	cmdutil.WriteSection(w, describe.Advice(d.Advice, cmdutil.MaxExplainedRanges))

@@ -18,6 +18,9 @@ type Decision struct {
 	Arms   loop.Arms
 	// FollowsObservations is set if the caller must add the recent observations to the budget.
 	FollowsObservations bool
+	// Photographs is set if the campaign follows photographs. The caller compares the samples with them, and completes
+	// their records in the budget.
+	Photographs []PhotographSource
 	// Last is the previous round; nil before the first.
 	Last *loop.Round
 	// Open is the command. It names all inputs of the round, so that the state machine rejects it if any has changed
@@ -40,9 +43,9 @@ func Decide(s *state.State, campaign *state.Campaign, previous *state.Round, mod
 	}
 
 	// The arms of an experiment are decided at different times, and must have the same target.
-	isArm := s.MembershipOf(campaign.Campaign.Name).Experiment != ""
 	repeatsDataset := campaign.From != nil && previous == nil
-	d.FollowsObservations = campaign.Campaign.FollowDeployment && !isArm && !repeatsDataset
+	d.FollowsObservations = campaign.Campaign.FollowDeployment && !isArm(s, campaign) && !repeatsDataset
+	d.addPhotographs(s, campaign, previous)
 
 	d.signOffs = signOffs(s, campaign)
 	d.SetArms(s, campaign, ArmsOf(s, campaign), models)

@@ -231,6 +231,9 @@ func (c *Reconciler) towardsNextRound(s *state.State, step Step, models *Models,
 	if awaitsModel(s, c.name, &round) && len(Unsealed(s, &campaign, &round, models)) > 0 {
 		return step
 	}
+	if len(AwaitedPhotographs(s, &campaign, &round)) > 0 {
+		return step
+	}
 	step.StopCheck = c.stoppingCheck(s, &campaign, models, now)
 	if step.StopCheck != nil {
 		step.Action = CheckStop

@@ -7,8 +7,8 @@ type Touched struct {
 	// Campaigns are the campaigns whose next step or supply (the open, reserved indices) may have changed. The value is
 	// true if settled indices were reopened.
 	Campaigns map[string]bool
-	// All means that any campaign may be affected: a model version was sealed, or a policy was put, which may start or
-	// end a canary.
+	// All means that any campaign may be affected: a model version was sealed, a dataset was imported, or a policy was
+	// put, which may start or end a canary.
 	All bool
 }
 
@@ -62,8 +62,10 @@ func (t *Touched) noteCommand(c *state.Command, event state.Event) {
 			t.touch(c.Account.Meters[i].Campaign, false)
 		}
 	case state.Published:
-		if c.Publish != nil { // an import belongs to no campaign
+		if c.Publish != nil {
 			t.touch(c.Publish.Campaign, false)
+		} else { // an import belongs to no campaign, but any may wait for its photographs
+			t.All = true
 		}
 	case state.Revoked:
 		for i := range e.Reopened {

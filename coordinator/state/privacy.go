@@ -7,6 +7,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // Privacy (C39): a space can be private to its owner, and so are the resources that depend on it. [State.VisibleTo]
@@ -320,4 +321,12 @@ func (s *State) checkVisibility(next *loop.Space) *Refused {
 		}
 	}
 	return nil
+}
+
+// SharesData reports whether the campaigns of a space may use a dataset version. A space with a fitted camera shares
+// the data of the space that it extends, if the same callers see both (C39).
+func (s *State) SharesData(name string, v *DatasetVersion) bool {
+	home := s.SpaceOf(v)
+	isExtension := space.IsCameraSpace(name, home) && s.PrivateTo(SpaceKind, home) == s.PrivateTo(SpaceKind, name)
+	return home == name || isExtension
 }

@@ -153,7 +153,7 @@ const (
 	EvenAssets = 10
 	// Continuing adds campaigns without a last round, and the keys follow_deployment, weights and retired_samples.
 	Continuing = 11
-	// FollowingDeployment adds Budget.Observed, and the revision space.SmallCounts.
+	// FollowingDeployment adds Budget.Observed, Budget.Photographs, and the revision space.SmallCounts.
 	FollowingDeployment = 11
 	// LateResults adds further evaluation sets of sealed model versions, and EvidenceModel.Late.
 	LateResults = 11
@@ -562,7 +562,7 @@ func (c *OpenRound) requiredVersion() int {
 	}
 
 	switch {
-	case budget.Observed != nil, budget.Revision >= space.SmallCounts:
+	case budget.Observed != nil, len(budget.Photographs) > 0, budget.Revision >= space.SmallCounts:
 		return FollowingDeployment
 	case slices.ContainsFunc(c.Models, func(m loop.EvidenceModel) bool { return m.Late != 0 }):
 		return LateResults

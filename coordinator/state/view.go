@@ -326,6 +326,17 @@ func (v *DatasetVersion) Revoked() uint64 {
 	return n
 }
 
+// Reference returns the version as a gate's reference.
+func (v *DatasetVersion) Reference() loop.Reference {
+	return loop.Reference{
+		Dataset:   v.Name,
+		Version:   v.Version,
+		Manifest:  v.Manifest.Digest,
+		Samples:   v.Samples,
+		Protected: v.Protected(),
+	}
+}
+
 // Imported describes the origin of an imported version, which has no campaign.
 type Imported struct {
 	Space   string      `cbor:"1,keyasint"`

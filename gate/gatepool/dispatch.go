@@ -188,17 +188,22 @@ var errNoJudge = errors.New("no other judge has the gates")
 
 // errOutdated means that the only machines with a job's gates run too old a release for it.
 var errOutdated = errors.New("the round has blocks or exact values, draws assets or numeric factors jointly, " +
-	"is tilted inside numeric bins, or was calibrated for another gate version, " +
+	"is tilted inside numeric bins, follows photographs, or was calibrated for another gate version, " +
 	"and the gate machines run a release that cannot judge such rounds (upgrade them)")
 
-// needsNewerParameter reports whether a job names a dataset under a parameter that a machine's gate likeness lacks.
+// needsNewerParameter reports whether a job names a dataset under a parameter that a machine's gate likeness lacks, or
+// names it without a version and the machine needs one.
 func (j *job) needsNewerParameter(s *session) bool {
 	if len(j.rounds) == 0 || j.rounds[0].Gating == nil {
 		return false
 	}
 	declared := lists.Map(s.Gates[loop.LikenessGate].Parameters, func(p loop.GateParameter) string { return p.Name })
-	named := lists.SortedKeys(j.rounds[0].Gating.Setups[loop.LikenessGate].References)
-	return slices.ContainsFunc(named, func(name string) bool { return !slices.Contains(declared, name) })
+	for parameter, r := range j.rounds[0].Gating.Setups[loop.LikenessGate].References {
+		if !slices.Contains(declared, parameter) || (r.Version == 0 && !s.Follows) {
+			return true
+		}
+	}
+	return false
 }
 
 // eligibleFor returns the machines that have a job's gates and can judge its rounds (C25). The caller holds the lock.

@@ -66,6 +66,8 @@ type hello struct {
 	// Rescores says that the machine scores again the reviewed samples that another version of a gate scored. Older
 	// builds would ignore them, and accept everything.
 	Rescores bool
+	// Follows says that the machine's gate likeness accepts a reference without a version.
+	Follows bool
 }
 
 // request asks a machine to judge deliveries, unless Recheck or Repack is set.

@@ -65,6 +65,7 @@ func NewMachine(o MachineOptions) (*Machine, error) {
 			Blocks:      true,
 			ExactValues: true,
 			Rescores:    true,
+			Follows:     true,
 		},
 	}
 	if err := m.hello.validate(); err != nil {

@@ -20,12 +20,13 @@ func decideFollowing(
 		if err == nil {
 			d := decision{budget: b, round: &round}
 			d.record(notes...)
+			d.record(notesOnPhotographs(&b)...)
 		}
 		return round, err
 	}
 
 	if b.Observed == nil {
-		return decide(s)
+		return decideWithNotes(s)
 	}
 	if s.Approve == space.ApproveRequired {
 		return decideWithNotes(s, roundnote.TargetNeedsApproval.With(s.Name))

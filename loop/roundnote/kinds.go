@@ -28,6 +28,15 @@ var (
 			"The target follows only levels that have a positive share and that the constraints allow.")
 )
 
+// Recent photographs.
+var (
+	PhotographsMissing = declare("photographs_missing",
+		"Dataset %s has no new photographs since the previous round, so it does not move the tilt.")
+	PhotographsSkipped = declare("photographs_skipped", "%s does not move the tilt, because %s.")
+	PhotographsTooFew  = declare("photographs_too_few",
+		"Dataset %s has too little to compare the samples with (usable images: %d), so it does not move the tilt yet.")
+)
+
 // Slice discovery and boosts.
 var (
 	TooFewRows = declare("too_few_rows",

@@ -41,6 +41,8 @@ type Budget struct {
 	Bans []Override `json:"bans,omitempty"`
 	// Observed, if set, makes the round's target follow these observations instead of the space's declared shares.
 	Observed *RecentObservations `json:"observed,omitempty"`
+	// Photographs records the recent photographs of a campaign that follows them. It changes only the round's notes.
+	Photographs []RecentPhotographs `json:"photographs,omitempty"`
 
 	// The remaining fields select the decision procedure.
 

@@ -9,7 +9,8 @@
 // machine's verdict, the describer reads the sample and gets the same result.
 //
 // A [Reference] holds the real images that samples are compared with, and an [Inspector] does that for the tilt:
-// as whole images, or by their labelled objects (package objects).
+// as whole images, or by their labelled objects (package objects). For a campaign that follows a dataset, a [Pool]
+// takes the recent versions, without their blank and repeated frames.
 //
 // # Failures
 //

@@ -16,6 +16,8 @@ type Inspector struct {
 	Describer
 	// Reference returns the real images of a campaign's gate likeness, once they are loaded.
 	Reference func(ctx context.Context, space *loop.Space, gating *loop.Gating) (*Reference, error)
+	// Read returns those samples of a dataset version whose digest keep accepts.
+	Read func(ctx context.Context, space *loop.Space, r loop.Reference, keep func(loop.Digest) bool) Set
 }
 
 // Handle returns the inspector as package gate exports it. [InspectorOf] is the inverse.
@@ -34,6 +36,13 @@ func (in *Inspector) Compare(
 	if err != nil {
 		return nil, nil, err
 	}
+	return in.CompareWith(ctx, reference, untilted, samples)
+}
+
+// CompareWith is [Inspector.Compare] for the given real images.
+func (in *Inspector) CompareWith(
+	ctx context.Context, reference *Reference, untilted, samples Set,
+) (_ []neighbours.Comparison, usable []bool, _ error) {
 	framing, err := reference.framing(ctx, &in.Describer, untilted)
 	if err != nil {
 		return nil, nil, err

@@ -18,15 +18,8 @@ const (
 	maxComparedPixels    = 1 << 20
 )
 
-// ScoreObjects is [objects.Scores] for samples and the labelled photographs of a campaign, which must have some.
-func (in *Inspector) ScoreObjects(
-	ctx context.Context, space *loop.Space, gating *loop.Gating, samples Set,
-) ([]float64, error) {
-	reference, err := in.Reference(ctx, space, gating)
-	if err != nil {
-		return nil, err
-	}
-
+// ScoreObjects is [objects.Scores] for samples and the labelled photographs of a reference, which must have some.
+func (in *Inspector) ScoreObjects(ctx context.Context, reference *Reference, samples Set) ([]float64, error) {
 	// Both sides are compared at the lower resolution, because enlarged objects would look blurred.
 	sampleSize, sampleErr := samples.medianSize()
 	realSize, realErr := reference.Labelled(ctx).medianSize()

@@ -103,7 +103,7 @@ func (o *Origin) readCampaign(ctx context.Context, client *api.Client, c *api.Ca
 	o.Campaign.GateSetups = loop.GateSetups{}
 	for _, setup := range c.GateSetups {
 		for name, reference := range setup.References {
-			setup.Parameters[name] = humanize.Versioned(reference.Dataset, reference.Version)
+			setup.Parameters[name] = reference.String()
 		}
 		parameters, err := loop.CanonicalParameters(setup.Parameters)
 		if err != nil {

@@ -43,6 +43,10 @@ func openArm(ctx context.Context, client *api.Client, name string) (*arm, error)
 		return nil, fmt.Errorf("campaign %s: %w", name, err)
 	}
 
+	if err := a.pinFollowedPhotographs(ctx, client); err != nil {
+		return nil, err
+	}
+
 	a.schema, err = api.Schema(ctx, client.SQL, spaceName, campaign.Sequence)
 	if err != nil {
 		return nil, err

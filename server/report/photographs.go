@@ -1,9 +1,11 @@
 package report
 
 import (
+	"cmp"
 	"context"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -44,4 +46,34 @@ func (a *arm) likenessReference() (_ loop.Reference, found bool) {
 		}
 	}
 	return loop.Reference{}, false
+}
+
+// pinFollowedPhotographs replaces each dataset that the arm follows by the newest version that has steered its latest
+// round, or else by the dataset's latest version.
+func (a *arm) pinFollowedPhotographs(ctx context.Context, client *api.Client) error {
+	setup, _ := lists.First(a.GateSetups, func(s api.GateSetup) bool { return s.Gate == loop.LikenessGate })
+	for parameter, r := range setup.References {
+		if r.Version > 0 || a.Round == 0 {
+			continue
+		}
+
+		round, err := client.Round(ctx, a.Name, a.Round, 0)
+		if err != nil {
+			return err
+		}
+		for _, p := range round.Decision.Photographs {
+			if p.Dataset == r.Dataset {
+				r.Version = p.Versions[0]
+			}
+		}
+
+		// The version may have expired. The sections then say that they have no real images.
+		d, err := client.Dataset(ctx, r.Dataset, r.Version)
+		if failsReport(err) {
+			return err
+		}
+		r.Version = cmp.Or(d.Version, r.Version)
+		setup.References[parameter] = r
+	}
+	return nil
 }

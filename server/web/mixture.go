@@ -83,6 +83,9 @@ func (m *mixture) Ranges() *describe.Document { return describe.Advice(m.Advice,
 // Target describes the round's target, or returns nil unless it follows deployment.
 func (m *mixture) Target() *describe.Document { return describe.FollowedTarget(m.Decision) }
 
+// RecentPhotographs describes the photographs that have steered the round, or returns nil.
+func (m *mixture) RecentPhotographs() *describe.Document { return describe.Photographs(m.Decision) }
+
 // OnlyTilted reports whether the round is a tilted base and nothing else, so that its parts say nothing.
 func (m *mixture) OnlyTilted() bool {
 	return m.Tilt != nil && len(m.Parts) == 1 && len(m.Parts[0].Slice) == 0

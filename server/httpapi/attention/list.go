@@ -15,6 +15,7 @@ import (
 	"hone/internal/lists"
 	"hone/server/experiments"
 	"hone/server/httpapi/route"
+	"hone/server/photographs"
 )
 
 // Facts is everything that the list depends on.
@@ -43,6 +44,8 @@ type Campaign struct {
 	Stalled    string
 	Completion leader.Completion
 	Space      leader.SpaceOutlook
+	// Photographs lists what is wrong with the photographs that it follows.
+	Photographs []photographs.Problem
 }
 
 // Held is a worker or gate machine that gets no work.
@@ -155,6 +158,11 @@ func (c *Campaign) items(now time.Time) (items []api.Attention) {
 	if c.Space.Blocked {
 		item := add(api.AttentionStalled, "campaign show", "", "space", c.SpaceVersion)
 		item.Summary = c.Space.Sentence
+	}
+
+	for _, p := range c.Photographs {
+		item := add(api.AttentionStalled, "", p.Summary, "photographs", p.Kind)
+		item.Command = p.Command
 	}
 
 	if verb := c.lateness(now); verb != "" {

@@ -12,6 +12,7 @@ import (
 	"hone/coordinator/state"
 	"hone/server/httpapi/reviews"
 	"hone/server/httpapi/route"
+	"hone/server/photographs"
 )
 
 // Source reads the facts from a node. It is safe for concurrent use.
@@ -54,7 +55,7 @@ func (o *Source) List(ctx context.Context) []api.Attention {
 				o.flagCounts.Delete(name)
 				continue
 			}
-			facts.Campaigns = append(facts.Campaigns, readCampaign(s, l, &c))
+			facts.Campaigns = append(facts.Campaigns, readCampaign(s, l, &c, now))
 			verdicts[name] = len(s.Reviews(name))
 		}
 	})
@@ -73,12 +74,13 @@ func (o *Source) List(ctx context.Context) []api.Attention {
 }
 
 // readCampaign returns a campaign's facts, except for the number of flagged samples.
-func readCampaign(s *state.State, l *coordinator.Leadership, c *state.Campaign) Campaign {
+func readCampaign(s *state.State, l *coordinator.Leadership, c *state.Campaign, now time.Time) Campaign {
 	out := Campaign{Campaign: *c, Stalled: l.Stalled(s, c), Space: leader.SpaceOutlookOf(s, c)}
 	name := c.Campaign.Name
 	if c.State != state.Running {
 		return out
 	}
+	out.Photographs = photographs.Problems(s, c, now)
 	if c.Deadline != 0 {
 		out.Completion = l.Completion(s, c)
 	}

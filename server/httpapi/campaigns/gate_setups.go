@@ -3,22 +3,24 @@ package campaigns
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 
 	"hone/api"
+	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/loop/space"
 	"hone/server/httpapi/route"
 	"hone/spec"
 )
 
 // A gate's setup consists of its parameters and its references: the datasets that the parameters name, such as real
 // images to compare samples with. A reference is pinned to one version, so that later versions do not change the gate.
+// The exception is the photographs of a campaign that follows deployment (C48).
 
 // pinGates validates a campaign's gates and their parameters, and pins their references. A dataset that is named
 // without a version (version 0) gets the version in keep, the references that are already pinned, if it is there, and
@@ -42,10 +44,11 @@ func (c *routes) pinGates(
 		return nil
 	}
 
+	c.View(ctx, func(s *state.State) { markFollowed(s, campaign) })
 	campaign.GateSetups, err = gates.Pin(ctx, space, campaign.Gates, campaign.GateSetups,
 		func(name string, version int) (r loop.Reference, err error) {
 			kept, ok := lists.First(keep, func(r loop.Reference) bool {
-				return r.Dataset == name && (version == 0 || version == r.Version)
+				return r.Dataset == name && r.Version > 0 && (version == 0 || version == r.Version)
 			})
 			if ok {
 				return kept, nil
@@ -53,7 +56,33 @@ func (c *routes) pinGates(
 			c.View(ctx, func(s *state.State) { r, err = findReference(s, campaign, name, version) })
 			return r, err
 		})
+
+	hasNothingToWaitFor := len(campaign.LearnFrom) == 0 && !leader.FollowsPhotographs(campaign)
+	if err == nil && campaign.SamplesPerRound > 0 && hasNothingToWaitFor {
+		return invalid.Errorf("gates", "the rounds would wait for neither a model nor photographs, and never pause").
+			WithRemedy("give the gate likeness an imported dataset without @VERSION")
+	}
 	return err
+}
+
+// markFollowed gives the gate likeness a reference without a version for each dataset that the campaign follows: an
+// imported one that it names without a version.
+func markFollowed(s *state.State, campaign *loop.Campaign) {
+	setup, hasSetup := campaign.GateSetups[loop.LikenessGate]
+	if !hasSetup || !campaign.FollowDeployment || campaign.TiltBy != loop.LikenessGate {
+		return
+	}
+
+	var parameters map[string]any
+	_ = json.Unmarshal(setup.Parameters, &parameters) // the gate reports invalid parameters
+	setup.References = map[string]loop.Reference{}
+	for parameter, value := range parameters {
+		name, _ := value.(string)
+		if latest, _ := s.Dataset(name, 0); latest.Import != nil {
+			setup.References[parameter] = loop.Reference{Dataset: name}
+		}
+	}
+	campaign.GateSetups[loop.LikenessGate] = setup
 }
 
 // findReference finds a dataset version that a campaign's gates may use.
@@ -73,25 +102,15 @@ func findReference(s *state.State, campaign *loop.Campaign, name string, version
 			WithRemedy("its latest is %d", latest.Version)
 	}
 
-	r := loop.Reference{
-		Dataset:   d.Name,
-		Version:   d.Version,
-		Manifest:  d.Manifest.Digest,
-		Samples:   d.Samples,
-		Protected: d.Protected(),
-	}
+	r := d.Reference()
 
 	// A campaign may keep a retired reference that it already has, but not get a new one.
 	if d.Retired != nil && !slices.Contains(referencesOf(s.Gating(campaign.Name)), r) {
 		return r, &loop.Error{Problem: retiredMessage(&d), Remedy: "name another dataset or version"}
 	}
 
-	// A space with a fitted camera shares the data of the space that it extends, if the same callers see both (C39).
-	home := s.SpaceOf(&d)
-	isExtension := space.IsCameraSpace(campaign.Space, home) &&
-		s.PrivateTo(state.SpaceKind, home) == s.PrivateTo(state.SpaceKind, campaign.Space)
-	if home != campaign.Space && !isExtension {
-		return r, invalid.Errorf("", "%s belongs to space %q, but the campaign to %q", r, home, campaign.Space).
+	if !s.SharesData(campaign.Space, &d) {
+		return r, invalid.Errorf("", "%s belongs to space %q, but the campaign to %q", r, s.SpaceOf(&d), campaign.Space).
 			WithRemedy("import the data with --space %s", campaign.Space)
 	}
 	return r, nil
@@ -145,7 +164,7 @@ func (c *routes) addGateStatus(ctx context.Context, out *api.Campaign) {
 		out.FalseRejections = campaign.Campaign.FalseRejections
 
 		for _, r := range referencesOf(gating) {
-			if d, _ := s.Dataset(r.Dataset, r.Version); d.Retired != nil {
+			if d, _ := s.Dataset(r.Dataset, r.Version); d.Retired != nil && r.Version > 0 {
 				out.RetiredReferences = append(out.RetiredReferences, retiredMessage(&d))
 			}
 		}

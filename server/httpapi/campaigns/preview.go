@@ -12,6 +12,7 @@ import (
 	"hone/loop"
 	"hone/loop/decide"
 	loopspace "hone/loop/space"
+	"hone/server/photographs"
 )
 
 // previewSamples is the number of samples from which level shares are estimated.
@@ -85,7 +86,10 @@ func (c *routes) previewRound(ctx context.Context, in *RoundPath) (api.Preview, 
 	out.Sequence = openCommand.Sequence
 	out.Decision = api.NewDecision(space.Space, &openCommand.Round)
 	addEdits(out.Decision, space.Document)
-	c.View(ctx, func(s *state.State) { addTarget(out.Decision, s, space.Space, &openCommand.Round, openCommand.Budget) })
+	c.View(ctx, func(s *state.State) {
+		addTarget(out.Decision, s, space.Space, &openCommand.Round, openCommand.Budget)
+		photographs.Add(out.Decision, s, space.Space, &openCommand.Round, openCommand.Budget)
+	})
 
 	if err := compareWithPrevious(&out, sincePrevious, previous, &openCommand.Round); err != nil {
 		return api.Preview{}, err

@@ -230,6 +230,10 @@ func checkRoundDue(
 		return campaign, &round, loop.Conflict("round",
 			"no version of model line %s has been sealed since round %d was published", lines[0], campaign.Round)
 	}
+	if datasets := leader.AwaitedPhotographs(s, &campaign, &round); len(datasets) > 0 {
+		return campaign, &round, loop.Conflict("round",
+			"no photographs have been imported into dataset %s since round %d was decided", datasets[0], campaign.Round)
+	}
 	if awaited := leader.AwaitedSignOff(s, &campaign); awaited != "" {
 		return campaign, &round, loop.Conflict("round", "round %d waits for %s", campaign.Round+1, awaited)
 	}

@@ -15,6 +15,7 @@ import (
 	"hone/loop"
 	loopspace "hone/loop/space"
 	"hone/server/httpapi/route"
+	"hone/server/photographs"
 	"hone/spec"
 )
 
@@ -147,6 +148,7 @@ func decidedRound(s *state.State, in *RoundPath) (api.Round, error) {
 	if space, ok := s.Space(round.Decided.Space, round.Decided.Round.SpaceVersion); ok {
 		out.Decision = api.NewDecision(space.Space, &round.Decided.Round)
 		addTarget(out.Decision, s, space.Space, &round.Decided.Round, round.Decided.Budget)
+		photographs.Add(out.Decision, s, space.Space, &round.Decided.Round, round.Decided.Budget)
 		out.Decision.Notes = append(partialEvaluationNotes(s, round.Decided.Models), out.Decision.Notes...)
 	}
 	return out, nil

@@ -105,6 +105,9 @@ func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacl
 			relation, number) + models.OtherCampaignHint(s, lines) + models.OlderDataHint(s, lines, number) +
 			describeUnfinished(s, lines) + signOff
 	}
+	if datasets := leader.AwaitedPhotographs(s, campaign, &round); len(datasets) > 0 {
+		return "new photographs in dataset " + strings.Join(datasets, " or ")
+	}
 	return cmp.Or(signOff, "the evidence of round "+strconv.Itoa(number))
 }
 

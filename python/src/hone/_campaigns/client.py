@@ -24,6 +24,7 @@ from .._utils.ranks import here
 from ..dataset import Sample
 from ..errors import HoneError, Unavailable, log
 from .deadlock import RESTART, require_progress
+from .importing import import_folder
 from .label_requests import ask
 from .submission import Sampler, Submission, awaited_scenarios, submitted_samples
 
@@ -185,6 +186,17 @@ class Client(Transport):
         """
         campaign: dict[str, Any] = self.get(f"/v1/campaigns/{quote(name, safe='')}")
         return campaign
+
+    def import_folder(self, folder: str | os.PathLike[str], name: str, *, space: str = "") -> str:
+        """Imports a folder of real examples as the next version of a dataset, and returns that version.
+
+        This runs ``hone import``, and so needs the binary. The same content again is no new version. ``space`` defaults
+        to the server's only space.
+
+        >>> client.import_folder("camera/2027-01-31", "photographs")            # doctest: +SKIP
+        'photographs@31'
+        """
+        return import_folder(self, folder, {"name": name, "space": space})
 
     def experiments(self) -> list[dict[str, Any]]:
         """The experiments, the newest first, each with its state, cost and main figures.

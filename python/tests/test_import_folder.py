@@ -1,0 +1,37 @@
+"""Importing a day's folder from a job."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+
+import pytest
+
+import hone
+from servers import Server
+
+
+@pytest.fixture(autouse=True)
+def _binary_on_path(binary: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    (tmp_path / "bin").mkdir()
+    (tmp_path / "bin" / "hone").symlink_to(os.path.abspath(binary))
+    monkeypatch.setenv("PATH", str(tmp_path / "bin"), prepend=os.pathsep)
+    monkeypatch.setenv("HONE_SERVER", "127.0.0.1:9")  # the client's own server must win
+
+
+def test_each_new_content_is_the_next_version(server: Server, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    day = Path("--day 1")
+    day.mkdir()
+    (day / "frame-0.txt").write_text("monday")
+    assert server.client.import_folder(day, "daily-folder", space="shapes") == "daily-folder@1"
+    assert server.client.import_folder(day, "daily-folder", space="shapes") == "daily-folder@1"
+
+    (day / "frame-0.txt").write_text("tuesday")
+    version = server.client.import_folder(day, "daily-folder", space="shapes")
+    assert [sample.members for sample in hone.dataset(version, server=server.url)] == [{"txt": b"tuesday"}]
+
+
+def test_a_missing_folder_is_named(server: Server, tmp_path: Path) -> None:
+    with pytest.raises(hone.HoneError, match="no-such-day"):
+        server.client.import_folder(tmp_path / "no-such-day", "daily-folder", space="shapes")

@@ -1,0 +1,123 @@
+package photographs
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"hone/coordinator/leader"
+	"hone/coordinator/state"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop/space"
+)
+
+// Problem is a fault of a campaign's photographs that needs a person.
+type Problem struct {
+	// Kind stays the same for as long as the problem lasts, so that it is announced once.
+	Kind string
+	// Summary completes the sentence "Campaign NAME".
+	Summary, Command string
+}
+
+const (
+	// Photographs are overdue after minOverdue, and after overdueGaps times the longest of the recentGaps between imports.
+	minOverdue  = 36 * time.Hour
+	overdueGaps = 1.5
+	recentGaps  = 8
+	// The camera's ranges are a problem once the same end has piled up in this many consecutive rounds.
+	piledRounds = 3
+)
+
+// Problems lists what is wrong with the photographs that a running campaign follows.
+func Problems(s *state.State, c *state.Campaign, now time.Time) (problems []Problem) {
+	round, started := s.Round(c.Campaign.Name, c.Round)
+	isLastRound := c.Round >= c.Campaign.Rounds
+	isArm := s.MembershipOf(c.Campaign.Name).Experiment != ""
+	if !started || isLastRound || isArm || !leader.FollowsPhotographs(c.Campaign) {
+		return nil
+	}
+
+	// Labelled objects often arrive rarely, so the whole images count if the campaign follows both.
+	sources := leader.PhotographSources(s, c, &round)
+	followed := lists.Filter(sources, func(p leader.PhotographSource) bool { return !p.IsPinned })
+	dataset := followed[len(followed)-1].Dataset
+
+	for _, p := range []Problem{
+		overdue(dataset, leader.FollowedVersions(s, c, dataset), now),
+		unusable(dataset, round.Decided.Budget.Photographs),
+		outsideCamera(s, c, dataset),
+	} {
+		if p.Summary != "" {
+			problems = append(problems, p)
+		}
+	}
+	return problems
+}
+
+// overdue reports a dataset whose imports have stopped. versions has the newest first.
+func overdue(dataset string, versions []state.DatasetVersion, now time.Time) Problem {
+	p := Problem{Kind: "overdue", Command: "hone import FOLDER --name " + dataset}
+	if len(versions) == 0 {
+		p.Summary = fmt.Sprintf("follows dataset %s, which has no usable version left, so its tilt stays as it is", dataset)
+		return p
+	}
+
+	allowed := minOverdue
+	for i := 1; i < len(versions) && i <= recentGaps; i++ {
+		gap := time.Duration(versions[i-1].At-versions[i].At) * time.Microsecond
+		allowed = max(allowed, time.Duration(overdueGaps*float64(gap)))
+	}
+
+	if last := time.UnixMicro(versions[0].At); now.Sub(last) > allowed {
+		p.Summary = fmt.Sprintf("has had no new photographs in dataset %s since %s, so its tilt stays as it is",
+			dataset, last.UTC().Format(time.DateOnly))
+	}
+	return p
+}
+
+// unusable reports a round for which photographs arrived, but none could steer.
+func unusable(dataset string, records []space.RecentPhotographs) Problem {
+	hasSteered := slices.ContainsFunc(records, func(p space.RecentPhotographs) bool {
+		return p.Dataset == dataset && len(p.Used) > 0
+	})
+
+	// The record of the whole images is the last one.
+	for _, p := range slices.Backward(records) {
+		if p.Dataset != dataset || hasSteered || len(p.Skipped) == 0 {
+			continue
+		}
+
+		version := humanize.Versioned(dataset, p.Skipped[0].Version)
+		return Problem{
+			Kind:    "unusable",
+			Summary: fmt.Sprintf("keeps its tilt and ignores %s, because %s", version, p.Skipped[0].Reason),
+			Command: "hone dataset show " + version,
+		}
+	}
+	return Problem{}
+}
+
+// outsideCamera reports the ends of the camera's ranges at which the values of all recent rounds pile up.
+func outsideCamera(s *state.State, c *state.Campaign, dataset string) Problem {
+	current := s.CampaignSpace(c).Space
+	var ends []string
+	for age := range piledRounds {
+		round, exists := s.Round(c.Campaign.Name, c.Round-age)
+		if !exists || round.Decided.Round.SpaceVersion != current.Version {
+			return Problem{}
+		}
+
+		piled := piledCameraEnds(current, &round.Decided.Round)
+		if age == 0 {
+			ends = piled
+		}
+		ends = lists.Filter(ends, func(end string) bool { return slices.Contains(piled, end) })
+		if len(ends) == 0 {
+			return Problem{}
+		}
+	}
+
+	summary, command := cameraAdvice(c.Campaign, current, dataset, ends)
+	return Problem{Kind: fmt.Sprint("camera-", current.Version), Summary: summary, Command: command}
+}
