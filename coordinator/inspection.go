@@ -48,6 +48,8 @@ type inspection struct {
 	count func(first, last int) uint64
 	// hasScoredObjects is set once the evidence has scores of objects.
 	hasScoredObjects bool
+	// unreached says how the real images differ from nearly all samples, once whole images have been compared.
+	unreached []string
 }
 
 // inspectSamples adds the evidence that comes from the samples' bytes: their likeness to real images, and their labels.
@@ -187,19 +189,20 @@ func (x *inspection) likenessByComparison(
 	if err != nil {
 		return nil, err
 	}
-	comparisons, usable, err := x.c.options.Inspector.CompareWith(ctx, real, untilted.set, recent.set)
+	compared, err := x.c.options.Inspector.CompareWith(ctx, real, untilted.set, recent.set)
 	if err != nil {
 		return nil, err
 	}
 
 	// The comparisons have scores only for the usable samples.
-	scored := lists.Filter(lists.Indices(len(recent.names)), func(i int) bool { return usable[i] })
+	scored := lists.Filter(lists.Indices(len(recent.names)), func(i int) bool { return compared.Usable[i] })
 	scenarios, err := x.scenarios(evidence.Gather(recent.names, scored))
 	if err != nil {
 		return nil, err
 	}
 
-	return lists.Map(comparisons, func(c neighbours.Comparison) loop.SampleScores {
+	x.unreached = compared.Unreached
+	return lists.Map(compared.Views, func(c neighbours.Comparison) loop.SampleScores {
 		scores := x.scoreTable(x.query.TiltBy, scenarios, c.Scores)
 		scores.View = c.View
 		scores.Gap = c.Gap

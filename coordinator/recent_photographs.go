@@ -40,7 +40,7 @@ func (x *inspection) followPhotographs(ctx context.Context, d *leader.Decision) 
 			withObjects = &d.Photographs[i]
 		}
 		if at := slices.IndexFunc(d.Budget.Photographs, isRecord); at >= 0 {
-			recordPool(&d.Budget.Photographs[at], pool, len(found) > 0)
+			x.recordPool(&d.Budget.Photographs[at], pool, len(found) > 0)
 		}
 	}
 	return scores, nil
@@ -58,9 +58,10 @@ func (x *inspection) compareWithPool(
 	return x.likenessByComparison(ctx, pool.Reference())
 }
 
-func recordPool(record *space.RecentPhotographs, pool *description.Pool, gaveScores bool) {
+func (x *inspection) recordPool(record *space.RecentPhotographs, pool *description.Pool, gaveScores bool) {
 	record.Images = pool.Images()
 	record.Skipped = pool.Skipped
+	record.Unreached = x.unreached
 	if gaveScores {
 		record.Used = lists.Map(pool.Used, func(r loop.Reference) int { return r.Version })
 	}

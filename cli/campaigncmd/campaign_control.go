@@ -394,6 +394,8 @@ func writeNextSteps(w io.Writer, c *api.Campaign) {
 			fmt.Fprintf(w,
 				"Evaluate:      each round is published as %s@ROUND; seal a model evaluated on it, and the next round is decided\n",
 				loop.EvaluationSet(c.Name))
+		} else if len(c.ModelLines) == 0 && c.Rounds == 0 {
+			fmt.Fprintf(w, "Train on it:   each round is published as %s@ROUND; new photographs begin the next\n", c.Name)
 		} else {
 			fmt.Fprintf(w,
 				"Train on it:   each round is published as %s@ROUND; seal the model trained on it, and the next round is decided\n",

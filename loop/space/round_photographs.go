@@ -14,6 +14,8 @@ type RecentPhotographs struct {
 	Images int `json:"images,omitempty"`
 	// Skipped lists the new versions that were not usable.
 	Skipped []SkippedPhotographs `json:"skipped,omitempty"`
+	// Unreached says how the typical photograph differs from nearly all recent samples, in words such as "darker".
+	Unreached []string `json:"unreached,omitempty"`
 }
 
 // SkippedPhotographs is a dataset version that does not steer.

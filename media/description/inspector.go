@@ -36,23 +36,33 @@ func (in *Inspector) Compare(
 	if err != nil {
 		return nil, nil, err
 	}
-	return in.CompareWith(ctx, reference, untilted, samples)
+	compared, err := in.CompareWith(ctx, reference, untilted, samples)
+	return compared.Views, compared.Usable, err
+}
+
+// Compared has the results of [Inspector.Compare], and that of [neighbours.Unreached].
+type Compared struct {
+	Views     []neighbours.Comparison
+	Usable    []bool
+	Unreached []string
 }
 
 // CompareWith is [Inspector.Compare] for the given real images.
-func (in *Inspector) CompareWith(
-	ctx context.Context, reference *Reference, untilted, samples Set,
-) (_ []neighbours.Comparison, usable []bool, _ error) {
+func (in *Inspector) CompareWith(ctx context.Context, reference *Reference, untilted, samples Set) (Compared, error) {
 	framing, err := reference.framing(ctx, &in.Describer, untilted)
 	if err != nil {
-		return nil, nil, err
+		return Compared{}, err
 	}
 
 	generated, real, usable, err := in.describeBoth(ctx, reference, samples, framing)
 	if err != nil || len(generated) < 2 || len(real) < 2 {
-		return nil, usable, err
+		return Compared{Usable: usable}, err
 	}
-	return neighbours.Compare(generated, real), usable, nil
+	return Compared{
+		Views:     neighbours.Compare(generated, real),
+		Usable:    usable,
+		Unreached: neighbours.Unreached(generated, real),
+	}, nil
 }
 
 // Likeness gives each sample one score, for a tilt that does not accumulate: see [neighbours.Real.Likeness]. It

@@ -1,57 +1,73 @@
 package photographs
 
 import (
-	"fmt"
+	"slices"
 	"strings"
 
+	"hone/coordinator/state"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
 )
 
-// A tilt moves the camera's factors only within their ranges. Photographs that lie outside a range make the tilted
-// values pile up at its end.
+// A tilt moves the camera's factors only within their ranges. The photographs have left those ranges if the samples do
+// not reach them, although the tilt has had time to follow. That the tilted values pile up at an end says little: some
+// nearly always do, because they make up for content that the generator lacks.
 
-// piledCameraEnds names the ends of the camera's ranges at which a round's values pile up, and which could be extended.
-func piledCameraEnds(s *loop.Space, round *loop.Round) (ends []string) {
-	if !space.HasCamera(s) {
-		return nil
+// followingRounds is the number of comparisons within which the tilt reaches photographs that lie inside the ranges.
+const followingRounds = 4
+
+// outsideCamera reports the respects in which the samples have not reached the photographs, in a round with the given
+// budget and in the comparisons before it.
+func outsideCamera(s *state.State, current *loop.Space, budget *loop.Budget) Problem {
+	c, exists := s.CampaignSpec(budget.Campaign)
+	latest, hasCompared := wholeImages(budget)
+	if !exists || !hasCompared || !space.HasCamera(current) {
+		return Problem{}
 	}
 
-	for _, r := range loop.NarrowRanges(s, round) {
-		factor := &s.Factors[s.Factor(r.Factor)]
-		if factor.Camera == "" {
-			continue
+	// A round without usable photographs is no comparison, and another version of the space may have another camera.
+	unreached := latest.Unreached
+	comparisons := 1
+	for number := budget.Number - 1; comparisons < followingRounds && len(unreached) > 0; number-- {
+		round, exists := s.Round(c.Name, number)
+		if !exists || round.Decided.Round.SpaceVersion != current.Version {
+			return Problem{}
 		}
-
-		low, high := space.Extent(factor)
-		if r.Low < low {
-			ends = append(ends, fmt.Sprintf("%s below %g", r.Factor, low))
-		} else {
-			ends = append(ends, fmt.Sprintf("%s above %g", r.Factor, high))
+		if earlier, hasCompared := wholeImages(round.Decided.Budget); hasCompared {
+			unreached = lists.Filter(unreached, func(word string) bool { return slices.Contains(earlier.Unreached, word) })
+			comparisons++
 		}
 	}
-	return ends
-}
+	if len(unreached) == 0 {
+		return Problem{}
+	}
 
-// cameraAdvice returns the predicate of a sentence about a campaign whose photographs have left the camera's ranges,
-// and the command that repairs that.
-func cameraAdvice(c *loop.Campaign, s *loop.Space, dataset string, ends []string) (summary, command string) {
-	const maxNamed = 4
-	summary = "follows photographs that have left the camera's ranges: they call for " +
-		humanize.List(humanize.Abbreviate(ends, maxNamed))
+	p := Problem{
+		Kind: humanize.Versioned("camera", current.Version),
+		Summary: "follows photographs that have left the camera's ranges: they are " + strings.Join(unreached, " and ") +
+			" than nearly all samples. ",
+	}
 
 	// Only a camera that hone make has fitted can be fitted again.
-	base := space.CameraBase(s)
+	base := space.CameraBase(current)
 	if base == "" {
-		return summary + ". Widen the ranges in the space's file, and store it", "hone space put FILE"
+		p.Summary += "Widen the ranges in the space's file, and store it"
+		p.Command = "hone space put FILE"
+		return p
 	}
 
-	words := []string{"--space", base, "--generator", c.Generator, "--like", dataset, "--camera", "-n", "200"}
+	words := []string{"--space", base, "--generator", c.Generator, "--like", latest.Dataset, "--camera", "-n", "200"}
 	if c.QuotaBy != "" {
 		words = append(words, "--quota-by", c.QuotaBy)
 	}
-	summary += ". Fit the camera again, with any --camera-set of the first fit, and the campaign adopts it"
-	return summary, "hone make " + strings.Join(lists.Map(words, humanize.ShellQuote), " ")
+	p.Summary += "Fit the camera again, with any --camera-set of the first fit, and the campaign adopts it"
+	p.Command = "hone make " + strings.Join(lists.Map(words, humanize.ShellQuote), " ")
+	return p
+}
+
+// wholeImages returns the record of the whole images that have steered a round, if any have.
+func wholeImages(b *loop.Budget) (space.RecentPhotographs, bool) {
+	return lists.First(b.Photographs, func(p space.RecentPhotographs) bool { return !p.Objects && len(p.Used) > 0 })
 }

@@ -9,6 +9,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/loop"
 	"hone/loop/space"
 )
 
@@ -25,8 +26,8 @@ const (
 	minOverdue  = 36 * time.Hour
 	overdueGaps = 1.5
 	recentGaps  = 8
-	// The camera's ranges are a problem once the same end has piled up in this many consecutive rounds.
-	piledRounds = 3
+	// After this many rounds without usable photographs, the last comparison is out of date.
+	maxComparisonAge = 30
 )
 
 // Problems lists what is wrong with the photographs that a running campaign follows.
@@ -46,13 +47,28 @@ func Problems(s *state.State, c *state.Campaign, now time.Time) (problems []Prob
 	for _, p := range []Problem{
 		overdue(dataset, leader.FollowedVersions(s, c, dataset), now),
 		unusable(dataset, round.Decided.Budget.Photographs),
-		outsideCamera(s, c, dataset),
+		outsideCamera(s, s.CampaignSpace(c).Space, lastComparison(s, c)),
 	} {
 		if p.Summary != "" {
 			problems = append(problems, p)
 		}
 	}
 	return problems
+}
+
+// lastComparison returns the budget of the latest round that whole images have steered in the campaign's present space,
+// or else an empty one.
+func lastComparison(s *state.State, c *state.Campaign) *loop.Budget {
+	for number := c.Round; number > max(0, c.Round-maxComparisonAge); number-- {
+		round, _ := s.Round(c.Campaign.Name, number)
+		if round.Decided.Round.SpaceVersion != c.SpaceVersion {
+			break
+		}
+		if _, hasCompared := wholeImages(round.Decided.Budget); hasCompared {
+			return round.Decided.Budget
+		}
+	}
+	return new(loop.Budget)
 }
 
 // overdue reports a dataset whose imports have stopped. versions has the newest first.
@@ -96,28 +112,4 @@ func unusable(dataset string, records []space.RecentPhotographs) Problem {
 		}
 	}
 	return Problem{}
-}
-
-// outsideCamera reports the ends of the camera's ranges at which the values of all recent rounds pile up.
-func outsideCamera(s *state.State, c *state.Campaign, dataset string) Problem {
-	current := s.CampaignSpace(c).Space
-	var ends []string
-	for age := range piledRounds {
-		round, exists := s.Round(c.Campaign.Name, c.Round-age)
-		if !exists || round.Decided.Round.SpaceVersion != current.Version {
-			return Problem{}
-		}
-
-		piled := piledCameraEnds(current, &round.Decided.Round)
-		if age == 0 {
-			ends = piled
-		}
-		ends = lists.Filter(ends, func(end string) bool { return slices.Contains(piled, end) })
-		if len(ends) == 0 {
-			return Problem{}
-		}
-	}
-
-	summary, command := cameraAdvice(c.Campaign, current, dataset, ends)
-	return Problem{Kind: fmt.Sprint("camera-", current.Version), Summary: summary, Command: command}
 }

@@ -29,10 +29,8 @@ func Add(out *api.Decision, s *state.State, current *loop.Space, round *loop.Rou
 		}
 
 		followed := api.FollowedPhotographs{Dataset: p.Dataset, Versions: p.Used, Images: p.Images, Objects: p.Objects}
-		campaign, exists := s.CampaignSpec(round.Campaign)
-		if ends := piledCameraEnds(current, round); exists && len(ends) > 0 && out.Photographs == nil {
-			summary, command := cameraAdvice(campaign, current, p.Dataset, ends)
-			followed.Advice = "The campaign " + summary + ": " + command
+		if problem := outsideCamera(s, current, budget); problem.Summary != "" && !p.Objects {
+			followed.Advice = "The campaign " + problem.Summary + ": " + problem.Command
 		}
 		out.Photographs = append(out.Photographs, followed)
 	}

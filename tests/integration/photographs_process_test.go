@@ -250,7 +250,7 @@ func TestPhotographsOutsideTheCamerasRangesAreReportedC48(t *testing.T) {
 		y.nextDay(150, darkDay, 0)
 	}
 
-	const advice = "have left the camera's ranges: they call for exposure below 0.6"
+	const advice = "have left the camera's ranges: they are darker"
 	if got := y.attention(); !strings.Contains(got, advice) || !strings.Contains(got, "hone space put") {
 		t.Errorf("the attention list is %q", got)
 	}

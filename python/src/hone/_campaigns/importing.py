@@ -10,6 +10,8 @@ from .._http.transport import Transport
 from .._utils.binary import find_binary
 from ..errors import HoneError, log
 
+PROGRESS = "Hashing and packing"  # the only line on standard error that says nothing about the folder
+
 
 def import_folder(client: Transport, folder: str | os.PathLike[str], flags: dict[str, str]) -> str:
     """Returns the dataset version that has the folder's content. Empty flags are omitted."""
@@ -33,8 +35,11 @@ def import_folder(client: Transport, folder: str | os.PathLike[str], flags: dict
 
     if result.returncode:
         raise HoneError(result.stderr.strip().removeprefix("hone: "))
-    for line in result.stderr.splitlines():
-        log.warning("import of %s: %s", folder, line)
 
     imported = json.loads(result.stdout)
+    notes = [line for line in result.stderr.splitlines() if not line.startswith(PROGRESS)] + imported.get("notes", [])
+    if imported.get("left_out"):
+        notes.append(f"left out {imported['left_out']} files, such as {imported['left_out_files'][0]}")
+    for note in notes:
+        log.warning("import of %s: %s", folder, note)
     return f"{imported['name']}@{imported['version']}"
