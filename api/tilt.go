@@ -207,7 +207,7 @@ func newAdvice(space *loop.Space, round *loop.Round) *Advice {
 	}
 
 	advice.Apply = fmt.Sprintf("Edit the document of space %s@%d, store it with hone space put FILE, and create a new "+
-		"campaign, or move a running one with hone campaign space.", space.Name, round.SpaceVersion)
+		"campaign: a campaign keeps the levels that it started with.", space.Name, round.SpaceVersion)
 	if len(wide) > 0 {
 		advice.Apply += " For a document with the latest tilt's ranges and shares: hone space show --fitted " +
 			round.Campaign

@@ -254,6 +254,6 @@ func TestPhotographsOutsideTheCamerasRangesAreReportedC48(t *testing.T) {
 	if got := y.attention(); !strings.Contains(got, advice) || !strings.Contains(got, "hone space put") {
 		t.Errorf("the attention list is %q", got)
 	}
-	y.expect("round explain c 6", 0, advice)
+	y.expect("round explain c 6", 0, advice, "the campaign adopts it in its next round")
 	y.check()
 }

@@ -2,6 +2,7 @@ package campaigns
 
 import (
 	"math"
+	"strings"
 
 	"hone/api"
 	"hone/coordinator/state"
@@ -19,6 +20,7 @@ const minTargetMove = 0.005
 // addTarget says which observations a round's target follows, and how it differs from the previous round's. The round
 // need not have opened.
 func addTarget(out *api.Decision, s *state.State, current *loop.Space, round *loop.Round, budget *loop.Budget) {
+	adviseAdoption(out.Advice, s, budget)
 	recent := decide.FollowedObservations(round, budget)
 	if recent != nil {
 		out.Followed = followedTarget(current, round, recent)
@@ -37,6 +39,21 @@ func addTarget(out *api.Decision, s *state.State, current *loop.Space, round *lo
 	if ok && before.Space != current && !before.Space.SameButDependence(current) {
 		out.SpaceChanges = spacechange.Between(before.Space, current)
 	}
+}
+
+// adviseAdoption says how the campaign itself gets an edited space. The rounds of earlier releases keep the advice that
+// those gave, which is to create a new campaign.
+func adviseAdoption(advice *api.Advice, s *state.State, budget *loop.Budget) {
+	if advice == nil || budget == nil || budget.Revision < space.SmallCounts {
+		return
+	}
+
+	adoption := "and create a new campaign, or move a running one with hone campaign space."
+	if c, exists := s.CampaignSpec(budget.Campaign); exists && c.FollowDeployment {
+		adoption = "and the campaign adopts it in its next round."
+	}
+	const newCampaign = "and create a new campaign: a campaign keeps the levels that it started with."
+	advice.Apply = strings.Replace(advice.Apply, newCampaign, adoption, 1)
 }
 
 func followedTarget(s *loop.Space, round *loop.Round, recent *space.RecentObservations) *api.FollowedTarget {
