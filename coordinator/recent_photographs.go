@@ -12,57 +12,75 @@ import (
 )
 
 // followPhotographs compares the recent samples with the recent photographs, and records in the budget which versions
-// those were (C48). It returns no scores for a source without usable new photographs, so that the tilt stays.
+// those were (C48). Without usable new photographs it returns no scores, so that the tilt stays.
 func (x *inspection) followPhotographs(ctx context.Context, d *leader.Decision) (scores []loop.SampleScores, _ error) {
-	var withObjects *leader.PhotographSource
-	for i, source := range d.Photographs { // the objects come first
-		isRecord := func(p space.RecentPhotographs) bool { return p.Objects == source.Objects }
-
+	var objectVersions []loop.Reference // set once new labelled objects have given scores
+	var idle []leader.PhotographSource
+	for _, source := range d.Photographs { // the objects come first
 		// If one dataset is both sources, only its objects are compared, as long as there are enough.
-		isCovered := withObjects != nil && slices.Equal(withObjects.Versions, source.Versions)
-		if isCovered {
-			d.Budget.Photographs = slices.DeleteFunc(d.Budget.Photographs, isRecord)
+		if objectVersions != nil && slices.Equal(objectVersions, source.Versions) {
+			d.Budget.Photographs = lists.Filter(d.Budget.Photographs, func(p space.RecentPhotographs) bool { return p.Objects })
 			continue
 		}
 
 		candidates := description.Candidates{Versions: source.Versions, New: source.New, Objects: source.Objects}
-		pool, err := x.c.options.Inspector.Pool(ctx, x.space, candidates)
-		if err != nil {
+		found, err := x.compareWithPool(ctx, candidates, &d.Budget)
+		switch {
+		case err != nil:
 			return nil, err
+		case len(found) == 0:
+			idle = append(idle, source)
+		case source.Objects:
+			objectVersions = source.Versions
 		}
-		found, err := x.compareWithPool(ctx, pool, source.Objects)
-		if err != nil {
-			return nil, err
-		}
-
 		scores = append(scores, found...)
-		if source.Objects && found != nil {
-			withObjects = &d.Photographs[i]
+	}
+	if len(scores) == 0 {
+		return nil, nil
+	}
+
+	// A step forgets what its scores do not support. So a source without news joins it with its earlier versions.
+	for _, source := range idle {
+		if len(source.Earlier) == 0 {
+			continue
 		}
-		if at := slices.IndexFunc(d.Budget.Photographs, isRecord); at >= 0 {
-			x.recordPool(&d.Budget.Photographs[at], pool, len(found) > 0)
+		candidates := description.Candidates{Versions: source.Earlier, New: len(source.Earlier), Objects: source.Objects}
+		found, err := x.compareWithPool(ctx, candidates, &d.Budget)
+		if err != nil {
+			return nil, err
 		}
+		scores = append(scores, found...)
 	}
 	return scores, nil
 }
 
+// compareWithPool scores the samples by the usable candidates, and completes their record in the budget, if it has one.
 func (x *inspection) compareWithPool(
-	ctx context.Context, pool *description.Pool, byObjects bool,
-) ([]loop.SampleScores, error) {
+	ctx context.Context, candidates description.Candidates, budget *loop.Budget,
+) (scores []loop.SampleScores, _ error) {
+	pool, err := x.c.options.Inspector.Pool(ctx, x.space, candidates)
 	switch {
-	case len(pool.Used) == 0:
-		return nil, nil
-	case byObjects:
-		return x.objects(ctx, pool.Reference())
+	case err != nil, len(pool.Used) == 0:
+	case candidates.Objects:
+		scores, err = x.objects(ctx, pool.Reference())
+	default:
+		scores, err = x.likenessByComparison(ctx, pool.Reference())
 	}
-	return x.likenessByComparison(ctx, pool.Reference())
-}
 
-func (x *inspection) recordPool(record *space.RecentPhotographs, pool *description.Pool, gaveScores bool) {
+	record := lists.Find(budget.Photographs, func(p *space.RecentPhotographs) bool {
+		return p.Objects == candidates.Objects
+	})
+	if err != nil || record == nil {
+		return scores, err
+	}
+
 	record.Images = pool.Images()
-	record.Skipped = pool.Skipped
-	record.Unreached = x.unreached
-	if gaveScores {
+	record.Skipped = append(record.Skipped, pool.Skipped...)
+	if len(scores) > 0 {
 		record.Used = lists.Map(pool.Used, func(r loop.Reference) int { return r.Version })
 	}
+	if !candidates.Objects {
+		record.Unreached = x.unreached
+	}
+	return scores, nil
 }

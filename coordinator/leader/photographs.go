@@ -29,9 +29,12 @@ type PhotographSource struct {
 	// Versions has the newest first. The first New of them arrived since the previous round was decided.
 	Versions []loop.Reference
 	New      int
+	// Earlier has the versions that steer if only the other parameter has new ones: a pinned version, or the labelled
+	// ones that steered last.
+	Earlier []loop.Reference
 	// Latest is the newest version that has ever arrived.
 	Latest int
-	// IsPinned is set if the parameter names a version, which then steers every round.
+	// IsPinned is set if the parameter names a version.
 	IsPinned bool
 }
 
@@ -54,8 +57,7 @@ func PhotographSources(s *state.State, campaign *state.Campaign, previous *state
 		r := references[parameter]
 		source := PhotographSource{Dataset: r.Dataset, Objects: parameter == evidence.LabelledObjects}
 		if r.Version > 0 {
-			source.Versions = []loop.Reference{r}
-			source.Latest = r.Version
+			source.Earlier = []loop.Reference{r}
 			source.IsPinned = true
 		} else {
 			source.listVersions(s, campaign, previous)
@@ -122,14 +124,33 @@ func (d *Decision) addPhotographs(s *state.State, campaign *state.Campaign, prev
 	d.Photographs = PhotographSources(s, campaign, previous)
 	for i := range d.Photographs {
 		p := &d.Photographs[i]
-		if len(p.Versions) > 0 && (mayRepeat || p.IsPinned) {
+		if p.IsPinned {
+			continue
+		}
+
+		if len(p.Versions) > 0 && mayRepeat {
 			p.New = max(1, p.New)
 		}
-		if !p.IsPinned {
-			record := space.RecentPhotographs{Dataset: p.Dataset, Objects: p.Objects, Latest: p.Latest}
-			d.Budget.Photographs = append(d.Budget.Photographs, record)
+		if p.Objects {
+			used := lastUsedObjects(s, campaign, p.Dataset)
+			p.Earlier = lists.Filter(p.Versions, func(r loop.Reference) bool { return slices.Contains(used, r.Version) })
+		}
+		record := space.RecentPhotographs{Dataset: p.Dataset, Objects: p.Objects, Latest: p.Latest}
+		d.Budget.Photographs = append(d.Budget.Photographs, record)
+	}
+}
+
+// lastUsedObjects returns the versions of a dataset whose labelled objects have last steered a recent round.
+func lastUsedObjects(s *state.State, campaign *state.Campaign, dataset string) []int {
+	for number := campaign.Round; number > max(0, campaign.Round-maxPooledVersions); number-- {
+		round, _ := s.Round(campaign.Campaign.Name, number)
+		for _, p := range round.Decided.Budget.Photographs {
+			if p.Objects && p.Dataset == dataset && len(p.Used) > 0 {
+				return p.Used
+			}
 		}
 	}
+	return nil
 }
 
 // AwaitedPhotographs returns the datasets of which one needs a new version before the round after the given one is

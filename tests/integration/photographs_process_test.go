@@ -229,6 +229,15 @@ func TestATrainingJobsRoundsFollowTheRecentLabelledObjectsC48(t *testing.T) {
 	if p := large.Photographs[0]; p.Images != 59 || !p.Objects {
 		t.Errorf("got %+v, want the objects of 59 images", p)
 	}
+
+	// A day without labels steers by its whole images, and the last labelled objects keep their effect.
+	y.importDay("yard", 150, darkDay, 0)
+	both := finishNight(7)
+	if len(both.Photographs) != 2 || !slices.Equal(both.Photographs[1].Versions, []int{6}) {
+		t.Fatalf("got %+v, want the objects, and the whole images of version 6", both.Photographs)
+	}
+	both.Photographs = both.Photographs[:1]
+	wantTilted(t, both, "large", 5)
 	y.expect("round replay c", 0, "identical")
 	y.check()
 }
