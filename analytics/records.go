@@ -143,6 +143,9 @@ var (
 			varcharColumn("dataset", "The imported pool, if any.").nullIfEmpty(),
 			timestampColumn("requested_at", "When the request was stored."),
 			bigintColumn("_position", "Internal: the example's number in its space."),
+			integerColumn("version", "The pool's version, if the request is in a queue.").from("nullif(p.version, 0)"),
+			booleanColumn("random", "Whether the example was drawn at random. Only those measure an accuracy."),
+			timestampColumn("expires_at", "When the request leaves the queue."),
 		},
 	}
 	labelsTable = sqlTable{

@@ -30,6 +30,9 @@ type Dataset struct {
 	Audit     *loop.Audit `json:"audit,omitempty" doc:"The membership-inference audit, if its campaign has the gate privacy"`
 	Erased    *Erased     `json:"erased,omitempty" doc:"The samples whose bytes were erased. They still count in samples"`
 
+	Space     string `json:"space,omitempty" doc:"The space of an imported version"`
+	ExpiresAt string `json:"expires_at,omitempty" format:"date-time" doc:"When its retention period ends, if it was imported with one"`
+
 	Unweighted bool `json:"unweighted,omitempty" doc:"Whether it has samples of a round with exact values or submitted scenarios. Their importance weight is unknown, and is given as 1"`
 
 	PresentWeights bool `json:"present_weights,omitempty" doc:"Whether it has training samples of a campaign with weights: present. The route weights then replaces the importance weights of its manifest and rows"`
@@ -55,6 +58,7 @@ type Import struct {
 	Origin    string       `json:"origin" enum:"real,synthetic"`
 	Units     []ImportUnit `json:"units" minItems:"1" maxItems:"20000" doc:"The staged units, in order"`
 	Protected bool         `json:"protected,omitempty" doc:"Store only the samples' files, for the gate privacy. Their names and scenarios are discarded, and SQL has no rows of them"`
+	ExpiresIn string       `json:"expires_in,omitempty" example:"30d" doc:"Delete the version after this period. Its answered examples stay in the datasets of answers. Default: never"`
 }
 
 // ImportUnit is one staged unit of an import.

@@ -7,6 +7,8 @@ import (
 	"encoding/json"
 	"net/url"
 	"strconv"
+
+	"hone/api/queuename"
 )
 
 // LabelQuestion is what a label request asks, apart from its examples.
@@ -16,23 +18,28 @@ type LabelQuestion struct {
 	Campaign string   `json:"campaign,omitempty" doc:"The campaign that waits for the labels"`
 	Round    int      `json:"round,omitempty" minimum:"0" maximum:"1000000000"`
 	Dataset  string   `json:"dataset,omitempty" doc:"The imported pool, without @VERSION"`
+	Version  int      `json:"version,omitempty" minimum:"0" maximum:"1000000000" doc:"The version of dataset that has the examples. The request then joins the dataset's queue, expires, and renames each example to EXAMPLE@DATASET@VERSION"`
 }
 
 // NewLabelRequest asks people to label examples.
 type NewLabelRequest struct {
 	LabelQuestion
-	Examples []string `json:"examples" nullable:"false" minItems:"1" maxItems:"10000"`
+	Examples  []string `json:"examples" nullable:"false" maxItems:"10000" doc:"May be empty only with random"`
+	Random    int      `json:"random,omitempty" minimum:"0" maximum:"10000" doc:"With version: how many examples to draw from it at random, in addition"`
+	ExpiresIn string   `json:"expires_in,omitempty" example:"7d" doc:"With version: how long the request stays in the queue. Default: 7d"`
 }
 
 // LabelRequest is a stored request, with the labels that its examples have now.
 type LabelRequest struct {
 	Space string `json:"space"`
 	LabelQuestion
-	At       string         `json:"requested_at" format:"date-time"`
-	Total    int            `json:"total" doc:"The examples that are not erased"`
-	Open     int            `json:"open" doc:"Those without a label"`
-	Erased   int            `json:"erased,omitempty"`
-	Examples []LabelledItem `json:"examples,omitempty" doc:"In the order of the request. Omitted in lists"`
+	At        string         `json:"requested_at" format:"date-time"`
+	Total     int            `json:"total" doc:"The examples that are not erased"`
+	Open      int            `json:"open" doc:"Those without a label, until the request expires"`
+	Expired   int            `json:"expired,omitempty" doc:"Those without a label, once the request has expired"`
+	ExpiresAt string         `json:"expires_at,omitempty" format:"date-time"`
+	Erased    int            `json:"erased,omitempty"`
+	Examples  []LabelledItem `json:"examples,omitempty" doc:"In the order of the request. Omitted in lists"`
 }
 
 // Label is an answer for one example. Exactly one of Class, None and Annotation is set, unless the example is open.
@@ -49,6 +56,7 @@ type LabelledItem struct {
 	Author       string `json:"author,omitempty" doc:"Omitted while the example is open"`
 	StatedAuthor string `json:"stated_author,omitempty" doc:"The author that the client stated, if author is a token's name"`
 	At           string `json:"labelled_at,omitempty" format:"date-time"`
+	Random       bool   `json:"random,omitempty" doc:"Whether the example was drawn at random, and not chosen"`
 }
 
 // LabelRequestList is the response to GET /v1/label-requests, by space and then oldest first.
@@ -70,6 +78,12 @@ type LabelsRecorded struct {
 	Duplicates int `json:"duplicates"`
 }
 
+// Answers names the versions that hold all answers of a dataset's queue. Each is omitted while it has no answer.
+type Answers struct {
+	Chosen string `json:"chosen,omitempty" example:"photographs.answers@3" doc:"The examples that jobs chose, for training"`
+	Random string `json:"random,omitempty" example:"photographs.answers.eval@2" doc:"The examples that were drawn at random, for evaluation"`
+}
+
 // RequestLabels stores a request. If the space has one of that name, it returns that one unchanged.
 func (c *Client) RequestLabels(ctx context.Context, space string, r NewLabelRequest) (LabelRequest, error) {
 	return postJSON[LabelRequest](ctx, c, v1Path("spaces", space, "label-requests"), r)
@@ -78,6 +92,18 @@ func (c *Client) RequestLabels(ctx context.Context, space string, r NewLabelRequ
 // LabelRequest returns a request with its examples and their current labels.
 func (c *Client) LabelRequest(ctx context.Context, space, name string) (LabelRequest, error) {
 	return get[LabelRequest](ctx, c, v1Path("spaces", space, "label-requests", name, "examples"), nil)
+}
+
+// LabelQueue returns the requests for all versions of a dataset as one request, newest first. With expired, it also has
+// the examples of those that have expired.
+func (c *Client) LabelQueue(ctx context.Context, space, dataset string, expired bool) (LabelRequest, error) {
+	path := v1Path("spaces", space, "label-requests", queuename.Of(dataset), "examples")
+	return get[LabelRequest](ctx, c, path, url.Values{"expired": {strconv.FormatBool(expired)}})
+}
+
+// PublishAnswers publishes the labelled examples of a dataset's queue, unless the latest versions have them already.
+func (c *Client) PublishAnswers(ctx context.Context, dataset string) (Answers, error) {
+	return postJSON[Answers](ctx, c, v1Path("datasets", dataset, "answers"), struct{}{})
 }
 
 // LabelRequests lists the requests of a space, or of all spaces if it is "", without their examples. With open, it

@@ -7,8 +7,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"hone/api"
 	"hone/coordinator/operations"
@@ -17,6 +19,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/spec/period"
 )
 
 // Bounds of an import.
@@ -50,6 +53,11 @@ func (c *Coordinator) Import(
 		return out, false, invalid.Errorf("split", "%q; train and evaluation are allowed", body.Split)
 	}
 
+	lifetime, err := period.Parse("expires_in", body.ExpiresIn)
+	if err != nil {
+		return out, false, err
+	}
+
 	// Imports run one at a time, to bound their memory.
 	select {
 	case c.importSlot <- struct{}{}:
@@ -63,6 +71,7 @@ func (c *Coordinator) Import(
 		name:     name,
 		domain:   domain,
 		body:     body,
+		lifetime: lifetime,
 		progress: progress,
 	}
 
@@ -116,12 +125,63 @@ func Imported(n *replica.Node, space, evalSet string) (set string, version int, 
 	return set, version, err
 }
 
+// CheckAccuracy is [state.State.CheckAccuracy] on a node's state. evalSet is any name of an evaluation set.
+func CheckAccuracy(n *replica.Node, space, evalSet string, examples []string) (err error) {
+	if len(examples) == 0 {
+		return nil
+	}
+
+	set, versionText, _ := strings.Cut(evalSet, "@")
+	version, _ := strconv.Atoi(versionText) // 0 is no version
+	n.View(func(s *state.State) {
+		if refusal := s.CheckAccuracy(space, set, version, examples); refusal != nil {
+			err = refusal.Err
+		}
+	})
+	return err
+}
+
+// ImportPacked creates a dataset version from samples whose bytes are in the lake already, in packs of the given epoch
+// or in packs that are referenced. It completes the command with the samples' parts and their manifest.
+func (c *Coordinator) ImportPacked(
+	ctx context.Context, command state.Import, epoch uint64, space *loop.Space, rows []loop.SampleRow,
+) (version int, err error) {
+	for part := range slices.Chunk(rows, importPartRows) {
+		object, err := c.options.Parts.WriteSamples(ctx, epoch, space, part)
+		if err != nil {
+			return 0, err
+		}
+		command.Samples = append(command.Samples, object)
+	}
+
+	manifestRows := func(yield func(loop.ManifestRow, loop.Address) bool) {
+		for _, row := range rows {
+			listed := loop.ManifestRow{Name: row.Name, Digest: row.Digest, Weight: 1, Split: command.Domain.String()}
+			if !yield(listed, row.Address) {
+				return
+			}
+		}
+	}
+	command.Manifest, command.Addresses, err = c.options.Parts.WriteManifest(ctx,
+		epoch, command.Name, int64(len(rows)), manifestRows)
+	if err != nil {
+		return 0, err
+	}
+
+	event, err := c.node.Propose(ctx, state.Command{Import: &command})
+	if err != nil {
+		return 0, err
+	}
+	return event.(state.Published).Version, nil
+}
+
 // importJob is the state of one import.
 type importJob struct {
 	t           *term
 	name        string
 	domain      loop.Domain
 	body        *api.Import
+	lifetime    time.Duration
 	space       *loop.Space
 	progress    operations.ProgressFunc
 	unitMissing bool // a unit is not staged as the request describes it
@@ -177,6 +237,7 @@ func (i *importJob) run(ctx context.Context) (out state.DatasetVersion, created 
 		Origin:         loop.Origin(i.body.Origin),
 		Content:        content,
 		Protected:      i.body.Protected,
+		Lifetime:       i.lifetime.Microseconds(),
 	}
 	if err := i.pack(ctx, int64(samples), &command); err != nil {
 		return out, false, err

@@ -204,7 +204,7 @@ func labelRequestRecords(all []state.Labelling) (rows []map[string]any) {
 					continue
 				}
 
-				rows = append(rows, map[string]any{
+				row := map[string]any{
 					"space":        l.Space,
 					"request":      r.Name,
 					"example":      l.Examples[position].Name,
@@ -212,8 +212,14 @@ func labelRequestRecords(all []state.Labelling) (rows []map[string]any) {
 					"round":        r.Round,
 					"dataset":      r.Dataset,
 					"requested_at": timeFromMicros(r.At),
+					"version":      r.Version,
+					"random":       l.Examples[position].Random,
 					"_position":    position,
-				})
+				}
+				if r.Queued() {
+					row["expires_at"] = timeFromMicros(r.ExpiresAt)
+				}
+				rows = append(rows, row)
 			}
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"hone/api"
 	"hone/coordinator"
 	"hone/coordinator/replica"
+	"hone/internal/lists"
 	"hone/lake"
 	"hone/loop"
 )
@@ -48,6 +49,9 @@ func (v currentView) Resolve(
 	}
 
 	known, err := v.View.Resolve(ctx, space, evalSet, digests)
+	if err == nil && evalSet != loop.AnyTrainingSet { // the rows are outcomes, and not scores
+		err = coordinator.CheckAccuracy(v.node, space, evalSet, importedNames(known))
+	}
 	if err != nil || len(known) == len(digests) {
 		return known, err
 	}
@@ -60,6 +64,16 @@ func (v currentView) Resolve(
 	withdrawn, err := coordinator.Withdrawn(ctx, v.node, v.lake, space, evalSet, unknown)
 	maps.Copy(known, withdrawn)
 	return known, err
+}
+
+// importedNames returns the examples' names of those samples that were imported.
+func importedNames(samples map[loop.Digest]loop.Resolved) (names []string) {
+	for _, sample := range samples {
+		if sample.Example != "" {
+			names = append(names, sample.Example)
+		}
+	}
+	return names
 }
 
 // ResolvePlaced need not wait for the view: ingest calls it only after Resolve.
@@ -77,6 +91,9 @@ func (v currentView) ResolveExamples(
 	ctx context.Context, space, evalSet string, examples []string,
 ) (map[string]loop.Resolved, bool, error) {
 	set, version, err := coordinator.Imported(v.node, space, evalSet)
+	if set == "" && err == nil {
+		err = coordinator.CheckAccuracy(v.node, space, evalSet, examples)
+	}
 	if set == "" || err != nil { // set is empty unless evalSet is an imported dataset
 		return nil, set != "", err
 	}
@@ -84,7 +101,10 @@ func (v currentView) ResolveExamples(
 		return nil, true, err
 	}
 	known, err := v.View.ResolveExamples(ctx, space, set, version, examples)
-	return known, true, err
+	if err != nil {
+		return nil, true, err
+	}
+	return known, true, coordinator.CheckAccuracy(v.node, space, evalSet, lists.SortedKeys(known))
 }
 
 func (v currentView) Locate(ctx context.Context, digests []loop.Digest) (map[loop.Digest]loop.Address, error) {

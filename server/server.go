@@ -373,7 +373,7 @@ func (p *process) serve(
 	webhooks := webhook.New(webhook.Options{Leader: coord, Log: node, Items: attentionItems.List, Logger: o.Logger})
 
 	judge := experiments.NewJudge(node, queries{View: view}, o.Logger)
-	httpapi.Register(routes, httpapi.Options{
+	routeOptions := httpapi.Options{
 		Webhooks:       webhooks,
 		Coordinator:    coord,
 		Gates:          pool,
@@ -392,7 +392,8 @@ func (p *process) serve(
 		Refusals:       guard.Refusals,
 		Disk:           disk.Usage,
 		Problems:       nodeProblems(view, disk, coord),
-	})
+	}
+	httpapi.Register(routes, routeOptions)
 	guard.Register(routes)
 	intake.Register(routes)
 	RegisterWorkers(routes, hub)
@@ -444,6 +445,7 @@ func (p *process) serve(
 		func(ctx context.Context) error {
 			return followDeletions(ctx, nodeDeletionPoll, localDeletions(node), stage, store, o.Logger)
 		},
+		func(ctx context.Context) error { return httpapi.ExpireVersions(ctx, routeOptions) },
 		// The addresses and CA pins in the data directory's operator token.
 		func(ctx context.Context) error { return p.secure.keepOperatorToken(ctx, o.Dir, node, o.Logger) },
 		// Each owner's copy of the view.

@@ -555,6 +555,11 @@ type Import struct {
 	Packs   []string      `cbor:"10,keyasint"`
 	// Protected means that the samples have no rows, so that no view ever holds them (C31). Samples is empty.
 	Protected bool `cbor:"11,keyasint,omitempty"`
+	// Lifetime is the version's retention period in microseconds, or 0 to keep it for ever.
+	Lifetime int64 `cbor:"12,keyasint,omitempty"`
+	// AnswersOf is set if the samples are the labelled examples of that dataset's queue: see [State.Answers]. Packs is
+	// then empty, because the versions share most packs, and their parts list them.
+	AnswersOf string `cbor:"13,keyasint,omitempty"`
 }
 
 // Compact replaces consecutive parts of one kind and space, or a single part with void rows, by one part that holds

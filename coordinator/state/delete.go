@@ -45,7 +45,7 @@ const (
 //
 // Every kind may have Rows and Examples. The other fields that select data belong to particular kinds:
 //
-//	DeleteDataset  Version, Published
+//	DeleteDataset  Version, Published, ExpiredAt
 //	DeleteSamples  Published, Withdraw, Erased, Addresses, Kept, Quoting, Unjudged
 //	DeleteAssets   Assets, Addresses
 type Delete struct {
@@ -78,6 +78,8 @@ type Delete struct {
 	Unjudged []UnjudgedUnit `cbor:"17,keyasint,omitempty"`
 	// Examples leave their label requests, and lose their labels.
 	Examples []ErasedExamples `cbor:"18,keyasint,omitempty"`
+	// ExpiredAt is the leader's time, in Unix microseconds, if it deletes Version because its retention period has ended.
+	ExpiredAt int64 `cbor:"19,keyasint,omitempty"`
 }
 
 // UnjudgedUnit is a unit whose open indices all move to their next attempt, so that no delivery of it is judged or
@@ -266,7 +268,7 @@ func (s *State) CheckDelete(c *Delete) (d Deletion, r *Refused) {
 
 	// Any kind of deletion may list examples and rows. Each plan… function validates its part of the command, and
 	// fills in its part of the record.
-	if r := s.planExamples(c.Examples, &d); r != nil {
+	if r := s.planExamples(c, &d); r != nil {
 		return d, r
 	}
 	samples, r := s.planRows(c.Rows, &d)

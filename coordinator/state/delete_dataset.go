@@ -37,6 +37,13 @@ func (s *State) planDeleteDataset(c *Delete, d *Deletion) *Refused {
 	// again.
 	last := targets[len(targets)-1]
 	d.External = last.Import != nil // imported data may be personal
+	if c.ExpiredAt != 0 {
+		// Versions expire every night, which is too often for all nodes to rewrite their views. Those have no images.
+		d.External = false
+		if r := s.checkExpiry(last, c.ExpiredAt); r != nil {
+			return r
+		}
+	}
 	publisher := s.campaigns[last.Campaign]
 	if publisher != nil && publishedByRound(last) && last.Version == len(publisher.rounds) {
 		return refused(Conflict, "dataset", "%s@%d is the last version of campaign %q, whose samples it holds",

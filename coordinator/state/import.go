@@ -10,7 +10,8 @@ import (
 // version as the round, and component 0. A campaign and an imported dataset therefore cannot share a name (I2).
 func (s *State) importDataset(c *Import) Event {
 	versions := s.datasets[c.Name]
-	if rejection := s.checkOrigin(c.Name, datasetOrigin{imported: true}); rejection != nil {
+	origin := datasetOrigin{imported: true, answersOf: c.AnswersOf}
+	if rejection := s.checkOrigin(c.Name, origin); rejection != nil {
 		return *rejection
 	}
 
@@ -31,6 +32,11 @@ func (s *State) importDataset(c *Import) Event {
 	if rejection := s.checkImport(c, versions); rejection != nil {
 		return *rejection
 	}
+	if c.AnswersOf != "" {
+		if rejection := s.checkAnswers(c); rejection != nil {
+			return *rejection
+		}
+	}
 
 	s.beginWrite()
 	for _, part := range c.Samples {
@@ -50,8 +56,21 @@ func (s *State) importDataset(c *Import) Event {
 		Sequence:  s.Sequence(),
 		At:        s.logTime,
 		Selection: []Selected{{Round: latest + 1, Domain: c.Domain, Indices: allBelow(uint64(c.Manifest.Rows))}},
-		Import:    &Imported{Space: c.Space, Origin: c.Origin, Content: c.Content, Protected: c.Protected},
+		Import: &Imported{
+			Space:     c.Space,
+			Origin:    c.Origin,
+			Content:   c.Content,
+			Protected: c.Protected,
+			AnswersOf: c.AnswersOf,
+		},
 	}
+	if c.Lifetime > 0 {
+		version.Import.ExpiresAt = s.logTime + c.Lifetime
+	}
+	if c.AnswersOf != "" {
+		s.noteAnswers(c, version)
+	}
+
 	s.datasets[c.Name] = append(versions, version)
 	s.referenceDataset(version)
 	return version.publishedEvent(false)

@@ -23,6 +23,8 @@ const (
 	// the same for each class or example that a request lists.
 	itemBytes      = 256
 	referenceBytes = 16
+	// expiredBytes replaces itemBytes for an example that has no label, and whose requests have all expired.
+	expiredBytes = 48
 	// maxSuggested bounds the names that are compared with an unknown one.
 	maxSuggested = 10_000
 )
@@ -33,6 +35,10 @@ type RequestLabels struct {
 	Space    string        `cbor:"1,keyasint"`
 	Question LabelQuestion `cbor:"2,keyasint"`
 	Examples []string      `cbor:"3,keyasint"`
+	// Lifetime, in microseconds, and Random are set only for a queued request. Random lists those of Examples that the
+	// proposer has drawn at random.
+	Lifetime int64    `cbor:"4,keyasint,omitempty"`
+	Random   []string `cbor:"5,keyasint,omitempty"`
 }
 
 // RecordLabels records one author's answers, all or none. The proposer has validated their syntax and size, and the
@@ -105,6 +111,7 @@ type LabelQuestion struct {
 	Campaign string   `cbor:"3,keyasint,omitempty"`
 	Round    int      `cbor:"4,keyasint,omitempty"`
 	Dataset  string   `cbor:"5,keyasint,omitempty"`
+	Version  int      `cbor:"6,keyasint,omitempty"`
 }
 
 // LabelRequest asks for the labels of some examples.
@@ -113,6 +120,8 @@ type LabelRequest struct {
 	At            int64 `cbor:"2,keyasint"`
 	// Examples are positions in Labelling.Examples.
 	Examples []int `cbor:"3,keyasint"`
+	// ExpiresAt is set for a queued request, in Unix microseconds.
+	ExpiresAt int64 `cbor:"4,keyasint,omitempty"`
 }
 
 // Example is an example that a request has named. An erased one is the zero value.
@@ -120,6 +129,10 @@ type Example struct {
 	Name string `cbor:"1,keyasint,omitempty"`
 	// Labels are in log order, so the last one is current.
 	Labels []Label `cbor:"2,keyasint,omitempty"`
+	// Random is set if the first request that named the example had drawn it at random.
+	Random bool `cbor:"3,keyasint,omitempty"`
+	// Published is set once a dataset of answers has had the example.
+	Published bool `cbor:"4,keyasint,omitempty"`
 }
 
 // Current returns the example's label, or nil.
@@ -179,18 +192,35 @@ func (l *Labelling) positions(names []string) map[string]int {
 
 // checkSize rejects a labelling that exceeds its limit. With reserve, there must also be space for a label for each
 // open example. That label is assumed to have twice the mean size of those so far, and at least twice itemBytes.
-func (l *Labelling) checkSize(reserve bool) *Refused {
+// An example is not open if its requests have all expired at the time now.
+func (l *Labelling) checkSize(reserve bool, now int64) *Refused {
 	var size, open, labels, labelBytes int
+	awaited := make([]bool, len(l.Examples))
+	previousClasses := map[string][]string{} // of each queue: see shareClasses
 	for _, r := range l.Requests {
 		size += itemBytes + referenceBytes*len(r.Examples)
-		size += lists.SumOf(r.Classes, func(class string) int { return referenceBytes + len(class) })
-	}
-	for _, e := range l.Examples {
-		if e.Name != "" {
-			size += itemBytes + len(e.Name)
+		sharesClasses := r.Queued() && slices.Equal(r.Classes, previousClasses[r.Dataset])
+		if !sharesClasses {
+			size += lists.SumOf(r.Classes, func(class string) int { return referenceBytes + len(class) })
 		}
-		if e.Name != "" && e.Current() == nil {
+		if r.Queued() {
+			previousClasses[r.Dataset] = r.Classes
+		}
+		for _, position := range r.Examples {
+			awaited[position] = awaited[position] || !r.Expired(now)
+		}
+	}
+
+	for position, e := range l.Examples {
+		switch {
+		case e.Name == "": // erased
+		case e.Current() != nil:
+			size += itemBytes + len(e.Name)
+		case awaited[position]:
+			size += itemBytes + len(e.Name)
 			open++
+		default:
+			size += expiredBytes + len(e.Name)
 		}
 		for _, label := range e.Labels {
 			labels++
@@ -214,7 +244,12 @@ func (l *Labelling) checkSize(reserve bool) *Refused {
 // requestLabels stores a request, and adds those of its examples that no earlier request has named.
 func (s *State) requestLabels(c *RequestLabels) Event {
 	labelling := s.labelling[c.Space]
-	if labelling.Request(c.Question.Name) != nil {
+	if stored := labelling.Request(c.Question.Name); stored != nil {
+		isSameVersion := stored.Dataset == c.Question.Dataset && stored.Version == c.Question.Version
+		if c.Question.Queued() && !isSameVersion {
+			return *refused(Conflict, "name", "the label request %q is not for this dataset version", stored.Name).
+				remedy("give each request its own name")
+		}
 		return Configured{Duplicate: true}
 	}
 	if r := s.checkRequest(c); r != nil {
@@ -224,20 +259,26 @@ func (s *State) requestLabels(c *RequestLabels) Event {
 	// labelling is a copy, which replaces the stored value only if it stays within the size limit. Its slices are
 	// clipped, so that append copies them: [State.Check] runs this code too, and must not write to the state.
 	request := LabelRequest{LabelQuestion: c.Question, At: s.logTime}
-	known := labelling.positions(c.Examples)
+	if request.Queued() {
+		request.ExpiresAt = s.logTime + c.Lifetime
+	}
+	names := lists.Map(c.Examples, request.exampleName)
+	random := lists.Set(lists.Map(c.Random, request.exampleName))
+	known := labelling.positions(names)
 	labelling.Examples = slices.Clip(labelling.Examples)
-	for _, name := range c.Examples {
+	for _, name := range names {
 		position, ok := known[name]
 		if !ok {
 			position = len(labelling.Examples)
-			labelling.Examples = append(labelling.Examples, Example{Name: name})
+			labelling.Examples = append(labelling.Examples, Example{Name: name, Random: random[name]})
 		}
 		request.Examples = append(request.Examples, position)
 	}
 
 	labelling.Space = c.Space
 	labelling.Requests = append(slices.Clip(labelling.Requests), request)
-	if r := labelling.checkSize(s.version >= ProtectingLabels); r != nil {
+	labelling.shareClasses(len(labelling.Requests) - 1)
+	if r := labelling.checkSize(s.version >= ProtectingLabels, s.logTime); r != nil {
 		return *r
 	}
 
@@ -259,6 +300,12 @@ func (s *State) checkRequest(c *RequestLabels) *Refused {
 	case question.Dataset != "" && (dataset.Import == nil || dataset.Import.Space != c.Space):
 		return refused(NotFound, "dataset", "space %q has no imported dataset %q", c.Space, question.Dataset).
 			remedy("import the pool with hone import, or name no dataset")
+	}
+
+	if question.Queued() {
+		if r := s.checkQueued(c); r != nil {
+			return r
+		}
 	}
 
 	seen := map[string]bool{}
@@ -313,6 +360,12 @@ func (l *Labelling) record(c *RecordLabels, now int64, version int) (recorded in
 		}
 	}
 
+	// People see a queue as one request, so each of its examples may have any of its classes.
+	queues := map[string][]*LabelRequest{} // by dataset
+	for _, dataset := range l.QueuedDatasets() {
+		queues[dataset] = []*LabelRequest{l.Queue(dataset, 0)}
+	}
+
 	l.Examples = slices.Clone(l.Examples)
 	given := map[string]Answer{}
 	replaces := false
@@ -323,7 +376,12 @@ func (l *Labelling) record(c *RecordLabels, now int64, version int) (recorded in
 			return 0, refused(Invalid, field, "no label request of space %q has the example %q; nothing was recorded",
 				c.Space, a.Example).remedy(l.suggest(a.Example))
 		}
-		if r := checkClass(field, a, askedBy[position]); r != nil {
+		requests := askedBy[position]
+		isQueued := requests[0].Queued()
+		if isQueued {
+			requests = slices.Concat(requests, queues[requests[0].Dataset])
+		}
+		if r := checkClass(field, a, requests); r != nil {
 			return 0, r
 		}
 
@@ -337,10 +395,13 @@ func (l *Labelling) record(c *RecordLabels, now int64, version int) (recorded in
 		example := &l.Examples[position]
 		current := example.Current()
 		label := Label{Answer: a.Answer, Author: c.Author, StatedAuthor: c.StatedAuthor, At: now}
+		conflicts := current != nil && current.describeAuthor() != label.describeAuthor() && !c.Overrule
 		switch {
 		case current != nil && current.Answer == a.Answer:
 			continue
-		case current != nil && current.describeAuthor() != label.describeAuthor() && !c.Overrule:
+		case conflicts && isQueued && example.hasGiven(&label):
+			continue // a queue's project in Label Studio keeps exporting an answer that someone else has corrected
+		case conflicts:
 			return 0, refused(Conflict, field,
 				"for example %q, %s answered %s, but %s answers %s; nothing was recorded",
 				a.Example, current.describeAuthor(), current.describe(), label.describeAuthor(), label.describe()).
@@ -352,7 +413,7 @@ func (l *Labelling) record(c *RecordLabels, now int64, version int) (recorded in
 	}
 
 	// A correction must not take the space that is reserved for the open examples.
-	return recorded, l.checkSize(replaces && version >= ProtectingLabels)
+	return recorded, l.checkSize(replaces && version >= ProtectingLabels, now)
 }
 
 // suggest returns the remedy for an unknown example.
@@ -384,17 +445,28 @@ type ErasedExamples struct {
 }
 
 // planExamples counts the examples to erase, and their current labels, into d.
-func (s *State) planExamples(all []ErasedExamples, d *Deletion) *Refused {
-	for _, x := range all {
+func (s *State) planExamples(c *Delete, d *Deletion) *Refused {
+	hasPublished := false
+	for _, x := range c.Examples {
 		if x.Positions.set.end() > uint64(len(s.labelling[x.Space].Examples)) {
 			return refused(Invalid, "examples", "space %q has no such examples", x.Space)
 		}
 		d.Rows += x.Positions.Count()
 		for position := range x.Positions.All() {
-			if s.labelling[x.Space].Examples[position].Current() != nil {
+			example := &s.labelling[x.Space].Examples[position]
+			if r := s.checkPublishedExample(c, example); r != nil {
+				return r
+			}
+			hasPublished = hasPublished || example.Published
+			if example.Current() != nil {
 				d.Labels++
 			}
 		}
+	}
+
+	// The proposer has not seen the examples of a newer version of answers.
+	if hasPublished && c.Published != s.PublishedVersions() {
+		return refused(Stale, "published", "a dataset version was published meanwhile")
 	}
 	return nil
 }
@@ -421,6 +493,7 @@ func (b *builder) addLabelling(l *Labelling) error {
 		return errors.New("its label requests and examples differ")
 	}
 
+	l.shareClasses(0)
 	b.s.labelling[l.Space] = *l
 	return nil
 }

@@ -329,14 +329,22 @@ func lastRound(selection []Selected) int {
 type datasetOrigin struct {
 	campaign string
 	imported bool
+	// answersOf is as in [Import].
+	answersOf string
 }
 
 // checkOrigin rejects a dataset name that belongs to, or is reserved for, another origin.
 func (s *State) checkOrigin(name string, wanted datasetOrigin) *Refused {
 	if versions := s.datasets[name]; len(versions) > 0 {
 		current := datasetOrigin{campaign: versions[0].Campaign, imported: versions[0].Import != nil}
+		if current.imported {
+			current.answersOf = versions[0].Import.AnswersOf
+		}
 		switch {
 		case current == wanted:
+		case current.answersOf != "":
+			return refused(Conflict, "name", "dataset %q holds the answers for %q", name, current.answersOf).
+				remedy(anotherName)
 		case current.imported:
 			return refused(Conflict, "name", "dataset %q was imported", name).remedy(anotherName)
 		case current.campaign == "":

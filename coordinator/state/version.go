@@ -159,6 +159,8 @@ const (
 	LateResults = 11
 	// ChangingSpaces adds Factor.Earlier, and campaigns that adopt other factors and levels.
 	ChangingSpaces = 11
+	// QueueingLabels adds label requests for a dataset version, datasets of answers, and versions that expire.
+	QueueingLabels = 11
 
 	// LatestVersion is the latest version that this build supports.
 	LatestVersion = 11
@@ -334,6 +336,9 @@ func (c *Command) operationVersion() int {
 		return c.PutExperiment.requiredVersion()
 
 	// Version 11.
+	case c.RequestLabels != nil && c.RequestLabels.hasQueueFields(),
+		c.Import != nil && (c.Import.Lifetime != 0 || c.Import.AnswersOf != ""):
+		return QueueingLabels
 	case c.AdoptSpace != nil && c.AdoptSpace.Restated != nil:
 		return ChangingSpaces
 	case c.VoidOutcomes != nil && c.VoidOutcomes.Late:
@@ -634,6 +639,8 @@ func (c *Revoke) requiredVersion() int {
 
 func (c *Delete) requiredVersion() int {
 	switch {
+	case c.ExpiredAt != 0:
+		return QueueingLabels
 	case len(c.Examples) > 0:
 		return StoringLabels
 	case c.Kind == DeleteAssets, len(c.Assets) > 0, len(c.Quoting) > 0, len(c.Unjudged) > 0:
@@ -642,6 +649,10 @@ func (c *Delete) requiredVersion() int {
 		return KeepingProvenance
 	}
 	return Deleting
+}
+
+func (c *RequestLabels) hasQueueFields() bool {
+	return c.Question.Queued() || c.Lifetime != 0 || len(c.Random) > 0
 }
 
 // needsSigningOn reports whether a token belongs to a person, or lists signed-out sessions.

@@ -344,4 +344,8 @@ type Imported struct {
 	Content loop.Digest `cbor:"3,keyasint"`
 	// Protected means that the catalogue has no rows of the samples.
 	Protected bool `cbor:"4,keyasint,omitempty"`
+	// ExpiresAt is the end of the retention period in Unix microseconds, or 0.
+	ExpiresAt int64 `cbor:"5,keyasint,omitempty"`
+	// AnswersOf is as in [Import].
+	AnswersOf string `cbor:"6,keyasint,omitempty"`
 }

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -195,4 +196,13 @@ func Register(routes huma.API, o Options) {
 	budgets.Register(routes, s)
 	attention.Register(routes, s)
 	cluster.Register(routes, s)
+}
+
+// ExpireVersions deletes the imported versions whose retention period has ended, while this node leads, until ctx ends.
+func ExpireVersions(ctx context.Context, o Options) error {
+	s := route.NewServer(o)
+	return deletions.Expire(ctx, s, func(ctx context.Context, dataset string) error {
+		_, err := labels.Publish(ctx, s, dataset)
+		return err
+	})
 }

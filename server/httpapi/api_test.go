@@ -323,7 +323,7 @@ func TestOpenAPI(t *testing.T) {
 			"/v1/samples/{digest}": {"get"}, "/v1/samples/{digest}/why": {"get"}, "/v1/samples/withdraw": {"post"}, "/v1/status": {"get"}, "/healthz": {"get"}, "/readyz": {"get"}, "/metrics": {"get"}, "/v1/demand": {"get"}, "/v1/machines": {"get"}, "/v1/node": {"get"}, "/v1/cluster": {"get"}, "/v1/cluster/members": {"post"}, "/v1/cluster/members/{name}": {"delete"},
 			"/v1/cluster/members/{name}/vote": {"post"}, "/v1/cluster/ca": {"post"}, "/v1/cluster/transfer": {"post"}, "/v1/cluster/verify": {"post"}, "/v1/cluster/clock": {"post"}, "/v1/cluster/snapshot": {"get"}, "/v1/sql": {"get", "post"}, "/v1/lake/collect": {"post"}, "/v1/staging/{worker}/{unit}/{name}": {"get", "put"},
 			"/v1/campaigns/{name}/review": {"get", "post"}, "/v1/campaigns/{name}/review/{sample}": {"get"}, "/v1/campaigns/{name}/review/{sample}/files": {"get"},
-			"/v1/label-requests": {"get"}, "/v1/spaces/{name}/labels": {"post"},
+			"/v1/label-requests": {"get"}, "/v1/spaces/{name}/labels": {"post"}, "/v1/datasets/{name}/answers": {"post"},
 			"/v1/spaces/{name}/label-requests": {"post"}, "/v1/spaces/{name}/label-requests/{request}/examples": {"get"},
 			"/v1/campaigns/{name}/rates": {"get"}, "/v1/campaigns/{name}/pass-rates": {"get"}, "/v1/campaigns/{name}/coverage": {"get"}, "/v1/campaigns/{name}/accuracy": {"get"},
 			"/v1/campaigns/{name}/samples": {"get"}, "/v1/samples/{digest}/preview": {"get"}, "/v1/samples/{digest}/thumbnail": {"get"},
@@ -361,7 +361,7 @@ func TestOpenAPI(t *testing.T) {
 						t.Errorf("%s %s: %s is described as %s", method, path, status, o.Responses[status])
 					}
 				}
-				takesNothing := method == "get" || method == "delete" || strings.HasSuffix(path, "/replay") || strings.HasSuffix(path, "/test") || strings.HasSuffix(path, "/vote") || strings.HasSuffix(path, "/verify") || strings.HasSuffix(path, "/clock")
+				takesNothing := method == "get" || method == "delete" || strings.HasSuffix(path, "/replay") || strings.HasSuffix(path, "/test") || strings.HasSuffix(path, "/vote") || strings.HasSuffix(path, "/verify") || strings.HasSuffix(path, "/clock") || strings.HasSuffix(path, "/answers")
 				if takesNothing != (o.RequestBody == nil) {
 					t.Errorf("%s %s: request body %+v", method, path, o.RequestBody)
 				}

@@ -64,7 +64,7 @@ func foreignChanges(digest string) map[string][]attempt {
 	add(attempt{query: "?space=shapes&model=new@1&observed_by=field", body: oneOutcome}, "POST /v1/", "outcomes")
 	for _, name := range []string{"photos", "field", "c", "c.eval", "c.revised", "c.eval.revised"} {
 		publish := `{"name":"` + name + `","sources":["photos@1"]}`
-		add(attempt{name: name}, "POST /v1/datasets/{name}/", "delete import {version}/retire")
+		add(attempt{name: name}, "POST /v1/datasets/{name}/", "answers delete import {version}/retire")
 		add(attempt{name: name}, "PUT /v1/staging/", "{worker}/{unit}/{name}")
 		add(attempt{body: publish}, "POST /v1/", "datasets")
 		add(attempt{body: `{"publish":` + publish + `}`}, "POST /v1/", "operations")

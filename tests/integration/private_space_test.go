@@ -82,6 +82,9 @@ func newTeam(g *guarded, prefix, owner, visibility string) *team {
 	post("/v1/models/~net/1/trained-on", `{"datasets":["~mix@1"]}`)
 	post("/v1/spaces/~space/label-requests", `{"name":"~request","dataset":"~set","classes":["~class"],"examples":["~example","~other"]}`)
 	post("/v1/spaces/~space/labels", `{"author":"x","labels":[{"example":"~other","class":"~class"}]}`)
+	post("/v1/spaces/~space/label-requests", `{"name":"~queued","dataset":"~set","version":1,"examples":["~example"]}`)
+	post("/v1/spaces/~space/labels", `{"author":"x","labels":[{"example":"~example@~set@1","class":"~class"}]}`)
+	g.wants(200, x.token, x.expand("POST /v1/datasets/~set/answers"), "{}", x.expand("~set.answers@1"))
 	x.digest = anyDigest.FindString(g.wants(200, x.token, x.expand("GET /v1/datasets/~set/1/manifest"), ""))
 	x.generated = anyDigest.FindString(g.wants(200, x.token, x.expand("GET /v1/datasets/~run/1/manifest"), ""))
 	return x
@@ -156,7 +159,8 @@ func findsNothing(g *guarded, outsider string, private, public *team) {
 		{"POST /v1/datasets", `{"name":"hushmix","from":"~run@1"}`}, {"POST /v1/operations", `{"publish":{"name":"copy","sources":["hushset@1","hushrun@1"]}}`},
 		{"POST /v1/spaces", `{"name":"hushspace","visibility":"public","factors":[{"name":"a","levels":["b","c"]}]}`},
 		{"POST /v1/spaces", `{"name":"unseen","owner":"` + private.owner + `","visibility":"private","factors":[{"name":"a","levels":["b","c"]}]}`},
-		{"GET /v1/label-requests?space=hushspace"},
+		{"GET /v1/label-requests?space=hushspace"}, {"GET /v1/datasets/hushset.answers/1/rows"},
+		{"POST /v1/spaces/~space/label-requests", `{"name":"x","dataset":"hushset","version":1,"examples":[],"random":1}`},
 		{"POST /v1/spaces/~space/label-requests", `{"name":"x","campaign":"hushrun","examples":["a"]}`},
 		{"POST /v1/spaces/~space/label-requests", `{"name":"x","dataset":"hushset","examples":["a"]}`},
 		{"POST /v1/spaces/~space/labels", `{"author":"x","labels":[{"example":"hushothe","none":true}]}`},

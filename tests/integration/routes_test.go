@@ -79,8 +79,8 @@ var commandRoutes = map[string][]string{
 	"campaign deadline":     {"POST /v1/campaigns/{name}/deadline"},
 	"review":                {"GET /v1/campaigns/{name}/review", "POST /v1/campaigns/{name}/review", "GET /v1/campaigns/{name}/review/{sample}", "GET /v1/campaigns/{name}/review/{sample}/files"},
 	"label list":            {"GET /v1/label-requests"},
-	"label export":          {"GET /v1/label-requests", "GET /v1/spaces/{name}/label-requests/{request}/examples"},
-	"label import":          {"GET /v1/label-requests", "GET /v1/spaces/{name}/label-requests/{request}/examples", "POST /v1/spaces/{name}/labels"},
+	"label export":          {"GET /v1/label-requests", "GET /v1/datasets/{name}/{version}/rows", "POST /v1/samples", "GET /v1/spaces/{name}/label-requests/{request}/examples"},
+	"label import":          {"GET /v1/label-requests", "GET /v1/datasets/{name}", "GET /v1/spaces/{name}/label-requests/{request}/examples", "POST /v1/spaces/{name}/labels"},
 	"gate list":             {"GET /v1/gates"},
 	"campaign watch":        {"GET /v1/campaigns/{name}/watch"},
 	"campaign forecast":     {"GET /v1/campaigns/{name}/forecast"},
@@ -168,7 +168,7 @@ var programRoutes = []string{
 	"GET /v1/fleet", "GET /v1/workers/{name}", "GET /v1/disk",
 	"GET /v1/campaigns/{name}/rates", "GET /v1/campaigns/{name}/pass-rates", "GET /v1/campaigns/{name}/coverage", "GET /v1/campaigns/{name}/accuracy",
 	"GET /v1/campaigns/{name}/samples", "GET /v1/samples/{digest}/preview", "GET /v1/samples/{digest}/thumbnail",
-	"POST /v1/spaces/{name}/label-requests",
+	"POST /v1/spaces/{name}/label-requests", "POST /v1/datasets/{name}/answers",
 	"POST /v1/datasets", "POST /v1/datasets/{name}/import", "POST /v1/lake/collect", "GET /v1/campaigns/{name}/rounds/{number}/canonical", "GET /healthz", "GET /readyz", "GET /metrics", "GET /v1/demand", "GET /v1/sql"}
 
 // openAPI is the document by which a server describes its routes.

@@ -111,9 +111,10 @@ func readCampaign(s *state.State, l *coordinator.Leadership, c *state.Campaign, 
 // reviewRetention.
 func awaitedLabels(s *state.State, now time.Time) (items []api.Attention) {
 	for _, labelling := range s.Labellings() {
+		items = append(items, openQueues(s, &labelling, now)...)
 		for _, request := range labelling.Requests {
 			open, _ := labelling.Count(&request)
-			if open == 0 {
+			if open == 0 || request.Queued() {
 				continue
 			}
 
@@ -144,6 +145,31 @@ func awaitedLabels(s *state.State, now time.Time) (items []api.Attention) {
 		}
 	}
 
+	return items
+}
+
+// openQueues returns an item for each label queue that has open examples. Further requests do not change its ID, so a
+// queue is announced again only after it has been empty.
+func openQueues(s *state.State, labelling *state.Labelling, now time.Time) (items []api.Attention) {
+	for _, dataset := range labelling.QueuedDatasets() {
+		queue := labelling.Queue(dataset, now.UnixMicro())
+		open, _ := labelling.Count(queue)
+		if open == 0 {
+			continue
+		}
+
+		items = append(items, api.Attention{
+			Kind: api.AttentionReview,
+			ID:   itemID(api.AttentionReview, "", labelling.Space, queue.Name),
+			Summary: fmt.Sprintf("Dataset %s of space %s has a label queue (examples to label: %d)",
+				dataset, labelling.Space, open),
+			Command: "hone label list",
+			Space:   labelling.Space,
+			Request: queue.Name,
+			Owner:   s.SpaceOwner(labelling.Space),
+			Since:   route.RFC3339(queue.At),
+		})
+	}
 	return items
 }
 

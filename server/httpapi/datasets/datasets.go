@@ -107,6 +107,10 @@ func datasetResponse(d *state.DatasetVersion) api.Dataset {
 	}
 	if d.Import != nil {
 		out.Origin = string(d.Import.Origin)
+		out.Space = d.Import.Space
+		if d.Import.ExpiresAt != 0 {
+			out.ExpiresAt = route.RFC3339(d.Import.ExpiresAt)
+		}
 	}
 
 	if len(d.Sources) > 0 {

@@ -50,7 +50,10 @@ func (c *routes) erase(ctx context.Context, in *eraseRequest) (api.Deletion, err
 			if err := s.addAllTraces(ctx); err != nil {
 				return err
 			}
-			copies, err := s.findCopies(ctx)
+			copies, err := s.findAnswered(ctx)
+			if err == nil && len(copies) == 0 {
+				copies, err = s.findCopies(ctx)
+			}
 			if err != nil {
 				return err
 			}

@@ -31,7 +31,8 @@ ORDER BY campaign
 
 -- name: importedFiles(schema)
 -- A space's imported samples, each with its example's file name without the extension, alone and with its folder.
-SELECT digest, pack, "offset", _length, campaign, example,
+-- The versions of a dataset of answers share their samples, which are listed once.
+SELECT DISTINCT digest, pack, "offset", _length, campaign, example,
 	regexp_extract(example, '([^/.]*)[^/]*$', 1) AS alone,
 	regexp_extract(example, '(([^/]*/)?[^/.]*)[^/]*$', 1) AS with_folder
 FROM "$schema".samples

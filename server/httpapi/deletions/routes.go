@@ -291,8 +291,14 @@ type datasetRequest struct {
 
 // deleteDataset deletes one version of a dataset, or all if the request's version is 0.
 func (c *routes) deleteDataset(ctx context.Context, in *datasetRequest) (api.Deletion, error) {
+	return c.deleteVersions(ctx, in, 0 /* expiredAt */)
+}
+
+// deleteVersions is deleteDataset with a value for [state.Delete.ExpiredAt].
+func (c *routes) deleteVersions(ctx context.Context, in *datasetRequest, expiredAt int64) (api.Deletion, error) {
 	return c.delete(ctx, &in.Body.Delete, state.DeleteDataset, in.Name, func(command *state.Delete) error {
 		command.Version = in.Body.Version
+		command.ExpiredAt = expiredAt
 		var versions []state.DatasetVersion
 		c.View(ctx, func(s *state.State) { versions = s.DatasetVersions(in.Name) })
 
@@ -329,6 +335,10 @@ func (c *routes) deleteDataset(ctx context.Context, in *datasetRequest) (api.Del
 		if err := c.addRows(ctx, command, space, loop.SampleParts, deleted); err != nil {
 			return err
 		}
+		if expiredAt != 0 { // labels outlive an expired version, and late ones are still recorded
+			return nil
+		}
+
 		// An example keeps its labels while another imported version has it.
 		inDeleted := queries.Text("namedBy", deleted)
 		inOthers := queries.Text("namedBy", "NOT ("+deleted+")")

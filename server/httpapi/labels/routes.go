@@ -6,10 +6,12 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
+	"hone/api/queuename"
 	"hone/coordinator/state"
 	"hone/internal/invalid"
 	"hone/loop"
@@ -34,7 +36,8 @@ func Register(to huma.API, s *route.Server) {
 	// Without its last segment, the path would conflict with /v1/spaces/{name}/{version}/assets.
 	route.Add(to, c, c.show,
 		route.Get("/v1/spaces/{name}/label-requests/{request}/examples", "label-request",
-			"Get a label request", tag, api.RoleViewer))
+			"Get a label request", tag, api.RoleViewer),
+		"The name DATASET@queue returns the unexpired requests for all versions of a dataset as one, newest first.")
 
 	list := route.Get("/v1/label-requests", "list-label-requests",
 		"List label requests", tag, api.RoleViewer)
@@ -44,6 +47,11 @@ func Register(to huma.API, s *route.Server) {
 	route.Add(to, c, c.record,
 		route.Post("/v1/spaces/{name}/labels", "record-labels",
 			"Record labels atomically", tag, api.RoleReviewer))
+
+	route.Add(to, c, c.publishAnswers,
+		route.Post("/v1/datasets/{name}/answers", "publish-answers",
+			"Publish the answers of a dataset's label queue", tag, api.RoleTrainer),
+		"Each of the two datasets of answers gets a new version only if its labels have changed.")
 }
 
 type createRequest struct {
@@ -62,6 +70,9 @@ func (c *routes) create(ctx context.Context, in *createRequest) (api.LabelReques
 		Space:    in.Name,
 		Question: state.LabelQuestion(body.LabelQuestion),
 		Examples: body.Examples,
+	}
+	if err := c.completeRequest(ctx, body, command); err != nil {
+		return api.LabelRequest{}, err
 	}
 	if _, err := c.Node.Propose(ctx, state.Command{RequestLabels: command}); err != nil {
 		return api.LabelRequest{}, err
@@ -83,20 +94,31 @@ func checkNames(field string, names ...string) error {
 type showRequest struct {
 	route.Named
 	Request string `path:"request" example:"loop@3"`
+	Expired bool   `query:"expired" doc:"For a queue: also return the examples and classes of its expired requests"`
 }
 
 func (c *routes) show(ctx context.Context, in *showRequest) (api.LabelRequest, error) {
 	var labelling state.Labelling
 	c.View(ctx, func(s *state.State) { labelling = s.Labelling(in.Name) })
+	now := time.Now().UnixMicro()
 	request := labelling.Request(in.Request)
+	listed := request // the request whose examples and classes are returned
+	if dataset, isQueue := queuename.Dataset(in.Request); request == nil && isQueue {
+		request = labelling.Queue(dataset, now)
+		listed = request
+		if in.Expired {
+			listed = labelling.Queue(dataset, 0)
+		}
+	}
 	if request == nil {
 		return api.LabelRequest{}, loop.NotFound("request", "space %q has no label request %q", in.Name, in.Request)
 	}
 
-	out := summary(&labelling, request)
-	for _, position := range request.Examples {
+	out := summary(&labelling, request, now)
+	out.Classes = listed.Classes
+	for _, position := range listed.Examples {
 		example := &labelling.Examples[position]
-		item := api.LabelledItem{Label: api.Label{Example: example.Name}}
+		item := api.LabelledItem{Label: api.Label{Example: example.Name}, Random: example.Random}
 		if label := example.Current(); label != nil {
 			item.Class = label.Class
 			item.None = label.None()
@@ -114,10 +136,10 @@ func (c *routes) show(ctx context.Context, in *showRequest) (api.LabelRequest, e
 	return out, nil
 }
 
-// summary describes a request, without its examples.
-func summary(l *state.Labelling, r *state.LabelRequest) api.LabelRequest {
+// summary describes a request, without its examples, at a time in Unix microseconds.
+func summary(l *state.Labelling, r *state.LabelRequest, now int64) api.LabelRequest {
 	open, erased := l.Count(r)
-	return api.LabelRequest{
+	out := api.LabelRequest{
 		Space:         l.Space,
 		LabelQuestion: api.LabelQuestion(r.LabelQuestion),
 		At:            route.RFC3339(r.At),
@@ -125,6 +147,14 @@ func summary(l *state.Labelling, r *state.LabelRequest) api.LabelRequest {
 		Open:          open,
 		Erased:        erased,
 	}
+	if r.Queued() {
+		out.ExpiresAt = route.RFC3339(r.ExpiresAt)
+	}
+	if r.Expired(now) {
+		out.Open = 0
+		out.Expired = open
+	}
+	return out
 }
 
 type listRequest struct {
@@ -141,13 +171,14 @@ func (c *routes) list(ctx context.Context, in *listRequest) (out api.LabelReques
 		}
 	})
 
+	now := time.Now().UnixMicro()
 	out.Requests = []api.LabelRequest{}
 	for _, l := range all {
 		if in.Space != "" && l.Space != in.Space {
 			continue
 		}
 		for _, r := range l.Requests {
-			if request := summary(&l, &r); request.Open > 0 || !in.Open {
+			if request := summary(&l, &r, now); request.Open > 0 || !in.Open {
 				out.Requests = append(out.Requests, request)
 			}
 		}

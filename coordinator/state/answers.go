@@ -1,0 +1,108 @@
+package state
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"slices"
+
+	"hone/api/queuename"
+	"hone/loop"
+)
+
+// The labelled examples of a queue are published as two imported datasets: the chosen ones for training, and the random
+// ones for evaluation (C40). The state defines what the next version of each must hold, and accepts no other content.
+
+// Answers is what the latest version of a dataset of answers should hold.
+type Answers struct {
+	// Name is that of the dataset of answers.
+	Name, Space string
+	// Examples are in the order in which they were first requested.
+	Examples []Answered
+}
+
+// Answered is an example with its current label. Position is its place in Labelling.Examples.
+type Answered struct {
+	Name     string
+	Position int
+	Label    Label
+}
+
+// Answers returns the labelled examples of a dataset's queue: the chosen or the random ones. It leaves out an example
+// that was first labelled after its version had been deleted.
+func (s *State) Answers(dataset string, random bool) Answers {
+	answers := Answers{Name: queuename.Answers(dataset, random), Space: s.QueueSpace(dataset)}
+	l := s.labelling[answers.Space]
+	listed := map[int]bool{}
+	for _, r := range l.queuedFor(dataset) {
+		_, hasVersion := s.Dataset(dataset, r.Version)
+		for _, position := range r.Examples {
+			e := &l.Examples[position]
+			hasFiles := hasVersion || e.Published
+			if e.Current() != nil && e.Random == random && hasFiles && !listed[position] {
+				listed[position] = true
+				answers.Examples = append(answers.Examples, Answered{e.Name, position, *e.Current()})
+			}
+		}
+	}
+	return answers
+}
+
+// Content returns the [Import.Content] of a version with these answers. It ignores the labels' authors and times.
+func (a *Answers) Content() loop.Digest {
+	hash := sha256.New()
+	hash.Write([]byte("hone/answers/1"))
+	for _, e := range a.Examples {
+		hash.Write(must(encoding.Marshal(ExampleAnswer{e.Name, e.Label.Answer})))
+	}
+	return loop.Digest(hash.Sum(nil))
+}
+
+// ArePublished reports whether the latest version of their dataset has exactly these answers.
+func (s *State) ArePublished(a *Answers) bool {
+	latest, _ := s.Dataset(a.Name, 0)
+	return latest.Import != nil && latest.Import.Content == a.Content()
+}
+
+// answersOf returns the answers that a command claims to publish.
+func (s *State) answersOf(c *Import) Answers {
+	return s.Answers(c.AnswersOf, c.Domain == loop.Evaluation)
+}
+
+// checkAnswers rejects a version of a dataset of answers unless it has the current labels.
+func (s *State) checkAnswers(c *Import) *Refused {
+	answers := s.answersOf(c)
+	if answers.Name != c.Name || answers.Space != c.Space {
+		return refused(Invalid, "name", "%q is not a dataset of the answers for %q", c.Name, c.AnswersOf)
+	}
+	if answers.Content() != c.Content {
+		return refused(Stale, "content", "a label has changed meanwhile")
+	}
+	return nil
+}
+
+// noteAnswers marks the examples of a new version of answers as published, and gives the version an owner.
+func (s *State) noteAnswers(c *Import, version *DatasetVersion) {
+	l := s.labelling[c.Space]
+	l.Examples = slices.Clone(l.Examples)
+	for _, e := range s.answersOf(c).Examples {
+		l.Examples[e.Position].Published = true
+	}
+	s.labelling[c.Space] = l
+
+	version.Owner = cmp.Or(s.AssignedOwner(DatasetKind, c.AnswersOf), s.SpaceOwner(c.Space))
+}
+
+// checkPublishedExample rejects the removal of an example's label if a dataset of answers would keep a copy (C35).
+func (s *State) checkPublishedExample(c *Delete, e *Example) *Refused {
+	if !e.Published {
+		return nil
+	}
+
+	example, _ := queuename.Parse(e.Name)
+	answers := queuename.Answers(example.Dataset, e.Random)
+	if c.Kind == DeleteRows && s.Has(DatasetKind, answers) {
+		return refused(Conflict, "where", "a matching example is also in the dataset %s, with its label", answers).
+			remedy("erase both with hone sample erase, or first delete that dataset")
+	}
+	return nil
+}

@@ -1,0 +1,290 @@
+package labels
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"hone/api"
+	"hone/api/queuename"
+	"hone/coordinator/replica"
+	"hone/coordinator/state"
+	"hone/internal/humanize"
+	"hone/internal/invalid"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+// A version of a dataset of answers is an imported version with a sample for each labelled example (C40). An example's
+// files are copied once, with its label, into a new pack, so they outlive the example's own version. Later versions
+// refer to the same bytes, until the label changes.
+
+// publishAttempts bounds how often a publication starts again because labels or datasets have changed meanwhile.
+const publishAttempts = 8
+
+func (c *routes) publishAnswers(ctx context.Context, in *route.Named) (api.Answers, error) {
+	var latest state.DatasetVersion
+	var hasQueue, wasDeleted bool
+	c.View(ctx, func(s *state.State) {
+		latest, _ = s.Dataset(in.Name, 0)
+		hasQueue = s.QueueSpace(in.Name) != ""
+		wasDeleted = s.DeletionOf(in.Name, 0) != nil
+	})
+
+	switch {
+	case latest.Import != nil && latest.Import.AnswersOf != "":
+		return api.Answers{}, invalid.Errorf("name", "%s is a dataset of answers itself", in.Name).
+			WithRemedy("name %s", latest.Import.AnswersOf)
+	case hasQueue:
+		return Publish(ctx, c.Server, in.Name)
+	case latest.Import == nil && !wasDeleted:
+		return api.Answers{}, loop.NotFound("name", "there is no imported dataset %q", in.Name)
+	}
+	return api.Answers{}, nil
+}
+
+// Publish brings both datasets of answers of a dataset's queue up to date, and names their versions. It is idempotent.
+func Publish(ctx context.Context, s *route.Server, dataset string) (out api.Answers, err error) {
+	out.Chosen, err = publishWithRetries(ctx, s, dataset, loop.Train)
+	if err != nil {
+		return out, err
+	}
+	out.Random, err = publishWithRetries(ctx, s, dataset, loop.Evaluation)
+	return out, err
+}
+
+func publishWithRetries(ctx context.Context, s *route.Server, dataset string, domain loop.Domain) (string, error) {
+	for range publishAttempts {
+		p := &publication{Server: s, dataset: dataset, domain: domain}
+		name, err := p.run(ctx)
+		if !errors.Is(err, replica.ErrStale) {
+			return name, err
+		}
+	}
+	return "", fmt.Errorf("the answers for %s keep changing: %w", dataset, loop.ErrUnavailable)
+}
+
+// publication is one attempt to publish a version of a dataset of answers.
+type publication struct {
+	*route.Server
+	// dataset is the one whose examples were labelled. domain is Train for the chosen ones, and otherwise Evaluation.
+	dataset string
+	domain  loop.Domain
+
+	// These fields are read from one state. Every deletion closes the epoch, so the state rejects a version that was
+	// built from samples which have been deleted since.
+	epoch      uint64
+	answers    state.Answers
+	previous   state.DatasetVersion
+	lastNumber int
+	originals  map[int]state.DatasetVersion // the versions of dataset, by number
+
+	// space describes the scenarios of all samples that were read, and origin is that of their versions.
+	space  *loop.Space
+	origin loop.Origin
+}
+
+// storedSample is a sample of an imported version, with the address of its bytes.
+type storedSample struct {
+	loop.ImportedSample
+	address loop.Address
+}
+
+// run returns NAME@VERSION, or "" if there are no answers.
+func (p *publication) run(ctx context.Context) (string, error) {
+	isPublished := false
+	p.View(ctx, func(s *state.State) {
+		p.epoch = s.Epoch()
+		p.answers = s.Answers(p.dataset, p.domain == loop.Evaluation)
+		p.previous, _ = s.Dataset(p.answers.Name, 0)
+		p.lastNumber = s.LastVersion(p.answers.Name)
+		isPublished = s.ArePublished(&p.answers)
+
+		p.originals = map[int]state.DatasetVersion{}
+		for _, v := range s.DatasetVersions(p.dataset) {
+			p.originals[v.Version] = v
+		}
+	})
+	if len(p.answers.Examples) == 0 {
+		return "", nil
+	}
+	if isPublished {
+		return humanize.Versioned(p.answers.Name, p.previous.Version), nil
+	}
+
+	rows, err := p.buildRows(ctx)
+	if p.Node.Epoch() != p.epoch { // a deletion may have removed what was being read
+		return "", replica.ErrStale
+	}
+	if err != nil || len(rows) == 0 {
+		return "", err
+	}
+
+	command := state.Import{
+		Name:           p.answers.Name,
+		ExpectedLatest: p.lastNumber,
+		Space:          p.answers.Space,
+		Domain:         p.domain,
+		Origin:         p.origin,
+		Content:        p.answers.Content(),
+		AnswersOf:      p.dataset,
+	}
+	version, err := p.Coordinator.ImportPacked(ctx, command, p.epoch, p.space, rows)
+	return humanize.Versioned(p.answers.Name, version), err
+}
+
+// buildRows returns the rows of the new version, and stores the samples whose label is new.
+func (p *publication) buildRows(ctx context.Context) (rows []loop.SampleRow, _ error) {
+	sources, err := p.findSources(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	pack := packWriter{store: p.Assets, epoch: p.epoch}
+	for _, example := range p.answers.Examples {
+		source, exists := sources[example.Name]
+		if !exists { // it was erased while its request was being stored
+			continue
+		}
+
+		rows = append(rows, loop.SampleRow{
+			Campaign: p.answers.Name,
+			Name:     loop.Name{Domain: p.domain, Round: p.lastNumber + 1, Index: uint64(len(rows))},
+			Scenario: source.Scenario,
+			Values:   source.Values,
+			Weight:   1,
+			Digest:   source.Digest,
+			Content:  source.Content,
+			Address:  source.address,
+			Example:  example.Name,
+			Origin:   p.origin,
+		})
+
+		// The previous version has the labels that were current when it was published.
+		isUnchanged := source.Example == example.Name && example.Label.At < p.previous.At
+		if isUnchanged {
+			continue
+		}
+
+		members, err := p.readWithAnswer(ctx, source.address, example.Label.Answer)
+		if err == nil {
+			// Readers separate samples by their keys, which must therefore differ across packs too.
+			key := loop.Name{Domain: p.domain, Round: 1, Index: uint64(example.Position)}.Key()
+			err = pack.add(ctx, rows, key, members)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("copy the example %q: %w", example.Name, err)
+		}
+	}
+	return rows, pack.flush(ctx, rows)
+}
+
+func (p *publication) readWithAnswer(ctx context.Context, a loop.Address, answer state.Answer) ([]loop.Member, error) {
+	entries, err := p.Objects.ReadRange(ctx, a.Key, a.Offset, a.Length)
+	if err != nil {
+		return nil, err
+	}
+	_, members, _, err := loop.ReadSample(entries, loop.MaxSampleBytes)
+	if err != nil {
+		return nil, err
+	}
+	return withAnswer(members, answer)
+}
+
+// findSources returns a sample for each labelled example, by its queued name: that of the previous version of the
+// answers, or else the original.
+func (p *publication) findSources(ctx context.Context) (map[string]storedSample, error) {
+	sources := map[string]storedSample{}
+	if p.previous.Import != nil && p.previous.Import.AnswersOf == p.dataset {
+		var err error
+		sources, err = p.readVersion(ctx, &p.previous)
+		if err != nil {
+			return nil, err
+		}
+	}
+
+	missing := map[int][]queuename.Example{} // by version
+	for _, answered := range p.answers.Examples {
+		example, _ := queuename.Parse(answered.Name)
+		_, hasSource := sources[answered.Name]
+		_, hasOriginal := p.originals[example.Version]
+		if !hasSource && hasOriginal {
+			missing[example.Version] = append(missing[example.Version], example)
+		}
+	}
+
+	for number, examples := range missing {
+		version := p.originals[number]
+		originals, err := p.readVersion(ctx, &version)
+		if err != nil {
+			return nil, err
+		}
+		for _, example := range examples {
+			if original, exists := originals[example.Name]; exists {
+				sources[example.String()] = original
+			}
+		}
+	}
+	return sources, nil
+}
+
+// readVersion returns the samples of an imported version by their examples' names.
+func (p *publication) readVersion(ctx context.Context, v *state.DatasetVersion) (map[string]storedSample, error) {
+	space, samples, err := importedSamples(ctx, p.Server, v)
+	if err != nil {
+		return nil, err
+	}
+	if p.space != nil && p.space.Version != space.Version {
+		return nil, replica.ErrStale
+	}
+	p.space = space
+	if p.origin != loop.Synthetic { // the answers are real only if all their versions are
+		p.origin = v.Import.Origin
+	}
+
+	var addresses []loop.Address
+	for address, err := range p.Objects.Addresses(ctx, v.Addresses.Key) {
+		if err != nil {
+			return nil, err
+		}
+		addresses = append(addresses, address)
+	}
+	if uint64(len(addresses)) != v.Samples {
+		return nil, fmt.Errorf("%s has %d rows of %d", v.Addresses.Key, len(addresses), v.Samples)
+	}
+
+	byName := map[string]storedSample{}
+	p.View(ctx, func(s *state.State) {
+		for _, sample := range samples {
+			address := addresses[sample.Index]
+			address.Key = s.Forwarded(address.Key)
+			byName[sample.Example] = storedSample{sample, address}
+		}
+	})
+	return byName, nil
+}
+
+// pageRows is how many imported samples are read at a time.
+const pageRows = 8192
+
+// importedSamples returns the samples of an imported version that are not erased, and the space of their scenarios.
+func importedSamples(
+	ctx context.Context, s *route.Server, v *state.DatasetVersion,
+) (space *loop.Space, all []loop.ImportedSample, _ error) {
+	sequence := s.Node.Sequence()
+	for from := uint64(0); ; from = all[len(all)-1].Index + 1 {
+		current, page, err := s.Samples.ImportedSamples(ctx, v.Import.Space, v.Name, v.Version, from, pageRows, sequence)
+		if err != nil {
+			return nil, nil, err
+		}
+		if space != nil && space.Version != current.Version {
+			return nil, nil, fmt.Errorf("space %q changed during the request: %w", space.Name, loop.ErrUnavailable)
+		}
+
+		space = current
+		all = append(all, page...)
+		if len(page) < pageRows {
+			return space, all, nil
+		}
+	}
+}

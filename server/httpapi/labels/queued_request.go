@@ -1,0 +1,113 @@
+package labels
+
+import (
+	"cmp"
+	"context"
+	"math/rand/v2"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"hone/api"
+	"hone/api/queuename"
+	"hone/coordinator/state"
+	"hone/internal/invalid"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/spec"
+	"hone/spec/period"
+)
+
+// defaultLifetime lets someone who labels once a week see every request.
+const defaultLifetime = 7 * 24 * time.Hour
+
+// completeRequest checks the fields of a queued request, and completes its command: it resolves the names of the chosen
+// examples, and draws the random ones.
+func (c *routes) completeRequest(ctx context.Context, body *api.NewLabelRequest, command *state.RequestLabels) error {
+	isQueued := body.Version != 0
+	switch {
+	case !isQueued && (body.Random != 0 || body.ExpiresIn != ""), isQueued && body.Dataset == "":
+		return invalid.Errorf("version", "random, expires_in and version are for one version of an imported dataset").
+			WithRemedy("give both dataset and version")
+	case len(body.Examples)+body.Random == 0:
+		return invalid.Errorf("examples", "there are none").WithRemedy("name at least one example")
+	case !isQueued:
+		return nil
+	}
+
+	lifetime, err := period.Parse("expires_in", body.ExpiresIn)
+	if err != nil {
+		return err
+	}
+	command.Lifetime = cmp.Or(lifetime, defaultLifetime).Microseconds()
+
+	var labelling state.Labelling
+	var version state.DatasetVersion
+	c.View(ctx, func(s *state.State) {
+		labelling = s.Labelling(command.Space)
+		version, _ = s.Dataset(body.Dataset, body.Version)
+	})
+
+	// The state returns a stored request whatever the command asks, and words the error for an unsuitable version.
+	isSuitable := version.Import != nil && version.Import.Space == command.Space && !version.Protected()
+	if labelling.Request(body.Name) != nil || !isSuitable {
+		command.Examples = nil
+		return nil
+	}
+
+	_, samples, err := importedSamples(ctx, c.Server, &version)
+	if err != nil {
+		return err
+	}
+	names := lists.Map(samples, func(s loop.ImportedSample) string { return s.Example })
+	chosen, err := resolveNames(body, names)
+	if err != nil {
+		return err
+	}
+
+	// An example of an earlier request may have been trained on, so it cannot be drawn. One that this request has
+	// chosen can, and then counts as random: without the hard examples, the draw would overstate the accuracy.
+	queuedName := func(name string) string {
+		return queuename.Example{Name: name, Dataset: body.Dataset, Version: body.Version}.String()
+	}
+	requested := lists.Set(lists.Map(labelling.Examples, func(e state.Example) string { return e.Name }))
+	candidates := lists.Filter(names, func(name string) bool { return !requested[queuedName(name)] })
+	rand.Shuffle(len(candidates), func(i, j int) { candidates[i], candidates[j] = candidates[j], candidates[i] })
+	command.Random = lists.Head(candidates, body.Random)
+
+	command.Examples = interleave(chosen, command.Random)
+	return checkNames("examples", lists.Map(command.Examples, queuedName)...)
+}
+
+// resolveNames returns the version's name for each example of a request. An import drops a file's extension, and the
+// request may not have.
+func resolveNames(body *api.NewLabelRequest, names []string) (resolved []string, _ error) {
+	exists := lists.Set(names)
+	for _, example := range body.Examples {
+		name := example
+		if !exists[name] {
+			name = strings.TrimSuffix(example, path.Ext(example))
+		}
+		if !exists[name] {
+			return nil, invalid.Errorf("examples", "%s@%d has no example %q", body.Dataset, body.Version, example).
+				WithRemedy("%s", spec.Suggest(name, lists.Head(names, maxSuggested)))
+		}
+		resolved = append(resolved, name)
+	}
+	return resolved, nil
+}
+
+// maxSuggested bounds the names that are compared with an unknown one.
+const maxSuggested = 10_000
+
+// interleave inserts the random examples among the chosen ones, at random places, so that someone who answers only the
+// first few labels some of each.
+func interleave(chosen, random []string) []string {
+	isDrawn := lists.Set(random)
+	all := lists.Filter(chosen, func(name string) bool { return !isDrawn[name] })
+	for _, name := range random {
+		all = slices.Insert(all, rand.IntN(len(all)+1), name)
+	}
+	return all
+}
