@@ -91,6 +91,7 @@ func showDataset(c *cli.Context) error {
 			"owner", d.Owner,
 			"reason", d.Reason,
 			"imported", formatOrigin(&d),
+			"expires", d.ExpiresAt,
 			"membership audit", d.Audit.Describe(uint64(d.Samples)),
 			"manifest", d.Manifest.String(),
 			"sequence", cmdutil.Digits(d.Sequence),

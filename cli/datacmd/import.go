@@ -22,6 +22,7 @@ import (
 	"hone/loop"
 	"hone/runner/project"
 	"hone/spec"
+	"hone/spec/period"
 	"hone/spec/usage"
 )
 
@@ -57,7 +58,8 @@ again has no effect; different content becomes the next version. Afterwards, pos
 
 Examples:
    hone import photos/ --space shapes --name real-eval
-   hone import labels.parquet --root photos --id image_id --space shapes --name real-eval`,
+   hone import labels.parquet --root photos --id image_id --space shapes --name real-eval
+   hone import today/ --space shapes --name photographs --expires 30d`,
 		Flags: append([]cli.Flag{
 			flags.OptionalString("space", "the space's `NAME`; its latest version is used", "the only space"),
 			flags.String("name", "the dataset's `NAME`"),
@@ -66,6 +68,8 @@ Examples:
 			flags.StringWithDefault("origin", string(loop.Real), "`ORIGIN`: real or synthetic"),
 			flags.Bool("protected",
 				"store only the files, for the gate privacy: no names, no factors and no rows in SQL"),
+			flags.OptionalString("expires",
+				"delete this version after `PERIOD`, such as 30d, except for the examples labelled in its queue", "never"),
 			flags.Strings("ignore", "skip these `COLUMNS`, comma-separated"),
 			flags.String("root", "resolve the table's paths relative to `DIR` (default: the table's folder)"),
 			flags.String("path", "the `COLUMN` that names a file (default: path, file, file_name or image)"),
@@ -94,6 +98,10 @@ func importPathAsDataset(c *cli.Context, path string) error {
 		Split:     c.String("split"),
 		Origin:    c.String("origin"),
 		Protected: c.Bool("protected"),
+		ExpiresIn: c.String("expires"),
+	}
+	if _, err := period.Parse("--expires", request.ExpiresIn); err != nil {
+		return usage.Errorf("%v", err)
 	}
 	if err := checkSplit(request.Split, request.Origin); err != nil {
 		return err
@@ -241,6 +249,7 @@ func writeImported(w io.Writer, result *importing.Result) {
 		"samples", humanize.Thousands(result.Samples)+", "+humanize.Size(result.Bytes),
 		"split", result.Split,
 		"origin", formatOrigin(&result.Dataset),
+		"expires", humanize.Optional("%s, with any label files", result.ExpiresAt),
 		"manifest", result.Manifest.String())
 
 	if result.LeftOut > 0 {

@@ -31,21 +31,38 @@ func export(c *cli.Context, request *api.LabelRequest, file string) error {
 		}
 	}
 
+	if !hasExtension(file, ".json") && !hasExtension(file, ".csv") {
+		return usage.Errorf("FILE must end in .csv, or in .json for Label Studio")
+	}
+
 	var err error
+	var files map[string]string
+	if isQueued(request) {
+		if len(names) == 0 {
+			cmdutil.Notef(c, "No example of %s waits for a label, so nothing was written.", request.Name)
+			return nil
+		}
+		files, err = saveFiles(c, names, file)
+		if err != nil {
+			return err
+		}
+	}
+
 	switch {
 	case hasExtension(file, ".json"):
-		err = writeTasks(c, request, names, file)
-	case hasExtension(file, ".csv"):
+		err = writeTasks(c, request, names, files, file)
+	case isQueued(request):
+		rows := lists.Map(names, func(name string) []string { return []string{name, "", files[name]} })
+		err = writeTable(results.Table("example,label,file", rows), file)
+	default:
 		rows := lists.Map(names, func(name string) []string { return []string{name, ""} })
 		err = writeTable(results.Table("example,label", rows), file)
-	default:
-		err = usage.Errorf("FILE must end in .csv, or in .json for Label Studio")
 	}
 
 	if err == nil {
 		classes := cmp.Or(humanize.List(request.Classes), "any class")
 		cmdutil.Notef(c, "Wrote %s. Label each with %s, or %q.",
-			cmdutil.CountNoun(request.Open, "example"), classes, results.NoneOfThese)
+			cmdutil.CountNoun(len(names), "example"), classes, results.NoneOfThese)
 	}
 	return err
 }
@@ -76,8 +93,9 @@ func writeTable(table []byte, file string) error {
 // regionTags are Label Studio's tags for the values of --tool other than choices.
 var regionTags = map[string]string{"rectangle": "RectangleLabels", "polygon": "PolygonLabels", "brush": "BrushLabels"}
 
-// writeTasks writes Label Studio's tasks, and beside them its labelling configuration.
-func writeTasks(c *cli.Context, request *api.LabelRequest, names []string, file string) error {
+// writeTasks writes Label Studio's tasks, and beside them its labelling configuration. paths has the images whose path is
+// not their name.
+func writeTasks(c *cli.Context, request *api.LabelRequest, names []string, paths map[string]string, file string) error {
 	existing, _ := os.ReadFile(file)
 	if bytes.Contains(existing, []byte(`"annotations":`)) {
 		return usage.Errorf("%s has annotations, which may not be imported yet: choose another name", file)
@@ -95,9 +113,13 @@ func writeTasks(c *cli.Context, request *api.LabelRequest, names []string, file 
 	regions := ""
 	choices := elements("Choice", results.NoneOfThese)
 	tag := regionTags[c.String("tool")]
+	asker := "round.ask"
+	if isQueued(request) {
+		asker = "request_labels"
+	}
 	switch {
 	case len(request.Classes) == 0:
-		return usage.Errorf("Label Studio needs classes, but %s has none: pass classes= to round.ask", request.Name)
+		return usage.Errorf("Label Studio needs classes, but %s has none: pass classes= to %s", request.Name, asker)
 	case tag != "":
 		regions = fmt.Sprintf("  <%s name=\"regions\" toName=\"image\">\n%s  </%[1]s>\n",
 			tag, elements("Label", request.Classes...))
@@ -114,7 +136,7 @@ func writeTasks(c *cli.Context, request *api.LabelRequest, names []string, file 
 </View>
 `, regions, choices)
 
-	hasNoFolder := func(name string) bool { return !strings.Contains(name, "/") }
+	hasNoFolder := func(name string) bool { return !strings.Contains(cmp.Or(paths[name], name), "/") }
 	if !c.IsSet("url-prefix") && slices.ContainsFunc(names, hasNoFolder) {
 		cmdutil.Notef(c, "Label Studio serves files only from a folder within its document root: "+
 			"export with --url-prefix '%sFOLDER/'", c.String("url-prefix"))
@@ -122,10 +144,10 @@ func writeTasks(c *cli.Context, request *api.LabelRequest, names []string, file 
 
 	tasks := []any{}
 	for _, name := range names {
-		image := name // without a prefix, the name is a URL
+		image := cmp.Or(paths[name], name) // without a prefix, the name is a URL
 		if prefix := c.String("url-prefix"); prefix != "" {
 			// Escape as for a query, but write spaces as %20 and keep slashes, which is also valid in a path.
-			image = prefix + strings.NewReplacer("+", "%20", "%2F", "/").Replace(url.QueryEscape(name))
+			image = prefix + strings.NewReplacer("+", "%20", "%2F", "/").Replace(url.QueryEscape(image))
 		}
 		tasks = append(tasks, map[string]string{"example": name, "image": image})
 	}

@@ -64,6 +64,10 @@ func importFile(c *cli.Context, request *api.LabelRequest, file string) error {
 		total.Duplicates += result.Duplicates
 	}
 
+	if isQueued(request) {
+		noteDeletedVersions(c, request, answers)
+	}
+
 	updated, err := client.LabelRequest(c.Context, request.Space, request.Name)
 	return cmdutil.ShowResult(c, total, err, func(w io.Writer, _ *api.LabelsRecorded) {
 		fmt.Fprintf(w, "Recorded %s; %d of %d still open.\n",

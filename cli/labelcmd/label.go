@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/api/queuename"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/cli/runcmd"
@@ -24,7 +25,7 @@ func Command() *cli.Command {
 		Subcommands: []*cli.Command{
 			{
 				Name:        "list",
-				Usage:       "list the label requests",
+				Usage:       "list the label requests and queues",
 				Description: "Example:\n   hone label list",
 				Action:      runcmd.WithServer(cmdutil.NoArgs(list)),
 			},
@@ -33,6 +34,7 @@ func Command() *cli.Command {
 				Usage:     "write the unlabelled examples as CSV or as Label Studio tasks, or the finished labels",
 				ArgsUsage: "[REQUEST] FILE",
 				Description: `FILE ends in .csv, or in .json for Label Studio, whose configuration is written as .xml.
+A dataset's queue is exported newest first, with its examples' files in a folder beside FILE.
 See docs/labelling.md.
 
 Examples:
@@ -46,7 +48,7 @@ Examples:
 					flags.StringWithDefault("url-prefix", "/data/local-files/?d=",
 						"the `TEXT` before a name in an image's URL"),
 				},
-				Action: onRequest(export),
+				Action: onRequest(export, false /* expired */),
 			},
 			{
 				Name:      "import",
@@ -60,15 +62,14 @@ Example:
 					cmdutil.AuthorFlag(),
 					flags.Bool("overrule", "replace stored labels without asking, even those of other authors"),
 				},
-				Action: onRequest(importFile),
+				Action: onRequest(importFile, true /* expired */),
 			},
 		},
 	}
 }
 
-// onRequest returns an action that takes [REQUEST] FILE. REQUEST is NAME or SPACE/NAME, and defaults to the only open
-// request.
-func onRequest(action func(c *cli.Context, r *api.LabelRequest, file string) error) cli.ActionFunc {
+// onRequest returns an action that takes [REQUEST] FILE. With expired, a queue also has its expired requests.
+func onRequest(action func(c *cli.Context, r *api.LabelRequest, file string) error, expired bool) cli.ActionFunc {
 	return runcmd.WithServer(func(c *cli.Context) error {
 		name := ""
 		if c.NArg() != 1 {
@@ -77,40 +78,72 @@ func onRequest(action func(c *cli.Context, r *api.LabelRequest, file string) err
 			}
 			name = c.Args().First()
 		}
+		file := c.Args().Get(c.NArg() - 1)
 
 		client := cmdutil.NewClient(c)
-		onlyOpen := name == "" && !c.Bool("finished")
-		requests, err := client.LabelRequests(c.Context, "", onlyOpen)
+		requests, err := client.LabelRequests(c.Context, "", false /* open */)
 		if err != nil {
 			return err
 		}
 
-		requests = lists.Filter(requests, func(r api.LabelRequest) bool {
-			return name == "" || name == r.Name || name == r.Space+"/"+r.Name
-		})
-		switch {
-		case len(requests) == 0 && name != "":
+		requests = lists.Filter(requests, func(r api.LabelRequest) bool { return name == "" || hasName(&r, name) })
+		if len(requests) == 0 && name != "" {
 			return loop.NotFound("", "there is no label request %q: see hone label list", name)
-		case c.Bool("finished"):
-			return exportFinished(c, requests, c.Args().Get(c.NArg()-1))
-		case len(requests) != 1:
-			return usage.Errorf("%d open requests match: pass one from hone label list, as NAME or SPACE/NAME",
-				len(requests))
+		}
+		if c.Bool("finished") {
+			return exportFinished(c, requests, file)
 		}
 
-		request, err := client.LabelRequest(c.Context, requests[0].Space, requests[0].Name)
+		selected, err := onlyRequest(requests, name)
 		if err != nil {
 			return err
 		}
-		return action(c, &request, c.Args().Get(c.NArg()-1))
+
+		var request api.LabelRequest
+		if isQueue(&selected) {
+			request, err = client.LabelQueue(c.Context, selected.Space, selected.Dataset, expired)
+		} else {
+			request, err = client.LabelRequest(c.Context, selected.Space, selected.Name)
+		}
+		if err != nil {
+			return err
+		}
+		return action(c, &request, file)
 	})
+}
+
+// hasName reports whether NAME or SPACE/NAME is that of a request, or of its queue.
+func hasName(r *api.LabelRequest, name string) bool {
+	name = strings.TrimPrefix(name, r.Space+"/")
+	return name == r.Name || (r.Version != 0 && name == queuename.Of(r.Dataset))
+}
+
+// onlyRequest returns the one request or queue among those that match a name. Without a name, that is the only open
+// one or else the only queue, for which late answers may arrive.
+func onlyRequest(matching []api.LabelRequest, name string) (api.LabelRequest, error) {
+	if _, namesQueue := queuename.Dataset(name); namesQueue || name == "" {
+		matching = withQueues(matching)
+	}
+	if name == "" {
+		queues := lists.Filter(matching, func(r api.LabelRequest) bool { return isQueue(&r) })
+		matching = lists.Filter(matching, func(r api.LabelRequest) bool { return r.Open > 0 })
+		if len(matching) == 0 && len(queues) == 1 {
+			matching = queues
+		}
+	}
+
+	if len(matching) != 1 {
+		return api.LabelRequest{}, usage.Errorf(
+			"%d open requests match: pass one from hone label list, as NAME or SPACE/NAME", len(matching))
+	}
+	return matching[0], nil
 }
 
 func list(c *cli.Context) error {
 	requests, err := cmdutil.NewClient(c).LabelRequests(c.Context, "", false)
 	return cmdutil.ShowList(c, requests, err, func(w io.Writer, requests []api.LabelRequest) {
 		header := []string{"REQUEST", "SPACE", "EXAMPLES", "OPEN"}
-		cmdutil.WriteList(w, header, requests, func(r api.LabelRequest) []string {
+		cmdutil.WriteList(w, header, withQueues(requests), func(r api.LabelRequest) []string {
 			return cmdutil.Row(r.Name, r.Space, r.Total, r.Open)
 		})
 	})

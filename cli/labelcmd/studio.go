@@ -70,6 +70,9 @@ func readProject(c *cli.Context, request *api.LabelRequest, file string) ([]answ
 	if err != nil {
 		return nil, err
 	}
+	if isQueue(request) { // it has the examples of these requests, of which there may be thousands
+		requests = lists.Filter(requests, func(r api.LabelRequest) bool { return !hasName(&r, request.Name) })
+	}
 	items, err := results.Examples(c.Context, client, requests)
 	stored := byExample(items)
 	unrecorded := lists.Filter(answers, func(a answer) bool {

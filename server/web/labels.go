@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/api/queuename"
 	"hone/loop"
 	"hone/server/comparison"
 )
@@ -24,6 +25,8 @@ type labelsView struct {
 	Item     *api.LabelledItem
 	Sample   *shownSample
 	CanLabel bool
+	// IsQueue is set if the request stands for the whole queue of a dataset.
+	IsQueue bool
 	// Skip is the URL of the next open example, and Last that of the example whose label led here. The form is posted
 	// to Action.
 	Skip, Last, Action string
@@ -49,7 +52,7 @@ func loadLabels(r *request) (page, error) {
 		return page{}, err
 	}
 
-	v := labelsView{LabelRequest: request}
+	v := labelsView{LabelRequest: request, IsQueue: request.Name == queuename.Of(request.Dataset)}
 	v.CanLabel = r.can(api.RoleReviewer) && r.owns("space", v.Space, "")
 	if last := r.query("last"); last != "" {
 		v.Last = r.with("show", last, "after", "", "last", "")
@@ -61,7 +64,7 @@ func loadLabels(r *request) (page, error) {
 		v.Item = &v.Examples[index]
 		v.Skip = r.with("after", number, "show", "", "last", "")
 		v.Action = r.with("after", number, "show", "", "last", number)
-		v.Sample, err = r.importedSample(v.Space, v.Dataset, v.Item.Example)
+		v.Sample, err = r.importedSample(&v)
 	}
 
 	return page{
@@ -88,22 +91,35 @@ func (v *labelsView) shownIndex(r *request) int {
 	return slices.IndexFunc(v.Examples, isOpen) // start again with those that were skipped
 }
 
-// importedSample returns an example from the latest version of a dataset that has it, or nil. dataset may be "".
-func (r *request) importedSample(space, dataset, example string) (*shownSample, error) {
-	s, err := r.tables(r.Context(), space)
+// sampleQuery returns the query for the digest of the item's sample. A queued example is of one version, and any other
+// of the latest version that has it.
+func (v *labelsView) sampleQuery(schema string) string {
+	name := v.Item.Example
+	if v.IsQueue || v.Version != 0 {
+		example, _ := queuename.Parse(name)
+		answers := queuename.Answers(v.Dataset, v.Item.Random)
+		return queries.Text("queued_sample", schema, v.Dataset, example.Version, example.Name, answers, name)
+	}
+
+	stem := strings.TrimSuffix(name, path.Ext(name)) // an import drops a file's extension
+	return queries.Text("imported_sample", schema, v.Dataset, name, stem)
+}
+
+// importedSample returns the sample of the view's item, or nil if Hone does not have it.
+func (r *request) importedSample(v *labelsView) (*shownSample, error) {
+	s, err := r.tables(r.Context(), v.Space)
 	if err != nil {
 		return nil, err
 	}
 
-	stem := strings.TrimSuffix(example, path.Ext(example)) // an import drops a file's extension
-	query := queries.Text("imported_sample", s.Schema, dataset, example, stem)
+	query := v.sampleQuery(s.Schema)
 	found, err := cachedCurrent(r.Context(), r, []any{query}, func(ctx context.Context) ([]loop.Digest, error) {
 		return comparison.Rows[loop.Digest](ctx, &s, query)
 	})
 	if err != nil || len(found) == 0 {
 		return nil, err
 	}
-	return r.showSample(example, found[0])
+	return r.showSample(v.Item.Example, found[0])
 }
 
 // recordLabel handles the form of a label. The query of its URL, labelsView.Action, selects the next example.

@@ -82,6 +82,22 @@ describe("labels", () => {
     assert.deepEqual(await answers("loop@2"), [markup]);
   });
 
+  test("a queue shows the newest request first, and leads through all of them", async (t) => {
+    await ask({ name: "older", dataset: "pool", version: 1, classes, examples: ["photo-0"] });
+    await ask({ name: "newer", dataset: "pool", version: 1, classes, examples: ["photo-1"] });
+    const page = await open(t, browser, `${cluster.url}/attention`);
+    await page.locator("a[href*='labels/parts/pool@queue']").first().click();
+    await shows(page, "photo-1@pool@1");
+    await until("the image is drawn", () => page.locator("#picture").evaluate((image) => image.naturalWidth > 0));
+    await audit(page);
+
+    await page.keyboard.press("1");
+    await shows(page, "photo-0@pool@1");
+    await page.keyboard.press("0");
+    await page.getByText("The queue is empty").waitFor();
+    assert.deepEqual(await answers("pool@queue"), ["gear", "none"]);
+  });
+
   test("a request without images says how to answer by CSV", async (t) => {
     await ask({ name: "loop@3", classes, examples: ["elsewhere.png"] });
     const page = await open(t, browser, `${cluster.url}/labels/parts/loop@3`);
