@@ -9,7 +9,7 @@ import time
 import uuid
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
-from datetime import date, datetime
+from datetime import date, datetime, timedelta
 from typing import IO, Any
 from urllib.parse import quote
 
@@ -21,10 +21,11 @@ from .._http.transport import LONG_POLL, STATUS, Transport
 from .._outcomes.rows import encode, is_frame
 from .._outcomes.run import Run, SealedRun
 from .._utils.ranks import here
-from ..dataset import Sample
+from ..dataset import Dataset, Sample
 from ..errors import HoneError, Unavailable, log
 from .deadlock import RESTART, require_progress
 from .importing import import_folder
+from .label_queue import answers, request_labels
 from .label_requests import ask
 from .submission import Sampler, Submission, awaited_scenarios, submitted_samples
 
@@ -112,7 +113,8 @@ class Round:
         The request is stored as ``CAMPAIGN@ROUND``, and this round's further ones as ``CAMPAIGN@ROUND.2`` and so on.
         A restarted job gets the labels of the stored request, in its order, **even if it passes other examples**. So
         take the names from the result. In a distributed job, call this in every rank: all get the request that arrived
-        first. The wait has no time limit, and outlasts restarts of the server.
+        first. The wait has no time limit, and outlasts restarts of the server. :meth:`Client.request_labels` does not
+        wait.
         """
         number = vars(self).get("_asked", 0) + 1
         name = self.model if number == 1 else f"{self.model}.{number}"
@@ -187,16 +189,16 @@ class Client(Transport):
         campaign: dict[str, Any] = self.get(f"/v1/campaigns/{quote(name, safe='')}")
         return campaign
 
-    def import_folder(self, folder: str | os.PathLike[str], name: str, *, space: str = "") -> str:
+    def import_folder(self, folder: str | os.PathLike[str], name: str, *, space: str = "", expires: str = "") -> str:
         """Imports a folder of real examples as the next version of a dataset, and returns that version.
 
         This runs ``hone import``, and so needs the binary. The same content again is no new version. ``space`` defaults
-        to the server's only space.
+        to the server's only space. With ``expires``, such as ``"30d"``, the version is deleted after that period.
 
         >>> client.import_folder("camera/2027-01-31", "photographs")            # doctest: +SKIP
         'photographs@31'
         """
-        return import_folder(self, folder, {"name": name, "space": space})
+        return import_folder(self, folder, {"name": name, "space": space, "expires": expires})
 
     def experiments(self) -> list[dict[str, Any]]:
         """The experiments, the newest first, each with its state, cost and main figures.
@@ -305,6 +307,44 @@ class Client(Transport):
         with self.stream("POST", "/v1/observations", query=query, body=body, headers=headers) as response:
             accepted: int = json.loads(response.read())["accepted"]
             return accepted
+
+    def request_labels(
+        self,
+        dataset: Dataset | str,
+        examples: Iterable[Any],
+        *,
+        classes: Iterable[Any],
+        random: int = 0,
+        expires: timedelta | str = "7d",
+        name: str = "",
+    ) -> dict[str, Any]:
+        """Adds examples to the label queue of an imported dataset, and returns the request without waiting.
+
+        ``dataset`` is the version that has the examples: a :class:`Dataset`, or ``NAME@VERSION``. ``examples`` are
+        its samples, or their names. ``random`` further examples are drawn from the version, to measure an accuracy.
+        The request leaves the queue after ``expires``, but a later answer is still recorded. A later job gets the
+        labels from :meth:`answers`.
+
+        The request is stored as ``NAME@VERSION``. A restarted job gets the stored request, **even if it passes other
+        examples**. So give a second request for the same version its own ``name``.
+
+        >>> today = hone.dataset("photographs")                                 # doctest: +SKIP
+        >>> client.request_labels(today, hardest, classes=range(10), random=2)["open"]  # doctest: +SKIP
+        7
+        """
+        return request_labels(self, dataset, examples, classes=classes, random=random, expires=expires, name=name)
+
+    def answers(self, dataset: str, *, random: bool = False) -> Dataset | None:
+        """All examples of a dataset's label queue that have a label so far, or None if there is none yet.
+
+        These are the examples that jobs chose, as a version of ``NAME.answers`` to train on. With ``random``, they are
+        those that were drawn at random, as a version of ``NAME.answers.eval`` to evaluate on. A version is published
+        only if a label has changed. :meth:`Sample.answer` reads a label.
+
+        >>> for sample in client.answers("photographs") or []:                  # doctest: +SKIP
+        ...     learn(sample.members["png"], sample.answer(range(10)))
+        """
+        return answers(self, dataset, random=random)
 
     def operate(self, what: Mapping[str, Any], *, progress: Progress | None = None) -> dict[str, Any]:
         """Runs a long-running operation (publish, import or collect) by ``POST /v1/operations``, and returns its

@@ -8,11 +8,10 @@ import time
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any
 
-from .._data.sample import Sample
+from .._data.labels import by_name, label_of
 from .._http.retry import pauses
-from .._outcomes.rows import text
 from .._utils.ranks import here
-from ..errors import HoneError, log
+from ..errors import log
 
 if TYPE_CHECKING:
     from .client import Client, Round
@@ -22,13 +21,13 @@ MAX_POLL = 2.0  # seconds between polls
 
 def ask(client: Client, round: Round, name: str, examples: Iterable[Any], *, classes: Any, pool: str) -> dict[str, Any]:
     """See :meth:`hone.Round.ask`."""
-    names = _names("examples", examples)
+    names = by_name("examples", examples)
     if not names:
         return {}
 
     campaign = client.campaign(round.campaign)
     space = campaign["space"].partition("@")[0]
-    class_by_name = _names("classes", campaign.get("classes", []) if classes is None else classes)
+    class_by_name = by_name("classes", campaign.get("classes", []) if classes is None else classes)
 
     # If the server already has a request of this name, it returns that request.
     path = f"/v1/spaces/{space}/label-requests"
@@ -52,37 +51,4 @@ def ask(client: Client, round: Round, name: str, examples: Iterable[Any], *, cla
         if all(other["name"] != name for other in waiting):
             request = client._get_through_outages(f"{path}/{name}/examples")
 
-    return {item["example"]: _label(item, class_by_name) for item in request.get("examples", [])}
-
-
-def _names(argument: str, values: Iterable[Any]) -> dict[str, Any]:
-    """Maps each value's name to the value. ``argument`` names the list in an error."""
-    if isinstance(values, (str, os.PathLike)):
-        raise TypeError(f"{argument}={values!r}: pass a list")
-    return {_name(value): value for value in values}
-
-
-def _name(value: Any) -> str:
-    if not isinstance(value, Sample):
-        return str(text(value))
-    # Every campaign has a sample r1-c0-i0, so that name would share its label with other samples.
-    return value.example if value._shown is not None and value._shown.imported else value.digest
-
-
-def _label(item: dict[str, Any], classes: dict[str, Any]) -> Any:
-    """An example's label, in the form that the caller gets."""
-    try:
-        match item:
-            case {"class": name}:
-                return classes[name] if classes else name
-            case {"annotation": [{"size": _}, *_] as regions}:
-                from .regions import mask
-
-                return mask(regions, {name: value for value, name in enumerate(classes, 1)})
-    except KeyError as unknown:  # an earlier request offered other classes
-        raise HoneError(
-            f"{item['example']} has the label {unknown}, which is not one of the classes: "
-            "add it to classes=, or correct it with hone label import --overrule"
-        ) from None
-
-    return item.get("annotation")
+    return {item["example"]: label_of(item, class_by_name) for item in request.get("examples", [])}

@@ -1,0 +1,84 @@
+"""Asks for labels without waiting, and opens the answers. :class:`hone.Client` has the public methods."""
+
+from __future__ import annotations
+
+import operator
+from collections.abc import Iterable
+from datetime import timedelta
+from typing import TYPE_CHECKING, Any
+from urllib.parse import quote
+
+from .._data.labels import by_name
+from .._data.sample import Sample
+from ..dataset import Dataset
+from ..errors import HoneError
+
+if TYPE_CHECKING:
+    from .client import Client
+
+
+def request_labels(
+    client: Client,
+    dataset: Dataset | str,
+    examples: Iterable[Any],
+    *,
+    classes: Iterable[Any],
+    random: int,
+    expires: timedelta | str,
+    name: str,
+) -> dict[str, Any]:
+    """See :meth:`hone.Client.request_labels`."""
+    if isinstance(random, (bool, float)):
+        raise TypeError(f"random={random!r}: pass the number of examples to draw at random, such as 2")
+    if isinstance(expires, timedelta):
+        expires = f"{expires.total_seconds():f}s"
+
+    version = _imported_version(client, dataset)
+    versioned = f"{version['name']}@{version['version']}"
+    body = {
+        "name": name or versioned,
+        "dataset": version["name"],
+        "version": version["version"],
+        "examples": list(by_name("examples", examples, lambda sample: _name_within(version, sample))),
+        "classes": list(by_name("classes", classes)),
+        "random": operator.index(random),
+        "expires_in": expires,
+    }
+    if not body["examples"] and not random:  # a night on which the job is sure of every example
+        return {"name": body["name"], "total": 0, "open": 0, "examples": []}
+
+    request: dict[str, Any] = client.post(f"/v1/spaces/{version['space']}/label-requests", body)
+    return request
+
+
+def answers(client: Client, dataset: str, *, random: bool) -> Dataset | None:
+    """See :meth:`hone.Client.answers`."""
+    if not isinstance(dataset, str) or "@" in dataset:
+        raise ValueError(f"answers({dataset!r}): pass the dataset's name alone, since the answers are for all versions")
+
+    published = client.post(f"/v1/datasets/{quote(dataset, safe='')}/answers", {})
+    version = published.get("random" if random else "chosen")
+    return Dataset(client, version) if version else None
+
+
+def _imported_version(client: Client, dataset: Dataset | str) -> dict[str, Any]:
+    """The server's description of a version, which must be named: the latest may be newer than the job's examples."""
+    versioned = f"{dataset.name}@{dataset.version}" if isinstance(dataset, Dataset) else str(dataset)
+    name, _, number = versioned.partition("@")
+    if not number.isdecimal():
+        raise ValueError(f"dataset={dataset!r}: pass the hone.Dataset that has the examples, or NAME@VERSION")
+
+    version: dict[str, Any] = client.get(f"/v1/datasets/{quote(name, safe='')}/{number}")
+    if not version.get("origin"):
+        raise HoneError(f"{versioned} was not imported: ask for the labels of real examples, from hone import")
+    if not version.get("space"):
+        raise HoneError("this server has no label queues: upgrade it")
+    return version
+
+
+def _name_within(version: dict[str, Any], sample: Sample) -> str:
+    """A sample's name, if it is of that version. Another version may have the same name for another image."""
+    rows_path = f"/v1/datasets/{quote(version['name'], safe='')}/{version['version']}/rows"
+    if getattr(sample._shown, "_path", None) != rows_path:
+        raise ValueError(f"{sample!r} is not from {version['name']}@{version['version']}: pass the dataset that has it")
+    return sample.example
