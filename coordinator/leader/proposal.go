@@ -30,7 +30,7 @@ func Proposed(
 		EvidenceQuery(s, campaign, CoveringPolicy(arms.Stable, arms.Canary), models).Models):
 		// Equal models select the same outcomes, because sealed sets never get more, and late ones have a sequence.
 		changed = "there is new evidence"
-	case hasNewPhotographs(s, campaign, last.Open.Budget):
+	case last.Open != nil && hasNewPhotographs(s, campaign, last.Open.Budget):
 		changed = "there are new photographs"
 	case invalid != nil:
 		changed = "the one before could not open any more: " + invalid.Problem
