@@ -1,8 +1,8 @@
 // Package labelcmd implements `hone label`: it writes the open examples of a label request to a file for a spreadsheet
 // or for Label Studio, and records the answers that such a file brings back.
 //
-// Examples are identified by name, never by row or by the name of an uploaded image. A dataset's queue is treated as one
-// request, whose export has only unexpired examples, and whose import also accepts the expired ones.
+// Examples are identified by name, never by row or by the name of an uploaded image. A dataset's queue is treated as
+// one request, whose export has only unexpired examples, and whose import also accepts the expired ones.
 //
 // # Annotations
 //

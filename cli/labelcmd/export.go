@@ -93,8 +93,8 @@ func writeTable(table []byte, file string) error {
 // regionTags are Label Studio's tags for the values of --tool other than choices.
 var regionTags = map[string]string{"rectangle": "RectangleLabels", "polygon": "PolygonLabels", "brush": "BrushLabels"}
 
-// writeTasks writes Label Studio's tasks, and beside them its labelling configuration. paths has the images whose path is
-// not their name.
+// writeTasks writes Label Studio's tasks, and beside them its labelling configuration. paths has the images whose path
+// is not their name.
 func writeTasks(c *cli.Context, request *api.LabelRequest, names []string, paths map[string]string, file string) error {
 	existing, _ := os.ReadFile(file)
 	if bytes.Contains(existing, []byte(`"annotations":`)) {

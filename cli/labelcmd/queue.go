@@ -3,7 +3,6 @@ package labelcmd
 import (
 	"fmt"
 	"os"
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -81,7 +80,7 @@ func saveFiles(c *cli.Context, names []string, exported string) (map[string]stri
 			}
 
 			// An example's name may have any characters, so the file is named after its row.
-			file := path.Join(folder, fmt.Sprintf("%s-%d-%d.%s", example.Dataset, example.Version, row.Index, member.Ext))
+			file := fmt.Sprintf("%s/%s-%d-%d.%s", folder, example.Dataset, example.Version, row.Index, member.Ext)
 			if err := writeBeside(exported, file, member.Bytes); err != nil {
 				return nil, err
 			}

@@ -78,7 +78,7 @@ type Delete struct {
 	Unjudged []UnjudgedUnit `cbor:"17,keyasint,omitempty"`
 	// Examples leave their label requests, and lose their labels.
 	Examples []ErasedExamples `cbor:"18,keyasint,omitempty"`
-	// ExpiredAt is the leader's time, in Unix microseconds, if it deletes Version because its retention period has ended.
+	// ExpiredAt is the leader's time, in Unix microseconds, if Version is deleted because it has expired.
 	ExpiredAt int64 `cbor:"19,keyasint,omitempty"`
 }
 

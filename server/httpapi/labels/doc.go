@@ -4,8 +4,8 @@
 // whatever depends on earlier requests and labels, and so resolves races between authors. Package deletions
 // erases them.
 //
-// A request for a dataset version is checked against that version's examples, which only the view knows. Its answers are
-// published on demand, with copies of their examples' files: see [Publish].
+// A request for a dataset version is checked against that version's examples, which only the view knows. Its answers
+// are published on demand, with copies of their examples' files: see [Publish].
 //
 // Rules enforced here: C40 (an answer is one class, "none of these" or one annotation), C39 (reads use the
 // caller's view).
