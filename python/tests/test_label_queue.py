@@ -62,7 +62,7 @@ def label(site: Server, example: str, **answer: Any) -> None:
 
 def answers(site: Server, **options: Any) -> dict[bytes, Any]:
     """The labels by image."""
-    return {s.members["png"]: s.answer(CLASSES) for s in site.client.answers("photos", **options) or []}
+    return {s.members["png"]: hone.answer_of(s, CLASSES) for s in site.client.answers("photos", **options) or []}
 
 
 def export_table(site: Server, file: Path) -> list[dict[str, str]]:
@@ -142,7 +142,7 @@ def test_only_a_change_gives_a_version_and_each_image_is_stored_once_for_each_la
     label(site, "frame-0@photos@2", **{"class": "nut"})
     assert list(answers(site).values()) == ["bolt", "nut", "bolt"]
     assert versions(site, "photos.answers") == [1, 2, 3, 4]
-    assert [s.answer() for s in hone.dataset("photos.answers@3", client=site.client)] == ["bolt"] * 3
+    assert [hone.answer_of(s) for s in hone.dataset("photos.answers@3", client=site.client)] == ["bolt"] * 3
 
     # The latest version needs neither the versions that first had its samples, nor the days.
     for name in "photos.answers@1", "photos.answers@2", "photos.answers@3", "photos":
@@ -170,10 +170,12 @@ def test_label_studio_gets_the_images_and_returns_boxes_and_masks(site, tmp_path
     site.hone("label", "import", str(tmp_path / "project.json"))
 
     boxes, mask = site.client.answers("photos")
-    assert boxes.answer() == json.loads(boxes.members["boxes.json"]) == [{"class": "bolt", "box": [10, 2, 20, 4]}]
-    assert mask.answer(CLASSES).tolist() == [[2] * 20 + [0] * 20] * 20
+    assert (
+        hone.answer_of(boxes) == json.loads(boxes.members["boxes.json"]) == [{"class": "bolt", "box": [10, 2, 20, 4]}]
+    )
+    assert hone.answer_of(mask, CLASSES).tolist() == [[2] * 20 + [0] * 20] * 20
     with pytest.raises(hone.HoneError, match="classes"):
-        mask.answer()
+        hone.answer_of(mask)
 
 
 def test_boxes_and_images_without_objects_are_exported_for_a_detector(site, tmp_path):

@@ -47,6 +47,7 @@ Import every name from ``hone`` itself. The source is organised as follows:
 """
 
 from ._campaigns.client import Client, Round
+from ._campaigns.label_queue import answer_of
 from ._campaigns.problems import Problems
 from ._campaigns.project import Project
 from ._data.batches import mixed_batches
@@ -132,6 +133,7 @@ __all__ = [
     "Unavailable",
     "Verdict",
     "add_callback",
+    "answer_of",
     "check_scores",
     "collate",
     "compare_targets",

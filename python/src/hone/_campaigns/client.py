@@ -339,10 +339,10 @@ class Client(Transport):
 
         These are the examples that jobs chose, as a version of ``NAME.answers`` to train on. With ``random``, they are
         those that were drawn at random, as a version of ``NAME.answers.eval`` to evaluate on. A version is published
-        only if a label has changed. :meth:`Sample.answer` reads a label.
+        only if a label has changed. :func:`answer_of` reads a label.
 
         >>> for sample in client.answers("photographs") or []:                  # doctest: +SKIP
-        ...     learn(sample.members["png"], sample.answer(range(10)))
+        ...     learn(sample.members["png"], hone.answer_of(sample, range(10)))
         """
         return answers(self, dataset, random=random)
 

@@ -1,17 +1,18 @@
-"""Asks for labels without waiting, and opens the answers. :class:`hone.Client` has the public methods."""
+"""Asks for labels without waiting, and reads the answers. :class:`hone.Client` has the public methods."""
 
 from __future__ import annotations
 
+import json
 import operator
 from collections.abc import Iterable
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
-from .._data.labels import by_name
 from .._data.sample import Sample
 from ..dataset import Dataset
 from ..errors import HoneError
+from .labels import by_name, label_of
 
 if TYPE_CHECKING:
     from .client import Client
@@ -59,6 +60,21 @@ def answers(client: Client, dataset: str, *, random: bool) -> Dataset | None:
     published = client.post(f"/v1/datasets/{quote(dataset, safe='')}/answers", {})
     version = published.get("random" if random else "chosen")
     return Dataset(client, version) if version else None
+
+
+def answer_of(sample: Sample, classes: Iterable[Any] = ()) -> Any:
+    """The label that a person gave a sample of :meth:`Client.answers`, in a form of :meth:`Round.ask`.
+
+    It is a class, None for "none of these", a list of boxes, or a mask. With ``classes``, a class is returned as that
+    list has it, and otherwise as text. A mask needs ``classes``, which number its regions from 1.
+
+    >>> hone.answer_of(client.answers("photographs")[0], range(10))             # doctest: +SKIP
+    7
+    """
+    if "answer.json" not in sample.members:
+        raise HoneError(f"{sample!r} has no answer: read it from client.answers(DATASET)")
+    item = json.loads(sample.members["answer.json"]) | {"example": sample.example}
+    return label_of(item, by_name("classes", classes))
 
 
 def _imported_version(client: Client, dataset: Dataset | str) -> dict[str, Any]:

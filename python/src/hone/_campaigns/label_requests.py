@@ -8,10 +8,10 @@ import time
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any
 
-from .._data.labels import by_name, label_of
 from .._http.retry import pauses
 from .._utils.ranks import here
 from ..errors import log
+from .labels import by_name, label_of
 
 if TYPE_CHECKING:
     from .client import Client, Round

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import json
-from collections.abc import Iterable
 from typing import Any, Protocol
 
 from .._utils.keys import Known
@@ -122,22 +120,6 @@ class Sample:
         """The space's derived labels; fetched like ``scenario``."""
         labels: dict[str, str] = self._description().get("labels", {})
         return labels
-
-    def answer(self, classes: Iterable[Any] = ()) -> Any:
-        """The label that a person gave a sample of :meth:`Client.answers`, in a form of :meth:`Round.ask`.
-
-        It is a class, None for "none of these", a list of boxes, or a mask. With ``classes``, a class is returned as
-        that list has it, and otherwise as text. A mask needs ``classes``, which number its regions from 1.
-
-        >>> sample.answer(range(10))                                            # doctest: +SKIP
-        7
-        """
-        from .labels import by_name, label_of  # it imports this module
-
-        if "answer.json" not in self.members:
-            raise HoneError(f"{self!r} has no answer: read it from client.answers(DATASET)")
-        item = json.loads(self.members["answer.json"]) | {"example": self.example}
-        return label_of(item, by_name("classes", classes))
 
     def _description(self) -> dict[str, Any]:
         if self._shown is None:

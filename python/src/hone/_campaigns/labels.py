@@ -6,9 +6,9 @@ import os
 from collections.abc import Callable, Iterable
 from typing import Any
 
+from .._data.sample import Sample
 from .._outcomes.rows import text
 from ..errors import HoneError
-from .sample import Sample
 
 
 def sample_name(sample: Sample) -> str:
