@@ -115,6 +115,10 @@ func (p Planner) Next() loop.Budget {
 	if p.rules.Blocks && space.HasStickyFactor(p.space) {
 		b.Block = cmp.Or(c.Block, 1)
 	}
+	if c.FollowDeployment && b.Accumulate {
+		b.Forget = true
+		b.TiltsByLikeness = c.TiltBy == loop.LikenessGate
+	}
 	if factor := p.space.Factor(c.QuotaBy); factor >= 0 && p.rules.BalanceQuotas {
 		b.Deficits = p.deficits(len(p.space.Factors[factor].Levels))
 		// A gate's score steers how samples look, so the classes keep the shares that a make list would give them.

@@ -155,6 +155,8 @@ const (
 	Continuing = 11
 	// FollowingDeployment adds Budget.Observed, Budget.Photographs, and the revision space.SmallCounts.
 	FollowingDeployment = 11
+	// Forgetting adds the Forget and TiltsByLikeness of budgets, and TiltedFactor.Failing.
+	Forgetting = 11
 	// LateResults adds further evaluation sets of sealed model versions, and EvidenceModel.Late.
 	LateResults = 11
 	// ChangingSpaces adds Factor.Earlier, and campaigns that adopt other factors and levels.
@@ -566,6 +568,8 @@ func (c *OpenRound) requiredVersion() int {
 		return FollowingDeployment
 	case slices.ContainsFunc(c.Models, func(m loop.EvidenceModel) bool { return m.Late != 0 }):
 		return LateResults
+	case budget.Forget, budget.TiltsByLikeness, hasFailingCells(&c.Round):
+		return Forgetting
 	case budget.Revision >= space.RecordedSignals, slices.ContainsFunc(c.Round.Components, hasSignal):
 		return RecordingSignals
 	case budget.EvenAssets, c.Round.AssetDraws != nil, slices.ContainsFunc(c.Round.Components, hasAssetStart):
@@ -668,6 +672,14 @@ func hasAccumulatedTilt(r *loop.Round) bool {
 	accumulated := func(t *loop.Tilt) bool { return t != nil && t.Steps != 0 }
 	inCanary := r.Canary != nil && accumulated(r.Canary.Tilt)
 	return space.Shaped(r) || accumulated(r.Tilt) || inCanary
+}
+
+// hasFailingCells reports whether a round, or its canary, has a TiltedFactor.Failing.
+func hasFailingCells(r *loop.Round) bool {
+	inFactor := func(f loop.TiltedFactor) bool { return len(f.Failing) > 0 }
+	inTilt := func(t *loop.Tilt) bool { return t != nil && slices.ContainsFunc(t.Factors, inFactor) }
+	inCanary := r.Canary != nil && inTilt(r.Canary.Tilt)
+	return inTilt(r.Tilt) || inCanary
 }
 
 // hasCodedNotes reports whether a round, or its canary, stores notes as codes.

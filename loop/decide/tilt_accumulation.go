@@ -26,9 +26,15 @@ func (d *decision) accumulateTilt(bans, needed []space.Slice) error {
 	}
 
 	previous := d.previousTilt()
-	var next *space.Tilt
-	if d.signals.HasScores() {
-		usesStaleScores := previous == nil
+	var step tilting.Result
+	switch {
+	case d.budget.TiltsByLikeness && !d.signals.HasComparisons(): // the previous tilt stays
+	case !d.signals.HasScores():
+		if d.budget.Forget && previous != nil {
+			step = d.stepTilt(previous)
+		}
+	default:
+		usesStaleScores := previous == nil && !d.budget.Forget
 		d.noteScores(usesStaleScores)
 
 		// Scores are harmful if the model has become worse on real examples since rounds were tilted; the argument
@@ -40,16 +46,18 @@ func (d *decision) accumulateTilt(bans, needed []space.Slice) error {
 		case !established && d.scoresAreHarmful("Nothing is tilted"):
 			return nil
 		default:
-			next = d.stepTilt(previous)
+			step = d.stepTilt(previous)
 		}
 	}
-	if next != nil && len(next.Factors) == 0 {
-		d.note(roundnote.TiltStepNegligible)
+	if step.Tilt != nil && len(step.Tilt.Factors) == 0 {
+		if !step.Faded {
+			d.note(roundnote.TiltStepNegligible)
+		}
 		return nil
 	}
 
 	// Use the new tilt. If there is none, or the constraints rule it out, fall back to the previous one.
-	for _, t := range []*space.Tilt{next, previous} {
+	for _, t := range []*space.Tilt{step.Tilt, previous} {
 		if t == nil {
 			continue
 		}
@@ -106,8 +114,8 @@ func halve(t *space.Tilt) {
 	}
 }
 
-// stepTilt returns the tilt after a step, or nil if the scores call for none.
-func (d *decision) stepTilt(previous *space.Tilt) *space.Tilt {
+// stepTilt moves the previous tilt along the scores, or lets it fade, and records the notes.
+func (d *decision) stepTilt(previous *space.Tilt) tilting.Result {
 	in := tilting.Input{
 		Space:       d.space,
 		Feasibility: d.feasibility,
@@ -125,10 +133,10 @@ func (d *decision) stepTilt(previous *space.Tilt) *space.Tilt {
 
 	result := tilting.Step(in)
 	d.record(result.Notes...)
-	if t := result.Tilt; t != nil && t.By != nil {
+	if t := result.Tilt; t != nil && t.By != nil && !result.Faded {
 		d.noteStrata(*t.By, result.Informative)
 	}
-	return result.Tilt
+	return result
 }
 
 // guessClass returns the categorical factor within which the first scores appear to be ranked, or -1.

@@ -135,6 +135,12 @@ func SignalsOf(e *Evidence) *Signals {
 // HasScores reports whether there are scores or views, which a tilt can follow.
 func (s *Signals) HasScores() bool { return len(s.Scores)+len(s.Views) > 0 }
 
+// HasComparisons reports whether there are views or scores of objects, which compare samples with real images.
+func (s *Signals) HasComparisons() bool {
+	isComparison := func(scores Scores) bool { return scores.Source == Likeness || scores.Source == LabelledObjects }
+	return len(s.Views) > 0 || slices.ContainsFunc(s.Scores, isComparison)
+}
+
 // AllScores returns Scores, followed by the scores of the views.
 func (s *Signals) AllScores() []Scores {
 	all := slices.Clone(s.Scores)

@@ -197,6 +197,8 @@ var (
 	NoTiltStep         = declare("no_tilt_step", "%s: %s.")
 	TiltStepNegligible = declare("tilt_step_negligible",
 		"Nothing is tilted: the factors that may be tilted have negligible effects on the sample scores.")
+	TiltFades = declare("tilt_fades",
+		"The tilt fades, and loses %s of its log odds: %s.")
 	TiltStepForbidden = declare("tilt_step_forbidden",
 		"The tilt does not follow the scores: they favour levels that the constraints all but forbid in %s.")
 	StrataWithoutScores = declare("strata_without_scores",

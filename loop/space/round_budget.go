@@ -52,6 +52,11 @@ type Budget struct {
 	// Accumulate selects the tilt that adds each round's step to the previous round's odds, instead of fitting them
 	// afresh. All rounds of a campaign should have the same value.
 	Accumulate bool `json:"accumulate,omitempty"`
+	// Forget makes a tilt that accumulates discount its earlier steps, so that it can follow a changing deployment.
+	Forget bool `json:"forget,omitempty"`
+	// TiltsByLikeness marks, with Forget, a campaign that photographs steer. Its tilt stays as it is in a round without
+	// a comparison with them, and never fades without a step.
+	TiltsByLikeness bool `json:"tilts_by_likeness,omitempty"`
 	// WholeBins keeps numeric values uniform inside their bins: it forbids a TiltedFactor.Shape, for workers that
 	// cannot draw from one.
 	WholeBins bool `json:"whole_bins,omitempty"`

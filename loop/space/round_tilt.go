@@ -48,6 +48,9 @@ type TiltedFactor struct {
 	// Ranks holds, for each level, the mean within-stratum percentile (0 to 1) of its samples' scores, or 0.5
 	// if it has none. Ranks are only for explanation and do not affect sampling.
 	Ranks []float64 `json:"ranks"`
+	// Failing lists the levels or, for a numeric factor, the parts of bins in which samples have failed, and none has
+	// been scored since. Only a tilt with Budget.Forget has it. It does not affect sampling.
+	Failing []int `json:"failing,omitempty"`
 }
 
 // maxOdds bounds the odds of a level in both directions.

@@ -173,6 +173,7 @@ func (t *Translation) tiltedFactor(old TiltedFactor, by *int) TiltedFactor {
 	}
 	if sameValues(&t.From.Factors[old.Factor], &t.To.Factors[out.Factor]) {
 		out.Shape = byNewStratum(old.Shape)
+		out.Failing = old.Failing
 	}
 	return out
 }

@@ -191,10 +191,13 @@ func (c *campaign) factorValues(x space.Scenario) []float64 {
 	})
 }
 
-// checkMean checks the mean of a measure over the latest round's samples.
+// mean returns the mean of a measure over the latest round's samples.
+func (c *campaign) mean(m measure) float64 { return stat.Mean(c.measured("", m).Values, nil) }
+
+// checkMean checks that mean.
 func (c *campaign) checkMean(what string, m measure, low, high float64) {
 	c.t.Helper()
-	got := stat.Mean(c.measured("", m).Values, nil)
+	got := c.mean(m)
 	if !(low <= got && got <= high) {
 		c.t.Errorf("%s in round %d: got %.3f, want %v to %v", what, c.round.Number, got, low, high)
 	}

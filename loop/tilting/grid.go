@@ -91,12 +91,17 @@ func (t table) plus(scale float64, other table) table {
 	return sum
 }
 
+// within returns the factor's entry in a tilt, or nil. The tilt may be nil.
+func (g *grid) within(t *space.Tilt) *space.TiltedFactor {
+	if t == nil {
+		return nil
+	}
+	return lists.Find(t.Factors, func(f *space.TiltedFactor) bool { return f.Factor == g.index })
+}
+
 // logOdds recovers the log odds of the cells from a tilt, which may be nil.
 func (g *grid) logOdds(t *space.Tilt) table {
-	if t == nil {
-		return g.newTable()
-	}
-	f := lists.Find(t.Factors, func(f *space.TiltedFactor) bool { return f.Factor == g.index })
+	f := g.within(t)
 	if f == nil {
 		return g.newTable()
 	}

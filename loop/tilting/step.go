@@ -23,6 +23,8 @@ import (
 //  3. move adds each factor's effect to its log odds, unless that would distort the labels (labels.go). It also lowers
 //     the regions in which samples fail (failures.go).
 //
+// With Budget.Forget, move first removes a part of the earlier log odds (forgetting.go).
+//
 // A grid is a factor, divided into cells (grid.go). A table holds a number for each of those cells, in a row for each
 // stratum or in one row for all. g.newTable() is all zeros, which as log odds means no tilt, and t.plus(k, u) returns
 // t + k·u.
@@ -75,8 +77,10 @@ type Input struct {
 
 // Result is a step's outcome.
 type Result struct {
-	// Tilt is nil if the scores call for no step.
+	// Tilt is nil if the previous tilt stays as it is.
 	Tilt *space.Tilt
+	// Faded is set if Tilt is the previous tilt with smaller log odds, and without a step.
+	Faded bool
 	// Informative marks the strata that have unequal scores.
 	Informative []bool
 	// Notes explain the step, or why there is none.
@@ -100,6 +104,8 @@ type stepper struct {
 	penalties map[*grid]table
 	// steps counts the steps, including this one.
 	steps int
+	// forgotten is the share of the previous log odds that is removed.
+	forgotten float64
 }
 
 // fit is the regression of one set of scores, with its part in the step.
@@ -118,14 +124,39 @@ func Step(in Input) Result {
 	x.chooseFactors()
 
 	x.penalties = x.avoidFailures()
-	fits := x.fitScores()
-	if len(fits) == 0 && len(x.penalties) == 0 {
+	fits, reasons := x.fitScores()
+	x.forgotten = x.shareToForget(fits)
+
+	switch {
+	case len(fits) > 0 || len(x.penalties) > 0:
+		x.Tilt = x.newTilt(fits)
+	case x.forgotten > 0:
+		x.Tilt = x.fadedTilt()
+		x.Faded = true
+	default:
+		x.noteNoStep(reasons)
 		return x.Result
 	}
+	if len(fits) == 0 && x.forgotten > 0 {
+		x.noteFading(reasons)
+	}
 
-	// The factors share the floor. If each had all of it, nearly every sample of a large space would have some factor
-	// from the floor.
-	tilt := &space.Tilt{Steps: x.steps, Floor: in.Floor / float64(max(1, len(x.grids)))}
+	// Move each factor, and store those whose odds are not nearly constant.
+	for _, g := range x.grids {
+		logOdds := x.move(g, fits)
+		if slices.ContainsFunc(logOdds, func(row []float64) bool { return spread(row) > minSpread }) {
+			factor := g.tiltedFactor(x.capForbidden(g, logOdds), in.Budget.WholeBins)
+			factor.Ranks = percentiles(g, fits)
+			factor.Failing = x.failingCells(g)
+			x.Tilt.Factors = append(x.Tilt.Factors, factor)
+		}
+	}
+	return x.Result
+}
+
+// newTilt returns the tilt after a step, without its factors.
+func (x *stepper) newTilt(fits []fit) *space.Tilt {
+	tilt := &space.Tilt{Steps: x.steps, Floor: x.floorOfFactor()}
 	if x.by >= 0 {
 		tilt.By = new(x.by)
 	}
@@ -145,19 +176,12 @@ func Step(in Input) Result {
 		tilt.Scores = len(scores.Values)
 		x.Informative = nil
 	}
-
-	// Move each factor, and store those whose odds are not nearly constant.
-	for _, g := range x.grids {
-		logOdds := x.move(g, fits)
-		if slices.ContainsFunc(logOdds, func(row []float64) bool { return spread(row) > minSpread }) {
-			factor := g.tiltedFactor(x.capForbidden(g, logOdds), in.Budget.WholeBins)
-			factor.Ranks = percentiles(g, fits)
-			tilt.Factors = append(tilt.Factors, factor)
-		}
-	}
-	x.Tilt = tilt
-	return x.Result
+	return tilt
 }
+
+// floorOfFactor returns each factor's part of the floor. If each had all of it, nearly every sample of a large space
+// would have some factor from the floor.
+func (x *stepper) floorOfFactor() float64 { return x.Floor / float64(max(1, len(x.grids))) }
 
 func spread(values []float64) float64 { return slices.Max(values) - slices.Min(values) }
 
@@ -225,11 +249,10 @@ func (x *stepper) stratifier() int {
 	return x.GuessClass()
 }
 
-// fitScores regresses the scores that call for a step. If there are none, it notes why.
-func (x *stepper) fitScores() (fits []fit) {
+// fitScores regresses the scores that call for a step. It also returns the distinct reasons for which the others do not.
+func (x *stepper) fitScores() (fits []fit, reasons []string) {
 	x.Informative = make([]bool, numStrata(x.Space, x.by))
 
-	var reasons []string
 	add := func(f fit, reason string) {
 		if reason != "" {
 			reasons = append(reasons, reason)
@@ -247,10 +270,8 @@ func (x *stepper) fitScores() (fits []fit) {
 		add(x.fitView(&x.Signals.Views[i]))
 	}
 
-	if len(fits) == 0 && len(x.penalties) == 0 {
-		x.noteNoStep(reasons)
-	}
-	return fits
+	slices.Sort(reasons)
+	return fits, slices.Compact(reasons)
 }
 
 // fitUsefulness fits the scores of a model or a gate, or says why they call for no step.
@@ -263,7 +284,11 @@ func (x *stepper) fitUsefulness(scores *evidence.Scores) (_ fit, reason string) 
 		return fit{}, fmt.Sprintf("the factors predict the %d sample scores no better than chance", len(r.ranks))
 	}
 
-	decay := math.Sqrt(float64(x.steps))
+	steps := x.steps
+	if x.Budget.Forget {
+		steps = min(steps, rememberedSteps)
+	}
+	decay := math.Sqrt(float64(steps))
 	size := stepSize{
 		gain:  scoreStepSize.gain / decay / float64(len(x.Signals.Scores)),
 		limit: scoreStepSize.limit / decay,
@@ -283,21 +308,21 @@ func (x *stepper) fitView(view *evidence.View) (_ fit, reason string) {
 	return fit{regression: r, stepSize: size, model: view.Source}, reason
 }
 
-// noteNoStep notes each distinct reason for which no step is taken.
+// noteNoStep notes each reason for which no step is taken.
 func (x *stepper) noteNoStep(reasons []string) {
 	outcome := "The tilt stays as it is"
 	if x.Previous == nil {
 		outcome = "Nothing is tilted"
 	}
-	slices.Sort(reasons)
-	for _, reason := range slices.Compact(reasons) {
+	for _, reason := range reasons {
 		x.note(roundnote.NoTiltStep, outcome, reason)
 	}
 }
 
 // regress fits one set of scores, or says why they call for no step.
 func (x *stepper) regress(scores *evidence.Scores, how ranking, allowed interactions) (_ *regression, reason string) {
-	if x.Previous != nil && scores.Age > 0 {
+	needsNewScores := x.Previous != nil || x.Budget.Forget
+	if needsNewScores && scores.Age > 0 {
 		return nil, fmt.Sprintf("the newest model version posted no sample scores, and those of %s are stale",
 			scores.Source)
 	}
@@ -337,6 +362,10 @@ func (x *stepper) move(g *grid, fits []fit) table {
 	if x.Strength != nil {
 		step := after.plus(-1, before)
 		after = before.plus(*x.Strength, step)
+	}
+	matchesObjects := followsObjects && len(fits) == 0
+	if x.Budget.Forget && !matchesObjects {
+		after = x.forget(g, before, after)
 	}
 	if penalty := x.penalties[g]; penalty != nil {
 		after = after.plus(1, penalty)
