@@ -159,6 +159,23 @@ func TestBoostsAndTheTiltContinueInAnotherVersionC47(t *testing.T) {
 	}
 }
 
+func TestFailingCellsLastOnlyWithTheirLevelsC47(t *testing.T) {
+	first := versionWith(t, 1, partFactor, speedFactor)
+	factor := loop.TiltedFactor{Factor: 0, Odds: [][]float64{{1, 1, 0.001}}, Ranks: make([]float64, 3), Failing: []int{2}}
+	round := &loop.Round{Tilt: &loop.Tilt{Factors: []loop.TiltedFactor{factor}}}
+
+	for factors, want := range map[string][]int{
+		speedFactor + ", " + partFactor:             {2},
+		"{name: part, levels: [bolt, nut, washer]}": nil,
+	} {
+		translated := space.NewTranslation(first, versionWith(t, 2, factors)).Previous(round)
+
+		if got := translated.Tilt.Factors[0].Failing; !slices.Equal(got, want) {
+			t.Errorf("%s: got the failing cells %v, want %v", factors, got, want)
+		}
+	}
+}
+
 func TestEveryStrategyDecidesThroughAnyChangesOfTheSpaceC47(t *testing.T) {
 	long.Medium(t)
 	variants := [][]string{

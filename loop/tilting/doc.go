@@ -10,6 +10,7 @@
 //   - labels.go: the protection of factors that determine labels
 //   - shape.go: the factors in which real images may make the classes differ
 //   - failures.go: the regions in which samples fail, which a step avoids
+//   - forgetting.go: the discount of earlier steps, in campaigns that follow deployment
 //
 // A stratum is a level of the factor within which scores are ranked, typically the class. A cell is a level or, for a
 // numeric factor, a part of a bin. The package is pure, and its only state is the previous round's tilt.
@@ -18,6 +19,9 @@
 //
 // Scores that say nothing leave the tilt as it is. Scores that never vanish, such as a fixed measure of quality, move
 // it in ever smaller steps towards their maximum; the floor keeps every level drawable.
+//
+// With Budget.Forget, scores that stop or say nothing let the tilt fade instead, except in a tilt by likeness. Steps
+// then balance the discount, so the samples end short of a match or a maximum.
 //
 // # Rules guarded here
 //
