@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import csv
-import gzip
 import io
 import json
 import os
@@ -18,7 +17,7 @@ import numpy as np
 import questions
 from learners import Predict
 from PIL import Image
-from task import FIRST_DEVELOPMENT_SEED, SPACES, Data, Steering, taken
+from task import FIRST_DEVELOPMENT_SEED, SPACES, Data, Steering, read_arrays, read_mnist, taken
 
 import digits
 import hone
@@ -121,8 +120,8 @@ def _handwriting(name: str, data: Path, pool_size: int, seed: int) -> Classifica
         train = taken(both, slice(digits.POOL))
         test = taken(both, slice(digits.POOL, None))
     else:
-        train = _mnist(data / "mnist", "train")
-        test = _mnist(data / "mnist", "t10k")
+        train = read_mnist(data / "mnist", "train")
+        test = read_mnist(data / "mnist", "t10k")
 
     (images, labels), test = _pool_and_test(train, test, pool_size, seed)
     return Classification(
@@ -147,7 +146,7 @@ def _signs(name: str, folder: Path, seed: int) -> Classification:
     is_clean = "-clean" in name
     is_pretrained = "-resnet" in name
     by_eye = None if is_clean else (SPACES / "signs-by-eye.yaml").read_text()
-    pool = _drawn(_arrays(folder / "pool.npz"), WIDE_POOL, seed)
+    pool = _drawn(read_arrays(folder / "pool.npz"), WIDE_POOL, seed)
     return Classification(
         space=(SPACES / ("signs-clean.yaml" if is_clean else "signs.yaml")).read_text(),
         generator=Path(signs.__file__),
@@ -157,7 +156,7 @@ def _signs(name: str, folder: Path, seed: int) -> Classification:
         learner=_backbone(pool[0], invert=False) if is_pretrained else learners.sign_cnn,
         seed=seed,
         pool=pool,
-        test=_arrays(folder / ("dev.npz" if seed >= FIRST_DEVELOPMENT_SEED else "test.npz")),
+        test=read_arrays(folder / ("dev.npz" if seed >= FIRST_DEVELOPMENT_SEED else "test.npz")),
         images=pool[0],
         steering=Steering(signs.render, by_eye=by_eye, epochs=BACKBONE_EPOCHS if is_pretrained else SIGN_EPOCHS),
     )
@@ -167,7 +166,7 @@ def _printed_digits(name: str, path: Path, seed: int) -> Classification:
     """All seeds share one split. No photograph is left for a development split, so tuning measures on the pool."""
     import printed_digits
 
-    photographs = _arrays(path)
+    photographs = read_arrays(path)
     shuffled = _drawn(photographs, len(photographs[1]), seed=0)
     pool = taken(shuffled, slice(PRINTED_POOL))
     by_eye = printed_digits.with_fonts((SPACES / "trdg-by-eye.yaml").read_text()) if name == "trdg-wide" else None
@@ -246,20 +245,6 @@ def _read_images(encode: Callable[[digits.Images], Floats], samples: Iterable[ho
     files, classes = _contents(samples, "image.png")
     images = [np.asarray(Image.open(io.BytesIO(file))) for file in files]
     return encode(np.array(images)), np.array(classes)
-
-
-def _arrays(path: Path) -> Data:
-    with np.load(path) as file:
-        return file["images"], file["labels"].astype(np.int64)
-
-
-def _mnist(folder: Path, split: str) -> Data:
-    """Reads a split from MNIST's IDX files, which have a header of 16 or 8 bytes and then one byte per value."""
-
-    def values(name: str, header: int) -> digits.Images:
-        return np.frombuffer(gzip.decompress((folder / f"{split}-{name}-ubyte.gz").read_bytes()), np.uint8, -1, header)
-
-    return values("images-idx3", 16).reshape(-1, 28, 28), values("labels-idx1", 8).astype(np.int64)
 
 
 def _questions(path: Path) -> Data:

@@ -24,8 +24,8 @@ import learners
 import numpy as np
 import questions
 import yaml
-from classification import _mnist, _questions
-from task import SPACES, Data, taken
+from classification import _questions
+from task import SPACES, Data, read_mnist, taken
 
 import digits
 import hone
@@ -114,7 +114,7 @@ def rendered() -> Data:
 
 @cache
 def handwritten(data: Path, split: str) -> Data:
-    return _mnist(data / "mnist", split)
+    return read_mnist(data / "mnist", split)
 
 
 def messy(real: Data, classes: Any, outliers: Any, random: np.random.Generator) -> Data:

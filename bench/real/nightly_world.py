@@ -79,7 +79,7 @@ def normalised(weights: Array) -> Array:
     return np.asarray(weights / weights.sum())
 
 
-def _conditions(images: Array) -> Array:
+def conditions(images: Array) -> Array:
     """The brightness of each image's centre, and its ratio of fine to coarse detail."""
     grey = images.astype(np.float32).mean(axis=3)[:, 4:28, 4:28]
 
@@ -109,12 +109,12 @@ class World:
         self.bank = self.reduced(bank)
 
         images, labels = _load(gtsrb, "pool", "dev")
-        self._thirds = np.quantile(_conditions(images), [1 / 3, 2 / 3], axis=1).T
+        self._thirds = np.quantile(conditions(images), [1 / 3, 2 / 3], axis=1).T
         self._pool = self._described(images, labels)
         self._test = self._described(*_load(gtsrb, "test"))
 
     def _described(self, images: Array, labels: Array) -> Photographs:
-        levels = [np.digitize(values, edges) for values, edges in zip(_conditions(images), self._thirds)]
+        levels = [np.digitize(values, edges) for values, edges in zip(conditions(images), self._thirds)]
         return Photographs(self.reduced(features(images)), np.column_stack([labels, *levels]))
 
     def reduced(self, vectors: Array) -> Array:

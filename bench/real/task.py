@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gzip
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
@@ -26,6 +27,21 @@ def joined(*parts: Data) -> Data:
 
 def taken(data: Data, rows: Any) -> Data:
     return data[0][rows], data[1][rows]
+
+
+def read_arrays(path: Path) -> Data:
+    """Reads the arrays images and labels from an .npz file."""
+    with np.load(path) as file:
+        return file["images"], file["labels"].astype(np.int64)
+
+
+def read_mnist(folder: Path, split: str) -> Data:
+    """Reads a split from MNIST's IDX files, which have a header of 16 or 8 bytes and then one byte per value."""
+
+    def values(name: str, header: int) -> NDArray[np.uint8]:
+        return np.frombuffer(gzip.decompress((folder / f"{split}-{name}-ubyte.gz").read_bytes()), np.uint8, -1, header)
+
+    return values("images-idx3", 16).reshape(-1, 28, 28), values("labels-idx1", 8).astype(np.int64)
 
 
 @dataclass(frozen=True)
