@@ -69,7 +69,7 @@ Examples:
 			flags.Bool("protected",
 				"store only the files, for the gate privacy: no names, no factors and no rows in SQL"),
 			flags.OptionalString("expires",
-				"delete this version after `PERIOD`, such as 30d, except for the examples labelled in its queue",
+				"delete this version after `PERIOD`, such as 30d, unless it has label files; answers in its label queue stay too",
 				"never"),
 			flags.Strings("ignore", "skip these `COLUMNS`, comma-separated"),
 			flags.String("root", "resolve the table's paths relative to `DIR` (default: the table's folder)"),
@@ -250,7 +250,7 @@ func writeImported(w io.Writer, result *importing.Result) {
 		"samples", humanize.Thousands(result.Samples)+", "+humanize.Size(result.Bytes),
 		"split", result.Split,
 		"origin", formatOrigin(&result.Dataset),
-		"expires", humanize.Optional("%s, with any label files", result.ExpiresAt),
+		"expires", result.ExpiresAt,
 		"manifest", result.Manifest.String())
 
 	if result.LeftOut > 0 {

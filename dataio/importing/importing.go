@@ -27,7 +27,7 @@ type Result struct {
 	LeftFiles []string `json:"left_out_files,omitempty"`
 	// Shared counts the examples whose content is also in the other split, by dataset. The caller fills it in.
 	Shared []api.Source `json:"shared,omitempty"`
-	// Notes are messages for the user about class numbering.
+	// Notes are messages for the user about class numbering and expiry.
 	Notes []string `json:"notes,omitempty"`
 }
 
@@ -136,6 +136,11 @@ func (i *Import) Run(ctx context.Context, source *Source, progress Progress) (*R
 		return nil, err
 	}
 
+	notes, err := i.exemptLabels(ctx)
+	if err != nil {
+		return nil, err
+	}
+
 	// If the latest version has as many samples, it may have exactly these. The first attempt then only lists the units,
 	// without uploading them. If the server lacks some, the second attempt is the first upload, and so not a retry.
 	listOnly := i.latestSamples == i.samples
@@ -155,7 +160,7 @@ func (i *Import) Run(ctx context.Context, source *Source, progress Progress) (*R
 				Factors:   i.factors,
 				LeftOut:   len(source.LeftOut),
 				LeftFiles: lists.Head(source.LeftOut, maxLeftOut),
-				Notes:     i.registerClasses(ctx),
+				Notes:     append(notes, i.registerClasses(ctx)...),
 			}, nil
 		}
 

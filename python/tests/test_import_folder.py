@@ -35,3 +35,26 @@ def test_each_new_content_is_the_next_version(server: Server, tmp_path: Path, mo
 def test_a_missing_folder_is_named(server: Server, tmp_path: Path) -> None:
     with pytest.raises(hone.HoneError, match="no-such-day"):
         server.client.import_folder(tmp_path / "no-such-day", "daily-folder", space="shapes")
+
+
+def test_photographs_expire_unless_they_have_labels(
+    server: Server, tmp_path: Path, caplog: pytest.LogCaptureFixture
+) -> None:
+    def expiry() -> str:
+        version = server.client.import_folder(day, "daily-labels", space="shapes", expires="30d")
+        return server.client.get(f"/v1/datasets/{version.replace('@', '/')}").get("expires_at", "")
+
+    day = tmp_path / "day"
+    day.mkdir()
+    for name, sample in zip("ab", hone.dataset("made@1", server=server.url), strict=False):
+        (day / f"{name}.png").write_bytes(sample.members["image.png"])
+        (day / f"{name}.json").write_text('{"shutter": 0.01}')
+    assert expiry()
+
+    (day / "a.boxes.json").write_text('[{"class": "disc", "box": [1, 1, 4, 4]}]')
+    with pytest.raises(hone.HoneError, match="only 1 of 2 have labels"):
+        expiry()
+
+    (day / "b.boxes.json").write_text("[]")
+    assert not expiry()
+    assert "does not expire, because its examples have labels" in caplog.text

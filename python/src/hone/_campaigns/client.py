@@ -193,7 +193,8 @@ class Client(Transport):
         """Imports a folder of real examples as the next version of a dataset, and returns that version.
 
         This runs ``hone import``, and so needs the binary. The same content again is no new version. ``space`` defaults
-        to the server's only space. With ``expires``, such as ``"30d"``, the version is deleted after that period.
+        to the server's only space. With ``expires``, such as ``"30d"``, the version is deleted after that period,
+        unless it has label files.
 
         >>> client.import_folder("camera/2027-01-31", "photographs")            # doctest: +SKIP
         'photographs@31'

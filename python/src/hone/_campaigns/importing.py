@@ -7,7 +7,7 @@ import os
 import subprocess
 
 from .._http.transport import Transport
-from .._utils.binary import find_binary
+from .._outcomes.slices import _find_binary
 from ..errors import HoneError, log
 
 PROGRESS = "Hashing and packing"  # the only line on standard error that says nothing about the folder
@@ -15,7 +15,7 @@ PROGRESS = "Hashing and packing"  # the only line on standard error that says no
 
 def import_folder(client: Transport, folder: str | os.PathLike[str], flags: dict[str, str]) -> str:
     """Returns the dataset version that has the folder's content. Empty flags are omitted."""
-    command = [find_binary("import_folder"), "import", "--output=json"]
+    command = [_find_binary("import_folder"), "import", "--output=json"]
     command += [f"--{flag}={value}" for flag, value in flags.items() if value]
     command.append(os.path.abspath(folder))
 
