@@ -258,7 +258,9 @@ func (i *importJob) run(ctx context.Context) (out state.DatasetVersion, created 
 // contentDigest returns a digest of the whole import: the request contains the rows' digests, and the rows those of the
 // bytes.
 func (i *importJob) contentDigest() (loop.Digest, error) {
-	encoded, err := json.Marshal(i.body)
+	content := *i.body
+	content.ExpiresIn = "" // the same files are no new day's, however long they are kept
+	encoded, err := json.Marshal(content)
 	return sha256.Sum256(append([]byte("hone/import/1"), encoded...)), err
 }
 

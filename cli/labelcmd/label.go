@@ -12,6 +12,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/cli/runcmd"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec/usage"
@@ -94,7 +95,7 @@ func onRequest(action func(c *cli.Context, r *api.LabelRequest, file string) err
 			return exportFinished(c, requests, file)
 		}
 
-		selected, err := onlyRequest(requests, name)
+		selected, err := onlyRequest(requests, name, expired)
 		if err != nil {
 			return err
 		}
@@ -119,8 +120,8 @@ func hasName(r *api.LabelRequest, name string) bool {
 }
 
 // onlyRequest returns the one request or queue among those that match a name. Without a name, that is the only open
-// one or else the only queue, for which late answers may arrive.
-func onlyRequest(matching []api.LabelRequest, name string) (api.LabelRequest, error) {
+// one or else the only queue, for which late answers may arrive. With expired, the file may be for any queue.
+func onlyRequest(matching []api.LabelRequest, name string, expired bool) (api.LabelRequest, error) {
 	if _, namesQueue := queuename.Dataset(name); namesQueue || name == "" {
 		matching = withQueues(matching)
 	}
@@ -129,6 +130,10 @@ func onlyRequest(matching []api.LabelRequest, name string) (api.LabelRequest, er
 		matching = lists.Filter(matching, func(r api.LabelRequest) bool { return r.Open > 0 })
 		if len(matching) == 0 && len(queues) == 1 {
 			matching = queues
+		}
+		if expired && len(queues) > 1 && len(matching) == 1 && isQueue(&matching[0]) {
+			names := lists.Map(queues, func(r api.LabelRequest) string { return r.Name })
+			return api.LabelRequest{}, usage.Errorf("name the file's queue before it: one of %s", humanize.List(names))
 		}
 	}
 

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
@@ -51,6 +52,22 @@ func hasLabels(members []loop.Member) bool {
 	if summary := annotation.Summarise(members, nil); summary.Class != "" || !math.IsNaN(summary.Objects) {
 		return true
 	}
-	picture, _ := annotation.ReadImported(members) // invalid labels are none
-	return picture != nil && slices.ContainsFunc(picture.Kinds, annotation.Kind.Locates)
+
+	// A text file that is not in YOLO's format, such as a time stamp, gives an error.
+	picture, err := annotation.ReadImported(members)
+	return err == nil && picture != nil && slices.ContainsFunc(picture.Kinds, annotation.Kind.Locates)
+}
+
+// noteOnKeptExpiry says so if the content exists already, and its version's expiry contradicts the request.
+func (i *Import) noteOnKeptExpiry(imported *api.Imported) []string {
+	switch {
+	case imported.Created:
+		return nil
+	case i.request.ExpiresIn != "" && imported.ExpiresAt == "":
+		return []string{"The existing version was imported without --expires, and does not expire. " +
+			"To change that, delete it, and import again."}
+	case i.request.ExpiresIn == "" && imported.ExpiresAt != "":
+		return []string{"The existing version still expires. To keep these examples, import them under another name."}
+	}
+	return nil
 }

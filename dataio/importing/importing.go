@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"hone/api"
@@ -160,7 +161,7 @@ func (i *Import) Run(ctx context.Context, source *Source, progress Progress) (*R
 				Factors:   i.factors,
 				LeftOut:   len(source.LeftOut),
 				LeftFiles: lists.Head(source.LeftOut, maxLeftOut),
-				Notes:     append(notes, i.registerClasses(ctx)...),
+				Notes:     slices.Concat(notes, i.noteOnKeptExpiry(&imported), i.registerClasses(ctx)),
 			}, nil
 		}
 

@@ -32,8 +32,10 @@ var (
 var (
 	PhotographsMissing = declare("photographs_missing",
 		"Dataset %s has no new photographs since the previous round, so it does not move the tilt.")
-	PhotographsSkipped = declare("photographs_skipped", "%s does not move the tilt, because %s.")
-	PhotographsTooFew  = declare("photographs_too_few",
+	PhotographsSkipped         = declare("photographs_skipped", "%s does not move the tilt, because %s.")
+	PhotographedObjectsSkipped = declare("photographed_objects_skipped",
+		"No objects of %s are compared with those of the samples, because %s.")
+	PhotographsTooFew = declare("photographs_too_few",
 		"Dataset %s has too little to compare the samples with (usable images: %d), so it does not move the tilt yet.")
 )
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 
@@ -78,6 +79,9 @@ func (in *Inspector) Pool(ctx context.Context, s *loop.Space, c Candidates) (*Po
 
 		if reason := found.problem(); reason == "" {
 			p.Used = append(p.Used, version)
+			if !isNew { // it must not outweigh the new versions more than it has to
+				found.usable = lists.Head(inRandomOrder(slices.Values(found.usable)), enough-p.Images())
+			}
 			for _, digest := range found.usable {
 				p.usable[digest] = true
 			}
@@ -113,9 +117,7 @@ func (p *Pool) Reference() *Reference {
 
 // images thins the usable images to about limit, and yields each once, unless skip selects it.
 func (p *Pool) images(ctx context.Context, limit int, skip func([32]byte) bool) Set {
-	// The order of digests is arbitrary but always the same, so the first ones are a random subset.
-	digests := slices.SortedFunc(maps.Keys(p.usable), func(a, b loop.Digest) int { return slices.Compare(a[:], b[:]) })
-
+	digests := inRandomOrder(maps.Keys(p.usable))
 	return func(yield func(Sample, error) bool) {
 		wanted := lists.Set(lists.Head(digests, limit))
 		takeOnce := func(d loop.Digest) bool {
@@ -132,6 +134,11 @@ func (p *Pool) images(ctx context.Context, limit int, skip func([32]byte) bool) 
 			}
 		}
 	}
+}
+
+// inRandomOrder sorts digests. That order has nothing to do with the images, and is always the same.
+func inRandomOrder(digests iter.Seq[loop.Digest]) []loop.Digest {
+	return slices.SortedFunc(digests, func(a, b loop.Digest) int { return slices.Compare(a[:], b[:]) })
 }
 
 // screening sorts the images of one dataset version.

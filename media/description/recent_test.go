@@ -163,6 +163,14 @@ func TestDaysArePooledUntilTheyHaveEnoughImagesC48(t *testing.T) {
 	}
 }
 
+func TestALargeEarlierDayOnlyFillsUpASmallOneC48(t *testing.T) {
+	pool, _ := (&days{t: t}).add(200, working).add(100, working).pool(Candidates{New: 1})
+
+	if pool.Images() != enoughImages {
+		t.Errorf("the pool has %d images, want the 100 new ones and 50 earlier ones", pool.Images())
+	}
+}
+
 func TestOnlyDaysWithLabelsSteerByObjectsC48(t *testing.T) {
 	boxes := loop.Member{Ext: "boxes.json", Bytes: []byte(`[{"class":"a","box":[1,1,9,9]}]`)}
 	d := (&days{t: t}).add(3, working, boxes).add(30, working)

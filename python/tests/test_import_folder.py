@@ -19,13 +19,18 @@ def _binary_on_path(binary: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
     monkeypatch.setenv("HONE_SERVER", "127.0.0.1:9")  # the client's own server must win
 
 
-def test_each_new_content_is_the_next_version(server: Server, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_each_new_content_is_the_next_version(
+    server: Server, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
     monkeypatch.chdir(tmp_path)
     day = Path("--day 1")
     day.mkdir()
     (day / "frame-0.txt").write_text("monday")
     assert server.client.import_folder(day, "daily-folder", space="shapes") == "daily-folder@1"
     assert server.client.import_folder(day, "daily-folder", space="shapes") == "daily-folder@1"
+
+    assert server.client.import_folder(day, "daily-folder", space="shapes", expires="9d") == "daily-folder@1"
+    assert "imported without --expires, and does not expire" in caplog.text
 
     (day / "frame-0.txt").write_text("tuesday")
     version = server.client.import_folder(day, "daily-folder", space="shapes")
@@ -49,6 +54,7 @@ def test_photographs_expire_unless_they_have_labels(
     for name, sample in zip("ab", hone.dataset("made@1", server=server.url), strict=False):
         (day / f"{name}.png").write_bytes(sample.members["image.png"])
         (day / f"{name}.json").write_text('{"shutter": 0.01}')
+        (day / f"{name}.txt").write_text("2027-01-31 10:00:00")
     assert expiry()
 
     (day / "a.boxes.json").write_text('[{"class": "disc", "box": [1, 1, 4, 4]}]')

@@ -323,3 +323,37 @@ def test_mistakes_are_explained_and_store_nothing(site):
 
     assert ask(site, first, [])["open"] == 0
     assert site.client.get("/v1/label-requests")["requests"] == []
+
+
+def test_an_image_that_recurs_is_never_in_both_datasets_of_answers(site):
+    def import_growing_folder(frames):
+        for frame in range(frames):
+            (folder / f"frame-{frame}.png").write_bytes(picture(1, frame))
+        site.hone("import", str(folder), "--space", "shapes", "--name", "photos")
+        return f"photos@{frames}"
+
+    def requested(request):
+        return {item["example"].partition("@")[0]: item.get("random", False) for item in request["examples"]}
+
+    folder = write_day(site, 1, 0)
+    assert requested(ask(site, import_growing_folder(1), [], random=1)) == {"frame-0": True}
+
+    # The earlier requests are open.
+    second = ask(site, import_growing_folder(2), ["frame-0", "frame-1"], expires="1s")
+    assert requested(second) == {"frame-1": False}
+
+    # The second request has expired, but its image has an answer.
+    label(site, "frame-1@photos@2", **{"class": "nut"})
+    wait_until(lambda: queue_items(site)[0]["summary"].endswith("1)."))
+    assert requested(ask(site, import_growing_folder(3), [], random=3)) == {"frame-2": True}
+
+
+def test_a_late_file_is_not_taken_for_another_queues(site, tmp_path):
+    ask(site, import_day(site, 1), ["frame-0"], expires="1s")
+    wait_until(lambda: not queue_items(site))
+    site.hone("import", str(write_day(site, 2)), "--space", "shapes", "--name", "others")
+    ask(site, "others@1", ["frame-0"])
+
+    with pytest.raises(subprocess.CalledProcessError) as failure:
+        import_table(site, {"frame-0@photos@1": "nut"})
+    assert "one of photos@queue, others@queue" in failure.value.stderr

@@ -108,7 +108,7 @@ func unusable(dataset string, records []space.RecentPhotographs) Problem {
 		return Problem{
 			Kind:    "unusable",
 			Summary: fmt.Sprintf("keeps its tilt and ignores %s, because %s", version, p.Skipped[0].Reason),
-			Command: "hone dataset show " + version,
+			Command: "hone dataset show " + dataset,
 		}
 	}
 	return Problem{}

@@ -72,11 +72,23 @@ func (c *routes) completeRequest(ctx context.Context, body *api.NewLabelRequest,
 		return queuename.Example{Name: name, Dataset: body.Dataset, Version: body.Version}.String()
 	}
 	requested := lists.Set(lists.Map(labelling.Examples, func(e state.Example) string { return e.Name }))
-	candidates := lists.Filter(names, func(name string) bool { return !requested[queuedName(name)] })
+	earlier, err := c.earlierContents(ctx, &labelling, &version)
+	if err != nil {
+		return err
+	}
+	repeats := newRepeats(earlier, samples, chosen)
+	candidates := lists.Filter(names, func(name string) bool { return !requested[queuedName(name)] && repeats.mayDraw(name) })
 	rand.Shuffle(len(candidates), func(i, j int) { candidates[i], candidates[j] = candidates[j], candidates[i] })
 	command.Random = lists.Head(candidates, body.Random)
 
-	command.Examples = interleave(chosen, command.Random)
+	// An image that was drawn on an earlier day must not be trained on. If the job chose nothing else, it is asked for
+	// again as a random one, so that the job does not fail.
+	forTraining := lists.Filter(chosen, func(name string) bool { return !repeats.wasDrawn(name) })
+	if len(forTraining)+len(command.Random) == 0 {
+		command.Random = chosen
+	}
+
+	command.Examples = interleave(forTraining, command.Random)
 	return checkNames("examples", lists.Map(command.Examples, queuedName)...)
 }
 
