@@ -19,7 +19,8 @@ func (x *inspection) followPhotographs(ctx context.Context, d *leader.Decision) 
 	for _, source := range d.Photographs { // the objects come first
 		// If one dataset is both sources, only its objects are compared, as long as there are enough.
 		if objectVersions != nil && slices.Equal(objectVersions, source.Versions) {
-			d.Budget.Photographs = lists.Filter(d.Budget.Photographs, func(p space.RecentPhotographs) bool { return p.Objects })
+			isOfObjects := func(p space.RecentPhotographs) bool { return p.Objects }
+			d.Budget.Photographs = lists.Filter(d.Budget.Photographs, isOfObjects)
 			continue
 		}
 

@@ -36,7 +36,8 @@ func outsideCamera(s *state.State, current *loop.Space, budget *loop.Budget) Pro
 			return Problem{}
 		}
 		if earlier, hasCompared := wholeImages(round.Decided.Budget); hasCompared {
-			unreached = lists.Filter(unreached, func(word string) bool { return slices.Contains(earlier.Unreached, word) })
+			wasUnreached := func(word string) bool { return slices.Contains(earlier.Unreached, word) }
+			unreached = lists.Filter(unreached, wasUnreached)
 			comparisons++
 		}
 	}

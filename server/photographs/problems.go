@@ -22,7 +22,8 @@ type Problem struct {
 }
 
 const (
-	// Photographs are overdue after minOverdue, and after overdueGaps times the longest of the recentGaps between imports.
+	// Photographs are overdue once both minOverdue has passed, and overdueGaps times the longest of the recent gaps
+	// between imports.
 	minOverdue  = 36 * time.Hour
 	overdueGaps = 1.5
 	recentGaps  = 8
@@ -75,7 +76,8 @@ func lastComparison(s *state.State, c *state.Campaign) *loop.Budget {
 func overdue(dataset string, versions []state.DatasetVersion, now time.Time) Problem {
 	p := Problem{Kind: "overdue", Command: "hone import FOLDER --name " + dataset}
 	if len(versions) == 0 {
-		p.Summary = fmt.Sprintf("follows dataset %s, which has no usable version left, so its tilt stays as it is", dataset)
+		p.Summary = fmt.Sprintf("follows dataset %s, which has no usable version left, so its tilt stays as it is",
+			dataset)
 		return p
 	}
 

@@ -35,7 +35,10 @@ func Add(out *api.Decision, s *state.State, current *loop.Space, round *loop.Rou
 		out.Photographs = append(out.Photographs, followed)
 	}
 
-	if previous := s.Previous(round.Campaign, round.Number-1, current.Version); previous != nil && out.Photographs != nil {
+	if len(out.Photographs) == 0 {
+		return
+	}
+	if previous := s.Previous(round.Campaign, round.Number-1, current.Version); previous != nil {
 		out.TiltMoved = tiltMoves(current, round.Base, previous.Tilt, round.Tilt)
 	}
 }

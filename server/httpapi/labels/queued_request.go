@@ -66,7 +66,7 @@ func (c *routes) completeRequest(ctx context.Context, body *api.NewLabelRequest,
 		return err
 	}
 
-	// An example of an earlier request may have been trained on, so it cannot be drawn. One that this request has
+	// An image of an earlier request may have been trained on, so it cannot be drawn. One that this request has
 	// chosen can, and then counts as random: without the hard examples, the draw would overstate the accuracy.
 	queuedName := func(name string) string {
 		return queuename.Example{Name: name, Dataset: body.Dataset, Version: body.Version}.String()
@@ -77,7 +77,9 @@ func (c *routes) completeRequest(ctx context.Context, body *api.NewLabelRequest,
 		return err
 	}
 	repeats := newRepeats(earlier, samples, chosen)
-	candidates := lists.Filter(names, func(name string) bool { return !requested[queuedName(name)] && repeats.mayDraw(name) })
+	candidates := lists.Filter(names, func(name string) bool {
+		return !requested[queuedName(name)] && repeats.mayDraw(name)
+	})
 	rand.Shuffle(len(candidates), func(i, j int) { candidates[i], candidates[j] = candidates[j], candidates[i] })
 	command.Random = lists.Head(candidates, body.Random)
 
