@@ -16,11 +16,11 @@ func notesOnPhotographs(b *space.Budget) (notes []roundnote.Note) {
 	for _, p := range b.Photographs {
 		for _, skipped := range p.Skipped {
 			version := humanize.Versioned(p.Dataset, skipped.Version)
-			kind := roundnote.PhotographsSkipped
 			if p.Objects { // the same version's whole images may steer
-				kind = roundnote.PhotographedObjectsSkipped
+				notes = append(notes, roundnote.PhotographedObjectsSkipped.With(version, skipped.Reason))
+			} else {
+				notes = append(notes, roundnote.PhotographsSkipped.With(version, skipped.Reason))
 			}
-			notes = append(notes, kind.With(version, skipped.Reason))
 		}
 
 		switch {

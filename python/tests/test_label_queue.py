@@ -348,7 +348,7 @@ def test_an_image_that_recurs_is_never_in_both_datasets_of_answers(site):
     assert requested(ask(site, import_growing_folder(3), [], random=3)) == {"frame-2": True}
 
 
-def test_a_late_file_is_not_taken_for_another_queues(site, tmp_path):
+def test_a_late_file_is_not_taken_for_another_queues(site):
     ask(site, import_day(site, 1), ["frame-0"], expires="1s")
     wait_until(lambda: not queue_items(site))
     site.hone("import", str(write_day(site, 2)), "--space", "shapes", "--name", "others")
