@@ -58,7 +58,7 @@ type Import struct {
 	Origin    string       `json:"origin" enum:"real,synthetic"`
 	Units     []ImportUnit `json:"units" minItems:"1" maxItems:"20000" doc:"The staged units, in order"`
 	Protected bool         `json:"protected,omitempty" doc:"Store only the samples' files, for the gate privacy. Their names and scenarios are discarded, and SQL has no rows of them"`
-	ExpiresIn string       `json:"expires_in,omitempty" example:"30d" doc:"Delete the version after this period. Its answered examples stay in the datasets of answers. Default: never"`
+	ExpiresIn string       `json:"expires_in,omitempty" example:"30d" doc:"Delete the version after this period. Default: never"`
 }
 
 // ImportUnit is one staged unit of an import.

@@ -15,7 +15,7 @@ type GateSetup struct {
 	Gate       string                    `json:"gate" example:"artifacts"`
 	ID         string                    `json:"id" example:"5d41402a" doc:"Identifies the parameters and references. Lineage lists the gate as NAME@VERSION+ID"`
 	Parameters map[string]any            `json:"parameters"`
-	References map[string]loop.Reference `json:"references,omitempty" doc:"The pinned dataset version of each parameter that names one. Version 0 means that the campaign follows the dataset"`
+	References map[string]loop.Reference `json:"references,omitempty" doc:"Each parameter's pinned dataset version; 0 if the campaign follows it"`
 }
 
 // NewGateSetups lists setups by gate name.

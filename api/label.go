@@ -18,14 +18,14 @@ type LabelQuestion struct {
 	Campaign string   `json:"campaign,omitempty" doc:"The campaign that waits for the labels"`
 	Round    int      `json:"round,omitempty" minimum:"0" maximum:"1000000000"`
 	Dataset  string   `json:"dataset,omitempty" doc:"The imported pool, without @VERSION"`
-	Version  int      `json:"version,omitempty" minimum:"0" maximum:"1000000000" doc:"The version of dataset that has the examples. The request then joins the dataset's queue, expires, and renames each example to EXAMPLE@DATASET@VERSION"`
+	Version  int      `json:"version,omitempty" minimum:"0" maximum:"1000000000" doc:"The examples' version of dataset; queues the request"`
 }
 
 // NewLabelRequest asks people to label examples.
 type NewLabelRequest struct {
 	LabelQuestion
 	Examples  []string `json:"examples" nullable:"false" maxItems:"10000" doc:"May be empty only with random"`
-	Random    int      `json:"random,omitempty" minimum:"0" maximum:"10000" doc:"With version: how many examples to draw from it at random, in addition"`
+	Random    int      `json:"random,omitempty" minimum:"0" maximum:"10000" doc:"With version: further examples to draw at random"`
 	ExpiresIn string   `json:"expires_in,omitempty" example:"7d" doc:"With version: how long the request stays in the queue. Default: 7d"`
 }
 

@@ -68,7 +68,7 @@ type Decision struct {
 	Followed *FollowedTarget `json:"followed,omitempty" doc:"The round's target, if it follows the recent observations"`
 
 	Photographs []FollowedPhotographs `json:"photographs,omitempty" doc:"The recent photographs that have steered the round"`
-	TiltMoved   []TargetMove          `json:"tilt_moved,omitempty" doc:"In such a round, the drawing probabilities that moved most since the previous round"`
+	TiltMoved   []TargetMove          `json:"tilt_moved,omitempty" doc:"The drawing probabilities that the photographs moved most"`
 
 	SpaceChanges []loop.PolicyChange `json:"space_changes,omitempty" doc:"How the space differs from the previous round's, if it does in more than its target"`
 }

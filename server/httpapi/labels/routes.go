@@ -37,7 +37,8 @@ func Register(to huma.API, s *route.Server) {
 	route.Add(to, c, c.show,
 		route.Get("/v1/spaces/{name}/label-requests/{request}/examples", "label-request",
 			"Get a label request", tag, api.RoleViewer),
-		"The name DATASET@queue returns the unexpired requests for all versions of a dataset as one, newest first.")
+		"The name DATASET@queue returns the unexpired requests for all versions of a dataset as one, newest first. "+
+			"Their examples are named EXAMPLE@DATASET@VERSION.")
 
 	list := route.Get("/v1/label-requests", "list-label-requests",
 		"List label requests", tag, api.RoleViewer)
