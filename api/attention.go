@@ -14,21 +14,36 @@ const (
 	AttentionProposal = "proposal"
 	AttentionReview   = "review"
 	AttentionWorker   = "worker"
+	AttentionAlert    = "alert"
+)
+
+// The rules that raise an [Attention] of the kind AttentionAlert.
+const (
+	RuleFailures    = "failures"
+	RuleVersion     = "version"
+	RuleLimit       = "limit"
+	RuleDrift       = "drift"
+	RulePhotographs = "photographs"
+	RuleGenerator   = "generator"
+	RuleOverdue     = "overdue"
+	RuleEnded       = "ended"
 )
 
 // Attention is something that needs a person.
 type Attention struct {
-	ID       string `json:"id" example:"proposal/night-shift/2/0" doc:"Stays the same until the matter is resolved, even if its figures change"`
-	Kind     string `json:"kind" enum:"budget,paused,stalled,deadline,proposal,review,worker" doc:"budget: 80% or all of one is spent. paused: a campaign is paused. stalled: a campaign makes no progress or, without a campaign, the leader's disk is full or its view fails. deadline: one is at risk or missed. proposal: a round awaits approval. review: samples await judgements, or examples await labels. worker: a worker or gate machine is held"`
-	Summary  string `json:"summary" doc:"One sentence of plain text"`
-	Command  string `json:"command" example:"hone round preview night-shift" doc:"The command to start with"`
-	Campaign string `json:"campaign,omitempty"`
-	Round    int    `json:"round,omitempty"`
-	Worker   string `json:"worker,omitempty"`
-	Space    string `json:"space,omitempty"`
-	Request  string `json:"label_request,omitempty" doc:"The space's request that awaits labels"`
-	Owner    string `json:"owner,omitempty" doc:"The owner of the campaign or budget"`
-	Since    string `json:"since,omitempty" format:"date-time" doc:"Omitted if unknown"`
+	ID        string `json:"id" example:"proposal/night-shift/2/0" doc:"Stays the same until the matter is resolved, even if its figures change"`
+	Kind      string `json:"kind" enum:"budget,paused,stalled,deadline,proposal,review,worker,alert" doc:"budget: 80% or all of one is spent. paused: a campaign is paused. stalled: a campaign makes no progress or, without a campaign, the leader's disk is full or its view fails. deadline: one is at risk or missed. proposal: a round awaits approval. review: samples await judgements, or examples await labels. worker: a worker or gate machine is held. alert: see rule"`
+	Summary   string `json:"summary" doc:"Plain text: one sentence, or several for an alert"`
+	Command   string `json:"command" example:"hone round preview night-shift" doc:"The command to start with"`
+	Campaign  string `json:"campaign,omitempty"`
+	Round     int    `json:"round,omitempty"`
+	Rule      string `json:"rule,omitempty" example:"failures" doc:"The rule of an alert, as listed in docs/alerts.md"`
+	ModelLine string `json:"model_line,omitempty"`
+	Worker    string `json:"worker,omitempty"`
+	Space     string `json:"space,omitempty"`
+	Request   string `json:"label_request,omitempty" doc:"The space's request that awaits labels"`
+	Owner     string `json:"owner,omitempty" doc:"The owner of the campaign or budget"`
+	Since     string `json:"since,omitempty" format:"date-time" doc:"Omitted if unknown"`
 }
 
 // AttentionList is the response to GET /v1/attention, sorted by kind and ID.

@@ -30,6 +30,7 @@ import (
 	"hone/media/description"
 	"hone/program"
 	"hone/program/child"
+	"hone/server/alerts"
 	"hone/server/buildinfo"
 	"hone/server/experiments"
 	"hone/server/flight"
@@ -398,6 +399,12 @@ func (p *process) serve(
 	intake.Register(routes)
 	RegisterWorkers(routes, hub)
 	RegisterGateMachines(routes, pool)
+	monitor := alerts.New(alerts.Options{
+		Leader:  coord,
+		Log:     node,
+		Sources: alertSources(route.NewServer(routeOptions)),
+		Logger:  o.Logger,
+	})
 	ui := web.New(web.Options{
 		API:      httpapi.RouteToLeader(coord, p.secure.clientConfig(), mux),
 		Logger:   o.Logger,
@@ -454,6 +461,7 @@ func (p *process) serve(
 		guard.Run,
 		webhooks.Run,
 		judge.Run,
+		monitor.Run,
 		coordinator.TuneGC,
 		intake.Run,
 		hub.Run,

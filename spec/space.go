@@ -7,6 +7,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 )
 
 // A space lists factors (weather), their levels (fog) and the levels' target shares. The accessors are those of
@@ -18,7 +19,7 @@ import (
 // other is uniform.
 func ParseSpace(doc []byte) (loop.Space, error) {
 	d, root, err := openDocument(doc, "name", "description", "owner", "factors", "target",
-		"constraints", "risks", "protected", "derived", "tasks", "approve", "visibility")
+		"constraints", "risks", "protected", "failure_limits", "derived", "tasks", "approve", "visibility")
 	if err != nil {
 		return loop.Space{}, err
 	}
@@ -65,6 +66,10 @@ func ParseSpace(doc []byte) (loop.Space, error) {
 		s.Protected = append(s.Protected, protected)
 	}
 
+	for path, n := range root.items("failure_limits", space.MaxFailureLimits) {
+		s.FailureLimits = append(s.FailureLimits, d.readFailureLimit(&s, n, path))
+	}
+
 	for path, n := range root.items("derived", loop.MaxDerived) {
 		s.Derived = append(s.Derived, d.readDerived(&s, n, path))
 	}
@@ -87,6 +92,14 @@ func (d *document) readWeightedSlice(
 	o.required().number(key, to)
 	o.text("reason", &reason)
 	return slice, reason
+}
+
+func (d *document) readFailureLimit(s *loop.Space, n *node, field string) (limit space.FailureLimit) {
+	o := d.object(n, field, "slice", "at_most", "reason")
+	limit.Slice = o.slice("slice", s)
+	o.required().number("at_most", &limit.AtMost)
+	o.text("reason", &limit.Reason)
+	return limit
 }
 
 // integerKind is how a document declares a numeric factor with [loop.Factor.Integer].

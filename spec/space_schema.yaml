@@ -51,6 +51,12 @@ properties:
     maxItems: 64
     items:
       $ref: '#/$defs/protected'
+  failure_limits:
+    description: Failure rates on real examples above which Hone raises an alert.
+    type: array
+    maxItems: 64
+    items:
+      $ref: '#/$defs/failureLimit'
   derived:
     description: Labels computed from the factors. They are never drawn, and come with every sample.
     type: array
@@ -403,6 +409,23 @@ $defs:
         exclusiveMaximum: 1
       reason:
         description: The reason, for later readers.
+        type: string
+  failureLimit:
+    description: The highest acceptable failure rate on real examples. It steers nothing.
+    type: object
+    required: [at_most]
+    additionalProperties: false
+    properties:
+      slice:
+        description: 'The slice. Default: all examples.'
+        $ref: '#/$defs/slice'
+      at_most:
+        description: The failure rate.
+        type: number
+        exclusiveMinimum: 0
+        exclusiveMaximum: 1
+      reason:
+        description: The reason, which the alert repeats.
         type: string
   derived:
     description: 'A label computed from the factors: the level of the first matching rule, or the value of otherwise.'

@@ -71,6 +71,7 @@ type Command struct {
 	RecordVerdicts    *RecordVerdicts    `cbor:"49,keyasint,omitempty"`
 	ChangeAssets      *loop.AssetChange  `cbor:"70,keyasint,omitempty"`
 	PutCode           *PutCode           `cbor:"80,keyasint,omitempty"`
+	RecordAlerts      *RecordAlerts      `cbor:"81,keyasint,omitempty"`
 }
 
 // PutSpace stores the next version of a space. If the content equals the latest version's, ignoring version number and

@@ -184,6 +184,7 @@ func (s *State) VisibleTo(canSee func(owner string) bool) *State {
 	visible.datasets = withoutHidden(s.datasets, DatasetKind, hide)
 	visible.policies = withoutHidden(s.policies, PolicyKind, hide)
 	visible.models = withoutHidden(s.models, ModelKind, hide)
+	visible.alerts = slices.DeleteFunc(slices.Clone(s.alerts), visible.hidesAlert)
 	visible.budgeting.budgets = withoutHidden(s.budgeting.budgets, BudgetKind, hide)
 	visible.budgeting.ledger = maps.Clone(s.budgeting.ledger)
 	maps.DeleteFunc(visible.budgeting.ledger, func(key ChargeKey, _ Spent) bool {

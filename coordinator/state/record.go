@@ -14,7 +14,7 @@ import "hone/loop"
 //	Header, Space, Policy, Generator, Classes
 //	for each campaign: Campaign, each Round with its Components, Proposal, Review
 //	Model, Changes, Keys, Packs, Dataset, Deletion, Retention
-//	Node, RemovedInstances, Token, Assignment, AuditLog, Budgeting, Worker, Hold, Labelling, Experiment, Code
+//	Node, RemovedInstances, Token, Assignment, AuditLog, Budgeting, Worker, Hold, Labelling, Experiment, Code, Alert
 type record struct {
 	Header     *headerRecord    `cbor:"1,keyasint,omitempty"`
 	Space      *SpaceVersion    `cbor:"2,keyasint,omitempty"`
@@ -47,6 +47,7 @@ type record struct {
 
 	Experiment *Experiment `cbor:"26,keyasint,omitempty"`
 	Code       *Code       `cbor:"80,keyasint,omitempty"`
+	Alert      *Alert      `cbor:"81,keyasint,omitempty"`
 }
 
 type headerRecord struct {

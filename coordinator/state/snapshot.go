@@ -221,6 +221,9 @@ func (s *State) records(emit func(*record) error) error {
 	for _, c := range s.code {
 		e.put(&record{Code: &c})
 	}
+	for _, a := range s.alerts {
+		e.put(&record{Alert: &a})
+	}
 	return e.err
 }
 

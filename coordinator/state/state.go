@@ -31,7 +31,8 @@ type State struct {
 	datasets    map[string][]*DatasetVersion
 	labelling   map[string]Labelling // by space
 	experiments map[string]*Experiment
-	code        []Code // oldest first; only appended to, or replaced
+	code        []Code  // oldest first; only appended to, or replaced
+	alerts      []Alert // oldest first; replaced, never modified
 	// changes is the catalogue, in order. Compaction removes the changes that it replaces.
 	changes  list[loop.Change]
 	keys     idempotencyKeys
@@ -201,6 +202,8 @@ func (s *State) apply(c *Command) Event {
 		return s.putWebhook(c.PutWebhook)
 	case c.Announce != nil:
 		return s.announce(c.Announce)
+	case c.RecordAlerts != nil:
+		return s.recordAlerts(c.RecordAlerts)
 	case c.GiveUp != nil:
 		return s.giveUp(c.GiveUp)
 	case c.Import != nil:

@@ -163,6 +163,8 @@ const (
 	ChangingSpaces = 11
 	// QueueingLabels adds label requests for a dataset version, datasets of answers, and versions that expire.
 	QueueingLabels = 11
+	// Alerting adds RecordAlerts, the records of alerts in snapshots, and Space.FailureLimits.
+	Alerting = 11
 
 	// LatestVersion is the latest version that this build supports.
 	LatestVersion = 11
@@ -338,6 +340,8 @@ func (c *Command) operationVersion() int {
 		return c.PutExperiment.requiredVersion()
 
 	// Version 11.
+	case c.RecordAlerts != nil:
+		return Alerting
 	case c.RequestLabels != nil && c.RequestLabels.hasQueueFields(),
 		c.Import != nil && (c.Import.Lifetime != 0 || c.Import.AnswersOf != ""):
 		return QueueingLabels
@@ -491,6 +495,8 @@ func (c *Append) requiredVersion() int {
 func (c *PutSpace) requiredVersion() int {
 	s := &c.Space
 	switch {
+	case len(s.FailureLimits) > 0:
+		return Alerting
 	case slices.ContainsFunc(s.Factors, func(f loop.Factor) bool { return f.Earlier != "" }):
 		return ChangingSpaces
 	case space.HasCamera(s):

@@ -26,7 +26,7 @@ const (
 	// maxText bounds the bytes of a message's text, below Discord's limit of 2,000 characters, and maxSummary those of
 	// an item's summary. Items that do not fit are counted.
 	maxText    = 1700
-	maxSummary = 400
+	maxSummary = 800
 )
 
 // announcement returns the message about the first maxItems unannounced items. Its ID depends only on the replicated

@@ -103,6 +103,12 @@ protected:
     share: 0.15
     reason: a bare hand must be seen before the press closes
 
+failure_limits:
+  # Hone raises an alert if a model fails more often than this on real examples. Without a slice, all examples count.
+  - slice: {glove: bare}
+    at_most: 0.02
+    reason: the safety case assumes it
+
 derived:
   # Labels that are computed from the factors: the first matching rule gives the level. They are not
   # factors, so they are never drawn, but every sample has them.

@@ -199,5 +199,8 @@ func CanRebin(s *space.Space, factor int) bool {
 	for _, protected := range s.Protected {
 		named = named || protected.Slice.Of(factor) != nil
 	}
+	for _, limit := range s.FailureLimits {
+		named = named || limit.Slice.Of(factor) != nil
+	}
 	return !named
 }

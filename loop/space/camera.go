@@ -129,6 +129,7 @@ func WithoutCamera(s *Space) *Space {
 	out.Constraints = lists.Filter(s.Constraints, func(c Constraint) bool { return !s.anyOnCamera(c.sets()) })
 	out.Risks = lists.Filter(s.Risks, func(r Risk) bool { return isKept(r.Slice) })
 	out.Protected = lists.Filter(s.Protected, func(p Protected) bool { return isKept(p.Slice) })
+	out.FailureLimits = lists.Filter(s.FailureLimits, func(l FailureLimit) bool { return isKept(l.Slice) })
 	return &out
 }
 

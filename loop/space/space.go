@@ -50,6 +50,8 @@ type Space struct {
 	Protected   []Protected  `json:"protected,omitempty"`
 	Derived     []Derived    `json:"derived,omitempty"`
 	Tasks       []Task       `json:"tasks,omitempty"`
+	// FailureLimits are the failure rates on real examples above which an alert is raised. They steer nothing.
+	FailureLimits []FailureLimit `json:"failure_limits,omitempty"`
 	// Approve is ApproveRequired if each target estimated from observations needs manual approval, and empty
 	// otherwise.
 	Approve string `json:"approve,omitempty"`

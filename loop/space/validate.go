@@ -44,6 +44,7 @@ func (s *Space) Validate() error {
 		{"constraints", "constraints", len(s.Constraints), MaxConstraints},
 		{"risks", "risk weights", len(s.Risks), MaxRisks},
 		{"protected", "protected slices", len(s.Protected), MaxProtected},
+		{"failure_limits", "failure limits", len(s.FailureLimits), MaxFailureLimits},
 		{"derived", "derived labels", len(s.Derived), MaxDerived},
 		{"tasks", "tasks", len(s.Tasks), MaxTasks},
 	} {
@@ -101,6 +102,9 @@ func (s *Space) Validate() error {
 	}
 
 	if err := s.validateTasks(columns); err != nil {
+		return err
+	}
+	if err := s.validateFailureLimits(); err != nil {
 		return err
 	}
 

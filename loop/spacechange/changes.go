@@ -127,6 +127,7 @@ func Settings(a, b *space.Space) []Change {
 	out.add("assets", assetList(a), assetList(b))
 	out.addSets("risks", risks(a), risks(b))
 	out.addSets("protected", protected(a), protected(b))
+	out.addSets("failure_limits", failureLimits(a), failureLimits(b))
 	out.addSets("derived", derived(a), derived(b))
 	out.addSets("tasks", lists.Map(a.Tasks, asJSON), lists.Map(b.Tasks, asJSON))
 	return out

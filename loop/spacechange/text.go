@@ -150,6 +150,12 @@ func protected(s *space.Space) []string {
 	})
 }
 
+func failureLimits(s *space.Space) []string {
+	return lists.Map(s.FailureLimits, func(l space.FailureLimit) string {
+		return s.Describe(l.Slice) + ": " + percentage(l.AtMost)
+	})
+}
+
 // derived returns an entry for each rule of each derived label.
 func derived(s *space.Space) (rules []string) {
 	for _, d := range s.Derived {

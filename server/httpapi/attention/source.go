@@ -1,6 +1,7 @@
 package attention
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -43,6 +44,7 @@ func (o *Source) List(ctx context.Context) []api.Attention {
 	o.server.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
 		facts.Held = heldWorkers(s, l, now)
 		facts.Labels = awaitedLabels(s, now)
+		facts.Alerts = openAlerts(s)
 		for _, c := range s.Campaigns() {
 			name := c.Campaign.Name
 			latestVersion, _ := s.Dataset(name, 0) // a campaign's dataset has its name, and 0 means the latest
@@ -104,6 +106,33 @@ func readCampaign(s *state.State, l *coordinator.Leadership, c *state.Campaign, 
 		}
 	}
 	return out
+}
+
+// openAlerts returns an item for each open alert.
+func openAlerts(s *state.State) (items []api.Attention) {
+	for _, a := range s.Alerts() {
+		if !a.IsOpen() {
+			continue
+		}
+
+		owner := s.SpaceOwner(a.Space)
+		if c, exists := s.Campaign(a.Campaign); exists {
+			owner = cmp.Or(c.Campaign.Owner, owner)
+		}
+		items = append(items, api.Attention{
+			Kind:      api.AttentionAlert,
+			ID:        itemID(api.AttentionAlert, a.Key, a.Since),
+			Rule:      a.Rule,
+			Summary:   a.Summary,
+			Command:   a.Command,
+			Space:     a.Space,
+			ModelLine: a.ModelLine,
+			Campaign:  a.Campaign,
+			Owner:     owner,
+			Since:     route.RFC3339(a.Since),
+		})
+	}
+	return items
 }
 
 // awaitedLabels returns an item for each request for labels that has open (unlabelled) examples. A request is listed

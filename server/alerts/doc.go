@@ -1,0 +1,19 @@
+// Package alerts tells a team when its model has become worse, or deployment has changed, and why.
+//
+// # What it owns
+//
+//	Source ─▶ Subject ─▶ Find ─▶ Monitor ─▶ state.RecordAlerts ─▶ the attention list, webhooks, metrics, SQL
+//
+// A [Source] lists subjects, such as the model lines. On the leader, the [Monitor] examines each subject whose inputs
+// have changed, and records the difference between the findings and the stored alerts. The statistics are in packages
+// monitoring and drifting. Alerts steer nothing.
+//
+// # Failures
+//
+// If a subject cannot be examined, its alerts stay as they are, and the monitor tries again. A new leader examines
+// every subject once. Nothing is recorded until the cluster has the encoding version state.Alerting.
+//
+// # Rules guarded here
+//
+// C49: a lasting problem is one alert, which ends by itself. C39: an alert names only things of its own space.
+package alerts
