@@ -237,7 +237,7 @@ func (v *View) runOnce(
 	if err != nil {
 		return &StalledError{err}
 	}
-	live, err := v.liveRowsFor(&s, scope)
+	live, err := v.liveRowsFor(ctx, &s, scope)
 	if err != nil {
 		return err
 	}

@@ -120,7 +120,7 @@ var machineTables = []*sqlTable{&holdsTable, &gpusTable, &cardsView, &doubtfulVi
 type liveRows map[string]json.RawMessage
 
 // liveRowsFor returns the rows of the live tables that the query may read. The result is empty if it names none.
-func (v *View) liveRowsFor(s *statement, scope *Scope) (liveRows, error) {
+func (v *View) liveRowsFor(ctx context.Context, s *statement, scope *Scope) (liveRows, error) {
 	isSeparator := func(r rune) bool { return r != '_' && (r < 'a' || r > 'z') }
 	words := lists.Set(strings.FieldsFunc(strings.ToLower(s.text), isSeparator))
 
@@ -150,6 +150,17 @@ func (v *View) liveRowsFor(s *statement, scope *Scope) (liveRows, error) {
 		records = v.o.Records.Records
 	}
 	addRecordTables(records, mentions, addTable)
+
+	// The history costs queries of its own, so a query that only inspects the schema gets an empty table.
+	if mentions(&modelHistoryTable) {
+		var history []map[string]any
+		if read := records().ModelHistory; read != nil && words[modelHistoryTable.name] {
+			var readErr error
+			history, readErr = read(ctx)
+			err = errors.Join(err, readErr)
+		}
+		addTable(&modelHistoryTable, history)
+	}
 
 	// The tables about workers and deadlines.
 	var holds []loop.Hold

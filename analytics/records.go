@@ -218,7 +218,8 @@ var (
 var recordTables = []*sqlTable{&campaignsTable, &datasetsTable,
 	&contentRangesTable, &contentsView, &modelsTable, &policiesTable, &reviewsTable,
 	&experimentsTable, &experimentArmsTable, &experimentRunsTable,
-	&labelRequestsTable, &labelsTable, &auditTable, &decidedChangesTable, &changesView, &spendingView, &gatesView}
+	&labelRequestsTable, &labelsTable, &auditTable, &decidedChangesTable, &changesView, &modelHistoryTable, &alertsTable,
+	&spendingView, &gatesView}
 
 // liveTables lists the tables and views that are created per query instead of being stored, in dependency order.
 var liveTables = slices.Concat(machineTables, recordTables)
@@ -281,6 +282,9 @@ func addRecordTables(records func() loop.Records, mentions func(...*sqlTable) bo
 	}
 	if mentions(&changesView, &decidedChangesTable) {
 		addTable(&decidedChangesTable, lazyRows(r.Changes))
+	}
+	if mentions(&alertsTable) {
+		addTable(&alertsTable, lazyRows(r.Alerts))
 	}
 	if mentions(&labelsTable) {
 		addTable(&labelsTable, lazyRows(r.Labels))

@@ -68,7 +68,7 @@ func TestAQueryGetsOnlyTheLiveTablesThatItNames(t *testing.T) {
 		`FROM main."Models", gpus`: {"gpus", "models"},
 		"FROM contents":            {"_content_ranges", "datasets"},
 	} {
-		rows, err := new(View).liveRowsFor(&statement{text: query}, nil)
+		rows, err := new(View).liveRowsFor(t.Context(), &statement{text: query}, nil)
 		if got := slices.Sorted(maps.Keys(rows)); !slices.Equal(got, want) || err != nil {
 			t.Errorf("%s: %q, want %q; %v", query, got, want, err)
 		}

@@ -117,6 +117,7 @@ type Campaign struct {
 	SamplesPerRound  uint64 `json:"samples_per_round,omitempty" doc:"Set without a last round. The counts then include the next round"`
 	FollowDeployment bool   `json:"follow_deployment,omitempty"`
 	RetiredSamples   string `json:"retired_samples,omitempty" doc:"drop if new dataset versions omit the samples of retired levels"`
+	Unsealed         string `json:"unsealed,omitempty" doc:"The versions of its model lines that have outcomes but are not sealed, as text"`
 	NewerSpace       string `json:"newer_space,omitempty" doc:"Whether the campaign will adopt a newer version of its space, as text"`
 }
 

@@ -24,7 +24,7 @@ func (c *Coordinator) endNotices(ctx context.Context, line string) (notices []st
 			}
 
 			hasRoundsLeft := campaign.State != state.Closed && campaign.Round < spec.Rounds
-			if hasRoundsLeft || s.MembershipOf(spec.Name).Experiment != "" {
+			if hasRoundsLeft || s.IsArm(spec.Name) {
 				return
 			}
 			if newest == nil || campaign.At > newest.At {
@@ -33,16 +33,18 @@ func (c *Coordinator) endNotices(ctx context.Context, line string) (notices []st
 		}
 
 		if newest != nil && newest.Campaign.Samples > 0 {
-			notices = []string{endNotice(newest)}
+			notice, command := EndNotice(newest)
+			notices = []string{notice + humanize.Optional(" To continue it: %s", command)}
 		}
 	})
 	return notices
 }
 
-func endNotice(campaign *state.Campaign) string {
+// EndNotice says that a campaign has ended, and returns the command that continues it, unless it is closed.
+func EndNotice(campaign *state.Campaign) (notice, command string) {
 	c := campaign.Campaign
 	if campaign.State == state.Closed {
-		return fmt.Sprintf("Campaign %s is closed, so no new samples follow.", c.Name)
+		return fmt.Sprintf("Campaign %s is closed, so no new samples follow.", c.Name), ""
 	}
 
 	reason := ""
@@ -56,6 +58,7 @@ func endNotice(campaign *state.Campaign) string {
 	if c.Money > 0 {
 		flags += " --money +AMOUNT"
 	}
-	return fmt.Sprintf("Campaign %s has ended with its last round, %d%s, so no new samples follow. "+
-		"To continue it: hone campaign extend %[1]s %[4]s", c.Name, c.Rounds, humanize.Optional(" (%s)", reason), flags)
+	notice = fmt.Sprintf("Campaign %s has ended with its last round, %d%s, so no new samples follow.",
+		c.Name, c.Rounds, humanize.Optional(" (%s)", reason))
+	return notice, "hone campaign extend " + c.Name + " " + flags
 }

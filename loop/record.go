@@ -1,6 +1,9 @@
 package loop
 
-import "time"
+import (
+	"context"
+	"time"
+)
 
 // Records is the replicated state's metadata on campaigns, datasets, models and policies, as rows for SQL.
 type Records struct {
@@ -20,6 +23,9 @@ type Records struct {
 	Experiments func() (experiments, arms, runs []map[string]any)
 	// Changes does the same for the changes of campaigns.
 	Changes func() []map[string]any
+	// Alerts does the same for the alerts, and ModelHistory, which runs queries, for the real accuracy of model lines.
+	Alerts       func() []map[string]any
+	ModelHistory func(context.Context) ([]map[string]any, error)
 }
 
 // CampaignRecord is the status of a campaign. Names are NAME@VERSION. Samples and Rounds are the planned training

@@ -17,6 +17,7 @@ import (
 	"hone/internal/lists"
 	"hone/lake"
 	"hone/loop"
+	"hone/server/history"
 )
 
 // outcomeParts writes ingest's parts (files of rows) under the open epoch, which garbage collection spares (C18).
@@ -122,7 +123,10 @@ type assetStore struct {
 
 // lateCoordinator gives the view what it needs from the coordinator: worker data, through the embedded methods, and each
 // caller's scope. It is late-bound, because the view is created before the coordinator, which depends on it.
-type lateCoordinator struct{ *coordinator.Coordinator }
+type lateCoordinator struct {
+	*coordinator.Coordinator
+	history *history.Reader
+}
 
 // flightQueries adapts the view to the Flight SQL server. Any node serves these queries from its local view.
 type flightQueries struct {

@@ -6,6 +6,9 @@ import (
 )
 
 // alertSources returns everything that the leader watches for alerts.
-func alertSources(_ *route.Server) []alerts.Source {
-	return []alerts.Source{}
+func alertSources(s *route.Server) []alerts.Source {
+	return []alerts.Source{
+		alerts.Models(s.History, s.Queries.Query),
+		alerts.Loops(),
+	}
 }

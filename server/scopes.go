@@ -12,8 +12,10 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/server/alerts"
 	"hone/server/changes"
 	"hone/server/experiments"
+	"hone/server/history"
 	"hone/server/httpapi/route"
 )
 
@@ -40,6 +42,15 @@ func (w *lateCoordinator) recordsFor(ctx context.Context) (r loop.Records) {
 		var rows func() []map[string]any
 		w.Node().ViewAs(ctx, func(s *state.State) { rows = changes.Read(s) })
 		return rows()
+	}
+	r.Alerts = func() (rows []map[string]any) {
+		w.Node().ViewAs(ctx, func(s *state.State) { rows = alerts.Table(s.Alerts()) })
+		return rows
+	}
+	r.ModelHistory = func(query context.Context) ([]map[string]any, error) {
+		var lines []*history.Line
+		w.Node().ViewAs(ctx, func(s *state.State) { lines = history.Lines(s) })
+		return w.history.Table(query, lines)
 	}
 	return r
 }

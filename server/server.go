@@ -34,6 +34,7 @@ import (
 	"hone/server/buildinfo"
 	"hone/server/experiments"
 	"hone/server/flight"
+	"hone/server/history"
 	"hone/server/httpapi"
 	"hone/server/httpapi/attention"
 	"hone/server/httpapi/route"
@@ -328,6 +329,7 @@ func (p *process) serve(
 		ReleaseSpace:  reserve.release,
 	})
 	late.Coordinator = coord
+	late.history = history.NewReader(queries{View: view, internal: true}.Query)
 
 	// The two ways in which data arrives: samples through the workers' hub, and outcomes through ingestion.
 	var uploads gpuworker.Uploads
@@ -384,6 +386,7 @@ func (p *process) serve(
 		Queries:        queries{View: view},
 		TrustedQueries: queries{View: view, internal: true},
 		Judge:          judge,
+		History:        late.history,
 		Assets:         assetStore{view, store},
 		Logger:         o.Logger,
 		Version:        buildinfo.Version(),

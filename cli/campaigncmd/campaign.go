@@ -64,6 +64,7 @@ Example:
 						writeCampaign(w, &campaign)
 						cmdutil.WarnOfVersions(w, forecast.Generators)
 						writeOutlook(w, &forecast)
+						writeAlerts(c.Context, w, cmdutil.NewClient(c), &campaign)
 					})
 				}),
 			},
@@ -108,6 +109,7 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 		"why", stateReason(c),
 		"waiting for", c.Waiting,
 		"staging", formatStaging(c.Staging),
+		"unsealed", c.Unsealed,
 		"partial evaluation", c.Partial,
 		"proposed", summariseProposal(c.Proposal),
 		"round", cmdutil.RoundOf(c.Round, c.Rounds) + formatGrowth(c) +

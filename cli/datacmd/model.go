@@ -100,7 +100,7 @@ Example:
 Example:
    hone model show detector@7`,
 			Action: cmdutil.OneArg("LINE[@VERSION]", showModel),
-		}},
+		}, historyCommand()},
 	}
 }
 

@@ -44,7 +44,7 @@ func Decide(s *state.State, campaign *state.Campaign, previous *state.Round, mod
 
 	// The arms of an experiment are decided at different times, and must have the same target.
 	repeatsDataset := campaign.From != nil && previous == nil
-	d.FollowsObservations = campaign.Campaign.FollowDeployment && !isArm(s, campaign) && !repeatsDataset
+	d.FollowsObservations = campaign.Campaign.FollowDeployment && !s.IsArm(campaign.Campaign.Name) && !repeatsDataset
 	d.addPhotographs(s, campaign, previous)
 
 	d.signOffs = signOffs(s, campaign)

@@ -89,7 +89,7 @@ func (p *PhotographSource) listVersions(s *state.State, campaign *state.Campaign
 // deleted dataset may have been reused, so each version is checked (C39).
 func FollowedVersions(s *state.State, campaign *state.Campaign, dataset string) (versions []state.DatasetVersion) {
 	// The arms of an experiment are decided at different times, and must have the same photographs.
-	isArm := isArm(s, campaign)
+	isArm := s.IsArm(campaign.Campaign.Name)
 	for _, v := range slices.Backward(s.DatasetVersions(dataset)) {
 		isAllowed := v.Import != nil && !v.Protected() && s.SharesData(campaign.Campaign.Space, &v)
 		isTooLate := isArm && v.At > campaign.At
@@ -101,10 +101,6 @@ func FollowedVersions(s *state.State, campaign *state.Campaign, dataset string) 
 		}
 	}
 	return versions
-}
-
-func isArm(s *state.State, campaign *state.Campaign) bool {
-	return s.MembershipOf(campaign.Campaign.Name).Experiment != ""
 }
 
 // latestPhotographs returns the newest version of a dataset that had arrived when a budget was made, or 0.
@@ -119,7 +115,7 @@ func latestPhotographs(b *loop.Budget, dataset string) int {
 // addPhotographs gives a decision its sources, and records in the budget which versions have arrived.
 func (d *Decision) addPhotographs(s *state.State, campaign *state.Campaign, previous *state.Round) {
 	// The first comparison, a search and an experiment need no new photographs.
-	mayRepeat := campaign.Round <= max(1, campaign.Campaign.SearchRounds) || isArm(s, campaign)
+	mayRepeat := campaign.Round <= max(1, campaign.Campaign.SearchRounds) || s.IsArm(campaign.Campaign.Name)
 
 	d.Photographs = PhotographSources(s, campaign, previous)
 	for i := range d.Photographs {
@@ -158,7 +154,7 @@ func lastUsedObjects(s *state.State, campaign *state.Campaign, dataset string) [
 func AwaitedPhotographs(s *state.State, campaign *state.Campaign, round *state.Round) (datasets []string) {
 	c := campaign.Campaign
 	isSearching := campaign.Round <= c.SearchRounds
-	if len(c.LearnFrom) > 0 || c.Advance == loop.AdvancePublished || isSearching || isArm(s, campaign) {
+	if len(c.LearnFrom) > 0 || c.Advance == loop.AdvancePublished || isSearching || s.IsArm(campaign.Campaign.Name) {
 		return nil
 	}
 

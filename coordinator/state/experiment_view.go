@@ -110,6 +110,9 @@ func (s *State) MembershipOf(campaign string) (m Membership) {
 	return m
 }
 
+// IsArm reports whether a campaign belongs to an experiment.
+func (s *State) IsArm(campaign string) bool { return s.MembershipOf(campaign).Experiment != "" }
+
 // sealedModelsOf returns the sealed versions of the first model line that a campaign learns from.
 func (s *State) sealedModelsOf(c *campaign) []*ModelVersion {
 	if len(c.spec.LearnFrom) == 0 {

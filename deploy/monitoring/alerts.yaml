@@ -113,6 +113,12 @@ groups:
         annotations:
           summary: '{{ or $labels.owner "The installation" }} has spent {{ $value | humanizePercentage }} of its budget.'
           remedy: hone budget list
+      - alert: HoneModelAlert
+        expr: max by (rule, space, model_line) (hone_alerts{job="hone"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The rule {{ $labels.rule }} has raised an alert in the space {{ $labels.space }}.
+          remedy: hone status
       - alert: HoneWebhookFailing
         expr: max by (webhook) (hone_webhook_pending{job="hone"}) > 0 and sum by (webhook) (increase(hone_webhook_failures_total{job="hone"}[30m])) > 0
         for: 15m

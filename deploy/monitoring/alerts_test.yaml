@@ -249,3 +249,16 @@ tests:
             exp_annotations:
               summary: The webhook chat does not acknowledge its messages.
               remedy: The leader's log has its response.
+  - name: an alert on a model
+    interval: 1m
+    input_series:
+      - {series: 'hone_alerts{job="hone", instance="n1", rule="failures", space="parts", model_line="sorter"}', values: _ 1x5}
+    alert_rule_test:
+      - {alertname: HoneModelAlert, eval_time: 0m}
+      - alertname: HoneModelAlert
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, rule: failures, space: parts, model_line: sorter}
+            exp_annotations:
+              summary: The rule failures has raised an alert in the space parts.
+              remedy: hone status

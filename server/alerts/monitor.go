@@ -148,6 +148,25 @@ func (m *Monitor) subjects(source Source) (all []Subject) {
 	return all
 }
 
+// whenChanged calls a source's function again only if the state has changed, or after maxRest. The function holds the
+// state's lock, so it gets at most a hundredth of the time.
+func whenChanged(list func(*state.State, time.Time) []Subject) func(*state.State, time.Time) []Subject {
+	var subjects []Subject
+	var logTime int64
+	var listedAt time.Time
+	var took time.Duration
+	return func(s *state.State, now time.Time) []Subject {
+		age := now.Sub(listedAt)
+		if age >= maxRest || (s.Time() != logTime && age >= 100*took) {
+			subjects = list(s, now)
+			logTime = s.Time()
+			listedAt = now
+			took = time.Since(now)
+		}
+		return subjects
+	}
+}
+
 // found returns a Find for alerts that are already known.
 func found(alerts []state.Alert) func(context.Context) ([]state.Alert, error) {
 	return func(context.Context) ([]state.Alert, error) { return alerts, nil }

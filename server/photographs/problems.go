@@ -35,8 +35,7 @@ const (
 func Problems(s *state.State, c *state.Campaign, now time.Time) (problems []Problem) {
 	round, started := s.Round(c.Campaign.Name, c.Round)
 	isLastRound := c.Round >= c.Campaign.Rounds
-	isArm := s.MembershipOf(c.Campaign.Name).Experiment != ""
-	if !started || isLastRound || isArm || !leader.FollowsPhotographs(c.Campaign) {
+	if !started || isLastRound || s.IsArm(c.Campaign.Name) || !leader.FollowsPhotographs(c.Campaign) {
 		return nil
 	}
 
@@ -81,17 +80,22 @@ func overdue(dataset string, versions []state.DatasetVersion, now time.Time) Pro
 		return p
 	}
 
-	allowed := minOverdue
-	for i := 1; i < len(versions) && i <= recentGaps; i++ {
-		gap := time.Duration(versions[i-1].At-versions[i].At) * time.Microsecond
-		allowed = max(allowed, time.Duration(overdueGaps*float64(gap)))
-	}
-
-	if last := time.UnixMicro(versions[0].At); now.Sub(last) > allowed {
+	if IsOverdue(lists.Map(versions, func(v state.DatasetVersion) int64 { return v.At }), now) {
 		p.Summary = fmt.Sprintf("has had no new photographs in dataset %s since %s, so its tilt stays as it is",
-			dataset, last.UTC().Format(time.DateOnly))
+			dataset, time.UnixMicro(versions[0].At).UTC().Format(time.DateOnly))
 	}
 	return p
+}
+
+// IsOverdue reports whether the next of some regular events is much later than usual. times has the newest first, in
+// Unix microseconds, and must not be empty.
+func IsOverdue(times []int64, now time.Time) bool {
+	allowed := minOverdue
+	for i := 1; i < len(times) && i <= recentGaps; i++ {
+		gap := time.Duration(times[i-1]-times[i]) * time.Microsecond
+		allowed = max(allowed, time.Duration(overdueGaps*float64(gap)))
+	}
+	return now.Sub(time.UnixMicro(times[0])) > allowed
 }
 
 // unusable reports a round for which photographs arrived, but none could steer.

@@ -31,7 +31,7 @@ func (c *routes) coverage(ctx context.Context, in *coverageRequest) (api.Coverag
 			continue
 		}
 		field := []string{"rows", "columns"}[side]
-		pair[side], err = subject.factor(field, name)
+		pair[side], err = factorOf(subject.Space, field, name)
 		if err != nil {
 			return api.Coverage{}, err
 		}

@@ -40,7 +40,7 @@ func (c *routes) rates(ctx context.Context, in *ratesRequest) (api.Rates, error)
 			WithRemedy("for example 1h")
 	}
 
-	by, err := subject.factor("by", cmp.Or(in.By, subject.classFactor()))
+	by, err := factorOf(subject.Space, "by", cmp.Or(in.By, subject.classFactor()))
 	if err != nil {
 		return api.Rates{}, err
 	}

@@ -50,6 +50,10 @@ func Register(to huma.API, s *route.Server) {
 		route.Get("/v1/campaigns/{name}/accuracy", "campaign-accuracy",
 			"Get the accuracy of a campaign's models, by version and slice", "Campaigns", api.RoleViewer))
 
+	route.Add(to, c, c.history,
+		route.Get("/v1/models/{line}/history", "model-history",
+			"Get a model line's accuracy on real examples over time", "Models", api.RoleViewer))
+
 	route.Add(to, c, c.list,
 		route.Get("/v1/campaigns/{name}/samples", "list-samples",
 			"List a campaign's samples, newest first", "Samples", api.RoleViewer))
@@ -137,38 +141,44 @@ func (c *routes) selected(
 			selection.AtLeast, subject.Sequence).WithRemedy("give one that a post or a commit has returned")
 	}
 
-	for _, predicate := range selection.Where {
+	slice, err = sliceOf(subject.Space, selection.Where)
+	return subject, slice, err
+}
+
+// sliceOf returns the slice that the parameter where names.
+func sliceOf(space *loop.Space, where []string) (slice loop.Slice, _ error) {
+	for _, predicate := range where {
 		factor, level, ok := strings.Cut(predicate, "=")
 		if !ok {
-			return nil, nil, invalid.Errorf("where", "%q is not FACTOR=LEVEL", predicate).
+			return nil, invalid.Errorf("where", "%q is not FACTOR=LEVEL", predicate).
 				WithRemedy("for example light=low")
 		}
 
-		f, err := subject.factor("where", factor)
+		f, err := factorOf(space, "where", factor)
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 		if slice.Of(f) != nil {
-			return nil, nil, invalid.Errorf("where", "factor %q is named twice", factor).WithRemedy("name it once")
+			return nil, invalid.Errorf("where", "factor %q is named twice", factor).WithRemedy("name it once")
 		}
 
-		p, err := subject.Space.Predicate("where", f, level)
+		p, err := space.Predicate("where", f, level)
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 		slice = slice.With(p)
 	}
 
-	return subject, slice, nil
+	return slice, nil
 }
 
-// factor returns the index of the factor that a request's field names.
-func (k *campaign) factor(field, name string) (int, error) {
-	if f := k.Space.Factor(name); f >= 0 {
+// factorOf returns the index of the factor that a request's field names.
+func factorOf(space *loop.Space, field, name string) (int, error) {
+	if f := space.Factor(name); f >= 0 {
 		return f, nil
 	}
-	names := loopspace.FactorNames(k.Space)
-	return 0, invalid.Errorf(field, "space %q has no factor %q", k.Space.Name, name).
+	names := loopspace.FactorNames(space)
+	return 0, invalid.Errorf(field, "space %q has no factor %q", space.Name, name).
 		WithRemedy("%s", spec.Suggest(name, names))
 }
 

@@ -14,6 +14,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/server/history"
 	"hone/server/httpapi/route"
 )
 
@@ -98,6 +99,7 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			describeInSpace(&out, definition, space.Space)
 		}
 
+		out.Unsealed = describeUnsealed(s, &campaign)
 		describeDeadlines(&out, s, l, &campaign)
 		describeUserChanges(&out, &campaign)
 		if campaign.PolicyVersion > 0 {
@@ -138,6 +140,23 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 		c.addGateStatus(ctx, &out)
 	}
 	return out, err
+}
+
+// describeUnsealed names the versions of a running campaign's model lines that no round can use yet.
+func describeUnsealed(s *state.State, c *state.Campaign) string {
+	if c.State != state.Running {
+		return ""
+	}
+
+	var notes []string
+	for _, entry := range c.Campaign.LearnFrom {
+		for _, line := range history.LinesNamed(s, entry.ModelLine) {
+			if line.Space.Name == c.Campaign.Space && len(line.Unsealed) > 0 {
+				notes = lists.AppendUnique(notes, line.UnsealedNote())
+			}
+		}
+	}
+	return strings.Join(notes, " ")
 }
 
 // describeDeadlines adds the campaigns whose deadlines this one endangers and, if its own is at risk or missed, the

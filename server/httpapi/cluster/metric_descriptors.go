@@ -45,6 +45,9 @@ var (
 	campaignStalledMetric = leaderOnly.gauge("hone_campaign_stalled",
 		"1 for each campaign that makes no progress, by cause: workers, gates, step, units, rate_limit, unknown, or paused (by Hone).",
 		"campaign", "cause")
+	alertsMetric = leaderOnly.gauge("hone_alerts",
+		"Number of open alerts on models and deployment, by rule. The label model_line is empty for drift and photographs.",
+		"rule", "space", "model_line")
 	samplesOwedMetric = leaderOnly.gauge("hone_samples_owed",
 		"Backlog: number of uncommitted samples in the open rounds of running campaigns, by generator.", "generator")
 	samplesCommittedMetric = leaderOnly.gauge("hone_samples_committed",

@@ -64,6 +64,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 		c.collectWorkers(out)
 		c.collectGatePool(out)
 		c.collectBudgetsAndWebhooks(out)
+		c.collectAlerts(out)
 	}
 }
 
@@ -189,6 +190,21 @@ func (c collector) collectBudgetsAndWebhooks(out chan<- prometheus.Metric) {
 		status := c.Webhooks.Status(w.Name)
 		webhookFailuresMetric.emit(out, float64(status.Failures), w.Name)
 		webhookPendingMetric.emit(out, float64(status.Pending), w.Name)
+	}
+}
+
+// collectAlerts counts the open alerts that the caller may see.
+func (c collector) collectAlerts(out chan<- prometheus.Metric) {
+	open := map[[3]string]float64{}
+	c.View(c.ctx, func(s *state.State) {
+		for _, a := range s.Alerts() {
+			if a.IsOpen() {
+				open[[3]string{a.Rule, a.Space, a.ModelLine}]++
+			}
+		}
+	})
+	for labels, count := range open {
+		alertsMetric.emit(out, count, labels[:]...)
 	}
 }
 

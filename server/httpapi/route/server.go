@@ -15,6 +15,7 @@ import (
 	"hone/coordinator/state"
 	"hone/coordinator/webhook"
 	"hone/server/experiments"
+	"hone/server/history"
 )
 
 // Options holds the dependencies of the routes.
@@ -42,6 +43,8 @@ type Options struct {
 	Webhooks *webhook.Announcer
 	// Judge computes the verdicts of experiments. The default stores none.
 	Judge *experiments.Judge
+	// History reads the real results of model lines. The default uses TrustedQueries.
+	History *history.Reader
 	// Version is the build version.
 	Version string
 	// Started is when the node started. The status route reports the uptime from it.
@@ -66,6 +69,9 @@ func NewServer(o Options) *Server {
 		o.Problems = func() map[string]string { return nil }
 	}
 	o.TrustedQueries = cmp.Or(o.TrustedQueries, o.Queries)
+	if o.History == nil && o.TrustedQueries != nil {
+		o.History = history.NewReader(o.TrustedQueries.Query)
+	}
 	if o.Judge == nil {
 		o.Judge = experiments.NewJudge(o.Coordinator.Node(), o.Queries, o.Logger)
 	}

@@ -1,0 +1,77 @@
+package api
+
+import "context"
+
+// HistoryOptions selects a series of a model line's history, and a slice of it.
+type HistoryOptions struct {
+	Where   []string `query:"where,explode" maxItems:"64" example:"light=low" doc:"Only this slice: FACTOR=LEVEL, or label=CLASS"`
+	Space   string   `query:"space" doc:"Default: that of the line's latest version"`
+	Task    string   `query:"task" doc:"Default: any"`
+	EvalSet string   `query:"eval_set" doc:"An evaluation set of the series, or - for none. Default: the series with the most recent outcomes"`
+}
+
+// ModelHistory is a model line's accuracy on real examples over time, across campaigns.
+type ModelHistory struct {
+	ModelLine string `json:"model_line"`
+	HistorySeries
+	Slice   string          `json:"slice,omitempty" example:"light=low"`
+	Series  []HistorySeries `json:"series" doc:"All series of the line in the space"`
+	Spaces  []string        `json:"spaces" doc:"All spaces of the line"`
+	Points  []HistoryPoint  `json:"points" doc:"Oldest first. An evaluation without outcomes in the slice has no point"`
+	Alerts  []Alert         `json:"alerts" doc:"The alerts of the line, its campaigns and its space, oldest first"`
+	Changes []HistoryChange `json:"changes" doc:"The latest 1,000 changes of its campaigns, oldest first"`
+	Notes   []string        `json:"notes" doc:"What cannot be judged yet"`
+}
+
+// HistorySeries names the outcomes for one task, on the evaluation sets whose names differ only in their numbers.
+type HistorySeries struct {
+	Space   string `json:"space"`
+	Task    string `json:"task,omitempty"`
+	EvalSet string `json:"eval_set,omitempty" example:"field-*" doc:"The sets' name, with * for numbers that differ; - for no set"`
+}
+
+// HistoryPoint is the accuracy of a version when it was sealed, or on one day's late results.
+type HistoryPoint struct {
+	At           string   `json:"at" format:"date-time"`
+	ModelVersion string   `json:"model_version"`
+	EvalSets     []string `json:"eval_sets"`
+	Rows         int64    `json:"rows"`
+	Accuracy     float64  `json:"accuracy" doc:"From 0 to 1"`
+	Lower        float64  `json:"lower" doc:"The lower end of the 95% confidence interval"`
+	Upper        float64  `json:"upper"`
+	Campaign     string   `json:"campaign,omitempty" doc:"The campaign that the version was trained on, if that is recorded"`
+	Round        int      `json:"round,omitempty"`
+	Samples      int64    `json:"samples,omitempty" doc:"The training samples that the round added"`
+	SliceSamples *int64   `json:"slice_samples,omitempty" doc:"Those of them in the slice; omitted for a class that is not a factor"`
+}
+
+// HistoryChange is a row of the SQL view changes.
+type HistoryChange struct {
+	At         string `json:"at" format:"date-time"`
+	Campaign   string `json:"campaign"`
+	Round      int    `json:"round" doc:"The first round that the change affects"`
+	Kind       string `json:"kind" example:"policy" doc:"generator, space, target, policy or canary"`
+	Before     string `json:"before,omitempty"`
+	After      string `json:"after,omitempty"`
+	Author     string `json:"author,omitempty"`
+	Reason     string `json:"reason,omitempty"`
+	Difference string `json:"difference,omitempty"`
+}
+
+// Alert is a period in which a rule has found a problem. While it lasts, it is also an [Attention].
+type Alert struct {
+	Rule         string `json:"rule" example:"failures"`
+	Since        string `json:"since" format:"date-time"`
+	Until        string `json:"until,omitempty" format:"date-time" doc:"Omitted while the alert lasts"`
+	Summary      string `json:"summary"`
+	Command      string `json:"command"`
+	ModelVersion string `json:"model_version,omitempty" doc:"The version with which it was found"`
+	Campaign     string `json:"campaign,omitempty"`
+	Slice        string `json:"slice,omitempty"`
+}
+
+// ModelHistory returns a model line's accuracy on real examples over time, with its alerts and changes.
+func (c *Client) ModelHistory(ctx context.Context, line string, o HistoryOptions) (ModelHistory, error) {
+	query := Selection{Where: o.Where}.query("space", o.Space, "task", o.Task, "eval_set", o.EvalSet)
+	return get[ModelHistory](ctx, c, v1Path("models", line, "history"), query)
+}

@@ -1,0 +1,188 @@
+package alerts
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"hone/api"
+	"hone/coordinator"
+	"hone/coordinator/state"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop/space"
+	"hone/server/history"
+	"hone/server/photographs"
+)
+
+// Loops returns the source of the rules that need only the state: api.RuleGenerator, api.RuleEnded and api.RuleOverdue.
+func Loops() Source {
+	list := func(s *state.State, now time.Time) (subjects []Subject) {
+		add := func(name string, alerts []state.Alert) {
+			subjects = append(subjects, Subject{Name: name, Revision: fmt.Sprint(alerts), Find: found(alerts)})
+		}
+
+		for _, c := range s.Campaigns() {
+			if len(c.Campaign.LearnFrom) > 0 && !s.IsArm(c.Campaign.Name) {
+				add("campaign/"+c.Campaign.Name, slices.Concat(unreproduced(s, &c), ended(s, &c, now)))
+			}
+		}
+		for _, line := range history.Lines(s) {
+			add("model/"+line.Space.Name+"/"+line.Name, overdue(line, now))
+		}
+		return subjects
+	}
+	return Source{Name: "loop", Subjects: whenChanged(list)}
+}
+
+const (
+	// The generator needs a change if it has not reproduced a failure in minUnreproduced of the last twinRounds.
+	minUnreproduced = 3
+	twinRounds      = 7
+	// The alert ends once that verdict has been absent for quietRounds.
+	quietRounds = 3
+	// maxListed is the number of slices or versions that an alert names.
+	maxListed = 3
+)
+
+// gap is a slice that fails on real examples and not on samples. twin is its latest test.
+type gap struct {
+	slice  map[string]string
+	twin   space.Twin
+	rounds map[int]bool
+	latest int
+}
+
+// unreproduced reports the failures that a running campaign's generator has not reproduced for several rounds.
+func unreproduced(s *state.State, c *state.Campaign) []state.Alert {
+	if c.State != state.Running && c.State != state.Paused {
+		return nil
+	}
+
+	// The search may name a slice in one round, and a part of it in the next. Both are one gap.
+	var gaps []gap
+	for number := c.Round; number > max(0, c.Round-twinRounds); number-- {
+		round, _ := s.Round(c.Campaign.Name, number)
+		version, _ := s.Space(c.Campaign.Space, round.Decided.Round.SpaceVersion)
+		for _, twin := range round.Decided.Round.Twins {
+			if twin.Verdict != space.TwinNotReproduced {
+				continue
+			}
+
+			slice := version.Space.Names(twin.Slice)
+			g := lists.Find(gaps, func(g *gap) bool { return isWithin(g.slice, slice) || isWithin(slice, g.slice) })
+			if g == nil {
+				gaps = append(gaps, gap{slice: slice, twin: twin, rounds: map[int]bool{}, latest: number})
+				g = &gaps[len(gaps)-1]
+			}
+			g.rounds[number] = true
+		}
+	}
+
+	gaps = lists.Filter(gaps, func(g gap) bool { return len(g.rounds) >= minUnreproduced && c.Round-g.latest < quietRounds })
+	if len(gaps) == 0 {
+		return nil
+	}
+	lists.SortByDescending(gaps, func(g gap) float64 { return g.twin.RealRows * g.twin.RealRate })
+
+	worst := &gaps[0]
+	others := lists.Map(gaps[1:], func(g gap) string { return describe(g.slice) })
+	a := campaignAlert(c, api.RuleGenerator)
+	a.Slice = describe(worst.slice)
+	a.Command = fmt.Sprintf("hone round explain %s %d", c.Campaign.Name, worst.latest)
+	a.Summary = fmt.Sprintf("The generator %s of campaign %s needs a change: with %s, the model fails on %s of the real "+
+		"examples but on %s of the samples, and that gap has shown in %d recent rounds.%s More samples cannot repair "+
+		"a failure that the generator does not reproduce, so Hone adds none. Compare the failing real examples with the samples.",
+		c.Campaign.Generator, c.Campaign.Name, a.Slice, percent(worst.twin.RealRate), percent(worst.twin.SyntheticRate),
+		len(worst.rounds), humanize.Optional(" The same holds for %s.", humanize.List(humanize.Abbreviate(others, maxListed))))
+	return []state.Alert{a}
+}
+
+func campaignAlert(c *state.Campaign, rule string) state.Alert {
+	return state.Alert{
+		Key:       rule,
+		Rule:      rule,
+		Space:     c.Campaign.Space,
+		Campaign:  c.Campaign.Name,
+		ModelLine: c.Campaign.LearnFrom[0].ModelLine,
+	}
+}
+
+const (
+	// A campaign with a last round counts as unattended if it ran for unattendedAfter.
+	unattendedAfter = 48 * time.Hour
+	// endedFor is how long an ended campaign is listed after its last round or model.
+	endedFor = 7 * 24 * time.Hour
+)
+
+// ended reports a campaign that has ended while nobody may be watching: it had no last round, it ran for days, or its
+// job goes on sealing models. No other campaign may have taken over.
+func ended(s *state.State, c *state.Campaign, now time.Time) []state.Alert {
+	last, hasRounds := s.Round(c.Campaign.Name, c.Round)
+	if c.State != state.Done || !hasRounds || c.Campaign.Samples == 0 {
+		return nil
+	}
+
+	name := c.Campaign.LearnFrom[0].ModelLine
+	line, _ := s.ModelLine(name)
+	later := lists.Filter(line.Sealed, func(v state.ModelVersion) bool { return v.At > last.At })
+	latest := last.At
+	if len(later) > 0 {
+		latest = later[len(later)-1].At
+	}
+
+	// One model is trained on the last round.
+	isUnattended := c.WantedPerRound > 0 || last.At-c.At > unattendedAfter.Microseconds() || (c.Round > 1 && len(later) > 1)
+	if !isUnattended || now.Sub(time.UnixMicro(latest)) > endedFor {
+		return nil
+	}
+	hasSuccessor := slices.ContainsFunc(s.Campaigns(), func(other state.Campaign) bool {
+		isActive := other.State == state.Running || other.State == state.Paused
+		return other.Campaign.Space == c.Campaign.Space && history.LearnsFrom(&other, name) && (isActive || other.At > c.At)
+	})
+	if hasSuccessor {
+		return nil
+	}
+
+	a := campaignAlert(c, api.RuleEnded)
+	a.Key += fmt.Sprint("/", c.Round)
+	a.Summary, a.Command = coordinator.EndNotice(c)
+	return []state.Alert{a}
+}
+
+// minSeals is the number of sealed versions that show how often a line is trained.
+const minSeals = 3
+
+// overdue reports a line whose versions have stopped. A line without a running campaign must have been trained for days.
+func overdue(l *history.Line, now time.Time) []state.Alert {
+	campaign := lists.Find(l.Campaigns, func(c *state.Campaign) bool {
+		return c.State == state.Running && history.LearnsFrom(c, l.Name)
+	})
+	seals := lists.Map(l.Versions, func(v history.Version) int64 { return v.At })
+	slices.Reverse(seals)
+
+	a := state.Alert{Key: api.RuleOverdue, Rule: api.RuleOverdue, Space: l.Space.Name, ModelLine: l.Name, Command: "hone model list"}
+	var consequence string
+	switch {
+	case campaign != nil && (len(seals) >= minSeals || len(l.Unsealed) > 1):
+		a.Campaign = campaign.Campaign.Name
+		a.Command = "hone campaign show " + a.Campaign
+		consequence = fmt.Sprintf(" Campaign %s generates no further round until one is.", a.Campaign)
+		if len(seals) == 0 || seals[0] < campaign.At {
+			seals = append([]int64{campaign.At}, seals...)
+		}
+	case len(l.Campaigns) > 0 || len(seals) < minSeals:
+		return nil
+	case seals[0]-seals[len(seals)-1] < unattendedAfter.Microseconds() || now.Sub(time.UnixMicro(seals[0])) > staleAfter:
+		return nil
+	}
+	if !photographs.IsOverdue(seals, now) {
+		return nil
+	}
+
+	a.Summary = fmt.Sprintf("No version of model %s has been sealed since %s, which is much longer than usual.%s %s",
+		l.Name, time.UnixMicro(seals[0]).UTC().Format(time.DateOnly), consequence,
+		cmp.Or(l.UnsealedNote(), "No job has posted results since then."))
+	return []state.Alert{a}
+}

@@ -1,0 +1,220 @@
+package alerts
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop/monitoring"
+	"hone/server/history"
+)
+
+const (
+	// staleAfter is how long after its last night a series ends, and its alerts with it.
+	staleAfter = 45 * 24 * time.Hour
+	// maxEpisodes is the number of a rule's latest episodes that are recorded for a series.
+	maxEpisodes = 50
+	// changesTimeout is how long the search for a cause may delay an alert.
+	changesTimeout = 30 * time.Second
+)
+
+// Models returns the source of the rules on real results: api.RuleFailures, api.RuleVersion and api.RuleLimit. query
+// must offer the live tables.
+func Models(reader *history.Reader, query history.Query) Source {
+	list := func(s *state.State, now time.Time) (subjects []Subject) {
+		lines := history.Lines(s)
+		spaces := map[string]int{}
+		for _, line := range lines {
+			spaces[line.Name]++
+		}
+
+		for _, line := range lines {
+			if len(line.Versions) == 0 {
+				continue
+			}
+
+			m := &model{Line: line, reader: reader, query: query, now: now, steering: steeringOf(s, line)}
+			m.hasOtherSpaces = spaces[line.Name] > 1
+			subjects = append(subjects, Subject{
+				Name:     line.Space.Name + "/" + line.Name,
+				Revision: fmt.Sprint(line.Revision(), m.steering, now.UTC().Format(time.DateOnly)),
+				Find:     m.find,
+			})
+		}
+		return subjects
+	}
+	return Source{Name: "model", Subjects: whenChanged(list)}
+}
+
+// model is the examination of one line.
+type model struct {
+	*history.Line
+	reader   *history.Reader
+	query    history.Query
+	now      time.Time
+	steering steering
+	// A command names the space and the series only if the line has others.
+	hasOtherSpaces, hasOtherSeries bool
+}
+
+// finding is an episode of a series, with the first sentences of its alert.
+type finding struct {
+	monitoring.Episode
+	rule, key string
+	// slice names the levels that it concerns, by factor. It is empty for all examples.
+	slice map[string]string
+	// worst is a slice that stands out among all examples.
+	worst map[string]string
+	text  string
+}
+
+func (m *model) find(ctx context.Context) (alerts []state.Alert, _ error) {
+	all, err := m.reader.Series(ctx, m.Line)
+	if err != nil {
+		return nil, err
+	}
+
+	m.hasOtherSeries = len(all) > 1
+
+	// The query of the changes reads all samples, so it runs only if an alert is open.
+	readChanges := sync.OnceValues(func() ([]api.HistoryChange, error) {
+		ctx, cancel := context.WithTimeout(ctx, changesTimeout)
+		defer cancel()
+		return history.Changes(ctx, m.query, m.Line)
+	})
+	for i := range all {
+		s := &all[i]
+		pairs, err := m.reader.Pairs(ctx, m.Line, s)
+		if err != nil {
+			return nil, err
+		}
+
+		for _, rule := range [][]finding{m.rises(s, pairs), m.regressions(s, pairs), m.breaches(s)} {
+			for _, f := range rule[max(0, len(rule)-maxEpisodes):] {
+				alert := m.alert(s, &f)
+				if alert.IsOpen() {
+					// The alert matters more than its cause, so it does not wait for a busy or failing sandbox.
+					changes, _ := readChanges()
+					alert.Summary += m.changeBefore(s, &f, changes) + m.steering.response(&f)
+				}
+				alerts = append(alerts, alert)
+			}
+		}
+	}
+	return alerts, nil
+}
+
+// alert returns the alert of a finding.
+func (m *model) alert(s *history.Series, f *finding) state.Alert {
+	found := &s.Nights[f.Found]
+	a := state.Alert{
+		Key:          fmt.Sprintf("%s/%s/%s/%s", f.rule, s.Task, s.Pattern, f.key),
+		Rule:         f.rule,
+		Since:        found.At,
+		Summary:      f.text,
+		Command:      "hone model history " + m.Name,
+		Space:        m.Space.Name,
+		ModelLine:    m.Name,
+		ModelVersion: m.Versions[found.Version].Name,
+		Campaign:     m.steering.campaign,
+		Slice:        describe(f.slice),
+	}
+
+	if m.hasOtherSpaces {
+		a.Command += " --space " + m.Space.Name
+	}
+	if m.hasOtherSeries {
+		a.Command += " --eval-set " + humanize.ShellQuote(s.Name)
+	}
+	if m.hasOtherSeries && s.Task != "" {
+		a.Command += " --task " + humanize.ShellQuote(s.Task)
+	}
+	for _, predicate := range api.Where(f.slice) {
+		a.Command += " --where " + humanize.ShellQuote(predicate)
+	}
+
+	last := &s.Nights[len(s.Nights)-1]
+	switch {
+	case !f.IsOpen():
+		a.Until = s.Nights[f.End].At
+	case last.Version+history.RecentVersions < len(m.Versions):
+		a.Until = m.Versions[last.Version+history.RecentVersions].At
+	case m.now.Sub(time.UnixMicro(last.At)) > staleAfter:
+		a.Until = last.At + staleAfter.Microseconds()
+	}
+	return a
+}
+
+func (m *model) rises(s *history.Series, pairs []monitoring.Pair) []finding {
+	return lists.Map(monitoring.Rises(s.Counts()), func(r monitoring.Rise) finding {
+		f := finding{Episode: r.Episode, rule: api.RuleFailures, slice: sliceOf(r.Level)}
+		f.key = describe(f.slice)
+		f.text = fmt.Sprintf("Since version %s, model %s fails on %s of the %s%s (%s), up from %s.",
+			m.Versions[s.Nights[r.Onset].Version].Name, m.Name, percent(r.Rate()), s.Title(),
+			humanize.Optional(" with %s", f.key), counted(r.Count), percent(r.Usual/r.Rows))
+
+		if r.Worst != nil {
+			f.worst = sliceOf(r.Worst.Level)
+			f.text += fmt.Sprintf(" With %s it fails on %s, up from %s.",
+				describe(f.worst), percent(r.Worst.Rate()), percent(r.Worst.Usual/r.Worst.Rows))
+		}
+		if r.WasRepaired && f.key != "" {
+			f.text += " This slice had been repaired before."
+		}
+		f.text += mixtureCause(r.Excess) + m.versionCause(s, &r, pairs)
+		return f
+	})
+}
+
+func (m *model) regressions(s *history.Series, pairs []monitoring.Pair) []finding {
+	// A version's pair counts once, on its first night. Further nights neither raise nor end an alert.
+	var firstNights []int
+	for i, n := range s.Nights {
+		if i == 0 || n.Version != s.Nights[i-1].Version {
+			firstNights = append(firstNights, i)
+		}
+	}
+	ofNights := lists.Map(firstNights, func(night int) monitoring.Pair { return pairs[s.Nights[night].Version] })
+
+	return lists.Map(monitoring.Regressions(ofNights), func(e monitoring.Episode) finding {
+		pair := ofNights[e.Found]
+		night := firstNights[e.Found]
+		version := s.Nights[night].Version
+		return finding{
+			Episode: monitoring.Episode{Onset: night, Found: night, End: firstNights[e.End]},
+			rule:    api.RuleVersion,
+			text: fmt.Sprintf("Version %s of model %s is worse than version %s: it has %.0f failures instead of %.0f "+
+				"on the same %.0f %s.", m.Versions[version].Name, m.Name, m.Versions[m.Predecessor(version)].Name,
+				pair.After, pair.Before, pair.Examples, s.Title()),
+		}
+	})
+}
+
+func (m *model) breaches(s *history.Series) (all []finding) {
+	for i, limit := range m.Space.FailureLimits {
+		nights := lists.Map(s.Nights, func(n history.Night) monitoring.Night { return n.InSlice(i) })
+		for _, b := range monitoring.Breaches(nights, limit.AtMost) {
+			if !b.IsOpen() && s.Nights[b.End].At < m.SpaceAt { // the limit may not have existed then
+				continue
+			}
+
+			f := finding{Episode: b.Episode, rule: api.RuleLimit, slice: m.Space.Names(limit.Slice)}
+			f.key = fmt.Sprint(describe(f.slice), "/", limit.AtMost)
+			f.text = fmt.Sprintf("Model %s fails on %s of the %s%s (%s), which is above the limit of %s%s.",
+				m.Name, percent(b.Rate()), s.Title(), humanize.Optional(" with %s", describe(f.slice)), counted(b.Count),
+				percent(limit.AtMost), humanize.Optional(" (%s)", humanize.Truncate(limit.Reason, maxQuoted, "…")))
+			if len(limit.Slice) == 0 && b.Onset > 0 {
+				f.text += mixtureCause(monitoring.SinceNight(s.Counts(), b.Onset))
+			}
+			all = append(all, f)
+		}
+	}
+	return all
+}
+
+func counted(c monitoring.Count) string { return fmt.Sprintf("%.0f of %.0f", c.Failures, c.Rows) }

@@ -1,0 +1,41 @@
+package history
+
+import (
+	"context"
+	"time"
+)
+
+// Table returns the rows of the SQL table model_history for some lines.
+func (r *Reader) Table(ctx context.Context, lines []*Line) (rows []map[string]any, _ error) {
+	for _, l := range lines {
+		all, err := r.Series(ctx, l)
+		if err != nil {
+			return nil, err
+		}
+
+		for _, s := range all {
+			for i, n := range s.Nights {
+				version := &l.Versions[n.Version]
+				lower, upper := n.Interval()
+				rows = append(rows, map[string]any{
+					"space":         l.Space.Name,
+					"model_line":    l.Name,
+					"task":          s.Task,
+					"series":        s.Name,
+					"night":         i + 1,
+					"evaluated_at":  time.UnixMicro(n.At).UTC(),
+					"model_version": version.Name,
+					"eval_sets":     n.EvalSets,
+					"campaign":      version.Campaign,
+					"round":         version.Round,
+					"outcomes":      int64(n.Rows),
+					"failures":      int64(n.Failures),
+					"accuracy":      1 - n.Rate(),
+					"lower":         1 - upper,
+					"upper":         1 - lower,
+				})
+			}
+		}
+	}
+	return rows, nil
+}

@@ -1,0 +1,224 @@
+package browse
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/loop/monitoring"
+	"hone/server/history"
+	"hone/server/httpapi/route"
+	"hone/server/resultcache"
+)
+
+type historyRequest struct {
+	Line string `path:"line" doc:"The model line" example:"detector"`
+	api.HistoryOptions
+}
+
+func (c *routes) history(ctx context.Context, in *historyRequest) (out api.ModelHistory, err error) {
+	var lines []*history.Line
+	var alerts []state.Alert
+	c.View(ctx, func(s *state.State) {
+		if _, exists := s.ModelLine(in.Line); !exists {
+			err = loop.NotFound("model", "there is no model line %q (hone model list)", in.Line)
+		}
+		lines = history.LinesNamed(s, in.Line)
+		alerts = s.Alerts()
+	})
+	if err != nil {
+		return out, err
+	}
+	line, err := lineIn(lines, in)
+	if err != nil {
+		return out, err
+	}
+
+	// The key has what must never be stale. The counts of samples and the changes may lag by some seconds.
+	key := fmt.Sprintf("history %q %q %s %#v", line.Space.Name, line.Name, line.Revision(), in.HistoryOptions)
+	revision := resultcache.Revision{Sequence: line.Sequence}
+	for _, campaign := range line.Campaigns {
+		key += fmt.Sprintf(" %q %d %d", campaign.Campaign.Name, campaign.At, campaign.Version)
+		revision.Inputs += fmt.Sprint(campaign.Round, campaign.Total)
+	}
+	out, err = resultcache.Get(ctx, &c.results, key, revision, 0, func(ctx context.Context) (api.ModelHistory, error) {
+		return c.readHistory(ctx, line, &in.HistoryOptions)
+	})
+
+	out.Spaces = lists.Map(lines, func(l *history.Line) string { return l.Space.Name })
+	out.Alerts = alertsOf(line, alerts)
+	if note := line.UnsealedNote(); note != "" {
+		out.Notes = append([]string{note}, out.Notes...)
+	}
+	return out, err
+}
+
+// lineIn returns the line in the requested space, or else in the one with the latest outcomes.
+func lineIn(lines []*history.Line, in *historyRequest) (*history.Line, error) {
+	lines = lists.Filter(lines, func(l *history.Line) bool { return in.Space == "" || l.Space.Name == in.Space })
+	if len(lines) == 0 {
+		return nil, loop.NotFound("model", "model line %q has no outcomes%s, apart from those of experiments",
+			in.Line, humanize.Optional(" in space %q", in.Space))
+	}
+	lists.SortByDescending(lines, (*history.Line).LastChange)
+	return lines[0], nil
+}
+
+// readHistory returns a line's history without its alerts.
+func (c *routes) readHistory(ctx context.Context, l *history.Line, o *api.HistoryOptions) (api.ModelHistory, error) {
+	out := api.ModelHistory{ModelLine: l.Name, Series: []api.HistorySeries{}, Points: []api.HistoryPoint{}}
+	out.Space = l.Space.Name
+	slice, err := historySliceOf(l.Space, o.Where)
+	if err != nil {
+		return out, err
+	}
+	out.Slice = slice.name
+
+	changes, err := history.Changes(ctx, c.Queries.Query, l)
+	if err != nil {
+		return out, err
+	}
+	out.Changes = append([]api.HistoryChange{}, changes...)
+
+	var all []history.Series
+	if slice.name == "" {
+		all, err = c.History.Series(ctx, l)
+	} else {
+		all, err = c.History.SeriesIn(ctx, l, slice.outcomes)
+	}
+	if err != nil || len(all) == 0 {
+		out.Notes = l.Notes(nil, nil)
+		return out, err
+	}
+
+	for _, s := range all {
+		out.Series = append(out.Series, api.HistorySeries{Space: l.Space.Name, Task: s.Task, EvalSet: s.Name})
+	}
+	chosen := slices.IndexFunc(all, func(s history.Series) bool {
+		return (o.Task == "" || s.Task == o.Task) && (o.EvalSet == "" || s.Pattern == history.PatternOf(o.EvalSet))
+	})
+	if chosen < 0 {
+		titles := lists.Map(all, func(s history.Series) string { return s.Title() })
+		return out, loop.NotFound("eval_set", "model line %q has results only on %s", l.Name, humanize.List(titles))
+	}
+	out.HistorySeries = out.Series[chosen]
+
+	pairs, err := c.History.Pairs(ctx, l, &all[chosen])
+	if err != nil {
+		return out, err
+	}
+	out.Notes = append([]string{}, l.Notes(&all[chosen], pairs)...)
+	out.Points, err = c.historyPoints(ctx, l, &all[chosen], slice)
+	return out, err
+}
+
+// historySlice is a slice with its SQL conditions. Samples have none for a class that is not a factor.
+type historySlice struct{ name, outcomes, samples string }
+
+func historySliceOf(space *loop.Space, where []string) (out historySlice, _ error) {
+	var ofFactors, classes []string
+	for _, predicate := range where {
+		class, isClass := strings.CutPrefix(predicate, history.LabelColumn+"=")
+		if isClass && history.HasClasses(space) {
+			classes = append(classes, class)
+		} else {
+			ofFactors = append(ofFactors, predicate)
+		}
+	}
+	slice, err := sliceOf(space, ofFactors)
+	if err != nil || len(where) == 0 {
+		return out, err
+	}
+
+	out.outcomes = api.InSlice(space, slice)
+	var names []string
+	if len(slice) > 0 {
+		names = append(names, space.Describe(slice))
+	}
+	if len(classes) == 0 {
+		out.samples = out.outcomes
+	}
+	for _, class := range classes {
+		out.outcomes += " AND " + history.LabelColumn + " = " + api.SQLText(class)
+		names = append(names, history.LabelColumn+"="+class)
+	}
+	out.name = strings.Join(names, " ∧ ")
+	return out, nil
+}
+
+func (c *routes) historyPoints(
+	ctx context.Context, l *history.Line, s *history.Series, slice historySlice,
+) ([]api.HistoryPoint, error) {
+	rounds, err := c.History.Samples(ctx, l, cmp.Or(slice.samples, "true"))
+	samples := map[string]history.RoundSamples{}
+	for _, r := range rounds {
+		samples[humanize.Versioned(r.Campaign, r.Round)] = r
+	}
+
+	points := []api.HistoryPoint{}
+	for _, n := range s.Nights {
+		counted := monitoring.Night{Count: n.Count, DesignEffect: n.DesignEffect}
+		if slice.name != "" {
+			counted = n.InSlice(0)
+		}
+		if counted.Rows == 0 {
+			continue
+		}
+
+		version := &l.Versions[n.Version]
+		added, isKnown := samples[humanize.Versioned(version.Campaign, version.Round)]
+		lower, upper := counted.Interval()
+		p := api.HistoryPoint{
+			At:           route.RFC3339(n.At),
+			ModelVersion: version.Name,
+			EvalSets:     n.EvalSets,
+			Rows:         int64(counted.Rows),
+			Accuracy:     1 - counted.Rate(),
+			Lower:        1 - upper,
+			Upper:        1 - lower,
+			Campaign:     version.Campaign,
+			Round:        version.Round,
+			Samples:      added.Samples,
+		}
+		if isKnown && slice.samples != "" {
+			p.SliceSamples = &added.InSlice
+		}
+		points = append(points, p)
+	}
+	return points, err
+}
+
+// alertsOf returns the alerts of a line, of its campaigns, and of its space as a whole.
+func alertsOf(l *history.Line, all []state.Alert) []api.Alert {
+	campaigns := lists.Set(lists.Map(l.Campaigns, func(c state.Campaign) string { return c.Campaign.Name }))
+	out := []api.Alert{}
+	for _, a := range all {
+		isOfCampaign := a.Rule == api.RuleGenerator || a.Rule == api.RuleEnded
+		concernsLine := a.ModelLine == l.Name || (a.ModelLine == "" && !isOfCampaign) || (isOfCampaign && campaigns[a.Campaign])
+		if a.Space != l.Space.Name || !concernsLine {
+			continue
+		}
+
+		alert := api.Alert{
+			Rule:         a.Rule,
+			Since:        route.RFC3339(a.Since),
+			Summary:      humanize.Printable(a.Summary),
+			Command:      a.Command,
+			ModelVersion: a.ModelVersion,
+			Campaign:     a.Campaign,
+			Slice:        a.Slice,
+		}
+		if !a.IsOpen() {
+			alert.Until = route.RFC3339(a.Until)
+		}
+		out = append(out, alert)
+	}
+	return out
+}
