@@ -37,7 +37,7 @@ type Attention struct {
 	Command   string `json:"command" example:"hone round preview night-shift" doc:"The command to start with"`
 	Campaign  string `json:"campaign,omitempty"`
 	Round     int    `json:"round,omitempty"`
-	Rule      string `json:"rule,omitempty" example:"failures" doc:"The rule of an alert, as listed in docs/alerts.md"`
+	Rule      string `json:"rule,omitempty" example:"failures" doc:"The rule of an alert, such as failures, version, limit or drift"`
 	ModelLine string `json:"model_line,omitempty"`
 	Worker    string `json:"worker,omitempty"`
 	Space     string `json:"space,omitempty"`

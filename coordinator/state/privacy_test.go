@@ -222,7 +222,7 @@ func TestAnErrorQuotesOnlyWhatTheCallerMaySeeC39(t *testing.T) {
 func TestEveryFieldOfTheStateIsFilteredOrKnownToBeSharedC39(t *testing.T) {
 	filtered := []string{
 		"spaces", "policies", "classes", "campaigns", "models", "datasets", "labelling", "auditLog", "retention",
-		"budgeting", "hidden", "experiments", "code",
+		"budgeting", "hidden", "experiments", "code", "alerts",
 	}
 	public := []string{
 		"cluster", "logTime", "epoch", "version", "generators", "nodes", "removedInstances", "workers", "holds",

@@ -70,10 +70,12 @@ func (n *Night) Add(other *Night) {
 	}
 }
 
-// Interval returns the 95 % confidence interval of the night's failure rate.
-func (n *Night) Interval() (lower, upper float64) {
+// Accuracy returns the night's share of correct outcomes, with its 95 % confidence interval.
+func (n *Night) Accuracy() (lower, accuracy, upper float64) {
 	effect := max(1, n.DesignEffect)
-	return statistics.Wilson(n.Failures/effect, n.Rows/effect)
+	accuracy = 1 - n.Rate()
+	lower, upper = statistics.Wilson((n.Rows-n.Failures)/effect, n.Rows/effect)
+	return min(lower, accuracy), accuracy, max(upper, accuracy) // rounding may leave 0 or 1 just outside
 }
 
 // pool is a run of nights that are judged as one. first and last are their positions.

@@ -48,8 +48,9 @@ func (l *Line) Notes(s *Series, pairs []monitoring.Pair) (notes []string) {
 			s.Title(), l.Name, l.Versions[last.Version].Name, humanize.Count(behind, "version")))
 	}
 	if older := l.Predecessor(last.Version); older >= 0 && pairs[last.Version].Examples == 0 {
-		notes = append(notes, fmt.Sprintf("To tell a worse model from harder examples, evaluate %s@%s on those of %[1]s@%[3]s.",
-			l.Name, l.Versions[older].Name, l.Versions[last.Version].Name))
+		notes = append(notes, fmt.Sprintf("Versions %s and %s of %s share no real examples, "+
+			"so a worse model cannot be told from harder examples.",
+			l.Versions[older].Name, l.Versions[last.Version].Name, l.Name))
 	}
 	if len(l.Space.FailureLimits) == 0 {
 		notes = append(notes, fmt.Sprintf("Space %s has no failure_limits, so a slow decline raises no alert.", l.Space.Name))

@@ -16,7 +16,7 @@ func (r *Reader) Table(ctx context.Context, lines []*Line) (rows []map[string]an
 		for _, s := range all {
 			for i, n := range s.Nights {
 				version := &l.Versions[n.Version]
-				lower, upper := n.Interval()
+				lower, accuracy, upper := n.Accuracy()
 				rows = append(rows, map[string]any{
 					"space":         l.Space.Name,
 					"model_line":    l.Name,
@@ -30,9 +30,9 @@ func (r *Reader) Table(ctx context.Context, lines []*Line) (rows []map[string]an
 					"round":         version.Round,
 					"outcomes":      int64(n.Rows),
 					"failures":      int64(n.Failures),
-					"accuracy":      1 - n.Rate(),
-					"lower":         1 - upper,
-					"upper":         1 - lower,
+					"accuracy":      accuracy,
+					"lower":         lower,
+					"upper":         upper,
 				})
 			}
 		}

@@ -25,6 +25,7 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/internal/lists"
 	"hone/tests/long"
 )
 
@@ -43,7 +44,7 @@ func (x *team) expand(text string) string { return strings.ReplaceAll(text, "~",
 
 func (x *team) space(visibility string) string {
 	_, factors, _ := strings.Cut(string(shapes.SpaceDocument), "\nfactors:")
-	return x.expand("name: ~space\nowner: "+x.owner+"\n"+visibility) + "factors:" + factors
+	return x.expand("name: ~space\nowner: "+x.owner+"\n"+visibility+"failure_limits: [{at_most: 0.1}]\n") + "factors:" + factors
 }
 
 // newTeam creates a team's resources. It needs a worker with the generator shapes.
@@ -77,8 +78,14 @@ func newTeam(g *guarded, prefix, owner, visibility string) *team {
 		return response.StatusCode == http.StatusOK
 	})
 	run("dataset publish ~mix --from ~run@1 --from ~set@1")
+	failures := lists.Tabulate(30, func(i int) string { return fmt.Sprintf(`{"example":"~%d","correct":false}`, i) })
 	post("/v1/outcomes?space=~space&model=~net@1&observed_by=~camera",
 		`[{"example":"~example","scenario":{"light":"low"},"label":"~label","prediction":"~prediction"}]`)
+	post("/v1/outcomes?space=~space&model=~worse@1&eval_set=~field", "["+strings.Join(failures, ",")+"]")
+	post("/v1/models/~worse/1/seal", `{"rows":30}`)
+	g.await("the alert", func() bool {
+		return strings.Contains(g.wants(200, x.token, "GET /v1/attention", ""), x.expand("~worse"))
+	})
 	post("/v1/models/~net/1/trained-on", `{"datasets":["~mix@1"]}`)
 	post("/v1/spaces/~space/label-requests", `{"name":"~request","dataset":"~set","classes":["~class"],"examples":["~example","~other"]}`)
 	post("/v1/spaces/~space/labels", `{"author":"x","labels":[{"example":"~other","class":"~class"}]}`)
@@ -148,7 +155,8 @@ func findsNothing(g *guarded, outsider string, private, public *team) {
 	rows := `[{"example":"a","scenario":{"light":"low"},"correct":true}]`
 	for _, x := range [][2]string{
 		{"GET /v1/costs?campaign=hushrun"}, {"GET /v1/datasets/~run/1/diff?with=hushrun@1"}, {"GET /v1/datasets/~run/1/impact?with=hushrun@1"},
-		{"GET /v1/campaigns/~run/accuracy?control=hushrun"}, {"GET /v1/models/~net/1/outcomes?space=hushspace"}, {"GET /v1/policies/~policy/canary?campaign=hushrun"},
+		{"GET /v1/campaigns/~run/accuracy?control=hushrun"}, {"GET /v1/models/~net/1/outcomes?space=hushspace"},
+		{"GET /v1/models/~net/history?space=hushspace"}, {"GET /v1/policies/~policy/canary?campaign=hushrun"},
 		{"GET /v1/datasets/hushold/1"}, {"GET /v1/campaigns/hushgone"}, {"GET /v1/samples/" + private.generated}, {"GET /v1/samples/" + private.generated + "/thumbnail"},
 		{"POST /v1/samples", `{"digests":["` + private.digest + `"]}`}, {"POST /v1/samples", `{"dataset":"hushset@1","rows":[0]}`},
 		{"POST /v1/samples/withdraw", `{"digests":["` + private.generated + `"],"reason":"x"}`},

@@ -104,6 +104,7 @@ var commandRoutes = map[string][]string{
 	"tag learn":             {"GET /v1/datasets/{name}", "GET /v1/datasets/{name}/{version}", "GET /v1/datasets/{name}/{version}/manifest", "GET /v1/datasets/{name}/{version}/rows", "POST /v1/samples", "GET /v1/campaigns/{name}"},
 	"outcomes show":         {"GET /v1/models/{line}/{version}/outcomes"},
 	"model show":            {"GET /v1/models"},
+	"model history":         {"GET /v1/models/{line}/history"},
 	"model list":            {"GET /v1/models"},
 	"model trained-on":      {"POST /v1/models/{line}/{version}/trained-on"},
 	"model seal":            {"POST /v1/models/{line}/{version}/seal"},

@@ -174,15 +174,15 @@ func (c *routes) historyPoints(
 
 		version := &l.Versions[n.Version]
 		added, isKnown := samples[humanize.Versioned(version.Campaign, version.Round)]
-		lower, upper := counted.Interval()
+		lower, accuracy, upper := counted.Accuracy()
 		p := api.HistoryPoint{
 			At:           route.RFC3339(n.At),
 			ModelVersion: version.Name,
 			EvalSets:     n.EvalSets,
 			Rows:         int64(counted.Rows),
-			Accuracy:     1 - counted.Rate(),
-			Lower:        1 - upper,
-			Upper:        1 - lower,
+			Accuracy:     accuracy,
+			Lower:        lower,
+			Upper:        upper,
 			Campaign:     version.Campaign,
 			Round:        version.Round,
 			Samples:      added.Samples,
