@@ -14,10 +14,9 @@ const (
 	AttentionProposal = "proposal"
 	AttentionReview   = "review"
 	AttentionWorker   = "worker"
-	AttentionAlert    = "alert"
 )
 
-// The rules that raise an [Attention] of the kind AttentionAlert.
+// The rules of alerts. An open alert is an [Attention] with a Rule, of the kind AttentionReview.
 const (
 	RuleFailures    = "failures"
 	RuleVersion     = "version"
@@ -32,12 +31,12 @@ const (
 // Attention is something that needs a person.
 type Attention struct {
 	ID        string `json:"id" example:"proposal/night-shift/2/0" doc:"Stays the same until the matter is resolved, even if its figures change"`
-	Kind      string `json:"kind" enum:"budget,paused,stalled,deadline,proposal,review,worker,alert" doc:"budget: 80% or all of one is spent. paused: a campaign is paused. stalled: a campaign makes no progress or, without a campaign, the leader's disk is full or its view fails. deadline: one is at risk or missed. proposal: a round awaits approval. review: samples await judgements, or examples await labels. worker: a worker or gate machine is held. alert: see rule"`
+	Kind      string `json:"kind" enum:"budget,paused,stalled,deadline,proposal,review,worker" doc:"budget: 80% or all of one is spent. paused: a campaign is paused. stalled: a campaign makes no progress or, without a campaign, the leader's disk is full or its view fails. deadline: one is at risk or missed. proposal: a round awaits approval. review: samples await judgements, examples await labels, or an alert is open. worker: a worker or gate machine is held"`
 	Summary   string `json:"summary" doc:"Plain text: one sentence, or several for an alert"`
 	Command   string `json:"command" example:"hone round preview night-shift" doc:"The command to start with"`
 	Campaign  string `json:"campaign,omitempty"`
 	Round     int    `json:"round,omitempty"`
-	Rule      string `json:"rule,omitempty" example:"failures" doc:"The rule of an alert, such as failures, version, limit or drift"`
+	Rule      string `json:"rule,omitempty" example:"failures" doc:"Set only for an alert: its rule, such as failures, version, limit or drift"`
 	ModelLine string `json:"model_line,omitempty"`
 	Worker    string `json:"worker,omitempty"`
 	Space     string `json:"space,omitempty"`

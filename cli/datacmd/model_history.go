@@ -3,6 +3,7 @@ package datacmd
 import (
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/urfave/cli/v2"
 
@@ -59,6 +60,13 @@ func writeHistory(w io.Writer, h *api.ModelHistory) {
 	for _, a := range h.Alerts {
 		if a.Until == "" {
 			fields = append(fields, "alert", a.Summary)
+		}
+
+		i := slices.IndexFunc(h.Points, func(p api.HistoryPoint) bool { return p.ModelVersion == a.ModelVersion })
+		if a.Until == "" && a.Rule == api.RuleVersion && i > 0 {
+			older := humanize.ShellQuote(h.ModelLine + "@" + h.Points[i-1].ModelVersion)
+			newer := humanize.ShellQuote(h.ModelLine + "@" + a.ModelVersion)
+			fields = append(fields, "by slice", "hone model compare "+older+" "+newer)
 		}
 	}
 	for _, s := range h.Series {

@@ -292,6 +292,15 @@ func (s *State) ModelLine(name string) (ModelLine, bool) {
 	return view, true
 }
 
+// LatestVersions returns the n versions of a model line that appeared last, sealed or not, oldest first.
+func (s *State) LatestVersions(line string, n int) []ModelVersion {
+	l := s.models[line]
+	if l == nil {
+		return nil
+	}
+	return slices.Clone(l.versions[max(0, len(l.versions)-n):])
+}
+
 // ModelLines returns all model lines, sorted by name.
 func (s *State) ModelLines() []ModelLine {
 	all := make([]ModelLine, 0, len(s.models))

@@ -183,6 +183,6 @@ func overdue(l *history.Line, now time.Time) []state.Alert {
 
 	a.Summary = fmt.Sprintf("No version of model %s has been sealed since %s, which is much longer than usual.%s %s",
 		l.Name, time.UnixMicro(seals[0]).UTC().Format(time.DateOnly), consequence,
-		cmp.Or(l.UnsealedNote(), "No job has posted results since then."))
+		cmp.Or(l.UnsealedNote(), "No newer version has results, so the job may not be running."))
 	return []state.Alert{a}
 }

@@ -17,7 +17,8 @@ type Line struct {
 	// Space is the newest version, which was stored at SpaceAt.
 	Space   *loop.Space
 	SpaceAt int64
-	// Versions are the sealed versions, in the order of sealing, and Unsealed the names of the others that have outcomes.
+	// Versions are the sealed versions, in the order of sealing, and Unsealed the names of the recent others
+	// that have outcomes.
 	Versions []Version
 	Unsealed []string
 	// Campaigns are those of the space that learn from the line, or have generated its training data.
@@ -104,8 +105,8 @@ func (l *Line) addVersions(s *state.State, line *state.ModelLine, campaigns []st
 		}
 	}
 
-	for _, v := range line.Open {
-		if rows, _ := l.rowsOf(&v); rows > 0 {
+	for _, v := range s.LatestVersions(l.Name, RecentVersions) {
+		if rows, _ := l.rowsOf(&v); rows > 0 && !v.Sealed {
 			l.Unsealed = append(l.Unsealed, v.Version)
 		}
 	}

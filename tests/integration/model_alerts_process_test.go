@@ -53,7 +53,7 @@ func (c *crew) awaitRules(rules ...string) (alerts []api.Attention) {
 	c.t.Helper()
 	c.await(fmt.Sprint("the alerts ", rules), func() bool {
 		list, _ := c.client.Attention(c.ctx)
-		alerts = lists.Filter(list.Items, func(a api.Attention) bool { return a.Kind == api.AttentionAlert })
+		alerts = lists.Filter(list.Items, func(a api.Attention) bool { return a.Rule != "" })
 		return list.Items != nil && slices.Equal(lists.Map(alerts, func(a api.Attention) string { return a.Rule }), rules)
 	})
 	return alerts

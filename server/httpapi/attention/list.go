@@ -60,7 +60,6 @@ var kindOrder = []string{
 	api.AttentionBudget,
 	api.AttentionPaused,
 	api.AttentionStalled,
-	api.AttentionAlert,
 	api.AttentionDeadline,
 	api.AttentionProposal,
 	api.AttentionReview,

@@ -120,8 +120,8 @@ func openAlerts(s *state.State) (items []api.Attention) {
 			owner = cmp.Or(c.Campaign.Owner, owner)
 		}
 		items = append(items, api.Attention{
-			Kind:      api.AttentionAlert,
-			ID:        itemID(api.AttentionAlert, a.Key, a.Since),
+			Kind:      api.AttentionReview, // released clients know no kind for alerts
+			ID:        itemID("alert", a.Key, a.Since),
 			Rule:      a.Rule,
 			Summary:   a.Summary,
 			Command:   a.Command,
