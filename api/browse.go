@@ -153,6 +153,8 @@ type AccuracyOptions struct {
 	Selection
 	Control string `query:"control" example:"uniform" doc:"A campaign of the same space to compare with, or - for none. Default: the experiment's control, or else the space's only campaign with the strategy uniform"`
 	Exam    string `query:"exam" example:"exam.eval" doc:"The evaluation set, or - for the outcomes that each campaign learns from. Default: a set on which both campaigns' newest models were evaluated, held out if possible"`
+
+	PreferReal bool `query:"prefer_real" doc:"Chart only real examples, if a model has results on any. The verdict is not affected"`
 }
 
 // Accuracy has the accuracy of a campaign's model versions, overall and by slice. The exam is the evaluation set on
@@ -168,6 +170,7 @@ type Accuracy struct {
 	Metric     string      `json:"metric,omitempty" doc:"The figure that the verdict compares" example:"mean dice"`
 	Runs       []PairedRun `json:"runs,omitempty" doc:"The verdict's figures for each training seed"`
 	Compared   []string    `json:"compared,omitempty" doc:"The model versions that the verdict compares, as LINE@VERSION: the campaign's, then the control's"`
+	ComparedOn string      `json:"compared_on,omitempty" doc:"The verdict's evaluation set; - for outcomes without a set"`
 	Notes      []string    `json:"notes,omitempty" doc:"The evaluation set, what the verdict's interval covers, and caveats"`
 
 	// The other choices for Control and Exam.
@@ -208,6 +211,7 @@ type AccuracyPoint struct {
 	ModelLine    string  `json:"model_line,omitempty"`
 	ModelVersion string  `json:"model_version"`
 	EvalSet      string  `json:"eval_set,omitempty" doc:"The evaluation set. Omitted if the point counts all sets that the campaign learns from"`
+	Origin       string  `json:"origin,omitempty" enum:"real,synthetic,mixed" doc:"The origin of the counted examples"`
 	Round        int     `json:"round" doc:"The campaign's round when the version's first outcome was posted"`
 	Samples      int64   `json:"samples" doc:"The training samples by then, an upper bound on its training data"`
 	Rows         int64   `json:"rows" doc:"The number of outcomes"`
@@ -228,7 +232,11 @@ type FailureRate struct {
 
 // Accuracy returns the accuracy of a campaign's models by version and slice, beside a control.
 func (c *Client) Accuracy(ctx context.Context, campaign string, o AccuracyOptions) (Accuracy, error) {
-	return get[Accuracy](ctx, c, campaignPath(campaign, "accuracy"), o.query("control", o.Control, "exam", o.Exam))
+	query := o.query("control", o.Control, "exam", o.Exam)
+	if o.PreferReal {
+		query.Set("prefer_real", "true")
+	}
+	return get[Accuracy](ctx, c, campaignPath(campaign, "accuracy"), query)
 }
 
 // SampleFilter selects a page of a campaign's committed samples.

@@ -14,7 +14,8 @@ type DatasetImpact struct {
 	// Models lists sealed versions, as LINE@VERSION.
 	Models  [2][]string `json:"models" doc:"The models trained on A but not B, and those trained on B but not A"`
 	EvalSet string      `json:"eval_set" doc:"The evaluation set of the comparison; - for outcomes without a set"`
-	HeldOut bool        `json:"held_out" doc:"True if the set is not training data, and no decision has used it"`
+	Origin  string      `json:"origin,omitempty" enum:"real,synthetic,mixed" doc:"The origin of the compared examples"`
+	HeldOut bool        `json:"held_out" doc:"True if the set is not training data, and steers no campaign"`
 	Verdict string      `json:"verdict,omitempty" doc:"The overall result as a sentence, if the comparison is paired"`
 	Paired  bool        `json:"paired" doc:"True if the comparison is paired: it uses only examples on which all models were evaluated. Otherwise each model uses its own examples drawn from the target distribution"`
 	// Everything covers the examples drawn from the target distribution, if there are any.
@@ -45,6 +46,25 @@ func (c *Client) DatasetImpact(
 func (c *Client) DatasetImpactOn(
 	ctx context.Context, name string, version int, with, line, evalSet string,
 ) (DatasetImpact, error) {
-	query := Selection{}.query("with", with, "model", line, "eval_set", evalSet)
+	return c.DatasetImpactWith(ctx, name, version, ImpactOptions{With: with, Line: line, EvalSet: evalSet})
+}
+
+// ImpactOptions selects what a dataset version is compared with, and on which examples.
+type ImpactOptions struct {
+	With    string `query:"with" required:"true" example:"loop@4" doc:"The version to compare with: NAME@VERSION, or NAME for the latest"`
+	Line    string `query:"model" example:"detector" doc:"Only models of this line. Required if several lines were trained on both versions"`
+	EvalSet string `query:"eval_set" example:"test" doc:"NAME or NAME@VERSION. Default: a set that all models have outcomes on, held out if possible"`
+
+	PreferReal bool `query:"prefer_real" doc:"Compare on real examples if possible, even unpaired. eval_set may then list a set per model"`
+}
+
+// DatasetImpactWith is like DatasetImpact, with all options.
+func (c *Client) DatasetImpactWith(
+	ctx context.Context, name string, version int, o ImpactOptions,
+) (DatasetImpact, error) {
+	query := Selection{}.query("with", o.With, "model", o.Line, "eval_set", o.EvalSet)
+	if o.PreferReal {
+		query.Set("prefer_real", "true")
+	}
 	return get[DatasetImpact](ctx, c, v1Path("datasets", name, number(version), "impact"), query)
 }

@@ -48,7 +48,7 @@ Examples:
 				Name:        "eval-set",
 				Aliases:     []string{"exam"},
 				Usage:       "measure accuracy on the evaluation set `NAME`[@VERSION]",
-				DefaultText: "a held-out set, if there is one",
+				DefaultText: "real examples, if there are any",
 			},
 			flags.OptionalFloat("price-per-hour", "the price `X` of one hour of generation, for reporting costs",
 				"the campaign's price, if any"),

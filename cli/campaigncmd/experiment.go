@@ -75,7 +75,7 @@ Example:
 				Name:      "show",
 				Usage:     "compare the arms' samples, cost and accuracy",
 				ArgsUsage: "NAME",
-				Flags:     []cli.Flag{cmdutil.EvalSetFlag()},
+				Flags:     []cli.Flag{cmdutil.EvalSetFlag("a held-out set, if there is one")},
 				Description: `Compares each arm's models with the control's, on the same examples of one evaluation set. A positive
 gain means that the arm is the better one. The verdict covers all finished seeds. With one seed, the
 command also shows each arm's newest sealed model, with intervals that leave out the training seed.

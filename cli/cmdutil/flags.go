@@ -58,10 +58,9 @@ func AuditInfo(c *cli.Context) api.Steer {
 	return api.Steer{Author: cmp.Or(c.String("author"), author.Default()), Reason: c.String("reason")}
 }
 
-// EvalSetFlag returns the flag --eval-set of a command that compares models.
-func EvalSetFlag() cli.Flag {
-	return flags.OptionalString("eval-set", "compare on the evaluation set `NAME`[@VERSION]",
-		"a held-out set, if there is one")
+// EvalSetFlag returns the flag --eval-set of a command that compares models. preferred describes its default.
+func EvalSetFlag(preferred string) cli.Flag {
+	return flags.OptionalString("eval-set", "compare on the evaluation set `NAME`[@VERSION]", preferred)
 }
 
 // ObservationFlags returns the flags that select among the posted observations.

@@ -10,6 +10,8 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/internal/humanize"
+	"hone/loop"
+	"hone/server/comparison"
 )
 
 func datasetImpactCommand() *cli.Command {
@@ -19,8 +21,8 @@ func datasetImpactCommand() *cli.Command {
 		ArgsUsage: "A[@VERSION] B[@VERSION]",
 		Flags: []cli.Flag{
 			flags.String("model", "include only versions of this model `LINE`"),
-			cmdutil.EvalSetFlag(),
-			flags.Bool("all", "also show slices with no significant difference"),
+			cmdutil.EvalSetFlag(realByDefault),
+			allSlicesFlag(),
 		},
 		Description: `Uses the sealed models that are recorded as trained on either version. hone.Run in Python records
 that automatically; hone model trained-on does it manually.
@@ -32,10 +34,23 @@ Example:
 			if err != nil {
 				return err
 			}
-			d, err := cmdutil.RetryingClient(c).
-				DatasetImpactOn(c.Context, name, version, second, c.String("model"), c.String("eval-set"))
+			d, err := cmdutil.RetryingClient(c).DatasetImpactWith(c.Context, name, version, api.ImpactOptions{
+				With:       second,
+				Line:       c.String("model"),
+				EvalSet:    c.String("eval-set"),
+				PreferReal: true,
+			})
 			return cmdutil.ShowResult(c, d, err, func(w io.Writer, d *api.DatasetImpact) {
-				writeImpact(w, d, c.Bool("all"))
+				cmdutil.WriteFields(w,
+					d.A, "trained "+humanize.List(d.Models[0]),
+					d.B, "trained "+humanize.List(d.Models[1]),
+					"evaluation set", describeExamples(d),
+				)
+				cmdutil.WriteOptional(w, "\n%s\n", d.Verdict)
+
+				// With one model per version, an interval would omit the variation between runs.
+				hasRuns := len(d.Models[0])+len(d.Models[1]) > 2
+				writeImpact(w, d, c.Bool("all"), hasRuns)
 			})
 		},
 	}
@@ -44,20 +59,28 @@ Example:
 // impactRows is the maximum number of differing slices shown.
 const impactRows = 15
 
-// writeImpact compares the models that were trained on the versions d.A (d.Models[0]) and d.B (d.Models[1]). The server
-// reports failure rates, and the table shows accuracies.
-func writeImpact(w io.Writer, d *api.DatasetImpact, showAll bool) {
-	set := d.EvalSet
-	if !d.Paired {
-		set += ", but different examples of it: not paired"
-	}
+const realByDefault = "real examples, if there are any"
 
-	cmdutil.WriteFields(w,
-		d.A, "trained "+humanize.List(d.Models[0]),
-		d.B, "trained "+humanize.List(d.Models[1]),
-		"evaluation set", set,
-	)
-	cmdutil.WriteOptional(w, "\n%s\n", d.Verdict)
+func allSlicesFlag() cli.Flag {
+	return flags.Bool("all", "also show slices with no significant difference")
+}
+
+// describeExamples names a comparison's evaluation set, the origin of its examples, and whether they are paired.
+func describeExamples(d *api.DatasetImpact) string {
+	text := d.EvalSet
+	if text == loop.NoEvalSet {
+		text = "unnamed"
+	}
+	text += humanize.Optional(" (%s examples)", comparison.OriginText(d.Origin))
+	if !d.Paired {
+		text += ", but different examples: not paired"
+	}
+	return text
+}
+
+// writeImpact writes a comparison's table of slices, and its notes. The server reports failure rates, and the table
+// shows accuracies.
+func writeImpact(w io.Writer, d *api.DatasetImpact, showAll, showIntervals bool) {
 	fmt.Fprintln(w)
 
 	insignificant := 0
@@ -76,9 +99,7 @@ func writeImpact(w io.Writer, d *api.DatasetImpact, showAll bool) {
 		}
 
 		gain := cmdutil.Points(-slice.Difference.Expected)
-
-		// Show the interval only if a version has several models: otherwise it omits the variation between runs.
-		if len(d.Models[0])+len(d.Models[1]) > 2 {
+		if showIntervals {
 			gain = cmdutil.Gain(slice.Difference)
 		}
 

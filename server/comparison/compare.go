@@ -25,6 +25,8 @@ type Request struct {
 	BySeed bool
 	// EvalSet is NAME or NAME@VERSION, or "" to choose a set.
 	EvalSet string
+	// OnlyReal leaves out the outcomes on synthetic examples. See [Request.PreferReal].
+	OnlyReal bool
 	// Task selects one task. If it is nil, the outcomes of all tasks count together.
 	Task *string
 	// Criterion, if set, replaces accuracy. It needs BySeed and Task: see [Request.UseCriterion].
@@ -271,10 +273,14 @@ const notHeldOut = "The evaluation set is not held out: %s, so results on it may
 
 // Caveats names a set on which accuracy is shown without a comparison, and warns if it is not held out.
 func (s *Set) Caveats() []string {
-	if s.Used == "" {
-		return []string{"Accuracy is measured on " + describe(s.Name) + ", which is held out."}
+	measured := "Accuracy is measured on " + s.describeExamples()
+	switch {
+	case s.Used != "":
+		return []string{measured + ".", fmt.Sprintf(notHeldOut, s.Used)}
+	case s.Steers:
+		return []string{measured + ", which also steers a campaign."}
 	}
-	return []string{"Accuracy is measured on " + describe(s.Name) + ".", fmt.Sprintf(notHeldOut, s.Used)}
+	return []string{measured + ", which is held out."}
 }
 
 // Obstacle separates the errors that only say why models cannot be compared from the fatal ones:

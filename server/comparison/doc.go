@@ -18,6 +18,10 @@
 // labels against predictions. The package reads only by SQL, and stores nothing. The queries of NAME.go are in
 // NAME.sql, and [Rows] reads their results by column name.
 //
+// A figure that stands alone for a model comes from real examples, if there are any: [Request.PreferReal] chooses
+// them, and [Request.Headline] finds a campaign's newest model that has some. [Request.Impact] compares the models of
+// two datasets, and [Versions] two models for a deployment gate. Verdicts of experiments need a held-out set instead.
+//
 // # Failures
 //
 // Models that cannot be compared cause a [*loop.Error], which names the cause and a remedy. Whatever weakens a
@@ -25,7 +29,8 @@
 //
 // # Invariants guarded here
 //
-// No result mixes evaluation sets, or counts an example for only one side unless asked to. No interval or
-// conclusion leaves out the variation between training runs, or the earlier looks at an experiment. No side wins
-// because it lacks outcomes. Totals never count as examples, and counts are never paired. Names are quoted in SQL.
+// No result mixes evaluation sets, or counts an example for only one side, unless it is marked as unpaired. A set that
+// steers is never called held out. No interval or conclusion leaves out the variation between training runs, or the
+// earlier looks at an experiment. No side wins because it lacks outcomes. Totals never count as examples, and counts
+// are never paired. Names are quoted in SQL.
 package comparison

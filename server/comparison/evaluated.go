@@ -62,15 +62,17 @@ func (s *Source) Models(ctx context.Context, names []string, maxRecent int) ([]E
 // Accuracy is a model version's accuracy on an evaluation set.
 type Accuracy struct {
 	Model, Set string
-	Rows       int64
-	Accuracy   float64
+	// Origin is [Real] or [Synthetic].
+	Origin   string
+	Rows     int64
+	Accuracy float64
 	// Loss is the mean loss, or nil.
 	Loss *float64
 }
 
-// Accuracies counts the outcomes that meet an SQL condition, by model version and set, the latest version first. As in
-// a comparison, only the examples that were drawn from the target count, if the set has any, and the repeated rows of
-// a version that is not sealed count once, by their mean.
+// Accuracies counts the outcomes that meet an SQL condition, by model version, set and origin: the latest version
+// first, and its real examples first. As in a comparison, only the examples that were drawn from the target count, if
+// the set has any, and the repeated rows of a version that is not sealed count once, by their mean.
 func (s *Source) Accuracies(ctx context.Context, where string, limit int) ([]Accuracy, error) {
 	return Rows[Accuracy](ctx, s, queries.Text("accuracies",
 		s.Schema, s.Space.Name, where, limit, s.object(), setDisplayName, failureDefinitions))

@@ -44,19 +44,19 @@ LEFT JOIN main.models USING (model_line, model_version)
 ORDER BY began DESC, sequence DESC
 
 -- name: accuracies(schema, space, condition, limit, object, set_label, failure_definitions)
--- The accuracy and mean loss by model version and set. See Source.Accuracies.
+-- The accuracy and mean loss by model version, set and origin. See Source.Accuracies.
 -- example: object = object
 WITH definitions AS (
 	FROM ({failure_definitions}) WHERE space = $space
 ), judged AS (
 	-- A row's failure comes from the campaign that defines it, or else from the posted column correct.
-	SELECT model_line, model_version, eval_set, _source, _sequence, loss, failed,
+	SELECT model_line, model_version, eval_set, origin, _source, _sequence, loss, failed,
 		hash(example, _task, {object}) AS outcome
 	FROM "$schema".examined
 	SEMI JOIN definitions USING (campaign, entry, model_line, model_version)
 	WHERE {condition}
 	UNION ALL
-	SELECT model_line, model_version, eval_set, _source, _sequence, loss, NOT correct,
+	SELECT model_line, model_version, eval_set, origin, _source, _sequence, loss, NOT correct,
 		hash(example, _task, {object})
 	FROM "$schema".outcomes
 	ANTI JOIN definitions USING (model_line, model_version)
@@ -67,6 +67,7 @@ WITH definitions AS (
 		model_line,
 		model_version,
 		eval_set,
+		origin,
 		coalesce(_source = 'target', false) AS from_target,
 		if(sealed, NULL, outcome) AS repeated,
 		if(repeated IS NULL, count(*), 1) AS row_count,
@@ -77,16 +78,17 @@ WITH definitions AS (
 	FROM judged
 	LEFT JOIN main.models USING (model_line, model_version)
 	WHERE failed IS NOT NULL
-	GROUP BY model_line, model_version, eval_set, from_target, repeated
+	GROUP BY model_line, model_version, eval_set, origin, from_target, repeated
 )
 SELECT
 	model_line || '@' || model_version AS model,
 	{set_label} AS set,
+	origin,
 	sum(row_count) AS rows,
 	1 - sum(failures) / sum(row_count) AS accuracy,
 	sum(total_loss) / sum(losses) AS loss
 FROM counted
-GROUP BY model, set, from_target
-QUALIFY from_target = max(from_target) OVER (PARTITION BY model, set)
-ORDER BY max(max(latest)) OVER (PARTITION BY model) DESC, model, rows DESC, set
+GROUP BY model, set, origin, from_target
+QUALIFY from_target = max(from_target) OVER (PARTITION BY model, set, origin)
+ORDER BY max(max(latest)) OVER (PARTITION BY model) DESC, model, origin <> 'real', rows DESC, set
 LIMIT $limit

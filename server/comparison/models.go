@@ -45,7 +45,7 @@ func (m Model) String() string { return m.Line + "@" + m.Version }
 // Newest returns the newest version with outcomes of a campaign's learn_from entry: a sealed one, if there is one.
 // It fails only if no version has outcomes; the error then asks for a sealed one, which a comparison needs.
 func (s *Source) Newest(ctx context.Context, campaign string, entry int) (Model, error) {
-	models, err := s.newest(ctx, []string{campaign}, entry)
+	models, err := s.newest(ctx, []string{campaign}, entry, "true")
 	if err == nil && len(models) == 0 {
 		err = noSealedModelError(campaign)
 	}
@@ -66,9 +66,10 @@ func (row *modelRow) model() Model {
 	return m
 }
 
-// newest is like Newest for several campaigns. It omits those without a model.
-func (s *Source) newest(ctx context.Context, campaigns []string, entry int) (map[string]Model, error) {
-	rows, err := Rows[modelRow](ctx, s, queries.Text("newest_models", inList(campaigns), entry))
+// newest is like Newest for several campaigns, among the versions that meet an SQL condition. It omits the campaigns
+// without such a model.
+func (s *Source) newest(ctx context.Context, campaigns []string, entry int, where string) (map[string]Model, error) {
+	rows, err := Rows[modelRow](ctx, s, queries.Text("newest_models", inList(campaigns), entry, where))
 
 	models := map[string]Model{}
 	for _, row := range rows {
@@ -156,7 +157,7 @@ func (r *Request) Campaigns(ctx context.Context, pairs []Pair) (Result, error) {
 	for _, p := range pairs {
 		names = append(names, p.Control, p.Campaign)
 	}
-	models, err := r.newest(ctx, names, 0) // of the first learn_from entry
+	models, err := r.newest(ctx, names, 0, "true") // of the first learn_from entry
 	if err != nil {
 		return Result{}, err
 	}

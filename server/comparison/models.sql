@@ -1,6 +1,14 @@
--- name: newest_models(campaigns, entry)
--- For each campaign, the newest model version of a learn_from entry: a sealed one, if there is one.
+-- name: has_real_outcomes(schema)
+-- within: FROM main.models WHERE {}
+(model_line, model_version) IN (
+	SELECT DISTINCT (model_line, model_version) FROM "$schema".outcomes WHERE origin = 'real'
+)
+
+-- name: newest_models(campaigns, entry, condition)
+-- For each campaign, the newest model version of a learn_from entry that meets a condition: a sealed one, if there is
+-- one.
 -- example: campaigns = 'a', 'b'
+-- example: condition = {has_real_outcomes}
 WITH versions AS (
 	SELECT campaign, entry, model_line, model_version, metric, task, better, threshold, sealed, sequence, planned_seeds,
 		trained_rounds[campaign] AS trained_round,
@@ -21,6 +29,7 @@ WITH versions AS (
 	FROM versions
 ), newest AS (
 	FROM placed
+	WHERE {condition}
 	QUALIFY row_number() OVER (PARTITION BY campaign ORDER BY sealed DESC, place DESC, began DESC, sequence DESC) = 1
 )
 SELECT

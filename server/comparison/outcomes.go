@@ -39,6 +39,13 @@ func (s *Source) examinedColumns() string {
 
 // outcomes returns the query for those of a model's outcomes that the request's figure is computed from.
 func (r *Request) outcomes(m Model) string {
+	if r.OnlyReal {
+		return queries.Text("real_outcomes", r.outcomesOfAnyOrigin(m))
+	}
+	return r.outcomesOfAnyOrigin(m)
+}
+
+func (r *Request) outcomesOfAnyOrigin(m Model) string {
 	// Outcomes in which this column is NULL are left out. m.failed, if set, is the model's own SQL condition for a
 	// failure.
 	required := "_failed"

@@ -18,6 +18,10 @@ WHERE model_line = $line AND model_version = $version
 	AND _failed IS NOT NULL
 	AND ($task IS NULL OR coalesce(_task, '') = $task)
 
+-- name: real_outcomes(outcomes)
+FROM ({outcomes})
+WHERE origin = 'real'
+
 -- name: outcomes_on_set(outcomes, columns, on_set)
 -- example: columns = *
 -- example: on_set = eval_set = 'test'

@@ -65,10 +65,13 @@ func (r *Result) Figures(name, control string) string {
 	if r.Examples > 0 {
 		text += humanize.Thousands(r.Examples) + " "
 	}
-	if r.HeldOut {
-		return text + "held-out examples"
+	switch {
+	case !r.HeldOut:
+		return text + "examples that are not held out"
+	case r.Set.Steers:
+		return text + "new examples of a set that steers"
 	}
-	return text + "examples that are not held out"
+	return text + "held-out examples"
 }
 
 // Sentence states the figures and the conclusion.

@@ -22,6 +22,10 @@ type Set struct {
 	Own bool
 	// Used says why the set is not held out; it is empty if the set is held out.
 	Used string
+	// Steers is true if a campaign learns from the set, even if no decision has shaped these models by it.
+	Steers bool
+	// Origin is that of the counted outcomes: [Real], [Synthetic] or [Mixed].
+	Origin string
 	// Rows is the largest number of outcomes that one of the models has on the set.
 	Rows int
 	// HasCounts says that some examples are known only by their number, as in a confusion matrix, and so have no pairs.
@@ -31,10 +35,18 @@ type Set struct {
 	// oneOutcomePerExample also requires that all models have the same examples, and that none names a group. Listing
 	// them then needs no grouping, and joins only the control's failures.
 	oneOutcomePerExample bool
+	// byModel, if set, has a separate set for each model, by LINE@VERSION. Name then lists those sets.
+	byModel map[string]string
 }
+
+// isHeldOut reports whether the set may be called held out.
+func (s *Set) isHeldOut() bool { return s.Used == "" && !s.Steers }
 
 // Of returns the set's name for one model.
 func (s *Set) Of(m Model) string {
+	if s.byModel != nil {
+		return s.byModel[m.String()]
+	}
 	if s.Own {
 		return loop.EvaluationSet(m.Campaign) + versionOf(s.Name)
 	}

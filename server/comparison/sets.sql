@@ -50,6 +50,15 @@ WITH compared AS (
 		WHERE counts
 	)
 	SEMI JOIN involved USING (campaign)
+), will_steer AS (
+	-- The sets whose outcomes count in a round that is not decided yet.
+	SELECT {set_name} AS steering_set
+	FROM main.campaign_models
+	SEMI JOIN involved USING (campaign)
+	SEMI JOIN (
+		FROM main.campaigns WHERE state IN ('running', 'paused') AND round < coalesce(nullif(rounds, 0), round + 1)
+	) USING (campaign)
+	WHERE counts
 ), tilted AS (
 	FROM (FROM main.campaigns UNION ALL BY NAME SELECT '' AS like_dataset WHERE false)
 	SEMI JOIN involved USING (campaign)
@@ -65,6 +74,7 @@ WITH compared AS (
 		bool_or(_source IS NULL) AS has_training_rows,
 		coalesce(bool_or(_source = 'target'), false) AS from_target,
 		bool_and(origin = 'real') AS is_real,
+		bool_or(origin = 'real') AS has_real,
 		bool_or($requested = '' OR coalesce({on_requested}, false)) AS is_requested,
 		list(DISTINCT eval_set) FILTER (ends_with(eval_set, $version)) AS versions,
 		min(posted_at) AS first_post
@@ -94,7 +104,8 @@ WITH compared AS (
 				OR decided_at <= first_post AND (eval_set = set_name OR list_has_any(versions, [eval_set, set_name]))
 			)
 		)
-	END AS reason
+	END AS reason,
+	set_name IN (SELECT steering_set FROM steering UNION SELECT steering_set FROM will_steer) AS steers
 	FROM classified
 ), candidates AS (
 	-- Each model's own set counts twice: under its name, and as a part of one candidate that joins all own sets.
@@ -106,6 +117,8 @@ SELECT
 	arg_max(set_name, model) AS name,
 	own,
 	max(reason) AS used,
+	bool_or(steers) AS steers,
+	CASE WHEN bool_and(is_real) THEN 'real' WHEN bool_or(has_real) THEN 'mixed' ELSE 'synthetic' END AS origin,
 	max(outcomes) AS rows,
 	bool_or(anonymous > 0) AS has_counts,
 	bool_or(summaries > 0) AS has_summaries,

@@ -29,11 +29,27 @@ func (r *Request) Measure(ctx context.Context) (Result, error) {
 // BySlice compares the sides overall, and in each of the request's slices that has enough examples. The slices with a
 // significant difference come first, and then the larger differences.
 func (r *Request) BySlice(result *Result) (overall api.ImpactSlice, bySlice []api.ImpactSlice) {
+	names, differences, correctedAlpha := r.testedSlices(result)
+	bySlice = lists.Tabulate(len(differences), func(i int) api.ImpactSlice {
+		return sliceImpact(names[i], &differences[i], correctedAlpha)
+	})
+	slices.SortStableFunc(bySlice, func(a, b api.ImpactSlice) int {
+		switch {
+		case a.Differs == b.Differs:
+			return cmp.Compare(math.Abs(b.Difference.Expected), math.Abs(a.Difference.Expected))
+		case a.Differs:
+			return -1
+		}
+		return 1
+	})
+	return sliceImpact("everything", result.Overall, alpha), bySlice
+}
+
+// testedSlices returns the names and sums of the slices that have enough examples, and their significance level.
+func (r *Request) testedSlices(result *Result) (names []string, differences []Sums, correctedAlpha float64) {
 	tooFew := func(difference *Sums) bool {
 		return min(difference.Groups[0], difference.Groups[1]) < MinGroups
 	}
-	var names []string
-	var differences []Sums
 	for i, slice := range r.Slices {
 		// An evaluation set oversamples narrow slices of interest, and those examples would bias every broad slice that
 		// contains them. So they are used only if too few examples were drawn from the target, and only for a narrow
@@ -51,20 +67,7 @@ func (r *Request) BySlice(result *Result) (overall api.ImpactSlice, bySlice []ap
 
 	// Many slices are tested at once, so the significance level is corrected for multiple comparisons.
 	paired := lists.Map(differences, func(s Sums) statistics.Difference { return s.Difference })
-	correctedAlpha := statistics.Discoveries(paired)
-	bySlice = lists.Tabulate(len(differences), func(i int) api.ImpactSlice {
-		return sliceImpact(names[i], &differences[i], correctedAlpha)
-	})
-	slices.SortStableFunc(bySlice, func(a, b api.ImpactSlice) int {
-		switch {
-		case a.Differs == b.Differs:
-			return cmp.Compare(math.Abs(b.Difference.Expected), math.Abs(a.Difference.Expected))
-		case a.Differs:
-			return -1
-		}
-		return 1
-	})
-	return sliceImpact("everything", result.Overall, alpha), bySlice
+	return names, differences, statistics.Discoveries(paired)
 }
 
 func sliceImpact(name string, d *Sums, alpha float64) api.ImpactSlice {

@@ -23,7 +23,7 @@ type accuracyRow struct {
 // campaign or its control) learns from. wanted[0] is the whole space. If evalSet is empty, the outcomes are those that
 // the campaign learns from.
 func accuracy(
-	ctx context.Context, sql Query, a *arm, wanted []SliceAccuracy, evalSet string,
+	ctx context.Context, sql Query, a *arm, wanted []SliceAccuracy, evalSet string, onlyReal bool,
 ) ([][]AccuracyPoint, error) {
 	curves := make([][]AccuracyPoint, len(wanted))
 	if len(a.config.LearnFrom) == 0 {
@@ -64,6 +64,9 @@ func accuracy(
 	if limit := maxCurvePoints / (len(conditions) + 1); len(a.versions) > limit {
 		judged.Where = "model_version IN (" + humanize.List(lists.Map(thinned(a.versions, limit), api.SQLText)) + ")"
 	}
+	if onlyReal {
+		judged.Where += " AND origin = 'real'"
+	}
 	query = queries.Text("accuracy", judged.Query(), comparison.EachMatch(append(conditions, "true")))
 	rows, err := queryRows[accuracyRow](ctx, q, query)
 	if err != nil {
@@ -79,6 +82,7 @@ func accuracy(
 		}
 
 		p := points[version]
+		p.Origin = row.Origin
 		p.Rows = row.Rows
 		p.Groups = row.Groups
 		p.Examples = row.Examples

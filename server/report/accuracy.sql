@@ -32,13 +32,14 @@ ORDER BY samples NULLS FIRST, began, model_version
 -- example: judged = FROM s.judged
 -- example: slices = unnest([0, 1])
 WITH judged AS (
-	SELECT model_version, "group", failed, {slices} AS _slice,
+	SELECT model_version, "group", origin, failed, {slices} AS _slice,
 		hash(split_part(eval_set, '@', 1), _task, example, sample) AS _example
 	FROM ({judged})
 ), counted AS (
 	SELECT
 		_slice AS slice,
 		model_version,
+		if(min(origin) = max(origin), min(origin)::VARCHAR, 'mixed') AS origin,
 		count(*) AS rows,
 		count(DISTINCT "group") AS groups,
 		count(*) FILTER (NOT failed) AS correct

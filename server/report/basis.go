@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -21,34 +22,72 @@ type Basis struct {
 	Caveats []string `json:"caveats,omitempty"`
 	// Run has the compared models of the control and of the campaign. The comparison may also have other seeds.
 	Run api.PairedRun `json:"-"`
+	// ComparedOn is the comparison's set, as the campaign names it. It may differ from Exam.
+	ComparedOn string `json:"-"`
 	// controlEvalSet is the control's counterpart of Exam, which differs if each campaign generated its own set.
 	controlEvalSet string
+	// set is the verdict's set, with no Origin, or else the best set of the newest models.
+	set comparison.Set
+	// onlyReal leaves the synthetic examples of Exam out of the curves.
+	onlyReal bool
 }
 
-// chooseBasis compares a campaign, arms[0], with its control, arms[1], if it has one. If they cannot be compared, it
-// chooses the best evaluation set that they share, or else the campaign's best. evalSet and known are as Exam and
-// Comparison in [Options]: the set that the user asked for, or "", and a comparison that is already computed, or nil.
-//
-// An obstacle (see [comparison.Obstacle]) is an error that only says why models cannot be compared. The report goes on
-// after one; any other error is fatal.
+// chooseBasis compares a campaign, arms[0], with its control, arms[1], if it has one, and chooses the outcomes of the
+// curves. With preferReal, those are on real examples if the campaign has any, whichever set the verdict uses. evalSet
+// and known are as Exam and Comparison in [Options]: the set that the user asked for, or "", and a comparison that is
+// already computed, or nil.
 func chooseBasis(
-	ctx context.Context, sql Query, arms []*arm, evalSet string, known *api.Verdict,
-) (b Basis, err error) {
-	b.Exam = evalSet
-	b.controlEvalSet = evalSet
-	campaign := arms[0]
-	control := arms[len(arms)-1] // the campaign itself, if it has no control
+	ctx context.Context, sql Query, arms []*arm, evalSet string, known *api.Verdict, preferReal bool,
+) (Basis, error) {
 	request := comparison.Request{
 		Source: comparison.Source{
 			Query:    sql,
-			Space:    campaign.space,
-			Schema:   campaign.schema,
-			Sequence: max(campaign.Sequence, control.Sequence),
+			Space:    arms[0].space,
+			Schema:   arms[0].schema,
+			Sequence: max(arms[0].Sequence, arms[len(arms)-1].Sequence),
 		},
 		EvalSet: evalSet,
 	}
+	b, err := compareArms(ctx, request, arms, known)
+	if err != nil {
+		return b, err
+	}
+
+	var headline *comparison.Headline
+	if preferReal && b.set.Origin != comparison.Real {
+		headline, err = request.Headline(ctx, arms[0].Name, cmp.Or(b.ComparedOn, evalSet))
+	}
+
+	switch {
+	case headline != nil:
+		b.onlyReal = true
+		if headline.Set.Name != b.ComparedOn {
+			b.Caveats = append(b.Caveats, headline.Caveats()...)
+			b.Exam = headline.Set.Name
+			b.controlEvalSet = b.Exam
+		}
+	case b.Comparison == nil && b.set.Name != "":
+		b.Caveats = append(b.Caveats, b.set.Caveats()...)
+		b.onlyReal = preferReal && b.set.Origin == comparison.Real
+	}
+	return b, err
+}
+
+// compareArms compares a campaign with its control. If they cannot be compared, it chooses the best evaluation set that
+// they share, or else the campaign's best.
+//
+// An obstacle (see [comparison.Obstacle]) is an error that only says why models cannot be compared. The report goes on
+// after one; any other error is fatal.
+func compareArms(
+	ctx context.Context, request comparison.Request, arms []*arm, known *api.Verdict,
+) (b Basis, err error) {
+	b.Exam = request.EvalSet
+	b.controlEvalSet = request.EvalSet
+	campaign := arms[0]
+	control := arms[len(arms)-1] // the campaign itself, if it has no control
 
 	useSet := func(set *comparison.Set) {
+		b.set = *set
 		b.Exam = set.Of(comparison.Model{Campaign: campaign.Name})
 		b.controlEvalSet = set.Of(comparison.Model{Campaign: control.Name})
 	}
@@ -62,6 +101,7 @@ func chooseBasis(
 
 		if err == nil {
 			useSet(&comparison.Set{Name: b.Comparison.EvalSet, Own: b.Comparison.OwnSets})
+			b.ComparedOn = b.Exam
 			b.describeComparison(campaign.Name)
 			return b, nil
 		}
@@ -101,7 +141,6 @@ func chooseBasis(
 				control = campaign
 			}
 			useSet(&set)
-			b.Caveats = append(b.Caveats, set.Caveats()...)
 			break
 		}
 	}
@@ -162,10 +201,10 @@ func (b *Basis) describeComparison(campaign string) {
 // If there is no comparison on a set, the control keeps only the points
 // that are on the same examples as one of the campaign's.
 func (b *Basis) addCurves(ctx context.Context, sql Query, arms []*arm, wanted []SliceAccuracy) error {
-	campaignCurves, err := accuracy(ctx, sql, arms[0], wanted, b.Exam)
+	campaignCurves, err := accuracy(ctx, sql, arms[0], wanted, b.Exam, b.onlyReal)
 	controlCurves := make([][]AccuracyPoint, len(wanted))
 	if err == nil && len(arms) > 1 && !arms[1].isBefore() {
-		controlCurves, err = accuracy(ctx, sql, arms[1], wanted, b.controlEvalSet)
+		controlCurves, err = accuracy(ctx, sql, arms[1], wanted, b.controlEvalSet, b.onlyReal)
 	}
 	if err != nil {
 		return err
@@ -174,7 +213,8 @@ func (b *Basis) addCurves(ctx context.Context, sql Query, arms []*arm, wanted []
 	// A point's Examples is a fingerprint of the examples that it was measured on.
 	overall := campaignCurves[0]
 	onOneSet := b.Exam != "" && b.Exam == b.controlEvalSet
-	needsSameExamples := onOneSet && b.Comparison == nil // no comparison has checked that the examples pair up
+	isCompared := b.Comparison != nil && b.Exam == b.ComparedOn
+	needsSameExamples := onOneSet && !isCompared // no comparison has checked that the examples pair up
 	for i := range wanted {
 		wanted[i].Campaign = campaignCurves[i]
 		wanted[i].Control = slices.DeleteFunc(controlCurves[i], func(p AccuracyPoint) bool {
@@ -184,7 +224,7 @@ func (b *Basis) addCurves(ctx context.Context, sql Query, arms []*arm, wanted []
 	}
 
 	newest, ok := last(overall)
-	if ok && b.Comparison != nil && !strings.HasSuffix(b.Run.Model, "@"+newest.ModelVersion) {
+	if ok && isCompared && !strings.HasSuffix(b.Run.Model, "@"+newest.ModelVersion) {
 		b.Caveats = append(b.Caveats,
 			fmt.Sprintf("The verdict is about %s, the newest sealed version. The accuracy is that of version %s, whose outcomes may be incomplete.",
 				b.Run.Model, newest.ModelVersion))

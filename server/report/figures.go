@@ -2,9 +2,11 @@ package report
 
 import (
 	"slices"
+	"strings"
 
 	"hone/api"
 	"hone/loop"
+	"hone/server/comparison"
 )
 
 // Figure is a headline number: the accuracy of a campaign's newest model in a slice. The embedded curves have one point
@@ -22,6 +24,11 @@ func NewFigure(s *api.SliceCurves) *Figure {
 	}
 	now := &s.Campaign[len(s.Campaign)-1]
 	return &Figure{s, now, Counterpart(s.Control, now)}
+}
+
+// Title names the figure by the origin of its examples, as in "real accuracy".
+func (f *Figure) Title() string {
+	return strings.TrimSpace(comparison.OriginText(f.Now.Origin) + " accuracy")
 }
 
 // Counterpart returns the control's newest point of the same round as p or, if it has none, its newest point with as

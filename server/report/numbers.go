@@ -15,7 +15,8 @@ type Options struct {
 	Campaign string
 	// Control optionally names a campaign of the same space to compare with.
 	Control string
-	// Exam names the evaluation set on which both campaigns are scored. If it is empty, a held-out set is preferred.
+	// Exam names the evaluation set on which both campaigns are scored. If it is empty, the curves prefer real examples,
+	// and the verdict a held-out set.
 	Exam string
 	// Comparison, if set, is shown instead of a new one. It must include the campaign and its control.
 	Comparison *api.Verdict
@@ -285,7 +286,7 @@ func (n *Numbers) addComparison(ctx context.Context, client *api.Client, arms []
 		verdict, err = experimentVerdict(ctx, client, arms, o.Exam)
 	}
 	if err == nil {
-		n.Basis, err = chooseBasis(ctx, client.OwnSQL, arms, o.Exam, verdict)
+		n.Basis, err = chooseBasis(ctx, client.OwnSQL, arms, o.Exam, verdict, true /* preferReal */)
 	}
 
 	name := arms[0].Membership.Experiment

@@ -137,7 +137,7 @@ func (p *page) addAccuracyTiles(control string) {
 		if overall.Other != nil {
 			note += ", " + control + " " + humanize.Percent(overall.Other.Accuracy) + ", one run each"
 		}
-		p.addTile(humanize.Percent(overall.Now.Accuracy), "accuracy now", note)
+		p.addTile(humanize.Percent(overall.Now.Accuracy), overall.Title()+" now", note)
 	}
 
 	if worst := key.Worst; worst != nil {

@@ -54,10 +54,10 @@ func (s *Source) arms(control *Source) []*arm {
 	return []*arm{s.querier().arm, control.querier().arm}
 }
 
-// Basis chooses the evaluation set, and compares the campaign with its control, which may be nil. evalSet is as Exam in
-// [Options].
+// Basis chooses the evaluation set, and compares the campaign with its control, which may be nil. evalSet and
+// preferReal are as in [chooseBasis].
 func (s *Source) Basis(
-	ctx context.Context, control *Source, evalSet string, membership api.Membership, judge Judge,
+	ctx context.Context, control *Source, evalSet string, preferReal bool, membership api.Membership, judge Judge,
 ) (Basis, error) {
 	arms := s.arms(control)
 	arms[0].Membership = membership
@@ -65,7 +65,7 @@ func (s *Source) Basis(
 	if err != nil {
 		return Basis{}, err
 	}
-	return chooseBasis(ctx, s.Query, arms, evalSet, known)
+	return chooseBasis(ctx, s.Query, arms, evalSet, known, preferReal)
 }
 
 // Accuracy returns the accuracy curves of the whole space, of the slices that evalDecision pins, and of further slices.

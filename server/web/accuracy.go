@@ -88,9 +88,10 @@ func modelOf(p *api.AccuracyPoint) string { return p.ModelLine + "@" + p.ModelVe
 // accuracyOptions reads the slice, the control and the evaluation set from the request's URL.
 func (r *request) accuracyOptions() api.AccuracyOptions {
 	return api.AccuracyOptions{
-		Selection: api.Selection{Where: r.where()},
-		Control:   r.query("control"),
-		Exam:      r.query("exam"),
+		Selection:  api.Selection{Where: r.where()},
+		Control:    r.query("control"),
+		Exam:       r.query("exam"),
+		PreferReal: true,
 	}
 }
 
@@ -119,7 +120,7 @@ func (f *campaignFrame) accuracy(ctx context.Context) (charts accuracyCharts, _ 
 	// Compared is the campaign's model and then the control's, if there is a verdict.
 	if len(curves.Compared) == 2 && len(curves.Slices[0].Campaign) > 0 {
 		charts.VerdictURL = modelURL(curves.Compared[0], url.Values{
-			"set": {cmp.Or(curves.Exam, loop.NoEvalSet)},
+			"set": {cmp.Or(curves.ComparedOn, curves.Exam, loop.NoEvalSet)},
 			"vs":  curves.Compared[1:],
 		})
 	}
@@ -128,6 +129,12 @@ func (f *campaignFrame) accuracy(ctx context.Context) (charts accuracyCharts, _ 
 	if isOfProject && curves.Verdict != "" && curves.Control == f.control() && options.Exam == "" {
 		charts.VerdictURL = armURL(f.Membership)
 		curves.Notes = []string{"The figures below are those of this campaign alone."}
+
+		usesOtherSet := curves.ComparedOn != "" && curves.ComparedOn != cmp.Or(curves.Exam, loop.NoEvalSet)
+		if figure := report.NewFigure(&curves.Slices[0]); figure != nil && usesOtherSet {
+			curves.Notes = append(curves.Notes,
+				"The accuracy is that of "+modelOf(figure.Now)+" on real examples. The verdict uses another set.")
+		}
 	}
 
 	// Chart the curves, and tabulate the main one, newest first. The first curve is the whole space's. If the URL names

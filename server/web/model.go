@@ -149,14 +149,29 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 
 // chooseSet chooses the evaluation set to show. If there is none, it sets the obstacle, which replaces the examples.
 func (v *modelView) chooseSet(ctx context.Context) (err error) {
-	v.shownSet, err = cachedForModels(ctx, v.r, v.compared,
-		[]any{v.selection.EvalSet, v.r.query("task")}, v.selection.Inspect)
+	v.shownSet, err = cachedForModels(ctx, v.r, v.compared, []any{v.selection.EvalSet, v.r.query("task")}, v.inspect)
 	if err != nil {
 		v.Obstacle, err = comparison.Obstacle(err)
 		return err
 	}
 	v.selection.EvalSet = v.shownSet.Name
 	return nil
+}
+
+// inspect returns the set to show. For a single model, the default is a set with real examples.
+func (v *modelView) inspect(ctx context.Context) (comparison.Set, error) {
+	request := v.selection
+	if request.EvalSet == "" && v.Control == nil {
+		set, err := request.PreferReal(ctx)
+		if err != nil {
+			return comparison.Set{}, err
+		}
+		if set != nil {
+			request.EvalSet = set.Name
+			request.OnlyReal = false // the page lists all examples of the set
+		}
+	}
+	return request.Inspect(ctx)
 }
 
 // addChoices adds the choices of the set, the task and the control.
@@ -287,6 +302,10 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 			request.Slices = append(request.Slices, slice)
 			where[space.Describe(slice)] = factor.Name + "=" + factor.Levels[level].Name
 		}
+	}
+
+	if v.shownSet.Origin == comparison.Mixed && v.Control == nil {
+		request.OnlyReal = true
 	}
 
 	query := url.Values{"set": {v.shownSet.Name}, "task": {v.r.query("task")}}

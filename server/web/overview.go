@@ -109,7 +109,7 @@ func (r *request) loadAccuracies(loader *deferredLoader, rows []campaignRow) {
 			if ctx.Err() != nil { // a request would start a computation
 				return c, ctx.Err()
 			}
-			curves, err := r.API.Accuracy(ctx, rows[i].Name, api.AccuracyOptions{})
+			curves, err := r.API.Accuracy(ctx, rows[i].Name, api.AccuracyOptions{PreferReal: true})
 			if err == nil {
 				c.Figure = report.KeyFigures(curves.Slices).Overall
 				c.Against = curves.Control

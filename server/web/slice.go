@@ -108,8 +108,13 @@ func loadSlice(r *request, f *campaignFrame) (page, error) {
 	loader.wait()
 	return f.page("", page{
 		Title: v.Slice,
-		JSON:  r.withParameters(f.Route+"/accuracy", "where", "control", "exam"),
-		Data:  v,
+		JSON: withQuery(f.Route+"/accuracy", url.Values{
+			"where":       r.URL.Query()["where"],
+			"control":     {r.query("control")},
+			"exam":        {r.query("exam")},
+			"prefer_real": {"true"},
+		}),
+		Data: v,
 	}), nil
 }
 

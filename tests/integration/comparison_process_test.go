@@ -372,7 +372,8 @@ func TestOneVerdictEverywhere(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	c.expect("dataset impact own.hone@1 own.hone@2", cmdutil.ExitOK, "different examples of it: not paired", "everything 40 75.0% 50.0% -25.0 points")
+	c.expect("dataset impact own.hone@1 own.hone@2", cmdutil.ExitOK,
+		"(synthetic examples), but different examples: not paired", "everything 40 75.0% 50.0% -25.0 points")
 	// A version that a decision has used is no longer held out.
 	c.scoreSamples("own.control@2", "own.control.eval", 2, 20, "")
 	c.scoreSamples("own.control@2", "own.control.eval", 1, 10, "")

@@ -67,18 +67,18 @@ func (c *routes) accuracy(ctx context.Context, in *accuracyRequest) (api.Accurac
 		revision.Inputs += " " + control.outcomes.Inputs + " " + seeds
 	}
 
-	result, err := cachedResult(ctx, c, subject, revision, in.AtLeast, []any{slice, out.Control, in.Exam},
+	key := []any{slice, out.Control, in.Exam, in.PreferReal}
+	result, err := cachedResult(ctx, c, subject, revision, in.AtLeast, key,
 		func(ctx context.Context) (api.Accuracy, error) {
-			return c.curves(ctx, subject, control, slice, in.Exam, out)
+			return c.curves(ctx, subject, control, slice, &in.AccuracyOptions, out)
 		})
 	result.Controls = out.Controls // a cached result may have an older list
 	return result, err
 }
 
 // curves adds the accuracy curves and the comparison with the control to out. control may be nil.
-// exam is the evaluation set on which the models are compared: "" selects one, and api.None turns it off.
 func (c *routes) curves(
-	ctx context.Context, subject, control *campaign, slice loop.Slice, exam string, out api.Accuracy,
+	ctx context.Context, subject, control *campaign, slice loop.Slice, o *api.AccuracyOptions, out api.Accuracy,
 ) (_ api.Accuracy, err error) {
 	learns := len(subject.Campaign.LearnFrom) > 0
 	var controlSource *report.Source
@@ -91,14 +91,14 @@ func (c *routes) curves(
 	var basis report.Basis
 	switch {
 	case !learns: // there are none
-	case exam == api.None:
+	case o.Exam == api.None:
 		basis.Caveats = []string{
 			"Each campaign is measured on the outcomes that it learns from. They are not held out, and may differ between the campaigns.",
 		}
 	default:
 		var membership api.Membership
 		c.View(ctx, func(s *state.State) { membership = api.Membership(s.MembershipOf(subject.Campaign.Name)) })
-		basis, err = subject.Basis(ctx, controlSource, exam, membership, c.Judge)
+		basis, err = subject.Basis(ctx, controlSource, o.Exam, o.PreferReal, membership, c.Judge)
 	}
 
 	if err == nil && learns {
@@ -131,6 +131,7 @@ func (c *routes) curves(
 
 	if result := basis.Comparison; result != nil {
 		out.Compared = []string{basis.Run.Model, basis.Run.ControlModel}
+		out.ComparedOn = basis.ComparedOn
 		out.Conclusion = result.Conclusion
 		out.Metric = result.Metric
 		out.Runs = result.Runs

@@ -27,9 +27,7 @@ const (
 
 type impactRequest struct {
 	DatasetPath
-	With    string `query:"with" required:"true" example:"loop@4" doc:"The version to compare with: NAME@VERSION, or NAME for the latest"`
-	Line    string `query:"model" example:"detector" doc:"Only models of this line. Required if several lines were trained on both versions"`
-	EvalSet string `query:"eval_set" example:"test" doc:"The evaluation set, NAME or NAME@VERSION. Default: one that all models were evaluated on, held out if possible"`
+	api.ImpactOptions
 }
 
 // impact compares the models that were trained on two versions.
@@ -65,10 +63,9 @@ func (c *routes) impact(ctx context.Context, in *impactRequest) (out api.Dataset
 			Schema:   schema,
 			Sequence: compared.sequence,
 		},
-		EvalSet:   in.EvalSet,
-		Involved:  compared.campaigns, // their decisions may have shaped the models
-		Slices:    compared.slices,
-		MinGroups: comparison.MinGroups, // of independent examples that the set needs
+		EvalSet:  in.EvalSet,
+		Involved: compared.campaigns, // their decisions may have shaped the models
+		Slices:   compared.slices,
 	}
 
 	for side := range compared.models {
@@ -77,33 +74,13 @@ func (c *routes) impact(ctx context.Context, in *impactRequest) (out api.Dataset
 		}
 	}
 
-	// Prefer a comparison on the same examples. If the models do not allow one, compare them unpaired.
-	result, err := request.Compare(ctx)
-	if obstacle, _ := comparison.Obstacle(err); obstacle != "" {
-		request.Unpaired = true
-		result, err = request.Compare(ctx)
-	}
+	names := [2]string{compared.datasets[0].String(), compared.datasets[1].String()}
+	impact, err := request.Impact(ctx, names, in.PreferReal)
 	if err != nil {
 		return out, err
 	}
-
-	out = api.DatasetImpact{
-		A:       compared.datasets[0].String(),
-		B:       compared.datasets[1].String(),
-		EvalSet: result.EvalSet,
-		HeldOut: result.HeldOut,
-		Paired:  !request.Unpaired,
-	}
-	if out.Paired {
-		out.Verdict = result.Figures(out.B, out.A)
-	}
-
-	out.Everything, out.Slices = request.BySlice(&result)
-	for side := range compared.models {
-		out.Models[side] = lists.Map(compared.models[side], trainedModel.String)
-	}
-	out.Notes = append(compared.notes(out.Paired), result.Warnings...)
-	return out, nil
+	impact.Notes = append(impact.Notes, compared.notes()...)
+	return impact.DatasetImpact, nil
 }
 
 // modelComparison holds the models that represent each of two dataset versions, and the slices to compare them on.
@@ -155,11 +132,7 @@ func (x *modelComparison) load(s *state.State, both *[2]state.DatasetVersion, li
 	}
 
 	// Compare on every single level, and on the boosted slices. The limit keeps the end of the list, and so the latter.
-	for f, factor := range x.space.Factors {
-		for level := range factor.Levels {
-			x.slices = append(x.slices, loop.Slice{{Factor: f, Level: level}})
-		}
-	}
+	x.slices = comparison.Levels(x.space)
 	x.addCampaignsAndBoosts(s, both)
 	x.slices = x.slices[max(0, len(x.slices)-impactSlices):]
 	return nil
@@ -261,7 +234,7 @@ func (x *modelComparison) addCampaignsAndBoosts(s *state.State, both *[2]state.D
 }
 
 // notes returns the caveats of the comparison.
-func (x *modelComparison) notes(paired bool) []string {
+func (x *modelComparison) notes() []string {
 	notes := []string{}
 	modelsA := len(x.models[0])
 	modelsB := len(x.models[1])
@@ -278,11 +251,6 @@ func (x *modelComparison) notes(paired bool) []string {
 	default:
 		notes = append(notes,
 			"The intervals estimate the effect of the data: they include the variance between training runs.")
-	}
-
-	if !paired {
-		notes = append(notes,
-			"The comparison is not paired: the models were evaluated on different examples drawn from the target, so a small difference is no trend. Evaluate them on the same examples to detect smaller differences.")
 	}
 
 	lineA := x.models[0][0].line

@@ -387,8 +387,8 @@ class Client(Transport):
         """Compares the models trained on two dataset versions, slice by slice, with confidence intervals.
 
         ``line`` selects the model line, if several were trained on both, and ``eval_set`` the evaluation set; by
-        default Hone prefers a held-out one. The result's ``notes`` name it and list caveats, for example that only one
-        model was trained on each version.
+        default Hone prefers a held-out one. If the result's ``origin`` is not ``real``, the first of its ``notes`` has
+        the figures on real examples, if there are any. The others list caveats.
 
         >>> for s in client.impact("loop@3", "loop@4")["slices"]:               # doctest: +SKIP
         ...     if s["differs"]:
