@@ -28,5 +28,5 @@
 // # Failures
 //
 // The exit codes are 0 success, 1 failure, 2 usage error, 3 not found, 4 conflict, 6 server unavailable and 130
-// interrupted.
+// interrupted. hone model compare exits with 7 if the new model is worse.
 package cli

@@ -25,6 +25,7 @@ const (
 	ExitNotFound    = 3
 	ExitConflict    = 4
 	ExitUnavailable = 6
+	ExitWorse       = 7 // hone model compare: the new model is significantly worse
 	ExitInterrupted = 130
 )
 

@@ -19,7 +19,7 @@ import (
 func ModelCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "model",
-		Usage: "list, show and seal model versions, and record their training data",
+		Usage: "list, show, compare and seal model versions, and record their training data",
 		Subcommands: []*cli.Command{{
 			Name:      "seal",
 			Usage:     "mark a model version's outcomes as complete",
@@ -61,7 +61,7 @@ Example:
 						sealed.Partial)
 				})
 			}),
-		}, deletecmd.UnsealCommand(), {
+		}, deletecmd.UnsealCommand(), modelCompareCommand(), {
 			Name:      "trained-on",
 			Usage:     "record the datasets that a model version was trained on",
 			ArgsUsage: "LINE@VERSION DATASET[@VERSION]...",

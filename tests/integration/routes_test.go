@@ -105,6 +105,7 @@ var commandRoutes = map[string][]string{
 	"outcomes show":         {"GET /v1/models/{line}/{version}/outcomes"},
 	"model show":            {"GET /v1/models"},
 	"model history":         {"GET /v1/models/{line}/history"},
+	"model compare":         {"GET /v1/models", "GET /v1/spaces/{name}", "POST /v1/sql"},
 	"model list":            {"GET /v1/models"},
 	"model trained-on":      {"POST /v1/models/{line}/{version}/trained-on"},
 	"model seal":            {"POST /v1/models/{line}/{version}/seal"},
