@@ -202,7 +202,8 @@ var readingCommands = []string{
 	"policy list", "policy show", "policy history", "policy check", "policy diff", "policy simulate",
 	"policy explain", "policy canary", "gate list", "worker list", "operation list",
 	"dataset list", "dataset show", "dataset diff", "dataset impact", "dataset export", "dataset verify",
-	"model list", "model show", "model compare", "outcomes show", "sample why", "asset list", "asset rank",
+	"model list", "model show", "model compare", "model history", "outcomes show",
+	"sample why", "asset list", "asset rank",
 	"budget list", "budget report", "lake deletions",
 }
 
