@@ -12,7 +12,10 @@ import (
 	"hone/tests/long"
 )
 
-var runs = flag.Int("runs", 4, "the number of simulated deployments of each kind")
+var (
+	runs      = flag.Int("runs", 4, "the number of simulated deployments of each kind")
+	firstSeed = flag.Int("first-seed", 0, "the seed of the first of them")
+)
 
 // deployment describes simulated observations of three factors, with 3, 2 and 10 levels.
 type deployment struct {
@@ -118,7 +121,7 @@ func TestFalseAlarmsAndDelay(t *testing.T) {
 		changed.days = 21
 		falseAlarms := 0.0
 		var delays []int
-		for seed := range *runs {
+		for seed := *firstSeed; seed < *firstSeed+*runs; seed++ {
 			falseAlarms += float64(len(d.alarms(t, seed, 0))) / float64(*runs)
 			delays = append(delays, lists.Head(changed.alarms(t, seed, .3), 1)...)
 		}

@@ -77,10 +77,15 @@ func (w *Week) exceedsSwings(shares series, difference float64) bool {
 		return false
 	}
 
-	// The mean of fewer posts swings more.
-	limit := minSteps * shares.step(firstDay)
-	limitOfFewPosts := limit * math.Sqrt(daysPerWeek/present.effectiveDays())
-	return math.Abs(difference) > max(limit, min(limitOfFewPosts, grossDifference))
+	return math.Abs(difference) > swing(shares.step(firstDay), present.effectiveDays(), grossDifference)
+}
+
+// swing returns the largest difference that a step explains in the mean of some days. The mean of less than a week
+// swings more, but only up to a gross difference.
+func swing(step, days, gross float64) float64 {
+	limit := minSteps * step
+	limitOfFewPosts := limit * math.Sqrt(daysPerWeek/days)
+	return max(limit, min(limitOfFewPosts, gross))
 }
 
 // endsNearTarget reports whether the week's last days are nearer to the target than to the whole week. A new target
@@ -98,12 +103,20 @@ func (w *Week) endsNearTarget(present series, difference float64) bool {
 }
 
 func (w *Week) factorDiffers(s *space.Space, f *space.FactorDrift) bool {
-	var gained, lost float64
+	var differences []float64
 	for l, shares := range w.levelSeries(s, f.Factor) {
 		difference := f.Levels[l].Observed - f.Levels[l].Target
-		if !w.exceedsSwings(shares, difference) {
-			continue
+		if w.exceedsSwings(shares, difference) {
+			differences = append(differences, difference)
 		}
+	}
+	return areLarge(differences)
+}
+
+// areLarge reports whether the differences of some levels of a factor matter, alone or together.
+func areLarge(differences []float64) bool {
+	var gained, lost float64
+	for _, difference := range differences {
 		if math.Abs(difference) > minDifference {
 			return true
 		}
