@@ -10,7 +10,8 @@
 //
 // A [Reference] holds the real images that samples are compared with, and an [Inspector] does that for the tilt:
 // as whole images, or by their labelled objects (package objects). For a campaign that follows a dataset, a [Pool]
-// takes the recent versions, without their blank and repeated frames.
+// takes the recent versions, without their blank and repeated frames. [Inspector.Measure] gives the measures of a
+// version's new images, for the alert on changed photographs.
 //
 // # Failures
 //

@@ -13,6 +13,7 @@ import (
 	"hone/loop"
 	"hone/loop/space"
 	"hone/media/annotation"
+	"hone/media/imagefile"
 	"hone/media/quality/neighbours"
 	"hone/media/quality/objects"
 )
@@ -72,7 +73,7 @@ func (in *Inspector) Pool(ctx context.Context, s *loop.Space, c Candidates) (*Po
 		}
 
 		keep := thinned(maxRealViews*4/3, max(newImages, version.Samples)) // a quarter is held out
-		found, err := in.screen(ctx, p.read(ctx, version, keep), c.Objects)
+		found, err := in.screen(ctx, p.read(ctx, version, keep), screenOptions{needsObjects: c.Objects})
 		if err != nil {
 			return nil, err
 		}
@@ -145,10 +146,14 @@ func inRandomOrder(digests iter.Seq[loop.Digest]) []loop.Digest {
 type screening struct {
 	usable                                  []loop.Digest
 	blank, repeated, unreadable, unlabelled int
+	// measures has those of each usable image, if they were requested.
+	measures []neighbours.Measures
 }
 
+type screenOptions struct{ needsObjects, needsMeasures bool }
+
 // screen finds the images that are neither blank nor repeat another one.
-func (d *Describer) screen(ctx context.Context, set Set, needsObjects bool) (found screening, _ error) {
+func (d *Describer) screen(ctx context.Context, set Set, o screenOptions) (found screening, _ error) {
 	white, err := d.uncached().whiteLevel(ctx, set)
 	if err != nil {
 		return found, err
@@ -158,18 +163,28 @@ func (d *Describer) screen(ctx context.Context, set Set, needsObjects bool) (fou
 		digest       loop.Digest
 		lacksObjects bool
 		frame        *frame
+		measures     neighbours.Measures
 	}
 	all, err := mapSet(ctx, d.Workers, set, func(_ int, sample Sample) (examined, error) {
 		return compute(ctx, d, sample, func(members []loop.Member) examined {
-			if needsObjects {
+			if o.needsObjects {
 				if located, _ := annotation.Locate(members); len(located) == 0 {
 					return examined{lacksObjects: true}
 				}
 			}
-			if img := stretchedImage(members, white); img != nil {
-				return examined{digest: sample.Digest, frame: frameOf(img)}
+			img := Image(members)
+			if img == nil {
+				return examined{}
 			}
-			return examined{}
+
+			// The white level differs between versions, so the measures come before the stretch.
+			e := examined{digest: sample.Digest}
+			if o.needsMeasures {
+				e.measures = neighbours.Measure(img)
+			}
+			imagefile.Stretch(img, 0, white)
+			e.frame = frameOf(img)
+			return e
 		})
 	})
 
@@ -187,6 +202,7 @@ func (d *Describer) screen(ctx context.Context, set Set, needsObjects bool) (fou
 		default:
 			distinct = append(distinct, e.frame)
 			found.usable = append(found.usable, e.digest)
+			found.measures = append(found.measures, e.measures)
 		}
 	}
 	return found, err
