@@ -20,6 +20,8 @@ import (
 type datasetView struct {
 	api.Dataset
 	Examples examplesView
+	// IsSelection is set if the URL names the examples to show.
+	IsSelection bool
 	// Models were evaluated on it.
 	Models deferred[[]modelAccuracy]
 }
@@ -86,7 +88,7 @@ func (v *datasetView) load(r *request, name string) error {
 		return err
 	}
 	fromManifest := where == "" // a manifest cannot be filtered or sorted
-	v.Examples, err = r.examples(ctx, tables.Space, listing, []any{name, v.Sequence},
+	v.Examples, err = r.examples(ctx, tables.Space, listing, []any{name, v.Sequence, where},
 		func(ctx context.Context) (comparison.Page, error) {
 			if fromManifest {
 				return v.manifestPage(ctx, r, &tables, listing)
@@ -116,7 +118,12 @@ func (v *datasetView) load(r *request, name string) error {
 // empty for a subset or a mixture, whose samples only the manifest lists.
 func (v *datasetView) condition(r *request, tables *comparison.Source) (string, error) {
 	if v.Origin != "" { // only an imported version has an origin
-		return queries.Text("in_imported_version", v.Name, v.Version), nil
+		condition := queries.Text("in_imported_version", v.Name, v.Version)
+		if starts := r.query("digests"); starts != "" {
+			v.IsSelection = true
+			condition += " AND " + queries.Text("has_digest_start", strings.Split(starts, ","))
+		}
+		return condition, nil
 	}
 	isCampaignsOwn := v.Mixture == nil && (v.Name == v.Campaign || v.Name == loop.EvaluationSet(v.Campaign))
 	if !isCampaignsOwn {

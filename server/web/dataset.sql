@@ -9,6 +9,12 @@ eval_set = $set AND posted_at >= (SELECT min(first_post) FROM main.evaluated_on 
 -- within: FROM s.samples WHERE {}
 campaign = $dataset AND round = $version
 
+-- name: has_digest_start(starts)
+-- The condition for the samples whose digest begins with one of some hexadecimal texts.
+-- example: starts = ['9f86d081']
+-- within: FROM s.samples WHERE {}
+list_bool_or([starts_with(digest, 'sha256:' || start) FOR start IN $starts])
+
 -- name: published_until(campaign, split, sequence, version)
 -- The condition that a sample was committed before a version of its campaign's own dataset was published.
 -- within: FROM s.samples WHERE {}
