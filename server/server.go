@@ -405,7 +405,7 @@ func (p *process) serve(
 	monitor := alerts.New(alerts.Options{
 		Leader:  coord,
 		Log:     node,
-		Sources: alertSources(route.NewServer(routeOptions)),
+		Sources: alertSources(route.NewServer(routeOptions), description.InspectorOf(stage.Inspector())),
 		Logger:  o.Logger,
 	})
 	ui := web.New(web.Options{

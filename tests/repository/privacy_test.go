@@ -31,6 +31,8 @@ var seesEverything = map[string]string{
 	"server/httpapi/datasets/reuse.go":          "SQL on campaigns from the caller's view",
 	"server/httpapi/campaigns/forecast.go":      "SQL on a campaign from the caller's view",
 	"server/httpapi/campaigns/spending.go":      "SQL on a campaign from the caller's view",
+
+	"server/httpapi/spaces/drift_alerts.go:DriftAlerts": "serves no request; an alert names only its own space",
 }
 
 // stateAccessors returns the names of the exported functions that hand out a *state.State without knowing the caller,

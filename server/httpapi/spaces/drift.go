@@ -56,7 +56,7 @@ func (c *routes) drift(ctx context.Context, in *driftRequest) (api.Drift, error)
 	if d.jointErr != nil {
 		return d.response, d.jointErr
 	}
-	c.View(ctx, func(s *state.State) { d.response.Following = followersOfDeployment(s, in.Name) })
+	c.View(ctx, func(s *state.State) { d.response.Following = followersOfDeployment(s, s.Campaigns(), in.Name) })
 
 	if !in.Brief || len(d.response.Drifted) > 0 {
 		if err := c.addLevelUses(ctx, d.schema, sequence, &d.response); err != nil {
@@ -74,6 +74,9 @@ type driftResult struct {
 	jointErr error
 	response api.Drift
 	schema   string // the SQL schema of the space
+	// period has the compared observations, and span the microseconds from the first of them to the last.
+	period period
+	span   int64
 }
 
 // latestSpace returns a version of a space, or the latest if version is 0, and the current sequence.
@@ -139,7 +142,9 @@ func (c *routes) measureDrift(
 	d.response = api.DriftOf(space, &d.Drift)
 	d.response.AddTogether(space, d.Pairs, d.Slices)
 	d.response.Weekly = period.week != nil
+	d.period = period
 	if len(counted.sources) > 0 {
+		d.span = counted.latest - counted.earliest
 		d.response.Sources = lists.SortedKeys(counted.sources)
 		d.response.From = route.RFC3339(counted.earliest)
 		d.response.Until = route.RFC3339(counted.latest)

@@ -30,8 +30,8 @@ func campaignsBehind(s *state.State, space string) *api.SpaceUsers {
 
 // followersOfDeployment returns the unfinished campaigns whose target follows the observations of a space. None does if
 // each new target needs approval.
-func followersOfDeployment(s *state.State, space string) (names []string) {
-	for _, c := range s.Campaigns() {
+func followersOfDeployment(s *state.State, among []state.Campaign, space string) (names []string) {
+	for _, c := range among {
 		hasRoundsLeft := c.State != state.Closed && c.Round < c.Campaign.Rounds
 		follows := c.Campaign.Space == space && c.Campaign.FollowDeployment && hasRoundsLeft
 		if follows && s.CampaignSpace(&c).Space.Approve == "" {

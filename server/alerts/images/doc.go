@@ -1,0 +1,14 @@
+// Package images raises an alert when the photographs of an imported dataset become unlike the earlier ones.
+//
+// It needs no labels, factors or campaign. A version counts as one day of [drifting.Changes], and small versions are
+// pooled. The findings follow from the stored versions alone, so every leader has the same.
+//
+// # Failures
+//
+// A new leader measures the recent versions again. If one cannot be read, the dataset's alerts stay as they are.
+//
+// # Rules guarded here
+//
+// C35: only the measures and digests of images are cached, and they are taken again after an erasure. C39: only the
+// versions of one space are compared.
+package images
