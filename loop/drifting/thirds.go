@@ -25,7 +25,7 @@ const (
 	minMove = .1
 	// A share that is mostly 0 or 1 has a misleading step, so the mean must also reach this part of its own limit.
 	minPartOfLimit = .8
-	// If each day has its own light, the thirds swing as far as they can. A move of the mean by grossMove therefore also
+	// If each day has its own light, the thirds swing as far as they can. So a move of the mean by grossMove also
 	// counts, if it is beyond the mean's own swings.
 	grossMove = .3
 )

@@ -37,7 +37,8 @@ func (c camera) days(seed int, moves ...[][2]float64) (days []Measured) {
 			if m < len(move) {
 				centre += move[m]
 			}
-			day = append(day, lists.Tabulate(c.images, func(int) float64 { return centre + c.spread*rng.NormFloat64() }))
+			values := lists.Tabulate(c.images, func(int) float64 { return centre + c.spread*rng.NormFloat64() })
+			day = append(day, values)
 		}
 		days = append(days, day)
 	}

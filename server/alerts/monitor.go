@@ -20,6 +20,8 @@ type Source struct {
 	// Subjects is called every few seconds under the state's lock, so it must be quick. The alerts of a subject that it
 	// no longer lists end.
 	Subjects func(s *state.State, now time.Time) []Subject
+	// IsIncremental is set if Find does its costly work only once for each input. Its subjects then need no rest.
+	IsIncremental bool
 }
 
 // Subject is something that rules examine.
@@ -114,6 +116,8 @@ func (m *Monitor) watch(ctx context.Context, source Source) {
 			case err != nil:
 				m.options.Logger.Warn("cannot check for alerts; retrying", "subject", subject.Name, "error", err)
 				last[subject.Name] = examination{notBefore: time.Now().Add(retryAfter)}
+			case source.IsIncremental:
+				last[subject.Name] = examination{revision: &subject.Revision}
 			default:
 				rest := min(restFactor*time.Since(began), maxRest)
 				last[subject.Name] = examination{&subject.Revision, time.Now().Add(rest)}

@@ -30,7 +30,8 @@ func (c *crew) awaitOpenAlerts(rule string, texts ...string) (found []api.Attent
 
 		found = nil
 		for _, text := range texts {
-			found = append(found, lists.Filter(open, func(a api.Attention) bool { return strings.Contains(a.Summary, text) })...)
+			hasText := func(a api.Attention) bool { return strings.Contains(a.Summary, text) }
+			found = append(found, lists.Filter(open, hasText)...)
 		}
 		return len(found) == len(texts) && len(open) == len(texts)
 	})
@@ -63,7 +64,8 @@ func (s *street) observe(space string, days, low, wet, fog int) {
 	for light, ofLight := range map[string]int{"low": low, "high": 100 - low} {
 		for weather, ofWeather := range map[string]int{"dry": 100 - wet - fog, "wet": wet, "fog": fog} {
 			if ofWeather > 0 {
-				fmt.Fprintf(&rows, `{"scenario":{"light":%q,"weather":%q},"count":%d}`+"\n", light, weather, ofLight*ofWeather)
+				const row = `{"scenario":{"light":%q,"weather":%q},"count":%d}` + "\n"
+				fmt.Fprintf(&rows, row, light, weather, ofLight*ofWeather)
 			}
 		}
 	}

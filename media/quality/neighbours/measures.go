@@ -16,8 +16,8 @@ var MeasureWords = [...]struct{ Low, High string }{
 	{"less blue", "bluer"},
 }
 
-// SideEffects lists, for a word of [MeasureWords], the others that its cause may also bring about. Noise passes for fine
-// detail, blur removes either the edges or the noise first, and rounding is noise in a dark image.
+// SideEffects lists, for a word of [MeasureWords], the others that its cause may also bring about. Noise passes for
+// fine detail, blur removes either the edges or the noise first, and rounding is noise in a dark image.
 var SideEffects = map[string][]string{
 	"darker":   {"higher in contrast", "noisier"},
 	"brighter": {"lower in contrast"},

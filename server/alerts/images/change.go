@@ -99,6 +99,8 @@ func (d *dataset) examplesPath(m drifting.Move, changed []day) string {
 
 	lists.SortBy(examples, beyondEdge)
 	examples = lists.Head(examples[max(0, len(examples)-maxExamples)/2:], maxExamples)
-	starts := lists.Map(examples, func(e description.Measured) string { return fmt.Sprintf("%x", e.Digest[:digestBytes]) })
+	starts := lists.Map(examples, func(image description.Measured) string {
+		return fmt.Sprintf("%x", image.Digest[:digestBytes])
+	})
 	return fmt.Sprintf("datasets/%s/%d?digests=%s", d.name, number, strings.Join(starts, ","))
 }

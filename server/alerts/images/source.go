@@ -36,7 +36,7 @@ type Measurer func(
 // Source returns the source of the rule api.RulePhotographs. Its subjects are the datasets that keep getting imports.
 func Source(measure Measurer) alerts.Source {
 	w := &watcher{measure: measure, cache: map[string]map[version][]description.Measured{}}
-	return alerts.Source{Name: "photographs", Subjects: w.subjects}
+	return alerts.Source{Name: "photographs", Subjects: w.subjects, IsIncremental: true}
 }
 
 type watcher struct {
@@ -137,7 +137,8 @@ func followersByDataset(s *state.State) map[[2]string][]string {
 		}
 
 		for _, r := range spec.GateSetups[loop.LikenessGate].References {
-			if latest, exists := s.Dataset(r.Dataset, 0); exists && r.Version == 0 && s.SharesData(spec.Space, &latest) {
+			latest, exists := s.Dataset(r.Dataset, 0)
+			if exists && r.Version == 0 && s.SharesData(spec.Space, &latest) {
 				key := [2]string{s.SpaceOf(&latest), r.Dataset}
 				followers[key] = lists.AppendUnique(followers[key], spec.Name)
 			}

@@ -107,7 +107,7 @@ func (w *driftWatcher) subjects(s *state.State, now time.Time) (subjects []alert
 		d := &deployment{
 			SpaceVersion:    space,
 			hasObservations: watched.observations.isRecent(now),
-			hasOutcomes:     watched.outcomes.isRecent(now) && s.HasContinuousCampaign(name), // others reject new values
+			hasOutcomes:     watched.outcomes.isRecent(now) && s.HasContinuousCampaign(name), // else none is kept
 			sequence:        s.Sequence(),
 		}
 		if !exists || !(d.hasObservations || d.hasOutcomes) || s.BaseOf(name) != "" {
@@ -179,13 +179,15 @@ func (d *deployment) alerts(differences []difference, open []state.Alert, now ti
 	for _, a := range open {
 		key := strings.TrimPrefix(a.Key, a.Subject+"/")
 		ids := strings.Split(key, "-")
-		if lasting := take(func(x *difference) bool { return x.lasts && slices.Contains(ids, x.id()) }); lasting != nil {
+		lasting := take(func(x *difference) bool { return x.lasts && slices.Contains(ids, x.id()) })
+		if lasting != nil {
 			found = append(found, d.alert(key, a.Since, lasting))
 		}
 	}
 
 	for _, isLacking := range []bool{false, true} {
-		if fresh := take(func(x *difference) bool { return x.raises && x.isLacking == isLacking }); fresh != nil {
+		fresh := take(func(x *difference) bool { return x.raises && x.isLacking == isLacking })
+		if fresh != nil {
 			key := strings.Join(lists.Map(fresh, difference.id), "-")
 			found = append(found, d.alert(key, now.UnixMicro(), fresh))
 		}
@@ -227,8 +229,8 @@ func (d *deployment) alert(key string, since int64, differences []difference) st
 		sentences = append(sentences, "No samples are generated for such a value until the space has a level "+
 			"with a share for it, which the generator must support.")
 	case len(d.followers) > 0:
-		sentences = append(sentences, fmt.Sprintf("With follow_deployment, the samples of %s %s already follow the new "+
-			"shares. This alert ends once they have been stable for two weeks.",
+		sentences = append(sentences, fmt.Sprintf("With follow_deployment, the samples of %s %s already follow "+
+			"the new shares. This alert ends once they have been stable for two weeks.",
 			humanize.Plural(len(d.followers), "campaign"), humanize.List(humanize.Abbreviate(d.followers, maxNamed))))
 	default:
 		sentences = append(sentences, "No campaign follows deployment, so the target stays as it is. "+

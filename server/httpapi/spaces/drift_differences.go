@@ -22,17 +22,13 @@ import (
 // The thresholds for an alert to last are lower than those that raise it, so that a share near one of them does not
 // raise an alert every few days.
 const (
-	// A factor's shares must have moved by minMoved in all. While their swings are unknown, that is grossMoved: with
-	// fewer than minPostedDays, unless the observations span most of a week.
-	minMoved      = .05
-	grossMoved    = .2
-	minPostedDays = 4
-	minSpan       = 6 * microsPerDay
-	// A difference lasts while it exceeds lastingDifference, or while the factor's shares differ by lastingMoved in all.
+	// A level must differ by minDifference, or a factor's levels by minMoved in all.
+	minDifference = .05
+	minMoved      = .15
+	// A difference lasts while it exceeds lastingDifference, or while the factor's levels differ by minMoved.
 	lastingDifference = .03
-	lastingMoved      = .15
-	// A value that the space lacks needs minLackingItems, and significantly more than minLackingShare. It lasts while it
-	// has half of that share.
+	// A value that the space lacks needs minLackingItems, and significantly more than minLackingShare. It lasts while
+	// it has half of that share.
 	minLackingShare = .01
 	minLackingItems = 5
 )
@@ -74,10 +70,7 @@ func (c *routes) observedDifferences(ctx context.Context, d *deployment) (all []
 		week.Days = history.days
 	}
 
-	least := minMoved
-	if hasFewDays := week == nil || len(week.Days) < minPostedDays; hasFewDays && drift.span < minSpan {
-		least = grossMoved
-	}
+	least := leastDifference(week, drift.span)
 	for i := range drift.Factors {
 		f := &drift.Factors[i]
 		compared := againstTarget(f)
@@ -105,6 +98,20 @@ func (c *routes) observedDifferences(ctx context.Context, d *deployment) (all []
 	return all, nil
 }
 
+// leastDifference returns the difference that one level needs. It is larger in the first days, whose swings are not
+// known yet. span is that of the compared observations.
+func leastDifference(week *drifting.Week, span int64) float64 {
+	switch {
+	case span > 6*microsPerDay:
+		return minDifference
+	case week == nil || len(week.Days) < 4:
+		return 4 * minDifference
+	case len(week.Days) < 7:
+		return 2 * minDifference
+	}
+	return minDifference
+}
+
 // comparedShares has the shares of a factor's levels, and says what they are compared with.
 type comparedShares struct {
 	levels     []drifting.Shift
@@ -116,7 +123,8 @@ func againstTarget(f *loop.FactorDrift) comparedShares {
 	levels := lists.Map(f.Levels, func(l loop.LevelDrift) drifting.Shift {
 		return drifting.Shift{From: l.Target, To: l.Observed}
 	})
-	if hasOnlyNewValues := !slices.ContainsFunc(levels, func(s drifting.Shift) bool { return s.To > 0 }); hasOnlyNewValues {
+	hasOnlyNewValues := !slices.ContainsFunc(levels, func(s drifting.Shift) bool { return s.To > 0 })
+	if hasOnlyNewValues {
 		levels = nil
 	}
 	return comparedShares{levels, f.Drifted && !f.OnlyNew, "in the target"}
@@ -126,7 +134,10 @@ func againstTarget(f *loop.FactorDrift) comparedShares {
 // differ equally, the one that has gained tells more.
 func (c comparedShares) differences(space *loop.Space, factor int, least float64) (all []difference) {
 	moved := lists.SumOf(c.levels, func(s drifting.Shift) float64 { return max(0, s.Difference()) })
-	raises := c.hasDrifted && moved > least
+	hasLarge := slices.ContainsFunc(c.levels, func(s drifting.Shift) bool { return math.Abs(s.Difference()) > least })
+	areLargeTogether := least == minDifference && moved > minMoved
+	raises := c.hasDrifted && (hasLarge || areLargeTogether)
+
 	for l, shift := range c.levels {
 		size := math.Abs(shift.Difference())
 		x := difference{
@@ -135,7 +146,7 @@ func (c comparedShares) differences(space *loop.Space, factor int, least float64
 			share:    shift.To,
 			expected: shift.From,
 			raises:   raises,
-			lasts:    raises || size > max(lastingDifference, shift.Limit/2) || (size > 0 && moved > lastingMoved),
+			lasts:    raises || size > max(lastingDifference, shift.Limit/2) || (size > 0 && moved > minMoved),
 		}
 		x.figures = fmt.Sprintf("%s has %s, against %s %s",
 			x.name, humanize.Percent(x.share), humanize.Percent(x.expected), c.reference)
@@ -239,7 +250,8 @@ func (c *routes) valuesInOutcomes(ctx context.Context, d *deployment) (all []dif
 		return nil, err
 	}
 	since := time.Now().Add(-alerts.MaxSilence).UTC().Format(time.RFC3339)
-	rows, err := route.Select[outcomeValue](ctx, c.Queries, queries.Text("newValuesOfOutcomes", schema, since), d.sequence)
+	query := queries.Text("newValuesOfOutcomes", schema, since)
+	rows, err := route.Select[outcomeValue](ctx, c.Queries, query, d.sequence)
 	if err != nil {
 		return nil, err
 	}

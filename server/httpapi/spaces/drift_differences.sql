@@ -1,6 +1,6 @@
 -- name: newValuesOfOutcomes(schema, since)
--- The values without a level in the real outcomes of the seven model versions that were evaluated last, which are a week
--- of a nightly job. total counts all those outcomes.
+-- The values without a level in the real outcomes of the seven model versions that were evaluated last, which are a
+-- week of a nightly job. total counts all those outcomes.
 -- example: since = '2026-12-01'
 WITH counted AS MATERIALIZED (
 	SELECT model_line, model_version, new_values, count(*) AS n, max(posted_at) AS latest
