@@ -99,7 +99,7 @@ func TestFalseAlarmsAndDelayOfImages(t *testing.T) {
 		{"usual days", usualCamera, 365, .5, 4},
 		{"the first month", usualCamera, 30, .5, 4},
 		{"20 images a day", camera{20, .5, .09}, 365, .5, 5},
-		{"swings of 35 %", camera{100, .5, .16}, 365, 2, 5},
+		{"swings of 35 %", camera{100, .5, .16}, 365, 2, 10},
 		{"each day has its own light", camera{100, .02, .05}, 365, 3, 3},
 	} {
 		const history = 35

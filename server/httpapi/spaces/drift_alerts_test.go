@@ -41,3 +41,17 @@ func TestADriftAlertLastsBelowTheThresholdThatRaisedIt(t *testing.T) {
 		}
 	}
 }
+
+func TestAPairRaisesAnAlertOnlyIfItsFactorsHaveNotDrifted(t *testing.T) {
+	levels := []loop.Level{{Name: "no"}, {Name: "yes"}}
+	space := &loop.Space{Factors: []loop.Factor{{Name: "rain", Levels: levels}, {Name: "night", Levels: levels}}}
+	pair := loop.PairDrift{Factors: [2]int{0, 1}, Drifted: true, Cells: []loop.PairCell{{Observed: .4, Explained: .25}}}
+
+	for _, hasDrifted := range []bool{false, true} {
+		found := &drifting.Findings{Pairs: []loop.PairDrift{pair}}
+		found.Factors = []loop.FactorDrift{{Factor: 1, Drifted: hasDrifted}}
+		if got := pairDifferences(space, found, minDifference); got[0].raises == hasDrifted {
+			t.Errorf("a factor has drifted: %v; the differences are %+v", hasDrifted, got)
+		}
+	}
+}

@@ -83,7 +83,7 @@ func (c *routes) observedDifferences(ctx context.Context, d *deployment) (all []
 		all = append(all, lackingValues(d.Space, f, "observations")...)
 	}
 	if !follows { // a target that follows keeps the dependence of its factors, so such an alert would never end
-		all = append(all, pairDifferences(d.Space, drift.Pairs, least)...)
+		all = append(all, pairDifferences(d.Space, &drift.Findings, least)...)
 	}
 
 	period := describe.Period(drift.response.From, drift.response.Until)
@@ -163,8 +163,13 @@ func (c comparedShares) differences(space *loop.Space, factor int, least float64
 	return all
 }
 
-func pairDifferences(space *loop.Space, pairs []loop.PairDrift, least float64) (all []difference) {
-	for _, pair := range pairs {
+// pairDifferences raises nothing for a pair with a drifted factor. In a week in which two factors shift, the days
+// before and after the shift would make them look dependent.
+func pairDifferences(space *loop.Space, found *drifting.Findings, least float64) (all []difference) {
+	for _, pair := range found.Pairs {
+		hasDriftedFactor := slices.ContainsFunc(found.Factors, func(f loop.FactorDrift) bool {
+			return f.Drifted && slices.Contains(pair.Factors[:], f.Factor)
+		})
 		for _, cell := range pair.Cells {
 			size := math.Abs(cell.Observed - cell.Explained)
 			if size <= lastingDifference {
@@ -180,7 +185,7 @@ func pairDifferences(space *loop.Space, pairs []loop.PairDrift, least float64) (
 				topic:    fmt.Sprint(pair.Factors),
 				share:    cell.Observed,
 				expected: cell.Explained,
-				raises:   pair.Drifted && size > least,
+				raises:   pair.Drifted && !hasDriftedFactor && size > least,
 				lasts:    true,
 				figures: fmt.Sprintf("%s has %s, where the shares of its two levels explain %s",
 					name, humanize.Percent(cell.Observed), humanize.Percent(cell.Explained)),
