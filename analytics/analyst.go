@@ -7,6 +7,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -446,7 +447,11 @@ func (a *copyManager) refresh(ctx context.Context, scope *Scope, sequence uint64
 	if scope != nil {
 		sequence = max(sequence, scope.Sequence)
 	} else if err := a.v.cloneIfCheaper(ctx, standby); err != nil && ctx.Err() == nil {
-		a.v.o.Logger.Warn("cannot copy the view's file; applying its changes instead",
+		level := slog.LevelWarn
+		if isConflict(err) { // expected on a busy server
+			level = slog.LevelDebug
+		}
+		a.v.o.Logger.Log(ctx, level, "cannot copy the view's file; applying its changes instead",
 			"file", filepath.Base(standby.path), "reason", err)
 	}
 

@@ -258,6 +258,12 @@ func (s *store) close() error {
 	return errors.Join(s.checkpoint(context.Background()), s.db.Close())
 }
 
+// isConflict reports whether a statement has failed only because of another transaction.
+func isConflict(err error) bool {
+	de, ok := errors.AsType[*duckdb.Error](err)
+	return ok && de.Type == duckdb.ErrorTypeTransaction
+}
+
 // isFatal reports whether an error means that the open instance or its file is no longer usable.
 func isFatal(err error) bool {
 	de, ok := errors.AsType[*duckdb.Error](err)
