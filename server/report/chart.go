@@ -135,9 +135,7 @@ func newLineChart(s *SliceAccuracy, width, height int, low, high float64, contro
 	chart.Segments, chart.Dots = draw(s.Campaign)
 	chart.ControlSegments, chart.ControlDots = draw(s.Control)
 
-	// Put ticks at the multiples of a round step. The 1e-9 keeps a tick at either end despite rounding errors.
-	step := tickStep(high - low)
-	for v := math.Ceil(low/step-1e-9) * step; v <= high+1e-9; v += step {
+	for _, v := range Ticks(low, high) {
 		chart.YTicks = append(chart.YTicks, chartTick{y(v), strconv.FormatFloat(math.Abs(100*v), 'f', 0, 64) + "%"})
 	}
 
@@ -183,6 +181,16 @@ func xy(x, y float64) string {
 	return strconv.FormatFloat(x, 'f', 1, 64) + "," + strconv.FormatFloat(y, 'f', 1, 64)
 }
 
+// Ticks returns the multiples of a round step from low to high.
+func Ticks(low, high float64) (values []float64) {
+	// The 1e-9 keeps a tick at either end despite rounding errors.
+	step := tickStep(high - low)
+	for v := math.Ceil(low/step-1e-9) * step; v <= high+1e-9; v += step {
+		values = append(values, v)
+	}
+	return values
+}
+
 // tickStep returns a round step that gives three to six ticks.
 func tickStep(span float64) float64 {
 	power := math.Pow(10, math.Floor(math.Log10(span/6)))
@@ -194,8 +202,7 @@ func tickStep(span float64) float64 {
 	return 10 * power
 }
 
-// accuracyRange returns the y axis range for a zoomed chart. The bounds are round, and far enough apart that noise does
-// not look like a large change.
+// accuracyRange returns the y axis range for a zoomed chart.
 func accuracyRange(s *SliceAccuracy) (low, high float64) {
 	low = 1
 	high = 0
@@ -207,7 +214,12 @@ func accuracyRange(s *SliceAccuracy) (low, high float64) {
 	if low > high {
 		return 0, 1
 	}
+	return RoundRange(low, high)
+}
 
+// RoundRange widens a range of accuracies for an axis. The bounds are round, and far enough apart that noise does not
+// look like a large change.
+func RoundRange(low, high float64) (float64, float64) {
 	// Round outwards to multiples of 5 %.
 	low = math.Floor(low*20) / 20
 	high = math.Ceil(high*20) / 20

@@ -2,8 +2,11 @@ package web
 
 import (
 	"cmp"
+	"net/url"
+	"strings"
 
 	"hone/api"
+	"hone/internal/humanize"
 )
 
 // overviewAttention is the number of items that need attention that the overview shows.
@@ -53,6 +56,9 @@ func (r *request) attention(offset, limit int) (attentionView, error) {
 		// Link to the page on which the user can deal with the item.
 		campaign := campaignURL(item.Campaign)
 		switch {
+		case item.Rule != "":
+			row.attentionStyle = attentionStyle{"alert", alertTone(item.Rule), "Inspect"}
+			row.URL = r.alertURL(&item)
 		case item.Kind == api.AttentionBudget:
 			row.URL = "/budgets"
 		case item.Request != "":
@@ -73,4 +79,46 @@ func (r *request) attention(offset, limit int) (attentionView, error) {
 	}
 
 	return v, err
+}
+
+// alertURL returns the page that shows what an alert has found, or "" if there is none.
+func (r *request) alertURL(a *api.Attention) string {
+	switch {
+	case a.ModelLine != "":
+		return withQuery(historyURL(a.ModelLine), url.Values{"space": {a.Space}})
+	case a.Rule == api.RulePhotographs:
+		return photographsURL(a.Command)
+	case a.Rule == api.RuleDrift:
+		return r.driftURL(a.Space)
+	}
+	return ""
+}
+
+// photographsURL returns the page of a dataset that the command of an alert opens, or else the list of datasets.
+func photographsURL(command string) string {
+	path := strings.Trim(strings.TrimPrefix(command, "hone open "), "'")
+	if strings.HasPrefix(path, "datasets/") {
+		return "/" + path
+	}
+	return "/datasets"
+}
+
+// driftURL returns a page with the drift of a space: that of one of its campaigns, preferably a running one. It
+// returns "" if none is found.
+func (r *request) driftURL(space string) (found string) {
+	campaigns, _ := r.API.Campaigns(r.Context()) // the alert is still shown, with its command
+	for _, c := range campaigns {
+		if humanize.Unversioned(c.Space) == space && (found == "" || c.State == api.CampaignRunning) {
+			found = campaignURL(c.Name) + "/decisions#drift"
+		}
+	}
+	return found
+}
+
+// alertTone is bad for the rules that find a worse model, and warn for those that find a possible cause.
+func alertTone(rule string) string {
+	if rule == api.RuleFailures || rule == api.RuleVersion || rule == api.RuleLimit {
+		return "bad"
+	}
+	return "warn"
 }

@@ -137,6 +137,14 @@ func (f *campaignFrame) page(tab string, p page) page {
 	return p
 }
 
+// HistoryLines returns the model lines that the campaign learns from. The models of an experiment have no history.
+func (f *campaignFrame) HistoryLines() []string {
+	if f.Membership.Experiment != "" {
+		return nil
+	}
+	return lists.SortedKeys(lists.Set(f.ModelLines))
+}
+
 // control returns the campaign's control in its experiment, or "".
 func (f *campaignFrame) control() string { return comparison.ControlOf(f.Membership) }
 

@@ -58,10 +58,9 @@ func cachedCurrent[T any](
 	return cachedAtLeast(ctx, r, r.node.Sequence, key, fetch)
 }
 
-// tables returns the tables of a space, with its latest version.
-func (r *request) tables(ctx context.Context, name string) (s comparison.Source, err error) {
-	s = comparison.Source{Query: r.API.OwnSQL, Sequence: r.node.Sequence}
-	s.Space, err = cachedCurrent(ctx, r, []any{name}, func(ctx context.Context) (*loop.Space, error) {
+// latestSpace returns the latest version of a space.
+func (r *request) latestSpace(ctx context.Context, name string) (*loop.Space, error) {
+	return cachedCurrent(ctx, r, []any{name}, func(ctx context.Context) (*loop.Space, error) {
 		definition, err := r.API.ShowSpace(ctx, name, 0)
 		if err != nil {
 			return nil, err
@@ -70,6 +69,12 @@ func (r *request) tables(ctx context.Context, name string) (s comparison.Source,
 		space.Version = definition.Version
 		return &space, err
 	})
+}
+
+// tables returns the tables of a space, with its latest version.
+func (r *request) tables(ctx context.Context, name string) (s comparison.Source, err error) {
+	s = comparison.Source{Query: r.API.OwnSQL, Sequence: r.node.Sequence}
+	s.Space, err = r.latestSpace(ctx, name)
 	if err == nil {
 		s.Schema, err = cached(ctx, r, immutable, []any{"schema", name}, func(ctx context.Context) (string, error) {
 			return api.Schema(ctx, s.Query, name, s.Sequence)

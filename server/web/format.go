@@ -17,6 +17,7 @@ import (
 	"hone/loop"
 	"hone/loop/statistics"
 	"hone/server/comparison"
+	"hone/server/describe"
 )
 
 // functions are the functions of all templates. Those that format a number take any numeric type, or a pointer to one.
@@ -60,6 +61,10 @@ var functions = template.FuncMap{
 	"tick":      numeric(func(x float64) string { return strings.TrimSuffix(rate(x), ".0") }),
 	"few":       joinAbbreviated,
 	"dataset":   datasetURL,
+	"history":   historyURL,
+
+	"firstSentence":  describe.FirstSentence,
+	"laterSentences": func(text string) string { return strings.TrimSpace(text[len(describe.FirstSentence(text)):]) },
 }
 
 // missing stands for a number that is unknown or undefined.

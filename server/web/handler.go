@@ -51,9 +51,9 @@ func New(o Options) *Handler {
 	for _, v := range views {
 		h.mux.HandleFunc("GET "+v.pattern, func(w http.ResponseWriter, r *http.Request) {
 			if r.Header.Get("Accept") == eventStream {
-				h.serveStream(w, r, &v)
+				h.serveStream(w, r, v.forPath(r.URL.Path))
 			} else {
-				h.servePage(w, r, &v)
+				h.servePage(w, r, v.forPath(r.URL.Path))
 			}
 		})
 	}

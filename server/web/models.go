@@ -27,6 +27,14 @@ type modelsView struct {
 	Results deferred[modelResults]
 }
 
+// Lines returns the model lines of the page's versions.
+func (v modelsView) Lines() (lines []string) {
+	for i := range v.Rows {
+		lines = lists.AppendUnique(lines, v.Rows[i].ModelLine)
+	}
+	return lines
+}
+
 type modelRow struct {
 	api.Model
 	Name, URL string

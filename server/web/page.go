@@ -30,6 +30,16 @@ type view struct {
 	local bool
 	// static marks a view that is never loaded for an update. It shows its errors itself: an error page would reload.
 	static bool
+	// unversioned, if set, serves the paths without an @. A pattern cannot tell NAME from NAME@VERSION.
+	unversioned *view
+}
+
+// forPath returns the view that serves a path.
+func (v *view) forPath(path string) *view {
+	if v.unversioned != nil && !strings.Contains(path, "@") {
+		return v.unversioned
+	}
+	return v
 }
 
 // page is what a view shows. It is the dot of the view's template.
