@@ -33,11 +33,18 @@ func Command() *cli.Command {
 model's failures (strategy hone); the other's samples uniformly (the control). Both have the same
 budget.
 
+With --nightly, both models are retrained each night, and evaluated on simulated examples from a
+deployment that drifts and gains a new condition. One campaign follows deployment; the control keeps
+the target of the launch. The demo prints the server's alerts, and leaves the web UI open until
+Ctrl-C, unless --output is json or yaml.
+
 Examples:
    hone demo
+   hone demo --nightly
    hone demo --quick --output json
    hone demo --keep --data ./my-demo`,
 		Flags: []cli.Flag{
+			flags.Bool("nightly", "play nine weeks of a nightly loop in a simulated deployment that changes"),
 			flags.Bool("quick", "run fewer rounds with less training"),
 			&cli.Uint64Flag{Name: "seed", Value: 10, Usage: "use `N` as the random seed"},
 			flags.StringWithDefault("world", "planted",
@@ -81,8 +88,19 @@ Examples:
 			machineReadable := c.String("output") != cmdutil.OutputTable
 			d.screen = newScreen(c.App.Writer, c.App.ErrWriter, machineReadable, d.size)
 
+			if c.Bool("nightly") {
+				if d.world.Null {
+					return usage.Errorf("--nightly has a world of its own: omit --world")
+				}
+				d.keep = d.keep || !machineReadable
+				d.calendar = &fullCalendar
+				if c.Bool("quick") {
+					d.calendar = &quickCalendar
+				}
+			}
+
 			// With --keep, print the result before waiting for Ctrl-C.
-			d.printResult = func(r *Result) error {
+			d.printResult = func(r any) error {
 				return cmdutil.Show(c, r, func(io.Writer) {}) // the screen has already shown the table
 			}
 			return d.run(c.Context)
@@ -141,6 +159,7 @@ const (
 // demo is one run of the demo.
 type demo struct {
 	size        Size
+	calendar    *calendar // nil without --nightly
 	seed        uint64
 	world       shapes.World
 	keep        bool
@@ -149,7 +168,7 @@ type demo struct {
 	started     time.Time
 	logger      *slog.Logger
 	screen      *screen
-	printResult func(*Result) error // prints the result as JSON or YAML, if --output asks for that
+	printResult func(any) error // prints the result as JSON or YAML, if --output asks for that
 
 	url    string
 	client *api.Client
@@ -216,10 +235,14 @@ func (d *demo) useServer(ctx, serverCtx context.Context, ready <-chan string) er
 		fleet.Go(func() error { return agent.Run(fleetCtx) })
 	}
 
-	d.screen.intro(d)
-	result, err := d.runCampaigns(fleetCtx)
-	if err == nil {
-		err = d.finish(ctx, result)
+	play := d.compare
+	if d.calendar != nil {
+		play = d.playNights
+	}
+	err := play(fleetCtx)
+	if err == nil && d.keep {
+		d.screen.announceKeep(d)
+		<-ctx.Done()
 	}
 	stop(nil)
 	return errors.Join(err, fleet.Wait())
@@ -328,19 +351,19 @@ func (d *demo) watch(ctx context.Context) error {
 	}
 }
 
-// finish prints the result and writes the report. With --keep it then blocks until ctx ends.
-func (d *demo) finish(ctx context.Context, r *Result) error {
-	d.screen.result(d, r)
-	page, err := demoReport(ctx, d.client, d.dir)
+// compare runs both arms, prints the result and writes the report.
+func (d *demo) compare(ctx context.Context) error {
+	d.screen.intro(d)
+	result, err := d.runCampaigns(ctx)
 	if err != nil {
 		return err
 	}
 
-	d.screen.report(page)
-	if err := d.printResult(r); err != nil || !d.keep {
+	d.screen.result(d, result)
+	page, err := demoReport(ctx, d.client, d.dir)
+	if err != nil {
 		return err
 	}
-	d.screen.announceKeep(d)
-	<-ctx.Done()
-	return nil
+	d.screen.report(page)
+	return d.printResult(result)
 }

@@ -116,8 +116,12 @@ func (d *demo) result(ctx context.Context, hone, uniform []shapes.Score) (*Resul
 		Manifest: version.Manifest,
 		Samples:  version.Samples,
 	}
-	r.Elapsed = float64(time.Since(d.started).Round(100*time.Millisecond)) / float64(time.Second)
+	r.Elapsed = d.elapsedSeconds()
 	return r, nil
+}
+
+func (d *demo) elapsedSeconds() float64 {
+	return float64(time.Since(d.started).Round(100*time.Millisecond)) / float64(time.Second)
 }
 
 // countManifest returns the number of rows and of distinct indices in an arm's last manifest.

@@ -44,11 +44,6 @@ func newScreen(stdout, stderr io.Writer, machineReadable bool, size Size) *scree
 	}
 
 	s.file = s.out
-	if !cmdutil.IsTerminal(s.out) {
-		return s
-	}
-	s.bars = mpb.New(mpb.WithOutput(s.out), mpb.WithWidth(48), mpb.WithAutoRefresh())
-	s.out = s.bars // printed lines appear above the bars
 	return s
 }
 
@@ -59,13 +54,15 @@ func (s *screen) intro(d *demo) {
 	fmt.Fprintf(s.out, "Two models learn to name a part's shape from %s images each, in %d rounds. Both train alike;\n"+
 		"only their training data differs: %q targets the failures, %q does not.\n\n",
 		humanize.Thousands(s.size.Rounds*s.size.Samples), s.size.Rounds, ArmLoop, ArmUniform)
-	if s.bars == nil {
+	if !cmdutil.IsTerminal(s.out) {
 		return
 	}
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
+	s.bars = mpb.New(mpb.WithOutput(s.out), mpb.WithWidth(48), mpb.WithAutoRefresh())
+	s.out = s.bars // printed lines appear above the bars
 	s.sampleBar = s.bars.AddBar(0,
 		mpb.PrependDecorators(decor.Name("samples", decor.WC{W: 9, C: decor.DindentRight})),
 		mpb.AppendDecorators(decor.CountersNoUnit("%d of %d made")))

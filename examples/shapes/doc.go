@@ -7,6 +7,7 @@
 // on. A [Renderer] draws the image of a scenario, and [Generator] adapts it to the interface of Hone's workers. A
 // [Learner] is a small neural network that classifies the shape in an image. [RunTrainer] is a training job: it reads
 // dataset versions, tests each sample, trains on it and posts the outcomes, using only the public HTTP API.
+// A [NightlyJob] is evaluated on examples from deployment instead.
 //
 // # The world is designed to favour the method
 //
@@ -18,7 +19,7 @@
 //
 // # Separation from the ground truth
 //
-// The training job and the learner (trainer.go, learner.go) see only images, labels, importance weights and manifests.
+// The training jobs and the learner see only images, labels, recorded conditions, importance weights and manifests.
 // They use neither the renderer, nor world.go, nor Hone's decision code; a test enforces this.
 //
 // # Failures and invariants

@@ -26,13 +26,21 @@ type Renderer struct {
 	// Both are indexed by the renderer's factors. indexInSpace is -1 for a factor that the space lacks.
 	indexInSpace [numFactors]int
 	levelOfCode  [numFactors][]int
+	// lens is the position of the optional factor lens, and smudged that of its level. Each is -1 if it is missing.
+	lens, smudged int
 }
 
 // NewRenderer binds the renderer to a space by the names of its factors and levels. Their order does not matter, and
 // unknown factors are ignored. It rejects a space that lacks a factor, makes one conditional, or has a level that
-// cannot be drawn. Only occluder_side may be missing or conditional; occluders then come from any direction.
+// cannot be drawn. Only occluder_side may be missing or conditional; occluders then come from any direction. If
+// the space has a factor lens, its level smudged is drawn, and any other level leaves the image clear.
 func NewRenderer(space *loop.Space, world World) (*Renderer, error) {
-	r := &Renderer{world: world}
+	r := &Renderer{world: world, lens: space.Factor("lens"), smudged: -1}
+	if r.lens >= 0 {
+		isSmudged := func(l loop.Level) bool { return l.Name == "smudged" }
+		r.smudged = slices.IndexFunc(space.Factors[r.lens].Levels, isSmudged)
+	}
+
 	for f, name := range factorNames {
 		position := space.Factor(name)
 		r.indexInSpace[f] = position
@@ -90,7 +98,19 @@ func (r *Renderer) Render(codes []loop.Code, seed uint64) (picture Picture, clas
 	}
 
 	r.draw(&picture, &levels, seed)
+	if r.smudged >= 0 && r.lens < len(codes) && int(codes[r.lens]) == r.smudged {
+		smudge(&picture)
+	}
 	return picture, levels[shape], nil
+}
+
+// smudge adds the stray light of a diagonal smear on the lens.
+func smudge(picture *Picture) {
+	for i, value := range picture {
+		u, v := pixelCentre(i)
+		across := u - v - .3
+		picture[i] = uint8(math.Round(255 * clamp(float64(value)/255+.4*math.Exp(-6*across*across))))
+	}
 }
 
 // seedStream separates the renderer's stream from other uses of a sample seed.

@@ -80,15 +80,7 @@ type Progress struct {
 // It can be rerun after an interruption: it retrains the same models from the first round, resends outcomes under the
 // same idempotency keys (C22), and leaves sealed versions unchanged. If ctx ends, it returns the context's error.
 func RunTrainer(ctx context.Context, o TrainerOptions) ([]Score, error) {
-	o.Learner.Seed = o.Seed
-	o.Wait = cmp.Or(o.Wait, 30*time.Second)
-	t := &trainer{
-		TrainerOptions: o,
-		learner:        NewLearner(o.Learner),
-		known:          map[position]bool{},
-		sealed:         map[string]bool{},
-	}
-	scores, err := t.run(ctx)
+	scores, err := newTrainer(o).run(ctx)
 	if err != nil {
 		return scores, fmt.Errorf("train %s: %w", o.Campaign, err)
 	}
@@ -104,6 +96,17 @@ type trainer struct {
 	sealed  map[string]bool   // the sealed versions of the model line
 	exam    *examSet          // nil until first used
 	at      Progress          // the current state
+}
+
+func newTrainer(o TrainerOptions) *trainer {
+	o.Learner.Seed = o.Seed
+	o.Wait = cmp.Or(o.Wait, 30*time.Second)
+	return &trainer{
+		TrainerOptions: o,
+		learner:        NewLearner(o.Learner),
+		known:          map[position]bool{},
+		sealed:         map[string]bool{},
+	}
 }
 
 // position identifies a sample in a dataset. If a sample is replaced, its index returns with a new attempt number, and
@@ -403,7 +406,11 @@ func (t *trainer) post(ctx context.Context, version, dataset string, posts []out
 			return fmt.Errorf("post outcomes on %s: %w", p.evalSet, err)
 		}
 	}
+	return t.seal(ctx, version, dataset, total)
+}
 
+// seal records the model version's training dataset, and seals the version with its total number of outcomes.
+func (t *trainer) seal(ctx context.Context, version, dataset string, total int64) error {
 	if _, err := t.Client.NoteTraining(ctx, t.ModelLine, version, dataset); err != nil {
 		return fmt.Errorf("record the training dataset of %s@%s: %w", t.ModelLine, version, err)
 	}

@@ -401,7 +401,8 @@ func TestTrainerKnowsNothing(t *testing.T) {
 		t.Fatal("the world has moved: name its files here")
 	}
 
-	for _, name := range []string{"trainer.go", "outcomes.go", "learner.go", "network.go", "exam.go", "picture.go"} {
+	ofJobs := []string{"trainer.go", "nightly.go", "outcomes.go", "learner.go", "network.go", "exam.go", "picture.go"}
+	for _, name := range ofJobs {
 		f := parse(name)
 		local := map[*ast.Ident]bool{} // fields, methods and packages' names
 		ast.Inspect(f, func(n ast.Node) bool {
