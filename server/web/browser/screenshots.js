@@ -51,6 +51,11 @@ const scenes = {
       "docs/images/report.png": ["report", "light", 1000],
     },
   },
+  nightly: {
+    start: nightly,
+    views: { history: "/models/nightly?vs=control", smudged: "/models/nightly?vs=control&where=lens=smudged", alerts: "/" },
+    pictures: { "docs/images/web-history.png": ["history", "light", 1100, historyChart] },
+  },
   starter: {
     start: starter,
     views: { starter: "/experiments/parts" },
@@ -129,6 +134,21 @@ async function demo() {
   cluster.nodes.push({ url: (await process.prints(/Hone runs on (\S+)/))[1], process });
   await until("the demo writes its report", () => existsSync(join(cluster.dir, "demo", "report.html")), 900_000);
   return cluster;
+}
+
+// nightly is hone demo --nightly after its last night.
+async function nightly() {
+  const cluster = new Cluster();
+  const process = cluster.spawn(["demo", "--nightly", "--data", "demo"]);
+  cluster.nodes.push({ url: (await process.prints(/stays up on (\S+)/, 900_000))[1], process });
+  return cluster;
+}
+
+// historyChart ends the page below the chart of a model's history.
+async function historyChart(page) {
+  const { y } = await page.locator("#by-night").boundingBox();
+  await page.setViewportSize({ width: page.viewportSize().width, height: Math.floor(y) });
+  return page;
 }
 
 // project runs the project in the cluster's folder "task" until its verdict.
