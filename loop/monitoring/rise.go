@@ -147,8 +147,11 @@ func (w *riseWatch) advance(k *track, m *mixture, t int, count Count) *Rise {
 }
 
 func (w *riseWatch) begin(k *track, t int) *Rise {
+	// An ordinary swing just before a rise is part of its sum, but not its onset.
+	strongest := slices.Max(lists.Map(k.high, judged.Surprise))
+	onset, _ := lists.First(k.high, func(n judged) bool { return n.Surprise() >= strongest/2 })
 	w.open[k] = &Rise{
-		Episode:     Episode{Onset: w.pools[k.high[0].pool].first, Found: w.pools[t].last},
+		Episode:     Episode{Onset: w.pools[onset.pool].first, Found: w.pools[t].last},
 		Excess:      k.latest(),
 		WasRepaired: k.hasImproved,
 	}
@@ -193,10 +196,11 @@ func (k *track) latest() Excess {
 }
 
 // standsOut returns the level whose failures exceed their expectation most clearly, beyond the rise of all examples.
+// It must also fail more often than they do.
 func standsOut(levels []Excess, overall Excess) (worst *Excess) {
 	best := float64(clearSurprise)
 	for _, l := range levels {
-		if s := surprise(l.Failures, l.Expected*overall.Failures/overall.Expected); s > best {
+		if s := surprise(l.Failures, l.Expected*overall.Failures/overall.Expected); s > best && l.Rate() > overall.Rate() {
 			worst = &l
 			best = s
 		}

@@ -174,7 +174,7 @@ func overdue(l *history.Line, now time.Time) []state.Alert {
 		}
 	case len(l.Campaigns) > 0 || len(seals) < minSeals:
 		return nil
-	case seals[0]-seals[len(seals)-1] < unattendedAfter.Microseconds() || now.Sub(time.UnixMicro(seals[0])) > staleAfter:
+	case seals[0]-seals[len(seals)-1] < unattendedAfter.Microseconds() || now.Sub(time.UnixMicro(seals[0])) > MaxSilence:
 		return nil
 	}
 	if !photographs.IsOverdue(seals, now) {

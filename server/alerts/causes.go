@@ -38,7 +38,7 @@ func describe(slice map[string]string) string { return strings.Join(api.Where(sl
 // mixtureCause says how much of an excess is due to harder examples.
 func mixtureCause(e monitoring.Excess) string {
 	if e.Failures <= e.Usual || e.Expected-e.Usual < minMixturePart*(e.Failures-e.Usual) {
-		return " A harder mixture of conditions does not explain it."
+		return " The shares of the hard levels do not explain it."
 	}
 	return fmt.Sprintf(" The mixture of conditions has become harder, which alone would give %s.", percent(e.Expected/e.Rows))
 }

@@ -15,8 +15,6 @@ import (
 )
 
 const (
-	// staleAfter is how long after its last night a series ends, and its alerts with it.
-	staleAfter = 45 * 24 * time.Hour
 	// maxEpisodes is the number of a rule's latest episodes that are recorded for a series.
 	maxEpisodes = 50
 	// changesTimeout is how long the search for a cause may delay an alert.
@@ -26,6 +24,7 @@ const (
 // Models returns the source of the rules on real results: api.RuleFailures, api.RuleVersion and api.RuleLimit. query
 // must offer the live tables.
 func Models(reader *history.Reader, query history.Query) Source {
+	causes := map[string]map[string]string{}
 	list := func(s *state.State, now time.Time) (subjects []Subject) {
 		lines := history.Lines(s)
 		spaces := map[string]int{}
@@ -40,6 +39,7 @@ func Models(reader *history.Reader, query history.Query) Source {
 
 			m := &model{Line: line, reader: reader, query: query, now: now, steering: steeringOf(s, line)}
 			m.hasOtherSpaces = spaces[line.Name] > 1
+			m.causes = causes
 			subjects = append(subjects, Subject{
 				Name:     line.Space.Name + "/" + line.Name,
 				Revision: fmt.Sprint(line.Revision(), m.steering, now.UTC().Format(time.DateOnly)),
@@ -60,6 +60,8 @@ type model struct {
 	steering steering
 	// A command names the space and the series only if the line has others.
 	hasOtherSpaces, hasOtherSeries bool
+	// causes is shared by all examinations. It has the sentence on the last change, by line and open alert.
+	causes map[string]map[string]string
 }
 
 // finding is an episode of a series, with the first sentences of its alert.
@@ -81,7 +83,10 @@ func (m *model) find(ctx context.Context) (alerts []state.Alert, _ error) {
 
 	m.hasOtherSeries = len(all) > 1
 
-	// The query of the changes reads all samples, so it runs only if an alert is open.
+	// The query of the changes reads all samples, so it runs only for an alert that is new.
+	subject := m.Space.Name + "/" + m.Name
+	known := m.causes[subject]
+	m.causes[subject] = map[string]string{}
 	readChanges := sync.OnceValues(func() ([]api.HistoryChange, error) {
 		ctx, cancel := context.WithTimeout(ctx, changesTimeout)
 		defer cancel()
@@ -98,9 +103,18 @@ func (m *model) find(ctx context.Context) (alerts []state.Alert, _ error) {
 			for _, f := range rule[max(0, len(rule)-maxEpisodes):] {
 				alert := m.alert(s, &f)
 				if alert.IsOpen() {
-					// The alert matters more than its cause, so it does not wait for a busy or failing sandbox.
-					changes, _ := readChanges()
-					alert.Summary += m.changeBefore(s, &f, changes) + m.steering.response(&f)
+					id := fmt.Sprint(alert.Key, alert.Since)
+					cause, isKnown := known[id]
+					if !isKnown {
+						// The alert matters more than its cause, so a failed query only postpones the cause.
+						changes, err := readChanges()
+						cause = m.changeBefore(s, &f, changes)
+						isKnown = err == nil
+					}
+					if isKnown {
+						m.causes[subject][id] = cause
+					}
+					alert.Summary += cause + m.steering.response(&f)
 				}
 				alerts = append(alerts, alert)
 			}
@@ -144,8 +158,8 @@ func (m *model) alert(s *history.Series, f *finding) state.Alert {
 		a.Until = s.Nights[f.End].At
 	case last.Version+history.RecentVersions < len(m.Versions):
 		a.Until = m.Versions[last.Version+history.RecentVersions].At
-	case m.now.Sub(time.UnixMicro(last.At)) > staleAfter:
-		a.Until = last.At + staleAfter.Microseconds()
+	case m.now.Sub(time.UnixMicro(last.At)) > MaxSilence:
+		a.Until = last.At + MaxSilence.Microseconds()
 	}
 	return a
 }

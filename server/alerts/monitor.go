@@ -54,8 +54,8 @@ const (
 	pollInterval = time.Second
 	// After examining a subject, the monitor leaves it alone for restFactor times as long as that took. A subject that
 	// changes all the time then takes a bounded share of the CPU.
-	restFactor = 10
-	maxRest    = time.Minute
+	restFactor = 4
+	maxRest    = 20 * time.Second
 	retryAfter = 30 * time.Second
 )
 
@@ -152,7 +152,7 @@ func (m *Monitor) subjects(source Source) (all []Subject) {
 	return all
 }
 
-// whenChanged calls a source's function again only if the state has changed, or after maxRest. The function holds the
+// whenChanged calls a source's function again only if the state has changed, or after a minute. The function holds the
 // state's lock, so it gets at most a hundredth of the time.
 func whenChanged(list func(*state.State, time.Time) []Subject) func(*state.State, time.Time) []Subject {
 	var subjects []Subject
@@ -161,7 +161,7 @@ func whenChanged(list func(*state.State, time.Time) []Subject) func(*state.State
 	var took time.Duration
 	return func(s *state.State, now time.Time) []Subject {
 		age := now.Sub(listedAt)
-		if age >= maxRest || (s.Time() != logTime && age >= 100*took) {
+		if age >= time.Minute || (s.Time() != logTime && age >= 100*took) {
 			subjects = list(s, now)
 			logTime = s.Time()
 			listedAt = now

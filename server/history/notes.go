@@ -1,12 +1,14 @@
 package history
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop/monitoring"
+	"hone/server/comparison"
 )
 
 // maxNamedVersions is the number of unsealed versions that a sentence names.
@@ -56,6 +58,20 @@ func (l *Line) Notes(s *Series, pairs []monitoring.Pair) (notes []string) {
 		notes = append(notes, fmt.Sprintf("Space %s has no failure_limits, so a slow decline raises no alert.", l.Space.Name))
 	}
 	return notes
+}
+
+// DriftNotes says so if a line's space has no observations, since no rule then reports a harder mixture.
+func (r *Reader) DriftNotes(ctx context.Context, l *Line) ([]string, error) {
+	source, err := r.source(ctx, l)
+	if err != nil {
+		return nil, err
+	}
+	found, err := comparison.Rows[bool](ctx, source, queries.Text("anyObservation", source.Schema))
+	if err != nil || len(found) > 0 {
+		return nil, err
+	}
+	return []string{fmt.Sprintf("Space %s has no observations, so a shift towards harder examples raises no alert. "+
+		"To count real outcomes as observations, post them with observed_by.", l.Space.Name)}, nil
 }
 
 // shortHistory is the number of nights below which the usual swings are mostly assumed.

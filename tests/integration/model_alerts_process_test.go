@@ -198,7 +198,7 @@ func TestACampaignSaysWhatItCannotRepairAndWhenItHasEnded(t *testing.T) {
 	}
 
 	night(1)
-	c.expect("campaign show c", 0, "has one evaluation")
+	c.expect("campaign show c", 0, "has one evaluation", "has no observations")
 	night(2)
 	night(3)
 	wantSummary(t, c.awaitRules(api.RuleGenerator)[0], "generator shapes of campaign c needs a change", "light=low", "50.0% of the real")

@@ -17,6 +17,7 @@ var seesEverything = map[string]string{
 	"server/lake_tables.go":          "serves no request",
 	"server/access.go":               "serves no request",
 	"server/tls_peers.go":            "serves no request",
+	"server/alerts/monitor.go":       "serves no request",
 	"server/purge.go":                "serves no request",
 
 	"server/httpapi/cluster/metrics.go:collectCampaigns": "totals; labels come from the caller's view",

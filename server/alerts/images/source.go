@@ -132,7 +132,7 @@ func followersByDataset(s *state.State) map[[2]string][]string {
 	for _, c := range s.Campaigns() {
 		spec := c.Campaign
 		isRunning := c.State != state.Closed && c.Round < spec.Rounds
-		if !isRunning || s.MembershipOf(spec.Name).Experiment != "" {
+		if !isRunning || s.IsArm(spec.Name) {
 			continue
 		}
 

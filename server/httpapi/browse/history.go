@@ -114,7 +114,11 @@ func (c *routes) readHistory(ctx context.Context, l *history.Line, o *api.Histor
 	if err != nil {
 		return out, err
 	}
-	out.Notes = append([]string{}, l.Notes(&all[chosen], pairs)...)
+	onDrift, err := c.History.DriftNotes(ctx, l)
+	if err != nil {
+		return out, err
+	}
+	out.Notes = append([]string{}, slices.Concat(l.Notes(&all[chosen], pairs), onDrift)...)
 	out.Points, err = c.historyPoints(ctx, l, &all[chosen], slice)
 	return out, err
 }

@@ -120,9 +120,7 @@ func (w *driftWatcher) subjects(s *state.State, now time.Time) (subjects []alert
 		users := lists.Filter(campaigns, func(c state.Campaign) bool {
 			return c.Campaign.Space == name || s.BaseOf(c.Campaign.Space) == name
 		})
-		lasting := lists.Filter(users, func(c state.Campaign) bool {
-			return s.MembershipOf(c.Campaign.Name).Experiment == ""
-		})
+		lasting := lists.Filter(users, func(c state.Campaign) bool { return !s.IsArm(c.Campaign.Name) })
 		if len(users) > 0 && len(lasting) == 0 {
 			continue
 		}
@@ -230,7 +228,7 @@ func (d *deployment) alert(key string, since int64, differences []difference) st
 			"with a share for it, which the generator must support.")
 	case len(d.followers) > 0:
 		sentences = append(sentences, fmt.Sprintf("With follow_deployment, the samples of %s %s already follow "+
-			"the new shares. This alert ends once they have been stable for two weeks.",
+			"the new shares. This alert ends about two weeks after the last shift.",
 			humanize.Plural(len(d.followers), "campaign"), humanize.List(humanize.Abbreviate(d.followers, maxNamed))))
 	default:
 		sentences = append(sentences, "No campaign follows deployment, so the target stays as it is. "+
