@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"hone/loop"
-	"hone/loop/space"
+	loopspace "hone/loop/space"
 	"hone/spec"
 
 	"github.com/goccy/go-yaml"
@@ -248,7 +248,7 @@ func TestShowcase(t *testing.T) {
 		},
 		Risks:         []loop.Risk{{Slice: loop.Slice{{Factor: 1, Level: 0}, {Factor: 2, Level: 0}}, Weight: 2, Reason: "a bolt that is missed stops the line"}},
 		Protected:     []loop.Protected{{Slice: loop.Slice{{Factor: 5, Level: 0}}, Share: .15, Reason: "a bare hand must be seen before the press closes"}},
-		FailureLimits: []space.FailureLimit{{Slice: loop.Slice{{Factor: 5, Level: 0}}, AtMost: .02, Reason: "the safety case assumes it"}},
+		FailureLimits: []loopspace.FailureLimit{{Slice: loop.Slice{{Factor: 5, Level: 0}}, AtMost: .02, Reason: "the safety case assumes it"}},
 		Derived: []loop.Derived{{Name: "visible", Levels: []string{"barely", "partly", "clearly"}, Rules: []loop.DerivedRule{
 			{When: []loop.LevelSet{{Factor: 2, Levels: []int{0}}, {Factor: 6, Levels: []int{1}}}},
 			{When: []loop.LevelSet{{Factor: 2, Levels: []int{0, 2}}}, Level: 1}}, Otherwise: 2}},
