@@ -110,14 +110,15 @@ func campaignAlert(c *state.Campaign, rule string) state.Alert {
 }
 
 const (
-	// A campaign with a last round counts as unattended if it ran for unattendedAfter.
+	// A campaign counts as unattended if it had no last round, or ran for unattendedAfter.
 	unattendedAfter = 48 * time.Hour
-	// endedFor is how long an ended campaign is listed after its last round or model.
-	endedFor = 7 * 24 * time.Hour
+	// These say how long an ended campaign is listed after its last round or model.
+	listAttendedFor   = 24 * time.Hour
+	listUnattendedFor = 7 * 24 * time.Hour
 )
 
-// ended reports a campaign that has ended while nobody may be watching: it had no last round, it ran for days, or its
-// job goes on sealing models. No other campaign may have taken over.
+// ended reports a loop that has ended, unless another campaign has taken over. A short one has ended only once its last
+// model is sealed.
 func ended(s *state.State, c *state.Campaign, now time.Time) []state.Alert {
 	last, hasRounds := s.Round(c.Campaign.Name, c.Round)
 	if c.State != state.Done || !hasRounds || c.Campaign.Samples == 0 {
@@ -132,11 +133,17 @@ func ended(s *state.State, c *state.Campaign, now time.Time) []state.Alert {
 		latest = later[len(later)-1].At
 	}
 
-	// One model is trained on the last round.
-	isUnattended := c.WantedPerRound > 0 || last.At-c.At > unattendedAfter.Microseconds() || (c.Round > 1 && len(later) > 1)
-	if !isUnattended || now.Sub(time.UnixMicro(latest)) > endedFor {
+	var listFor time.Duration
+	switch {
+	case c.WantedPerRound > 0 || last.At-c.At > unattendedAfter.Microseconds():
+		listFor = listUnattendedFor
+	case c.Round > 1 && len(later) > 0:
+		listFor = listAttendedFor
+	}
+	if listFor == 0 || now.Sub(time.UnixMicro(latest)) > listFor {
 		return nil
 	}
+
 	hasSuccessor := slices.ContainsFunc(s.Campaigns(), func(other state.Campaign) bool {
 		isActive := other.State == state.Running || other.State == state.Paused
 		return other.Campaign.Space == c.Campaign.Space && history.LearnsFrom(&other, name) && (isActive || other.At > c.At)

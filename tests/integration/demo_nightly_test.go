@@ -31,7 +31,7 @@ func TestTheNightlyDemoAlertsAndRecovers(t *testing.T) {
 		Alerts          []api.Attention
 		URL             string
 	}
-	if err := json.Unmarshal([]byte(p.stdout.String()), &result); err != nil {
+	if err := json.Unmarshal(p.stdout.Bytes(), &result); err != nil {
 		t.Fatalf("%v: %s", err, p.stdout.String())
 	}
 

@@ -204,10 +204,6 @@ func TestACampaignSaysWhatItCannotRepairAndWhenItHasEnded(t *testing.T) {
 	wantSummary(t, c.awaitRules(api.RuleGenerator)[0], "generator shapes of campaign c needs a change", "light=low", "50.0% of the real")
 	night(4)
 	night(5)
-	c.awaitRules()
-
-	// A job that goes on after the last round is unattended.
-	night(6)
 	ended := c.awaitRules(api.RuleEnded)[0]
 	c.expect(strings.TrimPrefix(ended.Command, "hone "), 0)
 	c.awaitRules(api.RuleGenerator)
