@@ -11,7 +11,7 @@ var (
 			varcharColumn("space", "The space of the outcomes."),
 			varcharColumn("model_line", "The model's line."),
 			varcharColumn("task", "The task; empty if none."),
-			varcharColumn("series", "The evaluation sets' name, with * for numbers that differ; - for outcomes without a set."),
+			varcharColumn("series", "The evaluation sets' name, with * for what differs; - for outcomes without a set."),
 			integerColumn("night", "The row's position in its series, from 1."),
 			timestampColumn("evaluated_at",
 				"When the version was sealed. For late results, when they were posted, or the next version was sealed if that was earlier."),

@@ -58,6 +58,8 @@ type OutcomeSummary struct {
 	Rows     int64           `json:"rows"`
 	Failures int64           `json:"failures"`
 	Rate     *float64        `json:"rate"`
+	RealRows int64           `json:"real_rows,omitempty" doc:"The number of rows on real examples"`
+	RealRate *float64        `json:"real_rate,omitempty"`
 	URIs     int64           `json:"uris" doc:"The number of rows with a URI for the example"`
 	Factors  []FactorSummary `json:"factors"`
 	Metrics  []MetricSummary `json:"metrics"`

@@ -23,11 +23,11 @@ type ModelHistory struct {
 	Notes   []string        `json:"notes" doc:"What cannot be judged yet"`
 }
 
-// HistorySeries names the outcomes for one task, on the evaluation sets whose names differ only in their numbers.
+// HistorySeries names the outcomes for one task, on one evaluation set or on sets that follow each other.
 type HistorySeries struct {
 	Space   string `json:"space"`
 	Task    string `json:"task,omitempty"`
-	EvalSet string `json:"eval_set,omitempty" example:"field-*" doc:"The sets' name, with * for numbers that differ; - for no set"`
+	EvalSet string `json:"eval_set,omitempty" example:"field-*" doc:"The sets' name, with * for what differs; - for no set"`
 }
 
 // HistoryPoint is the accuracy of a version when it was sealed, or on one day's late results.

@@ -16,7 +16,8 @@ import (
 // historyTimeout is how long the history of its model lines may delay a campaign's description.
 const historyTimeout = 10 * time.Second
 
-// writeAlerts prints the open alerts of a running campaign's model lines, and what their rules cannot judge yet.
+// writeAlerts prints the real accuracy and the open alerts of a running campaign's model lines,
+// and what their rules cannot judge yet.
 func writeAlerts(ctx context.Context, w io.Writer, client *api.Client, c *api.Campaign) {
 	if c.State != api.CampaignRunning || c.Membership.Experiment != "" {
 		return
@@ -24,7 +25,7 @@ func writeAlerts(ctx context.Context, w io.Writer, client *api.Client, c *api.Ca
 	ctx, cancel := context.WithTimeout(ctx, historyTimeout)
 	defer cancel()
 
-	var alerts, notes []string
+	var fields, alerts, notes []string
 	for _, line := range lists.SortedKeys(lists.Set(c.ModelLines)) {
 		// A line has no history before its first outcomes, or on an older server.
 		h, err := client.ModelHistory(ctx, line, api.HistoryOptions{Space: humanize.Unversioned(c.Space)})
@@ -32,6 +33,11 @@ func writeAlerts(ctx context.Context, w io.Writer, client *api.Client, c *api.Ca
 			continue
 		}
 
+		if len(h.Points) > 0 {
+			p := &h.Points[len(h.Points)-1]
+			fields = append(fields, "real accuracy", fmt.Sprintf("%s (%s to %s) of %s@%s, in %s", humanize.Percent(p.Accuracy),
+				humanize.Percent(p.Lower), humanize.Percent(p.Upper), line, p.ModelVersion, humanize.Count(p.Rows, "outcome")))
+		}
 		for _, a := range h.Alerts {
 			if a.Until == "" {
 				alerts = lists.AppendUnique(alerts, a.Summary)
@@ -44,7 +50,6 @@ func writeAlerts(ctx context.Context, w io.Writer, client *api.Client, c *api.Ca
 		}
 	}
 
-	var fields []string
 	for _, summary := range alerts {
 		fields = append(fields, "alert", summary)
 	}

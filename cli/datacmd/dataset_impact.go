@@ -117,7 +117,7 @@ func writeImpact(w io.Writer, d *api.DatasetImpact, showAll, showIntervals bool)
 		fmt.Fprintf(w, "\n%d more slices differ", omitted)
 	}
 	if insignificant > 0 {
-		fmt.Fprintf(w, "\nNo difference is seen in %d slices", insignificant)
+		fmt.Fprintf(w, "\nNo difference is seen in %s", humanize.Count(insignificant, "slice"))
 	}
 	if omitted+insignificant > 0 {
 		fmt.Fprint(w, " (--all shows them)\n")

@@ -3,6 +3,7 @@ package datacmd
 import (
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -48,8 +49,10 @@ func compareModels(c *cli.Context) error {
 		return usage.Errorf("two model versions are required: hone model compare LINE@OLD LINE@NEW")
 	}
 	names := [2]string(c.Args().Slice())
-	for _, name := range names {
-		if _, _, err := cmdutil.ParseModelVersion(name); err != nil {
+	for i, name := range names {
+		// A command that is copied from a chat message has a zero-width space after each @.
+		names[i] = strings.ReplaceAll(name, "@\u200b", "@")
+		if _, _, err := cmdutil.ParseModelVersion(names[i]); err != nil {
 			return err
 		}
 	}

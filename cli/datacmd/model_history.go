@@ -3,7 +3,7 @@ package datacmd
 import (
 	"fmt"
 	"io"
-	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -48,7 +48,7 @@ Example:
 func writeHistory(w io.Writer, h *api.ModelHistory) {
 	points := h.Points[max(0, len(h.Points)-historyNights):]
 	if len(points) > 0 {
-		fmt.Fprintf(w, "Real accuracy of %s on %s%s%s\n\n", h.ModelLine, h.EvalSet,
+		fmt.Fprintf(w, "Real accuracy of %s%s%s%s\n\n", h.ModelLine, humanize.Optional(" on %s", strings.Trim(h.EvalSet, "-")),
 			humanize.Optional(", task %s", h.Task), humanize.Optional(", where %s", humanize.Printable(h.Slice)))
 		header := []string{"DATE", "VERSION", "OUTCOMES", "ACCURACY", "95% INTERVAL", "SAMPLES", "EVENTS"}
 		cmdutil.WriteList(w, header, points, func(p api.HistoryPoint) []string { return historyRow(h, &p) })
@@ -60,13 +60,6 @@ func writeHistory(w io.Writer, h *api.ModelHistory) {
 	for _, a := range h.Alerts {
 		if a.Until == "" {
 			fields = append(fields, "alert", a.Summary)
-		}
-
-		i := slices.IndexFunc(h.Points, func(p api.HistoryPoint) bool { return p.ModelVersion == a.ModelVersion })
-		if a.Until == "" && a.Rule == api.RuleVersion && i > 0 {
-			older := humanize.ShellQuote(h.ModelLine + "@" + h.Points[i-1].ModelVersion)
-			newer := humanize.ShellQuote(h.ModelLine + "@" + a.ModelVersion)
-			fields = append(fields, "by slice", "hone model compare "+older+" "+newer)
 		}
 	}
 	for _, s := range h.Series {

@@ -33,6 +33,10 @@ func writeOutcomes(w io.Writer, s *api.OutcomeSummary) {
 		fmt.Fprintf(w, "; %s with a uri", humanize.Thousands(s.URIs))
 	}
 
+	if s.RealRows > 0 && s.RealRows < s.Rows {
+		fmt.Fprintf(w, "\nOf the %s on real examples, %s failed; the others are synthetic.",
+			humanize.Thousands(s.RealRows), cmdutil.Share(s.RealRate))
+	}
 	cmdutil.WriteOptional(w, "\nIt was evaluated on only part of its evaluation set: %s", humanize.Printable(s.Partial))
 	fmt.Fprint(w, "\n\n")
 	if len(s.Sets) > 1 {

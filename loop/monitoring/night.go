@@ -22,6 +22,9 @@ func (c Count) Plus(other Count) Count {
 // Level is a level of a factor, or a class. The zero value stands for all examples.
 type Level struct{ Factor, Name string }
 
+// SetFactor is the factor whose levels are evaluation sets. They count for a night's mixture, but have no episodes.
+const SetFactor = "eval_set"
+
 // LevelCount counts the outcomes that have a level.
 type LevelCount struct {
 	Level

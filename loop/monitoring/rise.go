@@ -11,6 +11,8 @@ const (
 	MinRows = 100
 	// A level that begins to rise within this many nights of another one probably shares its examples.
 	relatedNights = 7
+	// The failure rate of its factor weighs as much as newLevelRows in the usual rate of a new level.
+	newLevelRows = 100
 )
 
 // Rise is an episode in which a model fails more often than it used to.
@@ -20,13 +22,18 @@ type Rise struct {
 	Excess
 	// Worst is the level that has risen most, in an episode of all examples, if one stands out.
 	Worst *Excess
-	// WasRepaired is set if the failure rate had fallen before.
-	WasRepaired bool
+	// These describe the episode's level, or else Worst. IsNew is set if the usual nights lack it. WasRepaired is set if
+	// it stood out on an earlier night, and has recovered since.
+	IsNew, WasRepaired bool
+
+	// from and to are the first and the last night of Excess.
+	from, to int
 }
 
 // Rises returns the episodes of a series of nights, in the order in which they were found.
 //
-// One event gives one episode: a level has none of its own while all examples have one, or shortly after another level.
+// One event gives one open episode: a level has none of its own while all examples have one, or shortly after another
+// level.
 func Rises(nights []Night) []Rise {
 	numbered := numberLevels(pooled(nights, MinRows))
 	w := &riseWatch{
@@ -41,7 +48,7 @@ func Rises(nights []Night) []Rise {
 	for t := range numbered.pools {
 		w.add(t)
 	}
-	return lists.Map(w.found, func(r *Rise) Rise { return *r })
+	return lists.Map(w.found, func(r *Rise) Rise { return r.described(nights) })
 }
 
 // riseWatch is the state of [Rises].
@@ -59,103 +66,129 @@ type riseWatch struct {
 // add judges one pool.
 func (w *riseWatch) add(t int) {
 	m := w.before(t)
-	p := &w.pools[t]
-	var risen []*Rise
-	var excesses []Excess
+	var present, risen []*track
 	for i, level := range w.inPool[t] {
 		k := w.tracks[level]
-		if r := w.advance(k, m, t, p.Levels[i].Count); r != nil {
-			risen = append(risen, r)
+		if k.level.Factor == SetFactor {
+			continue
 		}
-		excesses = append(excesses, k.latest())
-	}
 
-	overall := w.advance(w.overall, m, t, p.Count)
-	if r := w.open[w.overall]; r != nil {
-		r.Worst = standsOut(excesses, w.overall.latest())
+		present = append(present, k)
+		if ofFactor := m.ofFactor[k.factor]; len(k.usual) == 0 && t >= recentNights && ofFactor.Rows >= MinRows {
+			assumed := Count{newLevelRows, newLevelRows * ofFactor.Rate()}
+			k.usual = []judged{{Excess: Excess{Count: assumed}, pool: t - 1}}
+			k.isNew = true
+		}
+		if w.advance(k, m, t, w.pools[t].Levels[i].Count) {
+			risen = append(risen, k)
+		}
 	}
+	hasRisen := w.advance(w.overall, m, t, w.pools[t].Count)
 	w.endAbsent(t)
 
-	lists.SortByDescending(risen, func(r *Rise) float64 { return r.Surprise() })
-	followsAnother := t-w.lastFound < relatedNights && slices.ContainsFunc(w.found, (*Rise).IsOpen)
+	// A level may be the first to show a rise of all examples.
+	lists.SortByDescending(risen, func(k *track) float64 { return w.open[k].Surprise() })
+	if len(risen) > 0 && w.open[w.overall] == nil && w.overall.rise.nights > 0 {
+		level := w.open[risen[0]]
+		if level.Ratio() < standsOutRatio*w.overall.since(risen[0].high[0].pool).Ratio() {
+			w.overall.begin()
+			w.begin(w.overall, t)
+			hasRisen = true
+		}
+	}
+
+	isAnyOpen := slices.ContainsFunc(w.found, (*Rise).IsOpen)
 	switch {
-	case overall != nil:
-		w.found = append(w.found, overall)
-		w.lastFound = t
-	case len(risen) > 0 && w.open[w.overall] == nil && !followsAnother:
-		w.found = append(w.found, risen[0])
-		w.lastFound = t
-	case w.open[w.overall] == nil && !followsAnother:
-		w.reportOutlasting(t)
+	case hasRisen:
+		w.replaceLevels(t)
+		w.report(w.overall, t)
+	case w.open[w.overall] != nil, isAnyOpen && t-w.lastFound < relatedNights:
+	case len(risen) > 0:
+		w.report(risen[0], t)
+	case !isAnyOpen:
+		w.reportOutlasting(present, t)
+	}
+	if r := w.open[w.overall]; r != nil {
+		w.findWorst(r, present)
+	}
+}
+
+func (w *riseWatch) report(k *track, t int) {
+	w.open[k].Found = w.pools[t].last
+	w.found = append(w.found, w.open[k])
+	w.lastFound = t
+}
+
+// replaceLevels ends the reported episodes of levels. Their tracks stay high.
+func (w *riseWatch) replaceLevels(t int) {
+	for k, r := range w.open {
+		if k != w.overall {
+			w.open[k] = new(*r)
+			r.End = w.pools[t].last
+		}
 	}
 }
 
 // reportOutlasting reports the worst level that is still high, once the episode that covered it has ended.
-func (w *riseWatch) reportOutlasting(t int) {
-	if slices.ContainsFunc(w.found, (*Rise).IsOpen) {
-		return
-	}
-
-	var worst *Rise
-	for _, k := range w.tracks {
-		r := w.open[k]
-		if r == nil {
-			continue
+func (w *riseWatch) reportOutlasting(present []*track, t int) {
+	high := lists.Filter(present, func(k *track) bool {
+		if w.open[k] == nil {
+			return false
 		}
 		last := k.high[len(k.high)-1]
-		isStillHigh := last.pool == t && last.Failures > k.ratio*last.Expected && last.Surprise() > clearSurprise
-		if isStillHigh && (worst == nil || r.Surprise() > worst.Surprise()) {
-			worst = r
-		}
-	}
-
-	if worst != nil {
-		worst.Found = w.pools[t].last
-		w.found = append(w.found, worst)
-		w.lastFound = t
+		return last.Failures > k.ratio*last.Expected && last.Surprise() > clearSurprise
+	})
+	if len(high) > 0 {
+		lists.SortByDescending(high, func(k *track) float64 { return w.open[k].Surprise() })
+		w.report(high[0], t)
 	}
 }
 
-// advance adds a pool's outcomes to a track, and returns the episode that begins with them, if any.
-func (w *riseWatch) advance(k *track, m *mixture, t int, count Count) *Rise {
+// advance adds a pool's outcomes to a track, and reports whether an episode begins with them.
+func (w *riseWatch) advance(k *track, m *mixture, t int, count Count) bool {
 	night := k.judge(m, t, count)
-	r := w.open[k]
-	if r == nil {
+	if w.open[k] == nil {
 		if !k.addUsual(night, &w.pools[t]) {
-			return nil
+			return false
 		}
 		k.begin()
-		return w.begin(k, t)
+		w.begin(k, t)
+		return true
 	}
 
 	k.high = append(k.high, night)
 	switch recovered := k.recoveredNights(); {
 	case recovered > 0:
 		k.restartFrom(append(k.usual, lastOf(k.high, recovered)...))
-		k.hasImproved = true
 		w.end(k, t)
 	case len(k.high) > maxEpisode:
 		w.accept(k, t)
 	case k.hasWorsened():
 		w.end(k, t)
 		k.high = []judged{night}
-		return w.begin(k, t)
+		w.begin(k, t)
+		return true
 	default:
-		r.Excess = k.latest()
+		w.update(k)
 	}
-	return nil
+	return false
 }
 
-func (w *riseWatch) begin(k *track, t int) *Rise {
-	// An ordinary swing just before a rise is part of its sum, but not its onset.
-	strongest := slices.Max(lists.Map(k.high, judged.Surprise))
-	onset, _ := lists.First(k.high, func(n judged) bool { return n.Surprise() >= strongest/2 })
+func (w *riseWatch) begin(k *track, t int) {
 	w.open[k] = &Rise{
-		Episode:     Episode{Onset: w.pools[onset.pool].first, Found: w.pools[t].last},
-		Excess:      k.latest(),
-		WasRepaired: k.hasImproved,
+		Episode: Episode{Onset: w.pools[k.high[0].pool].first, Found: w.pools[t].last},
+		IsNew:   k.isNew && len(k.usual) == 1,
 	}
-	return w.open[k]
+	w.update(k)
+}
+
+// update gives an open episode the figures of its last nights.
+func (w *riseWatch) update(k *track) {
+	latest := lastOf(k.high, recentNights)
+	r := w.open[k]
+	r.Excess = total(latest)
+	r.from = w.pools[latest[0].pool].first
+	r.to = w.pools[latest[len(latest)-1].pool].last
 }
 
 func (w *riseWatch) end(k *track, t int) {
@@ -174,7 +207,7 @@ func (w *riseWatch) accept(k *track, t int) {
 		}
 	}
 	k.restartFrom(k.high)
-	k.hasImproved = false
+	k.isNew = false
 	w.end(k, t)
 }
 
@@ -185,25 +218,4 @@ func (w *riseWatch) endAbsent(t int) {
 			w.end(k, t)
 		}
 	}
-}
-
-// latest returns the track's last nights: those of its episode, or else of its present rise, or else the last one.
-func (k *track) latest() Excess {
-	if len(k.high) > 0 {
-		return total(lastOf(k.high, recentNights))
-	}
-	return total(lastOf(k.usual, min(max(1, k.rise.nights), recentNights)))
-}
-
-// standsOut returns the level whose failures exceed their expectation most clearly, beyond the rise of all examples.
-// It must also fail more often than they do.
-func standsOut(levels []Excess, overall Excess) (worst *Excess) {
-	best := float64(clearSurprise)
-	for _, l := range levels {
-		if s := surprise(l.Failures, l.Expected*overall.Failures/overall.Expected); s > best && l.Rate() > overall.Rate() {
-			worst = &l
-			best = s
-		}
-	}
-	return worst
 }

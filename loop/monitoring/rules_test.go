@@ -148,3 +148,62 @@ func TestSinceNightExplainsAHarderMixture(t *testing.T) {
 		t.Errorf("%+v", e)
 	}
 }
+
+func TestARiseOfAllExamplesReplacesThatOfALevel(t *testing.T) {
+	everything := Night{Count: Count{1000, 400}, Levels: withRare(14).Levels}
+	rises := Rises(slices.Concat(repeated(30, withRare(1)), repeated(3, withRare(14)), repeated(2, everything)))
+	if len(rises) != 2 || rises[0].Level != rare || rises[0].End != 33 || !rises[1].IsOpen() {
+		t.Fatalf("%+v", rises)
+	}
+}
+
+func TestAnEvenRiseBlamesNoLevelAndCountsNoGoodNight(t *testing.T) {
+	rises := Rises(slices.Concat(repeated(6, lit(200, .03, .03)), repeated(2, lit(200, .03, .045)), repeated(1, lit(200, .3, .3))))
+	if len(rises) != 1 || rises[0].Level != (Level{}) || rises[0].Worst != nil || rises[0].Count != (Count{1000, 300}) {
+		t.Fatalf("%+v", rises)
+	}
+}
+
+func TestANewClassIsComparedWithTheOthers(t *testing.T) {
+	common := LevelCount{Level{"class", "common"}, Count{1000, 100}}
+	with := func(failures float64) Night {
+		return Night{Count: Count{1015, 100 + failures}, Levels: []LevelCount{common, {rare, Count{15, failures}}}}
+	}
+	before := repeated(20, Night{Count: common.Count, Levels: []LevelCount{common}})
+
+	if rises := Rises(slices.Concat(before, repeated(6, with(15)))); len(rises) != 1 || rises[0].Level != rare || !rises[0].IsNew {
+		t.Errorf("a class that always fails: %+v", rises)
+	}
+	if rises := Rises(slices.Concat(before, repeated(30, with(2)))); len(rises) > 0 {
+		t.Errorf("a class like the others: %+v", rises)
+	}
+}
+
+func TestAnAddedFactor(t *testing.T) {
+	before := repeated(10, plain(38)[0])
+	if rises := Rises(slices.Concat(before, repeated(3, lit(100, .2, .02)), repeated(10, lit(600, .2, .02)))); len(rises) > 0 {
+		t.Errorf("its shares explain a later rise: %+v", rises)
+	}
+
+	rises := Rises(slices.Concat(before, repeated(15, lit(300, .4, .038))))
+	if len(rises) != 1 || !rises[0].IsOpen() || rises[0].Worst == nil || rises[0].Worst.Level != dark || !rises[0].IsNew {
+		t.Errorf("it is named as the cause of a rise that began with it: %+v", rises)
+	}
+}
+
+func TestARelapseOfALevelIsToldFromThatOfAModelThatHadLearned(t *testing.T) {
+	later := slices.Concat(repeated(12, lit(200, .03, .03)), repeated(2, lit(200, .5, .03)))
+	for first, want := range map[*Night]bool{new(lit(200, .3, .03)): true, new(lit(200, .3, .3)): false} {
+		rises := Rises(slices.Concat(repeated(3, *first), later))
+		if len(rises) != 1 || rises[0].WasRepaired != want {
+			t.Errorf("after %+v: %+v", first, rises)
+		}
+	}
+}
+
+func TestTheOnsetIsFoundWithinAPool(t *testing.T) {
+	rises := Rises(slices.Concat(repeated(54, Night{Count: Count{10, .2}}), repeated(5, Night{Count: Count{10, 8}})))
+	if len(rises) != 1 || rises[0].Onset != 54 || rises[0].Count != (Count{50, 40}) {
+		t.Errorf("%+v", rises)
+	}
+}

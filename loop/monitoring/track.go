@@ -2,6 +2,7 @@ package monitoring
 
 import (
 	"math"
+	"slices"
 
 	"hone/internal/lists"
 )
@@ -46,6 +47,9 @@ type Excess struct {
 	// mixture.
 	Usual, Expected float64
 }
+
+// Ratio returns the failures over the expected ones.
+func (e Excess) Ratio() float64 { return (e.Failures + .5) / (e.Expected + .5) }
 
 // Surprise returns the size of the excess in standard deviations, if all rows were independent.
 func (e Excess) Surprise() float64 { return surprise(e.Failures, e.Expected) }
@@ -96,8 +100,8 @@ type track struct {
 	rise, fall  cumulativeSum
 	// squares has the squared surprise of each night, except late in an episode.
 	squares []float64
-	// hasImproved is set once the rate has fallen for good, or has recovered from an episode.
-	hasImproved bool
+	// isNew is set for a level that appeared later than its factor. Its first usual night has the factor's failure rate.
+	isNew bool
 }
 
 // judge compares a pool's outcomes in the level with the usual nights, and records their swing.
@@ -151,7 +155,6 @@ func (k *track) addUsual(night judged, p *pool) bool {
 	lower := lastOf(k.usual, min(k.fall.nights, recentNights))
 	if sum := total(lower); k.fall.value > improvedSum && len(lower) > 1 && sum.Failures < improvedRatio*sum.Expected {
 		k.restartFrom(lower)
-		k.hasImproved = true
 		if len(k.squares) < minSwingNights {
 			k.squares = nil
 		}
@@ -166,8 +169,20 @@ func (k *track) addUsual(night judged, p *pool) bool {
 // begin moves the nights of the rise from the usual ones into an episode.
 func (k *track) begin() {
 	first := max(1, len(k.usual)-k.rise.nights)
+
+	// An ordinary swing just before a rise is part of its sum, but not of the episode.
+	strongest := slices.Max(lists.Map(k.usual[first:], judged.Surprise))
+	for k.usual[first].Surprise() < min(strongest, strongest/2) {
+		first++
+	}
 	k.high = append([]judged(nil), k.usual[first:]...)
 	k.restartFrom(k.usual[:first])
+}
+
+// since returns the track's outcomes from a pool on.
+func (k *track) since(pool int) Excess {
+	isRecent := func(n judged) bool { return n.pool >= pool }
+	return total(lists.Filter(slices.Concat(lastOf(k.usual, maxEpisode), k.high), isRecent))
 }
 
 func (k *track) restartFrom(usual []judged) {

@@ -93,7 +93,7 @@ func unreproduced(s *state.State, c *state.Campaign) []state.Alert {
 	a.Command = fmt.Sprintf("hone round explain %s %d", c.Campaign.Name, worst.latest)
 	a.Summary = fmt.Sprintf("The generator %s of campaign %s needs a change: with %s, the model fails on %s of the real "+
 		"examples but on %s of the samples, and that gap has shown in %d recent rounds.%s More samples cannot repair "+
-		"a failure that the generator does not reproduce, so Hone adds none. Compare the failing real examples with the samples.",
+		"a failure that the generator does not reproduce, so that slice gets no extra ones. Compare the failing real examples with the samples.",
 		c.Campaign.Generator, c.Campaign.Name, a.Slice, percent(worst.twin.RealRate), percent(worst.twin.SyntheticRate),
 		len(worst.rounds), humanize.Optional(" The same holds for %s.", humanize.List(humanize.Abbreviate(others, maxListed))))
 	return []state.Alert{a}

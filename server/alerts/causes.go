@@ -35,6 +35,21 @@ func sliceOf(level monitoring.Level) map[string]string {
 
 func describe(slice map[string]string) string { return strings.Join(api.Where(slice), " ∧ ") }
 
+// whereItFails describes the level that stands out in a rise, and says whether the slice has relapsed.
+func whereItFails(r *monitoring.Rise) (text string) {
+	switch w := r.Worst; {
+	case w != nil && r.IsNew:
+		text = fmt.Sprintf(" With %s, which is new, it fails on %s.", describe(sliceOf(w.Level)), percent(w.Rate()))
+	case w != nil:
+		text = fmt.Sprintf(" With %s it fails on %s, up from %s.",
+			describe(sliceOf(w.Level)), percent(w.Rate()), percent(w.Usual/w.Rows))
+	}
+	if r.WasRepaired {
+		text += " That slice had been repaired before."
+	}
+	return text
+}
+
 // mixtureCause says how much of an excess is due to harder examples.
 func mixtureCause(e monitoring.Excess) string {
 	if e.Failures <= e.Usual || e.Expected-e.Usual < minMixturePart*(e.Failures-e.Usual) {
@@ -82,6 +97,10 @@ func (m *model) changeBefore(s *history.Series, f *finding, changes []api.Histor
 		}
 	}
 
+	if from, to := s.ReplacedSet(f.Onset); from != "" {
+		return fmt.Sprintf(" Just before, the evaluation set changed from %s to %s.", from, to)
+	}
+
 	isJustBefore := func(c *api.HistoryChange) bool {
 		if found.Campaign != "" {
 			return c.Campaign == found.Campaign && c.Round > onset.Round-roundsBeforeOnset && c.Round <= found.Round
@@ -101,6 +120,10 @@ func (m *model) changeBefore(s *history.Series, f *finding, changes []api.Histor
 		if c.Kind != "target" {
 			break
 		}
+	}
+
+	if text == "" && m.Space.Version > 1 && m.SpaceAt >= before.At && m.SpaceAt <= s.Nights[f.Found].At {
+		return fmt.Sprintf(" Just before, space %s got version %d.", m.Space.Name, m.Space.Version)
 	}
 	return text
 }

@@ -1,6 +1,7 @@
 package alerts
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -72,7 +73,8 @@ type finding struct {
 	slice map[string]string
 	// worst is a slice that stands out among all examples.
 	worst map[string]string
-	text  string
+	// text includes where, the sentences on that slice. command is empty for the line's history.
+	text, where, command string
 }
 
 func (m *model) find(ctx context.Context) (alerts []state.Alert, _ error) {
@@ -99,7 +101,9 @@ func (m *model) find(ctx context.Context) (alerts []state.Alert, _ error) {
 			return nil, err
 		}
 
-		for _, rule := range [][]finding{m.rises(s, pairs), m.regressions(s, pairs), m.breaches(s)} {
+		regressions := m.regressions(s, pairs)
+		rises := withoutRepeats(m.rises(s, pairs), regressions)
+		for _, rule := range [][]finding{rises, regressions, m.breaches(s)} {
 			for _, f := range rule[max(0, len(rule)-maxEpisodes):] {
 				alert := m.alert(s, &f)
 				if alert.IsOpen() {
@@ -131,7 +135,7 @@ func (m *model) alert(s *history.Series, f *finding) state.Alert {
 		Rule:         f.rule,
 		Since:        found.At,
 		Summary:      f.text,
-		Command:      "hone model history " + m.Name,
+		Command:      cmp.Or(f.command, m.historyCommand(s, f)),
 		Space:        m.Space.Name,
 		ModelLine:    m.Name,
 		ModelVersion: m.Versions[found.Version].Name,
@@ -141,15 +145,6 @@ func (m *model) alert(s *history.Series, f *finding) state.Alert {
 
 	if m.hasOtherSpaces {
 		a.Command += " --space " + m.Space.Name
-	}
-	if m.hasOtherSeries {
-		a.Command += " --eval-set " + humanize.ShellQuote(s.Name)
-	}
-	if m.hasOtherSeries && s.Task != "" {
-		a.Command += " --task " + humanize.ShellQuote(s.Task)
-	}
-	for _, predicate := range api.Where(f.slice) {
-		a.Command += " --where " + humanize.ShellQuote(predicate)
 	}
 
 	last := &s.Nights[len(s.Nights)-1]
@@ -168,20 +163,46 @@ func (m *model) rises(s *history.Series, pairs []monitoring.Pair) []finding {
 	return lists.Map(monitoring.Rises(s.Counts()), func(r monitoring.Rise) finding {
 		f := finding{Episode: r.Episode, rule: api.RuleFailures, slice: sliceOf(r.Level)}
 		f.key = describe(f.slice)
-		f.text = fmt.Sprintf("Since version %s, model %s fails on %s of the %s%s (%s), up from %s.",
-			m.Versions[s.Nights[r.Onset].Version].Name, m.Name, percent(r.Rate()), s.Title(),
-			humanize.Optional(" with %s", f.key), counted(r.Count), percent(r.Usual/r.Rows))
+		earlier := "up from " + percent(r.Usual/r.Rows)
+		if r.IsNew && f.key != "" {
+			earlier = "which is new; the others fail on " + percent(r.Usual/r.Rows)
+		}
+		f.text = fmt.Sprintf("Since version %s, model %s fails on %s (%s) of the %s%s, %s.",
+			m.Versions[s.Nights[r.Onset].Version].Name, m.Name, percent(r.Rate()), counted(r.Count), s.Title(),
+			humanize.Optional(" with %s", f.key), earlier)
 
+		f.where = whereItFails(&r)
 		if r.Worst != nil {
 			f.worst = sliceOf(r.Worst.Level)
-			f.text += fmt.Sprintf(" With %s it fails on %s, up from %s.",
-				describe(f.worst), percent(r.Worst.Rate()), percent(r.Worst.Usual/r.Worst.Rows))
 		}
-		if r.WasRepaired && f.key != "" {
-			f.text += " This slice had been repaired before."
+		f.text += f.where
+		if isOfNewLevel := r.IsNew && (f.key != "" || r.Worst != nil); !isOfNewLevel {
+			f.text += mixtureCause(r.Excess) + m.versionCause(s, &r, pairs)
 		}
-		f.text += mixtureCause(r.Excess) + m.versionCause(s, &r, pairs)
 		return f
+	})
+}
+
+// withoutRepeats leaves out the rises that a worse version explains. Its alert names their slices, and lasts as long.
+func withoutRepeats(rises, regressions []finding) []finding {
+	return lists.Filter(rises, func(r finding) bool {
+		worse := lists.Find(regressions, func(v *finding) bool {
+			return r.Onset <= v.Found && v.Found <= r.Found && (v.IsOpen() || v.End > r.Found)
+		})
+		if worse == nil {
+			return true
+		}
+
+		worse.worst = r.worst
+		if len(r.slice) > 0 {
+			worse.worst = r.slice
+			worse.text += fmt.Sprintf(" It fails more with %s.", r.key)
+		}
+		worse.text += r.where
+		if r.IsOpen() || (!worse.IsOpen() && r.End > worse.End) {
+			worse.End = r.End
+		}
+		return false
 	})
 }
 
@@ -202,6 +223,7 @@ func (m *model) regressions(s *history.Series, pairs []monitoring.Pair) []findin
 		return finding{
 			Episode: monitoring.Episode{Onset: night, Found: night, End: firstNights[e.End]},
 			rule:    api.RuleVersion,
+			command: m.compareCommand(&s.Nights[night]),
 			text: fmt.Sprintf("Version %s of model %s is worse than version %s: it has %.0f failures instead of %.0f "+
 				"on the same %.0f %s.", m.Versions[version].Name, m.Name, m.Versions[m.Predecessor(version)].Name,
 				pair.After, pair.Before, pair.Examples, s.Title()),
@@ -219,8 +241,8 @@ func (m *model) breaches(s *history.Series) (all []finding) {
 
 			f := finding{Episode: b.Episode, rule: api.RuleLimit, slice: m.Space.Names(limit.Slice)}
 			f.key = fmt.Sprint(describe(f.slice), "/", limit.AtMost)
-			f.text = fmt.Sprintf("Model %s fails on %s of the %s%s (%s), which is above the limit of %s%s.",
-				m.Name, percent(b.Rate()), s.Title(), humanize.Optional(" with %s", describe(f.slice)), counted(b.Count),
+			f.text = fmt.Sprintf("Model %s fails on %s (%s) of the %s%s, which is above the limit of %s%s.",
+				m.Name, percent(b.Rate()), counted(b.Count), s.Title(), humanize.Optional(" with %s", describe(f.slice)),
 				percent(limit.AtMost), humanize.Optional(" (%s)", humanize.Truncate(limit.Reason, maxQuoted, "…")))
 			if len(limit.Slice) == 0 && b.Onset > 0 {
 				f.text += mixtureCause(monitoring.SinceNight(s.Counts(), b.Onset))

@@ -92,13 +92,17 @@ func (s *steering) response(f *finding) string {
 		concerned = []map[string]string{f.worst, f.slice}
 	}
 	for _, wanted := range concerned {
+		text := ""
 		if b := lists.Find(s.boosts, func(b *boost) bool { return isWithin(b.slice, wanted) }); b != nil {
-			return fmt.Sprintf(" Round %d of campaign %s has %d extra samples of %s.",
+			text = fmt.Sprintf(" Round %d of campaign %s has %d extra samples of %s.",
 				s.round, s.campaign, b.samples, describe(b.slice))
 		}
 		if slice, ok := lists.First(s.unreproduced, func(u map[string]string) bool { return isWithin(u, wanted) }); ok {
-			return fmt.Sprintf(" Campaign %s adds no samples of %s, because the generator does not reproduce that failure.",
+			text += fmt.Sprintf(" Campaign %s adds no samples of %s, because the generator does not reproduce that failure.",
 				s.campaign, describe(slice))
+		}
+		if text != "" {
+			return text
 		}
 	}
 	return fmt.Sprintf(" Round %d of campaign %s has no extra samples for it.", s.round, s.campaign)

@@ -4,7 +4,7 @@
 // # Terms
 //
 //   - A [Line] is a model line in one space, without the versions that experiments trained.
-//   - A [Series] has a line's results for one task, on the evaluation sets whose names differ only in their numbers.
+//   - A [Series] has a line's results for one task, on one evaluation set, or on sets that follow each other.
 //   - A [Night] is what a version had in a series when it was sealed, or one day's late results on one set. Nights are
 //     in the order of their versions.
 //

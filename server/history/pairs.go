@@ -73,8 +73,13 @@ func (r *Reader) Pairs(ctx context.Context, l *Line, s *Series) ([]monitoring.Pa
 		return nil, err
 	}
 	c.pairs = current
-	return lists.Tabulate(len(l.Versions), func(v int) monitoring.Pair {
-		return current[keys[v]][s.Task+"/"+s.Pattern]
+	return lists.Tabulate(len(l.Versions), func(v int) (sum monitoring.Pair) {
+		for key, pair := range current[keys[v]] {
+			if task, pattern, _ := strings.Cut(key, "/"); task == s.Task && s.patterns[pattern] {
+				sum = sum.Plus(pair)
+			}
+		}
+		return sum
 	}), nil
 }
 
@@ -111,7 +116,7 @@ func (r *Reader) compare(
 		for _, row := range rows {
 			if row.Differing <= maxDiffering*row.Examples {
 				pair := batch[slices.IndexFunc(batch, func(p [2]Version) bool { return p[1].Name == row.Version })]
-				series := row.Task + "/" + PatternOf(row.EvalSet)
+				series := row.Task + "/" + patternOf(row.EvalSet)
 				found[pair][series] = found[pair][series].Plus(row.Pair)
 			}
 		}

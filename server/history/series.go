@@ -1,9 +1,7 @@
 package history
 
 import (
-	"cmp"
-	"regexp"
-	"slices"
+	"math"
 
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -14,9 +12,11 @@ import (
 // Series has a line's results for one task on related evaluation sets.
 type Series struct {
 	Task string
-	// Pattern is the [PatternOf] the sets. Name is their common name without a version, or else the pattern.
+	// Pattern is that of its first set, and so identifies it. Name is the sets' name, with * for what differs.
 	Pattern, Name string
 	Nights        []Night
+
+	patterns map[string]bool
 }
 
 // Night is one evaluation.
@@ -42,14 +42,8 @@ func (s *Series) Counts() []monitoring.Night {
 	return lists.Map(s.Nights, func(n Night) monitoring.Night { return n.Night })
 }
 
-var number = regexp.MustCompile(`[0-9]+`)
-
-// PatternOf returns the name of an evaluation set without its version, and with * for each number.
-func PatternOf(evalSet string) string {
-	return number.ReplaceAllString(nameOf(evalSet), "*")
-}
-
-func nameOf(evalSet string) string { return cmp.Or(humanize.Unversioned(evalSet), loop.NoEvalSet) }
+// Has reports whether a name is that of the series, or of a set that would belong to it.
+func (s *Series) Has(evalSet string) bool { return evalSet == s.Name || s.patterns[patternOf(evalSet)] }
 
 // evaluation has a version's outcomes for one task on one set: all before its sealing, or the late ones of one day.
 type evaluation struct {
@@ -63,7 +57,6 @@ type evaluation struct {
 // seriesOf arranges the evaluations of a line's versions. The series with the most outcomes in the latest versions is
 // first.
 func seriesOf(l *Line, evaluations [][]evaluation) []Series {
-	// An older version that is evaluated on a newer one's examples serves only to compare the two.
 	lastOnSet := map[[2]string]int{}
 	for v := range evaluations {
 		for _, e := range evaluations[v] {
@@ -73,31 +66,55 @@ func seriesOf(l *Line, evaluations [][]evaluation) []Series {
 		}
 	}
 
-	byKey := map[string]*Series{}
-	for v := range evaluations {
-		for _, e := range evaluations[v] {
-			if e.isLate && lastOnSet[[2]string{e.task, e.evalSet}] > v {
-				continue
-			}
+	// An older version that is evaluated on a newer one's examples serves only to compare the two.
+	counted := lists.Tabulate(len(evaluations), func(v int) []evaluation {
+		return lists.Filter(evaluations[v], func(e evaluation) bool {
+			return !e.isLate || lastOnSet[[2]string{e.task, e.evalSet}] <= v
+		})
+	})
 
-			pattern := PatternOf(e.evalSet)
-			key := e.task + "/" + pattern
-			if byKey[key] == nil {
-				byKey[key] = &Series{Task: e.task, Pattern: pattern, Name: nameOf(e.evalSet)}
+	byKey := map[string]*use{}
+	var uses []*use
+	for v := range counted {
+		for _, e := range counted[v] {
+			u := &use{e.task, patternOf(e.evalSet), map[int]bool{}}
+			if byKey[u.key()] == nil {
+				byKey[u.key()] = u
+				uses = append(uses, u)
 			}
-			byKey[key].add(l, v, &e)
+			byKey[u.key()].versions[v] = true
 		}
 	}
 
-	all := lists.Map(lists.SortedValues(byKey), func(s *Series) Series { return *s })
+	first := firstPatterns(uses)
+	series := map[string]*Series{}
+	for v := range counted {
+		for _, e := range counted[v] {
+			pattern := first[e.task+"/"+patternOf(e.evalSet)]
+			key := e.task + "/" + pattern
+			if series[key] == nil {
+				series[key] = &Series{Task: e.task, Pattern: pattern, Name: nameOf(e.evalSet), patterns: map[string]bool{}}
+			}
+			series[key].add(l, v, &e)
+		}
+	}
+
+	all := lists.Map(lists.SortedValues(series), func(s *Series) Series { return *s })
 	lists.SortByDescending(all, func(s Series) float64 { return s.recentRows(len(l.Versions)) })
 	return all
 }
 
 // add appends an evaluation. Those of one version arrive with the late ones last.
 func (s *Series) add(l *Line, version int, e *evaluation) {
-	if nameOf(e.evalSet) != s.Name {
-		s.Name = s.Pattern
+	pattern := patternOf(e.evalSet)
+	s.patterns[pattern] = true
+	switch {
+	case firstWord(pattern) != firstWord(s.Pattern):
+		s.Name = "*"
+	case len(s.patterns) > 1 && s.Name != "*":
+		s.Name = firstWord(pattern) + "*"
+	case len(s.patterns) == 1 && nameOf(e.evalSet) != s.Name:
+		s.Name = pattern
 	}
 
 	if e.isLate || len(s.Nights) == 0 || s.Nights[len(s.Nights)-1].Version != version {
@@ -110,6 +127,9 @@ func (s *Series) add(l *Line, version int, e *evaluation) {
 
 	n := &s.Nights[len(s.Nights)-1]
 	n.Add(&e.night)
+	ofSet := monitoring.LevelCount{Level: monitoring.Level{Factor: monitoring.SetFactor, Name: nameOf(e.evalSet)}}
+	ofSet.Count = e.night.Count
+	n.Add(&monitoring.Night{Levels: []monitoring.LevelCount{ofSet}})
 	n.EvalSets = append(n.EvalSets, e.evalSet)
 	for i, count := range e.slices {
 		n.Slices[i] = n.Slices[i].Plus(count)
@@ -119,21 +139,26 @@ func (s *Series) add(l *Line, version int, e *evaluation) {
 // RecentVersions is the number of versions after which a series without a further night has ended.
 const RecentVersions = 14
 
-func (s *Series) recentRows(versions int) (rows float64) {
-	for _, n := range slices.Backward(s.Nights) {
-		if n.Version < versions-RecentVersions {
-			break
-		}
-		rows += n.Rows
-	}
-	return rows
+// recentRows counts the outcomes, of which those of each older version count less.
+func (s *Series) recentRows(versions int) float64 {
+	const decay = .7
+	return lists.SumOf(s.Nights, func(n Night) float64 { return n.Rows * math.Pow(decay, float64(versions-n.Version)) })
 }
 
 // Title names the series' examples in a sentence.
 func (s *Series) Title() string {
 	title := "real examples"
-	if s.Name != loop.NoEvalSet {
+	if s.Name != loop.NoEvalSet && s.Name != "*" {
 		title += " in the set " + s.Name
 	}
 	return title + humanize.Optional(" (task %s)", s.Task)
+}
+
+// ReplacedSet returns the names of two sets, if the second takes the place of a lasting one on that night.
+func (s *Series) ReplacedSet(night int) (from, to string) {
+	name := func(night int) string { return nameOf(s.Nights[night].EvalSets[0]) }
+	if night < 2 || name(night-2) != name(night-1) || name(night-1) == name(night) {
+		return "", ""
+	}
+	return name(night - 1), name(night)
 }

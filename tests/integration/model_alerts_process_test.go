@@ -104,20 +104,22 @@ func TestAWorseModelIsAnnouncedOnceAcrossAFailoverC49(t *testing.T) {
 	for version, inLow := range []int{4, 4, 4, 140} {
 		c.postEvaluation(evaluation{model: fmt.Sprint("sorter@", version+1), set: "test", inLow: inLow, byDay: 16})
 	}
-	before := c.awaitRules(api.RuleFailures, api.RuleVersion)
-	wantSummary(t, before[0], "fails on 15.6%", "up from 2.0%", "light=low it fails on 70.0%", "model has become worse", "No campaign learns")
-	wantSummary(t, before[1], "Version 4 of model sorter is worse than version 3", "156 failures instead of 20")
-	c.expect(strings.TrimPrefix(before[0].Command, "hone "), 0, "4 1000 84.4%", "alert: failures")
-	awaitAnnounced("sorter failures", "sorter version")
+	worse := c.awaitRules(api.RuleVersion)[0]
+	wantSummary(t, worse, "Version 4 of model sorter is worse than version 3", "156 failures instead of 20",
+		"light=low it fails on 70.0%", "No campaign learns")
+	fromChat := strings.ReplaceAll(worse.Command, "@", "@\u200b")
+	c.expect(strings.TrimPrefix(fromChat, "hone "), 7, "sorter@4 is worse than sorter@3")
+	awaitAnnounced("sorter version")
 
-	// The new leader announces another line's alert, and not the first two again.
+	// The new leader announces another line's alert, and not the first again.
 	c.kill("n1")
 	for version, inLow := range []int{4, 4, 4, 140} {
 		c.postEvaluation(evaluation{model: fmt.Sprint("welder@", version+1), set: fmt.Sprint("field-", version), inLow: inLow, byDay: 16})
 	}
-	after := c.awaitRules(api.RuleFailures, api.RuleVersion, api.RuleFailures)
-	wantSummary(t, after[2], "in the set field-*", "either the model or the examples have changed")
-	awaitAnnounced("sorter failures", "sorter version", "welder failures")
+	after := c.awaitRules(api.RuleVersion, api.RuleFailures)
+	wantSummary(t, after[1], "fails on 15.6%", "in the set field-*", "up from 2.0%", "either the model or the examples have changed")
+	c.expect(strings.TrimPrefix(after[1].Command, "hone "), 0, "4 1000 84.4%", "alert: failures")
+	awaitAnnounced("sorter version", "welder failures")
 
 	// One line recovers, and the other's bad night is erased.
 	c.postEvaluation(evaluation{model: "sorter@5", set: "test", inLow: 4, byDay: 16})
@@ -126,7 +128,7 @@ func TestAWorseModelIsAnnouncedOnceAcrossAFailoverC49(t *testing.T) {
 	table, err := c.client.SQL(c.ctx, "SELECT model_line, count(ended_at), (SELECT list(failures ORDER BY night) FROM model_history h "+
 		"WHERE h.model_line = a.model_line)::VARCHAR FROM alerts a GROUP BY 1 ORDER BY 1", 0)
 	noError(t, err)
-	if got, want := fmt.Sprint(table.Rows), "[[sorter 2 [20, 20, 20, 156, 20]] [welder 1 [20, 20, 20]]]"; got != want {
+	if got, want := fmt.Sprint(table.Rows), "[[sorter 1 [20, 20, 20, 156, 20]] [welder 1 [20, 20, 20]]]"; got != want {
 		t.Errorf("SQL has %s, want %s", got, want)
 	}
 }
@@ -198,7 +200,8 @@ func TestACampaignSaysWhatItCannotRepairAndWhenItHasEnded(t *testing.T) {
 	}
 
 	night(1)
-	c.expect("campaign show c", 0, "has one evaluation", "has no observations")
+	c.expect("campaign show c", 0, "real accuracy 75.0%", "has one evaluation", "has no observations")
+	c.expect("outcomes show net@1 --space shapes", 0, "Of the 400 on real examples, 25.0% failed")
 	night(2)
 	night(3)
 	wantSummary(t, c.awaitRules(api.RuleGenerator)[0], "generator shapes of campaign c needs a change", "light=low", "50.0% of the real")

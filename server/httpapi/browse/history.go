@@ -102,7 +102,7 @@ func (c *routes) readHistory(ctx context.Context, l *history.Line, o *api.Histor
 		out.Series = append(out.Series, api.HistorySeries{Space: l.Space.Name, Task: s.Task, EvalSet: s.Name})
 	}
 	chosen := slices.IndexFunc(all, func(s history.Series) bool {
-		return (o.Task == "" || s.Task == o.Task) && (o.EvalSet == "" || s.Pattern == history.PatternOf(o.EvalSet))
+		return (o.Task == "" || s.Task == o.Task) && (o.EvalSet == "" || s.Has(o.EvalSet))
 	})
 	if chosen < 0 {
 		titles := lists.Map(all, func(s history.Series) string { return s.Title() })

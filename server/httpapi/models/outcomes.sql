@@ -15,6 +15,8 @@ SELECT
 	count(*) AS rows,
 	count(*) FILTER (NOT correct) AS failures,
 	avg((NOT correct)::DOUBLE) AS rate,
+	count(*) FILTER (origin = 'real') AS real_rows,
+	avg((NOT correct)::DOUBLE) FILTER (origin = 'real') AS real_rate,
 	count(uri) AS uris,
 	[{factorSummary}] AS factors,
 	[{metricSummary}] AS metrics
