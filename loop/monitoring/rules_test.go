@@ -1,6 +1,9 @@
 package monitoring
 
 import (
+	"fmt"
+	"math"
+	"math/rand/v2"
 	"slices"
 	"testing"
 
@@ -205,5 +208,39 @@ func TestTheOnsetIsFoundWithinAPool(t *testing.T) {
 	rises := Rises(slices.Concat(repeated(54, Night{Count: Count{10, .2}}), repeated(5, Night{Count: Count{10, 8}})))
 	if len(rises) != 1 || rises[0].Onset != 54 || rises[0].Count != (Count{50, 40}) {
 		t.Errorf("%+v", rises)
+	}
+}
+
+// Levels come and go, nights have from no rows to thousands, and failure rates jump.
+func TestEpisodesOfAnyHistoryAreWellFormed(t *testing.T) {
+	for seed := range uint64(300) {
+		rng := rand.New(rand.NewPCG(seed, 0))
+		rates, sizes := make([]float64, 5), make([]float64, 5)
+		nights := lists.Tabulate(rng.IntN(120), func(int) (n Night) {
+			for level := range rates {
+				if rng.IntN(8) == 0 {
+					rates[level] = []float64{0, .01, .1, .5, 1}[rng.IntN(5)]
+					sizes[level] = []float64{0, 0, 1, 30, 2000}[rng.IntN(5)]
+				}
+				if c := (Count{sizes[level], math.Round(sizes[level] * rates[level])}); c.Rows > 0 {
+					n.Count = n.Plus(c)
+					n.Levels = append(n.Levels, LevelCount{Level{"class", fmt.Sprint(level)}, c})
+				}
+			}
+			return n
+		})
+
+		episodes := lists.Map(Breaches(nights, .2), func(b Breach) Episode { return b.Episode })
+		for _, r := range Rises(nights) {
+			episodes = append(episodes, r.Episode)
+			if !(r.Rows > 0 && r.Failures <= r.Rows && r.Expected > 0 && r.Usual >= 0) {
+				t.Fatalf("seed %d: %+v", seed, r)
+			}
+		}
+		for _, e := range episodes {
+			if e.Onset > e.Found || e.Found >= len(nights) || e.End >= len(nights) || (!e.IsOpen() && e.End <= e.Found) {
+				t.Fatalf("seed %d: %+v of %d nights", seed, e, len(nights))
+			}
+		}
 	}
 }

@@ -181,7 +181,7 @@ func (k *track) begin() {
 
 // since returns the track's outcomes from a pool on.
 func (k *track) since(pool int) Excess {
-	isRecent := func(n judged) bool { return n.pool >= pool }
+	isRecent := func(n judged) bool { return n.pool >= pool && n.Level == k.level } // an assumed night has no level
 	return total(lists.Filter(slices.Concat(lastOf(k.usual, maxEpisode), k.high), isRecent))
 }
 
