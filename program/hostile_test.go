@@ -250,8 +250,9 @@ func makeAs(mode string, q *question, say func(string, ...any)) {
 		_ = os.Truncate(path("bigger"), 32<<20)
 		answer(q.Samples[0].Index, "big", "bigger")
 	case "one file for all":
+		a, b := write("a", "a"), write("b", "b") // writing them again could truncate a file that is being read
 		for _, s := range q.Samples {
-			answer(s.Index, write("a", "a"), write("b", "b"))
+			answer(s.Index, a, b)
 		}
 	case "read-only directories":
 		_ = os.Mkdir(path("dir"), 0o700)

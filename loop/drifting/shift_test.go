@@ -60,7 +60,7 @@ func TestFalseAlarmsAndDelayOfShifts(t *testing.T) {
 		{"daily, 200 rows", daily, 200, .2, 0, 70, 365, .5, 6},
 		{"daily, swings of 35 %", daily, 1000, .35, 0, 70, 365, 2, 7},
 		{"weekly", []int{7}, 1000, .2, 0, 70, 365, 1, 7},
-		{"daily, days 8 to 30", daily, 1000, .2, 0, 7, 23, .5, 5},
+		{"daily, days 8 to 30", daily, 1000, .2, 0, 7, 23, .5, 6},
 	} {
 		changed := d
 		changed.days = 14

@@ -330,6 +330,7 @@ func TestOpenAPI(t *testing.T) {
 			"/v1/spaces/{name}/code/{generator}": {"post"}, "/v1/spaces/{name}/code/{generator}/workers": {"get"}, "/v1/workers/{name}/code": {"post"},
 			"/v1/spaces/{name}/code/{generator}/manifest": {"get"}, "/v1/spaces/{name}/code/{generator}/files/{digest}": {"get"},
 			"/v1/staging/{worker}/{unit}/{name}/content": {"get"},
+			"/v1/models/{line}/history":                  {"get"},
 			"/v1/workers/{name}/withdraw":                {"post"},
 			"/v1/units/{unit}/reusable":                  {"get"},
 			"/v1/operations":                             {"get", "post"}, "/v1/operations/{id}": {"get"},

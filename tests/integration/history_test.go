@@ -175,7 +175,7 @@ func (h *history) apply(c *state.Command) {
 		if _, there := h.published[name]; !there && h.admits(&c.Publish.Manifest, &c.Publish.Addresses) {
 			h.published[name] = *c.Publish
 		}
-	case c.PutPolicy != nil, c.RegisterGenerator != nil, c.NoteTraining != nil:
+	case c.PutPolicy != nil, c.RegisterGenerator != nil, c.NoteTraining != nil, c.RecordAlerts != nil:
 	case c.Compact != nil: // changes nothing that counts, only where its rows stand
 		if h.admits(&c.Compact.Part) {
 			h.merged[c.Compact.Part.Key] = true

@@ -203,6 +203,9 @@ func (c collector) collectAlerts(out chan<- prometheus.Metric) {
 			}
 		}
 	})
+	if len(open) == 0 { // the metric exists even then
+		open[[3]string{}] = 0
+	}
 	for labels, count := range open {
 		alertsMetric.emit(out, count, labels[:]...)
 	}
