@@ -39,7 +39,7 @@ var (
 			varcharColumn("campaign", "The campaign, if the alert concerns one.").nullIfEmpty(),
 			varcharColumn("dataset", "The dataset of photographs.").nullIfEmpty(),
 			varcharColumn("slice", "The slice, as text; NULL for all examples.").nullIfEmpty(),
-			varcharColumn("summary", "The alert's last text."),
+			varcharColumn("summary", "The present text of an open alert, or the first text of an ended one."),
 			varcharColumn("command", "The command to start with."),
 		},
 	}

@@ -10,6 +10,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/server/describe"
 )
@@ -106,7 +107,8 @@ func (s *story) printAlerts(ctx context.Context, night int) error {
 		return a.Rule == "" || a.ModelLine == armControl
 	})
 	for _, a := range alertsMissingFrom(open, s.open) {
-		s.print(night, "Alert ended: "+describe.FirstSentence(a.Summary))
+		raised, _ := lists.First(s.result.Alerts, func(first api.Attention) bool { return first.ID == a.ID })
+		s.print(night, "Alert ended: "+describe.FirstSentence(raised.Summary))
 	}
 	for _, a := range alertsMissingFrom(s.open, open) {
 		s.print(night, "ALERT: "+a.Summary)

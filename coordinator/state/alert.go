@@ -21,6 +21,8 @@ type Alert struct {
 	// Summary is plain text for a person, and Command the command to start with. Neither names an example.
 	Summary string `cbor:"6,keyasint"`
 	Command string `cbor:"7,keyasint"`
+	// FirstSummary is set while an open alert's Summary differs from the one that it was raised with.
+	FirstSummary string `cbor:"14,keyasint,omitempty"`
 
 	// Space decides who may see the alert (C39). The other names are empty if the alert does not concern one.
 	Space        string `cbor:"8,keyasint"`

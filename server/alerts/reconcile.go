@@ -15,7 +15,8 @@ const reopenWithin = time.Hour
 // reconcile returns the alerts to record, so that one subject's stored alerts agree with its findings (C49).
 //
 // A finding continues the stored alert with the same key whose period overlaps its own. That alert keeps its Since, and
-// so its ID, even if late results or an erasure move the beginning of the finding. An ended alert keeps its text.
+// so its ID, even if late results or an erasure move the beginning of the finding. An ended alert has the
+// text that it was raised with, since its last figures show the recovery.
 func reconcile(stored, findings []state.Alert, now int64) (changed []state.Alert) {
 	isContinued := make([]bool, len(stored))
 	for _, finding := range findings {
@@ -31,8 +32,11 @@ func reconcile(stored, findings []state.Alert, now int64) (changed []state.Alert
 		if finding.IsOpen() {
 			next = finding
 			next.Since = stored[i].Since
+			if first := cmp.Or(stored[i].FirstSummary, stored[i].Summary); first != next.Summary {
+				next.FirstSummary = first
+			}
 		} else if next.IsOpen() {
-			next.Until = finding.Until
+			next = endedAt(next, finding.Until)
 		}
 		if next != stored[i] {
 			changed = append(changed, next)
@@ -41,11 +45,17 @@ func reconcile(stored, findings []state.Alert, now int64) (changed []state.Alert
 
 	for i, a := range stored {
 		if a.IsOpen() && !isContinued[i] {
-			a.Until = max(now, a.Since)
-			changed = append(changed, a)
+			changed = append(changed, endedAt(a, max(now, a.Since)))
 		}
 	}
 	return changed
+}
+
+func endedAt(a state.Alert, until int64) state.Alert {
+	a.Until = until
+	a.Summary = cmp.Or(a.FirstSummary, a.Summary)
+	a.FirstSummary = ""
+	return a
 }
 
 // continuedBy returns the index of the latest stored alert that a finding continues, or -1.
