@@ -34,9 +34,7 @@ func writeAlerts(ctx context.Context, w io.Writer, client *api.Client, c *api.Ca
 		}
 
 		if len(h.Points) > 0 {
-			p := &h.Points[len(h.Points)-1]
-			fields = append(fields, "real accuracy", fmt.Sprintf("%s (%s to %s) of %s@%s, in %s", humanize.Percent(p.Accuracy),
-				humanize.Percent(p.Lower), humanize.Percent(p.Upper), line, p.ModelVersion, humanize.Count(p.Rows, "outcome")))
+			fields = append(fields, "real accuracy", describeAccuracy(line, &h.Points[len(h.Points)-1]))
 		}
 		for _, a := range h.Alerts {
 			if a.Until == "" {
@@ -60,4 +58,10 @@ func writeAlerts(ctx context.Context, w io.Writer, client *api.Client, c *api.Ca
 		fmt.Fprintln(w)
 		cmdutil.WriteFields(w, fields...)
 	}
+}
+
+func describeAccuracy(line string, p *api.HistoryPoint) string {
+	interval := humanize.Percent(p.Lower) + " to " + humanize.Percent(p.Upper)
+	return fmt.Sprintf("%s (%s) of %s@%s, in %s",
+		humanize.Percent(p.Accuracy), interval, line, p.ModelVersion, humanize.Count(p.Rows, "outcome"))
 }

@@ -12,6 +12,7 @@ import (
 	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/loop"
 )
 
 // historyNights is the number of evaluations that `hone model history` prints as a table.
@@ -24,9 +25,10 @@ func historyCommand() *cli.Command {
 		ArgsUsage: "LINE",
 		Flags: []cli.Flag{
 			flags.Strings("where", "show only the slice `FACTOR=LEVEL`, or label=CLASS; repeatable"),
-			flags.String("eval-set", "show the results on the evaluation set `NAME` (default: the set with the most recent outcomes)"),
+			flags.OptionalString("eval-set", "show the results on the evaluation set `NAME`",
+				"the set with the most outcomes in the latest versions"),
 			flags.String("task", "show the results of this `TASK`"),
-			flags.String("space", "show the results in this `SPACE` (default: that of the latest version)"),
+			flags.OptionalString("space", "show the results in this `SPACE`", "that of the latest version"),
 		},
 		Description: `The table has the latest evaluations, and --output json has all. SAMPLES counts the training samples
 that the version's round added.
@@ -48,7 +50,8 @@ Example:
 func writeHistory(w io.Writer, h *api.ModelHistory) {
 	points := h.Points[max(0, len(h.Points)-historyNights):]
 	if len(points) > 0 {
-		fmt.Fprintf(w, "Real accuracy of %s%s%s%s\n\n", h.ModelLine, humanize.Optional(" on %s", strings.Trim(h.EvalSet, "-")),
+		set := strings.TrimPrefix(h.EvalSet, loop.NoEvalSet)
+		fmt.Fprintf(w, "Real accuracy of %s%s%s%s\n\n", h.ModelLine, humanize.Optional(" on %s", set),
 			humanize.Optional(", task %s", h.Task), humanize.Optional(", where %s", humanize.Printable(h.Slice)))
 		header := []string{"DATE", "VERSION", "OUTCOMES", "ACCURACY", "95% INTERVAL", "SAMPLES", "EVENTS"}
 		cmdutil.WriteList(w, header, points, func(p api.HistoryPoint) []string { return historyRow(h, &p) })
@@ -64,7 +67,8 @@ func writeHistory(w io.Writer, h *api.ModelHistory) {
 	}
 	for _, s := range h.Series {
 		if s != h.HistorySeries {
-			fields = append(fields, "also", "--eval-set "+humanize.ShellQuote(s.EvalSet)+humanize.Optional(" --task %s", s.Task))
+			selection := "--eval-set " + humanize.ShellQuote(s.EvalSet) + humanize.Optional(" --task %s", s.Task)
+			fields = append(fields, "also", selection)
 		}
 	}
 	for _, note := range h.Notes {
@@ -97,5 +101,6 @@ func historyRow(h *api.ModelHistory, p *api.HistoryPoint) []string {
 		samples = humanize.Thousands(*p.SliceSamples) + " of " + humanize.Thousands(p.Samples)
 	}
 	interval := humanize.Percent(p.Lower) + " to " + humanize.Percent(p.Upper)
-	return cmdutil.Row(humanize.UTC(p.At), p.ModelVersion, p.Rows, humanize.Percent(p.Accuracy), interval, samples, humanize.List(events))
+	return cmdutil.Row(humanize.UTC(p.At), p.ModelVersion, p.Rows, humanize.Percent(p.Accuracy), interval,
+		samples, humanize.List(events))
 }

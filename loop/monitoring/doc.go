@@ -12,6 +12,6 @@
 //
 // # Failure modes
 //
-// [Rises] takes a slow decline for the usual rate; only a limit catches that. It allows for the shares of single levels,
-// but not for a change in how factors combine. bench/SIMULATIONS.md has the figures.
+// [Rises] takes a slow decline for the usual rate; only a limit catches that. It allows for the shares of single
+// levels, but not for a change in how factors combine. bench/SIMULATIONS.md has the figures.
 package monitoring

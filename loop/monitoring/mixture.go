@@ -3,8 +3,8 @@ package monitoring
 import "hone/internal/lists"
 
 // A night with more hard examples has more failures, although the model is no worse. Each level therefore gets a ratio:
-// its recent failure rate over that of all its factor's levels. A night's hardness is the product, over the factors, of its rows'
-// mean ratio. Rows with an unknown level thus count like the night's others.
+// its recent failure rate over that of all its factor's levels. A night's hardness is the product, over the factors, of
+// its rows' mean ratio. Rows with an unknown level thus count like the night's others.
 
 // numberedLevels gives each level and factor of some pools a number, so that they can index lists.
 type numberedLevels struct {

@@ -22,8 +22,8 @@ type Rise struct {
 	Excess
 	// Worst is the level that has risen most, in an episode of all examples, if one stands out.
 	Worst *Excess
-	// These describe the episode's level, or else Worst. IsNew is set if the usual nights lack it. WasRepaired is set if
-	// it stood out on an earlier night, and has recovered since.
+	// These describe the episode's level, or else Worst. IsNew is set if the usual nights lack it. WasRepaired is set
+	// if it stood out on an earlier night, and has recovered since.
 	IsNew, WasRepaired bool
 
 	// from and to are the first and the last night of Excess.

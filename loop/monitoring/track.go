@@ -100,7 +100,8 @@ type track struct {
 	rise, fall  cumulativeSum
 	// squares has the squared surprise of each night, except late in an episode.
 	squares []float64
-	// isNew is set for a level that appeared later than its factor. Its first usual night has the factor's failure rate.
+	// isNew is set for a level that appeared later than its factor. Its first usual night has the factor's failure
+	// rate.
 	isNew bool
 }
 
@@ -125,7 +126,9 @@ func (k *track) judge(m *mixture, t int, count Count) judged {
 	// A variance is never below that of sampling. The usual rate is uncertain too.
 	sampling := max(1, m.pools[t].DesignEffect)
 	prior := sampling + assumedSwing*assumedSwing*night.Expected
-	squares := lists.SumOf(baseline, func(n judged) float64 { return math.Pow(surprise(n.Failures, exposure(n)*rate), 2) })
+	squares := lists.SumOf(baseline, func(n judged) float64 {
+		return math.Pow(surprise(n.Failures, exposure(n)*rate), 2)
+	})
 	variance := max(sampling, (squares+assumedNights*prior)/float64(len(baseline)-1+assumedNights))
 	uncertainty := 1 + exposure(night)/pastExposure
 	night.variance = variance * uncertainty

@@ -80,22 +80,26 @@ func unreproduced(s *state.State, c *state.Campaign) []state.Alert {
 		}
 	}
 
-	gaps = lists.Filter(gaps, func(g gap) bool { return len(g.rounds) >= minUnreproduced && c.Round-g.latest < quietRounds })
+	gaps = lists.Filter(gaps, func(g gap) bool {
+		return len(g.rounds) >= minUnreproduced && c.Round-g.latest < quietRounds
+	})
 	if len(gaps) == 0 {
 		return nil
 	}
 	lists.SortByDescending(gaps, func(g gap) float64 { return g.twin.RealRows * g.twin.RealRate })
 
 	worst := &gaps[0]
-	others := lists.Map(gaps[1:], func(g gap) string { return describe(g.slice) })
+	others := humanize.Abbreviate(lists.Map(gaps[1:], func(g gap) string { return describe(g.slice) }), maxListed)
 	a := campaignAlert(c, api.RuleGenerator)
 	a.Slice = describe(worst.slice)
 	a.Command = fmt.Sprintf("hone round explain %s %d", c.Campaign.Name, worst.latest)
-	a.Summary = fmt.Sprintf("The generator %s of campaign %s needs a change: with %s, the model fails on %s of the real "+
-		"examples but on %s of the samples, and that gap has shown in %d recent rounds.%s More samples cannot repair "+
-		"a failure that the generator does not reproduce, so that slice gets no extra ones. Compare the failing real examples with the samples.",
+	a.Summary = fmt.Sprintf(
+		"The generator %s of campaign %s needs a change: with %s, the model fails on %s of the real "+
+			"examples but on %s of the samples, and that gap has shown in %d recent rounds.%s More samples cannot repair "+
+			"a failure that the generator does not reproduce, so that slice gets no extra ones. "+
+			"Compare the failing real examples with the samples.",
 		c.Campaign.Generator, c.Campaign.Name, a.Slice, percent(worst.twin.RealRate), percent(worst.twin.SyntheticRate),
-		len(worst.rounds), humanize.Optional(" The same holds for %s.", humanize.List(humanize.Abbreviate(others, maxListed))))
+		len(worst.rounds), humanize.Optional(" The same holds for %s.", humanize.List(others)))
 	return []state.Alert{a}
 }
 
@@ -146,7 +150,8 @@ func ended(s *state.State, c *state.Campaign, now time.Time) []state.Alert {
 
 	hasSuccessor := slices.ContainsFunc(s.Campaigns(), func(other state.Campaign) bool {
 		isActive := other.State == state.Running || other.State == state.Paused
-		return other.Campaign.Space == c.Campaign.Space && history.LearnsFrom(&other, name) && (isActive || other.At > c.At)
+		hasSameModel := other.Campaign.Space == c.Campaign.Space && history.LearnsFrom(&other, name)
+		return hasSameModel && (isActive || other.At > c.At)
 	})
 	if hasSuccessor {
 		return nil
@@ -161,7 +166,8 @@ func ended(s *state.State, c *state.Campaign, now time.Time) []state.Alert {
 // minSeals is the number of sealed versions that show how often a line is trained.
 const minSeals = 3
 
-// overdue reports a line whose versions have stopped. A line without a running campaign must have been trained for days.
+// overdue reports a line whose versions have stopped. A line without a running campaign must have been trained for
+// days.
 func overdue(l *history.Line, now time.Time) []state.Alert {
 	campaign := lists.Find(l.Campaigns, func(c *state.Campaign) bool {
 		return c.State == state.Running && history.LearnsFrom(c, l.Name)
@@ -169,7 +175,13 @@ func overdue(l *history.Line, now time.Time) []state.Alert {
 	seals := lists.Map(l.Versions, func(v history.Version) int64 { return v.At })
 	slices.Reverse(seals)
 
-	a := state.Alert{Key: api.RuleOverdue, Rule: api.RuleOverdue, Space: l.Space.Name, ModelLine: l.Name, Command: "hone model list"}
+	a := state.Alert{
+		Key:       api.RuleOverdue,
+		Rule:      api.RuleOverdue,
+		Space:     l.Space.Name,
+		ModelLine: l.Name,
+		Command:   "hone model list",
+	}
 	var consequence string
 	switch {
 	case campaign != nil && (len(seals) >= minSeals || len(l.Unsealed) > 1):
@@ -181,7 +193,8 @@ func overdue(l *history.Line, now time.Time) []state.Alert {
 		}
 	case len(l.Campaigns) > 0 || len(seals) < minSeals:
 		return nil
-	case seals[0]-seals[len(seals)-1] < unattendedAfter.Microseconds() || now.Sub(time.UnixMicro(seals[0])) > MaxSilence:
+	case seals[0]-seals[len(seals)-1] < unattendedAfter.Microseconds(),
+		now.Sub(time.UnixMicro(seals[0])) > MaxSilence:
 		return nil
 	}
 	if !photographs.IsOverdue(seals, now) {

@@ -55,7 +55,8 @@ func mixtureCause(e monitoring.Excess) string {
 	if e.Failures <= e.Usual || e.Expected-e.Usual < minMixturePart*(e.Failures-e.Usual) {
 		return " The shares of the hard levels do not explain it."
 	}
-	return fmt.Sprintf(" The mixture of conditions has become harder, which alone would give %s.", percent(e.Expected/e.Rows))
+	return fmt.Sprintf(" The mixture of conditions has become harder, which alone would give %s.",
+		percent(e.Expected/e.Rows))
 }
 
 // versionCause says whether the versions of a rise were worse than their predecessors on the same examples.
@@ -73,10 +74,11 @@ func (m *model) versionCause(s *history.Series, r *monitoring.Rise, pairs []moni
 		p := pairs[version]
 		switch {
 		case p.IsWorse():
-			return fmt.Sprintf(" The model has become worse: version %s also fails more than its predecessor on the same examples.",
+			return fmt.Sprintf(" Version %s also failed more than its predecessor on the same examples.",
 				m.Versions[version].Name)
 		case p.Examples == 0:
-			return " No earlier version was evaluated on these examples, so either the model or the examples have changed."
+			return " No earlier version was evaluated on these examples, " +
+				"so either the model or the examples have changed."
 		}
 		ratio *= (p.After + 1) / (p.Before + 1)
 	}
@@ -93,7 +95,8 @@ func (m *model) changeBefore(s *history.Series, f *finding, changes []api.Histor
 	before := &m.Versions[s.Nights[max(0, f.Onset-roundsBeforeOnset-1)].Version]
 	if previous := m.Predecessor(s.Nights[f.Onset].Version); previous >= 0 && onset.Campaign != "" {
 		if earlier := m.Versions[previous].Campaign; earlier != "" && earlier != onset.Campaign {
-			return fmt.Sprintf(" Just before, its training data changed from campaign %s to %s.", earlier, onset.Campaign)
+			return fmt.Sprintf(" Just before, its training data changed from campaign %s to %s.",
+				earlier, onset.Campaign)
 		}
 	}
 
@@ -116,7 +119,8 @@ func (m *model) changeBefore(s *history.Series, f *finding, changes []api.Histor
 			continue
 		}
 		detail := humanize.Truncate(cmp.Or(c.Difference, c.After), maxQuoted, "…")
-		text = fmt.Sprintf(" Just before, the %s changed in round %d%s.", c.Kind, c.Round, humanize.Optional(" (%s)", detail))
+		text = fmt.Sprintf(" Just before, the %s changed in round %d%s.",
+			c.Kind, c.Round, humanize.Optional(" (%s)", detail))
 		if c.Kind != "target" {
 			break
 		}

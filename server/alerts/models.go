@@ -242,7 +242,8 @@ func (m *model) breaches(s *history.Series) (all []finding) {
 			f := finding{Episode: b.Episode, rule: api.RuleLimit, slice: m.Space.Names(limit.Slice)}
 			f.key = fmt.Sprint(describe(f.slice), "/", limit.AtMost)
 			f.text = fmt.Sprintf("Model %s fails on %s (%s) of the %s%s, which is above the limit of %s%s.",
-				m.Name, percent(b.Rate()), counted(b.Count), s.Title(), humanize.Optional(" with %s", describe(f.slice)),
+				m.Name, percent(b.Rate()), counted(b.Count), s.Title(),
+				humanize.Optional(" with %s", describe(f.slice)),
 				percent(limit.AtMost), humanize.Optional(" (%s)", humanize.Truncate(limit.Reason, maxQuoted, "…")))
 			if len(limit.Slice) == 0 && b.Onset > 0 {
 				f.text += mixtureCause(monitoring.SinceNight(s.Counts(), b.Onset))

@@ -11,12 +11,14 @@ import (
 	"hone/server/history"
 )
 
-// steering is what a campaign is doing about a line's failures. It is zero if none that learns from the line has a round.
+// steering is what a campaign is doing about a line's failures. It is zero if none that learns from the line has a
+// round.
 type steering struct {
 	campaign string
 	state    state.CampaignState
 	round    int
-	// boosts are the round's components for failing slices, and unreproduced the slices that its twin test has excluded.
+	// boosts are the round's components for failing slices, and unreproduced the slices that its twin test has
+	// excluded.
 	boosts       []boost
 	unreproduced []map[string]string
 }
@@ -98,7 +100,8 @@ func (s *steering) response(f *finding) string {
 				s.round, s.campaign, b.samples, describe(b.slice))
 		}
 		if slice, ok := lists.First(s.unreproduced, func(u map[string]string) bool { return isWithin(u, wanted) }); ok {
-			text += fmt.Sprintf(" Campaign %s adds no samples of %s, because the generator does not reproduce that failure.",
+			text += fmt.Sprintf(
+				" Campaign %s adds no samples of %s, because the generator does not reproduce that failure.",
 				s.campaign, describe(slice))
 		}
 		if text != "" {

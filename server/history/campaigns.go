@@ -38,5 +38,6 @@ func (r *Reader) Samples(ctx context.Context, l *Line, condition string) ([]Roun
 	if err != nil {
 		return nil, err
 	}
-	return comparison.Rows[RoundSamples](ctx, source, queries.Text("samples", source.Schema, l.campaignNames(), condition))
+	query := queries.Text("samples", source.Schema, l.campaignNames(), condition)
+	return comparison.Rows[RoundSamples](ctx, source, query)
 }

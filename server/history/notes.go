@@ -22,40 +22,43 @@ func (l *Line) UnsealedNote() string {
 	names := lists.Map(l.Unsealed, func(version string) string { return l.Name + "@" + version })
 	slices.Reverse(names)
 	return fmt.Sprintf("Not sealed, so neither used nor judged: %s. A job that is not running any more has crashed: "+
-		"run it again, or seal its version with hone model seal.", humanize.List(humanize.Abbreviate(names, maxNamedVersions)))
+		"run it again, or seal its version with hone model seal.",
+		humanize.List(humanize.Abbreviate(names, maxNamedVersions)))
 }
 
-// Notes says what the rules of alerts cannot judge yet. s is nil if the line has no series, and pairs are its [Reader.Pairs].
+// Notes says what the rules of alerts cannot judge yet. s is nil if the line has no series, and pairs are its
+// [Reader.Pairs].
 func (l *Line) Notes(s *Series, pairs []monitoring.Pair) (notes []string) {
 	if s == nil {
 		return []string{fmt.Sprintf("No sealed version of %s has outcomes on real examples with the column correct, "+
 			"so Hone cannot tell whether the model gets worse.", l.Name)}
 	}
 
+	add := func(format string, values ...any) { notes = append(notes, fmt.Sprintf(format, values...)) }
 	last := &s.Nights[len(s.Nights)-1]
 	rows := lists.SumOf(s.Nights, func(n Night) float64 { return n.Rows })
 	switch {
 	case len(s.Nights) == 1:
-		notes = append(notes, fmt.Sprintf("Model %s has one evaluation on %s, and none to compare it with.", l.Name, s.Title()))
+		add("Model %s has one evaluation on %s, and none to compare it with.", l.Name, s.Title())
 	case rows <= monitoring.MinRows:
-		notes = append(notes, fmt.Sprintf("Model %s has %.0f outcomes on %s. A rise in failures is judged after the first %d.",
-			l.Name, rows, s.Title(), monitoring.MinRows))
+		add("Model %s has %.0f outcomes on %s. A rise in failures is judged after the first %d.",
+			l.Name, rows, s.Title(), monitoring.MinRows)
 	case len(s.Nights) < shortHistory:
-		notes = append(notes, fmt.Sprintf("Model %s has %d evaluations on %s, so only a large rise in failures is found.",
-			l.Name, len(s.Nights), s.Title()))
+		add("Model %s has %d evaluations on %s, so only a large rise in failures is found.",
+			l.Name, len(s.Nights), s.Title())
 	}
 
 	if behind := len(l.Versions) - 1 - last.Version; behind > 0 {
-		notes = append(notes, fmt.Sprintf("The latest results on %s are those of %s@%s, which is %s old.",
-			s.Title(), l.Name, l.Versions[last.Version].Name, humanize.Count(behind, "version")))
+		add("The latest results on %s are those of %s@%s, which is %s old.",
+			s.Title(), l.Name, l.Versions[last.Version].Name, humanize.Count(behind, "version"))
 	}
 	if older := l.Predecessor(last.Version); older >= 0 && pairs[last.Version].Examples == 0 {
-		notes = append(notes, fmt.Sprintf("Versions %s and %s of %s share no real examples, "+
+		add("Versions %s and %s of %s share no real examples, "+
 			"so a worse model cannot be told from harder examples.",
-			l.Versions[older].Name, l.Versions[last.Version].Name, l.Name))
+			l.Versions[older].Name, l.Versions[last.Version].Name, l.Name)
 	}
 	if len(l.Space.FailureLimits) == 0 {
-		notes = append(notes, fmt.Sprintf("Space %s has no failure_limits, so a slow decline raises no alert.", l.Space.Name))
+		add("Space %s has no failure_limits, so a slow decline raises no alert.", l.Space.Name)
 	}
 	return notes
 }

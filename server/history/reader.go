@@ -65,7 +65,8 @@ func (r *Reader) lock(l *Line) *lineCache {
 	return c
 }
 
-// Series returns a line's series, with the counts of all levels. The slices of its nights are the space's failure limits.
+// Series returns a line's series, with the counts of all levels. The slices of its nights are the space's failure
+// limits.
 func (r *Reader) Series(ctx context.Context, l *Line) ([]Series, error) {
 	c := r.lock(l)
 	defer c.mu.Unlock()
@@ -74,7 +75,9 @@ func (r *Reader) Series(ctx context.Context, l *Line) ([]Series, error) {
 		_, isCached := c.evaluations[v]
 		return !isCached
 	})
-	limits := lists.Map(l.Space.FailureLimits, func(f space.FailureLimit) string { return api.InSlice(l.Space, f.Slice) })
+	limits := lists.Map(l.Space.FailureLimits, func(f space.FailureLimit) string {
+		return api.InSlice(l.Space, f.Slice)
+	})
 	found, err := r.evaluations(ctx, l, missing, factorsOf(l.Space), limits)
 	if err != nil {
 		return nil, err
@@ -90,13 +93,15 @@ func (r *Reader) Series(ctx context.Context, l *Line) ([]Series, error) {
 	return seriesOf(l, all), nil
 }
 
-// SeriesIn is like Series, without levels or a cache. The nights' only slice has the outcomes that meet an SQL condition.
+// SeriesIn is like Series, without levels or a cache. The nights' only slice has the outcomes that meet an SQL
+// condition.
 func (r *Reader) SeriesIn(ctx context.Context, l *Line, condition string) ([]Series, error) {
 	found, err := r.evaluations(ctx, l, l.Versions, nil, []string{condition})
 	return seriesOf(l, lists.Map(l.Versions, func(v Version) []evaluation { return found[v.Name] })), err
 }
 
-// factor is a column of levels. names maps its values to the present names of levels, or is nil if any value is a level.
+// factor is a column of levels. names maps its values to the present names of levels, or is nil if any value is a
+// level.
 type factor struct {
 	name, column string
 	names        map[string]string
@@ -168,7 +173,9 @@ func (r *Reader) evaluations(
 		batch := versions[:batchSize(versions)]
 		versions = versions[len(batch):]
 
-		sealed := lists.Map(batch, func(v Version) string { return fmt.Sprintf("(%s, %d)", api.SQLText(v.Name), v.Sequence) })
+		sealed := lists.Map(batch, func(v Version) string {
+			return fmt.Sprintf("(%s, %d)", api.SQLText(v.Name), v.Sequence)
+		})
 		query := queries.Text("evaluations", realOutcomes(source, l, batch),
 			strings.Join(sealed, ", "), strings.Join(columns, ", "), len(columns), maxLevels)
 		rows, err := comparison.Rows[evaluationRow](ctx, source, query)

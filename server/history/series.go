@@ -93,7 +93,12 @@ func seriesOf(l *Line, evaluations [][]evaluation) []Series {
 			pattern := first[e.task+"/"+patternOf(e.evalSet)]
 			key := e.task + "/" + pattern
 			if series[key] == nil {
-				series[key] = &Series{Task: e.task, Pattern: pattern, Name: nameOf(e.evalSet), patterns: map[string]bool{}}
+				series[key] = &Series{
+					Task:     e.task,
+					Pattern:  pattern,
+					Name:     nameOf(e.evalSet),
+					patterns: map[string]bool{},
+				}
 			}
 			series[key].add(l, v, &e)
 		}

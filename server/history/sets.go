@@ -58,7 +58,8 @@ func (u *use) overlaps(other *use) bool {
 	return false
 }
 
-// firstPatterns maps the key of each use to the first pattern of its series. uses are in the order of their first night.
+// firstPatterns maps the key of each use to the first pattern of its series. uses are in the order of their first
+// night.
 //
 // Patterns that take turns are one series if they begin with the same word, or if each is occasional and has a first
 // word of its own.
@@ -67,7 +68,9 @@ func firstPatterns(uses []*use) map[string]string {
 	for _, u := range uses {
 		sharing[[2]string{u.task, firstWord(u.pattern)}]++
 	}
-	isUnrelated := func(u *use) bool { return sharing[[2]string{u.task, firstWord(u.pattern)}] == 1 && u.isOccasional() }
+	isUnrelated := func(u *use) bool {
+		return sharing[[2]string{u.task, firstWord(u.pattern)}] == 1 && u.isOccasional()
+	}
 	joinsUnrelated := lists.Count(uses, isUnrelated) >= minUnrelatedNames
 
 	first := map[string]string{}

@@ -205,7 +205,8 @@ func alertsOf(l *history.Line, all []state.Alert) []api.Alert {
 	out := []api.Alert{}
 	for _, a := range all {
 		isOfCampaign := a.Rule == api.RuleGenerator || a.Rule == api.RuleEnded
-		concernsLine := a.ModelLine == l.Name || (a.ModelLine == "" && !isOfCampaign) || (isOfCampaign && campaigns[a.Campaign])
+		isOfSpace := a.ModelLine == "" && !isOfCampaign
+		concernsLine := a.ModelLine == l.Name || isOfSpace || (isOfCampaign && campaigns[a.Campaign])
 		if a.Space != l.Space.Name || !concernsLine {
 			continue
 		}
