@@ -143,7 +143,7 @@ func TestOutcomesOfTables(t *testing.T) {
 	}
 
 	code, stdout, stderr = run("outcomes", "show", "detector@7", "--space", "parts", "--eval-set", "field")
-	shown := `{"model":"detector@7","rows":4,"failures":2,"rate":0.5,"uris":4,"factors":[` +
+	shown := `{"model":"detector@7","rows":4,"failures":2,"rate":0.5,"real_rows":4,"real_rate":0.5,"uris":4,"factors":[` +
 		`{"factor":"select","known":3,"absent":0,"unknown":1,"known_rate":0.3333333333333333,"unknown_rate":1},` +
 		`{"factor":"distance","known":3,"absent":0,"unknown":1,"known_rate":0.3333333333333333,"unknown_rate":1}],"metrics":[` +
 		`{"metric":"iou","measured":3,"mean":0.5,"failures":1},{"metric":"error_mm","unit":"mm","measured":3,"mean":4,"failures":1}],"sequence":`
@@ -221,7 +221,7 @@ e,bare,,-1,0.5
 		t.Fatal(stderr)
 	}
 
-	want := `{"model":"detector@7","rows":5,"failures":2,"rate":0.4,"uris":0,"factors":[` +
+	want := `{"model":"detector@7","rows":5,"failures":2,"rate":0.4,"real_rows":5,"real_rate":0.4,"uris":0,"factors":[` +
 		`{"factor":"glove","known":5,"absent":0,"unknown":0,"known_rate":0.4,"unknown_rate":null},` +
 		`{"factor":"colour","known":2,"absent":2,"unknown":1,"known_rate":0.5,"unknown_rate":1},` +
 		`{"factor":"distance","known":2,"absent":0,"unknown":3,"known_rate":0.5,"unknown_rate":0.3333333333333333,` +
