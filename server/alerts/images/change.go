@@ -45,7 +45,6 @@ func (d *dataset) alert(change *drifting.Change, days []day) state.Alert {
 	alert := state.Alert{
 		Key:     strings.ReplaceAll(words[0], " ", "-"),
 		Rule:    api.RulePhotographs,
-		Since:   found.at,
 		Command: "hone open " + humanize.ShellQuote(d.examplesPath(move, days[change.FirstDay:change.FoundDay+1])),
 		Space:   d.space.Name,
 		Dataset: d.name,

@@ -168,10 +168,10 @@ func (w *watcher) find(ctx context.Context, d *dataset) (found []state.Alert, _ 
 	}
 
 	// Images that keep moving in one direction are one problem, which has the figures of its latest change.
+	// A finding has no Since, so it continues an alert that an erasure has just interrupted.
 	for _, change := range drifting.Changes(lists.Map(days, func(d day) drifting.Measured { return d.measured() })) {
 		alert := d.alert(&change, days)
 		if earlier := lists.Find(found, func(a *state.Alert) bool { return a.Key == alert.Key }); earlier != nil {
-			alert.Since = earlier.Since
 			*earlier = alert
 		} else {
 			found = append(found, alert)
