@@ -6,6 +6,7 @@ import copy
 import itertools
 import pickle
 import shutil
+import sys
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -196,9 +197,14 @@ def test_a_job_that_outlives_a_restore_is_told_where_to_restart(new_server: NewS
     assert follow(server, campaign) == [1, 2, 3]
 
 
+@pytest.mark.parametrize("is_downloading", [False, True])
 def test_a_stream_that_outlives_a_restore_repeats_the_lost_rounds(
-    new_server: NewServer, caplog: pytest.LogCaptureFixture
+    new_server: NewServer, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch, is_downloading: bool
 ) -> None:
+    if is_downloading:  # each problem is requested only when it is taken
+        monkeypatch.setattr(sys.modules["hone.dataset"], "BATCH", 1)
+        monkeypatch.setattr(hone.Dataset, "__iter__", hone.Dataset._fetch)
+
     server = with_worker(new_server())
     campaign = create(server, rounds=3)
     with hone.Problems(campaign, client=server.client) as problems:

@@ -114,6 +114,7 @@ class Problems:
 
     def __next__(self) -> Sample:
         self._require_open()
+        was_streaming = self._samples is not None
         self._samples = self._samples or self._stream()
         try:
             return next(self._samples)
@@ -125,9 +126,13 @@ class Problems:
                 raise
             self._rewind(deadlock.repeat_from)
             return next(self)
-        except BaseException:
+        except BaseException as error:
             # A generator that has raised would look like the campaign's end. The next call resumes instead.
             self._samples = None
+
+            # A server that was restored during a download lacks the round. Opening the round again finds that out.
+            if was_streaming and isinstance(error, HoneError) and error.status == 404:
+                return next(self)
             raise
 
     def report(self, problem: Sample | Row, rewards: Any, *, part: str = "") -> None:
