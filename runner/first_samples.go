@@ -12,9 +12,9 @@ import (
 
 func (r *run) newPreview() *preview.Printer {
 	if r.Script.Format == "yolo" || r.Script.Format == "coco" { // only the objects have classes
-		return &preview.Printer{Notef: r.Notef}
+		return &preview.Printer{Masks: r.Masks.MaskMeaning, Notef: r.Notef}
 	}
-	return &preview.Printer{ClassFactor: r.ClassFactor(), Notef: r.Notef}
+	return &preview.Printer{ClassFactor: r.ClassFactor(), Masks: r.Masks.MaskMeaning, Notef: r.Notef}
 }
 
 // watchFirstSamples prints the first samples of a campaign that the built-in generator or a fleet generates. Those of

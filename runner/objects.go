@@ -31,6 +31,9 @@ func (r *run) chooseObjects(ctx context.Context) error {
 
 	if images := r.photographs.Folder; images != nil && !terms.Alone {
 		r.noteRealSet("like: read %s as %s.", r.Path(r.Like), images.Summary())
+		if warning := images.SuspectMasks(); warning != "" {
+			r.WarnNow(warning)
+		}
 	}
 	if terms.Dataset != "" && !r.campaigns.HasBegun {
 		r.Notef(`Steering by %s. To turn that off, add "objects: false" to hone.yaml.`, r.objects.Summary())

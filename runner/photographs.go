@@ -120,5 +120,10 @@ func (r *run) prepareLike(ctx context.Context) error {
 }
 
 func (r *run) likeSession() like.Session {
-	return like.Session{Terminal: r.terminal, Client: r.client, Classes: evidence.ClassNames(&r.Space, r.ClassFactor())}
+	return like.Session{
+		Terminal: r.terminal,
+		Client:   r.client,
+		Classes:  evidence.ClassNames(&r.Space, r.ClassFactor()),
+		Masks:    r.Masks.MaskPatterns,
+	}
 }

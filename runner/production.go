@@ -89,8 +89,8 @@ func (r *run) addProject(ctx context.Context, hosted *Hosted) (stopWorker func()
 			return nil, err
 		}
 		hosted.Validation, _ = filepath.Abs(r.Script.Validation) // the working directory is the project's
-		hosted.Reading = r.Reading("")
 	}
+	hosted.Reading = r.Reading("")
 
 	if r.Script.Labels != nil && experiment.Training.Labels > 0 {
 		r.Script.Format = export.FolderFormat(hosted.Numbering.Format)

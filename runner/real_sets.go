@@ -75,6 +75,7 @@ func (r *run) showEvaluationSets() error {
 	defer activity.Begin("Reading the evaluation data")()
 
 	r.realImages = nil
+	r.trainer.TestMasks = map[string][]string{}
 	if name := r.Script.Validation; project.Exists(name) {
 		if err := r.showValidation(name); err != nil {
 			return fmt.Errorf("validation: %s: %w", name, err)
@@ -92,6 +93,7 @@ func (r *run) showEvaluationSets() error {
 			return fmt.Errorf("ground_truth: %s: %w", name, err)
 		}
 		r.showSet("ground_truth of "+evalSet, name, set)
+		r.checkTestMasks(name, set)
 		r.noteTestFiles(set)
 		r.realImages = append(r.realImages, realimages.OfEvaluation("ground truth of "+evalSet, set))
 		r.warnOfEarlierRules(set, evalSet, read)
@@ -111,7 +113,13 @@ func (r *run) showValidation(name string) error {
 	if err := export.CheckValidation(set, r.Script.Format, namesData.MatchString(r.Train)); err != nil {
 		return err
 	}
+	if r.Script.Format == "files" {
+		if err := set.ReadMasks(); err != nil { // the trainer may pair them by itself
+			r.Notef("Hone cannot check the masks of %s: %v.", name, err)
+		}
+	}
 	r.showSet("validation", name, set)
+	r.checkTestMasks(name, set)
 	r.noteTestFiles(set)
 	r.realImages = append(r.realImages, realimages.OfEvaluation("validation", set))
 	r.warnOfEarlierRules(set, "", read)
@@ -122,6 +130,18 @@ func (r *run) showValidation(name string) error {
 		r.Notef("{data}/val_converted has these images in a folder for each class.")
 	}
 	return nil
+}
+
+// checkTestMasks warns of masks that a trainer could not use, and keeps the paths of all for a comparison of their values.
+func (r *run) checkTestMasks(name string, set *realdata.Set) {
+	if set.Format != realdata.FormatMasks {
+		return
+	}
+	r.trainer.TestMasks[name] = lists.Map(set.Examples, func(e realdata.Example) string { return set.Path(e.Masks[0]) })
+	if problems := set.CheckMasks(); len(problems) > 0 {
+		r.WarnNow(humanize.Printable(fmt.Sprintf("%s of %s cannot be used: %v.",
+			humanize.Count(len(problems), "mask"), name, problems[0])))
+	}
 }
 
 // noteTestFiles keeps a set's files from a fleet. A table or a data.yaml may name images outside the key's path.
@@ -157,6 +177,9 @@ func (r *run) showSet(key, name string, set *realdata.Set) {
 	if len(set.Examples) == 0 {
 		r.noteRealSet("%s: %s has %s%s, whose labels only the trainer reads.",
 			key, r.Path(name), humanize.Count(set.Size(), "file"), humanize.Optional(" in the split %s", set.Split))
+		if suspicion, _ := set.SuspectMasks(); suspicion != "" {
+			r.Notef("%s", suspicion)
+		}
 		return
 	}
 

@@ -229,6 +229,7 @@ func (m *makeRun) execute(c *cli.Context) error {
 	}
 	if err == nil {
 		err = m.addObjects(c, space)
+		m.warnOfMasks()
 	}
 	exportsByDefault := m.inProject || (m.hosted.Origin != nil && runner.IsProject())
 	if err == nil && exportsByDefault && !c.IsSet("to") {
@@ -239,6 +240,7 @@ func (m *makeRun) execute(c *cli.Context) error {
 	}
 
 	options.Numbering = m.hosted.Numbering
+	options.Reading = m.hosted.Reading
 	options.Mixing = m.realExamples(&options)
 	m.addValidation(&options)
 

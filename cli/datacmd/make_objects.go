@@ -10,6 +10,16 @@ import (
 	"hone/runner/like"
 )
 
+// warnOfMasks warns if masks would steer as photographs. It follows addObjects.
+func (m *makeRun) warnOfMasks() {
+	if m.real.Folder == nil {
+		return
+	}
+	if warning := m.real.Folder.SuspectMasks(); warning != "" {
+		m.notef("Warning: %s Only hone run reads that key; here, move the masks out of the folder.", warning)
+	}
+}
+
 // addObjects changes the request so that labelled objects steer it, if the folder of --like has any.
 func (m *makeRun) addObjects(c *cli.Context, space *loop.Space) error {
 	if m.real.Folder == nil || c.Bool("no-objects") {

@@ -66,6 +66,7 @@ func (r *reading) truthOptions() realdata.Options {
 		Format:           r.format(),
 		EvalSet:          r.EvalSet,
 		Space:            r.space,
+		Masks:            r.Masks,
 		UsesEarlierRules: r.Version.PrecedesSplits(),
 	}
 }

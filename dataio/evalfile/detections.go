@@ -98,12 +98,29 @@ func (r *reading) readDetections() (*summary.Summary, error) {
 	return r.reader.ReadFigures(kind, groundtruth.Figures, truth.AveragePrecision(detections))
 }
 
-// decodeDetections reads the file. A detection's class is still the ID of its category. namesFiles says that the images
-// are identified by their files, as YOLO's trainers do.
-func (r *reading) decodeDetections(truth *groundtruth.Set) (detections []groundtruth.Detection, namesFiles bool, _ error) {
+// decodeDetections reads the file. A detection's class is still the ID of its category.
+func (r *reading) decodeDetections(truth *groundtruth.Set) (detections []groundtruth.Detection, namesFiles bool, err error) {
+	namesFiles, err = r.visitResults(truth, func(result *cocoResult, example int) error {
+		if err := r.checkResult(result); err != nil {
+			return err
+		}
+		detections = append(detections, groundtruth.Detection{
+			Example: example,
+			Class:   groundtruth.ID(result.Category),
+			Box:     annotation.Box{X: result.Box[0], Y: result.Box[1], Width: result.Box[2], Height: result.Box[3]},
+			Score:   *result.Score,
+		})
+		return nil
+	})
+	return detections, namesFiles, err
+}
+
+// visitResults calls visit for each element of the file, with its example. namesFiles says that the images are
+// identified by their files, as YOLO's trainers do.
+func (r *reading) visitResults(truth *groundtruth.Set, visit func(*cocoResult, int) error) (namesFiles bool, _ error) {
 	text, err := tablefile.OpenText(r.path)
 	if err != nil {
-		return nil, false, err
+		return false, err
 	}
 	defer text.Close()
 
@@ -116,17 +133,19 @@ func (r *reading) decodeDetections(truth *groundtruth.Set) (detections []groundt
 
 	decoder := json.NewDecoder(tablefile.ValidJSON(text))
 	_, _ = decoder.Token() // hasDetections has seen the bracket
+	count := 0
 	for decoder.More() {
+		count++
 		var result cocoResult
-		if err := cmp.Or(decoder.Decode(&result), r.checkResult(&result)); err != nil {
-			return nil, false, fmt.Errorf("detection %d: %w", len(detections)+1, err)
+		if err := decoder.Decode(&result); err != nil {
+			return false, fmt.Errorf("detection %d: %w", count, err)
 		}
 
 		id := groundtruth.ID(result.Image)
 		example, isKnown := byID[id]
 		isName := result.File != "" || !usesIDs || (!isKnown && strings.HasPrefix(string(result.Image), `"`))
 		if files := truth.Source.LabelFiles; !isName && len(files) > 1 && len(byID) < len(truth.Examples) {
-			return nil, false, fmt.Errorf("its image IDs may be those of %s or of %s: name one as the ground truth",
+			return false, fmt.Errorf("its image IDs may be those of %s or of %s: name one as the ground truth",
 				truth.Source.Path(files[0]), truth.Source.Path(files[1]))
 		}
 		if isName {
@@ -135,27 +154,29 @@ func (r *reading) decodeDetections(truth *groundtruth.Set) (detections []groundt
 			isKnown = example >= 0
 		}
 		if !isKnown {
-			return nil, false, cmp.Or(err, fmt.Errorf("%s has no image %q, so the results seem to be on another set: %s",
-				r.GroundTruth, cmp.Or(result.File, id), r.groundTruthRemedy()))
+			return false, cmp.Or(err, r.otherSetError(cmp.Or(result.File, id)))
 		}
-
-		detections = append(detections, groundtruth.Detection{
-			Example: example,
-			Class:   groundtruth.ID(result.Category),
-			Box:     annotation.Box{X: result.Box[0], Y: result.Box[1], Width: result.Box[2], Height: result.Box[3]},
-			Score:   *result.Score,
-		})
+		if err := visit(&result, example); err != nil {
+			return false, fmt.Errorf("detection %d: %w", count, err)
+		}
 	}
 
 	if _, err := decoder.Token(); err != nil {
-		return nil, false, fmt.Errorf("the list is cut off after detection %d: %w", len(detections), err)
+		return false, fmt.Errorf("the list is cut off after detection %d: %w", count, err)
 	}
-	return detections, namesFiles, nil
+	return namesFiles, nil
+}
+
+func (r *reading) otherSetError(image string) error {
+	return fmt.Errorf("%s has no image %q, so the results seem to be on another set: %s", r.GroundTruth, image, r.groundTruthRemedy())
 }
 
 // checkResult rejects a detection that is no upright box with a score.
 func (r *reading) checkResult(result *cocoResult) error {
 	switch {
+	case result.Box == nil && result.Keypoints != nil:
+		return errors.New("it has keypoints, but no bbox. To compare models by their distance in pixels, " +
+			taskRemedy(distanceFigure, "lower"))
 	case len(result.Box) != 4 || result.Rotated != nil:
 		return errors.New("it has no bbox of four numbers. Hone computes the AP of upright boxes only: " +
 			"for any other, name the trainer's own table of classes")

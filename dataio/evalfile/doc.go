@@ -6,6 +6,8 @@
 //	the file has                     read by          outcomes
 //	lines that match a pattern       package summary  counted examples, metrics of classes and of the set
 //	a tracker's scalars              trackers.go      metrics of classes and of the set
+//	a folder of masks                masks.go         the Dice and IoU of each image
+//	keypoints                        points.go        the distance in each image
 //	COCO's results                   detections.go    the AP of each class
 //	a result in each row             examples.go      an example for each row, or as many as the row counts
 //	a report, matrix, table or log   package summary  as for a pattern

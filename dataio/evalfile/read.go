@@ -12,6 +12,7 @@ import (
 	"hone/dataio/evalversion"
 	"hone/dataio/groundtruth"
 	"hone/dataio/outcomes"
+	"hone/dataio/realdata"
 	"hone/dataio/summary"
 	"hone/dataio/tablefile"
 	"hone/dataio/tracker"
@@ -33,6 +34,11 @@ type Options struct {
 	// TrackerLogs, if set, has the file and the others that match the user's pattern: see [AreTrackerLogs].
 	TrackerLogs []string
 	Tracker     tracker.Reader
+	// MaskFiles, if set, has the images that match the user's MaskPattern: see [AreMasks].
+	MaskFiles   []string
+	MaskPattern string
+	// Masks is what a project declares about the ground truth's masks.
+	Masks realdata.Masks
 	// Pattern, if set, names the figures in a printed text.
 	Pattern string
 	// GroundTruth is the folder, table or COCO file with the examples' labels, or "".
@@ -122,6 +128,9 @@ func (r *reading) read(ctx context.Context) error {
 		if logs != nil {
 			return r.readTrackerLogs(ctx, logs)
 		}
+		if masks := r.findMasks(); masks != nil {
+			return r.wrap(r.readMasks(masks))
+		}
 	}
 
 	head := readHead(r.path)
@@ -133,6 +142,9 @@ func (r *reading) read(ctx context.Context) error {
 
 	if r.Pattern != "" {
 		return r.writeSummary(r.readPrinted())
+	}
+	if holdsOutcomes && r.hasDetections(head) && r.wantsDistances(head) {
+		return r.wrap(r.readPointResults())
 	}
 	if holdsOutcomes && r.hasDetections(head) {
 		return r.writeSummary(r.readDetections())
@@ -150,6 +162,9 @@ func (r *reading) read(ctx context.Context) error {
 	table, openErr := r.openTable(ctx, r.Table)
 	if openErr == nil {
 		defer table.Close()
+	}
+	if holdsOutcomes && openErr == nil && r.hasPoints(table) {
+		return r.wrap(r.readPointTable(ctx, table))
 	}
 	if holdsOutcomes && openErr == nil && r.Version == evalversion.RowsAndLogs {
 		if isRead, err := r.readRowsOrLog(ctx, table); isRead {
@@ -196,6 +211,14 @@ func (r *reading) forUser(message string) string {
 // errorf returns an error about the file.
 func (r *reading) errorf(format string, args ...any) error {
 	return fmt.Errorf("%s: %w", r.results.Name, fmt.Errorf(format, args...))
+}
+
+// wrap adds the file's name to an error, which may be nil.
+func (r *reading) wrap(err error) error {
+	if err == nil {
+		return nil
+	}
+	return r.errorf("%w", err)
 }
 
 func (r *reading) groundTruthRemedy() string {

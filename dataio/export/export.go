@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 
 	"github.com/goccy/go-yaml"
@@ -47,7 +48,7 @@ type Options struct {
 	Numbering Numbering
 	// Mixing, if set, adds real examples. They must have been read for Format, and Dir must be local.
 	Mixing *Mixing
-	// Validation and Reading are those of a [Folder]. They need the format of Numbering, with a file for each sample.
+	// Validation and Reading are those of a [Folder]. Validation needs the format of Numbering, with a file for each sample.
 	Validation string
 	Reading    realdata.Options
 }
@@ -132,6 +133,8 @@ type Export struct {
 	quotaBy     string
 	classFactor *string
 	defects     defects
+	// askedAboutMask is used by the first mask whose values are in doubt, and notedMask by the first in slight doubt.
+	askedAboutMask, notedMask sync.Once
 	// validation is set only for a [Folder], and with Options.Validation.
 	validation *validationSet
 	warn       func(warning string)

@@ -49,6 +49,8 @@ type Folder struct {
 	Reading realdata.Options
 	// Mixing, if set, adds real examples to the samples.
 	Mixing *Mixing
+	// TestMasks has the paths of the masks in each folder of evaluation data.
+	TestMasks map[string][]string
 
 	// HasPolygons is set once Update has written YOLO labels that are polygons.
 	HasPolygons bool
@@ -153,7 +155,7 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 
 	// The format writers take an Export. They use its client, header, progress and format, and its target's two
 	// directories and dataset name; writeIndex adds the shards and validation.
-	e := &Export{client: client, header: header, progress: progress, options: Options{Format: f.Format}}
+	e := &Export{client: client, header: header, progress: progress, options: Options{Format: f.Format, Reading: f.Reading}}
 	e.target = &target{dir: f.Dir, metadataDir: f.Dir + aboutSuffix, format: formats[f.Format]}
 	e.target.head.Dataset = header.Dataset
 	e.target.head.Format = f.Format
@@ -202,6 +204,10 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 	keys, err = f.mix(e, keys)
 	if err != nil {
 		return err
+	}
+
+	if f.Format == plainFiles {
+		f.warnOfMasks(keys)
 	}
 
 	if err := f.loadValidation(); err != nil {

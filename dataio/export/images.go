@@ -76,10 +76,10 @@ func beginImages(out io.Writer, e *Export) shardWriter {
 // write writes each sample's image file, and its line of the shard.
 func (w *imageWriter) write(group []entry, _ []string) error {
 	for _, item := range group {
-		reader := annotation.Read
+		reader := w.e.options.Reading.Masks.Read
 		imported := item.row.Example != "" && item.row.Generator == "" // the user's own data, not a generator's
 		if imported {
-			reader = annotation.ReadImported
+			reader = w.e.options.Reading.Masks.ReadImported
 		}
 
 		annotated, err := reader(item.sample.Members)
@@ -114,6 +114,10 @@ func (w *imageWriter) writePicture(row *api.Row, annotated *annotation.Picture, 
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", row.Key, err)
+	}
+
+	if w.e.options.Format != imageFolder {
+		w.e.askAboutMask(cmp.Or(row.Example, "a sample"), annotated.MaskDoubt)
 	}
 
 	_, ext, _ := strings.Cut(annotated.Name, ".")

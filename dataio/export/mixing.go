@@ -88,9 +88,6 @@ func (f *Folder) mix(e *Export, keys []string) ([]string, error) {
 	if err := m.addAll(total); err != nil {
 		return nil, err
 	}
-	if f.Format == plainFiles {
-		f.warnOfMasks(keys)
-	}
 	return keys, nil
 }
 

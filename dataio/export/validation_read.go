@@ -51,8 +51,7 @@ func CheckValidation(set *realdata.Set, format string, hasOwnReader bool) error 
 
 	// Only data.yaml tells a trainer where the labels are. One that finds none there reports no error.
 	unread := set.UnreadLabels()
-	hasMasks := slices.ContainsFunc(set.Paths, set.IsMask)
-	isLeftToTrainer := hasOwnReader || (format == "coco" && (unread != nil || hasMasks))
+	isLeftToTrainer := hasOwnReader || (format == "coco" && (unread != nil || set.HasMasks()))
 	lacksClassList := set.Format == folder.FormatYOLO && set.Examples == nil
 	lacksClasses := format == imageFolder && set.Images != nil && set.Examples == nil && unread == nil
 

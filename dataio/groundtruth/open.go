@@ -1,6 +1,7 @@
 package groundtruth
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 
 	"hone/dataio/importing/folder"
 	"hone/dataio/realdata"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 )
 
@@ -18,6 +20,9 @@ func Read(name string, options realdata.Options) (*realdata.Set, error) {
 		return readClasses(name, options)
 	}
 	source, err := readBoxes(name, options)
+	if err == nil && source.Format == "" {
+		_ = source.ReadMasks() // only predicted masks need them, and OpenMasks reports the error
+	}
 	if options.Format == "yolo" || options.Format == "coco" || (err == nil && source.Format != "") {
 		return source, err
 	}
@@ -56,6 +61,43 @@ func OpenBoxes(name string, options realdata.Options) (*Set, error) {
 	source, err := readBoxes(name, options)
 	if err == nil && source.Format == "" {
 		err = fmt.Errorf("it has no boxes in a format such as %s or %s", folder.FormatCOCO, folder.FormatYOLO)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the ground truth %s: %w", name, err)
+	}
+	return newSet(source), nil
+}
+
+// OpenPoints reads images with keypoints.
+func OpenPoints(name string, options realdata.Options) (*Set, error) {
+	source, err := realdata.Open(name, options)
+	if err == nil {
+		err = cmp.Or(source.ReadObjects(), source.Load())
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the ground truth %s: %w", name, err)
+	}
+
+	set := newSet(source)
+	if set.Keypoints() == nil {
+		return nil, fmt.Errorf("the ground truth %s has no images with keypoints, in a format such as COCO or LabelMe", name)
+	}
+	return set, nil
+}
+
+// OpenMasks reads images with masks, or a folder of masks alone.
+func OpenMasks(name string, options realdata.Options) (*Set, error) {
+	source, err := realdata.Open(name, options)
+	if err == nil {
+		err = source.ReadMasks()
+	}
+	if err == nil && source.Examples == nil {
+		source.ReadMasksAlone()
+	}
+	if err == nil && source.Examples == nil {
+		suspicion, _ := source.SuspectMasks()
+		err = fmt.Errorf("it has no masks in a folder such as masks beside images%s",
+			humanize.Optional(". %s", strings.TrimSuffix(suspicion, ".")))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("the ground truth %s: %w", name, err)

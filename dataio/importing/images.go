@@ -19,6 +19,7 @@ import (
 
 	"hone/api"
 	"hone/dataio/importing/folder"
+	"hone/dataio/realdata"
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -36,6 +37,8 @@ type Images struct {
 	paths []string
 	// boxes has the file boxes.json of each path. It is nil except in [Labelled].
 	boxes map[string][]byte
+	// masks has the patterns of the files that are not among them.
+	masks folder.MaskPatterns
 	// leftOut counts the image files that are not among them.
 	leftOut folder.Omissions
 	// Digest identifies the paths and contents.
@@ -62,10 +65,10 @@ func isPhotograph(file string) bool {
 var thumbnailFolder = regexp.MustCompile(`(?i)^(.*?/)??_?thumb(nail)?s/`)
 
 // FindImages lists the images of a folder without decoding their pixels. It returns a *loop.Error if there are too few.
-// A folder with the name of one of the classes has no thumbnails.
-func FindImages(ctx context.Context, dir string, classes ...string) (*Images, error) {
+// A folder with the name of one of the classes has no thumbnails. The patterns leave out masks.
+func FindImages(ctx context.Context, dir string, masks folder.MaskPatterns, classes ...string) (*Images, error) {
 	var found []string
-	images := &Images{dir: dir}
+	images := &Images{dir: dir, masks: masks}
 	seen := map[loop.Digest]bool{}
 	hasher := sha256.New()
 	err := folder.Walk(os.DirFS(dir), func(path string) error {
@@ -83,6 +86,15 @@ func FindImages(ctx context.Context, dir string, classes ...string) (*Images, er
 		return nil, fmt.Errorf("read %s: %w", dir, err)
 	}
 
+	declared, photographs, err := masks.Select(found)
+	if err != nil {
+		return nil, err
+	}
+	isSelected := lists.Set(slices.Concat(declared, photographs))
+	images.leftOut.Add("masks", declared...)
+	images.leftOut.Add("images that neither pattern under masks matches",
+		lists.Filter(found, func(path string) bool { return !isSelected[path] })...)
+	found = photographs
 	shuffle(found)
 
 	const overLimit = "images beyond the random subset that is compared"
@@ -138,6 +150,15 @@ func shuffle(paths []string) {
 // Summary counts the images, and those that are left out.
 func (m *Images) Summary() string {
 	return humanize.Count(m.Len(), "image") + " without labels" + humanize.Optional(". Left out: %s", m.leftOut.String())
+}
+
+// SuspectMasks returns a warning if some of the images look like masks, and otherwise "".
+func (m *Images) SuspectMasks() string {
+	if m.masks.Images != "" || m.boxes != nil { // the user has named the images
+		return ""
+	}
+	_, sentence := realdata.SuspectMasks(os.DirFS(m.dir), m.dir, slices.Sorted(slices.Values(m.paths)), m.masks)
+	return humanize.Optional("%s They now count as photographs.", sentence)
 }
 
 // Len is the number of images.

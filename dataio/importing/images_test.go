@@ -15,6 +15,7 @@ import (
 	"strings"
 	"testing"
 
+	"hone/dataio/importing/folder"
 	"hone/loop"
 )
 
@@ -65,7 +66,7 @@ func TestImagesOfAnyKindAreStoredUprightAndSmall(t *testing.T) {
 		"alpha.png": halfLit(t, image.NewNRGBA(small), false), "small.jfif": halfLit(t, image.NewRGBA(small), true), "cut.jpg": photo[:len(photo)/2], "text.png": []byte("no image"),
 		".DS_Store": {0}, "._A.JPG": {0}, ".cache/b.png": {0}, "notes.txt": {0},
 	})
-	images, err := FindImages(t.Context(), dir)
+	images, err := FindImages(t.Context(), dir, folder.MaskPatterns{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -125,7 +126,7 @@ func TestImagesMustBeEnoughAndDistinct(t *testing.T) {
 		imageFolder(t, 0, copies):                           "but it has 1",
 		imageFolder(t, 19, map[string][]byte{"a.jpg": {0}}): "but it has 19, and 1 that cannot be read, such as a.jpg",
 	} {
-		if _, err := FindImages(t.Context(), dir); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := FindImages(t.Context(), dir, folder.MaskPatterns{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v\nwant %s", err, want)
 		}
 	}
@@ -137,7 +138,7 @@ func TestTooFewImagesBesideHEICFilesOrAVideoGetTheCommandThatConvertsThem(t *tes
 		"my belt.mp4": "my belt.mp4' -vf fps=1",
 		"notes.txt":   "add real images",
 	} {
-		_, err := FindImages(t.Context(), imageFolder(t, 0, map[string][]byte{name: {0}}))
+		_, err := FindImages(t.Context(), imageFolder(t, 0, map[string][]byte{name: {0}}), folder.MaskPatterns{})
 
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", name, err, want)
@@ -152,7 +153,7 @@ func TestLargeImagesAreLimitedInNumber(t *testing.T) {
 		files[fmt.Sprintf("%d.jpg", i)] = fmt.Append(slices.Clone(photo), i)
 	}
 
-	images, err := FindImages(t.Context(), imageFolder(t, 0, files))
+	images, err := FindImages(t.Context(), imageFolder(t, 0, files), folder.MaskPatterns{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -169,7 +170,7 @@ func TestImagesReportTheBitsThatASensorUses(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	images, err := FindImages(t.Context(), imageFolder(t, 20, map[string][]byte{"sensor.png": file.Bytes()}))
+	images, err := FindImages(t.Context(), imageFolder(t, 20, map[string][]byte{"sensor.png": file.Bytes()}), folder.MaskPatterns{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -186,7 +187,7 @@ func TestImagesReportTheBitsThatASensorUses(t *testing.T) {
 // openImages finds and converts the images of a folder.
 func openImages(t *testing.T, dir string) (*Images, *Source) {
 	t.Helper()
-	images, err := FindImages(t.Context(), dir)
+	images, err := FindImages(t.Context(), dir, folder.MaskPatterns{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -117,20 +117,11 @@ func objectReaders(set *realdata.Set, format string) (map[string]objectReader, e
 }
 
 func maskReaders(set *realdata.Set) (map[string]objectReader, error) {
+	err := set.ReadMasks()
 	readers := map[string]objectReader{}
-	if !slices.ContainsFunc(set.Paths, set.IsMask) {
-		return readers, nil
-	}
-
-	set.KeepMainFiles()
-	companions, err := set.Companions()
-	for path, files := range companions {
-		name, hasMask := lists.First(files, set.IsMask)
-		if !hasMask {
-			continue
-		}
-		readers[path] = func(content []byte) ([]annotation.Object, error) {
-			mask, err := fs.ReadFile(set.Files, name)
+	for _, example := range set.Examples {
+		readers[example.Image] = func(content []byte) ([]annotation.Object, error) {
+			mask, err := fs.ReadFile(set.Files, example.Masks[0])
 			// Images are decoded by their content, so any known name serves.
 			located, _ := annotation.Locate([]loop.Member{{Ext: "image.png", Bytes: content}, {Ext: "mask.png", Bytes: mask}})
 			return located, err

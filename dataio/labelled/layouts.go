@@ -36,7 +36,7 @@ func (r *reader) readClasses() error {
 	lists.SortBy(examples, func(e realdata.Example) string { return e.Image })
 	for _, example := range examples {
 		r.add(example.Image, func() (*Content, error) {
-			return asPicture(r.members(example.Image, nil, map[string][]byte{"class.txt": []byte(example.Class)}))
+			return r.asPicture(r.members(example.Image, nil, map[string][]byte{"class.txt": []byte(example.Class)}))
 		})
 	}
 	return err
@@ -61,14 +61,9 @@ func (r *reader) readObjects() error {
 }
 
 func (r *reader) readMasks() error {
-	r.Source.Format = "masks, in which all pixels of one value are one object"
-	r.Source.KeepMainFiles()
-	companions, err := r.Source.Companions()
-	for _, image := range r.Source.Images {
-		if masks := lists.Filter(companions[image], r.Source.IsMask); len(masks) > 0 {
-			r.Source.MarkUsed(masks...)
-			r.add(image, func() (*Content, error) { return asPicture(r.members(image, masks, nil)) })
-		}
+	err := r.Source.ReadMasks()
+	for _, example := range r.Source.Examples {
+		r.add(example.Image, func() (*Content, error) { return r.asPicture(r.members(example.Image, example.Masks, nil)) })
 	}
 	return err
 }
@@ -136,6 +131,9 @@ func (r *reader) members(main string, others []string, labels map[string][]byte)
 		files[name] = file
 
 		data, err := fs.ReadFile(r.Source.Files, file)
+		if err == nil && name == maskMember && folder.Type(file) != "png" {
+			data, err = r.maskAsPNG(loop.Member{Ext: file, Bytes: data})
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -150,6 +148,16 @@ func (r *reader) members(main string, others []string, labels map[string][]byte)
 	return content, nil
 }
 
+const maskMember = "mask.png"
+
+func (r *reader) maskAsPNG(file loop.Member) ([]byte, error) {
+	plane, err := r.Source.Meaning().ReadPlane(file)
+	if err != nil {
+		return nil, err
+	}
+	return plane.PNG()
+}
+
 // memberName returns the name that a generator would give a file: depth/7.npy is depth.npy.
 func (r *reader) memberName(file, main string) string {
 	fileType := folder.Type(file)
@@ -158,7 +166,7 @@ func (r *reader) memberName(file, main string) string {
 	case file == main && imagefile.HasExtension(file):
 		return "image." + fileType
 	case r.Source.IsMask(file):
-		return "mask.png"
+		return maskMember
 	case isBesideMain && fileType == "txt":
 		return "text.txt"
 	case isBesideMain:
@@ -168,11 +176,11 @@ func (r *reader) memberName(file, main string) string {
 }
 
 // asPicture converts the result of members.
-func asPicture(content *Content, err error) (*Content, error) {
+func (r *reader) asPicture(content *Content, err error) (*Content, error) {
 	if err != nil {
 		return nil, err
 	}
-	picture, err := annotation.ReadImported(content.Members)
+	picture, err := r.Source.Meaning().ReadImported(content.Members)
 	if err == nil && picture == nil {
 		err = imagefile.ErrUnreadable
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 
 	"hone/dataio/importing/folder"
 	"hone/dataio/realdata"
@@ -90,8 +91,10 @@ func Read(dir string, options realdata.Options) (*Set, error) {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
 	if len(r.Examples) == 0 {
-		return nil, fmt.Errorf("%s %w for the format %s, which needs %s within that folder%s",
-			dir, ErrNoLabels, format, layout.needs, humanize.Optional("; it has %s", source.LeftOut().String()))
+		suspicion, _ := source.SuspectMasks()
+		return nil, fmt.Errorf("%s %w for the format %s, which needs %s within that folder%s%s",
+			dir, ErrNoLabels, format, layout.needs, humanize.Optional("; it has %s", source.LeftOut().String()),
+			humanize.Optional(". %s", strings.TrimSuffix(suspicion, ".")))
 	}
 
 	source.Examples = r.found

@@ -11,34 +11,18 @@ import (
 	"hone/internal/lists"
 )
 
-var (
-	// maskFolder also matches Pascal VOC's SegmentationClass.
-	maskFolder = regexp.MustCompile(`(?i)(^|/)(masks|labels|annotations|segmentation[a-z]*)/`)
-	maskSuffix = regexp.MustCompile(`(?i)[._-](mask|seg)\.png$`)
-	// lastWord matches the _mask of 7_mask, and the .gt of a.gt.
-	lastWord = regexp.MustCompile(`[._ -]\pL[^._ -]*$`)
-)
-
-func (s *Set) isInMaskFolder(file string) bool {
-	return hasType(file, "png") && maskFolder.MatchString(s.layoutPath(path.Dir(file))+"/")
-}
+// lastWord matches the _mask of 7_mask, and the .gt of a.gt.
+var lastWord = regexp.MustCompile(`[._ -]\pL[^._ -]*$`)
 
 func (s *Set) isInImageFolder(file string) bool { return folder.InImageFolder(s.layoutPath(file)) }
 
 func isSound(file string) bool { return hasType(file, "wav", "flac", "mp3", "ogg") }
 
-// IsMask reports whether a file is named like masks/7.png or 7_mask.png.
-func (s *Set) IsMask(file string) bool {
-	isNamedAfterClass := s.ClassDirs[path.Dir(file)] && strings.HasSuffix(folder.Stem(file), path.Base(path.Dir(file)))
-	return s.isInMaskFolder(file) || (HasMaskSuffix(file) && !isNamedAfterClass)
-}
-
-// HasMaskSuffix reports whether a file is named like 7_mask.png.
-func HasMaskSuffix(file string) bool { return maskSuffix.MatchString(file) }
-
 // KeepMainFiles reduces Images to those that may have [Set.Companions]. In a folder without images, these are its sounds.
 func (s *Set) KeepMainFiles() {
-	s.Images = prefer(s.Images, s.isInImageFolder)
+	if s.declaredMasks == nil {
+		s.Images = prefer(s.Images, s.isInImageFolder)
+	}
 	s.Images = prefer(s.Images, func(image string) bool { return !s.IsMask(image) })
 	if s.Images == nil {
 		s.Images = lists.Filter(s.Paths, isSound)
@@ -47,7 +31,7 @@ func (s *Set) KeepMainFiles() {
 }
 
 // Companions returns the unused files that belong to each image. They have its name, which words may follow, as in
-// depth/a.npy, a_mask.png and a.gt.txt, or only its number, as in mask_7.png.
+// depth/a.npy, a_mask.png and a.gt.txt, or only its number, as in mask_7.png. Declared masks may have any name.
 func (s *Set) Companions() (map[string][]string, error) {
 	isImage := lists.Set(s.Images)
 	isStem := lists.Set(lists.Map(s.Images, folder.Stem))
@@ -77,6 +61,11 @@ func (s *Set) Companions() (map[string][]string, error) {
 
 	search := s.search()
 	companions := map[string][]string{}
+	for _, image := range s.Images {
+		if mask := s.declaredMasks[image]; mask != "" {
+			companions[image] = []string{mask}
+		}
+	}
 	for _, kind := range lists.SortedKeys(byKind) {
 		suffix, _, _ := strings.Cut(kind, "/")
 		paired, err := search.PairByName(byKind[kind], suffix)

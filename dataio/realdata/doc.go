@@ -8,7 +8,8 @@
 //   - objects.go: [Set.ReadObjects]
 //   - classes.go: [Set.ReadClasses]
 //   - class_dirs.go: the folders that are classes, whatever else their names may mean
-//   - companions.go: [Set.Companions], such as masks and transcriptions
+//   - companions.go: [Set.Companions], such as transcriptions
+//   - masks.go: [Set.ReadMasks], and the images that look like masks
 //   - earlier.go: the rules that a begun experiment keeps
 //   - report.go: what was read, and what was left out
 //

@@ -58,7 +58,7 @@ func (s *Set) folderSplits(images []string) []split {
 	dirs := lists.SortedKeys(lists.Set(lists.Map(images, path.Dir)))
 	isFlat := !slices.ContainsFunc(dirs, func(dir string) bool { return strings.Contains(dir, "/") })
 	hasOtherFolder := slices.ContainsFunc(dirs, func(dir string) bool { return dir != "." && folders[dir].path == "" })
-	hasLabelFiles := slices.ContainsFunc(s.all, mayHaveLabels) || slices.ContainsFunc(images, s.IsMask)
+	hasLabelFiles := slices.ContainsFunc(s.all, mayHaveLabels) || s.HasMasks()
 	if isFlat && (len(dirs) > 3*len(folders) || (hasOtherFolder && !hasLabelFiles)) {
 		return nil
 	}

@@ -21,23 +21,25 @@ const (
 	withoutClass = "files of no class"
 	unlisted     = "images that the chosen label file does not list"
 	masks        = "masks"
+	notMatching  = "images that neither pattern under masks matches"
 	otherFiles   = "files that are neither images nor labels"
 )
 
 // The reasons that may be mistakes.
 const (
-	noSplit          = "files in no split"
-	unlabelled       = "files without a label"
-	withoutImage     = "label files without an image of their name"
-	missingImages    = "listed images that are missing"
-	undecodable      = "images that must be converted to JPEG or PNG"
-	unknownLabels    = "files that are not read as labels"
-	unreadableImages = "images that cannot be read with their labels"
-	unreadableLabels = "labels that cannot be read"
+	noSplit           = "files in no split"
+	unlabelled        = "files without a label"
+	withoutImage      = "label files without an image of their name"
+	masksWithoutImage = "masks without an image of their name"
+	missingImages     = "listed images that are missing"
+	undecodable       = "images that must be converted to JPEG or PNG"
+	unknownLabels     = "files that are not read as labels"
+	unreadableImages  = "images that cannot be read with their labels"
+	unreadableLabels  = "labels that cannot be read"
 )
 
 func isExpected(o folder.Omission) bool {
-	expected := []string{otherSplit, otherFormat, otherTask, notNamed, withoutClass, unlisted, masks, otherFiles}
+	expected := []string{otherSplit, otherFormat, otherTask, notNamed, withoutClass, unlisted, masks, notMatching, otherFiles}
 	return slices.Contains(expected, o.Reason)
 }
 
@@ -126,5 +128,14 @@ func (s *Set) Remarks() (notes, warnings []string) {
 	leftOut.Add(missingImages, slices.Concat(lists.SortedValues(s.unknownNames)...)...)
 	notes = sentences(lists.Filter(leftOut, isExpected))
 	warnings = sentences(slices.DeleteFunc(leftOut, isExpected))
+
+	// A trainer may read its test masks by itself.
+	switch suspicion, areExamples := s.SuspectMasks(); {
+	case suspicion == "":
+	case areExamples || s.options.Use == Training:
+		warnings = append(warnings, suspicion)
+	default:
+		notes = append(notes, suspicion)
+	}
 	return notes, append(warnings, s.warnings...)
 }

@@ -42,6 +42,8 @@ type Options struct {
 	Space *loop.Space
 	// ClassFactor is the factor whose levels are the classes, or "" if any may be.
 	ClassFactor string
+	// Masks is the key masks of a project.
+	Masks Masks
 	// UsesEarlierRules is set for an experiment that a release up to 0.4 has begun.
 	UsesEarlierRules bool
 }
@@ -87,6 +89,9 @@ type Set struct {
 	entries      folder.Omissions
 	sharesImages bool
 	warnings     []string
+	// declaredMasks has the mask of each image, if the options' patterns match any. These masks are not in all.
+	declaredMasks  map[string]string
+	isDeclaredMask map[string]bool
 	// unknownNames has the lines of each list that name no image.
 	unknownNames map[string][]string
 }
@@ -95,6 +100,8 @@ type Set struct {
 type Example struct {
 	folder.Annotated
 	Class string
+	// Masks is set by [Set.ReadMasks].
+	Masks []string
 	// [Set.Load] sets the other fields. With NeedsNoImages, an entry of a COCO file has its ID instead of a size.
 	ID            json.RawMessage
 	Width, Height int
@@ -112,6 +119,9 @@ func Open(name string, options Options) (*Set, error) {
 		return nil, err
 	}
 
+	if err := s.setMasksAside(); err != nil {
+		return nil, err
+	}
 	s.Paths = s.all
 	s.findClassDirs()
 	if err := s.chooseSplit(); err != nil {

@@ -5,6 +5,8 @@ import (
 	"iter"
 	"math"
 	"slices"
+
+	"hone/internal/lists"
 )
 
 const (
@@ -51,32 +53,18 @@ func (g *objectGrid) cover(x, y int) {
 	g.cells[y/g.step*g.size.X+x/g.step] = gridCell{covered: true, x: int32(x), y: int32(y)}
 }
 
-// gridOfMask returns the grid in which the mask's non-zero pixels are objects.
-func gridOfMask(mask image.Image) *objectGrid {
-	g := newObjectGrid(mask.Bounds().Size())
-	for y := range g.pixels.Y {
-		for x := range g.pixels.X {
-			if maskValue(mask, x, y) != 0 {
-				g.cover(x, y)
-				g.area++
+// gridOfMask returns the grid of some regions of a mask of the given size.
+func gridOfMask(regions []maskObject, pixels image.Point) *objectGrid {
+	g := newObjectGrid(pixels)
+	for _, region := range regions {
+		for _, run := range region.Runs {
+			for i := run.From; i < run.From+run.Length; i++ {
+				g.cover(i/pixels.Y, i%pixels.Y)
 			}
+			g.area += float64(run.Length)
 		}
 	}
 	return g
-}
-
-// maskValue returns a mask's pixel as a number, which is 0 for the background. In a paletted mask the index counts,
-// whatever its colour.
-func maskValue(mask image.Image, x, y int) uint64 {
-	switch mask := mask.(type) {
-	case *image.Gray:
-		return uint64(mask.Pix[y*mask.Stride+x])
-	case *image.Paletted:
-		return uint64(mask.Pix[y*mask.Stride+x])
-	}
-	origin := mask.Bounds().Min
-	r, g, b, _ := mask.At(origin.X+x, origin.Y+y).RGBA()
-	return uint64(r)<<32 | uint64(g)<<16 | uint64(b)
 }
 
 // colourAt returns red, green and blue, from 0 to 1, at an offset from the image's top-left corner.
@@ -129,40 +117,27 @@ func (g *objectGrid) near(cell, distance int) iter.Seq[int] {
 }
 
 // regions returns the cells of each 8-connected region of covered cells.
-func (g *objectGrid) regions() [][]int {
-	values := make([]uint64, len(g.cells))
-	for i, cell := range g.cells {
-		if cell.covered {
-			values[i] = 1
+func (g *objectGrid) regions() (regions [][]int) {
+	isPending := lists.Map(g.cells, func(cell gridCell) bool { return cell.covered })
+	for start := range g.cells {
+		if !isPending[start] {
+			continue
 		}
-	}
-	return slices.Collect(g.regionsOf(values))
-}
 
-// regionsOf yields each 8-connected region of cells that have the same value, other than 0. It clears the values.
-func (g *objectGrid) regionsOf(values []uint64) iter.Seq[[]int] {
-	return func(yield func([]int) bool) {
-		for start, value := range values {
-			if value == 0 {
-				continue
-			}
-
-			// A breadth-first search, in which the region is its own queue.
-			values[start] = 0
-			region := []int{start}
-			for i := 0; i < len(region); i++ {
-				for neighbour := range g.near(region[i], 1) {
-					if values[neighbour] == value {
-						values[neighbour] = 0
-						region = append(region, neighbour)
-					}
+		// A breadth-first search, in which the region is its own queue.
+		isPending[start] = false
+		region := []int{start}
+		for i := 0; i < len(region); i++ {
+			for neighbour := range g.near(region[i], 1) {
+				if isPending[neighbour] {
+					isPending[neighbour] = false
+					region = append(region, neighbour)
 				}
 			}
-			if !yield(region) {
-				return
-			}
 		}
+		regions = append(regions, region)
 	}
+	return regions
 }
 
 // contrast returns [Summary.Contrast] and [Summary.Background], which are NaN if the objects leave no background. Both

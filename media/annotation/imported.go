@@ -81,6 +81,11 @@ type cocoObject struct {
 // annotations in label.json or YOLO lines in the member txt; Kinds then includes Boxes. Boxes that extend beyond the
 // image are kept, since real datasets have them. It returns nil, nil if the sample has no image.
 func ReadImported(members []loop.Member) (*Picture, error) {
+	return MaskMeaning{}.ReadImported(members)
+}
+
+// ReadImported is the function [ReadImported] for masks with this meaning.
+func (m MaskMeaning) ReadImported(members []loop.Member) (*Picture, error) {
 	indexOf := func(name string) int {
 		return slices.IndexFunc(members, func(m loop.Member) bool { return m.Ext == name })
 	}
@@ -106,7 +111,7 @@ func ReadImported(members []loop.Member) (*Picture, error) {
 		members[imageIndex].Ext = "image.png"
 	}
 
-	p, err := Read(members)
+	p, err := m.Read(members)
 	if err != nil {
 		return nil, err
 	}

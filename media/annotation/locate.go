@@ -4,16 +4,8 @@ import (
 	"image"
 	"math"
 
-	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/imagefile"
-)
-
-const (
-	// maxMaskSide bounds the pixels along each side of a mask that are visited to find its regions.
-	maxMaskSide = 1024
-	// minRegionPixels is the size below which a region of a mask is noise.
-	minRegionPixels = 9
 )
 
 // Locate returns the class and the box of each object of a generated or imported sample, and the size of its upright
@@ -77,29 +69,15 @@ func (b Box) Scaled(from, to image.Point) Box {
 
 // maskRegions returns the regions of a mask as objects in an image of the given size. It returns nil if the mask has
 // another shape, as when only the image has an EXIF orientation.
-func maskRegions(mask image.Image, size image.Point) (objects []Object) {
-	pixels := mask.Bounds().Size()
-	if stretch := float64(pixels.X*size.Y) / float64(pixels.Y*size.X); math.Abs(stretch-1) > 0.05 {
+func maskRegions(mask *Plane, size image.Point) (objects []Object) {
+	if stretch := float64(mask.Size.X*size.Y) / float64(mask.Size.Y*size.X); math.Abs(stretch-1) > 0.05 {
 		return nil
 	}
 
-	step := (max(pixels.X, pixels.Y)-1)/maxMaskSide + 1
-	grid := &objectGrid{size: image.Pt((pixels.X-1)/step+1, (pixels.Y-1)/step+1)}
-	values := lists.Tabulate(grid.size.X*grid.size.Y, func(cell int) uint64 {
-		return maskValue(mask, cell%grid.size.X*step, cell/grid.size.X*step)
-	})
-
-	for region := range grid.regionsOf(values) {
-		var extent image.Rectangle
-		for _, cell := range region {
-			extent = extent.Union(image.Rect(0, 0, 1, 1).Add(image.Pt(cell%grid.size.X, cell/grid.size.X)))
-		}
-
-		isNoise := len(region) < minRegionPixels || min(extent.Dx(), extent.Dy()) == 1 // as along a smoothed edge
-		isBackground := extent.Size() == grid.size
-		if !isNoise && !isBackground {
-			box := Box{float64(extent.Min.X), float64(extent.Min.Y), float64(extent.Dx()), float64(extent.Dy())}
-			objects = append(objects, Object{Box: box.Scaled(grid.size, size)})
+	for _, region := range mask.regions() {
+		if region.area() >= minRegionPixels {
+			region.deriveBox(mask.Size.Y)
+			objects = append(objects, Object{Box: region.Box.Scaled(mask.Size, size)})
 		}
 	}
 	return objects

@@ -8,18 +8,10 @@ import (
 
 	"hone/loop"
 	"hone/media/imagefile"
-	"hone/media/quality/fastpng"
 )
 
-// instanceMask is a decoded mask file of the image's size. Value N belongs to the N-th object.
-type instanceMask struct {
-	name  string // of the file, for error messages
-	plane image.Image
-	// greyScale is the factor by which the decoder scales grey values of 1, 2 and 4 bits.
-	greyScale int
-	// objectsListed is true if another file lists the objects.
-	objectsListed bool
-}
+// instanceMask is a decoded mask file of the image's size. Value N belongs to the N-th object that another file lists.
+type instanceMask struct{ *Plane }
 
 // decodeImage decodes a file as it is stored. Its error starts with the file's name in the sample, which is m.Ext.
 func decodeImage(m loop.Member) (image.Image, error) {
@@ -36,51 +28,29 @@ func (p *Picture) openMask(file loop.Member, decode func(loop.Member) (image.Ima
 		return nil, err
 	}
 
-	plane, err := decode(file)
+	pixels, err := decode(file)
 	if err != nil {
 		return nil, decodeError(file.Ext, err)
 	}
-	if size := plane.Bounds().Size(); size != image.Pt(p.Width, p.Height) {
-		return nil, fileError(file.Ext, fmt.Sprintf("it has %d x %d pixels, and %s %d x %d",
-			size.X, size.Y, p.Name, p.Width, p.Height), "give both the same size")
-	}
+	mask := &instanceMask{newPlane(file, pixels)}
+	return mask, p.checkMaskSize(mask.Plane)
+}
 
-	mask := &instanceMask{
-		name:          file.Ext,
-		plane:         plane,
-		greyScale:     1,
-		objectsListed: slices.Contains(p.Kinds, Boxes) || slices.Contains(p.Kinds, Keypoints),
+func (p *Picture) checkMaskSize(mask *Plane) error {
+	if mask.Size == image.Pt(p.Width, p.Height) {
+		return nil
 	}
+	return fileError(mask.name, fmt.Sprintf("it has %d x %d pixels, and %s %d x %d",
+		mask.Size.X, mask.Size.Y, p.Name, p.Width, p.Height), "give both the same size")
+}
 
-	// The decoder stretches grey values of fewer than 8 bits to 0-255, which would change the objects' numbers.
-	const bitDepthOffset = 24 // in a PNG file
-	_, grey := plane.(*image.Gray)
-	if grey && fastpng.HasSignature(file.Bytes) && file.Bytes[bitDepthOffset] < 8 {
-		mask.greyScale = 255 / (1<<file.Bytes[bitDepthOffset] - 1)
-	}
-	return mask, nil
+// listsObjects reports whether a file other than the mask lists the objects.
+func (p *Picture) listsObjects() bool {
+	return slices.Contains(p.Kinds, Boxes) || slices.Contains(p.Kinds, Keypoints)
 }
 
 // at returns the value of a pixel: the number of its object, or 0 for the background.
-func (m *instanceMask) at(x, y int) int {
-	switch plane := m.plane.(type) {
-	case *image.Paletted:
-		return int(plane.Pix[y*plane.Stride+x])
-	case *image.Gray16:
-		return int(plane.Pix[y*plane.Stride+2*x])<<8 | int(plane.Pix[y*plane.Stride+2*x+1])
-	case *image.Gray:
-		v := int(plane.Pix[y*plane.Stride+x])
-		if m.greyScale > 1 {
-			v /= m.greyScale
-		}
-		return v
-	}
-
-	// Any other type is read through its red channel, reduced to 8 bits.
-	origin := m.plane.Bounds().Min
-	r, _, _, _ := m.plane.At(origin.X+x, origin.Y+y).RGBA()
-	return int(r >> 8)
-}
+func (m *instanceMask) at(x, y int) int { return int(m.At(x, y)) }
 
 func (m *instanceMask) unlistedValueError(value, objects int) error {
 	return fileError(m.name, fmt.Sprintf("it has the value %d, and there are %d objects", value, objects),
@@ -91,9 +61,8 @@ func (m *instanceMask) unlistedValueError(value, objects int) error {
 // run-length encoding of addMask, it needs no memory per pixel.
 func (m *instanceMask) extents(objects int) ([]image.Rectangle, error) {
 	extents := make([]image.Rectangle, objects)
-	size := m.plane.Bounds().Size()
-	for y := range size.Y {
-		for x := range size.X {
+	for y := range m.Size.Y {
+		for x := range m.Size.X {
 			switch value := m.at(x, y); {
 			case value == 0:
 			case value > objects:
@@ -112,47 +81,50 @@ func (m *instanceMask) extents(objects int) ([]image.Rectangle, error) {
 	return extents, nil
 }
 
-// addMask assigns the mask's pixels to the objects. If no file lists objects, each distinct value becomes an object of
-// the image's class.
-func (p *Picture) addMask(mask *instanceMask) error {
-	class := cmp.Or(p.Class, "object")
-	for i := range p.Width * p.Height {
-		// Runs index pixels in column-major order.
-		value := mask.at(i/p.Height, i%p.Height)
-		if value == 0 {
-			continue
-		}
-		if value > len(p.Objects) && mask.objectsListed {
-			return mask.unlistedValueError(value, len(p.Objects))
-		}
-
-		for value > len(p.Objects) {
-			p.Objects = append(p.Objects, Object{Class: class})
-		}
-
-		// Extend the object's last run if it ends just before this pixel, or else start a new run.
-		o := &p.Objects[value-1]
-		if last := len(o.Runs) - 1; last >= 0 && o.Runs[last].From+o.Runs[last].Length == i {
-			o.Runs[last].Length++
-		} else {
-			o.Runs = append(o.Runs, Run{From: i, Length: 1})
-		}
-	}
-
-	if !mask.objectsListed { // drop the placeholders for values that no pixel has
-		for i, o := range p.Objects {
-			if o.Runs != nil {
-				p.MaskValues = append(p.MaskValues, i+1)
-			}
-		}
-		p.Objects = slices.DeleteFunc(p.Objects, func(o Object) bool { return o.Runs == nil })
+// addMask assigns the mask's pixels to the listed objects.
+func (p *Picture) addMask(file loop.Member) error {
+	mask, err := p.openMask(file, decodeImage)
+	if err != nil {
+		return err
 	}
 
 	// Empty runs, unlike nil, say that the sample has a mask in which the object has no pixels.
 	for i := range p.Objects {
-		if p.Objects[i].Runs == nil {
-			p.Objects[i].Runs = []Run{}
+		p.Objects[i].Runs = []Run{}
+	}
+	mask.findRuns()
+	for _, run := range mask.runs {
+		if int(run.value) > len(p.Objects) {
+			return mask.unlistedValueError(int(run.value), len(p.Objects))
 		}
+		p.Objects[run.value-1].addRun(run.Run)
 	}
 	return nil
+}
+
+// addObjectsOfMask reads a mask whose objects no other file lists. Without classes, they have that of the image.
+func (p *Picture) addObjectsOfMask(file loop.Member, meaning MaskMeaning) error {
+	plane, err := meaning.ReadPlane(file)
+	if err != nil {
+		return err
+	}
+	if err := p.checkMaskSize(plane); err != nil {
+		return err
+	}
+	if values := plane.Values(); meaning.Kind == "" && len(values) > 1 && values[len(values)-1]&colourBit != 0 {
+		return fileError(file.Ext, "it has colours, such as "+listValues(values), "write a single-channel PNG, or "+MaskRemedy)
+	}
+
+	objects, err := meaning.objects(plane)
+	for _, o := range objects {
+		if meaning.Kind != Classes {
+			o.Class = cmp.Or(p.Class, o.Class)
+		}
+		p.Objects = append(p.Objects, o.Object)
+		p.MaskValues = append(p.MaskValues, o.value)
+	}
+	if meaning.Kind == "" {
+		p.MaskDoubt = plane.doubt()
+	}
+	return err
 }

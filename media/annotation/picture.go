@@ -18,7 +18,9 @@ type Picture struct {
 	Class   string
 	Objects []Object
 	// MaskValues has each object's value in the mask, if no other file lists the objects.
-	MaskValues []int
+	MaskValues []MaskValue
+	// MaskDoubt is set only if the meaning of those values is not declared.
+	MaskDoubt MaskDoubt `json:"-"`
 	// Kinds lists the kinds of the sample's files, sorted.
 	Kinds []Kind
 	// OutOfBounds counts the labels that Read clipped.
@@ -27,20 +29,23 @@ type Picture struct {
 
 // Read parses and merges a sample's files, and clips its objects to the image. It returns nil for a sample without an
 // image.
-func Read(members []loop.Member) (*Picture, error) {
+func Read(members []loop.Member) (*Picture, error) { return MaskMeaning{}.Read(members) }
+
+// Read is the function [Read] for masks with this meaning.
+func (m MaskMeaning) Read(members []loop.Member) (*Picture, error) {
 	p, files, err := readWithoutMask(members)
 	if p == nil { // an error, or no image
 		return nil, err
 	}
 
-	if m, ok := files[Mask]; ok {
-		mask, err := p.openMask(m, decodeImage)
-		if err != nil {
-			return nil, err
-		}
-		if err := p.addMask(mask); err != nil {
-			return nil, err
-		}
+	switch mask, hasMask := files[Mask]; {
+	case hasMask && p.listsObjects():
+		err = p.addMask(mask)
+	case hasMask:
+		err = p.addObjectsOfMask(mask, m)
+	}
+	if err != nil {
+		return nil, err
 	}
 
 	for i := range p.Objects {

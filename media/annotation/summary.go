@@ -44,7 +44,11 @@ func Summarise(members []loop.Member, img image.Image) Summary {
 	var grid *objectGrid
 	switch mask := findMask(members); {
 	case mask != nil:
-		grid = gridOfMask(mask)
+		parts := mask.regions()
+		grid = gridOfMask(parts, mask.Size)
+		if objects == nil {
+			summary.Objects = float64(len(parts))
+		}
 	case hasImage && len(objects) > 0:
 		grid = gridOfBoxes(objects, img.Bounds().Size())
 	default:
@@ -52,9 +56,6 @@ func Summarise(members []loop.Member, img image.Image) Summary {
 	}
 
 	regions := grid.regions()
-	if objects == nil {
-		summary.Objects = float64(len(regions))
-	}
 	if summary.Objects == 0 || len(regions) == 0 {
 		return summary
 	}
@@ -133,7 +134,7 @@ func scalarText(content []byte) string {
 }
 
 // findMask decodes mask.png or else the first member with a similar name. It returns nil if that fails.
-func findMask(members []loop.Member) image.Image {
+func findMask(members []loop.Member) *Plane {
 	i := slices.IndexFunc(members, func(m loop.Member) bool { return KindOf(m.Ext) == Mask })
 	if i < 0 {
 		i = slices.IndexFunc(members, func(m loop.Member) bool { return maskName.MatchString(m.Ext) })
@@ -142,9 +143,6 @@ func findMask(members []loop.Member) image.Image {
 		return nil
 	}
 
-	mask, err := decodeImage(members[i])
-	if err != nil || mask.Bounds().Empty() {
-		return nil
-	}
+	mask, _ := MaskMeaning{Kind: Binary}.ReadPlane(members[i]) // this kind accepts any smoothed edge
 	return mask
 }

@@ -57,7 +57,7 @@ func (v Validator) Check(members []loop.Member) error {
 	// If another file lists the objects, every mask value must belong to one of them. Finding the bounding rectangle of
 	// each object's pixels checks that.
 	var extents []image.Rectangle
-	if mask != nil && mask.objectsListed {
+	if mask != nil && picture.listsObjects() {
 		extents, err = mask.extents(len(picture.Objects))
 		if err != nil {
 			return err

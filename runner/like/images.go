@@ -45,7 +45,7 @@ func Find(ctx context.Context, s Session, option, value, space string) (Images, 
 	info, err := os.Stat(value)
 	switch {
 	case err == nil && info.IsDir():
-		images, err := importing.FindImages(ctx, value, s.Classes...)
+		images, err := importing.FindImages(ctx, value, s.Masks, s.Classes...)
 		if err != nil {
 			return Images{}, err
 		}

@@ -3,6 +3,7 @@ package like
 import (
 	"hone/api"
 	"hone/dataio/importing"
+	"hone/dataio/importing/folder"
 )
 
 // Terminal shows the progress of long steps to the user.
@@ -21,4 +22,6 @@ type Session struct {
 	Client *api.Client
 	// Classes has the levels of the class factor, if that is known.
 	Classes []string
+	// Masks has the patterns of a project's masks.
+	Masks folder.MaskPatterns
 }

@@ -50,6 +50,7 @@ type Object struct {
 // Printer prints the first samples that it gets. Its methods may be called concurrently.
 type Printer struct {
 	ClassFactor string
+	Masks       annotation.MaskMeaning
 	Notef       func(format string, args ...any)
 
 	mu    sync.Mutex
@@ -79,7 +80,7 @@ func (p *Printer) Add(key string, scenario *api.Described, members []loop.Member
 		Scenario: scenario.Scenario,
 		Class:    cmp.Or(annotation.StatedClass(members), export.ClassOfScenario(scenario, p.ClassFactor)),
 		Texts:    map[string]string{},
-		Objects:  objectsOf(members),
+		Objects:  p.objectsOf(members),
 	}
 	for _, m := range members {
 		sample.Files = append(sample.Files, m.Ext)
@@ -92,8 +93,8 @@ func (p *Printer) Add(key string, scenario *api.Described, members []loop.Member
 	p.Notef("Sample %d: %s", len(p.shown), humanize.Printable(sample.describe()))
 }
 
-func objectsOf(members []loop.Member) []Object {
-	picture, err := annotation.Read(members) // the export or a gate reports invalid labels
+func (p *Printer) objectsOf(members []loop.Member) []Object {
+	picture, err := p.Masks.Read(members) // the export or a gate reports invalid labels
 	if err != nil || picture == nil || !slices.ContainsFunc(picture.Kinds, annotation.Kind.Locates) {
 		return nil
 	}

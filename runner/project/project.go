@@ -14,6 +14,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
+	"hone/dataio/realdata"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
@@ -41,6 +42,8 @@ type Project struct {
 	BaseCampaign                        loop.Campaign // the parsed campaign
 	Space                               loop.Space
 	EvenTarget                          bool // whether the space's target gives all levels of a factor the same share
+	// Masks is the parsed key masks.
+	Masks realdata.Masks
 	// IsScript is set if the training command runs once for each round, instead of following the rounds itself.
 	IsScript bool
 	// Terms are those of the run's experiment. The zero value stands for those of a new one.

@@ -86,6 +86,7 @@ func (p *Project) Reading(evalSet string) realdata.Options {
 		Format:           p.Script.Format,
 		Space:            &p.Space,
 		ClassFactor:      p.ClassFactor(),
+		Masks:            p.Masks,
 		UsesEarlierRules: p.Terms.Reader.PrecedesSplits(),
 	}
 	if p.Script.GroundTruth[evalSet] != "" { // otherwise they are the data on which the trainer validates

@@ -79,7 +79,7 @@ func (p *Project) CheckImage(members []loop.Member) error {
 
 	// The export would fail at an invalid label, unless a gate rejects its sample.
 	if needsImage && len(p.BaseCampaign.Gates) == 0 {
-		_, err := annotation.Read(members)
+		_, err := p.Masks.Read(members)
 		return err
 	}
 	return nil

@@ -49,16 +49,32 @@ type storedImage struct {
 func OfEvaluation(key string, source *realdata.Set) Set {
 	return choose("Real evaluation images ("+key+")", source, func(i int) (*labelled.Content, error) {
 		example := &source.Examples[i]
-		if example.Class == "" {
+		if example.Class == "" && example.Masks == nil {
 			picture, err := example.Read(source.Files)
 			return &labelled.Content{Picture: picture}, err
 		}
 
 		// Images are decoded by their content, so any known name serves.
 		content, err := os.ReadFile(source.Path(example.Image))
-		members := []loop.Member{{Ext: "image.png", Bytes: content}, {Ext: "class.txt", Bytes: []byte(example.Class)}}
-		return &labelled.Content{Members: members}, err
+		if err != nil {
+			return nil, err
+		}
+		label, err := labelOf(source, example)
+		return &labelled.Content{Members: []loop.Member{{Ext: "image.png", Bytes: content}, label}}, err
 	})
+}
+
+// labelOf returns an example's mask, or else its class.
+func labelOf(source *realdata.Set, example *realdata.Example) (loop.Member, error) {
+	if example.Masks == nil {
+		return loop.Member{Ext: "class.txt", Bytes: []byte(example.Class)}, nil
+	}
+	mask, err := source.ReadMask(example)
+	if err != nil {
+		return loop.Member{}, err
+	}
+	content, err := mask.PNG()
+	return loop.Member{Ext: "mask.png", Bytes: content}, err
 }
 
 // OfLabels chooses among the data of the key labels.

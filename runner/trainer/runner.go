@@ -31,6 +31,8 @@ type Runner struct {
 	TemporaryDir string
 	// Labelled has the examples of the key labels, or is nil.
 	Labelled *labelled.Set
+	// TestMasks has the paths of the masks in each folder of evaluation data.
+	TestMasks map[string][]string
 
 	// Warn receives the warnings of exports and results, and AfterRound is called when a script's model is sealed.
 	Warn       func(warning string)

@@ -37,6 +37,7 @@ func (t *Runner) RunScript(ctx, roundCtx context.Context, j project.Job) (err er
 		ClassFactor: t.ClassFactor(),
 		Warn:        t.Warn,
 		Reading:     t.Reading(""),
+		TestMasks:   t.TestMasks,
 	}
 	folder.Levels = drawnLevels(&t.Space, folder.ClassFactor)
 	if t.Script.Validation != "" {

@@ -210,11 +210,17 @@ func (s *scriptResults) isDataset(ctx context.Context, set string) bool {
 // findFile returns the one file that matches a pattern. It sets the options for further logs, and for
 // what follows a # in the pattern: a sheet, a path within a JSON document, or COLUMN=VALUE.
 func (s *scriptResults) findFile(pattern string, options *evalfile.Options) (string, error) {
+	pattern = strings.TrimSuffix(pattern, "/")
 	if s.find(pattern) == nil {
 		pattern, options.Table.Sheet, _ = strings.Cut(pattern, "#")
 	}
 
 	paths := lastCheckpoint(s.find(pattern))
+	if evalfile.AreMasks(paths) {
+		options.MaskFiles = paths
+		options.MaskPattern = pattern
+		return filepath.Join(s.resultsDir, pattern), nil
+	}
 	if len(paths) > 1 && evalfile.AreTaskLogs(paths) {
 		options.TaskLogs = paths
 	} else if len(paths) > 1 && evalfile.AreTrackerLogs(paths) {
@@ -255,6 +261,7 @@ func (s *scriptResults) readOptions() evalfile.Options {
 		Table:   tablefile.ReadOptions{Rename: project.Assignments(s.Script.Rename), RenameReplaces: true},
 		Tracker: tracker.Reader{Command: child.Command},
 		Classes: s.Script.Classes,
+		Masks:   s.Masks,
 		Version: s.Terms.Reader,
 		Columns: tablefile.OutcomeNames{
 			Space:           &s.Space,

@@ -1,0 +1,230 @@
+package evalfile
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hone/dataio/groundtruth"
+	"hone/dataio/tablefile"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop/aggregate"
+	"hone/media/annotation"
+)
+
+// This file scores predicted keypoints, in a table or in COCO's results.
+
+const distanceFigure = "distance"
+
+// coordinateName matches the columns x, nose_x, x_nose and x3. Either of its two other groups may name the keypoint.
+var coordinateName = regexp.MustCompile(`(?i)^(?:(.+)[ _.-])?([xy])(?:[ _.-](.+)|(\d+))?$`)
+
+// coordinateColumns returns the positions of the columns x and y for each name of a keypoint, which may be "".
+func (r *reading) coordinateColumns(table *tablefile.TableFile) (names []string, columns map[string][2]int) {
+	found := map[string]map[string]int{}
+	for i, column := range table.Columns {
+		if match := coordinateName.FindStringSubmatch(column.Name); match != nil {
+			name := match[1] + match[3] + match[4]
+			if found[name] == nil {
+				found[name] = map[string]int{}
+				names = append(names, name)
+			}
+			found[name][strings.ToLower(match[2])] = i
+		}
+	}
+
+	columns = map[string][2]int{}
+	names = lists.Filter(names, func(name string) bool { return len(found[name]) == 2 })
+	for _, name := range names {
+		columns[name] = [2]int{found[name]["x"], found[name]["y"]}
+	}
+	return names, columns
+}
+
+// hasPoints reports whether a table has the coordinates of examples, and no result of its own.
+func (r *reading) hasPoints(table *tablefile.TableFile) bool {
+	names, _ := r.coordinateColumns(table)
+	results := append([]string{labelField, predictionField, correctField, "loss", "reward"}, r.reader.Metrics...)
+	mayBeScored := r.GroundTruth != "" || r.metricFor(distanceFigure) != ""
+	return mayBeScored && names != nil && r.exampleColumn(table) != "" && r.column(table, results...) == ""
+}
+
+func (r *reading) exampleColumn(table *tablefile.TableFile) string {
+	return r.column(table, append([]string{exampleField}, fileHeadings...)...)
+}
+
+// openPoints reads the ground truth, after checking that the task has a metric for the distance.
+func (r *reading) openPoints() (*groundtruth.Set, error) {
+	switch {
+	case r.GroundTruth == "":
+		return nil, errors.New("it has predicted points, which need the true ones: " + r.groundTruthRemedy())
+	case r.metricFor(distanceFigure) == "" && len(r.reader.Metrics) > 0:
+		return nil, fmt.Errorf("points have the figure distance, but the task has %s: name one of its metrics so, or use %s",
+			humanize.List(r.reader.Metrics), r.reader.RenameRemedy(distanceFigure, r.reader.Metrics[0]))
+	case r.metricFor(distanceFigure) == "":
+		return nil, errors.New("it has predicted points. To compare models by their distance in pixels, " +
+			taskRemedy(distanceFigure, "lower"))
+	}
+
+	truth, err := groundtruth.OpenPoints(r.GroundTruth, r.truthOptions())
+	if err == nil {
+		r.noteGroundTruth(truth)
+	}
+	return truth, err
+}
+
+// readPointTable reads a table with a row for each object.
+func (r *reading) readPointTable(ctx context.Context, table *tablefile.TableFile) error {
+	truth, err := r.openPoints()
+	if err != nil {
+		return err
+	}
+	names, columns := r.coordinateColumns(table)
+	keypoints, err := r.matchKeypoints(names, truth.Keypoints())
+	if err != nil {
+		return err
+	}
+	cells, err := table.Cells(ctx)
+	if err != nil {
+		return err
+	}
+
+	poses := make([][]groundtruth.Pose, len(truth.Examples))
+	nameColumn := slices.Index(cells[0], r.exampleColumn(table))
+	for i, cells := range cells[1:] {
+		example, err := findImage(truth, cells[nameColumn])
+		if example < 0 {
+			return cmp.Or(err, r.otherSetError(cells[nameColumn]))
+		}
+
+		pose := groundtruth.Pose{}
+		for keypoint, name := range keypoints {
+			pose[keypoint], err = parsePoint(cells[columns[name][0]], cells[columns[name][1]])
+			if err != nil {
+				return fmt.Errorf("%s: %w", table.Position(int64(i+1)), err)
+			}
+		}
+		poses[example] = append(poses[example], pose)
+	}
+	return r.writeDistances(truth, poses)
+}
+
+// matchKeypoints returns the name in the table of each true keypoint: its own, or else its number, or the only one.
+func (r *reading) matchKeypoints(names, keypoints []string) (map[string]string, error) {
+	matched := map[string]string{}
+	for i, keypoint := range keypoints {
+		name, isFound := lists.First(names, func(name string) bool { return strings.EqualFold(name, keypoint) })
+		first, err := strconv.Atoi(names[0])
+		isNumbered := err == nil && len(names) == len(keypoints) && slices.Contains(names, strconv.Itoa(first+i))
+		switch {
+		case isFound:
+		case len(names) == 1 && len(keypoints) == 1:
+			name = names[0]
+		case isNumbered:
+			name = strconv.Itoa(first + i)
+		default:
+			return nil, fmt.Errorf("it has no columns for the keypoint %s of %s: name them %[1]s_x and %[1]s_y, as with %[3]s",
+				keypoint, r.GroundTruth, r.reader.RenameRemedy("COLUMN", keypoint+"_x"))
+		}
+		matched[keypoint] = name
+	}
+	return matched, nil
+}
+
+// parsePoint returns nil if a coordinate is missing.
+func parsePoint(x, y string) (*annotation.Point, error) {
+	var numbers []float64
+	for _, text := range []string{x, y} {
+		number, err := strconv.ParseFloat(cmp.Or(text, "NaN"), 64)
+		if err != nil {
+			return nil, fmt.Errorf("the coordinate %q is no number", text)
+		}
+		if math.IsNaN(number) || math.IsInf(number, 0) {
+			return nil, nil
+		}
+		numbers = append(numbers, number)
+	}
+	return &annotation.Point{X: numbers[0], Y: numbers[1]}, nil
+}
+
+// wantsDistances reports whether COCO's results are to be scored by their keypoints instead of their boxes.
+func (r *reading) wantsDistances(head string) bool {
+	return strings.Contains(head, `"keypoints"`) && r.metricFor(distanceFigure) != ""
+}
+
+// readPointResults reads COCO's results.
+func (r *reading) readPointResults() error {
+	truth, err := r.openPoints()
+	if err != nil {
+		return err
+	}
+
+	type scored struct {
+		pose  groundtruth.Pose
+		score float64
+	}
+	found := make([][]scored, len(truth.Examples))
+	names := truth.Keypoints()
+	_, err = r.visitResults(truth, func(result *cocoResult, example int) error {
+		var numbers []float64
+		if json.Unmarshal(result.Keypoints, &numbers) != nil || len(numbers) != 3*len(names) || result.Score == nil {
+			return fmt.Errorf("it needs a score, and three numbers for each of the keypoints %s", humanize.List(names))
+		}
+		pose := groundtruth.Pose{}
+		for i, name := range names {
+			pose[name] = &annotation.Point{X: numbers[3*i], Y: numbers[3*i+1]}
+		}
+		found[example] = append(found[example], scored{pose, *result.Score})
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+
+	return r.writeDistances(truth, lists.Map(found, func(poses []scored) []groundtruth.Pose {
+		slices.SortStableFunc(poses, func(a, b scored) int { return cmp.Compare(b.score, a.score) })
+		return lists.Map(poses, func(s scored) groundtruth.Pose { return s.pose })
+	}))
+}
+
+// writeDistances writes an outcome for each image with a labelled keypoint or, if the task asks for that, their mean.
+func (r *reading) writeDistances(truth *groundtruth.Set, poses [][]groundtruth.Pose) error {
+	var coordinates []float64
+	for _, pose := range slices.Concat(poses...) {
+		for _, point := range lists.Filter(lists.SortedValues(pose), func(p *annotation.Point) bool { return p != nil }) {
+			coordinates = append(coordinates, point.X, point.Y)
+		}
+	}
+	if len(coordinates) > 0 && slices.Max(coordinates) <= 1.5 && slices.Max(coordinates) > 0 {
+		return errors.New("its points are fractions of the image: save them in pixels of the original image")
+	}
+
+	metric := r.metricFor(distanceFigure)
+	var rows []row
+	var sum float64
+	var allMissed int
+	for i, example := range truth.Examples {
+		if distance, missed := truth.Distance(i, poses[i]); !math.IsNaN(distance) {
+			rows = append(rows, row{exampleField: example.File, metric: distance})
+			sum += distance
+			allMissed += missed
+		}
+	}
+	if allMissed > 0 {
+		r.results.Warnf("A labelled keypoint without a prediction counts with the length of its image's diagonal.")
+	}
+
+	r.results.Kind = fmt.Sprintf("predicted points for the %s with keypoints in %s", humanize.Count(len(rows), "image"), r.GroundTruth)
+	if r.reader.WholeSet {
+		rows = []row{{exampleField: aggregate.WholeSet, metric: sum / float64(len(rows))}}
+	}
+	return r.writeScored(rows)
+}
