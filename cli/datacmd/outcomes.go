@@ -34,7 +34,7 @@ func OutcomesCommand() *cli.Command {
 				flags.String("score",
 					"post sample scores instead of outcomes, from the `COLUMN` that rates each training sample's usefulness"),
 				flags.String("ground-truth",
-					"the `PATH` of the labelled data for a file of predictions: class folders, annotated images or a COCO file"),
+					"the `PATH` of the labelled data for predictions: class folders, annotated images, masks or a COCO file"),
 				flags.String("classes", "the `CLASSES` in the order in which the trainer numbers them, comma-separated"),
 				flags.String("printed", "read FILE as printed output, with a `PATTERN` such as 'test accuracy {top1}%'"),
 			}, pushFlags(loop.OutcomeColumns)),

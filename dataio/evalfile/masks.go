@@ -73,6 +73,12 @@ func (r *reading) readMasks(files []string) error {
 		return err
 	}
 	overlaps, warning, err := truth.CompareMasks(predictions, options.Masks.MaskMeaning)
+	if errors.Is(err, groundtruth.ErrUndeclaredValues) && r.Training == nil {
+		return fmt.Errorf("%w: if they are classes, list those with --classes", err)
+	}
+	if errors.Is(err, groundtruth.ErrUndeclaredValues) {
+		return fmt.Errorf("%w: %s", err, annotation.MaskRemedy)
+	}
 	if err != nil {
 		return err
 	}

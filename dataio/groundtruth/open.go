@@ -79,6 +79,11 @@ func OpenPoints(name string, options realdata.Options) (*Set, error) {
 	}
 
 	set := newSet(source)
+	for i, example := range source.Examples {
+		var record struct{ ID json.RawMessage }
+		_ = json.Unmarshal(example.Label, &record) // only the records of COCO have an ID
+		set.Examples[i].ID = ID(record.ID)
+	}
 	if set.Keypoints() == nil {
 		return nil, fmt.Errorf("the ground truth %s has no images with keypoints, in a format such as COCO or LabelMe", name)
 	}

@@ -9,13 +9,15 @@ import (
 	"runtime"
 	"slices"
 
-	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/annotation"
 )
 
 // This file compares predicted masks with the true ones.
+
+// ErrUndeclaredValues means that the true masks may have classes or instances.
+var ErrUndeclaredValues = errors.New("the true masks have several values")
 
 // Overlap counts the pixels of a class that are true, predicted, and both.
 type Overlap struct{ True, Predicted, Both int }
@@ -125,13 +127,9 @@ func withoutZero(values []annotation.MaskValue) []annotation.MaskValue {
 	return lists.Filter(values, func(v annotation.MaskValue) bool { return v != 0 })
 }
 
-func listValues(values []annotation.MaskValue) string {
-	return humanize.List(humanize.Abbreviate(lists.Map(values, annotation.MaskValue.String), 6))
-}
-
 func classesOfTruth(values []annotation.MaskValue, meaning annotation.MaskMeaning) (valueClasses, error) {
 	if meaning.Kind == "" && len(withoutZero(values)) > 1 {
-		return nil, fmt.Errorf("the true masks have the values %s: %s", listValues(values), annotation.MaskRemedy)
+		return nil, fmt.Errorf("%w (%s)", ErrUndeclaredValues, annotation.ListValues(values))
 	}
 
 	classes := valueClasses{}
@@ -171,7 +169,7 @@ func classesOfPredictions(
 		return classes, "", nil
 	case len(trueNames) > 1 || zero != annotation.Background:
 		return nil, "", fmt.Errorf("the predictions have the values %s, and the true masks %s: save both in one encoding",
-			listValues(values), listValues(lists.SortedKeys(truth)))
+			annotation.ListValues(values), annotation.ListValues(lists.SortedKeys(truth)))
 	}
 
 	threshold := 1
@@ -180,7 +178,7 @@ func classesOfPredictions(
 		threshold = annotation.HalfOfWhite(max(top, 255))
 		if top < threshold {
 			warning = fmt.Sprintf("The predictions have the values %s, which count as probabilities below one half. "+
-				`If they number objects, add "masks: {values: instances}" to hone.yaml.`, listValues(values))
+				`If they number objects, add "masks: {values: instances}" to hone.yaml.`, annotation.ListValues(values))
 		}
 	}
 	for _, value := range values {

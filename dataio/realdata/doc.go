@@ -9,7 +9,8 @@
 //   - classes.go: [Set.ReadClasses]
 //   - class_dirs.go: the folders that are classes, whatever else their names may mean
 //   - companions.go: [Set.Companions], such as transcriptions
-//   - masks.go: [Set.ReadMasks], and the images that look like masks
+//   - masks.go: [Set.ReadMasks]
+//   - mask_content.go: [SuspectMasks], the images that look like masks
 //   - earlier.go: the rules that a begun experiment keeps
 //   - report.go: what was read, and what was left out
 //

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"hone/dataio/importing/folder"
-	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/annotation"
@@ -123,109 +122,6 @@ func (s *Set) ReadMask(e *Example) (*annotation.Plane, error) {
 // patternOfKind returns the pattern of a mask's folder and name, in which its image's stem is the wildcard.
 func (s *Set) patternOfKind(mask, image string) string {
 	return path.Join(path.Base(path.Dir(mask)), strings.Replace(path.Base(mask), folder.Stem(image), "*", 1))
-}
-
-// SuspectMasks says which of the set's images look like masks, but are not read as such, or returns "".
-func (s *Set) SuspectMasks() (sentence string, areExamples bool) {
-	isExample := lists.Set(lists.Map(s.Examples, func(e Example) string { return e.Image }))
-	images := lists.Filter(s.Paths, func(file string) bool {
-		return imagefile.HasExtension(file) && (isExample[file] || (!s.used[file] && !s.IsMask(file)))
-	})
-	if s.options.Masks.Images != "" && s.declaredMasks != nil { // the user has named the images
-		return "", false
-	}
-
-	masks, sentence := SuspectMasks(s.Files, s.Dir, images, s.options.Masks.MaskPatterns)
-	return sentence, slices.ContainsFunc(masks, func(mask string) bool { return isExample[mask] })
-}
-
-// SuspectMasks returns the files that look like masks among a folder's images, and a sentence with the line of
-// hone.yaml that declares them. It finds none unless other images do not look so, because all scans or drawings may.
-func SuspectMasks(files fs.FS, dir string, images []string, declared folder.MaskPatterns) (masks []string, _ string) {
-	var sharp, others []string
-	budget := maxInspectedPixels
-	for _, image := range images {
-		looksLike, isSharp := looksLikeMask(files, image, &budget)
-		if !looksLike {
-			others = append(others, image)
-			continue
-		}
-		masks = append(masks, image)
-		if isSharp {
-			sharp = append(sharp, image)
-		}
-	}
-	if masks == nil || others == nil {
-		return nil, ""
-	}
-
-	// Without sharp edges, only its name tells a mask from a dark or blank photograph.
-	suggested, paired := folder.SuggestMasks(masks, others)
-	if 2*paired < len(masks) {
-		if sharp == nil {
-			return nil, ""
-		}
-		masks = sharp
-		suggested, paired = folder.SuggestMasks(masks, others)
-	}
-
-	remedy := "If so, add " + suggested.String() + " to hone.yaml."
-	switch {
-	case paired == 0:
-		remedy = `If so, remove them, or pair them with their images by the key "masks" of hone.yaml.`
-	case declared.Files != "":
-		remedy = fmt.Sprintf("If so, match them under \"masks\" in hone.yaml, or leave them out, as in %s.",
-			folder.MaskPatterns{Files: declared.Files, Images: folder.PatternOf(others)})
-	}
-	return masks, humanize.Printable(fmt.Sprintf("In %s, %s of the %s images look like masks, such as %s. %s",
-		dir, humanize.Thousands(len(masks)), humanize.Thousands(len(images)), masks[0], remedy))
-}
-
-// maxInspectedPixels bounds the time that is spent on decoding photographs, to a few seconds.
-const maxInspectedPixels = 200_000_000
-
-// looksLikeMask is [annotation.LooksLikeMask] for a file. Only images that turn out to be no masks use up the budget.
-func looksLikeMask(files fs.FS, name string, budget *int) (looksLike, isSharp bool) {
-	if *budget <= 0 {
-		return false, false
-	}
-	content, _ := fs.ReadFile(files, name) // whoever uses the image reports an unreadable one
-	header, err := imagefile.Open(content, loop.MaxPixels)
-	if err != nil {
-		return false, false
-	}
-
-	// A compressed mask needs less than three bits for each pixel, beside its header and palette.
-	pixels := header.Width * header.Height
-	mayBeUncompressed := header.Format == "tiff" || header.Format == "bmp"
-	if !mayBeUncompressed && len(content) > 4096+3*pixels/8 {
-		*budget -= len(content)
-		return false, false
-	}
-
-	looksLike, isSharp = annotation.LooksLikeMask(content)
-	if !looksLike {
-		*budget -= pixels
-	}
-	return looksLike, isSharp
-}
-
-// ReadMasksAlone makes an example of each image if all are masks, as in a folder of true masks without their images.
-func (s *Set) ReadMasksAlone() {
-	budget := maxInspectedPixels
-	isPhotograph := func(image string) bool {
-		looksLike, _ := looksLikeMask(s.Files, image, &budget)
-		return !looksLike
-	}
-	if len(s.Images) == 0 || slices.ContainsFunc(s.Images, isPhotograph) {
-		return
-	}
-
-	s.Format = FormatMasks
-	for _, image := range s.Images {
-		s.Examples = append(s.Examples, Example{Annotated: folder.Annotated{Image: image}, Masks: []string{image}})
-		s.MarkUsed(image)
-	}
 }
 
 // CheckMasks returns an error for each example whose first mask is unreadable, or has another size than its image. It

@@ -15,6 +15,8 @@
 //
 // Coordinates refer to the image as viewers and training loaders show it, that is after its EXIF orientation.
 // [ReadImported] also reads the COCO and YOLO labels of imported samples, and [StandardFiles] converts those.
+// Without boxes or keypoints, a [MaskMeaning] turns the mask into objects (mask_objects.go); mask_plane.go decodes any
+// mask, and removes smoothed edges.
 // [Summarise] reduces the labels to a class and the number, size and contrast of the objects, and [Locate] to boxes.
 //
 // # Failures

@@ -112,7 +112,7 @@ func (p *Picture) addObjectsOfMask(file loop.Member, meaning MaskMeaning) error 
 		return err
 	}
 	if values := plane.Values(); meaning.Kind == "" && len(values) > 1 && values[len(values)-1]&colourBit != 0 {
-		return fileError(file.Ext, "it has colours, such as "+listValues(values), "write a single-channel PNG, or "+MaskRemedy)
+		return fileError(file.Ext, "it has colours, such as "+ListValues(values), "write a single-channel PNG, or "+MaskRemedy)
 	}
 
 	objects, err := meaning.objects(plane)

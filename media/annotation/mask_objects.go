@@ -245,10 +245,11 @@ func (p *Plane) doubt() MaskDoubt {
 	if len(values) < 2 {
 		return MaskDoubt{}
 	}
-	return MaskDoubt{Reason: "the values " + listValues(values) + " may be classes", IsSlight: isNumbering(values)}
+	return MaskDoubt{Reason: "the values " + ListValues(values) + " may be classes", IsSlight: isNumbering(values)}
 }
 
-func listValues(values []MaskValue) string {
+// ListValues lists the first few of some values, for a message.
+func ListValues(values []MaskValue) string {
 	return humanize.List(humanize.Abbreviate(lists.Map(values, MaskValue.String), 6))
 }
 

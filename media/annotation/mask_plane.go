@@ -52,9 +52,8 @@ type Plane struct {
 	origin image.Point
 	// greyScale is the factor by which the decoder scales grey values of 1, 2 and 4 bits.
 	greyScale MaskValue
-	// Once a smoothed edge has been removed, the pixels from the brightness threshold on have the value top.
+	// Once a smoothed edge has been removed, the pixels from this brightness on are 255, and the others 0.
 	threshold int
-	top       MaskValue
 	// runs has the pixels that are not 0. No run continues in the next column.
 	runs []valueRun
 }
@@ -87,7 +86,7 @@ func newPlane(file loop.Member, pixels image.Image) *Plane {
 }
 
 // ReadPlane decodes a mask. If it has one value with a smoothed edge, as after resizing or compressing, the pixels of
-// at least half its brightness get that value. Smoothed edges between several values are an error, unless the meaning
+// at least half its brightness become 255. Smoothed edges between several values are an error, unless the meaning
 // is [Binary].
 func (m MaskMeaning) ReadPlane(file loop.Member) (*Plane, error) {
 	p, err := DecodePlane(file)
@@ -95,18 +94,27 @@ func (m MaskMeaning) ReadPlane(file loop.Member) (*Plane, error) {
 		return nil, err
 	}
 	p.findRuns()
-	plateaus, isSmoothed := p.findPlateaus()
-	if !isSmoothed {
+	values := p.Values()
+	isJPEG := bytes.HasPrefix(file.Bytes, []byte("\xff\xd8"))
+	if len(values) == 0 || (len(values) < 128 && isNumbering(values) && !isJPEG) { // small objects may lie between others
 		return p, nil
 	}
 
-	top := slices.MaxFunc(p.Values(), func(a, b MaskValue) int { return a.Brightness() - b.Brightness() })
-	p.threshold = HalfOfWhite(top.Brightness())
-	p.top = 255
-	if len(plateaus) > 1 && m.Kind != Binary {
-		return nil, fileError(file.Ext, fmt.Sprintf("it has smoothed edges between the values %s and %s", plateaus[0], plateaus[1]),
-			"save masks as PNG, and resize them by the nearest neighbour")
+	top := slices.Max(lists.Map(values, MaskValue.Brightness))
+	plateaus, hasSlopes := p.findPlateaus(values)
+	if !hasSlopes && !isJPEG && !isNoisy(values, top) {
+		return p, nil
 	}
+
+	const remedy = "save masks as PNG, and resize them by the nearest neighbour"
+	switch {
+	case m.Kind == Binary:
+	case len(plateaus) > 1:
+		return nil, fileError(file.Ext, fmt.Sprintf("it has smoothed edges between the values %s and %s", plateaus[0], plateaus[1]), remedy)
+	case isJPEG && top <= noise:
+		return nil, fileError(file.Ext, "its values are too dark to survive JPEG's compression", remedy)
+	}
+	p.threshold = HalfOfWhite(top)
 	p.findRuns()
 	return p, nil
 }
@@ -146,7 +154,7 @@ func (p *Plane) At(x, y int) MaskValue {
 	case p.threshold == 0:
 		return value
 	case value.Brightness() >= p.threshold:
-		return p.top
+		return 255
 	}
 	return 0
 }
@@ -178,14 +186,21 @@ func (p *Plane) Values() []MaskValue {
 	return lists.SortedKeys(values)
 }
 
-// findPlateaus reports whether most values occur mainly on slopes, that is between a darker and a brighter pixel. It
-// then also returns the values that fill areas, without those that are only noise around 0 or around another one.
-func (p *Plane) findPlateaus() (plateaus []MaskValue, isSmoothed bool) {
-	const minSlopeValues = 3 // which averaging 2 x 2 pixels gives
+// noise is the difference in grey levels that JPEG's compression commonly causes.
+const noise = 24
 
-	// Small objects that are numbered from 1 may lie between others.
-	values := p.Values()
-	if len(values) <= minSlopeValues || (len(values) < 128 && isNumbering(values)) {
+// isNoisy reports whether values are those of a black and white mask that has once been a JPEG.
+func isNoisy(values []MaskValue, top int) bool {
+	nearTop := lists.Count(values, func(v MaskValue) bool { return v.Brightness() >= top-noise })
+	nearBlack := lists.Count(values, func(v MaskValue) bool { return v.Brightness() <= noise })
+	return top == 255 && nearTop >= 3 && nearBlack >= 1 && nearTop+nearBlack == len(values)
+}
+
+// findPlateaus returns the values that fill areas, without those that are only noise around 0 or around another one.
+// hasSlopes says that most values occur mainly between a darker and a brighter pixel.
+func (p *Plane) findPlateaus(values []MaskValue) (plateaus []MaskValue, hasSlopes bool) {
+	const minSlopeValues = 3 // which averaging 2 x 2 pixels gives
+	if len(values) <= minSlopeValues {
 		return nil, false
 	}
 
@@ -207,19 +222,14 @@ func (p *Plane) findPlateaus() (plateaus []MaskValue, isSmoothed bool) {
 		}
 	}
 
-	onSlopes := lists.Count(values, func(v MaskValue) bool { return 2*usages[v].slopes >= usages[v].runs })
-	if onSlopes < minSlopeValues || 2*onSlopes <= len(values) {
-		return nil, false
-	}
-
-	const noise = 24 // of JPEG, in grey levels
 	for _, value := range values {
 		isNear := func(other MaskValue) bool { return value.distance(other) <= noise }
 		if 20*usages[value].flatPixels > area && !isNear(0) && !slices.ContainsFunc(plateaus, isNear) {
 			plateaus = append(plateaus, value)
 		}
 	}
-	return plateaus, true
+	onSlopes := lists.Count(values, func(v MaskValue) bool { return 2*usages[v].slopes >= usages[v].runs })
+	return plateaus, onSlopes >= minSlopeValues && 2*onSlopes > len(values)
 }
 
 // distance returns the greatest difference of two values in any channel.
@@ -259,7 +269,7 @@ func (p *Plane) compareNeighbours(index int) (hasDarker, hasBrighter bool) {
 // PNG encodes a plane from [MaskMeaning.ReadPlane]. It keeps the type of the pixels, unless their edges were smoothed.
 func (p *Plane) PNG() ([]byte, error) {
 	pixels := p.pixels
-	if _, isJPEG := pixels.(*image.YCbCr); isJPEG || p.threshold > 0 {
+	if _, isLossy := pixels.(*image.YCbCr); isLossy || p.threshold > 0 {
 		grey := image.NewGray(image.Rectangle{Max: p.Size})
 		for i := range grey.Pix {
 			grey.Pix[i] = uint8(p.At(i%p.Size.X, i/p.Size.X).Brightness())

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -158,3 +159,24 @@ def test_ignoring_the_value_of_the_objects_warns(caplog: pytest.LogCaptureFixtur
 def test_a_mask_that_would_be_misread_is_rejected(predicted: Any, true: Any, classes: Any, message: str) -> None:
     with pytest.raises(ValueError, match=message):
         hone.match_masks([predicted], [true], classes=classes)
+
+
+def test_hone_scores_a_folder_of_masks_as_pycocotools_does(server: Server, tmp_path: Path) -> None:
+    coco_mask = pytest.importorskip("pycocotools.mask")
+    random = np.random.default_rng(1)
+    expected = []
+    for n in range(8):
+        true, predicted = random.integers(0, 3, (2, 6, 8), np.uint8).repeat(4, axis=1).repeat(4, axis=2)
+        for folder, mask in {"true": true, "predicted": predicted}.items():
+            (tmp_path / folder).mkdir(exist_ok=True)
+            (tmp_path / folder / f"{n}.png").write_bytes(png(mask))
+        encoded = [[coco_mask.encode(np.asfortranarray(mask == k)) for k in (1, 2)] for mask in (predicted, true)]
+        expected.append(coco_mask.iou(*encoded, [0, 0]).diagonal().mean())
+
+    truth = ("--ground-truth", str(tmp_path / "true"), "--classes", ",".join(CLASSES))
+    model = ("--space", "shapes", "--model", "scored-masks@1", "--eval-set", "test")
+    server.hone("outcomes", "push", str(tmp_path / "predicted"), *truth, *model)
+
+    query = "SELECT 1 - loss FROM shapes.outcomes WHERE model_line = 'scored-masks' ORDER BY example"
+    ious = server.hone("sql", "-o", "csv", query).split()[-8:]
+    assert list(map(float, ious)) == pytest.approx(expected, abs=1e-6)

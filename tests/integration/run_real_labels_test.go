@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"image"
+	"image/draw"
 	"image/jpeg"
+	"image/png"
 	"io"
 	"maps"
 	"math/rand/v2"
@@ -213,4 +215,32 @@ func TestRunRefusesValidationImagesWithoutLabels(t *testing.T) {
 	if code == cmdutil.ExitOK || !strings.Contains(stderr, "no labels of objects") || strings.Contains(stderr, "Web UI") {
 		t.Errorf("got the exit code %d, and should stop before any campaign:\n%s", code, stderr)
 	}
+}
+
+func TestRunAsksWhatMasksMeanAndScoresThePredictions(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	cells := image.NewGray(image.Rect(0, 0, 64, 64))
+	for _, left := range []int{4, 40} {
+		draw.Draw(cells, image.Rect(left, 4, left+9, 13), image.White, image.Point{}, draw.Src)
+	}
+	var mask bytes.Buffer
+	_ = png.Encode(&mask, cells)
+
+	const keys = "generator: cp render.jpg {dir}/image.jpg && cp cells.png {dir}/mask.png && echo {seed} > {dir}/seed.txt\n" +
+		"train: sh train.sh {data} {results}\nformat: coco\nground_truth: {held-out: test}\noutcomes: {held-out: out/}\n"
+	dir := labelledProject(t, "", "", map[string]string{
+		"hone.yaml":     keys,
+		"cells.png":     mask.String(),
+		"test/7.jpg":    texturedJPEG(7, 90),
+		"test/7_gt.png": mask.String(),
+		"train.sh":      `mkdir "$2/out"; cp cells.png "$2/out/7.png"; grep -o '"name": *"cell"' "$1/annotations.json" >&2; true`,
+	})
+
+	_, _, stderr := runProject(t, dir, "--check")
+	requireOutput(t, stderr, "it has no masks", `"masks: '*_gt.png'"`, "2 separate regions have the value 255", "{values: binary}")
+
+	writeProjectFile(t, dir, "hone.yaml", keys+"masks: {files: '*_gt.png', values: {255: cell}}\n")
+	_, _, stderr = runProject(t, dir, "--check")
+	requireOutput(t, stderr, "cell 9×9 at (4, 4), cell 9×9 at (40, 4)", `"cell"`, "as predicted masks for the 1 image of test")
 }

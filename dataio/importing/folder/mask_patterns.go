@@ -145,8 +145,8 @@ var nameWord = regexp.MustCompile(`[._ -]?[^._ -]+`)
 func PatternOf(files []string) string {
 	dir := path.Base(path.Dir(files[0]))
 	ending := nameWord.FindAllString(path.Base(files[0]), -1)
-	if len(files) == 1 {
-		ending = ending[len(ending)-1:]
+	if len(files) == 1 { // its first word is taken for the example's name
+		ending = ending[1:]
 	}
 	for _, file := range files {
 		if path.Base(path.Dir(file)) != dir {
