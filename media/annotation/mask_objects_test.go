@@ -161,3 +161,24 @@ func TestRegionsAreThoseOfAFloodFill(t *testing.T) {
 		}
 	}
 }
+
+func BenchmarkMask(b *testing.B) {
+	mask := image.NewGray(image.Rect(0, 0, 1024, 1024))
+	for i := range 20 {
+		fill(mask, image.Rect(50*i, 40*i, 50*i+45, 40*i+200), uint8(i+1))
+	}
+	members := []loop.Member{{Ext: "image.png", Bytes: encoded(b, mask)}, {Ext: "mask.png", Bytes: encoded(b, mask)}}
+
+	for name, read := range map[string]func(){
+		"decode":    func() { _, _ = decodeImage(members[1]) },
+		"Read":      func() { _, _ = Read(members) },
+		"Locate":    func() { Locate(members) },
+		"Summarise": func() { Summarise(members, mask) },
+	} {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				read()
+			}
+		})
+	}
+}
