@@ -168,7 +168,8 @@ func (r *reading) visitResults(truth *groundtruth.Set, visit func(*cocoResult, i
 }
 
 func (r *reading) otherSetError(image string) error {
-	return fmt.Errorf("%s has no image %q, so the results seem to be on another set: %s", r.GroundTruth, image, r.groundTruthRemedy())
+	return fmt.Errorf("%s has no image %q, so the results seem to be on another set: %s",
+		r.GroundTruth, image, r.groundTruthRemedy())
 }
 
 // checkResult rejects a detection that is no upright box with a score.

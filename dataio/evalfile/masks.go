@@ -191,7 +191,8 @@ func (r *reading) metricFor(names ...string) string {
 }
 
 func taskRemedy(metric, better string) string {
-	return fmt.Sprintf(`add to the space "tasks: [{name: test, metrics: [{name: %s, better: %s}], verdict: %[1]s}]"`, metric, better)
+	return fmt.Sprintf(`add to the space "tasks: [{name: test, metrics: [{name: %s, better: %s}], verdict: %[1]s}]"`,
+		metric, better)
 }
 
 // writeScored writes the outcomes that Hone has computed from predictions.

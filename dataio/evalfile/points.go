@@ -222,7 +222,8 @@ func (r *reading) writeDistances(truth *groundtruth.Set, poses [][]groundtruth.P
 		r.results.Warnf("A labelled keypoint without a prediction counts with the length of its image's diagonal.")
 	}
 
-	r.results.Kind = fmt.Sprintf("predicted points for the %s with keypoints in %s", humanize.Count(len(rows), "image"), r.GroundTruth)
+	r.results.Kind = fmt.Sprintf("predicted points for the %s with keypoints in %s",
+		humanize.Count(len(rows), "image"), r.GroundTruth)
 	if r.reader.WholeSet {
 		rows = []row{{exampleField: aggregate.WholeSet, metric: sum / float64(len(rows))}}
 	}

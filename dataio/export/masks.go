@@ -19,7 +19,8 @@ func (e *Export) askAboutMask(owner string, doubt annotation.MaskDoubt) {
 		return
 	}
 
-	sentence := humanize.Printable(fmt.Sprintf("In the mask of %s, %s. Each value is exported as one object. For a project, %s.",
+	sentence := humanize.Printable(fmt.Sprintf(
+		"In the mask of %s, %s. Each value is exported as one object. For a project, %s.",
 		owner, doubt.Reason, annotation.MaskRemedy))
 	if doubt.IsSlight {
 		e.notedMask.Do(func() { e.progress.Note("%s", sentence) })

@@ -61,7 +61,9 @@ func (s *Set) Distance(example int, poses []Pose) (mean float64, missed int) {
 			matches = append(matches, m)
 		}
 	}
-	slices.SortStableFunc(matches, func(a, b match) int { return cmp.Compare(a.sum/float64(a.points), b.sum/float64(b.points)) })
+	slices.SortStableFunc(matches, func(a, b match) int {
+		return cmp.Compare(a.sum/float64(a.points), b.sum/float64(b.points))
+	})
 
 	var sum, points float64
 	isMatched := make([]bool, len(objects))

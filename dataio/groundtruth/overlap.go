@@ -161,7 +161,8 @@ func classesOfPredictions(
 	}
 
 	predictsAny := len(withoutZero(values)) > 0
-	predictsTrueClass := slices.ContainsFunc(lists.SortedValues(classes), func(c string) bool { return slices.Contains(trueNames, c) })
+	isTrueClass := func(class string) bool { return slices.Contains(trueNames, class) }
+	predictsTrueClass := slices.ContainsFunc(lists.SortedValues(classes), isTrueClass)
 	hasSameEncoding := unknown == nil && (predictsTrueClass || !predictsAny)
 	zero, _ := meaning.ClassOf(0) // 0 always has a class
 	switch {

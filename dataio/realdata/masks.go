@@ -47,8 +47,8 @@ func (s *Set) setMasksAside() error {
 		if paired == 0 {
 			suggested = folder.MaskPatterns{Files: "*_manual1.gif", Images: "*_training.tif"}
 		}
-		return fmt.Errorf("no image has the name of a mask, such as %s: let * stand for the text that both names share, as in %s",
-			pairs.Masks[0], suggested)
+		return fmt.Errorf("no image has the name of a mask, such as %s: "+
+			"let * stand for the text that both names share, as in %s", pairs.Masks[0], suggested)
 	}
 
 	s.declaredMasks = pairs.ByImage
@@ -143,7 +143,8 @@ func (s *Set) CheckMasks() (problems []error) {
 		ofImage, _ := sizeOf(example.Image) // the trainer may decode more than Hone does
 		ofMask, err := sizeOf(example.Masks[0])
 		if err == nil && ofImage != "" && ofMask != ofImage {
-			err = fmt.Errorf("%s has %s pixels, and %s %s: give both the same size", example.Masks[0], ofMask, example.Image, ofImage)
+			err = fmt.Errorf("%s has %s pixels, and %s %s: give both the same size",
+				example.Masks[0], ofMask, example.Image, ofImage)
 		}
 		if err != nil {
 			problems = append(problems, err)

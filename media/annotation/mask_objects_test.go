@@ -78,7 +78,7 @@ func TestAMaskHasTheObjectsThatItsValuesMean(t *testing.T) {
 		"a smoothed, dark edge":   {encoded(t, resized(squares(100))), MaskMeaning{}, "object 20", ""},
 		"JPEG":                    {compressed(squares(255, 255)), binary, "object 20, object 20", ""},
 		"JPEG of class numbers":   {compressed(squares(1, 2)), MaskMeaning{}, "too dark", ""},
-		"smoothed, with 2 values": {encoded(t, resized(squares(100, 200))), MaskMeaning{}, "between the values 100 and 200", ""},
+		"smoothed, with 2 values": {encoded(t, resized(squares(100, 200))), MaskMeaning{}, "between the values 100, 200", ""},
 	} {
 		picture, err := c.meaning.Read(sampleWith(t, inverted.Rect, c.mask))
 		if err != nil {

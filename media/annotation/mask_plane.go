@@ -110,7 +110,7 @@ func (m MaskMeaning) ReadPlane(file loop.Member) (*Plane, error) {
 	switch {
 	case m.Kind == Binary:
 	case len(plateaus) > 1:
-		return nil, fileError(file.Ext, fmt.Sprintf("it has smoothed edges between the values %s and %s", plateaus[0], plateaus[1]), remedy)
+		return nil, fileError(file.Ext, "it has smoothed edges between the values "+ListValues(plateaus), remedy)
 	case isJPEG && top <= noise:
 		return nil, fileError(file.Ext, "its values are too dark to survive JPEG's compression", remedy)
 	}

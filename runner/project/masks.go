@@ -14,8 +14,8 @@ import (
 // MasksKey is the key masks: a pattern for the real masks, alone or in a map with these fields.
 type MasksKey struct {
 	Files  string `json:"files" example:"'*_gt.png'" doc:"The masks among the real images. The * stands for the name of the mask's image."`
-	Images string `json:"images" example:"'*_photo.jpg'" doc:"Their images, if those names have further words. Both * then stand for the same text."`
-	Values any    `json:"values" schema:"type: [string, object]" doc:"binary, classes, instances, or each value's class, as in {1: iris, 2: pupil}."`
+	Images string `json:"images" example:"'*_photo.jpg'" doc:"Their images, if those have further words. Both * stand for the same text."`
+	Values any    `json:"values" schema:"type: [string, object]" doc:"binary, classes, instances, or a mapping such as {1: iris, 2: pupil}."`
 }
 
 // UnmarshalYAML reads either form of the key.
@@ -60,7 +60,8 @@ func parseMeaning(values any) (annotation.MaskMeaning, error) {
 	}
 	classes, _ := values.(map[string]any)
 	if len(classes) == 0 {
-		return annotation.MaskMeaning{}, errors.New("write binary, classes, instances, or a mapping such as {1: iris, 2: pupil}")
+		return annotation.MaskMeaning{}, errors.New(
+			"write binary, classes, instances, or a mapping such as {1: iris, 2: pupil}")
 	}
 
 	meaning := annotation.MaskMeaning{Kind: annotation.Classes, Names: map[annotation.MaskValue]string{}}
@@ -71,7 +72,8 @@ func parseMeaning(values any) (annotation.MaskMeaning, error) {
 		}
 		name, _ := class.(string)
 		if name == "" {
-			return meaning, fmt.Errorf("%s: write a class in quotes, or %s or %s", text, annotation.Background, annotation.Ignored)
+			return meaning, fmt.Errorf("%s: write a class in quotes, or %s or %s",
+				text, annotation.Background, annotation.Ignored)
 		}
 		meaning.Names[value] = name
 	}
