@@ -61,7 +61,7 @@ Examples:
 			flags.String("example", "write the example `NAME`: "+humanize.List(examples)),
 			flags.String("from", "draft a project from the shell `COMMAND` that runs your generator"),
 			flags.Duration("timeout", 2*time.Minute, "with --from, the `TIME` limit for each call"),
-			flags.Bool("verbose", "with --from, show each call"),
+			flags.Bool("verbose", "with --from, show each call's command"),
 		},
 		Action: func(c *cli.Context) error {
 			if c.IsSet("from") {

@@ -61,14 +61,20 @@ func initFromCommand(c *cli.Context) error {
 		return err
 	}
 
-	return cmdutil.Show(c, out, func(w io.Writer) {
+	err = cmdutil.Show(c, out, func(w io.Writer) {
 		for _, warning := range out.Warnings {
 			fmt.Fprintln(w, "Warning:", warning)
 		}
+		if draft.Failure != nil {
+			fmt.Fprintf(w, "Wrote %s, which do not work yet. Correct them, or delete them to draft again.\n", humanize.List(out.Files))
+			return
+		}
+
 		fmt.Fprintf(w, "Wrote %s. They are guesses, so read them. Next:\n\n", humanize.List(out.Files))
 		if dir != "." {
 			fmt.Fprintf(w, "   cd %s\n", humanize.ShellQuote(dir))
 		}
 		fmt.Fprint(w, "   hone space preview\n   # name your trainer and your real data in hone.yaml\n   hone run --check\n")
 	})
+	return cmp.Or(draft.Failure, err)
 }

@@ -124,7 +124,8 @@ func (c *command) addCall(call *syntax.CallExpr) {
 }
 
 // declare adds what a parser of the program knows: the names of the given values, and the flags that are not given.
-func (c *command) declare(e event) {
+// valueOf returns what the call has passed for a parameter.
+func (c *command) declare(e event, valueOf func(*parameter) string) {
 	program := strings.TrimSuffix(filepath.Base(strings.TrimSuffix(e.Path, "/__main__.py")), ".py")
 	namesProgram := func(word *syntax.Word) bool {
 		name := filepath.Base(strings.Trim(c.source(word), `"'`))
@@ -147,7 +148,7 @@ func (c *command) declare(e event) {
 	// Switches come first, because the word after one is a positional argument.
 	lists.SortByDescending(e.Flags, func(f declaredFlag) int { return min(1, len(f.Flags)) })
 	for _, f := range e.Flags {
-		p, isKnown := lists.First(own, func(p *parameter) bool { return f.describes(p, e.Flags) })
+		p, isKnown := lists.First(own, func(p *parameter) bool { return f.describes(p, valueOf(p), e.Flags) })
 		switch {
 		case isKnown && f.IsSwitch:
 			p.flag = ""
@@ -162,9 +163,9 @@ func (c *command) declare(e event) {
 }
 
 // describes reports whether a parameter is the value of this one among a parser's flags.
-func (f *declaredFlag) describes(p *parameter, all []declaredFlag) bool {
+func (f *declaredFlag) describes(p *parameter, value string, all []declaredFlag) bool {
 	if len(f.Flags) == 0 {
-		return p.Name == "" && slices.Contains(lists.Map(f.Values, filepath.Clean), filepath.Clean(p.Text))
+		return p.Name == "" && slices.Contains(lists.Map(f.Values, filepath.Clean), filepath.Clean(value))
 	}
 	if slices.ContainsFunc(all, func(other declaredFlag) bool { return slices.Contains(other.Flags, p.flag) }) {
 		return slices.Contains(f.Flags, p.flag)

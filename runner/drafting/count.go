@@ -50,6 +50,8 @@ func (d *drafter) countScore(p *parameter) float64 {
 		score = 6
 	case hasNumber && hasSamples:
 		score = 5
+	case p.isGiven() && p.Name == "" && value >= usualCount:
+		score = 4
 	case hasNumber, hasSamples, p.Name != "" && strings.Contains(d.code, "range("+p.Name+")"):
 		score = 3
 	case isLoop && value != 1 && !labelWords.occursIn(p.Preceding):

@@ -51,7 +51,7 @@ func (d *drafter) findings() []string {
 	if d.command.hasHiddenFlags {
 		factors += "; to reach its flags, give the Python command itself"
 	} else if !d.isPython {
-		factors += "; Hone saw no Python, and read only the command line and its files"
+		factors += "; Hone saw no Python 3.8 or newer, and read only the command line and its files"
 	}
 
 	return []string{
@@ -65,7 +65,7 @@ func (d *drafter) findings() []string {
 
 func (d *drafter) listedFactors() (certain, doubtful []*factor) {
 	certain = lists.Filter(d.factors, func(f *factor) bool { return f.doubt == "" })
-	doubtful = lists.Filter(d.factors, func(f *factor) bool { return f.doubt != "" })
+	doubtful = lists.Filter(d.factors, func(f *factor) bool { return f.doubt != "" && !f.isRejected && !f.isObscure })
 	return certain, lists.Head(doubtful, maxDoubts)
 }
 
@@ -79,13 +79,19 @@ func (d *drafter) settingsDocument() string {
 	}
 
 	p := d.steered()
-	text += commandKey("generator", p.line(d.command)+p.labels)
+	generator := p.line(d.command) + p.labels
+	text += d.explain(generator + "\n" + d.before)
+	text += commandKey("generator", generator)
 	_, doubtful := d.listedFactors()
 	suggested := slices.Concat(lists.Map(doubtful, (*factor).placeholders)...)
 	for _, s := range lists.Filter(suggested, setting.isInCommand) {
 		text += comment("  " + cmp.Or(s.flag, "in place of "+s.Text+":") + " " + strings.Join(s.values, s.separator))
 	}
-	text += editKey(p.edits(), lists.Filter(suggested, func(s setting) bool { return !s.isInCommand() }))
+	if edits := editKey(p.edits(), lists.Filter(suggested, func(s setting) bool { return !s.isInCommand() })); edits != "" {
+		text += "\n" + comment("Values that each call changes in its private copy of your files. A key is a name or a call in")
+		text += comment("the file, after those around it; .0 is a call's first argument (docs/public-generators.md#edits).")
+		text += edits
+	}
 
 	text += "\n" + comment("What Hone is compared with: your command, with your own settings.")
 	if d.beforeDoubt == "" {
@@ -103,6 +109,46 @@ func (d *drafter) settingsDocument() string {
 # validation: test # labelled real examples, which only measure the result
 # like: photos     # unlabelled real images, which steer the samples
 `
+}
+
+// tokens explains what a draft may add to the user's command.
+var tokens = []struct{ text, shown, meaning string }{
+	{"{dir}", "{dir}", "the empty folder from which Hone takes a call's samples"},
+	{"{count}", "{count}", "the number of samples that a call must make"},
+	{"{seed}", "{seed}", "a number that differs in each call"},
+	{": {", ": {…};", "does nothing; Hone needs the placeholder, and your command has no place for it"},
+	{"$(({count}+", "$(({count}+N))", "asks for more, because the generator rounds down; Hone drops the surplus"},
+	{"mkdir -p ", "mkdir -p", "creates the folders that the generator expects"},
+	{"rmdir ", "rmdir … || true", "removes the empty folder that the generator would refuse"},
+	{"&& mv ", "mv … {dir}", "moves the output within the call's private copy of this folder"},
+	{"&& seq 0 ", "seq 0 N", "names each class by its number, including those that no trial has shown"},
+	{"&& printf ", "printf", "lists the names of the classes, in the order of their numbers"},
+	{"&& cut ", "cut", "copies the columns with the file and its label"},
+	{"{lines=", "{lines=FILE}", "a file with the call's own share of those lines"},
+	{"{class=", "{class=…}", "where each sample's class is; it is not passed to your command"},
+	{"{text=", "{text=…}", "where each sample's text is; it is not passed to your command"},
+	{"(*", "(*)", "the part of a file's path that is its label"},
+	{"[!0-9]", "[!0-9]", "any character but a digit"},
+	{"[0-9]", "[0-9]", "a digit"},
+	{"{image=", "{image=…}", "the files that are samples; other images belong to them"},
+	{"{mask=", "{mask=…}", "the mask of each image"},
+	{"{rows=", "{rows=…}", "the tables whose rows are the samples"},
+	{"{names=", "{names=FILE}", "the names of the classes, in the order of their numbers"},
+	{"{{", "{{…}}", "your own braces, doubled so that they are no placeholder"},
+	{"for i in $(seq {count})", "for i in …", "calls the generator once for each sample, in a folder of its own"},
+	{"* 100003", "$((… 100003 …))", "derives a seed for each of those calls"},
+	{"{edit=", "{edit=…}", "applies only those entries of edit that set the count, the seed or the folder"},
+}
+
+// explain returns a comment for each token in some commands.
+func (d *drafter) explain(commands string) string {
+	text := "\n" + comment("In the commands below, a factor's name in braces is its value, and >- lets a command omit quotes.")
+	for _, token := range tokens {
+		if strings.Count(commands, token.text) > 2*strings.Count(d.command.text, token.text) {
+			text += comment(fmt.Sprintf("  %-16s %s", token.shown, token.meaning))
+		}
+	}
+	return text
 }
 
 // commandKey writes a command without YAML's quotes.
@@ -151,6 +197,9 @@ func (d *drafter) spaceDocument() string {
 	}
 	for _, f := range doubtful {
 		text += "  # " + f.yaml()
+	}
+	for _, f := range lists.Head(lists.Filter(d.factors, func(f *factor) bool { return f.isRejected }), maxDoubts) {
+		text += comment("Left out: " + f.parameters[0].origin() + "; " + f.doubt)
 	}
 	return text
 }

@@ -26,7 +26,7 @@ type Options struct {
 	Command string
 	// Timeout limits each call.
 	Timeout time.Duration
-	// Notef prints the progress, the findings and the samples. Logger gets each call, at the level debug.
+	// Notef prints the progress, the findings and the samples. Logger gets the command of each call, at the level debug.
 	Notef  func(format string, args ...any)
 	Logger *slog.Logger
 }
@@ -37,6 +37,8 @@ type Draft struct {
 	Files    map[string]string
 	Samples  []preview.Sample
 	Warnings []string
+	// Failure, unless it is nil, says why the files give no sample until the user corrects them.
+	Failure error
 }
 
 // Calls ask for usualCount samples. One for smallCount shows whether the count has an effect, and is rounded.
@@ -57,6 +59,8 @@ type drafter struct {
 	// root is the project, and workDir the folder in which Python has started.
 	root, workDir, scratch string
 	trials                 map[string]*trial
+	// purpose says what the next calls are for.
+	purpose string
 	// harm is set if a call has reached the user's files. No further call follows.
 	harm error
 
@@ -74,7 +78,9 @@ type drafter struct {
 	explored, baseline *trial
 	count              int
 	labels             labelGuess
-	factors            []*factor
+	// usual has the labels that the user's own settings give.
+	usual   fields
+	factors []*factor
 	// class is the factor that gives the label, or nil.
 	class *factor
 	// before is that key, and beforeDoubt says why it is a comment. block is the campaign's key with its comment, or "".
@@ -110,11 +116,16 @@ func New(ctx context.Context, o Options) (*Draft, error) {
 	for _, finding := range d.findings() {
 		d.Notef("%s", humanize.Printable(finding))
 	}
-	samples, err := d.showSamples(ctx)
+	samples, last, err := d.showSamples(ctx)
 	if err := cmp.Or(d.harm, ctx.Err(), err); err != nil {
 		return nil, err
 	}
-	return &Draft{Files: d.documents(), Samples: samples, Warnings: d.warnings}, nil
+
+	draft := &Draft{Files: d.documents(), Samples: samples, Warnings: d.warnings}
+	if len(samples) == 0 {
+		draft.Failure = d.unreadable(last)
+	}
+	return draft, nil
 }
 
 func newDrafter(o Options) (*drafter, error) {
@@ -169,11 +180,17 @@ func (d *drafter) connect(ctx context.Context) error {
 	if guesses := d.countGuesses(); len(guesses) > 0 {
 		first.counts = guesses[0]
 	}
-	d.noteOutput(d.try(ctx, first, request{count: usualCount, explores: true, maxFiles: firstFiles}))
+	d.purpose = "finding the parameters and the output"
+	t := d.try(ctx, first, request{count: usualCount, explores: true, maxFiles: firstFiles})
+	d.noteOutput(t)
+	if err := d.checkRuns(ctx, t); err != nil {
+		return err
+	}
 
 	if d.findCount(ctx) {
 		return nil
 	}
+	d.purpose = "running the command without a count"
 	d.plan, d.explored = d.deliver(ctx, plan{}, request{count: usualCount, explores: true})
 	if !d.explored.hasDelivered() {
 		return d.failure(d.explored)
@@ -196,6 +213,7 @@ func (d *drafter) findCount(ctx context.Context) bool {
 		if time.Now().After(deadline) {
 			break
 		}
+		d.purpose = "trying the count " + counts[0].origin()
 		p, usual := d.deliver(ctx, plan{counts: counts}, request{count: usualCount, explores: true, maxFiles: maxFiles})
 		if !usual.hasDelivered() {
 			continue
@@ -235,12 +253,17 @@ func (d *drafter) findCount(ctx context.Context) bool {
 func (d *drafter) readLabels(ctx context.Context) {
 	d.labels = d.explored.labels
 	d.plan.labels = d.labels.mapping
+	d.purpose = "reading the samples and their labels"
 	d.baseline = d.try(ctx, d.plan, request{count: d.count})
+	d.usual = usualLabels(d.baseline.samples)
 
 	if d.labels.unread != "" {
 		d.warnf("The draft takes no labels from %s. If it has yours, append a command to generator and before that "+
 			"converts it, such as to a table with the columns filename,label and, for boxes, xmin,ymin,xmax,ymax.",
 			d.labels.unread)
+	}
+	if d.labels.advice != "" {
+		d.warnf("%s", d.labels.advice)
 	}
 }
 
@@ -251,6 +274,7 @@ func (d *drafter) tryBefore(ctx context.Context) {
 		forEach := strings.NewReplacer("{dir}", "{dir}/$i", "{seed}", "$((({seed} * 100003 + i) % 2147483647))")
 		body := forEach.Replace(d.plan.line(d.command))
 		d.before = "for i in $(seq {count}); do mkdir {dir}/$i; " + body + "; done" + d.plan.labels
+		d.purpose = "making two samples in a loop"
 		if t := d.tryLine(ctx, d.before, d.plan, request{count: 2}); len(t.digests()) < 2 {
 			d.beforeDoubt = "It does not make different samples"
 		}
@@ -265,7 +289,11 @@ func (d *drafter) checkRepetition(ctx context.Context) {
 	if d.plan.isSingle {
 		return
 	}
+	d.purpose = "comparing with another seed"
 	other := d.try(ctx, d.plan, request{count: d.count, seed: 1, explores: true})
+	both := trial{samples: slices.Concat(d.baseline.samples, other.samples)}
+	d.usual = usualLabels(both.samples)
+
 	texts := lists.Set(d.labels.texts)
 	isEarlier := func(text string) bool { return texts[text] }
 	areAllDifferent := len(texts) == usualCount && len(d.labels.texts) == usualCount
@@ -286,7 +314,6 @@ func (d *drafter) checkRepetition(ctx context.Context) {
 		return
 	}
 
-	both := trial{samples: slices.Concat(d.baseline.samples, other.samples)}
 	if len(other.samples) > 0 && len(both.digests()) == len(d.baseline.digests()) {
 		d.warnf("Two calls gave the same samples. If the generator has a fixed seed, set it to {seed}.")
 	}
@@ -301,6 +328,7 @@ func (d *drafter) passLines(ctx context.Context, areLabels func(lines []string) 
 		content, _ := os.ReadFile(d.pathOf(p)) // an unreadable file has no lines
 		lines := lists.Map(strings.Split(strings.TrimSpace(string(content)), "\n"), strings.TrimSpace)
 		withLines := d.plan.with(set(p, "{lines="+d.relative(d.pathOf(p))+"}"))
+		d.purpose = "passing a part of " + d.relative(d.pathOf(p))
 		if areLabels(lines) && d.try(ctx, withLines, request{count: d.count}).hasDelivered() {
 			d.plan = withLines
 			return true
@@ -387,16 +415,17 @@ func (d *drafter) steered() plan {
 	return p
 }
 
-// showSamples calls the generator as a run would, and prints the first samples.
-func (d *drafter) showSamples(ctx context.Context) ([]preview.Sample, error) {
+// showSamples calls the generator as a run would, and prints the first samples. It also returns its last call.
+func (d *drafter) showSamples(ctx context.Context) (_ []preview.Sample, t *trial, _ error) {
 	space, err := spec.ParseSpace([]byte(d.spaceDocument()))
 	if err != nil {
-		return nil, fmt.Errorf("the drafted space is invalid: %w", err)
+		return nil, nil, fmt.Errorf("the drafted space is invalid: %w", err)
 	}
 
+	d.purpose = "running the draft"
 	printer := preview.Printer{Notef: d.Notef}
 	for seed := uint64(0); seed < preview.Count && !printer.IsFull(); seed++ {
-		t := d.try(ctx, d.steered(), request{count: d.count, seed: seed, space: &space})
+		t = d.try(ctx, d.steered(), request{count: d.count, seed: seed, space: &space})
 		for i, members := range t.samples {
 			printer.Add(fmt.Sprint(seed, "-", i), &api.Described{}, members)
 		}
@@ -408,5 +437,15 @@ func (d *drafter) showSamples(ctx context.Context) ([]preview.Sample, error) {
 			d.block = "1 # the factors leave little to chance, so a larger call would repeat its samples"
 		}
 	}
-	return printer.Samples(), nil
+	return printer.Samples(), t, nil
+}
+
+// unreadable explains why a call of the draft has given no sample.
+func (d *drafter) unreadable(t *trial) error {
+	if !t.hasDelivered() {
+		return fmt.Errorf("the draft makes no sample: %w", d.failure(t))
+	}
+	found := humanize.List(humanize.Abbreviate(t.delivered, 4))
+	return fmt.Errorf("the draft makes no sample. The generator writes %s, which Hone cannot read: %s",
+		humanize.Printable(found), humanize.Printable(fmt.Sprint(t.err)))
 }

@@ -25,6 +25,10 @@ type factor struct {
 	lowerEnd string
 	// doubt says why the factor is only a comment, and remark how its range was chosen.
 	doubt, remark string
+	// isRejected is set if calls have shown that it is no factor. It is then not even suggested.
+	isRejected bool
+	// isObscure is set if the user would not recognise its name.
+	isObscure bool
 }
 
 // settings gives the factor's parameters a value.
@@ -66,7 +70,6 @@ var (
 	highWords  = newVocabulary(`max maximum high upper hi`)
 	emptyWords = newVocabulary(`args kwargs params self init random rand get add apply draw make create gen generate`)
 	randomCall = regexp.MustCompile(`(?:^|\.)(uniform|randint|randrange|integers|gauss|normal|normalvariate|choice)$`)
-	switchKey  = regexp.MustCompile(`^(.+\.)(p|prob|probability|enabled?)$`)
 )
 
 // randomFunction returns the last part of the name of a function that draws a random value, or "".
@@ -75,19 +78,21 @@ func randomFunction(name string) string { return strings.TrimPrefix(randomCall.F
 // These bound the factors that a small run can weigh, and the comments that a user will read.
 const (
 	maxFactors = 12
-	maxDoubts  = 24
+	maxDoubts  = 8
 )
 
 // findFactors returns the candidates among the parameters that the plan leaves, the most promising first.
 func (d *drafter) findFactors() []*factor {
 	isTaken := lists.Set(lists.Map(d.plan.settings(), func(s setting) *parameter { return s.parameter }))
+	isOutput := d.outputFiles()
 	free := lists.Filter(d.parameters(), func(p *parameter) bool {
-		return !isTaken[p] && d.isReached(p) && d.isMentioned(p)
+		isInOutput := !p.isInCommand() && isOutput[digitRun.ReplaceAllString(p.file, "0")]
+		return !isTaken[p] && !isInOutput && d.isReached(p) && d.isMentioned(p) && !d.isDefaultOfFlag(p)
 	})
 
 	var factors []*factor
 	isRange := map[string]bool{} // by the words of a parameter's name
-	for _, find := range []func(*parameter, []*parameter) *factor{d.fromEnds, d.fromPair, d.fromDraw, fromLoneValue} {
+	for _, find := range []func(*parameter, []*parameter) *factor{fromEnds, d.fromPair, d.fromDraw, fromLoneValue} {
 		for _, p := range free {
 			// A range reaches the code through further names and calls, which must stay as they are.
 			isPassedOn := func(text string) bool { return isRange[strings.Join(wordsOf(lastPart(text)), "_")] }
@@ -113,6 +118,23 @@ func (d *drafter) findFactors() []*factor {
 	rank := func(f *factor) int { return min(1, lists.Count(wordsOf(f.name), lookWords.MatchString)) }
 	slices.SortStableFunc(factors, func(a, b *factor) int { return rank(b) - rank(a) })
 	return factors
+}
+
+// outputFiles has the relative paths that calls have written, with 0 for each number. A generator may read such files
+// of an earlier dataset.
+func (d *drafter) outputFiles() map[string]bool {
+	return lists.Set(lists.Map(lists.SortedKeys(d.outputs), func(path string) string {
+		return digitRun.ReplaceAllString(d.relative(path), "0")
+	}))
+}
+
+// isDefaultOfFlag reports whether a value in a file has the name and the numbers of a flag, which then overrides it.
+func (d *drafter) isDefaultOfFlag(p *parameter) bool {
+	isEqual := func(a, b string) bool { return isNumber(a) && numberOf(a) == numberOf(b) }
+	return !p.isInCommand() && p.Calls == "" && slices.ContainsFunc(d.command.parameters, func(flag *parameter) bool {
+		hasSameItems := len(p.Items) > 0 && slices.EqualFunc(p.Items, flag.Items, isEqual)
+		return (hasSameItems || isEqual(p.Text, flag.Text)) && p.Name != "" && slices.Equal(wordsOf(p.Name), wordsOf(flag.Name))
+	})
 }
 
 // isMentioned is false for a variable that no code uses.
@@ -142,7 +164,7 @@ func newRange(name, lowText, highText string, parameters ...*parameter) *factor 
 func parentKey(p *parameter) string { return strings.TrimSuffix(p.Key, lastPart(p.Key)) }
 
 // fromEnds finds a range such as MIN_SIZE and MAX_SIZE.
-func (d *drafter) fromEnds(low *parameter, free []*parameter) *factor {
+func fromEnds(low *parameter, free []*parameter) *factor {
 	if !lowWords.occursIn(low.Name) || low.IsElement || randomFunction(low.PassedTo) != "" {
 		return nil
 	}
@@ -154,8 +176,11 @@ func (d *drafter) fromEnds(low *parameter, free []*parameter) *factor {
 	if !isFound {
 		return nil
 	}
-	return d.withDoubt(newRange(cmp.Or(name, qualifierOf(low, "")), low.Text, high.Text, low, high))
+	return withDoubt(newRange(cmp.Or(name, qualifierOf(low, "")), low.Text, high.Text, low, high))
 }
+
+// mayBeNoRange is the doubt about two numbers, until the probe sees a random number drawn between them.
+const mayBeNoRange = "it may be no range"
 
 // fromPair finds a range such as [4, 8].
 func (d *drafter) fromPair(p *parameter, _ []*parameter) *factor {
@@ -164,39 +189,24 @@ func (d *drafter) fromPair(p *parameter, _ []*parameter) *factor {
 	if len(p.Items) != 2 || p.Calls != "" || p.Name == "" || (isFixed && !isNamedRange) {
 		return nil
 	}
-	f := d.withDoubt(newRange(rangeWords.removeFrom(p.Name), p.Items[0], p.Items[1], p))
+	f := withDoubt(newRange(rangeWords.removeFrom(p.Name), p.Items[0], p.Items[1], p))
 	if f == nil {
 		return nil
 	}
 
 	isDrawnFrom := regexp.MustCompile(`(uniform|randint|randrange|integers)\([^()\n]*\b` + regexp.QuoteMeta(p.Name) + `\b`)
-	isInSettings := !p.isInCode() && !p.isInCommand()
-	isLook := lookWords.occursIn(p.Name) && !p.IsElement
-	if !isNamedRange && !isInSettings && !isLook && !isDrawnFrom.MatchString(d.code) {
-		f.doubt = "it may be no range"
+	if !isNamedRange && !isDrawnFrom.MatchString(d.code) {
+		f.doubt = cmp.Or(f.doubt, mayBeNoRange)
 	}
 	return f
 }
 
 // withDoubt marks a range that one value should not replace. The factor may be nil.
-func (d *drafter) withDoubt(f *factor) *factor {
+func withDoubt(f *factor) *factor {
 	if f == nil {
 		return nil
 	}
-	p := f.parameters[0]
-	turnsOff := func(q *parameter) bool {
-		if q.file != p.file || !slices.Contains([]string{"0", "0.0", "false", "False"}, q.Text) {
-			return false
-		}
-		match := switchKey.FindStringSubmatch(q.Key)
-		return match != nil && match[1] != q.Scope && strings.HasPrefix(p.Key, match[1])
-	}
-
 	switch {
-	case slices.ContainsFunc(d.inFiles, turnsOff):
-		f.doubt = "its effect is turned off"
-	case d.isOverridden(p):
-		f.doubt = "a caller may override this default"
 	case lookWords.occursIn(f.name):
 	case positionWords.occursIn(f.name), colourWords.occursIn(f.name):
 		f.doubt = "it keeps the samples of a call apart"
@@ -229,12 +239,12 @@ func (d *drafter) fromDraw(p *parameter, _ []*parameter) *factor {
 	high := d.constant(p.Items[1], p)
 	isNormal := function == "gauss" || strings.HasPrefix(function, "normal")
 	if isNormal && isNumber(low) && isNumber(high) {
-		mean, _ := parseNumber(low)
-		deviation, _ := parseNumber(high)
+		mean := numberOf(low)
+		deviation := numberOf(high)
 		low = formatNumber(mean - 2*deviation)
 		high = formatNumber(mean + 2*deviation)
 	}
-	f := d.withDoubt(newRange(nameOfDraw(p), low, high, p))
+	f := withDoubt(newRange(nameOfDraw(p), low, high, p))
 	if f == nil {
 		return nil
 	}
@@ -388,6 +398,8 @@ func nameFactors(factors []*factor) {
 		for n := 2; isTaken[f.name] || space.ReservedColumns[f.name]; n++ {
 			f.name = fmt.Sprint(stem, "_", n)
 		}
+		isMeaningful := len(stem) > 2 && stem != "parameter" && f.name == stem
+		f.isObscure = !isMeaningful && !(f.parameters[0].isGiven() && f.parameters[0].flag != "")
 		isTaken[f.name] = true
 	}
 }

@@ -37,7 +37,10 @@ func (s *labelSearch) nameClasses() (mapping, source string) {
 			return ` && printf '%s\n' ` + words + " > {dir}/classes.txt", "named by " + p.origin()
 		}
 	}
-	return fmt.Sprintf(" && seq 0 %d > {dir}/classes.txt", highest), "without names: replace seq by {names=FILE}"
+
+	// A rare class may be absent from the trial, and a name that no object has does no harm.
+	const unseen = 999
+	return fmt.Sprintf(" && seq 0 %d > {dir}/classes.txt", max(highest, unseen)), "without names: replace seq by {names=FILE}"
 }
 
 func (s *labelSearch) highestClass() (highest int) {

@@ -25,7 +25,7 @@ func (s *labelSearch) folders() labelGuess {
 	for below := "/*" + path.Ext(s.mains[0]); !slices.Contains(dirs, "."); below = "/*" + below {
 		names := lists.Map(dirs, path.Base)
 		isLayout := func(name string) bool { return layoutWords.occursIn(name) && layoutWords.removeFrom(name) == "" }
-		if varies(names) && !slices.ContainsFunc(names, isLayout) && !isCounter(names) {
+		if varies(names) && !slices.ContainsFunc(names, isLayout) && !isCounter(names) && !countsScenes(names) {
 			return s.read("class", "(*)"+below, "the name of each sample's folder")
 		}
 		dirs = lists.Map(dirs, path.Dir)
@@ -33,13 +33,23 @@ func (s *labelSearch) folders() labelGuess {
 	return labelGuess{}
 }
 
+// countsScenes reports whether a call has numbered as many folders as it was asked for samples. Each may have several.
+func countsScenes(names []string) bool {
+	numbers := lists.Map(names, digitRun.FindString)
+	return len(lists.Set(numbers)) == usualCount && isSequence(numbers)
+}
+
 func (s *labelSearch) names() labelGuess {
 	stems := lists.Map(s.mains, stemOf)
-	pattern := namePattern(slices.Compact(slices.Sorted(slices.Values(stems))))
+	pattern, hasRival := namePattern(slices.Compact(slices.Sorted(slices.Values(stems))))
 	if pattern == "" {
 		return labelGuess{}
 	}
-	return s.read("", pattern+path.Ext(s.mains[0]), "each file's name")
+	guess := s.read("", pattern+path.Ext(s.mains[0]), "each file's name")
+	if hasRival {
+		return guess.asAdvice("Several parts of the files' names may be the label.")
+	}
+	return guess
 }
 
 func varies(texts []string) bool { return len(lists.Set(texts)) > 1 }
@@ -55,18 +65,16 @@ func isCounter(texts []string) bool {
 
 // isSequence reports whether some texts are whole numbers without gaps.
 func isSequence(texts []string) bool {
-	numbers := lists.Map(texts, func(text string) float64 {
-		number, _ := parseNumber(text)
-		return number
-	})
+	numbers := lists.Map(texts, numberOf)
 	areDigits := digitRun.ReplaceAllString(strings.Join(texts, ""), "") == ""
 	return areDigits && slices.Max(numbers)-slices.Min(numbers) < float64(len(lists.Set(numbers)))
 }
 
-// namePattern returns the pattern that captures the label in some different names without extensions, or "".
-func namePattern(stems []string) string {
+// namePattern returns the pattern that captures the label in some different names without extensions, or "". hasRival
+// is set if another part of the names may as well be the label.
+func namePattern(stems []string) (pattern string, hasRival bool) {
 	if !varies(stems) || isCounter(stems) {
-		return ""
+		return "", false
 	}
 
 	separator, isSeparated := lists.First([]string{"_", "-", ".", " "}, func(separator string) bool {
@@ -80,15 +88,15 @@ func namePattern(stems []string) string {
 	words := lists.Map(stems, func(stem string) string { return strings.TrimRight(stem, "0123456789") })
 	switch {
 	case !all(stems, wordAndNumber.MatchString), len(lists.Set(words)) == len(words):
-		return "(*)"
+		return "(*)", false
 	case varies(words):
-		return "(*[!0-9])[0-9]*"
+		return "(*[!0-9])[0-9]*", false
 	}
-	return ""
+	return "", false
 }
 
 // fieldPattern captures the first field that varies, and is no counter. Words take precedence over numbers.
-func fieldPattern(names [][]string, separator string) string {
+func fieldPattern(names [][]string, separator string) (pattern string, hasRival bool) {
 	lengths := lists.Map(names, func(fields []string) int { return len(fields) })
 	width := slices.Min(lengths)
 	field := func(i int) []string { return lists.Map(names, func(fields []string) string { return fields[i] }) }
@@ -102,14 +110,20 @@ func fieldPattern(names [][]string, separator string) string {
 	})
 	label, hasWords := lists.First(candidates, func(i int) bool { return !all(field(i), isNumber) })
 	if len(candidates) == 0 {
-		return ""
+		return "", false
 	}
 	if !hasWords {
 		label = candidates[0]
 	}
 	if !hasWords && len(varying) == 1 && (isSequence(field(label)) || layoutWords.occursIn(names[0][0])) {
-		return ""
+		return "", false
 	}
+
+	// A later field of a label that contains the separator is no rival, and neither is a count within each class.
+	hasRival = slices.ContainsFunc(candidates, func(i int) bool {
+		isAlike := all(field(i), isNumber) != hasWords && !isSequence(field(i))
+		return i != label && isAlike && slices.Max(lengths) == width
+	})
 
 	// The label may contain the separator, so the fields before it must not match a part of it.
 	parts := slices.Repeat([]string{"*"}, width)
@@ -122,5 +136,5 @@ func fieldPattern(names [][]string, separator string) string {
 		}
 	}
 	parts[label] = "(*)"
-	return strings.Join(parts, separator)
+	return strings.Join(parts, separator), hasRival
 }

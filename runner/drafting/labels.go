@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -12,9 +13,11 @@ import (
 	"strings"
 
 	"hone/dataio/importing/folder"
+	"hone/dataio/records"
 	"hone/internal/filetree"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/media/annotation"
 	"hone/media/imagefile"
 )
 
@@ -24,12 +27,21 @@ type labelGuess struct {
 	mapping, format string
 	// source describes the labels. It is empty if none were found, and problem then may say why.
 	source, problem string
-	// unread is a file that describes a sample, although the labels come from paths or masks, or "".
-	unread string
+	// unread is a file that may have labels that the draft lacks, and advice a choice that is left to the user.
+	unread, advice string
 	// texts has the class or the text of each sample, if those are the labels.
 	texts []string
 	// samples counts the main files.
 	samples int
+}
+
+// asAdvice returns a guess without labels, which tells the user how to accept this one.
+func (g labelGuess) asAdvice(reason string) labelGuess {
+	if g.source == "" {
+		return g
+	}
+	return labelGuess{advice: fmt.Sprintf("%s For %s, such as %q, append `%s` to generator and before.",
+		reason, g.source, g.texts[0], strings.TrimSpace(g.mapping))}
 }
 
 var (
@@ -75,22 +87,10 @@ func (d *drafter) guessLabels(dir string, files []string) labelGuess {
 	if len(numbered) >= usualCount && len(numbered) == len(s.mains)-1 {
 		s.mains = numbered
 	}
-	masks := lists.Filter(media, isMask)
-	hasMasks := len(masks) == len(s.mains) && len(s.mains) < len(media)
 
-	var guess labelGuess
-	for _, read := range []func() labelGuess{s.standard, s.objects, s.folders, s.list, s.ownTexts, s.column, s.names} {
-		if guess.source == "" {
-			guess = read()
-		}
-	}
-	if isFromPaths := strings.Contains(guess.mapping, "(*"); isFromPaths || guess.source == "" {
-		guess.unread = s.description()
-	}
-	if pattern := s.patternOfOnly(masks); hasMasks && pattern != "" && guess.format != "yolo" && guess.format != "coco" {
-		guess.mapping += " {mask=" + pattern + "}"
-		guess.source = "masks in " + pattern + " (each value is one object)" + humanize.Optional(", and %s", guess.source)
-		guess.format = "files"
+	guess := s.findLabels()
+	if len(s.mains) < len(media) && guess.format != "yolo" && guess.format != "coco" {
+		guess = s.withMasks(guess, lists.Filter(media, isMask))
 	}
 	if pattern := s.patternOfOnly(s.mains); len(s.mains) < len(media) && pattern != "" {
 		guess.mapping += " {image=" + pattern + "}"
@@ -106,54 +106,195 @@ func (d *drafter) guessLabels(dir string, files []string) labelGuess {
 	return guess
 }
 
-// description returns a text file that is named after the first sample, or mentions it, or "".
+// findLabels prefers label files. Paths give the labels only if no such file is unread or contradicts them.
+func (s *labelSearch) findLabels() labelGuess {
+	guess := firstGuess(s.standard, s.objects)
+	if guess.source != "" || s.problem != nil { // the files of objects are there, but invalid
+		return guess
+	}
+
+	inFolders := s.folders()
+	inPaths := firstGuess(func() labelGuess { return inFolders }, s.names)
+	guess = firstGuess(s.list, s.ownTexts, s.column)
+	switch {
+	case guess.source == "":
+	case inFolders.source == "":
+		return guess
+	case correspond(inFolders.texts, guess.texts):
+		return inFolders
+	default:
+		return guess.asAdvice("The folders and a file give different labels. For the folders' names, append `" +
+			strings.TrimSpace(inFolders.mapping) + "`.")
+	}
+
+	unread := s.description()
+	if unread != "" {
+		inPaths = inPaths.asAdvice("While a file is unread, the draft takes no labels from paths.")
+	}
+	inPaths.unread = unread
+	inPaths.advice = cmp.Or(inPaths.advice, guess.advice)
+	return inPaths
+}
+
+// firstGuess returns the first guess that has labels or advice.
+func firstGuess(readers ...func() labelGuess) labelGuess {
+	for _, read := range readers {
+		if guess := read(); guess.source != "" || guess.advice != "" {
+			return guess
+		}
+	}
+	return labelGuess{}
+}
+
+// correspond reports whether two lists have the same labels in any order, or in one order under different names.
+func correspond(a, b []string) bool {
+	if len(a) != len(b) {
+		return false
+	}
+	pairs := len(lists.Set(lists.Tabulate(len(a), func(i int) [2]string { return [2]string{a[i], b[i]} })))
+	isRenamed := pairs == len(lists.Set(a)) && pairs == len(lists.Set(b))
+	return isRenamed || slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
+}
+
+// withMasks adds masks of which each sample has one. Of several such sets, it prefers one that Hone can read.
+func (s *labelSearch) withMasks(guess labelGuess, masks []string) labelGuess {
+	isMask := lists.Set(masks)
+	isTaken := map[string]bool{}
+	var patterns, unreadable []string
+	for _, mask := range lists.Head(masks, maxFiles/10) {
+		for _, pattern := range patternsLike(mask) {
+			matching, _ := folder.Matching(s.files, pattern) // a malformed pattern matches nothing
+			isFree := all(matching, func(file string) bool { return isMask[file] && !isTaken[file] })
+			if len(matching) != len(s.mains) || !isFree {
+				continue
+			}
+
+			maps.Copy(isTaken, lists.Set(matching))
+			content, _ := os.ReadFile(filepath.Join(s.dir, mask)) // an unreadable file is invalid too
+			if annotation.Check("mask.png", content) == nil {
+				patterns = append(patterns, pattern)
+			} else {
+				unreadable = append(unreadable, pattern)
+			}
+		}
+	}
+
+	patterns = append(patterns, unreadable...)
+	if len(patterns) == 0 && len(masks) > 0 && folder.Captures(guess.mapping) {
+		guess = guess.asAdvice("While a file is unread, the draft takes no labels from paths.")
+		guess.unread = masks[0]
+	}
+	if len(patterns) == 0 {
+		return guess
+	}
+
+	guess.mapping += " {mask=" + patterns[0] + "}"
+	guess.source = "masks in " + patterns[0] + humanize.Optional(", and %s", guess.source)
+	guess.format = "files"
+	if len(patterns) > 1 {
+		guess.advice = fmt.Sprintf("Each image has several masks, and the draft reads only {mask=%s}. To use %s, change "+
+			"that pattern in generator and before.", patterns[0], strings.Join(patterns[1:], " or "))
+	}
+	return guess
+}
+
+// description returns a file that may have labels, or "": one of each sample, one that mentions a sample or has a line
+// for each, or an array.
 func (s *labelSearch) description() string {
-	file, _ := lists.First(lists.Filter(s.files, isText), func(file string) bool {
-		return stemOf(file) == stemOf(s.mains[0]) || strings.Contains(s.textOf(file), path.Base(s.mains[0]))
+	others := lists.Filter(s.files, func(file string) bool {
+		return !isMedia(file) && !byProduct.MatchString(file) && !classListFile.MatchString(file)
+	})
+	ofType := map[string]int{}
+	for _, file := range others {
+		ofType[folder.Type(file)]++
+	}
+
+	stem := stemOf(s.mains[0])
+	file, _ := lists.First(others, func(file string) bool {
+		isPerSample := stemOf(file) == stem || ofType[folder.Type(file)] >= max(2, len(s.mains))
+		if isPerSample || isArchive(file) || !isText(file) {
+			return isPerSample || isArchive(file)
+		}
+		text := s.textOf(file)
+		lines := strings.Count(text, "\n") + 1
+		hasLineForEach := len(s.mains) > 1 && (lines == len(s.mains) || lines == len(s.mains)+1)
+		mentionsSample := strings.Contains(text, path.Base(s.mains[0])) || (len(stem) > 2 && strings.Contains(text, stem))
+		return hasLineForEach || mentionsSample || len(rowsOf(s.dir, file)) >= max(2, len(s.mains))
 	})
 	return file
 }
 
 func stemOf(file string) string { return strings.TrimSuffix(path.Base(file), path.Ext(file)) }
 
+// rowsOf returns the rows of a table, and none for any other file.
+func rowsOf(dir, file string) (rows []records.Record) {
+	if records.IsTable(file) {
+		rows, _ = records.Read(filepath.Join(dir, file)) // reading the samples reports the error
+	}
+	return rows
+}
+
 // guessRecords describes an output without images or sounds.
 func guessRecords(dir string, files []string) labelGuess {
-	isTable := func(file string) bool {
-		return slices.Contains([]string{"csv", "tsv", "json", "jsonl", "parquet"}, folder.Type(file))
-	}
-	tables := lists.Filter(files, isTable)
+	tables := lists.Filter(files, records.IsTable)
 	if len(tables) == 0 {
 		problem := "the call wrote " + humanize.List(lists.Head(files, 3))
 		return labelGuess{format: "files", samples: len(files), problem: problem}
 	}
 
+	// A table may be divided into files by chunk or by class. Held-out splits are not for training.
 	lists.SortByDescending(tables, func(file string) int64 { return filetree.StampAt(filepath.Join(dir, file)).Size })
-	guess := labelGuess{format: "jsonl", source: "the fields of " + tables[0], samples: len(tables)}
-	pattern := digitRun.ReplaceAllString(path.Base(tables[0]), "*")
-	if isAmbiguous := len(files) > 1 || digitRun.MatchString(tables[0]); isAmbiguous && len(files) < usualCount {
+	largest := tables[0]
+	columnsOf := func(file string) string {
+		if rows := rowsOf(dir, file); len(rows) > 0 {
+			return fmt.Sprintf("%q", lists.SortedKeys(rows[0]))
+		}
+		return file // it is like no other
+	}
+	columns := columnsOf(largest)
+	parts := lists.Filter(files, func(file string) bool {
+		return file == largest || (columnsOf(file) == columns && !heldOutWords.occursIn(file))
+	})
+	pattern := digitRun.ReplaceAllString(path.Base(largest), "*")
+	if matching, _ := folder.Matching(files, pattern); !slices.Equal(matching, parts) {
+		pattern = cmp.Or((&labelSearch{files: files}).patternOfOnly(parts), pattern)
+	}
+
+	guess := labelGuess{format: "jsonl", source: "the fields of " + pattern, samples: len(tables)}
+	isOneForEach := len(parts)%usualCount == 0
+	switch {
+	case isOneForEach && folder.Type(largest) == "json" && len(rowsOf(dir, largest)) <= 1:
+	case isOneForEach && len(rowsOf(dir, largest)) > 1:
+		guess = labelGuess{format: "files", samples: len(parts)}
+		guess.advice = "Each table is taken for one sample. If each row is one, append `{rows=" + pattern + "}` to " +
+			"generator and before, and set `format: jsonl`."
+	case len(files) > 1 || digitRun.MatchString(largest):
 		guess.mapping = " {rows=" + pattern + "}"
 		guess.samples = usualCount
 	}
 	return guess
 }
 
-// patternOfOnly returns a pattern that matches the given files and no others, and has no time in it, or "".
-func (s *labelSearch) patternOfOnly(files []string) string {
-	if len(files) == 0 {
-		return ""
-	}
-	name := path.Base(files[0])
+// patternsLike returns patterns that match a file, and those that other calls would write. None has a time in it.
+func patternsLike(file string) []string {
+	name := path.Base(file)
 	extension := path.Ext(name)
 	patterns := []string{
-		path.Base(path.Dir(files[0])) + "/*" + extension,
+		path.Base(path.Dir(file)) + "/*" + extension,
 		"*" + name[max(0, strings.LastIndexAny(name, "_-")):],
 		name[:strings.IndexAny(name, "_-")+1] + "*" + extension,
 		"*" + extension,
 		"*[0-9]" + extension,
+		digitRun.ReplaceAllString(name, "*"),
 	}
-	pattern, _ := lists.First(patterns, func(pattern string) bool {
+	return lists.Filter(patterns, func(pattern string) bool { return !timestamp.MatchString(pattern) })
+}
+
+// patternOfOnly returns a pattern that matches the given files and no others, or "".
+func (s *labelSearch) patternOfOnly(files []string) string {
+	pattern, _ := lists.First(patternsLike(files[0]), func(pattern string) bool {
 		matching, _ := folder.Matching(s.files, pattern) // a malformed pattern matches nothing
-		return slices.Equal(matching, files) && !timestamp.MatchString(pattern)
+		return slices.Equal(matching, files)
 	})
 	return pattern
 }
@@ -198,14 +339,22 @@ func (s *labelSearch) read(kind, pattern, source string) labelGuess {
 	}
 
 	texts := lists.SortedValues(found.ByKind[tried])
-	if len(texts) < len(s.mains) || strings.Join(texts, "") == "" || isMedia(texts[0]) || isStructure(texts[0]) {
+	if len(texts) < len(s.mains) || strings.Join(texts, "") == "" || isMedia(texts[0]) || areCoordinates(texts) {
 		return labelGuess{}
 	}
 	return s.guessOf(cmp.Or(kind, labelKind(texts)), pattern, source, texts)
 }
 
-// isStructure reports whether a text is a JSON list, which is more likely to have boxes than to be a label.
-func isStructure(text string) bool { return strings.HasPrefix(text, "[") && json.Valid([]byte(text)) }
+// areCoordinates reports whether most texts that are not empty are JSON structures or rows of numbers, such as boxes.
+func areCoordinates(texts []string) bool {
+	texts = lists.Filter(texts, func(text string) bool { return text != "" })
+	return share(texts, func(text string) bool {
+		words := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" \t\r\n,;:=()[]", r) })
+		numbers := lists.Count(words, isNumber)
+		isStructure := strings.ContainsAny(text[:1], "[{") && json.Valid([]byte(text))
+		return isStructure || numbers >= 4 || (numbers >= 2 && 2*numbers > len(words))
+	}) > 0.5
+}
 
 func (s *labelSearch) guessOf(kind, pattern, source string, texts []string) labelGuess {
 	guess := labelGuess{mapping: " {" + kind + "=" + pattern + "}", source: "a " + kind + " in " + source, texts: texts}
@@ -252,10 +401,7 @@ func (s *labelSearch) list() labelGuess {
 func (s *labelSearch) ownTexts() labelGuess {
 	files := lists.Filter(s.files, func(file string) bool { return folder.Type(file) == "txt" })
 	texts := lists.Map(files, s.textOf)
-	hasCoordinates := func(text string) bool {
-		return lists.Count(strings.Fields(strings.ReplaceAll(text, ",", " ")), isNumber) >= 4
-	}
-	if len(files) != len(s.mains) || slices.ContainsFunc(texts, hasCoordinates) {
+	if len(files) != len(s.mains) || areCoordinates(texts) {
 		return labelGuess{}
 	}
 	return s.guessOf(labelKind(texts), "*.txt", "each sample's .txt file", texts)
@@ -278,9 +424,8 @@ func (s *labelSearch) column() labelGuess {
 	}
 
 	names := slices.IndexFunc(rows[1], isMedia)
-	labels := slices.IndexFunc(rows[1], func(cell string) bool {
-		return !isMedia(cell) && !isNumber(cell) && !splitWords.MatchString(cell)
-	})
+	isWord := func(cell string) bool { return !isMedia(cell) && !isNumber(cell) && !splitWords.MatchString(cell) }
+	labels := slices.IndexFunc(rows[1], isWord)
 	isShort := func(row []string) bool { return len(row) <= max(names, labels) }
 	if names < 0 || labels < 0 || slices.ContainsFunc(rows, isShort) {
 		return labelGuess{}
@@ -290,5 +435,10 @@ func (s *labelSearch) column() labelGuess {
 	guess := s.guessOf(labelKind(texts), "column.csv", "the column "+rows[0][labels]+" of "+file, texts)
 	guess.mapping = fmt.Sprintf(" && cut -d, -f%d,%d %s > %s%s", names+1, labels+1, quotePattern("{dir}/"+file),
 		quotePattern(path.Join("{dir}", path.Dir(file), "column.csv")), guess.mapping)
+
+	// Among other words, or beside coordinates, the column may as well have a font or a background.
+	if len(rows[0]) > 3 || lists.Count(rows[1], isWord) > 1 {
+		return guess.asAdvice("No heading of " + file + " denotes the label.")
+	}
 	return guess
 }

@@ -66,6 +66,12 @@ func parseNumber(text string) (float64, bool) {
 	return x, err == nil && !math.IsNaN(x) && !math.IsInf(x, 0)
 }
 
+// numberOf returns 0 for a text that is no number.
+func numberOf(text string) float64 {
+	x, _ := parseNumber(text)
+	return x
+}
+
 func isNumber(text string) bool {
 	_, ok := parseNumber(text)
 	return ok

@@ -66,6 +66,14 @@ func (p plan) settings() (settings []setting) {
 	return settings
 }
 
+// valueOf returns the number that a call passes for a count, and the text of any other parameter.
+func (p plan) valueOf(q *parameter, count int) string {
+	if slices.ContainsFunc(p.counts, func(s setting) bool { return s.parameter == q }) {
+		return strconv.Itoa(count)
+	}
+	return q.Text
+}
+
 func (p plan) edits() []setting {
 	return lists.Filter(p.settings(), func(s setting) bool { return !s.isInCommand() })
 }

@@ -16,12 +16,16 @@ import (
 //go:embed probe.py
 var probeSource []byte
 
+// probeLoader is valid in any Python. An older one runs without the probe.
+const probeLoader = "import sys\nif sys.version_info >= (3, 8):\n    import hone_probe\n"
+
 // event is a line that probe.py has written.
 type event struct {
 	Kind, Path string
 	Line, Runs int
 	Flags      []declaredFlag
 	Following  int
+	Ends       [2]float64
 }
 
 // declaredFlag is an option or an argument of argparse or click.
@@ -50,6 +54,7 @@ func (d *drafter) installProbe(p plan, r request) (string, error) {
 		"writable":  append(lists.Filter(moved, d.isOutside), d.scratch),
 		"max_files": r.maxFiles,
 		"traces":    r.explores,
+		"repeats":   r.repetition > 0,
 	})
 
 	// The variable keeps package isolation from taking these folders for the user's.
@@ -59,14 +64,15 @@ func (d *drafter) installProbe(p plan, r request) (string, error) {
 		err,
 		os.MkdirAll(dir, 0o700),
 		os.MkdirAll(temporary, 0o700),
-		os.WriteFile(filepath.Join(dir, "sitecustomize.py"), probeSource, 0o600),
+		os.WriteFile(filepath.Join(dir, "sitecustomize.py"), []byte(probeLoader), 0o600),
+		os.WriteFile(filepath.Join(dir, "hone_probe.py"), probeSource, 0o600),
 		os.WriteFile(filepath.Join(dir, "options.json"), options, 0o600),
 		os.WriteFile(filepath.Join(dir, "events.jsonl"), nil, 0o600),
 	)
 }
 
 // readProbe adds the events of a call to its trial, and to what is known of the generator.
-func (d *drafter) readProbe(t *trial) {
+func (d *drafter) readProbe(t *trial, p plan, r request) {
 	events, _ := os.ReadFile(filepath.Join(d.scratch, "probe", "events.jsonl")) // installProbe has created it
 	for line := range bytes.Lines(events) {
 		var e event
@@ -79,7 +85,7 @@ func (d *drafter) readProbe(t *trial) {
 			d.workDir = e.Path
 			d.isPython = true
 		case "flags":
-			d.command.declare(e)
+			d.command.declare(e, func(q *parameter) string { return p.valueOf(q, r.count) })
 		case "read":
 			d.addInput(e.Path)
 		case "line":
@@ -87,6 +93,8 @@ func (d *drafter) readProbe(t *trial) {
 			at := sourceLine{d.relative(e.Path), e.Line}
 			t.runs[at] = max(t.runs[at], e.Runs)
 			d.hasRun[at] = true
+		case "draw":
+			t.draws = append(t.draws, interval{e.Ends[0], e.Ends[1]})
 		case "exists":
 			t.existing = e.Path
 		case "outside":

@@ -1,6 +1,6 @@
 """Reports what a generator uses: its flags, the files that it reads, and the lines that it runs.
 
-Python loads this file as sitecustomize. Each event is a JSON line, written at once, because the call may be killed.
+A module sitecustomize imports this file. Each event is a JSON line, written at once, because the call may be killed.
 It must work in the user's Python, from 3.8 on, and import none of the user's packages.
 """
 
@@ -8,19 +8,23 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import functools
 import importlib.machinery
 import importlib.util
 import json
 import os
+import random
 import signal
 import sys
 import threading
+import time
 from typing import Any
 
 HERE = os.path.dirname(__file__)
 with open(os.path.join(HERE, "options.json"), encoding="utf-8") as options:
     OPTIONS = json.load(options)
 EVENTS = os.path.join(HERE, "events.jsonl")
+BEGAN = os.path.getmtime(os.path.join(HERE, "options.json"))
 # A copy of the project has its whole path below BASE. Under an overlay, BASE is empty.
 VIEW = os.path.realpath(os.environ["HONE_PROBE_VIEW"])
 BASE = VIEW[: -len(OPTIONS["project"])]
@@ -31,12 +35,14 @@ CACHES = [
 ]
 WRITABLE = [VIEW, "/dev/pts", "/proc", os.path.expanduser("~/Library/Caches"), *CACHES, *OPTIONS["writable"]]
 MAX_TRACED_RUNS = 1 << 14
+MAX_DRAWS = 5000
 
 line_runs: dict[tuple[str, int], int] = {}
 traced_files: dict[str, bool] = {}
 hot_functions: set[Any] = set()
 read: set[str] = set()
 written: set[str] = set()
+draws: set[tuple[float, float]] = set()
 
 
 def report(kind: str, **fields: Any) -> None:
@@ -64,8 +70,13 @@ def is_in_project(path: str) -> bool:
     return is_within(os.path.abspath(path), VIEW) and "/lib/python" not in path and "__pycache__" not in path
 
 
+def is_new(path: str) -> bool:
+    """Returns whether any process of this call has written a file."""
+    return os.path.exists(path) and BEGAN < os.path.getmtime(path) <= time.time()
+
+
 def on_read(path: str) -> None:
-    if path not in read and path not in written and is_in_project(path):
+    if path not in read and is_in_project(path) and not is_new(path):
         read.add(path)
         report("read", path=original(path))
 
@@ -197,7 +208,55 @@ def watch_opencv(cv2: Any) -> None:
     cv2.imwrite = imwrite
 
 
-WATCHERS = {"click.core": watch_click, "typer._click.core": watch_click, "cv2": watch_opencv}
+def reporting(draw: Any, first: int = 0) -> Any:
+    """Wraps a function whose two arguments from `first` on are the ends of a random number's range."""
+
+    @functools.wraps(draw)
+    def wrapper(*args: Any, **keywords: Any) -> Any:
+        with contextlib.suppress(TypeError, ValueError, IndexError):
+            ends = (float(args[first]), float(args[first + 1]))
+            if ends not in draws and len(draws) < MAX_DRAWS:
+                draws.add(ends)
+                report("draw", ends=ends)
+        return draw(*args, **keywords)
+
+    return wrapper if OPTIONS["traces"] else draw
+
+
+def repeat_random() -> None:
+    """Replaces the entropy of the module random by a sequence that is the same in each call."""
+    seed: Any = random.Random.seed
+    kind: Any = random.Random
+    kind.seed = lambda self, a=None, *rest, **keywords: seed(self, SEEDS.random() if a is None else a, *rest, **keywords)
+    for name in "uniform", "randrange":  # randint calls randrange
+        setattr(kind, name, reporting(getattr(kind, name), first=1))
+
+    shared: Any = random.random.__self__  # type: ignore[attr-defined]
+    for name in "seed", "uniform", "randrange":
+        setattr(random, name, getattr(shared, name))
+    shared.seed()
+    os.register_at_fork(after_in_parent=SEEDS.random, after_in_child=shared.seed)
+
+
+def repeat_numpy(module: Any) -> None:
+    module.bit_generator.randbits = SEEDS.getrandbits
+    module.seed(0)
+    if not OPTIONS["traces"]:
+        return
+
+    module.uniform = reporting(module.uniform)
+    module.randint = reporting(module.randint)
+    methods = {name: reporting(getattr(module.Generator, name), first=1) for name in ("uniform", "integers")}
+    generator = type("Generator", (module.Generator,), methods)
+    default_rng = module.default_rng
+    module.default_rng = lambda seed=None: generator(default_rng(seed).bit_generator)
+
+
+SEEDS = random.Random(0)
+WATCHERS: dict[str, Any] = {"click.core": watch_click, "typer._click.core": watch_click, "cv2": watch_opencv}
+if OPTIONS["repeats"]:
+    WATCHERS.update({"numpy.random": repeat_numpy, "torch": lambda torch: torch.manual_seed(0)})
+    repeat_random()
 
 
 def watch_imports() -> None:

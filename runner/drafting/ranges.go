@@ -103,21 +103,43 @@ type rangeSearch struct {
 
 // tryRanges gives each factor without a doubt its widest form that works, or a doubt.
 func (d *drafter) tryRanges(ctx context.Context) {
+	d.confirmPairs(ctx)
 	certain := lists.Filter(d.factors, func(f *factor) bool { return f.doubt == "" && f.levels == nil })
-	for _, f := range certain[min(len(certain), maxFactors):] {
-		f.doubt = "a small run cannot weigh more factors"
+	for i, f := range certain {
+		if len(d.baseline.samples) == 0 {
+			f.doubt = "it cannot be tried without samples"
+		} else if i >= maxFactors {
+			f.doubt = "a small run cannot weigh more factors"
+		}
 	}
-	certain = lists.Head(certain, maxFactors)
+	certain = lists.Filter(certain, func(f *factor) bool { return f.doubt == "" })
 	if len(certain) == 0 {
 		return
 	}
 
-	d.Notef("Trying the ends of %s.", humanize.Count(len(certain), "range"))
-	s := &rangeSearch{drafter: d, deadline: time.Now().Add(3 * d.Timeout)}
-
 	// A fixed value can make a loop endless that draws until something fits.
-	s.request = request{count: d.count, timeout: min(d.Timeout, 3*time.Second+4*d.explored.elapsed)}
+	s := &rangeSearch{drafter: d, deadline: time.Now().Add(3 * d.Timeout)}
+	s.request = request{count: d.count, timeout: d.shortTimeout(d.explored), repetition: 1}
 	s.accept(ctx, certain)
+
+	s.deadline = time.Now().Add(3 * d.Timeout)
+	s.checkEffects(ctx, lists.Filter(certain, func(f *factor) bool { return f.doubt == "" }))
+}
+
+// confirmPairs removes the doubt about each pair of numbers between which the generator draws a random one.
+func (d *drafter) confirmPairs(ctx context.Context) {
+	for _, f := range d.factors {
+		if f.doubt != mayBeNoRange || !d.isPython {
+			continue
+		}
+
+		d.purpose = "finding the ranges of the random numbers"
+		t := d.try(ctx, d.plan, request{count: d.count, explores: true, repetition: 1})
+		withEndIncluded := interval{f.low, f.high + 1}
+		if slices.Contains(t.draws, f.interval) || slices.Contains(t.draws, withEndIncluded) {
+			f.doubt = ""
+		}
+	}
 }
 
 // accept tries some factors at once, and halves them after a failure.
@@ -126,6 +148,9 @@ func (s *rangeSearch) accept(ctx context.Context, factors []*factor) {
 	if len(factors) == 1 {
 		attempts = slices.Collect(slices.Chunk(factors[0].alternatives(), 1))
 	}
+
+	names := lists.Map(factors, func(f *factor) string { return f.name })
+	s.purpose = "trying the range of " + humanize.List(humanize.Abbreviate(names, 4))
 
 	var problem string
 	for _, forms := range attempts {
@@ -141,17 +166,28 @@ func (s *rangeSearch) accept(ctx context.Context, factors []*factor) {
 	}
 
 	if len(factors) == 1 {
-		factors[0].doubt = problem
+		factors[0].setProblem(problem)
 		return
 	}
 	s.accept(ctx, factors[:len(factors)/2])
 	s.accept(ctx, factors[len(factors)/2:])
 }
 
-// testPoints choose the value of the n-th factor. The last one mixes the ends, and finds a number that must be odd.
-var testPoints = []func(f *factor, n int) float64{
+// setProblem makes a factor a suggestion, unless the problem shows that it is no factor.
+func (f *factor) setProblem(problem string) {
+	f.doubt = problem
+	f.isRejected = slices.Contains([]string{fixesLabels, altersLabels, hidesLabels, changesNothing}, problem)
+}
+
+// testPoint chooses the value of the n-th factor.
+type testPoint func(f *factor, n int) float64
+
+func upperEnd(f *factor, _ int) float64 { return f.high }
+
+// The last of testPoints mixes the ends, and finds a number that must be odd.
+var testPoints = []testPoint{
 	func(f *factor, _ int) float64 { return f.low },
-	func(f *factor, _ int) float64 { return f.high },
+	upperEnd,
 	func(f *factor, n int) float64 {
 		step := 1.0
 		if !f.isInteger {
@@ -163,27 +199,72 @@ var testPoints = []func(f *factor, n int) float64{
 
 // problemOf returns what goes wrong at the ends of some factors, or "".
 func (s *rangeSearch) problemOf(ctx context.Context, factors []factor) string {
-	usualSizes := s.baseline.imageSizes()
 	for _, point := range testPoints {
-		if time.Now().After(s.deadline) {
-			return "there was no time to try it"
-		}
-		p := s.plan
-		for n, f := range factors {
-			p = p.with(f.settings(formatNumber(point(&f, n)))...)
-		}
-
-		t := s.try(ctx, p, s.request)
-		switch {
-		case t.hasTimedOut:
-			return "the generator did not end with a fixed value"
-		case !t.hasDelivered(), 2*len(t.samples) < len(s.baseline.samples):
-			return "the generator failed with a fixed value"
-		case len(usualSizes) == 1 && len(s.baseline.samples) > 1 && !maps.Equal(usualSizes, t.imageSizes()):
-			return "it changes the size of the images"
+		if _, problem := s.tryAt(ctx, factors, point, s.request); problem != "" {
+			return problem
 		}
 	}
 	return ""
+}
+
+// tryAt calls the generator with a value of each factor, and says what goes wrong.
+func (s *rangeSearch) tryAt(ctx context.Context, factors []factor, point testPoint, r request) (*trial, string) {
+	if time.Now().After(s.deadline) {
+		return &trial{}, "there was no time to try it"
+	}
+	p := s.plan
+	for n, f := range factors {
+		p = p.with(f.settings(formatNumber(point(&f, n)))...)
+	}
+
+	t := s.try(ctx, p, r)
+	usualSizes := s.baseline.imageSizes()
+	switch {
+	case t.hasTimedOut:
+		return t, "the generator did not end with a fixed value"
+	case !t.hasDelivered(), 2*len(t.samples) < len(s.baseline.samples):
+		return t, "the generator failed with a fixed value"
+	case len(usualSizes) == 1 && len(s.baseline.samples) > 1 && !maps.Equal(usualSizes, t.imageSizes()):
+		return t, "it changes the size of the images"
+	}
+	return t, s.labelProblem(t)
+}
+
+// checkEffects lowers one accepted factor at a time, while the others stay at their upper ends. One that the generator
+// ignores, or that another overrides, then changes nothing.
+func (s *rangeSearch) checkEffects(ctx context.Context, factors []*factor) {
+	if len(factors) == 0 {
+		return
+	}
+	s.purpose = "checking whether equal calls give equal samples"
+	again := s.request
+	again.repetition++
+	first, _ := s.tryAt(ctx, s.accepted, upperEnd, s.request) // accept has made this call
+	second, _ := s.tryAt(ctx, s.accepted, upperEnd, again)    // without its samples, no effect is found
+	firstContent := s.contentOf(first)
+	secondContent := s.contentOf(second)
+
+	for _, tested := range factors {
+		s.purpose = "changing only " + tested.name
+		t, problem := s.tryAt(ctx, s.accepted, func(f *factor, _ int) float64 {
+			if f.name == tested.name {
+				return f.low
+			}
+			return f.high
+		}, s.request)
+
+		switch {
+		case problem != "":
+			tested.setProblem(problem)
+		case switchesLabel(first, t):
+			tested.setProblem(fixesLabels)
+		case differs(s.contentOf(t), firstContent, secondContent):
+		case maps.EqualFunc(firstContent, secondContent, slices.Equal):
+			tested.setProblem(changesNothing)
+		default:
+			tested.setProblem("equal calls differ too, so its effect is unknown")
+		}
+	}
 }
 
 func (t *trial) imageSizes() map[image.Point]bool {

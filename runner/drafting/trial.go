@@ -32,6 +32,8 @@ type request struct {
 	maxFiles int
 	// timeout, unless it is 0, replaces the user's.
 	timeout time.Duration
+	// repetition, unless it is 0, gives Python's random numbers a fixed seed. It tells otherwise equal calls apart.
+	repetition int
 	// space, unless it is nil, gives the call a scenario.
 	space *loop.Space
 }
@@ -39,8 +41,9 @@ type request struct {
 // trial is the result of a call.
 type trial struct {
 	isolation.Exit
-	line    string
-	elapsed time.Duration
+	// line is the command, and dir the value of {dir}.
+	line, dir string
+	elapsed   time.Duration
 	// isCutShort is set if the call has written too many files.
 	isCutShort, hasTimedOut bool
 
@@ -52,7 +55,9 @@ type trial struct {
 	// amount grows with the number of samples, even if Hone cannot read them.
 	amount int
 	// runs says how often each line has run, rounded down to a power of two.
-	runs   map[sourceLine]int
+	runs map[sourceLine]int
+	// draws has the ranges of the random numbers, in a repetition that explores.
+	draws  []interval
 	labels labelGuess
 
 	samples [][]loop.Member
@@ -69,8 +74,7 @@ func (t *trial) hasDelivered() bool { return t.hasEnded() && len(t.delivered) > 
 // digests identifies the different samples.
 func (t *trial) digests() map[[sha256.Size]byte]bool {
 	return lists.Set(lists.Map(t.samples, func(members []loop.Member) [sha256.Size]byte {
-		largest := slices.MaxFunc(members, func(a, b loop.Member) int { return len(a.Bytes) - len(b.Bytes) })
-		return sha256.Sum256(largest.Bytes)
+		return sha256.Sum256(mainFile(members).Bytes)
 	}))
 }
 
@@ -87,10 +91,11 @@ func (d *drafter) tryLine(ctx context.Context, line string, p plan, r request) *
 	}
 
 	t := &trial{Exit: isolation.Exit{HasFailed: true}, line: line, runs: map[sourceLine]int{}}
-	if d.harm != nil {
+	if d.harm != nil || ctx.Err() != nil {
 		return t
 	}
 	d.trials[key] = t
+	d.Notef("Call %d: %s.", len(d.trials), humanize.Printable(d.purpose))
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(r.timeout, d.Timeout))
 	defer cancel()
 
@@ -109,7 +114,7 @@ func (d *drafter) tryLine(ctx context.Context, line string, p plan, r request) *
 	t.err = cmp.Or(errors.Unwrap(err), err, t.err) // without the name of the generator
 	t.elapsed = time.Since(began)
 	t.hasTimedOut = ctx.Err() != nil
-	d.readProbe(t)
+	d.readProbe(t, p, r)
 	if t.isCutShort {
 		t.err = fmt.Errorf("stopped by Hone after %d files", r.maxFiles)
 	}
@@ -160,6 +165,7 @@ func (d *drafter) call(ctx context.Context, line string, r request, t *trial) er
 	ctx = isolation.WithTrial(ctx, &isolation.Trial{
 		Inspect: func(dir string, written []string, exit isolation.Exit) {
 			t.Exit = exit
+			t.dir = dir
 			t.written = written
 			t.delivered = lists.SortedKeys(rescue.Below(dir))
 			t.amount = amountOf(dir, t.delivered)
@@ -178,9 +184,10 @@ func (d *drafter) call(ctx context.Context, line string, r request, t *trial) er
 	})
 }
 
-// amountOf counts a call's files or, if it has written only a few tables or arrays, their bytes.
+// amountOf counts a call's files or, if it has written only a few arrays, or tables of rows, their bytes.
 func amountOf(dir string, files []string) int {
-	if len(files) >= smallCount || slices.ContainsFunc(files, isMedia) {
+	isShard := func(file string) bool { return len(rowsOf(dir, file)) > 1 }
+	if slices.ContainsFunc(files, isMedia) || (len(files) >= smallCount && !slices.ContainsFunc(files, isShard)) {
 		return len(files)
 	}
 	return lists.SumOf(files, func(file string) int {
@@ -190,7 +197,44 @@ func amountOf(dir string, files []string) int {
 }
 
 // probeFrame matches the probe's own entries in a traceback.
-var probeFrame = regexp.MustCompile(`  File ".*/probe/sitecustomize\.py".*\n(    .*\n)*`)
+var probeFrame = regexp.MustCompile(`  File ".*/probe/(sitecustomize|hone_probe)\.py".*\n(    .*\n)*`)
+
+// cannotStart matches the output of a program that is missing or broken, whatever its arguments are.
+var cannotStart = regexp.MustCompile(
+	`(?m)^(ModuleNotFound|Import|Syntax|Indentation|Name)Error\b|: (command )?not found$|can't open file|No module named`)
+
+// refusesOutput matches the output of a program that will not replace its earlier files.
+var refusesOutput = regexp.MustCompile(`(?i)already|exists|not empty|overwrit`)
+
+// checkRuns returns an error if the first call has failed, and Hone's changes to the command are not the reason.
+func (d *drafter) checkRuns(ctx context.Context, first *trial) error {
+	isBroken := func(t *trial) bool {
+		isStopped := t.isCutShort || t.hasTimedOut || t.refused != ""
+		blamesOutput := refusesOutput.MatchString(t.Output) || (t.dir != "" && strings.Contains(t.Output, filepath.Base(t.dir)))
+		return t.HasFailed && !isStopped && (cannotStart.MatchString(t.Output) || !blamesOutput)
+	}
+	if !isBroken(first) {
+		return nil
+	}
+
+	own := plan{delivery: d.deliveryFor(outputStyle{needsSubfolders: true})}
+	if cannotStart.MatchString(first.Output) || own.line(d.command) == first.line {
+		return d.failure(first)
+	}
+
+	// A command that runs much longer than the first call has got past its failure.
+	d.purpose = "checking whether the command also fails with your own values"
+	second := d.try(ctx, own, request{count: usualCount, maxFiles: firstFiles, timeout: d.shortTimeout(first)})
+	if isBroken(second) {
+		return d.failure(second)
+	}
+	return nil
+}
+
+// shortTimeout returns the time limit for a call that should take as long as an earlier one.
+func (d *drafter) shortTimeout(earlier *trial) time.Duration {
+	return min(d.Timeout, 3*time.Second+4*earlier.elapsed)
+}
 
 // failure explains why a trial has delivered nothing.
 func (d *drafter) failure(t *trial) error {

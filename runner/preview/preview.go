@@ -5,6 +5,7 @@ package preview
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 
 	"hone/api"
 	"hone/dataio/export"
+	"hone/dataio/records"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -27,6 +29,8 @@ const (
 	maxText    = 80
 	maxFiles   = 6
 	maxObjects = 4
+	maxColumns = 40
+	maxValue   = 300
 )
 
 // Sample is a sample that was shown.
@@ -39,6 +43,9 @@ type Sample struct {
 	Texts map[string]string `json:"texts,omitempty"`
 	// Objects is nil unless the sample has boxes, keypoints or a mask.
 	Objects []Object `json:"objects,omitzero"`
+
+	// row has the columns of a sample that is a row. Any may be its label, so each is shown.
+	row records.Record
 }
 
 // Object is an object in a sample's image.
@@ -83,6 +90,9 @@ func (p *Printer) Add(key string, scenario *api.Described, members []loop.Member
 	}
 	for _, m := range members {
 		sample.Files = append(sample.Files, m.Ext)
+		if m.Ext == records.Member {
+			_ = json.Unmarshal(m.Bytes, &sample.row) // any other content is shown as text
+		}
 		if annotation.KindOf(m.Ext) == "" && utf8.Valid(m.Bytes) && bytes.IndexByte(m.Bytes, 0) < 0 {
 			sample.Texts[m.Ext] = humanize.Truncate(strings.TrimRight(string(m.Bytes), "\r\n"), maxText, "…")
 		}
@@ -105,8 +115,18 @@ func objectsOf(members []loop.Member) []Object {
 	return objects
 }
 
+func describeRow(row records.Record) string {
+	columns := lists.Map(lists.SortedKeys(row), func(column string) string {
+		return column + ": " + humanize.Truncate(string(row[column]), maxValue, "…")
+	})
+	return "{" + humanize.List(humanize.Abbreviate(columns, maxColumns)) + "}"
+}
+
 func (s *Sample) describe() string {
 	files := lists.Map(s.Files, func(file string) string {
+		if file == records.Member && s.row != nil {
+			return file + " " + describeRow(s.row)
+		}
 		if text, isText := s.Texts[file]; isText {
 			return fmt.Sprintf("%s %q", file, text)
 		}
