@@ -13,6 +13,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/loop/arms"
 	"hone/runner/console"
 	"hone/runner/pace"
 	"hone/runner/trainer"
@@ -176,6 +177,11 @@ func (f Follower) progress(ctx context.Context, c *api.Campaign, done uint64, de
 		return text
 	}
 
+	// Such a campaign has one sample in a round, which is not what its model trains on.
+	if arm := c.Name[strings.LastIndex(c.Name, ".")+1:]; f.Train != "" && !f.TrainsOnCampaign(arm) {
+		return text + "; its model trains on " + f.dataOf(arm)
+	}
+
 	if requests := f.openRequests(ctx, c); len(requests) > 0 { // the training job has asked the user for labels
 		return text + " waits for " + humanize.Count(requests[0].Open, "label")
 	}
@@ -190,6 +196,15 @@ func (f Follower) progress(ctx context.Context, c *api.Campaign, done uint64, de
 
 	text += fmt.Sprintf(", %s of %s samples", humanize.Thousands(done), humanize.Thousands(c.Requested))
 	return text + cmp.Or(f.Pace.Describe(c.Requested-min(done, c.Requested)), humanize.Optional("; waiting for %s", c.Waiting))
+}
+
+// dataOf describes the data of an arm that does not train on its campaign.
+func (f Follower) dataOf(arm string) string {
+	if arm == arms.LabelsAlone {
+		return "your real labels"
+	}
+	samples := humanize.Count(f.BaseCampaign.Samples-f.BaseCampaign.SearchSamples, "sample")
+	return cmp.Or(f.BeforeFolder(), samples+" of your command")
 }
 
 // openRequests returns the campaign's label requests that have examples without a label.
