@@ -16,17 +16,23 @@ import (
 // IsProject reports whether the working directory is meant as a project. Its documents may still be invalid.
 func IsProject() bool { return project.IsIn(".") }
 
-// serve opens a project, starts its server unless a shared one is named, and calls action.
-func serve(ctx context.Context, options Options, action func(context.Context, *run) error) error {
+// serve opens a project, starts its server unless a shared one is named, and calls action. If from is set, it
+// also accepts the project's server from another command.
+func serve(ctx context.Context, options Options, from string, action func(context.Context, *run) error) error {
 	r := newRun(options)
 	r.hosting = true
 	r.listen = services.AnyFreePort
 	if err := cmp.Or(r.connect(ctx, options.Client), r.open(options.Dir)); err != nil {
 		return err
 	}
+	if from != "" {
+		if err := r.joinLastingServer(ctx, from); err != nil {
+			return err
+		}
+	}
 
 	return r.supervise(ctx, func(ctx context.Context) error {
-		if r.isEmbedded() {
+		if r.client == nil {
 			stopServer, err := r.startServer(ctx)
 			if err != nil {
 				return err
@@ -63,7 +69,7 @@ type Hosted struct {
 // Host runs another command's action with the server and the worker of a project. It creates no campaign, and
 // ignores the training job.
 func Host(ctx context.Context, options Options, action func(*Hosted) error) error {
-	return serve(ctx, options, func(ctx context.Context, r *run) error {
+	return serve(ctx, options, "" /* from */, func(ctx context.Context, r *run) error {
 		r.Notef("Using the project in this folder. Web UI: %s", r.serverURL)
 		stopWorker, err := r.startHostedWorker(ctx)
 		for errors.Is(err, errOutdated) { // each attempt rules out an entry of the history

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"strings"
 
 	"hone/api"
 	"hone/dataio/export"
@@ -13,6 +14,7 @@ import (
 	"hone/runner/history"
 	"hone/runner/project"
 	"hone/runner/request"
+	"hone/runner/services"
 )
 
 // This file prepares hone make --from. It changes neither the experiment, the space nor the project's history.
@@ -28,7 +30,7 @@ func Produce(ctx context.Context, options Options, from string, action func(*Hos
 		return action(hosted)
 	}
 
-	return serve(ctx, options, func(ctx context.Context, r *run) error {
+	return serve(ctx, options, from, func(ctx context.Context, r *run) error {
 		hosted, err := hostOrigin(ctx, r.client, from)
 		if err != nil {
 			return err
@@ -40,6 +42,34 @@ func Produce(ctx context.Context, options Options, from string, action func(*Hos
 		defer stopWorker()
 		return action(hosted)
 	})
+}
+
+// joinLastingServer uses the project's own server if another command keeps it up. --server may name that one too, unless
+// the experiment has used it as a shared server.
+func (r *run) joinLastingServer(ctx context.Context, from string) error {
+	serverURL, isKept := services.LastingServer()
+	named := strings.Replace(r.remoteURL, "://localhost:", "://127.0.0.1:", 1)
+	if serverURL == "" || (named != "" && named != serverURL) {
+		return nil
+	}
+
+	if named != "" {
+		origin, err := request.FindOrigin(ctx, r.client, from)
+		if err != nil {
+			return err
+		}
+		isOwn, err := history.New(r.Project, "").Borrow(cmp.Or(origin.Experiment.Experiment, origin.Campaign.Name))
+		if !isOwn || err != nil {
+			return err
+		}
+	}
+
+	client, err := services.Connect(serverURL)
+	r.client = client
+	r.serverURL = serverURL
+	r.remoteURL = ""
+	r.isGuest = isKept
+	return err
 }
 
 // hostOrigin returns what the server knows of an experiment or a campaign.

@@ -77,6 +77,7 @@ func onStoppedServer(parent context.Context, stderr io.Writer, keep bool, action
 
 	services.PublishAddress(started.URL)
 	defer services.UnpublishAddress()
+	defer services.Announce(project.InRoot(services.KeptFile), started.URL)()
 	fmt.Fprintln(stderr, "the web UI stays up until Ctrl-C")
 	<-ctx.Done()
 	if parent.Err() == nil { // the server has failed

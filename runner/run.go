@@ -52,6 +52,7 @@ type run struct {
 	external      bool // set if the user runs the training jobs
 	hosting       bool // set if another command uses the services: see Host
 	producing     bool // set, with hosting, by Produce
+	isGuest       bool // set, with producing, if a finished command keeps the server up, and the project locked
 	checking      bool // set by --check
 	passEnv       []string
 
@@ -98,7 +99,7 @@ type run struct {
 	hasWarmDifference atomic.Bool
 }
 
-// isEmbedded reports whether the run starts a server of its own.
+// isEmbedded reports whether the run uses the project's own server.
 func (r *run) isEmbedded() bool { return r.remoteURL == "" }
 
 func (r *run) hasLocalGenerator() bool {
@@ -120,18 +121,22 @@ func (r *run) withProjectLocked(parent context.Context, body func(context.Contex
 		}
 	}
 
-	lock, err := services.Lock(r.Project)
+	lock, stateDir, err := r.lock()
 	if err != nil {
 		return err
 	}
 	defer lock.Close()
-	r.hasLock.Store(true)
 
-	if err := cmp.Or(services.PrepareEnvironment(r.binary), r.rescueFiles(services.WorkerDir), r.removeCheck()); err != nil {
+	if err := services.PrepareEnvironment(r.binary); err != nil {
 		return err
 	}
+	if !r.isGuest { // the other command's worker is still running
+		if err := cmp.Or(r.rescueFiles(services.WorkerDir), r.removeCheck()); err != nil {
+			return err
+		}
+	}
 
-	log, err := os.Create(filepath.Join(project.StateDir, "log"))
+	log, err := os.Create(filepath.Join(stateDir, "log"))
 	if err != nil {
 		return err
 	}
@@ -165,6 +170,17 @@ func (r *run) withProjectLocked(parent context.Context, body func(context.Contex
 
 	// If a service called r.fail, its error is the cause, and err only reports the cancellation.
 	return r.WithRemedy(explainFullDisk(cmp.Or(context.Cause(ctx), err)))
+}
+
+// lock excludes other commands, and returns the folder that the run then has to itself.
+func (r *run) lock() (_ *os.File, dir string, _ error) {
+	if r.isGuest {
+		lock, err := services.LockAsGuest()
+		return lock, services.GuestDir, err
+	}
+	lock, err := services.Lock(r.Project)
+	r.hasLock.Store(err == nil)
+	return lock, project.StateDir, err
 }
 
 // rescueFiles keeps the user's files that a command has left in a folder that may be deleted (C42).
@@ -281,6 +297,9 @@ func (r *run) runExperiment(ctx context.Context, show func(*Result) error) (fail
 	// With --keep, the services stay up until the user interrupts.
 	if err := r.recordFiles(); err != nil { // files that change from now on are the user's
 		return err
+	}
+	if r.isEmbedded() {
+		defer services.Announce(services.KeptFile, r.serverURL)()
 	}
 	r.Notef("\nThe web UI stays at %s until Ctrl-C.", page)
 	<-ctx.Done()

@@ -57,6 +57,9 @@ func (r *run) startOwnWorker(ctx context.Context, session *fleet.Session) (stop 
 	if r.checking {
 		w.SpoolDir = checkSpoolDir
 	}
+	if r.isGuest {
+		w.SpoolDir = services.GuestDir
+	}
 
 	needed, err := w.IsNeeded(ctx)
 	if !needed || err != nil {

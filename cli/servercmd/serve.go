@@ -18,6 +18,7 @@ import (
 	"hone/lake"
 	"hone/loop"
 	"hone/program"
+	"hone/runner/services"
 	"hone/server"
 	"hone/server/ca"
 	"hone/server/sso"
@@ -151,6 +152,9 @@ func serve(c *cli.Context) error {
 		return usage.Errorf("--memory must be at least 1 GiB, not %v", c.Float64("memory"))
 	}
 
+	withdraw := func() {}
+	defer func() { withdraw() }()
+
 	return server.Run(c.Context, server.Options{
 		Dir:               c.String("data"),
 		AuditLog:          c.String("audit-log"),
@@ -176,6 +180,7 @@ func serve(c *cli.Context) error {
 		TLS:     secure,
 		PassEnv: c.StringSlice("pass-env"),
 		Ready: func(url string) {
+			withdraw = services.AnnounceServed(c.String("data"), url)
 			cmdutil.Notef(c, "hone serves %s, data in %s", url, c.String("data"))
 			if strings.HasPrefix(url, "https:") {
 				cmdutil.Notef(c, "web UI: %s/ (hone open signs you in)", url)

@@ -71,8 +71,7 @@ func StartServer(ctx context.Context, options server.Options, fail context.Cance
 		}
 	}
 
-	// The user's token is for another server.
-	if err := errors.Join(os.Unsetenv("HONE_TOKEN"), os.Unsetenv("HONE_TOKEN_FILE")); err != nil {
+	if err := forgetToken(); err != nil {
 		return Server{}, err
 	}
 
@@ -97,15 +96,29 @@ func StartServer(ctx context.Context, options server.Options, fail context.Cance
 		stop()
 		return Server{}, ctx.Err()
 	case url := <-ready:
-		if err := useTokenIn(options.Dir); err != nil {
+		client, err := clientOf(url, options.Dir)
+		if err != nil {
 			stop()
 			return Server{}, err
 		}
-		client := api.FromEnv(url)
-		author.Set(client, author.Default())
-		client.Patience = time.Minute
 		return Server{URL: url, Client: client, Stop: stop}, nil
 	}
+}
+
+// forgetToken unsets the user's token, which is for another server.
+func forgetToken() error {
+	return errors.Join(os.Unsetenv("HONE_TOKEN"), os.Unsetenv("HONE_TOKEN_FILE"))
+}
+
+// clientOf returns a client of the server whose data are in dir.
+func clientOf(serverURL, dir string) (*api.Client, error) {
+	if err := useTokenIn(dir); err != nil {
+		return nil, err
+	}
+	client := api.FromEnv(serverURL)
+	author.Set(client, author.Default())
+	client.Patience = time.Minute
+	return client, nil
 }
 
 // UseProjectToken makes clients use the embedded server's token. It has one only if --listen is not on loopback.

@@ -123,7 +123,7 @@ func (w *Worker) Start(ctx context.Context, generator *Generator) (stop func(), 
 		Grace:       unitGrace,
 		UnitTimeout: w.unitTimeout() + 6*time.Minute, // a program has its own, shorter limits for starting and for a unit
 	}
-	if w.IsShared { // the name must be unique there
+	if w.IsShared || w.SpoolDir == GuestDir { // the server has other workers
 		host, _ := os.Hostname()
 		digest := sha256.Sum256([]byte(host + dir))
 		options.Name = fmt.Sprintf("run-%x", digest[:4])
