@@ -66,6 +66,10 @@ func (d *drafter) findings() []string {
 func (d *drafter) listedFactors() (certain, doubtful []*factor) {
 	certain = lists.Filter(d.factors, func(f *factor) bool { return f.doubt == "" })
 	doubtful = lists.Filter(d.factors, func(f *factor) bool { return f.doubt != "" && !f.isRejected && !f.isObscure })
+
+	// The best suggestions are those without a doubt of their own, and the values that the user sets.
+	isPreferred := func(f *factor) bool { return f.doubt == oneTooMany || f.parameters[0].isGiven() }
+	doubtful = slices.Concat(lists.Filter(doubtful, isPreferred), slices.DeleteFunc(doubtful, isPreferred))
 	return certain, lists.Head(doubtful, maxDoubts)
 }
 
@@ -84,6 +88,9 @@ func (d *drafter) settingsDocument() string {
 	text += commandKey("generator", generator)
 	_, doubtful := d.listedFactors()
 	suggested := slices.Concat(lists.Map(doubtful, (*factor).placeholders)...)
+	if slices.ContainsFunc(suggested, setting.isInCommand) {
+		text += comment("The arguments for the factors that space.yaml suggests:")
+	}
 	for _, s := range lists.Filter(suggested, setting.isInCommand) {
 		text += comment("  " + cmp.Or(s.flag, "in place of "+s.Text+":") + " " + strings.Join(s.values, s.separator))
 	}
@@ -142,7 +149,8 @@ var tokens = []struct{ text, shown, meaning string }{
 
 // explain returns a comment for each token in some commands.
 func (d *drafter) explain(commands string) string {
-	text := "\n" + comment("In the commands below, a factor's name in braces is its value, and >- lets a command omit quotes.")
+	text := "\n" + comment("Below, >- lets a command omit YAML's quotes. A factor's name in braces is its value; written twice, it")
+	text += comment("sets both ends of the generator's own range.")
 	for _, token := range tokens {
 		if strings.Count(commands, token.text) > 2*strings.Count(d.command.text, token.text) {
 			text += comment(fmt.Sprintf("  %-16s %s", token.shown, token.meaning))

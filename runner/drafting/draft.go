@@ -15,6 +15,7 @@ import (
 	"hone/internal/filetree"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/media/annotation"
 	"hone/program/isolation"
 	"hone/runner/preview"
 	"hone/spec"
@@ -257,6 +258,13 @@ func (d *drafter) readLabels(ctx context.Context) {
 	d.baseline = d.try(ctx, d.plan, request{count: d.count})
 	d.usual = usualLabels(d.baseline.samples)
 
+	// A sample's files get their standard names only now, such as boxes.json for boxes_7.json.
+	if d.labels.source == "" && len(d.baseline.samples) > 0 {
+		if picture, _ := annotation.Read(d.baseline.samples[0]); picture != nil && slices.Contains(picture.Kinds, annotation.Boxes) {
+			d.labels = labelGuess{mapping: d.labels.mapping, source: "boxes.json", format: "yolo", samples: d.labels.samples}
+		}
+	}
+
 	if d.labels.unread != "" {
 		d.warnf("The draft takes no labels from %s. If it has yours, append a command to generator and before that "+
 			"converts it, such as to a table with the columns filename,label and, for boxes, xmin,ymin,xmax,ymax.",
@@ -445,7 +453,10 @@ func (d *drafter) unreadable(t *trial) error {
 	if !t.hasDelivered() {
 		return fmt.Errorf("the draft makes no sample: %w", d.failure(t))
 	}
-	found := humanize.List(humanize.Abbreviate(t.delivered, 4))
-	return fmt.Errorf("the draft makes no sample. The generator writes %s, which Hone cannot read: %s",
-		humanize.Printable(found), humanize.Printable(fmt.Sprint(t.err)))
+
+	problem := fmt.Sprint(t.err)
+	if !strings.Contains(problem, "wrote") {
+		problem += "; the call wrote " + humanize.List(humanize.Abbreviate(t.delivered, usualCount))
+	}
+	return fmt.Errorf("the draft makes no sample, because Hone cannot read the output: %s", humanize.Printable(problem))
 }

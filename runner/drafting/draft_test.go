@@ -1,10 +1,12 @@
 package drafting
 
 import (
+	"fmt"
 	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,9 +17,10 @@ import (
 	"hone/tests/long"
 )
 
-// prelude begins each script. Its function save writes a file that differs from all others.
+// prelude begins each script. Its function save writes a random number and its further arguments.
 const prelude = `import argparse, json, os, random, sys
-def save(path, *_): open(path, "wb").write(os.urandom(64))
+def save(path, *content):
+    open(path, "w").write(str((random.random(), content)))
 `
 
 type files = map[string]string
@@ -30,6 +33,9 @@ func contents(dir string) files {
 	}
 	return found
 }
+
+// calls counts those that the last draft has announced.
+var calls int
 
 // draftIn drafts a project in a folder with some files, which must stay as they are. ABOVE is the folder's parent.
 func draftIn(t *testing.T, command string, own files) (*Draft, error) {
@@ -46,8 +52,13 @@ func draftIn(t *testing.T, command string, own files) (*Draft, error) {
 	}
 
 	earlier := contents(above)
+	calls = 0
+	notef := func(format string, args ...any) {
+		calls += strings.Count(format, "Call %d")
+		t.Logf(format, args...)
+	}
 	logger := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug}))
-	draft, err := New(t.Context(), Options{Command: command, Timeout: time.Minute, Notef: t.Logf, Logger: logger})
+	draft, err := New(t.Context(), Options{Command: command, Timeout: time.Minute, Notef: notef, Logger: logger})
 	if now := contents(above); !maps.Equal(earlier, now) {
 		t.Errorf("the user's files have changed: %q", now)
 	}
@@ -68,10 +79,11 @@ p = argparse.ArgumentParser()
 for flag, value in {"number": 1, "to": "out", "seed": 0, "min-size": 8, "max-size": 16, "noise": 0.5}.items():
     p.add_argument("--" + flag, type=type(value), default=value)
 a = p.parse_args()
-json.load(open("c.json"))
+config = json.load(open("c.json"))
+draw = lambda ends: random.uniform(*ends)
 os.makedirs(a.to)
 for i in range(a.number):
-    save(f"{a.to}/{i}.png")
+    save(f"{a.to}/{i}.png", random.randint(a.min_size, a.max_size), draw(config["blur"]))
 json.dump({f"{i}.png": os.urandom(3).hex() for i in range(a.number)}, open(a.to + "/gt.json", "w"))`},
 			[]string{
 				"--num {count} --to {dir}/out --seed {seed} --min-size {size} --max-size {size} {text=gt.json}",
@@ -89,9 +101,9 @@ def unused():
     zoom = random.uniform(1, 2)
 def paste(path):
     angle = random.uniform(-10, 10)
-    x = random.randint(5, 20)
+    left = random.randint(5, 20)
     assert angle >= -10
-    save(path, angle, x)
+    save(path, angle, left)
 for name in "cat", "dog":
     for i in range(1, 9001):
         paste(f"data/out/{name}/{i}.png")`},
@@ -99,8 +111,8 @@ for name in "cat", "dog":
 				"python3 g.py && mv data/out {dir} {class=(*)/*.png} {edit=hone.yaml#count,seed,dir}",
 				`"range(1, 9001).1": "{count}"`,
 				`random.seed(42).0: "{seed}"`,
-				"factors:\n  - {name: angle, range: [-10, 15]} # angle = random.uniform(-10, 10) in g.py:9; widened upwards only\n\n",
-				"# - {name: x,",
+				"factors:\n  - {name: angle, range: [-10, 15]} # angle = random.uniform(-10, 10) in g.py:10; widened upwards only\n\n",
+				"# - {name: left,",
 			},
 		},
 		"an absolute folder, splits and boxes": {
@@ -166,7 +178,7 @@ for i in $(seq $1); do echo "image $$ $i" > $2/$i.png; echo $i.png,s$((i % 2)),$
 		"a count that is divided among the classes": {
 			"sh g.sh 300",
 			files{"g.sh": "for c in a b c; do mkdir -p out/$c; for i in $(seq $(($1 / 3))); do echo $$ $c $i > out/$c/$i.png; done; done"},
-			[]string{"sh g.sh $(({count}+12)) && mv out {dir} {class=(*)/*.png}"},
+			[]string{"sh g.sh $(({count}+12)) && mv out {dir} {class=(*)/*.png}", "#   $(({count}+N)) ", "#   (*) "},
 		},
 		"one sample in a call": {
 			"sh g.sh --out one --seed 3",
@@ -233,6 +245,121 @@ func TestACommandWithoutSamplesGivesNoDraft(t *testing.T) {
 	}
 }
 
+func TestABrokenCommandIsNotTriedInOtherWays(t *testing.T) {
+	own := files{"a.py": "import missing", "b.py": "print(sys.argv)\nsys.exit('no GPU')"}
+	for command, want := range map[string]int{
+		"missing --count 500":                1,
+		"python3 a.py --count 500 --out set": 1,
+		"python3 b.py --out set":             1,
+		"python3 b.py --count 500 --out set": 2, // Hone's count may be the cause
+	} {
+		if _, err := draftIn(t, command, own); err == nil || calls != want {
+			t.Errorf("%s: got %v after %d calls, want an error after %d", command, err, calls, want)
+		}
+	}
+}
+
+func TestAPositionalCountIsTriedBeforeAKeyword(t *testing.T) {
+	long.Medium(t)
+	_, err := draftIn(t, "python3 g.py 5", files{"g.py": `
+p = argparse.ArgumentParser()
+p.add_argument("N", type=int)
+for i in range(p.parse_args().N):
+    save(f"{'ab'[i % 2]}_{i}.png", dict(n=30))`})
+
+	if err != nil || calls > 6 {
+		t.Errorf("got %v after %d calls", err, calls)
+	}
+}
+
+func TestADraftWithoutASampleHasAFailure(t *testing.T) {
+	long.Medium(t)
+	draft, err := draftIn(t, "sh g.sh 300", files{"g.sh": `for i in $(seq $1); do mkdir -p out/s$((i % 2))
+echo $$ $i > out/s$((i % 2))/$i.png; echo '<annotation><object></object></annotation>' > out/s$((i % 2))/$i.xml; done`})
+
+	if err != nil || !strings.Contains(fmt.Sprint(draft.Failure), "Pascal VOC") {
+		t.Errorf("got %+v and %v", draft, err)
+	}
+}
+
+func TestOnlyARangeThatChangesTheContentAloneIsActive(t *testing.T) {
+	long.Medium(t)
+	const loop = `
+c = json.load(open("c.json"))
+os.makedirs("out", exist_ok=True)
+for i in range(int(sys.argv[1])):
+    blur = random.uniform(1, 2)
+`
+	for name, c := range map[string]struct{ config, body string }{
+		"a number in the label": {"{}", `
+    serial = random.randint(100, 999)
+    save(f"out/{random.choice('ABCDEFGH')}{serial}_{i}.png", blur, serial)`},
+		"a range that is turned off": {`{"echo_range": [1, 4]}`, `
+    save(f"out/{'ab'[i % 2]}_{i}.png", blur, [random.uniform(*c["echo_range"]) for _ in []])`},
+		"two numbers that are no range": {`{"margin": [3, 5]}`, `
+    save(f"out/{'ab'[i % 2]}_{i}.png", blur, c["margin"])`},
+		"the bounds of a class": {`{"min_age": 30, "max_age": 60}`, `
+    age = int(random.random() * 90)
+    row = {"age": age, "blur": blur * random.random(), "is_middle": c["min_age"] < age < c["max_age"]}
+    print(json.dumps(row), file=open("out/rows.jsonl", "a"))`},
+		"a column of numbers": {"{}", `
+    price = random.randint(100, 999)
+    print(json.dumps({"text": f"{blur * random.random()} {price}", "price": price}), file=open("out/rows.jsonl", "a"))`},
+		"a file that another process of the call writes": {"{}", `
+    os.system("""echo '{"size_range": [4, 24]}' > out/meta.json""")
+    save(f"out/{'ab'[i % 2]}_{i}.png", blur, json.load(open("out/meta.json")))`},
+		"an unused range, among samples that never repeat": {"{}", `
+    tilt = random.uniform(1, 2)
+    save(f"out/{'ab'[i % 2]}_{i}.png", os.urandom(9), "x" * int(blur * 500))`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			draft, err := draftIn(t, "python3 g.py 500", files{"c.json": c.config, "g.py": loop + c.body})
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			space := draft.Files["space.yaml"]
+			if strings.Count(space, "\n  - ") != 1 || !strings.Contains(space, "\n  - {name: blur,") {
+				t.Errorf("want only the factor blur:\n%s", space)
+			}
+		})
+	}
+}
+
+func TestLabelsAreTakenOnlyWhereTheyAreCertain(t *testing.T) {
+	// An output lists the files of sample N, whose class is C. A file may have a line after an equals sign.
+	for output, want := range map[string]string{
+		"C/N.png":                                 " {class=(*)/*.png}",
+		"C/N.png gt.txt=C/N.png\tC":               " {class=(*)/*.png}",
+		"C/N.png N.pts=1,2":                       "",
+		"C/N.png points.npy=x":                    "",
+		"N_C.png train.txt=N_C.png\t2,3,20,N,0":   "",
+		"N.png N.txt=N.5,7":                       "",
+		"N/viewN0.png N/viewN5.png":               "",
+		"C_redC_N.png":                            "",
+		"dayN.png nightN.png maskN.png":           " {mask=mask*.png} {image=day*.png}",
+		"rgb/N.png masks/N.png part_masks/N.png":  " {mask=masks/*.png} {image=rgb/*.png}",
+		"C_N.jsonl={\"a\":N} all.jsonl={\"a\":N}": " {rows=./*.jsonl}",
+	} {
+		dir := t.TempDir()
+		written := files{}
+		for n := range usualCount {
+			fill := strings.NewReplacer("N", fmt.Sprint(n), "C", []string{"nut", "bolt"}[n%2])
+			for file := range strings.SplitSeq(fill.Replace(output), " ") {
+				name, line, _ := strings.Cut(file, "=")
+				written[name] += line + "\n"
+				os.MkdirAll(filepath.Dir(dir+"/"+name), 0o755)
+				os.WriteFile(dir+"/"+name, []byte(written[name]), 0o644)
+			}
+		}
+
+		got := (&drafter{}).guessLabels(dir, slices.Sorted(maps.Keys(written))).mapping
+		if labels, _, _ := strings.Cut(got, " {image="); got != want && labels != want {
+			t.Errorf("%s: got %q, want %q", output, got, want)
+		}
+	}
+}
+
 func TestATracebackHasOnlyTheUsersFrames(t *testing.T) {
 	_, err := draftIn(t, "python3 g.py", files{"g.py": "import part", "part.py": "import missing"})
 
@@ -291,7 +418,7 @@ func TestALabelIsThePartOfANameThatIsNoCounter(t *testing.T) {
 		"img_0_cat img_0_dog img_1_cat":   "img_*[0-9]_(*)",
 		"cat1 cat2 dog1":                  "(*[!0-9])[0-9]*",
 	} {
-		if got := namePattern(strings.Fields(names)); got != want {
+		if got, hasRival := namePattern(strings.Fields(names)); got != want || hasRival {
 			t.Errorf("%s: got %q, want %q", names, got, want)
 		}
 	}

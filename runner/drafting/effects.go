@@ -120,6 +120,14 @@ func (d *drafter) labelProblem(t *trial) string {
 		}
 	}
 
+	// Any other column of a row may be the target of a regression.
+	for _, name := range lists.SortedKeys(found) {
+		isFixed := len(found[name]) > 1 && !varies(found[name]) && varies(baseline[name])
+		if isFixed && d.usual[name] == nil {
+			return "it fixes the column " + name + ", which may be the label"
+		}
+	}
+
 	if hasContradiction(t.samples) && !hasContradiction(d.baseline.samples) {
 		return hidesLabels
 	}
@@ -157,7 +165,9 @@ func (d *drafter) contentOf(t *trial) fields {
 		if file := mainFile(members).Bytes; !isRow(members) {
 			content.add("digest", sha256.Sum256(file))
 			content.add("size", len(file))
-			content.add("brightness", brightness(file))
+			brightness, roughness := measureImage(file)
+			content.add("brightness", brightness)
+			content.add("roughness", roughness)
 		}
 	}
 
@@ -167,21 +177,28 @@ func (d *drafter) contentOf(t *trial) fields {
 	return content
 }
 
-// brightness returns the mean of a grid of pixels, or 0 for a file that is no image.
-func brightness(file []byte) float64 {
+// measureImage returns the sum of a grid of pixels, and a measure of their differences from their neighbours, which blur
+// and noise change. Both are 0 for a file that is no image.
+func measureImage(file []byte) (brightness, roughness float64) {
 	const side = 64
 	picture, _, err := image.Decode(bytes.NewReader(file))
 	if err != nil {
-		return 0
+		return 0, 0
 	}
 
 	box := picture.Bounds()
-	var sum float64
-	for i := range side * side {
-		r, g, b, _ := picture.At(box.Min.X+i%side*box.Dx()/side, box.Min.Y+i/side*box.Dy()/side).RGBA()
-		sum += float64(r + g + b)
+	grey := func(x, y int) float64 {
+		r, g, b, _ := picture.At(box.Min.X+x, box.Min.Y+y).RGBA()
+		return float64(r + g + b)
 	}
-	return sum / (3 * side * side)
+	for i := range side * side {
+		x := i % side * (box.Dx() - 1) / side
+		y := i / side * box.Dy() / side
+		step := grey(x+1, y) - grey(x, y)
+		brightness += grey(x, y)
+		roughness += step * step
+	}
+	return brightness, math.Log1p(roughness)
 }
 
 // differs reports whether the content of a call differs from that of two equal calls more than theirs does.

@@ -257,6 +257,12 @@ func (d *drafter) fromDraw(p *parameter, _ []*parameter) *factor {
 	if f.high <= f.low {
 		return nil
 	}
+
+	// A name from the words around a call may be that of a function, or of several variables.
+	isLoop := strings.HasPrefix(p.Preceding, "for ")
+	target, _, _ := strings.Cut(p.Preceding, "=")
+	isOfSeveral := strings.Contains(target, ",") && !strings.Contains(target, "(")
+	f.isObscure = p.Name == "" && !isLoop && (isOfSeveral || !lookWords.occursIn(f.name))
 	f.doubt = cmp.Or(f.doubt, d.doubtOfDraw(f))
 	return f
 }
@@ -275,7 +281,7 @@ func (d *drafter) doubtOfDraw(f *factor) string {
 		return "it may choose among cases"
 	case !isLoop && (draws > maxDrawsPerSample || (draws > 1 && !isLook)):
 		return "a sample draws it several times"
-	case !isLook && !isAmount && (len(p.Name) < 3 || p.IsElement):
+	case f.isObscure && !isAmount, !isLook && !isAmount && (len(p.Name) < 3 || p.IsElement):
 		return "its purpose is unclear"
 	}
 	return ""
@@ -398,8 +404,9 @@ func nameFactors(factors []*factor) {
 		for n := 2; isTaken[f.name] || space.ReservedColumns[f.name]; n++ {
 			f.name = fmt.Sprint(stem, "_", n)
 		}
-		isMeaningful := len(stem) > 2 && stem != "parameter" && f.name == stem
-		f.isObscure = !isMeaningful && !(f.parameters[0].isGiven() && f.parameters[0].flag != "")
+		isOwnFlag := f.parameters[0].isGiven() && f.parameters[0].flag != ""
+		isMeaningless := len(stem) < 3 || stem == "parameter" || f.name != stem
+		f.isObscure = f.isObscure || (isMeaningless && !isOwnFlag)
 		isTaken[f.name] = true
 	}
 }

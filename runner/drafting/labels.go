@@ -45,9 +45,10 @@ func (g labelGuess) asAdvice(reason string) labelGuess {
 }
 
 var (
-	digitRun     = regexp.MustCompile(`\d+`)
-	maskWords    = newVocabulary(`masks? seg segmentations? labels? gt annotations?`)
-	previewWords = newVocabulary(`previews? vis viz visuali[sz]\w+ debug annotated overlays? grid montage`)
+	digitRun       = regexp.MustCompile(`\d+`)
+	suggestedImage = regexp.MustCompile(`\{image=[^}]+`)
+	maskWords      = newVocabulary(`masks? seg segmentations? labels? gt annotations?`)
+	previewWords   = newVocabulary(`previews? vis viz visuali[sz]\w+ debug annotated overlays? grid montage`)
 )
 
 // labelSearch looks for the labels in the output of one call.
@@ -88,12 +89,19 @@ func (d *drafter) guessLabels(dir string, files []string) labelGuess {
 		s.mains = numbered
 	}
 
-	guess := s.findLabels()
-	if len(s.mains) < len(media) && guess.format != "yolo" && guess.format != "coco" {
-		guess = s.withMasks(guess, lists.Filter(media, isMask))
-	}
-	if pattern := s.patternOfOnly(s.mains); len(s.mains) < len(media) && pattern != "" {
-		guess.mapping += " {image=" + pattern + "}"
+	guess := s.withPatterns(s.findLabels(), media, lists.Filter(media, isMask))
+
+	// Of several images with one number, the reader of the output suggests one as the sample's.
+	if guess.source == "" {
+		_, err := folder.ReadOutput(s.search(), nil)
+		pattern := strings.TrimPrefix(suggestedImage.FindString(fmt.Sprint(err)), "{image=")
+		if mains, _ := folder.Matching(files, pattern); pattern != "" && len(mains) > 0 {
+			s.mains = mains
+			s.problem = nil
+			guess = s.withPatterns(s.findLabels(), media, lists.Filter(media, isMask))
+			guess.advice = strings.TrimSpace(guess.advice + " Several images have each number, and the draft takes only " +
+				pattern + " for samples. To take others, change {image=…} in generator and before.")
+		}
 	}
 
 	guess.samples = len(s.mains)
@@ -103,6 +111,18 @@ func (d *drafter) guessLabels(dir string, files []string) labelGuess {
 	} else if others := lists.Filter(files, isText); len(others) > 0 {
 		guess.problem = "Hone does not know the format of " + others[0]
 	}
+	return guess
+}
+
+// withPatterns says which files are the masks and the samples, if there are others than samples.
+func (s *labelSearch) withPatterns(guess labelGuess, media, masks []string) labelGuess {
+	if len(s.mains) == len(media) {
+		return guess
+	}
+	if guess.format != "yolo" && guess.format != "coco" {
+		guess = s.withMasks(guess, masks)
+	}
+	guess.mapping += humanize.Optional(" {image=%s}", s.patternOfOnly(s.mains))
 	return guess
 }
 
@@ -211,7 +231,7 @@ func (s *labelSearch) description() string {
 
 	stem := stemOf(s.mains[0])
 	file, _ := lists.First(others, func(file string) bool {
-		isPerSample := stemOf(file) == stem || ofType[folder.Type(file)] >= max(2, len(s.mains))
+		isPerSample := stemOf(file) == stem || ofType[folder.Type(file)] >= max(2, min(len(s.mains), usualCount))
 		if isPerSample || isArchive(file) || !isText(file) {
 			return isPerSample || isArchive(file)
 		}

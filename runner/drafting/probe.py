@@ -175,9 +175,9 @@ def watch_click(core: Any) -> None:
                     option.name,
                     option.opts,
                     ctx.params[option.name],
-                    getattr(option.type, "choices", None),
+                    getattr(getattr(option, "type", None), "choices", None),
                     help=getattr(option, "help", None),
-                    is_real="float" in option.type.name,
+                    is_real="float" in getattr(getattr(option, "type", None), "name", ""),
                     is_switch=getattr(option, "is_flag", False),
                     is_list=option.nargs != 1,
                 )

@@ -101,6 +101,8 @@ type rangeSearch struct {
 	deadline time.Time
 }
 
+const oneTooMany = "a small run cannot weigh more factors"
+
 // tryRanges gives each factor without a doubt its widest form that works, or a doubt.
 func (d *drafter) tryRanges(ctx context.Context) {
 	d.confirmPairs(ctx)
@@ -109,7 +111,7 @@ func (d *drafter) tryRanges(ctx context.Context) {
 		if len(d.baseline.samples) == 0 {
 			f.doubt = "it cannot be tried without samples"
 		} else if i >= maxFactors {
-			f.doubt = "a small run cannot weigh more factors"
+			f.doubt = oneTooMany
 		}
 	}
 	certain = lists.Filter(certain, func(f *factor) bool { return f.doubt == "" })

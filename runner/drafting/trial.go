@@ -210,7 +210,8 @@ var refusesOutput = regexp.MustCompile(`(?i)already|exists|not empty|overwrit`)
 func (d *drafter) checkRuns(ctx context.Context, first *trial) error {
 	isBroken := func(t *trial) bool {
 		isStopped := t.isCutShort || t.hasTimedOut || t.refused != ""
-		blamesOutput := refusesOutput.MatchString(t.Output) || (t.dir != "" && strings.Contains(t.Output, filepath.Base(t.dir)))
+		namesDir := t.dir != "" && strings.Contains(lastLines(t.Output, 1), t.dir)
+		blamesOutput := namesDir || refusesOutput.MatchString(lastLines(t.Output, 3))
 		return t.HasFailed && !isStopped && (cannotStart.MatchString(t.Output) || !blamesOutput)
 	}
 	if !isBroken(first) {
@@ -231,6 +232,11 @@ func (d *drafter) checkRuns(ctx context.Context, first *trial) error {
 	return nil
 }
 
+func lastLines(text string, n int) string {
+	lines := strings.Split(strings.TrimSpace(text), "\n")
+	return strings.Join(lines[max(0, len(lines)-n):], "\n")
+}
+
 // shortTimeout returns the time limit for a call that should take as long as an earlier one.
 func (d *drafter) shortTimeout(earlier *trial) time.Duration {
 	return min(d.Timeout, 3*time.Second+4*earlier.elapsed)
@@ -239,8 +245,8 @@ func (d *drafter) shortTimeout(earlier *trial) time.Duration {
 // failure explains why a trial has delivered nothing.
 func (d *drafter) failure(t *trial) error {
 	const maxLines = 12
-	lines := strings.Split(strings.TrimSpace(probeFrame.ReplaceAllString(t.Output, "")), "\n")
-	output := strings.Join(lists.Map(lines[max(0, len(lines)-maxLines):], humanize.Printable), "\n   ")
+	lines := strings.Split(lastLines(probeFrame.ReplaceAllString(t.Output, ""), maxLines), "\n")
+	output := strings.Join(lists.Map(lines, humanize.Printable), "\n   ")
 	output = humanize.Optional("\nIts output ends with:\n   %s", output)
 
 	switch {

@@ -5,11 +5,25 @@ import (
 	"fmt"
 	"image"
 	"image/png"
+	"strings"
 	"testing"
 
 	"hone/api"
+	"hone/dataio/records"
 	"hone/loop"
 )
+
+func TestEachColumnOfARowIsPrinted(t *testing.T) {
+	var got string
+	p := Printer{Notef: func(format string, args ...any) { got = fmt.Sprintf(format, args...) }}
+	row := fmt.Sprintf(`{"body": "%0900d", "label": "spam"}`, 0)
+
+	p.Add("a", new(api.Described), []loop.Member{{Ext: records.Member, Bytes: []byte(row)}})
+
+	if !strings.HasSuffix(got, `0…, label: "spam"}`) {
+		t.Error(got)
+	}
+}
 
 func TestThreeDifferentSamplesArePrintedWithTheirLabels(t *testing.T) {
 	var picture bytes.Buffer
