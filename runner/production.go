@@ -44,8 +44,8 @@ func Produce(ctx context.Context, options Options, from string, action func(*Hos
 	})
 }
 
-// joinLastingServer uses the project's own server if another command keeps it up. --server may name that one too, unless
-// the experiment has used it as a shared server.
+// joinLastingServer uses the project's own server if another command keeps it up. --server may name that one too,
+// unless the experiment has used it as a shared server.
 func (r *run) joinLastingServer(ctx context.Context, from string) error {
 	serverURL, isKept := services.LastingServer()
 	named := strings.Replace(r.remoteURL, "://localhost:", "://127.0.0.1:", 1)

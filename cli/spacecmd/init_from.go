@@ -66,7 +66,8 @@ func initFromCommand(c *cli.Context) error {
 			fmt.Fprintln(w, "Warning:", warning)
 		}
 		if draft.Failure != nil {
-			fmt.Fprintf(w, "Wrote %s, which do not work yet. Correct them, or delete them to draft again.\n", humanize.List(out.Files))
+			fmt.Fprintf(w, "Wrote %s, which do not work yet. Correct them, or delete them to draft again.\n",
+				humanize.List(out.Files))
 			return
 		}
 

@@ -94,9 +94,10 @@ func (d *drafter) settingsDocument() string {
 	for _, s := range lists.Filter(suggested, setting.isInCommand) {
 		text += comment("  " + cmp.Or(s.flag, "in place of "+s.Text+":") + " " + strings.Join(s.values, s.separator))
 	}
-	if edits := editKey(p.edits(), lists.Filter(suggested, func(s setting) bool { return !s.isInCommand() })); edits != "" {
-		text += "\n" + comment("Values that each call changes in its private copy of your files. A key is a name or a call in")
-		text += comment("the file, after those around it; .0 is a call's first argument (docs/public-generators.md#edits).")
+	edits := editKey(p.edits(), lists.Filter(suggested, func(s setting) bool { return !s.isInCommand() }))
+	if edits != "" {
+		text += "\n" + comment("Values that each call changes in its private copy of your files. A key is a name or a")
+		text += comment("call, after those around it; .0 is a call's first argument (docs/public-generators.md#edits).")
 		text += edits
 	}
 
@@ -149,8 +150,8 @@ var tokens = []struct{ text, shown, meaning string }{
 
 // explain returns a comment for each token in some commands.
 func (d *drafter) explain(commands string) string {
-	text := "\n" + comment("Below, >- lets a command omit YAML's quotes. A factor's name in braces is its value; written twice, it")
-	text += comment("sets both ends of the generator's own range.")
+	text := "\n" + comment("Below, >- lets a command omit YAML's quotes. A factor's name in braces is its value;")
+	text += comment("written twice, it sets both ends of the generator's own range.")
 	for _, token := range tokens {
 		if strings.Count(commands, token.text) > 2*strings.Count(d.command.text, token.text) {
 			text += comment(fmt.Sprintf("  %-16s %s", token.shown, token.meaning))

@@ -256,12 +256,18 @@ func (d *drafter) readLabels(ctx context.Context) {
 	d.plan.labels = d.labels.mapping
 	d.purpose = "reading the samples and their labels"
 	d.baseline = d.try(ctx, d.plan, request{count: d.count})
+	isAmbiguous := len(d.baseline.samples) == 0 && suggestedImage.MatchString(fmt.Sprint(d.baseline.err))
+	if isAmbiguous && d.labels.mainPattern != "" && !suggestedImage.MatchString(d.plan.labels) {
+		d.plan.labels += " {image=" + d.labels.mainPattern + "}" // images with one number each have their own labels
+		d.baseline = d.try(ctx, d.plan, request{count: d.count})
+	}
 	d.usual = usualLabels(d.baseline.samples)
 
 	// A sample's files get their standard names only now, such as boxes.json for boxes_7.json.
 	if d.labels.source == "" && len(d.baseline.samples) > 0 {
-		if picture, _ := annotation.Read(d.baseline.samples[0]); picture != nil && slices.Contains(picture.Kinds, annotation.Boxes) {
-			d.labels = labelGuess{mapping: d.labels.mapping, source: "boxes.json", format: "yolo", samples: d.labels.samples}
+		picture, _ := annotation.Read(d.baseline.samples[0]) // invalid labels stay unread
+		if picture != nil && slices.Contains(picture.Kinds, annotation.Boxes) {
+			d.labels = labelGuess{source: "boxes.json", format: "yolo", samples: d.labels.samples}
 		}
 	}
 

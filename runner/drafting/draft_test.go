@@ -180,6 +180,16 @@ for i in $(seq $1); do echo "image $$ $i" > $2/$i.png; echo $i.png,s$((i % 2)),$
 			files{"g.sh": "for c in a b c; do mkdir -p out/$c; for i in $(seq $(($1 / 3))); do echo $$ $c $i > out/$c/$i.png; done; done"},
 			[]string{"sh g.sh $(({count}+12)) && mv out {dir} {class=(*)/*.png}", "#   $(({count}+N)) ", "#   (*) "},
 		},
+		"several images with one number, and numbered classes": {
+			"python3 g.py 300",
+			files{"g.py": `
+os.makedirs("out")
+for i in range(int(sys.argv[1])):
+    for style in "soft", "hard":
+        open(f"out/{i}_{style}.png", "wb").write(b"GIF89a\x08\0\x08\0\0\0\0" + os.urandom(999))
+        open(f"out/{i}_{style}.txt", "w").write("0 0.5 0.5 0.5 0.5")`},
+			[]string{"seq 0 999 > {dir}/classes.txt {image=out/*.png}"},
+		},
 		"one sample in a call": {
 			"sh g.sh --out one --seed 3",
 			files{"g.sh": "mkdir -p $2; echo image $4 > $2/a.png; echo cat > $2/class.txt"},

@@ -28,7 +28,8 @@ func mainFile(members []loop.Member) loop.Member {
 	if main, isImage := annotation.MainImage(members); isImage {
 		return main
 	}
-	if main, isFound := lists.First(members, func(m loop.Member) bool { return strings.HasPrefix(m.Ext, "file.") }); isFound {
+	isMain := func(m loop.Member) bool { return strings.HasPrefix(m.Ext, "file.") }
+	if main, isFound := lists.First(members, isMain); isFound {
 		return main
 	}
 	return slices.MaxFunc(members, func(a, b loop.Member) int { return len(a.Bytes) - len(b.Bytes) })
@@ -44,7 +45,9 @@ func labelsOf(members []loop.Member) (labels []string) {
 			labels = append(labels, strings.TrimSpace(string(m.Bytes)))
 		case annotation.KindOf(m.Ext) == annotation.Boxes:
 			if picture, _ := annotation.Read(members); picture != nil { // the preview reports invalid labels
-				labels = append(labels, lists.Map(picture.Objects, func(o annotation.Object) string { return o.Class })...)
+				for _, object := range picture.Objects {
+					labels = append(labels, object.Class)
+				}
 			}
 		}
 	}
@@ -71,7 +74,8 @@ func labelFields(samples [][]loop.Member) fields {
 func usualLabels(samples [][]loop.Member) fields {
 	found := labelFields(samples)
 	for name, values := range found {
-		hasFewValues := 3*len(lists.Set(values)) <= len(values) || (!all(values, isNumber) && labelKind(values) == "class")
+		areClassNames := !all(values, isNumber) && labelKind(values) == "class"
+		hasFewValues := areClassNames || 3*len(lists.Set(values)) <= len(values)
 		if len(values) == 0 || (isRow(samples[0]) && !hasFewValues) {
 			delete(found, name)
 		}
@@ -177,8 +181,8 @@ func (d *drafter) contentOf(t *trial) fields {
 	return content
 }
 
-// measureImage returns the sum of a grid of pixels, and a measure of their differences from their neighbours, which blur
-// and noise change. Both are 0 for a file that is no image.
+// measureImage returns the sum of a grid of pixels, and a measure of their differences from their neighbours, which
+// blur and noise change. Both are 0 for a file that is no image.
 func measureImage(file []byte) (brightness, roughness float64) {
 	const side = 64
 	picture, _, err := image.Decode(bytes.NewReader(file))
@@ -212,8 +216,8 @@ func differs(changed, first, second fields) bool {
 	return false
 }
 
-// isShifted compares the means of numbers. A generator may draw something once for a whole call, so the shift must exceed
-// both the standard error and the difference between the equal calls.
+// isShifted compares the means of numbers. A generator may draw something once for a whole call, so the shift must
+// exceed both the standard error and the difference between the equal calls.
 func isShifted(changed, first, second []string) bool {
 	const minErrors = 5
 	if min(len(changed), len(first), len(second)) < smallCount || !all(slices.Concat(changed, first, second), isNumber) {

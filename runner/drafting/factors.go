@@ -133,7 +133,8 @@ func (d *drafter) isDefaultOfFlag(p *parameter) bool {
 	isEqual := func(a, b string) bool { return isNumber(a) && numberOf(a) == numberOf(b) }
 	return !p.isInCommand() && p.Calls == "" && slices.ContainsFunc(d.command.parameters, func(flag *parameter) bool {
 		hasSameItems := len(p.Items) > 0 && slices.EqualFunc(p.Items, flag.Items, isEqual)
-		return (hasSameItems || isEqual(p.Text, flag.Text)) && p.Name != "" && slices.Equal(wordsOf(p.Name), wordsOf(flag.Name))
+		hasSameValue := hasSameItems || isEqual(p.Text, flag.Text)
+		return hasSameValue && p.Name != "" && slices.Equal(wordsOf(p.Name), wordsOf(flag.Name))
 	})
 }
 

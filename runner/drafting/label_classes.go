@@ -40,7 +40,8 @@ func (s *labelSearch) nameClasses() (mapping, source string) {
 
 	// A rare class may be absent from the trial, and a name that no object has does no harm.
 	const unseen = 999
-	return fmt.Sprintf(" && seq 0 %d > {dir}/classes.txt", max(highest, unseen)), "without names: replace seq by {names=FILE}"
+	return fmt.Sprintf(" && seq 0 %d > {dir}/classes.txt", max(highest, unseen)),
+		"without names: replace seq by {names=FILE}"
 }
 
 func (s *labelSearch) highestClass() (highest int) {

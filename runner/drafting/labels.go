@@ -31,8 +31,9 @@ type labelGuess struct {
 	unread, advice string
 	// texts has the class or the text of each sample, if those are the labels.
 	texts []string
-	// samples counts the main files.
-	samples int
+	// samples counts the main files, and mainPattern matches them, unless it is "".
+	samples     int
+	mainPattern string
 }
 
 // asAdvice returns a guess without labels, which tells the user how to accept this one.
@@ -99,12 +100,13 @@ func (d *drafter) guessLabels(dir string, files []string) labelGuess {
 			s.mains = mains
 			s.problem = nil
 			guess = s.withPatterns(s.findLabels(), media, lists.Filter(media, isMask))
-			guess.advice = strings.TrimSpace(guess.advice + " Several images have each number, and the draft takes only " +
-				pattern + " for samples. To take others, change {image=…} in generator and before.")
+			guess.advice = strings.TrimSpace(guess.advice + " Several images have each number, and only " + pattern +
+				" are taken for samples. To take others, change {image=…} in generator and before.")
 		}
 	}
 
 	guess.samples = len(s.mains)
+	guess.mainPattern = s.patternOfOnly(s.mains)
 	guess.format = cmp.Or(guess.format, "files")
 	if s.problem != nil {
 		guess.problem = s.problem.Error()
@@ -129,8 +131,11 @@ func (s *labelSearch) withPatterns(guess labelGuess, media, masks []string) labe
 // findLabels prefers label files. Paths give the labels only if no such file is unread or contradicts them.
 func (s *labelSearch) findLabels() labelGuess {
 	guess := firstGuess(s.standard, s.objects)
-	if guess.source != "" || s.problem != nil { // the files of objects are there, but invalid
+	if guess.source != "" {
 		return guess
+	}
+	if s.problem != nil { // the files are invalid as objects, but may have texts
+		return firstGuess(s.ownTexts, s.list)
 	}
 
 	inFolders := s.folders()
@@ -212,8 +217,8 @@ func (s *labelSearch) withMasks(guess labelGuess, masks []string) labelGuess {
 	guess.source = "masks in " + patterns[0] + humanize.Optional(", and %s", guess.source)
 	guess.format = "files"
 	if len(patterns) > 1 {
-		guess.advice = fmt.Sprintf("Each image has several masks, and the draft reads only {mask=%s}. To use %s, change "+
-			"that pattern in generator and before.", patterns[0], strings.Join(patterns[1:], " or "))
+		guess.advice = fmt.Sprintf("Each image has several masks, and the draft reads only {mask=%s}. To use %s, "+
+			"change that pattern in generator and before.", patterns[0], strings.Join(patterns[1:], " or "))
 	}
 	return guess
 }
@@ -238,7 +243,8 @@ func (s *labelSearch) description() string {
 		text := s.textOf(file)
 		lines := strings.Count(text, "\n") + 1
 		hasLineForEach := len(s.mains) > 1 && (lines == len(s.mains) || lines == len(s.mains)+1)
-		mentionsSample := strings.Contains(text, path.Base(s.mains[0])) || (len(stem) > 2 && strings.Contains(text, stem))
+		mentionsSample := strings.Contains(text, path.Base(s.mains[0])) ||
+			(len(stem) > 2 && strings.Contains(text, stem))
 		return hasLineForEach || mentionsSample || len(rowsOf(s.dir, file)) >= max(2, len(s.mains))
 	})
 	return file

@@ -227,7 +227,7 @@ def repeat_random() -> None:
     """Replaces the entropy of the module random by a sequence that is the same in each call."""
     seed: Any = random.Random.seed
     kind: Any = random.Random
-    kind.seed = lambda self, a=None, *rest, **keywords: seed(self, SEEDS.random() if a is None else a, *rest, **keywords)
+    kind.seed = lambda self, a=None, version=2: seed(self, SEEDS.random() if a is None else a, version)
     for name in "uniform", "randrange":  # randint calls randrange
         setattr(kind, name, reporting(getattr(kind, name), first=1))
 

@@ -201,7 +201,7 @@ var probeFrame = regexp.MustCompile(`  File ".*/probe/(sitecustomize|hone_probe)
 
 // cannotStart matches the output of a program that is missing or broken, whatever its arguments are.
 var cannotStart = regexp.MustCompile(
-	`(?m)^(ModuleNotFound|Import|Syntax|Indentation|Name)Error\b|: (command )?not found$|can't open file|No module named`)
+	`(?m)^(ModuleNotFound|Import|Syntax|Indentation|Name)Error\b|: (command )?not found$|can't open|No module named`)
 
 // refusesOutput matches the output of a program that will not replace its earlier files.
 var refusesOutput = regexp.MustCompile(`(?i)already|exists|not empty|overwrit`)

@@ -31,7 +31,8 @@ func TestMakeFromWorksWhileAnotherCommandServesTheProject(t *testing.T) {
 	stop()
 
 	server = freeAddress(t)
-	launchUntil(t, exec.Command(honeBinary(t), "serve", "--data", dir+"/.hone/server", "--listen", server), "hone serves")
+	serve := exec.Command(honeBinary(t), "serve", "--data", dir+"/.hone/server", "--listen", server)
+	launchUntil(t, serve, "hone serves")
 	makeIn("served", " --seed 3")
 	makeIn("served-named", " --seed 4 --server "+server)
 }
