@@ -36,7 +36,7 @@ func (o *scriptOutput) findTable(dir string, c scriptCall) (rows []records.Recor
 		return nil, pattern != "", err
 	}
 	if pattern != "" {
-		rows, err = readMatchingTables(dir, paths, pattern)
+		rows, err = o.readMatchingTables(dir, paths, pattern, c)
 		return rows, true, err
 	}
 
@@ -54,12 +54,13 @@ func (o *scriptOutput) findTable(dir string, c scriptCall) (rows []records.Recor
 		return nil, false, nil
 	}
 
-	rows, err = readTable(dir, data[0])
+	rows, notes, err := readTable(dir, data[0], c)
 	if isSingle && (len(rows) > 1 || err != nil) {
 		o.notify("table", fmt.Sprintf("The whole of %s counts as one sample. If each row is one, add {rows=%[1]s} to the "+
 			"generator's command.", data[0]))
 		return nil, false, nil //nolint:nilerr // a file that is no valid table can still be one sample
 	}
+	o.reportTable(data[0], notes)
 	return rows, true, err
 }
 
@@ -76,7 +77,7 @@ func refuseAmbiguous(dir string, data []string, c scriptCall) error {
 		return nil
 	}
 	for _, path := range lists.Filter(data, records.IsTable) {
-		rows, _ := readTable(dir, path) // it then is an ordinary file
+		rows, _, _ := readTable(dir, path, c) // it then is an ordinary file
 		hasAll := len(rows) == c.count && (len(data) == 1 || !ofOneSample.MatchString(path))
 		lacksSome := len(rows) > len(data) && len(rows) < c.count && !ofOneSample.MatchString(path)
 		if hasAll || lacksSome {
@@ -90,7 +91,9 @@ func refuseAmbiguous(dir string, data []string, c scriptCall) error {
 // ofOneSample matches a path that has a sample's position, such as 7/series.csv or series_7.csv.
 var ofOneSample = regexp.MustCompile(`^(\D*[/_-])?0*\d{1,3}[/._]\D*$`)
 
-func readMatchingTables(dir string, paths []string, pattern string) (all []records.Record, _ error) {
+func (s *script) readMatchingTables(
+	dir string, paths []string, pattern string, c scriptCall,
+) (all []records.Record, _ error) {
 	tables, err := folder.Matching(paths, pattern)
 	if tables == nil {
 		found := humanize.List(humanize.Abbreviate(paths, 12))
@@ -98,24 +101,34 @@ func readMatchingTables(dir string, paths []string, pattern string) (all []recor
 	}
 
 	folder.SortByNumber(tables)
+	c.count = max(1, c.count/len(tables))
 	for _, table := range tables {
-		rows, err := readTable(dir, table)
+		rows, notes, err := readTable(dir, table, c)
 		if err != nil {
 			return nil, err
 		}
+		s.reportTable(table, notes)
 		all = append(all, rows...)
 	}
 	return all, nil
 }
 
-func readTable(dir, name string) ([]records.Record, error) {
+func readTable(dir, name string, c scriptCall) (_ []records.Record, notes []string, _ error) {
 	path := filepath.Join(dir, name)
 	if info, err := os.Lstat(path); err != nil || !info.Mode().IsRegular() {
-		return nil, fmt.Errorf("the table %s is no regular file: copy it into {dir}", name)
+		return nil, nil, fmt.Errorf("the table %s is no regular file: copy it into {dir}", name)
 	}
-	rows, err := records.Read(path)
+	table, err := records.ReadTable(path)
 	if err != nil {
-		return nil, fmt.Errorf("the table %s: %w", name, err)
+		return nil, nil, fmt.Errorf("the table %s: %w", name, err)
 	}
-	return rows, nil
+	table.Expect(c.count)
+	return table.Rows, table.Notes, nil
+}
+
+// reportTable shows the notes of the first table that has so many.
+func (s *script) reportTable(name string, notes []string) {
+	for i, note := range notes {
+		s.notify(fmt.Sprint("table note ", i), fmt.Sprintf("The generator's table %s: %s", name, note))
+	}
 }

@@ -56,9 +56,13 @@ func plain(text string) string {
 }
 
 func (r *reading) readTruthTable() (*truthTable, error) {
-	rows, err := records.Read(r.GroundTruth)
-	if len(rows) == 0 {
+	table, err := records.ReadTable(r.GroundTruth)
+	if err != nil || len(table.Rows) == 0 {
 		return nil, cmp.Or(err, fmt.Errorf("it has no rows: %s", r.groundTruthRemedy()))
+	}
+	rows := table.Rows
+	for _, note := range table.Notes {
+		r.results.Warnf("%s: %s", r.GroundTruth, note)
 	}
 
 	t := &truthTable{

@@ -27,11 +27,12 @@ func (r *reader) readTables() error {
 
 	splits := map[string]bool{}
 	for _, file := range files {
-		rows, err := records.Read(r.Source.Path(file))
+		table, err := records.ReadTable(r.Source.Path(file))
 		if err != nil {
 			return fmt.Errorf("%s: %w", file, err)
 		}
-		for _, row := range rows {
+		r.Source.WarnOf(file, table.Notes)
+		for _, row := range table.Rows {
 			splits[row.Text("split")+row.Text("Split")] = true
 			r.add(file, func() (*Content, error) { return &Content{Record: maps.Clone(row)}, nil })
 		}

@@ -128,3 +128,10 @@ func (s *Set) Remarks() (notes, warnings []string) {
 	warnings = sentences(slices.DeleteFunc(leftOut, isExpected))
 	return notes, append(warnings, s.warnings...)
 }
+
+// WarnOf adds warnings about one of the set's files.
+func (s *Set) WarnOf(file string, warnings []string) {
+	for _, warning := range warnings {
+		s.warnings = append(s.warnings, s.Path(file)+": "+warning)
+	}
+}

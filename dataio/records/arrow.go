@@ -14,26 +14,44 @@ import (
 	"hone/internal/humanize"
 )
 
-func decodeParquet(content []byte) (_ []Record, err error) {
+func (t *Table) decodeParquet(content []byte) (err error) {
 	defer recoverAs(&err)
 	table, err := pqarrow.ReadTable(context.Background(), bytes.NewReader(content), nil,
 		pqarrow.ArrowReadProperties{}, memory.DefaultAllocator)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer table.Release()
-	return rowsOf(array.NewTableReader(table, 0))
+	return t.addBatches(array.NewTableReader(table, 0))
 }
 
-// decodeArrow reads a stream, as Hugging Face's datasets saves it, or a file, which has a stream after its signature.
-func decodeArrow(content []byte) (_ []Record, err error) {
+// decodeArrow reads a stream, as Hugging Face's datasets saves it, or a file. Only the footer of a file says where its
+// batches are: polars writes no valid stream before it.
+func (t *Table) decodeArrow(content []byte) (err error) {
 	defer recoverAs(&err)
-	content = bytes.TrimPrefix(content, []byte("ARROW1\x00\x00"))
-	reader, err := ipc.NewReader(bytes.NewReader(content))
-	if err != nil {
-		return nil, err
+	if !bytes.HasPrefix(content, ipc.Magic) {
+		stream, err := ipc.NewReader(bytes.NewReader(content))
+		if err != nil {
+			return err
+		}
+		return t.addBatches(stream)
 	}
-	return rowsOf(reader)
+
+	file, err := ipc.NewFileReader(bytes.NewReader(content))
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	for i := range file.NumRecords() {
+		batch, err := file.RecordBatch(i)
+		if err == nil {
+			err = t.addBatch(batch)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // recoverAs reports the panic with which the library rejects some files.
@@ -43,23 +61,29 @@ func recoverAs(err *error) {
 	}
 }
 
-func rowsOf(reader array.RecordReader) (rows []Record, _ error) {
+func (t *Table) addBatches(reader array.RecordReader) error {
 	defer reader.Release()
 	for reader.Next() {
-		batch := reader.RecordBatch()
-		for i := range int(batch.NumRows()) {
-			row := Record{}
-			for c, column := range batch.Columns() {
-				value, err := valueOf(column, i)
-				if err != nil {
-					return nil, fmt.Errorf("row %d, column %s: %w", len(rows)+1, batch.ColumnName(c), err)
-				}
-				row[batch.ColumnName(c)] = value
-			}
-			rows = append(rows, row)
+		if err := t.addBatch(reader.RecordBatch()); err != nil {
+			return err
 		}
 	}
-	return rows, reader.Err()
+	return reader.Err()
+}
+
+func (t *Table) addBatch(batch arrow.RecordBatch) error {
+	for i := range int(batch.NumRows()) {
+		row := Record{}
+		for c, column := range batch.Columns() {
+			value, err := valueOf(column, i)
+			if err != nil {
+				return fmt.Errorf("row %d, column %s: %w", len(t.Rows)+1, batch.ColumnName(c), err)
+			}
+			row[batch.ColumnName(c)] = value
+		}
+		t.Rows = append(t.Rows, row)
+	}
+	return nil
 }
 
 func valueOf(column arrow.Array, row int) ([]byte, error) {

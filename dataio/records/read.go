@@ -7,19 +7,38 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"reflect"
 	"strings"
 )
 
+// Table is the content of a file.
+type Table struct {
+	Rows []Record
+	// Notes tell the user of skipped lines and of guesses, in sentences that do not name the file.
+	Notes []string
+
+	// whole is a JSON document that may also be a single row. isNested is set if Rows are only one of its values.
+	whole    Record
+	isNested bool
+}
+
+// Expect reads a document that may be one row as that, unless a writer of that many rows is likely to mean its table.
+func (t *Table) Expect(rows int) {
+	if t.whole != nil && (rows == 1 || (t.isNested && len(t.Rows) != rows)) {
+		*t = Table{Rows: []Record{t.whole}}
+	}
+}
+
+type decoder func(t *Table, content []byte) error
+
 // decoders has the function for each extension.
-var decoders = map[string]func([]byte) ([]Record, error){
-	".jsonl":   asText(decodeObjects),
-	".ndjson":  asText(decodeObjects),
-	".json":    asText(decodeDocument),
-	".csv":     asText(decodeCSV),
-	".tsv":     asText(decodeTSV),
-	".parquet": decodeParquet,
-	".arrow":   decodeArrow,
+var decoders = map[string]decoder{
+	".jsonl":   asText((*Table).decodeLines),
+	".ndjson":  asText((*Table).decodeLines),
+	".json":    asText((*Table).decodeDocument),
+	".csv":     asText((*Table).decodeCSV),
+	".tsv":     asText((*Table).decodeTSV),
+	".parquet": (*Table).decodeParquet,
+	".arrow":   (*Table).decodeArrow,
 }
 
 func extensionOf(path string) string {
@@ -29,8 +48,17 @@ func extensionOf(path string) string {
 // IsTable reports whether a file has the extension of a format that [Read] knows.
 func IsTable(path string) bool { return decoders[extensionOf(path)] != nil }
 
-// Read returns the rows of a file. The caller adds the file's name to an error.
+// Read returns the rows of [ReadTable], or nil after an error.
 func Read(path string) ([]Record, error) {
+	table, err := ReadTable(path)
+	if err != nil {
+		return nil, err
+	}
+	return table.Rows, nil
+}
+
+// ReadTable reads a file. The caller adds the file's name to an error.
+func ReadTable(path string) (*Table, error) {
 	if !IsTable(path) {
 		return nil, errors.New("its format is unknown: save it as .jsonl, .json, .csv, .tsv, .parquet or .arrow")
 	}
@@ -41,7 +69,8 @@ func Read(path string) ([]Record, error) {
 	if err != nil {
 		return nil, err
 	}
-	return decoders[extensionOf(path)](content)
+	table := &Table{}
+	return table, decoders[extensionOf(path)](table, content)
 }
 
 // HasList reports whether a regular JSON file has a list of rows, and not one object or conversation.
@@ -50,9 +79,8 @@ func HasList(path string) bool {
 		return false
 	}
 	content, _ := os.ReadFile(path) // Read reports an error
-	rows, err := decodeDocument(content)
-	whole, _ := decodeObjects(content)
-	return err == nil && (len(rows) != 1 || !reflect.DeepEqual(rows, whole))
+	rows, err := decodeList(content)
+	return err == nil && !isOneRow(rows, content)
 }
 
 func decompress(content []byte) ([]byte, error) {

@@ -41,6 +41,15 @@ func TestValuesStayAsTheyAreWritten(t *testing.T) {
 		{"a.jsonl", `{"a": NaN, "b": "<NaN>"}`, `{"a":null,"b":"<NaN>"}`},
 		{"a.json", `[{"a": 1}, {"a": 2}]`, `{"a":1}{"a":2}`},
 		{"a.json", `{"model": "m", "data": [{"a": 1}]}`, `{"a":1}`},
+		{"a.json", `{"messages":` + chat + `}`, `{"messages":` + chat + `}`},
+		{"a.json", `{"a": {"0": 1, "1": null}, "b": {"0": "x"}}`, `{"a":1,"b":"x"}{"a":null,"b":null}`},
+		{"a.json", `{"a": [1, 2], "b": [[3], "4"]}`, `{"a":1,"b":[3]}{"a":2,"b":"4"}`},
+		{"a.json", `{"columns": ["a"], "index": [0], "data": [[1.0]]}`, `{"a":1.0}`},
+		{"a.jsonl", `{"a": [1, 2], "b": [3, 4]}`, `{"a":[1,2],"b":[3,4]}`},
+		{"a.csv", "Questions\n\na|b\n\xe9| 1\na|b\nx|2\nTotal|\n", `{"a":"é","b":" 1"}{"a":"x","b":"2"}`},
+		{"a.csv", "sql\nSELECT 1;\nSELECT 2;\n", `{"sql":"SELECT 1;"}{"sql":"SELECT 2;"}`},
+		{"a.csv", "code\n\"```\nx\n```\"\n", "{\"code\":\"```\\nx\\n```\"}"},
+		{"a.tsv", "text\na, b\nc, d\n", `{"text":"a, b"}{"text":"c, d"}`},
 		{"a.json", chat, `{"messages":` + chat + `}`},
 		{"a.csv", ",id,text\n0,007,\" a,\nb\"\n1,NA,\n", `{"id":"007","text":" a,\nb"}{"id":"NA","text":""}`},
 		{"a.csv", "a;b\n1,5;2\n", `{"a":"1,5","b":"2"}`},
@@ -59,12 +68,31 @@ func TestAMalformedTableIsRefused(t *testing.T) {
 	for _, c := range []struct{ file, content, want string }{
 		{"a.jsonl", "{\"a\": 1}\n{\"a\": ", "row 2 is no JSON object"},
 		{"a.csv", "text,label\nyes, please,1\n", "line 2"},
-		{"a.csv", "a,a\n1,2\n", "a name of its own"},
-		{"a.csv", "a\n\xe9\n", "UTF-8"},
+		{"a.csv", "text,label\n\"no\" she said,1\n\"yes\",2\n", "line 2 has a quote"},
 		{"a.parquet", "PAR1", "parquet"},
 	} {
 		if got := read(t, c.file, c.content); !strings.Contains(got, c.want) {
 			t.Errorf("%q: got %s, want %s", c.content, got, c.want)
+		}
+	}
+}
+
+func TestAnObjectIsOneRowIfItsWriterWasAskedForOne(t *testing.T) {
+	for _, c := range []struct {
+		document        string
+		asked, wantRows int
+	}{
+		{`{"tokens": ["a", "b"], "tags": [0, 1]}`, 1, 1},
+		{`{"tokens": ["a", "b"], "tags": [0, 1]}`, 3, 2},
+		{`{"text": {"0": "a", "1": "b"}}`, 1, 2},
+		{`{"question": "?", "answers": [{"a": 1}, {"a": 2}]}`, 3, 1},
+		{`{"model": "m", "results": [{"a": 1}, {"a": 2}]}`, 2, 2},
+	} {
+		var table Table
+		err := table.decodeDocument([]byte(c.document))
+		table.Expect(c.asked)
+		if err != nil || len(table.Rows) != c.wantRows {
+			t.Errorf("%s, for %d rows: got %s, %v", c.document, c.asked, table.Rows, err)
 		}
 	}
 }
@@ -87,6 +115,8 @@ func TestParquetAndArrowKeepTheirTypes(t *testing.T) {
 	writer, _ := ipc.NewFileWriter(&file, ipc.WithSchema(schema))
 	_ = writer.Write(batch)
 	_ = writer.Close()
+
+	copy(file.Bytes()[8:], "no stream") // as polars writes it
 
 	for name, content := range map[string]string{"a.parquet": parquet.String(), "a.arrow": file.String()} {
 		if got := read(t, name, content); got != row {
@@ -111,8 +141,9 @@ func FuzzTextRowsAreValidJSON(f *testing.F) {
 	f.Add([]byte("a,b\n1,\"2\"\n"))
 	f.Fuzz(func(t *testing.T, content []byte) {
 		for _, extension := range []string{".json", ".csv", ".tsv"} {
-			rows, _ := decoders[extension](content)
-			for _, row := range rows {
+			var table Table
+			_ = decoders[extension](&table, content)
+			for _, row := range table.Rows {
 				if len(row.AsMember().Bytes) == 0 {
 					t.Errorf("%s cannot be encoded", row)
 				}

@@ -2,35 +2,34 @@ package records
 
 import (
 	"bytes"
-	"encoding/csv"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 	"regexp"
-	"slices"
-	"strings"
-	"unicode/utf8"
+	"strconv"
 
+	"hone/dataio/tabletext"
 	"hone/internal/lists"
 	"hone/media/chat"
 )
 
-// asText checks the encoding for a decoder of text.
-func asText(decode func([]byte) ([]Record, error)) func([]byte) ([]Record, error) {
-	return func(content []byte) ([]Record, error) {
-		if !utf8.Valid(content) {
-			return nil, errors.New("it has another encoding than UTF-8: save it as that")
-		}
-		return decode(bytes.TrimPrefix(content, []byte("\uFEFF")))
+// asText converts the encoding for a decoder of text.
+func asText(decode decoder) decoder {
+	return func(t *Table, content []byte) error {
+		text := tabletext.NewText(bytes.NewReader(content))
+		content, _ = io.ReadAll(text) // reading from memory cannot fail
+		t.Notes = text.Notes("It")
+		return decode(t, content)
 	}
 }
 
-var stringOrNaN = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|NaN`)
+var stringOrNaN = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|NaN|-?Infinity`)
 
-// withoutNaN writes null for NaN, which is how Python saves a missing value of pandas.
+// withoutNaN writes null for NaN, which is how Python saves a missing value of pandas, and for Infinity.
 func withoutNaN(content []byte) []byte {
-	if !bytes.Contains(content, []byte("NaN")) {
+	if !bytes.Contains(content, []byte("NaN")) && !bytes.Contains(content, []byte("Infinity")) {
 		return content
 	}
 	return stringOrNaN.ReplaceAllFunc(content, func(match []byte) []byte {
@@ -39,6 +38,14 @@ func withoutNaN(content []byte) []byte {
 		}
 		return []byte("null")
 	})
+}
+
+func (t *Table) decodeLines(content []byte) (err error) {
+	t.Rows, err = decodeObjects(content)
+	if err != nil && json.Valid(withoutNaN(content)) { // a list, under the extension of lines
+		t.Rows, err = decodeList(content)
+	}
+	return err
 }
 
 // decodeObjects reads JSON lines. A list of messages is a row with the key messages.
@@ -65,8 +72,8 @@ func decodeObjects(content []byte) (rows []Record, _ error) {
 // listKeys are those under which a document may have its rows.
 var listKeys = []string{"data", "rows", "records", "examples", "samples"}
 
-// decodeDocument reads a list of objects, an object with such a list, or JSON lines, which also get the extension json.
-func decodeDocument(content []byte) ([]Record, error) {
+// decodeList reads a list of objects, an object with such a list, or JSON lines, which also get the extension json.
+func decodeList(content []byte) ([]Record, error) {
 	var items []json.RawMessage
 	if json.Unmarshal(withoutNaN(content), &items) == nil && chat.Parse(content) == nil {
 		lines := lists.Map(items, func(item json.RawMessage) []byte { return item })
@@ -76,7 +83,7 @@ func decodeDocument(content []byte) ([]Record, error) {
 	rows, err := decodeObjects(content)
 	for _, key := range listKeys {
 		if len(rows) == 1 && typeOf(rows[0][key]) == '[' {
-			if listed, err := decodeDocument(rows[0][key]); err == nil {
+			if listed, err := decodeList(rows[0][key]); err == nil {
 				return listed, nil
 			}
 		}
@@ -84,61 +91,99 @@ func decodeDocument(content []byte) ([]Record, error) {
 	return rows, err
 }
 
-func decodeCSV(content []byte) ([]Record, error) {
-	reader := csv.NewReader(bytes.NewReader(content))
-	header, _, _ := bytes.Cut(content, []byte("\n"))
-	if at := bytes.IndexAny(header, ";\t"); at >= 0 && !bytes.ContainsRune(header, ',') {
-		reader.Comma = rune(header[at])
+// decodeDocument reads a list of rows, or the table that a single object has in any other layout.
+func (t *Table) decodeDocument(content []byte) (err error) {
+	content = bytes.TrimSpace(withoutNaN(content))
+	t.Rows, err = decodeList(content)
+	if err != nil || !isOneRow(t.Rows, content) || chat.Parse(content) != nil {
+		return err
+	}
+	found, _, err := tabletext.FindTable(content, "", "")
+	if found == nil {
+		return err
 	}
 
-	lines, err := reader.ReadAll()
-	if err != nil {
-		return nil, fmt.Errorf("%w: put quotes around a text that has a comma, a quote or a line break", err)
+	t.isNested = found.Path != ""
+	if found.MayBeRow || t.isNested {
+		t.whole = t.Rows[0]
 	}
-	return withHeader(lines)
-}
-
-// decodeTSV reads a file with the quoting of CSV, or else without any.
-func decodeTSV(content []byte) ([]Record, error) {
-	reader := csv.NewReader(bytes.NewReader(content))
-	reader.Comma = '\t'
-	lines, err := reader.ReadAll()
-
-	// Two stray quotes would join all rows between them into one cell.
-	texts := strings.FieldsFunc(string(content), func(r rune) bool { return r == '\n' || r == '\r' })
-	plain := lists.Map(texts, func(line string) []string { return strings.Split(line, "\t") })
-	isRagged := slices.ContainsFunc(plain, func(cells []string) bool { return len(cells) != max(2, len(plain[0])) })
-	if err != nil || (len(plain) > len(lines) && !isRagged) {
-		lines = plain
+	if t.isNested {
+		t.Notes = append(t.Notes, fmt.Sprintf("Its rows are read from %.60q.", found.Path))
 	}
-	return withHeader(lines)
-}
-
-// withHeader names cells by the first line. It leaves out a column without a name, which is the index of pandas,
-// and the empty rows that a spreadsheet saves at the end.
-func withHeader(lines [][]string) (rows []Record, _ error) {
-	for len(lines) > 0 && slices.Max(lines[len(lines)-1]) == "" {
-		lines = lines[:len(lines)-1]
-	}
-	if len(lines) == 0 {
-		return nil, nil
-	}
-	header := lines[0]
-	names := lists.Filter(header, func(name string) bool { return name != "" })
-	if len(names) == 0 || len(lists.Set(names)) < len(names) {
-		return nil, errors.New("its first line must give each column a name of its own")
+	if found.Objects != nil {
+		t.Rows, err = decodeList(found.Objects)
+		return err
 	}
 
-	for i, cells := range lines[1:] {
-		if len(cells) != len(header) {
-			return nil, fmt.Errorf("row %d has %d cells, and the header %d", i+1, len(cells), len(header))
-		}
+	t.Rows = lists.Map(found.Rows, func(cells []json.RawMessage) Record {
 		row := Record{}
-		for column, name := range header {
-			row.SetText(name, cells[column])
+		for column, name := range found.Names {
+			row[name] = cells[column]
+			if cells[column] == nil {
+				row[name] = []byte("null")
+			}
 		}
-		delete(row, "")
-		rows = append(rows, row)
+		return row
+	})
+	return nil
+}
+
+// isOneRow reports whether the result of decodeList is the document itself.
+func isOneRow(rows []Record, content []byte) bool {
+	if len(rows) != 1 {
+		return false
 	}
-	return rows, nil
+	whole, _ := decodeObjects(content) // a list is no object
+	return reflect.DeepEqual(rows, whole)
+}
+
+func (t *Table) decodeCSV(content []byte) error {
+	return t.decodeCells(content, false /* expectsTabs */)
+}
+
+func (t *Table) decodeTSV(content []byte) error { return t.decodeCells(content, true /* expectsTabs */) }
+
+// decodeCells reads delimited text. It leaves out a column without a name, which is the index of pandas.
+func (t *Table) decodeCells(content []byte, expectsTabs bool) error {
+	if len(bytes.TrimSpace(content)) == 0 {
+		return nil
+	}
+	lines, err := tabletext.NewExactLines(content, expectsTabs)
+	if err != nil {
+		return err
+	}
+	grid, err := tabletext.NewGrid("", lines, false /* ragged */)
+	if err != nil {
+		return err
+	}
+
+	// Unlike the columns of DuckDB, keys may differ only in case.
+	names := grid.Header
+	named := lists.Filter(names, func(name string) bool { return name != "" })
+	if len(lists.Set(named)) < len(named) {
+		names = grid.Names
+	}
+	for {
+		line, err := grid.Next()
+		if errors.Is(err, io.EOF) {
+			t.Notes = append(t.Notes, grid.Notes()...)
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+
+		if _, err := strconv.Atoi(line.Cells[0]); grid.HasRowNames && err != nil { // it would be lost
+			return fmt.Errorf("line %d has a value more than the header: put quotes around a text that has a comma, "+
+				"or name the first column", line.Number)
+		}
+
+		row := Record{}
+		for column, name := range names {
+			if grid.Header[column] != "" {
+				row.SetText(name, line.Cells[column])
+			}
+		}
+		t.Rows = append(t.Rows, row)
+	}
 }

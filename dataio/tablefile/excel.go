@@ -12,6 +12,7 @@ import (
 
 	"github.com/xuri/excelize/v2"
 
+	"hone/dataio/tabletext"
 	"hone/internal/cleanup"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
@@ -106,7 +107,7 @@ func (b *sheetLines) detectFormats(book *excelize.File, sheet string) (err error
 	}
 	defer cleanup.Join(&err, formattedRows.Close)
 
-	for range headLines {
+	for range tabletext.HeadLines {
 		if !rawRows.Next() || !formattedRows.Next() {
 			break
 		}
@@ -144,15 +145,15 @@ func (b *sheetLines) detectFormats(book *excelize.File, sheet string) (err error
 	return nil
 }
 
-// next returns the next row, with its dates and booleans as text and its merged cells filled in, or io.EOF.
-func (b *sheetLines) next() (line, error) {
+// Next returns the next row, with its dates and booleans as text and its merged cells filled in, or io.EOF.
+func (b *sheetLines) Next() (tabletext.Line, error) {
 	if !b.rows.Next() {
-		return line{}, cmp.Or(b.rows.Error(), io.EOF)
+		return tabletext.Line{}, cmp.Or(b.rows.Error(), io.EOF)
 	}
 
 	cells, err := b.rows.Columns(excelize.Options{RawCellValue: true})
 	if err != nil {
-		return line{}, err
+		return tabletext.Line{}, err
 	}
 
 	b.number++
@@ -166,7 +167,7 @@ func (b *sheetLines) next() (line, error) {
 			cells[i] = b.formatDate(c)
 		}
 	}
-	return line{b.merges.fill(b.number, cells), b.number}, nil
+	return tabletext.Line{Cells: b.merges.fill(b.number, cells), Number: b.number}, nil
 }
 
 // formatDate formats a serial day number as a date, a date and time, or only a time of day if it is below 1.

@@ -14,6 +14,7 @@ import (
 	"regexp"
 	"strings"
 
+	"hone/dataio/tabletext"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 )
@@ -22,7 +23,7 @@ import (
 // and MLflow write it. part is the name of the DuckDB table to create, and name the file's name in messages.
 func (f *TableFile) loadJSON(ctx context.Context, part, name string, in io.Reader, options ReadOptions) error {
 	keepRaw := options.RawRows
-	text := bufio.NewReaderSize(newCleanText(in), 64<<10)
+	text := bufio.NewReaderSize(tabletext.NewText(in), 64<<10)
 
 	// Peek at the first byte that is not a space.
 	start := byte(' ')
@@ -44,14 +45,14 @@ func (f *TableFile) loadJSON(ctx context.Context, part, name string, in io.Reade
 	// Several objects are rows; a single object may contain a whole table. consumed keeps the bytes that the decoder
 	// reads, so that they can be read again as rows.
 	var consumed bytes.Buffer
-	values := json.NewDecoder(&nonFiniteFilter{in: bufio.NewReader(io.TeeReader(text, &consumed))})
+	values := json.NewDecoder(ValidJSON(io.TeeReader(text, &consumed)))
 	var first json.RawMessage
 	if err := values.Decode(&first); err != nil || values.More() {
 		return f.loadObjects(ctx, part, name, io.MultiReader(&consumed, text), keepRaw)
 	}
 
 	// The file is a single object. If it contains no table, it is itself the only row.
-	table, note, err := findTable(first, name, options.Sheet)
+	table, note, err := tabletext.FindTable(first, name, options.Sheet)
 	if err != nil {
 		return err
 	}
@@ -61,67 +62,25 @@ func (f *TableFile) loadJSON(ctx context.Context, part, name string, in io.Reade
 	if table == nil {
 		return f.loadObjects(ctx, part, name, &consumed, keepRaw)
 	}
-	if table.objects != nil {
-		return f.loadObjects(ctx, part, name, bytes.NewReader(table.objects), keepRaw)
+	if table.Objects != nil {
+		return f.loadObjects(ctx, part, name, bytes.NewReader(table.Objects), keepRaw)
 	}
 
 	// The table consists of names and cells, so load it like the lines of a CSV file.
-	g := grid{} // only for uniqueNames
 	f.tables = append(f.tables, part)
 	row := 0
-	nextLine := func() (line, error) {
-		if row == len(table.rows) {
-			return line{}, io.EOF
+	nextLine := func() (tabletext.Line, error) {
+		if row == len(table.Rows) {
+			return tabletext.Line{}, io.EOF
 		}
 		row++
-		return line{table.rows[row-1], row}, nil
+		return tabletext.Line{Cells: lists.Map(table.Rows[row-1], tabletext.CellOf), Number: row}, nil
 	}
-	return f.textBatches(ctx, g.uniqueNames(table.names), nextLine).createTable(ctx, f.conn, part)
+	return f.textBatches(ctx, tabletext.UniqueNames(table.Names), nextLine).createTable(ctx, f.conn, part)
 }
 
 // RawRowColumn is the column that holds a row of JSON as it was written.
 const RawRowColumn = "_row"
-
-// nonFiniteFilter is a reader that replaces NaN and Infinity, which Python writes although they are invalid JSON, with
-// "". It preserves byte offsets.
-type nonFiniteFilter struct {
-	in              *bufio.Reader
-	quoted, escaped bool // whether the reader is inside a string, and just after a backslash in it
-	letters         int  // letters of NaN or Infinity seen so far
-}
-
-// Read implements io.Reader.
-func (p *nonFiniteFilter) Read(b []byte) (int, error) {
-	n, err := p.in.Read(b)
-	for i, c := range b[:n] {
-		switch {
-		// Inside a string, only look for the closing quote. Outside, N or I starts NaN or Infinity. The word's first
-		// two letters become quotes, and the other letters become spaces.
-		case p.quoted:
-			p.quoted = p.escaped || c != '"'
-			p.escaped = !p.escaped && c == '\\'
-		case c == '"':
-			p.quoted = true
-		case c == '-': // -"" would be invalid, so the sign of -Infinity becomes a space
-			next := b[i+1 : n]
-			if len(next) == 0 {
-				next, _ = p.in.Peek(1) // an error ends the JSON anyway
-			}
-			if len(next) > 0 && next[0] == 'I' {
-				b[i] = ' '
-			}
-		case p.letters == 0 && (c == 'N' || c == 'I'), p.letters == 1:
-			b[i] = '"'
-			p.letters++
-		case p.letters > 1 && ((c >= 'a' && c <= 'z') || c == 'N'):
-			b[i] = ' '
-		default:
-			p.letters = 0
-		}
-	}
-
-	return n, err
-}
 
 // unknownType matches the types that DuckDB infers for a field that is always null or has mixed types. DuckDB gives the
 // structure as JSON, such as {"a":"NULL","b":["JSON"]}. loadObjects reads such fields as text.

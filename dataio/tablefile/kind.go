@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/dataio/tabletext"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
@@ -53,9 +54,7 @@ type declaration struct {
 }
 
 // MissingMarkers mark a missing value in any column. The first is the empty cell.
-var MissingMarkers = []string{"", "NA", "N/A", "n/a", "NaN", "nan", "NAN", "NULL",
-	"null", "Null", "None", "nil", "<NA>", "<null>", "NaT", `\N`, "-", "--", "—", "?",
-	"#N/A", "#N/A N/A", "#NA", "#NULL!", "#REF!", "#VALUE!", "#DIV/0!", "#NAME?", "#NUM!"}
+var MissingMarkers = tabletext.MissingMarkers
 
 // numericPlaceholders, in lower case, also mark a missing value in columns of numbers, dates or times. They include
 // infinities, which fit in no bin.
@@ -124,7 +123,7 @@ func (f *TableFile) inferColumns(ctx context.Context, r ReadOptions) error {
 			continue
 		}
 
-		// Drop an empty column that has no name. A blank header cell is named "column N", counting from 1 (grid.go).
+		// Drop an empty column that has no name. A blank header cell is named "column N", counting from 1.
 		if col.nonNull == 0 && strings.HasPrefix(col.Name, "column ") {
 			continue
 		}

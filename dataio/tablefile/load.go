@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 
+	"hone/dataio/tabletext"
 	"hone/internal/invalid"
 )
 
@@ -80,44 +81,41 @@ func (f *TableFile) load(ctx context.Context, part, path, name string, options R
 	}
 
 	// Any other file is delimited text.
-	text := newCleanText(contents)
-	lines, err := newTextLines(name, text)
+	text := tabletext.NewText(contents)
+	lines, err := tabletext.NewLines(name, text)
 	if err != nil {
 		return err
 	}
 
 	// Semicolons are the usual delimiter where the comma is the decimal sign.
-	f.decimalComma = f.decimalComma || lines.csv.Comma == ';'
+	f.decimalComma = f.decimalComma || lines.Delimiter() == ';'
 	if err := f.loadLines(ctx, part, name, lines, false); err != nil {
 		return err
 	}
-	if text.windows1252 {
-		f.notef("%s is not UTF-8; it is decoded as Windows-1252 (Latin-1).", name)
-	}
+	f.notes = append(f.notes, text.Notes(name)...)
 	return nil
 }
 
 // loadLines creates a table from the lines of source. A grid finds the header and the rows among them. ragged is set if
 // lines may be shorter than the header, as in a spreadsheet.
-func (f *TableFile) loadLines(ctx context.Context, part, name string, source lineReader, ragged bool) error {
-	g, err := newGrid(name, source, ragged)
+func (f *TableFile) loadLines(ctx context.Context, part, name string, source tabletext.LineReader, ragged bool) error {
+	g, err := tabletext.NewGrid(name, source, ragged)
 	if err != nil {
 		return err
 	}
 
 	f.tables = append(f.tables, part)
-	next := func() (line, error) {
-		r, err := g.next()
+	next := func() (tabletext.Line, error) {
+		r, err := g.Next()
 		if err == nil {
-			f.lineNumbers.add(r.number)
+			f.lineNumbers.add(r.Number)
 		}
 		return r, err
 	}
-	if err := f.textBatches(ctx, g.names, next).createTable(ctx, f.conn, part); err != nil {
+	if err := f.textBatches(ctx, g.Names, next).createTable(ctx, f.conn, part); err != nil {
 		return err
 	}
 
-	g.noteSkipped()
-	f.notes = append(f.notes, g.notes...)
+	f.notes = append(f.notes, g.Notes()...)
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/xuri/excelize/v2"
 
+	"hone/dataio/tabletext"
 	"hone/internal/lists"
 )
 
@@ -113,7 +114,7 @@ func (m *merges) fill(row int, cells []string) []string {
 	m.active = slices.DeleteFunc(m.active, func(r mergedRange) bool { return r.bottom < row })
 
 	// Activate the ranges that begin in this row, each with the value of its first cell.
-	alone := len(m.active) == 0 && line{cells: cells}.filled() == 1
+	alone := len(m.active) == 0 && tabletext.Line{Cells: cells}.Filled() == 1
 	for ; len(m.pending) > 0 && m.pending[0].top <= row; m.pending = m.pending[1:] {
 		r := m.pending[0]
 		isTitle := alone && r.left == 0 && r.right > 0

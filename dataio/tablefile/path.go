@@ -16,6 +16,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"hone/dataio/tabletext"
 	"hone/internal/invalid"
 	"hone/internal/sqlfile"
 	"hone/loop"
@@ -114,7 +115,7 @@ func formatOf(name string, head []byte) (string, error) {
 	}
 
 	// The file is text, unless it has control characters. UTF-16 text contains zero bytes.
-	_, isUTF16 := detectUTF16(head)
+	_, isUTF16 := tabletext.DetectUTF16(head)
 	switch {
 	case extension == ".csv" || extension == ".tsv" || extension == ".tab":
 		return formatCSV, nil

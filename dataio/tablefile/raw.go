@@ -3,7 +3,6 @@
 package tablefile
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/xuri/excelize/v2"
 
+	"hone/dataio/tabletext"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 )
@@ -30,19 +30,19 @@ func OpenText(path string) (io.ReadCloser, error) {
 	return struct {
 		io.Reader
 		io.Closer
-	}{newCleanText(source), source}, nil
+	}{tabletext.NewText(source), source}, nil
 }
 
 // ValidJSON replaces NaN and Infinity, which Python writes into JSON, with empty strings.
-func ValidJSON(text io.Reader) io.Reader { return &nonFiniteFilter{in: bufio.NewReader(text)} }
+func ValidJSON(text io.Reader) io.Reader { return tabletext.ValidJSON(text) }
 
 // SplitText returns the cells of all lines of a delimited text.
 func SplitText(text string) (rows [][]string, _ error) {
-	lines, err := newTextLines("", strings.NewReader(text))
+	lines, err := tabletext.NewLines("", strings.NewReader(text))
 	for err == nil {
-		var next line
-		next, err = lines.next()
-		rows = append(rows, slices.Clone(next.cells))
+		var next tabletext.Line
+		next, err = lines.Next()
+		rows = append(rows, slices.Clone(next.Cells))
 	}
 	if !errors.Is(err, io.EOF) {
 		return nil, err

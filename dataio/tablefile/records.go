@@ -19,6 +19,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
+	"hone/dataio/tabletext"
 	"hone/internal/duck"
 	"hone/internal/lists"
 )
@@ -76,7 +77,7 @@ func (b *batches) Next() (more bool) {
 }
 
 // textBatches returns batches of string columns, with cells trimmed and missing-value markers turned into NULL.
-func (f *TableFile) textBatches(ctx context.Context, names []string, next func() (line, error)) *batches {
+func (f *TableFile) textBatches(ctx context.Context, names []string, next func() (tabletext.Line, error)) *batches {
 	fields := lists.Map(names, func(name string) arrow.Field {
 		return arrow.Field{Name: name, Type: arrow.BinaryTypes.String, Nullable: true}
 	})
@@ -98,7 +99,7 @@ func (f *TableFile) textBatches(ctx context.Context, names []string, next func()
 			}
 
 			for i, column := range columns {
-				cell := strings.TrimSpace(r.cells[i])
+				cell := strings.TrimSpace(r.Cells[i])
 				isMissing := len(cell) <= maxMarkerLength && f.missing[cell] // the length saves most lookups
 				if !isMissing {
 					column.Append(cell)

@@ -1,6 +1,4 @@
-//go:build duckdb_arrow && cgo
-
-package tablefile
+package tabletext
 
 import (
 	"bufio"
@@ -12,25 +10,25 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// cleanText is a reader that converts text in any common encoding to UTF-8 with "\n" line endings, and removes
+// Text is a reader that converts text in any common encoding to UTF-8 with "\n" line endings, and removes
 // byte-order marks and NULs. Its memory use is bounded.
-type cleanText struct {
+type Text struct {
 	in  *bufio.Reader
 	out []byte // converted bytes that have not been read yet
 	raw []byte // the buffer for one block of input
 	err error  // the input's error, returned once out is empty
-	// windows1252 is set if some input was invalid UTF-8 and was decoded as Windows-1252, which includes the printable
+	// isWindows1252 is set if some input was invalid UTF-8 and was decoded as Windows-1252, which includes the printable
 	// part of Latin-1.
-	windows1252 bool
-	afterCR     bool // whether the last byte was a carriage return
+	isWindows1252 bool
+	afterCR       bool // whether the last byte was a carriage return
 }
 
-// newCleanText detects the encoding from the first bytes.
-func newCleanText(r io.Reader) *cleanText {
+// NewText detects the encoding from the first bytes.
+func NewText(r io.Reader) *Text {
 	in := bufio.NewReaderSize(r, 64<<10)
 	head, _ := in.Peek(1 << 10) // a later read returns the error again
-	t := &cleanText{in: in, raw: make([]byte, 64<<10)}
-	if order, ok := detectUTF16(head); ok {
+	t := &Text{in: in, raw: make([]byte, 64<<10)}
+	if order, ok := DetectUTF16(head); ok {
 		t.in = bufio.NewReaderSize(unicode.UTF16(order, unicode.UseBOM).NewDecoder().Reader(in), 64<<10)
 		head, _ = t.in.Peek(3)
 	}
@@ -40,8 +38,16 @@ func newCleanText(r io.Reader) *cleanText {
 	return t
 }
 
-// detectUTF16 detects UTF-16 by its byte-order mark, or by the zero in every other byte of Latin text.
-func detectUTF16(head []byte) (order unicode.Endianness, ok bool) {
+// Notes says if the text so far, from the file of that name, was not Unicode.
+func (t *Text) Notes(name string) []string {
+	if !t.isWindows1252 {
+		return nil
+	}
+	return []string{name + " is not UTF-8; it is decoded as Windows-1252 (Latin-1)."}
+}
+
+// DetectUTF16 detects UTF-16 by its byte-order mark, or by the zero in every other byte of Latin text.
+func DetectUTF16(head []byte) (order unicode.Endianness, ok bool) {
 	switch {
 	case bytes.HasPrefix(head, []byte{0xff, 0xfe}):
 		return unicode.LittleEndian, true
@@ -70,7 +76,7 @@ func detectUTF16(head []byte) (order unicode.Endianness, ok bool) {
 }
 
 // Read implements io.Reader.
-func (t *cleanText) Read(p []byte) (int, error) {
+func (t *Text) Read(p []byte) (int, error) {
 	for len(t.out) == 0 {
 		if t.err != nil {
 			return 0, t.err
@@ -83,7 +89,7 @@ func (t *cleanText) Read(p []byte) (int, error) {
 }
 
 // fill reads one block of input and converts it into t.out, which may stay empty.
-func (t *cleanText) fill() {
+func (t *Text) fill() {
 	n, err := t.in.Read(t.raw)
 	block := t.raw[:n]
 
@@ -98,7 +104,7 @@ func (t *cleanText) fill() {
 
 	t.err = err
 	if !utf8.Valid(block) {
-		t.windows1252 = true
+		t.isWindows1252 = true
 		block = repairUTF8(block)
 	}
 	if bytes.IndexByte(block, 0) >= 0 {
@@ -135,7 +141,7 @@ func repairUTF8(block []byte) []byte {
 }
 
 // normaliseNewlines normalises line endings to "\n".
-func (t *cleanText) normaliseNewlines(block []byte) []byte {
+func (t *Text) normaliseNewlines(block []byte) []byte {
 	if len(block) == 0 {
 		return nil
 	}

@@ -1,6 +1,4 @@
-//go:build duckdb_arrow && cgo
-
-package tablefile
+package tabletext
 
 import (
 	"bytes"
@@ -9,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 )
@@ -24,11 +23,17 @@ import (
 //
 // A json.RawMessage here is valid JSON without leading space, so its first byte tells its type.
 
-// jsonTable is a table within a single JSON value, held either as names and rows or as JSON objects.
-type jsonTable struct {
-	names   []string
-	rows    [][]string
-	objects json.RawMessage // an array of objects, or one object per line; nil if names and rows are used
+// JSONTable is a table within a single JSON value, held either as names and rows or as JSON objects.
+type JSONTable struct {
+	Names []string
+	// Rows has nil for a missing value.
+	Rows [][]json.RawMessage
+	// Objects is an array of objects, or one object per line; nil if Names and Rows are used.
+	Objects json.RawMessage
+	// Path is the table's dotted path in the document, or "" if it is the whole of it.
+	Path string
+	// MayBeRow is set for lists and objects that a single row could have as its values, such as tokens and their tags.
+	MayBeRow bool
 }
 
 // jsonMember is one key of a JSON object, with its value.
@@ -73,21 +78,22 @@ func listOf(raw json.RawMessage) []json.RawMessage {
 type nestedTable struct {
 	path string
 	rows int
-	*jsonTable
+	*JSONTable
 }
 
-// findTable returns the table of a JSON document that path names, or else the table with the most rows, and a note if
+// FindTable returns the table of a JSON document that path names, or else the table with the most rows, and a note if
 // there were several. It returns nil for an object that is itself a single row, even if a path is given.
-func findTable(raw json.RawMessage, file, path string) (d *jsonTable, note string, err error) {
+func FindTable(raw json.RawMessage, file, path string) (d *JSONTable, note string, err error) {
 	tables := tablesIn(raw, "", 0)
 	lists.SortByDescending(tables, func(t nestedTable) int { return t.rows })
 
 	described := make([]string, len(tables))
 	for i, t := range tables {
+		t.Path = t.path
 		if t.path == path && path != "" {
-			return t.jsonTable, "", nil
+			return t.JSONTable, "", nil
 		}
-		described[i] = fmt.Sprintf("%s (%s)", t.path, plural(t.rows, "row"))
+		described[i] = fmt.Sprintf("%s (%s)", t.path, humanize.Count(t.rows, "row"))
 	}
 
 	switch {
@@ -95,22 +101,22 @@ func findTable(raw json.RawMessage, file, path string) (d *jsonTable, note strin
 		return nil, "", nil
 	case path != "" && tables[0].path != "": // path is ignored if the whole document is the table
 		return nil, "", invalid.Errorf("--sheet", "%s has no rows at %q", file, path).
-			WithRemedy("the file has %s", joinNames(described))
+			WithRemedy("the file has %s", humanize.List(humanize.Abbreviate(described, 40)))
 	case len(tables) > 1:
 		note = fmt.Sprintf("The rows of %s are read from %s; --sheet names another list: %s.",
-			file, described[0], joinNames(described[1:min(len(described), 6)]))
+			file, described[0], humanize.List(described[1:min(len(described), 6)]))
 	}
-	return tables[0].jsonTable, note, nil
+	return tables[0].JSONTable, note, nil
 }
 
 // tablesIn lists the tables in a JSON value, up to four levels deep. path and depth locate the value in the document.
 func tablesIn(raw json.RawMessage, path string, depth int) (tables []nestedTable) {
 	if rows := listOf(raw); len(rows) > 0 && rows[0][0] == '{' {
-		return []nestedTable{{path, len(rows), &jsonTable{objects: raw}}}
+		return []nestedTable{{path, len(rows), &JSONTable{Objects: raw}}}
 	}
 
 	members := membersOf(raw)
-	if t := objectTable(members, depth == 0); t.jsonTable != nil {
+	if t := objectTable(members, depth == 0); t.JSONTable != nil {
 		t.path = path
 		return []nestedTable{t}
 	}
@@ -126,7 +132,7 @@ func tablesIn(raw json.RawMessage, path string, depth int) (tables []nestedTable
 }
 
 // objectTable reads an object that has one of the layouts above. topLevel says that it is the whole document. The
-// result's jsonTable is nil if the object is not a table.
+// result's JSONTable is nil if the object is not a table.
 func objectTable(members []jsonMember, topLevel bool) nestedTable {
 	if len(members) == 0 {
 		return nestedTable{}
@@ -144,7 +150,7 @@ func objectTable(members []jsonMember, topLevel bool) nestedTable {
 		}
 	}
 
-	var table *jsonTable
+	var table *JSONTable
 	names := listOf(byName["columns"])
 	rows := listOf(byName["data"])
 	hasData := rows != nil || string(byName["data"]) == "[]"
@@ -152,18 +158,19 @@ func objectTable(members []jsonMember, topLevel bool) nestedTable {
 	switch {
 	case names != nil && hasData && !rowsAreObjects:
 		// pandas' orient split. Rows are padded or cut to the number of names.
-		table = &jsonTable{names: lists.Map(names, cellOf)}
+		table = &JSONTable{Names: lists.Map(names, CellOf)}
 		for _, r := range rows {
-			cells := make([]string, len(names))
-			copy(cells, lists.Map(listOf(r), cellOf))
-			table.rows = append(table.rows, cells)
+			cells := make([]json.RawMessage, len(names))
+			copy(cells, listOf(r))
+			table.Rows = append(table.Rows, cells)
 		}
 	case arrays == len(members):
 		table = columnLists(members, topLevel)
 	case objects == len(members) && isKeyedTable(members, topLevel):
 		// An object per row, or an object per column.
 		if outerKeysAreRows(members) {
-			return nestedTable{rows: objects, jsonTable: &jsonTable{objects: keyedRows(members)}}
+			table = &JSONTable{Objects: keyedRows(members), MayBeRow: !isNumber(members[0].name)}
+			return nestedTable{rows: objects, JSONTable: table}
 		}
 		table = keyedColumns(members)
 	}
@@ -171,12 +178,12 @@ func objectTable(members []jsonMember, topLevel bool) nestedTable {
 	if table == nil {
 		return nestedTable{}
 	}
-	return nestedTable{rows: len(table.rows), jsonTable: table}
+	return nestedTable{rows: len(table.Rows), JSONTable: table}
 }
 
 // columnLists reads an object that has a list per column. It returns nil if the lists are not columns.
-func columnLists(members []jsonMember, topLevel bool) *jsonTable {
-	table := &jsonTable{}
+func columnLists(members []jsonMember, topLevel bool) *JSONTable {
+	table := &JSONTable{}
 	lengths := map[int]bool{} // the distinct lengths of the lists
 	scalarLists := 0          // the lists that do not start with an object
 	for i, m := range members {
@@ -185,8 +192,8 @@ func columnLists(members []jsonMember, topLevel bool) *jsonTable {
 		if len(cells) == 0 || cells[0][0] != '{' {
 			scalarLists++
 		}
-		table.names = append(table.names, m.name)
-		for r, cell := range lists.Map(cells, cellOf) {
+		table.Names = append(table.Names, m.name)
+		for r, cell := range cells {
 			table.set(r, i, cell, len(members))
 		}
 	}
@@ -197,6 +204,7 @@ func columnLists(members []jsonMember, topLevel bool) *jsonTable {
 	if allHoldObjects || isSingleNestedList || (len(lengths) > 1 && !mayBeRagged) {
 		return nil
 	}
+	table.MayBeRow = len(table.Rows) != 1 || len(lengths) > 1
 	return table
 }
 
@@ -236,6 +244,9 @@ func outerKeysAreRows(members []jsonMember) bool {
 	return isNumber(members[0].name) || len(types) > 1 || len(members) > len(inner)
 }
 
+// exampleField is the column for the keys of rows.
+const exampleField = "example"
+
 func isNumber(key string) bool { return strings.Trim(key, "0123456789") == "" }
 
 // keyedRows lists the objects as rows, one per line. Their keys become the column "example", unless they are numbers or
@@ -265,11 +276,11 @@ func keyedRows(members []jsonMember) json.RawMessage {
 }
 
 // set stores a cell, and adds rows of the given width as needed.
-func (d *jsonTable) set(row, column int, cell string, width int) {
-	for len(d.rows) <= row {
-		d.rows = append(d.rows, make([]string, width))
+func (d *JSONTable) set(row, column int, cell json.RawMessage, width int) {
+	for len(d.Rows) <= row {
+		d.Rows = append(d.Rows, make([]json.RawMessage, width))
 	}
-	d.rows[row][column] = cell
+	d.Rows[row][column] = cell
 }
 
 // hasNumericKeys reports whether an object's first key is a number, which suggests a row index.
@@ -279,23 +290,23 @@ func hasNumericKeys(raw json.RawMessage) bool {
 }
 
 // keyedColumns reads objects that are columns, each with its values by row.
-func keyedColumns(members []jsonMember) *jsonTable {
-	d := &jsonTable{}
+func keyedColumns(members []jsonMember) *JSONTable {
+	d := &JSONTable{MayBeRow: !hasNumericKeys(members[0].value)}
 	rows := make(map[string]int) // the row of each inner key, in order of first occurrence
 	for column, outer := range members {
-		d.names = append(d.names, outer.name)
+		d.Names = append(d.Names, outer.name)
 		for _, inner := range membersOf(outer.value) {
 			if _, ok := rows[inner.name]; !ok {
 				rows[inner.name] = len(rows)
 			}
-			d.set(rows[inner.name], column, cellOf(inner.value), len(members))
+			d.set(rows[inner.name], column, inner.value, len(members))
 		}
 	}
 	return d
 }
 
-// cellOf returns a JSON value as text, and "" for null.
-func cellOf(raw json.RawMessage) string {
+// CellOf returns a JSON value as text, and "" for null.
+func CellOf(raw json.RawMessage) string {
 	if string(raw) == "null" {
 		return ""
 	}

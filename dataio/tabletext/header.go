@@ -1,6 +1,4 @@
-//go:build duckdb_arrow && cgo
-
-package tablefile
+package tabletext
 
 import (
 	"slices"
@@ -18,7 +16,7 @@ import (
 //
 // A title may precede the header, so each line down to firstFull, the first line that is full enough to be a header, is
 // tried as the upper line. Anything below it may be data. A value is a number or a boolean, and marks a line as data.
-func (g *grid) joinHeaders(firstFull int) {
+func (g *Grid) joinHeaders(firstFull int) {
 	for start := 0; start <= firstFull && start+2 < len(g.lookahead); start++ {
 		upper := g.lookahead[start]
 		lower := g.lookahead[start+1]
@@ -38,15 +36,15 @@ func (g *grid) joinHeaders(firstFull int) {
 			return
 		}
 
-		names := make([]string, max(len(upper.cells), len(lower.cells)))
+		names := make([]string, max(len(upper.Cells), len(lower.Cells)))
 		lines := g.lookahead[start : last+1]
 
 		// In a header of three or more lines, a last line that ends with an empty cell names pandas' index columns.
 		index := lines[len(lines)-1]
-		if len(lines) > 2 && index.filled() < len(names) && index.cell(len(names)-1) == "" {
+		if len(lines) > 2 && index.Filled() < len(names) && index.cell(len(names)-1) == "" {
 			lines = lines[:len(lines)-1]
 		} else {
-			index = line{} // there is no such line: all its cells are empty
+			index = Line{} // there is no such line: all its cells are empty
 		}
 
 		for i := range names {
@@ -55,22 +53,22 @@ func (g *grid) joinHeaders(firstFull int) {
 				names[i] = joinedName(lines, i)
 			}
 		}
-		g.notef("Lines %d to %d together name the columns.", upper.number, g.lookahead[last].number)
-		g.lookahead = slices.Replace(g.lookahead, start, last+1, line{names, lower.number})
+		g.notef("Lines %d to %d together name the columns.", upper.Number, g.lookahead[last].Number)
+		g.lookahead = slices.Replace(g.lookahead, start, last+1, Line{names, lower.Number})
 		return
 	}
 }
 
 // cell returns cell i, trimmed, or "" beyond the end of the line.
-func (l line) cell(i int) string {
-	if i >= len(l.cells) {
+func (l Line) cell(i int) string {
+	if i >= len(l.Cells) {
 		return ""
 	}
-	return strings.TrimSpace(l.cells[i])
+	return strings.TrimSpace(l.Cells[i])
 }
 
 // hasValue reports whether some cell is a value, which a header would not have.
-func (l line) hasValue() bool { return slices.ContainsFunc(l.cells, isValue) }
+func (l Line) hasValue() bool { return slices.ContainsFunc(l.Cells, isValue) }
 
 // isValue reports whether a cell is a number, in any notation, or a boolean.
 func isValue(cell string) bool {
@@ -79,8 +77,8 @@ func isValue(cell string) bool {
 }
 
 // isGroupHeader reports whether the upper line repeats a name above different names of the lower one.
-func isGroupHeader(upper, lower line) bool {
-	for i := 1; i < len(upper.cells); i++ {
+func isGroupHeader(upper, lower Line) bool {
+	for i := 1; i < len(upper.Cells); i++ {
 		sameGroup := upper.cell(i) != "" && upper.cell(i) == upper.cell(i-1)
 		differentNames := lower.cell(i) != lower.cell(i-1) && lower.cell(i) != "" && lower.cell(i-1) != ""
 		if sameGroup && differentNames {
@@ -92,14 +90,14 @@ func isGroupHeader(upper, lower line) bool {
 
 // continuesHeader reports whether the next line belongs to the same header as the previous one: it divides that line's
 // groups further, is empty above the rows' names, or ends with an empty cell as pandas' names of the index do.
-func continuesHeader(previous, next line) bool {
-	mayNameIndex := next.cell(len(previous.cells)-1) == ""
+func continuesHeader(previous, next Line) bool {
+	mayNameIndex := next.cell(len(previous.Cells)-1) == ""
 	return !next.hasValue() && (isGroupHeader(previous, next) || next.cell(0) == "" || mayNameIndex)
 }
 
 // namesValues reports whether a line has a name above some column of values. If not, it may be a row of text.
-func namesValues(names line, rows []line) bool {
-	for i := range names.cells {
+func namesValues(names Line, rows []Line) bool {
+	for i := range names.Cells {
 		if !slices.Contains(MissingMarkers, names.cell(i)) && isValueColumn(names, rows, i) {
 			return true
 		}
@@ -109,7 +107,7 @@ func namesValues(names line, rows []line) bool {
 
 // isValueColumn reports whether the column below a line's cell has values, apart from missing ones and a few stray
 // words. A word of the cell's length suggests that the cell is data too, as where letters and digits are classes.
-func isValueColumn(above line, rows []line, column int) bool {
+func isValueColumn(above Line, rows []Line, column int) bool {
 	var values, words int
 	for _, row := range rows {
 		switch cell := row.cell(column); {
@@ -127,12 +125,12 @@ func isValueColumn(above line, rows []line, column int) bool {
 
 // joinedName returns a column's name in the last line if that is unique, and else its names in all
 // lines, joined by dots.
-func joinedName(lines []line, column int) string {
+func joinedName(lines []Line, column int) string {
 	last := lines[len(lines)-1]
 	name := last.cell(column)
 	same := func(cell string) bool { return strings.EqualFold(strings.TrimSpace(cell), name) }
-	if name != "" && !slices.ContainsFunc(last.cells[:column], same) &&
-		!slices.ContainsFunc(last.cells[column+1:], same) {
+	if name != "" && !slices.ContainsFunc(last.Cells[:column], same) &&
+		!slices.ContainsFunc(last.Cells[column+1:], same) {
 		return name
 	}
 

@@ -1,6 +1,4 @@
-//go:build duckdb_arrow && cgo
-
-package tablefile
+package tabletext
 
 import (
 	"errors"
@@ -26,59 +24,62 @@ import (
 //
 // This file recognises the extra lines by heuristics, skips them, and tells the user so in a note.
 
-// line is a row of cells of a text file or sheet, with its line number.
-type line struct {
-	cells  []string
-	number int
+// Line is a row of cells of a text file or sheet, with its line number.
+type Line struct {
+	Cells  []string
+	Number int
 }
 
 // blank reports whether all cells are empty.
-func (l line) blank() bool { return l.filled() == 0 }
+func (l Line) blank() bool { return l.Filled() == 0 }
 
 // isCodeFence reports whether the line is a Markdown code fence, as around a table that was copied from a document.
-func (l line) isCodeFence() bool { return strings.HasPrefix(l.cells[0], "```") }
+func (l Line) isCodeFence() bool { return codeFence.MatchString(l.Cells[0]) }
 
-// filled returns the number of cells that are not blank.
-func (l line) filled() int {
-	return lists.Count(l.cells, func(c string) bool { return strings.TrimSpace(c) != "" })
+var codeFence = regexp.MustCompile("^```+ ?\\w* *$")
+
+// Filled returns the number of cells that are not blank.
+func (l Line) Filled() int {
+	return lists.Count(l.Cells, func(c string) bool { return strings.TrimSpace(c) != "" })
 }
 
-// lineReader is an iterator over lines that ends with io.EOF. A line's cells are valid until the next call.
-type lineReader interface {
-	next() (line, error)
+// LineReader is an iterator over lines that ends with io.EOF. A line's cells are valid until the next call.
+type LineReader interface {
+	Next() (Line, error)
 }
 
-// grid extracts a table from lines: its header, and its rows without surrounding titles, totals and remarks.
-type grid struct {
+// Grid extracts a table from lines: its header, and its rows without surrounding titles, totals and remarks.
+type Grid struct {
 	path      string
-	source    lineReader
-	lookahead []line // read ahead, not returned yet
-	// names are the column names, unique ignoring case.
-	names []string
+	source    LineReader
+	lookahead []Line // read ahead, not returned yet
+	// Names are the column names, unique ignoring case. Header has them as they are written, so some may be blank.
+	Names, Header []string
+	// HasRowNames is set if the rows have a cell more than the header, which is taken to be their first.
+	HasRowNames bool
 	// ragged is set if lines may be shorter than the header, as in a sheet.
 	ragged bool
 	// pendingFooter holds possible footer lines, such as a total or a remark. They are skipped if no row follows.
-	pendingFooter []line
-	queued        []line // lines of pendingFooter that turned out to be rows, not returned yet
+	pendingFooter []Line
+	queued        []Line // lines of pendingFooter that turned out to be rows, not returned yet
 	notes         []string
 	// repeated counts the lines that repeat the header.
-	repeated  int
-	rawHeader []string // recognises the repetitions
-	eof       bool     // whether source ended within the lines that were read ahead
+	repeated int
+	eof      bool // whether source ended within the lines that were read ahead
 }
 
 const (
-	// headLines is the number of lines that are read ahead to detect a file's layout.
-	headLines = 200
+	// HeadLines is the number of lines that are read ahead to detect a file's layout.
+	HeadLines = 200
 	// titleLines is the number of leading lines that are searched for the header.
 	titleLines = 30
 )
 
-// newGrid reads the first lines and detects the header.
-func newGrid(path string, source lineReader, ragged bool) (*grid, error) {
-	g := &grid{path: path, source: source, ragged: ragged}
-	for len(g.lookahead) < headLines {
-		next, err := source.next()
+// NewGrid reads the first lines and detects the header.
+func NewGrid(path string, source LineReader, ragged bool) (*Grid, error) {
+	g := &Grid{path: path, source: source, ragged: ragged}
+	for len(g.lookahead) < HeadLines {
+		next, err := source.Next()
 		if errors.Is(err, io.EOF) {
 			g.eof = true
 			break
@@ -87,7 +88,7 @@ func newGrid(path string, source lineReader, ragged bool) (*grid, error) {
 			return nil, err
 		}
 		if !next.blank() {
-			g.lookahead = append(g.lookahead, line{slices.Clone(next.cells), next.number})
+			g.lookahead = append(g.lookahead, Line{slices.Clone(next.Cells), next.Number})
 		}
 	}
 
@@ -98,47 +99,48 @@ func newGrid(path string, source lineReader, ragged bool) (*grid, error) {
 }
 
 // readHeader finds the header, and skips a line of units below it.
-func (g *grid) readHeader() error {
+func (g *Grid) readHeader() error {
 	width := g.width()
 	g.joinHeaders(g.headerAt(width)) // a header of several lines becomes one line
 	headerIndex := g.headerAt(width)
 	if headerIndex > 0 {
 		g.notef("%s above the header (line %d) %s skipped.",
-			plural(headerIndex, "line"), g.lookahead[headerIndex].number, isOrAre(headerIndex))
+			humanize.Count(headerIndex, "line"), g.lookahead[headerIndex].Number, isOrAre(headerIndex))
 	}
 
 	header := g.lookahead[headerIndex]
 	g.lookahead = g.lookahead[headerIndex+1:]
 	if looksLikeData(header, g.lookahead) {
 		return invalid.Errorf(g.path, "line %d holds values (%s), where the column names are expected",
-			header.number, truncate(humanize.List(header.cells))).
+			header.Number, shown(header.Cells)).
 			WithRemedy("write a first line that names them")
 	}
 
-	g.rawHeader = g.alignHeader(header.cells, width)
-	g.names = g.uniqueNames(g.rawHeader)
+	g.Header = g.alignHeader(header.Cells, width)
+	g.Names = g.uniqueNames(g.Header)
 	if len(g.lookahead) > 1 && isUnitsLine(g.lookahead[0], g.lookahead[1:]) {
-		g.notef("Line %d has the units of the columns, and is skipped.", g.lookahead[0].number)
+		g.notef("Line %d has the units of the columns, and is skipped.", g.lookahead[0].Number)
 		g.lookahead = g.lookahead[1:]
 	}
 	return nil
 }
 
 // alignHeader trims the header's cells, and adds or drops blank ones so that they match the rows' columns.
-func (g *grid) alignHeader(cells []string, width int) []string {
+func (g *Grid) alignHeader(cells []string, width int) []string {
 	for i, c := range cells {
 		cells[i] = strings.TrimSpace(c)
 	}
 
 	// R writes row names without a header cell above them. A trailing delimiter also makes rows longer than the header,
 	// but leaves their last cell blank.
-	endsBlank := func(r line) bool { return len(r.cells) == width && r.cell(width-1) == "" }
+	endsBlank := func(r Line) bool { return len(r.Cells) == width && r.cell(width-1) == "" }
 	if len(cells) == width-1 && len(g.lookahead) > 0 && !slices.ContainsFunc(g.lookahead, endsBlank) {
 		cells = append([]string{""}, cells...)
+		g.HasRowNames = true
 	}
 
 	// Drop trailing columns that have neither a name nor values.
-	hasLastCell := func(r line) bool { return r.cell(len(cells)-1) != "" }
+	hasLastCell := func(r Line) bool { return r.cell(len(cells)-1) != "" }
 	for len(cells) > 1 && cells[len(cells)-1] == "" && !slices.ContainsFunc(g.lookahead, hasLastCell) {
 		cells = cells[:len(cells)-1]
 	}
@@ -147,11 +149,11 @@ func (g *grid) alignHeader(cells []string, width int) []string {
 }
 
 // width returns the most common number of cells per line, and the larger number in a tie.
-func (g *grid) width() int {
+func (g *Grid) width() int {
 	count := make(map[int]int)
 	best := 0
 	for _, r := range g.lookahead {
-		n := len(r.cells)
+		n := len(r.Cells)
 		count[n]++
 		if best == 0 || count[n] > count[best] || (count[n] == count[best] && n > best) {
 			best = n
@@ -168,26 +170,26 @@ func (g *grid) width() int {
 //	,b,c,d,e      the header: one name may be missing, as above an index
 //
 // The very first line needs only most of its names, such as five of seven.
-func (g *grid) headerAt(width int) int {
+func (g *Grid) headerAt(width int) int {
 	// The fullest of the first lines shows how many columns are really in use.
 	maxFilled := 0
 	for _, r := range lists.Head(g.lookahead, titleLines) {
-		if len(r.cells) <= width {
-			maxFilled = max(maxFilled, r.filled())
+		if len(r.Cells) <= width {
+			maxFilled = max(maxFilled, r.Filled())
 		}
 	}
 
 	for i, r := range lists.Head(g.lookahead, titleLines) {
-		isTooShort := len(r.cells) < width-1 && !g.ragged
-		isTitle := width > 1 && r.filled() < 2 && len(r.cells) < maxFilled // Results, above two columns
+		isTooShort := len(r.Cells) < width-1 && !g.ragged
+		isTitle := width > 1 && r.Filled() < 2 && len(r.Cells) < maxFilled // Results, above two columns
 		if isTooShort || isTitle || r.isCodeFence() {
 			continue
 		}
-		if r.filled() >= maxFilled-1 {
+		if r.Filled() >= maxFilled-1 {
 			return i
 		}
 
-		if i == 0 && r.filled() > (width+1)/2 {
+		if i == 0 && r.Filled() > (width+1)/2 {
 			return i
 		}
 	}
@@ -205,13 +207,13 @@ var (
 )
 
 // looksLikeData reports whether a line has the same kind of values as the line below it, and so is not a header.
-func looksLikeData(first line, rows []line) bool {
+func looksLikeData(first Line, rows []Line) bool {
 	if len(rows) == 0 {
 		return false
 	}
 
-	for i, c := range lists.Head(first.cells, len(rows[0].cells)) {
-		below := rows[0].cells[i]
+	for i, c := range lists.Head(first.Cells, len(rows[0].Cells)) {
+		below := rows[0].Cells[i]
 		if (decimalCell.MatchString(c) && decimalCell.MatchString(below)) ||
 			(booleanCell.MatchString(c) && booleanCell.MatchString(below)) {
 			return true
@@ -222,9 +224,9 @@ func looksLikeData(first line, rows []line) bool {
 
 // isUnitsLine reports whether the line below the header names units: its cells are words or blank, and at least one
 // word is above a numeric column.
-func isUnitsLine(first line, rows []line) bool {
+func isUnitsLine(first Line, rows []Line) bool {
 	aboveNumbers := false
-	for i, c := range first.cells {
+	for i, c := range first.Cells {
 		c = strings.TrimSpace(c)
 		if !unitCell.MatchString(c) || booleanCell.MatchString(c) {
 			return false
@@ -243,8 +245,11 @@ func isUnitsLine(first line, rows []line) bool {
 	return aboveNumbers
 }
 
+// UniqueNames returns the [Grid.Names] for a header.
+func UniqueNames(header []string) []string { return new(Grid).uniqueNames(header) }
+
 // uniqueNames makes column names unique, and names unnamed columns by their position.
-func (g *grid) uniqueNames(cells []string) []string {
+func (g *Grid) uniqueNames(cells []string) []string {
 	names := make([]string, len(cells))
 	taken := make(map[string]bool)
 	for i, name := range cells {
@@ -271,36 +276,36 @@ func (g *grid) uniqueNames(cells []string) []string {
 var totalCell = regexp.MustCompile(
 	`(?i)^(grand |sub-?)?(totals?|sum|summe|gesamt|total général|average|mean|count)\b.{0,12}$`)
 
-// next returns the next row, with one cell per column, or io.EOF. A line that may be a footer is held back until a row
-// follows it. At the end of the file it is still in pendingFooter, where noteSkipped finds it.
-func (g *grid) next() (line, error) {
+// Next returns the next row, with one cell per column, or io.EOF. A line that may be a footer is held back until a row
+// follows it. At the end of the file it is still in pendingFooter, where Notes finds it.
+func (g *Grid) Next() (Line, error) {
 	for len(g.queued) == 0 {
 		r, err := g.nextLine()
 		if err != nil {
-			return line{}, err
+			return Line{}, err
 		}
 
 		// Drop blank cells beyond the last column.
-		n := len(r.cells)
-		for n > len(g.names) && r.cell(n-1) == "" {
+		n := len(r.Cells)
+		for n > len(g.Names) && r.cell(n-1) == "" {
 			n--
 		}
-		r.cells = r.cells[:n]
+		r.Cells = r.Cells[:n]
 
 		switch {
 		case r.blank():
 			continue
-		case slices.EqualFunc(r.cells, g.rawHeader, func(cell, name string) bool {
+		case slices.EqualFunc(r.Cells, g.Header, func(cell, name string) bool {
 			return strings.TrimSpace(cell) == name
 		}):
 			g.repeated++
 			continue
-		case g.ragged && n < len(g.names):
-			r.cells = append(r.cells, make([]string, len(g.names)-n)...)
+		case g.ragged && n < len(g.Names):
+			r.Cells = append(r.Cells, make([]string, len(g.Names)-n)...)
 		}
 
 		if g.maybeFooter(r) {
-			g.pendingFooter = append(g.pendingFooter, line{slices.Clone(r.cells), r.number})
+			g.pendingFooter = append(g.pendingFooter, Line{slices.Clone(r.Cells), r.Number})
 			continue
 		}
 		if len(g.pendingFooter) == 0 {
@@ -308,7 +313,7 @@ func (g *grid) next() (line, error) {
 		}
 
 		// A row follows the pending lines, so they are rows too.
-		g.queued = append(g.pendingFooter, line{slices.Clone(r.cells), r.number})
+		g.queued = append(g.pendingFooter, Line{slices.Clone(r.Cells), r.Number})
 		g.pendingFooter = nil
 	}
 
@@ -318,17 +323,17 @@ func (g *grid) next() (line, error) {
 }
 
 // checkWidth returns an error if a line has too few or too many values.
-func (g *grid) checkWidth(r line) error {
-	if len(r.cells) == len(g.names) {
+func (g *Grid) checkWidth(r Line) error {
+	if len(r.Cells) == len(g.Names) {
 		return nil
 	}
 	return invalid.Errorf(g.path, "line %d has %s, and the header names %s",
-		r.number, plural(len(r.cells), "value"), plural(len(g.names), "column")).
+		r.Number, humanize.Count(len(r.Cells), "value"), humanize.Count(len(g.Names), "column")).
 		WithRemedy("a value with a separator in it needs quotes around it; or the line was cut off")
 }
 
 // nextLine returns the next line, from the read-ahead buffer or the file.
-func (g *grid) nextLine() (r line, err error) {
+func (g *Grid) nextLine() (r Line, err error) {
 	switch {
 	case len(g.lookahead) > 0:
 		r = g.lookahead[0]
@@ -336,32 +341,31 @@ func (g *grid) nextLine() (r line, err error) {
 	case g.eof:
 		err = io.EOF
 	default:
-		r, err = g.source.next()
+		r, err = g.source.Next()
 	}
 	return r, err
 }
 
 // maybeFooter reports whether a line may be a footer: a total, or a single text in a table of several columns.
-func (g *grid) maybeFooter(r line) bool {
-	if len(g.names) == 1 {
+func (g *Grid) maybeFooter(r Line) bool {
+	if len(g.Names) == 1 {
 		return r.isCodeFence()
 	}
 
 	// A total must leave some cell empty. A full line may be a row that happens to start with such a word.
-	if totalCell.MatchString(r.cell(0)) && r.filled() < len(g.names) {
+	if totalCell.MatchString(r.cell(0)) && r.Filled() < len(g.Names) {
 		return true
 	}
 
 	// A remark is a lone first cell, in a table of at least three columns.
-	return r.filled() == 1 && len(g.names) > 2 && r.cells[0] != "" && (len(r.cells) == 1 || g.ragged)
+	return r.Filled() == 1 && len(g.Names) > 2 && r.Cells[0] != "" && (len(r.Cells) == 1 || g.ragged)
 }
 
-// noteSkipped adds notes about skipped footers and repeated headers.
-func (g *grid) noteSkipped() {
+// Notes tells the user what was skipped. Call it once, after the last row.
+func (g *Grid) Notes() []string {
 	for _, r := range g.pendingFooter {
 		if !r.isCodeFence() {
-			g.notef("Line %d (%s) is a footer, and is skipped.",
-				r.number, truncate(strings.Trim(humanize.List(r.cells), ", ")))
+			g.notef("Line %d (%s) is a footer, and is skipped.", r.Number, shown(r.Cells))
 		}
 	}
 	if g.repeated > 0 {
@@ -369,16 +373,25 @@ func (g *grid) noteSkipped() {
 		if g.repeated == 1 {
 			verb = "repeats"
 		}
-		g.notef("%s %s the header, and %s skipped.", plural(g.repeated, "line"), verb, isOrAre(g.repeated))
+		g.notef("%s %s the header, and %s skipped.", humanize.Count(g.repeated, "line"), verb, isOrAre(g.repeated))
 	}
+	return g.notes
 }
 
 // notef adds a note for the user.
-func (g *grid) notef(format string, args ...any) {
+func (g *Grid) notef(format string, args ...any) {
 	g.notes = append(g.notes, fmt.Sprintf(format, args...))
 }
 
-func plural(n int, noun string) string { return strconv.Itoa(n) + " " + humanize.Plural(n, noun) }
+// MissingMarkers mark a missing value in any column. The first is the empty cell.
+var MissingMarkers = []string{"", "NA", "N/A", "n/a", "NaN", "nan", "NAN", "NULL",
+	"null", "Null", "None", "nil", "<NA>", "<null>", "NaT", `\N`, "-", "--", "—", "?",
+	"#N/A", "#N/A N/A", "#NA", "#NULL!", "#REF!", "#VALUE!", "#DIV/0!", "#NAME?", "#NUM!"}
+
+// shown abbreviates cells for a message.
+func shown(cells []string) string {
+	return humanize.Truncate(strings.Trim(humanize.List(cells), ", "), 40, "…")
+}
 
 func isOrAre(n int) string {
 	if n == 1 {
