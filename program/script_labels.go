@@ -26,7 +26,7 @@ import (
 func (o *scriptOutput) search(dir string, paths, levels []string) *folder.Search {
 	search := &folder.Search{Files: os.DirFS(dir), Paths: paths, Levels: levels, Names: o.names}
 	if o.unit.hasFirstReading {
-		search.Skip = slices.Clone(folder.OptionalFormats)
+		search.Skip = append(slices.Clone(folder.OptionalFormats), folder.FormatRows)
 	}
 	return search
 }
@@ -107,6 +107,7 @@ func (s *script) singleObjects(search *folder.Search, names []string) map[string
 // blockOutput is the folder of a call that has made a block.
 type blockOutput struct {
 	*folder.Output
+	dir    string
 	search *folder.Search
 	// patterns are the command's mappings of files.
 	patterns map[string]string
@@ -125,7 +126,7 @@ func (o *scriptOutput) readBlock(dir string, c scriptCall, seed uint64, levels [
 	}
 	found := humanize.List(humanize.Abbreviate(paths, 12))
 
-	b := &blockOutput{search: o.search(out, paths, levels), patterns: o.command.Files, call: c}
+	b := &blockOutput{dir: out, search: o.search(out, paths, levels), patterns: o.command.Files, call: c}
 	if pattern := b.patterns["image"]; pattern != "" {
 		b.search.Images, err = folder.Matching(paths, pattern)
 		if len(b.search.Images) == 0 {

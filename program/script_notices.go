@@ -3,10 +3,12 @@ package program
 import (
 	"fmt"
 	"math/bits"
+	"slices"
 
 	"hone/dataio/importing/folder"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/program/child"
 )
 
 // This file tells the user what a call has written that no sample gets.
@@ -14,9 +16,13 @@ import (
 func (s *script) reportBlock(b *blockOutput) {
 	s.notifyAll(b.Warnings)
 	s.reportOmissions(b.LeftOut)
-	for _, list := range b.Lists {
+	unreadLists := lists.Filter(b.Lists, func(list string) bool { return !slices.Contains(b.Tables, list) })
+	for _, list := range unreadLists {
 		s.notify("list "+list, fmt.Sprintf("The generator's %s lists something for each sample, and is not kept. "+
 			"If that is their label, add {text=%[1]s} or {class=%[1]s} to its command.", list))
+	}
+	if unread := dataFiles(b.dir, slices.Concat(unreadLists, b.Unused)); unread != nil {
+		s.reportUnread(unread[0])
 	}
 	s.reportFiles(b.Unlabelled, "have no label, or match no pattern of its command",
 		"If they are samples, the data lack their kind: correct the pattern or the labels.")
@@ -27,6 +33,13 @@ func (s *script) reportBlock(b *blockOutput) {
 			"If several images are one sample, add {image=PATTERN} to the command, for the main one. "+
 			"If the command also copies earlier samples, let the generator write into {dir}.",
 			humanize.Count(count, "sample"), len(b.Samples), quoted(b.Samples[count].Main)))
+	}
+}
+
+// reportUnread logs, once, a file that may have the samples' labels. A run stops if they have no others.
+func (s *script) reportUnread(file string) {
+	if _, isRepeated := s.notified.LoadOrStore(child.UnreadFile, true); !isRepeated {
+		s.log.Warn("a file of the generator is not kept", child.UnreadFile, file)
 	}
 }
 

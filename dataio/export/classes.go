@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/internal/humanize"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/annotation"
@@ -30,6 +31,8 @@ type classIndex struct {
 	anyKeypoints, allPolygons bool
 	// Counts of objects that have a mask or polygons, that are crowds, and that have zero area.
 	segmented, crowds, empty int
+	// boxedPoints sums that field of the records.
+	boxedPoints int
 	// Counts of images that have an EXIF orientation, that have no labels, and that are GIFs.
 	rotated, unlabelled, gifs int
 	// outside counts the boxes and keypoints that reach beyond their image.
@@ -43,6 +46,7 @@ func (e *Export) indexClasses(ctx context.Context, firstID int, clip bool) (*cla
 	index := &classIndex{allPolygons: true}
 	found := make(map[string]*loop.ObjectClass)
 	images := 0
+	var ofSamples, usable int // objects
 	for record, err := range e.target.imageRecords(e.target.shards...) {
 		if err != nil {
 			return nil, err
@@ -55,6 +59,8 @@ func (e *Export) indexClasses(ctx context.Context, firstID int, clip bool) (*cla
 		index.outside.Add(record.Outside)
 		index.rotated += boolToInt(record.Rotated)
 		index.unlabelled += boolToInt(record.Unlabelled)
+		index.boxedPoints += record.BoxedPoints
+		isSample := !realFile.MatchString(record.File) || e.hasLabelsAlone
 		index.gifs += boolToInt(strings.HasSuffix(record.File, ".gif"))
 
 		for i := range record.Objects {
@@ -70,11 +76,16 @@ func (e *Export) indexClasses(ctx context.Context, firstID int, clip bool) (*cla
 			index.segmented += boolToInt(object.Runs != nil || object.Segmentation != nil) // Runs is a run-length mask
 			index.crowds += boolToInt(object.Crowd)
 			index.empty += boolToInt(!object.HasArea())
+			ofSamples += boolToInt(isSample)
+			usable += boolToInt(isSample && object.HasArea() && !(clip && object.Crowd))
 		}
 	}
 
 	if images > 0 && index.unlabelled == images {
 		return nil, e.unlabelledError()
+	}
+	if usable == 0 && (ofSamples > 0 || (images > 0 && e.isForTraining)) {
+		return nil, lostObjectsError(ofSamples)
 	}
 
 	// The server numbers the classes. If it rejects the request, fall back to the local order.
@@ -125,6 +136,16 @@ func (e *Export) indexClasses(ctx context.Context, firstID int, clip bool) (*cla
 	return index, nil
 }
 
+// lostObjectsError says why the label files would all be empty, although the samples list a number of objects.
+func lostObjectsError(objects int) error {
+	if objects == 0 {
+		return invalid.Errorf("", "no sample has an object, so the trainer would see only backgrounds").
+			WithRemedy("check the generator's label files")
+	}
+	return invalid.Errorf("", "none of the samples' %d objects has a box or a keypoint within its image", objects).
+		WithRemedy("write coordinates in pixels from the top left corner, not in fractions, and mark no object as a crowd")
+}
+
 // hasPolygon reports whether a YOLO label can be an object's polygon. The plain format has only those that were imported.
 func (e *Export) hasPolygon(record *imageRecord, o *annotation.Object) bool {
 	if e.target.format.polygons {
@@ -144,6 +165,10 @@ func (e *Export) noteLabelChanges(index *classIndex) {
 	if index.outside.Keypoints > 0 {
 		e.progress.Note("%d keypoints lie outside their image, and are exported as not labelled (visibility 0).",
 			index.outside.Keypoints)
+	}
+	if index.boxedPoints > 0 {
+		e.warn("Objects with keypoints but no area get a box of a tenth of the image, which this format needs. " +
+			"If the trainer learns from their size, label their boxes too.")
 	}
 	if index.empty > 0 {
 		e.progress.Note("%d objects have no extent in their image, and are left out.", index.empty)

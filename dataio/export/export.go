@@ -135,6 +135,8 @@ type Export struct {
 	// validation is set only for a [Folder], and with Options.Validation.
 	validation *validationSet
 	warn       func(warning string)
+	// isForTraining is set for a [Folder], and hasLabelsAlone if its real examples replace the samples.
+	isForTraining, hasLabelsAlone bool
 }
 
 // Open creates and locks the directory and reads the state of any earlier attempt. It queries the server only for

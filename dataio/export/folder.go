@@ -160,6 +160,8 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 	e.target.head.RecordKeys = f.Format == "jsonl" && !f.Reading.UsesEarlierRules
 	e.quotaBy = f.ClassFactor
 	e.warn = f.Warn
+	e.isForTraining = true
+	e.hasLabelsAlone = f.hasLabelsAlone()
 	if f.Format == imageFolder {
 		e.target.dir = f.classDir("")
 	}
@@ -308,7 +310,7 @@ func (f *Folder) writeIndex(ctx context.Context, e *Export, keys []string) error
 		return e.target.format.finish(ctx, e)
 	}
 
-	validation := f.readValidation()
+	validation := f.readValidation(f.generatedClasses())
 	if f.Validation != "" && validation.file == "" {
 		f.Warn("The validation folder has no data.yaml, classes.txt or COCO file, " +
 			"so its labels may number the classes differently from the samples. Add one that lists them.")

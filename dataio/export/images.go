@@ -19,6 +19,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/dataio/importing/folder"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
@@ -47,6 +48,8 @@ type imageRecord struct {
 	Rotated bool `json:"rotated,omitempty"`
 	// Outside counts the labels that were clipped to the image.
 	Outside annotation.OutOfBounds `json:"outside,omitzero"`
+	// BoxedPoints counts the objects whose boxes were made for their keypoints.
+	BoxedPoints int `json:"boxed_points,omitempty"`
 	// In the format files, Others has the digests of the sample's further files, and Text the content of its text.txt.
 	Others map[string]loop.Digest `json:"others,omitempty"`
 	Text   *string                `json:"text,omitempty"`
@@ -59,6 +62,14 @@ type imageRecord struct {
 func (r *imageRecord) clip() {
 	for i := range r.Objects {
 		r.Outside.Add(r.Objects[i].Clip(r.Width, r.Height))
+	}
+}
+
+// boxPoints gives a box to the objects that have only keypoints.
+func (r *imageRecord) boxPoints() {
+	r.Objects = slices.Clone(r.Objects)
+	for i := range r.Objects {
+		r.BoxedPoints += boolToInt(r.Objects[i].BoxPoints(r.Width, r.Height))
 	}
 }
 
@@ -77,6 +88,9 @@ func beginImages(out io.Writer, e *Export) shardWriter {
 func (w *imageWriter) write(group []entry, _ []string) error {
 	for _, item := range group {
 		reader := annotation.Read
+		if w.e.options.Format != imageFolder {
+			reader = folder.ReadPicture
+		}
 		imported := item.row.Example != "" && item.row.Generator == "" // the user's own data, not a generator's
 		if imported {
 			reader = annotation.ReadImported
@@ -135,6 +149,7 @@ func (w *imageWriter) writePicture(row *api.Row, annotated *annotation.Picture, 
 		Rotated:    annotated.Orientation != 1, // 1 is upright
 		Outside:    annotated.OutOfBounds,
 	}
+	record.boxPoints()
 
 	// Images are not synced individually: a rerun detects a file lost in a power failure by its digest.
 	path := filepath.Join(w.e.target.imageRoot(), record.File)

@@ -8,10 +8,12 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
 	"hone/api"
+	"hone/dataio/importing/folder"
 	"hone/dataio/labelled"
 	"hone/dataio/records"
 	"hone/internal/humanize"
@@ -55,6 +57,8 @@ type mixer struct {
 	record imageRecord
 	// spelling maps the real examples' classes to those of the samples.
 	spelling map[string]string
+	// generated has the classes of the samples' objects.
+	generated []loop.ObjectClass
 	// missing has the keys or kinds of files that the sample has, and some real example lacks.
 	missing []string
 	// list receives the line of each copy.
@@ -164,22 +168,52 @@ func (m *mixer) matchClasses() error {
 	}
 	generated := m.presentClasses()
 	known := sortedUnion(generated, m.Levels)
+	m.generated = m.generatedClasses()
+	ofExamples, err := m.realClasses()
+	if err != nil {
+		return err
+	}
 	m.spelling = map[string]string{}
-	for _, class := range m.Mixing.Classes { // one at a time, because people spell a class in several ways
+	for _, class := range ofExamples { // one at a time, because people spell a class in several ways
 		m.spelling[class] = respell([]string{class}, known)[0]
 	}
 	classes := sortedUnion(lists.SortedValues(m.spelling), nil)
 
 	unknown := missingFrom(generated, classes)
+	if len(generated) == 0 {
+		return lostObjectsError(0)
+	}
 	if len(unknown) == len(classes) {
-		return fmt.Errorf("labels: the classes in %s are %s, but those of the samples are %s: give both the same names",
-			m.Mixing.Dir, classList(classes), classList(generated))
+		hint := ""
+		if slices.Contains(slices.Concat(classes, generated), annotation.UnnamedClass) {
+			hint = "; a table names them in a column label"
+		}
+		return fmt.Errorf("labels: the classes in %s are %s, but those of the samples are %s: give both the same names%s",
+			m.Mixing.Dir, classList(classes), classList(generated), hint)
 	}
 	m.warnOfUnknown(unknown, generated)
 	if absent := missingFrom(classes, generated); len(absent) > 0 && m.Mixing.Alone {
 		m.Warn(fmt.Sprintf("No example in %s has %s, so the labels alone cannot teach that.", m.Mixing.Dir, classList(absent)))
 	}
 	return nil
+}
+
+// realClasses returns the classes of the real examples, once their keypoints are fitted to the samples.
+func (m *mixer) realClasses() ([]string, error) {
+	if !hasObjects(m.Format) {
+		return m.Mixing.Classes, nil
+	}
+	classes := map[string]bool{}
+	for _, example := range m.Mixing.Source.Examples {
+		objects, err := fitPoints(example.Objects, m.generated)
+		if err != nil {
+			return nil, fmt.Errorf("labels: %s: %w", m.Mixing.Source.Path(example.Image), err)
+		}
+		for _, object := range objects {
+			classes[object.Class] = true
+		}
+	}
+	return lists.SortedKeys(classes), nil
 }
 
 // checkClassesOfRows reports the labels that are no level, if the samples' labels are. Rows keep their own values.
@@ -302,6 +336,7 @@ func (m *mixer) writePicture(writer *imageWriter, row *api.Row, picture *annotat
 	picture.Orientation = imagefile.Orientation(image.Bytes)
 
 	picture.Class = m.spelling[picture.Class]
+	picture.Objects, _ = fitPoints(picture.Objects, m.generated) // realClasses has reported the error
 	for i := range picture.Objects {
 		picture.Objects[i].Class = m.spelling[picture.Objects[i].Class]
 	}
@@ -319,6 +354,8 @@ func (m *mixer) writeMembers(writer *filesWriter, row *api.Row, members []loop.M
 		return err
 	}
 
+	members = m.chooseReading(members)
+
 	// A list of files and labels does not say whether those are texts or classes, but the samples do.
 	text := lists.Find(members, func(member *loop.Member) bool { return member.Ext == textMember })
 	needsClass := m.record.Class != "" && m.record.Text == nil && annotation.StatedClass(members) == ""
@@ -326,6 +363,25 @@ func (m *mixer) writeMembers(writer *filesWriter, row *api.Row, members []loop.M
 		text.Ext = "class.txt"
 	}
 	return writer.write([]entry{{row: row, sample: &api.Sample{Members: members}}}, nil)
+}
+
+// chooseReading reduces an example whose table was read both as rows and as standard labels to the samples' form.
+func (m *mixer) chooseReading(members []loop.Member) []loop.Member {
+	ofSample := lists.Set(lists.Map(lists.SortedKeys(m.record.Others), filepath.Dir))
+	isInSample := func(name string) bool { return ofSample[filepath.Dir(pathOfMember("", name, false /* isImage */))] }
+	hasRows := slices.ContainsFunc(members, func(member loop.Member) bool { return member.Ext == folder.RowsMember })
+	surplus := []string{folder.RowsMember}
+	if isInSample(folder.RowsMember) {
+		surplus = []string{"boxes.json", "keypoints.json", textMember}
+	}
+
+	kept := lists.Filter(members, func(member loop.Member) bool {
+		return !hasRows || isInSample(member.Ext) || !slices.Contains(surplus, member.Ext)
+	})
+	if len(kept) == 1 { // it would have no label
+		return members
+	}
+	return kept
 }
 
 // convert gives an image the samples' file type.

@@ -48,7 +48,7 @@ func ValidationNumbering(name string, options realdata.Options) Numbering {
 		return n
 	}
 
-	v := f.readValidation()
+	v := f.readValidation(nil)
 	if v.hasPolygons {
 		n.Format = "yolo-seg"
 	}

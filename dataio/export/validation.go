@@ -15,6 +15,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/evidence"
+	"hone/media/annotation"
 )
 
 // This file makes the classes of a [Folder] mean the same as those of the user's validation data.
@@ -72,8 +73,8 @@ func (c *classIndex) renumber(v *validationSet, generated []string) (warnings []
 
 	isRelevant := func(name string) bool { return !v.unused[name] || slices.Contains(generated, name) }
 	warning := compareClasses(generated, lists.Filter(names, isRelevant))
-	if warning != "" && slices.Equal(generated, []string{"object"}) { // the class of a mask alone
-		warning += " The generator can name its objects' classes in boxes.json."
+	if warning != "" && slices.Equal(generated, []string{annotation.UnnamedClass}) {
+		warning += " The generator can name its objects' classes in boxes.json, or in a table's column label."
 	}
 	return lists.Filter(append(warnings, warning), func(w string) bool { return w != "" }), nil
 }

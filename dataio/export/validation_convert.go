@@ -37,7 +37,7 @@ func (f *Folder) ConvertedCOCO(evalSet string) string {
 // COCOFileOf returns the file of a [Folder] in the format coco that has the labels of a result of [ReadValidation].
 func COCOFileOf(name string, set *realdata.Set) string {
 	f := &Folder{Format: "coco", Validation: filepath.Clean(name), real: set}
-	f.readValidation()
+	f.readValidation(nil)
 	if f.isConverted {
 		return path.Join(convertedDir, annotationsFile)
 	}
@@ -45,15 +45,20 @@ func COCOFileOf(name string, set *realdata.Set) string {
 }
 
 // convert takes the images and objects of a set. Classes without numbers are numbered alphabetically.
-func (v *validationSet) convert(set *realdata.Set, format string) {
+func (v *validationSet) convert(set *realdata.Set, format string, generated []loop.ObjectClass) {
 	v.images = path.Join(convertedDir, imagesDir)
 	v.source = set
 	names := convertedNames(set)
 	classes := map[string]loop.ObjectClass{}
 	for i, e := range set.Examples {
-		v.records = append(v.records, imageRecord{File: names[i], Width: e.Width, Height: e.Height, Objects: e.Objects})
+		record := imageRecord{File: names[i], Width: e.Width, Height: e.Height, Objects: e.Objects}
+		if fitted, err := fitPoints(e.Objects, generated); err == nil && v.file == "" { // renumber warns of other names
+			record.Objects = fitted
+		}
+		record.boxPoints()
+		v.records = append(v.records, record)
 
-		for _, object := range e.Objects {
+		for _, object := range record.Objects {
 			v.hasPolygons = v.hasPolygons && len(object.Polygons()) > 0
 			isUnwritten := object.Crowd && format == "yolo"
 			if !isUnwritten && len(classes[object.Class].Keypoints) == 0 {

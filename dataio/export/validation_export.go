@@ -29,8 +29,9 @@ func (e *Export) finishWithValidation(ctx context.Context) error {
 	}
 
 	if hasObjects(f.Format) {
-		e.validation = f.readValidation()
-		if err := e.validation.addTrained(e.options.Numbering.declared(f.Format, 0)); err != nil {
+		trained := e.options.Numbering.declared(f.Format, 0)
+		e.validation = f.readValidation(cmp.Or(trained, &validationSet{}).classes)
+		if err := e.validation.addTrained(trained); err != nil {
 			return err
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"hone/dataio/importing/folder"
 	"hone/dataio/realdata"
 	"hone/internal/humanize"
+	"hone/loop"
 )
 
 // This file reads the user's validation data, and decides whether a trainer can use them as they are.
@@ -114,8 +115,8 @@ func (f *Folder) passesOnUnread(set *realdata.Set, err error) bool {
 	return f.Format != "yolo" || !errors.Is(err, folder.ErrConflict) || hasLabelsInPlace(set)
 }
 
-// readValidation returns what the annotation files must agree with.
-func (f *Folder) readValidation() *validationSet {
+// readValidation returns what the annotation files must agree with. generated has the samples' classes.
+func (f *Folder) readValidation(generated []loop.ObjectClass) *validationSet {
 	set := f.real
 	v := &validationSet{images: validationDir}
 
@@ -149,7 +150,7 @@ func (f *Folder) readValidation() *validationSet {
 
 	f.isConverted = !isUsable && set.Examples != nil
 	if f.isConverted {
-		v.convert(set, f.Format)
+		v.convert(set, f.Format, generated)
 	}
 	return v
 }

@@ -18,10 +18,18 @@ func Read(name string, options realdata.Options) (*realdata.Set, error) {
 		return readClasses(name, options)
 	}
 	source, err := readBoxes(name, options)
-	if options.Format == "yolo" || options.Format == "coco" || (err == nil && source.Format != "") {
+	if options.Format == "yolo" || options.Format == "coco" || (err == nil && hasObjects(source)) {
 		return source, err
 	}
 	return readClasses(name, options)
+}
+
+// hasObjects reports whether a set's labels are its objects. Beside class folders, the columns x and y may be anything.
+func hasObjects(source *realdata.Set) bool {
+	if source.Format == folder.FormatRows {
+		return len(lists.Set(lists.SortedValues(source.ClassFolders()))) < 2
+	}
+	return source.Format != ""
 }
 
 func readBoxes(name string, options realdata.Options) (*realdata.Set, error) {

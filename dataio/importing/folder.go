@@ -67,7 +67,7 @@ func (s *Source) openMetadata(ctx context.Context, set *realdata.Set, table stri
 	}
 
 	// A table of boxes has a row for each object.
-	hasRowPerObject := set.Format == folder.FormatBoxTable
+	hasRowPerObject := set.Format == folder.FormatBoxTable || set.Format == folder.FormatRows
 	rows := s.examples
 	s.examples = func(yield func(*labelledExample, error) bool) {
 		seen := map[string]bool{}

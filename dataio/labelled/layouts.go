@@ -2,10 +2,12 @@ package labelled
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
 	"path"
+	"slices"
 
 	"hone/dataio/importing/folder"
 	"hone/dataio/realdata"
@@ -15,7 +17,8 @@ import (
 	"hone/media/imagefile"
 )
 
-const needsObjects = "labels in a format such as COCO, YOLO, Pascal VOC or LabelMe, or the folders images and masks"
+const needsObjects = "labels in a format such as COCO, YOLO, Pascal VOC or LabelMe, " +
+	"a table with the columns filename, x and y in pixels, or the folders images and masks"
 
 // layouts has a reader for each format of training data.
 var layouts = map[string]struct {
@@ -47,7 +50,9 @@ func (r *reader) readObjects() error {
 	if err := r.Source.ReadObjects(); err != nil {
 		return err
 	}
-	if r.Source.Format == "" {
+	// Beside masks, the columns x and y are more likely to say where an image was cut out.
+	prefersMasks := r.Source.Format == folder.FormatRows && slices.ContainsFunc(r.Source.Paths, r.Source.IsMask)
+	if r.Source.Format == "" || prefersMasks {
 		return r.readMasks()
 	}
 
@@ -78,23 +83,35 @@ func (r *reader) readFiles() error {
 	source := r.Source
 	source.KeepMainFiles()
 	objects, objectsErr := r.objectFiles()
+	areRows := source.Format == folder.FormatRows
 	texts, listErr := source.ReadList("text")
-	companions, err := source.Companions()
-	if err := cmp.Or(objectsErr, listErr, err); err != nil {
-		return err
+	rows := source.ReadRows()
+	companions, companionsErr := source.Companions()
+	for _, err := range []error{objectsErr, listErr, companionsErr} {
+		if err != nil && (len(rows) == 0 || !errors.Is(err, folder.ErrUnclearColumns)) { // the trainer knows them
+			return err
+		}
 	}
 
 	source.Format = cmp.Or(source.Format, "files")
+	hasObjects := len(objects) > 0 && !areRows
 	classes := source.ClassFolders()
+	hasOnlyRows := !hasObjects && len(companions)+len(texts) == 0
 	for _, main := range source.Images {
 		labels := map[string][]byte{}
-		maps.Copy(labels, objects[main])
+		if hasObjects {
+			maps.Copy(labels, objects[main])
+		}
 		others := companions[main]
 		if text, isListed := texts[main]; isListed {
 			labels["text.txt"] = []byte(text)
 		}
-		if class := classes[main]; class != "" && len(objects)+len(others)+len(texts) == 0 {
+		if class := classes[main]; class != "" && !hasObjects && len(others)+len(texts) == 0 {
 			labels["class.txt"] = []byte(class)
+		}
+		if rows[main] != nil && (hasOnlyRows || len(labels)+len(others) > 0) {
+			labels[folder.RowsMember] = rows[main]
+			maps.Copy(labels, objects[main])
 		}
 
 		if len(labels)+len(others) > 0 {

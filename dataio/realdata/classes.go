@@ -173,6 +173,9 @@ func (s *Set) isLevel(name string) bool {
 
 // ReadList returns the label of each image that has one, or nil if the folder has no list. kind is "text" or "class".
 func (s *Set) ReadList(kind string) (labels map[string]string, _ error) {
+	if s.named != "" && len(s.Images) == 0 { // every word of a table of texts would be looked up in vain
+		return nil, nil
+	}
 	isList := func(file string) bool {
 		isChosen := file == s.named || slices.Contains(s.SplitFiles, file)
 		return mayHaveLabels(file) && (listFile.MatchString(file) || (isChosen && (s.sharesImages || !hasType(file, "txt"))))

@@ -7,6 +7,7 @@
 //   - layouts.go: the splits of a dataset, by data.yaml, lists of images, a column, or the names of folders and files
 //   - objects.go: [Set.ReadObjects]
 //   - classes.go: [Set.ReadClasses]
+//   - rows.go: [Set.ReadRows]
 //   - class_dirs.go: the folders that are classes, whatever else their names may mean
 //   - companions.go: [Set.Companions], such as masks and transcriptions
 //   - earlier.go: the rules that a begun experiment keeps

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math"
 	"path"
 	"runtime"
 	"slices"
@@ -14,7 +13,6 @@ import (
 
 	"hone/dataio/importing/folder"
 	"hone/internal/lists"
-	"hone/loop/evidence"
 	"hone/media/annotation"
 	"hone/media/imagefile"
 )
@@ -177,19 +175,10 @@ func (s *Set) readFormats() (chosen *folder.Annotations, failure error) {
 
 // chooseFormat returns one of two readings, if they have the same objects.
 func (s *Set) chooseFormat(first, second *folder.Annotations) (*folder.Annotations, error) {
-	var objects [2]map[string][]annotation.Object
-	for i, found := range []*folder.Annotations{first, second} {
-		objects[i] = map[string][]annotation.Object{}
-		for _, image := range found.Images {
-			if picture, err := image.Read(s.Files); err == nil { // Load reports the error
-				objects[i][image.Image] = lists.Filter(picture.Objects, func(o annotation.Object) bool { return !o.Crowd })
-			}
-		}
-	}
-
+	ofFirst := first.ByImage()
+	ofSecond := second.ByImage()
 	for _, image := range s.Images {
-		areEqual := hasAll(objects[0][image], objects[1][image]) && hasAll(objects[1][image], objects[0][image])
-		if !areEqual && !s.options.UsesEarlierRules {
+		if !s.options.UsesEarlierRules && !folder.Agree(s.Files, ofFirst[image], ofSecond[image]) {
 			return nil, folder.Conflictf(
 				"its labels may be those of %s or of %s, which differ for %s: move one out of the folder",
 				describeReading(first), describeReading(second), image)
@@ -207,18 +196,6 @@ func (s *Set) chooseFormat(first, second *folder.Annotations) (*folder.Annotatio
 
 func describeReading(found *folder.Annotations) string {
 	return fmt.Sprintf("%s (%s)", found.Format, prefer(lists.SortedKeys(found.Files), mayHaveLabels)[0])
-}
-
-// hasAll reports whether each of the others is among some objects. Converters round and clip the boxes.
-func hasAll(objects, others []annotation.Object) bool {
-	isNear := func(a, b, size float64) bool { return math.Abs(a-b) <= 2+size/4 }
-	return !slices.ContainsFunc(others, func(a annotation.Object) bool {
-		return !slices.ContainsFunc(objects, func(b annotation.Object) bool {
-			hasPlace := isNear(a.Box.X, b.Box.X, a.Box.Width) && isNear(a.Box.Y, b.Box.Y, a.Box.Height)
-			hasSize := isNear(a.Box.Width, b.Box.Width, a.Box.Width) && isNear(a.Box.Height, b.Box.Height, a.Box.Height)
-			return hasPlace && hasSize && evidence.ClassKey(a.Class) == evidence.ClassKey(b.Class)
-		})
-	})
 }
 
 // DropMissing leaves out the examples whose images are missing, unless all are.

@@ -28,7 +28,7 @@ type JSONTable struct {
 	Names []string
 	// Rows has nil for a missing value.
 	Rows [][]json.RawMessage
-	// Objects is an array of objects, or one object per line; nil if Names and Rows are used.
+	// Objects is an array of objects; nil if Names and Rows are used.
 	Objects json.RawMessage
 	// Path is the table's dotted path in the document, or "" if it is the whole of it.
 	Path string
@@ -36,28 +36,28 @@ type JSONTable struct {
 	MayBeRow bool
 }
 
-// jsonMember is one key of a JSON object, with its value.
-type jsonMember struct {
-	name  string
-	value json.RawMessage
+// Member is one key of a JSON object, with its value.
+type Member struct {
+	Name  string
+	Value json.RawMessage
 }
 
-// membersOf returns the fields of a JSON object in order, or nil if raw is not an object.
-func membersOf(raw json.RawMessage) []jsonMember {
+// MembersOf returns the fields of a JSON object in order, or nil if raw is not an object.
+func MembersOf(raw json.RawMessage) []Member {
 	d := json.NewDecoder(bytes.NewReader(raw))
 	if t, err := d.Token(); err != nil || t != json.Delim('{') {
 		return nil
 	}
 
-	var members []jsonMember
+	var members []Member
 	for d.More() {
 		key, err := d.Token()
 		if err != nil {
 			return nil
 		}
-		var m jsonMember
-		m.name, _ = key.(string)
-		if d.Decode(&m.value) != nil {
+		var m Member
+		m.Name, _ = key.(string)
+		if d.Decode(&m.Value) != nil {
 			return nil
 		}
 		members = append(members, m)
@@ -115,15 +115,15 @@ func tablesIn(raw json.RawMessage, path string, depth int) (tables []nestedTable
 		return []nestedTable{{path, len(rows), &JSONTable{Objects: raw}}}
 	}
 
-	members := membersOf(raw)
+	members := MembersOf(raw)
 	if t := objectTable(members, depth == 0); t.JSONTable != nil {
 		t.path = path
 		return []nestedTable{t}
 	}
 
 	for _, m := range members {
-		if depth < 4 && (m.value[0] == '{' || m.value[0] == '[') {
-			tables = append(tables, tablesIn(m.value, strings.TrimPrefix(path+"."+m.name, "."), depth+1)...)
+		if depth < 4 && (m.Value[0] == '{' || m.Value[0] == '[') {
+			tables = append(tables, tablesIn(m.Value, strings.TrimPrefix(path+"."+m.Name, "."), depth+1)...)
 		}
 	}
 
@@ -133,7 +133,7 @@ func tablesIn(raw json.RawMessage, path string, depth int) (tables []nestedTable
 
 // objectTable reads an object that has one of the layouts above. topLevel says that it is the whole document. The
 // result's JSONTable is nil if the object is not a table.
-func objectTable(members []jsonMember, topLevel bool) nestedTable {
+func objectTable(members []Member, topLevel bool) nestedTable {
 	if len(members) == 0 {
 		return nestedTable{}
 	}
@@ -141,8 +141,8 @@ func objectTable(members []jsonMember, topLevel bool) nestedTable {
 	byName := make(map[string]json.RawMessage)
 	var arrays, objects int
 	for _, m := range members {
-		byName[m.name] = m.value
-		switch m.value[0] {
+		byName[m.Name] = m.Value
+		switch m.Value[0] {
 		case '[':
 			arrays++
 		case '{':
@@ -169,7 +169,7 @@ func objectTable(members []jsonMember, topLevel bool) nestedTable {
 	case objects == len(members) && isKeyedTable(members, topLevel):
 		// An object per row, or an object per column.
 		if outerKeysAreRows(members) {
-			table = &JSONTable{Objects: keyedRows(members), MayBeRow: !isNumber(members[0].name)}
+			table = &JSONTable{Objects: keyedRows(members), MayBeRow: !isNumber(members[0].Name)}
 			return nestedTable{rows: objects, JSONTable: table}
 		}
 		table = keyedColumns(members)
@@ -182,17 +182,17 @@ func objectTable(members []jsonMember, topLevel bool) nestedTable {
 }
 
 // columnLists reads an object that has a list per column. It returns nil if the lists are not columns.
-func columnLists(members []jsonMember, topLevel bool) *JSONTable {
+func columnLists(members []Member, topLevel bool) *JSONTable {
 	table := &JSONTable{}
 	lengths := map[int]bool{} // the distinct lengths of the lists
 	scalarLists := 0          // the lists that do not start with an object
 	for i, m := range members {
-		cells := listOf(m.value)
+		cells := listOf(m.Value)
 		lengths[len(cells)] = true
 		if len(cells) == 0 || cells[0][0] != '{' {
 			scalarLists++
 		}
-		table.Names = append(table.Names, m.name)
+		table.Names = append(table.Names, m.Name)
 		for r, cell := range cells {
 			table.set(r, i, cell, len(members))
 		}
@@ -210,28 +210,28 @@ func columnLists(members []jsonMember, topLevel bool) *JSONTable {
 
 // isKeyedTable reports whether some objects are the rows or the columns of a table. Several objects qualify if the
 // first two have a key in common. A single object qualifies only as the document's one column, such as {"a": {"0": 1}}.
-func isKeyedTable(objects []jsonMember, topLevel bool) bool {
-	first := membersOf(objects[0].value)
+func isKeyedTable(objects []Member, topLevel bool) bool {
+	first := MembersOf(objects[0].Value)
 	if len(objects) == 1 {
-		return topLevel && hasNumericKeys(objects[0].value) && first[0].value[0] != '{'
+		return topLevel && hasNumericKeys(objects[0].Value) && first[0].Value[0] != '{'
 	}
 
-	names := lists.Set(lists.Map(first, func(m jsonMember) string { return m.name }))
-	return slices.ContainsFunc(membersOf(objects[1].value), func(m jsonMember) bool { return names[m.name] })
+	names := lists.Set(lists.Map(first, func(m Member) string { return m.Name }))
+	return slices.ContainsFunc(MembersOf(objects[1].Value), func(m Member) bool { return names[m.Name] })
 }
 
 // outerKeysAreRows reports whether the outer keys of an object of objects name rows rather than columns. It uses three
 // heuristics: numeric keys name rows; the values of a column have one type; and a table has more rows than columns.
-func outerKeysAreRows(members []jsonMember) bool {
-	if hasNumericKeys(members[0].value) {
+func outerKeysAreRows(members []Member) bool {
+	if hasNumericKeys(members[0].Value) {
 		return false
 	}
 
 	// types collects the JSON types in the first object, by a value's first byte. Nulls have no type.
-	inner := membersOf(members[0].value)
+	inner := MembersOf(members[0].Value)
 	types := map[byte]bool{}
 	for _, m := range inner {
-		switch first := m.value[0]; first {
+		switch first := m.Value[0]; first {
 		case 'n': // null
 		case '"', '{', '[', 't':
 			types[first] = true
@@ -241,7 +241,7 @@ func outerKeysAreRows(members []jsonMember) bool {
 			types['0'] = true
 		}
 	}
-	return isNumber(members[0].name) || len(types) > 1 || len(members) > len(inner)
+	return isNumber(members[0].Name) || len(types) > 1 || len(members) > len(inner)
 }
 
 // exampleField is the column for the keys of rows.
@@ -249,19 +249,23 @@ const exampleField = "example"
 
 func isNumber(key string) bool { return strings.Trim(key, "0123456789") == "" }
 
-// keyedRows lists the objects as rows, one per line. Their keys become the column "example", unless they are numbers or
+// keyedRows lists the objects as rows. Their keys become the column "example", unless they are numbers or
 // the objects have that column already.
-func keyedRows(members []jsonMember) json.RawMessage {
-	named := !isNumber(members[0].name) && !slices.ContainsFunc(membersOf(members[0].value), func(m jsonMember) bool {
-		return strings.EqualFold(m.name, exampleField)
+func keyedRows(members []Member) json.RawMessage {
+	named := !isNumber(members[0].Name) && !slices.ContainsFunc(MembersOf(members[0].Value), func(m Member) bool {
+		return strings.EqualFold(m.Name, exampleField)
 	})
 	var rows bytes.Buffer
+	separator := byte('[')
 	for _, m := range members {
+		rows.WriteByte(separator)
+		separator = ','
+
 		// Copy the object, with the key inserted as its first field. rest is the text after the opening brace.
-		rest := bytes.TrimSpace(m.value[1:])
+		rest := bytes.TrimSpace(m.Value[1:])
 		rows.WriteByte('{')
 		if named {
-			key, _ := json.Marshal(m.name) // a string always encodes
+			key, _ := json.Marshal(m.Name) // a string always encodes
 			fmt.Fprintf(&rows, "%q:%s", exampleField, key)
 			if len(rest) > 1 { // more than the closing brace
 				rows.WriteByte(',')
@@ -269,10 +273,9 @@ func keyedRows(members []jsonMember) json.RawMessage {
 		}
 
 		rows.Write(rest)
-		rows.WriteByte('\n')
 	}
 
-	return rows.Bytes()
+	return append(rows.Bytes(), ']')
 }
 
 // set stores a cell, and adds rows of the given width as needed.
@@ -285,21 +288,21 @@ func (d *JSONTable) set(row, column int, cell json.RawMessage, width int) {
 
 // hasNumericKeys reports whether an object's first key is a number, which suggests a row index.
 func hasNumericKeys(raw json.RawMessage) bool {
-	members := membersOf(raw)
-	return len(members) > 0 && isNumber(members[0].name)
+	members := MembersOf(raw)
+	return len(members) > 0 && isNumber(members[0].Name)
 }
 
 // keyedColumns reads objects that are columns, each with its values by row.
-func keyedColumns(members []jsonMember) *JSONTable {
-	d := &JSONTable{MayBeRow: !hasNumericKeys(members[0].value)}
+func keyedColumns(members []Member) *JSONTable {
+	d := &JSONTable{MayBeRow: !hasNumericKeys(members[0].Value)}
 	rows := make(map[string]int) // the row of each inner key, in order of first occurrence
 	for column, outer := range members {
-		d.Names = append(d.Names, outer.name)
-		for _, inner := range membersOf(outer.value) {
-			if _, ok := rows[inner.name]; !ok {
-				rows[inner.name] = len(rows)
+		d.Names = append(d.Names, outer.Name)
+		for _, inner := range MembersOf(outer.Value) {
+			if _, ok := rows[inner.Name]; !ok {
+				rows[inner.Name] = len(rows)
 			}
-			d.set(rows[inner.name], column, inner.value, len(members))
+			d.set(rows[inner.Name], column, inner.Value, len(members))
 		}
 	}
 	return d

@@ -8,6 +8,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"hone/internal/lists"
 )
 
 // Object is one annotated object in an image.
@@ -245,6 +247,46 @@ func readClass(name string, content []byte) (string, error) {
 // HasArea reports whether the object's box has a positive area. A listed object may have no mask pixels and fewer than
 // two keypoints.
 func (o *Object) HasArea() bool { return o.Box.Width > 0 && o.Box.Height > 0 }
+
+// UnnamedClass is the class of an object whose labels name none.
+const UnnamedClass = "object"
+
+// HasPoints reports whether any keypoint is labelled.
+func (o *Object) HasPoints() bool {
+	return slices.ContainsFunc(lists.SortedValues(o.Points), func(p *Point) bool { return p != nil })
+}
+
+// AddPoint adds a keypoint to an object that has only those, and extends its box.
+func (o *Object) AddPoint(name string, p *Point) {
+	o.Points[name] = p
+	o.Box = Box{}
+	o.deriveBox(0) // only a mask needs the height
+}
+
+// BoxPoints gives an area to an object that has only one keypoint, or several in a line, because detectors learn from no
+// other. A side that is too thin becomes a tenth of the image's shorter one. It reports whether the box has changed.
+func (o *Object) BoxPoints(width, height int) bool {
+	const minSide = 2
+	around := Object{Points: o.Points}
+	around.deriveBox(height)
+	hasOwnBox := o.Runs != nil || (o.HasArea() && max(o.Box.overhang(around.Box), around.Box.overhang(o.Box)) > 0.01)
+	isVisible := o.HasPoints() && around.Box.within(float64(width), float64(height))
+	if hasOwnBox || !isVisible || min(around.Box.Width, around.Box.Height) >= minSide {
+		return false
+	}
+
+	side := max(2*minSide, float64(min(width, height))/10)
+	widen := func(from, length float64, size int) (float64, float64) {
+		if length >= minSide {
+			return from, length
+		}
+		from, length = clipSpan(from+(length-side)/2, side, float64(size))
+		return rounded(from), rounded(length)
+	}
+	o.Box.X, o.Box.Width = widen(around.Box.X, around.Box.Width, width)
+	o.Box.Y, o.Box.Height = widen(around.Box.Y, around.Box.Height, height)
+	return true
+}
 
 // dropPlaceholders makes keypoints unlabelled whose position only says that they are missing: (-1, -1), NaN, and (0, 0)
 // unless the object's box reaches that corner or is unknown.

@@ -14,12 +14,16 @@ import (
 )
 
 // StandardFiles returns the objects of an imported image as boxes.json and, if they have any, keypoints.json and
-// mask.png. It clips them to the image, and omits crowds and objects outside it.
+// mask.png. It clips them to the image, and omits crowds and objects outside it. Mere points get no boxes.json.
 func StandardFiles(p *Picture) (map[string][]byte, error) {
 	var objects []Object
+	hasBoxes := slices.ContainsFunc(p.Objects, func(o Object) bool { return o.HasArea() })
 	for _, o := range p.Objects {
 		o.Clip(p.Width, p.Height)
-		if o.HasArea() && !o.Crowd {
+		if hasBoxes && !o.HasArea() {
+			o.BoxPoints(p.Width, p.Height)
+		}
+		if (o.HasArea() || (o.HasPoints() && !hasBoxes)) && !o.Crowd {
 			objects = append(objects, o)
 		}
 	}
@@ -36,7 +40,9 @@ func StandardFiles(p *Picture) (map[string][]byte, error) {
 
 	files := map[string][]byte{}
 	var err error
-	files["boxes.json"], err = json.Marshal(boxes)
+	if hasBoxes || len(objects) == 0 {
+		files["boxes.json"], err = json.Marshal(boxes)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -55,21 +55,12 @@ func moveObjects(f *framing, objects []annotation.Object, before, after *raster)
 		wasCut := o.Box != f.box(objects[i].Box)
 		isSliver := wasCut && min(o.Box.Width, o.Box.Height) < min(minVisible, objects[i].Box.Width, objects[i].Box.Height)
 		lostPixels := !oldExtents[i].Empty() && newExtents[i].Empty()
-		lostPoints := !objects[i].HasArea() && hasPoints(objects[i].Points) && !hasPoints(o.Points)
+		lostPoints := !objects[i].HasArea() && objects[i].HasPoints() && !o.HasPoints()
 		if !isSliver && !lostPixels && !lostPoints {
 			moved[i] = &o
 		}
 	}
 	return moved
-}
-
-func hasPoints(points map[string]*annotation.Point) bool {
-	for _, point := range points {
-		if point != nil {
-			return true
-		}
-	}
-	return false
 }
 
 // extents returns the bounding rectangle of each object's pixels in a mask, which may be nil.

@@ -101,5 +101,5 @@ func unlabelledWarning(data *Data) string {
 		return "The trainer gets no class or other label for any sample. If it needs one, name the class factor in " +
 			"quota_by, or add {class=FILE} or {text=FILE} to the generator's command."
 	}
-	return "No sample has an object, so the trainer sees only backgrounds. Check the generator's label files."
+	return "" // the export has failed
 }

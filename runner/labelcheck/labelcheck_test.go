@@ -72,7 +72,6 @@ func TestMissingLabelsAreReported(t *testing.T) {
 		{"only sounds", "files", []export.Example{{}, {}}, "no labels"},
 		{"an empty text", "files", []export.Example{{Class: "a", Text: new("b")}, {Class: "a", Text: new("\n")}}, "no text"},
 		{"some backgrounds", "yolo", []export.Example{{Objects: make([]annotation.Object, 1)}, {}}, ""},
-		{"only backgrounds", "coco", []export.Example{{}, {}}, "no labels"},
 		{"the class 0", "jsonl", []export.Example{{Row: row{"label": 0.0}}, {Row: row{"label": 1.0}}}, ""},
 		{"a real row without", "jsonl", []export.Example{{Row: row{"label": 1.0}}, {IsReal: true, Row: row{"label": nil}}}, "no class"},
 		{"only texts", "jsonl", []export.Example{{Row: row{"text": "a"}}}, "no labels"},

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"hone/dataio/export"
+	"hone/dataio/importing/folder"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
@@ -94,10 +95,15 @@ func (p *Project) CheckLabels(members []loop.Member, hasClass bool) error {
 	}
 	isClass := func(kind annotation.Kind) bool { return kind == annotation.Class }
 	found := humanize.List(humanize.Abbreviate(names, 12))
+	lacksObjects := (p.Script.Format == "yolo" || p.Script.Format == "coco") && !hasKind(annotation.Kind.Locates)
 
 	switch format := p.Script.Format; {
 	case !p.IsScript:
-	case (format == "yolo" || format == "coco") && !hasKind(annotation.Kind.Locates):
+	case lacksObjects && slices.Contains(names, folder.RowsMember):
+		if _, err := folder.ReadPicture(members); err != nil {
+			return invalid.Errorf("", `format: %s needs boxes or points: %v; or write "format: files"`, format, err)
+		}
+	case lacksObjects:
 		return invalid.Errorf("", "format: %s needs boxes, but a sample has only %s", format, found).
 			WithRemedy("have the generator write labels in the format of YOLO, COCO or another in docs/public-generators.md, " +
 				"or boxes.json; if one of these files is a mask, add {mask=FILE} to its command; " +

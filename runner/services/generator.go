@@ -15,6 +15,7 @@ import (
 	"hone/api"
 	"hone/gpuworker"
 	"hone/gpuworker/adapter"
+	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
@@ -88,7 +89,7 @@ func (w *Worker) open(ctx context.Context, name, command, log string) (*Generato
 		Name:        name,
 		Command:     "exec 2>>" + log + "; " + command, // the shell redirects standard error
 		Dir:         filepath.Join(dir, "programs"),
-		Logger:      slog.New(noticeHandler{w.Logger.Handler(), w.Warn}),
+		Logger:      slog.New(noticeHandler{w.Logger.Handler(), w}),
 		UnitTimeout: w.unitTimeout(),
 		Credentials: (*program.Credentials)(child.ReadOnly(w.Client, w.PassEnv)),
 		StopWithin:  stopGrace,
@@ -103,13 +104,16 @@ func (w *Worker) open(ctx context.Context, name, command, log string) (*Generato
 // noticeHandler also shows the log records that are meant for the user.
 type noticeHandler struct {
 	slog.Handler
-	warn func(string)
+	worker *Worker
 }
 
 func (h noticeHandler) Handle(ctx context.Context, record slog.Record) error {
 	record.Attrs(func(attribute slog.Attr) bool {
 		if attribute.Key == child.Notice {
-			h.warn(record.Message)
+			h.worker.Warn(record.Message)
+		}
+		if attribute.Key == child.UnreadFile {
+			h.worker.unreadFile.Store(new(attribute.Value.String()))
 		}
 		return true
 	})
@@ -117,7 +121,7 @@ func (h noticeHandler) Handle(ctx context.Context, record slog.Record) error {
 }
 
 func (h noticeHandler) WithAttrs(attributes []slog.Attr) slog.Handler {
-	return noticeHandler{h.Handler.WithAttrs(attributes), h.warn}
+	return noticeHandler{h.Handler.WithAttrs(attributes), h.worker}
 }
 
 // strictGenerator ends the run where a fleet would retry or go on without a sample: if the program fails a whole unit,
@@ -202,10 +206,16 @@ func withFactors(failure error) error {
 // maxUnlabelled is the number of first samples that may lack labels if a gate could reject them.
 const maxUnlabelled = 8
 
-// checkLabels returns an error if the export for the training script would fail at a sample.
+// checkLabels returns an error if the export for the training script would fail at a sample, or lose its labels.
 func (w *Worker) checkLabels(s *loop.Space, members []loop.Member) error {
 	hasClass := space.TrainingClass(s, w.BaseCampaign.QuotaBy) != ""
 	err := w.CheckLabels(members, hasClass)
+	isBare := w.IsScript && w.Script.Format == "files" && len(members) == 1 && !hasClass
+	if unread := w.unreadFile.Load(); isBare && unread != nil {
+		err = invalid.Errorf("", "a sample has only %s, and the generator's %s is not kept", members[0].Ext, *unread).
+			WithRemedy("if it has the labels, write a table with a column of the images' names, and add {class=FILE} or " +
+				"{text=FILE} to the command unless they are numbers; if the trainer needs no labels, have the command delete it")
+	}
 	if err == nil || w.ToleratesFailures { // hone make ignores the training script
 		w.hasLabelled.Store(true)
 		return nil

@@ -31,6 +31,8 @@ const (
 	FormatCVAT        = "CVAT"
 	FormatHuggingFace = "Hugging Face"
 	FormatBoxTable    = "a table of boxes"
+	// FormatRows is that of real data whose only labels are coordinates among their [ImageRows].
+	FormatRows = "a table of coordinates"
 )
 
 // Annotations are the labelled images of a folder.
@@ -43,7 +45,7 @@ type Annotations struct {
 	LeftOut Omissions
 	// Numbering is the zero value unless all labels number their classes in one way.
 	Numbering Numbering
-	// Missing has the images that a COCO file of real data lists, and the folder lacks. Notes has its other defects.
+	// Missing has the images that a COCO file of real data lists, and the folder lacks. Notes has other defects.
 	Missing, Notes []string
 }
 
@@ -133,6 +135,7 @@ var readers = []struct {
 	{FormatCVAT, readCVAT},
 	{FormatHuggingFace, readHuggingFace},
 	{FormatBoxTable, readBoxTables},
+	{FormatRows, readCoordinateRows},
 }
 
 // ReadAnnotations reads the objects that a folder's files locate in its images, at any depth. It returns nil if the
@@ -147,8 +150,9 @@ func ReadAnnotations(s *Search) (*Annotations, error) {
 // EachFormat yields the annotations or the error of each format that a folder has.
 func EachFormat(s *Search) iter.Seq2[*Annotations, error] {
 	return func(yield func(*Annotations, error) bool) {
+		isLabelled := false
 		for _, reader := range readers {
-			if slices.Contains(s.Skip, reader.format) {
+			if slices.Contains(s.Skip, reader.format) || (reader.format == FormatRows && isLabelled) {
 				continue
 			}
 
@@ -162,6 +166,7 @@ func EachFormat(s *Search) iter.Seq2[*Annotations, error] {
 			default:
 				found.Format = reader.format
 			}
+			isLabelled = true
 			if !yield(found, err) {
 				return
 			}
@@ -292,7 +297,7 @@ func (s *Search) pairLabels(files []string, certain map[string]bool) (images []s
 		switch {
 		case image == "" && certain[file] && s.Images == nil:
 			return nil, nil, fmt.Errorf("no image has the name or the number of %s", file)
-		case image == "", isPaired && rank > ranks[image]:
+		case image == "", isPaired && (rank > ranks[image] || s.areCopies(earlier, file)):
 		case isPaired && rank == ranks[image]:
 			return nil, nil, fmt.Errorf("both %s and %s belong to %s: keep one", earlier, file, image)
 		default:

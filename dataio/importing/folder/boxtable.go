@@ -22,10 +22,31 @@ type boxRow struct {
 	form        boxForm
 	coordinates coordinates
 	imageSize   []float64
+	points      []point
 }
 
 // shape returns the object, with its coordinates multiplied by a factor for each axis.
-func (b *boxRow) shape(scaleX, scaleY float64) shape {
+func (b *boxRow) shape(scaleX, scaleY float64) (s shape) {
+	if b.coordinates != nil {
+		s = b.box(scaleX, scaleY)
+	}
+	if b.coordinates != nil && !s.hasArea() {
+		return shape{}
+	}
+	for _, p := range b.points {
+		p.x *= scaleX
+		p.y *= scaleY
+
+		// A point in the first pixel is more likely to be a direction, or a fraction of the image.
+		isInPixels := max(math.Abs(p.x), math.Abs(p.y)) > maxFraction || p.visibility == absent
+		if isInPixels {
+			s.addKeypoint(p)
+		}
+	}
+	return s
+}
+
+func (b *boxRow) box(scaleX, scaleY float64) shape {
 	scale := [2]float64{scaleX, scaleY}
 	n := lists.Tabulate(len(b.coordinates), func(i int) float64 { return b.coordinates[i] * scale[i%2] })
 	switch b.form {
@@ -130,10 +151,7 @@ func (c *collector) addBoxRows(file, onlyImage string, rows []boxRow, names *ann
 	isScaled := areFractions(rows)
 	for _, b := range rows {
 		image := cmp.Or(onlyImage, c.find(b.image, file))
-		d, err := c.open(image, cmp.Or(b.image, fmt.Sprint("line ", b.line)), file)
-		if err != nil {
-			return err
-		}
+		d := c.open(image, cmp.Or(b.image, fmt.Sprint("line ", b.line)), file)
 		if image == "" || b.coordinates == nil {
 			continue
 		}
@@ -158,9 +176,11 @@ func (c *collector) addBoxRows(file, onlyImage string, rows []boxRow, names *ann
 	return nil
 }
 
+// maxFraction allows for a box that extends beyond the image.
+const maxFraction = 1.5
+
 // areFractions reports whether coordinates are shares of the image. As pixels, all boxes would lie in its first one.
 func areFractions(rows []boxRow) bool {
-	const maxFraction = 1.5 // a box may extend beyond the image
 	return !slices.ContainsFunc(rows, func(b boxRow) bool {
 		return slices.ContainsFunc(b.coordinates, func(x float64) bool { return math.Abs(x) > maxFraction })
 	})

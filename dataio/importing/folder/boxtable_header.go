@@ -2,13 +2,14 @@ package folder
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"strings"
 
 	"hone/internal/lists"
+	"hone/media/annotation"
 )
 
 // boxForm says what the numbers of a row mean.
@@ -44,6 +45,7 @@ type boxHeader struct {
 	form               boxForm
 	coordinates        []int
 	imageSize          []int
+	points             []pointColumns
 	file, class, angle int
 }
 
@@ -90,6 +92,9 @@ func (h *boxHeader) findCoordinates() bool {
 		h.form = candidate.form
 		h.coordinates = h.columnsOf(ofBox, candidate.headings...)
 		switch {
+		case len(h.coordinates) > 2 && h.continuesNumbers():
+			h.coordinates = nil
+			return false
 		case len(h.coordinates) > 2:
 			h.imageSize = h.columnsOf([]string{"image", "img", ""}, "width height")
 			return true
@@ -99,13 +104,57 @@ func (h *boxHeader) findCoordinates() bool {
 			return true
 		}
 	}
+	h.coordinates = nil
 	return false
 }
+
+var numberedX = regexp.MustCompile(`^x\d+$`)
+
+// continuesNumbers reports whether coordinates such as x1 and x2 are only some of a longer series, as of landmarks.
+func (h *boxHeader) continuesNumbers() bool {
+	numbered := lists.Count(lists.Map(h.cells, heading), numberedX.MatchString)
+	return numberedX.MatchString(heading(h.cells[h.coordinates[0]])) && 2*numbered > len(h.coordinates)
+}
+
+// pointColumns are those of a keypoint. visibility may be -1.
+type pointColumns struct {
+	name             string
+	x, y, visibility int
+}
+
+// pointHeading matches x, thumb_x, thumbX and x_12, and captures what precedes and follows the axis.
+var pointHeading = regexp.MustCompile(`(?i)^(.*)x()$|^()x(.*)$`)
+
+// findPoints finds the other pairs of columns such as thumb_x and thumb_y. With a third for z, they may be in space.
+func (h *boxHeader) findPoints() {
+	headings := lists.Map(h.cells, heading)
+	for x, cell := range h.cells {
+		parts := pointHeading.FindStringSubmatch(strings.TrimSpace(cell))
+		if parts == nil || slices.Contains(h.coordinates, x) {
+			continue
+		}
+		before := parts[1] + parts[3]
+		after := parts[2] + parts[4]
+		columnOf := func(axis string) int { return slices.Index(headings, heading(before+axis+after)) }
+
+		p := pointColumns{name: strings.Trim(before+after, " ._-"), x: x, y: columnOf("y")}
+		p.visibility = max(columnOf("v"), columnOf("vis"), columnOf("visible"), columnOf("visibility"))
+		describesBox := h.coordinates != nil && boxWord.MatchString(heading(p.name))
+		if p.y >= 0 && columnOf("z") < 0 && !describesBox {
+			h.points = append(h.points, p)
+		}
+	}
+}
+
+// boxWord matches the names of the pairs that repeat a box in another form.
+var boxWord = regexp.MustCompile(`^(b?box)?(c|center|centre|min|max|size|)$`)
+
+var otherClassHeadings = []string{"name", "object", "type", "cls", "keypoint", "landmark"}
 
 // findOthers finds the remaining columns. It fails if the header allows two readings.
 func (h *boxHeader) findOthers() error {
 	if h.form == pointAndSize {
-		return errors.New("x and y may be the top left corner of a box, or its centre: " +
+		return unclearf("x and y may be the top left corner of a box, or its centre: " +
 			"name those columns xmin and ymin, or x_center and y_center")
 	}
 	for _, column := range h.coordinates {
@@ -116,11 +165,14 @@ func (h *boxHeader) findOthers() error {
 
 	var fileErr, classErr, angleErr error
 	h.file, fileErr = h.column("image", slices.Collect(slices.Chunk(fileHeadings, 1))...)
-	h.class, classErr = h.column("class", slices.Concat(classHeadings, [][]string{{"name", "object", "type", "cls"}})...)
+	h.class, classErr = h.column("class", slices.Concat(classHeadings, [][]string{otherClassHeadings})...)
 	h.angle, angleErr = h.column("angle", []string{"angle", "rotation", "theta"})
-	if classErr == nil && h.class < 0 {
-		classErr = errors.New("no column has the class: name one label")
+	isNumbered := h.coordinates != nil && numberedX.MatchString(heading(h.cells[h.coordinates[0]]))
+	if classErr == nil && h.class < 0 && isNumbered {
+		classErr = unclearf("its numbered coordinates may be corners or keypoints: " +
+			"add a column label for a box, or name the points, as in nose_x and nose_y")
 	}
+	h.findPoints()
 	return cmp.Or(fileErr, classErr, angleErr)
 }
 
@@ -144,7 +196,7 @@ func (h *boxHeader) parse(r row) (boxRow, error) {
 		line:        r.line,
 		image:       r.cell(h.file),
 		class:       strings.TrimSpace(r.cell(h.class)),
-		isClassID:   strings.HasSuffix(heading(h.cells[h.class]), "id"),
+		isClassID:   strings.HasSuffix(heading(h.cell(h.class)), "id"),
 		form:        h.form,
 		coordinates: h.numbers(r, h.coordinates...),
 	}
@@ -153,11 +205,16 @@ func (h *boxHeader) parse(r row) (boxRow, error) {
 	switch {
 	case beyondHeader.hasContent():
 		return b, fmt.Errorf("line %d has more columns than the header: quote the cells that contain %q", r.line, h.separator)
-	case b.coordinates == nil && (written.hasContent() || b.class != ""):
+	case b.coordinates == nil && h.coordinates != nil && (written.hasContent() || b.class != ""):
 		return b, fmt.Errorf("line %d has the coordinates %q: write a number for each", r.line, written.cells)
 	case len(b.coordinates) == 4 && h.form != twoCorners && lists.Sum(h.numbers(r, h.angle)) != 0:
 		return b, fmt.Errorf("line %d has an angle: write a rotated box as its corners x1, y1 to x4, y4", r.line)
 	}
+
+	if h.class < 0 {
+		b.class = annotation.UnnamedClass
+	}
+	b.points = h.parsePoints(r)
 
 	// Beside corners, width and height are those of the image, unless they are those of the box.
 	if size := h.numbers(r, h.imageSize...); size != nil && b.coordinates != nil {
@@ -167,4 +224,22 @@ func (h *boxHeader) parse(r row) (boxRow, error) {
 		}
 	}
 	return b, nil
+}
+
+// parsePoints returns the keypoints of a row, or nil if none is filled in. A bare x and y are named after the class.
+func (h *boxHeader) parsePoints(r row) (points []point) {
+	isFilled := false
+	for _, columns := range h.points {
+		p := point{name: cmp.Or(columns.name, strings.TrimSpace(r.cell(h.class)), "point")}
+		isHidden := slices.Contains([]string{"0", "00", "false"}, heading(r.cell(columns.visibility))) // 00 is 0.0
+		if n := h.numbers(r, columns.x, columns.y); n != nil && !isHidden && (n[0] != -1 || n[1] != -1) {
+			p = point{name: p.name, x: n[0], y: n[1], visibility: visible}
+			isFilled = true
+		}
+		points = append(points, p)
+	}
+	if !isFilled {
+		return nil
+	}
+	return points
 }

@@ -21,6 +21,7 @@ func readCOCOFiles(s *Search) (*Annotations, error) {
 	index := IndexOf(s.Paths)
 	exists := lists.Set(s.Paths)
 	listedIn := map[string]string{}
+	positions := map[string]int{}
 	var numberings []Numbering
 	for _, file := range files {
 		coco, images, err := s.readCOCOImages(file, index)
@@ -32,10 +33,12 @@ func readCOCOFiles(s *Search) (*Annotations, error) {
 
 		for _, image := range images {
 			switch earlier := listedIn[image.Image]; {
+			case earlier != "" && earlier != file && found.Images[positions[image.Image]].merge(s.Files, image):
 			case earlier != "" && !(s.NeedsNoImages && earlier == file):
 				return nil, Conflictf("%s is listed in %s, and again in %s: keep one", image.Image, earlier, file)
 			case exists[image.Image], s.NeedsNoImages:
 				listedIn[image.Image] = file
+				positions[image.Image] = len(found.Images)
 				found.Images = append(found.Images, image)
 			case s.isReal():
 				found.Missing = append(found.Missing, image.Image)

@@ -28,6 +28,7 @@ type cvatImage struct {
 type cvatShape struct {
 	XMLName    xml.Name
 	Label      string      `xml:"label,attr"`
+	Group      string      `xml:"group_id,attr"`
 	Rotation   float64     `xml:"rotation,attr"`
 	IsOutside  bool        `xml:"outside,attr"`
 	IsOccluded bool        `xml:"occluded,attr"`
@@ -64,22 +65,41 @@ func (c *collector) readCVATFile(file string) error {
 			name = path.Join(entry.Subset, name)
 		}
 		found := c.find(name, file)
-		if c.listedIn[found] == file {
+		if c.isOpen(found, file) {
 			return fmt.Errorf("it lists %s twice: keep one", found)
 		}
-		d, err := c.open(found, name, file)
-		if err != nil {
-			return err
-		}
 
+		d := c.open(found, name, file)
 		d.width = entry.Width
 		d.height = entry.Height
 		for _, drawn := range entry.Shapes {
 			where := fmt.Sprintf("the %s %q of %s in %s", drawn.XMLName.Local, drawn.Label, name, file)
-			c.add(d, drawn.convert(d), strings.TrimSpace(drawn.Label), where)
+			c.addCVATShape(d, &drawn, where)
 		}
 	}
 	return nil
+}
+
+func (c *collector) addCVATShape(d *drawing, drawn *cvatShape, where string) {
+	class := strings.TrimSpace(drawn.Label)
+	group := strings.TrimLeft(drawn.Group, "0") // 0 is no group
+	if drawn.XMLName.Local == "points" {
+		c.addPoints(d, point{name: class, group: group, where: where, visibility: drawn.visibility()}, drawn.numbers("points"))
+		return
+	}
+	s := drawn.convert(d)
+	s.group = group
+	c.add(d, s, class, where)
+}
+
+func (c *cvatShape) visibility() float64 {
+	switch {
+	case c.IsOutside:
+		return absent
+	case c.IsOccluded:
+		return occluded
+	}
+	return visible
 }
 
 // numbers returns the numbers in some attributes, or nil if they have anything else.
@@ -93,7 +113,7 @@ func (c *cvatShape) numbers(names ...string) []float64 {
 	return numbers
 }
 
-// convert returns the zero shape for tags, points and lines.
+// convert returns the zero shape for tags and lines.
 func (c *cvatShape) convert(d *drawing) shape {
 	switch c.XMLName.Local {
 	case "box":
@@ -142,20 +162,19 @@ func (c *cvatShape) mask(d *drawing) shape {
 
 // skeleton returns keypoints, in the box around them.
 func (c *cvatShape) skeleton() shape {
-	const absent, occluded, visible = 0, 1, 2
 	var points, keypoints []float64
 	for _, keypoint := range c.Keypoints {
 		point := keypoint.numbers("points")
-		switch {
-		case keypoint.IsOutside || len(point) != 2:
+		if keypoint.IsOutside || len(point) != 2 {
 			keypoints = append(keypoints, 0, 0, absent)
 			continue
-		case keypoint.IsOccluded:
-			keypoints = append(keypoints, point[0], point[1], occluded)
-		default:
-			keypoints = append(keypoints, point[0], point[1], visible)
 		}
+		keypoints = append(keypoints, point[0], point[1], keypoint.visibility())
 		points = append(points, point...)
+	}
+
+	if points == nil {
+		return shape{}
 	}
 
 	s := boxAround(points)

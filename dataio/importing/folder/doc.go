@@ -16,7 +16,7 @@
 //
 // [ReadAnnotations] reads the objects of a folder in any known format, and [EachFormat] does so for package realdata.
 // [ReadOutput] divides what one call of a generator has written into samples, by their names and numbers.
-// [Search.ReadLists] reads lists of files with their texts or classes.
+// [Search.ReadLists] reads lists of files with their texts or classes, and [Search.ReadRows] tables with their numbers.
 //
 // # Failures
 //

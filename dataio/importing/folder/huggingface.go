@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/dataio/tabletext"
 	"hone/internal/lists"
 )
 
@@ -121,7 +122,8 @@ func parseObjects(cell string) (rows []boxRow, ok bool) {
 	}
 
 	for i, class := range classes {
-		b := boxRow{class: jsonText(class), isClassID: jsonText(class) == string(class), form: cornerAndSize}
+		name := tabletext.CellOf(class)
+		b := boxRow{class: name, isClassID: name == string(class), form: cornerAndSize}
 		if json.Unmarshal(boxes[i], &b.coordinates) != nil || len(b.coordinates) != 4 {
 			return nil, false
 		}
@@ -141,7 +143,7 @@ func (c *collector) checkSizes(file string, boxes []boxRow) error {
 	overflow := 0
 	for _, b := range boxes {
 		image := c.find(b.image, file)
-		d := c.drawings[image]
+		d := c.latest[image]
 		if err := c.measure(d, image); err != nil {
 			return err
 		}

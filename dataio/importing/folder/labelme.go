@@ -11,10 +11,11 @@ import (
 	"slices"
 	"strings"
 
+	"hone/dataio/tabletext"
 	"hone/media/imagefile"
 )
 
-// LabelMe saves a JSON file for each image, with its shapes in pixels. Polygons with the same label and group are the
+// LabelMe saves a JSON file for each image, with its shapes in pixels. Polygons or masks with the same label and group are the
 // parts of one object.
 
 // labelMeKeys matches the start of such a file. An embedded image or a long outline may precede the other keys.
@@ -55,11 +56,8 @@ func (c *collector) readLabelMeFile(file string) error {
 	if path.Dir(byName) == path.Dir(file) { // or both were copied from another folder
 		byPath = cmp.Or(byName, byPath)
 	}
-	d, err := c.open(cmp.Or(byPath, byName), cmp.Or(content.ImagePath, stem), file)
-	if err != nil {
-		return err
-	}
 
+	d := c.open(cmp.Or(byPath, byName), cmp.Or(content.ImagePath, stem), file)
 	d.width = content.ImageWidth
 	d.height = content.ImageHeight
 	c.addLabelMeShapes(d, content.Shapes, file)
@@ -67,33 +65,26 @@ func (c *collector) readLabelMeFile(file string) error {
 }
 
 func (c *collector) addLabelMeShapes(d *drawing, shapes []labelMeShape, file string) {
-	objectOf := map[[2]string]int{} // by class and group
 	for _, drawn := range shapes {
-		class := strings.TrimSpace(jsonText(drawn.Label))
+		class := strings.TrimSpace(tabletext.CellOf(drawn.Label))
 		where := fmt.Sprintf("the %s %q in %s", cmp.Or(drawn.Type, "polygon"), class, file)
 		if class == "__ignore__" || class == "_background_" {
 			c.found.LeftOut.Add("regions that are marked as no object", where)
 			continue
 		}
 
-		s := drawn.convert(d)
-		group := jsonText(drawn.Group)
-		parts, isPolygon := s.Segmentation.([][]float64)
-		if isPolygon && s.hasArea() && class != "" && group != "" {
-			key := [2]string{class, group}
-			if i, isFurtherPart := objectOf[key]; isFurtherPart {
-				earlier, _ := d.shapes[i].Segmentation.([][]float64)
-				d.shapes[i] = polygonShape(slices.Concat(earlier, parts)...)
-				d.shapes[i].Category = class
-				continue
-			}
-			objectOf[key] = len(d.shapes)
+		group := tabletext.CellOf(drawn.Group)
+		if drawn.Type == "point" || drawn.Type == "points" {
+			c.addPoints(d, point{name: class, group: group, where: where, visibility: visible}, slices.Concat(drawn.Points...))
+			continue
 		}
+		s := drawn.convert(d)
+		s.group = group
 		c.add(d, s, class, where)
 	}
 }
 
-// convert returns the zero shape for points and lines.
+// convert returns the zero shape for lines.
 func (l *labelMeShape) convert(d *drawing) shape {
 	p := slices.Concat(l.Points...)
 	if len(p) < 4 {

@@ -1,7 +1,6 @@
 package folder
 
 import (
-	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -61,35 +60,44 @@ type listTable struct {
 	finder     *finder
 	rows       []row
 	fileColumn int
+	separator  rune // 0 for JSON
 }
 
 func (t *listTable) find(name string) string { return t.finder.find(name, t.path) }
 
 func (t *listTable) fileOf(r row) string { return t.find(r.cell(t.fileColumn)) }
 
+func (t *listTable) describe(r row) string {
+	return fmt.Sprintf("%.60q in line %d of %s", r.cell(t.fileColumn), r.line, t.path)
+}
+
 // split takes the separator and the column with which the rows name most files. It leaves no rows if they name none.
 func (t *listTable) split(text string) error {
-	var readings [][]row
-	converted := ""
+	readings := map[rune][]row{}
+	var document []row
 	if Type(t.path) == "json" {
-		converted = t.asJSONLines(text)
+		document = t.documentRows(text)
 	}
-	if isJSONLines(t.path) || converted != "" {
-		rows, err := jsonRows(cmp.Or(converted, text))
+	switch {
+	case document != nil:
+		readings[0] = document
+	case isJSONLines(t.path):
+		rows, err := jsonRows(text)
 		if err != nil {
 			return err
 		}
-		readings = append(readings, rows)
-	} else {
+		readings[0] = rows
+	default:
 		for _, separator := range separators {
 			if strings.ContainsRune(text, separator) {
-				readings = append(readings, t.splitAt(text, separator))
+				readings[separator] = t.splitAt(text, separator)
 			}
 		}
 	}
 
 	bestScore := 0
-	for _, rows := range readings {
+	for _, separator := range "\x00" + separators {
+		rows := readings[separator]
 		width := 0
 		for _, r := range rows {
 			width = max(width, len(r.cells))
@@ -98,6 +106,7 @@ func (t *listTable) split(text string) error {
 			if score := t.score(rows, column); score > bestScore {
 				t.rows = rows
 				t.fileColumn = column
+				t.separator = separator
 				bestScore = score
 			}
 		}
@@ -258,7 +267,7 @@ func (t *listTable) labelColumn(header row, rows []row, kind string) (int, error
 				continue
 			}
 			if found >= 0 {
-				return -1, fmt.Errorf("line %d has %d columns, and the %s may be %.40q or %.40q: "+
+				return -1, unclearf("line %d has %d columns, and the %s may be %.40q or %.40q: "+
 					"name one column %[3]s in a first row, or keep only the file's name and its label",
 					r.line, len(r.cells), kind, r.cell(found), cell)
 			}
@@ -276,8 +285,7 @@ func (t *listTable) addTo(found *LabelList, kind string) error {
 			r.cells = cells
 		}
 		if t.fileOf(r) == "" {
-			where := fmt.Sprintf("%.60q in line %d of %s", r.cell(t.fileColumn), r.line, t.path)
-			found.LeftOut.Add("rows that name no single file", where)
+			found.LeftOut.Add("rows that name no single file", t.describe(r))
 			continue
 		}
 		named = append(named, r)

@@ -21,6 +21,8 @@ type Output struct {
 	// Every file belongs to a sample, has been read, or is in one of these. Unlabelled has the files that would be
 	// samples if the labels or patterns included them, and Lists the lists of texts that no pattern names.
 	Unlabelled, Lists, Unused []string
+	// Tables has the tables whose rows the samples have got. Without other labels, they are among Lists too.
+	Tables []string
 	// LeftOut counts what the label files have, and the samples lack.
 	LeftOut Omissions
 	// Warnings describe labels that may be wrong, by topic.
@@ -33,7 +35,7 @@ type Sample struct {
 	// those whose labels were read.
 	Main   string
 	Others []string
-	// texts has its text.txt and class.txt, if they come from a name or a list.
+	// texts has its text.txt and class.txt, if they come from a name or a list, and its [RowsMember].
 	texts   map[string][]byte
 	objects *Annotated
 }
@@ -79,6 +81,9 @@ func ReadOutput(s *Search, patterns map[string]string) (*Output, error) {
 		out.LeftOut = annotations.LeftOut
 		maps.Copy(isRead, annotations.Files)
 		objects = out.objectsByImage(s, annotations)
+		if annotations.Format != FormatCOCO && annotations.Notes != nil {
+			out.Warnings["encoding"] = annotations.Notes[0]
+		}
 	}
 
 	mains, err := s.sampleFiles(objects)
@@ -101,17 +106,21 @@ func ReadOutput(s *Search, patterns map[string]string) (*Output, error) {
 		return nil, err
 	}
 	hasLabels := len(texts.ByKind) > 0 || annotations != nil
+	if !slices.Contains(s.Skip, FormatRows) {
+		out.assignRows(s, annotations)
+	}
 	out.classifyUnused(s, hasLabels)
+	out.Unused = lists.Filter(out.Unused, func(file string) bool { return !slices.Contains(out.Tables, file) })
+	if annotations != nil && len(out.Unused) > 0 {
+		out.dropAgreeing(s, objects)
+	}
 	out.warnOfFurtherImages(s, areImagesStated)
 	return out, nil
 }
 
 // objectsByImage indexes annotations. A table has no row for an image without objects.
 func (o *Output) objectsByImage(s *Search, annotations *Annotations) map[string]*Annotated {
-	objects := map[string]*Annotated{}
-	for i, image := range annotations.Images {
-		objects[image.Image] = &annotations.Images[i]
-	}
+	objects := annotations.ByImage()
 	if annotations.Format != FormatBoxTable || len(annotations.LeftOut) > 0 {
 		return objects
 	}
@@ -168,6 +177,60 @@ func (o *Output) assignOthers(s *Search, isRead map[string]bool) error {
 		}
 	}
 	return nil
+}
+
+// assignRows gives the samples their rows of the tables of numbers. annotations may be nil.
+func (o *Output) assignRows(s *Search, annotations *Annotations) {
+	files := slices.Clone(o.Unused)
+	if len(o.Samples) == 1 { // every file may seem to belong to it
+		isTable := func(file string) bool { return slices.Contains(tableTypes, Type(file)) }
+		files = append(files, lists.Filter(o.Samples[0].Others, isTable)...)
+	}
+	if o.Format == FormatBoxTable { // it may have further columns
+		files = lists.SortedKeys(lists.Set(slices.Concat(files, lists.SortedKeys(annotations.Files))))
+	}
+
+	rows := s.ReadRows(files, annotations != nil)
+	isListed := false
+	for _, sample := range o.Samples {
+		// A row may name the sample's mask.
+		own := append([]string{sample.Main}, sample.Others...)
+		if named, hasRows := lists.First(own, func(file string) bool { return rows.ByFile[file] != nil }); hasRows {
+			sample.texts[RowsMember] = rows.ByFile[named]
+			isListed = true
+		}
+	}
+	if !isListed {
+		return
+	}
+
+	o.Tables = rows.Files
+	o.LeftOut = append(o.LeftOut, rows.LeftOut...)
+	for _, sample := range o.Samples {
+		if sample.texts[RowsMember] == nil {
+			sample.texts[RowsMember] = []byte("[]")
+			o.Warnings["no numbers"] = fmt.Sprintf("%s has no row for some samples, such as %q.", rows.Files[0], sample.Main)
+		}
+	}
+}
+
+// dropAgreeing removes the files from Unused that repeat the samples' objects in another format.
+func (o *Output) dropAgreeing(s *Search, objects map[string]*Annotated) {
+	others := *s
+	others.Skip = append(slices.Clone(s.Skip), o.Format)
+	for found, err := range EachFormat(&others) {
+		if err != nil {
+			continue
+		}
+		byImage := found.ByImage()
+		differs := func(sample Sample) bool { return !Agree(s.Files, objects[sample.Main], byImage[sample.Main]) }
+		if sample, isDifferent := lists.First(o.Samples, differs); isDifferent {
+			o.Warnings["other format"] = fmt.Sprintf("The labels of %q differ between %s and %s. Those of %[2]s count.",
+				sample.Main, o.Format, found.Format)
+		} else {
+			o.Unused = lists.Filter(o.Unused, func(file string) bool { return !found.Files[file] })
+		}
+	}
 }
 
 // isNamedAfter reports whether a file has the stem or the number of a main file.

@@ -19,12 +19,18 @@ import (
 // ErrConflict matches the errors for files that contradict each other, or that can be read in two ways.
 var ErrConflict = errors.New("the files are in conflict")
 
-type conflictError struct{ error }
+// classifiedError matches a sentinel, without adding its text.
+type classifiedError struct {
+	error
+	sentinel error
+}
 
-func (conflictError) Is(target error) bool { return target == ErrConflict }
+func (e classifiedError) Is(target error) bool { return target == e.sentinel }
 
 // Conflictf returns an error that matches [ErrConflict].
-func Conflictf(format string, args ...any) error { return conflictError{fmt.Errorf(format, args...)} }
+func Conflictf(format string, args ...any) error {
+	return classifiedError{fmt.Errorf(format, args...), ErrConflict}
+}
 
 // imageFolder also has the folders of KITTI and of Replicator's KittiWriter.
 var imageFolder = regexp.MustCompile(`(?i)^(` + strings.Join(imageDirs, "|") + `|image_2|rgb)$`)
@@ -126,6 +132,7 @@ func (s *Search) PairByName(files []string, suffix string) (map[string]string, e
 				unpaired = append(unpaired, file)
 			case len(found) > 1:
 				return nil, Conflictf("%s may belong to %s or to %s: rename or remove one", file, found[0], found[1])
+			case paired[found[0]] != "" && s.areCopies(paired[found[0]], file):
 			case paired[found[0]] != "":
 				return nil, Conflictf("both %s and %s belong to %s: keep one", paired[found[0]], file, found[0])
 			default:

@@ -1,12 +1,12 @@
 package folder
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"image"
 	"math"
 	"slices"
+	"unicode/utf8"
 
 	"hone/internal/lists"
 	"hone/media/imagefile"
@@ -20,9 +20,16 @@ type shape struct {
 	Segmentation  any       `json:"segmentation,omitempty"`
 	Keypoints     []float64 `json:"keypoints,omitempty"`
 	KeypointNames []string  `json:"keypoint_names,omitempty"`
+
+	// group joins the parts and the points of an object, or is "". A mask has isSet for the pixels in its region.
+	group  string
+	region image.Rectangle
+	isSet  func(x, y int) bool
 }
 
-// hasArea is false for the zero shape, which stands for one that cannot be converted.
+// isEmpty is true for the zero shape, which stands for one that cannot be converted.
+func (s shape) isEmpty() bool { return !s.hasArea() && s.KeypointNames == nil }
+
 func (s shape) hasArea() bool { return s.Box[2] > 0 && s.Box[3] > 0 }
 
 // coordinates decodes a JSON list of numbers. A plain slice would take null for 0.
@@ -93,6 +100,9 @@ func isImageSize(width, height float64) bool {
 type drawing struct {
 	width, height float64
 	shapes        []shape
+	points        []point
+	// file has the labels of image.
+	image, file string
 	// hasUnusable is set if a shape was left out.
 	hasUnusable bool
 }
@@ -126,17 +136,39 @@ func (d *drawing) maskShape(region image.Rectangle, isSet func(x, y int) bool) s
 
 	s := boxAround([]float64{float64(extent.Min.X), float64(extent.Min.Y), float64(extent.Max.X), float64(extent.Max.Y)})
 	s.Segmentation = map[string][]int{"size": {size.Y, size.X}, "counts": append(counts, size.X*size.Y-end)}
+	s.region = extent
+	s.isSet = func(x, y int) bool { return image.Pt(x, y).In(extent) && isSet(x-region.Min.X, y-region.Min.Y) }
 	return s
+}
+
+// join returns the object that two polygons or two masks form, or else the zero shape.
+func (d *drawing) join(a, b shape) shape {
+	first, isFirstPolygon := a.Segmentation.([][]float64)
+	second, isSecondPolygon := b.Segmentation.([][]float64)
+	switch {
+	case isFirstPolygon && isSecondPolygon:
+		return polygonShape(slices.Concat(first, second)...)
+	case a.isSet != nil && b.isSet != nil:
+		region := a.region.Union(b.region)
+		return d.maskShape(region, func(x, y int) bool {
+			x += region.Min.X
+			y += region.Min.Y
+			return a.isSet(x, y) || b.isSet(x, y)
+		})
+	}
+	return shape{}
 }
 
 // collector gathers the objects of a folder's label files, and counts what it cannot use.
 type collector struct {
 	*finder
-	search   *Search
-	found    Annotations
-	drawings map[string]*drawing
-	// listedIn has the label file of each image.
-	listedIn map[string]string
+	search *Search
+	found  Annotations
+	// drawings has those of all files, and latest the last one of each image.
+	drawings []*drawing
+	latest   map[string]*drawing
+	// nonASCII is such a class of the current file, or "".
+	nonASCII string
 }
 
 // collect calls read for each label file. It returns nil if there is none.
@@ -145,53 +177,91 @@ func (s *Search) collect(files []string, read func(c *collector, file string) er
 		return nil, nil
 	}
 	c := &collector{
-		finder:   s.newFinder(),
-		search:   s,
-		found:    Annotations{Files: lists.Set(files)},
-		drawings: map[string]*drawing{},
-		listedIn: map[string]string{},
+		finder: s.newFinder(),
+		search: s,
+		found:  Annotations{Files: lists.Set(files)},
+		latest: map[string]*drawing{},
 	}
 	for _, file := range files {
 		if err := read(c, file); err != nil {
 			return nil, fmt.Errorf("%s: %w", file, err)
 		}
+		c.checkEncoding(file)
 	}
+	c.placePoints()
 	return c.finish()
 }
 
+// checkEncoding notes the first file whose classes may be garbled. XML states its encoding.
+func (c *collector) checkEncoding(file string) {
+	if c.nonASCII != "" && c.found.Notes == nil && Type(file) != "xml" {
+		if _, isUnicode, _ := c.search.tableText(file); !isUnicode { // it has just been read
+			c.found.Notes = []string{fmt.Sprintf("%s is not UTF-8, and is read as Windows-1252, which gives the class %q. "+
+				"If that is wrong, convert the label files to UTF-8.", file, c.nonASCII)}
+		}
+	}
+	c.nonASCII = ""
+}
+
+func (c *collector) noteClass(class string) {
+	if len(class) != utf8.RuneCountInString(class) {
+		c.nonASCII = class
+	}
+}
+
 // open returns the drawing of an image, which a label file calls name. If image is "", the drawing is left out.
-func (c *collector) open(image, name, file string) (*drawing, error) {
+func (c *collector) open(image, name, file string) *drawing {
 	if image == "" {
 		c.found.LeftOut.Add("labels that name no single image", name+" in "+file)
-		return &drawing{}, nil
+		return &drawing{}
 	}
-	if earlier := cmp.Or(c.listedIn[image], file); earlier != file {
-		return nil, Conflictf("%s has labels here and in %s: keep one", image, earlier)
+	if !c.isOpen(image, file) {
+		c.latest[image] = &drawing{image: image, file: file}
+		c.drawings = append(c.drawings, c.latest[image])
 	}
+	return c.latest[image]
+}
 
-	c.listedIn[image] = file
-	c.drawings[image] = cmp.Or(c.drawings[image], &drawing{})
-	return c.drawings[image], nil
+func (c *collector) isOpen(image, file string) bool {
+	return c.latest[image] != nil && c.latest[image].file == file
 }
 
 // add adds an object to a drawing, or counts it as left out. where describes it for the user.
 func (c *collector) add(d *drawing, s shape, class, where string) {
 	switch {
-	case !s.hasArea():
+	case s.isEmpty():
 		c.found.LeftOut.Add("shapes that enclose no area", where)
 		d.hasUnusable = true
 	case class == "":
 		c.found.LeftOut.Add("shapes without a class", where)
 		d.hasUnusable = true
 	default:
+		c.noteClass(class)
 		s.Category = class
-		d.shapes = append(d.shapes, s)
+		d.addPart(s)
 	}
 }
 
+// addPart adds a shape to the object of its class and group, or else as a new object.
+func (d *drawing) addPart(s shape) {
+	for i := 0; s.group != "" && i < len(d.shapes); i++ {
+		if d.shapes[i].group != s.group || d.shapes[i].Category != s.Category {
+			continue
+		}
+		if whole := d.join(d.shapes[i], s); whole.hasArea() {
+			whole.Category = s.Category
+			whole.group = s.group
+			d.shapes[i] = whole
+			return
+		}
+	}
+	d.shapes = append(d.shapes, s)
+}
+
 func (c *collector) finish() (*Annotations, error) {
-	for _, image := range lists.SortedKeys(c.drawings) {
-		d := c.drawings[image]
+	byImage := map[string]*Annotated{}
+	listedIn := map[string]string{}
+	for _, d := range c.drawings {
 		if d.hasUnusable && len(d.shapes) == 0 { // its objects would be taught as background
 			continue
 		}
@@ -202,13 +272,21 @@ func (c *collector) finish() (*Annotations, error) {
 			Height float64 `json:"height,omitempty"`
 		}{append([]shape{}, d.shapes...), d.width, d.height})
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", c.listedIn[image], err)
+			return nil, fmt.Errorf("%s: %w", d.file, err)
 		}
-		c.found.Images = append(c.found.Images, Annotated{Image: image, Label: label})
+
+		image := Annotated{Image: d.image, Label: label}
+		if byImage[d.image] == nil {
+			byImage[d.image] = &image
+			listedIn[d.image] = d.file
+		} else if !byImage[d.image].merge(c.search.Files, image) {
+			return nil, Conflictf("%s has different labels in %s and in %s: keep one", d.image, listedIn[d.image], d.file)
+		}
 	}
+	c.found.Images = lists.Map(lists.SortedValues(byImage), func(image *Annotated) Annotated { return *image })
 
 	if len(c.found.Images) == 0 && len(c.found.LeftOut) > 0 {
-		return nil, fmt.Errorf("no image has a usable box, polygon or mask; there are only %s", c.found.LeftOut)
+		return nil, fmt.Errorf("no image has a usable box, polygon, mask or point; there are only %s", c.found.LeftOut)
 	}
 	return &c.found, nil
 }

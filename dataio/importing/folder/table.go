@@ -1,16 +1,16 @@
 package folder
 
 import (
-	"encoding/csv"
-	"encoding/json"
+	"bytes"
+	"errors"
 	"fmt"
+	"io"
+	"io/fs"
 	"slices"
 	"strings"
 	"unicode"
-	"unicode/utf8"
 
-	"golang.org/x/text/encoding/charmap"
-
+	"hone/dataio/tabletext"
 	"hone/internal/lists"
 )
 
@@ -34,6 +34,13 @@ var (
 	}
 	textHeadings = []string{"text", "transcription", "caption", "sentence", "groundtruth"}
 )
+
+// ErrUnclearColumns matches the errors for a table whose header does not say what its columns mean.
+var ErrUnclearColumns = errors.New("the columns are unclear")
+
+func unclearf(format string, args ...any) error {
+	return classifiedError{fmt.Errorf(format, args...), ErrUnclearColumns}
+}
 
 // row is a row of a table that is not blank. Lines count from 1.
 type row struct {
@@ -63,7 +70,7 @@ func (r row) column(role string, groups ...[]string) (int, error) {
 	for _, headings := range groups {
 		found := r.columns(headings...)
 		if len(found) > 1 {
-			return -1, fmt.Errorf("the %s may be in the column %q or in %q: rename or remove one",
+			return -1, unclearf("the %s may be in the column %q or in %q: rename or remove one",
 				role, r.cells[found[0]], r.cells[found[1]])
 		}
 		if len(found) == 1 {
@@ -81,59 +88,23 @@ func heading(cell string) string {
 
 // tableText returns a file as UTF-8 with line feeds. A file that is not Unicode is read as Windows-1252.
 func (s *Search) tableText(file string) (text string, isUnicode bool, _ error) {
-	text, err := ReadText(s.Files, file)
-	isUnicode = utf8.ValidString(text)
-	if !isUnicode {
-		text, _ = charmap.Windows1252.NewDecoder().String(text) // every byte decodes
-	}
-	return strings.Join(splitLines(text), "\n"), isUnicode, err
+	content, err := fs.ReadFile(s.Files, file)
+	decoder := tabletext.NewText(bytes.NewReader(content))
+	content, _ = io.ReadAll(decoder) // reading from memory cannot fail
+	return string(content), decoder.Notes(file) == nil, err
 }
 
 // csvRows splits a text whose cells may be quoted. Spaces after a separator other than a tab belong to it.
 func csvRows(text string, separator rune) (rows []row) {
-	reader := csv.NewReader(strings.NewReader(text))
-	reader.Comma = separator
-	reader.FieldsPerRecord = -1
-	reader.LazyQuotes = true
-	reader.TrimLeadingSpace = separator != '\t'
+	reader := tabletext.NewCSV(strings.NewReader(text), separator)
 	for {
 		cells, err := reader.Read()
 		if err != nil { // these settings accept any text, so this is its end
 			return lists.Filter(rows, row.hasContent)
 		}
 		line, _ := reader.FieldPos(0)
-		rows = append(rows, row{line, cells})
+		rows = append(rows, row{line, slices.Clone(cells)})
 	}
 }
 
 func isJSONLines(file string) bool { return Type(file) == "jsonl" || Type(file) == "ndjson" }
-
-// jsonRows returns a header with the keys of JSON lines, and a row for each line. A value other than a string stays JSON.
-func jsonRows(text string) ([]row, error) {
-	var header row
-	var rows []row
-	for i, line := range splitLines(text) {
-		if strings.TrimSpace(line) == "" {
-			continue
-		}
-		var record map[string]json.RawMessage
-		if err := json.Unmarshal([]byte(line), &record); err != nil {
-			return nil, fmt.Errorf("line %d is not a JSON object: %.60q", i+1, line)
-		}
-
-		for _, key := range lists.SortedKeys(record) {
-			header.cells = lists.AppendUnique(header.cells, key)
-		}
-		cells := lists.Map(header.cells, func(key string) string { return jsonText(record[key]) })
-		rows = append(rows, row{i + 1, cells})
-	}
-	return slices.Insert(rows, 0, header), nil
-}
-
-// jsonText returns the content of a string, "" for null, and any other value as it is written.
-func jsonText(value json.RawMessage) (text string) {
-	if json.Unmarshal(value, &text) != nil {
-		return string(value)
-	}
-	return text
-}
