@@ -88,15 +88,16 @@ func beginImages(out io.Writer, e *Export) shardWriter {
 func (w *imageWriter) write(group []entry, _ []string) error {
 	for _, item := range group {
 		reader := annotation.Read
-		if w.e.options.Format != imageFolder {
-			reader = folder.ReadPicture
-		}
 		imported := item.row.Example != "" && item.row.Generator == "" // the user's own data, not a generator's
 		if imported {
 			reader = annotation.ReadImported
 		}
 
-		annotated, err := reader(item.sample.Members)
+		members := item.sample.Members
+		if w.e.options.Format == imageFolder { // its rows need not be objects
+			members = lists.Filter(members, func(m loop.Member) bool { return m.Ext != folder.RowsMember })
+		}
+		annotated, err := folder.ReadPicture(members, reader)
 		if err != nil && imported {
 			return fmt.Errorf("example %s: %w", humanize.Printable(item.row.Example), err)
 		}

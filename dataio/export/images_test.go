@@ -172,6 +172,7 @@ func TestLabelsOutsideTheImage(t *testing.T) {
 		{Ext: "boxes.json", Bytes: []byte(`[{"class":"nut","box":[4,-3,20,6]},{"class":"nut","box":[-9,-9,2,2]}]`)},
 		{Ext: "keypoints.json", Bytes: []byte(`[{"class":"nut","points":{"top":[6,-3],"hole":[6,3]}},{"class":"nut","points":{"top":[-8,-8]}}]`)},
 	}
+	one := func(name, content string) []loop.Member { return []loop.Member{{Ext: name, Bytes: []byte(content)}} }
 	boxless := []loop.Member{{Ext: "keypoints.json", Bytes: []byte(`[{"class":"nut","points":{"top":[4,-3],"hole":[8,3]}}]`)}}
 	imported := []loop.Member{{Ext: "label.json", Bytes: []byte(`{"annotations":[{"category":"nut","bbox":[4,-3,20,6],"keypoints":[6,-3,2,6,3,2],"keypoint_names":["top","hole"]}]}`)}}
 	for name, c := range map[string]struct {
@@ -183,6 +184,9 @@ func TestLabelsOutsideTheImage(t *testing.T) {
 		"coco":          {"coco", generated, `"bbox":[4,0,4,3],"area":12,"iscrowd":0,"keypoints":[0,0,0,6,3,2],"num_keypoints":1}` + "\n]", []string{clipped, unlabelled, omitted}},
 		"yolo":          {"yolo", generated, " 0.75 0.25 0.5 0.5 0 0 0 0.75 0.5 2\n", []string{clipped, unlabelled, omitted}},
 		"no box":        {"coco", boxless, `"bbox":[4,0,4,3],"area":12,"iscrowd":0,"keypoints":[0,0,0,8,3,2]`, []string{clipped, unlabelled}},
+		"one point":     {"coco", one("keypoints.json", `[{"class":"nut","points":{"top":[4,3]}}]`), `"bbox":[2,1,4,4]`, nil},
+		"a row":         {"yolo", one("rows.json", `[{"x":4,"y":3}]`), " 0.5 0.5 0.5 0.666667 0.5 0.5 2\n", nil},
+		"no label left": {"yolo", one("rows.json", `[{"x":0.5,"y":0.5}]`), "write coordinates in pixels", nil},
 		"imported yolo": {"yolo", imported, " 0.75 0.25 0.5 0.5 0 0 0 0.75 0.5 2\n", []string{clipped, unlabelled}},
 		"imported coco": {"coco", imported, `"bbox":[4,-3,20,6],"area":120,"iscrowd":0,"keypoints":[6,-3,2,6,3,2]`, nil},
 	} {
@@ -212,7 +216,10 @@ func TestLabelsOutsideTheImage(t *testing.T) {
 				Exported: func(int64) {},
 				Note:     func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) },
 			}); err != nil {
-				t.Fatal(err)
+				if !strings.Contains(err.Error(), c.want) {
+					t.Fatal(err)
+				}
+				return
 			}
 
 			there := tree(t, dir)

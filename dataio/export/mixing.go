@@ -58,7 +58,8 @@ type mixer struct {
 	// spelling maps the real examples' classes to those of the samples.
 	spelling map[string]string
 	// generated has the classes of the samples' objects.
-	generated []loop.ObjectClass
+	generated        []loop.ObjectClass
+	hasDroppedPoints bool
 	// missing has the keys or kinds of files that the sample has, and some real example lacks.
 	missing []string
 	// list receives the line of each copy.
@@ -216,6 +217,24 @@ func (m *mixer) realClasses() ([]string, error) {
 	return lists.SortedKeys(classes), nil
 }
 
+// dropStrayPoints removes the points that were clicked or listed beside boxes, if no sample has any. They would turn
+// labels for detection into those for poses.
+func (m *mixer) dropStrayPoints(objects []annotation.Object) {
+	format := m.Mixing.Source.Format
+	hasKeypoints := slices.ContainsFunc(m.generated, func(c loop.ObjectClass) bool { return c.Keypoints != nil })
+	if hasKeypoints || (format != folder.FormatLabelMe && format != folder.FormatBoxTable) {
+		return
+	}
+	for i := range objects {
+		if objects[i].Points != nil && !m.hasDroppedPoints {
+			m.hasDroppedPoints = true
+			m.Warn(fmt.Sprintf("The points in %s are left out, because the samples have no keypoints.", m.Mixing.Dir))
+		}
+		objects[i].Points = nil
+		objects[i].Order = nil
+	}
+}
+
 // checkClassesOfRows reports the labels that are no level, if the samples' labels are. Rows keep their own values.
 func (m *mixer) checkClassesOfRows() error {
 	isLevel := lists.Set(m.Levels)
@@ -337,6 +356,7 @@ func (m *mixer) writePicture(writer *imageWriter, row *api.Row, picture *annotat
 
 	picture.Class = m.spelling[picture.Class]
 	picture.Objects, _ = fitPoints(picture.Objects, m.generated) // realClasses has reported the error
+	m.dropStrayPoints(picture.Objects)
 	for i := range picture.Objects {
 		picture.Objects[i].Class = m.spelling[picture.Objects[i].Class]
 	}

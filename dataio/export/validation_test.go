@@ -133,7 +133,7 @@ func TestABegunExperimentKeepsTheNumbersOfTheFirstCOCOFile(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	if ids := f.readValidation().ids; fmt.Sprint(ids) != "[7]" {
+	if ids := f.readValidation(nil).ids; fmt.Sprint(ids) != "[7]" {
 		t.Errorf("the numbers are %v", ids)
 	}
 }

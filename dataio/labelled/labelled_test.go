@@ -214,3 +214,15 @@ func TestAConvertedPhotographIsUprightAndHasEightBits(t *testing.T) {
 		t.Errorf("got %+v, %v", config, err)
 	}
 }
+
+func TestATableOfNumbersLabelsItsImages(t *testing.T) {
+	for _, c := range []struct{ format, table, want string }{
+		{"files", "file,yaw,pitch\na.jpg,1,-2.5", `rows.json=[{"yaw":1,"pitch":-2.5}]`},
+		{"coco", "file,label,a_x,a_y,b_x,b_y\na.jpg,eye,4,5,6,8", "eye{4 5 2 3}"},
+	} {
+		dir := files{"a.jpg": photograph(9), "labels.csv": c.table}.write(t, t.TempDir())
+		if got := labelsOf(t, dir, c.format); got != c.want {
+			t.Errorf("%s: got %s, want %s", c.format, got, c.want)
+		}
+	}
+}

@@ -100,7 +100,7 @@ func (p *Project) CheckLabels(members []loop.Member, hasClass bool) error {
 	switch format := p.Script.Format; {
 	case !p.IsScript:
 	case lacksObjects && slices.Contains(names, folder.RowsMember):
-		if _, err := folder.ReadPicture(members); err != nil {
+		if _, err := folder.ReadPicture(members, annotation.Read); err != nil {
 			return invalid.Errorf("", `format: %s needs boxes or points: %v; or write "format: files"`, format, err)
 		}
 	case lacksObjects:

@@ -153,7 +153,7 @@ var otherClassHeadings = []string{"name", "object", "type", "cls", "keypoint", "
 
 // findOthers finds the remaining columns. It fails if the header allows two readings.
 func (h *boxHeader) findOthers() error {
-	if h.form == pointAndSize {
+	if h.coordinates != nil && h.form == pointAndSize {
 		return unclearf("x and y may be the top left corner of a box, or its centre: " +
 			"name those columns xmin and ymin, or x_center and y_center")
 	}

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -21,6 +22,8 @@ import (
 // RowsMember is the file in which a sample has its rows: a JSON list of objects, without the column that names it.
 const RowsMember = "rows.json"
 
+var rowTypes = append([]string{"txt", "json"}, tableTypes...)
+
 // ImageRows is the content of some tables of numbers.
 type ImageRows struct {
 	// Files has the paths of the tables, and ByFile the [RowsMember] of each file that they name.
@@ -35,7 +38,7 @@ func (s *Search) ReadRows(files []string, hasBoxes bool) *ImageRows {
 	isStem := lists.Set(lists.Map(s.Images, Stem))
 	files = lists.Filter(files, func(file string) bool {
 		isOfOneImage := s.isReal() && isStem[Stem(file)]
-		return (Type(file) == "txt" || Type(file) == "json" || slices.Contains(tableTypes, Type(file))) && !isOfOneImage
+		return slices.Contains(rowTypes, Type(file)) && !isOfOneImage
 	})
 	if len(files) == 0 {
 		return found
@@ -46,7 +49,7 @@ func (s *Search) ReadRows(files []string, hasBoxes bool) *ImageRows {
 	for _, file := range files {
 		t := &listTable{path: file, finder: f}
 		text, _, err := s.tableText(file)
-		if err != nil || t.split(text) != nil || len(t.rows) == 0 { // the caller reports it as unused
+		if err != nil || t.split(text) != nil || len(t.rows) == 0 || t.mayNameNoFiles() { // the caller reports it as unused
 			continue
 		}
 		header, rows := t.numberRows()
@@ -72,6 +75,14 @@ func (s *Search) ReadRows(files []string, hasBoxes bool) *ImageRows {
 		found.ByFile[file] = encodeRows(rows)
 	}
 	return found
+}
+
+// mayNameNoFiles reports whether the files' column has numbers, which may equal stems by chance, and no heading of an ID.
+func (t *listTable) mayNameNoFiles() bool {
+	header, rows := t.cutHeader()
+	name := heading(header.cell(t.fileColumn))
+	isID := slices.Contains(fileHeadings, name) || slices.Contains([]string{"id", "index", "idx", "sample", "name"}, name)
+	return !isID && lists.Count(rows, func(r row) bool { return isNumeric(r.cell(t.fileColumn)) }) == len(rows)
 }
 
 // numberRows returns the rows, and a name for each of their columns. Those of the file and of pandas' index are "".
@@ -226,11 +237,13 @@ func shapesOfRows(content []byte) (shapes []shape, _ error) {
 	return shapes, nil
 }
 
-// ReadPicture is [annotation.Read] for a format that needs objects. A sample without any may have them in its rows.
-func ReadPicture(members []loop.Member) (*annotation.Picture, error) {
-	picture, err := annotation.Read(members)
+// ReadPicture calls a reader such as [annotation.Read]. A sample that locates no objects gets those of its rows.
+func ReadPicture(
+	members []loop.Member, read func([]loop.Member) (*annotation.Picture, error),
+) (*annotation.Picture, error) {
+	picture, err := read(members)
 	rows, hasRows := lists.First(members, func(m loop.Member) bool { return m.Ext == RowsMember })
-	if picture == nil || !hasRows || slices.ContainsFunc(picture.Kinds, annotation.Kind.Locates) {
+	if err != nil || picture == nil || !hasRows || slices.ContainsFunc(picture.Kinds, annotation.Kind.Locates) {
 		return picture, err
 	}
 
@@ -247,12 +260,15 @@ func ReadPicture(members []loop.Member) (*annotation.Picture, error) {
 	return picture, err
 }
 
+// mayNameCoordinates matches the start of a table with a column such as x, xmin or nose_x.
+var mayNameCoordinates = regexp.MustCompile(`(?i)\A(.*\n){0,20}.*((\b|_)x|x\b|\bleft\b)`)
+
 // readCoordinateRows reads the tables of real data that name boxes or points. Other tables are left to the trainer.
 func readCoordinateRows(s *Search) (*Annotations, error) {
 	if !s.isReal() || len(s.Images) == 0 {
 		return nil, nil
 	}
-	rows := s.ReadRows(s.Paths, false /* hasBoxes */)
+	rows := s.ReadRows(s.filesWithHead(mayNameCoordinates.MatchString, rowTypes...), false /* hasBoxes */)
 	shapes := map[string][]shape{}
 	hasUsable := false
 	for file, content := range rows.ByFile {

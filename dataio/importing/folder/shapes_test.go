@@ -3,6 +3,7 @@ package folder
 import (
 	"bytes"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"image"
 	"image/png"
@@ -24,6 +25,23 @@ func metadataLine(objects string) string {
 
 const labelMeNut = `{"label": "nut", "shape_type": "rectangle", "points": [[6, 4], [2, 6]]}`
 
+func labelMePoint(label, group string) string {
+	return fmt.Sprintf(`{"label": %q, "shape_type": "point", "points": [[3, 5]], "group_id": %s}`, label, group)
+}
+
+func TestLabelFilesAreInConflictOnlyIfTheyDiffer(t *testing.T) {
+	for left, wantsError := range map[string]bool{"2": false, "2.01": false, "-9": true} {
+		_, err := readFolder(t, map[string]string{
+			"0.png": "",
+			"a.csv": "file,label,xmin,ymin,xmax,ymax\n0.png,nut,2,4,6,6",
+			"b.csv": "image;class;left;top;right;bottom\n0.png;nut;" + left + ";4;6;6",
+		}, nil)
+		if errors.Is(err, ErrConflict) != wantsError {
+			t.Errorf("with the left edge at %s: got %v", left, err)
+		}
+	}
+}
+
 func TestShapesAndRowsBecomeObjects(t *testing.T) {
 	var mask bytes.Buffer
 	png.Encode(&mask, &image.Gray{Pix: []byte{0, 1, 1, 1, 1, 0}, Stride: 2, Rect: image.Rect(0, 0, 2, 3)})
@@ -44,6 +62,23 @@ func TestShapesAndRowsBecomeObjects(t *testing.T) {
 			"0.json", labelMeFile(fmt.Sprintf(`{"label": "nut", "shape_type": "mask", "points": [[0, 1], [1, 3]], "mask": %q}`,
 				base64.StdEncoding.EncodeToString(mask.Bytes()))), maskedNut,
 		},
+		"LabelMe's lone point": {"0.json", labelMeFile(labelMePoint("tip", "null")), `keypoints.json=[{"class":"tip","points":{"tip":[3,5]}}]`},
+		"LabelMe's group of points": {
+			"0.json", labelMeFile(labelMePoint("a", "1") + "," + labelMePoint("b", "1")),
+			`keypoints.json=[{"class":"object","points":{"a":[3,5],"b":[3,5]}}]`,
+		},
+		"LabelMe's point in a box": {
+			"0.json", labelMeFile(labelMePoint("a", "null") + "," + labelMeNut), nutBox + ` keypoints.json=[{"class":"nut","points":{"a":[3,5]}}]`,
+		},
+		"CVAT's polygons of one group": {
+			"a.xml", cvatFile(`<polygon label="nut" points="2,4;3,4;2,5" group_id="1"/><polygon label="nut" points="6,6;5,6;6,5" group_id="1"/>`),
+			`[{"class":"nut","box":[2,4,4,2],`,
+		},
+		"CVAT's masks of one group": {
+			"a.xml", cvatFile(`<mask label="nut" rle="0, 2" left="0" top="2" width="1" height="2" group_id="1"/>
+				<mask label="nut" rle="0, 2" left="1" top="1" width="1" height="2" group_id="1"/>`), maskedNut,
+		},
+		"a box with a point": {"a.csv", "file,xmin,ymin,xmax,ymax,tip_x,tip_y\n0.png,2,4,6,6,3,5", `[{"class":"object","points":{"tip":[3,5]}}]`},
 		"CVAT's box":         {"a.xml", cvatFile(`<box label="nut" occluded="0" xtl="2" ytl="4" xbr="6.00" ybr="6"/>`), nutBox},
 		"CVAT's rotated box": {"a.xml", cvatFile(`<box label="nut" xtl="3" ytl="3" xbr="5" ybr="7" rotation="90"/>`), "[2,4,4,2]"},
 		"CVAT's polygon":     {"a.xml", cvatFile(`<polygon label="nut" points="2,4;6,4;3,6"/>`), "[2,4,4,2]"},
@@ -79,6 +114,7 @@ func TestShapesAndRowsThatCouldBeMisreadAreRefused(t *testing.T) {
 		`column "label" or in "class"`:       {"0.csv", "label,class,x1,y1,x2,y2\nnut,a,2,4,6,6"},
 		"line 2 has the coordinates":         {"0.csv", "label,x1,y1,x2,y2\nnut,2,NaN,6,6"},
 		"line 2 has more columns":            {"0.csv", "label,x1,y1,x2,y2\nnut,2,5,4,6,6"},
+		"may be corners or keypoints":        {"0.csv", "x1,y1,x2,y2\n2,4,6,6"},
 		"line 2 has an angle":                {"0.csv", "label,cx,cy,w,h,angle\nnut,4,5,4,2,30"},
 		"or with its right and bottom edges": {"metadata.jsonl", metadataLine(`{"bbox": [[6, 6, 9, 9]], "category": [0]}`)},
 		"are not pairs of numbers":           {"0.json", labelMeFile(`{"label": "a", "points": [[null, 1], [2, 2]]}`)},
