@@ -143,7 +143,7 @@ func lostObjectsError(objects int) error {
 			WithRemedy("check the generator's label files")
 	}
 	return invalid.Errorf("", "none of the samples' %d objects has a box or a keypoint within its image", objects).
-		WithRemedy("write coordinates in pixels from the top left corner, not in fractions, and mark no object as a crowd")
+		WithRemedy("write coordinates in pixels from the top left corner, not in fractions, and no crowds")
 }
 
 // hasPolygon reports whether a YOLO label can be an object's polygon. The plain format has only those that were imported.

@@ -43,8 +43,8 @@ func fitPoints(objects []annotation.Object, generated []loop.ObjectClass) (fitte
 		if len(names) == 1 && len(class.Keypoints) == 1 {
 			names = class.Keypoints
 		} else if len(unknown) == len(names) {
-			return nil, fmt.Errorf("the keypoints of %s are %s, but those of the samples are %s: give both the same names",
-				o.Class, classList(names), classList(class.Keypoints))
+			return nil, fmt.Errorf("the keypoints of %s are %s, but those of the samples are %s: "+
+				"give both the same names", o.Class, classList(names), classList(class.Keypoints))
 		}
 
 		points := map[string]*annotation.Point{}
@@ -53,7 +53,8 @@ func fitPoints(objects []annotation.Object, generated []loop.ObjectClass) (fitte
 		}
 		if at, isBegun := assembled[class.Name]; isPart && isBegun {
 			if fitted[at].Points[names[0]] != nil {
-				return nil, fmt.Errorf("it has several points %s: give those of each %s one group_id", names[0], class.Name)
+				return nil, fmt.Errorf("it has several points %s: give those of each %s one group_id",
+					names[0], class.Name)
 			}
 			fitted[at].AddPoint(names[0], points[names[0]])
 			continue
@@ -80,7 +81,8 @@ func classOfPoints(o *annotation.Object, generated []loop.ObjectClass) (_ *loop.
 	}
 	isSinglePoint := len(o.Order) == 1 && !o.HasArea()
 	if named == nil && isSinglePoint {
-		named = lists.Filter(generated, func(c loop.ObjectClass) bool { return slices.ContainsFunc(c.Keypoints, isAlike) })
+		hasPoint := func(c loop.ObjectClass) bool { return slices.ContainsFunc(c.Keypoints, isAlike) }
+		named = lists.Filter(generated, hasPoint)
 		isPart = len(named) == 1 && len(named[0].Keypoints) > 1
 	}
 	if named == nil && len(generated) == 1 && o.Class == annotation.UnnamedClass {

@@ -213,8 +213,9 @@ func (w *Worker) checkLabels(s *loop.Space, members []loop.Member) error {
 	isBare := w.IsScript && w.Script.Format == "files" && len(members) == 1 && !hasClass
 	if unread := w.unreadFile.Load(); isBare && unread != nil {
 		err = invalid.Errorf("", "a sample has only %s, and the generator's %s is not kept", members[0].Ext, *unread).
-			WithRemedy("if it has the labels, write a table with a column of the images' names, and add {class=FILE} or " +
-				"{text=FILE} to the command unless they are numbers; if the trainer needs no labels, have the command delete it")
+			WithRemedy("if it has the labels, write a table with a column of the images' names, and add " +
+				"{class=FILE} or {text=FILE} to the command unless they are numbers; " +
+				"if the trainer needs no labels, have the command delete it")
 	}
 	if err == nil || w.ToleratesFailures { // hone make ignores the training script
 		w.hasLabelled.Store(true)

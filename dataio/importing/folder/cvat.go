@@ -84,7 +84,8 @@ func (c *collector) addCVATShape(d *drawing, drawn *cvatShape, where string) {
 	class := strings.TrimSpace(drawn.Label)
 	group := strings.TrimLeft(drawn.Group, "0") // 0 is no group
 	if drawn.XMLName.Local == "points" {
-		c.addPoints(d, point{name: class, group: group, where: where, visibility: drawn.visibility()}, drawn.numbers("points"))
+		p := point{name: class, group: group, where: where, visibility: drawn.visibility()}
+		c.addPoints(d, p, drawn.numbers("points"))
 		return
 	}
 	s := drawn.convert(d)

@@ -15,8 +15,8 @@ import (
 	"hone/media/imagefile"
 )
 
-// LabelMe saves a JSON file for each image, with its shapes in pixels. Polygons or masks with the same label and group are the
-// parts of one object.
+// LabelMe saves a JSON file for each image, with its shapes in pixels. Polygons or masks with the same label and
+// group are the parts of one object.
 
 // labelMeKeys matches the start of such a file. An embedded image or a long outline may precede the other keys.
 var labelMeKeys = regexp.MustCompile(
@@ -75,7 +75,8 @@ func (c *collector) addLabelMeShapes(d *drawing, shapes []labelMeShape, file str
 
 		group := tabletext.CellOf(drawn.Group)
 		if drawn.Type == "point" || drawn.Type == "points" {
-			c.addPoints(d, point{name: class, group: group, where: where, visibility: visible}, slices.Concat(drawn.Points...))
+			p := point{name: class, group: group, where: where, visibility: visible}
+			c.addPoints(d, p, slices.Concat(drawn.Points...))
 			continue
 		}
 		s := drawn.convert(d)

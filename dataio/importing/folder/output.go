@@ -106,7 +106,7 @@ func ReadOutput(s *Search, patterns map[string]string) (*Output, error) {
 		return nil, err
 	}
 	hasLabels := len(texts.ByKind) > 0 || annotations != nil
-	if !slices.Contains(s.Skip, FormatRows) {
+	if len(patterns) == 0 && !slices.Contains(s.Skip, FormatRows) { // a pattern says what the label is
 		out.assignRows(s, annotations)
 	}
 	out.classifyUnused(s, hasLabels)
@@ -209,7 +209,7 @@ func (o *Output) assignRows(s *Search, annotations *Annotations) {
 	for _, sample := range o.Samples {
 		if sample.texts[RowsMember] == nil {
 			sample.texts[RowsMember] = []byte("[]")
-			o.Warnings["no numbers"] = fmt.Sprintf("%s has no row for some samples, such as %q.", rows.Files[0], sample.Main)
+			o.Warnings["no numbers"] = fmt.Sprintf("%s has no row for samples such as %q.", rows.Files[0], sample.Main)
 		}
 	}
 }

@@ -53,7 +53,7 @@ func (c *collector) placePoints() {
 				lone.addKeypoint(p)
 				d.shapes = append(d.shapes, lone)
 			default:
-				c.found.LeftOut.Add("points that need the group_id of their object, and a name of their own in it", p.where)
+				c.found.LeftOut.Add("points that need their object's group_id, and a distinct name", p.where)
 				d.hasUnusable = true
 			}
 		}
@@ -61,8 +61,8 @@ func (c *collector) placePoints() {
 
 	// The name of one of several points is not that of their object.
 	hasSeveral := func(s shape) bool { return len(s.KeypointNames) > 1 }
-	hasGroups := slices.ContainsFunc(c.drawings, func(d *drawing) bool { return slices.ContainsFunc(d.shapes, hasSeveral) })
-	if hasObjects || !hasGroups {
+	hasGroup := func(d *drawing) bool { return slices.ContainsFunc(d.shapes, hasSeveral) }
+	if hasObjects || !slices.ContainsFunc(c.drawings, hasGroup) {
 		return
 	}
 	for _, d := range c.drawings {

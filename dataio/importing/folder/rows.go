@@ -49,8 +49,8 @@ func (s *Search) ReadRows(files []string, hasBoxes bool) *ImageRows {
 	for _, file := range files {
 		t := &listTable{path: file, finder: f}
 		text, _, err := s.tableText(file)
-		if err != nil || t.split(text) != nil || len(t.rows) == 0 || t.mayNameNoFiles() { // the caller reports it as unused
-			continue
+		if err != nil || t.split(text) != nil || len(t.rows) == 0 || t.mayNameNoFiles() {
+			continue // the caller reports it as unused
 		}
 		header, rows := t.numberRows()
 		if !hasNumbers(header, rows, hasBoxes) {

@@ -196,8 +196,8 @@ func (s *Search) collect(files []string, read func(c *collector, file string) er
 func (c *collector) checkEncoding(file string) {
 	if c.nonASCII != "" && c.found.Notes == nil && Type(file) != "xml" {
 		if _, isUnicode, _ := c.search.tableText(file); !isUnicode { // it has just been read
-			c.found.Notes = []string{fmt.Sprintf("%s is not UTF-8, and is read as Windows-1252, which gives the class %q. "+
-				"If that is wrong, convert the label files to UTF-8.", file, c.nonASCII)}
+			c.found.Notes = []string{fmt.Sprintf("%s is not UTF-8, and is read as Windows-1252, which gives the "+
+				"class %q. If that is wrong, convert the label files to UTF-8.", file, c.nonASCII)}
 		}
 	}
 	c.nonASCII = ""
