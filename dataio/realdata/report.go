@@ -139,3 +139,10 @@ func (s *Set) Remarks() (notes, warnings []string) {
 	}
 	return notes, append(warnings, s.warnings...)
 }
+
+// WarnOf adds warnings about one of the set's files.
+func (s *Set) WarnOf(file string, warnings []string) {
+	for _, warning := range warnings {
+		s.warnings = append(s.warnings, s.Path(file)+": "+warning)
+	}
+}
