@@ -7,12 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"hone/dataio/groundtruth"
+	"hone/dataio/importing/folder"
 	"hone/dataio/tablefile"
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -24,34 +24,13 @@ import (
 
 const distanceFigure = "distance"
 
-// coordinateName matches the columns x, nose_x, x_nose and x3. Either of its two other groups may name the keypoint.
-var coordinateName = regexp.MustCompile(`(?i)^(?:(.+)[ _.-])?([xy])(?:[ _.-](.+)|(\d+))?$`)
-
-// coordinateColumns returns the positions of the columns x and y for each name of a keypoint, which may be "".
-func (r *reading) coordinateColumns(table *tablefile.TableFile) (names []string, columns map[string][2]int) {
-	found := map[string]map[string]int{}
-	for i, column := range table.Columns {
-		if match := coordinateName.FindStringSubmatch(column.Name); match != nil {
-			name := match[1] + match[3] + match[4]
-			if found[name] == nil {
-				found[name] = map[string]int{}
-				names = append(names, name)
-			}
-			found[name][strings.ToLower(match[2])] = i
-		}
-	}
-
-	columns = map[string][2]int{}
-	names = lists.Filter(names, func(name string) bool { return len(found[name]) == 2 })
-	for _, name := range names {
-		columns[name] = [2]int{found[name]["x"], found[name]["y"]}
-	}
-	return names, columns
+func coordinateColumns(table *tablefile.TableFile) (names []string, columns map[string][2]int) {
+	return folder.PointColumns(lists.Map(table.Columns, func(c tablefile.FileColumn) string { return c.Name }))
 }
 
 // hasPoints reports whether a table has the coordinates of examples, and no result of its own.
 func (r *reading) hasPoints(table *tablefile.TableFile) bool {
-	names, _ := r.coordinateColumns(table)
+	names, _ := coordinateColumns(table)
 	results := append([]string{labelField, predictionField, correctField, "loss", "reward"}, r.reader.Metrics...)
 	mayBeScored := r.GroundTruth != "" || r.metricFor(distanceFigure) != ""
 	return mayBeScored && names != nil && r.exampleColumn(table) != "" && r.column(table, results...) == ""
@@ -87,7 +66,7 @@ func (r *reading) readPointTable(ctx context.Context, table *tablefile.TableFile
 	if err != nil {
 		return err
 	}
-	names, columns := r.coordinateColumns(table)
+	names, columns := coordinateColumns(table)
 	keypoints, err := r.matchKeypoints(names, truth.Keypoints())
 	if err != nil {
 		return err

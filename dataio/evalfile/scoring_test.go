@@ -149,3 +149,14 @@ func TestPredictedPointsAreScored(t *testing.T) {
 		t.Run(name, scoring{files: files, path: name, metric: cmp.Or(c.metric, "distance"), want: c.want}.check)
 	}
 }
+
+func TestClicksOnDifferentLandmarksAreScoredAsOneObject(t *testing.T) {
+	click := `{"label": %q, "points": [[%d, %[2]d]], "shape_type": "point"}`
+	clicks := `{"imagePath": "1.png", "shapes": [` + fmt.Sprintf(click, "wrist", 2) + "," + fmt.Sprintf(click, "tip", 8) + "]}"
+	files := map[string]string{
+		"real/1.png":  blockMask(),
+		"real/1.json": clicks,
+		"out.csv":     "file,tip_x,tip_y,wrist_x,wrist_y\n1.png,8,8,5,6\n",
+	}
+	scoring{files: files, path: "out.csv", metric: "distance", want: "2.5"}.check(t)
+}

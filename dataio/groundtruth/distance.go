@@ -2,6 +2,7 @@ package groundtruth
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 
@@ -32,9 +33,7 @@ func (s *Set) Keypoints() (names []string) {
 func (s *Set) Distance(example int, poses []Pose) (mean float64, missed int) {
 	source := &s.Source.Examples[example]
 	diagonal := math.Hypot(float64(source.Width), float64(source.Height))
-	objects := lists.Filter(source.Objects, func(o annotation.Object) bool {
-		return !o.Crowd && slices.ContainsFunc(lists.SortedValues(o.Points), func(p *annotation.Point) bool { return p != nil })
-	})
+	objects := joinClicks(lists.Filter(source.Objects, func(o annotation.Object) bool { return !o.Crowd && o.HasPoints() }))
 
 	type match struct {
 		object, pose   int
@@ -78,4 +77,19 @@ func (s *Set) Distance(example int, poses []Pose) (mean float64, missed int) {
 		}
 	}
 	return sum / points, missed
+}
+
+// joinClicks makes one object of single points that all have different names, as when each landmark was clicked once.
+func joinClicks(objects []annotation.Object) []annotation.Object {
+	points := Pose{}
+	for _, object := range objects {
+		if len(object.Points) > 1 || object.HasArea() {
+			return objects
+		}
+		maps.Copy(points, object.Points)
+	}
+	if len(objects) == 0 || len(points) < len(objects) {
+		return objects
+	}
+	return []annotation.Object{{Points: points}}
 }

@@ -20,7 +20,7 @@ func Read(name string, options realdata.Options) (*realdata.Set, error) {
 		return readClasses(name, options)
 	}
 	source, err := readBoxes(name, options)
-	if err == nil && source.Format == "" {
+	if err == nil && source.NeedsMasks() {
 		_ = source.ReadMasks() // only predicted masks need them, and OpenMasks reports the error
 	}
 	if options.Format == "yolo" || options.Format == "coco" || (err == nil && hasObjects(source)) {

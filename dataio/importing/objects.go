@@ -99,7 +99,7 @@ func objectReaders(set *realdata.Set, format string) (map[string]objectReader, e
 	if err := read(); err != nil {
 		return nil, err
 	}
-	if set.Format == "" {
+	if set.NeedsMasks() {
 		return maskReaders(set)
 	}
 

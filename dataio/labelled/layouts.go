@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"maps"
 	"path"
-	"slices"
 
 	"hone/dataio/importing/folder"
 	"hone/dataio/realdata"
@@ -50,9 +49,7 @@ func (r *reader) readObjects() error {
 	if err := r.Source.ReadObjects(); err != nil {
 		return err
 	}
-	// Beside masks, the columns x and y are more likely to say where an image was cut out.
-	prefersMasks := r.Source.Format == folder.FormatRows && slices.ContainsFunc(r.Source.Paths, r.Source.IsMask)
-	if r.Source.Format == "" || prefersMasks {
+	if r.Source.NeedsMasks() {
 		return r.readMasks()
 	}
 

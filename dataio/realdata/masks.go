@@ -81,7 +81,13 @@ func (s *Set) HasMasks() bool {
 	return s.declaredMasks != nil || slices.ContainsFunc(s.Paths, s.IsMask)
 }
 
-// ReadMasks makes an example of each image that has a mask. It does not read their pixels.
+// NeedsMasks reports whether [Set.ReadObjects] has found nothing better than masks. Beside those, the columns x and y of a
+// table are likely to say where an image was cut out.
+func (s *Set) NeedsMasks() bool {
+	return s.Format == "" || (s.Format == folder.FormatRows && s.HasMasks())
+}
+
+// ReadMasks makes an example of each image that has a mask, in place of any others. It does not read their pixels.
 func (s *Set) ReadMasks() error {
 	if !s.HasMasks() {
 		return nil
@@ -92,6 +98,7 @@ func (s *Set) ReadMasks() error {
 		return err
 	}
 
+	s.Examples = nil
 	for _, image := range s.Images {
 		masks := lists.Filter(companions[image], s.IsMask)
 		if len(masks) > 0 {

@@ -70,7 +70,7 @@ func (m MaskMeaning) ClassOf(value MaskValue) (string, error) {
 	case m.Kind == Classes:
 		return value.String(), nil
 	}
-	return "object", nil
+	return UnnamedClass, nil
 }
 
 // maskObject is an object of a mask, with the value of its first pixel.

@@ -146,6 +146,18 @@ func (h *boxHeader) findPoints() {
 	}
 }
 
+// PointColumns returns the names of the keypoints in a header, and the columns x and y of each. A bare pair has the name "".
+func PointColumns(header []string) (names []string, columns map[string][2]int) {
+	h := boxHeader{row: row{cells: header}}
+	h.findPoints()
+	columns = map[string][2]int{}
+	for _, p := range h.points {
+		names = append(names, p.name)
+		columns[p.name] = [2]int{p.x, p.y}
+	}
+	return names, columns
+}
+
 // boxWord matches the names of the pairs that repeat a box in another form.
 var boxWord = regexp.MustCompile(`^(b?box)?(c|center|centre|min|max|size|)$`)
 
