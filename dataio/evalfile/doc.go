@@ -11,8 +11,8 @@
 //	a report, matrix, table or log   package summary  as for a pattern
 //	any other table                  examples.go      an example for each row
 //
-// Before that, selection.go may select rows, and join the logs of several tasks. Predictions get their labels in
-// labels.go and truth_table.go.
+// Before that, selection.go may select rows, and join the logs of several tasks, and inspect.go may convert scores.
+// Predictions get their labels in labels.go and truth_table.go.
 //
 // Package aggregate has the names of the outcomes that identify no example. An experiment keeps the [Version] of these
 // rules with which it began.

@@ -145,6 +145,9 @@ func (r *reading) read(ctx context.Context) error {
 	if err := r.selectRows(ctx); err != nil {
 		return err
 	}
+	if err := r.convertScores(ctx); err != nil {
+		return err
+	}
 
 	// A file that is no ordinary table may still be a summary.
 	table, openErr := r.openTable(ctx, r.Table)

@@ -94,7 +94,7 @@ func (r *reading) findSummary(ctx context.Context, table *tablefile.TableFile, i
 
 	var err error
 	if table != nil && !isKeyed {
-		s, err = r.readCells(ctx, table)
+		s, err = r.readCells(ctx, table, document)
 	}
 
 	// The figures of a JSON object may lie beside the table in it.
@@ -212,7 +212,7 @@ func (r *reading) readTable(cells summary.Table) (*summary.Summary, error) {
 }
 
 // readCells reads an ordinary table as a summary or a log.
-func (r *reading) readCells(ctx context.Context, table *tablefile.TableFile) (*summary.Summary, error) {
+func (r *reading) readCells(ctx context.Context, table *tablefile.TableFile, document any) (*summary.Summary, error) {
 	const maxCells = 20_000_000
 	if table.Rows*int64(len(table.Columns)) > maxCells && !r.reader.WholeSet {
 		return nil, nil
@@ -233,7 +233,7 @@ func (r *reading) readCells(ctx context.Context, table *tablefile.TableFile) (*s
 	if canPostRows && r.Training == nil {
 		return nil, nil
 	}
-	if s, err := r.reader.ReadLog(cells); s != nil || err != nil {
+	if s, err := r.readLog(cells, document); s != nil || err != nil {
 		return s, err
 	}
 	if unusable != nil && !canPostRows {

@@ -42,3 +42,15 @@ func TestATrackersLastScalarsAreOneEvaluation(t *testing.T) {
 		"a run and a set": {metric: "accuracy", change: logsOf("keras", "run=validation,epoch"), want: "all=0.75"},
 	})
 }
+
+func TestFurtherRunsOfOneTrainingAreNoObstacle(t *testing.T) {
+	runTrials(t, map[string]trial{
+		"add_hparams":         {metric: "map", change: logsOf("subfolders", "test"), want: "all=0.5"},
+		"add_scalars":         {metric: "iou", change: logsOf("subfolders", "test"), want: "all=0.4"},
+		"a curve by its run":  {metric: "iou", change: logsOf("subfolders", "run=iou_train"), want: "all=0.9"},
+		"a curve of no set":   {metric: "iou", change: logsOf("subfolders", ""), says: "rename: {NAME: iou}"},
+		"sync_tensorboard":    {metric: "map", change: logsOf("synced", "test"), want: "all=0.5"},
+		"a run that is a set": {metric: "epoch_accuracy", change: logsOf("keras/fit", "validation"), want: "all=0.75"},
+		"runs that differ":    {metric: "accuracy", change: logsOf("keras/fit", "epoch"), says: "#run=validation,epoch"},
+	})
+}

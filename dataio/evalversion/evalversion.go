@@ -13,10 +13,16 @@ const (
 	// InterruptedTables adds printed tables with other output between their lines, and the groups of
 	// lm-evaluation-harness.
 	InterruptedTables
+	// NamedSets takes the model that a trainer keeps instead of its last, and lets callbacks use the trainer's names for
+	// its sets. The Python package knows this number.
+	NamedSets
 
 	// Latest is the version of a new experiment.
-	Latest = InterruptedTables
+	Latest = NamedSets
 )
+
+// PrecedesNamedSets reports whether a version is that of a begun experiment, in which the last evaluation counts.
+func (v Version) PrecedesNamedSets() bool { return v != 0 && v < NamedSets }
 
 // PrecedesSplits reports whether a version is that of a release up to 0.4, which read real data by other rules.
 func (v Version) PrecedesSplits() bool { return v == RowsAndLogs || v == Summaries }

@@ -91,6 +91,12 @@ func (r *Reader) ReadScalars(tracker string, names, values []string) (*Summary, 
 	return nil, r.noMetricError(kind, names)
 }
 
+// HasMetric reports whether some scalars have the verdict's metric, for the whole set or by class.
+func (r *Reader) HasMetric(names, values []string) bool {
+	metric := r.mainMetric()
+	return r.column(names, metric) >= 0 || r.namedSeries(r.findSeries(Table{names, values}), metric) != nil
+}
+
 // mayBeClasses reports whether there is a row for each class, perhaps with a total, or the rows have different names.
 func (r *Reader) mayBeClasses(rows Table) bool {
 	isNames := func(column []string) bool {

@@ -10,6 +10,8 @@ type Run struct {
 	Tracker, ID, Name string
 	// Scalars has the last value of each scalar, by its name.
 	Scalars map[string]Scalar
+	// HasHyperparameters is set if TensorBoard's run lists some, as does the subfolder that add_hparams writes.
+	HasHyperparameters bool
 	// Truncated lists the files that end within a record.
 	Truncated []string
 }
@@ -28,6 +30,7 @@ func newRun(tracker, id, name string) *Run {
 // merge adds another file of the same run. Clocks decide only between files, since they may be set back within one.
 func (r *Run) merge(other *Run) {
 	r.Truncated = append(r.Truncated, other.Truncated...)
+	r.HasHyperparameters = r.HasHyperparameters || other.HasHyperparameters
 	for name, scalar := range other.Scalars {
 		if known, isKnown := r.Scalars[name]; !isKnown || scalar.time >= known.time {
 			r.Scalars[name] = scalar

@@ -8,6 +8,9 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
+
+	"hone/internal/lists"
 )
 
 // An event file is a sequence of TFRecords: a length of 8 bytes, its checksum, an Event, and that one's checksum.
@@ -35,6 +38,8 @@ const (
 	typeFloat  = 1
 	typeDouble = 2
 )
+
+const tensorBoard = "TensorBoard"
 
 // eventFileName recognises a file even if it is empty or damaged.
 var eventFileName = regexp.MustCompile(`events\.out\.tfevents\.\d+[^/]*$`)
@@ -76,17 +81,42 @@ func nextEvent(file *recordFile) (message, error) {
 
 func readEvents(ctx context.Context, path string) ([]*Run, error) {
 	folder := filepath.Dir(path)
-	run := newRun("TensorBoard", folder, filepath.Base(folder))
+	run := newRun(tensorBoard, folder, filepath.Base(folder))
 
 	err := run.readRecords(ctx, path, nextEvent, func(event message) {
 		time, _ := event.get(eventTime).float()
 		for value := range event.get(eventSummary).all(summaryValue) {
-			if number, isScalar := scalarOf(value); isScalar {
-				run.Scalars[string(value.get(valueTag))] = Scalar{Value: number, time: time}
+			tag := string(value.get(valueTag))
+			if strings.HasPrefix(tag, "_hparams_/") {
+				run.HasHyperparameters = true
+			} else if number, isScalar := scalarOf(value); isScalar {
+				run.Scalars[tag] = Scalar{Value: number, time: time}
 			}
 		}
 	})
 	return []*Run{run}, err
+}
+
+// JoinCurves returns runs in which the curves of add_scalars belong to the run that has logged them. That function
+// writes the curve KEY of a chart TAG into the subfolder TAG_KEY. It becomes the scalar TAG/KEY.
+func JoinCurves(runs []*Run) []*Run {
+	joined := map[string]*Run{}
+	for _, run := range runs {
+		part := *run
+		tag := lists.SortedKeys(run.Scalars)[0]
+		key, isCurve := strings.CutPrefix(run.Name, strings.ReplaceAll(tag, "/", "_")+"_")
+		if isCurve && len(run.Scalars) == 1 && run.Tracker == tensorBoard {
+			part.ID = filepath.Dir(run.ID)
+			part.Name = filepath.Base(part.ID)
+			part.Scalars = map[string]Scalar{tag + "/" + key: run.Scalars[tag]}
+		}
+
+		if joined[part.ID] == nil {
+			joined[part.ID] = newRun(part.Tracker, part.ID, part.Name)
+		}
+		joined[part.ID].merge(&part)
+	}
+	return lists.SortedValues(joined)
 }
 
 // scalarOf returns the number of a summary's value. PyTorch writes a plain one, and TensorFlow 2 a tensor of rank 0.

@@ -83,6 +83,10 @@ def test_transformers_in_two_ranks_and_resumed(parts, launch):
         hone.add_callback(trainer, {"ap": "map"}, space="parts", model="hf")
         trainer.train()
         trainer.predict(data)
+        trainer.evaluate()
+        trainer.evaluate(data * 3, metric_key_prefix="train")
+        trainer.evaluate(data, metric_key_prefix="field")
+        trainer.evaluate(data, metric_key_prefix="eval_day")  # it is posted when the process ends
 
         trainer = new_trainer(data)
         hone.add_callback(trainer, {"eval_ap": "map"}, space="parts", model="hf")
@@ -95,8 +99,8 @@ def test_transformers_in_two_ranks_and_resumed(parts, launch):
 
     launch(job, ranks=2)
 
-    assert steps(parts, "hf") == ["1 day night", "2 day night", "2 validation"]
-    assert steps(parts, "hf.test") == ["2 held-out", "2 validation-of-8"]
+    assert steps(parts, "hf") == ["1 day night", "2 day", "2 day field night", *["2 day night"] * 2, "2 validation"]
+    assert steps(parts, "hf.test") == ["2 held-out", "2 train", "2 validation-of-8"]
     assert all(figures == FIGURES for figures in posted(parts, "hf").values())
     assert steps(parts, "hf-run") == ["1 validation"]
 
@@ -144,6 +148,133 @@ def test_lightning_in_two_ranks_and_resumed(parts, launch, package):
     assert all(figures == FIGURES for figures in posted(parts, package).values())
 
 
+def saved(folder):
+    """The figure of each set that a callback has saved, and the texts of its notes."""
+    files = {file.name.removeprefix("hone-"): json.loads(file.read_text()) for file in Path(folder).glob("hone-*")}
+    figures = {name.removesuffix(".json"): round(table["m"], 2) for name, table in files.items() if "m" in table}
+    return figures, str([note for name, note in files.items() if name.endswith(".note")])
+
+
+def check_scripts(launch, new_trainer, scripts):
+    """Runs each script on a trainer with a callback, and compares the saved figures and a part of the notes."""
+
+    def job():
+        for name, (script, *_) in scripts.items():
+            os.environ["HONE_RESULTS"] = name
+            os.environ.update(HONE_SLOT="0", HONE_TERMS="3" if "begun" in name else "4")
+            trainer = new_trainer()
+            hone.add_callback(trainer, {"acc": "m"}, eval_sets={"night": "held-out"} if "declared" in name else {})
+            script(trainer)
+
+    launch(job)
+    for name, (_, expected, said) in scripts.items():
+        figures, notes = saved(name)
+        assert {eval_set: figures.get(eval_set) for eval_set in expected} == expected, name
+        assert said in notes, name
+
+
+@pytest.mark.parametrize("kind", ["tables", "lists"])
+def test_transformers_name_their_sets_and_the_kept_model(launch, kind):
+    from datasets import Dataset
+    from transformers import Trainer, TrainingArguments
+
+    class Model(torch.nn.Linear):
+        """Its figure is a set's value, plus 0.01 after the second of three steps."""
+
+        def __init__(self):
+            super().__init__(1, 1)
+            self.steps = torch.nn.Buffer(torch.zeros(()))
+
+        def forward(self, x, labels):  # noqa: ARG002
+            self.steps += self.training
+            return {"loss": super().forward(x).sum(), "logits": x + 0.01 * (self.steps == 2)}
+
+    def data(value):
+        rows = [{"x": [value], "labels": 0, "unused": "text"}] * 4
+        return Dataset.from_list(rows) if kind == "tables" else rows
+
+    def new_trainer():
+        arguments = TrainingArguments(
+            "out", max_steps=3, eval_strategy="steps", eval_steps=1, save_steps=1, use_cpu=True
+        )
+        vars(arguments).update(load_best_model_at_end=True, metric_for_best_model="acc", greater_is_better=True)
+        return Trainer(Model(), arguments, None, train, val, compute_metrics=lambda p: {"acc": float(p[0].mean())})
+
+    train, val, test, other = map(data, (0.9, 0.8, 0.6, 0.3))
+    right = {"validation": 0.81, "held-out": 0.61}
+    scripts = {
+        "validation first": (lambda t: (t.train(), t.predict(val), t.predict(test)), right, ""),
+        "test first": (lambda t: (t.train(), t.predict(test), t.predict(val), t.predict(train)), right, ""),
+        "resumed": (lambda t: (t.train(resume_from_checkpoint="out/checkpoint-2"), t.predict(test)), right, ""),
+        "begun": (lambda t: (t.train(), t.predict(test)), right | {"validation": 0.8}, "--fresh"),
+        "training data": (lambda t: (t.evaluate(train), t.evaluate()), {"train": 0.9, "validation": 0.8}, ""),
+        "test data": (lambda t: (t.evaluate(test), t.evaluate()), {"validation-of-4": 0.6, "validation": 0.8}, ""),
+        "one set": (lambda t: (t.evaluate(), t.predict(val)), {"held-out": 0.8}, "'same_as': 'hone-validation.json'"),
+        "two tests": (
+            lambda t: (t.predict(test), t.predict(other)),
+            {"held-out": None},
+            '{"held-out-of-4": "held-out"}',
+        ),
+    }
+    check_scripts(launch, new_trainer, scripts)
+
+
+def test_lightning_names_its_sets(launch):
+    import lightning
+
+    class Model(lightning.LightningModule):
+        def __init__(self):
+            super().__init__()
+            self.weight = torch.nn.Parameter(torch.ones(()))
+
+        def configure_optimizers(self):
+            return torch.optim.SGD(self.parameters())
+
+        def training_step(self, _batch):
+            return self.weight * 2
+
+        def validation_step(self, batch, _index, dataloader_idx=0):  # noqa: ARG002
+            self.log("acc", batch[0].mean() - (self.current_epoch / 10 if self.trainer.validating else 0))
+
+        test_step = validation_step
+
+    def loader(value):
+        return torch.utils.data.DataLoader(torch.utils.data.TensorDataset(torch.full((4,), value)), batch_size=4)
+
+    def fit(trainer, validation, *tests):
+        trainer.fit(Model(), train, validation)
+        for data in tests:
+            trainer.test(Model(), data, verbose=False)
+
+    def keep_best(trainer):
+        trainer.fit_loop.max_epochs = 2
+        trainer.callbacks.append(lightning.pytorch.callbacks.ModelCheckpoint("best", monitor="acc", mode="max"))
+        fit(trainer, val)
+
+    train, val, test, other = map(loader, (0.9, 0.8, 0.6, 0.3))
+    right = {"validation": 0.8, "held-out": 0.6}
+    scripts = {
+        "a copy of the validation set": (lambda t: fit(t, val, test, loader(0.8)), right, ""),
+        "list": (lambda t: fit(t, [train, val], [val, test]), right | {"train": 0.9}, ""),
+        "names": (lambda t: fit(t, {"train": train, "val": val}, {"val": val, "test": test}), right, ""),
+        "other names": (
+            lambda t: fit(t, {"day": val, "dusk": other}, test),
+            right | {"validation-1": 0.3, "dusk": 0.3},
+            "",
+        ),
+        "two tests": (
+            lambda t: fit(t, val, {"day": other, "night": test}),
+            {"held-out": None},
+            '{"night": "held-out"}',
+        ),
+        "declared": (lambda t: fit(t, val, {"day": other, "night": test}), right | {"day": 0.3}, ""),
+        "begun": (lambda t: fit(t, val, {"val": val, "test": test}), {"held-out": 0.8}, "--fresh"),
+        "best": (keep_best, {"validation": 0.7}, "ckpt_path"),
+    }
+    options = {"accelerator": "cpu", "logger": False, "enable_progress_bar": False, "enable_checkpointing": False}
+    check_scripts(launch, lambda: lightning.Trainer(max_epochs=1, **options), scripts)
+
+
 def write_yolo_files(folder):
     """Two tiny models, and images. The first class has no box, and the second has a large one."""
     for number, name in enumerate(CLASSES):
@@ -184,6 +315,7 @@ def test_ultralytics_detects_and_classifies(parts, launch, tmp_path, monkeypatch
         with hone.Run(space="parts", model="yolo-classes@1") as run:
             hone.add_callback(model, {"top1": "map"}, run=run)
             model.train(data=str(tmp_path / "sorted"), epochs=1, amp=False, **options)
+            model.val(split="test", **options)  # the folder has none
 
     launch(job)
 
@@ -193,6 +325,7 @@ def test_ultralytics_detects_and_classifies(parts, launch, tmp_path, monkeypatch
     assert tested == pytest.approx(json.loads(Path("table.json").read_text()), abs=1e-4)
     assert tested["(class) hex_nut"] != tested["(class) screw"]
 
+    assert steps(parts, "yolo-classes") == ["1 validation"]
     classified = posted(parts, "yolo-classes")["1", "validation"]
     assert classified.keys() == FIGURES.keys()
     assert classified.pop("(whole set)") == round(sum(classified.values()) / 3, 4)

@@ -28,6 +28,23 @@ def pytorch():
                 writer.add_scalar(name, value, step, new_style="screw" in name, double_precision=True)
 
 
+def subfolders():
+    from torch.utils.tensorboard import SummaryWriter
+
+    with SummaryWriter(NAME) as writer:
+        writer.add_scalar("test/map", 0.5)
+        writer.add_scalars("iou", {"train": 0.9, "test": 0.4})
+        writer.add_hparams({"rate": 0.1}, {"test/map": 0.7})
+
+
+def synced():
+    import wandb
+
+    settings = wandb.Settings(x_disable_meta=True, x_disable_stats=True, x_disable_machine_info=True)
+    with wandb.init(project="parts", name=NAME, dir=".", settings=settings, sync_tensorboard=True):
+        subfolders()
+
+
 def keras():
     import tensorflow as tf
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 
+	"hone/dataio/evalversion"
 	"hone/loop/arms"
 	"hone/runner/project"
 )
@@ -20,6 +21,13 @@ func (e *Entry) takeOver(other *Entry) {
 	e.Corrects[other.Name] = other.Suffix
 	delete(e.Corrects, e.Name)
 	e.SharedCheckpoint = cmp.Or(e.SharedCheckpoint, other.SharedCheckpoint)
+	e.CorrectedReader = cmp.Or(other.CallbackVersion(), evalversion.Summaries) // release 0.4 stored no terms
+}
+
+// CallbackVersion returns the version under which callbacks measure the entry's trainings. They must agree with those
+// that it takes over, whose results are already chosen.
+func (e *Entry) CallbackVersion() evalversion.Version {
+	return cmp.Or(e.CorrectedReader, e.Terms.Reader)
 }
 
 // isCorrectedBy reports whether the entry has results that could not be read, and the sources would train as it did.

@@ -3,6 +3,7 @@ package history
 import (
 	"testing"
 
+	"hone/dataio/evalversion"
 	"hone/runner/foldertest"
 	"hone/runner/project"
 )
@@ -44,6 +45,7 @@ func TestOnlyACorrectionOfHowResultsAreReadKeepsTheTrainings(t *testing.T) {
 			sources, err := failed.project.OpenSources()
 			foldertest.Must(t, err)
 			failed.Current.Unread = sources.TrainingInputs()
+			failed.Current.Terms.Reader = evalversion.InterruptedTables
 			foldertest.Must(t, sources.Close())
 			foldertest.Must(t, failed.Save())
 			foldertest.AppendTo(t, "hone.yaml", "ground_truth: {held-out: truth}\n")
@@ -53,6 +55,9 @@ func TestOnlyACorrectionOfHowResultsAreReadKeepsTheTrainings(t *testing.T) {
 
 			if keeps := h.Current.Corrects["c"] != ""; keeps != c.keeps {
 				t.Errorf("the trainings are kept: %t, want %t", keeps, c.keeps)
+			}
+			if version := h.Current.CallbackVersion(); version.PrecedesNamedSets() != c.keeps {
+				t.Errorf("callbacks measure further trainings under version %d", version)
 			}
 		})
 	}

@@ -3,6 +3,7 @@ package history
 import (
 	"slices"
 
+	"hone/dataio/evalversion"
 	"hone/runner/project"
 )
 
@@ -73,6 +74,8 @@ type Entry struct {
 	Unread *project.TrainingInputs `json:"unread,omitempty"`
 	// Corrects has, by name, the Suffix of each entry whose finished trainings this one may take over.
 	Corrects map[string]string `json:"corrects,omitempty"`
+	// CorrectedReader is the version under which callbacks have measured those trainings.
+	CorrectedReader evalversion.Version `json:"corrected_reader,omitempty"`
 }
 
 // Before says where the data of the key before are.

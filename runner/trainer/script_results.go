@@ -60,7 +60,11 @@ func (s *scriptResults) post(ctx context.Context, dataset string) error {
 	s.origins = map[string]string{}
 	sets := s.Script.Sets()
 	for _, set := range lists.SortedKeys(sets) {
-		if err := s.postSet(ctx, set, sets[set], dataset); err != nil {
+		source, err := s.followNote(set, sets[set])
+		if err != nil {
+			return err
+		}
+		if err := s.postSet(ctx, set, source, dataset); err != nil {
 			return err
 		}
 	}
@@ -96,7 +100,7 @@ func (s *scriptResults) find(pattern string) (paths []string) {
 	names, _ := fs.Glob(os.DirFS(s.resultsDir), pattern) // a malformed pattern matches nothing
 	for _, name := range names {
 		isHones := name == outputFile || name == finishedFile || strings.HasPrefix(name, markerPrefix)
-		if !isHones || name == pattern {
+		if (!isHones && !isCallbackState(name)) || name == pattern {
 			paths = append(paths, filepath.Join(s.resultsDir, name))
 		}
 	}

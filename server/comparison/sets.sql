@@ -132,4 +132,5 @@ SELECT
 	) AS shared_versions
 FROM candidates
 GROUP BY own, if(own, '', set_name)
-ORDER BY used IS NOT NULL, bool_and(from_target) DESC, bool_and(is_real) DESC, min(outcomes) DESC, own, name
+ORDER BY used IS NOT NULL, bool_and(from_target) DESC, bool_and(is_real) DESC, min(outcomes) DESC, own,
+	name <> 'held-out', name

@@ -11,7 +11,11 @@ from .._data.provenance import TrainedOn, named
 from .._outcomes.model_names import check_version
 from .._outcomes.run import Run
 from .destinations import TEST_SUFFIX, ModelLine, ResultsFolder, end_of
-from .hooks import Reporter, install
+from .hooks import install
+from .reporter import Reporter
+from .sets import History
+
+NAMED_SETS = 4  # the first version of an experiment's terms in which sets have the trainer's names
 
 
 def add_callback(
@@ -34,7 +38,8 @@ def add_callback(
     ``metrics`` maps the trainer's figures to metrics of the space's ``task``. ``accuracy`` also finds ``eval_accuracy``
     and ``test/accuracy``, and the figures of ``classes``, such as ``accuracy_nut``. ``classes`` are in the order of
     their numbers, and default to those that the trainer knows. The evaluation sets are ``validation`` and ``held-out``,
-    unless ``eval_sets`` renames them, as in ``{"validation": "field@3"}``.
+    unless the trainer has names for them, or ``eval_sets`` renames them, as in ``{"validation": "field@3"}``. Of
+    several tests, it also chooses one, as in ``{"held-out-of-120": "held-out"}``.
 
     Each validation becomes a sealed version of the line ``model``, and each test one of ``MODEL.test``. Both record
     ``trained_on``. Only rank 0 posts, in the background, and nothing raises or waits during training. While ``server``
@@ -70,4 +75,7 @@ def add_callback(
             check_version(line + "@1")
         destination = ModelLine(server, space, model, task, named(trained_on))
 
-    install(trainer, Reporter(destination, dict(metrics), list(map(str, classes)), dict(eval_sets or {})))
+    # Each release of hone run sets HONE_SLOT, but only later ones set HONE_TERMS.
+    has_earlier_terms = "HONE_SLOT" in os.environ and int(os.environ.get("HONE_TERMS") or 0) < NAMED_SETS
+    history = History(dict(eval_sets or {}), has_earlier_terms)
+    install(trainer, Reporter(destination, dict(metrics), list(map(str, classes)), history))

@@ -3,22 +3,26 @@
 from __future__ import annotations
 
 import json
+import os
 import shutil
 import tempfile
 import time
 import uuid
 import weakref
-from dataclasses import asdict, dataclass, field
+import zlib
+from collections.abc import Callable
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 from typing import Any
-from urllib.parse import quote, unquote
+from urllib.parse import quote
 
 from .._http.transport import Transport
 from .._outcomes.run import Run, SealedRun
 from ..errors import HoneError
 from .figures import Evaluation
 from .outbox import Version, outbox
+from .sets import HELD_OUT, ROLES, TRAIN, History, Note
 
 TEST_SUFFIX = ".test"
 
@@ -26,11 +30,21 @@ TEST_SUFFIX = ".test"
 class Destination:
     """Receives evaluations, without waiting for a server. This class discards them."""
 
+    def load(self, history: History) -> History:
+        """Returns the history with what other processes and callbacks have saved."""
+        return history
+
+    def save(self, history: History) -> None:
+        """Takes the last evaluation of each set."""
+
     def add(self, eval_set: str, evaluation: Evaluation) -> None:
         """Takes an evaluation of the current model."""
 
     def commit(self, step: int, *, is_test: bool) -> None:
         """Declares that the current model has been evaluated on all its sets. A test has no validation set."""
+
+    def at_exit(self, commit: Callable[[], None]) -> None:
+        """Takes a function that commits, in case no further evaluation follows."""
 
 
 @dataclass
@@ -43,6 +57,8 @@ class ModelLine(Destination):
     task: str
     trained_on: list[str]
     _sets: dict[str, list[dict[str, Any]]] = field(default_factory=dict)
+    _last_sets: dict[str, list[dict[str, Any]]] = field(default_factory=dict)  # of the line's last version
+    _last_step: int = -1
 
     def add(self, eval_set: str, evaluation: Evaluation) -> None:
         self._sets[eval_set] = evaluation.rows()
@@ -55,54 +71,129 @@ class ModelLine(Destination):
 
         # Any sealed version of the line would begin a round, and a test would hide the validation that steers it.
         line = self.line + TEST_SUFFIX if is_test else self.line
+        if not is_test:
+            is_further_set = step == self._last_step and sets.keys().isdisjoint(self._last_sets)
+            sets = self._last_sets | sets if is_further_set else sets
+            self._last_sets = sets
+            self._last_step = step
 
         # A resumed or parallel training repeats steps, and the server would keep the earlier results of a version.
         model = f"{line}@{time.strftime('%Y%m%d-%H%M%S', time.gmtime())}-{uuid.uuid4().hex[:6]}.{step}"
         outbox.put(Version(Transport(self.server), self.space, model, self.task, self.trained_on, sets))
 
+    def at_exit(self, commit: Callable[[], None]) -> None:
+        outbox.at_exit(commit)
+
 
 @dataclass
-class ResultsFolder(Destination):
-    """Keeps the last evaluation of each set as a table in a project's {results}."""
+class Folder(Destination):
+    """Keeps the history in a file, since several processes may evaluate."""
 
     folder: Path
 
-    def add(self, eval_set: str, evaluation: Evaluation) -> None:
-        table: object = evaluation.whole
-        if evaluation.by_class and evaluation.is_finite():
-            rows = {"all classes": evaluation.whole, **evaluation.by_class}
-            table = [{"class": label, **metrics} for label, metrics in rows.items() if metrics]
+    def _file_of(self, history: History) -> Path:
+        """Callbacks that name their sets differently share no history."""
+        return self.folder / f".hone-sets-{zlib.crc32(json.dumps(history.eval_sets, sort_keys=True).encode())}"
 
+    def load(self, history: History) -> History:
+        file = self._file_of(history)
+        return History.from_json(file.read_text()) if file.exists() else history
+
+    def save(self, history: History) -> None:
+        file = self._file_of(history)
+        part = file.with_suffix(f".{os.getpid()}")  # a killed training may be resumed
+        part.write_text(history.to_json())
+        part.replace(file)
+
+
+class ResultsFolder(Folder):
+    """Keeps the last evaluation of each set as a table in a project's {results}, and its note beside it."""
+
+    def save(self, history: History) -> None:
         self.folder.mkdir(parents=True, exist_ok=True)  # a trainer may have removed it
-        (self.folder / f"hone-{quote(eval_set, safe='@')}.json").write_text(json.dumps(table))
+        files = _files_of(history)
+        for name in _files_of(self.load(history)).keys() - files.keys():
+            (self.folder / name).unlink(missing_ok=True)
+
+        for name, content in files.items():
+            (self.folder / name).write_text(json.dumps(content))
+        super().save(history)
 
 
-class EndOfRun(Destination):
-    """Logs the last evaluation of each set when a run ends. Files carry them, since another process may evaluate."""
+def _files_of(history: History) -> dict[str, object]:
+    """The contents of a history's tables and notes, by the names of their files."""
+    if not history.results:
+        return {}
+    sets = history.sets()
+    in_order = sorted(history.results, key=lambda result: result.order)
+    results = {history.renamed(r.numbered): r for r in in_order if r.numbered not in ROLES} | sets.results
+    files = {_file_name(name): _table_of(result.evaluation) for name, result in results.items()}
+
+    notes = {name: Note(result.warning) for name, result in results.items() if result.warning}
+    if history.renamed(HELD_OUT) not in results:
+        problem = f"the trainer has tested on no data of their own, only evaluated {', '.join(sets.results)}"
+        notes[history.renamed(HELD_OUT)] = Note(f"{problem}. {history.remedy(in_order)}")
+
+    for name, note in (notes | sets.notes).items():
+        files[_file_name(name) + ".note"] = {
+            "warning" if name in results else "problem": note.message,
+            "same_as": note.same_as and _file_name(note.same_as),
+            "last": note.last and _file_name(note.last),
+            "rivals": list(map(_file_name, note.rivals)),
+        }
+    return files
+
+
+def _file_name(eval_set: str) -> str:
+    return f"hone-{quote(eval_set, safe='@')}.json"
+
+
+def _table_of(evaluation: Evaluation) -> object:
+    if not evaluation.by_class or not evaluation.is_finite():
+        return evaluation.whole
+    rows = {"all classes": evaluation.whole, **evaluation.by_class}
+    return [{"class": label, **metrics} for label, metrics in rows.items() if metrics]
+
+
+class EndOfRun(Folder):
+    """Logs the last evaluation of each set when a run ends."""
 
     def __init__(self, run: Run, task: str) -> None:
+        super().__init__(Path(tempfile.mkdtemp(prefix="hone-evaluations-")))
         self._task = task or None
-        self._folder = Path(tempfile.mkdtemp(prefix="hone-evaluations-"))
-        weakref.finalize(run, shutil.rmtree, self._folder, ignore_errors=True)
+        weakref.finalize(run, shutil.rmtree, self.folder, ignore_errors=True)
         run._log_at_end.append(partial(self._log, run))
 
-    def add(self, eval_set: str, evaluation: Evaluation) -> None:
-        if not self._folder.exists():
+    def save(self, history: History) -> None:
+        if not self.folder.exists():
             raise HoneError("the run has ended: evaluate inside its with block")
-        (self._folder / quote(eval_set, safe="")).write_text(json.dumps(asdict(evaluation)))
+        super().save(history)
 
     def _log(self, run: Run) -> None:
-        files = sorted(self._folder.glob("*"))
+        files = [file for file in self.folder.glob("*") if not file.suffix]
         if not files and run._ranks.number == 0 and not run._log_at_end:  # a later callback may have replaced it
             run._reject_rows(1, HoneError("the trainer reported no evaluation with the callback's metrics"))
 
         for file in files:
+            self._log_history(run, History.from_json(file.read_text()))
+        shutil.rmtree(self.folder, ignore_errors=True)
+
+    def _log_history(self, run: Run, history: History) -> None:
+        sets = history.sets()
+        test = history.renamed(HELD_OUT)
+
+        # An experiment would take its verdict from any set that does not steer.
+        if os.environ.get("HONE_ARM") and not history.has_earlier_terms:
+            sets.results.pop(TRAIN, None)
+            if test in sets.notes and test not in sets.results:
+                run._reject_rows(1, HoneError(sets.notes[test].message))
+                return
+
+        for name, result in sorted(sets.results.items()):
             try:
-                rows = Evaluation(**json.loads(file.read_bytes())).rows()
-                run.log(rows, task=self._task, eval_set=unquote(file.name))
-            except (HoneError, ValueError) as error:  # a full disk leaves a part of a file
+                run.log(result.evaluation.rows(), task=self._task, eval_set=name)
+            except HoneError as error:
                 run._reject_rows(1, error)
-        shutil.rmtree(self._folder, ignore_errors=True)
 
 
 def end_of(run: Run, task: str) -> Destination:

@@ -4,63 +4,22 @@ from __future__ import annotations
 
 import importlib
 import re
+import weakref
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
-from dataclasses import dataclass, field
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from functools import partial
+from pathlib import Path
 from typing import Any
 
-from ..errors import log
-from .destinations import Destination
-from .figures import SET_MARK, select
+from .data import Data, data_in, data_of
+from .figures import SET_MARK
+from .reporter import Reporter, never_raising
+from .sets import HELD_OUT, TRAIN, VALIDATION
 
-VALIDATION = "validation"
-HELD_OUT = "held-out"
 SETS = {"eval": VALIDATION, "val": VALIDATION, "test": HELD_OUT, "predict": HELD_OUT}
-
-
-@contextmanager
-def _never_raising(subject: str = "an evaluation") -> Iterator[None]:
-    try:
-        yield
-    except Exception as error:  # includes errors from another version of a library
-        log.warning("%s was not posted: %s", subject, error)
-
-
-@dataclass
-class Reporter:
-    """Passes a trainer's figures to a destination. See :func:`hone.add_callback` for the fields."""
-
-    destination: Destination
-    metrics: dict[str, str]
-    classes: list[str]
-    eval_sets: dict[str, str]
-    _sizes: dict[str, int] = field(default_factory=dict)
-    _has_validation: bool = False  # since the last commit
-
-    def add(self, name: str, figures: Mapping[str, Any], loader: Any, classes: Sequence[str] = ()) -> None:
-        """Adds an evaluation on the data of ``loader``. ``classes`` are those that the trainer knows."""
-        eval_set = self._name_by_size(name, loader)
-        with _never_raising(f"an evaluation on {eval_set}"):
-            evaluation = select(figures, self.metrics, self.classes or classes)
-            self.destination.add(self.eval_sets.get(eval_set, eval_set), evaluation)
-            self._has_validation |= eval_set == name and not name.startswith(HELD_OUT)
-
-    def commit(self, step: int) -> None:
-        with _never_raising():
-            self.destination.commit(step, is_test=not self._has_validation)
-        self._has_validation = False
-
-    def _name_by_size(self, name: str, loader: Any) -> str:
-        """Trainers also call it validation if they are given the test data, which must not steer."""
-        with suppress(AttributeError, TypeError, NotImplementedError):  # the size is unknown
-            size = len(loader.dataset)
-            first = self._sizes.setdefault(name, size)
-            if size != first:
-                other = f"{name}-of-{size}"
-                log.warning("%s had %d examples, so this evaluation's set is %s", name, first, other)
-                return other
-        return name
+LOADER_INDEX = "/dataloader_idx_"
+KEPT_MODEL = "its figures are those of the last model, but the trainer keeps the best one"
 
 
 class Hooks:
@@ -73,37 +32,122 @@ class Hooks:
 class TransformersHooks(Hooks):
     """For Hugging Face's Trainer, which reports each of several sets on its own."""
 
-    earlier_sets: Sequence[str] = ()
-    """The prefixes of the trainer's sets but the last. During training, another set follows each of them."""
+    trainer: Callable[[], Any] | None = None
+    """A weak reference, which is used once the script has finished setting the trainer up."""
     _is_training = False
+    _awaited: Sequence[str] = ()  # the prefixes that the current model still lacks
 
-    def on_train_begin(self, *_arguments: Any, **_context: Any) -> None:
+    def __init__(self, reporter: Reporter) -> None:
+        super().__init__(reporter)
+        self._sets: dict[str, Data] = {}  # the trainer's own, by prefix, in the order in which it evaluates them
+        self._seen: set[str] = set()  # the prefixes whose loaders have had those data; a subclass may build others
+        self._log: list[tuple[Mapping[str, Any], Data | None]] = []  # their evaluations during training
+
+    def _declare_sets(self) -> None:
+        trainer = self.trainer() if self.trainer else None
+        self.trainer = None
+        if trainer is None:
+            return
+
+        sets = trainer.eval_dataset
+        sets = {f"eval_{key}": data for key, data in sets.items()} if isinstance(sets, dict) else {"eval": sets}
+        self._sets = {prefix: _data_in_trainer(trainer, dataset) for prefix, dataset in sets.items()}
+        for prefix, data in self._sets.items():
+            self._reporter.declare(_name_of_prefix(prefix), data)
+        self._reporter.declare(TRAIN, _data_in_trainer(trainer, getattr(trainer, "train_dataset", None)))
+
+    def on_train_begin(self, _args: Any, state: Any, _control: Any, **_context: Any) -> None:
         self._is_training = True
+        self._log = [(row, None) for row in getattr(state, "log_history", ())]  # it may resume after its best model
 
-    def on_train_end(self, *_arguments: Any, **_context: Any) -> None:
+    def on_train_end(self, args: Any, state: Any, _control: Any, **context: Any) -> None:
         self._is_training = False
+        if not (state.is_world_process_zero and args.load_best_model_at_end and state.best_model_checkpoint):
+            return
+
+        with never_raising("the best model's evaluation"):
+            self._declare_sets()
+            step = int(state.best_model_checkpoint.rpartition("-")[2])
+            evaluations = [(row, data) for row, data in self._log if _prefix_of(row) in self._sets]
+            if evaluations[-1][0]["step"] == step:
+                return
+            if self._reporter.history.has_earlier_terms:
+                self._reporter.warn_of_validation(f"as when the experiment began, {KEPT_MODEL}: run again with --fresh")
+                return
+
+            for row, data in evaluations:
+                if row["step"] == step:
+                    self._add(row, data or self._sets[_prefix_of(row)], context.get("model"))
+            self._reporter.commit(state.global_step)
 
     def on_evaluate(self, _args: Any, state: Any, _control: Any, metrics: Mapping[str, Any], **context: Any) -> None:
         if not state.is_world_process_zero:
             return
 
-        with _never_raising():
-            # Every figure begins with the set's prefix, such as eval or eval_night.
-            prefixes = (name.removesuffix("_runtime") for name in metrics if name.endswith("_runtime"))
-            prefix = min(prefixes, key=len, default="eval")
-            figures = {name.removeprefix(prefix + "_"): value for name, value in metrics.items()}
-            name = prefix.removeprefix("eval_")
+        with never_raising():
+            self._declare_sets()
+            prefix = _prefix_of(metrics)
+            data = data_of(context.get("eval_dataloader"))
+            if self._is_training and prefix in self._sets and self._is_own_set(prefix, data):
+                self._log.append(({**metrics, "step": state.global_step}, data))
 
-            labels = getattr(getattr(context.get("model"), "config", None), "id2label", None) or {}
-            classes = [str(labels[number]) for number in sorted(labels, key=int)]
-            if "LABEL_0" in classes:  # the library's default
-                classes = []
+            # The trainer's sets form one version. A script may also evaluate only some of them.
+            commit = partial(self._reporter.commit, state.global_step)
+            if self._awaited and prefix not in self._awaited:
+                commit()
+            prefixes = list(self._sets)
+            self._awaited = prefixes[prefixes.index(prefix) + 1 :] if prefix in prefixes else ()
 
-            self._reporter.add(SETS.get(name, name), figures, context.get("eval_dataloader"), classes)
-            if not (self._is_training and prefix in self.earlier_sets):
-                self._reporter.commit(state.global_step)
+            self._add(metrics, data, context.get("model"))
+            if not self._awaited:
+                commit()
+            elif not self._is_training:
+                self._reporter.destination.at_exit(commit)
 
     on_predict = on_evaluate
+
+    def _is_own_set(self, prefix: str, data: Data) -> bool:
+        """Another callback may evaluate other data under the same prefix."""
+        if data == self._sets[prefix]:
+            self._seen.add(prefix)
+            return True
+        return prefix not in self._seen and self._reporter.infer(_name_of_prefix(prefix), data)
+
+    def _add(self, metrics: Mapping[str, Any], data: Data, model: Any) -> None:
+        labels = getattr(getattr(model, "config", None), "id2label", None) or {}
+        classes = [str(labels[number]) for number in sorted(labels, key=int)]
+        if "LABEL_0" in classes:  # the library's default
+            classes = []
+
+        prefix = _prefix_of(metrics)
+        name = _name_of_prefix(prefix)
+        self._reporter.add(
+            {figure.removeprefix(prefix + "_"): value for figure, value in metrics.items()},
+            classes,
+            name=name,
+            numbered=self._reporter.numbered(name, data.size),
+            data=data,
+            may_be_test=name == HELD_OUT,
+            is_named=prefix not in (*SETS, ""),
+        )
+
+
+def _prefix_of(metrics: Mapping[str, Any]) -> str:
+    """Every figure of an evaluation begins with its set's prefix, such as eval or eval_night."""
+    prefixes = (name.removesuffix("_runtime") for name in metrics if name.endswith("_runtime"))
+    return min(prefixes, key=len, default="eval" if any(name.startswith("eval_") for name in metrics) else "")
+
+
+def _name_of_prefix(prefix: str) -> str:
+    name = prefix.removeprefix("eval_")
+    return SETS.get(name, name) or VALIDATION
+
+
+def _data_in_trainer(trainer: Any, dataset: Any) -> Data:
+    """The data that a loader will have. Of a dataset with columns, the trainer gives it a copy with fewer."""
+    with suppress(Exception):  # the set is then not recognised
+        return data_in(trainer._remove_unused_columns(dataset) if hasattr(dataset, "column_names") else dataset)
+    return Data()
 
 
 class LightningHooks(Hooks):
@@ -122,20 +166,92 @@ class LightningHooks(Hooks):
         if trainer.sanity_checking or trainer.fast_dev_run or not trainer.is_global_zero:
             return
 
-        sets: dict[str, dict[str, Any]] = {}
-        for key, value in new.items():
-            figure, _, index = key.partition("/dataloader_idx_")
-            mark = SET_MARK.search(figure)
-            is_test = trainer.testing or (mark and "test" in mark[0].lower())
-            name = (HELD_OUT if is_test else VALIDATION) + ("" if index in ("", "0") else f"-{index}")
-            sets.setdefault(name, {})[figure] = value
-
-        for name, figures in sets.items():
-            self._reporter.add(name, figures, trainer.test_dataloaders if trainer.testing else trainer.val_dataloaders)
+        with never_raising():
+            self._declare_training_data(trainer)
+            has_test_figures = any(_role_in(key) == HELD_OUT for key in new)
+            for (role, index), figures in self._by_set(new, is_testing=trainer.testing).items():
+                is_validation = has_test_figures and set(map(_role_in, figures)) - {""} == {VALIDATION}
+                self._add(trainer, role, index, figures, is_validation=is_validation and trainer.testing)
         self._reporter.commit(trainer.global_step)
 
     on_test_start = on_validation_start
     on_test_end = on_validation_end
+
+    def on_train_end(self, trainer: Any, _module: Any) -> None:
+        logged = trainer.callback_metrics
+        if not trainer.is_global_zero:
+            return
+
+        with never_raising():
+            self._declare_training_data(trainer)
+            best = getattr(trainer.checkpoint_callback, "best_model_score", None)
+            if best is not None and logged.get(trainer.checkpoint_callback.monitor, best) != best:
+                self._reporter.warn_of_validation(f'{KEPT_MODEL}: call validate(ckpt_path="best") after fit()')
+
+    def _declare_training_data(self, trainer: Any) -> None:
+        for _, loader in _flatten(getattr(trainer, "train_dataloader", None)):
+            self._reporter.declare(TRAIN, data_of(loader))
+
+    def _by_set(self, figures: Mapping[str, Any], *, is_testing: bool) -> dict[tuple[str, str], dict[str, Any]]:
+        """Groups figures by their role, and by the index of their loader, which is empty if they name none."""
+        sets: dict[tuple[str, str], dict[str, Any]] = {}
+        for key, value in figures.items():
+            figure, _, index = key.partition(LOADER_INDEX)
+            role = HELD_OUT if is_testing else _role_in(figure) or VALIDATION
+            sets.setdefault((role, index), {})[figure] = value
+
+        for role in (VALIDATION, HELD_OUT):
+            if (role, "0") in sets and not self._reporter.can_read(sets.get((role, ""), {})):
+                sets[role, "0"].update(sets.pop((role, ""), {}))
+
+        # A test of several loaders may tell them apart only as val_acc and test_acc.
+        for (role, index), part in sets.items():
+            tests = {figure: value for figure, value in part.items() if _role_in(figure) != VALIDATION}
+            if HELD_OUT in map(_role_in, tests) and self._reporter.can_read(tests):
+                sets[role, index] = tests
+        return sets
+
+    def _add(self, trainer: Any, role: str, index: str, figures: Mapping[str, Any], *, is_validation: bool) -> None:
+        given = trainer.test_dataloaders if trainer.testing else trainer.val_dataloaders
+        loaders = list(_flatten(given))
+        key, loader = loaders[int(index or 0)] if index or len(loaders) == 1 else ("", None)
+        data = data_of(loader)
+
+        position = role + ("" if index in ("", "0") else f"-{index}")
+        is_named = bool(key) and len(loaders) > 1
+        name = SETS.get(key, key) if is_named else VALIDATION if is_validation else position
+        is_fitting = not trainer.testing and getattr(getattr(trainer, "state", None), "fn", "fit") == "fit"
+        if is_fitting and (is_named or role == VALIDATION):
+            self._reporter.infer(name, data, may_be_train=all(data_of(other) == data for _, other in loaders))
+
+        self._reporter.add(
+            figures,
+            name=name,
+            numbered=self._reporter.numbered(position, data.size if loader is given else None),
+            data=data,
+            may_be_test=HELD_OUT in (name, role) and name not in (TRAIN, VALIDATION),
+            is_named=is_named,
+        )
+
+
+def _role_in(figure: str) -> str:
+    """The role that a figure such as val_acc states, or an empty string."""
+    mark = SET_MARK.search(figure.partition(LOADER_INDEX)[0])
+    if not mark:
+        return ""
+    return HELD_OUT if "test" in mark[0].lower() else VALIDATION
+
+
+def _flatten(loaders: Any, key: str = "") -> Iterator[tuple[str, Any]]:
+    """Yields each loader of a collection in Lightning's order, with its key if it has one."""
+    if isinstance(loaders, Mapping):
+        for name, part in loaders.items():
+            yield from _flatten(part, str(name))
+    elif isinstance(loaders, list | tuple):
+        for number, part in enumerate(loaders):
+            yield from _flatten(part, f"{key}-{number}" if key and number else key)
+    else:
+        yield key, loaders
 
 
 class UltralyticsHooks(Hooks):
@@ -147,9 +263,21 @@ class UltralyticsHooks(Hooks):
         self._epoch = trainer.epoch + 1
 
     def on_val_end(self, validator: Any) -> None:
-        with _never_raising():
+        with never_raising():
             split = validator.args.split
-            self._reporter.add(SETS.get(split, split), _ultralytics_figures(validator), validator.dataloader)
+            name = SETS.get(split, split)
+            path = (getattr(validator, "data", None) or {}).get(split)
+            data = data_of(validator.dataloader, path)
+            numbered = self._reporter.numbered(name, data.size)
+
+            # An image folder without test is tested on its validation images.
+            if name == HELD_OUT and isinstance(path, Path) and path.name != split and path == validator.data["val"]:
+                name = VALIDATION
+            if getattr(validator, "training", False):
+                self._reporter.infer(name, data)
+
+            figures = _ultralytics_figures(validator)
+            self._reporter.add(figures, name=name, numbered=numbered, data=data, may_be_test=name == HELD_OUT)
         self._reporter.commit(self._epoch)
 
 
@@ -192,8 +320,7 @@ def install(trainer: Any, reporter: Reporter) -> None:
     if "transformers" in libraries and hasattr(trainer, "callback_handler"):
         base = importlib.import_module("transformers").TrainerCallback
         callback = _callback(TransformersHooks, base, reporter)
-        if isinstance(trainer.eval_dataset, dict):
-            callback.earlier_sets = [f"eval_{key}" for key in trainer.eval_dataset][:-1]
+        callback.trainer = weakref.ref(trainer)
         _replace(trainer.callback_handler.callbacks, callback)
     elif lightning and hasattr(trainer, "fit_loop"):
         base = importlib.import_module(lightning.pop()).Callback

@@ -8,6 +8,7 @@ import os
 import threading
 import time
 from collections import deque
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
@@ -67,14 +68,22 @@ class Outbox:
     def put(self, version: Version) -> None:
         """Queues a version, without waiting."""
         with self._changed:
-            if not self._is_started:
-                threading.Thread(target=self._post_all, name="hone-callback", daemon=True).start()
-                # Unlike atexit, this also runs in a rank that multiprocessing has forked.
-                multiprocessing.util.Finalize(None, self.flush, exitpriority=0)
-                self._is_started = True
-
+            self._start()
             self._queue.append(version)
             self._changed.notify_all()
+
+    def at_exit(self, action: Callable[[], None]) -> None:
+        """Calls a function when the process ends, early enough for it to queue a version."""
+        with self._changed:
+            self._start()
+        multiprocessing.util.Finalize(None, action, exitpriority=1)
+
+    def _start(self) -> None:
+        if not self._is_started:
+            threading.Thread(target=self._post_all, name="hone-callback", daemon=True).start()
+            # Unlike atexit, this also runs in a rank that multiprocessing has forked.
+            multiprocessing.util.Finalize(None, self.flush, exitpriority=0)
+            self._is_started = True
 
     def flush(self) -> None:
         """Waits while the server makes progress, and reports the versions that remain."""

@@ -1,0 +1,111 @@
+"""Passes a trainer's figures to a destination, under the names of their sets."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from typing import Any
+
+from ..errors import HoneError, log
+from .data import Data
+from .destinations import Destination
+from .figures import select
+from .sets import HELD_OUT, TRAIN, VALIDATION, History, Result
+
+
+@contextmanager
+def never_raising(subject: str = "an evaluation") -> Iterator[None]:
+    try:
+        yield
+    except Exception as error:  # includes errors from another version of a library
+        log.warning("%s was not posted: %s", subject, error)
+
+
+@dataclass
+class Reporter:
+    """See :func:`hone.add_callback` for the fields."""
+
+    destination: Destination
+    metrics: dict[str, str]
+    classes: list[str]
+    history: History
+    _declared: dict[str, str] = field(default_factory=dict)  # this trainer's part of History.known
+    _inferred_sizes: dict[str, int | None] = field(default_factory=dict)
+    _first_sizes: dict[str, int] = field(default_factory=dict)
+    _uncommitted: list[Result] = field(default_factory=list)
+    _warnings: set[str] = field(default_factory=set)
+
+    def declare(self, name: str, data: Data) -> None:
+        """Notes one of the trainer's own sets. Of several names for the same data, validation or the first counts."""
+        if data.digest and (name == VALIDATION or data.digest not in self._declared):
+            self._declared[data.digest] = name
+
+    def infer(self, name: str, data: Data, *, may_be_train: bool = False) -> bool:
+        """Declares a set that is evaluated during training, unless it is the training data, or has changed its size."""
+        is_train = self._declared.get(data.digest) == TRAIN and not may_be_train
+        if is_train or self._inferred_sizes.setdefault(name, data.size) != data.size:
+            return False
+        self.declare(name, data)
+        return True
+
+    def numbered(self, name: str, size: int | None) -> str:
+        """Adds a size to a name, if it had another one at first."""
+        return name if size is None or self._first_sizes.setdefault(name, size) == size else f"{name}-of-{size}"
+
+    def can_read(self, figures: Mapping[str, Any]) -> bool:
+        try:
+            select(figures, self.metrics, self.classes)
+        except HoneError:
+            return False
+        return True
+
+    def add(self, figures: Mapping[str, Any], classes: Sequence[str] = (), **fields: Any) -> None:
+        """Adds an evaluation. ``classes`` are those that the trainer knows, and ``fields`` those of a Result."""
+        with never_raising(f"an evaluation on {fields['name']}"):
+            result = Result(evaluation=select(figures, self.metrics, self.classes or classes), **fields)
+            with self._editing_history() as history:
+                history.add(result)
+            self._uncommitted.append(result)
+
+    def warn_of_validation(self, warning: str) -> None:
+        """Attaches a warning to the validation set's result, until the next one."""
+        with never_raising(), self._editing_history() as history:
+            if result := history.sets().results.get(history.renamed(VALIDATION)):
+                result.warning = warning
+
+    @contextmanager
+    def _editing_history(self) -> Iterator[History]:
+        self.history = self.destination.load(self.history)
+        self.history.known.update(self._declared)
+        yield self.history
+        self.destination.save(self.history)
+
+    def commit(self, step: int) -> None:
+        """Declares that the current model has been evaluated on all its sets."""
+        results = self._uncommitted
+        self._uncommitted = []
+        sets = self.history.sets()
+        for note in sets.notes.values():
+            if note.message and note.message not in self._warnings:
+                self._warnings.add(note.message)
+                log.warning("%s", note.message)
+
+        has_validation = False
+        for name, result in sets.results.items():
+            if result in results:
+                with never_raising(f"an evaluation on {name}"):
+                    self.destination.add(name, result.evaluation)
+                    has_validation |= name == self.history.renamed(VALIDATION) or _is_further_validation(result)
+
+        with never_raising():
+            self.destination.commit(step, is_test=not has_validation or all(map(_is_of_a_test, results)))
+
+
+def _is_of_a_test(result: Result) -> bool:
+    return result.numbered.startswith(HELD_OUT)
+
+
+def _is_further_validation(result: Result) -> bool:
+    has_other_size = result.numbered.endswith(f"-of-{result.data.size}")
+    return not (result.may_be_test or has_other_size or result.name in (TRAIN, VALIDATION))

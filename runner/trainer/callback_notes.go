@@ -1,0 +1,74 @@
+package trainer
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/runner/project"
+)
+
+const noteSuffix = ".note"
+
+// isCallbackState reports whether a callback has written a file in {results} that has no results.
+func isCallbackState(name string) bool {
+	isNote := strings.HasPrefix(name, "hone-") && strings.HasSuffix(name, noteSuffix)
+	return isNote || strings.HasPrefix(name, ".hone-sets-")
+}
+
+// callbackNote is what a callback of the Python package leaves beside a set's file, as FILE.note. The callback does not
+// know which of its files the project names, nor which sets steer.
+type callbackNote struct {
+	// Problem says why the file is missing, and Warning why it may be wrong for a verdict.
+	Problem, Warning string
+	// SameAs is the file of a set with the same data.
+	SameAs string `json:"same_as"`
+	// Last is the file of the set that has this one's name by its position. A project that also names all the Rivals
+	// means that set. Without rivals, it does so unless the set steers.
+	Last   string
+	Rivals []string
+}
+
+// followNote returns the file that a set's entry under outcomes stands for, if a callback has a note about it.
+func (s *scriptResults) followNote(set, source string) (string, error) {
+	var note callbackNote
+	if path := filepath.Join(s.resultsDir, source+noteSuffix); project.Exists(path) {
+		if err := s.ReadState(path, &note); err != nil {
+			return "", err
+		}
+	}
+
+	sets := s.Script.Sets()
+	steers := s.LearnsFrom(set)
+	isOmitted := func(file string) bool { return !slices.Contains(lists.SortedValues(sets), file) }
+	hasRivals := len(note.Rivals) > 0
+	if hasRivals && !slices.ContainsFunc(note.Rivals, isOmitted) {
+		source = cmp.Or(note.Last, source)
+	}
+	if note.Problem != "" && !project.Exists(filepath.Join(s.resultsDir, source)) {
+		return "", errors.New(humanize.Printable(fmt.Sprintf("the callback left no %s: %s. "+
+			"Or name that set's file under outcomes, as hone-SET.json", source, note.Problem)))
+	}
+	if steers || note.Warning == "" {
+		return source, nil
+	}
+
+	for other, file := range sets {
+		if file == note.SameAs && s.LearnsFrom(other) {
+			return "", fmt.Errorf("%s: %s, but a set that steers cannot give the verdict: "+
+				"test the model on other examples", source, humanize.Printable(note.Warning))
+		}
+	}
+	if !hasRivals {
+		source = cmp.Or(note.Last, source)
+	}
+	if s.readings.isNew(set + note.Warning) {
+		s.Warn(humanize.Printable(fmt.Sprintf("%s (%s): %s.", source, set, note.Warning)))
+	}
+	return source, nil
+}
