@@ -20,11 +20,11 @@ func TestATrainersStateGivesTheModelThatItKeeps(t *testing.T) {
 			{"eval_accuracy": 0.5, "step": 30}` + further + `]}`
 		return c
 	}
-	withArguments := func(pickle string) func(*Options) {
+	loadsBest := func(memoAndValue string) func(*Options) {
 		var content bytes.Buffer
 		archive := zip.NewWriter(&content)
 		member, _ := archive.Create("training_args/data.pkl")
-		fmt.Fprint(member, pickle)
+		fmt.Fprint(member, "load_best_model_at_end", memoAndValue)
 		_ = archive.Close()
 		return func(o *Options) {
 			writeFile(t, filepath.Join(filepath.Dir(o.Output), "training_args.bin"), content.String())
@@ -37,8 +37,8 @@ func TestATrainersStateGivesTheModelThatItKeeps(t *testing.T) {
 		"in a checkpoint":    state("", trial{want: "all=0.9", says: "best checkpoint"}),
 		"after the training": state(end, trial{want: "all=0.9"}),
 		"a later evaluation": state(end+`, {"eval_accuracy": 0.6, "step": 30}`, trial{want: "all=0.6"}),
-		"the best is loaded": state(end, trial{change: withArguments("load_best_model_at_endq\x89\x88"), want: "all=0.9"}),
-		"it is only tracked": state(end, trial{change: withArguments("load_best_model_at_endq\xc3\x89"), want: "all=0.5"}),
+		"the best is loaded": state(end, trial{change: loadsBest("q\x89\x88"), want: "all=0.9"}),
+		"it is only tracked": state(end, trial{change: loadsBest("q\xc3\x89"), want: "all=0.5"}),
 		"a begun experiment": state(end, trial{change: begun, want: "all=0.5", warns: "--fresh"}),
 	})
 }

@@ -152,7 +152,8 @@ def saved(folder):
     """The figure of each set that a callback has saved, and the texts of its notes."""
     files = {file.name.removeprefix("hone-"): json.loads(file.read_text()) for file in Path(folder).glob("hone-*")}
     figures = {name.removesuffix(".json"): round(table["m"], 2) for name, table in files.items() if "m" in table}
-    return figures, str([note for name, note in files.items() if name.endswith(".note")])
+    notes = [note for name, note in files.items() if name.endswith(".note")]
+    return figures, str([(key, value) for note in notes for key, value in note.items() if value])
 
 
 def check_scripts(launch, new_trainer, scripts):
@@ -170,7 +171,8 @@ def check_scripts(launch, new_trainer, scripts):
     for name, (_, expected, said) in scripts.items():
         figures, notes = saved(name)
         assert {eval_set: figures.get(eval_set) for eval_set in expected} == expected, name
-        assert said in notes, name
+        assert said in notes if said else "warning" not in notes, name
+        assert "declared" not in name or notes == "[]"
 
 
 @pytest.mark.parametrize("kind", ["tables", "lists"])
@@ -209,7 +211,7 @@ def test_transformers_name_their_sets_and_the_kept_model(launch, kind):
         "begun": (lambda t: (t.train(), t.predict(test)), right | {"validation": 0.8}, "--fresh"),
         "training data": (lambda t: (t.evaluate(train), t.evaluate()), {"train": 0.9, "validation": 0.8}, ""),
         "test data": (lambda t: (t.evaluate(test), t.evaluate()), {"validation-of-4": 0.6, "validation": 0.8}, ""),
-        "one set": (lambda t: (t.evaluate(), t.predict(val)), {"held-out": 0.8}, "'same_as': 'hone-validation.json'"),
+        "one set": (lambda t: (t.evaluate(), t.predict(val)), {"held-out": 0.8}, "'same_as', 'hone-validation.json'"),
         "two tests": (
             lambda t: (t.predict(test), t.predict(other)),
             {"held-out": None},

@@ -15,12 +15,14 @@ import (
 
 func TestACallbacksNoteDecidesWhichFileGivesTheVerdict(t *testing.T) {
 	const unclear = `{"problem": "pass eval_sets", "last": "first.json", "rivals": ["second.json"]}`
+	const same = `{"warning": "same", "same_as": "v.json"}`
+	const other = `{"warning": "other", "last": "first.json"}`
 	for name, c := range map[string]struct{ note, validation, want, warning string }{
 		"an unclear test":       {note: unclear, want: "pass eval_sets"},
 		"its rival has a name":  {note: unclear, validation: "second.json", want: "first.json<nil>"},
-		"the data that steer":   {note: `{"warning": "w", "same_as": "v.json"}`, validation: "v.json", want: "cannot give"},
-		"data that do not":      {note: `{"warning": "same", "same_as": "v.json"}`, want: "test.json<nil>", warning: "same"},
-		"data of the same size": {note: `{"warning": "other", "last": "first.json"}`, want: "first.json<nil>", warning: "other"},
+		"the data that steer":   {note: same, validation: "v.json", want: "cannot give"},
+		"data that do not":      {note: same, want: "test.json<nil>", warning: "same"},
+		"data of the same size": {note: other, want: "first.json<nil>", warning: "other"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()

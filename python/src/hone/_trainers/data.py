@@ -71,7 +71,7 @@ def _parts(value: Any) -> list[Any]:
     if is_array or isinstance(value, list | tuple | range):
         return [value[position] for position in _positions(len(value))]
 
-    attributes = vars(value)
+    attributes = {name: part for name, part in vars(value).items() if "cache" not in name}
     return [attributes["_fingerprint"]] if "_fingerprint" in attributes else list(attributes.values())
 
 

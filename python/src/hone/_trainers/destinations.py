@@ -131,8 +131,8 @@ def _files_of(history: History) -> dict[str, object]:
 
     notes = {name: Note(result.warning) for name, result in results.items() if result.warning}
     if history.renamed(HELD_OUT) not in results:
-        problem = f"the trainer has tested on no data of their own, only evaluated {', '.join(sets.results)}"
-        notes[history.renamed(HELD_OUT)] = Note(f"{problem}. {history.remedy(in_order)}")
+        problem = f"the trainer has evaluated no test set, only {', '.join(sets.results)}"
+        notes[history.renamed(HELD_OUT)] = Note(f"{problem}. {history.remedy(list(sets.results.values()))}")
 
     for name, note in (notes | sets.notes).items():
         files[_file_name(name) + ".note"] = {

@@ -167,7 +167,7 @@ class History:
         named = [result for result in tests if result.is_named and result.name == HELD_OUT]
         unseen = [result for result in tests if self._known_as(result) in ("", HELD_OUT)]
         candidates = named or unseen or tests
-        is_declared = any(self._declared(result) == name for result in self.results)
+        is_declared = any(new == name for old, new in self.eval_sets.items() if old not in ROLES)
         if is_declared or not candidates:
             return
 
@@ -192,10 +192,10 @@ class History:
         name = self.renamed(role)
         chosen = sets.results.get(name)
         displaced = [other for other, result in sets.results.items() if result.numbered == role]
-        if chosen and chosen.numbered not in ROLES and displaced:
+        if chosen and chosen.numbered not in ROLES and not self._declared(chosen) and displaced:
             note = sets.notes.setdefault(name, Note(""))
             note.last = displaced[-1]
-            note.rivals = [self.renamed(chosen.numbered)]
+            note.rivals = [chosen.numbered]
 
     def remedy(self, results: list[Result]) -> str:
         """Says how to declare one of some results the test."""
