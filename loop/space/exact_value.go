@@ -82,14 +82,17 @@ func (f *Factor) binOfExact(field string, value float64) (int, error) {
 	low, high := Extent(f)
 	code, hasBin := f.Code(value)
 	if !hasBin || value < low || value > high {
-		return 0, invalid.Errorf(field, "%.15g is outside the range of factor %q", value, f.Name).
-			WithRemedy("a number from %.15g to %.15g, or widen the range in the space", low, high)
+		return 0, invalid.Errorf(field, "%s is outside the range of factor %q", allDigits(value), f.Name).
+			WithRemedy("a number from %s to %s, or widen the range in the space", allDigits(low), allDigits(high))
 	}
 	if f.Integer && value != math.Floor(value) {
 		return 0, invalid.Errorf(field, "factor %q takes whole numbers, not %v", f.Name, value).WithRemedy("round it")
 	}
 	return int(code), nil
 }
+
+// allDigits formats a number with as many digits as tell it from every other.
+func allDigits(value float64) string { return strconv.FormatFloat(value, 'f', -1, 64) }
 
 // validateExactValues rejects a value that is not in the bin that a valid slice fixes.
 func validateExactValues(s *Space, field string, slice Slice, values []ExactValue) error {
@@ -126,7 +129,7 @@ func setExactValues(s *Space, x *Scenario, values []ExactValue) {
 func NamesWithValues(s *Space, slice Slice, values []ExactValue) map[string]string {
 	names := s.Names(slice)
 	for _, v := range values {
-		names[s.Factors[v.Factor].Name] = strconv.FormatFloat(v.Value, 'f', -1, 64)
+		names[s.Factors[v.Factor].Name] = allDigits(v.Value)
 	}
 	return names
 }
