@@ -1,4 +1,4 @@
-# What the generator may vary. Give generous ranges: Hone finds the part of each that your photographs need.
+# What the generator may vary. Keep ranges that suit your photographs. If you know none, give generous ones.
 name: parts
 factors:
   - {name: part, levels: [nut, washer, bolt]} # the class
