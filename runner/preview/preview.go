@@ -29,6 +29,7 @@ const (
 	maxText    = 80
 	maxFiles   = 6
 	maxObjects = 4
+	maxPoints  = 2
 	maxColumns = 40
 	maxValue   = 300
 )
@@ -52,6 +53,17 @@ type Sample struct {
 type Object struct {
 	Class string         `json:"class"`
 	Box   annotation.Box `json:"box"`
+
+	// points describes each labelled keypoint.
+	points []string
+}
+
+func (o Object) describe() string {
+	box := fmt.Sprintf(" %.0f×%.0f at (%.0f, %.0f)", o.Box.Width, o.Box.Height, o.Box.X, o.Box.Y)
+	if o.Box.Width*o.Box.Height == 0 && o.points != nil {
+		box = ""
+	}
+	return o.Class + box + humanize.Optional(" [%s]", humanize.List(humanize.Abbreviate(o.points, maxPoints)))
 }
 
 // Printer prints the first samples that it gets. Its methods may be called concurrently.
@@ -111,7 +123,13 @@ func (p *Printer) objectsOf(members []loop.Member) []Object {
 
 	objects := []Object{}
 	for _, object := range picture.Objects {
-		objects = append(objects, Object{Class: object.Class, Box: object.Box})
+		shown := Object{Class: object.Class, Box: object.Box}
+		for _, name := range object.Order {
+			if point := object.Points[name]; point != nil {
+				shown.points = append(shown.points, fmt.Sprintf("%s (%.0f, %.0f)", name, point.X, point.Y))
+			}
+		}
+		objects = append(objects, shown)
 	}
 	return objects
 }
@@ -138,8 +156,6 @@ func (s *Sample) describe() string {
 		return line
 	}
 
-	objects := lists.Map(s.Objects, func(o Object) string {
-		return fmt.Sprintf("%s %.0f×%.0f at (%.0f, %.0f)", o.Class, o.Box.Width, o.Box.Height, o.Box.X, o.Box.Y)
-	})
+	objects := lists.Map(s.Objects, Object.describe)
 	return line + "; " + cmp.Or(humanize.List(humanize.Abbreviate(objects, maxObjects)), "no objects")
 }

@@ -33,16 +33,17 @@ func TestThreeDifferentSamplesArePrintedWithTheirLabels(t *testing.T) {
 	}
 	var got string
 	p := Printer{ClassFactor: "part", Notef: func(format string, args ...any) { got += fmt.Sprintf(format+"\n", args...) }}
+	const tip = `[{"class": "bolt", "points": {"tip": [3, 4], "head": null}}]`
 	nut := &api.Described{Scenario: map[string]any{"part": "nut"}}
 
 	p.Add("a", nut, with("text.txt", "M8\n"))
 	p.Add("a", nut, with("text.txt", "the other arm's"))
-	p.Add("b", nut, with("class.txt", "bolt"))
+	p.Add("b", nut, append(with("class.txt", "bolt"), loop.Member{Ext: "keypoints.json", Bytes: []byte(tip)}))
 	p.Add("c", new(api.Described), with("boxes.json", `[{"class": "nut", "box": [1, 2, 3, 4]}]`))
 	p.Add("d", nut, nil)
 
 	want := `Sample 1: image.png, text.txt "M8"; class "nut"
-Sample 2: image.png, class.txt; class "bolt"
+Sample 2: image.png, class.txt, keypoints.json; class "bolt"; bolt [tip (3, 4)]
 Sample 3: image.png, boxes.json; nut 3×4 at (1, 2)
 `
 	if got != want {
