@@ -59,8 +59,8 @@ type Unit struct {
 	Used  func(loop.Usage)
 	Waits func(reason string)
 
-	// hasFirstReading is set by Make: see child.WithFirstReading.
-	hasFirstReading bool
+	// These are set by Make: see child.WithFirstReading and child.WithoutRows.
+	hasFirstReading, omitsRows bool
 	// hadWarmCall is set by the calls of a script.
 	hadWarmCall bool
 }
@@ -171,6 +171,7 @@ func (g *Generator) DownUntil() time.Time {
 // emits no more. A *ProtocolViolation means that the program is at fault.
 func (g *Generator) Make(ctx context.Context, u Unit, emit func(index uint64, members []loop.Member) error) error {
 	u.hasFirstReading = child.HasFirstReading(ctx)
+	u.omitsRows = child.OmitsRows(ctx)
 	if source := g.pool.o.Assets; source != nil {
 		u.Samples = slices.Clone(u.Samples)
 		for i := range u.Samples {

@@ -28,6 +28,9 @@ func (o *scriptOutput) search(dir string, paths, levels []string) *folder.Search
 	if o.unit.hasFirstReading {
 		search.Skip = append(slices.Clone(folder.OptionalFormats), folder.FormatRows)
 	}
+	if o.unit.omitsRows {
+		search.Skip = []string{folder.FormatRows}
+	}
 	return search
 }
 

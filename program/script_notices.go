@@ -3,6 +3,7 @@ package program
 import (
 	"fmt"
 	"math/bits"
+	"regexp"
 	"slices"
 
 	"hone/dataio/importing/folder"
@@ -13,6 +14,9 @@ import (
 
 // This file tells the user what a call has written that no sample gets.
 
+// labelName tells a file of labels that names no sample from one such as timing.csv.
+var labelName = regexp.MustCompile(`(?i)label|annot|target|truth|point|landmark|coord|box|\b(gt|y)\b`)
+
 func (s *script) reportBlock(b *blockOutput) {
 	s.notifyAll(b.Warnings)
 	s.reportOmissions(b.LeftOut)
@@ -21,7 +25,7 @@ func (s *script) reportBlock(b *blockOutput) {
 		s.notify("list "+list, fmt.Sprintf("The generator's %s lists something for each sample, and is not kept. "+
 			"If that is their label, add {text=%[1]s} or {class=%[1]s} to its command.", list))
 	}
-	if unread := dataFiles(b.dir, slices.Concat(unreadLists, b.Unused)); unread != nil {
+	if unread := dataFiles(b.dir, slices.Concat(unreadLists, lists.Filter(b.Unused, labelName.MatchString))); unread != nil {
 		s.reportUnread(unread[0])
 	}
 	s.reportFiles(b.Unlabelled, "have no label, or match no pattern of its command",

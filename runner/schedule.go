@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"hone/api"
+	"hone/dataio/evalversion"
 	"hone/internal/invalid"
 	"hone/loop"
 	"hone/loop/arms"
@@ -275,7 +276,7 @@ func (s *schedule) newJob(campaign, arm string, seed int) project.Job {
 		Arm:        arm,
 		Seed:       fmt.Sprint((s.BaseCampaign.Seed + uint64(seed)) % (1 << 31)), // many libraries accept only 31 bits
 		FirstRound: "1",
-		Terms:      fmt.Sprint(s.history.Current.CallbackVersion()),
+		Terms:      fmt.Sprint(cmp.Or(s.history.Current.CallbackVersion(), evalversion.Latest)), // a check has no terms
 		SeedIndex:  seed,
 		History:    s.history.Current.Suffix,
 		Corrects:   s.history.Current.CorrectedCampaigns(arm, seed),

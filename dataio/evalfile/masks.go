@@ -93,19 +93,25 @@ func (r *reading) readMasks(files []string) error {
 // pairPredictions returns the file of each example. A file has the name of its image or of its true mask, or else the
 // user's pattern has a wildcard for that.
 func (r *reading) pairPredictions(truth *groundtruth.Set, files []string) ([]string, error) {
-	byMask := map[string][]int{}
+	exampleOf := map[string]int{}
+	byStem := map[string][]string{}
 	for i, example := range truth.Source.Examples {
-		byMask[folder.Stem(example.Masks[0])] = append(byMask[folder.Stem(example.Masks[0])], i)
+		exampleOf[example.Image] = i
+		for stem := range lists.Set([]string{folder.Stem(example.Image), folder.Stem(example.Masks[0])}) {
+			byStem[stem] = append(byStem[stem], example.Image)
+		}
 	}
+
 	sharedName := folder.SharedName(path.Base(cmp.Or(r.MaskPattern, r.path)))
 	find := func(file string) (int, error) {
 		for _, name := range []string{folder.Stem(file), sharedName(file)} {
-			if example, err := findInFolder(truth, path.Dir(file), name); example >= 0 || err != nil {
+			// Several images may have the name, as in a folder for each patient.
+			if nearest := folder.InNearestFolders(byStem[name], file); len(nearest) == 1 {
+				return exampleOf[nearest[0]], nil
+			}
+			if example, err := truth.Find(name); example >= 0 || err != nil {
 				return example, err
 			}
-		}
-		if found := byMask[folder.Stem(file)]; len(found) == 1 {
-			return found[0], nil
 		}
 		return -1, fmt.Errorf("%s has no image with the name of %s: give each prediction its image's name, "+
 			"or write a pattern such as *_pred.png whose * stands for that. If they are of another set, %s",
@@ -130,20 +136,6 @@ func (r *reading) pairPredictions(truth *groundtruth.Set, files []string) ([]str
 			humanize.Count(len(predictions)-len(files), "image"), r.GroundTruth, truth.Examples[first].File)
 	}
 	return predictions, nil
-}
-
-// findInFolder returns the example with a name. Where several have it, as in a folder for each patient, the prediction's
-// folders must be the last ones of its image, apart from a folder such as images.
-func findInFolder(truth *groundtruth.Set, dir, name string) (int, error) {
-	if example, err := truth.Find(name); err == nil {
-		return example, nil
-	}
-	for _, inner := range []string{"", "images"} {
-		if example, _ := truth.Find(path.Join(path.Base(dir), inner, name)); example >= 0 {
-			return example, nil
-		}
-	}
-	return truth.Find(name)
 }
 
 // writeOverlaps writes an outcome for each image or, if the task asks for that, one for all pixels together.

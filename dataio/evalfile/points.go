@@ -96,24 +96,26 @@ func (r *reading) readPointTable(ctx context.Context, table *tablefile.TableFile
 	return r.writeDistances(truth, poses)
 }
 
-// matchKeypoints returns the name in the table of each true keypoint: its own, or else its number, or the only one.
+// matchKeypoints returns the name in the table of each true keypoint. If not all have their own, they are the table's
+// only one, or its numbered ones in order.
 func (r *reading) matchKeypoints(names, keypoints []string) (map[string]string, error) {
 	matched := map[string]string{}
+	for _, keypoint := range keypoints {
+		matched[keypoint], _ = lists.First(names, func(name string) bool { return strings.EqualFold(name, keypoint) })
+	}
+	missing, isAnyMissing := lists.First(keypoints, func(keypoint string) bool { return matched[keypoint] == "" })
+	if !isAnyMissing {
+		return matched, nil
+	}
+
+	areNumbers := !slices.ContainsFunc(names, func(name string) bool { return strings.Trim(name, "0123456789") != "" })
+	if len(names) != len(keypoints) || (len(names) > 1 && !areNumbers) {
+		return nil, fmt.Errorf("it has no columns for the keypoint %s of %s: name them %[1]s_x and %[1]s_y, as with %[3]s",
+			missing, r.GroundTruth, r.reader.RenameRemedy("COLUMN", missing+"_x"))
+	}
+	folder.SortByNumber(names)
 	for i, keypoint := range keypoints {
-		name, isFound := lists.First(names, func(name string) bool { return strings.EqualFold(name, keypoint) })
-		first, err := strconv.Atoi(names[0])
-		isNumbered := err == nil && len(names) == len(keypoints) && slices.Contains(names, strconv.Itoa(first+i))
-		switch {
-		case isFound:
-		case len(names) == 1 && len(keypoints) == 1:
-			name = names[0]
-		case isNumbered:
-			name = strconv.Itoa(first + i)
-		default:
-			return nil, fmt.Errorf("it has no columns for the keypoint %s of %s: name them %[1]s_x and %[1]s_y, as with %[3]s",
-				keypoint, r.GroundTruth, r.reader.RenameRemedy("COLUMN", keypoint+"_x"))
-		}
-		matched[keypoint] = name
+		matched[keypoint] = names[i]
 	}
 	return matched, nil
 }

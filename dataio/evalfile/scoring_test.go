@@ -85,10 +85,15 @@ func TestPredictedMasksAreScored(t *testing.T) {
 	}
 
 	for name, c := range map[string]scoring{
-		"Dice":             {files: set(binary, pixels(0, 1, 0, 0), empty), want: "0.667 1"},
-		"IoU":              {files: set(binary, pixels(0, 1, 0, 0), pixels(1, 0, 0, 0)), metric: "iou", want: "0.5 0"},
-		"probabilities":    {files: set(binary, pixels(127, 128, 250, 3), pixels(1, 1, 0, 0)), want: "1 1"},
-		"classes":          {files: set(pixels(0, 1, 2, 2), pixels(0, 1, 1, 2), empty), meaning: classes, want: "0.667 1"},
+		"Dice":                              {files: set(binary, pixels(0, 1, 0, 0), empty), want: "0.667 1"},
+		"IoU":                               {files: set(binary, pixels(0, 1, 0, 0), pixels(1, 0, 0, 0)), metric: "iou", want: "0.5 0"},
+		"probabilities":                     {files: set(binary, pixels(127, 128, 250, 3), pixels(1, 1, 0, 0)), want: "1 1"},
+		"classes":                           {files: set(pixels(0, 1, 2, 2), pixels(0, 1, 1, 2), empty), meaning: classes, want: "0.667 1"},
+		"probabilities of a declared class": {files: set(binary, pixels(9, 254, 255, 0), empty), meaning: classes, want: "1 1"},
+		"a folder for each patient": {want: "1 0", files: map[string]string{
+			"real/a/images/0.png": empty, "real/a/masks/0.png": binary, "out/a/0.png": binary,
+			"real/b/images/0.png": empty, "real/b/masks/0.png": binary, "out/b/scan/0.png": empty,
+		}},
 		"ignored pixels":   {files: set(pixels(0, 1, 255, 0), pixels(0, 255, 255, 0), empty), meaning: ignoring, want: "1 1"},
 		"undeclared":       {files: set(pixels(0, 1, 2, 2), empty, empty), want: "several values (0, 1, 2)"},
 		"another encoding": {files: set(pixels(0, 85, 170, 0), pixels(0, 1, 2, 0), empty), meaning: classes, want: "one encoding"},

@@ -50,6 +50,7 @@ func (v *validationSet) convert(set *realdata.Set, format string, generated []lo
 	v.source = set
 	names := convertedNames(set)
 	classes := map[string]loop.ObjectClass{}
+	v.hasPolygons = v.hasPolygons || set.Format == realdata.FormatMasks
 	for i, e := range set.Examples {
 		record := imageRecord{File: names[i], Width: e.Width, Height: e.Height, Objects: e.Objects}
 		if fitted, err := fitPoints(e.Objects, generated); err == nil && v.file == "" { // renumber warns of other names
@@ -59,7 +60,7 @@ func (v *validationSet) convert(set *realdata.Set, format string, generated []lo
 		v.records = append(v.records, record)
 
 		for _, object := range record.Objects {
-			v.hasPolygons = v.hasPolygons && len(object.Polygons()) > 0
+			v.hasPolygons = v.hasPolygons && (len(object.Polygons()) > 0 || object.Runs != nil)
 			isUnwritten := object.Crowd && format == "yolo"
 			if !isUnwritten && len(classes[object.Class].Keypoints) == 0 {
 				classes[object.Class] = loop.ObjectClass{Name: object.Class, Keypoints: object.Order}

@@ -14,6 +14,7 @@ import (
 	"hone/dataio/realdata"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/media/annotation"
 )
 
 // This file reads the user's validation data, and decides whether a trainer can use them as they are.
@@ -38,6 +39,9 @@ func ReadValidation(name string, options realdata.Options) (*realdata.Set, error
 	}
 
 	err = set.ReadObjects()
+	if err == nil {
+		err = set.ReadDeclaredMasks()
+	}
 	if format == "yolo" && errors.Is(err, folder.ErrNoClassList) { // its numbers may be those of the samples
 		set.Format = folder.FormatYOLO
 		return set, nil
@@ -71,6 +75,8 @@ func CheckValidation(set *realdata.Set, format string, hasOwnReader bool) error 
 			folder.ErrNoClassList, set.Split)
 	case lacksClassList, set.Format == "" && isLeftToTrainer:
 		return nil
+	case set.Format == "" && set.HasMasks():
+		return fmt.Errorf("it has masks, but no labels of objects. To have them converted, %s; %s", annotation.MaskRemedy, remedy)
 	case set.Format == "":
 		return fmt.Errorf("it has %s, but no labels of objects%s: save them as COCO, YOLO, Pascal VOC, LabelMe or CVAT, "+
 			"under the images' names; %s", humanize.Count(len(set.Images), "image"),

@@ -43,6 +43,9 @@ func readBoxes(name string, options realdata.Options) (*realdata.Set, error) {
 	if err == nil {
 		err = source.ReadObjects()
 	}
+	if err == nil && (options.Format == "yolo" || options.Format == "coco") {
+		err = source.ReadDeclaredMasks()
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -165,8 +165,18 @@ func classesOfPredictions(
 	predictsTrueClass := slices.ContainsFunc(lists.SortedValues(classes), isTrueClass)
 	hasSameEncoding := unknown == nil && (predictsTrueClass || !predictsAny)
 	zero, _ := meaning.ClassOf(0) // 0 always has a class
+
+	// A model may predict a class or an object too many, but probabilities and JPEG's noise add many bright values.
+	top := slices.Max(lists.Map(values, annotation.MaskValue.Brightness))
+	further := lists.Count(values, func(v annotation.MaskValue) bool { return v != 0 && truth[v] == "" && meaning.Names[v] == "" })
+	tolerated := len(truth)
+	if meaning.Kind == annotation.Classes && len(trueNames) == 1 {
+		tolerated = 0
+	}
+	areGreyLevels := top >= annotation.HalfOfWhite(255) && further > tolerated
+
 	switch {
-	case meaning.Kind == annotation.Instances, meaning.Kind == annotation.Classes && hasSameEncoding:
+	case !areGreyLevels && (meaning.Kind == annotation.Instances || (meaning.Kind == annotation.Classes && hasSameEncoding)):
 		return classes, "", nil
 	case len(trueNames) > 1 || zero != annotation.Background:
 		return nil, "", fmt.Errorf("the predictions have the values %s, and the true masks %s: save both in one encoding",
@@ -175,7 +185,6 @@ func classesOfPredictions(
 
 	threshold := 1
 	if len(withoutZero(values)) > 1 {
-		top := slices.Max(lists.Map(values, annotation.MaskValue.Brightness))
 		threshold = annotation.HalfOfWhite(max(top, 255))
 		if top < threshold {
 			warning = fmt.Sprintf("The predictions have the values %s, which count as probabilities below one half. "+

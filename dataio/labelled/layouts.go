@@ -139,6 +139,9 @@ func (r *reader) members(main string, others []string, labels map[string][]byte)
 	files := map[string]string{}
 	for _, file := range append([]string{main}, others...) {
 		name := r.memberName(file, main)
+		if files[name] != "" && name == maskMember {
+			return nil, r.Source.TwoMasksError(main, files[name], file)
+		}
 		if files[name] != "" {
 			return nil, fmt.Errorf("both %s and %s belong to it: keep one", files[name], file)
 		}

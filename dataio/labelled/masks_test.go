@@ -90,6 +90,24 @@ func TestHoneNamesTheLineThatPairsMasksWithTheirImages(t *testing.T) {
 	}
 }
 
+func TestTheLineFitsAllSplitsAndKindsOfMasks(t *testing.T) {
+	written := files{}
+	for number, split := range map[string]string{"01": "test", "02": "test", "21": "training", "22": "training"} {
+		written[split+"/images/"+number+"_"+split+".jpg"] = texturedPhotograph()
+		written[split+"/first/"+number+"_manual1.gif"] = maskFile(".gif", 9)
+		written[split+"/second/"+number+"_manual2.gif"] = maskFile(".gif", 8)
+	}
+	dir := written.write(t, t.TempDir())
+	const line = `"masks: {files: 'first/*_manual1.gif', images: 'images/*_*.jpg'}"`
+
+	for _, patterns := range []folder.MaskPatterns{{}, {Files: "*_manual1.gif", Images: "*_training.jpg"}} {
+		_, err := Read(dir, realdata.Options{Format: "coco", Masks: realdata.Masks{MaskPatterns: patterns}})
+		if err == nil || !strings.Contains(err.Error(), line) {
+			t.Errorf("with %s: %v, want %s", patterns, err, line)
+		}
+	}
+}
+
 func TestDeclaredMasksAreAccountedFor(t *testing.T) {
 	written := files{"1.jpg": texturedPhotograph(), "2.jpg": texturedPhotograph()}
 	for _, name := range []string{"1_a.png", "1_b.png", "3_a.png"} {

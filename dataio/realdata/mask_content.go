@@ -1,8 +1,10 @@
 package realdata
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -19,22 +21,59 @@ import (
 
 // SuspectMasks says which of the set's images look like masks, but are not read as such, or returns "".
 func (s *Set) SuspectMasks() (sentence string, areExamples bool) {
-	isExample := lists.Set(lists.Map(s.Examples, func(e Example) string { return e.Image }))
-	images := lists.Filter(s.Paths, func(file string) bool {
-		return imagefile.HasExtension(file) && (isExample[file] || (!s.used[file] && !s.IsMask(file)))
-	})
-	if s.options.Masks.Images != "" && s.declaredMasks != nil { // the user has named the images
+	patterns := s.options.Masks.MaskPatterns
+	if patterns.Images != "" && s.declaredMasks != nil { // the user has named the images
 		return "", false
 	}
 
-	masks, sentence := SuspectMasks(s.Files, s.Dir, images, s.options.Masks.MaskPatterns)
+	// A further image of an example may be meant for the trainer, unless its folder says that it is a mask.
+	isExample := lists.Set(lists.Map(s.Examples, func(e Example) string { return e.Image }))
+	mayBeSuspect := func(file string) bool {
+		isUnread := !s.used[file] || maskFolder.MatchString(s.layoutPath(path.Dir(file))+"/")
+		return imagefile.HasExtension(file) && (isExample[file] || (isUnread && !s.IsMask(file)))
+	}
+	masks, sentence := SuspectMasks(s.Files, s.Dir, lists.Filter(s.Paths, mayBeSuspect), patterns)
+	if sentence != "" && s.Split != "" { // the line must fit the other splits too
+		_, ofAll := SuspectMasks(s.Files, s.Dir, lists.Filter(s.all, mayBeSuspect), patterns)
+		sentence = cmp.Or(ofAll, sentence)
+	}
 	return sentence, slices.ContainsFunc(masks, func(mask string) bool { return isExample[mask] })
 }
 
 // SuspectMasks returns the files that look like masks among a folder's images, and a sentence with the line of
 // hone.yaml that declares them. It finds none unless other images do not look so, because all scans or drawings may.
 func SuspectMasks(files fs.FS, dir string, images []string, declared folder.MaskPatterns) (masks []string, _ string) {
-	var sharp, others []string
+	masks, sharp, others := sortByContent(files, images)
+	if masks == nil || others == nil {
+		return nil, ""
+	}
+
+	// Without sharp edges, only its name tells a mask from a dark or blank photograph.
+	lines, paired := folder.SuggestMasks(masks, others)
+	if 2*paired < len(masks) {
+		if sharp == nil {
+			return nil, ""
+		}
+		masks = sharp
+		lines, _ = folder.SuggestMasks(masks, others)
+	}
+
+	var remedy string
+	switch {
+	case lines == nil:
+		remedy = `If so, remove them, or pair them with their images by the key "masks" of hone.yaml.`
+	case declared.Files != "":
+		named := folder.MaskPatterns{Files: declared.Files, Images: cmp.Or(lines[0].Images, "*"+path.Ext(others[0]))}
+		remedy = "If so, match them under masks in hone.yaml, or leave them out, as in " + named.String() + "."
+	default:
+		remedy = "If so, add " + folder.JoinLines(lines) + " to hone.yaml."
+	}
+	return masks, humanize.Printable(fmt.Sprintf("In %s, %s of the %s images look like masks, such as %s. %s",
+		dir, humanize.Thousands(len(masks)), humanize.Thousands(len(images)), masks[0], remedy))
+}
+
+// sortByContent divides images into those that look like masks, of which some are sharp, and the others.
+func sortByContent(files fs.FS, images []string) (masks, sharp, others []string) {
 	budget := maxInspectedPixels
 	kindOf := kindsOf(images)
 	balance := map[string]int{} // for each kind, the masks less the photographs
@@ -48,36 +87,14 @@ func SuspectMasks(files fs.FS, dir string, images []string, declared folder.Mask
 			others = append(others, image)
 			continue
 		}
+
 		balance[kindOf[image]]++
 		masks = append(masks, image)
 		if isSharp {
 			sharp = append(sharp, image)
 		}
 	}
-	if masks == nil || others == nil {
-		return nil, ""
-	}
-
-	// Without sharp edges, only its name tells a mask from a dark or blank photograph.
-	suggested, paired := folder.SuggestMasks(masks, others)
-	if 2*paired < len(masks) {
-		if sharp == nil {
-			return nil, ""
-		}
-		masks = sharp
-		suggested, paired = folder.SuggestMasks(masks, others)
-	}
-
-	remedy := "If so, add " + suggested.String() + " to hone.yaml."
-	switch {
-	case paired == 0:
-		remedy = `If so, remove them, or pair them with their images by the key "masks" of hone.yaml.`
-	case declared.Files != "":
-		remedy = fmt.Sprintf("If so, match them under \"masks\" in hone.yaml, or leave them out, as in %s.",
-			folder.MaskPatterns{Files: declared.Files, Images: folder.PatternOf(others)})
-	}
-	return masks, humanize.Printable(fmt.Sprintf("In %s, %s of the %s images look like masks, such as %s. %s",
-		dir, humanize.Thousands(len(masks)), humanize.Thousands(len(images)), masks[0], remedy))
+	return masks, sharp, others
 }
 
 const (
@@ -92,16 +109,16 @@ var letters = regexp.MustCompile(`\pL+`)
 // kindsOf describes each path by its words that at least one in a hundred paths has, and so not by an example's own name.
 func kindsOf(paths []string) map[string]string {
 	counts := map[string]int{}
-	for _, path := range paths {
-		for word := range lists.Set(letters.FindAllString(path, -1)) {
+	for _, name := range paths {
+		for word := range lists.Set(letters.FindAllString(name, -1)) {
 			counts[word]++
 		}
 	}
 
 	isCommon := func(word string) bool { return counts[word] > max(1, len(paths)/100) }
 	kinds := map[string]string{}
-	for _, path := range paths {
-		kinds[path] = strings.Join(lists.Filter(letters.FindAllString(path, -1), isCommon), " ")
+	for _, name := range paths {
+		kinds[name] = strings.Join(lists.Filter(letters.FindAllString(name, -1), isCommon), " ")
 	}
 	return kinds
 }

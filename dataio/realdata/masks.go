@@ -1,6 +1,7 @@
 package realdata
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"path"
@@ -32,23 +33,30 @@ var (
 
 // setMasksAside pairs the declared masks with their images, and hides them from the rules that go by names.
 func (s *Set) setMasksAside() error {
-	pairs, err := s.options.Masks.Pair(lists.Filter(s.all, imagefile.HasExtension))
-	if err != nil || len(pairs.Masks) == 0 {
+	patterns := s.options.Masks.MaskPatterns
+	files := lists.Filter(s.all, imagefile.HasExtension)
+	masks, _, err := patterns.Select(files)
+	if err != nil || len(masks) == 0 || len(masks) == len(files) { // the folder may have only masks
 		return err
 	}
 
+	// Another kind of mask, such as Pascal VOC's SegmentationObject, is not the image of this one.
+	isMask := lists.Set(masks)
+	if patterns.Images == "" {
+		files = lists.Filter(files, func(file string) bool { return isMask[file] || !s.isInMaskFolder(file) })
+	}
+	pairs, err := patterns.Pair(files)
+	if err != nil {
+		return err
+	}
+
+	// Patterns that fit only one split would hide the others.
 	isPaired := lists.Set(lists.SortedValues(pairs.ByImage))
-	if len(isPaired) == 0 {
-		_, images, _ := s.options.Masks.Select(lists.Filter(s.all, imagefile.HasExtension)) // Pair has checked them
-		if len(images)+len(pairs.Others) == 0 {                                             // the folder has only masks
-			return nil
+	if unpaired, isAny := lists.First(masks, func(mask string) bool { return !isPaired[mask] }); isAny {
+		others := lists.Filter(files, func(file string) bool { return !isMask[file] })
+		if err := s.checkUnpaired(unpaired, len(isPaired), masks, others); err != nil {
+			return err
 		}
-		suggested, paired := folder.SuggestMasks(pairs.Masks, slices.Concat(images, pairs.Others))
-		if paired == 0 {
-			suggested = folder.MaskPatterns{Files: "*_manual1.gif", Images: "*_training.tif"}
-		}
-		return fmt.Errorf("no image has the name of a mask, such as %s: "+
-			"let * stand for the text that both names share, as in %s", pairs.Masks[0], suggested)
 	}
 
 	s.declaredMasks = pairs.ByImage
@@ -57,6 +65,21 @@ func (s *Set) setMasksAside() error {
 	s.entries.Add(notMatching, pairs.Others...)
 	isAside := lists.Set(slices.Concat(pairs.Masks, pairs.Others))
 	s.all = slices.DeleteFunc(s.all, func(file string) bool { return isAside[file] })
+	return nil
+}
+
+// checkUnpaired returns an error if no mask has an image, or other patterns would pair more than these have.
+func (s *Set) checkUnpaired(unpaired string, paired int, masks, others []string) error {
+	remedy := `let * stand for the text that both names share, as in "masks: {files: '*_gt.png', images: '*_photo.jpg'}"`
+	_, _, photographs := sortByContent(s.Files, others)
+	if lines, _ := folder.SuggestMasks(masks, photographs); lines != nil {
+		if better, _ := lines[0].Pair(slices.Concat(masks, others)); len(better.ByImage) > paired {
+			return fmt.Errorf("no image has the name of a mask, such as %s: write %s", unpaired, lines[0])
+		}
+	}
+	if paired == 0 {
+		return fmt.Errorf("no image has the name of a mask, such as %s: %s", unpaired, remedy)
+	}
 	return nil
 }
 
@@ -116,8 +139,7 @@ func (s *Set) Meaning() annotation.MaskMeaning { return s.options.Masks.MaskMean
 // ReadMask decodes the mask of an example from [Set.ReadMasks].
 func (s *Set) ReadMask(e *Example) (*annotation.Plane, error) {
 	if len(e.Masks) > 1 {
-		return nil, fmt.Errorf("both %s and %s belong to %s: choose one in hone.yaml, as in %s",
-			e.Masks[0], e.Masks[1], e.Image, folder.MaskPatterns{Files: s.patternOfKind(e.Masks[0], e.Image)})
+		return nil, fmt.Errorf("%s: %w", e.Image, s.TwoMasksError(e.Image, e.Masks[0], e.Masks[1]))
 	}
 	content, err := fs.ReadFile(s.Files, e.Masks[0])
 	if err != nil {
@@ -126,9 +148,42 @@ func (s *Set) ReadMask(e *Example) (*annotation.Plane, error) {
 	return s.Meaning().ReadPlane(loop.Member{Ext: s.Path(e.Masks[0]), Bytes: content})
 }
 
-// patternOfKind returns the pattern of a mask's folder and name, in which its image's stem is the wildcard.
-func (s *Set) patternOfKind(mask, image string) string {
-	return path.Join(path.Base(path.Dir(mask)), strings.Replace(path.Base(mask), folder.Stem(image), "*", 1))
+// TwoMasksError names the lines that choose one of an image's masks.
+func (s *Set) TwoMasksError(image, first, second string) error {
+	lines := lists.Map([]string{first, second}, func(mask string) folder.MaskPatterns {
+		name := strings.Replace(path.Base(mask), folder.Stem(image), "*", 1)
+		return folder.MaskPatterns{Files: path.Join(path.Base(path.Dir(mask)), name)}
+	})
+	return fmt.Errorf("both %s and %s belong to it: keep one, or add %s to hone.yaml", first, second, folder.JoinLines(lines))
+}
+
+// ReadDeclaredMasks follows [Set.ReadObjects], and falls back on masks if the user has declared them. Otherwise a
+// trainer may read them in its own way.
+func (s *Set) ReadDeclaredMasks() error {
+	isDeclared := s.declaredMasks != nil || s.options.Masks.Kind != ""
+	if isDeclared && s.NeedsMasks() {
+		return s.ReadMasks()
+	}
+	return nil
+}
+
+// readObjectsOfMask returns the picture of an example from [Set.ReadMasks].
+func (s *Set) readObjectsOfMask(e *Example) (*annotation.Picture, error) {
+	if len(e.Masks) > 1 {
+		return nil, fmt.Errorf("%s: %w", e.Image, s.TwoMasksError(e.Image, e.Masks[0], e.Masks[1]))
+	}
+	image, imageErr := fs.ReadFile(s.Files, e.Image)
+	mask, maskErr := fs.ReadFile(s.Files, e.Masks[0])
+	if err := errors.Join(imageErr, maskErr); err != nil {
+		return nil, err
+	}
+
+	// Images are decoded by their content, so any known name serves.
+	picture, err := s.Meaning().Read([]loop.Member{{Ext: "image.png", Bytes: image}, {Ext: "mask.png", Bytes: mask}})
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", e.Masks[0], err)
+	}
+	return picture, nil
 }
 
 // CheckMasks returns an error for each example whose first mask is unreadable, or has another size than its image. It

@@ -219,7 +219,7 @@ func (s *Set) Load() error {
 			return
 		}
 
-		picture, err := example.Read(s.Files)
+		picture, err := s.readPicture(example)
 		if err != nil {
 			errs[i] = err
 			return
@@ -233,6 +233,13 @@ func (s *Set) Load() error {
 		}
 	})
 	return s.dropUnreadable(errs)
+}
+
+func (s *Set) readPicture(e *Example) (*annotation.Picture, error) {
+	if e.Masks != nil {
+		return s.readObjectsOfMask(e)
+	}
+	return e.Read(s.Files)
 }
 
 // dropUnreadable takes an error or nil for each example.

@@ -231,7 +231,8 @@ func (p *Plane) doubt() MaskDoubt {
 	regions, _ := MaskMeaning{Kind: Classes}.objects(p) // only a value without a name is an error
 	for _, region := range regions {
 		if region.surrounds(p.Size) && region.area() < p.Size.X*p.Size.Y {
-			return MaskDoubt{Reason: fmt.Sprintf("the value %s surrounds the others, and may be the background", region.value)}
+			return MaskDoubt{Reason: fmt.Sprintf(
+				`the value %s surrounds the others; if it is the background, declare {0: CLASS, %[1]s: background}`, region.value)}
 		}
 		if region.area() >= minRegionPixels {
 			parts[region.value]++

@@ -54,6 +54,10 @@ func TestAMaskHasTheObjectsThatItsValuesMean(t *testing.T) {
 	coloured := image.NewRGBA(inverted.Rect)
 	draw.Draw(coloured, image.Rect(6, 6, 26, 26), image.NewUniform(color.RGBA{R: 255, A: 255}), image.Point{}, draw.Src)
 	fill(coloured, image.Rect(36, 6, 56, 26), 255)
+	layers := squares()
+	for i := range 4 {
+		fill(layers, image.Rect(6, 6, 26, 26).Inset(i), uint8(40+40*i))
+	}
 	red, _ := ParseMaskValue("#ff0000")
 
 	for name, c := range map[string]struct {
@@ -65,7 +69,7 @@ func TestAMaskHasTheObjectsThatItsValuesMean(t *testing.T) {
 		"one region":              {encoded(t, squares(255)), MaskMeaning{}, "object 20", ""},
 		"undeclared regions":      {encoded(t, squares(1, 1)), MaskMeaning{}, "object 50", "2 separate regions have the value 1"},
 		"undeclared values":       {encoded(t, squares(85, 170)), MaskMeaning{}, "object 20, object 20", "85, 170 may be classes"},
-		"undeclared background":   {encoded(t, inverted), MaskMeaning{}, "object 96", "may be the background"},
+		"undeclared background":   {encoded(t, inverted), MaskMeaning{}, "object 96", "255: background}"},
 		"undeclared colours":      {encoded(t, coloured), MaskMeaning{}, "it has colours, such as 255, #ff0000", ""},
 		"instances":               {encoded(t, squares(1, 1, 2)), MaskMeaning{Kind: Instances}, "object 50, object 20", ""},
 		"binary":                  {encoded(t, squares(1, 1, 2)), binary, "object 20, object 20, object 20", ""},
@@ -74,6 +78,7 @@ func TestAMaskHasTheObjectsThatItsValuesMean(t *testing.T) {
 		"named colours":           {encoded(t, coloured), named(map[MaskValue]string{red: "a", 255: "b"}), "b 20, a 20", ""},
 		"a class of the value 0":  {encoded(t, inverted), named(map[MaskValue]string{0: "hole", 255: Background}), "hole 20", ""},
 		"a value without a name":  {encoded(t, squares(1, 3)), named(map[MaskValue]string{1: "cell"}), "it has the value 3", ""},
+		"thin layers":             {encoded(t, layers), MaskMeaning{}, "object 20, object 18, object 16, object 14", "may be classes"},
 		"a smoothed edge":         {encoded(t, resized(squares(255))), MaskMeaning{}, "object 20", ""},
 		"a smoothed, dark edge":   {encoded(t, resized(squares(100))), MaskMeaning{}, "object 20", ""},
 		"JPEG":                    {compressed(squares(255, 255)), binary, "object 20, object 20", ""},

@@ -96,7 +96,7 @@ func (m MaskMeaning) ReadPlane(file loop.Member) (*Plane, error) {
 	p.findRuns()
 	values := p.Values()
 	isJPEG := bytes.HasPrefix(file.Bytes, []byte("\xff\xd8"))
-	if len(values) == 0 || (len(values) < 128 && isNumbering(values) && !isJPEG) { // small objects may lie between others
+	if len(values) == 0 || (!isJPEG && m.explains(values)) {
 		return p, nil
 	}
 
@@ -117,6 +117,14 @@ func (m MaskMeaning) ReadPlane(file loop.Member) (*Plane, error) {
 	p.threshold = HalfOfWhite(top)
 	p.findRuns()
 	return p, nil
+}
+
+// explains reports whether sorted values are meant as they are, even if some belong to thin regions between others.
+func (m MaskMeaning) explains(values []MaskValue) bool {
+	const few = 8 // a smoothed edge has more, unless it averages 2 x 2 black and white pixels
+	areNamed := m.Names != nil && !slices.ContainsFunc(values, func(v MaskValue) bool { return m.Names[v] == "" })
+	mayBeAverages := values[len(values)-1] == 255 && (m.Kind == "" || m.Kind == Binary)
+	return areNamed || (len(values) < 128 && isNumbering(values)) || (len(values) <= few && !mayBeAverages)
 }
 
 // HalfOfWhite returns the threshold for images whose brightest pixel is top: half of the range of 8 or 16 bits, or half

@@ -13,3 +13,13 @@ func WithFirstReading(ctx context.Context) context.Context {
 
 // HasFirstReading reports whether a context derives from [WithFirstReading].
 func HasFirstReading(ctx context.Context) bool { return ctx.Value(firstReadingKey{}) != nil }
+
+type withoutRowsKey struct{}
+
+// WithoutRows has a script's output read as in version 0.5, in which no sample got rows of a table of numbers.
+func WithoutRows(ctx context.Context) context.Context {
+	return context.WithValue(ctx, withoutRowsKey{}, true)
+}
+
+// OmitsRows reports whether a context derives from [WithoutRows].
+func OmitsRows(ctx context.Context) bool { return ctx.Value(withoutRowsKey{}) != nil }

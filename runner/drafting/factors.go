@@ -264,6 +264,9 @@ func (d *drafter) fromDraw(p *parameter, _ []*parameter) *factor {
 	target, _, _ := strings.Cut(p.Preceding, "=")
 	isOfSeveral := strings.Contains(target, ",") && !strings.Contains(target, "(")
 	f.isObscure = p.Name == "" && !isLoop && (isOfSeveral || !lookWords.occursIn(f.name))
+	if isNormal && len(d.baseline.samples) > 0 && isRow(d.baseline.samples[0]) {
+		f.doubt = cmp.Or(f.doubt, "it may be the noise of a label, which one value would shift")
+	}
 	f.doubt = cmp.Or(f.doubt, d.doubtOfDraw(f))
 	return f
 }

@@ -32,7 +32,8 @@ func (s *labelSearch) nameClasses() (mapping, source string) {
 	candidates := lists.Filter(s.parameters(), func(p *parameter) bool { return classListWords.occursIn(p.Name) })
 	lists.SortByDescending(candidates, func(p *parameter) int { return strings.Count(strings.ToLower(p.Name), "class") })
 	for _, p := range candidates {
-		if names := s.namesIn(p); len(names) > highest {
+		isReordered := regexp.MustCompile(`\b(sorted|set|shuffle)\(\s*` + regexp.QuoteMeta(p.Name) + `\b`).MatchString(s.code)
+		if names := s.namesIn(p); len(names) > highest && !isReordered {
 			words := escapeBraces(strings.Join(lists.Map(names, placeholder.Quote), " "))
 			return ` && printf '%s\n' ` + words + " > {dir}/classes.txt", "named by " + p.origin()
 		}

@@ -122,7 +122,8 @@ func fieldPattern(names [][]string, separator string) (pattern string, hasRival 
 	// A later field of a label that contains the separator is no rival, and neither is a count within each class.
 	hasRival = slices.ContainsFunc(candidates, func(i int) bool {
 		isAlike := all(field(i), isNumber) != hasWords && !isSequence(field(i))
-		return i != label && isAlike && slices.Max(lengths) == width
+		isSecondClass := len(candidates) < len(varying) && len(lists.Set(field(i))) < len(names) // beside a counter
+		return i != label && (isAlike || isSecondClass) && slices.Max(lengths) == width
 	})
 
 	// The label may contain the separator, so the fields before it must not match a part of it.

@@ -47,6 +47,7 @@ func (g labelGuess) asAdvice(reason string) labelGuess {
 
 var (
 	digitRun       = regexp.MustCompile(`\d+`)
+	onlyLetters    = regexp.MustCompile(`^[\pL ]+$`)
 	suggestedImage = regexp.MustCompile(`\{image=[^}]+`)
 	maskWords      = newVocabulary(`masks? seg segmentations? labels? gt annotations?`)
 	previewWords   = newVocabulary(`previews? vis viz visuali[sz]\w+ debug annotated overlays? grid montage`)
@@ -139,7 +140,13 @@ func (s *labelSearch) findLabels() labelGuess {
 	}
 
 	inFolders := s.folders()
-	inPaths := firstGuess(func() labelGuess { return inFolders }, s.names)
+	inNames := s.names()
+	inPaths := firstGuess(func() labelGuess { return inFolders }, func() labelGuess { return inNames })
+	haveOwnWords := inNames.source != "" && all(inNames.texts, onlyLetters.MatchString)
+	if inFolders.source != "" && haveOwnWords && !correspond(inFolders.texts, inNames.texts) {
+		inPaths = inFolders.asAdvice("The folders and the files' names give different labels. For the files' names, " +
+			"append `" + strings.TrimSpace(inNames.mapping) + "`.")
+	}
 	guess = firstGuess(s.list, s.ownTexts, s.column)
 	switch {
 	case guess.source == "":
@@ -462,8 +469,8 @@ func (s *labelSearch) column() labelGuess {
 	guess.mapping = fmt.Sprintf(" && cut -d, -f%d,%d %s > %s%s", names+1, labels+1, quotePattern("{dir}/"+file),
 		quotePattern(path.Join("{dir}", path.Dir(file), "column.csv")), guess.mapping)
 
-	// Among other words, or beside coordinates, the column may as well have a font or a background.
-	if len(rows[0]) > 3 || lists.Count(rows[1], isWord) > 1 {
+	// Beside other words or numbers, the column may as well have a font or a background.
+	if len(rows[1])-lists.Count(rows[1], splitWords.MatchString) > 2 {
 		return guess.asAdvice("No heading of " + file + " denotes the label.")
 	}
 	return guess

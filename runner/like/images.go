@@ -12,6 +12,7 @@ import (
 
 	"hone/api"
 	"hone/dataio/importing"
+	"hone/dataio/importing/folder"
 	"hone/gate"
 	"hone/internal/activity"
 	"hone/internal/humanize"
@@ -49,7 +50,8 @@ func Find(ctx context.Context, s Session, option, value, space string) (Images, 
 		if err != nil {
 			return Images{}, err
 		}
-		ignored := slices.DeleteFunc(slices.Clone(images.Ignored), labelFile.MatchString)
+		_, ignored, _ := folder.MaskPatterns{Files: s.Masks.Files}.Select(images.Ignored) // FindImages has checked the patterns
+		ignored = slices.DeleteFunc(ignored, labelFile.MatchString)
 		if n := len(ignored); n > 0 {
 			s.Notef(
 				"Warning: only JPEG, PNG, WebP, TIFF and BMP files are used, without thumbnails and links to folders; ignoring %s: %s.",

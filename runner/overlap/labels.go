@@ -77,7 +77,7 @@ func RefuseTestImages(ctx context.Context, p *project.Project, trainingPaths, im
 // EvaluationFiles lists the files of a set's examples. Of a whole dataset, it omits only the split for training.
 func EvaluationFiles(p *project.Project, source string) []string {
 	optionsFor := func(use realdata.Use) realdata.Options {
-		return realdata.Options{Use: use, Space: &p.Space, ClassFactor: p.ClassFactor()}
+		return realdata.Options{Use: use, Space: &p.Space, ClassFactor: p.ClassFactor(), Masks: p.Masks}
 	}
 	files := groundtruth.Files(source, optionsFor(realdata.Evaluation))
 	if info, err := os.Stat(source); err == nil && !info.IsDir() {

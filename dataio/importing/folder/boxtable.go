@@ -143,7 +143,26 @@ func (s *Search) readBoxRows(file string) (boxes []boxRow, namesImages bool, _ e
 		}
 		boxes = append(boxes, b)
 	}
+	dropOuterPoints(boxes)
 	return boxes, header.file >= 0, nil
+}
+
+// dropOuterPoints removes all points if most lie outside their boxes, as do velocity_x and velocity_y.
+func dropOuterPoints(rows []boxRow) {
+	inside := 0
+	for _, b := range lists.Filter(rows, func(b boxRow) bool { return b.coordinates != nil }) {
+		box := b.box(1, 1).Box
+		for _, p := range lists.Filter(b.points, func(p point) bool { return p.visibility != absent }) {
+			if min(p.x-box[0], p.y-box[1], box[0]+box[2]-p.x, box[1]+box[3]-p.y) >= 0 {
+				inside++
+			} else {
+				inside--
+			}
+		}
+	}
+	for i := 0; inside <= 0 && i < len(rows); i++ {
+		rows[i].points = nil
+	}
 }
 
 // addBoxRows adds the rows of a file. onlyImage is "" if the rows name their images. names may be nil.

@@ -58,6 +58,7 @@ func (c *collector) readLabelMeFile(file string) error {
 	}
 
 	d := c.open(cmp.Or(byPath, byName), cmp.Or(content.ImagePath, stem), file)
+	d.placesLoosePoints = c.search.isReal()
 	d.width = content.ImageWidth
 	d.height = content.ImageHeight
 	c.addLabelMeShapes(d, content.Shapes, file)

@@ -1,10 +1,8 @@
 package folder
 
 import (
-	"cmp"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -76,14 +74,14 @@ func (m MaskPatterns) Pair(files []string) (MaskPairs, error) {
 		name := fold(sharedOfMask(mask))
 		found := byPlace[path.Dir(mask)+"/"+name]
 		if found == nil {
-			found = inNearestFolders(byName[name], mask)
+			found = InNearestFolders(byName[name], mask)
 		}
 
 		switch {
 		case len(found) == 0:
 		case len(found) > 1:
 			return pairs, Conflictf("the mask %s may belong to %s or to %s: say which files are the images, as in %s",
-				mask, found[0], found[1], MaskPatterns{m.Files, PatternOf(found[:1])})
+				mask, found[0], found[1], MaskPatterns{m.Files, path.Join(path.Base(path.Dir(found[0])), "*"+path.Ext(found[0]))})
 		case pairs.ByImage[found[0]] != "":
 			return pairs, Conflictf(`both %s and %s belong to %s: write a pattern under "masks" that matches only one`,
 				pairs.ByImage[found[0]], mask, found[0])
@@ -121,8 +119,8 @@ func SharedName(text string) func(file string) string {
 	}
 }
 
-// inNearestFolders returns the files whose folders have the most names in common with those of another.
-func inNearestFolders(files []string, other string) (nearest []string) {
+// InNearestFolders returns the files whose folders have the most names in common with those of another.
+func InNearestFolders(files []string, other string) (nearest []string) {
 	isShared := lists.Set(strings.Split(path.Dir(other), "/"))
 	most := 0
 	for _, file := range files {
@@ -136,57 +134,4 @@ func inNearestFolders(files []string, other string) (nearest []string) {
 		}
 	}
 	return nearest
-}
-
-var nameWord = regexp.MustCompile(`[._ -]?[^._ -]+`)
-
-// PatternOf returns a pattern for some files: their folder's name if they share it, and the words with which all their
-// names end.
-func PatternOf(files []string) string {
-	dir := path.Base(path.Dir(files[0]))
-	ending := nameWord.FindAllString(path.Base(files[0]), -1)
-	if len(files) == 1 { // its first word is taken for the example's name
-		ending = ending[1:]
-	}
-	for _, file := range files {
-		if path.Base(path.Dir(file)) != dir {
-			dir = "."
-		}
-		for len(ending) > 0 && !strings.HasSuffix(path.Base(file), strings.Join(ending, "")) {
-			ending = ending[1:]
-		}
-	}
-
-	name := strings.Join(ending, "")
-	if name != path.Base(files[0]) {
-		name = "*" + name
-	}
-	return path.Join(dir, name)
-}
-
-// SuggestMasks returns the simplest patterns that pair the most masks with some of the other images.
-func SuggestMasks(masks, images []string) (best MaskPatterns, paired int) {
-	// Masks may also begin with a word of their own, as in gt_7.png beside img_7.jpg.
-	withFirstWord := func(files []string) string {
-		first := nameWord.FindString(path.Base(files[0]))
-		begins := path.Base(files[0])[:min(len(first)+1, len(path.Base(files[0])))]
-		if slices.ContainsFunc(files, func(file string) bool { return !strings.HasPrefix(path.Base(file), begins) }) {
-			begins = ""
-		}
-		return strings.Replace(PatternOf(files), "*", begins+"*", 1)
-	}
-
-	ofMasks := PatternOf(masks)
-	candidates := []MaskPatterns{{ofMasks, ""}, {withFirstWord(masks), ""}}
-	if len(images) > 0 {
-		candidates = append(candidates, MaskPatterns{ofMasks, PatternOf(images)},
-			MaskPatterns{withFirstWord(masks), withFirstWord(images)})
-	}
-	for _, candidate := range candidates {
-		if pairs, err := candidate.Pair(slices.Concat(masks, images)); err == nil && len(pairs.ByImage) > paired {
-			best = candidate
-			paired = len(pairs.ByImage)
-		}
-	}
-	return cmp.Or(best, candidates[0]), paired
 }

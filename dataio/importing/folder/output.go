@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -106,8 +107,12 @@ func ReadOutput(s *Search, patterns map[string]string) (*Output, error) {
 		return nil, err
 	}
 	hasLabels := len(texts.ByKind) > 0 || annotations != nil
-	if len(patterns) == 0 && !slices.Contains(s.Skip, FormatRows) { // a pattern says what the label is
-		out.assignRows(s, annotations)
+	hasObjects := annotations != nil || slices.ContainsFunc(s.Paths, objectsFile.MatchString)
+	if len(patterns) == 0 && !hasObjects && !slices.Contains(s.Skip, FormatRows) { // a pattern says what the label is
+		out.assignRows(s)
+	}
+	if out.Format == FormatBoxTable {
+		out.warnOfFurtherColumns(s, lists.SortedKeys(annotations.Files))
 	}
 	out.classifyUnused(s, hasLabels)
 	out.Unused = lists.Filter(out.Unused, func(file string) bool { return !slices.Contains(out.Tables, file) })
@@ -179,18 +184,18 @@ func (o *Output) assignOthers(s *Search, isRead map[string]bool) error {
 	return nil
 }
 
-// assignRows gives the samples their rows of the tables of numbers. annotations may be nil.
-func (o *Output) assignRows(s *Search, annotations *Annotations) {
+// objectsFile matches the files that become a sample's boxes.json or keypoints.json.
+var objectsFile = regexp.MustCompile(`(boxes|keypoints)[^a-z]*\.json$`)
+
+// assignRows gives the samples their rows of the tables of numbers.
+func (o *Output) assignRows(s *Search) {
 	files := slices.Clone(o.Unused)
 	if len(o.Samples) == 1 { // every file may seem to belong to it
 		isTable := func(file string) bool { return slices.Contains(tableTypes, Type(file)) }
 		files = append(files, lists.Filter(o.Samples[0].Others, isTable)...)
 	}
-	if o.Format == FormatBoxTable { // it may have further columns
-		files = lists.SortedKeys(lists.Set(slices.Concat(files, lists.SortedKeys(annotations.Files))))
-	}
 
-	rows := s.ReadRows(files, annotations != nil)
+	rows := s.ReadRows(files, false /* hasBoxes */)
 	isListed := false
 	for _, sample := range o.Samples {
 		// A row may name the sample's mask.
@@ -211,6 +216,18 @@ func (o *Output) assignRows(s *Search, annotations *Annotations) {
 			sample.texts[RowsMember] = []byte("[]")
 			o.Warnings["no numbers"] = fmt.Sprintf("%s has no row for samples such as %q.", rows.Files[0], sample.Main)
 		}
+	}
+}
+
+// warnOfFurtherColumns warns if a table of boxes for several samples has other numbers, which none of them keeps.
+func (o *Output) warnOfFurtherColumns(s *Search, tables []string) {
+	if len(o.Samples) == 0 || len(tables) >= len(o.Samples) {
+		return
+	}
+	labels, _ := o.Samples[0].Labels(s) // the caller reports the error
+	if rows := s.ReadRows(tables, true /* hasBoxes */); rows.Files != nil && labels["keypoints.json"] == nil {
+		o.Warnings["further columns"] = fmt.Sprintf("Of %s, the samples get only the boxes. If its other numbers are labels, "+
+			"write them into a file for each image.", rows.Files[0])
 	}
 }
 

@@ -38,8 +38,8 @@ func (c *collector) addPoints(d *drawing, p point, coordinates []float64) {
 	}
 }
 
-// placePoints gives each point to the object of its group, or else to the only one around it. If no image has an object,
-// each group of points is one, and so is each point without a group.
+// placePoints gives each point to the object of its group. If no image has an object, each group of points is one, and
+// so is each point without a group.
 func (c *collector) placePoints() {
 	hasObjects := slices.ContainsFunc(c.drawings, func(d *drawing) bool { return len(d.shapes) > 0 })
 	for _, d := range c.drawings {
@@ -74,12 +74,15 @@ func (c *collector) placePoints() {
 	}
 }
 
-// ownerOf returns the only object that a point belongs to, or nil.
+// ownerOf returns the only object of a point's group or, if the drawing allows that, the only one around it, or nil.
 func (d *drawing) ownerOf(p point) *shape {
 	all := lists.Tabulate(len(d.shapes), func(i int) *shape { return &d.shapes[i] })
 	ofGroup := lists.Filter(all, func(s *shape) bool { return p.group != "" && s.group == p.group })
 	if len(ofGroup) == 1 {
 		return ofGroup[0]
+	}
+	if !d.placesLoosePoints {
+		return nil
 	}
 
 	around := lists.Filter(all, func(s *shape) bool {

@@ -105,6 +105,8 @@ type drawing struct {
 	image, file string
 	// hasUnusable is set if a shape was left out.
 	hasUnusable bool
+	// placesLoosePoints lets a point without a group belong to the shape around it. An export can undo that.
+	placesLoosePoints bool
 }
 
 // maskShape returns the object that has some pixels of a region. isSet takes coordinates within the region.

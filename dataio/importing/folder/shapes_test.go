@@ -67,8 +67,9 @@ func TestShapesAndRowsBecomeObjects(t *testing.T) {
 			"0.json", labelMeFile(labelMePoint("a", "1") + "," + labelMePoint("b", "1")),
 			`keypoints.json=[{"class":"object","points":{"a":[3,5],"b":[3,5]}}]`,
 		},
-		"LabelMe's point in a box": {
-			"0.json", labelMeFile(labelMePoint("a", "null") + "," + labelMeNut), nutBox + ` keypoints.json=[{"class":"nut","points":{"a":[3,5]}}]`,
+		"LabelMe's point in the group of a box": {
+			"0.json", labelMeFile(labelMePoint("a", "1") + "," + strings.Replace(labelMeNut, "{", `{"group_id": 1, `, 1)),
+			nutBox + ` keypoints.json=[{"class":"nut","points":{"a":[3,5]}}]`,
 		},
 		"CVAT's polygons of one group": {
 			"a.xml", cvatFile(`<polygon label="nut" points="2,4;3,4;2,5" group_id="1"/><polygon label="nut" points="6,6;5,6;6,5" group_id="1"/>`),
@@ -126,6 +127,18 @@ func TestShapesAndRowsThatCouldBeMisreadAreRefused(t *testing.T) {
 		got, err := readFolder(t, map[string]string{"0.png": "", "1.png": "", c.file: c.content}, nil)
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %q and %v, want an error with %q", got, err, want)
+		}
+	}
+}
+
+func TestStrayPointsAndColumnsLeaveBoxesAsTheyAre(t *testing.T) {
+	for file, content := range map[string]string{
+		"0.json": labelMeFile(labelMePoint("a", "null") + "," + labelMeNut),
+		"a.csv":  "file,class,xmin,ymin,xmax,ymax,dpi_x,dpi_y\n0.png,nut,2,4,6,6,9,9",
+	} {
+		got, err := readFolder(t, map[string]string{"images/0.png": "", file: content}, nil)
+		if err != nil || !strings.Contains(got, nutBox) || strings.Contains(got, "keypoints") || strings.Contains(got, RowsMember) {
+			t.Errorf("%s: got %v\n%s", file, err, got)
 		}
 	}
 }

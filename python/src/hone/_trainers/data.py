@@ -25,7 +25,8 @@ class Data(NamedTuple):
 def data_of(loader: Any, source: object = None) -> Data:
     """The data of a loader. ``source``, such as their path, identifies them instead of the dataset's attributes."""
     size, digest = data_in(getattr(loader, "dataset", None), source)
-    subset = getattr(getattr(loader, "sampler", None), "indices", None)
+    sampler = getattr(loader, "sampler", None)
+    subset = sampler if isinstance(sampler, list | tuple | range) else getattr(sampler, "indices", None)
     return Data(size, digest + _digest(subset) if digest and subset is not None else digest)
 
 

@@ -14,8 +14,11 @@ from typing import Any
 
 from .data import Data, data_in, data_of
 from .figures import SET_MARK
-from .reporter import Reporter, never_raising
-from .sets import HELD_OUT, TRAIN, VALIDATION
+from .reporter import Reporter as Reporter  # a released module keeps its names
+from .reporter import never_raising
+from .sets import HELD_OUT as HELD_OUT
+from .sets import TRAIN
+from .sets import VALIDATION as VALIDATION
 
 SETS = {"eval": VALIDATION, "val": VALIDATION, "test": HELD_OUT, "predict": HELD_OUT}
 LOADER_INDEX = "/dataloader_idx_"
@@ -77,7 +80,7 @@ class TransformersHooks(Hooks):
 
             for row, data in evaluations:
                 if row["step"] == step:
-                    self._add(row, data or self._sets[_prefix_of(row)], context.get("model"))
+                    self._add(row, data or self._sets[_prefix_of(row)], context.get("model"), step)
             self._reporter.commit(state.global_step)
 
     def on_evaluate(self, _args: Any, state: Any, _control: Any, metrics: Mapping[str, Any], **context: Any) -> None:
@@ -98,7 +101,7 @@ class TransformersHooks(Hooks):
             prefixes = list(self._sets)
             self._awaited = prefixes[prefixes.index(prefix) + 1 :] if prefix in prefixes else ()
 
-            self._add(metrics, data, context.get("model"))
+            self._add(metrics, data, context.get("model"), state.global_step)
             if not self._awaited:
                 commit()
             elif not self._is_training:
@@ -113,7 +116,7 @@ class TransformersHooks(Hooks):
             return True
         return prefix not in self._seen and self._reporter.infer(_name_of_prefix(prefix), data)
 
-    def _add(self, metrics: Mapping[str, Any], data: Data, model: Any) -> None:
+    def _add(self, metrics: Mapping[str, Any], data: Data, model: Any, step: int) -> None:
         labels = getattr(getattr(model, "config", None), "id2label", None) or {}
         classes = [str(labels[number]) for number in sorted(labels, key=int)]
         if "LABEL_0" in classes:  # the library's default
@@ -129,6 +132,7 @@ class TransformersHooks(Hooks):
             data=data,
             may_be_test=name == HELD_OUT,
             is_named=prefix not in (*SETS, ""),
+            step=step,
         )
 
 
@@ -231,6 +235,7 @@ class LightningHooks(Hooks):
             data=data,
             may_be_test=HELD_OUT in (name, role) and name not in (TRAIN, VALIDATION),
             is_named=is_named,
+            step=trainer.global_step,
         )
 
 

@@ -32,6 +32,7 @@ class Result:
     evaluation: Evaluation
     may_be_test: bool = False
     is_named: bool = False
+    step: int = 0
     warning: str = ""
     label: str = ""
     """A unique name, which is none of the ROLES."""
@@ -89,7 +90,10 @@ class History:
 
         for position, old in enumerate(self.results):
             is_by_data = new.may_be_test or (new.name == VALIDATION and not self._are_trainers_validation(old, new))
-            if (old.name, old.numbered) == (new.name, new.numbered) and (old.data == new.data or not is_by_data):
+            # Streams have no digest, but one model has other figures only on other data.
+            is_other_stream = not new.data.digest and old.step == new.step and old.evaluation != new.evaluation
+            has_same_data = old.data == new.data and not (new.may_be_test and is_other_stream)
+            if (old.name, old.numbered) == (new.name, new.numbered) and (has_same_data or not is_by_data):
                 new.label = old.label
                 self.results[position] = new
                 return
@@ -181,7 +185,11 @@ class History:
 
         chosen = _latest(candidates)
         self._assign(sets, HELD_OUT, chosen)
-        if self._known_as(chosen) not in ("", HELD_OUT):
+        if not named and tests[0] not in candidates and self._known_as(tests[0]) != TRAIN:
+            # A script may also watch its test set during training, and then predict further data.
+            message = f"the first test had the data of the set {self._known_as(tests[0])}, so the next one counts"
+            sets.notes[name] = Note(f"{message}. {self.remedy([chosen, tests[0]])}")
+        elif self._known_as(chosen) not in ("", HELD_OUT):
             # The figures must agree too: a test may select other examples from the same loader, as nodes of a graph.
             other = self.renamed(self._known_as(chosen))
             is_same = other in sets.results and sets.results[other].evaluation == chosen.evaluation
