@@ -205,7 +205,7 @@ def test_transformers_name_their_sets_and_the_kept_model(launch, kind):
     train, val, test, other = map(data, (0.9, 0.8, 0.6, 0.3))
     right = {"validation": 0.81, "held-out": 0.61}
     scripts = {
-        "validation first": (lambda t: (t.train(), t.predict(val), t.predict(test)), right, ""),
+        "validation first": (lambda t: (t.train(), t.predict(val), t.predict(test)), right, "next one counts"),
         "test first": (lambda t: (t.train(), t.predict(test), t.predict(val), t.predict(train)), right, ""),
         "resumed": (lambda t: (t.train(resume_from_checkpoint="out/checkpoint-2"), t.predict(test)), right, ""),
         "begun": (lambda t: (t.train(), t.predict(test)), right | {"validation": 0.8}, "--fresh"),
@@ -243,6 +243,16 @@ def test_lightning_names_its_sets(launch):
     def loader(value):
         return torch.utils.data.DataLoader(torch.utils.data.TensorDataset(torch.full((4,), value)), batch_size=4)
 
+    class Stream(torch.utils.data.IterableDataset):
+        def __init__(self, value):
+            self.value = value
+
+        def __iter__(self):
+            return iter([(torch.tensor(self.value),)] * 4)
+
+    def stream(value):
+        return torch.utils.data.DataLoader(Stream(value), batch_size=4)
+
     def fit(trainer, validation, *tests):
         trainer.fit(Model(), train, validation)
         for data in tests:
@@ -257,7 +267,7 @@ def test_lightning_names_its_sets(launch):
     right = {"validation": 0.8, "held-out": 0.6}
     scripts = {
         "a copy of the validation set": (lambda t: fit(t, val, test, loader(0.8)), right, ""),
-        "list": (lambda t: fit(t, [train, val], [val, test]), right | {"train": 0.9}, ""),
+        "list": (lambda t: fit(t, [train, val], [val, test]), right | {"train": 0.9}, "next one counts"),
         "names": (lambda t: fit(t, {"train": train, "val": val}, {"val": val, "test": test}), right, ""),
         "other names": (
             lambda t: fit(t, {"day": val, "dusk": other}, test),
@@ -269,6 +279,7 @@ def test_lightning_names_its_sets(launch):
             {"held-out": None},
             '{"night": "held-out"}',
         ),
+        "streams": (lambda t: fit(t, val, stream(0.6), stream(0.3)), {"held-out": None}, "unclear which"),
         "declared": (lambda t: fit(t, val, {"day": other, "night": test}), right | {"day": 0.3}, ""),
         "begun": (lambda t: fit(t, val, {"val": val, "test": test}), {"held-out": 0.8}, "--fresh"),
         "best": (keep_best, {"validation": 0.7}, "ckpt_path"),

@@ -14,11 +14,10 @@ from typing import Any
 
 from .data import Data, data_in, data_of
 from .figures import SET_MARK
-from .reporter import Reporter as Reporter  # a released module keeps its names
-from .reporter import never_raising
-from .sets import HELD_OUT as HELD_OUT
-from .sets import TRAIN
-from .sets import VALIDATION as VALIDATION
+from .reporter import Reporter, never_raising
+from .sets import HELD_OUT, TRAIN, VALIDATION
+
+__all__ = ["HELD_OUT", "VALIDATION", "Reporter", "install"]  # a released module keeps the names that have moved
 
 SETS = {"eval": VALIDATION, "val": VALIDATION, "test": HELD_OUT, "predict": HELD_OUT}
 LOADER_INDEX = "/dataloader_idx_"
