@@ -469,8 +469,13 @@ func (s *labelSearch) column() labelGuess {
 	guess.mapping = fmt.Sprintf(" && cut -d, -f%d,%d %s > %s%s", names+1, labels+1, quotePattern("{dir}/"+file),
 		quotePattern(path.Join("{dir}", path.Dir(file), "column.csv")), guess.mapping)
 
-	// Beside other words or numbers, the column may as well have a font or a background.
-	if len(rows[1])-lists.Count(rows[1], splitWords.MatchString) > 2 {
+	// Beside other words, coordinates or numbers that repeat, the column may as well have a font or a background.
+	mayBeClass := func(column int) bool {
+		cells := lists.Map(rows[1:], func(row []string) string { return row[min(column, len(row)-1)] })
+		return all(cells, isNumber) && varies(cells) && len(lists.Set(cells)) < len(cells)
+	}
+	hasRival := lists.Count(rows[1], isWord) > 1 || slices.ContainsFunc(lists.Indices(len(rows[0])), mayBeClass)
+	if len(rows[0]) > 3 || hasRival {
 		return guess.asAdvice("No heading of " + file + " denotes the label.")
 	}
 	return guess
