@@ -6,6 +6,7 @@
 //   - [hone/dataio/tablefile]: reading tables in any format; only this package and the next need cgo
 //   - [hone/dataio/evalfile]: reading a trainer's results, with [hone/dataio/summary] and [hone/dataio/groundtruth]
 //   - [hone/dataio/records]: reading the rows of training data, with unchanged values
+//   - [hone/dataio/tabletext]: the layouts of CSV and JSON, for tablefile, records and the importers
 //   - [hone/dataio/labelled]: reading and choosing the real examples that a script trains on
 //   - [hone/dataio/findings]: the failing slices of a table of results
 //   - [hone/dataio/outcomes]: posting a table's rows

@@ -56,6 +56,18 @@ func TestTheFirstReadingKeepsTheFirstSamplesAndReadsNoTable(t *testing.T) {
 	}
 }
 
+func TestOnlyANewExperimentGetsTheRowsOfATable(t *testing.T) {
+	g := openScript(t, `: {count}; cd {dir}; echo file,yaw > a.csv
+		for i in 0 1 2 3 4; do printf $i > $i.png; echo $i.png,1.5 >> a.csv; done`)
+
+	for ctx, hasRows := range map[context.Context]bool{t.Context(): true, child.WithoutRows(t.Context()): false} {
+		got, err := makeUnit(ctx, g, blockUnit())
+		if err != nil || strings.Contains(got[0], `rows.json=[{"yaw":1.5}]`) != hasRows {
+			t.Errorf("got %q, %v", got, err)
+		}
+	}
+}
+
 func TestOnlyTheSamplesThatACallOmitsFail(t *testing.T) {
 	g := openScript(t, `: {count}; : > {dir}/0.wav; : > {dir}/1.wav; : > {dir}/2.wav`)
 	u := blockUnit()
