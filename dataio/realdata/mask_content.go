@@ -128,7 +128,7 @@ func looksLikeMask(files fs.FS, name string, budget *int) (looksLike, isSharp bo
 	if *budget <= 0 {
 		return false, false
 	}
-	content, _ := fs.ReadFile(files, name) // whoever uses the image reports an unreadable one
+	content, _ := fs.ReadFile(files, name) // the caller reports an unreadable image
 	header, err := imagefile.Open(content, loop.MaxPixels)
 	if err != nil {
 		return false, false

@@ -138,14 +138,19 @@ func (s *Set) Meaning() annotation.MaskMeaning { return s.options.Masks.MaskMean
 
 // ReadMask decodes the mask of an example from [Set.ReadMasks].
 func (s *Set) ReadMask(e *Example) (*annotation.Plane, error) {
-	if len(e.Masks) > 1 {
-		return nil, fmt.Errorf("%s: %w", e.Image, s.TwoMasksError(e.Image, e.Masks[0], e.Masks[1]))
-	}
-	content, err := fs.ReadFile(s.Files, e.Masks[0])
+	content, err := s.readSingleMask(e)
 	if err != nil {
 		return nil, err
 	}
 	return s.Meaning().ReadPlane(loop.Member{Ext: s.Path(e.Masks[0]), Bytes: content})
+}
+
+// readSingleMask returns the content of an example's mask, or an error if the example has several.
+func (s *Set) readSingleMask(e *Example) ([]byte, error) {
+	if len(e.Masks) > 1 {
+		return nil, fmt.Errorf("%s: %w", e.Image, s.TwoMasksError(e.Image, e.Masks[0], e.Masks[1]))
+	}
+	return fs.ReadFile(s.Files, e.Masks[0])
 }
 
 // TwoMasksError names the lines that choose one of an image's masks.
@@ -169,11 +174,8 @@ func (s *Set) ReadDeclaredMasks() error {
 
 // readObjectsOfMask returns the picture of an example from [Set.ReadMasks].
 func (s *Set) readObjectsOfMask(e *Example) (*annotation.Picture, error) {
-	if len(e.Masks) > 1 {
-		return nil, fmt.Errorf("%s: %w", e.Image, s.TwoMasksError(e.Image, e.Masks[0], e.Masks[1]))
-	}
 	image, imageErr := fs.ReadFile(s.Files, e.Image)
-	mask, maskErr := fs.ReadFile(s.Files, e.Masks[0])
+	mask, maskErr := s.readSingleMask(e)
 	if err := errors.Join(imageErr, maskErr); err != nil {
 		return nil, err
 	}
@@ -187,7 +189,7 @@ func (s *Set) readObjectsOfMask(e *Example) (*annotation.Picture, error) {
 }
 
 // CheckMasks returns an error for each example whose first mask is unreadable, or has another size than its image. It
-// reads only the files' headers.
+// decodes only the files' headers.
 func (s *Set) CheckMasks() (problems []error) {
 	sizeOf := func(file string) (string, error) {
 		content, err := fs.ReadFile(s.Files, file)

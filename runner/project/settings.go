@@ -34,7 +34,7 @@ type Settings struct {
 	Objects *bool `json:"objects" schema:"default: true" example:"false" doc:"Lets the boxes or masks under like or labels steer Hone's arm. See docs/signals.md#labelled-objects."`
 
 	// MasksKey is nil without the key.
-	MasksKey *MasksKey `json:"masks" schema:"type: [object, string, 'null']" example:"'*_gt.png'" doc:"Which real images are masks, and what the values of all masks mean. See docs/reference/formats.md#masks."`
+	MasksKey *MasksKey `json:"masks" schema:"type: [object, string, 'null']" example:"'*_gt.png'" doc:"Mask options. See docs/reference/formats.md."`
 
 	TrainOnce string                `json:"train_once" schema:"examples: [both, control, none]" example:"control" doc:"The arms that train only on their last round: both, control or none. See docs/runs.md."`
 	Arms      map[string]FurtherArm `json:"arms" example:"{gentle: {policy: gentle.yaml}, plain: {camera: false}}" doc:"The arms besides the control and Hone's, by name. See docs/projects.md#further-arms."`
