@@ -19,7 +19,7 @@ import (
 	"hone/loop"
 )
 
-// This file reads what the gate "duplicates" needs to rebuild its index. A fingerprint is a short summary of a sample's
+// This file reads what the gate "duplicates" needs for its index. A fingerprint is a short summary of a sample's
 // content, which is similar for near-duplicates. A campaign may have millions, so they are read in pages. A block is a
 // fixed range of positions in the order of samples, and a page is a run of consecutive blocks.
 

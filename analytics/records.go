@@ -58,7 +58,7 @@ var (
 			ubigintColumn("revoked",
 				"The number of its samples that were revoked later; hone dataset show warns about them."),
 			varcharColumn("manifest",
-				"The digest of its list of samples. Versions with equal content have equal digests."),
+				"The digest of its list of samples. Versions with equal content have equal digests.").nullIfEmpty(),
 			ubigintColumn("sequence", "The catalogue sequence at which its samples were selected."),
 			timestampColumn("published_at", "When it was published."),
 		},

@@ -51,6 +51,8 @@ type Options struct {
 	Machines Machines
 	// Records provides the SQL tables of campaigns, datasets, models and policies. If nil, they are empty.
 	Records Records
+	// CompleteDigests gives the records of dataset versions the digests that they lack (C26). It may be nil.
+	CompleteDigests func(context.Context) error
 	// Scope returns the scope of the reader that a context belongs to, or nil if it sees everything. It may be nil.
 	Scope func(context.Context) *Scope
 	// DiskSpace returns the free and total bytes of the disk of Dir, or zeros if they are unknown. It may be nil.

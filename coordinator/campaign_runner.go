@@ -80,14 +80,12 @@ type campaignRunner struct {
 	changed chan struct{}
 	// audits holds this term's latest privacy audit of the training and of the evaluation set (C31).
 	audits map[loop.Domain]*auditProgress
-	// duplicates holds the index of the campaign's fingerprints for this term.
-	duplicates leader.Deduplicator
+	// memoryRuns holds the index of the campaign's fingerprints, if the lake cannot.
+	memoryRuns leader.MemoryRuns
 	retired    leader.RetiredSamples
 	// reviseAfter is the earliest start of the next revised version: one that is published again, with replacements
 	// for its withdrawn samples.
 	reviseAfter time.Time
-	// ended is set if the campaign had ended when it last had nothing to do. Its duplicate index may then expire.
-	ended bool
 }
 
 // retryAfter is the initial backoff after a failed step; it doubles up to maxRetryAfter.
@@ -107,7 +105,7 @@ func (c *campaignRunner) run(ctx context.Context) error {
 		}
 
 		// Choose what to wait for before the next step. A nil channel never fires.
-		var timer, indexExpiry <-chan time.Time
+		var timer <-chan time.Time
 		changed := c.changed
 		if err != nil {
 			c.t.withLeader(func(l *leader.Leader, _ *state.State, now time.Time) { l.StepFailed(c.name, err, now) })
@@ -119,9 +117,6 @@ func (c *campaignRunner) run(ctx context.Context) error {
 			c.t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.StepSucceeded(c.name) })
 			switch action {
 			case leader.Wait:
-				if c.ended && c.duplicates.Len() > 0 {
-					indexExpiry = time.After(indexRetention)
-				}
 			case leader.WaitBriefly:
 				timer = time.After(pollEvery)
 			default: // a step was executed, so the next may be due at once
@@ -132,17 +127,11 @@ func (c *campaignRunner) run(ctx context.Context) error {
 		select {
 		case <-changed:
 		case <-timer:
-		case <-indexExpiry:
-			c.duplicates = leader.Deduplicator{}
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
 	}
 }
-
-// indexRetention is how long the duplicate index of an ended campaign stays in memory after a change, in case a review
-// is still in progress.
-const indexRetention = time.Hour
 
 // pollEvery is the polling interval for a campaign that waits for an event outside the log.
 const pollEvery = time.Second / 4
@@ -196,8 +185,8 @@ func (c *campaignRunner) advance(ctx context.Context) (leader.Action, error) {
 			"given_up", event.(state.GivenUp).Indices)
 	default: // Wait or WaitBriefly
 		current := step.Campaign.State
-		c.ended = current == state.Done || current == state.DoneShort || current == state.Closed
-		if c.ended {
+		hasEnded := current == state.Done || current == state.DoneShort || current == state.Closed
+		if hasEnded {
 			clear(c.audits) // an audit keeps the records that it attacks in memory
 		}
 	}

@@ -11,7 +11,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/singleflight"
 	"hone/coordinator/operations"
+
 	"hone/coordinator/replica"
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
@@ -44,8 +46,10 @@ type PartWriter interface {
 // DeltaWriter is an optional extension of [PartWriter]. Package lake implements it.
 type DeltaWriter interface {
 	// WriteDelta is like WriteManifest, but copies rows from the two objects with the given keys; samples yields only
-	// the other rows. It stores nothing if those objects are damaged.
+	// the other rows. It stores nothing if those objects cannot be opened. The manifest has no digest or size.
 	WriteDelta(ctx context.Context, epoch uint64, baseManifest, baseAddresses, name string, rows int64, copies []state.Copied, samples iter.Seq2[loop.ManifestRow, loop.Address]) (manifest, addresses loop.Object, stored bool, err error)
+	// HashManifest returns the manifest with its digest and size, unless it or the address object is damaged.
+	HashManifest(ctx context.Context, manifest loop.Object, addresses string) (_ loop.Object, isIntact bool, _ error)
 }
 
 // Staging holds the bytes that workers upload for the gates (C19). Package lake implements it.
@@ -138,6 +142,9 @@ type Options struct {
 	// MergeParts is how many small parts of a kind and space are merged into one.
 	// Default 16.
 	MergeParts int
+	// DigestRows is the largest number of copied rows with which a campaign's version gets the digest of its manifest
+	// when it is published, and not on request (C26). Default 131,072.
+	DigestRows int64
 	// Linger is how long a delivery waits to be batched with others: into a pack before the gates, and into a part and
 	// a log entry after them. Default 25 ms.
 	Linger time.Duration
@@ -159,6 +166,9 @@ type Coordinator struct {
 	snapshotMu sync.Mutex
 	// sessionCounter numbers sessions uniquely across terms.
 	sessionCounter atomic.Uint64
+	// hashing computes the digests of manifests, by key. damagedManifests has the campaigns for which that has failed.
+	hashing          singleflight.Group
+	damagedManifests sync.Map
 
 	// mu guards term and leaderChanged.
 	mu sync.Mutex
@@ -177,6 +187,7 @@ type Coordinator struct {
 func New(o Options) *Coordinator {
 	o.ReconnectWindow = cmp.Or(o.ReconnectWindow, 2*time.Second)
 	o.MergeParts = cmp.Or(o.MergeParts, 16)
+	o.DigestRows = cmp.Or(o.DigestRows, defaultDigestRows)
 	o.Linger = cmp.Or(o.Linger, 25*time.Millisecond)
 	if o.OnMaintenance == nil {
 		o.OnMaintenance = func() {}

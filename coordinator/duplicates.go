@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"time"
 
@@ -17,28 +18,14 @@ import (
 
 // deduplicate performs one pass over a campaign's unchecked samples, and records its result (C28). It runs in the
 // campaign's own goroutine and holds no lock, so it does not delay other campaigns.
-//
-// The deduplicator has an in-memory index of the fingerprints of the samples that earlier passes kept. A pass calls:
-//
-//  1. Begin, whose callback keeps withdrawn samples from matching, and which says whether the index must be rebuilt;
-//  2. Keep for each sample that was kept before, but only to rebuild the index, as in a new term;
-//  3. Check for each unchecked sample, which looks it up in the index;
-//  4. Next for a command that rejects duplicates, and Recorded once it is applied, until none is left.
 func (c *campaignRunner) deduplicate(ctx context.Context, pass *leader.DedupPass) error {
 	began := time.Now()
-	deduplicator := &c.duplicates
-	rebuild := deduplicator.Begin(pass, func(name loop.Name) (withdrawn bool) {
-		c.t.node.View(func(s *state.State) { withdrawn = !isCommitted(s, c.name, name) })
-		return withdrawn
+	deduplicator := leader.NewDeduplicator(pass, c.t.runIndex(ctx, c.name, &c.memoryRuns))
+	err := deduplicator.Check(func(q loop.FingerprintQuery) iter.Seq2[loop.Fingerprinted, error] {
+		return c.t.options.View.Fingerprints(ctx, q)
 	})
-	if rebuild {
-		if err := c.eachFingerprint(ctx, pass.Kept, deduplicator.Keep); err != nil {
-			return err
-		}
-	}
-
-	if err := c.eachFingerprint(ctx, pass.Unchecked, deduplicator.Check); err != nil {
-		return err
+	if err != nil {
+		return fmt.Errorf("check %s for duplicates: %w", c.name, err)
 	}
 
 	// Record the duplicates, in as many commands as they need.
@@ -50,7 +37,7 @@ func (c *campaignRunner) deduplicate(ctx context.Context, pass *leader.DedupPass
 			return fmt.Errorf("reject the duplicates of %s: %w", c.name, err)
 		}
 
-		deduplicator.Recorded(&command, event)
+		deduplicator.Recorded(event)
 		if event.Halted {
 			c.t.log.Warn("campaign paused: most of its samples are duplicates", "campaign", c.name, "why", command.Halt,
 				"remedy", "fix the generator or change the gates, then run hone campaign resume "+c.name)
@@ -65,7 +52,7 @@ func (c *campaignRunner) deduplicate(ctx context.Context, pass *leader.DedupPass
 			"start a new campaign, or check an export with hone gate test --gates duplicates")
 	}
 	c.t.log.Info("checked for duplicates", "campaign", c.name, "samples", stats.Checked, "duplicates", stats.Duplicates,
-		"truncated_searches", stats.Truncated, "index_rebuilt", rebuild,
+		"truncated_searches", stats.Truncated, "index_rebuilt", stats.Rebuilt,
 		"took", time.Since(began).Round(time.Millisecond))
 	return nil
 }
@@ -73,21 +60,6 @@ func (c *campaignRunner) deduplicate(ctx context.Context, pass *leader.DedupPass
 // isCommitted reports whether a sample is committed and not withdrawn, so that delivering it again would be redundant.
 func isCommitted(s *state.State, campaign string, name loop.Name) bool {
 	return s.Classify(campaign, name) == state.JudgedDuplicate
-}
-
-// eachFingerprint calls visit for each sample that the query selects from the view, until an error or the end of ctx.
-func (c *campaignRunner) eachFingerprint(
-	ctx context.Context, q loop.FingerprintQuery, visit func(loop.Fingerprinted) error,
-) error {
-	for sample, err := range c.t.options.View.Fingerprints(ctx, q) {
-		if err == nil {
-			err = errors.Join(ctx.Err(), visit(sample))
-		}
-		if err != nil {
-			return fmt.Errorf("check %s for duplicates: %w", c.name, err)
-		}
-	}
-	return nil
 }
 
 // rejectDuplicates completes a command with the duplicates' rows and verdicts, and proposes it. A compaction or

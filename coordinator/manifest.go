@@ -41,8 +41,11 @@ func (t *term) writeManifest(
 			r.selection = fresh
 			command.Manifest, command.Addresses, stored, err = deltas.WriteDelta(ctx, epoch,
 				base.Manifest.Key, base.Addresses.Key, command.Name, rows, copies, r.samples)
+			if stored && !t.defersDigest(command, rows-int64(state.Count(fresh))) {
+				command.Manifest, stored, err = deltas.HashManifest(ctx, command.Manifest, command.Addresses.Key)
+			}
 
-			// Nothing is stored if the base is missing or damaged. The whole manifest is then written below.
+			// If the base is missing or damaged, the whole manifest is written below.
 			if stored || err != nil {
 				command.Base = baseVersion
 				return cmp.Or(r.err, err)

@@ -31,7 +31,7 @@ func (c *campaignRunner) publishStep(ctx context.Context, step *leader.Step) (le
 
 	err := c.publish(ctx, &step.Campaign, step.Domain, step.Revises)
 	if step.Revises != 0 {
-		c.reviseAfter = time.Now().Add(revisionPause * time.Since(began))
+		c.reviseAfter = time.Now().Add(revisionPause * (time.Since(began) + c.deferredHashTime(step.Domain)))
 	}
 
 	// The step is superseded if samples were revoked since it was decided, or now await the check for duplicates.
@@ -47,8 +47,24 @@ func (c *campaignRunner) publishStep(ctx context.Context, step *leader.Step) (le
 }
 
 // revisionPause is the pause after a revised version, as a multiple of the time that it took. The rejections during the
-// pause share the next version, so that a long review takes at most a fifth of a core.
+// pause share the next version, so that a long review takes at most a fifth of a core. The time
+// includes a deferred digest, because a list of the versions asks for them all.
 const revisionPause = 4
+
+// deferredHashTime estimates how long the digest of the latest revised version will take, if it has none yet.
+func (c *campaignRunner) deferredHashTime(domain loop.Domain) time.Duration {
+	set := c.name
+	if domain == loop.Evaluation {
+		set = loop.EvaluationSet(c.name)
+	}
+
+	var latest state.DatasetVersion
+	c.t.node.View(func(s *state.State) { latest, _ = s.Dataset(state.RevisedSet(set), 0) })
+	if !latest.AwaitsDigest() {
+		return 0
+	}
+	return time.Duration(latest.Samples) * hashTimePerRow
+}
 
 // maxVerdictDelay bounds the wait of AwaitPublishing, well below the timeouts of clients.
 const maxVerdictDelay = time.Minute

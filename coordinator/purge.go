@@ -58,7 +58,7 @@ func (p *purge) rewrite(ctx context.Context) error {
 		}
 	}
 
-	for _, step := range []func(context.Context) error{p.erasePacks, p.rewriteParts} {
+	for _, step := range []func(context.Context) error{p.erasePacks, p.rewriteParts, p.rewriteIndexes} {
 		// A concurrent revoke or seal voids more rows. The repetition skips what is done.
 		err := step(ctx)
 		for tries := 1; isStale(err) && tries < deleteAttempts; tries++ {

@@ -257,12 +257,15 @@ func datasetRecord(d *state.DatasetVersion) loop.DatasetRecord {
 		Campaign: d.Campaign,
 		Split:    d.Split,
 		Samples:  d.Samples,
-		Manifest: d.Manifest.Digest.String(),
 		Sequence: d.Sequence,
 		At:       timeFromMicros(d.At),
 	}
 	if d.Import != nil {
 		r.Origin = string(d.Import.Origin)
+	}
+
+	if !d.AwaitsDigest() {
+		r.Manifest = d.Manifest.Digest.String()
 	}
 
 	r.Revoked = d.Revoked()

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"iter"
 	"os"
 
@@ -55,9 +54,11 @@ const (
 type Copied = struct{ Row, From, Count int64 }
 
 // WriteDelta is like WriteManifest, but stores only what differs from the manifest and the address object with the
-// given keys: copies lists the rows that they have, in order, and samples yields the others. The returned manifest has
-// the key of its delta, and the digest and size of the full manifest, for which the copied rows are hashed but not
-// parsed. If a base is missing or damaged, WriteDelta stores nothing, and stored is false.
+// given keys: copies lists the rows that they have, in order, and samples yields the others. It reads only the headers
+// of those objects and their bases. If one cannot be read, WriteDelta stores nothing, and stored is false.
+//
+// The returned manifest has the key of its delta, and no digest or size. [Lake.HashManifest] computes those, and finds
+// any other damage.
 func (l *Lake) WriteDelta(
 	ctx context.Context,
 	epoch uint64,
@@ -66,78 +67,59 @@ func (l *Lake) WriteDelta(
 	copies []Copied,
 	samples iter.Seq2[loop.ManifestRow, loop.Address],
 ) (manifest, addresses loop.Object, stored bool, err error) {
-	files := chain{ctx: ctx, lake: l, verify: true}
+	files := chain{ctx: ctx, lake: l}
 	defer files.close()
 
-	// The base's addresses are opened only to check that they are intact.
-	_, base, err := files.manifest(baseManifest, 0)
+	base, _, err := files.manifest(baseManifest, 0)
 	if err == nil {
 		_, _, err = files.addresses(baseAddresses, 0)
 	}
-
-	if errors.Is(err, ErrCorrupt) || errors.Is(err, fs.ErrNotExist) {
+	if isDamage(err) {
 		return manifest, addresses, false, nil
 	} else if err != nil {
 		return manifest, addresses, false, fmt.Errorf("lake: write manifest %s: %w", name, err)
 	}
 
-	// Write the two deltas. Meanwhile the full manifest is streamed into fullSum, which gives its digest and size.
-	fullSum := &draft{ctx: ctx, sum: sha256.New(), out: bufio.NewWriter(io.Discard)} // only hashed and counted
-	manifest, addresses, err = l.putManifest(ctx, epoch, name, rows,
-		ManifestDelta, AddressDelta, func(lines, addressOut io.Writer) error {
-			w := &deltaWriter{
-				lines:      lines,
-				addressOut: addressOut,
-				full:       bufio.NewWriterSize(fullSum, 1<<16),
-				base:       base,
-				copies:     copies,
-			}
-			err := errors.Join(
-				writeHeader(lines, deltaHeader{DeltaFormat, name, rows, baseManifest}),
-				writeHeader(addressOut, deltaHeader{DeltaFormat, "", rows, baseAddresses}),
-				writeHeader(w.full, ManifestHeader{ManifestFormat, name, rows}),
-				w.copy(), // the copies before the first new row
-			)
-			if err != nil {
-				return err
-			}
-
-			addrWriter := &addressWriter{out: addressOut, packs: map[string]int{}}
-			newRows := rows
-			for _, run := range copies {
-				newRows -= run.Count
-			}
-
-			// After each new row, write the copies that follow it.
-			err = writeRows(io.MultiWriter(lines, w.full), newRows, samples, func(a loop.Address) error {
-				w.written++
-				return errors.Join(addrWriter.write(a), w.copy())
-			})
-			if err == nil && w.written != rows {
-				err = invalid.Errorf("copies", "only %d of %d rows are in order", w.written, rows)
-			}
-			return errors.Join(err, w.full.Flush())
-		})
-	if err != nil {
-		return manifest, addresses, false, err
+	newRows := rows
+	for _, run := range copies {
+		newRows -= run.Count
 	}
 
-	manifest.Digest = loop.Digest(fullSum.sum.Sum(nil))
-	manifest.Bytes = fullSum.size
-	return manifest, addresses, true, nil
+	write := func(lines, addressOut io.Writer) error {
+		w := &deltaWriter{out: io.MultiWriter(lines, addressOut), copies: copies, baseRows: base.Rows}
+		err := errors.Join(
+			writeHeader(lines, deltaHeader{DeltaFormat, name, rows, baseManifest}),
+			writeHeader(addressOut, deltaHeader{DeltaFormat, "", rows, baseAddresses}),
+			w.copy(), // the copies before the first new row
+		)
+		if err != nil {
+			return err
+		}
+
+		// After each new row, write the copies that follow it.
+		addrWriter := &addressWriter{out: addressOut, packs: map[string]int{}}
+		err = writeRows(lines, newRows, samples, func(a loop.Address) error {
+			w.written++
+			return errors.Join(addrWriter.write(a), w.copy())
+		})
+		if err == nil && w.written != rows {
+			err = invalid.Errorf("copies", "only %d of %d rows are in order", w.written, rows)
+		}
+		return err
+	}
+
+	manifest, addresses, err = l.putManifest(ctx, epoch, name, rows, newRows, ManifestDelta, AddressDelta, write)
+	return loop.Object{Key: manifest.Key, Rows: manifest.Rows}, addresses, err == nil, err
 }
 
 // deltaWriter writes the copies of a manifest's delta and of its addresses.
 type deltaWriter struct {
-	// lines receives the manifest's delta, and addressOut that of the addresses. Both get the same copy lines.
-	lines, addressOut io.Writer
-	// full receives the full manifest.
-	full *bufio.Writer
-	// base yields the lines of the base manifest, and copies are the runs that are yet to be written.
-	base   cursor[[]byte]
+	// out writes to both deltas, which have the same copy lines.
+	out io.Writer
+	// copies are the runs that are yet to be written.
 	copies []Copied
-	// written counts the rows of the new manifest, and read those of the base.
-	written, read int64
+	// written counts the rows of the new manifest. read is the end of the last copy among the base's baseRows.
+	written, read, baseRows int64
 }
 
 // copy writes the copies that begin at the current row.
@@ -149,20 +131,14 @@ func (w *deltaWriter) copy() error {
 			break
 		}
 
-		if _, err := fmt.Fprintf(io.MultiWriter(w.lines, w.addressOut), copyFormat, run.From, run.Count); err != nil {
+		w.read = run.From + run.Count
+		if w.read > w.baseRows {
+			return invalid.Errorf("copies", "the base has only %d rows, not %d", w.baseRows, w.read)
+		}
+		if _, err := fmt.Fprintf(w.out, copyFormat, run.From, run.Count); err != nil {
 			return err
 		}
 		w.written += run.Count
-
-		// Read the base up to the end of the run, and pass the run's rows to the full manifest.
-		err := w.base.skip(run.From - w.read)
-		if err == nil {
-			err = w.base(run.Count, writeTo(w.full))
-		}
-		if err != nil {
-			return fmt.Errorf("rows %d to %d of the base: %w", w.read, run.From+run.Count, err)
-		}
-		w.read = run.From + run.Count
 	}
 
 	return nil
@@ -316,6 +292,9 @@ type chain struct {
 	lake *Lake
 	// verify checks each file against its key before it is read.
 	verify bool
+	// verifyLater hashes each file as it is read, for finishVerifying.
+	verifyLater bool
+	hashed      []hashedFile
 	// skipBases holds the keys of the bases that are not to be read. The rows copied from one are omitted.
 	skipBases map[string]bool
 	files     []*os.File
@@ -342,16 +321,35 @@ func (c *chain) open(key string) (in *bufio.Reader, delta *deltaHeader, err erro
 	}
 
 	c.files = append(c.files, f)
-	in = bufio.NewReaderSize(&contextReader{c.ctx, f}, 4*maxLine)
+	var content io.Reader = &contextReader{c.ctx, f}
+	if c.verifyLater {
+		sum := sha256.New()
+		content = io.TeeReader(content, sum)
+		c.hashed = append(c.hashed, hashedFile{key, content, sum})
+	}
+	if k, _ := ParseKey(key); k.Compressed {
+		content = newFrameStream(content)
+	}
+
+	in = bufio.NewReaderSize(content, 4*maxLine)
 	if !isDelta(key) {
 		return in, nil, nil
 	}
 
 	delta = new(deltaHeader)
-	if err := readHeader(in, delta); err != nil || delta.Hone != DeltaFormat {
-		return nil, nil, fmt.Errorf("%s has no valid header: %w", key, errors.Join(ErrCorrupt, err))
+	err = readHeader(in, delta)
+	if err == nil && delta.Hone != DeltaFormat {
+		err = errNotCanonical
 	}
-	return in, delta, nil
+	return in, delta, headerError(key, err)
+}
+
+// headerError returns the error for an object whose header could not be read, or nil.
+func headerError(key string, err error) error {
+	if err == nil || isContextError(err) {
+		return err
+	}
+	return fmt.Errorf("%s has no valid header: %w", key, errors.Join(ErrCorrupt, err))
 }
 
 func (c *chain) close() {
@@ -369,7 +367,7 @@ func (c *chain) manifest(key string, first int64) (header ManifestHeader, _ curs
 
 	p := &patch[[]byte]{in: in, literal: literals(func() ([]byte, error) { return readLine(in) })}
 	if delta == nil { // a full object has only literals
-		err := readHeader(in, &header)
+		err := headerError(key, readHeader(in, &header))
 		header.Rows -= first
 		err = cmp.Or(err, p.literal.skip(first))
 		return header, limited(header.Rows, p.literal), err
@@ -395,7 +393,7 @@ func (c *chain) addresses(key string, first int64) (rows int64, _ cursor[loop.Ad
 	p := &patch[loop.Address]{in: in, literal: literals(reader.next)}
 	if delta == nil { // a full object has only literals
 		var header addressHeader
-		err := readHeader(in, &header)
+		err := headerError(key, readHeader(in, &header))
 		rows = header.Rows - first
 		err = cmp.Or(err, p.literal.skip(first))
 		return rows, limited(rows, p.literal), err
@@ -443,7 +441,7 @@ func (l *Lake) OpenManifest(ctx context.Context, key string, first int64) (io.Re
 	return manifest, err
 }
 
-// expand returns the manifest that a delta stands for, from a row on. Closing it ends the goroutine that writes it.
+// expand returns the manifest that an object stands for, from a row on. Closing it ends the goroutine that writes it.
 func (l *Lake) expand(ctx context.Context, key string, first int64) (io.ReadCloser, error) {
 	// The recipient can check a whole manifest against its digest, but not a part of one, so verify the files then.
 	files := chain{ctx: ctx, lake: l, verify: first > 0}

@@ -30,6 +30,11 @@ func writeNextVersion(t rapid.TB, l *Lake, base version, entries []entry) versio
 	if err != nil || !stored {
 		t.Fatalf("write a delta: got stored = %t (%v), want true", stored, err)
 	}
+
+	manifest, isIntact, err := l.HashManifest(context.Background(), manifest, addresses.Key)
+	if err != nil || !isIntact {
+		t.Fatalf("hash a delta: got intact = %t (%v), want true", isIntact, err)
+	}
 	return version{manifest, addresses, entries}
 }
 
@@ -59,12 +64,15 @@ func difference(base, next []entry) (copies []Copied, added []entry) {
 	return copies, added
 }
 
-// storesUnchangedDelta reports whether WriteDelta stores a delta that copies all of base.
+// storesUnchangedDelta reports whether WriteDelta stores a delta that copies all of base, and HashManifest accepts it.
 func storesUnchangedDelta(t *testing.T, l *Lake, base version) bool {
 	t.Helper()
 	rows := int64(len(base.entries))
-	_, _, stored, err := l.WriteDelta(t.Context(), 1,
+	manifest, addresses, stored, err := l.WriteDelta(t.Context(), 1,
 		base.manifest.Key, base.addresses.Key, "loop", rows, []Copied{{Count: rows}}, sequenceOf(nil))
+	if stored {
+		_, stored, err = l.HashManifest(t.Context(), manifest, addresses.Key)
+	}
 	must(t, err)
 	return stored
 }

@@ -8,9 +8,11 @@
 //
 //	packs/E/hh/DIGEST.tar            samples, in the layout of loop.AppendSample; or assets
 //	parts/E/hh/DIGEST.parquet        rows of samples, verdicts or outcomes
+//	parts/E/hh/DIGEST.run            fingerprints of kept samples, in the layout of fingerprint.WriteRun
 //	manifests/E/hh/DIGEST.ndjson     the rows of a dataset version; or a list of assets
 //	manifests/E/hh/DIGEST.addresses  where the samples of a manifest lie
 //	manifests/E/hh/DIGEST.delta      either of the two (.addresses.delta), as its difference from an earlier version's
+//	manifests/E/hh/….zst             any of these, if it is large, in Zstandard's seekable format
 //	evidence/E/hh/DIGEST.bin         the input of a round's decision
 //	snapshots/TIME.snapshot          the cluster's state, for a restore (C38)
 //	erasures/ID.json                 the fingerprints of erased examples (C35)

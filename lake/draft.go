@@ -25,6 +25,8 @@ type draft struct {
 	crc  hash.Hash32 // nil unless the object's CRC-32 is to be cached, for cheap verification later
 	out  *bufio.Writer
 	size int64
+	// compressed is set if what is written is a Zstandard file.
+	compressed bool
 }
 
 // draft creates an empty draft. Writes to it fail once ctx has ended.
@@ -79,7 +81,7 @@ func (d *draft) finish() error {
 
 // commit stores the draft under its final key.
 func (d *draft) commit(kind Kind, epoch uint64, rows int64) (loop.Object, error) {
-	key := Key{Kind: kind, Epoch: epoch, Digest: loop.Digest(d.sum.Sum(nil))}
+	key := Key{Kind: kind, Epoch: epoch, Digest: loop.Digest(d.sum.Sum(nil)), Compressed: d.compressed}
 	if err := d.store(key); err != nil {
 		_ = d.lake.disk.remove(d.path)
 		return loop.Object{}, err
@@ -138,6 +140,13 @@ func (l *Lake) PutList(
 	ctx context.Context, epoch uint64, lines int64, write func(io.Writer) error,
 ) (loop.Object, error) {
 	return l.Put(ctx, Manifest, epoch, lines, write)
+}
+
+// PutRun puts a run of the index of duplicates (C28).
+func (l *Lake) PutRun(
+	ctx context.Context, epoch uint64, samples int64, write func(io.Writer) error,
+) (loop.Object, error) {
+	return l.Put(ctx, Run, epoch, samples, write)
 }
 
 // PutEvidence stores the encoded evidence from which a round is decided. The round records the object's digest (I4).

@@ -23,6 +23,7 @@ const (
 	Evidence
 	ManifestDelta
 	AddressDelta
+	Run
 )
 
 // kindLayout is the top-level folder and the file extension of a kind's keys.
@@ -37,6 +38,7 @@ var kinds = [...]kindLayout{
 
 	ManifestDelta: {"manifests", "delta"},
 	AddressDelta:  {"manifests", "addresses.delta"},
+	Run:           {"parts", "run"},
 }
 
 // Key is the name of an object (C16): its kind, the lake epoch in which it was
@@ -45,7 +47,11 @@ type Key struct {
 	Kind   Kind
 	Epoch  uint64
 	Digest loop.Digest
+	// Compressed is set if an object of the folder manifests is a Zstandard file. Its name then ends in compressedSuffix.
+	Compressed bool
 }
+
+const compressedSuffix = ".zst"
 
 // folder returns the directory that contains the object.
 func (k Key) folder() string {
@@ -54,7 +60,11 @@ func (k Key) folder() string {
 
 // String is the key as references hold it, e.g. "packs/1/ab/ab12….tar".
 func (k Key) String() string {
-	return k.folder() + "/" + hex.EncodeToString(k.Digest[:]) + "." + kinds[k.Kind].ext
+	key := k.folder() + "/" + hex.EncodeToString(k.Digest[:]) + "." + kinds[k.Kind].ext
+	if k.Compressed {
+		key += compressedSuffix
+	}
+	return key
 }
 
 // ParseKey is the inverse of String. It rejects anything that String would not produce, and thus any path that could
@@ -63,11 +73,16 @@ func ParseKey(key string) (Key, error) {
 	parts := strings.Split(key, "/") // KIND/EPOCH/HH/DIGEST.EXT
 	if len(parts) == 4 {
 		digits, ext, _ := strings.Cut(parts[3], ".")
+		compressed := false
+		if parts[0] == kinds[Manifest].folder {
+			ext, compressed = strings.CutSuffix(ext, compressedSuffix)
+		}
+
 		kind := slices.Index(kinds[:], kindLayout{parts[0], ext})
 		epoch, err := strconv.ParseUint(parts[1], 10, 64)
 		if kind >= 0 && err == nil && len(digits) == 2*len(loop.Digest{}) {
 			// Formatting the key again also checks HH, and rejects upper-case digits and leading zeros.
-			k := Key{Kind: Kind(kind), Epoch: epoch}
+			k := Key{Kind: Kind(kind), Epoch: epoch, Compressed: compressed}
 			if _, err := hex.Decode(k.Digest[:], []byte(digits)); err == nil && k.String() == key {
 				return k, nil
 			}

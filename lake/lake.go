@@ -54,6 +54,8 @@ type Lake struct {
 	session string
 	// currentKey returns the current key of a pack: see SetForwarding.
 	currentKey func(key string) string
+	// mayCompress, if not nil, reports whether every node can read compressed manifests: see SetCompression.
+	mayCompress func() bool
 	// checksums maps the Key of a verified manifest or address object to its CRC-32: see verify.
 	checksums sync.Map
 }

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -44,28 +45,45 @@ const (
 // maxLine bounds a line of a manifest or address object.
 const maxLine = 1 << 12
 
-// WriteManifest stores a manifest and its address object. The samples must be sorted, have no duplicate (split, round,
+// minCompressedRows is the number of stored rows from which a manifest and its addresses are compressed (frames.go).
+const minCompressedRows = 4096
+
+// SetCompression makes the lake compress large manifests whenever isAllowed returns true (C25). Call it before any other
+// method.
+func (l *Lake) SetCompression(isAllowed func() bool) { l.mayCompress = isAllowed }
+
+// WriteManifest stores a manifest and its address object. The returned manifest has the digest and size of its
+// uncompressed content. The samples must be sorted, have no duplicate (split, round,
 // component, index), and number exactly rows (I2), so a sequence cut short by a failing source stores nothing. Rows are
 // streamed, and nothing is stored unless all of them could be written.
 func (l *Lake) WriteManifest(
 	ctx context.Context, epoch uint64, name string, rows int64, samples iter.Seq2[loop.ManifestRow, loop.Address],
 ) (manifest, addresses loop.Object, err error) {
-	return l.putManifest(ctx, epoch, name, rows, Manifest, Addresses, func(lines, addressOut io.Writer) error {
+	content := &contentHash{sum: sha256.New()}
+	write := func(lines, addressOut io.Writer) error {
+		lines = io.MultiWriter(lines, content)
 		addresses, err := newAddressWriter(addressOut, rows)
 		if err := errors.Join(err, writeHeader(lines, ManifestHeader{ManifestFormat, name, rows})); err != nil {
 			return err
 		}
 		return writeRows(lines, rows, samples, addresses.write)
-	})
+	}
+
+	manifest, addresses, err = l.putManifest(ctx, epoch, name, rows, rows, Manifest, Addresses, write)
+	if err == nil {
+		content.describe(&manifest)
+	}
+	return manifest, addresses, err
 }
 
 // putManifest stores the two objects that write writes: a manifest's lines and its addresses. The kinds say whether
 // they are whole or deltas (delta.go). Each is written to a draft, a temporary file that is committed or discarded.
+// storedRows leaves out the rows that a delta copies.
 func (l *Lake) putManifest(
 	ctx context.Context,
 	epoch uint64,
 	name string,
-	rows int64,
+	rows, storedRows int64,
 	linesKind, addressKind Kind,
 	write func(lines, addressOut io.Writer) error,
 ) (manifest, addresses loop.Object, err error) {
@@ -89,6 +107,11 @@ func (l *Lake) putManifest(
 	// A draft with a crc also caches that checksum.
 	lines.crc = crc32.NewIEEE()
 	addressOut.crc = crc32.NewIEEE()
+	if storedRows >= minCompressedRows && l.mayCompress != nil && l.mayCompress() {
+		lines.compressed = true
+		addressOut.compressed = true
+		write = compressing(write)
+	}
 	if err := write(lines, addressOut); err != nil {
 		lines.discard()
 		addressOut.discard()
@@ -107,6 +130,18 @@ func (l *Lake) putManifest(
 		return fail(err)
 	}
 	return manifest, addresses, nil
+}
+
+// compressing returns a function that writes both objects compressed.
+func compressing(write func(lines, addressOut io.Writer) error) func(lines, addressOut io.Writer) error {
+	return func(lines, addressOut io.Writer) error {
+		lineFrames := &frameWriter{out: lines}
+		addressFrames := &frameWriter{out: addressOut}
+		if err := write(lineFrames, addressFrames); err != nil {
+			return err
+		}
+		return errors.Join(lineFrames.Close(), addressFrames.Close())
+	}
 }
 
 // writeRows validates the samples, writes their lines, and passes each sample's address to onAddress.

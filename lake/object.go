@@ -35,9 +35,9 @@ func (l *Lake) Path(ctx context.Context, key string) (path string, done func(), 
 }
 
 // OpenObject opens an object for reading and returns its size. It does not verify the digest. A manifest may be stored
-// as a delta, its difference from an earlier one; OpenObject then returns the full manifest, and the size -1.
+// compressed, or as a delta, its difference from an earlier one; OpenObject then returns the full manifest, and the size -1.
 func (l *Lake) OpenObject(ctx context.Context, key string) (io.ReadCloser, int64, error) {
-	if k, _ := ParseKey(key); k.Kind == ManifestDelta {
+	if k, _ := ParseKey(key); k.Kind == ManifestDelta || (k.Kind == Manifest && k.Compressed) {
 		manifest, err := l.expand(ctx, key, 0) // from the first row
 		if err != nil {
 			return nil, 0, fmt.Errorf("lake: open object: %w", err)
@@ -50,6 +50,12 @@ func (l *Lake) OpenObject(ctx context.Context, key string) (io.ReadCloser, int64
 		return nil, 0, fmt.Errorf("lake: open object: %w", err)
 	}
 	return f, size, nil
+}
+
+// OpenRun opens a run of the index of duplicates. It does not verify the digest.
+func (l *Lake) OpenRun(ctx context.Context, key string) (*os.File, error) {
+	f, _, err := l.openFile(ctx, key)
+	return f, err
 }
 
 // openFile opens the local file of an object, after downloading it if necessary, and returns its size.

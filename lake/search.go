@@ -38,7 +38,7 @@ func (l *Lake) Rows(ctx context.Context, key string, names []loop.Name) ([]loop.
 
 		_, delta, err := files.open(current)
 		if err == nil {
-			err = s.inFile(files.files[len(files.files)-1], missing) // the file that open has just added
+			err = s.inFile(current, files.files[len(files.files)-1], missing) // the file that open has just added
 		}
 		if err != nil {
 			return nil, fmt.Errorf("lake: search %s: %w", current, err)
@@ -64,12 +64,21 @@ type search struct {
 }
 
 // inFile stores in s.rows those of the wanted rows that the file has.
-func (s *search) inFile(f *os.File, wanted []int) error {
+func (s *search) inFile(key string, f *os.File, wanted []int) error {
 	size, err := f.Seek(0, io.SeekEnd)
 	if err != nil {
 		return err
 	}
+
 	s.file = f
+	if k, _ := ParseKey(key); k.Compressed {
+		frames, err := openFrames(f, size)
+		if err != nil {
+			return err
+		}
+		s.file = frames
+		size = frames.size
+	}
 	return s.between(0, size, wanted)
 }
 

@@ -16,7 +16,7 @@ import (
 const minChecksumBytes = 1 << 18
 
 // cacheChecksum records the CRC-32 of an object whose digest is known to match. Only manifests and address objects
-// are recorded, because every publication verifies its bases again.
+// are recorded, because every reader of a version verifies its bases again.
 func (l *Lake) cacheChecksum(key Key, size int64, checksum uint32) {
 	if kinds[key.Kind].folder == kinds[Manifest].folder && size >= minChecksumBytes {
 		l.checksums.Store(key, checksum)

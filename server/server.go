@@ -16,6 +16,7 @@ import (
 	"hone/api"
 	"hone/coordinator"
 	"hone/coordinator/replica"
+	"hone/coordinator/state"
 	"hone/coordinator/webhook"
 	"hone/gate"
 	"hone/gate/gatepool"
@@ -54,6 +55,8 @@ type Options struct {
 	NoDirectUploads bool
 	// StagingLimit bounds the bytes of a campaign's staged and leased samples; 0 selects the default.
 	StagingLimit int64
+	// DigestRows is as in coordinator.Options.
+	DigestRows int64
 
 	// Maintenance schedules snapshots and garbage collection.
 	Maintenance coordinator.Maintenance
@@ -235,6 +238,7 @@ func (p *process) runNode(ctx context.Context, o *Options, gates []gate.Gate) (e
 	}()
 
 	forwardPacks(store, node) // reads of a pack that an erasure has replaced go to its successor
+	store.SetCompression(func() bool { return node.EncodingVersion() >= state.CompressedManifests })
 
 	// A new cluster claims the lake. Any other node checks that the lake is its cluster's.
 	checkOwner := store.CheckOwner
@@ -268,6 +272,7 @@ func (p *process) serve(
 		DiskSpace: func() (int64, int64) { return FreeSpace(o.Dir) },
 		Logger:    o.Logger,
 	}
+	viewOptions.CompleteDigests = func(ctx context.Context) error { return late.CompleteAllDigests(ctx) }
 	memory.configureView(&viewOptions)
 	view, err := analytics.New(viewOptions)
 	if err != nil {
@@ -310,6 +315,7 @@ func (p *process) serve(
 		Staging:       store,
 		Uploads:       store,
 		StagingLimit:  o.StagingLimit,
+		DigestRows:    o.DigestRows,
 		Collection:    store,
 		Merger:        store,
 		View:          current,

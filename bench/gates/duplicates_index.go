@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"image"
 	"image/png"
@@ -11,8 +12,12 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"syscall"
 
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/loop/sample"
 	"hone/media/quality/fingerprint"
 )
 
@@ -103,8 +108,9 @@ func (b *blender) blend(n int, noisy bool) fingerprint.Fingerprint {
 
 	// Give each blend, and its noisy copy, a digest of its own, so that only the perceptual hash can match them.
 	f := fingerprint.Fingerprint{Distance: 20}
-	binary.BigEndian.PutUint64(f.Digest[:], uint64(n))
+	binary.BigEndian.PutUint64(f.Digest[:], sample.Mix64(uint64(n)))
 	if noisy {
+		f.Digest[0] ^= 1
 		f.Digest[len(f.Digest)-1] = 1
 		for i, c := range b.noise[random.IntN(len(b.noise))].Coefficients {
 			sum.Coefficients[i] += c
@@ -115,88 +121,153 @@ func (b *blender) blend(n int, noisy bool) fingerprint.Fingerprint {
 	return f
 }
 
-// largeIndex fills an index with blends, and measures it at a hundredth, a tenth and all of its size.
-func largeIndex(ctx context.Context, o *options, sets []realSet) (measures []Measure, err error) {
-	const batch = 10_000
-	queries := o.orQuick(20_000, 200)
-	size := o.flags.Int("fingerprints")
-	if size <= 0 {
-		return nil, nil
+// blends returns count entries from blend first on, or their noisy copies. step is the distance between their numbers.
+func (b *blender) blends(first, count, step int, noisy bool) []fingerprint.Entry {
+	return lists.Tabulate(count, func(i int) fingerprint.Entry {
+		e := fingerprint.Entry{Fingerprint: b.blend(first+i*step, noisy)}
+		e.Name.Index = uint64(first + i*step)
+		e.Content = rand.New(rand.NewPCG(b.seed, e.Name.Index)).Uint64()
+		if noisy {
+			e.Name.Attempt = 1
+			e.Content = ^e.Content
+		}
+		return e
+	})
+}
+
+// searcher is a way to store fingerprints and to search them.
+type searcher interface {
+	add(entries []fingerprint.Entry) error
+	// search returns the number of queries that match a stored fingerprint, and of the searches that were cut short.
+	search(queries []fingerprint.Entry) (found, truncated int, err error)
+}
+
+// trieSearcher is the baseline, which has all fingerprints in memory.
+type trieSearcher struct{ index fingerprint.Index }
+
+func (s *trieSearcher) add(entries []fingerprint.Entry) error {
+	for i := range entries {
+		s.index.Add(&entries[i].Fingerprint, 0)
+	}
+	return nil
+}
+
+func (s *trieSearcher) search(queries []fingerprint.Entry) (found, truncated int, _ error) {
+	for i := range queries {
+		match := s.index.Search(&queries[i].Fingerprint)
+		if match.Found {
+			found++
+		} else if match.Truncated {
+			truncated++
+		}
+	}
+	return found, truncated, nil
+}
+
+// runSearcher has the fingerprints in files, as a server has.
+type runSearcher struct {
+	dir   string
+	files []*os.File
+}
+
+func (s *runSearcher) add(entries []fingerprint.Entry) error {
+	file, err := os.CreateTemp(s.dir, "run-")
+	if err != nil {
+		return err
+	}
+	s.files = append(s.files, file)
+	return errors.Join(os.Remove(file.Name()), fingerprint.WriteRun(file, entries))
+}
+
+func (s *runSearcher) search(queries []fingerprint.Entry) (found, truncated int, _ error) {
+	isQuery := lists.Set(lists.Map(queries, func(e fingerprint.Entry) loop.Name { return e.Name }))
+	batch := fingerprint.NewBatch(slices.Clone(queries), func(loop.Name) bool { return false })
+	for _, file := range s.files {
+		run, err := fingerprint.OpenRun(file)
+		if err == nil {
+			err = batch.Search(run)
+		}
+		if err != nil {
+			return 0, 0, err
+		}
 	}
 
+	_, truncated = batch.Decide(func(d fingerprint.Duplicate) {
+		if !isQuery[d.Kept] {
+			found++
+		}
+	})
+	return found, truncated, nil
+}
+
+// largeIndex fills both kinds of index with blends, and measures them at a hundredth, a tenth and all of their size.
+func largeIndex(ctx context.Context, o *options, sets []realSet) ([]Measure, error) {
+	if o.flags.Int("fingerprints") <= 0 {
+		return nil, nil
+	}
 	b, err := newBlender(o, sets)
 	if err != nil {
 		return nil, err
 	}
 
-	var index fingerprint.Index
+	runs := &runSearcher{dir: o.dir}
+	defer func() {
+		for _, file := range runs.files {
+			file.Close()
+		}
+	}()
+
+	ofRuns, runsErr := measureIndex(ctx, o, b, "runs", runs)
+	ofTries, triesErr := measureIndex(ctx, o, b, "tries", &trieSearcher{})
+	runtime.KeepAlive(sets) // the baseline heap size includes them
+	return append(ofRuns, ofTries...), errors.Join(runsErr, triesErr)
+}
+
+func measureIndex(ctx context.Context, o *options, b *blender, kind string, s searcher) (measures []Measure, _ error) {
+	queries := o.orQuick(20_000, 200)
+	size := o.flags.Int("fingerprints")
 	before := liveHeap()
+	stored := 0
 	addSeconds := 0.0
-	fingerprints := make([]fingerprint.Fingerprint, 0, max(batch, queries))
 	for _, n := range []int{max(1, size/100), max(1, size/10), size} {
-		for index.Len() < n {
-			if err := ctx.Err(); err != nil {
+		for stored < n {
+			// Blend first, so that only the insertions are timed.
+			entries := b.blends(stored, min(fingerprint.MaxRun, n-stored), 1, false)
+			began := processSeconds()
+			if err := errors.Join(ctx.Err(), s.add(entries)); err != nil {
 				return measures, err
 			}
-
-			// Blend a batch first, so that only the insertions are timed.
-			fingerprints = fingerprints[:0]
-			for len(fingerprints) < min(batch, n-index.Len()) {
-				fingerprints = append(fingerprints, b.blend(index.Len()+len(fingerprints), false))
-			}
-
-			began := processSeconds()
-			for i := range fingerprints {
-				index.Add(&fingerprints[i], 0)
-			}
 			addSeconds += processSeconds() - began
+			stored += len(entries)
 		}
 
 		add := func(name string, value float64, unit string) {
-			measures = append(measures, Measure{
-				Name:  fmt.Sprintf("duplicates/index/%d/%s", n, name),
-				Value: value,
-				Unit:  unit,
-			})
+			measures = append(measures, Measure{Name: fmt.Sprintf("duplicates/%s/%d/%s", kind, n, name), Value: value, Unit: unit})
 		}
 		add("memory", (liveHeap()-before)/(1<<20), "MiB")
 		add("build", addSeconds, "CPU s")
 
 		// Search for blends that are not in the index.
-		fingerprints = fingerprints[:0]
-		for len(fingerprints) < queries {
-			fingerprints = append(fingerprints, b.blend(size+len(fingerprints), false))
-		}
-
+		absent := b.blends(size, queries, 1, false)
 		began := processSeconds()
-		truncated := 0
-		for i := range fingerprints {
-			if index.Search(&fingerprints[i]).Truncated {
-				truncated++
-			}
+		_, truncated, err := s.search(absent)
+		if err != nil {
+			return measures, err
 		}
-
 		add("search", 1e6*(processSeconds()-began)/float64(queries), "CPU µs")
 		add("truncated", 100*float64(truncated)/float64(queries), "%")
 
-		// Measure recall on noisy copies of indexed blends. Brute force would find every copy that matches its
-		// original.
-		matching := 0
-		found := 0
-		for i := range queries {
-			original := b.blend(i*n/queries, false)
-			noisy := b.blend(i*n/queries, true)
-			if noisy.Matches(&original) {
-				matching++
-				if index.Search(&noisy).Found {
-					found++
-				}
-			}
+		// Measure recall on noisy copies of indexed blends. Brute force would find every copy that matches its original.
+		copies := slices.DeleteFunc(b.blends(0, min(n, queries), max(1, n/queries), true), func(e fingerprint.Entry) bool {
+			original := b.blend(int(e.Name.Index), false)
+			return !e.Matches(&original)
+		})
+		found, _, err := s.search(copies)
+		if err != nil {
+			return measures, err
 		}
-		add("found", 100*float64(found)/float64(matching), "% of brute force")
+		add("found", 100*float64(found)/float64(len(copies)), "% of brute force")
 	}
-
-	runtime.KeepAlive(sets) // the baseline heap size includes them
 	return measures, nil
 }
 

@@ -1,7 +1,11 @@
 package leader
 
 import (
+	"encoding/binary"
+	"errors"
 	"fmt"
+	"iter"
+	"slices"
 
 	"hone/coordinator/state"
 	"hone/internal/lists"
@@ -58,32 +62,23 @@ func passOf(s *state.State, campaign *state.Campaign) *DedupPass {
 	return p
 }
 
-// Deduplicator performs the passes of one campaign, and keeps the index of its kept samples between them. It does not
-// use the Leader, so it needs no lock. The zero value is ready. A pass is:
+// Deduplicator performs one pass. It does not use the Leader, so it needs no lock. Call Check, and then Next and Recorded
+// until the command has no More.
 //
-//	Begin; Keep for each sample of Pass.Kept, if Begin asks for them; Check for each sample of Pass.Unchecked, in the
-//	order of loop.FingerprintQuery; then Next and Recorded, until the command has no More.
-//
-// A pass may be abandoned at any point. The next one then rebuilds the index.
+// A pass may be abandoned at any point. The next one finds the samples that it had kept in the index, and keeps them.
 type Deduplicator struct {
-	index fingerprint.Index
-	// byContent has the IDs of the kept samples, by a prefix of their digest. It finds identical samples whose
-	// fingerprints differ, because the gate's version or parameters changed.
-	byContent map[contentKey]uint64
-	// The fingerprint index knows a sample by a 64-bit ID. groups lists the distinct sample names with Index set to 0,
-	// and positions is its inverse. An ID is position*loop.MaxQuota + Name.Index.
+	pass  *DedupPass
+	index *RunIndex
+	// BatchSize is the number of samples that are checked together. Each batch becomes a run.
+	BatchSize int
+
+	// A match knows a sample by a 64-bit ID. groups lists the distinct sample names with Index set to 0, and positions is
+	// its inverse. An ID is position*loop.MaxQuota + Name.Index.
 	groups    []loop.Name
 	positions map[loop.Name]uint64
-	// If complete is set, the last pass was recorded in full. The index then holds the samples that were kept up to the
-	// sequence checked, and some that were withdrawn since. lastRevoke starts as the pass's, and then follows the
-	// withdrawals that the pass itself makes.
-	complete            bool
-	checked, lastRevoke uint64
+	// lastRevoke starts as the pass's, and then follows the withdrawals that the pass itself makes.
+	lastRevoke uint64
 
-	// olderTexts counts the kept text samples that version 1 of the duplicates gate hashed.
-	olderTexts int
-
-	pass  *DedupPass
 	stats PassStats
 	// found lists the duplicates that are not yet recorded, and bySplit counts all duplicates of the pass.
 	found   []match
@@ -92,13 +87,25 @@ type Deduplicator struct {
 	inLastCommand int
 }
 
-// contentKey is a prefix of a sample's digest. Two of 50 million samples share one with a probability below 1e-4, and
-// one of them is then generated again.
-type contentKey [8]byte
+// NewDeduplicator begins a pass.
+func NewDeduplicator(pass *DedupPass, index *RunIndex) *Deduplicator {
+	return &Deduplicator{
+		pass:       pass,
+		index:      index,
+		BatchSize:  fingerprint.MaxRun,
+		positions:  map[loop.Name]uint64{},
+		lastRevoke: pass.lastRevoke,
+		bySplit:    map[split]uint64{},
+	}
+}
 
-// PassStats counts the samples of a pass. Truncated counts the searches that reached their step limit. If the pass
-// checks texts that version 2 of the gate hashed, OlderTexts is the number of indexed texts that version 1 hashed.
-type PassStats struct{ Checked, Duplicates, Truncated, OlderTexts int }
+// PassStats counts the samples of a pass. Truncated counts the searches that left out part of a dense cluster. If the
+// pass checks texts that a later version of the gate hashed, OlderTexts is the number of indexed texts that version 1
+// hashed. Rebuilt is set if the index had to be rebuilt.
+type PassStats struct {
+	Checked, Duplicates, Truncated, OlderTexts int
+	Rebuilt                                    bool
+}
 
 // match is the compact form of a Duplicate: a collapsed generator may produce millions.
 type match struct {
@@ -123,88 +130,117 @@ func (d *Duplicate) Reason() string {
 	return fmt.Sprintf("a near duplicate of %s: %d of %d bits differ", d.Kept.Key(), d.Distance, fingerprint.HashBits)
 }
 
-// Begin starts a pass. It reports whether the index must be rebuilt from DedupPass.Kept, as in a new term. withdrawn
-// reports whether a sample is no longer committed; such a sample matches nothing.
-func (d *Deduplicator) Begin(p *DedupPass, withdrawn func(loop.Name) bool) (rebuild bool) {
-	if !d.complete || d.checked != p.Kept.Through {
-		*d = Deduplicator{positions: map[loop.Name]uint64{}, byContent: map[contentKey]uint64{}}
-		rebuild = p.Kept.Through > 0
-	}
+// Fingerprints yields the samples that a query selects, in its order. An error is the last item.
+type Fingerprints func(loop.FingerprintQuery) iter.Seq2[loop.Fingerprinted, error]
 
-	d.lastRevoke = p.lastRevoke
-	d.index.Removed = func(id uint64) bool { return withdrawn(d.name(id)) }
-	d.complete = false
-	d.pass = p
-	d.stats = PassStats{}
-	d.found = nil
-	d.bySplit = map[split]uint64{}
-	return rebuild
+// Check finds the duplicates among the unchecked samples, and adds the others to the index. It first rebuilds the
+// index if that lacks kept samples.
+func (d *Deduplicator) Check(samples Fingerprints) error {
+	if index := d.index.Store.Index(); index.Through < d.pass.Kept.Through {
+		d.stats.Rebuilt = true
+		if err := d.index.discard(&index); err != nil {
+			return err
+		}
+
+		keepAll := func(_ *state.DuplicateIndex, batch []fingerprint.Entry) ([]fingerprint.Entry, error) {
+			return batch, nil
+		}
+		if err := d.addToIndex(samples, d.pass.Kept, keepAll); err != nil {
+			return err
+		}
+	}
+	return d.addToIndex(samples, d.pass.Unchecked, d.checkBatch)
 }
 
-// Keep adds a sample that an earlier pass kept.
-func (d *Deduplicator) Keep(sample loop.Fingerprinted) error {
-	f, err := fingerprint.Decode(sample.Fingerprint)
-	if err != nil {
-		return fmt.Errorf("sample %s: %w", sample.Name.Key(), err)
+// addToIndex reads samples in batches, and stores those that keep returns. The last batch completes the index up to the
+// end of the query.
+func (d *Deduplicator) addToIndex(
+	samples Fingerprints,
+	q loop.FingerprintQuery,
+	keep func(*state.DuplicateIndex, []fingerprint.Entry) ([]fingerprint.Entry, error),
+) error {
+	var batch []fingerprint.Entry
+	expected := d.index.Store.Index().Updates
+	flush := func(isLast bool) error {
+		// A purge may have found a damaged run, and discarded what earlier batches had added.
+		index := d.index.Store.Index()
+		if index.Updates != expected || index.Through < q.After {
+			return errIndexChanged
+		}
+		expected++
+
+		kept, err := keep(&index, batch)
+		if err != nil {
+			return err
+		}
+
+		batch = batch[:0]
+		if isLast {
+			return d.index.add(&index, kept, q.Through)
+		}
+		return d.index.add(&index, kept, index.Through)
 	}
-	d.keep(&f, &sample)
-	return nil
+
+	var previous loop.Name
+	for sample, err := range samples(q) {
+		if err != nil {
+			return err
+		}
+		f, err := fingerprint.Decode(sample.Fingerprint)
+		if err != nil {
+			return fmt.Errorf("sample %s: %w", sample.Name.Key(), err)
+		}
+		if sample.Name == previous {
+			return fmt.Errorf("the view lists sample %s twice", sample.Name.Key())
+		}
+		previous = sample.Name
+
+		if len(batch) == d.BatchSize {
+			if err := flush(false); err != nil {
+				return err
+			}
+		}
+		content := binary.BigEndian.Uint64(sample.Digest[:])
+		batch = append(batch, fingerprint.Entry{Fingerprint: f, Name: sample.Name, Content: content})
+	}
+	return flush(true)
 }
 
-// keep adds a sample to the index and to byContent.
-func (d *Deduplicator) keep(f *fingerprint.Fingerprint, sample *loop.Fingerprinted) {
-	id := d.id(sample.Name)
-	d.index.Add(f, id)
-	if !sample.Digest.IsZero() {
-		d.byContent[contentKey(sample.Digest[:])] = id
+var errIndexChanged = errors.New("a purge has changed the index meanwhile")
+
+// checkBatch notes the duplicates of a batch, and returns the samples to add to the index.
+func (d *Deduplicator) checkBatch(index *state.DuplicateIndex, entries []fingerprint.Entry) ([]fingerprint.Entry, error) {
+	d.stats.Checked += len(entries)
+	hasNewerTexts := slices.ContainsFunc(entries, func(e fingerprint.Entry) bool { return e.Tone == fingerprint.TextTone })
+
+	batch := fingerprint.NewBatch(entries, d.index.Withdrawn)
+	olderTexts := 0
+	for _, run := range index.Runs {
+		err := d.index.read(index, run, func(opened *fingerprint.Run) error {
+			olderTexts += opened.OlderTexts
+			return batch.Search(opened)
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	if hasNewerTexts {
+		d.stats.OlderTexts = olderTexts
 	}
 
-	// Only a text that version 1 of the gate hashed has a near-duplicate hash but no tone.
-	if f.Near && f.Tone == (fingerprint.Tone{}) {
-		d.olderTexts++
-	}
-}
-
-// Check keeps a sample, unless it matches one that is already kept.
-func (d *Deduplicator) Check(sample loop.Fingerprinted) error {
-	hashes, err := fingerprint.Decode(sample.Fingerprint)
-	if err != nil {
-		return fmt.Errorf("sample %s: %w", sample.Name.Key(), err)
-	}
-
-	d.stats.Checked++
-	if hashes.Tone == fingerprint.TextTone { // a text that version 2 of the gate hashed
-		d.stats.OlderTexts = d.olderTexts
-	}
-
-	result := d.index.Search(&hashes)
-	if id, found := d.byContent[contentKey(sample.Digest[:])]; found && !d.index.Removed(id) {
-		result = fingerprint.Match{Found: true, ID: id, Exact: true}
-	}
-	if result.Truncated {
-		d.stats.Truncated++
-	}
-	if !result.Found {
-		d.keep(&hashes, &sample)
-		return nil
-	}
-	if result.ID == d.id(sample.Name) {
-		return fmt.Errorf("the view lists sample %s twice", sample.Name.Key())
-	}
-
-	d.stats.Duplicates++
-	d.found = append(d.found, match{
-		sample:   d.id(sample.Name),
-		kept:     result.ID,
-		distance: uint8(result.Distance),
-		exact:    result.Exact,
+	fresh, truncated := batch.Decide(func(duplicate fingerprint.Duplicate) {
+		d.stats.Duplicates++
+		d.bySplit[split{duplicate.Name.Round, duplicate.Name.Domain}]++
+		d.found = append(d.found, match{
+			sample:   d.id(duplicate.Name),
+			kept:     d.id(duplicate.Kept),
+			distance: uint8(duplicate.Distance),
+			exact:    duplicate.Exact,
+		})
 	})
-	d.bySplit[split{sample.Name.Round, sample.Name.Domain}]++
-	return nil
+	d.stats.Truncated += truncated
+	return fresh, nil
 }
-
-// Len returns the number of fingerprints in the index.
-func (d *Deduplicator) Len() int { return d.index.Len() }
 
 // Stats returns the counts of the current pass.
 func (d *Deduplicator) Stats() PassStats { return d.stats }
@@ -229,14 +265,9 @@ func (d *Deduplicator) Next(limit int) (state.Deduplicate, []Duplicate) {
 }
 
 // Recorded notes that a command from Next was applied.
-func (d *Deduplicator) Recorded(command *state.Deduplicate, event state.Deduplicated) {
+func (d *Deduplicator) Recorded(event state.Deduplicated) {
 	d.found = d.found[d.inLastCommand:]
 	d.lastRevoke = event.LastRevoke
-	if !command.More {
-		d.complete = true
-		d.checked = command.Through
-		d.found = nil
-	}
 }
 
 // collapseReason returns the reason to pause the campaign, or "". It is paused if several samples, and more than half,
@@ -260,7 +291,7 @@ func (d *Deduplicator) duplicate(m match) Duplicate {
 	return Duplicate{Name: d.name(m.sample), Kept: d.name(m.kept), Exact: m.exact, Distance: int(m.distance)}
 }
 
-// id packs a sample's name into an ID for the index, and name unpacks it: see Deduplicator.groups.
+// id packs a sample's name into an ID, and name unpacks it: see Deduplicator.groups.
 func (d *Deduplicator) id(name loop.Name) uint64 {
 	group := name
 	group.Index = 0

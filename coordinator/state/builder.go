@@ -207,6 +207,9 @@ func (b *builder) addCampaign(r *campaignRecord) error {
 	if r.Deduplication != nil {
 		b.campaign.deduplication = *r.Deduplication
 	}
+	if r.DuplicateIndex != nil {
+		b.s.setDuplicateIndex(b.campaign, *r.DuplicateIndex)
+	}
 	if r.Streak != nil {
 		b.campaign.streak = *r.Streak
 	}

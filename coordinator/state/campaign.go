@@ -34,8 +34,9 @@ type campaign struct {
 	createdAt int64
 	from      *DatasetName // see CreateCampaign
 	// lastRevoke is the catalogue sequence at which a committed sample was last taken back, or 0.
-	lastRevoke    uint64
-	deduplication Deduplication
+	lastRevoke     uint64
+	deduplication  Deduplication
+	duplicateIndex DuplicateIndex
 	// rounds has round n at index n-1.
 	rounds []*round
 	// proposals holds every proposal made; only the last can be pending.

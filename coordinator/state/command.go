@@ -72,6 +72,8 @@ type Command struct {
 	ChangeAssets      *loop.AssetChange  `cbor:"70,keyasint,omitempty"`
 	PutCode           *PutCode           `cbor:"80,keyasint,omitempty"`
 	RecordAlerts      *RecordAlerts      `cbor:"81,keyasint,omitempty"`
+	UpdateIndex       *UpdateIndex       `cbor:"82,keyasint,omitempty"`
+	RecordDigest      *RecordDigest      `cbor:"83,keyasint,omitempty"`
 }
 
 // PutSpace stores the next version of a space. If the content equals the latest version's, ignoring version number and

@@ -218,6 +218,7 @@ func (s *State) removeCampaign(name string) {
 	c.review = reviewState{}
 	c.streak = rejectionStreak{}
 	c.deduplication = Deduplication{}
+	s.setDuplicateIndex(c, DuplicateIndex{})
 	// Advancing the steering version makes a delayed command stale (C10).
 	c.steered = Steered{To: Closed, At: s.logTime, Advances: c.steered.Advances + 1}
 	c.deleted = true

@@ -63,3 +63,28 @@ func TestARetriedPassForDuplicatesIsStale(t *testing.T) {
 
 	wantRefused(t, s, Stale, pass)
 }
+
+// C18, C28.
+func TestTheIndexOfDuplicatesReferencesOnlyItsPresentRuns(t *testing.T) {
+	s, pass := withUncheckedSamples(t, 2)
+	mustApply[VersionRaised](t, s, raise(StoredIndex))
+	first := Run{Key: object("parts", 1, "first", 1).Key, Samples: 1}
+	second := Run{Key: object("parts", 1, "second", 2).Key, Samples: 2}
+	addFirst := Command{UpdateIndex: &UpdateIndex{Campaign: "c", Added: &first}}
+	through := pass.Deduplicate.Through
+
+	mustApply[Configured](t, s, addFirst)
+	mustApply[Configured](t, s, Command{UpdateIndex: &UpdateIndex{
+		Campaign: "c", Updates: 1, Removed: []Run{first}, Added: &second, Through: through,
+	}})
+
+	for _, s := range andRestored(t, s) {
+		wantSlice(t, "runs", s.DuplicateIndex("c").Runs, []Run{second})
+		wantEqual(t, "through", s.DuplicateIndex("c").Through, through)
+		wantSlice(t, "references", []bool{s.References(first.Key), s.References(second.Key)}, []bool{false, true})
+	}
+
+	wantRefused(t, s, Stale, addFirst)
+	mustApply[EpochRaised](t, s, closeEpoch(1))
+	wantRefused(t, s, EpochClosed, Command{UpdateIndex: &UpdateIndex{Campaign: "c", Updates: 2, Added: &first}})
+}

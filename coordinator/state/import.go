@@ -109,7 +109,7 @@ func (s *State) checkImport(c *Import, versions []*DatasetVersion) *Refused {
 	if _, ok := s.Space(c.Space, 0); !ok { // 0 is the latest version
 		return notFound("space", c.Space)
 	}
-	if rejection := s.admitObject("manifest", &c.Manifest); rejection != nil {
+	if rejection := s.admitWholeManifest(&c.Manifest); rejection != nil {
 		return rejection
 	}
 	if rejection := s.admitObject("addresses", &c.Addresses); rejection != nil {

@@ -32,7 +32,7 @@ func (s *State) publish(c *Publish) Event {
 			continue
 		}
 
-		if v.Manifest.Digest == c.Manifest.Digest && v.Campaign == c.Campaign {
+		if isSameManifest(&v.Manifest, &c.Manifest) && v.Campaign == c.Campaign {
 			return v.publishedEvent(true)
 		}
 		return *refused(Conflict, "version", "%s@%d is published with other content", c.Name, c.Version)
@@ -260,7 +260,7 @@ func (s *State) checkPublish(c *Publish, latest int) *Refused {
 // admitManifest is admitObject for a version's manifest, which may be a delta.
 func (s *State) admitManifest(c *Publish) *Refused {
 	if c.Base == 0 {
-		return s.admitObject("manifest", &c.Manifest)
+		return s.admitWholeManifest(&c.Manifest)
 	}
 
 	base := DatasetName{c.Name, c.Base}

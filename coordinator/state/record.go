@@ -71,12 +71,13 @@ type campaignRecord struct {
 	At            int64          `cbor:"5,keyasint"`
 	LastRevoke    uint64         `cbor:"6,keyasint"`
 	// The following fields are omitted while they are unused, which matches snapshots that predate them.
-	Steered       *Steered         `cbor:"7,keyasint,omitempty"`
-	Amendments    []Amendment      `cbor:"8,keyasint,omitempty"`
-	Meters        *metersRecord    `cbor:"9,keyasint,omitempty"`
-	Streak        *rejectionStreak `cbor:"10,keyasint,omitempty"`
-	Deduplication *Deduplication   `cbor:"14,keyasint,omitempty"`
-	From          *DatasetName     `cbor:"15,keyasint,omitempty"`
+	Steered        *Steered         `cbor:"7,keyasint,omitempty"`
+	Amendments     []Amendment      `cbor:"8,keyasint,omitempty"`
+	Meters         *metersRecord    `cbor:"9,keyasint,omitempty"`
+	Streak         *rejectionStreak `cbor:"10,keyasint,omitempty"`
+	Deduplication  *Deduplication   `cbor:"14,keyasint,omitempty"`
+	From           *DatasetName     `cbor:"15,keyasint,omitempty"`
+	DuplicateIndex *DuplicateIndex  `cbor:"16,keyasint,omitempty"`
 }
 
 // metersRecord is a campaign's total usage and the per-connection readings that are still kept.

@@ -264,6 +264,9 @@ func (e *emitter) campaign(c *campaign) {
 	if c.deduplication != (Deduplication{}) {
 		r.Deduplication = &c.deduplication
 	}
+	if c.duplicateIndex.Updates > 0 {
+		r.DuplicateIndex = &c.duplicateIndex
+	}
 
 	e.put(&record{Campaign: r})
 	for _, r := range c.rounds {

@@ -220,6 +220,10 @@ func (s *State) apply(c *Command) Event {
 		return s.purge(c.Purge)
 	case c.Compact != nil:
 		return s.compact(c.Compact)
+	case c.UpdateIndex != nil:
+		return s.updateIndex(c.UpdateIndex)
+	case c.RecordDigest != nil:
+		return s.recordDigest(c.RecordDigest)
 	case c.VoidOutcomes != nil:
 		return s.voidOutcomes(c.VoidOutcomes)
 	case c.FinishRank != nil:

@@ -165,6 +165,12 @@ const (
 	QueueingLabels = 11
 	// Alerting adds RecordAlerts, the records of alerts in snapshots, and Space.FailureLimits.
 	Alerting = 11
+	// StoredIndex adds UpdateIndex, and the index of duplicates in snapshots.
+	StoredIndex = 11
+	// CompressedManifests adds manifests and address objects that are stored compressed.
+	CompressedManifests = 11
+	// DeferredDigests adds RecordDigest, and versions that are published without the digest of their manifest.
+	DeferredDigests = 11
 
 	// LatestVersion is the latest version that this build supports.
 	LatestVersion = 11
@@ -342,6 +348,12 @@ func (c *Command) operationVersion() int {
 	// Version 11.
 	case c.RecordAlerts != nil:
 		return Alerting
+	case c.UpdateIndex != nil:
+		return StoredIndex
+	case c.RecordDigest != nil:
+		return DeferredDigests
+	case c.Import != nil && isCompressed(&c.Import.Manifest):
+		return CompressedManifests
 	case c.RequestLabels != nil && c.RequestLabels.hasQueueFields(),
 		c.Import != nil && (c.Import.Lifetime != 0 || c.Import.AnswersOf != ""):
 		return QueueingLabels
@@ -617,6 +629,10 @@ func hasSignal(c loop.Component) bool { return c.Signal != "" }
 
 func (c *Publish) requiredVersion() int {
 	switch {
+	case isCompressed(&c.Manifest):
+		return CompressedManifests
+	case c.Base != 0 && c.Manifest.Key != "" && c.Manifest.Digest.IsZero():
+		return DeferredDigests
 	case c.Shared != nil:
 		return SharedSelections
 	case c.Base == BaseRevised, c.Checked:

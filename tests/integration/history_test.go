@@ -176,6 +176,7 @@ func (h *history) apply(c *state.Command) {
 			h.published[name] = *c.Publish
 		}
 	case c.PutPolicy != nil, c.RegisterGenerator != nil, c.NoteTraining != nil, c.RecordAlerts != nil:
+	case c.UpdateIndex != nil, c.RecordDigest != nil:
 	case c.Compact != nil: // changes nothing that counts, only where its rows stand
 		if h.admits(&c.Compact.Part) {
 			h.merged[c.Compact.Part.Key] = true

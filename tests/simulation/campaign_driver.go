@@ -22,7 +22,8 @@ type campaignDriver struct {
 	reconciler *leader.Reconciler
 	// busy is set while a step is running or scheduled; changed is set if the campaign has changed since.
 	busy, changed bool
-	duplicates    leader.Deduplicator
+	duplicates    *leader.Deduplicator
+	runs          leader.MemoryRuns
 }
 
 // wakeDriver tells a campaign's driver that the campaign has changed. It creates the driver on first use.

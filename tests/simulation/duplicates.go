@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
+	"iter"
 	"slices"
 
 	"hone/coordinator/leader"
@@ -57,24 +58,26 @@ func (c *campaignDriver) deduplicate(pass *leader.DedupPass) {
 			return
 		}
 
-		scan := func(q loop.FingerprintQuery, do func(loop.Fingerprinted) error) {
-			for _, x := range t.w.fingerprints(t.n.view, q) {
-				err := do(loop.Fingerprinted{Name: x.row.sample.name, Fingerprint: []byte(x.row.fingerprint)})
-				if err != nil {
-					violation("C28: %v", err)
+		fingerprints := func(q loop.FingerprintQuery) iter.Seq2[loop.Fingerprinted, error] {
+			return func(yield func(loop.Fingerprinted, error) bool) {
+				for _, x := range t.w.fingerprints(t.n.view, q) {
+					if !yield(loop.Fingerprinted{Name: x.row.sample.name, Fingerprint: []byte(x.row.fingerprint)}, nil) {
+						return
+					}
 				}
 			}
 		}
 
 		// State classifies a committed sample as a duplicate delivery, so any other class means that it is gone.
 		isGone := func(name loop.Name) bool { return t.n.state.Classify(c.name, name) != state.JudgedDuplicate }
-		mustRebuild := c.duplicates.Begin(pass, isGone)
-		if mustRebuild {
-			t.w.cover("an index of fingerprints is rebuilt", true)
-			scan(pass.Kept, c.duplicates.Keep)
+		c.duplicates = leader.NewDeduplicator(pass, &leader.RunIndex{Campaign: c.name, Store: &c.runs, Withdrawn: isGone})
+		c.duplicates.BatchSize = 8 // so that a pass has several
+		if err := c.duplicates.Check(fingerprints); err != nil {
+			violation("C28: %v", err)
 		}
+
+		t.w.cover("an index of fingerprints is rebuilt", c.duplicates.Stats().Rebuilt)
 		t.w.cover("a partly recorded pass is continued", t.n.state.Deduplication(c.name).Partial != 0)
-		scan(pass.Unchecked, c.duplicates.Check)
 		c.rejectDuplicates()
 	})
 }
@@ -107,7 +110,7 @@ func (c *campaignDriver) rejectDuplicates() {
 			applied, ok := event.(state.Deduplicated)
 			stillLeads := t.n.term == t
 			if ok && err == nil && stillLeads {
-				c.duplicates.Recorded(&command, applied)
+				c.duplicates.Recorded(applied)
 				if command.More {
 					t.after(t.w.between(0, maxStepDelay), "rejects more duplicates", c.rejectDuplicates)
 					return

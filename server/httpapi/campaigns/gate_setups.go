@@ -53,6 +53,14 @@ func (c *routes) pinGates(
 			if ok {
 				return kept, nil
 			}
+
+			// A reference pins the digest of its manifest. findReference reports a version that does not exist.
+			if d, err := c.DatasetVersion(ctx, name, version); err == nil {
+				if err := c.Coordinator.CompleteDigest(ctx, &d); err != nil {
+					return r, err
+				}
+				version = d.Version
+			}
 			c.View(ctx, func(s *state.State) { r, err = findReference(s, campaign, name, version) })
 			return r, err
 		})
@@ -103,6 +111,9 @@ func findReference(s *state.State, campaign *loop.Campaign, name string, version
 	}
 
 	r := d.Reference()
+	if d.AwaitsDigest() { // the leader has changed since it was computed
+		return r, fmt.Errorf("the digest of %s is not recorded yet: %w", r, loop.ErrUnavailable)
+	}
 
 	// A campaign may keep a retired reference that it already has, but not get a new one.
 	if d.Retired != nil && !slices.Contains(referencesOf(s.Gating(campaign.Name)), r) {

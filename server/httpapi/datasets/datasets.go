@@ -180,6 +180,9 @@ func advisory(d *state.DatasetVersion) string {
 
 func (c *routes) showDataset(ctx context.Context, in *DatasetPath) (api.Dataset, error) {
 	d, err := c.DatasetVersion(ctx, in.Name, in.Version)
+	if err == nil {
+		err = c.Coordinator.CompleteDigest(ctx, &d)
+	}
 	return c.describeDataset(ctx, &d), err
 }
 

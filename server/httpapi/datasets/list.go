@@ -30,7 +30,6 @@ func (c *routes) list(
 		return api.DatasetList{}, err
 	}
 
-	var out api.DatasetList
 	c.View(ctx, func(s *state.State) {
 		versions := findVersions(s)
 		for i := range versions {
@@ -38,9 +37,15 @@ func (c *routes) list(
 				page.Add(d)
 			}
 		}
-		out.Datasets = lists.Map(page.Entries(), datasetDescriber(s))
 	})
-	out.Total = page.Total
+
+	entries := page.Entries()
+	if err := c.Coordinator.CompleteDigests(ctx, entries); err != nil {
+		return api.DatasetList{}, err
+	}
+
+	out := api.DatasetList{Total: page.Total}
+	c.View(ctx, func(s *state.State) { out.Datasets = lists.Map(entries, datasetDescriber(s)) })
 	return out, nil
 }
 

@@ -20,7 +20,7 @@ type manifestRequest struct {
 
 // manifest sends the bytes that hash to the version's digest, or only the rows that the version appends to a base.
 func (c *routes) manifest(ctx context.Context, in *manifestRequest) (*huma.StreamResponse, error) {
-	d, err := c.ReadableVersion(ctx, in.Name, in.Version)
+	d, err := c.VersionWithDigest(ctx, in.Name, in.Version)
 	if err != nil {
 		return nil, err
 	}

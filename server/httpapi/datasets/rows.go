@@ -32,7 +32,7 @@ type rowsRequest struct {
 // its scenario (I4), so it is recomputed, even for a revoked sample. Only the scenarios of imported samples come
 // from the view, which keeps all that are not erased.
 func (c *routes) rows(ctx context.Context, in *rowsRequest) (*huma.StreamResponse, error) {
-	d, err := c.ReadableVersion(ctx, in.Name, in.Version)
+	d, err := c.VersionWithDigest(ctx, in.Name, in.Version)
 	if err != nil {
 		return nil, err
 	}

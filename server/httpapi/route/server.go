@@ -129,6 +129,15 @@ func (c *Server) ReadableVersion(ctx context.Context, name string, version int) 
 	return d, err
 }
 
+// VersionWithDigest is like [Server.ReadableVersion], for a request that needs the digest of the manifest (C26).
+func (c *Server) VersionWithDigest(ctx context.Context, name string, version int) (state.DatasetVersion, error) {
+	d, err := c.ReadableVersion(ctx, name, version)
+	if err == nil {
+		err = c.Coordinator.CompleteDigest(ctx, &d)
+	}
+	return d, err
+}
+
 // Scenarios returns the scenarios of a campaign's samples in a version of its space, as far as the caller may see them.
 func (c *Server) Scenarios(ctx context.Context, campaign string, spaceVersion int) *coordinator.Scenarios {
 	view := func(read func(*state.State)) { c.View(ctx, read) }

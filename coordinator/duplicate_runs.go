@@ -1,0 +1,101 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+
+	"hone/coordinator/leader"
+	"hone/coordinator/state"
+	"hone/loop"
+	"hone/media/quality/fingerprint"
+)
+
+// Runs is an optional extension of [PartWriter], which stores the index of duplicates (C28). Package lake implements it.
+type Runs interface {
+	PutRun(ctx context.Context, epoch uint64, samples int64, write func(io.Writer) error) (loop.Object, error)
+	// OpenRun does not verify the object, whose pages have checksums.
+	OpenRun(ctx context.Context, key string) (*os.File, error)
+}
+
+// runIndex returns a campaign's index of duplicates. It is in the lake, or in memory while the cluster's encoding
+// version has no such index.
+func (t *term) runIndex(ctx context.Context, campaign string, memory *leader.MemoryRuns) *leader.RunIndex {
+	index := &leader.RunIndex{Campaign: campaign, Store: memory}
+	index.Withdrawn = func(name loop.Name) (withdrawn bool) {
+		t.node.View(func(s *state.State) { withdrawn = !isCommitted(s, campaign, name) })
+		return withdrawn
+	}
+
+	if runs, ok := t.options.Parts.(Runs); ok && t.node.EncodingVersion() >= state.StoredIndex {
+		index.Store = &lakeRuns{t: t, ctx: ctx, campaign: campaign, lake: runs}
+		*memory = leader.MemoryRuns{}
+	}
+	return index
+}
+
+// lakeRuns is a leader.RunStore whose runs are in the lake, and are listed in the state.
+type lakeRuns struct {
+	t        *term
+	ctx      context.Context
+	campaign string
+	lake     Runs
+}
+
+func (r *lakeRuns) Index() (index state.DuplicateIndex) {
+	r.t.node.View(func(s *state.State) { index = s.DuplicateIndex(r.campaign) })
+	return index
+}
+
+func (r *lakeRuns) Read(run state.Run, read func(io.ReaderAt) error) error {
+	if err := r.ctx.Err(); err != nil {
+		return err
+	}
+
+	file, err := r.lake.OpenRun(r.ctx, run.Key)
+	if errors.Is(err, fs.ErrNotExist) {
+		return fingerprint.ErrDamagedRun
+	} else if err != nil {
+		return err
+	}
+	defer file.Close()
+	return read(file)
+}
+
+func (r *lakeRuns) Update(command state.UpdateIndex, entries func() []fingerprint.Entry) error {
+	_, err := r.t.node.ProposePut(r.ctx, func(epoch uint64) (state.Command, error) {
+		attempt := command
+		added := entries()
+		if len(added) == 0 {
+			return state.Command{UpdateIndex: &attempt}, nil
+		}
+
+		write := func(w io.Writer) error { return fingerprint.WriteRun(w, added) }
+		object, err := r.lake.PutRun(r.ctx, epoch, int64(len(added)), write)
+		attempt.Added = &state.Run{Key: object.Key, Samples: len(added)}
+		return state.Command{UpdateIndex: &attempt}, err
+	})
+	return err
+}
+
+// rewriteIndexes removes the fingerprints of erased samples from the indexes of duplicates. It removes those of all
+// withdrawn samples, which may be about the same person.
+func (p *purge) rewriteIndexes(ctx context.Context) error {
+	if !p.hasErasure {
+		return nil
+	}
+
+	var campaigns []state.Campaign
+	p.t.node.View(func(s *state.State) { campaigns = s.Campaigns() })
+	for i := range campaigns {
+		if campaigns[i].LastRevoke == 0 {
+			continue
+		}
+		if err := p.t.runIndex(ctx, campaigns[i].Campaign.Name, &leader.MemoryRuns{}).DropWithdrawn(); err != nil {
+			return err
+		}
+	}
+	return nil
+}

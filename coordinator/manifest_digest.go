@@ -1,0 +1,98 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"hone/coordinator/state"
+	"hone/loop"
+)
+
+// A delta of a large version is published without the digest of its manifest, which would cost a pass over all its rows
+// (C26). Whatever shows or uses that digest first calls CompleteDigest.
+
+// defaultDigestRows is the default of Options.DigestRows. Hashing that many takes about 0.1 s.
+const defaultDigestRows = 1 << 17
+
+// hashTimePerRow estimates how long computing a manifest's digest takes.
+const hashTimePerRow = time.Microsecond
+
+// errDamagedManifest means that a version's manifest or addresses cannot be read from the lake.
+var errDamagedManifest = errors.New("damaged manifest")
+
+// CompleteDigest gives v the digest and size of its manifest, if it lacks them. The leader computes them once, even if
+// the caller gives up meanwhile, and records them. Another node computes them each time.
+func (c *Coordinator) CompleteDigest(ctx context.Context, v *state.DatasetVersion) error {
+	if !v.AwaitsDigest() {
+		return nil
+	}
+	if t, err := c.currentTerm(); err == nil {
+		ctx = t.ctx
+	}
+
+	manifest, err, _ := c.hashing.Do(v.Manifest.Key, func() (any, error) { return c.computeDigest(ctx, v) })
+	if err != nil {
+		return fmt.Errorf("compute the digest of %s@%d: %w", v.Name, v.Version, err)
+	}
+	v.Manifest = manifest.(loop.Object)
+	return nil
+}
+
+func (c *Coordinator) computeDigest(ctx context.Context, v *state.DatasetVersion) (loop.Object, error) {
+	var current state.DatasetVersion
+	c.node.View(func(s *state.State) { current, _ = s.Dataset(v.Name, v.Version) })
+	if !current.Manifest.Digest.IsZero() {
+		return current.Manifest, nil
+	}
+
+	manifest, isIntact, err := c.options.Parts.(DeltaWriter).HashManifest(ctx, v.Manifest, v.Addresses.Key)
+	if err != nil {
+		return manifest, err
+	}
+	if !isIntact {
+		c.damagedManifests.Store(v.Campaign, true)
+		return manifest, fmt.Errorf("%w: %w", errDamagedManifest, loop.Conflict("lake",
+			"the manifest of %[1]s@%[2]d is missing or damaged; restore the lake's folder manifests, "+
+				"or run: hone dataset publish NAME --from %[1]s@%[2]d", v.Name, v.Version))
+	}
+
+	// The result is right even if it cannot be recorded.
+	if t, err := c.currentTerm(); err == nil {
+		command := &state.RecordDigest{Name: v.Name, Version: v.Version, Manifest: manifest}
+		if _, err := c.node.Propose(t.ctx, state.Command{RecordDigest: command}); err != nil {
+			c.log.Debug("the digest of a manifest was not recorded", "dataset", v.Name, "error", err)
+		}
+	}
+	return manifest, nil
+}
+
+// CompleteDigests calls CompleteDigest for each version. It skips damaged ones, so that the others can still be listed.
+func (c *Coordinator) CompleteDigests(ctx context.Context, versions []*state.DatasetVersion) error {
+	for _, v := range versions {
+		err := errors.Join(ctx.Err(), c.CompleteDigest(ctx, v))
+		if errors.Is(err, errDamagedManifest) {
+			c.log.Warn("a dataset version is listed without its digest", "error", err)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CompleteAllDigests records the digest of every version that lacks one.
+func (c *Coordinator) CompleteAllDigests(ctx context.Context) error {
+	var awaiting []*state.DatasetVersion
+	c.node.View(func(s *state.State) { awaiting = s.VersionsAwaitingDigests() })
+	return c.CompleteDigests(ctx, awaiting)
+}
+
+// defersDigest reports whether a campaign's version, which is stored as a delta, is published without its digest. After
+// damage was found, the next version is hashed at once, so that it is written in full if it depends on that damage.
+func (t *term) defersDigest(command *state.Publish, copiedRows int64) bool {
+	isOfRound := command.Name == command.Campaign || command.Revises != 0
+	_, isSuspect := t.coordinator.damagedManifests.LoadAndDelete(command.Campaign)
+	isLarge := copiedRows > t.options.DigestRows
+	return isOfRound && isLarge && !isSuspect && t.node.EncodingVersion() >= state.DeferredDigests
+}
