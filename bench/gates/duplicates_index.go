@@ -166,8 +166,9 @@ func (s *trieSearcher) search(queries []fingerprint.Entry) (found, truncated int
 
 // runSearcher has the fingerprints in files, as a server has.
 type runSearcher struct {
-	dir   string
-	files []*os.File
+	dir    string
+	files  []*os.File
+	stored int
 }
 
 func (s *runSearcher) add(entries []fingerprint.Entry) error {
@@ -176,12 +177,13 @@ func (s *runSearcher) add(entries []fingerprint.Entry) error {
 		return err
 	}
 	s.files = append(s.files, file)
+	s.stored += len(entries)
 	return errors.Join(os.Remove(file.Name()), fingerprint.WriteRun(file, entries))
 }
 
 func (s *runSearcher) search(queries []fingerprint.Entry) (found, truncated int, _ error) {
 	isQuery := lists.Set(lists.Map(queries, func(e fingerprint.Entry) loop.Name { return e.Name }))
-	batch := fingerprint.NewBatch(slices.Clone(queries), func(loop.Name) bool { return false })
+	batch := fingerprint.NewBatch(slices.Clone(queries), s.stored, func(loop.Name) bool { return false })
 	for _, file := range s.files {
 		run, err := fingerprint.OpenRun(file)
 		if err == nil {

@@ -213,7 +213,12 @@ func (d *Deduplicator) checkBatch(index *state.DuplicateIndex, entries []fingerp
 	d.stats.Checked += len(entries)
 	hasNewerTexts := slices.ContainsFunc(entries, func(e fingerprint.Entry) bool { return e.Tone == fingerprint.TextTone })
 
-	batch := fingerprint.NewBatch(entries, d.index.Withdrawn)
+	stored := 0
+	for _, run := range index.Runs {
+		stored += run.Samples
+	}
+
+	batch := fingerprint.NewBatch(entries, stored, d.index.Withdrawn)
 	olderTexts := 0
 	for _, run := range index.Runs {
 		err := d.index.read(index, run, func(opened *fingerprint.Run) error {

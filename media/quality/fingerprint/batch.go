@@ -22,6 +22,7 @@ type Batch struct {
 	// maxDistance is the largest Distance of the entries, or 0 for the tables of digests.
 	maxDistance [tableKinds]int
 	table       table
+	reach       reach
 
 	// best has the best match so far, by position. isStored marks the entries that a run already has, and isTruncated
 	// those for which a search left out part of a bucket.
@@ -50,11 +51,13 @@ func (d *Duplicate) compare(o *Duplicate) int {
 	return cmp.Or(rank(d)-rank(o), bytes.Compare(d.keptDigest[:], o.keptDigest[:]))
 }
 
-// NewBatch returns a batch of up to MaxRun entries, in the order in which they are checked. It owns the slice.
-func NewBatch(entries []Entry, withdrawn func(sample.Name) bool) *Batch {
+// NewBatch returns a batch of up to MaxRun entries, in the order in which they are checked. It owns the slice. stored
+// is the number of entries in all runs.
+func NewBatch(entries []Entry, stored int, withdrawn func(sample.Name) bool) *Batch {
 	b := &Batch{
 		entries:     entries,
 		withdrawn:   withdrawn,
+		reach:       reachAmong(stored),
 		best:        map[int]Duplicate{},
 		isStored:    make([]bool, len(entries)),
 		isTruncated: make([]bool, len(entries)),
@@ -83,7 +86,7 @@ func (b *Batch) Search(run *Run) error {
 		}
 
 		for p := range b.table.probes(queries, b.maxDistance[kind]) {
-			found, isWhole := b.table.candidates(p, b.maxDistance[kind])
+			found, isWhole := b.table.candidates(p, b.maxDistance[kind], b.reach)
 			if !isWhole && kind.isNear() {
 				b.isTruncated[p.query.position()] = true
 			}
@@ -183,7 +186,7 @@ func (b *Batch) mayMatchEachOther() []bool {
 				continue
 			}
 
-			found, isWhole := b.table.candidates(p, b.maxDistance[kind])
+			found, isWhole := b.table.candidates(p, b.maxDistance[kind], reachAmong(0))
 			marked[position] = !isWhole || slices.ContainsFunc(found, func(other int) bool { return other != position })
 		}
 	}

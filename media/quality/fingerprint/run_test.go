@@ -59,7 +59,7 @@ func noneWithdrawn(sample.Name) bool { return false }
 
 // decideBatch checks entries against the runs in files.
 func decideBatch(entries []Entry, withdrawn func(sample.Name) bool, files ...[]byte) (fresh []Entry, duplicates []Duplicate, _ error) {
-	batch := NewBatch(slices.Clone(entries), withdrawn)
+	batch := NewBatch(slices.Clone(entries), 0, withdrawn)
 	for _, file := range files {
 		run, err := OpenRun(bytes.NewReader(file))
 		if err == nil {
@@ -129,7 +129,7 @@ func TestACollapsedBatchKeepsOnlyItsFirstEntry(t *testing.T) {
 // All entries share the first word of the hash, and so one bucket of each table.
 func TestADenseClusterIsSearchedAroundTheQuery(t *testing.T) {
 	random := rand.New(rand.NewPCG(3, 0))
-	kept := make([]Entry, 8*ownReach)
+	kept := make([]Entry, 8*reachAmong(0).own)
 	for i := range kept {
 		kept[i].Name.Index = uint64(i)
 		kept[i].Fingerprint = Fingerprint{Near: true, Hash: Hash{7, random.Uint64(), random.Uint64(), random.Uint64()}, Distance: 20}
@@ -214,7 +214,7 @@ func TestOneEntryReadsLittleOfARun(t *testing.T) {
 	file := &countingReader{Reader: bytes.NewReader(encodeRun(t, entries[1:]))}
 	run, err := OpenRun(file)
 	if err == nil {
-		err = NewBatch(entries[:1], noneWithdrawn).Search(run)
+		err = NewBatch(entries[:1], 0, noneWithdrawn).Search(run)
 	}
 	if err != nil || file.read > int(file.Size())/10 {
 		t.Errorf("%d of %d bytes were read, %v", file.read, file.Size(), err)
@@ -231,7 +231,7 @@ func BenchmarkFullRun(b *testing.B) {
 		}
 	})
 	for _, size := range []int{1, 100, directoryQueries - 1, directoryQueries, MaxRun} {
-		batch := NewBatch(queries[:size], noneWithdrawn)
+		batch := NewBatch(queries[:size], 0, noneWithdrawn)
 		b.Run(fmt.Sprint("search ", size), func(b *testing.B) {
 			for b.Loop() {
 				run, err := OpenRun(bytes.NewReader(file))

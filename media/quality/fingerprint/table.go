@@ -214,9 +214,9 @@ func (t *table) at(i int) slot {
 	return t.slots[i]
 }
 
-// neighbours returns the slots in the bucket of a query. Of a larger bucket than 2*reach, it returns reach slots on
-// each side of the query's own place, which share the most further bits with it, and isWhole is false.
-func (t *table) neighbours(query slot, reach int) (_ []slot, isWhole bool) {
+// neighbours returns the slots in the bucket of a query. Of a larger bucket than 2*side, it returns that many around
+// the query's own place, which share the most further bits with it, and isWhole is false.
+func (t *table) neighbours(query slot, side int) (_ []slot, isWhole bool) {
 	bucket := query.key >> t.shift
 	var first, end int
 	if len(t.directory) > 0 {
@@ -234,11 +234,11 @@ func (t *table) neighbours(query slot, reach int) (_ []slot, isWhole bool) {
 		end = first + sort.Search(bound, isBeyond)
 	}
 
-	isWhole = end-first <= 2*reach
+	isWhole = end-first <= 2*side
 	if !isWhole {
 		place := first + sort.Search(end-first, func(i int) bool { return compareSlots(t.at(first+i), query) >= 0 })
-		first = min(max(first, place-reach), end-2*reach)
-		end = first + 2*reach
+		first = min(max(first, place-side), end-2*side)
+		end = first + 2*side
 	}
 
 	for page := first / slotsPerPage; page*slotsPerPage < end; page++ {
@@ -250,12 +250,15 @@ func (t *table) neighbours(query slot, reach int) (_ []slot, isWhole bool) {
 	return t.slots[first:end], isWhole
 }
 
-// The number of slots on each side of a query that it is compared with: in its own bucket, and in one that differs in
-// a bit. They bound the time of a search in a dense cluster. bench/GATES.md has the recall.
-const (
-	ownReach   = 1024
-	otherReach = 64
-)
+// reach is the number of slots on each side of a query that it is compared with: in its own bucket, and in one that
+// differs in a bit. It bounds the time of a search in a dense cluster. bench/GATES.md has the recall.
+type reach struct{ own, other int }
+
+// reachAmong returns the reach in each run of an index. It shrinks as the runs multiply, so that they share the time.
+func reachAmong(entries int) reach {
+	shares := min(max(1, entries/(2*MaxRun)), 16)
+	return reach{own: 1024 / shares, other: 64 / min(shares, 8)}
+}
 
 // probe is a search in one bucket: that of the query, or one that differs from it in the bit flip.
 type probe struct {
@@ -312,13 +315,13 @@ func (t *table) skip(queries []slot, flip uint64, maxDistance int) int {
 
 // candidates returns the positions of the entries whose slots a probe finds within maxDistance of its query. They are
 // valid until the next call. isWhole is false if it left out part of the bucket.
-func (t *table) candidates(p probe, maxDistance int) (_ []int, isWhole bool) {
-	reach := otherReach
+func (t *table) candidates(p probe, maxDistance int, r reach) (_ []int, isWhole bool) {
+	side := r.other
 	if p.flip == 0 {
-		reach = ownReach
+		side = r.own
 	}
 
-	slots, isWhole := t.neighbours(slot{p.query.key ^ p.flip, p.query.folded}, reach)
+	slots, isWhole := t.neighbours(slot{p.query.key ^ p.flip, p.query.folded}, side)
 	t.found = t.found[:0]
 	for _, s := range slots {
 		if s.leastDistance(p.query) <= maxDistance {
