@@ -3,13 +3,10 @@ package scale
 import (
 	"context"
 	"fmt"
-	"io/fs"
 	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"hone/bench/measure"
@@ -18,6 +15,9 @@ import (
 
 // processMeter measures CPU time and peak memory of processes and their descendants, from /proc.
 type processMeter struct {
+	// alone leaves out the descendants.
+	alone bool
+
 	mu sync.Mutex
 	// cpu holds the latest reading for each process, so that a killed one still counts.
 	cpu map[int]time.Duration
@@ -43,9 +43,12 @@ func (m *processMeter) read() (cpu time.Duration, peak float64) {
 	for root := range m.cpu {
 		var treeCPU time.Duration
 		var resident int64
-		for _, pid := range processTree(root) {
+		for _, pid := range m.processes(root) {
 			if u, err := testbed.UsageOf(&os.Process{Pid: pid}); err == nil {
-				treeCPU += u.CPU + u.Children
+				treeCPU += u.CPU
+				if !m.alone {
+					treeCPU += u.Children
+				}
 				resident += highWaterMark(pid)
 			}
 		}
@@ -64,7 +67,7 @@ func (m *processMeter) reset() {
 	defer m.mu.Unlock()
 	m.peak = 0
 	for root := range m.cpu {
-		for _, pid := range processTree(root) {
+		for _, pid := range m.processes(root) {
 			// Writing 5 resets the process's peak resident memory; see proc(5).
 			_ = os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", pid), []byte("5"), 0) // it may have exited
 		}
@@ -103,6 +106,14 @@ func (m *processMeter) waitIdle(ctx context.Context, processes int) error {
 	}
 }
 
+// processes returns the processes that count towards one that was added.
+func (m *processMeter) processes(root int) []int {
+	if m.alone {
+		return []int{root}
+	}
+	return processTree(root)
+}
+
 // processTree returns a process and its descendants.
 func processTree(pid int) []int {
 	tree := []int{pid}
@@ -125,16 +136,4 @@ func highWaterMark(pid int) (kib int64) {
 	_, rest, _ := strings.Cut(string(status), "VmHWM:")
 	_, _ = fmt.Sscan(rest, &kib)
 	return kib
-}
-
-// diskMiB returns the space that the files under a directory occupy.
-func diskMiB(dir string) float64 {
-	var blocks int64
-	_ = filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {
-		if err == nil { // a running server deletes files
-			blocks += info.Sys().(*syscall.Stat_t).Blocks
-		}
-		return nil
-	})
-	return float64(blocks) * 512 / (1 << 20) // stat counts in blocks of 512 bytes
 }

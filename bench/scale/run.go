@@ -1,16 +1,15 @@
 package scale
 
 import (
+	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -19,6 +18,7 @@ import (
 	"hone/bench/measure"
 	"hone/bench/testbed"
 	"hone/gpuworker"
+	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -31,37 +31,60 @@ type scaleRun struct {
 	// data holds the nodes' directories and the lake, and urls lists the nodes.
 	data, urls string
 	servers    processMeter // measures the CPU time and the peak memory of all nodes
-	rows       []scaleRow   // the results so far
-	// rounds and revisions count the published versions, and samples is the size of the latest.
-	rounds, revisions, samples int
-	// digests are samples that a step's preparation has looked up.
+	own        processMeter // the same for this process, without its children
+	usedDisk   diskMeter
+	// digests are the samples to score.
 	digests []loop.Digest
+
+	// mu guards progress and current. Only the goroutine of run changes more than their figures, so it reads the rest
+	// without the lock.
+	mu sync.Mutex
+	progress
+	// current is the step that is being measured, or nil. last is the reading up to which costs are accounted for.
+	current *stepProgress
+	last    reading
 }
 
-// run starts the servers and a worker, and measures each step. A failed step ends only the steps that need it.
+// reading has the clock and the CPU times at one moment.
+type reading struct {
+	at                time.Time
+	serverCPU, ownCPU time.Duration
+}
+
+// run starts the servers and a worker, and measures each step that is not done. A failed step ends only the steps that
+// need it.
 func (r *scaleRun) run(ctx context.Context) (stepErrs error) {
-	r.data = filepath.Join(r.dir, "run")
-	if err := os.Mkdir(r.data, 0o700); err != nil {
+	r.data = filepath.Join(r.dir, strconv.Itoa(r.size))
+	if err := os.MkdirAll(r.data, 0o700); err != nil {
 		return err
 	}
-	defer os.RemoveAll(r.data)
-
-	c, err := testbed.StartCluster(ctx, testbed.Product, testbed.Options{Hone: r.hone, Dir: r.data, Nodes: r.nodes})
-	if err != nil {
+	if !r.keep {
+		defer os.RemoveAll(r.data)
+	}
+	if err := errors.Join(r.load(r.data), r.checkFreeDisk()); err != nil {
 		return err
 	}
-	defer c.Stop()
 
-	var urls []string
-	for _, n := range c.Nodes {
-		urls = append(urls, n.URL)
-		r.servers.add(n.Process.Process.Pid)
+	r.own.alone = true
+	r.own.add(os.Getpid())
+	r.last.at = time.Now()
+	r.last.ownCPU, _ = r.own.read()
+
+	defer func() {
+		if r.cluster != nil {
+			stepErrs = errors.Join(stepErrs, r.cluster.Stop())
+		}
+	}()
+	if err := r.startCluster(ctx); err != nil {
+		return err
 	}
-	r.cluster = c
-	r.client = c.Client
-	r.urls = strings.Join(urls, ",")
 
-	// The worker runs in this process, so its cost is not measured. If it fails, the run ends.
+	// Starting again is part of the cost of the step that was interrupted.
+	r.current = r.Steps[r.Interrupted]
+	r.sample(true /* exact */)
+	r.current = nil
+
+	// The worker runs in this process, so its cost is measured apart. If it fails, the run ends.
 	agent, err := gpuworker.NewAgent(gpuworker.AgentOptions{
 		Server:     r.urls,
 		Name:       "w",
@@ -79,20 +102,17 @@ func (r *scaleRun) run(ctx context.Context) (stepErrs error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	running.Go(func() { stop(agent.Run(ctx)) })
-	running.Go(func() { r.servers.poll(ctx, 200*time.Millisecond) })
+	running.Go(func() { r.poll(ctx) })
 
-	var done []string
 	for _, s := range scaleSteps {
-		lacksPrerequisite := s.needs != "" && !slices.Contains(done, s.needs)
-		if lacksPrerequisite || slices.Contains(r.skip, s.name) {
+		lacksPrerequisite := s.needs != "" && !r.isDone(s.needs)
+		if lacksPrerequisite || r.isDone(s.name) || slices.Contains(r.skip, s.name) {
 			continue
 		}
 
 		if err := r.measure(ctx, s); err != nil {
 			fmt.Fprintf(r.log, "%d samples, %s: failed: %v\n", r.size, s.operation, err)
 			stepErrs = errors.Join(stepErrs, fmt.Errorf("%s: %w", s.name, err))
-		} else {
-			done = append(done, s.name)
 		}
 		if ctx.Err() != nil {
 			return errors.Join(stepErrs, context.Cause(ctx))
@@ -101,13 +121,49 @@ func (r *scaleRun) run(ctx context.Context) (stepErrs error) {
 	return stepErrs
 }
 
-// measure runs a step, and records the servers' cost and that of the step's client process.
+// poll samples the meters and stores the progress until ctx ends. A killed run thus loses a fraction of a second.
+func (r *scaleRun) poll(ctx context.Context) {
+	for wait.Sleep(ctx, 200*time.Millisecond) {
+		r.sample(false /* exact */)
+		_ = r.update(func() {}) // the end of the step reports a lasting failure
+	}
+}
+
+// sample adds the costs since the last sample to the current step, and returns the size of the data in MiB.
+func (r *scaleRun) sample(exact bool) (disk float64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	peak := peaks{Disk: r.usedDisk.read(exact)}
+	now := reading{at: time.Now()}
+	now.serverCPU, peak.Memory = r.servers.read()
+	now.ownCPU, peak.OwnMemory = r.own.read()
+
+	r.Peak.raise(peak)
+	if step := r.current; step != nil {
+		step.Peak.raise(peak)
+		step.Elapsed += now.at.Sub(r.last.at)
+		step.ServerCPU += now.serverCPU - r.last.serverCPU
+		step.OwnCPU += now.ownCPU - r.last.ownCPU
+	}
+	r.last = now
+	return peak.Disk
+}
+
+// update changes the progress, and stores it.
+func (r *scaleRun) update(change func()) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	change()
+	return r.save(r.data)
+}
+
+// measure runs a step with its preparation and its check, which are not measured. Each phase ends only when the servers
+// are idle again, so that their background work counts for the phase that caused it.
 func (r *scaleRun) measure(ctx context.Context, s scaleStep) error {
-	ctx, cancel := context.WithTimeout(ctx, r.timeout)
+	ctx, cancel := context.WithTimeout(ctx, r.stepTimeout())
 	defer cancel()
 
-	// A step's preparation and check are not measured. Each phase ends only when the servers are idle again, so that
-	// their background work counts for the phase that caused it.
 	runUnmeasured := func(do func(*scaleRun, context.Context) error) error {
 		if do == nil {
 			return nil
@@ -117,49 +173,103 @@ func (r *scaleRun) measure(ctx context.Context, s scaleStep) error {
 		}
 		return r.servers.waitIdle(ctx, r.nodes)
 	}
-	if err := runUnmeasured(s.prepare); err != nil {
+
+	step := cmp.Or(r.Steps[s.name], &stepProgress{})
+	if !step.Measured && !step.Withdrawn {
+		if err := runUnmeasured(s.prepare); err != nil {
+			return err
+		}
+	}
+	if !step.Measured {
+		if err := r.measureOperation(ctx, s, step); err != nil {
+			return err
+		}
+	}
+	if err := runUnmeasured(s.check); err != nil {
+		return err
+	}
+	return r.update(func() { step.Done = true })
+}
+
+// stepTimeout is the time after which a step counts as failed.
+func (r *scaleRun) stepTimeout() time.Duration {
+	return cmp.Or(r.timeout, max(time.Hour, time.Duration(r.size)*time.Millisecond))
+}
+
+// measureOperation makes one attempt at a step's operation. If it succeeds, it records the cost of all attempts.
+func (r *scaleRun) measureOperation(ctx context.Context, s scaleStep, step *stepProgress) error {
+	r.sample(true /* exact */)
+	err := r.update(func() {
+		r.servers.reset()
+		r.own.reset()
+		step.Attempts++
+		r.Steps[s.name] = step
+		r.Interrupted = s.name
+		r.current = step
+	})
+	if err != nil {
 		return err
 	}
 
-	r.servers.reset()
-	before, _ := r.servers.read()
-	began := time.Now()
-
 	var client []float64 // the figures of the client process; nil for a step that runs in this process
-	var err error
 	if s.client != nil {
 		client, err = r.measureClient(ctx, s.client(r))
 	} else {
 		err = s.do(r, ctx)
 	}
 
-	elapsed := time.Since(began)
-	if err := errors.Join(err, r.servers.waitIdle(ctx, r.nodes)); err != nil {
-		return err
-	}
+	ended := time.Now()
+	err = errors.Join(err, r.servers.waitIdle(ctx, r.nodes))
+	disk := r.sample(true /* exact */)
+	return errors.Join(err, r.update(func() {
+		r.current = nil
+		step.Elapsed -= r.last.at.Sub(ended)
+		if err == nil {
+			step.Measured = true
+			r.Interrupted = ""
+			r.recordStep(s, step, disk, client)
+		}
+	}))
+}
 
-	after, peak := r.servers.read()
-	cpu := (after - before).Seconds()
-	r.record(s.operation, elapsed, cpu, peak, diskMiB(r.data))
+// recordStep adds the rows of a step that has left that many MiB on the disk.
+func (r *scaleRun) recordStep(s scaleStep, step *stepProgress, disk float64, client []float64) {
+	cpu := step.ServerCPU.Seconds()
+	r.record(s.operation, cpu, step.Peak.Memory, disk, step.Peak.Disk, step.Elapsed.Seconds())
 
 	// Only the first step, generating, needs no other. Its cost is also reported per sample.
 	if s.needs == "" {
-		r.record(s.operation+": a million samples (µs per sample)", elapsed, cpu*1e6/float64(r.size))
+		r.record(s.operation+": a million samples (µs per sample)", cpu*1e6/float64(r.size))
+		r.record(s.operation+": the worker and the benchmark", step.OwnCPU.Seconds(), step.Peak.OwnMemory)
 	}
 	if client != nil {
-		r.record(s.operation+": the client", elapsed, client...)
+		r.record(s.operation+": the client", client...)
 	}
-	return runUnmeasured(s.check)
+}
+
+// summary describes the whole run in a few sentences.
+func (r *scaleRun) summary() string {
+	text := fmt.Sprintf("%d samples: the peaks, including the checks, are %.0f MiB of memory for the servers, "+
+		"%.0f for the worker and the benchmark, and %.0f MiB of disk.", r.size, r.Peak.Memory, r.Peak.OwnMemory, r.Peak.Disk)
+	if r.Planted > 0 {
+		text += fmt.Sprintf(" All %d planted copies were rejected, and nothing else.", r.Planted)
+	}
+	for _, s := range scaleSteps {
+		if step := r.Steps[s.name]; step != nil && step.Attempts > 1 {
+			text += fmt.Sprintf(" The figures of the step %s cover %d attempts.", s.name, step.Attempts)
+		}
+	}
+	return text
 }
 
 // record adds a row of results and logs it. The figures are in the order of scaleFigures; later ones may be omitted.
-func (r *scaleRun) record(operation string, elapsed time.Duration, figures ...float64) {
-	r.rows = append(r.rows, scaleRow{operation, figures})
+func (r *scaleRun) record(operation string, figures ...float64) {
+	r.Rows = append(r.Rows, scaleRow{operation, figures})
 	line := fmt.Sprintf("%d samples, %s:", r.size, operation)
 	for i, f := range figures {
 		line += fmt.Sprintf(" %s %s,", measure.Figure(f), scaleFigures[i])
 	}
-	fmt.Fprintf(r.log, "%s in %.1f s\n", line, elapsed.Seconds())
+	fmt.Fprintln(r.log, strings.TrimSuffix(line, ","))
 }
 
 // measureClient runs a command, and returns its CPU seconds, its peak memory and the size of what it has exported.
@@ -206,25 +316,4 @@ func (r *scaleRun) command(ctx context.Context, args []string, started func(pid 
 func (r *scaleRun) cli(ctx context.Context, args ...string) error {
 	_, err := r.command(ctx, append([]string{r.hone}, args...), func(int) {})
 	return err
-}
-
-// hexGenerator makes samples of 64 hexadecimal digits. One attempt in a thousand repeats a fixed text, which the
-// duplicates gate must reject; the first ten indices never do, so that steps can name them.
-type hexGenerator struct{}
-
-func (hexGenerator) Describe() loop.Generator { return testbed.Generator }
-
-func (hexGenerator) Make(_ context.Context, work gpuworker.Work, emit func(uint64, []loop.Member) error) error {
-	for _, s := range work.Samples {
-		seed := s.Seed
-		if seed%1000 == 0 && s.Name.Index >= 10 && s.Name.Attempt == 0 {
-			seed = 0
-		}
-		sum := sha256.Sum256(binary.BigEndian.AppendUint64(nil, seed))
-		err := emit(s.Name.Index, []loop.Member{{Ext: "text.txt", Bytes: hex.AppendEncode(nil, sum[:])}})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -23,9 +25,14 @@ type options struct {
 	log io.Writer
 	// hone is the product's binary, and dir holds the data.
 	hone, dir string
-	nodes     int
-	sizes     []int
-	skip      []string
+	// keep is set if dir outlasts the benchmark.
+	keep bool
+	// memory is the servers' --memory, or empty. disk is the GiB that a run needs, or 0 for an estimate.
+	memory string
+	disk   float64
+	nodes  int
+	sizes  []int
+	skip   []string
 	// python is an interpreter, and source the directory that holds the package hone.
 	python, source string
 	format         string
@@ -48,7 +55,8 @@ duplicates gate. The leader is killed in the sixth round. The counts are checked
 operation is measured once. Figures go to stderr as they are measured, and the table to stdout.
 It needs Linux. bench/SCALE.md describes the method.`,
 		UsageText: "bench scale --samples 500000,5000000\n" +
-			"bench scale --samples 50000 --nodes 3 --skip export,log_scores",
+			"bench scale --samples 50000 --nodes 3 --skip export,log_scores\n" +
+			"bench scale --samples 47000000 --keep ./scale --memory 4 --skip scores,open,scenario,log_scores,export",
 		Flags: []cli.Flag{
 			&cli.IntSliceFlag{
 				Name:  "samples",
@@ -77,10 +85,20 @@ It needs Linux. bench/SCALE.md describes the method.`,
 				Usage:       "write the data under `DIR`; it is deleted after each size",
 				DefaultText: "the temporary directory",
 			},
+			&cli.StringFlag{
+				Name:  "keep",
+				Usage: "write the data under `DIR` and keep it; the same command continues an interrupted run",
+			},
+			&cli.StringFlag{Name: "memory", Usage: "the servers' --memory, in `GIB`", DefaultText: "their default"},
+			&cli.Float64Flag{
+				Name:        "disk",
+				Usage:       "start only if the disk has room for `GIB` of data",
+				DefaultText: "an estimate from --samples",
+			},
 			&cli.DurationFlag{
-				Name:  "timeout",
-				Usage: "the `TIME` after which a step counts as failed",
-				Value: time.Hour,
+				Name:        "timeout",
+				Usage:       "the `TIME` after which a step counts as failed",
+				DefaultText: "1 ms a sample, and at least 1h",
 			},
 		},
 		Action: func(c *cli.Context) (err error) {
@@ -92,6 +110,9 @@ It needs Linux. bench/SCALE.md describes the method.`,
 				python:  c.String("python"),
 				format:  c.String("format"),
 				timeout: c.Duration("timeout"),
+				keep:    c.IsSet("keep"),
+				memory:  c.String("memory"),
+				disk:    c.Float64("disk"),
 			}
 
 			if c.NArg() > 0 {
@@ -112,17 +133,25 @@ It needs Linux. bench/SCALE.md describes the method.`,
 			if err != nil {
 				return err
 			}
-			o.dir, err = os.MkdirTemp(c.String("dir"), "hone-scale-")
+			if o.keep {
+				o.dir, err = filepath.Abs(c.String("keep"))
+			} else {
+				o.dir, err = os.MkdirTemp(c.String("dir"), "hone-scale-")
+				defer os.RemoveAll(o.dir)
+			}
 			if err != nil {
 				return err
 			}
-			defer os.RemoveAll(o.dir)
 
 			o.hone, err = testbed.Build(c.Context, o.hone, o.dir)
 			if err != nil {
 				return err
 			}
-			return o.run(c.Context, os.Stdout)
+
+			// Like an interrupt, this signal stops the servers too.
+			ctx, stop := signal.NotifyContext(c.Context, syscall.SIGTERM)
+			defer stop()
+			return o.run(ctx, os.Stdout)
 		},
 	}
 }
@@ -130,28 +159,31 @@ It needs Linux. bench/SCALE.md describes the method.`,
 // run measures each size and prints the table, even if a step fails.
 func (o *options) run(ctx context.Context, w io.Writer) (runErrs error) {
 	columns := make([][]scaleRow, len(o.sizes))
+	summaries := ""
 	for i, size := range o.sizes {
 		r := &scaleRun{options: o, size: size}
 		if err := r.run(ctx); err != nil {
 			runErrs = errors.Join(runErrs, fmt.Errorf("%d samples: %w", size, err))
 		}
-		columns[i] = r.rows
+		columns[i] = r.Rows
+		summaries += "\n" + r.summary() + "\n"
 		if ctx.Err() != nil {
 			break
 		}
 	}
 
-	_, err := fmt.Fprintf(w, "%s · --nodes %d\n\n%s", measure.MachineAndDate(), o.nodes, scaleTable(o.sizes, columns))
+	table := scaleTable(o.sizes, columns)
+	_, err := fmt.Fprintf(w, "%s · --nodes %d\n\n%s%s", measure.MachineAndDate(), o.nodes, table, summaries)
 	return errors.Join(runErrs, err)
 }
 
 // scaleRow is the cost of one operation at one size: a figure for each of scaleFigures. Trailing ones may be missing.
 type scaleRow struct {
-	operation string
-	figures   []float64
+	Operation string
+	Figures   []float64
 }
 
-var scaleFigures = []string{"CPU s", "peak MiB", "disk MiB"}
+var scaleFigures = []string{"CPU s", "peak MiB", "disk MiB", "peak disk MiB", "wall s"}
 
 // scaleTable formats a row per operation. Each figure has a column per size, and one for the ratio of the last size's
 // to the first's. A cell is empty if its step failed.
@@ -169,19 +201,19 @@ func scaleTable(sizes []int, columns [][]scaleRow) string {
 	// columns has the rows of each size. List each operation once, in the order of its first appearance.
 	var rows [][]string
 	for _, first := range slices.Concat(columns...) {
-		if slices.ContainsFunc(rows, func(row []string) bool { return row[0] == first.operation }) {
+		if slices.ContainsFunc(rows, func(row []string) bool { return row[0] == first.Operation }) {
 			continue
 		}
 
-		row := []string{first.operation}
+		row := []string{first.Operation}
 		for figure := range scaleFigures {
 			values := make([]float64, len(sizes))
 			cells := make([]string, len(sizes))
 			for i, column := range columns {
 				for _, r := range column {
-					if r.operation == first.operation && figure < len(r.figures) {
-						cells[i] = measure.Figure(r.figures[figure])
-						values[i] = r.figures[figure]
+					if r.Operation == first.Operation && figure < len(r.Figures) {
+						cells[i] = measure.Figure(r.Figures[figure])
+						values[i] = r.Figures[figure]
 					}
 				}
 			}

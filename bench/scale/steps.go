@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/bench/testbed"
 	"hone/loop"
 )
 
@@ -40,7 +39,9 @@ var scaleSteps = []scaleStep{
 		operation: "the first SQL query, which copies the view",
 		needs:     "generate",
 		do:        (*scaleRun).query,
-		check:     (*scaleRun).checkCounts,
+		check: func(r *scaleRun, ctx context.Context) error {
+			return errors.Join(r.checkCounts(ctx), r.checkPlanted(ctx))
+		},
 	},
 	{name: "restart", operation: "restart and first query", needs: "generate", do: (*scaleRun).restart},
 	// The first round after a restart also loads the duplicates index.
@@ -103,29 +104,45 @@ var scaleSteps = []scaleStep{
 			return r.revise(ctx, "review", "c", rejectedSample, "--verdict", "reject", "--reason", "benchmark")
 		},
 	},
-	// This step scores r.digests, in which "reject" has left only the rejected sample. It must come directly after.
-	{name: "withdrawn", operation: "a score for a withdrawn sample", needs: "reject", do: (*scaleRun).postScores},
+	// This step scores the sample that "reject" has withdrawn. It must come directly after.
+	{
+		name:      "withdrawn",
+		operation: "a score for a withdrawn sample",
+		needs:     "reject",
+		do: func(r *scaleRun, ctx context.Context) error {
+			r.digests = []loop.Digest{r.Sample}
+			return r.postScores(ctx)
+		},
+	},
 	{
 		name:      "erase",
 		operation: "erasing a sample, with the revised version",
 		needs:     "generate",
 		prepare:   lookUpSample(erasedSample),
 		do: func(r *scaleRun, ctx context.Context) error {
-			return r.revise(ctx, "sample", "erase", r.digests[0].String(), "--reason", "benchmark", "--yes")
+			return r.revise(ctx, "sample", "erase", r.Sample.String(), "--reason", "benchmark", "--yes")
 		},
 	},
 	{
 		name:      "purge",
-		operation: "the purge after it",
+		operation: "the purge after it, and a query",
 		needs:     "erase",
 		check:     (*scaleRun).checkCounts,
 		do: func(r *scaleRun, ctx context.Context) error {
 			if err := r.cli(ctx, "lake", "gc"); err != nil {
 				return err
 			}
-			return r.waitForView(ctx)
+			return r.query(ctx) // which waits for the view's new file
 		},
 	},
+	{
+		name:      "last-round",
+		operation: "a round of 100, after the purge",
+		needs:     "purge",
+		do:        (*scaleRun).runExtraRound,
+		check:     (*scaleRun).checkCounts,
+	},
+	{name: "manifest", operation: "reading the last manifest", needs: "generate", do: (*scaleRun).readManifest},
 }
 
 const (
@@ -138,14 +155,17 @@ factors:
 	scaleCampaign = `name: c
 space: s
 generator: bench
-seed: 1
+seed: %d
 samples: %d
 rounds: %d
 unit_size: 512
 gates: [duplicates]
 learn_from: [{model_line: m}]
 `
+	scaleSeed   = 1
 	scaleRounds = 10
+	// extraSamples is the size of each later round.
+	extraSamples = 100
 	// Samples of the first round are in every version.
 	rejectedSample = "r1-t0-i0-a0"
 	erasedSample   = "r1-t0-i1-a0"
@@ -157,42 +177,42 @@ func (r *scaleRun) generate(ctx context.Context) error {
 	if _, err := r.client.PutSpace(ctx, []byte(scaleSpace)); err != nil {
 		return err
 	}
-	if _, err := r.client.CreateCampaign(ctx, fmt.Appendf(nil, scaleCampaign, r.size, scaleRounds)); err != nil {
+	document := fmt.Appendf(nil, scaleCampaign, scaleSeed, r.size, scaleRounds)
+	if _, err := r.client.CreateCampaign(ctx, document); err != nil {
 		return err
 	}
 
-	for r.rounds < scaleRounds {
+	for r.Rounds < scaleRounds {
 		if err := r.evaluate(ctx); err != nil {
 			return err
 		}
 
-		if r.rounds == scaleRounds/2 { // five and a half of ten rounds are 11/20 of the samples
+		if r.Rounds == scaleRounds/2 && !r.Killed { // five and a half of ten rounds are 11/20 of the samples
 			if err := r.killLeader(ctx, uint64(r.size)*11/20); err != nil {
 				return err
 			}
 		}
 
-		r.rounds++
-		if err := r.waitAndRecordSize(ctx, "c", r.rounds); err != nil {
+		if err := r.waitForVersion(ctx, "c", &r.Rounds); err != nil {
 			return err
 		}
-		fmt.Fprintf(r.log, "%d samples: round %d is published\n", r.size, r.rounds)
+		fmt.Fprintf(r.log, "%d samples: round %d is published\n", r.size, r.Rounds)
 	}
 
-	if r.samples != r.size {
-		return fmt.Errorf("the last version has %d samples", r.samples)
+	if r.Samples != r.size {
+		return fmt.Errorf("the last version has %d samples", r.Samples)
 	}
 	return r.waitForView(ctx)
 }
 
-// evaluate seals a model version with one outcome, which the next round waits for.
+// evaluate seals a model version with one outcome, which the next round waits for. It may be repeated.
 func (r *scaleRun) evaluate(ctx context.Context) error {
-	if r.rounds == 0 {
+	if r.Rounds == 0 {
 		return nil
 	}
 
-	version := "c." + strconv.Itoa(r.rounds)
-	options := api.OutcomesOptions{Space: "s", Model: "m@" + version, ContentType: jsonLines}
+	version := "c." + strconv.Itoa(r.Rounds)
+	options := api.OutcomesOptions{Space: "s", Model: "m@" + version, Run: "bench", ContentType: jsonLines}
 	outcome := strings.NewReader(`{"example":"a","scenario":{"light":"low"},"correct":true}`)
 	if _, err := r.client.PostOutcomes(ctx, options, outcome); err != nil {
 		return err
@@ -204,9 +224,12 @@ func (r *scaleRun) evaluate(ctx context.Context) error {
 
 // killLeader kills the leader once that many samples are committed, and starts it again.
 func (r *scaleRun) killLeader(ctx context.Context, committed uint64) error {
-	err := testbed.WaitUntil(ctx, r.timeout, "half of the round is committed", func() bool {
+	err := r.retry(ctx, "half of the round is not committed", func() error {
 		all, err := r.client.Campaigns(ctx)
-		return err == nil && all[0].Committed >= committed
+		if err == nil && all[0].Committed < committed {
+			err = fmt.Errorf("%d samples are", all[0].Committed)
+		}
+		return err
 	})
 	if err != nil {
 		return err
@@ -220,15 +243,10 @@ func (r *scaleRun) killLeader(ctx context.Context, committed uint64) error {
 	// Take a last reading of the leader's CPU time, which /proc forgets when it exits.
 	r.servers.read()
 	leader.Kill()
-	return r.startAgain(ctx, leader)
-}
-
-func (r *scaleRun) startAgain(ctx context.Context, n *testbed.Node) error {
-	if err := n.Start(ctx); err != nil {
+	if err := r.update(func() { r.Killed = true }); err != nil {
 		return err
 	}
-	r.servers.add(n.Process.Process.Pid)
-	return r.cluster.WaitHealthy(ctx)
+	return r.startAgain(ctx, leader)
 }
 
 // restart stops the leader gracefully, and starts it again.
@@ -253,21 +271,38 @@ func (r *scaleRun) restart(ctx context.Context) error {
 		}
 	}
 
-	r.servers.reset() // forgets only the peak memory, so that the peak is that of the restart
+	// Forget the old process's memory, so that the peak is that of the restart.
+	r.sample(false /* exact */)
+	err = r.update(func() {
+		r.servers.reset()
+		r.current.Peak.Memory = 0
+	})
+	if err != nil {
+		return err
+	}
 	if err := r.startAgain(ctx, leader); err != nil {
 		return err
 	}
 	return r.query(ctx)
 }
 
-// waitAndRecordSize waits for a dataset version, and sets r.samples to its size, which later steps read.
-func (r *scaleRun) waitAndRecordSize(ctx context.Context, name string, version int) error {
-	return r.retry(ctx, fmt.Sprintf("%s@%d is not published", name, version), func() error {
-		d, err := r.client.Dataset(ctx, name, version)
-		if err == nil {
-			r.samples = int(d.Samples)
-		}
+// waitForVersion waits for a dataset's next version. It then increments published, the number of its versions, and
+// records the version's size, which later steps read.
+func (r *scaleRun) waitForVersion(ctx context.Context, name string, published *int) error {
+	var dataset api.Dataset
+	version := *published + 1
+	err := r.retry(ctx, fmt.Sprintf("%s@%d is not published", name, version), func() (err error) {
+		dataset, err = r.client.Dataset(ctx, name, version)
 		return err
+	})
+	if err != nil {
+		return err
+	}
+
+	return r.update(func() {
+		*published = version
+		r.Samples = int(dataset.Samples)
+		r.current.Published = true
 	})
 }
 
@@ -320,69 +355,59 @@ func (r *scaleRun) sql(ctx context.Context, query string) ([]any, error) {
 	}
 }
 
-// checkCounts checks that the state, the latest version and the view agree on the requested number of samples, and that
-// no two samples have the same content.
-func (r *scaleRun) checkCounts(ctx context.Context) error {
-	want := r.size + 100*(r.rounds-scaleRounds) // see runExtraRound
-	all, err := r.client.Campaigns(ctx)
+// runExtraRound extends the campaign by a small round, and waits until that is published.
+func (r *scaleRun) runExtraRound(ctx context.Context) error {
+	if r.current.Published {
+		return nil
+	}
+	campaign, err := r.client.Campaign(ctx, "c")
 	if err != nil {
 		return err
 	}
 
-	// Millions of whole digests exceed the memory of a query. _digest is a prefix, and distinct prefixes imply distinct
-	// digests.
-	row, err := r.sql(ctx, "SELECT count(*)::VARCHAR, count(DISTINCT _digest)::VARCHAR FROM s.samples")
-	if err != nil {
-		return err
-	}
-
-	for what, got := range map[string]any{
-		"requested":   all[0].Requested,
-		"committed":   all[0].Committed,
-		"published":   r.samples,
-		"in the view": row[0],
-		"distinct":    row[1],
-	} {
-		if fmt.Sprint(got) != strconv.Itoa(want) {
-			err = errors.Join(err, fmt.Errorf("%v samples are %s, not %d", got, what, want))
+	if campaign.Rounds == r.Rounds { // otherwise an interrupted attempt has extended it
+		if err := r.evaluate(ctx); err != nil {
+			return err
+		}
+		err := r.cli(ctx, "campaign", "extend", "c", "--samples", "+"+strconv.Itoa(extraSamples), "--rounds", "+1")
+		if err != nil {
+			return err
 		}
 	}
-	return err
-}
-
-// runExtraRound extends the campaign by a round of 100 samples, and waits until that is published.
-func (r *scaleRun) runExtraRound(ctx context.Context) error {
-	if err := r.evaluate(ctx); err != nil {
-		return err
-	}
-	if err := r.cli(ctx, "campaign", "extend", "c", "--samples", "+100", "--rounds", "+1"); err != nil {
-		return err
-	}
-	r.rounds++
-	return r.waitAndRecordSize(ctx, "c", r.rounds)
+	return r.waitForVersion(ctx, "c", &r.Rounds)
 }
 
 // revise runs a command that withdraws a sample, and waits for the version with its replacement.
 func (r *scaleRun) revise(ctx context.Context, args ...string) error {
-	if err := r.cli(ctx, args...); err != nil {
-		return err
+	if r.current.Published {
+		return nil
 	}
-	r.revisions++
-	return r.waitAndRecordSize(ctx, "c.revised", r.revisions)
+	if !r.current.Withdrawn {
+		// An interruption must not leave it unknown whether the command has run.
+		if err := r.cli(context.WithoutCancel(ctx), args...); err != nil {
+			return err
+		}
+		if err := r.update(func() { r.current.Withdrawn = true }); err != nil {
+			return err
+		}
+	}
+	return r.waitForVersion(ctx, "c.revised", &r.Revisions)
 }
 
 // lookUpSample returns a preparation that finds a sample's digest.
 func lookUpSample(name string) func(*scaleRun, context.Context) error {
 	return func(r *scaleRun, ctx context.Context) error {
 		item, err := r.client.ReviewItem(ctx, "c", name)
-		r.digests = []loop.Digest{item.Digest}
-		return err
+		if err != nil {
+			return err
+		}
+		return r.update(func() { r.Sample = item.Digest })
 	}
 }
 
 func (r *scaleRun) listSamples(ctx context.Context) error {
-	r.digests = make([]loop.Digest, 0, r.samples)
-	for row, err := range r.client.Manifest(ctx, "c", r.rounds) {
+	r.digests = make([]loop.Digest, 0, r.Samples)
+	for row, err := range r.client.Manifest(ctx, "c", r.Rounds) {
 		if err != nil {
 			return err
 		}
@@ -415,6 +440,6 @@ func (r *scaleRun) postScores(ctx context.Context) error {
 
 func pythonStep(name string) func(*scaleRun) []string {
 	return func(r *scaleRun) []string {
-		return []string{r.python, "-c", scaleScript, name, strconv.Itoa(r.samples)}
+		return []string{r.python, "-c", scaleScript, name, strconv.Itoa(r.Samples)}
 	}
 }

@@ -44,6 +44,8 @@ type Options struct {
 	Nodes int
 	// Profile is a directory for a CPU profile of each core node, or empty.
 	Profile string
+	// Flags end the command of each node.
+	Flags []string
 }
 
 // StartCluster starts empty nodes and waits until all are voters.
@@ -107,6 +109,7 @@ func StartCluster(ctx context.Context, mode Cycle, o Options) (_ *Cluster, err e
 		if i > 0 {
 			n.Command = append(n.Command, "--join", urls[0])
 		}
+		n.Command = append(n.Command, o.Flags...)
 
 		n.Log, err = os.Create(filepath.Join(dir, n.Name+".log"))
 		if err != nil {
