@@ -2,4 +2,4 @@
 
 package fingerprint
 
-func minima(shingles []uint64, seeds *[lanes]uint64) { minimaGeneric(shingles, seeds) }
+func minima(shingles []uint64, seeds *[HashBits]uint64) { minimaGeneric(shingles, seeds) }

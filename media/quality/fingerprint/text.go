@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 	"unicode"
+	"unicode/utf8"
 
 	"golang.org/x/text/unicode/norm"
 
@@ -82,8 +83,8 @@ func HashParts(parts []Part) (h Hash, ok bool) {
 			return Hash{}, false
 		}
 
-		characters := joinWords(normalise(norm.NFKC.String(part.Text)))
-		normalisedBytes += len(string(characters)) // in bytes, so that an ideograph counts as several letters
+		characters, bytes := normalisePart(part.Text)
+		normalisedBytes += bytes // so that an ideograph counts as several letters
 		if len(characters) == 0 {
 			continue
 		}
@@ -105,6 +106,26 @@ func HashParts(parts []Part) (h Hash, ok bool) {
 	}
 
 	return h, normalisedBytes >= minText
+}
+
+// normalisePart returns the characters that HashParts hashes, and their length in UTF-8.
+func normalisePart(text string) (characters []rune, bytes int) {
+	// ASCII is in normal form, and joinWords would not change it.
+	if isASCII(text) {
+		characters = normalise(text)
+		return characters, len(characters)
+	}
+	characters = joinWords(normalise(norm.NFKC.String(text)))
+	return characters, len(string(characters))
+}
+
+func isASCII(text string) bool {
+	for i := range len(text) {
+		if text[i] > unicode.MaxASCII {
+			return false
+		}
+	}
+	return true
 }
 
 // joinWords removes invisible characters, and the spaces beside characters of scripts that need none between words.
@@ -130,34 +151,47 @@ func minHash(characters []rune, salt uint64) (h Hash) {
 	}
 
 	shingles := make([]uint64, len(characters)-length+1)
-	for i := range shingles {
-		for _, c := range characters[i : i+length] {
+	for offset := range length {
+		for i, c := range characters[offset : offset+len(shingles)] {
 			shingles[i] = sample.Mix64(shingles[i] + uint64(c))
 		}
 	}
 
-	slices.Sort(shingles)
-	shingles = slices.Compact(shingles)
+	// A repeated shingle changes no minimum, and a short text has too few to pay for the sort.
+	if len(characters) >= longText {
+		slices.Sort(shingles)
+		shingles = slices.Compact(shingles)
+	}
 
 	// Each bit of the hash has its own seed, and is the lowest bit of the least shingle hash under that seed.
-	for firstBit := uint64(0); firstBit < HashBits; firstBit += lanes {
-		var values [lanes]uint64
-		for i := range values {
-			values[i] = sample.Mix64(salt*HashBits + firstBit + uint64(i))
+	values := unsaltedSeeds
+	if salt != 0 {
+		values = seedsOf(salt)
+	}
+	minima(shingles, &values)
+
+	for word := range h {
+		bits := uint64(0)
+		for _, minimum := range values[64*word : 64*(word+1)] {
+			bits = bits>>1 | minimum<<63
 		}
-		minima(shingles, &values)
-		for i, minimum := range values {
-			h[firstBit/64] |= (minimum & 1) << (firstBit%64 + uint64(i))
-		}
+		h[word] = bits
 	}
 	return h
 }
 
-// lanes is the number of bits of a MinHash that are computed together.
-const lanes = 4
+// seedsOf returns the seed of each bit of a MinHash.
+func seedsOf(salt uint64) (seeds [HashBits]uint64) {
+	for i := range seeds {
+		seeds[i] = sample.Mix64(salt*HashBits + uint64(i))
+	}
+	return seeds
+}
+
+var unsaltedSeeds = seedsOf(0)
 
 // minimaGeneric replaces each seed by the least hash of a shingle under that seed. It is the portable form of minima.
-func minimaGeneric(shingles []uint64, seeds *[lanes]uint64) {
+func minimaGeneric(shingles []uint64, seeds *[HashBits]uint64) {
 	for i, seed := range seeds {
 		minimum := uint64(math.MaxUint64)
 		for _, s := range shingles {
@@ -169,9 +203,11 @@ func minimaGeneric(shingles []uint64, seeds *[lanes]uint64) {
 
 // normalise lowers the case, and replaces each run of punctuation and spaces between words by one space.
 func normalise(text string) (characters []rune) {
+	characters = make([]rune, 0, utf8.RuneCountInString(text))
 	gap := false
 	for _, c := range text {
-		if unicode.IsSpace(c) || unicode.IsPunct(c) {
+		isPlain := 'a' <= c && c <= 'z' || '0' <= c && c <= '9' // which needs no lookup in Unicode's tables
+		if !isPlain && (unicode.IsSpace(c) || unicode.IsPunct(c)) {
 			gap = len(characters) > 0
 			continue
 		}
@@ -179,7 +215,10 @@ func normalise(text string) (characters []rune) {
 			characters = append(characters, ' ')
 			gap = false
 		}
-		characters = append(characters, unicode.ToLower(c))
+		if !isPlain {
+			c = unicode.ToLower(c)
+		}
+		characters = append(characters, c)
 	}
 	return characters
 }
