@@ -62,7 +62,7 @@ type copyManager struct {
 
 	mu sync.Mutex
 	// copies is indexed by file, with nil for a file that has no copy. current serves queries. The other copy
-	// is retired: the next refresh updates its file once it is drained.
+	// is retired: a later refresh may update its file once it is drained.
 	copies  [2]*frozenCopy
 	current *frozenCopy
 }
@@ -402,17 +402,23 @@ func (r *frozenCopy) signalIfDrained() {
 	}
 }
 
-// refresh brings the standby file, which is the one that serves no new queries, up to the sequence and makes it
-// current. The caller holds a.refreshLock, and must release the result.
+// refresh brings a standby file up to the sequence and makes it current. That is the current file itself if no query
+// is using it, so that the second file takes disk space only once queries overlap.
+// The caller holds a.refreshLock, and must release the result.
 func (a *copyManager) refresh(ctx context.Context, scope *Scope, sequence uint64, comments bool) (*copyRef, error) {
 	a.v.idle.stopUsersOf(a)
 
 	// Pick the standby file, and check that the disk has room for it to grow to the size of the view's own file.
 	a.mu.Lock()
 	file := 0
-	if scope != nil { // the manager of a scope has only one file
+	switch {
+	case scope != nil: // the manager of a scope has only one file
 		a.retireCurrent()
-	} else if a.current != nil {
+	case a.current == nil:
+	case a.current.users == 0:
+		file = a.current.file
+		a.retireCurrent()
+	default:
 		file = 1 - a.current.file
 	}
 

@@ -13,7 +13,6 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
-	"hone/internal/sqlfile"
 	"hone/loop"
 	"hone/loop/decide"
 	spaces "hone/loop/space"
@@ -49,13 +48,6 @@ func (s *store) apply(ctx context.Context, parts Parts, scope *Scope, changes []
 			// applied the changes that replace them, up to the sequence Whole.
 			if changes[i].Sequence != sequence+1 {
 				completeAt = max(completeAt, changes[i].Whole)
-			}
-
-			// Insert pending parts first: a void, for example, deletes their rows.
-			if changes[i].Part == nil {
-				if err := b.flush(ctx); err != nil {
-					return err
-				}
 			}
 
 			b.completeAt = completeAt
@@ -100,6 +92,9 @@ type batch struct {
 	// file.
 	pending  []pendingPart
 	releases []func()
+	// voids are not applied yet either, and voidRows counts their rows.
+	voids    []*loop.Void
+	voidRows int
 }
 
 // release releases the files of the fetched parts.
@@ -115,28 +110,44 @@ func (b *batch) exec(ctx context.Context, statement string, args ...any) error {
 	return err
 }
 
-// applyChange applies one change, unless it is outside the file's scope. A part's rows stay pending until flush.
+// applyChange applies one change, unless it is outside the file's scope. Parts and voids stay pending until flush.
 func (b *batch) applyChange(ctx context.Context, c *loop.Change) error {
 	switch {
 	case b.skips(c):
 		return nil
+	case c.Part != nil:
+		return b.addPart(ctx, c, c.Part, c.Sequence)
+	case c.Void != nil:
+		return b.addVoid(ctx, c.Void)
+	case c.Replace != nil:
+		return b.applyReplace(ctx, c)
+	}
+
+	// Any other change may read or delete rows.
+	if err := b.flush(ctx); err != nil {
+		return err
+	}
+
+	switch {
 	case c.Space != nil:
 		return b.applySpace(ctx, c)
 	case c.Round != nil:
 		return b.applyRound(ctx, c)
-	case c.Part != nil:
-		return b.addPart(ctx, c, c.Part, c.Sequence)
 	case c.Assets != nil:
 		return b.applyAssets(ctx, c)
-	case c.Void != nil:
-		return b.applyVoid(ctx, c.Void)
-	case c.Replace != nil:
-		return b.applyReplace(ctx, c)
 	case c.Deleted != nil:
 		return b.applyDeletion(ctx, c.Deleted)
 	default:
 		return errors.New("unknown kind of change")
 	}
+}
+
+// flush inserts the pending parts, and then applies the pending voids, which may refer to them.
+func (b *batch) flush(ctx context.Context) error {
+	if err := b.insertPending(ctx); err != nil {
+		return err
+	}
+	return b.applyVoids(ctx)
 }
 
 func (b *batch) layout(space string) (*layout, error) {
@@ -424,22 +435,51 @@ func (b *batch) applyReplace(ctx context.Context, c *loop.Change) error {
 	if partTables[r.Part.Kind] == nil {
 		return fmt.Errorf("unknown kind of part %q", r.Part.Kind)
 	}
+
+	// A file that is being built usually has none of the replaced parts. The merged part is then added like any other.
+	wasComplete := c.Sequence > b.completeAt // before c: the change at completeAt is itself needed to complete the file
+	if !wasComplete {
+		hasReplaced, err := b.hasReplacedParts(ctx, r)
+		if err != nil {
+			return err
+		}
+		if !hasReplaced {
+			return b.addPart(ctx, c, &r.Part, r.First)
+		}
+	}
+
+	if err := b.flush(ctx); err != nil {
+		return err
+	}
 	if err := b.exec(ctx, deleteParts, string(r.Part.Kind), r.Part.Space, r.First, r.Last); err != nil {
 		return err
 	}
 
 	// A complete file has exactly the rows of the replaced parts, so only their references change.
-	wasComplete := c.Sequence > b.completeAt // before c: the change at completeAt is itself needed to complete the file
 	if wasComplete {
 		return b.renumber(ctx, l.table(string(r.Part.Kind)), c)
 	}
 
-	// The file may have some, all or none of the rows, so delete them by the sequence that first added them. For
+	// The file may have some or all of the rows, so delete them by the sequence that first added them. For
 	// example, a file that was at 5 when the parts 4 to 9 were merged has the rows of parts 4 and 5 only.
 	if err := b.removeAdded(ctx, l, r.Part.Kind, r.First, r.Last); err != nil {
 		return err
 	}
 	return b.addPart(ctx, c, &r.Part, r.First)
+}
+
+// hasReplacedParts reports whether any part that a merged one replaces is pending or in the file.
+func (b *batch) hasReplacedParts(ctx context.Context, r *loop.Replace) (found bool, err error) {
+	for _, p := range b.pending {
+		isSameTable := p.part.Kind == r.Part.Kind && p.part.Space == r.Part.Space
+		if isSameTable && r.First <= p.firstSequence && p.firstSequence <= r.Last {
+			return true, nil
+		}
+	}
+
+	query := queries.Text("has_parts", string(r.Part.Kind), r.Part.Space, r.First, r.Last)
+	err = b.conn.QueryRowContext(ctx, query).Scan(&found)
+	return found, err
 }
 
 // renumber points existing rows to their positions in a merged part. All rows are present, and reinserting them would
@@ -459,29 +499,6 @@ func (b *batch) renumber(ctx context.Context, table string, c *loop.Change) erro
 
 // The signs for batch.tally.
 const addRows, subtractRows = 1, -1
-
-// applyVoid deletes the voided rows of a part, if they are still present.
-func (b *batch) applyVoid(ctx context.Context, v *loop.Void) error {
-	var part loop.Part
-	switch err := sqlfile.ScanRow(ctx, b.conn, &part, queries.Text("table_of_part"), v.Reference); {
-	case errors.Is(err, sql.ErrNoRows) && b.scope != nil: // a part of another space
-		return nil
-	case errors.Is(err, sql.ErrNoRows):
-		return fmt.Errorf("void of reference %d, which was not added", v.Reference)
-	case err != nil:
-		return err
-	}
-	l, err := b.layout(part.Space)
-	if err != nil {
-		return err
-	}
-
-	isVoidedSQL := queries.Text("is_voided")
-	if err := b.tally(ctx, l, part.Kind, subtractRows, isVoidedSQL, v.Reference, v.Rows); err != nil {
-		return err
-	}
-	return b.exec(ctx, `DELETE FROM `+l.table(string(part.Kind))+` WHERE `+isVoidedSQL, v.Reference, v.Rows)
-}
 
 // applyDeletion removes the rows that a deletion has taken out of the catalogue, if they are present (C35).
 func (b *batch) applyDeletion(ctx context.Context, d *loop.Deleted) (err error) {

@@ -60,15 +60,11 @@ WHERE stored._sequence BETWEEN $first AND $last
 	AND stored._sequence = merged._sequence
 	AND stored._row = merged._row
 
--- name: table_of_part
-SELECT space, kind
+-- name: has_parts(kind, space, first, last)
+-- Whether a table has a part whose rows were first added in a range of sequences.
+SELECT count(*) > 0
 FROM parts
-WHERE reference = ?
-
--- name: is_voided
--- True for the listed rows of one part.
--- within: DELETE FROM s.samples WHERE {}
-_reference = ?::UBIGINT AND _row IN (SELECT unnest(?::UINTEGER[]))
+WHERE kind = $kind AND space = $space AND _first BETWEEN $first AND $last
 
 -- name: delete_unused_evaluations(schema)
 -- Deletes a space's evaluations whose outcomes have all been deleted.

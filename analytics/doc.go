@@ -21,7 +21,7 @@
 // # What it owns
 //
 //	Catalogue.Changes ─┬─▶ _view.duckdb     internal reads: Evidence, Committed, Imported, Resolve, Examples, Locate
-//	Parts.Path         ├─▶ _copy0.duckdb ┐  analysts' SQL: updated and closed alternately;
+//	Parts.Path         ├─▶ _copy0.duckdb ┐  analysts' SQL: the second is needed only when queries overlap;
 //	                   └─▶ _copy1.duckdb ┘  each query's process opens one, locked down
 //
 // [View.Run] follows the catalogue. It applies many changes per transaction and
@@ -34,6 +34,8 @@
 // no external access, a limited address space and a lower priority, and is killed
 // on timeout. DuckDB's own settings limit neither the memory nor the time of a
 // single expression.
+//
+// Samples' fingerprints are in no table: [View.Fingerprints] reads them from the parts.
 //
 // A copy that is far behind is replaced by the view's own file, which is cheaper than
 // inserting the rows again. [View.TrustedQuery] runs the server's own SQL without a copy. The

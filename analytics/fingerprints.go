@@ -9,12 +9,7 @@ import (
 	"iter"
 	"math"
 	"math/bits"
-	"slices"
 
-	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
-
-	"hone/internal/duck"
 	"hone/internal/sqlfile"
 	"hone/loop"
 )
@@ -45,20 +40,18 @@ func (v *View) Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.S
 			return err
 		})
 
-		// Buffer each page, and yield its samples after the snapshot has ended.
-		var samples []loop.Fingerprinted
+		// Buffer each page, and complete and yield its samples after the snapshot has ended.
+		var page fingerprintPage
 		for ; err == nil && len(pages) > 0; pages = pages[1:] {
 			err = read(func(ctx context.Context, conn *sql.Conn, selected string) error {
-				samples = samples[:0]
-				query := queries.Text("fingerprint_page", selected, pages[0])
-				return duck.ReadArrow(ctx, conn, query, nil, func(b arrow.RecordBatch) (err error) {
-					samples, err = appendFingerprints(samples, b)
-					return err
-				})
+				return page.readView(ctx, conn, queries.Text("fingerprint_page", selected, pages[0]))
 			})
+			if err == nil {
+				err = page.readParts(ctx, v.o.Parts)
+			}
 
-			for i := 0; err == nil && i < len(samples); i++ {
-				if !yield(samples[i], nil) {
+			for i := 0; err == nil && i < len(page.samples); i++ {
+				if page.samples[i].Fingerprint != nil && !yield(page.samples[i], nil) {
 					return
 				}
 			}
@@ -75,6 +68,7 @@ func (v *View) Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.S
 func fingerprintPages(ctx context.Context, conn *sql.Conn, selected string, size int) (pages []string, err error) {
 	type block struct {
 		FirstRound, LastRound, Samples int
+		FirstIndex, LastIndex          uint64
 		Number                         string // has up to 128 bits
 	}
 	blocks, err := sqlfile.Scan[block](conn.QueryContext(ctx, queries.Text("fingerprint_blocks", selected)))
@@ -90,52 +84,14 @@ func fingerprintPages(ctx context.Context, conn *sql.Conn, selected string, size
 			count = current.Samples
 		}
 
-		// The condition on round lets DuckDB skip other row groups.
-		pages[len(pages)-1] = fmt.Sprintf("round BETWEEN %d AND %d AND _block BETWEEN %s AND %s",
-			first.FirstRound, current.LastRound, first.Number, current.Number)
+		// The conditions on round and index let DuckDB skip other row groups.
+		first.FirstIndex = min(first.FirstIndex, current.FirstIndex)
+		first.LastIndex = max(first.LastIndex, current.LastIndex)
+		pages[len(pages)-1] = fmt.Sprintf(
+			`round BETWEEN %d AND %d AND "index" BETWEEN %d AND %d AND _block BETWEEN %s AND %s`,
+			first.FirstRound, current.LastRound, first.FirstIndex, first.LastIndex, first.Number, current.Number)
 	}
 	return pages, err
-}
-
-// appendFingerprints decodes a batch of the query fingerprint_page.
-func appendFingerprints(samples []loop.Fingerprinted, b arrow.RecordBatch) ([]loop.Fingerprinted, error) {
-	round, ok0 := b.Column(0).(*array.Int64)
-	split, ok1 := b.Column(1).(*array.String)
-	attempt, ok2 := b.Column(2).(*array.Int64)
-	component, ok3 := b.Column(3).(*array.Int64)
-	index, ok4 := b.Column(4).(*array.Int64)
-	fingerprints, ok5 := b.Column(5).(*array.Binary)
-	digests, ok6 := b.Column(6).(*array.String)
-	if !(ok0 && ok1 && ok2 && ok3 && ok4 && ok5 && ok6) {
-		return nil, unexpectedTypes(b)
-	}
-
-	for i := range int(b.NumRows()) {
-		domain, ok := loop.ParseDomain(split.Value(i))
-		if !ok {
-			return nil, fmt.Errorf("%q is not a split", split.Value(i))
-		}
-
-		digest, err := loop.ParseDigest(digests.Value(i))
-		if err != nil {
-			return nil, err
-		}
-
-		// Clone the bytes: the next batch reuses Arrow's memory.
-		samples = append(samples, loop.Fingerprinted{
-			Digest:      digest,
-			Fingerprint: slices.Clone(fingerprints.Value(i)),
-			Name: loop.Name{
-				Domain:    domain,
-				Round:     int(round.Value(i)),
-				Component: int(component.Value(i)),
-				Index:     uint64(index.Value(i)),
-				Attempt:   int(attempt.Value(i)),
-			},
-		})
-	}
-
-	return samples, nil
 }
 
 // SamplesByName returns the rows of a campaign's committed samples by name, at sequence atLeast or later. Names that

@@ -1,5 +1,6 @@
 -- name: fingerprinted(block_bits, schema, campaign, after, through)
--- The samples that a loop.FingerprintQuery selects. _order ascends in the query's order, and a block is a range of it.
+-- The samples that a loop.FingerprintQuery selects, with or without a fingerprint. _order ascends in the query's order,
+-- and a block is a range of it.
 -- example: block_bits = 19
 SELECT
 	*,
@@ -10,18 +11,24 @@ SELECT
 		+ "index"::HUGEINT AS _order,
 	_order >> $block_bits AS _block
 FROM "$schema".samples
-WHERE campaign = $campaign AND _sequence > $after AND _sequence <= $through AND _fingerprint IS NOT NULL
+WHERE campaign = $campaign AND _sequence > $after AND _sequence <= $through
 
 -- name: fingerprint_blocks(fingerprinted)
-SELECT min(round) AS first_round, max(round) AS last_round, _block::VARCHAR AS number, count(*) AS samples
+SELECT
+	min(round) AS first_round,
+	max(round) AS last_round,
+	min("index") AS first_index,
+	max("index") AS last_index,
+	_block::VARCHAR AS number,
+	count(*) AS samples
 FROM ({fingerprinted})
 GROUP BY _block
 ORDER BY _block
 
 -- name: fingerprint_page(fingerprinted, page)
--- appendFingerprints reads these columns from Arrow, by position.
+-- fingerprintPage.add reads these columns from Arrow, by position.
 -- example: page = _block BETWEEN 0 AND 1
-SELECT round::BIGINT, split, attempt::BIGINT, component::BIGINT, "index"::BIGINT, _fingerprint, digest
+SELECT round::BIGINT, split, attempt::BIGINT, component::BIGINT, "index"::BIGINT, _digest, _reference, _row
 FROM ({fingerprinted})
 WHERE {page}
 ORDER BY _order

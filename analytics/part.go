@@ -50,6 +50,13 @@ func (b *batch) addPart(ctx context.Context, c *loop.Change, part *loop.Part, fi
 		unvoided.Void = nil
 	}
 
+	// Earlier voids come first: new outcomes take levels from the samples that are present (see backfillRows).
+	if len(b.voids) > 0 {
+		if err := b.flush(ctx); err != nil {
+			return err
+		}
+	}
+
 	if _, err := b.layout(part.Space); err != nil {
 		return err
 	}
@@ -84,12 +91,7 @@ func (b *batch) addPart(ctx context.Context, c *loop.Change, part *loop.Part, fi
 // readFooter reads the footer of a Parquet file, and returns its columns (as in pendingPart) and row count. DuckDB
 // could read it too, but more slowly, and its error does not distinguish a missing file from a damaged one.
 func readFooter(path string) (columns map[string]string, rows int64, err error) {
-	// The library panics on an unknown logical type, which corruption can cause.
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("%w: %v", errPart, p)
-		}
-	}()
+	defer recoverFromDamagedPart(&err)
 
 	f, err := file.OpenParquetFile(path, false)
 	if err != nil {
@@ -104,6 +106,14 @@ func readFooter(path string) (columns map[string]string, rows int64, err error) 
 		columns[strings.ToLower(c.Name())] = c.PhysicalType().String()
 	}
 	return columns, f.NumRows(), nil
+}
+
+// recoverFromDamagedPart turns a panic into an error when it is deferred. The Parquet library panics on an unknown
+// logical type, for example, which corruption can cause.
+func recoverFromDamagedPart(err *error) {
+	if p := recover(); p != nil {
+		*err = fmt.Errorf("%w: %v", errPart, p)
+	}
 }
 
 // insertGroup is a list of parts that one statement inserts. They have the same table and the same columns.
@@ -126,9 +136,9 @@ const (
 	chunkRows = 2048
 )
 
-// flush inserts the rows of the fetched parts. A busy cluster adds many small parts, and a statement takes about as
-// long for twenty as for one, so parts are batched.
-func (b *batch) flush(ctx context.Context) error {
+// insertPending inserts the rows of the fetched parts. A busy cluster adds many small parts, and a statement takes
+// about as long for twenty as for one, so parts are batched.
+func (b *batch) insertPending(ctx context.Context) error {
 	if len(b.pending) == 0 {
 		return nil
 	}

@@ -129,10 +129,6 @@ func (t *sqlTable) createSQL() string {
 	return prefix + t.name + "(" + sqlList(columns) + ")"
 }
 
-// uncompressed follows the type of a column of hashes. Compression would at best halve it, but makes inserts and
-// scattered lookups several times slower.
-const uncompressed = " USING COMPRESSION uncompressed"
-
 // changeTime is not SQL. It stands in for the selectExpr of a column that holds the time of the change that added
 // the row.
 const changeTime = "$at"
@@ -168,7 +164,7 @@ func digestPrefix(digest string) sqlColumn {
 		name:       "_digest",
 		sqlType:    "UBIGINT",
 		partColumn: digest,
-		selectExpr: "('0x' || p." + digest + "[8:23])::UBIGINT",
+		selectExpr: "('0x' || substring(p." + digest + ", 8, 16))::UBIGINT",
 		comment:    "Internal: the first 64 bits of the digest, for lookups that are ten times faster.",
 	}
 }
@@ -195,11 +191,7 @@ var (
 		name:    string(loop.SampleParts),
 		comment: "The committed samples, generated or imported.",
 		columns: []sqlColumn{
-			{
-				name:    "digest",
-				sqlType: "VARCHAR" + uncompressed,
-				comment: "The digest of the sample's bytes: sha256: and 64 hexadecimal digits.",
-			},
+			varcharColumn("digest", "The digest of the sample's bytes: sha256: and 64 hexadecimal digits."),
 			varcharColumn("campaign", "The campaign that it was made for; for an imported sample, the dataset."),
 			integerColumn("round", "The campaign's round, from 1; for an imported sample, the dataset's version."),
 			componentColumn, indexColumn,
@@ -227,12 +219,6 @@ var (
 			judgeColumn,
 			varcharColumn("_content", "Internal: the digest of an imported sample's input, without its labels.").
 				optionalInPart(),
-			{
-				name:     "_fingerprint",
-				sqlType:  "BLOB" + uncompressed,
-				optional: true,
-				comment:  "Internal: what the gate duplicates compares; NULL without that gate.",
-			},
 			{
 				name:       "_assets",
 				sqlType:    "INTEGER[]",

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -94,8 +95,14 @@ func committedPages(
 	previousEnd := ""
 	firstRound := s.FirstRound
 	count := 0
+	var numbers []int // of the page's blocks
 	endPage := func(lastRound int, end string) {
-		page := fmt.Sprintf("round BETWEEN %d AND %d", firstRound, lastRound) // lets DuckDB skip other row groups
+		// The conditions on round and index let DuckDB skip other row groups.
+		page := fmt.Sprintf("round BETWEEN %d AND %d", firstRound, lastRound)
+		if len(numbers) > 0 {
+			page += fmt.Sprintf(` AND "index" >= %d AND "index" < %d`,
+				slices.Min(numbers)*size, (slices.Max(numbers)+1)*size)
+		}
 		if previousEnd != "" {
 			page += " AND NOT " + previousEnd
 		}
@@ -115,8 +122,10 @@ func committedPages(
 			previousEnd = end
 			firstRound = b.Round
 			count = 0
+			numbers = nil
 		}
 		count += b.Samples
+		numbers = append(numbers, b.Number)
 	}
 	endPage(s.LastRound, "")
 	return pages, err
