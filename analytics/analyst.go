@@ -403,8 +403,8 @@ func (r *frozenCopy) signalIfDrained() {
 }
 
 // refresh brings a standby file up to the sequence and makes it current. That is the current file itself if no query
-// is using it, so that the second file takes disk space only once queries overlap.
-// The caller holds a.refreshLock, and must release the result.
+// is using it, so that the second file takes disk space only once queries overlap. The caller holds
+// a.refreshLock, and must release the result.
 func (a *copyManager) refresh(ctx context.Context, scope *Scope, sequence uint64, comments bool) (*copyRef, error) {
 	a.v.idle.stopUsersOf(a)
 

@@ -35,7 +35,8 @@
 // on timeout. DuckDB's own settings limit neither the memory nor the time of a
 // single expression.
 //
-// Samples' fingerprints are in no table: [View.Fingerprints] reads them from the parts.
+// Samples' fingerprints are in no table: [View.Fingerprints] reads them from the parts. So a campaign's check
+// for duplicates fails while a part of its unchecked samples is missing or damaged.
 //
 // A copy that is far behind is replaced by the view's own file, which is cheaper than
 // inserting the rows again. [View.TrustedQuery] runs the server's own SQL without a copy. The

@@ -4,7 +4,11 @@ package analytics
 
 import (
 	"database/sql/driver"
+	"errors"
+	"io/fs"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"testing"
@@ -76,5 +80,64 @@ func TestFingerprintsC28(t *testing.T) {
 	rows, err := v.SamplesByName(t.Context(), s.Name, "c", []loop.Name{shuffled[0], shuffled[31]}, merged)
 	if row := rows[shuffled[31]]; err != nil || len(rows) != 1 || row.Reference != merged || row.Row != 30 || row.Worker != "ann" || row.Millis != 2.5 {
 		t.Errorf("%+v, %v", rows, err)
+	}
+}
+
+// The fingerprints are read from the parts, so a part that is lost or has other rows must be an error, not a gap.
+func TestFingerprintsNeedTheirPart(t *testing.T) {
+	w, s := newWorld(t), shapes()
+	w.addSpace(s)
+	part := w.fingerprinted(s, "c", []loop.Name{{Round: 1}, {Round: 1, Index: 1}})
+	through := w.addPart(loop.SampleParts, s.Name, part)
+	v := w.run(t.TempDir()).latest(w)
+
+	read := func() (err error) {
+		for _, err = range v.Fingerprints(t.Context(), loop.FingerprintQuery{Space: s.Name, Campaign: "c", Through: through}) {
+		}
+		return err
+	}
+	if err := read(); err != nil {
+		t.Fatal(err)
+	}
+
+	for what, names := range map[string][]loop.Name{
+		"other rows": {{Round: 1, Index: 1}, {Round: 1}},
+		"fewer rows": {{Round: 1}},
+	} {
+		other := w.fingerprinted(s, "c", names)
+		if err := os.Rename(filepath.Join(w.dir, other.Key), filepath.Join(w.dir, part.Key)); err != nil {
+			t.Fatal(err)
+		}
+		if read() == nil {
+			t.Errorf("no error for a part with %s", what)
+		}
+	}
+
+	w.lose(part.Key, true)
+	if err := read(); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("a lost part: %v", err)
+	}
+}
+
+func TestFingerprintsOfAPartOfSeveralBatches(t *testing.T) {
+	w, s := newWorld(t), shapes()
+	w.addSpace(s)
+	var names []loop.Name
+	for i := range 2*chunkRows + 1 {
+		names = append(names, loop.Name{Round: 1, Index: uint64(i)})
+	}
+	through := w.addPart(loop.SampleParts, s.Name, w.fingerprinted(s, "c", names), chunkRows)
+	v := w.run(t.TempDir()).latest(w)
+	v.pageSize = chunkRows
+
+	var got []loop.Name
+	for f, err := range v.Fingerprints(t.Context(), loop.FingerprintQuery{Space: s.Name, Campaign: "c", Through: through}) {
+		if err != nil || string(f.Fingerprint) != f.Name.Key() {
+			t.Fatalf("%+v: %v", f, err)
+		}
+		got = append(got, f.Name)
+	}
+	if want := slices.Delete(names, chunkRows, chunkRows+1); !slices.Equal(got, want) {
+		t.Errorf("%d samples, want %d", len(got), len(want))
 	}
 }

@@ -19,10 +19,14 @@ coalesce(generator, '') AS generator,
 coalesce("$gates", '') AS gates
 
 -- name: place_join(places)
--- Keeps only the rows at the listed places.
+-- Keeps only the rows at the listed places. Without the cast, DuckDB would convert the table's indices, and could not
+-- skip the row groups of other indices.
 -- example: places = (1, 'train', 0, 0)
 -- within: FROM s.samples {}
-SEMI JOIN (VALUES {places}) places(round, split, component, "index") USING (round, split, component, "index")
+SEMI JOIN (
+	SELECT * REPLACE ("index"::UBIGINT AS "index")
+	FROM (VALUES {places}) places(round, split, component, "index")
+) USING (round, split, component, "index")
 
 -- name: named_samples(review_columns, schema, place_join)
 SELECT {review_columns}

@@ -117,7 +117,7 @@ func TestPurgeRewritesInTheBackgroundC35(t *testing.T) {
 
 		close(slow.release)
 		wantCount(t, v, last, 3)
-		wantCount(t, v, w.add(loop.Change{Deleted: &loop.Deleted{}}), 3) // on the second copy
+		wantCount(t, v, w.add(loop.Change{Deleted: &loop.Deleted{}}), 3) // on a refreshed copy
 		if found := filesWithSecret(t, dir); len(found) > 0 {
 			t.Errorf("after the purge, %v have the value", found)
 		}
@@ -161,5 +161,20 @@ func TestCopiesThatAreFarBehindAreCloned(t *testing.T) {
 	add(1)
 	if few, many := add(1), add(100); w.reads(first) != 1 || w.reads(few) != 2 || w.reads(many) != 100 {
 		t.Errorf("reads: %d of the first part, %d of a single later one, %d of a hundred", w.reads(first), w.reads(few), w.reads(many))
+	}
+}
+
+func TestQueriesThatDoNotOverlapNeedOneCopy(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	w, _, _ := withSecret(t)
+	dir := t.TempDir()
+	v := w.run(dir).latest(w)
+	wantCount(t, v, 0, 3)
+
+	added := w.addPart(loop.SampleParts, "shapes", w.samples(shapes(), sample("c", loop.Name{Round: 2}, 0, 0, 0, loop.Absent)))
+	wantCount(t, v, added, 4)
+	if copies, _ := filepath.Glob(filepath.Join(dir, "_copy*")); len(copies) != 1 {
+		t.Errorf("the copies are %v", copies)
 	}
 }

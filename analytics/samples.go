@@ -225,7 +225,7 @@ func (v *View) Locate(ctx context.Context, digests []loop.Digest) (map[loop.Dige
 		loop.Address
 	}
 	err := v.readEachSpace(ctx, 0, func(ctx context.Context, conn *sql.Conn, l *layout) error {
-		query := queries.Text("addresses", l.schema, digestPrefixes(digests))
+		query := queries.Text("addresses", l.schema, hasPrefixSQL(digests))
 		args := []any{digestStrings(digests)}
 
 		// For a single digest, as for each thumbnail of a page, planning the join would take longer than the
@@ -257,7 +257,7 @@ func (v *View) SamplesByDigest(
 	ctx context.Context, digests []loop.Digest, atLeast uint64,
 ) (samples []loop.KeptSample, err error) {
 	err = v.readEachSpace(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
-		query := queries.Text("samples_by_digest", l.keptQuery(), digestPrefixes(digests))
+		query := queries.Text("samples_by_digest", l.keptQuery(), hasPrefixSQL(digests))
 		return appendKept(ctx, conn, &samples, query, digestStrings(digests))
 	})
 	if err != nil {
@@ -287,6 +287,11 @@ func digestPrefixes(digests []loop.Digest) string {
 		return strconv.FormatUint(binary.BigEndian.Uint64(d[:]), 10)
 	})
 	return sqlList(all)
+}
+
+// hasPrefixSQL returns the condition that a sample has the prefix of one of the digests.
+func hasPrefixSQL(digests []loop.Digest) string {
+	return queries.Text("has_prefix", digestPrefixes(digests))
 }
 
 // keptQuery returns the SELECT and FROM clauses whose rows appendKept reads. Here, a kept sample is a committed one, as

@@ -1,6 +1,12 @@
 -- prefixes lists the values of the column _digest, which DuckDB searches much faster than digest.
 -- example: prefixes = 1, 2
 
+-- name: has_prefix(prefixes)
+-- For this join, DuckDB pushes a Bloom filter into the scan, and so reads no other column of most rows. It would read
+-- them all for a plain list, or for a join on digest itself, which is why queries compare digest || ''.
+-- within: FROM s.samples WHERE {}
+_digest IN (FROM (SELECT unnest([{prefixes}]::UBIGINT[]) AS _prefix) WHERE _prefix IS NOT NULL)
+
 -- name: committed_page(schema, page)
 -- eachCommitted reads these columns from Arrow, by position.
 -- example: page = round BETWEEN 1 AND 2
@@ -33,12 +39,11 @@ WHERE campaign = ? AND round = ? AND "index" >= ?::UBIGINT
 ORDER BY "index"
 LIMIT ?
 
--- name: addresses(schema, prefixes)
+-- name: addresses(schema, has_prefix)
 -- The addresses of the listed digests, earliest first.
 SELECT digest, pack AS key, "offset", _length
-FROM (SELECT DISTINCT unnest(?::VARCHAR[]) AS digest)
-JOIN "$schema".samples USING (digest)
-WHERE _digest IN ({prefixes})
+FROM "$schema".samples
+WHERE {has_prefix} AND digest || '' IN (SELECT unnest(?::VARCHAR[]))
 ORDER BY _sequence, _row
 
 -- name: address(schema, prefix, digest)
@@ -69,9 +74,9 @@ SELECT
 	coalesce(millis, 0) AS millis
 FROM "$schema".samples
 
--- name: samples_by_digest(kept_samples, prefixes)
+-- name: samples_by_digest(kept_samples, has_prefix)
 {kept_samples}
-WHERE _digest IN ({prefixes}) AND digest IN (SELECT unnest(?::VARCHAR[]))
+WHERE {has_prefix} AND digest || '' IN (SELECT unnest(?::VARCHAR[]))
 ORDER BY _sequence, _row
 
 -- name: samples_passed_by(kept_samples, judge)

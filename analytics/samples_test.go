@@ -413,7 +413,7 @@ func TestManyAtOnce(t *testing.T) {
 		v.latest(w)
 	})
 
-	for _, what := range []string{"first copy", "second copy"} {
+	for _, what := range []string{"first copy", "refreshed copy"} {
 		measure(what, n, func() {
 			at := w.add(loop.Change{Space: s})
 			if _, err := v.Query(t.Context(), "SELECT 1", at, 0); err != nil {

@@ -100,7 +100,8 @@ func listedParts(ctx context.Context, conn *sql.Conn, references []uint64) (map[
 		return nil, nil
 	}
 
-	rows, err := sqlfile.Scan[listedPart](conn.QueryContext(ctx, queries.Text("listed_parts", referenceList(references))))
+	query := queries.Text("listed_parts", referenceList(references))
+	rows, err := sqlfile.Scan[listedPart](conn.QueryContext(ctx, query))
 	parts := make(map[uint64]listedPart, len(rows))
 	for _, part := range rows {
 		parts[part.Reference] = part

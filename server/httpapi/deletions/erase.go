@@ -317,9 +317,8 @@ func (s *traceSearch) findMissing(ctx context.Context) error {
 // namesSampleCondition returns the SQL condition that a table's row names one of the samples. Where the table has the
 // column _digest (a digest's first 64 bits), that is compared first, so that the other rows' digests are not read.
 func (s *traceSearch) namesSampleCondition(table loop.PartKind) string {
-	// NULL matches nothing, and keeps the lists valid SQL if there are no digests.
-	texts := []string{"NULL"}
-	prefixes := []string{"NULL"}
+	texts := []string{"NULL"} // matches nothing, and keeps the list valid SQL if there are no digests
+	var prefixes []string
 	for _, d := range s.digests {
 		texts = append(texts, api.SQLText(d.String()))
 		prefixes = append(prefixes, fmt.Sprintf("%d::UBIGINT", binary.BigEndian.Uint64(d[:])))
@@ -330,11 +329,10 @@ func (s *traceSearch) namesSampleCondition(table loop.PartKind) string {
 		column = "sample"
 	}
 
-	condition := fmt.Sprintf("%s IN (%s)", column, humanize.List(texts))
 	if table == loop.SampleParts || table == loop.ScoreParts {
-		return fmt.Sprintf("_digest IN (%s) AND %s", humanize.List(prefixes), condition)
+		return queries.Text("hasDigest", humanize.List(prefixes), column, humanize.List(texts))
 	}
-	return condition
+	return fmt.Sprintf("%s IN (%s)", column, humanize.List(texts))
 }
 
 // storedSample is a row of the query addresses.

@@ -8,6 +8,16 @@ FROM "$schema"."$table"
 WHERE {condition}
 ORDER BY ALL
 
+-- name: hasDigest(prefixes, column, digests)
+-- The condition that a row has one of some digests. In this form, DuckDB filters by _digest while it scans, and
+-- decompresses only the digests of the remaining rows.
+-- within: FROM s.samples WHERE {}
+-- example: prefixes = 1, 2
+-- example: column = digest
+-- example: digests = 'a', 'b'
+_digest IN (FROM (SELECT unnest([{prefixes}]::UBIGINT[]) AS _prefix) WHERE _prefix IS NOT NULL)
+	AND {column} || '' IN ({digests})
+
 -- name: isMatchingAttempt(attempts, condition)
 -- The condition that a row is one of the attempts that match a user's condition. The reference of its part and its
 -- number there identify a row.
