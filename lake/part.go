@@ -133,7 +133,9 @@ func (c *columns) text(s string) {
 	dict := c.dicts[c.next]
 	if dict == nil {
 		c.checkUTF8(s)
-		c.nextBuilder().(*array.StringBuilder).Append(s)
+		b := c.nextBuilder().(*array.StringBuilder)
+		reserveLikeFirst(b.BinaryBuilder, len(s))
+		b.Append(s)
 		return
 	}
 
@@ -171,7 +173,18 @@ func (c *columns) bytesOrNull(b []byte) {
 		c.null()
 		return
 	}
-	c.nextBuilder().(*array.BinaryBuilder).Append(b)
+	builder := c.nextBuilder().(*array.BinaryBuilder)
+	reserveLikeFirst(builder, len(b))
+	builder.Append(b)
+}
+
+// reserveLikeFirst is called with the size of each value of a column. At the first, it reserves as much for every row,
+// if that is little: digests and fingerprints have one size, and the buffer would otherwise be copied as it grows.
+func reserveLikeFirst(b *array.BinaryBuilder, size int) {
+	const maxSize = 128
+	if b.Len() == 0 && size <= maxSize {
+		b.ReserveData(size * b.Cap())
+	}
 }
 
 func (c *columns) null() {
