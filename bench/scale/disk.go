@@ -21,14 +21,15 @@ type diskMeter struct {
 	lakeDue time.Time
 }
 
-// read returns the size of the directory in MiB. Unless exact is set, the lake's share may be from an earlier reading.
-func (m *diskMeter) read(exact bool) float64 {
+// read returns the size of the directory in MiB. Unless exact is set, the lake's share may be from an earlier reading:
+// measuring it takes about the given share of the time.
+func (m *diskMeter) read(exact bool, shareOfTime float64) float64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
 	if began := time.Now(); exact || began.After(m.lakeDue) {
 		m.lakeMiB = diskMiB(m.lake)
-		m.lakeDue = time.Now().Add(30 * time.Since(began)) // so that it takes 3 % of a core
+		m.lakeDue = time.Now().Add(time.Duration(float64(time.Since(began)) / shareOfTime))
 	}
 	return m.lakeMiB + diskMiB(m.dir, m.lake)
 }

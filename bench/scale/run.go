@@ -134,7 +134,12 @@ func (r *scaleRun) sample(exact bool) (disk float64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	peak := peaks{Disk: r.usedDisk.read(exact)}
+	shareOfTime := 0.04
+	if r.Rounds < scaleRounds { // the lake only grows, so its peak is at the end
+		shareOfTime = 0.004
+	}
+
+	peak := peaks{Disk: r.usedDisk.read(exact, shareOfTime)}
 	now := reading{at: time.Now()}
 	now.serverCPU, peak.Memory = r.servers.read()
 	now.ownCPU, peak.OwnMemory = r.own.read()
@@ -250,7 +255,8 @@ func (r *scaleRun) recordStep(s scaleStep, step *stepProgress, disk float64, cli
 // summary describes the whole run in a few sentences.
 func (r *scaleRun) summary() string {
 	text := fmt.Sprintf("%d samples: the peaks, including the checks, are %.0f MiB of memory for the servers, "+
-		"%.0f for the worker and the benchmark, and %.0f MiB of disk.", r.size, r.Peak.Memory, r.Peak.OwnMemory, r.Peak.Disk)
+		"%.0f for the worker and the benchmark, and %.0f MiB of disk.",
+		r.size, r.Peak.Memory, r.Peak.OwnMemory, r.Peak.Disk)
 	if r.Planted > 0 {
 		text += fmt.Sprintf(" All %d planted copies were rejected, and nothing else.", r.Planted)
 	}

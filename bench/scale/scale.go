@@ -56,7 +56,8 @@ operation is measured once. Figures go to stderr as they are measured, and the t
 It needs Linux. bench/SCALE.md describes the method.`,
 		UsageText: "bench scale --samples 500000,5000000\n" +
 			"bench scale --samples 50000 --nodes 3 --skip export,log_scores\n" +
-			"bench scale --samples 47000000 --keep ./scale --memory 4 --skip scores,open,scenario,log_scores,export",
+			"bench scale --samples 47000000 --keep ./scale --memory 4 " +
+			"--skip scores,open,scenario,log_scores,export",
 		Flags: []cli.Flag{
 			&cli.IntSliceFlag{
 				Name:  "samples",
