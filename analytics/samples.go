@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -94,8 +95,14 @@ func committedPages(
 	previousEnd := ""
 	firstRound := s.FirstRound
 	count := 0
+	var numbers []int // of the page's blocks
 	endPage := func(lastRound int, end string) {
-		page := fmt.Sprintf("round BETWEEN %d AND %d", firstRound, lastRound) // lets DuckDB skip other row groups
+		// The conditions on round and index let DuckDB skip other row groups.
+		page := fmt.Sprintf("round BETWEEN %d AND %d", firstRound, lastRound)
+		if len(numbers) > 0 {
+			page += fmt.Sprintf(` AND "index" >= %d AND "index" < %d`,
+				slices.Min(numbers)*size, (slices.Max(numbers)+1)*size)
+		}
 		if previousEnd != "" {
 			page += " AND NOT " + previousEnd
 		}
@@ -115,8 +122,10 @@ func committedPages(
 			previousEnd = end
 			firstRound = b.Round
 			count = 0
+			numbers = nil
 		}
 		count += b.Samples
+		numbers = append(numbers, b.Number)
 	}
 	endPage(s.LastRound, "")
 	return pages, err
@@ -216,7 +225,7 @@ func (v *View) Locate(ctx context.Context, digests []loop.Digest) (map[loop.Dige
 		loop.Address
 	}
 	err := v.readEachSpace(ctx, 0, func(ctx context.Context, conn *sql.Conn, l *layout) error {
-		query := queries.Text("addresses", l.schema, digestPrefixes(digests))
+		query := queries.Text("addresses", l.schema, hasPrefixSQL(digests))
 		args := []any{digestStrings(digests)}
 
 		// For a single digest, as for each thumbnail of a page, planning the join would take longer than the
@@ -248,7 +257,7 @@ func (v *View) SamplesByDigest(
 	ctx context.Context, digests []loop.Digest, atLeast uint64,
 ) (samples []loop.KeptSample, err error) {
 	err = v.readEachSpace(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
-		query := queries.Text("samples_by_digest", l.keptQuery(), digestPrefixes(digests))
+		query := queries.Text("samples_by_digest", l.keptQuery(), hasPrefixSQL(digests))
 		return appendKept(ctx, conn, &samples, query, digestStrings(digests))
 	})
 	if err != nil {
@@ -278,6 +287,11 @@ func digestPrefixes(digests []loop.Digest) string {
 		return strconv.FormatUint(binary.BigEndian.Uint64(d[:]), 10)
 	})
 	return sqlList(all)
+}
+
+// hasPrefixSQL returns the condition that a sample has the prefix of one of the digests.
+func hasPrefixSQL(digests []loop.Digest) string {
+	return queries.Text("has_prefix", digestPrefixes(digests))
 }
 
 // keptQuery returns the SELECT and FROM clauses whose rows appendKept reads. Here, a kept sample is a committed one, as
