@@ -18,6 +18,9 @@ func (r *scaleRun) wantedSamples() int { return r.size + extraSamples*(r.Rounds-
 // checkCounts checks that the state, the latest version and the view agree on the requested number of samples, and that
 // no two samples have the same content.
 func (r *scaleRun) checkCounts(ctx context.Context) error {
+	if err := r.lookUpLatest(ctx); err != nil {
+		return err
+	}
 	all, err := r.client.Campaigns(ctx)
 	if err != nil {
 		return err
@@ -111,7 +114,8 @@ func (r *scaleRun) readManifest(ctx context.Context) error {
 
 // latestVersion names the dataset version that was published last.
 func (r *scaleRun) latestVersion() (name string, version int) {
-	if r.Revisions > 0 && !r.isDone("last-round") {
+	lastRound := r.Steps["last-round"]
+	if r.Revisions > 0 && (lastRound == nil || !lastRound.Published) {
 		return "c.revised", r.Revisions
 	}
 	return "c", r.Rounds

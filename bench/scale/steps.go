@@ -44,7 +44,6 @@ var scaleSteps = []scaleStep{
 		},
 	},
 	{name: "restart", operation: "restart and first query", needs: "generate", do: (*scaleRun).restart},
-	// The first round after a restart also loads the duplicates index.
 	{
 		name:      "first-round",
 		operation: "a round of 100, after the restart",
@@ -104,7 +103,13 @@ var scaleSteps = []scaleStep{
 			return r.revise(ctx, "review", "c", rejectedSample, "--verdict", "reject", "--reason", "benchmark")
 		},
 	},
-	// This step scores the sample that "reject" has withdrawn. It must come directly after.
+	{
+		name:      "digest",
+		operation: "the first request for that version, which computes its digest",
+		needs:     "reject",
+		do:        (*scaleRun).lookUpLatest,
+	},
+	// This step scores the sample that "reject" has withdrawn. It must come before "erase".
 	{
 		name:      "withdrawn",
 		operation: "a score for a withdrawn sample",
@@ -193,15 +198,16 @@ func (r *scaleRun) generate(ctx context.Context) error {
 			}
 		}
 
-		if err := r.waitForVersion(ctx, "c", &r.Rounds); err != nil {
+		// Like a training job, ask for each version, and with it for its digest.
+		if err := r.waitForRound(ctx); err != nil {
+			return err
+		}
+		if err := r.lookUpLatest(ctx); err != nil {
 			return err
 		}
 		fmt.Fprintf(r.log, "%d samples: round %d is published\n", r.size, r.Rounds)
 	}
 
-	if r.Samples != r.size {
-		return fmt.Errorf("the last version has %d samples", r.Samples)
-	}
 	return r.waitForView(ctx)
 }
 
@@ -286,26 +292,6 @@ func (r *scaleRun) restart(ctx context.Context) error {
 	return r.query(ctx)
 }
 
-// waitForVersion waits for a dataset's next version. It then increments published, the number of its versions, and
-// records the version's size, which later steps read.
-func (r *scaleRun) waitForVersion(ctx context.Context, name string, published *int) error {
-	var dataset api.Dataset
-	version := *published + 1
-	err := r.retry(ctx, fmt.Sprintf("%s@%d is not published", name, version), func() (err error) {
-		dataset, err = r.client.Dataset(ctx, name, version)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-
-	return r.update(func() {
-		*published = version
-		r.Samples = int(dataset.Samples)
-		r.current.Published = true
-	})
-}
-
 // retry retries until try succeeds. It polls slowly, because its requests count towards the servers' CPU time.
 func (r *scaleRun) retry(ctx context.Context, problem string, try func() error) error {
 	for {
@@ -374,7 +360,7 @@ func (r *scaleRun) runExtraRound(ctx context.Context) error {
 			return err
 		}
 	}
-	return r.waitForVersion(ctx, "c", &r.Rounds)
+	return r.waitForRound(ctx)
 }
 
 // revise runs a command that withdraws a sample, and waits for the version with its replacement.
@@ -391,12 +377,17 @@ func (r *scaleRun) revise(ctx context.Context, args ...string) error {
 			return err
 		}
 	}
-	return r.waitForVersion(ctx, "c.revised", &r.Revisions)
+	return r.waitForRevision(ctx)
 }
 
 // lookUpSample returns a preparation that finds a sample's digest.
 func lookUpSample(name string) func(*scaleRun, context.Context) error {
 	return func(r *scaleRun, ctx context.Context) error {
+		// waitForRevision polls this version, so its digest is computed now.
+		if _, err := r.client.Dataset(ctx, "c", r.Rounds); err != nil {
+			return err
+		}
+
 		item, err := r.client.ReviewItem(ctx, "c", name)
 		if err != nil {
 			return err
