@@ -7,11 +7,8 @@ import (
 	"hash/crc32"
 	"image"
 	"image/png"
-	"io"
 	"slices"
 	"sync"
-
-	"github.com/klauspost/compress/flate"
 )
 
 // Decode returns the image that image/png would return.
@@ -28,16 +25,11 @@ func (f *File) Decode() (image.Image, error) {
 
 // decoder holds the buffers that are reused between images.
 type decoder struct {
-	stream   []byte // the concatenated IDAT chunks
-	source   bytes.Reader
-	inflater io.ReadCloser
+	stream []byte // the concatenated IDAT chunks
+	inflater
 }
 
-var decoders = sync.Pool{New: func() any {
-	d := new(decoder)
-	d.inflater = flate.NewReader(&d.source)
-	return d
-}}
+var decoders = sync.Pool{New: func() any { return new(decoder) }}
 
 // maxPooled is the size of the largest buffer that is kept for reuse.
 const maxPooled = 16 << 20
@@ -60,21 +52,26 @@ func (f *File) decodeCommon() image.Image {
 		return nil
 	}
 
-	decoded, pix, stride := f.allocate()
+	// The decompressed stream has, for each row, a byte that names its filter and then its filtered pixels. It is put
+	// at the end of the image's own buffer, so that a finished row overwrites only rows that have been read.
 	size := int(f.rowBytes())
 	pixelBytes := channels[f.colour] * f.depth / 8
+	stride := size
+	if f.colour == rgb {
+		stride = size / 3 * 4
+	}
+	buffer := make([]byte, max(stride, 1+size)*f.Height+slack)
+	pix := buffer[:stride*f.Height]
+	filtered := buffer[len(buffer)-slack-(1+size)*f.Height:]
+	if !d.decompress(filtered) {
+		return nil
+	}
 
-	// The decompressed stream has, for each row, a byte that names its filter and then its filtered pixels. Filters
-	// refer to the row above, which is all zeros for the first.
+	// Filters refer to the row above, which is all zeros for the first.
 	row := make([]byte, 1+size)
 	above := make([]byte, 1+size)
-	checksum := adler32.New()
 	for out := range slices.Chunk(pix, stride) {
-		if _, err := io.ReadFull(d.inflater, row); err != nil {
-			return nil
-		}
-
-		_, _ = checksum.Write(row) // a hash never fails
+		filtered = filtered[copy(row, filtered):]
 		if !unfilter(row[0], row[1:], above[1:], pixelBytes) {
 			return nil
 		}
@@ -90,20 +87,20 @@ func (f *File) decodeCommon() image.Image {
 		}
 		row, above = above, row
 	}
-
-	// The DEFLATE stream must end after the last row, and be followed by nothing but its 4-byte checksum.
-	if n, err := d.inflater.Read(row[:1]); n != 0 || err != io.EOF { //nolint:errorlint // Read returns io.EOF itself
-		return nil
-	}
-	if d.source.Len() != 4 || binary.BigEndian.Uint32(d.stream[len(d.stream)-4:]) != checksum.Sum32() {
-		return nil
-	}
-	return decoded
+	return f.imageOf(pix, stride)
 }
 
-// open verifies the chunks and the zlib header, and points the inflater at the image data.
+// decompress fills out, up to its slack. The DEFLATE stream must end there, and be followed only by its checksum.
+func (d *decoder) decompress(out []byte) bool {
+	const headerBytes, checksumBytes = 2, 4
+	end := len(d.stream) - checksumBytes
+	checksum := binary.BigEndian.Uint32(d.stream[end:])
+	return d.inflate(out, d.stream[headerBytes:end+slack]) && adler32.Checksum(out[:len(out)-slack]) == checksum
+}
+
+// open verifies the chunks and the zlib header, and collects the image data.
 func (d *decoder) open(f *File) bool {
-	d.stream = slices.Grow(d.stream[:0], f.compressed)
+	d.stream = slices.Grow(d.stream[:0], f.compressed+slack)
 	chunkIndex := 0
 	lastData := 0 // the index of the latest IDAT chunk
 	for c := range f.chunks() {
@@ -127,36 +124,25 @@ func (d *decoder) open(f *File) bool {
 	// The stream needs at least its 2-byte header and its 4-byte checksum. The header must declare DEFLATE with a
 	// window of at most 32 KiB, have no preset dictionary, and be a multiple of 31 (RFC 1950).
 	s := d.stream
-	if len(s) < 6 || s[0]&0x8f != 8 || s[1]&0x20 != 0 || binary.BigEndian.Uint16(s)%31 != 0 {
-		return false
-	}
-	d.source.Reset(s[2:])
-	return d.inflater.(flate.Resetter).Reset(&d.source, nil) == nil
+	return len(s) >= 6 && s[0]&0x8f == 8 && s[1]&0x20 == 0 && binary.BigEndian.Uint16(s)%31 == 0
 }
 
-// allocate returns an image of the type that image/png uses for the file, with its pixels and its stride.
-func (f *File) allocate() (image.Image, []byte, int) {
+// imageOf returns the pixels as an image of the type that image/png uses for the file.
+func (f *File) imageOf(pix []byte, stride int) image.Image {
 	bounds := image.Rect(0, 0, f.Width, f.Height)
 	switch [2]int{f.colour, f.depth} {
 	case [2]int{grey, 8}:
-		m := image.NewGray(bounds)
-		return m, m.Pix, m.Stride
+		return &image.Gray{Pix: pix, Stride: stride, Rect: bounds}
 	case [2]int{grey, 16}:
-		m := image.NewGray16(bounds)
-		return m, m.Pix, m.Stride
+		return &image.Gray16{Pix: pix, Stride: stride, Rect: bounds}
 	case [2]int{rgb, 8}:
-		m := image.NewRGBA(bounds)
-		return m, m.Pix, m.Stride
+		return &image.RGBA{Pix: pix, Stride: stride, Rect: bounds}
 	case [2]int{rgb, 16}:
-		m := image.NewRGBA64(bounds)
-		return m, m.Pix, m.Stride
+		return &image.RGBA64{Pix: pix, Stride: stride, Rect: bounds}
 	case [2]int{rgba, 8}:
-		m := image.NewNRGBA(bounds)
-		return m, m.Pix, m.Stride
+		return &image.NRGBA{Pix: pix, Stride: stride, Rect: bounds}
 	}
-
-	m := image.NewNRGBA64(bounds)
-	return m, m.Pix, m.Stride
+	return &image.NRGBA64{Pix: pix, Stride: stride, Rect: bounds}
 }
 
 // addAlpha8 copies 8-bit RGB pixels to opaque RGBA pixels.

@@ -107,7 +107,8 @@ func (f *File) Memory() int64 {
 		rows = 4 * rows
 	}
 	const decompressor = 256 << 10
-	return pixels + rows + int64(f.compressed) + decompressor
+	filterBytes := int64(f.Height)
+	return pixels + filterBytes + rows + int64(f.compressed) + decompressor
 }
 
 // chunk is a whole chunk, with its length, type and checksum.
