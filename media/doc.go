@@ -9,6 +9,7 @@
 //   - [hone/media/description]: the features by which images and their labels are compared
 //   - [hone/media/imagefile]: decoding image files: formats, limits and EXIF orientation
 //   - [hone/media/quality/artifacts]: scores of noise, checkerboard patterns, banding and repeated patches
+//   - [hone/media/quality/fastjpeg]: fast decoding of common JPEG files
 //   - [hone/media/quality/fastpng]: PNG decoding with limits
 //   - [hone/media/quality/fingerprint]: similarity hashes of images and text, and the index of duplicates
 //   - [hone/media/quality/membership]: the statistics of the membership audit
