@@ -2,7 +2,6 @@ package gate
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
 	"image"
 	"image/color"
@@ -41,12 +40,16 @@ func (Blank) Judge(_ context.Context, s *Sample) (bool, string, []loop.Score, er
 		return false, err.Error(), nil, nil //nolint:nilerr // a broken image is a verdict, not a failure of the gate
 	}
 
-	span := rangeOf(decoded)
-
 	// Compare 16-bit values, in which one 8-bit level is 257, or less if the image uses only the low bits.
 	level := uint32(257)
-	if _, high, is16Bit := imagefile.ValueRange(decoded); is16Bit {
+	low, high, is16Bit := imagefile.ValueRange(decoded)
+	if is16Bit {
 		level = uint32(imagefile.WhiteFor(high) / 255)
+	}
+
+	span := uint32(high - low)
+	if _, isGrey16 := decoded.(*image.Gray16); !isGrey16 {
+		span = rangeOf(decoded)
 	}
 
 	scores := []loop.Score{{Name: "range", Value: min(1, float64(span)/float64(255*level))}}
@@ -64,6 +67,7 @@ func (Blank) Judge(_ context.Context, s *Sample) (bool, string, []loop.Score, er
 func rangeOf(img image.Image) uint32 {
 	e := extremes{low: [4]uint32{0xffff, 0xffff, 0xffff, 0xffff}}
 	b := img.Bounds()
+	var converted *imagefile.ColourRow
 
 	// Scan row by row, and stop once a channel spans the full range. Multiplying by 257 scales 8 bits to 16.
 	for y := b.Min.Y; y < b.Max.Y && e.widest() < 0xffff; y++ {
@@ -71,8 +75,13 @@ func rangeOf(img image.Image) uint32 {
 		case *image.Gray:
 			row := img.Pix[img.PixOffset(b.Min.X, y):][:b.Dx()]
 			e.add(0, 257*uint32(slices.Min(row)), 257*uint32(slices.Max(row)))
-		case *image.Gray16:
-			e.addGray16(img.Pix[img.PixOffset(b.Min.X, y):][:2*b.Dx()])
+		case *image.YCbCr:
+			if converted == nil {
+				converted = imagefile.NewColourRow(b.Dx())
+			}
+			converted.Clear()
+			converted.Add(img, y, 1)
+			e.addColours(converted)
 		case *image.RGBA:
 			e.addRGBA(img.Pix[img.PixOffset(b.Min.X, y):][:4*b.Dx()])
 		case *image.NRGBA:
@@ -106,15 +115,17 @@ func (e *extremes) addPixel(red, green, blue, alpha uint32) {
 	e.add(3, alpha, alpha)
 }
 
-func (e *extremes) addGray16(row []byte) {
-	low := uint32(0xffff)
-	high := uint32(0)
-	for ; len(row) >= 2; row = row[2:] {
-		v := uint32(binary.BigEndian.Uint16(row))
-		low = min(low, v)
-		high = max(high, v)
+// addColours adds a row of a decoded JPEG, which is opaque.
+func (e *extremes) addColours(row *imagefile.ColourRow) {
+	for channel, values := range row {
+		low := e.low[channel]
+		high := e.high[channel]
+		for _, v := range values {
+			low = min(low, v)
+			high = max(high, v)
+		}
+		e.add(channel, low, high)
 	}
-	e.add(0, low, high)
 }
 
 func (e *extremes) addRGBA(row []byte) {

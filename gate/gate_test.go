@@ -224,7 +224,8 @@ func TestRangeOfTwin(t *testing.T) {
 		rect := image.Rect(0, 0, 1+rng.IntN(9), 1+rng.IntN(9))
 		g, g16, c, n, n64 := image.NewGray(rect), image.NewGray16(rect), image.NewRGBA(rect), image.NewNRGBA(rect), image.NewNRGBA64(rect)
 		base := []int{0, 100, 250, 255}[rng.IntN(4)]
-		for img, pix := range map[image.Image][]byte{g: g.Pix, g16: g16.Pix, c: c.Pix, n: n.Pix, n64: n64.Pix} {
+		photo := image.NewYCbCr(rect, image.YCbCrSubsampleRatio420)
+		for img, pix := range map[image.Image][]byte{photo: photo.Y, g: g.Pix, g16: g16.Pix, c: c.Pix, n: n.Pix, n64: n64.Pix} {
 			for i := range pix {
 				if pix[i] = uint8(base + rng.IntN(1+rng.IntN(6))); i%4 == 3 && base == 250 && rng.IntN(9) > 0 {
 					pix[i] = 0xff

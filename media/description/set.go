@@ -1,6 +1,7 @@
 package description
 
 import (
+	"context"
 	"image"
 	"iter"
 
@@ -99,13 +100,18 @@ func (s Set) members(failure *error) iter.Seq[[]loop.Member] {
 
 // Images yields the readable images, with 16-bit ones stretched to the full range. It stores a read error in failure.
 func (s Set) Images(failure *error) iter.Seq[image.Image] {
-	return imagefile.FullRange(func(yield func(image.Image) bool) {
+	return func(yield func(image.Image) bool) {
+		white, err := new(Describer).whiteLevel(context.Background(), s) // which waits for nothing
+		if err != nil {
+			*failure = err
+			return
+		}
 		for members := range s.members(failure) {
-			if img := Image(members); img != nil && !yield(img) {
+			if img := stretchedImage(members, white); img != nil && !yield(img) {
 				return
 			}
 		}
-	})
+	}
 }
 
 // medianSize returns the median size of the set's first images, from their headers.

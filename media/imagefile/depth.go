@@ -67,20 +67,6 @@ func WhiteFor(value int) int {
 	return 1<<(depth+depth%2) - 1
 }
 
-// FullRange yields a set's images, after stretching the 16-bit ones so that the set's [WhiteLevel] becomes white. It
-// iterates over the set twice.
-func FullRange(images iter.Seq[image.Image]) iter.Seq[image.Image] {
-	return func(yield func(image.Image) bool) {
-		white := WhiteLevel(images)
-		for img := range images {
-			Stretch(img, 0, white)
-			if !yield(img) {
-				return
-			}
-		}
-	}
-}
-
 // values16Bit yields, for every colour value of a 16-bit image, the image's own bytes from that value on, so that the
 // caller can overwrite it. It skips alpha, and yields nothing for other images.
 func values16Bit(img image.Image) iter.Seq[[]byte] {
@@ -108,6 +94,11 @@ func values16Bit(img image.Image) iter.Seq[[]byte] {
 
 // ValueRange returns the lowest and highest value of an image, if it has 16 bits.
 func ValueRange(img image.Image) (low, high int, is16Bit bool) {
+	if grey, ok := img.(*image.Gray16); ok && len(grey.Pix) > 0 {
+		low, high = greyRange(grey.Pix)
+		return low, high, true
+	}
+
 	low = math.MaxUint16
 	for value := range values16Bit(img) {
 		v := int(binary.BigEndian.Uint16(value))
@@ -116,6 +107,28 @@ func ValueRange(img image.Image) (low, high int, is16Bit bool) {
 		is16Bit = true
 	}
 	return min(low, high), high, is16Bit // without values, both are 0
+}
+
+// greyRange returns the extremes of big-endian 16-bit values.
+func greyRange(pix []byte) (low, high int) {
+	low = math.MaxUint16
+
+	// Four values are compared with each other first, which shortens the chain of dependent instructions.
+	for ; len(pix) >= 8; pix = pix[8:] {
+		word := binary.BigEndian.Uint64(pix)
+		a := int(word >> 48)
+		b := int(uint16(word >> 32))
+		c := int(uint16(word >> 16))
+		d := int(uint16(word))
+		low = min(low, min(min(a, b), min(c, d)))
+		high = max(high, max(max(a, b), max(c, d)))
+	}
+	for ; len(pix) >= 2; pix = pix[2:] {
+		value := int(binary.BigEndian.Uint16(pix))
+		low = min(low, value)
+		high = max(high, value)
+	}
+	return low, high
 }
 
 // Stretch rescales a 16-bit image in place, so that low is black and high is white. Other images are unchanged.

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/image/bmp"
 	_ "golang.org/x/image/webp" // registers the format
 
+	"hone/media/quality/fastjpeg"
 	"hone/media/quality/fastpng"
 )
 
@@ -141,6 +142,9 @@ func Decode(content []byte, maxPixels int64) (image.Image, error) {
 	}
 	if f.png != nil {
 		return f.png.Decode()
+	}
+	if decoded := fastjpeg.Decode(content); decoded != nil {
+		return decoded, nil
 	}
 
 	decoded, _, err := image.Decode(bytes.NewReader(content))

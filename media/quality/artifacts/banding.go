@@ -31,23 +31,22 @@ func unusedLevels(counts []uint32, step float64) (share float64, ok bool) {
 	for _, n := range counts {
 		total += int(n)
 	}
+	if total == 0 {
+		return 0, false
+	}
 
 	// low and high become the values at the 5th and the 95th percentile.
 	low := 0
-	high := 0
-	pixelsBelow := 0
-	for v, n := range counts {
-		if pixelsBelow <= total/20 {
-			low = v
-		}
-		if pixelsBelow < total-total/20 {
-			high = v
-		}
-		pixelsBelow += int(n)
+	for pixels := int(counts[low]); pixels <= total/20; pixels += int(counts[low]) {
+		low++
+	}
+	high := len(counts) - 1
+	for pixels := int(counts[high]); pixels <= total/20; pixels += int(counts[high]) {
+		high--
 	}
 
 	// A tiny image has too few pixels to use every level, so its levels are merged.
-	step = max(step, float64(high-low)*pixelsPerLevel/float64(max(1, total)))
+	step = max(step, float64(high-low)*pixelsPerLevel/float64(total))
 	levelOf := func(v int) int { return int(float64(v-low)/step + 0.5) }
 	levels := levelOf(high) + 1
 	if levels < minLevels {
@@ -61,6 +60,8 @@ func unusedLevels(counts []uint32, step float64) (share float64, ok bool) {
 		if counts[v] > 0 && levelOf(v) != lastLevel {
 			used++
 			lastLevel = levelOf(v)
+			// Skip the rest of this level, except for a margin for rounding.
+			v = max(v, low+int((float64(lastLevel)+0.5)*step)-2)
 		}
 	}
 	return 1 - float64(used)/float64(levels), true

@@ -87,8 +87,9 @@ func (s *spectrum) power(kx, ky int) float64 {
 	return real(c)*real(c) + imag(c)*imag(c)
 }
 
-// basis holds the cosines and sines of the bins 0 to radius at one position, times the window.
-type basis struct{ cos, sin [radius + 1]float64 }
+// basis holds the cosines and sines of the bins 0 to radius at one position, times the window. One more entry
+// pads each to two vectors of four.
+type basis struct{ cos, sin [radius + 2]float64 }
 
 // basisAt returns the basis at a position along an axis of size pixels.
 func basisAt(position, size int) (b basis) {
@@ -96,7 +97,7 @@ func basisAt(position, size int) (b basis) {
 
 	// z starts as the Hann window's value at the position, and each multiplication rotates it to the next bin.
 	z := complex((1-cos)/2, 0)
-	for k := range b.cos {
+	for k := range radius + 1 {
 		b.cos[k] = real(z)
 		b.sin[k] = imag(z)
 		z *= complex(cos, sin)
@@ -134,10 +135,10 @@ func (p *Image) spectra(width, height int) (spectra [2][2]spectrum) {
 
 		for y := 1; y < height; y++ {
 			vertical := basisAt(y, height)
-			for parityOffset := range 2 { // the chunk's pixels at even offsets, then those at odd ones
-				sums := &byParity[(chunkStart+parityOffset)%2][y%2]
-				horizontal := transformRow(p.luma[y*p.width:][:width], bases, chunkStart, parityOffset)
-				sums.addRow(&horizontal, &vertical)
+			var horizontal [2]basis
+			transformRow(p.luma[y*p.width:][:width], bases, chunkStart, &horizontal)
+			for parityOffset := range horizontal {
+				byParity[(chunkStart+parityOffset)%2][y%2].addRow(&horizontal[parityOffset], &vertical)
 			}
 		}
 	}
@@ -158,9 +159,10 @@ func (p *Image) spectra(width, height int) (spectra [2][2]spectrum) {
 }
 
 // addRow adds a row's horizontal transform to each vertical bin. vertical is the basis at the row's position.
-func (s *spectrum) addRow(horizontal *[radius + 1]complex128, vertical *basis) {
-	for kx, c := range horizontal {
-		for ky := range vertical.cos {
+func (s *spectrum) addRow(horizontal, vertical *basis) {
+	for kx := range s {
+		c := complex(horizontal.cos[kx], horizontal.sin[kx])
+		for ky := range radius + 1 {
 			s[kx][radius+ky] += c * complex(vertical.cos[ky], -vertical.sin[ky])
 			if ky > 0 {
 				s[kx][radius-ky] += c * complex(vertical.cos[ky], vertical.sin[ky])
@@ -169,11 +171,18 @@ func (s *spectrum) addRow(horizontal *[radius + 1]complex128, vertical *basis) {
 	}
 }
 
-// transformRow transforms every other pixel of row, beginning at chunkStart+parityOffset, together with its mirror
+// transformRowGeneric sets the cosine and sine sums of a chunk's pixels at even offsets, and of those at odd ones.
+func transformRowGeneric(row []uint16, bases []basis, chunkStart int, sums *[2]basis) {
+	for parityOffset := range sums {
+		sums[parityOffset] = transformHalf(row, bases, chunkStart, parityOffset)
+	}
+}
+
+// transformHalf transforms every other pixel of row, beginning at chunkStart+parityOffset, together with its mirror
 // image: the window and the cosines are symmetric, and the sines antisymmetric. bases begins at chunkStart. The mirror
 // image of position x is len(row)-x, which has the same parity because the width is even. The loop is unrolled for a
 // radius of 6, to keep the sums in registers.
-func transformRow(row []uint16, bases []basis, chunkStart, parityOffset int) [radius + 1]complex128 {
+func transformHalf(row []uint16, bases []basis, chunkStart, parityOffset int) basis {
 	// cK and sK are the cosine and the sine sum of bin K.
 	var c0, c1, c2, c3, c4, c5, c6, s1, s2, s3, s4, s5, s6 float64
 	for i := parityOffset; i < len(bases); i += 2 {
@@ -199,13 +208,8 @@ func transformRow(row []uint16, bases []basis, chunkStart, parityOffset int) [ra
 		s6 += difference * b.sin[6]
 	}
 
-	return [...]complex128{
-		complex(c0, 0),
-		complex(c1, s1),
-		complex(c2, s2),
-		complex(c3, s3),
-		complex(c4, s4),
-		complex(c5, s5),
-		complex(c6, s6),
+	return basis{
+		cos: [...]float64{c0, c1, c2, c3, c4, c5, c6, 0},
+		sin: [...]float64{0, s1, s2, s3, s4, s5, s6, 0},
 	}
 }

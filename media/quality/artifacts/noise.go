@@ -5,43 +5,31 @@ import (
 	"slices"
 )
 
+const blockSide = 8
+
 // Noise estimates the standard deviation of the luma's noise, in levels. It applies Immerkær's estimator, mean |L| ·
 // √(π/2) / 6, where L is the result of [Image.laplacian], to blocks of 8 x 8 pixels. It returns the 10th percentile,
 // because edges and texture raise the estimate only where they are, and noise raises it everywhere.
 func (p *Image) Noise() float64 {
 	// L is two pixels narrower and shorter than the image.
-	blockWidth := min(8, p.width-2)
-	blockHeight := min(8, p.height-2)
+	blockWidth := min(blockSide, p.width-2)
+	blockHeight := min(blockSide, p.height-2)
 	if blockWidth < 1 || blockHeight < 1 {
 		return 0
 	}
 
 	columns := (p.width - 2) / blockWidth
 	rows := (p.height - 2) / blockHeight
-	row := make([]int32, columns*blockWidth)
-	sums := make([]int32, columns*blockWidth) // of |L| down each pixel column, within one row of blocks
+	sums := make([]int32, columns)
 
 	// blocks has the sum of |L| of each block without a transparent pixel.
 	blocks := make([]int32, 0, columns*rows)
 	for r := range rows {
-		clear(sums)
-		for y := range blockHeight {
-			p.laplacian(row, r*blockHeight+y)
-			for x, v := range row {
-				sums[x] += abs(v)
+		p.sumBlocks(sums, r*blockHeight, blockWidth, blockHeight)
+		for c, sum := range sums {
+			if !p.hasTransparent(c*blockWidth, r*blockHeight, blockWidth+2, blockHeight+2) {
+				blocks = append(blocks, sum)
 			}
-		}
-
-		for c := range columns {
-			if p.hasTransparent(c*blockWidth, r*blockHeight, blockWidth+2, blockHeight+2) {
-				continue
-			}
-
-			sum := int32(0)
-			for _, v := range sums[c*blockWidth:][:blockWidth] {
-				sum += v
-			}
-			blocks = append(blocks, sum)
 		}
 	}
 
@@ -51,6 +39,22 @@ func (p *Image) Noise() float64 {
 	slices.Sort(blocks)
 	meanAbs := float64(blocks[len(blocks)/10]) / float64(blockWidth*blockHeight)
 	return meanAbs * math.Sqrt(math.Pi/2) / 6 / p.level
+}
+
+// sumBlocksGeneric sums |L| over each block of the row of blocks that starts at row top.
+func (p *Image) sumBlocksGeneric(sums []int32, top, blockWidth, blockHeight int) {
+	row := make([]int32, len(sums)*blockWidth)
+	clear(sums)
+	for y := range blockHeight {
+		p.laplacian(row, top+y)
+		for c := range sums {
+			sum := int32(0)
+			for _, v := range row[c*blockWidth:][:blockWidth] {
+				sum += abs(v)
+			}
+			sums[c] += sum
+		}
+	}
 }
 
 // hasTransparent reports whether a rectangle has a wholly transparent pixel.

@@ -6,8 +6,10 @@ import (
 	"image/color"
 	"image/draw"
 	"math/bits"
+	"slices"
 
 	"hone/internal/lists"
+	"hone/media/imagefile"
 )
 
 // Image holds what the scores need of an image: its luma (brightness), and histograms of its colours. A level is 1/255
@@ -74,6 +76,11 @@ func New(img image.Image, significant int) *Image {
 
 // read fills luma, transparent and histograms.
 func (p *Image) read(img image.Image) {
+	if planar, ok := img.(*image.YCbCr); ok {
+		p.readYCbCr(planar)
+		return
+	}
+
 	b := img.Bounds()
 	var palette [256]color.NRGBA
 	if img, ok := img.(*image.Paletted); ok {
@@ -97,12 +104,7 @@ func (p *Image) read(img image.Image) {
 				histogram[v]++
 			}
 		case *image.Gray16:
-			histogram := (*[1 << 16]uint32)(p.histograms[0])
-			row := img.Pix[img.PixOffset(b.Min.X, y):]
-			for x := range luma {
-				luma[x] = binary.BigEndian.Uint16(row[2*x:])
-				histogram[luma[x]]++
-			}
+			readGrey16(luma, (*[1 << 16]uint32)(p.histograms[0]), img.Pix[img.PixOffset(b.Min.X, y):])
 		case *image.RGBA:
 			p.read8(at, img.Pix[img.PixOffset(b.Min.X, y):], premultiplied)
 		case *image.NRGBA:
@@ -118,11 +120,31 @@ func (p *Image) read(img image.Image) {
 				converted = append(converted, c.R, c.G, c.B, c.A)
 			}
 			p.read8(at, converted, straight)
-		default: // package draw converts a JPEG's row without an allocation per pixel
-			row := image.NewRGBA(image.Rect(b.Min.X, y, b.Max.X, y+1))
+		default: // package draw converts a row without an allocation per pixel
+			converted = slices.Grow(converted[:0], 4*p.width)[:4*p.width]
+			row := &image.RGBA{Pix: converted, Stride: len(converted), Rect: image.Rect(b.Min.X, y, b.Max.X, y+1)}
 			draw.Draw(row, row.Rect, img, row.Rect.Min, draw.Src)
 			p.read8(at, row.Pix, premultiplied)
 		}
+	}
+}
+
+// readGrey16 reads a row of 16-bit grey, four pixels at a time.
+func readGrey16(luma []uint16, histogram *[1 << 16]uint32, row []byte) {
+	for ; len(luma) >= 4 && len(row) >= 8; luma, row = luma[4:], row[8:] {
+		word := binary.BigEndian.Uint64(row)
+		luma[0] = uint16(word >> 48)
+		luma[1] = uint16(word >> 32)
+		luma[2] = uint16(word >> 16)
+		luma[3] = uint16(word)
+		histogram[uint16(word>>48)]++
+		histogram[uint16(word>>32)]++
+		histogram[uint16(word>>16)]++
+		histogram[uint16(word)]++
+	}
+	for x := range luma {
+		luma[x] = binary.BigEndian.Uint16(row[2*x:])
+		histogram[luma[x]]++
 	}
 }
 
@@ -142,7 +164,7 @@ func (p *Image) read8(at int, row []byte, premultiplied bool) {
 		green := c[1]
 		blue := c[2]
 		alpha := c[3]
-		v := 257 * (redWeight*uint32(red) + greenWeight*uint32(green) + blueWeight*uint32(blue)) >> 16
+		v := lumaOf8(red, green, blue)
 		if alpha == 0 {
 			p.markTransparent(at + x)
 			continue
@@ -156,6 +178,37 @@ func (p *Image) read8(at int, row []byte, premultiplied bool) {
 		greens[green]++
 		blues[blue]++
 	}
+}
+
+// readYCbCr reads a decoded JPEG, as read8 would read its 8-bit colours.
+func (p *Image) readYCbCr(img *image.YCbCr) {
+	reds := (*[1 << 8]uint32)(p.histograms[0])
+	greens := (*[1 << 8]uint32)(p.histograms[1])
+	blues := (*[1 << 8]uint32)(p.histograms[2])
+	row := imagefile.NewColourRow(p.width)
+	for y := range p.height {
+		row.Clear()
+		row.Add(img, img.Rect.Min.Y+y, 1)
+
+		luma := p.luma[y*p.width:][:p.width]
+		redRow := row[0][:len(luma)]
+		greenRow := row[1][:len(luma)]
+		blueRow := row[2][:len(luma)]
+		for x := range luma {
+			red := uint8(redRow[x] >> 8)
+			green := uint8(greenRow[x] >> 8)
+			blue := uint8(blueRow[x] >> 8)
+			luma[x] = uint16(lumaOf8(red, green, blue))
+			reds[red]++
+			greens[green]++
+			blues[blue]++
+		}
+	}
+}
+
+// lumaOf8 returns the 16-bit luma of an 8-bit colour.
+func lumaOf8(red, green, blue uint8) uint32 {
+	return 257 * (redWeight*uint32(red) + greenWeight*uint32(green) + blueWeight*uint32(blue)) >> 16
 }
 
 // read16 is read8 for 16 bits.
@@ -195,21 +248,15 @@ func (p *Image) markTransparent(index int) {
 // values, and at least the spacing of a grid on which they all lie: otherwise the gaps in a dark 8-bit image that was
 // converted to 16 bits would count as banding.
 func inferStep(histograms [][]uint32) float64 {
-	var used []int
-	highest := 0
-	union := 0 // the bitwise OR of all values
+	union := 0 // the bitwise OR of all values, which has as many bits as the highest
 	for _, channel := range histograms {
 		for v, n := range channel {
-			if n > 0 {
-				used = append(used, v)
-				highest = max(highest, v)
-				union |= v
-			}
+			union |= v & int(-int64(n)>>63) // v if n > 0, without a branch
 		}
 	}
 
 	// Data in the low bits: white is the largest value of as many bits as are in use.
-	usedBits := max(8, bits.Len(uint(highest)))
+	usedBits := max(8, bits.Len(uint(union)))
 	step := float64((int(1)<<usedBits)-1) / 255
 
 	// Data shifted to the high bits: the low bits of all values are 0.
@@ -218,7 +265,7 @@ func inferStep(histograms [][]uint32) float64 {
 
 	// Scaled data: take the lowest depth that explains all values.
 	for depth := 8; depth <= 14; depth++ {
-		if white := 1<<depth - 1; scaledFrom(used, white) {
+		if white := 1<<depth - 1; scaledFrom(histograms, white) {
 			return max(step, 0xffff/float64(white))
 		}
 	}
@@ -226,11 +273,16 @@ func inferStep(histograms [][]uint32) float64 {
 }
 
 // scaledFrom reports whether all values result from scaling integers up to white to 16 bits, with any rounding.
-func scaledFrom(values []int, white int) bool {
-	for _, v := range values {
-		// v·white/65535 must be nearly whole: v is less than 1 away from an exactly scaled integer.
-		if rest := v * white % 0xffff; min(rest, 0xffff-rest) >= white {
-			return false
+func scaledFrom(histograms [][]uint32, white int) bool {
+	for _, channel := range histograms {
+		for v, n := range channel {
+			if n == 0 {
+				continue
+			}
+			// v·white/65535 must be nearly whole: v is less than 1 away from an exactly scaled integer.
+			if rest := v * white % 0xffff; min(rest, 0xffff-rest) >= white {
+				return false
+			}
 		}
 	}
 	return true

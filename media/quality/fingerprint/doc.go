@@ -5,6 +5,8 @@
 // all 256 confirm them ([Fingerprint.Matches]). An [Index] holds the fingerprints of the kept samples, and searches
 // them in bounded time.
 //
+// [WritePixels] and [WritePlanes] write the content of an image to a digest.
+//
 // The package is pure. Hashes use integer arithmetic, so every machine computes the same bits.
 //
 // # Failures

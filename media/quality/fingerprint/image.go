@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"image"
+	"image/color"
 	"io"
 	"math"
 	"slices"
@@ -62,45 +63,75 @@ func SpectrumOf(img image.Image) (s Spectrum, ok bool) {
 		return s, false
 	}
 
+	sums := sums{x: axisOf(size.X), y: axisOf(size.Y), pixels: int64(size.X) * int64(size.Y)}
+	if grey := greyPlane(img); grey != nil {
+		sums.addGrey(grey)
+	} else if planar, ok := img.(*image.YCbCr); ok {
+		sums.addYCbCr(planar)
+	} else {
+		sums.addPixels(img)
+	}
+
+	s = sums.transform()
 	switch img.(type) {
 	case *image.Gray16, *image.RGBA64, *image.NRGBA64:
 		s.Deep = true
 	}
+	return s, true
+}
 
-	xAxis := axisOf(size.X)
-	yAxis := axisOf(size.Y)
+// sums has what a spectrum needs of an image.
+type sums struct {
+	x, y   axis
+	pixels int64
+	// cells has the sum of each cell's luma, in 16-bit values times lumaScale, and colours the sums of red, green and
+	// blue over the whole image.
+	cells   [grid][grid]int64
+	colours [3]int64
+}
 
-	// Sum the luma of each cell, in 16-bit values times lumaScale, and the colours of the whole image.
-	var cells [grid][grid]int64
-	var total [3]int64
-	row := make([][3]uint32, size.X)
-	for j := range yAxis.cells {
-		for y := yAxis.edges[j]; y < yAxis.edges[j+1]; y++ {
+// addPixels fills the sums from an image of any type.
+func (s *sums) addPixels(img image.Image) {
+	row := make([][3]uint32, img.Bounds().Dx())
+	for j := range s.y.cells {
+		for y := s.y.edges[j]; y < s.y.edges[j+1]; y++ {
 			readRow(img, img.Bounds().Min.Y+y, row)
-			for i := range xAxis.cells {
+			for i := range s.x.cells {
 				var r, g, b int64
-				for _, p := range row[xAxis.edges[i]:xAxis.edges[i+1]] {
+				for _, p := range row[s.x.edges[i]:s.x.edges[i+1]] {
 					r += int64(p[0])
 					g += int64(p[1])
 					b += int64(p[2])
 				}
-				total[0] += r
-				total[1] += g
-				total[2] += b
-				cells[j][i] += luma(r, g, b)
+				s.colours[0] += r
+				s.colours[1] += g
+				s.colours[2] += b
+				s.cells[j][i] += luma(r, g, b)
 			}
 		}
 	}
+}
 
-	pixels := int64(size.X) * int64(size.Y)
-	for c := range total {
-		s.Mean[c] = int32(total[c] / pixels)
+// transform returns the spectrum, and overwrites the cells.
+func (s *sums) transform() (spectrum Spectrum) {
+	for c, sum := range s.colours {
+		spectrum.Mean[c] = int32(sum / s.pixels)
+	}
+
+	xAxis := &s.x
+	yAxis := &s.y
+	cells := &s.cells
+	total := int64(0)
+	for j := range yAxis.cells {
+		for _, sum := range &cells[j] {
+			total += sum
+		}
 	}
 
 	// Average each cell, and transform the rows. The mean is subtracted, because it would otherwise leak into the
 	// coefficients through rounding and unequal cells. The cells are then 16-bit values, and rowTransforms has sums of
 	// those times basisOne.
-	mean := luma(total[0], total[1], total[2]) / pixels
+	mean := total / s.pixels
 	var rowTransforms [frequencies][grid]int64
 	for j := range yAxis.cells {
 		for i := range xAxis.cells {
@@ -120,15 +151,15 @@ func SpectrumOf(img image.Image) (s Spectrum, ok bool) {
 		for u := range frequencies {
 			c := int32(dot(&rowTransforms[u], &yAxis.basis[v]) / divisor)
 			if u < lowFrequencies && v < lowFrequencies {
-				s.Coefficients[low] = c
+				spectrum.Coefficients[low] = c
 				low++
 			} else {
-				s.Coefficients[high] = c
+				spectrum.Coefficients[high] = c
 				high++
 			}
 		}
 	}
-	return s, true
+	return spectrum
 }
 
 // luma returns lumaScale times the luma of ITU-R BT.601.
@@ -191,10 +222,6 @@ func flatten(red, green, blue, alpha uint32) [3]uint32 {
 func readRow(img image.Image, y int, row [][3]uint32) {
 	left := img.Bounds().Min.X
 	switch img := img.(type) {
-	case *image.Gray:
-		for x, p := range img.Pix[img.PixOffset(left, y):][:len(row)] {
-			row[x] = [3]uint32{level * uint32(p), level * uint32(p), level * uint32(p)}
-		}
 	case *image.RGBA:
 		pix := img.Pix[img.PixOffset(left, y):]
 		for x := range row {
@@ -203,6 +230,12 @@ func readRow(img image.Image, y int, row [][3]uint32) {
 			if p[3] != 0xff {
 				row[x] = flatten(row[x][0], row[x][1], row[x][2], level*uint32(p[3]))
 			}
+		}
+	case *image.NRGBA:
+		pix := img.Pix[img.PixOffset(left, y):]
+		for x := range row {
+			p := pix[4*x : 4*x+4]
+			row[x] = flatten(color.NRGBA{R: p[0], G: p[1], B: p[2], A: p[3]}.RGBA())
 		}
 	case image.RGBA64Image: // does not allocate
 		for x := range row {
@@ -289,7 +322,7 @@ func median(values []int32) int32 {
 }
 
 // WritePixels writes an image's size and pixels to a digest, so that files that differ only in compression or metadata
-// have the same digest.
+// have the same digest. Assets and running campaigns have stored such digests, so the bytes must not change.
 func WritePixels(digest io.Writer, img image.Image) error {
 	r := img.Bounds()
 
@@ -309,6 +342,8 @@ func WritePixels(digest io.Writer, img image.Image) error {
 	case *image.NRGBA:
 		format = "nrgba"
 		pix = exactPixels(img.Pix, r, 4)
+	case *image.RGBA64: // the conversion below would give the same bytes
+		pix = exactPixels(img.Pix, r, 8)
 	}
 
 	if _, err := fmt.Fprintf(digest, "%s %d %d\n", format, r.Dx(), r.Dy()); err != nil {

@@ -138,6 +138,9 @@ func mismatch(samples, real []*Views) float64 {
 // Whole returns the framing without its tiles. Both give the same results from [Framing.Describe].
 func (f Framing) Whole() Framing { return Framing{side: f.side} }
 
+// Side returns the resolution: images are compared at that many pixels square.
+func (f Framing) Side() int { return f.side }
+
 // Parts returns the number of disjoint parts that an image has room for.
 func (f Framing) Parts(img image.Image) int {
 	if f.Tile.X == 0 {

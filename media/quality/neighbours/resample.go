@@ -3,6 +3,8 @@ package neighbours
 import (
 	"image"
 	"slices"
+
+	"hone/media/imagefile"
 )
 
 // This file averages images and planes by area. Pixel values are whole numbers, and so are their weighted sums, which
@@ -59,8 +61,6 @@ func readRow(img image.Image, y int, row []float64) {
 				flatten(x, 0x101*uint32(p[0]), 0x101*uint32(p[1]), 0x101*uint32(p[2]), 0x101*uint32(p[3]))
 			}
 		}
-	case *image.YCbCr:
-		readYCbCrRow(img, y, row[:width], row[width:2*width], row[2*width:])
 	case image.RGBA64Image:
 		for x := range width {
 			c := img.RGBA64At(left+x, y)
@@ -74,43 +74,51 @@ func readRow(img image.Image, y int, row []float64) {
 	}
 }
 
-// readYCbCrRow converts a row of a decoded JPEG with the coefficients of JFIF, as 16-bit fixed-point numbers. Averaging
-// before the conversion would be faster, but would differ where a colour is clipped, as in dark and noisy images.
-func readYCbCrRow(img *image.YCbCr, y int, reds, greens, blues []float64) {
-	shift := 0 // a chroma value serves 2^shift pixels of the row
-	switch img.SubsampleRatio {
-	case image.YCbCrSubsampleRatio422, image.YCbCrSubsampleRatio420:
-		shift = 1
-	case image.YCbCrSubsampleRatio411, image.YCbCrSubsampleRatio410:
-		shift = 2
-	default:
+// rowSummer sets sums to a weighted sum of the rows from top on, one channel after the other.
+type rowSummer func(top int, weights []int, sums []float64)
+
+// summing returns the summer of the rows of length values that read supplies. Only one row is held at a time.
+func summing(length int, read func(y int, row []float64)) rowSummer {
+	row := make([]float64, length)
+	lastRead := -1
+	return func(top int, weights []int, sums []float64) {
+		clear(sums)
+		for i, weight := range weights {
+			if top+i != lastRead {
+				lastRead = top + i
+				read(lastRead, row)
+			}
+			blas.Daxpy(length, float64(weight), row, 1, sums, 1)
+		}
+	}
+}
+
+// summerOf returns the summer of an image's rows, as readRow gives them.
+func summerOf(img image.Image, channels int) rowSummer {
+	bounds := img.Bounds()
+	planar, isPlanar := img.(*image.YCbCr)
+	if !isPlanar {
+		return summing(channels*bounds.Dx(), func(y int, row []float64) { readRow(img, bounds.Min.Y+y, row) })
 	}
 
-	left := img.Rect.Min.X
-	phase := left % (1 << shift) // a tile may begin within such a run of pixels
-	cbs := img.Cb[img.COffset(left, y):]
-	crs := img.Cr[img.COffset(left, y):]
-	lumas := img.Y[img.YOffset(left, y):][:len(reds)]
-	converted := 0
-	if shift == 1 && phase == 0 {
-		converted = convertPairs(lumas, cbs, crs, reds, greens, blues)
-	}
-
-	clip := func(v int64) float64 { return float64(min(max(v>>8, 0), fullScale)) }
-	for x := converted; x < len(lumas); x++ {
-		luma := int64(lumas[x]) * 0x10101
-		cb := int64(cbs[(phase+x)>>shift]) - 128
-		cr := int64(crs[(phase+x)>>shift]) - 128
-		reds[x] = clip(luma + 91881*cr)
-		greens[x] = clip(luma - 22554*cb - 46802*cr)
-		blues[x] = clip(luma + 116130*cb)
+	row := imagefile.NewColourRow(bounds.Dx())
+	return func(top int, weights []int, sums []float64) {
+		row.Clear()
+		for i, weight := range weights {
+			row.Add(planar, bounds.Min.Y+top+i, uint32(weight))
+		}
+		for c, channel := range row {
+			columns := sums[c*len(channel):][:len(channel)]
+			for x, sum := range channel {
+				columns[x] = float64(sum)
+			}
+		}
 	}
 }
 
 // resample averages an image by area to one plane of side x side cells per channel: each source pixel counts towards a
-// cell by how much of the cell it covers. read supplies row y, one channel after the other; only one row is held at a
-// time. The result is in units of unit.
-func resample(size image.Point, channels, side int, unit float64, read func(y int, row []float64)) [][]float32 {
+// cell by how much of the cell it covers. The result is in units of unit.
+func resample(size image.Point, channels, side int, unit float64, sumRows rowSummer) [][]float32 {
 	planes := make([][]float32, channels)
 	for c := range planes {
 		planes[c] = make([]float32, side*side)
@@ -128,22 +136,18 @@ func resample(size image.Point, channels, side int, unit float64, read func(y in
 		ends[i] = end{whole, float64((i+1)*size.X - whole*side)}
 	}
 
-	row := make([]float64, channels*size.X)
-	sums := make([]float64, len(row))
+	sums := make([]float64, channels*size.X)
 	before := make([]float64, size.X) // the total of the columns before each
 	scale := 1 / (unit * float64(size.X) * float64(size.Y))
-	lastRead := -1
+	var overlaps []int
 	for j := range side {
 		// Add the source rows that output row j overlaps. That comes first, because it is vectorised.
-		clear(sums)
-		for y := j * size.Y / side; y*side < (j+1)*size.Y; y++ {
-			if y != lastRead {
-				read(y, row)
-				lastRead = y
-			}
-			overlap := min((j+1)*size.Y, (y+1)*side) - max(j*size.Y, y*side)
-			blas.Daxpy(len(row), float64(overlap), row, 1, sums, 1)
+		top := j * size.Y / side
+		overlaps = overlaps[:0]
+		for y := top; y*side < (j+1)*size.Y; y++ {
+			overlaps = append(overlaps, min((j+1)*size.Y, (y+1)*side)-max(j*size.Y, y*side))
 		}
+		sumRows(top, overlaps, sums)
 
 		// A cell is the difference between the running totals at its two ends.
 		for c, plane := range planes {
@@ -176,11 +180,11 @@ func shrink(plane []float32, from, to int) []float32 {
 		return shrink(halve(plane, from/2), from/2, to)
 	}
 
-	return resample(image.Pt(from, from), 1, to, 1, func(y int, row []float64) {
+	return resample(image.Pt(from, from), 1, to, 1, summing(from, func(y int, row []float64) {
 		for x, v := range plane[y*from:][:from] {
 			row[x] = float64(v)
 		}
-	})[0]
+	}))[0]
 }
 
 // halve averages blocks of 2 x 2 values, which gives a plane of that side.

@@ -45,25 +45,6 @@ func TestThumbnailsAreAveragesByArea(t *testing.T) {
 	}
 }
 
-func TestRowsOfAJPEGHaveTheColoursOfPackageImage(t *testing.T) {
-	photo := noisyJPEG(rand.New(rand.NewPCG(1, 2)), 45, 9, image.YCbCrSubsampleRatio420)
-	for left := range 3 {
-		tile := photo.SubImage(image.Rect(left, 0, 45, 9))
-		width := tile.Bounds().Dx()
-		row := make([]float64, 3*width)
-		for y := range 9 {
-			readRow(tile, y, row)
-			for x := range width {
-				r, g, b, _ := tile.At(left+x, y).RGBA()
-				got := [3]float64{row[x], row[width+x], row[2*width+x]}
-				if want := [3]float64{float64(r), float64(g), float64(b)}; got != want {
-					t.Fatalf("pixel (%d, %d) is %v, want %v", left+x, y, got, want)
-				}
-			}
-		}
-	}
-}
-
 func TestShrinkingAPlaneEqualsAveragingItsImage(t *testing.T) {
 	img := image.NewGray(image.Rect(0, 0, 32, 32))
 	fillRandomly(rand.New(rand.NewPCG(1, 2)), img.Pix)

@@ -28,7 +28,7 @@ func NewThumbnail(img image.Image, side int) *Thumbnail {
 		channels = 1
 	}
 
-	planes := resample(b.Size(), channels, side, fullScale, func(y int, row []float64) { readRow(img, b.Min.Y+y, row) })
+	planes := resample(b.Size(), channels, side, fullScale, summerOf(img, channels))
 	if channels == 1 {
 		return &Thumbnail{side: side, luma: planes[0], blue: make([]float32, side*side), red: make([]float32, side*side)}
 	}
