@@ -16,6 +16,7 @@ import (
 
 	gojson "github.com/goccy/go-json"
 
+	"hone/api/descriptions"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -176,6 +177,13 @@ func decodeLine(n int, line []byte, row *ManifestRow) error {
 // MaxWanted samples per request, resumes interrupted downloads, and stops at the first error.
 func (c *Client) Samples(ctx context.Context, digests []loop.Digest) iter.Seq2[Sample, error] {
 	return c.samples(ctx, digests, func(from, to int) Wanted { return Wanted{Digests: digests[from:to]} })
+}
+
+// CachedDescriptions serves Hone's own reports. It returns the descriptions of images that the server has cached.
+func (c *Client) CachedDescriptions(
+	ctx context.Context, query descriptions.DescriptionQuery,
+) (descriptions.DescriptionList, error) {
+	return postJSON[descriptions.DescriptionList](ctx, c, "/v1/samples/descriptions", query)
 }
 
 // DatasetSamples is like Samples for consecutive rows of a dataset version (NAME@VERSION), starting at row. digests

@@ -44,5 +44,5 @@
 // that were rehashed here. C17: packs are durable before a delivery is returned. C5 and C4: seed and scenario are
 // derived from the name, never taken from the worker. C27: gates of scope sample, in parallel. C31: nothing that is
 // stored describes a protected record; [Stage.NewAudit] returns aggregates only. C28: [Duplicates] stores a fingerprint
-// in the sample's row.
+// in the sample's row, in the version that the campaign keeps.
 package gate

@@ -7,11 +7,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash"
 	"image"
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/zeebo/xxh3"
 
 	"hone/internal/invalid"
 	"hone/internal/lists"
@@ -37,8 +38,44 @@ const (
 // Name is "duplicates".
 func (Duplicates) Name() string { return loop.DuplicatesGate }
 
-// Version changes when the same sample would get another fingerprint.
+// Version changes when the same sample would get another fingerprint. A campaign with loop.Gating.FastFingerprints gets
+// version 3 instead.
 func (Duplicates) Version() string { return "2" }
+
+// fastDuplicates is version 3 of [Duplicates]. It digests an image with XXH3 instead of SHA-256, and a JPEG's planes
+// without converting them. Nothing else differs from version 2.
+type fastDuplicates struct{ Duplicates }
+
+func (fastDuplicates) Version() string { return "3" }
+
+func (fastDuplicates) Configure(space *loop.Space, parameters json.RawMessage) (Plan, error) {
+	return configureDuplicates(space, parameters, xxh3OfPlanes)
+}
+
+// inVersionOf returns the version of a gate that a campaign keeps (C28). gating may be nil.
+func inVersionOf(gating *loop.Gating, g Gate) Gate {
+	if _, builtIn := g.(Duplicates); builtIn && gating != nil && gating.FastFingerprints {
+		return fastDuplicates{}
+	}
+	return g
+}
+
+// pixelDigest is how a version of the gate digests an image.
+type pixelDigest func(image.Image) ([]byte, error)
+
+func sha256OfPixels(img image.Image) ([]byte, error) {
+	digest := sha256.New()
+	err := fingerprint.WritePixels(digest, img)
+	return digest.Sum(nil), err
+}
+
+// xxh3OfPlanes need not be cryptographic: a generator that forges a collision only gets a sample of its own rejected.
+func xxh3OfPlanes(img image.Image) ([]byte, error) {
+	digest := xxh3.New()
+	err := fingerprint.WritePlanes(digest, img)
+	sum := digest.Sum128().Bytes()
+	return sum[:], err
+}
 
 // Parameters declares near, distance, members and within.
 func (Duplicates) Parameters() []loop.GateParameter {
@@ -70,6 +107,10 @@ func (Duplicates) Parameters() []loop.GateParameter {
 
 // Configure validates the parameters.
 func (Duplicates) Configure(space *loop.Space, parameters json.RawMessage) (Plan, error) {
+	return configureDuplicates(space, parameters, sha256OfPixels)
+}
+
+func configureDuplicates(space *loop.Space, parameters json.RawMessage, digest pixelDigest) (Plan, error) {
 	p := struct {
 		Near     bool
 		Distance *float64
@@ -80,7 +121,7 @@ func (Duplicates) Configure(space *loop.Space, parameters json.RawMessage) (Plan
 		return Plan{}, err
 	}
 
-	g := &fingerprinter{near: p.Near, distance: defaultDistance}
+	g := &fingerprinter{digest: digest, near: p.Near, distance: defaultDistance}
 	switch {
 	case !p.Near && (p.Distance != nil || p.Within != nil):
 		return Plan{}, invalid.Errorf("near", "distance and within apply only to near duplicates").
@@ -123,6 +164,7 @@ func (Duplicates) Configure(space *loop.Space, parameters json.RawMessage) (Plan
 
 // fingerprinter is [Duplicates] with its parameters.
 type fingerprinter struct {
+	digest   pixelDigest
 	near     bool
 	distance uint8
 	// members names the files to compare; nil means the default.
@@ -171,8 +213,7 @@ func (g *fingerprinter) fingerprint(s *Sample) (f fingerprint.Fingerprint, err e
 	var all, group []byte
 	var texts []fingerprint.Part
 	for i, m := range members {
-		digest := sha256.New()
-		img, err := writeContent(digest, s, m)
+		digest, img, err := g.digestContent(s, m)
 		if err != nil {
 			return f, err
 		}
@@ -183,11 +224,11 @@ func (g *fingerprinter) fingerprint(s *Sample) (f fingerprint.Fingerprint, err e
 			}
 		}
 
-		all = digest.Sum(all) // Sum appends
+		all = append(all, digest...)
 		if main < 0 && g.isText(m) {
 			texts, group = appendText(texts, group, m)
 		} else if i != main {
-			group = digest.Sum(group)
+			group = append(group, digest...)
 		}
 	}
 
@@ -206,21 +247,22 @@ func (g *fingerprinter) fingerprint(s *Sample) (f fingerprint.Fingerprint, err e
 	return f, nil
 }
 
-// writeContent writes the content of a member to its digest. An image is written as its pixels, so that re-encoding it
-// changes nothing, and is returned. Other files, and images that the decoder does not support, are written as bytes.
-func writeContent(digest hash.Hash, s *Sample, m loop.Member) (image.Image, error) {
+// digestContent digests a member. An image is digested by its pixels, so that re-encoding it changes nothing, and is
+// returned. Other files, and images that the decoder does not support, are digested by their bytes.
+func (g *fingerprinter) digestContent(s *Sample, m loop.Member) ([]byte, image.Image, error) {
 	if isImage(m) {
 		img, err := s.Picture(m.Ext)
 		if err == nil {
-			return img, fingerprint.WritePixels(digest, img)
+			digest, err := g.digest(img)
+			return digest, img, err
 		}
 		if !errors.Is(err, imagefile.ErrVariant) {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 
-	_, err := digest.Write(m.Bytes)
-	return nil, err
+	digest := sha256.Sum256(m.Bytes)
+	return digest[:], nil, nil
 }
 
 // comparedMembers returns the members that are compared: those named, else the model's input, else all.

@@ -43,7 +43,7 @@ func (s *Stage) configure(space *loop.Space, names []string, gating *loop.Gating
 	all := make([]configuredGate, len(gates))
 	for i, g := range gates {
 		c := &all[i]
-		c.gate = g
+		c.gate = inVersionOf(gating, g)
 		if gating != nil {
 			c.setup = gating.Setups[names[i]]
 		}

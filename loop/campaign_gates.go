@@ -170,6 +170,9 @@ type Gating struct {
 	// KeepBytes bounds the pack in which a delivery's rejected samples are kept for review; 0 keeps none (C32). It
 	// affects no verdict.
 	KeepBytes int64 `json:"keep_bytes,omitempty"`
+	// FastFingerprints selects version 3 of the gate duplicates instead of version 2. The two give an image different
+	// fingerprints, so it must not change during a campaign (C28).
+	FastFingerprints bool `json:"fast_fingerprints,omitempty"`
 }
 
 // Reviewed is a sample that a reviewer accepted as valid.

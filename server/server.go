@@ -387,6 +387,7 @@ func (p *process) serve(
 		TrustedQueries: queries{View: view, internal: true},
 		Judge:          judge,
 		History:        late.history,
+		Descriptions:   description.InspectorOf(stage.Inspector()),
 		Assets:         assetStore{view, store},
 		Logger:         o.Logger,
 		Version:        buildinfo.Version(),

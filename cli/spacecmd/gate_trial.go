@@ -204,6 +204,8 @@ func loadGates(
 	gating := &loop.Gating{
 		Setups:          setups,
 		FalseRejections: cmp.Or(c.Float64("false-rejections"), loop.DefaultFalseRejections),
+
+		FastFingerprints: true, // as in a new campaign
 	}
 	err = cmdutil.WithElapsed(c, "loading the gates", func(ctx context.Context) error {
 		loaded, err = stage.Load(ctx, source.space, names, gating)

@@ -177,6 +177,8 @@ func (b *builder) addCampaign(r *campaignRecord) error {
 		createdAt:     r.At,
 		from:          r.From,
 		lastRevoke:    r.LastRevoke,
+
+		fastFingerprints: r.FastFingerprints,
 	}
 
 	if r.Steered != nil {

@@ -33,6 +33,8 @@ type campaign struct {
 	document  string
 	createdAt int64
 	from      *DatasetName // see CreateCampaign
+	// fastFingerprints selects the version of the gate duplicates: see CreateCampaign.
+	fastFingerprints bool
 	// lastRevoke is the catalogue sequence at which a committed sample was last taken back, or 0.
 	lastRevoke    uint64
 	deduplication Deduplication
@@ -108,6 +110,8 @@ func (s *State) createCampaign(c *CreateCampaign) Event {
 		document:      c.Document,
 		createdAt:     s.logTime,
 		from:          c.From,
+
+		fastFingerprints: c.FastFingerprints,
 	}
 	s.migrateCampaign(campaignName)
 

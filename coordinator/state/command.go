@@ -111,6 +111,8 @@ type CreateCampaign struct {
 	Document      string        `cbor:"4,keyasint"`
 	// From is the version of another campaign's dataset whose distribution the first round repeats, or nil.
 	From *DatasetName `cbor:"5,keyasint,omitempty"`
+	// FastFingerprints sets loop.Gating.FastFingerprints for good. A duplicate command does not change it.
+	FastFingerprints bool `cbor:"6,keyasint,omitempty"`
 }
 
 // SteerCampaign pauses, resumes or permanently closes a campaign. If the campaign is already in that state, the command

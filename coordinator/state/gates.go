@@ -76,6 +76,10 @@ func (s *State) Gating(campaign string) *loop.Gating {
 		gating.Campaign = campaign
 		gating.Digests = c.review.digests
 	}
+	if c.fastFingerprints && slices.Contains(c.spec.Gates, loop.DuplicatesGate) {
+		gating = cmp.Or(gating, &loop.Gating{})
+		gating.FastFingerprints = true
+	}
 	return gating
 }
 

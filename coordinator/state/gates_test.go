@@ -138,3 +138,24 @@ func TestInvalidGateSetupsAreRejected(t *testing.T) {
 		{"the setup of an absent gate", Invalid, absentGate},
 	})
 }
+
+// C28.
+func TestACampaignKeepsItsVersionOfTheGateDuplicates(t *testing.T) {
+	for _, fast := range []bool{false, true} {
+		s := prepared(t, 8, 1, 3)
+		mustApply[VersionRaised](t, s, Command{RaiseVersion: &RaiseVersion{To: LatestVersion}})
+		campaign := testCampaign("other", 8, 1)
+		campaign.Gates = []string{loop.DuplicatesGate}
+
+		for _, requested := range []bool{fast, !fast} { // the second is a retry, as after an upgrade
+			command := createCampaign(campaign)
+			command.CreateCampaign.FastFingerprints = requested
+			mustApply[CampaignCreated](t, s, command)
+		}
+
+		for _, s := range andRestored(t, s) {
+			gating := s.Gating("other")
+			wantEqual(t, "fast fingerprints", gating != nil && gating.FastFingerprints, fast)
+		}
+	}
+}

@@ -77,6 +77,8 @@ type campaignRecord struct {
 	Streak        *rejectionStreak `cbor:"10,keyasint,omitempty"`
 	Deduplication *Deduplication   `cbor:"14,keyasint,omitempty"`
 	From          *DatasetName     `cbor:"15,keyasint,omitempty"`
+
+	FastFingerprints bool `cbor:"23,keyasint,omitempty"`
 }
 
 // metersRecord is a campaign's total usage and the per-connection readings that are still kept.

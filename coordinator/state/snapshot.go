@@ -253,6 +253,8 @@ func (e *emitter) campaign(c *campaign) {
 		LastRevoke:    c.lastRevoke,
 		Amendments:    c.amendments,
 		Meters:        c.meters.toRecord(),
+
+		FastFingerprints: c.fastFingerprints,
 	}
 	if c.steered != (Steered{}) {
 		r.Steered = &c.steered

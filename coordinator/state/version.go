@@ -163,6 +163,8 @@ const (
 	ChangingSpaces = 11
 	// QueueingLabels adds label requests for a dataset version, datasets of answers, and versions that expire.
 	QueueingLabels = 11
+	// FastFingerprints adds the field of that name to CreateCampaign, and to the records of campaigns in snapshots.
+	FastFingerprints = 11
 	// Alerting adds RecordAlerts, the records of alerts in snapshots, and Space.FailureLimits.
 	Alerting = 11
 
@@ -320,6 +322,8 @@ func (c *Command) operationVersion() int {
 		return c.Append.requiredVersion()
 	case c.PutSpace != nil:
 		return c.PutSpace.requiredVersion()
+	case c.CreateCampaign != nil && c.CreateCampaign.FastFingerprints:
+		return max(FastFingerprints, campaignSpecVersion(&c.CreateCampaign.Campaign))
 	case c.CreateCampaign != nil && c.CreateCampaign.From != nil:
 		return max(FixedTerms, campaignSpecVersion(&c.CreateCampaign.Campaign))
 	case c.CreateCampaign != nil:

@@ -188,7 +188,8 @@ var errNoJudge = errors.New("no other judge has the gates")
 
 // errOutdated means that the only machines with a job's gates run too old a release for it.
 var errOutdated = errors.New("the round has blocks or exact values, draws assets or numeric factors jointly, " +
-	"is tilted inside numeric bins, follows photographs, or was calibrated for another gate version, " +
+	"is tilted inside numeric bins, follows photographs, has the gate duplicates@3, " +
+	"or was calibrated for another gate version, " +
 	"and the gate machines run a release that cannot judge such rounds (upgrade them)")
 
 // needsNewerParameter reports whether a job names a dataset under a parameter that a machine's gate likeness lacks, or
@@ -214,8 +215,11 @@ func (p *Pool) eligibleFor(j *job) []*session {
 	exact := slices.ContainsFunc(j.rounds, func(d *loop.Definition) bool {
 		return space.HasChosenScenarios(&d.Round) || d.Round.AssetDraws != nil
 	})
+	fast := slices.ContainsFunc(j.rounds, func(d *loop.Definition) bool {
+		return d.Gating != nil && d.Gating.FastFingerprints
+	})
 	return slices.DeleteFunc(p.eligible(j.gates), func(s *session) bool {
-		if j.needsNewerParameter(s) {
+		if j.needsNewerParameter(s) || (fast && !s.FastFingerprints) {
 			return true
 		}
 

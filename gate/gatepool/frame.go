@@ -68,6 +68,9 @@ type hello struct {
 	Rescores bool
 	// Follows says that the machine's gate likeness accepts a reference without a version.
 	Follows bool
+	// FastFingerprints says that the machine also has the version of the gate duplicates that
+	// loop.Gating.FastFingerprints selects. Older builds would ignore that field, and compute other fingerprints.
+	FastFingerprints bool
 }
 
 // request asks a machine to judge deliveries, unless Recheck or Repack is set.

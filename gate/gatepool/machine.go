@@ -66,6 +66,8 @@ func NewMachine(o MachineOptions) (*Machine, error) {
 			ExactValues: true,
 			Rescores:    true,
 			Follows:     true,
+
+			FastFingerprints: true,
 		},
 	}
 	if err := m.hello.validate(); err != nil {

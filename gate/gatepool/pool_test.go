@@ -126,6 +126,42 @@ func TestKroneckerRoundsGoToMachinesThatKnowTheSequence(t *testing.T) {
 	}
 }
 
+// C25, C28: a machine without version 3 of the gate duplicates would compute other fingerprints.
+func TestFastFingerprintsGoToMachinesThatHaveThem(t *testing.T) {
+	w := newWorld(t, 0)
+	judge := func(gating *loop.Gating) loop.Judged {
+		gated := *definition
+		gated.Gating = gating
+		lookup := func(string, int) (*loop.Definition, []string, error) {
+			return &gated, []string{"text", "duplicates"}, nil
+		}
+		judged, err := w.Judge(t.Context(), lookup, epoch, []loop.Delivery{w.deliver("a")})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return judged[0]
+	}
+	fast := &loop.Gating{FastFingerprints: true}
+	if !w.HasFastFingerprints() {
+		t.Error("without machines, a new campaign gets the old version")
+	}
+
+	old := w.newMachine("old", 64, w.lake, &textGate{}, gate.Duplicates{})
+	old.hello.FastFingerprints = false
+	w.run(old)
+	if got := judge(nil); summary(got) != "1+0 by old" || !strings.HasSuffix(got.Samples[0].Gates, "duplicates@2") {
+		t.Errorf("a running campaign: %s, %+v", summary(got), got.Samples)
+	}
+	if got := judge(fast); !errors.Is(got.Err, errOutdated) || w.HasFastFingerprints() {
+		t.Errorf("with only an old machine: %s; a new campaign would need more: %t", summary(got), w.HasFastFingerprints())
+	}
+
+	w.run(w.newMachine("new", 1, w.lake, &textGate{}, gate.Duplicates{}))
+	if got := judge(fast); summary(got) != "1+0 by new" || !strings.HasSuffix(got.Samples[0].Gates, "duplicates@3") {
+		t.Errorf("with a new machine: %s, %+v", summary(got), got.Samples)
+	}
+}
+
 // C25: the same holds for a machine that does not know submitted scenarios.
 func TestSubmittedRoundsGoToMachinesThatKnowThem(t *testing.T) {
 	w := newWorld(t, 0)

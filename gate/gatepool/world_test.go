@@ -126,10 +126,10 @@ func (w *world) standing(name string) string {
 	return "absent"
 }
 
-func (w *world) newMachine(name string, slots int, store gate.Lake, g gate.Gate) *Machine {
+func (w *world) newMachine(name string, slots int, store gate.Lake, gates ...gate.Gate) *Machine {
 	w.t.Helper()
 	m, err := NewMachine(MachineOptions{Client: api.New(w.server.URL), Name: name, Slots: slots, CheckLake: func(context.Context, string) error { return nil },
-		Stage: gate.New(gate.Options{Lake: store, Gates: []gate.Gate{g}, Workers: slots})})
+		Stage: gate.New(gate.Options{Lake: store, Gates: gates, Workers: slots})})
 	if err != nil {
 		w.t.Fatal(err)
 	}

@@ -48,7 +48,13 @@ func (d *Describer) Views(ctx context.Context, set Set, framing neighbours.Frami
 	if err != nil {
 		return nil, err
 	}
+	return d.viewsAt(ctx, set, framing, white)
+}
 
+// viewsAt is Views for a known white level.
+func (d *Describer) viewsAt(
+	ctx context.Context, set Set, framing neighbours.Framing, white int,
+) ([]*neighbours.Views, error) {
 	describe := func(members []loop.Member) *neighbours.Views {
 		img := stretchedImage(members, white)
 		if img == nil {

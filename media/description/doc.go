@@ -6,7 +6,8 @@
 // A [Set] lists samples by digest, and reads one only on demand. A [Describer] describes sets, and caches the results
 // by digest, within a bound on memory. The gate likeness fills that cache from the image that it has decoded anyway,
 // so the tilt usually neither reads nor decodes a sample. On a miss, as after a failover, an eviction or a gate
-// machine's verdict, the describer reads the sample and gets the same result.
+// machine's verdict, the describer reads the sample and gets the same result. A report takes the server's cached
+// views ([Describer.RemoteViews]), and describes only the other samples.
 //
 // A [Reference] holds the real images that samples are compared with, and an [Inspector] does that for the tilt:
 // as whole images, or by their labelled objects (package objects). For a campaign that follows a dataset, a [Pool]

@@ -332,6 +332,7 @@ func TestOpenAPI(t *testing.T) {
 			"/v1/staging/{worker}/{unit}/{name}/content": {"get"},
 			"/v1/models/{line}/history":                  {"get"},
 			"/v1/workers/{name}/withdraw":                {"post"},
+			"/v1/samples/descriptions":                   {"post"},
 			"/v1/units/{unit}/reusable":                  {"get"},
 			"/v1/operations":                             {"get", "post"}, "/v1/operations/{id}": {"get"},
 		}

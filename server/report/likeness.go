@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/api/descriptions"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -225,8 +226,24 @@ func (q *querier) sampleSet(
 	if err != nil {
 		return imageSet{}, err
 	}
-	views, err := d.Views(ctx, withinBudget(q.client.Samples(ctx, digests)), framing)
+	views, err := d.RemoteViews(ctx, remoteSamples(ctx, q.client), digests, framing)
 	return newImageSet(names, views), err
+}
+
+// remoteSamples gives access to a server's samples, and to the descriptions that it has cached.
+func remoteSamples(ctx context.Context, client *api.Client) description.Remote {
+	return description.Remote{
+		Read: func(digests []loop.Digest) description.Set { return withinBudget(client.Samples(ctx, digests)) },
+		Exported: func(digests []loop.Digest, method string) map[loop.Digest][]byte {
+			// After an error, as from an older server, the samples are downloaded instead.
+			list, _ := client.CachedDescriptions(ctx, descriptions.DescriptionQuery{Digests: digests, Method: method})
+			exported := map[loop.Digest][]byte{}
+			for _, d := range list.Descriptions {
+				exported[d.Digest] = d.Data
+			}
+			return exported
+		},
+	}
 }
 
 // chooseSamples lists a random subset of the training samples that meet a condition.

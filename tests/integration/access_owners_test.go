@@ -34,7 +34,7 @@ const (
 func foreignChanges(digest string) map[string][]attempt {
 	changes := map[string][]attempt{
 		"POST /v1/assets":  {}, // all tuners share the catalogue
-		"POST /v1/samples": {}, "POST /v1/sql": {}, "POST /v1/session/code": {},
+		"POST /v1/samples": {}, "POST /v1/samples/descriptions": {}, "POST /v1/sql": {}, "POST /v1/session/code": {},
 		"POST /v1/campaigns/{name}/simulate": {}, "POST /v1/campaigns/{name}/rounds/{number}/replay": {},
 
 		"POST /v1/spaces":                {{body: `{"name":"shapes","factors":[{"name":"light","levels":{"low":0.5,"high":0.5}}]}`}},

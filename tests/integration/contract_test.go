@@ -501,6 +501,8 @@ func TestContract(t *testing.T) {
 		{"GET /v1/samples/{digest}/why", "/v1/samples/" + loop.Digest{}.String() + "/why", "", "", 404},
 		{"POST /v1/samples", "/v1/samples", jsonType, `{"digests":["` + digest.String() + `"]}`, 200},
 		{"POST /v1/samples", "/v1/samples", jsonType, `{"digests":[]}`, 422},
+		{"POST /v1/samples/descriptions", "/v1/samples/descriptions", jsonType, `{"digests":["` + digest.String() + `"],"method":"views1/16/0"}`, 200},
+		{"POST /v1/samples/descriptions", "/v1/samples/descriptions", jsonType, `{"digests":["sha256:17"],"method":""}`, 422},
 		{"POST /v1/campaigns/{name}/review", "/v1/campaigns/c/review", jsonType, `{"samples":["` + key + `"],"verdict":"accept","author":"ann"}`, 200},
 		{"POST /v1/campaigns/{name}/review", "/v1/campaigns/c/review", jsonType, `{"samples":["` + key + `"],"verdict":"reject","author":"bob","reason":"dark"}`, 409},
 		{"POST /v1/campaigns/{name}/review", "/v1/campaigns/c/review", jsonType, `{"samples":null,"verdict":"accept","author":"ann"}`, 422},

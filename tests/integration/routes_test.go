@@ -124,7 +124,7 @@ var commandRoutes = map[string][]string{
 	"import":                {"GET /v1/spaces/{name}", "GET /v1/staging/{worker}/{unit}/{name}", "PUT /v1/staging/{worker}/{unit}/{name}", "POST /v1/operations", "GET /v1/operations/{id}"},
 	"run":                   {"GET /v1/deletions/fingerprints", "POST /v1/experiments", "GET /v1/experiments/{name}/verdict", "GET /v1/experiments/{name}/terms", "POST /v1/spaces", "POST /v1/policies", "POST /v1/campaigns", "GET /v1/campaigns/{name}", "POST /v1/campaigns/{name}/pause", "POST /v1/campaigns/{name}/resume", "GET /v1/models", "POST /v1/sql"},
 	"make":                  {"POST /v1/repetitions", "GET /v1/spaces/{name}", "POST /v1/campaigns", "GET /v1/campaigns/{name}", "POST /v1/campaigns/{name}/priority", "POST /v1/campaigns/{name}/deadline", "GET /v1/datasets/{name}/{version}/rows", "POST /v1/samples"},
-	"report":                {"GET /v1/campaigns/{name}", "GET /v1/campaigns/{name}/rounds", "POST /v1/sql", "GET /v1/samples/{digest}"},
+	"report":                {"GET /v1/campaigns/{name}", "GET /v1/campaigns/{name}/rounds", "POST /v1/sql", "GET /v1/samples/{digest}", "POST /v1/samples/descriptions"},
 	"worker run":            {"GET /v1/workers", "POST /v1/workers/{name}/withdraw", "PUT /v1/staging/{worker}/{unit}/{name}"},
 	"work":                  {"GET /v1/units/{unit}/reusable", "GET /v1/workers", "PUT /v1/staging/{worker}/{unit}/{name}"},
 	"sql":                   {"GET /v1/status", "POST /v1/sql"},

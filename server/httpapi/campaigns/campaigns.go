@@ -135,6 +135,8 @@ func (c *routes) createFrom(ctx context.Context, in *campaignDocument, from *sta
 		SpaceVersion:  space.Version,
 		PolicyVersion: policy.version,
 		From:          from,
+
+		FastFingerprints: c.hasFastFingerprints(ctx),
 	}
 	var event state.Event
 	err = c.withinBudgets(ctx, func(b *budget.Ledger) error { return b.CheckCreate(&command.Campaign) },

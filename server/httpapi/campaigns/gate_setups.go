@@ -194,3 +194,12 @@ func amendedGates(a *state.Amendment) string {
 	}
 	return cmp.Or(humanize.List(gates), "none") + humanize.Optional(", with false_rejections %g", a.FalseRejections)
 }
+
+// hasFastFingerprints reports whether a new campaign gets version 3 of the gate duplicates. While a node or a connected
+// gate machine lacks that version, it gets version 2, so that they can all judge its samples (C25).
+func (c *routes) hasFastFingerprints(ctx context.Context) bool {
+	isActive := false
+	c.View(ctx, func(s *state.State) { isActive = s.Version() >= state.FastFingerprints })
+	pool, hasPool := c.Gates.(route.GatePool)
+	return isActive && (!hasPool || pool.HasFastFingerprints())
+}

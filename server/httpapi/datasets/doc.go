@@ -1,7 +1,7 @@
 // Package datasets serves committed data:
 //
 //   - /v1/datasets: versions, their rows, provenance and comparison; publishing, mixing and importing
-//   - /v1/samples: download, lineage and withdrawal
+//   - /v1/samples: download, cached descriptions, lineage and withdrawal
 //   - /v1/lake: garbage collection
 //   - /v1/operations: publishing, importing and garbage collection as long-running operations
 //

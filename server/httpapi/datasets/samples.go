@@ -8,6 +8,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
+	"hone/api/descriptions"
 	"hone/internal/invalid"
 	"hone/loop"
 	"hone/server/httpapi/route"
@@ -29,6 +30,11 @@ func (c *routes) registerSamples(to huma.API) {
 		route.Post("/v1/samples", "samples",
 			"Download a batch of samples", "Samples", api.RoleViewer),
 		tarType, "A tar in WebDataset layout: samples in request order, with the members of each adjacent")
+
+	route.Add(to, c, c.cachedDescriptions,
+		route.Post("/v1/samples/descriptions", "sample-descriptions",
+			"Get cached descriptions of samples' images", "Samples", api.RoleViewer),
+		"Hone's reports compare samples with real images by these descriptions. The server computes none on request.")
 
 	route.AddStream(to, c, c.reusable,
 		route.Get("/v1/units/{unit}/reusable", "reusable-samples",
@@ -64,6 +70,32 @@ func (c *routes) manySamples(ctx context.Context, in *samplesRequest) (*huma.Str
 		return nil, err
 	}
 	return c.send(ctx, addresses), nil
+}
+
+type descriptionsRequest struct {
+	Body descriptions.DescriptionQuery
+}
+
+// cachedDescriptions omits the samples that the caller could not download.
+func (c *routes) cachedDescriptions(ctx context.Context, in *descriptionsRequest) (descriptions.DescriptionList, error) {
+	list := descriptions.DescriptionList{Descriptions: []descriptions.Description{}}
+	if c.Descriptions == nil || len(in.Body.Digests) == 0 {
+		return list, nil
+	}
+	found, err := c.Samples.Locate(ctx, in.Body.Digests)
+	if err != nil {
+		return list, err
+	}
+
+	for _, digest := range in.Body.Digests {
+		if _, isCommitted := found[digest]; !isCommitted {
+			continue
+		}
+		if data := c.Descriptions.Export(digest, in.Body.Method); data != nil {
+			list.Descriptions = append(list.Descriptions, descriptions.Description{Digest: digest, Data: data})
+		}
+	}
+	return list, nil
 }
 
 // wantedAddresses returns the lake addresses of the samples that a request names, by digest or by row of a dataset.

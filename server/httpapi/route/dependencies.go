@@ -36,6 +36,14 @@ type ConfigurableGates interface {
 type GatePool interface {
 	// Describe lists the gates and the machines, and the slots that the queues want.
 	Describe(queues []loop.GateQueue) api.GateList
+	// HasFastFingerprints reports whether all connected machines support loop.Gating.FastFingerprints.
+	HasFastFingerprints() bool
+}
+
+// Descriptions has the descriptions of images that the gates and the tilt have cached. Package description implements it.
+type Descriptions interface {
+	// Export returns the cached description of a sample by a method, or nil.
+	Export(digest loop.Digest, method string) []byte
 }
 
 // Staging stores the files that workers upload for the gates (C19). Package lake implements it.

@@ -45,6 +45,8 @@ type Options struct {
 	Judge *experiments.Judge
 	// History reads the real results of model lines. The default uses TrustedQueries.
 	History *history.Reader
+	// Descriptions may be nil.
+	Descriptions Descriptions
 	// Version is the build version.
 	Version string
 	// Started is when the node started. The status route reports the uptime from it.
