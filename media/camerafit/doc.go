@@ -19,6 +19,7 @@
 //
 //   - parameters.go: the starting ranges, the user's options, and the factors of the result
 //   - fit.go: [Fit] and its steps
+//   - hint.go: [IsPromising], which decides cheaply whether to recommend a camera
 //   - checks.go: when the camera, or its framing, is left out
 //   - traces.go, sensor.go: the measurements of large images, and the effects that follow from them
 //   - images.go: thumbnails and crops

@@ -44,6 +44,7 @@ type Result struct {
 
 // fitter holds the state of one call of Fit.
 type fitter struct {
+	effort effort
 	stages []*stage
 	// sensor is set if the images are large. The stages then fit only their framing.
 	sensor *sensor
@@ -61,7 +62,7 @@ func Fit(
 	ctx context.Context, renders, photographs description.Set, count int,
 	labels *camera.Labels, options map[string]Option,
 ) (*Result, error) {
-	f, err := newFitter(ctx, renders, photographs, count, labels)
+	f, err := newFitter(ctx, renders, photographs, count, labels, fullEffort)
 	if err != nil {
 		return nil, err
 	}
@@ -90,14 +91,10 @@ func Fit(
 	return result, nil
 }
 
-// IsPromising reports whether a camera is likely to help. It has the arguments of [Fit], but simulates nothing.
-func IsPromising(ctx context.Context, renders, photographs description.Set, count int, labels *camera.Labels) bool {
-	f, err := newFitter(ctx, renders, photographs, count, labels)
-	return err == nil && !f.generatorSuffices && (f.sensor == nil || len(f.sensor.ranges()) > 0)
-}
-
-func newFitter(ctx context.Context, renders, photographs description.Set, count int, labels *camera.Labels) (*fitter, error) {
-	f := &fitter{labels: labels, grey: true, random: rand.New(rand.NewPCG(1, 1))}
+func newFitter(
+	ctx context.Context, renders, photographs description.Set, count int, labels *camera.Labels, e effort,
+) (*fitter, error) {
+	f := &fitter{effort: e, labels: labels, grey: true, random: rand.New(rand.NewPCG(1, 1))}
 	if err := f.read(ctx, renders, photographs, count); err != nil {
 		return nil, err
 	}
@@ -148,6 +145,9 @@ func (f *fitter) read(ctx context.Context, renders, photographs description.Set,
 		_, isGrey := img.(*image.Gray)
 		f.grey = f.grey && isGrey
 		sizes = append(sizes, img.Bounds().Size())
+		if len(sizes) == f.effort.inspected {
+			break
+		}
 	}
 	if len(sizes) == 0 {
 		return errors.New("the generator made no image to fit the camera on")
@@ -158,7 +158,7 @@ func (f *fitter) read(ctx context.Context, renders, photographs description.Set,
 		return err
 	}
 	renderSize := neighbours.MedianSize(sizes)
-	f.stages = newStages(renderSize)
+	f.stages = newStages(renderSize, f.effort.subsamples)
 	if min(renderSize.X, renderSize.Y) >= minLargeSide {
 		f.sensor = &sensor{}
 	}
@@ -168,22 +168,25 @@ func (f *fitter) read(ctx context.Context, renders, photographs description.Set,
 		for _, s := range f.stages {
 			s.addRender(img)
 		}
-		if f.sensor != nil {
-			f.sensor.renders = append(f.sensor.renders, measureTraces(img, renderSize))
+		if f.sensor != nil && len(f.sensor.renders) < f.effort.measured {
+			f.sensor.renders = append(f.sensor.renders, measureTraces(img, renderSize, f.effort.subsamples))
 		}
 	}
 
 	// A few large photographs give several tiles each.
+	number := 0
 	for img := range photographs.Images(&photographErr) {
-		for range min(framing.Parts(img), max(1, MaxPhotographs/count)) {
+		for tile := range min(framing.Parts(img), max(1, MaxPhotographs/count)) {
 			part := framing.Part(img, len(f.stages[0].photographs))
 			for _, s := range f.stages {
 				s.addPhotograph(part, renderSize)
 			}
-			if f.sensor != nil {
-				f.sensor.photographs = append(f.sensor.photographs, measureTraces(part, renderSize))
+			isMeasured := tile <= f.effort.measured/count && number < f.effort.measured
+			if f.sensor != nil && isMeasured {
+				f.sensor.photographs = append(f.sensor.photographs, measureTraces(part, renderSize, f.effort.subsamples))
 			}
 		}
+		number++
 	}
 	if err := cmp.Or(renderErr, photographErr); err != nil {
 		return err

@@ -25,12 +25,19 @@ type stage struct {
 	framing neighbours.Framing
 	// cropped is set if the images are crops at the renders' resolution, and not whole images.
 	cropped bool
+	// subsamples is that of the [effort].
+	subsamples bool
 }
 
 // newStages returns the stages for renders of a size, without images.
-func newStages(renderSize image.Point) []*stage {
+func newStages(renderSize image.Point, subsamples bool) []*stage {
 	newStage := func(size image.Point, cropped bool) *stage {
-		return &stage{size: size, framing: neighbours.WholeFraming(size, size), cropped: cropped}
+		return &stage{
+			size:       size,
+			framing:    neighbours.WholeFraming(size, size),
+			cropped:    cropped,
+			subsamples: subsamples,
+		}
 	}
 	area := float64(renderSize.X * renderSize.Y)
 	if area <= renderSide*renderSide {
@@ -54,7 +61,7 @@ func (s *stage) addRender(img image.Image) {
 		size = atMost(region.Size(), renderSide)
 		region = neighbours.Framing{Tile: size}.Part(img, len(s.renders)).Bounds()
 	}
-	s.renders = append(s.renders, scaled(img, region, size))
+	s.renders = append(s.renders, s.reduced(img, region, size))
 }
 
 // addPhotograph adds the thumbnail or crop of a photograph, as if that had the size of the renders.
@@ -66,7 +73,7 @@ func (s *stage) addPhotograph(img image.Image, renderSize image.Point) {
 		tile := image.Pt(max(1, region.Dx()*size.X/renderSize.X), max(1, region.Dy()*size.Y/renderSize.Y))
 		region = neighbours.Framing{Tile: tile}.Part(img, len(s.photographs)).Bounds()
 	}
-	s.photographs = append(s.photographs, s.describe(scaled(img, region, size)))
+	s.photographs = append(s.photographs, s.describe(s.reduced(img, region, size)))
 }
 
 // describe returns the views of a thumbnail, or of the centre of a crop, where zooming out shows no border.
@@ -76,13 +83,30 @@ func (s *stage) describe(img image.Image) *neighbours.Views {
 	return s.framing.Describe(scaled(img, centre, centre.Size()))
 }
 
-// scaled returns a region of an image at a size, with 8 bits per value.
-func scaled(img image.Image, region image.Rectangle, size image.Point) image.Image {
-	var out draw.Image = image.NewRGBA(image.Rectangle{Max: size})
-	if _, isGrey := img.(*image.Gray); isGrey {
-		out = image.NewGray(image.Rectangle{Max: size})
+// reduced is like scaled. With subsamples, it first samples a large region at a few times the size.
+func (s *stage) reduced(img image.Image, region image.Rectangle, size image.Point) image.Image {
+	const oversampling = 3
+	sampled := image.Rectangle{Max: size.Mul(oversampling)}
+	if !s.subsamples || region.Dx() <= sampled.Dx() || region.Dy() <= sampled.Dy() {
+		return scaled(img, region, size)
 	}
 
+	samples := newLike(img, sampled.Size())
+	draw.NearestNeighbor.Scale(samples, sampled, img, region, draw.Src, nil)
+	return scaled(samples, sampled, size)
+}
+
+// newLike returns an image with 8 bits per value, which is grey if img is.
+func newLike(img image.Image, size image.Point) draw.Image {
+	if _, isGrey := img.(*image.Gray); isGrey {
+		return image.NewGray(image.Rectangle{Max: size})
+	}
+	return image.NewRGBA(image.Rectangle{Max: size})
+}
+
+// scaled returns a region of an image at a size, with 8 bits per value.
+func scaled(img image.Image, region image.Rectangle, size image.Point) image.Image {
+	out := newLike(img, size)
 	if region.Size() == size {
 		draw.Draw(out, out.Bounds(), img, region.Min, draw.Src)
 	} else {

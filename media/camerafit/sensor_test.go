@@ -30,7 +30,11 @@ var (
 // scenes returns images of cards with a red mark, which have boxes as labels.
 func (s surface) scenes(t *testing.T, seed uint64, settings camera.Settings) description.Set {
 	t.Helper()
-	const side = minLargeSide
+	return s.scenesOfSide(t, minLargeSide, seed, settings)
+}
+
+func (s surface) scenesOfSide(t *testing.T, side int, seed uint64, settings camera.Settings) description.Set {
+	t.Helper()
 	random := rand.New(rand.NewPCG(seed, 0))
 	return description.Listed(lists.Tabulate(20, func(int) description.Sample {
 		img := image.NewRGBA(image.Rect(0, 0, side, side))
@@ -38,7 +42,7 @@ func (s surface) scenes(t *testing.T, seed uint64, settings camera.Settings) des
 			grain := uint8(random.IntN(s.grain + 1))
 			img.SetRGBA(i%side, i/side, color.RGBA{s.colour.R + grain, s.colour.G + grain, s.colour.B + grain, 0xff})
 		}
-		for range 2 {
+		for range 2 * side * side / (minLargeSide * minLargeSide) {
 			card := image.Rect(0, 0, 40, 56).Add(image.Pt(random.IntN(side-40), random.IntN(side-56)))
 			draw.Draw(img, card, image.NewUniform(color.Gray{Y: 200}), image.Point{}, draw.Src)
 			draw.Draw(img, card.Inset(15), image.NewUniform(color.RGBA{R: 200, A: 0xff}), image.Point{}, draw.Src)
@@ -78,6 +82,19 @@ func TestScenesGetOnlyTheEffectThatThePhotographsHave(t *testing.T) {
 			t.Fatalf("%s: got %v, %v; want that effect alone", name, result, err)
 		}
 		requireNear(t, result, name, interval{planted, planted}, planted/2)
+	}
+}
+
+// These images have more pixels, and the sets more images, than the hint measures.
+func TestACameraIsSuggestedForLargeImagesOnlyIfTheyHaveAnEffect(t *testing.T) {
+	long.Large(t)
+	const side = mosaicSide + 40
+	renders := table.scenesOfSide(t, side, 1, nil)
+	for _, planted := range []camera.Settings{nil, {"noise": 0.04}, {"blur": 2}, {"exposure": 0.4}} {
+		photographs := carpet.scenesOfSide(t, side, 2, planted)
+		if got := IsPromising(t.Context(), renders, photographs, 20, noLabels()); got != (planted != nil) {
+			t.Errorf("with %v, a camera is suggested: %t", planted, got)
+		}
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"golang.org/x/image/draw"
 	"gonum.org/v1/gonum/stat"
 
 	"hone/internal/lists"
@@ -52,37 +53,87 @@ type luminance struct {
 	values []float64
 }
 
-// measureTraces measures an image, as if it had as many pixels as the renders.
-func measureTraces(img image.Image, renderSize image.Point) traces {
+// measureTraces measures an image, as if it had as many pixels as the renders. With inTiles, it measures only a mosaic
+// of a large image.
+func measureTraces(img image.Image, renderSize image.Point, inTiles bool) traces {
 	size := img.Bounds().Size()
 	scale := math.Sqrt(float64(renderSize.X*renderSize.Y) / float64(size.X*size.Y))
 	size = image.Pt(max(1, int(math.Round(scale*float64(size.X)))), max(1, int(math.Round(scale*float64(size.Y)))))
-	pixels := scaled(img, img.Bounds(), size).(image.RGBA64Image)
+
+	var pixels image.Image
+	spacing := blockSide
+	if inTiles && size.X*size.Y > mosaicSide*mosaicSide && min(size.X, size.Y) >= tileSide {
+		pixels = mosaic(img, scale)
+		size = pixels.Bounds().Size()
+		spacing = tileSide
+	} else {
+		pixels = scaled(img, img.Bounds(), size)
+	}
+
+	plane := luminance{size: size, values: make([]float64, size.X*size.Y)}
+	for i := range plane.values {
+		plane.values[i] = colourAt(pixels, i).luma()
+	}
 
 	// A few thousand pixels suffice for the colours.
-	plane := luminance{size: size, values: make([]float64, size.X*size.Y)}
-	stride := len(plane.values)/8192 | 1
 	var colours []colour
-	for i := range plane.values {
-		pixel := pixels.RGBA64At(i%size.X, i/size.X)
-		c := colour{float64(pixel.R) / 0xffff, float64(pixel.G) / 0xffff, float64(pixel.B) / 0xffff}
-		plane.values[i] = c.luma()
-		if i%stride == 0 {
-			colours = append(colours, c)
-		}
+	for i := 0; i < len(plane.values); i += len(plane.values)/8192 | 1 {
+		colours = append(colours, colourAt(pixels, i))
 	}
 
 	lists.SortByDescending(colours, colour.luma)
 	highlights := meanColour(colours[:1+len(colours)/50])
 	chromas := lists.Map(colours, func(c colour) float64 { return slices.Max(c[:]) - slices.Min(c[:]) })
+	blocks := plane.blocks(spacing)
 	return traces{
-		noise:      quantile(lists.Map(plane.blocks(), plane.noiseIn), 0.05),
-		edgeWidth:  plane.edgeWidth(),
+		noise:      quantile(lists.Map(blocks, plane.noiseIn), 0.05),
+		edgeWidth:  plane.edgeWidth(blocks),
 		chroma:     quantile(chromas, 0.995) / (highlights.luma() + darkLevel),
 		highlights: highlights,
 		average:    meanColour(colours),
 	}
 }
+
+// A tile is a block with its margin. A mosaic has tilesPerSide squared of them.
+const (
+	tileSide     = blockSide + 2*edgeReach
+	tilesPerSide = 16
+	mosaicSide   = tilesPerSide * tileSide
+)
+
+// mosaic joins evenly spaced tiles of an image, each enlarged by scale.
+func mosaic(img image.Image, scale float64) image.Image {
+	out := newLike(img, image.Pt(mosaicSide, mosaicSide))
+	bounds := img.Bounds()
+	sourceSide := max(1, int(math.Round(tileSide/scale)))
+	room := bounds.Size().Sub(image.Pt(sourceSide, sourceSide))
+	scaler := draw.BiLinear.NewScaler(tileSide, tileSide, sourceSide, sourceSide)
+
+	for i := range tilesPerSide * tilesPerSide {
+		place := image.Pt(i%tilesPerSide, i/tilesPerSide)
+		corner := bounds.Min.Add(image.Pt(place.X*room.X, place.Y*room.Y).Div(tilesPerSide - 1))
+		tile := image.Rect(0, 0, tileSide, tileSide).Add(place.Mul(tileSide))
+		if sourceSide == tileSide {
+			draw.Draw(out, tile, img, corner, draw.Src)
+		} else {
+			scaler.Scale(out, tile, img, image.Rect(0, 0, sourceSide, sourceSide).Add(corner), draw.Src, nil)
+		}
+	}
+	return out
+}
+
+// colourAt returns the pixel with an index, row by row, of an image from newLike.
+func colourAt(img image.Image, i int) colour {
+	if grey, ok := img.(*image.Gray); ok {
+		value := unitLevels[grey.Pix[i]]
+		return colour{value, value, value}
+	}
+	pixel := img.(*image.RGBA).Pix[4*i:]
+	return colour{unitLevels[pixel[0]], unitLevels[pixel[1]], unitLevels[pixel[2]]}
+}
+
+// unitLevels maps 8-bit values to the range from 0 to 1.
+var unitLevels = lists.Tabulate(256, func(level int) float64 { return float64(level) / 0xff })
 
 func meanColour(colours []colour) (mean colour) {
 	for channel := range mean {
@@ -102,9 +153,9 @@ func quantile(values []float64, share float64) float64 {
 }
 
 // blocks returns the index of each block's first pixel. They keep a margin of edgeReach.
-func (l *luminance) blocks() (corners []int) {
-	for y := edgeReach; y+blockSide+edgeReach <= l.size.Y; y += blockSide {
-		for x := edgeReach; x+blockSide+edgeReach <= l.size.X; x += blockSide {
+func (l *luminance) blocks(spacing int) (corners []int) {
+	for y := edgeReach; y+blockSide+edgeReach <= l.size.Y; y += spacing {
+		for x := edgeReach; x+blockSide+edgeReach <= l.size.X; x += spacing {
 			corners = append(corners, y*l.size.X+x)
 		}
 	}
@@ -135,11 +186,11 @@ func (l *luminance) noiseIn(corner int) float64 {
 type edge struct{ height, slope float64 }
 
 // edgeWidth returns the width of the strongest edges. Summing their signed slopes cancels the noise.
-func (l *luminance) edgeWidth() float64 {
+func (l *luminance) edgeWidth(blocks []int) float64 {
 	const strongShare, minHeight = 0.05, 0.04
 
 	var edges []edge
-	for _, corner := range l.blocks() {
+	for _, corner := range blocks {
 		edges = append(edges, l.strongestEdge(corner, 1, l.size.X), l.strongestEdge(corner, l.size.X, 1))
 	}
 	lists.SortByDescending(edges, func(e edge) float64 { return e.height })
