@@ -5,7 +5,7 @@ import (
 	"context"
 	_ "embed" // decode.py
 	"fmt"
-	"image/png"
+	"image"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -16,6 +16,7 @@ import (
 
 	"hone/gate"
 	"hone/loop"
+	"hone/media/imagefile"
 )
 
 //go:embed decode.py
@@ -25,8 +26,8 @@ var decodeScript string
 // Hone and Pillow take turns, and the medians are reported.
 func decode(ctx context.Context, o *options) ([]Measure, error) {
 	runs := o.orQuick(5, 1)
-	callsPerRun := o.orQuick(30, 1)
-	// The script writes the test images, rgb.png, rgba.png and grey16.png.
+	callsPerRun := o.orQuick(10, 1)
+	// The script writes the test images.
 	if err := o.python(ctx, decodeScript, nil, "write", o.dir); err != nil {
 		return nil, err
 	}
@@ -34,37 +35,46 @@ func decode(ctx context.Context, o *options) ([]Measure, error) {
 	stage := gate.New(gate.Options{Gates: gate.BuiltIn()})
 	defer stage.Close()
 
-	loaded, err := stage.Load(ctx, &loop.Space{}, []string{"format", "blank", "labels", "artifacts"}, nil)
+	loaded, err := stage.Load(ctx, &loop.Space{}, []string{"format", "blank", "labels", "artifacts", "duplicates"},
+		&loop.Gating{FastFingerprints: true})
 	if err != nil {
 		return nil, err
 	}
 
 	var measures []Measure
-	for _, name := range []string{"rgb", "rgba", "grey16"} {
-		file := filepath.Join(o.dir, name+".png")
+	for _, name := range []string{"rgb.png", "rgba.png", "grey16.png", "small.jpg", "large.jpg"} {
+		file := filepath.Join(o.dir, name)
 		content, err := os.ReadFile(file)
 		if err != nil {
 			return nil, err
 		}
 
-		// Time the first two gates, all four gates, and Go's PNG decoder alone.
+		// A sample keeps its decoded image, so the last call does not include decoding.
+		ext := "image" + filepath.Ext(name)
+		decoded := sampleOf(ext, content)
+		if _, err := decoded.Picture(ext); err != nil {
+			return nil, err
+		}
+		firstGates := func(count int) func() error {
+			return func() error { return passGates(ctx, loaded.Gates[:count], sampleOf(ext, content)) }
+		}
 		calls := []struct {
 			name     string
 			call     func() error
 			readings []float64
 		}{
-			{name: "format+blank", call: func() error { return passGates(ctx, loaded.Gates[:2], content) }},
-			{
-				name: "format+blank+labels+artifacts",
-				call: func() error { return passGates(ctx, loaded.Gates, content) },
-			},
-			{
-				name: "image-png",
-				call: func() error {
-					_, err := png.Decode(bytes.NewReader(content))
-					return err
-				},
-			},
+			{name: "format+blank", call: firstGates(2)},
+			{name: "format+blank+labels+artifacts", call: firstGates(4)},
+			{name: "format+blank+labels+artifacts+duplicates", call: firstGates(5)},
+			{name: "go-decoder", call: func() error {
+				_, _, err := image.Decode(bytes.NewReader(content))
+				return err
+			}},
+			{name: "hone-decoder", call: func() error {
+				_, err := imagefile.Decode(content, loop.MaxPixels)
+				return err
+			}},
+			{name: "duplicates-without-decoding", call: func() error { return passGates(ctx, loaded.Gates[4:], decoded) }},
 		}
 
 		var pillow []float64
@@ -100,12 +110,15 @@ func decode(ctx context.Context, o *options) ([]Measure, error) {
 	return measures, nil
 }
 
-// passGates runs the gates on a PNG image, and returns an error if any rejects it.
-func passGates(ctx context.Context, gates []gate.Gate, content []byte) error {
-	s := &gate.Sample{Members: []loop.Member{
-		{Ext: "image.png", Bytes: content},
+func sampleOf(ext string, content []byte) *gate.Sample {
+	return &gate.Sample{Members: []loop.Member{
+		{Ext: ext, Bytes: content},
 		{Ext: "label.json", Bytes: []byte(`{"class":1}`)},
 	}}
+}
+
+// passGates runs the gates on a sample, and returns an error if any rejects it.
+func passGates(ctx context.Context, gates []gate.Gate, s *gate.Sample) error {
 	for _, g := range gates {
 		ok, reason, _, err := g.Judge(ctx, s)
 		if err != nil {

@@ -1,4 +1,4 @@
-"""Writes PNG files of about 400 KB, or measures the CPU time that Pillow takes to decode them."""
+"""Writes PNG files of about 400 KB and two JPEGs, or measures the CPU time that Pillow takes to decode them."""
 
 import io
 import json
@@ -24,6 +24,11 @@ def write(folder: Path) -> None:
     images = {"rgb": colour, "rgba": np.dstack([colour, alpha])[:464], "grey16": grey.astype("uint16")}
     for name, pixels in images.items():
         Image.fromarray(pixels).save(folder / f"{name}.png")
+
+    # Little contrast, so that no colour of a decoded pixel is clipped.
+    tiled = Image.fromarray(np.tile(photo * 0.7 + 40, (3, 4, 1)).astype("uint8"))
+    for name, size in {"small": (640, 480), "large": (1920, 1080)}.items():
+        tiled.crop((0, 0, *size)).save(folder / f"{name}.jpg", quality=92)
 
 
 def measure(file: Path, times: int) -> float:

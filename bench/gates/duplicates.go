@@ -3,7 +3,6 @@ package gates
 import (
 	"context"
 	_ "embed" // duplicates.py
-	"encoding/json"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -102,16 +101,17 @@ func runDuplicates(ctx context.Context, o *options) ([]Measure, error) {
 	return append(measures, large...), err
 }
 
-// fingerprinter is the duplicates gate with its default parameters.
+// fingerprinter is the duplicates gate of a new campaign, with its default parameters.
 type fingerprinter struct{ gate.Gate }
 
 func loadDuplicates(ctx context.Context) (fingerprinter, error) {
-	plan, err := gate.Duplicates{}.Configure(&loop.Space{}, json.RawMessage("{}"))
+	stage := gate.New(gate.Options{})
+	defer stage.Close()
+	loaded, err := stage.Load(ctx, &loop.Space{}, []string{loop.DuplicatesGate}, &loop.Gating{FastFingerprints: true})
 	if err != nil {
 		return fingerprinter{}, err
 	}
-	g, err := plan.Load(ctx, nil)
-	return fingerprinter{g}, err
+	return fingerprinter{loaded.Gates[0]}, nil
 }
 
 // all returns the fingerprints of n samples of one member each.
@@ -138,7 +138,7 @@ func (g fingerprinter) all(
 	return all, ctx.Err()
 }
 
-// folder returns the fingerprints of the files GROUP-N.png by group.
+// folder returns the fingerprints of the files GROUP-N.EXT by group.
 func (g fingerprinter) folder(ctx context.Context, dir string) (map[string][]fingerprint.Fingerprint, error) {
 	files, err := os.ReadDir(dir)
 	if err != nil {
@@ -147,7 +147,7 @@ func (g fingerprinter) folder(ctx context.Context, dir string) (map[string][]fin
 
 	all, err := g.all(ctx, len(files), func(i int) (loop.Member, error) {
 		b, err := os.ReadFile(filepath.Join(dir, files[i].Name()))
-		return loop.Member{Ext: "image.png", Bytes: b}, err
+		return loop.Member{Ext: "image" + filepath.Ext(files[i].Name()), Bytes: b}, err
 	})
 	groups := map[string][]fingerprint.Fingerprint{}
 	for i := range all {

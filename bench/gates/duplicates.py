@@ -77,6 +77,12 @@ def write(folder: Path, images: list[Image.Image], random: np.random.Generator) 
     for name, group in groups.items():
         for image, path in zip(group, paths[name], strict=True):
             image.save(path, compress_level=1 if name == "kept" else 6)
+
+    # The group jpeg50 holds what Pillow decodes, as PNGs. This one has the same copies as JPEG files.
+    first = list(faults(random)).index("jpeg50") * copies
+    paths["jpegfile"] = [folder / f"jpegfile-{i}.jpg" for i in range(copies)]
+    for image, path in zip(kept[first : first + copies], paths["jpegfile"], strict=True):
+        image.save(path, quality=50)
     return paths
 
 
