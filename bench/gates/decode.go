@@ -74,7 +74,9 @@ func decode(ctx context.Context, o *options) ([]Measure, error) {
 				_, err := imagefile.Decode(content, loop.MaxPixels)
 				return err
 			}},
-			{name: "duplicates-without-decoding", call: func() error { return passGates(ctx, loaded.Gates[4:], decoded) }},
+			{name: "duplicates-without-decoding", call: func() error {
+				return passGates(ctx, loaded.Gates[4:], decoded)
+			}},
 		}
 
 		var pillow []float64

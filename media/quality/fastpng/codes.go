@@ -34,8 +34,8 @@ const (
 
 const (
 	maxCodeBits = 15
-	// tableSize has room for the subtables of any code: a literal code has at most 143 of 16 entries, and a distance code
-	// at most 15 of 128.
+	// tableSize has room for the subtables of any code: a literal code has at most 143 of 16 entries, and a distance
+	// code at most 15 of 128.
 	tableSize = 1 << 13
 )
 

@@ -159,8 +159,8 @@ func (b bitBuffer) skipping(count uint) bitBuffer {
 	return bitBuffer{b.bits >> count, b.count - count, b.offset}
 }
 
-// decodeBlock decodes symbols up to the end of a block. It looks up each symbol as early as it can, so that the entry is
-// ready after a mispredicted branch.
+// decodeBlock decodes symbols up to the end of a block. It looks up each symbol as early as it can, so that the entry
+// is ready after a mispredicted branch.
 func (f *inflater) decodeBlock() bool {
 	const literalMask = 1<<literalBits - 1
 	if f.position/8+slack > len(f.in) {

@@ -40,7 +40,7 @@ func (v *Views) Statistics() []float32 { return slices.Concat(v[MapViews:]...) }
 // Describe computes the views of an image that is not empty, at the framing's resolution of f.side pixels square. It
 // works on three planes: the luma (brightness), and the red and blue colour differences, which are 0 for grey.
 //
-// A server shares its views with clients, so a change of them needs a new number in methodFormat of package description.
+// A server shares its views with clients, so a change of them needs a new methodFormat in package description.
 func (f Framing) Describe(img image.Image) *Views {
 	if size := img.Bounds().Size(); min(size.X, size.Y) < f.side { // averaging would enlarge pixels to blocks
 		enlarged := image.NewRGBA64(image.Rect(0, 0, f.side, f.side))

@@ -77,7 +77,9 @@ type descriptionsRequest struct {
 }
 
 // cachedDescriptions omits the samples that the caller could not download.
-func (c *routes) cachedDescriptions(ctx context.Context, in *descriptionsRequest) (descriptions.DescriptionList, error) {
+func (c *routes) cachedDescriptions(
+	ctx context.Context, in *descriptionsRequest,
+) (descriptions.DescriptionList, error) {
 	list := descriptions.DescriptionList{Descriptions: []descriptions.Description{}}
 	if c.Descriptions == nil || len(in.Body.Digests) == 0 {
 		return list, nil

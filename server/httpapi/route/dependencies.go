@@ -40,7 +40,8 @@ type GatePool interface {
 	HasFastFingerprints() bool
 }
 
-// Descriptions has the descriptions of images that the gates and the tilt have cached. Package description implements it.
+// Descriptions has the descriptions of images that the gates and the tilt have cached. Package description
+// implements it.
 type Descriptions interface {
 	// Export returns the cached description of a sample by a method, or nil.
 	Export(digest loop.Digest, method string) []byte
