@@ -5,6 +5,8 @@
 // all 256 confirm them ([Fingerprint.Matches]). An [Index] holds fingerprints in memory, and searches them in bounded
 // time. A campaign's may not fit, so they are in sorted files ([Run]), in which a [Batch] searches for many at once.
 //
+// [WritePixels] and [WritePlanes] write the content of an image to a digest.
+//
 // The package is pure. Hashes use integer arithmetic, so every machine computes the same bits.
 //
 // # Failures
