@@ -76,7 +76,7 @@ func appendAddress(b []byte, pack int, a loop.Address) []byte {
 
 func checkPack(key string) error {
 	k, err := ParseKey(key)
-	if err == nil && k.Kind != Pack {
+	if err == nil && !k.Kind.IsPack() {
 		err = invalid.Errorf("pack", "%q is not the key of a pack", key)
 	}
 	return err

@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"io/fs"
 	"net"
@@ -163,7 +164,11 @@ func (b *bucket) put(ctx context.Context, draft string, key Key, size int64) err
 	}
 	defer f.Close()
 
-	if err := b.upload(ctx, key.String(), f, size, key.Digest, map[string]string{}); err != nil {
+	digest := key.Digest
+	if key.Kind == SamplePack {
+		digest = loop.Digest{} // its key is not the SHA-256 of its bytes
+	}
+	if err := b.upload(ctx, key.String(), f, size, digest, map[string]string{}); err != nil {
 		return err
 	}
 
@@ -183,8 +188,8 @@ func (b *bucket) put(ctx context.Context, draft string, key Key, size int64) err
 	return nil
 }
 
-// upload stores a file. The store verifies a single-request upload against its digest, and each part of a multipart
-// upload against its MD5.
+// upload stores a file. The store verifies a single-request upload against its digest or, if that is zero, its CRC-32C,
+// and each part of a multipart upload against its MD5.
 func (b *bucket) upload(
 	ctx context.Context, name string, f *os.File, size int64, digest loop.Digest, metadata map[string]string,
 ) error {
@@ -197,7 +202,11 @@ func (b *bucket) upload(
 
 	if size <= maxSinglePut {
 		if !b.google {
-			metadata["x-amz-checksum-sha256"] = base64.StdEncoding.EncodeToString(digest[:])
+			header, checksum, err := uploadChecksum(io.NewSectionReader(f, 0, size), digest)
+			if err != nil {
+				return err
+			}
+			metadata[header] = base64.StdEncoding.EncodeToString(checksum)
 		}
 		client = b.client
 		options = minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: b.google, UserMetadata: metadata}
@@ -205,6 +214,16 @@ func (b *bucket) upload(
 
 	_, err := client.PutObject(ctx, b.name, b.prefix+name, f, size, options)
 	return b.mapError(err)
+}
+
+// uploadChecksum returns the checksum of an upload, and its header. It reads the content only if digest is zero.
+func uploadChecksum(content io.Reader, digest loop.Digest) (header string, checksum []byte, err error) {
+	if !digest.IsZero() {
+		return "x-amz-checksum-sha256", digest[:], nil
+	}
+	crc := crc32.New(crc32.MakeTable(crc32.Castagnoli))
+	_, err = io.Copy(crc, content)
+	return "x-amz-checksum-crc32c", crc.Sum(nil), err
 }
 
 // hold downloads an object into the cache if necessary, and protects it from eviction until done is called.
@@ -255,13 +274,13 @@ func (b *bucket) fetch(ctx context.Context, entry *cacheEntry) error {
 	}
 
 	key, _ := ParseKey(entry.key) // the lake has validated it
-	if _, err = io.Copy(d, in); err != nil {
+	d.sum = nil                   // verify hashes the bytes
+	if err := b.lake.verify(ctx, io.TeeReader(in, d), entry.key); err != nil {
 		d.discard()
+		if errors.Is(err, ErrCorrupt) {
+			return err
+		}
 		return cacheError(err)
-	}
-	if loop.Digest(d.sum.Sum(nil)) != key.Digest {
-		d.discard()
-		return ErrCorrupt
 	}
 
 	err = d.finish()
@@ -279,27 +298,52 @@ func (b *bucket) fetch(ctx context.Context, entry *cacheEntry) error {
 // directory is not mistaken for a missing object.
 func cacheError(err error) error { return fmt.Errorf("%w: copy: %s", loop.ErrUnavailable, err.Error()) }
 
-// read caches the whole object when ranges of it are read repeatedly, as in an export. An occasional read uses a range
-// request, so that viewing one sample does not wait for a whole pack.
-func (b *bucket) read(ctx context.Context, key string, offset, length int64) ([]byte, error) {
-	options := minio.GetObjectOptions{}
-	if length > 0 && options.SetRange(offset, offset+length-1) == nil && b.cache.useRangeRequest(key, offset, length) {
-		if in, err := b.open(ctx, key, options); err == nil {
-			defer in.Close()
-			content := make([]byte, length)
-			if _, err := io.ReadFull(in, content); err == nil {
-				return content, nil
-			}
-		}
-		// On failure, fall back to a full download, which reports the precise error.
+// readRanges caches the whole object when ranges of it are read repeatedly, as in an export. An occasional read uses
+// range requests, so that viewing one sample does not wait for a whole pack.
+func (b *bucket) readRanges(ctx context.Context, wanted loop.Address, use func(rangeReader) error) error {
+	request := func(offset, length int64) ([]byte, error) { return b.requestRange(ctx, wanted.Key, offset, length) }
+	isOccasional := wanted.Length > 0 && b.cache.useRangeRequest(wanted.Key, wanted.Offset, wanted.Length)
+	if isOccasional && use(request) == nil {
+		return nil
 	}
 
-	done, err := b.hold(ctx, key)
+	// After a failed request, the full download reports the precise error.
+	done, err := b.hold(ctx, wanted.Key)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer done()
-	return directory{b.lake}.read(ctx, key, offset, length)
+	return directory{b.lake}.readRanges(ctx, wanted, use)
+}
+
+// requestRange is the [rangeReader] of an object in the bucket.
+func (b *bucket) requestRange(ctx context.Context, key string, offset, length int64) ([]byte, error) {
+	first := offset
+	last := offset + length - 1
+	if offset == atEnd {
+		// A longer range takes no more time, and often has the bytes of the next request.
+		length = max(length, largeRange)
+		first = 0
+		last = -length // the client's notation for a suffix
+	}
+
+	options := minio.GetObjectOptions{}
+	if err := options.SetRange(first, last); err != nil {
+		return nil, err
+	}
+	in, info, _, err := (&minio.Core{Client: b.client}).GetObject(ctx, b.name, b.prefix+key, options)
+	if err != nil {
+		return nil, b.mapError(err)
+	}
+	defer in.Close()
+
+	isShortObject := offset == atEnd && info.Size >= 0 && info.Size < length
+	if isShortObject {
+		length = info.Size
+	}
+	content := make([]byte, length)
+	_, err = io.ReadFull(in, content)
+	return content, err
 }
 
 // versioned reports whether bucket versioning is enabled. It returns false if the query fails or is not permitted.

@@ -21,7 +21,7 @@ type draft struct {
 	ctx  context.Context
 	path string
 	file file
-	sum  hash.Hash
+	sum  hash.Hash   // nil if the SHA-256 of the bytes is not needed
 	crc  hash.Hash32 // nil unless the object's CRC-32 is to be cached, for cheap verification later
 	out  *bufio.Writer
 	size int64
@@ -54,7 +54,9 @@ func (d *draft) Write(p []byte) (int, error) {
 		return 0, err
 	}
 	n, err := d.out.Write(p)
-	d.sum.Write(p[:n])
+	if d.sum != nil {
+		d.sum.Write(p[:n])
+	}
 	if d.crc != nil {
 		d.crc.Write(p[:n])
 	}
@@ -79,7 +81,11 @@ func (d *draft) finish() error {
 
 // commit stores the draft under its final key.
 func (d *draft) commit(kind Kind, epoch uint64, rows int64) (loop.Object, error) {
-	key := Key{Kind: kind, Epoch: epoch, Digest: loop.Digest(d.sum.Sum(nil))}
+	return d.commitAs(Key{Kind: kind, Epoch: epoch, Digest: loop.Digest(d.sum.Sum(nil))}, rows)
+}
+
+// commitAs is commit for a caller that knows the key.
+func (d *draft) commitAs(key Key, rows int64) (loop.Object, error) {
 	if err := d.store(key); err != nil {
 		_ = d.lake.disk.remove(d.path)
 		return loop.Object{}, err
@@ -124,9 +130,8 @@ func (l *Lake) Put(
 	return object, nil
 }
 
-// PutPack puts a pack: samples written one after another in the layout of
-// loop.AppendSample, ended by loop.AppendEnd. An address's offset counts from
-// the first byte written.
+// PutPack puts any tar as a plain pack. An address's offset counts from the first byte written. [Lake.PutSamples] is
+// cheaper for verified samples.
 func (l *Lake) PutPack(
 	ctx context.Context, epoch uint64, samples int64, write func(io.Writer) error,
 ) (loop.Object, error) {

@@ -2,6 +2,7 @@ package lake
 
 import (
 	"archive/tar"
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -21,9 +22,10 @@ import (
 const tarBlock = 512
 
 // Erase stores a copy of a pack without some of its samples or assets (C35). Each is replaced by a file of zeros, named
-// erased-OFFSET.zeros, of the same size, so that the copy is a valid tar and the other samples keep their offsets.
+// erased-OFFSET.zeros, of the same size, so that the copy is a valid tar and the other samples keep their offsets. The
+// copy of a compressed pack is compressed, and any other is plain.
 func (l *Lake) Erase(ctx context.Context, epoch uint64, pack string, samples []loop.Address) (loop.Object, error) {
-	source, err := l.openVerified(ctx, pack)
+	source, err := l.openTar(ctx, pack)
 	if err != nil {
 		return loop.Object{}, fmt.Errorf("lake: erase from %s: %w", pack, err)
 	}
@@ -32,7 +34,7 @@ func (l *Lake) Erase(ctx context.Context, epoch uint64, pack string, samples []l
 	samples = slices.SortedFunc(slices.Values(samples), func(a, b loop.Address) int {
 		return cmp.Compare(a.Offset, b.Offset)
 	})
-	return l.Put(ctx, Pack, epoch, 0, func(out io.Writer) error {
+	write := func(out io.Writer) error {
 		position := int64(0) // in both the source and the copy
 		for _, sample := range samples {
 			if sample.Length < tarBlock || sample.Offset%tarBlock != 0 || sample.Length%tarBlock != 0 {
@@ -75,7 +77,17 @@ func (l *Lake) Erase(ctx context.Context, epoch uint64, pack string, samples []l
 
 		_, err := io.Copy(out, source)
 		return err
-	})
+	}
+
+	if !isCompressedPack(pack) {
+		return l.PutPack(ctx, epoch, 0, write)
+	}
+	var erased bytes.Buffer
+	if err := write(&erased); err != nil {
+		return loop.Object{}, fmt.Errorf("lake: erase from %s: %w", pack, err)
+	}
+	compressed, _ := compressTar([][]byte{erased.Bytes()}, false /* onlyIfHalved */)
+	return l.putCompressed(ctx, epoch, 0, compressed, int64(erased.Len()))
 }
 
 // zeros is an endless reader of zero bytes.

@@ -17,6 +17,8 @@ type Kind uint8
 // The kinds of object.
 const (
 	Pack Kind = iota
+	SamplePack
+	CompressedPack
 	Part
 	Manifest
 	Addresses
@@ -29,6 +31,9 @@ const (
 type kindLayout struct{ folder, ext string }
 
 var kinds = [...]kindLayout{
+	SamplePack:     {"packs", "samples.tar"},
+	CompressedPack: {"packs", "tar.zst"},
+
 	Pack:      {"packs", "tar"},
 	Part:      {"parts", "parquet"},
 	Manifest:  {"manifests", "ndjson"},
@@ -39,8 +44,11 @@ var kinds = [...]kindLayout{
 	AddressDelta:  {"manifests", "addresses.delta"},
 }
 
+// IsPack reports whether the kind is any of the forms of a pack.
+func (k Kind) IsPack() bool { return kinds[k].folder == kinds[Pack].folder }
+
 // Key is the name of an object (C16): its kind, the lake epoch in which it was
-// put, and the SHA-256 of its bytes.
+// put, and the SHA-256 of its bytes, or for a SamplePack of its samples' keys and digests.
 type Key struct {
 	Kind   Kind
 	Epoch  uint64

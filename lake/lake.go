@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"hone/loop/sample"
 )
 
 // Options configure a lake.
@@ -23,13 +25,14 @@ type Options struct {
 	Bucket string
 	// CacheLimit bounds the local cache of a bucket's objects, in bytes. Default 16 GiB.
 	CacheLimit int64
-	// StageLimit bounds one staged file, in bytes. Default 1 GiB.
+	// StageLimit bounds one staged file, in bytes. The default fits the largest bundle, because a campaign's first
+	// units are leased before the size of its samples is known.
 	StageLimit int64
 }
 
 // The defaults of Options.
 const (
-	DefaultStageLimit = 1 << 30
+	DefaultStageLimit = sample.MaxBundleBytes
 	DefaultCacheLimit = 16 << 30
 )
 
@@ -54,6 +57,8 @@ type Lake struct {
 	session string
 	// currentKey returns the current key of a pack: see SetForwarding.
 	currentKey func(key string) string
+	// compactPacks reports whether PutSamples may use the compact forms: see SetCompactPacks.
+	compactPacks func() bool
 	// checksums maps the Key of a verified manifest or address object to its CRC-32: see verify.
 	checksums sync.Map
 }
@@ -99,12 +104,13 @@ func open(o Options, newDisk func(*os.Root) disk) (_ *Lake, err error) {
 	}
 
 	l := &Lake{
-		dir:        dir,
-		resolved:   resolved,
-		stageLimit: o.StageLimit,
-		root:       root,
-		disk:       newDisk(root),
-		currentKey: func(key string) string { return key },
+		dir:          dir,
+		resolved:     resolved,
+		stageLimit:   o.StageLimit,
+		root:         root,
+		disk:         newDisk(root),
+		currentKey:   func(key string) string { return key },
+		compactPacks: func() bool { return false },
 	}
 	l.store = directory{l} // replaced below if there is a bucket
 	l.location = dir

@@ -90,20 +90,6 @@ func (l *Lake) openRegular(path string) (*os.File, int64, error) {
 	return f, opened.Size(), nil
 }
 
-// ReadRange reads length bytes of an object from offset, without verifying them. A caller that reads a sample checks
-// the sample's own digest.
-func (l *Lake) ReadRange(ctx context.Context, key string, offset, length int64) ([]byte, error) {
-	if _, err := ParseKey(key); err != nil {
-		return nil, fmt.Errorf("lake: read range: %w", err)
-	}
-	// A pack that was rewritten has a new key, which currentKey finds.
-	b, err := l.store.read(ctx, l.currentKey(key), offset, length)
-	if err != nil {
-		return nil, fmt.Errorf("lake: read range of %s: %w", key, err)
-	}
-	return b, nil
-}
-
 // contextReader is a reader that fails once its context is done.
 type contextReader struct {
 	ctx context.Context

@@ -19,6 +19,7 @@ func readDirect(path string, offset, length int64) []byte {
 	if err := unix.Fstat(fd, &file); err != nil {
 		return nil
 	}
+	offset, length = resolveRange(offset, length, file.Size)
 	isRegular := file.Mode&unix.S_IFMT == unix.S_IFREG
 	if !isRegular || offset < 0 || length < 0 || length > file.Size-offset {
 		return nil

@@ -72,6 +72,7 @@ func (l *Lake) stage(ctx context.Context, workerDir, unitDir, path string, r io.
 	if err != nil {
 		return 0, err
 	}
+	d.sum = nil                                                              // the gates hash the samples
 	if _, err := io.Copy(d, io.LimitReader(r, l.stageLimit+1)); err != nil { // one byte more reveals an excess
 		d.discard()
 		return 0, err
@@ -79,8 +80,7 @@ func (l *Lake) stage(ctx context.Context, workerDir, unitDir, path string, r io.
 
 	if d.size > l.stageLimit {
 		d.discard()
-		return 0, invalid.Errorf("body", "more than %d bytes", l.stageLimit).
-			WithRemedy("make smaller units, or raise the limit of staged files")
+		return 0, invalid.Errorf("body", "more than %d bytes", l.stageLimit).WithRemedy("make smaller units")
 	}
 
 	err = d.finish()

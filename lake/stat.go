@@ -8,10 +8,14 @@ import (
 )
 
 // Size returns the size of an object in the store, without reading or caching it. The error is fs.ErrNotExist if the
-// object is missing.
+// object is missing. For a compressed pack it returns the size of the tar, as [Lake.PutSamples] does.
 func (l *Lake) Size(ctx context.Context, key string) (int64, error) {
-	if _, err := ParseKey(key); err != nil {
+	k, err := ParseKey(key)
+	if err != nil {
 		return 0, err
+	}
+	if k.Kind == CompressedPack {
+		return l.tarSize(ctx, key)
 	}
 
 	if b, ok := l.store.(*bucket); ok {

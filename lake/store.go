@@ -8,6 +8,7 @@ import (
 	"math"
 
 	"hone/internal/invalid"
+	"hone/loop"
 )
 
 // store is the backend that holds a lake's finished objects. Readers use a file in the lake's local directory, which
@@ -19,8 +20,9 @@ type store interface {
 	// hold makes an object available in the local directory until done is called, or returns fs.ErrNotExist. The
 	// directory store does not check that the object exists.
 	hold(ctx context.Context, key string) (done func(), err error)
-	// read reads a byte range of an object.
-	read(ctx context.Context, key string, offset, length int64) ([]byte, error)
+	// readRanges calls use with a reader of the wanted object's ranges, and again if that fails and there is another
+	// way to read them. The rest of wanted tells a cache how the object is being read.
+	readRanges(ctx context.Context, wanted loop.Address, use func(rangeReader) error) error
 	// invalidate reports that the object's local file does not match its key.
 	invalidate(key string)
 	// walk is like [Lake.walk]. It skips files that are deleted meanwhile, and a missing folder is empty.
@@ -65,6 +67,11 @@ func (l directory) put(_ context.Context, draft string, key Key, size int64) err
 
 func (l directory) hold(context.Context, string) (done func(), err error) { return func() {}, nil }
 
+func (l directory) readRanges(ctx context.Context, wanted loop.Address, use func(rangeReader) error) error {
+	return use(func(offset, length int64) ([]byte, error) { return l.read(ctx, wanted.Key, offset, length) })
+}
+
+// read is the [rangeReader] of an object's local file.
 func (l directory) read(ctx context.Context, key string, offset, length int64) ([]byte, error) {
 	// Try a fast path first. After any failure it returns nil, and the portable path below reports the cause.
 	if b := readDirect(l.resolved+"/"+key, offset, length); b != nil {
@@ -77,6 +84,7 @@ func (l directory) read(ctx context.Context, key string, offset, length int64) (
 	}
 	defer f.Close()
 
+	offset, length = resolveRange(offset, length, size)
 	if offset < 0 || length < 0 || length > math.MaxInt64-offset || offset+length > size {
 		return nil, invalid.Errorf("address", "%d bytes from %d of %s, which has %d", length, offset, key, size)
 	}

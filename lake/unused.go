@@ -3,12 +3,16 @@ package lake
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/RoaringBitmap/roaring/v2"
+	"golang.org/x/sync/errgroup"
 
 	"hone/internal/lists"
 	"hone/loop"
@@ -52,11 +56,14 @@ func (l *Lake) UnusedRanges(
 		}
 	}
 
-	// Then collect the gaps between the blocks in use.
+	// Then collect the gaps between the blocks in use. Packs are examined concurrently, to hide a bucket's latency.
+	var mu sync.Mutex
 	unused := map[string][]loop.Address{}
-	for pack, err := range l.Objects(ctx, "packs", lastEpoch) {
+	group, groupCtx := errgroup.WithContext(ctx)
+	group.SetLimit(maxExaminedPacks)
+	for pack, err := range l.Objects(groupCtx, "packs", lastEpoch) {
 		if err != nil {
-			return nil, err
+			return nil, cmp.Or(group.Wait(), err)
 		}
 
 		blocks := used[pack.Key]
@@ -65,32 +72,63 @@ func (l *Lake) UnusedRanges(
 			continue
 		}
 
-		// Two empty blocks end a tar. Marking the first as used closes the last gap.
-		blocks.Add(uint32(max(0, pack.Bytes/tarBlock-2)))
-		next := int64(0) // the offset after the previous block in use
-		for block := range roaring.Values(blocks) {
-			gap := loop.Address{Key: pack.Key, Offset: next, Length: int64(block)*tarBlock - next}
-			next = int64(block+1) * tarBlock
-			if gap.Length == 0 {
-				continue
+		group.Go(func() error {
+			gaps, err := l.gapsOf(groupCtx, pack, blocks)
+			mu.Lock()
+			defer mu.Unlock()
+			if len(gaps) > 0 {
+				unused[campaign] = append(unused[campaign], gaps...)
 			}
-			if gap.Offset+tarBlock > pack.Bytes {
-				break // the pack is truncated
-			}
+			return err
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
 
-			first, err := l.ReadRange(ctx, gap.Key, gap.Offset, tarBlock)
-			if err != nil {
-				return nil, err
-			}
+	for _, gaps := range unused {
+		slices.SortStableFunc(gaps, func(a, b loop.Address) int { return strings.Compare(a.Key, b.Key) })
+	}
+	return unused, nil
+}
 
-			// Skip a gap that holds only the placeholder that Erase wrote: one tar entry that fills the whole gap.
-			header, err := tar.NewReader(bytes.NewReader(first)).Next()
-			isErased := err == nil && strings.HasPrefix(header.Name, "erased-") && header.Size == gap.Length-tarBlock
-			if !isErased {
-				unused[campaign] = append(unused[campaign], gap)
-			}
+// maxExaminedPacks is how many packs UnusedRanges reads at a time.
+const maxExaminedPacks = 16
+
+// gapsOf returns the ranges of a pack that are neither among the blocks in use nor erased, in order. It modifies blocks.
+func (l *Lake) gapsOf(ctx context.Context, pack loop.Object, blocks *roaring.Bitmap) (gaps []loop.Address, err error) {
+	size := pack.Bytes
+	if isCompressedPack(pack.Key) {
+		size, err = l.tarSize(ctx, pack.Key)
+		if err != nil {
+			return nil, ignoring(err, fs.ErrNotExist) // it was deleted after the listing
 		}
 	}
 
-	return unused, nil
+	// Two empty blocks end a tar. Marking the first as used closes the last gap.
+	blocks.Add(uint32(max(0, size/tarBlock-2)))
+	next := int64(0) // the offset after the previous block in use
+	for block := range roaring.Values(blocks) {
+		gap := loop.Address{Key: pack.Key, Offset: next, Length: int64(block)*tarBlock - next}
+		next = int64(block+1) * tarBlock
+		if gap.Length == 0 {
+			continue
+		}
+		if gap.Offset+tarBlock > size {
+			break // the pack is truncated
+		}
+
+		first, err := l.ReadRange(ctx, gap.Key, gap.Offset, tarBlock)
+		if err != nil {
+			return nil, err
+		}
+
+		// Skip a gap that holds only the placeholder that Erase wrote: one tar entry that fills the whole gap.
+		header, err := tar.NewReader(bytes.NewReader(first)).Next()
+		isErased := err == nil && strings.HasPrefix(header.Name, "erased-") && header.Size == gap.Length-tarBlock
+		if !isErased {
+			gaps = append(gaps, gap)
+		}
+	}
+	return gaps, nil
 }

@@ -25,6 +25,9 @@ import (
 // duration of an upload. Temporary credentials are refreshed this long before they expire, so they outlast the URL.
 const presignExpiry = 5 * time.Minute
 
+// maxPresignedPut is S3's limit for one request. A worker sends a larger bundle through the leader.
+const maxPresignedPut = 5 << 30
+
 // UploadTarget authorises a worker to upload a unit's bundle of the given size directly into the lake (C19). For a
 // bucket it sends no request to the store.
 func (l *Lake) UploadTarget(
@@ -34,12 +37,18 @@ func (l *Lake) UploadTarget(
 	if err != nil {
 		return target, err
 	}
-	if size < 1 || size > l.stageLimit {
-		return target, invalid.Errorf("size", "%d bytes; 1 to %d are allowed", size, l.stageLimit).
+
+	b, inBucket := l.store.(*bucket)
+	limit := l.stageLimit
+	if inBucket {
+		limit = min(limit, maxPresignedPut)
+	}
+	if size < 1 || size > limit {
+		return target, invalid.Errorf("size", "%d bytes; 1 to %d are allowed", size, limit).
 			WithRemedy("make smaller units")
 	}
 
-	if b, ok := l.store.(*bucket); ok {
+	if inBucket {
 		target.URL, err = b.presign(ctx, path, size)
 	} else {
 		target.Dir = l.dir

@@ -27,6 +27,10 @@ func (l *Lake) cacheChecksum(key Key, size int64, checksum uint32) {
 // cached, verify compares that instead of the SHA-256: it detects accidental damage too, and is much faster.
 func (l *Lake) verify(ctx context.Context, r io.Reader, key string) error {
 	k, _ := ParseKey(key)
+	if k.Kind == SamplePack {
+		return verifySamplePack(&contextReader{ctx, r}, k.Digest)
+	}
+
 	digest := sha256.New()
 	checksum := crc32.NewIEEE()
 	want, cached := l.checksums.Load(k)

@@ -165,6 +165,8 @@ const (
 	QueueingLabels = 11
 	// Alerting adds RecordAlerts, the records of alerts in snapshots, and Space.FailureLimits.
 	Alerting = 11
+	// CompactPacks adds compressed packs, and packs that are named by their samples' digests.
+	CompactPacks = 11
 
 	// LatestVersion is the latest version that this build supports.
 	LatestVersion = 11

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -39,18 +40,33 @@ const tarBlock = 512
 // digest. The order of members does not matter. If ReadSample would reject the sample, AppendSample returns
 // an error and dst unchanged.
 func AppendSample(dst []byte, key string, members []Member) ([]byte, Digest, error) {
-	if !validKey(key) {
-		return dst, Digest{}, invalid.Errorf("key", "%q is not a sample's key", key).
-			WithRemedy("1 to %d letters, digits, '_' or '-'", maxKey)
-	}
-
-	sorted, err := sortMembers(members)
+	dst, sorted, err := appendEntries(dst, key, members)
 	if err != nil {
 		return dst, Digest{}, err
 	}
-	size := lists.SumOf(sorted, func(m Member) int { return tarBlock + padded(len(m.Bytes)) })
+	return dst, digestSorted(sorted), nil
+}
+
+// AppendEntries is [AppendSample] for a caller that does not need the digest.
+func AppendEntries(dst []byte, key string, members []Member) ([]byte, error) {
+	dst, _, err := appendEntries(dst, key, members)
+	return dst, err
+}
+
+// appendEntries appends a sample's tar entries, and also returns its members in their order.
+func appendEntries(dst []byte, key string, members []Member) (_ []byte, sorted []Member, err error) {
+	if !validKey(key) {
+		return dst, nil, invalid.Errorf("key", "%q is not a sample's key", key).
+			WithRemedy("1 to %d letters, digits, '_' or '-'", maxKey)
+	}
+
+	sorted, err = sortMembers(members)
+	if err != nil {
+		return dst, nil, err
+	}
+	size := StoredSize(sorted)
 	if size > MaxSampleBytes {
-		return dst, Digest{}, invalid.Errorf("members", "the sample has %d bytes; at most %d are allowed",
+		return dst, nil, invalid.Errorf("members", "the sample has %d bytes; at most %d are allowed",
 			size, MaxSampleBytes)
 	}
 
@@ -60,7 +76,36 @@ func AppendSample(dst []byte, key string, members []Member) ([]byte, Digest, err
 		dst = append(dst, m.Bytes...)
 		dst = append(dst, zeroBlock[:padded(len(m.Bytes))-len(m.Bytes)]...)
 	}
-	return dst, digestSorted(sorted), nil
+	return dst, sorted, nil
+}
+
+// StoredSize returns the size of a sample's tar entries, which [MaxSampleBytes] limits.
+func StoredSize(members []Member) int {
+	return lists.SumOf(members, func(m Member) int { return tarBlock + padded(len(m.Bytes)) })
+}
+
+// TooLarge begins the error of a sample above [MaxSampleBytes]. The leader finds it in a worker's report of a failure.
+const TooLarge = "a sample is too large:"
+
+// TooLargeError returns the error of a sample that has at least size bytes, which is more than [MaxSampleBytes].
+func TooLargeError(size int64) error {
+	tenthsOfMiB := (size*10 + 1<<20 - 1) >> 20 // rounded up, so that it differs from the limit
+	return fmt.Errorf("%s it has %.1f MiB or more, and the limit is %d MiB",
+		TooLarge, float64(tenthsOfMiB)/10, MaxSampleBytes>>20)
+}
+
+// IsTooLarge reports whether an error is, or quotes, a [TooLargeError].
+func IsTooLarge(err error) bool { return strings.Contains(err.Error(), TooLarge) }
+
+// FirstEntry returns the sample's key and the size of the tar entry that begins with a header block. It accepts only
+// the headers that AppendSample writes.
+func FirstEntry(header []byte) (key string, size int, err error) {
+	name, contentSize, problem := readHeader(header, 0)
+	if problem != nil {
+		return "", 0, problem
+	}
+	key, _, _ = strings.Cut(name, ".")
+	return key, tarBlock + padded(contentSize), nil
 }
 
 // AppendEnd appends the two zero blocks that end a tar.
@@ -151,7 +196,8 @@ func readHeader(b []byte, offset int) (name string, size int, err *invalid.Error
 			WithRemedy("a sample's bytes end with its last member")
 	}
 
-	name, _, _ = strings.Cut(string(block[:100]), "\x00")
+	nameBytes, _, _ := bytes.Cut(block[:100], []byte{0})
+	name = string(nameBytes)
 
 	// Byte 156 is the entry's type, and bytes 124 to 134 are its size.
 	switch kind := block[156]; kind {
@@ -175,38 +221,46 @@ func readHeader(b []byte, offset int) (name string, size int, err *invalid.Error
 		}
 	}
 
-	if name == "" || string(appendHeader(make([]byte, 0, tarBlock), name, size)) != string(block) {
+	if name == "" || !bytes.Equal(appendHeader(make([]byte, 0, tarBlock), name, size), block) {
 		return "", 0, invalid.Errorf("sample", "the header of %q is not canonical", name).
 			WithRemedy("USTAR, mode 0644, owner 0, group 0, time 0, no names")
 	}
 	return name, size, nil
 }
 
-// appendHeader appends a USTAR header block. It avoids archive/tar because packs are content-addressed, so
-// their keys depend on every header byte.
-func appendHeader(dst []byte, name string, size int) []byte {
-	// The fields by offset: 0 name, 100 mode, 108 owner, 116 group, 124 size, 136 time, 148 checksum, 156 type,
-	// 257 magic and version, 329 and 337 device numbers.
-	var h [tarBlock]byte
-	copy(h[0:100], name)
+// blankHeader is a USTAR header block without a name and a size, and blankSum the sum of its bytes. Its fields by
+// offset: 0 name, 100 mode, 108 owner, 116 group, 124 size, 136 time, 148 checksum, 156 type, 257 magic and version,
+// 329 and 337 device numbers.
+var blankHeader, blankSum = func() (h [tarBlock]byte, sum int) {
 	copy(h[100:], "0000644\x00")
 	copy(h[108:], "0000000\x00")
 	copy(h[116:], "0000000\x00")
-	octal(h[124:135], size)
 	copy(h[136:], "00000000000\x00")
 	copy(h[148:], "        ") // the checksum field is summed as spaces
 	h[156] = '0'
 	copy(h[257:], "ustar\x0000")
 	copy(h[329:], "0000000\x00")
 	copy(h[337:], "0000000\x00")
-	sum := 0
-	for _, c := range h {
+	return h, sumOf(h[:])
+}()
+
+// appendHeader appends a USTAR header block. It avoids archive/tar because packs are content-addressed, so
+// their keys depend on every header byte.
+func appendHeader(dst []byte, name string, size int) []byte {
+	dst = append(dst, blankHeader[:]...)
+	h := dst[len(dst)-tarBlock:]
+	nameLength := copy(h[:100], name)
+	octal(h[124:135], size)
+	octal(h[148:154], blankSum+sumOf(h[:nameLength])+sumOf(h[124:135]))
+	h[154] = 0
+	return dst
+}
+
+func sumOf(b []byte) (sum int) {
+	for _, c := range b {
 		sum += int(c)
 	}
-
-	octal(h[148:154], sum)
-	h[154] = 0
-	return append(dst, h[:]...)
+	return sum
 }
 
 // octal fills a field with n in octal digits, with leading zeros.
@@ -306,3 +360,6 @@ func padded(n int) int { return (n + tarBlock - 1) &^ (tarBlock - 1) }
 
 // MaxSampleBytes limits the total size of a sample's members.
 const MaxSampleBytes = 64 << 20
+
+// MaxBundleBytes is the size of the largest bundle: the tar of a unit's samples.
+const MaxBundleBytes = MaxUnit*MaxSampleBytes + 2*tarBlock
