@@ -4,11 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 
 	"hone/internal/invalid"
-	"hone/internal/wait"
 	"hone/loop"
 )
 
@@ -16,69 +13,68 @@ import (
 // Judge's, but its rows have only names, digests and addresses.
 func (s *Stage) Import(ctx context.Context, epoch uint64, d loop.Delivery) (loop.Judged, error) {
 	judged := []loop.Judged{{Delivery: d}}
-	samples, err := s.unpack(ctx, &judged[0])
+	p := s.newPacker(epoch, judged)
+	err := s.importSamples(ctx, p)
+	if err != nil {
+		fail(&judged[0], err) // so that flush only frees the memory
+	}
+
+	p.flush(ctx)
 	if err != nil {
 		return loop.Judged{}, fmt.Errorf("gate: import %s: %w", d.Unit.ID(), err)
 	}
-
-	p := s.newPacker(epoch, judged)
-	p.add(ctx, 0, samples)
-	p.flush(ctx)
 	return judged[0], errors.Join(judged[0].Err, ctx.Err())
 }
 
-// unpack reads and hashes the samples of a delivery, and creates their rows.
-func (s *Stage) unpack(ctx context.Context, j *loop.Judged) ([][]byte, error) {
+// importSamples verifies the samples of the packer's only delivery, creates their rows, and adds them.
+func (s *Stage) importSamples(ctx context.Context, p *packer) error {
+	j := &p.judged[0]
 	d := &j.Delivery
 	if err := d.Validate(); err != nil {
-		return nil, err
+		return err
 	}
-	if !wait.Send(ctx, s.cpuSlots, struct{}{}) {
-		return nil, ctx.Err()
-	}
-	defer func() { <-s.cpuSlots }()
 
-	bundle, size, err := s.lake.OpenStaged(ctx, d.Worker, d.Unit.ID(), loop.Bundle)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%w: %w", loop.ErrStagingGone, err)
-	}
+	bundle, err := s.openBundle(ctx, d)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	defer bundle.Close()
+	defer bundle.close()
 
-	// The samples must fill the bundle exactly, in order and without gaps. The judge only verifies names and digests.
-	judge := &deliveryJudge{stage: s, delivery: d}
-	samples := make([][]byte, len(d.Samples))
-	offset := int64(0)
-	for i, staged := range d.Samples {
-		if staged.Offset != offset || offset+staged.Length > size {
-			return nil, invalid.Errorf(invalid.Index("samples", i), "bytes %d+%d of a bundle of %d",
-				staged.Offset, staged.Length, size)
-		}
+	if err := checkFilled(d.Samples, bundle.size); err != nil {
+		return err
+	}
 
-		offset += staged.Length
-		samples[i] = make([]byte, staged.Length)
-		if _, err := io.ReadFull(bundle, samples[i]); err != nil {
-			return nil, fmt.Errorf("read the bundle: %w", err)
-		}
-
-		members, digest, err := judge.parseAndVerify(i, samples[i])
+	for i := 0; i < len(d.Samples) && j.Err == nil; i++ {
+		held, members, err := s.readVerified(ctx, p, bundle, i)
 		if err != nil {
-			return nil, err
+			return err
 		}
 
 		j.Samples = append(j.Samples, loop.SampleRow{
 			Campaign: d.Unit.Campaign,
 			Name:     d.Unit.Name(i),
-			Digest:   digest,
+			Digest:   d.Samples[i].Digest,
 			Content:  loop.ContentDigest(members),
 			Weight:   1,
 		})
+		p.add(ctx, 0, i, held)
+	}
+	return nil
+}
+
+// checkFilled returns an error unless the samples fill a bundle exactly, in order and without gaps.
+func checkFilled(samples []loop.Staged, size int64) error {
+	offset := int64(0)
+	for i, staged := range samples {
+		if staged.Offset != offset || offset+staged.Length > size {
+			return invalid.Errorf(invalid.Index("samples", i), "bytes %d+%d of a bundle of %d",
+				staged.Offset, staged.Length, size)
+		}
+		offset += staged.Length
 	}
 
 	if offset != size {
-		return nil, invalid.Errorf("samples", "the bundle has %d bytes, its samples %d", size, offset)
+		return invalid.Errorf("samples", "the bundle has %d bytes, its samples %d", size, offset)
 	}
-	return samples, nil
+	return nil
 }

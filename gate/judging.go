@@ -1,14 +1,10 @@
 package gate
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"math"
 	"slices"
 	"sync"
@@ -38,6 +34,8 @@ type deliveryJudge struct {
 	// slottedCapacity is how many samples its slotted gates judge at a time, and rank its position in their queues.
 	slottedCapacity int
 	rank            rank
+	// memory is the budget for the bytes of its samples.
+	memory *memoryBudget
 	// deliveryCtx is the delivery's context, which does not end when one of its samples fails.
 	deliveryCtx context.Context
 
@@ -57,42 +55,23 @@ func (dj *deliveryJudge) totalUsage() loop.Usage {
 type result struct {
 	row     loop.SampleRow // without an address
 	verdict loop.Verdict
-	bytes   []byte
 	err     error
 }
 
 // errAbandoned marks samples that were not judged because another one failed.
 var errAbandoned = errors.New("abandoned")
 
-// run reads the bundle sequentially and judges its samples in parallel. If any sample fails, run returns the error
-// with the lowest index.
-func (dj *deliveryJudge) run(ctx context.Context) ([]result, error) {
-	d := dj.delivery
-	bundle, size, err := dj.openBundle(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer bundle.Close()
-
-	in := bufio.NewReaderSize(bundle, int(min(size, 32<<10))) // saves a system call per small sample
-	// The samples lie in the bundle in order, so only the last can end beyond it.
-	if last := d.Samples[len(d.Samples)-1]; last.Offset+last.Length > size {
-		field := invalid.Index("samples", len(d.Samples)-1)
-		err := invalid.Errorf(field, "bytes %d+%d of a bundle of %d", last.Offset, last.Length, size).
-			WithRemedy("stage the whole bundle before it is delivered")
-		return nil, dj.classifyReadError(err)
-	}
-
-	dj.deliveryCtx = ctx
+// run judges consecutive samples in parallel, given their bytes and the position of the first in the delivery. If any
+// sample fails, run returns the error with the lowest index.
+func (dj *deliveryJudge) run(ctx context.Context, first int, samples [][]byte) ([]result, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	// nextIndex is a token that lets one goroutine at a time wait for a CPU slot and read its sample. So the bundle
-	// is read in order, and a delivery has one place in the queue for slots.
+	// nextIndex is a token that lets one goroutine at a time wait for a CPU slot. So the samples begin in order, and
+	// have one place in the queue for slots.
 	nextIndex := make(chan int, 1)
 	nextIndex <- 0
-	offset := int64(0) // guarded by the token
-	results := make([]result, len(d.Samples))
+	results := make([]result, len(samples))
 
 	// judgeNext judges the next sample, and reports whether there was one.
 	judgeNext := func() bool {
@@ -101,18 +80,12 @@ func (dj *deliveryJudge) run(ctx context.Context) ([]result, error) {
 			nextIndex <- i
 			return false
 		}
+		nextIndex <- i + 1
 
 		res := &resources{stage: dj.stage, hasSlot: true}
 		defer res.release()
 
-		staged, err := readStaged(in, offset, d.Samples[i])
-		offset = d.Samples[i].Offset + d.Samples[i].Length
-		nextIndex <- i + 1
-
-		results[i].err = dj.classifyReadError(err)
-		if err == nil {
-			results[i] = dj.judgeSample(ctx, res, i, staged)
-		}
+		results[i] = dj.judgeSample(ctx, res, first+i, samples[i])
 		if results[i].err != nil {
 			cancel()
 		}
@@ -143,30 +116,7 @@ func (dj *deliveryJudge) run(ctx context.Context) ([]result, error) {
 	}
 
 	// Any remaining errors are due to cancellation.
-	return results, ctx.Err()
-}
-
-// openBundle opens the delivered bytes and returns their size.
-func (dj *deliveryJudge) openBundle(ctx context.Context) (io.ReadCloser, int64, error) {
-	d := dj.delivery
-	if d.Bytes != nil {
-		return io.NopCloser(bytes.NewReader(d.Bytes)), int64(len(d.Bytes)), nil
-	}
-	in, size, err := dj.stage.lake.OpenStaged(ctx, d.Worker, d.Unit.ID(), loop.Bundle)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, 0, fmt.Errorf("%w: %w", loop.ErrStagingGone, err)
-	}
-	return in, size, dj.classifyReadError(err)
-}
-
-// classifyReadError classifies a failure to read or verify the bundle. No server has seen the bytes of a direct upload,
-// so the store or the network may be at fault: the bytes count as lost, and the worker resends them through the leader
-// (C9).
-func (dj *deliveryJudge) classifyReadError(err error) error {
-	if err == nil || !dj.delivery.Direct {
-		return err
-	}
-	return fmt.Errorf("%w: %s", loop.ErrStagingGone, err.Error())
+	return results, context.Cause(ctx)
 }
 
 // judgeSample verifies sample i, whose staged bytes are b, and runs the gates on it.
@@ -182,7 +132,7 @@ func (dj *deliveryJudge) judgeSample(ctx context.Context, res *resources, i int,
 
 	members, digest, err := dj.parseAndVerify(i, b)
 	if err != nil {
-		return result{err: dj.classifyReadError(err)}
+		return result{err: classifyReadError(dj.delivery, err)}
 	}
 
 	r.row.Digest = digest
@@ -202,9 +152,6 @@ func (dj *deliveryJudge) judgeSample(ctx context.Context, res *resources, i int,
 
 	r.row.Scores = r.verdict.Scores
 	r.row.Fingerprint = s.fingerprint
-	if r.verdict.Accepted || dj.reviewable(r.verdict.Gate) {
-		r.bytes = b // a rejected sample may be kept, so that a person can review the rejection
-	}
 	return r
 }
 
@@ -318,7 +265,7 @@ func (r *resources) acquire(ctx context.Context, s *Sample) error {
 		return nil
 	}
 
-	size := min(s.decodedSize(), maxImageBytes)
+	size := r.stage.imageMemory.cost(s.decodedSize())
 	err := r.stage.imageMemory.Acquire(ctx, size)
 	if err == nil {
 		r.memory = size
@@ -339,10 +286,6 @@ func (r *resources) release() {
 	r.memory = 0
 	r.unpark()
 }
-
-// maxParkedBytes bounds the decoded images that samples keep while they wait for a slotted gate. It is separate from
-// maxImageBytes, so that a slow gate program never blocks the gates of other campaigns.
-const maxParkedBytes = 256 << 20
 
 // park releases a sample's resources before it waits for a slotted gate, one with its own concurrency. If keep is true
 // and there is room, the sample keeps its decoded images; otherwise a later gate decodes them again.

@@ -3,8 +3,8 @@ package gate
 import (
 	"context"
 	"io"
-	"slices"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -39,12 +39,27 @@ type pack struct {
 // entry is one sample in a pack: the position of its row, and its bytes.
 type entry struct {
 	delivery, sample int
-	bytes            []byte
+	heldSample
 }
 
-// add appends the accepted samples of a delivery, in index order. delivery is a position in judged, and samples has the
-// bytes for each of its rows.
-func (p *packer) add(ctx context.Context, delivery int, samples [][]byte) {
+// acquire takes the memory for size bytes of samples. If that is not free, it writes the open packs before it waits, so
+// that it holds no memory for which others wait.
+func (p *packer) acquire(ctx context.Context, budget *memoryBudget, size int64) error {
+	if budget.TryAcquire(budget.cost(size)) {
+		return nil
+	}
+	p.flush(ctx)
+	return budget.Acquire(ctx, budget.cost(size))
+}
+
+// add appends the sample of a row, judged[delivery].Samples[sample], and releases its memory once that is written. It
+// ignores the sample if the delivery has failed, as any write of a pack may make it do.
+func (p *packer) add(ctx context.Context, delivery, sample int, held heldSample) {
+	if p.judged[delivery].Err != nil {
+		held.release()
+		return
+	}
+
 	unit := &p.judged[delivery].Delivery.Unit
 	g := group{unit.Campaign, unit.Domain}
 	open := p.open[g]
@@ -54,21 +69,19 @@ func (p *packer) add(ctx context.Context, delivery int, samples [][]byte) {
 		p.order = append(p.order, g)
 	}
 
-	rows := p.judged[delivery].Samples // saved here: a failing put clears the field
-	for i, b := range samples {
-		name := rows[i].Name
-		tooLarge := len(open.entries) > 0 && open.bytes+int64(len(b)) > p.limit
-		if tooLarge || len(open.entries) == loop.MaxUnit || open.names[name] {
-			p.put(ctx, open)
-		}
-		if open.names == nil {
-			open.names = make(map[loop.Name]bool)
-		}
-
-		open.names[name] = true
-		open.entries = append(open.entries, entry{delivery, i, b})
-		open.bytes += int64(len(b))
+	name := p.judged[delivery].Samples[sample].Name
+	size := int64(len(held.bytes))
+	tooLarge := len(open.entries) > 0 && open.bytes+size > p.limit
+	if tooLarge || len(open.entries) == loop.MaxUnit || open.names[name] {
+		p.put(ctx, open)
 	}
+	if open.names == nil {
+		open.names = make(map[loop.Name]bool, unit.Count)
+	}
+
+	open.names[name] = true
+	open.entries = append(open.entries, entry{delivery, sample, held})
+	open.bytes += size
 }
 
 // flush writes all open packs, in the order in which their groups appeared.
@@ -81,30 +94,29 @@ func (p *packer) flush(ctx context.Context) {
 // put writes one pack, sets its samples' addresses, and empties it. An error fails every delivery with a sample in the
 // pack.
 func (p *packer) put(ctx context.Context, open *pack) {
-	// Skip the samples of deliveries that have already failed with an earlier pack.
-	entries := slices.DeleteFunc(open.entries, func(e entry) bool { return p.judged[e.delivery].Err != nil })
+	all := open.entries
 	*open = pack{}
+	defer func() {
+		for _, e := range all {
+			e.release()
+		}
+	}()
+
+	// Skip the samples of deliveries that have failed since they were added.
+	entries := lists.Filter(all, func(e entry) bool { return p.judged[e.delivery].Err == nil })
 	if len(entries) == 0 {
 		return
 	}
 
-	object, err := p.lake.PutPack(ctx, p.epoch, int64(len(entries)), func(w io.Writer) error {
-		for _, e := range entries {
-			if _, err := w.Write(e.bytes); err != nil {
-				return err
-			}
-		}
-		_, err := w.Write(loop.AppendEnd(nil)) // the blocks that end a tar
-		return err
-	})
+	samples := lists.Map(entries, func(e entry) []byte { return e.bytes })
+	digests := lists.Map(entries, func(e entry) loop.Digest { return p.judged[e.delivery].Samples[e.sample].Digest })
+	object, err := p.putSamples(ctx, samples, digests)
 
 	offset := int64(0)
 	for _, e := range entries {
 		j := &p.judged[e.delivery]
 		if err != nil {
-			if j.Err == nil {
-				fail(j, err)
-			}
+			fail(j, err)
 			continue
 		}
 
@@ -114,6 +126,31 @@ func (p *packer) put(ctx context.Context, open *pack) {
 			j.Packs = append(j.Packs, object)
 		}
 	}
+}
+
+// compactingLake is a [Lake] that stores a pack more cheaply if it knows the samples and their verified digests.
+type compactingLake interface {
+	PutSamples(ctx context.Context, epoch uint64, samples [][]byte, digests []loop.Digest) (loop.Object, error)
+}
+
+func (p *packer) putSamples(ctx context.Context, samples [][]byte, digests []loop.Digest) (loop.Object, error) {
+	if compacting, ok := p.lake.(compactingLake); ok {
+		return compacting.PutSamples(ctx, p.epoch, samples, digests)
+	}
+	return p.putPlain(ctx, samples)
+}
+
+// putPlain puts the tar of samples as it is.
+func (p *packer) putPlain(ctx context.Context, samples [][]byte) (loop.Object, error) {
+	return p.lake.PutPack(ctx, p.epoch, int64(len(samples)), func(w io.Writer) error {
+		for _, b := range samples {
+			if _, err := w.Write(b); err != nil {
+				return err
+			}
+		}
+		_, err := w.Write(loop.AppendEnd(nil)) // the blocks that end a tar
+		return err
+	})
 }
 
 // newPacker returns a packer that writes the samples of the judged deliveries under the lake's epoch.

@@ -113,7 +113,7 @@ func TestASampleKeepsItsImageAcrossAProgramOnlyIfItIsNeededAndThereIsRoom(t *tes
 		lake, kept := newMemoryLake(), false
 		see := func(s *Sample) { kept = len(s.decoded) > 0 }
 		stage := New(Options{Lake: lake, Gates: append(BuiltIn(), slottedObserver{observer{"program", see}}, slottedObserver{observer{"other", see}})})
-		free := int64(maxParkedBytes)
+		free := stage.parkedMemory.size
 		if c.full && stage.parkedMemory.TryAcquire(free) {
 			free = 0
 		}

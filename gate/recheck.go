@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -20,36 +20,24 @@ type Excerpt struct {
 
 // Recheck judges selected samples for a second opinion (C29), and returns their verdicts in order. It writes no packs.
 func (s *Stage) Recheck(ctx context.Context, lookup Lookup, excerpts []Excerpt) ([]loop.Verdict, error) {
-	// Each sample becomes a delivery of its own, so that the usual code can judge it.
-	var judges []*deliveryJudge
-	for i := range excerpts {
-		singles, err := s.excerpt(ctx, &excerpts[i])
-		if err != nil {
-			return nil, recheckError(excerpts[i].Delivery.Unit, err)
-		}
-
-		for j := range singles {
-			judge, err := s.prepare(ctx, lookup, &singles[j])
-			if err != nil {
-				return nil, recheckError(singles[j].Unit, err)
-			}
-			judges = append(judges, judge)
-		}
-	}
-
-	verdicts := make([]loop.Verdict, len(judges))
+	verdicts := make([]loop.Verdict, lists.SumOf(excerpts, func(e Excerpt) int { return len(e.Offsets) }))
 	group, ctx := errgroup.WithContext(ctx)
-	for i, judge := range judges {
-		group.Go(func() error {
-			results, err := judge.run(ctx)
-			if err != nil {
-				return recheckError(judge.delivery.Unit, err)
+	group.Go(func() error {
+		rest := verdicts
+		for i := range excerpts {
+			e := &excerpts[i]
+			if err := s.startRecheck(ctx, lookup, e, group, rest); err != nil {
+				return recheckError(e.Delivery.Unit, err)
 			}
-			verdicts[i] = results[0].verdict
-			return nil
-		})
+			rest = rest[len(e.Offsets):]
+		}
+		return nil
+	})
+
+	if err := group.Wait(); err != nil {
+		return nil, err
 	}
-	return verdicts, group.Wait()
+	return verdicts, nil
 }
 
 // recheckError wraps an error of the recheck of a unit.
@@ -57,56 +45,50 @@ func recheckError(u loop.Unit, err error) error {
 	return fmt.Errorf("gate: recheck %s: %w", u.ID(), err)
 }
 
-// seekAbove is the distance in bytes above which seeking, which may cost a request, is cheaper than reading.
-const seekAbove = 256 << 10
-
-// excerpt reads the selected samples, and returns each as a delivery of its own with inline bytes.
-func (s *Stage) excerpt(ctx context.Context, e *Excerpt) ([]loop.Delivery, error) {
-	if err := e.Delivery.Validate(); err != nil {
-		return nil, err
-	}
-
-	bundle, _, err := (&deliveryJudge{stage: s, delivery: &e.Delivery}).openBundle(ctx)
+// startRecheck reads the selected samples as memory allows, and has the group judge each and store its verdict.
+func (s *Stage) startRecheck(
+	ctx context.Context, lookup Lookup, e *Excerpt, group *errgroup.Group, verdicts []loop.Verdict,
+) error {
+	d := &e.Delivery
+	judge, err := s.prepare(ctx, lookup, d)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	defer bundle.Close()
+	judge.deliveryCtx = ctx
 
-	sampleIndices := e.Offsets
-	singles := make([]loop.Delivery, len(sampleIndices))
-	bytePosition := int64(0) // in the bundle, the archive of the unit's samples
-	for i, sampleIndex := range sampleIndices {
-		outOfOrder := i > 0 && sampleIndex <= sampleIndices[i-1]
-		if sampleIndex < 0 || sampleIndex >= len(e.Delivery.Samples) || outOfOrder {
-			return nil, fmt.Errorf("offset %d is out of order or beyond the unit", sampleIndex)
+	bundle, err := s.openBundle(ctx, d)
+	if err != nil {
+		return err
+	}
+	defer bundle.close()
+
+	for i, position := range e.Offsets {
+		outOfOrder := i > 0 && position <= e.Offsets[i-1]
+		if position < 0 || position >= len(d.Samples) || outOfOrder {
+			return fmt.Errorf("offset %d is out of order or beyond the unit", position)
 		}
 
-		staged := e.Delivery.Samples[sampleIndex]
-		seeker, canSeek := bundle.(io.Seeker)
-		if canSeek && staged.Length > 0 && staged.Offset-bytePosition > seekAbove {
-			bytePosition, err = seeker.Seek(staged.Offset, io.SeekStart)
-			if err != nil {
-				return nil, err
-			}
+		cost := s.recheckMemory.cost(d.Samples[position].Length)
+		if err := s.recheckMemory.Acquire(ctx, cost); err != nil {
+			return err
 		}
-
-		single := e.Delivery
-		single.Bytes, err = readStaged(bundle, bytePosition, staged)
+		b, err := bundle.read(ctx, position)
 		if err != nil {
-			return nil, err
+			s.recheckMemory.Release(cost)
+			return err
 		}
 
-		bytePosition = staged.Offset + staged.Length
-
-		// The new delivery's bundle holds only this sample.
-		staged.Offset = 0
-		single.Unit.First = staged.Index
-		single.Unit.Count = 1
-		single.Samples = []loop.Staged{staged}
-		singles[i] = single
+		group.Go(func() error {
+			defer s.recheckMemory.Release(cost)
+			results, err := judge.run(ctx, position, [][]byte{b})
+			if err != nil {
+				return recheckError(d.Unit, err)
+			}
+			verdicts[i] = results[0].verdict
+			return nil
+		})
 	}
-
-	return singles, nil
+	return nil
 }
 
 // Verify checks a result that another process's stage reported for j.Delivery: it must have a verdict and a row for

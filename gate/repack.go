@@ -3,7 +3,6 @@ package gate
 import (
 	"context"
 	"fmt"
-	"io"
 	"slices"
 
 	"hone/loop"
@@ -20,13 +19,9 @@ func (s *Stage) Repack(ctx context.Context, epoch uint64, before []loop.Judged) 
 		j.Samples = slices.Clone(j.Samples)
 		j.Packs = nil
 
-		judge := &deliveryJudge{stage: s, delivery: &j.Delivery}
-		accepted, err := judge.reread(ctx, j.Verdicts)
-		if err != nil {
+		if err := s.repack(ctx, packer, i); err != nil {
 			fail(j, err)
-			continue
 		}
-		packer.add(ctx, i, accepted)
 	}
 
 	packer.flush(ctx)
@@ -36,44 +31,51 @@ func (s *Stage) Repack(ctx context.Context, epoch uint64, before []loop.Judged) 
 	return judged, nil
 }
 
-// reread returns the bytes of the accepted samples.
-func (dj *deliveryJudge) reread(ctx context.Context, verdicts []loop.Verdict) (accepted [][]byte, err error) {
-	in, _, err := dj.openBundle(ctx)
+// repack adds the accepted samples of the packer's delivery at a position.
+func (s *Stage) repack(ctx context.Context, p *packer, position int) error {
+	j := &p.judged[position]
+	bundle, err := s.openBundle(ctx, &j.Delivery)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	defer in.Close()
+	defer bundle.close()
 
-	position := int64(0)
-	for i, staged := range dj.delivery.Samples {
-		if !verdicts[i].Accepted {
+	row := 0
+	for i := 0; i < len(j.Verdicts); i++ { // a failed pack empties the verdicts
+		if !j.Verdicts[i].Accepted {
 			continue
 		}
 
-		b, err := readStaged(in, position, staged)
-		if err == nil {
-			_, _, err = dj.parseAndVerify(i, b)
-		}
+		held, _, err := s.readVerified(ctx, p, bundle, i)
 		if err != nil {
-			return nil, dj.classifyReadError(err)
+			return err
 		}
-
-		accepted = append(accepted, b)
-		position = staged.Offset + staged.Length
+		p.add(ctx, position, row, held)
+		row++
 	}
-
-	return accepted, nil
+	return nil
 }
 
-// readStaged reads a sample from a bundle, of which position bytes have been read.
-func readStaged(in io.Reader, position int64, staged loop.Staged) ([]byte, error) {
-	b := make([]byte, staged.Length)
-	_, err := io.CopyN(io.Discard, in, staged.Offset-position)
-	if err == nil {
-		_, err = io.ReadFull(in, b)
+// readVerified reads sample i of a bundle for a packer, and verifies its name and digest. It may write the packer's
+// open packs.
+func (s *Stage) readVerified(
+	ctx context.Context, p *packer, bundle *bundleReader, i int,
+) (held heldSample, members []loop.Member, err error) {
+	d := bundle.delivery
+	held.budget = s.sampleMemory
+	if err := p.acquire(ctx, held.budget, d.Samples[i].Length); err != nil {
+		return held, nil, err
 	}
+	defer func() {
+		if err != nil {
+			held.budget.Release(held.budget.cost(d.Samples[i].Length))
+		}
+	}()
+
+	held.bytes, err = bundle.read(ctx, i)
 	if err != nil {
-		return nil, fmt.Errorf("read the bundle: %w", err)
+		return held, nil, err
 	}
-	return b, nil
+	members, _, err = (&deliveryJudge{delivery: d}).parseAndVerify(i, held.bytes)
+	return held, members, classifyReadError(d, err)
 }

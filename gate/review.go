@@ -2,7 +2,6 @@ package gate
 
 import (
 	"context"
-	"io"
 	"slices"
 
 	"hone/loop"
@@ -31,52 +30,51 @@ func (dj *deliveryJudge) reviewable(rejectedBy string) bool {
 	})
 }
 
-// keepRejected writes the first sample that each gate rejected in a delivery into a pack of their own, which no
-// dataset version refers to, and adds their digests and addresses to their rows.
-func (dj *deliveryJudge) keepRejected(ctx context.Context, epoch uint64, j *loop.Judged, results []result) error {
-	var rows []*loop.VerdictRow
-	var pack []byte
-	next := 0 // the index in j.Rejected of the next rejected sample
-	for i := range results {
-		r := &results[i]
-		if r.verdict.Accepted {
-			continue
-		}
+// keptRejections collects the first sample that each gate rejected in a delivery, for a pack of their own to which no
+// dataset version refers.
+type keptRejections struct {
+	samples [][]byte
+	size    int64
+	// rows has the position of each sample's row among the delivery's rejected rows.
+	rows []int
+}
 
-		row := &j.Rejected[next]
-		next++
-
-		// Only a reviewable sample still has its bytes.
-		sameGate := func(kept *loop.VerdictRow) bool { return kept.Gate == row.Gate }
-		if r.bytes == nil || slices.ContainsFunc(rows, sameGate) {
-			continue
-		}
-		packSize := len(pack) + len(r.bytes) + len(loop.AppendEnd(nil)) // with the archive's end marker
-		if int64(packSize) > dj.definition.Gating.KeepBytes {
-			continue
-		}
-
-		row.Digest = r.row.Digest
-		row.Gates = dj.versions
-		row.Address = loop.Address{Offset: int64(len(pack)), Length: int64(len(r.bytes))}
-		rows = append(rows, row)
-		pack = append(pack, r.bytes...)
+// offer keeps the sample of j's last rejected row, whose bytes are b, if it is reviewable and wanted.
+func (k *keptRejections) offer(dj *deliveryJudge, j *loop.Judged, r *result, b []byte) {
+	last := len(j.Rejected) - 1
+	row := &j.Rejected[last]
+	sameGate := func(kept int) bool { return j.Rejected[kept].Gate == row.Gate }
+	if !dj.reviewable(row.Gate) || slices.ContainsFunc(k.rows, sameGate) {
+		return
+	}
+	packSize := k.size + int64(len(b)+len(loop.AppendEnd(nil))) // with the archive's end marker
+	if packSize > dj.definition.Gating.KeepBytes {
+		return
 	}
 
-	if len(rows) == 0 {
-		return nil
+	row.Digest = r.row.Digest
+	row.Gates = dj.versions
+	row.Address = loop.Address{Offset: k.size, Length: int64(len(b))}
+	k.samples = append(k.samples, b)
+	k.size += int64(len(b))
+	k.rows = append(k.rows, last)
+}
+
+// put writes the pack, if any sample is kept, and completes the addresses in their rows. An error fails the delivery.
+func (k *keptRejections) put(ctx context.Context, p *packer, j *loop.Judged) {
+	if len(k.rows) == 0 {
+		return
 	}
 
-	object, err := dj.stage.lake.PutPack(ctx, epoch, int64(len(rows)), func(w io.Writer) error {
-		_, err := w.Write(loop.AppendEnd(pack))
-		return err
-	})
-	for _, row := range rows {
-		row.Address.Key = object.Key
+	object, err := p.putPlain(ctx, k.samples)
+	if err != nil {
+		fail(j, err)
+		return
 	}
-
+	for _, row := range k.rows {
+		j.Rejected[row].Address.Key = object.Key
+	}
 	j.Packs = append(j.Packs, object)
-	return err
 }
 
 // Strata describes the named gates whose thresholds reviewers can calibrate. It does not wait for references: until

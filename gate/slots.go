@@ -28,6 +28,8 @@ type rank struct {
 
 // slots is a semaphore that serves waiters by rank.
 type slots struct {
+	// memory is the budget for the samples of the campaigns whose last slotted gate this is.
+	memory *memoryBudget
 	// size is the number of slots, and batch the number of samples that may share one (batch.go).
 	size, batch int
 

@@ -8,11 +8,8 @@ import (
 	"io"
 	"runtime"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
-
-	"golang.org/x/sync/semaphore"
 
 	"hone/internal/humanize"
 	"hone/internal/invalid"
@@ -42,10 +39,11 @@ type Options struct {
 	// Workers is how many samples are hashed and judged in this process at a time, over all calls; [Slotted] gates
 	// have their own limits. Default: GOMAXPROCS.
 	Workers int
-	// PackBytes closes a pack before it has loop.MaxUnit samples. It also bounds
-	// what the stage holds in memory: accepted samples of up to PackBytes per
-	// campaign and domain, and one delivery. Default 128 MiB.
+	// PackBytes closes a pack before it has loop.MaxUnit samples. Default 128 MiB; at most a sixteenth of Memory.
 	PackBytes int64
+	// Memory bounds the bytes of the samples and decoded images that the stage holds, over all calls and whatever the
+	// size of a delivery. Each [Slotted] gate after the first may add an eighth. Default 2 GiB.
+	Memory int64
 	// References reads the datasets that gates' parameters name. Without it, gates with references fail to load.
 	References References
 	// LoadWait is how long after a gate began to load Judge still waits for it. Later, the gate's deliveries fail with
@@ -56,27 +54,26 @@ type Options struct {
 // DefaultPackBytes is the default of Options.PackBytes.
 const DefaultPackBytes = 128 << 20
 
-// maxImageBytes bounds the total memory of decoded images. Small files can decode to large images, and an
-// out-of-memory crash would repeat on each new leader.
-const maxImageBytes = 1 << 30
-
 // Stage judges deliveries: it verifies the samples that workers have staged, runs their campaign's gates, and writes
 // the accepted samples into packs. It is safe for concurrent use.
 type Stage struct {
-	lake         Lake
-	gates        map[string]Gate
-	cpuSlots     chan struct{}       // a semaphore of Options.Workers
-	imageMemory  *semaphore.Weighted // bytes of decoded images
-	parkedMemory *semaphore.Weighted // the same, of samples that wait for a slotted gate
-	packBytes    int64
-	samplers     samplerCache
-	slots        map[string]*slots // of the slotted gates
-	latencies    latencies
-	arrivals     atomic.Uint64 // numbers the deliveries, to order those of equal priority
-	references   References
-	loads        loadCache // the configured gates that are loaded or loading
-	loadWait     time.Duration
-	inspector    description.Inspector
+	lake          Lake
+	gates         map[string]Gate
+	cpuSlots      chan struct{} // a semaphore of Options.Workers
+	imageMemory   *memoryBudget // for decoded images
+	parkedMemory  *memoryBudget // the same, of samples that wait for a slotted gate
+	sampleMemory  *memoryBudget // for the bytes of samples, unless their campaign has a slotted gate
+	recheckMemory *memoryBudget
+	packBytes     int64
+	chunkBytes    int64
+	samplers      samplerCache
+	slots         map[string]*slots // of the slotted gates
+	latencies     latencies
+	arrivals      atomic.Uint64 // numbers the deliveries, to order those of equal priority
+	references    References
+	loads         loadCache // the configured gates that are loaded or loading
+	loadWait      time.Duration
+	inspector     description.Inspector
 }
 
 // New returns a stage. It starts no goroutines.
@@ -87,16 +84,20 @@ func New(o Options) *Stage {
 
 	o.Workers = cmp.Or(o.Workers, runtime.GOMAXPROCS(0))
 	o.PackBytes = cmp.Or(o.PackBytes, DefaultPackBytes)
+	o.Memory = cmp.Or(o.Memory, defaultMemory)
 	s := &Stage{
-		lake:         o.Lake,
-		gates:        map[string]Gate{},
-		cpuSlots:     make(chan struct{}, o.Workers),
-		imageMemory:  semaphore.NewWeighted(maxImageBytes),
-		parkedMemory: semaphore.NewWeighted(maxParkedBytes),
-		packBytes:    o.PackBytes,
-		slots:        map[string]*slots{},
-		references:   o.References,
-		loadWait:     o.LoadWait,
+		lake:          o.Lake,
+		gates:         map[string]Gate{},
+		cpuSlots:      make(chan struct{}, o.Workers),
+		imageMemory:   newMemoryBudget(o.Memory / imageDivisor),
+		parkedMemory:  newMemoryBudget(o.Memory / parkedDivisor),
+		sampleMemory:  newMemoryBudget(o.Memory / sampleDivisor),
+		recheckMemory: newMemoryBudget(o.Memory / recheckDivisor),
+		packBytes:     min(o.PackBytes, o.Memory/packDivisor),
+		chunkBytes:    min(o.Memory, defaultMemory) / chunkDivisor,
+		slots:         map[string]*slots{},
+		references:    o.References,
+		loadWait:      o.LoadWait,
 	}
 	s.inspector.Workers = o.Workers / 2 // the other half is left to the gates
 	s.inspector.Reserve = s.reserve
@@ -109,7 +110,11 @@ func New(o Options) *Stage {
 	for _, g := range o.Gates {
 		s.gates[g.Name()] = g
 		if slotted, ok := g.(Slotted); ok {
-			s.slots[g.Name()] = &slots{size: max(1, slotted.Slots()), batch: batchSize(g)}
+			s.slots[g.Name()] = &slots{
+				size:   max(1, slotted.Slots()),
+				batch:  batchSize(g),
+				memory: newMemoryBudget(o.Memory / slottedDivisor),
+			}
 		}
 	}
 	return s
@@ -165,72 +170,30 @@ func (s *Stage) Judge(
 	ctx context.Context, lookup Lookup, epoch uint64, deliveries []loop.Delivery,
 ) ([]loop.Judged, error) {
 	judged := make([]loop.Judged, len(deliveries))
-	packer := s.newPacker(epoch, judged)
-
-	// Judge just enough deliveries concurrently to fill their gates' slots, and pack them in order. finishers has a
-	// function for each started delivery, which waits for it and packs it. finishUntilBelow calls them until fewer
-	// than limit samples are in flight.
-	var finishers []func()
-	samplesInFlight := 0
-	finishUntilBelow := func(limit int) {
-		for ; len(finishers) > 0 && samplesInFlight >= limit; finishers = finishers[1:] {
-			finishers[0]()
-		}
-	}
-
+	p := &pipeline{stage: s, packer: s.newPacker(epoch, judged)}
 	for i := 0; i < len(deliveries) && ctx.Err() == nil; i++ {
-		outcome := &judged[i]
-		outcome.Delivery = deliveries[i]
-		dj, err := s.prepare(ctx, lookup, &outcome.Delivery)
+		judged[i].Delivery = deliveries[i]
+		dj, err := s.prepare(ctx, lookup, &deliveries[i])
 		if err != nil {
-			fail(outcome, err)
+			fail(&judged[i], err)
 			continue
 		}
-
-		// Only a delivery with slotted gates runs in the background: the others keep all workers busy on their own.
-		var results []result
-		var done sync.WaitGroup
-		run := func() { results, err = dj.run(ctx) }
-		if dj.slottedCapacity == 0 {
-			run()
-		} else {
-			done.Go(run)
-		}
-
-		samplesInFlight += deliveries[i].Unit.Count
-		finishers = append(finishers, func() {
-			done.Wait()
-			outcome.Usage = dj.totalUsage()
-			samplesInFlight -= deliveries[i].Unit.Count
-			if err != nil {
-				fail(outcome, err)
-				return
-			}
-
-			// A few rejected samples are stored too, for review.
-			accepted := recordResults(outcome, results)
-			if err := dj.keepRejected(ctx, epoch, outcome, results); err != nil {
-				fail(outcome, err)
-				return
-			}
-			packer.add(ctx, i, accepted)
-		})
-
-		// Keep twice as many samples in flight as the slots take, so that the next ones are already queued. Without
-		// slotted gates the limit is 0, so each delivery is packed before the next starts.
-		finishUntilBelow(2 * dj.slottedCapacity)
+		p.add(ctx, i, dj)
 	}
 
-	finishUntilBelow(0)
-	packer.flush(ctx)
+	p.finishUntilBelow(ctx, 0)
+	p.packer.flush(ctx)
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("gate: judge: %w", err)
 	}
 	return judged, nil
 }
 
-// fail replaces a delivery's result with an error.
+// fail replaces a delivery's result with an error, unless it has failed already.
 func fail(j *loop.Judged, err error) {
+	if j.Err != nil {
+		return
+	}
 	*j = loop.Judged{
 		Delivery: j.Delivery,
 		Usage:    j.Usage,
@@ -278,44 +241,17 @@ func (s *Stage) prepare(ctx context.Context, lookup Lookup, d *loop.Delivery) (*
 		sampler:    sampler,
 		gates:      loaded.Gates,
 		versions:   loaded.Versions,
+		memory:     s.sampleMemory,
 		rank:       rank{d.Priority, s.arrivals.Add(1)},
 	}
 
 	for _, name := range names {
 		if slots := s.slots[name]; slots != nil {
 			judge.slottedCapacity += slots.size * slots.batch
+			judge.memory = slots.memory
 		}
 	}
 	return judge, nil
-}
-
-// recordResults fills in everything but addresses and packs, and returns the bytes of the accepted
-// samples, parallel to Samples.
-func recordResults(j *loop.Judged, results []result) (accepted [][]byte) {
-	j.Verdicts = slices.Grow(j.Verdicts, len(results))
-	j.Samples = slices.Grow(j.Samples, len(results))
-	for i := range results {
-		r := &results[i]
-		j.Verdicts = append(j.Verdicts, r.verdict)
-		if r.verdict.Accepted {
-			j.Samples = append(j.Samples, r.row)
-			accepted = append(accepted, r.bytes)
-		} else {
-			j.Rejected = append(j.Rejected, loop.VerdictRow{
-				Campaign:  r.row.Campaign,
-				Name:      r.row.Name,
-				Worker:    r.row.Worker,
-				Generator: r.row.Generator,
-				Gate:      r.verdict.Gate,
-				Reason:    r.verdict.Reason,
-				Scenario:  r.row.Scenario,
-				Scores:    r.verdict.Scores,
-				Millis:    r.row.Millis,
-			})
-		}
-	}
-
-	return accepted
 }
 
 // ownGates returns those of the names that are gates of this stage.

@@ -627,7 +627,7 @@ func TestLargePictures(t *testing.T) {
 		judged := make(chan []loop.Judged, 1)
 		go func() { judged <- judgeAll(t, st, lookupOf(d, "waiting"), delivery) }()
 		synctest.Wait()
-		if n := len(gate.entered); n != maxImageBytes/(4096*8192*(1+derivedBytes)) {
+		if n := len(gate.entered); n != defaultMemory/imageDivisor/(4096*8192*(1+derivedBytes)) {
 			t.Errorf("%d samples are judged at a time", n)
 		}
 

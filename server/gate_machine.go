@@ -72,6 +72,7 @@ func RunGateMachine(ctx context.Context, o GateMachineOptions) (err error) {
 		Lake:       gatepool.MachineLake{Lake: store, Leader: o.Client},
 		Gates:      gates,
 		Workers:    o.Programs.Processes,
+		Memory:     budgetOf(0).gateMemory(),
 		References: gate.ServerReferences{Client: o.Client},
 		LoadWait:   machineLoadWait,
 	})
@@ -109,6 +110,7 @@ func RunGateMachine(ctx context.Context, o GateMachineOptions) (err error) {
 		return err
 	}
 
+	store.SetCompactPacks(machine.CompactPacks)
 	return runInOrder(ctx, machine.Run, func(ctx context.Context) error {
 		return followDeletions(ctx, machineDeletionPoll, o.Client.Deletions, stage, store, o.Logger)
 	})

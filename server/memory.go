@@ -14,8 +14,8 @@ import (
 	"hone/server/httpapi"
 )
 
-// budget is a server's memory budget in bytes, for request bodies, the view and the query processes. It does not
-// cover gate programs.
+// budget is a server's memory budget in bytes, for request bodies, the gates, the view and the query processes. It does
+// not cover gate programs.
 type budget struct {
 	// total limits a single request; shared is divided among concurrent work. Ingestion, other request bodies and the
 	// view each get an eighth of shared, and each query a twentieth. The Go heap aims to stay within half of it.
@@ -55,6 +55,9 @@ func (b budget) configureView(o *analytics.Options) {
 	o.Memory = b.shared / 8
 	o.Queries.Memory = b.shared / 20
 }
+
+// gateMemory returns the limit for the samples and decoded images at the gates.
+func (b budget) gateMemory() int64 { return b.shared / 2 }
 
 // limitHeap sets Go's soft memory limit, to leave memory for the other consumers, unless GOMEMLIMIT is set.
 func (b budget) limitHeap() {

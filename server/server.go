@@ -16,6 +16,7 @@ import (
 	"hone/api"
 	"hone/coordinator"
 	"hone/coordinator/replica"
+	"hone/coordinator/state"
 	"hone/coordinator/webhook"
 	"hone/gate"
 	"hone/gate/gatepool"
@@ -277,20 +278,24 @@ func (p *process) serve(
 
 	// The gates are the quality checks of samples. The stage runs them on this node, and the pool adds the gate
 	// machines, which are remote processes that run gates.
+	compactPacks := func() bool { return node.EncodingVersion() >= state.CompactPacks }
+	store.SetCompactPacks(compactPacks)
 	stage := gate.New(gate.Options{
 		Lake:       store,
 		Gates:      gates,
+		Memory:     memory.gateMemory(),
 		References: gate.ServerReferences{Client: p.self},
 		LoadWait:   loadWait,
 	})
 	defer stage.Close()
 	pool := gatepool.New(gatepool.Options{
-		Stage:     stage,
-		Lake:      store,
-		Leader:    late,
-		Authorise: nameAuthoriser{}.Authorise,
-		Cluster:   node.Cluster(),
-		Logger:    o.Logger,
+		Stage:        stage,
+		Lake:         store,
+		Leader:       late,
+		CompactPacks: compactPacks,
+		Authorise:    nameAuthoriser{}.Authorise,
+		Cluster:      node.Cluster(),
+		Logger:       o.Logger,
 	})
 
 	// The coordinator. It takes many narrow interfaces, most of which the lake (store) or the view implements.

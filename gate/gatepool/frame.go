@@ -82,6 +82,8 @@ type request struct {
 	Recheck bool
 	// Repack asks to write the accepted samples of judged deliveries into new packs, under Epoch.
 	Repack bool
+	// CompactPacks allows the compact forms of packs. Older builds ignore it, and write plain packs.
+	CompactPacks bool
 }
 
 // wireDelivery is a delivery with the fields that its own encoding omits.

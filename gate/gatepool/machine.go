@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"hone/api"
@@ -44,7 +45,12 @@ type MachineOptions struct {
 type Machine struct {
 	o     MachineOptions
 	hello hello
+	// compactPacks is that field of the latest request.
+	compactPacks atomic.Bool
 }
+
+// CompactPacks reports whether the leader allows the compact forms of packs (C25). The stage's lake must follow it.
+func (m *Machine) CompactPacks() bool { return m.compactPacks.Load() }
 
 // NewMachine returns a machine, or a *loop.Error for invalid options. Run starts it.
 func NewMachine(o MachineOptions) (*Machine, error) {
@@ -265,6 +271,7 @@ func (m *Machine) serve(ctx context.Context, req *request) (resp response, err e
 		}
 	}
 
+	m.compactPacks.Store(req.CompactPacks)
 	j := &job{
 		epoch:      req.Epoch,
 		gates:      req.Gates,

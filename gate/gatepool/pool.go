@@ -45,6 +45,8 @@ type Options struct {
 	Lake    Lake
 	Leader  Leader
 	Cluster string
+	// CompactPacks, if set, reports whether machines may write the compact forms of packs (C25).
+	CompactPacks func() bool
 	// HedgeDelay is the least time for which a machine may work on a batch before a second judge gets it too. Default
 	// 30 s.
 	HedgeDelay time.Duration
@@ -88,6 +90,10 @@ type Pool struct {
 func New(o Options) *Pool {
 	o.HedgeDelay = cmp.Or(o.HedgeDelay, 30*time.Second)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	if o.CompactPacks == nil {
+		o.CompactPacks = func() bool { return false }
+	}
+
 	return &Pool{
 		Stage:        o.Stage,
 		o:            o,

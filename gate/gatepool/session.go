@@ -235,6 +235,7 @@ func (p *Pool) call(ctx context.Context, s *session, j *job) (resp *response, sl
 	}
 
 	req.ID = id
+	req.CompactPacks = p.o.CompactPacks()
 	if err := s.socket.send(&frame{Request: req}); err != nil {
 		return nil, 0, fmt.Errorf("%w: %w", errDisconnected, err)
 	}

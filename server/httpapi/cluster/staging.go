@@ -16,6 +16,7 @@ import (
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/server/httpapi/route"
 )
 
@@ -46,9 +47,6 @@ type stagedBytes struct {
 	Bytes int64 `json:"bytes" doc:"The number of bytes staged"`
 }
 
-// maxStagedBytes is the maximum size of a staged file. The lake enforces the same limit on a body of unknown length.
-const maxStagedBytes = 1 << 30
-
 // noDeclaredOwner tells RequireOwner that the request does not give the resource an owner.
 const noDeclaredOwner = ""
 
@@ -61,10 +59,10 @@ func (c *routes) registerStaging(to huma.API) {
 		Required: true,
 		Content:  map[string]*huma.MediaType{"application/octet-stream": {}},
 	}
-	o.MaxBodyBytes = maxStagedBytes
+	o.MaxBodyBytes = sample.MaxBundleBytes // the lake enforces the same limit on a body of unknown length
 	o.Metadata = map[string]any{route.StreamedBody: true}
 	route.Add(to, c, c.stage, o,
-		"The file may be up to 1 GiB. The unit must belong to an existing round or to an import.")
+		"The file may be up to 32 GiB. The unit must belong to an existing round or to an import.")
 
 	route.Add(to, c, c.showStaged,
 		route.Get("/v1/staging/{worker}/{unit}/{name}", "show-staged",
