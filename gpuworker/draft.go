@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"time"
@@ -13,9 +14,8 @@ import (
 	"hone/loop"
 )
 
-// maxReorderBytes limits the bytes buffered for samples emitted out of order: the bundle stores samples in index
-// order.
-const maxReorderBytes = 256 << 20
+// maxReorderBytes limits the memory of a unit's samples that were emitted out of order. Further ones wait on disk.
+const maxReorderBytes = 32 << 20
 
 // draft is a bundle under construction: the tar archive of a unit's samples, in index order. A generator may emit
 // samples in any order and from any goroutine, so a sample that arrives early is buffered until its predecessors have
@@ -28,7 +28,7 @@ type draft struct {
 	file            io.WriteCloser
 	rows            []loop.Staged // one for each sample written to file
 	outOfOrder      map[uint64]pendingSample
-	outOfOrderBytes int64 // total size of outOfOrder
+	outOfOrderBytes int64 // size of those of outOfOrder that are in memory
 	size            int64 // bytes written to file
 	// failed is how many of the samples the generator could not make.
 	failed int
@@ -41,7 +41,9 @@ type draft struct {
 
 // pendingSample is an emitted sample that is not in the bundle yet.
 type pendingSample struct {
+	// path is the file that has the bytes, if they are not in memory.
 	bytes  []byte
+	path   string
 	digest loop.Digest
 	// failure is the sample's error, if it has no bytes.
 	failure string
@@ -85,9 +87,17 @@ func (d *draft) fail(index uint64, cause error, generatorWorks bool) error {
 	return d.err
 }
 
-// skip adds a sample that is not made, for a cause that is not the generator's fault.
+// skip adds a sample that is not made, for a cause that does not suggest a broken generator.
 func (d *draft) skip(index uint64, cause error) error {
 	return d.fail(index, cause, true /* generatorWorks */)
+}
+
+// abort fails the unit, and returns its first error.
+func (d *draft) abort(cause error) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.err = cmp.Or(d.err, cause)
+	return d.err
 }
 
 // add writes or buffers a sample: its members or, if it could not be made, the failure. The caller holds the lock.
@@ -115,12 +125,7 @@ func (d *draft) add(index uint64, members []loop.Member, failure string) (err er
 	}
 
 	if index > next {
-		d.outOfOrderBytes += int64(len(sample.bytes))
-		if d.outOfOrderBytes > maxReorderBytes {
-			return fmt.Errorf("more than %d bytes were emitted before index %d", maxReorderBytes, next)
-		}
-		d.outOfOrder[index] = sample
-		return nil
+		return d.buffer(index, sample)
 	}
 
 	// Write this sample, and then the buffered samples that follow it without a gap.
@@ -139,15 +144,43 @@ func (d *draft) add(index uint64, members []loop.Member, failure string) (err er
 
 		d.size += int64(len(sample.bytes))
 		index++
-		var ok bool
-		sample, ok = d.outOfOrder[index]
-		if !ok {
+		if _, isBuffered := d.outOfOrder[index]; !isBuffered {
 			return nil
 		}
 
-		delete(d.outOfOrder, index)
-		d.outOfOrderBytes -= int64(len(sample.bytes))
+		sample, err = d.unbuffer(index)
+		if err != nil {
+			return fmt.Errorf("bundle: %w", err)
+		}
 	}
+}
+
+// buffer keeps a sample until its predecessors have been written. The caller holds the lock.
+func (d *draft) buffer(index uint64, sample pendingSample) error {
+	if d.outOfOrderBytes+int64(len(sample.bytes)) > maxReorderBytes {
+		sample.path = filepath.Join(d.dir, fmt.Sprint("early-", index))
+		if err := os.WriteFile(sample.path, sample.bytes, 0o640); err != nil {
+			return fmt.Errorf("bundle: %w", err)
+		}
+		sample.bytes = nil
+	}
+
+	d.outOfOrder[index] = sample
+	d.outOfOrderBytes += int64(len(sample.bytes))
+	return nil
+}
+
+// unbuffer removes a buffered sample, and returns it with its bytes. The caller holds the lock.
+func (d *draft) unbuffer(index uint64) (sample pendingSample, err error) {
+	sample = d.outOfOrder[index]
+	delete(d.outOfOrder, index)
+	d.outOfOrderBytes -= int64(len(sample.bytes))
+	if sample.path == "" {
+		return sample, nil
+	}
+
+	sample.bytes, err = os.ReadFile(sample.path)
+	return sample, errors.Join(err, os.Remove(sample.path))
 }
 
 // emitted returns the number of samples so far, and the time of the latest.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/loop/sample"
 	"hone/program/decline"
 )
 
@@ -304,11 +305,21 @@ func (a *Agent) callGenerator(ctx context.Context, t task, d *draft, timer *unit
 	health := &t.expander.health
 	work.onFail = func(index uint64, err error) error {
 		timer.renew()
+		if sample.IsTooLarge(err) {
+			if health.sampleTooLarge() {
+				return d.abort(err) // the leader pauses the campaign
+			}
+			return d.skip(index, err)
+		}
+
 		isRetry := t.unit.Attempt > 0
 		generatorWorks := decline.Is(err) || health.sampleFailed(isRetry)
 		return d.fail(index, err, generatorWorks)
 	}
 	emit := func(index uint64, members []loop.Member) error {
+		if size := sample.StoredSize(members); size > loop.MaxSampleBytes {
+			return work.onFail(index, sample.TooLargeError(int64(size)))
+		}
 		timer.renew()
 		health.sampleMade()
 		return d.emit(index, members)

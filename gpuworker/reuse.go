@@ -48,9 +48,6 @@ func (a *Agent) reuse(
 			}
 			work.Use(loop.Usage{code.ReusedSamples: 1})
 		}
-		if blocks.earlyBytes > maxReorderBytes/2 { // the draft keeps those in memory
-			break
-		}
 	}
 	return blocks.missing, nil
 }
@@ -63,8 +60,6 @@ type wholeBlocks struct {
 	// found has the samples of the block with that number, by index.
 	number uint64
 	found  map[uint64][]loop.Member
-	// earlyBytes is the size of the samples that follow a missing block.
-	earlyBytes int
 }
 
 // add returns a sample's block if that is now complete.
@@ -81,9 +76,6 @@ func (b *wholeBlocks) add(sample api.Sample) map[uint64][]loop.Member {
 	b.found[wanted.Name.Index] = sample.Members
 
 	isInBlock := func(s Sample) bool { return s.Name.Index/b.size == b.number }
-	if !isInBlock(b.missing[0]) {
-		b.earlyBytes += lists.SumOf(sample.Members, func(m loop.Member) int { return len(m.Bytes) })
-	}
 	if len(b.found) < lists.Count(b.missing, isInBlock) {
 		return nil
 	}

@@ -307,11 +307,7 @@ func (g *Generator) receive(
 			}
 		}
 
-		members, err := files.members(response.Files)
-		if err != nil {
-			return err
-		}
-		if err := emit(*response.Index, members); err != nil {
+		if err := files.emitSample(u, *response.Index, response.Files, emit); err != nil {
 			return err
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/rescue"
 	"hone/loop"
+	loopsample "hone/loop/sample"
 	"hone/program/child"
 )
 
@@ -186,6 +187,29 @@ func (c *collector) members(files map[string]string) ([]loop.Member, error) {
 	return members, nil
 }
 
+// oversizeError is the violation of a sample that has at least size bytes, which is above the limit.
+type oversizeError struct {
+	error
+	size int64
+}
+
+func (e oversizeError) Unwrap() error { return e.error }
+
+// emitSample reads a sample's files and emits it. If the unit takes failed samples, one above the size limit is such a
+// sample, so that the rest of the unit is not made again.
+func (c *collector) emitSample(
+	u *Unit, index uint64, files map[string]string, emit func(uint64, []loop.Member) error,
+) error {
+	members, err := c.members(files)
+	if oversize, ok := errors.AsType[oversizeError](err); ok && u.Failed != nil {
+		return u.Failed(index, loopsample.TooLargeError(oversize.size))
+	}
+	if err != nil {
+		return err
+	}
+	return emit(index, members)
+}
+
 // read reads a regular file of at most limit bytes. Larger files and other file types are rejected unread.
 func (c *collector) read(path string, limit int64) ([]byte, error) {
 	const closeFirst = "write and close the file before its sample's line"
@@ -223,9 +247,10 @@ func (c *collector) read(path string, limit int64) ([]byte, error) {
 	}
 
 	if opened.Size() > limit {
-		return violation(fmt.Sprintf("at most %d bytes in a sample", loop.MaxSampleBytes),
+		_, err := violation(fmt.Sprintf("at most %d bytes in a sample", loop.MaxSampleBytes),
 			fmt.Sprintf("%s of %d bytes", quoted(path), opened.Size()),
 			"make the sample smaller, or split it into several")
+		return nil, oversizeError{error: err, size: loop.MaxSampleBytes - limit + opened.Size()}
 	}
 
 	b := make([]byte, opened.Size())

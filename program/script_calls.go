@@ -64,11 +64,7 @@ func (g *Generator) runScript(
 			continue
 		}
 
-		members, err := files.members(paths)
-		if err != nil {
-			return err
-		}
-		if err := emit(index, members); err != nil {
+		if err := files.emitSample(o.unit, index, paths, emit); err != nil {
 			return err
 		}
 	}

@@ -2,12 +2,14 @@ package leader
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // This file pauses campaigns that cannot succeed until a user acts: either a cause is known that no retry fixes
@@ -37,10 +39,12 @@ func (l *Leader) extendFailureStreak(sess *session, campaign string, now time.Ti
 	info.failureStreak.sessions[sess.id] = true
 }
 
-// pauseMarkers begin the errors with which a generator or gate reports that no call can succeed until a user acts, and
-// have the remedy of each. They are part of the program protocol, and are text so that workers and gate machines of any
-// release pass them on.
-var pauseMarkers = []struct{ text, remedy string }{
+// pauseMarker is a text in an error that no retry fixes, and the remedy.
+type pauseMarker struct{ text, remedy string }
+
+// pauseMarkers begin the errors with which a generator or gate reports that no call can succeed until a user acts. They
+// are part of the program protocol, and are text so that workers and gate machines of any release pass them on.
+var pauseMarkers = []pauseMarker{
 	{"API quota exhausted", "add credit or raise the limit"},
 	{"Misconfigured:", "correct the program or its settings"},
 }
@@ -48,23 +52,32 @@ var pauseMarkers = []struct{ text, remedy string }{
 // pauseIfUserMustAct reports whether a problem has one of the pauseMarkers, and if so marks the campaign for
 // [Leader.PauseCommands].
 func (l *Leader) pauseIfUserMustAct(campaign, problem string) bool {
-	for _, marker := range pauseMarkers {
-		_, detail, found := strings.Cut(problem, marker.text)
-		if !found {
-			continue
-		}
+	return slices.ContainsFunc(pauseMarkers, func(m pauseMarker) bool { return l.pauseIfMarked(campaign, problem, m) })
+}
 
-		if info := l.campaignInfos[campaign]; info != nil {
-			detail, _, _ = strings.Cut(detail, "\n") // the program's standard error follows
-			info.pauseReason = summarise(marker.text+detail) + "; " + marker.remedy + ", then resume the campaign"
-		}
-		return true
+// pauseIfTooLarge is like pauseIfUserMustAct, for samples above the size limit in a campaign that has delivered no
+// others. Once it has, such a sample only loses an attempt.
+func (l *Leader) pauseIfTooLarge(s *state.State, campaign, problem string) bool {
+	info := l.campaignInfos[campaign]
+	if s.AnyAccepted(campaign) || (info != nil && info.staging.mean > 0) {
+		return false
 	}
-	return false
+	return l.pauseIfMarked(campaign, problem, pauseMarker{sample.TooLarge, "make the samples smaller, or split them"})
+}
+
+// pauseIfMarked reports whether a problem has the marker, and if so marks the campaign for [Leader.PauseCommands].
+func (l *Leader) pauseIfMarked(campaign, problem string, marker pauseMarker) bool {
+	_, detail, found := strings.Cut(problem, marker.text)
+	if info := l.campaignInfos[campaign]; found && info != nil {
+		detail, _, _ = strings.Cut(detail, "\n") // the program's standard error follows
+		info.pauseReason = summarise(marker.text+detail) + "; " + marker.remedy + ", then resume the campaign"
+	}
+	return found
 }
 
 // PauseCommands returns commands that pause each campaign
 //   - whose generator or gate has exhausted a quota, or is misconfigured,
+//   - whose first samples are above the size limit,
 //   - whose field tilt_by is invalid (see [Leader.StepFailed]), or
 //   - whose generator has failed every unit for Timeouts.FailureTimeout, or for a fifth of that if the campaign has no
 //     sample yet.

@@ -32,7 +32,7 @@ func (l *Leader) Fail(
 
 	l.wants.Dispatch = true
 	// If the worker is stopping, or a user must act, neither the unit nor the worker is at fault.
-	if problem == "" || l.pauseIfUserMustAct(u.Campaign, problem) {
+	if problem == "" || l.pauseIfUserMustAct(u.Campaign, problem) || l.pauseIfTooLarge(s, u.Campaign, problem) {
 		delete(sess.leased, u)
 		l.schedule.Returned(u, sess.worker.Name, now)
 		return nil, true

@@ -50,6 +50,7 @@ func (l *Leader) countStaged(info *campaignInfo, d *Delivery) {
 	// This is the incremental mean, for n samples at once. Capping the count makes older samples fade.
 	s.count = min(s.count+n, sizeWindow)
 	s.mean += (float64(size) - float64(n)*s.mean) / float64(s.count)
+	l.schedule.SetSampleBytes(d.Unit.Campaign, uint64(max(0, s.mean)))
 
 	if d.Direct {
 		l.delivered.Direct += uint64(size)

@@ -33,6 +33,8 @@ type campaignState struct {
 	settings loop.Settings      // of the generator
 	rules    loop.SettingsRules // settings by split and slice
 	terms    Terms
+	// sampleBytes is the mean size of its samples; 0 if unknown.
+	sampleBytes uint64
 	// held suspends leasing, as does an exhausted budget.
 	held       bool
 	timeBudget *timeBudget

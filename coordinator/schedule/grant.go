@@ -257,18 +257,32 @@ func (s *Schedule) SetSmallUnits(name, generator string, small bool) {
 	}
 }
 
+// maxUnitBytes bounds the expected size of a unit, and with it the disk and the time that one delivery takes.
+const maxUnitBytes = 256 << 20
+
+// SetSampleBytes sets the mean size of a campaign's samples. Until then its units are not bounded by bytes.
+func (s *Schedule) SetSampleBytes(campaign string, bytes uint64) {
+	if c := s.campaigns[campaign]; c != nil {
+		c.sampleBytes = bytes
+	}
+}
+
 // untriedDivisor divides the unit size while a plan waits for the first timings.
 const untriedDivisor = 4
 
 // unitSizeFor returns the unit size for a worker and track: what the worker makes in Options.UnitTime, up to the
-// campaign's unit size. If the generator works in batches and a batch fits the campaign's unit size, the result is a
-// whole number of batches, because a partial batch takes just as long.
+// campaign's unit size and maxUnitBytes. If the generator works in batches and a batch fits the campaign's unit size,
+// the result is a whole number of batches, because a partial batch takes just as long.
 func (s *Schedule) unitSizeFor(w *worker, t *track) uint64 {
 	size := t.unitSize
 	if perSample, ok := s.perSample(w, t.rateKey); ok {
 		size = min(t.unitSize, max(1, uint64(float64(s.options.UnitTime.Milliseconds())/perSample)))
 	} else if t.campaign.planned {
 		size = max(1, size/untriedDivisor)
+	}
+
+	if sampleBytes := t.campaign.sampleBytes; size*sampleBytes > maxUnitBytes {
+		size = max(1, maxUnitBytes/sampleBytes)
 	}
 
 	// See SetSmallUnits: an eighth of the size, but at least four samples.
