@@ -352,7 +352,7 @@ func (e *Export) completeShards(ctx context.Context, damaged []int) error {
 
 	// w writes one shard after another. w.number is the shard that it writes next, and w.first the position of that
 	// shard's first sample in the export's order.
-	w := &sharder{e: e}
+	w := &sharder{e: e, committer: committer{target: e.target}}
 	if err := e.adoptExistingColumns(w); err != nil {
 		return err
 	}
@@ -427,42 +427,25 @@ func (e *Export) writeRange(ctx context.Context, rows *listing, w *sharder, unti
 		// errLateMember means that a sample did not fit the columns with which the current shard began. w now knows all
 		// of that shard's columns, so the next iteration writes it again from its first sample.
 		if !errors.Is(err, errLateMember) {
-			return err
+			return cmp.Or(w.committer.wait(), err) // the complete shards are kept after an error too
 		}
 	}
 }
 
-// downloadRange downloads the samples from the first of w's current shard up to position until, in batches, and passes
-// them to w.
+// downloadRange downloads the samples from the first of w's current shard up to position until, and passes them to w.
 func (e *Export) downloadRange(ctx context.Context, rows *listing, w *sharder, until int64) error {
-	for position := w.first; position < until; {
-		batch := make([]api.Row, min(api.MaxWanted, until-position))
-		numbers := rows.order[position:][:len(batch)] // the batch's row numbers in the manifest
-		digests := make([]loop.Digest, len(batch))
-		for i := range batch {
-			var err error
-			batch[i], err = rows.row(numbers[i])
-			if err != nil {
-				return err
-			}
-			digests[i] = batch[i].Digest
+	position := w.first
+	downloads := &downloader{e: e, rows: rows}
+	for sample, err := range downloads.samples(ctx, position, until) {
+		if err == nil {
+			err = w.put(ctx, sample)
 		}
-
-		// The samples arrive in the order of the batch.
-		i := 0
-		for s, err := range e.client.DatasetRows(ctx, e.target.head.Dataset, numbers, digests) {
-			if err == nil {
-				err = w.put(ctx, &batch[i], &s)
-			}
-			if err != nil {
-				return err
-			}
-			i++
-			e.progress.Exported(position + int64(i))
+		if err != nil {
+			return err
 		}
-		position += int64(len(batch))
+		position++
+		e.progress.Exported(position)
 	}
-
 	return nil
 }
 

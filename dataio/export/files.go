@@ -3,11 +3,9 @@ package export
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -56,28 +54,24 @@ func (w *filesWriter) write(group []entry, _ []string) error {
 				file = filepath.Join(member.Ext, filepath.Base(file))
 			}
 
-			path := filepath.Join(w.e.target.dir, file)
-			if err := cmp.Or(os.MkdirAll(filepath.Dir(path), 0o777), writeAtomic(path, member.Bytes)); err != nil {
-				return err
-			}
-			w.bytes += int64(len(member.Bytes))
-
+			pending := pendingFile{path: filepath.Join(w.e.target.dir, file), content: member.Bytes}
 			if record.File == "" {
 				record.File = file
-				record.SHA256 = sha256.Sum256(member.Bytes)
+				pending.setDigest = func(digest loop.Digest) { record.SHA256 = digest }
 			} else {
-				record.Others[file] = sha256.Sum256(member.Bytes)
+				record.Others[file] = loop.Digest{} // takes the name
+				pending.setDigest = func(digest loop.Digest) { record.Others[file] = digest }
 			}
+			w.files = append(w.files, pending)
+
 			if member.Ext == textMember {
 				record.Text = new(string(member.Bytes))
 			}
 		}
 
-		if err := w.lines.Encode(&record); err != nil {
-			return err
-		}
+		w.records = append(w.records, &record)
 	}
-	return nil
+	return w.flush()
 }
 
 // mainFirst sorts a sample's image first, and its texts and tables last, so that a sound is the first of the rest.

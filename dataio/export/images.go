@@ -15,6 +15,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -78,6 +79,47 @@ type imageWriter struct {
 	lines *json.Encoder
 	e     *Export
 	bytes int64 // total size of the image files
+	// files and records are what the next flush writes.
+	files   []pendingFile
+	records []*imageRecord
+}
+
+// pendingFile is a file of a sample that is not written yet. setDigest completes its record.
+type pendingFile struct {
+	path      string
+	content   []byte
+	setDigest func(loop.Digest)
+}
+
+// flush writes and hashes the pending files on all cores, and then writes the lines of their records. Files are not
+// synced individually: a rerun detects a file lost in a power failure by its digest.
+func (w *imageWriter) flush() error {
+	files := w.files
+	records := w.records
+	w.files = nil
+	w.records = nil
+
+	digests := make([]loop.Digest, len(files))
+	errs := make([]error, len(files))
+	lists.ParallelFor(runtime.GOMAXPROCS(0))(len(files), func(i int) {
+		f := &files[i]
+		digests[i] = sha256.Sum256(f.content)
+		errs[i] = cmp.Or(os.MkdirAll(filepath.Dir(f.path), 0o777), writeAtomic(f.path, f.content))
+	})
+	if err := cmp.Or(errs...); err != nil {
+		return err
+	}
+
+	for i, f := range files {
+		f.setDigest(digests[i])
+		w.bytes += int64(len(f.content))
+	}
+	for _, record := range records {
+		if err := w.lines.Encode(record); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func beginImages(out io.Writer, e *Export) shardWriter {
@@ -108,15 +150,15 @@ func (w *imageWriter) write(group []entry, _ []string) error {
 				item.row.Key, err, item.row.Digest)
 		}
 
-		if err := w.writePicture(item.row, annotated, imported); err != nil {
+		if err := w.addPicture(item.row, annotated, imported); err != nil {
 			return err
 		}
 	}
-	return nil
+	return w.flush()
 }
 
-// writePicture writes an image file, and its line of the shard. annotated is nil if the sample has no image.
-func (w *imageWriter) writePicture(row *api.Row, annotated *annotation.Picture, imported bool) error {
+// addPicture prepares an image file and its line of the shard, for flush. annotated is nil if the sample has no image.
+func (w *imageWriter) addPicture(row *api.Row, annotated *annotation.Picture, imported bool) error {
 	// A sample is labelled if it has boxes, keypoints or a mask. An imported image may lack them, because YOLO has
 	// no label file for an image without objects.
 	labelled := annotated != nil && slices.ContainsFunc(annotated.Kinds, annotation.Kind.Locates)
@@ -142,7 +184,6 @@ func (w *imageWriter) writePicture(row *api.Row, annotated *annotation.Picture, 
 
 	record := imageRecord{
 		File:       filepath.Join(class, row.Key+"."+ext),
-		SHA256:     sha256.Sum256(annotated.Content),
 		Width:      annotated.Width,
 		Height:     annotated.Height,
 		Sample:     row.Digest,
@@ -156,13 +197,13 @@ func (w *imageWriter) writePicture(row *api.Row, annotated *annotation.Picture, 
 	}
 	record.boxPoints()
 
-	// Images are not synced individually: a rerun detects a file lost in a power failure by its digest.
-	path := filepath.Join(w.e.target.imageRoot(), record.File)
-	if err := cmp.Or(os.MkdirAll(filepath.Dir(path), 0o777), writeAtomic(path, annotated.Content)); err != nil {
-		return err
-	}
-	w.bytes += int64(len(annotated.Content))
-	return w.lines.Encode(&record)
+	w.files = append(w.files, pendingFile{
+		path:      filepath.Join(w.e.target.imageRoot(), record.File),
+		content:   annotated.Content,
+		setDigest: func(digest loop.Digest) { record.SHA256 = digest },
+	})
+	w.records = append(w.records, &record)
+	return nil
 }
 
 // imageRoot returns the folder of the images, or that of the folders for classes or for kinds of files.

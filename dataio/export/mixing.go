@@ -357,7 +357,10 @@ func (m *mixer) writePicture(writer *imageWriter, row *api.Row, picture *annotat
 	for i := range picture.Objects {
 		picture.Objects[i].Class = m.spelling[picture.Objects[i].Class]
 	}
-	return writer.writePicture(row, picture, true /* imported */)
+	if err := writer.addPicture(row, picture, true /* imported */); err != nil {
+		return err
+	}
+	return writer.flush()
 }
 
 func (m *mixer) writeMembers(writer *filesWriter, row *api.Row, members []loop.Member) (err error) {

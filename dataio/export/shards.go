@@ -6,12 +6,9 @@ import (
 	"context"
 	"errors"
 	"io"
-	"path/filepath"
 	"slices"
 
 	"hone/api"
-	"hone/internal/lists"
-	"hone/loop"
 )
 
 // formats maps each export format's name to its implementation.
@@ -76,7 +73,8 @@ var (
 // sharder splits samples into shards. Shard boundaries depend only on the samples, so a resumed export writes the same
 // shards as an uninterrupted one.
 type sharder struct {
-	e *Export
+	e         *Export
+	committer committer
 	// number is the current shard's number, and first the export position of its first sample.
 	number int
 	first  int64
@@ -88,7 +86,7 @@ type sharder struct {
 	hashed int64
 
 	// The current shard. writer encodes into buffer, which writes to file.
-	file         *partialFile // nil between shards
+	file         *shardFile // nil between shards
 	buffer       *bufio.Writer
 	writer       shardWriter
 	set          ShardSet // the level of its samples, if the export is sharded by a factor
@@ -103,10 +101,9 @@ type sharder struct {
 }
 
 // put adds a sample. It first ends the current shard if the sample belongs to another set or would exceed a limit.
-func (w *sharder) put(ctx context.Context, row *api.Row, sample *api.Sample) error {
-	size := lists.SumOf(sample.Members, func(m loop.Member) int64 { return int64(len(m.Bytes)) })
-	set := w.e.setOf(row)
-	isFull := w.samples == int64(w.e.options.ShardSamples) || w.bytes+size > w.e.options.ShardBytes
+func (w *sharder) put(ctx context.Context, d *downloaded) error {
+	set := w.e.setOf(d.row)
+	isFull := w.samples == int64(w.e.options.ShardSamples) || w.bytes+d.size > w.e.options.ShardBytes
 	needsNewShard := isFull || set != w.set
 	if needsNewShard && !w.rewriting {
 		if err := w.end(ctx); err != nil {
@@ -121,7 +118,7 @@ func (w *sharder) put(ctx context.Context, row *api.Row, sample *api.Sample) err
 	}
 
 	// Record the sample's members. A table stores a text member as binary once any sample's content is not valid text.
-	for _, m := range sample.Members {
+	for _, m := range d.sample.Members {
 		w.members = insertSorted(w.members, m.Ext)
 		w.shardMembers = insertSorted(w.shardMembers, m.Ext)
 		if w.e.target.format.table && hasTextExtension(m.Ext) && !isValidText(m) {
@@ -129,15 +126,15 @@ func (w *sharder) put(ctx context.Context, row *api.Row, sample *api.Sample) err
 		}
 	}
 
-	w.broken.add(findBroken(row.Key, sample.Members))
+	w.broken.add(d.broken)
 	if position := w.first + w.samples; position >= w.hashed {
-		w.e.defects.addImage(imageHash(sample.Members))
+		w.e.defects.addImage(d.imageHash)
 		w.hashed = position + 1
 	}
 
-	w.group = append(w.group, entry{row, sample})
-	w.bytes += size
-	w.groupBytes += size
+	w.group = append(w.group, d.entry)
+	w.bytes += d.size
+	w.groupBytes += d.size
 	w.samples++
 	if len(w.group) == groupSamples || w.groupBytes >= groupBytes {
 		return w.flush()
@@ -147,13 +144,19 @@ func (w *sharder) put(ctx context.Context, row *api.Row, sample *api.Sample) err
 
 // begin starts the next shard, as a partial file.
 func (w *sharder) begin(set ShardSet) (err error) {
+	if set.Name != "" { // the shard's name depends on the recorded shards
+		if err := w.committer.wait(); err != nil {
+			return err
+		}
+	}
+
 	w.set = set
 	w.bytes = 0
 	w.samples = 0
 	w.broken = brokenImages{}
 	w.shardMembers = nil
 	w.lateMember = false
-	w.file, err = createPartial(filepath.Split(w.e.target.shardPath(w.e.target.shardName(w.number, set))))
+	w.file, err = createShardFile(w.e.target.shardPath(w.e.target.shardName(w.number, set)))
 	if err == nil {
 		w.buffer = bufio.NewWriterSize(w.file, writeBuffer)
 		w.writer = w.e.target.format.begin(w.buffer, w.e)
@@ -178,7 +181,7 @@ func (w *sharder) flush() (err error) {
 	return err
 }
 
-// end completes the current shard, if any. It returns errLateMember if the shard must be rewritten.
+// end hands the current shard, if any, to the committer. It returns errLateMember if the shard must be rewritten.
 func (w *sharder) end(ctx context.Context) error {
 	if w.file == nil {
 		return nil
@@ -195,13 +198,8 @@ func (w *sharder) end(ctx context.Context) error {
 	if err := cmp.Or(err, w.buffer.Flush()); err != nil {
 		return err
 	}
-	digest, err := w.file.commit()
-	if err != nil {
-		return err
-	}
 
 	shard.File = w.file.name
-	shard.SHA256 = digest
 	shard.Bytes += w.file.bytes // the writer has counted the bytes that it stored outside this file
 	shard.Samples = w.samples
 	shard.Members = w.shardMembers
@@ -214,10 +212,11 @@ func (w *sharder) end(ctx context.Context) error {
 		shard.Text = w.e.textMembers(w.members)
 	}
 
+	file := w.file
 	w.file = nil
 	w.number++
 	w.first += w.samples
-	return w.e.target.commitShard(ctx, shard)
+	return w.committer.start(ctx, file, shard)
 }
 
 // discard drops the current shard and its buffered samples.

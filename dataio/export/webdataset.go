@@ -6,6 +6,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/loop/sample"
 )
 
 // metadataMember is the member with Hone's metadata for a sample, stored next to the generator's members. WebDataset
@@ -56,11 +57,11 @@ func (w *webDataset) add(row *api.Row, s *api.Sample) error {
 		}
 	}
 
-	entries, _, err := loop.AppendSample(w.entries[:0], row.Key, s.Members)
+	entries, err := sample.AppendEntries(w.entries[:0], row.Key, s.Members)
 	if err != nil {
 		return err
 	}
-	w.entries, _, err = loop.AppendSample(entries, row.Key, []loop.Member{{
+	w.entries, err = sample.AppendEntries(entries, row.Key, []loop.Member{{
 		Ext:   metadataMember,
 		Bytes: w.metadata(row),
 	}})
