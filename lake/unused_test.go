@@ -30,23 +30,28 @@ type partlyUsedPack struct {
 
 func sampleContent(sample int) []byte { return fmt.Appendf(nil, "<sample %d>", sample) }
 
-func writePartlyUsedPack(t *testing.T) partlyUsedPack {
+// forEachPartlyUsedPack runs a test on a plain and on a compressed pack.
+func forEachPartlyUsedPack(t *testing.T, test func(*testing.T, partlyUsedPack)) {
+	t.Run("plain", func(t *testing.T) { test(t, writePartlyUsedPack(t, openLake(t))) })
+	t.Run("compressed", func(t *testing.T) { test(t, writePartlyUsedPack(t, compacting(openLake(t)))) })
+}
+
+func writePartlyUsedPack(t *testing.T, l *Lake) partlyUsedPack {
 	t.Helper()
-	p := partlyUsedPack{lake: openLake(t)}
+	p := partlyUsedPack{lake: l}
 	rows := sampleRows(0, samplesInPack)
 
-	var archive []byte
+	var pack testPack
 	for i := range rows {
-		offset := len(archive)
 		members := []loop.Member{{Ext: "txt", Bytes: sampleContent(i)}}
-		var err error
-		archive, _, err = loop.AppendSample(archive, rows[i].Name.Key(), members)
+		entries, digest, err := loop.AppendSample(nil, rows[i].Name.Key(), members)
 		must(t, err)
-		rows[i].Address = loop.Address{Offset: int64(offset), Length: int64(len(archive) - offset)}
+		pack.samples = append(pack.samples, entries)
+		pack.digests = append(pack.digests, digest)
 	}
-	p.key = put(t, p.lake, Pack, 1, loop.AppendEnd(archive)).Key
+	p.key = pack.put(t, p.lake).Key
 	for i := range rows {
-		rows[i].Address.Key = p.key
+		rows[i].Address = pack.address(p.key, i)
 		p.addresses = append(p.addresses, rows[i].Address)
 	}
 
@@ -87,44 +92,44 @@ func (p partlyUsedPack) eraseUnused(t *testing.T) {
 
 // C35
 func TestASampleIsUnusedIfNoLiveRowAndNoVersionRefersToIt(t *testing.T) {
-	p := writePartlyUsedPack(t)
+	forEachPartlyUsedPack(t, func(t *testing.T, p partlyUsedPack) {
+		got, err := p.lake.UnusedRanges(t.Context(), p.referrers, 1, false /* includeUnusedPacks */)
 
-	got, err := p.lake.UnusedRanges(t.Context(), p.referrers, 1, false /* includeUnusedPacks */)
-
-	want := []loop.Address{p.addresses[droppedByMerge], p.addresses[secondCopy], p.addresses[droppedAtEnd]}
-	if err != nil || !slices.Equal(got["loop"], want) {
-		t.Errorf("got %v (%v), want %v", got, err, want)
-	}
+		want := []loop.Address{p.addresses[droppedByMerge], p.addresses[secondCopy], p.addresses[droppedAtEnd]}
+		if err != nil || !slices.Equal(got["loop"], want) {
+			t.Errorf("got %v (%v), want %v", got, err, want)
+		}
+	})
 }
 
 // More rows may still come to refer to such a pack.
 func TestAPackOfTheOpenEpochHasNoUnusedSamples(t *testing.T) {
-	p := writePartlyUsedPack(t)
-
-	p.checkNothingIsUnused(t, 0)
+	forEachPartlyUsedPack(t, func(t *testing.T, p partlyUsedPack) {
+		p.checkNothingIsUnused(t, 0)
+	})
 }
 
 // C35
 func TestErasingUnusedSamplesLeavesTheOthersInPlace(t *testing.T) {
-	p := writePartlyUsedPack(t)
+	forEachPartlyUsedPack(t, func(t *testing.T, p partlyUsedPack) {
+		p.eraseUnused(t)
 
-	p.eraseUnused(t)
-
-	for sample, address := range p.addresses {
-		content, err := p.lake.ReadRange(t.Context(), p.key, address.Offset, address.Length)
-		must(t, err)
-		got := bytes.Contains(content, sampleContent(sample))
-		want := slices.Contains([]int{liveFirst, publishedAndWithdrawn, liveSecond}, sample)
-		if got != want {
-			t.Errorf("sample %d: got present = %t, want %t", sample, got, want)
+		for sample, address := range p.addresses {
+			content, err := p.lake.ReadRange(t.Context(), p.key, address.Offset, address.Length)
+			must(t, err)
+			got := bytes.Contains(content, sampleContent(sample))
+			want := slices.Contains([]int{liveFirst, publishedAndWithdrawn, liveSecond}, sample)
+			if got != want {
+				t.Errorf("sample %d: got present = %t, want %t", sample, got, want)
+			}
 		}
-	}
+	})
 }
 
 func TestErasedSamplesAreNotReportedAsUnusedAgain(t *testing.T) {
-	p := writePartlyUsedPack(t)
+	forEachPartlyUsedPack(t, func(t *testing.T, p partlyUsedPack) {
+		p.eraseUnused(t)
 
-	p.eraseUnused(t)
-
-	p.checkNothingIsUnused(t, 2)
+		p.checkNothingIsUnused(t, 2)
+	})
 }

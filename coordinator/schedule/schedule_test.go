@@ -769,3 +769,13 @@ func TestALaterAttemptKeepsTheBlocksOfItsPlace(t *testing.T) {
 		t.Error("a worker without blocks may take the second attempt")
 	}
 }
+
+func TestUnitsOfLargeSamplesAreBoundedByBytes(t *testing.T) {
+	s := New(Options{})
+	s.Join(maker("a", "H100", "g"), at(0))
+	s.Offer(run("c", 1, 0, 500), at(0))
+	wantIDs(t, s.Next("a", 1, at(0)), "c.1-t0-0-0-50")
+
+	s.SetSampleBytes("c", maxUnitBytes/8)
+	wantIDs(t, s.Next("a", 1, at(0)), "c.1-t0-0-50-8")
+}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -480,5 +481,23 @@ func TestTimePerSampleIsReportedOnceMeasured(t *testing.T) {
 	w.judge(w.deliver("a b c"))
 	if after := w.Describe(queues).Pool.SampleSeconds; before != 0 || after <= 0 {
 		t.Errorf("%v s before the first batch, and %v s after it", before, after)
+	}
+}
+
+// C25
+func TestAMachineWritesCompactPacksOnlyIfTheLeaderAllowsThem(t *testing.T) {
+	w := newWorld(t, 0)
+	var allowed atomic.Bool
+	w.o.CompactPacks = allowed.Load
+	m := w.newMachine("m1", 1, w.lake, &textGate{})
+	w.lake.SetCompactPacks(m.CompactPacks)
+	w.run(m)
+
+	for _, want := range []string{".tar", ".tar.zst"} {
+		j := w.judge(w.deliver("a b c d e f"))[0]
+		if j.Err != nil || j.Samples[0].Judge != "m1" || !strings.HasSuffix(j.Samples[0].Address.Key, want) {
+			t.Fatalf("got %v (%v), want a %s", j.Packs, j.Err, want)
+		}
+		allowed.Store(true)
 	}
 }
