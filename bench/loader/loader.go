@@ -47,7 +47,10 @@ With --bucket, the samples have 400 KB, and both the lake and the tars are in a 
 delays each download by 30 ms. One process reads the bytes: by iterating (bucket), and as a
 DataLoader's worker does: in batches of 64 and of 8 from a shuffled dataset (-batches, -small-batches),
 and of 64 random places, as with shuffle=True (-random-batches). The server's cache is emptied before
-each epoch. Hone's CPU time includes the server's.`,
+each epoch. Hone's CPU time includes the server's.
+
+With --export, nothing is loaded. Samples of 400 KB are exported as tars, in turn with one core and
+with two, which the client and the server share.`,
 		UsageText: "bench loader --python ./venv/bin/python --turns 10 --output json",
 		Flags: []cli.Flag{
 			&cli.StringFlag{
@@ -56,12 +59,13 @@ each epoch. Hone's CPU time includes the server's.`,
 				Value: "python3",
 			},
 			&cli.BoolFlag{Name: "bucket", Usage: "read large samples from a bucket; needs curl"},
+			&cli.BoolFlag{Name: "export", Usage: "compare an export's time with two cores and with one; needs taskset"},
 			&cli.IntFlag{Name: "turns", Usage: "number of alternating runs", Value: 5},
 			&cli.IntFlag{
 				Name:        "samples",
 				Usage:       "number of samples",
 				Value:       20_000,
-				DefaultText: "20000, or 2000 with --bucket",
+				DefaultText: "20000, or 2000 with --bucket or --export",
 			},
 			&cli.IntFlag{Name: "workers", Usage: "processes of a DataLoader", Value: 2},
 			&cli.StringFlag{
@@ -81,7 +85,8 @@ each epoch. Hone's CPU time includes the server's.`,
 			}
 
 			packages := "webdataset, PIL"
-			if !c.Bool("bucket") {
+			hasLargeSamples := c.Bool("bucket") || c.Bool("export")
+			if !hasLargeSamples {
 				packages = measure.OrQuick("torch, "+packages, packages)
 			}
 
@@ -102,18 +107,23 @@ each epoch. Hone's CPU time includes the server's.`,
 				return err
 			}
 
-			l := &loaderBench{dir: dir, python: c.String("python"), hone: binary, bucket: c.Bool("bucket")}
+			l := &loaderBench{
+				dir:    dir,
+				python: c.String("python"),
+				hone:   binary,
+				bucket: c.Bool("bucket"),
+				export: c.Bool("export"),
+			}
 			samples := c.Int("samples")
-			if l.bucket && !c.IsSet("samples") {
+			if hasLargeSamples && !c.IsSet("samples") {
 				samples = 2000
 			}
 
-			runs, err := l.read(c.Context, samples, c.Int("turns"), c.Int("workers"))
+			measures, err := l.run(c.Context, samples, c.Int("turns"), c.Int("workers"))
 			if err != nil {
 				return err
 			}
 
-			measures := compareLoaders(runs)
 			if c.String("output") == "json" {
 				return measure.WriteLines(os.Stdout, measures)
 			}
@@ -126,9 +136,9 @@ each epoch. Hone's CPU time includes the server's.`,
 // loaderBench generates a dataset and reads it with both loaders.
 type loaderBench struct {
 	dir, python, hone string
-	bucket            bool
+	bucket, export    bool
 
-	// read sets these.
+	// run sets these.
 	server     *testbed.Node
 	script     string // the path of loader.py
 	shards     string // the folder of the exported tars
@@ -146,9 +156,9 @@ func (t *loaderRun) UnmarshalJSON(line []byte) error {
 	return json.Unmarshal(line, &[]any{&t.name, &t.honeRate, &t.baselineRate, &t.honeCPU, &t.baselineCPU})
 }
 
-// read starts a server, has a worker generate a dataset, exports it as tar files (shards), and runs loader.py on both
-// forms. In each turn both loaders read once. workers is the number of a DataLoader's processes.
-func (l *loaderBench) read(ctx context.Context, samples, turns, workers int) (_ []loaderRun, err error) {
+// run starts a server, has a worker generate a dataset, exports it as tar files (shards), and measures. workers is the
+// number of a DataLoader's processes.
+func (l *loaderBench) run(ctx context.Context, samples, turns, workers int) (_ []measure.Measure, err error) {
 	address, _, err := testbed.FreePorts()
 	if err != nil {
 		return nil, err
@@ -170,7 +180,7 @@ func (l *loaderBench) read(ctx context.Context, samples, turns, workers int) (_ 
 		return nil, err
 	}
 
-	// With --bucket, the lake is in S3, and loader.py also generates the samples, which are large.
+	// With --bucket, the lake is in S3. Then, and with --export, loader.py generates the samples, which are large.
 	var bucketURL string
 	generator := "shapes"
 	l.shards = filepath.Join(l.dir, "s3", "hone", "shards")
@@ -183,6 +193,8 @@ func (l *loaderBench) read(ctx context.Context, samples, turns, workers int) (_ 
 		}
 		defer stop()
 		l.server.Command = append(l.server.Command, "--lake", "s3://hone/lake", "--no-direct-uploads")
+	}
+	if l.bucket || l.export {
 		generator = "noise"
 		work = append(work, "--generator-cmd", fmt.Sprintf("noise=%s %s generate", l.python, l.script))
 	}
@@ -201,6 +213,15 @@ func (l *loaderBench) read(ctx context.Context, samples, turns, workers int) (_ 
 		return nil, err
 	}
 
+	if l.export {
+		return l.compareExports(ctx, turns)
+	}
+	runs, err := l.read(ctx, bucketURL, turns, workers)
+	return compareLoaders(runs), err
+}
+
+// read runs loader.py on both forms of the dataset. In each turn both loaders read once.
+func (l *loaderBench) read(ctx context.Context, bucketURL string, turns, workers int) ([]loaderRun, error) {
 	if l.bucket {
 		return l.readFromBucket(ctx, bucketURL, turns)
 	}

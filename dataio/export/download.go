@@ -1,6 +1,7 @@
 package export
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"runtime"
@@ -14,10 +15,10 @@ import (
 )
 
 const (
-	// requestBytes is the size that a request aims at. firstRequest is its number of samples while their size is
-	// unknown.
+	// requestBytes is the size that a request aims at.
 	requestBytes = 8 << 20
-	firstRequest = 16
+	// defaultFirstRequest is the default of Export.firstRequest.
+	defaultFirstRequest = 16
 	// maxRequests bounds the concurrent requests. More would only wait for the one goroutine that writes.
 	maxRequests = 16
 )
@@ -101,7 +102,7 @@ func (d *downloader) samples(ctx context.Context, from, until int64) iter.Seq2[*
 func (d *downloader) requestSamples() int64 {
 	sampleBytes := d.sampleBytes.Load()
 	if sampleBytes == 0 {
-		return firstRequest
+		return cmp.Or(d.e.firstRequest, defaultFirstRequest)
 	}
 	return min(max(1, requestBytes/sampleBytes), api.MaxWanted)
 }

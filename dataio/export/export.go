@@ -114,6 +114,8 @@ type Export struct {
 	// list or describe fetches it.
 	header   api.RowsHeader
 	progress Progress
+	// firstRequest, if set, is the number of samples in a request while their size is unknown.
+	firstRequest int64
 	// erased is the set of manifest rows that have no bytes, and are left out (C35).
 	erased map[int64]bool
 	// absentFactors is the set of factors that some samples lack.

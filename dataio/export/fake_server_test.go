@@ -2,6 +2,7 @@ package export
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -34,6 +35,8 @@ type fakeServer struct {
 	sent int
 	// spoil corrupts a sample's bytes in transit.
 	spoil loop.Digest
+	// firstRequest is that of exports. By default one request has all samples, so that left ends at a known one.
+	firstRequest int64
 }
 
 // sharded are the layouts whose shards hold the samples, whatever is in them.
@@ -156,7 +159,13 @@ func (s *fakeServer) export(t *testing.T, o Options) (*Description, error) {
 	t.Helper()
 	client := api.New(s.URL)
 	client.Patience, client.Pause = 5*time.Millisecond, time.Millisecond
-	return exported(t, client, s.dataset(), o)
+	e, err := Open(t.Context(), client, s.dataset(), o)
+	if err != nil {
+		return nil, err
+	}
+	defer e.Close()
+	e.firstRequest = cmp.Or(s.firstRequest, api.MaxWanted)
+	return e.Run(t.Context(), Progress{Exported: func(int64) {}, Note: t.Logf})
 }
 
 func exported(t *testing.T, client *api.Client, d api.Dataset, o Options) (*Description, error) {

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/klauspost/compress/zstd"
 	"time"
 
 	"hone/examples/shapes"
@@ -142,9 +144,17 @@ gates: [format, blank]
 		finds string
 	}{
 		"a bit of an image": {func() func() {
-			return edit(some("packs/1/*/*.tar"), func(b []byte) []byte { b[512+40] ^= 1; return b })
+			pack := some("packs/1/*/*")
+			return edit(pack, func(b []byte) []byte {
+				b = unpacked(pack, b)
+				b[512+40] ^= 1
+				if strings.HasSuffix(pack, ".zst") {
+					return zstd.EncodeTo(nil, b)
+				}
+				return b
+			})
 		}, "no pack has"},
-		"a pack is gone": {func() func() { return remove(some("packs/1/*/*.tar")) }, "is beyond pack"},
+		"a pack is gone": {func() func() { return remove(some("packs/1/*/*")) }, "is beyond pack"},
 		// Not just any part: a part of verdicts only explains rejections, and is not an input of the checker.
 		"a part is gone":       {func() func() { return remove(filepath.Join(dir, "lake", history.somePart())) }, "part"},
 		"the manifest is gone": {func() func() { return remove(manifest) }, "there is no manifest"},

@@ -112,7 +112,7 @@ func TestLabelsOutliveARestartUntilErasedC40(t *testing.T) {
 
 	g.output(operator, "lake", "gc", "--replace-snapshots")
 	noError(t, filepath.WalkDir(filepath.Join(g.data("server"), "lake"), func(path string, _ os.DirEntry, err error) error {
-		if content, _ := os.ReadFile(path); strings.Contains(string(content), "subject-") { // a directory has no content
+		if content, _ := os.ReadFile(path); strings.Contains(string(unpacked(path, content)), "subject-") { // a directory has no content
 			t.Errorf("%s still has an erased name", path)
 		}
 		return err

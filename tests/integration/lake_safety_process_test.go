@@ -103,7 +103,7 @@ func TestCopiedDataDirectoryC18(t *testing.T) {
 // packsWith returns the packs that hold a text of importTexts.
 func packsWith(t *testing.T, lake, name string) (packs []string) {
 	noError(t, filepath.WalkDir(filepath.Join(lake, "packs"), func(path string, _ fs.DirEntry, err error) error {
-		if content, _ := os.ReadFile(path); bytes.Contains(content, []byte("the record of "+name)) {
+		if content, _ := os.ReadFile(path); bytes.Contains(unpacked(path, content), []byte("the record of "+name)) {
 			packs = append(packs, path)
 		}
 		return err

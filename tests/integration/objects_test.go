@@ -21,23 +21,27 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 	"github.com/apache/arrow-go/v18/parquet/file"
 	"github.com/apache/arrow-go/v18/parquet/pqarrow"
+	"github.com/klauspost/compress/zstd"
 
 	"hone/loop"
 )
 
 // object checks that an object's key is of its bytes (C16), and reads it.
 func (c *checker) object(key string, b []byte) {
-	sum := sha256.Sum256(b)
-	digits := hex.EncodeToString(sum[:])
 	name, ext, _ := strings.Cut(path.Base(key), ".")
+	sum := sha256.Sum256(b)
+	if ext == "samples.tar" {
+		sum = samplePackDigest(b)
+	}
+	digits := hex.EncodeToString(sum[:])
 	if name != digits || path.Base(path.Dir(key)) != digits[:2] {
 		c.t.Errorf("%s has the digest %s (C16)", key, digits)
 	}
 
 	switch ext {
-	case "tar":
-		c.packs[key] = b
-		c.readPack(key, b)
+	case "tar", "samples.tar", "tar.zst":
+		c.packs[key] = unpacked(key, b)
+		c.readPack(key, c.packs[key])
 	case "parquet":
 		c.parts[key] = c.readPart(key, b)
 	case "ndjson":
@@ -141,6 +145,29 @@ func untar(b []byte) (samples []*members, err error) {
 		m.of[ext] = content
 		m.exts = append(m.exts, ext)
 	}
+}
+
+// samplePackDigest is the digest of a pack that is named by its samples: the tag, and for each sample the length of its
+// key, the key and its digest.
+func samplePackDigest(archive []byte) [sha256.Size]byte {
+	samples, _ := untar(archive) // readPack reports the error
+	message := []byte("hone/pack/1")
+	for _, m := range samples {
+		message = append(append(message, byte(len(m.key))), m.key...)
+		message, _ = hex.AppendDecode(message, []byte(strings.TrimPrefix(m.digest(), "sha256:")))
+	}
+	return sha256.Sum256(message)
+}
+
+// unpacked returns the tar of a compressed pack, as far as it is intact, and the content of any other file.
+func unpacked(name string, content []byte) []byte {
+	if !strings.HasSuffix(name, ".tar.zst") {
+		return content
+	}
+	decoder, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1)) // the options are valid
+	defer decoder.Close()
+	archive, _ := decoder.DecodeAll(content, nil)
+	return archive
 }
 
 func (c *checker) readPack(key string, b []byte) {

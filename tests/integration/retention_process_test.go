@@ -37,7 +37,7 @@ func filesWith(t *testing.T, text string, dirs ...string) (found []string) {
 			if strings.HasSuffix(path, ".parquet") {
 				b = fmt.Append(b, (&checker{t: t}).readPart(path, b))
 			}
-			if bytes.Contains(b, []byte(text)) {
+			if bytes.Contains(unpacked(path, b), []byte(text)) {
 				found = append(found, path)
 			}
 			return nil
