@@ -10,6 +10,9 @@
 // without running the gates. For gate machines (C29), [Stage.Recheck] gives a second opinion on single samples, and
 // [Stage.Verify] checks another stage's result. Imported samples are hashed and packed in the same way, but not judged.
 //
+// Deliveries of any size stream through the stage in chunks, within [Options.Memory]. The lake gets each sample's
+// verified digest with its bytes, so that it need not hash them again.
+//
 // A [Configurable] gate has parameters. [Stage.Pin] validates them and pins the datasets that they name. The stage
 // loads each setup once, in the background, from [References], and caches it; [Stage.Close] stops that. A calibrated
 // gate only scores, and [Calibrated] turns its scores into verdicts (C30). [Stage.Likeness] scores a whole set
@@ -34,9 +37,10 @@
 // whose version changed fails to load if it cannot rebuild a threshold that reviewers had set (C30).
 //
 // Each delivery has its own error, in loop.Judged.Err. loop.ErrStagingGone means that its bytes are missing (C9). A
-// *loop.Error means that the worker's claims are false, and none of its samples reaches a pack. Any other error is a
-// failure of the stage (a gate that failed or panicked, a full disk), and the delivery may be retried. A failure never
-// becomes a rejection: a gate rejects a sample only by an explicit verdict.
+// *loop.Error means that the worker's claims are false. Any other error is a failure of the stage (a gate that failed
+// or panicked, a full disk), and the delivery may be retried. A failure never becomes a rejection: a gate rejects a
+// sample only by an explicit verdict. A failed delivery has no rows, but samples of its earlier chunks, which passed
+// every gate, may lie unreferenced in packs.
 //
 // # Invariants and rules guarded here
 //

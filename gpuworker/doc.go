@@ -54,6 +54,9 @@
 //
 // # Failure handling
 //
+// A sample above the size limit fails alone. But a generator whose first three samples are all too large fails its
+// unit at once, and the leader pauses the campaign.
+//
 // A protocol violation (garbage, an oversized or out-of-order frame, excess credits, another worker's staging
 // area, returning a unit that the worker does not have) gets an error frame and closes that connection only. A
 // worker that reconnects before its old connection is known to be dead replaces it, identified by a secret in
@@ -61,7 +64,7 @@
 //
 // The agent reconnects indefinitely, with jittered exponential backoff, and stages and delivers its spooled
 // units again. After a kill at any moment it finds all finished units in the spool directory. A generator that
-// panics, hangs, or emits too few, too many, wrong or oversized samples fails its unit, not the worker. The
+// panics, hangs, or emits too few, too many or wrong samples fails its unit, not the worker. The
 // generator then backs off exponentially, while the worker's slots and credits go to its other generators.
 // Credits are not tied to a generator, so the worker parks one unit per slot for a generator in backoff and
 // returns any further ones.

@@ -2,6 +2,7 @@ package lake
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"hone/internal/invalid"
@@ -43,6 +44,9 @@ func (l *Lake) ReadRange(ctx context.Context, key string, offset, length int64) 
 		}
 		return err
 	})
+	if isCompressedPack(wanted.Key) && errors.Is(err, ErrCorrupt) { // also if a download has found the damage
+		err = errUndecodable
+	}
 	if err != nil {
 		return nil, fmt.Errorf("lake: read range of %s: %w", key, err)
 	}

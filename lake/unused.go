@@ -5,8 +5,10 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -100,13 +102,17 @@ func (l *Lake) gapsOf(ctx context.Context, pack loop.Object, blocks *roaring.Bit
 	size := pack.Bytes
 	if isCompressedPack(pack.Key) {
 		size, err = l.tarSize(ctx, pack.Key)
-		if err != nil {
-			return nil, ignoring(err, fs.ErrNotExist) // it was deleted after the listing
-		}
+	}
+	switch {
+	case errors.Is(err, ErrCorrupt):
+		size = math.MaxInt64 // one damaged pack must not fail the search; only the gap at its end is missed
+	case err != nil:
+		return nil, ignoring(err, fs.ErrNotExist) // it was deleted after the listing
+	default:
+		// Two empty blocks end a tar. Marking the first as used closes the last gap.
+		blocks.Add(uint32(max(0, size/tarBlock-2)))
 	}
 
-	// Two empty blocks end a tar. Marking the first as used closes the last gap.
-	blocks.Add(uint32(max(0, size/tarBlock-2)))
 	next := int64(0) // the offset after the previous block in use
 	for block := range roaring.Values(blocks) {
 		gap := loop.Address{Key: pack.Key, Offset: next, Length: int64(block)*tarBlock - next}
@@ -118,8 +124,9 @@ func (l *Lake) gapsOf(ctx context.Context, pack loop.Object, blocks *roaring.Bit
 			break // the pack is truncated
 		}
 
+		// A gap that cannot be decompressed is reported, so that Erase fails and names the pack.
 		first, err := l.ReadRange(ctx, gap.Key, gap.Offset, tarBlock)
-		if err != nil {
+		if ignoring(err, ErrCorrupt) != nil {
 			return nil, err
 		}
 

@@ -133,3 +133,14 @@ func TestErasedSamplesAreNotReportedAsUnusedAgain(t *testing.T) {
 		p.checkNothingIsUnused(t, 2)
 	})
 }
+
+func TestTheGapsOfADamagedCompressedPackAreStillFound(t *testing.T) {
+	p := writePartlyUsedPack(t, compacting(openLake(t)))
+	writeFile(t, localPath(p.lake, p.key), "damaged")
+
+	got, err := p.lake.UnusedRanges(t.Context(), p.referrers, 1, false /* includeUnusedPacks */)
+
+	if want := []loop.Address{p.addresses[droppedByMerge], p.addresses[secondCopy]}; !slices.Equal(got["loop"], want) {
+		t.Errorf("got %v (%v), want %v", got, err, want)
+	}
+}

@@ -88,7 +88,7 @@ Examples:
 				DefaultText: "24h; never in a data directory from an earlier release",
 			},
 			flags.OptionalFloat("memory",
-				"use up to `GIB` of memory for ingestion and SQL; beyond that, requests wait (backpressure)",
+				"use up to `GIB` of memory for ingestion, gates and SQL; beyond that, requests wait (backpressure)",
 				"the machine's memory or cgroup limit, up to 4"),
 			&cli.StringFlag{
 				Name:    "listen",

@@ -54,6 +54,8 @@
 // estimates bound the duration of units on slow hardware and set lease timeouts. Rates that workers report from an
 // earlier leader's term are used until a measurement replaces or contradicts them.
 //
+// Once a delivery has shown the size of a campaign's samples, its units are also bounded by bytes.
+//
 // At the tail of a campaign the slowest worker would determine the finish time. So the last samples are leased in
 // smaller units, sized for all workers to finish together, and a worker gets none if others would finish sooner.
 // During the tail of a campaign with a deadline its workers' next units are small too, so that a worker soon becomes

@@ -27,6 +27,9 @@
 // the same version and options give identical files however often the export is interrupted. All shards of a table have
 // the same columns: a shard written before a new member appeared is rewritten at the end.
 //
+// Samples are downloaded and verified by concurrent requests (download.go), and one goroutine writes them in order.
+// Shards are hashed and committed in the background (shard_file.go).
+//
 // A [Folder] is the training data of hone run: plain files that follow a campaign from version to version. Both may
 // also have labelled real examples (mixing*.go). A [Numbering] gives an export the class numbers of a training.
 //

@@ -163,7 +163,7 @@ func TestDamagedPackIsSetAsideC35(t *testing.T) {
 			noError(t, os.Remove(pack))
 			truncated := strings.HasPrefix(damage, "truncated")
 			if truncated {
-				noError(t, os.WriteFile(pack, whole[:600], 0o600))
+				noError(t, os.WriteFile(pack, whole[:len(whole)/4], 0o600))
 			}
 
 			s.try("", 4, filepath.Base(pack), "lake", "gc")

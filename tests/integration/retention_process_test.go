@@ -175,7 +175,7 @@ func erasePerson(s signals, lake string, nodes map[string]string) {
 	for pack := range strings.Lines(s.query("SELECT DISTINCT pack FROM shapes.samples")) {
 		b, err := os.ReadFile(filepath.Join(lake, strings.TrimSpace(pack)))
 		noError(t, err)
-		_, err = untar(b)
+		_, err = untar(unpacked(strings.TrimSpace(pack), b))
 		noError(t, err)
 	}
 	var was, now api.Dataset

@@ -145,11 +145,16 @@ func (s *traceSearch) fingerprintsAt(
 	}, ok, nil
 }
 
+// isLostOrDamaged reports whether a read has failed for a fault of one pack, which must not prevent an erasure.
+func isLostOrDamaged(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, io.ErrUnexpectedEOF)
+}
+
 // membersAt reads a sample.
 func (s *traceSearch) membersAt(ctx context.Context, address loop.Address) ([]loop.Member, error) {
 	entries, err := s.Objects.ReadRange(ctx, address.Key, address.Offset, address.Length)
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return nil, nil // a lost or truncated pack must not prevent the erasure
+	if isLostOrDamaged(err) {
+		return nil, nil
 	} else if err != nil {
 		return nil, err
 	}

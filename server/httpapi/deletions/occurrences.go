@@ -139,7 +139,9 @@ func (c *routes) unusedSamples(ctx context.Context) (found []occurrence, _ error
 	for campaign, all := range ranges {
 		for _, a := range all {
 			entries, err := c.Objects.ReadRange(ctx, a.Key, a.Offset, a.Length)
-			if err != nil {
+			if isLostOrDamaged(err) {
+				continue
+			} else if err != nil {
 				return nil, err
 			}
 
