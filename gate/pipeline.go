@@ -121,7 +121,7 @@ func (p *pipeline) acquire(ctx context.Context, budget *memoryBudget, size int64
 	return p.packer.acquire(ctx, budget, size)
 }
 
-// start begins to judge a chunk of size bytes, and finishes the earlier ones that are not needed to keep the gates busy.
+// start begins to judge a chunk of size bytes, and finishes earlier ones as long as the gates stay busy.
 func (p *pipeline) start(ctx context.Context, c *chunk, size int64) {
 	p.chunks = append(p.chunks, c)
 	p.samples += len(c.bytes)

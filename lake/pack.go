@@ -116,7 +116,7 @@ func samplePackDigest(samples [][]byte, digests []loop.Digest) (_ loop.Digest, o
 	return h.digest(), true
 }
 
-// verifySamplePack reads a SamplePack to its end, one sample at a time, and returns ErrCorrupt unless it has the digest.
+// verifySamplePack reads a SamplePack, one sample at a time, and returns ErrCorrupt unless it has the digest.
 func verifySamplePack(r io.Reader, want loop.Digest) error {
 	in := bufio.NewReaderSize(r, 1<<16)
 	h := newPackHash()

@@ -24,7 +24,7 @@ import (
 
 const (
 	skippableMagic = 0x184D2A5E
-	seekableMagic  = 0x8F92EAB1
+	footerMagic    = 0x8F92EAB1
 
 	// The sizes of the seek table's parts, in bytes.
 	tableHeader = 8
@@ -36,13 +36,13 @@ const (
 	// smallSample is the mean size of samples up to which compression is tried. Above it, tar's headers and padding
 	// are a small share, and samples are mostly images that are compressed already.
 	smallSample = 16 << 10
-	// frameBytes is how much of the tar a frame holds. Larger frames compress better, and make each read slower.
-	frameBytes = 16 << 10
+	// packFrameBytes is how much of the tar a frame holds. Larger frames compress better, and make each read slower.
+	packFrameBytes = 16 << 10
 	// maxCompressedTar bounds the tar of a compressed pack, and so maxTable its seek table. Readers rely on both.
 	maxCompressedTar = 8 << 20
-	maxTable         = tableHeader + tableEntry*maxCompressedTar/frameBytes + tableFooter
+	maxTable         = tableHeader + tableEntry*maxCompressedTar/packFrameBytes + tableFooter
 	// trialBytes is how much of a tar is compressed before a poor ratio ends the attempt.
-	trialBytes = 4 * frameBytes
+	trialBytes = 4 * packFrameBytes
 )
 
 // errUndecodable means that damage hides a part of a compressed pack. To a reader, that is like a truncated file.
@@ -51,7 +51,7 @@ var errUndecodable = fmt.Errorf("%w: it cannot be decompressed: %w", ErrCorrupt,
 // The options of the encoder and the decoder are constant and valid. Both are safe for concurrent use.
 var (
 	packEncoder = sync.OnceValue(func() *zstd.Encoder {
-		encoder, _ := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(2*frameBytes))
+		encoder, _ := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(2*packFrameBytes))
 		return encoder
 	})
 	packDecoder = sync.OnceValue(func() *zstd.Decoder {
@@ -61,14 +61,14 @@ var (
 )
 
 // frameBuffers holds buffers for a frame's part of a tar.
-var frameBuffers = sync.Pool{New: func() any { return new([2 * frameBytes]byte) }}
+var frameBuffers = sync.Pool{New: func() any { return new([2 * packFrameBytes]byte) }}
 
 func isCompressedPack(key string) bool { return strings.HasSuffix(key, kinds[CompressedPack].ext) }
 
-// compressTar returns the compressed form of a tar, which is given in pieces, and whether that has at most half its size.
+// compressTar compresses a tar, which is given in pieces, and reports whether that has at least halved its size.
 // With onlyIfHalved, it gives up as soon as that seems unlikely.
 func compressTar(pieces [][]byte, onlyIfHalved bool) (compressed []byte, halved bool) {
-	buffer := frameBuffers.Get().(*[2 * frameBytes]byte)
+	buffer := frameBuffers.Get().(*[2 * packFrameBytes]byte)
 	defer frameBuffers.Put(buffer)
 
 	var entries []byte
@@ -76,11 +76,11 @@ func compressTar(pieces [][]byte, onlyIfHalved bool) (compressed []byte, halved 
 	content := buffer[:0]
 	for i, piece := range pieces {
 		for len(piece) > 0 {
-			n := min(len(piece), frameBytes-len(content))
+			n := min(len(piece), packFrameBytes-len(content))
 			content = append(content, piece[:n]...)
 			piece = piece[n:]
 			isLast := i == len(pieces)-1 && len(piece) == 0
-			if len(content) < frameBytes && !isLast {
+			if len(content) < packFrameBytes && !isLast {
 				continue
 			}
 
@@ -106,7 +106,7 @@ func appendSeekTable(b, entries []byte) []byte {
 	b = append(b, entries...)
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(entries)/tableEntry))
 	b = append(b, 0)
-	return binary.LittleEndian.AppendUint32(b, seekableMagic)
+	return binary.LittleEndian.AppendUint32(b, footerMagic)
 }
 
 // putCompressed puts the output of compressTar for a tar of size bytes.
@@ -141,7 +141,7 @@ func readSeekTable(read rangeReader) (t seekTable, err error) {
 	}
 
 	footer := len(tail) - tableFooter
-	if footer < 0 || binary.LittleEndian.Uint32(tail[len(tail)-4:]) != seekableMagic {
+	if footer < 0 || binary.LittleEndian.Uint32(tail[len(tail)-4:]) != footerMagic {
 		return t, errUndecodable
 	}
 	header := footer - int(binary.LittleEndian.Uint32(tail[footer:]))*tableEntry - tableHeader
@@ -155,7 +155,7 @@ func readSeekTable(read rangeReader) (t seekTable, err error) {
 		next := t.end.after(entry)
 
 		// The table has no checksum, and a wrong size in the tar would shift the frames that follow.
-		if t.end.tar%frameBytes != 0 || next.tar <= t.end.tar || next.tar > t.end.tar+frameBytes {
+		if t.end.tar%packFrameBytes != 0 || next.tar <= t.end.tar || next.tar > t.end.tar+packFrameBytes {
 			return t, errUndecodable
 		}
 		t.end = next
@@ -210,7 +210,7 @@ func (t *seekTable) decompress(read rangeReader, offset, length int64) (_ []byte
 		return nil, err
 	}
 
-	buffer := frameBuffers.Get().(*[2 * frameBytes]byte)
+	buffer := frameBuffers.Get().(*[2 * packFrameBytes]byte)
 	defer frameBuffers.Put(buffer)
 	content, err := packDecoder().DecodeAll(frames, buffer[:0])
 	if err != nil || int64(len(content)) != to.tar-from.tar {
@@ -219,7 +219,7 @@ func (t *seekTable) decompress(read rangeReader, offset, length int64) (_ []byte
 	return slices.Clone(content[offset-from.tar:][:length]), nil
 }
 
-// tarSize returns the size of a compressed pack's tar. It decodes the last frame, which confirms the table's last entry.
+// tarSize returns the size of a compressed pack's tar. It decodes the last frame, to confirm the table.
 func (l *Lake) tarSize(ctx context.Context, key string) (size int64, err error) {
 	err = l.store.readRanges(ctx, loop.Address{Key: key, Length: maxTable}, func(read rangeReader) error {
 		table, err := readSeekTable(read)

@@ -118,7 +118,7 @@ func TestEveryRangeOfACompactPackIsThatOfItsTar(t *testing.T) {
 	for ext, pack := range compactPacks(t) {
 		key := pack.put(t, l).Key
 		archive := pack.tar()
-		bounds := []int{0, 1, frameBytes - 1, frameBytes, frameBytes + 1, 5 * frameBytes, len(archive) - 1, len(archive)}
+		bounds := []int{0, 1, packFrameBytes - 1, packFrameBytes, packFrameBytes + 1, 5 * packFrameBytes, len(archive) - 1, len(archive)}
 		for i, from := range bounds {
 			for _, to := range bounds[i:] {
 				got, err := l.ReadRange(t.Context(), key, int64(from), int64(to-from))
@@ -176,7 +176,7 @@ func TestDamageToACompressedPackNeverGivesWrongBytes(t *testing.T) {
 			continue
 		}
 
-		for offset := 0; offset < len(archive); offset += frameBytes {
+		for offset := 0; offset < len(archive); offset += packFrameBytes {
 			got, err := table.decompress(sliceReader(damaged), int64(offset), 1024)
 			if err == nil && !bytes.Equal(got, archive[offset:][:1024]) {
 				t.Fatalf("bit %d changes the bytes at %d", bit, offset)

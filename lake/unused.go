@@ -97,7 +97,7 @@ func (l *Lake) UnusedRanges(
 // maxExaminedPacks is how many packs UnusedRanges reads at a time.
 const maxExaminedPacks = 16
 
-// gapsOf returns the ranges of a pack that are neither among the blocks in use nor erased, in order. It modifies blocks.
+// gapsOf returns the ranges of a pack that are neither in use nor erased, in order. It modifies blocks.
 func (l *Lake) gapsOf(ctx context.Context, pack loop.Object, blocks *roaring.Bitmap) (gaps []loop.Address, err error) {
 	size := pack.Bytes
 	if isCompressedPack(pack.Key) {

@@ -461,7 +461,7 @@ func (c *checker) tidy(workers ...string) {
 	c.t.Helper()
 	for _, dir := range append(workers, filepath.Join(c.lake, "staging")) {
 		err := filepath.WalkDir(dir, func(name string, entry fs.DirEntry, err error) error {
-			if err == nil && !entry.IsDir() && entry.Name() != "lock" && entry.Name() != "instance" {
+			if err == nil && !entry.IsDir() && !slices.Contains([]string{"lock", "instance", ".hone-data"}, entry.Name()) {
 				c.t.Errorf("%s was left behind", name)
 			}
 			return err

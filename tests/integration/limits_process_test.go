@@ -37,7 +37,7 @@ type bodyRoute struct {
 }
 
 // statedLimits are those of docs/http.md.
-var statedLimits = map[string]int64{"document": 4 << 20, "rows": 256 << 20, "file": 1 << 30, "assets": 33 << 30, "code": 1<<30 + 16<<20, "sign-in": 8 << 10}
+var statedLimits = map[string]int64{"document": 4 << 20, "rows": 256 << 20, "file": 32<<30 + 1024, "assets": 33 << 30, "code": 1<<30 + 16<<20, "sign-in": 8 << 10}
 
 // bodyRoutes lists what the OpenAPI document says takes a body.
 func bodyRoutes(t *testing.T) (routes []bodyRoute) {
