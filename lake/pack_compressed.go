@@ -51,7 +51,8 @@ var errUndecodable = fmt.Errorf("%w: it cannot be decompressed: %w", ErrCorrupt,
 // The options of the encoder and the decoder are constant and valid. Both are safe for concurrent use.
 var (
 	packEncoder = sync.OnceValue(func() *zstd.Encoder {
-		encoder, _ := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(2*packFrameBytes))
+		encoder, _ := zstd.NewWriter(nil,
+			zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(2*packFrameBytes))
 		return encoder
 	})
 	packDecoder = sync.OnceValue(func() *zstd.Decoder {
