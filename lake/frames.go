@@ -1,58 +1,69 @@
 package lake
 
 import (
-	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"sync"
 
 	"github.com/klauspost/compress/zstd"
+
+	"hone/internal/invalid"
 )
 
-// A large manifest, address object or delta is stored in Zstandard's seekable format: independent frames, and then a
-// skippable frame that lists their sizes. zstd -d reads it like any other file, and a search decodes only a few frames.
+// Compressed packs and manifests are in Zstandard's seekable format, which any zstd decoder reads: independent frames,
+// and then a skippable frame with their sizes, the seek table. All frames but the last have the same decoded size.
 //
-//	skippable frame   seekTableMagic, and the length of the rest, in 4 bytes each
-//	each frame        its stored and its decoded size, in 4 bytes each
-//	footer            the number of frames in 4 bytes, a zero byte, and seekableMagic
+//	frame ... | magic, length | (stored size, decoded size) for each frame | frames, flags, magic
+//
+// The flags are a zero byte. Every other field has four bytes, little-endian.
 
 const (
-	// frameBytes is the decoded size of every frame but the last.
-	frameBytes = 1 << 17
+	skippableMagic = 0x184D2A5E
+	footerMagic    = 0x8F92EAB1
 
-	seekTableMagic = 0x184d2a5e
-	seekableMagic  = 0x8f92eab1
-	footerBytes    = 9
+	// The sizes of the seek table's parts, in bytes.
+	tableHeader = 8
+	tableEntry  = 8
+	tableFooter = 9
 )
 
-// The codecs of single frames are safe for concurrent use. With these options, creating them cannot fail.
+// errUndecodable means that damage hides a part of a compressed file. To a reader, that is like a truncated file.
+var errUndecodable = fmt.Errorf("%w: it cannot be decompressed: %w", ErrCorrupt, io.ErrUnexpectedEOF)
+
+// The options of the encoder and the decoder are constant and valid. Both are safe for concurrent use.
 var (
 	frameEncoder = sync.OnceValue(func() *zstd.Encoder {
-		encoder, _ := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(2))
+		encoder, _ := zstd.NewWriter(nil,
+			zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(manifestFrameBytes))
 		return encoder
 	})
 	frameDecoder = sync.OnceValue(func() *zstd.Decoder {
-		decoder, _ := zstd.NewReader(nil, zstd.WithDecoderMaxMemory(2*frameBytes))
+		decoder, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(0), zstd.WithDecoderMaxMemory(maxCompressedTar))
 		return decoder
 	})
 )
 
+// frameBuffers holds buffers for decoding a sample of a pack.
+var frameBuffers = sync.Pool{New: func() any { return new([2 * packFrameBytes]byte) }}
+
 // frameWriter compresses what is written to it. Close completes the file.
 type frameWriter struct {
-	out            io.Writer
-	pending, frame []byte
-	seekTable      []byte
+	out        io.Writer
+	frameBytes int
+
+	pending, frame, entries []byte
 }
 
 func (w *frameWriter) Write(p []byte) (int, error) {
 	for rest := p; len(rest) > 0; {
-		n := min(len(rest), frameBytes-len(w.pending))
+		n := min(len(rest), w.frameBytes-len(w.pending))
 		w.pending = append(w.pending, rest[:n]...)
 		rest = rest[n:]
-		if len(w.pending) < frameBytes {
+		if len(w.pending) < w.frameBytes {
 			break
 		}
 		if err := w.writeFrame(); err != nil {
@@ -64,8 +75,8 @@ func (w *frameWriter) Write(p []byte) (int, error) {
 
 func (w *frameWriter) writeFrame() error {
 	w.frame = frameEncoder().EncodeAll(w.pending, w.frame[:0])
-	w.seekTable = binary.LittleEndian.AppendUint32(w.seekTable, uint32(len(w.frame)))
-	w.seekTable = binary.LittleEndian.AppendUint32(w.seekTable, uint32(len(w.pending)))
+	w.entries = binary.LittleEndian.AppendUint32(w.entries, uint32(len(w.frame)))
+	w.entries = binary.LittleEndian.AppendUint32(w.entries, uint32(len(w.pending)))
 	w.pending = w.pending[:0]
 	_, err := w.out.Write(w.frame)
 	return err
@@ -78,12 +89,12 @@ func (w *frameWriter) Close() error {
 		}
 	}
 
-	b := binary.LittleEndian.AppendUint32(nil, seekTableMagic)
-	b = binary.LittleEndian.AppendUint32(b, uint32(len(w.seekTable)+footerBytes))
-	b = append(b, w.seekTable...)
-	b = binary.LittleEndian.AppendUint32(b, uint32(len(w.seekTable)/8))
+	b := binary.LittleEndian.AppendUint32(nil, skippableMagic)
+	b = binary.LittleEndian.AppendUint32(b, uint32(len(w.entries)+tableFooter))
+	b = append(b, w.entries...)
+	b = binary.LittleEndian.AppendUint32(b, uint32(len(w.entries)/tableEntry))
 	b = append(b, 0)
-	b = binary.LittleEndian.AppendUint32(b, seekableMagic)
+	b = binary.LittleEndian.AppendUint32(b, footerMagic)
 	_, err := w.out.Write(b)
 	return err
 }
@@ -93,7 +104,7 @@ type frameStream struct{ decoder *zstd.Decoder }
 
 func newFrameStream(in io.Reader) frameStream {
 	// Without concurrency, the decoder starts no goroutine, and need not be closed.
-	decoder, _ := zstd.NewReader(in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(2*frameBytes))
+	decoder, _ := zstd.NewReader(in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(2*manifestFrameBytes))
 	return frameStream{decoder}
 }
 
@@ -106,83 +117,139 @@ func (s frameStream) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// frameFile decodes a file at any offset. It is not safe for concurrent use.
-type frameFile struct {
-	file io.ReaderAt
-	// starts has the offset of each frame in the file, and the end of the last.
-	starts []int64
-	// size is that of the decoded file.
-	size int64
-	// decoded is the frame that was read last, and current is its number.
-	decoded []byte
-	current int64
+// position is a place between frames, as an offset in the stored and in the decoded file.
+type position struct{ stored, decoded int64 }
+
+// seekTable locates the frames of a file.
+type seekTable struct {
+	entries []byte
+	end     position // of the last frame
+	// lastFrames are the stored bytes before the table that were read along with it.
+	lastFrames []byte
 }
 
-// openFrames reads the list of frames.
-func openFrames(file io.ReaderAt, storedSize int64) (*frameFile, error) {
-	var footer [footerBytes]byte
-	if _, err := file.ReadAt(footer[:], storedSize-footerBytes); err != nil {
-		return nil, errors.Join(ErrCorrupt, err)
-	}
-	tableBytes := 8 * int64(binary.LittleEndian.Uint32(footer[:]))
-	tableStart := storedSize - footerBytes - tableBytes
-	if binary.LittleEndian.Uint32(footer[5:]) != seekableMagic || tableStart < 0 {
-		return nil, ErrCorrupt
+// readSeekTable reads a table of up to maxTable bytes, whose frames hold frameBytes each.
+func readSeekTable(read rangeReader, frameBytes, maxTable int64) (t seekTable, err error) {
+	tail, err := read(atEnd, maxTable)
+	if err != nil {
+		return t, err
 	}
 
-	table := make([]byte, tableBytes)
-	if _, err := file.ReadAt(table, tableStart); err != nil {
+	footer := len(tail) - tableFooter
+	if footer < 0 || binary.LittleEndian.Uint32(tail[len(tail)-4:]) != footerMagic {
+		return t, errUndecodable
+	}
+	header := footer - int(binary.LittleEndian.Uint32(tail[footer:]))*tableEntry - tableHeader
+	if header < 0 || binary.LittleEndian.Uint32(tail[header:]) != skippableMagic {
+		return t, errUndecodable
+	}
+
+	t.lastFrames = tail[:header]
+	t.entries = tail[header+tableHeader : footer]
+	for entry := range slices.Chunk(t.entries, tableEntry) {
+		next := t.end.after(entry)
+
+		// The table has no checksum, and a wrong decoded size would shift the frames that follow.
+		decoded := next.decoded - t.end.decoded
+		if t.end.decoded%frameBytes != 0 || decoded == 0 || decoded > frameBytes || next.stored-t.end.stored > 2*frameBytes {
+			return t, errUndecodable
+		}
+		t.end = next
+	}
+	return t, nil
+}
+
+// after returns the end of the frame that begins at p and has an entry of the seek table.
+func (p position) after(entry []byte) position {
+	return position{
+		stored:  p.stored + int64(binary.LittleEndian.Uint32(entry)),
+		decoded: p.decoded + int64(binary.LittleEndian.Uint32(entry[4:])),
+	}
+}
+
+// span returns the bounds of the frames that hold a decoded range.
+func (t *seekTable) span(offset, length int64) (from, to position) {
+	for entry := range slices.Chunk(t.entries, tableEntry) {
+		if to.decoded >= offset+length {
+			break
+		}
+		to = to.after(entry)
+		if to.decoded <= offset {
+			from = to
+		}
+	}
+	return from, to
+}
+
+// decompress returns a range of the decoded file.
+func (t *seekTable) decompress(read rangeReader, offset, length int64) (_ []byte, err error) {
+	if length > t.end.decoded-offset {
+		return nil, invalid.Errorf("address", "%d bytes from %d of %d", length, offset, t.end.decoded)
+	}
+
+	from, to := t.span(offset, length)
+	var frames []byte
+	if known := t.end.stored - int64(len(t.lastFrames)); from.stored >= known {
+		frames = t.lastFrames[from.stored-known : to.stored-known]
+	} else if frames, err = read(from.stored, to.stored-from.stored); err != nil {
 		return nil, err
 	}
 
-	f := &frameFile{file: file, starts: []int64{0}, current: -1}
-	end := int64(0)
-	for ; len(table) > 0; table = table[8:] {
-		end += int64(binary.LittleEndian.Uint32(table))
-		f.starts = append(f.starts, end)
-		f.size += int64(binary.LittleEndian.Uint32(table[4:]))
+	buffer := frameBuffers.Get().(*[2 * packFrameBytes]byte)
+	defer frameBuffers.Put(buffer)
+	content, err := frameDecoder().DecodeAll(frames, buffer[:0])
+	if err != nil || int64(len(content)) != to.decoded-from.decoded {
+		return nil, errUndecodable
 	}
-	if end > tableStart {
-		return nil, ErrCorrupt
+	return slices.Clone(content[offset-from.decoded:][:length]), nil
+}
+
+// frameFile decodes a local file at any offset. It is not safe for concurrent use.
+type frameFile struct {
+	read       rangeReader
+	table      seekTable
+	frameBytes int64
+	// frame is the one that was decoded last, which begins at the offset start.
+	frame []byte
+	start int64
+}
+
+func openFrames(file io.ReaderAt, size, frameBytes int64) (_ *frameFile, err error) {
+	f := &frameFile{frameBytes: frameBytes}
+	f.read = func(offset, length int64) ([]byte, error) {
+		offset, length = resolveRange(offset, length, size)
+		content := make([]byte, length)
+		_, err := io.ReadFull(io.NewSectionReader(file, offset, length), content)
+		return content, err
 	}
-	return f, nil
+
+	footer, err := f.read(atEnd, tableFooter)
+	if err != nil || len(footer) < tableFooter {
+		return nil, errors.Join(err, errUndecodable)
+	}
+	frames := int64(binary.LittleEndian.Uint32(footer))
+	f.table, err = readSeekTable(f.read, frameBytes, tableHeader+frames*tableEntry+tableFooter)
+	return f, err
 }
 
 // ReadAt implements [io.ReaderAt] for the decoded bytes.
-func (f *frameFile) ReadAt(p []byte, offset int64) (n int, _ error) {
+func (f *frameFile) ReadAt(p []byte, offset int64) (n int, err error) {
 	for n < len(p) {
-		if offset >= f.size {
+		if offset >= f.table.end.decoded {
 			return n, io.EOF
 		}
-		if err := f.decode(offset / frameBytes); err != nil {
-			return n, err
-		}
-		if offset%frameBytes >= int64(len(f.decoded)) {
-			return n, ErrCorrupt
+
+		if start := offset - offset%f.frameBytes; f.frame == nil || start != f.start {
+			f.start = start
+			f.frame, err = f.table.decompress(f.read, start, min(f.frameBytes, f.table.end.decoded-start))
+			if err != nil {
+				return n, err
+			}
 		}
 
-		copied := copy(p[n:], f.decoded[offset%frameBytes:])
+		copied := copy(p[n:], f.frame[offset-f.start:])
 		n += copied
 		offset += int64(copied)
 	}
 	return n, nil
-}
-
-func (f *frameFile) decode(frame int64) (err error) {
-	if frame == f.current {
-		return nil
-	}
-	if frame+1 >= int64(len(f.starts)) {
-		return ErrCorrupt
-	}
-
-	f.current = -1
-	stored := make([]byte, f.starts[frame+1]-f.starts[frame])
-	_, readErr := f.file.ReadAt(stored, f.starts[frame])
-	f.decoded, err = frameDecoder().DecodeAll(stored, f.decoded[:0])
-	if readErr != nil || err != nil {
-		return cmp.Or(readErr, errors.Join(ErrCorrupt, err))
-	}
-	f.current = frame
-	return nil
 }

@@ -45,12 +45,11 @@ const (
 // maxLine bounds a line of a manifest or address object.
 const maxLine = 1 << 12
 
-// minCompressedRows is the number of stored rows from which a manifest and its addresses are compressed (frames.go).
-const minCompressedRows = 4096
-
-// SetCompression makes the lake compress large manifests whenever isAllowed returns true (C25). Call it before any other
-// method.
-func (l *Lake) SetCompression(isAllowed func() bool) { l.mayCompress = isAllowed }
+// A manifest and its addresses are compressed from minCompressedRows stored rows on, in frames of manifestFrameBytes.
+const (
+	minCompressedRows  = 4096
+	manifestFrameBytes = 128 << 10
+)
 
 // WriteManifest stores a manifest and its address object. The returned manifest has the digest and size of its
 // uncompressed content. The samples must be sorted, have no duplicate (split, round,
@@ -107,7 +106,7 @@ func (l *Lake) putManifest(
 	// A draft with a crc also caches that checksum.
 	lines.crc = crc32.NewIEEE()
 	addressOut.crc = crc32.NewIEEE()
-	if storedRows >= minCompressedRows && l.mayCompress != nil && l.mayCompress() {
+	if storedRows >= minCompressedRows && l.compactPacks() {
 		lines.compressed = true
 		addressOut.compressed = true
 		write = compressing(write)
@@ -135,8 +134,8 @@ func (l *Lake) putManifest(
 // compressing returns a function that writes both objects compressed.
 func compressing(write func(lines, addressOut io.Writer) error) func(lines, addressOut io.Writer) error {
 	return func(lines, addressOut io.Writer) error {
-		lineFrames := &frameWriter{out: lines}
-		addressFrames := &frameWriter{out: addressOut}
+		lineFrames := &frameWriter{out: lines, frameBytes: manifestFrameBytes}
+		addressFrames := &frameWriter{out: addressOut, frameBytes: manifestFrameBytes}
 		if err := write(lineFrames, addressFrames); err != nil {
 			return err
 		}

@@ -72,12 +72,12 @@ func (s *search) inFile(key string, f *os.File, wanted []int) error {
 
 	s.file = f
 	if k, _ := ParseKey(key); k.Compressed {
-		frames, err := openFrames(f, size)
+		frames, err := openFrames(f, size, manifestFrameBytes)
 		if err != nil {
 			return err
 		}
 		s.file = frames
-		size = frames.size
+		size = frames.table.end.decoded
 	}
 	return s.between(0, size, wanted)
 }

@@ -238,7 +238,6 @@ func (p *process) runNode(ctx context.Context, o *Options, gates []gate.Gate) (e
 	}()
 
 	forwardPacks(store, node) // reads of a pack that an erasure has replaced go to its successor
-	store.SetCompression(func() bool { return node.EncodingVersion() >= state.CompressedManifests })
 
 	// A new cluster claims the lake. Any other node checks that the lake is its cluster's.
 	checkOwner := store.CheckOwner
@@ -282,20 +281,24 @@ func (p *process) serve(
 
 	// The gates are the quality checks of samples. The stage runs them on this node, and the pool adds the gate
 	// machines, which are remote processes that run gates.
+	compactPacks := func() bool { return node.EncodingVersion() >= state.CompactPacks }
+	store.SetCompactPacks(compactPacks)
 	stage := gate.New(gate.Options{
 		Lake:       store,
 		Gates:      gates,
+		Memory:     memory.gateMemory(),
 		References: gate.ServerReferences{Client: p.self},
 		LoadWait:   loadWait,
 	})
 	defer stage.Close()
 	pool := gatepool.New(gatepool.Options{
-		Stage:     stage,
-		Lake:      store,
-		Leader:    late,
-		Authorise: nameAuthoriser{}.Authorise,
-		Cluster:   node.Cluster(),
-		Logger:    o.Logger,
+		Stage:        stage,
+		Lake:         store,
+		Leader:       late,
+		CompactPacks: compactPacks,
+		Authorise:    nameAuthoriser{}.Authorise,
+		Cluster:      node.Cluster(),
+		Logger:       o.Logger,
 	})
 
 	// The coordinator. It takes many narrow interfaces, most of which the lake (store) or the view implements.

@@ -169,10 +169,11 @@ const (
 	Alerting = 11
 	// StoredIndex adds UpdateIndex, and the index of duplicates in snapshots.
 	StoredIndex = 11
-	// CompressedManifests adds manifests and address objects that are stored compressed.
-	CompressedManifests = 11
 	// DeferredDigests adds RecordDigest, and versions that are published without the digest of their manifest.
 	DeferredDigests = 11
+	// CompactPacks adds compressed packs, and packs that are named by their samples' digests. It also adds compressed
+	// manifests and address objects.
+	CompactPacks = 11
 
 	// LatestVersion is the latest version that this build supports.
 	LatestVersion = 11
@@ -357,7 +358,7 @@ func (c *Command) operationVersion() int {
 	case c.RecordDigest != nil:
 		return DeferredDigests
 	case c.Import != nil && isCompressed(&c.Import.Manifest):
-		return CompressedManifests
+		return CompactPacks
 	case c.RequestLabels != nil && c.RequestLabels.hasQueueFields(),
 		c.Import != nil && (c.Import.Lifetime != 0 || c.Import.AnswersOf != ""):
 		return QueueingLabels
@@ -634,7 +635,7 @@ func hasSignal(c loop.Component) bool { return c.Signal != "" }
 func (c *Publish) requiredVersion() int {
 	switch {
 	case isCompressed(&c.Manifest):
-		return CompressedManifests
+		return CompactPacks
 	case c.Base != 0 && c.Manifest.Key != "" && c.Manifest.Digest.IsZero():
 		return DeferredDigests
 	case c.Shared != nil:

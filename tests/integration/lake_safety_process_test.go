@@ -103,7 +103,7 @@ func TestCopiedDataDirectoryC18(t *testing.T) {
 // packsWith returns the packs that hold a text of importTexts.
 func packsWith(t *testing.T, lake, name string) (packs []string) {
 	noError(t, filepath.WalkDir(filepath.Join(lake, "packs"), func(path string, _ fs.DirEntry, err error) error {
-		if content, _ := os.ReadFile(path); bytes.Contains(content, []byte("the record of "+name)) {
+		if content, _ := os.ReadFile(path); bytes.Contains(unpacked(path, content), []byte("the record of "+name)) {
 			packs = append(packs, path)
 		}
 		return err
@@ -163,7 +163,7 @@ func TestDamagedPackIsSetAsideC35(t *testing.T) {
 			noError(t, os.Remove(pack))
 			truncated := strings.HasPrefix(damage, "truncated")
 			if truncated {
-				noError(t, os.WriteFile(pack, whole[:600], 0o600))
+				noError(t, os.WriteFile(pack, whole[:len(whole)/4], 0o600))
 			}
 
 			s.try("", 4, filepath.Base(pack), "lake", "gc")

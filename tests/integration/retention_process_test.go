@@ -37,7 +37,7 @@ func filesWith(t *testing.T, text string, dirs ...string) (found []string) {
 			if strings.HasSuffix(path, ".parquet") {
 				b = fmt.Append(b, (&checker{t: t}).readPart(path, b))
 			}
-			if bytes.Contains(b, []byte(text)) {
+			if bytes.Contains(unpacked(path, b), []byte(text)) {
 				found = append(found, path)
 			}
 			return nil
@@ -175,7 +175,7 @@ func erasePerson(s signals, lake string, nodes map[string]string) {
 	for pack := range strings.Lines(s.query("SELECT DISTINCT pack FROM shapes.samples")) {
 		b, err := os.ReadFile(filepath.Join(lake, strings.TrimSpace(pack)))
 		noError(t, err)
-		_, err = untar(b)
+		_, err = untar(unpacked(strings.TrimSpace(pack), b))
 		noError(t, err)
 	}
 	var was, now api.Dataset
