@@ -171,7 +171,7 @@ func TestDamageToACompressedPackNeverGivesWrongBytes(t *testing.T) {
 			offset, length = resolveRange(offset, min(length, 100), int64(len(damaged))) // so that frames are read too
 			return damaged[offset:][:length], nil
 		}
-		table, err := readSeekTable(read)
+		table, err := readSeekTable(read, packFrameBytes, maxTable)
 		if err != nil {
 			continue
 		}
