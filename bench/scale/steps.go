@@ -43,6 +43,12 @@ var scaleSteps = []scaleStep{
 			return errors.Join(r.checkCounts(ctx), r.checkPlanted(ctx))
 		},
 	},
+	{
+		name:      "gc",
+		operation: "`lake gc`, which deletes merged parts",
+		needs:     "generate",
+		do:        func(r *scaleRun, ctx context.Context) error { return r.cli(ctx, "lake", "gc") },
+	},
 	{name: "restart", operation: "restart and first query", needs: "generate", do: (*scaleRun).restart},
 	{
 		name:      "first-round",
