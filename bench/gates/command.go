@@ -35,6 +35,7 @@ var parts = []part{
 	{name: "decode", run: decode},
 	recallPart,
 	duplicatesPart,
+	indexPart,
 	{name: "conversations", run: runConversations},
 	{name: "alignment", run: runAlignment},
 	{name: "privacy", run: runPrivacy},

@@ -27,22 +27,17 @@ var duplicatesPart = part{
 	flags: []cli.Flag{
 		&cli.StringFlag{
 			Name:  "mnist-images",
-			Usage: "duplicates, alignment, privacy: MNIST's `FILE` train-images-idx3-ubyte.gz, with its labels beside it",
+			Usage: "duplicates, index, alignment, privacy: MNIST's `FILE` train-images-idx3-ubyte.gz, with its labels beside it",
 		},
 		&cli.StringFlag{
 			Name:  "fashion-images",
 			Usage: "duplicates, alignment, privacy: the same `FILE` of Fashion-MNIST",
 		},
 		&cli.StringFlag{Name: "banking77", Usage: "duplicates, conversations: banking77's `FILE` train.csv"},
-		&cli.IntFlag{
-			Name:  "fingerprints",
-			Usage: "duplicates: the `NUMBER` of fingerprints in the large index; 0 skips it",
-			Value: 10_000_000,
-		},
 	},
 }
 
-// runDuplicates measures recall beside other tools, false rejections at the size of a campaign, and a large index. Sets
+// runDuplicates measures recall beside other tools, and false rejections at the size of a campaign. Sets
 // whose files are not given are skipped.
 func runDuplicates(ctx context.Context, o *options) ([]Measure, error) {
 	g, err := loadDuplicates(ctx)
@@ -97,8 +92,7 @@ func runDuplicates(ctx context.Context, o *options) ([]Measure, error) {
 		}
 	}
 
-	large, err := largeIndex(ctx, o, sets)
-	return append(measures, large...), err
+	return measures, nil
 }
 
 // fingerprinter is the duplicates gate of a new campaign, with its default parameters.

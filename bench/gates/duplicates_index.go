@@ -1,19 +1,18 @@
 package gates
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"image"
-	"image/png"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"runtime"
 	"slices"
 	"syscall"
+
+	"github.com/urfave/cli/v2"
 
 	"hone/internal/lists"
 	"hone/loop"
@@ -21,55 +20,36 @@ import (
 	"hone/media/quality/fingerprint"
 )
 
+var indexPart = part{
+	name: "index",
+	run:  runIndex,
+	flags: []cli.Flag{
+		&cli.IntFlag{Name: "fingerprints", Usage: "index: the `NUMBER` of fingerprints; 0 skips it", Value: 10_000_000},
+	},
+}
+
 // blender makes any number of clustered fingerprints from real images. Each is that of a weighted mean of three images
 // of one class (mixup). The DCT is linear, so it blends their spectra. Blends are more alike than the images.
 type blender struct {
 	seed uint64
-	// sets holds spectra by set and class.
-	sets [][][]fingerprint.Spectrum
+	// classes holds spectra by class.
+	classes [][]fingerprint.Spectrum
 	// noise holds the spectra of Gaussian noise.
 	noise []fingerprint.Spectrum
 }
 
-// newBlender computes the spectra of the sets' images, and those of 1,000 images of noise.
-func newBlender(o *options, sets []realSet) (*blender, error) {
-	// The photo crops that duplicates.py wrote form a set with a single class.
-	photos, err := filepath.Glob(filepath.Join(o.dir, "photos", "kept-*.png"))
-	if err != nil {
-		return nil, err
-	}
-
-	crops := realSet{classes: make([]byte, len(photos))}
-	for _, file := range photos {
-		b, err := os.ReadFile(file)
-		if err != nil {
-			return nil, err
-		}
-		img, err := png.Decode(bytes.NewReader(b))
-		if err != nil {
-			return nil, err
-		}
-		crops.images = append(crops.images, img)
-	}
-
-	// Group each set's spectra by class. Sets without images are left out.
+// newBlender computes the spectra of the set's images, and those of 1,000 images of noise.
+func newBlender(o *options, set *realSet) *blender {
 	b := &blender{seed: o.seed}
-	for _, set := range append([]realSet{crops}, sets...) {
-		var classes [][]fingerprint.Spectrum
-		position := map[byte]int{}
-		for i, img := range set.images {
-			if _, known := position[set.classes[i]]; !known {
-				position[set.classes[i]] = len(classes)
-				classes = append(classes, nil)
-			}
-			spectrum, _ := fingerprint.SpectrumOf(img)
-			at := position[set.classes[i]]
-			classes[at] = append(classes[at], spectrum)
+	position := map[byte]int{}
+	for i, img := range set.images {
+		if _, known := position[set.classes[i]]; !known {
+			position[set.classes[i]] = len(b.classes)
+			b.classes = append(b.classes, nil)
 		}
-
-		if classes != nil {
-			b.sets = append(b.sets, classes)
-		}
+		spectrum, _ := fingerprint.SpectrumOf(img)
+		at := position[set.classes[i]]
+		b.classes[at] = append(b.classes[at], spectrum)
 	}
 
 	random := rand.New(rand.NewPCG(o.seed, 0))
@@ -81,14 +61,13 @@ func newBlender(o *options, sets []realSet) (*blender, error) {
 		spectrum, _ := fingerprint.SpectrumOf(img)
 		b.noise = append(b.noise, spectrum)
 	}
-	return b, nil
+	return b
 }
 
 // blend returns fingerprint n or, if noisy, that of a copy with noise whose standard deviation is 4 grey levels.
 func (b *blender) blend(n int, noisy bool) fingerprint.Fingerprint {
 	random := rand.New(rand.NewPCG(b.seed, uint64(n)))
-	set := b.sets[n%len(b.sets)]
-	class := set[random.IntN(len(set))]
+	class := b.classes[random.IntN(len(b.classes))]
 	var sum fingerprint.Spectrum
 	x := &class[random.IntN(len(class))]
 	y := &class[random.IntN(len(class))]
@@ -202,15 +181,18 @@ func (s *runSearcher) search(queries []fingerprint.Entry) (found, truncated int,
 	return found, truncated, nil
 }
 
-// largeIndex fills both kinds of index with blends, and measures them at a hundredth, a tenth and all of their size.
-func largeIndex(ctx context.Context, o *options, sets []realSet) ([]Measure, error) {
-	if o.flags.Int("fingerprints") <= 0 {
+// runIndex fills both kinds of index with blends, and measures them at a hundredth, a tenth and all of their size.
+func runIndex(ctx context.Context, o *options) ([]Measure, error) {
+	file := o.flags.String("mnist-images")
+	if file == "" || o.flags.Int("fingerprints") <= 0 {
+		fmt.Fprintln(o.log, "skipping the index: it needs --mnist-images and --fingerprints")
 		return nil, nil
 	}
-	b, err := newBlender(o, sets)
+	set, err := idxSet(file)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("--mnist-images: %w", err)
 	}
+	b := newBlender(o, &set)
 
 	runs := &runSearcher{dir: o.dir}
 	defer func() {
@@ -221,7 +203,7 @@ func largeIndex(ctx context.Context, o *options, sets []realSet) ([]Measure, err
 
 	ofRuns, runsErr := measureIndex(ctx, o, b, "runs", runs)
 	ofTries, triesErr := measureIndex(ctx, o, b, "tries", &trieSearcher{})
-	runtime.KeepAlive(sets) // the baseline heap size includes them
+	runtime.KeepAlive(set) // the baseline heap size includes it
 	return append(ofRuns, ofTries...), errors.Join(runsErr, triesErr)
 }
 
