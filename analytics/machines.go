@@ -119,12 +119,6 @@ var machineTables = []*sqlTable{&holdsTable, &gpusTable, &cardsView, &doubtfulVi
 // liveRows has the rows of the live tables that a query needs, as JSON by table name.
 type liveRows map[string]json.RawMessage
 
-// mayReadColumn reports whether a query names a column, or may select all columns of a table.
-func mayReadColumn(query string, words map[string]bool, column string) bool {
-	hasStar := strings.Contains(strings.ReplaceAll(strings.ToLower(query), "count(*)", ""), "*")
-	return words[column] || hasStar || words["columns"] || !words["select"]
-}
-
 // liveRowsFor returns the rows of the live tables that the query may read. The result is empty if it names none.
 func (v *View) liveRowsFor(ctx context.Context, s *statement, scope *Scope) (liveRows, error) {
 	isSeparator := func(r rune) bool { return r != '_' && (r < 'a' || r > 'z') }
@@ -148,8 +142,8 @@ func (v *View) liveRowsFor(ctx context.Context, s *statement, scope *Scope) (liv
 		err = errors.Join(err, marshalErr)
 	}
 
-	// Computing a missing digest is slow, so it is left to a query that can show one.
-	if words[datasetsTable.name] && v.o.CompleteDigests != nil && mayReadColumn(s.text, words, "manifest") {
+	// Computing a missing digest is slow, so it is left to a query that names the table.
+	if words[datasetsTable.name] && v.o.CompleteDigests != nil {
 		err = v.o.CompleteDigests(ctx)
 	}
 

@@ -65,7 +65,7 @@ func (s *store) completeSequence() uint64 {
 }
 
 // errDamaged means that a file must be rebuilt.
-var errDamaged = errors.New("the file is damaged, or of another format or cluster")
+var errDamaged = errors.New("the file is of another release or cluster, or is damaged")
 
 // openStore opens or creates the file. A file that fails to open, or has another format or cluster, is recreated, since
 // it holds only derived data; rebuildReason is then set.

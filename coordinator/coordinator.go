@@ -169,6 +169,8 @@ type Coordinator struct {
 	// hashing computes the digests of manifests, by key. damagedManifests has the campaigns for which that has failed.
 	hashing          singleflight.Group
 	damagedManifests sync.Map
+	// unrecordedDigests has the manifests that this node has hashed while it could not record that, by state.DatasetName.
+	unrecordedDigests sync.Map
 
 	// mu guards term and leaderChanged.
 	mu sync.Mutex

@@ -23,7 +23,7 @@ const hashTimePerRow = time.Microsecond
 var errDamagedManifest = errors.New("damaged manifest")
 
 // CompleteDigest gives v the digest and size of its manifest, if it lacks them. The leader computes them once, even if
-// the caller gives up meanwhile, and records them. Another node computes them each time.
+// the caller gives up meanwhile, and records them. Another node keeps its result in memory.
 func (c *Coordinator) CompleteDigest(ctx context.Context, v *state.DatasetVersion) error {
 	if !v.AwaitsDigest() {
 		return nil
@@ -47,6 +47,10 @@ func (c *Coordinator) computeDigest(ctx context.Context, v *state.DatasetVersion
 		return current.Manifest, nil
 	}
 
+	if known, ok := c.unrecordedDigests.Load(state.DatasetName{Name: v.Name, Version: v.Version}); ok {
+		return c.recordDigest(v, known.(loop.Object)), nil
+	}
+
 	manifest, isIntact, err := c.options.Parts.(DeltaWriter).HashManifest(ctx, v.Manifest, v.Addresses.Key)
 	if err != nil {
 		return manifest, err
@@ -57,15 +61,33 @@ func (c *Coordinator) computeDigest(ctx context.Context, v *state.DatasetVersion
 			"the manifest of %[1]s@%[2]d is missing or damaged; restore the lake's folder manifests, "+
 				"or run: hone dataset publish NAME --from %[1]s@%[2]d", v.Name, v.Version))
 	}
+	return c.recordDigest(v, manifest), nil
+}
 
-	// The result is right even if it cannot be recorded.
-	if t, err := c.currentTerm(); err == nil {
+// recordDigest records a version's hashed manifest in the state or, if it cannot, in memory. It returns the manifest.
+func (c *Coordinator) recordDigest(v *state.DatasetVersion, manifest loop.Object) loop.Object {
+	t, err := c.currentTerm()
+	if err == nil {
 		command := &state.RecordDigest{Name: v.Name, Version: v.Version, Manifest: manifest}
-		if _, err := c.node.Propose(t.ctx, state.Command{RecordDigest: command}); err != nil {
-			c.log.Debug("the digest of a manifest was not recorded", "dataset", v.Name, "error", err)
+		_, err = c.node.Propose(t.ctx, state.Command{RecordDigest: command})
+	}
+	if err != nil {
+		c.unrecordedDigests.Store(state.DatasetName{Name: v.Name, Version: v.Version}, manifest)
+	}
+	return manifest
+}
+
+// AddUnrecordedDigests completes the records of versions whose digests only this node knows.
+func (c *Coordinator) AddUnrecordedDigests(records []loop.DatasetRecord) {
+	for i := range records {
+		r := &records[i]
+		if r.Manifest != "" {
+			continue
+		}
+		if known, ok := c.unrecordedDigests.Load(state.DatasetName{Name: r.Dataset, Version: r.Version}); ok {
+			r.Manifest = known.(loop.Object).Digest.String()
 		}
 	}
-	return manifest, nil
 }
 
 // CompleteDigests calls CompleteDigest for each version. It skips damaged ones, so that the others can still be listed.

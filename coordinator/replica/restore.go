@@ -187,6 +187,10 @@ func installRestored(ctx context.Context, restored *state.State, name, dir, fina
 func checkLakeComplete(ctx context.Context, s *state.State, lake Lake) error {
 	missing := make(map[string]map[string]bool) // keys by kind
 	for key := range s.Referenced() {
+		if strings.HasSuffix(key, ".run") { // the next check for duplicates rebuilds the index (C28)
+			continue
+		}
+
 		kind, _, _ := strings.Cut(key, "/")
 		if missing[kind] == nil {
 			missing[kind] = make(map[string]bool)

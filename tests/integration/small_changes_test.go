@@ -85,7 +85,8 @@ func (d *deferring) replace(command string, version int) {
 	d.t.Helper()
 	d.expect(command, 0)
 	d.await(fmt.Sprint("revision ", version), func() bool {
-		return d.query("SELECT count(*) FROM datasets WHERE dataset = 'c.revised'") == fmt.Sprint(version)
+		original, _ := d.client.Dataset(d.ctx, "c", 1)
+		return original.Revised == fmt.Sprint("c.revised@", version)
 	})
 }
 
@@ -130,7 +131,7 @@ func TestADeferredDigestIsThatOfTheManifestWhoeverAsksFirstC26(t *testing.T) {
 			return listed[version-1].Manifest.String()
 		},
 		func(version int) string {
-			return d.query("SELECT manifest FROM datasets WHERE dataset = 'c.revised' AND version = %d", version)
+			return d.query("SELECT to_json(d)->>'manifest' FROM datasets d WHERE dataset = 'c.revised' AND version = %d", version)
 		},
 		func(version int) string { return d.downloadedDigest("c.revised", version).String() },
 	}
@@ -158,7 +159,7 @@ func TestTheVersionAfterADamagedOneIsWrittenInFullC26(t *testing.T) {
 
 	d.reject(0, 1)
 	d.try("", 4, "missing or damaged", "dataset", "show", "c.revised@1")
-	d.expect("dataset list", 0, "c.revised")
+	d.expect("dataset list --output json", 0, "its manifest is missing or damaged")
 	d.expect("dataset publish copy --from c.revised@1", 0)
 	d.expect("dataset verify copy@1", 0)
 
@@ -186,6 +187,25 @@ func TestTheIndexOfDuplicatesIsRebuiltOnlyAfterDamageC28(t *testing.T) {
 	d.reject(1, 2)
 	if log := d.log.take(); !strings.Contains(log, "index_rebuilt=true") {
 		t.Errorf("after damage, the server has logged:\n%s", log)
+	}
+}
+
+// C28, C38
+func TestASnapshotIsRestoredWithoutItsIndexOfDuplicatesC28(t *testing.T) {
+	d := newDeferring(t)
+	d.expect("lake gc", 0)
+	snapshot := filepath.Join(t.TempDir(), "cluster.snapshot")
+	d.expect("cluster snapshot --to "+snapshot, 0)
+	d.stopServer()
+	for _, path := range d.objects(".run") {
+		if err := os.Remove(path); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	lake := filepath.Join(d.data("server"), "lake")
+	if code, _, stderr := hone(t, "", "cluster", "restore", snapshot, "--data", d.data("restored"), "--lake", lake); code != 0 {
+		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
 

@@ -172,6 +172,9 @@ func advisory(d *state.DatasetVersion) string {
 		all = append(all, samplesWere(e.Rows.Count())+" erased: "+e.Reason)
 	}
 
+	if d.AwaitsDigest() { // a list has tried to compute it
+		all = append(all, "its manifest is missing or damaged")
+	}
 	if r := d.Retired; r != nil {
 		all = append(all, "it is retired"+humanize.Optional(" by %s", r.Author)+humanize.Optional(": %s", r.Reason))
 	}
