@@ -20,6 +20,7 @@ import hone
 from servers import Server
 
 Image = pytest.importorskip("PIL.Image")
+pyarrow = pytest.importorskip("pyarrow")
 
 CLASSES = ["bolt", "nut"]
 TIMEOUT = 60
@@ -96,7 +97,8 @@ def queue_items(site: Server) -> list[dict[str, Any]]:
 def copies_in_lake(site: Server, content: bytes) -> int:
     site.hone("lake", "gc", "--replace-snapshots")
     files = (site.directory / "data" / "lake").rglob("*")
-    return sum(file.read_bytes().count(content) for file in files if file.is_file())
+    streams = (pyarrow.input_stream(file) for file in files if file.is_file())  # decompresses a .zst
+    return sum(stream.read().count(content) for stream in streams)
 
 
 def test_people_answer_one_queue_and_later_jobs_train_on_the_answers(site, tmp_path):

@@ -48,7 +48,6 @@ func (l *lockedText) take() string {
 
 // newDeferring runs campaign c to its end. It has the gate duplicates.
 func newDeferring(t *testing.T) *deferring {
-	long.Medium(t)
 	t.Parallel()
 	d := &deferring{signals: signals{newCrew(t, patient(t))}}
 	d.startServer()
@@ -120,6 +119,7 @@ func (d *deferring) downloadedDigest(name string, version int) loop.Digest {
 
 // C26: each interface is the first to ask for the digest of one version.
 func TestADeferredDigestIsThatOfTheManifestWhoeverAsksFirstC26(t *testing.T) {
+	long.Medium(t)
 	d := newDeferring(t)
 	ways := []func(version int) string{
 		func(version int) string {
@@ -148,6 +148,7 @@ func TestADeferredDigestIsThatOfTheManifestWhoeverAsksFirstC26(t *testing.T) {
 
 // C26: publishing reads no row of the base, so only the digest finds the damage. Later versions do not depend on it.
 func TestTheVersionAfterADamagedOneIsWrittenInFullC26(t *testing.T) {
+	long.Medium(t)
 	d := newDeferring(t)
 	for _, path := range d.objects(".ndjson") {
 		content, _ := os.ReadFile(path)
@@ -169,6 +170,7 @@ func TestTheVersionAfterADamagedOneIsWrittenInFullC26(t *testing.T) {
 
 // C28
 func TestTheIndexOfDuplicatesIsRebuiltOnlyAfterDamageC28(t *testing.T) {
+	long.Medium(t)
 	d := newDeferring(t)
 	d.expect("lake gc", 0)
 	d.stopServer()
@@ -192,6 +194,7 @@ func TestTheIndexOfDuplicatesIsRebuiltOnlyAfterDamageC28(t *testing.T) {
 
 // C28, C38
 func TestASnapshotIsRestoredWithoutItsIndexOfDuplicatesC28(t *testing.T) {
+	long.Medium(t)
 	d := newDeferring(t)
 	d.expect("lake gc", 0)
 	snapshot := filepath.Join(t.TempDir(), "cluster.snapshot")
@@ -211,6 +214,7 @@ func TestASnapshotIsRestoredWithoutItsIndexOfDuplicatesC28(t *testing.T) {
 
 // C35: the index has a prefix of each sample's digest, as a little-endian number.
 func TestAPurgeRemovesAnErasedSampleFromTheIndexOfDuplicatesC35(t *testing.T) {
+	long.Medium(t)
 	d := newDeferring(t)
 	digest, _ := loop.ParseDigest(d.query("SELECT min(digest) FROM shapes.samples WHERE split = 'train'"))
 	prefix := string([]byte{digest[7], digest[6], digest[5], digest[4], digest[3], digest[2], digest[1], digest[0]})
