@@ -197,7 +197,7 @@ func runIndex(ctx context.Context, o *options) ([]Measure, error) {
 	runs := &runSearcher{dir: o.dir}
 	defer func() {
 		for _, file := range runs.files {
-			file.Close()
+			_ = file.Close() // it is deleted already
 		}
 	}()
 

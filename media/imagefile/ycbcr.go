@@ -21,7 +21,7 @@ func ChromaShift(img *image.YCbCr) image.Point {
 }
 
 // The factors by which JFIF converts luma, and chroma minus 128, to colours. Shifting a sum by 8 bits and clipping it
-// gives the 16-bit value of package color.
+// gives the 16-bit value of the standard library.
 const (
 	lumaFactor = 0x10101
 	redPerCr   = 91881
