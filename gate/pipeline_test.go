@@ -120,14 +120,14 @@ func TestVerdictsDoNotDependOnTheMemory(t *testing.T) {
 
 // C16
 func TestALateFaultFailsAWholeLargeDeliveryAndFreesItsMemory(t *testing.T) {
-	for want, spoil := range map[string]func(*memoryLake, *loop.Delivery){
+	for want, corrupt := range map[string]func(*memoryLake, *loop.Delivery){
 		"digest":        func(_ *memoryLake, d *loop.Delivery) { d.Samples[140].Digest[0]++ },
 		errFull.Error(): func(l *memoryLake, _ *loop.Delivery) { l.full = 2 },
 	} {
 		lake := newMemoryLake()
 		stage := New(Options{Lake: lake, Memory: smallMemory})
 		delivery := deliver(t, lake, unitOf(loop.Train, 0, 0, 150), members(t))
-		spoil(lake, &delivery)
+		corrupt(lake, &delivery)
 
 		j := judgeAll(t, stage, lookupOf(world(t), "format"), delivery)[0]
 

@@ -693,7 +693,7 @@ func TestImport(t *testing.T) {
 		}
 	}
 
-	for name, spoil := range map[string]func(d *loop.Delivery){
+	for name, corrupt := range map[string]func(d *loop.Delivery){
 		"another digest": func(d *loop.Delivery) { d.Samples[3].Digest[0]++ },
 		"a gap":          func(d *loop.Delivery) { d.Samples[3].Offset += 512; d.Samples[3].Length -= 512 },
 		"too long":       func(d *loop.Delivery) { d.Samples[6].Length += 512 },
@@ -702,7 +702,7 @@ func TestImport(t *testing.T) {
 		"another name":   func(d *loop.Delivery) { s.staged["w1/"+u.ID()+"/"+loop.Bundle][1]++ },
 	} {
 		d := staged()
-		spoil(&d)
+		corrupt(&d)
 		if j, err := st.Import(context.Background(), 5, d); err == nil {
 			t.Errorf("%s: it was taken: %+v", name, j.Samples)
 		}

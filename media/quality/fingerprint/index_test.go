@@ -62,7 +62,7 @@ func TestSearchAgreesWithBruteForce(t *testing.T) {
 	}
 }
 
-// C28: a new leader adds the kept samples in another order, and must get the same results, also where searches are
+// C28: adding the same fingerprints in another order gives the same results, also where searches are
 // truncated.
 func TestSearchIgnoresTheOrderOfInsertionC28(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
