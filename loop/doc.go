@@ -35,7 +35,7 @@
 //   - [hone/loop/space]: factors, the target distribution and its drift; rounds, and sampling from them
 //   - [hone/loop/evidence]: aggregated outcomes, failure rates and slice discovery
 //   - [hone/loop/ranges]: the ranges and shares to which a tilt has moved the factors
-//   - [hone/loop/focusing]: the objectives reward and tail
+//   - [hone/loop/outcomemodel]: the objectives reward and tail
 //   - [hone/loop/tilting]: the steps by which sample scores move a tilt
 //   - [hone/loop/drifting]: the rule of weeks, which tells drift from daily swings
 //   - [hone/loop/spacechange]: the differences between two versions of a space

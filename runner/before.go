@@ -15,12 +15,12 @@ import (
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/loop/arms"
-	"hone/runner/before"
-	"hone/runner/overlap"
+	"hone/runner/generation/embedded"
+	"hone/runner/generation/request"
 	"hone/runner/project"
-	"hone/runner/request"
-	"hone/runner/services"
-	"hone/runner/trainer"
+	"hone/runner/training/checks"
+	"hone/runner/training/trainer"
+	"hone/runner/userdata/baseline"
 )
 
 // This file connects the key before with a run.
@@ -30,7 +30,7 @@ func (r *run) openBefore(ctx context.Context) (err error) {
 	if r.Before == "" {
 		return nil
 	}
-	r.before = &before.Data{Follower: &r.follower}
+	r.before = &baseline.Data{Follower: &r.follower}
 	r.trainer.DatasetOf = r.before.DatasetOf
 
 	if dir := r.BeforeFolder(); dir != "" {
@@ -41,7 +41,7 @@ func (r *run) openBefore(ctx context.Context) (err error) {
 		return nil
 	}
 
-	r.before.Worker = &services.Worker{
+	r.before.Worker = &embedded.Worker{
 		Project: r.Project,
 		Client:  r.client,
 		PassEnv: r.passEnv,
@@ -86,7 +86,7 @@ func (r *run) readBeforeFolder(ctx context.Context, dir string) (*labelled.Set, 
 		r.Notef("Hone's arm has %s. %s", humanize.Count(size, "sample"), remedy)
 	}
 
-	err = overlap.RefuseTestImages(ctx, r.Project, r.sources.TrainingPaths(), set.Paths(), r.WarnNow)
+	err = checks.RefuseTestImages(ctx, r.Project, r.sources.TrainingPaths(), set.Paths(), r.WarnNow)
 	return set, cmp.Or(err, r.tests.CheckRows(ctx, set))
 }
 

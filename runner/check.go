@@ -13,11 +13,11 @@ import (
 	"hone/internal/activity"
 	"hone/internal/rescue"
 	"hone/loop/arms"
-	"hone/runner/campaigns"
-	"hone/runner/history"
-	"hone/runner/preview"
+	"hone/runner/console"
+	"hone/runner/generation/campaigns"
+	"hone/runner/generation/embedded"
 	"hone/runner/project"
-	"hone/runner/services"
+	"hone/runner/project/history"
 )
 
 // This file implements --check. It takes the steps of a run with one small campaign, on a temporary server. So it needs
@@ -69,7 +69,7 @@ func (r *run) runCheck(ctx context.Context, show func(*CheckResult) error) (err 
 		return err
 	}
 
-	result.Samples = append([]preview.Sample{}, r.preview.Samples()...)
+	result.Samples = append([]console.Sample{}, r.preview.Samples()...)
 	result.Warnings = append([]string{}, r.Warnings()...)
 	return show(result)
 }
@@ -172,7 +172,7 @@ func (r *run) tryTrainer(ctx context.Context) ([]SetResult, error) {
 	job.Slot = "0"
 
 	// Watching also announces a job's requests for labels.
-	stopWatching := services.Background(ctx, "campaign", r.fail, func(ctx context.Context) error {
+	stopWatching := embedded.Background(ctx, "campaign", r.fail, func(ctx context.Context) error {
 		return r.follower.Watch(ctx, job.Campaign, func(*api.Campaign) (bool, error) { return false, nil })
 	})
 	defer stopWatching()

@@ -10,7 +10,7 @@ import (
 	"hone/loop"
 	"hone/loop/aggregate"
 	"hone/loop/space"
-	"hone/runner/preview"
+	"hone/runner/console"
 	"hone/runner/project"
 )
 
@@ -23,7 +23,7 @@ type CheckResult struct {
 	// Files says which files a run would send to a fleet, and which would stay.
 	Files []project.FileGroup `json:"files,omitempty"`
 	// Samples are the first of those that were generated.
-	Samples   []preview.Sample `json:"samples"`
+	Samples   []console.Sample `json:"samples"`
 	Generated int64            `json:"generated_samples"`
 	Results   []SetResult      `json:"results"`
 	Warnings  []string         `json:"warnings"`

@@ -11,8 +11,8 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/runner/campaigns"
-	"hone/runner/history"
+	"hone/runner/generation/campaigns"
+	"hone/runner/project/history"
 )
 
 // This file lets several copies of a project, and other projects of the same name, share a server.

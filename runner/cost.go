@@ -10,9 +10,9 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/runner/like"
-	"hone/runner/request"
-	"hone/runner/reuse"
+	"hone/runner/generation/request"
+	"hone/runner/generation/reuse"
+	"hone/runner/userdata/photos"
 )
 
 // This file tells the user what a run will need, and what it has used.
@@ -59,7 +59,7 @@ func (c *Cost) String() string {
 
 // totalCost returns what the run's campaigns have used so far, in all executions.
 func (r *run) totalCost(ctx context.Context) (total Cost, _ error) {
-	names := append(r.campaigns.Names(r.seeds), like.RendersName(r.BaseCampaign.Space, r.entry.Suffix))
+	names := append(r.campaigns.Names(r.seeds), photos.RendersName(r.BaseCampaign.Space, r.entry.Suffix))
 	for _, name := range append(names, reuse.CheckNames(r.entry.Suffix)...) {
 		c, found, err := r.campaigns.Find(ctx, name)
 		if err != nil && !request.IsGone(err) {
@@ -128,7 +128,7 @@ func (r *run) printPlan(ctx context.Context) error {
 	}
 	if r.needsCameraFit() {
 		campaign := r.campaigns.FirstCampaign()
-		samples += like.RenderCount(&campaign)
+		samples += photos.RenderCount(&campaign)
 	}
 
 	plan := humanize.Thousands(samples) + " samples"

@@ -13,30 +13,12 @@
 //
 // # Subpackages
 //
-//   - project: the project's files, and their edits; a worker may import it, so it needs neither cgo nor the server
-//   - history: the name under which each version of those files has run
-//   - services: the server, the worker and the generator program
-//   - fleet: sending the generator to a shared server
-//   - serving: offering it there, for hone work
-//   - campaigns: the documents of the arms, their campaigns on the server, and their progress
-//   - trainer: calling the training command, and posting its results
-//   - before: the data that the team had before, as the control and in place of the samples that explore
-//   - reuse: the cache of generated samples
-//   - jobqueue: the order and the slots of the trainings
-//   - overlap: test examples that are not held out
-//   - labelcheck: labels that are missing or that repeat
-//   - textrows: the texts of rows, for those two
-//   - preview: printing the first samples
-//   - realimages: the labelled real images on the experiment's page
-//   - asking: choosing photographs for the key labels, and waiting for the answers
-//   - pace: the generator's throughput
-//   - console: messages and warnings
-//
-// hone make shares three more:
-//
-//   - request: a campaign without a training job
-//   - like: photographs that steer, and the camera
-//   - results: the files of the fitted space and of labels
+//   - project: the project's files, their history, and drafts; a worker may import it, so it needs neither cgo nor the
+//     server
+//   - userdata: the user's photographs, labels and earlier data
+//   - generation: the server, the workers and the campaigns that produce the samples; hone make shares it
+//   - training: the training command, and the checks of its data
+//   - console: what all of these print
 //
 // # State
 //

@@ -14,10 +14,10 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
-	"hone/runner/like"
-	"hone/runner/trainer"
-	"hone/server/comparison"
+	"hone/runner/training/trainer"
+	"hone/runner/userdata/photos"
 	"hone/server/experiments"
+	"hone/verdicts"
 )
 
 // experimentRecord keeps the server's record of a run up to date, and fetches its verdicts.
@@ -52,7 +52,7 @@ func (r *run) describeTraining() api.ExperimentTraining {
 		training.Before = "folder"
 	}
 	if r.Before != "" && r.Camera.Enabled {
-		training.CameraRenders = like.RenderCount(new(r.campaigns.FirstCampaign()))
+		training.CameraRenders = photos.RenderCount(new(r.campaigns.FirstCampaign()))
 	}
 	return training
 }
@@ -235,7 +235,7 @@ func (e *experimentRecord) abandon(ctx context.Context, isInterrupted bool) {
 }
 
 // verdicts returns the verdict on each arm after the control, over the run's seeds or over all finished ones.
-func (e *experimentRecord) verdicts(ctx context.Context, allSeeds bool) (verdicts []api.Verdict, _ error) {
+func (e *experimentRecord) verdicts(ctx context.Context, allSeeds bool) (all []api.Verdict, _ error) {
 	if e.stopHeartbeats == nil {
 		return e.compareOnOlderServer(ctx)
 	}
@@ -249,26 +249,26 @@ func (e *experimentRecord) verdicts(ctx context.Context, allSeeds bool) (verdict
 		if err != nil {
 			return nil, err
 		}
-		verdicts = append(verdicts, verdict)
+		all = append(all, verdict)
 	}
-	return verdicts, nil
+	return all, nil
 }
 
 func (e *experimentRecord) compareOnOlderServer(ctx context.Context) ([]api.Verdict, error) {
-	pairs := lists.Tabulate(e.plan.Seeds, func(seed int) comparison.Pair { return e.pair(arms.Hone, seed) })
-	result, err := comparison.Campaigns(ctx, e.client, pairs, "")
+	pairs := lists.Tabulate(e.plan.Seeds, func(seed int) verdicts.Pair { return e.pair(arms.Hone, seed) })
+	result, err := verdicts.Campaigns(ctx, e.client, pairs, "")
 	if err == nil {
 		err = result.Explain(ctx)
 	}
 
-	verdict := result.Verdict(comparison.ArmTitle(arms.Hone), arms.Control)
+	verdict := result.Verdict(verdicts.ArmTitle(arms.Hone), arms.Control)
 	verdict.Outlook = result.Outlook()
 	return []api.Verdict{verdict}, err
 }
 
 // pair returns an arm's campaign for a seed, and its control.
-func (e *experimentRecord) pair(arm string, seed int) comparison.Pair {
-	return comparison.Pair{
+func (e *experimentRecord) pair(arm string, seed int) verdicts.Pair {
+	return verdicts.Pair{
 		Campaign: arms.Campaign(e.plan.Experiment, arm, seed),
 		Control:  arms.Campaign(e.plan.Experiment, e.plan.Arms[0], seed),
 	}

@@ -7,14 +7,14 @@ import (
 	"hone/api"
 	"hone/internal/wait"
 	"hone/loop"
-	"hone/runner/preview"
+	"hone/runner/console"
 )
 
-func (r *run) newPreview() *preview.Printer {
+func (r *run) newPreview() *console.Preview {
 	if r.Script.Format == "yolo" || r.Script.Format == "coco" { // only the objects have classes
-		return &preview.Printer{Masks: r.Masks.MaskMeaning, Notef: r.Notef}
+		return &console.Preview{Masks: r.Masks.MaskMeaning, Notef: r.Notef}
 	}
-	return &preview.Printer{ClassFactor: r.ClassFactor(), Masks: r.Masks.MaskMeaning, Notef: r.Notef}
+	return &console.Preview{ClassFactor: r.ClassFactor(), Masks: r.Masks.MaskMeaning, Notef: r.Notef}
 }
 
 // watchFirstSamples prints the first samples of a campaign that the built-in generator or a fleet generates. Those of
@@ -42,7 +42,7 @@ func (r *run) watchFirstSamples(ctx context.Context, campaign string) (stop func
 
 // fetchFirstSamples ignores errors: the run notices an outage by itself.
 func (r *run) fetchFirstSamples(ctx context.Context, campaign string) {
-	list, _ := r.client.ListSamples(ctx, campaign, api.SampleFilter{Limit: preview.Count})
+	list, _ := r.client.ListSamples(ctx, campaign, api.SampleFilter{Limit: console.PreviewCount})
 	for _, listed := range list.Samples {
 		scenario := api.Described{Scenario: map[string]any{}}
 		for factor, level := range listed.Levels {

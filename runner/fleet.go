@@ -9,15 +9,15 @@ import (
 	"hone/api/code"
 	"hone/internal/humanize"
 	"hone/loop"
-	"hone/runner/fleet"
+	"hone/runner/generation/codesend"
+	"hone/runner/generation/embedded"
 	"hone/runner/project"
-	"hone/runner/services"
 )
 
 // joinFleet gives the generator to the workers of a shared server, and follows them until stop is called. It returns
 // errOutdated if the campaigns began with other files.
-func (r *run) joinFleet(ctx context.Context) (_ *fleet.Session, stop func(), _ error) {
-	session := &fleet.Session{Project: r.Project, Console: r.Console, Client: r.client}
+func (r *run) joinFleet(ctx context.Context) (_ *codesend.Session, stop func(), _ error) {
+	session := &codesend.Session{Project: r.Project, Console: r.Console, Client: r.client}
 	stop = func() {}
 	if r.isEmbedded() || r.Generator == "" {
 		return session, stop, nil
@@ -48,7 +48,7 @@ func (r *run) joinFleet(ctx context.Context) (_ *fleet.Session, stop func(), _ e
 	}
 
 	r.campaigns.PinnedGenerator = session.Identity + humanize.Optional("@%s", r.BaseCampaign.GeneratorVersion)
-	stopFollowing := services.Background(ctx, "fleet", r.fail, session.Follow)
+	stopFollowing := embedded.Background(ctx, "fleet", r.fail, session.Follow)
 	return session, func() {
 		stopFollowing()
 		r.lacksWorkers = session.IsAbandoned()
@@ -58,7 +58,7 @@ func (r *run) joinFleet(ctx context.Context) (_ *fleet.Session, stop func(), _ e
 }
 
 // continueIdentity keeps the generator of an experiment that has begun. With --resume, its further seeds may have another.
-func (r *run) continueIdentity(ctx context.Context, session *fleet.Session, begun string) error {
+func (r *run) continueIdentity(ctx context.Context, session *codesend.Session, begun string) error {
 	edited, err := session.Continue(ctx, begun)
 	if err != nil || edited == "" {
 		return err

@@ -15,11 +15,11 @@ import (
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/loop/arms"
+	"hone/report"
+	"hone/runner/generation/embedded"
+	"hone/runner/generation/results"
 	"hone/runner/project"
-	"hone/runner/results"
-	"hone/runner/services"
-	"hone/server/comparison"
-	"hone/server/report"
+	"hone/verdicts"
 )
 
 // This file fills the folder that a run keeps. It is that of Hone's first campaign, and so already has the fitted space
@@ -94,7 +94,7 @@ func (r *run) addCommands(result *Result) {
 	}
 
 	dataset := result.Dataset
-	isWorse := result.Verdict != nil && result.Conclusion == comparison.Worse
+	isWorse := result.Verdict != nil && result.Conclusion == verdicts.Worse
 	if isWorse && result.Before != nil {
 		dataset = result.Before.Dataset
 	} else if isWorse {
@@ -103,12 +103,12 @@ func (r *run) addCommands(result *Result) {
 	result.ExportCommand = prefix + "hone dataset export " + dataset + format + " --to " + dir + "/samples"
 
 	// Under --keep the project's server stays up, and other commands find it only at the default address.
-	isElsewhere := r.keep && r.serverURL != "http://"+services.DefaultAddress
+	isElsewhere := r.keep && r.serverURL != "http://"+embedded.DefaultAddress
 	if !r.isEmbedded() || isElsewhere {
 		result.ExportCommand += " --server " + humanize.ShellQuote(cmp.Or(r.remoteURL, r.serverURL))
 	}
 
-	isBetter := func(v api.Verdict) bool { return v.Conclusion == comparison.Better && v.Arm != arms.LabelsAlone }
+	isBetter := func(v api.Verdict) bool { return v.Conclusion == verdicts.Better && v.Arm != arms.LabelsAlone }
 	isServerTooOld := r.record != nil && r.record.terms == nil
 	if isServerTooOld || (isWorse && !slices.ContainsFunc(result.FurtherArms, isBetter)) {
 		return

@@ -14,15 +14,15 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
-	"hone/runner/overlap"
 	"hone/runner/project"
+	"hone/runner/training/checks"
 )
 
 // readKnownExamples fills in r.known, and warns before any training if the test examples steer.
 func (r *run) readKnownExamples(ctx context.Context) {
 	defer activity.Begin("Reading the real examples, to tell whether the tests are held out")()
 
-	r.known = overlap.NewChecker(r.tests, r.client, r.Notef)
+	r.known = checks.NewChecker(r.tests, r.client, r.Notef)
 	sets := lists.SortedKeys(r.Script.Sets())
 	if r.IsScript && lists.Count(sets, r.known.ReadsSteeringResults) == len(sets) {
 		r.Notef("Warning: the verdict will be undecided, because the campaign learns from all results under outcomes " +
@@ -93,7 +93,7 @@ func (s *schedule) describeModel(ctx context.Context, j project.Job) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if errors.Is(err, overlap.ErrTrainsOnTest) {
+	if errors.Is(err, checks.ErrTrainsOnTest) {
 		return fmt.Errorf("labels: %w", err)
 	}
 
@@ -119,7 +119,7 @@ func (s *schedule) overlappingSets(ctx context.Context, model api.Model) ([]stri
 	query := func(schema string) string {
 		return queries.Text("tested_examples", schema, model.ModelLine, model.Version)
 	}
-	examples, err := queryRows[overlap.Example](ctx, s.client, s.BaseCampaign.Space, model.Sequence, query)
+	examples, err := queryRows[checks.Example](ctx, s.client, s.BaseCampaign.Space, model.Sequence, query)
 	if err != nil {
 		return nil, err
 	}

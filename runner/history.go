@@ -10,12 +10,12 @@ import (
 	"hone/api"
 	"hone/internal/activity"
 	"hone/internal/humanize"
-	"hone/runner/history"
+	"hone/runner/generation/embedded"
+	"hone/runner/generation/reuse"
 	"hone/runner/project"
-	"hone/runner/realimages"
-	"hone/runner/reuse"
-	"hone/runner/services"
-	"hone/runner/trainer"
+	"hone/runner/project/history"
+	"hone/runner/training/trainer"
+	"hone/runner/userdata/realimages"
 )
 
 // chooseEntry finds or adds the run's entry in the history.
@@ -48,7 +48,7 @@ func (r *run) chooseEntry(ctx context.Context) error {
 		if err := r.pausePrevious(ctx); err != nil {
 			return err
 		}
-		if err := os.RemoveAll(services.WorkerDir); err != nil { // it may hold undelivered samples of the other sources
+		if err := os.RemoveAll(embedded.WorkerDir); err != nil { // it may hold undelivered samples of the other sources
 			return err
 		}
 		if err := r.setUp(ctx); err != nil { // also after an edit was undone: the setup's files must be this version's
@@ -100,7 +100,7 @@ func serverHasNoWork(ctx context.Context, client *api.Client) bool {
 
 // discardState undoes a project's first run, so that the next is free to change any document under the same names.
 func discardState() error {
-	return errors.Join(os.RemoveAll(services.ServerDir), os.RemoveAll(services.WorkerDir), os.RemoveAll(history.File),
+	return errors.Join(os.RemoveAll(embedded.ServerDir), os.RemoveAll(embedded.WorkerDir), os.RemoveAll(history.File),
 		os.RemoveAll(reuse.Dir), os.RemoveAll(realimages.Dir))
 }
 

@@ -8,9 +8,9 @@ import (
 	"hone/dataio/export"
 	"hone/dataio/realdata"
 	"hone/loop"
+	"hone/runner/generation/embedded"
+	"hone/runner/generation/request"
 	"hone/runner/project"
-	"hone/runner/request"
-	"hone/runner/services"
 )
 
 // IsProject reports whether the working directory is meant as a project. Its documents may still be invalid.
@@ -21,7 +21,7 @@ func IsProject() bool { return project.IsIn(".") }
 func serve(ctx context.Context, options Options, from string, action func(context.Context, *run) error) error {
 	r := newRun(options)
 	r.hosting = true
-	r.listen = services.AnyFreePort
+	r.listen = embedded.AnyFreePort
 	if err := cmp.Or(r.connect(ctx, options.Client), r.open(options.Dir)); err != nil {
 		return err
 	}
@@ -38,8 +38,8 @@ func serve(ctx context.Context, options Options, from string, action func(contex
 				return err
 			}
 			defer stopServer()
-			services.PublishAddress(r.serverURL)
-			defer services.UnpublishAddress()
+			embedded.PublishAddress(r.serverURL)
+			defer embedded.UnpublishAddress()
 		}
 
 		if err := r.useServer(ctx); err != nil {

@@ -10,10 +10,10 @@ import (
 	"hone/dataio/realdata"
 	"hone/internal/activity"
 	"hone/internal/humanize"
-	"hone/runner/asking"
-	"hone/runner/erased"
-	"hone/runner/overlap"
 	"hone/runner/project"
+	"hone/runner/training/checks"
+	"hone/runner/userdata/erased"
+	"hone/runner/userdata/labelrequest"
 )
 
 // readLabels reads the examples of the key labels. It follows the setup, which may write them.
@@ -32,7 +32,7 @@ func (r *run) readLabels(ctx context.Context) error {
 
 	set, err := labelled.Read(key.Folder, r.Reading(""))
 	if err == nil {
-		err = overlap.RefuseTestImages(ctx, r.Project, r.sources.TrainingPaths(), set.Paths(), r.WarnNow)
+		err = checks.RefuseTestImages(ctx, r.Project, r.sources.TrainingPaths(), set.Paths(), r.WarnNow)
 	}
 	if err == nil {
 		err = r.tests.CheckRows(ctx, set)
@@ -82,7 +82,7 @@ func (r *run) askForLabels(ctx context.Context) error {
 	if err := r.campaigns.SubmitSpace(ctx); err != nil {
 		return err
 	}
-	asker := asking.Asker{Project: r.Project, Session: r.likeSession(), TrainingPaths: r.sources.TrainingPaths()}
+	asker := labelrequest.Asker{Project: r.Project, Session: r.likeSession(), TrainingPaths: r.sources.TrainingPaths()}
 	if err := asker.Ask(ctx); err != nil {
 		return fmt.Errorf("labels: %w", err)
 	}
@@ -96,7 +96,7 @@ func (r *run) recordAnswers(ctx context.Context) {
 	if r.trainer.Labelled == nil || r.Script.Labels.Ask == 0 {
 		return
 	}
-	asker := asking.Asker{Project: r.Project, Session: r.likeSession()}
+	asker := labelrequest.Asker{Project: r.Project, Session: r.likeSession()}
 	if err := asker.RecordAnswers(ctx, r.trainer.Labelled); err != nil {
 		r.Notef("Warning: the label request stays open, which does not affect the run: %v.", err)
 	}

@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"hone/loop"
-	"hone/runner/like"
-	"hone/runner/overlap"
+	"hone/runner/generation/request"
 	"hone/runner/project"
-	"hone/runner/request"
+	"hone/runner/training/checks"
+	"hone/runner/userdata/photos"
 )
 
 // This file lets the boxes or masks under the key like, or else under labels, steer Hone's arm.
@@ -41,9 +41,9 @@ func (r *run) chooseObjects(ctx context.Context) error {
 	return r.SteerByObjects(*terms)
 }
 
-func (r *run) findObjects(ctx context.Context) (like.Objects, project.ObjectTerms) {
+func (r *run) findObjects(ctx context.Context) (photos.Objects, project.ObjectTerms) {
 	if !r.AllowsObjects() {
-		return like.Objects{}, project.ObjectTerms{}
+		return photos.Objects{}, project.ObjectTerms{}
 	}
 	if found := r.objectsOfLike(ctx); found.Dataset != "" {
 		return found, project.ObjectTerms{Dataset: found.Dataset, Alone: found.Labelled.IsWholeFolder}
@@ -51,34 +51,34 @@ func (r *run) findObjects(ctx context.Context) (like.Objects, project.ObjectTerm
 	if found := r.objectsOfLabels(ctx); found.Dataset != "" {
 		return found, project.ObjectTerms{Dataset: found.Dataset, Alone: r.Like == ""}
 	}
-	return like.Objects{}, project.ObjectTerms{}
+	return photos.Objects{}, project.ObjectTerms{}
 }
 
-func (r *run) objectsOfLike(ctx context.Context) like.Objects {
+func (r *run) objectsOfLike(ctx context.Context) photos.Objects {
 	if r.photographs.Folder == nil {
-		return like.Objects{}
+		return photos.Objects{}
 	}
-	found := like.FindObjects(ctx, r.likeSession(), "like", r.Like, r.Reading(""))
+	found := photos.FindObjects(ctx, r.likeSession(), "like", r.Like, r.Reading(""))
 	if found.Dataset == "" {
 		return found
 	}
 
-	if overlap.RefuseTestImages(ctx, r.Project, r.sources.TrainingPaths(), found.Files(), r.WarnNow) != nil {
+	if checks.RefuseTestImages(ctx, r.Project, r.sources.TrainingPaths(), found.Files(), r.WarnNow) != nil {
 		r.likeSession().NoteUnusedObjects(r.Like, "it has test or validation images; keep each in only one of the two")
-		return like.Objects{}
+		return photos.Objects{}
 	}
 	return found
 }
 
-func (r *run) objectsOfLabels(ctx context.Context) like.Objects {
+func (r *run) objectsOfLabels(ctx context.Context) photos.Objects {
 	key := r.Script.Labels
 	if key == nil || !slices.Contains([]string{"yolo", "coco", "files"}, r.Script.Format) {
-		return like.Objects{}
+		return photos.Objects{}
 	}
-	found := like.FindObjects(ctx, r.likeSession(), "labels", key.Folder, r.Reading(""))
+	found := photos.FindObjects(ctx, r.likeSession(), "labels", key.Folder, r.Reading(""))
 	if obstacle := r.obstacleToTilt(); found.Dataset != "" && obstacle != "" {
 		r.likeSession().NoteUnusedObjects(key.Folder, obstacle)
-		return like.Objects{}
+		return photos.Objects{}
 	}
 	return found
 }

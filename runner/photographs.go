@@ -7,9 +7,9 @@ import (
 
 	"hone/internal/humanize"
 	"hone/loop/evidence"
-	"hone/runner/like"
+	"hone/runner/generation/request"
 	"hone/runner/project"
-	"hone/runner/request"
+	"hone/runner/userdata/photos"
 )
 
 // This file implements the keys like and camera, which steer Hone's arm as hone make --like --camera would.
@@ -20,7 +20,7 @@ func (r *run) findPhotographs(ctx context.Context) (err error) {
 		return nil
 	}
 
-	r.photographs, err = like.Find(ctx, r.likeSession(), "like", r.Like, r.BaseCampaign.Space)
+	r.photographs, err = photos.Find(ctx, r.likeSession(), "like", r.Like, r.BaseCampaign.Space)
 	if err != nil && r.Setup != "" && !r.setupRan {
 		if err := r.runSetup(ctx); err != nil {
 			return err
@@ -42,7 +42,7 @@ func (r *run) reuseCamera() {
 	c := r.campaigns.FirstCampaign()
 	source, isReused := r.sampleSource()
 	r.entry.Camera.Inputs = project.DigestOfValues(source, r.Space,
-		r.entry.Reference(), r.Camera.Values, like.RenderCount(&c), c.Seed, c.Hold, c.Settings, c.QuotaBy)
+		r.entry.Reference(), r.Camera.Values, photos.RenderCount(&c), c.Seed, c.Hold, c.Settings, c.QuotaBy)
 	if earlier, found := r.history.EarlierCamera(r.entry.Camera.Inputs); found && isReused {
 		r.entry.Camera = earlier
 	}
@@ -74,14 +74,14 @@ func (r *run) prepareLike(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	camera, err := like.PlanCamera(base, "camera", r.Camera.Values)
+	camera, err := photos.PlanCamera(base, "camera", r.Camera.Values)
 	if err != nil {
 		return err
 	}
 
 	campaign := r.campaigns.FirstCampaign()
 	camera.QuotaBy = campaign.QuotaBy
-	campaign.UnitSize = r.campaigns.UnitSize(like.RenderCount(&campaign))
+	campaign.UnitSize = r.campaigns.UnitSize(photos.RenderCount(&campaign))
 	if r.campaigns.PinnedGenerator != "" {
 		campaign.Generator = r.campaigns.PinnedGenerator
 		campaign.GeneratorVersion = ""
@@ -108,7 +108,7 @@ func (r *run) prepareLike(ctx context.Context) error {
 		return err
 	}
 
-	put, err := camera.Fit(ctx, r.likeSession(), name, like.Images{Dataset: r.entry.Reference()}, base.Name)
+	put, err := camera.Fit(ctx, r.likeSession(), name, photos.Images{Dataset: r.entry.Reference()}, base.Name)
 	if err != nil {
 		return err
 	}
@@ -119,8 +119,8 @@ func (r *run) prepareLike(ctx context.Context) error {
 	return r.history.Save()
 }
 
-func (r *run) likeSession() like.Session {
-	return like.Session{
+func (r *run) likeSession() photos.Session {
+	return photos.Session{
 		Terminal: r.terminal,
 		Client:   r.client,
 		Classes:  evidence.ClassNames(&r.Space, r.ClassFactor()),

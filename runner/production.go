@@ -11,10 +11,10 @@ import (
 	"hone/dataio/export"
 	"hone/internal/humanize"
 	"hone/loop"
-	"hone/runner/history"
+	"hone/runner/generation/embedded"
+	"hone/runner/generation/request"
 	"hone/runner/project"
-	"hone/runner/request"
-	"hone/runner/services"
+	"hone/runner/project/history"
 )
 
 // This file prepares hone make --from. It changes neither the experiment, the space nor the project's history.
@@ -47,7 +47,7 @@ func Produce(ctx context.Context, options Options, from string, action func(*Hos
 // joinLastingServer uses the project's own server if another command keeps it up. --server may name that one too,
 // unless the experiment has used it as a shared server.
 func (r *run) joinLastingServer(ctx context.Context, from string) error {
-	serverURL, isKept := services.LastingServer()
+	serverURL, isKept := embedded.LastingServer()
 	named := strings.Replace(r.remoteURL, "://localhost:", "://127.0.0.1:", 1)
 	if serverURL == "" || (named != "" && named != serverURL) {
 		return nil
@@ -64,7 +64,7 @@ func (r *run) joinLastingServer(ctx context.Context, from string) error {
 		}
 	}
 
-	client, err := services.Connect(serverURL)
+	client, err := embedded.Connect(serverURL)
 	r.client = client
 	r.serverURL = serverURL
 	r.remoteURL = ""

@@ -6,7 +6,7 @@ import (
 
 	"hone/api"
 	"hone/internal/sqlfile"
-	"hone/server/comparison"
+	"hone/verdicts"
 )
 
 //go:embed *.sql
@@ -22,6 +22,6 @@ func queryRows[T any](
 	if err != nil {
 		return nil, err
 	}
-	source := comparison.Source{Query: client.OwnSQL, Sequence: sequence}
-	return comparison.Rows[T](ctx, &source, query(schema))
+	source := verdicts.Source{Query: client.OwnSQL, Sequence: sequence}
+	return verdicts.Rows[T](ctx, &source, query(schema))
 }

@@ -16,9 +16,9 @@ import (
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
-	"hone/runner/history"
+	"hone/runner/generation/embedded"
 	"hone/runner/project"
-	"hone/runner/services"
+	"hone/runner/project/history"
 	"hone/server"
 )
 
@@ -38,7 +38,7 @@ func Read(ctx context.Context, stderr io.Writer, keep bool, action func(serverUR
 
 	announce := sync.OnceFunc(func() { fmt.Fprintln(stderr, "waiting for another hone command that is using this project") })
 	for errors.Is(filelock.TryLock(lock), filelock.ErrLocked) {
-		if published := services.PublishedAddress(); published != "" {
+		if published := embedded.PublishedAddress(); published != "" {
 			return action(published)
 		}
 		announce()
@@ -47,7 +47,7 @@ func Read(ctx context.Context, stderr io.Writer, keep bool, action func(serverUR
 		}
 	}
 
-	services.UnpublishAddress() // a killed run leaves it
+	embedded.UnpublishAddress() // a killed run leaves it
 	return onStoppedServer(ctx, stderr, keep, action)
 }
 
@@ -55,8 +55,8 @@ func Read(ctx context.Context, stderr io.Writer, keep bool, action func(serverUR
 func onStoppedServer(parent context.Context, stderr io.Writer, keep bool, action func(serverURL string) error) error {
 	ctx, fail := context.WithCancelCause(parent)
 	defer fail(nil)
-	options := server.Options{Listen: services.AnyFreePort, Logger: slog.New(slog.DiscardHandler)}
-	started, err := services.StartServer(ctx, options, fail)
+	options := server.Options{Listen: embedded.AnyFreePort, Logger: slog.New(slog.DiscardHandler)}
+	started, err := embedded.StartServer(ctx, options, fail)
 	if err != nil {
 		err = cmp.Or(context.Cause(ctx), err)
 	}
@@ -75,9 +75,9 @@ func onStoppedServer(parent context.Context, stderr io.Writer, keep bool, action
 		return err
 	}
 
-	services.PublishAddress(started.URL)
-	defer services.UnpublishAddress()
-	defer services.Announce(project.InRoot(services.KeptFile), started.URL)()
+	embedded.PublishAddress(started.URL)
+	defer embedded.UnpublishAddress()
+	defer embedded.Announce(project.InRoot(embedded.KeptFile), started.URL)()
 	fmt.Fprintln(stderr, "the web UI stays up until Ctrl-C")
 	<-ctx.Done()
 	if parent.Err() == nil { // the server has failed

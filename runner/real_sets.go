@@ -15,10 +15,10 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop/arms"
-	"hone/runner/erased"
-	"hone/runner/overlap"
 	"hone/runner/project"
-	"hone/runner/realimages"
+	"hone/runner/training/checks"
+	"hone/runner/userdata/erased"
+	"hone/runner/userdata/realimages"
 )
 
 // This file shows what the project's real data were read as, before anything is generated.
@@ -63,7 +63,7 @@ func (r *run) refuseErasedTests(ctx context.Context) error {
 		if name == r.Script.Validation {
 			key = "validation"
 		}
-		list := func() []string { return overlap.EvaluationFiles(r.Project, filepath.Clean(name)) }
+		list := func() []string { return checks.EvaluationFiles(r.Project, filepath.Clean(name)) }
 		if err := erased.Refuse(ctx, r.client, key, list); err != nil {
 			return err
 		}

@@ -15,13 +15,13 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop/arms"
-	"hone/runner/like"
+	"hone/report"
+	"hone/runner/generation/results"
+	"hone/runner/generation/reuse"
 	"hone/runner/project"
-	"hone/runner/realimages"
-	"hone/runner/results"
-	"hone/runner/reuse"
-	"hone/server/comparison"
-	"hone/server/report"
+	"hone/runner/userdata/photos"
+	"hone/runner/userdata/realimages"
+	"hone/verdicts"
 )
 
 const reportFile = "report.html"
@@ -129,7 +129,7 @@ func (r *run) warnOfSamples(ctx context.Context, dataset api.Dataset, wasExporte
 		r.Keep(warnings...)
 	}
 
-	warn(like.CameraWarnings(ctx, r.client, dataset, r.BaseCampaign.QuotaBy))
+	warn(photos.CameraWarnings(ctx, r.client, dataset, r.BaseCampaign.QuotaBy))
 	if !wasExported {
 		warn(export.SpotCheck(ctx, r.client, dataset))
 	}
@@ -152,7 +152,7 @@ func (r *run) compare(ctx context.Context, name string) (*Result, error) {
 		return nil, err
 	}
 
-	verdicts, err := r.record.verdicts(ctx, r.allSeeds)
+	byArm, err := r.record.verdicts(ctx, r.allSeeds)
 	if err != nil {
 		return nil, noVerdictError(r.Project, err)
 	}
@@ -161,8 +161,8 @@ func (r *run) compare(ctx context.Context, name string) (*Result, error) {
 	}
 	r.history.EndCorrections()
 
-	r.Keep(verdicts[0].Warnings...)
-	for _, verdict := range verdicts[1:] {
+	r.Keep(byArm[0].Warnings...)
+	for _, verdict := range byArm[1:] {
 		for _, warning := range verdict.Warnings {
 			if !slices.Contains(r.Warnings(), warning) {
 				r.Warnf("Arm %s: %s", verdict.Arm, warning)
@@ -182,8 +182,8 @@ func (r *run) compare(ctx context.Context, name string) (*Result, error) {
 	}
 	first := r.record.pair(arms.Hone, 0)
 	result := &Result{
-		Verdict:         &verdicts[0],
-		FurtherArms:     verdicts[1:],
+		Verdict:         &byArm[0],
+		FurtherArms:     byArm[1:],
 		Experiment:      name,
 		Reused:          !trainings.trained,
 		Campaign:        first.Campaign,
@@ -234,7 +234,7 @@ func (r *run) recordEdits() error {
 }
 
 // warnOfUnequalStarts warns if the arms' first rounds, which no evidence has steered, have different distributions.
-func (r *run) warnOfUnequalStarts(ctx context.Context, pair comparison.Pair) error {
+func (r *run) warnOfUnequalStarts(ctx context.Context, pair verdicts.Pair) error {
 	// The shares of all levels in the base distribution: first the control's, then those of Hone's arm.
 	var shares [2][]float64
 	for side, campaign := range []string{pair.Control, pair.Campaign} {

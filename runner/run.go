@@ -16,18 +16,17 @@ import (
 	"hone/internal/activity"
 	"hone/internal/rescue"
 	"hone/loop/arms"
-	"hone/runner/before"
-	"hone/runner/campaigns"
 	"hone/runner/console"
-	"hone/runner/history"
-	"hone/runner/like"
-	"hone/runner/overlap"
-	"hone/runner/preview"
+	"hone/runner/generation/campaigns"
+	"hone/runner/generation/embedded"
+	"hone/runner/generation/reuse"
 	"hone/runner/project"
-	"hone/runner/realimages"
-	"hone/runner/reuse"
-	"hone/runner/services"
-	"hone/runner/trainer"
+	"hone/runner/project/history"
+	"hone/runner/training/checks"
+	"hone/runner/training/trainer"
+	"hone/runner/userdata/baseline"
+	"hone/runner/userdata/photos"
+	"hone/runner/userdata/realimages"
 )
 
 // errComplete ends a run that --keep has kept open after its result.
@@ -78,8 +77,8 @@ type run struct {
 	follower  campaigns.Follower
 	reuse     *reuse.Cache
 	trainer   *trainer.Runner
-	tests     *overlap.Tests
-	preview   *preview.Printer
+	tests     *checks.Tests
+	preview   *console.Preview
 
 	// These record whether this run has run the setup command, and submitted the documents.
 	setupRan, setupDone bool
@@ -88,11 +87,11 @@ type run struct {
 
 	realSets       []string          // the lines that describe the real data
 	realImages     []realimages.Set  // those of the keys validation and ground_truth, for the page
-	photographs    like.Images       // those of the key like
-	objects        like.Objects      // those of the key like or labels
+	photographs    photos.Images     // those of the key like
+	objects        photos.Objects    // those of the key like or labels
 	record         *experimentRecord // nil without a training job
-	before         *before.Data      // nil without that key
-	known          *overlap.Checker
+	before         *baseline.Data    // nil without that key
+	known          *checks.Checker
 	armsByCampaign atomic.Pointer[map[string]string]
 
 	// hasWarmDifference is set if a failed audit of warm calls has ended the experiment.
@@ -127,11 +126,11 @@ func (r *run) withProjectLocked(parent context.Context, body func(context.Contex
 	}
 	defer lock.Close()
 
-	if err := services.PrepareEnvironment(r.binary); err != nil {
+	if err := embedded.PrepareEnvironment(r.binary); err != nil {
 		return err
 	}
 	if !r.isGuest { // the other command's worker is still running
-		if err := cmp.Or(r.rescueFiles(services.WorkerDir), r.removeCheck()); err != nil {
+		if err := cmp.Or(r.rescueFiles(embedded.WorkerDir), r.removeCheck()); err != nil {
 			return err
 		}
 	}
@@ -175,10 +174,10 @@ func (r *run) withProjectLocked(parent context.Context, body func(context.Contex
 // lock excludes other commands, and returns the folder that the run then has to itself.
 func (r *run) lock() (_ *os.File, dir string, _ error) {
 	if r.isGuest {
-		lock, err := services.LockAsGuest()
-		return lock, services.GuestDir, err
+		lock, err := embedded.LockAsGuest()
+		return lock, embedded.GuestDir, err
 	}
-	lock, err := services.Lock(r.Project)
+	lock, err := embedded.Lock(r.Project)
 	r.hasLock.Store(err == nil)
 	return lock, project.StateDir, err
 }
@@ -208,15 +207,15 @@ func (r *run) openSources() error {
 // runExperiment starts the services, completes the campaigns, and shows the result.
 func (r *run) runExperiment(ctx context.Context, show func(*Result) error) (failure error) {
 	if r.isEmbedded() {
-		isFirstRun := !project.Exists(services.ServerDir) && !project.Exists(history.File)
+		isFirstRun := !project.Exists(embedded.ServerDir) && !project.Exists(history.File)
 		stop, err := r.startServer(ctx)
 		if err != nil {
 			return err
 		}
 
-		services.PublishAddress(r.serverURL)
+		embedded.PublishAddress(r.serverURL)
 		defer func() {
-			services.UnpublishAddress()
+			embedded.UnpublishAddress()
 
 			// A first run that fails before its first sample leaves no state: see discardState.
 			hasRenders := reuse.HasStore(r.entry.Store)
@@ -299,7 +298,7 @@ func (r *run) runExperiment(ctx context.Context, show func(*Result) error) (fail
 		return err
 	}
 	if r.isEmbedded() {
-		defer services.Announce(services.KeptFile, r.serverURL)()
+		defer embedded.Announce(embedded.KeptFile, r.serverURL)()
 	}
 	r.Notef("\nThe web UI stays at %s until Ctrl-C.", page)
 	<-ctx.Done()

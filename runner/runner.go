@@ -11,8 +11,8 @@ import (
 
 	"hone/api"
 	"hone/runner/console"
-	"hone/runner/like"
 	"hone/runner/project"
+	"hone/runner/userdata/photos"
 	"hone/spec/usage"
 )
 
@@ -43,7 +43,7 @@ type Options struct {
 
 // Terminal is what the runner needs from the command that calls it.
 type Terminal interface {
-	like.Terminal
+	photos.Terminal
 	// UseServer is called before any import, with the run's server. ctx ends when the run fails.
 	UseServer(ctx context.Context, serverURL string) error
 }

@@ -10,20 +10,20 @@ import (
 	"sync"
 
 	"hone/api"
-	"hone/dataio/evalversion"
+	"hone/dataio/behaviours"
 	"hone/internal/invalid"
 	"hone/loop"
 	"hone/loop/arms"
-	"hone/runner/before"
-	"hone/runner/campaigns"
 	"hone/runner/console"
-	"hone/runner/history"
-	"hone/runner/jobqueue"
-	"hone/runner/overlap"
+	"hone/runner/generation/campaigns"
+	"hone/runner/generation/embedded"
 	"hone/runner/project"
-	"hone/runner/services"
-	"hone/runner/trainer"
-	"hone/server/comparison"
+	"hone/runner/project/history"
+	"hone/runner/training/checks"
+	"hone/runner/training/jobqueue"
+	"hone/runner/training/trainer"
+	"hone/runner/userdata/baseline"
+	"hone/verdicts"
 )
 
 // schedule trains the arms of an experiment, and checks that their models are comparable.
@@ -43,8 +43,8 @@ type schedule struct {
 	follower campaigns.Follower
 	trainer  *trainer.Runner
 	record   *experimentRecord
-	known    *overlap.Checker
-	before   *before.Data // nil without that key
+	known    *checks.Checker
+	before   *baseline.Data // nil without that key
 
 	fail context.CancelCauseFunc // stops the run, with the cause as its error
 	// untilInterrupt ends only with Ctrl-C, and not with a failure. It is for the trainings that have all they need.
@@ -147,11 +147,11 @@ func (s *schedule) finishJob(ctx, starting context.Context, j project.Job) error
 	}
 
 	for _, arm := range s.ArmNames()[1:] {
-		result, err := comparison.Campaigns(ctx, s.client, []comparison.Pair{s.record.pair(arm, j.SeedIndex)}, "")
+		result, err := verdicts.Campaigns(ctx, s.client, []verdicts.Pair{s.record.pair(arm, j.SeedIndex)}, "")
 		if err != nil {
 			return noVerdictError(s.Project, err)
 		}
-		s.Notef("Seed %d of %d: %s", j.SeedIndex+1, s.seeds, result.Figures(comparison.ArmTitle(arm), s.ControlArm()))
+		s.Notef("Seed %d of %d: %s", j.SeedIndex+1, s.seeds, result.Figures(verdicts.ArmTitle(arm), s.ControlArm()))
 	}
 	return nil
 }
@@ -188,7 +188,7 @@ func (s *schedule) train(ctx, starting context.Context, j project.Job) error {
 	}
 
 	// Report progress during the job, and stop the run if the campaign halts.
-	stop := services.Background(ctx, "campaign", s.fail, func(ctx context.Context) error {
+	stop := embedded.Background(ctx, "campaign", s.fail, func(ctx context.Context) error {
 		return s.follower.Watch(ctx, j.Campaign, func(c *api.Campaign) (bool, error) {
 			if c.Round != 2 || trainer.TrainsOnce(c) { // the second round follows the first model
 				return false, nil
@@ -276,7 +276,7 @@ func (s *schedule) newJob(campaign, arm string, seed int) project.Job {
 		Arm:        arm,
 		Seed:       fmt.Sprint((s.BaseCampaign.Seed + uint64(seed)) % (1 << 31)), // many libraries accept only 31 bits
 		FirstRound: "1",
-		Terms:      fmt.Sprint(cmp.Or(s.history.Current.CallbackVersion(), evalversion.Latest)), // a check has no terms
+		Terms:      fmt.Sprint(cmp.Or(s.history.Current.CallbackVersion(), behaviours.Latest)), // a check has no terms
 		SeedIndex:  seed,
 		History:    s.history.Current.Suffix,
 		Corrects:   s.history.Current.CorrectedCampaigns(arm, seed),

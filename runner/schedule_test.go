@@ -7,9 +7,9 @@ import (
 
 	"hone/loop"
 	"hone/loop/arms"
-	"hone/runner/foldertest"
-	"hone/runner/history"
 	"hone/runner/project"
+	"hone/runner/project/foldertest"
+	"hone/runner/project/history"
 )
 
 // Many training libraries accept only 31 bits.

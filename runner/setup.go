@@ -7,12 +7,12 @@ import (
 	"os"
 
 	"hone/internal/activity"
-	"hone/runner/campaigns"
-	"hone/runner/overlap"
+	"hone/runner/generation/campaigns"
+	"hone/runner/generation/embedded"
+	"hone/runner/generation/reuse"
 	"hone/runner/project"
-	"hone/runner/reuse"
-	"hone/runner/services"
-	"hone/runner/trainer"
+	"hone/runner/training/checks"
+	"hone/runner/training/trainer"
 	"hone/server"
 )
 
@@ -28,10 +28,10 @@ func (r *run) startServer(ctx context.Context) (stop func(), err error) {
 	}
 	if r.checking {
 		options.Dir = checkServerDir
-		options.Listen = cmp.Or(r.listen, services.AnyFreePort)
+		options.Listen = cmp.Or(r.listen, embedded.AnyFreePort)
 	}
 
-	started, err := services.StartServer(ctx, options, r.fail)
+	started, err := embedded.StartServer(ctx, options, r.fail)
 	r.serverURL = started.URL
 	r.client = started.Client
 	return started.Stop, err
@@ -40,7 +40,7 @@ func (r *run) startServer(ctx context.Context) (stop func(), err error) {
 // useServer points the run's parts, its child processes and the command's own clients at the run's server.
 func (r *run) useServer(ctx context.Context) error {
 	r.reuse = reuse.NewCache(r.Project, r.client, r.Notef)
-	r.tests = overlap.NewTests(r.Project, r.WarnOnce)
+	r.tests = checks.NewTests(r.Project, r.WarnOnce)
 	if !r.hosting {
 		r.preview = r.newPreview()
 	}

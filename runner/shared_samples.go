@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"hone/api/code"
-	"hone/runner/campaigns"
-	"hone/runner/reuse"
+	"hone/runner/generation/campaigns"
+	"hone/runner/generation/reuse"
 )
 
 // This file decides which earlier experiments supply a run's samples on a fleet: see campaigns/reuse.go.

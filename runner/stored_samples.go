@@ -7,9 +7,9 @@ import (
 	"os"
 
 	"hone/internal/activity"
-	"hone/runner/reuse"
-	"hone/runner/services"
-	"hone/runner/trainer"
+	"hone/runner/generation/embedded"
+	"hone/runner/generation/reuse"
+	"hone/runner/training/trainer"
 )
 
 // This file connects the cache of samples with the run's history.
@@ -18,7 +18,7 @@ import (
 var errOutdated = errors.New("the generator has changed since the campaigns began")
 
 // openStore chooses the run's store. It returns errOutdated if the run needs another entry in the history.
-func (r *run) openStore(ctx context.Context, generator *services.Generator) (err error) {
+func (r *run) openStore(ctx context.Context, generator *embedded.Generator) (err error) {
 	defer activity.Begin("Checking the stored samples")()
 
 	if r.checking {

@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"hone/internal/activity"
-	"hone/runner/history"
+	"hone/runner/generation/embedded"
 	"hone/runner/project"
-	"hone/runner/services"
+	"hone/runner/project/history"
 )
 
 const interruptedNote = "Interrupted. Repeat the command to resume."
@@ -29,7 +29,7 @@ func (r *run) supervise(ctx context.Context, body func(context.Context) error) e
 
 	// The run has had no time to record its files, but the next must notice what the user changes from now on.
 	if r.hasLock.Load() {
-		services.UnpublishAddress()
+		embedded.UnpublishAddress()
 		r.history.Abandon()
 		project.NoteInterruption()
 	}

@@ -9,7 +9,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
-	"hone/runner/labelcheck"
+	"hone/runner/training/checks"
 )
 
 // checkTrainingData has all checks of the folder {data}. It runs before each training of every arm, once the folder has
@@ -30,7 +30,7 @@ func (r *run) checkTrainingData(ctx context.Context, campaign string, round int,
 	if err != nil {
 		return err
 	}
-	warnings := labelcheck.Warnings(&labelcheck.Data{
+	warnings := checks.LabelWarnings(&checks.TrainingData{
 		Format:      folder.Format,
 		ClassFactor: folder.ClassFactor,
 		Examples:    folder.Examples(),

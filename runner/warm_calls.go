@@ -13,9 +13,9 @@ import (
 	"hone/loop"
 	"hone/program/child"
 	"hone/program/warm"
-	"hone/runner/history"
+	"hone/runner/generation/reuse"
 	"hone/runner/project"
-	"hone/runner/reuse"
+	"hone/runner/project/history"
 )
 
 // This file keeps the samples of warm calls out of a result once an audit has failed (C45).

@@ -10,9 +10,9 @@ import (
 	"hone/internal/humanize"
 	"hone/loop/arms"
 	"hone/program/placeholder"
-	"hone/runner/fleet"
-	"hone/runner/services"
-	"hone/server/comparison"
+	"hone/runner/generation/codesend"
+	"hone/runner/generation/embedded"
+	"hone/verdicts"
 )
 
 // startWorker provides the project's generator: to a shared server's fleet, and in a worker of the run's own.
@@ -34,8 +34,8 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 }
 
 // startOwnWorker starts a worker with the project's generator, if the run needs one.
-func (r *run) startOwnWorker(ctx context.Context, session *fleet.Session) (stop func(), err error) {
-	w := &services.Worker{
+func (r *run) startOwnWorker(ctx context.Context, session *codesend.Session) (stop func(), err error) {
+	w := &embedded.Worker{
 		Project:           r.Project,
 		Client:            r.client,
 		ServerURL:         r.serverURL,
@@ -58,7 +58,7 @@ func (r *run) startOwnWorker(ctx context.Context, session *fleet.Session) (stop 
 		w.SpoolDir = checkSpoolDir
 	}
 	if r.isGuest {
-		w.SpoolDir = services.GuestDir
+		w.SpoolDir = embedded.GuestDir
 	}
 
 	needed, err := w.IsNeeded(ctx)
@@ -66,7 +66,7 @@ func (r *run) startOwnWorker(ctx context.Context, session *fleet.Session) (stop 
 		return func() {}, err
 	}
 
-	var generator *services.Generator
+	var generator *embedded.Generator
 	stopGenerator := func() {}
 	if r.Generator != "" {
 		generator, err = r.openGenerator(ctx, w, session.Identity)
@@ -94,7 +94,7 @@ func (r *run) startOwnWorker(ctx context.Context, session *fleet.Session) (stop 
 }
 
 // openGenerator starts the project's generator program, pins the campaigns to it, and chooses its stored samples.
-func (r *run) openGenerator(ctx context.Context, w *services.Worker, identity string) (*services.Generator, error) {
+func (r *run) openGenerator(ctx context.Context, w *embedded.Worker, identity string) (*embedded.Generator, error) {
 	defer activity.Begin("Starting the generator")()
 
 	if r.editsAwaitSetup() {
@@ -132,7 +132,7 @@ func (r *run) openGenerator(ctx context.Context, w *services.Worker, identity st
 // noteArms lets the worker tell the arms of the experiment's campaigns, including those of seeds that this run omits.
 func (r *run) noteArms() {
 	byCampaign := map[string]string{}
-	for seed := range comparison.MaxSeeds {
+	for seed := range verdicts.MaxSeeds {
 		for _, arm := range r.ArmNames() {
 			byCampaign[arms.Campaign(r.entry.Name, arm, seed)] = arm
 		}
@@ -146,7 +146,7 @@ func (r *run) editsAwaitSetup() bool { return r.Edit != nil && r.Setup != "" }
 
 // checkGenerator checks a generator command's placeholders before anything runs.
 func (r *run) checkGenerator() error {
-	dir, _ := filepath.Abs(services.WorkerDir) // the working directory is the project's
+	dir, _ := filepath.Abs(embedded.WorkerDir) // the working directory is the project's
 	command, err := placeholder.ParseGenerator(r.GeneratorCommand())
 	if err != nil {
 		return err

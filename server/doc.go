@@ -9,15 +9,11 @@
 //
 //   - [hone/server/httpapi]: the HTTP API: middleware, leader routing, and a subpackage of routes for each resource
 //   - [hone/server/web]: the web UI, on top of the HTTP API
-//   - [hone/server/report]: HTML campaign reports and contact sheets
-//   - [hone/server/describe]: the wording of tilts, advice, gaps, drift and forecasts, for commands and pages
-//   - [hone/server/htmltable]: template functions for the headers and cells of tables
 //   - [hone/server/experiments]: the verdicts of experiments, and their summaries
 //   - [hone/server/changes]: the changes of each campaign's policy, space and target, for SQL
 //   - [hone/server/flight]: the Arrow Flight SQL server
 //   - [hone/server/ca]: a secure cluster's CA: node certificates, derived keys and the TLS listener
 //   - [hone/server/sso]: single sign-on with OpenID Connect, and the mapping of groups to roles and owners
-//   - [hone/server/comparison]: the paired comparison of models on one evaluation set
 //   - [hone/server/buildinfo]: the binary's release and commit
 //   - [hone/server/resultcache]: sharing expensive results between clients that poll
 //   - [hone/server/sqlconsole]: schema queries and value formatting, for `hone sql` and the SQL page

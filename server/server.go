@@ -31,6 +31,7 @@ import (
 	"hone/media/description"
 	"hone/program"
 	"hone/program/child"
+	"hone/report"
 	"hone/server/alerts"
 	"hone/server/buildinfo"
 	"hone/server/experiments"
@@ -39,7 +40,6 @@ import (
 	"hone/server/httpapi"
 	"hone/server/httpapi/attention"
 	"hone/server/httpapi/route"
-	"hone/server/report"
 	"hone/server/web"
 )
 

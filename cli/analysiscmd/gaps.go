@@ -7,7 +7,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
-	"hone/server/describe"
+	"hone/report/describe"
 )
 
 // GapsCommand returns `hone gaps`.

@@ -11,12 +11,12 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
+	"hone/report"
+	"hone/runner/generation/reuse"
 	"hone/runner/project"
-	"hone/runner/realimages"
-	"hone/runner/reuse"
-	"hone/server/comparison"
-	"hone/server/report"
+	"hone/runner/userdata/realimages"
 	"hone/spec/usage"
+	"hone/verdicts"
 )
 
 // ReportCommand returns `hone report`.
@@ -82,10 +82,10 @@ func runReport(c *cli.Context, campaign string) error {
 	client := cmdutil.NewClient(c)
 	if !c.IsSet("control") {
 		shown, _ := client.Campaign(c.Context, campaign) // Gather reports any error
-		options.Control = comparison.ControlOf(shown.Membership)
+		options.Control = verdicts.ControlOf(shown.Membership)
 
 		// The data and the results of before are in the comparison, and not in its campaign.
-		isBefore := comparison.IsPlaceholder(shown.Membership) && comparison.IsControl(shown.Membership)
+		isBefore := verdicts.IsPlaceholder(shown.Membership) && verdicts.IsControl(shown.Membership)
 		if isBefore && tableOutput {
 			options.Campaign = shown.Membership.Counterpart
 			options.Control = campaign

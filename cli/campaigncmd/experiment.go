@@ -17,10 +17,10 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
-	"hone/server/comparison"
 	"hone/spec"
 	"hone/spec/specfile"
 	"hone/spec/usage"
+	"hone/verdicts"
 )
 
 // An experiment is a set of campaigns named EXPERIMENT.ARM. Each arm is a copy of one base campaign with a change:
@@ -117,8 +117,8 @@ func createExperiment(c *cli.Context, path string) error {
 	}
 
 	seeds := c.Int("seeds")
-	if seeds < 1 || seeds > comparison.MaxSeeds {
-		return usage.Errorf("--seeds %d: 1 to %d", seeds, comparison.MaxSeeds)
+	if seeds < 1 || seeds > verdicts.MaxSeeds {
+		return usage.Errorf("--seeds %d: 1 to %d", seeds, verdicts.MaxSeeds)
 	}
 
 	text, err := cmdutil.ReadDocument(c, path)

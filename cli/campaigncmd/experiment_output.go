@@ -15,8 +15,8 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop/arms"
-	"hone/server/comparison"
-	"hone/server/describe"
+	"hone/report/describe"
+	"hone/verdicts"
 )
 
 func listExperiments(c *cli.Context) error {
@@ -52,7 +52,7 @@ func withFurtherSeeds(experiments []api.ExperimentSummary, campaigns []api.Campa
 
 	for i, e := range experiments {
 		entries = append(entries, listEntry{Experiment: e.Experiment, Arms: e.Arms, ExperimentSummary: &experiments[i]})
-		for seed := 1; seed < comparison.MaxSeeds; seed++ {
+		for seed := 1; seed < verdicts.MaxSeeds; seed++ {
 			isMember := func(arm string) bool { return experimentOf[arms.Campaign(e.Experiment, arm, seed)] == e.Experiment }
 			if isMember(e.Arms[0]) {
 				name := arms.SeedName(e.Experiment, seed)
@@ -71,9 +71,9 @@ func listedVerdicts(e *api.ExperimentSummary) string {
 	}
 
 	return strings.Join(lists.Map(e.Results, func(arm api.ArmSummary) string {
-		text := arm.Arm + ": " + comparison.Status(e, &arm)
+		text := arm.Arm + ": " + verdicts.Status(e, &arm)
 		if arm.Seeds > 0 {
-			text += " (" + comparison.FormatGain(e.Criterion, arm.Gain) + ")"
+			text += " (" + verdicts.FormatGain(e.Criterion, arm.Gain) + ")"
 		}
 		return text
 	}), "; ")
@@ -98,14 +98,14 @@ func writeSeeds(w io.Writer, e *api.Experiment) {
 	cmdutil.WriteFields(w, fields...)
 
 	for _, v := range e.Verdicts {
-		if rows := comparison.RunRows(v.Metric, v.Runs); rows != nil {
+		if rows := verdicts.RunRows(v.Metric, v.Runs); rows != nil {
 			fmt.Fprintln(w)
-			cmdutil.WriteTable(w, []string{"seed", comparison.ArmTitle(v.Arm), comparison.ControlArm(&v), "gain"}, rows)
+			cmdutil.WriteTable(w, []string{"seed", verdicts.ArmTitle(v.Arm), verdicts.ControlArm(&v), "gain"}, rows)
 		}
 	}
 	notes := slices.Clone(e.Obstacles)
 	for _, v := range e.Verdicts {
-		if steering := comparison.SteeringText(&v); steering != "" {
+		if steering := verdicts.SteeringText(&v); steering != "" {
 			notes = append(notes, "Arm "+v.Arm+": "+steering)
 		}
 		for _, note := range append([]string{v.Scope}, v.Warnings...) {
@@ -121,7 +121,7 @@ func writeSeeds(w io.Writer, e *api.Experiment) {
 	}
 	for _, v := range e.Verdicts {
 		if s.Project != "" {
-			v.Sentence = comparison.LastLine(&v)
+			v.Sentence = verdicts.LastLine(&v)
 		}
 		fmt.Fprintf(w, "\n%s\n", v.Sentence)
 	}
@@ -167,7 +167,7 @@ func writeExperiment(w io.Writer, experiment *api.Experiment) {
 // writeArmModels prints a table of the arms' newest models, and the verdict on each.
 func writeArmModels(w io.Writer, experiment *api.Experiment) {
 	var rows [][]string
-	var verdicts string
+	var comparisons string
 	for _, arm := range experiment.Arms {
 		for _, model := range arm.Models {
 			gain := ""
@@ -185,7 +185,7 @@ func writeArmModels(w io.Writer, experiment *api.Experiment) {
 			})
 
 			if model.Verdict != "" {
-				verdicts += "\n" + humanize.Optional("%s: ", model.Task) + model.Verdict
+				comparisons += "\n" + humanize.Optional("%s: ", model.Task) + model.Verdict
 			}
 		}
 	}
@@ -200,8 +200,8 @@ func writeArmModels(w io.Writer, experiment *api.Experiment) {
 		}, rows)
 	}
 
-	if verdicts != "" {
-		fmt.Fprintln(w, verdicts)
+	if comparisons != "" {
+		fmt.Fprintln(w, comparisons)
 	}
 }
 

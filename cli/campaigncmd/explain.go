@@ -14,7 +14,7 @@ import (
 	"hone/loop"
 	"hone/loop/decide"
 	"hone/loop/roundnote"
-	"hone/server/describe"
+	"hone/report/describe"
 )
 
 // A round's decision is a mixture of components, each with a share and a quota of samples. The base is the component

@@ -14,7 +14,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/server/describe"
+	"hone/report/describe"
 	"hone/spec/usage"
 )
 

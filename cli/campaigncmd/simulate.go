@@ -15,8 +15,8 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/runner/campaigns"
-	"hone/server/describe"
+	"hone/report/describe"
+	"hone/runner/generation/campaigns"
 	"hone/spec/usage"
 )
 

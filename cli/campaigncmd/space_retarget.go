@@ -12,7 +12,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/internal/humanize"
-	"hone/server/describe"
+	"hone/report/describe"
 	"hone/spec/usage"
 )
 

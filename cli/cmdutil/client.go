@@ -9,10 +9,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/api/author"
 	"hone/cli/worker"
 	"hone/loop"
-	"hone/runner/author"
-	"hone/runner/request"
+	"hone/runner/generation/request"
 )
 
 // NewClient returns a client for the servers on the command line. It gives up quickly on a single unreachable server,

@@ -8,7 +8,7 @@ import (
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/server/describe"
+	"hone/report/describe"
 )
 
 // WriteSection prints a document with its title, after other output. d may be nil.

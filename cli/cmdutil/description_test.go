@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"hone/server/describe"
+	"hone/report/describe"
 )
 
 func TestASectionHasNoControlCharacters(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
-	"hone/runner/request"
+	"hone/runner/generation/request"
 	"hone/spec/usage"
 )
 

@@ -6,9 +6,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/api/author"
 	"hone/cli/flags"
 	"hone/internal/lists"
-	"hone/runner/author"
 	"hone/spec/usage"
 )
 

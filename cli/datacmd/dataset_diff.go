@@ -12,7 +12,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/loop"
-	"hone/server/describe"
+	"hone/report/describe"
 	"hone/spec/usage"
 )
 

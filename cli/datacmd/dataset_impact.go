@@ -11,7 +11,7 @@ import (
 	"hone/cli/flags"
 	"hone/internal/humanize"
 	"hone/loop"
-	"hone/server/comparison"
+	"hone/verdicts"
 )
 
 func datasetImpactCommand() *cli.Command {
@@ -71,7 +71,7 @@ func describeExamples(d *api.DatasetImpact) string {
 	if text == loop.NoEvalSet {
 		text = "unnamed"
 	}
-	text += humanize.Optional(" (%s examples)", comparison.OriginText(d.Origin))
+	text += humanize.Optional(" (%s examples)", verdicts.OriginText(d.Origin))
 	if !d.Paired {
 		text += ", but different examples: not paired"
 	}

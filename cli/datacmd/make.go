@@ -20,11 +20,11 @@ import (
 	"hone/dataio/export"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/report"
 	"hone/runner"
-	"hone/runner/like"
+	"hone/runner/generation/request"
 	"hone/runner/project"
-	"hone/runner/request"
-	"hone/server/report"
+	"hone/runner/userdata/photos"
 )
 
 // MakeResult is the output of `make --output json`.
@@ -182,11 +182,11 @@ Examples:
 type makeRun struct {
 	client   *api.Client
 	request  *request.Request
-	space    string       // that of --space; with a camera, the request has another
-	real     like.Images  // those of --like; zero without that flag
-	objects  like.Images  // those whose labelled objects steer; may be zero, or equal to real
-	camera   *like.Camera // nil unless a camera is fitted
-	resuming bool         // whether the campaign was created by an earlier run
+	space    string         // that of --space; with a camera, the request has another
+	real     photos.Images  // those of --like; zero without that flag
+	objects  photos.Images  // those whose labelled objects steer; may be zero, or equal to real
+	camera   *photos.Camera // nil unless a camera is fitted
+	resuming bool           // whether the campaign was created by an earlier run
 	stderr   io.Writer
 	start    time.Time
 	out      MakeResult // filled in as the run proceeds
@@ -218,7 +218,7 @@ func (m *makeRun) execute(c *cli.Context) error {
 	// Each step runs only if the earlier ones succeeded.
 	space, err := m.fetchSpace(c)
 	if err == nil && c.IsSet("like") {
-		m.real, err = like.Find(c.Context, likeSession(c), "--like", c.String("like"), space.Name)
+		m.real, err = photos.Find(c.Context, likeSession(c), "--like", c.String("like"), space.Name)
 	}
 	if err == nil {
 		m.space = space.Name
@@ -273,7 +273,7 @@ func (m *makeRun) confirm(c *cli.Context) (start bool, err error) {
 		return false, closedError(&existing)
 	}
 	if m.camera != nil {
-		m.out.Renders = like.RenderCount(&m.request.Campaign)
+		m.out.Renders = photos.RenderCount(&m.request.Campaign)
 	}
 	if m.camera != nil && m.resuming {
 		if err := m.checkExistingCamera(c, &existing); err != nil {
@@ -473,7 +473,7 @@ func (m *makeRun) warnOfSamples(c *cli.Context, dataset api.Dataset) {
 		}
 	}
 
-	warn(like.CameraWarnings(c.Context, m.client, dataset, m.request.Campaign.QuotaBy))
+	warn(photos.CameraWarnings(c.Context, m.client, dataset, m.request.Campaign.QuotaBy))
 	if m.out.Dir == "" {
 		warn(export.SpotCheck(c.Context, m.client, dataset))
 	}

@@ -15,8 +15,8 @@ import (
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/loop/space"
-	"hone/runner/like"
-	"hone/runner/request"
+	"hone/runner/generation/request"
+	"hone/runner/userdata/photos"
 	"hone/spec/usage"
 )
 
@@ -32,7 +32,7 @@ const (
 )
 
 // planCamera reads the camera's flags. It returns nil if no camera is to be fitted.
-func planCamera(c *cli.Context, base *loop.Space) (*like.Camera, error) {
+func planCamera(c *cli.Context, base *loop.Space) (*photos.Camera, error) {
 	values := c.StringSlice("camera-set")
 	switch {
 	case !c.Bool("camera") && len(values) > 0:
@@ -48,7 +48,7 @@ func planCamera(c *cli.Context, base *loop.Space) (*like.Camera, error) {
 		return nil, nil //nolint:nilnil // the space's own camera applies
 	}
 
-	camera, err := like.PlanCamera(base, "--camera-set", values)
+	camera, err := photos.PlanCamera(base, "--camera-set", values)
 	if err != nil {
 		return nil, usage.Errorf("%v", err)
 	}
@@ -56,7 +56,7 @@ func planCamera(c *cli.Context, base *loop.Space) (*like.Camera, error) {
 }
 
 // provisionalSpace returns the camera's space as far as it is known before the fit, which suffices for the request.
-func provisionalSpace(c *cli.Context, camera *like.Camera) (*loop.Space, error) {
+func provisionalSpace(c *cli.Context, camera *photos.Camera) (*loop.Space, error) {
 	s := *camera.Base
 	definition, err := cmdutil.NewClient(c).ShowSpace(c.Context, s.Name, s.Version)
 	s.Name = cmp.Or(definition.CameraSpace, space.CameraSpace(s.Name, 1))
@@ -138,7 +138,8 @@ func (m *makeRun) suggestCamera(ctx context.Context) {
 	likeness := m.out.Tilt.Likeness
 	manyAreFar := float64(len(likeness.Far)) > maxFarShare*float64(likeness.Real)
 	staysDistant := likeness.Gap != nil && likeness.Gap.Dataset > maxDistanceRatio*likeness.Gap.Floor
-	if (manyAreFar || staysDistant) && like.CameraIsPromising(ctx, m.client, m.request.Space, m.out.Dataset, likeness.Reference) {
+	isFar := manyAreFar || staysDistant
+	if isFar && photos.CameraIsPromising(ctx, m.client, m.request.Space, m.out.Dataset, likeness.Reference) {
 		m.notef("\nThe generator's factors do not reproduce the real images. Try --camera, which also fits framing, " +
 			"tone, colour, light, blur, noise and compression.")
 	}
@@ -151,6 +152,6 @@ func (m *MakeResult) describeCamera() string {
 	return fmt.Sprintf("in space %s, fitted on %d more renders", m.Space, m.Renders)
 }
 
-func likeSession(c *cli.Context) like.Session {
-	return like.Session{Terminal: cmdutil.Terminal{Command: c}, Client: cmdutil.RetryingClient(c)}
+func likeSession(c *cli.Context) photos.Session {
+	return photos.Session{Terminal: cmdutil.Terminal{Command: c}, Client: cmdutil.RetryingClient(c)}
 }

@@ -17,9 +17,9 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/runner"
+	"hone/runner/generation/embedded"
+	"hone/runner/generation/request"
 	"hone/runner/project"
-	"hone/runner/request"
-	"hone/runner/services"
 	"hone/server"
 	"hone/spec/usage"
 )
@@ -37,7 +37,7 @@ func (m *makeRun) produce(c *cli.Context) error {
 	}
 
 	options := runner.Options{Stderr: m.stderr, Terminal: cmdutil.Terminal{Command: c}}
-	m.inProject = runner.IsProject() && !cmdutil.NamesServer(c) && project.Exists(services.ServerDir)
+	m.inProject = runner.IsProject() && !cmdutil.NamesServer(c) && project.Exists(embedded.ServerDir)
 	if !m.inProject {
 		options.Client = cmdutil.NewClient(c)
 		options.ServerURL = cmp.Or(worker.Servers(c), options.Client.Servers.String())

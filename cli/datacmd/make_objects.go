@@ -7,7 +7,7 @@ import (
 
 	"hone/dataio/realdata"
 	"hone/loop"
-	"hone/runner/like"
+	"hone/runner/userdata/photos"
 )
 
 // warnOfMasks warns if masks would steer as photographs. It follows addObjects.
@@ -26,7 +26,7 @@ func (m *makeRun) addObjects(c *cli.Context, space *loop.Space) error {
 		return nil
 	}
 	session := likeSession(c)
-	found := like.FindObjects(c.Context, session, "--like", c.String("like"), realdata.Options{Space: space})
+	found := photos.FindObjects(c.Context, session, "--like", c.String("like"), realdata.Options{Space: space})
 	if found.Dataset == "" {
 		return nil
 	}

@@ -15,9 +15,9 @@ import (
 	"hone/dataio/export"
 	"hone/loop"
 	"hone/runner"
+	"hone/runner/generation/embedded"
+	"hone/runner/generation/request"
 	"hone/runner/project"
-	"hone/runner/request"
-	"hone/runner/services"
 	"hone/spec"
 	"hone/spec/specfile"
 	"hone/spec/usage"
@@ -34,7 +34,7 @@ func usesProject(c *cli.Context) bool {
 	if !(tilted || namesSpaceFile(c)) || cmdutil.NamesServer(c) || !runner.IsProject() {
 		return false
 	}
-	return !c.IsSet("generator") || services.DefaultAddressIsFree(c.Context)
+	return !c.IsSet("generator") || embedded.DefaultAddressIsFree(c.Context)
 }
 
 // namesSpaceFile reports whether --space is a document, such as a run's fitted space.

@@ -18,8 +18,8 @@ import (
 	"hone/internal/humanize"
 	"hone/loop"
 	spaces "hone/loop/space"
-	"hone/runner/like"
-	"hone/runner/request"
+	"hone/runner/generation/request"
+	"hone/runner/userdata/photos"
 	"hone/spec"
 	"hone/spec/usage"
 )
@@ -65,7 +65,7 @@ func (m *makeRun) newRequest(c *cli.Context, space *loop.Space) (*request.Reques
 			return nil, usage.Errorf(
 				"--like adds the gate likeness, and tilts by it; omit --tilt-by and that gate, or --like")
 		}
-		parameters, err := loop.CanonicalParameters(like.GateParameters(m.real.Dataset, m.objects.Dataset))
+		parameters, err := loop.CanonicalParameters(photos.GateParameters(m.real.Dataset, m.objects.Dataset))
 		if err != nil {
 			return nil, err
 		}

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"hone/runner/results"
-	"hone/server/report"
+	"hone/report"
+	"hone/runner/generation/results"
 )
 
 // saveResults measures the effect of the tilt, which shifts a campaign towards the scenarios whose samples score well.

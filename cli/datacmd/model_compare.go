@@ -11,8 +11,8 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/internal/humanize"
-	"hone/server/comparison"
 	"hone/spec/usage"
+	"hone/verdicts"
 )
 
 func modelCompareCommand() *cli.Command {
@@ -57,7 +57,7 @@ func compareModels(c *cli.Context) error {
 		}
 	}
 
-	impact, err := comparison.Versions(c.Context, cmdutil.RetryingClient(c), names, c.String("space"),
+	impact, err := verdicts.Versions(c.Context, cmdutil.RetryingClient(c), names, c.String("space"),
 		c.String("eval-set"))
 	if err != nil {
 		return err
@@ -68,7 +68,7 @@ func compareModels(c *cli.Context) error {
 	if err := cmdutil.Show(c, result, func(w io.Writer) { writeComparison(w, &result, c.Bool("all")) }); err != nil {
 		return err
 	}
-	if conclusion == comparison.Worse {
+	if conclusion == verdicts.Worse {
 		return cmdutil.SilentExit(cmdutil.ExitWorse)
 	}
 	return whyUndecided
@@ -79,11 +79,11 @@ func writeComparison(w io.Writer, m *modelComparison, showAll bool) {
 	writeImpact(w, &m.DatasetImpact, showAll, true /* showIntervals */)
 
 	switch {
-	case m.Conclusion == comparison.NotWorse:
+	case m.Conclusion == verdicts.NotWorse:
 		fmt.Fprintf(w, "\n%s is not significantly worse than %s, overall or in a slice.\n", m.B, m.A)
-	case m.Conclusion == comparison.Worse && m.Everything.Difference.Lower > 0:
+	case m.Conclusion == verdicts.Worse && m.Everything.Difference.Lower > 0:
 		fmt.Fprintf(w, "\n%s is worse than %s.\n", m.B, m.A)
-	case m.Conclusion == comparison.Worse:
+	case m.Conclusion == verdicts.Worse:
 		var worse []string
 		for _, slice := range m.Slices {
 			if slice.Difference.Lower > 0 {

@@ -13,9 +13,9 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
-	"hone/runner/history"
-	"hone/runner/like"
-	"hone/runner/reuse"
+	"hone/runner/generation/reuse"
+	"hone/runner/project/history"
+	"hone/runner/userdata/photos"
 )
 
 // experimentParts lists what the deletion of an experiment removes, in a valid order.
@@ -119,7 +119,7 @@ func (s *partSearch) readExperiments(ctx context.Context) error {
 		var entry history.Entry
 		_ = entry.Update(&terms) // only an experiment of hone run on a shared server has one
 
-		names := append(reuse.CheckNames(terms.ID), like.RendersName(e.Space, terms.ID))
+		names := append(reuse.CheckNames(terms.ID), photos.RendersName(e.Space, terms.ID))
 		for seed := range e.Seeds {
 			names = append(names, arms.Dataset(arms.Campaign(entry.Before.Experiment, arms.Before, seed)))
 		}

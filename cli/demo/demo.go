@@ -14,12 +14,12 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"hone/api"
+	"hone/api/author"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/cli/worker"
 	"hone/examples/shapes"
 	"hone/internal/wait"
-	"hone/runner/author"
 	"hone/server"
 	"hone/spec/usage"
 )

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/server/report"
+	"hone/report"
 )
 
 // demoReport writes the demo's report into its directory.

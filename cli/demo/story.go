@@ -12,7 +12,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/wait"
-	"hone/server/describe"
+	"hone/report/describe"
 )
 
 // nightlyResult is the nightly demo's last line with --output json.

@@ -14,8 +14,8 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
-	"hone/cli/draft"
 	"hone/cli/flags"
+	"hone/cli/spacedraft"
 	"hone/coordinator/fleet"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
@@ -76,7 +76,7 @@ Example:
 				return err
 			}
 
-			document := []byte(draft.Fleet(s.Workers, running, gates.Pool.SampleSeconds, time.Now()))
+			document := []byte(spacedraft.Fleet(s.Workers, running, gates.Pool.SampleSeconds, time.Now()))
 			if c.String("output") == cmdutil.OutputJSON {
 				document, err = yaml.YAMLToJSON(document)
 				if err != nil {
@@ -263,7 +263,7 @@ func summariseFleet(result *fleet.Result) []string {
 func writeGateCPU(w io.Writer, results []fleet.Result) {
 	seconds := results[0].GateCPU
 	if seconds == 0 {
-		fmt.Fprintf(w, "\nThe gates' CPU is not counted: set gates.seconds (%s).\n", draft.GateCostHint)
+		fmt.Fprintf(w, "\nThe gates' CPU is not counted: set gates.seconds (%s).\n", spacedraft.GateCostHint)
 		return
 	}
 

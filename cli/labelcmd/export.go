@@ -18,7 +18,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/runner/results"
+	"hone/runner/generation/results"
 	"hone/spec/usage"
 )
 

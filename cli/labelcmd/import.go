@@ -15,7 +15,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/runner/results"
+	"hone/runner/generation/results"
 	"hone/spec"
 	"hone/spec/specfile"
 )

@@ -18,7 +18,7 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
-	"hone/runner/results"
+	"hone/runner/generation/results"
 	"hone/tests/long"
 )
 

@@ -16,7 +16,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/runner/results"
+	"hone/runner/generation/results"
 )
 
 // maxMaskPixels bounds a mask, which a job decodes into four bytes per pixel.

@@ -11,7 +11,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/dataio/tablefile"
-	"hone/runner/results"
+	"hone/runner/generation/results"
 )
 
 // Labellers edit the exported table in a spreadsheet, which may alter the names of examples and classes. results.AsText

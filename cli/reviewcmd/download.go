@@ -15,7 +15,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/server/report"
+	"hone/report"
 	"hone/spec/usage"
 )
 

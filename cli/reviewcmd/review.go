@@ -16,7 +16,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/server/report"
+	"hone/report"
 	"hone/spec/usage"
 )
 

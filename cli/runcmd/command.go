@@ -9,10 +9,10 @@ import (
 	"hone/cli/flags"
 	"hone/cli/worker"
 	"hone/runner"
+	"hone/runner/generation/embedded"
 	"hone/runner/project"
-	"hone/runner/services"
-	"hone/server/comparison"
 	"hone/spec/usage"
+	"hone/verdicts"
 )
 
 // Command returns `hone run`.
@@ -65,7 +65,7 @@ Examples:
 			flags.Bool("resume", "continue the last campaigns although the project was edited"),
 			flags.Bool("external-training",
 				"print how to run each training job and wait for it, instead of running it"),
-			flags.OptionalString("listen", "serve HTTP on `HOST:PORT`", services.DefaultAddress+", or a free port"),
+			flags.OptionalString("listen", "serve HTTP on `HOST:PORT`", embedded.DefaultAddress+", or a free port"),
 			&cli.StringFlag{
 				Name:        "server",
 				Usage:       "use the server at `URL`",
@@ -122,10 +122,10 @@ func checkFlags(c *cli.Context, o *runner.Options) error {
 		return usage.Errorf("--fresh starts new campaigns, and --resume continues the last: pass one of them")
 	case c.NArg() > 1:
 		return usage.Errorf("run takes one folder, got %d arguments; quote a path that has spaces", c.NArg())
-	case o.Seeds < 1 || o.Seeds > comparison.MaxSeeds:
-		return usage.Errorf("--seeds %d: 1 to %d", o.Seeds, comparison.MaxSeeds)
-	case o.Jobs < 1 || o.Jobs > 2*comparison.MaxSeeds:
-		return usage.Errorf("--jobs %d: 1 to %d", o.Jobs, 2*comparison.MaxSeeds)
+	case o.Seeds < 1 || o.Seeds > verdicts.MaxSeeds:
+		return usage.Errorf("--seeds %d: 1 to %d", o.Seeds, verdicts.MaxSeeds)
+	case o.Jobs < 1 || o.Jobs > 2*verdicts.MaxSeeds:
+		return usage.Errorf("--jobs %d: 1 to %d", o.Jobs, 2*verdicts.MaxSeeds)
 	case c.IsSet("slots") && (o.Slots < 1 || o.Slots > project.MaxSlots):
 		return usage.Errorf("--slots %d: 1 to %d", o.Slots, project.MaxSlots)
 	case o.ServerURL != "" && !c.Bool("check") && o.Listen != "":

@@ -9,9 +9,9 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop/arms"
+	"hone/report"
 	"hone/runner"
-	"hone/server/comparison"
-	"hone/server/report"
+	"hone/verdicts"
 )
 
 // writeResult prints the result, with the verdict as its last line.
@@ -40,27 +40,27 @@ func writeResult(w io.Writer, result *runner.Result) {
 		return
 	}
 
-	if steering := comparison.SteeringText(result.Verdict); steering != "" {
+	if steering := verdicts.SteeringText(result.Verdict); steering != "" {
 		cmdutil.NewParagraph(w, steering)
 	}
 	for _, further := range result.FurtherArms {
-		if steering := comparison.SteeringText(&further); steering != "" {
+		if steering := verdicts.SteeringText(&further); steering != "" {
 			cmdutil.NewParagraph(w, "Arm "+further.Arm+": "+steering)
 		}
 	}
 	for _, finding := range result.Findings {
 		cmdutil.NewParagraph(w, finding)
 	}
-	if rows := comparison.RunRows(result.Metric, result.Runs); rows != nil {
+	if rows := verdicts.RunRows(result.Metric, result.Runs); rows != nil {
 		fmt.Fprintln(w)
-		cmdutil.WriteTable(w, []string{"seed", "Hone", comparison.ControlArm(result.Verdict), "gain"}, rows)
+		cmdutil.WriteTable(w, []string{"seed", "Hone", verdicts.ControlArm(result.Verdict), "gain"}, rows)
 	}
 	cmdutil.NewParagraph(w, result.Scope+" "+result.Outlook)
 	writeFiles()
 	for _, verdict := range append(slices.Clone(result.FurtherArms), *result.Verdict) {
-		fmt.Fprintf(w, "\n%s\n", comparison.LastLine(&verdict))
+		fmt.Fprintf(w, "\n%s\n", verdicts.LastLine(&verdict))
 		if verdict.Arm == arms.LabelsAlone {
-			fmt.Fprintln(w, comparison.WorthOfSamples(verdict.Conclusion))
+			fmt.Fprintln(w, verdicts.WorthOfSamples(verdict.Conclusion))
 		}
 	}
 }

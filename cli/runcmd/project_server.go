@@ -10,8 +10,8 @@ import (
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/runner"
+	"hone/runner/generation/embedded"
 	"hone/runner/project"
-	"hone/runner/services"
 )
 
 // This file points other commands at the server of the project that contains the working directory.
@@ -26,18 +26,18 @@ func Host(c *cli.Context, action func(*runner.Hosted) error) error {
 // With keep, a server that it has to start stays up until Ctrl-C.
 func Reading(action cli.ActionFunc, keep bool) cli.ActionFunc {
 	return func(c *cli.Context) error {
-		if cmdutil.NamesServer(c) || !project.Exists(project.InRoot(services.ServerDir)) {
+		if cmdutil.NamesServer(c) || !project.Exists(project.InRoot(embedded.ServerDir)) {
 			return action(c)
 		}
-		if services.DefaultAddressIsFree(c.Context) {
+		if embedded.DefaultAddressIsFree(c.Context) {
 			return onProjectServer(c, action, keep)
 		}
 
-		if published := services.PublishedAddress(); published == "http://"+services.DefaultAddress {
+		if published := embedded.PublishedAddress(); published == "http://"+embedded.DefaultAddress {
 			return onRunningServer(c, published, action)
 		}
 		cmdutil.Notef(c, "reading the server at %s, and not the data of the project in %s",
-			services.DefaultAddress, projectFolder())
+			embedded.DefaultAddress, projectFolder())
 		return action(c)
 	}
 }
@@ -52,7 +52,7 @@ func Changing(action cli.ActionFunc) cli.ActionFunc {
 			return err
 		}
 
-		data := project.InRoot(services.ServerDir)
+		data := project.InRoot(embedded.ServerDir)
 		if !project.Exists(data) {
 			return err
 		}
@@ -67,7 +67,7 @@ func Changing(action cli.ActionFunc) cli.ActionFunc {
 // address.
 func WithServer(action cli.ActionFunc) cli.ActionFunc {
 	return func(c *cli.Context) error {
-		if cmdutil.NamesServer(c) || !project.Exists(services.ServerDir) {
+		if cmdutil.NamesServer(c) || !project.Exists(embedded.ServerDir) {
 			return Reading(action, false /* keep */)(c)
 		}
 		return onProjectServer(c, action, false /* keep */)
@@ -82,10 +82,10 @@ func onProjectServer(c *cli.Context, action cli.ActionFunc, keep bool) error {
 
 // onRunningServer points a command at the project's server. A campaign that it omits is that of the latest run.
 func onRunningServer(c *cli.Context, serverURL string, action cli.ActionFunc) error {
-	if err := errors.Join(c.Set("server", serverURL), services.UseProjectToken()); err != nil {
+	if err := errors.Join(c.Set("server", serverURL), embedded.UseProjectToken()); err != nil {
 		return err
 	}
-	cmdutil.Notef(c, "reading the data of the project in %s (%s)", projectFolder(), services.ServerDir)
+	cmdutil.Notef(c, "reading the data of the project in %s (%s)", projectFolder(), embedded.ServerDir)
 
 	if latest, found := runner.LatestExperiment(c.Context, cmdutil.NewClient(c)); found {
 		cmdutil.SetLatestRun(c, latest)

@@ -18,7 +18,7 @@ import (
 	"hone/lake"
 	"hone/loop"
 	"hone/program"
-	"hone/runner/services"
+	"hone/runner/generation/embedded"
 	"hone/server"
 	"hone/server/ca"
 	"hone/server/sso"
@@ -180,7 +180,7 @@ func serve(c *cli.Context) error {
 		TLS:     secure,
 		PassEnv: c.StringSlice("pass-env"),
 		Ready: func(url string) {
-			withdraw = services.AnnounceServed(c.String("data"), url)
+			withdraw = embedded.AnnounceServed(c.String("data"), url)
 			cmdutil.Notef(c, "hone serves %s, data in %s", url, c.String("data"))
 			if strings.HasPrefix(url, "https:") {
 				cmdutil.Notef(c, "web UI: %s/ (hone open signs you in)", url)

@@ -22,7 +22,7 @@ import (
 	"hone/loop"
 	"hone/program"
 	"hone/program/placeholder"
-	"hone/runner/services"
+	"hone/runner/generation/embedded"
 	"hone/spec/usage"
 )
 
@@ -145,7 +145,7 @@ func checkOptions(c *cli.Context, useShapes bool) (*loop.Space, program.Options,
 	if err != nil {
 		return nil, options, err
 	}
-	err = services.ProvidePython(filepath.Join(options.Dir, "python"))
+	err = embedded.ProvidePython(filepath.Join(options.Dir, "python"))
 	if err == nil && text != nil {
 		space, options.Assets, err = spaceWithAssets(c, path, text, options.Dir)
 	}

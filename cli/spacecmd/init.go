@@ -23,7 +23,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/runner/preview"
+	"hone/runner/console"
 	"hone/spec/usage"
 )
 
@@ -32,7 +32,7 @@ type initResult struct {
 	Dir   string   `json:"dir"`
 	Files []string `json:"files"`
 	// Samples and Warnings are those of --from.
-	Samples  []preview.Sample `json:"samples,omitempty"`
+	Samples  []console.Sample `json:"samples,omitempty"`
 	Warnings []string         `json:"warnings,omitempty"`
 }
 

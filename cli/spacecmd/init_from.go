@@ -16,7 +16,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/runner/drafting"
+	"hone/runner/project/projectdraft"
 	"hone/spec/usage"
 )
 
@@ -45,7 +45,7 @@ func initFromCommand(c *cli.Context) error {
 	if c.Bool("verbose") {
 		handler = slog.NewTextHandler(c.App.ErrWriter, &slog.HandlerOptions{Level: slog.LevelDebug})
 	}
-	draft, err := drafting.New(c.Context, drafting.Options{
+	draft, err := projectdraft.New(c.Context, projectdraft.Options{
 		Command: c.String("from"),
 		Timeout: c.Duration("timeout"),
 		Notef:   func(format string, args ...any) { cmdutil.Notef(c, format, args...) },

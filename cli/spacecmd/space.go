@@ -11,7 +11,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/loop"
-	"hone/server/report"
+	"hone/report"
 	"hone/spec/usage"
 )
 

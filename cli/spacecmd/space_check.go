@@ -11,8 +11,8 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
-	"hone/cli/draft"
 	"hone/cli/flags"
+	"hone/cli/spacedraft"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -57,7 +57,7 @@ Example:
 				return err
 			}
 
-			out := draft.ReviewSpace(&space, &census)
+			out := spacedraft.ReviewSpace(&space, &census)
 			out.Drawn = lists.Map(drawn, func(scenario loop.Scenario) map[string]any {
 				return api.Describe(&space, scenario).Scenario
 			})
@@ -80,7 +80,7 @@ func drawScenarios(c *cli.Context, space *loop.Space, n int) ([]loop.Scenario, e
 }
 
 // writeCheck prints the review of a space: its size, its factors, its warnings, and the scenarios that were drawn.
-func writeCheck(w io.Writer, s *loop.Space, out *draft.Review, drawn []loop.Scenario) {
+func writeCheck(w io.Writer, s *loop.Space, out *spacedraft.Review, drawn []loop.Scenario) {
 	cmdutil.WriteFields(w,
 		"space", out.Name,
 		"scenarios", approximate(out.Scenarios)+" combinations of levels",
@@ -89,8 +89,8 @@ func writeCheck(w io.Writer, s *loop.Space, out *draft.Review, drawn []loop.Scen
 
 	fmt.Fprintln(w)
 	columns := []string{"FACTOR", "KIND", "LEVELS", "IN DEPLOYMENT"}
-	cmdutil.WriteList(w, columns, out.Factors, func(f draft.Factor) []string {
-		shares := lists.Map(f.Levels, func(l draft.Level) string {
+	cmdutil.WriteList(w, columns, out.Factors, func(f spacedraft.Factor) []string {
+		shares := lists.Map(f.Levels, func(l spacedraft.Level) string {
 			return l.Name + " " + humanize.Percent(l.Share)
 		})
 		if f.Absent > 0 {
@@ -119,7 +119,7 @@ func writeCheck(w io.Writer, s *loop.Space, out *draft.Review, drawn []loop.Scen
 }
 
 // describeFactor describes a factor's kind and modifiers.
-func describeFactor(f *draft.Factor) string {
+func describeFactor(f *spacedraft.Factor) string {
 	text := string(f.Kind)
 	if f.Scale != "" && f.Scale != loop.Linear {
 		text += ", " + string(f.Scale)

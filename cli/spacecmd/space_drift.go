@@ -15,7 +15,7 @@ import (
 	"hone/cli/tableinput"
 	"hone/internal/humanize"
 	"hone/loop"
-	"hone/server/describe"
+	"hone/report/describe"
 	"hone/spec/usage"
 )
 

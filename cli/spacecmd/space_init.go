@@ -11,8 +11,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/cli/cmdutil"
-	"hone/cli/draft"
 	"hone/cli/flags"
+	"hone/cli/spacedraft"
 	"hone/cli/tableinput"
 	"hone/dataio/findings"
 	"hone/dataio/tablefile"
@@ -87,14 +87,14 @@ func writeNew(path, text string) error {
 }
 
 // readDraft reads the tables that the flags name, and decides which of their columns become factors.
-func readDraft(c *cli.Context) (d *draft.Draft, err error) {
-	d = &draft.Draft{
+func readDraft(c *cli.Context) (d *spacedraft.Draft, err error) {
+	d = &spacedraft.Draft{
 		From:           c.String("from"),
 		DeploymentFile: c.String("field"),
 		Name:           c.String("name"),
 		Dependence:     c.Bool("dependence"),
 	}
-	d.Name = cmp.Or(d.Name, draft.NameOf(d.From))
+	d.Name = cmp.Or(d.Name, spacedraft.NameOf(d.From))
 	if !loop.ValidName(d.Name) {
 		return nil, usage.Errorf("--name: %q is not a name: a letter, then up to 62 letters, digits, '_', '.' or '-'",
 			d.Name)
@@ -136,7 +136,7 @@ func readDraft(c *cli.Context) (d *draft.Draft, err error) {
 	cmdutil.WriteLines(c.App.ErrWriter, slices.Concat(d.Warnings, encoded.Notes))
 
 	for f := range encoded.Space.Factors {
-		if reason := draft.Unsuitable(encoded.Columns[f].Type, &encoded.Space.Factors[f]); reason != "" {
+		if reason := spacedraft.Unsuitable(encoded.Columns[f].Type, &encoded.Space.Factors[f]); reason != "" {
 			drop[f] = reason
 		}
 	}

@@ -23,8 +23,8 @@ import (
 	spaces "hone/loop/space"
 	"hone/media/camera"
 	"hone/program"
-	"hone/runner/services"
-	"hone/server/report"
+	"hone/report"
+	"hone/runner/generation/embedded"
 	"hone/spec/usage"
 )
 
@@ -261,7 +261,7 @@ func previewGenerator(c *cli.Context, dir string, assets program.AssetSource) (g
 		if err != nil {
 			return nil, nil, err
 		}
-		if err := services.ProvidePython(filepath.Join(dir, "python")); err != nil {
+		if err := embedded.ProvidePython(filepath.Join(dir, "python")); err != nil {
 			return nil, nil, err
 		}
 		command = p.Generator

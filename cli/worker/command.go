@@ -17,7 +17,7 @@ import (
 	"hone/gpuworker"
 	"hone/internal/cleanup"
 	"hone/program"
-	"hone/runner/serving"
+	"hone/runner/generation/codefetch"
 	"hone/spec/usage"
 )
 
@@ -167,7 +167,7 @@ func run(c *cli.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	offers := &serving.Worker{
+	offers := &codefetch.Worker{
 		Name:    c.String("name"),
 		Client:  client,
 		Locals:  generators,

@@ -14,7 +14,7 @@ import (
 	"hone/gpuworker/gpu"
 	"hone/internal/lists"
 	"hone/program"
-	"hone/runner/serving"
+	"hone/runner/generation/codefetch"
 )
 
 // Sizes returns the memory of each GPU (card) that is available to the worker's programs, in MiB: the capacity minus
@@ -32,7 +32,7 @@ func (h *hardware) Sizes() []int64 {
 }
 
 // warnOfOversized warns about generators that need more memory than any GPU has, since they get no work.
-func (h *hardware) warnOfOversized(generators []*serving.Local, warnings io.Writer) {
+func (h *hardware) warnOfOversized(generators []*codefetch.Local, warnings io.Writer) {
 	for _, g := range generators {
 		largest := h.maxMemory()
 		if largest > 0 && g.Need().Memory > largest {

@@ -22,7 +22,7 @@ import (
 	"hone/examples/shapes"
 	"hone/program"
 	"hone/program/placeholder"
-	"hone/runner/serving"
+	"hone/runner/generation/codefetch"
 	"hone/spec/usage"
 )
 
@@ -67,7 +67,7 @@ func StartTimeoutFlag() cli.Flag {
 // stops them.
 func openGenerators(
 	ctx context.Context, commands []string, common program.Options, warnings io.Writer,
-) (generators []*serving.Local, stop func() error, err error) {
+) (generators []*codefetch.Local, stop func() error, err error) {
 	options := make([]program.Options, len(commands))
 	usedNames := map[string]bool{shapes.GeneratorName: true}
 	for i, value := range commands {
@@ -90,12 +90,12 @@ func openGenerators(
 		options[i].AtOnce = len(commands) == 1 && common.Room == nil
 	}
 
-	opened := make([]*serving.Local, len(commands)) // nil for a program that fails to start
+	opened := make([]*codefetch.Local, len(commands)) // nil for a program that fails to start
 	errs := make([]error, len(commands))
 	var opening sync.WaitGroup
 	for i := range options {
 		command := func() string { return WithProjectEdits(options[i].Command, io.Discard) }
-		opening.Go(func() { opened[i], errs[i] = serving.OpenLocal(ctx, options[i], command) })
+		opening.Go(func() { opened[i], errs[i] = codefetch.OpenLocal(ctx, options[i], command) })
 	}
 	opening.Wait()
 
@@ -112,7 +112,7 @@ func openGenerators(
 	}
 
 	// A lack of GPU memory is only a warning, provided that some program is left to work with.
-	anyStarted := slices.ContainsFunc(opened, func(g *serving.Local) bool { return g != nil })
+	anyStarted := slices.ContainsFunc(opened, func(g *codefetch.Local) bool { return g != nil })
 	for i, err := range errs {
 		if anyStarted && program.LacksMemory(err) {
 			fmt.Fprintf(warnings, "%v\nThe worker continues without it.\n", err)
@@ -137,7 +137,7 @@ func openGenerators(
 }
 
 // openHost returns nil unless --run-code-of names owners.
-func openHost(c *cli.Context, dir string, cacheBytes int64, log *slog.Logger) (*serving.Host, error) {
+func openHost(c *cli.Context, dir string, cacheBytes int64, log *slog.Logger) (*codefetch.Host, error) {
 	owners := c.StringSlice("run-code-of")
 	if len(owners) == 0 {
 		return nil, nil
@@ -150,5 +150,5 @@ func openHost(c *cli.Context, dir string, cacheBytes int64, log *slog.Logger) (*
 	if ProgramCredentials(client, nil) == nil {
 		fmt.Fprintln(c.App.ErrWriter, "Warning: the server needs no token, so anyone who can reach it can run commands on this machine.")
 	}
-	return serving.OpenHost(filepath.Join(dir, "code"), owners, client, cacheBytes, log)
+	return codefetch.OpenHost(filepath.Join(dir, "code"), owners, client, cacheBytes, log)
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"hone/dataio/evalversion"
+	"hone/dataio/behaviours"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/tests/long"
@@ -145,7 +145,7 @@ func TestPredictionsUnderOtherHeadingsGetARemedyThatWorks(t *testing.T) {
 }
 
 func TestAnExperimentKeepsTheRulesOfItsFirstReader(t *testing.T) {
-	first := func(o *Options) { o.Version = evalversion.RowsAndLogs }
+	first := func(o *Options) { o.Version = behaviours.RowsAndLogs }
 
 	runTrials(t, map[string]trial{
 		"a count":       {content: "label,prediction,count\nbolt,bolt,9\nbolt,screw,1\n", change: first, want: "bolt 1/2"},

@@ -3,7 +3,7 @@ package evalfile
 import (
 	"testing"
 
-	"hone/dataio/evalversion"
+	"hone/dataio/behaviours"
 )
 
 func TestNoPrintedTableSilentlyReplacesAnother(t *testing.T) {
@@ -44,7 +44,7 @@ func TestNoPrintedTableSilentlyReplacesAnother(t *testing.T) {
 		},
 		"an experiment that has skipped such tables": {
 			content: header + warning + first + rest,
-			change:  func(o *Options) { o.Version = evalversion.Summaries },
+			change:  func(o *Options) { o.Version = behaviours.Summaries },
 			want:    complete,
 			warns:   "--fresh",
 		},

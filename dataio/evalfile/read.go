@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"strings"
 
-	"hone/dataio/evalversion"
+	"hone/dataio/behaviours"
 	"hone/dataio/groundtruth"
 	"hone/dataio/outcomes"
 	"hone/dataio/realdata"
@@ -50,7 +50,7 @@ type Options struct {
 	// Classes lists the classes in the order of their numbers, if the user has stated it.
 	Classes []string
 	// Version is that of the experiment, or 0 for the latest. It needs Training.
-	Version evalversion.Version
+	Version behaviours.Version
 	// Training is nil unless `hone run` has trained the model.
 	Training *Training
 }
@@ -169,7 +169,7 @@ func (r *reading) read(ctx context.Context) error {
 	if holdsOutcomes && openErr == nil && r.hasPoints(table) {
 		return r.wrap(r.readPointTable(ctx, table))
 	}
-	if holdsOutcomes && openErr == nil && r.Version == evalversion.RowsAndLogs {
+	if holdsOutcomes && openErr == nil && r.Version == behaviours.RowsAndLogs {
 		if isRead, err := r.readRowsOrLog(ctx, table); isRead {
 			return err
 		}

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"hone/dataio/evalversion"
+	"hone/dataio/behaviours"
 	"hone/dataio/summary"
 	"hone/dataio/tablefile"
 	"hone/internal/lists"
@@ -285,7 +285,7 @@ func (r *reading) writeSummary(s *summary.Summary, err error) error {
 	r.results.Kind = s.Description()
 	r.results.Margins = s.Margins
 	r.results.Add(s.Remarks)
-	if s.IsInterrupted && r.Version == evalversion.Summaries {
+	if s.IsInterrupted && r.Version == behaviours.Summaries {
 		r.results.Warnf("Other output interrupts the table. The release that began this experiment misread " +
 			"such tables, so its models may have the figures of another set. " +
 			"If it has trained any, run again with --fresh.")

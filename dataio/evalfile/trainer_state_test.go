@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"hone/dataio/evalversion"
+	"hone/dataio/behaviours"
 )
 
 func TestATrainersStateGivesTheModelThatItKeeps(t *testing.T) {
@@ -31,7 +31,7 @@ func TestATrainersStateGivesTheModelThatItKeeps(t *testing.T) {
 		}
 	}
 	const end = `, {"train_runtime": 3, "step": 30}`
-	begun := func(o *Options) { o.Version = evalversion.InterruptedTables }
+	begun := func(o *Options) { o.Version = behaviours.InterruptedTables }
 
 	runTrials(t, map[string]trial{
 		"in a checkpoint":    state("", trial{want: "all=0.9", says: "best checkpoint"}),

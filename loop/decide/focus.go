@@ -5,13 +5,13 @@ import (
 	"math/rand/v2"
 
 	"hone/internal/lists"
-	"hone/loop/focusing"
+	"hone/loop/outcomemodel"
 	"hone/loop/roundnote"
 	"hone/loop/space"
 )
 
-// This file implements the policy objectives reward and tail. They do not boost slices. Instead, package focusing fits
-// a focus to the rewards or losses of training samples: a forest of decision trees that gives each scenario a
+// This file implements the policy objectives reward and tail. They do not boost slices. Instead, package outcomemodel
+// fits a focus to the rewards or losses of training samples: a forest of decision trees that gives each scenario a
 // probability of being kept (see [space.Focus]). The round's curriculum then draws scenarios by rejection sampling with
 // those probabilities. "Objective" here means Policy.Objective, not a learning objective of the campaign.
 
@@ -22,9 +22,9 @@ const (
 )
 
 // focusRules holds the function that fits a focus for each objective. It also returns notes for the round.
-var focusRules = map[string]func(*focusing.Problem) (*space.Focus, []roundnote.Note){
-	ObjectiveReward: focusing.Reward,
-	ObjectiveTail:   focusing.Tail,
+var focusRules = map[string]func(*outcomemodel.Problem) (*space.Focus, []roundnote.Note){
+	ObjectiveReward: outcomemodel.Reward,
+	ObjectiveTail:   outcomemodel.Tail,
 }
 
 // SetObjective sets a policy's objective as a document names it, and the defaults that go with it.
@@ -65,7 +65,7 @@ func (d *decision) proposeFocus(proposal) (proposal, error) {
 	if err != nil {
 		return proposal{}, err
 	}
-	focus, notes := focusRules[d.policy.Objective](&focusing.Problem{
+	focus, notes := focusRules[d.policy.Objective](&outcomemodel.Problem{
 		Space:     d.space,
 		Rows:      rows,
 		Draws:     draws,
@@ -87,7 +87,7 @@ func (d *decision) proposeFocus(proposal) (proposal, error) {
 }
 
 // measuredRows returns the evidence for a policy's objective, or for [evidence.UnseenFailures].
-func (d *decision) measuredRows(objective string) (rows []focusing.Row) {
+func (d *decision) measuredRows(objective string) (rows []outcomemodel.Row) {
 	measured := d.signals.Measured
 	if measured == nil || measured.Objective != objective {
 		return nil
@@ -102,7 +102,7 @@ func (d *decision) measuredRows(objective string) (rows []focusing.Row) {
 			scenario.Fractions = append(scenario.Fractions, uint32(positions[i])<<24)
 		}
 
-		row := focusing.Row{
+		row := outcomemodel.Row{
 			Features: space.Features(d.space, scenario),
 			Value:    value,
 			Spread:   measured.Spreads[i],

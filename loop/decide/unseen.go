@@ -7,16 +7,16 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop/evidence"
-	"hone/loop/focusing"
 	"hone/loop/internal/display"
+	"hone/loop/outcomemodel"
 	"hone/loop/roundnote"
 	"hone/loop/sample"
 	"hone/loop/space"
 )
 
 // This file steers by outcomes on unseen samples: training samples that were tested before training, and evaluation
-// samples. Package focusing fits the chance of failure. A curriculum then draws by that focus or, in a round that cannot
-// have one, a few slices approximate it.
+// samples. Package outcomemodel fits the chance of failure. A curriculum then draws by that focus or, in a round that
+// cannot have one, a few slices approximate it.
 
 const (
 	// unseenSentence begins the reason of those parts. In earlier revisions, SignalOf recognises them by it.
@@ -51,7 +51,7 @@ func (d *decision) followUnseenFailures(mixture []mixturePart) ([]mixturePart, e
 	if f := d.space.Factor(d.budget.QuotaBy); f >= 0 && !problem.FailsBy(f) {
 		steered = slices.DeleteFunc(steered, func(other int) bool { return other == f })
 	}
-	focus, notes := focusing.Failures(problem, steered, tested)
+	focus, notes := outcomemodel.Failures(problem, steered, tested)
 	d.record(notes...)
 	if focus == nil {
 		return mixture, nil
@@ -93,14 +93,14 @@ func (d *decision) unseenFactors() (steered, tested []int) {
 }
 
 // unseenProblem returns the inputs of the focus, without the slices that are banned or damped.
-func (d *decision) unseenProblem(rows []focusing.Row) (*focusing.Problem, error) {
+func (d *decision) unseenProblem(rows []outcomemodel.Row) (*outcomemodel.Problem, error) {
 	avoided := slices.Clone(d.protected.bans)
 	for _, remembered := range d.round.Memory.Slices {
 		if remembered.Damping < 1 {
 			avoided = append(avoided, remembered.Slice)
 		}
 	}
-	rows = slices.DeleteFunc(rows, func(row focusing.Row) bool {
+	rows = slices.DeleteFunc(rows, func(row outcomemodel.Row) bool {
 		codes := lists.Map(row.Features, func(feature uint32) space.Code { return space.Code(feature >> 8) })
 		isAvoided := slices.ContainsFunc(avoided, func(slice space.Slice) bool { return slice.Matches(codes) })
 		return isAvoided || row.Age >= float64(d.policy.Window)
@@ -111,7 +111,7 @@ func (d *decision) unseenProblem(rows []focusing.Row) (*focusing.Problem, error)
 	for i := 0; i < len(draws) && err == nil; i++ {
 		draws[i], err = space.DrawScenario(d.space, &base, uint32(i))
 	}
-	return &focusing.Problem{
+	return &outcomemodel.Problem{
 		Space:  d.space,
 		Rows:   rows,
 		Draws:  draws,
@@ -144,7 +144,7 @@ func (d *decision) focusObstacle() string {
 
 // focusedCurriculum gives the round a focus, and returns the part that follows it.
 func (d *decision) focusedCurriculum(
-	problem *focusing.Problem, focus *space.Focus, steered []int, share float64,
+	problem *outcomemodel.Problem, focus *space.Focus, steered []int, share float64,
 ) ([]mixturePart, error) {
 	// Under quota_by, the focus acts only within each level. So the levels' shares follow how much of each it keeps.
 	tilt := neutralTilt(d.space)
@@ -171,7 +171,7 @@ func (d *decision) focusedCurriculum(
 
 // favouredSlices returns a part for each of the slices that a focus favours most, unless the mixture has one already.
 func (d *decision) favouredSlices(
-	problem *focusing.Problem, focus *space.Focus, mixture []mixturePart, share float64,
+	problem *outcomemodel.Problem, focus *space.Focus, mixture []mixturePart, share float64,
 ) (parts []mixturePart, _ error) {
 	existing := d.protected.addMissingParts(d, slices.Clone(mixture))
 	for _, region := range problem.Favoured(focus, maxUnseenSlices) {

@@ -13,8 +13,8 @@ import (
 // Focus concentrates a round's curriculum component on the scenarios from which a model has most to learn. That
 // component is the one drawn over OverCurriculum: the base, tilted towards levels that fail. A focus works by
 // rejection sampling: a forest of regression trees scores each draw, and the score determines the probability of
-// keeping it. That takes only integer arithmetic, so all machines draw the same scenarios (I4). Package focusing fits
-// the forest.
+// keeping it. That takes only integer arithmetic, so all machines draw the same scenarios (I4). Package outcomemodel
+// fits the forest.
 type Focus struct {
 	Trees []FocusTree `json:"trees"`
 	// Keep divides the scores into equal ranges. A draw in range i is kept with probability (Keep[i]+1)/256.

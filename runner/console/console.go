@@ -1,5 +1,6 @@
-// Package console serialises the progress messages of a run and its child processes, and collects the warnings of
-// its result.
+// Package console has what a run prints while it works. A [Console] serialises the messages of the run and its child
+// processes, and collects the warnings of the result. A [Preview] shows the first samples, and a [Pace] estimates the
+// remaining time.
 package console
 
 import (

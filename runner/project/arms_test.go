@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"hone/runner/foldertest"
+	"hone/runner/project/foldertest"
 )
 
 func TestAnInvalidArmIsRejectedWithItsCause(t *testing.T) {

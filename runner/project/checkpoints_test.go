@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"hone/runner/foldertest"
+	"hone/runner/project/foldertest"
 )
 
 var jobsOfTwoSeeds = []Job{

@@ -5,7 +5,7 @@ import (
 	"os"
 	"testing"
 
-	"hone/runner/foldertest"
+	"hone/runner/project/foldertest"
 )
 
 // inputCase is the code of the generator render.py, and the file that is edited.

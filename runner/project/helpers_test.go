@@ -3,7 +3,7 @@ package project
 import (
 	"testing"
 
-	"hone/runner/foldertest"
+	"hone/runner/project/foldertest"
 )
 
 // newProject enters a project with the given files. Its training command names some more files and a folder.

@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"hone/runner/foldertest"
+	"hone/runner/project/foldertest"
 )
 
 func TestAnInterpreterAndItsPackagesAreNoData(t *testing.T) {

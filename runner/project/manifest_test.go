@@ -8,7 +8,7 @@ import (
 	"hone/api/code"
 	"hone/internal/datadir"
 	"hone/internal/lists"
-	"hone/runner/foldertest"
+	"hone/runner/project/foldertest"
 )
 
 func enterFleetProject(t *testing.T) {

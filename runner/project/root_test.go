@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"hone/runner/foldertest"
+	"hone/runner/project/foldertest"
 )
 
 func TestASubfolderBelongsToTheNearestProject(t *testing.T) {

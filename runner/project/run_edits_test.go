@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"hone/runner/foldertest"
+	"hone/runner/project/foldertest"
 )
 
 // runWith simulates a run during whose training some files change, and reports whether the next run finds an edit.

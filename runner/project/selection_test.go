@@ -10,7 +10,7 @@ import (
 	"hone/api/code"
 	"hone/internal/filetree"
 	"hone/internal/lists"
-	"hone/runner/foldertest"
+	"hone/runner/project/foldertest"
 )
 
 // enterArtProject enters a project whose generator reads the folder art. further has texts to append to its files.

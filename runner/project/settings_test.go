@@ -11,7 +11,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
 	"hone/loop/keytag"
-	"hone/runner/foldertest"
+	"hone/runner/project/foldertest"
 )
 
 func settingsOf(text string) (Settings, error) {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hone/internal/datadir"
-	"hone/runner/foldertest"
+	"hone/runner/project/foldertest"
 )
 
 // checkChangedFile completes another run, and checks which file it finds changed since an earlier run.

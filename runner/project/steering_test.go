@@ -8,7 +8,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
-	"hone/runner/foldertest"
+	"hone/runner/project/foldertest"
 )
 
 func TestAnArmTrainsOnlyOnceIfNoModelSteersItOrTheProjectSaysSo(t *testing.T) {

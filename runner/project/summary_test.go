@@ -3,7 +3,7 @@ package project
 import (
 	"testing"
 
-	"hone/runner/foldertest"
+	"hone/runner/project/foldertest"
 )
 
 func TestACloneDiffersOnlyInFilesThatMayBeRead(t *testing.T) {

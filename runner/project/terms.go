@@ -6,7 +6,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
-	"hone/dataio/evalversion"
+	"hone/dataio/behaviours"
 	"hone/dataio/realdata"
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -17,7 +17,7 @@ import (
 // later seeds and rounds are comparable with the first, whichever release runs them.
 type Terms struct {
 	// Reader says how a script's results and the real data are read.
-	Reader evalversion.Version `json:"reader,omitempty"`
+	Reader behaviours.Version `json:"reader,omitempty"`
 	// LearnFrom has the sets that steer, without model lines. In their names, ownName stands for an arm's campaign.
 	LearnFrom []loop.LearnFrom `json:"learn_from,omitempty"`
 	// Objects is zero unless labelled objects steer.
@@ -43,13 +43,13 @@ var firstCodeExtensions = strings.Fields(
 
 // FirstTerms returns the terms that all experiments had up to version 0.3.
 func FirstTerms() Terms {
-	return Terms{Reader: evalversion.RowsAndLogs, CodeExtensions: firstCodeExtensions}
+	return Terms{Reader: behaviours.RowsAndLogs, CodeExtensions: firstCodeExtensions}
 }
 
 // NewTerms returns the terms of an experiment that begins now.
 func (p *Project) NewTerms() Terms {
 	return Terms{
-		Reader:         evalversion.Latest,
+		Reader:         behaviours.Latest,
 		LearnFrom:      renameOwnSets(p.steeringSets(), p.BaseCampaign.Name, ownName, ""),
 		CodeExtensions: codeExtensions,
 		Before:         p.Before,
@@ -73,7 +73,7 @@ func (p *Project) RecoverTerms(terms Terms, campaign, document string) (Terms, e
 	case isAdded && !hasSet(begun.LearnFrom, campaign):
 		terms = FirstTerms()
 	default:
-		terms = Terms{Reader: evalversion.Summaries, CodeExtensions: codeExtensions}
+		terms = Terms{Reader: behaviours.Summaries, CodeExtensions: codeExtensions}
 	}
 
 	terms.LearnFrom = renameOwnSets(begun.LearnFrom, campaign, ownName, "")

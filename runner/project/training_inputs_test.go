@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"hone/program/isolation"
-	"hone/runner/foldertest"
+	"hone/runner/project/foldertest"
 )
 
 func TestATrainingMayNotNameATableThatCallsExtendC42(t *testing.T) {

@@ -1,7 +1,7 @@
 // Package experiments computes the verdicts of experiments, and describes them for lists and for SQL.
 //
 // The replicated state says which campaigns and seeds an experiment has. [Judge.Verdict] compares their models, with
-// package comparison; every command and page displays its result. On the leader, [Judge.Run] stores the main figures of
+// package verdicts; every command and page displays its result. On the leader, [Judge.Run] stores the main figures of
 // the same comparison in the state, so that [Summary] and the SQL tables need no query. A verdict also says which
 // signals steered the arm, or why none did.
 //

@@ -16,7 +16,7 @@ import (
 	"hone/loop"
 	"hone/loop/arms"
 	"hone/loop/decide"
-	"hone/server/comparison"
+	"hone/verdicts"
 )
 
 // This file says which signals steered which rounds of an arm. It reads them from the stored decisions.
@@ -69,7 +69,7 @@ type evaluationSet struct {
 
 // evaluationSets returns the sets with outcomes that a campaign learns from, and the others.
 func (e *subject) evaluationSets(ctx context.Context, campaign string) (learned, others []string, _ error) {
-	sets, err := comparison.Rows[evaluationSet](ctx, &e.source, queries.Text("evaluation_sets", campaign, loop.NoEvalSet))
+	sets, err := verdicts.Rows[evaluationSet](ctx, &e.source, queries.Text("evaluation_sets", campaign, loop.NoEvalSet))
 	for _, set := range sets {
 		if set.IsLearned {
 			learned = append(learned, set.Name)

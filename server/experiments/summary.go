@@ -12,7 +12,7 @@ import (
 	"hone/loop"
 	"hone/loop/arms"
 	"hone/loop/space"
-	"hone/server/comparison"
+	"hone/verdicts"
 )
 
 // Summary describes an experiment from the state alone.
@@ -24,7 +24,7 @@ func Summary(s *state.State, e *state.ExperimentView) api.ExperimentSummary {
 		Space:      e.Space,
 		Arms:       lists.Map(e.Arms, func(a state.Arm) string { return a.Name }),
 		Seeds:      e.Seeds,
-		Criterion:  comparison.CriterionOf(e.Tasks),
+		Criterion:  verdicts.CriterionOf(e.Tasks),
 		Comparing:  e.NeedsVerdicts(),
 		Results:    []api.ArmSummary{},
 		CreatedAt:  time.UnixMicro(e.At).UTC().Format(time.RFC3339),

@@ -11,7 +11,7 @@ import (
 	"hone/loop"
 	"hone/loop/arms"
 	"hone/loop/space"
-	"hone/server/comparison"
+	"hone/verdicts"
 )
 
 // This file says what the arms of an experiment with the control before were trained on, and what that has cost.
@@ -33,7 +33,7 @@ func (e *subject) describeData(s *state.State, v *api.Verdict) {
 		return
 	}
 
-	title := comparison.ArmTitle(v.Arm)
+	title := verdicts.ArmTitle(v.Arm)
 	v.Scope += fmt.Sprintf(" For each seed, %s cost %s, and before %s.",
 		title, humanize.Count(v.Data.Renders, "render"), humanize.Thousands(v.Before.Renders))
 	c, exists := s.Campaign(v.Runs[0].Campaign)

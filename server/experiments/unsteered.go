@@ -14,7 +14,7 @@ import (
 	"hone/loop/aggregate"
 	"hone/loop/decide"
 	"hone/loop/roundnote"
-	"hone/server/comparison"
+	"hone/verdicts"
 )
 
 // This file says why nothing steered a campaign, and what to change.
@@ -39,7 +39,7 @@ func (e *subject) readEarlierResults(ctx context.Context, run *api.PairedRun) (e
 	line, version, _ := strings.Cut(run.Model, "@")
 	score := sqlfile.FreeName("score", e.source.Space.HasColumn)
 
-	rows, err := comparison.Rows[earlierResults](ctx, &e.source, queries.Text("earlier_results",
+	rows, err := verdicts.Rows[earlierResults](ctx, &e.source, queries.Text("earlier_results",
 		e.source.Schema, run.Campaign, line, version, score, aggregate.WholeSet, isDescribed))
 	if err != nil {
 		return earlierResults{}, err

@@ -11,7 +11,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
-	"hone/server/comparison"
+	"hone/verdicts"
 )
 
 // Find returns an experiment. The common prefix of any seed's campaigns names it too.
@@ -27,7 +27,7 @@ func Find(s *state.State, name string) (state.ExperimentView, error) {
 // subject is an experiment with the tables that hold its outcomes.
 type subject struct {
 	state.ExperimentView
-	source comparison.Source
+	source verdicts.Source
 }
 
 // read returns an experiment as the context's caller sees it.
@@ -35,7 +35,11 @@ func (j *Judge) read(ctx context.Context, name string) (e subject, err error) {
 	j.node.ViewAs(ctx, func(s *state.State) {
 		e.ExperimentView, err = Find(s, name)
 		if err == nil {
-			e.source = comparison.Source{Query: j.queries.Query, Space: SpaceOf(s, &e.ExperimentView), Sequence: s.Sequence()}
+			e.source = verdicts.Source{
+				Query:    j.queries.Query,
+				Space:    SpaceOf(s, &e.ExperimentView),
+				Sequence: s.Sequence(),
+			}
 		}
 	})
 	return e, err
@@ -51,25 +55,26 @@ func SpaceOf(s *state.State, e *state.ExperimentView) *loop.Space {
 }
 
 // compare compares an arm with the control, over some of the seeds.
-func (e *subject) compare(ctx context.Context, arm int, seeds []int, evalSet string) (_ comparison.Result, err error) {
+func (e *subject) compare(ctx context.Context, arm int, seeds []int, evalSet string) (_ verdicts.Result, err error) {
 	if len(seeds) == 0 {
-		return comparison.Result{}, invalid.Errorf("verdict", "arm %s and the control have no finished seed", e.Arms[arm].Name).
+		return verdicts.Result{}, invalid.Errorf("verdict", "arm %s and the control have no finished seed",
+			e.Arms[arm].Name).
 			WithRemedy("train both, post their outcomes, and seal the model versions")
 	}
 
 	e.source.Schema, err = api.Schema(ctx, e.source.Query, e.Space, e.source.Sequence)
 	if err != nil {
-		return comparison.Result{}, err
+		return verdicts.Result{}, err
 	}
 
-	request := comparison.Request{Source: e.source, EvalSet: evalSet, Arms: e.Comparisons, HasBefore: e.HasBefore()}
-	return request.Campaigns(ctx, lists.Map(seeds, func(seed int) comparison.Pair {
-		return comparison.Pair{Campaign: e.Arms[arm].Campaigns[seed], Control: e.Arms[0].Campaigns[seed]}
+	request := verdicts.Request{Source: e.source, EvalSet: evalSet, Arms: e.Comparisons, HasBefore: e.HasBefore()}
+	return request.Campaigns(ctx, lists.Map(seeds, func(seed int) verdicts.Pair {
+		return verdicts.Pair{Campaign: e.Arms[arm].Campaigns[seed], Control: e.Arms[0].Campaigns[seed]}
 	}))
 }
 
 // Verdict compares an arm of an experiment with its control, and explains the result (C41). If they cannot be compared,
-// the error is a [comparison.Obstacle].
+// the error is a [verdicts.Obstacle].
 func (j *Judge) Verdict(ctx context.Context, name string, o api.VerdictOptions) (api.Verdict, error) {
 	e, err := j.read(ctx, name)
 	if err != nil {
@@ -94,7 +99,7 @@ func (j *Judge) Verdict(ctx context.Context, name string, o api.VerdictOptions) 
 		return api.Verdict{}, err
 	}
 
-	verdict := result.Verdict(comparison.ArmTitle(e.Arms[arm].Name), e.Arms[0].Name)
+	verdict := result.Verdict(verdicts.ArmTitle(e.Arms[arm].Name), e.Arms[0].Name)
 	verdict.Arm = e.Arms[arm].Name
 	if e.Project != "" {
 		verdict.Outlook = result.Outlook()
@@ -108,7 +113,7 @@ func (j *Judge) Verdict(ctx context.Context, name string, o api.VerdictOptions) 
 		j.node.ViewAs(ctx, func(s *state.State) { e.describeData(s, &verdict) })
 	}
 	if !usesSamples {
-		verdict.Findings = []string{comparison.WorthOfSamples(verdict.Conclusion)}
+		verdict.Findings = []string{verdicts.WorthOfSamples(verdict.Conclusion)}
 		return verdict, nil
 	}
 
@@ -129,20 +134,20 @@ func (j *Judge) Verdict(ctx context.Context, name string, o api.VerdictOptions) 
 }
 
 // figures returns the part of the verdicts that the state stores. It omits the arms that cannot be compared.
-func (e *subject) figures(ctx context.Context) (verdicts []state.ArmVerdict, _ error) {
+func (e *subject) figures(ctx context.Context) (stored []state.ArmVerdict, _ error) {
 	for arm, seeds := range e.Finished {
 		result, err := e.compare(ctx, arm, seeds, "")
-		if _, fatal := comparison.Obstacle(err); fatal != nil {
+		if _, fatal := verdicts.Obstacle(err); fatal != nil {
 			return nil, fatal
 		}
 		if err == nil {
-			verdicts = append(verdicts, storedVerdict(e.Arms[arm].Name, seeds, &result))
+			stored = append(stored, storedVerdict(e.Arms[arm].Name, seeds, &result))
 		}
 	}
-	return verdicts, nil
+	return stored, nil
 }
 
-func storedVerdict(arm string, seeds []int, result *comparison.Result) state.ArmVerdict {
+func storedVerdict(arm string, seeds []int, result *verdicts.Result) state.ArmVerdict {
 	v := result.Verdict(arm, arms.Control)
 	stored := state.ArmVerdict{
 		Arm:        arm,

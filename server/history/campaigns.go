@@ -6,7 +6,7 @@ import (
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/lists"
-	"hone/server/comparison"
+	"hone/verdicts"
 )
 
 // Changes returns the changes of a line's campaigns, oldest first. query must offer the live tables.
@@ -14,8 +14,8 @@ func Changes(ctx context.Context, query Query, l *Line) ([]api.HistoryChange, er
 	if len(l.Campaigns) == 0 {
 		return nil, nil
 	}
-	source := &comparison.Source{Query: query, Sequence: l.Sequence}
-	return comparison.Rows[api.HistoryChange](ctx, source, queries.Text("changes", l.campaignNames()))
+	source := &verdicts.Source{Query: query, Sequence: l.Sequence}
+	return verdicts.Rows[api.HistoryChange](ctx, source, queries.Text("changes", l.campaignNames()))
 }
 
 func (l *Line) campaignNames() []string {
@@ -39,5 +39,5 @@ func (r *Reader) Samples(ctx context.Context, l *Line, condition string) ([]Roun
 		return nil, err
 	}
 	query := queries.Text("samples", source.Schema, l.campaignNames(), condition)
-	return comparison.Rows[RoundSamples](ctx, source, query)
+	return verdicts.Rows[RoundSamples](ctx, source, query)
 }

@@ -8,7 +8,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop/monitoring"
-	"hone/server/comparison"
+	"hone/verdicts"
 )
 
 // maxNamedVersions is the number of unsealed versions that a sentence names.
@@ -69,7 +69,7 @@ func (r *Reader) DriftNotes(ctx context.Context, l *Line) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	found, err := comparison.Rows[bool](ctx, source, queries.Text("anyObservation", source.Schema))
+	found, err := verdicts.Rows[bool](ctx, source, queries.Text("anyObservation", source.Schema))
 	if err != nil || len(found) > 0 {
 		return nil, err
 	}

@@ -9,7 +9,7 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop/monitoring"
-	"hone/server/comparison"
+	"hone/verdicts"
 )
 
 const (
@@ -108,7 +108,7 @@ func (r *Reader) compare(
 		}
 		query := queries.Text("pairs",
 			realOutcomes(source, l, versions), strings.Join(names, ", "), strings.Join(scenario, ", "))
-		rows, err := comparison.Rows[pairRow](ctx, source, query)
+		rows, err := verdicts.Rows[pairRow](ctx, source, query)
 		if err != nil {
 			return err
 		}

@@ -14,7 +14,7 @@ import (
 	"hone/loop"
 	"hone/loop/monitoring"
 	"hone/loop/space"
-	"hone/server/comparison"
+	"hone/verdicts"
 )
 
 var (
@@ -178,7 +178,7 @@ func (r *Reader) evaluations(
 		})
 		query := queries.Text("evaluations", realOutcomes(source, l, batch),
 			strings.Join(sealed, ", "), strings.Join(columns, ", "), len(columns), maxLevels)
-		rows, err := comparison.Rows[evaluationRow](ctx, source, query)
+		rows, err := verdicts.Rows[evaluationRow](ctx, source, query)
 		if err != nil {
 			return nil, err
 		}
@@ -189,12 +189,12 @@ func (r *Reader) evaluations(
 	return found, nil
 }
 
-func (r *Reader) source(ctx context.Context, l *Line) (*comparison.Source, error) {
+func (r *Reader) source(ctx context.Context, l *Line) (*verdicts.Source, error) {
 	schema, err := api.Schema(ctx, r.query, l.Space.Name, l.Sequence)
-	return &comparison.Source{Query: r.query, Space: l.Space, Schema: schema, Sequence: l.Sequence}, err
+	return &verdicts.Source{Query: r.query, Space: l.Space, Schema: schema, Sequence: l.Sequence}, err
 }
 
-func realOutcomes(source *comparison.Source, l *Line, versions []Version) string {
+func realOutcomes(source *verdicts.Source, l *Line, versions []Version) string {
 	names := lists.Map(versions, func(v Version) string { return api.SQLText(v.Name) })
 	return queries.Text("realOutcomes", source.Schema, l.Name, strings.Join(names, ", "))
 }

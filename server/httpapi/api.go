@@ -20,13 +20,13 @@ import (
 	"hone/server/httpapi/budgets"
 	"hone/server/httpapi/campaigns"
 	"hone/server/httpapi/cluster"
+	"hone/server/httpapi/code"
 	"hone/server/httpapi/datasets"
 	"hone/server/httpapi/deletions"
 	"hone/server/httpapi/labels"
 	"hone/server/httpapi/models"
 	"hone/server/httpapi/reviews"
 	"hone/server/httpapi/route"
-	"hone/server/httpapi/shipping"
 	"hone/server/httpapi/spaces"
 )
 
@@ -185,7 +185,7 @@ func Register(routes huma.API, o Options) {
 	s := route.NewServer(o)
 	spaces.Register(routes, s)
 	assets.Register(routes, s)
-	shipping.Register(routes, s)
+	code.Register(routes, s)
 	campaigns.Register(routes, s)
 	models.Register(routes, s)
 	datasets.Register(routes, s)

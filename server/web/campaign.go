@@ -10,8 +10,8 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	spaces "hone/loop/space"
-	"hone/server/comparison"
-	"hone/server/describe"
+	"hone/report/describe"
+	"hone/verdicts"
 )
 
 // campaignView is the data of a campaign's progress page. campaignFrame has what all pages of a campaign share, and
@@ -67,7 +67,7 @@ func loadCampaign(r *request, f *campaignFrame) (page, error) {
 	if v.Mixture != nil {
 		v.Mixture.Remarks = remarks(v.Mixture.Decision, v.hasControl())
 	}
-	if comparison.IsControl(f.Membership) {
+	if verdicts.IsControl(f.Membership) {
 		v.ControlOf = f.Membership.Counterpart
 	}
 	return f.page("Progress", page{JSON: f.Route, Command: command("campaign", "show", f.Name), Data: &v}), nil

@@ -11,8 +11,8 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/server/comparison"
 	"hone/spec"
+	"hone/verdicts"
 )
 
 // campaignFrame is the data that all pages of a campaign share: the campaign, and the header with its status, tabs and
@@ -33,7 +33,7 @@ type campaignFrame struct {
 }
 
 // IsPlaceholder reports whether nothing trains on the campaign's samples.
-func (f *campaignFrame) IsPlaceholder() bool { return comparison.IsPlaceholder(f.Membership) }
+func (f *campaignFrame) IsPlaceholder() bool { return verdicts.IsPlaceholder(f.Membership) }
 
 // ArmURL returns the page with the verdict on the campaign's arm.
 func (f *campaignFrame) ArmURL() string { return armURL(f.Membership) }
@@ -146,7 +146,7 @@ func (f *campaignFrame) HistoryLines() []string {
 }
 
 // control returns the campaign's control in its experiment, or "".
-func (f *campaignFrame) control() string { return comparison.ControlOf(f.Membership) }
+func (f *campaignFrame) control() string { return verdicts.ControlOf(f.Membership) }
 
 // Proposed reports whether a round waits for approval.
 func (f *campaignFrame) Proposed() bool {

@@ -9,7 +9,7 @@ import (
 
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/server/comparison"
+	"hone/verdicts"
 )
 
 const (
@@ -27,7 +27,7 @@ type confusionView struct {
 	Partial bool
 	// Dense turns the column headers, which would not fit side by side.
 	Dense bool
-	// HasNone is true if a class is [comparison.NoClass].
+	// HasNone is true if a class is [verdicts.NoClass].
 	HasNone  bool
 	Mistakes []confusionCell
 	Filters  filters
@@ -35,7 +35,7 @@ type confusionView struct {
 
 // confusionCell is a cell of the matrix. Current marks the one by which the listed examples are filtered.
 type confusionCell struct {
-	comparison.Cell
+	verdicts.Cell
 	Outcomes int
 	// URL lists the cell's examples, and Shade is its CSS class.
 	URL, Shade string
@@ -43,10 +43,10 @@ type confusionCell struct {
 }
 
 // confusion loads the confusion matrix of the listing's slice.
-func (v *modelView) confusion(ctx context.Context, listing *comparison.Listing) (confusionView, error) {
+func (v *modelView) confusion(ctx context.Context, listing *verdicts.Listing) (confusionView, error) {
 	r := v.r
 	key := []any{v.selection.Sides, v.shownSet, r.query("task"), v.selection.Space.Version, listing.Slice, listing.Cell}
-	matrix, err := cachedCurrent(ctx, r, key, func(ctx context.Context) (comparison.Confusion, error) {
+	matrix, err := cachedCurrent(ctx, r, key, func(ctx context.Context) (verdicts.Confusion, error) {
 		return v.selection.Confusion(ctx, &v.shownSet, listing.Slice, listing.Cell)
 	})
 	if err != nil {
@@ -54,7 +54,7 @@ func (v *modelView) confusion(ctx context.Context, listing *comparison.Listing) 
 	}
 
 	// A cell links to its examples, unless it is empty or stands for all other classes.
-	newCell := func(cell comparison.Cell, outcomes int) confusionCell {
+	newCell := func(cell verdicts.Cell, outcomes int) confusionCell {
 		out := confusionCell{Cell: cell, Outcomes: outcomes, Current: cell == listing.Cell}
 		if outcomes > 0 && cell.Label != "" && cell.Prediction != "" {
 			out.URL = r.with("label", cell.Label, "prediction", cell.Prediction, "result", "", "wait", "") + "#examples"
@@ -66,7 +66,7 @@ func (v *modelView) confusion(ctx context.Context, listing *comparison.Listing) 
 	out := confusionView{
 		Classes: slices.Clone(matrix.Shown),
 		Partial: len(matrix.Shown) < len(matrix.Classes),
-		HasNone: slices.Contains(matrix.Shown, comparison.NoClass),
+		HasNone: slices.Contains(matrix.Shown, verdicts.NoClass),
 	}
 	if out.Partial {
 		out.Classes = append(out.Classes, "")
@@ -80,7 +80,7 @@ func (v *modelView) confusion(ctx context.Context, listing *comparison.Listing) 
 	for _, label := range out.Classes {
 		var row []confusionCell
 		for _, prediction := range out.Classes {
-			cell := comparison.Cell{Label: label, Prediction: prediction}
+			cell := verdicts.Cell{Label: label, Prediction: prediction}
 			row = append(row, newCell(cell, matrix.Counts[cell]))
 		}
 		shadeRow(row)
@@ -116,7 +116,7 @@ func shadeRow(row []confusionCell) {
 }
 
 // answerLines describes an answer in at most two short lines.
-func answerLines(a comparison.Answer) (lines []string) {
+func answerLines(a verdicts.Answer) (lines []string) {
 	if a.Prediction != "" {
 		return []string{"label " + a.Label, "predicted " + a.Prediction}
 	}
@@ -141,7 +141,7 @@ func answerLines(a comparison.Answer) (lines []string) {
 }
 
 // withMissed returns the URL of a thumbnail that marks an answer's missed objects, unless they are too many.
-func withMissed(thumbnail string, a comparison.Answer) string {
+func withMissed(thumbnail string, a verdicts.Answer) string {
 	missed := url.QueryEscape(strings.Join(a.Missed, ","))
 	if thumbnail == "" || missed == "" || len(missed) > maxMissedBytes {
 		return thumbnail

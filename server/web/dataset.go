@@ -13,7 +13,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
-	"hone/server/comparison"
+	"hone/verdicts"
 )
 
 // datasetView is the samples of one dataset version.
@@ -82,14 +82,14 @@ func (v *datasetView) load(r *request, name string) error {
 		return err
 	}
 
-	listing := &comparison.Listing{Sort: r.query("sort"), Offset: r.offset(), Limit: galleryPage}
+	listing := &verdicts.Listing{Sort: r.query("sort"), Offset: r.offset(), Limit: galleryPage}
 	where, err := v.condition(r, &tables)
 	if err != nil {
 		return err
 	}
 	fromManifest := where == "" // a manifest cannot be filtered or sorted
 	v.Examples, err = r.examples(ctx, tables.Space, listing, []any{name, v.Sequence, where},
-		func(ctx context.Context) (comparison.Page, error) {
+		func(ctx context.Context) (verdicts.Page, error) {
 			if fromManifest {
 				return v.manifestPage(ctx, r, &tables, listing)
 			}
@@ -105,7 +105,7 @@ func (v *datasetView) load(r *request, name string) error {
 	loader := r.deferredLoader()
 	v.Models.load(loader, func(ctx context.Context) ([]modelAccuracy, error) {
 		all, err := cached(ctx, r, revisionAt(tables.Sequence).Slowly(), []any{tables.Schema, name},
-			func(ctx context.Context) ([]comparison.Accuracy, error) {
+			func(ctx context.Context) ([]verdicts.Accuracy, error) {
 				return tables.Accuracies(ctx, queries.Text("on_set", name), maxDatasetModels)
 			})
 		return withLinks(all), err
@@ -116,7 +116,7 @@ func (v *datasetView) load(r *request, name string) error {
 
 // condition returns the SQL condition that selects the version's samples, except those that were removed since. It is
 // empty for a subset or a mixture, whose samples only the manifest lists.
-func (v *datasetView) condition(r *request, tables *comparison.Source) (string, error) {
+func (v *datasetView) condition(r *request, tables *verdicts.Source) (string, error) {
 	if v.Origin != "" { // only an imported version has an origin
 		condition := queries.Text("in_imported_version", v.Name, v.Version)
 		if starts := r.query("digests"); starts != "" {
@@ -138,14 +138,14 @@ func (v *datasetView) condition(r *request, tables *comparison.Source) (string, 
 	return cached(r.Context(), r, immutable, []any{v.Name, v.Version, v.Sequence},
 		func(ctx context.Context) (string, error) {
 			// Most versions have all of these samples, which is cheaper to find out than their rounds.
-			counts, err := comparison.Rows[int64](ctx, tables, queries.Text("count_published", tables.Schema, ofCampaign))
+			counts, err := verdicts.Rows[int64](ctx, tables, queries.Text("count_published", tables.Schema, ofCampaign))
 			if err != nil || counts[0] == v.Samples {
 				return ofCampaign, err
 			}
 
 			type extent struct{ FirstRound, Samples int64 }
 			query := queries.Text("extent_of_version", tables.Schema, v.Name, v.Version, ofCampaign)
-			found, err := comparison.Rows[extent](ctx, tables, query)
+			found, err := verdicts.Rows[extent](ctx, tables, query)
 			if err != nil || found[0].Samples > v.Samples { // the version leaves out retired samples
 				return "", err
 			}
@@ -155,9 +155,9 @@ func (v *datasetView) condition(r *request, tables *comparison.Source) (string, 
 
 // manifestPage lists a page of the manifest, the file that has one row for each of the version's samples.
 func (v *datasetView) manifestPage(
-	ctx context.Context, r *request, tables *comparison.Source, listing *comparison.Listing,
-) (comparison.Page, error) {
-	out := comparison.Page{Counts: map[string]int{anyResult: int(v.Samples)}}
+	ctx context.Context, r *request, tables *verdicts.Source, listing *verdicts.Listing,
+) (verdicts.Page, error) {
+	out := verdicts.Page{Counts: map[string]int{anyResult: int(v.Samples)}}
 	if len(listing.Slice) > 0 || listing.Sort != "" {
 		return out, invalid.Errorf("where", "a subset or a mixture cannot be filtered or sorted").
 			WithRemedy("open one of its sources")
@@ -173,7 +173,7 @@ func (v *datasetView) manifestPage(
 			return out, err
 		}
 
-		example := comparison.Example{Name: cmp.Or(row.Example, row.Key), Digest: row.Digest.String()}
+		example := verdicts.Example{Name: cmp.Or(row.Example, row.Key), Digest: row.Digest.String()}
 		prefixes = append(prefixes, strconv.FormatUint(binary.BigEndian.Uint64(row.Digest[:]), 10))
 		for _, factor := range tables.Space.Factors {
 			// row.Levels has the bins of numeric factors. Another factor's value is its level.
@@ -189,7 +189,7 @@ func (v *datasetView) manifestPage(
 	// A manifest still lists samples that were removed later. Mark those that the table no longer has: an example
 	// without a digest is shown as its name and its URI.
 	query := queries.Text("stored_digests", tables.Schema, humanize.List(prefixes))
-	stored, err := comparison.Rows[string](ctx, tables, query)
+	stored, err := verdicts.Rows[string](ctx, tables, query)
 	for i := range out.Examples {
 		example := &out.Examples[i]
 		if !slices.Contains(stored, example.Digest) {

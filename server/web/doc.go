@@ -22,7 +22,7 @@
 //
 // The components are in templates/shared/components.html, with their types in components.go; styles/0-tokens.css has
 // the colours and sizes, and styles/2-components.css the classes. Template functions are in format.go;
-// those for tables are in [hone/server/htmltable].
+// those for tables are in [hone/report/htmltable].
 //
 // # Live updates
 //
@@ -50,7 +50,7 @@
 // A part of a page that needs SQL is [deferred]: the first paint waits for it only briefly, and an update fills it in.
 // Its route caches the result, or the view does with [cached], so no SQL runs while nothing changes.
 //
-// The pages of examples have no routes of their own: package comparison builds their queries, which run with the
+// The pages of examples have no routes of their own: package verdicts builds their queries, which run with the
 // visitor's role. Their first paint waits for the grid, and [cachedCurrent] keeps an erased example out of it.
 //
 // # Failures

@@ -9,7 +9,7 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
-	"hone/server/describe"
+	"hone/report/describe"
 )
 
 // Bounds of what is shown of a drift: the factors that drifted most, and their levels that moved most.

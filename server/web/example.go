@@ -9,7 +9,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/server/comparison"
+	"hone/verdicts"
 )
 
 // exampleView is an imported or generated sample, with every model's result on it.
@@ -65,7 +65,7 @@ func loadExample(r *request) (page, error) {
 			return api.SQLName(f.Name) + "::VARCHAR"
 		})
 		query := queries.Text("latest_sample", tables.Schema, digest, humanize.List(values))
-		return comparison.Rows[sampleRow](ctx, &tables, query)
+		return verdicts.Rows[sampleRow](ctx, &tables, query)
 	})
 	if err != nil {
 		return page{}, err
@@ -106,7 +106,7 @@ func loadExample(r *request) (page, error) {
 	}
 
 	// If the URL names a model, mark the objects that it missed in the image.
-	loadAnswers := func(ctx context.Context) (map[string]comparison.Answer, error) {
+	loadAnswers := func(ctx context.Context) (map[string]verdicts.Answer, error) {
 		return tables.AnswersOn(ctx, digest)
 	}
 	hasObjects := len(v.Sample.Preview.Objects) > 0
@@ -128,7 +128,7 @@ func loadExample(r *request) (page, error) {
 	// List every model's result on the example.
 	loader := r.deferredLoader()
 	v.Outcomes.load(loader, func(ctx context.Context) ([]exampleOutcome, error) {
-		all, err := cachedCurrent(ctx, r, key, func(ctx context.Context) ([]comparison.Accuracy, error) {
+		all, err := cachedCurrent(ctx, r, key, func(ctx context.Context) ([]verdicts.Accuracy, error) {
 			return tables.Accuracies(ctx, queries.Text("of_sample", digest), maxExampleOutcomes)
 		})
 		if err != nil {

@@ -13,18 +13,18 @@ import (
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
-	"hone/server/comparison"
 	"hone/server/resultcache"
 	"hone/spec"
+	"hone/verdicts"
 )
 
-// anyResult is the key in [comparison.Page.Counts] of all examples, whether right or wrong.
+// anyResult is the key in [verdicts.Page.Counts] of all examples, whether right or wrong.
 const anyResult = ""
 
 // examplesView is a page of a dataset's samples or of a model's examples, for the component "examples".
 type examplesView struct {
 	Gallery gallery
-	// Results are the links that filter by result. Counts is as in [comparison.Page].
+	// Results are the links that filter by result. Counts is as in [verdicts.Page].
 	Results []link
 	Counts  map[string]int
 	Filters filters
@@ -36,7 +36,7 @@ type examplesView struct {
 	WithoutFiles bool
 	Space        string
 	// Cell is the label and prediction that the examples are filtered by, and AllURL removes that filter, if any.
-	Cell   comparison.Cell
+	Cell   verdicts.Cell
 	AllURL string
 	// HasAnswers is true if a tile shows an answer, and HasMissed if one marks missed objects.
 	HasAnswers, HasMissed bool
@@ -72,8 +72,8 @@ func (r *request) latestSpace(ctx context.Context, name string) (*loop.Space, er
 }
 
 // tables returns the tables of a space, with its latest version.
-func (r *request) tables(ctx context.Context, name string) (s comparison.Source, err error) {
-	s = comparison.Source{Query: r.API.OwnSQL, Sequence: r.node.Sequence}
+func (r *request) tables(ctx context.Context, name string) (s verdicts.Source, err error) {
+	s = verdicts.Source{Query: r.API.OwnSQL, Sequence: r.node.Sequence}
 	s.Space, err = r.latestSpace(ctx, name)
 	if err == nil {
 		s.Schema, err = cached(ctx, r, immutable, []any{"schema", name}, func(ctx context.Context) (string, error) {
@@ -89,9 +89,9 @@ func (r *request) tables(ctx context.Context, name string) (s comparison.Source,
 func (r *request) examples(
 	ctx context.Context,
 	space *loop.Space,
-	listing *comparison.Listing,
+	listing *verdicts.Listing,
 	key []any,
-	list func(context.Context) (comparison.Page, error),
+	list func(context.Context) (verdicts.Page, error),
 ) (v examplesView, err error) {
 	listing.Slice, err = r.sliceOf(space)
 	if err != nil {
@@ -107,7 +107,7 @@ func (r *request) examples(
 	v.Query = found.Query
 	v.Pager = r.pager(listing.Limit, found.Counts[listing.Result])
 	v.Space = space.Name
-	if listing.Cell != (comparison.Cell{}) {
+	if listing.Cell != (verdicts.Cell{}) {
 		v.Cell = listing.Cell
 		v.AllURL = r.with("label", "", "prediction", "")
 	}
@@ -119,7 +119,7 @@ func (r *request) examples(
 
 // draw makes a tile for each example. An example without files shows its name, and its location if it has one.
 func (v *examplesView) draw(
-	ctx context.Context, r *request, space *loop.Space, examples []comparison.Example, sort string,
+	ctx context.Context, r *request, space *loop.Space, examples []verdicts.Example, sort string,
 ) error {
 	options, err := r.thumbnailOptions()
 	if err != nil {
@@ -171,7 +171,7 @@ func (v *examplesView) draw(
 }
 
 // addAnswer shows a model's answer on a tile.
-func (v *examplesView) addAnswer(t *tile, answer comparison.Answer, model string) {
+func (v *examplesView) addAnswer(t *tile, answer verdicts.Answer, model string) {
 	t.Answer = answerLines(answer)
 	v.HasAnswers = v.HasAnswers || len(t.Answer) > 0
 	isRedundant := t.Caption == answer.Label || t.Caption == t.Name
@@ -207,7 +207,7 @@ func caption(space *loop.Space, levels []string) string {
 }
 
 // resultBadge says how a model did on an example.
-func resultBadge(e *comparison.Example, hasControl bool) badge {
+func resultBadge(e *verdicts.Example, hasControl bool) badge {
 	switch {
 	case e.Outcomes == 0:
 		return badge{}
@@ -228,12 +228,12 @@ func resultBadge(e *comparison.Example, hasControl bool) badge {
 //
 // An order is a key, such as loss, or gate:NAME for a gate's score. A leading "-" puts the highest first.
 func (r *request) sortChoice(
-	ctx context.Context, s *comparison.Source, samples, selected string, keys ...string,
+	ctx context.Context, s *verdicts.Source, samples, selected string, keys ...string,
 ) (choice, error) {
 	query := queries.Text("gate_sort_keys", s.Schema, samples)
 	revision := resultcache.Revision{Sequence: s.Sequence}
 	gateKeys, err := cached(ctx, r, revision, []any{query}, func(ctx context.Context) ([]string, error) {
-		return comparison.Rows[string](ctx, s, query)
+		return verdicts.Rows[string](ctx, s, query)
 	})
 	keys = append(keys, gateKeys...)
 

@@ -10,15 +10,15 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
-	"hone/server/comparison"
-	"hone/server/report"
+	"hone/report"
+	"hone/verdicts"
 )
 
 func experimentURL(name string) string { return "/experiments/" + url.PathEscape(name) }
 
 // armURL returns the page with the verdict on a campaign's arm.
 func armURL(m api.Membership) string {
-	if m.Arm == arms.Hone || comparison.IsControl(m) {
+	if m.Arm == arms.Hone || verdicts.IsControl(m) {
 		return experimentURL(m.Experiment)
 	}
 	return experimentURL(m.Experiment) + "?arm=" + url.QueryEscape(m.Arm)
@@ -82,7 +82,7 @@ func (r *request) describeExperiment(ctx context.Context, summary *api.Experimen
 
 	verdict, err := r.API.Verdict(ctx, summary.Experiment, api.VerdictOptions{Arm: r.query("arm")})
 	if err != nil {
-		_, fatal := comparison.Obstacle(err)
+		_, fatal := verdicts.Obstacle(err)
 		return "", fatal
 	}
 	description, err := report.DescribeExperiment(ctx, r.API, summary, &verdict, r.experimentOptions())

@@ -16,8 +16,8 @@ import (
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/loop/statistics"
-	"hone/server/comparison"
-	"hone/server/describe"
+	"hone/report/describe"
+	"hone/verdicts"
 )
 
 // functions are the functions of all templates. Those that format a number take any numeric type, or a pointer to one.
@@ -30,7 +30,7 @@ var functions = template.FuncMap{
 	"bytes":    numeric(func(x float64) string { return humanize.Size(int64(x)) }),
 	"seconds":  numeric(humanize.Seconds),
 	"accuracy": numeric(humanize.Percent),
-	"origin":   comparison.OriginText,
+	"origin":   verdicts.OriginText,
 	"failed":   humanize.FailureRate,
 	"amount":   numeric(new(loop.Price).Amount),
 	"examples": examplesURL,

@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"hone/api"
-	"hone/server/report"
+	"hone/report"
 	"hone/server/resultcache"
 )
 

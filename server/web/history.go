@@ -14,7 +14,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/server/describe"
+	"hone/report/describe"
 )
 
 // defaultNights is the number of the latest nights that a history shows, unless the visitor chooses another.

@@ -12,7 +12,7 @@ import (
 	"hone/api"
 	"hone/api/queuename"
 	"hone/loop"
-	"hone/server/comparison"
+	"hone/verdicts"
 )
 
 // classKeys are the keyboard shortcuts of a request's first classes. The page's other controls have 0, b, j and u.
@@ -114,7 +114,7 @@ func (r *request) importedSample(v *labelsView) (*shownSample, error) {
 
 	query := v.sampleQuery(s.Schema)
 	found, err := cachedCurrent(r.Context(), r, []any{query}, func(ctx context.Context) ([]loop.Digest, error) {
-		return comparison.Rows[loop.Digest](ctx, &s, query)
+		return verdicts.Rows[loop.Digest](ctx, &s, query)
 	})
 	if err != nil || len(found) == 0 {
 		return nil, err

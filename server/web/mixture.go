@@ -11,7 +11,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/roundnote"
-	"hone/server/describe"
+	"hone/report/describe"
 )
 
 // Bounds of a decision's lists.

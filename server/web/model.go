@@ -10,8 +10,8 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/server/comparison"
-	"hone/server/report"
+	"hone/report"
+	"hone/verdicts"
 )
 
 // A model's page counts at most maxLevels levels, and shows at most maxSliceRows of them.
@@ -38,15 +38,15 @@ type modelView struct {
 	r *request
 	// compared has the control, if any, and then the model.
 	compared  []modelRow
-	selection comparison.Request
+	selection verdicts.Request
 	// shownSet is one of allSets, the model's evaluation sets.
-	shownSet comparison.Set
+	shownSet verdicts.Set
 	allSets  []string
 }
 
 // modelSummary is the accuracy over the whole set, and by level.
 type modelSummary struct {
-	comparison.Result
+	verdicts.Result
 	// Verdict is empty without a control. If Obstacle is set, it is the only field.
 	Verdict, Obstacle string
 	// ExperimentURL is set if the two models are of one experiment.
@@ -96,7 +96,7 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 	}
 
 	// A version may have outcomes in several spaces. The set decides which.
-	inSpaces := lists.Filter(evaluated, func(e comparison.Evaluated) bool { return e.String() == name })
+	inSpaces := lists.Filter(evaluated, func(e verdicts.Evaluated) bool { return e.String() == name })
 	if len(inSpaces) == 0 {
 		view.Obstacle = name + " has no outcomes."
 		return view, nil
@@ -115,18 +115,18 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 	// Build the comparison: Sides[0] is the control, and Sides[1] the model. Every other version with outcomes in the
 	// same space is offered as a control.
 	view.Campaign = model.Campaign
-	view.selection = comparison.Request{EvalSet: set, BySeed: control != ""}
+	view.selection = verdicts.Request{EvalSet: set, BySeed: control != ""}
 	if task := r.query("task"); task != "" {
 		view.selection.Task = &task
 	}
 
 	var others []string
-	view.selection.Sides[1] = []comparison.Model{model.Model}
+	view.selection.Sides[1] = []verdicts.Model{model.Model}
 	for _, e := range evaluated {
 		if e.Space == model.Space && e.String() != name {
 			others = append(others, e.String())
 			if e.String() == control {
-				view.selection.Sides[0] = []comparison.Model{e.Model}
+				view.selection.Sides[0] = []verdicts.Model{e.Model}
 			}
 		}
 	}
@@ -151,7 +151,7 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 func (v *modelView) chooseSet(ctx context.Context) (err error) {
 	v.shownSet, err = cachedForModels(ctx, v.r, v.compared, []any{v.selection.EvalSet, v.r.query("task")}, v.inspect)
 	if err != nil {
-		v.Obstacle, err = comparison.Obstacle(err)
+		v.Obstacle, err = verdicts.Obstacle(err)
 		return err
 	}
 	v.selection.EvalSet = v.shownSet.Name
@@ -159,12 +159,12 @@ func (v *modelView) chooseSet(ctx context.Context) (err error) {
 }
 
 // inspect returns the set to show. For a single model, the default is a set with real examples.
-func (v *modelView) inspect(ctx context.Context) (comparison.Set, error) {
+func (v *modelView) inspect(ctx context.Context) (verdicts.Set, error) {
 	request := v.selection
 	if request.EvalSet == "" && v.Control == nil {
 		set, err := request.PreferReal(ctx)
 		if err != nil {
-			return comparison.Set{}, err
+			return verdicts.Set{}, err
 		}
 		if set != nil {
 			request.EvalSet = set.Name
@@ -199,9 +199,9 @@ func (v *modelView) addChoices(control string, others []string) {
 	v.Choices.Kept.Del("result") // fixed and broken need a control
 }
 
-func (v *modelView) examples(ctx context.Context, l *comparison.Listing) (examplesView, error) {
+func (v *modelView) examples(ctx context.Context, l *verdicts.Listing) (examplesView, error) {
 	return v.r.examples(ctx, v.selection.Space, l, []any{v.selection.Sides, v.shownSet, v.r.query("task")},
-		func(ctx context.Context) (comparison.Page, error) {
+		func(ctx context.Context) (verdicts.Page, error) {
 			return v.selection.Examples(ctx, &v.shownSet, l)
 		})
 }
@@ -225,12 +225,12 @@ func loadModel(r *request) (page, error) {
 		return page{Title: v.Name, JSON: "/v1/models", Data: v}, nil
 	}
 
-	listing := &comparison.Listing{
+	listing := &verdicts.Listing{
 		Result: r.query("result"),
 		Sort:   cmp.Or(r.query("sort"), "-loss"),
 		Offset: r.offset(),
 		Limit:  galleryPage,
-		Cell:   comparison.Cell{Label: r.query("label"), Prediction: r.query("prediction")},
+		Cell:   verdicts.Cell{Label: r.query("label"), Prediction: r.query("prediction")},
 	}
 	v.Examples, err = v.examples(ctx, listing)
 	if err != nil {
@@ -278,7 +278,7 @@ func (v *modelView) classes(ctx context.Context) (report.ClassTable, error) {
 
 	set := cmp.Or(v.selection.EvalSet, v.allSets[0])
 	task := v.r.query("task")
-	controls := lists.Map(v.selection.Sides[0], comparison.Model.String)
+	controls := lists.Map(v.selection.Sides[0], verdicts.Model.String)
 	return cachedForModels(ctx, v.r, v.compared, []any{set, task}, func(ctx context.Context) (report.ClassTable, error) {
 		return report.Classes(ctx, &v.selection.Source, set, task, []string{v.Name}, controls)
 	})
@@ -304,7 +304,7 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 		}
 	}
 
-	if v.shownSet.Origin == comparison.Mixed && v.Control == nil {
+	if v.shownSet.Origin == verdicts.Mixed && v.Control == nil {
 		request.OnlyReal = true
 	}
 
@@ -316,7 +316,7 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 		out.Result, err = request.Compare(ctx)
 	}
 	if err != nil {
-		out.Obstacle, err = comparison.Obstacle(err)
+		out.Obstacle, err = verdicts.Obstacle(err)
 		return out, err
 	}
 

@@ -9,8 +9,8 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
-	"hone/server/comparison"
 	"hone/server/resultcache"
+	"hone/verdicts"
 )
 
 // recentModels is the number of the latest model versions that are offered for a comparison, and searched for
@@ -51,12 +51,12 @@ type modelResults struct {
 
 // modelAccuracy is an accuracy with links to the model's examples, and to the wrong ones.
 type modelAccuracy struct {
-	comparison.Accuracy
+	verdicts.Accuracy
 	URL, Wrong string
 }
 
-func withLinks(all []comparison.Accuracy) []modelAccuracy {
-	return lists.Map(all, func(a comparison.Accuracy) modelAccuracy {
+func withLinks(all []verdicts.Accuracy) []modelAccuracy {
+	return lists.Map(all, func(a verdicts.Accuracy) modelAccuracy {
 		return modelAccuracy{
 			a,
 			modelURL(a.Model, url.Values{"set": {a.Set}}),
@@ -101,9 +101,9 @@ func cachedForModels[T any](
 }
 
 // evaluatedModels returns the spaces, campaigns and evaluation sets of some models, and of the latest others.
-func (r *request) evaluatedModels(ctx context.Context, models []modelRow) ([]comparison.Evaluated, error) {
-	return cachedForModels(ctx, r, models, nil, func(ctx context.Context) ([]comparison.Evaluated, error) {
-		source := comparison.Source{Query: r.API.OwnSQL, Sequence: r.node.Sequence}
+func (r *request) evaluatedModels(ctx context.Context, models []modelRow) ([]verdicts.Evaluated, error) {
+	return cachedForModels(ctx, r, models, nil, func(ctx context.Context) ([]verdicts.Evaluated, error) {
+		source := verdicts.Source{Query: r.API.OwnSQL, Sequence: r.node.Sequence}
 		return source.Models(ctx, modelNames(models), recentModels)
 	})
 }
@@ -154,7 +154,7 @@ func (r *request) modelResults(ctx context.Context, models []modelRow) (modelRes
 	}
 	controls := map[string]string{}
 	for _, c := range campaigns {
-		controls[c.Name] = comparison.ControlOf(c.Membership)
+		controls[c.Name] = verdicts.ControlOf(c.Membership)
 	}
 
 	doneSpaces := map[string]bool{}
@@ -187,8 +187,8 @@ func (r *request) modelResults(ctx context.Context, models []modelRow) (modelRes
 
 		// The limit allows for 100 evaluation sets per model.
 		found, err := cachedForModels(ctx, r, models, []any{e.Space},
-			func(ctx context.Context) ([]comparison.Accuracy, error) {
-				return s.Accuracies(ctx, comparison.OutcomesOfModels(names...), 100*pageSize)
+			func(ctx context.Context) ([]verdicts.Accuracy, error) {
+				return s.Accuracies(ctx, verdicts.OutcomesOfModels(names...), 100*pageSize)
 			})
 		if err != nil {
 			return out, err

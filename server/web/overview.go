@@ -8,8 +8,8 @@ import (
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/server/comparison"
-	"hone/server/report"
+	"hone/report"
+	"hone/verdicts"
 )
 
 // pageSize is the number of rows in a page of a list.
@@ -49,7 +49,7 @@ type campaignRow struct {
 }
 
 // IsPlaceholder reports whether nothing trains on the campaign's samples.
-func (c campaignRow) IsPlaceholder() bool { return comparison.IsPlaceholder(c.Membership) }
+func (c campaignRow) IsPlaceholder() bool { return verdicts.IsPlaceholder(c.Membership) }
 
 // overviewQueries is the number of campaigns whose accuracy an overview requests at a time.
 const overviewQueries = 3

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/server/report"
+	"hone/report"
 	"hone/server/resultcache"
 )
 

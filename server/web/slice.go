@@ -9,7 +9,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/server/comparison"
+	"hone/verdicts"
 )
 
 // sliceView is one slice of a campaign.
@@ -180,7 +180,7 @@ func (f *campaignFrame) realFailures(ctx context.Context) (g gallery, _ error) {
 			continue
 		}
 
-		found, err := model.examples(ctx, &comparison.Listing{
+		found, err := model.examples(ctx, &verdicts.Listing{
 			Result: "wrong",
 			Real:   true,
 			Sort:   "-loss",

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	"hone/server/report"
+	"hone/report"
 )
 
 //go:embed static styles templates

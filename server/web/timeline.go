@@ -11,7 +11,7 @@ import (
 	"hone/api"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/server/report"
+	"hone/report"
 )
 
 // timeAxis is the horizontal axis of a history: dates, or the numbers of the nights if many of them share a date. A

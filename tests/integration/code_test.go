@@ -19,7 +19,7 @@ import (
 	"hone/api/code"
 	"hone/internal/wait"
 	"hone/loop"
-	"hone/runner/foldertest"
+	"hone/runner/project/foldertest"
 	"hone/server/experiments"
 	"hone/tests/long"
 )

@@ -16,8 +16,8 @@ import (
 	"hone/cli/cmdutil"
 	"hone/gpuworker"
 	"hone/loop"
-	"hone/server/comparison"
 	"hone/tests/long"
+	"hone/verdicts"
 )
 
 // trial is a server with one space, on which tests create experiments and post outcomes.
@@ -50,16 +50,16 @@ func newTrial(t *testing.T) *trial {
 
 // arms creates the campaigns NAME.hone and NAME.control, each with a model line of its own name. learn has further keys
 // of the learn_from entry, and keys those of the campaign.
-func (c *trial) arms(name, learn, keys string) []comparison.Pair {
+func (c *trial) arms(name, learn, keys string) []verdicts.Pair {
 	c.t.Helper()
-	pair := comparison.Pair{Campaign: name + ".hone", Control: name + ".control"}
+	pair := verdicts.Pair{Campaign: name + ".hone", Control: name + ".control"}
 	for _, arm := range []string{pair.Campaign, pair.Control} {
 		if _, err := c.client.CreateCampaign(c.ctx, fmt.Appendf(nil, "{name: %s, space: lab, policy: flat, generator: noisy, samples: 8, rounds: 2, learn_from: [{model_line: %[1]s, %s}], %s}", arm, learn, keys)); err != nil {
 			c.t.Fatal(err)
 		}
 		c.round(arm, 1)
 	}
-	return []comparison.Pair{pair}
+	return []verdicts.Pair{pair}
 }
 
 func (c *trial) round(campaign string, number int) {
@@ -122,9 +122,9 @@ func (c *trial) seal(models ...string) {
 }
 
 // compare checks a comparison's set, gain and examples. It must have one warning for each of warnings, which contains it.
-func (c *trial) compare(pairs []comparison.Pair, asked, set string, gain float64, examples int64, warnings ...string) comparison.Result {
+func (c *trial) compare(pairs []verdicts.Pair, asked, set string, gain float64, examples int64, warnings ...string) verdicts.Result {
 	c.t.Helper()
-	r, err := comparison.Campaigns(c.ctx, c.client, pairs, asked)
+	r, err := verdicts.Campaigns(c.ctx, c.client, pairs, asked)
 	ok := err == nil && r.EvalSet == set && math.Abs(r.Gain-gain) < 1e-9 && r.Examples == examples && len(r.Warnings) == len(warnings) &&
 		r.Interval[0] < gain && gain < r.Interval[1] && r.HeldOut != strings.Contains(strings.Join(r.Warnings, ""), "not held out")
 	for i := range warnings {
@@ -137,9 +137,9 @@ func (c *trial) compare(pairs []comparison.Pair, asked, set string, gain float64
 	return r
 }
 
-func (c *trial) refuse(pairs []comparison.Pair, asked, problem string) {
+func (c *trial) refuse(pairs []verdicts.Pair, asked, problem string) {
 	c.t.Helper()
-	_, err := comparison.Campaigns(c.ctx, c.client, pairs, asked)
+	_, err := verdicts.Campaigns(c.ctx, c.client, pairs, asked)
 	if e, ok := errors.AsType[*loop.Error](err); !ok || !strings.Contains(e.Problem, problem) || e.Remedy == "" {
 		c.t.Errorf("%v on %q: %v, want %q and a remedy", pairs, asked, err, problem)
 	}
@@ -166,7 +166,7 @@ func TestComparisonChoosesTheSet(t *testing.T) {
 	c.refuse(named, "test@2", `not all models were evaluated on "test@2"`)
 	c.refuse(named, "only-hon", `named.control@1 has outcomes on`)
 	c.refuse(named, `<b>'; --`, `"<b>'; --"`)
-	c.refuse([]comparison.Pair{{Campaign: "named.hone", Control: "named.hone"}}, "", "more than one of the campaigns")
+	c.refuse([]verdicts.Pair{{Campaign: "named.hone", Control: "named.hone"}}, "", "more than one of the campaigns")
 
 	// Without eval_set, a campaign uses every set that a round's evidence includes.
 	every := c.arms("every", "", "")
@@ -189,8 +189,8 @@ func TestComparisonChoosesTheSet(t *testing.T) {
 	c.arms("other", "eval_set: test", "")
 	c.score("other.control@1", "test", 25)
 	c.seal("other.control@1")
-	c.compare([]comparison.Pair{{Campaign: "named.hone", Control: "other.control"}}, "", "test", .04, 100, "other.control learns from it")
-	c.refuse([]comparison.Pair{{Campaign: "every.hone", Control: "other.control"}}, "", "no evaluation set in common")
+	c.compare([]verdicts.Pair{{Campaign: "named.hone", Control: "other.control"}}, "", "test", .04, 100, "other.control learns from it")
+	c.refuse([]verdicts.Pair{{Campaign: "every.hone", Control: "other.control"}}, "", "no evaluation set in common")
 
 	// A set that a model was trained on is not held out.
 	trained := c.arms("trained", "eval_set: pool", "")
@@ -236,7 +236,7 @@ func TestComparisonPairsExamples(t *testing.T) {
 		c.seal(model)
 	}
 	// One seed gives no interval, so look at the examples' part of it.
-	margin := func(r comparison.Result) float64 {
+	margin := func(r verdicts.Result) float64 {
 		_, expected, upper := r.Overall.Interval(.05)
 		return upper - expected
 	}
@@ -262,10 +262,10 @@ func TestComparisonPairsExamples(t *testing.T) {
 		c.seal(model)
 	}
 	c.compare(metric, "", "test", .1, 100)
-	c.refuse([]comparison.Pair{{Campaign: "metric.hone", Control: "x.control"}}, "", "different metrics")
+	c.refuse([]verdicts.Pair{{Campaign: "metric.hone", Control: "x.control"}}, "", "different metrics")
 
 	// Generated samples differ in their bytes. They are paired by their place, but only if the campaigns share a seed.
-	var seeds []comparison.Pair
+	var seeds []verdicts.Pair
 	for seed := 1; seed <= 3; seed++ {
 		name := fmt.Sprint("seed", seed)
 		seeds = append(seeds, c.arms(name, "", fmt.Sprintf("seed: %d, evaluation: {target: 40}", seed))...)
@@ -279,7 +279,7 @@ func TestComparisonPairsExamples(t *testing.T) {
 	// No decision had used a generated version when the models were evaluated on it.
 	c.compare(seeds[:1], "seed1.hone.eval@1", "seed1.hone.eval@1", .1, 40)
 	c.compare(seeds, "", "seed3.hone.eval", .2, 120)
-	c.refuse([]comparison.Pair{{Campaign: "seed1.hone", Control: "seed2.control"}}, "seed1.hone.eval", "share fewer than")
+	c.refuse([]verdicts.Pair{{Campaign: "seed1.hone", Control: "seed2.control"}}, "seed1.hone.eval", "share fewer than")
 	one, three := c.compare(seeds[1:2], "test", "test", .08, 100, "not held out"), c.compare(seeds, "test", "test", .08, 100, "not held out")
 	if one.Interval != [2]float64{-1, 1} || three.Interval[0] >= 0 || !strings.Contains(one.Scope(), "from chance") || !strings.Contains(three.Scope(), "3 training seeds") {
 		t.Errorf("%v: %s\n%v: %s", one.Interval, one.Scope(), three.Interval, three.Scope())

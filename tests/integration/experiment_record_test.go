@@ -13,7 +13,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/internal/wait"
 	"hone/loop/arms"
-	"hone/runner/foldertest"
+	"hone/runner/project/foldertest"
 	"hone/tests/long"
 )
 

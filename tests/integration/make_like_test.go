@@ -19,7 +19,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/datacmd"
 	"hone/loop"
-	"hone/server/report"
+	"hone/report"
 	"hone/tests/long"
 )
 

@@ -24,8 +24,8 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/demo"
 	"hone/examples/shapes"
+	"hone/report/reporttest"
 	"hone/server"
-	"hone/server/report/reporttest"
 	"hone/tests/long"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
-	"hone/server/report"
+	"hone/report"
 	"hone/tests/long"
 )
 

@@ -63,9 +63,9 @@ func applied(t faults, dir string) *history {
 	return h
 }
 
-// verdicts are the units of which a worker was told that they are committed, by
+// committedUnits returns the units of which a worker was told that they are committed, by
 // their ids.
-func verdicts(t faults, dir string) map[string]int {
+func committedUnits(t faults, dir string) map[string]int {
 	t.Helper()
 	out := map[string]int{}
 	records(t, dir, "verdict", func(_ uint64, b []byte) { out[strings.Clone(string(b))]++ })

@@ -14,8 +14,8 @@ import (
 	"hone/cli/cmdutil"
 	"hone/examples/shapes"
 	"hone/loop"
-	"hone/server/report"
-	"hone/server/report/reporttest"
+	"hone/report"
+	"hone/report/reporttest"
 	"hone/spec"
 	"hone/tests/long"
 )

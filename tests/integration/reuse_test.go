@@ -15,7 +15,7 @@ import (
 	"hone/gpuworker"
 	"hone/internal/wait"
 	"hone/loop"
-	"hone/runner/foldertest"
+	"hone/runner/project/foldertest"
 	"hone/tests/long"
 )
 

@@ -11,7 +11,7 @@ import (
 	rows "hone/dataio/records"
 	"hone/examples/shapes"
 	"hone/media/imagefile"
-	"hone/runner/erased"
+	"hone/runner/userdata/erased"
 	"hone/tests/long"
 )
 

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"hone/server/report"
+	"hone/report"
 	"hone/tests/long"
 )
 

@@ -19,7 +19,7 @@ import (
 	"testing"
 
 	"hone/cli/cmdutil"
-	"hone/runner/foldertest"
+	"hone/runner/project/foldertest"
 	"hone/tests/long"
 )
 

@@ -223,7 +223,7 @@ func TestSpaceInitWritesSpaces(t *testing.T) {
 	t.Chdir(t.TempDir())
 	names := []string{"select", "light level", "Größe", "🦊", "a: b", "#", "x__level", "digest", "2nd", "", "-", "a\tb", "A", "a", strings.Repeat("long", 40), `"quoted"`, "null", "loss", "absent", "{", "true"}
 	values := []string{"yes", "no", "null", "~", "1", "1.0", "-.5", "0x1F", "absent", "unknown", "a: b", "- c", "# d", "{e}", "[f", "'g", `"h`, "🦊", "ß ", "*i", "&j", "!k", "%l", "@m", "a,b", "tr\nue", "\x07", "x\u2028y", strings.Repeat("z", 200), "2026-01-01", "on"}
-	for seed := range uint64(4) { // what a document may hold, package draft shows with many
+	for seed := range uint64(4) { // what a document may hold, package spacedraft shows with many
 		rng := rand.New(rand.NewPCG(seed, 4))
 		columns := make([]string, 2+rng.IntN(8))
 		levels := make([][]any, len(columns))

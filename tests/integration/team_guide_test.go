@@ -13,7 +13,7 @@ import (
 
 	"hone/internal/filetree"
 	"hone/lake/laketest"
-	"hone/runner/foldertest"
+	"hone/runner/project/foldertest"
 	"hone/tests/long"
 )
 

@@ -19,7 +19,7 @@ import (
 	"hone/gpuworker"
 	"hone/loop"
 	"hone/program/decline"
-	"hone/runner/request"
+	"hone/runner/generation/request"
 	"hone/tests/long"
 )
 

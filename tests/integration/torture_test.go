@@ -212,7 +212,7 @@ func tortured(t *testing.T, random *rand.Rand, length time.Duration, choose func
 	}
 	judge.posts(receipts, len(w.ledgers))
 	judge.views(views)
-	judge.told(verdicts(t, r.data("records")))
+	judge.told(committedUnits(t, r.data("records")))
 	for version, digest := range w.seen {
 		if logged := history.published[version].Manifest.Digest.String(); logged != digest {
 			t.Errorf("%s: a client received %s, but the log has %q (I8)", version, digest, logged)

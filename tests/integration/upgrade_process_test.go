@@ -67,11 +67,11 @@ func (u *upgrade) createCampaign(keys string) {
 func (u *upgrade) acceptQueue(name string) []api.ReviewItem {
 	queue, err := u.client.ReviewQueue(u.ctx, "c", api.ReviewFilter{Queue: name, Limit: 512})
 	noError(u.t, err)
-	verdicts := api.Verdicts{Verdict: loop.ReviewAccept, Author: "ann"}
+	review := api.Verdicts{Verdict: loop.ReviewAccept, Author: "ann"}
 	for i := range queue.Items {
-		verdicts.Samples = append(verdicts.Samples, queue.Items[i].Sample)
+		review.Samples = append(verdicts.Samples, queue.Items[i].Sample)
 	}
-	_, err = u.client.RecordVerdicts(u.ctx, "c", verdicts)
+	_, err = u.client.RecordVerdicts(u.ctx, "c", review)
 	noError(u.t, err)
 	return queue.Items
 }

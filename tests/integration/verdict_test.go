@@ -10,12 +10,12 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/loop/arms"
-	"hone/server/comparison"
 	"hone/tests/long"
+	"hone/verdicts"
 )
 
 // seeds creates an experiment with three seeds in a space with a criterion, and posts 200 rows for each model.
-func (c *trial) seeds(name, verdict string, row func(side, seed, example int) string) (pairs []comparison.Pair) {
+func (c *trial) seeds(name, verdict string, row func(side, seed, example int) string) (pairs []verdicts.Pair) {
 	c.t.Helper()
 	c.put(fmt.Appendf(nil, `{name: lab, factors: [{name: light, levels: [low, high]}], tasks: [{name: count},
   {name: find, metrics: [{name: iou, better: higher, fail: 0.5}, {name: map, better: higher}], verdict: %s}]}`, verdict), nil, nil)
@@ -68,7 +68,7 @@ func TestAModelDoesNotWinByOmittingItsFailures(t *testing.T) {
 			return x.row(i, side == x.leader || i%5 > 0)
 		})
 
-		r, err := comparison.Campaigns(c.ctx, c.client, pairs, "")
+		r, err := verdicts.Campaigns(c.ctx, c.client, pairs, "")
 
 		hasRemedy := strings.Contains(r.Outlook(), "report every example")
 		if err != nil || r.Conclusion != x.want || hasRemedy != (x.want == "undecided") {
@@ -112,7 +112,7 @@ func TestVerdictFollowsTheCriterion(t *testing.T) {
 		{"overlap", "iou", "undecided", overlaps, .1, "more seeds will decide"},
 		{"whole", "{metric: map, whole_set: true}", "better", once, .1, "Hone 0.6, control 0.5 in map of the whole set"},
 	} {
-		r, err := comparison.Campaigns(c.ctx, c.client, c.seeds(x.name, x.verdict, x.row), "")
+		r, err := verdicts.Campaigns(c.ctx, c.client, c.seeds(x.name, x.verdict, x.row), "")
 		if err != nil || r.Conclusion != x.conclusion || math.Abs(r.Gain-x.gain) > 1e-6 {
 			t.Errorf("%s: %s, %v", x.name, r.Sentence("Hone", "control"), err)
 		}
@@ -237,7 +237,7 @@ func TestVerdictOfManySeeds(t *testing.T) {
 	long.OnlyExhaustive(t)
 	t.Parallel()
 	c := newTrial(t)
-	var pairs []comparison.Pair
+	var pairs []verdicts.Pair
 	for seed := range 23 {
 		pair := c.arms(arms.SeedName("x", seed), "", fmt.Sprintf("seed: %d, evaluation: {target: 10}", seed))[0]
 		for side, arm := range []string{pair.Control, pair.Campaign} {
@@ -249,11 +249,11 @@ func TestVerdictOfManySeeds(t *testing.T) {
 	}
 
 	for _, set := range []string{"test", "x.hone.eval"} {
-		r, err := comparison.Campaigns(c.ctx, c.client, pairs, set)
+		r, err := verdicts.Campaigns(c.ctx, c.client, pairs, set)
 		if err == nil {
 			err = r.Explain(c.ctx)
 		}
-		if err != nil || r.Conclusion != comparison.Worse || math.Abs(r.Gain+.1) > 1e-9 {
+		if err != nil || r.Conclusion != verdicts.Worse || math.Abs(r.Gain+.1) > 1e-9 {
 			t.Errorf("on %s: %s, %v", set, r.Sentence("Hone", "control"), err)
 		}
 	}
@@ -285,7 +285,7 @@ func TestVerdictFindsAChangeAmongManyFactors(t *testing.T) {
 		c.seal(model)
 	}
 
-	r, err := comparison.Campaigns(c.ctx, c.client, pairs, "")
+	r, err := verdicts.Campaigns(c.ctx, c.client, pairs, "")
 	if err == nil {
 		err = r.Explain(c.ctx)
 	}
@@ -311,7 +311,7 @@ for n in range(200):
 
 	result, stderr := verdictOf(t, dir, "--seeds", "3")
 
-	if result.Gain != .5 || result.Conclusion != comparison.Undecided || len(result.Warnings) != 1 {
+	if result.Gain != .5 || result.Conclusion != verdicts.Undecided || len(result.Warnings) != 1 {
 		t.Errorf("got %+v; want an undecided gain of 0.5, and one warning", result)
 	}
 	if !strings.Contains(stderr, "the verdict will be undecided") || strings.Contains(stderr, "learns nothing") {

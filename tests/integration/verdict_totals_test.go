@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"hone/loop/aggregate"
-	"hone/server/comparison"
 	"hone/tests/long"
+	"hone/verdicts"
 )
 
 // totalRow returns a row with a reserved name. It escapes spaces, at which trial.seeds separates rows.
@@ -58,7 +58,7 @@ func TestVerdictOnMetricsOfClasses(t *testing.T) {
 		"worst":         {"{metric: map, worst_of: [label]}", withTotal, -.1, 0, "worse", "an assumed error"},
 		"omitted-class": {wholeSet, classRows([]float64{.5, .2}, []float64{.8}), .3, 0, "undecided", "every class"},
 	} {
-		r, err := comparison.Campaigns(c.ctx, c.client, c.seeds(name, x.verdict, x.row), "")
+		r, err := verdicts.Campaigns(c.ctx, c.client, c.seeds(name, x.verdict, x.row), "")
 		if err == nil {
 			err = r.Explain(c.ctx)
 		}
@@ -92,7 +92,7 @@ func TestVerdictOnCountsIsUnpairedAndDoesNotNarrowWithSeeds(t *testing.T) {
 	for name, verdict := range map[string]string{"accuracy": "correct", "worst": "{worst_of: [label]}"} {
 		pairs := c.seeds(name, verdict, countedRows([2]int{100, 90}, [2]int{200, 200}))
 
-		r, err := comparison.Campaigns(c.ctx, c.client, pairs, "")
+		r, err := verdicts.Campaigns(c.ctx, c.client, pairs, "")
 
 		margin := r.Interval[1] - r.Gain
 		if err != nil || math.Abs(margin/want-1) > .3 || !strings.Contains(r.Scope(), "wider interval") {
@@ -114,10 +114,10 @@ func TestVerdictTakesASmallerTotalForMissingOutcomes(t *testing.T) {
 	for name, verdict := range map[string]string{"accuracy": "correct", "worst": "{worst_of: [label]}"} {
 		pairs := c.seeds(name, verdict, countedRows([2]int{80, 0}, [2]int{200, 120}))
 
-		r, err := comparison.Campaigns(c.ctx, c.client, pairs, "")
+		r, err := verdicts.Campaigns(c.ctx, c.client, pairs, "")
 
 		isWarned := strings.Contains(fmt.Sprint(r.Warnings), "different totals")
-		if err != nil || r.Conclusion != comparison.Undecided || math.Abs(r.Control-.6) > 1e-9 || !isWarned {
+		if err != nil || r.Conclusion != verdicts.Undecided || math.Abs(r.Control-.6) > 1e-9 || !isWarned {
 			t.Errorf("%s: got %s, %q, %v", name, r.Sentence("Hone", "control"), r.Warnings, err)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
-	"hone/runner/foldertest"
+	"hone/runner/project/foldertest"
 	"hone/tests/long"
 )
 

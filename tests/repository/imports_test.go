@@ -74,13 +74,13 @@ var prohibitions = []struct {
 }{
 	{
 		folders: []string{"api", "spec", "loop", "internal", "media", "dataio", "coordinator", "gate", "gpuworker", "ingest", "lake", "program", "examples", "cmd/honeworker",
-			"runner/project", "server/flight", "server/httpapi", "server/report", "server/web"},
+			"runner/project", "server/flight", "server/httpapi", "server/web", "report", "verdicts"},
 		except:       []string{"internal/duck", "dataio/tablefile", "dataio/evalfile"},
 		dependencies: []string{"C", "github.com/duckdb"},
 		reason:       "users' programs and honeworker build without a C compiler, and each test binary that links DuckDB is slow to build",
 	},
 	{
-		folders:      []string{"server/web", "server/report", "server/describe"},
+		folders:      []string{"server/web"},
 		dependencies: []string{"hone/coordinator", "hone/lake", "hone/server/httpapi"},
 		reason:       "pages read only the HTTP API, which enforces the caller's permissions",
 	},

@@ -8,10 +8,10 @@ import (
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/loop"
-	"hone/server/comparison"
+	"hone/report"
 	"hone/server/httpapi/campaigns"
 	"hone/server/httpapi/route"
-	"hone/server/report"
+	"hone/verdicts"
 )
 
 // maxChoices bounds the lists of controls and exams.
@@ -156,7 +156,7 @@ func controls(s *state.State, subject *loop.Campaign) (names []string, defaultCo
 			len(candidate.LearnFrom) == 0 || candidate.Name == subject.Name {
 			continue
 		}
-		if candidate.Name == comparison.ControlOf(api.Membership(membership)) {
+		if candidate.Name == verdicts.ControlOf(api.Membership(membership)) {
 			defaultControl = candidate.Name
 		}
 

@@ -8,8 +8,8 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/report"
 	"hone/server/httpapi/route"
-	"hone/server/report"
 )
 
 type coverageRequest struct {

@@ -17,9 +17,9 @@ import (
 	"hone/internal/lru"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/report"
 	"hone/server/httpapi/reviews"
 	"hone/server/httpapi/route"
-	"hone/server/report"
 )
 
 const (

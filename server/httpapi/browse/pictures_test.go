@@ -3,7 +3,7 @@ package browse
 import (
 	"testing"
 
-	"hone/server/report"
+	"hone/report"
 )
 
 func TestThumbnailsStayWithinTheirMemory(t *testing.T) {

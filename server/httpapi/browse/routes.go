@@ -15,8 +15,8 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	loopspace "hone/loop/space"
+	"hone/report"
 	"hone/server/httpapi/route"
-	"hone/server/report"
 	"hone/server/resultcache"
 	"hone/spec"
 )

@@ -11,8 +11,8 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/report"
 	"hone/server/httpapi/route"
-	"hone/server/report"
 )
 
 type listRequest struct {

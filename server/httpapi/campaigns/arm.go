@@ -5,7 +5,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
-	"hone/server/comparison"
+	"hone/verdicts"
 )
 
 // armTotals accumulates the results of a component or of a whole arm. A round with a canary has two arms: the part
@@ -60,11 +60,11 @@ func (t *armTotals) yield(price *loop.Price) api.CanaryYield {
 // compareTotals returns the results of both arms and the difference between their failure rates.
 func compareTotals(stable, canary *armTotals, price *loop.Price) api.CanaryArms {
 	out := api.CanaryArms{Stable: stable.yield(price), Canary: canary.yield(price)}
-	if minEvaluated := min(stable.evaluated, canary.evaluated); minEvaluated < comparison.MinGroups {
+	if minEvaluated := min(stable.evaluated, canary.evaluated); minEvaluated < verdicts.MinGroups {
 		out.Refused = fmt.Sprintf(
 			"a sealed model was evaluated on %.0f samples of the stable arm and %.0f of the canary's; at least %d of each are needed to tell a difference: "+
 				"evaluate on samples of the mixture (evaluation.mixture in the campaign), or wait for more rounds",
-			stable.evaluated, canary.evaluated, comparison.MinGroups)
+			stable.evaluated, canary.evaluated, verdicts.MinGroups)
 		return out
 	}
 	out.Above = new(loop.Contrast(canary.failed, canary.evaluated, stable.failed, stable.evaluated))

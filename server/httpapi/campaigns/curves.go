@@ -8,8 +8,8 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/server/comparison"
 	"hone/server/httpapi/route"
+	"hone/verdicts"
 )
 
 // learningCurves holds one learning curve per slice: how often the successive sealed versions of a model line failed on
@@ -82,7 +82,7 @@ func (c *learningCurves) loadOutcomes(ctx context.Context, view route.Queries, s
 		conditions = append(conditions, condition)
 	}
 
-	query := queries.Text("curves", c.outcomeSelection(schema).Query(), comparison.EachMatch(conditions))
+	query := queries.Text("curves", c.outcomeSelection(schema).Query(), verdicts.EachMatch(conditions))
 	rows, err := route.Select[curveRow](ctx, view, query, c.sequence)
 	if err != nil {
 		return err
@@ -137,7 +137,7 @@ func (c *learningCurves) outcomeSelection(schema string) *api.JudgedBy {
 		Schema:   schema,
 		Campaign: c.campaign,
 		Entry:    c.learnFromIndex,
-		Where:    comparison.OutcomesOfModels(names...),
+		Where:    verdicts.OutcomesOfModels(names...),
 	}
 }
 

@@ -12,9 +12,9 @@ import (
 	"hone/loop"
 	"hone/loop/arms"
 	"hone/loop/space"
-	"hone/server/comparison"
 	"hone/server/experiments"
 	"hone/server/httpapi/route"
+	"hone/verdicts"
 )
 
 type experimentRequest struct {
@@ -25,7 +25,7 @@ type experimentRequest struct {
 // showExperiment describes each arm of an experiment, and compares its settings and its models with the control's.
 func (c *routes) showExperiment(ctx context.Context, in *experimentRequest) (out api.Experiment, err error) {
 	var e state.ExperimentView
-	source := comparison.Source{Query: c.Queries.Query}
+	source := verdicts.Source{Query: c.Queries.Query}
 	entries := 0
 	c.View(ctx, func(s *state.State) {
 		e, err = experiments.Find(s, in.Name)
@@ -75,7 +75,7 @@ func (c *routes) addVerdicts(ctx context.Context, out *api.Experiment, e *state.
 	sentences := map[string]string{} // by arm
 	for _, arm := range e.Arms[1:] {
 		verdict, err := c.Judge.Verdict(ctx, e.Name, api.VerdictOptions{Arm: arm.Name, EvalSet: evalSet})
-		obstacle, err := comparison.Obstacle(err)
+		obstacle, err := verdicts.Obstacle(err)
 		if err != nil {
 			return err
 		}

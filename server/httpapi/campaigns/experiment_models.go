@@ -7,24 +7,24 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/server/comparison"
+	"hone/verdicts"
 )
 
 // armModel is an arm's newest sealed model version. An arm is one of an experiment's campaigns, and a version is sealed
 // once all its outcomes are posted.
 type armModel struct {
-	comparison.Model
+	verdicts.Model
 	arm *api.ExperimentArm
 }
 
 // addModels adds each arm's newest sealed model version of one learn_from entry, once per task.
-func addModels(ctx context.Context, e *api.Experiment, source comparison.Source, entry int, evalSet string) error {
+func addModels(ctx context.Context, e *api.Experiment, source verdicts.Source, entry int, evalSet string) error {
 	// Group the models by the tasks that they have outcomes for. An obstacle is an error that only says why models
-	// cannot be compared. comparison.Obstacle returns its sentence, and passes on any other error, which is fatal.
+	// cannot be compared. verdicts.Obstacle returns its sentence, and passes on any other error, which is fatal.
 	tasks := map[string][]armModel{}
 	for i := range e.Arms {
 		m, err := source.Newest(ctx, e.Arms[i].Campaign, entry)
-		if _, err := comparison.Obstacle(err); err != nil {
+		if _, err := verdicts.Obstacle(err); err != nil {
 			return err
 		}
 		if !m.Sealed {
@@ -43,8 +43,8 @@ func addModels(ctx context.Context, e *api.Experiment, source comparison.Source,
 	var lastErr error
 	found := false
 	for _, task := range lists.SortedKeys(tasks) {
-		err := addTask(ctx, e, comparison.Request{Source: source, EvalSet: evalSet, Task: &task}, tasks[task])
-		if _, fatal := comparison.Obstacle(err); fatal != nil {
+		err := addTask(ctx, e, verdicts.Request{Source: source, EvalSet: evalSet, Task: &task}, tasks[task])
+		if _, fatal := verdicts.Obstacle(err); fatal != nil {
 			return fatal
 		}
 		lastErr = err
@@ -60,7 +60,7 @@ func addModels(ctx context.Context, e *api.Experiment, source comparison.Source,
 
 // addTask adds the models' results on one task. All are measured on one evaluation set, if they share one. It fails if
 // they do not share the set that the request names.
-func addTask(ctx context.Context, e *api.Experiment, request comparison.Request, models []armModel) error {
+func addTask(ctx context.Context, e *api.Experiment, request verdicts.Request, models []armModel) error {
 	request.UseCriterion()
 
 	// Choose a set for all models: the first is one side of the comparison, and all others are the second.
@@ -69,7 +69,7 @@ func addTask(ctx context.Context, e *api.Experiment, request comparison.Request,
 		request.Involved = append(request.Involved, model.Campaign)
 	}
 	shared, err := request.Choose(ctx)
-	_, fatal := comparison.Obstacle(err)
+	_, fatal := verdicts.Obstacle(err)
 	if fatal != nil || (err != nil && request.EvalSet != "") {
 		return err
 	}
@@ -77,7 +77,7 @@ func addTask(ctx context.Context, e *api.Experiment, request comparison.Request,
 	for i, model := range models {
 		// Sides[1] is the model, and Sides[0] its control, if any.
 		pairwise := request
-		pairwise.Sides = [2][]comparison.Model{nil, {model.Model}}
+		pairwise.Sides = [2][]verdicts.Model{nil, {model.Model}}
 		pairwise.BySeed = true
 		pairwise.HasBefore = e.Summary.Training.Before != ""
 		pairwise.EvalSet = shared.Of(model.Model)
@@ -86,9 +86,9 @@ func addTask(ctx context.Context, e *api.Experiment, request comparison.Request,
 
 		// Compare each later model with the control's, if the control has one.
 		if i > 0 && models[0].arm.Arm == e.Summary.Arms[0] {
-			pairwise.Sides[0] = []comparison.Model{models[0].Model}
+			pairwise.Sides[0] = []verdicts.Model{models[0].Model}
 			result, err := pairwise.Compare(ctx)
-			obstacle, err := comparison.Obstacle(err)
+			obstacle, err := verdicts.Obstacle(err)
 			if err != nil {
 				return err
 			}
@@ -135,9 +135,9 @@ type groupSums struct {
 }
 
 // addRates adds a model's failure rates: on its evaluation set's examples from the target, and on its arm's mixture.
-func addRates(ctx context.Context, source *comparison.Source, outcomes string, m *api.ExperimentModel) error {
+func addRates(ctx context.Context, source *verdicts.Source, outcomes string, m *api.ExperimentModel) error {
 	query := queries.Text("groupSums", outcomes, api.OnEvalSet("eval_set", api.SQLText(m.EvalSet)))
-	rows, err := comparison.Rows[groupSums](ctx, source, query)
+	rows, err := verdicts.Rows[groupSums](ctx, source, query)
 	for _, row := range rows {
 		rate := row.Rate()
 		if row.Source == loop.SourceTarget {

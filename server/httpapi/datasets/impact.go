@@ -13,9 +13,9 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/server/comparison"
 	"hone/server/httpapi/route"
 	"hone/spec"
+	"hone/verdicts"
 )
 
 const (
@@ -56,8 +56,8 @@ func (c *routes) impact(ctx context.Context, in *impactRequest) (out api.Dataset
 		return out, err
 	}
 
-	request := comparison.Request{
-		Source: comparison.Source{
+	request := verdicts.Request{
+		Source: verdicts.Source{
 			Query:    c.Queries.Query,
 			Space:    compared.space,
 			Schema:   schema,
@@ -70,7 +70,7 @@ func (c *routes) impact(ctx context.Context, in *impactRequest) (out api.Dataset
 
 	for side := range compared.models {
 		for _, m := range compared.models[side] {
-			request.Sides[side] = append(request.Sides[side], comparison.Model{Line: m.line, Version: m.Version})
+			request.Sides[side] = append(request.Sides[side], verdicts.Model{Line: m.line, Version: m.Version})
 		}
 	}
 
@@ -132,7 +132,7 @@ func (x *modelComparison) load(s *state.State, both *[2]state.DatasetVersion, li
 	}
 
 	// Compare on every single level, and on the boosted slices. The limit keeps the end of the list, and so the latter.
-	x.slices = comparison.Levels(x.space)
+	x.slices = verdicts.Levels(x.space)
 	x.addCampaignsAndBoosts(s, both)
 	x.slices = x.slices[max(0, len(x.slices)-impactSlices):]
 	return nil

@@ -14,8 +14,8 @@ import (
 	"hone/loop"
 	"hone/loop/drifting"
 	"hone/loop/statistics"
+	"hone/report/describe"
 	"hone/server/alerts"
-	"hone/server/describe"
 	"hone/server/httpapi/route"
 )
 

@@ -12,7 +12,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
-	"hone/server/describe"
+	"hone/report/describe"
 	"hone/server/httpapi/route"
 	"hone/spec"
 )

@@ -1,0 +1,104 @@
+package verdicts
+
+import (
+	"context"
+	"slices"
+
+	"hone/api"
+	"hone/internal/humanize"
+	"hone/internal/invalid"
+	"hone/internal/lists"
+	"hone/loop"
+)
+
+// NotWorse is the conclusion that passes a deployment gate.
+const NotWorse = "not_worse"
+
+// Versions compares two sealed model versions, given as LINE@VERSION, on real examples if possible. The first is the
+// old one. space and evalSet may be "".
+func Versions(ctx context.Context, client *api.Client, names [2]string, space, evalSet string) (*Impact, error) {
+	if names[0] == names[1] {
+		return nil, invalid.Errorf("model", "%s cannot be compared with itself", names[0])
+	}
+
+	request := Request{Source: Source{Query: client.OwnSQL}, EvalSet: evalSet}
+	var err error
+	request.Sequence, err = sealedSequence(ctx, client, names)
+	if err != nil {
+		return nil, err
+	}
+	evaluated, err := request.Models(ctx, names[:], 0)
+	if err != nil {
+		return nil, err
+	}
+
+	var spaces []string
+	for _, a := range evaluated {
+		for _, b := range evaluated {
+			isPair := a.String() == names[0] && b.String() == names[1] && a.Space == b.Space
+			if isPair && (space == "" || space == a.Space) {
+				spaces = append(spaces, a.Space)
+				request.Sides = [2][]Model{{a.Model}, {b.Model}}
+			}
+		}
+	}
+	if len(spaces) == 0 {
+		return nil, invalid.Errorf("model", "%s and %s do not both have outcomes in one space%s",
+			names[0], names[1], humanize.Optional(" named %s", space)).WithRemedy("%s", sameSetRemedy)
+	}
+	if len(spaces) > 1 {
+		return nil, invalid.Errorf("space", "both models have outcomes in %s", humanize.List(spaces)).
+			WithRemedy("choose one: --space %s", spaces[0])
+	}
+
+	if err := request.open(ctx, client, spaces[0]); err != nil {
+		return nil, err
+	}
+	request.Slices = Levels(request.Space)
+	return request.Impact(ctx, names, true /* preferReal */)
+}
+
+// sealedSequence returns the sequence that includes all outcomes of two models. Both must be sealed.
+func sealedSequence(ctx context.Context, client *api.Client, names [2]string) (sequence uint64, _ error) {
+	models, err := client.Models(ctx)
+	if err != nil {
+		return 0, err
+	}
+
+	for _, name := range names {
+		m, ok := lists.First(models, func(m api.Model) bool { return m.ModelLine+"@"+m.Version == name })
+		if !ok {
+			return 0, loop.NotFound("model", "there is no model %q (hone model list)", name)
+		}
+		if !m.Sealed {
+			return 0, invalid.Errorf("model", "%s is not sealed, so its outcomes may be incomplete", name).
+				WithRemedy("once all are posted: hone model seal %s --rows N", name)
+		}
+		sequence = max(sequence, m.Sequence, m.LateSequence)
+	}
+	return sequence, nil
+}
+
+// Gate decides whether side 1 may replace side 0. It returns [Worse] if side 1 is significantly worse on the same
+// examples, overall or in a slice. It returns [Undecided] and the reason if the comparison could hide that, and
+// otherwise [NotWorse].
+func (i *Impact) Gate() (conclusion string, reason error) {
+	isWorse := func(s api.ImpactSlice) bool { return s.Difference.Lower > 0 }
+	_, differences, sliceAlpha := i.request.testedSlices(&i.result)
+	mayBeWorse := func(s Sums) bool { return s.mayBeWorse(sliceAlpha) }
+
+	switch {
+	case !i.Paired:
+		return Undecided, invalid.Errorf("eval_set", "%s and %s share fewer than %d independent %s examples",
+			i.A, i.B, MinGroups, OriginText(i.Origin)).WithRemedy("%s", sameSetRemedy)
+	case isWorse(i.Everything), slices.ContainsFunc(i.Slices, isWorse):
+		return Worse, nil
+	case i.omitsReal:
+		return Undecided, invalid.Errorf("eval_set", "%s and %s cannot be compared on real examples", i.A, i.B).
+			WithRemedy("evaluate both on the same real examples, or choose a synthetic set with --eval-set")
+	case i.result.Overall.mayBeWorse(alpha), slices.ContainsFunc(differences, mayBeWorse):
+		return Undecided, invalid.Errorf("eval_set", "%s may be worse: one of the models lacks outcomes", i.B).
+			WithRemedy("report every example for both models, as a failure where a model gives no answer")
+	}
+	return NotWorse, nil
+}
