@@ -369,7 +369,9 @@ func (c *chain) manifest(key string, first int64) (header ManifestHeader, _ curs
 	if delta == nil { // a full object has only literals
 		err := headerError(key, readHeader(in, &header))
 		header.Rows -= first
-		err = cmp.Or(err, p.literal.skip(first))
+		if err == nil {
+			err = p.literal.skip(first)
+		}
 		return header, limited(header.Rows, p.literal), err
 	}
 
@@ -395,7 +397,9 @@ func (c *chain) addresses(key string, first int64) (rows int64, _ cursor[loop.Ad
 		var header addressHeader
 		err := headerError(key, readHeader(in, &header))
 		rows = header.Rows - first
-		err = cmp.Or(err, p.literal.skip(first))
+		if err == nil {
+			err = p.literal.skip(first)
+		}
 		return rows, limited(rows, p.literal), err
 	}
 

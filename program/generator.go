@@ -286,7 +286,10 @@ func (g *Generator) receive(
 		}
 
 		// The response is a sample. Once the unit has failed, further samples are only counted.
-		if err := cmp.Or(response.validate(), markAnswered(response.Index, len(u.Samples), pending)); err != nil {
+		if err := response.validate(); err != nil {
+			return err
+		}
+		if err := markAnswered(response.Index, len(u.Samples), pending); err != nil {
 			return err
 		}
 		x.restartTimeout()

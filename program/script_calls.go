@@ -156,7 +156,10 @@ func (o *scriptOutput) execute(ctx context.Context, x *exchange, command, log st
 	path := filepath.Join(o.dir, "command.sh")
 	_ = os.Remove(path)
 	content := fmt.Appendf(nil, "%s </dev/null >%s 2>&1; report\n", command, placeholder.Quote(log))
-	if err := cmp.Or(context.Cause(ctx), os.WriteFile(path, content, 0o640)); err != nil {
+	if err := context.Cause(ctx); err != nil {
+		return "", err
+	}
+	if err := os.WriteFile(path, content, 0o640); err != nil {
 		return "", err
 	}
 

@@ -87,7 +87,10 @@ func (r *run) readBeforeFolder(ctx context.Context, dir string) (*labelled.Set, 
 	}
 
 	err = checks.RefuseTestImages(ctx, r.Project, r.sources.TrainingPaths(), set.Paths(), r.WarnNow)
-	return set, cmp.Or(err, r.tests.CheckRows(ctx, set))
+	if err != nil {
+		return set, err
+	}
+	return set, r.tests.CheckRows(ctx, set)
 }
 
 // planBefore names the datasets of before. They are those of an earlier run if that also supplies Hone's samples, and

@@ -41,10 +41,16 @@ func (r *run) saveFolder(ctx context.Context, result *Result, figures *report.Nu
 		e.ExportCommand = result.ExportCommand
 	}
 
-	if err := cmp.Or(os.MkdirAll(dir, 0o755), r.keepOtherVerdict(dir, result)); err != nil {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	if err := cmp.Or(report.Save(reportFile, figures), report.Save(filepath.Join(dir, reportFile), figures)); err != nil {
+	if err := r.keepOtherVerdict(dir, result); err != nil {
+		return err
+	}
+	if err := report.Save(reportFile, figures); err != nil {
+		return err
+	}
+	if err := report.Save(filepath.Join(dir, reportFile), figures); err != nil {
 		return err
 	}
 
@@ -59,7 +65,10 @@ func (r *run) saveFolder(ctx context.Context, result *Result, figures *report.Nu
 	}
 
 	verdict, err := json.MarshalIndent(result, "", "  ")
-	return cmp.Or(err, renameio.WriteFile(filepath.Join(dir, verdictFile), append(verdict, '\n'), 0o644))
+	if err != nil {
+		return err
+	}
+	return renameio.WriteFile(filepath.Join(dir, verdictFile), append(verdict, '\n'), 0o644)
 }
 
 // keepOtherVerdict renames the verdict and the report that a run of the same name on another server has left in dir.

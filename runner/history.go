@@ -1,7 +1,6 @@
 package runner
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -118,5 +117,5 @@ func (r *run) recordFiles() error {
 		}
 		err = r.history.Save()
 	}
-	return cmp.Or(err, r.sources.Close())
+	return errors.Join(err, r.sources.Close())
 }

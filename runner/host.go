@@ -22,7 +22,10 @@ func serve(ctx context.Context, options Options, from string, action func(contex
 	r := newRun(options)
 	r.hosting = true
 	r.listen = embedded.AnyFreePort
-	if err := cmp.Or(r.connect(ctx, options.Client), r.open(options.Dir)); err != nil {
+	if err := r.connect(ctx, options.Client); err != nil {
+		return err
+	}
+	if err := r.open(options.Dir); err != nil {
 		return err
 	}
 	if from != "" {

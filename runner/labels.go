@@ -88,7 +88,10 @@ func (r *run) askForLabels(ctx context.Context) error {
 	}
 
 	// The folder's new files are a part of the project, and not an edit during the run.
-	return cmp.Or(r.sources.Close(), r.openSources())
+	if err := r.sources.Close(); err != nil {
+		return err
+	}
+	return r.openSources()
 }
 
 // recordAnswers gives the label request the answers that people have put into the folder.

@@ -130,7 +130,10 @@ func (r *run) withProjectLocked(parent context.Context, body func(context.Contex
 		return err
 	}
 	if !r.isGuest { // the other command's worker is still running
-		if err := cmp.Or(r.rescueFiles(embedded.WorkerDir), r.removeCheck()); err != nil {
+		if err := r.rescueFiles(embedded.WorkerDir); err != nil {
+			return err
+		}
+		if err := r.removeCheck(); err != nil {
 			return err
 		}
 	}

@@ -205,7 +205,8 @@ func (s *schedule) train(ctx, starting context.Context, j project.Job) error {
 	}
 
 	endErr := s.endJob(j, stamps, err == nil)
-	if err := cmp.Or(err, endErr, s.warnOfFirstModel(jobCtx, j)); err != nil {
+	warnErr := s.warnOfFirstModel(jobCtx, j) // a job that failed later may have sealed a model
+	if err := cmp.Or(err, endErr, warnErr); err != nil {
 		return err
 	}
 

@@ -28,10 +28,11 @@ func (r *run) openStore(ctx context.Context, generator *embedded.Generator) (err
 		err = os.RemoveAll(reuse.Dir)
 	}
 	keepsSamples := r.hosting || !r.plansByCost()
-	if keepsSamples {
-		err = cmp.Or(err, os.MkdirAll(reuse.Dir, 0o755))
+	if err == nil && keepsSamples {
+		err = os.MkdirAll(reuse.Dir, 0o755)
 	}
-	if err := cmp.Or(err, r.reuse.DropDeletedSamples(ctx, r.remoteURL)); err != nil || !keepsSamples {
+	dropErr := r.reuse.DropDeletedSamples(ctx, r.remoteURL) // erased samples must go in any case
+	if err := cmp.Or(err, dropErr); err != nil || !keepsSamples {
 		return err
 	}
 
@@ -76,7 +77,7 @@ func (r *run) openDigestStore(ctx context.Context) error {
 
 	err := r.reuse.ChooseDigests(r.entry.DigestStore)
 	r.entry.DigestStore = r.reuse.StoreID()
-	return cmp.Or(err, r.history.Save())
+	return errors.Join(err, r.history.Save())
 }
 
 // closeStore ends the use of the store. With --keep, the user may have erased samples; if that check fails, the next

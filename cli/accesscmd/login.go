@@ -115,7 +115,10 @@ func login(c *cli.Context) error {
 func saveLogin(c *cli.Context, client *api.Client) error {
 	token, parseErr := api.ParseToken(client.Token)
 	cluster, err := client.GenerateToken(c.Context) // only for the cluster's addresses and pins
-	if err := cmp.Or(parseErr, err, os.MkdirAll(filepath.Dir(api.LoginPath()), 0o700)); err != nil {
+	if err := cmp.Or(parseErr, err); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(api.LoginPath()), 0o700); err != nil {
 		return err
 	}
 

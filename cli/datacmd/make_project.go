@@ -1,7 +1,6 @@
 package datacmd
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -59,7 +58,10 @@ func putSpaceFile(c *cli.Context, base *loop.Campaign) error {
 		return specfile.WithPath(path, err)
 	}
 	_, err = cmdutil.NewClient(c).PutSpace(c.Context, document)
-	return cmp.Or(err, c.Set("space", name))
+	if err != nil {
+		return err
+	}
+	return c.Set("space", name)
 }
 
 // applyProject sets the flags that the user has omitted from the project's campaign. generator is the name under which
@@ -88,23 +90,29 @@ func applyProject(c *cli.Context, base *loop.Campaign, generator string) error {
 		delete(defaults, "seed") // the samples are to differ from the run's
 		err = putSpaceFile(c, base)
 	}
+	if err != nil {
+		return err
+	}
 
-	return cmp.Or(err, setDefaults(c, defaults, base.Settings), c.Set("generator", generator))
+	if err := setDefaults(c, defaults, base.Settings); err != nil {
+		return err
+	}
+	return c.Set("generator", generator)
 }
 
 // setDefaults sets the flags and the generator's settings that the command line omits.
 func setDefaults(c *cli.Context, defaults map[string]string, settings loop.Settings) (err error) {
 	for flag, value := range defaults {
-		if value != "" && !c.IsSet(flag) {
-			err = cmp.Or(err, c.Set(flag, value))
+		if err == nil && value != "" && !c.IsSet(flag) {
+			err = c.Set(flag, value)
 		}
 	}
 	for name, value := range settings {
 		given := slices.ContainsFunc(c.StringSlice("set"), func(s string) bool {
 			return strings.HasPrefix(s, name+"=")
 		})
-		if !given {
-			err = cmp.Or(err, c.Set("set", name+"="+value))
+		if err == nil && !given {
+			err = c.Set("set", name+"="+value)
 		}
 	}
 	return err

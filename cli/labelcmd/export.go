@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"html"
 	"net/url"
@@ -87,7 +88,7 @@ func writeTable(table []byte, file string) error {
 	}
 
 	_, err = f.Write(table)
-	return cmp.Or(err, f.Close())
+	return errors.Join(err, f.Close())
 }
 
 // regionTags are Label Studio's tags for the values of --tool other than choices.
@@ -153,6 +154,12 @@ func writeTasks(c *cli.Context, request *api.LabelRequest, names []string, paths
 	}
 
 	text, err := json.Marshal(tasks)
+	if err != nil {
+		return err
+	}
+	if err := os.WriteFile(file, text, 0o644); err != nil {
+		return err
+	}
 	configFile := file[:len(file)-len("json")] + "xml"
-	return cmp.Or(err, os.WriteFile(file, text, 0o644), os.WriteFile(configFile, []byte(config), 0o644))
+	return os.WriteFile(configFile, []byte(config), 0o644)
 }

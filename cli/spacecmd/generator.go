@@ -97,9 +97,11 @@ func commandToCheck(c *cli.Context) (string, error) {
 		return "", err
 	}
 	if p.UnitTimeout > 0 && !c.IsSet("unit-timeout") {
-		err = c.Set("unit-timeout", p.UnitTimeout.String())
+		if err := c.Set("unit-timeout", p.UnitTimeout.String()); err != nil {
+			return "", err
+		}
 	}
-	return p.Generator, cmp.Or(err, c.Set("space", cmp.Or(c.String("space"), p.SpaceFile.Name)))
+	return p.Generator, c.Set("space", cmp.Or(c.String("space"), p.SpaceFile.Name))
 }
 
 func checkFlags() []cli.Flag {

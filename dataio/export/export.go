@@ -293,7 +293,10 @@ func (e *Export) run(ctx context.Context) (*Description, error) {
 		return nil, err
 	}
 
-	if err := cmp.Or(e.writeAttribution(), e.noteDefects()); err != nil {
+	if err := e.writeAttribution(); err != nil {
+		return nil, err
+	}
+	if err := e.noteDefects(); err != nil {
 		return nil, err
 	}
 	if wasComplete {

@@ -1,7 +1,6 @@
 package export
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -130,7 +129,10 @@ func finishFiles(_ context.Context, e *Export) error {
 	if broken > 0 {
 		e.progress.Note("%d texts have line breaks, which are spaces in %s. The folder text has the originals.", broken, textsFile)
 	}
-	return cmp.Or(e.writeList(textsFile, texts), e.writeList(classesFile, classes))
+	if err := e.writeList(textsFile, texts); err != nil {
+		return err
+	}
+	return e.writeList(classesFile, classes)
 }
 
 func (e *Export) writeList(name string, lines []byte) error {

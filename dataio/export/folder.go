@@ -2,7 +2,6 @@ package export
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -192,7 +191,10 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 	}
 	f.samples = kept
 
-	if err := cmp.Or(f.removeValidation(), f.removeOtherFiles()); err != nil {
+	if err := f.removeValidation(); err != nil {
+		return err
+	}
+	if err := f.removeOtherFiles(); err != nil {
 		return err
 	}
 	for rows := range slices.Chunk(added, api.MaxWanted) {

@@ -104,7 +104,10 @@ func (w *imageWriter) flush() error {
 	lists.ParallelFor(runtime.GOMAXPROCS(0))(len(files), func(i int) {
 		f := &files[i]
 		digests[i] = sha256.Sum256(f.content)
-		errs[i] = cmp.Or(os.MkdirAll(filepath.Dir(f.path), 0o777), writeAtomic(f.path, f.content))
+		errs[i] = os.MkdirAll(filepath.Dir(f.path), 0o777)
+		if errs[i] == nil {
+			errs[i] = writeAtomic(f.path, f.content)
+		}
 	})
 	if err := cmp.Or(errs...); err != nil {
 		return err

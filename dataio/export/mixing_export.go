@@ -2,7 +2,6 @@ package export
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"encoding/json"
 	"io/fs"
@@ -50,7 +49,10 @@ func (e *Export) finish(ctx context.Context) error {
 
 func (e *Export) writeRealShard() (copies int, _ error) {
 	f := &Folder{Dir: e.target.dir, Format: FolderFormat(e.options.Format), Mixing: e.options.Mixing, Warn: e.warn}
-	if err := cmp.Or(e.removeRealFiles(), e.addTypicalSamples(f)); err != nil {
+	if err := e.removeRealFiles(); err != nil {
+		return 0, err
+	}
+	if err := e.addTypicalSamples(f); err != nil {
 		return 0, err
 	}
 	m, err := f.newMixer(e, "")
@@ -67,7 +69,10 @@ func (e *Export) writeRealShard() (copies int, _ error) {
 	lines := bufio.NewWriter(file)
 	m.list = func(_ string, line []byte) { lines.Write(line) }
 	copies = m.copiesFor(int(e.samples()))
-	if err := cmp.Or(m.addAll(copies), lines.Flush()); err != nil {
+	if err := m.addAll(copies); err != nil {
+		return 0, err
+	}
+	if err := lines.Flush(); err != nil {
 		return 0, err
 	}
 	_, err = file.commit()

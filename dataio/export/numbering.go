@@ -1,7 +1,6 @@
 package export
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -110,7 +109,7 @@ func (n *Numbering) declared(format string, firstID int) *validationSet {
 func FolderFormat(format string) string { return strings.TrimSuffix(format, "-seg") }
 
 // addClassFolders gives each class of the training a folder, because readers number the sorted folders.
-func (e *Export) addClassFolders() (err error) {
+func (e *Export) addClassFolders() error {
 	n := &e.options.Numbering
 	if n.Format != imageFolder || len(n.Classes) == 0 {
 		return nil
@@ -127,9 +126,11 @@ func (e *Export) addClassFolders() (err error) {
 			"torchvision needs allow_empty=True for them.")
 	}
 	for _, class := range empty {
-		err = cmp.Or(err, os.MkdirAll(filepath.Join(e.target.imageRoot(), class), 0o777))
+		if err := os.MkdirAll(filepath.Join(e.target.imageRoot(), class), 0o777); err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 // inDeclaredOrder returns the declared classes, followed by the samples' others. A space that registers them in this

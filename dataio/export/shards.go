@@ -2,7 +2,6 @@ package export
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -195,7 +194,10 @@ func (w *sharder) end(ctx context.Context) error {
 	}
 
 	shard, err := w.writer.end()
-	if err := cmp.Or(err, w.buffer.Flush()); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := w.buffer.Flush(); err != nil {
 		return err
 	}
 

@@ -1,7 +1,6 @@
 package export
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"os"
@@ -177,7 +176,10 @@ func (f *Folder) completeClassFolders(generated []string) error {
 		}
 	}
 	if !sharesClass {
-		return cmp.Or(f.linkValidation(), f.convertListedClasses(generated))
+		if err := f.linkValidation(); err != nil {
+			return err
+		}
+		return f.convertListedClasses(generated)
 	}
 	return f.linkClassFolders(all, folders, validation)
 }

@@ -46,7 +46,8 @@ func ReadValidation(name string, options realdata.Options) (*realdata.Set, error
 		set.Format = folder.FormatYOLO
 		return set, nil
 	}
-	return set, cmp.Or(err, set.Load())
+	loadErr := set.Load() // also after an error, because a trainer may get such data as they are
+	return set, cmp.Or(err, loadErr)
 }
 
 // CheckValidation returns an error if a trainer would find no objects in the result of [ReadValidation], or would fail.

@@ -1,7 +1,6 @@
 package groundtruth
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -83,7 +82,10 @@ func OpenBoxes(name string, options realdata.Options) (*Set, error) {
 func OpenPoints(name string, options realdata.Options) (*Set, error) {
 	source, err := realdata.Open(name, options)
 	if err == nil {
-		err = cmp.Or(source.ReadObjects(), source.Load())
+		err = source.ReadObjects()
+	}
+	if err == nil {
+		err = source.Load()
 	}
 	if err != nil {
 		return nil, fmt.Errorf("the ground truth %s: %w", name, err)

@@ -2,7 +2,7 @@ package wire
 
 import (
 	"bytes"
-	"cmp"
+	"errors"
 	"fmt"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -54,7 +54,7 @@ func writeRows(samples []loop.Staged) ([]byte, error) {
 
 	var out bytes.Buffer
 	w := ipc.NewWriter(&out, ipc.WithSchema(rowSchema))
-	if err := cmp.Or(w.Write(batch), w.Close()); err != nil {
+	if err := errors.Join(w.Write(batch), w.Close()); err != nil {
 		return nil, fmt.Errorf("encode rows: %w", err)
 	}
 	return out.Bytes(), nil

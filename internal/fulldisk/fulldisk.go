@@ -2,7 +2,7 @@
 package fulldisk
 
 import (
-	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -37,7 +37,7 @@ func probe(dir string) error {
 	defer os.Remove(file.Name())
 
 	_, err = file.Write(make([]byte, probeBytes))
-	return cmp.Or(err, file.Close())
+	return errors.Join(err, file.Close())
 }
 
 // IsNamedIn reports whether a message has the system's words for a full disk or an exceeded disk quota.

@@ -2,7 +2,6 @@ package rescue
 
 import (
 	"bufio"
-	"cmp"
 	"encoding/gob"
 	"errors"
 	"fmt"
@@ -55,7 +54,10 @@ func NewBackup(dir string, paths []string, maxBytes int64, proceed func() error)
 				continue
 			}
 			length, err := io.CopyBuffer(w, io.LimitReader(file, stamp.Size), buffer)
-			if err := cmp.Or(err, file.Close(), proceed()); err != nil {
+			if err := errors.Join(err, file.Close()); err != nil {
+				return err
+			}
+			if err := proceed(); err != nil {
 				return err
 			}
 
@@ -94,7 +96,10 @@ func (b *Backup) Restore(path string) error { return b.write(path, path) }
 func (b *Backup) Extract(path string) (string, error) {
 	extracted := filepath.Join(b.dir, "extracted", path)
 	_ = os.Remove(extracted) // a kept file may be a hard link to it
-	return extracted, cmp.Or(os.MkdirAll(filepath.Dir(extracted), 0o700), b.write(path, extracted))
+	if err := os.MkdirAll(filepath.Dir(extracted), 0o700); err != nil {
+		return extracted, err
+	}
+	return extracted, b.write(path, extracted)
 }
 
 func (b *Backup) write(path, to string) error {

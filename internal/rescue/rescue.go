@@ -1,7 +1,6 @@
 package rescue
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -74,7 +73,10 @@ func Keep(files map[string]string) (string, error) {
 // Hold stores files in a new folder, and marks it with a time, until the caller knows whether to keep them.
 func Hold(dir string, files map[string]string, since time.Time) error {
 	_, err := Mark(dir)
-	return cmp.Or(err, os.Chtimes(dir+markSuffix, since, since), store(dir, files))
+	if err == nil {
+		err = os.Chtimes(dir+markSuffix, since, since)
+	}
+	return errors.Join(err, store(dir, files)) // the user's files are stored even without their mark
 }
 
 func hasConflict(dir string, files map[string]string) bool {

@@ -68,7 +68,8 @@ func (l *Labels) Inspect(members []loop.Member) (image.Image, error) {
 		return nil, err
 	}
 
-	l.Obstacle = cmp.Or(l.Obstacle, x.readLabels())
+	obstacle := x.readLabels()
+	l.Obstacle = cmp.Or(l.Obstacle, obstacle)
 	l.Positions = l.Positions || x.hasPositions()
 	l.LooseBoxes = l.LooseBoxes || (x.index(annotation.Boxes) >= 0 && x.index(annotation.Mask) < 0)
 	l.doubt = cmp.Or(l.doubt, x.doubt)

@@ -175,7 +175,10 @@ func (p *Project) release(a *attempt, err error) {
 
 // execute runs the call in a new view, and finds its changes.
 func (p *Project) execute(a *attempt) error {
-	if err := cmp.Or(p.stopped(), a.createFolders()); err != nil {
+	if err := p.stopped(); err != nil {
+		return err
+	}
+	if err := a.createFolders(); err != nil {
 		return err
 	}
 	if err := p.takeTurn(a); err != nil {
@@ -252,7 +255,10 @@ func (p *Project) prepareView(a *attempt) (command string, err error) {
 	command = "/bin/sh -ec " + placeholder.Quote("cd "+placeholder.Quote(workDir)+"; "+a.Script)
 	if a.method.overlay {
 		command = a.overlay.wrap(workDir, a.Script)
-		if err := cmp.Or(a.overlay.prepare(a.layout), p.place(a, a.overlay.base(), p.overlayHasEvents)); err != nil {
+		if err := a.overlay.prepare(a.layout); err != nil {
+			return "", err
+		}
+		if err := p.place(a, a.overlay.base(), p.overlayHasEvents); err != nil {
 			return "", err
 		}
 	}
@@ -264,9 +270,13 @@ func (p *Project) prepareView(a *attempt) (command string, err error) {
 }
 
 func (c *Call) createFolders() error {
-	err := cmp.Or(filetree.RemoveAll(c.Dir), os.MkdirAll(c.Dir, 0o750), os.Mkdir(c.viewDir(), 0o750))
-	for _, dir := range c.Subfolders {
-		err = cmp.Or(err, os.MkdirAll(dir, 0o750))
+	if err := filetree.RemoveAll(c.Dir); err != nil {
+		return err
 	}
-	return err
+	for _, dir := range append([]string{c.Dir, c.viewDir()}, c.Subfolders...) {
+		if err := os.MkdirAll(dir, 0o750); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -1,7 +1,6 @@
 package isolation
 
 import (
-	"cmp"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -175,7 +174,10 @@ func (u *copyUpdate) create(path string, entry copyEntry) (err error) {
 	if os.IsNotExist(err) { // the original has just been deleted
 		return nil
 	}
-	if err := cmp.Or(err, u.attempt.reportWait()); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := u.attempt.reportWait(); err != nil {
 		return err
 	}
 

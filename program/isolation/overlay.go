@@ -1,7 +1,6 @@
 package isolation
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io/fs"
@@ -56,7 +55,7 @@ func (p *Project) canMount(roots ...string) bool {
 	defer filetree.RemoveAll(o.dir)
 	probe := &layout{shared: p.shared, hidden: map[string]bool{roots[0] + "/.hone-probe": true}}
 	file := o.base() + roots[0] + "/.hone-probe/file"
-	if cmp.Or(o.prepare(probe), os.WriteFile(file, []byte("\n"), 0o600)) != nil {
+	if o.prepare(probe) != nil || os.WriteFile(file, []byte("\n"), 0o600) != nil {
 		return false
 	}
 
@@ -81,13 +80,19 @@ func (o *overlay) prepare(l *layout) error {
 		part := func(name string) string { return filepath.Join(o.dir, fmt.Sprint(name, i)) }
 
 		// The links keep the user's paths out of the mount's options, where commas and colons are syntax.
-		err := cmp.Or(
-			os.MkdirAll(o.base()+root, 0o750),
-			os.Mkdir(part("work"), 0o750),
-			os.Mkdir(part("merged"), 0o750),
-			os.Symlink(root, part("lower")),
-			os.Symlink(o.base()+root, part("upper")),
-		)
+		err := os.MkdirAll(o.base()+root, 0o750)
+		if err == nil {
+			err = os.Mkdir(part("work"), 0o750)
+		}
+		if err == nil {
+			err = os.Mkdir(part("merged"), 0o750)
+		}
+		if err == nil {
+			err = os.Symlink(root, part("lower"))
+		}
+		if err == nil {
+			err = os.Symlink(o.base()+root, part("upper"))
+		}
 		if err != nil {
 			return err
 		}
@@ -122,7 +127,13 @@ func (o *overlay) prepare(l *layout) error {
 		hidden[path] = false
 	}
 	table := []byte(assemble + cover)
-	return cmp.Or(os.WriteFile(filepath.Join(o.dir, "fstab"), table, 0o640), o.hide(hidden), l.writeEdited(o.base()))
+	if err := os.WriteFile(filepath.Join(o.dir, "fstab"), table, 0o640); err != nil {
+		return err
+	}
+	if err := o.hide(hidden); err != nil {
+		return err
+	}
+	return l.writeEdited(o.base())
 }
 
 func mountLine(source, target, typeAndOptions string) string {
@@ -136,9 +147,15 @@ func (o *overlay) hide(hidden map[string]bool) error {
 		var err error
 		switch {
 		case hidden[path]:
-			err = cmp.Or(os.MkdirAll(upper, 0o750), unix.Setxattr(upper, opaqueAttribute, []byte("y"), 0))
+			err = os.MkdirAll(upper, 0o750)
+			if err == nil {
+				err = unix.Setxattr(upper, opaqueAttribute, []byte("y"), 0)
+			}
 		case filetree.Exists(path) && !covers(hidden, filepath.Dir(path)):
-			err = cmp.Or(os.MkdirAll(filepath.Dir(upper), 0o750), unix.Mknod(upper, unix.S_IFCHR, 0))
+			err = os.MkdirAll(filepath.Dir(upper), 0o750)
+			if err == nil {
+				err = unix.Mknod(upper, unix.S_IFCHR, 0)
+			}
 		}
 		if err != nil {
 			return fmt.Errorf("hide %s: %w", path, err)

@@ -1,7 +1,6 @@
 package isolation
 
 import (
-	"cmp"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -50,7 +49,10 @@ func (p *Project) place(a *attempt, base string, hasEvents bool) error {
 			err = copyForCall(source, f.own)
 			f.checksum = checksumOf(f.own, filetree.StampAt(f.own).Size)
 		}
-		if err := cmp.Or(err, a.reportWait()); err != nil {
+		if err == nil {
+			err = a.reportWait()
+		}
+		if err != nil {
 			return fmt.Errorf("give the call its version of %s: %w", p.describe(path), err)
 		}
 
@@ -84,8 +86,8 @@ func copyForCall(from, to string) error {
 	}
 
 	err = os.Chmod(to, info.Mode().Perm()) // whatever the umask is
-	if time.Since(info.ModTime()).Abs() < 2*time.Second {
-		err = cmp.Or(err, os.Chtimes(to, time.Time{}, info.ModTime().Add(-time.Nanosecond)))
+	if err == nil && time.Since(info.ModTime()).Abs() < 2*time.Second {
+		err = os.Chtimes(to, time.Time{}, info.ModTime().Add(-time.Nanosecond))
 	}
 	return err
 }

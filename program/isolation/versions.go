@@ -105,8 +105,11 @@ func (s versionStore) save(versions map[string]version) error {
 		byName[s.nameOf(path)] = v
 	}
 	content, err := json.Marshal(byName)
+	if err != nil {
+		return err
+	}
 	temporary := s.indexFile() + ".tmp"
-	if err := cmp.Or(err, os.WriteFile(temporary, content, 0o666)); err != nil { //nolint:gosec // the umask decides, as for a call
+	if err := os.WriteFile(temporary, content, 0o666); err != nil { //nolint:gosec // the umask decides, as for a call
 		return err
 	}
 	return os.Rename(temporary, s.indexFile())

@@ -180,11 +180,13 @@ var neverRead = time.Unix(1e9, 0)
 // writeEdited puts the edited files into the view below base.
 func (l *layout) writeEdited(base string) error {
 	for path, file := range l.edited {
-		err := cmp.Or(
-			os.MkdirAll(filepath.Dir(base+path), 0o750),
-			os.WriteFile(base+path, file.Content, file.Mode),
-			os.Chtimes(base+path, neverRead, modificationTime(file)),
-		)
+		err := os.MkdirAll(filepath.Dir(base+path), 0o750)
+		if err == nil {
+			err = os.WriteFile(base+path, file.Content, file.Mode)
+		}
+		if err == nil {
+			err = os.Chtimes(base+path, neverRead, modificationTime(file))
+		}
 		if err != nil {
 			return err
 		}

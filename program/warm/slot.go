@@ -1,7 +1,6 @@
 package warm
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -60,11 +59,13 @@ func (s *Starter) startServer(slot *slot, served *report) error {
 	// The server is in no view, so it works in an empty folder, where an import can harm no file of the project.
 	workDir := filepath.Join(slot.dir, "empty")
 	imports := filepath.Join(slot.dir, "imports")
-	err := cmp.Or(
-		os.MkdirAll(workDir, 0o700),
-		os.WriteFile(imports, []byte(strings.Join(served.imports, "\n")), 0o600),
-		os.RemoveAll(filepath.Join(slot.dir, "socket")),
-	)
+	err := os.MkdirAll(workDir, 0o700)
+	if err == nil {
+		err = os.WriteFile(imports, []byte(strings.Join(served.imports, "\n")), 0o600)
+	}
+	if err == nil {
+		err = os.RemoveAll(filepath.Join(slot.dir, "socket"))
+	}
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package project
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"io"
@@ -60,7 +59,10 @@ func RecordImport(source string, files func() []string) error {
 	paths = lists.Filter(paths, func(path string) bool { return Exists(filepath.Join(root, path)) })
 
 	dir := InRoot(StateDir)
-	if err := cmp.Or(os.MkdirAll(dir, 0o755), os.WriteFile(dir+"/.gitignore", []byte("*\n"), 0o644)); err != nil {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	if err := os.WriteFile(dir+"/.gitignore", []byte("*\n"), 0o644); err != nil {
 		return err
 	}
 	return WriteState(InRoot(importsFile), lists.SortedKeys(lists.Set(paths)))

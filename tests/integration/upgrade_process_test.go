@@ -15,6 +15,7 @@ import (
 	"hone/gate"
 	"hone/loop"
 	"hone/tests/long"
+	"hone/verdicts"
 )
 
 // upgrade is a crew that runs the campaign c with the faulty generator of testdata/upgrade.py.

@@ -3,7 +3,6 @@ package importer
 import (
 	"archive/tar"
 	"bufio"
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -47,7 +46,10 @@ func (b *batch) upload(ctx context.Context, client *api.Client) error {
 	}
 
 	buffered := bufio.NewWriterSize(file, 1<<16)
-	if err := cmp.Or(b.write(buffered), buffered.Flush()); err != nil {
+	if err := b.write(buffered); err != nil {
+		return err
+	}
+	if err := buffered.Flush(); err != nil {
 		return err
 	}
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
@@ -83,7 +85,11 @@ func (b *batch) write(w io.Writer) error {
 			return err
 		}
 		// The header has the size from the first reading. If it has changed since, the write or the flush fails.
-		if err := cmp.Or(c.writeContent(out), out.Flush()); err != nil {
+		err := c.writeContent(out)
+		if err == nil {
+			err = out.Flush()
+		}
+		if err != nil {
 			return fmt.Errorf("read asset %q again, which may have changed meanwhile: %w", c.asset.Name, err)
 		}
 

@@ -80,7 +80,10 @@ func (f *fetched) installWith(ctx context.Context, files []code.InputFile) error
 	if !filetree.Exists(marker) {
 		f.host.log.Info("installing", "generator", f.Generator, "command", f.manifest.Install)
 		dir := f.projectIn(e.root())
-		if err := cmp.Or(filetree.RemoveAll(e.dir), f.host.write(ctx, dir, files)); err != nil {
+		if err := filetree.RemoveAll(e.dir); err != nil {
+			return err
+		}
+		if err := f.host.write(ctx, dir, files); err != nil {
 			return err
 		}
 		if err := runInstallation(ctx, f.manifest.Install, dir, filepath.Join(e.dir, "log")); err != nil {
@@ -131,11 +134,17 @@ func linkAdded(from, to string) (err error) {
 		switch {
 		case entry.Name() == "__pycache__": // versions must not share bytecode
 		case !filetree.Exists(target):
-			err = cmp.Or(err, os.Symlink(source, target))
+			err = os.Symlink(source, target)
 		case entry.IsDir():
-			err = cmp.Or(err, linkAdded(source, target))
+			err = linkAdded(source, target)
 		case !filetree.HaveEqualContent(source, target): // such as a program that it has compiled for this machine
-			err = cmp.Or(err, os.Remove(target), filetree.Copy(source, target))
+			err = os.Remove(target)
+			if err == nil {
+				err = filetree.Copy(source, target)
+			}
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return err

@@ -190,11 +190,13 @@ func withUnsentFiles(err error, m *code.Manifest) error {
 // complete adds the project's edits and empty folders.
 func (f *fetched) complete(dir string) (err error) {
 	for _, folder := range f.manifest.Folders {
-		err = cmp.Or(err, os.MkdirAll(filepath.Join(dir, folder), 0o750))
+		if err == nil {
+			err = os.MkdirAll(filepath.Join(dir, folder), 0o750)
+		}
 	}
 	settings := filepath.Join(dir, filepath.Base(project.EditsFile(f.manifest.Command)))
-	if f.manifest.Edits != "" && !filetree.Exists(settings) {
-		err = cmp.Or(err, os.WriteFile(settings, []byte(f.manifest.Edits), 0o640))
+	if err == nil && f.manifest.Edits != "" && !filetree.Exists(settings) {
+		err = os.WriteFile(settings, []byte(f.manifest.Edits), 0o640)
 	}
 	return err
 }
@@ -246,5 +248,11 @@ func writeFile(from string, f *code.InputFile, dir string) error {
 		mode = 0o750
 	}
 	path := f.In(dir)
-	return cmp.Or(os.MkdirAll(filepath.Dir(path), 0o750), filetree.Copy(from, path), os.Chmod(path, mode))
+	if err := os.MkdirAll(filepath.Dir(path), 0o750); err != nil {
+		return err
+	}
+	if err := filetree.Copy(from, path); err != nil {
+		return err
+	}
+	return os.Chmod(path, mode)
 }

@@ -73,7 +73,10 @@ func FindOrigin(ctx context.Context, client *api.Client, name string) (*Origin, 
 	if c.Membership.Experiment != o.Experiment.Experiment {
 		err = o.readExperiment(ctx, client, c.Membership.Experiment)
 	}
-	return o, cmp.Or(err, o.readCampaign(ctx, client, &c))
+	if err != nil {
+		return o, err
+	}
+	return o, o.readCampaign(ctx, client, &c)
 }
 
 // readExperiment sets Experiment, which is zero if there is none of that name.

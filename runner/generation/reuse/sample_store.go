@@ -2,7 +2,6 @@ package reuse
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -123,7 +122,10 @@ func (s *sampleStore) read(name string, value any) (ok bool) {
 
 func (s *sampleStore) save() error {
 	s.LastUsed = time.Now()
-	return cmp.Or(os.MkdirAll(s.dir(), 0o755), project.WriteState(s.file(storeManifest), s))
+	if err := os.MkdirAll(s.dir(), 0o755); err != nil {
+		return err
+	}
+	return project.WriteState(s.file(storeManifest), s)
 }
 
 // storedSample has everything that the generator was told about an attempt at a sample, and the digest of its result.

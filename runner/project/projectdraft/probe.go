@@ -2,7 +2,6 @@ package projectdraft
 
 import (
 	"bytes"
-	"cmp"
 	_ "embed"
 	"encoding/json"
 	"fmt"
@@ -60,15 +59,27 @@ func (d *drafter) installProbe(p plan, r request) (string, error) {
 	// The variable keeps package isolation from taking these folders for the user's.
 	setup := fmt.Sprintf(`hone_scratch=/%s; export HONE_PROBE_VIEW="$PWD" TMPDIR=$hone_scratch/tmp `+
 		`PYTHONPATH=$hone_scratch/probe:$PYTHONPATH; `, "'"+strings.ReplaceAll(d.scratch[1:], "'", `'\''`)+"'")
-	return setup, cmp.Or(
-		err,
-		os.MkdirAll(dir, 0o700),
-		os.MkdirAll(temporary, 0o700),
-		os.WriteFile(filepath.Join(dir, "sitecustomize.py"), []byte(probeLoader), 0o600),
-		os.WriteFile(filepath.Join(dir, "hone_probe.py"), probeSource, 0o600),
-		os.WriteFile(filepath.Join(dir, "options.json"), options, 0o600),
-		os.WriteFile(filepath.Join(dir, "events.jsonl"), nil, 0o600),
-	)
+	if err != nil {
+		return setup, err
+	}
+
+	for _, folder := range []string{dir, temporary} {
+		if err := os.MkdirAll(folder, 0o700); err != nil {
+			return setup, err
+		}
+	}
+	files := map[string][]byte{
+		"sitecustomize.py": []byte(probeLoader),
+		"hone_probe.py":    probeSource,
+		"options.json":     options,
+		"events.jsonl":     nil,
+	}
+	for name, content := range files {
+		if err := os.WriteFile(filepath.Join(dir, name), content, 0o600); err != nil {
+			return setup, err
+		}
+	}
+	return setup, nil
 }
 
 // readProbe adds the events of a call to its trial, and to what is known of the generator.

@@ -104,7 +104,9 @@ func (d *drafter) tryLine(ctx context.Context, line string, p plan, r request) *
 	if edits != "" {
 		file := filepath.Join(d.scratch, "edit.yaml")
 		line = placeholder.WithEdits(line, file)
-		err = cmp.Or(err, os.WriteFile(file, []byte(edits), 0o600))
+		if err == nil {
+			err = os.WriteFile(file, []byte(edits), 0o600)
+		}
 	}
 
 	began := time.Now()

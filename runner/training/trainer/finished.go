@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -103,7 +104,10 @@ func (t *Runner) moveFinished(j project.Job, campaign string, round int, marker 
 	if _, err := setAside(to); err != nil {
 		return err
 	}
-	if err := cmp.Or(os.RemoveAll(to), os.Rename(from, to)); err != nil { // setAside has left none of the user's files
+	if err := os.RemoveAll(to); err != nil { // setAside has left none of the user's files
+		return err
+	}
+	if err := os.Rename(from, to); err != nil {
 		return err
 	}
 	_ = os.Remove(filepath.Join(to, markerPrefix+j.Corrects[campaign])) // a training whose results were read has none
@@ -127,7 +131,7 @@ func moveOtherFiles(from, to string) error {
 		target := filepath.Join(to, entry.Name())
 		isHones := strings.HasPrefix(entry.Name(), "round-") || entry.Name() == "data"
 		if !isHones && !project.Exists(target) {
-			err = cmp.Or(err, os.Rename(filepath.Join(from, entry.Name()), target))
+			err = errors.Join(err, os.Rename(filepath.Join(from, entry.Name()), target))
 		}
 	}
 	return err

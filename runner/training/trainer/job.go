@@ -59,7 +59,8 @@ func (t *Runner) runScript(ctx context.Context, j project.Job, command, dir stri
 		return err
 	}
 	err = errors.Join(t.runJob(ctx, j, command, transcript, resultsVariable+dir), transcript.Close())
-	return cmp.Or(err, os.Rename(transcript.Name(), filepath.Join(dir, outputFile)))
+	renameErr := os.Rename(transcript.Name(), filepath.Join(dir, outputFile)) // a failed job's output is kept too
+	return cmp.Or(err, renameErr)
 }
 
 // awaitJob says how to start a job that follows the rounds itself, and waits until it has posted all its models.

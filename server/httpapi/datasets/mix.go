@@ -47,7 +47,10 @@ func (c *routes) mix(
 		if err != nil {
 			return api.Published{}, err
 		}
-		if err := cmp.Or(restrictRows(all, request), allocateShares(all, request.Mix)); err != nil {
+		if err := restrictRows(all, request); err != nil {
+			return api.Published{}, err
+		}
+		if err := allocateShares(all, request.Mix); err != nil {
 			return api.Published{}, err
 		}
 
