@@ -8,6 +8,7 @@
 //   - [hone/dataio/records]: reading the rows of training data, with unchanged values
 //   - [hone/dataio/tabletext]: the layouts of CSV and JSON, for tablefile, records and the importers
 //   - [hone/dataio/labelled]: reading and choosing the real examples that a script trains on
+//   - [hone/dataio/behaviours]: the earlier readings that a begun experiment keeps
 //   - [hone/dataio/findings]: the failing slices of a table of results
 //   - [hone/dataio/outcomes]: posting a table's rows
 //   - [hone/dataio/importing]: reading annotated folders, and importing them as datasets

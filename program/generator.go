@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"hone/dataio/behaviours"
 	"hone/internal/fulldisk"
 	"hone/internal/lists"
 	"hone/loop"
@@ -59,8 +60,8 @@ type Unit struct {
 	Used  func(loop.Usage)
 	Waits func(reason string)
 
-	// These are set by Make: see child.WithFirstReading and child.WithoutRows.
-	hasFirstReading, omitsRows bool
+	// behaviours is set by Make: see child.WithOutputVersion.
+	behaviours behaviours.Output
 	// hadWarmCall is set by the calls of a script.
 	hadWarmCall bool
 }
@@ -170,8 +171,7 @@ func (g *Generator) DownUntil() time.Time {
 // It may be called concurrently, and blocks while all processes are busy. If emit fails, Make returns that error and
 // emits no more. A *ProtocolViolation means that the program is at fault.
 func (g *Generator) Make(ctx context.Context, u Unit, emit func(index uint64, members []loop.Member) error) error {
-	u.hasFirstReading = child.HasFirstReading(ctx)
-	u.omitsRows = child.OmitsRows(ctx)
+	u.behaviours = child.OutputBehaviours(ctx)
 	if source := g.pool.o.Assets; source != nil {
 		u.Samples = slices.Clone(u.Samples)
 		for i := range u.Samples {

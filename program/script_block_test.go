@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"hone/dataio/behaviours"
 	"hone/program/child"
 )
 
@@ -49,7 +50,7 @@ func TestATableThatCannotBeReadStaysAFileOfItsSample(t *testing.T) {
 func TestTheFirstReadingKeepsTheFirstSamplesAndReadsNoTable(t *testing.T) {
 	g := openScript(t, `: {count}; for i in 0 1 2 3 4; do printf $i > {dir}/$i.png; printf label,x1,y1,x2,y2 > {dir}/$i.csv; done`)
 
-	got, err := makeUnit(child.WithFirstReading(t.Context()), g, blockUnit())
+	got, err := makeUnit(child.WithOutputVersion(t.Context(), behaviours.FirstOutput), g, blockUnit())
 
 	if err != nil || got[0] != "file.csv=label,x1,y1,x2,y2;image.png=0;" {
 		t.Errorf("got %q, %v", got, err)
@@ -60,7 +61,8 @@ func TestOnlyANewExperimentGetsTheRowsOfATable(t *testing.T) {
 	g := openScript(t, `: {count}; cd {dir}; echo file,yaw > a.csv
 		for i in 0 1 2 3 4; do printf $i > $i.png; echo $i.png,1.5 >> a.csv; done`)
 
-	for ctx, hasRows := range map[context.Context]bool{t.Context(): true, child.WithoutRows(t.Context()): false} {
+	earlier := child.WithOutputVersion(t.Context(), behaviours.RandomSurplus)
+	for ctx, hasRows := range map[context.Context]bool{t.Context(): true, earlier: false} {
 		got, err := makeUnit(ctx, g, blockUnit())
 		if err != nil || strings.Contains(got[0], `rows.json=[{"yaw":1.5}]`) != hasRows {
 			t.Errorf("got %q, %v", got, err)

@@ -25,11 +25,11 @@ import (
 
 func (o *scriptOutput) search(dir string, paths, levels []string) *folder.Search {
 	search := &folder.Search{Files: os.DirFS(dir), Paths: paths, Levels: levels, Names: o.names}
-	if o.unit.hasFirstReading {
-		search.Skip = append(slices.Clone(folder.OptionalFormats), folder.FormatRows)
+	if o.unit.behaviours.SkipsOptionalFormats {
+		search.Skip = slices.Clone(folder.OptionalFormats)
 	}
-	if o.unit.omitsRows {
-		search.Skip = []string{folder.FormatRows}
+	if o.unit.behaviours.SkipsRows {
+		search.Skip = append(search.Skip, folder.FormatRows)
 	}
 	return search
 }
@@ -145,7 +145,7 @@ func (o *scriptOutput) readBlock(dir string, c scriptCall, seed uint64, levels [
 	}
 
 	// Both the names and the order of writing may follow the labels, so the first samples would be a biased choice.
-	keepsFirst := o.unit.hasFirstReading && b.patterns["class"] == ""
+	keepsFirst := o.unit.behaviours.KeepsFirstOfSurplus && b.patterns["class"] == ""
 	if len(b.Samples) > c.count && !keepsFirst {
 		rand.New(rand.NewPCG(seed, 0)).Shuffle(len(b.Samples), reflect.Swapper(b.Samples))
 	}

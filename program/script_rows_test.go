@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"hone/dataio/behaviours"
 	"hone/loop"
 	"hone/program/child"
 )
@@ -53,7 +54,7 @@ func TestEachRowOfATableIsASample(t *testing.T) {
 func TestTheFirstReadingTakesATableForOneSample(t *testing.T) {
 	g := openScript(t, `seq 0 {count} >{dir}/rows.csv`)
 
-	got, err := makeUnit(child.WithFirstReading(t.Context()), g, rowsUnit())
+	got, err := makeUnit(child.WithOutputVersion(t.Context(), behaviours.FirstOutput), g, rowsUnit())
 
 	if err != nil || got[0] != "file.csv=0\n1\n2\n3\n;" {
 		t.Errorf("got %q, %v", got, err)

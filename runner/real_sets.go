@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 
+	"hone/dataio/behaviours"
 	"hone/dataio/export"
 	"hone/dataio/groundtruth"
 	"hone/dataio/realdata"
@@ -205,10 +206,10 @@ func (r *run) noteRealSet(format string, args ...any) {
 // warnOfEarlierRules warns if the experiment keeps a reading of a set that a new one would not have.
 func (r *run) warnOfEarlierRules(set *realdata.Set, evalSet string, read func(realdata.Options) (*realdata.Set, error)) {
 	options := r.Reading(evalSet)
-	if !options.UsesEarlierRules {
+	if options.Behaviours == (behaviours.Data{}) {
 		return
 	}
-	options.UsesEarlierRules = false
+	options.Behaviours = behaviours.Data{}
 	present, err := read(options)
 
 	var difference string

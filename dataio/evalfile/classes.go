@@ -63,11 +63,11 @@ func (r *reading) format() string {
 
 func (r *reading) truthOptions() realdata.Options {
 	return realdata.Options{
-		Format:           r.format(),
-		EvalSet:          r.EvalSet,
-		Space:            r.space,
-		Masks:            r.Masks,
-		UsesEarlierRules: r.Version.PrecedesSplits(),
+		Format:     r.format(),
+		EvalSet:    r.EvalSet,
+		Space:      r.space,
+		Masks:      r.Masks,
+		Behaviours: r.Version.Behaviours().Data,
 	}
 }
 

@@ -102,13 +102,15 @@ type reading struct {
 	folders *groundtruth.Set
 }
 
+func (r *reading) behaviours() behaviours.Results { return r.Version.Behaviours().Results }
+
 // Read converts the file at path. After an error, the results have only notes, which may explain it.
 func Read(ctx context.Context, path string, options Options) (*Results, error) {
 	r := &reading{Options: options, source: path, path: path, space: options.Columns.Space, results: new(Results)}
 	r.results.Name = cmp.Or(options.Table.Name, path)
 	r.reader = summary.NewReader(r.space, options.Columns.Metrics, options.Table.Rename)
 	r.reader.UsesFlags = options.Training == nil
-	r.reader.IgnoresHarness = options.Version.PrecedesSplits()
+	r.reader.IgnoresHarness = r.behaviours().IgnoresHarness
 	defer os.Remove(r.selectionFile())
 
 	err := r.read(ctx)
@@ -169,7 +171,7 @@ func (r *reading) read(ctx context.Context) error {
 	if holdsOutcomes && openErr == nil && r.hasPoints(table) {
 		return r.wrap(r.readPointTable(ctx, table))
 	}
-	if holdsOutcomes && openErr == nil && r.Version == behaviours.RowsAndLogs {
+	if holdsOutcomes && openErr == nil && r.behaviours().ReadsRowsFirst {
 		if isRead, err := r.readRowsOrLog(ctx, table); isRead {
 			return err
 		}

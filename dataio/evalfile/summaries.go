@@ -13,7 +13,6 @@ import (
 	"slices"
 	"strings"
 
-	"hone/dataio/behaviours"
 	"hone/dataio/summary"
 	"hone/dataio/tablefile"
 	"hone/internal/lists"
@@ -285,7 +284,7 @@ func (r *reading) writeSummary(s *summary.Summary, err error) error {
 	r.results.Kind = s.Description()
 	r.results.Margins = s.Margins
 	r.results.Add(s.Remarks)
-	if s.IsInterrupted && r.Version == behaviours.Summaries {
+	if s.IsInterrupted && r.behaviours().MisreadInterruptedTables {
 		r.results.Warnf("Other output interrupts the table. The release that began this experiment misread " +
 			"such tables, so its models may have the figures of another set. " +
 			"If it has trained any, run again with --fresh.")

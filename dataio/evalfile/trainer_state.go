@@ -38,7 +38,7 @@ func (r *reading) readLog(cells summary.Table, document any) (*summary.Summary, 
 	}
 	best := lists.Filter(cells[1:end], isOfBest)
 	kept, err := r.reader.ReadLog(slices.Concat(cells[:1], best, cells[end:]))
-	if !r.Version.PrecedesNamedSets() {
+	if !r.behaviours().TakesLastEvaluation {
 		if kept != nil {
 			kept.Kind = "a log, whose best checkpoint counts unless an evaluation follows the training"
 		}

@@ -158,7 +158,7 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 	e.target = &target{dir: f.Dir, metadataDir: f.Dir + aboutSuffix, format: formats[f.Format]}
 	e.target.head.Dataset = header.Dataset
 	e.target.head.Format = f.Format
-	e.target.head.RecordKeys = f.Format == "jsonl" && !f.Reading.UsesEarlierRules
+	e.target.head.RecordKeys = f.Format == "jsonl" && !f.Reading.Behaviours.OmitsRecordKeys
 	e.quotaBy = f.ClassFactor
 	e.warn = f.Warn
 	e.isForTraining = true

@@ -189,7 +189,7 @@ func sortedUnion(a, b []string) []string { return lists.SortedKeys(lists.Set(sli
 // validationFolders lists the folders of the validation data that may be classes.
 func (f *Folder) validationFolders() []string {
 	set := f.real
-	if set.Format == realdata.FormatClassFolders && !f.Reading.UsesEarlierRules {
+	if set.Format == realdata.FormatClassFolders && !f.Reading.Behaviours.TakesOutermostFolders {
 		return lists.SortedKeys(lists.Set(lists.SortedValues(set.ClassFolders())))
 	}
 	if set.Dir != f.Validation && set.Split == "" { // a file is named

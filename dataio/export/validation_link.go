@@ -46,7 +46,7 @@ func (f *Folder) linkValidation() error {
 // splitFiles returns the files of the split, without the images that were left out.
 func (f *Folder) splitFiles() []string {
 	isUnused := lists.Set(f.real.Unused())
-	keepsAll := f.real.Examples == nil || f.Reading.UsesEarlierRules
+	keepsAll := f.real.Examples == nil || f.Reading.Behaviours.PassesOriginals
 	return lists.Filter(f.real.Paths, func(file string) bool {
 		return keepsAll || !isUnused[file] || !imagefile.HasExtension(file)
 	})
@@ -75,7 +75,8 @@ func (f *Folder) linkFiles(root string, files []string, rename func(string) stri
 // linkClassFolders creates val with a folder for each class. spelled has the class of each of the user's folders.
 func (f *Folder) linkClassFolders(classes, folders, spelled []string) error {
 	root := f.real.ClassRoot()
-	if slices.Equal(folders, classes) && (f.Reading.UsesEarlierRules || hasOnlyExamples(f.real, root, classes)) {
+	passesOriginals := f.Reading.Behaviours.PassesOriginals
+	if slices.Equal(folders, classes) && (passesOriginals || hasOnlyExamples(f.real, root, classes)) {
 		return os.Symlink(f.real.Path(root), filepath.Join(f.Dir, validationDir))
 	}
 
@@ -87,7 +88,7 @@ func (f *Folder) linkClassFolders(classes, folders, spelled []string) error {
 	exists := lists.Set(f.real.Paths)
 	return f.linkFiles(root, f.splitFiles(), func(file string) string {
 		switch usual := withUsualExtension(file); {
-		case usual == file, f.Reading.UsesEarlierRules:
+		case usual == file, passesOriginals:
 		case exists[path.Join(root, usual)]:
 			file += ".jpg"
 		default:
@@ -129,7 +130,8 @@ func hasOnlyExamples(set *realdata.Set, root string, classes []string) bool {
 // reducedCOCO returns the user's COCO file if val has a copy of it without the images that were left out, or else "".
 func (f *Folder) reducedCOCO() string {
 	set := f.real
-	needsCopy := f.Format == "coco" && set.Format == folder.FormatCOCO && set.ListsOthers && !f.Reading.UsesEarlierRules
+	needsCopy := f.Format == "coco" && set.Format == folder.FormatCOCO && set.ListsOthers &&
+		!f.Reading.Behaviours.PassesOriginals
 	if needsCopy && set.Dir == f.Validation && len(set.LabelFiles) == 1 && filepath.IsLocal(set.LabelFiles[0]) {
 		return set.LabelFiles[0]
 	}

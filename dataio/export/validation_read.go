@@ -115,7 +115,7 @@ func (f *Folder) loadValidation() error {
 // passesOnUnread reports whether the trainer gets data as they are despite an error, of which the run has warned. So did
 // the earlier releases, but they converted ambiguous labels, without which a trainer for YOLO would find no objects.
 func (f *Folder) passesOnUnread(set *realdata.Set, err error) bool {
-	if !f.Reading.UsesEarlierRules {
+	if !f.Reading.Behaviours.PassesOriginals {
 		return errors.Is(err, os.ErrNotExist) && set.Dir == "" // the training may write them
 	}
 	return f.Format != "yolo" || !errors.Is(err, folder.ErrConflict) || hasLabelsInPlace(set)
@@ -126,7 +126,7 @@ func (f *Folder) readValidation(generated []loop.ObjectClass) *validationSet {
 	set := f.real
 	v := &validationSet{images: validationDir}
 
-	if f.Reading.UsesEarlierRules && f.Format == "coco" && set.Dir != "" {
+	if f.Reading.Behaviours.ToleratesConflicts && f.Format == "coco" && set.Dir != "" {
 		if first := set.FirstCOCONumbering(); first.File != "" {
 			set.Format = folder.FormatCOCO
 			set.Numbering = first
@@ -151,7 +151,7 @@ func (f *Folder) readValidation(generated []loop.ObjectClass) *validationSet {
 
 	if isInFormat && f.Format == "coco" {
 		v.unused = unusedClasses(set)
-		isUsable = isUsable && (!set.ListsOthers || f.Reading.UsesEarlierRules || f.reducedCOCO() != "")
+		isUsable = isUsable && (!set.ListsOthers || f.Reading.Behaviours.PassesOriginals || f.reducedCOCO() != "")
 	}
 
 	f.isConverted = !isUsable && set.Examples != nil

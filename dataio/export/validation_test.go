@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/dataio/behaviours"
 	"hone/dataio/realdata"
 )
 
@@ -127,7 +128,7 @@ func TestACOCOFileOfAllSplitsIsReducedToTheValidationSplit(t *testing.T) {
 func TestABegunExperimentKeepsTheNumbersOfTheFirstCOCOFile(t *testing.T) {
 	const coco = `{"images": [{"id": 1, "file_name": "a.png"}], "annotations": [], "categories": [{"id": 7, "name": "nut"}]}`
 	dir := validationFolder(t, map[string]string{"a.png": "", "all.json": coco, "copy.json": coco})
-	f := Folder{Format: "coco", Validation: dir, Reading: realdata.Options{UsesEarlierRules: true}}
+	f := Folder{Format: "coco", Validation: dir, Reading: realdata.Options{Behaviours: behaviours.Summaries.Behaviours().Data}}
 
 	if err := f.loadValidation(); err != nil {
 		t.Fatal(err)
@@ -141,7 +142,10 @@ func TestABegunExperimentKeepsTheNumbersOfTheFirstCOCOFile(t *testing.T) {
 func TestNoTrainingBeginsWithoutTheValidationLabels(t *testing.T) {
 	dir := validationFolder(t, map[string]string{"x/a.png": "", "y/a.png": "", "xml/a.xml": "<annotation></annotation>"})
 	for _, isBegun := range []bool{false, true} {
-		f := Folder{Format: "yolo", Validation: dir, Reading: realdata.Options{UsesEarlierRules: isBegun}}
+		f := Folder{Format: "yolo", Validation: dir}
+		if isBegun {
+			f.Reading.Behaviours = behaviours.Summaries.Behaviours().Data
+		}
 		if err := f.loadValidation(); !strings.Contains(fmt.Sprint(err), "x/a.png") {
 			t.Errorf("got %v", err)
 		}

@@ -159,7 +159,7 @@ func newSet(source *realdata.Set) *Set {
 
 // Files lists the files on which a model is evaluated, or none if they cannot be listed.
 func Files(name string, options realdata.Options) []string {
-	if options.UsesEarlierRules { // those would count the split for training too
+	if options.Behaviours.IgnoresMostSplits { // those would count the split for training too
 		options = realdata.Options{}
 	}
 	source, err := realdata.Open(name, options)

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"hone/dataio/behaviours"
 	"hone/dataio/export"
 	"hone/dataio/groundtruth"
 	"hone/dataio/importing/folder"
@@ -309,7 +310,10 @@ func TestAllUsesReadAFolderAlike(t *testing.T) {
 				os.WriteFile(filepath.Join(dir, file), []byte(content), 0o644)
 			}
 			named := filepath.Join(dir, c.name)
-			options := realdata.Options{Format: "yolo", EvalSet: c.evalSet, UsesEarlierRules: c.isBegun}
+			options := realdata.Options{Format: "yolo", EvalSet: c.evalSet}
+			if c.isBegun {
+				options.Behaviours = behaviours.Summaries.Behaviours().Data
+			}
 			if c.hasClasses {
 				options.Format = "imagefolder"
 			}

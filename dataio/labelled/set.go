@@ -77,7 +77,7 @@ func (c *Content) AsSample() (members []loop.Member, err error) {
 func Read(dir string, options realdata.Options) (*Set, error) {
 	format := options.Format
 	options.Use = realdata.Training
-	if options.UsesEarlierRules {
+	if options.Behaviours.ToleratesConflicts {
 		options.Format = "" // the first format counts
 	}
 	source, err := realdata.Open(dir, options)

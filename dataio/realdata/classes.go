@@ -39,7 +39,7 @@ func (s *Set) ReadClasses() error {
 	}
 
 	inFolders := s.ClassFolders()
-	if err := s.compareWithFolders(listed, inFolders); err != nil && !s.options.UsesEarlierRules {
+	if err := s.compareWithFolders(listed, inFolders); err != nil && !s.options.Behaviours.ToleratesConflicts {
 		return err
 	}
 	if s.sharesImages && len(inFolders) > 0 {
@@ -112,7 +112,7 @@ func (s *Set) ClassFolders() map[string]string {
 	}
 
 	names := lists.SortedKeys(lists.Set(lists.SortedValues(classes)))
-	areSplits := s.options.UsesEarlierRules && lists.Count(names, splitName.MatchString) == len(names)
+	areSplits := s.options.Behaviours.IgnoresMostSplits && lists.Count(names, splitName.MatchString) == len(names)
 	isLayout := func(name string) bool { return layoutFolder.MatchString(name) && !s.ClassDirs[path.Join(root, name)] }
 	if (s.named != "" && s.Split == "") || areSplits || slices.ContainsFunc(names, isLayout) {
 		return nil
@@ -122,7 +122,7 @@ func (s *Set) ClassFolders() map[string]string {
 
 // ClassRoot returns the folder that has the class folders: that of the split, or one within it that encloses them all.
 func (s *Set) ClassRoot() string {
-	if s.options.UsesEarlierRules {
+	if s.options.Behaviours.TakesOutermostFolders {
 		return "."
 	}
 	root := s.SplitRoot()

@@ -9,10 +9,9 @@ import (
 	"hone/internal/lists"
 )
 
-// This file has the rules of the releases up to 0.4. Those also took the first of two formats, and only the outermost
-// folders as classes.
+// This file has the readings that only [Options].Behaviours select.
 
-// earlierSplits returns the splits that those releases told apart, or nil if they read the whole folder.
+// earlierSplits returns the splits that IgnoresMostSplits tells apart, or nil if it reads the whole folder.
 func (s *Set) earlierSplits(images []string) []split {
 	isTruthOfBoxes := s.options.NeedsNoImages
 	if s.options.Use != Evaluation || (s.options.Format != "yolo" && !isTruthOfBoxes) {
@@ -45,7 +44,7 @@ func (s *Set) keepFirstClassList() {
 }
 
 // FirstCOCONumbering returns the categories of the first COCO file in the folder, in its folder annotations, or in that
-// beside it. Those releases numbered the samples' classes by them, whatever else the folder has.
+// beside it. ToleratesConflicts numbers the samples' classes by them, whatever else the folder has.
 func (s *Set) FirstCOCONumbering() folder.Numbering {
 	files := slices.Concat(s.entriesOf("."), s.entriesOf("annotations"), s.entriesOf("../annotations"))
 	for _, file := range files {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"hone/dataio/behaviours"
 	"hone/dataio/importing/folder"
 	"hone/internal/lists"
 	"hone/loop"
@@ -44,8 +45,8 @@ type Options struct {
 	ClassFactor string
 	// Masks is the key masks of a project.
 	Masks Masks
-	// UsesEarlierRules is set for an experiment that a release up to 0.4 has begun.
-	UsesEarlierRules bool
+	// Behaviours is zero, unless an earlier release has begun the experiment.
+	Behaviours behaviours.Data
 }
 
 // Set is one split of a folder of real data. Its paths are relative to Dir, and those of labels may begin with "..".

@@ -99,7 +99,7 @@ func (s *Set) chooseSplit() error {
 
 // findSplits returns the splits that a dataset declares, or else those that its names show.
 func (s *Set) findSplits(images []string) []split {
-	if s.options.UsesEarlierRules {
+	if s.options.Behaviours.IgnoresMostSplits {
 		return s.earlierSplits(images)
 	}
 	if declared := s.declaredSplits(images); declared != nil {
@@ -124,7 +124,7 @@ func (s *Set) roles() []string {
 	if s.options.Use == Training {
 		return []string{train, trainAndValidation}
 	}
-	if role := roleOfSet(s.options.EvalSet); role != "" && !s.options.UsesEarlierRules {
+	if role := roleOfSet(s.options.EvalSet); role != "" && !s.options.Behaviours.IgnoresMostSplits {
 		return []string{role, validation, test}
 	}
 	return []string{validation, test}
@@ -148,7 +148,7 @@ func (s *Set) HasOtherSplitFor(evalSet string) bool {
 // CheckRecordSplits rejects JSON lines whose key split has the names of two splits.
 func (s *Set) CheckRecordSplits(names []string) error {
 	names = lists.Filter(names, splitName.MatchString)
-	if len(lists.Set(lists.Map(names, roleOf))) < 2 || s.options.UsesEarlierRules {
+	if len(lists.Set(lists.Map(names, roleOf))) < 2 || s.options.Behaviours.IgnoresMostSplits {
 		return nil
 	}
 	return folder.Conflictf("its lines belong to the splits %s: name a file that has only those for training",
@@ -235,7 +235,7 @@ func (s *Set) keepSplit(chosen split, splits []split) {
 
 // checkUndivided rejects examples of which only some are in the folder of a split, such as test beside pool.
 func (s *Set) checkUndivided(examples []string) error {
-	if s.Split != "" || s.named != "" || s.options.Use == Whole || s.options.UsesEarlierRules {
+	if s.Split != "" || s.named != "" || s.options.Use == Whole || s.options.Behaviours.IgnoresMostSplits {
 		return nil
 	}
 	folders := s.splitFolders(examples)

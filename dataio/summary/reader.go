@@ -30,7 +30,7 @@ type Reader struct {
 	Earlier *Margins
 	// UsesFlags makes remedies name the flags of a command, instead of the keys of hone.yaml.
 	UsesFlags bool
-	// IgnoresHarness reads the table of lm-evaluation-harness like any other, as releases up to 0.4 did.
+	// IgnoresHarness reads the table of lm-evaluation-harness like any other: see package behaviours.
 	IgnoresHarness bool
 }
 

@@ -83,11 +83,11 @@ func (p *Project) RecoverTerms(terms Terms, campaign, document string) (Terms, e
 // Reading says how the experiment reads real data. evalSet is "" unless they are the ground truth of that set.
 func (p *Project) Reading(evalSet string) realdata.Options {
 	options := realdata.Options{
-		Format:           p.Script.Format,
-		Space:            &p.Space,
-		ClassFactor:      p.ClassFactor(),
-		Masks:            p.Masks,
-		UsesEarlierRules: p.Terms.Reader.PrecedesSplits(),
+		Format:      p.Script.Format,
+		Space:       &p.Space,
+		ClassFactor: p.ClassFactor(),
+		Masks:       p.Masks,
+		Behaviours:  p.Terms.Reader.Behaviours().Data,
 	}
 	if p.Script.GroundTruth[evalSet] != "" { // otherwise they are the data on which the trainer validates
 		options.EvalSet = evalSet

@@ -8,6 +8,7 @@ import (
 	"os"
 
 	"hone/api"
+	"hone/dataio/behaviours"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -138,7 +139,7 @@ func (u *Cache) Choose(ctx context.Context, own string) error {
 	store, isUnchanged := lists.First(stores, func(s *sampleStore) bool { return u.changedInput(s) == "" })
 	if isUnchanged {
 		if store.id != own { // a new experiment reuses only what the present rules would give it
-			store.Reading = latestReading
+			store.Reading = behaviours.LatestOutput
 		}
 		found = u.verify(ctx, store)
 	}

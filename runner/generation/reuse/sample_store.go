@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hone/dataio/behaviours"
 	"hone/gpuworker"
 	"hone/internal/lists"
 	"hone/loop"
@@ -43,9 +44,8 @@ type sampleStore struct {
 	LastUsed         time.Time                      `json:"last_used"`
 	// OnlyDigests is set if the store serves only checks. It then has no files of samples, and its index is limited.
 	OnlyDigests bool `json:"only_digests,omitempty"`
-	// Reading is the version of the rules by which a script's files became the samples. It is 0 up to version 0.4,
-	// and 1 in version 0.5.
-	Reading int `json:"reading,omitempty"`
+	// Reading is the version of the rules by which a script's files became the samples.
+	Reading behaviours.OutputVersion `json:"reading,omitempty"`
 
 	root        string // the project's folder, or "" for the working directory
 	id          string // the name of its folder
@@ -69,21 +69,13 @@ const (
 // maxDigestIndex is the size at which the index of a store with OnlyDigests is full: at some hundred samples.
 const maxDigestIndex = 256 << 10
 
-const latestReading = 2
-
 func newStore() *sampleStore {
-	return &sampleStore{Reading: latestReading, id: strings.ToLower(rand.Text()), isNew: true}
+	return &sampleStore{Reading: behaviours.LatestOutput, id: strings.ToLower(rand.Text()), isNew: true}
 }
 
 // withReading returns the context in which a generator makes the store's samples.
 func (s *sampleStore) withReading(ctx context.Context) context.Context {
-	switch s.Reading {
-	case 0:
-		return child.WithFirstReading(ctx)
-	case 1:
-		return child.WithoutRows(ctx)
-	}
-	return ctx
+	return child.WithOutputVersion(ctx, s.Reading)
 }
 
 // readStore returns a store, or nil if it has no samples that can be checked.

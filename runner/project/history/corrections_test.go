@@ -56,7 +56,7 @@ func TestOnlyACorrectionOfHowResultsAreReadKeepsTheTrainings(t *testing.T) {
 			if keeps := h.Current.Corrects["c"] != ""; keeps != c.keeps {
 				t.Errorf("the trainings are kept: %t, want %t", keeps, c.keeps)
 			}
-			if version := h.Current.CallbackVersion(); version.PrecedesNamedSets() != c.keeps {
+			if version := h.Current.CallbackVersion(); version.Behaviours().Results.TakesLastEvaluation != c.keeps {
 				t.Errorf("callbacks measure further trainings under version %d", version)
 			}
 		})

@@ -13,7 +13,6 @@ import (
 	"strings"
 
 	"hone/api"
-	"hone/dataio/behaviours"
 	"hone/dataio/evalfile"
 	"hone/dataio/export"
 	"hone/dataio/outcomes"
@@ -175,7 +174,7 @@ func (s *scriptResults) postSet(ctx context.Context, set, source, dataset string
 	s.explainReading(set, strings.TrimPrefix(path, s.resultsDir+"/"), results)
 
 	// The campaign learns from its own samples under the name of their dataset.
-	hasOwnSamples := results.Unseen > 0 && s.Terms.Reader != behaviours.RowsAndLogs
+	hasOwnSamples := results.Unseen > 0 && !s.Terms.Reader.Behaviours().Results.KeepsSetOfOwnSamples
 	if hasOwnSamples && (set == s.BaseCampaign.Name || !s.LearnsFrom(set)) {
 		set = dataset
 	}
@@ -193,7 +192,7 @@ func (s *scriptResults) checkOrigin(set, file string, results *evalfile.Results)
 
 	// Summaries name no examples, so nothing else would show that the verdict's set has steered.
 	const remedy = "give each set its own entry under outcomes, or under ground_truth"
-	isChecked := results.Origin != "" && s.Terms.Reader != behaviours.RowsAndLogs
+	isChecked := results.Origin != "" && !s.Terms.Reader.Behaviours().Results.AllowsSharedOrigin
 	if isChecked && s.LearnsFrom(set) != s.LearnsFrom(other) {
 		return fmt.Errorf("the results of %s and %s both come from %s, but a set that steers cannot give the verdict: %s",
 			other, set, origin, remedy)
