@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"hone/dataio/importing/folder"
+	"hone/dataio/recordfile"
 	"hone/dataio/records"
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -68,7 +69,7 @@ func (o *scriptOutput) findTable(dir string, c scriptCall) (rows []records.Recor
 // dataFiles returns the files that may be or have samples.
 func dataFiles(dir string, paths []string) []string {
 	return lists.Filter(paths, func(path string) bool {
-		return !sideFile.MatchString(path) || (records.IsTable(path) && records.HasList(filepath.Join(dir, path)))
+		return !sideFile.MatchString(path) || (records.IsTable(path) && recordfile.HasList(filepath.Join(dir, path)))
 	})
 }
 
@@ -119,7 +120,7 @@ func readTable(dir, name string, c scriptCall) (_ []records.Record, notes []stri
 	if info, err := os.Lstat(path); err != nil || !info.Mode().IsRegular() {
 		return nil, nil, fmt.Errorf("the table %s is no regular file: copy it into {dir}", name)
 	}
-	table, err := records.ReadTable(path)
+	table, err := recordfile.ReadTable(path)
 	if err != nil {
 		return nil, nil, fmt.Errorf("the table %s: %w", name, err)
 	}

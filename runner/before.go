@@ -19,7 +19,6 @@ import (
 	"hone/runner/generation/request"
 	"hone/runner/project"
 	"hone/runner/training/checks"
-	"hone/runner/training/trainer"
 	"hone/runner/userdata/baseline"
 )
 
@@ -132,7 +131,7 @@ func (s *schedule) importBefore(ctx context.Context, j project.Job) error {
 // datasetOfProgram returns [project.Job].Dataset for a job that follows the rounds itself. A mixture can be named only
 // if the job starts after the last round.
 func (s *schedule) datasetOfProgram(ctx context.Context, j project.Job, c *api.Campaign) (*string, error) {
-	if j.Arm != arms.Before && !trainer.TrainsOnce(c) {
+	if j.Arm != arms.Before && !request.TrainsOnce(c) {
 		return new(""), nil
 	}
 	dataset, err := s.before.DatasetOf(ctx, j, c.Round)

@@ -11,6 +11,7 @@ import (
 	"hone/dataio/export"
 	"hone/dataio/groundtruth"
 	"hone/dataio/realdata"
+	"hone/dataio/recordfile"
 	"hone/dataio/records"
 	"hone/internal/activity"
 	"hone/internal/humanize"
@@ -169,7 +170,7 @@ func (r *run) saveRealImages() error {
 // showSet prints a set's size and classes, and what was left out.
 func (r *run) showSet(key, name string, set *realdata.Set) {
 	if len(set.Examples) == 0 && r.Script.Format == "jsonl" {
-		if rows, _ := records.Read(name); len(rows) > 0 { // the trainer may know other formats
+		if rows, _ := recordfile.Read(name); len(rows) > 0 { // the trainer may know other formats
 			r.noteRealSet("%s: read %s as a table of %s, with the columns %s.", key, r.Path(name),
 				humanize.Count(len(rows), "row"), humanize.Printable(humanize.List(lists.SortedKeys(rows[0]))))
 			return

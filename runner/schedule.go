@@ -17,6 +17,7 @@ import (
 	"hone/runner/console"
 	"hone/runner/generation/campaigns"
 	"hone/runner/generation/embedded"
+	"hone/runner/generation/request"
 	"hone/runner/project"
 	"hone/runner/project/history"
 	"hone/runner/training/checks"
@@ -176,13 +177,13 @@ func (s *schedule) train(ctx, starting context.Context, j project.Job) error {
 
 	// A job that has all its samples needs neither the worker nor the campaign, and so outlasts their failure.
 	jobCtx := ctx
-	if trainer.TrainsOnce(&c) {
+	if request.TrainsOnce(&c) {
 		j.FirstRound = strconv.Itoa(missing)
 		jobCtx = s.untilInterrupt
 		s.Notef("%s: the samples are complete, and the training starts", j.Campaign)
 	}
 
-	stamps, err := s.beginJob(&j, missing == 1 || trainer.TrainsOnce(&c))
+	stamps, err := s.beginJob(&j, missing == 1 || request.TrainsOnce(&c))
 	if err != nil {
 		return err
 	}
@@ -190,7 +191,7 @@ func (s *schedule) train(ctx, starting context.Context, j project.Job) error {
 	// Report progress during the job, and stop the run if the campaign halts.
 	stop := embedded.Background(ctx, "campaign", s.fail, func(ctx context.Context) error {
 		return s.follower.Watch(ctx, j.Campaign, func(c *api.Campaign) (bool, error) {
-			if c.Round != 2 || trainer.TrainsOnce(c) { // the second round follows the first model
+			if c.Round != 2 || request.TrainsOnce(c) { // the second round follows the first model
 				return false, nil
 			}
 			return false, s.warnOfFirstModel(ctx, j)

@@ -16,7 +16,6 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
-	"hone/cli/worker"
 	"hone/internal/wait"
 	"hone/server/ca"
 	"hone/spec/usage"
@@ -64,7 +63,7 @@ func LogoutCommand() *cli.Command {
 // login signs in by the device authorisation flow of OAuth (RFC 8628), through the server: it shows a code, and polls
 // until the user has confirmed the code in a browser.
 func login(c *cli.Context) error {
-	server := worker.Servers(c)
+	server := flags.Servers(c)
 	saved, _ := api.ParseToken(api.LoginToken(server)) // without a saved token, there are no servers and pins
 	if server == "" && len(saved.Servers) == 0 {
 		return usage.Errorf("the first sign-in needs --server, and --pin unless the server has a public certificate")

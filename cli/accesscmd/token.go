@@ -18,7 +18,6 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
-	"hone/cli/worker"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
@@ -242,7 +241,7 @@ func recoverToken(c *cli.Context) error {
 		recovery.Servers = operatorToken.Servers
 	}
 
-	return issueToken(c, api.NewWithToken(worker.Servers(c), recovery.Encode()), api.NewToken{
+	return issueToken(c, api.NewWithToken(flags.Servers(c), recovery.Encode()), api.NewToken{
 		Name: "operator",
 		Role: api.RoleOperator,
 	})

@@ -10,7 +10,7 @@ import (
 
 	"hone/api"
 	"hone/api/author"
-	"hone/cli/worker"
+	"hone/cli/flags"
 	"hone/loop"
 	"hone/runner/generation/request"
 )
@@ -18,7 +18,7 @@ import (
 // NewClient returns a client for the servers on the command line. It gives up quickly on a single unreachable server,
 // but waits long enough for a cluster to elect a leader.
 func NewClient(c *cli.Context) *api.Client {
-	client := worker.Client(c)
+	client := flags.Client(c)
 	author.Set(client, AuditInfo(c).Author)
 
 	// Patience limits the retries after a failed connection, and Election the wait for a leader. With several servers
@@ -45,7 +45,7 @@ func NewClient(c *cli.Context) *api.Client {
 func NamesServer(c *cli.Context) bool {
 	// A token can list its cluster's servers, which then replace the default address.
 	defaultServers := api.New("").Servers.String()
-	return worker.Servers(c) != "" || worker.Client(c).Servers.String() != defaultServers
+	return flags.Servers(c) != "" || flags.Client(c).Servers.String() != defaultServers
 }
 
 // warnWaiting returns a callback that prints one warning per outage. It stays silent for the first seconds, which

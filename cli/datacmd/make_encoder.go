@@ -14,7 +14,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/cli/cmdutil"
-	"hone/cli/worker"
+	"hone/cli/flags"
 )
 
 var errEncoder = errors.New("the encoder failed")
@@ -47,7 +47,7 @@ func (m *makeRun) startEncoder(c *cli.Context) (*encoder, error) {
 	m.notef("Loading the encoder %s. The campaign advances only while this command runs.", encoderName(c))
 
 	ctx, cancel := context.WithCancel(c.Context)
-	program := python.command(ctx, worker.Servers(c), "hone.tag._likeness", encoderName(c))
+	program := python.command(ctx, flags.Servers(c), "hone.tag._likeness", encoderName(c))
 	program.Stderr = os.Stderr // unlike m.stderr, a file can safely be shared with the progress bar
 	program.Cancel = func() error { return program.Process.Kill() }
 

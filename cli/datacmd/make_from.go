@@ -11,7 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/cli/cmdutil"
-	"hone/cli/worker"
+	"hone/cli/flags"
 	"hone/dataio/export"
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -40,7 +40,7 @@ func (m *makeRun) produce(c *cli.Context) error {
 	m.inProject = runner.IsProject() && !cmdutil.NamesServer(c) && project.Exists(embedded.ServerDir)
 	if !m.inProject {
 		options.Client = cmdutil.NewClient(c)
-		options.ServerURL = cmp.Or(worker.Servers(c), options.Client.Servers.String())
+		options.ServerURL = cmp.Or(flags.Servers(c), options.Client.Servers.String())
 	} else if c.IsSet("generator") {
 		return usage.Errorf("the project's own server has only the project's generator: omit --generator")
 	}

@@ -15,7 +15,6 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
-	"hone/cli/worker"
 	"hone/internal/humanize"
 )
 
@@ -272,7 +271,7 @@ func runTagger[T any](c *cli.Context, function string, options map[string]any) (
 	}
 	defer python.close()
 
-	program := python.command(c.Context, worker.Servers(c), "hone.tag.__main__", function, string(arguments))
+	program := python.command(c.Context, flags.Servers(c), "hone.tag.__main__", function, string(arguments))
 	var out bytes.Buffer
 	program.Stdin = c.App.Reader
 	program.Stdout = &out

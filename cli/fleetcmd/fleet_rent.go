@@ -12,7 +12,6 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
-	"hone/cli/worker"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -65,7 +64,7 @@ Example:
 			})
 
 			if c.Bool("url") {
-				server := cmp.Or(worker.Servers(c), worker.Client(c).Servers.Turn()[0])
+				server := cmp.Or(flags.Servers(c), flags.Client(c).Servers.Turn()[0])
 				_, err := fmt.Fprintln(c.App.Writer, api.MachinesURL(server, rentable, timeLimit))
 				return err
 			}

@@ -75,7 +75,7 @@ func runGateMachine(c *cli.Context) error {
 		return usage.Errorf("--slots, --start-timeout, --gate-timeout and --grace must be more than 0")
 	}
 
-	client := worker.Client(c)
+	client := flags.Client(c)
 	if err := client.Err(); err != nil {
 		return err
 	}

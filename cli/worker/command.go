@@ -95,7 +95,7 @@ func run(c *cli.Context) (err error) {
 		return usage.Errorf("--lake is only for a directory: for a bucket, the leader sends presigned URLs, so omit it")
 	}
 
-	client := Client(c)
+	client := flags.Client(c)
 	if err := client.Err(); err != nil {
 		return err
 	}
@@ -179,7 +179,7 @@ func run(c *cli.Context) (err error) {
 
 	// Run the agent, which requests units from the server.
 	options := gpuworker.AgentOptions{
-		Server:      Servers(c),
+		Server:      flags.Servers(c),
 		Token:       client.Token,
 		Name:        c.String("name"),
 		Type:        machine.kind,

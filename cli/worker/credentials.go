@@ -9,17 +9,6 @@ import (
 	"hone/program/child"
 )
 
-// Servers returns --server, or "" if it has its default, which a Hone token's addresses replace.
-func Servers(c *cli.Context) string {
-	if !c.IsSet("server") {
-		return ""
-	}
-	return c.String("server")
-}
-
-// Client returns a client for --server, with the token from the environment.
-func Client(c *cli.Context) *api.Client { return api.FromEnv(Servers(c)) }
-
 // PassEnvFlag returns --pass-env.
 func PassEnvFlag() cli.Flag {
 	return flags.Strings("pass-env",
@@ -34,5 +23,5 @@ func ProgramCredentials(client *api.Client, inherit []string) *program.Credentia
 
 // Credentials returns the [ProgramCredentials] of a command that has --pass-env.
 func Credentials(c *cli.Context) *program.Credentials {
-	return ProgramCredentials(Client(c), c.StringSlice("pass-env"))
+	return ProgramCredentials(flags.Client(c), c.StringSlice("pass-env"))
 }

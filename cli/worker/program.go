@@ -146,7 +146,7 @@ func openHost(c *cli.Context, dir string, cacheBytes int64, log *slog.Logger) (*
 		return nil, usage.Errorf("--run-code-of takes the name of one owner; repeat it for others")
 	}
 
-	client := Client(c)
+	client := flags.Client(c)
 	if ProgramCredentials(client, nil) == nil {
 		fmt.Fprintln(c.App.ErrWriter, "Warning: the server needs no token, so anyone who can reach it can run commands on this machine.")
 	}

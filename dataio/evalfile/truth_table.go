@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/dataio/recordfile"
 	"hone/dataio/records"
 	"hone/dataio/summary"
 	"hone/internal/humanize"
@@ -56,7 +57,7 @@ func plain(text string) string {
 }
 
 func (r *reading) readTruthTable() (*truthTable, error) {
-	table, err := records.ReadTable(r.GroundTruth)
+	table, err := recordfile.ReadTable(r.GroundTruth)
 	if err != nil || len(table.Rows) == 0 {
 		return nil, cmp.Or(err, fmt.Errorf("it has no rows: %s", r.groundTruthRemedy()))
 	}

@@ -19,9 +19,6 @@ import (
 	"hone/spec/usage"
 )
 
-// FolderFormats are the layouts of a [Folder].
-var FolderFormats = []string{imageFolder, "yolo", "coco", plainFiles, "jsonl"}
-
 // imageFolder is the format with a folder of images for each class.
 const imageFolder = "imagefolder"
 

@@ -3,23 +3,13 @@ package export
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 
 	"hone/api"
-	"hone/internal/humanize"
+	"hone/dataio/trainingdata"
 	"hone/internal/lists"
 	"hone/loop/space"
 )
-
-// ClassOfScenario returns the class that a factor or derived label gives a sample, or "".
-func ClassOfScenario(d *api.Described, factor string) string {
-	if number, isNumber := d.Scenario[factor].(float64); isNumber && number == math.Trunc(number) {
-		return humanize.Decimal(number)
-	}
-	level, _ := d.Scenario[factor].(string)
-	return cmp.Or(d.Labels[factor], level)
-}
 
 // classOf returns a sample's class, or "". stated is that of its own file, which takes precedence over its scenario.
 func (e *Export) classOf(row *api.Row, stated string) string {
@@ -29,7 +19,7 @@ func (e *Export) classOf(row *api.Row, stated string) string {
 	if e.classFactor == nil {
 		e.classFactor = new(e.chooseClassFactor())
 	}
-	return ClassOfScenario(&row.Described, *e.classFactor)
+	return trainingdata.ClassOfScenario(&row.Described, *e.classFactor)
 }
 
 // chooseClassFactor returns the factor or derived label that is the class, and warns if another may be meant.

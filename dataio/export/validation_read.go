@@ -21,7 +21,7 @@ import (
 
 func hasObjects(format string) bool { return format == "yolo" || format == "coco" }
 
-// ReadValidation reads validation data for one of the [FolderFormats]. The set has no examples if only the trainer
+// ReadValidation reads validation data for one of [trainingdata.Formats]. The set has no examples if only the trainer
 // knows its labels.
 func ReadValidation(name string, options realdata.Options) (*realdata.Set, error) {
 	format := options.Format

@@ -14,8 +14,7 @@ import (
 )
 
 const (
-	// MaxChosen limits the photographs that Choose selects, and maxCandidates those that it compares.
-	MaxChosen     = 500
+	// maxCandidates limits the photographs that Choose compares.
 	maxCandidates = 1000
 	// comparedSide is the size at which it compares them.
 	comparedSide = 64

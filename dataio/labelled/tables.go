@@ -6,6 +6,7 @@ import (
 	"regexp"
 
 	"hone/dataio/importing/folder"
+	"hone/dataio/recordfile"
 	"hone/dataio/records"
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -27,7 +28,7 @@ func (r *reader) readTables() error {
 
 	splits := map[string]bool{}
 	for _, file := range files {
-		table, err := records.ReadTable(r.Source.Path(file))
+		table, err := recordfile.ReadTable(r.Source.Path(file))
 		if err != nil {
 			return fmt.Errorf("%s: %w", file, err)
 		}

@@ -1,7 +1,11 @@
+// Package records has the rows of training data, as JSON objects with unchanged values. Package recordfile reads them,
+// so that this package needs no library for Parquet.
 package records
 
 import (
 	"encoding/json"
+	"path/filepath"
+	"slices"
 	"strings"
 
 	"hone/internal/humanize"
@@ -71,4 +75,14 @@ func typeOf(value json.RawMessage) byte {
 		return number
 	}
 	return value[0]
+}
+
+// Extension returns the extension that gives a table's format, in lower case and without .gz.
+func Extension(path string) string {
+	return filepath.Ext(strings.TrimSuffix(strings.ToLower(path), ".gz"))
+}
+
+// IsTable reports whether a file has the extension of a format that package recordfile reads.
+func IsTable(path string) bool {
+	return slices.Contains([]string{".jsonl", ".ndjson", ".json", ".csv", ".tsv", ".parquet", ".arrow"}, Extension(path))
 }

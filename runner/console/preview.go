@@ -11,8 +11,8 @@ import (
 	"unicode/utf8"
 
 	"hone/api"
-	"hone/dataio/export"
 	"hone/dataio/records"
+	"hone/dataio/trainingdata"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -96,7 +96,7 @@ func (p *Preview) Add(key string, scenario *api.Described, members []loop.Member
 	sample := Sample{
 		Key:      key,
 		Scenario: scenario.Scenario,
-		Class:    cmp.Or(annotation.StatedClass(members), export.ClassOfScenario(scenario, p.ClassFactor)),
+		Class:    cmp.Or(annotation.StatedClass(members), trainingdata.ClassOfScenario(scenario, p.ClassFactor)),
 		Texts:    map[string]string{},
 		Objects:  p.objectsOf(members),
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
-	"hone/dataio/labelled"
+	"hone/dataio/trainingdata"
 	"hone/loop/keytag"
 )
 
@@ -54,8 +54,8 @@ func (p *Project) checkLabels() error {
 		problem = "name a folder that has only the labelled examples"
 	case k.Share <= 0 || k.Share > maxLabelShare:
 		problem = fmt.Sprintf("share: write a number above 0 and up to %g", maxLabelShare)
-	case hasUnusedFrom || k.Ask < 0 || k.Ask > labelled.MaxChosen:
-		problem = fmt.Sprintf("ask: write a number of photographs from 1 to %d", labelled.MaxChosen)
+	case hasUnusedFrom || k.Ask < 0 || k.Ask > trainingdata.MaxChosen:
+		problem = fmt.Sprintf("ask: write a number of photographs from 1 to %d", trainingdata.MaxChosen)
 	case k.Ask == 0 && !Exists(k.Folder) && p.Setup == "": // a setup may yet create it
 		problem = k.Folder + ` does not exist. To have Hone choose photographs to label, write "labels: {ask: 20, from: FOLDER}"`
 	case k.Ask == 0:

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 
-	"hone/dataio/export"
 	"hone/dataio/importing/folder"
+	"hone/dataio/trainingdata"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
@@ -34,8 +34,8 @@ type Script struct {
 
 // checkScript validates a training command with placeholders, and its keys.
 func (p *Project) checkScript() error {
-	if !slices.Contains(export.FolderFormats, p.Script.Format) {
-		formats := humanize.List(export.FolderFormats)
+	if !slices.Contains(trainingdata.Formats, p.Script.Format) {
+		formats := humanize.List(trainingdata.Formats)
 		return p.KeyErrorf("format: name the layout of {data}: %s", formats)
 	}
 	if p.Script.Validation != "" && !Exists(p.Script.Validation) && p.Setup == "" { // a setup may yet create it

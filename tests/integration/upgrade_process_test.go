@@ -15,7 +15,6 @@ import (
 	"hone/gate"
 	"hone/loop"
 	"hone/tests/long"
-	"hone/verdicts"
 )
 
 // upgrade is a crew that runs the campaign c with the faulty generator of testdata/upgrade.py.
@@ -70,7 +69,7 @@ func (u *upgrade) acceptQueue(name string) []api.ReviewItem {
 	noError(u.t, err)
 	review := api.Verdicts{Verdict: loop.ReviewAccept, Author: "ann"}
 	for i := range queue.Items {
-		review.Samples = append(verdicts.Samples, queue.Items[i].Sample)
+		review.Samples = append(review.Samples, queue.Items[i].Sample)
 	}
 	_, err = u.client.RecordVerdicts(u.ctx, "c", review)
 	noError(u.t, err)

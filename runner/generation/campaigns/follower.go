@@ -15,7 +15,7 @@ import (
 	"hone/loop"
 	"hone/loop/arms"
 	"hone/runner/console"
-	"hone/runner/training/trainer"
+	"hone/runner/generation/request"
 	"hone/server/experiments"
 )
 
@@ -74,7 +74,7 @@ func (f Follower) Watch(ctx context.Context, name string, poll func(*api.Campaig
 
 		// Print a line for each round that a model is trained on, and a detailed one if a round takes long or has just
 		// been paused.
-		isNewRound := c.Round != reportedRound && !trainer.TrainsOnce(&c) && len(c.ModelLines) > 0
+		isNewRound := c.Round != reportedRound && !request.TrainsOnce(&c) && len(c.ModelLines) > 0
 		justPaused := c.State == api.CampaignPaused && lastState != c.State
 		isSilent := min(f.Silence(), time.Since(reportedAt)) > maxSilence
 		reportDue := isNewRound || isSilent || justPaused || time.Since(reportedAt) > reportEvery
@@ -106,7 +106,7 @@ func (f Follower) AwaitSamples(ctx context.Context, name string) error {
 			return true, f.checkCanSubmit(c)
 		}
 		if !c.Ended() {
-			if trainer.TrainsOnce(c) || len(c.ModelLines) == 0 {
+			if request.TrainsOnce(c) || len(c.ModelLines) == 0 {
 				return false, nil
 			}
 			return f.hasFirstRound(ctx, name)
@@ -133,7 +133,7 @@ func (f Follower) checkCanSubmit(c *api.Campaign) error {
 	case f.Train == "" || f.IsScript:
 		return fmt.Errorf("campaign %s has the strategy submitted, so train must be a Python job that calls "+
 			"hone.Client().rounds(sampler=...): see docs/samplers.md", c.Name)
-	case trainer.TrainsOnce(c):
+	case request.TrainsOnce(c):
 		return fmt.Errorf(`campaign %s has the strategy submitted, so its job must run in every round: `+
 			`set "train_once: control" in hone.yaml`, c.Name)
 	}
@@ -188,7 +188,7 @@ func (f Follower) progress(ctx context.Context, c *api.Campaign, done uint64, de
 	if round, err := f.Client.Round(ctx, c.Name, c.Round, 0); err == nil && round.State == api.RoundPublished {
 		missing, err := f.Trainer.MissingRound(ctx, c.Name)
 		lacksModel := err == nil && missing > 0 && missing <= c.Round
-		if lacksModel && f.Train != "" && !trainer.TrainsOnce(c) {
+		if lacksModel && f.Train != "" && !request.TrainsOnce(c) {
 			return text + " is generated; waiting for the training job"
 		}
 	}

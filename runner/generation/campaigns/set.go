@@ -18,7 +18,6 @@ import (
 	"hone/runner/generation/reuse"
 	"hone/runner/project"
 	"hone/runner/project/history"
-	"hone/runner/training/trainer"
 	"hone/runner/userdata/photos"
 	"hone/server/experiments"
 	"hone/spec"
@@ -30,11 +29,18 @@ import (
 // author is the name under which a run changes things on the server. A secure server records the token's name instead.
 const author = "hone run"
 
+// Trainer says how far the training of a campaign has got. trainer.Runner implements it, and documents the methods.
+type Trainer interface {
+	LiveCampaign(ctx context.Context, name string) (api.Campaign, error)
+	SealedModels(ctx context.Context, campaign string) ([]api.Model, error)
+	MissingRound(ctx context.Context, campaign string) (int, error)
+}
+
 // Set is a run's campaigns on a server.
 type Set struct {
 	Design
 	Client  *api.Client
-	Trainer *trainer.Runner
+	Trainer Trainer
 	Out     *console.Console
 	// Created is set once the run has created a campaign.
 	Created bool

@@ -69,8 +69,12 @@ func (w *Worker) OpenGenerator(ctx context.Context, name string) (*Generator, er
 
 // OpenBefore starts the command of the key before. A call makes many samples, even if the command lacks {count}.
 // It runs as its user runs it, and so cold.
-func (w *Worker) OpenBefore(ctx context.Context) (*Generator, error) {
-	return w.open(ctx, "before", placeholder.WithColdCalls(": {count}; "+w.BeforeCommand()), beforeLog)
+func (w *Worker) OpenBefore(ctx context.Context) (_ *program.Generator, stop func(), _ error) {
+	opened, err := w.open(ctx, "before", placeholder.WithColdCalls(": {count}; "+w.BeforeCommand()), beforeLog)
+	if err != nil {
+		return nil, nil, err
+	}
+	return opened.Generator, opened.Stop, nil
 }
 
 // BeforeFailed adds the end of that command's output to an error.

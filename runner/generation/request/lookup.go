@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"hone/api"
 	"hone/loop"
@@ -29,4 +30,9 @@ func FetchSpace(ctx context.Context, client *api.Client, name string, version in
 func IsGone(err error) bool {
 	problem, ok := errors.AsType[*api.Problem](err)
 	return ok && problem.Status == http.StatusGone
+}
+
+// TrainsOnce reports whether a campaign needs a model only for its last round.
+func TrainsOnce(c *api.Campaign) bool {
+	return strings.Contains(c.Document, "\nadvance: "+loop.AdvancePublished+"\n")
 }

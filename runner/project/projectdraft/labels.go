@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"hone/dataio/importing/folder"
+	"hone/dataio/recordfile"
 	"hone/dataio/records"
 	"hone/internal/filetree"
 	"hone/internal/humanize"
@@ -262,7 +263,7 @@ func stemOf(file string) string { return strings.TrimSuffix(path.Base(file), pat
 // rowsOf returns the rows of a table, and none for any other file.
 func rowsOf(dir, file string) (rows []records.Record) {
 	if records.IsTable(file) {
-		rows, _ = records.Read(filepath.Join(dir, file)) // reading the samples reports the error
+		rows, _ = recordfile.Read(filepath.Join(dir, file)) // reading the samples reports the error
 	}
 	return rows
 }

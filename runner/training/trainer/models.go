@@ -30,11 +30,6 @@ func (t *Runner) LiveCampaign(ctx context.Context, name string) (api.Campaign, e
 	return c, err
 }
 
-// TrainsOnce reports whether a campaign needs a model only for its last round.
-func TrainsOnce(c *api.Campaign) bool {
-	return strings.Contains(c.Document, "\nadvance: "+loop.AdvancePublished+"\n")
-}
-
 // SealedModels returns a campaign's sealed model versions, which are in the model line of the same name.
 func (t *Runner) SealedModels(ctx context.Context, campaign string) ([]api.Model, error) {
 	models, err := t.Client.Models(ctx)
@@ -55,7 +50,7 @@ func (t *Runner) MissingRound(ctx context.Context, campaign string) (int, error)
 	if len(sealed) >= c.Round && (c.Ended() || len(sealed) >= c.Rounds) {
 		return 0, err
 	}
-	if !TrainsOnce(&c) {
+	if !request.TrainsOnce(&c) {
 		return len(sealed) + 1, err
 	}
 

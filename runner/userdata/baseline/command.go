@@ -23,13 +23,19 @@ const (
 	seedShift = 33
 )
 
+// Worker starts the command of the key before. embedded.Worker implements it, and documents the methods.
+type Worker interface {
+	OpenBefore(ctx context.Context) (_ *program.Generator, stop func(), _ error)
+	BeforeFailed(cause error) error
+}
+
 // generate calls the command once for all samples. It asks again for missing ones, as long as that gives new samples.
 func (d *Data) generate(ctx context.Context, samples *collection, seed uint64, count int) error {
-	generator, err := d.Worker.OpenBefore(ctx)
+	generator, stop, err := d.Worker.OpenBefore(ctx)
 	if err != nil {
 		return err
 	}
-	defer generator.Stop()
+	defer stop()
 
 	began := time.Now()
 	defer func() { d.elapsed += time.Since(began) }()
@@ -37,7 +43,7 @@ func (d *Data) generate(ctx context.Context, samples *collection, seed uint64, c
 	for call := uint64(0); call < maxCalls && len(samples.examples) < count; call++ {
 		earlier := len(samples.examples)
 		d.Notef("before: calling your command for %s.", humanize.Count(count-earlier, "sample"))
-		if err := d.call(ctx, generator.Generator, samples, seed+call*seedStride, count-earlier); err != nil {
+		if err := d.call(ctx, generator, samples, seed+call*seedStride, count-earlier); err != nil {
 			return d.Worker.BeforeFailed(err)
 		}
 		if len(samples.examples) == earlier {

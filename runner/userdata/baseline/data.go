@@ -16,7 +16,6 @@ import (
 	"hone/loop"
 	"hone/loop/arms"
 	"hone/runner/generation/campaigns"
-	"hone/runner/generation/embedded"
 	"hone/runner/project"
 	"hone/runner/userdata/erased"
 )
@@ -26,7 +25,7 @@ type Data struct {
 	*campaigns.Follower
 	// Folder has the examples of a folder. If it is nil, Worker opens the command.
 	Folder *labelled.Set
-	Worker *embedded.Worker
+	Worker Worker
 
 	// mu serialises the imports, and guards the cost.
 	mu        sync.Mutex

@@ -12,6 +12,7 @@ import (
 	"hone/dataio/export"
 	"hone/dataio/labelled"
 	"hone/dataio/records"
+	"hone/dataio/trainingdata"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/annotation"
@@ -65,7 +66,7 @@ func (f *form) learn(scenario *api.Described, members []loop.Member) {
 	}
 
 	classes := f.classesOf(members)
-	level := export.ClassOfScenario(scenario, f.project.ClassFactor())
+	level := trainingdata.ClassOfScenario(scenario, f.project.ClassFactor())
 	if slices.Equal(classes, []string{level}) {
 		f.statedLevels++
 	}

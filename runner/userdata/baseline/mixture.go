@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"hone/api"
-	"hone/dataio/export"
+	"hone/dataio/trainingdata"
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -88,7 +88,7 @@ func (d *Data) readRows(ctx context.Context, dataset string) (rows []row, _ erro
 		previous = scenario
 
 		// The quotas of a numeric factor are those of its bins.
-		next.class = cmp.Or(sample.Levels[d.ClassFactor()], export.ClassOfScenario(&sample.Described, d.ClassFactor()))
+		next.class = cmp.Or(sample.Levels[d.ClassFactor()], trainingdata.ClassOfScenario(&sample.Described, d.ClassFactor()))
 		if !sample.Erased {
 			rows = append(rows, next)
 		}

@@ -17,7 +17,7 @@ import (
 	"hone/api"
 	"hone/api/erasure"
 	"hone/dataio/labelled"
-	"hone/dataio/records"
+	"hone/dataio/recordfile"
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -158,7 +158,7 @@ func (s *Set) find(path string) (found []string) {
 		return nil
 	}
 
-	rows, _ := records.Read(path) // it may be no table
+	rows, _ := recordfile.Read(path) // it may be no table
 	for i, row := range rows {
 		if s.Has([]loop.Member{row.AsMember()}) {
 			found = append(found, fmt.Sprintf("row %d of %s", i+1, path))

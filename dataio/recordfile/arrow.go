@@ -1,4 +1,4 @@
-package records
+package recordfile
 
 import (
 	"bytes"
@@ -11,6 +11,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 	"github.com/apache/arrow-go/v18/parquet/pqarrow"
 
+	"hone/dataio/records"
 	"hone/internal/humanize"
 )
 
@@ -73,7 +74,7 @@ func (t *Table) addBatches(reader array.RecordReader) error {
 
 func (t *Table) addBatch(batch arrow.RecordBatch) error {
 	for i := range int(batch.NumRows()) {
-		row := Record{}
+		row := records.Record{}
 		for c, column := range batch.Columns() {
 			value, err := valueOf(column, i)
 			if err != nil {

@@ -1,4 +1,4 @@
-package records
+package recordfile
 
 import (
 	"bytes"
@@ -8,29 +8,31 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"hone/dataio/records"
 )
 
 // Table is the content of a file.
 type Table struct {
-	Rows []Record
+	Rows []records.Record
 	// Notes tell the user of skipped lines and of guesses, in sentences that do not name the file.
 	Notes []string
 
 	// whole is a JSON document that may also be a single row. isNested is set if Rows are only one of its values.
-	whole    Record
+	whole    records.Record
 	isNested bool
 }
 
 // Expect reads a document that may be one row as that, unless a writer of that many rows is likely to mean its table.
 func (t *Table) Expect(rows int) {
 	if t.whole != nil && (rows == 1 || (t.isNested && len(t.Rows) != rows)) {
-		*t = Table{Rows: []Record{t.whole}}
+		*t = Table{Rows: []records.Record{t.whole}}
 	}
 }
 
 type decoder func(t *Table, content []byte) error
 
-// decoders has the function for each extension.
+// decoders has the function for each extension that [records.IsTable] accepts.
 var decoders = map[string]decoder{
 	".jsonl":   asText((*Table).decodeLines),
 	".ndjson":  asText((*Table).decodeLines),
@@ -41,15 +43,8 @@ var decoders = map[string]decoder{
 	".arrow":   (*Table).decodeArrow,
 }
 
-func extensionOf(path string) string {
-	return filepath.Ext(strings.TrimSuffix(strings.ToLower(path), ".gz"))
-}
-
-// IsTable reports whether a file has the extension of a format that [Read] knows.
-func IsTable(path string) bool { return decoders[extensionOf(path)] != nil }
-
 // Read returns the rows of [ReadTable], or nil after an error.
-func Read(path string) ([]Record, error) {
+func Read(path string) ([]records.Record, error) {
 	table, err := ReadTable(path)
 	if err != nil {
 		return nil, err
@@ -59,7 +54,8 @@ func Read(path string) ([]Record, error) {
 
 // ReadTable reads a file. The caller adds the file's name to an error.
 func ReadTable(path string) (*Table, error) {
-	if !IsTable(path) {
+	decode := decoders[records.Extension(path)]
+	if decode == nil {
 		return nil, errors.New("its format is unknown: save it as .jsonl, .json, .csv, .tsv, .parquet or .arrow")
 	}
 	content, err := os.ReadFile(path)
@@ -70,7 +66,7 @@ func ReadTable(path string) (*Table, error) {
 		return nil, err
 	}
 	table := &Table{}
-	return table, decoders[extensionOf(path)](table, content)
+	return table, decode(table, content)
 }
 
 // HasList reports whether a regular JSON file has a list of rows, and not one object or conversation.

@@ -1,4 +1,4 @@
-package embedded
+package runner
 
 import (
 	"context"
@@ -6,14 +6,17 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/runner/generation/embedded"
 	"hone/runner/project"
 	"hone/runner/project/foldertest"
 )
 
+// These tests of package embedded are here because a binary of their own would take long to link.
+
 func TestAServiceThatEndsByItselfFailsTheCommand(t *testing.T) {
 	ctx, fail := context.WithCancelCause(t.Context())
 
-	stop := Background(ctx, "worker", fail, func(context.Context) error { return nil })
+	stop := embedded.Background(ctx, "worker", fail, func(context.Context) error { return nil })
 	<-ctx.Done()
 	stop()
 
@@ -25,7 +28,7 @@ func TestAServiceThatEndsByItselfFailsTheCommand(t *testing.T) {
 func TestStoppingAServiceIsNoFailure(t *testing.T) {
 	ctx, fail := context.WithCancelCause(t.Context())
 
-	stop := Background(ctx, "worker", fail, func(ctx context.Context) error {
+	stop := embedded.Background(ctx, "worker", fail, func(ctx context.Context) error {
 		<-ctx.Done()
 		return ctx.Err()
 	})
@@ -38,14 +41,14 @@ func TestStoppingAServiceIsNoFailure(t *testing.T) {
 
 func TestLockingAProjectForgetsTheAddressOfAKilledRunAndExcludesOthers(t *testing.T) {
 	foldertest.EnterEmptyProject(t)
-	PublishAddress("http://killed.test")
+	embedded.PublishAddress("http://killed.test")
 
-	lock, err := Lock(new(project.Project))
+	lock, err := embedded.Lock(new(project.Project))
 	foldertest.Must(t, err)
 	defer lock.Close()
-	_, err = Lock(new(project.Project))
+	_, err = embedded.Lock(new(project.Project))
 
-	if PublishedAddress() != "" || !errors.Is(err, loop.ErrConflict) {
-		t.Errorf("got the address %q and the error %v, want none and a conflict", PublishedAddress(), err)
+	if embedded.PublishedAddress() != "" || !errors.Is(err, loop.ErrConflict) {
+		t.Errorf("got the address %q and the error %v, want none and a conflict", embedded.PublishedAddress(), err)
 	}
 }

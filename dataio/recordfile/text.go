@@ -1,4 +1,4 @@
-package records
+package recordfile
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strconv"
 
+	"hone/dataio/records"
 	"hone/dataio/tabletext"
 	"hone/internal/lists"
 	"hone/media/chat"
@@ -49,7 +50,7 @@ func (t *Table) decodeLines(content []byte) (err error) {
 }
 
 // decodeObjects reads JSON lines. A list of messages is a row with the key messages.
-func decodeObjects(content []byte) (rows []Record, _ error) {
+func decodeObjects(content []byte) (rows []records.Record, _ error) {
 	decoder := json.NewDecoder(bytes.NewReader(withoutNaN(content)))
 	for {
 		var value json.RawMessage
@@ -58,9 +59,9 @@ func decodeObjects(content []byte) (rows []Record, _ error) {
 			return rows, nil
 		}
 
-		var row Record
+		var row records.Record
 		if err == nil && json.Unmarshal(value, &row) != nil && chat.Parse(value) != nil {
-			row = Record{"messages": value}
+			row = records.Record{"messages": value}
 		}
 		if len(row) == 0 {
 			return nil, fmt.Errorf(`row %d is no JSON object, such as {"text": "…"}`, len(rows)+1)
@@ -73,7 +74,7 @@ func decodeObjects(content []byte) (rows []Record, _ error) {
 var listKeys = []string{"data", "rows", "records", "examples", "samples"}
 
 // decodeList reads a list of objects, an object with such a list, or JSON lines, which also get the extension json.
-func decodeList(content []byte) ([]Record, error) {
+func decodeList(content []byte) ([]records.Record, error) {
 	var items []json.RawMessage
 	if json.Unmarshal(withoutNaN(content), &items) == nil && chat.Parse(content) == nil {
 		lines := lists.Map(items, func(item json.RawMessage) []byte { return item })
@@ -82,7 +83,7 @@ func decodeList(content []byte) ([]Record, error) {
 
 	rows, err := decodeObjects(content)
 	for _, key := range listKeys {
-		if len(rows) == 1 && typeOf(rows[0][key]) == '[' {
+		if len(rows) == 1 && bytes.HasPrefix(rows[0][key], []byte("[")) {
 			if listed, err := decodeList(rows[0][key]); err == nil {
 				return listed, nil
 			}
@@ -115,8 +116,8 @@ func (t *Table) decodeDocument(content []byte) (err error) {
 		return err
 	}
 
-	t.Rows = lists.Map(found.Rows, func(cells []json.RawMessage) Record {
-		row := Record{}
+	t.Rows = lists.Map(found.Rows, func(cells []json.RawMessage) records.Record {
+		row := records.Record{}
 		for column, name := range found.Names {
 			row[name] = cells[column]
 			if cells[column] == nil {
@@ -129,7 +130,7 @@ func (t *Table) decodeDocument(content []byte) (err error) {
 }
 
 // isOneRow reports whether the result of decodeList is the document itself.
-func isOneRow(rows []Record, content []byte) bool {
+func isOneRow(rows []records.Record, content []byte) bool {
 	if len(rows) != 1 {
 		return false
 	}
@@ -178,7 +179,7 @@ func (t *Table) decodeCells(content []byte, expectsTabs bool) error {
 				"or name the first column", line.Number)
 		}
 
-		row := Record{}
+		row := records.Record{}
 		for column, name := range names {
 			if grid.Header[column] != "" {
 				row.SetText(name, line.Cells[column])
