@@ -25,76 +25,76 @@ import (
 // This file connects the key before with a run.
 
 // openBefore sets r.before, if the project has the key, and says what the control trains on.
-func (r *run) openBefore(ctx context.Context) (err error) {
-	if r.Before == "" {
+func (d *realData) openBefore(ctx context.Context) (err error) {
+	if d.Before == "" {
 		return nil
 	}
-	r.before = &baseline.Data{Follower: &r.follower}
-	r.trainer.DatasetOf = r.before.DatasetOf
+	d.before = &baseline.Data{Follower: &d.follower}
+	d.trainer.DatasetOf = d.before.DatasetOf
 
-	if dir := r.BeforeFolder(); dir != "" {
-		r.before.Folder, err = r.readBeforeFolder(ctx, dir)
+	if dir := d.BeforeFolder(); dir != "" {
+		d.before.Folder, err = d.readBeforeFolder(ctx, dir)
 		if err != nil {
-			return r.KeyErrorf("before: %w", err)
+			return d.KeyErrorf("before: %w", err)
 		}
 		return nil
 	}
 
-	r.before.Worker = &embedded.Worker{
-		Project: r.Project,
-		Client:  r.client,
-		PassEnv: r.passEnv,
-		Logger:  r.logger,
-		Warn:    func(warning string) { r.WarnNow("before: " + warning) },
+	d.before.Worker = &embedded.Worker{
+		Project: d.Project,
+		Client:  d.client,
+		PassEnv: d.options.PassEnv,
+		Logger:  d.logger,
+		Warn:    func(warning string) { d.WarnNow("before: " + warning) },
 	}
-	r.Notef("before: Hone is compared with your own command, which is called once for each seed.")
-	if !strings.Contains(r.Before, "{seed}") {
-		r.Notef("That command gets no {seed}. If its own is fixed, all seeds train on the same samples of before.")
+	d.Notef("before: Hone is compared with your own command, which is called once for each seed.")
+	if !strings.Contains(d.Before, "{seed}") {
+		d.Notef("That command gets no {seed}. If its own is fixed, all seeds train on the same samples of before.")
 	}
 	return nil
 }
 
-func (r *run) readBeforeFolder(ctx context.Context, dir string) (*labelled.Set, error) {
+func (d *realData) readBeforeFolder(ctx context.Context, dir string) (*labelled.Set, error) {
 	defer activity.Begin("Reading the data of the key before")()
 
 	if !project.Exists(dir) {
-		if err := r.runSetup(ctx); err != nil {
+		if err := d.runSetup(ctx); err != nil {
 			return nil, err
 		}
 	}
 	if !project.Exists(dir) {
-		return nil, fmt.Errorf("there is no folder %q; a command needs {dir} for its output, and {count}", r.Before)
+		return nil, fmt.Errorf("there is no folder %q; a command needs {dir} for its output, and {count}", d.Before)
 	}
 
-	options := r.Reading("")
+	options := d.Reading("")
 	options.Format = cmp.Or(options.Format, "files")
 	set, err := labelled.Read(dir, options)
-	if errors.Is(err, labelled.ErrNoLabels) && !r.IsScript && records.IsTable(dir) {
+	if errors.Is(err, labelled.ErrNoLabels) && !d.IsScript && records.IsTable(dir) {
 		options.Format = "jsonl"
 		set, err = labelled.Read(dir, options)
 	}
 	if err != nil {
 		return nil, err
 	}
-	r.showSet("before", dir, set.Source)
-	if size := r.BaseCampaign.Samples - r.BaseCampaign.SearchSamples; size != uint64(len(set.Examples)) {
-		remedy := fmt.Sprintf(`For equal sizes, write "samples: %d" in %s.`, len(set.Examples), r.CampaignFile.Name)
+	d.showSet("before", dir, set.Source)
+	if size := d.BaseCampaign.Samples - d.BaseCampaign.SearchSamples; size != uint64(len(set.Examples)) {
+		remedy := fmt.Sprintf(`For equal sizes, write "samples: %d" in %s.`, len(set.Examples), d.CampaignFile.Name)
 		if len(set.Examples) < request.MinTilted {
 			remedy += " Photographs steer so few samples only after a search."
 		}
-		r.Notef("Hone's arm has %s. %s", humanize.Count(size, "sample"), remedy)
+		d.Notef("Hone's arm has %s. %s", humanize.Count(size, "sample"), remedy)
 	}
 
-	err = checks.RefuseTestImages(ctx, r.Project, r.sources.TrainingPaths(), set.Paths(), r.WarnNow)
+	err = checks.RefuseTestImages(ctx, d.Project, d.sources.TrainingPaths(), set.Paths(), d.WarnNow)
 	if err != nil {
 		return set, err
 	}
-	return set, r.tests.CheckRows(ctx, set)
+	return set, d.tests.CheckRows(ctx, set)
 }
 
 // planBefore names the datasets of before. They are those of an earlier run if that also supplies Hone's samples, and
 // nothing that the key names has changed.
-func (r *run) planBefore() error {
+func (r *experimentRun) planBefore() error {
 	if r.before == nil {
 		return nil
 	}

@@ -18,6 +18,7 @@ import (
 	"hone/runner/generation/embedded"
 	"hone/runner/project"
 	"hone/runner/project/history"
+	"hone/runner/training/checks"
 )
 
 // This file implements --check. It takes the steps of a run with one small campaign, on a temporary server. So it needs
@@ -31,11 +32,30 @@ const (
 	checkResultsDir = checkDir + "/results"
 )
 
+// checkRun is one execution of hone run --check.
+type checkRun struct {
+	realData
+
+	preview *console.Preview
+}
+
+// Check tries a project on a few samples and a temporary server, and calls show.
+func Check(ctx context.Context, options Options, show func(*CheckResult) error) error {
+	r := &checkRun{realData: realData{session: newSession(options)}}
+	r.isResumable = false
+	if err := r.openForTraining(); err != nil {
+		return err
+	}
+	r.tests = checks.NewTests(r.Project, r.WarnOnce)
+	r.preview = r.newPreview()
+	return r.supervise(ctx, func(ctx context.Context) error { return r.runCheck(ctx, show) })
+}
+
 // runCheck tries the project on a few samples, and shows the result.
-func (r *run) runCheck(ctx context.Context, show func(*CheckResult) error) (err error) {
+func (r *checkRun) runCheck(ctx context.Context, show func(*CheckResult) error) (err error) {
 	defer func() { err = errors.Join(err, r.removeCheck()) }()
 
-	stopServer, err := r.startServer(ctx)
+	stopServer, err := r.startServer(ctx, checkServerDir, cmp.Or(r.options.Listen, embedded.AnyFreePort))
 	if err != nil {
 		return err
 	}
@@ -52,7 +72,7 @@ func (r *run) runCheck(ctx context.Context, show func(*CheckResult) error) (err 
 	}
 	defer inputs.Close()
 
-	result := &CheckResult{RealSets: append([]string{}, r.realSets...), Results: []SetResult{}}
+	result := &CheckResult{RealSets: append([]string{}, r.descriptions...), Results: []SetResult{}}
 	result.Files = r.listSentFiles(ctx, inputs)
 	r.PrintWarning(r.campaigns.BlockWarning())
 	result.Generated, err = r.tryGenerator(ctx)
@@ -75,15 +95,15 @@ func (r *run) runCheck(ctx context.Context, show func(*CheckResult) error) (err 
 }
 
 // removeCheck deletes the data of a check, including one that was killed.
-func (r *run) removeCheck() error {
-	if err := r.rescueFiles(checkDir); err != nil {
+func (s *session) removeCheck() error {
+	if err := s.rescueFiles(checkDir); err != nil {
 		return err
 	}
 	return os.RemoveAll(checkDir)
 }
 
 // prepareCheck runs the setup if necessary, and reads the real data.
-func (r *run) prepareCheck(ctx context.Context) error {
+func (r *checkRun) prepareCheck(ctx context.Context) error {
 	// The name is new, so that a trainer does not resume from the checkpoints of an earlier check.
 	r.entry.Suffix = strings.ToLower(rand.Text()[:6])
 	r.entry.Name = "check-" + r.entry.Suffix
@@ -91,6 +111,7 @@ func (r *run) prepareCheck(ctx context.Context) error {
 		return err
 	}
 
+	r.trainer.CheckData = r.checkTrainingData
 	r.trainer.TemporaryDir = checkResultsDir
 	if _, err := rescue.Mark(checkResultsDir); err != nil { // the trainer may move the user's files into {results}
 		return err
@@ -125,14 +146,14 @@ func onTemporaryServer(err error) error {
 }
 
 // tryGenerator completes the check's campaign, and returns its number of samples.
-func (r *run) tryGenerator(ctx context.Context) (int64, error) {
+func (r *checkRun) tryGenerator(ctx context.Context) (int64, error) {
 	defer activity.Begin("Trying the generator")()
 
 	if !r.hasLocalGenerator() {
 		return 0, fmt.Errorf("--check does not use a server's workers, because their campaign would remain: "+
 			"give the command of %s as generator in hone.yaml", r.BaseCampaign.Generator)
 	}
-	stopWorker, err := r.startWorker(ctx)
+	stopWorker, err := r.startWorker(ctx, workerOptions{spoolDir: checkSpoolDir, preview: r.preview})
 	if err != nil {
 		return 0, err
 	}
@@ -148,7 +169,7 @@ func (r *run) tryGenerator(ctx context.Context) (int64, error) {
 		return 0, onTemporaryServer(err)
 	}
 
-	stopWatching := r.watchFirstSamples(ctx, name)
+	stopWatching := r.watchFirstSamples(ctx, r.preview, name)
 	defer stopWatching()
 	if err := r.follower.AwaitSamples(ctx, name); err != nil {
 		return 0, err
@@ -162,11 +183,11 @@ func (r *run) tryGenerator(ctx context.Context) (int64, error) {
 }
 
 // tryTrainer trains on the check's campaign, and returns the results.
-func (r *run) tryTrainer(ctx context.Context) ([]SetResult, error) {
+func (r *checkRun) tryTrainer(ctx context.Context) ([]SetResult, error) {
 	r.warnOfDocuments()
-	r.readKnownExamples(ctx)
+	r.readKnownExamples(ctx, r.options.Seeds)
 
-	trainings := newSchedule(r)
+	trainings := newSchedule(&r.realData, r.options.Seeds, nil /* record */)
 	r.trainer.AfterRound = trainings.warnOfFirstModel
 	job := trainings.newJob(r.entry.Name, arms.Hone, 0)
 	job.Slot = "0"
@@ -194,4 +215,25 @@ func (r *run) tryTrainer(ctx context.Context) ([]SetResult, error) {
 	overlapping, overlapErr := trainings.overlappingSets(ctx, model)
 	results, err := r.resultsOf(ctx, model, overlapping)
 	return results, cmp.Or(overlapErr, err)
+}
+
+// listSentFiles prints which files a run would send to a fleet, and which would stay.
+func (r *checkRun) listSentFiles(ctx context.Context, inputs *project.GeneratorInputs) []project.FileGroup {
+	if r.Generator == "" {
+		return nil
+	}
+	selection, err := inputs.Select(ctx)
+	if err != nil {
+		r.Notef("The files could not be sent to a fleet: %v", err)
+		return nil
+	}
+
+	r.Notef("%s", selection.Describe())
+	if err := selection.Manifest.CheckSize(); err != nil {
+		r.Notef("Only workers with a copy of the project could serve it: %v", err)
+	}
+	for _, warning := range selection.Warnings() {
+		r.Notef("%s", warning)
+	}
+	return selection.Groups
 }

@@ -47,7 +47,7 @@ type setFigure struct {
 }
 
 // resultsOf summarises a model's outcomes, and warns if they could not give a verdict.
-func (r *run) resultsOf(ctx context.Context, model api.Model, overlapping []string) ([]SetResult, error) {
+func (r *checkRun) resultsOf(ctx context.Context, model api.Model, overlapping []string) ([]SetResult, error) {
 	metrics := lists.Map(r.Space.Metrics(), func(m loop.Metric) string { return m.Name })
 	ownSets := []string{model.ModelLine, loop.EvaluationSet(model.ModelLine)}
 	bySet := map[string]SetResult{}
@@ -82,7 +82,7 @@ func (r *run) resultsOf(ctx context.Context, model api.Model, overlapping []stri
 	return results, nil
 }
 
-func (r *run) warnOfNoVerdict(results []SetResult) {
+func (r *checkRun) warnOfNoVerdict(results []SetResult) {
 	metric := space.CriterionCorrect
 	if task := space.VerdictTask(&r.Space); task != nil && task.Verdict.Metric != "" {
 		metric = task.Verdict.Metric

@@ -58,7 +58,7 @@ func (c *Cost) String() string {
 }
 
 // totalCost returns what the run's campaigns have used so far, in all executions.
-func (r *run) totalCost(ctx context.Context) (total Cost, _ error) {
+func (r *experimentRun) totalCost(ctx context.Context) (total Cost, _ error) {
 	names := append(r.campaigns.Names(r.seeds), photos.RendersName(r.BaseCampaign.Space, r.entry.Suffix))
 	for _, name := range append(names, reuse.CheckNames(r.entry.Suffix)...) {
 		c, found, err := r.campaigns.Find(ctx, name)
@@ -98,7 +98,7 @@ func (r *run) totalCost(ctx context.Context) (total Cost, _ error) {
 }
 
 // costSince returns what the run has used since totalCost returned earlier.
-func (r *run) costSince(ctx context.Context, earlier Cost) (*Cost, error) {
+func (r *experimentRun) costSince(ctx context.Context, earlier Cost) (*Cost, error) {
 	cost, err := r.totalCost(ctx)
 	reused, checked := r.reuse.Counts()
 	cost.Reused = reused + cost.Reused - min(cost.Reused, earlier.Reused)
@@ -118,7 +118,7 @@ func (r *run) costSince(ctx context.Context, earlier Cost) (*Cost, error) {
 }
 
 // printPlan says how many samples and trainings the run has yet to do.
-func (r *run) printPlan(ctx context.Context) error {
+func (r *experimentRun) printPlan(ctx context.Context) error {
 	samples, trainings, err := r.campaigns.Remaining(ctx, r.seeds)
 	if err != nil {
 		return err
@@ -136,7 +136,7 @@ func (r *run) printPlan(ctx context.Context) error {
 		plan = "as many samples as its money buys"
 	}
 	if r.Train != "" {
-		plan += fmt.Sprintf(" and %s, %d at a time, for %s", humanize.Count(trainings, "training"), r.jobs,
+		plan += fmt.Sprintf(" and %s, %d at a time, for %s", humanize.Count(trainings, "training"), r.options.Jobs,
 			humanize.Count(r.seeds, "seed"))
 	}
 	if samples > 0 || (r.Train != "" && trainings > 0) {

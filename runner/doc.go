@@ -9,6 +9,10 @@
 //
 // [Host] and [Produce] lend a project's server and worker to hone make, and [Read] its data to commands that only read.
 //
+// Each operation has a type of its own: experimentRun, checkRun, hostRun and productionRun. All build on a session,
+// which is the open project with its lock, server and worker (session.go). Those that read the user's data also have
+// realData.
+//
 // A process runs one project at a time, because a run changes the working directory and the environment.
 //
 // # Subpackages

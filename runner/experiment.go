@@ -34,7 +34,7 @@ type experimentRecord struct {
 }
 
 // describeTraining says what the server cannot see of the training job. It judges the job by the project's source code.
-func (r *run) describeTraining() api.ExperimentTraining {
+func (r *experimentRun) describeTraining() api.ExperimentTraining {
 	training := api.ExperimentTraining{
 		ReadsArm: r.sources.Mentions("HONE_ARM"),
 		// Many scripts have functions of their own such as index_to_label.
@@ -58,7 +58,7 @@ func (r *run) describeTraining() api.ExperimentTraining {
 }
 
 // recordExperiment sets r.record, if the project has a training job. The caller must call finish or abandon.
-func (r *run) recordExperiment(ctx context.Context) error {
+func (r *experimentRun) recordExperiment(ctx context.Context) error {
 	if r.Train == "" {
 		return nil
 	}
@@ -88,13 +88,13 @@ func (r *run) recordExperiment(ctx context.Context) error {
 }
 
 // nextTerms returns the terms with which the run begins or continues its experiment.
-func (r *run) nextTerms(ctx context.Context) (api.ExperimentTerms, error) {
+func (r *experimentRun) nextTerms(ctx context.Context) (api.ExperimentTerms, error) {
 	terms, err := storedTerms(ctx, r.client, r.entry.Name)
 	if terms.ID != r.entry.Suffix {
 		numbering := r.validationNumbering() // an earlier release may have done all trainings
 		terms = api.ExperimentTerms{ID: r.entry.Suffix, Format: numbering.Format, Classes: numbering.Classes}
 		if !r.isEmbedded() && !r.entry.EditedMidway {
-			terms.Sources = r.summariseSources()
+			terms.Sources = r.summariseSources(r.photographs.Dataset)
 		}
 	}
 
@@ -107,10 +107,10 @@ func (r *run) nextTerms(ctx context.Context) (api.ExperimentTerms, error) {
 	return terms, err
 }
 
-func (r *run) validationNumbering() export.Numbering {
+func (s *session) validationNumbering() export.Numbering {
 	defer activity.Begin("Reading the classes of the validation data")()
 
-	return export.ValidationNumbering(r.Script.Validation, r.Reading(""))
+	return export.ValidationNumbering(s.Script.Validation, s.Reading(""))
 }
 
 // begin records that the experiment is running. It calls fail if another machine takes the experiment over.
@@ -191,9 +191,9 @@ func (e *experimentRecord) update(change func(*api.ExperimentTerms)) {
 	}
 }
 
-// noteClasses records the classes of a training, if it is of the first seed of Hone's arm. e may be nil.
+// noteClasses records the classes of a training, if it is of the first seed of Hone's arm.
 func (e *experimentRecord) noteClasses(campaign string, numbering export.Numbering) {
-	if e == nil || campaign != e.pair(arms.Hone, 0).Campaign {
+	if campaign != e.pair(arms.Hone, 0).Campaign {
 		return
 	}
 	e.update(func(t *api.ExperimentTerms) {

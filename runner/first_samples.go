@@ -10,17 +10,17 @@ import (
 	"hone/runner/console"
 )
 
-func (r *run) newPreview() *console.Preview {
-	if r.Script.Format == "yolo" || r.Script.Format == "coco" { // only the objects have classes
-		return &console.Preview{Masks: r.Masks.MaskMeaning, Notef: r.Notef}
+func (s *session) newPreview() *console.Preview {
+	if s.Script.Format == "yolo" || s.Script.Format == "coco" { // only the objects have classes
+		return &console.Preview{Masks: s.Masks.MaskMeaning, Notef: s.Notef}
 	}
-	return &console.Preview{ClassFactor: r.ClassFactor(), Masks: r.Masks.MaskMeaning, Notef: r.Notef}
+	return &console.Preview{ClassFactor: s.ClassFactor(), Masks: s.Masks.MaskMeaning, Notef: s.Notef}
 }
 
 // watchFirstSamples prints the first samples of a campaign that the built-in generator or a fleet generates. Those of
 // the project's own generator are printed by its worker, before their unit is complete.
-func (r *run) watchFirstSamples(ctx context.Context, campaign string) (stop func()) {
-	if r.campaigns.PinnedGenerator != "" || !r.campaigns.Created {
+func (s *session) watchFirstSamples(ctx context.Context, preview *console.Preview, campaign string) (stop func()) {
+	if s.campaigns.PinnedGenerator != "" || !s.campaigns.Created {
 		return func() {}
 	}
 
@@ -28,9 +28,9 @@ func (r *run) watchFirstSamples(ctx context.Context, campaign string) (stop func
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		for isPolling := true; isPolling && !r.preview.IsFull(); {
+		for isPolling := true; isPolling && !preview.IsFull(); {
 			isPolling = wait.Sleep(polling, 500*time.Millisecond)
-			r.fetchFirstSamples(ctx, campaign)
+			s.fetchFirstSamples(ctx, preview, campaign)
 		}
 	}()
 
@@ -41,17 +41,17 @@ func (r *run) watchFirstSamples(ctx context.Context, campaign string) (stop func
 }
 
 // fetchFirstSamples ignores errors: the run notices an outage by itself.
-func (r *run) fetchFirstSamples(ctx context.Context, campaign string) {
-	list, _ := r.client.ListSamples(ctx, campaign, api.SampleFilter{Limit: console.PreviewCount})
+func (s *session) fetchFirstSamples(ctx context.Context, preview *console.Preview, campaign string) {
+	list, _ := s.client.ListSamples(ctx, campaign, api.SampleFilter{Limit: console.PreviewCount})
 	for _, listed := range list.Samples {
 		scenario := api.Described{Scenario: map[string]any{}}
 		for factor, level := range listed.Levels {
 			scenario.Scenario[factor] = level
 		}
 
-		for sample, err := range r.client.Samples(ctx, []loop.Digest{listed.Digest}) {
+		for sample, err := range s.client.Samples(ctx, []loop.Digest{listed.Digest}) {
 			if err == nil {
-				r.preview.Add(listed.Sample, &scenario, sample.Members)
+				preview.Add(listed.Sample, &scenario, sample.Members)
 			}
 		}
 	}

@@ -16,60 +16,63 @@ import (
 
 // joinFleet gives the generator to the workers of a shared server, and follows them until stop is called. It returns
 // errOutdated if the campaigns began with other files.
-func (r *run) joinFleet(ctx context.Context) (_ *codesend.Session, stop func(), _ error) {
-	session := &codesend.Session{Project: r.Project, Console: r.Console, Client: r.client}
+func (s *session) joinFleet(ctx context.Context, options workerOptions) (_ *codesend.Session, stop func(), _ error) {
+	fleet := &codesend.Session{Project: s.Project, Console: s.Console, Client: s.client}
 	stop = func() {}
-	if r.isEmbedded() || r.Generator == "" {
-		return session, stop, nil
+	if s.isEmbedded() || s.Generator == "" {
+		return fleet, stop, nil
 	}
 
-	first, hasBegun, err := r.campaigns.Find(ctx, r.CampaignsOf(r.entry.Name)[0])
+	first, hasBegun, err := s.campaigns.Find(ctx, s.CampaignsOf(s.entry.Name)[0])
 	if err != nil || (hasBegun && !code.IsIdentity(first.Generator)) {
-		return session, stop, err
+		return fleet, stop, err
 	}
-	caller, err := r.client.Whoami(ctx)
+	caller, err := s.client.Whoami(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	session.MayWork = caller.Role == api.RoleOperator
+	fleet.MayWork = caller.Role == api.RoleOperator
 
-	inputs, err := project.OpenInputs(r.sources)
+	inputs, err := project.OpenInputs(s.sources)
 	if err == nil {
-		err = session.Describe(ctx, inputs)
+		err = fleet.Describe(ctx, inputs)
 	}
+	var edited string
 	if err == nil && hasBegun {
-		err = r.continueIdentity(ctx, session, first.Generator)
+		edited, err = fleet.Continue(ctx, first.Generator)
 	}
-	if err == nil && session.Identity != "" {
-		err = session.Join(ctx, hasBegun)
+	if err == nil && edited != "" {
+		err = options.onEdit(ctx, fleet, edited)
 	}
-	if err != nil || session.Identity == "" {
-		return session, stop, err
+	if err == nil && fleet.Identity != "" {
+		err = fleet.Join(ctx, hasBegun)
+	}
+	if err != nil || fleet.Identity == "" {
+		return fleet, stop, err
 	}
 
-	r.campaigns.PinnedGenerator = session.Identity + humanize.Optional("@%s", r.BaseCampaign.GeneratorVersion)
-	stopFollowing := embedded.Background(ctx, "fleet", r.fail, session.Follow)
-	return session, func() {
+	s.campaigns.PinnedGenerator = fleet.Identity + humanize.Optional("@%s", s.BaseCampaign.GeneratorVersion)
+	stopFollowing := embedded.Background(ctx, "fleet", s.fail, fleet.Follow)
+	return fleet, func() {
 		stopFollowing()
-		r.lacksWorkers = session.IsAbandoned()
-		r.sources.HasUnrecordedCalls = r.sources.HasUnrecordedCalls || session.HasUsedCopies()
+		s.lacksWorkers = fleet.IsAbandoned()
+		s.sources.HasUnrecordedCalls = s.sources.HasUnrecordedCalls || fleet.HasUsedCopies()
 		_, _ = inputs.Close() // without its record, the next run takes the trainer's output for an input
 	}, nil
 }
 
-// continueIdentity keeps the generator of an experiment that has begun. With --resume, its further seeds may have another.
-func (r *run) continueIdentity(ctx context.Context, session *codesend.Session, begun string) error {
-	edited, err := session.Continue(ctx, begun)
-	if err != nil || edited == "" {
-		return err
-	}
-	if r.producing { // hone make --from leaves the history alone
-		return errOutdated
-	}
-	if !r.resume {
-		r.Notef("The generator has changed: %s.", edited)
-		r.entry.Outdated = true
-		return cmp.Or(r.history.Save(), errOutdated)
+// outdateEntry records that the generator no longer suits the run's entry in the history, and returns errOutdated.
+func (s *session) outdateEntry(_ context.Context, _ *codesend.Session, edited string) error {
+	s.Notef("The generator has changed: %s.", edited)
+	s.entry.Outdated = true
+	return cmp.Or(s.history.Save(), errOutdated)
+}
+
+// continueAfterEdit ends an experiment whose generator was edited. With --resume, its further seeds may have the new
+// one.
+func (r *experimentRun) continueAfterEdit(ctx context.Context, fleet *codesend.Session, edited string) error {
+	if !r.options.Resume {
+		return r.outdateEntry(ctx, fleet, edited)
 	}
 
 	for _, name := range r.campaigns.Names(r.seeds) {
@@ -77,7 +80,7 @@ func (r *run) continueIdentity(ctx context.Context, session *codesend.Session, b
 		if err != nil {
 			return err
 		}
-		if found && !c.Ended() && c.Generator != session.Identity {
+		if found && !c.Ended() && c.Generator != fleet.Identity {
 			return loop.Conflict("", "%s has changed, and on a shared server a campaign cannot mix the samples of two generators: "+
 				"undo the edit to finish %s, or omit --resume", edited, name)
 		}
@@ -88,7 +91,7 @@ func (r *run) continueIdentity(ctx context.Context, session *codesend.Session, b
 
 // withdrawDemand pauses the campaigns of a run that has ended early, so that no autoscaler keeps machines for them.
 // After Ctrl-C, a fleet that can finish the open rounds does so.
-func (r *run) withdrawDemand(ctx context.Context) {
+func (r *experimentRun) withdrawDemand(ctx context.Context) {
 	isInterrupted := r.untilInterrupt.Err() != nil
 	if r.isEmbedded() || !r.campaigns.HasAny() || (isInterrupted && !r.lacksWorkers) {
 		return
@@ -106,25 +109,4 @@ func (r *run) withdrawDemand(ctx context.Context) {
 	if err != nil {
 		r.PrintWarning("The run's campaigns may still ask for workers; see hone campaign list: " + err.Error())
 	}
-}
-
-// listSentFiles prints which files a run would send to a fleet, and which would stay.
-func (r *run) listSentFiles(ctx context.Context, inputs *project.GeneratorInputs) []project.FileGroup {
-	if r.Generator == "" {
-		return nil
-	}
-	selection, err := inputs.Select(ctx)
-	if err != nil {
-		r.Notef("The files could not be sent to a fleet: %v", err)
-		return nil
-	}
-
-	r.Notef("%s", selection.Describe())
-	if err := selection.Manifest.CheckSize(); err != nil {
-		r.Notef("Only workers with a copy of the project could serve it: %v", err)
-	}
-	for _, warning := range selection.Warnings() {
-		r.Notef("%s", warning)
-	}
-	return selection.Groups
 }

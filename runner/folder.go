@@ -28,7 +28,7 @@ import (
 const verdictFile = "verdict.json"
 
 // saveFolder writes the report, the result and the space's labels into the run's folder, and the report into the project.
-func (r *run) saveFolder(ctx context.Context, result *Result, figures *report.Numbers) error {
+func (r *experimentRun) saveFolder(ctx context.Context, result *Result, figures *report.Numbers) error {
 	defer activity.Begin("Writing the report")()
 
 	dir := project.ResultsDir(result.Campaign)
@@ -73,7 +73,7 @@ func (r *run) saveFolder(ctx context.Context, result *Result, figures *report.Nu
 
 // keepOtherVerdict renames the verdict and the report that a run of the same name on another server has left in dir.
 // A new experiment avoids such a name, but an earlier release or another copy of the project may have chosen it.
-func (r *run) keepOtherVerdict(dir string, result *Result) error {
+func (r *experimentRun) keepOtherVerdict(dir string, result *Result) error {
 	var earlier Result
 	text, _ := os.ReadFile(filepath.Join(dir, verdictFile)) // there may be none
 	isOfOther := json.Unmarshal(text, &earlier) == nil && earlier.ExportCommand != result.ExportCommand
@@ -91,7 +91,7 @@ func (r *run) keepOtherVerdict(dir string, result *Result) error {
 }
 
 // addCommands adds the commands that export the run's samples, and that generate more.
-func (r *run) addCommands(result *Result) {
+func (r *experimentRun) addCommands(result *Result) {
 	prefix := ""
 	if r.Dir != "." {
 		prefix = "cd " + humanize.ShellQuote(r.Dir) + " && "
@@ -112,7 +112,7 @@ func (r *run) addCommands(result *Result) {
 	result.ExportCommand = prefix + "hone dataset export " + dataset + format + " --to " + dir + "/samples"
 
 	// Under --keep the project's server stays up, and other commands find it only at the default address.
-	isElsewhere := r.keep && r.serverURL != "http://"+embedded.DefaultAddress
+	isElsewhere := r.options.Keep && r.serverURL != "http://"+embedded.DefaultAddress
 	if !r.isEmbedded() || isElsewhere {
 		result.ExportCommand += " --server " + humanize.ShellQuote(cmp.Or(r.remoteURL, r.serverURL))
 	}

@@ -19,44 +19,44 @@ import (
 )
 
 // readKnownExamples fills in r.known, and warns before any training if the test examples steer.
-func (r *run) readKnownExamples(ctx context.Context) {
+func (d *realData) readKnownExamples(ctx context.Context, seeds int) {
 	defer activity.Begin("Reading the real examples, to tell whether the tests are held out")()
 
-	r.known = checks.NewChecker(r.tests, r.client, r.Notef)
-	sets := lists.SortedKeys(r.Script.Sets())
-	if r.IsScript && lists.Count(sets, r.known.ReadsSteeringResults) == len(sets) {
-		r.Notef("Warning: the verdict will be undecided, because the campaign learns from all results under outcomes " +
+	d.known = checks.NewChecker(d.tests, d.client, d.Notef)
+	sets := lists.SortedKeys(d.Script.Sets())
+	if d.IsScript && lists.Count(sets, d.known.ReadsSteeringResults) == len(sets) {
+		d.Notef("Warning: the verdict will be undecided, because the campaign learns from all results under outcomes " +
 			"in hone.yaml. For a verdict, press Ctrl-C, and add a set of other examples that learn_from does not name.")
 	}
 
-	isUndescribed := func(campaign string) bool { return !slices.Contains(r.entry.Described, campaign) }
-	if !slices.ContainsFunc(r.campaigns.Names(r.seeds), isUndescribed) {
+	isUndescribed := func(campaign string) bool { return !slices.Contains(d.entry.Described, campaign) }
+	if !slices.ContainsFunc(d.campaigns.Names(seeds), isUndescribed) {
 		return
 	}
 
-	if r.trainer.Labelled != nil {
-		r.known.AddLabelled(ctx, r.trainer.Labelled.Paths())
+	if d.trainer.Labelled != nil {
+		d.known.AddLabelled(ctx, d.trainer.Labelled.Paths())
 	}
 
 	var likeness struct{ Reference string }
-	if r.BaseCampaign.TiltBy == loop.LikenessGate {
-		_ = json.Unmarshal(r.BaseCampaign.GateSetups[loop.LikenessGate].Parameters, &likeness) // the server checks them
+	if d.BaseCampaign.TiltBy == loop.LikenessGate {
+		_ = json.Unmarshal(d.BaseCampaign.GateSetups[loop.LikenessGate].Parameters, &likeness) // the server checks them
 	}
 
-	dataset := cmp.Or(r.entry.Photographs, likeness.Reference)
+	dataset := cmp.Or(d.entry.Photographs, likeness.Reference)
 	folder := ""
-	if r.photographs.Folder != nil && r.photographs.Dataset == dataset { // importing may have changed the images
-		folder = r.Like
+	if d.photographs.Folder != nil && d.photographs.Dataset == dataset { // importing may have changed the images
+		folder = d.Like
 	}
 
-	if r.Terms.Objects.Alone { // the folder's other splits do not steer
-		r.known.AddSteering(ctx, r.objects.Files())
+	if d.Terms.Objects.Alone { // the folder's other splits do not steer
+		d.known.AddSteering(ctx, d.objects.Files())
 		dataset = ""
 		folder = ""
 	}
 
-	if err := r.known.Load(ctx, folder, dataset, r.sources.TrainingPaths()); err != nil {
-		r.Warnf("It is unknown whether the test examples are held out: %v.", err)
+	if err := d.known.Load(ctx, folder, dataset, d.sources.TrainingPaths()); err != nil {
+		d.Warnf("It is unknown whether the test examples are held out: %v.", err)
 	}
 }
 

@@ -17,26 +17,26 @@ import (
 	"hone/runner/userdata/realimages"
 )
 
-// chooseEntry finds or adds the run's entry in the history.
-func (r *run) chooseEntry(ctx context.Context) error {
+// chooseEntry finds or adds the run's entry in the history. photographs names the dataset of the key like.
+func (s *session) chooseEntry(ctx context.Context, photographs string, anyPhotographs bool) error {
 	defer activity.Begin("Comparing the project with earlier runs")()
 
-	if err := r.identifyCluster(ctx); err != nil {
+	if err := s.identifyCluster(ctx); err != nil {
 		return err
 	}
-	r.setupDone = false // another entry has other policies
+	s.setupDone = false // another entry has other policies
 
-	replaces, err := r.history.Choose(history.Request{
-		Sources:        r.sources,
-		Fresh:          r.fresh,
-		Resume:         r.resume,
-		Photographs:    r.photographs.Dataset,
-		AnyPhotographs: r.hosting, // hone make neither reads nor records the key like
-		IsTaken:        func(name string) (bool, error) { return r.campaigns.IsTaken(ctx, name) },
-		FindShared:     func() (string, api.ExperimentTerms, error) { return r.findShared(ctx) },
+	replaces, err := s.history.Choose(history.Request{
+		Sources:        s.sources,
+		Fresh:          s.options.Fresh,
+		Resume:         s.options.Resume,
+		Photographs:    photographs,
+		AnyPhotographs: anyPhotographs,
+		IsTaken:        func(name string) (bool, error) { return s.campaigns.IsTaken(ctx, name) },
+		FindShared:     func() (string, api.ExperimentTerms, error) { return s.findShared(ctx, photographs) },
 	})
 	if err == nil {
-		err = r.updateEntry(ctx)
+		err = s.updateEntry(ctx)
 	}
 	if err != nil {
 		return err
@@ -44,23 +44,23 @@ func (r *run) chooseEntry(ctx context.Context) error {
 
 	// Retire the previous run's work: an edited generator must not continue its campaigns.
 	if replaces {
-		if err := r.pausePrevious(ctx); err != nil {
+		if err := s.pausePrevious(ctx); err != nil {
 			return err
 		}
 		if err := os.RemoveAll(embedded.WorkerDir); err != nil { // it may hold undelivered samples of the other sources
 			return err
 		}
-		if err := r.setUp(ctx); err != nil { // also after an edit was undone: the setup's files must be this version's
+		if err := s.setUp(ctx); err != nil { // also after an edit was undone: the setup's files must be this version's
 			return err
 		}
 	}
-	return r.history.Save()
+	return s.history.Save()
 }
 
 // settleName confirms or replaces the name that chooseEntry gave. It takes over the previous entry's name if that run
 // failed before its first sample, and otherwise tells the user why the project has another name. It needs the
 // generator's version, so the worker must have started.
-func (r *run) settleName(ctx context.Context) error {
+func (r *experimentRun) settleName(ctx context.Context) error {
 	previous := &r.history.Previous
 	if previous.Name == "" {
 		return nil
@@ -105,17 +105,17 @@ func discardState() error {
 
 // recordFiles notes the state in which the run leaves the project's files, so that the next can tell the user's changes
 // from the run's own. Later calls do nothing.
-func (r *run) recordFiles() error {
+func (s *session) recordFiles() error {
 	var err error
-	isInHistory := r.entry.Name != "" && !r.checking
-	if isInHistory && r.entry.Data == nil && project.Exists(history.File) { // a failed first run discards the history
-		r.entry.SetData(r.sources.UsedDataDigests())
+	isInHistory := s.entry.Name != "" && s.isResumable
+	if isInHistory && s.entry.Data == nil && project.Exists(history.File) { // a failed first run discards the history
+		s.entry.SetData(s.sources.UsedDataDigests())
 
 		// Only a training accounts for a change of its data, so a run without one keeps the earlier inputs.
-		if r.trainer.HasUnread() && (r.entry.Unread == nil || r.trainer.Elapsed() > 0) {
-			r.entry.Unread = r.sources.TrainingInputs()
+		if s.trainer.HasUnread() && (s.entry.Unread == nil || s.trainer.Elapsed() > 0) {
+			s.entry.Unread = s.sources.TrainingInputs()
 		}
-		err = r.history.Save()
+		err = s.history.Save()
 	}
-	return errors.Join(err, r.sources.Close())
+	return errors.Join(err, s.sources.Close())
 }

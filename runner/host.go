@@ -16,41 +16,38 @@ import (
 // IsProject reports whether the working directory is meant as a project. Its documents may still be invalid.
 func IsProject() bool { return project.IsIn(".") }
 
-// serve opens a project, starts its server unless a shared one is named, and calls action. If from is set, it
-// also accepts the project's server from another command.
-func serve(ctx context.Context, options Options, from string, action func(context.Context, *run) error) error {
-	r := newRun(options)
-	r.hosting = true
-	r.listen = embedded.AnyFreePort
-	if err := r.connect(ctx, options.Client); err != nil {
-		return err
+// openHosted opens a project whose server and worker another command uses.
+func openHosted(ctx context.Context, options Options) (*session, error) {
+	options.Listen = embedded.AnyFreePort
+	s := newSession(options)
+	if err := s.connect(ctx); err != nil {
+		return nil, err
 	}
-	if err := r.open(options.Dir); err != nil {
-		return err
-	}
-	if from != "" {
-		if err := r.joinLastingServer(ctx, from); err != nil {
-			return err
-		}
-	}
+	return s, s.open()
+}
 
-	return r.supervise(ctx, func(ctx context.Context) error {
-		if r.client == nil {
-			stopServer, err := r.startServer(ctx)
+// serve starts the project's server unless the session has one, and calls action.
+func (s *session) serve(ctx context.Context, action func(context.Context) error) error {
+	return s.supervise(ctx, func(ctx context.Context) error {
+		if s.client == nil {
+			stopServer, err := s.startServer(ctx, "" /* dir */, s.options.Listen)
 			if err != nil {
 				return err
 			}
 			defer stopServer()
-			embedded.PublishAddress(r.serverURL)
+			embedded.PublishAddress(s.serverURL)
 			defer embedded.UnpublishAddress()
 		}
 
-		if err := r.useServer(ctx); err != nil {
+		if err := s.useServer(ctx); err != nil {
 			return err
 		}
-		return action(ctx, r)
+		return action(ctx)
 	})
 }
+
+// hostRun lends a project's server and generator to hone make.
+type hostRun struct{ *session }
 
 // Hosted is what hone make takes from a project or an experiment.
 type Hosted struct {
@@ -72,7 +69,13 @@ type Hosted struct {
 // Host runs another command's action with the server and the worker of a project. It creates no campaign, and
 // ignores the training job.
 func Host(ctx context.Context, options Options, action func(*Hosted) error) error {
-	return serve(ctx, options, "" /* from */, func(ctx context.Context, r *run) error {
+	s, err := openHosted(ctx, options)
+	if err != nil {
+		return err
+	}
+
+	r := &hostRun{s}
+	return r.serve(ctx, func(ctx context.Context) error {
 		r.Notef("Using the project in this folder. Web UI: %s", r.serverURL)
 		stopWorker, err := r.startHostedWorker(ctx)
 		for errors.Is(err, errOutdated) { // each attempt rules out an entry of the history
@@ -104,8 +107,9 @@ func Host(ctx context.Context, options Options, action func(*Hosted) error) erro
 }
 
 // startHostedWorker chooses an entry of the history, runs the setup, and starts the worker.
-func (r *run) startHostedWorker(ctx context.Context) (stop func(), err error) {
-	if err := r.chooseEntry(ctx); err != nil {
+func (r *hostRun) startHostedWorker(ctx context.Context) (stop func(), err error) {
+	// hone make neither reads nor records the key like.
+	if err := r.chooseEntry(ctx, "", true /* anyPhotographs */); err != nil {
 		return nil, err
 	}
 	if err := r.setUp(ctx); err != nil {
@@ -115,5 +119,5 @@ func (r *run) startHostedWorker(ctx context.Context) (stop func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	return r.startWorker(ctx)
+	return r.startWorker(ctx, workerOptions{isLent: true, openStore: r.openDigestStore, onEdit: r.outdateEntry})
 }

@@ -17,60 +17,60 @@ import (
 )
 
 // readLabels reads the examples of the key labels. It follows the setup, which may write them.
-func (r *run) readLabels(ctx context.Context) error {
+func (d *realData) readLabels(ctx context.Context) error {
 	defer activity.Begin("Reading the data of the key labels")()
 
-	key := r.Script.Labels
+	key := d.Script.Labels
 	if key == nil {
 		return nil
 	}
 	if !project.Exists(key.Folder) {
-		if err := r.runSetup(ctx); err != nil {
+		if err := d.runSetup(ctx); err != nil {
 			return err
 		}
 	}
 
-	set, err := labelled.Read(key.Folder, r.Reading(""))
+	set, err := labelled.Read(key.Folder, d.Reading(""))
 	if err == nil {
-		err = checks.RefuseTestImages(ctx, r.Project, r.sources.TrainingPaths(), set.Paths(), r.WarnNow)
+		err = checks.RefuseTestImages(ctx, d.Project, d.sources.TrainingPaths(), set.Paths(), d.WarnNow)
 	}
 	if err == nil {
-		err = r.tests.CheckRows(ctx, set)
+		err = d.tests.CheckRows(ctx, set)
 	}
 	if err != nil {
-		return r.KeyErrorf("labels: %w", err)
+		return d.KeyErrorf("labels: %w", err)
 	}
 
-	if err := erased.Refuse(ctx, r.client, "labels", set.Paths); err != nil {
+	if err := erased.Refuse(ctx, d.client, "labels", set.Paths); err != nil {
 		return err
 	}
 
-	r.trainer.Labelled = set
-	r.showSet("labels", set.Dir, set.Source)
-	r.warnOfEarlierRules(set.Source, "", func(options realdata.Options) (*realdata.Set, error) {
+	d.trainer.Labelled = set
+	d.showSet("labels", set.Dir, set.Source)
+	d.warnOfEarlierRules(set.Source, "", func(options realdata.Options) (*realdata.Set, error) {
 		present, err := labelled.Read(key.Folder, options)
 		return cmp.Or(present, set).Source, err
 	})
-	r.Notef("Hone repeats these %s, for %.0f %% of the training data.",
+	d.Notef("Hone repeats these %s, for %.0f %% of the training data.",
 		humanize.Count(len(set.Examples), "labelled example"), 100*key.Share)
 	if len(set.Examples)+len(set.Source.WithoutClass()) < key.Ask {
-		r.Notef("Hone asks only while that folder has no labels. To choose %d photographs, name another.", key.Ask)
+		d.Notef("Hone asks only while that folder has no labels. To choose %d photographs, name another.", key.Ask)
 	}
 	return nil
 }
 
 // awaitsLabels reports whether the project asks for labels, and has none yet.
-func (r *run) awaitsLabels() bool {
-	key := r.Script.Labels
+func (d *realData) awaitsLabels() bool {
+	key := d.Script.Labels
 	if key == nil || key.Ask == 0 {
 		return false
 	}
-	_, err := labelled.Read(key.Folder, r.Reading("")) // readLabels reports other errors
+	_, err := labelled.Read(key.Folder, d.Reading("")) // readLabels reports other errors
 	return !project.Exists(key.Folder) || errors.Is(err, labelled.ErrNoLabels)
 }
 
 // askForLabels waits until people have labelled the photographs that Hone chooses, unless the project has labels.
-func (r *run) askForLabels(ctx context.Context) error {
+func (r *experimentRun) askForLabels(ctx context.Context) error {
 	if !r.awaitsLabels() {
 		return nil
 	}
@@ -95,7 +95,7 @@ func (r *run) askForLabels(ctx context.Context) error {
 }
 
 // recordAnswers gives the label request the answers that people have put into the folder.
-func (r *run) recordAnswers(ctx context.Context) {
+func (r *experimentRun) recordAnswers(ctx context.Context) {
 	if r.trainer.Labelled == nil || r.Script.Labels.Ask == 0 {
 		return
 	}

@@ -15,26 +15,26 @@ import (
 // This file implements the keys like and camera, which steer Hone's arm as hone make --like --camera would.
 
 // findPhotographs resolves the key like, if the project has it. If that fails, the setup may yet create the images.
-func (r *run) findPhotographs(ctx context.Context) (err error) {
-	if r.Like == "" {
+func (d *realData) findPhotographs(ctx context.Context) (err error) {
+	if d.Like == "" {
 		return nil
 	}
 
-	r.photographs, err = photos.Find(ctx, r.likeSession(), "like", r.Like, r.BaseCampaign.Space)
-	if err != nil && r.Setup != "" && !r.setupRan {
-		if err := r.runSetup(ctx); err != nil {
+	d.photographs, err = photos.Find(ctx, d.likeSession(), "like", d.Like, d.BaseCampaign.Space)
+	if err != nil && d.Setup != "" && !d.setupRan {
+		if err := d.runSetup(ctx); err != nil {
 			return err
 		}
-		return r.findPhotographs(ctx)
+		return d.findPhotographs(ctx)
 	}
 	if err != nil {
-		return r.KeyErrorf("%w", err)
+		return d.KeyErrorf("%w", err)
 	}
 	return nil
 }
 
 // reuseCamera gives the run the camera of an earlier one, if fitting it again would give the same.
-func (r *run) reuseCamera() {
+func (r *experimentRun) reuseCamera() {
 	if !r.needsCameraFit() {
 		return
 	}
@@ -49,13 +49,13 @@ func (r *run) reuseCamera() {
 }
 
 // needsCameraFit reports whether the run has yet to fit its camera.
-func (r *run) needsCameraFit() bool { return r.Camera.Enabled && r.entry.Camera.Space == "" }
+func (r *experimentRun) needsCameraFit() bool { return r.Camera.Enabled && r.entry.Camera.Space == "" }
 
 // prepareLike imports the photographs and fits the camera, unless an earlier run has. All seeds share the camera.
 //
 // The arms must be of one space to be compared, so the camera's factors go into a version of the project's space, which
 // only Hone's arm names. The project's own document then becomes the latest version again.
-func (r *run) prepareLike(ctx context.Context) error {
+func (r *experimentRun) prepareLike(ctx context.Context) error {
 	if !r.campaigns.HasBegun { // erased photographs must not return
 		if err := r.objects.Import(ctx, r.likeSession(), r.BaseCampaign.Space); err != nil {
 			return err
@@ -119,11 +119,11 @@ func (r *run) prepareLike(ctx context.Context) error {
 	return r.history.Save()
 }
 
-func (r *run) likeSession() photos.Session {
+func (s *session) likeSession() photos.Session {
 	return photos.Session{
-		Terminal: r.terminal,
-		Client:   r.client,
-		Classes:  evidence.ClassNames(&r.Space, r.ClassFactor()),
-		Masks:    r.Masks.MaskPatterns,
+		Terminal: s.options.Terminal,
+		Client:   s.client,
+		Classes:  evidence.ClassNames(&s.Space, s.ClassFactor()),
+		Masks:    s.Masks.MaskPatterns,
 	}
 }

@@ -11,13 +11,18 @@ import (
 	"hone/dataio/export"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/runner/generation/codesend"
 	"hone/runner/generation/embedded"
 	"hone/runner/generation/request"
 	"hone/runner/project"
 	"hone/runner/project/history"
+	"hone/runner/training/checks"
 )
 
 // This file prepares hone make --from. It changes neither the experiment, the space nor the project's history.
+
+// productionRun repeats an experiment's generator at another size.
+type productionRun struct{ realData }
 
 // Produce calls action with the best arm of an experiment, or with a campaign. In that experiment's project, it adds the
 // real examples and, if it can, a worker. Outside a project, options must have a client.
@@ -30,7 +35,16 @@ func Produce(ctx context.Context, options Options, from string, action func(*Hos
 		return action(hosted)
 	}
 
-	return serve(ctx, options, from, func(ctx context.Context, r *run) error {
+	s, err := openHosted(ctx, options)
+	if err != nil {
+		return err
+	}
+	r := &productionRun{realData{session: s, tests: checks.NewTests(s.Project, s.WarnOnce)}}
+	if err := r.joinLastingServer(ctx, from); err != nil {
+		return err
+	}
+
+	return r.serve(ctx, func(ctx context.Context) error {
 		hosted, err := hostOrigin(ctx, r.client, from)
 		if err != nil {
 			return err
@@ -46,7 +60,7 @@ func Produce(ctx context.Context, options Options, from string, action func(*Hos
 
 // joinLastingServer uses the project's own server if another command keeps it up. --server may name that one too,
 // unless the experiment has used it as a shared server.
-func (r *run) joinLastingServer(ctx context.Context, from string) error {
+func (r *productionRun) joinLastingServer(ctx context.Context, from string) error {
 	serverURL, isKept := embedded.LastingServer()
 	named := strings.Replace(r.remoteURL, "://localhost:", "://127.0.0.1:", 1)
 	if serverURL == "" || (named != "" && named != serverURL) {
@@ -93,7 +107,7 @@ func (h *Hosted) readNumbering(ctx context.Context, client *api.Client, experime
 }
 
 // addProject adds what only the project has: its real examples, its validation data, and a worker.
-func (r *run) addProject(ctx context.Context, hosted *Hosted) (stopWorker func(), err error) {
+func (r *productionRun) addProject(ctx context.Context, hosted *Hosted) (stopWorker func(), err error) {
 	experiment := &hosted.Origin.Experiment
 	if err := r.identifyCluster(ctx); err != nil {
 		return nil, err
@@ -138,7 +152,7 @@ func (r *run) addProject(ctx context.Context, hosted *Hosted) (stopWorker func()
 }
 
 // startOnlyWorker starts the worker of the project's own server.
-func (r *run) startOnlyWorker(ctx context.Context, hosted *Hosted) (stop func(), err error) {
+func (r *productionRun) startOnlyWorker(ctx context.Context, hosted *Hosted) (stop func(), err error) {
 	stop, changed, err := r.startUnchangedWorker(ctx, hosted.Campaign)
 	if changed != "" {
 		return nil, loop.Conflict("--from", "%s has changed since %s was generated, so the samples would be others. "+
@@ -150,7 +164,7 @@ func (r *run) startOnlyWorker(ctx context.Context, hosted *Hosted) (stop func(),
 
 // startFurtherWorker adds a worker to those of a shared server, if the caller may run one. It also provides the
 // generator's files, if no worker has needed them so far.
-func (r *run) startFurtherWorker(ctx context.Context, hosted *Hosted) (stop func(), err error) {
+func (r *productionRun) startFurtherWorker(ctx context.Context, hosted *Hosted) (stop func(), err error) {
 	caller, err := r.client.Whoami(ctx)
 	if err != nil || r.Generator == "" {
 		return func() {}, err
@@ -173,7 +187,9 @@ func (r *run) startFurtherWorker(ctx context.Context, hosted *Hosted) (stop func
 }
 
 // startUnchangedWorker starts the worker, or names a change to the generator since it made a campaign's samples.
-func (r *run) startUnchangedWorker(ctx context.Context, c *loop.Campaign) (stop func(), changed string, err error) {
+func (r *productionRun) startUnchangedWorker(
+	ctx context.Context, c *loop.Campaign,
+) (stop func(), changed string, err error) {
 	declared, _ := r.DeclaredInputs() // a missing one is a change
 	changed, err = r.sources.FirstGeneratorEdit(r.entry.Files, r.entry.Data)
 	changed = cmp.Or(changed, project.FirstChanged(r.entry.Declared, declared))
@@ -188,8 +204,15 @@ func (r *run) startUnchangedWorker(ctx context.Context, c *loop.Campaign) (stop 
 		}
 	}
 
-	r.producing = true
-	stop, err = r.startWorker(ctx)
+	options := workerOptions{
+		isLent:    true,
+		openStore: r.checkExperimentStore,
+		onEdit:    func(context.Context, *codesend.Session, string) error { return errOutdated }, // the history stays
+	}
+	if r.isGuest {
+		options.spoolDir = embedded.GuestDir
+	}
+	stop, err = r.startWorker(ctx, options)
 	if errors.Is(err, errOutdated) {
 		return func() {}, "the generator's output", nil
 	}

@@ -19,142 +19,158 @@ import (
 	"hone/loop/arms"
 	"hone/runner/project"
 	"hone/runner/training/checks"
+	"hone/runner/userdata/baseline"
 	"hone/runner/userdata/erased"
+	"hone/runner/userdata/photos"
 	"hone/runner/userdata/realimages"
 )
 
 // This file shows what the project's real data were read as, before anything is generated.
 
+// realData is a session with the user's own data: those that steer, that are trained on, and that measure the result.
+type realData struct {
+	*session
+
+	descriptions []string         // a line for each set
+	realImages   []realimages.Set // those of the keys validation and ground_truth, for the page
+	photographs  photos.Images    // those of the key like
+	objects      photos.Objects   // those of the key like or labels
+	before       *baseline.Data   // nil without that key
+	tests        *checks.Tests
+	known        *checks.Checker
+}
+
 // readRealSets reads the data of the keys validation, ground_truth, like, labels and before. It follows the setup, which
 // may write them. Unusable evaluation data stop only a new experiment, because an earlier release may have
 // begun one with them.
-func (r *run) readRealSets(ctx context.Context) error {
-	_, isBegun, err := r.campaigns.Find(ctx, r.CampaignsOf(arms.SeedName(r.entry.Name, 0))[0])
+func (d *realData) readRealSets(ctx context.Context) error {
+	_, isBegun, err := d.campaigns.Find(ctx, d.CampaignsOf(arms.SeedName(d.entry.Name, 0))[0])
 	if err != nil {
 		return err
 	}
 
-	err = r.showEvaluationSets()
+	err = d.showEvaluationSets()
 	if err != nil && !isBegun {
-		return r.KeyErrorf("%w", err)
+		return d.KeyErrorf("%w", err)
 	}
 	if err != nil {
-		r.WarnNow(fmt.Sprintf("The verdict may be wrong: %v.", err))
+		d.WarnNow(fmt.Sprintf("The verdict may be wrong: %v.", err))
 	}
-	if err := r.refuseErasedTests(ctx); err != nil {
+	if err := d.refuseErasedTests(ctx); err != nil {
 		return err
 	}
-	if err := r.readLabels(ctx); err != nil {
+	if err := d.readLabels(ctx); err != nil {
 		return err
 	}
-	if err := r.chooseObjects(ctx); err != nil {
+	if err := d.chooseObjects(ctx); err != nil {
 		return err
 	}
-	if images := r.photographs.Folder; images != nil && !isBegun { // their import would notice only after the first samples
-		if err := erased.Refuse(ctx, r.client, "like", images.Files); err != nil {
+	// The import of the photographs would notice an erased one only after the first samples.
+	if images := d.photographs.Folder; images != nil && !isBegun {
+		if err := erased.Refuse(ctx, d.client, "like", images.Files); err != nil {
 			return err
 		}
 	}
-	return r.openBefore(ctx)
+	return d.openBefore(ctx)
 }
 
 // refuseErasedTests returns an error if the evaluation data have an erased example.
-func (r *run) refuseErasedTests(ctx context.Context) error {
-	for _, name := range lists.SortedKeys(lists.Set(r.Script.EvaluationData())) {
+func (d *realData) refuseErasedTests(ctx context.Context) error {
+	for _, name := range lists.SortedKeys(lists.Set(d.Script.EvaluationData())) {
 		key := "ground_truth"
-		if name == r.Script.Validation {
+		if name == d.Script.Validation {
 			key = "validation"
 		}
-		list := func() []string { return checks.EvaluationFiles(r.Project, filepath.Clean(name)) }
-		if err := erased.Refuse(ctx, r.client, key, list); err != nil {
+		list := func() []string { return checks.EvaluationFiles(d.Project, filepath.Clean(name)) }
+		if err := erased.Refuse(ctx, d.client, key, list); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (r *run) showEvaluationSets() error {
+func (d *realData) showEvaluationSets() error {
 	defer activity.Begin("Reading the evaluation data")()
 
-	r.realImages = nil
-	r.trainer.TestMasks = map[string][]string{}
-	if name := r.Script.Validation; project.Exists(name) {
-		if err := r.showValidation(name); err != nil {
+	d.realImages = nil
+	d.trainer.TestMasks = map[string][]string{}
+	if name := d.Script.Validation; project.Exists(name) {
+		if err := d.showValidation(name); err != nil {
 			return fmt.Errorf("validation: %s: %w", name, err)
 		}
 	}
 
-	for _, evalSet := range lists.SortedKeys(r.Script.GroundTruth) {
-		name := r.Script.GroundTruth[evalSet]
+	for _, evalSet := range lists.SortedKeys(d.Script.GroundTruth) {
+		name := d.Script.GroundTruth[evalSet]
 		if !project.Exists(name) { // the training may write it
 			continue
 		}
 		read := func(options realdata.Options) (*realdata.Set, error) { return groundtruth.Read(name, options) }
-		set, err := read(r.Reading(evalSet))
+		set, err := read(d.Reading(evalSet))
 		if err != nil {
 			return fmt.Errorf("ground_truth: %s: %w", name, err)
 		}
-		r.showSet("ground_truth of "+evalSet, name, set)
-		r.checkTestMasks(name, set)
-		r.noteTestFiles(set)
-		r.realImages = append(r.realImages, realimages.OfEvaluation("ground truth of "+evalSet, set))
-		r.warnOfEarlierRules(set, evalSet, read)
+		d.showSet("ground_truth of "+evalSet, name, set)
+		d.checkTestMasks(name, set)
+		d.noteTestFiles(set)
+		d.realImages = append(d.realImages, realimages.OfEvaluation("ground truth of "+evalSet, set))
+		d.warnOfEarlierRules(set, evalSet, read)
 	}
 	return nil
 }
 
-func (r *run) showValidation(name string) error {
+func (d *realData) showValidation(name string) error {
 	read := func(options realdata.Options) (*realdata.Set, error) { return export.ReadValidation(name, options) }
-	set, err := read(r.Reading(""))
+	set, err := read(d.Reading(""))
 	if err != nil {
 		return err
 	}
 
 	// A command that names the data may read them in any format. Otherwise the trainer finds them through data.yaml.
 	namesData := regexp.MustCompile(`\{data\}["']?/val\b|[=/\s"']` + regexp.QuoteMeta(filepath.Clean(name)) + `/`)
-	if err := export.CheckValidation(set, r.Script.Format, namesData.MatchString(r.Train)); err != nil {
+	if err := export.CheckValidation(set, d.Script.Format, namesData.MatchString(d.Train)); err != nil {
 		return err
 	}
-	if r.Script.Format == "files" {
+	if d.Script.Format == "files" {
 		if err := set.ReadMasks(); err != nil { // the trainer may pair them by itself
-			r.Notef("Hone cannot check the masks of %s: %v.", name, err)
+			d.Notef("Hone cannot check the masks of %s: %v.", name, err)
 		}
 	}
-	r.showSet("validation", name, set)
-	r.checkTestMasks(name, set)
-	r.noteTestFiles(set)
-	r.realImages = append(r.realImages, realimages.OfEvaluation("validation", set))
-	r.warnOfEarlierRules(set, "", read)
-	if r.Script.Format == "coco" && set.Split != "" && set.Examples != nil {
-		r.Notef("The trainer finds this split's labels in {data}/%s.", export.COCOFileOf(name, set))
+	d.showSet("validation", name, set)
+	d.checkTestMasks(name, set)
+	d.noteTestFiles(set)
+	d.realImages = append(d.realImages, realimages.OfEvaluation("validation", set))
+	d.warnOfEarlierRules(set, "", read)
+	if d.Script.Format == "coco" && set.Split != "" && set.Examples != nil {
+		d.Notef("The trainer finds this split's labels in {data}/%s.", export.COCOFileOf(name, set))
 	}
-	if r.Script.Format == "imagefolder" && set.Examples != nil && set.Format != realdata.FormatClassFolders {
-		r.Notef("{data}/val_converted has these images in a folder for each class.")
+	if d.Script.Format == "imagefolder" && set.Examples != nil && set.Format != realdata.FormatClassFolders {
+		d.Notef("{data}/val_converted has these images in a folder for each class.")
 	}
 	return nil
 }
 
 // checkTestMasks warns of masks that a trainer could not use, and keeps the paths of all for a comparison of their values.
-func (r *run) checkTestMasks(name string, set *realdata.Set) {
+func (d *realData) checkTestMasks(name string, set *realdata.Set) {
 	if set.Format != realdata.FormatMasks {
 		return
 	}
-	r.trainer.TestMasks[name] = lists.Map(set.Examples, func(e realdata.Example) string { return set.Path(e.Masks[0]) })
+	d.trainer.TestMasks[name] = lists.Map(set.Examples, func(e realdata.Example) string { return set.Path(e.Masks[0]) })
 	if problems := set.CheckMasks(); len(problems) > 0 {
-		r.WarnNow(humanize.Printable(fmt.Sprintf("%s of %s cannot be used: %v.",
+		d.WarnNow(humanize.Printable(fmt.Sprintf("%s of %s cannot be used: %v.",
 			humanize.Count(len(problems), "mask"), name, problems[0])))
 	}
 }
 
 // noteTestFiles keeps a set's files from a fleet. A table or a data.yaml may name images outside the key's path.
-func (r *run) noteTestFiles(set *realdata.Set) {
+func (d *realData) noteTestFiles(set *realdata.Set) {
 	images := lists.Map(set.Examples, func(example realdata.Example) string { return example.Image })
 	files := lists.Filter(slices.Concat(images, set.LabelFiles), func(file string) bool { return file != "" })
-	r.sources.TestFiles = append(r.sources.TestFiles, lists.Map(files, set.Path)...)
+	d.sources.TestFiles = append(d.sources.TestFiles, lists.Map(files, set.Path)...)
 }
 
 // saveRealImages records the labelled real images that the experiment's page shows.
-func (r *run) saveRealImages() error {
+func (r *experimentRun) saveRealImages() error {
 	sets := slices.Clone(r.realImages)
 	if labels := r.trainer.Labelled; labels != nil {
 		set := realimages.OfLabels(labels)
@@ -168,45 +184,47 @@ func (r *run) saveRealImages() error {
 }
 
 // showSet prints a set's size and classes, and what was left out.
-func (r *run) showSet(key, name string, set *realdata.Set) {
-	if len(set.Examples) == 0 && r.Script.Format == "jsonl" {
+func (d *realData) showSet(key, name string, set *realdata.Set) {
+	if len(set.Examples) == 0 && d.Script.Format == "jsonl" {
 		if rows, _ := recordfile.Read(name); len(rows) > 0 { // the trainer may know other formats
-			r.noteRealSet("%s: read %s as a table of %s, with the columns %s.", key, r.Path(name),
+			d.noteRealSet("%s: read %s as a table of %s, with the columns %s.", key, d.Path(name),
 				humanize.Count(len(rows), "row"), humanize.Printable(humanize.List(lists.SortedKeys(rows[0]))))
 			return
 		}
 	}
 	if len(set.Examples) == 0 {
-		r.noteRealSet("%s: %s has %s%s, whose labels only the trainer reads.",
-			key, r.Path(name), humanize.Count(set.Size(), "file"), humanize.Optional(" in the split %s", set.Split))
+		d.noteRealSet("%s: %s has %s%s, whose labels only the trainer reads.",
+			key, d.Path(name), humanize.Count(set.Size(), "file"), humanize.Optional(" in the split %s", set.Split))
 		if suspicion, _ := set.SuspectMasks(); suspicion != "" {
-			r.Notef("%s", suspicion)
+			d.Notef("%s", suspicion)
 		}
 		return
 	}
 
-	r.noteRealSet("%s: read %s as %s.", key, r.Path(name), set.Summary())
-	if r.Script.Format == "jsonl" && records.IsTable(name) { // the files beside it are unrelated
+	d.noteRealSet("%s: read %s as %s.", key, d.Path(name), set.Summary())
+	if d.Script.Format == "jsonl" && records.IsTable(name) { // the files beside it are unrelated
 		return
 	}
 	notes, warnings := set.Remarks()
 	for _, note := range notes {
-		r.Notef("%s", note)
+		d.Notef("%s", note)
 	}
 	for _, warning := range warnings {
-		r.WarnNow(warning)
+		d.WarnNow(warning)
 	}
 }
 
 // noteRealSet prints a set's line, and keeps it for the result of --check.
-func (r *run) noteRealSet(format string, args ...any) {
-	r.realSets = append(r.realSets, fmt.Sprintf(format, args...))
-	r.Notef(format, args...)
+func (d *realData) noteRealSet(format string, args ...any) {
+	d.descriptions = append(d.descriptions, fmt.Sprintf(format, args...))
+	d.Notef(format, args...)
 }
 
 // warnOfEarlierRules warns if the experiment keeps a reading of a set that a new one would not have.
-func (r *run) warnOfEarlierRules(set *realdata.Set, evalSet string, read func(realdata.Options) (*realdata.Set, error)) {
-	options := r.Reading(evalSet)
+func (d *realData) warnOfEarlierRules(
+	set *realdata.Set, evalSet string, read func(realdata.Options) (*realdata.Set, error),
+) {
+	options := d.Reading(evalSet)
 	if options.Behaviours == (behaviours.Data{}) {
 		return
 	}
@@ -224,6 +242,6 @@ func (r *run) warnOfEarlierRules(set *realdata.Set, evalSet string, read func(re
 	default:
 		difference = "read it as " + present.Summary()
 	}
-	r.WarnNow(fmt.Sprintf("An earlier release began this experiment, which keeps its reading of %s. A new one would %s. "+
-		"For a valid verdict, run again with --fresh.", set.Dir, difference))
+	d.WarnNow(fmt.Sprintf("An earlier release began this experiment, which keeps its reading of %s. "+
+		"A new one would %s. For a valid verdict, run again with --fresh.", set.Dir, difference))
 }

@@ -55,7 +55,7 @@ type Result struct {
 }
 
 // complete runs the campaigns of every seed to their end, and gathers the report.
-func (r *run) complete(ctx context.Context, name string) (*Result, *report.Numbers, error) {
+func (r *experimentRun) complete(ctx context.Context, name string) (*Result, *report.Numbers, error) {
 	finish := r.compare
 	if r.Train == "" {
 		finish = r.generate // there are no models to compare
@@ -121,22 +121,22 @@ func (r *run) complete(ctx context.Context, name string) (*Result, *report.Numbe
 }
 
 // warnOfSamples warns of labels that the camera may have made false and, unless an export has, of defective samples.
-func (r *run) warnOfSamples(ctx context.Context, dataset api.Dataset, wasExported bool) {
+func (s *session) warnOfSamples(ctx context.Context, dataset api.Dataset, wasExported bool) {
 	warn := func(warnings []string, err error) {
 		if err != nil {
-			r.Warnf("The samples were not checked: %v.", err)
+			s.Warnf("The samples were not checked: %v.", err)
 		}
-		r.Keep(warnings...)
+		s.Keep(warnings...)
 	}
 
-	warn(photos.CameraWarnings(ctx, r.client, dataset, r.BaseCampaign.QuotaBy))
+	warn(photos.CameraWarnings(ctx, s.client, dataset, s.BaseCampaign.QuotaBy))
 	if !wasExported {
-		warn(export.SpotCheck(ctx, r.client, dataset))
+		warn(export.SpotCheck(ctx, s.client, dataset))
 	}
 }
 
 // generate waits for the campaign of a project without a training job.
-func (r *run) generate(ctx context.Context, name string) (*Result, error) {
+func (r *experimentRun) generate(ctx context.Context, name string) (*Result, error) {
 	c, err := r.client.Campaign(ctx, name)
 	if err != nil {
 		return nil, err
@@ -146,13 +146,13 @@ func (r *run) generate(ctx context.Context, name string) (*Result, error) {
 }
 
 // compare trains all arms of every seed, and fetches the verdicts.
-func (r *run) compare(ctx context.Context, name string) (*Result, error) {
-	trainings := newSchedule(r)
+func (r *experimentRun) compare(ctx context.Context, name string) (*Result, error) {
+	trainings := newSchedule(&r.realData, r.seeds, r.record)
 	if err := trainings.trainAll(ctx); err != nil {
 		return nil, err
 	}
 
-	byArm, err := r.record.verdicts(ctx, r.allSeeds)
+	byArm, err := r.record.verdicts(ctx, r.options.AllSeeds)
 	if err != nil {
 		return nil, noVerdictError(r.Project, err)
 	}
@@ -196,7 +196,7 @@ func (r *run) compare(ctx context.Context, name string) (*Result, error) {
 }
 
 // isFinished reports whether earlier runs have trained all arms of a seed.
-func (r *run) isFinished(ctx context.Context, seed int) bool {
+func (r *experimentRun) isFinished(ctx context.Context, seed int) bool {
 	for _, campaign := range r.CampaignsOf(arms.SeedName(r.entry.Name, seed)) {
 		if len(r.entry.Invocations[campaign]) == 0 { // no run has trained it
 			return false
@@ -210,7 +210,7 @@ func (r *run) isFinished(ctx context.Context, seed int) bool {
 
 // recordEdits notes in the history whether the campaigns may stem from several versions of the project's files. It
 // warns of what this run or an earlier one has noted.
-func (r *run) recordEdits() error {
+func (r *experimentRun) recordEdits() error {
 	r.entry.SuspectConfigFile = cmp.Or(r.entry.SuspectConfigFile, r.sources.AppearedDuringJobs())
 	if r.entry.SuspectConfigFile != "" {
 		r.Warnf("%s appeared during the run. If the job reads it but did not write it, the arms are not comparable: "+
@@ -234,7 +234,7 @@ func (r *run) recordEdits() error {
 }
 
 // warnOfUnequalStarts warns if the arms' first rounds, which no evidence has steered, have different distributions.
-func (r *run) warnOfUnequalStarts(ctx context.Context, pair verdicts.Pair) error {
+func (r *experimentRun) warnOfUnequalStarts(ctx context.Context, pair verdicts.Pair) error {
 	// The shares of all levels in the base distribution: first the control's, then those of Hone's arm.
 	var shares [2][]float64
 	for side, campaign := range []string{pair.Control, pair.Campaign} {

@@ -4,214 +4,72 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"log/slog"
-	"os"
-	"path/filepath"
 	"sync/atomic"
 	"time"
 
-	"hone/api"
-	"hone/examples/shapes"
-	"hone/internal/activity"
-	"hone/internal/rescue"
 	"hone/loop/arms"
 	"hone/runner/console"
-	"hone/runner/generation/campaigns"
 	"hone/runner/generation/embedded"
 	"hone/runner/generation/reuse"
 	"hone/runner/project"
 	"hone/runner/project/history"
 	"hone/runner/training/checks"
-	"hone/runner/training/trainer"
-	"hone/runner/userdata/baseline"
-	"hone/runner/userdata/photos"
-	"hone/runner/userdata/realimages"
 )
 
 // errComplete ends a run that --keep has kept open after its result.
 var errComplete = errors.New("the run is complete")
 
-// run is one execution of `hone run`. The embedded project supplies the commands (Generator, Train), and the
-// campaign file from which the run derives its campaigns.
-type run struct {
-	*project.Project
-	*console.Console
+// experimentRun is one execution of hone run, which begins or continues an experiment.
+type experimentRun struct {
+	realData
 
-	// Options.
-	remoteURL     string // the URL of --server without a password; empty for the embedded server
-	listen        string
-	serverURL     string // for the worker and child processes; may have a password; startServer sets it too
-	seeds         int
-	allSeeds      bool // set without --seeds: every finished seed counts
-	jobs          int  // the most training jobs at a time
-	slots         int  // the generator's processes; 0 if the user has not chosen
-	resume, fresh bool
-	keep          bool
-	external      bool // set if the user runs the training jobs
-	hosting       bool // set if another command uses the services: see Host
-	producing     bool // set, with hosting, by Produce
-	isGuest       bool // set, with producing, if a finished command keeps the server up, and the project locked
-	checking      bool // set by --check
-	passEnv       []string
-
-	terminal Terminal
-	binary   string // the result of binaryPath
-	began    time.Time
-	hasLock  atomic.Bool
-	logger   *slog.Logger
-	fail     context.CancelCauseFunc // stops the run, with the cause as its error
-	// stopReporting ends the lines of progress, so that none follows the result.
-	stopReporting func()
-	// untilInterrupt ends only with Ctrl-C, and not with a failure.
-	untilInterrupt context.Context //nolint:containedctx // the schedule needs it beside the run's own context
-
-	// sources watches the project's files, and tells the user's edits from what the training job writes.
-	sources *project.Sources
-	history *history.History
-	entry   *history.Entry // the history's current one, which has the name of the campaigns
-
-	// useServer sets these parts.
-	client    *api.Client
-	campaigns *campaigns.Set
-	follower  campaigns.Follower
-	reuse     *reuse.Cache
-	trainer   *trainer.Runner
-	tests     *checks.Tests
-	preview   *console.Preview
-
-	// These record whether this run has run the setup command, and submitted the documents.
-	setupRan, setupDone bool
-	// lacksWorkers is set at the end if no worker of a fleet can continue the campaigns.
-	lacksWorkers bool
-
-	realSets       []string          // the lines that describe the real data
-	realImages     []realimages.Set  // those of the keys validation and ground_truth, for the page
-	photographs    photos.Images     // those of the key like
-	objects        photos.Objects    // those of the key like or labels
-	record         *experimentRecord // nil without a training job
-	before         *baseline.Data    // nil without that key
-	known          *checks.Checker
-	armsByCampaign atomic.Pointer[map[string]string]
-
+	began time.Time
+	// seeds exceeds the option if AllSeeds adds finished ones.
+	seeds   int
+	preview *console.Preview
+	record  *experimentRecord // nil without a training job
 	// hasWarmDifference is set if a failed audit of warm calls has ended the experiment.
 	hasWarmDifference atomic.Bool
 }
 
-// isEmbedded reports whether the run uses the project's own server.
-func (r *run) isEmbedded() bool { return r.remoteURL == "" }
-
-func (r *run) hasLocalGenerator() bool {
-	return r.Generator != "" || r.BaseCampaign.Generator == shapes.GeneratorName
+func newExperimentRun(options Options) *experimentRun {
+	return &experimentRun{realData: realData{session: newSession(options)}, began: time.Now(), seeds: options.Seeds}
 }
 
-// withProjectLocked prepares the environment and the log, runs body, and turns the way in which it ended into an
-// error.
-func (r *run) withProjectLocked(parent context.Context, body func(context.Context) error) error {
-	// Without a command of its own, a project needs a shared server's workers or the built-in generator.
-	if !r.hasLocalGenerator() && r.serverURL == "" {
-		return fmt.Errorf("there is no generator: write %s, or give its command as generator in hone.yaml",
-			r.Path("generator.py"))
-	}
-
-	if !r.editsAwaitSetup() {
-		if err := r.checkGenerator(); err != nil {
-			return err
-		}
-	}
-
-	lock, stateDir, err := r.lock()
-	if err != nil {
+// run opens the project, and takes it to its result.
+func (r *experimentRun) run(ctx context.Context, show func(*Result) error) error {
+	if err := r.connect(ctx); err != nil {
 		return err
 	}
-	defer lock.Close()
-
-	if err := embedded.PrepareEnvironment(r.binary); err != nil {
+	if err := r.openForTraining(); err != nil {
 		return err
 	}
-	if !r.isGuest { // the other command's worker is still running
-		if err := r.rescueFiles(embedded.WorkerDir); err != nil {
-			return err
-		}
-		if err := r.removeCheck(); err != nil {
-			return err
-		}
-	}
+	r.tests = checks.NewTests(r.Project, r.WarnOnce)
+	r.preview = r.newPreview()
 
-	log, err := os.Create(filepath.Join(stateDir, "log"))
-	if err != nil {
-		return err
-	}
-	defer log.Close()
-
-	ctx, fail := context.WithCancelCause(parent)
-	defer fail(nil)
-	r.fail = fail
-	r.logger = slog.New(slog.NewTextHandler(fullDiskLog{log, fail}, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	r.untilInterrupt = parent
-
-	if err := r.openSources(); err != nil {
-		return err
-	}
-	err = body(r.withKnownStart(ctx))
-	if closeErr := errors.Join(r.discardWarmSamples(), r.recordFiles()); err == nil {
-		err = closeErr
-	}
-
-	// With --keep, Ctrl-C is the normal end of a complete run.
-	interrupted := parent.Err() != nil
-	switch {
-	case err == nil, interrupted && errors.Is(err, errComplete):
-		return nil
-	case interrupted && r.checking:
-		return parent.Err()
-	case interrupted:
-		r.Notef(interruptedNote)
-		return parent.Err()
-	}
-
-	// If a service called r.fail, its error is the cause, and err only reports the cancellation.
-	return r.WithRemedy(explainFullDisk(cmp.Or(context.Cause(ctx), err)))
+	return r.supervise(ctx, func(ctx context.Context) error {
+		err := r.runExperiment(ctx, show)
+		discardErr := r.discardWarmSamples()
+		return cmp.Or(err, discardErr)
+	})
 }
 
-// lock excludes other commands, and returns the folder that the run then has to itself.
-func (r *run) lock() (_ *os.File, dir string, _ error) {
-	if r.isGuest {
-		lock, err := embedded.LockAsGuest()
-		return lock, embedded.GuestDir, err
+// workerOptions returns the options of a worker whose samples are kept for reuse.
+func (r *experimentRun) workerOptions() workerOptions {
+	return workerOptions{
+		preview:          r.preview,
+		suggestsSlots:    true,
+		openStore:        r.openStore,
+		onEdit:           r.continueAfterEdit,
+		onWarmDifference: r.endWarmExperiment,
 	}
-	lock, err := embedded.Lock(r.Project)
-	r.hasLock.Store(err == nil)
-	return lock, project.StateDir, err
-}
-
-// rescueFiles keeps the user's files that a command has left in a folder that may be deleted (C42).
-func (r *run) rescueFiles(dir string) error {
-	defer activity.Begin("Cleaning up after the last run")()
-
-	messages, err := rescue.Sweep(dir)
-	for _, message := range messages {
-		r.WarnNow(message)
-	}
-	return err
-}
-
-// openSources records the present state of the project's files.
-func (r *run) openSources() error {
-	sources, err := r.OpenSources()
-	if err != nil {
-		return err
-	}
-	sources.Parallel = r.jobs
-	r.sources = sources
-	return nil
 }
 
 // runExperiment starts the services, completes the campaigns, and shows the result.
-func (r *run) runExperiment(ctx context.Context, show func(*Result) error) (failure error) {
+func (r *experimentRun) runExperiment(ctx context.Context, show func(*Result) error) (failure error) {
 	if r.isEmbedded() {
 		isFirstRun := !project.Exists(embedded.ServerDir) && !project.Exists(history.File)
-		stop, err := r.startServer(ctx)
+		stop, err := r.startServer(ctx, "" /* dir */, r.options.Listen)
 		if err != nil {
 			return err
 		}
@@ -232,6 +90,7 @@ func (r *run) runExperiment(ctx context.Context, show func(*Result) error) (fail
 	if err := r.useServer(ctx); err != nil {
 		return err
 	}
+	r.trainer.CheckData = r.checkAndRecordData
 	defer func() {
 		if failure != nil && !errors.Is(failure, errComplete) {
 			r.withdrawDemand(ctx)
@@ -242,9 +101,8 @@ func (r *run) runExperiment(ctx context.Context, show func(*Result) error) (fail
 	}
 
 	var earlierCost Cost
-	requestedSeeds := r.seeds
 	begin := func() (stopWorker func(), err error) {
-		r.seeds = requestedSeeds
+		r.seeds = r.options.Seeds
 		if err := r.prepare(ctx); err != nil {
 			return nil, err
 		}
@@ -256,7 +114,7 @@ func (r *run) runExperiment(ctx context.Context, show func(*Result) error) (fail
 		if err != nil {
 			return nil, err
 		}
-		return r.startWorker(ctx)
+		return r.startWorker(ctx, r.workerOptions())
 	}
 	stop, err := begin()
 	for errors.Is(err, errOutdated) { // each attempt rules out an entry of the history
@@ -279,7 +137,7 @@ func (r *run) runExperiment(ctx context.Context, show func(*Result) error) (fail
 	}
 	r.Notef("Web UI: %s", page)
 
-	stopWatching := r.watchFirstSamples(ctx, r.CampaignsOf(r.entry.Name)[0])
+	stopWatching := r.watchFirstSamples(ctx, r.preview, r.CampaignsOf(r.entry.Name)[0])
 	result, figures, err := r.complete(ctx, r.entry.Name)
 	stopWatching()
 	if err == nil {
@@ -292,7 +150,7 @@ func (r *run) runExperiment(ctx context.Context, show func(*Result) error) (fail
 		r.stopReporting()
 		err = show(result)
 	}
-	if err != nil || !r.keep {
+	if err != nil || !r.options.Keep {
 		return err
 	}
 
@@ -310,18 +168,18 @@ func (r *run) runExperiment(ctx context.Context, show func(*Result) error) (fail
 
 // prepare chooses the run's entry in the history, with a provisional name, and its number of seeds. It runs the
 // project's setup if a campaign is to be created, because the generator may need it.
-func (r *run) prepare(ctx context.Context) error {
+func (r *experimentRun) prepare(ctx context.Context) error {
 	if err := r.findPhotographs(ctx); err != nil {
 		return err
 	}
 	foundAfterSetup := r.setupRan
-	if err := r.chooseEntry(ctx); err != nil {
+	if err := r.chooseEntry(ctx, r.photographs.Dataset, false /* anyPhotographs */); err != nil {
 		return err
 	}
 
 	// Without --seeds, the verdict includes every seed that an earlier run has finished. Seeds are numbered from 0, so
 	// r.seeds is the first that is not included yet.
-	for r.allSeeds && r.isFinished(ctx, r.seeds) {
+	for r.options.AllSeeds && r.isFinished(ctx, r.seeds) {
 		r.seeds++
 	}
 
@@ -362,7 +220,7 @@ func (r *run) prepare(ctx context.Context) error {
 
 // createFirstSeed makes the run's name final, says what the run needs, and creates the first campaigns. The worker
 // must have started, because the documents name its generator's version.
-func (r *run) createFirstSeed(ctx context.Context) error {
+func (r *experimentRun) createFirstSeed(ctx context.Context) error {
 	if err := r.chooseReuseLabel(ctx); err != nil {
 		return err
 	}
@@ -383,7 +241,7 @@ func (r *run) createFirstSeed(ctx context.Context) error {
 	}
 	if err == nil && r.Train != "" {
 		r.warnOfDocuments()
-		r.readKnownExamples(ctx)
+		r.readKnownExamples(ctx, r.seeds)
 	}
 	if err == nil {
 		err = r.prepareLike(ctx)

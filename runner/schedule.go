@@ -61,28 +61,28 @@ type schedule struct {
 	firstModelChecked bool                 // see warnOfFirstModel
 }
 
-// newSchedule returns the schedule of a run whose experiment is recorded.
-func newSchedule(r *run) *schedule {
+// newSchedule returns the schedule of a run. record is nil for a check.
+func newSchedule(d *realData, seeds int, record *experimentRecord) *schedule {
 	return &schedule{
-		Project:           r.Project,
-		Console:           r.Console,
-		seeds:             r.seeds,
-		jobs:              r.jobs,
-		resume:            r.resume,
-		serverURL:         cmp.Or(r.remoteURL, r.serverURL),
+		Project:           d.Project,
+		Console:           d.Console,
+		seeds:             seeds,
+		jobs:              d.options.Jobs,
+		resume:            d.options.Resume,
+		serverURL:         cmp.Or(d.remoteURL, d.serverURL),
 		invocation:        rand.Text(),
-		client:            r.client,
-		follower:          r.follower,
-		trainer:           r.trainer,
-		record:            r.record,
-		known:             r.known,
-		before:            r.before,
-		fail:              r.fail,
-		untilInterrupt:    r.untilInterrupt,
-		history:           r.history,
-		sources:           r.sources,
+		client:            d.client,
+		follower:          d.follower,
+		trainer:           d.trainer,
+		record:            record,
+		known:             d.known,
+		before:            d.before,
+		fail:              d.fail,
+		untilInterrupt:    d.untilInterrupt,
+		history:           d.history,
+		sources:           d.sources,
 		finishedArms:      map[int]int{},
-		firstModelChecked: cannotSteer(r.Project), // warnOfDocuments has said so
+		firstModelChecked: cannotSteer(d.Project), // warnOfDocuments has said so
 	}
 }
 

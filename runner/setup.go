@@ -1,7 +1,6 @@
 package runner
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -11,82 +10,74 @@ import (
 	"hone/runner/generation/embedded"
 	"hone/runner/generation/reuse"
 	"hone/runner/project"
-	"hone/runner/training/checks"
 	"hone/runner/training/trainer"
 	"hone/server"
 )
 
-// startServer starts the embedded server, and points the run's client at it.
-func (r *run) startServer(ctx context.Context) (stop func(), err error) {
+// startServer starts the embedded server, and points the run's client at it. dir is "" for the project's own data.
+func (s *session) startServer(ctx context.Context, dir, listen string) (stop func(), err error) {
 	defer activity.Begin("Starting the server")()
 
 	options := server.Options{
-		Listen:  r.listen,
-		Logger:  r.logger,
-		Gates:   project.Assignments(r.Gates),
-		PassEnv: r.passEnv,
-	}
-	if r.checking {
-		options.Dir = checkServerDir
-		options.Listen = cmp.Or(r.listen, embedded.AnyFreePort)
+		Dir:     dir,
+		Listen:  listen,
+		Logger:  s.logger,
+		Gates:   project.Assignments(s.Gates),
+		PassEnv: s.options.PassEnv,
 	}
 
-	started, err := embedded.StartServer(ctx, options, r.fail)
-	r.serverURL = started.URL
-	r.client = started.Client
+	started, err := embedded.StartServer(ctx, options, s.fail)
+	s.serverURL = started.URL
+	s.client = started.Client
 	return started.Stop, err
 }
 
 // useServer points the run's parts, its child processes and the command's own clients at the run's server.
-func (r *run) useServer(ctx context.Context) error {
-	r.reuse = reuse.NewCache(r.Project, r.client, r.Notef)
-	r.tests = checks.NewTests(r.Project, r.WarnOnce)
-	if !r.hosting {
-		r.preview = r.newPreview()
-	}
-	r.trainer = &trainer.Runner{
-		Project:    r.Project,
-		Client:     r.client,
-		Stderr:     r.Console,
-		PassEnv:    r.passEnv,
-		External:   r.external,
-		Parallel:   r.jobs > 1,
-		IsLoopback: r.isEmbedded() && r.listen == "",
-		Warn:       r.WarnNow,
-		CheckData:  r.checkTrainingData,
+func (s *session) useServer(ctx context.Context) error {
+	s.reuse = reuse.NewCache(s.Project, s.client, s.Notef)
+	s.trainer = &trainer.Runner{
+		Project:    s.Project,
+		Client:     s.client,
+		Stderr:     s.Console,
+		PassEnv:    s.options.PassEnv,
+		External:   s.options.ExternalTraining,
+		Parallel:   s.options.Jobs > 1,
+		IsLoopback: s.isEmbedded() && s.options.Listen == "",
+		Warn:       s.WarnNow,
 	}
 
-	r.campaigns = &campaigns.Set{
-		Design:  campaigns.Design{Project: r.Project, Entry: r.entry, IsShared: !r.isEmbedded(), Slots: r.slots},
-		Client:  r.client,
-		Trainer: r.trainer,
-		Out:     r.Console,
+	design := campaigns.Design{Project: s.Project, Entry: s.entry, IsShared: !s.isEmbedded(), Slots: s.options.Slots}
+	s.campaigns = &campaigns.Set{
+		Design:  design,
+		Client:  s.client,
+		Trainer: s.trainer,
+		Out:     s.Console,
 	}
-	r.follower = campaigns.Follower{Set: r.campaigns, Console: r.Console}
+	s.follower = campaigns.Follower{Set: s.campaigns, Console: s.Console}
 
-	return errors.Join(os.Setenv("HONE_SERVER", r.serverURL), r.terminal.UseServer(ctx, r.serverURL))
+	return errors.Join(os.Setenv("HONE_SERVER", s.serverURL), s.options.Terminal.UseServer(ctx, s.serverURL))
 }
 
 // runSetup runs the project's setup command, once in a run.
-func (r *run) runSetup(ctx context.Context) error {
-	if r.Setup == "" || r.setupRan {
+func (s *session) runSetup(ctx context.Context) error {
+	if s.Setup == "" || s.setupRan {
 		return nil
 	}
-	r.setupRan = true
+	s.setupRan = true
 	defer activity.Begin("Running the setup")()
-	defer r.sources.AfterSetup() // so that the files it wrote count as outputs, not as the user's edits
-	return r.trainer.RunSetup(ctx)
+	defer s.sources.AfterSetup() // so that the files it wrote count as outputs, not as the user's edits
+	return s.trainer.RunSetup(ctx)
 }
 
 // setUp runs the project's setup, and submits its space and policy. It does so once in a run.
-func (r *run) setUp(ctx context.Context) error {
-	if r.setupDone {
+func (s *session) setUp(ctx context.Context) error {
+	if s.setupDone {
 		return nil
 	}
 
-	r.setupDone = true
-	if err := r.runSetup(ctx); err != nil {
+	s.setupDone = true
+	if err := s.runSetup(ctx); err != nil {
 		return err
 	}
-	return r.campaigns.Submit(ctx)
+	return s.campaigns.Submit(ctx)
 }

@@ -11,7 +11,7 @@ import (
 // This file decides which earlier experiments supply a run's samples on a fleet: see campaigns/reuse.go.
 
 // chooseReuseLabel sets the experiment's label, if the generator's name identifies its files.
-func (r *run) chooseReuseLabel(ctx context.Context) error {
+func (r *experimentRun) chooseReuseLabel(ctx context.Context) error {
 	if !code.IsIdentity(r.campaigns.PinnedGenerator) || r.plansByCost() {
 		return nil
 	}
@@ -24,7 +24,7 @@ func (r *run) chooseReuseLabel(ctx context.Context) error {
 	}
 
 	own := reuse.CheckNames(r.entry.Suffix)[0]
-	if r.fresh || r.reuse.HasFoundChange() {
+	if r.options.Fresh || r.reuse.HasFoundChange() {
 		r.entry.Reuse = own
 		if err := r.history.Save(); err != nil { // the run may be resumed without --fresh
 			return err
@@ -52,7 +52,7 @@ func (r *run) chooseReuseLabel(ctx context.Context) error {
 }
 
 // isStillValid compares the run's check with an earlier one, and says whether the samples of that one are reused.
-func (r *run) isStillValid(ctx context.Context, earlier string) (bool, error) {
+func (r *experimentRun) isStillValid(ctx context.Context, earlier string) (bool, error) {
 	own := reuse.CheckNames(r.entry.Suffix)
 	same, different := r.campaigns.CompareChecks(ctx, earlier, own[0])
 	if same+different == 0 {
@@ -84,10 +84,10 @@ func (r *run) isStillValid(ctx context.Context, earlier string) (bool, error) {
 
 // plansByCost reports whether the campaigns plan by the time or the cost of their samples. They would plan differently
 // with reused ones, which are free.
-func (r *run) plansByCost() bool { return r.BaseCampaign.ByMoney || r.Policy.Value.Time }
+func (r *experimentRun) plansByCost() bool { return r.BaseCampaign.ByMoney || r.Policy.Value.Time }
 
 // sampleSource identifies the samples that the run shares with others, and reports whether it takes earlier ones.
-func (r *run) sampleSource() (id string, isReused bool) {
+func (r *experimentRun) sampleSource() (id string, isReused bool) {
 	if label := r.entry.Reuse; label != "" {
 		return label, label != reuse.CheckNames(r.entry.Suffix)[0]
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // warnOfShortfalls records a warning for each campaign that has ended with fewer samples than it requested.
-func (r *run) warnOfShortfalls(ctx context.Context) error {
+func (r *experimentRun) warnOfShortfalls(ctx context.Context) error {
 	for _, name := range r.campaigns.Names(r.seeds) {
 		c, err := r.client.Campaign(ctx, name)
 		if err != nil {
@@ -35,7 +35,7 @@ func (r *run) warnOfShortfalls(ctx context.Context) error {
 
 // warnOfDeclinedLevels names, for each factor, the levels that have lost the largest share of their samples because the
 // generator declined them.
-func (r *run) warnOfDeclinedLevels(ctx context.Context, c *api.Campaign) error {
+func (r *experimentRun) warnOfDeclinedLevels(ctx context.Context, c *api.Campaign) error {
 	status, err := r.client.Status(ctx)
 	if err != nil {
 		return err

@@ -14,19 +14,17 @@ import (
 
 // checkTrainingData has all checks of the folder {data}. It runs before each training of every arm, once the folder has
 // the samples up to a round, and the real examples.
-func (r *run) checkTrainingData(ctx context.Context, campaign string, round int, folder *export.Folder) error {
+func (d *realData) checkTrainingData(ctx context.Context, campaign string, round int, folder *export.Folder) error {
 	defer activity.Begin("Checking the training data")()
 
-	if err := r.sources.CheckFilesOfCalls(); err != nil {
+	if err := d.sources.CheckFilesOfCalls(); err != nil {
 		return err
 	}
-	if err := r.tests.CheckData(ctx, campaign, folder.Examples()); err != nil {
+	if err := d.tests.CheckData(ctx, campaign, folder.Examples()); err != nil {
 		return fmt.Errorf("labels: %w", err)
 	}
 
-	r.record.noteClasses(campaign, folder.Numbering())
-
-	sizes, err := r.blockSizes(ctx, campaign, round)
+	sizes, err := d.blockSizes(ctx, campaign, round)
 	if err != nil {
 		return err
 	}
@@ -35,20 +33,31 @@ func (r *run) checkTrainingData(ctx context.Context, campaign string, round int,
 		ClassFactor: folder.ClassFactor,
 		Examples:    folder.Examples(),
 		BlockSizes:  sizes,
-		GetsLines:   r.GetsLines(),
+		GetsLines:   d.GetsLines(),
 	})
 	for _, problem := range lists.SortedKeys(warnings) {
-		r.WarnOnce(problem, warnings[problem])
+		d.WarnOnce(problem, warnings[problem])
 	}
 	return nil
 }
 
+// checkAndRecordData is like checkTrainingData, and also records the classes of the data.
+func (r *experimentRun) checkAndRecordData(
+	ctx context.Context, campaign string, round int, folder *export.Folder,
+) error {
+	if err := r.checkTrainingData(ctx, campaign, round, folder); err != nil {
+		return err
+	}
+	r.record.noteClasses(campaign, folder.Numbering())
+	return nil
+}
+
 // blockSizes returns the size of the blocks in each of a campaign's first rounds.
-func (r *run) blockSizes(ctx context.Context, campaign string, rounds int) (map[int]int, error) {
-	base := &r.BaseCampaign
+func (s *session) blockSizes(ctx context.Context, campaign string, rounds int) (map[int]int, error) {
+	base := &s.BaseCampaign
 	sizes := map[int]int{}
 	for number := 1; number <= rounds && base.Block != 0; number++ {
-		round, err := r.client.Round(ctx, campaign, number, 0)
+		round, err := s.client.Round(ctx, campaign, number, 0)
 		if err != nil || round.Decision == nil {
 			return sizes, err
 		}
@@ -59,7 +68,7 @@ func (r *run) blockSizes(ctx context.Context, campaign string, rounds int) (map[
 				budget.Train += component.Quota
 			}
 		}
-		sizes[number] = space.BlockSize(&r.Space, &budget)
+		sizes[number] = space.BlockSize(&s.Space, &budget)
 	}
 	return sizes, nil
 }

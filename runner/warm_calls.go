@@ -24,30 +24,36 @@ import (
 const coldCallsFile = project.StateDir + "/cold-calls"
 
 // withKnownStart returns a context in which calls start cold if an earlier run has found that they must.
-func (r *run) withKnownStart(ctx context.Context) context.Context {
+func (s *session) withKnownStart(ctx context.Context) context.Context {
 	reason, err := os.ReadFile(coldCallsFile)
 	if err != nil {
 		return ctx
 	}
-	r.Notef("The generator's calls start cold, because %s. To try warm calls again, delete %s.",
-		humanize.Printable(string(reason)), r.Path(coldCallsFile))
+	s.Notef("The generator's calls start cold, because %s. To try warm calls again, delete %s.",
+		humanize.Printable(string(reason)), s.Path(coldCallsFile))
 	return child.WithColdStart(ctx)
 }
 
-// onWarmDifference ends an experiment, whose models and rounds may depend on the warm samples. For other commands, it
-// suffices that the worker replaces those.
-func (r *run) onWarmDifference(difference *warm.DifferenceError) {
-	if err := os.WriteFile(coldCallsFile, []byte(difference.Reason), 0o644); err != nil {
-		r.fail(fmt.Errorf("%s: %w", difference.Reason, err))
-	}
-	if !r.hosting && !r.checking {
-		r.hasWarmDifference.Store(true)
-		r.fail(difference)
+// warmDifferenceHandler returns what a worker calls after a failed audit. It makes later calls start cold.
+func (s *session) warmDifferenceHandler(options workerOptions) func(*warm.DifferenceError) {
+	return func(difference *warm.DifferenceError) {
+		if err := os.WriteFile(coldCallsFile, []byte(difference.Reason), 0o644); err != nil {
+			s.fail(fmt.Errorf("%s: %w", difference.Reason, err))
+		}
+		if options.onWarmDifference != nil {
+			options.onWarmDifference(difference)
+		}
 	}
 }
 
+// endWarmExperiment ends an experiment, whose models and rounds may depend on the warm samples.
+func (r *experimentRun) endWarmExperiment(difference *warm.DifferenceError) {
+	r.hasWarmDifference.Store(true)
+	r.fail(difference)
+}
+
 // discardWarmSamples keeps later runs from continuing or reusing what such an experiment has generated.
-func (r *run) discardWarmSamples() error {
+func (r *experimentRun) discardWarmSamples() error {
 	if !r.hasWarmDifference.Load() || !project.Exists(history.File) {
 		return nil
 	}
@@ -57,7 +63,7 @@ func (r *run) discardWarmSamples() error {
 }
 
 // checkFleetAudits returns an error if another worker has withdrawn warm samples after they were published.
-func (r *run) checkFleetAudits(ctx context.Context) error {
+func (r *experimentRun) checkFleetAudits(ctx context.Context) error {
 	if r.isEmbedded() {
 		return nil
 	}

@@ -13,13 +13,13 @@ import (
 // This file warns, as early as possible, of a project whose arms cannot differ.
 
 // warnOfDocuments warns, before any training, of a project whose arms cannot differ.
-func (r *run) warnOfDocuments() {
-	if cannotSteer(r.Project) {
-		r.Notef("Warning: nothing can steer Hone's arm, because steering begins with the second round, "+
+func (s *session) warnOfDocuments() {
+	if cannotSteer(s.Project) {
+		s.Notef("Warning: nothing can steer Hone's arm, because steering begins with the second round, "+
 			"and the campaign has one: raise its key rounds. %s", project.LikeRemedy)
 	}
-	if r.Script.Format != "" && !strings.Contains(r.Train, "{data}") {
-		r.WarnNow("The training command lacks the placeholder {data}, so it does not read the samples.")
+	if s.Script.Format != "" && !strings.Contains(s.Train, "{data}") {
+		s.WarnNow("The training command lacks the placeholder {data}, so it does not read the samples.")
 	}
 }
 

@@ -10,19 +10,39 @@ import (
 	"hone/internal/humanize"
 	"hone/loop/arms"
 	"hone/program/placeholder"
+	"hone/program/warm"
+	"hone/runner/console"
 	"hone/runner/generation/codesend"
 	"hone/runner/generation/embedded"
 	"hone/verdicts"
 )
 
+// workerOptions are what differs between the workers of the operations.
+type workerOptions struct {
+	// spoolDir is "" for the project's own.
+	spoolDir string
+	// preview, if set, prints the first samples.
+	preview *console.Preview
+	// isLent is set if another command creates the campaigns, and reports their failures.
+	isLent        bool
+	suggestsSlots bool
+
+	// openStore, if set, chooses the stored samples once the generator has started.
+	openStore func(context.Context, *embedded.Generator) error
+	// onEdit is called on a shared server if a file of the generator has changed since the campaigns began.
+	onEdit func(ctx context.Context, fleet *codesend.Session, edited string) error
+	// onWarmDifference, if set, is called after a failed audit. The worker replaces the warm samples in any case.
+	onWarmDifference func(*warm.DifferenceError)
+}
+
 // startWorker provides the project's generator: to a shared server's fleet, and in a worker of the run's own.
-func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
-	session, leaveFleet, err := r.joinFleet(ctx)
-	if err != nil || session.IsFleetOnly {
+func (s *session) startWorker(ctx context.Context, options workerOptions) (stop func(), err error) {
+	fleet, leaveFleet, err := s.joinFleet(ctx, options)
+	if err != nil || fleet.IsFleetOnly {
 		return leaveFleet, err
 	}
 
-	stopOwn, err := r.startOwnWorker(ctx, session)
+	stopOwn, err := s.startOwnWorker(ctx, fleet, options)
 	if err != nil {
 		leaveFleet()
 		return nil, err
@@ -34,31 +54,28 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 }
 
 // startOwnWorker starts a worker with the project's generator, if the run needs one.
-func (r *run) startOwnWorker(ctx context.Context, session *codesend.Session) (stop func(), err error) {
+func (s *session) startOwnWorker(
+	ctx context.Context, fleet *codesend.Session, options workerOptions,
+) (stop func(), err error) {
 	w := &embedded.Worker{
-		Project:           r.Project,
-		Client:            r.client,
-		ServerURL:         r.serverURL,
-		IsShared:          !r.isEmbedded(),
-		Slots:             r.slots,
-		PassEnv:           r.passEnv,
-		Logger:            r.logger,
-		Warn:              r.WarnNow,
-		Fail:              r.fail,
-		OnWarmDifference:  r.onWarmDifference,
-		ToleratesFailures: r.hosting,
-		Preview:           r.preview,
-		Cache:             r.reuse,
-		ArmOf:             func(campaign string) string { return (*r.armsByCampaign.Load())[campaign] },
+		Project:           s.Project,
+		Client:            s.client,
+		ServerURL:         s.serverURL,
+		IsShared:          !s.isEmbedded(),
+		Slots:             s.options.Slots,
+		PassEnv:           s.options.PassEnv,
+		Logger:            s.logger,
+		Warn:              s.WarnNow,
+		Fail:              s.fail,
+		OnWarmDifference:  s.warmDifferenceHandler(options),
+		ToleratesFailures: options.isLent,
+		SpoolDir:          options.spoolDir,
+		Preview:           options.preview,
+		Cache:             s.reuse,
+		ArmOf:             func(campaign string) string { return (*s.armsByCampaign.Load())[campaign] },
 	}
-	if session.Identity != "" {
-		w.Files = session.Watch()
-	}
-	if r.checking {
-		w.SpoolDir = checkSpoolDir
-	}
-	if r.isGuest {
-		w.SpoolDir = embedded.GuestDir
+	if fleet.Identity != "" {
+		w.Files = fleet.Watch()
 	}
 
 	needed, err := w.IsNeeded(ctx)
@@ -68,23 +85,23 @@ func (r *run) startOwnWorker(ctx context.Context, session *codesend.Session) (st
 
 	var generator *embedded.Generator
 	stopGenerator := func() {}
-	if r.Generator != "" {
-		generator, err = r.openGenerator(ctx, w, session.Identity)
+	if s.Generator != "" {
+		generator, err = s.openGenerator(ctx, w, fleet.Identity, options)
 		if err != nil {
 			return nil, err
 		}
 		stopGenerator = generator.Stop
 	}
 
-	r.noteArms()
-	r.follower.Pace = &w.Pace
+	s.noteArms()
+	s.follower.Pace = &w.Pace
 	stopWorker, err := w.Start(ctx, generator)
 	if err != nil {
 		stopGenerator()
 		return nil, err
 	}
-	if r.slots == 0 && !r.hosting && !r.checking {
-		go w.SuggestSlots(ctx, r.Console)
+	if s.options.Slots == 0 && options.suggestsSlots {
+		go w.SuggestSlots(ctx, s.Console)
 	}
 
 	return func() {
@@ -94,35 +111,42 @@ func (r *run) startOwnWorker(ctx context.Context, session *codesend.Session) (st
 }
 
 // openGenerator starts the project's generator program, pins the campaigns to it, and chooses its stored samples.
-func (r *run) openGenerator(ctx context.Context, w *embedded.Worker, identity string) (*embedded.Generator, error) {
+func (s *session) openGenerator(
+	ctx context.Context, w *embedded.Worker, identity string, options workerOptions,
+) (*embedded.Generator, error) {
 	defer activity.Begin("Starting the generator")()
 
-	if r.editsAwaitSetup() {
-		if err := r.checkGenerator(); err != nil {
+	if s.editsAwaitSetup() {
+		if err := s.checkGenerator(); err != nil {
 			return nil, err
 		}
 	}
 
 	// Without an identity, a suffix keeps this version of the project apart from other generators of that name.
-	name := r.BaseCampaign.Generator
-	isUnpinnedOnSharedServer := !r.isEmbedded() && r.BaseCampaign.GeneratorVersion == ""
-	if r.hosting || isUnpinnedOnSharedServer {
-		name = fmt.Sprintf("%.55s.%s", name, r.entry.Suffix) // truncated, because a name has at most 63 bytes
+	name := s.BaseCampaign.Generator
+	isUnpinnedOnSharedServer := !s.isEmbedded() && s.BaseCampaign.GeneratorVersion == ""
+	if options.isLent || isUnpinnedOnSharedServer {
+		name = fmt.Sprintf("%.55s.%s", name, s.entry.Suffix) // truncated, because a name has at most 63 bytes
 	}
 	generator, err := w.OpenGenerator(ctx, cmp.Or(identity, name))
 	if err != nil {
 		return nil, err
 	}
 
-	r.sources.HasUnrecordedCalls = !r.RecordsCalls()
+	s.sources.HasUnrecordedCalls = !s.RecordsCalls()
 
 	// Pin the version, so that a worker with an earlier one makes no samples.
 	version := generator.Describe().Version
-	r.campaigns.ProgramVersion = version
+	s.campaigns.ProgramVersion = version
 	if identity == "" {
-		r.campaigns.PinnedGenerator = name + humanize.Optional("@%s", cmp.Or(r.BaseCampaign.GeneratorVersion, version))
+		s.campaigns.PinnedGenerator = name + humanize.Optional("@%s", cmp.Or(s.BaseCampaign.GeneratorVersion, version))
 	}
-	if err := r.openStore(ctx, generator); err != nil {
+	if options.openStore == nil {
+		return generator, nil
+	}
+
+	defer activity.Begin("Checking the stored samples")()
+	if err := options.openStore(ctx, generator); err != nil {
 		generator.Stop()
 		return nil, err
 	}
@@ -130,40 +154,40 @@ func (r *run) openGenerator(ctx context.Context, w *embedded.Worker, identity st
 }
 
 // noteArms lets the worker tell the arms of the experiment's campaigns, including those of seeds that this run omits.
-func (r *run) noteArms() {
+func (s *session) noteArms() {
 	byCampaign := map[string]string{}
 	for seed := range verdicts.MaxSeeds {
-		for _, arm := range r.ArmNames() {
-			byCampaign[arms.Campaign(r.entry.Name, arm, seed)] = arm
+		for _, arm := range s.ArmNames() {
+			byCampaign[arms.Campaign(s.entry.Name, arm, seed)] = arm
 		}
 	}
-	r.armsByCampaign.Store(&byCampaign)
+	s.armsByCampaign.Store(&byCampaign)
 }
 
 // editsAwaitSetup reports whether the generator's command can be checked only after the setup, which may fetch the
 // files that it edits.
-func (r *run) editsAwaitSetup() bool { return r.Edit != nil && r.Setup != "" }
+func (s *session) editsAwaitSetup() bool { return s.Edit != nil && s.Setup != "" }
 
 // checkGenerator checks a generator command's placeholders before anything runs.
-func (r *run) checkGenerator() error {
+func (s *session) checkGenerator() error {
 	dir, _ := filepath.Abs(embedded.WorkerDir) // the working directory is the project's
-	command, err := placeholder.ParseGenerator(r.GeneratorCommand())
+	command, err := placeholder.ParseGenerator(s.GeneratorCommand())
 	if err != nil {
 		return err
 	}
-	warning, err := command.CheckSpace(&r.Space, dir)
+	warning, err := command.CheckSpace(&s.Space, dir)
 	if err != nil {
-		return r.KeyErrorf("generator: %w", err)
+		return s.KeyErrorf("generator: %w", err)
 	}
-	r.PrintWarning(warning)
+	s.PrintWarning(warning)
 
-	if (command.Loops(&r.Space) || command.Edits != nil) && !command.Passes("seed") && r.Inputs == nil {
-		r.Notef("The generator gets no {seed}, so its samples may differ in each run. " +
+	if (command.Loops(&s.Space) || command.Edits != nil) && !command.Passes("seed") && s.Inputs == nil {
+		s.Notef("The generator gets no {seed}, so its samples may differ in each run. " +
 			`To reuse them after an edit all the same, add "inputs: []" to hone.yaml.`)
 	}
 
-	if placeholder.HidesFailures(r.Generator) || placeholder.HidesFailures(r.Train) {
-		r.WarnNow(`A pipe inside quotes hides a crash of the command before it. Move the pipe outside the quotes, ` +
+	if placeholder.HidesFailures(s.Generator) || placeholder.HidesFailures(s.Train) {
+		s.WarnNow(`A pipe inside quotes hides a crash of the command before it. Move the pipe outside the quotes, ` +
 			`or use bash -o pipefail -c.`)
 	}
 	return nil

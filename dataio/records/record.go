@@ -83,6 +83,6 @@ func Extension(path string) string {
 }
 
 // IsTable reports whether a file has the extension of a format that package recordfile reads.
-func IsTable(path string) bool {
-	return slices.Contains([]string{".jsonl", ".ndjson", ".json", ".csv", ".tsv", ".parquet", ".arrow"}, Extension(path))
-}
+func IsTable(path string) bool { return slices.Contains(tableExtensions, Extension(path)) }
+
+var tableExtensions = []string{".jsonl", ".ndjson", ".json", ".csv", ".tsv", ".parquet", ".arrow"}

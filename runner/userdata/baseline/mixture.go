@@ -88,7 +88,8 @@ func (d *Data) readRows(ctx context.Context, dataset string) (rows []row, _ erro
 		previous = scenario
 
 		// The quotas of a numeric factor are those of its bins.
-		next.class = cmp.Or(sample.Levels[d.ClassFactor()], trainingdata.ClassOfScenario(&sample.Described, d.ClassFactor()))
+		factor := d.ClassFactor()
+		next.class = cmp.Or(sample.Levels[factor], trainingdata.ClassOfScenario(&sample.Described, factor))
 		if !sample.Erased {
 			rows = append(rows, next)
 		}
