@@ -37,7 +37,7 @@ type recordedGenerator struct {
 	Samples map[string]any `json:"samples"`
 }
 
-// upgradeSteps has the steps of docs/compatibility.md, by release.
+// upgradeSteps has the steps of docs/upgrading.md, by release.
 var upgradeSteps = map[string]struct{ initFlags, makeFlags, removedFiles []string }{
 	"8161f741": {
 		initFlags:    []string{"--example", "python"},
