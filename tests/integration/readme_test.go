@@ -106,7 +106,7 @@ func (r *reader) types(path, line string) string {
 		r.serves(line, words)
 		r.answers[key] = echoed{path, "in a terminal of its own"}
 		return ""
-	case strings.HasPrefix(line, "hone work"):
+	case strings.HasPrefix(line+" ", "hone work "):
 		launch(r.t, r.t.TempDir(), "work", r.command("exec "+line), nil)
 		r.answers[key] = echoed{path, "in a terminal of its own"}
 		return ""
@@ -290,14 +290,14 @@ func TestOperations(t *testing.T) {
 // the letter, since an option more could hide that they fail.
 func TestReadmeCommandsAreRun(t *testing.T) {
 	first := readPage(t, "README.md").blocks[0].commands()
-	if len(first) != 2 || !strings.HasSuffix(first[0], "hone run examples/handwriting --seeds 7") {
-		t.Errorf("README.md must open with two commands, of which the first ends with a verdict: %q", first)
+	if len(first) != 2 || !strings.HasSuffix(first[0], "hone demo --nightly") {
+		t.Errorf("README.md must open with two commands, of which the first runs the nightly loop: %q", first)
 	}
 
 	for command, run := range map[string]struct{ by, as string }{
-		"pip install . -r examples/handwriting/requirements.txt": {".ci/install", `(?m)^"\$\{pip\[@\]\}" wheel .* \.$`},
-		"hone run examples/handwriting":                          {".ci/install", `(?m)^\tverdict wheel 7 better hone$`},
-		"go test -trimpath -tags duckdb_arrow ./...":             {".ci/run", `(?m)^\treport go test -trimpath -tags duckdb_arrow \./\.\.\.$`},
+		"pip install . ":                             {".ci/install", `(?m)^"\$\{pip\[@\]\}" wheel .* \.$`},
+		"hone demo --nightly":                        {".ci/install", `(?m)^\tdemo --nightly$`},
+		"go test -trimpath -tags duckdb_arrow ./...": {".ci/run", `(?m)^\treport go test -trimpath -tags duckdb_arrow \./\.\.\.$`},
 	} {
 		if !slices.ContainsFunc(first, func(line string) bool { return strings.Contains(line, command) }) {
 			t.Errorf("README.md does not have %q", command)
