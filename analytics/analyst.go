@@ -554,6 +554,8 @@ func (v *View) follow(ctx context.Context, f *follower, sequence uint64) (uint64
 		}
 	}
 
+	// An earlier caller may have given up before the deleted rows were dropped.
+	f.dropDeletedRows(ctx)
 	return f.store.sequence, nil
 }
 

@@ -35,7 +35,8 @@ func (s *store) apply(ctx context.Context, parts Parts, scope *Scope, changes []
 	spaces := maps.Clone(s.spaces)
 	sequence := s.sequence
 	completeAt := s.completeAt
-	if err := s.setVacuum(ctx, changes); err != nil {
+	voidedVectors := s.voidedVectors
+	if err := s.setVacuum(ctx, rowsIn(changes) >= rowGroup); err != nil {
 		return fmt.Errorf("apply: %w", err)
 	}
 
@@ -60,9 +61,11 @@ func (s *store) apply(ctx context.Context, parts Parts, scope *Scope, changes []
 		if err := b.flush(ctx); err != nil {
 			return err
 		}
+		voidedVectors += b.voidedVectors
+
 		// Purged is the catalogue's last purge when the changes were read, and not a property of the first change.
-		return b.exec(ctx, `UPDATE _view SET sequence = ?, whole = ?, purged = ?, tainted = ?`,
-			sequence, completeAt, changes[0].Purged, s.tainted.Load())
+		return b.exec(ctx, `UPDATE _view SET sequence = ?, whole = ?, purged = ?, tainted = ?, voided = ?`,
+			sequence, completeAt, changes[0].Purged, s.tainted.Load(), voidedVectors)
 	})
 	if err != nil {
 		return fmt.Errorf("apply: %w", err)
@@ -71,6 +74,7 @@ func (s *store) apply(ctx context.Context, parts Parts, scope *Scope, changes []
 	s.sequence = sequence
 	s.completeAt = completeAt
 	s.purged = changes[0].Purged
+	s.voidedVectors = voidedVectors
 
 	// Readers use the map of layouts without a lock of its own. follower.apply excludes them, by follower.mu, only
 	// while a space changes, so the map must not be replaced at any other time.
@@ -95,6 +99,8 @@ type batch struct {
 	// voids are not applied yet either, and voidRows counts their rows.
 	voids    []*loop.Void
 	voidRows int
+	// voidedVectors counts the vectors that the applied voids have touched.
+	voidedVectors int64
 }
 
 // release releases the files of the fetched parts.

@@ -38,6 +38,9 @@
 // Samples' fingerprints are in no table: [View.Fingerprints] reads them from the parts. So a campaign's check
 // for duplicates fails while a part of its unchecked samples is missing or damaged.
 //
+// Deleted rows cost memory in every process that reads their table, so a follower rewrites the row groups that have
+// many of them. See deleted_rows.go.
+//
 // A copy that is far behind is replaced by the view's own file, which is cheaper than
 // inserting the rows again. [View.TrustedQuery] runs the server's own SQL without a copy. The
 // table _tallies has the totals of each campaign, so that no one has to count its samples.

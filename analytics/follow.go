@@ -182,6 +182,8 @@ func (f *follower) advance(ctx context.Context) error {
 	if f.rebuilt && f.store.sequence > f.failedAt {
 		f.rebuilt = false
 	}
+
+	f.dropDeletedRows(ctx)
 	return nil
 }
 

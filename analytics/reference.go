@@ -369,6 +369,7 @@ var viewTable = sqlTable{
 		ubigintColumn("whole", "Internal: the sequence from which the file is complete."),
 		ubigintColumn("purged", "Internal: the last purge of deleted data that the file knows of."),
 		booleanColumn("tainted", "Internal: whether the file was begun before that purge."),
+		bigintColumn("voided", "Internal: the vectors with voided rows since row groups were last rewritten."),
 	},
 }
 

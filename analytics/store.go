@@ -46,7 +46,9 @@ type store struct {
 	// the bytes of purged rows (C35).
 	purged  uint64
 	tainted atomic.Bool
-	// writing is held during a transaction that applies changes. Holding checkpointing keeps other goroutines from
+	// voidedVectors counts the vectors that voids have touched since dropDeletedRows last ended.
+	voidedVectors int64
+	// writing is held during a transaction that changes rows. Holding checkpointing keeps other goroutines from
 	// checkpointing, as while the file is copied.
 	writing, checkpointing sync.Mutex
 	// bulk is set while the merging of row groups is disabled; see setVacuum.
@@ -137,7 +139,7 @@ func (s *store) create(ctx context.Context, cluster string) error {
 	statements := []string{
 		viewTable.createSQL(),
 		// The values are the fields of viewState: no change has been applied yet.
-		"INSERT INTO _view VALUES " + valuesRow(format(), cluster, 0, 0, 0, false),
+		"INSERT INTO _view VALUES " + valuesRow(format(), cluster, 0, 0, 0, false, 0),
 	}
 	for i := range sharedTables {
 		statements = append(statements, sharedTables[i].createSQL())
@@ -166,6 +168,7 @@ type viewState struct {
 	Cluster                 string
 	Sequence, Whole, Purged uint64
 	Tainted                 bool
+	Voided                  int64
 }
 
 // load reads an existing file's position in the catalogue, and derives the layouts from its versions of spaces.
@@ -181,6 +184,7 @@ func (s *store) load(ctx context.Context, cluster string) error {
 	s.completeAt = state.Whole
 	s.purged = state.Purged
 	s.tainted.Store(state.Tainted)
+	s.voidedVectors = state.Voided
 
 	type versionRow struct{ Schema, Document string }
 	versions, err := sqlfile.Scan[versionRow](s.db.QueryContext(ctx, queries.Text("space_versions")))
@@ -300,8 +304,8 @@ const maxVacuumTasks = 1
 // setVacuum lets checkpoints merge partly filled row groups, except during bulk loads. Each bulk transaction leaves
 // full groups and a remainder. To merge the remainders DuckDB would write nearly all rows twice, which takes two fifths
 // of the time to apply batches of 160,000 rows.
-func (s *store) setVacuum(ctx context.Context, changes []loop.Change) error {
-	if bulk := rowsIn(changes) >= rowGroup; bulk != s.bulk {
+func (s *store) setVacuum(ctx context.Context, bulk bool) error {
+	if bulk != s.bulk {
 		tasks := maxVacuumTasks
 		if bulk {
 			tasks = 0

@@ -74,6 +74,7 @@ func (b *batch) deleteVoided(ctx context.Context, table partTable, voids []*loop
 
 	var references, rows []uint64
 	for _, v := range voids {
+		b.voidedVectors += vectorsOf(v)
 		references = append(references, v.Reference)
 		for _, row := range v.Rows {
 			rows = append(rows, v.Reference<<32|uint64(row))
