@@ -24,7 +24,7 @@ import (
 // the store moves the remaining rows to the end of the table, which leaves their row groups empty.
 //
 // DuckDB tells where a row group starts only after it has read the whole table. The store therefore works on windows of
-// as many row ids as a full row group has, and only on long runs of them. The row groups at the two ends of a run may
+// as many row ids as a full row group has, and only on runs of them. The row groups at the two ends of a run may
 // keep deleted rows.
 
 const (
@@ -33,7 +33,9 @@ const (
 	// minDeletedRows is the number of deleted rows from which a window is worth rewriting. A row group with fewer costs
 	// 256 KiB, which is DuckDB's smallest allocation.
 	minDeletedRows = 4
-	// windowsPerMove is the length of the shortest run that is rewritten, and the most that one transaction moves.
+	// minRunWindows is the length of the shortest run that is rewritten. Its ends may cost as much as a shorter run.
+	minRunWindows = 3
+	// windowsPerMove limits the rows of one transaction.
 	windowsPerMove = 8
 )
 
@@ -91,7 +93,7 @@ func (s *store) rewriteTables(ctx context.Context) error {
 	return nil
 }
 
-// rewriteTable moves the rows of each long run of windows with deleted rows.
+// rewriteTable moves the rows of each run of windows with deleted rows.
 func (s *store) rewriteTable(ctx context.Context, l *layout, kind loop.PartKind) error {
 	// A factor or a metric of this name hides DuckDB's row ids.
 	hidesRowIDs := func(c sqlColumn) bool { return strings.EqualFold(c.name, "rowid") }
@@ -101,7 +103,7 @@ func (s *store) rewriteTable(ctx context.Context, l *layout, kind loop.PartKind)
 
 	table := l.table(string(kind))
 	var hasRun bool
-	query := queries.Text("may_have_run", table, windowsPerMove*rowGroup, l.schema, kind)
+	query := queries.Text("may_have_run", table, minRunWindows*rowGroup, l.schema, kind)
 	if err := s.db.QueryRowContext(ctx, query).Scan(&hasRun); err != nil || !hasRun {
 		return err
 	}
@@ -112,7 +114,7 @@ func (s *store) rewriteTable(ctx context.Context, l *layout, kind loop.PartKind)
 	}
 
 	type run struct{ First, Last int64 }
-	query = queries.Text("runs_with_deleted_rows", table, rowGroup, minDeletedRows, windowsPerMove)
+	query = queries.Text("runs_with_deleted_rows", table, rowGroup, minDeletedRows, minRunWindows)
 	runs, err := sqlfile.Scan[run](s.db.QueryContext(ctx, query))
 	if err != nil {
 		return err

@@ -8,7 +8,7 @@ FROM duckdb_tables()
 WHERE schema_name = $schema AND table_name = $kind
 
 -- name: runs_with_deleted_rows(table, window_rows, min_deleted, min_windows)
--- The first and the last window of each long run of windows with deleted rows, from the end of the table.
+-- The first and the last window of each run of windows with deleted rows, from the end of the table.
 -- example: window_rows = 1
 -- example: min_deleted = 1
 -- example: min_windows = 1

@@ -12,8 +12,8 @@ import (
 	"hone/tests/long"
 )
 
-// runRows is the number of rows in the shortest run that is rewritten.
-const runRows = windowsPerMove * rowGroup
+// runRows fills whole row groups, with more than maxVoidedVectors vectors.
+const runRows = 5 * rowGroup
 
 // oneFactor returns a space that is cheap to insert into.
 func oneFactor(name string) *loop.Space {
