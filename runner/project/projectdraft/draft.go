@@ -60,8 +60,8 @@ type drafter struct {
 	// root is the project, and workDir the folder in which Python has started.
 	root, workDir, scratch string
 	trials                 map[string]*trial
-	// purpose says what the next calls are for.
-	purpose string
+	// purpose says what the next calls are for, and lastPurpose what the previous call was for.
+	purpose, lastPurpose string
 	// harm is set if a call has reached the user's files. No further call follows.
 	harm error
 
@@ -220,6 +220,7 @@ func (d *drafter) findCount(ctx context.Context) bool {
 			continue
 		}
 
+		d.purpose = "checking that a smaller count gives fewer samples"
 		small := d.try(ctx, p, request{count: smallCount, maxFiles: maxFiles})
 		hasShrunk := small.hasEnded() && 5*small.amount <= 4*usual.amount
 		if !hasShrunk && (small.hasEnded() || usual.labels.samples != usualCount) {

@@ -415,6 +415,19 @@ func TestACallEndsAtTheTimeLimit(t *testing.T) {
 	}
 }
 
+func TestACallWithThePurposeOfThePreviousOneSaysSo(t *testing.T) {
+	var purposes []any
+	d := drafter{purpose: "trying the count"}
+	d.Notef = func(_ string, args ...any) { purposes = append(purposes, args[1]) }
+
+	d.announceCall()
+	d.announceCall()
+
+	if purposes[0] != "trying the count" || purposes[1] != "still trying the count" {
+		t.Errorf("got %q", purposes)
+	}
+}
+
 func TestALabelIsThePartOfANameThatIsNoCounter(t *testing.T) {
 	for names, want := range map[string]string{
 		"img_0 img_1 img_2":               "",

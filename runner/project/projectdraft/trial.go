@@ -95,7 +95,7 @@ func (d *drafter) tryLine(ctx context.Context, line string, p plan, r request) *
 		return t
 	}
 	d.trials[key] = t
-	d.Notef("Call %d: %s.", len(d.trials), humanize.Printable(d.purpose))
+	d.announceCall()
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(r.timeout, d.Timeout))
 	defer cancel()
 
@@ -122,6 +122,16 @@ func (d *drafter) tryLine(ctx context.Context, line string, p plan, r request) *
 	}
 	d.Logger.Debug("called the generator", "command", t.line, "edits", edits, "files", len(t.delivered), "error", t.err)
 	return t
+}
+
+// announceCall says what the latest call is for.
+func (d *drafter) announceCall() {
+	purpose := humanize.Printable(d.purpose)
+	if d.purpose == d.lastPurpose {
+		purpose = "still " + purpose
+	}
+	d.lastPurpose = d.purpose
+	d.Notef("Call %d: %s.", len(d.trials), purpose)
 }
 
 var ownPythonPath = regexp.MustCompile(`\bPYTHONPATH=`)
