@@ -132,6 +132,8 @@ type Options struct {
 	Logger      *slog.Logger
 	// Build is the program's version, which is recorded in rounds.
 	Build string
+	// OmitsEndNotices is set if the server ends with the command that started it, so that no scheduled job uses it.
+	OmitsEndNotices bool
 	// Schedule tunes the scheduler.
 	Schedule schedule.Options
 	// ReconnectWindow is how long a new leader waits for the previous leader's workers to announce their units before

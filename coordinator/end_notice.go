@@ -14,6 +14,10 @@ import (
 // endNotices tells the job that seals a version of a model line if no campaign will generate further data for it. A
 // scheduled job would otherwise train on the same data every night. Experiments are expected to end.
 func (c *Coordinator) endNotices(ctx context.Context, line string) (notices []string) {
+	if c.options.OmitsEndNotices {
+		return nil
+	}
+
 	isLine := func(l loop.LearnFrom) bool { return l.ModelLine == line }
 	c.node.ViewAs(ctx, func(s *state.State) {
 		var newest *state.Campaign

@@ -336,6 +336,8 @@ func (p *process) serve(
 		Maintenance:   o.Maintenance,
 		OnMaintenance: disk.Invalidate,
 		ReleaseSpace:  reserve.release,
+
+		OmitsEndNotices: o.Project,
 	})
 	late.Coordinator = coord
 	late.history = history.NewReader(queries{View: view, internal: true}.Query)

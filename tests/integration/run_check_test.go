@@ -52,6 +52,17 @@ func TestACheckShowsSamplesAndResultsAndLeavesNothing(t *testing.T) {
 	requireNoRun(t, dir)
 }
 
+func TestACheckDoesNotAdviseExtendingItsCampaign(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+
+	code, _, stderr := runProject(t, smallProject(t, nil), "--check")
+
+	if code != cmdutil.ExitOK || strings.Contains(stderr, "campaign extend") {
+		t.Errorf("exit code %d\n%s", code, stderr)
+	}
+}
+
 func TestAnInterruptedCheckLeavesNothing(t *testing.T) {
 	long.Large(t)
 	t.Parallel()
