@@ -1,10 +1,12 @@
+# The commands that make one sample, make the baseline's samples, and train a model.
 generator: python3 render.py --out {dir} --seed {seed} --part {part} --radius {radius} --shift {shift} --light {light}
-before: python3 before.py --out {dir} --seed {seed} --count {count} {class=(*)/*.png} # what Hone must beat
+before: python3 before.py --out {dir} --seed {seed} --count {count} {class=(*)/*.png}
 train: python3 train.py --data {data} --out {results} --seed {seed}
-format: imagefolder # {data}/train/CLASS/NAME.png
-validation: test    # {data}/val leads to these labelled images, which only measure the result
-like: photos        # the unlabelled images that steer Hone's samples
-camera: {noise: on} # adds the photographs' noise; with "true", Hone alone decides which effects to add
-slots: 2            # generator processes
+
+format: imagefolder # train.py finds its training images in {data}/train, with a folder for each class
+validation: test    # the folder of labelled photographs that test the models; train.py finds them in {data}/val
+like: photos        # the folder of unlabelled photographs that Hone's samples should resemble
+camera: {noise: on} # a simulated camera makes Hone's samples as noisy as the photographs
+slots: 2            # how many copies of the generator run at a time
 
 setup: python3 simulate.py # writes photos and test; remove this line when you have real images
