@@ -19,6 +19,8 @@ type difference struct {
 	cause string
 }
 
+const steeringCause = "steering the generator"
+
 // armFacts describes one side of a comparison, in its first seed.
 type armFacts struct {
 	// These are the columns of the query arm_totals. Requested is a hash of the examples in the label requests.
@@ -92,7 +94,7 @@ func (e *Experiment) findSampleDifferences(own, control *armFacts) {
 	steering := lists.Map(e.Steering, func(s api.Steering) string { return s.Sentence })
 	switch {
 	case len(steering) > 0:
-		e.differ("Steering", "steering the generator", "%s", strings.Join(steering, " "))
+		e.differ("Steering", steeringCause, "%s", strings.Join(steering, " "))
 	case len(e.Shifts) > 0:
 		e.differ("Sampling", "another distribution of samples", "Nothing steered, but the factors have other shares.")
 	}

@@ -77,6 +77,8 @@ type Experiment struct {
 	ByLikeness bool
 	// ExportCommand exports the samples of the arm that did better. hone run sets it to one with the project's format.
 	ExportCommand string
+	// AboutRun is set by hone run. The report has it after [Experiment.HTML].
+	AboutRun *describe.Document
 
 	space *loop.Space
 }
@@ -234,6 +236,8 @@ func (e *Experiment) Next() step {
 		return step{Text: "To repeat a comparison over several seeds, run it as a project, with the key arms in hone.yaml."}
 	case !e.HeldOut, e.Outlook == verdicts.NothingLearned:
 		return step{Text: e.Outlook}
+	case e.Summary.State == api.ExperimentInterrupted && e.Seeds < e.Summary.Seeds:
+		return step{"Resume the run. The finished seeds are reused.", fmt.Sprint("hone run --seeds ", e.Summary.Seeds)}
 	case isUnchanged && e.ByLikeness:
 		return step{Text: "Hone found no setting that brings the samples closer to the photographs. " +
 			"To gain more, let the generator vary something new, or add photographs of other conditions."}

@@ -34,5 +34,5 @@
 // # Failures
 //
 // The first failure of the server, the worker, a campaign or a training job is the run's error. No further training
-// starts, but those that have their samples finish.
+// starts, but those that have their samples finish. After Ctrl-C, the finished seeds get a report (interruption.go).
 package runner

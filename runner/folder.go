@@ -16,6 +16,7 @@ import (
 	"hone/internal/humanize"
 	"hone/loop/arms"
 	"hone/report"
+	"hone/report/describe"
 	"hone/runner/generation/embedded"
 	"hone/runner/generation/results"
 	"hone/runner/project"
@@ -31,28 +32,10 @@ const verdictFile = "verdict.json"
 func (r *experimentRun) saveFolder(ctx context.Context, result *Result, figures *report.Numbers) error {
 	defer activity.Begin("Writing the report")()
 
+	if err := r.saveReport(result, figures); err != nil {
+		return err
+	}
 	dir := project.ResultsDir(result.Campaign)
-	result.Folder = r.Path(dir)
-	if last := filepath.Join(dir, fmt.Sprint("round-", figures.Campaign.Round)); project.Exists(last) {
-		result.Training = r.Path(last)
-	}
-	r.addCommands(result)
-	if e := figures.Experiment(); e != nil {
-		e.ExportCommand = result.ExportCommand
-	}
-
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return err
-	}
-	if err := r.keepOtherVerdict(dir, result); err != nil {
-		return err
-	}
-	if err := report.Save(reportFile, figures); err != nil {
-		return err
-	}
-	if err := report.Save(filepath.Join(dir, reportFile), figures); err != nil {
-		return err
-	}
 
 	// The error is ignored: an older server has no label requests.
 	requests, _ := r.client.LabelRequests(ctx, r.BaseCampaign.Space, false)
@@ -69,6 +52,45 @@ func (r *experimentRun) saveFolder(ctx context.Context, result *Result, figures 
 		return err
 	}
 	return renameio.WriteFile(filepath.Join(dir, verdictFile), append(verdict, '\n'), 0o644)
+}
+
+// saveReport adds the run's files and commands to its result, and writes the report into the project and the folder.
+func (r *experimentRun) saveReport(result *Result, figures *report.Numbers) error {
+	dir := project.ResultsDir(result.Campaign)
+	result.Folder = r.Path(dir)
+	if last := filepath.Join(dir, fmt.Sprint("round-", figures.Campaign.Round)); project.Exists(last) {
+		result.Training = r.Path(last)
+	}
+	r.addCommands(result)
+	if e := result.description; e != nil {
+		e.ExportCommand = result.ExportCommand
+		e.AboutRun = describeRun(result)
+	}
+
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	if err := r.keepOtherVerdict(dir, result); err != nil {
+		return err
+	}
+	if err := report.Save(reportFile, figures); err != nil {
+		return err
+	}
+	return report.Save(filepath.Join(dir, reportFile), figures)
+}
+
+// describeRun returns the section of the report with the facts that only the run has.
+func describeRun(result *Result) *describe.Document {
+	d := describe.New("run", "Files, commands and cost of this run")
+	for field := range slices.Chunk(result.Fields(), 2) {
+		d.Add(describe.Item, humanize.Optional(field[0]+": %s", field[1]))
+	}
+	for _, further := range result.FurtherArms {
+		if steering := verdicts.SteeringText(&further); steering != "" {
+			d.Addf(describe.Paragraph, "Arm %s: %s", further.Arm, steering)
+		}
+	}
+	return d
 }
 
 // keepOtherVerdict renames the verdict and the report that a run of the same name on another server has left in dir.

@@ -52,6 +52,29 @@ type Result struct {
 	Cost        *Cost       `json:"cost"`
 	// Warnings includes those of the comparison.
 	Warnings []string `json:"warnings"`
+
+	description *report.Experiment
+}
+
+// Description returns the first part of the report. It is nil without a verdict, or if the server is too old.
+func (r *Result) Description() *report.Experiment { return r.description }
+
+// Fields returns the run's cost, files and commands, each after its name. Some may be empty.
+func (r *Result) Fields() []string {
+	took := ""
+	if r.Cost != nil { // an interrupted run has none
+		took = r.Cost.String()
+	}
+	return []string{
+		"took", took,
+		"dataset", r.Dataset,
+		"report", r.Report,
+		"folder", r.Folder,
+		"last training", r.Training,
+		"fitted space", r.FittedSpace,
+		"to export", r.ExportCommand,
+		"to make more", r.MakeCommand,
+	}
 }
 
 // complete runs the campaigns of every seed to their end, and gathers the report.
@@ -64,26 +87,33 @@ func (r *experimentRun) complete(ctx context.Context, name string) (*Result, *re
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := r.checkFleetAudits(ctx); err != nil {
-		return nil, nil, err
-	}
 	if result.Reused {
 		r.Notef("This is the earlier result. After a change of data or of the environment, --fresh runs again.")
 	}
 
 	defer activity.Begin("Writing the report")()
 
-	// Collect all warnings before writing the report, which shows those of the comparison.
 	if err := r.recordEdits(); err != nil {
 		return nil, nil, err
 	}
+	figures, err := r.gatherReport(ctx, result)
+	return result, figures, err
+}
+
+// gatherReport adds the dataset, the warnings and the steering to a result, and returns the data of its report.
+func (r *experimentRun) gatherReport(ctx context.Context, result *Result) (*report.Numbers, error) {
+	if err := r.checkFleetAudits(ctx); err != nil {
+		return nil, err
+	}
+
+	// Collect all warnings before writing the report, which shows those of the comparison.
 	if err := r.warnOfShortfalls(ctx); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 
 	dataset, err := r.client.Dataset(ctx, result.Campaign, 0) // the latest version
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	result.Dataset = humanize.Versioned(dataset.Name, dataset.Version)
 	if result.Verdict != nil && result.Data != nil {
@@ -112,12 +142,13 @@ func (r *experimentRun) complete(ctx context.Context, name string) (*Result, *re
 		Now:        time.Now(),
 	})
 	if err != nil {
-		return nil, nil, fmt.Errorf("report: %w", err)
+		return nil, fmt.Errorf("report: %w", err)
 	}
 	result.Report = r.Path(reportFile)
 	result.Tilt = figures.GateTilt
 	result.Advice = figures.Advice
-	return result, figures, nil
+	result.description = figures.Experiment()
+	return figures, nil
 }
 
 // warnOfSamples warns of labels that the camera may have made false and, unless an export has, of defective samples.
@@ -142,24 +173,40 @@ func (r *experimentRun) generate(ctx context.Context, name string) (*Result, err
 		return nil, err
 	}
 	result := &Result{Campaign: name, Reused: c.Ended() && !r.campaigns.Created}
-	return result, r.follower.AwaitSamples(ctx, name)
+	if err := r.follower.AwaitSamples(ctx, name); err != nil {
+		return nil, err
+	}
+	r.finishedSeeds = []int{0}
+	return result, nil
 }
 
 // compare trains all arms of every seed, and fetches the verdicts.
 func (r *experimentRun) compare(ctx context.Context, name string) (*Result, error) {
 	trainings := newSchedule(&r.realData, r.seeds, r.record)
-	if err := trainings.trainAll(ctx); err != nil {
+	err := trainings.trainAll(ctx)
+	r.finishedSeeds = trainings.finishedSeeds()
+	if err != nil {
 		return nil, err
 	}
 
-	byArm, err := r.record.verdicts(ctx, r.options.AllSeeds)
+	result, err := r.fetchVerdicts(ctx, name)
 	if err != nil {
-		return nil, noVerdictError(r.Project, err)
+		return nil, err
 	}
 	if err := r.record.finish(ctx, api.ExperimentDone); err != nil {
 		return nil, err
 	}
 	r.history.EndCorrections()
+	result.Reused = !trainings.trained
+	return result, nil
+}
+
+// fetchVerdicts returns a result with the verdicts on the finished seeds, and keeps their warnings.
+func (r *experimentRun) fetchVerdicts(ctx context.Context, name string) (*Result, error) {
+	byArm, err := r.record.verdicts(ctx, r.options.AllSeeds)
+	if err != nil {
+		return nil, noVerdictError(r.Project, err)
+	}
 
 	r.Keep(byArm[0].Warnings...)
 	for _, verdict := range byArm[1:] {
@@ -171,7 +218,7 @@ func (r *experimentRun) compare(ctx context.Context, name string) (*Result, erro
 	}
 
 	var separate []string // the seeds whose arms were trained by different runs
-	for seed := range r.seeds {
+	for _, seed := range r.finishedSeeds {
 		if seedName := arms.SeedName(name, seed); !r.entry.TrainedTogether(r.CampaignsOf(seedName)) {
 			separate = append(separate, seedName)
 		}
@@ -180,12 +227,11 @@ func (r *experimentRun) compare(ctx context.Context, name string) (*Result, erro
 		r.Warnf("The arms of %s were trained by different invocations of hone run. If data, packages or environment "+
 			"variables changed in between, run again with --fresh.", humanize.List(separate))
 	}
-	first := r.record.pair(arms.Hone, 0)
+	first := r.record.pair(arms.Hone, r.finishedSeeds[0])
 	result := &Result{
 		Verdict:         &byArm[0],
 		FurtherArms:     byArm[1:],
 		Experiment:      name,
-		Reused:          !trainings.trained,
 		Campaign:        first.Campaign,
 		ControlCampaign: first.Control,
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -25,7 +26,10 @@ type experimentRun struct {
 
 	began time.Time
 	// seeds exceeds the option if AllSeeds adds finished ones.
-	seeds   int
+	seeds int
+	// finishedSeeds is set once no campaign or training is awaited any more.
+	finishedSeeds []int
+
 	preview *console.Preview
 	record  *experimentRecord // nil without a training job
 	// hasWarmDifference is set if a failed audit of warm calls has ended the experiment.
@@ -124,7 +128,8 @@ func (r *experimentRun) runExperiment(ctx context.Context, show func(*Result) er
 		return err
 	}
 	defer r.closeStore(ctx)
-	defer stop()
+	stopWorker := sync.OnceFunc(stop)
+	defer stopWorker()
 
 	defer func() { r.record.abandon(ctx, r.untilInterrupt.Err() != nil) }()
 	if err := r.createFirstSeed(ctx); err != nil {
@@ -146,11 +151,13 @@ func (r *experimentRun) runExperiment(ctx context.Context, show func(*Result) er
 	if err == nil {
 		err = r.saveFolder(ctx, result, figures)
 	}
-	if err == nil {
-		r.stopReporting()
-		err = show(result)
+	if err != nil {
+		r.reportInterruption(ctx, stopWorker)
+		return err
 	}
-	if err != nil || !r.options.Keep {
+
+	r.stopReporting()
+	if err := show(result); err != nil || !r.options.Keep {
 		return err
 	}
 

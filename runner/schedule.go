@@ -12,6 +12,7 @@ import (
 	"hone/api"
 	"hone/dataio/behaviours"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
 	"hone/runner/console"
@@ -126,6 +127,13 @@ func (s *schedule) trainAll(ctx context.Context) error {
 			s.Notef("%v\nNo further training starts. Those that are running will finish, unless you press Ctrl-C.", cause)
 		}
 	})
+}
+
+// finishedSeeds returns the seeds whose arms are all trained and checked, in order.
+func (s *schedule) finishedSeeds() []int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return lists.Filter(lists.Indices(s.seeds), func(seed int) bool { return s.finishedArms[seed] == len(s.ArmNames()) })
 }
 
 // finishJob trains an arm, unless an earlier run has, and checks its last model. It fails as early as it is clear that

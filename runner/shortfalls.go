@@ -9,12 +9,18 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/arms"
 	"hone/program/decline"
 )
 
-// warnOfShortfalls records a warning for each campaign that has ended with fewer samples than it requested.
+// warnOfShortfalls records a warning for each campaign of a finished seed that has fewer samples than it requested.
 func (r *experimentRun) warnOfShortfalls(ctx context.Context) error {
-	for _, name := range r.campaigns.Names(r.seeds) {
+	var names []string
+	for _, seed := range r.finishedSeeds {
+		names = append(names, r.CampaignsOf(arms.SeedName(r.entry.Name, seed))...)
+	}
+
+	for _, name := range names {
 		c, err := r.client.Campaign(ctx, name)
 		if err != nil {
 			return err

@@ -565,7 +565,9 @@ func writeMakeResult(w io.Writer, m *MakeResult) {
 		"fitted space", m.FittedSpace)
 
 	if m.Tilt != nil {
-		runcmd.WriteTilt(w, m.Tilt)
+		for _, sentence := range m.Tilt.Sentences() {
+			cmdutil.NewParagraph(w, sentence)
+		}
 		cmdutil.WriteAdvice(w, m.Tilt.Advice)
 	}
 }

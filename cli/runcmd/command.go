@@ -19,7 +19,7 @@ import (
 func Command() *cli.Command {
 	return &cli.Command{
 		Name:      "run",
-		Usage:     "run a project's campaign beside an unsteered control, and compare the two models",
+		Usage:     "test whether Hone's samples train a better model than a baseline does",
 		ArgsUsage: "[DIR]",
 		Description: `A project is a folder with space.yaml, campaign.yaml and hone.yaml; hone init creates one. DIR
 defaults to the current folder. hone.yaml has the commands of the generator and the training job, which
@@ -27,19 +27,21 @@ may be unchanged scripts with placeholders such as {dir} and {data}, and default
 train.py. Its key like names the photographs to steer by, and arms further policies to compare.
 See docs/projects.md.
 
-The command starts a server and a worker, and trains two arms for each seed: on samples from the space's
-target, and on those that Hone chooses. It ends with a verdict on held-out examples: better, worse or
-undecided, which it is with fewer than 3 seeds. Each run keeps a folder in DIR/hone-results, with its
-report, its verdict and the fitted space; DIR/report.html is the latest report. With --server or HONE_SERVER it uses that server, and
-starts a worker only for the project's own generator.
+The command starts a server and a worker, and trains two models for each seed: one on the samples that
+Hone chooses, and one on the baseline. The baseline is your own data under the key before, or else
+unsteered samples. The command ends with a verdict on held-out examples: better, worse or undecided,
+which it is with fewer than 3 seeds. Each run keeps a folder in DIR/hone-results, with its report, its
+verdict and the fitted space; DIR/report.html is the latest report. With --server or HONE_SERVER it uses
+that server, and starts a worker only for the project's own generator.
 
 --check shows the real data and the first samples, trains once on about 24 samples, shows the results
 that it reads, and stops. It uses a temporary server, even with --server, and keeps nothing.
 It also lists the files that a run would send to a fleet, and those that would stay.
 
-Ctrl-C stops everything, and the same command resumes. After an edit of the project's code or
-configuration it starts new campaigns, which reuse the samples if the edit cannot affect the
-generator, and a few that it generates again have the same bytes. All data are in DIR/.hone.
+Ctrl-C stops everything, and writes the report of the finished seeds. The same command resumes. After an
+edit of the project's code or configuration it starts new campaigns, which reuse the samples if the edit
+cannot affect the generator, and a few that it generates again have the same bytes. All data are in
+DIR/.hone.
 
 Examples:
    hone run my-task

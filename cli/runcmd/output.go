@@ -4,65 +4,69 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop/arms"
-	"hone/report"
 	"hone/runner"
 	"hone/verdicts"
 )
 
-// writeResult prints the result, with the verdict as its last line.
+// writeResult prints the answer with its reasons, the warnings and the next step, and the verdict as the last line. All
+// else is in the report.
 func writeResult(w io.Writer, result *runner.Result) {
-	writeFiles := func() {
-		fmt.Fprintln(w)
-		cmdutil.WriteFields(w,
-			"took", result.Cost.String(),
-			"dataset", result.Dataset,
-			"report", result.Report,
-			"folder", result.Folder,
-			"last training", result.Training,
-			"fitted space", result.FittedSpace,
-			"to export", result.ExportCommand,
-			"to make more", result.MakeCommand)
+	description := result.Description()
+	if description != nil {
+		cmdutil.NewParagraph(w, description.Answer())
+		cmdutil.Paragraph(w, "", strings.Join(description.Reasons(), " "))
 	}
-
-	WriteTilt(w, result.Tilt)
-	cmdutil.WriteAdvice(w, result.Advice)
+	if tilt := result.Tilt; tilt != nil && !tilt.Objects.Steers() { // the user expects labelled objects to steer
+		cmdutil.Paragraph(w, "", strings.Join(tilt.Objects.Sentences(), " "))
+	}
 	for _, warning := range result.Warnings {
 		cmdutil.NewParagraph(w, "Warning: "+warning)
 	}
+
+	if description != nil {
+		writeNextStep(w, result)
+	} else { // the report does not list the run's files
+		fmt.Fprintln(w)
+		cmdutil.WriteFields(w, result.Fields()...)
+	}
+
 	if result.Verdict == nil {
-		writeFiles()
 		cmdutil.NewParagraph(w, "The project has no training job, so there is no verdict.")
 		return
 	}
-
-	if steering := verdicts.SteeringText(result.Verdict); steering != "" {
-		cmdutil.NewParagraph(w, steering)
-	}
-	for _, further := range result.FurtherArms {
-		if steering := verdicts.SteeringText(&further); steering != "" {
-			cmdutil.NewParagraph(w, "Arm "+further.Arm+": "+steering)
-		}
-	}
-	for _, finding := range result.Findings {
-		cmdutil.NewParagraph(w, finding)
-	}
-	if rows := verdicts.RunRows(result.Metric, result.Runs); rows != nil {
-		fmt.Fprintln(w)
-		cmdutil.WriteTable(w, []string{"seed", "Hone", verdicts.ControlArm(result.Verdict), "gain"}, rows)
-	}
-	cmdutil.NewParagraph(w, result.Scope+" "+result.Outlook)
-	writeFiles()
 	for _, verdict := range append(slices.Clone(result.FurtherArms), *result.Verdict) {
 		fmt.Fprintf(w, "\n%s\n", verdicts.LastLine(&verdict))
 		if verdict.Arm == arms.LabelsAlone {
 			fmt.Fprintln(w, verdicts.WorthOfSamples(verdict.Conclusion))
 		}
 	}
+}
+
+// writeNextStep prints the report's next step, and says where the report is.
+func writeNextStep(w io.Writer, result *runner.Result) {
+	writeCommand := func(command string) {
+		fmt.Fprint(w, humanize.Optional("   %s\n", humanize.Printable(command)))
+	}
+
+	next := result.Description().Next()
+	cmdutil.NewParagraph(w, "Next: "+next.Text)
+	writeCommand(next.Command)
+	if result.Conclusion != verdicts.Undecided && result.MakeCommand != "" {
+		fmt.Fprintln(w, "To generate more of the best samples:")
+		writeCommand(result.MakeCommand)
+	}
+
+	contents := "The details are"
+	if result.Advice != nil {
+		contents = "The details, and advice on your ranges, are"
+	}
+	fmt.Fprintf(w, "%s in %s.\n", contents, humanize.Printable(result.Report))
 }
 
 func writeCheckResult(w io.Writer, result *runner.CheckResult) {
@@ -86,14 +90,4 @@ func writeCheckResult(w io.Writer, result *runner.CheckResult) {
 	}
 	cmdutil.NewParagraph(w, fmt.Sprintf("The check ran on %s, and left no experiment. To run the project, omit --check.",
 		humanize.Count(result.Generated, "sample")))
-}
-
-// WriteTilt prints what a gate's tilt has done, except for the advice. t may be nil.
-func WriteTilt(w io.Writer, t *report.GateTilt) {
-	if t == nil {
-		return
-	}
-	for _, sentence := range t.Sentences() {
-		cmdutil.NewParagraph(w, sentence)
-	}
 }

@@ -61,7 +61,11 @@ func TestWholeImagesSteerIfTheGeneratorWritesNoBoxes(t *testing.T) {
 	long.Medium(t)
 	t.Parallel()
 
-	_, stdout, stderr := runProject(t, projectWithObjects(t, "like: own", "notes.txt"))
+	dir := projectWithObjects(t, "like: own", "notes.txt")
 
-	requireOutput(t, stdout+stderr, "The labelled objects do not steer", "did not steer")
+	_, stdout, stderr := runProject(t, dir)
+
+	requireOutput(t, stdout+stderr, "The labelled objects do not steer")
+	page, _ := os.ReadFile(filepath.Join(dir, "report.html"))
+	requireOutput(t, string(page), "did not steer")
 }

@@ -111,7 +111,7 @@ func (d *Data) create(ctx context.Context, name string, seed int) (api.Dataset, 
 		return api.Dataset{}, err
 	}
 	defer samples.Close()
-	d.Notef("%s: %s.", name, samples.summary())
+	d.Notef("before: %s.", samples.summary())
 
 	defer activity.Begin("Importing the data of before")()
 	silent := importing.Progress{Read: func(_, _ int64) {}, Packing: func(int64) {}, Retrying: func(error) {}}
