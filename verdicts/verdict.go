@@ -91,11 +91,6 @@ func CriterionOf(tasks []loop.Task) string {
 // IsControl reports whether a campaign is of its experiment's control.
 func IsControl(m api.Membership) bool { return m.Arm == cmp.Or(m.ControlArm, arms.Control) }
 
-// IsPlaceholder reports whether a campaign only counts its arm's rounds, so that nothing trains on its samples.
-func IsPlaceholder(m api.Membership) bool {
-	return m.Arm == arms.LabelsAlone || (m.Arm == arms.Before && IsControl(m))
-}
-
 // ControlArm names the control of a verdict.
 func ControlArm(v *api.Verdict) string {
 	if v.Before != nil {

@@ -85,8 +85,7 @@ func runReport(c *cli.Context, campaign string) error {
 		options.Control = verdicts.ControlOf(shown.Membership)
 
 		// The data and the results of before are in the comparison, and not in its campaign.
-		isBefore := verdicts.IsPlaceholder(shown.Membership) && verdicts.IsControl(shown.Membership)
-		if isBefore && tableOutput {
+		if verdicts.IsBaseline(shown.Membership) && tableOutput {
 			options.Campaign = shown.Membership.Counterpart
 			options.Control = campaign
 			cmdutil.Notef(c, "%s has no report of its own, so this report compares %s with it", campaign, options.Campaign)

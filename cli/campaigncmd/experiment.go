@@ -96,8 +96,15 @@ Example:
 }
 
 func showExperiment(c *cli.Context, name string) error {
-	e, err := cmdutil.NewClient(c).ExperimentOn(c.Context, name, c.String("eval-set"))
-	return cmdutil.ShowResult(c, e, err, writeExperiment)
+	client := cmdutil.NewClient(c)
+	e, err := client.ExperimentOn(c.Context, name, c.String("eval-set"))
+	return cmdutil.ShowResult(c, e, err, func(w io.Writer, e *api.Experiment) {
+		writeExperiment(w, e, func(campaign string) uint64 {
+			source := verdicts.Source{Query: client.SQL}
+			samples, _ := source.BaselineSamples(c.Context, campaign) // without the number, the table names the data
+			return samples[campaign]
+		})
+	})
 }
 
 // plannedArm is an arm before it is created. Arm has its names and policy. Variation has the maps Settings (--set),
@@ -231,8 +238,8 @@ func repeatArms(first []plannedArm, base *loop.Campaign, seeds int) (all []plann
 // writeCreatedArms prints each arm's campaign, and what to train on it. arms and created correspond by index.
 func writeCreatedArms(w io.Writer, base *loop.Campaign, arms []plannedArm, created []api.Put) {
 	for i, put := range created {
-		fmt.Fprintf(w, "campaign %s %s: policy %s, %s samples in %s\n", put.Name, cmdutil.Change(&put),
-			arms[i].Policy, humanize.Thousands(base.Samples), cmdutil.CountNoun(base.Rounds, "round"))
+		fmt.Fprintf(w, "campaign %s %s: policy %s, %s in %s\n", put.Name, cmdutil.Change(&put),
+			arms[i].Policy, humanize.Count(base.Samples, "sample"), cmdutil.CountNoun(base.Rounds, "round"))
 		for _, l := range arms[i].base.LearnFrom {
 			fmt.Fprintf(w, "   train %s.%s on %s@ROUND, evaluate it on %s@ROUND\n",
 				l.ModelLine, arms[i].Name, put.Name, loop.EvaluationSet(put.Name))

@@ -98,10 +98,14 @@ func meanData(seeds []api.ArmData) *api.ArmData {
 	}
 }
 
-// samplesOf returns the number of training samples of an arm and a seed. That of before is 0 until it is trained.
+// samplesOf returns the number of training samples of an arm and a seed. That of before is 0 until its data are
+// imported or, if it shares those of another seed or run, until it is trained.
 func samplesOf(s *state.State, e *state.ExperimentView, member state.Member) uint64 {
 	if e.HasBefore() && member.Arm == 0 {
-		version, _ := s.TrainingData(member.Campaign)
+		version, isTrained := s.TrainingData(member.Campaign)
+		if !isTrained {
+			version, _ = s.Dataset(arms.Dataset(member.Campaign), 0 /* the latest version */)
+		}
 		return version.Samples
 	}
 	c, _ := s.Campaign(member.Campaign)

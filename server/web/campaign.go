@@ -23,6 +23,7 @@ type campaignView struct {
 	Gates      deferred[api.PassRates]
 	Coverage   deferred[coverageMap]
 	Accuracy   deferred[accuracyCharts]
+	Baselines  baselines
 	Mixture    *mixture
 	Tilt       *describe.Document
 	// ControlOf is the campaign of "hone run" whose control this one is, if any.
@@ -60,6 +61,7 @@ func loadCampaign(r *request, f *campaignFrame) (page, error) {
 	})
 	v.Coverage.load(loader, f.coverage)
 	v.Accuracy.load(loader, f.accuracy)
+	v.Baselines.load(r, loader, api.CampaignSummary{Name: f.Name, Membership: f.Membership})
 	v.Tilt = f.tilt(v.Mixture)
 	loader.wait()
 

@@ -30,6 +30,7 @@ type experimentView struct {
 	State       string
 	Trainings   int
 	Campaigns   []campaignRow
+	Baselines   baselines
 	Description deferred[experimentParts]
 }
 
@@ -56,6 +57,7 @@ func loadExperiment(r *request) (page, error) {
 	}
 	key := []any{"experiment", name, r.query("arm"), summary.State, summary.Comparing, summary.Trainings}
 	loader := r.deferredLoader()
+	v.Baselines.load(r, loader, members...)
 	v.Description.load(loader, func(ctx context.Context) (experimentParts, error) {
 		return cachedCurrent(ctx, r, key, func(ctx context.Context) (parts experimentParts, err error) {
 			parts.HTML, err = r.describeExperiment(ctx, &summary)

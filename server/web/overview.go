@@ -33,6 +33,7 @@ type overview struct {
 	Fleet       api.FleetTotals
 	States      []link
 	Campaigns   []campaignRow
+	Baselines   baselines
 	// All counts the campaigns, whatever the filter.
 	All   int
 	Pager pager
@@ -92,6 +93,7 @@ func loadOverview(r *request) (page, error) {
 
 	v.Campaigns = lists.Map(list.Campaigns, newCampaignRow)
 	loader := r.deferredLoader()
+	v.Baselines.load(r, loader, list.Campaigns...)
 	r.loadAccuracies(loader, v.Campaigns)
 	loader.wait()
 	return page{Title: "Overview", JSON: "/v1/campaigns?progress=true", Command: command("status"), Data: v}, nil

@@ -2,9 +2,13 @@ package integration
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -58,6 +62,7 @@ func TestRunComparesWithTheCommandOfBefore(t *testing.T) {
 
 	server, stop := keepProject(t, dir)
 	_, ofBefore, stderr := hone(t, "", "--server", server, "report", "c.before", "--to", "-")
+	requireBaselineSamples(t, server, "40")
 	stop()
 	if !strings.Contains(ofBefore, "compared with the data that you had") {
 		t.Errorf("the report of before lacks the comparison: %s", stderr)
@@ -66,6 +71,29 @@ func TestRunComparesWithTheCommandOfBefore(t *testing.T) {
 	writeProjectFile(t, dir, "hone.yaml", training)
 	if code, _, stderr := runProject(t, dir, "--resume"); code != cmdutil.ExitConflict {
 		t.Errorf("--resume without the key: exit code %d, %s", code, stderr)
+	}
+}
+
+// requireBaselineSamples checks that the command line and the web UI count the baseline's data, and not its campaign's.
+func requireBaselineSamples(t *testing.T, server, want string) {
+	t.Helper()
+	_, shown, _ := hone(t, "", "--server", server, "experiment", "show", "c")
+	if !regexp.MustCompile(`(?m)^before +\S+ +done +2 +` + want + ` `).MatchString(shown) {
+		t.Errorf("the baseline does not have %s samples in\n%s", want, shown)
+	}
+
+	for path, cell := range map[string]string{
+		"/":                   "<span>" + want + "</span><small>round",
+		"/experiments/c":      `<td class="n">` + want + "</td></tr><tr>",
+		"/campaigns/c.before": "<dt>Training data</dt><dd>" + want + "</dd>",
+	} {
+		response, err := http.Get("http://" + server + path + "?wait=1")
+		noError(t, err)
+		page, err := io.ReadAll(response.Body)
+		noError(t, errors.Join(err, response.Body.Close()))
+		if !strings.Contains(string(page), cell) || strings.Contains(string(page), ">earlier data<") {
+			t.Errorf("%s does not show the baseline's %s samples", path, want)
+		}
 	}
 }
 

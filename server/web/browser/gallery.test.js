@@ -133,7 +133,7 @@ describe("an experiment's images", () => {
 
   test("the unused sample of labels-alone is not shown as training data", async (t) => {
     const page = await open(t, browser, places.page());
-    await page.locator("#arms tr", { hasText: "none used" }).getByRole("link", { name: "parts.labels-alone" }).click();
+    await page.locator("#arms tr", { hasText: "real labels only" }).getByRole("link", { name: "parts.labels-alone" }).click();
     await page.locator("#unused").waitFor();
     assert.doesNotMatch(await page.locator("#totals").innerText(), /Samples/);
     assert.equal(await page.locator("#coverage").count(), 0);
