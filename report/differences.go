@@ -145,6 +145,13 @@ func (e *Experiment) causes() []string {
 
 // Answer says whether the arm has helped. It credits all differences together.
 func (e *Experiment) Answer() string {
+	if verdicts.LacksSeeds(e.Verdict) {
+		return e.describeConclusion() + " The interval is wide because planned seeds are missing."
+	}
+	return e.describeConclusion()
+}
+
+func (e *Experiment) describeConclusion() string {
 	if !e.UsesSamples() {
 		return verdicts.WorthOfSamples(e.Conclusion)
 	}

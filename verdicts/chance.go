@@ -17,6 +17,10 @@ import (
 var (
 	accuracyName  = regexp.MustCompile(`(?i)^(mean )?(\w+_)?(acc|accuracy|top_?1)( of the whole set)?$`)
 	detectionName = regexp.MustCompile(`(?i)^(mean )?m?ap[\d_]*( of the whole set)?$`)
+	// plainAccuracyName matches the accuracies that count every example alike, unlike balanced_accuracy. Only those have
+	// the share of the most frequent class as their value by chance.
+	plainAccuracyName = regexp.MustCompile(
+		`(?i)^(mean )?((val|valid|test|eval|top1)_)?(acc|accuracy|top_?1)( of the whole set)?$`)
 )
 
 const (
@@ -37,8 +41,11 @@ type labelCounts struct {
 	HasObjects bool
 }
 
-// ChanceWarning returns a warning if neither side of a result of [Campaigns] is clearly better than guessing, or "".
-// quotaBy is that key of the campaigns.
+// largestMargin is the distance within which a figure equals the share of the most frequent class.
+func (l labelCounts) largestMargin() float64 { return minChanceMargin * (1 - l.Largest) }
+
+// ChanceWarning returns a warning, or "", if neither side of a result of [Campaigns] is clearly better than guessing,
+// or if a side is worse than always predicting the most frequent class. quotaBy is that key of the campaigns.
 func (r *Result) ChanceWarning(ctx context.Context, quotaBy string) (string, error) {
 	isAccuracy := accuracyName.MatchString(r.Metric)
 	isKnown := r.Direction == loop.Higher && (isAccuracy || detectionName.MatchString(r.Metric))
@@ -61,23 +68,43 @@ func (r *Result) ChanceWarning(ctx context.Context, quotaBy string) (string, err
 		levels = len(evidence.ClassNames(request.Space, space.TrainingClass(request.Space, quotaBy)))
 	}
 
-	best := max(r.Accuracy, r.Control)
-	reason := chanceReason(best, math.Abs(r.Gain), labels, levels)
-	if reason == "" {
-		return "", nil
-	}
-	return fmt.Sprintf("Both arms are near chance: the better one has %s, %s. So the comparison says little. Check that "+
-		"the samples have the right labels and resemble the test examples, that both number their classes alike, and "+
-		"that the training is long enough.", FormatValue(r.Metric, best), reason), nil
+	return r.chanceWarning(labels, levels), nil
 }
 
-// chanceReason says why the better of two figures needs no learning, or returns "". gap is their difference, and levels
+func (r *Result) chanceWarning(labels labelCounts, levels int) string {
+	const remedy = "Check that the samples have the right labels and resemble the test examples, that both number " +
+		"their classes alike, and that the training is long enough."
+	best := max(r.Accuracy, r.Control)
+	worst := min(r.Accuracy, r.Control)
+
+	scale := 1.0
+	if best > 1 { // a percentage
+		scale = 100
+	}
+	hasLargestClass := labels.Classes > 1 && plainAccuracyName.MatchString(r.Metric)
+	isBelowLargest := func(figure float64) bool {
+		return hasLargestClass && figure/scale < labels.Largest-labels.largestMargin()
+	}
+	largest := "and always predicting the most frequent class gives " + FormatValue(accuracyMetric, labels.Largest)
+
+	reason := chanceReason(best/scale, (best-worst)/scale, labels, levels)
+	if reason == "" && isBelowLargest(best) {
+		reason = largest
+	}
+	switch {
+	case reason != "":
+		return fmt.Sprintf("Both arms are near chance: the better one has %s, %s. So the comparison says little. %s",
+			FormatValue(r.Metric, best), reason, remedy)
+	case isBelowLargest(worst):
+		return fmt.Sprintf("One arm is no better than chance: it has %s, %s. "+
+			"So the difference may only show a fault in that arm. %s", FormatValue(r.Metric, worst), largest, remedy)
+	}
+	return ""
+}
+
+// chanceReason says why the better of two shares needs no learning, or returns "". gap is their difference, and levels
 // counts those of the class factor.
 func chanceReason(figure, gap float64, labels labelCounts, levels int) string {
-	if figure > 1 { // a percentage
-		figure /= 100
-		gap /= 100
-	}
 	if gap >= maxChanceGap {
 		return ""
 	}
@@ -94,7 +121,7 @@ func chanceReason(figure, gap float64, labels labelCounts, levels int) string {
 	switch {
 	case classes > 1 && isGuess:
 		return fmt.Sprintf("and guessing among %d classes gives %s", classes, FormatValue(accuracyMetric, chance))
-	case labels.Classes > 1 && math.Abs(figure-labels.Largest) <= minChanceMargin*(1-labels.Largest):
+	case labels.Classes > 1 && math.Abs(figure-labels.Largest) <= labels.largestMargin():
 		return "as has a model that always predicts the most frequent class"
 	case figure <= minChanceMargin:
 		return "which is almost 0"

@@ -90,3 +90,21 @@ func TestSentences(t *testing.T) {
 		}
 	}
 }
+
+func TestTheSentenceSaysIfMissingSeedsWidenTheInterval(t *testing.T) {
+	for planned, want := range map[int]string{
+		5: "after 3 seeds: undecided (the interval is wide because it has only 3 of the 5 planned seeds)",
+		3: "after 3 seeds: better",
+		0: "after 3 seeds: better", // no plan is known
+	} {
+		r := resultOf([][2]float64{{.70, .80}, {.71, .80}, {.69, .80}}, 0)
+		r.Sides[1] = slices.Repeat([]Model{{PlannedSeeds: planned}}, 3)
+		r.summariseRuns(0)
+
+		verdict := r.Verdict("Hone", "control")
+
+		if !strings.HasSuffix(verdict.Sentence, want) || LacksSeeds(&verdict) != (planned == 5) {
+			t.Errorf("with %d planned seeds: %s", planned, verdict.Sentence)
+		}
+	}
+}

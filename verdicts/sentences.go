@@ -74,11 +74,21 @@ func (r *Result) Figures(name, control string) string {
 	return text + "held-out examples"
 }
 
-// Sentence states the figures and the conclusion.
+// wideInterval begins the remark of a sentence whose interval lacks planned seeds.
+const wideInterval = "the interval is wide because it has only"
+
+// Sentence states the figures and the conclusion, and says if missing seeds have widened the interval.
 func (r *Result) Sentence(name, control string) string {
-	return fmt.Sprintf("%s. Verdict after %s: %s",
+	text := fmt.Sprintf("%s. Verdict after %s: %s",
 		r.Figures(name, control), humanize.Count(r.Seeds, "seed"), r.Conclusion)
+	if r.hasInterval && r.looks.isInterim(r.Seeds) {
+		text += fmt.Sprintf(" (%s %d of the %d planned seeds)", wideInterval, r.Seeds, r.looks.last())
+	}
+	return text
 }
+
+// LacksSeeds reports whether missing seeds have widened a verdict's interval. The API says so only in the sentence.
+func LacksSeeds(v *api.Verdict) bool { return strings.Contains(v.Sentence, wideInterval) }
 
 // Scope names the evaluation set, and says what the interval covers, or why there is none.
 func (r *Result) Scope() string {

@@ -311,9 +311,10 @@ for n in range(200):
 
 	result, stderr := verdictOf(t, dir, "--seeds", "3")
 
-	if result.Gain != .5 || result.Conclusion != verdicts.Undecided || len(result.Warnings) != 1 {
-		t.Errorf("got %+v; want an undecided gain of 0.5, and one warning", result)
+	if result.Gain != .5 || result.Conclusion != verdicts.Undecided || len(result.Warnings) != 2 {
+		t.Errorf("got %+v; want an undecided gain of 0.5, and two warnings", result)
 	}
+	requireOutput(t, strings.Join(result.Warnings, " "), "One arm is no better than chance: it has 0.0 %")
 	if !strings.Contains(stderr, "the verdict will be undecided") || strings.Contains(stderr, "learns nothing") {
 		t.Errorf("wrong warnings:\n%s", stderr)
 	}
