@@ -10,6 +10,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/dataio/export"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -143,7 +144,7 @@ func verify(c *cli.Context, client *api.Client, d api.Dataset) (*VerifyResult, e
 	}
 
 	// The client hashes every sample again and stops at the first that differs.
-	for s, err := range client.DatasetRows(c.Context, humanize.Versioned(d.Name, d.Version), rows, digests) {
+	for s, err := range export.Download(c.Context, client, humanize.Versioned(d.Name, d.Version), rows, digests) {
 		if c.Context.Err() != nil {
 			return nil, c.Context.Err()
 		}
@@ -165,7 +166,7 @@ func verify(c *cli.Context, client *api.Client, d api.Dataset) (*VerifyResult, e
 func writeVerified(w io.Writer, v *VerifyResult) {
 	verdict := "good"
 	if len(v.Faults) > 0 {
-		verdict = fmt.Sprintf("%d faults", len(v.Faults))
+		verdict = humanize.Count(len(v.Faults), "fault")
 	}
 
 	erased := ""

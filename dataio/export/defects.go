@@ -216,7 +216,7 @@ func SpotCheck(ctx context.Context, client *api.Client, dataset api.Dataset) ([]
 	rows = rows[:min(d.samples.total, spotSamples)]
 	digests := lists.Map(rows, func(r api.ManifestRow) loop.Digest { return r.Digest })
 	var checked, size int64
-	for sample, err := range client.DatasetRows(ctx, name, numbers[:len(digests)], digests) {
+	for sample, err := range Download(ctx, client, name, numbers[:len(digests)], digests) {
 		if err != nil {
 			return nil, err
 		}

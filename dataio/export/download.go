@@ -3,7 +3,9 @@ package export
 import (
 	"cmp"
 	"context"
+	"errors"
 	"iter"
+	"net/http"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -131,7 +133,7 @@ func (d *downloader) fetch(ctx context.Context, numbers []int64, parts chan<- []
 		partBytes = 0
 	}
 
-	for sample, err := range d.e.client.DatasetRows(ctx, d.e.target.head.Dataset, numbers, digests) {
+	for sample, err := range Download(ctx, d.e.client, d.e.target.head.Dataset, numbers, digests) {
 		if err != nil {
 			send()
 			return err
@@ -155,4 +157,40 @@ func (d *downloader) fetch(ctx context.Context, numbers []int64, parts chan<- []
 
 	send()
 	return ctx.Err()
+}
+
+// Download is like [api.Client.DatasetRows]. If the bytes of a sample are wrong because its pack is damaged, the error
+// names the pack.
+func Download(
+	ctx context.Context, client *api.Client, dataset string, rows []int64, digests []loop.Digest,
+) iter.Seq2[api.Sample, error] {
+	return func(yield func(api.Sample, error) bool) {
+		remaining := digests
+		for sample, err := range client.DatasetRows(ctx, dataset, rows, digests) {
+			_, isExplained := errors.AsType[*api.Problem](err)
+			switch {
+			case err == nil:
+				remaining = remaining[1:]
+			case !isExplained:
+				// A sample is complete only when the next begins, so the damage may be in either.
+				err = cmp.Or(findDamage(ctx, client, lists.Head(remaining, 2)), err)
+			}
+			if !yield(sample, err) {
+				return
+			}
+		}
+	}
+}
+
+// findDamage returns the server's error about the first damaged sample, or nil. The server verifies a sample that is
+// requested alone.
+func findDamage(ctx context.Context, client *api.Client, digests []loop.Digest) error {
+	for _, digest := range digests {
+		for _, err := range client.Samples(ctx, []loop.Digest{digest}) {
+			if problem, ok := errors.AsType[*api.Problem](err); ok && problem.Status == http.StatusInternalServerError {
+				return err
+			}
+		}
+	}
+	return nil
 }

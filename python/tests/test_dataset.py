@@ -135,6 +135,20 @@ def test_a_server_that_never_gets_further_is_unavailable(server: Server) -> None
             list(data)
 
 
+def test_a_damaged_pack_is_named(server: Server) -> None:
+    data = hone.dataset("made@1", server=server.url)
+    problem = b'{"detail": "the pack packs/a.tar is damaged"}'
+    head = b"HTTP/1.1 500 Internal Server Error\r\nContent-Type: application/problem+json\r\nContent-Length: %d\r\n\r\n"
+
+    def damage(request: int, answer: bytes) -> bytes:
+        return answer.replace(b"\x89PNG", b"\x89PNH") if request == 0 else head % len(problem) + problem
+
+    with proxy(server.port, damage) as network:
+        data._client = hone.Client(network.url)
+        with pytest.raises(hone.HoneError, match=r"packs/a\.tar is damaged"):
+            list(data)
+
+
 def test_bytes_that_were_changed_are_found(server: Server) -> None:
     data = hone.dataset("made@1", server=server.url)
 

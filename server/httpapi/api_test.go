@@ -449,7 +449,7 @@ func TestStreaming(t *testing.T) {
 	if body, err := get(); err != nil || !strings.HasPrefix(body, "c/r1-t0-i0-a0\x00") {
 		t.Errorf("%q, %v", body, err)
 	}
-	// The pack is gone from the lake after the header was sent.
+	// The response names a pack that is gone from the lake.
 	store.Mu.Lock()
 	for key := range store.Bytes {
 		if strings.HasPrefix(key, "packs/") {
@@ -457,8 +457,8 @@ func TestStreaming(t *testing.T) {
 		}
 	}
 	store.Mu.Unlock()
-	if body, err := get(); err == nil {
-		t.Errorf("a sample that cannot be read was sent as %q", body)
+	if body, err := get(); err != nil || !strings.Contains(body, ".bin in the server's lake is missing") {
+		t.Errorf("a sample that cannot be read was sent as %q, %v", body, err)
 	}
 	// A body that breaks off is not staged.
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodPut, server.URL+"/v1/staging/ann/"+loop.Unit{Campaign: "c", Round: 1, Count: 3}.ID()+"/samples.tar",

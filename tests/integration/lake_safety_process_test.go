@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,6 +16,7 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/cli/cmdutil"
 	"hone/examples/shapes"
 	"hone/lake/laketest"
 	"hone/tests/long"
@@ -189,6 +191,57 @@ func TestDamagedPackIsSetAsideC35(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestReadersOfADatasetNameAMissingOrDamagedPack(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	lake := t.TempDir()
+	s := startedOn(t, lake)
+
+	// Random bytes keep the packs uncompressed, so that only a sample's digest reveals a changed byte.
+	for seed, dataset := range []string{"one", "two"} {
+		dir := t.TempDir()
+		noise := rand.NewChaCha8([32]byte{byte(seed)})
+		for i := range 5 {
+			content := make([]byte, 20_000)
+			_, _ = noise.Read(content)
+			copy(content, "the record of "+dataset)
+			noError(t, os.WriteFile(filepath.Join(dir, fmt.Sprint(i, ".bin")), content, 0o600))
+		}
+		s.try("", 0, "", "import", dir, "--space", "shapes", "--name", dataset)
+	}
+	s.try("", 0, "", "dataset", "publish", "both", "--from", "one@1", "--from", "two@1")
+
+	pack := packsWith(t, lake, "two")[0]
+	whole, err := os.ReadFile(pack)
+	noError(t, err)
+	changed := func(at int) []byte { return slices.Concat(whole[:at], []byte{^whole[at]}, whole[at+1:]) }
+	lastRecord := bytes.LastIndex(whole, []byte("the record of"))
+
+	for _, c := range []struct {
+		content []byte
+		fault   string
+	}{
+		{nil, "missing"},
+		{whole[:len(whole)/2], "damaged"},
+		{changed(lastRecord), "damaged"},
+		{changed(lastRecord - 512), "damaged"}, // a tar header
+	} {
+		noError(t, os.RemoveAll(pack))
+		if c.content != nil {
+			noError(t, os.WriteFile(pack, c.content, 0o600))
+		}
+
+		want := filepath.Base(pack) + " in the server's lake is " + c.fault
+		for _, dataset := range []string{"two", "both"} { // the pack is read first, or after another
+			s.try("", cmdutil.ExitFailure, want, "dataset", "verify", dataset)
+			s.try("", cmdutil.ExitFailure, want, "dataset", "export", dataset, "--to", t.TempDir()+"/out")
+		}
+	}
+
+	noError(t, os.WriteFile(pack, whole, 0o600))
+	s.try("", 0, "10 of 10", "dataset", "verify", "both")
 }
 
 // C35: beside a damaged part, erased bytes leave the lake, the packs that the part lists stay, and no purge is reported.

@@ -352,6 +352,7 @@ class Dataset:
                 row = rows[count]
                 digest = sample_digest(members)
                 if digest != row.digest:
+                    self._check_pack(row.digest)
                     raise HoneError(f"samples: requested {row.digest}, but received {digest}")
 
                 sample = Sample(key, members, row, self._shown)
@@ -361,6 +362,17 @@ class Dataset:
 
             if count < len(rows):
                 raise Torn(f"the server sent {count} of the {len(rows)} samples requested")
+
+    def _check_pack(self, digest: str) -> None:
+        """Raises the server's error if a sample's pack is damaged. The server verifies a sample requested alone."""
+        body = json.dumps({"digests": [digest]}).encode()
+        headers = {"Content-Type": "application/json"}
+        try:
+            with self._client.stream("POST", "/v1/samples", body=body, headers=headers, patience=0):
+                pass
+        except HoneError as error:
+            if error.status == 500:
+                raise
 
 
 class _ChunkReader(io.RawIOBase):

@@ -136,13 +136,9 @@ func (c *routes) renderCached(
 	}
 	defer func() { <-c.pictures.decoding }()
 
-	entries, err := c.Objects.ReadRange(ctx, address.Key, address.Offset, address.Length)
+	_, members, err := route.ReadSample(ctx, c.Objects, address, key.digest)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", digest, err)
-	}
-	_, members, actualDigest, err := loop.ReadSample(entries, loop.MaxSampleBytes)
-	if err != nil || actualDigest != key.digest {
-		return nil, fmt.Errorf("%s is damaged in pack %s", digest, address.Key)
 	}
 
 	result, err := render(members)

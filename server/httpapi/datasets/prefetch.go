@@ -93,7 +93,7 @@ func (p *prefetcher) begin(ctx context.Context, address loop.Address, cost int64
 	r := &pendingRead{cost: cost, done: make(chan struct{})}
 	go func() {
 		defer close(r.done)
-		r.bytes, r.err = p.objects.ReadRange(ctx, address.Key, address.Offset, address.Length)
+		r.bytes, r.err = route.ReadEntries(ctx, p.objects, address)
 	}()
 	return r
 }

@@ -3,6 +3,7 @@ package datasets
 import (
 	"bufio"
 	"context"
+	"iter"
 	"net/http"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -61,7 +62,11 @@ func (c *routes) sample(ctx context.Context, in *route.DigestPath) (*huma.Stream
 	if err != nil {
 		return nil, err
 	}
-	return c.manySamples(ctx, &samplesRequest{api.Wanted{Digests: []loop.Digest{digest}}})
+	addresses, err := c.locate(ctx, []loop.Digest{digest})
+	if err != nil {
+		return nil, err
+	}
+	return c.send(ctx, c.prefetcher.read(ctx, addresses))
 }
 
 func (c *routes) manySamples(ctx context.Context, in *samplesRequest) (*huma.StreamResponse, error) {
@@ -69,7 +74,13 @@ func (c *routes) manySamples(ctx context.Context, in *samplesRequest) (*huma.Str
 	if err != nil {
 		return nil, err
 	}
-	return c.send(ctx, addresses), nil
+
+	// Clients verify samples. One that finds a wrong sample asks for it alone, to learn which pack is damaged.
+	if len(in.Body.Digests) == 1 {
+		entries, _, err := route.ReadSample(ctx, c.Objects, addresses[0], in.Body.Digests[0])
+		return c.send(ctx, func(yield func([]byte, error) bool) { yield(entries, err) })
+	}
+	return c.send(ctx, c.prefetcher.read(ctx, addresses))
 }
 
 type descriptionsRequest struct {
@@ -147,27 +158,56 @@ func (c *routes) locate(ctx context.Context, digests []loop.Digest) ([]loop.Addr
 	return addresses, nil
 }
 
-// send sends samples as one tar.
-func (c *routes) send(ctx context.Context, samples []loop.Address) *huma.StreamResponse {
+// leadingSamples is the number of samples that are read before the status is sent. A client knows that a sample is
+// complete only when the next begins. So it resumes an aborted download at the sample before the unreadable one.
+const leadingSamples = 2
+
+// send sends samples as one tar. It returns the error of a leading sample. A later error aborts the response, and the
+// client gets that error when it resumes the download.
+func (c *routes) send(ctx context.Context, samples iter.Seq2[[]byte, error]) (*huma.StreamResponse, error) {
+	next, stop := iter.Pull2(samples)
+	var leading [][]byte
+	for range leadingSamples {
+		entries, err, _ := next()
+		if err != nil {
+			stop()
+			return nil, err
+		}
+		leading = append(leading, entries)
+	}
+
 	return &huma.StreamResponse{Body: func(response huma.Context) {
+		defer stop()
 		response.SetHeader("Content-Type", tarType)
 		to := bufio.NewWriterSize(response.BodyWriter(), 1<<16)
 		defer to.Flush() //nolint:errcheck // it fails if the client has disconnected
 
-		for bytes, err := range c.prefetcher.read(ctx, samples) {
+		for _, entries := range leading {
+			_, _ = to.Write(entries) // the next write repeats any error
+		}
+		for entries, err, ok := next(); ok; entries, err, ok = next() {
 			if err != nil && ctx.Err() == nil {
 				c.Logger.Error("cannot read sample", "error", err)
 			}
 			if err == nil {
-				_, err = to.Write(bytes) // fails if the client has disconnected
+				_, err = to.Write(entries) // fails if the client has disconnected
 			}
 			if err != nil {
-				// The status has been sent, so the only way to report the error is to abort the connection.
-				panic(http.ErrAbortHandler)
+				abort(to, response)
 			}
 		}
 
 		// The samples are stored as tar entries, so only the end marker is missing: two empty blocks of 512 bytes.
 		_, _ = to.Write(make([]byte, 1024))
-	}}
+	}}, nil
+}
+
+// abort sends what is buffered, so that the client can resume after it, and breaks the connection. That is the only
+// way to report an error once the status has been sent.
+func abort(buffer *bufio.Writer, response huma.Context) {
+	_ = buffer.Flush() // the client may have disconnected
+	if w, ok := response.BodyWriter().(http.ResponseWriter); ok {
+		_ = http.NewResponseController(w).Flush()
+	}
+	panic(http.ErrAbortHandler)
 }

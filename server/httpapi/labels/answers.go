@@ -180,7 +180,7 @@ func (p *publication) buildRows(ctx context.Context) (rows []loop.SampleRow, _ e
 }
 
 func (p *publication) readWithAnswer(ctx context.Context, a loop.Address, answer state.Answer) ([]loop.Member, error) {
-	entries, err := p.Objects.ReadRange(ctx, a.Key, a.Offset, a.Length)
+	entries, err := route.ReadEntries(ctx, p.Objects, a)
 	if err != nil {
 		return nil, err
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -208,15 +207,7 @@ func sampleNotFound(field, campaign string, name loop.Name) error {
 // readSample reads a sample from the lake, and verifies its digest. It returns the sample's tar entries, without the
 // end marker of an archive, and its members.
 func (c *routes) readSample(ctx context.Context, row *loop.ReviewRow) ([]byte, []loop.Member, error) {
-	b, err := c.Objects.ReadRange(ctx, row.Address.Key, row.Address.Offset, row.Address.Length)
-	if err != nil {
-		return nil, nil, fmt.Errorf("read %s: %w", row.Name.Key(), err)
-	}
-	_, members, digest, err := loop.ReadSample(b, loop.MaxSampleBytes)
-	if err != nil || digest != row.Digest {
-		return nil, nil, fmt.Errorf("%s is damaged in pack %s", row.Name.Key(), row.Address.Key)
-	}
-	return b, members, nil
+	return route.ReadSample(ctx, c.Objects, row.Address, row.Digest)
 }
 
 type filesRequest struct {
