@@ -108,6 +108,9 @@ func TestFailingCampaignBacksOffAndPauses(t *testing.T) {
 		}
 
 		w.Pass(10 * time.Second)
+		if log := w.Log.String(); !strings.Contains(log, "pausing a campaign") || strings.Contains(log, "error=<nil>") {
+			t.Errorf("the pause is not logged, or is logged with an error:\n%s", log)
+		}
 		w.Must("POST", "/v1/campaigns/urgent/resume", "{}")
 		if len(w.Next(s, 1)) != 1 {
 			t.Error("nothing is leased after a resume")

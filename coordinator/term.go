@@ -344,15 +344,12 @@ func (t *term) reportMeters(ctx context.Context) error {
 		})
 
 		for _, pause := range overBudget {
-			_, err := t.node.Propose(ctx, state.Command{SteerCampaign: pause})
-			t.log.Warn("pausing a campaign that would exceed a budget",
-				"campaign", pause.Campaign, "why", pause.Reason, "error", err)
+			t.pause(ctx, pause, "pausing a campaign that would exceed a budget")
 		}
 
 		for _, pause := range pauses {
-			_, err := t.node.Propose(ctx, state.Command{SteerCampaign: pause})
-			t.log.Warn("pausing a campaign that keeps failing", "campaign", pause.Campaign, "why", pause.Reason,
-				"remedy", "remove the cause, then: hone campaign resume "+pause.Campaign, "error", err)
+			t.pause(ctx, pause, "pausing a campaign that keeps failing",
+				"remedy", "remove the cause, then: hone campaign resume "+pause.Campaign)
 		}
 
 		if len(readings) == 0 {
@@ -368,4 +365,12 @@ func (t *term) reportMeters(ctx context.Context) error {
 		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.Accounted(s, readings) })
 	}
 	return context.Cause(ctx)
+}
+
+// pause proposes a campaign's pause, and logs it with any further attributes.
+func (t *term) pause(ctx context.Context, command *state.SteerCampaign, message string, attributes ...any) {
+	if _, err := t.node.Propose(ctx, state.Command{SteerCampaign: command}); err != nil {
+		attributes = append(attributes, "error", err)
+	}
+	t.log.With("campaign", command.Campaign, "why", command.Reason).Warn(message, attributes...)
 }
