@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -64,7 +65,7 @@ Example:
 			})
 
 			if c.Bool("url") {
-				server := cmp.Or(flags.Servers(c), flags.Client(c).Servers.Turn()[0])
+				server := firstURL(cmp.Or(flags.Servers(c), flags.Client(c).Servers.String()))
 				_, err := fmt.Fprintln(c.App.Writer, api.MachinesURL(server, rentable, timeLimit))
 				return err
 			}
@@ -73,6 +74,16 @@ Example:
 			return cmdutil.ShowResult(c, m, err, func(w io.Writer, m *api.Machines) { writeMachines(w, rentable, m) })
 		}),
 	}
+}
+
+// firstURL returns the first of a list of servers, with a scheme. It keeps any password, which the autoscaler needs.
+func firstURL(servers string) string {
+	first, _, _ := strings.Cut(strings.TrimLeft(servers, ", "), ",")
+	first = strings.TrimSpace(first)
+	if !strings.Contains(first, "://") {
+		return "http://" + first
+	}
+	return first
 }
 
 func writeMachines(w io.Writer, pools []api.Rentable, m *api.Machines) {

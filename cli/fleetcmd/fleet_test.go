@@ -13,3 +13,15 @@ func TestBars(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 }
+
+func TestAnAutoscalerGetsOneURLWithAScheme(t *testing.T) {
+	for servers, want := range map[string]string{
+		"127.0.0.1:7777":             "http://127.0.0.1:7777",
+		"one:7777, two:7777":         "http://one:7777",
+		"https://ann:secret@one,two": "https://ann:secret@one",
+	} {
+		if got := firstURL(servers); got != want {
+			t.Errorf("%s: got %s, want %s", servers, got, want)
+		}
+	}
+}
