@@ -145,7 +145,7 @@ Examples:
 			flags.OptionalString("block", "give `N` consecutive samples one scenario, for a command with {count}; or auto", "1"),
 			flags.OptionalInt("unit-size", "generate `N` samples per unit of work", "50"),
 			flags.OptionalFloat("price-per-hour",
-				"the price `X` of one slot per hour, for the cost estimate", "unknown"),
+				"the price `X` of one slot per hour, for the cost estimate", "the budget's price, if any"),
 			flags.OptionalString("priority", "the scheduling priority: `low`, normal or high", "normal"),
 			flags.String("deadline", "`WHEN` the campaign must finish: "+campaigncmd.DeadlineUsage),
 			campaigncmd.ForceFlag(),
@@ -283,8 +283,8 @@ func (m *makeRun) confirm(c *cli.Context) (start bool, err error) {
 
 	m.notef("%s.", m.request.Describe())
 	if m.resuming {
-		m.notef("Campaign %s already exists, with %s samples committed; continuing.",
-			name, humanize.Thousands(existing.Committed))
+		m.notef("Campaign %s already exists, with %s committed; continuing.",
+			name, humanize.Count(existing.Committed, "sample"))
 		if err := m.updateExisting(c, &existing); err != nil {
 			return false, err
 		}
@@ -306,6 +306,9 @@ func (m *makeRun) confirm(c *cli.Context) (start bool, err error) {
 
 	generator := m.request.Campaign.Generator
 	price := c.Float64("price-per-hour")
+	if price == 0 {
+		price = request.BudgetPrice(c.Context, m.client, m.request.Campaign.Owner)
+	}
 	estimate, err := m.measure(c.Context, remaining, price)
 	if err != nil {
 		return false, err
@@ -537,8 +540,8 @@ func closedError(c *api.Campaign) error {
 		reason = humanize.Optional(" (%s)", c.Steered.Reason)
 	}
 	return loop.Conflict("",
-		"campaign %s was closed%s, with %s samples generated: request the rest under another --name",
-		c.Name, reason, humanize.Thousands(c.Committed))
+		"campaign %s was closed%s, with %s generated: request the rest under another --name",
+		c.Name, reason, humanize.Count(c.Committed, "sample"))
 }
 
 func writeMakeResult(w io.Writer, m *MakeResult) {

@@ -34,6 +34,20 @@ func newMaker(t *testing.T) *service {
 	return s
 }
 
+func TestMakeEstimatesTheCostAtThePriceOfTheCallersBudget(t *testing.T) {
+	s := newMaker(t)
+	s.answer("GET /v1/whoami", api.Identity{Caller: api.Caller{Owners: []string{"vision"}}})
+	s.answer("GET /v1/budgets", api.BudgetList{Budgets: []api.Budget{
+		{BudgetTerms: api.BudgetTerms{GPUHour: 1}},
+		{BudgetTerms: api.BudgetTerms{GPUHour: 7.2, Owner: "vision"}},
+		{BudgetTerms: api.BudgetTerms{GPUHour: 9, Owner: "warehouse"}},
+	}})
+
+	_, _, stderr := hone(t, "", "make", "--server", s.URL, "--space", "shapes", "--generator", "shapes", "-n", "5000")
+
+	requireOutput(t, stderr, "It costs about 3.12: 0.434 slot hours at 7.2.")
+}
+
 // The submitted document is as expected, and its name depends only on the request.
 func TestMakeRequest(t *testing.T) {
 	s := newMaker(t)

@@ -2,6 +2,7 @@ package request
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -71,7 +72,7 @@ func Measure(
 
 	schema, err := api.Schema(queryCtx, server.SQL, space, status.Sequence)
 	if err != nil {
-		e.Unknown = err.Error()
+		e.Unknown = describeFailure(queryCtx, err)
 		return e, ctx.Err()
 	}
 
@@ -82,7 +83,7 @@ func Measure(
 		e.OtherSettings = latest.Samples > 0
 	}
 	if err != nil {
-		e.Unknown = err.Error()
+		e.Unknown = describeFailure(queryCtx, err)
 		return e, ctx.Err()
 	}
 	if latest.Samples == 0 || latest.Millis <= 0 {
@@ -101,6 +102,35 @@ func Measure(
 		e.Price = new(e.SlotHours * pricePerHour)
 	}
 	return e, nil
+}
+
+// describeFailure says why a query of the throughput has failed.
+func describeFailure(queryCtx context.Context, err error) string {
+	if errors.Is(queryCtx.Err(), context.DeadlineExceeded) {
+		return "the server did not measure the generator's speed within " + duration(measureTimeout.Seconds())
+	}
+	return err.Error()
+}
+
+// BudgetPrice returns the price of a slot per hour that the server's budgets give a new campaign of an owner, or 0. As
+// on the server, a campaign without an owner gets the caller's first, and an owner's budget overrides the
+// installation's.
+func BudgetPrice(ctx context.Context, client *api.Client, owner string) (price float64) {
+	// The errors are ignored: an estimate needs no price, and not every caller may see the budgets.
+	list, _ := client.Budgets(ctx)
+	if owner == "" && len(list.Budgets) > 0 {
+		caller, _ := client.Whoami(ctx)
+		if len(caller.Owners) > 0 {
+			owner = caller.Owners[0]
+		}
+	}
+
+	for _, budget := range list.Budgets { // the installation's comes first
+		if budget.GPUHour > 0 && (budget.Owner == "" || budget.Owner == owner) {
+			price = budget.GPUHour
+		}
+	}
+	return price
 }
 
 // Measure is like the function [Measure], from the origin's samples, and adds their size. generator is the name under

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"hone/api"
 	"hone/loop"
@@ -53,4 +54,23 @@ func TestEstimateMindsSettings(t *testing.T) {
 			t.Errorf("%s: %+v, %v", fidelity, e, err)
 		}
 	}
+}
+
+// busy never responds to a query.
+type busy struct{ measured }
+
+func (*busy) SQL(ctx context.Context, _ string, _ uint64) (api.Table, error) {
+	<-ctx.Done()
+	return api.Table{}, ctx.Err()
+}
+
+func TestAnEstimateSaysThatTheServerWasTooSlow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e, err := Measure(t.Context(), &busy{}, "lab", "g", nil, 100, 0)
+
+		const want = "No time estimate: the server did not measure the generator's speed within 5 s."
+		if got := e.Time("g"); err != nil || got != want {
+			t.Errorf("got %q, %v", got, err)
+		}
+	})
 }

@@ -302,7 +302,7 @@ func (r *Request) Describe() string {
 		generator += " with " + r.Campaign.Settings.String()
 	}
 	samples := r.Campaign.Samples - r.Campaign.SearchSamples
-	return fmt.Sprintf("%s samples of %s, from space %s, by generator %s, gates: %s",
-		humanize.Thousands(samples), subject,
+	return fmt.Sprintf("%s of %s, from space %s, by generator %s, gates: %s",
+		humanize.Count(samples, "sample"), subject,
 		r.Space.Name, generator, cmp.Or(humanize.List(r.Campaign.Gates), "none"))
 }
