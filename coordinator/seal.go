@@ -150,10 +150,13 @@ func (c *Coordinator) trySeal(
 // without factors are normal next to scores, which they verify, and for a model that no campaign adapts to.
 func (c *Coordinator) sealWarnings(ctx context.Context, line string, posted *loop.Posted) (warnings []string) {
 	if posted.Rescored > 0 {
-		warnings = append(warnings,
-			fmt.Sprintf("%d samples were scored differently in several posts, and only the last post counts. "+
-				"That is expected of a restarted job. Scores of a sample's objects or crops are averaged only within one post.",
-				posted.Rescored))
+		subject := fmt.Sprintf("%d samples were", posted.Rescored)
+		if posted.Rescored == 1 {
+			subject = "1 sample was"
+		}
+		warnings = append(warnings, subject+" scored differently in several posts, and only the last post counts. "+
+			"That is expected of a restarted job. "+
+			"Scores of a sample's objects or crops are averaged only within one post.")
 	}
 
 	hasFactors := slices.ContainsFunc(posted.Sets, func(s loop.PostedSet) bool { return !s.Factorless })

@@ -147,15 +147,26 @@ func (e *Experiment) ChangeFormat() precision {
 	return precisionOf(e.ChangeMetric, lists.Map(e.Changes, larger)...)
 }
 
-// GainName names the gain, with its unit.
+// GainName names [Experiment.GainText], with its unit.
 func (e *Experiment) GainName() string {
 	switch {
+	case e.Direction == loop.Lower && e.Gain < 0:
+		return "Increase in " + e.Metric
 	case e.Direction == loop.Lower:
 		return "Decrease in " + e.Metric
 	case e.Format().IsShare:
 		return "Gain in " + e.Metric + ", points"
 	}
 	return "Gain in " + e.Metric
+}
+
+// GainText formats the gain. If lower values are better, [Experiment.GainName] replaces its sign.
+func (e *Experiment) GainText() string {
+	text := e.Format().Gain(e.Gain)
+	if e.Direction == loop.Lower {
+		return strings.TrimLeft(text, "+-")
+	}
+	return text
 }
 
 // FirstRun returns the project's earliest run with a verdict on the same figure, unless that is this one.

@@ -50,6 +50,29 @@ func TestTheAnswerCreditsEveryDifference(t *testing.T) {
 	}
 }
 
+func TestTheAnswerSaysThatSeedsAreMissing(t *testing.T) {
+	const sentence = "undecided (the interval is wide because it has only 3 of the 5 planned seeds)"
+	e := Experiment{
+		Verdict: &api.Verdict{Arm: "hone", Conclusion: "undecided", Sentence: sentence},
+		Summary: &api.ExperimentSummary{},
+	}
+
+	const want = "It is undecided whether Hone's arm helps. The interval is wide because planned seeds are missing."
+	if got := e.Answer(); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestAChangeOfALossIsNamedByItsDirection(t *testing.T) {
+	for gain, want := range map[float64]string{0.576: "Decrease in loss 0.576", -0.576: "Increase in loss 0.576"} {
+		e := Experiment{Verdict: &api.Verdict{Metric: "loss", Direction: loop.Lower, Control: 2, Gain: gain}}
+
+		if got := e.GainName() + " " + e.GainText(); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
 func TestAMetricsValuesAndGainsHaveOnePrecision(t *testing.T) {
 	for _, c := range []struct {
 		metric         string

@@ -224,7 +224,7 @@ func formatGrowth(c *api.Campaign) string {
 	if c.FirstSamples == 0 {
 		return ""
 	}
-	return fmt.Sprintf(", growing from %s samples in the first", humanize.Thousands(c.FirstSamples))
+	return fmt.Sprintf(", growing from %s in the first", humanize.Count(c.FirstSamples, "sample"))
 }
 
 // formatSearch describes a campaign's search, if any: first rounds that only steer, and stay out of the training set.

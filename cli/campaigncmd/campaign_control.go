@@ -245,8 +245,9 @@ Example:
 				}
 
 				if campaign.Ended() && campaign.State != api.CampaignDone {
-					return fmt.Errorf("campaign %s ended %s with %s of %s samples", campaign.Name, campaign.State,
-						humanize.Thousands(campaign.Committed), humanize.Thousands(campaign.Requested+campaign.GivenUp))
+					return fmt.Errorf("campaign %s ended %s with %s of %s", campaign.Name, campaign.State,
+						humanize.Thousands(campaign.Committed),
+						humanize.Count(campaign.Requested+campaign.GivenUp, "sample"))
 				}
 			}
 
@@ -333,7 +334,7 @@ func describeAmendment(a *api.Amendment) (text string) {
 		text = humanize.Thousands(a.SamplesPerRound) + " samples in each round, without a last one"
 		text += humanize.Optional(", cost limit %.2f", a.Money)
 	default:
-		text = fmt.Sprintf("total set to %s samples in %d rounds", humanize.Thousands(a.Samples), a.Rounds)
+		text = "total set to " + humanize.Count(a.Samples, "sample") + " in " + humanize.Count(a.Rounds, "round")
 		text += humanize.Optional(", cost limit %.2f", a.Money)
 	}
 

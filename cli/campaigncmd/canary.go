@@ -206,6 +206,7 @@ func describeCanaryQuota(arm *api.CanaryArm) string {
 		return ""
 	}
 	return fmt.Sprintf(
-		"version %d of the policy decides %s of the training samples; the guard rails below are those of the stable version",
+		"version %d of the policy decides %s of the training samples; "+
+			"the constraints below are those of the stable version",
 		arm.PolicyVersion, humanize.Thousands(arm.Quota))
 }

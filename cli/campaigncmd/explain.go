@@ -108,7 +108,7 @@ func writeSignals(w io.Writer, d *api.Decision) {
 		case slices.Contains(tilting, signal):
 			steering = append(steering, signal.Name+" (the tilt)")
 		case samples[signal.Name] > 0:
-			steering = append(steering, fmt.Sprintf("%s (%s samples)", signal.Name, humanize.Thousands(samples[signal.Name])))
+			steering = append(steering, signal.Name+" ("+humanize.Count(samples[signal.Name], "sample")+")")
 		case len(signal.ObstaclesAmong(d.CodedNotes)) > 0:
 			obstructed = append(obstructed, signal.Name)
 		}
@@ -140,8 +140,8 @@ func writeBoosts(w io.Writer, d *api.Decision) {
 			arm = ", in the " + armOf(&component) + " arm"
 		}
 
-		fmt.Fprintf(w, "\n  %s: %s of the mixture, %s samples%s\n", humanize.Printable(component.Name),
-			humanize.Percent(component.Share), humanize.Thousands(component.Quota), arm)
+		fmt.Fprintf(w, "\n  %s: %s of the mixture, %s%s\n", humanize.Printable(component.Name),
+			humanize.Percent(component.Share), humanize.Count(component.Quota, "sample"), arm)
 		if component.Reason != nil {
 			cmdutil.Paragraph(w, "    ", component.Reason.Sentence)
 			isFadingOut := component.Reason.Value <= 0 // Value is the strategy's score for the slice
@@ -206,8 +206,8 @@ func explainFixedRequest(w io.Writer, r *api.Round) {
 		case i >= maxShown:
 			omitted += max(1, len(component.Positions))
 		default:
-			fmt.Fprintf(w, "  %s: %s samples\n",
-				humanize.Printable(component.Name), humanize.Thousands(component.Quota))
+			fmt.Fprintf(w, "  %s: %s\n",
+				humanize.Printable(component.Name), humanize.Count(component.Quota, "sample"))
 		}
 	}
 
@@ -285,19 +285,19 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 	}
 
 	if submittedQuota > 0 {
-		fmt.Fprintf(w, "\nA job submitted the scenarios of %s samples, so the round has no importance weights.\n",
-			humanize.Thousands(submittedQuota))
+		fmt.Fprintf(w, "\nA job submitted the scenarios of %s, so the round has no importance weights.\n",
+			humanize.Count(submittedQuota, "sample"))
 	}
 	if baseQuota > 0 {
-		fmt.Fprintf(w, "\nThe base, which is drawn from the whole space, keeps %s of the mixture, %s samples.\n",
-			humanize.Percent(baseShare), humanize.Thousands(baseQuota))
+		fmt.Fprintf(w, "\nThe base, which is drawn from the whole space, keeps %s of the mixture, %s.\n",
+			humanize.Percent(baseShare), humanize.Count(baseQuota, "sample"))
 	}
 	if curriculum != nil {
-		cmdutil.NewParagraph(w,
-			fmt.Sprintf("Signal %s, %s samples: %s", curriculumSignal, humanize.Thousands(curriculumQuota), curriculum.Sentence))
+		cmdutil.NewParagraph(w, fmt.Sprintf("Signal %s, %s: %s",
+			curriculumSignal, humanize.Count(curriculumQuota, "sample"), curriculum.Sentence))
 	}
 	if replay != nil {
-		cmdutil.NewParagraph(w, fmt.Sprintf("Replay, %s samples: %s", humanize.Thousands(replayQuota), replay.Sentence))
+		cmdutil.NewParagraph(w, fmt.Sprintf("Replay, %s: %s", humanize.Count(replayQuota, "sample"), replay.Sentence))
 	}
 	if coverage != nil {
 		cmdutil.NewParagraph(w, "Coverage: "+coverage.Sentence)

@@ -16,7 +16,7 @@ import (
 func previewCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "preview",
-		Usage:     "preview the next round: its changes, cost and guard rails",
+		Usage:     "preview the next round: its changes, cost and constraints",
 		ArgsUsage: "[CAMPAIGN] [N]",
 		Description: `Shows the proposal that awaits approval or, if the campaign needs no approval, the round that would
 be decided now. Changes nothing.
@@ -62,11 +62,11 @@ func writePreview(w io.Writer, preview *api.Preview) {
 		}
 	}
 
-	price := fmt.Sprintf("%s samples for training, %s for evaluation",
-		humanize.Thousands(preview.Price.Training), humanize.Thousands(preview.Price.Evaluation))
+	price := fmt.Sprintf("%s for training, %s for evaluation",
+		humanize.Count(preview.Price.Training, "sample"), humanize.Thousands(preview.Price.Evaluation))
 	if seconds := preview.Price.GPUSeconds; seconds != nil {
-		price += fmt.Sprintf(", about %s of generator time (based on %s samples so far)",
-			humanize.Seconds(*seconds), humanize.Thousands(preview.Price.Measured))
+		price += fmt.Sprintf(", about %s of generator time (based on %s so far)",
+			humanize.Seconds(*seconds), humanize.Count(preview.Price.Measured, "sample"))
 	}
 	if money := preview.Price.Money; money != nil {
 		cost := api.Cost{Money: money, Currency: preview.Price.Currency}
@@ -166,7 +166,7 @@ func writeFactors(w io.Writer, factors []api.FactorChange) {
 	}
 }
 
-// writeGuards prints the guard rails: the limits that a round's mixture keeps whatever the evidence suggests. The trust
+// writeGuards prints the constraints: the limits that a round's mixture keeps whatever the evidence suggests. The trust
 // region bounds the KL divergence from the previous round's mixture, so the first round has none.
 //
 // For example, with Base 0.5 at least half of the samples come from the whole space. With Floor 0.1, those follow a
@@ -180,7 +180,7 @@ func writeGuards(w io.Writer, round int, guards *api.Guards) {
 		trustRegion = "not applicable to the first round"
 	}
 
-	fmt.Fprint(w, "\nGuard rails:\n")
+	fmt.Fprint(w, "\nConstraints:\n")
 	cmdutil.WriteFields(indentWriter{w},
 		"trust region", trustRegion,
 		"base", "at least "+humanize.Percent(guards.Base)+", which leans "+humanize.Percent(guards.Floor)+

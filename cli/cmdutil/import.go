@@ -35,7 +35,7 @@ func RunImport(
 		Packing: func(samples int64) {
 			closeBar()
 			packing = true
-			Notef(c, "Hashing and packing %s samples.", humanize.Thousands(samples))
+			Notef(c, "Hashing and packing %s.", humanize.Count(samples, "sample"))
 		},
 		Retrying: func(cause error) {
 			Notef(c,

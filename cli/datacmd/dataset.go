@@ -133,7 +133,7 @@ func mixtureSources(d *api.Dataset) []api.Source {
 // formatSources formats the sources of a mixed version.
 func formatSources(d *api.Dataset) string {
 	return humanize.List(lists.Map(mixtureSources(d), func(source api.Source) string {
-		return fmt.Sprintf("%s samples of %s", humanize.Thousands(source.Samples), source.Dataset)
+		return fmt.Sprintf("%s of %s", humanize.Count(source.Samples, "sample"), source.Dataset)
 	}))
 }
 

@@ -60,8 +60,8 @@ func twoVersions(c *cli.Context) (name string, version int, second string, err e
 
 // writeDatasetDiff compares the versions d.A and d.B. In each two-element array, index 0 is A and index 1 is B.
 func writeDatasetDiff(w io.Writer, d *api.DatasetDiff) {
-	fmt.Fprintf(w, "%s has %s samples, %s has %s\n",
-		d.A, humanize.Thousands(d.Samples[0]), d.B, humanize.Thousands(d.Samples[1]))
+	fmt.Fprintf(w, "%s has %s, %s has %s\n",
+		d.A, humanize.Count(d.Samples[0], "sample"), d.B, humanize.Thousands(d.Samples[1]))
 
 	training := loop.Train.String()
 	onlyOneIsTraining := (d.Splits[0] == training) != (d.Splits[1] == training)

@@ -96,12 +96,12 @@ func writePublished(w io.Writer, p *api.Published) {
 		status = "unchanged"
 	}
 
-	fmt.Fprintf(w, "dataset %s@%d %s: %s samples, split %s, manifest %s\n",
-		p.Name, p.Version, status, humanize.Thousands(p.Samples), p.Split, p.Manifest)
+	fmt.Fprintf(w, "dataset %s@%d %s: %s, split %s, manifest %s\n",
+		p.Name, p.Version, status, humanize.Count(p.Samples, "sample"), p.Split, p.Manifest)
 	for _, source := range mixtureSources(&p.Dataset) {
-		fmt.Fprintf(w, "  %s of it, %s samples, from %s\n",
+		fmt.Fprintf(w, "  %s of it, %s, from %s\n",
 			humanize.Percent(float64(source.Samples)/float64(p.Samples)),
-			humanize.Thousands(source.Samples), source.Dataset)
+			humanize.Count(source.Samples, "sample"), source.Dataset)
 	}
 
 	if p.Revoked > 0 {

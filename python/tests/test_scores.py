@@ -56,7 +56,7 @@ def test_a_later_call_replaces_a_score_with_a_warning(server: Server, caplog: py
         run.log_scores([a, b], [1, 7])
         run.log_scores([a, b], [4, 7])
     assert stored(server, "later") == [4, 7]
-    assert "later@1: 1 samples were scored differently in several posts" in caplog.text
+    assert "later@1: 1 sample was scored differently in several posts" in caplog.text
 
 
 def test_samples_with_equal_bytes_cause_no_warning(server: Server, caplog: pytest.LogCaptureFixture) -> None:

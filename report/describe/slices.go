@@ -20,7 +20,7 @@ func Twins(twins []api.Twin) *Document {
 		return fmt.Sprintf("%s of %.0f", humanize.Percent(rate), rows)
 	}
 
-	d := New("twins", "Twin test of real and synthetic failures")
+	d := New("twins", "Real and synthetic failures compared")
 	table := d.AddTable("", "slice", "real failures", "synthetic failures", "result")
 	for _, t := range twins {
 		name := t.Name + humanize.Optional(" (%s)", t.Of)
@@ -43,8 +43,8 @@ func Damped(memory []api.Memory) *Document {
 			continue
 		}
 		items = append(items, fmt.Sprintf(
-			"%s: %s; since round %d it has received %s samples, including this round's. %s",
-			m.Name, state, m.Since, humanize.Thousands(m.Samples), m.Sentence))
+			"%s: %s; since round %d it has received %s, including this round's. %s",
+			m.Name, state, m.Since, humanize.Count(m.Samples, "sample"), m.Sentence))
 	}
 	return List("damped", "Damped or quarantined", items)
 }

@@ -98,7 +98,7 @@ func TestProposeAmendApprove(t *testing.T) {
 		fourth := w.Proposal()
 		p = w.preview(2)
 		if len(p.Guards.Pins) != 1 || p.Guards.Pins[0].Author != "ann" || len(p.Guards.Bans) != 1 || p.Guards.Bans[0].Author != "bob" {
-			t.Errorf("the guard rails: %+v", p.Guards)
+			t.Errorf("the constraints: %+v", p.Guards)
 		}
 		if code := w.Rule("approve", fourth, "bob", ""); code != 200 {
 			t.Fatalf("approve: %d", code)

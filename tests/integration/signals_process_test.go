@@ -208,7 +208,7 @@ func TestScoresOfObjectsAndOutcomesWithoutFactors(t *testing.T) {
 	quiet(push(2, "sample,example,worth\n"+first+",a,1", "--score worth"))
 	quiet(push(2, "sample,example,worth\n"+first+",b,2", "--score worth"))
 	push(9, "sample,val_loss\n"+first+",2", "--score val_loss", "Losses are harmful as scores")
-	s.printed("model seal net@2 --rows 0", "Warning: 1 samples were scored differently in several posts")
+	s.printed("model seal net@2 --rows 0", "Warning: 1 sample was scored differently in several posts")
 
 	s.published(3)
 	push(3, "example,correct,lihgt\n"+strings.ReplaceAll(field, "\n", ",low\n")+",low", "--eval-set field --ignore *", `lihgt: the column is ignored`, `did you mean "light"?`)
@@ -226,7 +226,8 @@ func TestTwinTestByUnseenTrainingSamples(t *testing.T) {
 	rows += s.push(1, "sample,correct,unseen", s.query("SELECT DISTINCT digest, light <> 'low' OR hash(digest) %% 3 = 0, true FROM shapes.samples"), "--eval-set c@1", 0)
 	s.seal(1, rows)
 	s.published(2)
-	s.expect("round explain c 2", 0, "Twin test", "light=low: ", "light=glare fails 6", "the generator does not reproduce this failure")
+	s.expect("round explain c 2", 0, "Real and synthetic failures compared", "light=low: ",
+		"light=glare fails 6", "the generator does not reproduce this failure")
 	s.holds(`avg((light = 'low')::INT) > .22 AND avg((light = 'glare')::INT) < .2 FROM shapes.samples WHERE round = 2`)
 	s.replays("c", 2)
 }

@@ -38,7 +38,7 @@ export async function drawLoop(page) {
   const step = (title, text, sources) =>
     `<section><h2>${title}</h2><p>${text}</p><div class="images">${sources.map((source) => `<img src="${source}">`).join("")}</div></section>`;
   const steps = [
-    step("1. Generate", "Your generator starts from generous ranges of its parameters.", unsteered),
+    step("1. Generate", "Your generator starts from wide ranges of its parameters.", unsteered),
     step("2. Train and score", "Your model compares the samples with real images.", real),
     step("3. Steer", "Hone generates more samples like these, which scored best.", best),
   ];
