@@ -2,6 +2,10 @@
 // allows. Package released keeps the output for the last release: if that stops compiling, users' programs break too.
 //
 //	go run ./.ci/gonames tests/released
+//
+// With --list, it only prints the names that a source tree has. The script .ci/names.py compares two such lists.
+//
+//	go run ./.ci/gonames --list .
 package main
 
 import (
@@ -24,11 +28,18 @@ import (
 var promised = []string{"api", "loop", "spec", "gpuworker", "gate", "program"}
 
 func main() {
-	if len(os.Args) != 2 {
-		fmt.Fprintln(os.Stderr, "usage: gonames DIR")
+	var err error
+	switch args := os.Args[1:]; {
+	case len(args) == 1:
+		err = write(args[0])
+	case len(args) == 2 && args[0] == "--list":
+		err = listNames(os.Stdout, args[1])
+	default:
+		fmt.Fprintln(os.Stderr, "usage: gonames DIR, or gonames --list TREE")
 		os.Exit(2)
 	}
-	if err := write(os.Args[1]); err != nil {
+
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "gonames:", err)
 		os.Exit(1)
 	}
