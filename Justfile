@@ -74,6 +74,10 @@ torture time="60m":
 secure:
     HONE_SECURE=1 go test -tags {{tags}} -timeout 30m -run 'TestSetupOnASecureCluster|TestMigrationToTLS' -v ./tests/integration
 
+# Test single sign-on against a real Keycloak, on loopback; needs Java and Maven.
+sso *args:
+    .ci/keycloak {{args}}
+
 # Upgrade a cluster from each release, during a campaign with every built-in gate; builds the releases on first use.
 upgrades *args:
     .ci/upgrades {{args}}
