@@ -295,9 +295,9 @@ func TestReadmeCommandsAreRun(t *testing.T) {
 	}
 
 	for command, run := range map[string]struct{ by, as string }{
-		"pip install . ":                             {".ci/install", `(?m)^"\$\{pip\[@\]\}" wheel .* \.$`},
-		"hone demo --nightly":                        {".ci/install", `(?m)^\tdemo --nightly$`},
-		"go test -trimpath -tags duckdb_arrow ./...": {".ci/run", `(?m)^\treport go test -trimpath -tags duckdb_arrow \./\.\.\.$`},
+		"pip install . ":      {".ci/install", `(?m)^"\$\{pip\[@\]\}" wheel .* \.$`},
+		"hone demo --nightly": {".ci/install", `(?m)^\tdemo --nightly$`},
+		"go test -trimpath -vet=off -tags duckdb_arrow ./...": {".ci/run", `(?m)^\treport go test -trimpath -vet=off -tags duckdb_arrow \./\.\.\.$`},
 	} {
 		if !slices.ContainsFunc(first, func(line string) bool { return strings.Contains(line, command) }) {
 			t.Errorf("README.md does not have %q", command)
