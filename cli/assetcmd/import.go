@@ -1,6 +1,7 @@
 package assetcmd
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -217,7 +218,7 @@ func findItems(c *cli.Context, path, scratch string) (items []source.Item, unkno
 		path = scratch
 	case slices.Contains([]string{".csv", ".tsv", ".json", ".jsonl", ".ndjson", ".parquet", ".xlsx", ".arrow"},
 		strings.ToLower(filepath.Ext(path))):
-		items, err = readTable(c, path, scratch)
+		items, err = ReadTable(c.Context, path, scratch)
 		return items, nil, err
 	default:
 		item := source.Row(filepath.Dir(path), 1, map[string]string{"path": filepath.Base(path)})
@@ -227,11 +228,11 @@ func findItems(c *cli.Context, path, scratch string) (items []source.Item, unkno
 	return source.Folder(path, os.DirFS(path), c.IsSet("kind"))
 }
 
-// readTable returns an item for each row.
-func readTable(c *cli.Context, path, scratch string) (items []source.Item, err error) {
+// ReadTable returns an item for each row. It may write to the directory scratch.
+func ReadTable(ctx context.Context, path, scratch string) (items []source.Item, err error) {
 	// Only an empty cell is missing: N/A must not become the default licence, and NA may be Namibia. So every marker
 	// but the first, which is the empty cell, is kept as a value.
-	table, err := tablefile.OpenTableFile(c.Context, path, tablefile.ReadOptions{Keep: tablefile.MissingMarkers[1:]})
+	table, err := tablefile.OpenTableFile(ctx, path, tablefile.ReadOptions{Keep: tablefile.MissingMarkers[1:]})
 	if err != nil {
 		return nil, err
 	}
@@ -264,7 +265,7 @@ func readTable(c *cli.Context, path, scratch string) (items []source.Item, err e
 	}
 
 	converted := filepath.Join(scratch, "rows.ndjson")
-	if err := table.Write(c.Context, converted, fields); err != nil {
+	if err := table.Write(ctx, converted, fields); err != nil {
 		return nil, err
 	}
 	rows, err := os.Open(converted)

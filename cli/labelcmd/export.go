@@ -23,8 +23,8 @@ import (
 	"hone/spec/usage"
 )
 
-// export writes the examples of a request that have no label yet, in the format that the file's extension implies.
-func export(c *cli.Context, request *api.LabelRequest, file string) error {
+// Export writes the examples of a request that have no label yet, in the format that the file's extension implies.
+func Export(c *cli.Context, request *api.LabelRequest, file string) error {
 	var names []string
 	for _, item := range request.Examples {
 		if item.At == "" { // At is the time of the label
@@ -54,10 +54,10 @@ func export(c *cli.Context, request *api.LabelRequest, file string) error {
 		err = writeTasks(c, request, names, files, file)
 	case isQueued(request):
 		rows := lists.Map(names, func(name string) []string { return []string{name, "", files[name]} })
-		err = writeTable(results.Table("example,label,file", rows), file)
+		err = WriteTable(results.Table("example,label,file", rows), file)
 	default:
 		rows := lists.Map(names, func(name string) []string { return []string{name, ""} })
-		err = writeTable(results.Table("example,label", rows), file)
+		err = WriteTable(results.Table("example,label", rows), file)
 	}
 
 	if err == nil {
@@ -77,11 +77,11 @@ func exportFinished(c *cli.Context, requests []api.LabelRequest, file string) er
 	if table == nil {
 		return cmp.Or(err, loop.NotFound("", "no example has a label yet"))
 	}
-	return writeTable(table, file)
+	return WriteTable(table, file)
 }
 
-// writeTable writes a CSV file. It never replaces one, which may have answers that are not imported yet.
-func writeTable(table []byte, file string) error {
+// WriteTable writes a CSV file. It never replaces one, which may have answers that are not imported yet.
+func WriteTable(table []byte, file string) error {
 	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if err != nil {
 		return fmt.Errorf("%w: choose another name", err)

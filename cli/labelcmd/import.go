@@ -23,10 +23,10 @@ import (
 // batchBytes is the size at which a batch of labels is posted. With one more label, it still fits into a request.
 const batchBytes = 1 << 20
 
-// answer is a label that was read from a file, before its example and class are checked against the request.
-type answer struct {
+// Answer is a label that was read from a file.
+type Answer struct {
 	api.Label
-	author string
+	Author string
 	// position is its line or task, for errors.
 	position string
 	// regionClasses are the classes in its annotation.
@@ -37,16 +37,9 @@ type answer struct {
 
 // importFile records the labels in a table or in an export of Label Studio. It checks all before it posts any.
 func importFile(c *cli.Context, request *api.LabelRequest, file string) error {
-	read := readTable
-	if hasExtension(file, ".json") {
-		read = readProject
-	}
-	answers, err := read(c, request, file)
+	answers, err := ReadAnswers(c, request, file)
 	if err != nil {
 		return err
-	}
-	if err := resolve(request, answers); err != nil {
-		return specfile.WithPath(file, err)
 	}
 	if err := confirmReplacements(c, request, answers); err != nil {
 		return err
@@ -54,7 +47,7 @@ func importFile(c *cli.Context, request *api.LabelRequest, file string) error {
 
 	client := cmdutil.NewClient(c)
 	var total api.LabelsRecorded
-	for _, batch := range batches(answers) {
+	for _, batch := range Batches(answers) {
 		batch.Overrule = c.Bool("overrule")
 		result, err := client.RecordLabels(c.Context, request.Space, *batch)
 		if err != nil {
@@ -75,6 +68,22 @@ func importFile(c *cli.Context, request *api.LabelRequest, file string) error {
 	})
 }
 
+// ReadAnswers returns the answers in a table or in an export of Label Studio, in the request's spellings.
+func ReadAnswers(c *cli.Context, request *api.LabelRequest, file string) ([]Answer, error) {
+	read := readTable
+	if hasExtension(file, ".json") {
+		read = readProject
+	}
+	answers, err := read(c, request, file)
+	if err != nil {
+		return nil, err
+	}
+	if err := resolve(request, answers); err != nil {
+		return nil, specfile.WithPath(file, err)
+	}
+	return answers, nil
+}
+
 // byExample indexes items by the names of their examples.
 func byExample(items []api.LabelledItem) map[string]api.LabelledItem {
 	index := map[string]api.LabelledItem{}
@@ -85,9 +94,9 @@ func byExample(items []api.LabelledItem) map[string]api.LabelledItem {
 }
 
 // confirmReplacements names the answers that differ from a stored label. On a terminal, it asks before it goes on.
-func confirmReplacements(c *cli.Context, request *api.LabelRequest, answers []answer) error {
+func confirmReplacements(c *cli.Context, request *api.LabelRequest, answers []Answer) error {
 	stored := byExample(request.Examples)
-	differing := lists.Filter(answers, func(a answer) bool {
+	differing := lists.Filter(answers, func(a Answer) bool {
 		return stored[a.Example].At != "" && !reflect.DeepEqual(a.Label, stored[a.Example].Label)
 	})
 	noteAnswers(c, "Answers that would replace a stored label", differing)
@@ -103,8 +112,8 @@ func confirmReplacements(c *cli.Context, request *api.LabelRequest, answers []an
 }
 
 // noteAnswers prints a note that names some answers, if there are any.
-func noteAnswers(c *cli.Context, note string, answers []answer) {
-	names := lists.Map(answers, func(a answer) string { return fmt.Sprintf("%q (%s)", a.Example, a.position) })
+func noteAnswers(c *cli.Context, note string, answers []Answer) {
+	names := lists.Map(answers, func(a Answer) string { return fmt.Sprintf("%q (%s)", a.Example, a.position) })
 	if len(names) > 0 {
 		cmdutil.Notef(c, "%s: %s.", note, humanize.List(humanize.Abbreviate(names, 5)))
 	}
@@ -112,14 +121,14 @@ func noteAnswers(c *cli.Context, note string, answers []answer) {
 
 // resolve replaces the answers' examples and classes by the request's spellings of them. It returns an error for an
 // unknown one, and for two different answers for one example.
-func resolve(request *api.LabelRequest, answers []answer) error {
+func resolve(request *api.LabelRequest, answers []Answer) error {
 	// examples and classes map each text that a spreadsheet may have made of a name to that name. Their method find
 	// returns "" for an unknown or ambiguous text.
 	names := lists.Map(request.Examples, func(item api.LabelledItem) string { return item.Example })
 	examples := spellingsOf(names)
 	offered := append(request.Classes, results.NoneOfThese)
 	classes := spellingsOf(offered)
-	earlier := map[string]*answer{}
+	earlier := map[string]*Answer{}
 
 	for i := range answers {
 		a := &answers[i]
@@ -159,27 +168,27 @@ func resolve(request *api.LabelRequest, answers []answer) error {
 		// A file may repeat an example, but only with the same label.
 		if other := earlier[name]; other != nil && !reflect.DeepEqual(a.Label, other.Label) {
 			return loop.Conflict(a.position, "%s's label of %q differs from %s's in %s: keep one of them",
-				a.author, name, other.author, other.position)
+				a.Author, name, other.Author, other.position)
 		}
 		earlier[name] = a
 	}
 	return nil
 }
 
-// batches groups the answers into requests of one author each.
-func batches(answers []answer) (all []*api.Labels) {
+// Batches groups the answers into requests of one author each.
+func Batches(answers []Answer) (all []*api.Labels) {
 	current := map[string]*api.Labels{}
 	sizes := map[string]int{}
 	for _, a := range answers {
-		if current[a.author] == nil || sizes[a.author] > batchBytes {
-			current[a.author] = &api.Labels{Author: a.author}
-			sizes[a.author] = 0
-			all = append(all, current[a.author])
+		if current[a.Author] == nil || sizes[a.Author] > batchBytes {
+			current[a.Author] = &api.Labels{Author: a.Author}
+			sizes[a.Author] = 0
+			all = append(all, current[a.Author])
 		}
-		current[a.author].Labels = append(current[a.author].Labels, a.Label)
+		current[a.Author].Labels = append(current[a.Author].Labels, a.Label)
 
 		// 128 bytes allow for a label's JSON syntax, and also bound the number of labels in a batch.
-		sizes[a.author] += 128 + len(a.Example) + len(a.Class) + len(a.Annotation)
+		sizes[a.Author] += 128 + len(a.Example) + len(a.Class) + len(a.Annotation)
 	}
 	return all
 }

@@ -49,7 +49,7 @@ Examples:
 					flags.StringWithDefault("url-prefix", "/data/local-files/?d=",
 						"the `TEXT` before a name in an image's URL"),
 				},
-				Action: onRequest(export, false /* expired */),
+				Action: onRequest(Export, false /* expired */),
 			},
 			{
 				Name:      "import",

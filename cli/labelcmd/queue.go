@@ -114,11 +114,11 @@ func writeBeside(other, file string, content []byte) error {
 }
 
 // noteDeletedVersions names the first answers for examples whose dataset version no longer exists.
-func noteDeletedVersions(c *cli.Context, request *api.LabelRequest, answers []answer) {
+func noteDeletedVersions(c *cli.Context, request *api.LabelRequest, answers []Answer) {
 	versions, _ := cmdutil.NewClient(c).DatasetVersions(c.Context, request.Dataset) // it fails if all have expired
 	exists := lists.Set(lists.Map(versions, func(d api.Dataset) int { return d.Version }))
 	stored := byExample(request.Examples)
-	late := lists.Filter(answers, func(a answer) bool {
+	late := lists.Filter(answers, func(a Answer) bool {
 		example, _ := queuename.Parse(a.Example)
 		return stored[a.Example].At == "" && !exists[example.Version]
 	})

@@ -57,10 +57,10 @@ type result struct {
 // readProject returns the request's answers in the export of a project, which may also have the tasks of other
 // requests, and of erased examples. It leaves those out, so that an old annotation can neither undo a correction nor
 // block a later round. It names those that the space has not stored.
-func readProject(c *cli.Context, request *api.LabelRequest, file string) ([]answer, error) {
+func readProject(c *cli.Context, request *api.LabelRequest, file string) ([]Answer, error) {
 	answers, err := readTasks(file)
 	asked := byExample(request.Examples)
-	own := lists.Filter(answers, func(a answer) bool { return asked[a.Example].Example != "" })
+	own := lists.Filter(answers, func(a Answer) bool { return asked[a.Example].Example != "" })
 	if len(own) == len(answers) {
 		return own, err
 	}
@@ -75,7 +75,7 @@ func readProject(c *cli.Context, request *api.LabelRequest, file string) ([]answ
 	}
 	items, err := results.Examples(c.Context, client, requests)
 	stored := byExample(items)
-	unrecorded := lists.Filter(answers, func(a answer) bool {
+	unrecorded := lists.Filter(answers, func(a Answer) bool {
 		return asked[a.Example].Example == "" && !reflect.DeepEqual(a.Label, stored[a.Example].Label)
 	})
 	if len(unrecorded) == len(answers) {
@@ -89,7 +89,7 @@ func readProject(c *cli.Context, request *api.LabelRequest, file string) ([]answ
 
 // readTasks returns the answers in Label Studio's JSON export. A skipped task stays open, for someone else to label. Of
 // a task's annotations, only the ground truth counts, if one is marked as that.
-func readTasks(file string) (answers []answer, _ error) {
+func readTasks(file string) (answers []Answer, _ error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return nil, err
@@ -110,7 +110,7 @@ func readTasks(file string) (answers []answer, _ error) {
 		}
 
 		for _, work := range annotations {
-			a := answer{author: work.author(), position: fmt.Sprint("task ", t.ID)}
+			a := Answer{Author: work.author(), position: fmt.Sprint("task ", t.ID)}
 			a.Example = t.Data.Example
 			a.invalid = a.setLabel(work.Result)
 			hasRegions = hasRegions || a.regionClasses != nil
@@ -119,7 +119,7 @@ func readTasks(file string) (answers []answer, _ error) {
 	}
 
 	// An empty annotation is an image without objects in a project with regions, but no answer in one with choices.
-	return lists.Filter(answers, func(a answer) bool { return hasRegions || a.Annotation == nil }), nil
+	return lists.Filter(answers, func(a Answer) bool { return hasRegions || a.Annotation == nil }), nil
 }
 
 func (a *annotation) author() string {
@@ -130,7 +130,7 @@ func (a *annotation) author() string {
 }
 
 // setLabel sets the answer's class from one choice, or its annotation from any number of regions.
-func (a *answer) setLabel(all []result) (err error) {
+func (a *Answer) setLabel(all []result) (err error) {
 	objects := []map[string]any{}
 	for i, r := range all {
 		v := &r.Value

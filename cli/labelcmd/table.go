@@ -64,7 +64,7 @@ func normalised(text string) string {
 }
 
 // readTable returns the answers in the rows that have a label.
-func readTable(c *cli.Context, _ *api.LabelRequest, file string) (answers []answer, _ error) {
+func readTable(c *cli.Context, _ *api.LabelRequest, file string) (answers []Answer, _ error) {
 	table, err := tablefile.OpenTableFile(c.Context, file, tablefile.ReadOptions{
 		Keep: tablefile.MissingMarkers[1:], // all markers but the empty cell, because None and NA may be classes
 	})
@@ -80,9 +80,9 @@ func readTable(c *cli.Context, _ *api.LabelRequest, file string) (answers []answ
 		example := row[0]
 		class := row[1]
 		if class != "" {
-			answers = append(answers, answer{
+			answers = append(answers, Answer{
 				Label:    api.Label{Example: example, Class: class},
-				author:   author,
+				Author:   author,
 				position: table.Position(int64(i + 1)),
 			})
 		}

@@ -11,12 +11,11 @@ import (
 // takes about ten seconds to link with DuckDB, three with Parquet, and one without either.
 var heavyLibraries = []struct{ name, path, packages string }{
 	{"DuckDB", "github.com/duckdb", `
-		analytics cli/assetcmd cli/labelcmd dataio/evalfile dataio/tablefile runner runner/training/checks
-		runner/training/trainer server tests/integration`},
+		analytics dataio/evalfile dataio/tablefile runner runner/training/trainer server tests/integration`},
 	{"Parquet", "github.com/apache/arrow-go/v18/parquet", `
 		bench/dispatch cli/campaigncmd cli/fleetcmd cli/worker dataio/export dataio/importing dataio/labelled
 		dataio/recordfile gate/gatepool ingest lake program runner/generation/campaigns runner/generation/reuse
-		runner/project/projectdraft runner/userdata/baseline runner/userdata/realimages`},
+		runner/project/projectdraft runner/userdata/baseline`},
 }
 
 func TestOnlyTheListedTestsLinkHeavyLibraries(t *testing.T) {

@@ -1,4 +1,4 @@
-package checks
+package runner_test
 
 import (
 	"image"
@@ -12,7 +12,10 @@ import (
 	"hone/loop"
 	"hone/runner/project"
 	"hone/runner/project/foldertest"
+	"hone/runner/training/checks"
 )
+
+// The files checks_*_test.go test package checks. They are here because a binary of their own would take long to link.
 
 func writeImage(t *testing.T, name string, grey uint8, compression png.CompressionLevel) {
 	t.Helper()
@@ -28,10 +31,10 @@ func TestASteeringImageIsRecognisedUnderAnotherNameAndEncoding(t *testing.T) {
 		foldertest.EnterEmptyProject(t)
 		writeImage(t, "photos/a.png", 1, png.BestCompression)
 		writeImage(t, "test/b.png", grey, png.NoCompression)
-		checker := NewChecker(NewTests(new(project.Project), nil), nil, t.Logf)
+		checker := checks.NewChecker(checks.NewTests(new(project.Project), nil), nil, t.Logf)
 		foldertest.Must(t, checker.Load(t.Context(), "photos", "", []string{"test"}))
 
-		sets, err := checker.OverlappingSets(t.Context(), "model", []Example{{Example: "b"}}, nil)
+		sets, err := checker.OverlappingSets(t.Context(), "model", []checks.Example{{Example: "b"}}, nil)
 
 		if err != nil || (len(sets) > 0) != wantOverlap {
 			t.Errorf("got the overlapping sets %v and the error %v; want an overlap: %t", sets, err, wantOverlap)
@@ -62,12 +65,12 @@ func TestASetOverlapsOneThatSteersOnlyIfItHasTheSameImages(t *testing.T) {
 		p.Script.Validation = "real/val/x"
 		p.Script.Outcomes = map[string]string{"validation": "val.csv", "test": c.file}
 		p.BaseCampaign.LearnFrom = []loop.LearnFrom{{EvalSet: "validation"}}
-		examples := []Example{{EvalSet: "validation", Example: "0.png"}}
+		examples := []checks.Example{{EvalSet: "validation", Example: "0.png"}}
 		for _, example := range c.tested {
-			examples = append(examples, Example{EvalSet: "test", Example: example})
+			examples = append(examples, checks.Example{EvalSet: "test", Example: example})
 		}
 
-		sets, err := NewChecker(NewTests(p, nil), withoutDatasets(t), t.Logf).OverlappingSets(t.Context(), "model", examples, nil)
+		sets, err := checks.NewChecker(checks.NewTests(p, nil), withoutDatasets(t), t.Logf).OverlappingSets(t.Context(), "model", examples, nil)
 
 		if err != nil || (len(sets) > 0) != c.wantOverlap {
 			t.Errorf("%s: got the overlapping sets %v and the error %v", name, sets, err)
@@ -86,9 +89,9 @@ func TestTheGroundTruthStandsForTheExamplesOfASummary(t *testing.T) {
 		p.Script.GroundTruth = map[string]string{"test": "test"}
 		p.Script.Outcomes = map[string]string{"validation": "val.csv", "test": "test.csv"}
 		p.BaseCampaign.LearnFrom = []loop.LearnFrom{{EvalSet: "validation"}}
-		examples := []Example{{EvalSet: "validation", Example: "(class) a"}, {EvalSet: "test", Example: "(class) a"}}
+		examples := []checks.Example{{EvalSet: "validation", Example: "(class) a"}, {EvalSet: "test", Example: "(class) a"}}
 
-		sets, err := NewChecker(NewTests(p, nil), withoutDatasets(t), t.Logf).OverlappingSets(t.Context(), "model", examples, nil)
+		sets, err := checks.NewChecker(checks.NewTests(p, nil), withoutDatasets(t), t.Logf).OverlappingSets(t.Context(), "model", examples, nil)
 
 		if err != nil || (len(sets) > 0) != wantOverlap {
 			t.Errorf("got the overlapping sets %v and the error %v; want an overlap: %t", sets, err, wantOverlap)

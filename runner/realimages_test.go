@@ -1,4 +1,4 @@
-package realimages
+package runner_test
 
 import (
 	"bytes"
@@ -13,7 +13,10 @@ import (
 	"hone/dataio/realdata"
 	"hone/media/annotation"
 	"hone/runner/project/foldertest"
+	"hone/runner/userdata/realimages"
 )
+
+// These tests of package realimages are here because a binary of their own would take long to link.
 
 func photograph() string {
 	var file bytes.Buffer
@@ -28,11 +31,11 @@ func turned(file string) string {
 	return file[:2] + exif + file[2:]
 }
 
-func evaluationSet(t *testing.T, format string) Set {
+func evaluationSet(t *testing.T, format string) realimages.Set {
 	t.Helper()
 	source, err := groundtruth.Read("real", realdata.Options{Format: format})
 	foldertest.Must(t, err)
-	return OfEvaluation("validation", source)
+	return realimages.OfEvaluation("validation", source)
 }
 
 func TestImagesAreShownWithTheirLabels(t *testing.T) {
@@ -51,9 +54,9 @@ func TestImagesAreShownWithTheirLabels(t *testing.T) {
 		labels, err := labelled.Read("real", realdata.Options{Format: format})
 		foldertest.Must(t, err)
 
-		for _, set := range []Set{evaluationSet(t, format), OfLabels(labels)} {
-			foldertest.Must(t, Save("e", "1", []Set{set}))
-			got, err := annotation.ReadImported(Load("e", "1")[0].Images[0].Members)
+		for _, set := range []realimages.Set{evaluationSet(t, format), realimages.OfLabels(labels)} {
+			foldertest.Must(t, realimages.Save("e", "1", []realimages.Set{set}))
+			got, err := annotation.ReadImported(realimages.Load("e", "1")[0].Images[0].Members)
 
 			foldertest.Must(t, err)
 			hasBox := len(got.Objects) == 1 && got.Objects[0].Box == annotation.Box{X: 10, Y: 5, Width: 20, Height: 10}
@@ -65,33 +68,34 @@ func TestImagesAreShownWithTheirLabels(t *testing.T) {
 }
 
 // saveTwice saves a set of 20 images under two keys.
-func saveTwice(t *testing.T) Set {
+func saveTwice(t *testing.T) realimages.Set {
 	t.Helper()
 	foldertest.EnterEmptyProject(t)
 	for i := range 20 {
 		foldertest.AppendTo(t, fmt.Sprintf("real/class%d/%d.jpg", i%2, i), photograph())
 	}
 	set := evaluationSet(t, "imagefolder")
-	foldertest.Must(t, Save("e", "1", []Set{set, set}))
+	foldertest.Must(t, realimages.Save("e", "1", []realimages.Set{set, set}))
 	return set
 }
 
 func TestASetIsShownOnceAndOnlyForItsOwnExperiment(t *testing.T) {
 	saveTwice(t)
 
-	if own, other := len(Load("e", "1")), len(Load("e", "2")); own != 1 || other != 0 {
+	if own, other := len(realimages.Load("e", "1")), len(realimages.Load("e", "2")); own != 1 || other != 0 {
 		t.Errorf("the experiment has %d sets, and another of its name %d", own, other)
 	}
 }
 
 func TestDeletedAndChangedImagesAreNotShown(t *testing.T) {
 	set := saveTwice(t)
+	shown := len(realimages.Load("e", "1")[0].Images)
 
 	foldertest.Must(t, os.Remove(set.Images[0].Path))
 	foldertest.AppendTo(t, set.Images[1].Path, "edited")
 	t.Chdir("real") // commands that only read also work in subfolders
 
-	if got := len(Load("e", "1")[0].Images); got != imagesPerSet-2 {
+	if got := len(realimages.Load("e", "1")[0].Images); got != shown-2 {
 		t.Errorf("got %d images", got)
 	}
 }

@@ -1,4 +1,4 @@
-package labelcmd
+package integration
 
 import (
 	"fmt"
@@ -10,26 +10,27 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/cli/labelcmd"
 )
 
 const (
-	imageSize = `"original_width": 40, "original_height": 20`
-	triangle  = `"points": [[0, 0], [50, 0], [0, 50]]`
-	square    = `"x": 10, "y": 10, "width": 5, "height": 5`
-	// stroke is the mask of testdata/brush.json.
-	stroke = `"rle": [0,0,12,128,57,27,255,1,103,0,201,255,249,60,3,39,255,228,240,12,159,255,147,192,50,127,255,2,` +
+	studioImageSize = `"original_width": 40, "original_height": 20`
+	studioTriangle  = `"points": [[0, 0], [50, 0], [0, 50]]`
+	studioSquare    = `"x": 10, "y": 10, "width": 5, "height": 5`
+	// studioStroke is the mask of cli/labelcmd/testdata/brush.json.
+	studioStroke = `"rle": [0,0,12,128,57,27,255,1,103,0,201,255,249,60,3,39,255,228,240,12,159,255,147,192,50,127,255,2,` +
 		`179,0,143,255,128,161,128,70,121,193,57,192,0]`
 )
 
-// region returns a region of an image of 40 x 20 pixels, as Label Studio exports it.
-func region(tool, class, shape string) string {
-	return fmt.Sprintf(`{"type": "%slabels", %s, "value": {"%[1]slabels": [%[3]q], %s}}`, tool, imageSize, class, shape)
+// studioRegion returns a region of an image of 40 x 20 pixels, as Label Studio exports it.
+func studioRegion(tool, class, shape string) string {
+	return fmt.Sprintf(`{"type": "%slabels", %s, "value": {"%[1]slabels": [%[3]q], %s}}`, tool, studioImageSize, class, shape)
 }
 
 func TestInvalidRegionsAreRejectedWithTheirTask(t *testing.T) {
-	box := region("rectangle", "a", square)
-	polygon := region("polygon", "a", triangle)
-	brush := region("brush", "a", stroke)
+	box := studioRegion("rectangle", "a", studioSquare)
+	polygon := studioRegion("polygon", "a", studioTriangle)
+	brush := studioRegion("brush", "a", studioStroke)
 	edited := func(text string, pairs ...string) string { return strings.NewReplacer(pairs...).Replace(text) }
 	const huge = `"original_width": 1000000, "original_height": 1000000`
 
@@ -40,13 +41,13 @@ func TestInvalidRegionsAreRejectedWithTheirTask(t *testing.T) {
 		"a missing side":        {edited(box, `, "height": 5`, ""), "region 1 lacks a coordinate"},
 		"a flat box":            {edited(box, `"width": 5`, `"width": 0`), "has no area"},
 		"a box outside":         {edited(box, `"y": 10`, `"y": 120`), "has no area"},
-		"no size":               {edited(polygon, imageSize+",", ""), "lacks the image's size"},
+		"no size":               {edited(polygon, studioImageSize+",", ""), "lacks the image's size"},
 		"a fractional size":     {edited(polygon, ": 40", ": 40.5"), "lacks the image's size"},
-		"a huge polygon":        {edited(polygon, imageSize, huge), "a mask of more than"},
-		"a huge mask":           {edited(brush, imageSize, huge), "a mask of more than"},
+		"a huge polygon":        {edited(polygon, studioImageSize, huge), "a mask of more than"},
+		"a huge mask":           {edited(brush, studioImageSize, huge), "a mask of more than"},
 		"two points":            {edited(polygon, "[0, 0], ", ""), "at least three points"},
 		"half a point":          {edited(polygon, "[50, 0]", "[50]"), "at least three points"},
-		"no mask":               {edited(brush, stroke, `"rle": null`), "a complete mask"},
+		"no mask":               {edited(brush, studioStroke, `"rle": null`), "a complete mask"},
 		"a truncated mask":      {edited(brush, ",57,192,0]", "]"), "a complete mask"},
 		"another image's mask":  {edited(brush, ": 40", ": 41"), "a complete mask"},
 		"a number above a byte": {edited(brush, ",201,", ",457,"), "a complete mask"},
@@ -54,7 +55,7 @@ func TestInvalidRegionsAreRejectedWithTheirTask(t *testing.T) {
 		"two sizes":             {polygon + "," + edited(polygon, ": 40", ": 80"), "differ in the image's size"},
 	} {
 		export := `[{"id": 9, "data": {"example": "x"}, "annotations": [{"result": [` + c.regions + `]}]}]`
-		got := imported(t, request([]string{"a"}, "x"), written(t, "export.json", export))
+		got := importedLabels(t, labelRequest([]string{"a"}, "x"), temporaryFile(t, "export.json", export))
 		if !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
@@ -66,8 +67,8 @@ func exportedTasks(r *api.LabelRequest, file string, flags ...string) (string, e
 	var notes strings.Builder
 	app := &cli.App{
 		ErrWriter: &notes,
-		Flags:     Command().Command("export").Flags,
-		Action:    func(c *cli.Context) error { return export(c, r, file) },
+		Flags:     labelcmd.Command().Command("export").Flags,
+		Action:    func(c *cli.Context) error { return labelcmd.Export(c, r, file) },
 	}
 	err := app.Run(append([]string{"hone"}, flags...))
 	return notes.String(), err
@@ -75,9 +76,9 @@ func exportedTasks(r *api.LabelRequest, file string, flags ...string) (string, e
 
 func TestTasksDoNotReplaceAnExportWithAnnotations(t *testing.T) {
 	const project = `[{"id":1,"annotations":[{"result":[]}],"data":{"example":"x"}}]`
-	file := written(t, "project-1.json", project)
+	file := temporaryFile(t, "project-1.json", project)
 
-	_, err := exportedTasks(request([]string{"a"}, "x"), file)
+	_, err := exportedTasks(labelRequest([]string{"a"}, "x"), file)
 
 	if text, _ := os.ReadFile(file); err == nil || string(text) != project {
 		t.Errorf("the file is now %s, and the error %v", text, err)
@@ -95,7 +96,7 @@ func TestExportWarnsOfNamesThatLabelStudioCannotServe(t *testing.T) {
 		{"photos/a.png", nil, false},
 		{"a.png", []string{"--url-prefix", "/data/local-files/?d=photos/"}, false},
 	} {
-		notes, err := exportedTasks(request([]string{"a"}, c.name), file, c.flags...)
+		notes, err := exportedTasks(labelRequest([]string{"a"}, c.name), file, c.flags...)
 		if err != nil || strings.Contains(notes, "document root") != c.warns {
 			t.Errorf("%s %v: %q, %v", c.name, c.flags, notes, err)
 		}

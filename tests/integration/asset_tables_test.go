@@ -1,4 +1,4 @@
-package assetcmd
+package integration
 
 import (
 	"fmt"
@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/urfave/cli/v2"
+	"hone/cli/assetcmd"
 )
 
-func TestTablesKeepTheirValues(t *testing.T) {
+func TestAssetTablesKeepTheirValues(t *testing.T) {
 	for _, x := range []struct{ name, content, want string }{
 		{"a.tsv", "path\tname\tlicence\tcountry\tcode\tsha256\turl\nsub\\a.txt\tNone\t-\tNA\t007\tNA\tNA\nb.txt\t\t\t\t#N/A\t\t\n",
 			`sub/a.txt None "-" map[code:007 country:NA] <nil>; b.txt b "" map[code:#N/A] <nil>; `},
@@ -26,7 +26,7 @@ func TestTablesKeepTheirValues(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		items, err := readTable(&cli.Context{Context: t.Context()}, table, t.TempDir())
+		items, err := assetcmd.ReadTable(t.Context(), table, t.TempDir())
 		var got strings.Builder
 		for _, item := range items {
 			fmt.Fprintf(&got, "%s %s %q %v %v; ", item.Path, item.Declared.Name, item.Declared.License, item.Declared.Attributes, item.Err)
@@ -37,13 +37,13 @@ func TestTablesKeepTheirValues(t *testing.T) {
 	}
 }
 
-func TestTableMayHoldTheTextsThemselves(t *testing.T) {
+func TestAssetTableMayHoldTheTextsThemselves(t *testing.T) {
 	table := filepath.Join(t.TempDir(), "seeds.jsonl")
 	if err := os.WriteFile(table, []byte(`{"Text": "Grüße,\nWelt", "topic": "letters"}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
 
-	items, err := readTable(&cli.Context{Context: t.Context()}, table, t.TempDir())
+	items, err := assetcmd.ReadTable(t.Context(), table, t.TempDir())
 	if err != nil || len(items) != 1 {
 		t.Fatal(items, err)
 	}

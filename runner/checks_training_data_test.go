@@ -1,4 +1,4 @@
-package checks
+package runner_test
 
 import (
 	"errors"
@@ -12,6 +12,7 @@ import (
 	"hone/internal/lists"
 	"hone/runner/project"
 	"hone/runner/project/foldertest"
+	"hone/runner/training/checks"
 )
 
 // judge checks training data against a validation set, and returns what follows for a model that is tested on it.
@@ -20,16 +21,16 @@ func judge(t *testing.T, validation string, examples ...export.Example) string {
 	p := new(project.Project)
 	p.Script.Validation = validation
 	outcome := "held out"
-	tests := NewTests(p, func(_, _ string) { outcome = "warning" })
+	tests := checks.NewTests(p, func(_, _ string) { outcome = "warning" })
 
 	err := tests.CheckData(t.Context(), "model", slices.Values(examples))
-	if errors.Is(err, ErrTrainsOnTest) {
+	if errors.Is(err, checks.ErrTrainsOnTest) {
 		return "error"
 	}
 	foldertest.Must(t, err)
 
 	// Without a client, this also shows that the dataset is not downloaded again.
-	sets, err := NewChecker(tests, nil, t.Logf).OverlappingSets(t.Context(), "model", []Example{{Example: "x"}}, []string{"d"})
+	sets, err := checks.NewChecker(tests, nil, t.Logf).OverlappingSets(t.Context(), "model", []checks.Example{{Example: "x"}}, []string{"d"})
 	foldertest.Must(t, err)
 	if len(sets) > 0 {
 		return "not held out"
@@ -135,8 +136,8 @@ func TestCopiesFromATestFolderThatOnlyTheCommandNamesCauseAWarning(t *testing.T)
 	writeImage(t, "real/test/a/0.png", 1, png.BestCompression)
 	writeImage(t, "copy.png", 1, png.NoCompression)
 	var got string
-	tests := NewTests(new(project.Project), func(_, warning string) { got = warning })
-	tests.loadNamed(t.Context(), []string{"real/test"})
+	tests := checks.NewTests(&project.Project{IsScript: true}, func(_, warning string) { got = warning })
+	foldertest.Must(t, checks.NewChecker(tests, nil, t.Logf).Load(t.Context(), "", "", []string{"real/test"}))
 
 	err := tests.CheckData(t.Context(), "model", slices.Values([]export.Example{{Key: "sample", Files: []string{"copy.png"}}}))
 

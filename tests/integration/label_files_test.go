@@ -1,4 +1,4 @@
-package labelcmd
+package integration
 
 import (
 	"encoding/json"
@@ -17,6 +17,7 @@ import (
 	"github.com/xuri/excelize/v2"
 
 	"hone/api"
+	"hone/cli/labelcmd"
 	"hone/internal/lists"
 	"hone/runner/generation/results"
 	"hone/tests/long"
@@ -24,7 +25,7 @@ import (
 
 // The round trips through a real server are in python/tests/test_ask.py.
 
-func request(classes []string, names ...string) *api.LabelRequest {
+func labelRequest(classes []string, names ...string) *api.LabelRequest {
 	r := &api.LabelRequest{LabelQuestion: api.LabelQuestion{Name: "r", Classes: classes}}
 	for _, name := range names {
 		r.Examples = append(r.Examples, api.LabelledItem{Label: api.Label{Example: name}})
@@ -32,7 +33,7 @@ func request(classes []string, names ...string) *api.LabelRequest {
 	return r
 }
 
-func written(t *testing.T, name, text string) string {
+func temporaryFile(t *testing.T, name, text string) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), name)
 	if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
@@ -41,24 +42,16 @@ func written(t *testing.T, name, text string) string {
 	return file
 }
 
-// imported returns a file's labels as EXAMPLE=CLASS, with nothing for "none of these", or else its error.
-func imported(t *testing.T, r *api.LabelRequest, file string) string {
+// importedLabels returns a file's labels as EXAMPLE=CLASS, with nothing for "none of these", or else its error.
+func importedLabels(t *testing.T, r *api.LabelRequest, file string) string {
 	t.Helper()
 	c := cli.NewContext(&cli.App{ErrWriter: io.Discard}, flag.NewFlagSet("", flag.ContinueOnError), nil)
 	c.Context = t.Context()
-	read := readTable
-	if hasExtension(file, ".json") {
-		read = readProject
-	}
-
-	answers, err := read(c, r, file)
-	if err == nil {
-		err = resolve(r, answers)
-	}
+	answers, err := labelcmd.ReadAnswers(c, r, file)
 	if err != nil {
 		return err.Error()
 	}
-	return strings.Join(lists.Map(answers, func(a answer) string { return a.Example + "=" + a.Class }), "|")
+	return strings.Join(lists.Map(answers, func(a labelcmd.Answer) string { return a.Example + "=" + a.Class }), "|")
 }
 
 func inUTF16(text string) string {
@@ -71,7 +64,7 @@ func inUTF16(text string) string {
 
 func TestTablesAsSpreadsheetsSaveThem(t *testing.T) {
 	long.Medium(t)
-	r := request([]string{"1", "größe", "None", "NA"}, "007", "é.png", "c", "1e3", "01", "001")
+	r := labelRequest([]string{"1", "größe", "None", "NA"}, "007", "é.png", "c", "1e3", "01", "001")
 	for name, c := range map[string]struct{ text, want string }{
 		"a byte order mark":  {"\ufeffexample,label\r\n'007,1\r\né.png,größe\r\n", "007=1|é.png=größe"},
 		"Windows-1252":       {"example;label\r\n\xe9.png;gr\xf6\xdfe\r\n", "é.png=größe"},
@@ -84,7 +77,7 @@ func TestTablesAsSpreadsheetsSaveThem(t *testing.T) {
 		"markers as classes": {"example,label\nc,None\n007,NA\n", "c=None|007=NA"},
 		"a repeated row":     {"example,label\nc,1\nc,1.0\n", "c=1|c=1"},
 	} {
-		if got := imported(t, r, written(t, "labels.csv", c.text)); got != c.want {
+		if got := importedLabels(t, r, temporaryFile(t, "labels.csv", c.text)); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
@@ -96,7 +89,7 @@ func TestTablesAsSpreadsheetsSaveThem(t *testing.T) {
 		"example,label\nc,1\nc,NA\n":        `in line 2: keep one of them`,
 		"example,class\nc,1\n":              `there is no column "label"`,
 	} {
-		if got := imported(t, r, written(t, "labels.csv", text)); !strings.Contains(got, want) {
+		if got := importedLabels(t, r, temporaryFile(t, "labels.csv", text)); !strings.Contains(got, want) {
 			t.Errorf("%q: got %q, want %q", text, got, want)
 		}
 	}
@@ -112,7 +105,7 @@ func TestWorkbookWithNumbers(t *testing.T) {
 	if err := book.SaveAs(file); err != nil {
 		t.Fatal(err)
 	}
-	if got := imported(t, request([]string{"0", "1"}, "007", "c", "d"), file); got != "007=1|d=" {
+	if got := importedLabels(t, labelRequest([]string{"0", "1"}, "007", "c", "d"), file); got != "007=1|d=" {
 		t.Errorf("got %q", got)
 	}
 }
@@ -123,10 +116,10 @@ func TestExportedNamesStayTextAndComeBack(t *testing.T) {
 	names := append(quoted, plain...)
 	file := filepath.Join(t.TempDir(), "labels.csv")
 	table := results.Table("example,label", lists.Map(names, func(name string) []string { return []string{name, ""} }))
-	if err := writeTable(table, file); err != nil {
+	if err := labelcmd.WriteTable(table, file); err != nil {
 		t.Fatal(err)
 	}
-	if writeTable(table, file) == nil {
+	if labelcmd.WriteTable(table, file) == nil {
 		t.Error("a table was replaced, with any answers in it")
 	}
 
@@ -134,8 +127,8 @@ func TestExportedNamesStayTextAndComeBack(t *testing.T) {
 	if n := strings.Count(string(text), "\n\"'"); n != len(quoted) {
 		t.Errorf("%d names have an apostrophe, want %d:\n%s", n, len(quoted), text)
 	}
-	filled := written(t, "labels.csv", strings.ReplaceAll(string(text), ",\n", ",k\n"))
-	if got, want := imported(t, request(nil, names...), filled), strings.Join(names, "=k|")+"=k"; got != want {
+	filled := temporaryFile(t, "labels.csv", strings.ReplaceAll(string(text), ",\n", ",k\n"))
+	if got, want := importedLabels(t, labelRequest(nil, names...), filled), strings.Join(names, "=k|")+"=k"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -149,12 +142,12 @@ func TestAnnotatorsWhoDisagree(t *testing.T) {
 		fmt.Sprintf(choice, "2", true, "cat"):                                                   `task 9: request r has no class "cat"`,
 		`{"was_cancelled": true, "result": [{"type": "choices", "value": {"choices": ["b"]}}]}`: "x=a",
 		`{"result": [{"type": "keypointlabels", "value": {"keypointlabels": ["a"]}}]}`:          "task 9: needs one choice",
-		`{"result": [` + region("polygon", "cat", triangle) + `]}`:                              `has no class "cat"`,
+		`{"result": [` + studioRegion("polygon", "cat", studioTriangle) + `]}`:                  `has no class "cat"`,
 		fmt.Sprintf(choice, `{"email": "b@example.com"}`, false, "b"): `task 9: b@example.com's label of "x" differs ` +
 			`from label-studio:1's`,
 	} {
-		file := written(t, "export.json", `[{"id": 9, "data": {"example": "x"}, "annotations": [`+first+","+second+"]}]")
-		got := imported(t, request([]string{"a", "b"}, "x"), file)
+		file := temporaryFile(t, "export.json", `[{"id": 9, "data": {"example": "x"}, "annotations": [`+first+","+second+"]}]")
+		got := importedLabels(t, labelRequest([]string{"a", "b"}, "x"), file)
 		if isLabels := strings.HasPrefix(want, "x="); isLabels && got != want || !strings.Contains(got, want) {
 			t.Errorf("%s: got %q, want %q", second, got, want)
 		}
@@ -163,8 +156,8 @@ func TestAnnotatorsWhoDisagree(t *testing.T) {
 
 func TestBatchesHaveOneAuthorAndFitIntoRequests(t *testing.T) {
 	large := json.RawMessage(`"` + strings.Repeat("x", 1<<20-2) + `"`)
-	answers := lists.Tabulate(24_000, func(i int) answer {
-		a := answer{author: fmt.Sprint(i % 2), Label: api.Label{Example: fmt.Sprint(i % 2)}}
+	answers := lists.Tabulate(24_000, func(i int) labelcmd.Answer {
+		a := labelcmd.Answer{Author: fmt.Sprint(i % 2), Label: api.Label{Example: fmt.Sprint(i % 2)}}
 		if i < 10 {
 			a.Annotation = large
 		}
@@ -172,7 +165,7 @@ func TestBatchesHaveOneAuthorAndFitIntoRequests(t *testing.T) {
 	})
 
 	count := 0
-	for _, batch := range batches(answers) {
+	for _, batch := range labelcmd.Batches(answers) {
 		body, _ := json.Marshal(batch)
 		foreign := lists.Count(batch.Labels, func(l api.Label) bool { return l.Example != batch.Author })
 		if len(body) > 4<<20 || len(batch.Labels) > 10_000 || foreign > 0 {

@@ -1,4 +1,4 @@
-package checks
+package runner_test
 
 import (
 	"fmt"
@@ -11,11 +11,12 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/annotation"
+	"hone/runner/training/checks"
 )
 
 func problemsOf(format string, blockSize int, examples []export.Example) string {
-	data := TrainingData{Format: format, ClassFactor: "topic", Examples: slices.Values(examples), BlockSizes: map[int]int{0: blockSize}}
-	return humanize.List(lists.SortedKeys(LabelWarnings(&data)))
+	data := checks.TrainingData{Format: format, ClassFactor: "topic", Examples: slices.Values(examples), BlockSizes: map[int]int{0: blockSize}}
+	return humanize.List(lists.SortedKeys(checks.LabelWarnings(&data)))
 }
 
 func TestOnlyLabelsThatRestartWithEachBlockAreReported(t *testing.T) {
