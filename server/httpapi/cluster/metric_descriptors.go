@@ -104,46 +104,46 @@ const (
 	leaderOnly reporter = "the leader"
 )
 
-// metric describes a Prometheus metric. A [prometheus.Desc] has no type, and does not expose its fields.
-type metric struct {
-	name, help string
-	kind       prometheus.ValueType
-	reporter   reporter
-	labels     []string
+// Metric describes a Prometheus metric. A [prometheus.Desc] has no type, and does not expose its fields.
+type Metric struct {
+	Name, Help string
+	Kind       prometheus.ValueType
+	ReportedBy string
+	Labels     []string
 	desc       *prometheus.Desc
 }
 
-// allMetrics has every metric that newMetric has returned, in order.
-var allMetrics []metric
+// AllMetrics has every metric that newMetric has returned, in order.
+var AllMetrics []Metric
 
-func (r reporter) gauge(name, help string, labels ...string) metric {
+func (r reporter) gauge(name, help string, labels ...string) Metric {
 	return newMetric(name, prometheus.GaugeValue, r, help, labels...)
 }
 
-func (r reporter) counter(name, help string, labels ...string) metric {
+func (r reporter) counter(name, help string, labels ...string) Metric {
 	return newMetric(name, prometheus.CounterValue, r, help, labels...)
 }
 
-func newMetric(name string, kind prometheus.ValueType, reportedBy reporter, help string, labels ...string) metric {
-	m := metric{
-		name:     name,
-		help:     help,
-		kind:     kind,
-		reporter: reportedBy,
-		labels:   labels,
-		desc:     prometheus.NewDesc(name, help, labels, nil),
+func newMetric(name string, kind prometheus.ValueType, reportedBy reporter, help string, labels ...string) Metric {
+	m := Metric{
+		Name:       name,
+		Help:       help,
+		Kind:       kind,
+		ReportedBy: string(reportedBy),
+		Labels:     labels,
+		desc:       prometheus.NewDesc(name, help, labels, nil),
 	}
-	allMetrics = append(allMetrics, m)
+	AllMetrics = append(AllMetrics, m)
 	return m
 }
 
 // emit sends one value of the metric, with a value for each of its labels.
-func (m metric) emit(out chan<- prometheus.Metric, value float64, labels ...string) {
-	out <- prometheus.MustNewConstMetric(m.desc, m.kind, value, labels...)
+func (m Metric) emit(out chan<- prometheus.Metric, value float64, labels ...string) {
+	out <- prometheus.MustNewConstMetric(m.desc, m.Kind, value, labels...)
 }
 
 // emitEach sends the values of a metric that has one label, by the label's value. The registry sorts them.
-func (m metric) emitEach(out chan<- prometheus.Metric, values map[string]float64) {
+func (m Metric) emitEach(out chan<- prometheus.Metric, values map[string]float64) {
 	for label, value := range values {
 		m.emit(out, value, label)
 	}

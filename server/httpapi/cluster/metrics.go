@@ -49,7 +49,7 @@ type collector struct {
 
 // Describe implements [prometheus.Collector].
 func (c collector) Describe(out chan<- *prometheus.Desc) {
-	for _, m := range allMetrics {
+	for _, m := range AllMetrics {
 		out <- m.desc
 	}
 }

@@ -16,8 +16,8 @@ import (
 	"hone/server/httpapi/route"
 )
 
-// outcomesRequest selects outcomes of a model version.
-type outcomesRequest struct {
+// OutcomesRequest selects outcomes of a model version.
+type OutcomesRequest struct {
 	route.ModelPath
 	Space   string `query:"space" required:"true" doc:"The space that the outcomes belong to" example:"shapes"`
 	Task    string `query:"task" doc:"Only outcomes of this task"`
@@ -30,7 +30,7 @@ func (c *routes) registerOutcomes(to huma.API) {
 			"Summarise a model version's outcomes", "Models", api.RoleViewer))
 }
 
-func (c *routes) summariseOutcomes(ctx context.Context, in *outcomesRequest) (out api.OutcomeSummary, err error) {
+func (c *routes) summariseOutcomes(ctx context.Context, in *OutcomesRequest) (out api.OutcomeSummary, err error) {
 	var space *loop.Space
 	var sequence uint64
 	partial := ""
@@ -53,19 +53,19 @@ func (c *routes) summariseOutcomes(ctx context.Context, in *outcomesRequest) (ou
 	if err != nil {
 		return out, err
 	}
-	out, err = summarise(ctx, c.Queries, space, in, sequence)
+	out, err = Summarise(ctx, c.Queries, space, in, sequence)
 	out.Partial = partial
 	return out, err
 }
 
 // describeFilters describes the selection's filters, if any.
-func (in *outcomesRequest) describeFilters() string {
+func (in *OutcomesRequest) describeFilters() string {
 	return humanize.Optional(" for task %s", in.Task) + humanize.Optional(" on %s", in.EvalSet)
 }
 
-// summarise counts the selected outcomes, as of sequence atLeast or later.
-func summarise(
-	ctx context.Context, view route.Queries, space *loop.Space, in *outcomesRequest, atLeast uint64,
+// Summarise counts the selected outcomes, as of sequence atLeast or later.
+func Summarise(
+	ctx context.Context, view route.Queries, space *loop.Space, in *OutcomesRequest, atLeast uint64,
 ) (api.OutcomeSummary, error) {
 	schema, err := api.Schema(ctx, view.Query, space.Name, atLeast)
 	if err != nil {

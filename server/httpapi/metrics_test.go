@@ -1,4 +1,4 @@
-package cluster
+package httpapi_test
 
 import (
 	"flag"
@@ -12,11 +12,13 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
+
+	"hone/server/httpapi/cluster"
 )
 
 var update = flag.Bool("update", false, "regenerate docs/metrics.md")
 
-const regenerate = "go test ./server/httpapi/cluster -run TestMetricsPage -update"
+const regenerate = "go test ./server/httpapi -run TestMetricsPage -update"
 
 // TestMetricsPage checks that docs/metrics.md matches the metrics' descriptors.
 func TestMetricsPage(t *testing.T) {
@@ -24,7 +26,7 @@ func TestMetricsPage(t *testing.T) {
 		t.Skip("the page lists the process metrics of Linux")
 	}
 
-	const page = "../../../docs/metrics.md"
+	const page = "../../docs/metrics.md"
 	want := metricsPage(t)
 	if *update {
 		if err := os.WriteFile(page, []byte(want), 0o600); err != nil {
@@ -50,14 +52,14 @@ See [Metrics and alerts](operations.md#metrics-and-alerts) for a scrape configur
 	table := func(title string, rows []string) {
 		page += "\n## " + title + "\n\n| name | type | labels | help |\n| --- | --- | --- | --- |\n" + strings.Join(rows, "")
 	}
-	for _, by := range []reporter{everyNode, leaderOnly} {
+	for _, by := range []string{"every node", "the leader"} {
 		var rows []string
-		for _, m := range allMetrics {
-			if m.reporter == by {
-				rows = append(rows, row(m.name, m.kind.ToDTO().String(), m.labels, m.help))
+		for _, m := range cluster.AllMetrics {
+			if m.ReportedBy == by {
+				rows = append(rows, metricRow(m.Name, m.Kind.ToDTO().String(), m.Labels, m.Help))
 			}
 		}
-		table("Reported by "+string(by), rows)
+		table("Reported by "+by, rows)
 	}
 
 	table("Process (every node)", processRows(t))
@@ -65,7 +67,7 @@ See [Metrics and alerts](operations.md#metrics-and-alerts) for a scrape configur
 	return strings.Replace(page, " /metrics.", " `/metrics`.", 1)
 }
 
-func row(name, kind string, labels []string, help string) string {
+func metricRow(name, kind string, labels []string, help string) string {
 	var quoted []string
 	for _, label := range labels {
 		quoted = append(quoted, "`"+label+"`")
@@ -90,7 +92,7 @@ func processRows(t *testing.T) (rows []string) {
 		if strings.HasSuffix(found[1], "_total") {
 			kind = "counter"
 		}
-		rows = append(rows, row(found[1], kind, nil, found[2]))
+		rows = append(rows, metricRow(found[1], kind, nil, found[2]))
 	}
 
 	slices.Sort(rows)
@@ -112,7 +114,7 @@ func runtimeRows(t *testing.T) (rows []string) {
 			labels = append(labels, label.GetName())
 		}
 		help, _, _ := strings.Cut(f.GetHelp(), ". ")
-		rows = append(rows, row(f.GetName(), f.GetType().String(), labels, strings.TrimSuffix(help, ".")+"."))
+		rows = append(rows, metricRow(f.GetName(), f.GetType().String(), labels, strings.TrimSuffix(help, ".")+"."))
 	}
 	return rows
 }
@@ -121,7 +123,7 @@ func runtimeRows(t *testing.T) (rows []string) {
 // a test. .ci/deploy runs those tests with promtool.
 func TestMonitoringFiles(t *testing.T) {
 	read := func(name string) string {
-		text, err := os.ReadFile("../../../deploy/monitoring/" + name)
+		text, err := os.ReadFile("../../deploy/monitoring/" + name)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -129,13 +131,13 @@ func TestMonitoringFiles(t *testing.T) {
 	}
 	alerts, tests := read("alerts.yaml"), read("alerts_test.yaml")
 	for _, selector := range regexp.MustCompile(`(hone_\w+)\{([^}]*)`).FindAllStringSubmatch(alerts+tests+read("dashboard.json"), -1) {
-		i := slices.IndexFunc(allMetrics, func(m metric) bool { return m.name == selector[1] })
+		i := slices.IndexFunc(cluster.AllMetrics, func(m cluster.Metric) bool { return m.Name == selector[1] })
 		if i < 0 {
 			t.Errorf("there is no metric %s", selector[1])
 			continue
 		}
 		for _, label := range regexp.MustCompile(`(\w+)=`).FindAllStringSubmatch(selector[2], -1) {
-			if !slices.Contains(append([]string{"job", "instance"}, allMetrics[i].labels...), label[1]) {
+			if !slices.Contains(append([]string{"job", "instance"}, cluster.AllMetrics[i].Labels...), label[1]) {
 				t.Errorf("%s has no label %s", selector[1], label[1])
 			}
 		}

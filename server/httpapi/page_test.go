@@ -1,4 +1,4 @@
-package route
+package httpapi_test
 
 import (
 	"cmp"
@@ -8,14 +8,15 @@ import (
 	"pgregory.net/rapid"
 
 	"hone/api"
+	"hone/server/httpapi/route"
 )
 
 func TestAPageIsAPartOfTheSortedList(t *testing.T) {
-	orders := SortKeys[int]{"name": cmp.Compare[int], "digit": By(func(n int) int { return n % 10 })}
+	orders := route.SortKeys[int]{"name": cmp.Compare[int], "digit": route.By(func(n int) int { return n % 10 })}
 	rapid.Check(t, func(t *rapid.T) {
 		all := rapid.SliceOfNDistinct(rapid.IntRange(0, 999), 0, 80, rapid.ID).Draw(t, "entries")
 		q := api.ListQuery{Sort: "-digit", Offset: rapid.IntRange(0, 20).Draw(t, "offset"), Limit: rapid.IntRange(0, 10).Draw(t, "limit")}
-		page, err := NewPage(q, "name", orders)
+		page, err := route.NewPage(q, "name", orders)
 		if err != nil {
 			t.Fatal(err)
 		}

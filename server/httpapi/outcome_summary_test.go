@@ -1,4 +1,4 @@
-package models
+package httpapi_test
 
 import (
 	"encoding/json"
@@ -7,6 +7,7 @@ import (
 
 	"hone/api"
 	"hone/loop"
+	"hone/server/httpapi/models"
 	"hone/server/httpapi/route"
 	"hone/server/httpapi/route/routetest"
 	"hone/spec"
@@ -45,7 +46,7 @@ func TestSummarise(t *testing.T) {
 			Sequence: 7,
 		},
 	}
-	got, err := summarise(t.Context(), view, &space, &outcomesRequest{ModelPath: route.ModelPath{Line: "detector", Version: "7"}}, 7)
+	got, err := models.Summarise(t.Context(), view, &space, &models.OutcomesRequest{ModelPath: route.ModelPath{Line: "detector", Version: "7"}}, 7)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,7 +59,7 @@ func TestSummarise(t *testing.T) {
 	}
 
 	view["count(uri)"] = api.Table{Columns: []string{"rows"}, Rows: [][]any{{0}}}
-	if _, err := summarise(t.Context(), view, &space, &outcomesRequest{ModelPath: route.ModelPath{Line: "detector", Version: "8"}}, 7); !errors.Is(err, loop.ErrNotFound) {
+	if _, err := models.Summarise(t.Context(), view, &space, &models.OutcomesRequest{ModelPath: route.ModelPath{Line: "detector", Version: "8"}}, 7); !errors.Is(err, loop.ErrNotFound) {
 		t.Errorf("a version without outcomes: %v", err)
 	}
 }
