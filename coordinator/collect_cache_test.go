@@ -1,14 +1,16 @@
-package coordinator
+package coordinator_test
 
 import (
 	"context"
 	"slices"
 	"testing"
+
+	"hone/coordinator"
 )
 
 // deltaCollection has one delta, which copies the rows of an old pack from its base.
 type deltaCollection struct {
-	Collection
+	coordinator.Collection
 	reads int
 }
 
@@ -22,12 +24,13 @@ func (c *deltaCollection) Packs(_ context.Context, _ string, listed map[string]b
 
 // C18: a snapshot that does not list a delta's base keeps the base's packs, although the state skipped them.
 func TestOnlyCompletePackListsAreCached(t *testing.T) {
-	cache, lake := packLists{}, &deltaCollection{}
-	if _, err := cache.packs(t.Context(), lake, "delta", map[string]bool{"base": true, "delta": true}); err != nil {
+	lake := &deltaCollection{}
+	cachedPacks := coordinator.CachedPacks(lake)
+	if _, err := cachedPacks(t.Context(), "delta", map[string]bool{"base": true, "delta": true}); err != nil {
 		t.Fatal(err)
 	}
 	for range 2 {
-		packs, err := cache.packs(t.Context(), lake, "delta", map[string]bool{"delta": true})
+		packs, err := cachedPacks(t.Context(), "delta", map[string]bool{"delta": true})
 		if err != nil || !slices.Contains(packs, "old pack") || lake.reads != 2 {
 			t.Errorf("packs %q after %d reads, error %v; want the old pack after 2 reads", packs, lake.reads, err)
 		}

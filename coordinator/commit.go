@@ -27,7 +27,7 @@ const (
 	// that size does not wait for more.
 	enoughRows = 1024
 	// bulkRows replaces enoughRows for a batch of large units that are not urgent. From this size on, a part is rarely
-	// compacted (see tierLimits).
+	// compacted (see leader.PickCompaction).
 	bulkRows = 4096
 )
 

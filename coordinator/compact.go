@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"hone/coordinator/leader"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/internal/lists"
@@ -20,32 +21,6 @@ type Merger interface {
 	// A missing or damaged part yields a *loop.Damage.
 	Merge(ctx context.Context, epoch uint64, parts []loop.Added) (object loop.Object, taken int, err error)
 }
-
-// tierLimits holds the row limits of the size tiers (size-tiered compaction). Parts are merged when a tier has enough
-// of them, so a row is rewritten only a few times, and references grow with rows rather than with commits.
-var tierLimits = [...]int64{16, 256, 4096, 65_536, maxMergedRows}
-
-// The catalogue is the state's list of changes, which references every part.
-//
-// Merging large parts costs the leader about as much as ingesting their rows, and every node's view has to follow. So
-// large parts are merged only while the catalogue has many parts, oldest first:
-//
-//	rows of a part       tier    merged while the catalogue has
-//	below 4096           1 to 3  any number of parts
-//	below 65,536         4       more than someParts
-//	below maxMergedRows  5       more than manyParts
-//	any more             none    never
-//
-// This keeps the catalogue within the limit of C21 up to about 1e10 rows, without moving references into a lake object.
-const (
-	someParts     = 1024
-	manyParts     = 4096
-	maxMergedRows = 1 << 20
-)
-
-// maxVoids is how often rows of a part may be voided before it is rewritten without them: each void is a change that
-// is retained as long as the part.
-const maxVoids = 256
 
 // compactEvery is how often the leader looks for parts to merge.
 const compactEvery = 2 * time.Second
@@ -110,12 +85,12 @@ func (c *compaction) step(ctx context.Context) (progressed bool, err error) {
 		for _, partList := range partLists {
 			for i := range partList.Parts {
 				if c.damaged[partList.Parts[i].Reference] {
-					partList.Parts[i] = state.PartSummary{Rows: maxMergedRows}
+					partList.Parts[i] = state.PartSummary{Rows: leader.MaxMergedRows}
 				}
 			}
 		}
 
-		if list, first, n := pickCompaction(partLists, c.t.options.MergeParts, c.unmergeable); n > 0 {
+		if list, first, n := leader.PickCompaction(partLists, c.t.options.MergeParts, c.unmergeable); n > 0 {
 			run = s.Parts(list.Kind, list.Space)[first : first+n]
 			return
 		}
@@ -212,70 +187,3 @@ func (c *compaction) skipDamaged(run []loop.Added, damage *loop.Damage) error {
 
 // errIncompatible means that the Merger wrote nothing: see [Merger.Merge].
 var errIncompatible = errors.New("the parts cannot be merged")
-
-// pickCompaction selects the parts to merge next, list.Parts[first:first+n]; n is 0 if there are none. A list has the
-// parts of one kind and space, and fanIn is how many parts of one size tier make a merge.
-func pickCompaction(
-	partLists []state.PartList, fanIn int, unmergeable map[uint64]bool,
-) (list *state.PartList, first, n int) {
-	parts := lists.SumOf(partLists, func(l state.PartList) int { return len(l.Parts) })
-
-	// Try the three smallest tiers first. The larger tiers are merged only if there are many parts: see someParts.
-	stages := []struct{ aboveParts, tiers int }{{0, 3}, {someParts, 4}, {manyParts, 5}}
-	for _, stage := range stages {
-		if parts <= stage.aboveParts {
-			break
-		}
-		for i := range partLists {
-			if first, n := pickRun(partLists[i].Parts, tierLimits[:stage.tiers], fanIn, unmergeable); n > 0 {
-				return &partLists[i], first, n
-			}
-		}
-	}
-	return nil, 0, 0
-}
-
-// pickRun selects the first part that was voided too often, or else the first run of the smallest tier that has one. n
-// is 0 if there is neither.
-func pickRun(parts []state.PartSummary, limits []int64, fanIn int, unmergeable map[uint64]bool) (first, n int) {
-	for i := range parts {
-		if parts[i].Voids >= maxVoids && parts[i].Rows > 0 {
-			return i, 1
-		}
-	}
-
-	// For each tier, grow a run until it has fanIn parts of that tier, or maxMergedRows rows. Smaller parts are merged
-	// along. A larger part ends the run, and so does an incompatible neighbour. For the tier [16, 256) and a fanIn of
-	// 3, parts with 20, 300, 20, 5, 40 and 30 rows have the run 20, 5, 40, 30.
-	lowerLimit := int64(0)
-	for _, upperLimit := range limits {
-		first = 0
-		inTier := 0
-		rows := int64(0)
-		for i := range parts {
-			if parts[i].Rows >= upperLimit {
-				first = i + 1
-				inTier = 0
-				rows = 0
-				continue
-			}
-
-			if i > first && unmergeable[parts[i-1].Reference] {
-				first = i
-				inTier = 0
-				rows = 0
-			}
-
-			if parts[i].Rows >= lowerLimit {
-				inTier++
-			}
-			rows += parts[i].Rows
-			if inTier == fanIn || rows >= maxMergedRows {
-				return first, i + 1 - first
-			}
-		}
-		lowerLimit = upperLimit
-	}
-
-	return 0, 0
-}

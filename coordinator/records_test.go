@@ -1,9 +1,10 @@
-package coordinator
+package coordinator_test
 
 import (
 	"slices"
 	"testing"
 
+	"hone/coordinator"
 	"hone/coordinator/state"
 )
 
@@ -22,7 +23,7 @@ func TestContentsHaveOneRowForAllVersionsThatShareAComponent(t *testing.T) {
 		versions = append(versions, state.DatasetVersion{Name: "nightly", Version: round, Selection: selection})
 	}
 
-	rows := contentRanges(versions)
+	rows := coordinator.ContentRanges(versions)
 	if len(rows) >= rounds+revokedIn {
 		t.Errorf("%d rows for %d rounds", len(rows), rounds)
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/coordinator/leader"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
@@ -76,7 +77,7 @@ func (c *Coordinator) trySeal(
 		}
 	}
 
-	// Find out how many rows count: the number that the request states or, with several ranks, that rowsOfRanks
+	// Find out how many rows count: the number that the request states or, with several ranks, that RowsOfRanks
 	// derives.
 	v := version()
 	rows := uint64(in.Rows)
@@ -97,8 +98,8 @@ func (c *Coordinator) trySeal(
 	if in.Ranks > 1 {
 		var err error
 		complete := allPosted(&posted, sizes) && c.allScored(&v, posted.Scores)
-		rows, err = rowsOfRanks(&v, distinct, maxRowsPerExample(posted.Sets), complete)
-		if err != nil || rows == ranksPending {
+		rows, err = leader.RowsOfRanks(&v, distinct, maxRowsPerExample(posted.Sets), complete)
+		if err != nil || rows == leader.RanksPending {
 			return SealResult{ModelVersion: v}, err
 		}
 	}
@@ -123,7 +124,7 @@ func (c *Coordinator) trySeal(
 
 	c.node.View(func(s *state.State) {
 		if s.Version() >= state.RepeatedOutcomes {
-			seal.Partial = partialSets(posted.Sets, sizes, dropRepeats)
+			seal.Partial = leader.PartialSets(posted.Sets, sizes, dropRepeats)
 		}
 	})
 
@@ -204,9 +205,6 @@ func (c *Coordinator) voidRows(ctx context.Context, command *state.VoidOutcomes,
 	return err
 }
 
-// ranksPending is returned by rowsOfRanks while some ranks have not finished.
-const ranksPending = ^uint64(0)
-
 // maxRowsPerExample is the largest number of outcomes that an example of the sets has.
 func maxRowsPerExample(sets []loop.PostedSet) uint64 {
 	largest := int64(1)
@@ -214,42 +212,6 @@ func maxRowsPerExample(sets []loop.PostedSet) uint64 {
 		largest = max(largest, set.Objects)
 	}
 	return uint64(largest)
-}
-
-// rowsOfRanks returns the number of rows that count for a version posted by several ranks, once all have finished.
-// distinct is the number of rows after deduplication, and rowsPerExample the most that one example has. complete
-// means that all examples, and all scores if there are any, are known to be posted.
-//
-// For 2 ranks and a set of 5 examples, each with one row:
-//
-//	rows of the ranks  distinct  result
-//	5, unfinished      5         5 if complete: one rank evaluates the set alone; otherwise ranksPending
-//	5, 5               5         5: every rank evaluates the whole set
-//	3, 3               5         5: the ranks shard the set, and repeat fewer examples than there are ranks as padding
-//	4, 4               5         rejected: too many repeats for padding, so different examples may share a name
-func rowsOfRanks(v *state.ModelVersion, distinct, rowsPerExample uint64, complete bool) (uint64, error) {
-	sum := uint64(0)
-	largest := uint64(0)
-	for _, r := range v.Finished {
-		sum += r.Rows
-		largest = max(largest, r.Rows)
-	}
-
-	switch {
-	case complete && sum >= distinct: // every example is posted, so no other rank is awaited
-		return distinct, nil
-	case len(v.Finished) < v.Ranks:
-		return ranksPending, nil
-	case distinct == largest: // one rank posted every example
-		return distinct, nil
-	case distinct <= sum && sum-distinct < uint64(v.Ranks)*rowsPerExample: // the ranks shard the set, with some padding
-		return distinct, nil
-	}
-
-	return 0, loop.Conflict("rows",
-		"%d ranks posted %d rows, but there are %d examples: where ranks give different examples the same name, "+
-			"make the names unique and post another version; else seal with rows=%d, which counts each example once, or with rows=%d, which counts all",
-		v.Ranks, sum, distinct, distinct, v.Rows)
 }
 
 // evalSetSizes returns how many examples the evaluation sets have, 0 where this node does not know.
@@ -296,25 +258,6 @@ func (c *Coordinator) allScored(v *state.ModelVersion, scores int64) bool {
 		}
 	})
 	return scores == 0 || (trained > 0 && uint64(scores) >= trained)
-}
-
-// partialSets returns the sets of which examples are missing. With dropRepeats, each example counts once.
-func partialSets(sets []loop.PostedSet, sizes []int64, dropRepeats bool) (parts []state.PartialSet) {
-	for i, set := range sets {
-		examples := set.Examples
-
-		// Unnamed examples are told apart by digest, so samples with equal bytes look like one. If repeats are kept and
-		// no example has several outcomes, the rows are the better count.
-		oneRowPerExample := set.Objects == 0
-		if set.Unnamed && !dropRepeats && oneRowPerExample {
-			examples = set.Rows
-		}
-		part := state.PartialSet{EvalSet: set.EvalSet, Examples: uint64(examples), Of: uint64(sizes[i])}
-		if examples < sizes[i] && !slices.Contains(parts, part) {
-			parts = append(parts, part)
-		}
-	}
-	return parts
 }
 
 // acceptIfDuplicate accepts a post to a sealed version as a duplicate if all its examples already have outcomes: a job

@@ -1,4 +1,4 @@
-package coordinator
+package leader
 
 import (
 	"slices"
@@ -18,7 +18,7 @@ func TestTogether(t *testing.T) {
 		return v
 	}
 
-	const refused = ranksPending - 1
+	const refused = RanksPending - 1
 	for name, test := range map[string]struct {
 		v                 *state.ModelVersion
 		distinct, objects uint64
@@ -29,12 +29,12 @@ func TestTogether(t *testing.T) {
 		"a padded last batch": {ranks(4, 25, 25, 25, 25), 98, 1, false, 98},
 		"a padded last batch of images with 3 objects": {ranks(2, 75, 75), 147, 3, false, 147},
 		"each judged all":                           {ranks(4, 100, 100, 100, 100), 100, 1, false, 100},
-		"more to come":                              {ranks(4, 25, 25, 25), 75, 1, false, ranksPending},
+		"more to come":                              {ranks(4, 25, 25, 25), 75, 1, false, RanksPending},
 		"one alone, all there":                      {ranks(4, 100), 100, 1, true, 100},
-		"all there from a job before, one finished": {ranks(4, 25), 100, 1, true, ranksPending},
+		"all there from a job before, one finished": {ranks(4, 25), 100, 1, true, RanksPending},
 		"each numbers its own from 0":               {ranks(4, 25, 25, 25, 25), 60, 1, false, refused},
 	} {
-		got, err := rowsOfRanks(test.v, test.distinct, test.objects, test.covered)
+		got, err := RowsOfRanks(test.v, test.distinct, test.objects, test.covered)
 		if err != nil {
 			got = refused
 		}
@@ -53,7 +53,7 @@ func TestPartial(t *testing.T) {
 		{EvalSet: "equal bytes@1", Rows: 10, Examples: 7, Unnamed: true},
 		{EvalSet: "objects@1", Rows: 30, Examples: 9, Objects: 5, Unnamed: true},
 	}
-	got := partialSets(sets, []int64{10, 10, 10, 0, 10, 10}, false)
+	got := PartialSets(sets, []int64{10, 10, 10, 0, 10, 10}, false)
 	if want := []state.PartialSet{{EvalSet: "part@1", Examples: 9, Of: 10}, {EvalSet: "objects@1", Examples: 9, Of: 10}}; !slices.Equal(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}

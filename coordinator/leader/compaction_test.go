@@ -1,4 +1,4 @@
-package coordinator
+package leader
 
 import (
 	"slices"
@@ -85,7 +85,7 @@ func TestCatalogueStaysSmall(t *testing.T) {
 					parts += len(partLists[i].Parts)
 				}
 
-				of, first, n := pickCompaction(partLists, 16, nil)
+				of, first, n := PickCompaction(partLists, 16, nil)
 				if n == 0 {
 					if parts > c.few+1000 {
 						t.Fatalf("%d references at %d rows", parts, total)
@@ -98,7 +98,7 @@ func TestCatalogueStaysSmall(t *testing.T) {
 				for _, p := range of.Parts[first : first+n] {
 					merged.Rows += p.Rows
 				}
-				if merged.Rows > 2*maxMergedRows || parts <= c.few {
+				if merged.Rows > 2*MaxMergedRows || parts <= c.few {
 					t.Fatalf("%d of %d parts are merged into one of %d rows", n, parts, merged.Rows)
 				}
 				of.Parts = slices.Replace(of.Parts, first, first+n, merged)
