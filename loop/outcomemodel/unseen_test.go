@@ -1,4 +1,4 @@
-package decide_test
+package outcomemodel_test
 
 import (
 	"math"
@@ -8,6 +8,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/decide"
+	"hone/loop/internal/looptest"
 	"hone/tests/long"
 )
 
@@ -48,7 +49,7 @@ func TestFailuresOnUnseenSamplesSteerASmallRound(t *testing.T) {
 
 	c.checkShare("the corner", 0.35, 0.6, isInCorner)
 	c.checkShare("the easy half", 0.22, 0.3, func(p point) bool { return p.x+p.y < 1 })
-	decide.CheckNote(t, c.round, "200 outcomes on unseen samples", "x=")
+	looptest.CheckNote(t, c.round, "200 outcomes on unseen samples", "x=")
 }
 
 func TestAClassThatFailsOnUnseenSamplesGetsMore(t *testing.T) {
@@ -98,7 +99,7 @@ func TestSlicesStandInForAFocusThatARoundCannotHave(t *testing.T) {
 			c.decide()
 
 			c.checkShare("the failing level", 0.33, 0.6, isLargest)
-			decide.CheckNote(t, c.round, "only whole slices", cause)
+			looptest.CheckNote(t, c.round, "only whole slices", cause)
 			if c.round.Focus != nil || c.round.Curriculum != nil {
 				t.Error("the round has a focus or a curriculum")
 			}
@@ -154,7 +155,7 @@ func TestFailuresThatAreUnrelatedToTheFactorsRarelySteer(t *testing.T) {
 		if c.isSteered() {
 			steered++
 		} else {
-			decide.CheckNote(t, c.round, "no clear trend")
+			looptest.CheckNote(t, c.round, "no clear trend")
 		}
 	}
 
@@ -169,7 +170,7 @@ func TestARoundWithoutFailuresReturnsToTheBaseAndSaysWhy(t *testing.T) {
 
 	c.measureAndDecide(failsAt(isLargest, 0, 0))
 
-	decide.CheckNote(t, c.round, "0 of 200 failed")
+	looptest.CheckNote(t, c.round, "0 of 200 failed")
 	if len(c.round.Components) != 1 {
 		t.Errorf("got %d components, want only the base", len(c.round.Components))
 	}
@@ -188,5 +189,5 @@ func TestARegionKeepsItsSamplesOnlyIfItsFailureRateFalls(t *testing.T) {
 
 	noisy := after(0.5, 0.5, 0.5)
 	noisy.checkShare("the noisy quarter", 0, 0.3, isLargest)
-	decide.CheckNote(t, noisy.round, "stay frequent", "size=xl")
+	looptest.CheckNote(t, noisy.round, "stay frequent", "size=xl")
 }

@@ -1,4 +1,4 @@
-package decide_test
+package outcomemodel_test
 
 import (
 	"bytes"
@@ -10,8 +10,8 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/loop/decide"
 	"hone/loop/evidence"
+	"hone/loop/internal/looptest"
 	"hone/spec"
 	"hone/tests/long"
 )
@@ -212,9 +212,9 @@ func TestRewardFocusesOnTheRegionWhereRolloutsDisagree(t *testing.T) {
 
 			// No single factor describes the diagonal, which is 28% of the space.
 			c.checkShare("the diagonal", 0.6, 1, func(p point) bool { return math.Abs(p.x+p.y-1) < 0.15 })
-			decide.CheckNote(t, c.round, "is done", "x=[0,")
-			decide.CheckNote(t, c.round, "cannot learn yet", ",1)")
-			decide.CheckNote(t, c.round, "is learning")
+			looptest.CheckNote(t, c.round, "is done", "x=[0,")
+			looptest.CheckNote(t, c.round, "cannot learn yet", ",1)")
+			looptest.CheckNote(t, c.round, "is learning")
 		})
 	}
 }
@@ -320,7 +320,7 @@ func TestTailRecognisesANoisyLevelInSmallRounds(t *testing.T) {
 	}
 
 	c.checkShare("the noisy quarter", 0, 0.3, isNoisy)
-	decide.CheckNote(t, c.round, "cannot learn yet", "size=xl")
+	looptest.CheckNote(t, c.round, "cannot learn yet", "size=xl")
 }
 
 func TestImportanceWeightsUndoTheFocus(t *testing.T) {
@@ -366,7 +366,7 @@ func TestARoundWithoutMeasurementsSaysHowToPostThem(t *testing.T) {
 	forEachObjective(t, func(t *testing.T, c *campaign) {
 		c.decide()
 
-		decide.CheckNote(t, c.round, "unseen: true")
+		looptest.CheckNote(t, c.round, "unseen: true")
 	})
 }
 
@@ -374,7 +374,7 @@ func TestARoundSaysThatEqualMeasurementsCannotSteerIt(t *testing.T) {
 	forEachObjective(t, func(t *testing.T, c *campaign) {
 		c.measureAndDecide(func(point) (float64, float64) { return 0, 0 })
 
-		decide.CheckNote(t, c.round, "are equal")
+		looptest.CheckNote(t, c.round, "are equal")
 	})
 }
 
@@ -384,7 +384,7 @@ func TestARoundForOlderWorkersHasNoFocusAndAsksForAnUpgrade(t *testing.T) {
 
 		c.measureAndDecide(lossFallsWithY)
 
-		decide.CheckNote(t, c.round, "Upgrade")
+		looptest.CheckNote(t, c.round, "Upgrade")
 		if c.round.Focus != nil {
 			t.Errorf("got focus %+v, want none", c.round.Focus)
 		}
@@ -406,7 +406,7 @@ func TestEasyToHardAdmitsTheNextLevelOnceTheModelMastersTheLast(t *testing.T) {
 		c.evidence = outcomesBySize(mastered)
 		c.decide()
 
-		decide.CheckNote(t, c.round, hardestAdmitted)
+		looptest.CheckNote(t, c.round, hardestAdmitted)
 	}
 }
 
