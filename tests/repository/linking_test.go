@@ -63,3 +63,55 @@ func testImportChain(all map[string][]source, folder, library string) []string {
 	}
 	return nil
 }
+
+// compiledAgain lists, for a package, the other packages that Go compiles a second time for its tests. That happens if
+// the package has internal tests, and its external tests import a package that imports it.
+var compiledAgain = map[string]string{
+	"coordinator/replica": "coordinator/replica/replicatest",
+	"loop/sample":         "loop/internal/looptest loop/space",
+	"loop/space":          "loop/internal/looptest",
+	"server/httpapi":      "tests/coordinatortest",
+	"spec":                "dataio/summary runner/project spec/specfile",
+}
+
+func TestOnlyTheListedPackagesAreCompiledAgainForTheTestsOfAnother(t *testing.T) {
+	t.Chdir(root)
+	all := sources(t)
+	for folder, files := range all {
+		isInternalTest := func(s source) bool { return s.test && !strings.HasSuffix(s.file.Name.Name, "_test") }
+		var importers []string
+		if slices.ContainsFunc(files, isInternalTest) {
+			importers = importersInTests(all, folder)
+		}
+
+		if got := strings.Join(importers, " "); got != compiledAgain[folder] {
+			t.Errorf("the tests of %s compile %q again, and the list has %q: make all of its tests external, "+
+				"move a test to the package that it imports, or correct the list", folder, got, compiledAgain[folder])
+		}
+	}
+}
+
+// importersInTests returns the packages in a folder's test binary that import the folder, also indirectly.
+func importersInTests(all map[string][]source, folder string) []string {
+	importsFolder := map[string]bool{folder: true} // has an entry for each visited package
+	var visit func(from string)
+	visit = func(from string) {
+		for _, s := range all[from] {
+			for _, imported := range s.imports() {
+				other, isOwn := own(imported)
+				if !isOwn || (s.test && from != folder) {
+					continue
+				}
+				if _, isVisited := importsFolder[other]; !isVisited {
+					importsFolder[other] = false
+					visit(other)
+				}
+				importsFolder[from] = importsFolder[from] || importsFolder[other]
+			}
+		}
+	}
+	visit(folder)
+
+	maps.DeleteFunc(importsFolder, func(other string, imports bool) bool { return !imports || other == folder })
+	return slices.Sorted(maps.Keys(importsFolder))
+}
