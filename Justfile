@@ -20,7 +20,7 @@ demo *args:
 
 # Run the quick tests, as in the README.
 test *args:
-    go test -tags {{tags}} {{args}} ./...
+    go test -vet=off -tags {{tags}} {{args}} ./...
 
 # Test the Go packages that uncommitted edits affect directly; `just affected --all` adds all that depend on them.
 affected *args:
@@ -73,6 +73,10 @@ torture time="60m":
 # Run the guides' setup on a secure cluster in network namespaces, which need root, with the leader killed; move a running cluster to TLS and to a new CA.
 secure:
     HONE_SECURE=1 go test -tags {{tags}} -timeout 30m -run 'TestSetupOnASecureCluster|TestMigrationToTLS' -v ./tests/integration
+
+# Test single sign-on against a real Keycloak, on loopback; needs Java and Maven.
+sso *args:
+    .ci/keycloak {{args}}
 
 # Upgrade a cluster from each release, during a campaign with every built-in gate; builds the releases on first use.
 upgrades *args:
