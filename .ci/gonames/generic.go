@@ -36,7 +36,7 @@ func (u *uses) instantiate(object types.Object) (inst instance, err error) {
 
 	var arguments []types.Type
 	for p := range generic.TypeParams().TypeParams() {
-		constraint := u.typeText(expanded(p.Constraint()))
+		constraint := u.typeText(u.expanded(p.Constraint()))
 		if constraint == unnameable {
 			return inst, fmt.Errorf(
 				"%s: other packages cannot write the constraint %s, so it cannot be recorded: export it",
@@ -59,8 +59,8 @@ func (u *uses) instantiate(object types.Object) (inst instance, err error) {
 
 // expanded replaces the unexported interfaces in an interface or a constraint by their definitions, so that another
 // package can write it. A type that mentions nothing hidden is returned as it is.
-func expanded(t types.Type) types.Type {
-	if !hidden(t, map[types.Type]bool{}) {
+func (u *uses) expanded(t types.Type) types.Type {
+	if !u.hidden(t, map[types.Type]bool{}) {
 		return t
 	}
 
@@ -68,13 +68,13 @@ func expanded(t types.Type) types.Type {
 	case *types.Interface:
 		var embedded []types.Type
 		for e := range under.EmbeddedTypes() {
-			embedded = append(embedded, expanded(e))
+			embedded = append(embedded, u.expanded(e))
 		}
 		return types.NewInterfaceType(slices.Collect(under.ExplicitMethods()), embedded)
 	case *types.Union:
 		var terms []*types.Term
 		for term := range under.Terms() {
-			terms = append(terms, types.NewTerm(term.Tilde(), expanded(term.Type())))
+			terms = append(terms, types.NewTerm(term.Tilde(), u.expanded(term.Type())))
 		}
 		return types.NewUnion(terms)
 	}

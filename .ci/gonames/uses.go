@@ -92,12 +92,12 @@ func (u *uses) assertAssignable(typeText, value string) {
 	u.line("var _ %s = %s", typeText, value)
 }
 
-// unnameable stands for a type that only its own package can name.
+// unnameable stands for a type that has no public name.
 const unnameable = "?"
 
 // typeText returns a type as it is written in the generated program, and records the imports that it needs.
 func (u *uses) typeText(t types.Type) string {
-	if hidden(t, map[types.Type]bool{}) {
+	if u.hidden(t, map[types.Type]bool{}) {
 		return unnameable
 	}
 
@@ -116,15 +116,24 @@ func (u *uses) typeText(t types.Type) string {
 // unnamed matches the compiler's names for unnamed results.
 var unnamed = regexp.MustCompile(`#rv\d+ `)
 
-// hidden reports whether a type cannot be named outside its package.
-func hidden(t types.Type, seen map[types.Type]bool) bool {
+// lacksAlias reports whether a type is in a subpackage of a public package, which has no alias for it.
+func (u *uses) lacksAlias(name *types.TypeName) bool {
+	if name.Pkg() == nil {
+		return false
+	}
+	facade := u.facades[name.Pkg().Path()]
+	return facade != nil && facade.Scope().Lookup(name.Name()) == nil
+}
+
+// hidden reports whether a type has no public name.
+func (u *uses) hidden(t types.Type, seen map[types.Type]bool) bool {
 	if seen[t] {
 		return false
 	}
 
 	seen[t] = true
 	anyHidden := func(parts ...types.Type) bool {
-		return slices.ContainsFunc(parts, func(t types.Type) bool { return hidden(t, seen) })
+		return slices.ContainsFunc(parts, func(t types.Type) bool { return u.hidden(t, seen) })
 	}
 
 	// A composite type is hidden if any type in it is, or if it has an unexported field or method.
@@ -133,7 +142,8 @@ func hidden(t types.Type, seen map[types.Type]bool) bool {
 		Obj() *types.TypeName
 		TypeArgs() *types.TypeList
 	}:
-		return (!t.Obj().Exported() && t.Obj().Pkg() != nil) || anyHidden(slices.Collect(t.TypeArgs().Types())...)
+		isUnexported := !t.Obj().Exported() && t.Obj().Pkg() != nil
+		return isUnexported || u.lacksAlias(t.Obj()) || anyHidden(slices.Collect(t.TypeArgs().Types())...)
 	case *types.Union:
 		for term := range t.Terms() {
 			if anyHidden(term.Type()) {
@@ -212,7 +222,7 @@ func (u *uses) assertType(inst instance) {
 // implementations still satisfy it. It reports whether these cover the interface's methods too.
 func (u *uses) assertInterface(inst instance, iface *types.Interface) (complete bool) {
 	name := inst.name
-	definition := u.typeText(expanded(iface))
+	definition := u.typeText(u.expanded(iface))
 	isNameable := definition != unnameable
 	isConstraint := !iface.IsMethodSet() // a constraint has no values
 	switch {
