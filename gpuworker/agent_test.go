@@ -267,9 +267,10 @@ func TestBadGenerators(t *testing.T) {
 		"bad member": {func(_ context.Context, w Work, e emit) error {
 			return e(0, []loop.Member{{Ext: "../../x", Bytes: []byte("x")}})
 		}, "is not an extension"},
-		"oversize": {func(_ context.Context, w Work, e emit) error {
-			return e(0, []loop.Member{{Ext: "txt", Bytes: make([]byte, loop.MaxSampleBytes+1)}})
-		}, "at most"},
+		"only oversize samples": {func(_ context.Context, w Work, e emit) error {
+			oversize := []loop.Member{{Ext: "txt", Bytes: make([]byte, loop.MaxSampleBytes+1)}}
+			return errors.Join(e(0, oversize), e(1, oversize), e(2, oversize))
+		}, "the limit is 64 MiB"},
 		"hangs, and obeys":       {func(ctx context.Context, _ Work, _ emit) error { <-ctx.Done(); return nil }, "took more than 1s"},
 		"hangs, and emits later": {func(ctx context.Context, _ Work, e emit) error { <-ctx.Done(); return e(0, sample) }, "took more than 1s"},
 	}

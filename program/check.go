@@ -15,6 +15,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	loopsample "hone/loop/sample"
 	spaces "hone/loop/space"
 	"hone/media/annotation"
 	"hone/program/decline"
@@ -149,7 +150,11 @@ func (x *checker) reportRules(rules []Rule, units int) {
 	}
 
 	if x.otherErr != nil {
-		x.fail(x.names[RuleMade], "no error", x.otherErr.Error(), x.hint(RuleMade, ""))
+		if loopsample.IsTooLarge(x.otherErr) {
+			x.fail(x.names[RuleFiles], "samples within the size limit", x.otherErr.Error(), "write smaller files")
+		} else {
+			x.fail(x.names[RuleMade], "no error", x.otherErr.Error(), x.hint(RuleMade, ""))
+		}
 	}
 
 	if len(x.violations) > 0 || x.otherErr != nil {

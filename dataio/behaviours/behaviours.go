@@ -14,8 +14,8 @@ type Version int
 const (
 	// RowsAndLogs is the version of the releases up to 0.3.
 	RowsAndLogs Version = iota + 1
-	// Summaries, in release 0.4, adds counts, class numbers, ground truth, reports, matrices, tables of classes and
-	// printed results.
+	// Summaries is the version of release 0.4. It adds counts, class numbers, ground truth, reports, matrices, tables
+	// of classes and printed results.
 	Summaries
 	// InterruptedTables adds printed tables with other output between their lines, the groups of
 	// lm-evaluation-harness, and the splits of real data.

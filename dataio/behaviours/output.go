@@ -7,7 +7,8 @@ type OutputVersion int
 const (
 	// FirstOutput is the version of the releases up to 0.4.
 	FirstOutput OutputVersion = iota
-	// RandomSurplus, in release 0.5, lets the seed choose among surplus samples, and adds tables and label formats.
+	// RandomSurplus is the version of release 0.5. It lets the seed choose among surplus samples, and adds tables and
+	// label formats.
 	RandomSurplus
 	// NumberRows gives a sample its rows of a table of numbers.
 	NumberRows
