@@ -102,6 +102,9 @@ func (zeros) Read(p []byte) (int, error) {
 // follows it, and Merge writes it into the rows of samples. Call SetForwarding before the lake is used concurrently.
 func (l *Lake) SetForwarding(current func(key string) string) { l.currentKey = current }
 
+// CurrentKey returns the key that ReadRange reads in place of a pack's original key.
+func (l *Lake) CurrentKey(key string) string { return l.currentKey(key) }
+
 // forwardPacks returns a column of pack keys with each replaced by the current one.
 func forwardPacks(keys *array.String, currentKey func(string) string) arrow.Array {
 	b := array.NewStringBuilder(memory.DefaultAllocator)

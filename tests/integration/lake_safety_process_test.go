@@ -242,6 +242,17 @@ func TestReadersOfADatasetNameAMissingOrDamagedPack(t *testing.T) {
 
 	noError(t, os.WriteFile(pack, whole, 0o600))
 	s.try("", 0, "10 of 10", "dataset", "verify", "both")
+
+	// After a purge the error names the rewritten pack. A backup of the original would have the erased sample.
+	erased := s.query("SELECT min(digest) FROM shapes.samples WHERE campaign = 'two'")
+	s.try("", 0, "", "sample", "erase", erased, "--reason", "request 7", "--yes")
+	s.try("", 0, "", "lake", "gc")
+	rewritten := packsWith(t, lake, "two")[0]
+	if rewritten == pack {
+		t.Fatal("the purge has not replaced the pack")
+	}
+	noError(t, os.Remove(rewritten))
+	s.try("", cmdutil.ExitFailure, filepath.Base(rewritten)+" in the server's lake is missing", "dataset", "verify", "two")
 }
 
 // C35: beside a damaged part, erased bytes leave the lake, the packs that the part lists stay, and no purge is reported.

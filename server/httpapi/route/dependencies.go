@@ -58,6 +58,8 @@ type Objects interface {
 	coordinator.Manifests
 	OpenObject(ctx context.Context, key string) (io.ReadCloser, int64, error)
 	ReadRange(ctx context.Context, key string, offset, length int64) ([]byte, error)
+	// CurrentKey returns the key of a pack or, if a purge has replaced the pack, of its successor.
+	CurrentKey(key string) string
 	// Addresses yields the addresses of a manifest's samples, in row order.
 	Addresses(ctx context.Context, key string) iter.Seq2[loop.Address, error]
 	// AddressesFrom and OpenManifest omit the rows before first.

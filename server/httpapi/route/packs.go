@@ -27,9 +27,9 @@ func ReadEntries(ctx context.Context, objects Objects, at loop.Address) ([]byte,
 	case errors.Is(err, loop.ErrUnavailable): // the store has failed, which says nothing about the pack
 		return nil, err
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, packProblem(at, "missing")
+		return nil, packProblem(objects, at, "missing")
 	case isTooShort, errors.Is(err, io.ErrUnexpectedEOF):
-		return nil, packProblem(at, "damaged")
+		return nil, packProblem(objects, at, "damaged")
 	}
 	return entries, err
 }
@@ -44,12 +44,14 @@ func ReadSample(
 	}
 	_, members, actual, err := loop.ReadSample(entries, loop.MaxSampleBytes)
 	if err != nil || actual != digest {
-		return nil, nil, packProblem(at, "damaged")
+		return nil, nil, packProblem(objects, at, "damaged")
 	}
 	return entries, members, nil
 }
 
-func packProblem(at loop.Address, fault string) error {
+// packProblem names the pack's current file. The original may have been purged, and must not be restored (C35).
+func packProblem(objects Objects, at loop.Address, fault string) error {
+	key := objects.CurrentKey(at.Key)
 	return api.NewProblem(http.StatusInternalServerError,
-		fmt.Sprintf("the pack %s in the server's lake is %s: restore that file from a backup", at.Key, fault))
+		fmt.Sprintf("the pack %s in the server's lake is %s: restore that file from a backup", key, fault))
 }
