@@ -239,7 +239,7 @@ describe("examples and models", () => {
     await page.goto(`${cluster.url}/models/old@1`);
     assert.equal(await page.locator("#choose-set").inputValue(), "field@10");
     await page.goto(`${cluster.url}/models?q=new`);
-    await page.locator("#model-rows", { hasText: "62.5% on field@9" }).waitFor();
+    await page.locator("#model-rows", { hasText: "62.5% real, on field@9" }).waitFor();
 
     await post("old@1", "field@9", "count", rows(4));
     await space([0, 5, 100]);
