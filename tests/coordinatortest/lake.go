@@ -320,6 +320,9 @@ func (l *Lake) AddressesFrom(_ context.Context, key string, first int64) iter.Se
 	}
 }
 
+// CurrentKey returns its argument, because ReadRange does not follow a pack to its successor.
+func (l *Lake) CurrentKey(key string) string { return key }
+
 // ReadRange reads a part of an object.
 func (l *Lake) ReadRange(_ context.Context, key string, offset, length int64) ([]byte, error) {
 	l.Mu.Lock()
