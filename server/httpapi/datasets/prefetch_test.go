@@ -20,6 +20,8 @@ type slowBucket struct {
 	requested, running atomic.Int64
 }
 
+func (b *slowBucket) CurrentKey(key string) string { return key }
+
 func (b *slowBucket) ReadRange(ctx context.Context, key string, offset, length int64) ([]byte, error) {
 	b.requested.Add(length)
 	b.running.Add(1)
