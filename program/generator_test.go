@@ -101,7 +101,10 @@ func (c cards) Environment(process int) []string { return []string{"CARD=" + str
 func TestProcessesHaveEnvironmentsOfTheirOwn(t *testing.T) {
 	p := newProgram(t, "right")
 	file := filepath.Join(t.TempDir(), "seats")
-	p.options.Command = fmt.Sprintf(`echo "$HONE_SLOT $CARD $$" >>'%s'; exec env %s`, file, p.options.Command)
+	// The first process on card b has a child, so that its slot becomes free only some time after its death.
+	p.options.Command = fmt.Sprintf(`echo "$HONE_SLOT $CARD $$" >>'%[1]s'
+		if [ $CARD = b ] && mkdir '%[1]s.child' 2>/dev/null; then sleep 60 >/dev/null 2>&1 & fi
+		exec env %[2]s`, file, p.options.Command)
 	p.options.Processes, p.options.AtOnce, p.options.Places = 3, true, cards("abc")
 	g := open(t, p)
 	seated := func() (slots []string, pid int) {
@@ -127,6 +130,7 @@ func TestProcessesHaveEnvironmentsOfTheirOwn(t *testing.T) {
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
+	time.Sleep(drainTimeout / 5) // the pool notices the exit of the idle process, and still waits for its child
 
 	for len(slots) == 3 { // until its exit is noticed, and a third process is needed
 		var wg sync.WaitGroup

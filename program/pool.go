@@ -400,9 +400,11 @@ func (p *pool) watch(process *process) {
 		}
 	}
 
+	// The process stays on the idle stack until it is gone. A request therefore starts its replacement only when its
+	// slot is free, and not in the slot of another process.
+	p.discard(process, violation)
 	p.removeIdle(process)
 	close(process.failedWhileIdle)
-	p.discard(process, violation)
 
 	p.mu.Lock()
 	p.firstIdleViolation = cmp.Or(p.firstIdleViolation, violation)

@@ -27,7 +27,7 @@ const drainTimeout = 500 * time.Millisecond
 //
 // These channels are closed as it ends:
 //
-//	failedWhileIdle  it has exited, or sent a message, while it had no request
+//	failedWhileIdle  it exited, or sent a message, while it had no request, and has been killed
 //	stopping         stop or kill has been called, so lines has no receiver; stays open if neither is
 //	exited           the process itself has exited
 //	gone             after exited: the rest of its group has been killed, and its pipes are closed
