@@ -17,9 +17,24 @@ func IsPlaceholder(m api.Membership) bool { return m.Arm == arms.LabelsAlone || 
 // IsBaseline reports whether a campaign is of the control [arms.Before], which trains on the user's earlier data.
 func IsBaseline(m api.Membership) bool { return m.Arm == arms.Before && IsControl(m) }
 
+// Baselines returns the names of the baseline's campaigns among some campaigns.
+func Baselines(campaigns []api.CampaignSummary) []string {
+	var names []string
+	for _, c := range campaigns {
+		if IsBaseline(c.Membership) {
+			names = append(names, c.Name)
+		}
+	}
+	return names
+}
+
 // BaselineSamples returns the number of samples that the baseline trains on, for each of some of its campaigns. The
 // number is 0 before the data are imported, and after they are deleted.
 func (s *Source) BaselineSamples(ctx context.Context, campaigns ...string) (map[string]uint64, error) {
+	if len(campaigns) == 0 {
+		return nil, nil
+	}
+
 	type run struct {
 		Campaign string
 		Samples  uint64

@@ -14,6 +14,7 @@ import (
 	"hone/cli/deletecmd"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/verdicts"
 )
 
 // CampaignCommand returns `hone campaign`.
@@ -44,7 +45,8 @@ Example:
 				Name:      "show",
 				Usage:     "show a campaign and its sample counts",
 				ArgsUsage: "[CAMPAIGN]",
-				Description: `At all times, requested = committed + abandoned + in flight + pending.
+				Description: `At all times, requested = committed + abandoned + in flight + pending. Rejected counts the attempts
+that a gate rejected, and replaced counts the committed samples that needed more than one attempt.
 
 Example:
    hone campaign show loop --output json`,
@@ -62,6 +64,8 @@ Example:
 					shown := cmdutil.ShownCampaign{Campaign: campaign, Generators: forecast.Generators}
 					return cmdutil.Show(c, shown, func(w io.Writer) {
 						writeCampaign(w, &campaign)
+						summary := api.CampaignSummary{Name: campaign.Name, Membership: campaign.Membership}
+						cmdutil.WriteFields(w, "the arm's samples", FindPlaceholders(c, summary)[campaign.Name])
 						cmdutil.WarnOfVersions(w, forecast.Generators)
 						writeOutlook(w, &forecast)
 						writeAlerts(c.Context, w, cmdutil.NewClient(c), &campaign)
@@ -73,7 +77,12 @@ Example:
 				Name:        "list",
 				Usage:       "list the campaigns",
 				Description: "Example:\n   hone campaign list",
-				Action:      cmdutil.QueryList((*api.Client).Campaigns, WriteCampaigns),
+				Action: cmdutil.NoArgs(func(c *cli.Context) error {
+					list, err := cmdutil.NewClient(c).Campaigns(c.Context)
+					return cmdutil.ShowList(c, list, err, func(w io.Writer, list []api.CampaignSummary) {
+						WriteCampaigns(w, list, FindPlaceholders(c, list...))
+					})
+				}),
 			},
 			controlCommand("pause", "stop deciding rounds and assigning work; units in flight finish and are counted",
 				(*api.Client).PauseCampaign),
@@ -165,6 +174,11 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 	}
 
 	fmt.Fprintln(w)
+	if verdicts.IsPlaceholder(c.Membership) {
+		fmt.Fprintf(w, "This campaign only counts the rounds of the arm %s. No model trains on its samples.\n",
+			humanize.Printable(c.Membership.Arm))
+		return
+	}
 	writeCampaignSampleCounts(w, c)
 }
 
@@ -237,7 +251,7 @@ func formatSearch(c *api.Campaign) string {
 }
 
 // WriteCampaignTable prints a table with one row per campaign.
-func WriteCampaignTable(w io.Writer, list []api.CampaignSummary) {
+func WriteCampaignTable(w io.Writer, list []api.CampaignSummary, placeholders Placeholders) {
 	header := []string{"NAME", "STATE", "SPACE", "ROUND", "COMMITTED", "REQUESTED", "PRIORITY", "ENDS", "DEADLINE"}
 	cmdutil.WriteList(w, header, list, func(s api.CampaignSummary) []string {
 		completion := cmp.Or(s.Completion, new(api.Completion))
@@ -245,15 +259,20 @@ func WriteCampaignTable(w io.Writer, list []api.CampaignSummary) {
 		if deadline != "" && completion.Deadline != "" {
 			deadline += " " + strings.ReplaceAll(completion.Deadline, "_", " ")
 		}
+
+		committed, requested := cmdutil.Digits(s.Committed), cmdutil.Digits(s.Requested)
+		if data, isPlaceholder := placeholders[s.Name]; isPlaceholder {
+			committed, requested = data, ""
+		}
 		return cmdutil.Row(s.Name, humanize.CampaignState(s.State, s.Halt),
 			s.Space, cmdutil.RoundOf(s.Round, s.Rounds),
-			s.Committed, s.Requested, s.Priority, humanize.UTC(completion.Expected), deadline)
+			committed, requested, s.Priority, humanize.UTC(completion.Expected), deadline)
 	}, "PRIORITY", "ENDS", "DEADLINE") // these columns are omitted if they are empty
 }
 
 // WriteCampaigns prints the table of campaigns, and then the cause of each stall.
-func WriteCampaigns(w io.Writer, list []api.CampaignSummary) {
-	WriteCampaignTable(w, list)
+func WriteCampaigns(w io.Writer, list []api.CampaignSummary, placeholders Placeholders) {
+	WriteCampaignTable(w, list, placeholders)
 	for _, s := range list {
 		if s.Halt != "" {
 			fmt.Fprintf(w, "\nCampaign %s is %s: %s\n",

@@ -19,6 +19,7 @@ import (
 	"hone/loop"
 	"hone/spec"
 	"hone/spec/usage"
+	"hone/verdicts"
 )
 
 // controlCommand returns the pause, resume or close command.
@@ -262,9 +263,12 @@ const watchTimeout = time.Minute
 // WatchLine summarises a campaign in one line.
 func WatchLine(at time.Time, c *api.Campaign) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s  %-10s  round %s  %s of %s committed",
-		at.UTC().Format(cmdutil.ClockLayout), humanize.CampaignState(c.State, c.Halt), cmdutil.RoundOf(c.Round, c.Rounds),
-		humanize.Thousands(c.Committed), humanize.Thousands(c.Requested))
+	fmt.Fprintf(&b, "%s  %-10s  round %s",
+		at.UTC().Format(cmdutil.ClockLayout), humanize.CampaignState(c.State, c.Halt), cmdutil.RoundOf(c.Round, c.Rounds))
+	if verdicts.IsPlaceholder(c.Membership) {
+		return b.String()
+	}
+	fmt.Fprintf(&b, "  %s of %s committed", humanize.Thousands(c.Committed), humanize.Thousands(c.Requested))
 
 	addCount := func(count uint64, label string) {
 		if count > 0 {

@@ -96,14 +96,18 @@ Example:
 }
 
 func showExperiment(c *cli.Context, name string) error {
-	client := cmdutil.NewClient(c)
-	e, err := client.ExperimentOn(c.Context, name, c.String("eval-set"))
+	e, err := cmdutil.NewClient(c).ExperimentOn(c.Context, name, c.String("eval-set"))
 	return cmdutil.ShowResult(c, e, err, func(w io.Writer, e *api.Experiment) {
-		writeExperiment(w, e, func(campaign string) uint64 {
-			source := verdicts.Source{Query: client.SQL}
-			samples, _ := source.BaselineSamples(c.Context, campaign) // without the number, the table names the data
-			return samples[campaign]
+		if isRepeated(e) {
+			writeSeeds(w, e)
+			return
+		}
+
+		campaigns := lists.Map(e.Arms, func(arm api.ExperimentArm) api.CampaignSummary {
+			membership := api.Membership{Arm: arm.Arm, ControlArm: e.Arms[0].Arm}
+			return api.CampaignSummary{Name: arm.Campaign, Membership: membership}
 		})
+		writeExperiment(w, e, FindPlaceholders(c, campaigns...))
 	})
 }
 

@@ -128,24 +128,12 @@ func writeSeeds(w io.Writer, e *api.Experiment) {
 }
 
 // writeExperiment prints a table of the arms, how each arm differs from the control, and a table of their models.
-// baselineSamples returns the number of samples that the baseline trains on, given its campaign.
-func writeExperiment(w io.Writer, experiment *api.Experiment, baselineSamples func(campaign string) uint64) {
-	if isRepeated(experiment) {
-		writeSeeds(w, experiment)
-		return
-	}
-
+func writeExperiment(w io.Writer, experiment *api.Experiment, placeholders Placeholders) {
 	header := []string{
 		"ARM", "POLICY", "STATE", "ROUND", "SAMPLES", "REJECTED", "FOR SLICES", "TRAINING COST", "TOTAL COST",
 	}
 	cmdutil.WriteList(w, header, experiment.Arms, func(arm api.ExperimentArm) []string {
-		samples := humanize.Thousands(arm.Committed)
-		switch m := (api.Membership{Arm: arm.Arm, ControlArm: experiment.Arms[0].Arm}); {
-		case verdicts.IsBaseline(m):
-			samples = verdicts.PlaceholderSamples(m, baselineSamples(arm.Campaign))
-		case verdicts.IsPlaceholder(m):
-			samples = verdicts.PlaceholderSamples(m, 0)
-		}
+		samples := cmp.Or(placeholders[arm.Campaign], humanize.Thousands(arm.Committed))
 		return cmdutil.Row(arm.Arm, arm.Policy, arm.State, arm.Round, samples,
 			humanize.Thousands(arm.Rejected), humanize.Percent(arm.Boosted),
 			costText(&arm.Training), costText(&arm.Cost))

@@ -25,19 +25,21 @@ func StatusCommand() *cli.Command {
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			s, err := cmdutil.NewClient(c).Status(c.Context)
 			return cmdutil.ShowResult(c, s, err, func(w io.Writer, s *api.Status) {
-				list, err := cmdutil.NewClient(c).Attention(c.Context)
+				writeCampaigns := campaigncmd.WriteCampaignTable // the list of problems has the causes of stalls
+				problems, err := cmdutil.NewClient(c).Attention(c.Context)
 				if err != nil { // older servers have no such list
-					writeStatus(w, s, campaigncmd.WriteCampaigns)
-					return
+					writeCampaigns = campaigncmd.WriteCampaigns
 				}
-				writeStatus(w, s, campaigncmd.WriteCampaignTable) // the list has the causes of stalls
-				writeAttention(w, list.Items)
+
+				placeholders := campaigncmd.FindPlaceholders(c, s.Campaigns...)
+				writeStatus(w, s, func() { writeCampaigns(w, s.Campaigns, placeholders) })
+				writeAttention(w, problems.Items)
 			})
 		}),
 	}
 }
 
-func writeStatus(w io.Writer, s *api.Status, writeCampaigns func(io.Writer, []api.CampaignSummary)) {
+func writeStatus(w io.Writer, s *api.Status, writeCampaigns func()) {
 	cmdutil.WriteFields(w, append([]string{
 		"node", s.Node + " (" + s.Role + ")",
 		"leader", s.Leader,
@@ -48,7 +50,7 @@ func writeStatus(w io.Writer, s *api.Status, writeCampaigns func(io.Writer, []ap
 
 	if len(s.Campaigns) > 0 {
 		fmt.Fprintln(w)
-		writeCampaigns(w, s.Campaigns)
+		writeCampaigns()
 		for _, c := range s.Campaigns {
 			if c.Partial != "" {
 				fmt.Fprintf(w, "%s learns from a partial evaluation: %s\n", c.Name, humanize.Printable(c.Partial))

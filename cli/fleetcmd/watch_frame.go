@@ -13,6 +13,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/verdicts"
 )
 
 // frame is the live view as lines, before they are cropped to the terminal. Each part begins with its header.
@@ -61,9 +62,13 @@ func (v *liveView) campaignRows() string {
 	header := []string{"CAMPAIGN", "STATE", "ROUND", "", "COMMITTED", "REQUESTED", "PER SECOND", "LEFT", "REJECTED"}
 	cmdutil.WriteList(&b, header, v.Campaigns, func(c api.Campaign) []string {
 		rate := v.campaigns[c.Name].rate()
+		committed, requested := cmdutil.Digits(c.Committed), cmdutil.Digits(c.Requested)
+		if verdicts.IsPlaceholder(c.Membership) { // the view refreshes too often to query the size of the data
+			committed, requested = verdicts.PlaceholderSamples(c.Membership, 0), ""
+		}
 		return cmdutil.Row(c.Name, humanize.CampaignState(c.State, c.Halt),
 			cmdutil.RoundOf(c.Round, c.Rounds), bar(c.Committed, c.Requested),
-			c.Committed, c.Requested, perSecond(rate), timeLeft(&c, rate), rejectedShare(c.Rejected, c.Committed))
+			committed, requested, perSecond(rate), timeLeft(&c, rate), rejectedShare(c.Rejected, c.Committed))
 	})
 
 	for _, c := range v.Campaigns {

@@ -11,12 +11,7 @@ import (
 type baselines struct{ samples deferred[map[string]uint64] }
 
 func (b *baselines) load(r *request, loader *deferredLoader, campaigns ...api.CampaignSummary) {
-	var names []string
-	for _, c := range campaigns {
-		if verdicts.IsBaseline(c.Membership) {
-			names = append(names, c.Name)
-		}
-	}
+	names := verdicts.Baselines(campaigns)
 	if len(names) == 0 {
 		return
 	}

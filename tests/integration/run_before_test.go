@@ -77,9 +77,17 @@ func TestRunComparesWithTheCommandOfBefore(t *testing.T) {
 // requireBaselineSamples checks that the command line and the web UI count the baseline's data, and not its campaign's.
 func requireBaselineSamples(t *testing.T, server, want string) {
 	t.Helper()
-	_, shown, _ := hone(t, "", "--server", server, "experiment", "show", "c")
-	if !regexp.MustCompile(`(?m)^before +\S+ +done +2 +` + want + ` `).MatchString(shown) {
-		t.Errorf("the baseline does not have %s samples in\n%s", want, shown)
+	row := `c\.before +done +\S+ +2 of 2 +` + want + `$`
+	for command, line := range map[string]string{
+		"experiment show c":      `before +\S+ +done +2 +` + want + ` `,
+		"campaign list":          row,
+		"status":                 row,
+		"campaign show c.before": `the arm's samples +` + want + `$`,
+	} {
+		_, shown, _ := hone(t, "", append([]string{"--server", server}, strings.Fields(command)...)...)
+		if !regexp.MustCompile(`(?m)^` + line).MatchString(shown) {
+			t.Errorf("hone %s does not show the baseline's %s samples:\n%s", command, want, shown)
+		}
 	}
 
 	for path, cell := range map[string]string{
