@@ -511,7 +511,7 @@ func (g *Gap) verdict() string {
 	high := 100 * g.Interval[1]
 	switch {
 	case low > 0:
-		return fmt.Sprintf("The samples look more like the real images: the excess distance fell by %.0f%% "+
+		return fmt.Sprintf("The samples look more like the real images: they closed %.0f%% of the gap to other real images "+
 			"(95%% interval over those images: %.0f%% to %.0f%%).", *g.Closed*100, low, high)
 	case high < 0:
 		return "The samples look less like the real images than those of the first round."

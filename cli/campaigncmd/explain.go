@@ -81,7 +81,7 @@ func explain(w io.Writer, r *api.Round) {
 	}
 	if decision.Effective > 0 {
 		cmdutil.Paragraphf(w, "",
-			"If training reweights them to the deployment distribution, 100 of these samples count as much as %.0f drawn from it (the effective sample size).",
+			"If training reweights the samples to match deployment, their effective sample size is %.0f%% of their number.",
 			100*decision.Effective)
 	}
 

@@ -82,7 +82,7 @@ func Advice(a *api.Advice, maxExplained int) *Document {
 	span := func(low, high float64) string { return fmt.Sprintf("%g to %g", low, high) }
 
 	d := New("advice", "Advice on the space")
-	wide := d.AddTable("", "too wide", "range", "narrow it to", "tilted values inside")
+	wide := d.AddTable("", "too wide", "range", "narrow it to", "preferred values that it keeps")
 	for _, r := range a.Wide {
 		wide.AddRow(r.Factor, span(r.PresentLow, r.PresentHigh), span(r.Low, r.High), r.Share)
 	}
