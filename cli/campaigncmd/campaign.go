@@ -64,8 +64,7 @@ Example:
 					shown := cmdutil.ShownCampaign{Campaign: campaign, Generators: forecast.Generators}
 					return cmdutil.Show(c, shown, func(w io.Writer) {
 						writeCampaign(w, &campaign)
-						summary := api.CampaignSummary{Name: campaign.Name, Membership: campaign.Membership}
-						cmdutil.WriteFields(w, "the arm's samples", FindPlaceholders(c, summary)[campaign.Name])
+						writeArmData(c, w, api.CampaignSummary{Name: campaign.Name, Membership: campaign.Membership})
 						cmdutil.WarnOfVersions(w, forecast.Generators)
 						writeOutlook(w, &forecast)
 						writeAlerts(c.Context, w, cmdutil.NewClient(c), &campaign)
@@ -80,7 +79,7 @@ Example:
 				Action: cmdutil.NoArgs(func(c *cli.Context) error {
 					list, err := cmdutil.NewClient(c).Campaigns(c.Context)
 					return cmdutil.ShowList(c, list, err, func(w io.Writer, list []api.CampaignSummary) {
-						WriteCampaigns(w, list, FindPlaceholders(c, list...))
+						WriteCampaigns(w, list, LoadBaselines(c, list...))
 					})
 				}),
 			},
@@ -182,6 +181,14 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 	writeCampaignSampleCounts(w, c)
 }
 
+// writeArmData prints what an arm trains on, if that is not the samples of its campaign.
+func writeArmData(c *cli.Context, w io.Writer, campaign api.CampaignSummary) {
+	if verdicts.IsPlaceholder(campaign.Membership) {
+		data, _ := LoadBaselines(c, campaign).Counts(campaign)
+		cmdutil.WriteFields(w, "the arm's samples", data)
+	}
+}
+
 func formatSpace(c *api.Campaign) string {
 	if c.FollowDeployment {
 		return c.Space + ", following deployment"
@@ -251,7 +258,7 @@ func formatSearch(c *api.Campaign) string {
 }
 
 // WriteCampaignTable prints a table with one row per campaign.
-func WriteCampaignTable(w io.Writer, list []api.CampaignSummary, placeholders Placeholders) {
+func WriteCampaignTable(w io.Writer, list []api.CampaignSummary, baselines Baselines) {
 	header := []string{"NAME", "STATE", "SPACE", "ROUND", "COMMITTED", "REQUESTED", "PRIORITY", "ENDS", "DEADLINE"}
 	cmdutil.WriteList(w, header, list, func(s api.CampaignSummary) []string {
 		completion := cmp.Or(s.Completion, new(api.Completion))
@@ -259,11 +266,7 @@ func WriteCampaignTable(w io.Writer, list []api.CampaignSummary, placeholders Pl
 		if deadline != "" && completion.Deadline != "" {
 			deadline += " " + strings.ReplaceAll(completion.Deadline, "_", " ")
 		}
-
-		committed, requested := cmdutil.Digits(s.Committed), cmdutil.Digits(s.Requested)
-		if data, isPlaceholder := placeholders[s.Name]; isPlaceholder {
-			committed, requested = data, ""
-		}
+		committed, requested := baselines.Counts(s)
 		return cmdutil.Row(s.Name, humanize.CampaignState(s.State, s.Halt),
 			s.Space, cmdutil.RoundOf(s.Round, s.Rounds),
 			committed, requested, s.Priority, humanize.UTC(completion.Expected), deadline)
@@ -271,8 +274,8 @@ func WriteCampaignTable(w io.Writer, list []api.CampaignSummary, placeholders Pl
 }
 
 // WriteCampaigns prints the table of campaigns, and then the cause of each stall.
-func WriteCampaigns(w io.Writer, list []api.CampaignSummary, placeholders Placeholders) {
-	WriteCampaignTable(w, list, placeholders)
+func WriteCampaigns(w io.Writer, list []api.CampaignSummary, baselines Baselines) {
+	WriteCampaignTable(w, list, baselines)
 	for _, s := range list {
 		if s.Halt != "" {
 			fmt.Fprintf(w, "\nCampaign %s is %s: %s\n",

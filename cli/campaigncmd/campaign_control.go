@@ -265,10 +265,9 @@ func WatchLine(at time.Time, c *api.Campaign) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s  %-10s  round %s",
 		at.UTC().Format(cmdutil.ClockLayout), humanize.CampaignState(c.State, c.Halt), cmdutil.RoundOf(c.Round, c.Rounds))
-	if verdicts.IsPlaceholder(c.Membership) {
-		return b.String()
+	if !verdicts.IsPlaceholder(c.Membership) {
+		fmt.Fprintf(&b, "  %s of %s committed", humanize.Thousands(c.Committed), humanize.Thousands(c.Requested))
 	}
-	fmt.Fprintf(&b, "  %s of %s committed", humanize.Thousands(c.Committed), humanize.Thousands(c.Requested))
 
 	addCount := func(count uint64, label string) {
 		if count > 0 {

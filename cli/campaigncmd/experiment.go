@@ -104,10 +104,9 @@ func showExperiment(c *cli.Context, name string) error {
 		}
 
 		campaigns := lists.Map(e.Arms, func(arm api.ExperimentArm) api.CampaignSummary {
-			membership := api.Membership{Arm: arm.Arm, ControlArm: e.Arms[0].Arm}
-			return api.CampaignSummary{Name: arm.Campaign, Membership: membership}
+			return api.CampaignSummary{Name: arm.Campaign, Membership: membershipOf(e, arm)}
 		})
-		writeExperiment(w, e, FindPlaceholders(c, campaigns...))
+		writeExperiment(w, e, LoadBaselines(c, campaigns...))
 	})
 }
 

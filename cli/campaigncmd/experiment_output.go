@@ -127,13 +127,21 @@ func writeSeeds(w io.Writer, e *api.Experiment) {
 	}
 }
 
+// membershipOf returns an arm's place in an experiment, whose first arm is the control.
+func membershipOf(experiment *api.Experiment, arm api.ExperimentArm) api.Membership {
+	return api.Membership{Arm: arm.Arm, ControlArm: experiment.Arms[0].Arm}
+}
+
 // writeExperiment prints a table of the arms, how each arm differs from the control, and a table of their models.
-func writeExperiment(w io.Writer, experiment *api.Experiment, placeholders Placeholders) {
+func writeExperiment(w io.Writer, experiment *api.Experiment, baselines Baselines) {
 	header := []string{
 		"ARM", "POLICY", "STATE", "ROUND", "SAMPLES", "REJECTED", "FOR SLICES", "TRAINING COST", "TOTAL COST",
 	}
 	cmdutil.WriteList(w, header, experiment.Arms, func(arm api.ExperimentArm) []string {
-		samples := cmp.Or(placeholders[arm.Campaign], humanize.Thousands(arm.Committed))
+		samples := humanize.Thousands(arm.Committed)
+		if m := membershipOf(experiment, arm); verdicts.IsPlaceholder(m) {
+			samples = verdicts.PlaceholderSamples(m, baselines[arm.Campaign])
+		}
 		return cmdutil.Row(arm.Arm, arm.Policy, arm.State, arm.Round, samples,
 			humanize.Thousands(arm.Rejected), humanize.Percent(arm.Boosted),
 			costText(&arm.Training), costText(&arm.Cost))

@@ -31,8 +31,8 @@ func StatusCommand() *cli.Command {
 					writeCampaigns = campaigncmd.WriteCampaigns
 				}
 
-				placeholders := campaigncmd.FindPlaceholders(c, s.Campaigns...)
-				writeStatus(w, s, func() { writeCampaigns(w, s.Campaigns, placeholders) })
+				baselines := campaigncmd.LoadBaselines(c, s.Campaigns...)
+				writeStatus(w, s, func() { writeCampaigns(w, s.Campaigns, baselines) })
 				writeAttention(w, problems.Items)
 			})
 		}),

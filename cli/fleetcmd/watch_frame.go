@@ -9,11 +9,11 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 
 	"hone/api"
+	"hone/cli/campaigncmd"
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/verdicts"
 )
 
 // frame is the live view as lines, before they are cropped to the terminal. Each part begins with its header.
@@ -58,14 +58,14 @@ func (v *liveView) campaignRows() string {
 		return "no campaign yet: hone campaign create FILE"
 	}
 
+	var baselines campaigncmd.Baselines // empty, because the view refreshes too often for a query
 	var b bytes.Buffer
 	header := []string{"CAMPAIGN", "STATE", "ROUND", "", "COMMITTED", "REQUESTED", "PER SECOND", "LEFT", "REJECTED"}
 	cmdutil.WriteList(&b, header, v.Campaigns, func(c api.Campaign) []string {
 		rate := v.campaigns[c.Name].rate()
-		committed, requested := cmdutil.Digits(c.Committed), cmdutil.Digits(c.Requested)
-		if verdicts.IsPlaceholder(c.Membership) { // the view refreshes too often to query the size of the data
-			committed, requested = verdicts.PlaceholderSamples(c.Membership, 0), ""
-		}
+		committed, requested := baselines.Counts(api.CampaignSummary{
+			Name: c.Name, Membership: c.Membership, Committed: c.Committed, Requested: c.Requested,
+		})
 		return cmdutil.Row(c.Name, humanize.CampaignState(c.State, c.Halt),
 			cmdutil.RoundOf(c.Round, c.Rounds), bar(c.Committed, c.Requested),
 			committed, requested, perSecond(rate), timeLeft(&c, rate), rejectedShare(c.Rejected, c.Committed))
