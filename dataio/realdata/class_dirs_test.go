@@ -1,7 +1,6 @@
 package realdata
 
 import (
-	"cmp"
 	"os"
 	"path/filepath"
 	"strings"
@@ -24,7 +23,10 @@ func TestAFolderThatIsNamedAfterALevelIsAClass(t *testing.T) {
 		dir := t.TempDir()
 		for name := range strings.FieldsSeq(c.folders) {
 			name = filepath.Join(dir, name)
-			if err := cmp.Or(os.MkdirAll(name, 0o755), os.WriteFile(name+"/0.png", nil, 0o644)); err != nil {
+			if err := os.MkdirAll(name, 0o755); err != nil {
+				t.Fatal(err)
+			}
+			if err := os.WriteFile(name+"/0.png", nil, 0o644); err != nil {
 				t.Fatal(err)
 			}
 		}

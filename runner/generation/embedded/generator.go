@@ -2,7 +2,6 @@ package embedded
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -175,7 +174,10 @@ func (g strictGenerator) generate(
 	}
 
 	checkAndEmit := func(index uint64, members []loop.Member) error {
-		if err := cmp.Or(g.owner.CheckImage(members), g.owner.checkLabels(work.Space, members)); err != nil {
+		if err := g.owner.CheckImage(members); err != nil {
+			return err
+		}
+		if err := g.owner.checkLabels(work.Space, members); err != nil {
 			return err
 		}
 		g.owner.Pace.Made(work.Unit.Campaign)
