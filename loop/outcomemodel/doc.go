@@ -1,7 +1,7 @@
 // Package outcomemodel decides where rewards, losses or failures on unseen samples put a round's samples. It fits a
 // forest to the latest outcomes, and turns the forest's predictions into a [space.Focus].
 //
-//   - focusing.go: the rows, and the steps that all three share
+//   - focus.go: the rows, and the steps that all three share
 //   - forest.go: extremely randomised trees (Geurts et al. 2006)
 //   - reward.go, tail.go: what each objective predicts, and how strongly it follows the prediction
 //   - failures.go, trend.go: the chance of failure, from a logistic regression and a forest
