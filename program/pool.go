@@ -291,7 +291,9 @@ func (p *pool) acquire(ctx context.Context) (*process, error) {
 	}
 }
 
-// claim takes an idle process from its watch goroutine. It reports false if the process has failed.
+// claim takes an idle process from its watch goroutine. If the process has failed, claim waits until it is discarded,
+// and reports false. That wait is bounded, and has no context: a caller that gave up would let the next request start a
+// replacement before the slot is free.
 func claim(process *process) bool {
 	select {
 	case process.claimed <- struct{}{}:

@@ -1,8 +1,8 @@
 // Package behaviours says how an experiment reads the user's files.
 //
 // All models of an experiment must be measured alike, so an experiment keeps the behaviours with which it began, even
-// after a later release has corrected them. It stores a [Version], and [Version.Behaviours] is the only place that
-// interprets that number. Readers test a behaviour, and never a version.
+// after a later release has corrected them. It stores a [Version], and [Version.Behaviours] is the only Go code
+// that interprets that number. Readers test a behaviour, and never a version.
 //
 // Each behaviour is named after what an earlier release did, so the zero value of each type is today's reading.
 package behaviours
