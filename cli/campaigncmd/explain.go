@@ -52,8 +52,13 @@ func explain(w io.Writer, r *api.Round) {
 		fmt.Fprintf(w, "Decided from the sample scores posted up to log position %d; there were no outcomes.\n",
 			r.Sequence)
 	default:
-		fmt.Fprintf(w, "Decided from %s outcomes%s (all that were posted up to log position %d).\n",
-			humanize.Thousands(outcomes), failureRateClause(decision), r.Sequence)
+		rate := failureRateClause(decision)
+		fmt.Fprintf(w, "Decided from %s outcomes%s (all that were posted up to log position %d).",
+			humanize.Thousands(outcomes), rate, r.Sequence)
+		if rate != "" {
+			fmt.Fprint(w, " Newer models weigh more in that rate.")
+		}
+		fmt.Fprintln(w)
 	}
 
 	// The trust region limits how far the shares move from those of the previous round. Step is the part of the full

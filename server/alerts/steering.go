@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
@@ -96,8 +97,8 @@ func (s *steering) response(f *finding) string {
 	for _, wanted := range concerned {
 		text := ""
 		if b := lists.Find(s.boosts, func(b *boost) bool { return isWithin(b.slice, wanted) }); b != nil {
-			text = fmt.Sprintf(" Round %d of campaign %s has %d extra samples of %s.",
-				s.round, s.campaign, b.samples, describe(b.slice))
+			text = fmt.Sprintf(" Round %d of campaign %s has %s of %s.",
+				s.round, s.campaign, humanize.Count(b.samples, "extra sample"), describe(b.slice))
 		}
 		if slice, ok := lists.First(s.unreproduced, func(u map[string]string) bool { return isWithin(u, wanted) }); ok {
 			text += fmt.Sprintf(
