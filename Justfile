@@ -20,7 +20,7 @@ demo *args:
 
 # Run the quick tests, as in the README.
 test *args:
-    go test -vet=off -tags {{tags}} {{args}} ./...
+    go test -vet=off -toolexec 'env GOGC=400' -tags {{tags}} {{args}} ./...
 
 # Test the Go packages that uncommitted edits affect directly; `just affected --all` adds all that depend on them.
 affected *args:

@@ -294,10 +294,11 @@ func TestReadmeCommandsAreRun(t *testing.T) {
 		t.Errorf("README.md must open with two commands, of which the first runs the nightly loop: %q", first)
 	}
 
+	const tests = "go test -trimpath -vet=off -toolexec 'env GOGC=400' -tags duckdb_arrow ./..."
 	for command, run := range map[string]struct{ by, as string }{
 		"pip install . ":      {".ci/install", `(?m)^"\$\{pip\[@\]\}" wheel .* \.$`},
 		"hone demo --nightly": {".ci/install", `(?m)^\tdemo --nightly$`},
-		"go test -trimpath -vet=off -tags duckdb_arrow ./...": {".ci/run", `(?m)^\treport go test -trimpath -vet=off -tags duckdb_arrow \./\.\.\.$`},
+		tests:                 {".ci/run", `(?m)^\treport ` + regexp.QuoteMeta(tests) + `$`},
 	} {
 		if !slices.ContainsFunc(first, func(line string) bool { return strings.Contains(line, command) }) {
 			t.Errorf("README.md does not have %q", command)
