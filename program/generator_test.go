@@ -127,12 +127,15 @@ func TestProcessesHaveEnvironmentsOfTheirOwn(t *testing.T) {
 		t.Fatalf("%v", slots)
 	}
 
+	g.pool.mu.Lock()
+	onCardB := g.pool.slots[1][0]
+	g.pool.mu.Unlock()
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(drainTimeout / 5) // the pool notices the exit of the idle process, and still waits for its child
+	<-onCardB.stopping // the pool has noticed the exit of the idle process, and still waits for its child
 
-	for len(slots) == 3 { // until its exit is noticed, and a third process is needed
+	for len(slots) == 3 { // until a third process is needed
 		var wg sync.WaitGroup
 		for i := range uint64(3) {
 			wg.Go(func() { _, _ = makeUnit(t.Context(), g, someUnit(4*i, 4)) })
