@@ -25,7 +25,7 @@ type LabelQuestion struct {
 type NewLabelRequest struct {
 	LabelQuestion
 	Examples  []string `json:"examples" nullable:"false" maxItems:"10000" doc:"May be empty only with random"`
-	Random    int      `json:"random,omitempty" minimum:"0" maximum:"10000" doc:"With version: further examples to draw at random"`
+	Random    int      `json:"random,omitempty" minimum:"0" maximum:"10000" doc:"With version: how many examples to draw at random. The draw may pick some of examples"`
 	ExpiresIn string   `json:"expires_in,omitempty" example:"7d" doc:"With version: how long the request stays in the queue. Default: 7d"`
 }
 

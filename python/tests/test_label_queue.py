@@ -237,6 +237,12 @@ def test_only_random_examples_measure_an_accuracy(site):
             evaluate(eval_set, examples, key)
 
 
+def test_a_chosen_example_that_is_also_drawn_counts_as_random(site):
+    request = ask(site, import_day(site, 1, frames=2), ["frame-0"], random=2)
+    assert request["total"] == 2
+    assert all(item["random"] for item in request["examples"])
+
+
 def test_old_days_expire_except_for_their_answered_examples(site, monkeypatch):
     monkeypatch.setenv("PATH", str(Path(site.binary).parent), prepend=":")
 

@@ -322,9 +322,9 @@ class Client(Transport):
         """Adds examples to the label queue of an imported dataset, and returns the request without waiting.
 
         ``dataset`` is the version that has the examples: a :class:`Dataset`, or ``NAME@VERSION``. ``examples`` are
-        its samples, or their names. ``random`` further examples are drawn from the version, to measure an accuracy.
-        The request leaves the queue after ``expires``, but a later answer is still recorded. A later job gets the
-        labels from :meth:`answers`.
+        its samples, or their names. ``random`` examples are drawn from the version, to measure an accuracy. The draw
+        may pick one of ``examples``, which then counts as random. The request leaves the queue after ``expires``, but a
+        later answer is still recorded. A later job gets the labels from :meth:`answers`.
 
         The request is stored as ``NAME@VERSION``. A restarted job gets the stored request, **even if it passes other
         examples**. So give a second request for the same version its own ``name``.
