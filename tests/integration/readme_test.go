@@ -2,6 +2,7 @@ package integration
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -29,6 +30,8 @@ type reader struct {
 	answers map[string]echoed
 	servers map[string]*process // by --node
 	joined  int                 // servers that have been told to join since the last command
+	// transcript has every line that was typed, and what the line printed.
+	transcript strings.Builder
 }
 
 // echoed is what a line of a page printed.
@@ -48,6 +51,9 @@ func newReader(t *testing.T) *reader {
 	if err := os.CopyFS(filepath.Join(r.dir, "examples"), os.DirFS("../../examples")); err != nil {
 		t.Fatal(err)
 	}
+
+	// The transcript follows the failure, because CI shows only the start of a long log.
+	t.Cleanup(func() { t.Logf("transcript:\n%s", &r.transcript) })
 	return r
 }
 
@@ -90,7 +96,7 @@ func (r *reader) types(path, line string) string {
 	if before, ok := r.answers[key]; ok && before.page != path {
 		return before.text
 	}
-	defer func() { r.t.Logf("%s: $ %s\n%s", path, line, r.answers[key].text) }()
+	defer func() { fmt.Fprintf(&r.transcript, "%s: $ %s\n%s\n", path, line, r.answers[key].text) }()
 
 	words := strings.Fields(line)
 	if _, err := exec.LookPath("curl"); err != nil && words[0] == "curl" {
