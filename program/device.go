@@ -1,9 +1,8 @@
 package program
 
 import (
+	"errors"
 	"slices"
-
-	"hone/internal/wait"
 )
 
 // Places supplies extra environment variables for each process slot, numbered from 0, such as
@@ -52,7 +51,20 @@ func (p *pool) retireSlot(failed *process) {
 		"slot", slot, "reason", reason)
 	if p.o.Room != nil {
 		p.o.Room.retireSlot(p.tenant, slot)
-		return
 	}
-	p.spawn(func() { wait.Send(p.ctx, p.semaphore, struct{}{}) }) // permanently occupy the slot's semaphore token
+}
+
+// errSlotRetired tells the caller of acquire to leave its token in the semaphore for good, and to wait for another.
+var errSlotRetired = errors.New("the device of a slot is gone")
+
+// retireToken reports whether a retired slot still has a token in circulation, and counts the caller's token as that
+// one. The next request that would start a process thus gives up its token, however many requests wait behind it.
+func (p *pool) retireToken() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.retiredTokens == len(p.lostSlots) {
+		return false
+	}
+	p.retiredTokens++
+	return true
 }

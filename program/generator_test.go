@@ -231,6 +231,49 @@ func TestGPUFallsOffTheBus(t *testing.T) {
 	}
 }
 
+// The requests that are waiting when a GPU disappears do not start a second process on the other GPU.
+func TestNoProcessReplacesOneWhoseGPUIsGone(t *testing.T) {
+	p := newProgram(t, "right")
+	gone, starts := filepath.Join(t.TempDir(), "gone"), filepath.Join(t.TempDir(), "starts")
+	p.options.Command = fmt.Sprintf(`echo $CARD >>'%s'; exec env %s`, starts, p.options.Command)
+	p.options.Processes, p.options.AtOnce, p.options.Places = 2, true, losing{"ab", gone}
+	g := open(t, p)
+
+	g.pool.mu.Lock()
+	onCardB := g.pool.slots[1][0]
+	g.pool.mu.Unlock()
+	loseCardB := sync.OnceFunc(func() {
+		if err := errors.Join(os.WriteFile(gone, nil, 0o600), onCardB.cmd.Process.Kill()); err != nil {
+			t.Error(err)
+		}
+	})
+	isLossKnown := func() bool {
+		g.pool.mu.Lock()
+		defer g.pool.mu.Unlock()
+		return g.pool.lostSlots[1]
+	}
+
+	var requests sync.WaitGroup
+	for i := range uint64(12) {
+		requests.Go(func() {
+			for !isLossKnown() && !t.Failed() {
+				_, _ = makeUnit(t.Context(), g, someUnit(4*i, 4)) // a unit on card b may fail
+				loseCardB()
+			}
+		})
+	}
+	requests.Wait()
+	isRight(t, g, 0)
+
+	started, err := os.ReadFile(starts)
+	if cards := strings.Fields(string(started)); err != nil || len(cards) != 2 {
+		t.Errorf("processes started on the cards %v (%v), want one on each", cards, err)
+	}
+	if err := g.Close(); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestGeneratorMakesUnits(t *testing.T) {
 	p := newProgram(t, "right")
 	p.options.Processes = 3

@@ -115,6 +115,8 @@ type pool struct {
 	loadTime time.Duration
 	// lostSlots is the set of slots whose devices have disappeared.
 	lostSlots map[int]bool
+	// retiredTokens counts the tokens that stay in the semaphore because of lostSlots. A Room does not use it.
+	retiredTokens int
 	// firstPrint is the first non-protocol line that a process wrote to standard output.
 	firstPrint         string
 	closed             bool
@@ -280,6 +282,9 @@ func (p *pool) acquire(ctx context.Context) (*process, error) {
 		p.mu.Unlock()
 
 		if idle == nil {
+			if p.retireToken() {
+				return nil, errSlotRetired
+			}
 			if ctx.Err() != nil || (backoff > 0 && !wait.Sleep(ctx, backoff)) {
 				return nil, context.Cause(ctx)
 			}

@@ -270,6 +270,9 @@ func (p *pool) dispatch(ctx context.Context, req *request, payload []byte) (*tur
 			defer p.mu.Unlock()
 			return p.send(process, req, payload), nil
 		}
+		if errors.Is(err, errSlotRetired) {
+			continue
+		}
 		<-p.semaphore // return the token
 		if !errors.Is(err, errMore) {
 			return nil, err
