@@ -246,15 +246,22 @@ Example:
 				}
 
 				if campaign.Ended() && campaign.State != api.CampaignDone {
-					return fmt.Errorf("campaign %s ended %s with %s of %s", campaign.Name, campaign.State,
-						humanize.Thousands(campaign.Committed),
-						humanize.Count(campaign.Requested+campaign.GivenUp, "sample"))
+					return endedEarly(&campaign)
 				}
 			}
 
 			return nil
 		}),
 	}
+}
+
+// endedEarly returns the error for a campaign that has ended before it was done.
+func endedEarly(c *api.Campaign) error {
+	if verdicts.IsPlaceholder(c.Membership) {
+		return fmt.Errorf("campaign %s ended %s in round %s", c.Name, c.State, cmdutil.RoundOf(c.Round, c.Rounds))
+	}
+	return fmt.Errorf("campaign %s ended %s with %s of %s", c.Name, c.State,
+		humanize.Thousands(c.Committed), humanize.Count(c.Requested+c.GivenUp, "sample"))
 }
 
 // watchTimeout is how long watch retries an unreachable server.

@@ -2,7 +2,11 @@ package campaigncmd
 
 import (
 	"fmt"
+	"strings"
 	"testing"
+	"time"
+
+	"hone/api"
 )
 
 // The flags of extend: a number is what is asked for in all, one with a sign is
@@ -19,6 +23,19 @@ func TestChanged(t *testing.T) {
 		got, err := applyAdjustment("--samples", c.flag, 100)
 		if (err == nil) != c.ok || got != c.want {
 			t.Errorf("%q: %d, %v; want %d, %v", c.flag, got, err, c.want, c.ok)
+		}
+	}
+}
+
+func TestWatchCountsOnlySamplesThatAModelTrainsOn(t *testing.T) {
+	for arm, hasCount := range map[string]bool{"hone": true, "before": false, "labels-alone": false} {
+		campaign := &api.Campaign{Name: "c", State: api.CampaignClosed, Round: 2, Rounds: 3,
+			Counts: api.Counts{Committed: 7, Requested: 9}, Membership: api.Membership{Arm: arm, ControlArm: "before"}}
+
+		for _, text := range []string{WatchLine(time.Time{}, campaign), endedEarly(campaign).Error()} {
+			if strings.Contains(text, "7 of 9") != hasCount {
+				t.Errorf("the arm %s: %s", arm, text)
+			}
 		}
 	}
 }

@@ -95,6 +95,18 @@ func TestWatchFrame(t *testing.T) {
 	}
 }
 
+func TestLiveViewNamesWhatAnArmTrainsOnInPlaceOfItsUnusedSamples(t *testing.T) {
+	for arm, want := range map[string]string{"hone": "4000", "before": "earlier data", "labels-alone": "real labels only"} {
+		v := sight(t)
+		v.Campaigns[0].Membership = api.Membership{Arm: arm, ControlArm: "before"}
+
+		rows := v.campaignRows()
+		if !strings.Contains(rows, want) || strings.Contains(rows, "4000") != (arm == "hone") {
+			t.Errorf("the arm %s does not show %q alone:\n%s", arm, want, rows)
+		}
+	}
+}
+
 // Without a terminal a campaign is told of when it has changed, and only then.
 func TestWatchLines(t *testing.T) {
 	v := sight(t)
