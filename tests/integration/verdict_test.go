@@ -239,7 +239,7 @@ func TestVerdictOfManySeeds(t *testing.T) {
 	c := newTrial(t)
 	var pairs []verdicts.Pair
 	for seed := range 23 {
-		pair := c.arms(arms.SeedName("x", seed), "", fmt.Sprintf("seed: %d, evaluation: {target: 10}", seed))[0]
+		pair := c.arms(arms.SeedName("x", seed), "eval_set: pool", fmt.Sprintf("seed: %d, evaluation: {target: 10}", seed))[0]
 		for side, arm := range []string{pair.Control, pair.Campaign} {
 			c.post(arm+"@1", "count", "test", 0, 1000, failing(100+100*side))
 			c.scoreSamples(arm+"@1", arm+".eval", 1, 1+side, "")
