@@ -180,16 +180,18 @@ func (c *Client) retry(ctx context.Context, try func() error) error {
 		if !problem.Unreached {
 			backoff = min(backoff, maxElectionPause)
 		}
-		wait := jitteredWait(backoff, problem.RetryAfter)
 
 		budget := c.Patience
 		if !problem.Unreached {
 			budget = max(budget, c.Election)
 		}
-		if spent+wait > budget {
+		remaining := budget - spent
+		if remaining <= 0 || problem.RetryAfter > remaining {
 			return err
 		}
 
+		// The last backoff is shortened, so that the last attempt comes at the end of the budget.
+		wait := min(jitteredWait(backoff, problem.RetryAfter), remaining)
 		spent += wait
 		if c.Waiting != nil {
 			c.Waiting(err)

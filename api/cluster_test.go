@@ -597,7 +597,7 @@ func TestPatience(t *testing.T) {
 		answered int             // the try that is; 0: none
 		from, to time.Duration
 	}{
-		"nobody is there":            {[]time.Duration{0}, 0, 5 * time.Second, 10 * time.Second},
+		"nobody is there":            {[]time.Duration{0}, 0, 10 * time.Second, 10 * time.Second},
 		"nobody leads":               {[]time.Duration{6 * time.Second}, 0, 12 * time.Second, 20 * time.Second},
 		"a wait breaks off twice":    {[]time.Duration{time.Minute, 40 * time.Second, 0}, 4, 100 * time.Second, 110 * time.Second},
 		"the first try is an hour's": {[]time.Duration{time.Hour, time.Second}, 3, time.Hour, time.Hour + 10*time.Second},
