@@ -20,10 +20,10 @@ const commented = "# ours\nname: plain\nstrategy: uniform # the control\n"
 func TestPolicyIsTuned(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Must("POST", "/v1/policies?author=ann&reason=to+begin+with", commented)
-		pin := asked[api.PolicyEdited](w, "POST", "/v1/policies/plain/pin", `{"slice":{"light":"low"},"share":0.1,"author":"bob","reason":"night shift","expires":"2030-12-31"}`)
-		line := "  - {slice: {light: low}, share: 0.1, author: bob, reason: night shift, expires: 2030-12-31}\n"
+		pin := asked[api.PolicyEdited](w, "POST", "/v1/policies/plain/pin", `{"slice":{"light":"low"},"share":0.1,"author":"bob","reason":"night shift","expires":"2099-12-31"}`)
+		line := "  - {slice: {light: low}, share: 0.1, author: bob, reason: night shift, expires: 2099-12-31}\n"
 		if want := "--- plain@1\n+++ plain@2\n@@ -1,3 +1,6 @@\n # ours\n name: plain\n strategy: uniform # the control\n+\n+pins:\n+" + line; pin.Version != 2 || pin.Diff.Text != want ||
-			len(pin.Diff.Changes) != 1 || pin.Diff.Changes[0].String() != "pins[light=low]: 10% by bob (night shift), until 2030-12-31" {
+			len(pin.Diff.Changes) != 1 || pin.Diff.Changes[0].String() != "pins[light=low]: 10% by bob (night shift), until 2099-12-31" {
 			t.Errorf("%+v", pin)
 		}
 		if d := asked[api.Definition](w, "GET", "/v1/policies/plain", ""); d.Document != commented+"\npins:\n"+line {
@@ -31,7 +31,7 @@ func TestPolicyIsTuned(t *testing.T) {
 		}
 		// The same again, as a client that heard no answer sends it, changes nothing,
 		// whatever it expected; another edit that expects what is gone is refused.
-		if again := asked[api.PolicyEdited](w, "POST", "/v1/policies/plain/pin", `{"slice":{"light":"low"},"share":0.1,"author":"bob","reason":"night shift","expires":"2030-12-31","expected":1}`); again.Version != 2 || again.Created || again.Diff.Text != "" {
+		if again := asked[api.PolicyEdited](w, "POST", "/v1/policies/plain/pin", `{"slice":{"light":"low"},"share":0.1,"author":"bob","reason":"night shift","expires":"2099-12-31","expected":1}`); again.Version != 2 || again.Created || again.Diff.Text != "" {
 			t.Errorf("again: %+v", again)
 		}
 		w.Refused(409, "version 2 of policy \\\"plain\\\" is the latest, not 1", "POST", "/v1/policies/plain/unpin", `{"slice":{"light":"low"},"expected":1}`)
@@ -68,9 +68,9 @@ func TestPolicyIsTuned(t *testing.T) {
 		for _, v := range history.Versions {
 			told = append(told, fmt.Sprint(v.Version, " ", v.Author, " ", v.Reason, " ", v.Changes))
 		}
-		want := []string{"1 ann to begin with []", "2 bob night shift [pins[light=low]: 10% by bob (night shift), until 2030-12-31]",
+		want := []string{"1 ann to begin with []", "2 bob night shift [pins[light=low]: 10% by bob (night shift), until 2099-12-31]",
 			"3 ann broken [bans[glove=worn]: banned by ann (broken)]", "4 ann  [pins[light=low] removed]", "5   [bans[glove=worn] removed]",
-			"6 ann it was better [pins[light=low]: 10% by bob (night shift), until 2030-12-31]"}
+			"6 ann it was better [pins[light=low]: 10% by bob (night shift), until 2099-12-31]"}
 		if !slices.Equal(told, want) {
 			t.Errorf("history %q, want %q", told, want)
 		}

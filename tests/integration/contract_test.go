@@ -251,7 +251,7 @@ func TestContract(t *testing.T) {
 		{"GET /v1/policies/{name}", "/v1/policies/none", "", "", 404},
 		{"POST /v1/policies", "/v1/policies?expected=2&author=ann&reason=why", yamlType, "name: flat\nstrategy: uniform\nfloor: 0.5\n", 409},
 		{"GET /v1/policies/{name}/history", "/v1/policies/flat/history", "", "", 200},
-		{"POST /v1/policies/{name}/pin", "/v1/policies/flat/pin", jsonType, `{"slice":{"light":"low"},"share":0.1,"author":"ann","reason":"why not","expires":"2030-12-31"}`, 200},
+		{"POST /v1/policies/{name}/pin", "/v1/policies/flat/pin", jsonType, `{"slice":{"light":"low"},"share":0.1,"author":"ann","reason":"why not","expires":"2099-12-31"}`, 200},
 		{"POST /v1/policies/{name}/pin", "/v1/policies/flat/pin", jsonType, `{"slice":{"light":"low"},"share":0.9,"reason":"all"}`, 422},
 		{"POST /v1/policies/{name}/pin", "/v1/policies/flat/pin", jsonType, `{"slice":{"light": "dusk"},"share":0.1,"reason":"late","expected":1}`, 409},
 		{"POST /v1/policies/{name}/ban", "/v1/policies/flat/ban", jsonType, `{"slice":{"light": "glare"},"reason":"why not"}`, 200},

@@ -89,8 +89,7 @@ func TestEraseBehindASlowGateC35(t *testing.T) {
 			e.try("", 0, "in flight were not examined: 4", "sample", "erase", "--space", "people", "--where", "true", "--dry-run")
 			if name == "restarted" {
 				c.kill("worker", "server")
-				c.start("server")
-				c.await("the server", func() bool { _, err := c.client.Status(c.ctx); return err == nil })
+				c.startServer()
 			}
 			e.try("", 0, "samples 1", "sample", "erase", digest.String(), "--reason", "request 7", "--yes")
 			e.try("", cmdutil.ExitNotFound, "there is no sample", "sample", "erase", digest.String(), "--dry-run")

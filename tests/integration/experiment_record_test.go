@@ -136,7 +136,7 @@ func TestARunAfterADeletionLeavesTheVerdictOfTheOtherSeeds(t *testing.T) {
 	long.Large(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
-	c.start("server")
+	c.startServer()
 	dir := smallProject(t, map[string]string{"campaign.yaml": "{name: c, space: s, generator: g, samples: 8, rounds: 1}"})
 	verdictOf(t, dir, "--seeds", "3", "--server", c.server)
 	c.expect("campaign delete c-seed2.hone --yes --reason mistake", cmdutil.ExitOK)

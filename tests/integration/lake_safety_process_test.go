@@ -71,11 +71,11 @@ func TestCopiedDataDirectoryC18(t *testing.T) {
 			original.try("", 0, "", "lake", "gc", "--dry-run")
 			original.kill("server")
 
-			clone.start("server")
+			clone.startServer()
 			clone.try("", 4, otherCopy, "lake", "gc")
 			clone.try("", 0, otherCopy, "status")
 
-			original.start("server")
+			original.startServer()
 			original.try("", 0, "", "lake", "gc")
 			original.try("", 0, "good", "dataset", "verify", "later@1")
 		})
@@ -86,7 +86,7 @@ func TestCopiedDataDirectoryC18(t *testing.T) {
 			original.importTexts("field", "", "a")
 			clone := copyOf(original, lake)
 
-			clone.start("server")
+			clone.startServer()
 			clone.try("", 0, "", "dataset", "delete", "field", "--reason", "a rehearsal", "--yes")
 			clone.try("", 4, otherCopy, "lake", "gc")
 			original.try("", 4, otherCopy, "lake", "gc")
@@ -170,7 +170,7 @@ func TestDamagedPackIsSetAsideC35(t *testing.T) {
 
 			s.try("", 4, filepath.Base(pack), "lake", "gc")
 			s.kill("server")
-			s.start("server")
+			s.startServer()
 			s.expectPurged(false, true)
 			s.try("", 0, filepath.Base(pack), "lake", "deletions")
 			if left := packsWith(t, lake, "second"); len(left) > 0 {
@@ -338,7 +338,7 @@ func TestInterruptedErasureIsListedC35(t *testing.T) {
 	s.start("erase")
 	s.await("the erasure begins", func() bool { return unfinished() == 1 })
 	s.kill("server", "erase")
-	s.start("server")
+	s.startServer()
 	s.try("", 3, "", append(erase, "example = 'misspelt'")...)
 	s.try("", 0, `"request" is unfinished`, "lake", "deletions")
 

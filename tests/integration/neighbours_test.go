@@ -268,10 +268,7 @@ func TestDemoQuick(t *testing.T) {
 	c.commands["server"] = func() *exec.Cmd {
 		return exec.Command(honeBinary(t), "serve", "--data", filepath.Join(twinDir, "server"), "--listen", strings.TrimPrefix(c.server, "http://"))
 	}
-	c.start("server")
-	if _, err := c.client.Status(c.ctx); err != nil { // waits for the server; a command gives up after two seconds
-		t.Fatal(err)
-	}
+	c.startServer()
 	for _, campaign := range []string{demo.ArmLoop, demo.ArmUniform} {
 		c.replays(campaign, tinyDemo.Rounds)
 	}

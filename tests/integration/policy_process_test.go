@@ -31,8 +31,8 @@ func TestPolicyIsTunedByCommands(t *testing.T) {
 	}{
 		{"policy put " + file + " --author ann --reason start", 0, []string{"policy careful@1 created\n"}},
 		{"campaign create CAMPAIGN", 0, []string{"campaign c@1 created"}},
-		{"policy pin careful --where light=low&scale=near --share 10% --author ann --reason night --expires 2030-12-31", 0, []string{
-			" name: careful # ours\n", "+  - {slice: {light: low, scale: near}, share: 0.1, author: ann, reason: night, expires: 2030-12-31}\n", "policy careful@2 created\n",
+		{"policy pin careful --where light=low&scale=near --share 10% --author ann --reason night --expires 2099-12-31", 0, []string{
+			" name: careful # ours\n", "+  - {slice: {light: low, scale: near}, share: 0.1, author: ann, reason: night, expires: 2099-12-31}\n", "policy careful@2 created\n",
 			"campaign c follows careful@1; to switch it to this version from its next round on: hone campaign policy c careful@2\n"}},
 		{"policy ban careful --where light=day --author bob --reason broken --expect 1", 4, nil},
 		{"policy ban careful --where light=day --author bob --reason broken --expect 2", 0, []string{"policy careful@3 created"}},
@@ -44,7 +44,7 @@ func TestPolicyIsTunedByCommands(t *testing.T) {
 		{"policy pin none --where light=low --share 10% --reason night", 3, nil},
 		{"policy unpin careful --where light=low", 3, nil},
 		{"policy unban careful --where light=day --author bob", 0, []string{"-  - {slice: {light: day}, author: bob, reason: broken}\n+bans: []\n", "policy careful@4 created"}},
-		{"policy diff careful 1 3", 0, []string{"KEY", "careful@1", "careful@3", "pins[light=low ∧ scale=near]", "10% by ann (night), until 2030-12-31", "bans[light=day]"}},
+		{"policy diff careful 1 3", 0, []string{"KEY", "careful@1", "careful@3", "pins[light=low ∧ scale=near]", "10% by ann (night), until 2099-12-31", "bans[light=day]"}},
 		{"policy diff careful 1 2 --text", 0, []string{"--- careful@1\n+++ careful@2\n"}},
 		{"policy diff careful 2 4", 0, []string{"careful@2 and careful@4 have the same settings.\n"}},
 		{"policy diff careful 9", 3, nil},
@@ -52,7 +52,7 @@ func TestPolicyIsTunedByCommands(t *testing.T) {
 		{"policy rollback careful 1", 2, nil}, // no reason
 		{"policy rollback careful 3 --author ann --reason mended", 0, []string{"policy careful@5 created"}},
 		{"policy rollback careful 3 --reason mended", 4, nil},
-		{"policy history careful", 0, []string{"VERSION", "the first", "start", "pins[light=low ∧ scale=near]: 10% by ann (night), until 2030-12-31", "bans[light=day] removed", "mended"}},
+		{"policy history careful", 0, []string{"VERSION", "the first", "start", "pins[light=low ∧ scale=near]: 10% by ann (night), until 2099-12-31", "bans[light=day] removed", "mended"}},
 		{"campaign policy c careful@2 --author ann --reason night", 0, []string{"careful@2", "policy set to careful@2 by ann (night)"}},
 		{"campaign policy c careful@9", 3, nil},
 		{"campaign policy none careful", 3, nil},
@@ -80,7 +80,7 @@ func TestPolicyIsTunedByCommands(t *testing.T) {
 	}
 	c.await("its first round", func() bool { return c.look("d").Round == 1 })
 	code, text = c.hone("round", "explain", "d", "1")
-	for _, want := range []string{"light=low ∧ scale=near: 10.0% of the mixture, 100 samples", "is pinned at 10% by ann (night), until 2030-12-31", "light=day is banned by bob (broken)"} {
+	for _, want := range []string{"light=low ∧ scale=near: 10.0% of the mixture, 100 samples", "is pinned at 10% by ann (night), until 2099-12-31", "light=day is banned by bob (broken)"} {
 		if flat := strings.Join(strings.Fields(text), " "); code != 0 || !strings.Contains(flat, want) {
 			t.Errorf("%d: %s\nwithout %q", code, text, want)
 		}

@@ -9,6 +9,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -271,6 +272,22 @@ func freeAddress(t *testing.T) string {
 	return ""
 }
 
+// freeNodeAddress returns an address whose next port, which a node takes for Raft, is free too.
+func freeNodeAddress(t *testing.T) string {
+	t.Helper()
+	for {
+		address := freeAddress(t)
+		next := fmt.Sprint("127.0.0.1:", netip.MustParseAddrPort(address).Port()+1)
+		if _, isTaken := addresses.LoadOrStore(next, true); isTaken {
+			continue
+		}
+		if listener, err := net.Listen("tcp", next); err == nil {
+			listener.Close()
+			return address
+		}
+	}
+}
+
 var addresses sync.Map
 
 func (c *crew) data(name string) string { return filepath.Join(c.dir, name) }
@@ -305,6 +322,15 @@ func (c *crew) start(names ...string) {
 				c.failure = fmt.Errorf("%s ended by itself with %s", name, p.cmd.ProcessState)
 			}
 		}()
+	}
+}
+
+// startServer starts the server, and returns when it answers. A command waits only two seconds for a server.
+func (c *crew) startServer() {
+	c.t.Helper()
+	c.start("server")
+	if _, err := c.client.Status(c.ctx); err != nil {
+		c.t.Fatal(err)
 	}
 }
 

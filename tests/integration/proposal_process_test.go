@@ -96,7 +96,7 @@ func TestProposedRounds(t *testing.T) {
 		t.Fatalf("%+v", amended)
 	}
 	c.kill("server")
-	c.start("server")
+	c.startServer()
 	if code, _ := c.hone("round", "approve", "three", "2", "--digest", second.Digest.String()); code != cmdutil.ExitConflict {
 		t.Errorf("approving what was amended since: exit code %d", code)
 	}

@@ -43,9 +43,10 @@ func newReader(t *testing.T) *reader {
 		t.Skip("python3 is not installed")
 	}
 
-	binary, address := honeBinary(t), freeAddress(t)
-	r := &reader{t: t, dir: t.TempDir(), url: "http://" + address, answers: map[string]echoed{}, servers: map[string]*process{},
-		here: strings.NewReplacer("127.0.0.1:7070", address, "localhost:7070", address, "127.0.0.1:7080", freeAddress(t), "127.0.0.1:7090", freeAddress(t))}
+	binary, address := honeBinary(t), freeNodeAddress(t)
+	r := &reader{t: t, dir: t.TempDir(), url: "http://" + address, answers: map[string]echoed{}, servers: map[string]*process{}}
+	r.here = strings.NewReplacer("127.0.0.1:7070", address, "localhost:7070", address,
+		"127.0.0.1:7080", freeNodeAddress(t), "127.0.0.1:7090", freeNodeAddress(t))
 	r.env = append(os.Environ(), "PATH="+filepath.Dir(binary)+string(os.PathListSeparator)+os.Getenv("PATH"),
 		"HONE_SERVER="+r.url, "HONE_LISTEN="+address, "HONE_AUTHOR=reader")
 	if err := os.CopyFS(filepath.Join(r.dir, "examples"), os.DirFS("../../examples")); err != nil {

@@ -180,9 +180,7 @@ func (s *starterRun) serve(generators []recordedGenerator) {
 		return s.command("serve", "--data", "server", "--listen", strings.TrimPrefix(s.server, "http://"))
 	}
 
-	s.start("server")
-	_, err := s.client.Status(s.ctx) // waits until it serves
-	noError(s.t, err)
+	s.startServer()
 	s.start("box")
 }
 

@@ -75,7 +75,7 @@ func TestErasedPersonIsInNoFileC35(t *testing.T) {
 	t.Run("one node and a directory", func(t *testing.T) {
 		t.Parallel()
 		c := newCrew(t, patient(t))
-		c.start("server")
+		c.startServer()
 		erasePerson(signals{c}, filepath.Join(c.data("server"), "lake"), map[string]string{"server": c.server})
 	})
 
@@ -217,7 +217,7 @@ func TestDeleteDatasetsAndCampaignsC35(t *testing.T) {
 		return cmd
 	}
 	s.kill("server")
-	s.start("server")
+	s.startServer()
 	remove(cmdutil.ExitConflict, "real@1 is used by the mixture both@1", "dataset", "delete", "real")
 	remove(cmdutil.ExitConflict, "c@1 is used by the running campaign c (it publishes the dataset); c@1 is used by the mixture both@1", "dataset", "delete", "c@1")
 	remove(cmdutil.ExitConflict, "close it first", "campaign", "delete", "c")
@@ -266,7 +266,7 @@ func TestDeleteDatasetsAndCampaignsC35(t *testing.T) {
 		}
 	}
 	s.kill("server")
-	s.start("server")
+	s.startServer()
 	s.try("", cmdutil.ExitNotFound, "was deleted by ", "campaign", "show", "c")
 	if code, out := s.create("c", "policy: p, samples: 1"); code == 0 || !strings.Contains(out, "was deleted") {
 		t.Errorf("the name of a deleted campaign is used again: %s", out)

@@ -2,8 +2,6 @@ package integration
 
 import (
 	"fmt"
-	"net"
-	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,22 +14,6 @@ import (
 	"hone/runner/project/foldertest"
 	"hone/tests/long"
 )
-
-// freeNodeAddress returns an address whose next port, which a node takes for Raft, is free too.
-func freeNodeAddress(t *testing.T) string {
-	t.Helper()
-	for {
-		address := freeAddress(t)
-		next := fmt.Sprint("127.0.0.1:", netip.MustParseAddrPort(address).Port()+1)
-		if _, isTaken := addresses.LoadOrStore(next, true); isTaken {
-			continue
-		}
-		if listener, err := net.Listen("tcp", next); err == nil {
-			listener.Close()
-			return address
-		}
-	}
-}
 
 // With HONE_LONG=all, the dataset has the guide's full size.
 func TestTeamGuide(t *testing.T) {
