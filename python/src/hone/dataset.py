@@ -329,9 +329,10 @@ class Dataset:
                         backoff = pauses()
                         yield sample
                 except Unavailable as error:
-                    pause = next(backoff)
-                    if spent + pause > self._client.patience:
+                    remaining = self._client.patience - spent
+                    if remaining <= 0:
                         raise Unavailable(f"samples of {self.name}@{self.version}: {error}") from error
+                    pause = min(next(backoff), remaining)
                     spent += pause
                     time.sleep(pause)
 

@@ -52,13 +52,15 @@ def patiently(attempt: Callable[[], T], patience: float) -> T:
             if retries > 0 and elapsed <= MAX_COUNTED_ATTEMPT:
                 spent += elapsed
 
-            wait = pause_after(error, pause)
-            if spent + wait > patience:
+            remaining = patience - spent
+            if remaining <= 0 or error.retry_after > remaining:
                 raise
 
+            # The last delay is shortened, so that the last attempt comes at the end of the budget.
+            wait = min(pause_after(error, pause), remaining)
             spent += wait
             if spent > WARN_AFTER and not warned:
-                log.warning("%s; retrying for %.0f s", error, patience - spent + wait)
+                log.warning("%s; retrying for %.0f s", error, remaining)
                 warned = True
 
         time.sleep(wait)

@@ -196,7 +196,7 @@ class Transport:
             try:
                 return self._json("GET", path, query, None, min(self.patience, remaining))
             except Unavailable:
-                # Retries may stop up to one pause before the deadline.
+                # Retries stop before the deadline if the server asks for a longer pause than remains.
                 expired = deadline is not None and time.monotonic() + MAX_PAUSE >= deadline
                 user_set_budget = self._patience is not None
                 if user_set_budget or not self._has_responded or expired:
