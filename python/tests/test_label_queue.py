@@ -195,13 +195,13 @@ def test_boxes_and_images_without_objects_are_exported_for_a_detector(site, tmp_
 
 
 def test_an_expired_request_leaves_the_queue_but_takes_a_late_answer(site, tmp_path):
-    ask(site, import_day(site, 1), ["frame-0"], expires=timedelta(seconds=4))
-    (row,) = export_table(site, tmp_path / "before.csv")
+    request = ask(site, import_day(site, 1), ["frame-0"], expires=timedelta(seconds=4))
+    assert request["open"] == 1
     wait_until(lambda: not queue_items(site))
     site.hone("label", "export", str(tmp_path / "after.csv"))
     assert not (tmp_path / "after.csv").exists()
 
-    import_table(site, {row["example"]: "nut"})
+    import_table(site, {"frame-0@photos@1": "nut"})
     assert answers(site) == {picture(1, 0): "nut"}
 
 
@@ -246,6 +246,11 @@ def test_a_chosen_example_that_is_also_drawn_counts_as_random(site):
 def test_old_days_expire_except_for_their_answered_examples(site, monkeypatch):
     monkeypatch.setenv("PATH", str(Path(site.binary).parent), prepend=":")
 
+    # Until it is closed, this campaign keeps the latest day from expiring while the test is being set up.
+    keeper = {"name": "keeper", "space": "shapes", "policy": "uniform", "generator": "shapes", "samples": 10}
+    keeper |= {"rounds": 1, "learn_from": [{"model_line": "keeper", "eval_set": "photos"}]}
+    site.client.post("/v1/campaigns", keeper)
+
     # Day 1 waits for its open request, which expires. Day 2 is kept, and day 3 is in a mixture.
     ask(site, import_day(site, 1, "--expires", "4s"), ["frame-0", "frame-1"], expires="10s")
     label(site, "frame-0@photos@1", **{"class": "bolt"})
@@ -255,6 +260,7 @@ def test_old_days_expire_except_for_their_answered_examples(site, monkeypatch):
     import_day(site, 2)
     site.client.import_folder(write_day(site, 3), "photos", expires="4s")
     site.client.post("/v1/datasets", {"name": "mixed", "sources": ["photos@3"]})
+    site.hone("campaign", "close", "keeper")
     site.kill()
     site.start()
 

@@ -204,8 +204,8 @@ def test_a_silent_leader(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> N
     cluster.silent.set()
     client = cluster.client(0, 1, 2)
     deposed = threading.Timer(1.0, lambda: setattr(cluster, "leader", 2))
-    deposed.start()
     began = time.monotonic()
+    deposed.start()
     assert client.post("/v1/sql", {"query": "q"}) == {"node": "n2"}
     assert time.monotonic() - began >= 1.0  # as long as it leads it is waited for
     assert [asked for asked in cluster.asked[0] if asked != "HEAD /v1/status"] == ["POST /v1/sql"]
@@ -214,6 +214,7 @@ def test_a_silent_leader(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> N
 def test_a_busy_leader_of_two_names(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("hone._http.request.FIRST_LEADER_CHECK", 0.1)
     monkeypatch.setattr("hone._http.request.LEADER_CHECK_INTERVAL", 0.1)
+    monkeypatch.setattr("hone._http.transport.SELF_TIMEOUT", 60)  # the leader is busy, and not paused
     cluster.leader, cluster.slow = 0, 1.0
     client = hone.Client(f"{cluster.urls[0].replace('127.0.0.1', 'localhost')},{cluster.urls[1]}")
     assert client.post("/v1/sql", {"query": "q"}) == {"node": "n0"}
@@ -285,7 +286,7 @@ def test_batches_become_as_small_as_a_proxy_wants_them(cluster: Cluster) -> None
 
 @pytest.mark.parametrize(
     ("held", "answered", "least", "most"),
-    [([0.0], 0, 5, 10), ([6.0], 0, 12, 20), ([60.0, 40.0, 0.0], 4, 100, 110)],
+    [([0.0], 0, 10, 10), ([6.0], 0, 12, 20), ([60.0, 40.0, 0.0], 4, 100, 110)],
     ids=["nobody is there", "nobody leads", "a wait breaks off twice"],
 )
 def test_patience(monkeypatch: pytest.MonkeyPatch, held: list[float], answered: int, least: float, most: float) -> None:
@@ -310,4 +311,4 @@ def test_patience(monkeypatch: pytest.MonkeyPatch, held: list[float], answered: 
     else:
         with pytest.raises(hone.Unavailable):
             retry.patiently(attempt, 10)
-    assert least <= now <= most
+    assert least <= round(now, 6) <= most

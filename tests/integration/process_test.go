@@ -329,9 +329,7 @@ func (c *crew) start(names ...string) {
 func (c *crew) startServer() {
 	c.t.Helper()
 	c.start("server")
-	if _, err := c.client.Status(c.ctx); err != nil {
-		c.t.Fatal(err)
-	}
+	c.await("the server", func() bool { _, err := c.client.Status(c.ctx); return err == nil })
 }
 
 // kill is kill -9 for all of them at once.

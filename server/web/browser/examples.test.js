@@ -82,6 +82,7 @@ describe("examples and models", () => {
     await page.locator("#evaluated", { hasText: "e.hone@1" }).waitFor();
     await page.getByRole("link", { name: "Next" }).click();
     await page.getByText("61–120 of 130").waitFor();
+    await page.waitForLoadState(); // the page's script applies the filter
     await page.getByLabel("part").selectOption(level);
     await shows(page, named(...photos.slice(70)));
     await audit(page);
@@ -124,6 +125,7 @@ describe("examples and models", () => {
     await audit(page);
     await row.getByRole("link", { name: /^9\d/ }).click();
     await shows(page, named(71, 70, 29, 28, 27, 26, 25));
+    await page.waitForLoadState(); // the page's script applies the filter
     await page.getByLabel("order").selectOption("loss");
     await shows(page, named(25, 26, 27, 28, 29, 70, 71));
     await page.getByLabel("Compare with").selectOption("e.control@1");

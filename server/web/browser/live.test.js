@@ -101,8 +101,11 @@ describe("live updates", { concurrency: 3 }, () => {
     const cluster = await start(t, { nodes: 3 });
     cluster.work("gpu-1");
     await cluster.run("steady");
-    const [leader, follower, third] = cluster.nodes;
-    assert.equal((await cluster.get("/v1/node")).role, "leader");
+    // On a busy machine, an election may have replaced the first node as the leader.
+    const leader = await until("a node leads", async () => {
+      for (const node of cluster.nodes) if ((await cluster.get("/v1/node", node)).role === "leader") return node;
+    });
+    const [follower, third] = cluster.nodes.filter((node) => node !== leader);
     const page = await open(t, browser, `${follower.url}/fleet/gpu-1`);
     await page.getByRole("button", { name: "Hold" }).click();
     await page.keyboard.type("typed before");
@@ -116,7 +119,7 @@ describe("live updates", { concurrency: 3 }, () => {
     await until("a follower serves a thumbnail", thumbnail);
 
     leader.process.kill("SIGKILL");
-    await page.getByText(/leader n[23]/).waitFor();
+    await page.getByText(new RegExp(`leader (${follower.name}|${third.name})`)).waitFor();
     await samples.getByLabel("part").selectOption("gear");
     await until("the new leader lists samples", async () =>
       (await samples.locator("#tiles .clip").allInnerTexts()).every((text) => text.startsWith("gear")),

@@ -55,6 +55,8 @@ describe("the SQL page", () => {
   }
   const box = (page) => page.getByRole("textbox", { name: "Query" });
   async function run(page, query) {
+    // The page's own script handles the key, and the load event does not wait for that script.
+    await page.evaluate(() => import(document.getElementById("script").href).then(() => {}));
     await box(page).fill(query);
     await Promise.all([page.waitForEvent("load"), page.keyboard.press("Control+Enter")]);
   }

@@ -110,6 +110,7 @@ describe("tilt and coverage", { concurrency: 2 }, () => {
     const first = await rows();
     await page.getByRole("link", { name: "More levels" }).click();
     await until("the next levels are shown", async () => (await rows()).filter((level) => !first.includes(level)).length === 11);
+    await page.waitForLoadState(); // the page's script applies the filter
     await page.getByLabel("Find a level").fill("PART-998");
     await until("the level is found", async () => (await rows()).join() === "part-998,(other)");
     await page.getByLabel("Find a level").fill("absent");
