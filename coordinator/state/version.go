@@ -176,7 +176,7 @@ const (
 	CompactPacks = 11
 
 	// LatestVersion is the latest version that this build supports.
-	LatestVersion = 11
+	LatestVersion = 12
 )
 
 // VersionError reports an encoding version that this node does not support. The node must stop (C25).
