@@ -12,6 +12,8 @@ import (
 	json "encoding/json"
 	api "hone/api"
 	code "hone/api/code"
+	descriptions "hone/api/descriptions"
+	erasure "hone/api/erasure"
 	loop "hone/loop"
 	io "io"
 	iter "iter"
@@ -28,6 +30,7 @@ func _(x api.Accuracy) {
 	var _ *string = &x.Metric
 	var _ *[]api.PairedRun = &x.Runs
 	var _ *[]string = &x.Compared
+	var _ *string = &x.ComparedOn
 	var _ *[]string = &x.Notes
 	var _ *[]string = &x.Controls
 	var _ *[]string = &x.Exams
@@ -39,11 +42,13 @@ func _(x api.AccuracyOptions) {
 	var _ *api.Selection = &x.Selection
 	var _ *string = &x.Control
 	var _ *string = &x.Exam
+	var _ *bool = &x.PreferReal
 }
 func _(x api.AccuracyPoint) {
 	var _ *string = &x.ModelLine
 	var _ *string = &x.ModelVersion
 	var _ *string = &x.EvalSet
+	var _ *string = &x.Origin
 	var _ *int = &x.Round
 	var _ *int64 = &x.Samples
 	var _ *int64 = &x.Rows
@@ -69,6 +74,7 @@ func _(x api.AdoptSpace) {
 	var _ *int = &x.Version
 	var _ *int = &x.Expected
 	var _ *api.Steer = &x.Steer
+	var _ *string = &x.RetiredSamples
 }
 
 var _ map[api.AdoptSpace]bool
@@ -89,6 +95,19 @@ func _(x api.Ahead) {
 
 var _ map[api.Ahead]bool
 
+func _(x api.Alert) {
+	var _ *string = &x.Rule
+	var _ *string = &x.Since
+	var _ *string = &x.Until
+	var _ *string = &x.Summary
+	var _ *string = &x.Command
+	var _ *string = &x.ModelVersion
+	var _ *string = &x.Campaign
+	var _ *string = &x.Slice
+}
+
+var _ map[api.Alert]bool
+
 func _(x api.Amend) {
 	var _ *api.Rule = &x.Rule
 	var _ *[]loop.Override = &x.Pins
@@ -108,9 +127,17 @@ func _(x api.Amendment) {
 	var _ *string = &x.At
 	var _ *string = &x.Author
 	var _ *string = &x.Reason
+	var _ *uint64 = &x.SamplesPerRound
 }
 
 var _ map[api.Amendment]bool
+
+func _(x api.Answers) {
+	var _ *string = &x.Chosen
+	var _ *string = &x.Random
+}
+
+var _ map[api.Answers]bool
 
 func _(x api.ArmData) {
 	var _ *string = &x.Dataset
@@ -170,6 +197,8 @@ func _(x api.Attention) {
 	var _ *string = &x.Command
 	var _ *string = &x.Campaign
 	var _ *int = &x.Round
+	var _ *string = &x.Rule
+	var _ *string = &x.ModelLine
 	var _ *string = &x.Worker
 	var _ *string = &x.Space
 	var _ *string = &x.Request
@@ -330,6 +359,11 @@ func _(x api.Campaign) {
 	var _ *int = &x.Verdicts
 	var _ *string = &x.Partial
 	var _ *api.Membership = &x.Membership
+	var _ *uint64 = &x.SamplesPerRound
+	var _ *bool = &x.FollowDeployment
+	var _ *string = &x.RetiredSamples
+	var _ *string = &x.Unsealed
+	var _ *string = &x.NewerSpace
 }
 
 var _ func(*api.Campaign) bool = (*api.Campaign).Ended
@@ -511,6 +545,7 @@ var _ func(*api.Client, context.Context, int, int) (api.AttentionList, error) = 
 var _ func(*api.Client, context.Context, string, api.Ban) (api.PolicyEdited, error) = (*api.Client).BanSlice
 var _ func(*api.Client, context.Context) (api.BudgetList, error) = (*api.Client).Budgets
 var _ func(*api.Client, context.Context) ([]byte, error) = (*api.Client).CA
+var _ func(*api.Client, context.Context, descriptions.DescriptionQuery) (descriptions.DescriptionList, error) = (*api.Client).CachedDescriptions
 var _ func(*api.Client, context.Context, string) (api.Campaign, error) = (*api.Client).Campaign
 var _ func(*api.Client, context.Context, string, api.ListQuery) (api.CampaignList, error) = (*api.Client).CampaignPage
 var _ func(*api.Client, context.Context, string) (api.CampaignProgress, error) = (*api.Client).CampaignProgress
@@ -534,6 +569,7 @@ var _ func(*api.Client, context.Context, string, int) (api.Dataset, error) = (*a
 var _ func(*api.Client, context.Context, string, int) (api.DatasetAssets, error) = (*api.Client).DatasetAssets
 var _ func(*api.Client, context.Context, string, int, string, string) (api.DatasetImpact, error) = (*api.Client).DatasetImpact
 var _ func(*api.Client, context.Context, string, int, string, string, string) (api.DatasetImpact, error) = (*api.Client).DatasetImpactOn
+var _ func(*api.Client, context.Context, string, int, api.ImpactOptions) (api.DatasetImpact, error) = (*api.Client).DatasetImpactWith
 var _ func(*api.Client, context.Context, string, api.ListQuery) (api.DatasetList, error) = (*api.Client).DatasetPage
 var _ func(*api.Client, context.Context, string, []int64, []loop.Digest) iter.Seq2[api.Sample, error] = (*api.Client).DatasetRows
 var _ func(*api.Client, context.Context, string, int64, []loop.Digest) iter.Seq2[api.Sample, error] = (*api.Client).DatasetSamples
@@ -552,6 +588,7 @@ var _ func(*api.Client, context.Context) (api.Disk, error) = (*api.Client).Disk
 var _ func(*api.Client, context.Context, string, api.Steer) (api.Worker, error) = (*api.Client).DrainWorker
 var _ func(*api.Client, context.Context, string, api.DriftOptions) (api.Drift, error) = (*api.Client).Drift
 var _ func(*api.Client, context.Context, api.Erase) (api.Deletion, error) = (*api.Client).Erase
+var _ func(*api.Client, context.Context) ([]erasure.Fingerprint, error) = (*api.Client).ErasedFingerprints
 var _ func(*api.Client) error = (*api.Client).Err
 var _ func(*api.Client, context.Context, string) (api.Experiment, error) = (*api.Client).Experiment
 var _ func(*api.Client, context.Context, string, string) (api.Experiment, error) = (*api.Client).ExperimentOn
@@ -569,6 +606,7 @@ var _ func(*api.Client, context.Context, string, api.Steer) (api.Worker, error) 
 var _ func(*api.Client, context.Context, io.ReadSeeker) (api.AssetsImported, error) = (*api.Client).ImportAssets
 var _ func(*api.Client, context.Context, string, api.Import) (api.Imported, error) = (*api.Client).ImportDataset
 var _ func(*api.Client, context.Context, api.Join) (api.Cluster, error) = (*api.Client).Join
+var _ func(*api.Client, context.Context, string, string, bool) (api.LabelRequest, error) = (*api.Client).LabelQueue
 var _ func(*api.Client, context.Context, string, string) (api.LabelRequest, error) = (*api.Client).LabelRequest
 var _ func(*api.Client, context.Context, string, bool) ([]api.LabelRequest, error) = (*api.Client).LabelRequests
 var _ func(*api.Client, context.Context) ([]api.Defined, error) = (*api.Client).ListPolicies
@@ -576,6 +614,7 @@ var _ func(*api.Client, context.Context, string, api.SampleFilter) (api.SampleLi
 var _ func(*api.Client, context.Context) ([]api.Defined, error) = (*api.Client).ListSpaces
 var _ func(*api.Client, context.Context, []api.Rentable, time.Duration) (api.Machines, error) = (*api.Client).Machines
 var _ func(*api.Client, context.Context, string, int) iter.Seq2[api.ManifestRow, error] = (*api.Client).Manifest
+var _ func(*api.Client, context.Context, string, api.HistoryOptions) (api.ModelHistory, error) = (*api.Client).ModelHistory
 var _ func(*api.Client, context.Context) ([]api.Model, error) = (*api.Client).Models
 var _ func(*api.Client, context.Context) (api.Node, error) = (*api.Client).Node
 var _ func(*api.Client, context.Context, string, string, ...string) (api.Training, error) = (*api.Client).NoteTraining
@@ -604,6 +643,7 @@ var _ func(*api.Client, context.Context, string, api.Because) (api.PolicyEdited,
 var _ func(*api.Client, context.Context, string) ([]api.Proposal, error) = (*api.Client).Proposals
 var _ func(*api.Client, context.Context, string, api.Steer) (api.Proposal, error) = (*api.Client).ProposeRound
 var _ func(*api.Client, context.Context, string, int, bool) (api.Provenance, error) = (*api.Client).Provenance
+var _ func(*api.Client, context.Context, string) (api.Answers, error) = (*api.Client).PublishAnswers
 var _ func(*api.Client, context.Context, api.Publish) (api.Published, error) = (*api.Client).PublishDataset
 var _ func(*api.Client, context.Context, []byte, float64, api.Because) (api.PolicyPut, error) = (*api.Client).PutCanary
 var _ func(*api.Client, context.Context, api.ExperimentPlan) error = (*api.Client).PutExperiment
@@ -629,6 +669,7 @@ var _ func(*api.Client, context.Context, string, string) (api.ReviewItem, error)
 var _ func(*api.Client, context.Context, string, api.ReviewFilter) (api.ReviewQueue, error) = (*api.Client).ReviewQueue
 var _ func(*api.Client, context.Context, string, api.Steer) ([]api.TokenInfo, error) = (*api.Client).RevokeToken
 var _ func(*api.Client, context.Context, string, api.Rollback) (api.PolicyEdited, error) = (*api.Client).RollbackPolicy
+var _ func(*api.Client, context.Context, string, api.Rollback) (api.SpacePut, error) = (*api.Client).RollbackSpace
 var _ func(*api.Client, context.Context, string, int, time.Duration) (api.Round, error) = (*api.Client).Round
 var _ func(*api.Client, context.Context, string) ([]api.Round, error) = (*api.Client).Rounds
 var _ func(*api.Client, context.Context, string, int, int64) (api.RowsHeader, iter.Seq2[api.Row, error], error) = (*api.Client).Rows
@@ -649,6 +690,7 @@ var _ func(*api.Client, context.Context) error = (*api.Client).SignOut
 var _ func(*api.Client, context.Context, string, api.Simulate) (api.Simulation, error) = (*api.Client).Simulate
 var _ func(*api.Client, context.Context) (io.ReadCloser, error) = (*api.Client).Snapshot
 var _ func(*api.Client, context.Context, *loop.Space, io.Writer) error = (*api.Client).SpaceAssets
+var _ func(*api.Client, context.Context, string) (api.PolicyHistory, error) = (*api.Client).SpaceHistory
 var _ func(*api.Client, context.Context, string, loop.Unit, string, io.ReadSeeker) error = (*api.Client).Stage
 var _ func(*api.Client, context.Context, string, loop.Unit, string) (api.Staged, error) = (*api.Client).Staged
 var _ func(*api.Client, context.Context) (api.Status, error) = (*api.Client).Status
@@ -661,16 +703,19 @@ var _ func(*api.Client, context.Context, string) (api.Cluster, error) = (*api.Cl
 var _ func(*api.Client, context.Context, string, api.Release) (api.PolicyEdited, error) = (*api.Client).UnbanSlice
 var _ func(*api.Client, context.Context, string, api.Release) (api.PolicyEdited, error) = (*api.Client).UnpinSlice
 var _ func(*api.Client, context.Context, string, string, api.Delete) (api.Deletion, error) = (*api.Client).UnsealModel
+var _ func(*api.Client, context.Context, []byte, api.Because) (api.SpacePut, error) = (*api.Client).UpdateSpace
 var _ func(*api.Client, context.Context, string, api.VerdictOptions) (api.Verdict, error) = (*api.Client).Verdict
 var _ func(*api.Client, context.Context) (api.Verification, error) = (*api.Client).Verify
 var _ func(*api.Client, string, time.Duration, func(leader string)) *api.LeaderWatch = (*api.Client).Vigil
 var _ func(*api.Client, context.Context, string) iter.Seq2[api.Campaign, error] = (*api.Client).WatchCampaign
 var _ func(*api.Client, context.Context) (api.WebhookList, error) = (*api.Client).Webhooks
+var _ func(*api.Client, context.Context, *api.Dataset) iter.Seq2[float64, error] = (*api.Client).Weights
 var _ func(*api.Client, context.Context) (api.Identity, error) = (*api.Client).Whoami
 var _ func(*api.Client, context.Context, loop.Digest) (api.Why, error) = (*api.Client).Why
 var _ func(*api.Client, context.Context, api.Withdraw) (api.Withdrawn, error) = (*api.Client).Withdraw
 var _ func(*api.Client, context.Context, api.WithdrawAssets) (api.AssetsWithdrawn, error) = (*api.Client).WithdrawAssets
 var _ func(*api.Client, context.Context, string, api.Because) (api.PolicyEdited, error) = (*api.Client).WithdrawPolicy
+var _ func(*api.Client, context.Context, string, api.WithdrawUnits) (api.Withdrawn, error) = (*api.Client).WithdrawUnits
 var _ func(*api.Client, context.Context, string) (api.FleetWorker, error) = (*api.Client).Worker
 
 func _(x api.Cluster) {
@@ -861,7 +906,10 @@ func _(x api.Dataset) {
 	var _ *bool = &x.Protected
 	var _ **loop.Audit = &x.Audit
 	var _ **api.Erased = &x.Erased
+	var _ *string = &x.Space
+	var _ *string = &x.ExpiresAt
 	var _ *bool = &x.Unweighted
+	var _ *bool = &x.PresentWeights
 }
 
 var _ map[api.Dataset]bool
@@ -889,6 +937,7 @@ func _(x api.DatasetImpact) {
 	var _ *string = &x.B
 	var _ *[2][]string = &x.Models
 	var _ *string = &x.EvalSet
+	var _ *string = &x.Origin
 	var _ *bool = &x.HeldOut
 	var _ *string = &x.Verdict
 	var _ *bool = &x.Paired
@@ -925,6 +974,10 @@ func _(x api.Decision) {
 	var _ *[]api.RoundNote = &x.CodedNotes
 	var _ *[]api.TargetMove = &x.Moved
 	var _ **api.CanaryArm = &x.Canary
+	var _ **api.FollowedTarget = &x.Followed
+	var _ *[]api.FollowedPhotographs = &x.Photographs
+	var _ *[]api.TargetMove = &x.TiltMoved
+	var _ *[]loop.PolicyChange = &x.SpaceChanges
 }
 func _[T any]() {
 	var _ func(r io.Reader) iter.Seq2[T, error] = api.DecodeLines[T]
@@ -1054,6 +1107,8 @@ func _(x api.Drift) {
 	var _ *[]string = &x.Unobserved
 	var _ *[]api.PairDrift = &x.Pairs
 	var _ *[]api.SliceDrift = &x.Slices
+	var _ *bool = &x.Weekly
+	var _ *[]string = &x.Following
 }
 
 var _ func(*api.Drift, *loop.Space, []loop.PairDrift, []loop.SliceDrift) = (*api.Drift).AddTogether
@@ -1064,6 +1119,7 @@ func _(x api.DriftOptions) {
 	var _ *string = &x.Since
 	var _ *string = &x.Source
 	var _ *int = &x.Version
+	var _ *bool = &x.Brief
 }
 
 var _ map[api.DriftOptions]bool
@@ -1201,6 +1257,7 @@ func _(x api.Extend) {
 	var _ **float64 = &x.Money
 	var _ *int = &x.Version
 	var _ *api.Steer = &x.Steer
+	var _ *uint64 = &x.SamplesPerRound
 }
 
 var _ map[api.Extend]bool
@@ -1297,6 +1354,28 @@ func _(x api.FleetWorker) {
 	var _ *float64 = &x.Recent
 	var _ *[]string = &x.Loaded
 }
+func _(x api.FollowedLevel) {
+	var _ *string = &x.Factor
+	var _ *string = &x.Level
+	var _ *float64 = &x.Declared
+	var _ *float64 = &x.Observed
+	var _ *float64 = &x.Target
+}
+
+var _ map[api.FollowedLevel]bool
+
+func _(x api.FollowedPhotographs) {
+	var _ *string = &x.Dataset
+	var _ *[]int = &x.Versions
+	var _ *int = &x.Images
+	var _ *bool = &x.Objects
+	var _ *string = &x.Advice
+}
+func _(x api.FollowedTarget) {
+	var _ *string = &x.From
+	var _ *string = &x.Until
+	var _ *[]api.FollowedLevel = &x.Levels
+}
 func _(x api.Forecast) {
 	var _ *string = &x.Campaign
 	var _ *uint64 = &x.More
@@ -1323,6 +1402,8 @@ func _(x api.Gaps) {
 	var _ *string = &x.Campaign
 	var _ *string = &x.Space
 	var _ *[]string = &x.Sources
+	var _ *string = &x.From
+	var _ *string = &x.Until
 	var _ *[]string = &x.Models
 	var _ *int64 = &x.Samples
 	var _ *float64 = &x.Boosted
@@ -1419,6 +1500,47 @@ func _(x api.Held) {
 
 var _ map[api.Held]bool
 
+func _(x api.HistoryChange) {
+	var _ *string = &x.At
+	var _ *string = &x.Campaign
+	var _ *int = &x.Round
+	var _ *string = &x.Kind
+	var _ *string = &x.Before
+	var _ *string = &x.After
+	var _ *string = &x.Author
+	var _ *string = &x.Reason
+	var _ *string = &x.Difference
+}
+
+var _ map[api.HistoryChange]bool
+
+func _(x api.HistoryOptions) {
+	var _ *[]string = &x.Where
+	var _ *string = &x.Space
+	var _ *string = &x.Task
+	var _ *string = &x.EvalSet
+}
+func _(x api.HistoryPoint) {
+	var _ *string = &x.At
+	var _ *string = &x.ModelVersion
+	var _ *[]string = &x.EvalSets
+	var _ *int64 = &x.Rows
+	var _ *float64 = &x.Accuracy
+	var _ *float64 = &x.Lower
+	var _ *float64 = &x.Upper
+	var _ *string = &x.Campaign
+	var _ *int = &x.Round
+	var _ *int64 = &x.Samples
+	var _ **int64 = &x.SliceSamples
+}
+func _(x api.HistorySeries) {
+	var _ *string = &x.Space
+	var _ *string = &x.Task
+	var _ *string = &x.EvalSet
+}
+
+var _ map[api.HistorySeries]bool
+
 func _(x api.Identity) {
 	var _ *api.Caller = &x.Caller
 	var _ *string = &x.Authentication
@@ -1428,6 +1550,15 @@ func _(x api.Identity) {
 
 var _ func(api.Identity, api.Role) bool = api.Identity.Has
 var _ func(api.Identity, string) bool = api.Identity.Owns
+
+func _(x api.ImpactOptions) {
+	var _ *string = &x.With
+	var _ *string = &x.Line
+	var _ *string = &x.EvalSet
+	var _ *bool = &x.PreferReal
+}
+
+var _ map[api.ImpactOptions]bool
 
 func _(x api.ImpactSlice) {
 	var _ *string = &x.Name
@@ -1446,6 +1577,7 @@ func _(x api.Import) {
 	var _ *string = &x.Origin
 	var _ *[]api.ImportUnit = &x.Units
 	var _ *bool = &x.Protected
+	var _ *string = &x.ExpiresIn
 }
 func _(x api.ImportInto) {
 	var _ *string = &x.Name
@@ -1512,6 +1644,7 @@ func _(x api.LabelQuestion) {
 	var _ *string = &x.Campaign
 	var _ *int = &x.Round
 	var _ *string = &x.Dataset
+	var _ *int = &x.Version
 }
 func _(x api.LabelRequest) {
 	var _ *string = &x.Space
@@ -1519,6 +1652,8 @@ func _(x api.LabelRequest) {
 	var _ *string = &x.At
 	var _ *int = &x.Total
 	var _ *int = &x.Open
+	var _ *int = &x.Expired
+	var _ *string = &x.ExpiresAt
 	var _ *int = &x.Erased
 	var _ *[]api.LabelledItem = &x.Examples
 }
@@ -1530,6 +1665,7 @@ func _(x api.LabelledItem) {
 	var _ *string = &x.Author
 	var _ *string = &x.StatedAuthor
 	var _ *string = &x.At
+	var _ *bool = &x.Random
 }
 func _(x api.Labels) {
 	var _ *[]api.Label = &x.Labels
@@ -1753,10 +1889,22 @@ func _(x api.Model) {
 	var _ *string = &x.WaitsFor
 	var _ *string = &x.TrainedOn
 	var _ *string = &x.Warning
+	var _ *uint64 = &x.LateSequence
 }
 
 var _ map[api.Model]bool
 
+func _(x api.ModelHistory) {
+	var _ *string = &x.ModelLine
+	var _ *api.HistorySeries = &x.HistorySeries
+	var _ *string = &x.Slice
+	var _ *[]api.HistorySeries = &x.Series
+	var _ *[]string = &x.Spaces
+	var _ *[]api.HistoryPoint = &x.Points
+	var _ *[]api.Alert = &x.Alerts
+	var _ *[]api.HistoryChange = &x.Changes
+	var _ *[]string = &x.Notes
+}
 func _(x api.ModelList) {
 	var _ *[]api.Model = &x.Models
 }
@@ -1774,6 +1922,8 @@ var _ func(setups loop.GateSetups) (all []api.GateSetup) = api.NewGateSetups
 func _(x api.NewLabelRequest) {
 	var _ *api.LabelQuestion = &x.LabelQuestion
 	var _ *[]string = &x.Examples
+	var _ *int = &x.Random
+	var _ *string = &x.ExpiresIn
 }
 
 var _ func(status int, detail string, mistakes ...api.Mistake) *api.Problem = api.NewProblem
@@ -1932,6 +2082,8 @@ func _(x api.OutcomeSummary) {
 	var _ *int64 = &x.Rows
 	var _ *int64 = &x.Failures
 	var _ **float64 = &x.Rate
+	var _ *int64 = &x.RealRows
+	var _ **float64 = &x.RealRate
 	var _ *int64 = &x.URIs
 	var _ *[]api.FactorSummary = &x.Factors
 	var _ *[]api.MetricSummary = &x.Metrics
@@ -2066,6 +2218,7 @@ func _(x api.Posted) {
 	var _ *uint64 = &x.Sequence
 	var _ *uint64 = &x.DuplicateOf
 	var _ *bool = &x.Sealed
+	var _ *bool = &x.Late
 	var _ *string = &x.Warning
 }
 
@@ -2313,6 +2466,9 @@ func _(x api.Retargeted) {
 	var _ *string = &x.Diff
 	var _ *string = &x.Unfitted
 	var _ *string = &x.Note
+	var _ *string = &x.From
+	var _ *string = &x.Until
+	var _ **api.SpaceUsers = &x.Campaigns
 }
 
 var _ map[api.Retargeted]bool
@@ -2461,6 +2617,7 @@ func _(x api.RowsHeader) {
 	var _ *map[string][]string = &x.Levels
 	var _ *bool = &x.Provenance
 	var _ *bool = &x.Assets
+	var _ *string = &x.QuotaBy
 }
 func _(x api.Rule) {
 	var _ *loop.Digest = &x.Digest
@@ -2468,6 +2625,14 @@ func _(x api.Rule) {
 }
 
 var _ map[api.Rule]bool
+var _ = map[bool]int{false: 0, api.RuleDrift == "drift": 1}
+var _ = map[bool]int{false: 0, api.RuleEnded == "ended": 1}
+var _ = map[bool]int{false: 0, api.RuleFailures == "failures": 1}
+var _ = map[bool]int{false: 0, api.RuleGenerator == "generator": 1}
+var _ = map[bool]int{false: 0, api.RuleLimit == "limit": 1}
+var _ = map[bool]int{false: 0, api.RuleOverdue == "overdue": 1}
+var _ = map[bool]int{false: 0, api.RulePhotographs == "photographs": 1}
+var _ = map[bool]int{false: 0, api.RuleVersion == "version": 1}
 
 func _(x api.Ruling) {
 	var _ *string = &x.At
@@ -2803,6 +2968,23 @@ var _ map[api.Source]bool
 
 func _(x api.SpaceList) {
 	var _ *[]api.Defined = &x.Spaces
+}
+func _(x api.SpacePut) {
+	var _ *api.Put = &x.Put
+	var _ *[]loop.PolicyChange = &x.Changes
+	var _ **api.SpaceUsers = &x.Campaigns
+}
+func _(x api.SpaceUser) {
+	var _ *string = &x.Campaign
+	var _ *int = &x.Version
+	var _ *string = &x.Sentence
+}
+
+var _ map[api.SpaceUser]bool
+
+func _(x api.SpaceUsers) {
+	var _ *[]api.SpaceUser = &x.Staying
+	var _ *[]api.SpaceUser = &x.Following
 }
 func _(x api.Spent) {
 	var _ *api.Cost = &x.Cost
@@ -3166,6 +3348,10 @@ func _(x api.WithdrawAssets) {
 	var _ *bool = &x.Delete
 	var _ *bool = &x.DryRun
 	var _ *api.Steer = &x.Steer
+}
+func _(x api.WithdrawUnits) {
+	var _ *[]string = &x.Units
+	var _ *string = &x.Reason
 }
 func _(x api.Withdrawn) {
 	var _ *int = &x.Samples

@@ -169,6 +169,7 @@ func _(x gate.Options) {
 	var _ *[]gate.Gate = &x.Gates
 	var _ *int = &x.Workers
 	var _ *int64 = &x.PackBytes
+	var _ *int64 = &x.Memory
 	var _ *gate.References = &x.References
 	var _ *time.Duration = &x.LoadWait
 }

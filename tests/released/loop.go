@@ -196,8 +196,12 @@ func _(x loop.Budget) {
 	var _ *[]loop.SubmittedScenario = &x.Submitted
 	var _ *[]loop.Override = &x.Pins
 	var _ *[]loop.Override = &x.Bans
+	var _ **loop.RecentObservations = &x.Observed
+	var _ = &x.Photographs
 	var _ *int = &x.Revision
 	var _ *bool = &x.Accumulate
+	var _ *bool = &x.Forget
+	var _ *bool = &x.TiltsByLikeness
 	var _ *bool = &x.WholeBins
 	var _ *bool = &x.AfterSearch
 	var _ *[]float64 = &x.Deficits
@@ -253,6 +257,10 @@ func _(x loop.Campaign) {
 	var _ *bool = &x.FollowTarget
 	var _ *loop.Priority = &x.Priority
 	var _ *loop.Deadline = &x.Deadline
+	var _ *uint64 = &x.SamplesPerRound
+	var _ *bool = &x.FollowDeployment
+	var _ *string = &x.Weights
+	var _ *string = &x.RetiredSamples
 }
 
 var _ func(*loop.Campaign, *loop.Progress, loop.Extent) (samples uint64, rounds int, reason string) = (*loop.Campaign).Afford
@@ -756,6 +764,7 @@ func _(x loop.EvidenceModel) {
 	var _ *string = &x.Task
 	var _ *uint8 = &x.From
 	var _ *string = &x.Metric
+	var _ *uint64 = &x.Late
 }
 
 var _ map[loop.EvidenceModel]bool
@@ -828,6 +837,7 @@ func _(x loop.Factor) {
 	var _ *string = &x.Was
 	var _ **loop.AssetQuery = &x.Assets
 	var _ *string = &x.Camera
+	var _ *string = &x.Earlier
 }
 
 var _ func(*loop.Factor, float64) string = (*loop.Factor).Beyond
@@ -969,6 +979,7 @@ func _(x loop.Gating) {
 	var _ *string = &x.Campaign
 	var _ *[]loop.Digest = &x.Digests
 	var _ *int64 = &x.KeepBytes
+	var _ *bool = &x.FastFingerprints
 }
 
 var _ func(*loop.Gating, []string) error = (*loop.Gating).Validate
@@ -1338,6 +1349,7 @@ func _(x loop.ModelRecord) {
 	var _ *[]string = &x.TrainedOn
 	var _ *int = &x.PlannedSeeds
 	var _ *[]string = &x.Overlapping
+	var _ *map[string]int = &x.TrainedRounds
 }
 
 var _ = map[bool]int{false: 0, loop.MostCanary == 500000: 1}
@@ -1466,6 +1478,7 @@ func _(x loop.Outcome) {
 	var _ **float64 = &x.Reward
 	var _ **float64 = &x.RewardSpread
 	var _ **loop.Observation = &x.Observed
+	var _ *string = &x.NewValues
 }
 
 var _ func(*loop.Outcome) loop.PartKind = (*loop.Outcome).Kind
@@ -1946,11 +1959,17 @@ func _(x loop.Receipt) {
 	var _ *int64 = &x.Accepted
 	var _ *uint64 = &x.DuplicateOf
 	var _ *bool = &x.Sealed
+	var _ *bool = &x.Late
 	var _ *error = &x.Err
 }
 
 var _ map[loop.Receipt]bool
 
+func _(x loop.RecentObservations) {
+	var _ *int64 = &x.From
+	var _ *int64 = &x.Until
+	var _ *[][]float64 = &x.Counts
+}
 func _(x loop.Records) {
 	var _ *[]loop.CampaignRecord = &x.Campaigns
 	var _ *[]loop.DatasetRecord = &x.Datasets
@@ -1961,7 +1980,11 @@ func _(x loop.Records) {
 	var _ *func() []loop.AuditLogRecord = &x.AuditLog
 	var _ *func() []map[string]any = &x.LabelRequests
 	var _ *func() []map[string]any = &x.Labels
+	var _ *func() []map[string]any = &x.ContentRanges
 	var _ *func() (experiments []map[string]any, arms []map[string]any, runs []map[string]any) = &x.Experiments
+	var _ *func() []map[string]any = &x.Changes
+	var _ *func() []map[string]any = &x.Alerts
+	var _ *func(context.Context) ([]map[string]any, error) = &x.ModelHistory
 }
 func _(x loop.Reference) {
 	var _ *string = &x.Dataset
@@ -2037,6 +2060,7 @@ func _(x loop.Resolved) {
 	var _ *string = &x.Block
 }
 
+var _ = map[bool]int{false: 0, loop.RetiredDrop == "drop": 1}
 var _ loop.ReviewVerdict = loop.ReviewAccept
 var _ = map[bool]int{false: 0, loop.ReviewAccept == "accept": 1}
 
@@ -2439,6 +2463,7 @@ func _(x loop.Space) {
 	var _ *[]loop.Protected = &x.Protected
 	var _ *[]loop.Derived = &x.Derived
 	var _ *[]loop.Task = &x.Tasks
+	var _ = &x.FailureLimits
 	var _ *string = &x.Approve
 	var _ *string = &x.Visibility
 	var _ **loop.AssetList = &x.Assets
@@ -2574,6 +2599,7 @@ func _(x loop.TiltedFactor) {
 	var _ *[][]float64 = &x.Odds
 	var _ *[][]float64 = &x.Shape
 	var _ *[]float64 = &x.Ranks
+	var _ *[]int = &x.Failing
 }
 func _(x loop.TiltedLevel) {
 	var _ *int = &x.Factor
@@ -2737,6 +2763,7 @@ func _(x loop.Void) {
 	var _ *[]uint32 = &x.Rows
 }
 
+var _ = map[bool]int{false: 0, loop.WeightsPresent == "present": 1}
 var _ func(classes []loop.ObjectClass, additions []loop.ObjectClass) (all []loop.ObjectClass, changed bool) = loop.WithClasses
 
 func _(x loop.Worker) {

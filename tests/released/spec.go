@@ -130,6 +130,7 @@ var _ func() []byte = spec.PolicySchema
 var _ func(space *loop.Space, field string, names map[string]string) (loop.Slice, error) = spec.PredicatesOf
 var _ func(doc []byte, list string, slice map[string]string) ([]byte, error) = spec.RemoveOverride
 var _ func(doc []byte, owner string, visibility string) ([]byte, error) = spec.SetAccess
+var _ func(doc []byte, next *loop.Space) ([]byte, error) = spec.SetFormerNames
 var _ func(doc []byte, list string, o loop.Override) ([]byte, error) = spec.SetOverride
 var _ func(doc []byte, next *loop.Space) ([]byte, error) = spec.SetTarget
 var _ func(space *loop.Space, names map[string]string) (loop.Slice, error) = spec.SliceOf
