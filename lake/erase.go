@@ -23,7 +23,7 @@ const tarBlock = 512
 
 // Erase stores a copy of a pack without some of its samples or assets (C35). Each is replaced by a file of zeros, named
 // erased-OFFSET.zeros, of the same size, so that the copy is a valid tar and the other samples keep their offsets. The
-// copy of a compressed pack is compressed, and any other is plain.
+// copy is plain, unless the pack is compressed and new packs may be compact.
 func (l *Lake) Erase(ctx context.Context, epoch uint64, pack string, samples []loop.Address) (loop.Object, error) {
 	source, err := l.openTar(ctx, pack)
 	if err != nil {
@@ -79,7 +79,7 @@ func (l *Lake) Erase(ctx context.Context, epoch uint64, pack string, samples []l
 		return err
 	}
 
-	if !isCompressedPack(pack) {
+	if !isCompressedPack(pack) || !l.compactPacks() {
 		return l.PutPack(ctx, epoch, 0, write)
 	}
 	var erased bytes.Buffer

@@ -57,8 +57,8 @@ type Lake struct {
 	session string
 	// currentKey returns the current key of a pack: see SetForwarding.
 	currentKey func(key string) string
-	// compactPacks reports whether packs and manifests may have their compact forms: see SetCompactPacks.
-	compactPacks func() bool
+	// compactPacks and compressesManifests choose the forms of new objects: see their setters.
+	compactPacks, compressesManifests func() bool
 	// checksums maps the Key of a verified manifest or address object to its CRC-32: see verify.
 	checksums sync.Map
 }
@@ -111,6 +111,8 @@ func open(o Options, newDisk func(*os.Root) disk) (_ *Lake, err error) {
 		disk:         newDisk(root),
 		currentKey:   func(key string) string { return key },
 		compactPacks: func() bool { return false },
+
+		compressesManifests: func() bool { return false },
 	}
 	l.store = directory{l} // replaced below if there is a bucket
 	l.location = dir

@@ -28,8 +28,8 @@ import (
 // tarEnd is the two empty blocks that end a tar.
 var tarEnd = loop.AppendEnd(nil)
 
-// SetCompactPacks sets the function that reports whether every reader of the lake knows the compact forms of packs, and
-// compressed manifests (C25). Without it, all are plain. Call SetCompactPacks before the lake is used concurrently.
+// SetCompactPacks sets the function that reports whether new packs may have the compact forms. Without it, all are plain,
+// as programs that read the lake's files expect. Call SetCompactPacks before the lake is used concurrently.
 func (l *Lake) SetCompactPacks(allowed func() bool) { l.compactPacks = allowed }
 
 // PutSamples puts a pack in the cheapest form that is allowed. samples has the tar entries of each sample, which the

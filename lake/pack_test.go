@@ -2,6 +2,7 @@ package lake
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -214,6 +215,25 @@ func TestErasingFromACompactPackLeavesTheOtherSamplesInPlace(t *testing.T) {
 				t.Errorf("%s: sample %d is kept: %t (%v)", ext, i, isKept, err)
 			}
 		}
+	}
+}
+
+func TestAnErasureWritesAPlainPackUnlessCompactPacksAreChosen(t *testing.T) {
+	l := compacting(openLake(t))
+	pack := randomPack(t, 5, 64)
+	compressed := pack.put(t, l).Key
+	l.SetCompactPacks(func() bool { return false })
+
+	erased, err := l.Erase(t.Context(), 2, compressed, []loop.Address{pack.address(compressed, 0)})
+
+	must(t, err)
+	file := readFile(t, localPath(l, erased.Key))
+	at := pack.address(compressed, 3)
+	if !isCompressedPack(compressed) || isCompressedPack(erased.Key) || erased.Digest != sha256.Sum256(file) {
+		t.Fatalf("%s became %s", compressed, erased.Key)
+	}
+	if !bytes.Equal(file[at.Offset:at.Offset+at.Length], pack.samples[3]) {
+		t.Error("a sample is not at its offset in the file")
 	}
 }
 

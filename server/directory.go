@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"hone/coordinator/state"
 	"hone/internal/datadir"
 	"hone/internal/filelock"
 	"hone/internal/invalid"
@@ -66,4 +67,14 @@ func OpenLake(location, dir string, copyLimit int64) (*lake.Lake, error) {
 		return lake.Open(lake.Options{Dir: filepath.Join(dir, "lake-copies"), Bucket: location, CacheLimit: copyLimit})
 	}
 	return lake.Open(lake.Options{Dir: cmp.Or(location, filepath.Join(dir, "lake"))})
+}
+
+// chooseLakeForms lets the lake write the compact forms of objects once every node can read them (C25). Packs have them
+// only at the operator's request, because users' programs read packs as files. It returns the test for packs.
+func chooseLakeForms(store *lake.Lake, encodingVersion func() int, wantsCompactPacks bool) func() bool {
+	areReadable := func() bool { return encodingVersion() >= state.CompactPacks }
+	compactPacks := func() bool { return wantsCompactPacks && areReadable() }
+	store.SetCompressedManifests(areReadable)
+	store.SetCompactPacks(compactPacks)
+	return compactPacks
 }

@@ -16,7 +16,6 @@ import (
 	"hone/api"
 	"hone/coordinator"
 	"hone/coordinator/replica"
-	"hone/coordinator/state"
 	"hone/coordinator/webhook"
 	"hone/gate"
 	"hone/gate/gatepool"
@@ -51,6 +50,8 @@ type Options struct {
 	Lake string
 	// LakeCache is the size limit, in bytes, of the cache of bucket objects in Dir.
 	LakeCache int64
+	// CompactPacks compresses new packs of small samples, and names the others by their samples.
+	CompactPacks bool
 	// NoDirectUploads makes workers upload through the leader, even if they could reach the lake.
 	NoDirectUploads bool
 	// StagingLimit bounds the bytes of a campaign's staged and leased samples; 0 selects the default.
@@ -281,8 +282,7 @@ func (p *process) serve(
 
 	// The gates are the quality checks of samples. The stage runs them on this node, and the pool adds the gate
 	// machines, which are remote processes that run gates.
-	compactPacks := func() bool { return node.EncodingVersion() >= state.CompactPacks }
-	store.SetCompactPacks(compactPacks)
+	compactPacks := chooseLakeForms(store, node.EncodingVersion, o.CompactPacks)
 	stage := gate.New(gate.Options{
 		Lake:       store,
 		Gates:      gates,

@@ -17,9 +17,9 @@ import (
 
 // startCluster starts new servers, or those of an interrupted run. The caller stops r.cluster if it is set.
 func (r *scaleRun) startCluster(ctx context.Context) (err error) {
-	var flags []string
+	flags := []string{"--compact-packs"} // in a plain tar, a sample of 64 bytes takes 1 KiB
 	if r.memory != "" {
-		flags = []string{"--memory", r.memory}
+		flags = append(flags, "--memory", r.memory)
 	}
 
 	if len(r.Nodes) > 0 {

@@ -114,7 +114,8 @@ def seconds_when_idle(server: int, worker: int) -> dict[str, float]:
 
 def measure_hone(hone: Hone, samples: int, through_leader: bool) -> dict[str, float]:
     """Makes and exports a dataset, and returns the CPU seconds of each stage, without the start of the services."""
-    serve = ["serve", "--data", "server", "--listen", hone.address, *["--no-direct-uploads"] * through_leader]
+    serve = ["serve", "--data", "server", "--listen", hone.address, "--compact-packs"]
+    serve += ["--no-direct-uploads"] * through_leader
     generator = f"scans={sys.executable} {HERE / 'generator.py'}"
     work = ["work", "--name", "w", "--data", "worker", "--generator-cmd", generator]
     request = ["--space", "scans", "--generator", "scans", "--name", "c", "--seed", "1", "--quota-by", "finding"]
