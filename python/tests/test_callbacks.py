@@ -1,5 +1,6 @@
 """What a callback does with evaluations. test_callback_libraries.py gets them from the real trainers."""
 
+import json
 import math
 import pickle
 import socket
@@ -62,6 +63,39 @@ def test_other_data_do_not_count_as_the_validation_set(parts, flush):
 
     assert {eval_set for _, eval_set in posted(parts, "sets")} == {"field"}
     assert {eval_set for _, eval_set in posted(parts, "sets.test")} == {"validation-of-50"}
+
+
+@pytest.mark.parametrize(
+    ("tests", "expected", "other"),
+    [
+        ([(0.6, 120), (0.3, 50)], 0.6, "held-out-of-50"),
+        ([(0.5, 120), (0.3, 50), (0.6, 120)], 0.6, "held-out-of-50"),  # the first set is tested again
+        ([(0.8, 20), (0.6, 120), (0.3, 50)], 0.6, "held-out-of-20"),  # the first test has the validation data
+    ],
+)
+def test_of_several_tests_the_first_on_new_data_counts(tmp_path, monkeypatch, caplog, *, tests, expected, other):
+    monkeypatch.setenv("HONE_RESULTS", str(tmp_path))
+    model = with_callback()
+    evaluate(model, 0.8, examples=20, classes=0)
+    for whole, examples in tests:
+        evaluate(model, whole, "test", examples, classes=0)
+
+    def saved(name):
+        return json.loads((tmp_path / f"hone-{name}").read_text())
+
+    assert saved("held-out.json") == saved("held-out-of-120.json") == {"map": expected}
+    assert other in saved("held-out.json.note")["warning"]
+    assert other in caplog.text
+
+
+def test_a_job_of_an_experiment_posts_only_the_first_of_two_tests(parts, monkeypatch):
+    with hone.Run(parts.url, space="parts", model="twice@1") as run:
+        monkeypatch.setenv("HONE_ARM", "hone")
+        model = with_callback(run=run)
+        evaluate(model, 0.6, "test", 120, classes=0)
+        evaluate(model, 0.3, "test", 50, classes=0)
+
+    assert posted(parts, "twice") == {("1", "held-out"): {"(whole set)": 0.6}}
 
 
 def test_results_outlast_a_hanging_and_a_stopped_server(new_server, flush, monkeypatch, caplog):

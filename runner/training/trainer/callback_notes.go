@@ -32,6 +32,8 @@ type callbackNote struct {
 	// means that set. Without rivals, it does so unless the set steers.
 	Last   string
 	Rivals []string
+	// IsDefault says that the set is the first of several tests. A project that names the others needs no warning.
+	IsDefault bool `json:"is_default"`
 }
 
 // followNote returns the file that a set's entry under outcomes stands for, if a callback has a note about it.
@@ -47,14 +49,15 @@ func (s *scriptResults) followNote(set, source string) (string, error) {
 	steers := s.LearnsFrom(set)
 	isOmitted := func(file string) bool { return !slices.Contains(lists.SortedValues(sets), file) }
 	hasRivals := len(note.Rivals) > 0
-	if hasRivals && !slices.ContainsFunc(note.Rivals, isOmitted) {
+	namesRivals := hasRivals && !slices.ContainsFunc(note.Rivals, isOmitted)
+	if namesRivals {
 		source = cmp.Or(note.Last, source)
 	}
 	if note.Problem != "" && !project.Exists(filepath.Join(s.resultsDir, source)) {
 		return "", errors.New(humanize.Printable(fmt.Sprintf("the callback left no %s: %s. "+
 			"Or name that set's file under outcomes, as hone-SET.json", source, note.Problem)))
 	}
-	if steers || note.Warning == "" {
+	if steers || note.Warning == "" || (note.IsDefault && namesRivals) {
 		return source, nil
 	}
 

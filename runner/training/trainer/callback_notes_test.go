@@ -15,11 +15,14 @@ import (
 
 func TestACallbacksNoteDecidesWhichFileGivesTheVerdict(t *testing.T) {
 	const unclear = `{"problem": "pass eval_sets", "last": "first.json", "rivals": ["second.json"]}`
+	const first = `{"warning": "second", "last": "first.json", "rivals": ["second.json"], "is_default": true}`
 	const same = `{"warning": "same", "same_as": "v.json"}`
 	const other = `{"warning": "other", "last": "first.json"}`
 	for name, c := range map[string]struct{ note, validation, want, warning string }{
 		"an unclear test":       {note: unclear, want: "pass eval_sets"},
 		"its rival has a name":  {note: unclear, validation: "second.json", want: "first.json<nil>"},
+		"the first of two":      {note: first, want: "test.json<nil>", warning: "second"},
+		"the second has a name": {note: first, validation: "second.json", want: "first.json<nil>"},
 		"the data that steer":   {note: same, validation: "v.json", want: "cannot give"},
 		"data that do not":      {note: same, want: "test.json<nil>", warning: "same"},
 		"data of the same size": {note: other, want: "first.json<nil>", warning: "other"},
@@ -35,7 +38,8 @@ func TestACallbacksNoteDecidesWhichFileGivesTheVerdict(t *testing.T) {
 			runner.Script.Outcomes = map[string]string{"held-out": "test.json", "validation": cmp.Or(c.validation, "x")}
 
 			file, err := (&scriptResults{Runner: runner, resultsDir: dir}).followNote("held-out", "test.json")
-			if got := file + fmt.Sprint(err); !strings.Contains(got, c.want) || !strings.Contains(warning, c.warning) {
+			if got := file + fmt.Sprint(err); !strings.Contains(got, c.want) || !strings.Contains(warning, c.warning) ||
+				(warning == "") != (c.warning == "") {
 				t.Errorf("got %q and the warning %q", got, warning)
 			}
 		})

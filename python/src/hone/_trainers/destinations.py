@@ -139,6 +139,7 @@ def _files_of(history: History) -> dict[str, object]:
             "warning" if name in results else "problem": note.message,
             "same_as": note.same_as and _file_name(note.same_as),
             "last": note.last and _file_name(note.last),
+            "is_default": note.is_default,
             "rivals": list(map(_file_name, note.rivals)),
         }
     return files
@@ -188,6 +189,9 @@ class EndOfRun(Folder):
             if test in sets.notes and test not in sets.results:
                 run._reject_rows(1, HoneError(sets.notes[test].message))
                 return
+            if test in sets.notes and sets.notes[test].is_default:
+                named = {test, *history.eval_sets.values()}
+                sets.results = {name: r for name, r in sets.results.items() if name in named or not r.may_be_test}
 
         for name, result in sorted(sets.results.items()):
             try:
