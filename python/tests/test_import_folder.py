@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 import hone
+from parts import with_space
 from servers import Server
 
 
@@ -64,3 +65,13 @@ def test_photographs_expire_unless_they_have_labels(
     (day / "b.boxes.json").write_text("[]")
     assert not expiry()
     assert "does not expire, because its examples have labels" in caplog.text
+
+
+def test_the_only_space_is_used_without_a_warning(new_server, tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+    server = with_space(new_server())
+    day = tmp_path / "day"
+    day.mkdir()
+    (day / "frame.txt").write_text("monday")
+
+    assert server.client.import_folder(day, "days") == "days@1"
+    assert "import of" not in caplog.text

@@ -10,7 +10,7 @@ from .._http.transport import Transport
 from .._outcomes.slices import _find_binary
 from ..errors import HoneError, log
 
-PROGRESS = "Hashing and packing"  # the only line on standard error that says nothing about the folder
+ROUTINE = ("Hashing and packing", "using the only space")  # the lines on standard error that are not about the folder
 
 
 def import_folder(client: Transport, folder: str | os.PathLike[str], flags: dict[str, str]) -> str:
@@ -37,7 +37,7 @@ def import_folder(client: Transport, folder: str | os.PathLike[str], flags: dict
         raise HoneError(result.stderr.strip().removeprefix("hone: "))
 
     imported = json.loads(result.stdout)
-    notes = [line for line in result.stderr.splitlines() if not line.startswith(PROGRESS)] + imported.get("notes", [])
+    notes = [line for line in result.stderr.splitlines() if not line.startswith(ROUTINE)] + imported.get("notes", [])
     if imported.get("left_out"):
         notes.append(f"left out {imported['left_out']} files, such as {imported['left_out_files'][0]}")
     for note in notes:
