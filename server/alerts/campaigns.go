@@ -116,6 +116,8 @@ func campaignAlert(c *state.Campaign, rule string) state.Alert {
 const (
 	// A campaign counts as unattended if it had no last round, or ran for unattendedAfter.
 	unattendedAfter = 48 * time.Hour
+	// A campaign with fewer than minLoopRounds is no loop, unless training continues after the model of its last round.
+	minLoopRounds = 3
 	// These say how long an ended campaign is listed after its last round or model.
 	listAttendedFor   = 24 * time.Hour
 	listUnattendedFor = 7 * 24 * time.Hour
@@ -137,13 +139,7 @@ func ended(s *state.State, c *state.Campaign, now time.Time) []state.Alert {
 		latest = later[len(later)-1].At
 	}
 
-	var listFor time.Duration
-	switch {
-	case c.WantedPerRound > 0 || last.At-c.At > unattendedAfter.Microseconds():
-		listFor = listUnattendedFor
-	case c.Round > 1 && len(later) > 0:
-		listFor = listAttendedFor
-	}
+	listFor := listEndedFor(c, last.At, len(later))
 	if listFor == 0 || now.Sub(time.UnixMicro(latest)) > listFor {
 		return nil
 	}
@@ -161,6 +157,17 @@ func ended(s *state.State, c *state.Campaign, now time.Time) []state.Alert {
 	a.Key += fmt.Sprint("/", c.Round)
 	a.Summary, a.Command = coordinator.EndNotice(c)
 	return []state.Alert{a}
+}
+
+// listEndedFor returns how long an ended campaign is listed, or 0. laterModels were sealed after its last round.
+func listEndedFor(c *state.Campaign, lastRoundAt int64, laterModels int) time.Duration {
+	switch {
+	case c.WantedPerRound > 0 || lastRoundAt-c.At > unattendedAfter.Microseconds():
+		return listUnattendedFor
+	case c.Round >= minLoopRounds && laterModels > 0, c.Round > 1 && laterModels > 1:
+		return listAttendedFor
+	}
+	return 0
 }
 
 // minSeals is the number of sealed versions that show how often a line is trained.

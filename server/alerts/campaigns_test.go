@@ -46,3 +46,16 @@ func TestAModelIsOverdueAfterMuchLongerThanUsual(t *testing.T) {
 		}
 	}
 }
+
+func TestTheEndOfAShortCampaignNeedsAttentionOnlyIfItWasALoop(t *testing.T) {
+	for _, c := range []struct {
+		rounds, laterModels int
+		want                time.Duration
+	}{
+		{1, 5, 0}, {2, 1, 0}, {2, 2, listAttendedFor}, {3, 0, 0}, {3, 1, listAttendedFor},
+	} {
+		if got := listEndedFor(&state.Campaign{Round: c.rounds}, time.Hour.Microseconds(), c.laterModels); got != c.want {
+			t.Errorf("%+v: got %v", c, got)
+		}
+	}
+}
