@@ -30,7 +30,8 @@ func (c *routes) registerSamples(to huma.API) {
 	route.AddStream(to, c, c.manySamples,
 		route.Post("/v1/samples", "samples",
 			"Download a batch of samples", "Samples", api.RoleViewer),
-		tarType, "A tar in WebDataset layout: samples in request order, with the members of each adjacent")
+		tarType, "A tar in WebDataset layout: samples in request order, with the members of each adjacent. "+
+			"The connection is broken before a sample that cannot be read; request that sample alone to get the error")
 
 	route.Add(to, c, c.cachedDescriptions,
 		route.Post("/v1/samples/descriptions", "sample-descriptions",
@@ -66,7 +67,13 @@ func (c *routes) sample(ctx context.Context, in *route.DigestPath) (*huma.Stream
 	if err != nil {
 		return nil, err
 	}
-	return c.send(ctx, c.prefetcher.read(ctx, addresses))
+	return c.sendVerified(ctx, addresses[0], digest)
+}
+
+// sendVerified sends one sample, or returns an error that names its damaged pack.
+func (c *routes) sendVerified(ctx context.Context, at loop.Address, digest loop.Digest) (*huma.StreamResponse, error) {
+	entries, _, err := route.ReadSample(ctx, c.Objects, at, digest)
+	return c.send(ctx, func(yield func([]byte, error) bool) { yield(entries, err) })
 }
 
 func (c *routes) manySamples(ctx context.Context, in *samplesRequest) (*huma.StreamResponse, error) {
@@ -77,8 +84,7 @@ func (c *routes) manySamples(ctx context.Context, in *samplesRequest) (*huma.Str
 
 	// Clients verify samples. One that finds a wrong sample asks for it alone, to learn which pack is damaged.
 	if len(in.Body.Digests) == 1 {
-		entries, _, err := route.ReadSample(ctx, c.Objects, addresses[0], in.Body.Digests[0])
-		return c.send(ctx, func(yield func([]byte, error) bool) { yield(entries, err) })
+		return c.sendVerified(ctx, addresses[0], in.Body.Digests[0])
 	}
 	return c.send(ctx, c.prefetcher.read(ctx, addresses))
 }
