@@ -7,6 +7,7 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
+	"hone/internal/discard"
 	"hone/tests/coordinatortest"
 	"hone/tests/long"
 )
@@ -114,6 +115,29 @@ func TestFailingCampaignBacksOffAndPauses(t *testing.T) {
 		w.Must("POST", "/v1/campaigns/urgent/resume", "{}")
 		if len(w.Next(s, 1)) != 1 {
 			t.Error("nothing is leased after a resume")
+		}
+	})
+}
+
+func TestUnitsThatAreDiscardedForChangedFilesCountAgainstNoWorkerOrSample(t *testing.T) {
+	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
+		w.Campaign("name: c\n" + twoHundred)
+		s := w.Join("ann")
+		w.Accepted(s, "ann", w.Next(s, 1)[0])
+
+		for discarded := range 40 {
+			units := w.Next(s, 1)
+			if len(units) == 0 {
+				t.Fatalf("the worker gets no work after %d discarded units", discarded)
+			}
+			if err := w.Coord.Fail(t.Context(), s, units[0], discard.FilesChanged+"render.py differs"); err != nil {
+				t.Fatal(err)
+			}
+			w.Pass(time.Second)
+		}
+
+		if c := w.Show("c"); c.Rejected > 0 {
+			t.Errorf("%d samples were rejected", c.Rejected)
 		}
 	})
 }

@@ -5,6 +5,7 @@
 //   - [hone/internal/activity]: the progress of silent steps, and a prompt end after Ctrl-C
 //   - [hone/internal/cleanup]: the errors of deferred calls
 //   - [hone/internal/datadir]: recognising the data directories of servers and workers
+//   - [hone/internal/discard]: the error of a unit that was discarded without a failure
 //   - [hone/internal/duck]: DuckDB helpers, which need cgo
 //   - [hone/internal/fault], [hone/internal/fault/faulttest]: fault injection, and the tests that must catch each bug
 //   - [hone/internal/filelock]: exclusive locks on files and directories

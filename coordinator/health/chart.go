@@ -51,6 +51,8 @@ type chart struct {
 	status       Status
 	statusReason string
 	scores       [len(faultRates)]float64
+	// ofFailures and ofRejections are the scores for only one kind of observation. They choose the reason.
+	ofFailures, ofRejections [len(faultRates)]float64
 	// lastClean is when all scores were last 0.
 	lastClean time.Time
 	// unsharedClasses are classes of sticky levels (factor levels that many consecutive samples share) that were
@@ -85,7 +87,9 @@ func (c *chart) step(p *pool, now time.Time) (samples int) {
 			continue
 		}
 
+		ofKind := &c.ofFailures
 		if !observed.isWholeUnit() {
+			ofKind = &c.ofRejections
 			samples += observed.samples
 			c.samples += observed.samples
 			c.rejected += observed.rejected
@@ -94,13 +98,13 @@ func (c *chart) step(p *pool, now time.Time) (samples int) {
 		for i, faultRate := range faultRates {
 			if observed.rejected > 0 || c.scores[i] > 0 { // a unit without a rejection never raises a chart
 				faultyRate := rate + (1-rate)*faultRate
-				c.scores[i] = max(0, c.scores[i]+logLikelihoodRatio(observed, rate, precision, faultyRate))
+				ratio := logLikelihoodRatio(observed, rate, precision, faultyRate)
+				c.scores[i] = max(0, c.scores[i]+ratio)
+				ofKind[i] = max(0, ofKind[i]+ratio)
 			}
 		}
 		if c.maxScore() == 0 {
-			c.lastClean = now
-			c.samples = 0
-			c.rejected = 0
+			c.forgetEvidence(now)
 		}
 	}
 
@@ -110,6 +114,16 @@ func (c *chart) step(p *pool, now time.Time) (samples int) {
 		c.uncompared = append(remaining[:0], remaining[len(remaining)-maxUncompared:]...)
 	}
 	return samples
+}
+
+// forgetEvidence clears the scores, and what has led to them.
+func (c *chart) forgetEvidence(now time.Time) {
+	clear(c.scores[:])
+	clear(c.ofFailures[:])
+	clear(c.ofRejections[:])
+	c.lastClean = now
+	c.samples = 0
+	c.rejected = 0
 }
 
 // admitSticky reports whether to chart a unit of a class. Sticky levels that no peer has made may be hard for all
@@ -190,9 +204,9 @@ func (c *chart) setHealthy() {
 	c.statusReason = ""
 }
 
-// reason describes the evidence against the worker.
+// reason describes the stronger evidence against the worker.
 func (c *chart) reason() string {
-	if c.rejected == 0 {
+	if c.rejected == 0 || slices.Max(c.ofFailures[:]) > slices.Max(c.ofRejections[:]) {
 		return "it fails on units that other workers complete"
 	}
 	return fmt.Sprintf("%d of its last %d samples were rejected, a far higher rate than other workers'",

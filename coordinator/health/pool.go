@@ -167,11 +167,8 @@ func (p *pool) reset(generator string, now time.Time, window time.Duration) []Ch
 	clear(p.uncompared)
 
 	for _, c := range p.charts {
-		c.scores = [len(faultRates)]float64{}
+		c.forgetEvidence(now)
 		c.uncompared = nil
-		c.lastClean = now
-		c.samples = 0
-		c.rejected = 0
 
 		recentlyHeld := c.status == Held && now.Sub(c.statusAt) < window
 		if recentlyHeld || c.status == Suspect {

@@ -611,3 +611,20 @@ func TestStickyLevels(t *testing.T) {
 		}
 	}
 }
+
+func TestAHoldForFailedUnitsDoesNotBlameAnOrdinaryRejection(t *testing.T) {
+	m := New(Options{})
+	for n := range 60 {
+		made(m, fmt.Sprint("w", n%3), 0, n%2, time.Duration(n)*time.Second)
+	}
+
+	m.Failed("crashing", "g", start.Add(time.Minute))
+	made(m, "crashing", 0, 1, time.Minute)
+	for range 20 {
+		m.Failed("crashing", "g", start.Add(time.Minute))
+	}
+
+	if status, why := m.Status("crashing", "g"); status != Held || why != "it fails on units that other workers complete" {
+		t.Errorf("%v: %s", status, why)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hone/coordinator/state"
+	"hone/internal/discard"
 	"hone/internal/fault"
 	"hone/internal/humanize"
 	"hone/loop"
@@ -40,10 +41,18 @@ func (l *Leader) Fail(
 
 	l.logLine("unit failed", "worker", sess.worker.Name, "unit", u.ID(), "problem", problem)
 	l.recordFailure(u, problem, now)
-	l.extendFailureStreak(sess, u.Campaign, now)
+	isDiscarded := strings.Contains(problem, discard.FilesChanged)
+	if !isDiscarded {
+		l.extendFailureStreak(sess, u.Campaign, now)
+	}
 	l.Unfinished(s, sessionID, u, now)
 	delete(sess.leased, u)
 	delete(l.meters.millisCharged, workerUnit{sess.worker.Name, u}) // it has nothing to deliver
+	if isDiscarded {                                                // the time is spent, but an edit says nothing about the worker or the samples
+		l.schedule.Returned(u, sess.worker.Name, now)
+		return nil, true
+	}
+
 	l.applyHealthChanges(l.health.Failed(sess.worker.Name, l.generatorOf(u.Campaign), now))
 	if d := l.rejectPoison(s, sess, u, problem); d != nil {
 		// Keep the unit in flight until the rejection is committed. There is no worker or duration to learn from.
