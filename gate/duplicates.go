@@ -18,6 +18,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	spaces "hone/loop/space"
+	"hone/media/callfiles"
 	"hone/media/imagefile"
 	"hone/media/quality/fingerprint"
 )
@@ -277,10 +278,10 @@ func (g *fingerprinter) comparedMembers(s *Sample) ([]loop.Member, error) {
 	}
 
 	if members == nil {
-		members = defaultMembers(s.Members)
+		members = defaultMembers(callfiles.Without(s.Members))
 	}
 	if members == nil {
-		members = s.Members
+		members = callfiles.Without(s.Members)
 	}
 	return members, nil
 }

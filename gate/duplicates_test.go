@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/media/callfiles"
 	"hone/media/quality/fingerprint"
 )
 
@@ -322,6 +323,17 @@ func TestDuplicatesComparesWhatVaries(t *testing.T) {
 	} {
 		if got := relation(t, &loop.Space{}, "{}", c.a, c.b); got != c.want {
 			t.Errorf("%s: %s, want %s", c.name, got, c.want)
+		}
+	}
+}
+
+func TestTheFilesOfTheirCallsDoNotMakeEqualSamplesDistinct(t *testing.T) {
+	for _, own := range []string{"file.wav", "points.npy", "label.json"} {
+		first := withFiles(own, "1", callfiles.Member, "a log")
+		second := withFiles(own, "1", callfiles.Member, "another log")
+
+		if got := relation(t, &loop.Space{}, "{}", first, second); got != "exact" {
+			t.Errorf("%s: %s", own, got)
 		}
 	}
 }

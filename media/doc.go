@@ -3,6 +3,7 @@
 // # Subpackages
 //
 //   - [hone/media/annotation]: image annotations in a sample's files: boxes, keypoints, masks and classes
+//   - [hone/media/callfiles]: the files that a generator's call has written for all its samples
 //   - [hone/media/camera]: the image transform that follows a generator
 //   - [hone/media/camerafit]: fitting the camera to photographs
 //   - [hone/media/chat]: conversations in a sample's files

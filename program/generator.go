@@ -62,6 +62,8 @@ type Unit struct {
 
 	// behaviours is set by Make: see child.WithOutputVersion.
 	behaviours behaviours.Output
+	// keepsCallFiles is set by Make: see child.WithCallFiles.
+	keepsCallFiles bool
 	// hadWarmCall is set by the calls of a script.
 	hadWarmCall bool
 }
@@ -172,6 +174,7 @@ func (g *Generator) DownUntil() time.Time {
 // emits no more. A *ProtocolViolation means that the program is at fault.
 func (g *Generator) Make(ctx context.Context, u Unit, emit func(index uint64, members []loop.Member) error) error {
 	u.behaviours = child.OutputBehaviours(ctx)
+	u.keepsCallFiles = child.KeepsCallFiles(ctx)
 	if source := g.pool.o.Assets; source != nil {
 		u.Samples = slices.Clone(u.Samples)
 		for i := range u.Samples {

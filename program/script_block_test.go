@@ -1,6 +1,7 @@
 package program
 
 import (
+	"bytes"
 	"context"
 	"os"
 	"slices"
@@ -10,6 +11,9 @@ import (
 	"time"
 
 	"hone/dataio/behaviours"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/media/callfiles"
 	"hone/program/child"
 )
 
@@ -66,6 +70,33 @@ func TestOnlyANewExperimentGetsTheRowsOfATable(t *testing.T) {
 		got, err := makeUnit(ctx, g, blockUnit())
 		if err != nil || strings.Contains(got[0], `rows.json=[{"yaw":1.5}]`) != hasRows {
 			t.Errorf("got %q, %v", got, err)
+		}
+	}
+}
+
+func TestSamplesCarryTheOtherFilesOfTheirCallOnRequest(t *testing.T) {
+	const block = `: {count}; cd {dir}; for i in 0 1 2 3; do printf $i > $i.png; `
+	for name, c := range map[string]struct{ command, member, file string }{
+		"a log":               {block + `done; echo ok > run.log`, callfiles.Member, "run.log"},
+		"unread labels":       {block + `done; echo 1,2 > labels.csv`, callfiles.LabelsMember, "labels.csv"},
+		"a further column":    {block + `echo $i.png,a,b >> t; done; (echo file,class,note; cat t) > a.csv; rm t {class=a.csv}`, callfiles.Member, "a.csv"},
+		"a call for a unit":   {`: {scenarios}; cd {dir}; for i in 0 1 2 3 4 5; do : > $i.png; done; : > run.log`, callfiles.Member, "run.log"},
+		"a list that is read": {block + `echo $i.png a >> labels.txt; done {text=labels.txt}`, "", ""},
+		"no other file":       {block + `done`, "", ""},
+	} {
+		g := openScript(t, c.command)
+		for _, isAsked := range []bool{true, false} {
+			err := g.Make(child.WithCallFiles(t.Context(), isAsked), blockUnit(), func(_ uint64, members []loop.Member) error {
+				member, isCarried := lists.First(members, callfiles.IsMember)
+				isRight := member.Ext == c.member && bytes.Contains(member.Bytes, []byte(c.file))
+				if (isAsked && !isRight) || (!isAsked && isCarried) {
+					t.Errorf("%s, asked %t: got the member %q", name, isAsked, member.Ext)
+				}
+				return nil
+			})
+			if err != nil {
+				t.Errorf("%s: %v", name, err)
+			}
 		}
 	}
 }

@@ -45,6 +45,8 @@ type scriptOutput struct {
 	blockErr error
 	// table is set if the latest call has written its samples as rows.
 	table *tableOutput
+	// callFiles is set if the latest call has further files that its samples keep.
+	callFiles *callFiles
 }
 
 func (s *script) outputOf(dir string, u *Unit) *scriptOutput {
@@ -92,6 +94,9 @@ func (o *scriptOutput) collect(row int, status string) (files map[string]string,
 	for kind, name := range o.command.Labels {
 		addLabels(files, map[string][]byte{kind + ".txt": []byte(asText(values)[name])})
 	}
+	if err := o.addCallFiles(files, row); err != nil {
+		return nil, nil, err
+	}
 	o.hasWorked.Store(true)
 	return files, nil, o.checkSingle(files)
 }
@@ -127,11 +132,16 @@ func (o *scriptOutput) checkSingle(files map[string]string) error {
 }
 
 // readCall prepares the files of a call that has succeeded. It returns an error if further calls would be wasted.
-func (o *scriptOutput) readCall(c scriptCall, values map[string]any) error {
+func (o *scriptOutput) readCall(c scriptCall, values map[string]any) (err error) {
+	o.callFiles = nil
 	if err := o.readRows(c); err != nil || o.table != nil {
 		return err
 	}
 	if o.perUnit {
+		o.callFiles, err = o.filesOfUnit(c)
+		if err != nil {
+			return err
+		}
 		return sortIntoRows(o.dir, o.unit.Samples)
 	}
 	if !o.loops {
@@ -144,7 +154,7 @@ func (o *scriptOutput) readCall(c scriptCall, values map[string]any) error {
 	}
 
 	// The first block must be readable as a whole.
-	err := o.blockErr
+	err = o.blockErr
 	for n := 0; err == nil && n < min(c.count, len(o.block.Samples)); n++ {
 		_, err = o.block.membersOf(n)
 	}

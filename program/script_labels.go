@@ -149,7 +149,8 @@ func (o *scriptOutput) readBlock(dir string, c scriptCall, seed uint64, levels [
 	if len(b.Samples) > c.count && !keepsFirst {
 		rand.New(rand.NewPCG(seed, 0)).Shuffle(len(b.Samples), reflect.Swapper(b.Samples))
 	}
-	o.reportBlock(b)
+	o.callFiles = o.filesOfBlock(b)
+	o.reportBlock(b, o.callFiles != nil)
 	return b, nil
 }
 
@@ -173,6 +174,11 @@ func (s *script) readOutput(search *folder.Search, texts map[string]string) (*fo
 	}
 	s.reportUnreadable(err)
 	return output, nil
+}
+
+// unreadLists returns the lists with a line for each sample, of which the samples have got nothing.
+func (b *blockOutput) unreadLists() []string {
+	return lists.Filter(b.Lists, func(list string) bool { return !slices.Contains(b.Tables, list) })
 }
 
 // membersOf maps member names to the files of the block's n-th sample, from 0.

@@ -3,47 +3,32 @@ package program
 import (
 	"fmt"
 	"math/bits"
-	"regexp"
-	"slices"
 
 	"hone/dataio/importing/folder"
 	"hone/internal/humanize"
 	"hone/internal/lists"
-	"hone/program/child"
 )
 
 // This file tells the user what a call has written that no sample gets.
 
-// labelName tells a file of labels that names no sample from one such as timing.csv.
-var labelName = regexp.MustCompile(`(?i)label|annot|target|truth|point|landmark|coord|box|\b(gt|y)\b`)
-
-func (s *script) reportBlock(b *blockOutput) {
+func (s *script) reportBlock(b *blockOutput, keepsCallFiles bool) {
 	s.notifyAll(b.Warnings)
 	s.reportOmissions(b.LeftOut)
-	unreadLists := lists.Filter(b.Lists, func(list string) bool { return !slices.Contains(b.Tables, list) })
-	for _, list := range unreadLists {
-		s.notify("list "+list, fmt.Sprintf("The generator's %s lists something for each sample, and is not kept. "+
-			"If that is their label, add {text=%[1]s} or {class=%[1]s} to its command.", list))
-	}
-	if unread := dataFiles(b.dir, slices.Concat(unreadLists, lists.Filter(b.Unused, labelName.MatchString))); unread != nil {
-		s.reportUnread(unread[0])
-	}
 	s.reportFiles(b.Unlabelled, "have no label, or match no pattern of its command",
 		"If they are samples, the data lack their kind: correct the pattern or the labels.")
-	s.reportFiles(b.Unused, "belong to no sample", "docs/public-generators.md lists the labels that Hone reads.")
+	if !keepsCallFiles {
+		for _, list := range b.unreadLists() {
+			s.notify("list "+list, fmt.Sprintf("The generator's %s lists something for each sample, and is not kept. "+
+				"If that is their label, add {text=%[1]s} or {class=%[1]s} to its command.", list))
+		}
+		s.reportFiles(b.Unused, "belong to no sample", "docs/public-generators.md lists the labels that Hone reads.")
+	}
 
 	if count := b.call.count; len(b.Samples) > count {
 		s.notify("surplus", fmt.Sprintf("A call for %s wrote %d. The surplus is left out, such as %s. "+
 			"If several images are one sample, add {image=PATTERN} to the command, for the main one. "+
 			"If the command also copies earlier samples, let the generator write into {dir}.",
 			humanize.Count(count, "sample"), len(b.Samples), quoted(b.Samples[count].Main)))
-	}
-}
-
-// reportUnread logs, once, a file that may have the samples' labels. A run stops if they have no others.
-func (s *script) reportUnread(file string) {
-	if _, isRepeated := s.notified.LoadOrStore(child.UnreadFile, true); !isRepeated {
-		s.log.Warn("a file of the generator is not kept", child.UnreadFile, file)
 	}
 }
 

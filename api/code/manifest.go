@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -92,6 +93,28 @@ func (f *InputFile) digestIn(dir string) (loop.Digest, error) {
 // DigestOfVariable identifies the value of an environment variable.
 func DigestOfVariable(name string) string {
 	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(name+"="+os.Getenv(name))))
+}
+
+// callFilesMark is an entry of Variables that no environment can have, because of its "=". Unlike a new field, it is a
+// part of the identity for earlier releases too, and their workers find it equal.
+const callFilesMark = "format=files"
+
+// KeepCallFiles asks workers to give samples the files of their whole call: see package callfiles.
+func (m *Manifest) KeepCallFiles() {
+	if m.Variables == nil {
+		m.Variables = map[string]string{}
+	}
+	m.Variables[callFilesMark] = DigestOfVariable(callFilesMark)
+}
+
+// KeepsCallFiles reports whether [Manifest.KeepCallFiles] was called.
+func (m *Manifest) KeepsCallFiles() bool { return m.Variables[callFilesMark] != "" }
+
+// declaredVariables returns Variables without that mark, which an experiment of an earlier release lacks.
+func (m *Manifest) declaredVariables() map[string]string {
+	variables := maps.Clone(m.Variables)
+	delete(variables, callFilesMark)
+	return variables
 }
 
 // Read sets the digests and Complete from the working directory. Beyond twice [MaxBytes], it reads only parts of the
@@ -217,8 +240,8 @@ func (m *Manifest) Validate() error {
 // FirstEdit names something that was edited since an earlier manifest, or returns "". An added or a removed file counts
 // only if the generator names it.
 func (m *Manifest) FirstEdit(earlier *Manifest) string {
-	if fmt.Sprint(m.Command, m.Edits, m.Install, m.Variables) !=
-		fmt.Sprint(earlier.Command, earlier.Edits, earlier.Install, earlier.Variables) {
+	if fmt.Sprint(m.Command, m.Edits, m.Install, m.declaredVariables()) !=
+		fmt.Sprint(earlier.Command, earlier.Edits, earlier.Install, earlier.declaredVariables()) {
 		return "the generator's command or variables"
 	}
 

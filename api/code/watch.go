@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"hone/internal/discard"
 	"hone/internal/filetree"
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -18,6 +19,8 @@ import (
 type Watch struct {
 	// AllowsOutputs takes the data that change during the first unit for the generator's own output.
 	AllowsOutputs bool
+	// IsOutput, if set, reports whether the generator itself has changed some data.
+	IsOutput func(Change) bool
 
 	manifest *Manifest
 	dir      string
@@ -26,7 +29,7 @@ type Watch struct {
 
 	mu                 sync.Mutex
 	compared           map[string]comparison
-	outputs            map[string]bool
+	outputs            map[string]bool // by Change.Key
 	matchedAt          time.Time
 	hasBegun, hasEnded bool // of the first unit
 }
@@ -36,10 +39,28 @@ type comparison struct {
 	isEqual bool
 }
 
-// ChangedError says that a generator's files have changed while it was in use.
-type ChangedError struct{ Difference string }
+// Change is a file of data that differs from the manifest, or that the manifest lacks.
+type Change struct {
+	Path       string
+	IsAddition bool
+}
 
-func (e *ChangedError) Error() string { return "the generator's files have changed: " + e.Difference }
+// Key identifies the change's file. All files of one type that are added to one folder have the same key.
+func (c Change) Key() string {
+	if c.IsAddition {
+		return typeOf(c.Path)
+	}
+	return c.Path
+}
+
+// ChangedError says that a generator's files have changed while it was in use.
+type ChangedError struct {
+	Difference string
+	// DuringUnit is set if data have changed while a unit ran, so that the generator may be the cause.
+	DuringUnit *Change
+}
+
+func (e *ChangedError) Error() string { return discard.FilesChanged + e.Difference }
 
 // NewWatch returns a watch of the project in dir.
 func NewWatch(m *Manifest, dir string) *Watch {
@@ -63,43 +84,54 @@ func typeOf(path string) string { return filepath.Dir(path) + "//" + filepath.Ex
 func (w *Watch) Difference() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.difference()
+	difference, _ := w.difference()
+	return difference
 }
 
-func (w *Watch) difference() string {
+// difference also returns the change, if it is one of data.
+func (w *Watch) difference() (string, *Change) {
 	w.matchedAt = time.Time{}
-	learnsOutputs := w.AllowsOutputs && w.hasBegun && !w.hasEnded
 
 	for i := range w.manifest.Files {
 		f := &w.manifest.Files[i]
 		if w.outputs[f.Path] {
 			continue
 		}
-		if problem := w.compare(f); problem != "" && learnsOutputs && !f.IsCode {
-			w.outputs[f.Path] = true
-		} else if problem != "" {
-			return humanize.Printable(f.Path) + " " + problem
+		problem := w.compare(f)
+		switch change := (Change{Path: f.Path}); {
+		case problem == "":
+		case f.IsCode:
+			return humanize.Printable(f.Path) + " " + problem, nil
+		case !w.acceptAsOutput(change):
+			return humanize.Printable(f.Path) + " " + problem, &change
 		}
 	}
 
 	for _, dir := range w.manifest.Complete {
-		if w.outputs[dir] {
-			continue
-		}
-		if path := w.furtherFile(dir); path != "" && learnsOutputs {
-			w.outputs[dir] = true
-		} else if path != "" {
-			return humanize.Printable(path) + " is an additional file"
+		for path := w.furtherFile(dir); path != ""; path = w.furtherFile(dir) {
+			if change := (Change{Path: path, IsAddition: true}); !w.acceptAsOutput(change) {
+				return humanize.Printable(path) + " is an additional file", &change
+			}
 		}
 	}
 
 	for _, name := range lists.SortedKeys(w.manifest.Variables) {
 		if DigestOfVariable(name) != w.manifest.Variables[name] {
-			return fmt.Sprintf("$%s differs", humanize.Printable(name))
+			return fmt.Sprintf("$%s differs", humanize.Printable(name)), nil
 		}
 	}
 	w.matchedAt = time.Now()
-	return ""
+	return "", nil
+}
+
+// acceptAsOutput reports whether the generator has made a change, and then ignores further changes with that key.
+func (w *Watch) acceptAsOutput(c Change) bool {
+	isInFirstUnit := w.AllowsOutputs && w.hasBegun && !w.hasEnded
+	if !isInFirstUnit && (w.IsOutput == nil || !w.IsOutput(c)) {
+		return false
+	}
+	w.outputs[c.Key()] = true
+	return true
 }
 
 // Has reports whether the folder has a file with its content.
@@ -137,7 +169,7 @@ func (w *Watch) compare(f *InputFile) (problem string) {
 func (w *Watch) furtherFile(dir string) string {
 	for _, entry := range filetree.Entries(pathIn(w.dir, dir)) {
 		path := filepath.Join(dir, entry.Name())
-		if !entry.IsDir() && !w.listed[path] && w.listed[typeOf(path)] {
+		if !entry.IsDir() && !w.listed[path] && w.listed[typeOf(path)] && !w.outputs[typeOf(path)] {
 			return path
 		}
 	}
@@ -154,22 +186,22 @@ func (w *Watch) Guard(generate func() error) error {
 	difference := ""
 	w.mu.Lock()
 	if !w.hasBegun || time.Since(w.matchedAt) > time.Second {
-		difference = w.difference()
+		difference, _ = w.difference()
 	}
 	w.hasBegun = w.hasBegun || difference == ""
 	w.mu.Unlock()
 	if difference != "" {
-		return &ChangedError{difference}
+		return &ChangedError{Difference: difference}
 	}
 
 	err := generate()
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	difference = w.difference()
+	difference, change := w.difference()
 	w.hasEnded = w.hasEnded || err == nil
 	if difference != "" {
-		return &ChangedError{difference}
+		return &ChangedError{Difference: difference, DuringUnit: change}
 	}
 	return err
 }

@@ -67,6 +67,18 @@ func TestOnlyTheDataThatTheFirstUnitWritesCountAsOutput(t *testing.T) {
 	}
 }
 
+func TestTheGeneratorsKnownOutputIsNoChangeUnlessItIsCode(t *testing.T) {
+	w := watchProject(t)
+	w.IsOutput = func(c Change) bool { return c.IsAddition || c.Path == "render.py" }
+
+	if got := changeDuringUnit(t, w, "textures/b.png", ""); got != "" {
+		t.Errorf("the generator's own output: %s", got)
+	}
+	if changeDuringUnit(t, w, "render.py", "other code") == "" {
+		t.Error("an edit of the code was accepted")
+	}
+}
+
 func TestAFileThatIsSentStaysWithinTheWorkersFolder(t *testing.T) {
 	for path, isValid := range map[string]bool{
 		"a/b": true, "../textures/a": true,

@@ -126,6 +126,8 @@ type Export struct {
 	assets []api.UsedAsset
 	// notedSurrogate is set once the user has been told of a text with a lone surrogate: half of a UTF-16 pair.
 	notedSurrogate bool
+	// writtenCalls has the folders of the calls whose files have been written.
+	writtenCalls sync.Map
 	// wrotePolygons is set once YOLO labels have been written as polygons.
 	wrotePolygons bool
 	// wroteClasses has the classes by their numbers in the annotation files.

@@ -11,6 +11,7 @@ import (
 
 	"hone/loop"
 	"hone/media/annotation"
+	"hone/media/callfiles"
 )
 
 // The format files has a folder for each kind of file, and needs neither an image nor a label:
@@ -20,6 +21,7 @@ import (
 //	NAME/KEY.EXT     any other NAME.EXT
 //	labels.txt       a line for each sample with text.txt: the path of its image or sound, a tab, and the text
 //	classes.tsv      the same for each sample with a class, from class.txt or from its scenario
+//	calls/ID/PATH    the files that a generator's call wrote for all its samples (calls.go)
 const (
 	plainFiles  = "files"
 	textsFile   = "labels.txt"
@@ -45,7 +47,11 @@ func (w *filesWriter) write(group []entry, _ []string) error {
 			Others:  map[string]loop.Digest{},
 		}
 
-		members := annotation.WithoutImageCopy(item.sample.Members)
+		if err := w.e.writeCallFiles(&record, item.sample.Members); err != nil {
+			return err
+		}
+
+		members := annotation.WithoutImageCopy(callfiles.Without(item.sample.Members))
 		image, _ := annotation.MainImage(members)
 		for _, member := range mainFirst(members, image.Ext) {
 			file := pathOfMember(item.row.Key, member.Ext, member.Ext == image.Ext)
@@ -108,14 +114,16 @@ func pathOfMember(key, member string, isImage bool) string {
 // oneLine keeps a text on its line of the list.
 var oneLine = strings.NewReplacer("\r\n", " ", "\n", " ", "\r", " ")
 
-// finishFiles writes the lists of texts and of classes, unless they would be empty.
+// finishFiles writes the lists of texts, calls and classes, unless they would be empty.
 func finishFiles(_ context.Context, e *Export) error {
 	var texts, classes []byte
+	var calls callList
 	broken := 0
 	for record, err := range e.target.imageRecords(e.target.shards...) {
 		if err != nil {
 			return err
 		}
+		calls.add(record.File, record.Call, record.NameInCall)
 		if record.Class != "" {
 			classes = fmt.Appendf(classes, "%s\t%s\n", record.File, oneLine.Replace(record.Class))
 		}
@@ -130,6 +138,9 @@ func finishFiles(_ context.Context, e *Export) error {
 		e.progress.Note("%d texts have line breaks, which are spaces in %s. The folder text has the originals.", broken, textsFile)
 	}
 	if err := e.writeList(textsFile, texts); err != nil {
+		return err
+	}
+	if err := calls.write(e); err != nil {
 		return err
 	}
 	return e.writeList(classesFile, classes)

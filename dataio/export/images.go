@@ -56,6 +56,9 @@ type imageRecord struct {
 	Text   *string                `json:"text,omitempty"`
 	// Class is set only in that format too.
 	Class string `json:"class,omitempty"`
+	// Call is the folder that has the files of the sample's call, and NameInCall its path as that call wrote it.
+	Call       string `json:"call,omitempty"`
+	NameInCall string `json:"name_in_call,omitempty"`
 }
 
 // clip restricts the objects to the image. It affects only labels that were imported from COCO or YOLO: all others were

@@ -12,6 +12,7 @@ import (
 
 	"hone/loop"
 	"hone/media/annotation"
+	"hone/media/callfiles"
 	"hone/media/imagefile"
 )
 
@@ -111,7 +112,7 @@ func (x *sampleFiles) hasPositions() bool { return len(x.layers)+len(x.objectFil
 // readLabels reads the files that follow the framing. It returns why one of them cannot, or "".
 func (x *sampleFiles) readLabels() (obstacle string) {
 	for i, m := range x.members {
-		if i == x.main {
+		if i == x.main || m.Ext == callfiles.Member {
 			continue
 		}
 		if problem := x.readLabel(i); problem != "" {

@@ -50,6 +50,3 @@ func ReadOnly(client *api.Client, inherit []string) *Credentials {
 
 // Notice is the attribute of the log records about a generator that an interactive command shows to its user.
 const Notice = "notice"
-
-// UnreadFile is the attribute of a log record that names a file of a generator that may have labels, and is not kept.
-const UnreadFile = "unread_file"

@@ -15,11 +15,13 @@ import (
 // This file recognises credentials, by their names and by their content.
 
 var (
-	secretNames = strings.Fields(`.env .env.* *.env .envrc .netrc _netrc .pypirc .npmrc .pgpass pgpass.conf .my.cnf
-		.htpasswd .git-credentials .s3cfg .boto .databrickscfg .dockercfg .vault-token .comet.config .secrets rclone.conf
-		kubeconfig *.kubeconfig kaggle.json token.json token.pickle .*_history .aws .ssh .azure .gnupg .kaggle .kube
-		*.pem *.key *.token *.secret *.p12 *.pfx *.ppk *.jks *.keystore *.keytab *.kdbx *.tfvars *.tfstate*
-		id_rsa* id_dsa* id_ecdsa* id_ed25519*`)
+	// storeNames are those of the files and folders that tools create for credentials.
+	storeNames = strings.Fields(`.netrc _netrc .pypirc .pgpass pgpass.conf .htpasswd .git-credentials .s3cfg .boto
+		.databrickscfg .dockercfg .vault-token .comet.config rclone.conf kubeconfig *.kubeconfig kaggle.json .*_history
+		.aws .ssh .azure .gnupg .kaggle .kube id_rsa* id_dsa* id_ecdsa* id_ed25519*`)
+	// secretNames are those that a file without a secret may have too.
+	secretNames = strings.Fields(`.env .env.* *.env .envrc .npmrc .my.cnf .secrets token.json token.pickle
+		*.pem *.key *.token *.secret *.p12 *.pfx *.ppk *.jks *.keystore *.keytab *.kdbx *.tfvars *.tfstate*`)
 	// secretPath matches configuration that is named after the credentials in it.
 	secretPath = regexp.MustCompile(`(^|[/._-])` +
 		`(credentials?|creds|secrets|client[_-]secret|service[_-]?account|api[_-]?keys?)` +
@@ -53,22 +55,50 @@ var (
 	password = regexp.MustCompile(`(?im)(password|passwd|secret|(api|access|secret|private)[_-]?key|` +
 		`(api|access|auth|refresh|hf)[_-]?token)["']? *[:=] *["']?[\w+/!@#%.=-]{6,}(["']|\s*$)|` +
 		`://[\w.-]+:[^\s@/${]{4,}@|^machine \S+\s+login \S+\s+password `)
+
+	// These match what may be a secret in a file whose name suggests one: a setting that is named after a secret, a
+	// content of a single word, and a word that is long enough for a key.
+	secretSetting = regexp.MustCompile(`(?i)(pass(word|wd|phrase)?|pwd?|secret|token|(api|[_-])key|auth|credentials?)` +
+		`s?([_-]?(\d+|id|key|value|hash|base64))?["']?[ \t]*[:=][ \t\[]*["']?[^\s"'{\[,}\]]{4}`)
+	singleWord = regexp.MustCompile(`^\s*[^\s=:,]+=*\s*$`)
+	longWord   = regexp.MustCompile(`[[:alnum:]+]{16,}|[[:xdigit:]-]{36}`)
 )
 
 // isSecret reports whether a path is that of a credential.
 func isSecret(name string) bool {
+	isConfiguration := !IsImageFile(name) && secretPath.MatchString(strings.ToLower(name))
+	return isConfiguration || hasPart(name, secretNames) || isCredentialStore(name)
+}
+
+// isCredentialStore reports whether a path proves that its file is a credential.
+func isCredentialStore(name string) bool {
 	tokenFile := os.Getenv("HONE_TOKEN_FILE")
 	isToken := filepath.Base(tokenFile) == filepath.Base(name) && resolve(tokenFile) == resolve(name)
+	return isToken || hasPart(name, storeNames)
+}
 
-	name = strings.ToLower(name)
-	isSecretPart := func(part string) bool {
-		return slices.ContainsFunc(secretNames, func(pattern string) bool {
-			matches, _ := filepath.Match(pattern, part) // the patterns are valid
-			return matches
-		})
+// hasPart reports whether a pattern matches the name of a file, or of one of its folders.
+func hasPart(name string, patterns []string) bool {
+	return slices.ContainsFunc(strings.Split(strings.ToLower(name), "/"), func(part string) bool {
+		return matchesAny(part, patterns)
+	})
+}
+
+// showsNoSecret reports whether a file with a credential's name is an image, or a text in which nothing resembles a
+// secret. The name is evidence already, so this is stricter than the search of other files.
+func showsNoSecret(name string) bool {
+	info, err := os.Stat(name)
+	if err != nil || isCredentialStore(name) || isCredentialStore(resolve(name)) {
+		return false
 	}
-	isConfiguration := !IsImageFile(name) && secretPath.MatchString(name)
-	return isToken || isConfiguration || slices.ContainsFunc(strings.Split(name, "/"), isSecretPart)
+	text := leadingText(name)
+	if int64(len(text)) < info.Size() {
+		return IsImageFile(name)
+	}
+
+	isRandom := func(word []byte) bool { return bytes.ContainsAny(word, "0123456789") && letters.Match(word) }
+	return !hasKey(text) && !password.Match(text) && !secretSetting.Match(text) && !singleWord.Match(text) &&
+		!slices.ContainsFunc(longWord.FindAll(text, -1), isRandom)
 }
 
 // hasSuspectName reports whether a path suggests a credential.

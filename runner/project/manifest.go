@@ -12,6 +12,7 @@ import (
 
 	"hone/api/code"
 	"hone/internal/activity"
+	"hone/internal/datadir"
 	"hone/internal/filetree"
 	"hone/internal/lists"
 )
@@ -31,7 +32,8 @@ type selector struct {
 	*GeneratorInputs
 	root string // the resolved folder of the project
 	// declared has the files of the key inputs, and listed those that an entry names without their folder.
-	declared, listed                   pathSet
+	// spelled has those whose own path is an entry.
+	declared, listed, spelled          pathSet
 	installed, explicit, ignored       pathSet
 	tests, imported, secrets, trainers *originals
 	reach                              *reach
@@ -56,6 +58,9 @@ func (in *GeneratorInputs) Select(ctx context.Context) (*Selection, error) {
 		isOfCalls:       WrittenByCallsTest(),
 	}
 	s.addDeclared(m)
+	if p.KeepsCallFiles() {
+		m.KeepCallFiles()
+	}
 	var installsSources bool
 	s.installed, installsSources = in.installedFiles()
 
@@ -148,10 +153,11 @@ func (s *selector) decideByPath(name string) decision {
 	isExplicit := s.explicit.covers(name)
 
 	switch {
-	case isSecret(name), target != name && isSecret(target):
+	case (isSecret(name) || isSecret(target)) && !s.isCleared(name):
 		return decision{reason: asCredential, isNeeded: s.isNeeded(name)}
 	case s.tests.paths.covers(resolved), slices.ContainsFunc(parentsOf(name), isExportedValidation):
 		return decision{reason: asTestData, isNeeded: s.needsTestData(name)}
+	case s.spelled[name] && !slices.ContainsFunc(parentsOf(name), datadir.Owns):
 	case s.isToolState(name), isReport(name), jobRecord.MatchString(name):
 		return decision{reason: asToolState}
 	case s.declared[name], s.installed[name]:
@@ -175,6 +181,9 @@ func (s *selector) decideByPath(name string) decision {
 	}
 	return s.decideForInput(name)
 }
+
+// isCleared reports whether a file may be sent although it has a credential's name.
+func (s *selector) isCleared(name string) bool { return s.spelled[name] && showsNoSecret(name) }
 
 // decideForInput decides whether a file of the manifest is sent, or each worker needs its own copy.
 func (s *selector) decideForInput(name string) decision {
@@ -308,6 +317,7 @@ func (s *selector) addDeclared(m *code.Manifest) {
 	p := s.sources.project
 	s.declared = pathSet{}
 	s.listed = pathSet{}
+	s.spelled = pathSet{}
 	if p.Inputs == nil {
 		return
 	}
@@ -319,6 +329,7 @@ func (s *selector) addDeclared(m *code.Manifest) {
 			return os.Getenv(name)
 		})
 		paths := lists.Map(expandPattern(pattern), filepath.Clean)
+		s.spelled[filepath.Clean(pattern)] = true
 		maps.Copy(s.listed, lists.Set(paths))
 		walkDeclared(paths, func(name string, _ fs.FileInfo) { s.declared[name] = true })
 	}

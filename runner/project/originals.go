@@ -77,7 +77,7 @@ func (s *selector) findOriginals(ctx context.Context, names []string) error {
 	}
 	examples := slices.DeleteFunc(slices.Clone(s.sources.TestFiles), isDescription)
 	secrets := lists.Filter(names, func(name string) bool {
-		return isSecret(name) && !templateName.MatchString(name) && !s.isToolState(name+"/any")
+		return isSecret(name) && !s.isCleared(name) && !templateName.MatchString(name) && !s.isToolState(name+"/any")
 	})
 
 	s.imported = listOriginals(ctx, imported)

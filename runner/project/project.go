@@ -137,6 +137,12 @@ func (p *Project) generatorText() string {
 // edits, so it reads only their values.
 func (p *Project) loops() bool { return placeholder.Parse(p.generatorText()).Loops(&p.Space) }
 
+// KeepsCallFiles reports whether the trainer gets the files that a call writes for several samples.
+func (p *Project) KeepsCallFiles() bool {
+	makesSeveral := p.loops() || placeholder.Parse(p.generatorText()).PerUnit()
+	return p.IsScript && p.Script.Format == "files" && makesSeveral
+}
+
 // GetsLines reports whether the generator's command has {lines=FILE}.
 func (p *Project) GetsLines() bool { return len(placeholder.Parse(p.Generator).LineFiles) > 0 }
 

@@ -20,7 +20,12 @@ const callsFile = StateDir + "/generator-files.json"
 // RecordsCalls reports whether [WrittenByCallsTest] knows all that the generator writes into the project.
 func (p *Project) RecordsCalls() bool {
 	command, err := placeholder.ParseGenerator(p.GeneratorCommand())
-	isScript := err == nil && (command.PerUnit() || command.Passes("dir"))
+	return err == nil && isIsolated(command)
+}
+
+// isIsolated reports whether a command is a script whose calls run in a private view of the project.
+func isIsolated(command *placeholder.Command) bool {
+	isScript := command.PerUnit() || command.Passes("dir")
 	return isScript && os.Getenv(isolation.Variable) != "off"
 }
 

@@ -31,8 +31,9 @@ var (
 	asIncidental = &reason{text: "in the project, and not under ignore", isSent: true}
 
 	asCredential = &reason{
-		text:   "credentials",
-		remedy: "Move settings into another file, and put secrets into the workers' environment",
+		text: "credentials",
+		remedy: "If a text has no secret, list its own path under inputs in hone.yaml. " +
+			"Otherwise move its settings into another file, and put secrets into the workers' environment",
 	}
 	asLikelyCredential = &reason{text: "likely credentials", remedy: listUnderInputs}
 	asTestData         = &reason{text: "test data", remedy: "Give the generator other data"}

@@ -209,3 +209,48 @@ func TestAnIgnoredFileThatTheGeneratorNamesStaysWithAWarningC44(t *testing.T) {
 	checkSent(t, s, "position.txt", false)
 	checkWarnsOf(t, s, "position.txt")
 }
+
+func TestAFilesOwnPathUnderInputsSendsItUnlessItHasASecret(t *testing.T) {
+	const layout = `{"width": 86, "token_size": 12, "fields": ["name", "photo"]}`
+	for _, c := range []struct {
+		name, entry, text string
+		isSent            bool
+	}{
+		{"credential_layout.json", "credential_layout.json", layout, true},
+		{"quiz/answers.key", "./quiz/answers.key", "1: b\n2: d\n", true},
+		{"scene.env", "scene.env", "STYLE=night\n", true},
+		{"baked/light.npy", "baked/light.npy", "\x00", true},
+		{"credential_layout.json", "*.json", layout, false},
+		{"art/credentials.json", "art", layout, false},
+		{"credentials.json", "credentials.json", `{"user": "ann", "pass": "correct horse"}`, false},
+		{"creds.yaml", "creds.yaml", "login: 0123456789abcdef0123", false},
+		{".env", ".env", "STYLE=night\nTRACKER_TOKEN=swordfish # mine\n", false},
+		{"db.secret", "db.secret", "swordfish\n", false},
+		{"client.p12", "client.p12", "0 \x00 1", false},
+		{".pgpass", ".pgpass", "db:5432:parts:ann:swordfish", false},
+	} {
+		enterArtProject(t, map[string]string{c.name: c.text, "baked/CACHEDIR.TAG": "x"})
+		foldertest.AppendTo(t, "hone.yaml", "inputs: ['"+c.entry+"']\n")
+
+		checkSent(t, readSelection(t), c.name, c.isSent)
+	}
+}
+
+func TestOnlyTheFormatFilesAsksWorkersForTheFilesOfACall(t *testing.T) {
+	manifestFor := func(format string) *code.Manifest {
+		enterArtProject(t, nil)
+		settings := "generator: python3 render.py {dir} {count}\ntrain: python3 fit.py {data} {results}\nformat: " + format
+		foldertest.Must(t, os.WriteFile("hone.yaml", []byte(settings), 0o644))
+		return readManifest(t)
+	}
+
+	files := manifestFor("files")
+	other := manifestFor("coco")
+
+	if !files.KeepsCallFiles() || other.KeepsCallFiles() || files.Identity("s", "g") == other.Identity("s", "g") {
+		t.Errorf("the variables are %v and %v", files.Variables, other.Variables)
+	}
+	if problem := files.FirstEdit(other) + code.NewWatch(files, ".").Difference(); problem != "" {
+		t.Errorf("the request ends a begun experiment, or excludes a worker: %s", problem)
+	}
+}

@@ -24,6 +24,8 @@ type Output struct {
 	Unlabelled, Lists, Unused []string
 	// Tables has the tables whose rows the samples have got. Without other labels, they are among Lists too.
 	Tables []string
+	// OfCall has the files that belong to no single sample, and may say more than the samples' labels do.
+	OfCall []string
 	// LeftOut counts what the label files have, and the samples lack.
 	LeftOut Omissions
 	// Warnings describe labels that may be wrong, by topic.
@@ -120,7 +122,22 @@ func ReadOutput(s *Search, patterns map[string]string) (*Output, error) {
 		out.dropAgreeing(s, objects)
 	}
 	out.warnOfFurtherImages(s, areImagesStated)
+	out.OfCall = out.filesOfCall(texts.lists, annotations)
 	return out, nil
+}
+
+// filesOfCall returns [Output.OfCall]. A table of labels may have further columns, which a plain list cannot.
+func (o *Output) filesOfCall(readLists []string, annotations *Annotations) []string {
+	isTable := func(file string) bool { return Type(file) != "txt" }
+	files := slices.Concat(o.Unused, o.Lists, lists.Filter(readLists, isTable))
+	files = slices.DeleteFunc(files, func(file string) bool { return slices.Contains(o.Tables, file) })
+	if len(o.LeftOut) > 0 {
+		files = append(files, o.Tables...)
+	}
+	if annotations != nil && len(annotations.Files) < len(o.Samples) && o.Format != FormatYOLO {
+		files = append(files, lists.SortedKeys(annotations.Files)...)
+	}
+	return lists.SortedKeys(lists.Set(slices.DeleteFunc(files, imagefile.HasExtension)))
 }
 
 // objectsByImage indexes annotations. A table has no row for an image without objects.

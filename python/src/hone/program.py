@@ -26,6 +26,7 @@ from ._programs.notices import Send
 from ._programs.pipeline import Units, members_of, write
 from ._programs.ratelimit import Backoff, requested_delay
 from ._programs.requests import Questions
+from ._programs.writes import record_writes
 from ._utils.keys import Known
 from .blame import Blamed, Misshapen, blaming, explained
 from .errors import HoneError
@@ -44,6 +45,8 @@ __all__ = ["Candidate", "Check", "Draft", "Gate", "Generator", "Reference", "Ver
 
 PROTOCOL = 1
 MAX_CONCURRENCY = 4096
+
+record_writes()  # on import, because a generator may open its log long before it calls serve()
 
 
 @dataclass(frozen=True)

@@ -174,7 +174,13 @@ func (f *fetched) start(ctx context.Context, options program.Options) (*offer, e
 	if err != nil {
 		return nil, err
 	}
-	return &offer{dir: dir, Program: adapter.Program{Generator: generator}, description: generator.Describe(), watch: unsent}, nil
+	return &offer{
+		Program:        adapter.Program{Generator: generator},
+		description:    generator.Describe(),
+		watch:          unsent,
+		dir:            dir,
+		keepsCallFiles: m.KeepsCallFiles(),
+	}, nil
 }
 
 // withUnsentFiles adds a likely cause to an installation's error.

@@ -25,6 +25,7 @@ type Local struct {
 	options program.Options
 	command func() string
 	files   *code.Manifest
+	outputs outputs
 	started time.Time
 	failure error
 	// filesOf has, for each version that the program has declared, the digest of the files with which it first did.
@@ -34,6 +35,8 @@ type Local struct {
 // OpenLocal starts a generator. Its command may depend on hone.yaml, and so is read for each start.
 func OpenLocal(ctx context.Context, options program.Options, command func() string) (*Local, error) {
 	l := &Local{options: options, command: command, filesOf: map[string]string{}}
+	l.outputs.log = options.Logger.With("generator", options.Name)
+	l.outputs.restarts = map[string]int{}
 	if err := l.start(ctx); err != nil {
 		return nil, err
 	}
@@ -43,7 +46,7 @@ func OpenLocal(ctx context.Context, options program.Options, command func() stri
 func (l *Local) start(ctx context.Context) (err error) {
 	l.started = time.Now()
 	l.options.Command = l.command()
-	generator, err := program.OpenGenerator(ctx, l.options)
+	generator, err := program.OpenGenerator(project.WithWriteRecord(ctx, l.options.Command, l.options.Dir), l.options)
 	if err != nil {
 		return err
 	}
@@ -60,6 +63,7 @@ func (l *Local) start(ctx context.Context) (err error) {
 		watch:       code.NewWatch(l.files, "."),
 	}
 	l.watch.AllowsOutputs = true
+	l.watch.IsOutput = l.outputs.includes
 
 	// A version does not cover modules and textures, but must not stand for two sets of them.
 	version := l.description.Version
@@ -85,7 +89,7 @@ func (l *Local) needsRestart() bool {
 	if l.offer == nil {
 		return time.Since(l.started) > restartEvery
 	}
-	return l.hasChanged.Load()
+	return l.hasChanged()
 }
 
 // difference says why the folder does not have the generator of a manifest, or returns "".
@@ -103,7 +107,8 @@ func (l *Local) difference(m *code.Manifest, files *code.Watch) string {
 func (l *Local) predates(m *code.Manifest) bool {
 	isNewer := func(f code.InputFile) bool {
 		info, err := os.Stat(f.Path)
-		return err == nil && info.ModTime().After(l.started) && info.ModTime().Before(time.Now())
+		isChanged := err == nil && info.ModTime().After(l.started) && info.ModTime().Before(time.Now())
+		return isChanged && (f.IsCode || !project.IsGeneratorOutput(code.Change{Path: f.Path}))
 	}
 	hasOtherCommand := l.files.Command != l.command() || l.files.Edits != m.Edits
 	return hasOtherCommand || l.watch.Difference() != "" || slices.ContainsFunc(m.Files, isNewer)

@@ -10,6 +10,7 @@ import (
 	"hone/gpuworker/adapter"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/program/child"
 	"hone/program/isolation"
 )
 
@@ -20,8 +21,10 @@ type offer struct {
 	watch       *code.Watch
 	// dir is the folder of code that was sent.
 	dir string
-	// hasChanged is set by a unit that found other files.
-	hasChanged atomic.Bool
+	// keepsCallFiles is that of the generator's manifest.
+	keepsCallFiles bool
+	// change is set by the first unit that finds other files, or by a restart.
+	change atomic.Pointer[code.ChangedError]
 
 	hasWorked   atomic.Bool
 	failedUnits atomic.Int64
@@ -34,10 +37,22 @@ const maxFirstFailures = 4
 // defect returns why the offer no longer holds, or nil.
 func (o *offer) defect() error {
 	isBroken := !o.hasWorked.Load() && o.failedUnits.Load() >= maxFirstFailures
-	if isBroken || o.hasChanged.Load() {
+	switch {
+	case o.hasChanged():
+		return o.change.Load()
+	case isBroken:
 		return *o.lastFailure.Load()
 	}
 	return nil
+}
+
+func (o *offer) hasChanged() bool { return o.change.Load() != nil }
+
+// withdraw precedes a restart, so that the units which it ends count as discarded, and not as failed. o may be nil.
+func (o *offer) withdraw() {
+	if o != nil {
+		o.change.CompareAndSwap(nil, &code.ChangedError{Difference: "the generator is being restarted"})
+	}
 }
 
 // caveat says if sent code keeps state, which the other workers do not share.
@@ -62,16 +77,20 @@ func (o *offer) Make(ctx context.Context, work gpuworker.Work, emit func(uint64,
 		o.hasWorked.Store(true)
 		return emit(index, members)
 	}
+	ctx = child.WithCallFiles(ctx, o.keepsCallFiles)
 	err := o.watch.Guard(func() error { return o.Program.Make(ctx, work, noteAndEmit) })
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
 
+	if change, isChanged := errors.AsType[*code.ChangedError](err); isChanged {
+		o.change.CompareAndSwap(nil, change)
+	}
+	if o.hasChanged() {
+		return o.change.Load()
+	}
 	o.lastFailure.Store(&err)
 	o.failedUnits.Add(1)
-	if _, isChanged := errors.AsType[*code.ChangedError](err); isChanged {
-		o.hasChanged.Store(true)
-	}
 	return err
 }
 

@@ -15,6 +15,7 @@ import (
 	"hone/internal/wait"
 	"hone/loop"
 	"hone/program"
+	"hone/runner/project"
 )
 
 const (
@@ -143,11 +144,14 @@ func (w *Worker) restart(ctx context.Context, l *Local) {
 	l.offer = nil
 	for _, id := range w.identities {
 		if id.local == l {
+			id.offer.withdraw()
 			id.offer = nil
 		}
 	}
 	w.announce()
 	if former != nil {
+		l.outputs.noteRestart(former.change.Load(), l.started)
+		former.withdraw()
 		_ = former.Close() // its exit status no longer matters
 	}
 
@@ -217,13 +221,14 @@ func (w *Worker) update(ctx context.Context, known *identity, wanted code.Wanted
 	}
 
 	id := &identity{WantedCode: wanted, manifest: manifest, files: code.NewWatch(manifest.Compared(), ".")}
+	id.files.IsOutput = project.IsGeneratorOutput
 	id.local, _ = lists.First(w.Locals, func(l *Local) bool { return code.IsNamed(wanted.Generator, l.options.Name) })
 	return id, manifest.Validate()
 }
 
 // prepare offers an identity from the worker's own folder, or else begins to fetch it.
 func (w *Worker) prepare(ctx context.Context, id *identity) {
-	if id.fetched != nil || (id.offer != nil && !id.offer.hasChanged.Load()) {
+	if id.fetched != nil || (id.offer != nil && !id.offer.hasChanged()) {
 		return
 	}
 
@@ -251,6 +256,7 @@ func (w *Worker) offerLocal(ctx context.Context, id *identity) {
 		return
 	}
 	id.offer = &offer{Program: l.Program, description: l.Program.Describe(), watch: id.files}
+	id.offer.keepsCallFiles = id.manifest.KeepsCallFiles()
 	id.offer.description.Name = id.Generator
 }
 
@@ -274,7 +280,7 @@ func (id *identity) state() (*offer, code.Readiness) {
 	case failure != nil:
 		r.State = code.Failed
 		r.Problem = failure.Error()
-	case o != nil && o.hasChanged.Load():
+	case o != nil && o.hasChanged():
 		o = nil
 	case o != nil:
 		r.State = code.Ready

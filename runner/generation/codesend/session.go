@@ -228,5 +228,6 @@ func (s *Session) IsAbandoned() bool {
 func (s *Session) Watch() *code.Watch {
 	watch := code.NewWatch(s.Manifest.Only(func(f code.InputFile) bool { return f.IsNamed }), ".")
 	watch.AllowsOutputs = true
+	watch.IsOutput = project.IsGeneratorOutput
 	return watch
 }

@@ -14,7 +14,6 @@ import (
 	"hone/api"
 	"hone/gpuworker"
 	"hone/gpuworker/adapter"
-	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/space"
@@ -42,7 +41,7 @@ type Generator struct {
 // Restart ends the program's processes, if it has any, and starts it.
 func (g *Generator) Restart(ctx context.Context) error {
 	g.Stop()
-	g.Generator, g.Failure = program.OpenGenerator(ctx, g.options)
+	g.Generator, g.Failure = program.OpenGenerator(project.WithWriteRecord(ctx, g.options.Command, g.options.Dir), g.options)
 	return g.Failure
 }
 
@@ -114,9 +113,6 @@ func (h noticeHandler) Handle(ctx context.Context, record slog.Record) error {
 	record.Attrs(func(attribute slog.Attr) bool {
 		if attribute.Key == child.Notice {
 			h.worker.Warn(record.Message)
-		}
-		if attribute.Key == child.UnreadFile {
-			h.worker.unreadFile.Store(new(attribute.Value.String()))
 		}
 		return true
 	})
@@ -212,17 +208,10 @@ func withFactors(failure error) error {
 // maxUnlabelled is the number of first samples that may lack labels if a gate could reject them.
 const maxUnlabelled = 8
 
-// checkLabels returns an error if the export for the training script would fail at a sample, or lose its labels.
+// checkLabels returns an error if the export for the training script would fail at a sample.
 func (w *Worker) checkLabels(s *loop.Space, members []loop.Member) error {
 	hasClass := space.TrainingClass(s, w.BaseCampaign.QuotaBy) != ""
 	err := w.CheckLabels(members, hasClass)
-	isBare := w.IsScript && w.Script.Format == "files" && len(members) == 1 && !hasClass
-	if unread := w.unreadFile.Load(); isBare && unread != nil {
-		err = invalid.Errorf("", "a sample has only %s, and the generator's %s is not kept", members[0].Ext, *unread).
-			WithRemedy("if it has the labels, write a table with a column of the images' names, and add " +
-				"{class=FILE} or {text=FILE} to the command unless they are numbers; " +
-				"if the trainer needs no labels, have the command delete it")
-	}
 	if err == nil || w.ToleratesFailures { // hone make ignores the training script
 		w.hasLabelled.Store(true)
 		return nil

@@ -73,8 +73,6 @@ type Worker struct {
 	// unlabelled counts the samples without the labels that the training script needs, and hasLabelled is set by any other.
 	unlabelled  atomic.Int64
 	hasLabelled atomic.Bool
-	// unreadFile names a file of the generator that may have labels, and that no sample gets.
-	unreadFile atomic.Pointer[string]
 }
 
 // unitTimeout returns the time limit for the generator's next sample.

@@ -12,6 +12,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/program/child"
 	"hone/runner/project"
 )
 
@@ -103,7 +104,8 @@ func (u *Cache) verify(ctx context.Context, store *sampleStore) finding {
 	u.notef("Checking %d of %s by generating them again, which covers %s.",
 		len(chosen), humanize.Count(len(samples), "stored sample"), coverage)
 
-	found, err := u.check.run(store.withReading(ctx), chosen, samples)
+	seeksCallFiles := store.KeepsCallFiles || u.project.KeepsCallFiles()
+	found, err := u.check.run(child.WithCallFiles(store.withReading(ctx), seeksCallFiles), chosen, samples)
 	if err != nil && ctx.Err() == nil {
 		u.notef("The check failed: %v", err)
 	}
@@ -147,7 +149,11 @@ func (u *Cache) Choose(ctx context.Context, own string) error {
 		return ctx.Err()
 	}
 
+	keepsCallFiles := u.project.KeepsCallFiles()
 	switch {
+	case isUnchanged && store.id != own && store.KeepsCallFiles != keepsCallFiles && u.check.hasSeenCallFiles:
+		u.notef("The samples are generated again, because only those for format: files have the other files of their calls.")
+		store = newStore()
 	case found == reproduced:
 		store.isReusable = true
 		u.notef("The checked samples have the same bytes, so the stored samples are reused where they fit.")
@@ -179,6 +185,9 @@ func (u *Cache) Choose(ctx context.Context, own string) error {
 		store = newStore()
 	}
 
+	if store.id != own {
+		store.KeepsCallFiles = keepsCallFiles
+	}
 	store.Files = u.inputs.Files
 	store.Settings = u.settings
 	store.NotDeterministic = found == notDeterministic

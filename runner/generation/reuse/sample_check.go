@@ -17,6 +17,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/media/callfiles"
 	"hone/program"
 	"hone/program/child"
 	"hone/program/decline"
@@ -53,6 +54,9 @@ type Generator interface {
 
 // sampleCheck generates stored samples again, and compares the bytes.
 type sampleCheck struct {
+	// hasSeenCallFiles is set once a call has written files for all its samples.
+	hasSeenCallFiles bool
+
 	generator Generator
 	client    *api.Client // for assets
 	// generated counts the samples that checks have requested.
@@ -116,7 +120,7 @@ func (c *sampleCheck) run(ctx context.Context, samples, stored []storedSample) (
 	if err != nil {
 		return unknown, err
 	}
-	if first[probe[0].key()] != probe[0].Digest {
+	if first[probe[0].key()] != probe[0].checkedDigest() {
 		varies, err := c.varies(ctx, first, probe)
 		if err != nil {
 			return unknown, err
@@ -131,7 +135,7 @@ func (c *sampleCheck) run(ctx context.Context, samples, stored []storedSample) (
 		return unknown, err
 	}
 	maps.Copy(first, rest)
-	differing := lists.Filter(samples, func(s storedSample) bool { return first[s.key()] != s.Digest })
+	differing := lists.Filter(samples, func(s storedSample) bool { return first[s.key()] != s.checkedDigest() })
 	if len(differing) == 0 {
 		return reproduced, nil
 	}
@@ -249,7 +253,8 @@ func (c *sampleCheck) generateUnit(ctx context.Context, batch []storedSample, di
 
 	c.generated += len(unit.Samples)
 	err = c.generator.Make(ctx, unit, func(index uint64, members []loop.Member) (err error) {
-		digests[keys[index]], err = loop.SampleDigest(members)
+		c.hasSeenCallFiles = c.hasSeenCallFiles || slices.ContainsFunc(members, callfiles.IsMember)
+		digests[keys[index]], err = loop.SampleDigest(callfiles.Without(members))
 		return err
 	})
 	delete(digests, "") // that of a block's sample that is not checked

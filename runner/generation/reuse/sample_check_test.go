@@ -11,7 +11,9 @@ import (
 	"hone/gpuworker"
 	"hone/gpuworker/adapter"
 	"hone/loop"
+	"hone/media/callfiles"
 	"hone/program"
+	"hone/program/child"
 	"hone/runner/project"
 	"hone/runner/project/foldertest"
 	"hone/spec"
@@ -29,6 +31,8 @@ type call struct {
 type fakeGenerator struct {
 	call
 	content func(call) any
+	// writesLog adds a file of the call that differs each time, if such files are kept.
+	writesLog bool
 }
 
 func (g *fakeGenerator) Restart(context.Context) error {
@@ -36,7 +40,7 @@ func (g *fakeGenerator) Restart(context.Context) error {
 	return nil
 }
 
-func (g *fakeGenerator) Make(_ context.Context, u program.Unit, emit func(uint64, []loop.Member) error) (err error) {
+func (g *fakeGenerator) Make(ctx context.Context, u program.Unit, emit func(uint64, []loop.Member) error) (err error) {
 	g.unitSize = len(u.Samples)
 	for _, g.Sample = range u.Samples {
 		g.number++
@@ -44,7 +48,11 @@ func (g *fakeGenerator) Make(_ context.Context, u program.Unit, emit func(uint64
 		if failure, ok := content.(error); ok {
 			err = errors.Join(err, u.Failed(g.Index, failure))
 		} else {
-			err = errors.Join(err, emit(g.Index, []loop.Member{{Ext: "txt", Bytes: fmt.Append(nil, content)}}))
+			members := []loop.Member{{Ext: "txt", Bytes: fmt.Append(nil, content)}}
+			if g.writesLog && child.KeepsCallFiles(ctx) {
+				members = append(members, loop.Member{Ext: callfiles.Member, Bytes: fmt.Append(nil, g.number)})
+			}
+			err = errors.Join(err, emit(g.Index, members))
 		}
 	}
 	return err
@@ -118,6 +126,30 @@ func TestSamplesAreReusedIfTheyAreReproducedOrTheirInputsAreDeclared(t *testing.
 					}
 				})
 			})
+		}
+	}
+}
+
+func TestSamplesAreReusedUnlessTheyLackTheFilesOfTheirCalls(t *testing.T) {
+	for name, c := range map[string]struct {
+		earlierFormat       string
+		writesLog, isReused bool
+	}{
+		"only the log differs":     {"files", true, true},
+		"the log was not kept":     {"coco", true, false},
+		"there is nothing to keep": {"coco", false, true},
+	} {
+		p := newProject(t)
+		p.Generator = "draw {dir} {count}"
+		p.IsScript = true
+		p.Script.Format = c.earlierFormat
+		g := &fakeGenerator{content: func(c call) any { return c.Seed }, writesLog: c.writesLog}
+		g.fill(t, chooseStore(t, p, g).store)
+
+		p.Script.Format = "files"
+
+		if got := chooseStore(t, p, g).store.isReusable; got != c.isReused {
+			t.Errorf("%s: the samples are reused: %t", name, got)
 		}
 	}
 }

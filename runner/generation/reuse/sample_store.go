@@ -2,6 +2,7 @@ package reuse
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -20,6 +21,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
+	"hone/media/callfiles"
 	"hone/program/child"
 	"hone/runner/project"
 )
@@ -46,6 +48,8 @@ type sampleStore struct {
 	OnlyDigests bool `json:"only_digests,omitempty"`
 	// Reading is the version of the rules by which a script's files became the samples.
 	Reading behaviours.OutputVersion `json:"reading,omitempty"`
+	// KeepsCallFiles is set if the samples have the files of their calls, if there are any.
+	KeepsCallFiles bool `json:"keeps_call_files,omitempty"`
 
 	root        string // the project's folder, or "" for the working directory
 	id          string // the name of its folder
@@ -75,7 +79,7 @@ func newStore() *sampleStore {
 
 // withReading returns the context in which a generator makes the store's samples.
 func (s *sampleStore) withReading(ctx context.Context) context.Context {
-	return child.WithOutputVersion(ctx, s.Reading)
+	return child.WithCallFiles(child.WithOutputVersion(ctx, s.Reading), s.KeepsCallFiles)
 }
 
 // readStore returns a store, or nil if it has no samples that can be checked.
@@ -135,6 +139,8 @@ type storedSample struct {
 	Scenario loop.Scenario     `json:"scenario"`
 	Assets   map[string]string `json:"assets,omitempty"` // a digest for each factor
 	Digest   loop.Digest       `json:"digest"`
+	// OwnDigest leaves out the files of the sample's call, which may be logs. It is zero if the sample has none.
+	OwnDigest loop.Digest `json:"own_digest,omitzero"`
 	// Block is the size of the campaign's blocks, or 0. Call then has the samples that the generator made together.
 	Block int        `json:"block,omitempty"`
 	Call  storedCall `json:"call,omitzero"`
@@ -143,6 +149,9 @@ type storedSample struct {
 
 	space *loop.Space
 }
+
+// checkedDigest returns the digest that a deterministic generator reproduces.
+func (s *storedSample) checkedDigest() loop.Digest { return cmp.Or(s.OwnDigest, s.Digest) }
 
 // storedCall is a run of consecutive samples within one block.
 type storedCall struct {
@@ -260,6 +269,9 @@ func (s *sampleStore) add(sample storedSample, members []loop.Member) error {
 
 	content, digest, err := encodeSample(members)
 	sample.Digest = digest
+	if err == nil && slices.ContainsFunc(members, callfiles.IsMember) {
+		sample.OwnDigest, err = loop.SampleDigest(callfiles.Without(members))
+	}
 	if err == nil && !project.Exists(s.file(sample.SpaceFile)) {
 		err = project.WriteState(s.file(sample.SpaceFile), sample.space)
 	}
@@ -403,7 +415,7 @@ func (u *Cache) Generate(
 	generator func(context.Context, gpuworker.Work, emitter) error,
 ) error {
 	if u.store == nil || u.store.isDistrusted.Load() || IsCheck(work.Unit.Campaign) {
-		return generator(ctx, work, emit)
+		return generator(child.WithCallFiles(ctx, u.project.KeepsCallFiles()), work, emit)
 	}
 	if u.store.contents.needsPruning() {
 		_ = u.Prune(ctx) // the files only take space

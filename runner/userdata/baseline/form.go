@@ -16,6 +16,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/annotation"
+	"hone/media/callfiles"
 	"hone/runner/project"
 )
 
@@ -53,6 +54,7 @@ func (f *form) hasFormat(formats ...string) bool {
 
 // learn notes one of Hone's samples.
 func (f *form) learn(scenario *api.Described, members []loop.Member) {
+	members = callfiles.Without(members)
 	f.samples++
 	if f.hasFormat("jsonl") {
 		f.line = export.Line(members)

@@ -1,0 +1,35 @@
+package codefetch
+
+import (
+	"log/slog"
+	"testing"
+	"time"
+
+	"hone/api/code"
+)
+
+func TestDataBecomeOutputOnlyByRestartingAGeneratorAgainAndAgain(t *testing.T) {
+	t.Chdir(t.TempDir())
+	change := code.Change{Path: "index.db"}
+	for name, c := range map[string]struct {
+		cause  code.ChangedError
+		uptime time.Duration
+		want   bool
+	}{
+		"during units":  {code.ChangedError{DuringUnit: &change}, time.Second, true},
+		"between units": {code.ChangedError{}, time.Second, false},
+		"once an hour":  {code.ChangedError{DuringUnit: &change}, time.Hour, false},
+	} {
+		o := outputs{log: slog.New(slog.DiscardHandler), restarts: map[string]int{}}
+		for range maxRestarts {
+			if o.includes(change) {
+				t.Errorf("%s: an edit was ignored", name)
+			}
+			o.noteRestart(&c.cause, time.Now().Add(-c.uptime))
+		}
+
+		if got := o.includes(change); got != c.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
