@@ -7,9 +7,9 @@ import (
 	"io"
 	"net/http"
 	"regexp"
-	"strconv"
 	"strings"
-	"time"
+
+	"hone/internal/retryafter"
 )
 
 const (
@@ -37,7 +37,7 @@ func ReadProblem(resp *http.Response) *Problem {
 		p = NewProblem(resp.StatusCode, describeForeign(resp, string(text)))
 	}
 	p.Status = resp.StatusCode
-	p.RetryAfter = retryAfter(resp.Header.Get("Retry-After"))
+	p.RetryAfter = retryafter.Delay(resp.Header)
 	return p
 }
 
@@ -91,15 +91,4 @@ func htmlTitle(text string) string {
 		}
 	}
 	return "without a title"
-}
-
-// retryAfter parses a Retry-After header, which is a number of seconds or a date.
-func retryAfter(header string) time.Duration {
-	if seconds, err := strconv.Atoi(header); err == nil {
-		return max(0, time.Duration(seconds)*time.Second)
-	}
-	if at, err := http.ParseTime(header); err == nil {
-		return max(0, time.Until(at))
-	}
-	return 0
 }

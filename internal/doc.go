@@ -17,6 +17,7 @@
 //   - [hone/internal/license]: SPDX licence expressions
 //   - [hone/internal/lists]: operations on slices that the standard library lacks
 //   - [hone/internal/lru]: a cache that is bounded in bytes
+//   - [hone/internal/retryafter]: the HTTP header Retry-After
 //   - [hone/internal/spreadsheet]: escaping of formulas in CSV files
 //   - [hone/internal/sqlfile]: named queries in embedded .sql files, and rows scanned by column name
 //   - [hone/internal/wait]: cancellable waits and exponential backoff

@@ -105,7 +105,8 @@ func (c *cluster) RoundTrip(r *http.Request) (*http.Response, error) {
 		<-r.Context().Done()
 		return nil, r.Context().Err()
 	}
-	return &http.Response{StatusCode: max(status, 200), Header: http.Header{"Retry-After": {"120"}, "Location": {"/confidential/moved"}}, Body: http.NoBody}, nil
+	retryAt := time.Now().Add(2 * time.Minute).UTC().Format(http.TimeFormat)
+	return &http.Response{StatusCode: max(status, 200), Header: http.Header{"Retry-After": {retryAt}, "Location": {"/confidential/moved"}}, Body: http.NoBody}, nil
 }
 
 // after changes the cluster, lets time pass, and returns what each endpoint received meanwhile.

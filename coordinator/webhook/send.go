@@ -21,6 +21,7 @@ import (
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/invalid"
+	"hone/internal/retryafter"
 )
 
 const (
@@ -113,9 +114,7 @@ func (a *Announcer) send(
 		return 0, nil
 	}
 
-	// Retry-After is honoured only as a number of seconds.
-	seconds, _ := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 32)
-	return time.Duration(seconds) * time.Second, fmt.Errorf("it responded with status %d %s",
+	return retryafter.Delay(response.Header), fmt.Errorf("it responded with status %d %s",
 		response.StatusCode, http.StatusText(response.StatusCode))
 }
 

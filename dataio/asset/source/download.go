@@ -13,12 +13,12 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"time"
 
 	"hone/internal/cleanup"
 	"hone/internal/humanize"
+	"hone/internal/retryafter"
 	"hone/internal/wait"
 	"hone/loop"
 )
@@ -251,8 +251,7 @@ func checkStatus(response *http.Response, offset int64) error {
 
 	err := fmt.Errorf("the server answers %s", response.Status)
 	if status == http.StatusTooManyRequests || status >= http.StatusInternalServerError {
-		seconds, _ := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 16) // 0 for a date
-		return temporaryError{err, time.Duration(seconds) * time.Second}
+		return temporaryError{err, retryafter.Delay(response.Header)}
 	}
 	return err
 }

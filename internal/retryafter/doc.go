@@ -1,0 +1,2 @@
+// Package retryafter reads the HTTP header Retry-After, for the API's client, webhooks and downloads.
+package retryafter
