@@ -18,12 +18,17 @@ func Damage(content []byte) error {
 		return nil
 	}
 
+	// Open fails for some variants of JPEG and BMP, so their lengths are checked whatever it returns.
 	f, err := Open(content, math.MaxInt64)
+	hasHeader := err == nil || errors.Is(err, ErrVariant)
+	isBMP := hasHeader && bytes.HasPrefix(content, []byte("BM"))
 	switch {
+	case hasHeader && bytes.HasPrefix(content, []byte(startOfImage)) && lacksEndMarker(content):
+		err = errTruncated
+	case isBMP && int64(binary.LittleEndian.Uint32(content[2:])) > int64(len(content)):
+		err = errTruncated
 	case err != nil:
 	case f.Format == "gif" && !bytes.HasSuffix(bytes.TrimRight(content, "\x00\r\n"), []byte("\x00;")):
-		err = errTruncated
-	case f.Format == "bmp" && int64(binary.LittleEndian.Uint32(content[2:])) > int64(len(content)):
 		err = errTruncated
 	default:
 		err = f.Problem

@@ -7,7 +7,7 @@
 // decompressing it. [Decode] returns its image, or the first of several, and [Upright] turns that as a viewer
 // would. PNG files are decoded by package fastpng, and common JPEG files by package fastjpeg. Colour profiles are
 // ignored. [StripJPEG] removes metadata, and [Reduce] makes a photograph's smaller copy. [Damage] finds a truncated
-// file cheaply. A [ColourRow] converts the rows of a decoded JPEG quickly.
+// file cheaply, and [Verify] also a corrupt one. A [ColourRow] converts the rows of a decoded JPEG quickly.
 //
 // Sensors often fill only the low 10, 12 or 14 bits of a 16-bit file. [WhiteLevel] infers that depth for a set of
 // images, and [Stretch] scales them to the full range.

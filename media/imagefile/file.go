@@ -147,15 +147,20 @@ func Decode(content []byte, maxPixels int64) (image.Image, error) {
 		return decoded, nil
 	}
 
+	if f.Format == "jpeg" {
+		content = withStandardTables(content)
+		if decoded := fastjpeg.Decode(content); decoded != nil {
+			return decoded, nil
+		}
+	}
+
 	decoded, _, err := image.Decode(bytes.NewReader(content))
 	switch {
 	case unsupported(err), err != nil && f.Format == "tiff": // the TIFF decoder calls many valid files invalid
 		return nil, variantError(err)
-	case err != nil && f.Format == "jpeg" && bytes.Contains(content, []byte("\xff\xc2")) &&
-		bytes.Contains(content, []byte("\xff\xdd\x00\x04")):
-		// The markers of a progressive frame (FF C2) and of a restart interval (FF DD). Package jpeg miscounts restart
-		// markers in subsampled scans.
-		return nil, variantError(errors.New("a progressive JPEG with restart markers"))
+	case err != nil && f.Format == "jpeg" && hasRestartsInSeveralScans(content):
+		// Package jpeg miscounts the restart markers in a scan of one component of a subsampled image.
+		return nil, variantError(errors.New("a JPEG with restart markers and several scans"))
 	case err != nil:
 		return nil, fmt.Errorf("cannot be decoded: %w", err)
 	case decoded.Bounds().Empty():

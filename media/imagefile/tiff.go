@@ -61,14 +61,41 @@ func (d directory) number(at, size uint64) (n uint64) {
 // integerSizes has the sizes of the types BYTE, SHORT, LONG and LONG8.
 var integerSizes = map[uint64]uint64{1: 1, 3: 2, 4: 4, 16: 8}
 
+// sizes returns the size of an offset, and that of a directory's count of entries.
+func (d directory) sizes() (wordSize, countSize uint64) {
+	if d.number(2, 2) == '+' { // BigTIFF
+		return 8, 8
+	}
+	return 4, 2
+}
+
+// typeSizes has the size of a value of each type of TIFF 6.0, by the type's number.
+var typeSizes = map[uint64]uint64{1: 1, 2: 1, 3: 2, 4: 4, 5: 8, 6: 1, 7: 1, 8: 2, 9: 4, 10: 8, 11: 4, 12: 8}
+
+// endsEarly reports whether the directory or one of its values extends beyond the data. Many programs write these last.
+func (d directory) endsEarly() bool {
+	wordSize, countSize := d.sizes()
+	entrySize := 4 + 2*wordSize
+	length := uint64(len(d))
+	start := min(d.number(wordSize, wordSize), length)
+	entries := min(d.number(start, countSize), length)
+	if start+countSize+entries*entrySize > length {
+		return true
+	}
+
+	for i := range entries {
+		entry := start + countSize + i*entrySize
+		size := typeSizes[d.number(entry+2, 2)] * min(d.number(entry+4, wordSize), length)
+		if size > wordSize && min(d.number(entry+4+wordSize, wordSize), length)+size > length {
+			return true
+		}
+	}
+	return false
+}
+
 // find locates the values of a tag. They are in the directory entry if they fit in a word, and otherwise at an offset.
 func (d directory) find(tag uint64) field {
-	wordSize := uint64(4)
-	countSize := uint64(2)
-	if d.number(2, 2) == '+' { // BigTIFF
-		wordSize = 8
-		countSize = 8
-	}
+	wordSize, countSize := d.sizes()
 
 	// The header ends with the directory's offset. The directory is a count of entries, followed by the entries: a tag
 	// (2 bytes), a type (2 bytes), the number of values (a word), and the values or their offset (a word).
