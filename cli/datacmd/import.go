@@ -52,6 +52,9 @@ names from data.yaml or classes.txt. Boxes are also read from Pascal VOC, KITTI,
 tables of boxes, Replicator's BasicWriter and Unity's SOLO. Hidden files are skipped, and other
 unused files are counted with their reasons.
 
+An example with a damaged, empty or half-transferred file, or with a dead link, is left out and
+named. Import the folder again when the file is whole.
+
 Missing values, and values that match no level, are counted as unknown. Importing the same content
 again has no effect; different content becomes the next version. Afterwards, post outcomes with
 --eval-set NAME@VERSION: each row names an example, and Hone fills in its scenario.

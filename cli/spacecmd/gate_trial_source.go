@@ -177,6 +177,8 @@ func folderSource(c *cli.Context, path string) (*trialSource, error) {
 	source, err := importing.Open(c.Context, path, space, importing.Options{
 		Rename: map[string]string{"png": "image.png"}, // the name that a generated image has
 		Read:   datacmd.ExampleTable(c, space),
+
+		KeepFaulty: true, // the gates are to judge them
 	})
 	if err != nil {
 		return nil, err

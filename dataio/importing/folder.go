@@ -22,15 +22,21 @@ import (
 
 // openFolder finds the examples in a folder, and accounts for its other files.
 func (s *Source) openFolder(ctx context.Context, space *loop.Space, o Options) error {
-	set, err := realdata.Open(s.name, realdata.Options{Use: realdata.Whole, Files: s.root.FS(), Space: space})
+	set, err := realdata.Open(s.name, realdata.Options{Use: realdata.Whole, Files: s.files(), Space: space})
 	if err != nil {
 		return fmt.Errorf("%s: %w", s.name, err)
 	}
 
+	paths, err := s.list()
+	if err != nil {
+		return err
+	}
+	set.Omit(s.screening.leftOut())
+
 	if table := metadataOf(s.name); table != "" {
 		err = s.openMetadata(ctx, set, table, space, o)
 	} else {
-		err = s.openFiles(set, space, o)
+		err = s.openFiles(ctx, set, paths, space, o)
 	}
 	if err != nil {
 		return err
@@ -88,8 +94,8 @@ func (s *Source) openMetadata(ctx context.Context, set *realdata.Set, table stri
 }
 
 // openFiles groups a folder's files into examples. If it has a COCO file, the images that it lists are the examples.
-func (s *Source) openFiles(set *realdata.Set, space *loop.Space, o Options) error {
-	contents, err := folder.Read(s.root.FS(), o.Members, lists.SortedKeys(set.ClassDirs)...)
+func (s *Source) openFiles(ctx context.Context, set *realdata.Set, paths []string, space *loop.Space, o Options) error {
+	contents, err := folder.Group(s.files(), paths, o.Members, lists.SortedKeys(set.ClassDirs)...)
 	if err != nil {
 		return err
 	}
@@ -101,11 +107,11 @@ func (s *Source) openFiles(set *realdata.Set, space *loop.Space, o Options) erro
 		if err := set.CheckFormats(); err != nil {
 			return &loop.Error{Field: s.name, Problem: err.Error()}
 		}
-		file, err := s.root.Open(contents.COCO[0])
+		file, err := s.files().Open(contents.COCO[0])
 		if err != nil {
 			return err
 		}
-		return s.openCOCO(file, contents.COCO[0], space, o)
+		return s.openCOCO(ctx, file, s.shown(contents.COCO[0]), contents.COCO[0], space, o)
 	case len(contents.COCO) > 1:
 		first := filepath.Join(s.name, filepath.FromSlash(contents.COCO[0]))
 		return invalid.Errorf(s.name, "%s and %s are both COCO annotation files", contents.COCO[0], contents.COCO[1]).
@@ -118,6 +124,11 @@ func (s *Source) openFiles(set *realdata.Set, space *loop.Space, o Options) erro
 	}
 
 	contents.Examples = attachMasks(contents.Examples)
+	if err := s.screen(ctx, contents.Examples); err != nil {
+		return err
+	}
+	set.Omit(s.screening.leftOut())
+
 	isPhotograph := lists.Set(set.Images)
 	set.Images = lists.Filter(mainImages(contents.Examples), func(image string) bool { return isPhotograph[image] })
 	labels, err := s.readObjects(set)
@@ -170,12 +181,7 @@ func (s *Source) readSidecar(example *labelledExample, file string, space *loop.
 	if err != nil {
 		return &loop.Error{Field: example.location, Problem: err.Error()}
 	}
-	text = bytes.TrimSpace(bytes.TrimPrefix(text, []byte("\ufeff")))
-	if !bytes.HasPrefix(text, []byte("{")) {
-		return nil // only a JSON object can name factors
-	}
-
-	record, err := readRecord(text)
+	record, err := parseSidecar(text)
 	if err != nil {
 		return invalid.Errorf(example.location, "its JSON is invalid: %s", err)
 	}
@@ -187,6 +193,17 @@ func (s *Source) readSidecar(example *labelledExample, file string, space *loop.
 		}
 	}
 	return nil
+}
+
+const byteOrderMark = "\ufeff"
+
+// parseSidecar returns nil unless a sidecar is a JSON object, since only that can name factors.
+func parseSidecar(text []byte) (map[string]any, error) {
+	text = bytes.TrimSpace(bytes.TrimPrefix(text, []byte(byteOrderMark)))
+	if !bytes.HasPrefix(text, []byte("{")) {
+		return nil, nil
+	}
+	return readRecord(text)
 }
 
 // readRecord parses one JSON object, and keeps its numbers exact.
@@ -220,28 +237,31 @@ func openIfCOCO(name string) (*os.File, error) {
 }
 
 // openCOCO reads COCO annotations as a table with one row per image, and closes f. The images may be anywhere below the
-// root; relativePath is the path of f relative to the root.
-func (s *Source) openCOCO(f *os.File, relativePath string, space *loop.Space, o Options) error {
+// root; name is the path of f for messages, and relativePath its path relative to the root.
+func (s *Source) openCOCO(
+	ctx context.Context, f io.ReadCloser, name, relativePath string, space *loop.Space, o Options,
+) error {
 	defer f.Close()
 
 	coco, err := folder.ReadCOCO(f)
 	if err != nil {
-		return invalid.Errorf(f.Name(), "its annotations are invalid: %s", err)
+		return invalid.Errorf(name, "its annotations are invalid: %s", err)
 	}
 
 	s.Notes = append(s.Notes, coco.Notes...)
 	s.classes = coco.Classes
 	s.classIDs = coco.IDs
 	s.classNumberBase = 1 // COCO numbers its categories from 1
-	files, err := folder.Index(s.root.FS())
+	paths, err := s.list()
 	if err != nil {
 		return err
 	}
+	files := folder.IndexOf(paths)
 
 	records := func(yield func(record, error) bool) {
 		for i := range coco.Len() {
 			values, err := coco.Record(i)
-			where := fmt.Sprintf("%s, images[%d]", f.Name(), i)
+			where := fmt.Sprintf("%s, images[%d]", name, i)
 
 			// Replace the file name in the annotations with the image's actual path below the root.
 			if file, ok := values[folder.FileName].(string); ok {
@@ -257,5 +277,5 @@ func (s *Source) openCOCO(f *os.File, relativePath string, space *loop.Space, o 
 		}
 	}
 
-	return s.openRecords(coco.Columns(), records, space, &o)
+	return s.openRecords(ctx, coco.Columns(), records, space, &o)
 }

@@ -86,6 +86,8 @@ type Options struct {
 	Members []string
 	// Rename renames members, for example png to image.png.
 	Rename map[string]string
+	// KeepFaulty keeps the examples whose files are damaged or incomplete, and the temporary files of transfers.
+	KeepFaulty bool
 	// Read converts a table into files under dir. It is injected because its implementation, in package tablefile,
 	// needs cgo.
 	Read func(ctx context.Context, name, dir string) (*ExampleTable, error)
@@ -138,7 +140,14 @@ type Source struct {
 	classIDs        []string
 	classNumberBase int
 	tempDir         string // temporary directory for a table's rows; "" for other sources
+
+	// keepsFaulty is Options.KeepFaulty. awaited has the files that a begun transfer will create.
+	keepsFaulty bool
+	awaited     map[string]bool
+	screening   screening
 }
+
+func (s *Source) files() rootFiles { return rootFiles{s.root} }
 
 // Paths returns the paths of the examples' files.
 func (s *Source) Paths() (paths []string) {
@@ -180,7 +189,12 @@ func Open(ctx context.Context, name string, space *loop.Space, o Options) (_ *So
 		isDir = info.IsDir()
 	}
 
-	s := &Source{name: name}
+	s := &Source{
+		name:        name,
+		keepsFaulty: o.KeepFaulty,
+		awaited:     map[string]bool{},
+		screening:   screening{faults: map[string]error{}, companions: map[string][]string{}},
+	}
 	defer func() {
 		if err != nil {
 			s.Close()
@@ -215,13 +229,15 @@ func Open(ctx context.Context, name string, space *loop.Space, o Options) (_ *So
 	case o.Members != nil:
 		err = optionErrorf("--members applies to a folder, and %s is a table", name)
 	case coco != nil:
-		err = s.openCOCO(coco, s.relativeToRoot(name), space, o)
+		err = s.openCOCO(ctx, coco, name, s.relativeToRoot(name), space, o)
 	default:
 		err = s.openTable(ctx, space, o)
 	}
 	if err != nil {
 		return nil, err
 	}
+
+	s.skipFaulty()
 	if len(o.Rename) > 0 {
 		s.examples = renameMembers(s.examples, o.Rename)
 	}
@@ -266,11 +282,11 @@ func (s *Source) resolvePath(tablePath string) (string, error) {
 
 // checkedSize returns a file's size, or an error if the file cannot be a member of an example.
 func (s *Source) checkedSize(name string) (int64, error) {
-	info, err := s.root.Stat(name)
+	info, err := s.files().Stat(name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return 0, fmt.Errorf("there is no file %q in %s", name, s.root.Name())
-	case err != nil && strings.Contains(err.Error(), "escapes"): // os.Root exports no error for a path that leaves it
+	case escapesRoot(err):
 		return 0, fmt.Errorf("%q is outside %s", name, s.root.Name())
 	case err != nil:
 		return 0, err
@@ -294,7 +310,7 @@ func (s *Source) read(name string) ([]byte, error) {
 		return nil, err
 	}
 
-	f, err := s.root.Open(name)
+	f, err := s.files().Open(name)
 	if err != nil {
 		return nil, err
 	}

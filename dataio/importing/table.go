@@ -53,7 +53,7 @@ func (s *Source) openTable(ctx context.Context, space *loop.Space, o Options) (e
 
 	s.Notes = append(s.Notes, table.Notes...)
 	records := func(yield func(record, error) bool) { s.readRecords(table, yield) }
-	if err := s.openRecords(table.Columns, records, space, &o); err != nil {
+	if err := s.openRecords(ctx, table.Columns, records, space, &o); err != nil {
 		return err
 	}
 	s.noteUnmatchedFactors(table.Columns, space, &o)
@@ -87,7 +87,9 @@ func allShareNamePart(records iter.Seq2[record, error], column string) bool {
 // openRecords picks the ID and path columns, stores them in o, and sets s.examples to yield one example per record. A
 // column that the user did not name with --path or --id is looked up by its conventional names, among the columns that
 // are neither factors nor ignored. records must support repeated iteration.
-func (s *Source) openRecords(columns []string, records iter.Seq2[record, error], space *loop.Space, o *Options) error {
+func (s *Source) openRecords(
+	ctx context.Context, columns []string, records iter.Seq2[record, error], space *loop.Space, o *Options,
+) error {
 	// The first record serves as a sample of the table's values. It stays zero if the table is empty. An error
 	// is ignored here, because s.examples yields it again.
 	var first record
@@ -154,7 +156,10 @@ func (s *Source) openRecords(columns []string, records iter.Seq2[record, error],
 			}
 		}
 	}
-	return nil
+	if o.Path == "" {
+		return nil
+	}
+	return s.screenRows(ctx)
 }
 
 // hasFileName reports whether any of a row's values, or the first item of a list value, is an existing file or looks

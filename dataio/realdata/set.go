@@ -161,6 +161,17 @@ func (s *Set) MarkUsed(files ...string) {
 	}
 }
 
+// Omit takes files out of the set, which then neither reads nor reports them. An image stays known to the label files
+// that list it, but is no example.
+func (s *Set) Omit(files []string) {
+	isOmitted := lists.Set(files)
+	isKnown := func(file string) bool { return !isOmitted[file] || imagefile.HasExtension(file) }
+	s.all = lists.Filter(s.all, isKnown)
+	s.Paths = lists.Filter(s.Paths, isKnown)
+	s.Images = lists.Filter(s.Images, func(file string) bool { return !isOmitted[file] })
+	s.MarkUsed(files...)
+}
+
 // exclude removes the matching files from Paths.
 func (s *Set) exclude(reason string, matches func(file string) bool) {
 	var kept []string

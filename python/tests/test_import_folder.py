@@ -38,6 +38,25 @@ def test_each_new_content_is_the_next_version(
     assert [sample.members for sample in hone.dataset(version, server=server.url)] == [{"txt": b"tuesday"}]
 
 
+def test_a_damaged_photograph_is_named_and_imported_once_it_is_whole(
+    server: Server, tmp_path: Path, caplog: pytest.LogCaptureFixture
+) -> None:
+    def examples() -> list[str]:
+        version = server.client.import_folder(day, "daily-damage", space="shapes")
+        return [sample.example for sample in hone.dataset(version, server=server.url)]
+
+    day = tmp_path / "day"
+    day.mkdir()
+    whole = hone.dataset("made@1", server=server.url)[0].members["image.png"]
+    (day / "a.png").write_bytes(whole)
+    (day / "b.png").write_bytes(whole[:100])
+    assert examples() == ["a"]
+    assert "b.png, which is truncated" in caplog.text
+
+    (day / "b.png").write_bytes(whole)
+    assert examples() == ["a", "b"]
+
+
 def test_a_missing_folder_is_named(server: Server, tmp_path: Path) -> None:
     with pytest.raises(hone.HoneError, match="no-such-day"):
         server.client.import_folder(tmp_path / "no-such-day", "daily-folder", space="shapes")

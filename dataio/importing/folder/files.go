@@ -1,7 +1,6 @@
 package folder
 
 import (
-	"io/fs"
 	"net/url"
 	"path"
 	"slices"
@@ -23,13 +22,7 @@ type Files struct {
 // fold normalises case and Unicode, so that names that Windows and macOS treat as equal compare equal.
 func fold(name string) string { return strings.ToLower(norm.NFC.String(name)) }
 
-// Index lists the files of a folder.
-func Index(files fs.FS) (Files, error) {
-	paths, err := List(files)
-	return IndexOf(paths), err
-}
-
-// IndexOf is [Index] for some paths.
+// IndexOf indexes the paths of a folder's files.
 func IndexOf(paths []string) Files {
 	x := Files{byBase: map[string][]string{}, folders: map[string]bool{}}
 	for _, file := range paths {

@@ -63,10 +63,10 @@ type Folder struct {
 // Metadata lists the file names of tables that describe the other files in their folder.
 var Metadata = []string{"metadata.csv", "metadata.jsonl", "metadata.parquet"}
 
-// Read finds the examples in a folder. words lists the name parts that identify members, such as seg in x.seg.png. If
-// it is nil, Read infers them from all file names in the folder. The files in classDirs never join the examples of
-// another folder.
-func Read(files fs.FS, words []string, classDirs ...string) (*Folder, error) {
+// Group finds the examples among the paths of a folder, which need not exist yet. words lists the name parts that
+// identify members, such as seg in x.seg.png. If it is nil, Group infers them from all file names. The files in
+// classDirs never join the examples of another folder.
+func Group(files fs.FS, paths, words []string, classDirs ...string) (*Folder, error) {
 	isMemberWord := isWord
 	if words != nil {
 		isMemberWord = func(s string) bool { return slices.Contains(words, s) }
@@ -74,9 +74,9 @@ func Read(files fs.FS, words []string, classDirs ...string) (*Folder, error) {
 
 	f := &Folder{}
 	var names []parsedName
-	err := Walk(files, func(file string) error {
+	for _, file := range paths {
 		if slices.Contains(Metadata, path.Base(file)) && path.Dir(file) != "." {
-			return invalid.Errorf(file, "it describes only the files in its own folder").
+			return nil, invalid.Errorf(file, "it describes only the files in its own folder").
 				WithRemedy("import the folder %s separately", path.Dir(file))
 		}
 		if n, ok := parseName(file, isMemberWord); ok {
@@ -84,10 +84,6 @@ func Read(files fs.FS, words []string, classDirs ...string) (*Folder, error) {
 		} else {
 			f.LeftOut = append(f.LeftOut, file)
 		}
-		return nil
-	})
-	if err != nil {
-		return nil, err
 	}
 
 	examples := f.group(names, words != nil)
@@ -101,6 +97,11 @@ func Read(files fs.FS, words []string, classDirs ...string) (*Folder, error) {
 
 // Walk calls visit for every file except hidden, system and temporary files.
 func Walk(files fs.FS, visit func(file string) error) error {
+	return walk(files, visit, func(string) {})
+}
+
+// walk is [Walk], and also calls visitHidden for the hidden files in the folders that it enters.
+func walk(files fs.FS, visit func(file string) error, visitHidden func(file string)) error {
 	return fs.WalkDir(files, ".", func(file string, entry fs.DirEntry, err error) error {
 		base := path.Base(file)
 		switch {
@@ -111,6 +112,7 @@ func Walk(files fs.FS, visit func(file string) error) error {
 			if entry.IsDir() {
 				return fs.SkipDir
 			}
+			visitHidden(file)
 		case entry.IsDir(), slices.Contains(systemFiles, strings.ToLower(base)), strings.HasPrefix(base, "~$"):
 			// There is nothing to visit. Names with ~$ are the lock files of Microsoft Office.
 		default:

@@ -3,6 +3,7 @@ package folder
 import (
 	"encoding/json"
 	"fmt"
+	"io/fs"
 	"maps"
 	"slices"
 	"strings"
@@ -66,7 +67,7 @@ func TestExamplesOfAFolder(t *testing.T) {
 			[]string{"train/images/a.jpg", "train/labels/a.txt", "valid/images/a.jpg", "valid/labels/a.txt"}, []string{"train/images/a: jpg txt", "valid/images/a: jpg txt"}, nil},
 		"folders of classes": {[]string{"cats/1.jpg", "dogs/1.jpg"}, []string{"cats/1: jpg", "dogs/1: jpg"}, nil},
 	} {
-		f, err := Read(holding(c.files...), nil)
+		f, err := read(holding(c.files...), nil)
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue
@@ -80,12 +81,12 @@ func TestExamplesOfAFolder(t *testing.T) {
 // The importer reports how it interprets a word, and the user can override that.
 func TestWordsAreTold(t *testing.T) {
 	files := holding("john.smith.jpg", "john.doe.jpg", "ann.lee.jpg", "x.seg.png", "x.png")
-	f, err := Read(files, nil)
+	f, err := read(files, nil)
 	if err != nil || len(f.Notes) != 2 || !strings.Contains(f.Notes[0], "x.seg.png is treated as member seg.png of example x;") ||
 		!strings.Contains(f.Notes[1], "named ann.lee; with --members lee") {
 		t.Errorf("%q, %v", f.Notes, err)
 	}
-	f, err = Read(files, []string{"smith", "doe"})
+	f, err = read(files, []string{"smith", "doe"})
 	if want := []string{"ann.lee: jpg", "john: doe.jpg smith.jpg", "x: png", "x.seg: png"}; err != nil || !slices.Equal(text(f), want) || len(f.Notes) > 0 {
 		t.Errorf("%q, %q, %v", text(f), f.Notes, err)
 	}
@@ -95,7 +96,7 @@ func TestDescription(t *testing.T) {
 	for _, c := range []struct{ files, want string }{
 		{"x.png x.json x.png.json", "x.json"}, {"x.png x.png.json", "x.png.json"}, {"x.png x.label.json", ""}, {"x.png", ""},
 	} {
-		f, err := Read(holding(strings.Fields(c.files)...), nil)
+		f, err := read(holding(strings.Fields(c.files)...), nil)
 		if err != nil || len(f.Examples) != 1 || f.Examples[0].Description() != c.want {
 			t.Errorf("%s: %+v, %v", c.files, f.Examples, err)
 		}
@@ -104,7 +105,7 @@ func TestDescription(t *testing.T) {
 
 // A table of a folder's files is no example of the folder above it.
 func TestMetadataBelow(t *testing.T) {
-	_, err := Read(holding("train/a.png", "train/metadata.csv"), nil)
+	_, err := read(holding("train/a.png", "train/metadata.csv"), nil)
 	if err == nil || !strings.Contains(err.Error(), "train/metadata.csv") || !strings.Contains(err.Error(), "import the folder train separately") {
 		t.Error(err)
 	}
@@ -129,7 +130,7 @@ func TestFoldersAreLevels(t *testing.T) {
 		"names of anything":     {[]string{"monday/1.png", "low/2.png"}, map[string]any{}},
 		"some lie in no folder": {[]string{"cat/1.png", "2.png"}, map[string]any{}},
 	} {
-		f, err := Read(holding(c.files...), nil)
+		f, err := read(holding(c.files...), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -193,12 +194,13 @@ func TestCOCOWarnsOfAnAngleInABox(t *testing.T) {
 
 func TestAnnotationsInAFolder(t *testing.T) {
 	files := holding("photos/a.jpg", "photos/b.jpg", "other/b.jpg", "annotations/val.json="+coco)
-	f, err := Read(files, nil)
+	f, err := read(files, nil)
 	if err != nil || !slices.Equal(f.COCO, []string{"annotations/val.json"}) || len(f.Examples) != 3 {
 		t.Errorf("%+v, %v", f, err)
 	}
 
-	x, err := Index(files)
+	paths, err := List(files)
+	x := IndexOf(paths)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -216,4 +218,13 @@ func TestAnnotationsInAFolder(t *testing.T) {
 	if got, err := x.Find("b.jpg", "annotations/val.json"); err == nil {
 		t.Errorf("an ambiguous name is resolved to %s", got)
 	}
+}
+
+// read groups all files of a folder.
+func read(files fs.FS, words []string) (*Folder, error) {
+	paths, err := List(files)
+	if err != nil {
+		return nil, err
+	}
+	return Group(files, paths, words)
 }

@@ -1,0 +1,310 @@
+package importing
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"runtime"
+	"slices"
+
+	"hone/dataio/importing/folder"
+	"hone/internal/activity"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/media/imagefile"
+)
+
+// This file finds the files that are damaged, empty or still being transferred. An example with such a file is left out
+// as a whole, since it would otherwise be stored with missing labels or factors.
+
+// maxDecoders bounds the memory for the images that are decoded at once.
+const maxDecoders = 4
+
+// The faults continue the name of a file, as the errors of package imagefile do.
+var (
+	errEmpty     = errors.New("is empty")
+	errOnlyZeros = errors.New("has only zeros")
+	errEndsEarly = errors.New("is truncated")
+	errAwaited   = errors.New("has not been transferred completely")
+)
+
+// screening has the faults of a source's files, by path.
+type screening struct {
+	faults map[string]error
+	// companions maps each faulty file to the other files of its example.
+	companions map[string][]string
+	// transfers is the [folder.Listing].Transfers of a folder.
+	transfers map[string]string
+}
+
+func (s *screening) isFaulty(file folder.File) bool { return s.faults[file.Path] != nil }
+
+// leftOut returns the faulty files, their companions and the temporary files, as far as they exist.
+func (s *screening) leftOut() []string {
+	files := lists.Set(lists.SortedKeys(s.transfers))
+	for file, fault := range s.faults {
+		files[file] = true
+		if errors.Is(fault, errAwaited) {
+			delete(files, file)
+		}
+		for _, companion := range s.companions[file] {
+			files[companion] = true
+		}
+	}
+	return lists.SortedKeys(files)
+}
+
+// list returns the paths of the root's files, including those that a begun transfer will create.
+func (s *Source) list() ([]string, error) {
+	if s.keepsFaulty {
+		return folder.List(s.files())
+	}
+
+	listing, err := folder.Scan(s.files())
+	s.screening.transfers = listing.Transfers
+	awaited := listing.Awaited()
+	for _, file := range awaited {
+		s.awaited[file] = true
+	}
+	return append(listing.Paths, awaited...), err
+}
+
+// screen records the faults in the files of some examples.
+func (s *Source) screen(ctx context.Context, examples []folder.Example) error {
+	if s.keepsFaulty {
+		return nil
+	}
+
+	faults := make([][]error, len(examples))
+	lists.ParallelFor(min(runtime.GOMAXPROCS(0), maxDecoders))(len(examples), func(i int) {
+		if ctx.Err() == nil {
+			faults[i] = lists.Map(examples[i].Files, func(f folder.File) error { return s.faultOf(&examples[i], f) })
+		}
+	})
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+
+	s.acceptOpaqueImages(examples, faults)
+	for i, example := range examples {
+		var whole, faulty []string
+		for k, file := range example.Files {
+			if faults[i][k] == nil {
+				whole = append(whole, file.Path)
+				continue
+			}
+			faulty = append(faulty, file.Path)
+			s.screening.faults[file.Path] = faults[i][k]
+		}
+		if faulty != nil {
+			s.screening.companions[faulty[0]] = whole
+		}
+	}
+	return nil
+}
+
+// acceptOpaqueImages clears the faults of the images in an unknown format if all images are, as encrypted ones would
+// be. faults has an entry for each file of each example.
+func (s *Source) acceptOpaqueImages(examples []folder.Example, faults [][]error) {
+	var opaque []*error
+	first := ""
+	for i, example := range examples {
+		for k, file := range example.Files {
+			switch {
+			case errors.Is(faults[i][k], imagefile.ErrUnknownFormat):
+				if opaque == nil {
+					first = file.Path
+				}
+				opaque = append(opaque, &faults[i][k])
+			case faults[i][k] == nil && imagefile.CanVerify(file.Path):
+				return
+			}
+		}
+	}
+
+	for _, fault := range opaque {
+		*fault = nil
+	}
+	if opaque != nil {
+		s.Notes = append(s.Notes, fmt.Sprintf(
+			"Warning: none of the images, such as %s, has a known format. They are imported unchecked.", s.shown(first)))
+	}
+}
+
+// faultOf returns the reason to leave out a file of an example, or nil. It leaves the user's mistakes, such as a wrong
+// path in a table, to the validation.
+func (s *Source) faultOf(example *folder.Example, file folder.File) error {
+	activity.CountFile()
+	if s.awaited[filepath.ToSlash(file.Path)] {
+		return errAwaited
+	}
+
+	info, err := s.files().Stat(file.Path)
+	entry, entryErr := s.root.Lstat(file.Path)
+	isLink := entryErr == nil && entry.Mode()&fs.ModeSymlink != 0
+	switch {
+	case isLink && escapesRoot(err):
+		return errors.New("is a link that leads out of the folder")
+	case isLink && err != nil:
+		return errors.New("is a dead link")
+	case errors.Is(err, fs.ErrNotExist) && example.Name != "": // it was listed a moment ago
+		return errors.New("was removed during the import")
+	case err != nil, info.IsDir() && !isLink, info.Size() > loop.MaxSampleBytes:
+		return nil
+	case !info.Mode().IsRegular():
+		return errors.New("is not a regular file")
+	case info.Size() == 0 && folder.IsBinaryFormat(file.Path):
+		return errEmpty
+	}
+
+	check := checkOf(example, file)
+	if check == nil {
+		return s.checkReadable(file.Path)
+	}
+	content, err := s.read(file.Path)
+	switch {
+	case err != nil:
+		return unreadable(err)
+	case len(content) > 0 && len(bytes.TrimRight(content, "\x00")) == 0: // some programs reserve the space first
+		return errOnlyZeros
+	}
+	return check(content)
+}
+
+func (s *Source) checkReadable(name string) error {
+	file, err := s.files().Open(name)
+	if err != nil {
+		return unreadable(err)
+	}
+	return file.Close()
+}
+
+func unreadable(err error) error {
+	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
+		err = pathErr.Err
+	}
+	return fmt.Errorf("cannot be read: %w", err)
+}
+
+// checkOf returns the function that checks a file's content, or nil. A document without other files is a sample in its
+// own right, which may be incomplete on purpose.
+func checkOf(example *folder.Example, file folder.File) func(content []byte) error {
+	kind := folder.Type(file.Path)
+	hasCompanions := len(example.Files) > 1
+	switch {
+	case imagefile.CanVerify(kind):
+		return imagefile.Verify
+	case file.Path == example.Description() && example.Name != "":
+		return func(content []byte) error { return checkSidecar(content, hasCompanions) }
+	case kind == "json" && hasCompanions:
+		return checkJSON
+	case kind == "xml" && hasCompanions:
+		return checkXML
+	}
+	return nil
+}
+
+// checkSidecar requires that a JSON object, from which factors are read, is valid.
+func checkSidecar(content []byte, hasCompanions bool) error {
+	_, err := parseSidecar(content)
+	if err == nil && !hasCompanions {
+		return nil
+	}
+	if incomplete := checkJSON(content); incomplete != nil || err == nil {
+		return incomplete
+	}
+	return fmt.Errorf("has invalid JSON: %w", err)
+}
+
+// checkJSON rejects only a document that ends early. Other programs may accept what is not strictly JSON, such as NaN.
+func checkJSON(content []byte) error {
+	var value json.RawMessage
+	text := bytes.TrimRight(bytes.TrimPrefix(content, []byte(byteOrderMark)), "\x00")
+	switch err := json.NewDecoder(bytes.NewReader(text)).Decode(&value); {
+	case errors.Is(err, io.EOF):
+		return errEmpty
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return errEndsEarly
+	}
+	return nil
+}
+
+// checkXML rejects only a document that ends early.
+func checkXML(content []byte) error {
+	if len(content) == 0 {
+		return errEmpty
+	}
+
+	decoder := xml.NewDecoder(bytes.NewReader(bytes.TrimRight(content, "\x00")))
+	decoder.CharsetReader = func(_ string, input io.Reader) (io.Reader, error) { return input, nil }
+	var err error
+	for err == nil {
+		_, err = decoder.Token()
+	}
+	if syntax, ok := errors.AsType[*xml.SyntaxError](err); ok && syntax.Msg == "unexpected EOF" {
+		return errEndsEarly
+	}
+	return nil
+}
+
+// screenRows screens the files that the rows of a table name.
+func (s *Source) screenRows(ctx context.Context) error {
+	var examples []folder.Example
+	for example, err := range s.examples {
+		if err == nil && example.files != nil { // the import reports an error
+			examples = append(examples, folder.Example{Files: example.files}) // without a name: it has no sidecar
+		}
+	}
+	return s.screen(ctx, examples)
+}
+
+// skipFaulty removes the examples that have a faulty file, and names what is left out.
+func (s *Source) skipFaulty() {
+	all := s.examples
+	s.examples = func(yield func(*labelledExample, error) bool) {
+		for example, err := range all {
+			isFaulty := example != nil && slices.ContainsFunc(example.files, s.screening.isFaulty)
+			if !isFaulty && !yield(example, err) {
+				return
+			}
+		}
+	}
+
+	var lines []string
+	for _, file := range lists.SortedKeys(s.screening.transfers) {
+		lines = append(lines, fmt.Sprintf("Warning: left out %s, which is the temporary file of a transfer.", s.shown(file)))
+	}
+	for _, file := range lists.SortedKeys(s.screening.faults) {
+		fault := s.screening.faults[file]
+		companions := humanize.List(lists.Map(s.screening.companions[file], s.shown))
+		switch {
+		case !errors.Is(fault, errAwaited):
+			lines = append(lines, fmt.Sprintf("Warning: left out %s, which %s%s.",
+				s.shown(file), humanize.Printable(fault.Error()), humanize.Optional("; and with it %s", companions)))
+		case companions != "":
+			lines = append(lines, fmt.Sprintf("Warning: left out %s, because %s %s.", companions, s.shown(file), fault))
+		}
+	}
+	if lines == nil {
+		return
+	}
+
+	leftOut := s.screening.leftOut()
+	s.LeftOut = append(leftOut, s.LeftOut...)
+	s.Notes = append(s.Notes, lines...)
+	s.Notes = append(s.Notes, fmt.Sprintf(
+		"Left out %s for these reasons. Once they are whole, the same import adds them in a new version.",
+		humanize.Count(len(leftOut), "file")))
+}
+
+// shown returns the path of one of the root's files for a message.
+func (s *Source) shown(file string) string {
+	return humanize.Printable(filepath.Join(s.root.Name(), filepath.FromSlash(file)))
+}
