@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hone/dataio/outcomes"
 	"hone/internal/humanize"
 	"hone/loop"
 )
@@ -66,6 +67,7 @@ func readClass(c *scanner, b *builder, index int) error {
 // samples' scenarios, because the label may be a factor.
 func (b *builder) completeAnswers() {
 	levelOf := labelLevel(b.space)
+	var unlabelled []int
 	for i := range b.outcomes {
 		out := &b.outcomes[i]
 		if out.Prediction == "" {
@@ -84,12 +86,56 @@ func (b *builder) completeAnswers() {
 		}
 
 		if label == "" {
-			b.reportErrorsAt(i)
-			b.addError(correctColumn, nil,
-				"missing (true or false, or else a class as label, to compare with the prediction)")
+			unlabelled = append(unlabelled, i)
 		}
 		out.Correct = label == out.Prediction
 	}
+	b.rejectUnlabelled(unlabelled)
+}
+
+// skipRemedy says what to do with rows whose label is still to come.
+const skipRemedy = "post them when they have labels; hone outcomes push --skip-unlabelled leaves them out"
+
+// rejectUnlabelled records one error for the undecided outcomes that have no label, by their indexes.
+func (b *builder) rejectUnlabelled(unlabelled []int) {
+	if unlabelled == nil {
+		return
+	}
+
+	b.reportErrorsAt(unlabelled[0])
+	if len(unlabelled) < len(b.outcomes) {
+		b.addError(labelColumn, nil, "missing in %d of %d rows, of which this is the first (%s)",
+			len(unlabelled), len(b.outcomes), skipRemedy)
+	} else {
+		b.addError(correctColumn, nil,
+			"missing (true or false, or else a class as label, to compare with the prediction)")
+	}
+	for _, i := range unlabelled {
+		b.errs.addRow(b.line(i))
+	}
+}
+
+// pendingWarning returns a warning if rows count as wrong because of a label such as pending, which no row predicts.
+// Otherwise it returns "".
+func (b *builder) pendingWarning() string {
+	count := 0
+	label := ""
+	for i := range b.outcomes {
+		out := &b.outcomes[i]
+		if outcomes.IsPendingLabel(out.Prediction) {
+			return ""
+		}
+		if !out.Correct && !out.Unjudged && outcomes.IsPendingLabel(out.Label) {
+			count++
+			label = out.Label
+		}
+	}
+
+	if count == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%d of %d rows count as wrong, and have a label such as %s. If that is no class, %s.",
+		count, len(b.outcomes), quote(label), skipRemedy)
 }
 
 // labelLevel returns a function that gives a scenario's level of the factor or derived label that is named label, or

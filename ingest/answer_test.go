@@ -77,3 +77,23 @@ func TestAnswersInTables(t *testing.T) {
 		}
 	}
 }
+
+func TestRowsWithoutALabelYetAreExplainedOnce(t *testing.T) {
+	rows := func(label, prediction string) string {
+		return `{"example":"a","label":"cat","prediction":"cat"}` + "\n" +
+			strings.Repeat(`{"example":"b","label":`+label+`,"prediction":`+prediction+"}\n", 2)
+	}
+	for body, want := range map[string]string{
+		rows(`null`, `"cat"`):      "row 2, column label missing in 2 of 3 rows",
+		rows(`"Pending"`, `"cat"`): `2 of 3 rows count as wrong, and have a label such as "Pending"`,
+	} {
+		got := answerOf(testSpace(), decodeNDJSON, body)
+		if !strings.Contains(got, want) || strings.Count(got, "--skip-unlabelled") != 1 {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+
+	if got := answerOf(testSpace(), decodeNDJSON, rows(`"pending"`, `"pending"`)); got != "[cat>cat true] " {
+		t.Errorf("a predicted class gets %s", got)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"net/http"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -76,6 +77,7 @@ func (in *Ingest) handleObservations(c huma.Context) (*api.Posted, error) {
 	posted, err := in.processPost(c, post, func(space *loop.Space) (*builder, *api.Problem) {
 		b := newBuilderOf(loop.ObservationColumns, space, nil, &validationErrors{limit: in.MaxErrors}, in.MaxRows)
 		b.observationDefaults = observed
+		b.hasWindow = c.Query("from") != "" || c.Query("until") != ""
 		b.marginalCounts = make([]int64, len(space.Factors))
 		return b, nil
 	})
@@ -138,14 +140,14 @@ func readObserved(c huma.Context, now time.Time) (*loop.Post, *loop.Observation,
 
 	switch {
 	case len(errs.list) > 0: // the bounds may be invalid
+	case from.After(now.Add(maxClockSkew)):
+		errs.add("query.from", c.Query("from"), "the window lies in the future: by the server's clock it is %s%s",
+			now.UTC().Format(time.RFC3339), zoneRemedy(c.Query("from")))
 	case from.After(until):
 		errs.add("query.from", c.Query("from"), "the window begins after it ends")
-	case from.After(now.Add(maxClockSkew)):
-		errs.add("query.from", c.Query("from"), "the window lies in the future: by the server's clock it is %s",
-			now.UTC().Format(time.RFC3339))
 	case until.After(now.Add(24 * time.Hour)): // allows today's date in UTC, which means the end of the day
-		errs.add("query.until", c.Query("until"), "the window ends in the future: by the server's clock it is %s",
-			now.UTC().Format(time.RFC3339))
+		errs.add("query.until", c.Query("until"), "the window ends in the future: by the server's clock it is %s%s",
+			now.UTC().Format(time.RFC3339), zoneRemedy(c.Query("until")))
 	}
 
 	rejectUnknownParameters(c, errs, "space", "source", "from", "until", "weight")
@@ -161,6 +163,18 @@ func readObserved(c huma.Context, now time.Time) (*loop.Post, *loop.Observation,
 		post.Key = windowKeyPrefix + c.Query("from") + "/" + c.Query("until")
 	}
 	return post, observed, nil
+}
+
+// zoneSuffix matches a time of day that ends with its zone.
+var zoneSuffix = regexp.MustCompile(`:[\d.,]+(Z|[+-][\d:]+)$`)
+
+// zoneRemedy continues the message about a day or a time that lies in the future. It is "" if the text has a zone.
+func zoneRemedy(text string) string {
+	if zoneSuffix.MatchString(text) {
+		return ""
+	}
+	return " (a day or a time without a zone is read as UTC: " +
+		"if it is local, write the time with its offset, as in 2026-12-01T08:00:00+09:00)"
 }
 
 // parseWindowBound parses a timestamp or a UTC date. If isEnd is set, a date means the end of that day.
@@ -183,7 +197,7 @@ func (b *builder) setObservedAt(text string) {
 		b.addError(observedAtColumn, text, "%s is neither a day (2026-12-01) nor a time (2026-12-01T08:00:00Z)",
 			quote(text))
 	case at.After(time.Now().Add(maxClockSkew)):
-		b.addError(observedAtColumn, text, "%s lies in the future", quote(text))
+		b.addError(observedAtColumn, text, "%s lies in the future%s", quote(text), zoneRemedy(text))
 	default:
 		// The column's setter takes microseconds, and sets both Observed.From and Observed.Until.
 		b.columns[observedAtIndex].Set(&b.draft.out, loop.OutcomeValue{Number: float64(at.UnixMicro()), Known: true})
@@ -275,6 +289,9 @@ func (b *builder) endObservation() {
 
 	if at := d.raw[observedAtIndex].Text; at != "" {
 		b.setObservedAt(at)
+	} else {
+		b.undated++
+		b.firstUndated = cmp.Or(b.firstUndated, d.line)
 	}
 
 	b.setMarginalLevel()
@@ -293,6 +310,17 @@ func (b *builder) endObservation() {
 
 	b.uncharged += observationBytes
 	b.appendRow()
+}
+
+// undatedWarning returns a warning if some observations have a time, and the others get that of the post by default.
+// Such a row may be no observation, but a line of units or a total.
+func (b *builder) undatedWarning() string {
+	if b.hasWindow || b.undated == 0 || b.undated == len(b.outcomes) {
+		return ""
+	}
+	return fmt.Sprintf("%d of %d rows have no %s, and count as observed now; the first is row %d. "+
+		"Give such rows a time, or remove them if they are no observations.",
+		b.undated, len(b.outcomes), observedAtColumn, b.firstUndated)
 }
 
 // setMarginalLevel handles a draft that gives one factor in the columns factor and level. Its count is then a marginal

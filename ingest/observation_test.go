@@ -224,3 +224,32 @@ func TestOutcomesThatAreObserved(t *testing.T) {
 		t.Errorf("what was made is observed: %+v", r)
 	}
 }
+
+func TestAFutureTimeWithoutAZoneIsSaidToBeUTC(t *testing.T) {
+	server, _ := serve(t, newWorld(), Options{})
+	future := time.Now().Add(72 * time.Hour).UTC()
+	for layout, lacksZone := range map[string]bool{time.DateOnly: true, time.DateTime: true, time.RFC3339: false} {
+		at := future.Format(layout)
+		_, ofRow := observe(t, server, api.CSV, "light,observed_at\nlow,"+at+"\n")
+		if strings.Contains(ofRow, "is read as UTC") != lacksZone {
+			t.Errorf("%s: %s", at, ofRow)
+		}
+	}
+
+	day := future.Format(time.DateOnly)
+	for _, query := range [][]string{{"from", day}, {"until", day}, {"from", day, "until", day}} {
+		if _, answer := observe(t, server, api.CSV, "light\nlow\n", query...); !strings.Contains(answer, "is read as UTC") {
+			t.Errorf("%v: %s", query, answer)
+		}
+	}
+}
+
+func TestAnUndatedRowAmongDatedOnesGetsAWarning(t *testing.T) {
+	server, _ := serve(t, newWorld(), Options{})
+
+	status, answer := observe(t, server, api.CSV, "light,observed_at\nlux,\nlow,2025-01-02\n")
+
+	if status != http.StatusOK || !strings.Contains(answer, "1 of 2 rows have no observed_at") {
+		t.Errorf("%d %s", status, answer)
+	}
+}

@@ -103,6 +103,10 @@ type builder struct {
 	// hasCount is set once an observation has a count; firstUncounted is the first line without one.
 	hasCount       bool
 	firstUncounted int
+	// undated counts the observations without a time, of which firstUndated is the first line. hasWindow is set if the
+	// post states the time that they get.
+	undated, firstUndated int
+	hasWindow             bool
 
 	// What a row may have:
 

@@ -27,7 +27,10 @@ func (b *builder) warnings() string {
 		return "The scores are distributed like losses, which are harmful as scores. " +
 			"Post losses as outcomes, with the policy tail."
 	}
-	if b.isObservations() || b.isScores || len(b.outcomes) == 0 {
+	if b.isObservations() {
+		return b.undatedWarning()
+	}
+	if b.isScores || len(b.outcomes) == 0 {
 		return ""
 	}
 
@@ -62,6 +65,9 @@ func (b *builder) warnings() string {
 		lines = append(lines, "No row is a real example, so none counts as an observation of deployment.")
 	}
 	if warning := b.disjointWarning(); warning != "" {
+		lines = append(lines, warning)
+	}
+	if warning := b.pendingWarning(); warning != "" {
 		lines = append(lines, warning)
 	}
 	return strings.Join(lines, "\n")

@@ -37,6 +37,7 @@ func OutcomesCommand() *cli.Command {
 					"the `PATH` of the labelled data for predictions: class folders, annotated images, masks or a COCO file"),
 				flags.String("classes", "the `CLASSES` in the order in which the trainer numbers them, comma-separated"),
 				flags.String("printed", "read FILE as printed output, with a `PATTERN` such as 'test accuracy {top1}%'"),
+				flags.Bool("skip-unlabelled", "leave out the rows whose label is blank, or a word such as pending"),
 			}, pushFlags(loop.OutcomeColumns)),
 			Description: "FILE is " + tableinput.Formats + `.
 

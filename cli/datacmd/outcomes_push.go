@@ -40,7 +40,7 @@ func pushOutcomes(c *cli.Context, path string) error {
 
 	outcomeFlags := []string{
 		"task", "eval-set", "observed-by", "correct", "loss", "unseen", "label", "prediction",
-		"ground-truth", "classes", "printed",
+		"ground-truth", "classes", "printed", "skip-unlabelled",
 	}
 	for _, flag := range outcomeFlags {
 		if c.IsSet("score") && c.IsSet(flag) {

@@ -110,6 +110,8 @@ func Push(
 		GroundTruth: c.String("ground-truth"),
 		EvalSet:     c.String("eval-set"),
 		Classes:     cmdutil.SplitList(c.String("classes")),
+
+		SkipsUnlabelled: c.Bool("skip-unlabelled"),
 	})
 	if results.Kind != "" && err == nil {
 		fmt.Fprintf(c.App.ErrWriter, "Read %s as %s.\n", results.Name, results.Kind)

@@ -88,6 +88,11 @@ func (r *reading) writeExamples(ctx context.Context, table *tablefile.TableFile)
 	if err := r.convertTable(ctx, table, columns); err != nil {
 		return err
 	}
+	if r.SkipsUnlabelled {
+		if err := r.skipUnlabelled(ctx, table); err != nil {
+			return err
+		}
+	}
 
 	// Without ground truth or a numbering, the rows need no second look.
 	hasClasses := holdsOutcomes && r.column(table, labelField, predictionField) != ""

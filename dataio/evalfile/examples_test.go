@@ -169,3 +169,17 @@ func TestRowsAreSelectedFromCSV(t *testing.T) {
 		"one row":  {content: table, change: where("split=val"), want: "bolt 1/1"},
 	})
 }
+
+func TestRowsWithoutALabelYetCanBeSkipped(t *testing.T) {
+	skipping := func(o *Options) {
+		asPush(o)
+		o.SkipsUnlabelled = true
+	}
+	const table = "example,label,prediction\na,,bolt\nb,Pending,bolt\nc,bolt,bolt\n"
+
+	runTrials(t, map[string]trial{
+		"blank or pending":  {content: table, change: skipping, want: "bolt 1/1", says: "Skipped 2 rows"},
+		"a predicted class": {content: table + "d,Pending,Pending\n", change: skipping, want: "Pending 1/2 bolt 1/1"},
+		"no label at all":   {content: "example,label,prediction\na,todo,bolt\n", change: skipping, says: "no row has"},
+	})
+}

@@ -49,6 +49,8 @@ type Options struct {
 	IsImported bool
 	// Classes lists the classes in the order of their numbers, if the user has stated it.
 	Classes []string
+	// SkipsUnlabelled leaves out the rows of examples that have no label yet.
+	SkipsUnlabelled bool
 	// Version is that of the experiment, or 0 for the latest. It needs Training.
 	Version behaviours.Version
 	// Training is nil unless `hone run` has trained the model.

@@ -3,6 +3,8 @@
 package tablefile
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -72,5 +74,27 @@ func TestAHeaderOfSeveralLinesNamesTheColumns(t *testing.T) {
 		if got, _, _ := strings.Cut(r.rows(table, nil), "\n"); got != c.wantFirstRow {
 			t.Errorf("%s: the first row is %s, want %s", c.name, got, c.wantFirstRow)
 		}
+	}
+}
+
+func TestALineOfUnitsAboveDatesIsSkipped(t *testing.T) {
+	for line, wantRows := range map[string]int64{
+		"UTC,,m":               2,
+		"yyyy-mm-dd hh:mm,-,-": 2,
+		",[class],":            2,
+		",low,":                3,
+	} {
+		path := filepath.Join(t.TempDir(), "a.csv")
+		text := "observed_at,light,wide\n" + line + "\n2026-01-02 08:00,day,1\n2026-01-03 08:00,low,2\n"
+		os.WriteFile(path, []byte(text), 0o644)
+
+		f, err := OpenTableFile(t.Context(), path, ReadOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if f.Rows != wantRows {
+			t.Errorf("%s: got %d rows, want %d", line, f.Rows, wantRows)
+		}
+		f.Close()
 	}
 }

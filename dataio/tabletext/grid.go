@@ -204,6 +204,9 @@ var (
 	numberCell  = regexp.MustCompile(`^[-+]?\d+([.,]\d+)*([eE][-+]\d+)?%?$`)
 	// unitCell matches a short text in brackets, a dash, a short word such as kg or km/h, or nothing.
 	unitCell = regexp.MustCompile(`^([\[(].{1,12}[\])]|[-–—]|[^\d\s]{1,6}(/[^\d\s]{1,4})?|)$`)
+	// dateCell matches the start of a date, and dateFormatCell a description of one, such as yyyy-mm-dd hh:mm (UTC).
+	dateCell       = regexp.MustCompile(`^\d{1,4}[-./]\d\d?[-./]\d{1,4}\b`)
+	dateFormatCell = regexp.MustCompile(`(?i)^[\[(]?([ymd]{1,4}[-./][ymd]{1,4}[-./]|iso.?8601|utc|gmt|date|time|local)`)
 )
 
 // looksLikeData reports whether a line has the same kind of values as the line below it, and so is not a header.
@@ -223,26 +226,37 @@ func looksLikeData(first Line, rows []Line) bool {
 }
 
 // isUnitsLine reports whether the line below the header names units: its cells are words or blank, and at least one
-// word is above a numeric column.
+// word is above a column of numbers or dates. If the line has no date where the rows do, a word in brackets suffices.
 func isUnitsLine(first Line, rows []Line) bool {
-	aboveNumbers := false
-	for i, c := range first.Cells {
-		c = strings.TrimSpace(c)
-		if !unitCell.MatchString(c) || booleanCell.MatchString(c) {
+	var aboveValues, lacksDate, hasBrackets bool
+	for i := range first.Cells {
+		c := first.cell(i)
+		aboveDates := isDateColumn(rows, i)
+		isUnit := unitCell.MatchString(c) || (aboveDates && dateFormatCell.MatchString(c))
+		if !isUnit || booleanCell.MatchString(c) {
 			return false
 		}
 
-		if !isValueColumn(first, rows, i) {
-			// In a text column, a word may be an ordinary value, so only a blank, a hyphen or brackets are accepted.
-			if c != "" && !strings.ContainsAny(c, "[(") && c != "-" {
-				return false
-			}
+		if aboveDates || isValueColumn(first, rows, i) {
+			aboveValues = aboveValues || !slices.Contains(MissingMarkers, c)
+			lacksDate = lacksDate || aboveDates
 			continue
 		}
-		aboveNumbers = aboveNumbers || !slices.Contains(MissingMarkers, c)
+
+		// In a text column, a word may be an ordinary value, so only a blank, a hyphen or brackets are accepted.
+		inBrackets := func(line Line) bool { return strings.ContainsAny(line.cell(i), "[(") }
+		if c != "" && !inBrackets(first) && c != "-" {
+			return false
+		}
+		hasBrackets = hasBrackets || (inBrackets(first) && !slices.ContainsFunc(rows, inBrackets))
 	}
 
-	return aboveNumbers
+	return aboveValues || (lacksDate && hasBrackets)
+}
+
+// isDateColumn reports whether every row has a date in a column.
+func isDateColumn(rows []Line, column int) bool {
+	return !slices.ContainsFunc(rows, func(row Line) bool { return !dateCell.MatchString(row.cell(column)) })
 }
 
 // UniqueNames returns the [Grid.Names] for a header.
