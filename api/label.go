@@ -57,6 +57,15 @@ type LabelledItem struct {
 	StatedAuthor string `json:"stated_author,omitempty" doc:"The author that the client stated, if author is a token's name"`
 	At           string `json:"labelled_at,omitempty" format:"date-time"`
 	Random       bool   `json:"random,omitempty" doc:"Whether the example was drawn at random, and not chosen"`
+
+	Earlier []EarlierLabel `json:"earlier,omitempty" doc:"The labels that were replaced, oldest first"`
+}
+
+// EarlierLabel is a label that a later one has replaced.
+type EarlierLabel struct {
+	Label
+	Author       string `json:"author"`
+	StatedAuthor string `json:"stated_author,omitempty"`
 }
 
 // LabelRequestList is the response to GET /v1/label-requests, by space and then oldest first.
@@ -69,6 +78,7 @@ type Labels struct {
 	Labels   []Label `json:"labels" nullable:"false" minItems:"1" maxItems:"10000"`
 	Author   string  `json:"author" minLength:"1" maxLength:"128"`
 	Overrule bool    `json:"overrule,omitempty" doc:"Replace other authors' labels instead of failing with 409"`
+	Restore  bool    `json:"restore,omitempty" doc:"With overrule: also record an answer that this author gave before, and that another author has replaced. Otherwise it counts as a duplicate"`
 	ID       string  `json:"id,omitempty" maxLength:"128" doc:"An idempotency key: a delayed retry then undoes no newer label"`
 }
 

@@ -53,6 +53,8 @@ type RecordLabels struct {
 	ID string `cbor:"5,keyasint,omitempty"`
 	// StatedAuthor is the author that the client stated, if Author is the name of its token.
 	StatedAuthor string `cbor:"6,keyasint,omitempty"`
+	// Restore extends Overrule to an answer that the author has given before, and another author has replaced.
+	Restore bool `cbor:"7,keyasint,omitempty"`
 }
 
 // ExampleAnswer is an answer for a named example.
@@ -395,13 +397,13 @@ func (l *Labelling) record(c *RecordLabels, now int64, version int) (recorded in
 		example := &l.Examples[position]
 		current := example.Current()
 		label := Label{Answer: a.Answer, Author: c.Author, StatedAuthor: c.StatedAuthor, At: now}
-		conflicts := current != nil && current.describeAuthor() != label.describeAuthor() && !c.Overrule
+		isAnothers := current != nil && current.describeAuthor() != label.describeAuthor()
 		switch {
 		case current != nil && current.Answer == a.Answer:
 			continue
-		case conflicts && isQueued && example.hasGiven(&label):
-			continue // a queue's project in Label Studio keeps exporting an answer that someone else has corrected
-		case conflicts:
+		case isAnothers && c.keepsCorrections(isQueued, version) && example.hasGiven(&label):
+			continue // a project in Label Studio keeps exporting an answer that someone else has corrected
+		case isAnothers && !c.Overrule:
 			return 0, refused(Conflict, field,
 				"for example %q, %s answered %s, but %s answers %s; nothing was recorded",
 				a.Example, current.describeAuthor(), current.describe(), label.describeAuthor(), label.describe()).
@@ -414,6 +416,14 @@ func (l *Labelling) record(c *RecordLabels, now int64, version int) (recorded in
 
 	// A correction must not take the space that is reserved for the open examples.
 	return recorded, l.checkSize(replaces && version >= ProtectingLabels, now)
+}
+
+// keepsCorrections reports whether the command skips an answer that another author has replaced before.
+func (c *RecordLabels) keepsCorrections(isQueued bool, version int) bool {
+	if version < KeepingCorrections {
+		return isQueued && !c.Overrule
+	}
+	return !c.Overrule || !c.Restore
 }
 
 // suggest returns the remedy for an unknown example.

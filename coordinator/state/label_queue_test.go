@@ -183,6 +183,32 @@ func TestARepeatedExportDoesNotUndoAnothersCorrectionC40(t *testing.T) {
 	wantRefused(t, s, Conflict, label("", "a@photos@1", Answer{Class: "washer"}))
 }
 
+func TestOverruleUndoesACorrectionOnlyWithRestoreC40(t *testing.T) {
+	for name, c := range map[string]struct {
+		version  int
+		restore  bool
+		recorded int
+	}{
+		"a repeated answer":        {KeepingCorrections, false, 0},
+		"a restored answer":        {KeepingCorrections, true, 1},
+		"the replay of an old log": {KeepingCorrections - 1, false, 1},
+	} {
+		s := withDays(t, 1)
+		correction := label("", "a@photos@1", Answer{Class: "bolt"})
+		correction.RecordLabels.Author = "bob"
+		correction.RecordLabels.Overrule = true
+		mustApply[LabelsRecorded](t, s, queueLabels(1, "a"), label("", "a@photos@1", nut), correction)
+		repeated := label("", "a@photos@1", nut).RecordLabels
+		repeated.Overrule = true
+		repeated.Restore = c.restore
+
+		labelling := s.Labelling(repeated.Space)
+		recorded, _ := labelling.record(repeated, 0, c.version)
+
+		wantEqual(t, name, recorded, c.recorded)
+	}
+}
+
 func TestAnExampleMayHaveAnyClassOfItsQueueC40(t *testing.T) {
 	s := withDays(t, 2)
 	first := queueLabels(1, "a")

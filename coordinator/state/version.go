@@ -174,6 +174,8 @@ const (
 	// CompactPacks adds compressed packs, and packs that are named by their samples' digests. It also adds compressed
 	// manifests and address objects.
 	CompactPacks = 11
+	// KeepingCorrections adds RecordLabels.Restore, without which a repeated answer never undoes a correction.
+	KeepingCorrections = 12
 
 	// LatestVersion is the latest version that this build supports.
 	LatestVersion = 12
@@ -349,6 +351,10 @@ func (c *Command) operationVersion() int {
 		return metersVersion(c.Account.Meters)
 	case c.PutExperiment != nil:
 		return c.PutExperiment.requiredVersion()
+
+	// Version 12.
+	case c.RecordLabels != nil && c.RecordLabels.Restore:
+		return KeepingCorrections
 
 	// Version 11.
 	case c.RecordAlerts != nil:

@@ -134,6 +134,7 @@ func recordLabel(r *request) (result, error) {
 		Labels:   []api.Label{label},
 		Author:   r.steer().Author,
 		Overrule: r.PostFormValue("overrule") != "",
+		Restore:  r.PostFormValue("restore") != "",
 	})
 	return result{Next: labelsURL(space, r.PathValue("request")) + "?" + r.URL.Query().Encode(), Leave: true}, err
 }

@@ -121,12 +121,17 @@ func (c *routes) show(ctx context.Context, in *showRequest) (api.LabelRequest, e
 		example := &labelling.Examples[position]
 		item := api.LabelledItem{Label: api.Label{Example: example.Name}, Random: example.Random}
 		if label := example.Current(); label != nil {
-			item.Class = label.Class
-			item.None = label.None()
-			item.Annotation = json.RawMessage(label.Annotation)
+			item.Label = labelOf(example.Name, label.Answer)
 			item.Author = label.Author
 			item.StatedAuthor = label.StatedAuthor
 			item.At = route.RFC3339(label.At)
+			for _, earlier := range example.Labels[:len(example.Labels)-1] {
+				item.Earlier = append(item.Earlier, api.EarlierLabel{
+					Label:        labelOf(example.Name, earlier.Answer),
+					Author:       earlier.Author,
+					StatedAuthor: earlier.StatedAuthor,
+				})
+			}
 		}
 
 		// An erased example has no name.
@@ -135,6 +140,16 @@ func (c *routes) show(ctx context.Context, in *showRequest) (api.LabelRequest, e
 		}
 	}
 	return out, nil
+}
+
+// labelOf converts an answer from the state's form.
+func labelOf(example string, answer state.Answer) api.Label {
+	return api.Label{
+		Example:    example,
+		Class:      answer.Class,
+		None:       answer.None(),
+		Annotation: json.RawMessage(answer.Annotation),
+	}
 }
 
 // summary describes a request, without its examples, at a time in Unix microseconds.
@@ -210,6 +225,7 @@ func (c *routes) record(ctx context.Context, in *recordRequest) (out api.LabelsR
 		if in.statedAuthor != command.Author && s.Version() >= state.ProtectingLabels {
 			command.StatedAuthor = in.statedAuthor
 		}
+		command.Restore = in.Body.Restore && s.Version() >= state.KeepingCorrections // until then, Overrule implies it
 	})
 
 	for i, label := range in.Body.Labels {
