@@ -45,10 +45,8 @@ func newLabelledImage(members []loop.Member, side int) *labelledImage {
 	if original == nil {
 		return nil
 	}
-	low, high, _ := imagefile.ValueRange(original)
-	imagefile.Stretch(original, low, high)
 
-	shown := imagefile.Upright(shrink(original, side), file.Bytes)
+	shown := displayed(original, file, Drawing{Size: side})
 	out := &labelledImage{Source: compactURI(shown), Size: uprightSize(original, file)}
 	for len(out.Source) > bytesPerSide*side {
 		shown = shrink(shown, max(shown.Bounds().Dx(), shown.Bounds().Dy())*3/4)

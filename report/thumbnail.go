@@ -14,6 +14,7 @@ import (
 	"golang.org/x/image/draw"
 
 	"hone/loop"
+	"hone/media/annotation"
 	"hone/media/imagefile"
 )
 
@@ -53,6 +54,15 @@ func Draw(members []loop.Member, options Drawing) (image.Image, error) {
 		return nil, err
 	}
 
+	img = displayed(img, m, options)
+	if options.NoLabels {
+		return img, nil
+	}
+	return annotated(img, m.Ext, members, options.Missed), nil
+}
+
+// displayed returns a file's decoded image as people see it: stretched, scaled down and upright. It may change img.
+func displayed(img image.Image, file loop.Member, options Drawing) image.Image {
 	low := options.Level - options.Window/2
 	high := low + options.Window
 	if options.Window == 0 {
@@ -60,22 +70,23 @@ func Draw(members []loop.Member, options Drawing) (image.Image, error) {
 	}
 
 	imagefile.Stretch(img, low, high)
-	img = imagefile.Upright(shrink(img, options.Size), m.Bytes)
-	if options.NoLabels {
-		return img, nil
-	}
-	return annotated(img, m.Ext, members, options.Missed), nil
+	return imagefile.Upright(shrink(img, options.Size), file.Bytes)
 }
 
 // decodeImage decodes the member that represents a sample, as it is stored. It returns nil if no member is an image.
 func decodeImage(members []loop.Member) (image.Image, loop.Member, error) {
-	isImage := func(m loop.Member) bool { return strings.HasPrefix(m.Ext, "image.") }
-	if i := slices.IndexFunc(members, isImage); i > 0 {
-		members = members[i:]
+	return decodeImageUpTo(members, loop.MaxPixels)
+}
+
+func decodeImageUpTo(members []loop.Member, maxPixels int64) (image.Image, loop.Member, error) {
+	first := slices.IndexFunc(members, func(m loop.Member) bool { return strings.HasPrefix(m.Ext, "image.") })
+	if main, hasMain := annotation.MainImage(members); hasMain && first < 0 { // such as png, beside mask.png
+		first = slices.IndexFunc(members, func(m loop.Member) bool { return m.Ext == main.Ext })
 	}
+	members = members[max(first, 0):]
 
 	for _, m := range members {
-		img, err := imagefile.Decode(m.Bytes, loop.MaxPixels)
+		img, err := imagefile.Decode(m.Bytes, maxPixels)
 		if errors.Is(err, imagefile.ErrUnreadable) {
 			continue
 		}

@@ -12,8 +12,8 @@
 //
 // # Failures
 //
-// A file with an unknown example or class, an invalid region, or two different answers for an example, records nothing,
-// and the error names the line or task. The exception are Label Studio's tasks that are not in the request, which are
-// left out. Answers are posted in batches of one author, so a conflict with a stored label may leave earlier batches
-// recorded. Importing a file again changes nothing.
+// A file with an unknown example or class, or an invalid region, records nothing, and the error names the line or task.
+// The exception are Label Studio's tasks that are not in the request, which are left out. An answer that disagrees with
+// another in the file, or with another author's label, is left out too: the others are recorded, and the command then
+// fails. Importing a file again changes nothing, and never undoes a correction (C40).
 package labelcmd

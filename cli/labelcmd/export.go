@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"html"
 	"net/url"
 	"os"
 	"slices"
@@ -37,20 +36,29 @@ func Export(c *cli.Context, request *api.LabelRequest, file string) error {
 	}
 
 	var err error
+	list := c.String("once")
+	if list != "" {
+		if names, err = withoutExported(names, list); err != nil {
+			return err
+		}
+	}
+
+	// With --once, an empty list replaces the previous tasks, which would otherwise be imported again.
+	forStudio := hasExtension(file, ".json")
+	if isQueued(request) && len(names) == 0 && (list == "" || !forStudio) {
+		cmdutil.Notef(c, "No example of %s waits for a label, so nothing was written.", request.Name)
+		return nil
+	}
+
 	var files map[string]string
 	if isQueued(request) {
-		if len(names) == 0 {
-			cmdutil.Notef(c, "No example of %s waits for a label, so nothing was written.", request.Name)
-			return nil
-		}
-		files, err = saveFiles(c, names, file)
-		if err != nil {
+		if files, err = saveFiles(c, names, file); err != nil {
 			return err
 		}
 	}
 
 	switch {
-	case hasExtension(file, ".json"):
+	case forStudio:
 		err = writeTasks(c, request, names, files, file)
 	case isQueued(request):
 		rows := lists.Map(names, func(name string) []string { return []string{name, "", files[name]} })
@@ -60,6 +68,9 @@ func Export(c *cli.Context, request *api.LabelRequest, file string) error {
 		err = WriteTable(results.Table("example,label", rows), file)
 	}
 
+	if err == nil && list != "" {
+		err = recordExported(names, list)
+	}
 	if err == nil {
 		classes := cmp.Or(humanize.List(request.Classes), "any class")
 		cmdutil.Notef(c, "Wrote %s. Label each with %s, or %q.",
@@ -91,9 +102,6 @@ func WriteTable(table []byte, file string) error {
 	return errors.Join(err, f.Close())
 }
 
-// regionTags are Label Studio's tags for the values of --tool other than choices.
-var regionTags = map[string]string{"rectangle": "RectangleLabels", "polygon": "PolygonLabels", "brush": "BrushLabels"}
-
 // writeTasks writes Label Studio's tasks, and beside them its labelling configuration. paths has the images whose path
 // is not their name.
 func writeTasks(c *cli.Context, request *api.LabelRequest, names []string, paths map[string]string, file string) error {
@@ -102,41 +110,22 @@ func writeTasks(c *cli.Context, request *api.LabelRequest, names []string, paths
 		return usage.Errorf("%s has annotations, which may not be imported yet: choose another name", file)
 	}
 
-	// elements returns one XML element for each value, such as <Choice value="cat"/>.
-	elements := func(tag string, values ...string) (xml string) {
-		for _, value := range values {
-			xml += "    <" + tag + ` value="` + html.EscapeString(value) + "\"/>\n"
-		}
-		return xml
+	if len(names) == 0 && isQueued(request) { // a queue whose requests have all expired has no classes
+		return os.WriteFile(file, []byte("[]"), 0o644)
+	}
+	config, err := labellingConfig(request, c.String("tool"))
+	if err != nil {
+		return err
 	}
 
-	// The classes are labels of regions, or choices for the whole image. results.NoneOfThese is always a choice.
-	regions := ""
-	choices := elements("Choice", results.NoneOfThese)
-	tag := regionTags[c.String("tool")]
-	asker := "round.ask"
-	if isQueued(request) {
-		asker = "request_labels"
+	if c.String("once") == "" {
+		noteRepeatedTasks(c, names, existing)
 	}
-	switch {
-	case len(request.Classes) == 0:
-		return usage.Errorf("Label Studio needs classes, but %s has none: pass classes= to %s", request.Name, asker)
-	case tag != "":
-		regions = fmt.Sprintf("  <%s name=\"regions\" toName=\"image\">\n%s  </%[1]s>\n",
-			tag, elements("Label", request.Classes...))
-	case c.String("tool") == "choices":
-		choices = elements("Choice", request.Classes...) + choices
-	default:
-		return usage.Errorf("--tool is choices, rectangle, polygon or brush")
+	isTIFF := func(name string) bool { return hasExtension(name, ".tif") || hasExtension(name, ".tiff") }
+	if !isQueued(request) && slices.ContainsFunc(names, isTIFF) {
+		cmdutil.Notef(c, "Most browsers do not show TIFF files. Hone converts the images of a queue: "+
+			"import them, and ask with request_labels.")
 	}
-
-	config := fmt.Sprintf(`<View>
-  <Image name="image" value="$image" zoom="true"/>
-%s  <Choices name="label" toName="image">
-%s  </Choices>
-</View>
-`, regions, choices)
-
 	hasNoFolder := func(name string) bool { return !strings.Contains(cmp.Or(paths[name], name), "/") }
 	if !c.IsSet("url-prefix") && slices.ContainsFunc(names, hasNoFolder) {
 		cmdutil.Notef(c, "Label Studio serves files only from a folder within its document root: "+
@@ -160,6 +149,5 @@ func writeTasks(c *cli.Context, request *api.LabelRequest, names []string, paths
 	if err := os.WriteFile(file, text, 0o644); err != nil {
 		return err
 	}
-	configFile := file[:len(file)-len("json")] + "xml"
-	return os.WriteFile(configFile, []byte(config), 0o644)
+	return writeConfig(c, config, file[:len(file)-len("json")]+"xml")
 }

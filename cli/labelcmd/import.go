@@ -2,10 +2,13 @@ package labelcmd
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
-	"reflect"
+	"slices"
+	"strings"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -29,43 +32,92 @@ type Answer struct {
 	Author string
 	// position is its line or task, for errors.
 	position string
+	// givenAt is when it was last changed, if hasOwnTime is set, and otherwise when its file was.
+	givenAt    time.Time
+	hasOwnTime bool
+	// restores is set if it was corrected, and its author has given it again since.
+	restores bool
 	// regionClasses are the classes in its annotation.
 	regionClasses []string
 	// invalid says why its annotation cannot be stored. That matters only if the request has the example.
 	invalid error
 }
 
-// importFile records the labels in a table or in an export of Label Studio. It checks all before it posts any.
+// importFile records the labels in a table or in an export of Label Studio. It checks all before it posts any. If some
+// disagree, it records the others, and then fails.
 func importFile(c *cli.Context, request *api.LabelRequest, file string) error {
 	answers, err := ReadAnswers(c, request, file)
 	if err != nil {
 		return err
 	}
-	if err := confirmReplacements(c, request, answers); err != nil {
+	selection := Select(request, answers, c.Bool("overrule"))
+	noteAnswers(c, "Skipped, because their labels were corrected later", selection.Corrected)
+	if c.Bool("overrule") && selection.Corrected != nil {
+		cmdutil.Notef(c, "--overrule undoes no correction. To do that, use the web UI, or a new table with only such rows.")
+	}
+	if err := confirmReplacements(c, selection.Replacing); err != nil {
 		return err
 	}
 
 	client := cmdutil.NewClient(c)
-	var total api.LabelsRecorded
-	for _, batch := range Batches(answers) {
+	r := recorder{client: client, space: request.Space}
+	for _, batch := range Batches(selection.Posted) {
 		batch.Overrule = c.Bool("overrule")
-		result, err := client.RecordLabels(c.Context, request.Space, *batch)
-		if err != nil {
-			return fmt.Errorf("after %s: %w", cmdutil.CountNoun(total.Recorded, "new label"), err)
+		if err := r.record(c.Context, *batch); err != nil {
+			return fmt.Errorf("after %s: %w", cmdutil.CountNoun(r.total.Recorded, "new label"), err)
 		}
-		total.Recorded += result.Recorded
-		total.Duplicates += result.Duplicates
 	}
+	r.total.Duplicates += len(selection.Corrected)
 
 	if isQueued(request) {
-		noteDeletedVersions(c, request, answers)
+		noteDeletedVersions(c, request, selection.Posted)
 	}
 
 	updated, err := client.LabelRequest(c.Context, request.Space, request.Name)
-	return cmdutil.ShowResult(c, total, err, func(w io.Writer, _ *api.LabelsRecorded) {
+	err = cmdutil.ShowResult(c, r.total, err, func(w io.Writer, total *api.LabelsRecorded) {
 		fmt.Fprintf(w, "Recorded %s; %d of %d still open.\n",
 			cmdutil.CountNoun(total.Recorded, "new label"), updated.Open, updated.Total)
 	})
+	if leftOut := slices.Concat(selection.Disputes, r.conflicts); err == nil && len(leftOut) > 0 {
+		return fmt.Errorf("%s: the other answers were recorded, but not these:\n%w", file, errors.Join(leftOut...))
+	}
+	return err
+}
+
+// recorder posts batches of labels.
+type recorder struct {
+	client *api.Client
+	space  string
+	total  api.LabelsRecorded
+	// conflicts has an error for each label that contradicts another author's.
+	conflicts []error
+}
+
+// record posts the labels of a batch that have no conflict. The server rejects a batch as a whole, so record halves it
+// until each conflict is alone.
+func (r *recorder) record(ctx context.Context, batch api.Labels) error {
+	result, err := r.client.RecordLabels(ctx, r.space, batch)
+	problem, _ := errors.AsType[*api.Problem](err)
+	isConflict := errors.Is(err, loop.ErrConflict) && problem != nil && len(problem.Errors) == 1 &&
+		strings.HasPrefix(problem.Errors[0].Location, "labels[")
+	switch {
+	case !isConflict:
+		r.total.Recorded += result.Recorded
+		r.total.Duplicates += result.Duplicates
+		return err
+	case len(batch.Labels) == 1:
+		message := strings.Replace(problem.Errors[0].Message, "; nothing was recorded", "", 1)
+		r.conflicts = append(r.conflicts, loop.Conflict("", "%s", message))
+		return nil
+	}
+
+	for half := range slices.Chunk(batch.Labels, (len(batch.Labels)+1)/2) {
+		batch.Labels = half
+		if err := r.record(ctx, batch); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // ReadAnswers returns the answers in a table or in an export of Label Studio, in the request's spellings.
@@ -94,11 +146,7 @@ func byExample(items []api.LabelledItem) map[string]api.LabelledItem {
 }
 
 // confirmReplacements names the answers that differ from a stored label. On a terminal, it asks before it goes on.
-func confirmReplacements(c *cli.Context, request *api.LabelRequest, answers []Answer) error {
-	stored := byExample(request.Examples)
-	differing := lists.Filter(answers, func(a Answer) bool {
-		return stored[a.Example].At != "" && !reflect.DeepEqual(a.Label, stored[a.Example].Label)
-	})
+func confirmReplacements(c *cli.Context, differing []Answer) error {
 	noteAnswers(c, "Answers that would replace a stored label", differing)
 	if len(differing) == 0 || c.Bool("overrule") || !cmdutil.Interactive(c) {
 		return nil
@@ -120,7 +168,7 @@ func noteAnswers(c *cli.Context, note string, answers []Answer) {
 }
 
 // resolve replaces the answers' examples and classes by the request's spellings of them. It returns an error for an
-// unknown one, and for two different answers for one example.
+// unknown one.
 func resolve(request *api.LabelRequest, answers []Answer) error {
 	// examples and classes map each text that a spreadsheet may have made of a name to that name. Their method find
 	// returns "" for an unknown or ambiguous text.
@@ -128,7 +176,6 @@ func resolve(request *api.LabelRequest, answers []Answer) error {
 	examples := spellingsOf(names)
 	offered := append(request.Classes, results.NoneOfThese)
 	classes := spellingsOf(offered)
-	earlier := map[string]*Answer{}
 
 	for i := range answers {
 		a := &answers[i]
@@ -164,13 +211,6 @@ func resolve(request *api.LabelRequest, answers []Answer) error {
 		if a.Class == results.NoneOfThese {
 			a.Label = api.Label{Example: name, None: true}
 		}
-
-		// A file may repeat an example, but only with the same label.
-		if other := earlier[name]; other != nil && !reflect.DeepEqual(a.Label, other.Label) {
-			return loop.Conflict(a.position, "%s's label of %q differs from %s's in %s: keep one of them",
-				a.Author, name, other.Author, other.position)
-		}
-		earlier[name] = a
 	}
 	return nil
 }
@@ -186,6 +226,7 @@ func Batches(answers []Answer) (all []*api.Labels) {
 			all = append(all, current[a.Author])
 		}
 		current[a.Author].Labels = append(current[a.Author].Labels, a.Label)
+		current[a.Author].Restore = current[a.Author].Restore || a.restores
 
 		// 128 bytes allow for a label's JSON syntax, and also bound the number of labels in a batch.
 		sizes[a.Author] += 128 + len(a.Example) + len(a.Class) + len(a.Annotation)

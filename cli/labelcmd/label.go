@@ -36,18 +36,20 @@ func Command() *cli.Command {
 				ArgsUsage: "[REQUEST] FILE",
 				Description: `FILE ends in .csv, or in .json for Label Studio, whose configuration is written as .xml.
 A dataset's queue is exported newest first, with its examples' files in a folder beside FILE.
+For Label Studio, these are converted to what the web UI shows.
 See docs/labelling.md.
 
 Examples:
    hone label export labels.csv
    hone label export --finished done.csv
-   hone label export tasks.json --tool rectangle`,
+   hone label export tasks.json --tool rectangle --once exported.txt`,
 				Flags: []cli.Flag{
 					flags.Bool("finished", "write the examples that have a label, of REQUEST or of all requests"),
 					flags.StringWithDefault("tool", "choices",
 						"Label Studio's `TOOL`: choices, rectangle, polygon or brush"),
 					flags.StringWithDefault("url-prefix", "/data/local-files/?d=",
 						"the `TEXT` before a name in an image's URL"),
+					flags.String("once", "skip the examples that the file `LIST` names, and add the exported ones to it"),
 				},
 				Action: onRequest(Export, false /* expired */),
 			},
@@ -56,12 +58,14 @@ Examples:
 				Usage:     "record the labels in a table, or in Label Studio's JSON export",
 				ArgsUsage: "[REQUEST] FILE",
 				Description: `A table has the columns example and label. A label is a class, "none of these", or blank.
+An answer that disagrees with another is left out. The others are recorded, and the command fails.
 
 Example:
    hone label import labels.csv`,
 				Flags: []cli.Flag{
 					cmdutil.AuthorFlag(),
-					flags.Bool("overrule", "replace stored labels without asking, even those of other authors"),
+					flags.Bool("overrule", "replace stored labels without asking, even those of other authors; corrections stay"),
+					flags.OptionalString("sheet", "the `NAME` of a workbook's sheet", "the first sheet"),
 				},
 				Action: onRequest(importFile, true /* expired */),
 			},

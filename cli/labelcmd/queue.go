@@ -15,6 +15,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	media "hone/media/annotation"
+	"hone/report"
 )
 
 // The requests for the versions of an imported dataset form a queue, which the server returns like one request.
@@ -74,7 +75,7 @@ func saveFiles(c *cli.Context, names []string, exported string) (map[string]stri
 				continue
 			}
 
-			member, err := mainFile(c, row.Digest)
+			member, err := mainFile(c, row.Digest, example.String(), hasExtension(exported, ".json"))
 			if err != nil {
 				return nil, err
 			}
@@ -90,12 +91,21 @@ func saveFiles(c *cli.Context, names []string, exported string) (map[string]stri
 	return paths, nil
 }
 
-// mainFile downloads the file of a sample that a person needs to see.
-func mainFile(c *cli.Context, digest loop.Digest) (member loop.Member, _ error) {
+// mainFile downloads the file of a sample that a person needs to see. forBrowser converts an image as the web UI does.
+func mainFile(c *cli.Context, digest loop.Digest, name string, forBrowser bool) (member loop.Member, _ error) {
 	for sample, err := range cmdutil.NewClient(c).Samples(c.Context, []loop.Digest{digest}) {
 		if err != nil {
 			return member, err
 		}
+		if forBrowser {
+			shown, err := report.FullSize(sample.Members)
+			if err != nil {
+				cmdutil.Notef(c, "Warning: %q is exported as it is, and a browser may not show it: %v.", name, err)
+			} else if shown.Bytes != nil {
+				return shown, nil
+			}
+		}
+
 		if image, hasImage := media.MainImage(sample.Members); hasImage {
 			return image, nil
 		}

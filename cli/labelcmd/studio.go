@@ -9,6 +9,7 @@ import (
 	"os"
 	"reflect"
 	"slices"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -32,9 +33,10 @@ type task struct {
 // annotation is one person's work on a task.
 type annotation struct {
 	// CompletedBy is a user's number, or an object with an email address.
-	CompletedBy any  `json:"completed_by"`
-	Skipped     bool `json:"was_cancelled"`
-	GroundTruth bool `json:"ground_truth"`
+	CompletedBy any    `json:"completed_by"`
+	Skipped     bool   `json:"was_cancelled"`
+	GroundTruth bool   `json:"ground_truth"`
+	UpdatedAt   string `json:"updated_at"`
 	Result      []result
 }
 
@@ -110,7 +112,8 @@ func readTasks(file string) (answers []Answer, _ error) {
 		}
 
 		for _, work := range annotations {
-			a := Answer{Author: work.author(), position: fmt.Sprint("task ", t.ID)}
+			a := Answer{Author: work.author(), position: fmt.Sprint("task ", t.ID), hasOwnTime: true}
+			a.givenAt, _ = time.Parse(time.RFC3339, work.UpdatedAt) // without a time, it counts as old
 			a.Example = t.Data.Example
 			a.invalid = a.setLabel(work.Result)
 			hasRegions = hasRegions || a.regionClasses != nil

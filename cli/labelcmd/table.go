@@ -2,8 +2,10 @@ package labelcmd
 
 import (
 	"fmt"
+	"os"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/urfave/cli/v2"
 	"golang.org/x/text/unicode/norm"
@@ -66,13 +68,19 @@ func normalised(text string) string {
 // readTable returns the answers in the rows that have a label.
 func readTable(c *cli.Context, _ *api.LabelRequest, file string) (answers []Answer, _ error) {
 	table, err := tablefile.OpenTableFile(c.Context, file, tablefile.ReadOptions{
-		Keep: tablefile.MissingMarkers[1:], // all markers but the empty cell, because None and NA may be classes
+		Sheet: c.String("sheet"),
+		Keep:  tablefile.MissingMarkers[1:], // all markers but the empty cell, because None and NA may be classes
 	})
 	if err != nil {
 		return nil, err
 	}
 	defer table.Close()
 	cmdutil.WriteLines(c.App.ErrWriter, table.NotesOf(nil))
+
+	var savedAt time.Time // unknown for a pattern of several files
+	if info, err := os.Stat(file); err == nil {
+		savedAt = info.ModTime()
+	}
 
 	rows, err := table.Pairs(c.Context, "example", "label")
 	author := cmdutil.AuditInfo(c).Author
@@ -84,6 +92,7 @@ func readTable(c *cli.Context, _ *api.LabelRequest, file string) (answers []Answ
 				Label:    api.Label{Example: example, Class: class},
 				Author:   author,
 				position: table.Position(int64(i + 1)),
+				givenAt:  savedAt,
 			})
 		}
 	}

@@ -125,6 +125,29 @@ def test_people_who_disagree_need_an_overrule(served):
     assert hone.Round("asks", 7).ask(["contested"]) == {"contested": "ring"}
 
 
+def test_a_disagreement_does_not_block_the_other_answers(served):
+    names = ["five/a", "five/b", "five/c"]
+    with waiting(hone.Round("asks", 20), names) as labels:
+        answer(served, "asks@20", "five/b,bar\n", "--author", "first")
+        with pytest.raises(AssertionError, match="the other answers were recorded"):
+            answer(served, "asks@20", "five/a,ring\nfive/b,ring\nfive/c,ring\n", "--author", "second")
+        assert list(labels.result(TIMEOUT).values()) == ["ring", "bar", "ring"]
+
+
+def test_overrule_keeps_a_correction_until_a_new_table_restores_the_answer(served):
+    with waiting(hone.Round("asks", 21), ["six/a"]):
+        import_project(served, "asks@21", {"six/a": "bar"})
+    answer(served, "asks@21", "six/a,ring\n", "--author", "reviewer", "--overrule")
+
+    notes = import_project(served, "asks@21", {"six/a": "bar"}, "--overrule")
+    assert "corrected later" in notes
+    assert "would replace" not in notes
+    assert hone.Round("asks", 21).ask(["six/a"]) == {"six/a": "ring"}
+
+    answer(served, "asks@21", "six/a,bar\n", "--author", "label-studio:1", "--overrule")
+    assert hone.Round("asks", 21).ask(["six/a"]) == {"six/a": "bar"}
+
+
 def test_a_file_with_an_unknown_class_records_nothing(served):
     with waiting(hone.Round("asks", 8), ["p", "q"]):
         with pytest.raises(AssertionError, match='line 3: request asks@8 has no class "rnig"'):

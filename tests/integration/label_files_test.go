@@ -51,6 +51,9 @@ func importedLabels(t *testing.T, r *api.LabelRequest, file string) string {
 	if err != nil {
 		return err.Error()
 	}
+	if disputes := labelcmd.Select(r, answers, false /* overrule */).Disputes; disputes != nil {
+		return disputes[0].Error()
+	}
 	return strings.Join(lists.Map(answers, func(a labelcmd.Answer) string { return a.Example + "=" + a.Class }), "|")
 }
 
@@ -107,6 +110,26 @@ func TestWorkbookWithNumbers(t *testing.T) {
 	}
 	if got := importedLabels(t, labelRequest([]string{"0", "1"}, "007", "c", "d"), file); got != "007=1|d=" {
 		t.Errorf("got %q", got)
+	}
+}
+
+func TestSheetChoosesTheAnswersOfAWorkbook(t *testing.T) {
+	book := excelize.NewFile()
+	book.SetCellStr("Sheet1", "A1", "Instructions")
+	book.NewSheet("Answers")
+	book.SetSheetRow("Answers", "A1", &[]string{"example", "label"})
+	book.SetSheetRow("Answers", "A2", &[]string{"c", "nut"})
+	file := filepath.Join(t.TempDir(), "labels.xlsx")
+	book.SaveAs(file)
+
+	var answers []labelcmd.Answer
+	app := &cli.App{Flags: labelcmd.Command().Command("import").Flags, Action: func(c *cli.Context) (err error) {
+		answers, err = labelcmd.ReadAnswers(c, labelRequest(nil, "c"), file)
+		return err
+	}}
+
+	if err := app.Run([]string{"hone", "--sheet", "Answers"}); err != nil || len(answers) != 1 {
+		t.Errorf("got %v, %v", answers, err)
 	}
 }
 

@@ -68,6 +68,9 @@ def answer_of(sample: Sample, classes: Iterable[Any] = ()) -> Any:
     It is a class, None for "none of these", a list of boxes, or a mask. With ``classes``, a class is returned as that
     list has it, and otherwise as text. A mask needs ``classes``, which number its regions from 1.
 
+    Boxes and masks refer to the upright image, which people saw. If a file has an EXIF orientation, apply it to the
+    pixels, as ``PIL.ImageOps.exif_transpose`` does.
+
     >>> hone.answer_of(client.answers("photographs")[0], range(10))             # doctest: +SKIP
     7
     """
