@@ -354,7 +354,7 @@ func TestNamesLikeAliases(t *testing.T) {
 	if err != nil || !slices.Equal(resolved[row.Digest].Scenario.Codes, codes) {
 		t.Errorf("resolved %v, %v", resolved, err)
 	}
-	located, err := v.Locate(t.Context(), []loop.Digest{row.Digest, {}})
+	located, err := v.Locate(t.Context(), []loop.Digest{row.Digest, {}}, nothingExpired)
 	if err != nil || located[row.Digest] != row.Address {
 		t.Errorf("located %v, %v", located, err)
 	}

@@ -193,7 +193,7 @@ var (
 		columns: []sqlColumn{
 			varcharColumn("digest", "The digest of the sample's bytes: sha256: and 64 hexadecimal digits."),
 			varcharColumn("campaign", "The campaign that it was made for; for an imported sample, the dataset."),
-			integerColumn("round", "The campaign's round, from 1; for an imported sample, the dataset's version."),
+			integerColumn("round", "The campaign's round, from 1; for an imported sample, the dataset's version that added it."),
 			componentColumn, indexColumn,
 			integerColumn("attempt", "The number of earlier attempts at this index that gates rejected."),
 			ubigintColumn("seed", "The generator's random seed."),

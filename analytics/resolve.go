@@ -160,9 +160,10 @@ func (v *View) ResolvePlaced(
 	return found, nil
 }
 
-// ResolveExamples looks up samples of an imported version by example name, like Resolve.
+// ResolveExamples looks up samples of an imported version by example name, like Resolve. rounds gives the space,
+// the dataset and the range of the samples' rounds, and isInVersion selects among those samples.
 func (v *View) ResolveExamples(
-	ctx context.Context, space, set string, version int, examples []string,
+	ctx context.Context, rounds loop.Selection, examples []string, isInVersion func(loop.Name) bool,
 ) (map[string]loop.Resolved, error) {
 	resolved := make(map[string]loop.Resolved, len(examples))
 	if len(examples) == 0 {
@@ -170,8 +171,12 @@ func (v *View) ResolveExamples(
 	}
 
 	samples := func(schema string) string { return queries.Text("samples_of_examples", schema) }
-	err := v.resolve(ctx, space, samples, "", []any{examples, set, version},
-		func(sample *loop.Resolved, _ string) { resolved[sample.Example] = *sample })
+	args := []any{examples, rounds.Campaign, rounds.FirstRound, rounds.LastRound}
+	err := v.resolve(ctx, rounds.Space, samples, "", args, func(sample *loop.Resolved, _ string) {
+		if isInVersion(loop.Name{Domain: sample.Domain, Round: sample.Place.Round, Index: sample.Place.Index}) {
+			resolved[sample.Example] = *sample
+		}
+	})
 	if err != nil {
 		return nil, fmt.Errorf("examples: %w", err)
 	}

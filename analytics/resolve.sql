@@ -57,8 +57,8 @@ JOIN "$schema".samples ON samples.digest = wanted.digest AND {place} = wanted.pl
 WHERE round BETWEEN ? AND ?
 
 -- name: samples_of_examples(schema)
--- The samples of an imported version that have one of the listed names.
+-- The samples of some imported versions that have one of the listed names.
 SELECT *
 FROM "$schema".samples
 JOIN (SELECT DISTINCT unnest(?::VARCHAR[]) AS example) USING (example)
-WHERE campaign = ? AND round = ?
+WHERE campaign = ? AND round BETWEEN ? AND ?

@@ -179,16 +179,17 @@ func eachCommitted(b arrow.RecordBatch, domain loop.Domain, each func(loop.Commi
 	return nil
 }
 
-// ImportedSamples returns up to limit samples of an imported version in index order, starting at from, and the space
-// version whose codes they use. It waits until the view has applied atLeast.
+// ImportedSamples returns up to limit samples of an imported dataset in the order of rounds and indices, from a place
+// up to a last round, and the space version whose codes they use. It waits until the view has applied atLeast.
 func (v *View) ImportedSamples(
-	ctx context.Context, space, set string, version int, from uint64, limit int, atLeast uint64,
+	ctx context.Context, space, set string, from loop.Place, lastRound, limit int, atLeast uint64,
 ) (current *loop.Space, samples []loop.ImportedSample, err error) {
 	_, err = v.readSpace(ctx, space, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		current = l.current
 		r := newResolver(l)
 		query := r.query(queries.Text("imported_page", l.schema), "")
-		return eachRow(ctx, conn, query, []any{set, version, from, limit}, func(rows *sql.Rows) error {
+		args := []any{set, from.Round, lastRound, from.Round, from.Index, limit}
+		return eachRow(ctx, conn, query, args, func(rows *sql.Rows) error {
 			sample, err := r.scan(rows)
 			if err != nil {
 				return err
@@ -196,6 +197,7 @@ func (v *View) ImportedSamples(
 
 			content, _ := loop.ParseDigest(r.content) // zero for NULL
 			samples = append(samples, loop.ImportedSample{
+				Round:    sample.Place.Round,
 				Index:    sample.Place.Index,
 				Content:  content,
 				Digest:   sample.Digest,
@@ -213,15 +215,19 @@ func (v *View) ImportedSamples(
 }
 
 // Locate returns the lake addresses of committed samples, in any space. Unknown digests are omitted from the result.
-// Like Resolve, it reads the view at its current sequence.
-func (v *View) Locate(ctx context.Context, digests []loop.Digest) (map[loop.Digest]loop.Address, error) {
+// Like Resolve, it reads the view at its current sequence. It skips the rows for which hasExpired holds (C50).
+func (v *View) Locate(
+	ctx context.Context, digests []loop.Digest, hasExpired func(campaign string, name loop.Name) bool,
+) (map[loop.Digest]loop.Address, error) {
 	located := make(map[loop.Digest]loop.Address, len(digests))
 	if len(digests) == 0 {
 		return located, nil
 	}
 
 	type addressRow struct {
-		Digest loop.Digest
+		Digest   loop.Digest
+		Campaign string
+		loop.Name
 		loop.Address
 	}
 	err := v.readEachSpace(ctx, 0, func(ctx context.Context, conn *sql.Conn, l *layout) error {
@@ -240,7 +246,7 @@ func (v *View) Locate(ctx context.Context, digests []loop.Digest) (map[loop.Dige
 			return err
 		}
 		for _, row := range rows {
-			if _, seen := located[row.Digest]; !seen {
+			if _, seen := located[row.Digest]; !seen && !hasExpired(row.Campaign, row.Name) {
 				located[row.Digest] = row.Address
 			}
 		}

@@ -32,16 +32,16 @@ GROUP BY ALL
 ORDER BY ALL
 
 -- name: imported_page(schema)
--- The samples of an imported version, from an index onwards.
+-- The samples of some imported versions, from an index of the first onwards.
 SELECT *
 FROM "$schema".samples
-WHERE campaign = ? AND round = ? AND "index" >= ?::UBIGINT
-ORDER BY "index"
+WHERE campaign = ? AND round BETWEEN ? AND ? AND (round > ? OR "index" >= ?::UBIGINT)
+ORDER BY round, "index"
 LIMIT ?
 
 -- name: addresses(schema, has_prefix)
 -- The addresses of the listed digests, earliest first.
-SELECT digest, pack AS key, "offset", _length
+SELECT digest, campaign, split AS domain, round, component, "index", pack AS key, "offset", _length
 FROM "$schema".samples
 WHERE {has_prefix} AND digest || '' IN (SELECT unnest(?::VARCHAR[]))
 ORDER BY _sequence, _row
@@ -49,7 +49,7 @@ ORDER BY _sequence, _row
 -- name: address(schema, prefix, digest)
 -- The same for one digest, without a join. The concatenation keeps DuckDB from scanning the column digest.
 -- example: prefix = 1
-SELECT digest, pack AS key, "offset", _length
+SELECT digest, campaign, split AS domain, round, component, "index", pack AS key, "offset", _length
 FROM "$schema".samples
 WHERE _digest = {prefix}::UBIGINT AND digest || '' = $digest
 ORDER BY _sequence, _row

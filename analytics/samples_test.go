@@ -201,7 +201,7 @@ func TestResolve(t *testing.T) {
 			t.Errorf("eval set %q: %v, %v", evalSet, got, err)
 		}
 	}
-	located, err := v.Locate(t.Context(), []loop.Digest{train.Digest, void.Digest, missing, mixture.Digest})
+	located, err := v.Locate(t.Context(), []loop.Digest{train.Digest, void.Digest, missing, mixture.Digest}, nothingExpired)
 	if err != nil || !reflect.DeepEqual(located, map[loop.Digest]loop.Address{train.Digest: train.Address, mixture.Digest: mixture.Address}) {
 		t.Errorf("located %v: %v", located, err)
 	}
@@ -230,7 +230,7 @@ func TestImported(t *testing.T) {
 	w.addPart(loop.SampleParts, s.Name, w.imported(s, trained))
 	v := w.run(t.TempDir()).latest(w)
 
-	got, err := v.ResolveExamples(t.Context(), "shapes", "photos", 1, []string{"b", "a", "none", "a"})
+	got, err := v.ResolveExamples(t.Context(), firstVersionOf("photos"), []string{"b", "a", "none", "a"}, anyName)
 	if err != nil || len(got) != 2 {
 		t.Fatalf("%v, %v", got, err)
 	}
@@ -244,7 +244,7 @@ func TestImported(t *testing.T) {
 			t.Errorf("example %d has the value %v, want %v", i, r.Values[1], want)
 		}
 	}
-	if got, err := v.ResolveExamples(t.Context(), "shapes", "drawings", 1, []string{"x"}); err != nil || got["x"].Source != "" || got["x"].Origin != loop.Synthetic {
+	if got, err := v.ResolveExamples(t.Context(), firstVersionOf("drawings"), []string{"x"}, anyName); err != nil || got["x"].Source != "" || got["x"].Origin != loop.Synthetic {
 		t.Errorf("outcomes of what is trained on move nothing: %+v, %v", got, err)
 	}
 	for evalSet, want := range map[string]string{"": "", "photos@1": "a 0", "photos@2": "a 1", "photos": "", "field@1": ""} {
@@ -259,7 +259,7 @@ func TestImported(t *testing.T) {
 		}
 	}
 	for from, want := range map[uint64]string{0: "[0 a][1 b]", 1: "[1 b][2 c]", 2: "[2 c]", 3: ""} {
-		space, page, err := v.ImportedSamples(t.Context(), "shapes", "photos", 1, from, 2, 0)
+		space, page, err := v.ImportedSamples(t.Context(), "shapes", "photos", loop.Place{Round: 1, Index: from}, 1, 2, 0)
 		text := ""
 		for _, x := range page {
 			text += fmt.Sprint([]any{x.Index, x.Example})
@@ -387,7 +387,7 @@ func TestManyAtOnce(t *testing.T) {
 	})
 
 	measure("locate 512", 512, func() {
-		if got, err := v.Locate(t.Context(), digests[:512]); err != nil || len(got) != 512 {
+		if got, err := v.Locate(t.Context(), digests[:512], nothingExpired); err != nil || len(got) != 512 {
 			t.Errorf("%d located: %v", len(got), err)
 		}
 	})
@@ -441,4 +441,12 @@ func TestLargestRound(t *testing.T) {
 	v := w.run(t.TempDir()).latest(w)
 	equalLines(t, "components", v.table(`SELECT count(*), sum(quota)::BIGINT, count(*) FILTER (fixed['size'] = 'large'), max(component) FROM main.components`),
 		[]string{"10000|10000|10000|9999"})
+}
+
+func nothingExpired(string, loop.Name) bool { return false }
+
+func anyName(loop.Name) bool { return true }
+
+func firstVersionOf(dataset string) loop.Selection {
+	return loop.Selection{Space: "shapes", Campaign: dataset, FirstRound: 1, LastRound: 1}
 }

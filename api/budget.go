@@ -37,6 +37,7 @@ type BudgetTerms struct {
 	Currency string  `json:"currency" pattern:"^[A-Za-z$€£¥]{1,8}$" patternDescription:"a currency of up to 8 letters, such as USD" example:"USD" doc:"The same for all budgets"`
 	Per      string  `json:"per" enum:"month,year" doc:"The period: a calendar month or year, in UTC"`
 	GPUHour  float64 `json:"gpu_hour,omitempty" minimum:"0" maximum:"1e6" doc:"The minimum price of new campaigns. If omitted, those without a price are refused"`
+	Resume   bool    `json:"resume,omitempty" doc:"Whether a campaign that a budget has paused resumes once it fits again, as in the next period"`
 }
 
 // SetBudget is a request to create or replace a budget.

@@ -117,6 +117,9 @@ type Campaign struct {
 	SamplesPerRound  uint64 `json:"samples_per_round,omitempty" doc:"Set without a last round. The counts then include the next round"`
 	FollowDeployment bool   `json:"follow_deployment,omitempty"`
 	RetiredSamples   string `json:"retired_samples,omitempty" doc:"drop if new dataset versions omit the samples of retired levels"`
+	Weights          string `json:"weights,omitempty" doc:"present if new dataset versions are weighted to their newest round's target"`
+	KeepRounds       int    `json:"keep_rounds,omitempty" doc:"How many of the latest rounds a new dataset version has. Omitted if it has all"`
+	ExpiredRounds    int    `json:"expired_rounds,omitempty" doc:"The samples of the rounds from 1 to this number have expired"`
 	Unsealed         string `json:"unsealed,omitempty" doc:"The versions of its model lines that have outcomes but are not sealed, as text"`
 	NewerSpace       string `json:"newer_space,omitempty" doc:"Whether the campaign will adopt a newer version of its space, as text"`
 }
@@ -181,6 +184,7 @@ type Amendment struct {
 	Reason   string `json:"reason,omitempty"`
 
 	SamplesPerRound uint64 `json:"samples_per_round,omitempty" doc:"Set if a resize leaves the campaign without a last round"`
+	Keys            string `json:"keys,omitempty" doc:"The keys that can be set, with their new values. Omitted if unchanged" example:"keep_rounds=30, follow_deployment=true, weights=round"`
 }
 
 // Steer is the author of and reason for an action, such as pausing, resuming or closing a campaign.
@@ -349,4 +353,17 @@ func (c *Client) PrioritiseCampaign(ctx context.Context, name string, to Priorit
 // the earliest feasible one.
 func (c *Client) SetDeadline(ctx context.Context, name string, to SetDeadline) (Campaign, error) {
 	return postJSON[Campaign](ctx, c, campaignPath(name, "deadline"), to)
+}
+
+// SetKeys is a request to change keys of a campaign from its next round on. An omitted key keeps its value.
+type SetKeys struct {
+	KeepRounds       *int   `json:"keep_rounds,omitempty" minimum:"0" maximum:"10000" doc:"How many of the latest rounds to keep; 0 lets no further round expire"`
+	FollowDeployment *bool  `json:"follow_deployment,omitempty"`
+	Weights          string `json:"weights,omitempty" enum:"round,present"`
+	Steer
+}
+
+// SetCampaignKeys changes keys of a campaign. Its published versions keep their rounds and weights.
+func (c *Client) SetCampaignKeys(ctx context.Context, name string, to SetKeys) (Campaign, error) {
+	return postJSON[Campaign](ctx, c, campaignPath(name, "keys"), to)
 }

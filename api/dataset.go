@@ -32,6 +32,7 @@ type Dataset struct {
 
 	Space     string `json:"space,omitempty" doc:"The space of an imported version"`
 	ExpiresAt string `json:"expires_at,omitempty" format:"date-time" doc:"When its retention period ends, if it was imported with one"`
+	Expired   bool   `json:"expired,omitempty" doc:"Whether its campaign's keep_rounds has made its samples unreadable. Its manifest and rows stay"`
 
 	Unweighted bool `json:"unweighted,omitempty" doc:"Whether it has samples of a round with exact values or submitted scenarios. Their importance weight is unknown, and is given as 1"`
 

@@ -31,6 +31,7 @@ type Round struct {
 	Counts
 	Sequence uint64    `json:"sequence" doc:"The sequence of the evidence the round was decided from"`
 	Decision *Decision `json:"decision,omitempty"`
+	Expiry   string    `json:"expiry,omitempty" doc:"What has expired of this round or of earlier ones, as text"`
 }
 
 // RoundList is the response to GET /v1/campaigns/NAME/rounds, oldest first.

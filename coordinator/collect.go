@@ -34,7 +34,10 @@ type Collection interface {
 	// Packs returns the keys of the packs that a part of samples or an address object references, and the bases of a
 	// delta. listed holds the objects that the caller also asks about. If delta D has base B, the result has B itself,
 	// but may lack B's packs if B is listed: the caller gets those when it asks about B.
-	Packs(ctx context.Context, key string, listed map[string]bool) ([]string, error)
+	// The rows of a part do not count up to the round that expired gives for their campaign (C50).
+	Packs(ctx context.Context, key string, listed map[string]bool, expired map[string]int) ([]string, error)
+	// Bases returns the keys of the objects that a delta depends on.
+	Bases(ctx context.Context, key string) ([]string, error)
 	// Delete removes an object. Deleting a missing object succeeds.
 	Delete(ctx context.Context, key string) error
 	// Erase stores a copy of a pack in which the given samples are overwritten.
@@ -272,14 +275,20 @@ func (t *term) liveKeys(
 }
 
 // packLists caches the packs that objects list, because the state and its snapshots share most objects.
-type packLists map[string][]string
+type packLists map[packListKey][]string
+
+// packListKey has an object's key, and the expired rounds as text. A snapshot may have fewer of them than the state.
+type packListKey struct{ object, expired string }
 
 // packs is [Collection.Packs] through the cache.
-func (c packLists) packs(ctx context.Context, lake Collection, key string, listed map[string]bool) ([]string, error) {
+func (c packLists) packs(
+	ctx context.Context, lake Collection, object string, listed map[string]bool, expired map[string]int,
+) ([]string, error) {
+	key := packListKey{object, fmt.Sprint(expired)} // a map is printed in the order of its keys
 	if packs, cached := c[key]; cached {
 		return packs, nil
 	}
-	packs, err := lake.Packs(ctx, key, listed)
+	packs, err := lake.Packs(ctx, object, listed, expired)
 	// A result that names a listed base may be incomplete for another state, which does not list that base.
 	if err == nil && !slices.ContainsFunc(packs, func(pack string) bool { return listed[pack] }) {
 		c[key] = packs
@@ -310,10 +319,13 @@ func (t *term) referencedKeys(
 	ctx context.Context, view func(func(*state.State)), cache packLists, aside setAside,
 ) (kept map[string]bool, sequence uint64, err error) {
 	for {
-		var objects []string
+		var objects, expiredDeltas []string
+		var expiredRounds map[string]int
 		view(func(s *state.State) {
 			sequence = s.Sequence()
 			objects = s.PackLists()
+			expiredDeltas = s.ExpiredDeltas()
+			expiredRounds = s.ExpiredRounds()
 			kept = make(map[string]bool)
 			for key := range s.Referenced() {
 				kept[key] = true
@@ -323,8 +335,14 @@ func (t *term) referencedKeys(
 		// Add the packs that each referenced object lists. An unreadable object might list any pack, so all are kept.
 		missing := ""
 		listed := lists.Set(objects)
-		for _, list := range objects {
-			packs, err := cache.packs(ctx, t.options.Collection, list, listed)
+		referencedBy := func(key string) ([]string, error) {
+			if !listed[key] {
+				return t.options.Collection.Bases(ctx, key)
+			}
+			return cache.packs(ctx, t.options.Collection, key, listed, expiredRounds)
+		}
+		for _, list := range slices.Concat(objects, expiredDeltas) {
+			packs, err := referencedBy(list)
 			if errors.Is(err, fs.ErrNotExist) {
 				missing = list
 				break

@@ -14,7 +14,7 @@ type deltaCollection struct {
 	reads int
 }
 
-func (c *deltaCollection) Packs(_ context.Context, _ string, listed map[string]bool) ([]string, error) {
+func (c *deltaCollection) Packs(_ context.Context, _ string, listed map[string]bool, _ map[string]int) ([]string, error) {
 	c.reads++
 	if listed["base"] {
 		return []string{"base", "new pack"}, nil

@@ -92,7 +92,7 @@ func TestRevokedStaysPublished(t *testing.T) {
 		w.collect()
 
 		for _, p := range w.parts() {
-			if packs, err := w.Lake.Packs(t.Context(), p.Part.Object.Key, nil); err != nil || slices.Contains(packs, pack) {
+			if packs, err := w.Lake.Packs(t.Context(), p.Part.Object.Key, nil, nil); err != nil || slices.Contains(packs, pack) {
 				t.Errorf("%v, %v: %s is still named by a part", packs, err, pack)
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -99,12 +100,12 @@ func (c *Coordinator) Import(
 	return out, created, err
 }
 
-// Imported resolves an evaluation set, NAME@VERSION, to a version of an imported dataset. set is empty if the dataset
-// is not imported. The version must be a positive number in canonical form: not "+1" or "01".
-func Imported(n *replica.Node, space, evalSet string) (set string, version int, err error) {
+// Imported resolves an evaluation set, NAME@VERSION, to a version of an imported dataset. The version must be a
+// positive number in canonical form: not "+1" or "01".
+func Imported(n *replica.Node, space, evalSet string) (d state.DatasetVersion, isImported bool, err error) {
 	set, versionText, _ := strings.Cut(evalSet, "@")
-	version, _ = strconv.Atoi(versionText) // 0 is no version
-	var latest, d state.DatasetVersion
+	version, _ := strconv.Atoi(versionText) // 0 is no version
+	var latest state.DatasetVersion
 	n.View(func(s *state.State) {
 		latest, _ = s.Dataset(set, 0) // version 0 selects the latest
 		d, _ = s.Dataset(set, max(version, 0))
@@ -112,7 +113,7 @@ func Imported(n *replica.Node, space, evalSet string) (set string, version int, 
 
 	switch {
 	case latest.Import == nil:
-		return "", 0, nil
+		return d, false, nil
 	case d.Version == 0 || strconv.Itoa(version) != versionText || version < 1:
 		err = invalid.Errorf("eval_set", "%q is not a version of the imported dataset %s", evalSet, set).
 			WithRemedy("the latest is %s@%d", set, latest.Version)
@@ -122,7 +123,7 @@ func Imported(n *replica.Node, space, evalSet string) (set string, version int, 
 	case d.Import.Space != space:
 		err = invalid.Errorf("eval_set", "%s was imported for space %q, not for %q", evalSet, d.Import.Space, space)
 	}
-	return set, version, err
+	return d, true, err
 }
 
 // CheckAccuracy is [state.State.CheckAccuracy] on a node's state. evalSet is any name of an evaluation set.
@@ -142,11 +143,18 @@ func CheckAccuracy(n *replica.Node, space, evalSet string, examples []string) (e
 }
 
 // ImportPacked creates a dataset version from samples whose bytes are in the lake already, in packs of the given epoch
-// or in packs that are referenced. It completes the command with the samples' parts and their manifest.
+// or in packs that are referenced. The first rows may be samples of the latest version, in the order of their names,
+// which the new version then shares. It completes the command with those, the others' parts, and the manifest.
 func (c *Coordinator) ImportPacked(
 	ctx context.Context, command state.Import, epoch uint64, space *loop.Space, rows []loop.SampleRow,
 ) (version int, err error) {
-	for part := range slices.Chunk(rows, importPartRows) {
+	var kept []loop.Name
+	for i := 0; i < len(rows) && rows[i].Name.Round <= command.ExpectedLatest; i++ {
+		kept = append(kept, rows[i].Name)
+	}
+	command.Kept = state.SelectionOf(kept)
+
+	for part := range slices.Chunk(rows[len(kept):], importPartRows) {
 		object, err := c.options.Parts.WriteSamples(ctx, epoch, space, part)
 		if err != nil {
 			return 0, err
@@ -154,17 +162,7 @@ func (c *Coordinator) ImportPacked(
 		command.Samples = append(command.Samples, object)
 	}
 
-	manifestRows := func(yield func(loop.ManifestRow, loop.Address) bool) {
-		for _, row := range rows {
-			listed := loop.ManifestRow{Name: row.Name, Digest: row.Digest, Weight: 1, Split: command.Domain.String()}
-			if !yield(listed, row.Address) {
-				return
-			}
-		}
-	}
-	command.Manifest, command.Addresses, err = c.options.Parts.WriteManifest(ctx,
-		epoch, command.Name, int64(len(rows)), manifestRows)
-	if err != nil {
+	if err := c.writeImportManifest(ctx, &command, epoch, rows); err != nil {
 		return 0, err
 	}
 
@@ -173,6 +171,52 @@ func (c *Coordinator) ImportPacked(
 		return 0, err
 	}
 	return event.(state.Published).Version, nil
+}
+
+// writeImportManifest records the manifest and the addresses of the rows in the command. It writes deltas if an earlier
+// version has some of the samples (C26).
+func (c *Coordinator) writeImportManifest(
+	ctx context.Context, command *state.Import, epoch uint64, rows []loop.SampleRow,
+) error {
+	rowsOf := func(selection []state.Selected) iter.Seq2[loop.ManifestRow, loop.Address] {
+		return func(yield func(loop.ManifestRow, loop.Address) bool) {
+			isSelected := orderedContains(selection)
+			for _, row := range rows {
+				listed := loop.ManifestRow{Name: row.Name, Digest: row.Digest, Weight: 1, Split: command.Domain.String()}
+				if isSelected(&state.Selected{Round: row.Name.Round}, row.Name.Index) && !yield(listed, row.Address) {
+					return
+				}
+			}
+		}
+	}
+
+	snapshot, err := c.node.Snapshot()
+	if err != nil {
+		return err
+	}
+	count := int64(len(rows))
+	selection := command.Selection(uint64(count) - state.Count(command.Kept))
+	base, baseVersion := snapshot.DeltaBase(&state.Publish{Name: command.Name, Version: command.ExpectedLatest + 1})
+	copies, fresh := base.Difference(selection)
+
+	if deltas, ok := c.options.Parts.(DeltaWriter); ok && len(copies) > 0 {
+		var stored bool
+		command.Manifest, command.Addresses, stored, err = deltas.WriteDelta(ctx, epoch,
+			base.Manifest.Key, base.Addresses.Key, command.Name, count, copies, rowsOf(fresh))
+		if stored {
+			command.Manifest, stored, err = deltas.HashManifest(ctx, command.Manifest, command.Addresses.Key)
+		}
+
+		// If the base is missing or damaged, the whole manifest is written below.
+		if stored || err != nil {
+			command.Base = baseVersion
+			return err
+		}
+	}
+
+	command.Manifest, command.Addresses, err = c.options.Parts.WriteManifest(ctx,
+		epoch, command.Name, count, rowsOf(selection))
+	return err
 }
 
 // importJob is the state of one import.

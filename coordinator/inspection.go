@@ -44,6 +44,8 @@ type inspection struct {
 	query  *loop.EvidenceQuery
 	space  *loop.Space
 	gating *loop.Gating
+	// firstRound is the earliest round that has not expired (C50).
+	firstRound int
 	// count returns the number of samples in a range of rounds.
 	count func(first, last int) uint64
 	// hasScoredObjects is set once the evidence has scores of objects.
@@ -106,6 +108,7 @@ func (c *Coordinator) newInspection(q *loop.EvidenceQuery) (*inspection, error) 
 		version, _ := s.Space(q.Space, q.SpaceVersion)
 		x.space = version.Space
 		x.gating = s.Gating(q.Campaign)
+		x.firstRound = s.LastExpiredRound(q.Campaign) + 1
 	})
 	if x.space == nil || c.options.Inspector == nil {
 		return nil, errors.New("this server cannot compare the samples with real images")
@@ -115,7 +118,7 @@ func (c *Coordinator) newInspection(q *loop.EvidenceQuery) (*inspection, error) 
 
 // likeness gives each of up to maxCompared samples of all rounds one score of its likeness to the real images.
 func (x *inspection) likeness(ctx context.Context) ([]loop.SampleScores, error) {
-	samples, err := x.choose(ctx, 1, x.query.LastRound, maxCompared)
+	samples, err := x.choose(ctx, x.firstRound, x.query.LastRound, maxCompared)
 	if err != nil {
 		return nil, err
 	}
@@ -180,8 +183,8 @@ func (x *inspection) objects(ctx context.Context, real *description.Reference) (
 func (x *inspection) likenessByComparison(
 	ctx context.Context, real *description.Reference,
 ) ([]loop.SampleScores, error) {
-	// Samples of the first round, which has no tilt, decide whether the real images are compared whole or in tiles.
-	untilted, err := x.choose(ctx, 1, 1, neighbours.FramingImages)
+	// The earliest samples, which are tilted least, decide whether the real images are compared whole or in tiles.
+	earliest, err := x.choose(ctx, x.firstRound, x.firstRound, neighbours.FramingImages)
 	if err != nil {
 		return nil, err
 	}
@@ -189,7 +192,7 @@ func (x *inspection) likenessByComparison(
 	if err != nil {
 		return nil, err
 	}
-	compared, err := x.c.options.Inspector.CompareWith(ctx, real, untilted.set, recent.set)
+	compared, err := x.c.options.Inspector.CompareWith(ctx, real, earliest.set, recent.set)
 	if err != nil {
 		return nil, err
 	}
@@ -212,12 +215,12 @@ func (x *inspection) likenessByComparison(
 
 // labels returns the properties of the labels that vary among the earliest samples.
 func (x *inspection) labels(ctx context.Context) ([]loop.SampleScores, error) {
-	last := 1
-	for last < x.query.LastRound && x.count(1, last) < maxSummarised {
+	last := x.firstRound
+	for last < x.query.LastRound && x.count(x.firstRound, last) < maxSummarised {
 		last++
 	}
 
-	samples, err := x.choose(ctx, 1, last, maxSummarised)
+	samples, err := x.choose(ctx, x.firstRound, last, maxSummarised)
 	if err != nil {
 		return nil, err
 	}
@@ -271,7 +274,7 @@ type chosenSamples struct {
 func (x *inspection) chooseRecent(ctx context.Context, enough, limit uint64) (chosenSamples, error) {
 	last := x.query.LastRound
 	first := last
-	for first > max(1, last-recentRounds+1) && x.count(first, last) < enough {
+	for first > max(x.firstRound, last-recentRounds+1) && x.count(first, last) < enough {
 		first--
 	}
 	return x.choose(ctx, first, last, limit)

@@ -87,20 +87,15 @@ func (c *Coordinator) AwaitPublishing(ctx context.Context, campaign string) {
 }
 
 // publish makes the latest round's dataset version of a domain (C26). A training version is cumulative, from the round
-// that the campaign's DatasetStart gives; an evaluation version has only this round's samples. If revises is not 0, it
+// that the state's DatasetStart gives; an evaluation version has only this round's samples. If revises is not 0, it
 // publishes that round's version again, with the replacements of its withdrawn samples (C13). A version whose privacy
 // audit exceeds its bound is withheld instead (C31).
 func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, domain loop.Domain, revises int) error {
 	t := c.t
 	name := campaign.Campaign.Name
 	round := cmp.Or(revises, campaign.Round)
-	selection := loop.Selection{
-		Space:      campaign.Campaign.Space,
-		Campaign:   name,
-		Domain:     domain,
-		FirstRound: campaign.Campaign.DatasetStart(round),
-		LastRound:  round,
-	}
+	selection := loop.Selection{Space: campaign.Campaign.Space, Campaign: name, Domain: domain, LastRound: round}
+	t.node.View(func(s *state.State) { selection.FirstRound = s.DatasetStart(name, round) })
 
 	set := name // the dataset
 	if domain == loop.Evaluation {

@@ -254,7 +254,7 @@ func (p *purge) rewritePart(ctx context.Context, reference uint64, checkPacks bo
 
 	rewrite := len(part.Part.Void) > 0
 	if !rewrite {
-		packs, err := t.options.Collection.Packs(ctx, part.Part.Object.Key, nil)
+		packs, err := t.options.Collection.Packs(ctx, part.Part.Object.Key, nil /* listed */, nil /* expired */)
 		if err != nil {
 			return p.aside.add(ctx, part.Part.Object.Key, err)
 		}

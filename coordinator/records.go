@@ -79,11 +79,16 @@ func contentRanges(versions []state.DatasetVersion) (rows []map[string]any) {
 	var previous []state.Selected
 	var open []map[string]any // the rows of previous
 	for _, d := range versions {
-		shared := state.CommonPrefix(previous, d.Selection)
-		for _, row := range open[shared:] {
+		// A version may omit the first rounds of the previous one, and differ from it in the last ones.
+		omitted := 0
+		for len(d.Selection) > 0 && omitted < len(previous) && previous[omitted].Round < d.Selection[0].Round {
+			omitted++
+		}
+		shared := state.CommonPrefix(previous[omitted:], d.Selection)
+		for _, row := range slices.Concat(open[:omitted], open[omitted+shared:]) {
 			row["until_version"] = d.Version
 		}
-		open = open[:shared]
+		open = open[omitted:][:shared]
 
 		for _, part := range d.Selection[shared:] {
 			open = append(open, map[string]any{

@@ -329,7 +329,7 @@ func (t *term) solvePlans(ctx context.Context) error {
 const reportEvery = 5 * time.Second
 
 // reportMeters replicates the meter readings that no commit carries: failed units and wasted work (C14). It also pauses
-// campaigns whose generator keeps failing, or that would exceed a budget (C36).
+// campaigns whose generator keeps failing, or that would exceed a budget, and resumes those that fit again (C36).
 func (t *term) reportMeters(ctx context.Context) error {
 	ticker := time.NewTicker(reportEvery)
 	defer ticker.Stop()
@@ -337,11 +337,17 @@ func (t *term) reportMeters(ctx context.Context) error {
 	for wait.For(ctx, ticker.C) {
 		var readings []state.Meter
 		var pauses, overBudget []*state.SteerCampaign
+		var withinBudget *state.SteerCampaign
 		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
 			readings = l.PendingMeters(s, now)
 			pauses = l.PauseCommands(s, now)
 			overBudget = l.OverBudget(s, now)
+			withinBudget = l.WithinBudgetAgain(s, now)
 		})
+
+		if withinBudget != nil {
+			t.resume(ctx, withinBudget)
+		}
 
 		for _, pause := range overBudget {
 			t.pause(ctx, pause, "pausing a campaign that would exceed a budget")
@@ -373,4 +379,12 @@ func (t *term) pause(ctx context.Context, command *state.SteerCampaign, message 
 		attributes = append(attributes, "error", err)
 	}
 	t.log.With("campaign", command.Campaign, "why", command.Reason).Warn(message, attributes...)
+}
+
+// resume resumes a campaign. If that fails, the next tick computes the command again.
+func (t *term) resume(ctx context.Context, command *state.SteerCampaign) {
+	if _, err := t.node.Propose(ctx, state.Command{SteerCampaign: command}); err == nil {
+		t.log.Info("resumed a campaign", "campaign", command.Campaign, "why", command.Reason)
+		t.coordinator.CampaignSteered(command.Campaign)
+	}
 }

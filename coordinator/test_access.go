@@ -29,7 +29,7 @@ var ContentRanges = contentRanges
 func CachedPacks(lake Collection) func(ctx context.Context, key string, listed map[string]bool) ([]string, error) {
 	cache := packLists{}
 	return func(ctx context.Context, key string, listed map[string]bool) ([]string, error) {
-		return cache.packs(ctx, lake, key, listed)
+		return cache.packs(ctx, lake, key, listed, nil /* expired */)
 	}
 }
 

@@ -13,6 +13,7 @@ owner: perception-team
 space: shapes           # pinned to its latest version when the campaign is created
 # follow_target: true   # adopt the space's latest target after hone space retarget
 # follow_deployment: true   # adopt every new version of the space, and follow the recent observations
+# keep_rounds: 90           # a dataset version has the last 90 rounds; older samples expire
 # retired_samples: drop     # later dataset versions omit the samples of retired levels
 # weights: present          # weight the whole dataset towards the newest round's target
 policy: careful

@@ -12,6 +12,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -75,7 +76,11 @@ func (l *Lake) Versioned(ctx context.Context) bool { return l.store.versioned(ct
 //
 // alsoScanned holds the objects whose packs the caller also asks for. Rows that a delta copies from one of them are
 // skipped. If version 2 is a delta of version 1, and the caller asks for both, only the new rows of version 2 are read.
-func (l *Lake) Packs(ctx context.Context, key string, alsoScanned map[string]bool) (packs []string, err error) {
+//
+// expired has the last expired round of some campaigns. A part's rows up to that round are skipped too (C50).
+func (l *Lake) Packs(
+	ctx context.Context, key string, alsoScanned map[string]bool, expired map[string]int,
+) (packs []string, err error) {
 	defer func() {
 		if err != nil {
 			err = fmt.Errorf("lake: packs of %s: %w", key, err)
@@ -84,15 +89,17 @@ func (l *Lake) Packs(ctx context.Context, key string, alsoScanned map[string]boo
 
 	k, _ := ParseKey(key) // an invalid key fails when the object is opened
 	if k.Kind == ManifestDelta || k.Kind == Addresses || k.Kind == AddressDelta {
-		packs, err = l.bases(ctx, key) // none for a full address object
+		packs, err = l.Bases(ctx, key) // none for a full address object
 		if err != nil {
 			return nil, err
 		}
 	}
 
 	seen := map[string]bool{}
-	err = l.forEachAddress(ctx, key, alsoScanned, func(_ uint32, _ string, a loop.Address) {
-		if !seen[a.Key] {
+	err = l.forEachAddress(ctx, key, alsoScanned, func(row addressedRow, a loop.Address) {
+		lastExpired, hasExpiredRounds := expired[row.campaign]
+		isExpired := hasExpiredRounds && row.round <= lastExpired
+		if !seen[a.Key] && !isExpired {
 			a.Key = strings.Clone(a.Key) // the string is valid only during this call
 			seen[a.Key] = true
 			packs = append(packs, a.Key)
@@ -101,12 +108,18 @@ func (l *Lake) Packs(ctx context.Context, key string, alsoScanned map[string]boo
 	return packs, err
 }
 
+// addressedRow identifies a row of a part of samples.
+type addressedRow struct {
+	number   uint32
+	campaign string
+	round    int
+}
+
 // forEachAddress calls visit for every row of a part of samples, or of an address object. For an address object, row is
-// always 0 and campaign empty. A manifest's delta has no addresses. The strings are valid only during the call, because
+// always zero. A manifest's delta has no addresses. The strings are valid only during the call, because
 // the next batch reuses their memory. alsoScanned is as for Packs.
 func (l *Lake) forEachAddress(
-	ctx context.Context, key string, alsoScanned map[string]bool,
-	visit func(row uint32, campaign string, a loop.Address),
+	ctx context.Context, key string, alsoScanned map[string]bool, visit func(row addressedRow, a loop.Address),
 ) error {
 	k, _ := ParseKey(key)
 	if k.Kind == ManifestDelta {
@@ -117,12 +130,12 @@ func (l *Lake) forEachAddress(
 			if err != nil {
 				return err
 			}
-			visit(0, "", a)
+			visit(addressedRow{}, a)
 		}
 		return nil
 	}
 
-	// The object is a part. Read only the four columns that are needed.
+	// The object is a part. Read only the columns that are needed.
 	reader, err := l.openPart(ctx, key)
 	if err != nil {
 		return err
@@ -130,7 +143,7 @@ func (l *Lake) forEachAddress(
 	defer reader.ParquetReader().Close()
 
 	columnIndex := reader.ParquetReader().MetaData().Schema.ColumnIndexByName
-	columns := []int{columnIndex("campaign"), columnIndex("pack"), columnIndex("offset"), columnIndex("length")}
+	columns := lists.Map([]string{"campaign", "round", "pack", "offset", "length"}, columnIndex)
 	if slices.Contains(columns, -1) {
 		return invalid.Errorf("key", "it is not a part of samples")
 	}
@@ -149,11 +162,12 @@ func (l *Lake) forEachAddress(
 		}
 
 		campaigns := batch.Column(0).(*array.String)
-		packs := batch.Column(1).(*array.String)
-		offsets := batch.Column(2).(*array.Int64)
-		lengths := batch.Column(3).(*array.Int64)
+		rounds := batch.Column(1).(*array.Int32)
+		packs := batch.Column(2).(*array.String)
+		offsets := batch.Column(3).(*array.Int64)
+		lengths := batch.Column(4).(*array.Int64)
 		for i := range packs.Len() {
-			visit(row, campaigns.Value(i), loop.Address{
+			visit(addressedRow{row, campaigns.Value(i), int(rounds.Value(i))}, loop.Address{
 				Key:    packs.Value(i),
 				Offset: offsets.Value(i),
 				Length: lengths.Value(i),

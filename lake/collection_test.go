@@ -162,7 +162,7 @@ func TestPacksReturnsEachPackOfAPartOnce(t *testing.T) {
 	l := openLake(t)
 	part := writePartOfThreePacks(t, l)
 
-	got, err := l.Packs(t.Context(), part.Key, nil)
+	got, err := l.Packs(t.Context(), part.Key, nil, nil)
 
 	slices.Sort(got)
 	want := []string{"packs/1/a", "packs/2/b", "packs/9/last"}
@@ -175,7 +175,7 @@ func TestPacksReturnsEachPackOfAnAddressObjectOnce(t *testing.T) {
 	l := openLake(t)
 	addresses := writeVersion(t, l, threeEntries()).addresses
 
-	got, err := l.Packs(t.Context(), addresses.Key, nil)
+	got, err := l.Packs(t.Context(), addresses.Key, nil, nil)
 
 	want := []string{packKey(2), packKey(1)}
 	if err != nil || !slices.Equal(got, want) {
@@ -191,7 +191,7 @@ func TestPacksFailsForAnObjectWithoutAddresses(t *testing.T) {
 		"a part of verdicts": writeVerdicts(t, l, gloveSpace(t), verdict),
 		"a manifest":         writeVersion(t, l, threeEntries()).manifest,
 	} {
-		if got, err := l.Packs(t.Context(), object.Key, nil); err == nil {
+		if got, err := l.Packs(t.Context(), object.Key, nil, nil); err == nil {
 			t.Errorf("%s: got the packs %v, want an error", name, got)
 		}
 	}
@@ -203,9 +203,9 @@ func TestPacksFailsForACorruptOrMissingObject(t *testing.T) {
 
 	for _, object := range []loop.Object{writePartOfThreePacks(t, l), writeVersion(t, l, threeEntries()).addresses} {
 		flipBit(t, localPath(l, object.Key), object.Bytes/2)
-		checkErrorIs(t, "corrupt "+object.Key, errorOf(l.Packs(t.Context(), object.Key, nil)), ErrCorrupt)
+		checkErrorIs(t, "corrupt "+object.Key, errorOf(l.Packs(t.Context(), object.Key, nil, nil)), ErrCorrupt)
 
 		must(t, l.Delete(t.Context(), object.Key))
-		checkErrorIs(t, "missing "+object.Key, errorOf(l.Packs(t.Context(), object.Key, nil)), fs.ErrNotExist)
+		checkErrorIs(t, "missing "+object.Key, errorOf(l.Packs(t.Context(), object.Key, nil, nil)), fs.ErrNotExist)
 	}
 }

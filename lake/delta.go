@@ -420,8 +420,8 @@ func isDelta(key string) bool {
 	return err == nil && (k.Kind == ManifestDelta || k.Kind == AddressDelta)
 }
 
-// bases returns the keys of the objects that a delta depends on.
-func (l *Lake) bases(ctx context.Context, key string) (keys []string, err error) {
+// Bases returns the keys of the objects that a delta depends on.
+func (l *Lake) Bases(ctx context.Context, key string) (keys []string, err error) {
 	files := chain{ctx: ctx, lake: l, verify: true}
 	defer files.close()
 

@@ -102,7 +102,7 @@ func TestAChainOfDeltasReadsLikeTheFullManifest(t *testing.T) {
 
 			checkExpandsTo(t, l, latest, full)
 			checkRowsFrom(t, l, latest, rapid.IntRange(0, len(entries)).Draw(t, "first"))
-			gotBases, err := l.Packs(t.Context(), latest.manifest.Key, nil)
+			gotBases, err := l.Packs(t.Context(), latest.manifest.Key, nil, nil)
 			if err != nil || !slices.Equal(gotBases, bases) {
 				t.Fatalf("got the bases %q (%v), want %q", gotBases, err, bases)
 			}
@@ -257,9 +257,9 @@ func TestRowsThatVersionsShareAreScannedOnceForTheirPacks(t *testing.T) {
 
 		var got, want []string
 		for key := range scanned {
-			unshared, err := l.Packs(t.Context(), key, scanned)
+			unshared, err := l.Packs(t.Context(), key, scanned, nil)
 			must(t, err)
-			all, err := l.Packs(t.Context(), key, nil)
+			all, err := l.Packs(t.Context(), key, nil, nil)
 			must(t, err)
 			got = append(got, unshared...)
 			want = append(want, all...)

@@ -35,7 +35,7 @@ func (l *Lake) UnusedRanges(
 	listed := lists.Set(lists.Map(parts, func(p loop.Part) string { return p.Object.Key }))
 	for _, part := range parts {
 		var lastKey, pack string
-		err := l.forEachAddress(ctx, part.Object.Key, listed, func(row uint32, campaign string, a loop.Address) {
+		err := l.forEachAddress(ctx, part.Object.Key, listed, func(row addressedRow, a loop.Address) {
 			// The strings are valid only during this call, so those that are kept are cloned.
 			if a.Key != lastKey {
 				lastKey = strings.Clone(a.Key)
@@ -45,10 +45,10 @@ func (l *Lake) UnusedRanges(
 				}
 			}
 
-			if campaign != "" && campaigns[pack] == "" {
-				campaigns[pack] = strings.Clone(campaign)
+			if row.campaign != "" && campaigns[pack] == "" {
+				campaigns[pack] = strings.Clone(row.campaign)
 			}
-			if _, void := slices.BinarySearch(part.Void, row); !void {
+			if _, void := slices.BinarySearch(part.Void, row.number); !void {
 				endBlock := (a.Offset + a.Length + tarBlock - 1) / tarBlock
 				used[pack].AddRange(uint64(a.Offset/tarBlock), uint64(endBlock))
 			}

@@ -106,6 +106,8 @@ type Campaign struct {
 	// Weights is empty or WeightsPresent, and RetiredSamples is empty or RetiredDrop.
 	Weights        string `json:"weights,omitempty" schema:"enum: [round, present], default: round" doc:"What the dataset's weights correct the samples to. round: each to the target of its own round; present: all together to the newest round's target."`
 	RetiredSamples string `json:"retired_samples,omitempty" schema:"enum: [keep, drop], default: keep" doc:"Whether later dataset versions keep the samples that a newly adopted version of the space excludes, such as those of a retired level. Published versions never change."`
+	// KeepRounds is 0 if the campaign keeps all its rounds.
+	KeepRounds int `json:"keep_rounds,omitempty" schema:"minimum: 1, maximum: 10000" doc:"How many of the latest rounds a dataset version has. The samples of older rounds expire, and garbage collection frees their bytes. Default: all rounds."`
 }
 
 // TriesCanaries reports whether a canary of the policy gets a share of the campaign's

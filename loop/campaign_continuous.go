@@ -20,6 +20,8 @@ func (c *Campaign) validateContinuous() error {
 		return invalid.Errorf("weights", "%q is not a way of weighting", c.Weights).WithRemedy("round or present")
 	case c.RetiredSamples != "" && c.RetiredSamples != RetiredDrop:
 		return invalid.Errorf("retired_samples", "%q is not a choice", c.RetiredSamples).WithRemedy("keep or drop")
+	case c.KeepRounds < 0 || c.KeepRounds > MaxRounds:
+		return invalid.Errorf("keep_rounds", "%d rounds; 1 to %d are allowed", c.KeepRounds, MaxRounds)
 	case c.FollowDeployment && hasList:
 		return invalid.Errorf("follow_deployment", "a campaign with a make list follows only that list").
 			WithRemedy("remove follow_deployment, or make")

@@ -6,7 +6,7 @@ import "hone/internal/invalid"
 // of later rounds omit the search's samples.
 
 // DatasetStart returns the first round whose samples are in the training dataset version of the given round: 1, or
-// the first round after the search.
+// the first round after the search. KeepRounds may leave out further rounds.
 func (c *Campaign) DatasetStart(round int) int {
 	if round > c.SearchRounds {
 		return c.SearchRounds + 1

@@ -114,6 +114,8 @@ type Fingerprinted struct {
 
 // ImportedSample is one sample of an imported dataset version.
 type ImportedSample struct {
+	// Round is the version that stored the sample. Later versions of a dataset of answers may have it too.
+	Round    int
 	Index    uint64
 	Digest   Digest
 	Example  string

@@ -66,7 +66,7 @@ func (q *querier) alignment(ctx context.Context) (*Alignment, error) {
 
 	// Choose samples of the latest rounds, and group them by round.
 	rows, err := queryRows[sampleRow](ctx, q, queries.Text("weighted_samples",
-		q.arm.schema, q.arm.Name, q.arm.Round-alignmentRounds, maxSampleBytes, comparedPerRound))
+		q.arm.schema, q.arm.Name, max(q.arm.Round-alignmentRounds, q.arm.ExpiredRounds), maxSampleBytes, comparedPerRound))
 	if err != nil {
 		return nil, err
 	}

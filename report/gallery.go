@@ -159,7 +159,8 @@ func (l *galleryLoader) generated(
 	ctx context.Context, q *querier, title, condition string, size gallerySize,
 ) (gallery, error) {
 	a := q.arm
-	query := queries.Text("gallery_samples", a.schema, a.Name, condition, title+condition, maxSampleBytes, size.images)
+	query := queries.Text("gallery_samples", a.schema, a.Name,
+		condition, title+condition, maxSampleBytes, size.images, a.ExpiredRounds)
 	rows, err := queryRows[generatedRow](ctx, q, query)
 	if err != nil || len(rows) == 0 {
 		return gallery{}, ignoreRefusal(err)

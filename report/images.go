@@ -2,8 +2,10 @@ package report
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"html/template"
+	"net/http"
 
 	"hone/api"
 	"hone/internal/lists"
@@ -140,6 +142,10 @@ func (q *querier) fetchThumbnails(
 	gallery.Missing = "its samples contain no image and no text"
 	i := 0
 	for sample, err := range q.client.Samples(ctx, digests) {
+		if problem, ok := errors.AsType[*api.Problem](err); ok && problem.Status == http.StatusGone {
+			gallery.Missing = "its samples have expired"
+			return nil
+		}
 		if err != nil {
 			return err
 		}

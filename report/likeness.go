@@ -133,6 +133,11 @@ func (q *querier) gateTilt(ctx context.Context) (*GateTilt, error) {
 				"Images of %s were erased. They are left out here, but may have steered the campaign.", reference))
 		}
 
+		if q.arm.ExpiredRounds > 0 { // both comparisons show the change since that round
+			out.Notes = append(out.Notes, "The samples are not compared with the real images: the first round has expired.")
+			return out, nil
+		}
+
 		out.Objects, err = q.objects(ctx)
 		if labelled, _ := q.arm.labelledPhotographs(); err != nil || (labelled == reference && out.Objects.Steers()) {
 			return out, err

@@ -14,6 +14,7 @@ import (
 	"hone/api"
 	"hone/coordinator"
 	"hone/coordinator/replica"
+	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/lake"
 	"hone/loop"
@@ -91,17 +92,18 @@ func (v currentView) ResolvePlaced(
 func (v currentView) ResolveExamples(
 	ctx context.Context, space, evalSet string, examples []string,
 ) (map[string]loop.Resolved, bool, error) {
-	set, version, err := coordinator.Imported(v.node, space, evalSet)
-	if set == "" && err == nil {
+	set, isImported, err := coordinator.Imported(v.node, space, evalSet)
+	if !isImported && err == nil {
 		err = coordinator.CheckAccuracy(v.node, space, evalSet, examples)
 	}
-	if set == "" || err != nil { // set is empty unless evalSet is an imported dataset
-		return nil, set != "", err
+	if !isImported || err != nil {
+		return nil, isImported, err
 	}
 	if err := v.Wait(ctx, v.node.Sequence()); err != nil {
 		return nil, true, err
 	}
-	known, err := v.View.ResolveExamples(ctx, space, set, version, examples)
+	rounds := loop.Selection{Space: space, Campaign: set.Name, FirstRound: set.Selection[0].Round, LastRound: set.Version}
+	known, err := v.View.ResolveExamples(ctx, rounds, examples, set.Has)
 	if err != nil {
 		return nil, true, err
 	}
@@ -112,7 +114,10 @@ func (v currentView) Locate(ctx context.Context, digests []loop.Digest) (map[loo
 	if err := v.Wait(ctx, v.node.Sequence()); err != nil {
 		return nil, err
 	}
-	return v.View.Locate(ctx, digests)
+	return v.View.Locate(ctx, digests, func(campaign string, name loop.Name) (hasExpired bool) {
+		v.node.View(func(s *state.State) { hasExpired = s.HasExpired(campaign, name) })
+		return hasExpired
+	})
 }
 
 // assetStore finds assets in the view, and stores them in the lake.

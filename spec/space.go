@@ -19,7 +19,8 @@ import (
 // other is uniform.
 func ParseSpace(doc []byte) (loop.Space, error) {
 	d, root, err := openDocument(doc, "name", "description", "owner", "factors", "target",
-		"constraints", "risks", "protected", "failure_limits", "derived", "tasks", "approve", "visibility")
+		"constraints", "risks", "protected", "failure_limits", "derived", "tasks", "approve", "visibility",
+		"store_answers")
 	if err != nil {
 		return loop.Space{}, err
 	}
@@ -30,6 +31,7 @@ func ParseSpace(doc []byte) (loop.Space, error) {
 	root.text("owner", &s.Owner)
 	choose(root, "approve", "an approval mode", &s.Approve, loop.ApproveRequired)
 	choose(root, "visibility", "a visibility", &s.Visibility, "public", "private")
+	choose(root, "store_answers", "a way of storing answers", &s.StoreAnswers, space.AnswersOnce)
 	for i, n := range root.required().boundedList("factors", loop.MaxFactors) {
 		s.Factors = append(s.Factors, d.readFactor(&s, n, indexPath("factors", i)))
 		d.readGiven(&s, i, n) // shares that depend on an earlier factor

@@ -22,6 +22,11 @@ func Answers(dataset string, random bool) string {
 	return dataset + ".answers"
 }
 
+// IsAnswers reports whether a name has the form of those that [Answers] returns.
+func IsAnswers(name string) bool {
+	return strings.HasSuffix(name, Answers("", false)) || strings.HasSuffix(name, Answers("", true))
+}
+
 // Example identifies an example of one dataset version, since other versions may reuse its name.
 type Example struct {
 	Name, Dataset string

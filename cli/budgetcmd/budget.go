@@ -37,6 +37,8 @@ func BudgetCommand() *cli.Command {
 					flags.OptionalString("currency", "the `CURRENCY`, such as USD", "that of the existing budgets"),
 					flags.OptionalFloat("gpu-hour",
 						"the minimum `PRICE` of new campaigns; with 0, those without a price are refused", "unchanged"),
+					flags.Bool("resume", "resume the campaigns that a budget has paused once they fit again, as in the "+
+						"next period; --resume=false ends that"),
 				),
 				Description: `Periods are calendar months or years in UTC, and what was spent earlier in the period counts. A
 campaign that would exceed a budget is refused or paused.
@@ -86,6 +88,7 @@ func setBudget(c *cli.Context, amount string) (err error) {
 		Per:      c.String("per"),
 		Currency: c.String("currency"),
 		GPUHour:  c.Float64("gpu-hour"),
+		Resume:   c.Bool("resume"),
 	}
 	terms.Limit, err = parseAmount(amount)
 	if err != nil {
@@ -98,7 +101,7 @@ func setBudget(c *cli.Context, amount string) (err error) {
 		return err
 	}
 
-	// Fill in what the flags omit: the currency from any budget, and the period and price from this owner's.
+	// Fill in what the flags omit: the currency from any budget, and the other terms from this owner's.
 	for _, old := range list.Budgets {
 		terms.Currency = cmp.Or(terms.Currency, old.Currency)
 		if old.Owner != terms.Owner {
@@ -107,6 +110,9 @@ func setBudget(c *cli.Context, amount string) (err error) {
 		terms.Per = cmp.Or(terms.Per, old.Per)
 		if !c.IsSet("gpu-hour") {
 			terms.GPUHour = old.GPUHour
+		}
+		if !c.IsSet("resume") {
+			terms.Resume = old.Resume
 		}
 	}
 
@@ -145,7 +151,7 @@ func writeBudgets(w io.Writer, list *api.BudgetList) {
 	}
 
 	var rows [][]string
-	var uncounted []string
+	var uncounted, resuming []string
 	for _, b := range list.Budgets {
 		rows = append(rows, []string{
 			cmp.Or(b.Owner, "(installation)"),
@@ -158,11 +164,17 @@ func writeBudgets(w io.Writer, list *api.BudgetList) {
 			b.Currency,
 		})
 		uncounted = append(uncounted, b.Uncounted...)
+		if b.Resume {
+			resuming = append(resuming, cmp.Or(b.Owner, "the installation"))
+		}
 	}
 
 	cmdutil.WriteTable(w, []string{
 		"OWNER", "PERIOD", "LIMIT", "SPENT", "RESERVED", "AVAILABLE", "FORECAST", "CURRENCY",
 	}, rows)
+	if len(resuming) > 0 {
+		cmdutil.Paragraphf(w, "", "Paused campaigns resume by themselves under the budgets of: %s.", humanize.List(resuming))
+	}
 	slices.Sort(uncounted)
 	if len(uncounted) > 0 {
 		fmt.Fprintf(w, "\nRunning but not counted, for lack of a price in %s: %s\n",

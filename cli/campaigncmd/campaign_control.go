@@ -334,6 +334,8 @@ func describeAmendment(a *api.Amendment) (text string) {
 		text = "deadline set to " + humanize.UTC(a.Deadline)
 	case a.Priority != "":
 		text = "priority set to " + a.Priority
+	case a.Keys != "":
+		text = "keys set to " + a.Keys
 	case a.Gates != "":
 		text = "gates set to " + a.Gates
 	case a.Space != "":

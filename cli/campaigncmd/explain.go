@@ -42,6 +42,7 @@ func explain(w io.Writer, r *api.Round) {
 	}
 
 	fmt.Fprintf(w, "Round %d of campaign %s, by strategy %s.\n", r.Round, r.Campaign, decision.Strategy)
+	cmdutil.Paragraph(w, "", r.Expiry)
 	outcomes := decision.EvidenceRows
 	switch {
 	case decision.Strategy == decide.StrategySubmitted:

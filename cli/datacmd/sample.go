@@ -124,6 +124,7 @@ func writeWhy(w io.Writer, lineage *api.Why) {
 			"rejected by", made.RejectedBy,
 			"review", made.Review.String(),
 			"withdrawn", made.Withdrawn,
+			"expired", formatExpiry(&made),
 			"datasets", humanize.List(made.Datasets),
 			"trained on by", humanize.List(made.Models),
 			"perhaps by", humanize.List(made.NamedAfter), // models whose names suggest one of the datasets
@@ -149,4 +150,11 @@ func describeEvidence(m *api.Made) string {
 		return ""
 	}
 	return fmt.Sprintf("%s outcomes of %s", humanize.Thousands(m.Rows), humanize.List(m.LearnedFrom))
+}
+
+func formatExpiry(made *api.Made) string {
+	if !made.Expired {
+		return ""
+	}
+	return "yes: its campaign's keep_rounds no longer keeps its bytes"
 }

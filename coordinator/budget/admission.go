@@ -7,6 +7,7 @@ import (
 
 	"hone/coordinator/state"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -203,12 +204,17 @@ func (l *Ledger) PauseCommands() (pauses []*state.SteerCampaign) {
 		}
 
 		if reason != "" {
+			if l.resumes(c.Campaign) {
+				reason += "; it resumes by itself when it fits again"
+			}
 			pauses = append(pauses, &state.SteerCampaign{
 				Campaign: c.Campaign.Name,
 				To:       state.Paused,
 				Author:   state.SystemAuthor,
 				Version:  c.Steered.Version(),
 				Reason:   reason,
+
+				OverBudget: l.marksPauses,
 			})
 			continue
 		}
@@ -221,4 +227,32 @@ func (l *Ledger) PauseCommands() (pauses []*state.SteerCampaign) {
 	}
 
 	return pauses
+}
+
+// resumes reports whether one of a campaign's budgets has the term Resume.
+func (l *Ledger) resumes(c *loop.Campaign) bool {
+	return slices.ContainsFunc(l.Statuses, func(s Status) bool { return s.Resume && s.appliesTo(c) })
+}
+
+// ResumeCommand returns the command that resumes a campaign which a budget has paused and which fits again, or nil. It
+// chooses as PauseCommands does: by priority, and then by age. The next ledger counts that campaign's reservation.
+func (l *Ledger) ResumeCommand() *state.SteerCampaign {
+	fitting := lists.Filter(l.campaigns, func(c state.Campaign) bool {
+		isWaiting := c.State == state.Paused && c.Steered.OverBudget && l.resumes(c.Campaign)
+		return isWaiting && l.CheckResume(c.Campaign.Name) == nil
+	})
+	if len(fitting) == 0 {
+		return nil
+	}
+
+	first := slices.MinFunc(fitting, func(x, y state.Campaign) int {
+		return cmp.Or(cmp.Compare(y.Campaign.Priority, x.Campaign.Priority), cmp.Compare(x.At, y.At))
+	})
+	return &state.SteerCampaign{
+		Campaign: first.Campaign.Name,
+		To:       state.Running,
+		Author:   state.SystemAuthor,
+		Version:  first.Steered.Version(),
+		Reason:   "it fits its budgets again",
+	}
 }

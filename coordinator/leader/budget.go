@@ -24,3 +24,8 @@ func (l *Leader) OverBudget(s *state.State, now time.Time) []*state.SteerCampaig
 	}
 	return pauses
 }
+
+// WithinBudgetAgain returns the command that resumes a campaign which a budget has paused, or nil (C36).
+func (l *Leader) WithinBudgetAgain(s *state.State, now time.Time) *state.SteerCampaign {
+	return budget.Read(s, now, l.Queued).ResumeCommand()
+}

@@ -41,8 +41,7 @@ func Unpublished(s *state.State, campaign string, round *state.Round) (unpublish
 	if steered.To != state.Closed {
 		// The latest training version (0) carries over, unless this round's training set starts anew after it.
 		earlier, _ := s.Dataset(campaign, 0)
-		spec, ok := s.CampaignSpec(campaign)
-		if ok && earlier.Samples > 0 && earlier.Version >= spec.DatasetStart(round.Decided.Round.Number) {
+		if earlier.Samples > 0 && earlier.LastRound() >= s.DatasetStart(campaign, round.Decided.Round.Number) {
 			hasSamples[loop.Train] = true
 		}
 

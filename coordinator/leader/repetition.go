@@ -26,7 +26,7 @@ func RepetitionOf(s *state.State, dataset state.DatasetName) (rounds Repetition)
 	}
 
 	last, _ := s.Definition(dataset.Name, dataset.Version)
-	for number := campaign.Campaign.DatasetStart(dataset.Version); number <= dataset.Version; number++ {
+	for number := s.DatasetStart(dataset.Name, dataset.Version); number <= dataset.Version; number++ {
 		round, _ := s.Definition(dataset.Name, number)
 		if round.Space.Version == last.Space.Version || s.Adoptable(&round.Space, &last.Space) {
 			rounds = append(rounds, round.Round.Arm(false /* canary */))

@@ -168,7 +168,7 @@ func (a *Amendment) changesTerms() bool { return a.Priority != nil || a.Deadline
 // Resizes reports whether the amendment changed the size of the campaign's request. Every amendment carries the totals,
 // so a resize is one that changed nothing else.
 func (a *Amendment) Resizes() bool {
-	return a.Policy == "" && a.SpaceVersion == 0 && !a.Gated && !a.changesTerms()
+	return a.Policy == "" && a.SpaceVersion == 0 && !a.Gated && a.Keys == nil && !a.changesTerms()
 }
 
 // acceptsVersion reports whether a round decided for the given campaign version is still valid. Priority and deadline

@@ -106,3 +106,47 @@ func (s *State) checkPublishedExample(c *Delete, e *Example) *Refused {
 	}
 	return nil
 }
+
+// checkKept rejects an import that keeps samples, unless it is of answers, and the latest version has those samples and
+// none is withdrawn.
+func checkKept(c *Import, versions []*DatasetVersion) *Refused {
+	switch {
+	case len(c.Kept) == 0 && c.Base == 0:
+		return nil
+	case c.AnswersOf == "" || c.Base < 0:
+		return refused(Invalid, "kept", "only a version of answers can keep samples of an earlier version")
+	case len(versions) == 0:
+		return refused(Stale, "kept", "dataset %q was deleted meanwhile", c.Name)
+	}
+
+	for i, selected := range c.Kept {
+		if selected.Indices.Count() == 0 || (i > 0 && compareSelected(c.Kept[i-1], selected) >= 0) {
+			return refused(Invalid, element("kept", i), "components are ascending, and not empty")
+		}
+	}
+	if rejection := versions[len(versions)-1].checkImportedSelection("kept", c.Kept); rejection != nil {
+		return refused(Stale, "kept", "%s", rejection.Err.Problem)
+	}
+	return nil
+}
+
+// SelectionOf returns the selection of the named samples.
+func SelectionOf(names []loop.Name) []Selected { return withSelected(nil, names) }
+
+// IsWithdrawn reports whether a sample of an imported version was withdrawn.
+func (v *DatasetVersion) IsWithdrawn(name loop.Name) bool { return selectionContains(v.Advisory, name) }
+
+// Without returns a version whose selection has those samples of v that none of the others has. It has no other field.
+func (v *DatasetVersion) Without(others []DatasetVersion) (rest DatasetVersion) {
+	for _, selected := range v.Selection {
+		for i := 0; i < len(others) && selected.Indices.Count() > 0; i++ {
+			if shared := indicesAt(others[i].Selection, selected); shared.Count() > 0 {
+				selected.Indices = selected.Indices.Without(shared)
+			}
+		}
+		if selected.Indices.Count() > 0 {
+			rest.Selection = append(rest.Selection, selected)
+		}
+	}
+	return rest
+}

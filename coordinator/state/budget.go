@@ -21,6 +21,8 @@ type Budget struct {
 	// Currency is the same for all budgets. GPUHour, if not 0, is the minimum price of new campaigns.
 	Currency string  `cbor:"4,keyasint,omitempty"`
 	GPUHour  float64 `cbor:"5,keyasint,omitempty"`
+	// Resume lets the campaigns that it covers resume by themselves after a budget has paused them.
+	Resume bool `cbor:"6,keyasint,omitempty"`
 }
 
 // SetBudget stores or replaces a budget, or removes it if Micros is 0. The command is idempotent. Result: Configured.

@@ -179,6 +179,7 @@ func (b *builder) addCampaign(r *campaignRecord) error {
 		lastRevoke:    r.LastRevoke,
 
 		fastFingerprints: r.FastFingerprints,
+		expiredRounds:    r.ExpiredRounds,
 	}
 
 	if r.Steered != nil {
@@ -503,6 +504,7 @@ func (b *builder) addDataset(r *datasetRecord) error {
 		Base:        r.Base,
 		Erasures:    r.Erasures,
 		Provenances: r.Provenances,
+		Expired:     r.Expired,
 	}
 
 	for _, x := range r.Sources { // a mixture takes its split from its sources

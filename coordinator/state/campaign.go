@@ -20,6 +20,10 @@ type campaign struct {
 	// original is the definition as created; spec is the current one, with all amendments applied.
 	spec, original *loop.Campaign
 	amendments     []Amendment
+	// keyChanges are those of the amendments. The slice is replaced, never modified.
+	keyChanges []KeyChange
+	// expiredRounds is the last round whose samples have expired, or 0 (C50).
+	expiredRounds int
 	// gateChanges counts the amendments that changed the gates.
 	gateChanges int
 	// steered is the last pause, resume or close.

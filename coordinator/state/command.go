@@ -74,6 +74,7 @@ type Command struct {
 	RecordAlerts      *RecordAlerts      `cbor:"81,keyasint,omitempty"`
 	UpdateIndex       *UpdateIndex       `cbor:"82,keyasint,omitempty"`
 	RecordDigest      *RecordDigest      `cbor:"83,keyasint,omitempty"`
+	ChangeKeys        *ChangeKeys        `cbor:"90,keyasint,omitempty"`
 }
 
 // PutSpace stores the next version of a space. If the content equals the latest version's, ignoring version number and
@@ -132,6 +133,8 @@ type SteerCampaign struct {
 	// Withhold, with To Paused, stops the campaign from publishing until it is resumed or closed, because an audit
 	// exceeds its bound (C31). It also pauses a campaign that has all its samples. A closed campaign stays closed.
 	Withhold bool `cbor:"6,keyasint,omitempty"`
+	// OverBudget, with To Paused, says that the campaign does not fit a budget (C36).
+	OverBudget bool `cbor:"7,keyasint,omitempty"`
 }
 
 // ExtendCampaign sets a campaign's total numbers of training samples and rounds, which creates a new campaign version
@@ -565,6 +568,10 @@ type Import struct {
 	// AnswersOf is set if the samples are the labelled examples of that dataset's queue: see [State.Answers]. Packs is
 	// then empty, because the versions share most packs, and their parts list them.
 	AnswersOf string `cbor:"13,keyasint,omitempty"`
+	// Kept, in a version of answers, selects samples of the latest version. They come first, under their own names, and
+	// Samples has only the others. Base is the version that Manifest and Addresses are deltas of, or 0.
+	Kept []Selected `cbor:"14,keyasint,omitempty"`
+	Base int        `cbor:"15,keyasint,omitempty"`
 }
 
 // Compact replaces consecutive parts of one kind and space, or a single part with void rows, by one part that holds

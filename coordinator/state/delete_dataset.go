@@ -52,7 +52,9 @@ func (s *State) planDeleteDataset(c *Delete, d *Deletion) *Refused {
 	}
 
 	// c.Published is the count that the proposer saw. A delayed command must not delete a newer version (C10).
-	if c.Version == 0 && c.Published != s.PublishedVersions() {
+	// Nor may it delete rows that a newer version of answers shares.
+	sharesRows := s.version >= SharingAnswers && last.Import != nil && last.Import.AnswersOf != ""
+	if (c.Version == 0 || sharesRows) && c.Published != s.PublishedVersions() {
 		return refused(Stale, "published", "a dataset version was published meanwhile")
 	}
 	return nil
@@ -138,15 +140,20 @@ func (s *State) planVersions(versions []*DatasetVersion, except string, d *Delet
 
 // usersOf describes the mixtures and the unfinished campaigns that need a version.
 func (s *State) usersOf(v *DatasetVersion, except string) (users []string) {
+	if c := s.campaigns[v.Campaign]; publishedByRound(v) && v.Campaign != except && !c.finished() {
+		users = append(users, fmt.Sprintf("the %s campaign %s (it publishes the dataset)", c.state(), v.Campaign))
+	}
+	return append(users, s.dependentsOf(v, except)...)
+}
+
+// dependentsOf is usersOf without the campaign that publishes the version, unless that reads it too.
+func (s *State) dependentsOf(v *DatasetVersion, except string) (users []string) {
 	for _, name := range lists.SortedKeys(s.campaigns) {
 		c := s.campaigns[name]
 		addUse := func(how string) {
 			if name != except && !c.finished() {
 				users = append(users, fmt.Sprintf("the %s campaign %s (%s)", c.state(), name, how))
 			}
-		}
-		if v.Campaign == name && publishedByRound(v) {
-			addUse("it publishes the dataset")
 		}
 
 		namesVersion := func(r loop.Reference) bool { return r.Dataset == v.Name && r.Version == v.Version }

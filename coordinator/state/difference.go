@@ -128,6 +128,21 @@ func (v *DatasetVersion) RevokedRows() iter.Seq2[uint64, loop.Name] {
 	}
 }
 
+// Names yields the row number and the name, without the attempt, of each sample of a version that is no mixture.
+func (v *DatasetVersion) Names() iter.Seq2[uint64, loop.Name] {
+	return func(yield func(uint64, loop.Name) bool) {
+		row := uint64(0)
+		for _, x := range v.Selection {
+			for index := range x.Indices.All() {
+				if !yield(row, loop.Name{Domain: x.Domain, Round: x.Round, Component: x.Component, Index: index}) {
+					return
+				}
+				row++
+			}
+		}
+	}
+}
+
 // Count returns the number of samples in a selection.
 func Count(selection []Selected) (n uint64) {
 	for _, x := range selection {

@@ -70,5 +70,6 @@
 // I2, I3, I5, I6, I7 (commit and publish), I8 (references). C1 to C4, C8 (proposals; the end of a campaign), C10, C11,
 // C13, C14 (usage meters), C15, C16 (object keys), C18 (the epoch rule), C20, C21 (idempotency keys), C22, C23, C24
 // (monotonic time), C25 (version bytes; the active version), C26, C28 (no unchecked sample is published),
-// C32 (verdicts; kept rejected samples), C35 (deletions), C40 (labels), C41 (experiments).
+// C32 (verdicts; kept rejected samples), C35 (deletions), C40 (labels), C41 (experiments),
+// C50 (expired rounds).
 package state

@@ -192,10 +192,10 @@ func (c *campaign) emptyVersionReason(verb string) (reason string, affected comp
 }
 
 // inLatestVersion reports whether a round's samples belong to the latest round's dataset version. A training version
-// includes all rounds from the campaign's DatasetStart on; an evaluation version only its own.
+// includes all rounds from the campaign's datasetStart on; an evaluation version only its own.
 func (c *campaign) inLatestVersion(round int, domain loop.Domain) bool {
 	if domain == loop.Train {
-		return round >= c.spec.DatasetStart(len(c.rounds))
+		return round >= c.datasetStart(len(c.rounds))
 	}
 	return round == len(c.rounds)
 }

@@ -55,7 +55,8 @@ func (s *State) importDataset(c *Import) Event {
 		Packs:     slices.Compact(packs),
 		Sequence:  s.Sequence(),
 		At:        s.logTime,
-		Selection: []Selected{{Round: latest + 1, Domain: c.Domain, Indices: allBelow(uint64(c.Manifest.Rows))}},
+		Selection: storedSelection(c.Selection(uint64(c.Manifest.Rows)-Count(c.Kept)), versions),
+		Base:      c.Base,
 		Import: &Imported{
 			Space:     c.Space,
 			Origin:    c.Origin,
@@ -74,6 +75,26 @@ func (s *State) importDataset(c *Import) Event {
 	s.datasets[c.Name] = append(versions, version)
 	s.referenceDataset(version)
 	return version.publishedEvent(false)
+}
+
+// Selection returns the samples of the version that the command creates: those that it keeps, and some new ones.
+func (c *Import) Selection(newSamples uint64) []Selected {
+	selection := slices.Clone(c.Kept)
+	if newSamples > 0 {
+		selection = append(selection, Selected{Round: c.ExpectedLatest + 1, Domain: c.Domain, Indices: allBelow(newSamples)})
+	}
+	return selection
+}
+
+// ImportedVersionWith returns the earliest version of an imported dataset that has a sample. That is the version of the
+// sample's round, unless it was deleted and a later version of answers has kept the sample.
+func (s *State) ImportedVersionWith(dataset string, name loop.Name) (DatasetVersion, bool) {
+	for _, v := range s.datasets[dataset] {
+		if v.Import != nil && v.Version >= name.Round && v.Has(name) {
+			return *v, true
+		}
+	}
+	return DatasetVersion{}, false
 }
 
 // Protected reports whether the version was imported as protected: private records, which have no rows (C31).
@@ -109,7 +130,10 @@ func (s *State) checkImport(c *Import, versions []*DatasetVersion) *Refused {
 	if _, ok := s.Space(c.Space, 0); !ok { // 0 is the latest version
 		return notFound("space", c.Space)
 	}
-	if rejection := s.admitWholeManifest(&c.Manifest); rejection != nil {
+	if rejection := checkKept(c, versions); rejection != nil {
+		return rejection
+	}
+	if rejection := s.admitManifest(&Publish{Name: c.Name, Manifest: c.Manifest, Base: c.Base}); rejection != nil {
 		return rejection
 	}
 	if rejection := s.admitObject("addresses", &c.Addresses); rejection != nil {
@@ -122,8 +146,8 @@ func (s *State) checkImport(c *Import, versions []*DatasetVersion) *Refused {
 		}
 	}
 
-	// The parts must have one row for each row of the manifest, unless the dataset is protected and so has no parts.
-	rows := int64(0)
+	// The parts must have a row for each new sample, unless the dataset is protected and so has no parts.
+	rows := int64(Count(c.Kept))
 	for i := range c.Samples {
 		field := element("samples", i)
 		if rejection := s.admitObject(field, &c.Samples[i]); rejection != nil {

@@ -266,3 +266,25 @@ func TestTenYearsOfNightlyRequestsFitTheLimitC40(t *testing.T) {
 	wantEqual(t, "refused", l.checkSize(true /* reserve */, nights*dayMicros) != nil, false)
 	wantEqual(t, "refused if none had expired", l.checkSize(true /* reserve */, 0) != nil, true)
 }
+
+func TestAVersionOfAnswersKeepsOnlySamplesOfTheLatestOneC40(t *testing.T) {
+	s := withDays(t, 1)
+	mustAccept(t, s, raise(SharingAnswers))
+	mustAccept(t, s, queueLabels(1, "a", "b"))
+	mustAccept(t, s, label("", "a@photos@1", nut))
+	mustAccept(t, s, publishAnswers(s))
+	mustAccept(t, s, label("", "b@photos@1", nut))
+	keepingIndex := func(index uint64) Command {
+		c := publishAnswers(s)
+		c.Import.Kept = SelectionOf([]loop.Name{{Round: 1, Index: index}})
+		c.Import.Samples[0].Rows = 1
+		return c
+	}
+
+	wantRefused(t, s, Stale, keepingIndex(1))
+	mustAccept(t, s, keepingIndex(0))
+
+	second := datasetOf(t, restored(t, s), "photos.answers", 2)
+	wantEqual(t, "it has the first answer", second.Has(loop.Name{Round: 1}), true)
+	wantEqual(t, "it has the second answer", second.Has(loop.Name{Round: 2}), true)
+}

@@ -52,7 +52,8 @@ func (s *State) Referenced() iter.Seq[string] {
 // collection reads them to learn which whole objects to keep. A version's address object says where its samples' bytes
 // are, and may be a delta: the difference from that of a base version. The objects are:
 //
-//   - the catalogue's sample parts;
+//   - the catalogue's sample parts, whose rows of [State.ExpiredRounds] do not count;
+//   - the address objects of the versions that keep samples of such rounds;
 //   - the address objects of dataset versions with revoked samples, whose rows in the sample parts are void;
 //   - the deltas whose base version is deleted or of another dataset, which reference that version's objects.
 //
@@ -69,16 +70,35 @@ func (s *State) PackLists() []string {
 
 	for _, versions := range s.datasets {
 		for i, v := range versions {
-			isBase := func(earlier *DatasetVersion) bool { return earlier.Version == v.Base }
-			baseIsElsewhere := v.Base != 0 && !slices.ContainsFunc(versions[:i], isBase) // deleted, or BaseRevised
-			if baseIsElsewhere {
+			lacksLiveRows := v.Revoked() > 0 || s.hasExpiredRounds(v)
+			switch {
+			case v.Expired:
+			case v.hasBaseElsewhere(versions[:i]):
 				keys = append(keys, v.Manifest.Key, v.Addresses.Key)
-			} else if v.Revoked() > 0 && len(v.Packs) == 0 { // a version with Packs references them directly
+			case lacksLiveRows && len(v.Packs) == 0: // a version with Packs references them directly
 				keys = append(keys, v.Addresses.Key)
 			}
 		}
 	}
 	return keys
+}
+
+// ExpiredDeltas returns the keys of the deltas that PackLists omits because their versions have expired. Garbage
+// collection keeps their bases, but not their packs.
+func (s *State) ExpiredDeltas() (keys []string) {
+	for _, versions := range s.datasets {
+		for i, v := range versions {
+			if v.Expired && v.hasBaseElsewhere(versions[:i]) {
+				keys = append(keys, v.Manifest.Key, v.Addresses.Key)
+			}
+		}
+	}
+	return keys
+}
+
+// hasBaseElsewhere reports whether a version is a delta of a deleted version, or of another dataset's (BaseRevised).
+func (v *DatasetVersion) hasBaseElsewhere(earlier []*DatasetVersion) bool {
+	return v.Base != 0 && !slices.ContainsFunc(earlier, func(e *DatasetVersion) bool { return e.Version == v.Base })
 }
 
 // SampleLists returns the objects that give the address of every sample in use: the catalogue's sample parts, with

@@ -91,6 +91,7 @@ func (s *State) publish(c *Publish) Event {
 	s.datasets[c.Name] = append(versions, version)
 	s.referenceDataset(version)
 	s.linkRevision(c)
+	s.expireRounds(version)
 	return version.publishedEvent(false)
 }
 
@@ -130,10 +131,10 @@ func (s *State) mutableDataset(name DatasetName) *DatasetVersion {
 // expectedSamples counts a campaign's committed and pending training samples, from the first round that the given
 // version of its training set includes.
 func (s *State) expectedSamples(campaign string, version int) (n uint64) {
-	spec, _ := s.CampaignSpec(campaign)
+	start := s.DatasetStart(campaign, version)
 	for i, round := range s.Rounds(campaign) {
 		for _, p := range round.Components {
-			if p.Domain == loop.Train && i+1 >= spec.DatasetStart(version) {
+			if p.Domain == loop.Train && i+1 >= start {
 				n += p.Committed + p.Pending
 			}
 		}
@@ -317,6 +318,9 @@ func (f *Snapshot) DeltaBase(c *Publish) (base DatasetVersion, number int) {
 	return base, number
 }
 
+// LastRound returns the latest round of the version's own samples, or 0 if it has none.
+func (v *DatasetVersion) LastRound() int { return lastRound(v.Selection) }
+
 // lastRound returns the latest round of a selection, or 0 if it is empty.
 func lastRound(selection []Selected) int {
 	if len(selection) == 0 {
@@ -383,6 +387,9 @@ func (s *State) checkSources(c *Publish) *Refused {
 		}
 		if from.Protected() {
 			return refused(Invalid, field, "%s@%d is protected", source.Dataset, source.Version)
+		}
+		if from.Expired {
+			return refused(Conflict, field, "%s@%d has expired", source.Dataset, source.Version)
 		}
 
 		// Two sources may overlap if they are of one campaign or, having none, of one imported dataset.
@@ -476,7 +483,7 @@ func (s *State) checkSelection(field, campaign string, selection []Selected) (sa
 		samples += n
 	}
 
-	return samples, nil
+	return samples, s.checkNotExpired(field, campaign, selection)
 }
 
 func compareSelected(a, b Selected) int {
@@ -486,6 +493,9 @@ func compareSelected(a, b Selected) int {
 func compareDatasets(a, b DatasetName) int {
 	return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Version, b.Version))
 }
+
+// Has reports whether a version that is no mixture has a sample with the index of the name.
+func (v *DatasetVersion) Has(name loop.Name) bool { return selectionContains(v.Selection, name) }
 
 func selectionContains(selection []Selected, name loop.Name) bool {
 	i, ok := findSelected(selection, name)

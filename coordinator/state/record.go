@@ -80,6 +80,7 @@ type campaignRecord struct {
 	DuplicateIndex *DuplicateIndex  `cbor:"16,keyasint,omitempty"`
 
 	FastFingerprints bool `cbor:"23,keyasint,omitempty"`
+	ExpiredRounds    int  `cbor:"24,keyasint,omitempty"`
 }
 
 // metersRecord is a campaign's total usage and the per-connection readings that are still kept.
@@ -213,7 +214,8 @@ type datasetRecord struct {
 
 	Provenances []KeptProvenance `cbor:"62,keyasint,omitempty"`
 	// Shared, if set, is the beginning of the selection, and Selection only the rest.
-	Shared *Shared `cbor:"63,keyasint,omitempty"`
+	Shared  *Shared `cbor:"63,keyasint,omitempty"`
+	Expired bool    `cbor:"64,keyasint,omitempty"`
 }
 
 // The number of items per record, and the size of a packed keyUse. A record of changes holds one chunk of the list.

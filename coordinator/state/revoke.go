@@ -46,8 +46,11 @@ func (s *State) revoke(c *Revoke) Event {
 
 		// A campaign that a user closed is not reopened (C13). In a campaign at its cost limit the index is never
 		// leased, and is abandoned later.
-		if s.campaigns[sample.Campaign].steered.To == Closed {
+		campaign := s.campaigns[sample.Campaign]
+		if campaign.steered.To == Closed {
 			comp.abandon(sample.Name.Index, "revoked after the campaign was closed")
+		} else if sample.Name.Round < campaign.firstKeptRound(len(campaign.rounds)) { // no version would have it (C50)
+			comp.abandon(sample.Name.Index, "revoked after keep_rounds had left its round out")
 		}
 
 		origin := sampleOrigin{campaign: sample.Campaign, provenance: sample.Provenance}
@@ -150,9 +153,8 @@ func (s *State) isCommitted(campaign string, name loop.Name) bool {
 func (s *State) checkImported(c *Revoke) (revocable []ImportedSample, r *Refused) {
 	seen := map[ImportedSample]bool{}
 	for i, x := range c.Imported {
-		// An imported sample's round is its dataset version. 0 is invalid, because it would select the latest.
-		v, ok := s.Dataset(x.Dataset, x.Name.Round)
-		if !ok || v.Import == nil || x.Name.Round == 0 || !selectionContains(v.Selection, x.Name) {
+		v, ok := s.ImportedVersionWith(x.Dataset, x.Name)
+		if !ok {
 			return nil, refused(NotFound, element("imported", i), "no imported version %s@%d holds the sample",
 				x.Dataset, x.Name.Round)
 		}
@@ -271,12 +273,12 @@ func (s *State) NextToRevise(campaign string) (DatasetVersion, bool) {
 		}
 
 		for _, v := range s.datasets[set] {
-			if !v.Revise {
+			if !v.Revise || s.hasExpiredRounds(v) {
 				continue
 			}
 
 			lacksSamples := set == campaign &&
-				Count(s.selected(campaign, loop.Train, c.spec.DatasetStart(v.Version), v.Version)) > v.Samples
+				Count(s.selected(campaign, loop.Train, c.datasetStart(v.Version), v.Version)) > v.Samples
 			replaced := func(x Selected) bool {
 				comp := s.component(campaign, x.Round, x.Domain, x.Component)
 				return comp != nil && x.Indices.set.intersectionCount(&comp.committed) > 0

@@ -255,6 +255,7 @@ func (e *emitter) campaign(c *campaign) {
 		Meters:        c.meters.toRecord(),
 
 		FastFingerprints: c.fastFingerprints,
+		ExpiredRounds:    c.expiredRounds,
 	}
 	if c.steered != (Steered{}) {
 		r.Steered = &c.steered
@@ -413,6 +414,7 @@ func (e *emitter) datasets(datasets map[string][]*DatasetVersion, encodingVersio
 				Base:        v.Base,
 				Erasures:    v.Erasures,
 				Provenances: v.Provenances,
+				Expired:     v.Expired,
 			}
 			if encodingVersion >= SharedSelections {
 				r.Shared, r.Selection = sharedWithLatest(v.Selection, datasets[name][:i])

@@ -190,6 +190,8 @@ func (s *State) apply(c *Command) Event {
 		return s.adoptSpace(c.AdoptSpace)
 	case c.ChangeGates != nil:
 		return s.changeGates(c.ChangeGates)
+	case c.ChangeKeys != nil:
+		return s.changeKeys(c.ChangeKeys)
 	case c.ChangeTerms != nil:
 		return s.changeTerms(c.ChangeTerms)
 	case c.SteerWorker != nil:
@@ -306,7 +308,7 @@ var checkable = []string{
 	"PutSpace", "PutPolicy", "CreateCampaign", "ChangeAssets", "RegisterClasses", "PutCode",
 	"SealModel", "Publish", "Revoke", "RecordReviews",
 	"SteerCampaign", "ExtendCampaign", "AdoptPolicy", "AdoptSpace",
-	"RetireDataset", "ChangeGates", "ChangeTerms", "SteerWorker",
+	"RetireDataset", "ChangeGates", "ChangeTerms", "ChangeKeys", "SteerWorker",
 	"SetBudget", "PutWebhook", "Import", "ProposeRound", "RuleProposal",
 	"CreateTokens", "EndTokens", "AssignOwner", "RegisterNode",
 	"VoidOutcomes", "FinishRank", "NoteTraining", "RequestLabels", "RecordLabels", "PutExperiment",

@@ -2,6 +2,7 @@ package state
 
 import (
 	"cmp"
+	"slices"
 
 	"hone/loop"
 )
@@ -50,7 +51,9 @@ func (s *State) steer(c *SteerCampaign) Event {
 	}
 
 	versionMatches := c.Version == campaign.steered.Version()
-	if campaign.alreadyIn(c.To) {
+	// A user's pause replaces that of a budget, so that the campaign does not resume by itself.
+	replacesBudgetPause := c.To == Paused && campaign.steered.OverBudget && !c.OverBudget
+	if campaign.alreadyIn(c.To) && !replacesBudgetPause {
 		if versionMatches {
 			s.mutableCampaign(c.Campaign).steered.Advances++
 		}
@@ -69,6 +72,8 @@ func (s *State) steer(c *SteerCampaign) Event {
 		Author:   c.Author,
 		Reason:   c.Reason,
 		Advances: campaign.steered.Advances,
+
+		OverBudget: c.OverBudget && c.To == Paused,
 	}
 	if versionMatches {
 		campaign.steered.Advances++
@@ -382,6 +387,11 @@ func (c *campaign) amend(a Amendment) {
 		next.GateSetups = a.Setups
 		next.FalseRejections = cmp.Or(a.FalseRejections, next.FalseRejections)
 		c.gateChanges++
+	}
+
+	if a.Keys != nil {
+		a.Keys.ApplyTo(&next)
+		c.keyChanges = append(slices.Clip(c.keyChanges), *a.Keys)
 	}
 
 	if a.Priority != nil {

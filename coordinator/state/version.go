@@ -176,6 +176,12 @@ const (
 	CompactPacks = 11
 	// KeepingCorrections adds RecordLabels.Restore, without which a repeated answer never undoes a correction.
 	KeepingCorrections = 12
+	// KeepingRounds adds the key keep_rounds, expired rounds and versions, and ChangeKeys.
+	KeepingRounds = 12
+	// SharingAnswers adds Space.StoreAnswers, and the Kept and Base of imports.
+	SharingAnswers = 12
+	// ResumingCampaigns adds Budget.Resume, and the OverBudget of a pause.
+	ResumingCampaigns = 12
 
 	// LatestVersion is the latest version that this build supports.
 	LatestVersion = 12
@@ -355,6 +361,12 @@ func (c *Command) operationVersion() int {
 	// Version 12.
 	case c.RecordLabels != nil && c.RecordLabels.Restore:
 		return KeepingCorrections
+	case c.ChangeKeys != nil:
+		return KeepingRounds
+	case c.Import != nil && (len(c.Import.Kept) > 0 || c.Import.Base != 0):
+		return SharingAnswers
+	case c.SetBudget != nil && c.SetBudget.Budget.Resume, c.SteerCampaign != nil && c.SteerCampaign.OverBudget:
+		return ResumingCampaigns
 
 	// Version 11.
 	case c.RecordAlerts != nil:
@@ -518,6 +530,8 @@ func (c *Append) requiredVersion() int {
 func (c *PutSpace) requiredVersion() int {
 	s := &c.Space
 	switch {
+	case s.StoreAnswers != "":
+		return SharingAnswers
 	case len(s.FailureLimits) > 0:
 		return Alerting
 	case slices.ContainsFunc(s.Factors, func(f loop.Factor) bool { return f.Earlier != "" }):
@@ -559,6 +573,8 @@ func hasLabelledObjects(setups loop.GateSetups) bool {
 // campaignSpecVersion returns the encoding version that a campaign's definition requires.
 func campaignSpecVersion(c *loop.Campaign) int {
 	switch {
+	case c.KeepRounds != 0:
+		return KeepingRounds
 	case c.SamplesPerRound > 0, c.FollowDeployment, c.Weights != "", c.RetiredSamples != "":
 		return Continuing
 	case hasExactValues(c.Make):

@@ -64,6 +64,8 @@ type Steered struct {
 	Halt bool `cbor:"6,keyasint,omitempty"`
 	// Withheld is set while a version is not published because of its audit (C31).
 	Withheld bool `cbor:"7,keyasint,omitempty"`
+	// OverBudget is set if only a budget has paused the campaign (C36).
+	OverBudget bool `cbor:"8,keyasint,omitempty"`
 }
 
 // Version returns the version that a SteerCampaign must name in order not to be stale. No-ops increment it too: if a
@@ -98,6 +100,8 @@ type Amendment struct {
 	// none.
 	Priority *loop.Priority `cbor:"11,keyasint,omitempty"`
 	Deadline *int64         `cbor:"12,keyasint,omitempty"`
+	// Keys is nil if they are unchanged.
+	Keys *KeyChange `cbor:"18,keyasint,omitempty"`
 }
 
 // Campaign is a read-only view of a campaign. The field Campaign is shared and must not be modified.
@@ -301,6 +305,8 @@ type DatasetVersion struct {
 	// Provenances has the provenance of the samples with an advisory, unless they were revoked before
 	// KeepingProvenance. The slice is shared and must not be modified.
 	Provenances []KeptProvenance
+	// Expired is set once the version no longer keeps the bytes of its samples (C50).
+	Expired bool
 }
 
 // Mixed is a source of a mixed version, with the source's samples that were revoked after publishing.

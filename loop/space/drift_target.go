@@ -233,6 +233,7 @@ func (s *Space) SameButTarget(other *Space) bool {
 		bare.Description = ""
 		bare.Approve = ""
 		bare.Visibility = ""
+		bare.StoreAnswers = ""
 		bare.Classes = make([]float64, len(s.Classes))
 
 		for f := range bare.Factors {

@@ -58,6 +58,9 @@ type Space struct {
 	// Visibility is "private" if only the owner's tokens and operators may see the space and its contents. Otherwise it
 	// is "public" or empty.
 	Visibility string `json:"visibility,omitempty"`
+	// StoreAnswers is [AnswersOnce] if the versions of a dataset of answers share their samples, and empty if each
+	// version has samples of its own.
+	StoreAnswers string `json:"store_answers,omitempty"`
 	// Assets lists the assets that the factors draw from. It is nil without such factors, and until a server has
 	// frozen their queries.
 	Assets *AssetList `json:"assets,omitempty"`
@@ -65,6 +68,9 @@ type Space struct {
 
 // ApproveRequired is the value of Space.Approve that requires manual approval of new targets.
 const ApproveRequired = "required"
+
+// AnswersOnce is the value of Space.StoreAnswers with which a labelled example is stored once.
+const AnswersOnce = "once"
 
 // Factor is one dimension of a space.
 type Factor struct {

@@ -156,6 +156,45 @@ func TestLoweredBudgetKeepsUrgentAndOlderCampaigns(t *testing.T) {
 	})
 }
 
+func TestACampaignResumesInTheNextMonthIfItsBudgetSaysSoC36(t *testing.T) {
+	for name, c := range map[string]struct {
+		resume, isPausedByUser bool
+		want                   string
+	}{
+		"with resume":          {resume: true, want: api.CampaignRunning},
+		"without resume":       {want: api.CampaignPaused},
+		"after a user's pause": {resume: true, isPausedByUser: true, want: api.CampaignPaused},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
+				w.setBudget("", 100)
+				w.Must("POST", "/v1/campaigns", priced("c", 100, learning))
+				w.generate(w.Join("gpu"), 30)
+
+				w.Must("POST", "/v1/budgets",
+					fmt.Sprintf(`{"limit_micros":80000000,"currency":"USD","per":"month","resume":%t}`, c.resume))
+				w.Pass(12 * time.Second)
+				if got := w.Show("c").State; got != api.CampaignPaused {
+					t.Fatalf("in the first month the campaign is %s", got)
+				}
+				if c.isPausedByUser {
+					w.Must("POST", "/v1/campaigns/c/pause", `{"author":"ann"}`)
+				}
+
+				if err := w.Stop(); err != nil { // a month of heartbeats would take long
+					t.Fatal(err)
+				}
+				w.Pass(31 * 24 * time.Hour)
+				w.Start()
+				w.Pass(12 * time.Second)
+				if got := w.Show("c").State; got != c.want {
+					t.Errorf("in the next month the campaign is %s, want %s", got, c.want)
+				}
+			})
+		})
+	}
+}
+
 func TestCampaignsUnderABudgetNeedItsCurrency(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.OneRound)

@@ -115,13 +115,13 @@ func TestImportDataset(t *testing.T) {
 			t.Errorf("the first version changed: %+v (I8)", rows)
 		}
 		w.Restart()
-		if set, version, err := coordinator.Imported(w.Node, "lab", "photos@2"); set != "photos" || version != 2 || err != nil {
-			t.Errorf("%s@%d, %v", set, version, err)
+		if set, _, err := coordinator.Imported(w.Node, "lab", "photos@2"); set.Name != "photos" || set.Version != 2 || err != nil {
+			t.Errorf("%s@%d, %v", set.Name, set.Version, err)
 		}
 		for evalSet, want := range map[string]string{"photos": "the latest is photos@2", "photos@3": "the latest is photos@2", "photos@02": "not a version", "field@1": ""} {
-			set, _, err := coordinator.Imported(w.Node, "lab", evalSet)
-			if (want == "") != (err == nil) || err != nil && !strings.Contains(err.Error(), want) || (set == "") != (want == "") {
-				t.Errorf("%s: %q, %v", evalSet, set, err)
+			_, isImported, err := coordinator.Imported(w.Node, "lab", evalSet)
+			if (want == "") != (err == nil) || err != nil && !strings.Contains(err.Error(), want) || isImported == (want == "") {
+				t.Errorf("%s: %t, %v", evalSet, isImported, err)
 			}
 		}
 		if _, _, err := coordinator.Imported(w.Node, "shapes", "photos@2"); err == nil || !strings.Contains(err.Error(), `for space "lab"`) {

@@ -10,8 +10,10 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/api/queuename"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/verdicts"
 )
@@ -118,12 +120,12 @@ func (v *datasetView) load(r *request, name string) error {
 // empty for a subset or a mixture, whose samples only the manifest lists.
 func (v *datasetView) condition(r *request, tables *verdicts.Source) (string, error) {
 	if v.Origin != "" { // only an imported version has an origin
-		condition := queries.Text("in_imported_version", v.Name, v.Version)
-		if starts := r.query("digests"); starts != "" {
+		condition, err := v.importedCondition(r, tables)
+		if starts := r.query("digests"); starts != "" && condition != "" {
 			v.IsSelection = true
 			condition += " AND " + queries.Text("has_digest_start", strings.Split(starts, ","))
 		}
-		return condition, nil
+		return condition, err
 	}
 	isCampaignsOwn := v.Mixture == nil && (v.Name == v.Campaign || v.Name == loop.EvaluationSet(v.Campaign))
 	if !isCampaignsOwn {
@@ -153,14 +155,35 @@ func (v *datasetView) condition(r *request, tables *verdicts.Source) (string, er
 		})
 }
 
+// importedCondition is condition for an imported version. A version of answers may share samples of earlier versions.
+// If it has only some of those, as after a corrected label, the condition is empty.
+func (v *datasetView) importedCondition(r *request, tables *verdicts.Source) (string, error) {
+	own := queries.Text("in_imported_versions", v.Name, v.Version, v.Version)
+	if !queuename.IsAnswers(v.Name) {
+		return own, nil
+	}
+
+	stored := v.Samples
+	if v.Erased != nil {
+		stored -= int64(lists.SumOf(v.Erased.Erasures, func(e api.Erasure) int { return len(e.Rows) }))
+	}
+	for _, condition := range []string{own, queries.Text("in_imported_versions", v.Name, 1, v.Version)} {
+		counts, err := verdicts.Rows[int64](r.Context(), tables, queries.Text("count_published", tables.Schema, condition))
+		if err != nil || counts[0] == stored {
+			return condition, err
+		}
+	}
+	return "", nil
+}
+
 // manifestPage lists a page of the manifest, the file that has one row for each of the version's samples.
 func (v *datasetView) manifestPage(
 	ctx context.Context, r *request, tables *verdicts.Source, listing *verdicts.Listing,
 ) (verdicts.Page, error) {
 	out := verdicts.Page{Counts: map[string]int{anyResult: int(v.Samples)}}
 	if len(listing.Slice) > 0 || listing.Sort != "" {
-		return out, invalid.Errorf("where", "a subset or a mixture cannot be filtered or sorted").
-			WithRemedy("open one of its sources")
+		return out, invalid.Errorf("where", "the samples of this version cannot be filtered or sorted").
+			WithRemedy("for a subset or a mixture, open one of its sources")
 	}
 	_, rows, err := r.API.Rows(ctx, v.Name, v.Version, min(int64(listing.Offset), v.Samples))
 	if err != nil {

@@ -3,11 +3,12 @@
 -- within: FROM s.outcomes WHERE {}
 eval_set = $set AND posted_at >= (SELECT min(first_post) FROM main.evaluated_on WHERE eval_set = $set)
 
--- name: in_imported_version(dataset, version)
--- The condition for the samples of an imported version, which is stored like a round of a campaign that has the
--- dataset's name.
+-- name: in_imported_versions(dataset, first, version)
+-- The condition for the samples that some imported versions added. Each is stored like a round of a campaign that has
+-- the dataset's name.
+-- example: first = 1
 -- within: FROM s.samples WHERE {}
-campaign = $dataset AND round = $version
+campaign = $dataset AND round BETWEEN $first AND $version
 
 -- name: has_digest_start(starts)
 -- The condition for the samples whose digest begins with one of some hexadecimal texts.

@@ -358,7 +358,9 @@ func (l *Lake) Objects(_ context.Context, kind string, last uint64) iter.Seq2[lo
 }
 
 // Packs lists the packs that a part of samples references.
-func (l *Lake) Packs(_ context.Context, key string, _ map[string]bool) (packs []string, err error) {
+func (l *Lake) Packs(
+	_ context.Context, key string, _ map[string]bool, expired map[string]int,
+) (packs []string, err error) {
 	if l.Listing != nil {
 		l.Listing()
 	}
@@ -371,13 +373,18 @@ func (l *Lake) Packs(_ context.Context, key string, _ map[string]bool) (packs []
 	}
 
 	for _, row := range l.Samples[key] {
-		packs = append(packs, row.Address.Key)
+		if row.Name.Round > expired[row.Campaign] {
+			packs = append(packs, row.Address.Key)
+		}
 	}
 	for _, at := range l.Addressed[key] {
 		packs = append(packs, at.Key)
 	}
 	return packs, nil
 }
+
+// Bases returns nothing, because this lake stores no deltas.
+func (l *Lake) Bases(context.Context, string) ([]string, error) { return nil, nil }
 
 // Merge merges parts of one kind, and returns the new part and the number of parts that it has dealt with. The object
 // is zero if no rows are left. It skips outcome parts, which have no real rows in tests, by dealing with one and no

@@ -307,7 +307,7 @@ func (v *View) Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.S
 // ImportedSamples reads the samples of an imported version. Their rows have the dataset in place of a campaign, and the
 // version in place of a round.
 func (v *View) ImportedSamples(
-	ctx context.Context, space, set string, version int, from uint64, limit int, atLeast uint64,
+	ctx context.Context, space, set string, from loop.Place, lastRound, limit int, atLeast uint64,
 ) (latestSpace *loop.Space, samples []loop.ImportedSample, err error) {
 	if err := v.await(ctx, atLeast); err != nil {
 		return nil, nil, err
@@ -319,8 +319,10 @@ func (v *View) ImportedSamples(
 	})
 
 	for _, row := range v.Rows() {
-		if row.Campaign == set && row.Name.Round == version && row.Name.Index >= from && len(samples) < limit {
+		isReached := row.Name.Round > from.Round || (row.Name.Round == from.Round && row.Name.Index >= from.Index)
+		if row.Campaign == set && isReached && row.Name.Round <= lastRound && len(samples) < limit {
 			samples = append(samples, loop.ImportedSample{
+				Round:    row.Name.Round,
 				Index:    row.Name.Index,
 				Digest:   row.Digest,
 				Example:  row.Example,

@@ -291,6 +291,7 @@ func TestContract(t *testing.T) {
 		{"POST /v1/campaigns/{name}/priority", "/v1/campaigns/idle/priority", jsonType, `{"priority":"high","author":"ann"}`, 200},
 		{"POST /v1/campaigns/{name}/priority", "/v1/campaigns/idle/priority", jsonType, `{"priority":"highest"}`, 422},
 		{"POST /v1/campaigns/{name}/deadline", "/v1/campaigns/idle/deadline", jsonType, `{"deadline":"2099-01-01T00:00:00Z","force":true}`, 200},
+		{"POST /v1/campaigns/{name}/keys", "/v1/campaigns/idle/keys", jsonType, `{"keep_rounds":30}`, 200},
 		{"POST /v1/campaigns/{name}/deadline", "/v1/campaigns/idle/deadline", jsonType, `{"deadline":"2020-01-01T00:00:00Z"}`, 422},
 		{"GET /v1/gates", "/v1/gates", "", "", 200},
 		{"POST /v1/campaigns/{name}/gates", "/v1/campaigns/idle/gates", jsonType, `{"gates":["format"],"author":"ann"}`, 200},

@@ -219,7 +219,7 @@ func (blank) SamplesOfWorker(context.Context, string, loop.Unit, uint64) ([]loop
 func (blank) SamplesByDigest(context.Context, []loop.Digest, uint64) ([]loop.KeptSample, error) {
 	return nil, nil
 }
-func (blank) ImportedSamples(context.Context, string, string, int, uint64, int, uint64) (*loop.Space, []loop.ImportedSample, error) {
+func (blank) ImportedSamples(context.Context, string, string, loop.Place, int, int, uint64) (*loop.Space, []loop.ImportedSample, error) {
 	return nil, nil, nil
 }
 func (b blank) Query(context.Context, string, uint64) (api.Table, error) { return api.Table{}, nil }

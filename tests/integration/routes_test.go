@@ -76,6 +76,7 @@ var commandRoutes = map[string][]string{
 	"campaign extend":       {"POST /v1/campaigns/{name}/extend"},
 	"campaign gates":        {"POST /v1/campaigns/{name}/gates"},
 	"campaign prioritize":   {"POST /v1/campaigns/{name}/priority"},
+	"campaign set":          {"POST /v1/campaigns/{name}/keys"},
 	"campaign deadline":     {"POST /v1/campaigns/{name}/deadline"},
 	"review":                {"GET /v1/campaigns/{name}/review", "POST /v1/campaigns/{name}/review", "GET /v1/campaigns/{name}/review/{sample}", "GET /v1/campaigns/{name}/review/{sample}/files"},
 	"label list":            {"GET /v1/label-requests"},

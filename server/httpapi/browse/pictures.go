@@ -109,7 +109,7 @@ func (c *routes) locate(ctx context.Context, digest loop.Digest, campaign string
 		}
 	}
 
-	return loop.Address{}, loop.NotFound("digest", "there is no committed sample %s", digest)
+	return loop.Address{}, c.SampleNotFound(ctx, digest)
 }
 
 // renderCached returns a sample's cached picture, or else renders it from the sample's members.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/coordinator/state"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
@@ -55,6 +56,13 @@ func (c *routes) list(ctx context.Context, in *listRequest) (api.SampleList, err
 		isSelected += " AND " + report.MadeForWeakClass(subject.Campaign.Name, in.WeakClass)
 	}
 
+	// The list serves to look at samples, so it omits expired rounds unless the request names one (C50).
+	if in.Round == 0 {
+		c.View(ctx, func(s *state.State) {
+			isSelected += humanize.Optional(" AND round > %d", s.LastExpiredRound(subject.Campaign.Name))
+		})
+	}
+
 	levels := lists.Map(subject.Space.Factors, func(f loop.Factor) string { return api.LevelColumn(&f) + "::VARCHAR" })
 	readPage := func(ctx context.Context) (api.SampleList, error) {
 		// One row more than the limit shows whether there is a next page.
@@ -74,7 +82,7 @@ func (c *routes) list(ctx context.Context, in *listRequest) (api.SampleList, err
 		return out, err
 	}
 
-	parameters := []any{slice, in.WeakClass, in.Split, in.Round, afterCondition, in.Limit}
+	parameters := []any{isSelected, in.Split, in.Round, afterCondition, in.Limit}
 	return cachedResult(ctx, c, subject, subject.samples, in.AtLeast, parameters, readPage)
 }
 

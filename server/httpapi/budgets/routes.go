@@ -47,6 +47,7 @@ func (c *routes) list(ctx context.Context, _ *struct{}) (api.BudgetList, error) 
 			Currency: b.Currency,
 			Per:      api.PerMonth,
 			GPUHour:  b.GPUHour,
+			Resume:   b.Resume,
 		}
 		if b.Yearly {
 			terms.Per = api.PerYear
@@ -77,6 +78,7 @@ func (c *routes) set(ctx context.Context, in *route.Body[api.SetBudget]) (api.Bu
 			Yearly:   b.Per == api.PerYear,
 			Currency: b.Currency,
 			GPUHour:  b.GPUHour,
+			Resume:   b.Resume,
 		},
 	})
 }

@@ -111,6 +111,9 @@ func findReference(s *state.State, campaign *loop.Campaign, name string, version
 	}
 
 	r := d.Reference()
+	if d.Expired {
+		return r, &loop.Error{Problem: fmt.Sprintf("the samples of %s have expired", r), Remedy: "name a later version"}
+	}
 	if d.AwaitsDigest() { // the leader has changed since it was computed
 		return r, fmt.Errorf("the digest of %s is not recorded yet: %w", r, loop.ErrUnavailable)
 	}

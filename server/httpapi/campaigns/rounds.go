@@ -145,6 +145,7 @@ func decidedRound(s *state.State, in *RoundPath) (api.Round, error) {
 	}
 
 	out := roundResponse(s, in.Name, &round)
+	out.Expiry = describeExpiry(s, in.Name, in.Number)
 	if space, ok := s.Space(round.Decided.Space, round.Decided.Round.SpaceVersion); ok {
 		out.Decision = api.NewDecision(space.Space, &round.Decided.Round)
 		addTarget(out.Decision, s, space.Space, &round.Decided.Round, round.Decided.Budget)

@@ -65,6 +65,9 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			SamplesPerRound:  definition.SamplesPerRound,
 			FollowDeployment: definition.FollowDeployment,
 			RetiredSamples:   definition.RetiredSamples,
+			Weights:          definition.Weights,
+			KeepRounds:       definition.KeepRounds,
+			ExpiredRounds:    s.LastExpiredRound(in.Name),
 			NewerSpace:       leader.SpaceOutlookOf(s, &campaign).Sentence,
 			FirstSamples:     definition.FirstSamples,
 			SearchSamples:    definition.SearchSamples,
@@ -238,6 +241,9 @@ func amendmentResponse(a *state.Amendment, version int, space string) api.Amendm
 	}
 	if a.Deadline != nil {
 		out.Deadline = cmp.Or(formatDeadline(*a.Deadline), "none")
+	}
+	if a.Keys != nil {
+		out.Keys = describeKeys(a.Keys.Keys)
 	}
 	if a.Gated {
 		out.Gates = amendedGates(a)

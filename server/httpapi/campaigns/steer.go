@@ -53,6 +53,7 @@ func (c *routes) registerSteering(to huma.API) {
 
 	c.registerGates(to)
 	c.registerTerms(to)
+	c.registerKeys(to)
 
 	watch := route.Get("/v1/campaigns/{name}/watch", "watch-campaign",
 		"Watch a campaign until it ends", "Campaigns", api.RoleViewer)

@@ -103,6 +103,7 @@ func datasetResponse(d *state.DatasetVersion) api.Dataset {
 		Owner:     d.Owner,
 		Reason:    d.Reason,
 		Retired:   d.Retired != nil,
+		Expired:   d.Expired,
 		Advisory:  advisory(d),
 	}
 	if d.Import != nil {
@@ -150,7 +151,7 @@ func datasetResponse(d *state.DatasetVersion) api.Dataset {
 	return out
 }
 
-// advisory describes the withdrawals, erasures and retirement that followed a version's publication.
+// advisory describes the withdrawals, erasures, expiry and retirement that followed a version's publication.
 func advisory(d *state.DatasetVersion) string {
 	var all []string
 	samplesWere := func(n uint64) string {
@@ -172,6 +173,9 @@ func advisory(d *state.DatasetVersion) string {
 		all = append(all, samplesWere(e.Rows.Count())+" erased: "+e.Reason)
 	}
 
+	if d.Expired {
+		all = append(all, "its samples have expired, because its campaign has keep_rounds")
+	}
 	if d.AwaitsDigest() { // a list has tried to compute it
 		all = append(all, "its manifest is missing or damaged")
 	}
@@ -232,6 +236,10 @@ func (c *routes) publishSubset(
 		return api.Published{}, invalid.Errorf("from",
 			"%s@%d was imported, and only generated samples can be republished", from.Name, from.Version).
 			WithRemedy("import the subset under another name")
+	}
+
+	if err := route.CheckNotExpired(from); err != nil {
+		return api.Published{}, err
 	}
 
 	expanded, err := c.newExpansion(ctx, from)

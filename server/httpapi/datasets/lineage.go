@@ -152,9 +152,9 @@ func (c *routes) describeLineage(ctx context.Context, sample *loop.KeptSample) (
 	c.View(ctx, func(s *state.State) {
 		out.Datasets = versionsContaining(s, sample)
 		out.Models, out.NamedAfter = trainedOn(s, out.Datasets)
+		out.Expired = s.HasExpired(sample.Campaign, sample.Name)
 		// An imported sample was withdrawn if its dataset version's advisory lists it.
-		d, ok := s.Dataset(sample.Campaign, sample.Name.Round)
-		if ok && sample.Imported && contains(d.Advisory, sample.Name) {
+		if d, ok := s.ImportedVersionWith(sample.Campaign, sample.Name); ok && d.IsWithdrawn(sample.Name) {
 			out.Withdrawn = "yes"
 			if len(d.Withdrawn) > 0 {
 				out.Withdrawn = "for this reason: " + strings.Join(d.Withdrawn, "; or: ")

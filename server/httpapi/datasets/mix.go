@@ -91,6 +91,9 @@ func (c *routes) mixSources(ctx context.Context, request *api.Publish) (all []mi
 		}
 
 		from, err := c.DatasetVersion(ctx, name, version)
+		if err == nil {
+			err = route.CheckNotExpired(&from)
+		}
 		if err != nil {
 			return nil, 0, err
 		}

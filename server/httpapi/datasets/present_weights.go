@@ -32,17 +32,14 @@ func selectionsOf(d *state.DatasetVersion) []state.Mixed {
 	return []state.Mixed{{Source: state.Source{Campaign: d.Campaign, Selection: d.Selection}}}
 }
 
-// presentWeightsTest returns a test of whether a source consists of training samples of a campaign with weights:
-// present. It looks each campaign up once.
-func presentWeightsTest(s *state.State) func(*state.Source) bool {
-	byCampaign := map[string]bool{}
-	return func(source *state.Source) bool {
-		if _, isKnown := byCampaign[source.Campaign]; !isKnown {
-			campaign, ok := s.Campaign(source.Campaign)
-			byCampaign[source.Campaign] = ok && campaign.Campaign.Weights == loop.WeightsPresent
-		}
-		return byCampaign[source.Campaign] && len(source.Selection) > 0 && source.Selection[0].Domain == loop.Train
+// hasPresentWeights reports whether a source consists of training samples of a campaign that had weights: present in
+// the last of their rounds.
+func hasPresentWeights(s *state.State, source *state.Source) bool {
+	if len(source.Selection) == 0 {
+		return false
 	}
+	last := source.Selection[len(source.Selection)-1]
+	return last.Domain == loop.Train && s.KeysAt(source.Campaign, last.Round).Weights == loop.WeightsPresent
 }
 
 // weights streams the weight of each row of a version.

@@ -33,7 +33,7 @@ type rakedSelection struct {
 func (c *routes) rake(ctx context.Context, source *state.Source) (*rakedSelection, error) {
 	var r *rakedSelection
 	c.View(ctx, func(s *state.State) {
-		if !presentWeightsTest(s)(source) {
+		if !hasPresentWeights(s, source) {
 			return
 		}
 

@@ -150,7 +150,7 @@ func (c *routes) newExpansion(ctx context.Context, d *state.DatasetVersion) (*ex
 	}
 
 	if d.Import != nil {
-		return x, x.loadPage(ctx, 0)
+		return x, x.loadPage(ctx, loop.Place{Round: d.Selection[0].Round})
 	}
 
 	if len(d.Sources) > 0 {
@@ -188,10 +188,10 @@ func (c *routes) newCampaignExpansion(ctx context.Context, campaign string) (*ex
 // pageRows is how many imported samples are read at a time.
 const pageRows = 8192
 
-// loadPage reads the page of imported samples that begins at an index.
-func (x *expansion) loadPage(ctx context.Context, from uint64) error {
+// loadPage reads the page of imported samples that begins at a place.
+func (x *expansion) loadPage(ctx context.Context, from loop.Place) error {
 	d := x.version
-	space, page, err := x.view.ImportedSamples(ctx, d.Import.Space, d.Name, d.Version, from, pageRows, d.Sequence)
+	space, page, err := x.view.ImportedSamples(ctx, d.Import.Space, d.Name, from, d.Version, pageRows, d.Sequence)
 	if err != nil {
 		return err
 	}
@@ -218,16 +218,18 @@ func (x *expansion) imported(ctx context.Context, row *api.ManifestRow) (*loop.I
 		}, nil
 	}
 
-	if len(x.page) == 0 || row.Index < x.page[0].Index || row.Index > x.page[len(x.page)-1].Index {
-		if err := x.loadPage(ctx, row.Index); err != nil {
+	place := loop.Place{Round: row.Round, Index: row.Index}
+	compare := func(s loop.ImportedSample, p loop.Place) int {
+		return cmp.Or(cmp.Compare(s.Round, p.Round), cmp.Compare(s.Index, p.Index))
+	}
+	if len(x.page) == 0 || compare(x.page[0], place) > 0 || compare(x.page[len(x.page)-1], place) < 0 {
+		if err := x.loadPage(ctx, place); err != nil {
 			return nil, err
 		}
 	}
 
 	// Erased samples leave gaps.
-	i, ok := slices.BinarySearchFunc(x.page, row.Index, func(s loop.ImportedSample, index uint64) int {
-		return cmp.Compare(s.Index, index)
-	})
+	i, ok := slices.BinarySearchFunc(x.page, place, compare)
 	if ok && x.page[i].Digest == row.Digest {
 		return &x.page[i], nil
 	}

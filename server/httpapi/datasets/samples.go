@@ -140,6 +140,9 @@ func (c *routes) wantedAddresses(ctx context.Context, w *api.Wanted) ([]loop.Add
 	}
 
 	d, err := c.ReadableVersion(ctx, name, version)
+	if err == nil {
+		err = route.CheckNotExpired(&d)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -158,7 +161,7 @@ func (c *routes) locate(ctx context.Context, digests []loop.Digest) ([]loop.Addr
 		var ok bool
 		addresses[i], ok = found[d]
 		if !ok {
-			return nil, loop.NotFound("digest", "there is no committed sample %s", d)
+			return nil, c.SampleNotFound(ctx, d)
 		}
 	}
 	return addresses, nil

@@ -35,11 +35,10 @@ func datasetDescriber(s *state.State) func(*state.DatasetVersion) api.Dataset {
 		})
 	}
 
-	hasPresentWeights := presentWeightsTest(s)
 	return func(d *state.DatasetVersion) api.Dataset {
 		out := datasetResponse(d)
 		for _, source := range selectionsOf(d) {
-			if hasPresentWeights(&source.Source) { // they need no density
+			if hasPresentWeights(s, &source.Source) { // they need no density
 				out.PresentWeights = true
 			} else if hasUnweighted(source) {
 				out.Unweighted = true

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -13,6 +14,7 @@ import (
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -302,36 +304,15 @@ func (c *routes) deleteVersions(ctx context.Context, in *datasetRequest, expired
 		var versions []state.DatasetVersion
 		c.View(ctx, func(s *state.State) { versions = s.DatasetVersions(in.Name) })
 
-		// Count the samples and bytes of the imported versions. rounds lists their numbers: in the table of samples, an
-		// import's campaign is the dataset's name and its round the version.
-		var space string
-		var rounds []string
-		for _, v := range versions {
-			// The samples of any other version belong to a campaign or to its sources.
-			if v.Import == nil || (command.Version != 0 && v.Version != command.Version) {
-				continue
-			}
-
-			space = v.Import.Space
-			rounds = append(rounds, fmt.Sprint(v.Version))
-			command.Samples += v.Samples - v.Erased()
-
-			row := uint64(0)
-			for a, err := range c.Objects.Addresses(ctx, v.Addresses.Key) {
-				if err != nil {
-					break // the bytes are only reported, and a damaged version must be deletable
-				}
-				if v.ErasureOf(row) == nil {
-					command.Bytes += uint64(a.Length)
-				}
-				row++
-			}
-		}
-		if space == "" { // no imported version is deleted, so no rows are
+		isDeleted := func(v state.DatasetVersion) bool { return command.Version == 0 || v.Version == command.Version }
+		targets := lists.Filter(versions, isDeleted)
+		remaining := slices.DeleteFunc(versions, isDeleted)
+		if len(targets) == 0 || targets[0].Import == nil { // other samples belong to a campaign, and so keep their rows
 			return nil
 		}
 
-		deleted := fmt.Sprintf("campaign = %s AND round IN (%s)", api.SQLText(in.Name), humanize.List(rounds))
+		space := targets[0].Import.Space
+		deleted := "campaign = " + api.SQLText(in.Name) + " AND " + c.addImportedSamples(ctx, command, targets, remaining)
 		if err := c.addRows(ctx, command, space, loop.SampleParts, deleted); err != nil {
 			return err
 		}

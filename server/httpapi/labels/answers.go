@@ -1,9 +1,11 @@
 package labels
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"hone/api"
 	"hone/api/queuename"
@@ -12,12 +14,13 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/server/httpapi/route"
 )
 
 // A version of a dataset of answers is an imported version with a sample for each labelled example (C40). An example's
 // files are copied once, with its label, into a new pack, so they outlive the example's own version. Later versions
-// refer to the same bytes, until the label changes.
+// refer to the same bytes, until the label changes. With store_answers: once, they also share the sample's name and row.
 
 // publishAttempts bounds how often a publication starts again because labels or datasets have changed meanwhile.
 const publishAttempts = 8
@@ -77,6 +80,7 @@ type publication struct {
 	answers    state.Answers
 	previous   state.DatasetVersion
 	lastNumber int
+	storesOnce bool
 	originals  map[int]state.DatasetVersion // the versions of dataset, by number
 
 	// space describes the scenarios of all samples that were read, and origin is that of their versions.
@@ -87,6 +91,7 @@ type publication struct {
 // storedSample is a sample of an imported version, with the address of its bytes.
 type storedSample struct {
 	loop.ImportedSample
+	name    loop.Name
 	address loop.Address
 }
 
@@ -99,6 +104,8 @@ func (p *publication) run(ctx context.Context) (string, error) {
 		p.previous, _ = s.Dataset(p.answers.Name, 0)
 		p.lastNumber = s.LastVersion(p.answers.Name)
 		isPublished = s.ArePublished(&p.answers)
+		latest, exists := s.Space(p.answers.Space, 0)
+		p.storesOnce = exists && latest.Space.StoreAnswers == space.AnswersOnce
 
 		p.originals = map[int]state.DatasetVersion{}
 		for _, v := range s.DatasetVersions(p.dataset) {
@@ -133,13 +140,15 @@ func (p *publication) run(ctx context.Context) (string, error) {
 	return humanize.Versioned(p.answers.Name, version), err
 }
 
-// buildRows returns the rows of the new version, and stores the samples whose label is new.
-func (p *publication) buildRows(ctx context.Context) (rows []loop.SampleRow, _ error) {
+// buildRows returns the rows of the new version, and stores the samples whose label is new. The rows that it shares
+// with the previous version come first.
+func (p *publication) buildRows(ctx context.Context) ([]loop.SampleRow, error) {
 	sources, err := p.findSources(ctx)
 	if err != nil {
 		return nil, err
 	}
 
+	var shared, added []loop.SampleRow
 	pack := packWriter{store: p.Assets, epoch: p.epoch}
 	for _, example := range p.answers.Examples {
 		source, exists := sources[example.Name]
@@ -147,9 +156,16 @@ func (p *publication) buildRows(ctx context.Context) (rows []loop.SampleRow, _ e
 			continue
 		}
 
-		rows = append(rows, loop.SampleRow{
+		// The previous version has the labels that were current when it was published.
+		isUnchanged := source.Example == example.Name && example.Label.At < p.previous.At
+		if isUnchanged && p.storesOnce && !p.previous.IsWithdrawn(source.name) {
+			shared = append(shared, loop.SampleRow{Name: source.name, Digest: source.Digest, Address: source.address})
+			continue
+		}
+
+		added = append(added, loop.SampleRow{
 			Campaign: p.answers.Name,
-			Name:     loop.Name{Domain: p.domain, Round: p.lastNumber + 1, Index: uint64(len(rows))},
+			Name:     loop.Name{Domain: p.domain, Round: p.lastNumber + 1, Index: uint64(len(added))},
 			Scenario: source.Scenario,
 			Values:   source.Values,
 			Weight:   1,
@@ -159,9 +175,6 @@ func (p *publication) buildRows(ctx context.Context) (rows []loop.SampleRow, _ e
 			Example:  example.Name,
 			Origin:   p.origin,
 		})
-
-		// The previous version has the labels that were current when it was published.
-		isUnchanged := source.Example == example.Name && example.Label.At < p.previous.At
 		if isUnchanged {
 			continue
 		}
@@ -170,13 +183,20 @@ func (p *publication) buildRows(ctx context.Context) (rows []loop.SampleRow, _ e
 		if err == nil {
 			// Readers separate samples by their keys, which must therefore differ across packs too.
 			key := loop.Name{Domain: p.domain, Round: 1, Index: uint64(example.Position)}.Key()
-			err = pack.add(ctx, rows, key, members)
+			err = pack.add(ctx, added, key, members)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("copy the example %q: %w", example.Name, err)
 		}
 	}
-	return rows, pack.flush(ctx, rows)
+	if err := pack.flush(ctx, added); err != nil {
+		return nil, err
+	}
+
+	slices.SortFunc(shared, func(a, b loop.SampleRow) int {
+		return cmp.Or(cmp.Compare(a.Name.Round, b.Name.Round), cmp.Compare(a.Name.Index, b.Name.Index))
+	})
+	return append(shared, added...), nil
 }
 
 func (p *publication) readWithAnswer(ctx context.Context, a loop.Address, answer state.Answer) ([]loop.Member, error) {
@@ -230,14 +250,14 @@ func (p *publication) findSources(ctx context.Context) (map[string]storedSample,
 
 // readVersion returns the samples of an imported version by their examples' names.
 func (p *publication) readVersion(ctx context.Context, v *state.DatasetVersion) (map[string]storedSample, error) {
-	space, samples, err := importedSamples(ctx, p.Server, v)
+	current, samples, err := importedSamples(ctx, p.Server, v)
 	if err != nil {
 		return nil, err
 	}
-	if p.space != nil && p.space.Version != space.Version {
+	if p.space != nil && p.space.Version != current.Version {
 		return nil, replica.ErrStale
 	}
-	p.space = space
+	p.space = current
 	if p.origin != loop.Synthetic { // the answers are real only if all their versions are
 		p.origin = v.Import.Origin
 	}
@@ -253,12 +273,18 @@ func (p *publication) readVersion(ctx context.Context, v *state.DatasetVersion) 
 		return nil, fmt.Errorf("%s has %d rows of %d", v.Addresses.Key, len(addresses), v.Samples)
 	}
 
+	addressOf := make(map[loop.Name]loop.Address, len(addresses))
+	for row, name := range v.Names() {
+		addressOf[name] = addresses[row]
+	}
+
 	byName := map[string]storedSample{}
 	p.View(ctx, func(s *state.State) {
 		for _, sample := range samples {
-			address := addresses[sample.Index]
+			name := nameIn(v, &sample)
+			address := addressOf[name]
 			address.Key = s.Forwarded(address.Key)
-			byName[sample.Example] = storedSample{sample, address}
+			byName[sample.Example] = storedSample{sample, name, address}
 		}
 	})
 	return byName, nil
@@ -270,21 +296,31 @@ const pageRows = 8192
 // importedSamples returns the samples of an imported version that are not erased, and the space of their scenarios.
 func importedSamples(
 	ctx context.Context, s *route.Server, v *state.DatasetVersion,
-) (space *loop.Space, all []loop.ImportedSample, _ error) {
+) (described *loop.Space, all []loop.ImportedSample, _ error) {
 	sequence := s.Node.Sequence()
-	for from := uint64(0); ; from = all[len(all)-1].Index + 1 {
-		current, page, err := s.Samples.ImportedSamples(ctx, v.Import.Space, v.Name, v.Version, from, pageRows, sequence)
+	from := loop.Place{Round: v.Selection[0].Round}
+	for {
+		current, page, err := s.Samples.ImportedSamples(ctx, v.Import.Space, v.Name, from, v.Version, pageRows, sequence)
 		if err != nil {
 			return nil, nil, err
 		}
-		if space != nil && space.Version != current.Version {
-			return nil, nil, fmt.Errorf("space %q changed during the request: %w", space.Name, loop.ErrUnavailable)
+		if described != nil && described.Version != current.Version {
+			return nil, nil, fmt.Errorf("space %q changed during the request: %w", current.Name, loop.ErrUnavailable)
 		}
 
-		space = current
-		all = append(all, page...)
+		described = current
+		for _, sample := range page {
+			if v.Has(nameIn(v, &sample)) { // an earlier version may have the example with another label
+				all = append(all, sample)
+			}
+			from = loop.Place{Round: sample.Round, Index: sample.Index + 1}
+		}
 		if len(page) < pageRows {
-			return space, all, nil
+			return described, all, nil
 		}
 	}
+}
+
+func nameIn(v *state.DatasetVersion, sample *loop.ImportedSample) loop.Name {
+	return loop.Name{Domain: v.Selection[0].Domain, Round: sample.Round, Index: sample.Index}
 }

@@ -216,7 +216,7 @@ func (q *reviewSet) addRows(
 	return nil
 }
 
-// rows reads the samples that a query selects from the view, without the rejected ones whose bytes are gone.
+// rows reads the samples that a query selects from the view, without those whose bytes are gone.
 func (c *routes) rows(ctx context.Context, query loop.ReviewQuery) ([]loop.ReviewRow, error) {
 	view, ok := c.Samples.(Rows)
 	if !ok {
@@ -224,9 +224,12 @@ func (c *routes) rows(ctx context.Context, query loop.ReviewQuery) ([]loop.Revie
 	}
 
 	rows, err := view.ReviewRows(ctx, query)
-	c.View(ctx, func(s *state.State) { // kept rejected samples may have been deleted (C35)
+	c.View(ctx, func(s *state.State) {
 		rows = slices.DeleteFunc(rows, func(r loop.ReviewRow) bool {
-			return r.RejectedBy != "" && !s.References(r.Address.Key)
+			if r.RejectedBy != "" { // it may have been deleted (C35)
+				return !s.References(r.Address.Key)
+			}
+			return s.HasExpired(query.Campaign, r.Name)
 		})
 	})
 	return rows, err

@@ -3,6 +3,7 @@ package route
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
 	"hone/coordinator/webhook"
+	"hone/loop"
 	"hone/server/experiments"
 	"hone/server/history"
 )
@@ -129,6 +131,33 @@ func (c *Server) ReadableVersion(ctx context.Context, name string, version int) 
 		err = AccessOf(ctx).ReadProtected(name)
 	}
 	return d, err
+}
+
+// CheckNotExpired rejects a request for the samples of a version that has expired (C50).
+func CheckNotExpired(d *state.DatasetVersion) error {
+	if !d.Expired {
+		return nil
+	}
+	return api.NewProblem(http.StatusGone, fmt.Sprintf(
+		"the samples of %s@%d have expired, because campaign %s has keep_rounds: use one of its last two versions",
+		d.Name, d.Version, d.Campaign))
+}
+
+// SampleNotFound returns the error for a digest that [Samples.Locate] omits.
+func (c *Server) SampleNotFound(ctx context.Context, digest loop.Digest) error {
+	rows, err := c.Samples.SamplesByDigest(ctx, []loop.Digest{digest}, 0 /* atLeast */)
+	if err != nil {
+		return err
+	}
+
+	err = loop.NotFound("digest", "there is no committed sample %s", digest)
+	c.View(ctx, func(s *state.State) {
+		if len(rows) > 0 && s.HasExpired(rows[0].Campaign, rows[0].Name) {
+			err = api.NewProblem(http.StatusGone, fmt.Sprintf("the sample %s has expired with round %d of campaign %s",
+				digest, rows[0].Name.Round, rows[0].Campaign))
+		}
+	})
+	return err
 }
 
 // VersionWithDigest is like [Server.ReadableVersion], for a request that needs the digest of the manifest (C26).
