@@ -231,7 +231,7 @@ func (noView) SamplesByDigest(context.Context, []loop.Digest, uint64) ([]loop.Ke
 }
 
 func (noView) ImportedSamples(
-	context.Context, string, string, int, uint64, int, uint64,
+	context.Context, string, string, loop.Place, int, int, uint64,
 ) (*loop.Space, []loop.ImportedSample, error) {
 	return nil, nil, errNoView
 }
