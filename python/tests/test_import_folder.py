@@ -8,7 +8,6 @@ from pathlib import Path
 import pytest
 
 import hone
-from parts import with_space
 from servers import Server
 
 
@@ -87,7 +86,7 @@ def test_photographs_expire_unless_they_have_labels(
 
 
 def test_the_only_space_is_used_without_a_warning(new_server, tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
-    server = with_space(new_server())
+    server = new_server()
     day = tmp_path / "day"
     day.mkdir()
     (day / "frame.txt").write_text("monday")
