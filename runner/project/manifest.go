@@ -32,7 +32,7 @@ type selector struct {
 	*GeneratorInputs
 	root string // the resolved folder of the project
 	// declared has the files of the key inputs, and listed those that an entry names without their folder.
-	// spelled has those whose own path is an entry.
+	// spelled has those whose own path is an entry, without a pattern.
 	declared, listed, spelled          pathSet
 	installed, explicit, ignored       pathSet
 	tests, imported, secrets, trainers *originals

@@ -25,7 +25,7 @@ type Local struct {
 	options program.Options
 	command func() string
 	files   *code.Manifest
-	outputs outputs
+	outputs *project.GeneratorOutputs
 	started time.Time
 	failure error
 	// filesOf has, for each version that the program has declared, the digest of the files with which it first did.
@@ -35,8 +35,7 @@ type Local struct {
 // OpenLocal starts a generator. Its command may depend on hone.yaml, and so is read for each start.
 func OpenLocal(ctx context.Context, options program.Options, command func() string) (*Local, error) {
 	l := &Local{options: options, command: command, filesOf: map[string]string{}}
-	l.outputs.log = options.Logger.With("generator", options.Name)
-	l.outputs.restarts = map[string]int{}
+	l.outputs = project.NewGeneratorOutputs(options.Logger.With("generator", options.Name))
 	if err := l.start(ctx); err != nil {
 		return nil, err
 	}
@@ -46,7 +45,8 @@ func OpenLocal(ctx context.Context, options program.Options, command func() stri
 func (l *Local) start(ctx context.Context) (err error) {
 	l.started = time.Now()
 	l.options.Command = l.command()
-	generator, err := program.OpenGenerator(project.WithWriteRecord(ctx, l.options.Command, l.options.Dir), l.options)
+	ctx = project.WithWriteRecord(ctx, l.options.Command, l.options.Dir)
+	generator, err := program.OpenGenerator(ctx, l.options)
 	if err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func (l *Local) start(ctx context.Context) (err error) {
 		watch:       code.NewWatch(l.files, "."),
 	}
 	l.watch.AllowsOutputs = true
-	l.watch.IsOutput = l.outputs.includes
+	l.watch.IsOutput = l.outputs.Includes
 
 	// A version does not cover modules and textures, but must not stand for two sets of them.
 	version := l.description.Version

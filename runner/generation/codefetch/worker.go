@@ -150,7 +150,7 @@ func (w *Worker) restart(ctx context.Context, l *Local) {
 	}
 	w.announce()
 	if former != nil {
-		l.outputs.noteRestart(former.change.Load(), l.started)
+		l.outputs.NoteRestart(former.change.Load(), l.started)
 		former.withdraw()
 		_ = former.Close() // its exit status no longer matters
 	}

@@ -41,7 +41,8 @@ type Generator struct {
 // Restart ends the program's processes, if it has any, and starts it.
 func (g *Generator) Restart(ctx context.Context) error {
 	g.Stop()
-	g.Generator, g.Failure = program.OpenGenerator(project.WithWriteRecord(ctx, g.options.Command, g.options.Dir), g.options)
+	ctx = project.WithWriteRecord(ctx, g.options.Command, g.options.Dir)
+	g.Generator, g.Failure = program.OpenGenerator(ctx, g.options)
 	return g.Failure
 }
 

@@ -10,7 +10,8 @@ from .._http.transport import Transport
 from .._outcomes.slices import _find_binary
 from ..errors import HoneError, log
 
-ROUTINE = ("Hashing and packing", "using the only space")  # the lines on standard error that are not about the folder
+PROGRESS = "Hashing and packing"
+_ROUTINE = (PROGRESS, "using the only space")  # the lines on standard error that say nothing about the folder
 
 
 def import_folder(client: Transport, folder: str | os.PathLike[str], flags: dict[str, str]) -> str:
@@ -37,7 +38,7 @@ def import_folder(client: Transport, folder: str | os.PathLike[str], flags: dict
         raise HoneError(result.stderr.strip().removeprefix("hone: "))
 
     imported = json.loads(result.stdout)
-    notes = [line for line in result.stderr.splitlines() if not line.startswith(ROUTINE)] + imported.get("notes", [])
+    notes = [line for line in result.stderr.splitlines() if not line.startswith(_ROUTINE)] + imported.get("notes", [])
     if imported.get("left_out"):
         notes.append(f"left out {imported['left_out']} files, such as {imported['left_out_files'][0]}")
     for note in notes:

@@ -1,4 +1,4 @@
-package codefetch
+package project
 
 import (
 	"log/slog"
@@ -20,15 +20,15 @@ func TestDataBecomeOutputOnlyByRestartingAGeneratorAgainAndAgain(t *testing.T) {
 		"between units": {code.ChangedError{}, time.Second, false},
 		"once an hour":  {code.ChangedError{DuringUnit: &change}, time.Hour, false},
 	} {
-		o := outputs{log: slog.New(slog.DiscardHandler), restarts: map[string]int{}}
+		o := NewGeneratorOutputs(slog.New(slog.DiscardHandler))
 		for range maxRestarts {
-			if o.includes(change) {
+			if o.Includes(change) {
 				t.Errorf("%s: an edit was ignored", name)
 			}
-			o.noteRestart(&c.cause, time.Now().Add(-c.uptime))
+			o.NoteRestart(&c.cause, time.Now().Add(-c.uptime))
 		}
 
-		if got := o.includes(change); got != c.want {
+		if got := o.Includes(change); got != c.want {
 			t.Errorf("%s: got %t", name, got)
 		}
 	}

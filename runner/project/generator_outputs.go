@@ -1,4 +1,4 @@
-package codefetch
+package project
 
 import (
 	"log/slog"
@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"hone/api/code"
-	"hone/runner/project"
 )
 
 const (
@@ -20,9 +19,9 @@ const (
 // cachePath matches the files of a cache, and the texts in a folder of logs.
 var cachePath = regexp.MustCompile(`(?i)(^|[/_.-])caches?([/_.-]|$)|(^|/)logs?/.*\.(txt|csv|tsv|jsonl?)$`)
 
-// outputs recognises what a local generator writes. It outlasts restarts, and so also learns of the writes that
-// [project.IsGeneratorOutput] cannot see, such as those of a compiled library.
-type outputs struct {
+// GeneratorOutputs recognises what a generator writes. It outlasts restarts, and so also learns of the writes that
+// [IsGeneratorOutput] cannot see, such as those of a compiled library.
+type GeneratorOutputs struct {
 	log *slog.Logger
 
 	mu sync.Mutex
@@ -30,9 +29,14 @@ type outputs struct {
 	restarts map[string]int
 }
 
-// includes reports whether a change is the generator's.
-func (o *outputs) includes(change code.Change) bool {
-	if cachePath.MatchString(change.Path) || project.IsGeneratorOutput(change) {
+// NewGeneratorOutputs returns the outputs of a generator that has not started yet.
+func NewGeneratorOutputs(log *slog.Logger) *GeneratorOutputs {
+	return &GeneratorOutputs{log: log, restarts: map[string]int{}}
+}
+
+// Includes reports whether a change is the generator's.
+func (o *GeneratorOutputs) Includes(change code.Change) bool {
+	if cachePath.MatchString(change.Path) || IsGeneratorOutput(change) {
 		return true
 	}
 
@@ -46,8 +50,8 @@ func (o *outputs) includes(change code.Change) bool {
 	return true
 }
 
-// noteRestart records why a generator that began at started is restarted.
-func (o *outputs) noteRestart(cause *code.ChangedError, started time.Time) {
+// NoteRestart records why a generator that began at started is restarted.
+func (o *GeneratorOutputs) NoteRestart(cause *code.ChangedError, started time.Time) {
 	if cause == nil || cause.DuringUnit == nil {
 		return
 	}
