@@ -254,6 +254,18 @@ func checkXML(content []byte) error {
 	return nil
 }
 
+// checkStillWhole rejects an image that a program has begun to overwrite since it was screened.
+func (s *Source) checkStillWhole(name string, content []byte) error {
+	if s.keepsFaulty || !imagefile.HasExtension(name) || imagefile.Damage(content) == nil {
+		return nil
+	}
+	err := imagefile.Verify(content)
+	if err == nil || (errors.Is(err, imagefile.ErrUnknownFormat) && len(content) > 0) {
+		return nil
+	}
+	return fmt.Errorf("%q changed during the import, and now %w: import again", name, err)
+}
+
 // screenRows screens the files that the rows of a table name.
 func (s *Source) screenRows(ctx context.Context) error {
 	var examples []folder.Example

@@ -113,3 +113,21 @@ func TestAnAbsoluteLinkIsFollowedOnlyWithinTheFolder(t *testing.T) {
 		t.Errorf("the link gives %v, and %v are left out", err, source.LeftOut)
 	}
 }
+
+func TestAnImageThatIsOverwrittenDuringTheImportIsNotStored(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "a.png")
+	os.WriteFile(file, []byte(photo()), 0o644)
+	source, err := Open(t.Context(), filepath.Dir(file), &loop.Space{}, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer source.Close()
+
+	os.Truncate(file, 50)
+
+	for _, err := range source.Examples(&loop.Space{}, func(string) bool { return true }) {
+		if err == nil || !strings.Contains(err.Error(), "changed during the import") {
+			t.Errorf("got %v", err)
+		}
+	}
+}

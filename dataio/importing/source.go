@@ -344,6 +344,9 @@ func (s *Source) members(x *labelledExample) ([]loop.Member, error) {
 		if err != nil {
 			return nil, err
 		}
+		if err := s.checkStillWhole(f.Path, content); err != nil {
+			return nil, err
+		}
 		members = append(members, loop.Member{Ext: f.Ext, Bytes: content})
 	}
 

@@ -20,11 +20,17 @@ var ErrUnknownFormat = errors.New("is not an image")
 // signatures are the first bytes of the formats that [Decode] reads, apart from TIFF.
 var signatures = []string{"\x89PNG", "\xff\xd8", "RIFF", "GIF8", "BM"}
 
-// foreignSignatures are those of JPEG 2000, JPEG XL and OpenEXR, of which nothing more is checked.
-var foreignSignatures = []string{"\x00\x00\x00\x0cjP  ", "\xff\x4f\xff\x51", "\x00\x00\x00\x0cJXL ", "\xff\x0a", "v/1\x01"}
+// jpeg2000Signatures are those of the container and of the bare stream.
+var jpeg2000Signatures = []string{"\x00\x00\x00\x0cjP  ", "\xff\x4f\xff\x51"}
+
+// foreignSignatures are those of JPEG XL and OpenEXR, of which nothing more is checked.
+var foreignSignatures = []string{"\x00\x00\x00\x0cJXL ", "\xff\x0a", "v/1\x01"}
+
+// reservedZeros is a number of zeros at the end of a compressed file that no encoder writes.
+const reservedZeros = 512
 
 // otherExtensions are those of the formats without a decoder whose length [Verify] checks.
-var otherExtensions = strings.Fields("heic heif avif pbm pgm ppm pnm")
+var otherExtensions = strings.Fields("heic heif avif jp2 j2k pbm pgm ppm pnm")
 
 // CanVerify reports whether a file is named like an image that [Verify] checks.
 func CanVerify(name string) bool {
@@ -35,9 +41,17 @@ func CanVerify(name string) bool {
 // format, a variant or a size that cannot be decoded, it checks only the length.
 func Verify(content []byte) error {
 	hasPrefix := func(signature string) bool { return bytes.HasPrefix(content, []byte(signature)) }
+	isHEIF := len(content) >= 8 && string(content[4:8]) == "ftyp"
 	switch {
-	case len(content) >= 8 && string(content[4:8]) == "ftyp":
+	case isHEIF && hasReservedEnd(content), hasPrefix("RIFF") && hasReservedEnd(riffOf(content)):
+		return errTruncated
+	case isHEIF:
 		return checkBoxes(content)
+	case slices.ContainsFunc(jpeg2000Signatures, hasPrefix):
+		if !bytes.Contains(content[len(content)/2:], []byte{0xff, markerEnd}) {
+			return errTruncated
+		}
+		return nil
 	case netpbmSignature.Match(content):
 		return checkNetpbm(content)
 	case slices.ContainsFunc(foreignSignatures, hasPrefix):
@@ -59,6 +73,22 @@ func Verify(content []byte) error {
 		return nil
 	}
 	return err
+}
+
+// hasReservedEnd reports whether a file ends with space that a transfer has reserved, and not filled. That is the only
+// sign of it in the formats that have no end marker.
+func hasReservedEnd(content []byte) bool {
+	zeros := len(content) - len(bytes.TrimRight(content, "\x00"))
+	return zeros >= max(reservedZeros, len(content)/8) // a tool may pad a file, or blank its metadata
+}
+
+// riffOf returns a WebP file without what follows its declared length.
+func riffOf(content []byte) []byte {
+	const headerBytes = 8
+	if len(content) < headerBytes {
+		return content
+	}
+	return content[:min(int64(len(content)), headerBytes+int64(binary.LittleEndian.Uint32(content[4:])))]
 }
 
 // checkBoxes checks the length of a HEIF or AVIF file. That is a sequence of boxes, each of which starts with its size

@@ -12,6 +12,7 @@ import (
 var undecoded = map[string][]byte{
 	"pgm":  []byte("P5\n# camera 2\n4 4\n4095\n" + strings.Repeat("ab", 16)),
 	"ppm":  []byte("P6 4 4 255\n" + strings.Repeat("rgb", 16)),
+	"j2k":  []byte("\xff\x4f\xff\x51" + strings.Repeat("data", 10) + "\xff\xd9"),
 	"heic": []byte("\x00\x00\x00\x0cftypheic\x00\x00\x00\x08meta\x00\x00\x00\x18mdat0123456789abcdef"),
 }
 
@@ -36,6 +37,15 @@ func TestVerifyFindsAGapThatDamageMisses(t *testing.T) {
 
 	if Damage(withGap) != nil || Verify(withGap) == nil {
 		t.Errorf("Damage returns %v, and Verify %v", Damage(withGap), Verify(withGap))
+	}
+}
+
+func TestVerifyFindsReservedSpace(t *testing.T) {
+	header := "\x00\x00\x00\x0cftypavif\x00\x00\x04\x08mdat"
+	data := strings.Repeat("x", 512)
+
+	if Verify([]byte(header+data+data)) != nil || Verify([]byte(header+data+strings.Repeat("\x00", 512))) == nil {
+		t.Error("Verify does not tell the whole file from one that is half filled")
 	}
 }
 

@@ -142,7 +142,7 @@ func (n neighbours) targetOf(file string) (target string, isTemporary bool) {
 
 // binaryTypes are formats other than those of package imagefile in which every file has a header.
 var binaryTypes = strings.Fields(
-	"dng cr2 cr3 nef arw jxl jp2 exr dcm nii nii.gz npy npz wav flac mp3 ogg mp4 mov avi mkv")
+	"dng cr2 cr3 nef arw jxl exr dcm nii nii.gz npy npz wav flac mp3 ogg mp4 mov avi mkv")
 
 // IsBinaryFormat reports whether a file's name shows a format of which an empty file is no valid instance.
 func IsBinaryFormat(file string) bool {
