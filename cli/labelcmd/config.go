@@ -77,7 +77,8 @@ func writeConfig(c *cli.Context, config, file string) error {
 	known := strings.Split(string(previous), "\n")
 	added := lists.Filter(strings.Split(config, "\n"), func(line string) bool { return !slices.Contains(known, line) })
 	if len(previous) > 0 && len(added) > 0 {
-		cmdutil.Notef(c, "%s has changed. Add these lines to the labelling configuration of the project in Label Studio:", file)
+		cmdutil.Notef(c,
+			"%s has changed. Add these lines to the labelling configuration of the project in Label Studio:", file)
 		cmdutil.WriteLines(c.App.ErrWriter, added)
 	}
 	return nil

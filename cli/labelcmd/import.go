@@ -53,7 +53,8 @@ func importFile(c *cli.Context, request *api.LabelRequest, file string) error {
 	selection := Select(request, answers, c.Bool("overrule"))
 	noteAnswers(c, "Skipped, because their labels were corrected later", selection.Corrected)
 	if c.Bool("overrule") && selection.Corrected != nil {
-		cmdutil.Notef(c, "--overrule undoes no correction. To do that, use the web UI, or a new table with only such rows.")
+		cmdutil.Notef(c,
+			"--overrule undoes no correction. To do that, use the web UI, or a new table with only such rows.")
 	}
 	if err := confirmReplacements(c, selection.Replacing); err != nil {
 		return err

@@ -10,8 +10,8 @@
 //
 // # Failures
 //
-// An example with a damaged, empty or half-transferred file, or with a link that cannot be followed, is left out and named.
-// So are the temporary files of transfers.
+// An example with a damaged, empty or half-transferred file, or with a link that cannot be followed, is left out and
+// named. So are the temporary files of transfers.
 //
 // Invalid data causes a list of *loop.Error that name the file, line and column; nothing is uploaded in that case. An
 // option that does not apply to the source causes an [OptionError]. Neither symbolic links nor paths in a table can

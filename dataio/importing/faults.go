@@ -82,6 +82,7 @@ func (s *Source) screen(ctx context.Context, examples []folder.Example) error {
 		return nil
 	}
 
+	defer activity.Begin("Checking the files")()
 	faults := make([][]error, len(examples))
 	lists.ParallelFor(min(runtime.GOMAXPROCS(0), maxDecoders))(len(examples), func(i int) {
 		if ctx.Err() == nil {
@@ -193,28 +194,28 @@ func unreadable(err error) error {
 	return fmt.Errorf("cannot be read: %w", err)
 }
 
-// checkOf returns the function that checks a file's content, or nil. A document without other files is a sample in its
-// own right, which may be incomplete on purpose.
+// checkOf returns the function that checks a file's content, or nil. A document that is an example's only file is a
+// sample, which may be incomplete on purpose.
 func checkOf(example *folder.Example, file folder.File) func(content []byte) error {
 	kind := folder.Type(file.Path)
-	hasCompanions := len(example.Files) > 1
+	isSample := len(example.Files) == 1
 	switch {
 	case imagefile.CanVerify(kind):
 		return imagefile.Verify
 	case file.Path == example.Description() && example.Name != "":
-		return func(content []byte) error { return checkSidecar(content, hasCompanions) }
-	case kind == "json" && hasCompanions:
+		return func(content []byte) error { return checkSidecar(content, isSample) }
+	case kind == "json" && !isSample:
 		return checkJSON
-	case kind == "xml" && hasCompanions:
+	case kind == "xml" && !isSample:
 		return checkXML
 	}
 	return nil
 }
 
 // checkSidecar requires that a JSON object, from which factors are read, is valid.
-func checkSidecar(content []byte, hasCompanions bool) error {
+func checkSidecar(content []byte, isSample bool) error {
 	_, err := parseSidecar(content)
-	if err == nil && !hasCompanions {
+	if err == nil && isSample {
 		return nil
 	}
 	if incomplete := checkJSON(content); incomplete != nil || err == nil {
@@ -266,6 +267,20 @@ func (s *Source) checkStillWhole(name string, content []byte) error {
 	return fmt.Errorf("%q changed during the import, and now %w: import again", name, err)
 }
 
+// screenUnpaired screens the documents that belong to no example. One whose image is still to come would otherwise keep
+// the labels of all other images from being read.
+func (s *Source) screenUnpaired(paths []string) {
+	for _, file := range paths {
+		isDocument := slices.Contains([]string{"json", "xml"}, folder.Type(file))
+		if s.keepsFaulty || !isDocument {
+			continue
+		}
+		if fault := s.faultOf(&folder.Example{}, folder.File{Path: file}); fault != nil {
+			s.screening.faults[file] = fault
+		}
+	}
+}
+
 // screenRows screens the files that the rows of a table name.
 func (s *Source) screenRows(ctx context.Context) error {
 	var examples []folder.Example
@@ -291,7 +306,8 @@ func (s *Source) skipFaulty() {
 
 	var lines []string
 	for _, file := range lists.SortedKeys(s.screening.transfers) {
-		lines = append(lines, fmt.Sprintf("Warning: left out %s, which is the temporary file of a transfer.", s.shown(file)))
+		lines = append(lines,
+			fmt.Sprintf("Warning: left out %s, which is the temporary file of a transfer.", s.shown(file)))
 	}
 	for _, file := range lists.SortedKeys(s.screening.faults) {
 		fault := s.screening.faults[file]

@@ -65,6 +65,7 @@ func TestTheOtherExamplesKeepTheirLabels(t *testing.T) {
 		"YOLO":          {"x.png": "", "x.txt": yoloBolt, "a.txt": yoloNut, "classes.txt": classList},
 		"VOC":           {"x.png": photo(), "x.xml": voc("bolt")[:40], "a.xml": voc("nut")},
 		"VOC, awaited":  {"x.png.part": "", "x.xml": voc("bolt"), "a.xml": voc("nut")},
+		"VOC, no image": {"x.xml": voc("bolt")[:40], "a.xml": voc("nut")},
 		"COCO":          {"x.png": "", "all.json": coco("nut", "a.png", "x.png")},
 		"COCO, awaited": {"x.png.part": "", "all.json": coco("nut", "a.png", "x.png")},
 		"a table":       {"x.png": "", "metadata.csv": "file_name,class\na.png,nut\nx.png,bolt\n"},

@@ -11,7 +11,7 @@ import (
 	"hone/media/imagefile"
 )
 
-// Many programs write a file under a temporary name, and rename it when it is complete. This file recognises such names.
+// This file recognises the temporary names under which many programs write a file until it is complete.
 
 // Listing has the files of a folder into which others may be transferred.
 type Listing struct {
