@@ -26,7 +26,7 @@ const (
 // private is the value of Space.Visibility that hides a space.
 const private = "private"
 
-// PrivateTo returns the owner to whom a resource is private, or "" if it is public or does not exist (C39).
+// PrivateTo returns the owner to whom a resource is private, or "" if it is public or never existed (C39).
 //
 // A camera's space is private if its base is, whatever its own document says.
 // A campaign or dataset is private if its space is. Policies, model lines and budgets are in no space: they are private
@@ -51,6 +51,9 @@ func (s *State) privateTo(kind, name string, spacesUsing func(resource) []string
 				return owner
 			}
 		}
+		if s.datasets[name] == nil {
+			return s.formerDatasetPrivateTo(name)
+		}
 	case PolicyKind:
 		if v, ok := versionAt(s.policies[name], 0); ok {
 			owner := s.ifHasPrivateSpace(cmp.Or(v.Policy.Owner, s.AssignedOwner(kind, name)))
@@ -62,6 +65,26 @@ func (s *State) privateTo(kind, name string, spacesUsing func(resource) []string
 		return s.ifHasPrivateSpace(name)
 	}
 
+	return ""
+}
+
+// formerDatasetPrivateTo is PrivateTo for the name of a dataset without versions. The name stays private while it has an
+// owner or a label queue, and after an expiry. Only a user's deletion of a dataset that has neither frees it.
+func (s *State) formerDatasetPrivateTo(name string) string {
+	last := s.DeletionOf(name, 0)
+	if last == nil {
+		return ""
+	}
+
+	assigned := s.AssignedOwner(DatasetKind, name)
+	isKept := assigned != "" || last.Author == SystemAuthor || s.QueueSpace(name) != ""
+	for _, space := range last.Spaces {
+		owner := s.PrivateTo(SpaceKind, space)
+		isReassigned := assigned != "" && assigned != owner
+		if owner != "" && isKept && !isReassigned {
+			return owner
+		}
+	}
 	return ""
 }
 

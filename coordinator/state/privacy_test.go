@@ -129,6 +129,23 @@ func TestADeletionInAPrivateSpaceStaysPrivateC39(t *testing.T) {
 	wantEqual(t, "the deletion in an outsider's view", s.VisibleTo(outsider).DeletionOf("photos", 1), nil)
 }
 
+func TestThePrivateNameOfADatasetWithoutVersionsC39(t *testing.T) {
+	for name, test := range map[string]struct{ author, assigned, want string }{
+		"expired":                   {author: SystemAuthor, want: "vision"},
+		"deleted by its owner":      {assigned: "vision", want: "vision"},
+		"deleted, and never owned":  {},
+		"assigned to another owner": {author: SystemAuthor, assigned: "speech"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := withPrivateDeletion(t)
+			s.retention.deletions[0].Author = test.author
+			mustApply[AccessChanged](t, s, assignOwner(DatasetKind, "photos", test.assigned))
+
+			wantEqual(t, "the owner to whom it is private", s.PrivateTo(DatasetKind, "photos"), test.want)
+		})
+	}
+}
+
 func TestAnErasureThatFindsNoRowMayConcernAnyPrivateSpaceC39(t *testing.T) {
 	s := withPrivateDeletion(t)
 

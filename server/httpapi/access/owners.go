@@ -82,6 +82,20 @@ func ownershipOf(s *state.State, kind route.Kind, name string) ownership {
 	return o
 }
 
+// unusedNamePrivateTo returns the owner who must not be named for a name without a resource, or "". A campaign reserves
+// the names of its datasets before it publishes them, and a claim outlives its resource.
+func unusedNamePrivateTo(s *state.State, kind route.Kind, name string, o ownership) string {
+	switch {
+	case s.Has(kind, name):
+		return ""
+	case o.campaign != "":
+		return s.PrivateTo(route.Campaign, o.campaign)
+	case !o.nameInUse:
+		return s.PrivateTo(state.BudgetKind, o.assigned) // a budget is private exactly if its owner has a private space
+	}
+	return ""
+}
+
 // kindByPathPrefix maps the path prefix of a resource's routes to its kind.
 var kindByPathPrefix = map[string]route.Kind{
 	"/v1/campaigns/{name}": route.Campaign,
@@ -159,8 +173,9 @@ func (r *request) checkOrClaim(ctx context.Context, kind route.Kind, name, decla
 		r.kind = kind
 		r.name = name
 	}
+	errPrivate := route.Forbidden("the name %s is taken by a private %s; choose another", name, kind)
 	if _, err := r.checkVisible(kind, name); err != nil {
-		return route.Forbidden("the name %s is taken by a private %s; choose another", name, kind)
+		return errPrivate
 	}
 
 	// A token without owners may change anything that it sees.
@@ -176,8 +191,14 @@ func (r *request) checkOrClaim(ctx context.Context, kind route.Kind, name, decla
 	}
 
 	var o ownership
-	r.guard.node.View(func(s *state.State) { o = ownershipOf(s, kind, name) })
+	var mayBePrivate bool
+	r.guard.node.View(func(s *state.State) {
+		o = ownershipOf(s, kind, name)
+		mayBePrivate = !r.CanSee(unusedNamePrivateTo(s, kind, name, o))
+	})
 	switch {
+	case mayBePrivate:
+		return errPrivate
 	case o.owner() != "" && !r.caller.Owns(o.owner()):
 		return r.forbid(wrongOwner, "%s, and %s %s belongs to %s", restriction, kind, name, o.owner())
 	case o.owner() == "" && o.nameInUse:

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/coordinator/state"
 	"hone/internal/wait"
 	"hone/tests/coordinatortest"
 )
@@ -83,5 +84,22 @@ func TestStreamsEndWhenAccessDoesC39(t *testing.T) {
 
 		f.wants(200, f.token(api.RoleOperator, time.Hour).Encode(), "POST /v1/tokens/"+ownerToken.ID+"/revoke", "{}")
 		expect(owner, true)
+	})
+}
+
+// C39: a campaign reserves the names of its datasets, and a claim outlives its resource.
+func TestARefusalForAnUnusedPrivateNameDoesNotNameItsOwnerC39(t *testing.T) {
+	guardedTest(t, false, func(t *testing.T, f *fixture) {
+		f.Campaign("name: c\nowner: vision\nsamples: 10\nrounds: 1\n")
+		f.Must("POST", "/v1/spaces", coordinatortest.SpaceDocument+"owner: vision\nvisibility: private\n")
+		claim := state.Assignment{Kind: state.DatasetKind, Name: "claimed", Owner: "vision"}
+		f.Propose(state.Command{AssignOwner: &state.AssignOwner{Assignment: claim}})
+		speech := f.token(api.RoleTuner, time.Hour, "speech").Encode()
+
+		for _, name := range []string{"c", "c.eval", "c.revised", "claimed"} {
+			if said := f.wants(403, speech, "POST /v1/datasets/"+name+"/answers", "{}"); strings.Contains(said, "vision") {
+				t.Errorf("dataset %s: %s", name, said)
+			}
+		}
 	})
 }
