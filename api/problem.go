@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hone/internal/invalid"
+	"hone/internal/outage"
 	"hone/loop"
 )
 
@@ -106,6 +107,8 @@ func ProblemFrom(err error) *Problem {
 		p := NewProblem(http.StatusServiceUnavailable, "the request timed out and its outcome is unknown: retry it")
 		if isLoopErr {
 			p.Detail = loopErr.Error()
+		} else if failure, isOutage := outage.As(err); isOutage {
+			p.Detail = failure.Error() + " (check the store, and retry the request)"
 		}
 		return p
 	case isLoopErr:

@@ -18,6 +18,7 @@
 //   - [hone/internal/lists]: operations on slices that the standard library lacks
 //   - [hone/internal/lru]: a cache that is bounded in bytes
 //   - [hone/internal/retryafter]: the HTTP header Retry-After
+//   - [hone/internal/outage]: the error of an object store that does not respond
 //   - [hone/internal/spreadsheet]: escaping of formulas in CSV files
 //   - [hone/internal/sqlfile]: named queries in embedded .sql files, and rows scanned by column name
 //   - [hone/internal/wait]: cancellable waits and exponential backoff

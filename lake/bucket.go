@@ -22,6 +22,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"hone/internal/invalid"
+	"hone/internal/outage"
 	"hone/loop"
 )
 
@@ -395,9 +396,19 @@ func (b *bucket) mapError(err error) error {
 		return fmt.Errorf("%w: %w", fs.ErrNotExist, err)
 	case isPermanent(response):
 		return fmt.Errorf("%w: %w", loop.ErrUnavailable, b.permanentError(response))
-	default:
+	case errors.Is(err, context.Canceled): // the caller has given up, which says nothing about the store
 		return fmt.Errorf("%w: %w", loop.ErrUnavailable, err)
 	}
+
+	// The URL of a failed request would add the key of an object to the message.
+	if request, ok := errors.AsType[*url.Error](err); ok {
+		err = request.Err
+	}
+	failure := &outage.Error{Store: fmt.Sprintf("bucket %q at %s", b.name, b.endpoint), Err: err}
+	if !errors.Is(err, context.DeadlineExceeded) { // the caller may have had little time
+		b.lake.health.outage.Store(failure)
+	}
+	return fmt.Errorf("%w: %w", loop.ErrUnavailable, failure)
 }
 
 // isPermanent reports whether retrying the request would give the same error response.

@@ -15,6 +15,7 @@ import (
 	"github.com/minio/minio-go/v7"
 
 	"hone/internal/invalid"
+	"hone/internal/outage"
 	"hone/loop"
 )
 
@@ -117,8 +118,8 @@ func (l *Lake) WatchOwnership(ctx context.Context, cluster string) error {
 		case <-draftSweep.C:
 			_ = l.sweepDrafts() // left by killed processes; failures are retried on the next tick
 		case <-ownerCheck.C:
-			if err := l.CheckOwner(ctx, cluster); errors.Is(err, loop.ErrConflict) {
-				return err // other errors come from the store, and surface in other calls too
+			if err := l.probe(ctx, cluster); errors.Is(err, loop.ErrConflict) {
+				return err // other errors come from the store, and Outage reports them
 			}
 		case <-ctx.Done():
 			return context.Cause(ctx)
@@ -238,6 +239,12 @@ func (b *bucket) explain(ctx context.Context, err error) error {
 	}
 	if problem, ok := invalid.As(err); ok {
 		return problem
+	}
+
+	if failure, isOutage := outage.As(err); isOutage {
+		if _, responded := errors.AsType[minio.ErrorResponse](err); !responded {
+			err = failure.Err // the message below names the store
+		}
 	}
 
 	response, responded := errors.AsType[minio.ErrorResponse](err)

@@ -61,6 +61,7 @@ type Lake struct {
 	compactPacks, compressesManifests func() bool
 	// checksums maps the Key of a verified manifest or address object to its CRC-32: see verify.
 	checksums sync.Map
+	health    health
 }
 
 // staleDraftAge is the age at which a draft is presumed left by a dead process. It only has to exceed the time needed

@@ -48,6 +48,7 @@ func (l *Lake) ReadRange(ctx context.Context, key string, offset, length int64) 
 		err = errUndecodable
 	}
 	if err != nil {
+		l.health.noteRead(err)
 		return nil, fmt.Errorf("lake: read range of %s: %w", wanted.Key, err)
 	}
 	return content, nil

@@ -1,7 +1,9 @@
 package cmdutil
 
 import (
+	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -16,6 +18,11 @@ type OperationProgress struct {
 	bar         *ProgressBar
 	last        api.Operation
 	lastPrinted time.Time
+
+	// mu guards the fields below: the client may retry other requests concurrently.
+	mu sync.Mutex
+	// failure is what a server has reported since the operation last started, and reported is the last one shown.
+	failure, reported string
 }
 
 // OperationClient returns a retrying client that shows the progress of its operations. The caller must close the
@@ -24,14 +31,46 @@ func OperationClient(c *cli.Context) (*api.Client, *OperationProgress) {
 	client := RetryingClient(c)
 	o := &OperationProgress{c: c, lastPrinted: time.Now()}
 	client.Working = o.update
+
+	warn := client.Waiting
+	client.Waiting = func(err error) {
+		o.noteFailure(err)
+		warn(err)
+	}
 	return client, o
+}
+
+// noteFailure remembers a failure that the server has reported. One without a response belongs to a restart.
+func (o *OperationProgress) noteFailure(err error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+
+	o.failure = ""
+	if problem, ok := errors.AsType[*api.Problem](err); ok && !problem.Unreached {
+		o.failure = problem.Detail
+	}
+}
+
+// explainRestart says why an operation starts again. It does not repeat a cause, such as an outage of the store.
+func (o *OperationProgress) explainRestart() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+
+	switch {
+	case o.failure == "":
+		Notef(o.c, "The server restarted or the leader changed: the operation starts again, and nothing is lost.")
+	case o.failure != o.reported:
+		Notef(o.c, "The operation starts again, and nothing is lost. The server said: %s.", o.failure)
+	}
+	o.reported = o.failure
+	o.failure = ""
 }
 
 // update shows the operation's latest state: a bar if its total (op.Of) is known, and otherwise periodic counts.
 func (o *OperationProgress) update(op api.Operation) {
 	if o.last.ID != "" && !op.Began.Equal(o.last.Began) {
 		o.Stop()
-		Notef(o.c, "The server restarted or the leader changed: the operation starts again, and nothing is lost.")
+		o.explainRestart()
 	}
 
 	o.last = op
