@@ -80,6 +80,7 @@ func (t *term) collect(
 	dryRun := options.DryRun
 	failed := func(err error) error { return fmt.Errorf("collect: %w", err) }
 	defer t.options.OnMaintenance()
+	defer t.lakeCheck.markSuspect()
 	if t.options.ReleaseSpace != nil {
 		t.options.ReleaseSpace()
 	}

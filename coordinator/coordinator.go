@@ -111,6 +111,8 @@ type Options struct {
 	Maintenance Maintenance
 	// OnMaintenance, if set, is called after garbage collection and after a snapshot.
 	OnMaintenance func()
+	// Misses, if set, returns the number of reads that have not found their pack. A change hastens the lake's check.
+	Misses func() uint64
 	// ReleaseSpace, if set, is called before garbage collection, which must write to a disk that may be full.
 	ReleaseSpace func()
 	// GateRows is required if Gates is [PooledGates].
@@ -195,6 +197,9 @@ func New(o Options) *Coordinator {
 	o.Linger = cmp.Or(o.Linger, 25*time.Millisecond)
 	if o.OnMaintenance == nil {
 		o.OnMaintenance = func() {}
+	}
+	if o.Misses == nil {
+		o.Misses = func() uint64 { return 0 }
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)

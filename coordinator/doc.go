@@ -38,6 +38,7 @@
 //   - [hone/coordinator/budget]: budgets: spending, reservations, admission and cost reports
 //   - [hone/coordinator/fleet]: capacity planning: the real scheduler on a simulated fleet, in virtual time
 //   - [hone/coordinator/operations]: long-running operations, which outlive their request
+//   - [hone/coordinator/deletionlog]: the records of deletions in the lake, which a restore repeats
 //   - [hone/coordinator/webhook]: notifying HTTP endpoints of items that need a user's attention
 //
 // # Failures

@@ -48,6 +48,8 @@ type term struct {
 	partsLock chan struct{}
 	// marker keeps the leader's mark in the lake.
 	marker marker
+	// lakeCheck has what is known of lost objects and stopped backups.
+	lakeCheck lakeCheck
 	// plans holds the newest unsolved planning problem: how to divide the workers among the campaigns.
 	plans chan *schedule.Problem
 	// operations are the term's long-running operations.

@@ -17,6 +17,7 @@
 //	manifests/E/hh/….zst             any of these, if it is large, in Zstandard's seekable format
 //	evidence/E/hh/DIGEST.bin         the input of a round's decision
 //	snapshots/TIME.snapshot          the cluster's state, for a restore (C38)
+//	deletions/ID.json                the record of a deletion, which a restore repeats (C35)
 //	erasures/ID.json                 the fingerprints of erased examples (C35)
 //	staging/WORKER/UNIT/NAME         a worker's uploads (C19)
 //	tmp/                             drafts (temporary files), invisible to readers
@@ -64,6 +65,7 @@
 // # Subpackages
 //
 //   - [hone/lake/laketest]: an S3 server for tests
+//   - [hone/lake/partrow]: a row of a part, for packages that do not read Parquet
 //
 // # Invariants and rules guarded here
 //

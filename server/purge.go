@@ -116,3 +116,43 @@ func collectsByDefault(dir string) (bool, error) {
 	_, err := os.Stat(marker)
 	return err == nil, nil
 }
+
+// The pause after a failed scrub doubles up to maxScrubPause. A garbage collection makes scrubAttempts at once.
+const (
+	maxScrubPause = 5 * time.Minute
+	scrubAttempts = 3
+)
+
+// scrubLog removes the names and labels of erased examples from the node's Raft log and snapshots, if a purge has made
+// that necessary (C35).
+func scrubLog(ctx context.Context, node *replica.Node, dir string) (err error) {
+	hasSpace := func() bool {
+		free, capacity := FreeSpace(dir)
+		return capacity == 0 || free > 2*minFreeSpace+folderUse("", filepath.Join(RaftDir(dir), "snapshots")).Bytes
+	}
+	for range scrubAttempts {
+		err = node.Scrub(ctx, hasSpace)
+		if !errors.Is(err, replica.ErrLogBusy) {
+			break
+		}
+	}
+	return err
+}
+
+// followPurges calls scrubLog until ctx ends. That includes a purge that happened while the node was down.
+func followPurges(ctx context.Context, node *replica.Node, dir string, logger *slog.Logger) error {
+	pause := nodeDeletionPoll
+	for wait.Sleep(ctx, pause) {
+		err := scrubLog(ctx, node, dir)
+		if err == nil {
+			pause = nodeDeletionPoll
+			continue
+		}
+
+		pause = min(2*pause, maxScrubPause)
+		if pause > time.Minute && ctx.Err() == nil { // a busy log makes the first attempts fail
+			logger.Warn("the Raft log may still hold the names of erased examples; retrying", "error", err)
+		}
+	}
+	return ctx.Err()
+}

@@ -25,6 +25,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/internal/wait"
 	"hone/lake"
 	"hone/loop"
 	"hone/media/description"
@@ -310,6 +311,10 @@ func (p *process) serve(
 		logger:       o.Logger,
 	}
 	reserve := reserveFor(o)
+	afterMaintenance := func() {
+		_ = scrubLog(ctx, node, o.Dir) // followPurges retries, and reports a lasting failure
+		disk.Invalidate()
+	}
 	coord := coordinator.New(coordinator.Options{
 		Node:          node,
 		Gates:         pool,
@@ -334,7 +339,8 @@ func (p *process) serve(
 		Marks:         store,
 		Snapshots:     store,
 		Maintenance:   o.Maintenance,
-		OnMaintenance: disk.Invalidate,
+		OnMaintenance: afterMaintenance,
+		Misses:        store.Misses,
 		ReleaseSpace:  reserve.release,
 
 		OmitsEndNotices: o.Project,
@@ -428,8 +434,10 @@ func (p *process) serve(
 		RealSets: o.RealSets,
 	})
 
-	// A request passes the log, Drain, the TLS check, the Host and Origin check and access control, in that order.
-	handler := requests.Wrap(httpapi.Drain(p.secure.guard(p.hostCheck.Wrap(guard.Filter(ui)))))
+	// A request passes the log, Drain, the TLS check, the Host and Origin check, the barrier of a restore and access
+	// control, in that order.
+	barrier := newRestoreBarrier(coord, o.Logger)
+	handler := requests.Wrap(httpapi.Drain(p.secure.guard(p.hostCheck.Wrap(barrier.wrap(guard.Filter(ui))))))
 
 	p.stopStartingServer()
 
@@ -443,12 +451,12 @@ func (p *process) serve(
 		},
 		func(ctx context.Context) error {
 			return RunHTTP(ctx, p.secure.httpListener(p.listener), handler, func() {
-				p.reportReady(ctx, o, node, coord, operatorToken)
+				p.reportReady(ctx, o, node, coord, barrier, operatorToken)
 			})
 		},
 		reserve.keep,
 		func(ctx context.Context) error {
-			if p.flightListener == nil {
+			if p.flightListener == nil || !wait.For(ctx, barrier.lifted) {
 				<-ctx.Done()
 				return ctx.Err()
 			}
@@ -467,6 +475,8 @@ func (p *process) serve(
 		func(ctx context.Context) error {
 			return followDeletions(ctx, nodeDeletionPoll, localDeletions(node), stage, store, o.Logger)
 		},
+		func(ctx context.Context) error { return followPurges(ctx, node, o.Dir, o.Logger) },
+		func(ctx context.Context) error { return barrier.run(ctx, routeOptions) },
 		func(ctx context.Context) error { return httpapi.ExpireVersions(ctx, routeOptions) },
 		// The addresses and CA pins in the data directory's operator token.
 		func(ctx context.Context) error { return p.secure.keepOperatorToken(ctx, o.Dir, node, o.Logger) },
@@ -487,15 +497,19 @@ func (p *process) serve(
 
 // reportReady calls Options.Ready once the node can serve requests, and warns if it finds no leader meanwhile.
 func (p *process) reportReady(
-	ctx context.Context, o *Options, node *replica.Node, coord *coordinator.Coordinator, operatorToken *firstToken,
+	ctx context.Context, o *Options, node *replica.Node, coord *coordinator.Coordinator, barrier *restoreBarrier,
+	operatorToken *firstToken,
 ) {
 	noLeader := time.AfterFunc(10*time.Second, func() { o.Logger.Warn(noLeaderMessage(node)) })
 	defer noLeader.Stop()
-	select {
-	case <-coord.Ready():
+	if !wait.For(ctx, coord.Ready()) {
+		return
+	}
+
+	noLeader.Stop()
+	if wait.For(ctx, barrier.lifted) {
 		operatorToken.wait(ctx)
 		o.Ready(p.url)
-	case <-ctx.Done():
 	}
 }
 
@@ -522,7 +536,7 @@ func transferLeadership(node *replica.Node) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		_ = node.Transfer("") // fails if there is no other node
+		_ = node.Transfer(context.Background(), "") // fails if there is no other node
 	}()
 	select {
 	case <-done:

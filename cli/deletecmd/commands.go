@@ -71,13 +71,16 @@ func OutcomesCommand() *cli.Command {
 			flags.String("space", "the `SPACE` of the rows"),
 			flags.String("where", "the SQL `CONDITION` on the table's columns; it is not stored"),
 			flags.StringWithDefault("table", string(loop.OutcomeParts),
-				"the `TABLE`: outcomes, scores, observations or labels")),
+				"the `TABLE`: outcomes, scores, observations, labels, or all")),
 		Description: `Rows of sealed model versions can be deleted too. Rounds that learned from those versions stay, but
 their evidence is deleted, so they can no longer be recomputed. hone lake gc then removes the rows from
 the lake's files and from every node.
 
+To erase a person, use --table all with a condition on example or "group". It deletes the matching
+rows of every table, and the other rows and the labels of the same examples.
+
 Example:
-   hone outcomes delete --space shapes --where "example LIKE 'patient-17/%'" --reason "request 2041"`,
+   hone outcomes delete --space shapes --table all --where "example LIKE 'patient-17/%'" --reason "request 2041"`,
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			if err := cmdutil.RequireFlags(c, "space", "where"); err != nil {
 				return err
@@ -106,9 +109,9 @@ func EraseCommand() *cli.Command {
 			flags.String("where",
 				"erase the samples that match this SQL `CONDITION` on the tables samples and verdicts; it is not stored")),
 		Description: `Every sample with the same content is erased, whether it is committed, withdrawn or rejected, with its
-judgements and the outcomes, scores and labels that name it. Versions keep their manifests and record what
-is gone, and readers skip it. Campaigns generate replacements, as after hone sample withdraw. hone lake gc then
-removes the bytes.
+judgements and the outcomes, observations, scores and labels that name it. Versions keep their manifests and
+record what is gone, and readers skip it. Campaigns generate replacements, as after hone sample withdraw.
+hone lake gc then removes the bytes.
 
 Example:
    hone sample erase --space shapes --where "example LIKE 'patient-17/%'" --reason "request 2041"`,

@@ -16,6 +16,7 @@ import (
 	"hone/cli/flags"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/server"
@@ -72,7 +73,7 @@ Example:
 				Name:      "transfer",
 				Usage:     "transfer leadership to another node, for example before stopping the leader",
 				ArgsUsage: "[NODE]",
-				Description: `Without NODE, the node with the most up-to-date log becomes the leader.
+				Description: `Without NODE, any healthy voter becomes the leader. A transfer to a node that is down is refused.
 
 Example:
    hone cluster transfer n2`,
@@ -112,10 +113,11 @@ func clusterVerifyCommand() *cli.Command {
 		Name:  "verify",
 		Usage: "check that all nodes have the same state at one log index",
 		Description: `Fails if two nodes differ. No machine failure should cause that: stop the node that differs and
-report a bug.
+report a bug. A node that does not answer is only a warning, unless you pass --require-all.
 
 Example:
-   hone cluster verify`,
+   hone cluster verify --require-all`,
+		Flags: []cli.Flag{flags.Bool("require-all", "also fail if the state of a node is not known")},
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			v, err := cmdutil.NewClient(c).Verify(c.Context)
 			if err := cmdutil.ShowResult(c, v, err, writeVerification); err != nil {
@@ -124,9 +126,24 @@ Example:
 			if !v.Equal {
 				return fmt.Errorf("the states differ at entry %d", v.Index)
 			}
-			return nil
+			return reportUnverified(c, &v)
 		}),
 	}
+}
+
+// reportUnverified names the nodes whose state is not known: in an error with --require-all, and otherwise in a warning.
+func reportUnverified(c *cli.Context, v *api.Verification) error {
+	unverified := lists.Filter(v.Nodes, func(n api.NodeDigest) bool { return n.Digest == "" })
+	if len(unverified) == 0 {
+		return nil
+	}
+
+	names := humanize.List(lists.Map(unverified, func(n api.NodeDigest) string { return n.Name }))
+	if c.Bool("require-all") {
+		return fmt.Errorf("the state of %s is not known: hone cluster status shows which nodes are down", names)
+	}
+	fmt.Fprintf(c.App.ErrWriter, "Warning: the state of %s was not verified. To fail in that case, pass --require-all.\n", names)
+	return nil
 }
 
 func clusterSnapshotCommand() *cli.Command {
@@ -226,10 +243,13 @@ alive: start replacements with --join instead. If only a minority is alive, stop
 first save the state of one with hone cluster snapshot --data DIR --to FILE. Nodes of the old
 cluster that come back shut down, because they no longer own the lake.
 
+The command lists the deletions and erasures that the lake records and the snapshot lacks. The new
+node repeats them before it serves any data.
+
 Examples:
    hone cluster restore --latest --data ./n1 --node n1 --lake s3://bucket/prefix
    hone cluster restore monday.snapshot --data ./n1 --node n1 --lake ./lake
-   hone serve --node n1 --data ./n1 --lake ./lake`,
+   hone serve --node n1 --data ./n1 --lake ./lake --snapshot-every 1h`,
 		Flags: []cli.Flag{
 			flags.Bool("latest",
 				"instead of a FILE, restore the newest snapshot that hone serve --snapshot-every stored in the lake"),
@@ -276,8 +296,9 @@ func restoreCluster(c *cli.Context) error {
 	}
 	defer store.Close()
 
-	restore := func(snapshot io.Reader) (api.Snapshot, error) {
-		restored, err := replica.RestoreSnapshot(c.Context, server.RaftDir(dir), node, snapshot, store)
+	var restored replica.Restored
+	restore := func(snapshot io.Reader) (_ api.Snapshot, err error) {
+		restored, err = replica.RestoreSnapshot(c.Context, server.RaftDir(dir), node, snapshot, store)
 		warnOfTokens(c.App.ErrWriter, restored.Tokens)
 		return restored.Snapshot, err
 	}
@@ -291,8 +312,11 @@ func restoreCluster(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	cmdutil.Notef(c, "Changes after %s are lost. Repeat any later deletion or erasure.",
-		info.At.Format(time.RFC3339))
+	cmdutil.Notef(c, "Changes after %s are lost.", info.At.Format(time.RFC3339))
+	reportMissedDeletions(c.Context, c.App.ErrWriter, store, restored.State)
+	if c.Bool("latest") {
+		cmdutil.Notef(c, "Start the node with --snapshot-every, so that the backups continue.")
+	}
 	return showSnapshot(c, info, "created node "+node+" in "+dir)
 }
 

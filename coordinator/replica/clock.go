@@ -137,7 +137,7 @@ func (n *Node) transferOnClockSkew(ctx context.Context) error {
 		if to := n.voterWithGoodClock(ctx); to != "" {
 			n.o.Logger.Warn("clock skew: transferring leadership to a node whose clock agrees with the log",
 				"to", to, "error", skew)
-			if err := n.Transfer(to); err != nil {
+			if err := n.Transfer(ctx, to); err != nil {
 				n.o.Logger.Warn("leadership transfer failed; will retry", "error", err)
 			}
 		}

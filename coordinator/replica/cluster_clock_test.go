@@ -31,7 +31,7 @@ func TestClockOfNewLeader(t *testing.T) {
 
 		to := func(name string) *replicatest.Member {
 			t.Helper()
-			if err := c.Leader().Transfer(name); err != nil {
+			if err := c.Leader().Transfer(t.Context(), name); err != nil {
 				t.Fatal(err)
 			}
 			c.Await(name+" to lead", func() bool { l := c.Leader(); return l != nil && l.Name() == name })

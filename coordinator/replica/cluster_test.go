@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -124,21 +125,41 @@ func TestClusterTransfer(t *testing.T) {
 	replicatest.InCluster(t, 3, func(t *testing.T, c *replicatest.Cluster) {
 		c.Put(0)
 		to := c.Follower()
-		if err := c.Leader().Transfer(to.Name()); err != nil {
+		if err := c.Leader().Transfer(t.Context(), to.Name()); err != nil {
 			t.Fatal(err)
 		}
 
 		c.Await("the other to lead", func() bool { l := c.Leader(); return l != nil && l.Name() == to.Name() })
 		c.Put(1)
-		if err := c.Leader().Transfer("n9"); !errors.Is(err, loop.ErrNotFound) {
+		if err := c.Leader().Transfer(t.Context(), "n9"); !errors.Is(err, loop.ErrNotFound) {
 			t.Errorf("got %v", err)
 		}
-		if err := c.Leader().Transfer(""); err != nil {
+		if err := c.Leader().Transfer(t.Context(), ""); err != nil {
 			t.Error(err)
 		}
 
 		c.AwaitLeader(to.Name())
 		c.AwaitConverged()
+	})
+}
+
+// A transfer that cannot succeed would block writes until it has timed out.
+func TestClusterTransferAvoidsANodeThatIsDown(t *testing.T) {
+	replicatest.InCluster(t, 3, func(t *testing.T, c *replicatest.Cluster) {
+		c.Put(0)
+		c.AwaitConverged()
+		leader := c.Leader()
+		down := c.Follower().Name()
+		c.Stop(down)
+
+		err := leader.Transfer(t.Context(), down)
+		if !errors.Is(err, loop.ErrConflict) || !strings.Contains(err.Error(), down+" cannot lead") {
+			t.Errorf("the transfer to %s: %v", down, err)
+		}
+		if err := leader.Transfer(t.Context(), ""); err != nil {
+			t.Errorf("the transfer to any node: %v", err)
+		}
+		c.AwaitLeader(leader.Name())
 	})
 }
 
@@ -149,7 +170,7 @@ func TestClusterMembership(t *testing.T) {
 		if err := leader.Remove(t.Context(), "n1", ""); !errors.Is(err, loop.ErrConflict) {
 			t.Errorf("the last voter was removed: %v", err)
 		}
-		if err := leader.Transfer(""); !errors.Is(err, loop.ErrConflict) {
+		if err := leader.Transfer(t.Context(), ""); !errors.Is(err, loop.ErrConflict) {
 			t.Errorf("leadership went to nobody: %v", err)
 		}
 		about := state.Node{Name: "n2", Instance: "x", URL: "http://n2", Address: "n2", Version: 1}

@@ -48,6 +48,11 @@
 // leadership to a node without such skew. If there is none, it stays leader but rejects writes until its clock is
 // corrected or an operator confirms it.
 //
+// # Purges
+//
+// Entries and snapshots hold the names and labels of examples. After a purge of personal data, each node takes a
+// snapshot, and removes its older snapshots and its log up to there ([Node.Scrub], C35).
+//
 // # Corruption
 //
 // A node with corrupt files fails to start, names the file and a remedy, and modifies nothing. Every log entry has a

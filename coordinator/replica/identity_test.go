@@ -62,7 +62,7 @@ func TestLostLogIsRefused(t *testing.T) {
 // not lead with a vote of a n2 that holds nothing.
 func TestEmptyNodeDoesNotVote(t *testing.T) {
 	replicatest.InCluster(t, 3, func(t *testing.T, c *replicatest.Cluster) {
-		if err := c.Leader().Transfer("n1"); err != nil {
+		if err := c.Leader().Transfer(t.Context(), "n1"); err != nil {
 			t.Fatal(err)
 		}
 

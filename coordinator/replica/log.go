@@ -47,6 +47,8 @@ type nodeLog struct {
 	// tailTruncated is set between a truncation of the tail and the next successful append. Until then raft's last
 	// index is stale.
 	tailTruncated atomic.Bool
+	// dropped holds the last entries that dropThrough has removed from the disk, by index.
+	dropped atomic.Pointer[map[uint64]raft.Log]
 }
 
 // openLog opens the log in an existing directory and verifies all of it.
@@ -243,7 +245,13 @@ func (l *nodeLog) dropObsolete() error {
 }
 
 // GetLog reads an entry and verifies its checksum.
-func (l *nodeLog) GetLog(index uint64, entry *raft.Log) (err error) {
+func (l *nodeLog) GetLog(index uint64, entry *raft.Log) error {
+	l.snapshots.justOpened.Store(false) // DeleteRange relies on this to recognise the installation of a snapshot
+	return l.read(index, entry)
+}
+
+// read is GetLog for a caller other than raft.
+func (l *nodeLog) read(index uint64, entry *raft.Log) (err error) {
 	defer func() {
 		// raft-wal's decoder trusts the lengths that it reads.
 		if panicked := recover(); panicked != nil {
@@ -251,8 +259,10 @@ func (l *nodeLog) GetLog(index uint64, entry *raft.Log) (err error) {
 		}
 	}()
 
-	l.snapshots.justOpened.Store(false) // DeleteRange relies on this to recognise the installation of a snapshot
 	err = l.WAL.GetLog(index, entry)
+	if err != nil && l.readDropped(index, entry) {
+		return nil
+	}
 	if errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, wal.ErrClosed) {
 		// If the entry is a snapshot's last, return a stand-in: the leader needs its term to find where the logs
 		// diverge. Index 1 is excluded, because the leader would send that entry instead of the snapshot.
@@ -381,6 +391,7 @@ func (l *nodeLog) DeleteRange(from, to uint64) error {
 	conflict := false
 	isInstalling := snapshot != nil && l.snapshots.justOpened.Load() && wholeLog
 	if isInstalling {
+		l.dropped.Store(nil) // they no longer lead up to the log
 		index := snapshot.Index
 		if index < first {
 			return nil // the whole log follows the snapshot

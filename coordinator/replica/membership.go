@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -264,7 +264,7 @@ func (n *Node) Promote(ctx context.Context, name string) error {
 	if member.Suffrage == raft.Voter {
 		return nil
 	}
-	if err := n.checkPromotable(ctx, name); err != nil {
+	if err := n.checkCaughtUp(ctx, name); err != nil {
 		return loop.Conflict("node", "%s cannot vote yet: %v; it will be promoted automatically %s",
 			name, err, describePromotion(servers))
 	}
@@ -279,8 +279,9 @@ func describePromotion(servers []raft.Server) string {
 	return fmt.Sprintf("when it has been healthy for %v", stableAfter)
 }
 
-// checkPromotable returns an error if a node is unreachable, is another instance, or lags too far behind to vote.
-func (n *Node) checkPromotable(ctx context.Context, name string) error {
+// checkCaughtUp returns an error if a node is unreachable, is another instance, or lags too far behind to vote or
+// lead.
+func (n *Node) checkCaughtUp(ctx context.Context, name string) error {
 	node, _ := n.registered(name)
 	status, err := n.fetchStatus(ctx, node.URL)
 	switch {
@@ -322,7 +323,7 @@ func (n *Node) Remove(ctx context.Context, name, instance string) error {
 	}
 
 	if name == n.o.Name {
-		if err := n.Transfer(""); err != nil {
+		if err := n.Transfer(ctx, ""); err != nil {
 			return err
 		}
 		return fmt.Errorf("remove %s: it was the leader and has transferred leadership: %w", name, loop.ErrUnavailable)
@@ -373,19 +374,20 @@ func (n *Node) checkQuorumWithout(servers []raft.Server, name string) error {
 	return nil
 }
 
-// Transfer transfers leadership to the named node or, if to is empty, to the most up-to-date voter.
-func (n *Node) Transfer(to string) error {
+// Transfer transfers leadership to the named node or, if to is empty, to a voter that responds and is up to date. A
+// leader accepts no writes during a transfer, so one that cannot succeed is rejected before it begins.
+func (n *Node) Transfer(ctx context.Context, to string) error {
 	servers, err := n.configuration()
 	if err != nil {
 		return err
 	}
 
 	if to == "" {
-		isOtherVoter := func(s raft.Server) bool { return s.Suffrage == raft.Voter && string(s.ID) != n.o.Name }
-		if !slices.ContainsFunc(servers, isOtherVoter) {
-			return loop.Conflict("to", "there is no other voter to take over leadership from %s", n.o.Name)
+		successor, err := n.findSuccessor(ctx, servers)
+		if err != nil {
+			return err
 		}
-		return n.awaitChange("transfer leadership", n.raft.LeadershipTransfer())
+		return n.transferTo(successor)
 	}
 
 	member, ok := memberOf(servers, to)
@@ -398,7 +400,50 @@ func (n *Node) Transfer(to string) error {
 	case to == n.o.Name:
 		return nil
 	}
-	return n.awaitChange("transfer leadership to "+to, n.raft.LeadershipTransferToServer(member.ID, member.Address))
+	if err := n.checkCaughtUp(ctx, to); err != nil {
+		return loop.Conflict("to", "%s cannot lead: %v; %s still leads: wait until %[1]s is healthy, or name another node",
+			to, err, n.o.Name)
+	}
+	return n.transferTo(member)
+}
+
+func (n *Node) transferTo(member raft.Server) error {
+	transfer := n.raft.LeadershipTransferToServer(member.ID, member.Address)
+	return n.awaitChange("transfer leadership to "+string(member.ID), transfer)
+}
+
+// findSuccessor returns the first other voter that responds and is up to date. raft's own choice may be a node that is
+// down, if nothing was written since.
+func (n *Node) findSuccessor(ctx context.Context, servers []raft.Server) (raft.Server, error) {
+	voters := lists.Filter(servers, func(s raft.Server) bool {
+		return s.Suffrage == raft.Voter && string(s.ID) != n.o.Name
+	})
+	if len(voters) == 0 {
+		return raft.Server{}, loop.Conflict("to", "there is no other voter to take over leadership from %s", n.o.Name)
+	}
+
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+
+	type result struct {
+		voter raft.Server
+		err   error
+	}
+	results := make(chan result, len(voters))
+	for _, voter := range voters {
+		go func() { results <- result{voter, n.checkCaughtUp(ctx, string(voter.ID))} }()
+	}
+
+	var causes []string
+	for range voters {
+		r := <-results
+		if r.err == nil {
+			return r.voter, nil
+		}
+		causes = append(causes, fmt.Sprintf("%s: %v", r.voter.ID, r.err))
+	}
+	return raft.Server{}, loop.Conflict("to", "no other voter can take over leadership from %s (%s)",
+		n.o.Name, strings.Join(causes, "; "))
 }
 
 // Leader returns the leader as far as this node knows, possibly itself; ok is false if it knows of none.

@@ -113,6 +113,8 @@ type Node struct {
 	confirmed     sync.Map
 	// removeMu serialises removals, because each checks that the remaining voters have a quorum.
 	removeMu sync.Mutex
+	// scrub is the progress of [Node.Scrub].
+	scrub scrubProgress
 	// inFlight counts the proposed entries whose futures have not resolved.
 	inFlight atomic.Int64
 	// fatal receives the fatal error that stops the node.

@@ -63,6 +63,8 @@ type Restored struct {
 	api.Snapshot
 	// Tokens are those that the new cluster accepts. Some may have been revoked after the snapshot was taken.
 	Tokens []state.Token
+	// State is the new cluster's.
+	State *state.State
 }
 
 // RestoreSnapshot creates, in an empty directory, the single node of a new cluster that starts from a snapshot and
@@ -136,7 +138,25 @@ func restoreSnapshot(
 	// A token with a Holder is a one-time token that has been used.
 	now := time.Now().UnixMicro()
 	unusable := func(t state.Token) bool { return !t.Active(now) || t.Holder != "" }
-	return Restored{Snapshot: inspect(restored), Tokens: slices.DeleteFunc(restored.Tokens(), unusable)}, nil
+	tokens := slices.DeleteFunc(restored.Tokens(), unusable)
+	return Restored{Snapshot: inspect(restored), Tokens: tokens, State: restored}, nil
+}
+
+// restoringMarker is the file that a node's directory has from a restore until [Node.FinishRestore].
+const restoringMarker = "restoring"
+
+// Restoring reports whether the node was restored from a snapshot, and may still lack later deletions (C35).
+func (n *Node) Restoring() bool {
+	_, err := os.Stat(filepath.Join(n.o.Dir, restoringMarker))
+	return !errors.Is(err, os.ErrNotExist)
+}
+
+// FinishRestore records that the node has the deletions that its snapshot lacked.
+func (n *Node) FinishRestore() error {
+	if err := os.Remove(filepath.Join(n.o.Dir, restoringMarker)); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	return fsync.Dir(n.o.Dir)
 }
 
 // installRestored writes a node's files into dir, takes over the lake, and renames dir to finalDir.
@@ -164,6 +184,9 @@ func installRestored(ctx context.Context, restored *state.State, name, dir, fina
 		return err
 	}
 	if err := replaceFile(filepath.Join(dir, "cluster"), []byte(restored.Cluster()+"\n")); err != nil {
+		return err
+	}
+	if err := replaceFile(filepath.Join(dir, restoringMarker), nil); err != nil {
 		return err
 	}
 

@@ -77,6 +77,18 @@ func (s *snapshotStore) removePartial() error {
 	return err
 }
 
+// removeOlder removes all snapshots but the newest.
+func (s *snapshotStore) removeOlder() error {
+	all, err := s.List()
+	if err != nil || len(all) == 0 {
+		return err
+	}
+	for _, older := range all[1:] {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(s.path, older.ID)))
+	}
+	return errors.Join(err, fsync.Dir(s.path))
+}
+
 // newest returns the last index and term of the newest snapshot.
 func (s *snapshotStore) newest() (index, term uint64) {
 	s.mu.Lock()
@@ -86,10 +98,13 @@ func (s *snapshotStore) newest() (index, term uint64) {
 
 // termAt returns the term of the entry at index, if a snapshot ends with that entry.
 func (s *snapshotStore) termAt(index uint64) (term uint64, ok bool) {
-	if newest, term := s.newest(); index == newest {
-		return term, true
+	newest, newestTerm := s.newest()
+	if index == newest {
+		return newestTerm, true
 	}
-	if opened := s.opened.Load(); opened != nil && index == opened.Index {
+
+	// With the terms of two consecutive entries, a leader would send the stand-in for the second as an entry.
+	if opened := s.opened.Load(); opened != nil && index == opened.Index && index+1 != newest {
 		return opened.Term, true
 	}
 	return 0, false

@@ -299,6 +299,9 @@ func (s *State) Deletions() (all []Deletion, purged int) {
 	return slices.Clip(s.retention.deletions), s.retention.purgedThrough
 }
 
+// LastExternalPurge returns the sequence of the last purge of data that may be personal, or 0.
+func (s *State) LastExternalPurge() uint64 { return s.retention.lastExternalPurge }
+
 // DeletionByID returns the deletion that a request has made.
 func (s *State) DeletionByID(id string) (Deletion, bool) {
 	return lists.First(s.retention.deletions, func(d Deletion) bool { return d.ID == id })

@@ -182,6 +182,8 @@ const (
 	SharingAnswers = 12
 	// ResumingCampaigns adds Budget.Resume, and the OverBudget of a pause.
 	ResumingCampaigns = 12
+	// RecordingDeletions changes no encoding. In a cluster of this version, every leader records deletions in the lake.
+	RecordingDeletions = 12
 
 	// LatestVersion is the latest version that this build supports.
 	LatestVersion = 12

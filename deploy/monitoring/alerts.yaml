@@ -46,8 +46,8 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: The {{ $labels.part }} of {{ $labels.instance }} cannot be written.
-          remedy: Check the node's free space and its access to the lake; its log has the cause.
+          summary: The part {{ $labels.part }} of {{ $labels.instance }} fails.
+          remedy: hone status names the cause. Check the node's free space and its access to the lake.
       - alert: HoneMaintenanceFailing
         expr: max by (task) (hone_maintenance_failing{job="hone"}) > 0
         for: 30m

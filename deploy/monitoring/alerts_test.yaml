@@ -95,8 +95,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: hone, instance: n1, part: view}
             exp_annotations:
-              summary: The view of n1 cannot be written.
-              remedy: Check the node's free space and its access to the lake; its log has the cause.
+              summary: The part view of n1 fails.
+              remedy: hone status names the cause. Check the node's free space and its access to the lake.
   - name: snapshots fail, and garbage collection works
     interval: 1m
     input_series:

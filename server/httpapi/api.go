@@ -12,6 +12,7 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"hone/api"
+	"hone/coordinator/deletionlog"
 	"hone/internal/humanize"
 	"hone/server/httpapi/apidocs"
 	"hone/server/httpapi/assets"
@@ -204,5 +205,13 @@ func ExpireVersions(ctx context.Context, o Options) error {
 	return deletions.Expire(ctx, s, func(ctx context.Context, dataset string) error {
 		_, err := labels.Publish(ctx, s, dataset)
 		return err
+	})
+}
+
+// ReplayDeletions repeats the deletions that the lake records and a restored state lacks. The node must lead.
+func ReplayDeletions(ctx context.Context, o Options) error {
+	s := route.NewServer(o)
+	return deletions.Replay(ctx, s, func(ctx context.Context, r *deletionlog.Record) error {
+		return assets.ReplayDeletion(ctx, s, r)
 	})
 }

@@ -359,7 +359,7 @@ func (o *open) trouble(dice *rand.Rand, end time.Time) {
 
 		switch dice.IntN(4) {
 		case 0:
-			_ = leader.Transfer("") // to any node; there may be none
+			_ = leader.Transfer(context.Background(), "") // to any node; there may be none
 			continue
 		case 1:
 			o.Network.Partition(leader.Name())

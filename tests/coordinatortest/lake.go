@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/lake/partrow"
 	"hone/loop"
 )
 
@@ -483,8 +484,17 @@ func (l *Lake) UnusedRanges(context.Context, []loop.Part, uint64, bool) (map[str
 	return nil, errors.ErrUnsupported
 }
 
-// PutFingerprints stores nothing.
-func (l *Lake) PutFingerprints(context.Context, string, []byte) error { return nil }
+// ScanPart visits no row.
+func (l *Lake) ScanPart(context.Context, *loop.Added, func(partrow.Row)) error { return nil }
 
-// Fingerprints returns none.
-func (l *Lake) Fingerprints(context.Context, string) ([]byte, error) { return nil, nil }
+// PutRecord stores nothing.
+func (l *Lake) PutRecord(context.Context, string, []byte) error { return nil }
+
+// Record returns none.
+func (l *Lake) Record(context.Context, string) ([]byte, error) { return nil, nil }
+
+// Records returns none.
+func (l *Lake) Records(context.Context, string) (map[string]time.Time, error) { return nil, nil }
+
+// DeleteRecord does nothing.
+func (l *Lake) DeleteRecord(context.Context, string) error { return nil }

@@ -145,8 +145,7 @@ var sampleStates = []struct {
 	name    string
 	prepare func(e erasing, name string)
 	// unserved means that no route returns the sample even before the erasure, and onlyDigest that no condition finds it.
-	// logged means that the state needed a gate's reason, which therefore stays in the Raft log.
-	unserved, onlyDigest, logged bool
+	unserved, onlyDigest bool
 }{
 	{name: "open-compacted", unserved: true, prepare: func(e erasing, name string) {
 		e.generate(name, "")
@@ -182,7 +181,7 @@ var sampleStates = []struct {
 	{name: "protected", onlyDigest: true, prepare: func(e erasing, name string) { e.load(name, "--protected") }},
 	{name: "reference", prepare: func(e erasing, name string) { e.load(name) }},
 	{name: "rejected", prepare: func(e erasing, name string) { e.generate(name, "gates: [{names: {reference: reference}}]") }},
-	{name: "abandoned", logged: true, prepare: func(e erasing, name string) {
+	{name: "abandoned", prepare: func(e erasing, name string) {
 		e.generate(name, "max_attempts: 1, gates: [{names: {reference: reference}}]")
 	}},
 }
@@ -245,7 +244,7 @@ func TestErasureReachesEveryStateC35(t *testing.T) {
 			for _, state := range sampleStates {
 				var left []string
 				e.await("the purge", func() bool {
-					left = slices.DeleteFunc(files(state.name), func(path string) bool { return state.logged && strings.Contains(path, "/raft/") })
+					left = files(state.name)
 					return len(left) == 0 || ctx.Err() != nil
 				})
 				if len(left) > 0 {
@@ -283,14 +282,15 @@ func (e erasing) stageCopies(name string) {
 	}
 }
 
-func newErasing(t *testing.T) erasing {
+func newErasing(t *testing.T, serverFlags ...string) erasing {
 	t.Helper()
 	c, script := newCrew(t, patient(t)), filepath.Join(t.TempDir(), "gate.py")
 	noError(t, os.WriteFile(script, []byte(quotingGate), 0o600))
 	serve := c.commands["server"]
 	c.commands["server"] = func() *exec.Cmd {
 		cmd := serve()
-		cmd.Args, cmd.Env = append(cmd.Args, "--gate-cmd", "names=python3 "+script), append(os.Environ(), "PYTHONPATH=../../python/src")
+		cmd.Args = slices.Concat(cmd.Args, []string{"--gate-cmd", "names=python3 " + script}, serverFlags)
+		cmd.Env = append(os.Environ(), "PYTHONPATH=../../python/src")
 		return cmd
 	}
 	c.start("server")

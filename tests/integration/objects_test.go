@@ -159,9 +159,9 @@ func samplePackDigest(archive []byte) [sha256.Size]byte {
 	return sha256.Sum256(message)
 }
 
-// unpacked returns the tar of a compressed pack, as far as it is intact, and the content of any other file.
+// unpacked returns the content of a file, decompressed as far as it is intact.
 func unpacked(name string, content []byte) []byte {
-	if !strings.HasSuffix(name, ".tar.zst") {
+	if !strings.HasSuffix(name, ".zst") {
 		return content
 	}
 	decoder, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1)) // the options are valid

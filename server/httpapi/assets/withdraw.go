@@ -7,11 +7,13 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/coordinator/deletionlog"
 	"hone/coordinator/operations"
 	"hone/coordinator/state"
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/server/httpapi/route"
 )
 
 // maxNamed bounds the samples that a response names.
@@ -91,12 +93,61 @@ func (c *routes) withdraw(
 // tarBlock is the size of an entry's header in a pack, and the alignment of entries.
 const tarBlock = 512
 
-// delete deletes the bytes of withdrawn assets, unless an earlier request has (C35). Each import stores its assets in
-// packs (tar files), and their addresses in a list. delete reads the lists of all imports, because the analytics view
-// knows only the latest copy of an asset that was imported twice.
+// delete deletes the bytes of withdrawn assets, unless an earlier request has (C35).
 func (c *routes) delete(ctx context.Context, withdrawal *loop.AssetWithdrawal) error {
+	command, err := c.planDeletion(ctx, rand.Text(), withdrawal)
+	if err != nil || len(command.Assets) == 0 {
+		return err
+	}
+
+	var record *deletionlog.Record
+	c.View(ctx, func(s *state.State) { record = deletionlog.RecordOf(command, s.Time()) })
+	record.Digests = command.Assets
+	if err := deletionlog.Put(ctx, c.Objects, record); err != nil {
+		return err
+	}
+	return c.propose(ctx, command)
+}
+
+// ReplayDeletion withdraws and deletes those assets of a record that a restored state has. It adds the deletion even if
+// there are none, so that a later restore does not repeat it.
+func ReplayDeletion(ctx context.Context, s *route.Server, r *deletionlog.Record) error {
+	c := &routes{s}
+	found, err := c.Assets.Assets(ctx, r.Digests, c.Node.Sequence())
+	if err != nil {
+		return err
+	}
+
+	withdrawal := &loop.AssetWithdrawal{
+		Digests: lists.Map(found, func(a loop.StoredAsset) loop.Digest { return a.Digest }),
+		Author:  r.Author,
+		Reason:  r.Reason,
+	}
+	if len(found) > 0 {
+		_, err := c.Node.Propose(ctx, state.Command{ChangeAssets: &loop.AssetChange{Withdrawal: withdrawal}})
+		if err != nil {
+			return err
+		}
+	}
+
+	command, err := c.planDeletion(ctx, r.ID, withdrawal)
+	if err != nil {
+		return err
+	}
+	return c.propose(ctx, command)
+}
+
+func (c *routes) propose(ctx context.Context, command *state.Delete) error {
+	_, err := c.Coordinator.Delete(ctx, false /* dryRun */, func() (*state.Delete, error) { return command, nil })
+	return err
+}
+
+// planDeletion returns the command that deletes those withdrawn assets that still have their bytes. Each import stores
+// its assets in packs (tar files), and their addresses in a list. planDeletion reads the lists of all imports, because
+// the analytics view knows only the latest copy of an asset that was imported twice.
+func (c *routes) planDeletion(ctx context.Context, id string, withdrawal *loop.AssetWithdrawal) (*state.Delete, error) {
 	command := &state.Delete{
-		ID:     rand.Text(),
+		ID:     id,
 		Kind:   state.DeleteAssets,
 		Author: withdrawal.Author,
 		Reason: withdrawal.Reason,
@@ -111,7 +162,7 @@ func (c *routes) delete(ctx context.Context, withdrawal *loop.AssetWithdrawal) e
 	})
 
 	if len(command.Assets) == 0 {
-		return nil
+		return command, nil
 	}
 
 	wanted := lists.Set(command.Assets)
@@ -130,13 +181,10 @@ func (c *routes) delete(ctx context.Context, withdrawal *loop.AssetWithdrawal) e
 			}
 		})
 		if err != nil {
-			return err
+			return nil, err
 		}
 	}
-
-	// This is not a dry run: the caller has handled that case.
-	_, err := c.Coordinator.Delete(ctx, false, func() (*state.Delete, error) { return command, nil })
-	return err
+	return command, nil
 }
 
 type withdrawalsRequest struct {

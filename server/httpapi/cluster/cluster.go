@@ -138,7 +138,7 @@ func (c *routes) remove(ctx context.Context, in *removeRequest) (api.Cluster, er
 func (c *routes) transfer(ctx context.Context, in *transferRequest) (api.Cluster, error) {
 	if from := in.From; from == "" || from == c.Node.Name() {
 		route.RecordAudit(ctx, c.Node, c.Logger) // afterwards this node cannot propose
-		if err := c.Node.Transfer(in.Body.To); err != nil {
+		if err := c.Node.Transfer(ctx, in.Body.To); err != nil {
 			return api.Cluster{}, err
 		}
 	}

@@ -25,7 +25,7 @@ var (
 	lakeCapacityMetric = everyNode.gauge("hone_lake_capacity_bytes",
 		"Size of the file system of the lake.")
 	nodeFailingMetric = everyNode.gauge("hone_node_failing",
-		"1 if a part of the node fails, otherwise 0, by part: view (it or its copy for SQL cannot be updated), disk or lake (less than 64 MiB are free), ownership (another copy of the data directory has used the lake).",
+		"1 if a part of the node fails, otherwise 0, by part: view (it or its copy for SQL cannot be updated), disk or lake (less than 64 MiB are free), ownership (another copy of the data directory has used the lake), store (the object store is unavailable), objects (the lake has lost one), backups (they have stopped).",
 		"part")
 	lakeBytesMetric = leaderOnly.gauge("hone_lake_bytes",
 		"Size of the lake's files, by folder.", "kind")

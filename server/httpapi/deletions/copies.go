@@ -151,8 +151,8 @@ func isLostOrDamaged(err error) bool {
 }
 
 // membersAt reads a sample.
-func (s *traceSearch) membersAt(ctx context.Context, address loop.Address) ([]loop.Member, error) {
-	entries, err := s.Objects.ReadRange(ctx, address.Key, address.Offset, address.Length)
+func (c *routes) membersAt(ctx context.Context, address loop.Address) ([]loop.Member, error) {
+	entries, err := c.Objects.ReadRange(ctx, address.Key, address.Offset, address.Length)
 	if isLostOrDamaged(err) {
 		return nil, nil
 	} else if err != nil {

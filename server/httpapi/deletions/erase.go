@@ -36,34 +36,22 @@ func (c *routes) erase(ctx context.Context, in *eraseRequest) (api.Deletion, err
 	// or examined.
 	unexamined := c.unexamined(request.Space)
 	d, err := c.deleteTracked(ctx, &request.Delete, state.DeleteSamples, "", func(command *state.Delete) (err error) {
-		s := c.newTraceSearch(request, command, request.Digests)
+		digests := request.Digests
 		if byCondition {
-			s.digests, err = s.matchingDigests(ctx)
+			digests, err = c.newTraceSearch(request, command, nil).matchingDigests(ctx)
 			if err != nil {
 				return err
 			}
 		}
 
-		// A copy may lead to further ones: a reduced copy to its original, and that to an import under another name.
-		withoutTraces := *command
-		for {
-			if err := s.addAllTraces(ctx); err != nil {
-				return err
-			}
-			copies, err := s.findAnswered(ctx)
-			if err == nil && len(copies) == 0 {
-				copies, err = s.findCopies(ctx)
-			}
-			if err != nil {
-				return err
-			}
-			if len(copies) == 0 {
-				return s.storeFingerprints(ctx)
-			}
-
-			*command = withoutTraces
-			s = c.newTraceSearch(request, command, slices.Concat(s.digests, copies))
+		s, err := c.findTraces(ctx, request, command, digests)
+		if err != nil {
+			return err
 		}
+		if err := c.recordErasure(ctx, &request.Delete, command, s.digests); err != nil {
+			return err
+		}
+		return s.storeFingerprints(ctx)
 	})
 	if unexamined != "" && (errors.Is(err, loop.ErrNotFound) || errors.Is(err, errErased)) {
 		err = loop.NotFound("where", "no samples of space %q match the condition; nothing was erased. %s",
@@ -72,6 +60,30 @@ func (c *routes) erase(ctx context.Context, in *eraseRequest) (api.Deletion, err
 
 	d.Unexamined = unexamined
 	return d, err
+}
+
+// findTraces adds the traces of some samples, and those of their copies, to a command. It returns the finished search.
+func (c *routes) findTraces(
+	ctx context.Context, request *api.Erase, command *state.Delete, digests []loop.Digest,
+) (*traceSearch, error) {
+	// A copy may lead to further ones: a reduced copy to its original, and that to an import under another name.
+	withoutTraces := *command
+	for {
+		s := c.newTraceSearch(request, command, digests)
+		if err := s.addAllTraces(ctx); err != nil {
+			return nil, err
+		}
+		copies, err := s.findAnswered(ctx)
+		if err == nil && len(copies) == 0 {
+			copies, err = s.findCopies(ctx)
+		}
+		if err != nil || len(copies) == 0 {
+			return s, err
+		}
+
+		*command = withoutTraces
+		digests = slices.Concat(digests, copies)
+	}
 }
 
 // unexamined describes the samples of a space that a condition cannot select, because they have no row.
@@ -158,8 +170,8 @@ func (s *traceSearch) add(digest loop.Digest, a loop.Address) {
 
 // versions returns all dataset versions. They must be read after the view, so that a sample that is withdrawn meanwhile
 // is found in one or the other.
-func (s *traceSearch) versions() (all []state.DatasetVersion) {
-	s.Node.View(func(current *state.State) {
+func (c *routes) versions() (all []state.DatasetVersion) {
+	c.Node.View(func(current *state.State) {
 		for _, name := range current.Datasets() {
 			all = append(all, current.DatasetVersions(name)...)
 		}
@@ -214,11 +226,13 @@ func (s *traceSearch) addAllTraces(ctx context.Context) (err error) {
 		}
 	}
 
-	if err := s.findMissing(ctx); err != nil {
-		return err
-	}
-	if len(s.present) == 0 && len(command.Rows) == 0 {
-		return errErased
+	if !s.replaying { // a snapshot may be older than the samples
+		if err := s.findMissing(ctx); err != nil {
+			return err
+		}
+		if len(s.present) == 0 && len(command.Rows) == 0 {
+			return errErased
+		}
 	}
 
 	command.Samples = uint64(len(s.present))
@@ -397,6 +411,14 @@ func (s *traceSearch) addTableTraces(ctx context.Context, space string) error {
 		if err := s.addRows(ctx, command, space, table, s.namesSampleCondition(table)); err != nil {
 			return err
 		}
+	}
+
+	// Then the observations that were derived from such outcomes.
+	isObservationSQL := queries.Text("either",
+		queries.Text("observedFrom", schema, s.namesSampleCondition(loop.OutcomeParts)),
+		queries.Text("observedInImport", schema, s.namesSampleCondition(loop.SampleParts)))
+	if err := s.addRows(ctx, command, space, loop.ObservationParts, isObservationSQL); err != nil {
+		return err
 	}
 
 	// At last, the examples of label requests.

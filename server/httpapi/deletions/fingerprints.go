@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"hone/api/erasure"
+	"hone/coordinator/deletionlog"
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
@@ -21,9 +22,7 @@ import (
 
 // storeFingerprints precedes the command, so that no failover leaves an erasure without them.
 func (s *traceSearch) storeFingerprints(ctx context.Context) error {
-	isRetry := false
-	s.View(ctx, func(current *state.State) { _, isRetry = current.DeletionByID(s.command.ID) })
-	if s.request.DryRun || isRetry || len(s.importedInto) == 0 {
+	if !s.isNewDeletion(&s.request.Delete, s.command.ID) || len(s.importedInto) == 0 {
 		return nil
 	}
 
@@ -45,7 +44,7 @@ func (s *traceSearch) storeFingerprints(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return s.Objects.PutFingerprints(ctx, s.command.ID, content)
+	return s.Objects.PutRecord(ctx, deletionlog.FingerprintsPath(s.command.ID), content)
 }
 
 func fingerprintOf(members []loop.Member, dataset string) erasure.Fingerprint {
@@ -79,7 +78,7 @@ func (c *routes) listFingerprints(ctx context.Context, _ *struct{}) (out erasure
 	out.Fingerprints = []erasure.Fingerprint{}
 	for _, d := range erasures {
 		var stored []erasure.Fingerprint
-		content, err := c.Objects.Fingerprints(ctx, d.ID)
+		content, err := c.Objects.Record(ctx, deletionlog.FingerprintsPath(d.ID))
 		if err == nil && content != nil {
 			err = json.Unmarshal(content, &stored)
 		}

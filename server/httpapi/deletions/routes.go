@@ -24,7 +24,11 @@ import (
 // handlers look up the rows.
 
 // routes is the receiver of the package's handlers.
-type routes struct{ *route.Server }
+type routes struct {
+	*route.Server
+	// replaying is set while a restored node repeats deletions. The lake has their records, and the data may be missing.
+	replaying bool
+}
 
 // Register adds the routes for deletions.
 func Register(to huma.API, s *route.Server) {
@@ -48,13 +52,14 @@ func Register(to huma.API, s *route.Server) {
 	route.RegisterLong(to, s, c.deleteRows, result,
 		route.Post("/v1/outcomes/delete", "delete-outcomes",
 			"Delete outcomes, scores, observations or labels", tag, api.RoleOperator),
-		"Also deletes the evidence of the rounds that learned from the affected model versions.")
+		"Also deletes the evidence of the rounds that learned from the affected model versions. With the table all, it",
+		"deletes every row and label of the examples or groups that match.")
 
 	route.RegisterLong(to, s, c.erase, result,
 		route.Post("/v1/samples/erase", "erase-samples",
 			"Erase samples", tag, api.RoleOperator),
-		"Erases their bytes and rows, and the outcomes, scores and labels that name them. Dataset versions keep their",
-		"manifests, and record which rows are erased.")
+		"Erases their bytes and rows, and the outcomes, observations, scores and labels that name them. Dataset versions",
+		"keep their manifests, and record which rows are erased.")
 
 	route.Add(to, c, c.unseal,
 		route.Post("/v1/models/{line}/{version}/unseal", "unseal-model",
@@ -153,6 +158,9 @@ func (c *routes) delete(
 			}
 		})
 
+		if err == nil && (kind == state.DeleteDataset || kind == state.DeleteCampaign) {
+			c.recordRemoval(ctx, request, command)
+		}
 		return command, err
 	})
 
@@ -160,6 +168,7 @@ func (c *routes) delete(
 		return *repeated, nil
 	}
 	if err != nil {
+		c.discardRecord(ctx, request, id, err)
 		return api.Deletion{}, err
 	}
 
@@ -386,17 +395,18 @@ func (c *routes) deleteRows(ctx context.Context, in *rowsRequest) (api.Deletion,
 			return err
 		}
 
-		var err error
-		if table == labelsTable {
-			err = c.addExamples(ctx, command, request.Space, request.Where)
-		} else {
-			err = c.addRows(ctx, command, request.Space, table, request.Where)
-		}
-		if err != nil || len(command.Rows)+len(command.Examples) > 0 {
+		if err := c.addMatches(ctx, command, request.Space, table, request.Where); err != nil {
 			return err
 		}
-		return loop.NotFound("where", "no %s of space %q match the condition; nothing was deleted",
-			table, request.Space)
+		if len(command.Rows)+len(command.Examples) > 0 {
+			return c.recordErasure(ctx, &request.Delete, command, nil /* digests */)
+		}
+
+		rows := string(table)
+		if table == allTables {
+			rows = "rows"
+		}
+		return loop.NotFound("where", "no %s of space %q match the condition; nothing was deleted", rows, request.Space)
 	})
 }
 

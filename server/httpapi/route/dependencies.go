@@ -7,6 +7,8 @@ import (
 
 	"hone/api"
 	"hone/coordinator"
+	"hone/coordinator/deletionlog"
+	"hone/lake/partrow"
 	"hone/loop"
 )
 
@@ -56,6 +58,7 @@ type Staging interface {
 // Objects reads the objects of the lake.
 type Objects interface {
 	coordinator.Manifests
+	deletionlog.Store
 	OpenObject(ctx context.Context, key string) (io.ReadCloser, int64, error)
 	ReadRange(ctx context.Context, key string, offset, length int64) ([]byte, error)
 	// CurrentKey returns the key of a pack or, if a purge has replaced the pack, of its successor.
@@ -65,9 +68,8 @@ type Objects interface {
 	// AddressesFrom and OpenManifest omit the rows before first.
 	AddressesFrom(ctx context.Context, key string, first int64) iter.Seq2[loop.Address, error]
 	OpenManifest(ctx context.Context, key string, first int64) (io.ReadCloser, error)
-	// PutFingerprints stores those of an erasure. Fingerprints returns them, or nil.
-	PutFingerprints(ctx context.Context, deletionID string, content []byte) error
-	Fingerprints(ctx context.Context, deletionID string) ([]byte, error)
+	// ScanPart visits the live rows of a part. A missing or corrupt part is a *loop.Damage.
+	ScanPart(ctx context.Context, part *loop.Added, visit func(partrow.Row)) error
 }
 
 // Samples looks up the generation times, addresses and scenarios of samples. The view in package analytics
