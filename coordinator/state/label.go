@@ -53,7 +53,7 @@ type RecordLabels struct {
 	ID string `cbor:"5,keyasint,omitempty"`
 	// StatedAuthor is the author that the client stated, if Author is the name of its token.
 	StatedAuthor string `cbor:"6,keyasint,omitempty"`
-	// Restore extends Overrule to an answer that the author has given before, and another author has replaced.
+	// Restore extends Overrule to an answer of a queue that the author has given before, and another author has replaced.
 	Restore bool `cbor:"7,keyasint,omitempty"`
 }
 
@@ -401,8 +401,8 @@ func (l *Labelling) record(c *RecordLabels, now int64, version int) (recorded in
 		switch {
 		case current != nil && current.Answer == a.Answer:
 			continue
-		case isAnothers && c.keepsCorrections(isQueued, version) && example.hasGiven(&label):
-			continue // a project in Label Studio keeps exporting an answer that someone else has corrected
+		case isAnothers && isQueued && c.keepsCorrections(version) && example.hasGiven(&label):
+			continue // a queue's project in Label Studio keeps exporting an answer that someone else has corrected
 		case isAnothers && !c.Overrule:
 			return 0, refused(Conflict, field,
 				"for example %q, %s answered %s, but %s answers %s; nothing was recorded",
@@ -418,12 +418,9 @@ func (l *Labelling) record(c *RecordLabels, now int64, version int) (recorded in
 	return recorded, l.checkSize(replaces && version >= ProtectingLabels, now)
 }
 
-// keepsCorrections reports whether the command skips an answer that another author has replaced before.
-func (c *RecordLabels) keepsCorrections(isQueued bool, version int) bool {
-	if version < KeepingCorrections {
-		return isQueued && !c.Overrule
-	}
-	return !c.Overrule || !c.Restore
+// keepsCorrections reports whether the command skips an answer of a queue that another author has replaced before.
+func (c *RecordLabels) keepsCorrections(version int) bool {
+	return !c.Overrule || (version >= KeepingCorrections && !c.Restore)
 }
 
 // suggest returns the remedy for an unknown example.

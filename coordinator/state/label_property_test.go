@@ -17,7 +17,6 @@ func TestLabelsAgreeWithAReferenceModelC40(t *testing.T) {
 	long.Medium(t)
 	rapid.Check(t, func(t *rapid.T) {
 		m := &labelMachine{state: New("cluster"), model: newLabelModel()}
-		m.state.version = LatestVersion
 		applyDirectly(m.state, putSpace("lab", ""))
 
 		t.Repeat(actionSet{
@@ -66,7 +65,6 @@ func (m *labelMachine) post(t *rapid.T) {
 		Space:    "lab",
 		Author:   drawOne(t, "author", "ann", "bob"),
 		Overrule: drawBool(t, "overrule"),
-		Restore:  drawBool(t, "restore"),
 		ID:       drawOne(t, "id", "", "one", "two"),
 	}
 	for _, example := range rapid.SliceOfN(exampleNames, 1, 2).Draw(t, "examples") {
@@ -169,11 +167,6 @@ func (m *labelModel) record(c *RecordLabels) (accepted bool) {
 		if history := next[a.Example]; len(history) > 0 {
 			current := history[len(history)-1]
 			if current.Answer == a.Answer {
-				continue
-			}
-			isRepeated := slices.Contains(history, Label{Answer: a.Answer, Author: c.Author})
-			restores := c.Overrule && c.Restore
-			if current.Author != c.Author && isRepeated && !restores {
 				continue
 			}
 			if current.Author != c.Author && !c.Overrule {
