@@ -22,6 +22,7 @@ var seesEverything = map[string]string{
 
 	"server/httpapi/cluster/metrics.go:collectCampaigns": "totals; labels come from the caller's view",
 	"server/httpapi/cluster/probes.go:demand":            "a total, for autoscalers",
+	"server/adapters.go:Locate":                          "only omits the samples that have expired",
 	"server/httpapi/campaigns/campaigns.go:applyPrice":   "a hidden budget still sets the price",
 	"server/httpapi/deletions/routes.go:delete":          "a request's ID must differ from those of all deletions",
 	"server/httpapi/deletions/erase.go":                  "only operators erase",

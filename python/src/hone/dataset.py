@@ -245,9 +245,9 @@ class Dataset:
             return self[len(previous) :]
 
         log.warning(
-            "%r does not start with the samples of %r, because a search has ended, or some were withdrawn, erased, "
-            "mixed or reordered: do not append results for the new samples to the earlier ones, but "
-            "look them up by the digests in data.rows",
+            "%r does not start with the samples of %r, because a search has ended, or some have expired or were "
+            "withdrawn, erased, mixed or reordered: do not append results for the new samples to the earlier ones, "
+            "but look them up by the digests in data.rows",
             self,
             previous,
         )

@@ -3,6 +3,7 @@ package campaigns
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"strconv"
 
@@ -68,15 +69,40 @@ func changedKeys(keys state.Keys, request *api.SetKeys) state.Keys {
 	return keys
 }
 
-// pinAgain returns the setups that a campaign's gates would get from their parameters. A pinned version stays.
-func (c *routes) pinAgain(ctx context.Context, space *loop.Space, campaign loop.Campaign) (loop.GateSetups, error) {
+// pinAgain returns the setups of a campaign's gates after follow_deployment has changed. The imported references of
+// the gate likeness are followed or pinned accordingly, and all other references keep their versions.
+func (c *routes) pinAgain(
+	ctx context.Context, space *loop.Space, campaign loop.Campaign,
+) (_ loop.GateSetups, err error) {
 	pinned := campaign.GateSetups
 	campaign.GateSetups = loop.GateSetups{}
 	for gate, setup := range pinned {
-		campaign.GateSetups[gate] = loop.GateSetup{Parameters: setup.Parameters}
+		parameters := setup.Parameters
+		if gate == loop.LikenessGate {
+			if parameters, err = withoutVersions(setup); err != nil {
+				return nil, err
+			}
+		}
+		campaign.GateSetups[gate] = loop.GateSetup{Parameters: parameters}
 	}
-	err := c.pinGates(ctx, space, &campaign, referencesOf(&loop.Gating{Setups: pinned}))
+	err = c.pinGates(ctx, space, &campaign, referencesOf(&loop.Gating{Setups: pinned}))
 	return campaign.GateSetups, err
+}
+
+// withoutVersions returns a gate's parameters with NAME instead of NAME@VERSION for each reference.
+func withoutVersions(setup loop.GateSetup) ([]byte, error) {
+	if len(setup.References) == 0 {
+		return setup.Parameters, nil
+	}
+
+	var parameters map[string]any
+	if err := json.Unmarshal(setup.Parameters, &parameters); err != nil {
+		return nil, err
+	}
+	for parameter, reference := range setup.References {
+		parameters[parameter] = reference.Dataset
+	}
+	return json.Marshal(parameters)
 }
 
 func describeKeys(keys state.Keys) string {
