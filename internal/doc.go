@@ -19,6 +19,7 @@
 //   - [hone/internal/lru]: a cache that is bounded in bytes
 //   - [hone/internal/retryafter]: the HTTP header Retry-After
 //   - [hone/internal/outage]: the error of an object store that does not respond
+//   - [hone/internal/partrow]: a row of a part, for packages that do not read Parquet
 //   - [hone/internal/spreadsheet]: escaping of formulas in CSV files
 //   - [hone/internal/sqlfile]: named queries in embedded .sql files, and rows scanned by column name
 //   - [hone/internal/wait]: cancellable waits and exponential backoff

@@ -65,7 +65,6 @@
 // # Subpackages
 //
 //   - [hone/lake/laketest]: an S3 server for tests
-//   - [hone/lake/partrow]: a row of a part, for packages that do not read Parquet
 //
 // # Invariants and rules guarded here
 //

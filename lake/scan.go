@@ -13,7 +13,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"hone/internal/lists"
-	"hone/lake/partrow"
+	"hone/internal/partrow"
 	"hone/loop"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"hone/lake/partrow"
+	"hone/internal/partrow"
 	"hone/loop"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"hone/coordinator/state"
-	"hone/lake/partrow"
+	"hone/internal/partrow"
 	"hone/loop"
 )
 

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"hone/api"
-	"hone/lake/partrow"
+	"hone/internal/partrow"
 	"hone/loop"
 )
 

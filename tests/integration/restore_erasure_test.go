@@ -46,22 +46,20 @@ func (e erasing) postClip(number int, groups ...string) {
 
 // C35: a restored node serves nothing that was deleted after its snapshot, and everything else.
 func TestARestoreRepeatsLaterDeletionsC35(t *testing.T) {
-	t.Run("one node and a directory", func(t *testing.T) {
-		long.Medium(t)
-		t.Parallel()
-		e := erasing{signals{newCrew(t, patient(t))}}
-		e.start("server")
-		lake := e.data("server/lake")
-		deleteAndRestore(e, lake, lake, "server")
-	})
+	long.Medium(t)
+	t.Parallel()
+	e := erasing{signals{newCrew(t, patient(t))}}
+	e.start("server")
+	lake := e.data("server/lake")
+	deleteAndRestore(e, lake, lake, "server")
+}
 
-	t.Run("three nodes and a bucket", func(t *testing.T) {
-		long.Large(t)
-		bucket, files := laketest.Bucket(t)
-		c, addresses := threeServers(t, patient(t), bucket)
-		c.server = "http://" + addresses[0]
-		deleteAndRestore(erasing{signals{c}}, bucket, files, "n1", "n2", "n3")
-	})
+func TestARestoreOfThreeNodesOnABucketRepeatsLaterDeletionsC35(t *testing.T) {
+	long.Large(t)
+	bucket, files := laketest.Bucket(t)
+	c, addresses := threeServers(t, patient(t), bucket)
+	c.server = "http://" + addresses[0]
+	deleteAndRestore(erasing{signals{c}}, bucket, files, "n1", "n2", "n3")
 }
 
 func deleteAndRestore(e erasing, lake, lakeFiles string, nodes ...string) {

@@ -18,6 +18,7 @@ var seesEverything = map[string]string{
 	"server/access.go":               "serves no request",
 	"server/tls_peers.go":            "serves no request",
 	"server/alerts/monitor.go":       "serves no request",
+	"server/restore.go":              "serves no request",
 	"server/purge.go":                "serves no request",
 
 	"server/httpapi/cluster/metrics.go:collectCampaigns": "totals; labels come from the caller's view",
@@ -27,6 +28,8 @@ var seesEverything = map[string]string{
 	"server/httpapi/deletions/routes.go:delete":          "a request's ID must differ from those of all deletions",
 	"server/httpapi/deletions/erase.go":                  "only operators erase",
 	"server/httpapi/deletions/condition.go":              "only operators erase",
+	"server/httpapi/deletions/record.go":                 "writes only to the lake",
+	"server/httpapi/deletions/replay.go":                 "serves no request",
 	"server/httpapi/deletions/copies.go":                 "only operators erase",
 
 	"server/httpapi/deletions/rows.go:schemaOf": "SQL on a space from the caller's view",

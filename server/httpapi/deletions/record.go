@@ -10,7 +10,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/lake/partrow"
+	"hone/internal/partrow"
 	"hone/loop"
 )
 

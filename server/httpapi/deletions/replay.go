@@ -10,7 +10,7 @@ import (
 	"hone/coordinator/deletionlog"
 	"hone/coordinator/state"
 	"hone/internal/lists"
-	"hone/lake/partrow"
+	"hone/internal/partrow"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )

@@ -8,7 +8,7 @@ import (
 	"hone/api"
 	"hone/coordinator"
 	"hone/coordinator/deletionlog"
-	"hone/lake/partrow"
+	"hone/internal/partrow"
 	"hone/loop"
 )
 
