@@ -129,7 +129,7 @@ func TestRoutes(t *testing.T) {
 			{"GET", "/v1/datasets/c/2/provenance", "", 404, "c@2"},
 			{"POST", "/v1/spaces/lab/classes", `{"classes":[{"name":"nut"}]}`, 200, `[{"name":"nut"}]`},
 			{"POST", "/v1/spaces/lab/classes", `{"classes":[{"name":"bolt"},{"name":"nut"}]}`, 200, `[{"name":"nut"},{"name":"bolt"}]`},
-			{"GET", "/v1/samples/" + digest.String(), "", 200, "c/r1-t0-i17-a0" + strings.Repeat("\x00", 1024)},
+			{"GET", "/v1/samples/" + digest.String(), "", 500, "is damaged: restore that file"}, // the fake's samples are no tar entries
 			{"GET", "/v1/samples/" + unknown.String(), "", 404, "no committed sample"},
 			{"GET", "/v1/samples/" + digest.String() + "/why", "", 200, `"datasets":["c@1","d@1"],"models":["net@1"]`},
 			{"GET", "/v1/samples/" + unknown.String() + "/why", "", 404, "no committed sample"},
@@ -201,7 +201,6 @@ func TestContentTypes(t *testing.T) {
 		for path, want := range map[string]string{
 			"/v1/datasets/c/1/manifest":             api.NDJSON,
 			"/v1/campaigns/c/rounds/1/canonical":    "application/json",
-			"/v1/samples/" + digestOfFirst():        "application/x-tar",
 			"/v1/status":                            "application/json",
 			"/v1/datasets/none":                     api.ProblemType,
 			"/v1/campaigns/c/rounds/2/canonical":    api.ProblemType,
@@ -304,7 +303,7 @@ func TestOpenAPI(t *testing.T) {
 
 			"/v1/workers/{name}/hold": {"post"}, "/v1/workers/{name}/drain": {"post"}, "/v1/workers/{name}/release": {"post"},
 			"/v1/campaigns/{name}/pause": {"post"}, "/v1/campaigns/{name}/resume": {"post"}, "/v1/campaigns/{name}/close": {"post"},
-			"/v1/campaigns/{name}/extend": {"post"}, "/v1/campaigns/{name}/gates": {"post"}, "/v1/campaigns/{name}/priority": {"post"}, "/v1/campaigns/{name}/deadline": {"post"}, "/v1/gates": {"get"}, "/v1/campaigns/{name}/watch": {"get"}, "/v1/campaigns/{name}/forecast": {"get"}, "/v1/campaigns/{name}/simulate": {"post"}, "/v1/campaigns/{name}/rounds": {"get"},
+			"/v1/campaigns/{name}/keys": {"post"}, "/v1/campaigns/{name}/extend": {"post"}, "/v1/campaigns/{name}/gates": {"post"}, "/v1/campaigns/{name}/priority": {"post"}, "/v1/campaigns/{name}/deadline": {"post"}, "/v1/gates": {"get"}, "/v1/campaigns/{name}/watch": {"get"}, "/v1/campaigns/{name}/forecast": {"get"}, "/v1/campaigns/{name}/simulate": {"post"}, "/v1/campaigns/{name}/rounds": {"get"},
 			"/v1/campaigns/{name}/rounds/{number}": {"get"}, "/v1/campaigns/{name}/rounds/{number}/canonical": {"get"},
 			"/v1/campaigns/{name}/rounds/{number}/replay": {"post"}, "/v1/campaigns/{name}/rounds/{number}/preview": {"get"},
 			"/v1/campaigns/{name}/rounds/{number}/suspects": {"get"},
@@ -438,7 +437,8 @@ func TestStreaming(t *testing.T) {
 	}
 	digest := digestOfFirst()
 	get := func() (string, error) {
-		answer, err := http.Get(server.URL + "/v1/samples/" + digest)
+		answer, err := http.Post(server.URL+"/v1/samples", "application/json",
+			strings.NewReader(fmt.Sprintf(`{"digests":[%[1]q,%[1]q]}`, digest)))
 		if err != nil {
 			return "", err
 		}
@@ -446,7 +446,7 @@ func TestStreaming(t *testing.T) {
 		b, err := io.ReadAll(answer.Body)
 		return string(b), err
 	}
-	if body, err := get(); err != nil || !strings.HasPrefix(body, "c/r1-t0-i0-a0\x00") {
+	if body, err := get(); err != nil || !strings.HasPrefix(body, "c/r1-t0-i0-a0c/r1-t0-i0-a0\x00") {
 		t.Errorf("%q, %v", body, err)
 	}
 	// The response names a pack that is gone from the lake.

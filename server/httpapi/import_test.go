@@ -91,8 +91,10 @@ func TestImportDataset(t *testing.T) {
 			fmt.Sprint(rows[0].Scenario, rows[1].Scenario, rows[2].Scenario) != "map[glove:<nil> light:low] map[glove:bare light:<nil>] map[glove:<nil> light:<nil>]" {
 			t.Errorf("%s %+v", keys, rows)
 		}
-		if got := w.Must("GET", "/v1/samples/"+rows[2].Digest.String(), ""); !strings.Contains(got, "r1-e0-i2-a0.txt") {
-			t.Errorf("the sample is %.100q", got)
+		sample := w.Request("GET", "/v1/samples/"+rows[2].Digest.String(), "")
+		isTar := sample.Header().Get("Content-Type") == "application/x-tar"
+		if got := sample.Body.String(); !isTar || !strings.Contains(got, "r1-e0-i2-a0.txt") || !strings.HasSuffix(got, strings.Repeat("\x00", 1024)) {
+			t.Errorf("the sample is %.100q, with the headers %v", got, sample.Header())
 		}
 		units, err := w.Lake.StagedUnits(t.Context(), api.ImportWorker)
 		if err != nil || len(units) != 0 {
