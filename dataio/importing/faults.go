@@ -9,11 +9,13 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"path"
 	"path/filepath"
 	"runtime"
 	"slices"
 
 	"hone/dataio/importing/folder"
+	"hone/dataio/realdata"
 	"hone/internal/activity"
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -33,6 +35,9 @@ var (
 	errOnlyZeros = errors.New("has only zeros")
 	errEndsEarly = errors.New("is truncated")
 	errAwaited   = errors.New("has not been transferred completely")
+	errAbsent    = errors.New("does not exist")
+	errTooLarge  = fmt.Errorf("exceeds a sample's limit of %s", humanize.Size(loop.MaxSampleBytes))
+	errOrphan    = errors.New("is a further image of an example whose main image is missing")
 )
 
 // screening has the faults of a source's files, by path.
@@ -51,7 +56,7 @@ func (s *screening) leftOut() []string {
 	files := lists.Set(lists.SortedKeys(s.transfers))
 	for file, fault := range s.faults {
 		files[file] = true
-		if errors.Is(fault, errAwaited) {
+		if errors.Is(fault, errAwaited) || errors.Is(fault, errAbsent) {
 			delete(files, file)
 		}
 		for _, companion := range s.companions[file] {
@@ -94,6 +99,7 @@ func (s *Source) screen(ctx context.Context, examples []folder.Example) error {
 	}
 
 	s.acceptOpaqueImages(examples, faults)
+	leaveMistakesToValidation(faults)
 	for i, example := range examples {
 		var whole, faulty []string
 		for k, file := range example.Files {
@@ -139,8 +145,24 @@ func (s *Source) acceptOpaqueImages(examples []folder.Example, faults [][]error)
 	}
 }
 
-// faultOf returns the reason to leave out a file of an example, or nil. It leaves the user's mistakes, such as a wrong
-// path in a table, to the validation.
+// leaveMistakesToValidation clears the faults of absent and oversized files if no example is whole. The cause is then a
+// mistake, such as a wrong root, which the validation explains.
+func leaveMistakesToValidation(faults [][]error) {
+	isWhole := func(ofExample []error) bool { return errors.Join(ofExample...) == nil }
+	if slices.ContainsFunc(faults, isWhole) {
+		return
+	}
+	for _, ofExample := range faults {
+		for i, fault := range ofExample {
+			if errors.Is(fault, errAbsent) || errors.Is(fault, errTooLarge) {
+				ofExample[i] = nil
+			}
+		}
+	}
+}
+
+// faultOf returns the reason to leave out a file of an example, or nil. It leaves the user's mistakes, such as a path
+// that names a folder, to the validation.
 func (s *Source) faultOf(example *folder.Example, file folder.File) error {
 	activity.CountFile()
 	if s.awaited[filepath.ToSlash(file.Path)] {
@@ -157,8 +179,12 @@ func (s *Source) faultOf(example *folder.Example, file folder.File) error {
 		return errors.New("is a dead link")
 	case errors.Is(err, fs.ErrNotExist) && example.Name != "": // it was listed a moment ago
 		return errors.New("was removed during the import")
-	case err != nil, info.IsDir() && !isLink, info.Size() > loop.MaxSampleBytes:
+	case errors.Is(err, fs.ErrNotExist): // a table may arrive before the files that it names
+		return errAbsent
+	case err != nil, info.IsDir() && !isLink:
 		return nil
+	case info.Size() > loop.MaxSampleBytes:
+		return errTooLarge
 	case !info.Mode().IsRegular():
 		return errors.New("is not a regular file")
 	case info.Size() == 0 && folder.IsBinaryFormat(file.Path):
@@ -275,8 +301,50 @@ func (s *Source) screenUnpaired(paths []string) {
 		if s.keepsFaulty || !isDocument {
 			continue
 		}
-		if fault := s.faultOf(&folder.Example{}, folder.File{Path: file}); fault != nil {
+		fault := s.faultOf(&folder.Example{}, folder.File{Path: file})
+		if fault != nil && !errors.Is(fault, errTooLarge) { // the labels of a whole folder may be large
 			s.screening.faults[file] = fault
+		}
+	}
+}
+
+// imageKind has what the masks of all examples have in common, or their main images.
+type imageKind struct {
+	dir, qualifier string
+	hasMaskSuffix  bool
+}
+
+func kindOf(image string) imageKind {
+	return imageKind{path.Dir(image), path.Ext(folder.Stem(image)), realdata.HasMaskSuffix(image)}
+}
+
+// screenOrphans finds the images, such as masks/a.png or a_mask.png, that are examples only because the main image has
+// not arrived. Most images of their kind accompany another image.
+func (s *Source) screenOrphans(examples []folder.Example) {
+	if s.keepsFaulty {
+		return
+	}
+
+	surplus := map[imageKind]int{} // the number of further images, less that of main images
+	for i, example := range examples {
+		main := mainImages(examples[i : i+1])
+		for _, file := range example.Files {
+			if slices.Contains(main, file.Path) {
+				surplus[kindOf(file.Path)]--
+			} else if imagefile.HasExtension(file.Path) {
+				surplus[kindOf(file.Path)]++
+			}
+		}
+	}
+
+	for i, example := range examples {
+		for _, image := range mainImages(examples[i : i+1]) {
+			if surplus[kindOf(image)] <= 0 || slices.ContainsFunc(example.Files, s.screening.isFaulty) {
+				continue
+			}
+			paths := lists.Map(example.Files, func(f folder.File) string { return f.Path })
+			s.screening.faults[image] = errOrphan
+			s.screening.companions[image] = lists.Filter(paths, func(file string) bool { return file != image })
 		}
 	}
 }

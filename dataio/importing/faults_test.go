@@ -37,6 +37,7 @@ func TestAnExampleWithAFaultyFileIsLeftOutAndNamed(t *testing.T) {
 		"a linked folder":   {tree{"x.d": "-> ."}, "x.d, which is not a regular file"},
 		"an awaited image":  {tree{".x.png.2hG7f6": half, "x.json": "{}"}, "x.png has not been transferred"},
 		"awaited labels":    {tree{"x.png": photo(), "x.txt.part": "0 0.5"}, "x.txt has not been transferred"},
+		"a long recording":  {tree{"x.mp4": "sparse"}, "x.mp4, which exceeds a sample's limit of 64.0 MiB"},
 		"an old transfer":   {tree{"whole.png.part": half}, "whole.png.part, which is the temporary file"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -60,6 +61,20 @@ func TestAnExampleWithAFaultyFileIsLeftOutAndNamed(t *testing.T) {
 	}
 }
 
+func TestAMaskWithoutItsImageIsNoExample(t *testing.T) {
+	for _, patterns := range [][2]string{{"images/*.png", "masks/*.png"}, {"*.png", "*_mask.png"}, {"*.png", "*.seg.png"}} {
+		image := func(name string) string { return strings.Replace(patterns[0], "*", name, 1) }
+		mask := func(name string) string { return strings.Replace(patterns[1], "*", name, 1) }
+		files := []string{image("a"), mask("a"), image("b"), mask("b"), mask("x")}
+
+		lines, i, err := surveyed(t, photos(strings.Join(files, " ")), "", Options{})
+
+		if err != nil || len(lines) != 2 || !slices.Equal(i.source.LeftOut, []string{mask("x")}) {
+			t.Errorf("%s: got %q, %v", patterns, lines, err)
+		}
+	}
+}
+
 func TestTheOtherExamplesKeepTheirLabels(t *testing.T) {
 	for name, files := range map[string]tree{
 		"YOLO":          {"x.png": "", "x.txt": yoloBolt, "a.txt": yoloNut, "classes.txt": classList},
@@ -69,6 +84,7 @@ func TestTheOtherExamplesKeepTheirLabels(t *testing.T) {
 		"COCO":          {"x.png": "", "all.json": coco("nut", "a.png", "x.png")},
 		"COCO, awaited": {"x.png.part": "", "all.json": coco("nut", "a.png", "x.png")},
 		"a table":       {"x.png": "", "metadata.csv": "file_name,class\na.png,nut\nx.png,bolt\n"},
+		"an early row":  {"metadata.csv": "file_name,class\na.png,nut\nx.png,bolt\n"},
 		"a list":        {"x.png": "", "labels.csv": "file,class\na.png,nut\nx.png,bolt\n"},
 	} {
 		lines, _, err := surveyed(t, join(photos("a.png"), files), "", Options{})

@@ -127,6 +127,7 @@ func (s *Source) openFiles(ctx context.Context, set *realdata.Set, paths []strin
 	if err := s.screen(ctx, contents.Examples); err != nil {
 		return err
 	}
+	s.screenOrphans(contents.Examples)
 	s.screenUnpaired(contents.LeftOut)
 	set.Omit(s.screening.leftOut())
 

@@ -217,10 +217,9 @@ func realFolders() map[string]realFolder {
 			warning:  "without a label (1), such as y/b.png",
 		},
 		"a listed image that is missing": {
-			files:    join(photos("a.png"), tree{"all.json": coco("nut", "a.png", "b.png")}),
-			want:     "a=nut",
-			imported: "! b.png",
-			warning:  "missing (1), such as b.png",
+			files:   join(photos("a.png"), tree{"all.json": coco("nut", "a.png", "b.png")}),
+			want:    "a=nut",
+			warning: "missing (1), such as b.png",
 		},
 		"a list of classes for each batch": {
 			files: join(photos("x/a.png y/b.png"), tree{
