@@ -56,6 +56,8 @@ func importFile(c *cli.Context, request *api.LabelRequest, file string) error {
 		cmdutil.Notef(c,
 			"--overrule undoes no correction. To do that, use the web UI, or a new table with only such rows.")
 	}
+	noteAnswers(c, "Warning: these undo corrections, because they were saved after them",
+		lists.Filter(selection.Replacing, func(a Answer) bool { return a.restores }))
 	if err := confirmReplacements(c, selection.Replacing); err != nil {
 		return err
 	}
