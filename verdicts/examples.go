@@ -1,8 +1,10 @@
 package verdicts
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"hone/api"
@@ -68,8 +70,37 @@ func (r *Request) Inspect(ctx context.Context) (Set, error) {
 	if err != nil {
 		return Set{}, err
 	}
-	set := sets[0]
+	return r.prepare(ctx, sets[0])
+}
 
+// InspectReal is like [Request.Inspect], but prefers a set that has real examples.
+func (r *Request) InspectReal(ctx context.Context) (Set, error) {
+	sets, err := r.sets(ctx)
+	if err != nil {
+		return Set{}, err
+	}
+
+	best, hasReal := lists.First(sets, func(s Set) bool { return s.Origin != Synthetic })
+	if !hasReal {
+		return r.prepare(ctx, sets[0])
+	}
+	if !slices.ContainsFunc(sets, func(s Set) bool { return s.Origin == Mixed }) {
+		return r.prepare(ctx, best)
+	}
+
+	// A mixed set is ranked by its real examples alone, which takes further queries.
+	restricted := *r
+	preferred, err := restricted.PreferReal(ctx)
+	if err != nil {
+		return Set{}, err
+	}
+	named := *r
+	named.EvalSet = cmp.Or(preferred, &best).Name
+	return named.Inspect(ctx)
+}
+
+// prepare finds out whether the examples of a set can be listed without grouping.
+func (r *Request) prepare(ctx context.Context, set Set) (Set, error) {
 	summaries := lists.Map(r.models(), func(m Model) string {
 		return queries.Text("example_summary", r.identifiedOutcomes(m, &set))
 	})

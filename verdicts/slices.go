@@ -21,6 +21,11 @@ func (r *Request) Measure(ctx context.Context) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+	return r.MeasureOn(ctx, sets...)
+}
+
+// MeasureOn is [Request.Measure] for sets that the same request has already found.
+func (r *Request) MeasureOn(ctx context.Context, sets ...Set) (Result, error) {
 	mirrored := *r
 	mirrored.Sides[0] = r.Sides[1]
 	return mirrored.compare(ctx, sets)

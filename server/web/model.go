@@ -162,14 +162,7 @@ func (v *modelView) chooseSet(ctx context.Context) (err error) {
 func (v *modelView) inspect(ctx context.Context) (verdicts.Set, error) {
 	request := v.selection
 	if request.EvalSet == "" && v.Control == nil {
-		set, err := request.PreferReal(ctx)
-		if err != nil {
-			return verdicts.Set{}, err
-		}
-		if set != nil {
-			request.EvalSet = set.Name
-			request.OnlyReal = false // the page lists all examples of the set
-		}
+		return request.InspectReal(ctx)
 	}
 	return request.Inspect(ctx)
 }
@@ -304,22 +297,22 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 		}
 	}
 
-	if v.shownSet.Origin == verdicts.Mixed && v.Control == nil {
-		request.OnlyReal = true
-	}
-
-	query := url.Values{"set": {v.shownSet.Name}, "task": {v.r.query("task")}}
-	if v.Control == nil {
-		out.Result, err = request.Measure(ctx)
-		out.Notes = out.Set.Caveats()
-	} else {
+	switch {
+	case v.Control != nil:
 		out.Result, err = request.Compare(ctx)
+	case v.shownSet.Origin == verdicts.Mixed:
+		request.OnlyReal = true
+		out.Result, err = request.Measure(ctx)
+	default:
+		out.Result, err = request.MeasureOn(ctx, v.shownSet)
 	}
 	if err != nil {
 		out.Obstacle, err = verdicts.Obstacle(err)
 		return out, err
 	}
 
+	out.Notes = out.Set.Caveats()
+	query := url.Values{"set": {v.shownSet.Name}, "task": {v.r.query("task")}}
 	if v.Control != nil {
 		out.Verdict = out.Figures(v.Name, v.Control.Name)
 		out.Notes = append([]string{out.Scope()}, out.Warnings...)

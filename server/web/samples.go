@@ -3,6 +3,7 @@ package web
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -232,6 +233,11 @@ func (r *request) tiles(ctx context.Context, digests []loop.Digest, options api.
 	}
 
 	firstPreview, err := r.preview(ctx, digests[0], options.Campaign)
+	if err != nil && api.ProblemFrom(err).Status == http.StatusGone { // C50
+		g, err = r.tiles(ctx, digests[1:], options)
+		g.Tiles = slices.Insert(g.Tiles, 0, tile{Text: "This sample has expired."})
+		return g, err
+	}
 	if err != nil {
 		return g, err
 	}
