@@ -154,6 +154,7 @@ func (n *nightlyLoop) readEverything() {
 	for _, path := range []string{
 		"/v1/campaigns/c/coverage", "/v1/campaigns/c/accuracy", "/v1/campaigns/c/samples", "/v1/campaigns/c/review",
 		"/v1/campaigns/c/pass-rates", "/v1/campaigns/c/rounds/2/suspects", "/campaigns/c", "/campaigns/c/decisions",
+		"/datasets/c/2", "/datasets/c.eval/1", "/models/net@1",
 	} {
 		request, _ := http.NewRequestWithContext(n.ctx, http.MethodGet, n.server+path, nil)
 		response, err := http.DefaultClient.Do(request)

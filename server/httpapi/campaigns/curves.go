@@ -174,6 +174,12 @@ func (c *learningCurves) forecast(i int) api.SliceForecast {
 	out.Estimated = i != overall && c.sampling != Sampling{}
 	out.More = c.extraSamplesFor(i)
 
+	if c.omitsRounds { // the curve counts all generated samples, but the models were trained on fewer
+		out.Outlook = loop.Unclear
+		out.Sentence = out.Name + ": no forecast, because with keep_rounds new samples replace old ones."
+		return out
+	}
+
 	extrapolation := loop.Extrapolate(points, out.More)
 	out.Outlook = extrapolation.Outlook
 	out.Sentence = extrapolation.Sentence(out.Name)

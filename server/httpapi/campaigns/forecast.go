@@ -48,6 +48,8 @@ type campaignSnapshot struct {
 	extraSamples uint64
 	// sampling says which subset of a large campaign's samples is read.
 	sampling Sampling
+	// omitsRounds is set once keep_rounds has kept the training set from growing.
+	omitsRounds bool
 }
 
 // versionTimes says when a model version's training data was published, or 0 without a record, and when it was sealed.
@@ -82,6 +84,7 @@ func (c *routes) readSnapshot(ctx context.Context, name string) (inputs campaign
 		inputs.campaign = campaign.Campaign
 		inputs.space = space
 		inputs.sequence = s.Sequence()
+		inputs.omitsRounds = omitsRounds(s, name, campaign.Round)
 
 		for _, from := range inputs.campaign.LearnFrom {
 			sealed := models.Sealed(s, from.ModelLine)

@@ -114,12 +114,18 @@ func describeKeys(keys state.Keys) string {
 		keep, keys.FollowDeployment, cmp.Or(keys.Weights, weightsByRound))
 }
 
+// omitsRounds reports whether a round's dataset lacks earlier rounds because of keep_rounds.
+func omitsRounds(s *state.State, campaign string, round int) bool {
+	definition, _ := s.CampaignSpec(campaign)
+	return round > 0 && s.DatasetStart(campaign, round) > definition.DatasetStart(round)
+}
+
 // describeExpiry says what a round's dataset omits because of keep_rounds, and what has expired by now (C50).
 func describeExpiry(s *state.State, campaign string, round int) string {
 	text := ""
-	definition, _ := s.CampaignSpec(campaign)
-	if start := s.DatasetStart(campaign, round); start > definition.DatasetStart(round) {
-		text = fmt.Sprintf("Because of keep_rounds, this round's dataset begins with round %d.", start)
+	if omitsRounds(s, campaign, round) {
+		text = fmt.Sprintf("Because of keep_rounds, this round's dataset begins with round %d.",
+			s.DatasetStart(campaign, round))
 	}
 
 	expired := s.LastExpiredRound(campaign)
