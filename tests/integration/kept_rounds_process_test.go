@@ -82,7 +82,7 @@ func TestARunningCampaignShedsItsOldRoundsC50(t *testing.T) {
 	n.expect("sample why "+expired, 0, "round 2 of c", "expired yes")
 	n.expect("round explain c 6", 0, "begins with round 5", "rounds 1 to 3 have expired, except those in first@1")
 	n.expect("round replay c", 0, "identical")
-	n.expect("campaign forecast c", 0, "no forecast")
+	n.expect("campaign forecast c -o json", 0, "no forecast")
 	n.readEverything()
 
 	// An expired sample can be erased, and is not generated again.
