@@ -68,8 +68,8 @@ func (s *State) privateTo(kind, name string, spacesUsing func(resource) []string
 	return ""
 }
 
-// formerDatasetPrivateTo is PrivateTo for the name of a dataset without versions. The name stays private while it has an
-// owner or a label queue, and after an expiry. Only a user's deletion of a dataset that has neither frees it.
+// formerDatasetPrivateTo is PrivateTo for the name of a dataset without versions. The name stays private after an
+// expiry, and while it has a label queue. A user's deletion of a dataset without a queue frees it.
 func (s *State) formerDatasetPrivateTo(name string) string {
 	last := s.DeletionOf(name, 0)
 	if last == nil {
@@ -77,7 +77,7 @@ func (s *State) formerDatasetPrivateTo(name string) string {
 	}
 
 	assigned := s.AssignedOwner(DatasetKind, name)
-	isKept := assigned != "" || last.Author == SystemAuthor || s.QueueSpace(name) != ""
+	isKept := last.Author == SystemAuthor || s.QueueSpace(name) != ""
 	for _, space := range last.Spaces {
 		owner := s.PrivateTo(SpaceKind, space)
 		isReassigned := assigned != "" && assigned != owner

@@ -132,7 +132,7 @@ func TestADeletionInAPrivateSpaceStaysPrivateC39(t *testing.T) {
 func TestThePrivateNameOfADatasetWithoutVersionsC39(t *testing.T) {
 	for name, test := range map[string]struct{ author, assigned, want string }{
 		"expired":                   {author: SystemAuthor, want: "vision"},
-		"deleted by its owner":      {assigned: "vision", want: "vision"},
+		"deleted by its owner":      {assigned: "vision"},
 		"deleted, and never owned":  {},
 		"assigned to another owner": {author: SystemAuthor, assigned: "speech"},
 	} {
