@@ -182,7 +182,7 @@ func (s *Source) faultOf(example *folder.Example, file folder.File) error {
 	case errors.Is(err, fs.ErrNotExist): // a table may arrive before the files that it names
 		return errAbsent
 	case err != nil, info.IsDir() && !isLink:
-		return nil
+		return nil //nolint:nilerr // the validation reports it
 	case info.Size() > loop.MaxSampleBytes:
 		return errTooLarge
 	case !info.Mode().IsRegular():
