@@ -14,11 +14,11 @@ import (
 	"hone/tests/long"
 )
 
-// storedRounds collects the garbage, and returns the rounds whose packs are still in the lake.
+// storedRounds collects the garbage, and returns the rounds whose training packs are still in the lake.
 func (n *nightlyLoop) storedRounds() string {
 	n.t.Helper()
 	n.expect("lake gc --replace-snapshots", 0)
-	table, err := n.client.SQL(n.ctx, "SELECT round, min(pack) FROM parts.samples GROUP BY 1 ORDER BY 1", n.look("c").Sequence)
+	table, err := n.client.SQL(n.ctx, "SELECT round, min(pack) FROM parts.samples WHERE split = 'train' GROUP BY 1 ORDER BY 1", n.look("c").Sequence)
 	noError(n.t, err)
 
 	var stored []any
