@@ -288,6 +288,8 @@ func TestContract(t *testing.T) {
 		{"POST /v1/campaigns/{name}/extend", "/v1/campaigns/idle/extend", jsonType, `{"samples":200,"author":"ann"}`, 200},
 		{"POST /v1/campaigns/{name}/extend", "/v1/campaigns/idle/extend", jsonType, `{"samples":1}`, 422},
 		{"POST /v1/campaigns/{name}/extend", "/v1/campaigns/idle/extend", jsonType, `{"samples":300,"version":1}`, 409},
+		{"POST /v1/campaigns/{name}/keys", "/v1/campaigns/idle/keys", jsonType, `{"weights":"present"}`, 200},
+		{"POST /v1/campaigns/{name}/keys", "/v1/campaigns/none/keys", jsonType, `{"weights":"present"}`, 404},
 		{"POST /v1/campaigns/{name}/priority", "/v1/campaigns/idle/priority", jsonType, `{"priority":"high","author":"ann"}`, 200},
 		{"POST /v1/campaigns/{name}/priority", "/v1/campaigns/idle/priority", jsonType, `{"priority":"highest"}`, 422},
 		{"POST /v1/campaigns/{name}/deadline", "/v1/campaigns/idle/deadline", jsonType, `{"deadline":"2099-01-01T00:00:00Z","force":true}`, 200},
