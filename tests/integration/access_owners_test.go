@@ -54,7 +54,7 @@ func foreignChanges(digest string) map[string][]attempt {
 	}
 	add(attempt{name: "shapes"}, "POST /v1/spaces/{name}/", "retarget rollback label-requests labels code/{generator}")
 	add(attempt{name: "flat"}, "POST /v1/policies/{name}/", "ban unban pin unpin promote rollback withdraw")
-	add(attempt{name: "c"}, "POST /v1/campaigns/{name}/", "close deadline delete extend gates pause policy priority propose resume review space")
+	add(attempt{name: "c"}, "POST /v1/campaigns/{name}/", "close deadline delete extend gates keys pause policy priority propose resume review space")
 	add(attempt{name: "c"}, "POST /v1/campaigns/{name}/rounds/{number}/", "amend approve reject")
 	for _, line := range []string{"posted", "awaited", "ownerless"} {
 		add(attempt{name: line}, "POST /v1/models/{line}/{version}/", "seal unseal trained-on")
