@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
+	"regexp"
 	"sync/atomic"
 	"time"
 
@@ -24,8 +25,8 @@ type restoreBarrier struct {
 	logger *slog.Logger
 	// lifted is closed once the node may serve data.
 	lifted chan struct{}
-	// failedPath is the lake's file whose deletion could not be repeated in the last attempt, if any.
-	failedPath atomic.Pointer[string]
+	// failure names the deletion that could not be repeated in the last attempt, if any.
+	failure atomic.Pointer[deletions.ReplayError]
 }
 
 const (
@@ -55,7 +56,7 @@ func (b *restoreBarrier) run(ctx context.Context, routes httpapi.Options) error 
 		}
 
 		if failure, ok := errors.AsType[*deletions.ReplayError](err); ok {
-			b.failedPath.Store(&failure.Path)
+			b.failure.Store(failure)
 		}
 		if err.Error() != lastFailure && ctx.Err() == nil {
 			b.logger.Error("cannot repeat a deletion that the restored snapshot lacks; no data is served", "error", err)
@@ -92,16 +93,28 @@ func (b *restoreBarrier) wrap(next http.Handler) http.Handler {
 			return
 		}
 
-		// The caller is not authenticated yet, so the cause stays in the log.
-		detail := "the restored node is repeating the deletions that its snapshot lacks"
-		if path := b.failedPath.Load(); path != nil {
-			detail = "the restored node serves no data, because it cannot repeat the erasure or deletion in the lake's " +
-				"file " + *path + "; its log says why: remove the cause, or delete that file and repeat the request by hand"
-		}
 		w.Header().Set("Retry-After", "1")
-		route.WriteProblem(w, api.NewProblem(http.StatusServiceUnavailable, detail))
+		route.WriteProblem(w, api.NewProblem(http.StatusServiceUnavailable, b.refusal()))
 	})
 }
+
+// refusal says why a request is held back. The caller is not authenticated yet, so names stay in the log.
+func (b *restoreBarrier) refusal() string {
+	failure := b.failure.Load()
+	if failure == nil {
+		return "the restored node is repeating the deletions that its snapshot lacks"
+	}
+
+	remedy := "its log says why: remove the cause"
+	if failure.InUse {
+		remedy = "its log says what still uses the data: close such a campaign or change its gates, delete such a dataset"
+	}
+	return "the restored node serves no data, because it cannot repeat the erasure or deletion in the lake's file " +
+		failure.Path + "; " + remedy + ", or delete that file and repeat the request by hand"
+}
+
+// endsUse matches the routes by which a user ends the use of a deleted dataset. None returns a sample or a row.
+var endsUse = regexp.MustCompile(`^/v1/(campaigns/[^/]+/(close|gates|delete)|datasets/[^/]+/delete)$`)
 
 // admits reports whether a request may pass the barrier. It waits for a while, unless the replay is failing.
 func (b *restoreBarrier) admits(r *http.Request) bool {
@@ -111,8 +124,8 @@ func (b *restoreBarrier) admits(r *http.Request) bool {
 	case "/readyz":
 		return false
 	}
-	if b.failedPath.Load() != nil {
-		return false
+	if failure := b.failure.Load(); failure != nil {
+		return failure.InUse && r.Method == http.MethodPost && endsUse.MatchString(r.URL.Path)
 	}
 
 	ctx, cancel := context.WithTimeout(r.Context(), barrierWait)

@@ -138,7 +138,7 @@ func (e erasing) importFilesInto(space, dataset string, names ...string) {
 }
 
 // C35: a node serves nothing while it cannot read a record, and repeats an erasure that has left only its fingerprints,
-// as those of releases before 0.7 have. It names a deletion that the snapshot's state does not allow.
+// as those of releases before 0.7 have. Nor does it serve anything while the snapshot uses a deleted dataset.
 func TestARestoreWithholdsWhatItCannotEraseC35(t *testing.T) {
 	long.Medium(t)
 	t.Parallel()
@@ -168,15 +168,69 @@ func TestARestoreWithholdsWhatItCannotEraseC35(t *testing.T) {
 	e.start("restored")
 	impatient := api.New(e.server)
 	impatient.Patience = 0
-	e.await("the refusal", func() bool {
-		_, err := impatient.Dataset(e.ctx, "field", 1)
-		if err == nil {
-			t.Fatal("the node serves data")
-		}
-		return strings.Contains(err.Error(), filepath.Base(damaged))
-	})
+	awaitRefusal := func(text string) {
+		e.await("the refusal", func() bool {
+			_, err := impatient.Dataset(e.ctx, "mixed", 1)
+			if err == nil {
+				t.Fatal("the node serves data")
+			}
+			return strings.Contains(err.Error(), text)
+		})
+	}
+	awaitRefusal(filepath.Base(damaged))
 
 	noError(t, os.Remove(damaged))
+	awaitRefusal("what still uses the data")
+	e.kill("restored")
+	e.start("restored")
+	awaitRefusal("what still uses the data")
+
+	e.try("", 0, "", "dataset", "delete", "mixture", "--reason", "again", "--yes")
+	e.try("", cmdutil.ExitNotFound, "was deleted", "dataset", "show", "mixed")
 	e.expect("dataset verify field@1", 0, "2 of 3")
-	e.expect("lake deletions", 0, "release before 0.7", "dataset mixed 0 0 unfinished")
+	e.expect("lake deletions", 0, "release before 0.7", "request 8")
+}
+
+// C35: a restored node deletes a campaign whatever its state in the snapshot, and closes no other campaign by itself.
+func TestARestoreRepeatsTheDeletionOfCampaignsC35(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	e := erasing{signals{newCrew(t, patient(t))}}
+	e.start("server")
+	e.put([]byte(peopleSpace), nil, nil)
+	e.load("field")
+	for _, name := range []string{"running", "closed", "kept"} {
+		const campaign = "{name: %s, space: people, generator: g, samples_per_round: 10, " +
+			"learn_from: [{model_line: net, eval_set: field}]}"
+		_, err := e.client.CreateCampaign(e.ctx, fmt.Appendf(nil, campaign, name))
+		noError(t, err)
+	}
+	e.expect("campaign close closed", 0)
+	snapshot := e.data("snapshot")
+	e.expect("cluster snapshot --to "+snapshot, 0)
+
+	e.expect("campaign close running", 0)
+	e.expect("campaign close kept", 0)
+	for _, deleted := range [][2]string{{"dataset", "field"}, {"campaign", "running"}, {"campaign", "closed"}} {
+		e.await("the end of the campaigns", func() bool {
+			code, _ := e.hone(deleted[0], "delete", deleted[1], "--reason", "request 9", "--yes")
+			return code == 0
+		})
+	}
+	e.kill("server")
+
+	e.restoreFrom(snapshot, "restored", e.data("server/lake"))
+	e.start("restored")
+	impatient := api.New(e.server)
+	impatient.Patience = 0
+	e.await("the refusal", func() bool {
+		_, err := impatient.Dataset(e.ctx, "field", 1)
+		return err != nil && strings.Contains(err.Error(), "what still uses the data")
+	})
+
+	e.expect("campaign close kept", 0)
+	e.try("", cmdutil.ExitNotFound, "was deleted", "dataset", "show", "field")
+	e.try("", cmdutil.ExitNotFound, "was deleted", "campaign", "show", "running")
+	e.try("", cmdutil.ExitNotFound, "was deleted", "campaign", "show", "closed")
+	e.expect("campaign show kept", 0)
 }

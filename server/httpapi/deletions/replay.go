@@ -1,16 +1,19 @@
 package deletions
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"hone/api"
 	"hone/coordinator/deletionlog"
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/internal/partrow"
+	"hone/internal/wait"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -22,6 +25,8 @@ import (
 type ReplayError struct {
 	Path string
 	Err  error
+	// InUse is set if the state still uses what was deleted. All deletions without such a conflict have been repeated.
+	InUse bool
 }
 
 func (e *ReplayError) Error() string { return e.Path + ": " + e.Err.Error() }
@@ -40,6 +45,11 @@ func Replay(
 		return err
 	}
 
+	if err := c.closeDeletedCampaigns(ctx, missed); err != nil {
+		return err
+	}
+
+	var firstInUse error
 	for i := range missed {
 		m := &missed[i]
 		switch {
@@ -49,6 +59,10 @@ func Replay(
 			err = c.replayErasure(ctx, &m.Record)
 		case m.Kind == state.DeleteDataset, m.Kind == state.DeleteCampaign:
 			err = c.replayRemoval(ctx, &m.Record)
+			if errors.Is(err, loop.ErrConflict) { // a later deletion may end that use, before the next attempt
+				firstInUse = cmp.Or[error](firstInUse, &ReplayError{Path: m.Path, Err: err, InUse: true})
+				continue
+			}
 		case m.Kind == state.DeleteAssets:
 			err = deleteAssets(ctx, &m.Record)
 		default:
@@ -58,7 +72,47 @@ func Replay(
 			return &ReplayError{Path: m.Path, Err: err}
 		}
 	}
+	return firstInUse
+}
+
+// A closed campaign is finished once the leader has given up its open samples. The replay looks for that every
+// closingPoll, for at most closingTimeout.
+const (
+	closingPoll    = 100 * time.Millisecond
+	closingTimeout = 30 * time.Second
+)
+
+// closeDeletedCampaigns closes the campaigns that are unfinished in the snapshot, and were deleted later.
+func (c *routes) closeDeletedCampaigns(ctx context.Context, missed []deletionlog.Missed) error {
+	var closed []string
+	for _, m := range missed {
+		if m.Damage != nil || m.Kind != state.DeleteCampaign {
+			continue
+		}
+		closed = append(closed, m.Name)
+		if current := c.campaign(m.Name).State; current != state.Running && current != state.Paused {
+			continue
+		}
+
+		closing := &state.SteerCampaign{Campaign: m.Name, To: state.Closed, Author: m.Author, Reason: m.Reason}
+		if _, err := c.Node.Propose(ctx, state.Command{SteerCampaign: closing}); err != nil {
+			return &ReplayError{Path: m.Path, Err: err}
+		}
+	}
+
+	deadline := time.Now().Add(closingTimeout)
+	hasOpenSamples := func(name string) bool { return c.campaign(name).Total.Pending > 0 }
+	for slices.ContainsFunc(closed, hasOpenSamples) && time.Now().Before(deadline) {
+		if !wait.Sleep(ctx, closingPoll) {
+			return ctx.Err()
+		}
+	}
 	return nil
+}
+
+func (c *routes) campaign(name string) (campaign state.Campaign) {
+	c.Node.View(func(s *state.State) { campaign, _ = s.Campaign(name) })
+	return campaign
 }
 
 func requestOf(r *deletionlog.Record) api.Delete {
@@ -84,8 +138,7 @@ func (c *routes) replayErasure(ctx context.Context, r *deletionlog.Record) error
 	return c.listAsUnfinished(r, errors.New("a damaged part kept some of its rows out of the record"))
 }
 
-// replayRemoval deletes a dataset or a campaign. In the snapshot, it may be in use or unfinished. The deletion is then
-// left to the operator, who must first close a campaign or delete a mixture.
+// replayRemoval deletes a dataset or a campaign.
 func (c *routes) replayRemoval(ctx context.Context, r *deletionlog.Record) (err error) {
 	if r.Kind == state.DeleteDataset {
 		body := api.DeleteDataset{Version: r.Version, Delete: requestOf(r)}
@@ -95,18 +148,10 @@ func (c *routes) replayRemoval(ctx context.Context, r *deletionlog.Record) (err 
 		_, err = c.deleteCampaign(ctx, &campaignRequest{Name: r.Name, Body: body})
 	}
 
-	switch {
-	case errors.Is(err, loop.ErrNotFound): // an earlier deletion has included it
+	if errors.Is(err, loop.ErrNotFound) { // an earlier deletion has included it
 		return nil
-	case !errors.Is(err, loop.ErrConflict):
-		return err
 	}
-	if err := c.listAsUnfinished(r, err); err != nil {
-		return err
-	}
-
-	// The operator may decide to keep the data, and a restore must not delete it years later.
-	return deletionlog.Remove(ctx, c.Objects, r.ID)
+	return err
 }
 
 // listAsUnfinished lists a deletion among those that a user must repeat.

@@ -85,7 +85,9 @@ type Samples interface {
 	SamplesByDigest(ctx context.Context, digests []loop.Digest, atLeast uint64) ([]loop.KeptSample, error)
 	// ImportedSamples reads samples of an imported dataset, from a place to a last round, and the space that
 	// their level codes refer to.
-	ImportedSamples(ctx context.Context, space, set string, from loop.Place, lastRound, limit int, atLeast uint64) (*loop.Space, []loop.ImportedSample, error)
+	ImportedSamples(
+		ctx context.Context, space, set string, from loop.Place, lastRound, limit int, atLeast uint64,
+	) (*loop.Space, []loop.ImportedSample, error)
 }
 
 // Assets stores and finds assets. The lake and the view implement it together.
