@@ -33,7 +33,8 @@ each level of the earlier one (key given). The rest of the document is unchanged
 follow_target: true use the new target from their next round on; switch other campaigns with hone
 campaign space. Campaigns with follow_deployment need no retarget.
 
-The period and the test are those of hone space drift: by default, the newest week.
+The period and the test are those of hone space drift: by default, the newest week. If deployment
+has changed within that week, only the days since then give the shares.
 
 Example:
    hone space retarget shapes --from observations --since 30d`,

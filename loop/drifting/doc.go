@@ -4,8 +4,8 @@
 // rows each swing is significant. The rule of weeks, [Week.Confirm], therefore keeps a significant difference only if
 // it is large, and well beyond the share's step: its usual change between days that are a week apart.
 //
-// Where there is no fixed target, earlier days are the reference: [Week.Shifts] compares a factor with the week before,
-// and [Changes] compares measures of images, such as their brightness, with the days before they changed.
+// [Series.Shift] compares some days with earlier ones. By that test, [Week.Refit] finds a change within the week, so
+// that a new target describes only the days after it.
 //
 // The view _periods of package analytics selects the present week. Days are counted from 1970 in UTC, and a window of
 // observations belongs to its last day. The package is pure.

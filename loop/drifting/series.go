@@ -8,11 +8,13 @@ import (
 	"hone/loop/statistics"
 )
 
+// DaysPerWeek is the length of the period that is compared.
+const DaysPerWeek = 7
+
 const (
-	daysPerWeek = 7
 	// minWeeklyChanges is the number of changes over a week that a step needs. With fewer, it is estimated from
 	// consecutive posts.
-	minWeeklyChanges = 3 * daysPerWeek
+	minWeeklyChanges = 3 * DaysPerWeek
 	// minEarlierPosts is the number of earlier days with posts below which those of the present week also count.
 	minEarlierPosts = 7
 	// consecutiveAllowance enlarges a change within a week, whose days are more alike than those a week apart.
@@ -21,50 +23,51 @@ const (
 	maxMedians = 4
 )
 
-// point is a share on one day, among that many observed items.
-type point struct {
-	day          int
-	share, items float64
+// Point is a share on one day, among that many observed items.
+type Point struct {
+	Day          int
+	Share, Items float64
 }
 
-// series is a share on the days with observations, oldest first.
-type series []point
+// Series is a share on the days with observations, oldest first.
+type Series []Point
 
-// split returns the points before a day, and the others.
-func (s series) split(day int) (before, since series) {
+// Split returns the points before a day, and the others.
+func (s Series) Split(day int) (before, since Series) {
 	i, _ := s.find(day)
 	return s[:i], s[i:]
 }
 
-func (s series) find(day int) (index int, found bool) {
-	return slices.BinarySearchFunc(s, day, func(p point, day int) int { return p.day - day })
+func (s Series) find(day int) (index int, found bool) {
+	return slices.BinarySearchFunc(s, day, func(p Point, day int) int { return p.Day - day })
 }
 
-func (s series) items() float64 { return lists.SumOf(s, func(p point) float64 { return p.items }) }
+func (s Series) items() float64 { return lists.SumOf(s, func(p Point) float64 { return p.Items }) }
 
-func (s series) share() float64 {
-	return statistics.Ratio(lists.SumOf(s, func(p point) float64 { return p.share * p.items }), s.items())
+// Share returns the share among the items of all days.
+func (s Series) Share() float64 {
+	return statistics.Ratio(lists.SumOf(s, func(p Point) float64 { return p.Share * p.Items }), s.items())
 }
 
 // effectiveDays returns the number of equally large days whose mean would swing as much as that of s (Kish 1965).
-func (s series) effectiveDays() float64 {
-	squares := lists.SumOf(s, func(p point) float64 { return p.items * p.items })
+func (s Series) effectiveDays() float64 {
+	squares := lists.SumOf(s, func(p Point) float64 { return p.Items * p.Items })
 	return max(1, statistics.Ratio(s.items()*s.items(), squares))
 }
 
 // change is the difference between two points. Its weight is the number of items of the smaller one.
 type change struct{ size, weight float64 }
 
-func changeBetween(a, b point) change {
-	return change{size: b.share - a.share, weight: min(a.items, b.items)}
+func changeBetween(a, b Point) change {
+	return change{size: b.Share - a.Share, weight: min(a.Items, b.Items)}
 }
 
 // step returns the usual change of the share before the present week, which begins on firstDay.
-func (s series) step(firstDay int) float64 {
-	earlier, _ := s.split(firstDay)
+func (s Series) step(firstDay int) float64 {
+	earlier, _ := s.Split(firstDay)
 	var weekly []change
 	for _, p := range earlier {
-		if i, found := earlier.find(p.day - daysPerWeek); found {
+		if i, found := earlier.find(p.Day - DaysPerWeek); found {
 			weekly = append(weekly, changeBetween(earlier[i], p))
 		}
 	}
@@ -78,7 +81,7 @@ func (s series) step(firstDay int) float64 {
 	var consecutive []change
 	for i := 1; i < len(earlier); i++ {
 		c := changeBetween(earlier[i-1], earlier[i])
-		if earlier[i].day-earlier[i-1].day < daysPerWeek {
+		if earlier[i].Day-earlier[i-1].Day < DaysPerWeek {
 			c.size *= consecutiveAllowance
 		}
 		consecutive = append(consecutive, c)
@@ -98,14 +101,14 @@ func withoutJump(changes []change) []change {
 // withoutLargestShift removes the seven successive changes with the largest mean. One lasting shift causes such a run,
 // and would otherwise count as a swing from its second week on.
 func withoutLargestShift(weekly []change) []change {
-	shiftAt := func(i int) float64 { return math.Abs(meanSize(weekly[i : i+daysPerWeek])) }
+	shiftAt := func(i int) float64 { return math.Abs(meanSize(weekly[i : i+DaysPerWeek])) }
 	largest := 0
-	for i := range len(weekly) - daysPerWeek + 1 {
+	for i := range len(weekly) - DaysPerWeek + 1 {
 		if shiftAt(i) > shiftAt(largest) {
 			largest = i
 		}
 	}
-	return slices.Delete(weekly, largest, largest+daysPerWeek)
+	return slices.Delete(weekly, largest, largest+DaysPerWeek)
 }
 
 // usualSize returns the mean absolute size of changes, apart from a steady trend.

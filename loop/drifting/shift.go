@@ -1,10 +1,6 @@
 package drifting
 
-import (
-	"math"
-
-	"hone/loop/space"
-)
+import "math"
 
 // minErrors is the number of standard errors by which a shift must exceed the noise of sampling.
 const minErrors = 4
@@ -19,49 +15,33 @@ type Shift struct {
 // Difference is negative if the value has fallen.
 func (s Shift) Difference() float64 { return s.To - s.From }
 
-// noise describes the chance variation of a series.
-type noise struct {
-	// variance is that of a single item. minStep is assumed if the series has a smaller step.
-	variance, minStep float64
-	// gross is as in swing.
-	gross float64
+// Noise describes the chance variation of a series.
+type Noise struct {
+	// Variance is that of a single item. MinStep is assumed if the series has a smaller step.
+	Variance, MinStep float64
+	// A difference beyond Gross needs no further steps, however few days show it.
+	Gross float64
 }
 
-// shift compares the points since firstDay with the earlier ones since referenceDay. Both must exist.
-func (s series) shift(referenceDay, firstDay int, n noise) Shift {
-	earlier, present := s.split(firstDay)
-	_, reference := earlier.split(referenceDay)
+// Shift compares the points since firstDay with the earlier ones since referenceDay. Both must exist.
+func (s Series) Shift(referenceDay, firstDay int, n Noise) Shift {
+	earlier, present := s.Split(firstDay)
+	_, reference := earlier.Split(referenceDay)
 
 	// Both means swing, so their difference swings like the mean of fewer days than either has.
 	days := 1 / (1/present.effectiveDays() + 1/reference.effectiveDays())
-	standardError := math.Sqrt(n.variance/present.items() + n.variance/reference.items())
-	step := max(s.step(firstDay), n.minStep)
+	standardError := math.Sqrt(n.Variance/present.items() + n.Variance/reference.items())
+	step := max(s.step(firstDay), n.MinStep)
 	return Shift{
-		From:  reference.share(),
-		To:    present.share(),
-		Limit: max(swing(step, days, n.gross), minErrors*standardError),
+		From:  reference.Share(),
+		To:    present.Share(),
+		Limit: max(swing(step, days, n.Gross), minErrors*standardError),
 	}
 }
 
-// Shifts applies the rule of weeks to a factor whose target follows the observations: it compares each level's present
-// share with that of the last observed week before. levels is nil unless both weeks have observations.
-func (w *Week) Shifts(s *space.Space, factor int) (levels []Shift, hasShifted bool) {
-	firstDay := w.LastDay - daysPerWeek + 1
-	var differences []float64
-	for _, shares := range w.levelSeries(s, factor) {
-		earlier, present := shares.split(firstDay)
-		if len(earlier) == 0 || len(present) == 0 {
-			return nil, false
-		}
-
-		referenceDay := earlier[len(earlier)-1].day - daysPerWeek + 1
-		_, compared := shares.split(referenceDay)
-		pooled := compared.share()
-		shift := shares.shift(referenceDay, firstDay, noise{variance: pooled * (1 - pooled), gross: grossDifference})
-		levels = append(levels, shift)
-		if math.Abs(shift.Difference()) > shift.Limit {
-			differences = append(differences, shift.Difference())
-		}
-	}
-	return levels, areLarge(differences)
+// ShiftOfShare is [Series.Shift] with the noise of a level's share.
+func (s Series) ShiftOfShare(referenceDay, firstDay int) Shift {
+	_, compared := s.Split(referenceDay)
+	pooled := compared.Share()
+	return s.Shift(referenceDay, firstDay, Noise{Variance: pooled * (1 - pooled), Gross: grossDifference})
 }

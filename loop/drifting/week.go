@@ -9,7 +9,7 @@ import (
 )
 
 // HistoryDays is the number of days that the rule reads: the present week, and nine that give eight weeks of changes.
-const HistoryDays = 10 * daysPerWeek
+const HistoryDays = 10 * DaysPerWeek
 
 const (
 	// A level has drifted if it differs from the target by minDifference and by minSteps.
@@ -70,9 +70,9 @@ func (w *Week) Confirm(s *space.Space, found *Findings) error {
 }
 
 // exceedsSwings reports whether the week's difference from the target is beyond the usual swings of a share.
-func (w *Week) exceedsSwings(shares series, difference float64) bool {
-	firstDay := w.LastDay - daysPerWeek + 1
-	_, present := shares.split(firstDay)
+func (w *Week) exceedsSwings(shares Series, difference float64) bool {
+	firstDay := w.LastDay - DaysPerWeek + 1
+	_, present := shares.Split(firstDay)
 	if w.TargetDay >= firstDay && w.endsNearTarget(present, difference) {
 		return false
 	}
@@ -84,18 +84,18 @@ func (w *Week) exceedsSwings(shares series, difference float64) bool {
 // swings more, but only up to a gross difference.
 func swing(step, days, gross float64) float64 {
 	limit := minSteps * step
-	limitOfFewPosts := limit * math.Sqrt(daysPerWeek/days)
+	limitOfFewPosts := limit * math.Sqrt(DaysPerWeek/days)
 	return max(limit, min(limitOfFewPosts, gross))
 }
 
 // endsNearTarget reports whether the week's last days are nearer to the target than to the whole week. A new target
 // then describes a shift within the week, and the days before that shift must not count against it.
-func (w *Week) endsNearTarget(present series, difference float64) bool {
-	target := present.share() - difference
+func (w *Week) endsNearTarget(present Series, difference float64) bool {
+	target := present.Share() - difference
 	for i, first := range present {
 		latest := present[i:]
-		isRepresentative := first.day <= w.CompleteDay && latest.items() >= minLatestItems*present.items()
-		if isRepresentative && math.Abs(latest.share()-target) < math.Abs(difference)/2 {
+		isRepresentative := first.Day <= w.CompleteDay && latest.items() >= minLatestItems*present.items()
+		if isRepresentative && math.Abs(latest.Share()-target) < math.Abs(difference)/2 {
 			return true
 		}
 	}
@@ -104,17 +104,17 @@ func (w *Week) endsNearTarget(present series, difference float64) bool {
 
 func (w *Week) factorDiffers(s *space.Space, f *space.FactorDrift) bool {
 	var differences []float64
-	for l, shares := range w.levelSeries(s, f.Factor) {
+	for l, shares := range w.LevelSeries(s, f.Factor) {
 		difference := f.Levels[l].Observed - f.Levels[l].Target
 		if w.exceedsSwings(shares, difference) {
 			differences = append(differences, difference)
 		}
 	}
-	return areLarge(differences)
+	return AreLarge(differences)
 }
 
-// areLarge reports whether the differences of some levels of a factor matter, alone or together.
-func areLarge(differences []float64) bool {
+// AreLarge reports whether the differences of some levels of a factor matter, alone or together.
+func AreLarge(differences []float64) bool {
 	var gained, lost float64
 	for _, difference := range differences {
 		if math.Abs(difference) > minDifference {
@@ -126,10 +126,10 @@ func areLarge(differences []float64) bool {
 	return max(gained, lost) > minJointDifference
 }
 
-// levelSeries returns the daily shares of each level of a factor.
-func (w *Week) levelSeries(s *space.Space, factor int) []series {
+// LevelSeries returns the daily shares of each level of a factor.
+func (w *Week) LevelSeries(s *space.Space, factor int) []Series {
 	f := &s.Factors[factor]
-	all := make([]series, len(f.Levels))
+	all := make([]Series, len(f.Levels))
 	levelOf := map[string]int{} // Held takes linear time
 	for _, day := range lists.SortedKeys(w.Days) {
 		counts := make([]float64, len(f.Levels))
@@ -147,7 +147,7 @@ func (w *Week) levelSeries(s *space.Space, factor int) []series {
 
 		if items := lists.Sum(counts); items > 0 {
 			for l, count := range counts {
-				all[l] = append(all[l], point{day, count / items, items})
+				all[l] = append(all[l], Point{day, count / items, items})
 			}
 		}
 	}
@@ -183,7 +183,7 @@ func keepUnexpected(s *space.Space, f *space.FactorDrift) error {
 
 // pairDiffers follows each cell's excess over the product of its levels' shares, which hardly swings with those shares.
 func (w *Week) pairDiffers(pair *space.PairDrift) bool {
-	excesses := map[[2]int]series{}
+	excesses := map[[2]int]Series{}
 	for _, day := range lists.SortedKeys(w.Days) {
 		cells := map[[2]int]float64{}
 		rows := map[int]float64{}
@@ -203,7 +203,7 @@ func (w *Week) pairDiffers(pair *space.PairDrift) bool {
 
 		for _, c := range pair.Cells {
 			independent := rows[c.Levels[0]] * columns[c.Levels[1]] / items
-			excesses[c.Levels] = append(excesses[c.Levels], point{day, (cells[c.Levels] - independent) / items, items})
+			excesses[c.Levels] = append(excesses[c.Levels], Point{day, (cells[c.Levels] - independent) / items, items})
 		}
 	}
 
@@ -213,11 +213,11 @@ func (w *Week) pairDiffers(pair *space.PairDrift) bool {
 }
 
 func (w *Week) sliceDiffers(slice *space.SliceDrift) bool {
-	var shares series
+	var shares Series
 	for _, day := range lists.SortedKeys(w.Days) {
 		for _, v := range w.Days[day].Slices {
 			if v.Slice.Equal(slice.Slice) && v.Seen.Of > 0 {
-				shares = append(shares, point{day, v.Seen.Share(), v.Seen.Of})
+				shares = append(shares, Point{day, v.Seen.Share(), v.Seen.Of})
 			}
 		}
 	}
@@ -225,7 +225,7 @@ func (w *Week) sliceDiffers(slice *space.SliceDrift) bool {
 }
 
 // combinationDiffers judges a combination of levels. Most are rare, so a change by half is large enough.
-func (w *Week) combinationDiffers(shares series, observed, expected float64) bool {
+func (w *Week) combinationDiffers(shares Series, observed, expected float64) bool {
 	difference := observed - expected
 	return math.Abs(difference) > min(minDifference, expected/2) && w.exceedsSwings(shares, difference)
 }

@@ -11,6 +11,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/loop/monitoring"
 	"hone/loop/space"
 	"hone/server/history"
 	"hone/server/photographs"
@@ -201,7 +202,7 @@ func overdue(l *history.Line, now time.Time) []state.Alert {
 	case len(l.Campaigns) > 0 || len(seals) < minSeals:
 		return nil
 	case seals[0]-seals[len(seals)-1] < unattendedAfter.Microseconds(),
-		now.Sub(time.UnixMicro(seals[0])) > MaxSilence:
+		now.Sub(time.UnixMicro(seals[0])) > monitoring.MaxSilence:
 		return nil
 	}
 	if !photographs.IsOverdue(seals, now) {

@@ -153,8 +153,8 @@ func (m *model) alert(s *history.Series, f *finding) state.Alert {
 		a.Until = s.Nights[f.End].At
 	case last.Version+history.RecentVersions < len(m.Versions):
 		a.Until = m.Versions[last.Version+history.RecentVersions].At
-	case m.now.Sub(time.UnixMicro(last.At)) > MaxSilence:
-		a.Until = last.At + MaxSilence.Microseconds()
+	case m.now.Sub(time.UnixMicro(last.At)) > monitoring.MaxSilence:
+		a.Until = last.At + monitoring.MaxSilence.Microseconds()
 	}
 	return a
 }

@@ -55,6 +55,7 @@ func (f *campaignFrame) drift(ctx context.Context) (drift, error) {
 			Reason: true,
 			Text: fmt.Sprintf(
 				"This creates space %s@%d, in which the drifted factors have their shares as observed, %s. "+
+					"If they changed in that period, only the days since then count. "+
 					"A campaign uses it once it is switched to that version, or if it follows the target.",
 				name, latest.Version+1, describe.Period(d.From, d.Until)),
 			URL:     f.URL + "/retarget",

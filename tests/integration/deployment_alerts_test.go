@@ -112,6 +112,16 @@ func TestDriftAlertsBeginAndEndWithoutACampaignC49(t *testing.T) {
 	s.put([]byte("{name: street, factors: [{name: light, levels: [low, high]}, "+
 		"{name: weather, levels: {dry: 0.63, wet: 0.27, fog: 0.1}}]}"), nil, nil)
 	s.awaitOpenAlerts(api.RuleDrift)
+
+	// A retired level counts only in the one day that is posted afterwards.
+	s.put([]byte("{name: street, factors: [{name: light, levels: [low, high]}, "+
+		"{name: weather, levels: {dry: 0.63, wet: 0.27, fog: 0.1}, retired: [wet]}]}"), nil, nil)
+	s.observe("street", 1, 50, 27, 10)
+	s.awaitOpenAlerts(api.RuleDrift, "weather=wet in 3.86%")
+
+	// A new target has the shares since the latest change.
+	s.observe("street", 3, 10, 27, 10)
+	s.expect("space retarget street", 0, "target: 0.1001", s.day.AddDate(0, 0, -3).Format(time.DateOnly)+" to ")
 	s.check()
 }
 

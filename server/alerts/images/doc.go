@@ -1,7 +1,7 @@
-// Package images raises an alert when the photographs of an imported dataset become unlike the earlier ones.
+// Package images measures the photographs of imported datasets for [monitoring.PhotographAlerts].
 //
-// It needs no labels, factors or campaign. A version counts as one day of [drifting.Changes], and small versions are
-// pooled. The findings follow from the stored versions alone, so every leader has the same.
+// It needs no labels, factors or campaign. The findings follow from the stored versions alone, so every leader has the
+// same.
 //
 // # Failures
 //

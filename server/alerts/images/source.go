@@ -10,16 +10,15 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/loop/drifting"
+	"hone/loop/monitoring"
 	"hone/media/description"
 	"hone/media/quality/neighbours"
 	"hone/server/alerts"
 )
 
 const (
-	// At most imagesPerVersion are decoded. Versions are pooled until they have imagesPerDay usable ones.
+	// At most imagesPerVersion are decoded.
 	imagesPerVersion = 100
-	imagesPerDay     = 20
 	// A dataset is watched from its minVersions-th version on. The datasets that hone run imports have only one.
 	minVersions = 4
 	// maxVersions bounds the history of small versions. It begins at a multiple of historyStride versions, so that the
@@ -35,14 +34,14 @@ type Measurer func(
 
 // Source returns the source of the rule api.RulePhotographs. Its subjects are the datasets that keep getting imports.
 func Source(measure Measurer) alerts.Source {
-	w := &watcher{measure: measure, cache: map[string]map[version][]description.Measured{}}
+	w := &watcher{measure: measure, cache: map[string]map[version][]monitoring.Photograph{}}
 	return alerts.Source{Name: "photographs", Subjects: w.subjects, IsIncremental: true}
 }
 
 type watcher struct {
 	measure Measurer
 	// cache has the measured images of each watched dataset.
-	cache map[string]map[version][]description.Measured
+	cache map[string]map[version][]monitoring.Photograph
 }
 
 // version identifies the measured images of a dataset version. They differ after an erasure (C35).
@@ -67,7 +66,7 @@ func (w *watcher) subjects(s *state.State, now time.Time) (subjects []alerts.Sub
 	var followers map[[2]string][]string
 	for _, name := range s.Datasets() {
 		latest, _ := s.Dataset(name, 0)
-		isCurrent := now.Sub(time.UnixMicro(latest.At)) < alerts.MaxSilence
+		isCurrent := now.Sub(time.UnixMicro(latest.At)) < monitoring.MaxSilence
 		if latest.Version < minVersions || !isWatchable(&latest) || !isCurrent {
 			continue
 		}
@@ -96,7 +95,7 @@ func (w *watcher) subjects(s *state.State, now time.Time) (subjects []alerts.Sub
 		})
 	}
 
-	maps.DeleteFunc(w.cache, func(name string, _ map[version][]description.Measured) bool { return !watched[name] })
+	maps.DeleteFunc(w.cache, func(name string, _ map[version][]monitoring.Photograph) bool { return !watched[name] })
 	return subjects
 }
 
@@ -116,8 +115,8 @@ func recentVersions(s *state.State, latest *state.DatasetVersion) (versions []ve
 
 	var images uint64
 	for i, v := range slices.Backward(versions) {
-		images += min(v.Samples, imagesPerDay)
-		isEnough := images >= drifting.MeasuredDays*imagesPerDay || len(versions)-i >= maxVersions
+		images += min(v.Samples, monitoring.PhotographsPerDay)
+		isEnough := images >= monitoring.PhotographDays*monitoring.PhotographsPerDay || len(versions)-i >= maxVersions
 		if isEnough && v.Version/historyStride != v.previous.Version/historyStride {
 			return versions[i:]
 		}
@@ -147,68 +146,46 @@ func followersByDataset(s *state.State) map[[2]string][]string {
 	return followers
 }
 
-// day is a version with enough images, or several smaller ones.
-type day struct {
-	versions []version
-	// images has those of each version.
-	images [][]description.Measured
-}
-
-func (d *day) measured() drifting.Measured {
-	images := slices.Concat(d.images...)
-	return lists.Tabulate(len(neighbours.MeasureWords), func(measure int) []float64 {
-		return lists.Map(images, func(m description.Measured) float64 { return float64(m.Measures[measure]) })
-	})
-}
-
-func (w *watcher) find(ctx context.Context, d *dataset) (found []state.Alert, _ error) {
-	days, err := w.days(ctx, d)
+func (w *watcher) find(ctx context.Context, d *dataset) ([]state.Alert, error) {
+	versions, err := w.measureVersions(ctx, d)
 	if err != nil {
 		return nil, err
 	}
 
-	// Images that keep moving in one direction are one problem, which has the figures of its latest change.
-	// A finding has no Since, so it continues an alert that an erasure has just interrupted.
-	for _, change := range drifting.Changes(lists.Map(days, func(d day) drifting.Measured { return d.measured() })) {
-		alert := d.alert(&change, days)
-		if earlier := lists.Find(found, func(a *state.Alert) bool { return a.Key == alert.Key }); earlier != nil {
-			*earlier = alert
-		} else {
-			found = append(found, alert)
-		}
-	}
-	return found, nil
+	found := monitoring.PhotographAlerts(&monitoring.Photographs{
+		Dataset:      d.name,
+		Versions:     versions,
+		Followers:    d.followers,
+		MeasureWords: neighbours.MeasureWords[:],
+		SideEffects:  neighbours.SideEffects,
+	})
+	return lists.Map(found, func(a monitoring.Alert) state.Alert {
+		stored := alerts.OfDeployment(&a, d.space.Name, d.followers)
+		stored.Dataset = d.name
+		return stored
+	}), nil
 }
 
-// days measures the versions that are not cached, and pools the small ones. The last ones may not fill a day yet.
-func (w *watcher) days(ctx context.Context, d *dataset) (days []day, err error) {
+// measureVersions decodes only the images of the versions that are not cached.
+func (w *watcher) measureVersions(ctx context.Context, d *dataset) (all []monitoring.PhotographVersion, _ error) {
 	if w.cache[d.name] == nil {
-		w.cache[d.name] = map[version][]description.Measured{}
+		w.cache[d.name] = map[version][]monitoring.Photograph{}
 	}
 	cache := w.cache[d.name]
 	wanted := lists.Set(d.versions)
-	maps.DeleteFunc(cache, func(v version, _ []description.Measured) bool { return !wanted[v] })
+	maps.DeleteFunc(cache, func(v version, _ []monitoring.Photograph) bool { return !wanted[v] })
 
-	var next day
 	for _, v := range d.versions {
-		images, isCached := cache[v]
-		if !isCached {
-			images, err = w.measure(ctx, d.space, v.Reference, v.previous, imagesPerVersion)
+		if _, isCached := cache[v]; !isCached {
+			images, err := w.measure(ctx, d.space, v.Reference, v.previous, imagesPerVersion)
 			if err != nil {
 				return nil, err
 			}
-			cache[v] = images
+			cache[v] = lists.Map(images, func(m description.Measured) monitoring.Photograph {
+				return monitoring.Photograph{Digest: m.Digest, Measures: m.Measures[:]}
+			})
 		}
-		if len(images) == 0 {
-			continue
-		}
-
-		next.versions = append(next.versions, v)
-		next.images = append(next.images, images)
-		if len(slices.Concat(next.images...)) >= imagesPerDay {
-			days = append(days, next)
-			next = day{}
-		}
+		all = append(all, monitoring.PhotographVersion{Version: v.Version, At: v.at, Images: cache[v]})
 	}
-	return days, nil
+	return all, nil
 }

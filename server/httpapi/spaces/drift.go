@@ -77,6 +77,9 @@ type driftResult struct {
 	// period has the compared observations, and span the microseconds from the first of them to the last.
 	period period
 	span   int64
+	// fitted is what a new target follows. If deployment has changed within the week, it begins on changeDay.
+	fitted    *drifting.Findings
+	changeDay int
 }
 
 // latestSpace returns a version of a space, or the latest if version is 0, and the current sequence.
@@ -139,6 +142,10 @@ func (c *routes) measureDrift(
 		}
 	}
 
+	if err := d.fit(space, period.week); err != nil {
+		return d, err
+	}
+
 	d.response = api.DriftOf(space, &d.Drift)
 	d.response.AddTogether(space, d.Pairs, d.Slices)
 	d.response.Weekly = period.week != nil
@@ -150,6 +157,34 @@ func (c *routes) measureDrift(
 		d.response.Until = route.RFC3339(counted.latest)
 	}
 	return d, nil
+}
+
+// fit chooses the observations for a new target, and suggests their shares. week may be nil.
+func (d *driftResult) fit(space *loop.Space, week *drifting.Week) (err error) {
+	d.fitted = &d.Findings
+	if week == nil {
+		return nil
+	}
+	d.fitted, d.changeDay, err = week.Refit(space, &d.Findings)
+	if err != nil {
+		return err
+	}
+
+	for i, f := range d.fitted.Factors {
+		for l, level := range f.Levels {
+			d.Factors[i].Levels[l].Next = level.Next
+		}
+	}
+	return nil
+}
+
+// fittedPeriod returns the times of the observations that a new target follows.
+func (d *driftResult) fittedPeriod() (from, until string) {
+	if d.changeDay == 0 {
+		return d.response.From, d.response.Until
+	}
+	endDay := d.period.week.CompleteDay + 1
+	return route.RFC3339(int64(d.changeDay) * microsPerDay), route.RFC3339(int64(endDay) * microsPerDay)
 }
 
 // dayOfChange returns the day on which a version replaced another, or 0 for the first.

@@ -4,23 +4,18 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"hash/crc32"
-	"slices"
 	"strings"
 	"time"
 
-	"hone/api"
 	"hone/coordinator/state"
-	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/monitoring"
 	"hone/server/alerts"
 	"hone/server/httpapi/route"
 )
 
-// This file decides which spaces are examined for drift, and groups the differences of drift_differences.go into
-// alerts. An alert's key lists the differences that raised it. It lasts while any of them does, and a difference of
-// another factor, or in the other direction, raises a new alert.
+// This file selects the spaces that [monitoring.DriftAlerts] examines. drift_alert_inputs.go reads their data.
 
 // DriftAlerts returns the source of the rule api.RuleDrift. Its subjects are the spaces that get observations.
 func DriftAlerts(server *route.Server) alerts.Source {
@@ -41,9 +36,9 @@ type driftWatcher struct {
 
 type watchedSpace struct {
 	observations, outcomes arrival
-	// differences are those of the observations. They are kept for as long as only outcomes arrive.
-	differences []difference
-	revision    string
+	// observed is kept for as long as only outcomes arrive.
+	observed *monitoring.DriftObservations
+	revision string
 }
 
 // arrival has the sequence of the last change to a table, and the time of its last post.
@@ -53,7 +48,7 @@ type arrival struct {
 }
 
 func (a arrival) isRecent(now time.Time) bool {
-	return now.Sub(time.UnixMicro(a.at)) < alerts.MaxSilence
+	return now.Sub(time.UnixMicro(a.at)) < monitoring.MaxSilence
 }
 
 // follow reads the new changes of the catalogue.
@@ -141,102 +136,28 @@ func (w *driftWatcher) find(
 	ctx context.Context, d *deployment, watched *watchedSpace, revision string,
 ) ([]state.Alert, error) {
 	if watched.revision != revision {
-		differences, err := w.observedDifferences(ctx, d)
+		observed, err := w.readObservations(ctx, d)
 		if err != nil {
 			return nil, err
 		}
-		watched.differences = differences
+		watched.observed = observed
 		watched.revision = revision
 	}
-	inOutcomes, err := w.valuesInOutcomes(ctx, d)
-	if err != nil {
+	input := &monitoring.DriftingSpace{Space: d.Space, At: d.At, Followers: d.followers, Observed: watched.observed}
+	if err := w.readOutcomeValues(ctx, d, input); err != nil {
 		return nil, err
 	}
 
-	var open []state.Alert
+	var open []monitoring.Alert
 	subject := driftSource + "/" + d.Space.Name
 	w.View(ctx, func(s *state.State) {
-		open = lists.Filter(s.Alerts(), func(a state.Alert) bool { return a.Subject == subject && a.IsOpen() })
-	})
-	return d.alerts(slices.Concat(watched.differences, inOutcomes), open, time.Now()), nil
-}
-
-// alerts continues the open alerts, and raises one for each kind of difference that those do not cover.
-func (d *deployment) alerts(differences []difference, open []state.Alert, now time.Time) (found []state.Alert) {
-	isCovered := map[string]bool{}
-	take := func(wanted func(*difference) bool) (taken []difference) {
-		for _, difference := range differences {
-			if !isCovered[difference.topic] && wanted(&difference) {
-				isCovered[difference.topic] = true
-				taken = append(taken, difference)
+		for _, a := range s.Alerts() {
+			if a.Subject == subject && a.IsOpen() {
+				open = append(open, monitoring.Alert{Key: strings.TrimPrefix(a.Key, subject+"/"), Since: a.Since})
 			}
 		}
-		return taken
-	}
-
-	for _, a := range open {
-		key := strings.TrimPrefix(a.Key, a.Subject+"/")
-		ids := strings.Split(key, "-")
-		lasting := take(func(x *difference) bool { return x.lasts && slices.Contains(ids, x.id()) })
-		if lasting != nil {
-			found = append(found, d.alert(key, a.Since, lasting))
-		}
-	}
-
-	for _, isLacking := range []bool{false, true} {
-		fresh := take(func(x *difference) bool { return x.raises && x.isLacking == isLacking })
-		if fresh != nil {
-			key := strings.Join(lists.Map(fresh, difference.id), "-")
-			found = append(found, d.alert(key, now.UnixMicro(), fresh))
-		}
-	}
-	return found
-}
-
-// id is short, and the same for as long as the level and the direction are.
-func (x difference) id() string {
-	identity := fmt.Sprint(x.name, x.isLacking, x.share > x.expected)
-	return fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(identity)))
-}
-
-// alert describes some differences of one kind.
-func (d *deployment) alert(key string, since int64, differences []difference) state.Alert {
-	const maxNamed = 3
-	name := d.Space.Name
-	first := differences[0]
-	figures := lists.Map(lists.Head(differences, maxNamed), func(x difference) string { return x.figures })
-	if more := len(differences) - maxNamed; more > 0 {
-		figures = append(figures, fmt.Sprintf("and %d more", more))
-	}
-
-	happened := fmt.Sprintf("Deployment has drifted in space %s", name)
-	if first.isLacking {
-		happened = fmt.Sprintf("Deployment has values that space %s lacks", name)
-	}
-	sentences := []string{fmt.Sprintf("%s (%s): %s.", happened, first.period, strings.Join(figures, "; "))}
-
-	const week = 7 * microsPerDay
-	if isJustBefore := d.At <= since && since-d.At < week; isJustBefore && d.Space.Version > 1 {
-		sentences = append(sentences, fmt.Sprintf("The space got version %d on %s.",
-			d.Space.Version, time.UnixMicro(d.At).UTC().Format(time.DateOnly)))
-	}
-
-	alert := state.Alert{Key: key, Rule: api.RuleDrift, Since: since, Command: first.command, Space: name}
-	switch {
-	case first.isLacking:
-		sentences = append(sentences, "No samples are generated for such a value until the space has a level "+
-			"with a share for it, which the generator must support.")
-	case len(d.followers) > 0:
-		sentences = append(sentences, fmt.Sprintf("With follow_deployment, the samples of %s %s already follow "+
-			"the new shares. This alert ends about two weeks after the last shift.",
-			humanize.Plural(len(d.followers), "campaign"), humanize.List(humanize.Abbreviate(d.followers, maxNamed))))
-	default:
-		sentences = append(sentences, "No campaign follows deployment, so the target stays as it is. "+
-			"If the change will last, update the target with hone space retarget.")
-	}
-	if len(d.followers) > 0 {
-		alert.Campaign = d.followers[0]
-	}
-	alert.Summary = strings.Join(sentences, " ")
-	return alert
+	})
+	return lists.Map(monitoring.DriftAlerts(input, open, time.Now()), func(a monitoring.Alert) state.Alert {
+		return alerts.OfDeployment(&a, d.Space.Name, d.followers)
+	}), nil
 }

@@ -17,7 +17,7 @@ const microsPerDay = int64(24 * time.Hour / time.Microsecond)
 // selection is a part of a space's observations. Both fields are SQL on the view _observations.
 type selection struct {
 	condition string
-	// day is the key by which the observations are counted: eachDay, or allDays for one count under the key 0.
+	// day is the key by which the observations are counted, such as eachDay. allDays gives one count, under 0.
 	day string
 }
 

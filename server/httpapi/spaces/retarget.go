@@ -25,7 +25,8 @@ func (c *routes) registerRetarget(to huma.API) {
 		"the old ones if observations are few. If the dependence of two factors has drifted, the later factor is",
 		"conditioned on the earlier one. The rest of the document is unchanged. Campaigns that follow the target use",
 		"the new one from their next round. If the space has approve: required, nothing is stored until a user",
-		"approves the change. The period and the test are those of the route drift.")
+		"approves the change. The period and the test are those of the route drift. If deployment has changed",
+		"within the present week, only the days since then give the shares.")
 }
 
 // retarget stores the next version of a space, whose target distribution follows the observations.
@@ -46,7 +47,7 @@ func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (
 	}
 
 	// Fit a new target. It fails if no drift can be expressed; name a pair that cannot, if there is one.
-	next, unfittedPairs, err := space.RetargetPairs(&drift.Drift, drift.Pairs)
+	next, unfittedPairs, err := space.RetargetPairs(&drift.fitted.Drift, drift.fitted.Pairs)
 	if err != nil && len(unfittedPairs) > 0 {
 		return out, &loop.Error{
 			Field:   "target",
@@ -55,7 +56,8 @@ func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (
 		}
 	}
 
-	observed := describe.Period(drift.response.From, drift.response.Until)
+	from, until := drift.fittedPeriod()
+	observed := describe.Period(from, until)
 	if refusal, ok := invalid.As(err); ok && drift.response.Weekly {
 		refusal.Remedy += "; the period is " + observed + ", and --since chooses another"
 	}
@@ -76,8 +78,8 @@ func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (
 
 	out = api.Retargeted{
 		Put:      api.Put{Name: in.Name, Version: space.Version},
-		From:     drift.response.From,
-		Until:    drift.response.Until,
+		From:     from,
+		Until:    until,
 		Document: string(document),
 		Diff: spec.Unified(humanize.Versioned(in.Name, space.Version),
 			humanize.Versioned(in.Name, space.Version+1), oldDocument, string(document)),

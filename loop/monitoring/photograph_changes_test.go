@@ -1,4 +1,4 @@
-package drifting
+package monitoring
 
 import (
 	"math"
@@ -10,27 +10,27 @@ import (
 	"hone/tests/long"
 )
 
-// camera describes simulated images with six measures.
-type camera struct {
+// simulatedCamera describes simulated images with six measures.
+type simulatedCamera struct {
 	images int
 	// spread is the standard deviation of a measure within a day, and swing that of a day's effect on it.
 	spread, swing float64
 }
 
 // On the usual days of this camera, the share of a third swings by 20 %.
-var usualCamera = camera{images: 100, spread: .5, swing: .09}
+var usualCamera = simulatedCamera{images: 100, spread: .5, swing: .09}
 
-// moved gives the moves of the first two measures on some days.
-func moved(days int, first, second float64) [][2]float64 {
+// movedImages gives the moves of the first two measures on some days.
+func movedImages(days int, first, second float64) [][2]float64 {
 	return slices.Repeat([][2]float64{{first, second}}, days)
 }
 
-func (c camera) days(seed int, moves ...[][2]float64) (days []Measured) {
+func (c simulatedCamera) days(seed int, moves ...[][2]float64) (days []imageMeasures) {
 	const correlation = .3 // of a day's effect with that of the day before
 	rng := rand.New(rand.NewPCG(uint64(seed), 2))
 	effects := lists.Tabulate(6, func(int) float64 { return rng.NormFloat64() })
 	for _, move := range slices.Concat(moves...) {
-		var day Measured
+		var day imageMeasures
 		for m := range effects {
 			effects[m] = correlation*effects[m] + math.Sqrt(1-correlation*correlation)*rng.NormFloat64()
 			centre := c.swing * effects[m]
@@ -46,11 +46,11 @@ func (c camera) days(seed int, moves ...[][2]float64) (days []Measured) {
 }
 
 // foundDays returns the days, from 0, on which a change is found.
-func foundDays(days []Measured) (found []int) {
-	var w watch
+func foundDays(days []imageMeasures) (found []int) {
+	var w imageWatch
 	for i, day := range days {
 		w.add(day)
-		if slices.ContainsFunc(w.open, func(c Change) bool { return c.FoundDay == i }) {
+		if slices.ContainsFunc(w.open, func(c imageChange) bool { return c.FoundDay == i }) {
 			found = append(found, i)
 		}
 	}
@@ -58,12 +58,12 @@ func foundDays(days []Measured) (found []int) {
 }
 
 func TestAChangeOfTheImagesLastsUntilTheyReturnOrItIsTheNorm(t *testing.T) {
-	usual := func(days int) [][2]float64 { return moved(days, 0, 0) }
-	dark := func(days int) [][2]float64 { return moved(days, -1.2, 0) }
-	ownLight := camera{images: 100, spread: .01, swing: .03}
+	usual := func(days int) [][2]float64 { return movedImages(days, 0, 0) }
+	dark := func(days int) [][2]float64 { return movedImages(days, -1.2, 0) }
+	ownLight := simulatedCamera{images: 100, spread: .01, swing: .03}
 	for _, c := range []struct {
 		name   string
-		camera camera
+		camera simulatedCamera
 		moves  [][2]float64
 		// want has the first measure of each lasting change.
 		want []int
@@ -76,11 +76,11 @@ func TestAChangeOfTheImagesLastsUntilTheyReturnOrItIsTheNorm(t *testing.T) {
 		{"one usual day is no return", usualCamera, slices.Concat(usual(3), dark(5), usual(1)), []int{0}},
 		{"a return is no change", usualCamera, slices.Concat(usual(3), dark(9), usual(2)), nil},
 		{"a change after a return", usualCamera, slices.Concat(usual(3), dark(9), usual(2), dark(1)), []int{0}},
-		{"a second change", usualCamera, slices.Concat(usual(3), dark(5), moved(1, -1.2, 1.2)), []int{0, 1}},
-		{"an invisible change", camera{images: 100, spread: .01}, slices.Concat(usual(9), moved(7, .05, 0)), nil},
-		{"each day has its own light", ownLight, slices.Concat(usual(9), moved(1, -.7, 0)), []int{0}},
+		{"a second change", usualCamera, slices.Concat(usual(3), dark(5), movedImages(1, -1.2, 1.2)), []int{0, 1}},
+		{"an invisible change", simulatedCamera{images: 100, spread: .01}, slices.Concat(usual(9), movedImages(7, .05, 0)), nil},
+		{"each day has its own light", ownLight, slices.Concat(usual(9), movedImages(1, -.7, 0)), []int{0}},
 	} {
-		got := lists.Map(Changes(c.camera.days(1, c.moves)), func(c Change) int { return c.Moves[0].Measure })
+		got := lists.Map(imageChanges(c.camera.days(1, c.moves)), func(c imageChange) int { return c.Moves[0].Measure })
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: the measures %v have changed, want %v", c.name, got, c.want)
 		}
@@ -91,31 +91,31 @@ func TestFalseAlarmsAndDelayOfImages(t *testing.T) {
 	long.Medium(t)
 	for _, c := range []struct {
 		name           string
-		camera         camera
+		camera         simulatedCamera
 		days           int
 		maxFalseAlarms float64
 		maxDelay       int
 	}{
 		{"usual days", usualCamera, 365, .5, 4},
 		{"the first month", usualCamera, 30, .5, 4},
-		{"20 images a day", camera{20, .5, .09}, 365, .5, 5},
-		{"swings of 35 %", camera{100, .5, .16}, 365, 2, 10},
-		{"each day has its own light", camera{100, .02, .05}, 365, 3, 3},
+		{"20 images a day", simulatedCamera{20, .5, .09}, 365, .5, 5},
+		{"swings of 35 %", simulatedCamera{100, .5, .16}, 365, 2, 10},
+		{"each day has its own light", simulatedCamera{100, .02, .05}, 365, 3, 3},
 	} {
 		const history = 35
 		falseAlarms := 0.0
 		var delays []int
-		for run := range *runs {
-			seed := *firstSeed + run
-			falseAlarms += float64(len(foundDays(c.camera.days(seed, moved(c.days, 0, 0))))) / float64(*runs)
+		for run := range *driftRuns {
+			seed := *driftFirstSeed + run
+			falseAlarms += float64(len(foundDays(c.camera.days(seed, movedImages(c.days, 0, 0))))) / float64(*driftRuns)
 
 			// With a spread of 0.5, this takes the darkest third from 33 % to 72 %.
-			found := foundDays(c.camera.days(seed, moved(history, 0, 0), moved(normDays, -.5, 0)))
+			found := foundDays(c.camera.days(seed, movedImages(history, 0, 0), movedImages(imageNormDays, -.5, 0)))
 			if day, isFound := lists.First(found, func(day int) bool { return day >= history }); isFound {
 				delays = append(delays, day-history+1)
 			}
 		}
-		if len(delays) < *runs*3/4 {
+		if len(delays) < *driftRuns*3/4 {
 			t.Fatalf("%s: the change is found in only %d runs", c.name, len(delays))
 		}
 

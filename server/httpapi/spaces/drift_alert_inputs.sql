@@ -22,3 +22,8 @@ ORDER BY examples DESC, factor, value
 -- name: listNewValues(schema)
 -- The query in an alert's command.
 SELECT new_values, count(*) AS outcomes FROM "$schema".outcomes WHERE new_values IS NOT NULL GROUP BY 1 ORDER BY 2 DESC
+
+-- name: versionAtPost(space)
+-- The version of the space that was the latest when an observation was posted.
+-- within: SELECT {} FROM s._observations
+(SELECT max(v.version) FROM main.spaces v WHERE v.space = $space AND v.sequence <= _observations._sequence)
