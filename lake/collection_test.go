@@ -124,6 +124,28 @@ func TestAListingFailsOnceItsContextIsCancelled(t *testing.T) {
 	checkErrorIs(t, "list", err, context.Canceled)
 }
 
+func TestTheLastObjectOfAnEpochIsDeletedWithItsFolders(t *testing.T) {
+	l := openLake(t)
+	first := put(t, l, Pack, 1, []byte("p"))
+	second := put(t, l, Pack, 1, []byte("q"))
+
+	must(t, l.Delete(t.Context(), first.Key))
+	checkListing(t, l, "packs", 1, second.Key)
+	must(t, l.Delete(t.Context(), second.Key))
+
+	checkErrorIs(t, "the epoch's folder", errorOf(l.root.Stat("packs/1")), fs.ErrNotExist)
+}
+
+func TestAPutSucceedsAfterAnotherNodeHasRemovedItsFolders(t *testing.T) {
+	l := openLake(t)
+	put(t, l, Pack, 1, []byte("p"))
+	must(t, l.root.RemoveAll("packs/1"))
+
+	again := put(t, l, Pack, 1, []byte("p"))
+
+	checkListing(t, l, "packs", 1, again.Key)
+}
+
 // C18
 func TestAnObjectMayBeDeletedTwiceAndIsThenMissing(t *testing.T) {
 	l := openLake(t)

@@ -58,8 +58,8 @@ type directories struct {
 	disk disk
 
 	mu sync.Mutex
-	// durable holds the directories that this process knows to be durable, along with their ancestors. It holds only
-	// directories that are never removed.
+	// durable holds the directories that this process knows to be durable, along with their ancestors. Of these,
+	// only the folders of closed epochs are ever removed, and no command can refer to a new object there (C18).
 	durable    map[string]bool
 	syncStates map[string]*syncState
 }
@@ -143,6 +143,15 @@ func (d *directories) ensure(path string) error {
 	d.durable[path] = true
 	d.mu.Unlock()
 	return nil
+}
+
+// forget makes ensure create some directories again.
+func (d *directories) forget(paths ...string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, path := range paths {
+		delete(d.durable, path)
+	}
 }
 
 // make creates one directory and syncs its parent.

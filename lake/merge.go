@@ -71,6 +71,9 @@ func (l *Lake) merge(ctx context.Context, epoch uint64, parts []loop.Added) (obj
 		if err != nil {
 			return object, 0, partError(&parts[i], err)
 		}
+		if parts[i].Part.Kind == loop.SampleParts {
+			allowGeneratedRows(partFields)
+		}
 		union, ok := unionFields(fields, partFields)
 		if !ok {
 			break
@@ -163,6 +166,16 @@ func fieldsOf(reader *pqarrow.FileReader) ([]field, error) {
 	}
 
 	return fields, nil
+}
+
+// allowGeneratedRows makes the columns nullable that only imported samples have. A nightly loop adds imported and
+// generated samples in turn, so it would otherwise have no adjacent parts to merge.
+func allowGeneratedRows(fields []field) {
+	for i, f := range fields {
+		if f.name == exampleColumn || f.name == originColumn {
+			fields[i].nullable = true
+		}
+	}
 }
 
 // unionFields returns the union of two parts' columns; ok is false if the schemas are incompatible.

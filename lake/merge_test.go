@@ -163,13 +163,6 @@ func TestAMergeStopsAtTheFirstIncompatiblePart(t *testing.T) {
 	l := openLake(t)
 	a, b := writeTwoParts(t, l)
 
-	realRows := sampleRows(20, 3)
-	for i := range realRows {
-		realRows[i].Example = "x"
-		realRows[i].Origin = loop.Real
-	}
-	imported := writeSamples(t, l, gloveSpace(t), realRows...)
-
 	space := gloveSpace(t)
 	space.Factors[distanceFactor] = evenFactor("distance", "near", "far")
 	row := sampleRow(30)
@@ -187,8 +180,7 @@ func TestAMergeStopsAtTheFirstIncompatiblePart(t *testing.T) {
 		wantRows  int64
 	}{
 		"a name that differs only in case": {[]loop.Object{a, b, capitalised}, 2, 6},
-		"imported after generated samples": {[]loop.Object{a, b, imported}, 2, 6},
-		"generated after imported samples": {[]loop.Object{imported, a}, 1, 0},
+		"the second part":                  {[]loop.Object{categorical, a}, 1, 0},
 		"a factor of another kind":         {[]loop.Object{a, b, categorical, a}, 2, 6},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -257,6 +249,25 @@ func TestAMergeFailsAndNamesACorruptPart(t *testing.T) {
 			checkDamage(t, err, ErrCorrupt, corrupt.Key)
 			checkNoDrafts(t, l)
 		})
+	}
+}
+
+func TestImportedAndGeneratedSamplesAreMergedC21(t *testing.T) {
+	l := openLake(t)
+	rows := sampleRows(0, 3)
+	rows[1].Example = "x"
+	rows[1].Origin = loop.Real
+	var parts []loop.Added
+	for i, row := range rows {
+		parts = append(parts, addedPart(writeSamples(t, l, gloveSpace(t), row), uint64(1+i)))
+	}
+
+	merged := readTable(t, l, mergeAll(t, l, parts...).Key)
+
+	for name, want := range map[string]string{"example": `[(null) "x" (null)]`, "origin": `[(null) "real" (null)]`} {
+		if got := columnOf(t, merged, name).String(); got != want {
+			t.Errorf("the column %s is %s, want %s", name, got, want)
+		}
 	}
 }
 

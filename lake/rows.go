@@ -21,6 +21,8 @@ import (
 
 // Optional columns of samples.
 const (
+	exampleColumn     = "example"
+	originColumn      = "origin"
 	gatesColumn       = "_gates"
 	contentColumn     = "_content"
 	fingerprintColumn = "_fingerprint"
@@ -37,7 +39,7 @@ func sampleFields(space *loop.Space, imported, hasGatesOrContent, hasFingerprint
 		text("pack"), int64s("offset"), int64s("length"), orNull(text("scores")),
 	}
 	if imported {
-		fields = append(fields, digest("example"), text("origin"))
+		fields = append(fields, digest(exampleColumn), text(originColumn))
 	}
 
 	if hasGatesOrContent && imported {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"math"
+	"path/filepath"
 
 	"hone/internal/invalid"
 	"hone/loop"
@@ -44,6 +45,28 @@ type directory struct{ *Lake }
 // put keeps an existing object of the right size, which has the same content. An object of another size is corrupt and
 // is replaced.
 func (l directory) put(_ context.Context, draft string, key Key, size int64) error {
+	// A collection, also another node's, may remove the folders of a closed epoch while a late writer uses them.
+	err := l.place(draft, key, size)
+	for retry := 0; retry < maxPlaceRetries && errors.Is(err, fs.ErrNotExist); retry++ {
+		l.dirs.forget(key.removableFolders()...)
+		err = l.place(draft, key, size)
+	}
+	if err != nil {
+		return err
+	}
+
+	// Sync even if the object existed: its writer may not have synced the directory yet. If the directory is gone, a
+	// collection has already deleted the object.
+	return ignoring(l.dirs.sync(key.folder()), fs.ErrNotExist)
+}
+
+const maxPlaceRetries = 3
+
+// removableFolders returns an object's folder, and then that of its epoch.
+func (k Key) removableFolders() []string { return []string{k.folder(), filepath.Dir(k.folder())} }
+
+// place moves a draft to its key.
+func (l directory) place(draft string, key Key, size int64) error {
 	if err := l.dirs.ensure(key.folder()); err != nil {
 		return err
 	}
@@ -54,15 +77,9 @@ func (l directory) put(_ context.Context, draft string, key Key, size int64) err
 	}
 
 	if err == nil && info.Mode().IsRegular() && info.Size() == size {
-		if err := l.disk.remove(draft); err != nil {
-			return err
-		}
-	} else if err := l.disk.rename(draft, key.String()); err != nil {
-		return err
+		return l.disk.remove(draft)
 	}
-
-	// Sync even if the object existed: its writer may not have synced the directory yet.
-	return l.dirs.sync(key.folder())
+	return l.disk.rename(draft, key.String())
 }
 
 func (l directory) hold(context.Context, string) (done func(), err error) { return func() {}, nil }
@@ -116,5 +133,22 @@ func (l directory) walk(ctx context.Context, folder string, visit func(path stri
 
 // remove does not sync: a deletion need not survive a power loss, because it can be repeated.
 func (l directory) remove(_ context.Context, key string) error {
-	return ignoring(l.disk.remove(key), fs.ErrNotExist)
+	if err := ignoring(l.disk.remove(key), fs.ErrNotExist); err != nil {
+		return err
+	}
+	if object, err := ParseKey(key); err == nil {
+		l.removeEmptyFolders(object)
+	}
+	return nil
+}
+
+// removeEmptyFolders spares all later listings the folders of a deleted object. Most objects have one of their own.
+func (l directory) removeEmptyFolders(key Key) {
+	for _, folder := range key.removableFolders() {
+		info, err := l.root.Lstat(folder) // a link would be removed even if its target has files
+		if err != nil || !info.IsDir() || l.disk.remove(folder) != nil {
+			return
+		}
+		l.dirs.forget(folder)
+	}
 }
