@@ -107,7 +107,8 @@ func (b *restoreBarrier) refusal() string {
 
 	remedy := "its log says why: remove the cause"
 	if failure.InUse {
-		remedy = "its log says what still uses the data: close such a campaign or change its gates, delete such a dataset"
+		remedy = "its log says what still uses the data: " +
+			"close such a campaign or change its gates, delete such a dataset"
 	}
 	return "the restored node serves no data, because it cannot repeat the erasure or deletion in the lake's file " +
 		failure.Path + "; " + remedy + ", or delete that file and repeat the request by hand"

@@ -11,8 +11,8 @@ import (
 const (
 	// minDaysSinceChange keeps a single unusual day from becoming the target.
 	minDaysSinceChange = 2
-	// minEvenness is the least ratio of effective days to days. A source that posts weekly beside daily ones makes one day
-	// much larger, and only the whole week then has the right mixture of sources.
+	// minEvenness is the least ratio of effective days to days. A source that posts weekly beside daily ones makes
+	// one day much larger, and only the whole week then has the right mixture of sources.
 	minEvenness = 2.0 / 3
 )
 
@@ -48,7 +48,8 @@ func (w *Week) Refit(s *space.Space, found *Findings) (fitted *Findings, firstDa
 
 	// Two factors that change on the same day look dependent in the whole week.
 	driftedPairs := lists.Filter(recent.Pairs, func(v space.PairSighting) bool {
-		return slices.ContainsFunc(found.Pairs, func(p space.PairDrift) bool { return p.Drifted && p.Factors == v.Factors })
+		hasDrifted := func(p space.PairDrift) bool { return p.Drifted && p.Factors == v.Factors }
+		return slices.ContainsFunc(found.Pairs, hasDrifted)
 	})
 	if len(driftedPairs) > 0 {
 		fitted.Pairs, err = s.DriftOfPairs(driftedPairs)

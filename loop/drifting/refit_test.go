@@ -9,6 +9,7 @@ import (
 )
 
 func TestANewTargetHasTheSharesSinceTheLatestChange(t *testing.T) {
+	swinging := repeat(4, .52, .43, .47, .44, .5, .46, .53, .56, .54)
 	for name, c := range map[string]struct {
 		shares       []float64
 		target, want float64
@@ -21,7 +22,7 @@ func TestANewTargetHasTheSharesSinceTheLatestChange(t *testing.T) {
 		"a change before the week":      {shares: slices.Concat(repeat(30, .2), repeat(9, .5)), target: .2, want: .5},
 		"dark weekends":                 {shares: repeat(5, .2, .2, .2, .2, .2, .9, .9), target: .2, want: .4},
 		"one unusual day":               {shares: append(repeat(30, .2), .9), target: .6, want: .3},
-		"usual swings":                  {shares: repeat(4, .52, .43, .47, .44, .5, .46, .53, .56, .54), target: .1, want: .5},
+		"usual swings":                  {shares: swinging, target: .1, want: .5},
 		"a source is late":              {shares: append(repeat(30, .2), .9, .9), target: .2, want: .4, lateDays: 2},
 	} {
 		s := spaceOf([]float64{c.target, 1 - c.target})

@@ -73,7 +73,7 @@ func TestAShiftIsADifferenceFromTheWeekBefore(t *testing.T) {
 	}{
 		{"a stable share far from the target", 1000, repeatShares(14, .5), false},
 		{"a new share", 1000, slices.Concat(repeatShares(14, .2), repeatShares(3, .5)), true},
-		{"a share that has been stable for two weeks", 1000, slices.Concat(repeatShares(14, .2), repeatShares(14, .5)), false},
+		{"a shift two weeks ago", 1000, slices.Concat(repeatShares(14, .2), repeatShares(14, .5)), false},
 		{"a return to the target", 1000, slices.Concat(repeatShares(14, .5), repeatShares(3, .2)), true},
 		{"a difference among few items", 5, slices.Concat(repeatShares(14, .2), repeatShares(7, .4)), false},
 	} {
@@ -118,7 +118,8 @@ func TestADriftAlertLastsBelowTheThresholdThatRaisedIt(t *testing.T) {
 func TestAPairRaisesAnAlertOnlyIfItsFactorsHaveNotDrifted(t *testing.T) {
 	levels := []space.Level{{Name: "no"}, {Name: "yes"}}
 	s := &space.Space{Factors: []space.Factor{{Name: "rain", Levels: levels}, {Name: "night", Levels: levels}}}
-	pair := space.PairDrift{Factors: [2]int{0, 1}, Drifted: true, Cells: []space.PairCell{{Observed: .4, Explained: .25}}}
+	cells := []space.PairCell{{Observed: .4, Explained: .25}}
+	pair := space.PairDrift{Factors: [2]int{0, 1}, Drifted: true, Cells: cells}
 
 	for _, hasDrifted := range []bool{false, true} {
 		found := &drifting.Findings{Pairs: []space.PairDrift{pair}}
@@ -134,7 +135,8 @@ func TestAFurtherOrdinaryDayChangesNoDriftAlertOfThePast(t *testing.T) {
 	s := driftSpace([]float64{.2, .8})
 	for seed := range uint64(10) {
 		rng := rand.New(rand.NewPCG(seed, 3))
-		shares := slices.Concat(repeatShares(seasonStart, .2), repeatShares(seasonEnd-seasonStart, .6), repeatShares(60, .2))
+		shares := slices.Concat(
+			repeatShares(seasonStart, .2), repeatShares(seasonEnd-seasonStart, .6), repeatShares(60, .2))
 		var open, raised []Alert
 		for day := range shares {
 			shares[day] += .02 * rng.NormFloat64()

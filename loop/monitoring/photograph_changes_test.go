@@ -60,6 +60,7 @@ func foundDays(days []imageMeasures) (found []int) {
 func TestAChangeOfTheImagesLastsUntilTheyReturnOrItIsTheNorm(t *testing.T) {
 	usual := func(days int) [][2]float64 { return movedImages(days, 0, 0) }
 	dark := func(days int) [][2]float64 { return movedImages(days, -1.2, 0) }
+	steady := simulatedCamera{images: 100, spread: .01}
 	ownLight := simulatedCamera{images: 100, spread: .01, swing: .03}
 	for _, c := range []struct {
 		name   string
@@ -77,7 +78,7 @@ func TestAChangeOfTheImagesLastsUntilTheyReturnOrItIsTheNorm(t *testing.T) {
 		{"a return is no change", usualCamera, slices.Concat(usual(3), dark(9), usual(2)), nil},
 		{"a change after a return", usualCamera, slices.Concat(usual(3), dark(9), usual(2), dark(1)), []int{0}},
 		{"a second change", usualCamera, slices.Concat(usual(3), dark(5), movedImages(1, -1.2, 1.2)), []int{0, 1}},
-		{"an invisible change", simulatedCamera{images: 100, spread: .01}, slices.Concat(usual(9), movedImages(7, .05, 0)), nil},
+		{"an invisible change", steady, slices.Concat(usual(9), movedImages(7, .05, 0)), nil},
 		{"each day has its own light", ownLight, slices.Concat(usual(9), movedImages(1, -.7, 0)), []int{0}},
 	} {
 		got := lists.Map(imageChanges(c.camera.days(1, c.moves)), func(c imageChange) int { return c.Moves[0].Measure })

@@ -109,7 +109,8 @@ func (p *Photographs) alert(change *imageChange, days []photographDay) Alert {
 
 	sentences := []string{
 		fmt.Sprintf("The photographs of dataset %s have become %s since version %d, which was imported on %s.",
-			p.Dataset, strings.Join(words, " and "), first.Version, time.UnixMicro(first.At).UTC().Format(time.DateOnly)),
+			p.Dataset, strings.Join(words, " and "), first.Version,
+			time.UnixMicro(first.At).UTC().Format(time.DateOnly)),
 		fmt.Sprintf("In %s, %s of the measured images are %s than two thirds of the earlier ones; %s is usual.",
 			changed, humanize.Percent(move.Share.To), words[0], humanize.Percent(move.Share.From)),
 		"The camera, the light or the scene may have changed.",

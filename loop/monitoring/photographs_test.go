@@ -47,7 +47,8 @@ func TestAPhotographAlertNamesTheChangeAndItsVersions(t *testing.T) {
 func TestAFurtherOrdinaryDayChangesNoPhotographAlertOfThePast(t *testing.T) {
 	const usualDays, darkDays = 10, 8
 	for seed := range 5 {
-		days := usualCamera.days(seed, movedImages(usualDays, 0, 0), movedImages(darkDays, -1.5, 0), movedImages(10, 0, 0))
+		days := usualCamera.days(seed,
+			movedImages(usualDays, 0, 0), movedImages(darkDays, -1.5, 0), movedImages(10, 0, 0))
 		want := PhotographAlerts(photographsOf(days[:usualDays+1]))
 		if len(want) != 1 {
 			t.Fatalf("seed %d: the first dark day raises %+v", seed, want)

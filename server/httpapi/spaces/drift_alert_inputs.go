@@ -15,7 +15,7 @@ import (
 )
 
 // readObservations returns nil if the space has no recent observations, or is too complex for the tests.
-func (c *routes) readObservations(ctx context.Context, d *deployment) (observed *monitoring.DriftObservations, _ error) {
+func (c *routes) readObservations(ctx context.Context, d *deployment) (*monitoring.DriftObservations, error) {
 	if !d.hasObservations {
 		return nil, nil
 	}
@@ -26,7 +26,7 @@ func (c *routes) readObservations(ctx context.Context, d *deployment) (observed 
 		return nil, err
 	}
 
-	observed = &monitoring.DriftObservations{
+	observed := &monitoring.DriftObservations{
 		Findings: drift.Findings,
 		Week:     drift.period.week,
 		Period:   describe.Period(drift.response.From, drift.response.Until),
