@@ -37,6 +37,7 @@ type Attention struct {
 	Campaign  string `json:"campaign,omitempty"`
 	Round     int    `json:"round,omitempty"`
 	Rule      string `json:"rule,omitempty" example:"failures" doc:"Set only for an alert: its rule, such as failures, version, limit or drift"`
+	Alert     string `json:"alert,omitempty" example:"3fa91c07" doc:"Set only for an alert: its ID in /v1/alerts"`
 	ModelLine string `json:"model_line,omitempty"`
 	Worker    string `json:"worker,omitempty"`
 	Space     string `json:"space,omitempty"`

@@ -58,18 +58,6 @@ type HistoryChange struct {
 	Difference string `json:"difference,omitempty"`
 }
 
-// Alert is a period in which a rule has found a problem. While it lasts, it is also an [Attention].
-type Alert struct {
-	Rule         string `json:"rule" example:"failures"`
-	Since        string `json:"since" format:"date-time"`
-	Until        string `json:"until,omitempty" format:"date-time" doc:"Omitted while the alert lasts"`
-	Summary      string `json:"summary"`
-	Command      string `json:"command"`
-	ModelVersion string `json:"model_version,omitempty" doc:"The version with which it was found"`
-	Campaign     string `json:"campaign,omitempty"`
-	Slice        string `json:"slice,omitempty"`
-}
-
 // ModelHistory returns a model line's accuracy on real examples over time, with its alerts and changes.
 func (c *Client) ModelHistory(ctx context.Context, line string, o HistoryOptions) (ModelHistory, error) {
 	query := Selection{Where: o.Where}.query("space", o.Space, "task", o.Task, "eval_set", o.EvalSet)

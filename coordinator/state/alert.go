@@ -1,7 +1,10 @@
 package state
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
+	"math"
 	"slices"
 
 	"hone/internal/lists"
@@ -23,6 +26,8 @@ type Alert struct {
 	Command string `cbor:"7,keyasint"`
 	// FirstSummary is set while an open alert's Summary differs from the one that it was raised with.
 	FirstSummary string `cbor:"14,keyasint,omitempty"`
+	// Examples is a query for the failing examples, newest first, or "". Its columns include example, uri and sample.
+	Examples string `cbor:"15,keyasint,omitempty"`
 
 	// Space decides who may see the alert (C39). The other names are empty if the alert does not concern one.
 	Space        string `cbor:"8,keyasint"`
@@ -31,12 +36,60 @@ type Alert struct {
 	Campaign     string `cbor:"11,keyasint,omitempty"`
 	Dataset      string `cbor:"12,keyasint,omitempty"`
 	Slice        string `cbor:"13,keyasint,omitempty"`
+
+	// HasCurrentRules is false if the alert was raised before the encoding version MutingAlerts, and so possibly by
+	// other rules. UpgradedAt is then the time at which the current rules took over, once that is recorded.
+	HasCurrentRules bool  `cbor:"16,keyasint,omitempty"`
+	UpgradedAt      int64 `cbor:"17,keyasint,omitempty"`
+
+	// Muting is nil until a person acts on the alert. Only MuteAlert sets it.
+	Muting *Muting `cbor:"18,keyasint,omitempty"`
 }
+
+// Muting is a person's latest action on an alert.
+type Muting struct {
+	// Until is when the alert needs attention again, in Unix microseconds. It is MutedForever for an acknowledged
+	// alert, and 0 for a reopened one.
+	Until  int64  `cbor:"1,keyasint,omitempty"`
+	Author string `cbor:"2,keyasint,omitempty"`
+	Reason string `cbor:"3,keyasint,omitempty"`
+	// At is set by the state.
+	At int64 `cbor:"4,keyasint,omitempty"`
+}
+
+// MutedForever is the Until of an acknowledgement.
+const MutedForever = math.MaxInt64
+
+// ID returns the short name by which people refer to the alert.
+func (a *Alert) ID() string {
+	digest := sha256.Sum256(fmt.Append(nil, a.Key, "/", a.Since))
+	return hex.EncodeToString(digest[:4])
+}
+
+// NeedsAttention reports whether the problem lasts, and is neither acknowledged nor silenced at the time now.
+func (a *Alert) NeedsAttention(now int64) bool {
+	return a.IsOpen() && (a.Muting == nil || a.Muting.Until <= now)
+}
+
+// ForVersion returns the alert without the fields that an encoding version lacks (C25).
+func (a *Alert) ForVersion(version int) Alert {
+	out := *a
+	if version < MutingAlerts {
+		out.Examples = ""
+		out.HasCurrentRules = false
+		out.UpgradedAt = 0
+		out.Muting = nil
+	}
+	return out
+}
+
+func needsMutingAlerts(a Alert) bool { return a != a.ForVersion(Alerting) }
 
 // IsOpen reports whether the problem lasts.
 func (a *Alert) IsOpen() bool { return a.Until == 0 }
 
-// RecordAlerts stores alerts, and replaces those with the same Key and Since. It is idempotent. Result: Configured.
+// RecordAlerts stores alerts, and replaces those with the same Key and Since, except for their Muting. It is
+// idempotent. Result: Configured.
 type RecordAlerts struct {
 	Alerts []Alert `cbor:"1,keyasint"`
 }
@@ -57,6 +110,7 @@ func (s *State) recordAlerts(c *RecordAlerts) Event {
 		if i < 0 {
 			all = append(all, next)
 		} else {
+			next.Muting = all[i].Muting // a person may have acted since the proposer read the alert
 			all[i] = next
 		}
 	}
@@ -68,6 +122,37 @@ func (s *State) recordAlerts(c *RecordAlerts) Event {
 	}
 	s.beginWrite()
 	s.alerts = all
+	return Configured{}
+}
+
+// MuteAlert acknowledges, silences or reopens an alert that has not ended. It is idempotent. Result: Configured.
+type MuteAlert struct {
+	Key    string `cbor:"1,keyasint"`
+	Since  int64  `cbor:"2,keyasint"`
+	Muting Muting `cbor:"3,keyasint"`
+}
+
+func (s *State) muteAlert(c *MuteAlert) Event {
+	if r := checkAuthorAndReason(c.Muting.Author, c.Muting.Reason); r != nil {
+		return *r
+	}
+	i := slices.IndexFunc(s.alerts, func(a Alert) bool { return a.Key == c.Key && a.Since == c.Since })
+	if i < 0 || !s.alerts[i].IsOpen() {
+		return *refused(Conflict, "alert", "the alert has ended")
+	}
+
+	next := c.Muting
+	if last := s.alerts[i].Muting; last != nil {
+		next.At = last.At
+		if next == *last {
+			return Configured{Duplicate: true}
+		}
+	}
+
+	s.beginWrite()
+	next.At = s.logTime
+	s.alerts = slices.Clone(s.alerts) // snapshots share the list
+	s.alerts[i].Muting = &next
 	return Configured{}
 }
 

@@ -33,3 +33,30 @@ func TestOnlyTheOldestEndedAlertsAreDropped(t *testing.T) {
 	mustApply[Configured](t, s, recordAlerts(all...))
 	wantSlice(t, "alerts", s.Alerts(), append(all[:1:1], all[2:]...))
 }
+
+func TestAnAcknowledgementSurvivesNewFiguresAndASnapshotC49(t *testing.T) {
+	s := atVersion(t, MutingAlerts)
+	alert := Alert{Space: "lab", Key: "k", Since: 5}
+	mustApply[Configured](t, s, recordAlerts(alert))
+	mute := func(until int64) Command {
+		return Command{MuteAlert: &MuteAlert{Key: "k", Since: 5, Muting: Muting{Until: until, Reason: "known"}}}
+	}
+
+	frozen := s.Snapshot()
+	digest := frozen.Digest()
+	mustApply[Configured](t, s, mute(MutedForever))
+	wantEqual(t, "a retry is a duplicate", mustApply[Configured](t, s, mute(MutedForever)).Duplicate, true)
+	wantEqual(t, "an earlier snapshot", frozen.Digest(), digest)
+
+	alert.Summary = "figures that the monitor found before the acknowledgement"
+	mustApply[Configured](t, s, recordAlerts(alert))
+	wantEqual(t, "needs attention", restored(t, s).Alerts()[0].NeedsAttention(100), false)
+
+	mustApply[Configured](t, s, mute(100))
+	wantEqual(t, "needs attention during a silence", s.Alerts()[0].NeedsAttention(99), false)
+	wantEqual(t, "needs attention after it", s.Alerts()[0].NeedsAttention(100), true)
+
+	alert.Until = 9
+	mustApply[Configured](t, s, recordAlerts(alert))
+	wantRefused(t, s, Conflict, mute(0))
+}

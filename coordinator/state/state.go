@@ -206,6 +206,8 @@ func (s *State) apply(c *Command) Event {
 		return s.announce(c.Announce)
 	case c.RecordAlerts != nil:
 		return s.recordAlerts(c.RecordAlerts)
+	case c.MuteAlert != nil:
+		return s.muteAlert(c.MuteAlert)
 	case c.GiveUp != nil:
 		return s.giveUp(c.GiveUp)
 	case c.Import != nil:
@@ -309,7 +311,7 @@ var checkable = []string{
 	"SealModel", "Publish", "Revoke", "RecordReviews",
 	"SteerCampaign", "ExtendCampaign", "AdoptPolicy", "AdoptSpace",
 	"RetireDataset", "ChangeGates", "ChangeTerms", "ChangeKeys", "SteerWorker",
-	"SetBudget", "PutWebhook", "Import", "ProposeRound", "RuleProposal",
+	"SetBudget", "PutWebhook", "MuteAlert", "Import", "ProposeRound", "RuleProposal",
 	"CreateTokens", "EndTokens", "AssignOwner", "RegisterNode",
 	"VoidOutcomes", "FinishRank", "NoteTraining", "RequestLabels", "RecordLabels", "PutExperiment",
 }

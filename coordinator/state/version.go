@@ -178,6 +178,8 @@ const (
 	KeepingCorrections = 12
 	// KeepingRounds adds the key keep_rounds, expired rounds and versions, and ChangeKeys.
 	KeepingRounds = 12
+	// MutingAlerts adds MuteAlert, and the Examples, HasCurrentRules, UpgradedAt and Muting of alerts.
+	MutingAlerts = 12
 	// SharingAnswers adds Space.StoreAnswers, and the Kept and Base of imports.
 	SharingAnswers = 12
 	// ResumingCampaigns adds Budget.Resume, and the OverBudget of a pause.
@@ -363,6 +365,8 @@ func (c *Command) operationVersion() int {
 	// Version 12.
 	case c.RecordLabels != nil && c.RecordLabels.Restore:
 		return KeepingCorrections
+	case c.MuteAlert != nil, c.RecordAlerts != nil && slices.ContainsFunc(c.RecordAlerts.Alerts, needsMutingAlerts):
+		return MutingAlerts
 	case c.ChangeKeys != nil:
 		return KeepingRounds
 	case c.Import != nil && (len(c.Import.Kept) > 0 || c.Import.Base != 0):
