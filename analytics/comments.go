@@ -93,7 +93,9 @@ func (l *layout) tablesAndViews() []sqlTable {
 	observations.columns = slices.Concat(l.tableColumns(loop.ObservationParts), observationsView.columns)
 	things := thingsView
 	things.columns = slices.Concat(observations.columns, thingsView.columns)
-	all = append(all, examined, judged, lineage, sampleAssetsView, observedView, driftView, things, gapsView,
+	current := currentOutcomesView
+	current.columns = l.tableColumns(loop.OutcomeParts)
+	all = append(all, current, examined, judged, lineage, sampleAssetsView, observedView, driftView, things, gapsView,
 		classMetricsView, observations, periodsView, usesView)
 	for i := range all {
 		all[i].name = l.table(all[i].name)

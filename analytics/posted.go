@@ -170,7 +170,7 @@ func (l *layout) keySQL(render func(column string) string) string {
 
 // digestKeySQL is keySQL with MD5 digests, because a window over ten million long names would not fit in memory.
 func (l *layout) digestKeySQL() string {
-	return l.keySQL(func(column string) string { return "md5_number(" + ident(column) + ")" })
+	return l.keySQL(func(column string) string { return "md5_number(" + ident(column) + "::VARCHAR)" })
 }
 
 // voidSuperseded adds to voids the rows of a FROM clause that a later row with the same key supersedes.
@@ -223,7 +223,7 @@ func (v *View) CountUnposted(ctx context.Context, post *loop.PostRows, atLeast u
 
 			name := ident(c.Name)
 			postedColumns = append(postedColumns, "unnest(?::VARCHAR[]) AS "+name)
-			storedColumns = append(storedColumns, "coalesce("+ident(l.builtinName(c.Name))+", '') AS "+name)
+			storedColumns = append(storedColumns, "coalesce("+ident(l.builtinName(c.Name))+"::VARCHAR, '') AS "+name)
 			joinColumns = append(joinColumns, name)
 			args = append(args, texts)
 		}

@@ -3,6 +3,7 @@
 package analytics
 
 import (
+	"cmp"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -169,13 +170,17 @@ func digestPrefix(digest string) sqlColumn {
 	}
 }
 
-// outcomesTable, observationsTable, scoresTable, samplesTable and verdictsTable are in the schema of each space. The
-// space's own columns precede the columns listed here.
+// These tables are in the schema of each space. The space's own columns precede the columns listed here.
 var (
 	outcomesTable = sqlTable{
 		name:    string(loop.OutcomeParts),
 		columns: append(toSQLColumns(loop.OutcomeColumns), groupHash),
 		comment: "Evaluation results: one row per evaluated example, as posted. Until a model version is sealed, an example that was posted again has several rows.",
+	}
+	correctionsTable = sqlTable{
+		name:    string(loop.CorrectionParts),
+		columns: outcomesTable.columns,
+		comment: "Results that were posted after a seal, and differ from the sealed outcomes. Rounds and verdicts ignore them.",
 	}
 	observationsTable = sqlTable{
 		name:    string(loop.ObservationParts),
@@ -269,7 +274,7 @@ func copyOf(c sqlColumn) sqlColumn {
 	return sqlColumn{
 		name:       "_" + c.name,
 		sqlType:    c.sqlType,
-		partColumn: c.name,
+		partColumn: cmp.Or(c.partColumn, c.name),
 		selectExpr: c.selectExpr,
 		optional:   c.optional,
 		comment:    "Internal: the built-in column " + c.name + ", even if a factor has its name.",
@@ -288,6 +293,7 @@ var partTables = map[loop.PartKind]*sqlTable{
 	loop.VerdictParts:     &verdictsTable,
 	loop.ObservationParts: &observationsTable,
 	loop.ScoreParts:       &scoresTable,
+	loop.CorrectionParts:  &correctionsTable,
 }
 
 // partKinds are the keys of partTables, in a fixed order.
@@ -297,6 +303,12 @@ var partKinds = []loop.PartKind{
 	loop.VerdictParts,
 	loop.ObservationParts,
 	loop.ScoreParts,
+	loop.CorrectionParts,
+}
+
+// hasResults reports whether a kind of part has the columns of outcomes.
+func hasResults(kind loop.PartKind) bool {
+	return kind == loop.OutcomeParts || kind == loop.CorrectionParts
 }
 
 // internalColumns are the last columns of each table in partTables.
@@ -348,7 +360,7 @@ func toSQLColumns(list []loop.OutcomeColumn) []sqlColumn {
 			c.selectExpr = changeTime
 		}
 
-		if loop.SharedColumn(c.name) {
+		if loop.SharedColumn(c.name) || c.name == "captured_at" || c.name == "captured_by" {
 			copies = append(copies, copyOf(c))
 			c.renamable = true
 		}

@@ -73,6 +73,9 @@ func tablesOfPage(types map[string]string) string {
 	lineage := lineageView
 	lineage.columns = (&layout{}).lineageColumns()
 	list(&outcomesTable, own)
+	for _, t := range []*sqlTable{&correctionsTable, &currentOutcomesView} {
+		fmt.Fprintf(&out, "### %s\n\n%s It has the columns of outcomes.\n\n", t.name, t.comment)
+	}
 	list(&judgedView, all)
 	list(&examinedView, all)
 	list(&samplesTable, own)

@@ -117,7 +117,7 @@ func (l *layout) tableColumns(kind loop.PartKind) []sqlColumn {
 		})
 	}
 
-	if kind == loop.OutcomeParts {
+	if hasResults(kind) {
 		for _, m := range l.metrics {
 			columns = append(columns, doubleColumn(m.sqlName, "The metric "+m.name+"; NULL where it was not posted."))
 		}
@@ -158,6 +158,7 @@ func (l *layout) viewsDDL() []string {
 		queries.Text("create_drift", l.schema, l.space, loop.AbsentName),
 		l.gapsDDL(),
 		l.classMetricsDDL(),
+		createView(l.table(currentOutcomesView.name), l.currentQuery("true")),
 	}
 }
 
@@ -205,7 +206,7 @@ func (l *layout) migrateSQL(kind loop.PartKind, next *layout, table string) stri
 		}
 	}
 
-	if kind == loop.OutcomeParts {
+	if hasResults(kind) {
 		for _, n := range next.metrics {
 			if old := l.metric(n.name); old != nil {
 				m.add(n.sqlName, ident(old.sqlName))

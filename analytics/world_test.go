@@ -355,7 +355,7 @@ func (w *world) outcomes(s *loop.Space, post loop.Post, rows ...loop.Outcome) lo
 		}
 
 		columns = append(columns, ident(c.PartName())+" "+map[loop.OutcomeType]string{loop.OutcomeText: "VARCHAR", loop.OutcomeTruth: "BOOLEAN",
-			loop.OutcomeNumber: "DOUBLE", loop.OutcomeExact: "BIGINT"}[c.Type])
+			loop.OutcomeNumber: "DOUBLE", loop.OutcomeExact: "BIGINT", loop.OutcomeTime: "BIGINT"}[c.Type])
 		for r := range rows {
 			var value driver.Value
 			switch v := c.Get(&post, &rows[r]); {
@@ -364,6 +364,8 @@ func (w *world) outcomes(s *loop.Space, post loop.Post, rows ...loop.Outcome) lo
 				value = v.Text
 			case c.Type == loop.OutcomeTruth:
 				value = v.Truth
+			case c.Type == loop.OutcomeTime:
+				value = int64(v.Number)
 			case c.Type == loop.OutcomeExact:
 				value = int64(math.RoundToEven(v.Number * loop.MicroUnits))
 			default:

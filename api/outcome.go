@@ -26,8 +26,9 @@ type Posted struct {
 	Accepted    int64  `json:"accepted" doc:"Rows accepted; 0 for a duplicate"`
 	Sequence    uint64 `json:"sequence,omitempty" doc:"The sequence that added the rows. Pass it as at_least for a query to see them"`
 	DuplicateOf uint64 `json:"duplicate_of,omitempty" doc:"The sequence at which the same post was first accepted"`
-	Sealed      bool   `json:"sealed,omitempty" doc:"True if the model version was already sealed with outcomes for all these examples, so that nothing was added"`
-	Late        bool   `json:"late,omitempty" doc:"True if the rows belong to a further evaluation set of a sealed version. They count without another seal"`
+	Sealed      bool   `json:"sealed,omitempty" doc:"True if the model version was already sealed, and has all these results, so that nothing was added"`
+	Late        bool   `json:"late,omitempty" doc:"True if the rows are late results of a sealed version: dated, or of a further evaluation set. They count without another seal"`
+	Corrected   int64  `json:"corrected,omitempty" doc:"How many of the accepted rows supersede sealed outcomes, for alerts, history and comparisons"`
 	Warning     string `json:"warning,omitempty" doc:"Warnings about the accepted rows, one per line: values beyond a factor's edges, ambiguous digests, several scores for one sample"`
 }
 
@@ -56,6 +57,9 @@ type OutcomeRow struct {
 	// Reward and RewardSpread are the mean and the standard deviation of the rollouts' rewards.
 	Reward       *float64 `json:"reward,omitempty"`
 	RewardSpread *float64 `json:"reward_spread,omitempty"`
+	// CapturedAt is the date or time at which the example was captured, and CapturedBy its source.
+	CapturedAt string `json:"captured_at,omitempty" example:"2026-12-01T08:00:00Z"`
+	CapturedBy string `json:"captured_by,omitempty" maxLength:"1024" example:"camera-7"`
 }
 
 // MarshalJSON writes the metrics as top-level fields.
@@ -114,6 +118,9 @@ type OutcomesOptions struct {
 	// ObservedBy names the source of the real examples, if they are a representative sample of deployment. They
 	// then also count as observations.
 	ObservedBy string
+	// CapturedAt is the date (2026-12-01) or RFC 3339 time at which the examples were captured. CapturedBy is their
+	// source, such as a camera or a site. Each applies to the rows that do not state their own.
+	CapturedAt, CapturedBy string
 	// ContentType is NDJSON, Arrow, Parquet or CSV; "" means NDJSON.
 	ContentType string
 }
@@ -122,13 +129,14 @@ type OutcomesOptions struct {
 // each attempt; any other body is buffered in memory.
 func (c *Client) PostOutcomes(ctx context.Context, o OutcomesOptions, body io.Reader) (Posted, error) {
 	query := withOptional(url.Values{"space": {o.Space}, "model": {o.Model}},
-		"task", o.Task, "eval_set", o.EvalSet, "run", o.Run, "observed_by", o.ObservedBy)
+		"task", o.Task, "eval_set", o.EvalSet, "run", o.Run, "observed_by", o.ObservedBy,
+		"captured_at", o.CapturedAt, "captured_by", o.CapturedBy)
 	serverDerivesKey := o.Run != "" // see OutcomesOptions.Key
 	return c.postRows(ctx, "/v1/outcomes", query, o.Key, serverDerivesKey, o.ContentType, body)
 }
 
 // PostScores posts the scores of training samples, rows of [ScoreRow], and returns when they are
-// durable. It reads the body as PostOutcomes does. Task, EvalSet and ObservedBy do not apply.
+// durable. It reads the body as PostOutcomes does. Only Space, Model, Run, Key and ContentType apply.
 func (c *Client) PostScores(ctx context.Context, o OutcomesOptions, body io.Reader) (Posted, error) {
 	query := withOptional(url.Values{"space": {o.Space}, "model": {o.Model}}, "run", o.Run)
 	serverDerivesKey := o.Run != "" // see OutcomesOptions.Key

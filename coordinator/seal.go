@@ -48,7 +48,7 @@ func (c *Coordinator) Seal(ctx context.Context, in *SealRequest) (SealResult, er
 		return SealResult{ModelVersion: v}, nil // by another rank
 	}
 
-	if v := version(); v.LateSequence != 0 {
+	if v := version(); v.Sealed && v.LateSequence != 0 {
 		return SealResult{ModelVersion: v}, c.checkLateRows(ctx, in, &v)
 	}
 

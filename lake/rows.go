@@ -108,12 +108,16 @@ func postedFields(space *loop.Space, kind loop.PartKind) ([]field, error) {
 		fields = append(fields, f)
 	}
 
-	if kind == loop.OutcomeParts {
+	if hasMetrics(kind) {
 		for _, m := range space.Metrics() {
 			metrics = append(metrics, orNull(doubles(m.Name)))
 		}
 	}
 	return withFactors(fields, space, metrics...)
+}
+
+func hasMetrics(kind loop.PartKind) bool {
+	return kind == loop.OutcomeParts || kind == loop.CorrectionParts
 }
 
 // posted writes the columns of postedFields, except factors and metrics.
@@ -381,7 +385,7 @@ func (l *Lake) WriteOutcomes(
 		if err != nil {
 			return err
 		}
-		if kind != loop.OutcomeParts {
+		if !hasMetrics(kind) {
 			return nil
 		}
 		return c.metrics(metrics, r.Metrics)

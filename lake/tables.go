@@ -100,11 +100,14 @@ func splitDuplicates(parts []loop.Part) (lists [][]loop.Part) {
 
 // columnAliases renames and scales columns to match Hone's own SQL tables.
 var columnAliases = map[loop.PartKind]string{
-	loop.SampleParts:  " RENAME (domain AS split)",
-	loop.VerdictParts: " RENAME (domain AS split)",
-	loop.ScoreParts:   " RENAME (_score AS score)",
-	loop.OutcomeParts: fmt.Sprintf(" REPLACE (loss / %d AS loss)", int64(loop.MicroUnits)),
+	loop.SampleParts:     " RENAME (domain AS split)",
+	loop.VerdictParts:    " RENAME (domain AS split)",
+	loop.ScoreParts:      " RENAME (_score AS score)",
+	loop.OutcomeParts:    scaledLoss,
+	loop.CorrectionParts: scaledLoss,
 }
+
+var scaledLoss = fmt.Sprintf(" REPLACE (loss / %d AS loss)", int64(loop.MicroUnits))
 
 // selectParts returns a SELECT of the rows of the parts, without their void rows.
 func selectParts(prefix string, kind loop.PartKind, parts []loop.Part) string {

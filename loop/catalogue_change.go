@@ -23,6 +23,8 @@ const (
 	ObservationParts PartKind = "observations"
 	// ScoreParts hold the scores of training samples.
 	ScoreParts PartKind = "scores"
+	// CorrectionParts hold results that supersede sealed outcomes. They have the columns of outcomes.
+	CorrectionParts PartKind = "corrections"
 )
 
 // Change is one entry of the replicated catalogue. A view applies all of them in order,

@@ -44,6 +44,8 @@ func (o *Outcome) Kind() PartKind {
 		return ObservationParts
 	case o.Scored:
 		return ScoreParts
+	case o.Correction:
+		return CorrectionParts
 	default:
 		return OutcomeParts
 	}
@@ -52,7 +54,7 @@ func (o *Outcome) Kind() PartKind {
 // PostedColumns are the columns of a kind of part that clients post; nil for other kinds.
 func PostedColumns(kind PartKind) []OutcomeColumn {
 	switch kind {
-	case OutcomeParts:
+	case OutcomeParts, CorrectionParts:
 		return OutcomeColumns
 	case ObservationParts:
 		return ObservationColumns

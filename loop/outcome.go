@@ -60,6 +60,14 @@ type Outcome struct {
 	Observed *Observation
 	// NewValues is a JSON object with the levels that the space lacked, by factor, or empty.
 	NewValues string
+	// CapturedAt is when the example was captured, in microseconds since 1970 UTC, or 0 if that is unknown. CapturedBy
+	// is its source, such as a camera or a site, or empty.
+	CapturedAt int64
+	CapturedBy string
+	// FirstPostedAt is when the late result that the row replaces was first posted, or 0. Correction marks a row that
+	// supersedes a sealed outcome. Only the server sets them.
+	FirstPostedAt int64
+	Correction    bool
 }
 
 // MaxLoss bounds a posted loss, so that 10^9 of them sum without overflow.
@@ -126,6 +134,10 @@ func numberValue(number *float64) OutcomeValue {
 		return OutcomeValue{}
 	}
 	return knownNumber(*number)
+}
+
+func timeValue(micros int64) OutcomeValue {
+	return OutcomeValue{Number: float64(micros), Known: micros != 0}
 }
 
 // Length limits of posted strings, in bytes.
@@ -327,6 +339,36 @@ var OutcomeColumns = []OutcomeColumn{
 		Optional: true,
 		Doc:      "Levels that the space lacked when the row was posted, by factor, as JSON. NULL where there are none.",
 		Get:      func(_ *Post, o *Outcome) OutcomeValue { return textValue(o.NewValues) },
+	},
+	{
+		Name:     "captured_at",
+		Type:     OutcomeTime,
+		Optional: true,
+		Key:      true,
+		Doc: "When the example was captured: a date or a time, in UTC unless it has a zone. " +
+			"Examples of one name are distinct if their times differ.",
+		Words: []string{"timestamp", "datetime", "date", "captured", "recorded"},
+		Get:   func(_ *Post, o *Outcome) OutcomeValue { return timeValue(o.CapturedAt) },
+		Set:   func(o *Outcome, v OutcomeValue) { o.CapturedAt = int64(v.Number) },
+	},
+	{
+		Name:     "captured_by",
+		Type:     OutcomeText,
+		Most:     MaxOutcomeName,
+		Optional: true,
+		Key:      true,
+		Doc: "The example's source, such as a camera or a site. " +
+			"Examples of one name are distinct if their sources differ.",
+		Words: []string{"camera", "site"},
+		Get:   func(_ *Post, o *Outcome) OutcomeValue { return textValue(o.CapturedBy) },
+		Set:   func(o *Outcome, v OutcomeValue) { o.CapturedBy = v.Text },
+	},
+	{
+		Name:     "first_posted_at",
+		Type:     OutcomeTime,
+		Optional: true,
+		Doc:      "For a late result that replaces another: when the server accepted the first. Otherwise NULL.",
+		Get:      func(_ *Post, o *Outcome) OutcomeValue { return timeValue(o.FirstPostedAt) },
 	},
 }
 

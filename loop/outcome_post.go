@@ -89,6 +89,9 @@ type PlacedSample struct {
 type PostRows struct {
 	Post Post
 	Rows []Outcome
+	// AfterSeal is the sequence of the version's seal, if the server has found that the rows may follow it. Otherwise
+	// it is 0.
+	AfterSeal uint64
 }
 
 // Receipt is the state machine's result for one post of an appended batch. Exactly one of Sequence,
@@ -102,7 +105,7 @@ type Receipt struct {
 	// Sealed reports that the model version was sealed at DuplicateOf and already has outcomes for all of the
 	// post's examples. Sealing declares a version's outcomes complete.
 	Sealed bool
-	// Late reports that the rows belong to a further evaluation set of a sealed version.
+	// Late reports that the rows are late results of a sealed version.
 	Late bool
 	// Err rejects only this post, not the batch. It is an *Error, wrapped in ErrConflict if the model version
 	// is sealed.

@@ -98,10 +98,33 @@ func (d *document) readWeightedSlice(
 
 func (d *document) readFailureLimit(s *loop.Space, n *node, field string) (limit space.FailureLimit) {
 	o := d.object(n, field, "slice", "at_most", "reason")
-	limit.Slice = o.slice("slice", s)
+	if slice := o.get("slice"); slice != nil {
+		limit.Slice, limit.Label = d.readSliceWithClass(s, slice, o.path("slice"))
+	}
 	o.required().number("at_most", &limit.AtMost)
 	o.text("reason", &limit.Reason)
 	return limit
+}
+
+// readSliceWithClass reads a slice whose key label names a true class, unless the space has a column of that name.
+func (d *document) readSliceWithClass(s *loop.Space, n *node, field string) (slice loop.Slice, class string) {
+	i := slices.IndexFunc(n.keys, func(key *node) bool { return key.text == "label" })
+	if i < 0 || s.HasColumn("label") {
+		return d.readSlice(s, n, field), ""
+	}
+
+	label := n.items[i]
+	if !label.isScalar() || label.text == "" {
+		d.reject(label, field+".label", "write one limit for each class", "it is not the name of a class")
+	}
+	if len(n.keys) == 1 {
+		return nil, label.text
+	}
+
+	factors := *n
+	factors.keys = slices.Concat(n.keys[:i], n.keys[i+1:])
+	factors.items = slices.Concat(n.items[:i], n.items[i+1:])
+	return d.readSlice(s, &factors, field), label.text
 }
 
 // integerKind is how a document declares a numeric factor with [loop.Factor.Integer].

@@ -422,7 +422,7 @@ $defs:
     additionalProperties: false
     properties:
       slice:
-        description: 'The slice. Default: all examples.'
+        description: 'The slice. Beside factors, it may name a true class, as in {label: defect}. Default: all examples.'
         $ref: '#/$defs/slice'
       at_most:
         description: The failure rate.

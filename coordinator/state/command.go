@@ -406,6 +406,8 @@ type Append struct {
 	Observed bool `cbor:"3,keyasint,omitempty"`
 	// Scored is set if the rows are sample scores.
 	Scored bool `cbor:"4,keyasint,omitempty"`
+	// Corrected is set if the rows are corrections of sealed outcomes. They do not count among a version's rows.
+	Corrected bool `cbor:"5,keyasint,omitempty"`
 }
 
 // Posted is one post and its rows in the part; the rows of all posts together
@@ -416,8 +418,8 @@ type Posted struct {
 	Rows     uint32    `cbor:"3,keyasint"`
 	// Claim assigns a new model line to the sender's owner.
 	Claim *AssignOwner `cbor:"4,keyasint,omitempty"`
-	// AfterSeal marks late results. It is the sequence of the version's seal, which the proposer has found not to
-	// include the post's evaluation set.
+	// AfterSeal marks late results and corrections. It is the sequence of the version's seal, with whose outcomes the
+	// proposer has compared the post.
 	AfterSeal *uint64 `cbor:"5,keyasint,omitempty"`
 }
 

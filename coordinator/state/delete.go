@@ -350,7 +350,7 @@ func (s *State) planRows(all []DeletedRows, d *Deletion) (samples uint64, _ *Ref
 		switch part.Kind {
 		case loop.SampleParts:
 			samples += n
-		case loop.ObservationParts:
+		case loop.ObservationParts, loop.CorrectionParts:
 			d.Rows += n
 		case loop.OutcomeParts, loop.ScoreParts:
 			key := counter{deleted.Model, part.Kind == loop.ScoreParts}
@@ -407,6 +407,7 @@ func (s *State) voidRows(all []DeletedRows) {
 	for i := range all {
 		deleted := &all[i]
 		change, _ := s.findChange(deleted.Reference)
+		s.noteErasure(deleted.Model, partOf(change).Kind)
 		if kind := partOf(change).Kind; kind == loop.OutcomeParts || kind == loop.ScoreParts {
 			s.countRows(deleted.Model, partOf(change).Space, kind == loop.ScoreParts, -int64(deleted.Rows.Count()))
 		}
@@ -427,6 +428,16 @@ func (s *State) voidRows(all []DeletedRows) {
 		}
 	}
 	s.dropParts(emptied)
+}
+
+// noteErasure advances a version's LateSequence if its counts may not show an erasure of rows: corrections are not
+// counted, and a post may restore the count of an unsealed version. The caller adds the next change.
+func (s *State) noteErasure(m ModelName, kind loop.PartKind) {
+	v, exists := s.Model(m.Line, m.Version)
+	isUncounted := kind == loop.CorrectionParts || (kind == loop.OutcomeParts && !v.Sealed)
+	if exists && isUncounted && s.version >= CorrectingResults {
+		s.mutableVersion(m.Line, m.Version).LateSequence = s.Sequence() + 1
+	}
 }
 
 // tarBlock is the alignment of samples in a pack.
@@ -580,6 +591,9 @@ func (s *State) planUnseal(name string, d *Deletion) *Refused {
 // unseal reopens a model version, and removes it from its line's sealing order.
 func (s *State) unseal(m ModelName) {
 	v := s.mutableVersion(m.Line, m.Version)
+	if s.version >= CorrectingResults {
+		v.FirstSealedAt = cmp.Or(v.FirstSealedAt, v.At)
+	}
 	v.Sealed = false
 	v.At = 0
 	v.Sequence = 0

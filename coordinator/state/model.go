@@ -179,6 +179,7 @@ func (s *State) sealModel(c *SealModel) Event {
 	mutable.At = s.logTime
 	mutable.Sequence = s.Sequence()
 	mutable.Partial = c.Partial
+	mutable.LateSequence = 0
 
 	// The progress of a distributed job matters only until sealing: see finishRank.
 	mutable.Job = ""

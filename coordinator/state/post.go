@@ -42,7 +42,9 @@ func (s *State) appendPart(c *Append) Event {
 		copy(use.body[:], p.Post.Body[:]) // Body is the digest of the request's body
 		s.keys.add(use)
 
-		if !c.Observed {
+		if c.Corrected {
+			s.mutableVersion(p.Post.ModelLine, p.Post.Version).LateSequence = sequence
+		} else if !c.Observed {
 			s.countRows(ModelName{p.Post.ModelLine, p.Post.Version}, space, c.Scored, int64(p.Rows))
 			s.countLateRows(ModelName{p.Post.ModelLine, p.Post.Version}, int64(p.Rows), sequence)
 		}
@@ -52,6 +54,9 @@ func (s *State) appendPart(c *Append) Event {
 		kind := modelParts(c.Scored)
 		if c.Observed {
 			kind = loop.ObservationParts
+		}
+		if c.Corrected {
+			kind = loop.CorrectionParts
 		}
 		s.addChange(loop.Change{Part: newPart(kind, space, c.Part, void)})
 	}
@@ -90,7 +95,7 @@ func (s *State) judgePost(posted *Posted) PostResult {
 	if v.Sealed && !isLate {
 		return PostResult{Refused: refused(Conflict, "model",
 			"%s@%s is sealed", p.ModelLine, p.Version).
-			remedy("post outcomes of another version; late results of this model need an evaluation set with a new name")}
+			remedy("post outcomes of another version; late results of this model need an evaluation set with a new name, or captured_at")}
 	}
 	return PostResult{Refused: s.checkClaim(posted.Claim)}
 }
@@ -102,6 +107,9 @@ func (s *State) checkAppend(c *Append) *Refused {
 	}
 	if c.Observed && c.Scored {
 		return refused(Invalid, "posts", "the rows are both observations and scores")
+	}
+	if c.Corrected && (c.Observed || c.Scored) {
+		return refused(Invalid, "posts", "only outcomes have corrections")
 	}
 	if r := s.admitObject("part", &c.Part); r != nil {
 		return r

@@ -186,6 +186,10 @@ const (
 	ResumingCampaigns = 12
 	// RecordingDeletions changes no encoding. In a cluster of this version, every leader records deletions in the lake.
 	RecordingDeletions = 12
+	// CorrectingResults adds corrections, outcomes that state their capture, and ModelVersion.FirstSealedAt.
+	CorrectingResults = 12
+	// LimitingClasses adds FailureLimit.Label.
+	LimitingClasses = 12
 
 	// LatestVersion is the latest version that this build supports.
 	LatestVersion = 12
@@ -521,6 +525,8 @@ func metersVersion(readings []Meter) int {
 
 func (c *Append) requiredVersion() int {
 	switch {
+	case c.Corrected:
+		return CorrectingResults
 	case slices.ContainsFunc(c.Posts, func(p Posted) bool { return p.AfterSeal != nil }):
 		return LateResults
 	case slices.ContainsFunc(c.Posts, func(p Posted) bool { return p.Claim != nil }):
@@ -538,6 +544,8 @@ func (c *PutSpace) requiredVersion() int {
 	switch {
 	case s.StoreAnswers != "":
 		return SharingAnswers
+	case slices.ContainsFunc(s.FailureLimits, func(l space.FailureLimit) bool { return l.Label != "" }):
+		return LimitingClasses
 	case len(s.FailureLimits) > 0:
 		return Alerting
 	case slices.ContainsFunc(s.Factors, func(f loop.Factor) bool { return f.Earlier != "" }):

@@ -242,9 +242,13 @@ type ModelVersion struct {
 	PlannedSeeds int      `cbor:"12,keyasint,omitempty"`
 	Overlapping  []string `cbor:"13,keyasint,omitempty"`
 	// LateRows is what late results have added to Rows, and LateSequence the sequence of their last change. Both were
-	// added in encoding version LateResults.
+	// added in encoding version LateResults. From CorrectingResults on, corrections and erasures also set LateSequence,
+	// the latter even before the seal. So Posted or LateSequence changes whenever the version's results do.
 	LateRows     uint64 `cbor:"14,keyasint,omitempty"`
 	LateSequence uint64 `cbor:"15,keyasint,omitempty"`
+	// FirstSealedAt is the time of the version's first seal if it has been unsealed since, and otherwise 0. It was added
+	// in encoding version CorrectingResults.
+	FirstSealedAt int64 `cbor:"16,keyasint,omitempty"`
 }
 
 // SpaceRows counts a model version's outcomes, or its scores, in one space.

@@ -1,6 +1,11 @@
 package space
 
-import "hone/internal/invalid"
+import (
+	"strings"
+	"unicode"
+
+	"hone/internal/invalid"
+)
 
 // MaxFailureLimits bounds Space.FailureLimits.
 const MaxFailureLimits = 64
@@ -10,6 +15,22 @@ type FailureLimit struct {
 	Slice  Slice   `json:"slice,omitempty"`
 	AtMost float64 `json:"at_most"`
 	Reason string  `json:"reason,omitempty"`
+	// Label restricts the slice to the examples of one true class, in a space that has no column named label.
+	Label string `json:"label,omitempty"`
+}
+
+// maxLabelBytes is the length of the longest label that an outcome can have.
+const maxLabelBytes = 1024
+
+// DescribeLimited names the examples to which a limit applies: "light=low ∧ label=defect".
+func DescribeLimited(s *Space, limit FailureLimit) string {
+	switch {
+	case limit.Label == "":
+		return s.Describe(limit.Slice)
+	case len(limit.Slice) == 0:
+		return "label=" + limit.Label
+	}
+	return s.Describe(limit.Slice) + " ∧ label=" + limit.Label
 }
 
 func (s *Space) validateFailureLimits() error {
@@ -19,6 +40,15 @@ func (s *Space) validateFailureLimits() error {
 			if err := s.ValidateSlice(field+".slice", limit.Slice); err != nil {
 				return err
 			}
+		}
+
+		if limit.Label != "" && s.HasColumn("label") {
+			return invalid.Errorf(field+".slice.label", "outcomes have no class, because the space defines label itself").
+				WithRemedy("name levels of factors")
+		}
+		if len(limit.Label) > maxLabelBytes || strings.ContainsFunc(limit.Label, unicode.IsControl) {
+			return invalid.Errorf(field+".slice.label", "%.40q is not the name of a class", limit.Label).
+				WithRemedy("one line of at most %d bytes", maxLabelBytes)
 		}
 
 		if !(limit.AtMost > 0 && limit.AtMost < 1) {

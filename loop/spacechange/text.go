@@ -152,7 +152,7 @@ func protected(s *space.Space) []string {
 
 func failureLimits(s *space.Space) []string {
 	return lists.Map(s.FailureLimits, func(l space.FailureLimit) string {
-		return s.Describe(l.Slice) + ": " + percentage(l.AtMost)
+		return space.DescribeLimited(s, l) + ": " + percentage(l.AtMost)
 	})
 }
 
