@@ -32,7 +32,7 @@ var (
 		columns: []sqlColumn{
 			varcharColumn("rule", "failures, version, limit, drift, photographs, generator, overdue or ended."),
 			timestampColumn("began_at", "When the problem was found."),
-			timestampColumn("ended_at", "When the alert ended; NULL while it is open."),
+			timestampColumn("ended_at", "When the alert ended; NULL while the problem lasts."),
 			varcharColumn("space", "The space."),
 			varcharColumn("model_line", "The model line, if the alert concerns one.").nullIfEmpty(),
 			varcharColumn("model_version", "The version with which the problem was found.").nullIfEmpty(),
@@ -41,6 +41,14 @@ var (
 			varcharColumn("slice", "The slice, as text; NULL for all examples.").nullIfEmpty(),
 			varcharColumn("summary", "The present text of an open alert, or the first text of an ended one."),
 			varcharColumn("command", "The command to start with."),
+			varcharColumn("id", "The ID, as in hone alert show ID."),
+			varcharColumn("status", "open, acknowledged, silenced or ended."),
+			varcharColumn("examples", "A query for the failing examples.").nullIfEmpty(),
+			timestampColumn("changed_at", "When a person last acknowledged, silenced or reopened the alert."),
+			varcharColumn("changed_to", "The status that the person set.").nullIfEmpty(),
+			varcharColumn("author", "That person.").nullIfEmpty(),
+			varcharColumn("reason", "The person's reason.").nullIfEmpty(),
+			timestampColumn("silenced_until", "The end of the silence."),
 		},
 	}
 )

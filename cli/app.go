@@ -75,6 +75,7 @@ func CommandGroups() []CommandGroup {
 			campaigncmd.RoundCommand(),
 			analysiscmd.GapsCommand(),
 			fleetcmd.WatchCommand(),
+			fleetcmd.AlertCommand(),
 		}},
 		{"Data", []*cli.Command{
 			datacmd.OutcomesCommand(),
@@ -203,7 +204,7 @@ var readingCommands = []string{
 	"policy explain", "policy canary", "gate list", "worker list", "operation list",
 	"dataset list", "dataset show", "dataset diff", "dataset impact", "dataset export", "dataset verify",
 	"model list", "model show", "model compare", "model history", "outcomes show",
-	"sample why", "asset list", "asset rank",
+	"sample why", "asset list", "asset rank", "alert list", "alert show",
 	"budget list", "budget report", "lake deletions",
 }
 

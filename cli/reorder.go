@@ -81,7 +81,9 @@ func reorderArgs(app *cli.App, args []string) ([]string, error) {
 		app.Commands = separateAliases(app.Commands)
 		return append(path, "--help"), nil // the library would treat an argument as a help topic
 	}
-	if len(level) > 0 && len(path) > 1 { // the last command named has subcommands, and none was chosen
+	if slices.Equal(path[1:], []string{"alert"}) {
+		path = append(path, "list")
+	} else if len(level) > 0 && len(path) > 1 { // the last command named has subcommands, and none was chosen
 		return nil, usage.Errorf("hone %s needs one of the commands %s", path[1], humanize.List(names(level)))
 	}
 

@@ -11,6 +11,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/internal/humanize"
 	"hone/internal/lists"
+	"hone/report/describe"
 )
 
 // historyTimeout is how long the history of its model lines may delay a campaign's description.
@@ -37,7 +38,7 @@ func writeAlerts(ctx context.Context, w io.Writer, client *api.Client, c *api.Ca
 			fields = append(fields, "real accuracy", describeAccuracy(line, &h.Points[len(h.Points)-1]))
 		}
 		for _, a := range h.Alerts {
-			if a.Until == "" {
+			if a.Until == "" && !describe.IsMuted(&a) {
 				alerts = lists.AppendUnique(alerts, a.Summary)
 			}
 		}

@@ -13,6 +13,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/report/describe"
 )
 
 // historyNights is the number of evaluations that `hone model history` prints as a table.
@@ -62,7 +63,7 @@ func writeHistory(w io.Writer, h *api.ModelHistory) {
 	var fields []string
 	for _, a := range h.Alerts {
 		if a.Until == "" {
-			fields = append(fields, "alert", a.Summary)
+			fields = append(fields, "alert", a.Summary+humanize.Optional(" %s", describe.AlertChange(&a)))
 		}
 	}
 	for _, s := range h.Series {

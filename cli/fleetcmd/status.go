@@ -111,7 +111,11 @@ func writeAttention(w io.Writer, items []api.Attention) {
 	}
 	for _, item := range items {
 		line := humanize.Printable(item.Summary) + " → " + humanize.Printable(item.Command)
+		line = humanize.Optional("Alert %s: ", item.Alert) + line
 		fmt.Fprintln(w, "   "+strings.TrimSuffix(line, " → hone status")) // that is this command
+	}
+	if slices.ContainsFunc(items, func(item api.Attention) bool { return item.Alert != "" }) {
+		fmt.Fprintln(w, "\nTo act on an alert: hone alert show|acknowledge|silence ID")
 	}
 }
 

@@ -1,6 +1,11 @@
 package describe
 
-import "strings"
+import (
+	"strings"
+
+	"hone/api"
+	"hone/internal/humanize"
+)
 
 // FirstSentence returns the first sentence of an alert's summary, which says what was found.
 func FirstSentence(summary string) string {
@@ -9,4 +14,24 @@ func FirstSentence(summary string) string {
 		return first + "."
 	}
 	return summary
+}
+
+// IsMuted reports whether an alert lasts, but is acknowledged or silenced.
+func IsMuted(a *api.Alert) bool {
+	return a.Status == api.AlertAcknowledged || a.Status == api.AlertSilenced
+}
+
+// AlertChange says who has last acknowledged, silenced or reopened an alert, and why. It returns "" if nobody has.
+func AlertChange(a *api.Alert) string {
+	verbs := map[string]string{
+		api.AlertAcknowledged: "Acknowledged",
+		api.AlertSilenced:     "Silenced",
+		api.AlertOpen:         "Reopened",
+	}
+	verb, isChanged := verbs[a.ChangedTo]
+	if !isChanged {
+		return ""
+	}
+	return humanize.Printable(verb + humanize.Optional(" by %s", a.Author) + " at " + humanize.UTC(a.ChangedAt) +
+		humanize.Optional(", until %s", humanize.UTC(a.SilencedUntil)) + humanize.Optional(": %s", a.Reason))
 }

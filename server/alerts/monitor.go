@@ -2,6 +2,7 @@ package alerts
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"maps"
 	"strings"
@@ -97,6 +98,7 @@ func (e examination) isDue(subject *Subject) bool {
 
 // watch examines the subjects of one source until the term ends.
 func (m *Monitor) watch(ctx context.Context, source Source) {
+	leadingSince := time.Now().UnixMicro()
 	last := map[string]examination{}
 	for alive := true; alive; alive = wait.Sleep(ctx, pollInterval) {
 		subjects := m.subjects(source)
@@ -109,7 +111,7 @@ func (m *Monitor) watch(ctx context.Context, source Source) {
 			}
 
 			began := time.Now()
-			err := m.examine(ctx, &subject)
+			err := m.examine(ctx, &subject, leadingSince)
 			switch {
 			case ctx.Err() != nil:
 				return
@@ -138,6 +140,7 @@ func (m *Monitor) subjects(source Source) (all []Subject) {
 		listed := map[string]bool{}
 		for _, subject := range source.Subjects(s, time.Now()) {
 			subject.Name = prefix + subject.Name
+			subject.Revision += fmt.Sprint("/", s.Version()) // a later version stores more of an alert
 			listed[subject.Name] = true
 			all = append(all, subject)
 		}
@@ -177,7 +180,7 @@ func found(alerts []state.Alert) func(context.Context) ([]state.Alert, error) {
 }
 
 // examine finds a subject's problems, and records what has changed.
-func (m *Monitor) examine(ctx context.Context, subject *Subject) error {
+func (m *Monitor) examine(ctx context.Context, subject *Subject, leadingSince int64) error {
 	findings, err := subject.Find(ctx)
 	if err != nil {
 		return err
@@ -189,11 +192,13 @@ func (m *Monitor) examine(ctx context.Context, subject *Subject) error {
 	})
 
 	var stored []state.Alert
+	var version int
 	m.options.Log.View(func(s *state.State) {
+		version = s.Version()
 		stored = lists.Filter(s.Alerts(), func(a state.Alert) bool { return a.Subject == subject.Name })
 	})
 
-	changed := reconcile(stored, findings, time.Now().UnixMicro())
+	changed := reconcile(stored, findings, version, leadingSince, time.Now().UnixMicro())
 	if len(changed) == 0 {
 		return nil
 	}

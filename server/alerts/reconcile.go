@@ -2,72 +2,74 @@ package alerts
 
 import (
 	"cmp"
-	"math"
 	"slices"
-	"time"
 
 	"hone/coordinator/state"
 )
 
-// reopenWithin is how long after its end an alert without a known beginning is continued, instead of raised anew.
-const reopenWithin = time.Hour
-
 // reconcile returns the alerts to record, so that one subject's stored alerts agree with its findings (C49).
+// leadingSince is when this node began to apply its rules.
 //
-// A finding continues the stored alert with the same key whose period overlaps its own. That alert keeps its Since, and
-// so its ID, even if late results or an erasure move the beginning of the finding. An ended alert has the
-// text that it was raised with, since its last figures show the recovery.
-func reconcile(stored, findings []state.Alert, now int64) (changed []state.Alert) {
-	isContinued := make([]bool, len(stored))
-	for _, finding := range findings {
-		i := continuedBy(&finding, stored, isContinued, now)
-		if i < 0 {
-			finding.Since = cmp.Or(finding.Since, now)
-			changed = append(changed, finding)
-			continue
+// An alert that a finding continues keeps its Key and Since, and so its ID and any acknowledgement, even if late
+// results or an erasure change the finding. The result fits the cluster's encoding version.
+func reconcile(stored, findings []state.Alert, version int, leadingSince, now int64) (changed []state.Alert) {
+	alerts := slices.Clone(stored)
+	for i := range alerts {
+		if a := &alerts[i]; !a.HasCurrentRules && isOfResults(a) {
+			a.UpgradedAt = cmp.Or(a.UpgradedAt, leadingSince)
 		}
+	}
 
-		isContinued[i] = true
-		next := stored[i]
-		if finding.IsOpen() {
-			next = finding
-			next.Since = stored[i].Since
-			if first := cmp.Or(stored[i].FirstSummary, stored[i].Summary); first != next.Summary {
-				next.FirstSummary = first
-			}
-		} else if next.IsOpen() {
-			next = endedAt(next, finding.Until)
-		}
+	findingOf, isKnown := match(alerts, findings, now)
+	for i := range alerts {
+		next := updated(alerts[i], findingOf[i], now)
+		next = next.ForVersion(version)
 		if next != stored[i] {
 			changed = append(changed, next)
 		}
 	}
 
-	for i, a := range stored {
-		if a.IsOpen() && !isContinued[i] {
-			changed = append(changed, endedAt(a, max(now, a.Since)))
+	for i, finding := range findings {
+		if !isKnown[i] {
+			finding.Since = cmp.Or(finding.Since, now)
+			finding.HasCurrentRules = true
+			changed = append(changed, finding.ForVersion(version))
 		}
 	}
 	return changed
 }
 
-func endedAt(a state.Alert, until int64) state.Alert {
-	a.Until = until
-	a.Summary = cmp.Or(a.FirstSummary, a.Summary)
-	a.FirstSummary = ""
-	return a
+// updated returns an alert as its finding, which may be nil, leaves it.
+func updated(a state.Alert, finding *state.Alert, now int64) state.Alert {
+	hasEndedBeforeUpgrade := !a.IsOpen() && a.Until <= a.UpgradedAt
+	switch {
+	case finding == nil:
+		return endedAt(a, now)
+	case !finding.IsOpen():
+		return endedAt(a, finding.Until)
+	case hasEndedBeforeUpgrade:
+		return a
+	}
+
+	next := *finding
+	next.Key = a.Key
+	next.Since = a.Since
+	next.HasCurrentRules = a.HasCurrentRules
+	next.UpgradedAt = a.UpgradedAt
+	next.Muting = a.Muting
+	if first := cmp.Or(a.FirstSummary, a.Summary); first != next.Summary {
+		next.FirstSummary = first
+	}
+	return next
 }
 
-// continuedBy returns the index of the latest stored alert that a finding continues, or -1.
-func continuedBy(finding *state.Alert, stored []state.Alert, isTaken []bool, now int64) int {
-	end := func(a *state.Alert) int64 { return cmp.Or(a.Until, math.MaxInt64) }
-	since := cmp.Or(finding.Since, now-reopenWithin.Microseconds())
-
-	for i, a := range slices.Backward(stored) {
-		overlaps := a.Since == since || (a.Since < end(finding) && since < end(&a))
-		if !isTaken[i] && a.Key == finding.Key && overlaps {
-			return i
-		}
+// endedAt ends an alert, if it is open. It gets the text that it was raised with, since its last figures show the
+// recovery.
+func endedAt(a state.Alert, until int64) state.Alert {
+	if a.IsOpen() {
+		a.Until = max(until, a.Since)
+		a.Summary = cmp.Or(a.FirstSummary, a.Summary)
+		a.FirstSummary = ""
 	}
-	return -1
+	return a
 }

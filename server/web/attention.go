@@ -7,6 +7,7 @@ import (
 
 	"hone/api"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 )
 
 // overviewAttention is the number of items that need attention that the overview shows.
@@ -16,6 +17,8 @@ type attentionView struct {
 	Rows  []attentionRow
 	Total int
 	Pager pager
+	// Muted are the acknowledged and the silenced alerts.
+	Muted []api.Alert
 }
 
 type attentionRow struct {
@@ -40,6 +43,8 @@ var attentionStyles = map[string]attentionStyle{
 func loadAttention(r *request) (page, error) {
 	v, err := r.attention(r.offset(), pageSize)
 	v.Pager = r.pager(pageSize, v.Total)
+	lasting, _ := r.API.Alerts(r.Context(), api.AlertOptions{}) // an older leader lacks the route
+	v.Muted = lists.Filter(lasting.Alerts, func(a api.Alert) bool { return a.Status != api.AlertOpen })
 	return page{Title: "Needs attention", JSON: "/v1/attention", Command: command("status"), Data: v}, err
 }
 

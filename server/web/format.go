@@ -13,6 +13,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"hone/api"
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/loop/statistics"
@@ -63,6 +64,7 @@ var functions = template.FuncMap{
 	"dataset":   datasetURL,
 	"history":   historyURL,
 
+	"alertChange":    func(a api.Alert) string { return describe.AlertChange(&a) },
 	"firstSentence":  describe.FirstSentence,
 	"laterSentences": func(text string) string { return strings.TrimSpace(text[len(describe.FirstSentence(text)):]) },
 }

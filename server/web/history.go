@@ -73,8 +73,10 @@ type historyEvent struct {
 	from, to float64
 }
 
-// IsOpen reports whether the event is an alert that lasts.
-func (e *historyEvent) IsOpen() bool { return e.Alert != nil && e.Alert.Until == "" }
+// IsOpen reports whether the event is an alert that needs attention.
+func (e *historyEvent) IsOpen() bool {
+	return e.Alert != nil && e.Alert.Until == "" && !describe.IsMuted(e.Alert)
+}
 
 // Title describes the event in one sentence.
 func (e *historyEvent) Title() string {
@@ -302,7 +304,7 @@ func (v *historyView) addEvents(h *lineHistory, axis *timeAxis) {
 		if e.IsOpen() {
 			h.AlertEvents = slices.Insert(h.AlertEvents, h.OpenAlerts, e)
 			h.OpenAlerts++
-		} else if isShown {
+		} else if isShown || a.Until == "" {
 			h.AlertEvents = append(h.AlertEvents, e)
 		}
 	}

@@ -6,6 +6,7 @@ import "hone/api"
 var views = []view{
 	{pattern: "/{$}", template: "overview", section: "Overview", load: loadOverview},
 	{pattern: "/attention", template: "attention", section: "Overview", load: loadAttention},
+	{pattern: "/alerts/{id}", template: "alert", section: "Overview", load: loadAlert},
 	{pattern: "/experiments/{name}", template: "experiment", section: "Overview", load: loadExperiment},
 	{pattern: "/fleet", template: "fleet", section: "Fleet", load: loadFleet},
 	{pattern: "/fleet/{name}", template: "worker", section: "Fleet", load: loadWorker},
@@ -49,6 +50,7 @@ var views = []view{
 var actions = []action{
 	{"/login", signIn},
 	{"/logout", signOut},
+	{"/alerts/{id}/status", setAlertStatus},
 	{"/fleet/{name}/hold", steerWorker((*api.Client).HoldWorker, "held")},
 	{"/fleet/{name}/drain", steerWorker((*api.Client).DrainWorker, "draining")},
 	{"/fleet/{name}/release", steerWorker((*api.Client).ReleaseWorker, "released")},

@@ -27,7 +27,7 @@ type listQuery struct {
 	Limit  int `query:"limit" minimum:"0" doc:"The maximum number of items. Default: all"`
 }
 
-// Register adds the routes for what needs a person, and for webhooks.
+// Register adds the routes for what needs a person, for alerts and for webhooks.
 func Register(to huma.API, s *route.Server) {
 	c := &routes{s, NewSource(s)}
 	const tag = "Attention"
@@ -35,6 +35,14 @@ func Register(to huma.API, s *route.Server) {
 	route.Add(to, c, c.listItems,
 		route.Get("/v1/attention", "list-attention",
 			"List what needs a person", tag, api.RoleViewer))
+
+	route.Add(to, c, c.listAlerts,
+		route.Get("/v1/alerts", "list-alerts",
+			"List alerts", tag, api.RoleViewer))
+
+	route.Add(to, c, c.setAlertStatus,
+		route.Post("/v1/alerts/{id}", "set-alert-status",
+			"Acknowledge, silence or reopen an alert", tag, api.RoleTuner))
 
 	route.Add(to, c, c.list,
 		route.Get("/v1/webhooks", "list-webhooks",

@@ -44,7 +44,7 @@ func (o *Source) List(ctx context.Context) []api.Attention {
 	o.server.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
 		facts.Held = heldWorkers(s, l, now)
 		facts.Labels = awaitedLabels(s, now)
-		facts.Alerts = openAlerts(s)
+		facts.Alerts = openAlerts(s, now)
 		for _, c := range s.Campaigns() {
 			name := c.Campaign.Name
 			latestVersion, _ := s.Dataset(name, 0) // a campaign's dataset has its name, and 0 means the latest
@@ -108,10 +108,10 @@ func readCampaign(s *state.State, l *coordinator.Leadership, c *state.Campaign, 
 	return out
 }
 
-// openAlerts returns an item for each open alert.
-func openAlerts(s *state.State) (items []api.Attention) {
+// openAlerts returns an item for each alert that needs attention.
+func openAlerts(s *state.State, now time.Time) (items []api.Attention) {
 	for _, a := range s.Alerts() {
-		if !a.IsOpen() {
+		if !a.NeedsAttention(now.UnixMicro()) {
 			continue
 		}
 
@@ -122,6 +122,7 @@ func openAlerts(s *state.State) (items []api.Attention) {
 		items = append(items, api.Attention{
 			Kind:      api.AttentionReview, // released clients know no kind for alerts
 			ID:        itemID("alert", a.Key, a.Since),
+			Alert:     a.ID(),
 			Rule:      a.Rule,
 			Summary:   a.Summary,
 			Command:   a.Command,

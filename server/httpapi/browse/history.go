@@ -211,19 +211,7 @@ func alertsOf(l *history.Line, all []state.Alert) []api.Alert {
 			continue
 		}
 
-		alert := api.Alert{
-			Rule:         a.Rule,
-			Since:        route.RFC3339(a.Since),
-			Summary:      humanize.Printable(a.Summary),
-			Command:      a.Command,
-			ModelVersion: a.ModelVersion,
-			Campaign:     a.Campaign,
-			Slice:        a.Slice,
-		}
-		if !a.IsOpen() {
-			alert.Until = route.RFC3339(a.Until)
-		}
-		out = append(out, alert)
+		out = append(out, route.Alert(&a))
 	}
 	return out
 }

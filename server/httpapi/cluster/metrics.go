@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"strconv"
+	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
@@ -198,7 +199,7 @@ func (c collector) collectAlerts(out chan<- prometheus.Metric) {
 	open := map[[3]string]float64{}
 	c.View(c.ctx, func(s *state.State) {
 		for _, a := range s.Alerts() {
-			if a.IsOpen() {
+			if a.NeedsAttention(time.Now().UnixMicro()) {
 				open[[3]string{a.Rule, a.Space, a.ModelLine}]++
 			}
 		}

@@ -1,0 +1,166 @@
+package fleetcmd
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/cli/flags"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/report/describe"
+	"hone/spec/period"
+)
+
+// shownExamples is the number of failing examples that hone alert show prints.
+const shownExamples = 10
+
+// AlertCommand returns `hone alert`.
+func AlertCommand() *cli.Command {
+	return &cli.Command{
+		Name:    "alert",
+		Aliases: []string{"alerts"},
+		Usage:   "list, inspect, acknowledge and silence alerts",
+		Subcommands: []*cli.Command{
+			{
+				Name:        "list",
+				Usage:       "list the alerts that have not ended, newest first (the default)",
+				Flags:       []cli.Flag{flags.Bool("all", "include the alerts that have ended")},
+				Description: "Example:\n   hone alert list --all",
+				Action:      cmdutil.NoArgs(listAlerts),
+			},
+			{
+				Name:        "show",
+				Usage:       "show an alert and its failing examples",
+				ArgsUsage:   "ID",
+				Description: "Example:\n   hone alert show 3fa91c07",
+				Action:      cmdutil.OneArg("ID", showAlert),
+			},
+			{
+				Name:      "acknowledge",
+				Usage:     "accept what an alert has found, so that it no longer needs attention",
+				ArgsUsage: "ID",
+				Flags:     cmdutil.AuditFlags(),
+				Description: `Needs --reason. A further loss raises a new alert.
+
+Example:
+   hone alert acknowledge 3fa91c07 --reason "the new site is harder"`,
+				Action: setAlertStatus(api.AlertAcknowledged, "reason"),
+			},
+			{
+				Name:      "silence",
+				Usage:     "hide an alert for some time",
+				ArgsUsage: "ID",
+				Flags:     cmdutil.WithAuditFlags(flags.String("for", "the `PERIOD`, such as 7d or 12h")),
+				Description: `Needs --for and --reason.
+
+Example:
+   hone alert silence 3fa91c07 --for 7d --reason "a new lamp is ordered"`,
+				Action: setAlertStatus(api.AlertSilenced, "for", "reason"),
+			},
+			{
+				Name:        "reopen",
+				Usage:       "undo an acknowledgement or a silence",
+				ArgsUsage:   "ID",
+				Flags:       cmdutil.AuditFlags(),
+				Description: "Example:\n   hone alert reopen 3fa91c07",
+				Action:      setAlertStatus(api.AlertOpen),
+			},
+		},
+	}
+}
+
+func listAlerts(c *cli.Context) error {
+	list, err := cmdutil.RetryingClient(c).Alerts(c.Context, api.AlertOptions{All: c.Bool("all")})
+	return cmdutil.ShowResult(c, list, err, func(w io.Writer, list *api.AlertList) {
+		if len(list.Alerts) == 0 {
+			fmt.Fprintln(w, "no alerts")
+			return
+		}
+		cmdutil.WriteList(w, []string{"ID", "STATUS", "RULE", "SINCE", "SUMMARY"}, list.Alerts,
+			func(a api.Alert) []string {
+				return cmdutil.Row(a.ID, a.Status, a.Rule, humanize.UTC(a.Since), describe.FirstSentence(a.Summary))
+			})
+	})
+}
+
+// shownAlert is the result of hone alert show.
+type shownAlert struct {
+	api.Alert
+	FailingExamples *api.Table `json:"failing_examples,omitempty"`
+}
+
+func showAlert(c *cli.Context, id string) error {
+	if id == "" {
+		return cmdutil.Misusef(c, "the ID is empty")
+	}
+	client := cmdutil.RetryingClient(c)
+	list, err := client.Alerts(c.Context, api.AlertOptions{ID: id})
+	if err != nil {
+		return err
+	}
+
+	shown := shownAlert{Alert: list.Alerts[0]}
+	if shown.Examples != "" {
+		examples, err := client.SQL(c.Context, shown.Examples, 0)
+		if err != nil {
+			cmdutil.Notef(c, "cannot list the failing examples: %v", err)
+		} else {
+			shown.FailingExamples = &examples
+		}
+	}
+	return cmdutil.ShowResult(c, shown, nil, writeAlert)
+}
+
+func writeAlert(w io.Writer, a *shownAlert) {
+	since := humanize.UTC(a.Since) + humanize.Optional(", until %s", humanize.UTC(a.Until))
+	cmdutil.WriteFields(w, "alert", a.ID, "status", a.Status, "rule", a.Rule, "space", a.Space, "since", since)
+	cmdutil.NewParagraph(w, a.Summary)
+	cmdutil.WriteOptional(w, "\n%s\n", describe.AlertChange(&a.Alert))
+	fmt.Fprintln(w, "\nStart with:", humanize.Printable(a.Command))
+
+	if table := a.FailingExamples; table != nil {
+		fmt.Fprintln(w, "\nFailing examples:")
+		cmdutil.WriteList(w, table.Columns, lists.Head(table.Rows, shownExamples), func(row []any) []string {
+			return lists.Map(row, func(cell any) string { return humanize.Printable(humanize.Optional("%v", cell)) })
+		}, table.Columns[1:]...)
+	}
+	if a.Examples != "" {
+		fmt.Fprintln(w, "\nTo list more, pass this query to hone sql:")
+		for line := range strings.Lines(a.Examples) {
+			fmt.Fprintln(w, "   "+humanize.Printable(strings.TrimSpace(line)))
+		}
+	}
+}
+
+// setAlertStatus returns the action that gives an alert a status.
+func setAlertStatus(status string, requiredFlags ...string) cli.ActionFunc {
+	return cmdutil.OneArg("ID", func(c *cli.Context, id string) error {
+		if err := cmdutil.RequireFlags(c, requiredFlags...); err != nil {
+			return err
+		}
+
+		change := api.SetAlertStatus{Status: status, Steer: cmdutil.AuditInfo(c)}
+		if status == api.AlertSilenced {
+			span, err := period.Parse("--for", c.String("for"))
+			if err != nil {
+				return cmdutil.Misusef(c, "%v", err)
+			}
+			change.SilencedUntil = time.Now().Add(span).Format(time.RFC3339Nano)
+		}
+
+		alert, err := cmdutil.RetryingClient(c).SetAlertStatus(c.Context, id, change)
+		return cmdutil.ShowResult(c, alert, err, func(w io.Writer, a *api.Alert) {
+			fmt.Fprintln(w, describe.FirstSentence(a.Summary))
+			fmt.Fprintln(w, describe.AlertChange(a))
+			if status != api.AlertOpen {
+				fmt.Fprintln(w, "To undo that: hone alert reopen", a.ID)
+			}
+		})
+	})
+}

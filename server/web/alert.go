@@ -1,0 +1,122 @@
+package web
+
+import (
+	"context"
+	"net/url"
+	"time"
+
+	"hone/api"
+	"hone/internal/lists"
+	"hone/spec/period"
+	"hone/verdicts"
+)
+
+// alertExamples is the number of failing examples that an alert's page shows.
+const alertExamples = 48
+
+type alertView struct {
+	api.Alert
+	Badge badge
+	// InspectURL leads to what the alert has found, and QueryURL to its query in the SQL console.
+	InspectURL, QueryURL string
+	Actions              []form
+	Failing              deferred[examplesView]
+}
+
+func loadAlert(r *request) (page, error) {
+	list, err := r.API.Alerts(r.Context(), api.AlertOptions{ID: r.PathValue("id")})
+	if err != nil {
+		return page{}, err
+	}
+
+	a := &list.Alerts[0]
+	v := &alertView{
+		Alert:      *a,
+		Badge:      badge{a.Status, "quiet"},
+		InspectURL: r.alertURL(&api.Attention{Rule: a.Rule, Space: a.Space, ModelLine: a.ModelLine, Command: a.Command}),
+		QueryURL:   withQuery("/sql", url.Values{"q": {a.Examples}}),
+		Actions:    r.alertActions(a),
+	}
+	if a.Status == api.AlertOpen {
+		v.Badge.Tone = alertTone(a.Rule)
+	}
+	if a.Examples != "" {
+		loader := r.deferredLoader()
+		v.Failing.load(loader, func(ctx context.Context) (examplesView, error) { return r.failingExamples(ctx, a) })
+		loader.wait()
+	}
+	return page{
+		Title:   "Alert " + a.ID,
+		JSON:    "/v1/alerts?id=" + a.ID,
+		Command: command("alert", "show", a.ID),
+		Data:    v,
+	}, nil
+}
+
+// failingExample is a row of the query alert_examples. Digest is empty if Hone does not have the example's files.
+type failingExample struct {
+	Name, URI, Digest string
+	verdicts.Cell
+}
+
+func (r *request) failingExamples(ctx context.Context, a *api.Alert) (v examplesView, _ error) {
+	source, err := r.tables(ctx, a.Space)
+	if err != nil {
+		return v, err
+	}
+	query := queries.Text("alert_examples", source.Schema, a.Examples, alertExamples)
+	rows, err := cachedCurrent(ctx, r, []any{query}, func(ctx context.Context) ([]failingExample, error) {
+		return verdicts.Rows[failingExample](ctx, &source, query)
+	})
+	if err != nil {
+		return v, err
+	}
+
+	examples := lists.Map(rows, func(e failingExample) verdicts.Example {
+		return verdicts.Example{Name: e.Name, URI: e.URI, Digest: e.Digest, Answer: verdicts.Answer{Cell: e.Cell}}
+	})
+	err = v.draw(ctx, r, source.Space, examples, "")
+	return v, err
+}
+
+func (r *request) alertActions(a *api.Alert) (forms []form) {
+	if !r.can(api.RoleTuner) || a.Status == api.AlertEnded {
+		return nil
+	}
+
+	add := func(verb, status, text string, fields ...field) {
+		forms = append(forms, form{
+			ID:      verb,
+			Label:   capitalise(verb),
+			Title:   capitalise(verb) + " alert " + a.ID,
+			Text:    text,
+			URL:     "/alerts/" + a.ID + "/status",
+			Command: command("alert", verb, a.ID),
+			Hidden:  map[string]string{"status": status},
+			Fields:  append(fields, field{Name: "reason", Label: "Reason", Optional: status == api.AlertOpen}),
+		})
+	}
+	if a.Status != api.AlertAcknowledged {
+		add("acknowledge", api.AlertAcknowledged, "You accept what it has found. A further loss raises a new alert.")
+		add("silence", api.AlertSilenced, "If the problem lasts, the alert needs attention again after this period.",
+			field{Name: "for", Label: "Period", Example: "7d"})
+	}
+	if a.Status != api.AlertOpen {
+		add("reopen", api.AlertOpen, "The alert needs attention again.")
+	}
+	return forms
+}
+
+func setAlertStatus(r *request) (result, error) {
+	change := api.SetAlertStatus{Status: r.PostFormValue("status"), Steer: r.steer()}
+	span, err := period.Parse("period", r.PostFormValue("for"))
+	if err != nil {
+		return result{}, err
+	}
+	if span > 0 {
+		change.SilencedUntil = time.Now().Add(span).Format(time.RFC3339Nano)
+	}
+
+	a, err := r.API.SetAlertStatus(r.Context(), r.PathValue("id"), change)
+	return result{Message: "The alert is " + a.Status + ".", Next: "/alerts/" + a.ID}, err
+}
