@@ -6,15 +6,17 @@ var (
 	modelHistoryTable = sqlTable{
 		name: "model_history",
 		comment: "The accuracy of each model line on real examples, as alerts and the history page read it: a row for each " +
-			"sealed version of a series, and for each day's late results. It omits the models of experiments.",
+			"day and source of dated results. Without dates, it has a row for each sealed version of a series, and for each " +
+			"day's late results. It omits the models of experiments.",
 		columns: []sqlColumn{
 			varcharColumn("space", "The space of the outcomes."),
 			varcharColumn("model_line", "The model's line."),
 			varcharColumn("task", "The task; empty if none."),
-			varcharColumn("series", "The evaluation sets' name, with * for what differs; - for outcomes without a set."),
+			varcharColumn("series", "The evaluation sets' name, with * for what differs; - for outcomes without a set; (dated) for dated results."),
 			integerColumn("night", "The row's position in its series, from 1."),
 			timestampColumn("evaluated_at",
-				"When the version was sealed. For late results, when they were posted, or the next version was sealed if that was earlier."),
+				"The day of capture, or else when the version was sealed. "+
+					"For late results, when they were posted, or the next version was sealed if that was earlier."),
 			varcharColumn("model_version", "The evaluated version."),
 			textListColumn("eval_sets", "The evaluation sets, as in outcomes.eval_set."),
 			varcharColumn("campaign", "The campaign that the version was trained on, if that is recorded.").nullIfEmpty(),
@@ -24,6 +26,7 @@ var (
 			doubleColumn("accuracy", "The share of correct outcomes."),
 			doubleColumn("lower", "The lower end of the 95 % confidence interval, which allows for groups."),
 			doubleColumn("upper", "Its upper end."),
+			varcharColumn("captured_by", "The camera or site, if the outcomes state one.").nullIfEmpty(),
 		},
 	}
 	alertsTable = sqlTable{

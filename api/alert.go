@@ -29,6 +29,7 @@ type Alert struct {
 	ModelVersion string `json:"model_version,omitempty" doc:"The version with which it was found"`
 	Campaign     string `json:"campaign,omitempty"`
 	Slice        string `json:"slice,omitempty"`
+	CapturedBy   string `json:"captured_by,omitempty" doc:"The camera or site whose results it concerns"`
 
 	ChangedAt     string `json:"changed_at,omitempty" format:"date-time" doc:"When a person last acknowledged, silenced or reopened it"`
 	ChangedTo     string `json:"changed_to,omitempty" doc:"The status that the person set"`

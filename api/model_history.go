@@ -8,6 +8,9 @@ type HistoryOptions struct {
 	Space   string   `query:"space" doc:"Default: that of the line's latest version"`
 	Task    string   `query:"task" doc:"Default: any"`
 	EvalSet string   `query:"eval_set" doc:"An evaluation set of the series, or - for none. Default: the series with the most recent outcomes"`
+
+	CapturedBy string `query:"captured_by" doc:"The camera or site of the series. Default: none, or else any"`
+	Metric     string `query:"metric" doc:"A metric whose mean the points have, instead of the accuracy"`
 }
 
 // ModelHistory is a model line's accuracy on real examples over time, across campaigns.
@@ -21,22 +24,28 @@ type ModelHistory struct {
 	Alerts  []Alert         `json:"alerts" doc:"The alerts of the line, its campaigns and its space, oldest first"`
 	Changes []HistoryChange `json:"changes" doc:"The latest 1,000 changes of its campaigns, oldest first"`
 	Notes   []string        `json:"notes" doc:"What cannot be judged yet"`
+
+	Metric  string   `json:"metric,omitempty" doc:"The metric that was requested"`
+	Metrics []string `json:"metrics,omitempty" doc:"All metrics of which the line has results"`
 }
 
 // HistorySeries names the outcomes for one task, on one evaluation set or on sets that follow each other.
 type HistorySeries struct {
 	Space   string `json:"space"`
 	Task    string `json:"task,omitempty"`
-	EvalSet string `json:"eval_set,omitempty" example:"field-*" doc:"The sets' name, with * for what differs; - for no set"`
+	EvalSet string `json:"eval_set,omitempty" example:"field-*" doc:"The sets' name, with * for what differs; - for no set; (dated) for dated results"`
+
+	CapturedBy string `json:"captured_by,omitempty" doc:"The camera or site"`
 }
 
-// HistoryPoint is the accuracy of a version when it was sealed, or on one day's late results.
+// HistoryPoint is the accuracy on one day's examples. Without dates, it is that of a version when it was sealed, or on
+// one day's late results.
 type HistoryPoint struct {
 	At           string   `json:"at" format:"date-time"`
 	ModelVersion string   `json:"model_version"`
 	EvalSets     []string `json:"eval_sets"`
 	Rows         int64    `json:"rows"`
-	Accuracy     float64  `json:"accuracy" doc:"From 0 to 1"`
+	Accuracy     float64  `json:"accuracy" doc:"From 0 to 1; or the mean of the requested metric"`
 	Lower        float64  `json:"lower" doc:"The lower end of the 95% confidence interval"`
 	Upper        float64  `json:"upper"`
 	Campaign     string   `json:"campaign,omitempty" doc:"The campaign that the version was trained on, if that is recorded"`
@@ -60,6 +69,7 @@ type HistoryChange struct {
 
 // ModelHistory returns a model line's accuracy on real examples over time, with its alerts and changes.
 func (c *Client) ModelHistory(ctx context.Context, line string, o HistoryOptions) (ModelHistory, error) {
-	query := Selection{Where: o.Where}.query("space", o.Space, "task", o.Task, "eval_set", o.EvalSet)
+	query := Selection{Where: o.Where}.query("space", o.Space, "task", o.Task, "eval_set", o.EvalSet,
+		"captured_by", o.CapturedBy, "metric", o.Metric)
 	return get[ModelHistory](ctx, c, v1Path("models", line, "history"), query)
 }

@@ -37,6 +37,7 @@
 //   - [hone/loop/ranges]: the ranges and shares to which a tilt has moved the factors
 //   - [hone/loop/outcomemodel]: the objectives reward and tail
 //   - [hone/loop/tilting]: the steps by which sample scores move a tilt
+//   - [hone/loop/monitoring]: the rules of alerts
 //   - [hone/loop/drifting]: the rule of weeks, which tells drift from daily swings
 //   - [hone/loop/spacechange]: the differences between two versions of a space
 //   - [hone/loop/decide]: policies, strategies, the next round, and what-if analysis

@@ -1,8 +1,10 @@
 package datacmd
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -13,6 +15,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/monitoring"
 	"hone/report/describe"
 )
 
@@ -29,6 +32,8 @@ func historyCommand() *cli.Command {
 			flags.OptionalString("eval-set", "show the results on the evaluation set `NAME`",
 				"the set with the most outcomes in the latest versions"),
 			flags.String("task", "show the results of this `TASK`"),
+			flags.String("captured-by", "show the results from the camera or site `NAME`"),
+			flags.OptionalString("metric", "show the mean of the metric `NAME`", "the accuracy, or else the first metric"),
 			flags.OptionalString("space", "show the results in this `SPACE`", "that of the latest version"),
 		},
 		Description: `The table has the latest evaluations, and --output json has all. SAMPLES counts the training samples
@@ -37,11 +42,13 @@ that the version's round added.
 Example:
    hone model history detector --where light=low`,
 		Action: cmdutil.OneArg("LINE", func(c *cli.Context, line string) error {
-			h, err := cmdutil.NewClient(c).ModelHistory(c.Context, line, api.HistoryOptions{
-				Where:   c.StringSlice("where"),
-				Space:   c.String("space"),
-				Task:    c.String("task"),
-				EvalSet: c.String("eval-set"),
+			h, err := describe.History(c.Context, cmdutil.NewClient(c).ModelHistory, line, api.HistoryOptions{
+				Where:      c.StringSlice("where"),
+				Space:      c.String("space"),
+				Task:       c.String("task"),
+				EvalSet:    c.String("eval-set"),
+				CapturedBy: c.String("captured-by"),
+				Metric:     c.String("metric"),
 			})
 			return cmdutil.ShowResult(c, h, err, writeHistory)
 		}),
@@ -49,13 +56,8 @@ Example:
 }
 
 func writeHistory(w io.Writer, h *api.ModelHistory) {
-	points := h.Points[max(0, len(h.Points)-historyNights):]
-	if len(points) > 0 {
-		set := strings.TrimPrefix(h.EvalSet, loop.NoEvalSet)
-		fmt.Fprintf(w, "Real accuracy of %s%s%s%s\n\n", h.ModelLine, humanize.Optional(" on %s", set),
-			humanize.Optional(", task %s", h.Task), humanize.Optional(", where %s", humanize.Printable(h.Slice)))
-		header := []string{"DATE", "VERSION", "OUTCOMES", "ACCURACY", "95% INTERVAL", "SAMPLES", "EVENTS"}
-		cmdutil.WriteList(w, header, points, func(p api.HistoryPoint) []string { return historyRow(h, &p) })
+	if len(h.Points) > 0 {
+		writeNights(w, h)
 	} else if len(h.Series) > 0 {
 		fmt.Fprintf(w, "No real outcome of %s is in %s.\n", h.ModelLine, humanize.Printable(h.Slice))
 	}
@@ -69,7 +71,15 @@ func writeHistory(w io.Writer, h *api.ModelHistory) {
 	for _, s := range h.Series {
 		if s != h.HistorySeries {
 			selection := "--eval-set " + humanize.ShellQuote(s.EvalSet) + humanize.Optional(" --task %s", s.Task)
+			if s.CapturedBy != "" {
+				selection += " --captured-by " + humanize.ShellQuote(s.CapturedBy)
+			}
 			fields = append(fields, "also", selection)
+		}
+	}
+	for _, metric := range h.Metrics {
+		if metric != h.Metric {
+			fields = append(fields, "also", "--metric "+metric)
 		}
 	}
 	for _, note := range h.Notes {
@@ -81,6 +91,39 @@ func writeHistory(w io.Writer, h *api.ModelHistory) {
 	}
 }
 
+// writeNights prints the table of the latest nights.
+func writeNights(w io.Writer, h *api.ModelHistory) {
+	isDated := h.EvalSet == monitoring.DatedSeries
+	figure := cmp.Or(h.Metric, "accuracy")
+	examples := humanize.Optional(" on %s", strings.TrimPrefix(h.EvalSet, loop.NoEvalSet))
+	if isDated {
+		examples = " by day of capture"
+	}
+	fmt.Fprintf(w, "Real %s of %s%s%s%s%s\n\n", figure, h.ModelLine, examples,
+		humanize.Optional(", from %s", humanize.Printable(h.CapturedBy)),
+		humanize.Optional(", task %s", h.Task), humanize.Optional(", where %s", humanize.Printable(h.Slice)))
+
+	// Without dates, only their sets tell the nights of one version apart.
+	points := h.Points[max(0, len(h.Points)-historyNights):]
+	versions := lists.Set(lists.Map(points, func(p api.HistoryPoint) string { return p.ModelVersion }))
+	showsSets := !isDated && len(versions) < len(points)
+
+	header := []string{"DATE", "VERSION", "OUTCOMES", strings.ToUpper(figure), "95% INTERVAL", "SAMPLES", "EVENTS"}
+	if showsSets {
+		header = slices.Insert(header, 1, "SET")
+	}
+	cmdutil.WriteList(w, header, points, func(p api.HistoryPoint) []string {
+		row := historyRow(h, &p)
+		if isDated {
+			row[0], _, _ = strings.Cut(p.At, "T")
+		}
+		if showsSets {
+			row = slices.Insert(row, 1, strings.Join(p.EvalSets, ", "))
+		}
+		return row
+	})
+}
+
 func historyRow(h *api.ModelHistory, p *api.HistoryPoint) []string {
 	var events []string
 	for _, c := range h.Changes {
@@ -89,7 +132,7 @@ func historyRow(h *api.ModelHistory, p *api.HistoryPoint) []string {
 		}
 	}
 	for _, a := range h.Alerts {
-		if a.Since == p.At {
+		if a.Since == p.At && a.CapturedBy == h.CapturedBy {
 			events = lists.AppendUnique(events, "alert: "+a.Rule+humanize.Optional(" (%s)", a.Slice))
 		}
 	}
@@ -101,7 +144,10 @@ func historyRow(h *api.ModelHistory, p *api.HistoryPoint) []string {
 	case p.SliceSamples != nil:
 		samples = humanize.Thousands(*p.SliceSamples) + " of " + humanize.Thousands(p.Samples)
 	}
-	interval := humanize.Percent(p.Lower) + " to " + humanize.Percent(p.Upper)
-	return cmdutil.Row(humanize.UTC(p.At), p.ModelVersion, p.Rows, humanize.Percent(p.Accuracy), interval,
+	interval := ""
+	if p.Lower < p.Upper {
+		interval = describe.Figure(h.Metric, p.Lower) + " to " + describe.Figure(h.Metric, p.Upper)
+	}
+	return cmdutil.Row(humanize.UTC(p.At), p.ModelVersion, p.Rows, describe.Figure(h.Metric, p.Accuracy), interval,
 		samples, humanize.List(events))
 }

@@ -1,128 +1,182 @@
 package monitoring
 
-import "hone/internal/lists"
+import (
+	"encoding/binary"
+	"math"
 
-// A night with more hard examples has more failures, although the model is no worse. Each level therefore gets a ratio:
-// its recent failure rate over that of all its factor's levels. A night's hardness is the product, over the factors, of
-// its rows' mean ratio. Rows with an unknown level thus count like the night's others.
+	"hone/internal/lists"
+)
 
-// numberedLevels gives each level and factor of some pools a number, so that they can index lists.
-type numberedLevels struct {
-	pools   []pool
-	levels  []Level
-	factor  []int   // by level
-	inPool  [][]int // the level of each entry of a pool's Levels
-	factors int
-}
+// A night with more hard examples has a higher loss, although the model is no worse. This file predicts that loss.
 
-func numberLevels(pools []pool) *numberedLevels {
-	n := &numberedLevels{pools: pools, inPool: make([][]int, len(pools))}
-	levels := map[Level]int{}
-	factors := map[string]int{}
-	for t := range pools {
-		for _, l := range pools[t].Levels {
-			if _, isKnown := factors[l.Factor]; !isKnown {
-				factors[l.Factor] = len(factors)
-			}
-			if _, isKnown := levels[l.Level]; !isKnown {
-				levels[l.Level] = len(n.levels)
-				n.levels = append(n.levels, l.Level)
-				n.factor = append(n.factor, factors[l.Factor])
-			}
-			n.inPool[t] = append(n.inPool[t], levels[l.Level])
-		}
-	}
-	n.factors = len(factors)
-	return n
-}
+const (
+	// fitSweeps is the number of passes of coordinate descent, and ridge the penalty on a squared coefficient.
+	fitSweeps = 20
+	ridge     = 1.
+	// The regression weighs as much as cellInformation in the prediction for a cell: about that many failures.
+	cellInformation = 5.
+	// maxFittedCells bounds the cost of a fit. Older nights are left out.
+	maxFittedCells = 10_000
+)
 
-// mixture rates the hardness of any pool by the failure rates before one pool.
+// mixture predicts the usual loss of any cell of a slice. One regression on all factors gives a first estimate, so
+// factors that describe the same condition count once. A cell's own results then correct it, which allows for
+// interactions. The regression is logistic for failures, and linear for a metric.
 type mixture struct {
-	*numberedLevels
-	// rate is the earlier failure rate of all examples. earlier has the counts of each level, and ofFactor their sums.
-	rate              float64
-	earlier, ofFactor []Count
-	// meanRatios caches, by pool, the mean ratio of each factor.
-	meanRatios map[int][]float64
+	Measure
+	nights []Night
+	slice  Slice
+
+	// usual has all fitted outcomes, and fitted is the mean of their predictions.
+	usual  Count
+	fitted float64
+	// numbers has the index of each level's coefficient. The index 0 is the intercept's.
+	numbers      map[Level]int
+	coefficients []float64
+	cells        map[string]*fittedCell
 }
 
-// before returns the mixture by which a pool is judged.
-func (n *numberedLevels) before(t int) *mixture {
-	m := &mixture{
-		numberedLevels: n,
-		earlier:        make([]Count, len(n.levels)),
-		ofFactor:       make([]Count, n.factors),
-		meanRatios:     map[int][]float64{},
-	}
-	add := func(s int, wanted func(factor int) bool) {
-		for i, level := range n.inPool[s] {
-			if factor := n.factor[level]; wanted(factor) {
-				m.earlier[level] = m.earlier[level].Plus(n.pools[s].Levels[i].Count)
-				m.ofFactor[factor] = m.ofFactor[factor].Plus(n.pools[s].Levels[i].Count)
+type fittedCell struct {
+	Count
+	terms []int
+	// predictor is the sum of the terms' coefficients.
+	predictor float64
+}
+
+// fitMixture fits a slice's outcomes on the usual nights.
+func fitMixture(measure Measure, nights []Night, usual []int, s Slice) *mixture {
+	m := &mixture{Measure: measure, nights: nights, slice: s}
+	m.numbers = map[Level]int{}
+	m.cells = map[string]*fittedCell{}
+
+	var cells []*fittedCell
+	for i := len(usual) - 1; i >= 0 && len(cells) < maxFittedCells; i-- {
+		for _, l := range nights[usual[i]].Levels {
+			if m.numbers[l.Level] == 0 {
+				m.numbers[l.Level] = len(m.numbers) + 1
 			}
 		}
+		m.visit(usual[i], func(c *Cell, terms []int) {
+			key := cellKey(terms)
+			if m.cells[key] == nil {
+				m.cells[key] = &fittedCell{terms: terms}
+				cells = append(cells, m.cells[key])
+			}
+			m.cells[key].Count = m.cells[key].Plus(c.Count)
+			m.usual = m.usual.Plus(c.Count)
+		})
 	}
 
-	// The last nights are left out if others remain, because a rise may have begun in them.
-	end := max(t-recentNights, min(t, recentNights))
-	var total Count
-	for s := max(0, end-usualNights); s < end; s++ {
-		total = total.Plus(n.pools[s].Count)
-		add(s, func(int) bool { return true })
-	}
-	m.rate = smoothedRate(total)
-
-	// A factor that has just been added has only those nights.
-	isNew := lists.Map(m.ofFactor, func(c Count) bool { return c.Rows == 0 })
-	for s := end; s < t; s++ {
-		add(s, func(factor int) bool { return isNew[factor] })
-	}
+	m.regress(cells)
+	m.fitted = lists.SumOf(cells, func(c *fittedCell) float64 { return c.Rows / m.usual.Rows * m.predict(c.terms) })
 	return m
 }
 
-func smoothedRate(c Count) float64 { return (c.Failures + .5) / (c.Rows + 1) }
+// visit calls a function with each of a night's cells in the slice, and with the indices of the cell's coefficients.
+// A level that the usual nights lack has no coefficient.
+func (m *mixture) visit(night int, do func(c *Cell, terms []int)) {
+	n := &m.nights[night]
+	numbers := lists.Map(n.Levels, func(l LevelCount) int { return m.numbers[l.Level] })
+	isInSlice := n.matcher(m.slice)
+	for i, c := range n.Cells {
+		if !isInSlice(c) {
+			continue
+		}
 
-// hardness returns the hardness of a pool from all factors but one. ownFactor is -1 to leave none out.
-func (m *mixture) hardness(t, ownFactor int) float64 {
-	if m.meanRatios[t] == nil {
-		m.meanRatios[t] = m.meanRatiosOf(t)
+		terms := make([]int, 1, 1+len(c.Levels))
+		for _, level := range c.Levels {
+			if numbers[level] > 0 {
+				terms = append(terms, numbers[level])
+			}
+		}
+		do(&n.Cells[i], terms)
 	}
+}
 
-	product := 1.0
-	for factor, ratio := range m.meanRatios[t] {
-		if factor != ownFactor {
-			product *= ratio
+func cellKey(terms []int) string {
+	key := make([]byte, 0, 64)
+	for _, term := range terms {
+		key = binary.AppendUvarint(key, uint64(term))
+	}
+	return string(key)
+}
+
+func (m *mixture) regress(cells []*fittedCell) {
+	m.coefficients = make([]float64, len(m.numbers)+1)
+	withTerm := make([][]*fittedCell, len(m.coefficients))
+	for _, c := range cells {
+		for _, term := range c.terms {
+			withTerm[term] = append(withTerm[term], c)
 		}
 	}
-	return product
+
+	for range fitSweeps {
+		for term, cells := range withTerm {
+			gradient := -ridge * m.coefficients[term]
+			curvature := ridge
+			for _, c := range cells {
+				mean := m.shifted(m.usual.Mean(), c.predictor)
+				gradient += c.Loss - c.Rows*mean
+				curvature += c.Rows * m.slope(mean)
+			}
+
+			step := m.newtonStep(gradient, curvature)
+			m.coefficients[term] += step
+			for _, c := range cells {
+				c.predictor += step
+			}
+		}
+	}
 }
 
-func (m *mixture) meanRatiosOf(t int) []float64 {
-	// Each factor starts with one row of ratio 1, so that a factor without rows has no effect.
-	rows := make([]float64, m.factors)
-	ratios := make([]float64, m.factors)
-	for i, level := range m.inPool[t] {
-		ratio := (m.earlier[level].Failures + 1) / (m.earlier[level].Rows*smoothedRate(m.ofFactor[m.factor[level]]) + 1)
-		rows[m.factor[level]] += m.pools[t].Levels[i].Rows
-		ratios[m.factor[level]] += m.pools[t].Levels[i].Rows * ratio
+// shifted adds a shift to a metric's mean, or to the log odds of a rate.
+func (m Measure) shifted(mean, shift float64) float64 {
+	if !m.isRate() {
+		return mean + shift
 	}
-	for factor := range ratios {
-		ratios[factor] = (ratios[factor] + 1) / (rows[factor] + 1)
-	}
-	return ratios
+	rate := min(max(mean, 1e-4), 1-1e-4)
+	return rate / (rate + (1-rate)*math.Exp(-shift))
 }
 
-// SinceNight compares the last nights of a series with those before the night onset, which must not be the first.
-func SinceNight(nights []Night, onset int) Excess {
-	var earlier, latest pool
-	for _, n := range lastOf(nights[:onset], usualNights) {
-		earlier.Add(&n)
+// slope returns the derivative of a shifted mean by the shift.
+func (m Measure) slope(mean float64) float64 {
+	if !m.isRate() {
+		return 1
 	}
-	for _, n := range lastOf(nights[onset:], recentNights) {
-		latest.Add(&n)
+	return max(mean*(1-mean), 1e-6)
+}
+
+// newtonStep bounds the steps of a logistic fit, which would overshoot near a rate of 0 or 1.
+func (m Measure) newtonStep(gradient, curvature float64) float64 {
+	if !m.isRate() {
+		return gradient / curvature
+	}
+	return min(max(gradient/curvature, -1), 1)
+}
+
+// predict returns the usual mean loss of a cell.
+func (m *mixture) predict(terms []int) float64 {
+	mean := m.shifted(m.usual.Mean(), lists.SumOf(terms, func(term int) float64 { return m.coefficients[term] }))
+	own := m.cells[cellKey(terms)]
+	if own == nil {
+		return mean
+	}
+	weight := cellInformation / m.slope(mean)
+	return (own.Loss + weight*mean) / (own.Rows + weight)
+}
+
+// expectedMean returns a usual mean loss, adjusted to the mixture of some nights.
+func (m *mixture) expectedMean(usual Count, nights []int) float64 {
+	var expected Count
+	for _, night := range nights {
+		m.visit(night, func(c *Cell, terms []int) { expected = expected.Plus(c.withMean(m.predict(terms))) })
 	}
 
-	usual := latest.Rows * earlier.Rate()
-	expected := usual * numberLevels([]pool{earlier, latest}).before(1).hardness(1, -1)
-	return Excess{Count: latest.Count, Usual: usual, Expected: min(expected, latest.Rows)}
+	switch {
+	case expected.Rows == 0 || m.usual.Rows == 0:
+		return usual.Mean()
+	case m.isRate():
+		return m.shifted(usual.Mean(), logit(expected.Mean())-logit(m.fitted))
+	}
+	return usual.Mean() + expected.Mean() - m.fitted
 }

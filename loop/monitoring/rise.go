@@ -1,221 +1,259 @@
 package monitoring
 
 import (
+	"math"
 	"slices"
 
 	"hone/internal/lists"
 )
 
+// One event raises the loss of many slices. This file decides which of their rises get an alert.
+
 const (
-	// MinRows is the number of rows up to which [Rises] pools successive nights.
-	MinRows = 100
-	// A level that begins to rise within this many nights of another one probably shares its examples.
-	relatedNights = 7
-	// The failure rate of its factor weighs as much as newLevelRows in the usual rate of a new level.
-	newLevelRows = 100
+	// Rises that begin within relatedNights of each other are one event.
+	relatedNights = 3
+	// A rise of all examples that a harder mixture explains gets an alert only if it has largeEffect, or if the failure
+	// rate is higher by largeRise.
+	largeEffect = math.Ln2
+	largeRise   = .05
 )
 
-// Rise is an episode in which a model fails more often than it used to.
-type Rise struct {
-	Episode
-	// Excess has the episode's last nights.
-	Excess
-	// Worst is the level that has risen most, in an episode of all examples, if one stands out.
-	Worst *Excess
-	// These describe the episode's level, or else Worst. IsNew is set if the usual nights lack it. WasRepaired is set
-	// if it stood out on an earlier night, and has recovered since.
-	IsNew, WasRepaired bool
-
-	// from and to are the first and the last night of Excess.
-	from, to int
+// episode is a period in which a rule holds. Its fields are positions in a series.
+type episode struct {
+	// onset is the first night that looked worse, and found the night of the alert.
+	onset, found int
+	// end is the night on which the rule ceased to hold, or 0 if it still holds.
+	end int
 }
 
-// Rises returns the episodes of a series of nights, in the order in which they were found.
-//
-// One event gives one open episode: a level has none of its own while all examples have one, or shortly after another
-// level.
-func Rises(nights []Night) []Rise {
-	numbered := numberLevels(pooled(nights, MinRows))
-	w := &riseWatch{
-		numberedLevels: numbered,
-		overall:        &track{thresholds: overallThresholds, factor: -1},
-		open:           map[*track]*Rise{},
-	}
-	for i, level := range numbered.levels {
-		w.tracks = append(w.tracks, &track{thresholds: levelThresholds, level: level, factor: numbered.factor[i]})
-	}
+func (e *episode) isOpen() bool { return e.end == 0 }
 
-	for t := range numbered.pools {
-		w.add(t)
+func (e *episode) close(night int) {
+	if e.isOpen() {
+		e.end = night
 	}
-	return lists.Map(w.found, func(r *Rise) Rise { return r.described(nights) })
 }
 
-// riseWatch is the state of [Rises].
-type riseWatch struct {
-	*numberedLevels
-	overall *track
-	tracks  []*track // by level
-	// open has the episode of each track that is high. Only those in found are reported.
-	open  map[*track]*Rise
-	found []*Rise
-	// lastFound is the pool in which the last episode was found.
-	lastFound int
+// rise is an episode in which a slice has a higher loss than it used to.
+type rise struct {
+	episode
+	track *track
+	// detected is the night on which the track's evidence sufficed.
+	detected int
+	// reference is the baseline before the onset, and points are the latest nights since.
+	reference    baseline
+	points       []point
+	hasRecovered bool
+	// cover is the reported rise of the same event, if there is one.
+	cover *rise
+	// mixture caches the result of [watch.mixtureOf].
+	mixture *mixture
+	// account describes the last nights of an open rise, and otherwise the nights up to the alert.
+	account account
 }
 
-// add judges one pool.
-func (w *riseWatch) add(t int) {
-	m := w.before(t)
-	var present, risen []*track
-	for i, level := range w.inPool[t] {
-		k := w.tracks[level]
-		if k.level.Factor == SetFactor {
+// since returns the rise's points from a night on.
+func (r *rise) since(night int) []point {
+	return lastOf(r.points, lists.Count(r.points, func(p point) bool { return p.night >= night }))
+}
+
+func nightsOf(points []point) []int { return lists.Map(points, func(p point) int { return p.night }) }
+
+// open returns the rises that have an open alert.
+func (w *watch) open() []*rise { return lists.Filter(w.reported, (*rise).isOpen) }
+
+// report raises tonight's alerts.
+func (w *watch) report() {
+	w.pending = lists.Filter(w.pending, (*rise).isOpen)
+	candidates := lists.Filter(w.pending, func(r *rise) bool {
+		isCovered := r.cover != nil && r.cover.isOpen()
+		return !isCovered && r.points[len(r.points)-1].night == w.night
+	})
+
+	// All examples come first, and then the clearest rise.
+	scores := map[*rise]float64{}
+	for _, r := range candidates {
+		scores[r] = r.reference.compare(w.Measure, total(r.points)).score
+		if r.track == w.overall {
+			scores[r] = math.Inf(1)
+		}
+	}
+	lists.SortByDescending(candidates, func(r *rise) float64 { return scores[r] })
+
+	for _, r := range candidates {
+		if r.found == 0 {
+			w.consider(r)
+		}
+	}
+	w.pending = lists.Filter(w.pending, func(r *rise) bool { return r.found == 0 })
+}
+
+// consider raises an alert for a rise, unless another alert or a harder mixture accounts for it.
+func (w *watch) consider(r *rise) {
+	if cover, exists := lists.First(w.open(), func(open *rise) bool { return w.covers(open, r) }); exists {
+		r.cover = cover
+		return
+	}
+
+	// A rise that outlasts the alert of its event must show that on later nights.
+	points := r.points
+	least := difference{clearScore, minEffects[len(r.track.slice)]}
+	if r.cover != nil {
+		points = r.since(r.cover.end)
+		least.score = w.threshold(len(r.track.slice)).score
+	}
+
+	switch {
+	case r.reference.compare(w.Measure, total(points)).exceeds(least) && !w.isDueToMixture(r, points):
+		w.raise(w.widened(r))
+	case len(points) == maxWindow: // the loss becomes the usual one
+		r.close(w.night)
+		r.track.rises = lists.Filter(r.track.rises, func(other *rise) bool { return other != r })
+	}
+}
+
+func (w *watch) raise(r *rise) {
+	if r.track == w.overall {
+		w.replaceSlices(r)
+	}
+	r.found = w.night
+	r.account = w.explain(r)
+	w.reported = append(w.reported, r)
+}
+
+// replaceSlices ends the alerts of the slices that were the first to show a rise of all examples. Their rises go on.
+func (w *watch) replaceSlices(overall *rise) {
+	for i, r := range w.reported {
+		if !r.isOpen() || r.track == w.overall || r.found == w.night || r.onset < overall.onset-relatedNights {
 			continue
 		}
 
-		present = append(present, k)
-		if ofFactor := m.ofFactor[k.factor]; len(k.usual) == 0 && t >= recentNights && ofFactor.Rows >= MinRows {
-			assumed := Count{newLevelRows, newLevelRows * ofFactor.Rate()}
-			k.usual = []judged{{Excess: Excess{Count: assumed}, pool: t - 1}}
-			k.isNew = true
-		}
-		if w.advance(k, m, t, w.pools[t].Levels[i].Count) {
-			risen = append(risen, k)
-		}
-	}
-	hasRisen := w.advance(w.overall, m, t, w.pools[t].Count)
-	w.endAbsent(t)
-
-	// A level may be the first to show a rise of all examples.
-	lists.SortByDescending(risen, func(k *track) float64 { return w.open[k].Surprise() })
-	if len(risen) > 0 && w.open[w.overall] == nil && w.overall.rise.nights > 0 {
-		level := w.open[risen[0]]
-		if level.Ratio() < standsOutRatio*w.overall.since(risen[0].high[0].pool).Ratio() {
-			w.overall.begin()
-			w.begin(w.overall, t)
-			hasRisen = true
-		}
-	}
-
-	isAnyOpen := slices.ContainsFunc(w.found, (*Rise).IsOpen)
-	switch {
-	case hasRisen:
-		w.replaceLevels(t)
-		w.report(w.overall, t)
-	case w.open[w.overall] != nil, isAnyOpen && t-w.lastFound < relatedNights:
-	case len(risen) > 0:
-		w.report(risen[0], t)
-	case !isAnyOpen:
-		w.reportOutlasting(present, t)
-	}
-	if r := w.open[w.overall]; r != nil {
-		w.findWorst(r, present)
-	}
-}
-
-func (w *riseWatch) report(k *track, t int) {
-	w.open[k].Found = w.pools[t].last
-	w.found = append(w.found, w.open[k])
-	w.lastFound = t
-}
-
-// replaceLevels ends the reported episodes of levels. Their tracks stay high.
-func (w *riseWatch) replaceLevels(t int) {
-	for k, r := range w.open {
-		if k != w.overall {
-			w.open[k] = new(*r)
-			r.End = w.pools[t].last
-		}
-	}
-}
-
-// reportOutlasting reports the worst level that is still high, once the episode that covered it has ended.
-func (w *riseWatch) reportOutlasting(present []*track, t int) {
-	high := lists.Filter(present, func(k *track) bool {
-		if w.open[k] == nil {
-			return false
-		}
-		last := k.high[len(k.high)-1]
-		return last.Failures > k.ratio*last.Expected && last.Surprise() > clearSurprise
-	})
-	if len(high) > 0 {
-		lists.SortByDescending(high, func(k *track) float64 { return w.open[k].Surprise() })
-		w.report(high[0], t)
-	}
-}
-
-// advance adds a pool's outcomes to a track, and reports whether an episode begins with them.
-func (w *riseWatch) advance(k *track, m *mixture, t int, count Count) bool {
-	night := k.judge(m, t, count)
-	if w.open[k] == nil {
-		if !k.addUsual(night, &w.pools[t]) {
-			return false
-		}
-		k.begin()
-		w.begin(k, t)
-		return true
-	}
-
-	k.high = append(k.high, night)
-	switch recovered := k.recoveredNights(); {
-	case recovered > 0:
-		k.restartFrom(append(k.usual, lastOf(k.high, recovered)...))
-		w.end(k, t)
-	case len(k.high) > maxEpisode:
-		w.accept(k, t)
-	case k.hasWorsened():
-		w.end(k, t)
-		k.high = []judged{night}
-		w.begin(k, t)
-		return true
-	default:
-		w.update(k)
-	}
-	return false
-}
-
-func (w *riseWatch) begin(k *track, t int) {
-	w.open[k] = &Rise{
-		Episode: Episode{Onset: w.pools[k.high[0].pool].first, Found: w.pools[t].last},
-		IsNew:   k.isNew && len(k.usual) == 1,
-	}
-	w.update(k)
-}
-
-// update gives an open episode the figures of its last nights.
-func (w *riseWatch) update(k *track) {
-	latest := lastOf(k.high, recentNights)
-	r := w.open[k]
-	r.Excess = total(latest)
-	r.from = w.pools[latest[0].pool].first
-	r.to = w.pools[latest[len(latest)-1].pool].last
-}
-
-func (w *riseWatch) end(k *track, t int) {
-	w.open[k].End = w.pools[t].last
-	delete(w.open, k)
-	k.high = nil
-}
-
-// accept ends an episode whose failure rate has become the usual one. That of all examples includes their levels.
-func (w *riseWatch) accept(k *track, t int) {
-	if k == w.overall {
-		for other := range w.open {
-			if other != k {
-				w.accept(other, t)
+		w.reported[i] = new(*r)
+		w.reported[i].close(w.night)
+		for _, other := range w.pending {
+			if other.cover == r {
+				other.cover = overall
 			}
 		}
+		r.found = 0
+		r.cover = overall
+		r.account = account{}
+		w.pending = append(w.pending, r)
 	}
-	k.restartFrom(k.high)
-	k.isNew = false
-	w.end(k, t)
 }
 
-// endAbsent ends the episodes of levels that no longer occur.
-func (w *riseWatch) endAbsent(t int) {
-	for k := range w.open {
-		if t-k.high[len(k.high)-1].pool >= relatedNights {
-			w.end(k, t)
+// covers reports whether a rise belongs to the event of an open alert.
+func (w *watch) covers(open, r *rise) bool {
+	slice := r.track.slice
+	if open.track == r.track {
+		// A loss may take some nights to reach its new level.
+		isSoonAfter := r.onset-open.found < settlingNights
+		return isSoonAfter && w.effect(r.reference.usual.Count, total(r.points).Count) < 2*largeEffect
+	}
+
+	// The rise is a later event if it also stands out against the nights since the alert's onset.
+	if r.onset-open.found > relatedNights {
+		between := lastOf(lists.Indices(r.onset)[open.onset:], maxWindow)
+		sinceAlert := r.reference.withUsual(w.sum(between, slice))
+		least := w.threshold(len(slice))
+		least.score--
+		if sinceAlert.usual.Rows == 0 || sinceAlert.compare(w.Measure, total(r.points)).exceeds(least) {
+			return false
 		}
 	}
+
+	beganTogether := max(r.onset-open.onset, open.onset-r.onset) <= relatedNights
+	if open.track == w.overall || (beganTogether && r.track != w.overall) {
+		return true
+	}
+	outside := w.compareOutside(&r.reference, nightsOf(r.points), slice, open.track.slice)
+	return !outside.exceeds(difference{clearScore, minEffects[len(slice)]})
+}
+
+// compareOutside compares some nights with a baseline's, on the part of a slice that is outside another slice.
+func (w *watch) compareOutside(b *baseline, nights []int, s, excluded Slice) difference {
+	usual := b.usual // that of a new level is assumed
+	if len(b.usualNights) > 0 {
+		usual = w.sum(b.usualNights, s, excluded)
+	}
+	return b.withUsual(usual).compare(w.Measure, w.sum(nights, s, excluded))
+}
+
+// widened returns a rise of a wider slice, if the given one was only the first to show it.
+func (w *watch) widened(r *rise) *rise {
+	slice := r.track.slice
+	var wider []*track
+	if len(slice) > 0 {
+		wider = append(wider, w.overall)
+	}
+	if len(slice) == 2 {
+		wider = append(wider, w.levels[slice[0]], w.levels[slice[1]])
+	}
+
+	effect := w.effect(r.reference.usual.Count, total(r.points).Count)
+	for _, k := range wider {
+		existing, isPending := lists.First(k.rises, func(other *rise) bool {
+			return other.found == 0 && other.detected == w.night
+		})
+		window := lists.Filter(k.points, func(p point) bool { return p.night >= r.onset })
+		if isPending {
+			window = existing.points
+		}
+		if len(window) == 0 {
+			continue
+		}
+
+		before := &window[0].before
+		hasRisen := before.compare(w.Measure, total(window)).exceeds(difference{2, minEffects[len(k.slice)]})
+		isSameSlice := total(window).Rows == w.sum(nightsOf(window), slice).Rows
+		outside := w.compareOutside(before, nightsOf(window), k.slice, slice)
+		if !hasRisen || (!isSameSlice && !outside.exceeds(difference{1.5, effect / 3})) {
+			continue
+		}
+
+		r.cover = existing
+		if !isPending {
+			r.cover = k.begin(w.Measure, slices.Clone(window))
+		}
+		return r.cover
+	}
+	return r
+}
+
+// isDueToMixture reports whether more examples of hard conditions explain a rise, and the rise is too small to matter
+// for that reason.
+func (w *watch) isDueToMixture(r *rise, points []point) bool {
+	usual := r.reference.usual
+	now := total(points)
+	expected := w.expectedMean(r, nightsOf(points))
+
+	// The first nights were selected for their high loss, so they alone do not show that a rise is large.
+	reached := now.Count
+	if len(points) < settlingNights-1 {
+		reached = now.withMean(min(expected, now.Mean()))
+	}
+	isManyPoints := w.isRate() && reached.Mean()-usual.Mean() >= largeRise
+	if r.track == w.overall && (isManyPoints || w.effect(usual.Count, reached) >= largeEffect) {
+		return false
+	}
+
+	if !isMixtureACause(usual.Count, now.Count, expected) {
+		return false
+	}
+	usual.Count = usual.withMean(expected)
+	remaining := r.reference.withUsual(usual).compare(w.Measure, now)
+	return !remaining.exceeds(w.threshold(len(r.track.slice)))
+}
+
+// mixtureOf returns the model of a rise's slice on its usual nights.
+func (w *watch) mixtureOf(r *rise) *mixture {
+	if r.mixture == nil {
+		r.mixture = fitMixture(w.Measure, w.nights, r.reference.usualNights, r.track.slice)
+	}
+	return r.mixture
+}
+
+// expectedMean returns the mean loss that a rise's slice would have on some nights, if only its mixture had changed.
+func (w *watch) expectedMean(r *rise, nights []int) float64 {
+	return w.mixtureOf(r).expectedMean(r.reference.usual.Count, nights)
 }

@@ -8,215 +8,216 @@ import (
 )
 
 const (
-	// usualNights is the number of nights that give the usual failure rate, and recentNights the number that must show
-	// the minimum effect.
-	usualNights  = 28
-	recentNights = 3
-	// allowance is subtracted from each night's surprise before it is added to a cumulative sum (Page 1954). A pool of
-	// several nights swings less, and is judged less often, so it has half of that.
-	allowance = 1.
-	// Until the swings of a failure rate have been measured, they are taken to be assumedSwing of it. That assumption
-	// weighs as much as assumedNights.
-	assumedSwing  = .15
-	assumedNights = 3
-	// The swings are also measured over swingNights, once there are minSwingNights. One night counts as at most
-	// maxSwing standard deviations, so that a real rise does not hide the next.
-	swingNights    = 56
-	minSwingNights = 14
-	maxSwing       = 3
-	// A model has improved if its failures fall to improvedRatio of the usual ones, with a cumulative sum above
-	// improvedSum. Earlier nights then no longer count as usual.
-	improvedRatio = .6
-	improvedSum   = 6
+	// A window is a run of a slice's last nights. It has at most maxWindow nights.
+	maxWindow = 28
+	// The rise of a level needs minFailures, and that of a pair twice as many.
+	minFailures = 5
+	// clearScore is the evidence for a single comparison, which no search has selected.
+	clearScore = 3.
+	// A lower loss becomes the usual one after settlingNights with a new version, and after maxWindow nights with the
+	// same version. A shorter history needs fewer nights.
+	settlingNights = 7
+	// minImprovement is the effect that such a lower loss needs.
+	minImprovement = .3
 )
 
-// thresholds are what a rise must exceed: in its cumulative sum, and as a multiple of the expected failures.
-type thresholds struct{ sum, ratio float64 }
-
-// There are many levels, so each needs stronger evidence.
-var (
-	overallThresholds = thresholds{sum: 4, ratio: 1.3}
-	levelThresholds   = thresholds{sum: 6, ratio: 2}
-)
-
-// Excess compares outcomes with the earlier ones of the same level.
-type Excess struct {
-	Level
-	Count
-	// Usual is the number of failures that the rows would have had at the earlier rate. Expected also allows for their
-	// mixture.
-	Usual, Expected float64
+// point is a slice's result on one night, with the baseline of the nights before.
+type point struct {
+	tally
+	night  int
+	before baseline
+	// usualMean is the baseline's mean loss, and usualVariance the variance that it expects of a row.
+	usualMean, usualVariance float64
 }
 
-// Ratio returns the failures over the expected ones.
-func (e Excess) Ratio() float64 { return (e.Failures + .5) / (e.Expected + .5) }
-
-// Surprise returns the size of the excess in standard deviations, if all rows were independent.
-func (e Excess) Surprise() float64 { return surprise(e.Failures, e.Expected) }
-
-// judged is the result of one pool in one level.
-type judged struct {
-	Excess
-	pool int
-	// variance is that of its surprise, as the earlier nights show. learningVariance leaves out the large swings of a
-	// model that is still learning.
-	variance, learningVariance float64
-}
-
-func total(nights []judged) (sum Excess) {
-	for _, n := range nights {
-		sum.Level = n.Level
-		sum.Count = sum.Plus(n.Count)
-		sum.Usual += n.Usual
-		sum.Expected += n.Expected
+func total(points []point) (sum tally) {
+	for i := range points {
+		sum = sum.followedBy(points[i].tally)
 	}
 	return sum
 }
 
-func lastOf[T any](all []T, n int) []T { return all[max(0, len(all)-n):] }
-
-// cumulativeSum adds up the surprises beyond the allowance. nights counts those since it was last 0.
-type cumulativeSum struct {
-	value  float64
-	nights int
-}
-
-func (s *cumulativeSum) add(excess float64) {
-	s.value += excess
-	s.nights++
-	if s.value <= 0 {
-		*s = cumulativeSum{}
-	}
-}
-
-// track follows the failure rate of one level, or of all examples.
+// track follows the loss of one slice, and finds the nights on which it changes.
 type track struct {
-	thresholds
-	level  Level
-	factor int // -1 for all examples
-
-	// usual has the nights outside episodes since the last improvement, and high those of the open episode.
-	usual, high []judged
-	rise, fall  cumulativeSum
-	// squares has the squared surprise of each night, except late in an episode.
-	squares []float64
-	// isNew is set for a level that appeared later than its factor. Its first usual night has the factor's failure
-	// rate.
-	isNew bool
+	slice  Slice
+	family *family
+	// baseline has the nights since the last change, and points the latest of them.
+	baseline baseline
+	points   []point
+	// rises have not ended. Each began while the previous one lasted.
+	rises []*rise
+	// tonight collects the outcomes of the night that is being added.
+	tonight Count
+	// pairs has a level's combinations with the levels of later factors, by their number.
+	pairs  []*track
+	number int
 }
 
-// judge compares a pool's outcomes in the level with the usual nights, and records their swing.
-func (k *track) judge(m *mixture, t int, count Count) judged {
-	night := judged{Excess{k.level, count, count.Failures, count.Failures}, t, 1, 1}
-	baseline := k.usual[:len(k.usual)-min(k.rise.nights, recentNights, len(k.usual))]
-	baseline = lastOf(baseline, usualNights)
-	if len(baseline) == 0 {
-		return night
+// family has the swings of all slices of the same factors.
+type family struct {
+	swings swings
+	// nights counts those with any of the slices, of which last is the latest.
+	nights, last int
+}
+
+// add appends a night.
+func (k *track) add(m Measure, night int, now tally) {
+	p := point{tally: now, night: night, before: k.baseline}
+	if usual := k.baseline.usual; usual.Rows > 0 {
+		dispersion := m.sampling(usual.Count, usual.Count) + k.baseline.excess(m, &now)
+		p.usualMean = usual.Mean()
+		p.usualVariance = dispersion * m.rowVariance(usual.Count, Count{})
+	}
+	k.points = append(lastOf(k.points, maxWindow-1), p)
+	k.baseline.learn(m, night, now)
+}
+
+// restart makes a window the first nights after a change. b is the baseline that they continue.
+func (k *track) restart(m Measure, b *baseline, window []point) {
+	k.baseline = *b
+	k.baseline.usualNights = slices.Clip(b.usualNights)
+	k.points = nil
+	for i := range window {
+		k.add(m, window[i].night, window[i].tally)
+	}
+}
+
+// change returns the window that differs most clearly from the nights before it, in the direction of sign, if its
+// difference exceeds least.
+func (k *track) change(m Measure, sign float64, least difference) (window []point) {
+	var rows, loss float64
+	last := k.points[len(k.points)-1].Mean()
+	for i := len(k.points) - 1; i >= 0; i-- {
+		p := &k.points[i]
+		rows += p.Rows
+		loss += p.Loss
+
+		// Most windows are far from significant, which this shows at little cost.
+		surplus := sign * (loss - rows*p.usualMean)
+		if surplus <= 0 || square(surplus) < square(least.score)/2*rows*p.usualVariance {
+			continue
+		}
+
+		// A window begins with a night that differs, and its last night shows that the change is not over.
+		if sign*(last-p.usualMean) <= surplus/rows/4 || sign*(p.Mean()-p.usualMean) <= 0 {
+			continue
+		}
+		isAnecdote := m.isRate() && sign > 0 && loss < float64(minFailures*len(k.slice))
+		if isAnecdote {
+			continue
+		}
+
+		d := p.before.compare(m, total(k.points[i:]))
+		if (difference{sign * d.score, sign * d.effect}).exceeds(least) {
+			window = k.points[i:]
+			least.score = sign * d.score
+		}
+	}
+	return window
+}
+
+// begin opens a rise with the nights of a window. From then on, the track looks for a further rise.
+func (k *track) begin(m Measure, window []point) *rise {
+	r := &rise{track: k, reference: window[0].before, points: slices.Clone(window)}
+	r.onset = window[0].night
+	r.detected = window[len(window)-1].night
+	k.rises = append(k.rises, r)
+
+	// The first night counts as a swing, so that regular bad days, such as weekends, soon raise no alert.
+	learned := k.baseline
+	if len(window) > 1 {
+		learned = window[1].before
+	}
+	k.restart(m, learned.withUsual(tally{}), window)
+	return r
+}
+
+// acceptImprovement makes a lower loss the usual one, once it has lasted.
+func (k *track) acceptImprovement(m Measure, nights []Night) {
+	window := k.change(m, -1, difference{clearScore, minImprovement})
+	if window == nil {
+		return
 	}
 
-	// An exposure is a number of rows, weighted by their hardness. One failure at the overall rate steadies a level
-	// with few rows.
-	exposure := func(n judged) float64 { return n.Rows * m.hardness(n.pool, k.factor) }
-	past := total(baseline)
-	pastExposure := lists.SumOf(baseline, exposure)
-	rate := (past.Failures + 1) / (pastExposure + min(1/m.rate, pastExposure))
-	night.Usual = count.Rows * past.Rate()
-	night.Expected = min(count.Rows, exposure(night)*rate)
+	// Until then, the easy nights neither lower the usual loss nor pass for swings.
+	before := &window[0].before
+	if len(before.usualNights) >= settlingNights {
+		k.baseline = *before
+		k.baseline.usualNights = slices.Clip(before.usualNights)
+	}
 
-	// A variance is never below that of sampling. The usual rate is uncertain too.
-	sampling := max(1, m.pools[t].DesignEffect)
-	prior := sampling + assumedSwing*assumedSwing*night.Expected
-	squares := lists.SumOf(baseline, func(n judged) float64 {
-		return math.Pow(surprise(n.Failures, exposure(n)*rate), 2)
+	learned := &k.baseline
+	needed := min(max(3*window[0].night, settlingNights), maxWindow)
+	hasNewVersion := nights[max(0, window[0].night-1)].Version != nights[window[len(window)-1].night].Version
+	if hasNewVersion || len(k.rises) > 0 {
+		learned = before // the steps of a model that learns are no swings
+		needed = min(max(len(before.usualNights), 2), settlingNights)
+	}
+
+	if len(window) >= needed && isLowThroughout(window, before.usual.Mean()) {
+		k.restart(m, learned.withUsual(tally{}), window[len(window)/2:]) // the loss may still have been falling
+	}
+}
+
+// isLowThroughout reports whether each third of a window is closer to the lowest third than to the usual loss. A few
+// easy nights can make a long window significant.
+func isLowThroughout(window []point, usual float64) bool {
+	parts := min(3, len(window))
+	means := lists.Tabulate(parts, func(i int) float64 {
+		return total(window[i*len(window)/parts : (i+1)*len(window)/parts]).Mean()
 	})
-	variance := max(sampling, (squares+assumedNights*prior)/float64(len(baseline)-1+assumedNights))
-	uncertainty := 1 + exposure(night)/pastExposure
-	night.variance = variance * uncertainty
-	night.learningVariance = prior * uncertainty
-
-	// The usual nights lack the largest swings, which became episodes.
-	if recent := lastOf(k.squares, swingNights); len(recent) >= minSwingNights {
-		night.variance = max(night.variance, lists.Sum(recent)/float64(len(recent)))
-		night.learningVariance = night.variance
-	}
-	if len(k.high) < 2*recentNights {
-		k.squares = append(k.squares, min(math.Pow(night.Surprise(), 2), maxSwing*maxSwing*night.variance))
-	}
-	return night
+	return slices.Max(means) < (usual+slices.Min(means))/2
 }
 
-// addUsual takes a night outside an episode, and reports whether the failures have risen.
-func (k *track) addUsual(night judged, p *pool) bool {
-	allowed := allowance
-	if p.last-p.first+1 >= recentNights {
-		allowed /= 2
-	}
-	k.usual = append(k.usual, night)
-	k.rise.add(night.Surprise()/math.Sqrt(night.variance) - allowed)
-	k.fall.add(-night.Surprise()/math.Sqrt(night.learningVariance) - allowed)
+// recovery returns the last nights of a rise, if they show that the loss is back at its reference.
+func (k *track) recovery(m Measure, r *rise) []point {
+	reference := k.baseline.withUsual(r.reference.usual)
+	negligible := minEffects[len(k.slice)] / 2
 
-	lower := lastOf(k.usual, min(k.fall.nights, recentNights))
-	if sum := total(lower); k.fall.value > improvedSum && len(lower) > 1 && sum.Failures < improvedRatio*sum.Expected {
-		k.restartFrom(lower)
-		if len(k.squares) < minSwingNights {
-			k.squares = nil
+	for i := len(r.points) - 1; i > 0 && r.points[i].night > r.detected; i-- {
+		latest := total(r.points[i:])
+		remaining := reference.compare(m, latest)
+		if remaining.exceeds(difference{1, negligible}) {
+			continue
 		}
-		return false
-	}
 
-	// An easier mixture lowers the expectation, but the model must also fail more than it used to.
-	recent := total(lastOf(k.usual, min(k.rise.nights, recentNights)))
-	return k.rise.value > k.sum && recent.Failures > k.ratio*recent.Expected && recent.Failures > recent.Usual
-}
-
-// begin moves the nights of the rise from the usual ones into an episode.
-func (k *track) begin() {
-	first := max(1, len(k.usual)-k.rise.nights)
-
-	// An ordinary swing just before a rise is part of its sum, but not of the episode.
-	strongest := slices.Max(lists.Map(k.usual[first:], judged.Surprise))
-	for k.usual[first].Surprise() < min(strongest, strongest/2) {
-		first++
-	}
-	k.high = append([]judged(nil), k.usual[first:]...)
-	k.restartFrom(k.usual[:first])
-}
-
-// since returns the track's outcomes from a pool on.
-func (k *track) since(pool int) Excess {
-	isRecent := func(n judged) bool { return n.pool >= pool && n.Level == k.level } // an assumed night has no level
-	return total(lists.Filter(slices.Concat(lastOf(k.usual, maxEpisode), k.high), isRecent))
-}
-
-func (k *track) restartFrom(usual []judged) {
-	k.usual = usual
-	k.rise = cumulativeSum{}
-	k.fall = cumulativeSum{}
-}
-
-// clearSurprise is a difference that no swing explains.
-const clearSurprise = 3
-
-// recoveredNights returns the number of the episode's last nights that show a recovery, or 0. Fewer than recentNights
-// suffice if they are clearly below the nights before them.
-func (k *track) recoveredNights() int {
-	for n := 1; n <= recentNights && n < len(k.high); n++ {
-		latest := total(lastOf(k.high, n))
-		before := total(k.high[:len(k.high)-n])
-		isUsual := latest.Failures <= latest.Expected*(1+k.ratio)/2 || latest.Surprise() < 1
-		unchanged := latest.Expected * before.Failures / before.Expected
-		drop := -surprise(latest.Failures, unchanged)
-		if isUsual && (drop > clearSurprise || (n == recentNights && drop > clearSurprise/2.)) {
-			return n
+		// The longer a rise has lasted, the more chances it has had of a lucky night.
+		earlier := total(r.points[:i])
+		drop := k.baseline.withUsual(earlier).compare(m, latest)
+		if -drop.score > 1.5+.6*math.Log(earlier.nights) && -drop.effect > 2*remaining.effect {
+			return r.points[i:]
 		}
 	}
-	return 0
+
+	// A slow recovery has no clear drop.
+	later := r.since(r.detected + 1)
+	isAtReference := reference.compare(m, total(later)).effect < negligible
+	isWithinSwings := reference.compare(m, total(r.points)).score < 1.5
+	if len(later) >= settlingNights && (isAtReference || isWithinSwings) {
+		return later
+	}
+	return nil
 }
 
-// hasWorsened reports whether the episode's last night is far worse again than its earlier ones.
-func (k *track) hasWorsened() bool {
-	latest := k.high[len(k.high)-1]
-	before := total(lastOf(k.high[:len(k.high)-1], recentNights))
-	unchanged := latest.Expected * before.Failures / before.Expected
-	return latest.Failures > 2*unchanged && surprise(latest.Failures, unchanged) > 2*clearSurprise
+// endRises adds the last night to the open rises, and ends those that have recovered.
+func (k *track) endRises(m Measure) {
+	last := k.points[len(k.points)-1]
+	for i, r := range k.rises {
+		r.points = append(lastOf(r.points, maxWindow-1), last)
+		window := k.recovery(m, r)
+		if window == nil {
+			continue
+		}
+
+		for _, ended := range k.rises[i:] {
+			ended.close(last.night)
+			ended.hasRecovered = true
+		}
+		k.rises = k.rises[:i]
+
+		restored := window[0].before.withUsual(r.reference.usual)
+		restored.usualNights = r.reference.usualNights
+		k.restart(m, restored, window)
+		return
+	}
 }

@@ -104,6 +104,8 @@ func unreproduced(s *state.State, c *state.Campaign) []state.Alert {
 	return []state.Alert{a}
 }
 
+func percent(x float64) string { return fmt.Sprintf("%.1f%%", 100*x) }
+
 func campaignAlert(c *state.Campaign, rule string) state.Alert {
 	return state.Alert{
 		Key:       rule,

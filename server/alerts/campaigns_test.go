@@ -8,6 +8,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/monitoring"
 	"hone/server/history"
 )
 
@@ -34,7 +35,9 @@ func TestAModelIsOverdueAfterMuchLongerThanUsual(t *testing.T) {
 		"a line that was given up long": {[]float64{63, 62, 61, 60}, nil, "", ""},
 	} {
 		line := &history.Line{Name: "net", Space: &loop.Space{Name: "lab"}, Unsealed: c.unsealed}
-		line.Versions = lists.Map(c.sealed, func(days float64) history.Version { return history.Version{At: daysAgo(days)} })
+		line.Versions = lists.Map(c.sealed, func(days float64) history.Version {
+			return history.Version{Version: monitoring.Version{At: daysAgo(days)}}
+		})
 		if c.campaign != "" {
 			definition := &loop.Campaign{Name: "c", LearnFrom: []loop.LearnFrom{{ModelLine: "net"}}}
 			line.Campaigns = []state.Campaign{{Campaign: definition, State: c.campaign, At: daysAgo(30)}}

@@ -3,11 +3,14 @@ package alerts
 import (
 	"fmt"
 	"slices"
+	"strings"
 
+	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/monitoring"
 	"hone/loop/space"
 	"hone/server/history"
 )
@@ -68,6 +71,8 @@ func steeringOf(s *state.State, line *history.Line) (out steering) {
 	return out
 }
 
+func describe(slice map[string]string) string { return strings.Join(api.Where(slice), " ∧ ") }
+
 // isWithin reports whether a slice has all the levels of another.
 func isWithin(slice, wider map[string]string) bool {
 	for factor, level := range wider {
@@ -78,11 +83,11 @@ func isWithin(slice, wider map[string]string) bool {
 	return true
 }
 
-// response says what the campaign does about a finding. It begins with a space.
-func (s *steering) response(f *finding) string {
+// response says what the campaign does about an alert. It begins with a space, or is empty.
+func (s *steering) response(a *monitoring.ModelAlert) string {
 	switch {
 	case s.campaign == "":
-		return " No campaign learns from this model, so no samples follow."
+		return ""
 	case s.state == state.Paused:
 		return fmt.Sprintf(" Campaign %s is paused, so no samples follow.", s.campaign)
 	case s.state != state.Running:
@@ -90,9 +95,13 @@ func (s *steering) response(f *finding) string {
 	}
 
 	// The slice that stands out comes first. Every slice is within that of all examples.
-	concerned := []map[string]string{f.slice}
-	if f.worst != nil {
-		concerned = []map[string]string{f.worst, f.slice}
+	focus := map[string]string{}
+	for _, level := range a.Examples.Slice {
+		focus[level.Factor] = level.Name
+	}
+	concerned := []map[string]string{focus}
+	if a.Slice == "" {
+		concerned = append(concerned, nil)
 	}
 	for _, wanted := range concerned {
 		text := ""

@@ -9,6 +9,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/monitoring"
 )
 
 // Line is what the state has on a model line in one space. It stays valid after the state has changed.
@@ -17,9 +18,9 @@ type Line struct {
 	// Space is the newest version, which was stored at SpaceAt.
 	Space   *loop.Space
 	SpaceAt int64
-	// Versions are the sealed versions, in the order of sealing, and Unsealed the names of the recent others
-	// that have outcomes.
-	Versions []Version
+	// Versions are the sealed versions, in the order of their first seals. Open are the others that have outcomes.
+	Versions, Open []Version
+	// Unsealed has the names of the recent versions in Open.
 	Unsealed []string
 	// Campaigns are those of the space that learn from the line, or have generated its training data.
 	Campaigns []state.Campaign
@@ -27,20 +28,18 @@ type Line struct {
 	Sequence uint64
 }
 
-// Version is a sealed model version.
+// Version is a model version. At and Sequence are 0 while it is not sealed.
 type Version struct {
-	Name string
-	// At and Sequence are those of its sealing.
-	At       int64
+	monitoring.Version
+	// Sequence is that of its latest seal.
 	Sequence uint64
-	// Campaign and Round name its training data, if that is known.
-	Campaign string
-	Round    int
 
 	// rows counts its outcomes in the space. With lateSequence, it changes whenever they do.
 	rows         int64
 	lateSequence uint64
 }
+
+func (v Version) size() int64 { return v.rows }
 
 // Lines returns every model line in each of its spaces.
 func Lines(s *state.State) (all []*Line) {
@@ -89,9 +88,10 @@ func inSpaces(s *state.State, campaigns []state.Campaign, line *state.ModelLine)
 func (l *Line) addVersions(s *state.State, line *state.ModelLine, campaigns []state.Campaign) {
 	isOfSpace := lists.Set(lists.Map(campaigns, func(c state.Campaign) string { return c.Campaign.Name }))
 	hasTrained := map[string]bool{}
-	for _, v := range line.Sealed {
+	for _, v := range slices.Concat(line.Sealed, line.Open) {
 		rows, isHere := l.rowsOf(&v)
-		next := Version{Name: v.Version, At: v.At, Sequence: v.Sequence, rows: rows, lateSequence: v.LateSequence}
+		next := Version{rows: rows, lateSequence: v.LateSequence}
+		next.Name = v.Version
 		for _, d := range v.TrainedOn { // a campaign's dataset has its name, and a version for each round
 			if isOfSpace[d.Name] {
 				next.Campaign = d.Name
@@ -99,13 +99,21 @@ func (l *Line) addVersions(s *state.State, line *state.ModelLine, campaigns []st
 			}
 		}
 
-		if isHere && v.PlannedSeeds == 0 && !s.IsArm(next.Campaign) {
+		switch {
+		case !isHere || v.PlannedSeeds > 0 || s.IsArm(next.Campaign):
+			continue
+		case v.Sealed:
+			next.At = cmp.Or(v.FirstSealedAt, v.At)
+			next.Sequence = v.Sequence
 			l.Versions = append(l.Versions, next)
-			hasTrained[next.Campaign] = true
+		case rows > 0:
+			l.Open = append(l.Open, next)
 		}
+		hasTrained[next.Campaign] = true
 	}
+	slices.SortStableFunc(l.Versions, func(a, b Version) int { return cmp.Compare(a.At, b.At) })
 
-	for _, v := range s.LatestVersions(l.Name, RecentVersions) {
+	for _, v := range s.LatestVersions(l.Name, monitoring.RecentVersions) {
 		if rows, _ := l.rowsOf(&v); rows > 0 && !v.Sealed {
 			l.Unsealed = append(l.Unsealed, v.Version)
 		}
@@ -137,7 +145,7 @@ func LearnsFrom(c *state.Campaign, line string) bool {
 // Revision changes whenever the line's series may.
 func (l *Line) Revision() string {
 	h := fnv.New64a()
-	for _, v := range l.Versions {
+	for _, v := range slices.Concat(l.Versions, l.Open) {
 		fmt.Fprintln(h, v)
 	}
 	return fmt.Sprint(l.Space.Version, h.Sum64())
@@ -145,7 +153,7 @@ func (l *Line) Revision() string {
 
 // LastChange returns the sequence of the line's latest outcomes.
 func (l *Line) LastChange() (sequence uint64) {
-	for _, v := range l.Versions {
+	for _, v := range slices.Concat(l.Versions, l.Open) {
 		sequence = max(sequence, cmp.Or(v.lateSequence, v.Sequence))
 	}
 	return sequence

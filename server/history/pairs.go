@@ -3,33 +3,45 @@ package history
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"hone/api"
 	"hone/internal/lists"
+	"hone/loop/aggregate"
 	"hone/loop/monitoring"
 	"hone/verdicts"
 )
 
-const (
-	// pairedVersions is the number of a line's latest versions that are compared with their predecessors.
-	pairedVersions = 60
-	// Where campaigns share a line, a predecessor from the same campaign is searched among this many versions.
-	interleavedVersions = 8
-	// Examples that share only their names, such as the first of each night, differ in their conditions. Sets in which
-	// more than this share does are not compared.
-	maxDiffering = .2
-)
+// Where campaigns share a line, a predecessor from the same campaign is searched among interleavedVersions.
+const interleavedVersions = 8
 
-// Predecessor returns the index of the version that another one is compared with, or -1. It is the previous version
+// versionRows identifies the present content of some of a version's rows.
+type versionRows struct {
+	monitoring.Version
+	sealSequence   uint64
+	rows, checksum int64
+}
+
+// versionPair is a version with its predecessor, which is zero if there is none. It stands for their undated rows, or
+// for those of the days from firstDay to lastDay.
+type versionPair struct {
+	older, newer      versionRows
+	isDated           bool
+	firstDay, lastDay int64
+}
+
+func (p versionPair) size() int64 { return p.newer.rows }
+
+func (p versionPair) hasOlder() bool { return p.older.Name != "" }
+
+// predecessor returns the index of the version that another one is compared with, or -1. It is the previous version
 // with outcomes, preferably of the same campaign.
-func (l *Line) Predecessor(version int) int {
+func predecessor(versions []versionRows, version int) int {
 	previous := -1
 	for i := version - 1; i >= max(0, version-interleavedVersions); i-- {
 		switch {
-		case l.Versions[i].rows == 0:
-		case l.Versions[i].Campaign == l.Versions[version].Campaign:
+		case versions[i].rows == 0:
+		case versions[i].Campaign == versions[version].Campaign:
 			return i
 		case previous < 0:
 			previous = i
@@ -38,88 +50,109 @@ func (l *Line) Predecessor(version int) int {
 	return previous
 }
 
+// undatedPairs returns a pair for each sealed version.
+func (r *reading) undatedPairs() []versionPair {
+	versions := lists.Map(r.Versions, func(v Version) versionRows {
+		undated, _ := lists.First(r.cache.days[v], func(d versionDay) bool { return !d.IsDated })
+		return versionRows{v.Version, v.Sequence, undated.Rows, undated.Checksum}
+	})
+	return lists.Tabulate(len(versions), func(v int) versionPair {
+		p := versionPair{newer: versions[v]}
+		if older := predecessor(versions, v); older >= 0 {
+			p.older = versions[older]
+		}
+		return p
+	})
+}
+
+// datedPairs pairs each version with its predecessor on the days that both have.
+func datedPairs(dated []datedVersion) (pairs []versionPair) {
+	versions := lists.Map(dated, func(v datedVersion) versionRows { return v.versionRows })
+	for v := 1; v < len(dated); v++ {
+		older := &dated[predecessor(versions, v)]
+		ofOlder := make(map[int64]day, len(older.days))
+		for _, d := range older.days {
+			ofOlder[d.Start] = d.day()
+		}
+
+		p := versionPair{isDated: true}
+		p.older.Version = older.Version
+		p.newer.Version = dated[v].Version
+		for _, d := range dated[v].days {
+			shared, isShared := ofOlder[d.Start]
+			if !isShared {
+				continue
+			}
+
+			if p.newer.rows == 0 {
+				p.firstDay = d.Start
+			}
+			p.lastDay = d.Start
+			p.older.rows += shared.Rows
+			p.older.checksum += shared.Checksum
+			p.newer.rows += d.Rows
+			p.newer.checksum += d.Checksum
+		}
+		pairs = append(pairs, p)
+	}
+	return pairs
+}
+
+// outcomesOf returns the query for the rows of some pairs, and the pairs as SQL values.
+func (r *reading) outcomesOf(pairs []versionPair) (query, values string) {
+	versions := map[string]bool{}
+	var rows []string
+	var period *versionPair
+	var conditions []string
+	for _, p := range pairs {
+		versions[p.older.Name] = true
+		versions[p.newer.Name] = true
+		rows = append(rows, fmt.Sprintf("(%s, %s, %d, %d, %t)",
+			api.SQLText(p.older.Name), api.SQLText(p.newer.Name), p.older.sealSequence, p.newer.sealSequence, p.isDated))
+
+		switch {
+		case !p.isDated:
+			conditions = []string{isUndated}
+		case period == nil:
+			period = &p
+		default:
+			period.firstDay = min(period.firstDay, p.firstDay)
+			period.lastDay = max(period.lastDay, p.lastDay)
+		}
+	}
+
+	if period != nil {
+		conditions = append(conditions, capturedBetween(period.firstDay, period.lastDay))
+	}
+	return r.realOutcomes(lists.SortedKeys(versions), strings.Join(conditions, " OR ")), strings.Join(rows, ", ")
+}
+
 // pairRow is a row of the query pairs.
 type pairRow struct {
-	Version, Task, EvalSet string
+	Version, Task, Source, EvalSet string
+	IsDated                        bool
 	monitoring.Pair
-	Differing float64
+	monitoring.Match
 }
 
-// Pairs compares each of a line's latest versions with its predecessor, in one series. The result has an entry for
-// every version.
-func (r *Reader) Pairs(ctx context.Context, l *Line, s *Series) ([]monitoring.Pair, error) {
-	c := r.lock(l)
-	defer c.mu.Unlock()
-
-	keys := map[int][2]Version{}
-	current := map[[2]Version]map[string]monitoring.Pair{}
-	var missing [][2]Version
-	for v := max(0, len(l.Versions)-pairedVersions); v < len(l.Versions); v++ {
-		older := l.Predecessor(v)
-		if older < 0 {
-			continue
-		}
-
-		key := [2]Version{l.Versions[older], l.Versions[v]}
-		keys[v] = key
-		current[key] = c.pairs[key]
-		if current[key] == nil {
-			current[key] = map[string]monitoring.Pair{}
-			missing = append(missing, key)
-		}
-	}
-
-	if err := r.compare(ctx, l, missing, current); err != nil {
-		return nil, err
-	}
-	c.pairs = current
-	return lists.Tabulate(len(l.Versions), func(v int) (sum monitoring.Pair) {
-		for key, pair := range current[keys[v]] {
-			if task, pattern, _ := strings.Cut(key, "/"); task == s.Task && s.patterns[pattern] {
-				sum = sum.Plus(pair)
-			}
-		}
-		return sum
-	}), nil
+func (r *reading) readPairs(ctx context.Context, pairs []versionPair) ([][]pairRow, error) {
+	outcomes, values := r.outcomesOf(pairs)
+	query := queries.Text("pairs", outcomes, values, scenarioOf(r.Space), aggregate.CountedPrefix)
+	rows, err := verdicts.Rows[pairRow](ctx, r.source, query)
+	return lists.Map(pairs, func(p versionPair) []pairRow {
+		return lists.Filter(rows, func(row pairRow) bool { return row.Version == p.newer.Name && row.IsDated == p.isDated })
+	}), err
 }
 
-// compare adds the results of some pairs of versions to found.
-func (r *Reader) compare(
-	ctx context.Context, l *Line, pairs [][2]Version, found map[[2]Version]map[string]monitoring.Pair,
-) error {
-	if len(pairs) == 0 {
-		return nil
-	}
-	source, err := r.source(ctx, l)
-	if err != nil {
-		return err
-	}
-	scenario := lists.Map(factorsOf(l.Space), func(f factor) string { return f.column + "::VARCHAR" })
-
-	for len(pairs) > 0 {
-		batch := pairs[:batchSize(lists.Map(pairs, func(p [2]Version) Version { return p[1] }))]
-		pairs = pairs[len(batch):]
-
-		var versions []Version
-		var names []string
-		for _, p := range batch {
-			versions = lists.AppendUnique(lists.AppendUnique(versions, p[0]), p[1])
-			names = append(names, fmt.Sprintf("(%s, %s)", api.SQLText(p[0].Name), api.SQLText(p[1].Name)))
+func (p versionPair) comparisons(rows []pairRow) []monitoring.Comparison {
+	return lists.Map(rows, func(row pairRow) monitoring.Comparison {
+		return monitoring.Comparison{
+			Stream:  monitoring.Stream{Task: row.Task, Source: row.Source, IsDated: row.IsDated},
+			Older:   p.older.Version,
+			Newer:   p.newer.Version,
+			EvalSet: row.EvalSet,
+			Pair:    row.Pair,
+			Match:   row.Match,
 		}
-		query := queries.Text("pairs",
-			realOutcomes(source, l, versions), strings.Join(names, ", "), strings.Join(scenario, ", "))
-		rows, err := verdicts.Rows[pairRow](ctx, source, query)
-		if err != nil {
-			return err
-		}
-
-		for _, row := range rows {
-			if row.Differing <= maxDiffering*row.Examples {
-				pair := batch[slices.IndexFunc(batch, func(p [2]Version) bool { return p[1].Name == row.Version })]
-				series := row.Task + "/" + patternOf(row.EvalSet)
-				found[pair][series] = found[pair][series].Plus(row.Pair)
-			}
-		}
-	}
-	return nil
+	})
 }

@@ -3,7 +3,6 @@ package history
 import (
 	"context"
 	"embed"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -11,7 +10,6 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
-	"hone/loop"
 	"hone/loop/monitoring"
 	"hone/loop/space"
 	"hone/verdicts"
@@ -23,19 +21,13 @@ var (
 	queries  = sqlfile.MustParse(sqlFiles)
 )
 
-const (
-	// LabelColumn is the factor of the levels that are classes, unless the space has a factor of that name.
-	LabelColumn = "label"
-	// maxLevels is the number of a factor's most frequent levels that an evaluation keeps.
-	maxLevels = 1000
-	// One query reads about batchRows outcomes, or one version. Decisions share the view's memory.
-	batchRows = 500_000
-)
+// One query reads about batchRows outcomes, or one version or day. Decisions share the view's memory.
+const batchRows = 100_000
 
 // Query runs SQL on a view that has reached a sequence.
 type Query func(ctx context.Context, query string, atLeast uint64) (api.Table, error)
 
-// Reader reads the series of lines. It is safe for concurrent use.
+// Reader reads the histories of lines. It is safe for concurrent use.
 type Reader struct {
 	query Query
 	// lines maps the names of a space and a line to their *lineCache.
@@ -45,12 +37,57 @@ type Reader struct {
 // NewReader returns a reader whose queries need no sandbox.
 func NewReader(query Query) *Reader { return &Reader{query: query} }
 
-// lineCache has the results for a line's present versions, in one version of the space.
+// lineCache has the results for a line's present versions. A key changes whenever its rows do.
 type lineCache struct {
-	mu           sync.Mutex
+	mu     sync.Mutex
+	schema string
+	days   map[Version][]versionDay
+	pairs  map[versionPair][]pairRow
+	// counts depend on the factors and limits of the space's version.
 	spaceVersion int
-	evaluations  map[Version][]evaluation
-	pairs        map[[2]Version]map[string]monitoring.Pair // by task and pattern
+	counts       counts
+}
+
+// counts has the evaluations of each sealed version, and of each day.
+type counts struct {
+	undated map[versionPair][]monitoring.Evaluation
+	dated   map[day][]monitoring.Evaluation
+}
+
+// History is a line's history, as the rules read it.
+type History struct {
+	monitoring.Model
+	line   *Line
+	schema string
+	// isDated has the names of the versions with dated results.
+	isDated map[string]bool
+}
+
+// reading is one pass over a line.
+type reading struct {
+	*Line
+	source *verdicts.Source
+	cache  *lineCache
+	// factors are counted by level, and conditions are SQL.
+	factors    []factor
+	conditions []string
+}
+
+// History returns a line's history, with the counts of all levels and of the slices of the space's failure limits.
+func (r *Reader) History(ctx context.Context, l *Line) (*History, error) {
+	c := r.lock(l)
+	defer c.mu.Unlock()
+
+	limits := lists.Map(l.Space.FailureLimits, func(f space.FailureLimit) string { return inLimit(l.Space, &f) })
+	return r.read(ctx, &reading{Line: l, cache: c, factors: factorsOf(l.Space), conditions: limits}, &c.counts)
+}
+
+// HistoryIn returns a line's history without levels. Each night's only selection has the outcomes that meet an SQL
+// condition. It reads all nights again.
+func (r *Reader) HistoryIn(ctx context.Context, l *Line, condition string) (*History, error) {
+	c := r.lock(l)
+	defer c.mu.Unlock()
+	return r.read(ctx, &reading{Line: l, cache: c, conditions: []string{condition}}, new(counts))
 }
 
 // lock returns a line's cache, which the caller must unlock.
@@ -60,133 +97,9 @@ func (r *Reader) lock(l *Line) *lineCache {
 	c.mu.Lock()
 	if c.spaceVersion != l.Space.Version {
 		c.spaceVersion = l.Space.Version
-		c.evaluations = nil
+		c.counts = counts{}
 	}
 	return c
-}
-
-// Series returns a line's series, with the counts of all levels. The slices of its nights are the space's failure
-// limits.
-func (r *Reader) Series(ctx context.Context, l *Line) ([]Series, error) {
-	c := r.lock(l)
-	defer c.mu.Unlock()
-
-	missing := lists.Filter(l.Versions, func(v Version) bool {
-		_, isCached := c.evaluations[v]
-		return !isCached
-	})
-	limits := lists.Map(l.Space.FailureLimits, func(f space.FailureLimit) string {
-		return api.InSlice(l.Space, f.Slice)
-	})
-	found, err := r.evaluations(ctx, l, missing, factorsOf(l.Space), limits)
-	if err != nil {
-		return nil, err
-	}
-
-	// A new map drops the versions that have changed.
-	current := make(map[Version][]evaluation, len(l.Versions))
-	all := lists.Map(l.Versions, func(v Version) []evaluation {
-		current[v] = slices.Concat(c.evaluations[v], found[v.Name])
-		return current[v]
-	})
-	c.evaluations = current
-	return seriesOf(l, all), nil
-}
-
-// SeriesIn is like Series, without levels or a cache. The nights' only slice has the outcomes that meet an SQL
-// condition.
-func (r *Reader) SeriesIn(ctx context.Context, l *Line, condition string) ([]Series, error) {
-	found, err := r.evaluations(ctx, l, l.Versions, nil, []string{condition})
-	return seriesOf(l, lists.Map(l.Versions, func(v Version) []evaluation { return found[v.Name] })), err
-}
-
-// factor is a column of levels. names maps its values to the present names of levels, or is nil if any value is a
-// level.
-type factor struct {
-	name, column string
-	names        map[string]string
-}
-
-func factorsOf(s *loop.Space) (all []factor) {
-	for _, f := range s.Factors {
-		names := map[string]string{}
-		for _, level := range f.Levels {
-			names[level.Was] = level.Name
-		}
-		for _, level := range f.Levels {
-			names[level.Name] = level.Name
-		}
-		all = append(all, factor{f.Name, api.LevelColumn(&f), names})
-	}
-	if HasClasses(s) {
-		all = append(all, factor{name: LabelColumn, column: LabelColumn})
-	}
-	return all
-}
-
-// HasClasses reports whether a space's outcomes have the built-in column label, which a factor, a derived label or a
-// metric of that name replaces.
-func HasClasses(s *loop.Space) bool {
-	names := slices.Concat(space.FactorNames(s),
-		lists.Map(s.Derived, func(d loop.Derived) string { return d.Name }),
-		lists.Map(s.Metrics(), func(m loop.Metric) string { return m.Name }))
-	return !slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, LabelColumn) })
-}
-
-// evaluationRow is a row of the query evaluations.
-type evaluationRow struct {
-	Version, Task, EvalSet string
-	IsLate                 bool
-	FirstPost              int64
-	monitoring.Count
-	DesignEffect float64
-	Cells        []cell
-}
-
-// cell counts the outcomes with one value in one of the query's columns.
-type cell struct {
-	Position int
-	Value    string
-	monitoring.Count
-}
-
-// evaluations reads some versions of a line, and returns their evaluations by name.
-func (r *Reader) evaluations(
-	ctx context.Context, l *Line, versions []Version, factors []factor, conditions []string,
-) (map[string][]evaluation, error) {
-	versions = lists.Filter(versions, func(v Version) bool { return v.rows > 0 })
-	if len(versions) == 0 {
-		return nil, nil
-	}
-	source, err := r.source(ctx, l)
-	if err != nil {
-		return nil, err
-	}
-
-	columns := lists.Map(factors, func(f factor) string { return f.column + "::VARCHAR" })
-	for _, condition := range conditions {
-		columns = append(columns, queries.Text("inSlice", condition))
-	}
-
-	found := map[string][]evaluation{}
-	for len(versions) > 0 {
-		batch := versions[:batchSize(versions)]
-		versions = versions[len(batch):]
-
-		sealed := lists.Map(batch, func(v Version) string {
-			return fmt.Sprintf("(%s, %d)", api.SQLText(v.Name), v.Sequence)
-		})
-		query := queries.Text("evaluations", realOutcomes(source, l, batch),
-			strings.Join(sealed, ", "), strings.Join(columns, ", "), len(columns), maxLevels)
-		rows, err := verdicts.Rows[evaluationRow](ctx, source, query)
-		if err != nil {
-			return nil, err
-		}
-		for _, row := range rows {
-			found[row.Version] = append(found[row.Version], row.evaluation(factors, len(conditions)))
-		}
-	}
-	return found, nil
 }
 
 func (r *Reader) source(ctx context.Context, l *Line) (*verdicts.Source, error) {
@@ -194,45 +107,105 @@ func (r *Reader) source(ctx context.Context, l *Line) (*verdicts.Source, error) 
 	return &verdicts.Source{Query: r.query, Space: l.Space, Schema: schema, Sequence: l.Sequence}, err
 }
 
-func realOutcomes(source *verdicts.Source, l *Line, versions []Version) string {
-	names := lists.Map(versions, func(v Version) string { return api.SQLText(v.Name) })
-	return queries.Text("realOutcomes", source.Schema, l.Name, strings.Join(names, ", "))
+func (r *Reader) read(ctx context.Context, in *reading, known *counts) (*History, error) {
+	if in.cache.schema == "" {
+		source, err := r.source(ctx, in.Line)
+		if err != nil {
+			return nil, err
+		}
+		in.cache.schema = source.Schema
+	}
+	in.source = &verdicts.Source{Query: r.query, Space: in.Space, Schema: in.cache.schema, Sequence: in.Sequence}
+
+	if err := refresh(ctx, &in.cache.days, slices.Concat(in.Versions, in.Open), in.readDays); err != nil {
+		return nil, err
+	}
+	days := in.days()
+	if err := refresh(ctx, &known.dated, days, in.readDated); err != nil {
+		return nil, err
+	}
+	undated := in.undatedPairs()
+	if err := refresh(ctx, &known.undated, undated, in.readUndated); err != nil {
+		return nil, err
+	}
+	dated := in.datedVersions()
+	pairs := lists.Filter(slices.Concat(undated, datedPairs(dated)), versionPair.hasOlder)
+	if err := refresh(ctx, &in.cache.pairs, pairs, in.readPairs); err != nil {
+		return nil, err
+	}
+
+	h := &History{line: in.Line, schema: in.cache.schema, isDated: map[string]bool{}}
+	byName := map[string]monitoring.Version{}
+	for _, v := range dated {
+		byName[v.Name] = v.Version
+		h.isDated[v.Name] = true
+	}
+
+	var records monitoring.Records
+	for _, d := range days {
+		for _, e := range known.dated[d] {
+			e.Version = byName[e.Version.Name]
+			records.Dated = append(records.Dated, e)
+		}
+	}
+	for _, p := range undated {
+		records.Sealed = append(records.Sealed, p.newer.Version)
+		records.Undated = append(records.Undated, known.undated[p])
+	}
+	for _, p := range pairs {
+		records.Comparisons = append(records.Comparisons, p.comparisons(in.cache.pairs[p])...)
+	}
+
+	h.Model = monitoring.Model{
+		Name:         in.Name,
+		Series:       records.Series(),
+		Limits:       limitsOf(in.Space),
+		Space:        in.Space.Name,
+		SpaceVersion: in.Space.Version,
+		SpaceAt:      in.SpaceAt,
+	}
+	return h, nil
 }
 
-// batchSize returns the number of leading versions that one query reads.
-func batchSize(versions []Version) (n int) {
-	for rows := int64(0); n < len(versions) && rows < batchRows; n++ {
-		rows += versions[n].rows
-	}
-	return n
+// cacheKey names rows that are read together. size returns their number.
+type cacheKey interface {
+	comparable
+	size() int64
 }
 
-func (row *evaluationRow) evaluation(factors []factor, conditions int) evaluation {
-	e := evaluation{
-		task:      row.Task,
-		evalSet:   row.EvalSet,
-		isLate:    row.IsLate,
-		firstPost: row.FirstPost,
-		night:     monitoring.Night{Count: row.Count, DesignEffect: row.DesignEffect},
-		slices:    make([]monitoring.Count, conditions),
-	}
-
-	for _, c := range row.Cells {
-		if c.Position >= len(factors) {
-			e.slices[c.Position-len(factors)] = c.Count
-			continue
-		}
-
-		// A level that the space has dropped, and an absent factor, count as unknown.
-		f := &factors[c.Position]
-		name := c.Value
-		if f.names != nil {
-			name = f.names[c.Value]
-		}
-		if name != "" {
-			level := monitoring.Level{Factor: f.name, Name: name}
-			e.night.Levels = append(e.night.Levels, monitoring.LevelCount{Level: level, Count: c.Count})
+// refresh makes a cache have exactly the wanted keys, apart from those without rows. read returns the values of some
+// keys, in their order.
+func refresh[K cacheKey, V any](
+	ctx context.Context, cache *map[K]V, wanted []K, read func(context.Context, []K) ([]V, error),
+) error {
+	current := make(map[K]V, len(wanted))
+	var missing []K
+	for _, key := range wanted {
+		if value, isCached := (*cache)[key]; isCached {
+			current[key] = value
+		} else if key.size() > 0 {
+			missing = append(missing, key)
 		}
 	}
-	return e
+	*cache = current
+
+	for len(missing) > 0 {
+		n := 0
+		for rows := int64(0); n < len(missing) && rows < batchRows; n++ {
+			rows += missing[n].size()
+		}
+		values, err := read(ctx, missing[:n])
+		if err != nil {
+			return err
+		}
+
+		for i, value := range values {
+			current[missing[i]] = value
+		}
+		missing = missing[n:]
+	}
+	return nil
 }
+
+// sqlTexts quotes strings for IN (...).
+func sqlTexts(texts []string) string { return strings.Join(lists.Map(texts, api.SQLText), ", ") }

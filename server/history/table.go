@@ -8,15 +8,18 @@ import (
 // Table returns the rows of the SQL table model_history for some lines.
 func (r *Reader) Table(ctx context.Context, lines []*Line) (rows []map[string]any, _ error) {
 	for _, l := range lines {
-		all, err := r.Series(ctx, l)
+		h, err := r.History(ctx, l)
 		if err != nil {
 			return nil, err
 		}
 
-		for _, s := range all {
+		for _, s := range h.Series {
+			if s.Metric != "" {
+				continue
+			}
 			for i, n := range s.Nights {
-				version := &l.Versions[n.Version]
-				lower, accuracy, upper := n.Accuracy()
+				version := &n.Version
+				lower, accuracy, upper := s.Estimate(&n.Results)
 				rows = append(rows, map[string]any{
 					"space":         l.Space.Name,
 					"model_line":    l.Name,
@@ -29,10 +32,11 @@ func (r *Reader) Table(ctx context.Context, lines []*Line) (rows []map[string]an
 					"campaign":      version.Campaign,
 					"round":         version.Round,
 					"outcomes":      int64(n.Rows),
-					"failures":      int64(n.Failures),
+					"failures":      int64(n.Loss),
 					"accuracy":      accuracy,
 					"lower":         lower,
 					"upper":         upper,
+					"captured_by":   s.Source,
 				})
 			}
 		}

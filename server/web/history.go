@@ -71,6 +71,8 @@ type historyEvent struct {
 	Link link
 	// from and to are its place on the axis.
 	from, to float64
+	// isElsewhere is set for the alert of another camera or site, which the chart does not mark.
+	isElsewhere bool
 }
 
 // IsOpen reports whether the event is an alert that needs attention.
@@ -115,6 +117,8 @@ func loadHistory(r *request) (page, error) {
 	}
 	v.nights = cmp.Or(nights, defaultNights)
 	v.options = api.HistoryOptions{Space: r.query("space"), Task: r.query("task"), EvalSet: r.query("set")}
+	v.options.CapturedBy = r.query("source")
+	v.options.Metric = r.query("metric")
 	for _, slice := range r.where() {
 		v.options.Where = append(v.options.Where, strings.Split(slice, conjunction)...)
 	}
@@ -124,10 +128,12 @@ func loadHistory(r *request) (page, error) {
 	loader.wait()
 
 	query := url.Values{
-		"where":    v.options.Where,
-		"space":    {v.options.Space},
-		"task":     {v.options.Task},
-		"eval_set": {v.options.EvalSet},
+		"where":       v.options.Where,
+		"space":       {v.options.Space},
+		"task":        {v.options.Task},
+		"eval_set":    {v.options.EvalSet},
+		"captured_by": {v.options.CapturedBy},
+		"metric":      {v.options.Metric},
 	}
 	arguments := []string{"model", "history", v.Line}
 	for _, name := range lists.SortedKeys(query) {
@@ -145,7 +151,7 @@ func loadHistory(r *request) (page, error) {
 
 // load reads the histories, and lays them out.
 func (v *historyView) load(ctx context.Context) (h lineHistory, err error) {
-	h.ModelHistory, err = v.r.API.ModelHistory(ctx, v.Line, v.options)
+	h.ModelHistory, err = describe.History(ctx, v.r.API.ModelHistory, v.Line, v.options)
 	if err != nil {
 		return h, err
 	}
@@ -153,6 +159,8 @@ func (v *historyView) load(ctx context.Context) (h lineHistory, err error) {
 	// A slice may lack some nights, so the axis is that of all examples.
 	overall := h.ModelHistory
 	options := api.HistoryOptions{Space: h.Space, Task: h.Task, EvalSet: h.EvalSet}
+	options.CapturedBy = h.CapturedBy
+	options.Metric = h.Metric
 	if len(v.options.Where) > 0 {
 		overall, err = v.r.API.ModelHistory(ctx, v.Line, options)
 		if err != nil {
@@ -191,11 +199,12 @@ func (v *historyView) load(ctx context.Context) (h lineHistory, err error) {
 // choices returns the form that selects the series, the slice, the period and the control.
 func (v *historyView) choices(ctx context.Context, h *api.ModelHistory, nights int) (filters, error) {
 	var choices []choice
-	var tasks, sets []string
+	var tasks, sets, sources []string
 	for _, s := range h.Series {
 		tasks = lists.AppendUnique(tasks, s.Task)
 		if s.Task == h.Task {
-			sets = append(sets, s.EvalSet)
+			sets = lists.AppendUnique(sets, s.EvalSet)
+			sources = lists.AppendUnique(sources, s.CapturedBy)
 		}
 	}
 
@@ -210,6 +219,13 @@ func (v *historyView) choices(ctx context.Context, h *api.ModelHistory, nights i
 	}
 	if len(sets) > 1 {
 		choices = append(choices, newChoice("set", "On", v.options.EvalSet, sets, unnamed))
+	}
+	if len(sources) > 1 {
+		slices.Sort(sources)
+		choices = append(choices, newChoice("source", "From", v.options.CapturedBy, nonEmpty(sources...), unnamed))
+	}
+	if len(h.Metrics) > 0 {
+		choices = append(choices, newChoice("metric", "Metric", v.options.Metric, h.Metrics, unnamed))
 	}
 
 	space, err := v.r.latestSpace(ctx, h.Space)
@@ -250,13 +266,17 @@ func (v *historyView) plot(axis *timeAxis, h *api.ModelHistory) (points []plotte
 			continue
 		}
 
+		p.Metric = h.Metric
 		p.When = axis.name(p.night)
-		p.URL = modelURL(p.Model, url.Values{
-			"set":    lists.Head(p.EvalSets, 1),
-			"task":   {v.options.Task},
-			"where":  v.options.Where,
-			"result": {"wrong"},
-		})
+		query := url.Values{
+			"set":   lists.Head(p.EvalSets, 1),
+			"task":  {v.options.Task},
+			"where": v.options.Where,
+		}
+		if h.Metric == "" {
+			query.Set("result", "wrong")
+		}
+		p.URL = modelURL(p.Model, query)
 		points = append(points, p)
 	}
 	return points
@@ -293,9 +313,12 @@ func (v *historyView) addEvents(h *lineHistory, axis *timeAxis) {
 	for i := range slices.Backward(h.Alerts) {
 		a := &h.Alerts[i]
 		e := historyEvent{Kind: badge{a.Rule, alertTone(a.Rule)}, Alert: a}
+		e.isElsewhere = a.CapturedBy != "" && a.CapturedBy != h.CapturedBy
 		e.ID = "alert-" + anchorOf(a.Rule, a.Since, a.Slice, a.Command)
 		if a.Rule == api.RulePhotographs {
 			e.Link = link{Text: "Examples", URL: photographsURL(a.Command)}
+		} else if e.isElsewhere {
+			e.Link = link{Text: "History of " + a.CapturedBy, URL: v.r.with("source", a.CapturedBy)}
 		} else if a.Slice != "" && a.Slice != h.Slice {
 			e.Link = link{Text: "History of " + a.Slice, URL: v.r.with("where", a.Slice)}
 		}

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/report"
+	"hone/report/describe"
 )
 
 // timeAxis is the horizontal axis of a history: dates, or the numbers of the nights if many of them share a date. A
@@ -210,14 +212,19 @@ type plottedPoint struct {
 	*api.HistoryPoint
 	// Model is LINE@VERSION, and URL leads to its failures.
 	Model, URL, When string
-	X, Y             float64
-	night            int
+	// Metric is empty if the point is an accuracy.
+	Metric string
+	X, Y   float64
+	night  int
 }
+
+// Figure formats the point's value, or an end of its interval.
+func (p *plottedPoint) Figure(value float64) string { return describe.Figure(p.Metric, value) }
 
 // Title describes the point.
 func (p *plottedPoint) Title() string {
-	title := fmt.Sprintf("%s, %s: %s (%s to %s) of %s", p.Model, p.When, humanize.Percent(p.Accuracy),
-		humanize.Percent(p.Lower), humanize.Percent(p.Upper), humanize.Count(p.Rows, "outcome"))
+	title := fmt.Sprintf("%s, %s: %s (%s to %s) of %s", p.Model, p.When, p.Figure(p.Accuracy),
+		p.Figure(p.Lower), p.Figure(p.Upper), humanize.Count(p.Rows, "outcome"))
 	if p.SliceSamples != nil && *p.SliceSamples < p.Samples {
 		title += fmt.Sprintf("; the slice has %s of %s",
 			humanize.Thousands(*p.SliceSamples), humanize.Count(p.Samples, "new sample"))
@@ -304,8 +311,8 @@ func newTimeline(axis *timeAxis, own, control []plottedPoint, events []historyEv
 func (t *timeline) ColumnX(p plottedPoint) float64 { return percentWithin((p.X - t.Column/2) / 100) }
 
 func (t *timeline) drawCurves(axis *timeAxis) {
-	low := 1.0
-	high := 0.0
+	low := math.Inf(1)
+	high := math.Inf(-1)
 	for _, p := range t.Own {
 		low = min(low, p.Lower)
 		high = max(high, p.Upper)
@@ -315,10 +322,20 @@ func (t *timeline) drawCurves(axis *timeAxis) {
 		high = max(high, p.Accuracy)
 	}
 
-	low, high = report.RoundRange(low, high)
+	if t.Own[0].Metric == "" {
+		low, high = report.RoundRange(low, high)
+	} else {
+		margin := cmp.Or(high-low, math.Abs(high), 1) / 10
+		low -= margin
+		high += margin
+	}
 	y := func(accuracy float64) float64 { return math.Round(10*plotHeight*(high-accuracy)/(high-low)) / 10 }
 	for _, value := range report.Ticks(low, high) {
-		t.YTicks = append(t.YTicks, axisTick{y(value), count(100*value) + "%"})
+		text := count(100*value) + "%"
+		if t.Own[0].Metric != "" {
+			text = t.Own[0].Figure(value)
+		}
+		t.YTicks = append(t.YTicks, axisTick{y(value), text})
 	}
 
 	draw := func(points []plottedPoint) string {
@@ -377,6 +394,10 @@ func (t *timeline) drawMarks(events []historyEvent) {
 	rows := map[string]*markRow{}
 	for i := range events {
 		e := &events[i]
+		if e.isElsewhere {
+			continue
+		}
+
 		key := "alert " + e.Kind.Text
 		if e.Change != nil {
 			key = "change " + e.Kind.Text

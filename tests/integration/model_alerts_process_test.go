@@ -106,7 +106,7 @@ func TestAWorseModelIsAnnouncedOnceAcrossAFailoverC49(t *testing.T) {
 	}
 	worse := c.awaitRules(api.RuleVersion)[0]
 	wantSummary(t, worse, "Version 4 of model sorter is worse than version 3", "156 failures instead of 20",
-		"light=low it fails on 70.0%", "No campaign learns")
+		"light=low it fails on 70.0%")
 	fromChat := strings.NewReplacer("@", "@\u200b", "'", "").Replace(worse.Command) // a shell removes the quotes
 	c.expect(strings.TrimPrefix(fromChat, "hone "), 7, "sorter@4 is worse than sorter@3")
 	awaitAnnounced("sorter version")

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"hone/api"
@@ -54,9 +53,6 @@ func (c *routes) history(ctx context.Context, in *historyRequest) (out api.Model
 
 	out.Spaces = lists.Map(lines, func(l *history.Line) string { return l.Space.Name })
 	out.Alerts = alertsOf(line, alerts)
-	if note := line.UnsealedNote(); note != "" {
-		out.Notes = append([]string{note}, out.Notes...)
-	}
 	return out, err
 }
 
@@ -87,40 +83,86 @@ func (c *routes) readHistory(ctx context.Context, l *history.Line, o *api.Histor
 	}
 	out.Changes = append([]api.HistoryChange{}, changes...)
 
-	var all []history.Series
+	var h *history.History
 	if slice.name == "" {
-		all, err = c.History.Series(ctx, l)
+		h, err = c.History.History(ctx, l)
 	} else {
-		all, err = c.History.SeriesIn(ctx, l, slice.outcomes)
+		h, err = c.History.HistoryIn(ctx, l, slice.outcomes)
 	}
-	if err != nil || len(all) == 0 {
-		out.Notes = l.Notes(nil, nil)
-		return out, err
-	}
-
-	for _, s := range all {
-		out.Series = append(out.Series, api.HistorySeries{Space: l.Space.Name, Task: s.Task, EvalSet: s.Name})
-	}
-	chosen := slices.IndexFunc(all, func(s history.Series) bool {
-		return (o.Task == "" || s.Task == o.Task) && (o.EvalSet == "" || s.Has(o.EvalSet))
-	})
-	if chosen < 0 {
-		titles := lists.Map(all, func(s history.Series) string { return s.Title() })
-		return out, loop.NotFound("eval_set", "model line %q has results only on %s", l.Name, humanize.List(titles))
-	}
-	out.HistorySeries = out.Series[chosen]
-
-	pairs, err := c.History.Pairs(ctx, l, &all[chosen])
 	if err != nil {
 		return out, err
 	}
+
+	out.Notes = []string{}
+	if note := h.UnsealedNote(); note != "" {
+		out.Notes = append(out.Notes, note)
+	}
+	chosen, err := chooseSeries(h, o, &out)
+	if err != nil {
+		return out, err
+	}
+	out.Notes = append(out.Notes, h.Notes(chosen)...)
+	if chosen == nil {
+		return out, nil
+	}
+
 	onDrift, err := c.History.DriftNotes(ctx, l)
 	if err != nil {
 		return out, err
 	}
-	out.Notes = append([]string{}, slices.Concat(l.Notes(&all[chosen], pairs), onDrift)...)
-	out.Points, err = c.historyPoints(ctx, l, &all[chosen], slice)
+	out.Notes = append(out.Notes, onDrift...)
+	out.Points, err = c.historyPoints(ctx, l, chosen, slice)
 	return out, err
+}
+
+// chooseSeries returns the requested series, and names it and the others in out. It returns nil if the accuracy is
+// requested, and the line has none.
+func chooseSeries(h *history.History, o *api.HistoryOptions, out *api.ModelHistory) (*monitoring.Series, error) {
+	nameOf := func(s *monitoring.Series) api.HistorySeries {
+		return api.HistorySeries{Space: h.Space, Task: s.Task, EvalSet: s.Name, CapturedBy: s.Source}
+	}
+
+	var chosen *monitoring.Series
+	var titles []string
+	for i := range h.Series {
+		s := &h.Series[i]
+		if s.Metric != "" {
+			out.Metrics = lists.AppendUnique(out.Metrics, s.Metric)
+		}
+		if s.Metric != o.Metric {
+			continue
+		}
+		out.Series = lists.AppendUnique(out.Series, nameOf(s))
+		titles = lists.AppendUnique(titles, s.Title())
+
+		hasTask := o.Task == "" || s.Task == o.Task
+		hasSet := o.EvalSet == "" || s.Has(o.EvalSet)
+		hasSource := o.CapturedBy == "" || s.Source == o.CapturedBy
+		if hasTask && hasSet && hasSource && (chosen == nil || isCloserMatch(s, chosen, o)) {
+			chosen = s
+		}
+	}
+
+	switch {
+	case chosen != nil:
+		out.HistorySeries = nameOf(chosen)
+		out.Metric = o.Metric
+	case len(titles) > 0:
+		return nil, loop.NotFound("eval_set", "model line %q has results only on %s", h.Name, humanize.List(titles))
+	case o.Metric != "":
+		return nil, loop.NotFound("metric", "model line %q has no results in the metric %q%s",
+			h.Name, o.Metric, humanize.Optional("; it has %s", humanize.List(out.Metrics)))
+	}
+	return chosen, nil
+}
+
+// isCloserMatch reports whether a request names a series more exactly than one that ranks higher. Otherwise, no request
+// could select an undated series beside a dated one on the same set, or a series without a source beside others.
+func isCloserMatch(s, chosen *monitoring.Series, o *api.HistoryOptions) bool {
+	if s.Name != chosen.Name {
+		return s.Name == o.EvalSet
+	}
+	return s.Source == "" && chosen.Source != ""
 }
 
 // historySlice is a slice with its SQL conditions. Samples have none for a class that is not a factor.
@@ -158,7 +200,7 @@ func historySliceOf(space *loop.Space, where []string) (out historySlice, _ erro
 }
 
 func (c *routes) historyPoints(
-	ctx context.Context, l *history.Line, s *history.Series, slice historySlice,
+	ctx context.Context, l *history.Line, s *monitoring.Series, slice historySlice,
 ) ([]api.HistoryPoint, error) {
 	rounds, err := c.History.Samples(ctx, l, cmp.Or(slice.samples, "true"))
 	samples := map[string]history.RoundSamples{}
@@ -168,17 +210,17 @@ func (c *routes) historyPoints(
 
 	points := []api.HistoryPoint{}
 	for _, n := range s.Nights {
-		counted := monitoring.Night{Count: n.Count, DesignEffect: n.DesignEffect}
+		counted := n.Results
 		if slice.name != "" {
-			counted = n.InSlice(0)
+			counted = n.Selection(0)
 		}
 		if counted.Rows == 0 {
 			continue
 		}
 
-		version := &l.Versions[n.Version]
+		version := &n.Version
 		added, isKnown := samples[humanize.Versioned(version.Campaign, version.Round)]
-		lower, accuracy, upper := counted.Accuracy()
+		lower, accuracy, upper := s.Estimate(&counted)
 		p := api.HistoryPoint{
 			At:           route.RFC3339(n.At),
 			ModelVersion: version.Name,

@@ -6,6 +6,7 @@ import (
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
+	"hone/loop/monitoring"
 )
 
 // Alert converts a stored alert, with its present status.
@@ -22,6 +23,7 @@ func Alert(a *state.Alert) api.Alert {
 		ModelVersion: a.ModelVersion,
 		Campaign:     a.Campaign,
 		Slice:        a.Slice,
+		CapturedBy:   monitoring.SourceOf(a.Key),
 	}
 
 	if m := a.Muting; m != nil {

@@ -1,4 +1,4 @@
-package history
+package monitoring
 
 import (
 	"cmp"
@@ -10,8 +10,9 @@ import (
 	"hone/loop"
 )
 
-// A nightly job may name each night's set by a number, a date, a weekday or a commit. This file decides which sets are
-// one series. Sets with the same pattern always are. Others are if they take turns: no version has results on both.
+// A nightly job may name each night's set by a number, a date, a weekday or a commit. For results without dates, this
+// file decides which sets are one series.
+// Sets with the same pattern always are. Others are if they take turns: no version has results on both.
 
 var number = regexp.MustCompile(`[0-9]+`)
 
@@ -31,13 +32,31 @@ func firstWord(pattern string) string {
 // minUnrelatedNames is the number of changing names without a common word that are taken for one series.
 const minUnrelatedNames = 3
 
-// use has the versions with results on the sets of one pattern and task.
+// use has the versions with results on the sets of one pattern and stream.
 type use struct {
-	task, pattern string
-	versions      map[int]bool
+	stream, pattern string
+	versions        map[int]bool
 }
 
-func (u *use) key() string { return u.task + "/" + u.pattern }
+func (u *use) key() string { return u.stream + "/" + u.pattern }
+
+func useOf(e *Evaluation) *use { return &use{e.key(), patternOf(e.EvalSet), map[int]bool{}} }
+
+// usesOf returns the uses in the evaluations of each version, in the order of their first night.
+func usesOf(evaluations [][]Evaluation) (uses []*use) {
+	byKey := map[string]*use{}
+	for v := range evaluations {
+		for i := range evaluations[v] {
+			u := useOf(&evaluations[v][i])
+			if byKey[u.key()] == nil {
+				byKey[u.key()] = u
+				uses = append(uses, u)
+			}
+			byKey[u.key()].versions[v] = true
+		}
+	}
+	return uses
+}
 
 // isOccasional reports whether no two successive versions have the pattern.
 func (u *use) isOccasional() bool {
@@ -66,24 +85,24 @@ func (u *use) overlaps(other *use) bool {
 func firstPatterns(uses []*use) map[string]string {
 	sharing := map[[2]string]int{}
 	for _, u := range uses {
-		sharing[[2]string{u.task, firstWord(u.pattern)}]++
+		sharing[[2]string{u.stream, firstWord(u.pattern)}]++
 	}
 	isUnrelated := func(u *use) bool {
-		return sharing[[2]string{u.task, firstWord(u.pattern)}] == 1 && u.isOccasional()
+		return sharing[[2]string{u.stream, firstWord(u.pattern)}] == 1 && u.isOccasional()
 	}
 	joinsUnrelated := lists.Count(uses, isUnrelated) >= minUnrelatedNames
 
 	first := map[string]string{}
 	byWord := map[[2]string][]*use{} // each has the versions of a whole series
 	for _, u := range uses {
-		word := [2]string{u.task, firstWord(u.pattern)}
+		word := [2]string{u.stream, firstWord(u.pattern)}
 		if joinsUnrelated && isUnrelated(u) {
 			word[1] = ""
 		}
 
 		series, exists := lists.First(byWord[word], func(s *use) bool { return !s.overlaps(u) })
 		if !exists {
-			series = &use{u.task, u.pattern, map[int]bool{}}
+			series = &use{u.stream, u.pattern, map[int]bool{}}
 			byWord[word] = append(byWord[word], series)
 		}
 		for v := range u.versions {
