@@ -41,12 +41,15 @@ func (b *batch) backfillVersion(ctx context.Context, old, next *layout) error {
 	if old.sameShape(next) {
 		return nil
 	}
-	return b.adoptNewValues(ctx, next, 0)
+	if err := b.adoptNewValues(ctx, next, loop.OutcomeParts, 0); err != nil {
+		return err
+	}
+	return b.adoptNewValues(ctx, next, loop.CorrectionParts, 0)
 }
 
 // backfillRows updates the rows of one kind that were inserted from a reference on.
 func (b *batch) backfillRows(ctx context.Context, l *layout, kind loop.PartKind, first uint64) error {
-	if len(l.versions) == 1 || (kind != loop.SampleParts && kind != loop.OutcomeParts) {
+	if len(l.versions) == 1 || (kind != loop.SampleParts && !hasResults(kind)) {
 		return nil
 	}
 
@@ -60,7 +63,7 @@ func (b *batch) backfillRows(ctx context.Context, l *layout, kind loop.PartKind,
 	if kind == loop.SampleParts {
 		return nil
 	}
-	return b.adoptNewValues(ctx, l, first)
+	return b.adoptNewValues(ctx, l, kind, first)
 }
 
 // factorIn returns the factor of another version that is stored in the same column as f, or nil.
@@ -94,7 +97,14 @@ func (b *batch) fillEarlier(ctx context.Context, l *layout, f *loop.Factor, kind
 		only = "true"
 		first = 0
 	}
-	return b.exec(ctx, queries.Text("fill_earlier_outcomes", l.schema, assignments, only, inEarlierRound), first)
+
+	for _, table := range lists.Filter(partKinds, hasResults) {
+		statement := queries.Text("fill_earlier_outcomes", l.schema, table, assignments, only, inEarlierRound)
+		if err := b.exec(ctx, statement, first); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // earlierAssignments returns the SET clause for a factor's key earlier. Without the key, the factor is unknown.
@@ -120,17 +130,18 @@ func (l *layout) earlierAssignments(f *loop.Factor) string {
 }
 
 // adoptNewValues gives outcomes the levels that their column new_values names, and that the space has got since.
-func (b *batch) adoptNewValues(ctx context.Context, l *layout, first uint64) error {
+func (b *batch) adoptNewValues(ctx context.Context, l *layout, kind loop.PartKind, first uint64) error {
 	newValues := l.builtinName("new_values")
 	var found bool
-	err := b.conn.QueryRowContext(ctx, queries.Text("has_new_values", l.schema, newValues), first).Scan(&found)
+	err := b.conn.QueryRowContext(ctx, queries.Text("has_new_values", l.schema, kind, newValues), first).Scan(&found)
 	if err != nil || !found {
 		return err
 	}
 
 	for _, c := range l.columns {
 		value := l.newValueSQL(&c)
-		statement := queries.Text("adopt_new_values", l.schema, c.levelColumn(), value, literals(c.levels), newValues)
+		statement := queries.Text("adopt_new_values",
+			l.schema, kind, c.levelColumn(), value, literals(c.levels), newValues)
 		if err := b.exec(ctx, statement, first); err != nil {
 			return err
 		}

@@ -1,20 +1,21 @@
 -- example: column = weather
 -- example: assignments = weather = NULL
 -- example: versions = 1
+-- example: table = outcomes
 
--- name: adopt_new_values(schema, column, value, levels, new_values)
+-- name: adopt_new_values(schema, table, column, value, levels, new_values)
 -- Gives outcomes the level that the space lacked when they were posted. The argument is the first reference to update.
 -- example: new_values = new_values
 -- example: value = new_values->>'weather'
 -- example: levels = 'fog'
-UPDATE "$schema".outcomes
+UPDATE "$schema"."$table"
 SET "$column" = {value}
 WHERE _reference >= ?::UBIGINT AND "$new_values" IS NOT NULL AND ({value}) IN ({levels})
 
--- name: has_new_values(schema, new_values)
+-- name: has_new_values(schema, table, new_values)
 -- example: new_values = new_values
 SELECT count(*) > 0
-FROM "$schema".outcomes
+FROM "$schema"."$table"
 WHERE _reference >= ?::UBIGINT AND "$new_values" IS NOT NULL
 
 -- name: in_earlier_round(space, versions)
@@ -31,9 +32,9 @@ UPDATE "$schema".samples
 SET {assignments}
 WHERE _reference >= ?::UBIGINT AND {in_earlier_round}
 
--- name: fill_earlier_outcomes(schema, assignments, only, in_earlier_round)
+-- name: fill_earlier_outcomes(schema, table, assignments, only, in_earlier_round)
 -- example: only = true
-UPDATE "$schema".outcomes
+UPDATE "$schema"."$table"
 SET {assignments}
 WHERE _reference >= ?::UBIGINT AND {only} AND "sample" IN (
 	SELECT digest FROM "$schema".samples WHERE {in_earlier_round}

@@ -47,8 +47,8 @@ func TestObjectsOfAnExample(t *testing.T) {
 		t.Errorf("posted: got  %+v\nwant %+v (%v)", posted, want, err)
 	}
 	for n, rows := range [][]loop.Outcome{found("a/1", "z/"), found("a/1", "a/4"), found("b/2", "a/")} {
-		if got, err := v.CountUnposted(t.Context(), &loop.PostRows{Post: post, Rows: rows}, 0); got != n || err != nil {
-			t.Errorf("%d of %+v were not posted, want %d (%v)", got, rows, n, err)
+		if got := countNew(t, v, s, &loop.PostRows{Post: post, Rows: rows}); got != n {
+			t.Errorf("%d of %+v were not posted, want %d", got, rows, n)
 		}
 	}
 	for _, void := range posted.Repeated {

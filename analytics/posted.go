@@ -73,12 +73,14 @@ func (v *View) CountPosted(ctx context.Context, line, version string, atLeast ui
 	return posted, nil
 }
 
-// Superseded returns the rows of a post's model version, task and evaluation set that a later row repeats.
-func (v *View) Superseded(ctx context.Context, post *loop.Post, atLeast uint64) ([]loop.Void, error) {
+// Superseded returns the late results of a post's model version, task and evaluation set that a later row repeats.
+// seal is the sequence of the version's seal.
+func (v *View) Superseded(ctx context.Context, rows *loop.PostRows, seal, atLeast uint64) ([]loop.Void, error) {
+	post := &rows.Post
 	voids := map[uint64]*loop.Void{}
 	_, err := v.readSpace(ctx, post.Space, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
-		outcomes := queries.Text("set_outcomes", l.schema)
-		args := []any{post.ModelLine, post.Version, post.Task, post.EvalSet}
+		outcomes := queries.Text("late_outcomes", queries.Text("set_outcomes", l.schema), capturedLike(rows.Rows))
+		args := []any{post.ModelLine, post.Version, post.Task, post.EvalSet, seal}
 
 		var hasRepeats bool
 		err := conn.QueryRowContext(ctx, queries.Text("has_repeats", l.keySQL(ident), outcomes), args...).Scan(&hasRepeats)
@@ -196,46 +198,16 @@ func voidSuperseded(
 	})
 }
 
-// CountUnposted counts the outcomes of a post that are not yet stored for its model version, task and evaluation set,
-// comparing key columns. For a post of scores it counts the scores that are not yet stored.
-func (v *View) CountUnposted(ctx context.Context, post *loop.PostRows, atLeast uint64) (n int, err error) {
+// CountUnscored counts the samples in a post of scores that have no score of its model version.
+func (v *View) CountUnscored(ctx context.Context, post *loop.PostRows, atLeast uint64) (n int, err error) {
 	p := &post.Post
+	digests := lists.Tabulate(len(post.Rows), func(i int) string { return post.Rows[i].Sample.String() })
 	_, err = v.readSpace(ctx, p.Space, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
-		if post.Kind() == loop.ScoreParts {
-			n, err = l.countUnscored(ctx, conn, post)
-			return err
-		}
-
-		// Pass each key column of the post as a list, and join the lists with the stored outcomes.
-		var postedColumns, storedColumns, joinColumns []string
-		var args []any
-		for i := range loop.OutcomeColumns {
-			c := &loop.OutcomeColumns[i]
-			if !c.Key {
-				continue
-			}
-
-			// A missing value is "" in the post and NULL in the table, hence the coalesce.
-			texts := make([]string, len(post.Rows))
-			for r := range post.Rows {
-				texts[r] = c.Get(p, &post.Rows[r]).Text
-			}
-
-			name := ident(c.Name)
-			postedColumns = append(postedColumns, "unnest(?::VARCHAR[]) AS "+name)
-			storedColumns = append(storedColumns, "coalesce("+ident(l.builtinName(c.Name))+"::VARCHAR, '') AS "+name)
-			joinColumns = append(joinColumns, name)
-			args = append(args, texts)
-		}
-		args = append(args, p.ModelLine, p.Version, p.Task, p.EvalSet)
-
-		stored := queries.Text("set_outcomes", l.schema)
-		query := queries.Text("count_unposted",
-			sqlList(postedColumns), sqlList(storedColumns), stored, sqlList(joinColumns))
-		return conn.QueryRowContext(ctx, query, args...).Scan(&n)
+		query := queries.Text("count_unscored", queries.Text("version_scores", l.schema))
+		return conn.QueryRowContext(ctx, query, digests, p.ModelLine, p.Version).Scan(&n)
 	})
 	if err != nil {
-		return 0, fmt.Errorf("unposted: %w", err)
+		return 0, fmt.Errorf("count unscored samples: %w", err)
 	}
 	return n, nil
 }
@@ -265,13 +237,4 @@ func (l *layout) postedScores(
 		return err
 	}
 	return voidSuperseded(ctx, conn, scoresSQL, "_digest, md5_number(example)", args, voids)
-}
-
-// countUnscored is how many samples of a post have no score of its model version.
-func (l *layout) countUnscored(ctx context.Context, conn *sql.Conn, post *loop.PostRows) (n int, err error) {
-	digests := lists.Tabulate(len(post.Rows), func(i int) string { return post.Rows[i].Sample.String() })
-	scoresSQL := queries.Text("version_scores", l.schema)
-	query := queries.Text("count_unposted", "unnest(?::VARCHAR[]) AS sample", "sample", scoresSQL, "sample")
-	err = conn.QueryRowContext(ctx, query, digests, post.Post.ModelLine, post.Post.Version).Scan(&n)
-	return n, err
 }

@@ -32,7 +32,7 @@ SELECT count(*) AS examples, max(outcomes) AS objects
 FROM (
 	SELECT count(DISTINCT hash({key})) AS outcomes
 	FROM {set_outcomes}
-	GROUP BY hash(example)
+	GROUP BY hash(example, _captured_at, _captured_by)
 )
 
 -- name: superseded_rows(rows, key)
@@ -43,15 +43,15 @@ FROM {rows}
 QUALIFY row_number() OVER (PARTITION BY {key} ORDER BY _sequence DESC, _row DESC) > 1
 ORDER BY ALL
 
--- name: count_unposted(posted_columns, stored_columns, stored, key)
--- The number of distinct keys in a post that no stored row has.
--- example: posted_columns = unnest(?::VARCHAR[]) AS example
--- example: stored_columns = example
--- example: stored = {set_outcomes}
--- example: key = example
+-- name: count_unscored(version_scores)
 SELECT count(*)
-FROM (SELECT DISTINCT {posted_columns})
-ANTI JOIN (SELECT {stored_columns} FROM {stored}) USING ({key})
+FROM (SELECT DISTINCT unnest(?::VARCHAR[]) AS sample)
+ANTI JOIN (SELECT sample FROM {version_scores}) USING (sample)
+
+-- name: late_outcomes(set_outcomes, captured_between)
+-- The last argument is the sequence of the seal.
+-- within: FROM {}
+{set_outcomes} AND _sequence > ?::UBIGINT AND {captured_between}
 
 -- name: has_repeats(key, set_outcomes)
 SELECT count(*) > count(DISTINCT hash({key}))

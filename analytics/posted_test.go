@@ -10,7 +10,9 @@ import (
 	"reflect"
 	"testing"
 
+	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/correction"
 )
 
 // A job was killed after three examples, and started again in another order: the last row
@@ -66,10 +68,20 @@ func TestPostedFindsWhatWasPostedAgain(t *testing.T) {
 
 	for want, examples := range [][]int{{1, 5, 5}, {1, 6}, {7, 6}} {
 		again := loop.PostRows{Post: post, Rows: rows(0, examples...)}
-		if n, err := v.CountUnposted(t.Context(), &again, 0); n != want || err != nil {
-			t.Errorf("%d of %v were not posted, want %d (%v)", n, examples, want, err)
+		if n := countNew(t, v, s, &again); n != want {
+			t.Errorf("%d of %v were not posted, want %d", n, examples, want)
 		}
 	}
+}
+
+// countNew counts the rows of a post whose examples have no result.
+func countNew(t *testing.T, v *running, s *loop.Space, post *loop.PostRows) int {
+	t.Helper()
+	matches, err := v.Matches(t.Context(), s, post, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return lists.Count(matches, func(m correction.Match) bool { return m.Sequence == 0 })
 }
 
 var postedRows = flag.Int("posted-rows", 200_000, "examples of BenchmarkPosted")

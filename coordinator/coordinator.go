@@ -19,6 +19,7 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/evalset"
 	"hone/loop"
+	"hone/loop/correction"
 	"hone/media/description"
 )
 
@@ -77,12 +78,14 @@ type View interface {
 type Outcomes interface {
 	// CountPosted counts the outcomes and finds duplicates.
 	CountPosted(ctx context.Context, line, version string, atLeast uint64) (loop.Posted, error)
-	// CountUnposted counts the outcomes of a post that are new to its version, task and evaluation set.
-	CountUnposted(ctx context.Context, post *loop.PostRows, atLeast uint64) (int, error)
+	// Matches compares each row of a post with the current result of its example.
+	Matches(ctx context.Context, space *loop.Space, post *loop.PostRows, atLeast uint64) ([]correction.Match, error)
+	// CountUnscored counts the samples in a post of scores that are new to its version.
+	CountUnscored(ctx context.Context, post *loop.PostRows, atLeast uint64) (int, error)
 	// Results describes each evaluation set of some versions of a line.
 	Results(ctx context.Context, space, line string, versions []string, atLeast uint64) ([]evalset.Results, error)
-	// Superseded finds the rows of a post's version, task and evaluation set whose examples were posted again.
-	Superseded(ctx context.Context, post *loop.Post, atLeast uint64) ([]loop.Void, error)
+	// Superseded finds the late results of a post's version, task and evaluation set whose examples were posted again.
+	Superseded(ctx context.Context, post *loop.PostRows, seal, atLeast uint64) ([]loop.Void, error)
 }
 
 // Observations queries the observations of deployment. Package analytics implements it.

@@ -11,11 +11,31 @@ import (
 	"hone/internal/evalset"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/loop/correction"
 )
 
-// A sealed model version accepts late results: outcomes on an evaluation set that it had none on when it was sealed.
-// Labels may keep arriving for days, so such a set is never closed, and its repeated examples are removed with each
-// post (C22).
+// A sealed model version accepts late results: dated outcomes, and those on an evaluation set that it had none on when
+// it was sealed. Labels may keep arriving for days, so late results are never closed, and their repeated examples are
+// removed with each post (C22).
+
+// SealOf returns the sequence of the seal of a post's version, or 0 if it has none. It rejects rows that some node
+// could not read (C25). It implements ingest.Results.
+func (c *Coordinator) SealOf(post *loop.PostRows) (uint64, error) {
+	statesCapture := func(row loop.Outcome) bool { return row.CapturedAt != 0 || row.CapturedBy != "" }
+	if c.node.EncodingVersion() < state.CorrectingResults && slices.ContainsFunc(post.Rows, statesCapture) {
+		return 0, loop.Conflict("captured_at",
+			"capture times and sources need encoding version %d: upgrade all nodes of the cluster", state.CorrectingResults)
+	}
+
+	var v state.ModelVersion
+	c.node.View(func(s *state.State) { v, _ = s.Model(post.Post.ModelLine, post.Post.Version) })
+	return v.Sequence, nil
+}
+
+// Matches compares each row of a post with the current result of its example. It implements ingest.Results.
+func (c *Coordinator) Matches(ctx context.Context, space *loop.Space, post *loop.PostRows) ([]correction.Match, error) {
+	return c.options.Outcomes.Matches(ctx, space, post, c.node.Sequence())
+}
 
 // markLate marks the posts that are late results. Only the view knows which sets a version was sealed with.
 func (c *Coordinator) markLate(ctx context.Context, command *state.Append) error {
@@ -28,7 +48,7 @@ func (c *Coordinator) markLate(ctx context.Context, command *state.Append) error
 		p := &command.Posts[i].Post
 		var v state.ModelVersion
 		c.node.View(func(s *state.State) { v, _ = s.Model(p.ModelLine, p.Version) })
-		if !v.Sealed || p.EvalSet == "" {
+		if !v.Sealed || p.EvalSet == "" || command.Posts[i].AfterSeal != nil {
 			continue
 		}
 
@@ -53,9 +73,10 @@ func mayBeOneSet(a, b string) bool {
 
 // voidSuperseded removes the late results that a post has repeated. It also runs for the retry of a post, whose first
 // attempt may have ended before this step.
-func (c *Coordinator) voidSuperseded(ctx context.Context, post *loop.Post, receipt *loop.Receipt) error {
+func (c *Coordinator) voidSuperseded(ctx context.Context, p *loop.PostRows, seal uint64, receipt *loop.Receipt) error {
+	post := &p.Post
 	for {
-		rows, err := c.options.Outcomes.Superseded(ctx, post, c.node.Sequence())
+		rows, err := c.options.Outcomes.Superseded(ctx, p, seal, c.node.Sequence())
 		if err != nil || len(rows) == 0 {
 			return err
 		}

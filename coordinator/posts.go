@@ -17,11 +17,16 @@ func (c *Coordinator) Append(ctx context.Context, posts []loop.PostRows, object 
 	if len(posts) > 0 {
 		command.Observed = posts[0].Kind() == loop.ObservationParts
 		command.Scored = posts[0].Kind() == loop.ScoreParts
+		command.Corrected = posts[0].Kind() == loop.CorrectionParts
 	}
 
 	first := uint32(0)
 	for _, p := range posts {
-		command.Posts = append(command.Posts, state.Posted{Post: p.Post, FirstRow: first, Rows: uint32(len(p.Rows))})
+		posted := state.Posted{Post: p.Post, FirstRow: first, Rows: uint32(len(p.Rows))}
+		if p.AfterSeal != 0 {
+			posted.AfterSeal = &p.AfterSeal
+		}
+		command.Posts = append(command.Posts, posted)
 		first += uint32(len(p.Rows))
 	}
 
@@ -46,9 +51,9 @@ func (c *Coordinator) Append(ctx context.Context, posts []loop.PostRows, object 
 			if err := c.acceptIfDuplicate(ctx, &posts[i], &receipts[i]); err != nil {
 				return nil, err
 			}
-		} else if command.Posts[i].AfterSeal != nil {
+		} else if seal := command.Posts[i].AfterSeal; seal != nil && !command.Corrected {
 			receipts[i].Late = true
-			if err := c.voidSuperseded(ctx, &posts[i].Post, &receipts[i]); err != nil {
+			if err := c.voidSuperseded(ctx, &posts[i], *seal, &receipts[i]); err != nil {
 				return nil, err
 			}
 		}

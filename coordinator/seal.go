@@ -263,15 +263,15 @@ func (c *Coordinator) allScored(v *state.ModelVersion, scores int64) bool {
 	return scores == 0 || (trained > 0 && uint64(scores) >= trained)
 }
 
-// acceptIfDuplicate accepts a post to a sealed version as a duplicate if all its examples already have outcomes: a job
+// acceptIfDuplicate accepts scores for a sealed version as a duplicate if all their samples already have scores: a job
 // that restarts after sealing the version posts them again.
 func (c *Coordinator) acceptIfDuplicate(ctx context.Context, p *loop.PostRows, receipt *loop.Receipt) error {
 	var v state.ModelVersion
 	c.node.View(func(s *state.State) { v, _ = s.Model(p.Post.ModelLine, p.Post.Version) })
-	if !v.Sealed || !errors.Is(receipt.Err, loop.ErrConflict) || c.options.Outcomes == nil {
+	if !v.Sealed || p.Kind() != loop.ScoreParts || !errors.Is(receipt.Err, loop.ErrConflict) || c.options.Outcomes == nil {
 		return nil
 	}
-	missing, err := c.options.Outcomes.CountUnposted(ctx, p, v.Sequence)
+	missing, err := c.options.Outcomes.CountUnscored(ctx, p, v.Sequence)
 	if err == nil && missing == 0 {
 		*receipt = loop.Receipt{DuplicateOf: v.Sequence, Sealed: true}
 	}

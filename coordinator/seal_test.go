@@ -29,7 +29,7 @@ func (o *outcomes) CountPosted(context.Context, string, string, uint64) (loop.Po
 	return o.posted, nil
 }
 
-func (o *outcomes) CountUnposted(context.Context, *loop.PostRows, uint64) (int, error) {
+func (o *outcomes) CountUnscored(context.Context, *loop.PostRows, uint64) (int, error) {
 	return o.unposted, nil
 }
 
@@ -68,7 +68,7 @@ func TestSealAfterARestart(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			post := loop.PostRows{Post: loop.Post{Space: "lab", ModelLine: "net", Version: "1", Key: "third"}, Rows: make([]loop.Outcome, 1)}
+			post := loop.PostRows{Post: loop.Post{Space: "lab", ModelLine: "net", Version: "1", Key: "third"}, Rows: []loop.Outcome{{Scored: true}}}
 			got, err := w.Coord.Append(t.Context(), []loop.PostRows{post}, object)
 			if err != nil {
 				t.Fatal(err)

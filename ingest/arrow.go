@@ -232,8 +232,8 @@ func (c *column) typeMismatch(kind arrow.DataType, b *builder) (allowed string) 
 	case b.columns[c.index].Type == loop.OutcomeTruth:
 		fits = kind.ID() == arrow.BOOL
 		allowed = "booleans"
-	case b.columns[c.index].Name == observedAtColumn:
-		fits = isText(kind) || kind.ID() == arrow.TIMESTAMP || kind.ID() == arrow.DATE32
+	case b.columns[c.index].Name == observedAtColumn, b.columns[c.index].Name == capturedAtColumn:
+		fits = isText(kind) || kind.ID() == arrow.TIMESTAMP || kind.ID() == arrow.DATE32 || kind.ID() == arrow.DATE64
 		allowed = "times, days or text"
 	default:
 		fits = isText(kind) || arrow.IsInteger(kind.ID())
@@ -394,6 +394,8 @@ func newCellReader(a arrow.Array) cellReader {
 			text: func(i int) string { return a.Value(i).ToTime(unit).UTC().Format(time.RFC3339Nano) },
 		}
 	case *array.Date32:
+		return cellReader{null: a.IsNull, text: func(i int) string { return a.Value(i).ToTime().Format(time.DateOnly) }}
+	case *array.Date64:
 		return cellReader{null: a.IsNull, text: func(i int) string { return a.Value(i).ToTime().Format(time.DateOnly) }}
 	case array.StringLike:
 		return cellReader{null: a.IsNull, text: a.Value}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"testing"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -25,6 +26,8 @@ func TestEveryColumnInEachFormat(t *testing.T) {
 			kind, said[c.Name] = arrow.FixedWidthTypes.Boolean, true
 		case loop.OutcomeNumber, loop.OutcomeExact:
 			kind, said[c.Name] = arrow.PrimitiveTypes.Float64, 0.25
+		case loop.OutcomeTime:
+			said[c.Name] = "1999-12-01"
 		default:
 			said[c.Name] = "a " + c.Name
 		}
@@ -56,6 +59,9 @@ func TestEveryColumnInEachFormat(t *testing.T) {
 				continue
 			}
 			v := c.Get(&loop.Post{}, &got.outcomes[0])
+			if c.Type == loop.OutcomeTime {
+				v.Text = time.UnixMicro(int64(v.Number)).UTC().Format(time.DateOnly)
+			}
 			if !v.Known || said[c.Name] != any(v.Text) && said[c.Name] != any(v.Truth) && said[c.Name] != any(v.Number) {
 				t.Errorf("%s, column %s: said %v, and it is %+v", format, c.Name, said[c.Name], v)
 			}

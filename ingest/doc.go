@@ -24,8 +24,7 @@
 // A post is accepted or rejected as a whole. A rejection lists the validation errors by row and column, up to a limit,
 // and the numbers of all invalid rows, so that the client can resend the others. The status is 400 for a malformed
 // body, 413 for an oversized one, 415 for an unsupported type, 422 for invalid values, 404 for an unknown space, and
-// 409 if the model version was sealed without some of the post's examples (if it has them all, the post is a
-// duplicate).
+// 409 if the model version was sealed with the post's evaluation set, but without some of its undated examples.
 //
 // After an error or timeout of the lake or the log, the result of a post is unknown. Ingest retries the append with the
 // same keys and finally responds 503, which tells the client to retry with the same key (C10). It responds 503
@@ -46,6 +45,9 @@
 // instance by a restarted job whose order, batches or model have changed, is deduplicated when its model version is
 // sealed: the log's owner finds such rows in the view and keeps the last. Until then queries see all of them. This
 // avoids keeping a list of ten million examples here or in the log.
+//
+// A post to a sealed version is first compared with the stored results, and divided into late results and corrections
+// (see package correction). It is a duplicate only if it has neither.
 //
 // # Invariants and rules guarded here
 //

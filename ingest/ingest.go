@@ -43,13 +43,15 @@ type Log interface {
 // maxBody is the default of Options.MaxBody.
 const maxBody = 256 << 20
 
-// Options of an Ingest. The four interfaces are required. A group is the concurrent posts for one space that are
+// Options of an Ingest. The first four interfaces are required. A group is the concurrent posts for one space that are
 // written as one part, and appended to the log as one entry.
 type Options struct {
 	Spaces  Spaces
 	Samples Samples
 	Parts   Parts
 	Log     Log
+	// Results may be nil. A sealed version then accepts only what Log does.
+	Results Results
 	// Join adds the contexts of a group's requests, one per post, to the context that Log gets. It may be nil.
 	Join func(group context.Context, requests []context.Context) context.Context
 	// ExpectsNewLevels reports whether the outcomes of a space may have values for which it has no level. It may be nil.

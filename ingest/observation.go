@@ -207,23 +207,38 @@ func (b *builder) setObservedAt(text string) {
 	}
 }
 
+// yearFirstDate matches a date with other separators than ISO 8601 has, as in 2026/12/1 and EXIF's 2026:12:01.
+var yearFirstDate = regexp.MustCompile(`^(\d{4})[/.:](\d\d?)[/.:](\d\d?)`)
+
+// timeLayouts are the forms of a row's time, with a space in place of the T of ISO 8601.
+var timeLayouts = []string{
+	"2006-1-2",
+	"2006-1-2 15:04:05Z07:00",
+	"2006-1-2 15:04:05",
+	"2006-1-2 15:04:05Z07",
+	"2006-1-2 15:04:05Z0700",
+	"2006-1-2 15:04:05 Z0700",
+	"2006-1-2 15:04:05 Z07:00",
+	"2006-1-2 15:04",
+	"2006-1-2 15:04Z07:00",
+	"20060102",
+	"20060102 150405",
+	"20060102 150405Z0700",
+}
+
 // parseRowTime parses a row's time in the formats that tables use; isDate reports that it has no time of day.
 func parseRowTime(text string) (at time.Time, isDate, ok bool) {
-	for _, layout := range []string{
-		time.DateOnly,
-		time.RFC3339,
-		"2006-01-02 15:04:05Z07",
-		"2006-01-02 15:04:05Z07:00",
-		time.DateTime,
-		"2006-01-02T15:04:05",
-		"2006-01-02 15:04",
-		"2006-01-02T15:04",
-	} {
-		if at, err := time.Parse(layout, text); err == nil && at.Year() >= 1970 {
-			return at, layout == time.DateOnly, true
-		}
+	text = strings.TrimSuffix(strings.TrimSpace(text), " UTC")
+	text = strings.Replace(text, "T", " ", 1)
+	if yearFirstDate.MatchString(text) {
+		text = yearFirstDate.ReplaceAllString(text, "$1-$2-$3")
 	}
 
+	for _, layout := range timeLayouts {
+		if at, err := time.Parse(layout, text); err == nil && at.Year() >= 1970 {
+			return at, !strings.Contains(layout, " "), true
+		}
+	}
 	return time.Time{}, false, false
 }
 
@@ -236,6 +251,7 @@ func (b *builder) examplesAsObservations(evalSet string, now time.Time) (observa
 
 	for i := range b.outcomes {
 		if o := &b.outcomes[i]; isRealExample(o) {
+			at := min(cmp.Or(o.CapturedAt, now.UnixMicro()), now.UnixMicro()) // a local date may be ahead of UTC
 			observations = append(observations, loop.Outcome{
 				Example:  o.Example,
 				Group:    observedGroup(evalSet, o),
@@ -244,8 +260,8 @@ func (b *builder) examplesAsObservations(evalSet string, now time.Time) (observa
 				Observed: &loop.Observation{
 					Count:     1,
 					Weight:    1,
-					From:      now.UnixMicro(),
-					Until:     now.UnixMicro(),
+					From:      at,
+					Until:     at,
 					NewValues: o.NewValues,
 				},
 			})
@@ -258,12 +274,21 @@ func isRealExample(o *loop.Outcome) bool {
 	return o.Origin == loop.Real && !aggregate.IsTotal(o.Example)
 }
 
-// observedGroup returns the group of an outcome's observation. Names are unique only within an evaluation set.
+// observedGroup returns the group of an outcome's observation. Names are unique only within an evaluation set, a day
+// and a source: "field 2026-12-01 camera-7/clip3". Erasures derive the same text in SQL.
 func observedGroup(evalSet string, o *loop.Outcome) string {
-	if evalSet == "" {
+	scope := evalSet
+	if o.CapturedAt != 0 {
+		scope += " " + time.UnixMicro(o.CapturedAt).UTC().Format(time.DateOnly)
+	}
+	if o.CapturedBy != "" {
+		scope += " " + strings.ReplaceAll(o.CapturedBy, "/", " ")
+	}
+
+	if scope == "" {
 		return o.Group
 	}
-	return evalSet + "/" + o.Group
+	return scope + "/" + o.Group
 }
 
 // endObservation validates the draft and, if it is valid, keeps it as an observation.

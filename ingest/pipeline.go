@@ -18,6 +18,7 @@ import (
 	"hone/api"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/loop/correction"
 )
 
 // This file takes a post of any kind from its request to its receipt.
@@ -82,7 +83,7 @@ func (in *Ingest) processPost(
 	warning := b.warnings()
 
 	handedOver = true
-	receipt, err := in.commitPost(ctx, post, b, observations, body)
+	posted, err := in.commitPost(ctx, post, b, observations, body)
 
 	// A bare ErrUnavailable leaves the result unknown. One that is a *loop.Error has its own message for the client.
 	if _, hasMessage := invalid.As(err); errors.Is(err, loop.ErrUnavailable) && !hasMessage {
@@ -94,55 +95,77 @@ func (in *Ingest) processPost(
 	if err != nil {
 		return nil, err
 	}
-	if receipt.DuplicateOf != 0 {
-		return &api.Posted{DuplicateOf: receipt.DuplicateOf, Sealed: receipt.Sealed, Late: receipt.Late}, nil
+	if posted.DuplicateOf == 0 {
+		posted.Warning = strings.TrimSpace(posted.Warning + "\n" + warning)
 	}
-	if receipt.Late {
-		warning = strings.TrimSpace(lateWarning + "\n" + warning)
+	return &posted, nil
+}
+
+// submission commits the rows of one request, in one or more steps.
+type submission struct {
+	*Ingest
+	space *loop.Space
+	// randomKey means that ingest generated the key.
+	randomKey bool
+	// users counts the request and its queued posts. The last of them closes the body, which holds the rows' memory.
+	users atomic.Int32
+	body  *body
+}
+
+func (s *submission) release() {
+	if s.users.Add(-1) == 0 {
+		s.body.close()
 	}
-	return &api.Posted{Accepted: receipt.Accepted, Sequence: receipt.Sequence, Late: receipt.Late, Warning: warning}, nil
+}
+
+// commit queues rows of one kind, and waits for their receipt.
+func (s *submission) commit(ctx context.Context, rows loop.PostRows) (api.Posted, error) {
+	s.users.Add(1)
+	p := &pendingPost{post: rows, randomKey: s.randomKey, result: make(chan commitResult, 1), release: s.release}
+	receipt, err := s.committer.submit(ctx, s.space, p)
+
+	posted := api.Posted{
+		Accepted:    receipt.Accepted,
+		Sequence:    receipt.Sequence,
+		DuplicateOf: receipt.DuplicateOf,
+		Sealed:      receipt.Sealed,
+		Late:        receipt.Late,
+	}
+	if receipt.Late && receipt.DuplicateOf == 0 && !correction.AreDated(rows.Rows) {
+		posted.Warning = lateWarning
+	}
+	return posted, cmp.Or(err, receipt.Err)
 }
 
 // commitPost commits the builder's rows, and then the observations, if there are any. It closes the body once neither
 // needs its memory. That may be after it returns, because a queued post is committed even if the client disconnects.
 func (in *Ingest) commitPost(
 	ctx context.Context, post *loop.Post, b *builder, observations []loop.Outcome, body *body,
-) (loop.Receipt, error) {
-	release := body.close
-	if len(observations) > 0 { // outcomes and observations share memory: release it after both
-		var released atomic.Int32
-		release = func() {
-			if released.Add(1) == 2 {
-				body.close()
-			}
-		}
+) (api.Posted, error) {
+	rows := loop.PostRows{Post: *post, Rows: b.outcomes}
+	rows.Post.Body = b.capture.extendDigest(body.digest())
+	s := &submission{Ingest: in, space: b.space, body: body}
+	s.randomKey = assignKey(&rows.Post, b.isObservations())
+	s.users.Add(1)
+	defer s.release()
+
+	commit := s.commit
+	if in.Results != nil && rows.Kind() == loop.OutcomeParts {
+		commit = s.commitOutcomes
+	}
+	posted, err := commit(ctx, rows)
+	if err != nil || len(observations) == 0 {
+		return posted, err
 	}
 
-	commit := func(rows loop.PostRows, randomKey bool) (loop.Receipt, error) {
-		p := &pendingPost{post: rows, randomKey: randomKey, result: make(chan commitResult, 1), release: release}
-		receipt, err := in.committer.submit(ctx, b.space, p)
-		return receipt, cmp.Or(err, receipt.Err)
+	observed := loop.Post{
+		Space: b.space.Name,
+		Run:   b.observedBy,
+		Key:   reservedKeyPrefix + "seen:" + post.EvalSet + ":" + rows.Post.Body.String(), // the same body counts once
+		Body:  rows.Post.Body,
 	}
-
-	keyed := *post
-	keyed.Body = body.digest()
-	randomKey := assignKey(&keyed, b.isObservations())
-	receipt, err := commit(loop.PostRows{Post: keyed, Rows: b.outcomes}, randomKey)
-
-	switch {
-	case len(observations) == 0:
-	case err != nil:
-		release() // the observations are never queued, so the committer will not release their share
-	default:
-		observed := loop.Post{
-			Space: b.space.Name,
-			Run:   b.observedBy,
-			Key:   reservedKeyPrefix + "seen:" + post.EvalSet + ":" + keyed.Body.String(), // the same body counts once
-			Body:  keyed.Body,
-		}
-		_, err = commit(loop.PostRows{Post: observed, Rows: observations}, false /* randomKey */)
-	}
-	return receipt, err
+	_, err = s.commit(ctx, loop.PostRows{Post: observed, Rows: observations})
+	return posted, err
 }
 
 // readBody decodes, validates and resolves a body. Rejections are *api.Problem.

@@ -34,6 +34,7 @@ func (in *Ingest) Register(server huma.API) {
 		Description: "Records how a model version did, row by row, and responds when the rows are durable. A post counts whole or not at all; " +
 			"a rejection lists the invalid rows, so that the others can be resent. " +
 			"An example may be posted again, for instance by a restarted job: when the version is sealed, the last row of each counts. " +
+			"After the seal, a different result is stored as a correction, and dated rows of new examples are late results. " +
 			"After a 503 or no response, retry the post with the same Idempotency-Key: it counts once. " +
 			"A key is remembered for at least the next million posts. " +
 			"If the eval set is a version of an imported dataset, each row's example must belong to it, and its scenario is filled in. " +
@@ -53,6 +54,10 @@ func (in *Ingest) Register(server huma.API) {
 			parameter("observed_by",
 				"The source of the real examples, if they are a representative sample of deployment: they then also count as observations, once for all models",
 				"field-test", false),
+			parameter(capturedAtColumn, "When the examples were captured, unless a row says so: a day or a time",
+				"2024-12-01", false),
+			parameter(capturedByColumn, "The examples' source, such as a camera or a site, unless a row names it",
+				"camera-7", false),
 			keyParameter("space, model and run"),
 		},
 		RequestBody: in.requestBody(row,
@@ -174,7 +179,12 @@ func (in *Ingest) serve(c huma.Context, handle func(huma.Context) (*api.Posted, 
 
 // handleOutcomes handles a post of outcomes.
 func (in *Ingest) handleOutcomes(c huma.Context) (*api.Posted, error) {
-	post, problem := readPost(c, "space", "model", "task", "eval_set", "run", "observed_by")
+	post, problem := readPost(c,
+		"space", "model", "task", "eval_set", "run", "observed_by", capturedAtColumn, capturedByColumn)
+	if problem != nil {
+		return nil, problem
+	}
+	capture, problem := readCapture(c)
 	if problem != nil {
 		return nil, problem
 	}
@@ -189,6 +199,7 @@ func (in *Ingest) handleOutcomes(c huma.Context) (*api.Posted, error) {
 		}
 		b := newBuilder(space, task, &validationErrors{limit: in.MaxErrors}, in.MaxRows)
 		b.expectsNewLevels = in.ExpectsNewLevels != nil && in.ExpectsNewLevels(space.Name)
+		b.capture = capture
 		b.observedBy = c.Query("observed_by")
 		return b, nil
 	})

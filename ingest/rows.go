@@ -93,6 +93,8 @@ type builder struct {
 	// observedBy is the parameter observed_by of a post of outcomes: the source of its examples, if they are a
 	// representative sample of deployment.
 	observedBy string
+	// capture applies to the outcomes that do not state their own.
+	capture capture
 	// expectsNewLevels is set if outcomes may have values for which the space has no level.
 	expectsNewLevels bool
 
@@ -103,8 +105,8 @@ type builder struct {
 	// hasCount is set once an observation has a count; firstUncounted is the first line without one.
 	hasCount       bool
 	firstUncounted int
-	// undated counts the observations without a time, of which firstUndated is the first line. hasWindow is set if the
-	// post states the time that they get.
+	// undated counts the rows without a time, also of outcomes, and firstUndated is the first line. hasWindow is set if
+	// the post states the time that they get.
 	undated, firstUndated int
 	hasWindow             bool
 
@@ -475,6 +477,7 @@ func (b *builder) endOutcome() {
 
 	out.Group = cmp.Or(out.Group, out.Example)
 	b.checkTexts()
+	b.setCapture()
 	b.deriveCorrect()
 	out.Correct = d.raw[correctIndex].Truth
 	out.Unseen = d.raw[unseenIndex].Truth

@@ -43,17 +43,22 @@ func (b *builder) checkClassRows() {
 		return
 	}
 
-	seen := map[string]bool{}
+	type classRow struct {
+		class string
+		capture
+	}
+	seen := map[classRow]bool{}
 	for i := range b.outcomes {
 		class, isClassRow := strings.CutPrefix(b.outcomes[i].Example, aggregate.ClassPrefix)
 		if !isClassRow {
 			continue
 		}
-		if seen[class] {
+		key := classRow{class, capture{b.outcomes[i].CapturedAt, b.outcomes[i].CapturedBy}}
+		if seen[key] {
 			b.reportErrorsAt(i)
 			b.addError(exampleColumn, nil, "missing, and the class %s already has a row "+
 				"(name each example, or post one row with all metrics of the class)", quote(class))
 		}
-		seen[class] = true
+		seen[key] = true
 	}
 }

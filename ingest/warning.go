@@ -52,6 +52,9 @@ func (b *builder) warnings() string {
 				outOfRange[excess], len(b.outcomes), excess))
 	}
 
+	if warning := b.partlyDatedWarning(); warning != "" {
+		lines = append(lines, warning)
+	}
 	if warning := b.newValuesWarning(); warning != "" {
 		lines = append(lines, warning)
 	}

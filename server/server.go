@@ -370,6 +370,7 @@ func (p *process) serve(
 		Samples: current,
 		Parts:   outcomeParts{store, coord},
 		Log:     coord,
+		Results: coord,
 		Join:    replica.WithRequests, // attributes each post of a combined command to its request
 		Logger:  o.Logger,
 	}

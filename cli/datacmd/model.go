@@ -29,7 +29,7 @@ func ModelCommand() *cli.Command {
 				Usage: "the number of rows posted; the command fails if the server counted a different number",
 			}},
 			Description: `Campaigns that learn from the model line can then decide their next round. The version's evaluation
-sets accept no more rows; late results on a further set count without another seal. If examples
+sets accept only corrections and dated rows. Like a further set, these need no other seal. If examples
 were posted more than once, for example by a restarted job, --rows may be the number of distinct
 examples; the last row of each example is then used.
 

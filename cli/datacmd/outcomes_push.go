@@ -2,8 +2,10 @@ package datacmd
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"io"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -40,7 +42,7 @@ func pushOutcomes(c *cli.Context, path string) error {
 
 	outcomeFlags := []string{
 		"task", "eval-set", "observed-by", "correct", "loss", "unseen", "label", "prediction",
-		"ground-truth", "classes", "printed", "skip-unlabelled",
+		"ground-truth", "classes", "printed", "skip-unlabelled", "captured-at", "captured-by",
 	}
 	for _, flag := range outcomeFlags {
 		if c.IsSet("score") && c.IsSet(flag) {
@@ -83,8 +85,12 @@ func pushOutcomes(c *cli.Context, path string) error {
 	}
 
 	// Push reads and converts the table, and passes its rows to the callback, which posts them.
+	needsSeal := false
 	posted, err := tableinput.Push(c, space, path, kind,
 		func(posts *outcomes.OutcomeTable, progress func(int64)) (api.Posted, error) {
+			options.CapturedAt = captureConstant(c, posts, "captured_at")
+			options.CapturedBy = captureConstant(c, posts, "captured_by")
+			needsSeal = kind == loop.OutcomeParts && options.CapturedAt == "" && beginsUndatedAndReal(posts)
 			return posts.Post(c.Context, send, options, progress)
 		})
 	if err == nil && len(trainedOn) > 0 { // after the upload, so that a rejected push leaves no empty model
@@ -97,7 +103,50 @@ func pushOutcomes(c *cli.Context, path string) error {
 	if lossName.MatchString(c.String("score")) {
 		printWarnings(c, "Losses are harmful as scores. Push them with --loss, and use the policy tail.")
 	}
+	if kind == loop.ScoreParts && posted.Sealed {
+		printWarnings(c, "The version is sealed, and keeps its scores of these samples. Other scores are not stored.")
+	}
+	if needsSeal && posted.Accepted > 0 {
+		noteUnwatched(c, line, version, posted.Accepted)
+	}
 	return showPosted(c, posted)
+}
+
+// captureConstant returns the value of a capture field's flag, unless that has named a column of the table.
+func captureConstant(c *cli.Context, table *outcomes.OutcomeTable, field string) string {
+	value := c.String(strings.ReplaceAll(field, "_", "-"))
+	if value == "" || firstRow(table)[field] != nil {
+		return ""
+	}
+
+	if field == "captured_by" { // the server rejects a misspelled column of times
+		fmt.Fprintf(c.App.ErrWriter, "All rows get the source %q.\n", value)
+	}
+	return value
+}
+
+// firstRow returns the fields of a table's first row, including those that are null.
+func firstRow(table *outcomes.OutcomeTable) (row map[string]json.RawMessage) {
+	_ = json.NewDecoder(io.NewSectionReader(table.NDJSON, 0, math.MaxInt64)).Decode(&row) // posting reports a fault
+	return row
+}
+
+// beginsUndatedAndReal reports whether a table's first row is a real outcome without a capture time.
+func beginsUndatedAndReal(table *outcomes.OutcomeTable) bool {
+	row := firstRow(table)
+	return row["captured_at"] == nil && row["sample"] == nil && string(row["origin"]) != `"synthetic"`
+}
+
+// noteUnwatched says that a version raises no alerts, if it is unsealed and had outcomes before this push.
+func noteUnwatched(c *cli.Context, line, version string, pushed int64) {
+	models, _ := cmdutil.NewClient(c).Models(c.Context) // the push has succeeded, so a failure only costs the note
+	for _, m := range models {
+		if m.ModelLine == line && m.Version == version && !m.Sealed && m.Rows > pushed {
+			fmt.Fprintf(c.App.ErrWriter,
+				"%s@%s is not watched until it is sealed, or its results have captured_at: push them with --captured-at.\n",
+				line, version)
+		}
+	}
 }
 
 // pushFlags returns the flags that say how to read a table with the given columns.

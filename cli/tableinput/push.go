@@ -29,12 +29,14 @@ import (
 // from.
 func ColumnFlags(columns []loop.OutcomeColumn) []cli.Flag {
 	usage := map[string]string{
-		"example":    "the `COLUMN` that identifies the example; several, comma-separated, form a composite key",
-		"group":      "the `COLUMN` that groups correlated rows, such as the frames of a clip",
-		"unseen":     "the `COLUMN` that is true where a training sample was evaluated before the model was trained on it",
-		"correct":    "the `COLUMN` that says whether the model was correct, or two columns to compare: label=predicted",
-		"label":      "the `COLUMN` that holds the true class",
-		"prediction": "the `COLUMN` that holds the predicted class",
+		"example":     "the `COLUMN` that identifies the example; several, comma-separated, form a composite key",
+		"group":       "the `COLUMN` that groups correlated rows, such as the frames of a clip",
+		"unseen":      "the `COLUMN` that is true where a training sample was evaluated before the model was trained on it",
+		"correct":     "the `COLUMN` that says whether the model was correct, or two columns to compare: label=predicted",
+		"label":       "the `COLUMN` that holds the true class",
+		"prediction":  "the `COLUMN` that holds the predicted class",
+		"captured_at": "the `COLUMN` that says when each example was captured, or one date or time for all rows",
+		"captured_by": "the `COLUMN` that holds each example's source, such as a camera or a site, or one name for all rows",
 	}
 
 	var declared []cli.Flag

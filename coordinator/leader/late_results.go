@@ -13,7 +13,7 @@ import (
 	"hone/loop"
 )
 
-// Late results are a model's outcomes on a further evaluation set after its version was sealed, or those of a version
+// Late results are a model's outcomes that were posted after its version was sealed, or those of a version
 // that was sealed after a newer one. If labels always take three nights, their version is outside the policy's window
 // when they arrive. So late results on real examples have an age of their own, which is the greater of two numbers:
 //
@@ -107,7 +107,7 @@ func (m *Models) realResults(source *loop.LearnFrom, versions []orderedVersion) 
 		})
 		if position >= 0 && counts && r.RealRows > 0 {
 			v := versions[position]
-			all = append(all, placedResults{Results: r, position: position, isLate: v.isLate || r.FirstPost > v.Sequence})
+			all = append(all, placedResults{Results: r, position: position, isLate: v.isLate || r.LastPost > v.Sequence})
 		}
 	}
 	return all

@@ -156,6 +156,22 @@ func TestOnlyASealedVersionCanBeUnsealedC35(t *testing.T) {
 	})
 }
 
+func TestAVersionKeepsTheTimeOfItsFirstSeal(t *testing.T) {
+	s := atVersion(t, CorrectingResults)
+	s.logTime += 1000
+	mustApply[ModelSealed](t, s, seal("1", 0))
+	first := modelOf(t, s, "1")
+	wantEqual(t, "before an unsealing", first.FirstSealedAt, 0)
+
+	for range 2 {
+		mustApply[Deleted](t, s, unseal("1"))
+		s.logTime += 1000
+		mustApply[ModelSealed](t, s, seal("1", 0))
+	}
+
+	wantEqual(t, "first seal", modelOf(t, restored(t, s), "1").FirstSealedAt, first.At)
+}
+
 func TestUnsealingMakesEarlierDecisionsStaleEvenAfterANewSealC35(t *testing.T) {
 	s, _, _ := afterRoundOne(t)
 

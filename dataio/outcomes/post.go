@@ -52,8 +52,13 @@ type Sender func(context.Context, api.OutcomesOptions, io.Reader) (api.Posted, e
 func (t *OutcomeTable) Post(
 	ctx context.Context, send Sender, o api.OutcomesOptions, progress func(rows int64),
 ) (api.Posted, error) {
+	isKeyedByContent := o.Key == ""
+	capture := o.CapturedAt + o.CapturedBy
 	return t.post(o.Key, o.Run != "", progress, func(key string, body io.Reader) (api.Posted, error) {
 		o.Key = key
+		if key != "" && isKeyedByContent && capture != "" { // equal rows of two days are no duplicates
+			o.Key += fmt.Sprintf("/%x", sha256.Sum256([]byte(capture)))
+		}
 		return send(ctx, o, body)
 	})
 }
@@ -148,6 +153,7 @@ func (t *OutcomeTable) post(
 
 	if total.Accepted > 0 {
 		total.DuplicateOf = 0 // only some batches were duplicates, as happens after a failure
+		total.Sealed = false
 	}
 	return total, nil
 }
@@ -173,6 +179,8 @@ func batchKey(baseKey string, batch int, body *io.SectionReader, byContent bool)
 // sequence at which the server first accepted a repeated batch, or 0.
 func addBatchResult(total *api.Posted, result api.Posted) {
 	total.Accepted += result.Accepted
+	total.Corrected += result.Corrected
+	total.Sealed = total.Sealed || result.Sealed
 	total.Warning = cmp.Or(total.Warning, result.Warning)
 	total.Sequence = max(total.Sequence, result.Sequence)
 	total.DuplicateOf = max(total.DuplicateOf, result.DuplicateOf)

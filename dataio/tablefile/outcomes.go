@@ -101,7 +101,7 @@ func (o *OutcomeNames) knownNames() []string {
 
 // conversionOf returns the Conversion in which values are read for an outcome column.
 func conversionOf(c *loop.OutcomeColumn) Conversion {
-	if c.Name == observedAtField {
+	if c.Name == observedAtField || c.Type == loop.OutcomeTime {
 		return AsTimestamp
 	}
 
@@ -174,7 +174,8 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 		isMapped[field.Column] = true
 	}
 	for _, c := range o.columns() {
-		if o.Named[c.Name] != "" {
+		isConstant := isCaptureField(c.Name) && f.Column(o.Named[c.Name]) == nil
+		if o.Named[c.Name] != "" && !isConstant {
 			field, err := o.mappedField(f, &c)
 			if err != nil {
 				return nil, err
@@ -196,6 +197,10 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 			// A label, prediction or reward is not sent if it is not scalar, is mapped to another field, or is ignored.
 			isKept := o.KeepClasses && (field.Name == labelField || field.Name == predictionField)
 			matched = c.Kind != KindOther && !isMapped[c.Name] && (isKept || !o.ignoresAnswers(f))
+		}
+
+		if matched && isCaptureField(field.Name) && !o.Space.HasColumn(field.Name) {
+			matched = o.sendsCapture(f, c, field.Name, isMapped[c.Name])
 		}
 
 		// A list of tags may provide the values of several boolean factors.
@@ -235,6 +240,21 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 	o.noteMisspelled(f, ignored, fields)
 	o.readPredictionAsLevel(fields)
 	return o.completeFields(f, fields, unknown)
+}
+
+// isCaptureField reports whether a field is captured_at or captured_by. For these, [OutcomeNames].Named may hold a
+// value for all rows instead of a column. The caller posts that value.
+func isCaptureField(name string) bool { return name == "captured_at" || name == "captured_by" }
+
+// sendsCapture reports whether a column that is named like a capture field is taken for it. Scripts may rely on
+// --ignore '*' to leave such a column out, or use it for another field.
+func (o *OutcomeNames) sendsCapture(f *TableFile, c *FileColumn, field string, isMapped bool) bool {
+	isIgnored := o.IgnoreUnmatched && !isMapped && o.Named[field] == ""
+	if isIgnored && !o.KeepClasses {
+		f.notef("%s: the column is ignored; --%s %s uses it.",
+			c.Name, strings.ReplaceAll(field, "_", "-"), humanize.ShellQuote(c.Name))
+	}
+	return !isIgnored && !isMapped && c.Kind != KindOther
 }
 
 // completeFields reports unknown columns, and checks that the fields that this kind of row requires are there. It

@@ -106,6 +106,7 @@ protected:
 
 failure_limits:
   # Hone raises an alert if a model fails more often than this on real examples. Without a slice, all examples count.
+  # A slice may also name a true class, as in {label: defect}.
   - slice: {glove: bare}
     at_most: 0.02
     reason: the safety case assumes it

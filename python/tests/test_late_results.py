@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from datetime import date
 from typing import Any
 
+import pandas as pd
 import pytest
 
 import hone
@@ -45,3 +47,21 @@ def test_each_set_is_observed_once_and_samples_are_not(server: Server) -> None:
 
     observed = "SELECT sum(things)::INT FROM shapes.observed WHERE source = 'gate' AND factor = 'light'"
     assert select(server, observed) == [(10,)]
+
+
+def test_daily_runs_of_one_version_are_dated_and_corrected(server: Server) -> None:
+    def daily_run(day: int) -> hone.Run:
+        return hone.Run(server.url, space="shapes", model="deployed@1", run="daily", captured_at=date(2024, 3, day))
+
+    for day in 4, 5:
+        with daily_run(day) as run:
+            run.log(examples(3), captured_by="east")
+    with daily_run(4) as run:
+        run.log(examples(1, correct=False), captured_by="east")
+    with daily_run(6) as run:
+        frame = pd.DataFrame({"id": ["a"], "correct": [True], "camera": ["west"], "captured_at": ["dawn"]})
+        run.log_frame(frame, example="id", captured_by="camera")
+
+    counts = "SELECT day(captured_at), captured_by, count_if(correct)::INT FROM shapes.current_outcomes"
+    found = select(server, counts + " WHERE model_line = 'deployed' GROUP BY ALL ORDER BY ALL")
+    assert found == [(4, "east", 2), (5, "east", 3), (6, "west", 1)]

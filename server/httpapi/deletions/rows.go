@@ -72,7 +72,8 @@ type partRows struct {
 	Bitmap bitmap
 }
 
-// addRows adds the rows of a table that match a condition to a command.
+// addRows adds the rows of a table that match a condition to a command. Outcomes include the corrections that match,
+// and those of the matching outcomes.
 func (c *routes) addRows(
 	ctx context.Context, command *state.Delete, space string, table loop.PartKind, where string,
 ) error {
@@ -81,9 +82,19 @@ func (c *routes) addRows(
 		return err
 	}
 
-	// Only outcomes and scores belong to a model version.
+	err = c.addTableRows(ctx, command, schema, table, where)
+	if err != nil || table != loop.OutcomeParts {
+		return err
+	}
+	return c.addTableRows(ctx, command, schema, loop.CorrectionParts, queries.Text("isCorrectionOf", schema, where))
+}
+
+func (c *routes) addTableRows(
+	ctx context.Context, command *state.Delete, schema string, table loop.PartKind, where string,
+) error {
+	// Only outcomes, corrections and scores belong to a model version.
 	model := "'' AS _line, '' AS _version"
-	if table == loop.OutcomeParts || table == loop.ScoreParts {
+	if table == loop.OutcomeParts || table == loop.CorrectionParts || table == loop.ScoreParts {
 		model = "model_line AS _line, model_version AS _version"
 	}
 

@@ -35,3 +35,20 @@ SELECT _reference, _line, _version, list([_word, _bits] ORDER BY _word) AS bitma
 FROM words
 GROUP BY _reference, _line, _version
 ORDER BY _reference, _line, _version
+
+-- name: isCorrectionOf(schema, condition)
+-- The condition that a correction matches a condition on outcomes, or corrects an outcome that does.
+-- within: FROM s.corrections WHERE {}
+(_reference << 32) + _row IN (
+	SELECT (_reference << 32) + _row
+	FROM "$schema".corrections outcomes
+	WHERE (
+		{condition}
+	)
+) OR hash(model_line, model_version, _task, eval_set, example, "object", _captured_at, _captured_by) IN (
+	SELECT hash(model_line, model_version, _task, eval_set, example, "object", _captured_at, _captured_by)
+	FROM "$schema".outcomes
+	WHERE (
+		{condition}
+	)
+)

@@ -14,7 +14,7 @@
 
 -- name: matchesPostedGroup(schema, condition)
 -- The condition that an observation matches, with its stored group or with the posted one. An observation that was
--- derived from an outcome has the group EVAL_SET/GROUP, and is a single example at an instant. The posted group counts
+-- derived from an outcome has the group SCOPE/GROUP, and is a single example at an instant. The posted group counts
 -- only if the condition selects by it: otherwise "group" <> 'field/a' would select the row that it is meant to keep.
 -- within: FROM s.observations WHERE {}
 (
@@ -41,8 +41,11 @@
 -- The condition that an observation was derived from one of some outcomes.
 -- within: FROM s.observations WHERE {}
 [example, "group"] IN (
-	SELECT [example, coalesce(nullif(eval_set, '') || '/', '') || coalesce("group", example)]
-	FROM "$schema".outcomes
+	SELECT [example, concat(
+		nullif(concat(eval_set, ' ' || _captured_at::DATE, ' ' || replace(_captured_by, '/', ' ')), '') || '/',
+		coalesce("group", example)
+	)]
+	FROM (FROM "$schema".outcomes UNION ALL FROM "$schema".corrections) outcomes
 	WHERE (
 		{is_outcome}
 	)
@@ -52,7 +55,7 @@
 -- The condition that an observation was derived from an outcome on one of some imported samples, which may be gone.
 -- within: FROM s.observations WHERE {}
 -- example: is_sample = digest = ''
-contains("group", '/') AND split_part("group", '/', 1) || '/' || example IN (
+contains("group", '/') AND regexp_extract("group", '^[^/ ]*') || '/' || example IN (
 	SELECT unnest([campaign, campaign || '@' || round]) || '/' || example
 	FROM "$schema".samples
 	WHERE example IS NOT NULL AND ({is_sample})
@@ -63,9 +66,9 @@ contains("group", '/') AND split_part("group", '/', 1) || '/' || example IN (
 -- within: FROM s.outcomes WHERE {}
 (
 	{condition}
-) OR coalesce("group", example) = example AND coalesce(eval_set, '') || '/' || example IN (
-	SELECT coalesce(eval_set, '') || '/' || example
-	FROM "$schema".outcomes
+) OR coalesce("group", example) = example AND concat_ws('/', eval_set, _captured_at, _captured_by, example) IN (
+	SELECT unnest([concat_ws('/', eval_set, _captured_at, _captured_by, example), concat_ws('/', eval_set, example)])
+	FROM (FROM "$schema".outcomes UNION ALL FROM "$schema".corrections) outcomes
 	WHERE (
 		{condition}
 	)

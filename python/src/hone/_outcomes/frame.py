@@ -13,7 +13,7 @@ from ..errors import HoneError
 from .rows import CONVERTERS, MEMBERS, plain, text, yes_or_no
 
 # A column that is named like a field of an outcome is posted automatically, except for these fields.
-OPT_IN_FIELDS = ("example", "scenario", "label", "prediction", "reward", "reward_spread")
+OPT_IN_FIELDS = ("example", "scenario", "label", "prediction", "reward", "reward_spread", "captured_at", "captured_by")
 AUTOMATIC_FIELDS = [name for name in MEMBERS if name not in OPT_IN_FIELDS]
 
 
@@ -26,11 +26,12 @@ def lines(
     *,
     label: str | None = None,
     prediction: str | None = None,
+    capture: Mapping[str, object] | None = None,
 ) -> Iterator[list[bytes]]:
     """The rows as NDJSON, in chunks of ``size``. Raises :class:`HoneError` for a missing column.
 
     ``example``, ``metrics``, ``label`` and ``prediction`` name columns. ``scenario`` lists the columns of factors, or
-    maps each factor to its column.
+    maps each factor to its column. ``capture`` maps fields to a column, or else to a value for all rows.
     """
     factors = dict(scenario) if isinstance(scenario, Mapping) else {name: name for name in scenario}
     available = [str(name) for name in frame.columns]
@@ -53,6 +54,13 @@ def lines(
         elif uses_answers and name in unclaimed:
             wanted[name] = name
 
+    constants = {}
+    for name, value in (capture or {}).items():
+        if isinstance(value, str) and value in available:
+            wanted[name] = value
+        else:
+            constants[name] = json.dumps(CONVERTERS.get(name, plain)(value)).replace("%", "%%")
+
     for column in (*wanted.values(), *factors.values()):
         if column not in available:
             raise HoneError(f"the table has no column {column!r}: it has {', '.join(available[:20])}")
@@ -66,6 +74,7 @@ def lines(
     columns += [_encode_column(frame[labels[column]], plain) for column in factors.values()]
 
     fields = ",".join(f"{_template_key(name)}:%s" for name in wanted)
+    fields += "".join(f",{_template_key(name)}:{value}" for name, value in constants.items())
     if factors:
         fields += ',"scenario":{' + ",".join(f"{_template_key(factor)}:%s" for factor in factors) + "}"
     template = "{" + fields + "}"

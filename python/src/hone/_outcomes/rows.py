@@ -22,6 +22,7 @@ MISSING = ("NAType", "NaTType", "MaskedConstant")  # the types of pandas.NA, pan
 
 
 Name = str | int | os.PathLike[str] | uuid.UUID  # serialised as a string
+Time = str | date
 Scenario = Mapping[str, object]
 
 
@@ -59,6 +60,10 @@ class Outcome(TypedDict, total=False):
     """The reward, or the mean reward of several rollouts."""
     reward_spread: float
     """The standard deviation of those rollouts' rewards."""
+    captured_at: Time
+    """When the example was captured: a date, a datetime or ISO 8601 text, in UTC unless it has a zone."""
+    captured_by: str
+    """The example's source, such as a camera or a site."""
 
 
 MEMBERS: dict[str, Any] = get_type_hints(Outcome)
@@ -109,6 +114,13 @@ def text(value: object) -> object:
     return str(value) if is_integer else value
 
 
+def time_text(value: object) -> object:
+    """Converts a time to ISO 8601. A numpy time in nanoseconds would otherwise become an integer."""
+    if type(value).__name__ == "datetime64":
+        value = value.astype("datetime64[us]")  # type: ignore[attr-defined]
+    return plain(value)
+
+
 def yes_or_no(value: object) -> object:
     """Converts 0 and 1 to bool."""
     value = plain(value)
@@ -144,14 +156,22 @@ def _convert_fields(members: Mapping[Any, Any], convert: Mapping[str, Callable[[
     return line
 
 
-_CONVERTERS_BY_TYPE: dict[Any, Callable[[object], object]] = {Name: text, bool: yes_or_no, Scenario: _scenario}
+_CONVERTERS_BY_TYPE: dict[Any, Callable[[object], object]] = {
+    Name: text,
+    Time: time_text,
+    bool: yes_or_no,
+    Scenario: _scenario,
+}
 
 CONVERTERS = {name: _CONVERTERS_BY_TYPE[kind] for name, kind in MEMBERS.items() if kind in _CONVERTERS_BY_TYPE}
 """Converters for particular fields; all others use :func:`plain`."""
 
 
-def encode(row: object) -> bytes:
-    """Encodes a row as an NDJSON line. An unsupported value raises a :class:`HoneError` that names the column."""
+def encode(row: object, defaults: Mapping[str, object] | None = None) -> bytes:
+    """Encodes a row as an NDJSON line. An unsupported value raises a :class:`HoneError` that names the column.
+
+    ``defaults`` fill the fields that the row leaves unknown.
+    """
     if not isinstance(row, Mapping):
         to_dict = getattr(row, "to_dict", None)  # a row of pandas
         if callable(to_dict):
@@ -165,6 +185,9 @@ def encode(row: object) -> bytes:
         row = {"example": sample.example, **row, "sample": sample.digest}
 
     line = _convert_fields(row, CONVERTERS)
+    if defaults:
+        line |= _convert_fields({name: v for name, v in defaults.items() if line.get(name) is None}, CONVERTERS)
+
     try:
         return _to_json(line).encode()
     except ValueError as error:  # half a surrogate pair

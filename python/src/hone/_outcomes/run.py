@@ -10,6 +10,7 @@ from array import array
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from datetime import date
 from functools import partial
 from types import TracebackType
 from typing import TYPE_CHECKING, Any
@@ -69,9 +70,14 @@ class Run(Posting):
 
     **Every example counts once.** A job may be killed at any row, restarted, and log its examples again: in any order,
     in batches of any size, and even from a retrained model, provided that it is meant as the same version. Duplicates
-    are resolved when the version is sealed, and the last row of an example wins. A version that was sealed before the
-    restart is unchanged, and the run logs a warning. Name the ``run`` if the job logs identical rows each time: they
-    are then deduplicated as they are posted.
+    are resolved when the version is sealed, and the last row of an example wins. If the version was sealed before the
+    restart, the run logs a warning, and results that differ are corrections: they count for alerts, history and
+    comparisons, but not for rounds and verdicts. Name the ``run`` if the job logs identical rows each time: they are
+    then deduplicated as they are posted.
+
+    **A deployed model posts every day.** ``captured_at`` and ``captured_by`` give the time and the source, such as a
+    camera, of the rows that lack these fields. Dated rows count whether or not the version is sealed, so such a job may
+    end with :meth:`close`.
 
     **Labels may come later.** Make another Run of the sealed ``model``, with an ``eval_set`` of a new name. Its rows
     count as they arrive, each example once, and open no round.
@@ -113,6 +119,8 @@ class Run(Posting):
         ranks: int | None = None,
         trained_on: TrainedOn | None = None,
         observed_by: str = "",
+        captured_at: str | date | None = None,
+        captured_by: str | None = None,
     ) -> None:
         check_version(model)
         if batch < 1 or queue < batch:
@@ -141,6 +149,8 @@ class Run(Posting):
         # What the rows describe.
         self._task = task or ""
         self._eval_set = eval_set or ""
+        self._captured_at = captured_at
+        self._captured_by = captured_by
         self._trained_on = None if trained_on is None else named(trained_on)
         self._scored_data: list[str] = []  # the dataset versions whose samples were scored
 
@@ -174,8 +184,10 @@ class Run(Posting):
         *,
         task: str | None = None,
         eval_set: str | None = None,
+        captured_at: str | date | None = None,
+        captured_by: str | None = None,
     ) -> None:
-        """Logs one row or several. ``task`` and ``eval_set`` override those of the run.
+        """Logs one row or several. The keyword arguments override those of the run.
 
         A row with a ``label`` and metrics of the task, but without an example, has the figures of that class.
 
@@ -192,10 +204,11 @@ class Run(Posting):
             self._reject_rows(len(rows), problem)  # type: ignore[arg-type]
             return
 
+        capture = self._capture(captured_at, captured_by)
         is_single = isinstance(rows, Mapping) or hasattr(rows, "to_dict")  # such as a pandas Series
         for row in (rows,) if is_single else rows:
             if os.getpid() == self._pid:
-                self._add_row(row, key)
+                self._add_row(row, key, capture)
             else:
                 self._drop_after_fork()
 
@@ -210,6 +223,8 @@ class Run(Posting):
         prediction: str | None = None,
         task: str | None = None,
         eval_set: str | None = None,
+        captured_at: str | date | None = None,
+        captured_by: str | None = None,
     ) -> None:
         """Logs a pandas or polars DataFrame with one row per example.
 
@@ -219,7 +234,8 @@ class Run(Posting):
         posted, regardless of ``queue``.
 
         ``label`` and ``prediction`` are the columns of the true and the predicted class. By default, columns of these
-        names are included only if there is neither ``correct`` nor a metric.
+        names are included only if there is neither ``correct`` nor a metric. ``captured_at`` and ``captured_by`` each
+        name a column, or else give one value for all rows. Without them, columns of these names are ignored.
 
         >>> run.log_frame(frame, example="image_id", scenario=["light", "distance"])  # doctest: +SKIP
         """
@@ -229,9 +245,10 @@ class Run(Posting):
 
         key = self._batch_key(task, eval_set)
         self._detect_process_group()
+        capture = self._capture(captured_at, captured_by)
         try:
             for rows in lines(
-                frame, example, scenario, metrics, TABLE_ROWS_PER_POST, label=label, prediction=prediction
+                frame, example, scenario, metrics, TABLE_ROWS_PER_POST, label=label, prediction=prediction, capture=capture
             ):
                 with self._changed:
                     if not self._ensure_started(len(rows)):
@@ -543,10 +560,18 @@ class Run(Posting):
         """A call's task and evaluation set, which default to those of the run."""
         return self._task if task is None else task, self._eval_set if eval_set is None else eval_set
 
-    def _add_row(self, row: object, key: tuple[str, str]) -> None:
+    def _capture(self, captured_at: str | date | None, captured_by: str | None) -> dict[str, object]:
+        """A call's capture time and source, as fields of a row. They default to those of the run."""
+        fields = {
+            "captured_at": self._captured_at if captured_at is None else captured_at,
+            "captured_by": self._captured_by if captured_by is None else captured_by,
+        }
+        return {name: value for name, value in fields.items() if value is not None}
+
+    def _add_row(self, row: object, key: tuple[str, str], capture: Mapping[str, object]) -> None:
         """Appends a row to the open batch of its key. If too many batches are open, the oldest is queued first."""
         try:
-            line = encode(row)
+            line = encode(row, capture)
         except Exception as error:  # includes errors from a value's own conversion
             self._reject_rows(1, error)
             return
