@@ -174,6 +174,12 @@ func (k *track) recovery(m Measure, r *rise) []point {
 	reference := k.baseline.withUsual(r.reference.usual)
 	negligible := minEffects[len(k.slice)] / 2
 
+	// In a short history, the rise's own first night dominates the swings, and would hide the recovery.
+	swings := &k.baseline
+	if len(r.points) < settlingNights {
+		swings = &r.reference
+	}
+
 	for i := len(r.points) - 1; i > 0 && r.points[i].night > r.detected; i-- {
 		latest := total(r.points[i:])
 		remaining := reference.compare(m, latest)
@@ -183,7 +189,7 @@ func (k *track) recovery(m Measure, r *rise) []point {
 
 		// The longer a rise has lasted, the more chances it has had of a lucky night.
 		earlier := total(r.points[:i])
-		drop := k.baseline.withUsual(earlier).compare(m, latest)
+		drop := swings.withUsual(earlier).compare(m, latest)
 		if -drop.score > 1.5+.6*math.Log(earlier.nights) && -drop.effect > 2*remaining.effect {
 			return r.points[i:]
 		}

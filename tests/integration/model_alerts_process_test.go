@@ -118,7 +118,7 @@ func TestAWorseModelIsAnnouncedOnceAcrossAFailoverC49(t *testing.T) {
 	}
 	after := c.awaitRules(api.RuleVersion, api.RuleFailures)
 	wantSummary(t, after[1], "fails on 15.6%", "in the set field-*", "up from 2.0%", "either the model or the examples have changed")
-	c.expect(strings.TrimPrefix(after[1].Command, "hone "), 0, "4 1000 84.4%", "alert: failures")
+	c.expect(strings.TrimPrefix(after[1].Command, "hone "), 0, "where light=low", "4 200 30.0%", "alert: failures")
 	awaitAnnounced("sorter version", "welder failures")
 
 	// One line recovers, and the other's bad night is erased.
