@@ -155,11 +155,12 @@ func (r *reading) writeCounted(totals []row, counted []countedRow) error {
 			}
 		}
 
-		numbered := map[string]int{}
+		numbered := map[[3]string]int{} // by day and source too, so that a longer table gives them the same names
 		for _, c := range counted {
+			key := [3]string{c.group, c.text("captured_at"), c.text("captured_by")}
 			for range c.examples {
-				numbered[c.group]++
-				c.row[exampleField] = aggregate.Counted(c.group, numbered[c.group])
+				numbered[key]++
+				c.row[exampleField] = aggregate.Counted(c.group, numbered[key])
 				if err := write(c.row); err != nil {
 					return err
 				}

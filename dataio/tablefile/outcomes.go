@@ -588,7 +588,7 @@ func (o *OutcomeNames) noteMisspelled(f *TableFile, ignored []string, fields []O
 // noteRepeated adds a note if rows repeat the example of an earlier row.
 func (f *TableFile) noteRepeated(ctx context.Context, fields []OutputField) error {
 	// An example is identified by the key columns of outcomes, and by the sample. keys holds their values as SQL.
-	var columns, keys []string
+	var columns, keys, captures []string
 	for _, field := range fields {
 		isKey := slices.ContainsFunc(loop.OutcomeColumns, func(c loop.OutcomeColumn) bool {
 			return c.Name == field.Name && c.Key
@@ -601,6 +601,10 @@ func (f *TableFile) noteRepeated(ctx context.Context, fields []OutputField) erro
 		if err != nil {
 			return err
 		}
+		if isCaptureField(field.Name) {
+			captures = append(captures, text)
+			continue
+		}
 		columns = append(columns, field.Column)
 		keys = append(keys, text)
 	}
@@ -609,7 +613,7 @@ func (f *TableFile) noteRepeated(ctx context.Context, fields []OutputField) erro
 	}
 
 	var repeats int64
-	query := queries.Text("countRepeats", humanize.List(keys), f.relation)
+	query := queries.Text("countRepeats", humanize.List(slices.Concat(keys, captures)), f.relation)
 	if err := f.scanRow(ctx, query, &repeats); err != nil {
 		return f.userError(ctx, f.Name, err)
 	}

@@ -248,7 +248,14 @@ class Run(Posting):
         capture = self._capture(captured_at, captured_by)
         try:
             for rows in lines(
-                frame, example, scenario, metrics, TABLE_ROWS_PER_POST, label=label, prediction=prediction, capture=capture
+                frame,
+                example,
+                scenario,
+                metrics,
+                TABLE_ROWS_PER_POST,
+                label=label,
+                prediction=prediction,
+                capture=capture,
             ):
                 with self._changed:
                     if not self._ensure_started(len(rows)):
