@@ -120,9 +120,10 @@ func (s *submission) commitPlan(ctx context.Context, plan *correction.Plan, rows
 	posted.Accepted = int64(rows)
 	posted.Corrected = plan.Changed
 	if plan.Changed > 0 {
-		posted.Warning = fmt.Sprintf("%d of %d rows differ from the sealed version's results, and correct them for "+
-			"alerts, history and comparisons. Rounds and verdicts do not change. A retrained model needs another version.",
-			plan.Changed, rows)
+		post := &plan.Corrections.Post
+		posted.Warning = fmt.Sprintf("%d of %d rows differ from the stored results, and correct them for alerts, "+
+			"history and comparisons. %s@%s was already sealed, so rounds and verdicts do not change. "+
+			"A retrained model needs another version.", plan.Changed, rows, post.ModelLine, post.Version)
 	}
 	return posted, nil
 }

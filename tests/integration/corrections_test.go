@@ -68,7 +68,7 @@ func TestDatedAndCorrectedResults(t *testing.T) {
 		relabel   = "b,good,good"
 		monday    = "--captured-at 2024-03-04"
 		tuesday   = "--captured-at 2024-03-05"
-		corrected = "rows differ from the sealed"
+		corrected = "rows differ from the stored"
 	)
 
 	run("a sealed label is corrected and restored", func(c resultsTeam) {

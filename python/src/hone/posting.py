@@ -84,6 +84,7 @@ class Posting:
 
         self._sealed_before = False  # whether the server has said that the version is already sealed
         self._late = False  # whether it has accepted rows as late results of a sealed version
+        self._corrected = False  # whether it has accepted corrections, as from a job that restarted after its seal
         self._warned: set[str] = set()
         self._rejections = 0
         self._first_rejection: HoneError | None = None
@@ -197,6 +198,7 @@ class Posting:
 
         self._sealed_before = self._sealed_before or bool(posted.get("sealed"))
         self._late = self._late or bool(posted.get("late"))
+        self._corrected = self._corrected or bool(posted.get("corrected"))
         for line in str(posted.get("warning", "")).splitlines():
             kind = re.sub(r"^[\d of]+", "", line)  # drops leading counts, such as "3 of 500 "
             if kind not in self._warned:  # log each kind once, ignoring its counts

@@ -54,12 +54,8 @@ def lines(
         elif uses_answers and name in unclaimed:
             wanted[name] = name
 
-    constants = {}
-    for name, value in (capture or {}).items():
-        if isinstance(value, str) and value in available:
-            wanted[name] = value
-        else:
-            constants[name] = json.dumps(CONVERTERS.get(name, plain)(value)).replace("%", "%%")
+    capture = capture or {}
+    wanted |= {name: value for name, value in capture.items() if isinstance(value, str) and value in available}
 
     for column in (*wanted.values(), *factors.values()):
         if column not in available:
@@ -74,7 +70,7 @@ def lines(
     columns += [_encode_column(frame[labels[column]], plain) for column in factors.values()]
 
     fields = ",".join(f"{_template_key(name)}:%s" for name in wanted)
-    fields += "".join(f",{_template_key(name)}:{value}" for name, value in constants.items())
+    fields += "".join("," + _constant_field(name, value) for name, value in capture.items() if name not in wanted)
     if factors:
         fields += ',"scenario":{' + ",".join(f"{_template_key(factor)}:%s" for factor in factors) + "}"
     template = "{" + fields + "}"
@@ -87,6 +83,11 @@ def lines(
 def _template_key(name: str) -> str:
     """A field name, quoted and escaped for a %-format template."""
     return json.dumps(name, ensure_ascii=False).replace("%", "%%")
+
+
+def _constant_field(name: str, value: object) -> str:
+    """A field with one value for all rows, escaped for a %-format template."""
+    return _template_key(name) + ":" + json.dumps(CONVERTERS.get(name, plain)(value)).replace("%", "%%")
 
 
 def _encode_column(column: Any, convert: Callable[[object], object]) -> Iterator[str]:

@@ -22,7 +22,6 @@ MISSING = ("NAType", "NaTType", "MaskedConstant")  # the types of pandas.NA, pan
 
 
 Name = str | int | os.PathLike[str] | uuid.UUID  # serialised as a string
-Time = str | date
 Scenario = Mapping[str, object]
 
 
@@ -60,9 +59,9 @@ class Outcome(TypedDict, total=False):
     """The reward, or the mean reward of several rollouts."""
     reward_spread: float
     """The standard deviation of those rollouts' rewards."""
-    captured_at: Time
+    captured_at: str | date
     """When the example was captured: a date, a datetime or ISO 8601 text, in UTC unless it has a zone."""
-    captured_by: str
+    captured_by: Name
     """The example's source, such as a camera or a site."""
 
 
@@ -158,7 +157,7 @@ def _convert_fields(members: Mapping[Any, Any], convert: Mapping[str, Callable[[
 
 _CONVERTERS_BY_TYPE: dict[Any, Callable[[object], object]] = {
     Name: text,
-    Time: time_text,
+    str | date: time_text,
     bool: yes_or_no,
     Scenario: _scenario,
 }

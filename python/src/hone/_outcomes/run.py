@@ -472,7 +472,7 @@ class Run(Posting):
         # ``lessons`` tracks the datasets that this process reads. Asking it attributes later reads to the next model.
         # Late results are those of an earlier model, which was not trained on them.
         data = self._trained_on
-        if not self._late:
+        if self._corrected or not self._late:
             data = lessons.of(self.model, self._eval_set, self._scored_data, self._trained_on)
         if not data:
             return
