@@ -53,8 +53,9 @@ func (r *reading) readDated(ctx context.Context, days []day) ([][]monitoring.Eva
 		}
 	}
 
-	outcomes := r.realOutcomes(lists.SortedKeys(versions), capturedBetween(starts[0], starts[len(starts)-1]))
-	all, err := r.evaluations(ctx, queries.Text("datedOutcomes", outcomes, starts))
+	period := capturedBetween(starts[0], starts[len(starts)-1])
+	outcomes := r.realOutcomes(lists.SortedKeys(versions), period)
+	all, err := r.evaluations(ctx, queries.Text("datedOutcomes", outcomes, starts, r.source.Schema, r.Name, period))
 
 	byDay := map[int64][]monitoring.Evaluation{}
 	for _, e := range all {

@@ -16,15 +16,26 @@ SELECT
 FROM "$schema".current_outcomes
 WHERE model_line = $line AND model_version IN ({versions}) AND origin = 'real' AND _source = 'target' AND ({condition})
 
--- name: datedOutcomes(realOutcomes, days)
--- The outcomes of some days, for the query evaluations. An example counts once: with the first version that was
--- evaluated on it, and in the set to which that version has posted it last.
+-- name: datedOutcomes(realOutcomes, days, schema, line, period)
+-- The outcomes of some days, for the query evaluations. An example counts once: with the version that was the first to
+-- post results of its day, and in the set to which that version has posted it last.
 -- example: days = [0]
+-- example: period = true
+WITH first_posts (_version, _posted_day, _first_post) AS (
+	-- The table keeps the rows that a correction has superseded.
+	SELECT model_version, floor(epoch_us(_captured_at) / 86400000000)::BIGINT * 86400000000, min(posted_at)
+	FROM "$schema".outcomes
+	WHERE model_line = $line AND {period}
+	GROUP BY 1, 2
+)
 SELECT *, _day AS _night, false AS _is_late, false AS _is_known, false AS _differs, false AS _is_uncertain
 FROM (
 	FROM ({realOutcomes})
+	LEFT JOIN first_posts ON model_version = _version AND _day = _posted_day
 	WHERE list_contains($days, _day)
-	QUALIFY model_version = first_value(model_version) OVER (PARTITION BY _identity ORDER BY posted_at, model_version)
+	QUALIFY model_version = first_value(model_version) OVER (
+		PARTITION BY _identity ORDER BY least(_first_post, posted_at), model_version
+	)
 )
 QUALIFY eval_set IS NOT DISTINCT FROM first_value(eval_set) OVER (PARTITION BY _identity ORDER BY posted_at DESC, eval_set)
 

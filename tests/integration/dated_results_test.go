@@ -53,9 +53,9 @@ func TestEachCameraOfAnUnsealedVersionIsWatchedDayByDay(t *testing.T) {
 		post("sorter@1", "gate's", daysAgo, 4)
 		post("sorter@1", "yard", daysAgo, 40)
 	}
-	alerts := c.awaitRules(api.RuleLimit, api.RuleFailures)
-	wantSummary(t, alerts[0], "with label=k1", "above the limit")
-	wantSummary(t, alerts[1], "Since "+date(1), "from gate's, up from 2.0%")
+	alerts := c.awaitRules(api.RuleFailures, api.RuleLimit)
+	wantSummary(t, alerts[1], "with label=k1", "above the limit")
+	wantSummary(t, alerts[0], "Since "+date(1), "from gate's, up from 2.0%")
 	gate := api.HistoryOptions{CapturedBy: "gate's"}
 	c.wantHistory("sorter", gate, "0.98 of 200", "0.98 of 200", "0.98 of 200", "0.40 of 200")
 
@@ -67,6 +67,10 @@ func TestEachCameraOfAnUnsealedVersionIsWatchedDayByDay(t *testing.T) {
 	post("sorter@2", "gate's", 1, 100)
 	wantSummary(t, c.awaitRules(api.RuleVersion)[0], "100 failures instead of 6 on the same 200")
 	c.wantHistory("sorter", gate, "0.98 of 200", "0.98 of 200", "0.98 of 200", "0.97 of 200")
+
+	// The night stays the first version's when that is corrected again.
+	post("sorter@1", "gate's", 1, 8)
+	c.wantHistory("sorter", gate, "0.98 of 200", "0.98 of 200", "0.98 of 200", "0.96 of 200")
 }
 
 func TestGrowingSetsMetricsAndTotalsAreWatched(t *testing.T) {
