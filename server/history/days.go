@@ -23,7 +23,7 @@ func (d day) plus(other day) day {
 // versionDay is a row of the query days.
 type versionDay struct {
 	Version               string
-	IsDated               bool
+	IsDated, IsCorrected  bool
 	Start, Rows, Checksum int64
 	FirstPost             int64
 }

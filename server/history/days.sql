@@ -5,10 +5,11 @@ SELECT
 	model_version AS version,
 	_captured_at IS NOT NULL AS is_dated,
 	floor(epoch_us(_captured_at) / 86400000000)::BIGINT * 86400000000 AS start,
+	bool_or(_corrects) AS is_corrected,
 	count(*) AS rows,
 	sum(_sequence)::BIGINT AS checksum,
 	min(epoch_us(posted_at)) AS first_post
-FROM (FROM "$schema".outcomes UNION ALL FROM "$schema".corrections)
+FROM (SELECT *, false AS _corrects FROM "$schema".outcomes UNION ALL SELECT *, true FROM "$schema".corrections)
 WHERE model_line = $line AND model_version IN ({versions}) AND origin = 'real' AND _source = 'target'
 GROUP BY ALL
 ORDER BY start

@@ -16,11 +16,15 @@ const (
 	maxCells  = 1000
 
 	isUndated = "_captured_at IS NULL"
+
+	// A seal removes the superseded rows. Until further results arrive, the table equals the view, and is much faster.
+	sealedOutcomes  = "outcomes"
+	currentOutcomes = "current_outcomes"
 )
 
 // realOutcomes returns the query for those outcomes of some versions that meet a condition.
-func (r *reading) realOutcomes(versions []string, condition string) string {
-	return queries.Text("realOutcomes", r.source.Schema, r.Name, sqlTexts(versions), condition)
+func (r *reading) realOutcomes(table string, versions []string, condition string) string {
+	return queries.Text("realOutcomes", r.source.Schema, table, r.Name, sqlTexts(versions), condition)
 }
 
 func (r *reading) readUndated(ctx context.Context, pairs []versionPair) ([][]monitoring.Evaluation, error) {
@@ -54,7 +58,7 @@ func (r *reading) readDated(ctx context.Context, days []day) ([][]monitoring.Eva
 	}
 
 	period := capturedBetween(starts[0], starts[len(starts)-1])
-	outcomes := r.realOutcomes(lists.SortedKeys(versions), period)
+	outcomes := r.realOutcomes(currentOutcomes, lists.SortedKeys(versions), period)
 	all, err := r.evaluations(ctx, queries.Text("datedOutcomes", outcomes, starts, r.source.Schema, r.Name, period))
 
 	byDay := map[int64][]monitoring.Evaluation{}

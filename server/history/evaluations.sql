@@ -1,6 +1,7 @@
--- name: realOutcomes(schema, line, versions, condition)
+-- name: realOutcomes(schema, table, line, versions, condition)
 -- The outcomes of some versions on real examples from deployment. _identity is the same for all results on an example.
 -- Without a date, an example's name holds within all versions of its set.
+-- example: table = 'current_outcomes'
 -- example: versions = '1', '2'
 -- example: condition = true
 SELECT
@@ -13,7 +14,7 @@ SELECT
 		coalesce('@' || epoch_us(_captured_at), split_part(eval_set, '@', 1), ''),
 		example
 	)) AS _identity
-FROM "$schema".current_outcomes
+FROM "$schema"."$table"
 WHERE model_line = $line AND model_version IN ({versions}) AND origin = 'real' AND _source = 'target' AND ({condition})
 
 -- name: datedOutcomes(realOutcomes, days, schema, line, period)
@@ -46,7 +47,8 @@ QUALIFY eval_set IS NOT DISTINCT FROM first_value(eval_set) OVER (PARTITION BY _
 -- example: scenario = weather::VARCHAR
 WITH pairs (_older, _newer, _older_seal, _newer_seal, _is_dated) AS (
 	VALUES {pairs}
-), results AS MATERIALIZED (
+), results AS NOT MATERIALIZED (
+	-- Reading the outcomes twice takes less memory than keeping them.
 	{realOutcomes}
 ), examples AS MATERIALIZED (
 	SELECT
@@ -120,7 +122,8 @@ WITH measured AS MATERIALIZED (
 			measure: _measure,
 			is_total: _measure > 0 AND _is_total,
 			is_known: _is_known AND NOT _is_total
-		} AS evaluation,
+		} AS _key,
+		hash(_key) AS evaluation, -- grouping by a number is much faster
 		_measure > 0 AND example = $whole_set AS is_whole_set,
 		epoch_us(posted_at) AS posted,
 		hash("group") AS cluster,
@@ -137,6 +140,8 @@ WITH measured AS MATERIALIZED (
 		FROM ({outcomes})
 	)
 	WHERE abs(_value) < 1e100 -- its square must be finite
+), keys AS (
+	SELECT evaluation, any_value(_key) AS key FROM measured GROUP BY evaluation
 ), clusters AS (
 	SELECT
 		evaluation,
@@ -189,13 +194,12 @@ WITH measured AS MATERIALIZED (
 	SELECT evaluation, list_sort(list({'values': levels[1:$factors], rows: rows, loss: loss, squares: squares})) AS cells
 	FROM (
 		FROM combinations
-		WHERE NOT evaluation.is_total
 		QUALIFY row_number() OVER (PARTITION BY evaluation ORDER BY rows DESC, hash(levels)) <= $max_cells
 	)
 	GROUP BY evaluation
 )
 SELECT
-	unnest(evaluation),
+	unnest(key),
 	first_post,
 	rows,
 	loss,
@@ -205,8 +209,9 @@ SELECT
 	differing,
 	is_uncertain,
 	levels,
-	cells
+	if(key.is_total, NULL, cells) AS cells
 FROM totals
+JOIN keys USING (evaluation)
 LEFT JOIN listed_levels USING (evaluation)
 LEFT JOIN listed_cells USING (evaluation)
-ORDER BY evaluation.is_late, first_post, evaluation
+ORDER BY key.is_late, first_post, key

@@ -20,6 +20,8 @@ type versionRows struct {
 	monitoring.Version
 	sealSequence   uint64
 	rows, checksum int64
+	// isAmended is set if results have arrived after its seal.
+	isAmended bool
 }
 
 // versionPair is a version with its predecessor, which is zero if there is none. It stands for their undated rows, or
@@ -54,7 +56,8 @@ func predecessor(versions []versionRows, version int) int {
 func (r *reading) undatedPairs() []versionPair {
 	versions := lists.Map(r.Versions, func(v Version) versionRows {
 		undated, _ := lists.First(r.cache.days[v], func(d versionDay) bool { return !d.IsDated })
-		return versionRows{v.Version, v.Sequence, undated.Rows, undated.Checksum}
+		isAmended := v.lateSequence > 0 || undated.IsCorrected
+		return versionRows{v.Version, v.Sequence, undated.Rows, undated.Checksum, isAmended}
 	})
 	return lists.Tabulate(len(versions), func(v int) versionPair {
 		p := versionPair{newer: versions[v]}
@@ -104,7 +107,11 @@ func (r *reading) outcomesOf(pairs []versionPair) (query, values string) {
 	var rows []string
 	var period *versionPair
 	var conditions []string
+	table := sealedOutcomes
 	for _, p := range pairs {
+		if p.isDated || p.older.isAmended || p.newer.isAmended {
+			table = currentOutcomes
+		}
 		versions[p.older.Name] = true
 		versions[p.newer.Name] = true
 		rows = append(rows, fmt.Sprintf("(%s, %s, %d, %d, %t)",
@@ -124,7 +131,8 @@ func (r *reading) outcomesOf(pairs []versionPair) (query, values string) {
 	if period != nil {
 		conditions = append(conditions, capturedBetween(period.firstDay, period.lastDay))
 	}
-	return r.realOutcomes(lists.SortedKeys(versions), strings.Join(conditions, " OR ")), strings.Join(rows, ", ")
+	query = r.realOutcomes(table, lists.SortedKeys(versions), strings.Join(conditions, " OR "))
+	return query, strings.Join(rows, ", ")
 }
 
 // pairRow is a row of the query pairs.
