@@ -43,6 +43,8 @@ type Request struct {
 	HasBefore bool
 	// MinGroups is the number of paired groups that a set needs; at least 2.
 	MinGroups int
+	// readsCurrent applies corrections to the outcomes. A verdict does not, because it must never change.
+	readsCurrent bool
 }
 
 func (r *Request) models() []Model { return slices.Concat(r.Sides[0], r.Sides[1]) }
@@ -248,14 +250,13 @@ func (r *Request) warn(out *Result) {
 	if out.Set.HasCounts && out.lacksOutcomes() {
 		add("The models' counts have different totals, so one side lacks outcomes.")
 	} else if n := out.unpaired; n > 0 {
-		add("The models were evaluated on partly different examples: the comparison omits the %s that one side lacks.",
-			humanize.Thousands(n))
+		add(partlyDifferent, humanize.Thousands(n))
 	}
 	if out.dependsOnMissing {
 		add(missingWarning)
 	}
 	if out.offTarget {
-		add("The examples were not all drawn from the target distribution, so the figures do not estimate those in deployment.")
+		add(notFromTarget)
 	}
 
 	for i, m := range r.Sides[1] {
@@ -267,6 +268,11 @@ func (r *Request) warn(out *Result) {
 		}
 	}
 }
+
+const (
+	partlyDifferent = "The models were evaluated on partly different examples: the comparison omits the %s that one side lacks."
+	notFromTarget   = "The examples were not all drawn from the target distribution, so the figures do not estimate those in deployment."
+)
 
 const notHeldOut = "The evaluation set is not held out: %s, so results on it may be too good. " +
 	"Test on examples that neither train nor steer, in a set that learn_from does not name."

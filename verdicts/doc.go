@@ -20,7 +20,8 @@
 //
 // A figure that stands alone for a model comes from real examples, if there are any: [Request.PreferReal] chooses
 // them, and [Request.Headline] finds a campaign's newest model that has some. [Request.Impact] compares the models of
-// two datasets, and [Versions] two models for a deployment gate. Verdicts of experiments need a held-out set instead.
+// two datasets, and [Versions] two models for a deployment gate, with the tests of package losses.
+// Verdicts of experiments need a held-out set instead.
 //
 // # Failures
 //

@@ -17,8 +17,6 @@ type Impact struct {
 	api.DatasetImpact
 	request *Request
 	result  Result
-	// omitsReal is true if a model has results on real examples, but they allow no comparison.
-	omitsReal bool
 }
 
 // Levels returns a slice for each level of each factor.
@@ -154,6 +152,7 @@ func (i *Impact) summary() string {
 // noteRealResults adds a first note with the accuracy of each side's latest model on real examples, if either has one.
 func (i *Impact) noteRealResults(ctx context.Context) error {
 	var figures []string
+	hasReal := false
 	for _, side := range i.request.Sides {
 		latest := side[len(side)-1]
 		alone := Request{
@@ -171,12 +170,12 @@ func (i *Impact) noteRealResults(ctx context.Context) error {
 			continue
 		}
 
-		i.omitsReal = true
+		hasReal = true
 		figures = append(figures, fmt.Sprintf("%s has %s on %s", latest, FormatValue(result.Metric, result.Accuracy),
 			humanize.Count(result.Examples, "example")))
 	}
 
-	if i.omitsReal {
+	if hasReal {
 		note := fmt.Sprintf("The real examples allow no comparison: %s, and %s.", figures[0], figures[1])
 		i.Notes = slices.Insert(i.Notes, 0, note)
 	}

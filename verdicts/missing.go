@@ -27,14 +27,6 @@ func (s *Sums) Interval(alpha float64) (lower, expected, upper float64) {
 	return -gain[1], expected, -gain[0]
 }
 
-// mayBeWorse reports whether side 1 is significantly worse on the paired examples, once the outcomes that it lacks
-// count as failures.
-func (s *Sums) mayBeWorse(alpha float64) bool {
-	lower, _, _ := s.Difference.Interval(alpha)
-	highestGain := -lower
-	return s.widen([2]float64{highestGain, highestGain})[0] < 0
-}
-
 // allowForMissing widens a result's interval, and withdraws a conclusion that missing outcomes could reverse.
 func (r *Result) allowForMissing() {
 	if r.Overall != nil {

@@ -46,6 +46,14 @@ func (r *Request) outcomes(m Model) string {
 }
 
 func (r *Request) outcomesOfAnyOrigin(m Model) string {
+	if r.readsCurrent {
+		required := "example"
+		if r.Criterion != nil {
+			required = r.Criterion.Metric
+		}
+		return queries.Text("current_outcomes", r.Schema, m.Line, m.Version, cmp.Or(m.failureSQL, "NOT correct"), required)
+	}
+
 	// Outcomes in which this column is NULL are left out. m.failed, if set, is the model's own SQL condition for a
 	// failure.
 	required := "_failed"

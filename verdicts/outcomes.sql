@@ -8,6 +8,14 @@ WHERE model_line = $line AND model_version = $version
 	AND "$required" IS NOT NULL
 	AND ($task IS NULL OR coalesce(_task, '') = $task)
 
+-- name: current_outcomes(schema, line, version, failed, required)
+-- Like outcomes, for all tasks, and with corrections applied.
+-- example: failed = NOT correct
+-- example: required = example
+SELECT *, ({failed})::INTEGER AS _failed
+FROM "$schema".current_outcomes
+WHERE model_line = $line AND model_version = $version AND "$required" IS NOT NULL
+
 -- name: examined_outcomes(schema, line, version, task, campaign, entry, columns)
 -- Like outcomes, but a learn_from entry of a campaign defines a failure.
 -- example: columns = *

@@ -114,15 +114,20 @@ func (r *Request) sets(ctx context.Context) ([]Set, error) {
 	var sets []Set
 	for _, row := range rows {
 		if row.Eligible {
-			// The row's name has no version. Use the requested one, or else the latest that all models have.
-			row.Name += cmp.Or(versionOf(r.EvalSet), latestVersion(row.SharedVersions))
-			sets = append(sets, row.Set)
+			sets = append(sets, r.versionedSet(&row))
 		}
 	}
 	if len(sets) == 0 {
 		return nil, r.noSharedSetError(rows)
 	}
 	return sets, nil
+}
+
+// versionedSet returns a row's set with the requested version, or else the latest that all models have.
+func (r *Request) versionedSet(row *setRow) Set {
+	set := row.Set
+	set.Name += cmp.Or(versionOf(r.EvalSet), latestVersion(row.SharedVersions))
+	return set
 }
 
 func (r *Request) setsQuery() string {

@@ -32,6 +32,8 @@ type summary struct {
 	// Others counts the rows that are not a class's, and Other is the value of any of them.
 	Others int
 	Other  float64
+	// EvalSet is the last of the set's versions that the values are from.
+	EvalSet string
 }
 
 // summaries returns the summaries of one seed's two models, in the metric of the request's criterion.

@@ -2,7 +2,6 @@ package verdicts
 
 import (
 	"context"
-	"slices"
 
 	"hone/api"
 	"hone/internal/humanize"
@@ -11,12 +10,9 @@ import (
 	"hone/loop"
 )
 
-// NotWorse is the conclusion that passes a deployment gate.
-const NotWorse = "not_worse"
-
-// Versions compares two sealed model versions, given as LINE@VERSION, on real examples if possible. The first is the
-// old one. space and evalSet may be "".
-func Versions(ctx context.Context, client *api.Client, names [2]string, space, evalSet string) (*Impact, error) {
+// Versions decides whether the second of two sealed model versions, given as LINE@VERSION, may replace the first. It
+// tests every real set that they share, unless evalSet names one. space may be "" too.
+func Versions(ctx context.Context, client *api.Client, names [2]string, space, evalSet string) (*Gate, error) {
 	if names[0] == names[1] {
 		return nil, invalid.Errorf("model", "%s cannot be compared with itself", names[0])
 	}
@@ -55,7 +51,7 @@ func Versions(ctx context.Context, client *api.Client, names [2]string, space, e
 		return nil, err
 	}
 	request.Slices = Levels(request.Space)
-	return request.Impact(ctx, names, true /* preferReal */)
+	return request.gate(ctx, names)
 }
 
 // sealedSequence returns the sequence that includes all outcomes of two models. Both must be sealed.
@@ -77,28 +73,4 @@ func sealedSequence(ctx context.Context, client *api.Client, names [2]string) (s
 		sequence = max(sequence, m.Sequence, m.LateSequence)
 	}
 	return sequence, nil
-}
-
-// Gate decides whether side 1 may replace side 0. It returns [Worse] if side 1 is significantly worse on the same
-// examples, overall or in a slice. It returns [Undecided] and the reason if the comparison could hide that, and
-// otherwise [NotWorse].
-func (i *Impact) Gate() (conclusion string, reason error) {
-	isWorse := func(s api.ImpactSlice) bool { return s.Difference.Lower > 0 }
-	_, differences, sliceAlpha := i.request.testedSlices(&i.result)
-	mayBeWorse := func(s Sums) bool { return s.mayBeWorse(sliceAlpha) }
-
-	switch {
-	case !i.Paired:
-		return Undecided, invalid.Errorf("eval_set", "%s and %s share fewer than %d independent %s examples",
-			i.A, i.B, MinGroups, OriginText(i.Origin)).WithRemedy("%s", sameSetRemedy)
-	case isWorse(i.Everything), slices.ContainsFunc(i.Slices, isWorse):
-		return Worse, nil
-	case i.omitsReal:
-		return Undecided, invalid.Errorf("eval_set", "%s and %s cannot be compared on real examples", i.A, i.B).
-			WithRemedy("evaluate both on the same real examples, or choose a synthetic set with --eval-set")
-	case i.result.Overall.mayBeWorse(alpha), slices.ContainsFunc(differences, mayBeWorse):
-		return Undecided, invalid.Errorf("eval_set", "%s may be worse: one of the models lacks outcomes", i.B).
-			WithRemedy("report every example for both models, as a failure where a model gives no answer")
-	}
-	return NotWorse, nil
 }

@@ -3,6 +3,7 @@ package datacmd
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -11,6 +12,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/spec/usage"
 	"hone/verdicts"
 )
@@ -21,12 +23,12 @@ func modelCompareCommand() *cli.Command {
 		Usage:     "compare two model versions on the same examples, with an exit code for a deployment gate",
 		ArgsUsage: "OLD NEW",
 		Flags: []cli.Flag{
-			cmdutil.EvalSetFlag(realByDefault),
+			cmdutil.EvalSetFlag("every real set that both models share"),
 			flags.OptionalString("space", "the `SPACE` of the outcomes", "the one that both models have outcomes in"),
 			allSlicesFlag(),
 		},
-		Description: `OLD and NEW are sealed versions, as LINE@VERSION. Shows the gain in accuracy with its interval,
-overall and for each level of a factor in which the models differ significantly.
+		Description: `OLD and NEW are sealed versions, as LINE@VERSION. Tests for a loss in accuracy or in a declared
+metric, on every real set that both share: overall, in each level and in each class.
 
 Exit codes: 0 NEW is not significantly worse, 7 it is worse overall or in a slice, 1 the outcomes
 cannot decide, for example because the models share too few examples.
@@ -35,13 +37,6 @@ Example:
    hone model compare detector@7 detector@8`,
 		Action: compareModels,
 	}
-}
-
-// modelComparison is the result of hone model compare.
-type modelComparison struct {
-	api.DatasetImpact
-	// Conclusion is worse, not_worse or undecided.
-	Conclusion string `json:"conclusion"`
 }
 
 func compareModels(c *cli.Context) error {
@@ -57,39 +52,73 @@ func compareModels(c *cli.Context) error {
 		}
 	}
 
-	impact, err := verdicts.Versions(c.Context, cmdutil.RetryingClient(c), names, c.String("space"),
-		c.String("eval-set"))
+	gate, err := verdicts.Versions(c.Context, cmdutil.RetryingClient(c), names, c.String("space"), c.String("eval-set"))
 	if err != nil {
 		return err
 	}
-	conclusion, whyUndecided := impact.Gate()
-
-	result := modelComparison{impact.DatasetImpact, conclusion}
-	if err := cmdutil.Show(c, result, func(w io.Writer) { writeComparison(w, &result, c.Bool("all")) }); err != nil {
+	if err := cmdutil.Show(c, gate, func(w io.Writer) { writeGate(w, gate, c.Bool("all")) }); err != nil {
 		return err
 	}
-	if conclusion == verdicts.Worse {
+	if gate.Conclusion == verdicts.Worse {
 		return cmdutil.SilentExit(cmdutil.ExitWorse)
 	}
-	return whyUndecided
+	return gate.WhyUndecided
 }
 
-func writeComparison(w io.Writer, m *modelComparison, showAll bool) {
-	cmdutil.WriteFields(w, "evaluation set", describeExamples(&m.DatasetImpact))
-	writeImpact(w, &m.DatasetImpact, showAll, true /* showIntervals */)
-
-	switch {
-	case m.Conclusion == verdicts.NotWorse:
-		fmt.Fprintf(w, "\n%s is not significantly worse than %s, overall or in a slice.\n", m.B, m.A)
-	case m.Conclusion == verdicts.Worse && m.Everything.Difference.Lower > 0:
-		fmt.Fprintf(w, "\n%s is worse than %s.\n", m.B, m.A)
-	case m.Conclusion == verdicts.Worse:
-		var worse []string
-		for _, slice := range m.Slices {
-			if slice.Difference.Lower > 0 {
-				worse = append(worse, slice.Name)
-			}
+func writeGate(w io.Writer, g *verdicts.Gate, showAll bool) {
+	sets := g.Sets
+	if len(sets) == 0 {
+		sets = []verdicts.GatedSet{{DatasetImpact: g.DatasetImpact}}
+	}
+	for _, set := range sets {
+		cmdutil.WriteFields(w, "evaluation set", describeExamples(&set.DatasetImpact))
+		if set.Metric == "" {
+			writeImpact(w, &set.DatasetImpact, showAll, true /* showIntervals */)
+		} else {
+			writeMetric(w, &set, showAll)
 		}
-		fmt.Fprintf(w, "\n%s is worse than %s in %s.\n", m.B, m.A, humanize.List(worse))
+		fmt.Fprintln(w)
+	}
+
+	cmdutil.WriteOptional(w, "Not compared, because the models share no examples there: %s.\n\n", shortList(g.Omitted))
+	if g.Conclusion == verdicts.NotWorse {
+		fmt.Fprintf(w, "%s is not significantly worse than %s, overall or in a slice.\n", g.B, g.A)
+	}
+	for _, set := range lists.Filter(sets, func(s verdicts.GatedSet) bool { return len(s.Worse) > 0 }) {
+		where := humanize.Optional(" by %s", set.Metric)
+		if !slices.Contains(set.Worse, set.Everything.Name) {
+			where += " in " + shortList(set.Worse)
+		}
+		if len(sets) > 1 {
+			where += " on the set " + describeExamples(&set.DatasetImpact)
+		}
+		fmt.Fprintf(w, "%s is worse than %s%s.\n", g.B, g.A, where)
+	}
+}
+
+func shortList(names []string) string {
+	return humanize.Printable(humanize.List(humanize.Abbreviate(names, impactRows)))
+}
+
+// writeMetric is like writeImpact, for the values of a metric.
+func writeMetric(w io.Writer, set *verdicts.GatedSet, showAll bool) {
+	shown := set.Slices
+	if !showAll {
+		shown = lists.Head(lists.Filter(shown, func(s api.ImpactSlice) bool { return s.Differs }), impactRows)
+	}
+
+	fmt.Fprintln(w)
+	header := []string{"slice", "examples", set.A + " " + set.Metric, set.B + " " + set.Metric, "gain"}
+	cmdutil.WriteList(w, header, append([]api.ImpactSlice{set.Everything}, shown...), func(s api.ImpactSlice) []string {
+		examples := ""
+		gain := fmt.Sprintf("%+.3g", 0-s.Difference.Expected) // unlike a negation, this never gives -0
+		if s.Examples > 0 {
+			examples = humanize.Thousands(s.Examples)
+			gain += fmt.Sprintf(" (%+.3g to %+.3g)", 0-s.Difference.Upper, 0-s.Difference.Lower)
+		}
+		return []string{s.Name, examples, fmt.Sprintf("%.4g", s.A), fmt.Sprintf("%.4g", s.B), gain}
+	}, "examples")
+	for _, note := range set.Notes {
+		cmdutil.NewParagraph(w, note)
 	}
 }

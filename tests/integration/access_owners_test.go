@@ -37,6 +37,8 @@ func foreignChanges(digest string) map[string][]attempt {
 		"POST /v1/samples": {}, "POST /v1/samples/descriptions": {}, "POST /v1/sql": {}, "POST /v1/session/code": {},
 		"POST /v1/campaigns/{name}/simulate": {}, "POST /v1/campaigns/{name}/rounds/{number}/replay": {},
 
+		"POST /v1/alerts/{id}": {}, // it needs an alert, so TestOnlyItsOwnerActsOnAnAlert tries it
+
 		"POST /v1/spaces":                {{body: `{"name":"shapes","factors":[{"name":"light","levels":{"low":0.5,"high":0.5}}]}`}},
 		"POST /v1/spaces/{name}/classes": {{name: "shapes", body: `{"classes":[{"name":"nut"}]}`}},
 		"POST /v1/policies":              {{body: `{"name":"flat"}`}, {body: `{"name":"new","owner":"vision"}`}, {body: `{"name":"hone"}`}},

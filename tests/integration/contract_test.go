@@ -661,13 +661,18 @@ func TestContract(t *testing.T) {
 	status, kind, body := send("GET", "/v1/units/"+unitWithASource(t, api.New(c.server))+"/reusable", "", "")
 	held.hold("GET /v1/units/{unit}/reusable", status, kind, body)
 
-	holdCodeRoutes(t, api.New(c.server), func(operation, path, kind, body string, want int) {
+	holdRequest := func(operation, path, kind, body string, want int) {
 		status, kind, response := send(strings.Fields(operation)[0], path, kind, body)
 		if status != want {
 			t.Errorf("%s: %d, want %d: %s", path, status, want, response)
 		}
 		held.hold(operation, status, kind, response)
-	})
+	}
+	holdCodeRoutes(t, api.New(c.server), holdRequest)
+	for id, want := range map[string]int{c.raiseAlert(api.New(c.server), "alerted", "public"): 200, "none": 404} {
+		holdRequest("POST /v1/alerts/{id}", "/v1/alerts/"+id, jsonType, `{"status":"acknowledged","reason":"known"}`, want)
+		holdRequest("GET /v1/alerts", "/v1/alerts?id="+id, "", "", want)
+	}
 	holdAccessRoutes(t, held)
 
 	// These take nothing that could be wrong.

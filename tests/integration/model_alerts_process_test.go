@@ -112,7 +112,10 @@ func TestAWorseModelIsAnnouncedOnceAcrossAFailoverC49(t *testing.T) {
 	awaitAnnounced("sorter version")
 
 	// The new leader announces another line's alert, and not the first again.
+	c.expect("alert acknowledge "+worse.Alert+" --reason known", 0)
 	c.kill("n1")
+	c.expect("alert show "+worse.Alert, 0, "status acknowledged")
+	c.expect("alert reopen "+worse.Alert, 0)
 	for version, inLow := range []int{4, 4, 4, 140} {
 		c.postEvaluation(evaluation{model: fmt.Sprint("welder@", version+1), set: fmt.Sprint("field-", version), inLow: inLow, byDay: 16})
 	}

@@ -1,0 +1,83 @@
+package integration
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"hone/api"
+	"hone/internal/lists"
+	"hone/tests/long"
+)
+
+// raiseAlert creates the space NAME of the owner vision, and returns the ID of an alert on the model line NAME.
+func (c *crew) raiseAlert(client *api.Client, name, visibility string) string {
+	c.t.Helper()
+	const space = "{name: %s, owner: vision, visibility: %s, factors: [{name: light, levels: [low, day]}], " +
+		"failure_limits: [{at_most: 0.1}]}"
+	_, err := client.PutSpace(c.ctx, fmt.Appendf(nil, space, name, visibility))
+	noError(c.t, err)
+
+	rows := lists.Tabulate(30, func(i int) string { return fmt.Sprintf(`{"example":"<%d>.png","correct":false}`, i) })
+	options := api.OutcomesOptions{Space: name, Model: name + "@1"}
+	_, err = client.PostOutcomes(c.ctx, options, strings.NewReader(strings.Join(rows, "\n")))
+	noError(c.t, err)
+	_, err = client.SealModel(c.ctx, name, "1", 30)
+	noError(c.t, err)
+
+	var alert *api.Alert
+	c.await("the alert", func() bool {
+		list, _ := client.Alerts(c.ctx, api.AlertOptions{})
+		alert = lists.Find(list.Alerts, func(a *api.Alert) bool { return a.Space == name })
+		return alert != nil
+	})
+	return alert.ID
+}
+
+func TestOnlyItsOwnerActsOnAnAlert(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	g := newGuarded(t)
+	ann := g.token("ann", api.RoleTuner, "vision")
+	bob := g.token("bob", api.RoleTuner, "speech")
+	public := g.raiseAlert(api.NewWithToken("", ann), "sorter", "public")
+	private := g.raiseAlert(api.NewWithToken("", ann), "welder", "private")
+
+	wantOpen := func(want int) {
+		t.Helper()
+		var list api.AttentionList
+		noError(t, json.Unmarshal([]byte(g.wants(200, ann, "GET /v1/attention", "")), &list))
+		inMetric := strings.Count(g.wants(200, g.client.Token, "GET /metrics", ""), `rule="limit"`)
+		if list.Total != want || inMetric != want {
+			t.Errorf("%d alerts need attention, and the metric has %d, want %d", list.Total, inMetric, want)
+		}
+	}
+	prints := func(command, want string) {
+		t.Helper()
+		if got := g.output(ann, strings.Fields(command)...); !strings.Contains(got, want) {
+			t.Errorf("hone %s lacks %q:\n%s", command, want, got)
+		}
+	}
+
+	const accept = `{"status":"acknowledged","reason":"known"}`
+	g.wants(403, bob, "POST /v1/alerts/"+public, accept)
+	g.wants(404, bob, "POST /v1/alerts/"+private, accept)
+	g.wants(404, bob, "GET /alerts/"+private, "")
+	g.wants(422, ann, "POST /v1/alerts/"+public, `{"status":"acknowledged"}`)
+	g.wants(422, ann, "POST /v1/alerts/"+public, `{"status":"silenced","reason":"no end"}`)
+	prints("status", "Alert "+public)
+	wantOpen(2)
+
+	prints("alert acknowledge "+public+" --reason <known> --author eve", "Acknowledged by ann")
+	prints("alert silence "+private+" --for 7d --reason lamp", "Silenced by ann")
+	wantOpen(0)
+	prints("alerts", "silenced")
+	g.wants(200, ann, "POST /v1/sql", `{"query":"SELECT status, author, reason FROM alerts"}`, `"silenced","ann","lamp"`)
+	for _, page := range []string{"/attention", "/alerts/" + public, "/models/sorter"} {
+		g.wants(200, ann, "GET "+page+"?wait=1", "", "Acknowledged by ann", "&lt;known&gt;")
+	}
+
+	prints("alert reopen "+public, "Reopened by ann")
+	wantOpen(1)
+}

@@ -1,0 +1,127 @@
+package integration
+
+import (
+	"fmt"
+	"testing"
+
+	"hone/cli/cmdutil"
+	"hone/tests/long"
+)
+
+// gateCase posts the results of the versions LINE@1 and LINE@2.
+type gateCase struct {
+	*trial
+	line string
+}
+
+func (c gateCase) add(version int, task, set string, examples int, row func(int) []string) {
+	c.t.Helper()
+	c.post(fmt.Sprint(c.line, "@", version), task, set, 0, examples, row)
+}
+
+// wants seals both versions, and compares them.
+func (c gateCase) wants(code int, output ...string) {
+	c.t.Helper()
+	c.seal(c.line+"@1", c.line+"@2")
+	c.expect(fmt.Sprintf("model compare %s@1 %[1]s@2", c.line), code, output...)
+}
+
+func oneRow(format string, values ...any) []string { return []string{fmt.Sprintf(format, values...)} }
+
+func TestTheGatePairsTheExamplesOfEverySet(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	c := gateCase{newTrial(t), "sets"}
+	c.add(1, "count", "test", 200, failing(5))
+	c.add(2, "count", "test", 200, failing(5))
+	c.add(1, "count", "recent", 20, failing(0))
+	c.add(2, "count", "recent", 20, failing(12))
+	c.add(1, "count", "audit", 20, failing(0))
+	c.wants(cmdutil.ExitWorse, "test (real examples)", "worse than sets@1 on the set recent", "there: audit")
+	c.expect("model compare sets@1 sets@2 --eval-set test", cmdutil.ExitOK, "up to 1.4 points overall")
+	c.add(2, "count", "recent", 20, failing(0)) // a correction
+	c.expect("model compare sets@1 sets@2", cmdutil.ExitOK)
+
+	c.line = "growing"
+	c.add(1, "count", "answers@1", 60, failing(0))
+	c.add(2, "count", "answers@2", 90, failing(30))
+	c.wants(cmdutil.ExitWorse, "everything 60 100.0% 50.0%")
+	c.expect("model compare growing@2 growing@1", cmdutil.ExitOK)
+
+	const monday, tuesday = `,"captured_at":"2025-03-03"`, `,"captured_at":"2025-03-04"`
+	for line, day := range map[string]string{"dated": tuesday, "undated": ""} {
+		c.line = line
+		c.add(1, "count", "field", 100, failing(0, monday))
+		c.add(1, "count", "field", 100, failing(40, tuesday))
+		c.add(2, "count", "field", 100, failing(40, day))
+		c.wants(cmdutil.ExitOK, "everything 100 60.0% 60.0%")
+	}
+
+	c.line = "cameras"
+	c.add(1, "count", "field", 100, failing(0, `,"captured_by":"left"`))
+	c.add(2, "count", "field", 100, failing(0, `,"captured_by":"right"`))
+	c.wants(cmdutil.ExitFailure)
+
+	// The new model fails on three scenes of ten frames.
+	c.line = "frames"
+	c.add(1, "count", "field", 400, failing(0))
+	c.add(2, "count", "field", 400, failing(30))
+	c.wants(cmdutil.ExitWorse, "Warning: neighbouring examples")
+	c.line = "scenes"
+	c.add(1, "count", "field", 400, failing(0))
+	c.add(2, "count", "field", 400, func(i int) []string { return failing(30, fmt.Sprintf(`,"group":"%d"`, i/10))(i) })
+	c.wants(cmdutil.ExitOK)
+}
+
+func TestTheGateReadsClassesDetectionsMetricsAndTotals(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	c := gateCase{trial: newTrial(t)}
+	c.put([]byte(`{name: lab, factors: [{name: light, levels: [low, high]}], tasks: [{name: count},
+  {name: find, metrics: [{name: iou, better: higher, fail: 0.5}]},
+  {name: segment, verdict: dice, metrics: [{name: dice, better: higher}]}]}`), nil, nil)
+
+	// Each version fails on another class.
+	for line, name := range map[string]string{"classes": "e%d", "counts": "(counted) k #%d"} {
+		c.line = line
+		for version := 1; version <= 2; version++ {
+			c.add(version, "count", "test", 100, func(i int) []string {
+				return oneRow(`"example":"`+name+`","label":"k%d","correct":%t`, i, i%10, i%10 != version)
+			})
+		}
+		c.wants(cmdutil.ExitWorse, "@1 in label=k2.")
+	}
+
+	c.line = "detector"
+	found := func(i int) []string { return oneRow(`"example":"e%d","object":"true:nut:0","correct":true`, i) }
+	c.add(1, "count", "test", 40, found)
+	c.add(2, "count", "test", 40, found)
+	c.add(2, "count", "test", 10, func(i int) []string {
+		return oneRow(`"example":"e%d","object":"false:nut:0","correct":false`, i)
+	})
+	c.wants(cmdutil.ExitWorse, "everything 40 100.0% 80.0%")
+
+	dice := func(mean float64) func(int) []string {
+		return func(i int) []string { return oneRow(`"example":"e%d","dice":%f`, i, mean*(.9+.2*float64(i%2))) }
+	}
+	c.line = "metric"
+	c.add(1, "segment", "test", 50, dice(.88))
+	c.add(2, "segment", "test", 50, dice(.55))
+	c.wants(cmdutil.ExitWorse, "everything 50 0.88 0.55 -0.33", "by dice")
+	c.expect("model compare metric@2 metric@1", cmdutil.ExitOK)
+	c.line = "partial"
+	c.add(1, "segment", "test", 50, dice(.88))
+	c.add(2, "segment", "test", 40, dice(.88))
+	c.wants(cmdutil.ExitFailure)
+
+	totals := func(whole, nut float64) func(int) []string {
+		return func(int) []string {
+			return append(oneRow(`"dice":%f`, whole), oneRow(`"label":"nut","dice":%f`, nut)...)
+		}
+	}
+	c.line = "totals"
+	c.add(1, "segment", "test", 1, totals(.70, .6))
+	c.add(2, "segment", "test", 1, totals(.71, .1))
+	c.wants(cmdutil.ExitWorse, "by dice in label=nut")
+	c.expect("model compare totals@2 totals@1", cmdutil.ExitOK, "Totals allow no test")
+}

@@ -1,0 +1,161 @@
+package verdicts
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"hone/api"
+	"hone/internal/humanize"
+	"hone/internal/invalid"
+	"hone/internal/lists"
+	"hone/verdicts/losses"
+)
+
+// NotWorse is the conclusion that passes a deployment gate.
+const NotWorse = "not_worse"
+
+// Gate is the decision whether the model B may replace the model A.
+type Gate struct {
+	// DatasetImpact repeats the accuracy on one of the sets: the first with a loss, or else the first.
+	api.DatasetImpact
+	// Conclusion is [Worse], [NotWorse] or [Undecided]. WhyUndecided is nil for the first two.
+	Conclusion   string `json:"conclusion"`
+	WhyUndecided error  `json:"-"`
+	// Sets has an entry for each set and measure. Omitted names the sets of which the models share no example.
+	Sets    []GatedSet `json:"sets"`
+	Omitted []string   `json:"omitted_sets,omitempty"`
+}
+
+// gate compares the two models on all real sets or, if neither has real outcomes, on the best synthetic set.
+func (r *Request) gate(ctx context.Context, names [2]string) (*Gate, error) {
+	if err := r.check(); err != nil {
+		return nil, err
+	}
+
+	current := *r
+	current.readsCurrent = true
+	current.OnlyReal = true
+	pairings, omitted, err := current.pairSets(ctx)
+	if err == nil && len(pairings)+len(omitted) == 0 {
+		current.OnlyReal = false
+		pairings, _, err = current.pairSets(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if len(pairings) == 0 {
+		return r.undecidedGate(ctx, names)
+	}
+
+	out := decideGate(names, pairings)
+	out.Omitted = omitted
+	return out, nil
+}
+
+// pairSets pairs the models on the sets that match EvalSet, and names those on which that is impossible.
+func (r *Request) pairSets(ctx context.Context) (all []*pairing, omitted []string, _ error) {
+	rows, err := Rows[setRow](ctx, &r.Source, r.setsQuery())
+	if err != nil {
+		return nil, nil, err
+	}
+
+	for _, row := range rows {
+		var found []*pairing
+		if row.Eligible && (!row.Own || !r.OnlyReal) {
+			found, err = r.pairings(ctx, r.versionedSet(&row))
+			if err != nil {
+				return nil, nil, fmt.Errorf("pair the outcomes on %s: %w", describe(row.Name), err)
+			}
+		}
+
+		isRequested := r.EvalSet == "" || humanize.Unversioned(r.EvalSet) == row.Name
+		switch {
+		case len(found) == 0 && isRequested && !row.Own:
+			omitted = append(omitted, row.Name)
+		case r.OnlyReal:
+			all = append(all, found...)
+		case slices.ContainsFunc(found, (*pairing).suffices):
+			return found, nil, nil
+		}
+	}
+	return all, omitted, nil
+}
+
+// undecidedGate shows what is known of two models that have no pairs.
+func (r *Request) undecidedGate(ctx context.Context, names [2]string) (*Gate, error) {
+	impact, err := r.Impact(ctx, names, true /* preferReal */)
+	if err != nil {
+		return nil, err
+	}
+
+	out := &Gate{DatasetImpact: impact.DatasetImpact, Conclusion: Undecided, Sets: []GatedSet{}}
+	out.WhyUndecided = tooFewPairsError(names, impact.Origin)
+	switch {
+	case impact.Paired && impact.Origin == Real: // equal names of other days or sources
+		return nil, out.WhyUndecided
+	case impact.Paired:
+		out.WhyUndecided = invalid.Errorf("eval_set", "%s and %s cannot be compared on real examples", out.A, out.B).
+			WithRemedy("evaluate both on the same real examples, or choose a synthetic set with --eval-set")
+	}
+	return out, nil
+}
+
+func tooFewPairsError(names [2]string, origin string) error {
+	return invalid.Errorf("eval_set", "%s and %s share fewer than %d independent %s examples",
+		names[0], names[1], MinGroups, OriginText(origin)).WithRemedy("%s", sameSetRemedy)
+}
+
+// decideGate tests the cells of all pairings together.
+func decideGate(names [2]string, pairings []*pairing) *Gate {
+	var cells []losses.Cell
+	for _, p := range pairings {
+		for _, cell := range lists.SortedValues(p.cells) {
+			cells = append(cells, *cell)
+		}
+	}
+	isWorse := losses.Find(cells)
+	mayBeWorse := losses.Find(lists.Map(cells, losses.WithMissingAsFailures))
+
+	out := &Gate{Conclusion: Undecided}
+	first := 0
+	for _, p := range pairings {
+		out.Sets = append(out.Sets, p.describe(names, isWorse[first:first+len(p.cells)]))
+		first += len(p.cells)
+	}
+	out.DatasetImpact = headlineSet(out.Sets).DatasetImpact
+
+	switch {
+	case slices.Contains(isWorse, true):
+		out.Conclusion = Worse
+	case !slices.ContainsFunc(pairings, (*pairing).suffices):
+		out.WhyUndecided = tooFewPairsError(names, out.Origin)
+	case slices.Contains(mayBeWorse, true), lacksMetric(pairings):
+		out.WhyUndecided = invalid.Errorf("eval_set", "%s may be worse: it lacks outcomes that %s has", out.B, out.A).
+			WithRemedy("report every example for both models, as a failure where a model gives no answer")
+	default:
+		out.Conclusion = NotWorse
+	}
+	return out
+}
+
+// lacksMetric reports whether the new model lacks values of a metric, on a set where no failure can stand for them.
+func lacksMetric(pairings []*pairing) bool {
+	hasAccuracy := map[string]bool{}
+	for _, p := range pairings { // a set's accuracy comes first
+		set := humanize.Unversioned(p.set.Name)
+		hasAccuracy[set] = hasAccuracy[set] || p.metric == nil
+		isIncomplete := slices.ContainsFunc(p.overall().Tallies, func(t losses.Tally) bool { return t.Missing > 0 })
+		if isIncomplete && !hasAccuracy[set] {
+			return true
+		}
+	}
+	return false
+}
+
+func headlineSet(sets []GatedSet) *GatedSet {
+	if ofAccuracy := lists.Filter(sets, func(s GatedSet) bool { return s.Metric == "" }); len(ofAccuracy) > 0 {
+		sets = ofAccuracy
+	}
+	return &sets[max(0, slices.IndexFunc(sets, func(s GatedSet) bool { return len(s.Worse) > 0 }))]
+}
