@@ -43,8 +43,8 @@ type Request struct {
 	HasBefore bool
 	// MinGroups is the number of paired groups that a set needs; at least 2.
 	MinGroups int
-	// readsCurrent applies corrections to the outcomes. A verdict does not, because it must never change.
-	readsCurrent bool
+	// gateTable, if set, has the outcomes with their corrections. A verdict reads none, because it must never change.
+	gateTable string
 }
 
 func (r *Request) models() []Model { return slices.Concat(r.Sides[0], r.Sides[1]) }

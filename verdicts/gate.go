@@ -33,8 +33,12 @@ func (r *Request) gate(ctx context.Context, names [2]string) (*Gate, error) {
 		return nil, err
 	}
 
+	tables, err := Rows[string](ctx, &r.Source, queries.Text("gate_table", r.Schema, OfModels(names[:]...)))
+	if err != nil {
+		return nil, err
+	}
 	current := *r
-	current.readsCurrent = true
+	current.gateTable = tables[0]
 	current.OnlyReal = true
 	pairings, omitted, err := current.pairSets(ctx)
 	if err == nil && len(pairings)+len(omitted) == 0 {

@@ -126,7 +126,7 @@ func (p *pairing) notes(set *GatedSet) []string {
 	return notes
 }
 
-// unseenLoss states the upper ends of the intervals of the loss: overall, and the highest among the slices.
+// unseenLoss states the upper ends of the intervals of the loss: overall, and in the slices.
 func (p *pairing) unseenLoss(set *GatedSet) string {
 	format := func(loss float64) string {
 		if p.metric != nil {
@@ -135,25 +135,22 @@ func (p *pairing) unseenLoss(set *GatedSet) string {
 		return fmt.Sprintf("%.1f points", 100*loss)
 	}
 
-	var weakest string
-	largest := set.PossibleLoss
-	for _, slice := range set.Slices {
-		loss := slice.Difference.Upper
-		if p.metric == nil {
-			loss = min(loss, 1-slice.A)
+	bound := func(slice api.ImpactSlice) float64 {
+		if p.metric != nil {
+			return max(0, slice.Difference.Upper)
 		}
-		if loss > largest {
-			weakest = slice.Name
-			largest = loss
-		}
+		return max(0, min(slice.Difference.Upper, 1-slice.A))
 	}
+	sorted := slices.Clone(set.Slices)
+	lists.SortBy(sorted, bound)
 
 	text := "A loss of up to " + format(set.PossibleLoss) + " overall could have gone unseen"
 	if set.PossibleLoss == 0 {
 		text = "No overall loss could have gone unseen"
 	}
-	if weakest != "" {
-		text += fmt.Sprintf("; in a slice, up to %s (%s)", format(largest), humanize.Printable(weakest))
+	if n := len(sorted); n > 0 && bound(sorted[n-1]) > 0 {
+		text += fmt.Sprintf("; in the median slice up to %s, and in %s up to %s",
+			format(bound(sorted[(n-1)/2])), humanize.Printable(sorted[n-1].Name), format(bound(sorted[n-1])))
 	}
 	return text + "."
 }

@@ -46,12 +46,13 @@ func (r *Request) outcomes(m Model) string {
 }
 
 func (r *Request) outcomesOfAnyOrigin(m Model) string {
-	if r.readsCurrent {
+	if r.gateTable != "" {
 		required := "example"
 		if r.Criterion != nil {
 			required = r.Criterion.Metric
 		}
-		return queries.Text("current_outcomes", r.Schema, m.Line, m.Version, cmp.Or(m.failureSQL, "NOT correct"), required)
+		failed := cmp.Or(m.failureSQL, "NOT correct")
+		return queries.Text("current_outcomes", r.Schema, r.gateTable, m.Line, m.Version, failed, required)
 	}
 
 	// Outcomes in which this column is NULL are left out. m.failed, if set, is the model's own SQL condition for a

@@ -8,13 +8,24 @@ WHERE model_line = $line AND model_version = $version
 	AND "$required" IS NOT NULL
 	AND ($task IS NULL OR coalesce(_task, '') = $task)
 
--- name: current_outcomes(schema, line, version, failed, required)
+-- name: current_outcomes(schema, table, line, version, failed, required)
 -- Like outcomes, for all tasks, and with corrections applied.
 -- example: failed = NOT correct
+-- example: table = current_outcomes
 -- example: required = example
 SELECT *, ({failed})::INTEGER AS _failed
-FROM "$schema".current_outcomes
+FROM "$schema"."$table"
 WHERE model_line = $line AND model_version = $version AND "$required" IS NOT NULL
+
+-- name: gate_table(schema, of_models)
+-- The table with the current results of some sealed models. The view is several times slower, and differs only if they
+-- have corrections or dated results.
+SELECT if(
+	EXISTS (FROM "$schema".corrections WHERE {of_models})
+		OR EXISTS (FROM "$schema".outcomes WHERE {of_models} AND _captured_at IS NOT NULL),
+	'current_outcomes',
+	'outcomes'
+)
 
 -- name: examined_outcomes(schema, line, version, task, campaign, entry, columns)
 -- Like outcomes, but a learn_from entry of a campaign defines a failure.

@@ -3,6 +3,7 @@ package fleetcmd
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -128,7 +129,7 @@ func writeAlert(w io.Writer, a *shownAlert) {
 		fmt.Fprintln(w, "\nFailing examples:")
 		cmdutil.WriteList(w, table.Columns, lists.Head(table.Rows, shownExamples), func(row []any) []string {
 			return lists.Map(row, func(cell any) string { return humanize.Printable(humanize.Optional("%v", cell)) })
-		}, table.Columns[1:]...)
+		}, slices.Clone(table.Columns[1:])...) // empty columns are deleted from the header
 	}
 	if a.Examples != "" {
 		fmt.Fprintln(w, "\nTo list more, pass this query to hone sql:")

@@ -32,7 +32,7 @@ func loadAlert(r *request) (page, error) {
 	a := &list.Alerts[0]
 	v := &alertView{
 		Alert:      *a,
-		Badge:      badge{a.Status, "quiet"},
+		Badge:      badge{a.Status, ""},
 		InspectURL: r.alertURL(&api.Attention{Rule: a.Rule, Space: a.Space, ModelLine: a.ModelLine, Command: a.Command}),
 		QueryURL:   withQuery("/sql", url.Values{"q": {a.Examples}}),
 		Actions:    r.alertActions(a),

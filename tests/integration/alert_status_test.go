@@ -42,6 +42,8 @@ func TestOnlyItsOwnerActsOnAnAlert(t *testing.T) {
 	ann := g.token("ann", api.RoleTuner, "vision")
 	bob := g.token("bob", api.RoleTuner, "speech")
 	public := g.raiseAlert(api.NewWithToken("", ann), "sorter", "public")
+	const accept = `{"status":"acknowledged","reason":"known"}`
+	g.wants(403, bob, "POST /v1/alerts/"+public, accept)
 	private := g.raiseAlert(api.NewWithToken("", ann), "welder", "private")
 
 	wantOpen := func(want int) {
@@ -60,13 +62,13 @@ func TestOnlyItsOwnerActsOnAnAlert(t *testing.T) {
 		}
 	}
 
-	const accept = `{"status":"acknowledged","reason":"known"}`
-	g.wants(403, bob, "POST /v1/alerts/"+public, accept)
 	g.wants(404, bob, "POST /v1/alerts/"+private, accept)
 	g.wants(404, bob, "GET /alerts/"+private, "")
 	g.wants(422, ann, "POST /v1/alerts/"+public, `{"status":"acknowledged"}`)
 	g.wants(422, ann, "POST /v1/alerts/"+public, `{"status":"silenced","reason":"no end"}`)
 	prints("status", "Alert "+public)
+	prints("alert show "+public, "<0>.png")
+	g.wants(200, ann, "GET /alerts/"+public+"?wait=1", "", "&lt;0&gt;.png")
 	wantOpen(2)
 
 	prints("alert acknowledge "+public+" --reason <known> --author eve", "Acknowledged by ann")

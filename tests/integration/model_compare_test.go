@@ -42,6 +42,16 @@ func TestTheGatePairsTheExamplesOfEverySet(t *testing.T) {
 	c.add(2, "count", "recent", 20, failing(0)) // a correction
 	c.expect("model compare sets@1 sets@2", cmdutil.ExitOK)
 
+	// Late results are corrected too.
+	c.line = "late"
+	c.add(1, "count", "test", 40, failing(0))
+	c.add(2, "count", "test", 40, failing(0))
+	c.seal("late@1", "late@2")
+	c.add(1, "count", "field", 60, failing(0))
+	c.add(2, "count", "field", 60, failing(0))
+	c.add(2, "count", "field", 60, failing(30))
+	c.expect("model compare late@1 late@2", cmdutil.ExitWorse, "everything 60 100.0% 50.0%")
+
 	c.line = "growing"
 	c.add(1, "count", "answers@1", 60, failing(0))
 	c.add(2, "count", "answers@2", 90, failing(30))
@@ -116,7 +126,7 @@ func TestTheGateReadsClassesDetectionsMetricsAndTotals(t *testing.T) {
 
 	totals := func(whole, nut float64) func(int) []string {
 		return func(int) []string {
-			return append(oneRow(`"dice":%f`, whole), oneRow(`"label":"nut","dice":%f`, nut)...)
+			return append(oneRow(`"example":"(whole set)","dice":%f`, whole), oneRow(`"label":"nut","dice":%f`, nut)...)
 		}
 	}
 	c.line = "totals"
