@@ -12,7 +12,8 @@ var (
 			varcharColumn("space", "The space of the outcomes."),
 			varcharColumn("model_line", "The model's line."),
 			varcharColumn("task", "The task; empty if none."),
-			varcharColumn("series", "The evaluation sets' name, with * for what differs; - for outcomes without a set; (dated) for dated results."),
+			varcharColumn("series",
+				"The evaluation sets' name, with * for what differs; - for outcomes without a set; (dated) for dated results."),
 			integerColumn("night", "The row's position in its series, from 1."),
 			timestampColumn("evaluated_at",
 				"The day of capture, or else when the version was sealed. "+

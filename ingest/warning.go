@@ -12,7 +12,8 @@ import (
 
 // lateWarning also reaches a job that has reused a version's name by mistake.
 const lateWarning = "The version is already sealed, so these rows count as its late results, and open no round. " +
-	"A retrained model needs another version."
+	"A retrained model needs another version. " +
+	"To watch a deployed model by day and by camera, post captured_at and captured_by."
 
 // warnings returns, one per line, the caveats that limit the use of the accepted outcomes or scores.
 func (b *builder) warnings() string {

@@ -73,7 +73,9 @@ def hone_alerts(binary: str, tables: list[pd.DataFrame]) -> list[list[Alert]]:
             return nights - (yesterday - date.fromisoformat(at[:10])).days
 
         alerts = json.loads(run("model", "history", name, "--output", "json"))["alerts"]
-        return [Alert(night(a["since"]), night(a["until"]) - 1 if "until" in a else nights, a["summary"]) for a in alerts]
+        return [
+            Alert(night(a["since"]), night(a["until"]) - 1 if "until" in a else nights, a["summary"]) for a in alerts
+        ]
 
     lines = {f"stream{number}": table for number, table in enumerate(tables)}
     with server(binary):

@@ -33,7 +33,8 @@ func historyCommand() *cli.Command {
 				"the set with the most outcomes in the latest versions"),
 			flags.String("task", "show the results of this `TASK`"),
 			flags.String("captured-by", "show the results from the camera or site `NAME`"),
-			flags.OptionalString("metric", "show the mean of the metric `NAME`", "the accuracy, or else the first metric"),
+			flags.OptionalString("metric", "show the mean of the metric `NAME`",
+				"the accuracy, or else the first metric"),
 			flags.OptionalString("space", "show the results in this `SPACE`", "that of the latest version"),
 		},
 		Description: `The table has the latest evaluations, and --output json has all. SAMPLES counts the training samples

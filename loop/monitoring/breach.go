@@ -7,7 +7,8 @@ import (
 
 const (
 	// A window of n nights is beyond a limit if their scores, less limitAllowance each, add up to limitSum. That is the
-	// boundary of a cumulative sum (Page 1954). Nights count as one until they would have minLimitFailures at the limit.
+	// boundary of a cumulative sum (Page 1954). Nights count as one until they would have minLimitFailures at the
+	// limit.
 	limitAllowance   = .25
 	limitSum         = 4
 	minLimitFailures = 2

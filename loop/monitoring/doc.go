@@ -9,8 +9,8 @@
 // have no dates. Three rules read a series:
 //
 //   - The rule failures follows the loss of all examples, of each level and of each pair of levels (watch.go). A track
-//     tests its last nights against a baseline, which knows the usual loss and its swings. One event raises many tracks,
-//     and rise.go gives it one alert. account.go finds what the alert says, with the regression of mixture.go.
+//     tests its last nights against a baseline, which knows the usual loss and its swings. One event raises many
+//     tracks, and rise.go gives it one alert. account.go finds what the alert says, with the regression of mixture.go.
 //   - The rule version compares each version with its predecessor on the same examples (regression.go).
 //   - The rule limit compares the failure rate with a declared limit (breach.go).
 //

@@ -18,7 +18,7 @@ const (
 // Notes says what the rules cannot judge in a series. s is nil if the line has no accuracy.
 func (m *Model) Notes(s *Series) (notes []string) {
 	if s == nil && len(m.Series) > 0 {
-		return []string{fmt.Sprintf("Model %s has no accuracy on real examples, so only its metrics are watched.", m.Name)}
+		return []string{"Model " + m.Name + " has no accuracy on real examples, so only its metrics are watched."}
 	}
 	if s == nil {
 		return []string{fmt.Sprintf("Model %s has no results on real examples that are sealed or have captured_at, "+

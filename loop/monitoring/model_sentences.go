@@ -59,7 +59,8 @@ func (m *Model) riseSentence(s *Series, r *rise, isOfFresh bool) string {
 	if s.isRate() {
 		return fmt.Sprintf("%s fails on %s of the %s, %s.", opening, failuresOf(a.now), examples, earlier)
 	}
-	return fmt.Sprintf("%s has the %s %s on the %s, %s.", opening, s.figure(), s.format(a.now.Mean()), examples, earlier)
+	return fmt.Sprintf("%s has the %s %s on the %s, %s.",
+		opening, s.figure(), s.format(a.now.Mean()), examples, earlier)
 }
 
 func sliceSentence(s *Series, e *excess) string {

@@ -15,7 +15,7 @@ const (
 	// Examples that share only their names, such as the first of each night, differ in their conditions. If more than
 	// maxDiffering of a set's examples do, the names identify nothing.
 	maxDiffering = .2
-	// versionDecay is the weight of a version's outcomes in the rank of a series, relative to those of the next version.
+	// versionDecay is the weight of a version's outcomes in the rank of a series, relative to the next version's.
 	versionDecay = .7
 )
 
@@ -126,7 +126,8 @@ func (r *Records) undatedSeries() []*Series {
 		pattern := first[useOf(e).key()]
 		key := e.key() + pattern
 		if series[key] == nil {
-			series[key] = &Series{Stream: e.Stream, Name: nameOf(e.EvalSet), pattern: pattern, patterns: map[string]bool{}}
+			series[key] = &Series{Stream: e.Stream, Name: nameOf(e.EvalSet), pattern: pattern}
+			series[key].patterns = map[string]bool{}
 		}
 		return series[key]
 	}

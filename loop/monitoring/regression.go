@@ -3,7 +3,7 @@ package monitoring
 import "math"
 
 const (
-	// A version is worse if McNemar's statistic exceeds worseScore, and its odds of a failure are worseRatio times as high.
+	// A version is worse if McNemar's statistic exceeds worseScore, and the odds ratio of a failure worseRatio.
 	worseScore = 3
 	worseRatio = 1.36
 	// A later version has repaired that if its odds are within repairedRatio of those before the regression.

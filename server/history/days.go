@@ -32,7 +32,8 @@ func (d *versionDay) day() day { return day{d.Start, d.Rows, d.Checksum} }
 
 func (r *reading) readDays(ctx context.Context, versions []Version) ([][]versionDay, error) {
 	names := lists.Map(versions, func(v Version) string { return v.Name })
-	rows, err := verdicts.Rows[versionDay](ctx, r.source, queries.Text("days", r.source.Schema, r.Name, sqlTexts(names)))
+	query := queries.Text("days", r.source.Schema, r.Name, sqlTexts(names))
+	rows, err := verdicts.Rows[versionDay](ctx, r.source, query)
 
 	found := map[string][]versionDay{}
 	for _, row := range rows {

@@ -115,7 +115,8 @@ func (r *reading) outcomesOf(pairs []versionPair) (query, values string) {
 		versions[p.older.Name] = true
 		versions[p.newer.Name] = true
 		rows = append(rows, fmt.Sprintf("(%s, %s, %d, %d, %t)",
-			api.SQLText(p.older.Name), api.SQLText(p.newer.Name), p.older.sealSequence, p.newer.sealSequence, p.isDated))
+			api.SQLText(p.older.Name), api.SQLText(p.newer.Name),
+			p.older.sealSequence, p.newer.sealSequence, p.isDated))
 
 		switch {
 		case !p.isDated:
@@ -148,7 +149,9 @@ func (r *reading) readPairs(ctx context.Context, pairs []versionPair) ([][]pairR
 	query := queries.Text("pairs", outcomes, values, scenarioOf(r.Space), aggregate.CountedPrefix)
 	rows, err := verdicts.Rows[pairRow](ctx, r.source, query)
 	return lists.Map(pairs, func(p versionPair) []pairRow {
-		return lists.Filter(rows, func(row pairRow) bool { return row.Version == p.newer.Name && row.IsDated == p.isDated })
+		return lists.Filter(rows, func(row pairRow) bool {
+			return row.Version == p.newer.Name && row.IsDated == p.isDated
+		})
 	}), err
 }
 
