@@ -99,6 +99,12 @@ func (r *Request) pairings(ctx context.Context, set Set) (all []*pairing, _ erro
 	}
 
 	for _, metric := range ofExamples {
+		// Beside an accuracy, a metric without a threshold or a verdict is only reported, such as a latency.
+		hasAccuracy := len(all) > 0 && all[0].metric == nil
+		if hasAccuracy && r.criterionOf(metric) == nil {
+			continue
+		}
+
 		p, err := r.pairExamples(ctx, set, metric, true /* onlyTarget */)
 		if err == nil && !p.suffices() {
 			onTarget := p.examples
@@ -128,9 +134,17 @@ func (r *Request) pairings(ctx context.Context, set Set) (all []*pairing, _ erro
 	return all, nil
 }
 
+// criterionOf returns the verdict's criterion, if it compares a metric.
+func (r *Request) criterionOf(metric *loop.Metric) *space.Criterion {
+	if task := space.VerdictTask(r.Space); task != nil && task.Verdict.Metric == metric.Name {
+		return task.Verdict
+	}
+	return nil
+}
+
 func (r *Request) isWholeSet(metric *loop.Metric) bool {
-	task := space.VerdictTask(r.Space)
-	return task != nil && task.Verdict.WholeSet && task.Verdict.Metric == metric.Name
+	criterion := r.criterionOf(metric)
+	return criterion != nil && criterion.WholeSet
 }
 
 // pairedCells is the row of the query paired_cells.

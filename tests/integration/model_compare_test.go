@@ -89,6 +89,7 @@ func TestTheGateReadsClassesDetectionsMetricsAndTotals(t *testing.T) {
 	c := gateCase{trial: newTrial(t)}
 	c.put([]byte(`{name: lab, factors: [{name: light, levels: [low, high]}], tasks: [{name: count},
   {name: find, metrics: [{name: iou, better: higher, fail: 0.5}]},
+  {name: timed, metrics: [{name: latency, better: lower}]},
   {name: segment, verdict: dice, metrics: [{name: dice, better: higher}]}]}`), nil, nil)
 
 	// Each version fails on another class.
@@ -110,6 +111,15 @@ func TestTheGateReadsClassesDetectionsMetricsAndTotals(t *testing.T) {
 		return oneRow(`"example":"e%d","object":"false:nut:0","correct":false`, i)
 	})
 	c.wants(cmdutil.ExitWorse, "everything 40 100.0% 80.0%")
+
+	// A metric that is only reported blocks nothing.
+	c.line = "slower"
+	for version := 1; version <= 2; version++ {
+		c.add(version, "timed", "test", 50, func(i int) []string {
+			return oneRow(`"example":"e%d","correct":true,"latency":%d`, i, version)
+		})
+	}
+	c.wants(cmdutil.ExitOK)
 
 	dice := func(mean float64) func(int) []string {
 		return func(i int) []string { return oneRow(`"example":"e%d","dice":%f`, i, mean*(.9+.2*float64(i%2))) }
