@@ -23,8 +23,8 @@ type GatedSet struct {
 	PossibleLoss float64 `json:"possible_loss"`
 }
 
-const framesWarning = "Warning: neighbouring examples gain and lose together, like frames of one scene. They count as " +
-	"independent, so chance can look like a loss. Post each outcome with its scene or clip in the column group."
+const framesWarning = "Warning: neighbouring examples gain and lose together, like frames of one scene. They count " +
+	"as independent, so chance can look like a loss. Post each outcome with its scene or clip in the column group."
 
 // describe returns a pairing's figures. isWorse has an entry for each cell, in the order of their names.
 func (p *pairing) describe(names [2]string, isWorse []bool) GatedSet {

@@ -30,10 +30,11 @@ func loadAlert(r *request) (page, error) {
 	}
 
 	a := &list.Alerts[0]
+	item := api.Attention{Rule: a.Rule, Space: a.Space, ModelLine: a.ModelLine, Command: a.Command}
 	v := &alertView{
 		Alert:      *a,
 		Badge:      badge{a.Status, ""},
-		InspectURL: r.alertURL(&api.Attention{Rule: a.Rule, Space: a.Space, ModelLine: a.ModelLine, Command: a.Command}),
+		InspectURL: r.alertURL(&item),
 		QueryURL:   withQuery("/sql", url.Values{"q": {a.Examples}}),
 		Actions:    r.alertActions(a),
 	}

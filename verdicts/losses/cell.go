@@ -30,7 +30,7 @@ type Tally struct {
 	// Rows is the number of outcomes in each of the groups. Cost is the number of failures among them, or the sum of a
 	// metric, with the sign that makes a higher cost worse.
 	Rows, Cost [2]float64
-	// Missing counts further outcomes that the new model lacks. Of failures, it counts those where the old one is right.
+	// Missing counts further outcomes that the new model lacks. For Failures, only those where the old one is right.
 	Missing float64
 }
 

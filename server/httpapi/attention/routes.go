@@ -36,9 +36,9 @@ func Register(to huma.API, s *route.Server) {
 		route.Get("/v1/attention", "list-attention",
 			"List what needs a person", tag, api.RoleViewer))
 
-	route.Add(to, c, c.listAlerts,
-		route.Get("/v1/alerts", "list-alerts",
-			"List alerts", tag, api.RoleViewer))
+	listAlerts := route.Get("/v1/alerts", "list-alerts", "List alerts", tag, api.RoleViewer)
+	listAlerts.Errors = append(listAlerts.Errors, http.StatusNotFound)
+	route.Add(to, c, c.listAlerts, listAlerts)
 
 	route.Add(to, c, c.setAlertStatus,
 		route.Post("/v1/alerts/{id}", "set-alert-status",
