@@ -1,7 +1,7 @@
 -- name: realOutcomes(schema, table, line, versions, condition)
 -- The outcomes of some versions on real examples from deployment. _identity is the same for all results on an example.
 -- Without a date, an example's name holds within all versions of its set.
--- example: table = 'current_outcomes'
+-- example: table = current_outcomes
 -- example: versions = '1', '2'
 -- example: condition = true
 SELECT
