@@ -84,7 +84,7 @@ func (w *watch) explain(r *rise) account {
 	}
 
 	w.explainMixture(r, &a, total(shown))
-	if r.track == w.overall {
+	if r.track == w.overall && !w.IsTotal {
 		a.worst = w.worstSlices(r, a.nights)
 		a.isOnlyMixture = a.isOnlyMixture && len(a.worst) == 0
 	} else {
@@ -159,7 +159,7 @@ func (m *mixture) harderLevel(usual, nights []int) (found *shareChange) {
 		share := Count{Rows: allNow[level.Factor].Rows, Loss: now[level].Rows}
 		hasGrown := share.Mean() > usualShare.Mean() && Measure{}.deviance(usualShare, share) > square(clearScore)
 		added := (share.Mean() - usualShare.Mean()) * (before[level].Mean() - allBefore[level.Factor].Mean())
-		if hasGrown && added > most {
+		if hasGrown && added > most && m.numbers[level] > 0 {
 			found = &shareChange{level, usualShare.Mean(), share.Mean()}
 			most = added
 		}
@@ -167,10 +167,15 @@ func (m *mixture) harderLevel(usual, nights []int) (found *shareChange) {
 	return found
 }
 
-// companions returns the other levels of the same factor that have risen in the event of a level's rise.
+// companions returns the other levels of the same factor that have risen in the event of a level's rise. For the rise of
+// a trainer's total, it returns the classes that have risen more.
 func (w *watch) companions(r *rise) (found []excess) {
+	effectOf := func(r *rise) float64 { return w.effect(r.reference.usual.Count, total(r.points).Count) }
 	for _, other := range w.pending {
-		if other.cover != r || !other.isOpen() || other.track == r.track || other.track.family != r.track.family {
+		isOfEvent := other.cover == r && other.isOpen() && other.track != r.track
+		standsOut := r.track == w.overall && effectOf(other) > effectOf(r)+standsOutEffect
+		isNamed := slices.ContainsFunc(found, func(e excess) bool { return slices.Equal(e.slice, other.track.slice) })
+		if !isOfEvent || isNamed || (other.track.family != r.track.family && !standsOut) {
 			continue
 		}
 		if shown := w.shownPoints(other); shown != nil {
@@ -223,7 +228,11 @@ func (w *watch) worstSlices(r *rise, shown []int) (found []excess) {
 		e := excess{slice: k.slice, usual: w.sum(r.reference.usualNights, k.slice).Count}
 		e.now = w.sum(shown, k.slice).Count
 		e.isNew = e.usual.Rows == 0
-		if e.now.Rows == 0 || (!e.isNew && w.effect(e.usual, e.now) < minEffects[0]) {
+
+		// The figures that the alert states must show the difference too, without the regression.
+		named := append(lists.Map(found, func(e excess) Slice { return e.slice }), k.slice)
+		ofOthers := w.effect(w.sum(r.reference.usualNights, nil, named...).Count, w.sum(shown, nil, named...).Count)
+		if e.now.Rows == 0 || (!e.isNew && w.effect(e.usual, e.now) < max(0, ofOthers)+minEffects[0]) {
 			break
 		}
 		found = append(found, e)

@@ -16,6 +16,10 @@ const (
 	// assumption weighs as much as assumedNights.
 	assumedSwing  = .15
 	assumedNights = 3.
+	// A baseline with fewer than youngNights relies much on that assumption.
+	youngNights = 10
+	// A night is left out if extreme values give a metric maxVarianceRatio times its usual variance.
+	maxVarianceRatio = 300
 	// Swings last, so the mean of many nights has up to persistence times the variance that independent nights give.
 	persistence = 2.
 	// For the same reason, the dispersion may be up to maxLastingRatio times that between successive nights.
@@ -178,6 +182,24 @@ func (b *baseline) compare(m Measure, now tally) difference {
 	return difference{math.Copysign(score, now.Mean()-b.usual.Mean()), effect}
 }
 
+// compareNights is like compare. If the baseline has too few nights to know its swings, the compared nights can show
+// that the swings are small.
+func (b *baseline) compareNights(m Measure, points []point) difference {
+	now := total(points)
+	d := b.compare(m, now)
+	if b.own.nights >= youngNights || len(points) <= shownNights || d.score <= 0 {
+		return d
+	}
+
+	informed := b.withUsual(tally{})
+	for i := range points {
+		informed.learn(m, points[i].night, points[i].tally)
+	}
+	informed.usual = b.usual
+	d.score = max(d.score, informed.compare(m, now).score)
+	return d
+}
+
 // withUsual returns a baseline with the same swings, and other usual outcomes.
 func (b baseline) withUsual(usual tally) *baseline {
 	b.usual = usual
@@ -188,6 +210,11 @@ func (b baseline) withUsual(usual tally) *baseline {
 
 // learn adds a night.
 func (b *baseline) learn(m Measure, night int, now tally) {
+	isVarianceKnown := !m.isRate() && b.usual.Rows >= shownRows && b.usual.variance() > 0
+	if isVarianceKnown && now.variance() > maxVarianceRatio*b.usual.variance() {
+		return
+	}
+
 	retained := 1 - 1./memoryNights
 	if b.usual.Rows > 0 {
 		sampling, excess := b.dispersion(m, &now)

@@ -3,6 +3,7 @@ package monitoring
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 
 	"hone/internal/lists"
 )
@@ -49,10 +50,13 @@ func fitMixture(measure Measure, nights []Night, usual []int, s Slice) *mixture 
 	m.numbers = map[Level]int{}
 	m.cells = map[string]*fittedCell{}
 
+	// The share of a detector's rows without a true class is a result, and no property of the examples.
+	isDetector := slices.ContainsFunc(usual, func(night int) bool { return nights[night].HasFalseDetections })
+
 	var cells []*fittedCell
 	for i := len(usual) - 1; i >= 0 && len(cells) < maxFittedCells; i-- {
 		for _, l := range nights[usual[i]].Levels {
-			if m.numbers[l.Level] == 0 {
+			if isResult := isDetector && l.Factor == ClassFactor; m.numbers[l.Level] == 0 && !isResult {
 				m.numbers[l.Level] = len(m.numbers) + 1
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"sort"
+	"time"
 
 	"hone/internal/lists"
 )
@@ -83,6 +84,20 @@ func (m *Model) Alerts(now int64) (all []ModelAlert) {
 	return all
 }
 
+// An import of past days is taken to be under way for importPause after each post, until it is within currentDays of
+// today.
+const (
+	importPause = 10 * time.Second
+	currentDays = 3
+)
+
+// MayEndSoon reports whether an open alert's series is still being imported, so that its next days may end the alert.
+func (a *ModelAlert) MayEndSoon(now int64) bool {
+	last := a.series.last()
+	isBehind := now-last.At > (currentDays * 24 * time.Hour).Microseconds()
+	return a.IsOpen() && a.series.IsDated && isBehind && now-last.PostedAt < importPause.Microseconds()
+}
+
 func sortBySince(alerts []ModelAlert) {
 	slices.SortStableFunc(alerts, func(a, b ModelAlert) int { return cmp.Compare(a.Since, b.Since) })
 }
@@ -97,6 +112,9 @@ func newModelAlert(rule string, s *Series, e episode, slice Slice, nights []int)
 	a.Rule = rule
 	a.Slice = slice.String()
 	a.Key = fmt.Sprintf("%s/%s/%s", rule, s.examplesKey(), a.Slice)
+	if !s.isRate() {
+		a.Key += "/" + s.Metric
+	}
 	a.Version = s.Nights[e.found].Version.Name
 	a.Since = s.Nights[e.found].At
 	if !e.isOpen() {
@@ -143,9 +161,6 @@ func (m *Model) rises(s *Series) (alerts []ModelAlert) {
 
 func (m *Model) riseAlert(s *Series, r *rise, isOfFresh bool) ModelAlert {
 	a := newModelAlert(ruleFailures, s, r.episode, r.account.slice, r.account.nights)
-	if !s.isRate() {
-		a.Key += "/" + s.Metric
-	}
 	a.Examples.Slice = r.account.focus()
 	a.Command = m.historyCommand(s, r.account.focus())
 	a.location = locationSentences(s, &r.account)
@@ -166,7 +181,7 @@ func (m *Model) regressions(s *Series, now int64) []ModelAlert {
 	}
 
 	pairs := lists.Map(s.steps, func(st step) Pair { return st.Pair })
-	alerts := lists.Map(findRegressions(pairs), func(e episode) ModelAlert {
+	alerts := lists.Map(findRegressions(s.Measure, pairs), func(e episode) ModelAlert {
 		st := &s.steps[e.found]
 		night := slices.IndexFunc(s.Nights, func(n Night) bool { return n.Version.Name == st.newer.Name })
 		if night < 0 { // its predecessor was the first on all its examples
@@ -266,7 +281,7 @@ func (a *ModelAlert) hasEventOf(later *ModelAlert) bool {
 		return false
 	}
 	if later.Rule == ruleVersion { // a dated night begins before its version is posted
-		return a.series.Nights[a.onset].Version.Name == later.Version
+		return a.Version == later.Version || a.series.Nights[a.onset].Version.Name == later.Version
 	}
 
 	nights := later.series.Nights

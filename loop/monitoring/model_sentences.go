@@ -59,8 +59,8 @@ func (m *Model) riseSentence(s *Series, r *rise, isOfFresh bool) string {
 	if s.isRate() {
 		return fmt.Sprintf("%s fails on %s of the %s, %s.", opening, failuresOf(a.now), examples, earlier)
 	}
-	return fmt.Sprintf("%s has the %s %s on the %s, %s.",
-		opening, s.figure(), s.format(a.now.Mean()), examples, earlier)
+	return fmt.Sprintf("%s has %s as its %s on the %s, %s.",
+		opening, s.format(a.now.Mean()), s.figure(), examples, earlier)
 }
 
 func sliceSentence(s *Series, e *excess) string {
@@ -132,7 +132,7 @@ func versionSentence(s *Series, r *rise, isOfFresh bool) (text string, mayBeTrai
 			isEveryExamplePaired = false
 			continue
 		}
-		if st.isWorse() {
+		if st.isWorse(s.Measure) {
 			return fmt.Sprintf(" Version %s also fails more than version %s on the same examples.",
 				st.newer.Name, st.older.Name), true
 		}
@@ -163,9 +163,13 @@ func undatedSentence(s *Series, night int) string {
 }
 
 func (m *Model) regressionSentence(s *Series, st *step) string {
-	return fmt.Sprintf("Version %s of model %s is worse than version %s: "+
-		"it has %.0f failures instead of %.0f on the same %.0f %s.",
-		st.newer.Name, m.Name, st.older.Name, st.After, st.Before, st.Examples, s.Title())
+	result := fmt.Sprintf("it has %.0f failures instead of %.0f", st.After, st.Before)
+	if !s.isRate() {
+		result = fmt.Sprintf("its %s is %s instead of %s",
+			s.figure(), s.format(st.After/st.Rows), s.format(st.Before/st.Rows))
+	}
+	return fmt.Sprintf("Version %s of model %s is worse than version %s: %s on the same %.0f %s.",
+		st.newer.Name, m.Name, st.older.Name, result, st.Examples, s.Title())
 }
 
 func (m *Model) breachSentences(s *Series, limit *Limit, onset int, shown []point) string {

@@ -14,7 +14,7 @@ import (
 )
 
 func paired(examples, before, after, squares float64) Pair {
-	return Pair{examples, examples, before, after, squares}
+	return Pair{examples, examples, before, after, before, squares}
 }
 
 func TestWhenAVersionIsWorse(t *testing.T) {
@@ -34,9 +34,33 @@ func TestWhenAVersionIsWorse(t *testing.T) {
 		"ends without common rows":   {[]Pair{{}, worse, {}}, []episode{{1, 1, 2}}},
 		"worse again":                {[]Pair{{}, worse, worse, better}, []episode{{1, 1, 0}, {2, 2, 3}}},
 	} {
-		if got := findRegressions(c.pairs); !slices.Equal(got, c.want) {
+		if got := findRegressions(Measure{}, c.pairs); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}
+	}
+}
+
+func TestAVersionWithALargerErrorIsWorseUntilTheErrorIsBack(t *testing.T) {
+	tripled := Pair{Examples: 100, Rows: 100, Before: 100, After: 300, SquaredBefore: 200, Squares: 800}
+	restored := Pair{Examples: 100, Rows: 100, Before: 300, After: 100, SquaredBefore: 1800, Squares: 800}
+	got := findRegressions(Measure{Metric: "error"}, []Pair{{}, tripled, restored})
+	if want := []episode{{1, 1, 2}}; !slices.Equal(got, want) {
+		t.Errorf("%v, want %v", got, want)
+	}
+}
+
+func TestAnAlertMayEndSoonOnlyWhilePastDaysArrive(t *testing.T) {
+	const second = 1_000_000
+	mayEndSoon := func(postedAt, now int64) bool {
+		history := deployed(steady(10, 50), plain(300))
+		history.Dated[10].PostedAt = postedAt
+		return alertsOf(history)[0].MayEndSoon(now)
+	}
+	if !mayEndSoon(atNight(30), atNight(30)+second) {
+		t.Error("an import that is 20 days behind is announced at once")
+	}
+	if mayEndSoon(atNight(30), atNight(30)+60*second) || mayEndSoon(atNight(11), atNight(11)+second) {
+		t.Error("late labels, or yesterday's results, are not announced")
 	}
 }
 

@@ -38,6 +38,9 @@ type Level struct{ Factor, Name string }
 
 func (l Level) String() string { return l.Factor + "=" + l.Name }
 
+// ClassFactor is the factor whose levels are the true classes.
+const ClassFactor = "label"
+
 // setFactor is the factor whose levels are evaluation sets. They count for a night's mixture, but have no alerts.
 const setFactor = "eval_set"
 
@@ -70,7 +73,9 @@ type Results struct {
 	DesignEffect float64
 	// Repeated is the number of rows whose examples an earlier night has too.
 	Repeated float64
-	Levels   []LevelCount
+	// HasFalseDetections is set if some rows are objects that the model has found, but that do not exist.
+	HasFalseDetections bool
+	Levels             []LevelCount
 	// Cells may omit the rarest combinations of levels.
 	Cells []Cell
 	// Selected counts the outcomes that meet each condition that the reader was given, such as a limit's slice.
@@ -103,6 +108,7 @@ func (r Results) Plus(other Results) Results {
 		Levels:       slices.Clone(r.Levels),
 		Cells:        slices.Clone(r.Cells),
 	}
+	sum.HasFalseDetections = r.HasFalseDetections || other.HasFalseDetections
 	for i, count := range r.Selected {
 		sum.Selected = append(sum.Selected, count.Plus(other.Selected[i]))
 	}

@@ -1,6 +1,10 @@
 package monitoring
 
-import "math"
+import (
+	"math"
+
+	"hone/loop/statistics"
+)
 
 const (
 	// A version is worse if McNemar's statistic exceeds worseScore, and the odds ratio of a failure worseRatio.
@@ -14,7 +18,9 @@ const (
 type Pair struct {
 	// Rows exceeds Examples if an example has several outcomes, such as one for each object.
 	Examples, Rows float64
-	Before, After  float64 // the failures
+	Before, After  float64 // the failures, or the summed losses
+	// SquaredBefore sums the squares of the older version's losses.
+	SquaredBefore float64
 	// Squares sums the squared difference in failures over the groups of examples. If each group is one row, it is
 	// the number of rows on which the versions disagree.
 	Squares float64
@@ -23,37 +29,45 @@ type Pair struct {
 // Plus returns the comparison on the examples of both pairs.
 func (p Pair) Plus(other Pair) Pair {
 	return Pair{
-		Examples: p.Examples + other.Examples,
-		Rows:     p.Rows + other.Rows,
-		Before:   p.Before + other.Before,
-		After:    p.After + other.After,
-		Squares:  p.Squares + other.Squares,
+		Examples:      p.Examples + other.Examples,
+		Rows:          p.Rows + other.Rows,
+		Before:        p.Before + other.Before,
+		After:         p.After + other.After,
+		SquaredBefore: p.SquaredBefore + other.SquaredBefore,
+		Squares:       p.Squares + other.Squares,
 	}
 }
 
-func (p Pair) oddsRatio() float64 {
+// effect returns the log odds ratio. That of a metric is in the unit of the pair first, so that the effects of
+// successive pairs can be added.
+func (p Pair) effect(m Measure, first Pair) float64 {
+	if !m.isRate() {
+		unit := m.unit(Count{first.Rows, first.Before, first.SquaredBefore})
+		return statistics.Ratio(p.After-p.Before, p.Rows) / unit
+	}
 	odds := func(failures float64) float64 { return (failures + .5) / (p.Rows - failures + .5) }
-	return odds(p.After) / odds(p.Before)
+	return math.Log(odds(p.After) / odds(p.Before))
 }
 
-// isWorse applies McNemar's test, in its form for groups (Eliasziw and Donner 1991), with a minimum effect.
-func (p Pair) isWorse() bool {
-	return p.After-p.Before > worseScore*math.Sqrt(p.Squares) && p.oddsRatio() > worseRatio
+// isWorse applies McNemar's test, in its form for groups (Eliasziw and Donner 1991), with a minimum effect. The same
+// statistic serves for a metric.
+func (p Pair) isWorse(m Measure) bool {
+	return p.After-p.Before > worseScore*math.Sqrt(p.Squares) && p.effect(m, p) > math.Log(worseRatio)
 }
 
 // findRegressions returns the episodes in which a line's versions are worse than an earlier one. An episode lasts until
 // a version has repaired the regression, or shares no examples with its predecessor.
-func findRegressions(pairs []Pair) (episodes []episode) {
+func findRegressions(m Measure, pairs []Pair) (episodes []episode) {
 	for found := range pairs {
-		if !pairs[found].isWorse() {
+		if !pairs[found].isWorse(m) {
 			continue
 		}
 
 		e := episode{onset: found, found: found}
-		ratio := pairs[found].oddsRatio()
+		effect := pairs[found].effect(m, pairs[found])
 		for later := found + 1; later < len(pairs) && e.isOpen(); later++ {
-			ratio *= pairs[later].oddsRatio()
-			if pairs[later].Examples == 0 || ratio < repairedRatio {
+			effect += pairs[later].effect(m, pairs[found])
+			if pairs[later].Examples == 0 || effect < math.Log(repairedRatio) {
 				e.close(later)
 			}
 		}

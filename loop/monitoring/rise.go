@@ -104,7 +104,7 @@ func (w *watch) consider(r *rise) {
 	}
 
 	switch {
-	case r.reference.compare(w.Measure, total(points)).exceeds(least) && !w.isDueToMixture(r, points):
+	case r.reference.compareNights(w.Measure, points).exceeds(least) && !w.isDueToMixture(r, points):
 		w.raise(w.widened(r))
 	case len(points) == maxWindow: // the loss becomes the usual one
 		r.close(w.night)
@@ -193,7 +193,8 @@ func (w *watch) widened(r *rise) *rise {
 	effect := w.effect(r.reference.usual.Count, total(r.points).Count)
 	for _, k := range wider {
 		existing, isPending := lists.First(k.rises, func(other *rise) bool {
-			return other.found == 0 && other.detected == w.night
+			isRelated := k != w.overall && other.detected >= r.onset
+			return other.found == 0 && (other.detected == w.night || isRelated)
 		})
 		window := lists.Filter(k.points, func(p point) bool { return p.night >= r.onset })
 		if isPending {

@@ -56,6 +56,7 @@ func TestWhenARiseBeginsAndEnds(t *testing.T) {
 		"every row fails":                    {retrained(steady(4, 1000)), nil},
 		"a gross regression on night two":    {retrained(plain(20, 200)), []episode{{1, 1, 0}}},
 		"one good night ends that":           {retrained(plain(20, 20, 20, 156, 20)), []episode{{3, 3, 4}}},
+		"the first rows of today do not":     {deployed(month, steady(3, 200), times(1, uniform(0, 100))), []episode{{30, 30, 0}}},
 		"a partial recovery does not":        {retrained(plain(20, 20, 20, 200), steady(40, 70)), []episode{{3, 3, 0}}},
 		"a second regression is found too":   {retrained(month, plain(300, 50, 50, 250)), []episode{{30, 30, 31}, {33, 33, 0}}},
 		"a further step is a further alert":  {retrained(month, plain(130, 130, 130, 500, 130)), []episode{{30, 30, 0}, {33, 33, 34}}},
@@ -86,6 +87,12 @@ func TestWhatTheAlertsOfARiseSay(t *testing.T) {
 	lost := times(3, withRare(20, 150))
 	var onlyCommon Results
 	onlyCommon.addCell(failed(150, 3000), common)
+	detections := func(spurious float64) Results {
+		r := Results{HasFalseDetections: true}
+		r.addCell(failed(20, 200), common)
+		r.addCell(failed(spurious, spurious), Level{ClassFactor, "none"})
+		return r
+	}
 	combined := func(inPair, others float64) (r Results) {
 		r.addCell(failed(50*inPair, 50), rare, inDark)
 		r.addCell(failed(400*others, 400), rare, byDay)
@@ -126,7 +133,9 @@ func TestWhatTheAlertsOfARiseSay(t *testing.T) {
 		"a factor that comes with the rise": {retrained(steady(10, 38), times(15, lit(300, .4, .038))), []string{
 			"With light=dark, which is new, it fails on 40.0%.",
 		}},
-		"an unchanged model": {deployed(steady(10, 50), plain(300)), []string{"The model has not changed"}},
+		"a weak model with a short history": {deployed(times(4, uniform(100, 200)), times(20, uniform(124, 200))), []string{"up from 50.0%"}},
+		"false detections are no mixture":   {deployed(times(20, detections(10)), times(3, detections(80))), []string{"up from 14.3%. The model has not"}},
+		"an unchanged model":                {deployed(steady(10, 50), plain(300)), []string{"The model has not changed"}},
 	} {
 		t.Run(name, func(t *testing.T) { wantAlerts(t, alertsOf(c.history), c.want...) })
 	}
@@ -216,4 +225,31 @@ func TestTheMeanOfAMetricIsWatched(t *testing.T) {
 			wantAlerts(t, alertsOf(history(c.after, c.before)))
 		})
 	}
+}
+
+// measured returns the records of a deployed version's results in a metric.
+func measured(m Measure, days ...[]Results) *Records {
+	r := deployed(days...)
+	for i := range r.Dated {
+		r.Dated[i].Measure = m
+	}
+	return r
+}
+
+func TestOneExtremeValueHidesNoLaterRise(t *testing.T) {
+	usual := times(10, Results{Count: Count{100, 100, 200}})
+	extreme := times(1, Results{Count: Count{100, 1e4, 1e8}})
+	tripled := times(2, Results{Count: Count{100, 300, 1800}})
+	wantAlerts(t, alertsOf(measured(Measure{Metric: "error"}, usual, extreme, usual, tripled)), "has 3 as its mean error on the real examples, up from 1.")
+}
+
+func TestTheFallOfATotalNamesItsClass(t *testing.T) {
+	totals := func(ofRare float64) (r Results) {
+		r.addCell(Count{1, -.7, .49}, common)
+		r.addCell(Count{1, -ofRare, ofRare * ofRare}, rare)
+		r.Cells = nil
+		return r
+	}
+	history := measured(Measure{"map", true, true}, times(10, totals(.7)), times(2, totals(.3)))
+	wantAlerts(t, alertsOf(history), "With label=rare the map is 0.3, down from 0.7.")
 }

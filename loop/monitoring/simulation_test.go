@@ -179,7 +179,7 @@ func falseAlerts(d days, rows float64, first, last int) (rises, regressions, bre
 		w := newWorld(d, rows, seed)
 		nights := w.nights(last, change{})
 		rises += lists.SumOf(findRises(Measure{}, nights), func(r *rise) float64 { return share(r.episode) })
-		regressions += lists.SumOf(findRegressions(lists.Tabulate(last, func(int) Pair { return w.pair() })), share)
+		regressions += lists.SumOf(findRegressions(Measure{}, lists.Tabulate(last, func(int) Pair { return w.pair() })), share)
 		breaches += lists.SumOf(findBreaches(resultsOf(nights), w.weakened(.1)), func(b breach) float64 { return share(b.episode) })
 	}
 	return rises, regressions, breaches

@@ -107,7 +107,7 @@ func (k *track) change(m Measure, sign float64, least difference) (window []poin
 			continue
 		}
 
-		d := p.before.compare(m, total(k.points[i:]))
+		d := p.before.compareNights(m, k.points[i:])
 		if (difference{sign * d.score, sign * d.effect}).exceeds(least) {
 			window = k.points[i:]
 			least.score = sign * d.score
@@ -116,8 +116,21 @@ func (k *track) change(m Measure, sign float64, least difference) (window []poin
 	return window
 }
 
+// fromOnset drops the ordinary nights at the start of a window, by the maximum-likelihood estimate of the change. The
+// test prefers a longer window, over which the swings average out.
+func fromOnset(m Measure, window []point) []point {
+	usual := window[0].before.usual.Count
+	deviances := lists.Tabulate(len(window), func(i int) float64 {
+		before := usual.Plus(total(window[:i]).Count)
+		since := total(window[i:]).Count
+		return math.Copysign(m.deviance(before, since), since.Mean()-before.Mean())
+	})
+	return window[slices.Index(deviances, slices.Max(deviances)):]
+}
+
 // begin opens a rise with the nights of a window. From then on, the track looks for a further rise.
 func (k *track) begin(m Measure, window []point) *rise {
+	window = fromOnset(m, window)
 	r := &rise{track: k, reference: window[0].before, points: slices.Clone(window)}
 	r.onset = window[0].night
 	r.detected = window[len(window)-1].night
@@ -190,7 +203,12 @@ func (k *track) recovery(m Measure, r *rise) []point {
 		// The longer a rise has lasted, the more chances it has had of a lucky night.
 		earlier := total(r.points[:i])
 		drop := swings.withUsual(earlier).compare(m, latest)
-		if -drop.score > 1.5+.6*math.Log(earlier.nights) && -drop.effect > 2*remaining.effect {
+		needed := 1.5 + .6*math.Log(earlier.nights)
+		if latest.nights < shownNights {
+			needed = max(needed, clearScore)
+		}
+		isPartOfNight := latest.Rows < earlier.Rows/earlier.nights/4
+		if -drop.score > needed && -drop.effect > 2*remaining.effect && !isPartOfNight {
 			return r.points[i:]
 		}
 	}

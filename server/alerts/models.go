@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -66,8 +67,13 @@ func (m *model) find(ctx context.Context) ([]state.Alert, error) {
 		return nil, err
 	}
 
+	all := h.Alerts(m.now.UnixMicro())
+	if slices.ContainsFunc(all, func(a monitoring.ModelAlert) bool { return a.MayEndSoon(time.Now().UnixMicro()) }) {
+		return nil, errIncomplete
+	}
+
 	changeBefore := m.changeFinder(ctx, h)
-	return lists.Map(h.Alerts(m.now.UnixMicro()), func(found monitoring.ModelAlert) state.Alert {
+	return lists.Map(all, func(found monitoring.ModelAlert) state.Alert {
 		a := state.Alert{
 			Key:          found.Key,
 			Rule:         found.Rule,

@@ -2,6 +2,7 @@ package alerts
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -60,6 +61,9 @@ const (
 	retryAfter = 30 * time.Second
 )
 
+// errIncomplete is returned by a Find whose inputs are still arriving. The monitor soon calls it again.
+var errIncomplete = errors.New("the subject's inputs are incomplete")
+
 // Monitor keeps the stored alerts up to date while its node leads.
 type Monitor struct{ options Options }
 
@@ -115,6 +119,8 @@ func (m *Monitor) watch(ctx context.Context, source Source) {
 			switch {
 			case ctx.Err() != nil:
 				return
+			case errors.Is(err, errIncomplete):
+				last[subject.Name] = examination{notBefore: time.Now().Add(pollInterval + time.Since(began))}
 			case err != nil:
 				m.options.Logger.Warn("cannot check for alerts; retrying", "subject", subject.Name, "error", err)
 				last[subject.Name] = examination{notBefore: time.Now().Add(retryAfter)}

@@ -14,7 +14,7 @@ import (
 // This file maps a space's factors, metrics and limits to the columns of its outcomes.
 
 // LabelColumn is the factor of the levels that are classes, unless the space has a factor of that name.
-const LabelColumn = "label"
+const LabelColumn = monitoring.ClassFactor
 
 // factor is a column of levels. names maps its values to the present names of levels, or is nil if any value is a
 // level.
@@ -86,6 +86,10 @@ func measuresOf(s *loop.Space) []monitoring.Measure {
 		all = append(all, monitoring.Measure{Metric: space.CriterionLoss})
 	}
 	return all
+}
+
+func lossesOf(measures []monitoring.Measure) string {
+	return strings.Join(lists.Map(measures, lossOf), ", ")
 }
 
 // lossOf returns the SQL for an outcome's loss, as [monitoring.Count] defines it.

@@ -86,7 +86,8 @@ type evaluationRow struct {
 	FirstPost int64
 	monitoring.Count
 	monitoring.Match
-	DesignEffect float64
+	DesignEffect       float64
+	HasFalseDetections bool
 	// Levels counts the outcomes with one value in one of the query's columns.
 	Levels []struct {
 		Position int
@@ -107,7 +108,7 @@ func (r *reading) evaluations(ctx context.Context, outcomes string) (all []monit
 		columns = append(columns, queries.Text("inSlice", condition))
 	}
 	measures := measuresOf(r.Space)
-	losses := strings.Join(lists.Map(measures, lossOf), ", ")
+	losses := lossesOf(measures)
 
 	query := queries.Text("evaluations", outcomes, losses, len(measures), strings.Join(columns, ", "), len(r.factors),
 		maxLevels, maxCells, aggregate.WholeSet, aggregate.ClassPrefix)
@@ -147,6 +148,7 @@ func (row *evaluationRow) evaluation(measures []monitoring.Measure) monitoring.E
 
 func (r *reading) results(row *evaluationRow) monitoring.Results {
 	out := monitoring.Results{Count: row.Count, DesignEffect: row.DesignEffect}
+	out.HasFalseDetections = row.HasFalseDetections
 	out.Selected = make([]monitoring.Count, len(r.conditions))
 
 	positions := map[monitoring.Level]int32{}

@@ -129,6 +129,7 @@ WITH measured AS MATERIALIZED (
 		hash("group") AS cluster,
 		_differs AS differs,
 		_is_uncertain AS is_uncertain,
+		object IS NOT NULL AND prediction IS NOT NULL AND coalesce(label::VARCHAR, 'none') = 'none' AS is_false_detection,
 		_value AS loss,
 		[{columns}] AS levels
 	FROM (
@@ -141,7 +142,9 @@ WITH measured AS MATERIALIZED (
 	)
 	WHERE abs(_value) < 1e100 -- its square must be finite
 ), keys AS (
-	SELECT evaluation, any_value(_key) AS key FROM measured GROUP BY evaluation
+	SELECT evaluation, any_value(_key) AS key, bool_or(is_false_detection) AS has_false_detections
+	FROM measured
+	GROUP BY evaluation
 ), clusters AS (
 	SELECT
 		evaluation,
@@ -206,6 +209,7 @@ SELECT
 	squares,
 	-- A few groups cannot show their variance, so their rows are taken to agree.
 	if(groups < 5, rows_per_group, least(effect, rows_per_group)) AS design_effect,
+	has_false_detections,
 	differing,
 	is_uncertain,
 	levels,

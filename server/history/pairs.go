@@ -68,8 +68,22 @@ func (r *reading) undatedPairs() []versionPair {
 	})
 }
 
+// withoutImported leaves out each version whose days both begin and end before those of the previous version. It is an
+// older model, whose results were imported afterwards.
+func withoutImported(dated []datedVersion) (kept []datedVersion) {
+	first := func(v *datedVersion) int64 { return v.days[0].Start }
+	last := func(v *datedVersion) int64 { return v.days[len(v.days)-1].Start }
+	for _, v := range dated {
+		if n := len(kept); n == 0 || first(&v) >= first(&kept[n-1]) || last(&v) >= last(&kept[n-1]) {
+			kept = append(kept, v)
+		}
+	}
+	return kept
+}
+
 // datedPairs pairs each version with its predecessor on the days that both have.
 func datedPairs(dated []datedVersion) (pairs []versionPair) {
+	dated = withoutImported(dated)
 	versions := lists.Map(dated, func(v datedVersion) versionRows { return v.versionRows })
 	for v := 1; v < len(dated); v++ {
 		older := &dated[predecessor(versions, v)]
@@ -140,13 +154,16 @@ func (r *reading) outcomesOf(pairs []versionPair) (query, values string) {
 type pairRow struct {
 	Version, Task, Source, EvalSet string
 	IsDated                        bool
+	Measure                        int
 	monitoring.Pair
 	monitoring.Match
 }
 
 func (r *reading) readPairs(ctx context.Context, pairs []versionPair) ([][]pairRow, error) {
 	outcomes, values := r.outcomesOf(pairs)
-	query := queries.Text("pairs", outcomes, values, scenarioOf(r.Space), aggregate.CountedPrefix)
+	measures := measuresOf(r.Space)
+	query := queries.Text("pairs",
+		outcomes, values, scenarioOf(r.Space), aggregate.CountedPrefix, lossesOf(measures), len(measures))
 	rows, err := verdicts.Rows[pairRow](ctx, r.source, query)
 	return lists.Map(pairs, func(p versionPair) []pairRow {
 		return lists.Filter(rows, func(row pairRow) bool {
@@ -155,10 +172,12 @@ func (r *reading) readPairs(ctx context.Context, pairs []versionPair) ([][]pairR
 	}), err
 }
 
-func (p versionPair) comparisons(rows []pairRow) []monitoring.Comparison {
+func (p versionPair) comparisons(rows []pairRow, measures []monitoring.Measure) []monitoring.Comparison {
 	return lists.Map(rows, func(row pairRow) monitoring.Comparison {
+		stream := monitoring.Stream{Task: row.Task, Source: row.Source, IsDated: row.IsDated}
+		stream.Measure = measures[row.Measure]
 		return monitoring.Comparison{
-			Stream:  monitoring.Stream{Task: row.Task, Source: row.Source, IsDated: row.IsDated},
+			Stream:  stream,
 			Older:   p.older.Version,
 			Newer:   p.newer.Version,
 			EvalSet: row.EvalSet,

@@ -1,8 +1,11 @@
--- name: pairs(realOutcomes, pairs, scenario, anonymous_prefix)
+-- name: pairs(realOutcomes, pairs, scenario, anonymous_prefix, losses, measures)
 -- Compares versions with their predecessors, on the examples that both have. An example counts with all its rows, so a
--- detector's false detections do. See the types Pair and Match of package monitoring.
+-- detector's false detections do. In a metric, it counts with their mean.
+-- See the types Pair and Match of package monitoring.
 -- example: pairs = ('1', '2', 5, 7, false)
 -- example: scenario = weather::VARCHAR
+-- example: losses = iou
+-- example: measures = 1
 WITH examples AS MATERIALIZED (
 	SELECT
 		model_version AS version,
@@ -10,17 +13,18 @@ WITH examples AS MATERIALIZED (
 		coalesce(_captured_by, '') AS source,
 		_captured_at IS NOT NULL AS is_dated,
 		coalesce(eval_set, '') AS eval_set,
-		_identity AS identity,
+		_measure AS measure,
+		hash(_identity, _measure) AS identity,
 		min(posted_at) AS posted,
 		min(hash("group", _day)) AS cluster,
-		count(*) AS outcomes,
-		count(*) FILTER (NOT correct) AS failures,
+		if(_measure = 0, count(*), 1) AS outcomes,
+		if(_measure = 0, sum(_value), avg(_value)) AS failures,
 		bool_or(sample IS NOT NULL) AS is_sample,
 		bool_or(starts_with(example, $anonymous_prefix)) AS is_anonymous,
 		if(count(*) = 1, min(hash([{scenario}])), NULL) AS scenario
-	FROM ({realOutcomes})
-	WHERE correct IS NOT NULL
-	GROUP BY 1, 2, 3, 4, 5, 6
+	FROM (SELECT *, unnest(range($measures)) AS _measure, unnest([{losses}]) AS _value FROM ({realOutcomes}))
+	WHERE abs(_value) < 1e100
+	GROUP BY 1, 2, 3, 4, 5, 6, 7
 ), latest AS (
 	FROM examples
 	QUALIFY row_number() OVER (PARTITION BY version, identity ORDER BY posted DESC, eval_set) = 1
@@ -47,12 +51,14 @@ WITH examples AS MATERIALIZED (
 		source,
 		is_dated,
 		eval_set,
+		measure,
 		is_uncertain,
 		cluster,
 		count(*) AS examples,
 		sum(greatest(outcomes, earlier_outcomes)) AS outcomes,
 		count(*) FILTER (differs) AS differing,
 		sum(earlier_failures) AS earlier,
+		sum(earlier_failures ** 2) AS squared_earlier,
 		sum(failures) AS later,
 		bool_or(is_anonymous) AS is_anonymous
 	FROM paired
@@ -64,14 +70,16 @@ SELECT
 	source,
 	is_dated,
 	eval_set,
+	measure,
 	is_uncertain,
 	sum(differing) / sum(examples) AS differing,
 	sum(examples)::DOUBLE AS examples,
 	sum(outcomes)::DOUBLE AS rows,
 	sum(earlier)::DOUBLE AS "before",
+	sum(squared_earlier) AS squared_before,
 	sum(later)::DOUBLE AS "after",
 	-- A trainer's counts do not say which examples have failed, so the versions may disagree on every failure.
-	sum(if(is_anonymous, earlier + later, (later - earlier) ** 2)) AS squares
+	sum(if(is_anonymous AND measure = 0, earlier + later, (later - earlier) ** 2)) AS squares
 FROM clusters
 GROUP BY ALL
 ORDER BY ALL

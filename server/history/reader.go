@@ -42,7 +42,9 @@ type lineCache struct {
 	mu     sync.Mutex
 	schema string
 	days   map[Version][]versionDay
-	pairs  map[versionPair][]pairRow
+	// pairs refer to measures by their index.
+	measures []monitoring.Measure
+	pairs    map[versionPair][]pairRow
 	// counts depend on the factors and limits of the space's version.
 	spaceVersion int
 	counts       counts
@@ -99,6 +101,10 @@ func (r *Reader) lock(l *Line) *lineCache {
 		c.spaceVersion = l.Space.Version
 		c.counts = counts{}
 	}
+	if measures := measuresOf(l.Space); !slices.Equal(c.measures, measures) {
+		c.measures = measures
+		c.pairs = nil
+	}
 	return c
 }
 
@@ -153,7 +159,7 @@ func (r *Reader) read(ctx context.Context, in *reading, known *counts) (*History
 		records.Undated = append(records.Undated, known.undated[p])
 	}
 	for _, p := range pairs {
-		records.Comparisons = append(records.Comparisons, p.comparisons(in.cache.pairs[p])...)
+		records.Comparisons = append(records.Comparisons, p.comparisons(in.cache.pairs[p], in.cache.measures)...)
 	}
 
 	h.Model = monitoring.Model{

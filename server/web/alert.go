@@ -38,6 +38,9 @@ func loadAlert(r *request) (page, error) {
 		QueryURL:   withQuery("/sql", url.Values{"q": {a.Examples}}),
 		Actions:    r.alertActions(a),
 	}
+	if a.CapturedBy != "" {
+		v.InspectURL = withQuery(historyURL(a.ModelLine), url.Values{"space": {a.Space}, "source": {a.CapturedBy}})
+	}
 	if a.Status == api.AlertOpen {
 		v.Badge.Tone = alertTone(a.Rule)
 	}

@@ -102,7 +102,19 @@ func TestGrowingSetsMetricsAndTotalsAreWatched(t *testing.T) {
 		evaluate("total", night, "test", 2, func(i int) string { return fmt.Sprintf(`"label":"k%d","dice":%v`, i, mean) })
 	}
 	alerts := c.awaitRules(api.RuleFailures, api.RuleFailures, api.RuleFailures)
-	wantSummary(t, alerts[1], "has the mean dice 0.5", "down from 0.9")
-	wantSummary(t, alerts[2], "has the dice 0.5", "down from 0.9")
+	wantSummary(t, alerts[1], "has 0.5 as its mean dice", "down from 0.9")
+	wantSummary(t, alerts[2], "has 0.5 as its dice", "down from 0.9")
 	c.expect("model history single", 0, "Real dice of single", "5 50 0.5 ", "alert: failures")
+
+	// Version 1 is an import of an older model's results, and version 3 is worse than version 2.
+	onDays := func(version string, dice float64, days ...int) {
+		c.postRows("paired@"+version, "test", 40, func(i int) string {
+			return fmt.Sprintf(`"example":"%d.jpg","dice":%v,"captured_at":"2024-03-0%d"`, i/2, dice, days[i%2])
+		})
+	}
+	onDays("2", .9, 2, 3)
+	onDays("1", .4, 1, 2)
+	onDays("3", .6, 2, 3)
+	alerts = c.awaitRules(api.RuleFailures, api.RuleFailures, api.RuleFailures, api.RuleVersion)
+	wantSummary(t, alerts[3], "than version 2: its mean dice is 0.6 instead of 0.9 on the same 40")
 }
