@@ -11,9 +11,11 @@ from __future__ import annotations
 import argparse
 import gzip
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 import pandas as pd
+from numpy.typing import NDArray
 from scipy.ndimage import gaussian_filter
 from sklearn.feature_extraction.text import TfidfVectorizer
 from sklearn.linear_model import RidgeClassifier
@@ -27,12 +29,12 @@ SEED = 0
 ADULT_COLUMNS = {0: "age", 4: "school", 5: "status", 7: "role", 9: "sex", 10: "gain", 12: "hours", 14: "label"}
 
 
-def nights(count: int, size: int) -> np.ndarray:
+def nights(count: int, size: int) -> NDArray[Any]:
     return np.repeat(np.arange(1, count + 1), size)
 
 
-def mnist(data: Path, part: str) -> tuple[np.ndarray, np.ndarray]:
-    def read(name: str, header: int) -> np.ndarray:
+def mnist(data: Path, part: str) -> tuple[NDArray[Any], NDArray[Any]]:
+    def read(name: str, header: int) -> NDArray[Any]:
         content = gzip.decompress((data / "mnist" / f"{part}-{name}-ubyte.gz").read_bytes())
         return np.frombuffer(content, np.uint8, offset=header)
 
