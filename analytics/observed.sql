@@ -17,6 +17,8 @@ SELECT
 	"$until" AS _until,
 	-- A window's end is exclusive, unless the window is an instant.
 	greatest(epoch_us("$from"), epoch_us("$until") - 1) // 86_400_000_000 AS _day,
+	-- The observation is derived from a dated outcome: see observedWindow in the package ingest.
+	epoch_us("$until") - epoch_us("$from") = 1 AS _is_captured,
 	[{values}] AS _values
 FROM "$schema".observations
 WHERE "$count" > 0
@@ -33,6 +35,7 @@ WITH windows AS (
 		epoch_us(min(_from)) // 86_400_000_000 AS start,
 		min(_sequence) AS first_post,
 		max(_sequence) AS last_post,
+		bool_or(_is_captured) AS has_captures,
 		min(_day) OVER (PARTITION BY _source) AS oldest,
 		max(_day) OVER (PARTITION BY _source) AS newest,
 		max(_day) OVER () AS today
@@ -45,7 +48,8 @@ WITH windows AS (
 		newest,
 		min(_day) FILTER (_day = newest OR (_day > newest - 7 AND start > newest - 14)) AS own_week,
 		min(_day) FILTER (_day = today OR (_day > today - 7 AND start > today - 14)) AS common_week,
-		min(first_post) = max(last_post) AS has_one_post,
+		-- Dated outcomes count as if each day had its own post.
+		min(first_post) = max(last_post) AND NOT bool_or(has_captures) AS has_one_post,
 		-- A regular source that is up to a week late keeps its own last week, so that the mixture of sources stays the
 		-- same. One that has never posted beside the newest sources has been replaced by them.
 		oldest < newest

@@ -251,7 +251,7 @@ func (b *builder) examplesAsObservations(evalSet string, now time.Time) (observa
 
 	for i := range b.outcomes {
 		if o := &b.outcomes[i]; isRealExample(o) {
-			at := min(cmp.Or(o.CapturedAt, now.UnixMicro()), now.UnixMicro()) // a local date may be ahead of UTC
+			from, until := observedWindow(o, now)
 			observations = append(observations, loop.Outcome{
 				Example:  o.Example,
 				Group:    observedGroup(evalSet, o),
@@ -260,14 +260,24 @@ func (b *builder) examplesAsObservations(evalSet string, now time.Time) (observa
 				Observed: &loop.Observation{
 					Count:     1,
 					Weight:    1,
-					From:      at,
-					Until:     at,
+					From:      from,
+					Until:     until,
 					NewValues: o.NewValues,
 				},
 			})
 		}
 	}
 	return observations
+}
+
+// observedWindow returns the window of an outcome's observation. That of a dated outcome lasts one microsecond, by
+// which the view _observations recognises it.
+func observedWindow(o *loop.Outcome, now time.Time) (from, until int64) {
+	if o.CapturedAt == 0 {
+		return now.UnixMicro(), now.UnixMicro()
+	}
+	from = min(o.CapturedAt, now.UnixMicro()) // a local date may be ahead of UTC
+	return from, from + 1
 }
 
 func isRealExample(o *loop.Outcome) bool {

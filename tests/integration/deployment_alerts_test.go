@@ -168,6 +168,49 @@ func TestDriftAlertsEndWithoutARetargetIfACampaignFollowsDeploymentC49(t *testin
 	s.check()
 }
 
+// importOutcomes posts twenty days at once, also as observations. In the last three, low light rises from 20 to 80 %.
+func (s *street) importOutcomes(space string, lastDay time.Time, weather string) {
+	s.t.Helper()
+	var rows strings.Builder
+	for age := range 20 {
+		for i := range 200 {
+			light := "high"
+			if i < 40 || (age < 3 && i < 160) {
+				light = "low"
+			}
+			const row = `{"example":"e%d","correct":true,"captured_at":%q,"scenario":{"light":%q,"weather":%q}}` + "\n"
+			fmt.Fprintf(&rows, row, i, lastDay.AddDate(0, 0, -age).Format(time.DateOnly), light, weather)
+		}
+	}
+
+	options := api.OutcomesOptions{Space: space, Model: space + "@1", EvalSet: "field", ObservedBy: "cars"}
+	_, err := s.client.PostOutcomes(s.ctx, options, strings.NewReader(rows.String()))
+	noError(s.t, err)
+}
+
+func TestImportedOutcomesAreObservedOnTheirOwnDaysC49(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	s := newStreet(t)
+	s.putSpace("avenue", "wet: 0.3")
+	_, err := s.client.CreateCampaign(s.ctx,
+		[]byte("{name: c, space: avenue, generator: g, samples_per_round: 10, learn_from: [{model_line: avenue}]}"))
+	noError(t, err)
+
+	// Spaces are examined by name, so an alert on last year's drift or snow would come first.
+	yesterday := time.Now().UTC().AddDate(0, 0, -1)
+	s.importOutcomes("avenue", yesterday.AddDate(-1, 0, 0), "snow")
+	s.importOutcomes("street", yesterday, "unknown")
+
+	lastDays := func(n int) string {
+		return yesterday.AddDate(0, 0, 1-n).Format(time.DateOnly) + " to " + yesterday.Format(time.DateOnly)
+	}
+	s.awaitOpenAlerts(api.RuleDrift, "space street (observed "+lastDays(7))
+	s.expect("space retarget street", 0, lastDays(3))
+	s.awaitOpenAlerts(api.RuleDrift)
+	s.check()
+}
+
 func TestDarkerPhotographsRaiseAnAlertThatShowsExamplesAndEndsC49(t *testing.T) {
 	long.Medium(t)
 	t.Parallel()

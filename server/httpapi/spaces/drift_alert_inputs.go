@@ -26,6 +26,12 @@ func (c *routes) readObservations(ctx context.Context, d *deployment) (*monitori
 		return nil, err
 	}
 
+	query := queries.Text("hasOnlyOldCaptures", drift.schema, recentSince())
+	isOld, err := route.Select[bool](ctx, c.Queries, query, d.sequence)
+	if err != nil || isOld[0] {
+		return nil, err
+	}
+
 	observed := &monitoring.DriftObservations{
 		Findings: drift.Findings,
 		Week:     drift.period.week,
@@ -76,9 +82,11 @@ func (c *routes) readOutcomeValues(ctx context.Context, d *deployment, to *monit
 	if err != nil {
 		return err
 	}
-	since := time.Now().Add(-monitoring.MaxSilence).UTC().Format(time.RFC3339)
-	query := queries.Text("newValuesOfOutcomes", schema, since)
+	query := queries.Text("newValuesOfOutcomes", schema, recentSince())
 	to.OutcomeQuery = queries.Text("listNewValues", schema)
 	to.OutcomeValues, err = route.Select[monitoring.DriftValue](ctx, c.Queries, query, d.sequence)
 	return err
 }
+
+// recentSince returns the time before which posts and captures raise no alert.
+func recentSince() string { return time.Now().Add(-monitoring.MaxSilence).UTC().Format(time.RFC3339) }

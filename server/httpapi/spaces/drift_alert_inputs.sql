@@ -6,6 +6,7 @@ WITH counted AS MATERIALIZED (
 	SELECT model_line, model_version, new_values, count(*) AS n, max(posted_at) AS latest
 	FROM "$schema".outcomes
 	WHERE origin = 'real' AND posted_at >= $since::TIMESTAMPTZ
+		AND (_captured_at IS NULL OR _captured_at >= $since::TIMESTAMPTZ)
 	GROUP BY ALL
 ), models AS (
 	SELECT model_line, model_version FROM counted GROUP BY ALL ORDER BY max(latest) DESC LIMIT 7
@@ -18,6 +19,13 @@ SELECT factor, new_values->>factor AS value, sum(n)::DOUBLE AS examples, any_val
 FROM named
 GROUP BY factor, value
 ORDER BY examples DESC, factor, value
+
+-- name: hasOnlyOldCaptures(schema, since)
+-- Whether observations were posted since a time, but all are of outcomes that were captured before it.
+-- example: since = '2026-12-01'
+SELECT coalesce(bool_and(_is_captured AND _from < $since::TIMESTAMPTZ), false)
+FROM "$schema"._observations
+WHERE posted_at >= $since::TIMESTAMPTZ
 
 -- name: listNewValues(schema)
 -- The query in an alert's command.
