@@ -249,10 +249,13 @@ func isCaptureField(name string) bool { return name == "captured_at" || name == 
 // sendsCapture reports whether a column that is named like a capture field is taken for it. Scripts may rely on
 // --ignore '*' to leave such a column out, or use it for another field.
 func (o *OutcomeNames) sendsCapture(f *TableFile, c *FileColumn, field string, isMapped bool) bool {
+	flag := strings.ReplaceAll(field, "_", "-")
 	isIgnored := o.IgnoreUnmatched && !isMapped && o.Named[field] == ""
 	if isIgnored && !o.KeepClasses {
-		f.notef("%s: the column is ignored; --%s %s uses it.",
-			c.Name, strings.ReplaceAll(field, "_", "-"), humanize.ShellQuote(c.Name))
+		f.notef("%s: the column is ignored; --%s %s uses it.", c.Name, flag, humanize.ShellQuote(c.Name))
+	}
+	if value := o.Named[field]; value != "" && f.Column(value) == nil && !isMapped {
+		f.notef("%s: the column is ignored, because --%s gives all rows the value %q.", c.Name, flag, value)
 	}
 	return !isIgnored && !isMapped && c.Kind != KindOther
 }
@@ -312,9 +315,14 @@ func (o *OutcomeNames) completeFields(
 	}
 
 	if !has(resultFields...) {
+		ofMetric := ""
+		if metric, found := lists.First(o.Metrics, func(m loop.Metric) bool { return has(m.Name) }); found {
+			ofMetric = fmt.Sprintf(`; to judge by %s, give its task the line "verdict: %[1]s" in the space, `+
+				`or give the metric a threshold with "fail:"`, metric.Name)
+		}
 		return nil, invalid.Errorf(f.Name, "no column says whether the model was right").
-			WithRemedy("name one that says yes or no with --correct, or two that are compared with --label and --prediction; the columns are %s",
-				joinNames(f.names()))
+			WithRemedy("name one that says yes or no with --correct, or two that are compared with --label and --prediction%s; the columns are %s",
+				ofMetric, joinNames(f.names()))
 	}
 
 	// Name the examples by their row numbers if no column names them, unless each row is about a whole evaluation set.

@@ -65,3 +65,13 @@ def test_daily_runs_of_one_version_are_dated_and_corrected(server: Server) -> No
     counts = "SELECT day(captured_at), captured_by, count_if(correct)::INT FROM shapes.current_outcomes"
     found = select(server, counts + " WHERE model_line = 'deployed' GROUP BY ALL ORDER BY ALL")
     assert found == [(4, "east", 2), (5, "east", 3), (6, "west", 1)]
+
+
+def test_an_ignored_capture_column_is_reported_once(server: Server, caplog: pytest.LogCaptureFixture) -> None:
+    frame = pd.DataFrame({"id": ["a"], "correct": [True], "captured_at": ["2024-03-04"], "captured_by": ["west"]})
+    with hone.Run(server.url, space="shapes", model="framed@1") as run:
+        for eval_set in "first", "second":
+            run.log_frame(frame, example="id", eval_set=eval_set, captured_by="captured_by")
+
+    assert caplog.text.count('pass captured_at="captured_at"') == 1
+    assert "captured_by" not in caplog.text

@@ -149,6 +149,15 @@ func TestDatedAndCorrectedResults(t *testing.T) {
 		c.tryPush("example,correct,captured_at b,true,dawn", "--group captured_at", 0, "accepted")
 	})
 
+	run("a flag overrides a column and says so", func(c resultsTeam) {
+		c.tryPush("example,correct,captured_at a,true,2024-03-01", monday, 0, "because --captured-at gives all rows")
+		c.want("day(captured_at)", "outcomes", "[[4]]")
+	})
+
+	run("a metric alone needs a verdict", func(c resultsTeam) {
+		c.tryPush("example,iou a,0.5", "", 1, "verdict: iou")
+	})
+
 	run("an erasure reaches corrections and observations", func(c resultsTeam) {
 		const flags = " --eval-set field --observed-by audit --captured-by hall/7"
 		c.push("x,defect,good", monday+flags, "accepted")

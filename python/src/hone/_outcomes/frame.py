@@ -27,11 +27,13 @@ def lines(
     label: str | None = None,
     prediction: str | None = None,
     capture: Mapping[str, object] | None = None,
+    on_ignored: Callable[[str], None] = lambda _: None,
 ) -> Iterator[list[bytes]]:
     """The rows as NDJSON, in chunks of ``size``. Raises :class:`HoneError` for a missing column.
 
     ``example``, ``metrics``, ``label`` and ``prediction`` name columns. ``scenario`` lists the columns of factors, or
     maps each factor to its column. ``capture`` maps fields to a column, or else to a value for all rows.
+    ``on_ignored`` is called for each column that is named like a capture field, and is left out.
     """
     factors = dict(scenario) if isinstance(scenario, Mapping) else {name: name for name in scenario}
     available = [str(name) for name in frame.columns]
@@ -56,6 +58,10 @@ def lines(
 
     capture = capture or {}
     wanted |= {name: value for name, value in capture.items() if isinstance(value, str) and value in available}
+    for name in ("captured_at", "captured_by"):
+        is_used = name in (*wanted, *wanted.values(), *factors.values())
+        if name in unclaimed and not is_used:
+            on_ignored(name)
 
     for column in (*wanted.values(), *factors.values()):
         if column not in available:
