@@ -45,6 +45,8 @@ type Request struct {
 	MinGroups int
 	// gateTable, if set, has the outcomes with their corrections. A verdict reads none, because it must never change.
 	gateTable string
+	// unsealed names the models of which the gate reads only the dated outcomes.
+	unsealed []string
 }
 
 func (r *Request) models() []Model { return slices.Concat(r.Sides[0], r.Sides[1]) }

@@ -40,8 +40,13 @@ func (r *Request) gate(ctx context.Context, names [2]string) (*Gate, error) {
 	current := *r
 	current.gateTable = tables[0]
 	current.OnlyReal = true
+	unposted, err := current.countUnposted(ctx) // first, because rows may arrive during the comparison
+	if err != nil {
+		return nil, err
+	}
+
 	pairings, omitted, err := current.pairSets(ctx)
-	if err == nil && len(pairings)+len(omitted) == 0 {
+	if err == nil && len(pairings)+len(omitted)+len(r.unsealed) == 0 {
 		current.OnlyReal = false
 		pairings, _, err = current.pairSets(ctx)
 	}
@@ -54,6 +59,7 @@ func (r *Request) gate(ctx context.Context, names [2]string) (*Gate, error) {
 
 	out := decideGate(names, pairings)
 	out.Omitted = omitted
+	out.noteUnsealed(r.unsealed, unposted)
 	return out, nil
 }
 

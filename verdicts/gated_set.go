@@ -24,7 +24,8 @@ type GatedSet struct {
 }
 
 const framesWarning = "Warning: neighbouring examples gain and lose together, like frames of one scene. They count " +
-	"as independent, so chance can look like a loss. Post each outcome with its scene or clip in the column group."
+	"as independent, so the intervals are too narrow: chance can look like a loss or a gain, and a loss can go " +
+	"unseen. Post each outcome with its scene or clip in the column group."
 
 // describe returns a pairing's figures. isWorse has an entry for each cell, in the order of their names.
 func (p *pairing) describe(names [2]string, isWorse []bool) GatedSet {
@@ -107,7 +108,7 @@ func (p *pairing) notes(set *GatedSet) []string {
 	if p.overall().Kind == losses.Total {
 		notes = append(notes, fmt.Sprintf("Totals allow no test, so a loss of up to %.0f%% of the value goes unseen, "+
 			"or of %.0f%% in a class. Post each example's result to test it.", 100*totalTolerance, 100*classTolerance))
-	} else if len(set.Worse) == 0 {
+	} else if len(set.Worse) == 0 && !p.hasFrames {
 		notes = append(notes, p.unseenLoss(set))
 	}
 
@@ -146,7 +147,7 @@ func (p *pairing) unseenLoss(set *GatedSet) string {
 
 	text := "A loss of up to " + format(set.PossibleLoss) + " overall could have gone unseen"
 	if set.PossibleLoss == 0 {
-		text = "No overall loss could have gone unseen"
+		text = "An overall loss is unlikely"
 	}
 	if n := len(sorted); n > 0 && bound(sorted[n-1]) > 0 {
 		text += fmt.Sprintf("; in the median slice up to %s, and in %s up to %s",

@@ -3,6 +3,7 @@ package verdicts
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"hone/api"
 	"hone/loop"
@@ -52,7 +53,8 @@ func (r *Request) outcomesOfAnyOrigin(m Model) string {
 			required = r.Criterion.Metric
 		}
 		failed := cmp.Or(m.failureSQL, "NOT correct")
-		return queries.Text("current_outcomes", r.Schema, r.gateTable, m.Line, m.Version, failed, required)
+		onlyDated := slices.Contains(r.unsealed, m.String())
+		return queries.Text("current_outcomes", r.Schema, r.gateTable, m.Line, m.Version, failed, required, onlyDated)
 	}
 
 	// Outcomes in which this column is NULL are left out. m.failed, if set, is the model's own SQL condition for a

@@ -8,17 +8,19 @@ WHERE model_line = $line AND model_version = $version
 	AND "$required" IS NOT NULL
 	AND ($task IS NULL OR coalesce(_task, '') = $task)
 
--- name: current_outcomes(schema, table, line, version, failed, required)
+-- name: current_outcomes(schema, table, line, version, failed, required, only_dated)
 -- Like outcomes, for all tasks, and with corrections applied.
 -- example: failed = NOT correct
 -- example: table = current_outcomes
 -- example: required = example
+-- example: only_dated = true
 SELECT *, ({failed})::INTEGER AS _failed
 FROM "$schema"."$table"
 WHERE model_line = $line AND model_version = $version AND "$required" IS NOT NULL
+	AND (NOT $only_dated OR _captured_at IS NOT NULL)
 
 -- name: gate_table(schema, of_models)
--- The table with the current results of some sealed models. The view is several times slower, and differs only if they
+-- The table with the current results of some models. The view is several times slower, and differs only if they
 -- have corrections or dated results.
 SELECT if(
 	EXISTS (FROM "$schema".corrections WHERE {of_models})

@@ -19,7 +19,8 @@ import (
 // This file reads the cells that the deployment gate tests.
 
 const (
-	classPrefix = space.CriterionLabel + "="
+	classPrefix  = space.CriterionLabel + "="
+	sourcePrefix = "captured_by="
 	// pairedRows is the approximate number of rows per model in one query; more would exceed its memory limit.
 	pairedRows = 1 << 16
 
@@ -202,20 +203,25 @@ func (r *Request) pairExamples(ctx context.Context, set Set, metric *loop.Metric
 			p.set.Name = set.Name
 		}
 	}
-	p.dropRepeatedClasses(fingerprints)
+	p.dropRepeatedSlices(fingerprints)
 	return p, nil
 }
 
-// dropRepeatedClasses drops the classes that are also levels of a factor. To test them twice would cost power.
-func (p *pairing) dropRepeatedClasses(fingerprints map[string]string) {
+// dropRepeatedSlices drops the classes and sources that are also levels of a factor, or the whole set. To test them
+// twice would cost power.
+func (p *pairing) dropRepeatedSlices(fingerprints map[string]string) {
+	isClassOrSource := func(slice string) bool {
+		return strings.HasPrefix(slice, classPrefix) || strings.HasPrefix(slice, sourcePrefix)
+	}
+
 	isOfLevel := map[string]bool{}
 	for slice, fingerprint := range fingerprints {
-		if !strings.HasPrefix(slice, classPrefix) {
+		if !isClassOrSource(slice) {
 			isOfLevel[fingerprint] = true
 		}
 	}
 	for slice, fingerprint := range fingerprints {
-		if strings.HasPrefix(slice, classPrefix) && isOfLevel[fingerprint] {
+		if isClassOrSource(slice) && isOfLevel[fingerprint] {
 			delete(p.cells, slice)
 		}
 	}

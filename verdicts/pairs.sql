@@ -47,7 +47,7 @@ WITH outcomes AS NOT MATERIALIZED (
 	)
 ), identified AS (
 	-- If only one model's row lacks the day or the source, it stands for the latest example of that name.
-	SELECT * EXCLUDE (id, day, camera, partition_key),
+	SELECT * EXCLUDE (id, day, partition_key),
 		hash(version, day, camera) IN (FROM expected) AS is_expected,
 		hash(
 			id,
@@ -88,7 +88,9 @@ WITH outcomes AS NOT MATERIALIZED (
 		bool_or(is_expected) AS is_expected,
 		avg(cost) FILTER (side = 0) AS old_cost,
 		avg(cost) FILTER (side = 1) AS new_cost,
-		concat_ws(chr(31), '', arg_max(nullif(levels, ''), side), 'label=' || arg_max(class, side)) AS slices
+		concat_ws(
+			chr(31), '', arg_max(nullif(levels, ''), side), 'label=' || arg_max(class, side), 'captured_by=' || max(camera)
+		) AS slices
 	FROM identified
 	JOIN versions USING (example)
 	WHERE version = if(side = 0, old_version, new_version) AND (shared IS NOT NULL OR NOT is_anonymous)

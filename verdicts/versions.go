@@ -2,6 +2,7 @@ package verdicts
 
 import (
 	"context"
+	"slices"
 
 	"hone/api"
 	"hone/internal/humanize"
@@ -10,7 +11,7 @@ import (
 	"hone/loop"
 )
 
-// Versions decides whether the second of two sealed model versions, given as LINE@VERSION, may replace the first. It
+// Versions decides whether the second of two model versions, given as LINE@VERSION, may replace the first. It
 // tests every real set that they share, unless evalSet names one. space may be "" too.
 func Versions(ctx context.Context, client *api.Client, names [2]string, space, evalSet string) (*Gate, error) {
 	if names[0] == names[1] {
@@ -18,14 +19,18 @@ func Versions(ctx context.Context, client *api.Client, names [2]string, space, e
 	}
 
 	request := Request{Source: Source{Query: client.OwnSQL}, EvalSet: evalSet}
-	var err error
-	request.Sequence, err = sealedSequence(ctx, client, names)
-	if err != nil {
+	if err := request.readSeals(ctx, client, names); err != nil {
 		return nil, err
 	}
 	evaluated, err := request.Models(ctx, names[:], 0)
 	if err != nil {
 		return nil, err
+	}
+
+	for _, name := range request.unsealed {
+		if !slices.ContainsFunc(evaluated, func(m Evaluated) bool { return m.String() == name }) {
+			return nil, notSealedError(name)
+		}
 	}
 
 	var spaces []string
@@ -50,27 +55,35 @@ func Versions(ctx context.Context, client *api.Client, names [2]string, space, e
 	if err := request.open(ctx, client, spaces[0]); err != nil {
 		return nil, err
 	}
+	if err := request.checkUnsealed(ctx); err != nil {
+		return nil, err
+	}
 	request.Slices = Levels(request.Space)
 	return request.gate(ctx, names)
 }
 
-// sealedSequence returns the sequence that includes all outcomes of two models. Both must be sealed.
-func sealedSequence(ctx context.Context, client *api.Client, names [2]string) (sequence uint64, _ error) {
+// readSeals notes which of two models are unsealed, and the sequence that includes all their outcomes.
+func (r *Request) readSeals(ctx context.Context, client *api.Client, names [2]string) error {
 	models, err := client.Models(ctx)
 	if err != nil {
-		return 0, err
+		return err
 	}
 
 	for _, name := range names {
 		m, ok := lists.First(models, func(m api.Model) bool { return m.ModelLine+"@"+m.Version == name })
 		if !ok {
-			return 0, loop.NotFound("model", "there is no model %q (hone model list)", name)
+			return loop.NotFound("model", "there is no model %q (hone model list)", name)
 		}
 		if !m.Sealed {
-			return 0, invalid.Errorf("model", "%s is not sealed, so its outcomes may be incomplete", name).
-				WithRemedy("once all are posted: hone model seal %s --rows N", name)
+			r.unsealed = append(r.unsealed, name)
 		}
-		sequence = max(sequence, m.Sequence, m.LateSequence)
+		r.Sequence = max(r.Sequence, m.Sequence, m.LateSequence)
 	}
-	return sequence, nil
+	if len(r.unsealed) == 0 {
+		return nil
+	}
+
+	status, err := client.Status(ctx) // the list has no sequence for the posts of an unsealed version
+	r.Sequence = max(r.Sequence, status.Sequence)
+	return err
 }

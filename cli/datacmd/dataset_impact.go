@@ -1,8 +1,10 @@
 package datacmd
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/urfave/cli/v2"
 
@@ -83,7 +85,7 @@ func describeExamples(d *api.DatasetImpact) string {
 func writeImpact(w io.Writer, d *api.DatasetImpact, showAll, showIntervals bool) {
 	fmt.Fprintln(w)
 
-	insignificant := 0
+	var insignificant []api.ImpactSlice
 	omitted := 0
 	var rows [][]string
 	for _, slice := range append([]api.ImpactSlice{d.Everything}, d.Slices...) {
@@ -91,7 +93,7 @@ func writeImpact(w io.Writer, d *api.DatasetImpact, showAll, showIntervals bool)
 		switch {
 		case showAll, len(rows) == 0:
 		case !slice.Differs:
-			insignificant++
+			insignificant = append(insignificant, slice)
 			continue
 		case len(rows) > impactRows:
 			omitted++
@@ -116,14 +118,26 @@ func writeImpact(w io.Writer, d *api.DatasetImpact, showAll, showIntervals bool)
 	if omitted > 0 {
 		fmt.Fprintf(w, "\n%d more slices differ", omitted)
 	}
-	if insignificant > 0 {
-		fmt.Fprintf(w, "\nNo difference is seen in %s", humanize.Count(insignificant, "slice"))
+	if len(insignificant) > 0 {
+		fmt.Fprint(w, "\n", describeInsignificant(insignificant))
 	}
-	if omitted+insignificant > 0 {
+	if omitted+len(insignificant) > 0 {
 		fmt.Fprint(w, " (--all shows them)\n")
 	}
 
 	for _, note := range d.Notes {
 		cmdutil.NewParagraph(w, note)
 	}
+}
+
+// describeInsignificant names the largest fall, because in a small slice even a complete loss is not significant.
+func describeInsignificant(all []api.ImpactSlice) string {
+	text := "The difference is not significant in " + humanize.Count(len(all), "slice")
+	worst := slices.MaxFunc(all, func(a, b api.ImpactSlice) int { return cmp.Compare(a.B-a.A, b.B-b.A) })
+	if worst.B <= worst.A {
+		return text
+	}
+	return fmt.Sprintf("%s.\nThe largest fall there is from %s to %s, on %s of %s",
+		text, humanize.Percent(1-worst.A), humanize.Percent(1-worst.B),
+		cmdutil.CountNoun(worst.Examples, "example"), humanize.Printable(worst.Name))
 }

@@ -27,8 +27,9 @@ func modelCompareCommand() *cli.Command {
 			flags.OptionalString("space", "the `SPACE` of the outcomes", "the one that both models have outcomes in"),
 			allSlicesFlag(),
 		},
-		Description: `OLD and NEW are sealed versions, as LINE@VERSION. Tests for a loss in accuracy or in a declared
-metric, on every real set that both share: overall, in each level and in each class.
+		Description: `OLD and NEW are model versions, as LINE@VERSION. Tests for a loss in accuracy or in a declared
+metric, on every real set that both share: overall, and in each level, class and source. Of a
+version that is not sealed, only the dated results count.
 
 Exit codes: 0 NEW is not significantly worse, 7 it is worse overall or in a slice, 1 the outcomes
 cannot decide, for example because the models share too few examples.

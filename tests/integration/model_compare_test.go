@@ -2,6 +2,7 @@ package integration
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"hone/cli/cmdutil"
@@ -72,15 +73,66 @@ func TestTheGatePairsTheExamplesOfEverySet(t *testing.T) {
 	c.add(2, "count", "field", 100, failing(0, `,"captured_by":"right"`))
 	c.wants(cmdutil.ExitFailure)
 
+	// A gain on one camera hides the loss on another from the overall test.
+	c.line = "collapse"
+	c.add(1, "count", "field", 200, failing(20, `,"captured_by":"left"`))
+	c.add(2, "count", "field", 200, failing(0, `,"captured_by":"left"`))
+	c.add(1, "count", "field", 20, failing(0, `,"captured_by":"right"`))
+	c.add(2, "count", "field", 20, failing(20, `,"captured_by":"right"`))
+	c.wants(cmdutil.ExitWorse, "@1 in captured_by=right.")
+
+	c.line = "small"
+	c.add(1, "count", "field", 8, failing(0))
+	c.add(2, "count", "field", 8, failing(8))
+	c.wants(cmdutil.ExitWorse, "not significant in", "from 100.0% to 0.0%, on 4 examples")
+
 	// The new model fails on three scenes of ten frames.
 	c.line = "frames"
 	c.add(1, "count", "field", 400, failing(0))
 	c.add(2, "count", "field", 400, failing(30))
 	c.wants(cmdutil.ExitWorse, "Warning: neighbouring examples")
+	passed := signals{c.crew}.printed("model compare frames@2 frames@1", "intervals are too narrow")
+	if strings.Contains(passed, "overall loss") {
+		t.Errorf("the gate bounds the loss on frames: %s", passed)
+	}
 	c.line = "scenes"
 	c.add(1, "count", "field", 400, failing(0))
 	c.add(2, "count", "field", 400, func(i int) []string { return failing(30, fmt.Sprintf(`,"group":"%d"`, i/10))(i) })
 	c.wants(cmdutil.ExitOK)
+}
+
+func TestTheGateReadsTheDatedResultsOfUnsealedVersions(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	c := gateCase{newTrial(t), "shadow"}
+	post := func(version, day int, source string, examples, failures int) {
+		capture := fmt.Sprintf(`,"captured_at":"2025-03-%02d","captured_by":%q`, day, source)
+		c.add(version, "count", "field", examples, failing(failures, capture))
+	}
+	wants := func(code int, output string) {
+		t.Helper()
+		signals{c.crew}.try("", code, output, "model", "compare", "shadow@1", "shadow@2")
+	}
+	for day := 1; day <= 3; day++ {
+		post(1, day, "left", 50, 1)
+	}
+	post(1, 3, "right", 50, 0)
+
+	c.add(2, "count", "field", 50, failing(50))
+	wants(cmdutil.ExitFailure, "shadow@2 is not sealed, so its outcomes may be incomplete")
+
+	// The new model begins on the second day. It lacks a day, then a source, and then an example.
+	post(2, 2, "left", 50, 1)
+	wants(cmdutil.ExitFailure, "no dated result for 100 outcomes")
+	post(2, 3, "left", 50, 1)
+	wants(cmdutil.ExitFailure, "no dated result for 50 outcomes")
+	post(2, 3, "right", 49, 0)
+	wants(cmdutil.ExitFailure, "no dated result for 1 outcome")
+	post(2, 3, "right", 50, 0)
+	wants(cmdutil.ExitOK, "only its dated results count")
+
+	post(2, 1, "left", 30, 30)
+	wants(cmdutil.ExitWorse, "shadow@2 is worse")
 }
 
 func TestTheGateReadsClassesDetectionsMetricsAndTotals(t *testing.T) {
