@@ -26,6 +26,7 @@ const (
 	RuleGenerator   = "generator"
 	RuleOverdue     = "overdue"
 	RuleEnded       = "ended"
+	RuleNight       = "night"
 )
 
 // Attention is something that needs a person.

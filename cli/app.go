@@ -46,6 +46,7 @@ func CommandGroups() []CommandGroup {
 		{"Start", []*cli.Command{
 			spacecmd.InitCommand(),
 			runcmd.Command(),
+			runcmd.NightCommand(),
 			datacmd.MakeCommand(),
 			analysiscmd.SlicesCommand(),
 			demo.Command(),
@@ -195,7 +196,10 @@ var offlineCommands = []string{
 	"tag check", "tag apply", "completion bash", "completion zsh", "completion fish", "cluster restore", "version",
 }
 
-// readingCommands change nothing on a server. In a project's folder, they can read its data without one.
+// projectCommands start the project's server, unless another is named.
+var projectCommands = []string{"run", "night", "model promote", "model rollback", "model hold", "model release"}
+
+// readingCommands can use the data of a project without a running server. Only people's answers change anything.
 var readingCommands = []string{
 	"sql", "open", "report", "gaps", "status", "experiment list", "experiment show",
 	"campaign list", "campaign show", "campaign forecast", "space list", "space show", "space diff", "space drift",
@@ -206,6 +210,7 @@ var readingCommands = []string{
 	"model list", "model show", "model compare", "model history", "outcomes show",
 	"sample why", "asset list", "asset rank", "alert list", "alert show",
 	"budget list", "budget report", "lake deletions",
+	"label list", "label export", "label import", "alert acknowledge", "alert silence", "alert reopen",
 }
 
 // prepare adds the common flags and error handling to c and its subcommands. path has the names of c's
@@ -234,7 +239,7 @@ func prepare(c *cli.Command, path string) {
 // addCommonFlags gives the command at path the common flags that it does not declare itself. A command that runs its
 // own server gets only --output. Flags that mean nothing to a command are accepted, but hidden from its help.
 func addCommonFlags(c *cli.Command, path string) {
-	isServer := c.Name == "serve" || c.Name == "demo" || path == "run"
+	isServer := c.Name == "serve" || c.Name == "demo" || slices.Contains(projectCommands, path)
 	isWorker := path == "work" || path == "gate work" || path == "worker run"
 	isOffline := slices.Contains(offlineCommands, path)
 	for _, f := range CommonFlags() {

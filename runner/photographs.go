@@ -5,7 +5,9 @@ import (
 
 	"github.com/goccy/go-yaml"
 
+	"hone/api"
 	"hone/internal/humanize"
+	"hone/loop"
 	"hone/loop/evidence"
 	"hone/runner/generation/request"
 	"hone/runner/project"
@@ -70,45 +72,7 @@ func (r *experimentRun) prepareLike(ctx context.Context) error {
 		return nil
 	}
 
-	base, err := request.FetchSpace(ctx, r.client, r.BaseCampaign.Space, r.entry.SpaceVersion)
-	if err != nil {
-		return err
-	}
-	camera, err := photos.PlanCamera(base, "camera", r.Camera.Values)
-	if err != nil {
-		return err
-	}
-
-	campaign := r.campaigns.FirstCampaign()
-	camera.QuotaBy = campaign.QuotaBy
-	campaign.UnitSize = r.campaigns.UnitSize(photos.RenderCount(&campaign))
-	if r.campaigns.PinnedGenerator != "" {
-		campaign.Generator = r.campaigns.PinnedGenerator
-		campaign.GeneratorVersion = ""
-	}
-	renders, err := camera.Renders(&campaign, r.entry.Suffix, "")
-	if err == nil {
-		renders.Document, err = r.campaigns.WithReuseLabel(renders.Document, "")
-	}
-	if err != nil {
-		return err
-	}
-
-	name := renders.Campaign.Name
-	r.Notef("Rendering %d images to fit the camera on.", renders.Campaign.Samples)
-	pin := yaml.MapItem{Key: "space", Value: humanize.Versioned(base.Name, base.Version)}
-	document, err := project.WithKeys(renders.Document, true /* replace */, pin)
-	if err != nil {
-		return err
-	}
-	if err := r.campaigns.Create(ctx, name, document); err != nil {
-		return err
-	}
-	if err := r.follower.AwaitSamples(ctx, name); err != nil {
-		return err
-	}
-
-	put, err := camera.Fit(ctx, r.likeSession(), name, photos.Images{Dataset: r.entry.Reference()}, base.Name)
+	put, err := r.fitCamera(ctx, r.campaigns.FirstCampaign(), r.entry.SpaceVersion, r.entry.Reference(), r.entry.Suffix)
 	if err != nil {
 		return err
 	}
@@ -117,6 +81,51 @@ func (r *experimentRun) prepareLike(ctx context.Context) error {
 	}
 	r.entry.Camera.Space = humanize.Versioned(put.Name, put.Version)
 	return r.history.Save()
+}
+
+// fitCamera renders images in a version of the campaign's space, and fits the camera to a dataset of photographs. The
+// result is the space's next version. id makes the name of the renders unique.
+func (s *session) fitCamera(
+	ctx context.Context, campaign loop.Campaign, spaceVersion int, photographs, id string,
+) (put api.Put, _ error) {
+	base, err := request.FetchSpace(ctx, s.client, s.BaseCampaign.Space, spaceVersion)
+	if err != nil {
+		return put, err
+	}
+	camera, err := photos.PlanCamera(base, "camera", s.Camera.Values)
+	if err != nil {
+		return put, err
+	}
+
+	camera.QuotaBy = campaign.QuotaBy
+	campaign.UnitSize = s.campaigns.UnitSize(photos.RenderCount(&campaign))
+	if s.campaigns.PinnedGenerator != "" {
+		campaign.Generator = s.campaigns.PinnedGenerator
+		campaign.GeneratorVersion = ""
+	}
+	renders, err := camera.Renders(&campaign, id, "")
+	if err == nil {
+		renders.Document, err = s.campaigns.WithReuseLabel(renders.Document, "")
+	}
+	if err != nil {
+		return put, err
+	}
+
+	name := renders.Campaign.Name
+	s.Notef("Rendering %d images to fit the camera on.", renders.Campaign.Samples)
+	pin := yaml.MapItem{Key: "space", Value: humanize.Versioned(base.Name, base.Version)}
+	document, err := project.WithKeys(renders.Document, true /* replace */, pin)
+	if err != nil {
+		return put, err
+	}
+	if err := s.campaigns.Create(ctx, name, document); err != nil {
+		return put, err
+	}
+	if err := s.follower.AwaitSamples(ctx, name); err != nil {
+		return put, err
+	}
+
+	return camera.Fit(ctx, s.likeSession(), name, photos.Images{Dataset: photographs}, base.Name)
 }
 
 func (s *session) likeSession() photos.Session {

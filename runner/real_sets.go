@@ -44,6 +44,14 @@ type realData struct {
 // may write them. Unusable evaluation data stop only a new experiment, because an earlier release may have
 // begun one with them.
 func (d *realData) readRealSets(ctx context.Context) error {
+	if err := d.readSetsOfAllArms(ctx); err != nil {
+		return err
+	}
+	return d.openBefore(ctx)
+}
+
+// readSetsOfAllArms is readRealSets without the key before.
+func (d *realData) readSetsOfAllArms(ctx context.Context) error {
 	_, isBegun, err := d.campaigns.Find(ctx, d.CampaignsOf(arms.SeedName(d.entry.Name, 0))[0])
 	if err != nil {
 		return err
@@ -67,11 +75,9 @@ func (d *realData) readRealSets(ctx context.Context) error {
 	}
 	// The import of the photographs would notice an erased one only after the first samples.
 	if images := d.photographs.Folder; images != nil && !isBegun {
-		if err := erased.Refuse(ctx, d.client, "like", images.Files); err != nil {
-			return err
-		}
+		return erased.Refuse(ctx, d.client, "like", images.Files)
 	}
-	return d.openBefore(ctx)
+	return nil
 }
 
 // refuseErasedTests returns an error if the evaluation data have an erased example.

@@ -13,6 +13,7 @@ func alertSources(s *route.Server, inspector *description.Inspector) []alerts.So
 	return []alerts.Source{
 		alerts.Models(s.History, s.Queries.Query),
 		alerts.Loops(),
+		alerts.Nights(),
 		spaces.DriftAlerts(s),
 		images.Source(inspector.Measure),
 	}

@@ -10,6 +10,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/deletecmd"
+	"hone/cli/runcmd"
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/spec/usage"
@@ -20,7 +21,7 @@ func ModelCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "model",
 		Usage: "list, show, compare and seal model versions, and record their training data",
-		Subcommands: []*cli.Command{{
+		Subcommands: append([]*cli.Command{{
 			Name:      "seal",
 			Usage:     "mark a model version's outcomes as complete",
 			ArgsUsage: "LINE@VERSION",
@@ -100,7 +101,7 @@ Example:
 Example:
    hone model show detector@7`,
 			Action: cmdutil.OneArg("LINE[@VERSION]", showModel),
-		}, historyCommand()},
+		}, historyCommand()}, runcmd.ProductionCommands()...),
 	}
 }
 

@@ -31,6 +31,13 @@ func StatusCommand() *cli.Command {
 					writeCampaigns = campaigncmd.WriteCampaigns
 				}
 
+				loops, _ := cmdutil.NewClient(c).Loops(c.Context) // older servers have none
+				for _, l := range loops {
+					cmdutil.WriteLoop(w, &l, "nightly loop", l.Name)
+					fmt.Fprintln(w)
+					problems.Items = slices.DeleteFunc(problems.Items, func(item api.Attention) bool { return item.Space == l.Name })
+				}
+
 				baselines := campaigncmd.LoadBaselines(c, s.Campaigns...)
 				writeStatus(w, s, func() { writeCampaigns(w, s.Campaigns, baselines) })
 				writeAttention(w, problems.Items)

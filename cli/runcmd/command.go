@@ -68,15 +68,19 @@ Examples:
 			flags.Bool("external-training",
 				"print how to run each training job and wait for it, instead of running it"),
 			flags.OptionalString("listen", "serve HTTP on `HOST:PORT`", embedded.DefaultAddress+", or a free port"),
-			&cli.StringFlag{
-				Name:        "server",
-				Usage:       "use the server at `URL`",
-				DefaultText: "start one",
-				EnvVars:     []string{"HONE_SERVER"},
-			},
+			projectServerFlag(),
 			worker.PassEnvFlag(),
 		},
 		Action: action,
+	}
+}
+
+func projectServerFlag() cli.Flag {
+	return &cli.StringFlag{
+		Name:        "server",
+		Usage:       "use the server at `URL`",
+		DefaultText: "start one",
+		EnvVars:     []string{"HONE_SERVER"},
 	}
 }
 

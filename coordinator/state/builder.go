@@ -82,6 +82,8 @@ func (b *builder) add(r *record) error {
 		return b.addReviewing(r.Review)
 	case r.Code != nil:
 		return b.addCode(r.Code)
+	case r.Loop != nil:
+		return b.addLoop(r.Loop)
 	case r.Alert != nil:
 		return b.addAlert(r.Alert)
 	case r.Labelling != nil:

@@ -72,6 +72,7 @@ type Command struct {
 	ChangeAssets      *loop.AssetChange  `cbor:"70,keyasint,omitempty"`
 	PutCode           *PutCode           `cbor:"80,keyasint,omitempty"`
 	RecordAlerts      *RecordAlerts      `cbor:"81,keyasint,omitempty"`
+	ChangeLoop        *ChangeLoop        `cbor:"96,keyasint,omitempty"`
 	MuteAlert         *MuteAlert         `cbor:"95,keyasint,omitempty"`
 	UpdateIndex       *UpdateIndex       `cbor:"82,keyasint,omitempty"`
 	RecordDigest      *RecordDigest      `cbor:"83,keyasint,omitempty"`

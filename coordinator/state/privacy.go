@@ -207,6 +207,7 @@ func (s *State) VisibleTo(canSee func(owner string) bool) *State {
 	visible.datasets = withoutHidden(s.datasets, DatasetKind, hide)
 	visible.policies = withoutHidden(s.policies, PolicyKind, hide)
 	visible.models = withoutHidden(s.models, ModelKind, hide)
+	visible.loops = lists.Filter(s.loops, func(l Loop) bool { return !visible.Hides(SpaceKind, l.Name) })
 	visible.alerts = slices.DeleteFunc(slices.Clone(s.alerts), visible.hidesAlert)
 	visible.budgeting.budgets = withoutHidden(s.budgeting.budgets, BudgetKind, hide)
 	visible.budgeting.ledger = maps.Clone(s.budgeting.ledger)

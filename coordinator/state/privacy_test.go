@@ -239,7 +239,7 @@ func TestAnErrorQuotesOnlyWhatTheCallerMaySeeC39(t *testing.T) {
 func TestEveryFieldOfTheStateIsFilteredOrKnownToBeSharedC39(t *testing.T) {
 	filtered := []string{
 		"spaces", "policies", "classes", "campaigns", "models", "datasets", "labelling", "auditLog", "retention",
-		"budgeting", "hidden", "experiments", "code", "alerts",
+		"budgeting", "hidden", "experiments", "code", "alerts", "loops",
 	}
 	public := []string{
 		"cluster", "logTime", "epoch", "version", "generators", "nodes", "removedInstances", "workers", "holds",

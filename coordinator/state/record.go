@@ -47,6 +47,7 @@ type record struct {
 
 	Experiment *Experiment `cbor:"26,keyasint,omitempty"`
 	Code       *Code       `cbor:"80,keyasint,omitempty"`
+	Loop       *Loop       `cbor:"96,keyasint,omitempty"`
 	Alert      *Alert      `cbor:"81,keyasint,omitempty"`
 }
 

@@ -224,6 +224,9 @@ func (s *State) records(emit func(*record) error) error {
 	for _, a := range s.alerts {
 		e.put(&record{Alert: &a})
 	}
+	for _, l := range s.loops {
+		e.put(&record{Loop: &l})
+	}
 	return e.err
 }
 

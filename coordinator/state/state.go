@@ -33,6 +33,7 @@ type State struct {
 	experiments map[string]*Experiment
 	code        []Code  // oldest first; only appended to, or replaced
 	alerts      []Alert // oldest first; replaced, never modified
+	loops       []Loop  // by name; replaced, never modified
 	// changes is the catalogue, in order. Compaction removes the changes that it replaces.
 	changes  list[loop.Change]
 	keys     idempotencyKeys
@@ -206,6 +207,8 @@ func (s *State) apply(c *Command) Event {
 		return s.announce(c.Announce)
 	case c.RecordAlerts != nil:
 		return s.recordAlerts(c.RecordAlerts)
+	case c.ChangeLoop != nil:
+		return s.changeLoop(c.ChangeLoop)
 	case c.MuteAlert != nil:
 		return s.muteAlert(c.MuteAlert)
 	case c.GiveUp != nil:
@@ -313,7 +316,7 @@ var checkable = []string{
 	"RetireDataset", "ChangeGates", "ChangeTerms", "ChangeKeys", "SteerWorker",
 	"SetBudget", "PutWebhook", "MuteAlert", "Import", "ProposeRound", "RuleProposal",
 	"CreateTokens", "EndTokens", "AssignOwner", "RegisterNode",
-	"VoidOutcomes", "FinishRank", "NoteTraining", "RequestLabels", "RecordLabels", "PutExperiment",
+	"VoidOutcomes", "FinishRank", "NoteTraining", "RequestLabels", "RecordLabels", "PutExperiment", "ChangeLoop",
 }
 
 // checksPassed is the panic that ends a [State.Check]. A panic lets Check share the code of Apply, without a dry-run

@@ -180,6 +180,8 @@ const (
 	KeepingRounds = 12
 	// MutingAlerts adds MuteAlert, and the Examples, HasCurrentRules, UpgradedAt and Muting of alerts.
 	MutingAlerts = 12
+	// NightlyLoops adds ChangeLoop, and the records of loops in snapshots.
+	NightlyLoops = 12
 	// SharingAnswers adds Space.StoreAnswers, and the Kept and Base of imports.
 	SharingAnswers = 12
 	// ResumingCampaigns adds Budget.Resume, and the OverBudget of a pause.
@@ -369,6 +371,8 @@ func (c *Command) operationVersion() int {
 	// Version 12.
 	case c.RecordLabels != nil && c.RecordLabels.Restore:
 		return KeepingCorrections
+	case c.ChangeLoop != nil:
+		return NightlyLoops
 	case c.MuteAlert != nil, c.RecordAlerts != nil && slices.ContainsFunc(c.RecordAlerts.Alerts, needsMutingAlerts):
 		return MutingAlerts
 	case c.ChangeKeys != nil:

@@ -3,6 +3,7 @@ package export
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,6 +14,7 @@ import (
 
 	"hone/api"
 	"hone/dataio/realdata"
+	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/rescue"
 	"hone/loop"
@@ -47,6 +49,10 @@ type Folder struct {
 	Mixing *Mixing
 	// TestMasks has the paths of the masks in each folder of evaluation data.
 	TestMasks map[string][]string
+	// Further has dataset versions whose samples are added to those of each update.
+	Further []string
+	// IsLasting lets a later process keep the samples that an earlier one has written.
+	IsLasting bool
 
 	// HasPolygons is set once Update has written YOLO labels that are polygons.
 	HasPolygons bool
@@ -110,6 +116,10 @@ func (f *Folder) keepUsersFiles() error {
 
 // prepare creates the folder before the first update, and saves the user's files before any other.
 func (f *Folder) prepare() error {
+	if f.IsLasting {
+		return f.restore()
+	}
+
 	isFirst := f.samples == nil
 	cleanUp := f.keepUsersFiles
 	if isFirst {
@@ -126,65 +136,28 @@ func (f *Folder) prepare() error {
 	return err
 }
 
-// Update makes the folder hold exactly the samples of a version, NAME@VERSION. The first call replaces whatever the
-// folder has.
+// Update makes the folder hold exactly the samples of a version, NAME@VERSION, and of the Further ones. The first call
+// replaces whatever the folder has, unless it IsLasting.
 func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string, progress Progress) error {
 	if err := f.prepare(); err != nil {
 		return err
 	}
 
-	name, version, err := usage.ParseVersioned(dataset)
-	if err != nil {
-		return err
-	}
-	info, err := client.Dataset(ctx, name, version)
-	if err != nil {
-		return err
-	}
-	setWeight, stopWeights := weighter(ctx, client, &info)
-	defer stopWeights()
-
-	header, stream, err := client.Rows(ctx, name, version, 0)
-	if err != nil {
-		return err
-	}
-
-	// The format writers take an Export. They use its client, header, progress and format, and its target's two
-	// directories and dataset name; writeIndex adds the shards and validation.
-	e := &Export{client: client, header: header, progress: progress, options: Options{Format: f.Format, Reading: f.Reading}}
-	e.target = &target{dir: f.Dir, metadataDir: f.Dir + aboutSuffix, format: formats[f.Format]}
-	e.target.head.Dataset = header.Dataset
-	e.target.head.Format = f.Format
-	e.target.head.RecordKeys = f.Format == "jsonl" && !f.Reading.Behaviours.OmitsRecordKeys
-	e.quotaBy = f.ClassFactor
-	e.warn = f.Warn
-	e.isForTraining = true
-	e.hasLabelsAlone = f.hasLabelsAlone()
-	if f.Format == imageFolder {
-		e.target.dir = f.classDir("")
-	}
-
-	// Keep the samples that the version still has, and note the new ones.
+	// Keep the samples that the versions still have, and note the new ones.
 	var keys []string
-	var added []api.Row
+	var sources []*folderSource
 	kept := map[string]folderSample{}
-	for row, err := range stream {
-		if err == nil {
-			err = setWeight(&row)
+	for _, version := range append(slices.Clone(f.Further), dataset) {
+		prefix := ""
+		if version != dataset {
+			prefix = furtherKeyPrefix(version)
 		}
+		source, err := f.readSource(ctx, client, version, prefix, kept)
 		if err != nil {
 			return err
 		}
-		if row.Erased {
-			continue
-		}
-
-		keys = append(keys, row.Key)
-		if old := f.samples[row.Key]; old.digest == row.Digest {
-			kept[row.Key] = old.withWeight(row.Weight)
-		} else {
-			added = append(added, row)
-		}
+		sources = append(sources, source)
+		keys = append(keys, source.keys...)
 	}
 	f.samples = kept
 
@@ -194,15 +167,24 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 	if err := f.removeOtherFiles(); err != nil {
 		return err
 	}
-	for rows := range slices.Chunk(added, api.MaxWanted) {
-		if err := f.download(ctx, e, rows); err != nil {
-			return err
+
+	var e *Export
+	for _, source := range sources {
+		e = f.newExport(client, source.header, progress)
+		for rows := range slices.Chunk(source.added, api.MaxWanted) {
+			if err := f.download(ctx, e, rows); err != nil {
+				return err
+			}
 		}
 	}
+	if err := f.save(); err != nil {
+		return err
+	}
+
 	if !f.hasLabelsAlone() {
 		f.warnOfDefects(dataset, keys)
 	}
-	keys, err = f.mix(e, keys)
+	keys, err := f.mix(e, keys)
 	if err != nil {
 		return err
 	}
@@ -221,6 +203,86 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 		return err
 	}
 	return f.writeIndex(ctx, e, keys)
+}
+
+// furtherPrefix begins the key of a sample of a Further version.
+const furtherPrefix = "from-"
+
+// furtherKeyPrefix tells the samples of a version from those of other datasets, which may have the same keys.
+func furtherKeyPrefix(version string) string {
+	return fmt.Sprintf("%s%.4x-", furtherPrefix, sha256.Sum256([]byte(humanize.Unversioned(version))))
+}
+
+// IsFurther reports whether a file belongs to a sample of a Further version.
+func (f *Folder) IsFurther(file string) bool {
+	return len(f.Further) > 0 && strings.HasPrefix(keyOfFile(file), furtherPrefix)
+}
+
+// folderSource is a dataset version whose samples a folder is to have. added are those that it lacks.
+type folderSource struct {
+	header api.RowsHeader
+	keys   []string
+	added  []api.Row
+}
+
+// readSource lists a version's samples, and adds those that the folder has to kept.
+func (f *Folder) readSource(
+	ctx context.Context, client *api.Client, dataset, keyPrefix string, kept map[string]folderSample,
+) (*folderSource, error) {
+	name, version, err := usage.ParseVersioned(dataset)
+	if err != nil {
+		return nil, err
+	}
+	info, err := client.Dataset(ctx, name, version)
+	if err != nil {
+		return nil, err
+	}
+	setWeight, stopWeights := weighter(ctx, client, &info)
+	defer stopWeights()
+
+	header, stream, err := client.Rows(ctx, name, version, 0)
+	if err != nil {
+		return nil, err
+	}
+	source := &folderSource{header: header}
+	for row, err := range stream {
+		if err == nil {
+			err = setWeight(&row)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if row.Erased {
+			continue
+		}
+
+		row.Key = keyPrefix + row.Key
+		source.keys = append(source.keys, row.Key)
+		if old := f.samples[row.Key]; old.digest == row.Digest {
+			kept[row.Key] = old.withWeight(row.Weight)
+		} else {
+			source.added = append(source.added, row)
+		}
+	}
+	return source, nil
+}
+
+// newExport returns the Export that the format writers take. They use its client, header, progress and format, and its
+// target's two directories and dataset name; writeIndex adds the shards and validation.
+func (f *Folder) newExport(client *api.Client, header api.RowsHeader, progress Progress) *Export {
+	e := &Export{client: client, header: header, progress: progress, options: Options{Format: f.Format, Reading: f.Reading}}
+	e.target = &target{dir: f.Dir, metadataDir: f.Dir + aboutSuffix, format: formats[f.Format]}
+	e.target.head.Dataset = header.Dataset
+	e.target.head.Format = f.Format
+	e.target.head.RecordKeys = f.Format == "jsonl" && !f.Reading.Behaviours.OmitsRecordKeys
+	e.quotaBy = f.ClassFactor
+	e.warn = f.Warn
+	e.isForTraining = true
+	e.hasLabelsAlone = f.hasLabelsAlone()
+	if f.Format == imageFolder {
+		e.target.dir = f.classDir("")
+	}
+	return e
 }
 
 // removeValidation deletes val, but nothing that it links to. Without validation data, val may be a class.

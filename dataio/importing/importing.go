@@ -427,3 +427,6 @@ func (i *Import) stage(ctx context.Context, unit loop.Unit, name string, content
 	}
 	return i.client.Stage(ctx, api.ImportWorker, unit, name, bytes.NewReader(content))
 }
+
+// Silent is the progress of an import that reports none.
+var Silent = Progress{Read: func(_, _ int64) {}, Packing: func(int64) {}, Retrying: func(error) {}}

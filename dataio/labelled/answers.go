@@ -20,18 +20,27 @@ import (
 // WriteAnswers stores labels in a folder, so that [Read] finds them for the format. Each label's example is the name of
 // its file there. It returns the path of the file that it has written.
 func WriteAnswers(dir, format string, answers []api.Label) (string, error) {
-	path := filepath.Join(dir, "labels.txt")
-	encode := encodeList
-	if format == "yolo" || format == "coco" {
-		path = filepath.Join(dir, "annotations.json")
-		encode = encodeCOCO
-	}
-
-	content, err := encode(answers)
+	name, content, err := encodeAnswers(format, answers)
 	if err != nil {
 		return "", err
 	}
+	path := filepath.Join(dir, name)
 	return path, renameio.WriteFile(path, content, 0o644)
+}
+
+// CheckAnswer returns an error if [WriteAnswers] cannot store an answer for a format.
+func CheckAnswer(format string, answer api.Label) error {
+	_, _, err := encodeAnswers(format, []api.Label{answer})
+	return err
+}
+
+func encodeAnswers(format string, answers []api.Label) (file string, content []byte, err error) {
+	if format == "yolo" || format == "coco" {
+		content, err = encodeCOCO(answers)
+		return "annotations.json", content, err
+	}
+	content, err = encodeList(answers)
+	return "labels.txt", content, err
 }
 
 // Answers returns the set's labels as answers to a request. Each label's example is the path of its file.

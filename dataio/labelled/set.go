@@ -1,10 +1,12 @@
 package labelled
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"hone/dataio/importing/folder"
@@ -99,6 +101,22 @@ func Read(dir string, options realdata.Options) (*Set, error) {
 
 	source.Examples = r.found
 	return &r.Set, r.verify()
+}
+
+// Join returns the examples of two sets. Either may be nil.
+func Join(a, b *Set) *Set {
+	if a == nil || b == nil {
+		return cmp.Or(a, b)
+	}
+
+	source := *a.Source
+	source.Examples = slices.Concat(a.Source.Examples, b.Source.Examples)
+	return &Set{
+		Dir:      a.Dir + " and " + b.Dir,
+		Examples: slices.Concat(a.Examples, b.Examples),
+		Source:   &source,
+		Classes:  lists.SortedKeys(lists.Set(slices.Concat(a.Classes, b.Classes))),
+	}
 }
 
 // Needs describes the labels that a format needs.

@@ -108,6 +108,9 @@ func CameraBase(s *Space) string {
 	return match[1]
 }
 
+// HasFittedCamera reports whether a space's description says that Hone has fitted its camera.
+func HasFittedCamera(s *Space) bool { return cameraDescription.MatchString(s.Description) }
+
 // HasCamera reports whether some factor sets a parameter of the camera.
 func HasCamera(s *Space) bool { return slices.ContainsFunc(s.Factors, isCamera) }
 

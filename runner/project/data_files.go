@@ -76,6 +76,15 @@ func (s *Sources) FirstDataDigests() map[string]string {
 	})
 }
 
+// EvaluationDigest identifies the contents of the data under the keys validation and ground_truth.
+func (p *Project) EvaluationDigest() string {
+	digests := map[string]string{}
+	for _, path := range p.Script.EvaluationData() {
+		addDataDigest(digests, filepath.Clean(path), p.ignoresNamed, new(maxHashedBytes))
+	}
+	return DigestOfValues(digests)
+}
+
 // addDataDigest identifies a file, or the files below a folder, unless all are skipped.
 func addDataDigest(digests map[string]string, path string, skip func(name string) bool, budget *hashBudget) {
 	var listing strings.Builder

@@ -168,7 +168,7 @@ func sourceEntries(dir string) []string {
 
 // ignores reports whether changes to a file or folder do not count as edits of the project.
 func (p *Project) ignores(name string) bool {
-	return hasExtension(name, otherExtensions) || matchesAny(name, otherNames) || matchesAny(name, p.Ignore)
+	return hasExtension(name, otherExtensions) || matchesAny(name, otherNames) || p.declaresIgnored(name)
 }
 
 // isNeverSource reports whether Hone's own rules ignore a file, or one of the project's folders that contains it.
@@ -179,7 +179,12 @@ func isNeverSource(name string) bool {
 }
 
 // ignoresData is like ignores, but keeps data such as images and checkpoints.
-func (p *Project) ignoresData(name string) bool { return isScratch(name) || matchesAny(name, p.Ignore) }
+func (p *Project) ignoresData(name string) bool { return isScratch(name) || p.declaresIgnored(name) }
+
+// declaresIgnored reports whether hone.yaml names a path under ignore, or as the camera's folder, which grows every day.
+func (p *Project) declaresIgnored(name string) bool {
+	return matchesAny(name, p.Ignore) || name == p.cameraFolder
+}
 
 // isScratch reports whether a file or folder is a log, a cache, or belongs to a tool.
 func isScratch(name string) bool {

@@ -65,7 +65,7 @@ func OpenInputs(s *Sources) (*GeneratorInputs, error) {
 
 	p := s.project
 	generator := s.readGenerator(p.generatorText())
-	training := readProgram(strings.Join(append(lists.SortedValues(p.Gates), p.Train), "\n"), s.names())
+	training := readProgram(strings.Join(append(lists.SortedValues(p.Gates), p.Train, p.Predict, p.onPromotion()), "\n"), s.names())
 	realData := lists.Map(append(p.Script.labelledData(), p.Like, p.BeforeFolder()), filepath.Clean)
 	trainingPaths := slices.Concat(training.explicitPaths(), realData)
 	in := &GeneratorInputs{
@@ -137,7 +137,7 @@ func (in *GeneratorInputs) isExempt(name string) bool {
 	case !in.ofTraining.covers(name):
 		return false
 	case hasExtension(name, codeExtensions): // the generator's command may select a module, as in --style wood
-		return strings.Contains(p.Train, name) || !slices.Contains(word.FindAllString(p.Generator, -1), stem)
+		return strings.Contains(p.Train+p.Predict+p.onPromotion(), name) || !slices.Contains(word.FindAllString(p.Generator, -1), stem)
 	case !in.ofTraining[name] && !hasExtension(name, configExtensions): // it is in a folder of the training's data
 		return true
 	}

@@ -49,6 +49,8 @@ type Project struct {
 	// Terms are those of the run's experiment. The zero value stands for those of a new one.
 	Terms Terms
 
+	// cameraFolder is that of the key nightly, relative to the project, or "".
+	cameraFolder string
 	// readsInstallations is set by [Sources.WithInstallations].
 	readsInstallations bool
 }

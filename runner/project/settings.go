@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"hone/internal/filetree"
 	"hone/spec/keyschema"
 	"hone/spec/specfile"
 	"hone/spec/spelling"
@@ -44,6 +45,10 @@ type Settings struct {
 	UnitTimeout time.Duration `json:"unit_timeout" schema:"default: 30m" example:"2h" doc:"The time limit for the generator's next sample, at least 1s. See docs/public-generators.md#slow-renderers."`
 
 	Warm *bool `json:"warm" schema:"default: true" example:"false" doc:"Lets the calls of a Python generator share its imports, and seeds them. See docs/public-generators.md#warm-calls."`
+
+	// Nightly is nil without the key.
+	Nightly *NightlyKey `json:"nightly" example:"{photographs: /srv/camera, samples: 200, ask: 5, model: best.pt}" doc:"What hone night does. See docs/nightly.md."`
+	Predict string      `json:"predict" example:"python3 predict.py {model} {images} {results}" doc:"The shell command that applies a model to a folder of photographs, for hone night."`
 
 	Script `json:",inline"`
 }
@@ -89,6 +94,14 @@ func (p *Project) readSettings() (err error) {
 	for _, pattern := range p.Ignore {
 		if _, err := filepath.Match(pattern, ""); err != nil {
 			return p.KeyErrorf("ignore: %q: %w", pattern, err)
+		}
+	}
+	if k := p.Nightly; k != nil && k.Photographs != "" {
+		here, _ := filepath.Abs(".") // the project has been opened there
+		folder, _ := filepath.Abs(k.Photographs)
+		p.cameraFolder, _ = filepath.Rel(here, folder)
+		if filetree.IsWithin(here, folder) {
+			return p.KeyErrorf("nightly: photographs: name a folder that has only the camera's photographs")
 		}
 	}
 	if p.Slots < 0 || p.Slots > MaxSlots {

@@ -104,6 +104,11 @@ func (p *Project) LearnFrom(modelLine string) []loop.LearnFrom {
 	return renameOwnSets(entries, ownName, p.BaseCampaign.Name, modelLine)
 }
 
+// LearnFromAs is like LearnFrom, for a campaign of another name than the project's.
+func (p *Project) LearnFromAs(campaign, modelLine string) []loop.LearnFrom {
+	return renameOwnSets(p.LearnFrom(modelLine), p.BaseCampaign.Name, campaign, modelLine)
+}
+
 // LearnsFrom reports whether an evaluation set steers. The campaign's own sets count only if the project names them.
 func (p *Project) LearnsFrom(set string) bool {
 	if isOwnSet(set, p.BaseCampaign.Name) {

@@ -25,7 +25,8 @@ func Loops() Source {
 		}
 
 		for _, c := range s.Campaigns() {
-			if len(c.Campaign.LearnFrom) > 0 && !s.IsArm(c.Campaign.Name) {
+			_, isOfLoop := s.Loop(c.Campaign.Space) // such a campaign ends every night
+			if len(c.Campaign.LearnFrom) > 0 && !s.IsArm(c.Campaign.Name) && !isOfLoop {
 				add("campaign/"+c.Campaign.Name, slices.Concat(unreproduced(s, &c), ended(s, &c, now)))
 			}
 		}

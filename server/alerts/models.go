@@ -37,6 +37,10 @@ func Models(reader *history.Reader, query history.Query) Source {
 			m := &model{Line: line, reader: reader, query: query, now: now, steering: steeringOf(s, line)}
 			m.hasOtherSpaces = spaces[line.Name] > 1
 			m.causes = causes
+			_, m.isOfLoop = s.Loop(line.Name)
+			if m.isOfLoop {
+				m.steering = steering{}
+			}
 			subjects = append(subjects, Subject{
 				Name:     line.Space.Name + "/" + line.Name,
 				Revision: fmt.Sprint(line.Revision(), m.steering, now.UTC().Format(time.DateOnly)),
@@ -57,6 +61,8 @@ type model struct {
 	steering steering
 	// A command names the space only if the line has others.
 	hasOtherSpaces bool
+	// isOfLoop is set for the line of a nightly loop.
+	isOfLoop bool
 	// causes is shared by all examinations. It has the sentence on the last change, by line and open alert.
 	causes map[string]map[string]string
 }
@@ -68,6 +74,9 @@ func (m *model) find(ctx context.Context) ([]state.Alert, error) {
 	}
 
 	all := h.Alerts(m.now.UnixMicro())
+	if m.isOfLoop { // its gate refuses the worse versions, and the dated results are those of the model in production
+		all = lists.Filter(all, func(a monitoring.ModelAlert) bool { return a.Examples.IsDated && a.Rule != api.RuleVersion })
+	}
 	if slices.ContainsFunc(all, func(a monitoring.ModelAlert) bool { return a.MayEndSoon(time.Now().UnixMicro()) }) {
 		return nil, errIncomplete
 	}

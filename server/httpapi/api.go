@@ -25,6 +25,7 @@ import (
 	"hone/server/httpapi/datasets"
 	"hone/server/httpapi/deletions"
 	"hone/server/httpapi/labels"
+	"hone/server/httpapi/loops"
 	"hone/server/httpapi/models"
 	"hone/server/httpapi/reviews"
 	"hone/server/httpapi/route"
@@ -196,6 +197,7 @@ func Register(routes huma.API, o Options) {
 	browse.Register(routes, s)
 	budgets.Register(routes, s)
 	attention.Register(routes, s)
+	loops.Register(routes, s, attention.NewSource(s).List)
 	cluster.Register(routes, s)
 }
 

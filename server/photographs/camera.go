@@ -51,9 +51,20 @@ func outsideCamera(s *state.State, current *loop.Space, budget *loop.Budget) Pro
 			" than nearly all samples. ",
 	}
 
-	// Only a camera that hone make has fitted can be fitted again.
+	// Only a camera that Hone has fitted can be fitted again.
 	base := space.CameraBase(current)
-	if base == "" {
+	_, isOfLoop := s.Loop(current.Name)
+	switch {
+	case isOfLoop:
+		p.Summary += "The next night fits the camera again"
+		p.Command = "hone night"
+		return p
+	case base == "" && space.HasFittedCamera(current):
+		p.Summary += "A project has fitted that camera. To have it fitted again whenever this happens, " +
+			"add the key nightly to the project, and let its loop replace this campaign"
+		p.Command = "hone night"
+		return p
+	case base == "":
 		p.Summary += "Widen the ranges in the space's file, and store it"
 		p.Command = "hone space put FILE"
 		return p

@@ -89,6 +89,8 @@ func (r *request) attention(offset, limit int) (attentionView, error) {
 // alertURL returns the page that shows what an alert has found, or "" if there is none.
 func (r *request) alertURL(a *api.Attention) string {
 	switch {
+	case a.Rule == api.RuleNight:
+		return "/loops/" + url.PathEscape(a.Space)
 	case a.ModelLine != "":
 		return withQuery(historyURL(a.ModelLine), url.Values{"space": {a.Space}})
 	case a.Rule == api.RulePhotographs:

@@ -27,6 +27,7 @@ func (r *request) listQuery(defaultSort string) api.ListQuery {
 
 // overview is the start page: what needs attention, the fleet's totals, and a page of the campaigns.
 type overview struct {
+	Loops       []api.LoopSummary
 	Attention   attentionView
 	Experiments experimentsView
 	Totals      *api.CampaignTotals
@@ -76,6 +77,7 @@ func loadOverview(r *request) (page, error) {
 		All:    totals.Running + totals.Paused + totals.Ended,
 		Pager:  r.pager(pageSize, list.Total),
 	}
+	v.Loops, _ = r.API.Loops(r.Context()) // a leader of an older build has none
 	v.Experiments, err = r.experiments()
 	if err != nil {
 		return page{}, err

@@ -7,6 +7,7 @@ var views = []view{
 	{pattern: "/{$}", template: "overview", section: "Overview", load: loadOverview},
 	{pattern: "/attention", template: "attention", section: "Overview", load: loadAttention},
 	{pattern: "/alerts/{id}", template: "alert", section: "Overview", load: loadAlert},
+	{pattern: "/loops/{name}", template: "loop", section: "Overview", load: loadLoop},
 	{pattern: "/experiments/{name}", template: "experiment", section: "Overview", load: loadExperiment},
 	{pattern: "/fleet", template: "fleet", section: "Fleet", load: loadFleet},
 	{pattern: "/fleet/{name}", template: "worker", section: "Fleet", load: loadWorker},

@@ -227,15 +227,19 @@ func (d *Design) likeKeys(arm string) []yaml.MapItem {
 		return nil
 	}
 
-	var campaign struct{ Gates []any }
-	_ = yaml.Unmarshal(d.CampaignFile.Text, &campaign) // parse has validated the document
-	likeness := map[string]any{loop.LikenessGate: photos.GateParameters(d.Entry.Reference(), d.Terms.Objects.Dataset)}
-	keys := []yaml.MapItem{
-		{Key: "gates", Value: append(campaign.Gates, likeness)},
-		{Key: "tilt_by", Value: loop.LikenessGate},
-	}
+	keys := d.likenessKeys(photos.GateParameters(d.Entry.Reference(), d.Terms.Objects.Dataset))
 	if d.Entry.Camera.Space != "" && !d.Arms[arm].DropsCamera() {
 		keys = append(keys, yaml.MapItem{Key: "space", Value: d.Entry.Camera.Space})
 	}
 	return keys
+}
+
+// likenessKeys returns the keys that tilt a campaign by the gate likeness with the given parameters.
+func (d *Design) likenessKeys(parameters map[string]any) []yaml.MapItem {
+	var campaign struct{ Gates []any }
+	_ = yaml.Unmarshal(d.CampaignFile.Text, &campaign) // parse has validated the document
+	return []yaml.MapItem{
+		{Key: "gates", Value: append(campaign.Gates, map[string]any{loop.LikenessGate: parameters})},
+		{Key: "tilt_by", Value: loop.LikenessGate},
+	}
 }

@@ -83,7 +83,7 @@ func LockAsGuest() (*os.File, error) {
 	}
 	f, err := os.Open(GuestDir)
 	if err == nil && errors.Is(filelock.TryLock(f), filelock.ErrLocked) {
-		conflict := loop.Conflict("", "another hone make is using this folder: wait for it, or stop it with Ctrl-C")
+		conflict := loop.Conflict("", "another hone make or hone night is using this folder: wait for it, or stop it with Ctrl-C")
 		return nil, errors.Join(conflict, f.Close())
 	}
 	return f, err

@@ -51,7 +51,7 @@ func FindOrigin(ctx context.Context, client *api.Client, name string) (*Origin, 
 	err := o.readExperiment(ctx, client, name)
 	if err == nil && o.Experiment.Experiment != "" {
 		var arm string
-		arm, o.Reason, err = bestArm(&o.Experiment)
+		arm, o.Reason, err = BestArm(&o.Experiment)
 		name = arms.Campaign(name, arm, 0)
 	}
 	if err != nil {
@@ -133,9 +133,9 @@ func (o *Origin) readCampaign(ctx context.Context, client *api.Client, c *api.Ca
 	return err
 }
 
-// bestArm returns the arm with the largest gain among those that are better than the control. Without one, it is the
+// BestArm returns the arm with the largest gain among those that are better than the control. Without one, it is the
 // first arm, unless that is worse: to choose among undecided arms by their gains would be to choose noise.
-func bestArm(e *api.ExperimentSummary) (arm, reason string, _ error) {
+func BestArm(e *api.ExperimentSummary) (arm, reason string, _ error) {
 	results := lists.Filter(e.Results, func(r api.ArmSummary) bool { return r.Arm != arms.LabelsAlone })
 	if len(results) == 0 || results[0].Conclusion == "" {
 		return "", "", loop.Conflict("--from", "experiment %s has no verdict yet: finish it, or name an arm, "+

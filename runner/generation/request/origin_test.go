@@ -22,7 +22,7 @@ func TestTheBestArmIsOneThatTheVerdictSupports(t *testing.T) {
 		}}
 		e.Training.Before = c.before
 
-		arm, _, err := bestArm(&e)
+		arm, _, err := BestArm(&e)
 
 		if arm != c.want || (err != nil) != (c.want == "") {
 			t.Errorf("%s: got %q, %v", name, arm, err)

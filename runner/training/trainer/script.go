@@ -31,21 +31,7 @@ func (t *Runner) RunScript(ctx, roundCtx context.Context, j project.Job) (err er
 	if err != nil {
 		return err
 	}
-	folder := &export.Folder{
-		Dir:         filepath.Join(dir, "data"),
-		Format:      t.Script.Format,
-		ClassFactor: t.ClassFactor(),
-		Warn:        t.Warn,
-		Reading:     t.Reading(""),
-		TestMasks:   t.TestMasks,
-	}
-	folder.Levels = drawnLevels(&t.Space, folder.ClassFactor)
-	if t.Script.Validation != "" {
-		folder.Validation, _ = filepath.Abs(t.Script.Validation) // the working directory was found above
-	}
-	if t.Labelled != nil {
-		folder.Mixing = &export.Mixing{Set: t.Labelled, Share: t.Script.Labels.Share, Alone: j.Arm == arms.LabelsAlone}
-	}
+	folder := t.newFolder(dir, j)
 
 	// Erasing a sample on the server would not remove its exported copy, so the copies do not outlive the job.
 	// A job that the user has started may outlive an interrupted run, and so keeps them until the run is resumed.
@@ -86,6 +72,26 @@ func (t *Runner) RunScript(ctx, roundCtx context.Context, j project.Job) (err er
 			return err
 		}
 	}
+}
+
+// newFolder returns the folder {data} of a job whose files are in dir.
+func (t *Runner) newFolder(dir string, j project.Job) *export.Folder {
+	folder := &export.Folder{
+		Dir:         filepath.Join(dir, "data"),
+		Format:      t.Script.Format,
+		ClassFactor: t.ClassFactor(),
+		Warn:        t.Warn,
+		Reading:     t.Reading(""),
+		TestMasks:   t.TestMasks,
+	}
+	folder.Levels = drawnLevels(&t.Space, folder.ClassFactor)
+	if t.Script.Validation != "" {
+		folder.Validation, _ = filepath.Abs(t.Script.Validation) // the working directory was found above
+	}
+	if t.Labelled != nil {
+		folder.Mixing = &export.Mixing{Set: t.Labelled, Share: t.Script.Labels.Share, Alone: j.Arm == arms.LabelsAlone}
+	}
+	return folder
 }
 
 // drawnLevels returns the levels of a factor or derived label that occur in samples, sorted. It omits those that the
@@ -141,17 +147,8 @@ func (t *Runner) trainRound(ctx context.Context, j project.Job, round int, datas
 		}
 	}
 
-	// Scores name the files of the export, so even a finished command needs it.
-	if err := t.export(ctx, j, dataset, folder); err != nil {
-		return fmt.Errorf("export round %d of %s: %w", round, j.Campaign, err)
-	}
-	if err := t.CheckData(ctx, j.Campaign, round, folder); err != nil {
+	if err := t.exportAndCall(ctx, j, round, dataset, folder, command, marker); err != nil {
 		return err
-	}
-	if !project.Exists(marker) {
-		if err := t.callScript(ctx, j, command, marker); err != nil {
-			return err
-		}
 	}
 
 	training := finished{History: j.History, Samples: samples, Campaign: j.TrainsAs}
@@ -178,6 +175,20 @@ func (t *Runner) trainRound(ctx context.Context, j project.Job, round int, datas
 		return t.unreadError(err, dir)
 	}
 	return os.Remove(marker)
+}
+
+// exportAndCall fills {data}, and runs the training command unless the marker says that it has succeeded. Scores name the
+// files of the export, so even a finished command needs it.
+func (t *Runner) exportAndCall(
+	ctx context.Context, j project.Job, round int, dataset string, folder *export.Folder, command, marker string,
+) error {
+	if err := t.export(ctx, j, dataset, folder); err != nil {
+		return fmt.Errorf("export round %d of %s: %w", round, j.Campaign, err)
+	}
+	if err := t.CheckData(ctx, j.Campaign, round, folder); err != nil || project.Exists(marker) {
+		return err
+	}
+	return t.callScript(ctx, j, command, marker)
 }
 
 // export fills the folder {data}. The labels alone replace the control's last samples, and so get their number and form.

@@ -40,6 +40,8 @@ type scriptResults struct {
 	modelLine, modelVersion string
 	// isReplaced is set if {data} is not the campaign's dataset. Results on its samples then steer no round.
 	isReplaced bool
+	// setVersion, unless it is 0, is added to the names of the sets that have the project's own real data.
+	setVersion int
 	// examples counts the distinct examples and totals that were posted.
 	examples int64
 	// origins maps each [evalfile.Results].Origin to the set that was read from it.
@@ -51,8 +53,9 @@ func (s *scriptResults) rowsFile() string {
 	return filepath.Join(project.StateDir, s.modelLine+".ndjson")
 }
 
-// post posts the outcomes and scores of a model that was trained on a dataset version, and seals the model.
-func (s *scriptResults) post(ctx context.Context, dataset string) error {
+// post posts the outcomes and scores of a model that was trained on a dataset version and on any further
+// ones, and seals the model.
+func (s *scriptResults) post(ctx context.Context, dataset string, further ...string) error {
 	defer activity.Begin("Reading the training's results")()
 
 	defer os.Remove(s.rowsFile())
@@ -83,7 +86,8 @@ func (s *scriptResults) post(ctx context.Context, dataset string) error {
 		}
 	}
 
-	if _, err := s.Client.NoteTraining(ctx, s.modelLine, s.modelVersion, dataset); err != nil {
+	trainedOn := append([]string{dataset}, further...)
+	if _, err := s.Client.NoteTraining(ctx, s.modelLine, s.modelVersion, trainedOn...); err != nil {
 		return err
 	}
 
@@ -177,6 +181,9 @@ func (s *scriptResults) postSet(ctx context.Context, set, source, dataset string
 	hasOwnSamples := results.Unseen > 0 && !s.Terms.Reader.Behaviours().Results.KeepsSetOfOwnSamples
 	if hasOwnSamples && (set == s.BaseCampaign.Name || !s.LearnsFrom(set)) {
 		set = dataset
+	}
+	if s.setVersion > 0 && !options.IsImported && !strings.Contains(set, "@") {
+		set = humanize.Versioned(set, s.setVersion)
 	}
 	return s.send(ctx, s.Client.PostOutcomes, results, set)
 }
@@ -277,7 +284,7 @@ func (s *scriptResults) readOptions() evalfile.Options {
 			Classes:     s.dataFolder.Classes,
 			ClassFactor: s.dataFolder.ClassFactor,
 			Sample:      s.dataFolder.Sample,
-			IsReal:      s.dataFolder.IsReal,
+			IsReal:      func(file string) bool { return s.dataFolder.IsReal(file) || s.dataFolder.IsFurther(file) }, // neither steers
 		},
 	}
 }

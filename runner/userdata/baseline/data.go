@@ -114,8 +114,7 @@ func (d *Data) create(ctx context.Context, name string, seed int) (api.Dataset, 
 	d.Notef("before: %s.", samples.summary())
 
 	defer activity.Begin("Importing the data of before")()
-	silent := importing.Progress{Read: func(_, _ int64) {}, Packing: func(int64) {}, Retrying: func(error) {}}
-	result, err := upload.Run(ctx, importing.SourceOf(name, samples.shuffled()), silent)
+	result, err := upload.Run(ctx, importing.SourceOf(name, samples.shuffled()), importing.Silent)
 	if err != nil {
 		return api.Dataset{}, err
 	}

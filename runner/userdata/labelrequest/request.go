@@ -96,7 +96,7 @@ func (a *Asker) openRequest(ctx context.Context) (request api.LabelRequest, _ er
 	}
 
 	// A stored request never changes, so other photographs or classes need another name.
-	classes := a.classes()
+	classes := a.OfferedClasses()
 	name := fmt.Sprintf("%s%.6s", requestPrefix, project.DigestOfValues(pool.Dataset, key.Ask, classes))
 	request, err = a.Client.LabelRequest(ctx, space, name)
 	if !errors.Is(err, loop.ErrNotFound) {
@@ -130,8 +130,8 @@ func (a *Asker) choose(ctx context.Context, candidates []string) ([]string, erro
 
 func (a *Asker) needsRegions() bool { return a.Script.Format == "yolo" || a.Script.Format == "coco" }
 
-// classes returns the possible answers, or nil if any text is one.
-func (a *Asker) classes() []string {
+// OfferedClasses returns the possible answers, or nil if any text is one.
+func (a *Asker) OfferedClasses() []string {
 	if len(a.Script.Classes) > 0 || a.Script.Format == "files" {
 		return a.Script.Classes
 	}

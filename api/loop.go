@@ -1,0 +1,158 @@
+package api
+
+import "context"
+
+// The states of a [Night].
+const (
+	NightRunning  = "running"
+	NightFailed   = "failed"
+	NightPromoted = "promoted"
+	NightRefused  = "refused"
+	NightWaiting  = "waiting"
+)
+
+// The actions of a [LoopEntry]. People take the first four. The last two are the results of the command on_promotion.
+const (
+	LoopPromote      = "promote"
+	LoopRollback     = "rollback"
+	LoopHold         = "hold"
+	LoopRelease      = "release"
+	LoopDeployed     = "deployed"
+	LoopDeployFailed = "deploy_failed"
+)
+
+// Night is one day's execution of hone night. It names no example.
+type Night struct {
+	Day    string `json:"day" format:"date"`
+	Number int    `json:"number" minimum:"1"`
+	State  string `json:"state" enum:"running,failed,promoted,refused,waiting" doc:"waiting: a person must promote the model"`
+	Reason string `json:"reason,omitempty" doc:"Why the night has that state, as a clause"`
+	Edit   string `json:"edit,omitempty" doc:"A file of the project that has changed since the previous night"`
+
+	Photographs *NightPhotographs `json:"photographs,omitempty" doc:"Omitted if the loop has no folder of photographs"`
+	Round       string            `json:"round,omitempty" example:"signs-nightly-1@7" doc:"The dataset version with the night's samples"`
+	Model       *NightModel       `json:"model,omitempty"`
+	Figures     []ModelFigure     `json:"figures,omitempty" doc:"Those of the night's model, and of the model in production"`
+	Comparisons []NightComparison `json:"comparisons,omitempty" doc:"The evidence of the decision"`
+
+	Generated       uint64  `json:"generated,omitempty" doc:"The new samples"`
+	Cost            Cost    `json:"cost,omitzero" required:"false" doc:"The cost of generating them"`
+	TrainingSeconds float64 `json:"training_seconds,omitempty"`
+	Seconds         float64 `json:"seconds,omitempty" doc:"The elapsed time of all attempts that were not killed"`
+}
+
+// NightPhotographs says what a night did with the camera's photographs.
+type NightPhotographs struct {
+	Dataset     string `json:"dataset,omitempty" doc:"Their dataset version. Omitted if there were no new ones"`
+	Imported    int64  `json:"imported"`
+	Changed     bool   `json:"changed,omitempty" doc:"They are unlike those of the earlier nights"`
+	FitsCamera  bool   `json:"fits_camera,omitempty" doc:"The camera was fitted to them"`
+	AskedLabels int    `json:"asked_labels,omitempty"`
+	CanMeasure  bool   `json:"can_measure,omitempty" doc:"The project has the key predict, so models are measured on random labels"`
+}
+
+// NightModel is a trained model. Hone does not store its files.
+type NightModel struct {
+	Name      string   `json:"name" example:"signs-nightly@2026-12-01"`
+	Path      string   `json:"path" doc:"Its file or folder, within the project"`
+	SHA256    string   `json:"sha256" doc:"The digest of the file or, for a folder, of the list of its files' digests and names"`
+	TrainedOn []string `json:"trained_on" doc:"Dataset versions"`
+	Samples   int      `json:"samples"`
+	Labels    int      `json:"labels" doc:"The labelled real examples among its training data"`
+}
+
+// ModelFigure is a model's result on one evaluation set.
+type ModelFigure struct {
+	Model         string      `json:"model"`
+	EvalSet       string      `json:"eval_set"`
+	Random        bool        `json:"random,omitempty" doc:"The set has random recent photographs, and is not the fixed set"`
+	Metric        string      `json:"metric,omitempty" doc:"Omitted for accuracy"`
+	LowerIsBetter bool        `json:"lower_is_better,omitempty"`
+	Value         float64     `json:"value"`
+	Interval      *[2]float64 `json:"interval,omitempty" doc:"The 95% confidence interval of an accuracy"`
+	Examples      int64       `json:"examples" doc:"0 if the trainer reports only totals"`
+}
+
+// NightComparison compares a night's model with an earlier one, in one measure on one set.
+type NightComparison struct {
+	Against      string   `json:"against" doc:"The earlier model"`
+	EvalSet      string   `json:"eval_set"`
+	Metric       string   `json:"metric,omitempty" doc:"Omitted for accuracy"`
+	Examples     int64    `json:"examples"`
+	Old          float64  `json:"old"`
+	New          float64  `json:"new"`
+	Worse        []string `json:"worse,omitempty" doc:"The first slices with a significant loss"`
+	PossibleLoss float64  `json:"possible_loss" doc:"The largest overall loss that could have gone unseen"`
+}
+
+// LoopEntry is an entry in the history of a nightly loop: a night, or an action.
+type LoopEntry struct {
+	Night  *Night `json:"night,omitempty" doc:"It replaces an earlier entry of the same day"`
+	Action string `json:"action,omitempty" enum:"promote,rollback,hold,release,deployed,deploy_failed"`
+	Model  string `json:"model,omitempty" doc:"The model that the action puts into production, or has deployed"`
+	At     string `json:"at,omitempty" format:"date-time" doc:"Set by the server"`
+	Steer
+}
+
+// LoopChange is the body of POST /v1/loops/NAME.
+type LoopChange struct {
+	Revision int `json:"revision" minimum:"0" doc:"The loop's present revision; 0 creates the loop"`
+	LoopEntry
+	Terms string `json:"terms,omitempty" doc:"Replaces the stored terms"`
+}
+
+// LoopSummary describes a nightly loop today. The loop, its space and its model line have the same name.
+type LoopSummary struct {
+	Name       string       `json:"name" example:"signs-nightly"`
+	Production *NightModel  `json:"production,omitempty"`
+	Figure     *ModelFigure `json:"figure,omitempty" doc:"That model's result on random recent photographs, or else on the fixed set"`
+	Last       *Night       `json:"last_night,omitempty"`
+
+	Why      string     `json:"why" doc:"Which model is in production, and why"`
+	Quality  string     `json:"quality" doc:"How good it is"`
+	Training string     `json:"training" doc:"What it was trained on"`
+	Cost     string     `json:"cost" doc:"What the last night has cost"`
+	Steps    []LoopStep `json:"steps" doc:"What a person should do"`
+}
+
+// LoopStep is something that a person should do.
+type LoopStep struct {
+	Summary string `json:"summary"`
+	Command string `json:"command,omitempty"`
+	Alert   string `json:"alert,omitempty" doc:"The ID of its alert, if it has one"`
+	Request string `json:"label_request,omitempty" doc:"The request that awaits labels, if that is the step"`
+}
+
+// Loop is the response to GET /v1/loops/NAME.
+type Loop struct {
+	LoopSummary
+	Revision int         `json:"revision"`
+	Entries  []LoopEntry `json:"entries" doc:"Oldest first"`
+	Terms    string      `json:"terms,omitempty" doc:"What else hone night needs to continue. Its format is not public"`
+}
+
+// LoopList is the response to GET /v1/loops, sorted by name.
+type LoopList struct {
+	Loops []LoopSummary `json:"loops"`
+}
+
+// LoopRevision is the result of a [LoopChange].
+type LoopRevision struct {
+	Revision int `json:"revision"`
+}
+
+// Loops describes the nightly loops.
+func (c *Client) Loops(ctx context.Context) ([]LoopSummary, error) {
+	list, err := get[LoopList](ctx, c, "/v1/loops", nil)
+	return list.Loops, err
+}
+
+// Loop returns a nightly loop with its history.
+func (c *Client) Loop(ctx context.Context, name string) (Loop, error) {
+	return get[Loop](ctx, c, v1Path("loops", name), nil)
+}
+
+// ChangeLoop adds an entry to a loop's history. If the loop has another revision, the error wraps loop.ErrConflict.
+func (c *Client) ChangeLoop(ctx context.Context, name string, change LoopChange) (LoopRevision, error) {
+	return postJSON[LoopRevision](ctx, c, v1Path("loops", name), change)
+}

@@ -1,0 +1,196 @@
+package runcmd
+
+import (
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/cli/flags"
+	"hone/cli/worker"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/runner"
+	"hone/runner/generation/embedded"
+	"hone/spec/usage"
+	"hone/verdicts/promotion"
+)
+
+// NightCommand returns `hone night`.
+func NightCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "night",
+		Usage:     "generate, train and gate tonight's model, and keep the better one in production",
+		ArgsUsage: "[DIR]",
+		Description: `Plays one night of the project in DIR, which needs the key nightly. It imports the new photographs,
+generates samples like them, trains a model, and promotes it unless it is significantly worse. It then
+asks for a few labels, and exits. DIR/hone-results/production has the promoted model. See docs/nightly.md.
+
+A refused model is no error. After a failure, production keeps its model, and the same command continues
+the night. A finished night is not repeated.
+
+Examples:
+   hone night --check
+   hone night
+   hone night --date 2026-12-01`,
+		Flags: []cli.Flag{
+			flags.OptionalString("date", "play the night of `DAY`, with the photographs up to that day", "today"),
+			flags.Bool("check", "try a night on a few samples and a temporary server, and keep nothing"),
+			flags.OptionalString("listen", "serve HTTP on `HOST:PORT`", embedded.DefaultAddress+", or a free port"),
+			projectServerFlag(),
+			worker.PassEnvFlag(),
+		},
+		Action: playNight,
+	}
+}
+
+// projectOptions returns the options that all commands on a nightly loop have.
+func projectOptions(c *cli.Context) runner.Options {
+	options := runner.Options{
+		ServerURL: c.String("server"),
+		PassEnv:   c.StringSlice("pass-env"),
+		Stderr:    c.App.ErrWriter,
+		Terminal:  cmdutil.Terminal{Command: c},
+	}
+	if options.ServerURL != "" {
+		options.Client = cmdutil.NewClient(c)
+	}
+	return options
+}
+
+func playNight(c *cli.Context) error {
+	today := time.Now().Format(time.DateOnly)
+	options := runner.NightOptions{Options: projectOptions(c), Day: today, Check: c.Bool("check")}
+	options.Dir = c.Args().First()
+	options.Listen = c.String("listen")
+	if c.IsSet("date") {
+		options.Day = c.String("date")
+	}
+
+	_, dateErr := time.Parse(time.DateOnly, options.Day)
+	switch {
+	case c.NArg() > 1:
+		return usage.Errorf("night takes one folder, got %d arguments; quote a path that has spaces", c.NArg())
+	case dateErr != nil || options.Day > today:
+		return usage.Errorf("--date %q: write a day up to today, such as %s", options.Day, today)
+	case options.ServerURL != "" && !options.Check && options.Listen != "":
+		return usage.Errorf("--listen is for the server that hone night starts, but --server or HONE_SERVER names another")
+	}
+
+	return runner.PlayNight(c.Context, options, func(result *runner.NightResult) error {
+		return cmdutil.Show(c, result, func(w io.Writer) { writeNight(w, result, options.Check) })
+	})
+}
+
+func writeNight(w io.Writer, result *runner.NightResult, isCheck bool) {
+	n := &result.Night
+	heading := fmt.Sprintf("Night %d of %s, %s", n.Number, result.Loop.Name, n.Day)
+	switch {
+	case isCheck:
+		heading = "The check has played a night, and has kept nothing"
+	case result.IsRepeated:
+		heading += ", was played earlier"
+	}
+	fmt.Fprintln(w, heading)
+
+	model := "is " + n.State
+	if n.State == api.NightWaiting {
+		model = "waits"
+	}
+	fields := []string{
+		"edited", n.Edit,
+		"photographs", describePhotographs(n.Photographs),
+		"new model", describeNewModel(n),
+		"decision", fmt.Sprintf("It %s, because %s.", model, n.Reason),
+	}
+	if p := n.Photographs; p != nil && p.AskedLabels > 0 {
+		fields = append(fields, "labels", fmt.Sprintf("Asked for %d%s.", p.AskedLabels,
+			humanize.Optional("; to answer, sort the files in %s", result.Sorting)))
+	}
+	if isCheck {
+		result.Loop = api.LoopSummary{Training: result.Loop.Training, Cost: result.Loop.Cost}
+	}
+	cmdutil.WriteLoop(w, &result.Loop, fields...)
+
+	for _, note := range result.Notes {
+		fmt.Fprintln(w, humanize.Printable(note))
+	}
+	for _, warning := range result.Warnings {
+		fmt.Fprintln(w, "Warning: "+humanize.Printable(warning))
+	}
+}
+
+func describePhotographs(p *api.NightPhotographs) string {
+	if p == nil {
+		return ""
+	}
+	text := humanize.Count(p.Imported, "new photograph") + "."
+	if p.Changed {
+		text += " They are unlike the earlier ones."
+	}
+	if p.FitsCamera {
+		text += " The camera was fitted to them."
+	}
+	return text
+}
+
+func describeNewModel(n *api.Night) string {
+	own := lists.Filter(n.Figures, func(f api.ModelFigure) bool { return f.Model == n.Model.Name })
+	figures := lists.Map(own, func(f api.ModelFigure) string { return promotion.DescribeFigure(&f) })
+	return humanize.Optional("%s.", humanize.List(figures))
+}
+
+// ProductionCommands returns the subcommands of `hone model` with which a person changes the model in production.
+func ProductionCommands() []*cli.Command {
+	command := func(action, arguments, summary, description string) *cli.Command {
+		return &cli.Command{
+			Name:        action,
+			Usage:       summary,
+			ArgsUsage:   arguments,
+			Description: description + "\nRun it in the project's folder. See docs/nightly.md.\n\nExample:\n   hone model " + example(action),
+			Flags:       cmdutil.WithAuditFlags(projectServerFlag(), worker.PassEnvFlag()),
+			Action:      func(c *cli.Context) error { return actOnLoop(c, action) },
+		}
+	}
+	return []*cli.Command{
+		command(api.LoopPromote, "DAY", "put a night's model into production",
+			"Approves a waiting model, or accepts the loss of a refused one. Later models are compared with this one."),
+		command(api.LoopRollback, "", "put the previous promoted model back into production",
+			"The next night can promote a new model again, unless production is held."),
+		command(api.LoopHold, "", "keep the model in production until it is released",
+			"The nights go on, but promote no model."),
+		command(api.LoopRelease, "", "let the nights promote models again", "Ends a hold."),
+	}
+}
+
+func example(action string) string {
+	return map[string]string{
+		api.LoopPromote:  `promote 2026-12-03 --reason "the test set has changed"`,
+		api.LoopRollback: `rollback --reason "too slow on the device"`,
+		api.LoopHold:     `hold --reason "audit week"`,
+		api.LoopRelease:  "release",
+	}[action]
+}
+
+func actOnLoop(c *cli.Context, action string) error {
+	var names []string
+	if action == api.LoopPromote {
+		names = []string{"DAY"}
+	}
+	if _, err := cmdutil.Arguments(c, names...); err != nil {
+		return err
+	}
+	if action != api.LoopRelease {
+		if err := cmdutil.RequireFlags(c, "reason"); err != nil {
+			return err
+		}
+	}
+
+	return runner.ActOnLoop(c.Context, projectOptions(c), action, c.Args().First(), cmdutil.AuditInfo(c),
+		func(summary *api.LoopSummary) error {
+			return cmdutil.Show(c, summary, func(w io.Writer) { cmdutil.WriteLoop(w, summary) })
+		})
+}

@@ -1,0 +1,227 @@
+package runner
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"hone/api"
+	"hone/loop"
+	"hone/runner/generation/embedded"
+	"hone/runner/nightly"
+	"hone/runner/project"
+	"hone/verdicts/promotion"
+)
+
+// This file has what all commands on a project's nightly loop share: its history on the server, and its production folder.
+
+// loopRun is a session with the project's nightly loop.
+type loopRun struct {
+	realData
+
+	// name is that of the loop, its space and its model line.
+	name    string
+	results nightly.Results
+
+	// These are the loop's record. change keeps them up to date.
+	revision int
+	entries  []api.LoopEntry
+	standing *promotion.Standing
+	terms    loopTerms
+}
+
+// loopTerms let any copy of the project continue its loop.
+type loopTerms struct {
+	// Runner identifies the copy of the project that has begun the last night.
+	Runner string `json:"runner"`
+	// Launch has the datasets of the experiment's chosen model, on which every night trains too.
+	Launch []string `json:"launch,omitempty"`
+
+	// Space identifies the documents from which the loop's space is derived. PlainVersion is its version without a camera.
+	Space        string `json:"space,omitempty"`
+	PlainVersion int    `json:"plain_version,omitempty"`
+	NeedsCamera  bool   `json:"needs_camera,omitempty"`
+
+	// Campaigns has those whose samples are still trained on. The last one generates, and CampaignCount numbers it.
+	Campaigns     []loopCampaign `json:"campaigns,omitempty"`
+	CampaignCount int            `json:"campaign_count,omitempty"`
+	// Spent is what the last campaign had used before the last night's round.
+	Spent loopSpending `json:"spent"`
+
+	// Tests identifies the evaluation data, and TestVersion counts their editions.
+	Tests       string `json:"tests,omitempty"`
+	TestVersion int    `json:"test_version,omitempty"`
+	// PhotographAlerts has the IDs of the alerts on the photographs that were open on the last night.
+	PhotographAlerts []string `json:"photograph_alerts,omitempty"`
+}
+
+// loopCampaign is a campaign of a loop. An edit of the generator or of a document begins another.
+type loopCampaign struct {
+	Name string `json:"name"`
+	// Design identifies its documents, and LastNight is the number of the last night that has used it.
+	Design    string `json:"design"`
+	LastNight int    `json:"last_night"`
+}
+
+// openLoop opens a project that has the key nightly.
+func openLoop(ctx context.Context, options Options) (*loopRun, error) {
+	s := newSession(options)
+	s.isResumable = false // the history of hone run stays as it is
+	if err := s.connect(ctx); err != nil {
+		return nil, err
+	}
+	if err := s.openForTraining(); err != nil {
+		return nil, err
+	}
+	if err := s.CheckNightly(); err != nil {
+		return nil, err
+	}
+	name := s.LoopName()
+	return &loopRun{realData: realData{session: s}, name: name, results: nightly.Results{Dir: project.ResultsDir(name)}}, nil
+}
+
+// serveLoop calls action with the loop's record. It uses the project's server also while another command keeps that up,
+// as hone open does for people who label.
+func (r *loopRun) serveLoop(ctx context.Context, action func(context.Context) error) error {
+	if serverURL, isKept := embedded.LastingServer(); serverURL != "" && r.client == nil {
+		client, err := embedded.Connect(serverURL)
+		if err != nil {
+			return err
+		}
+		r.client = client
+		r.serverURL = serverURL
+		r.isGuest = isKept
+	}
+
+	return r.serve(ctx, func(ctx context.Context) error {
+		if err := r.readRecord(ctx); err != nil {
+			return err
+		}
+		return action(ctx)
+	})
+}
+
+func (r *loopRun) readRecord(ctx context.Context) error {
+	if _, err := r.client.Loops(ctx); errors.Is(err, loop.ErrNotFound) {
+		return errors.New("a nightly loop needs a server of this release: upgrade it")
+	}
+	record, err := r.client.Loop(ctx, r.name)
+	if err != nil && !errors.Is(err, loop.ErrNotFound) {
+		return err
+	}
+
+	r.revision = record.Revision
+	r.entries = record.Entries
+	r.standing = promotion.Replay(r.entries)
+	if record.Terms == "" {
+		return nil
+	}
+	return json.Unmarshal([]byte(record.Terms), &r.terms)
+}
+
+// change adds an entry to the loop's history, and stores the terms. It fails if another command has done so meanwhile.
+func (r *loopRun) change(ctx context.Context, entry api.LoopEntry) error {
+	terms, err := json.Marshal(r.terms)
+	if err != nil {
+		return err
+	}
+	changed, err := r.client.ChangeLoop(ctx, r.name, api.LoopChange{Revision: r.revision, LoopEntry: entry, Terms: string(terms)})
+	if err != nil {
+		return err
+	}
+
+	if entry.Night != nil {
+		entry.Night = new(*entry.Night) // the caller goes on changing its own
+	}
+	isReplaced := func(e api.LoopEntry) bool {
+		return e.Night != nil && entry.Night != nil && e.Night.Day == entry.Night.Day
+	}
+	r.revision = changed.Revision
+	r.entries = append(slices.DeleteFunc(slices.Clone(r.entries), isReplaced), entry)
+	r.standing = promotion.Replay(r.entries)
+	return nil
+}
+
+// deploy brings the production folder in line with the history, and runs on_promotion until that has succeeded once.
+func (r *loopRun) deploy(ctx context.Context) error {
+	night := r.standing.Production()
+	if night == nil {
+		return nil
+	}
+	if err := r.results.Publish(night); err != nil {
+		return err
+	}
+	if r.Nightly.OnPromotion == "" || r.standing.Deployed == night.Model.Name {
+		return nil
+	}
+
+	model, err := filepath.Abs(r.results.Promoted(night))
+	if err != nil {
+		return err
+	}
+	failure := r.trainer.RunCommand(ctx, "on_promotion", r.Nightly.OnPromotion, map[string]string{"model": model})
+	entry := api.LoopEntry{Action: api.LoopDeployed, Model: night.Model.Name}
+	if failure != nil {
+		entry.Action = api.LoopDeployFailed
+	}
+	return errors.Join(failure, r.change(ctx, entry))
+}
+
+// ActOnLoop takes a person's action on the model in production, and calls show. day names the night whose model
+// api.LoopPromote promotes.
+func ActOnLoop(
+	ctx context.Context, options Options, action, day string, by api.Steer, show func(*api.LoopSummary) error,
+) error {
+	options.Listen = embedded.AnyFreePort
+	r, err := openLoop(ctx, options)
+	if err != nil {
+		return err
+	}
+
+	return r.serveLoop(ctx, func(ctx context.Context) error {
+		if r.revision == 0 {
+			return loop.NotFound("", "the loop %s has had no night on this server: run hone night", r.name)
+		}
+		entry := api.LoopEntry{Action: action, Steer: by}
+		if action == api.LoopPromote || action == api.LoopRollback {
+			night, err := r.chooseModel(action, day)
+			if err != nil {
+				return err
+			}
+			entry.Model = night.Model.Name
+		}
+
+		if err := r.change(ctx, entry); err != nil {
+			return err
+		}
+		deployErr := r.deploy(ctx)
+		summary, err := r.summarise(ctx)
+		if err := errors.Join(deployErr, err); err != nil {
+			return err
+		}
+		return show(summary)
+	})
+}
+
+// chooseModel returns the night whose model a person puts into production, once its files are safe.
+func (r *loopRun) chooseModel(action, day string) (*api.Night, error) {
+	promoted := r.standing.Promoted
+	night := r.standing.NightOf(r.name + "@" + strings.TrimPrefix(day, r.name+"@"))
+	switch {
+	case action == api.LoopRollback && len(promoted) < 2:
+		return nil, loop.Conflict("", "the loop %s has no earlier promoted model", r.name)
+	case action == api.LoopRollback:
+		night = promoted[len(promoted)-2]
+	case night == nil:
+		return nil, loop.NotFound("", "no night of %q has trained a model; the last night is that of %s", day, r.standing.Last().Day)
+	}
+
+	if err := r.results.Keep(night); err != nil {
+		return nil, fmt.Errorf("production keeps its model: %w", err)
+	}
+	return night, nil
+}

@@ -1,0 +1,225 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"hone/api"
+	"hone/internal/humanize"
+	"hone/internal/invalid"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/loop/aggregate"
+	"hone/loop/space"
+	"hone/loop/statistics"
+	"hone/runner/training/trainer"
+	"hone/verdicts"
+	"hone/verdicts/promotion"
+)
+
+// This file measures a night's model, and decides whether it is promoted.
+
+const (
+	// randomSet is the evaluation set of the random labels. Its versions are the numbers of the nights.
+	randomSet = "random-labels"
+	// maxWorseSlices bounds the slices that the record names for a comparison.
+	maxWorseSlices = 5
+)
+
+// measure evaluates tonight's model and that in production on the recent random labels, and notes their figures.
+func (r *nightRun) measure(ctx context.Context) error {
+	if err := r.noticeChange(ctx); err != nil {
+		return err
+	}
+	random, images, err := r.randomLabels(ctx)
+	if err != nil {
+		return err
+	}
+
+	// The model in production is first, so that the alerts watch its results.
+	measured := []*api.Night{&r.night}
+	if production := r.standing.Production(); production != nil && random != nil {
+		if err := r.results.Keep(production); err != nil {
+			r.Warnf("The model in production is not measured on the random labels: %v.", err)
+		} else {
+			measured = []*api.Night{production, &r.night}
+		}
+	}
+
+	r.night.Figures = nil
+	for _, night := range measured {
+		if random != nil {
+			if err := r.postPredictions(ctx, night, images, random); err != nil {
+				return err
+			}
+		}
+		figures, err := r.figuresOf(ctx, night)
+		if err != nil {
+			return err
+		}
+		r.night.Figures = append(r.night.Figures, figures...)
+	}
+	return nil
+}
+
+// predict applies a night's model to a folder of images, and returns the path of the predictions.
+func (r *nightRun) predict(ctx context.Context, night *api.Night, images string) (predictions string, err error) {
+	model := night.Model.Path
+	if night.Day != r.night.Day {
+		model = r.results.Promoted(night)
+	}
+	absolute := func(path string) string {
+		path, _ = filepath.Abs(path) // the working directory is the project's
+		return path
+	}
+
+	results := absolute(filepath.Join(r.stateDir, "predictions"))
+	stamps := r.sources.BeforeJob()
+	defer r.sources.AfterJob(stamps)
+	return r.trainer.RunPredict(ctx, absolute(model), absolute(images), results)
+}
+
+func (r *nightRun) postPredictions(ctx context.Context, night *api.Night, images string, on *trainer.Labelled) error {
+	predictions, err := r.predict(ctx, night, images)
+	if err != nil {
+		return err
+	}
+	return r.trainer.PostPredictions(ctx, night.Model.Name, predictions, on)
+}
+
+// figuresOf returns a model's figure on tonight's random labels. For tonight's model, it adds that on the fixed set.
+func (r *nightRun) figuresOf(ctx context.Context, night *api.Night) (figures []api.ModelFigure, _ error) {
+	status, err := r.client.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	wanted := []string{humanize.Versioned(randomSet, r.night.Number)}
+	if night.Day == r.night.Day {
+		wanted = append(wanted, r.fixedSet())
+	}
+	for _, metric := range r.headlineMetrics() {
+		rows, err := queryRows[setFigure](ctx, r.client, r.name, status.Sequence, func(schema string) string {
+			return queries.Text("set_figures", schema, r.name, night.Day, metric.Name, loop.NoEvalSet,
+				aggregate.WholeSet, aggregate.ClassPrefix)
+		})
+		if err != nil {
+			return nil, err
+		}
+
+		isPending := false
+		for _, row := range rows {
+			i := slices.IndexFunc(wanted, func(set string) bool { return set == row.EvalSet || set == humanize.Unversioned(row.EvalSet) })
+			isPending = isPending || (i >= 0 && row.Value == nil)
+			if i >= 0 && row.Value != nil {
+				figures = append(figures, newFigure(night.Model.Name, metric, row))
+				wanted = slices.Delete(wanted, i, i+1)
+			}
+		}
+		if !isPending {
+			break
+		}
+	}
+	return figures, nil
+}
+
+// fixedSet returns the project's set for verdicts: one that does not steer, if there is one.
+func (r *nightRun) fixedSet() string {
+	sets := lists.SortedKeys(r.Script.Sets())
+	heldOut := lists.Filter(sets, func(set string) bool { return !r.LearnsFrom(set) && set != r.BaseCampaign.Name })
+	named, _ := lists.First(heldOut, func(set string) bool { return set == "held-out" || set == "test" })
+	return humanize.Unversioned(cmp.Or(slices.Concat([]string{named}, heldOut, sets)...))
+}
+
+// headlineMetrics returns the metrics that may give a figure, in order of preference.
+func (r *nightRun) headlineMetrics() []loop.Metric {
+	metrics := slices.Concat([]loop.Metric{{Name: space.CriterionCorrect}}, r.ReportedMetrics())
+	if task := space.VerdictTask(&r.Space); task != nil && task.Verdict.Metric != space.CriterionCorrect {
+		criterion, _ := lists.First(metrics, func(m loop.Metric) bool { return m.Name == task.Verdict.Metric })
+		if task.Verdict.Metric == loop.MetricLoss {
+			criterion = loop.Metric{Name: loop.MetricLoss, Better: loop.Lower}
+		}
+		if criterion.Name != "" {
+			metrics = slices.Insert(metrics, 0, criterion)
+		}
+	}
+	return metrics
+}
+
+func newFigure(model string, metric loop.Metric, row setFigure) api.ModelFigure {
+	figure := api.ModelFigure{
+		Model:    model,
+		EvalSet:  row.EvalSet,
+		Random:   humanize.Unversioned(row.EvalSet) == randomSet,
+		Value:    *row.Value,
+		Examples: row.Examples,
+	}
+	if metric.Name != space.CriterionCorrect {
+		figure.Metric = metric.Name
+		figure.LowerIsBetter = metric.Better == loop.Lower
+	} else if examples := float64(row.Examples); examples > 0 {
+		lower, upper := statistics.Wilson(figure.Value*examples, examples)
+		figure.Interval = &[2]float64{lower, upper}
+	}
+	return figure
+}
+
+// compare applies the gate to the night's model, against that in production and against the best earlier one.
+func (r *nightRun) compare(ctx context.Context) error {
+	r.night.Comparisons = nil
+	undecided := ""
+	production := r.standing.Production()
+	if production != nil {
+		var err error
+		undecided, err = r.compareWith(ctx, production, "" /* all real sets */)
+		if err != nil {
+			return err
+		}
+	}
+
+	if fixed := promotion.FixedFigure(&r.night); fixed != nil {
+		if best := r.standing.Best(fixed); best != nil && best != production {
+			if _, err := r.compareWith(ctx, best, fixed.EvalSet); err != nil {
+				return err
+			}
+		}
+	}
+	r.standing.Decide(&r.night, undecided, r.Nightly.Approve)
+	return nil
+}
+
+// compareWith adds the evidence of one gate to the night. undecided says why it allows no decision, or is "".
+func (r *nightRun) compareWith(ctx context.Context, earlier *api.Night, evalSet string) (undecided string, _ error) {
+	gate, err := verdicts.Versions(ctx, r.client, [2]string{earlier.Model.Name, r.modelName()}, r.name, evalSet)
+	if err == nil {
+		r.night.Comparisons = append(r.night.Comparisons, lists.Map(gate.Sets, newComparison)...)
+		err = gate.WhyUndecided
+	}
+
+	// The earlier model's results may have been erased, or the evaluation data replaced.
+	if _, isInvalid := invalid.As(err); isInvalid {
+		return strings.TrimSuffix(err.Error(), "."), nil
+	}
+	return "", err
+}
+
+func newComparison(set verdicts.GatedSet) api.NightComparison {
+	c := api.NightComparison{
+		Against:      set.A,
+		EvalSet:      set.EvalSet,
+		Metric:       set.Metric,
+		Examples:     set.Everything.Examples,
+		Old:          set.Everything.A,
+		New:          set.Everything.B,
+		Worse:        lists.Map(lists.Head(set.Worse, maxWorseSlices), humanize.Printable),
+		PossibleLoss: set.PossibleLoss,
+	}
+	if c.Metric == "" { // the gate has the failure rates
+		c.Old = 1 - c.Old
+		c.New = 1 - c.New
+	}
+	return c
+}

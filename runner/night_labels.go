@@ -1,0 +1,295 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"hone/api"
+	"hone/api/queuename"
+	"hone/dataio/labelled"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/loop/keytag"
+	"hone/runner/nightly"
+	"hone/runner/project"
+	"hone/runner/training/checks"
+	"hone/runner/training/trainer"
+	"hone/runner/userdata/labelrequest"
+	"hone/spec/usage"
+)
+
+// This file asks for a night's labels, and reads the answers to the earlier requests.
+
+const (
+	// A night asks for randomLabels, or for auditLabels if the photographs have changed.
+	randomLabels = 2
+	auditLabels  = 100
+	// The models are measured on the newest maxRandomLabels.
+	maxRandomLabels = 200
+	// An alert on the photographs within sameChangeNights of another is about the same change. One that ends within
+	// usualAfterNights says that they have changed back; later, they have merely become usual.
+	sameChangeNights = 4
+	usualAfterNights = 14
+)
+
+// answers publishes the answers so far. There are none before the first request.
+func (r *nightRun) answers(ctx context.Context) (api.Answers, error) {
+	hasAsked := func(n *api.Night) bool { return n.Photographs != nil && n.Photographs.AskedLabels > 0 }
+	if !slices.ContainsFunc(r.standing.Nights, hasAsked) {
+		return api.Answers{}, nil
+	}
+	return r.client.PublishAnswers(ctx, r.photographsName())
+}
+
+// addAnswers adds the labels of the chosen photographs to those that the trainer mixes in, and returns their dataset.
+func (r *nightRun) addAnswers(ctx context.Context) (datasets []string, _ error) {
+	warning, err := r.sorting().Collect(ctx, r.client, r.name, r.photographsName())
+	if err != nil {
+		return nil, err
+	}
+	if warning != "" {
+		r.WarnNow(humanize.Printable(warning))
+	}
+
+	answers, err := r.answers(ctx)
+	if err != nil || answers.Chosen == "" {
+		return nil, err
+	}
+	rows, err := nightly.Rows(ctx, r.client, answers.Chosen)
+	if err != nil {
+		return nil, err
+	}
+	set, _, err := r.writeAnswers(ctx, "chosen", rows)
+	if err != nil || set == nil {
+		return nil, err
+	}
+
+	r.trainer.Labelled = labelled.Join(r.trainer.Labelled, set)
+	r.Script.Labels = cmp.Or(r.Script.Labels, new(keytag.Defaults[project.LabelsKey]()))
+	return []string{answers.Chosen}, nil
+}
+
+// writeAnswers writes some answers as a labelled folder, and as one that has only their images. The set is nil if no
+// answer has a label.
+func (r *nightRun) writeAnswers(ctx context.Context, name string, rows []api.Row) (_ *labelled.Set, images string, _ error) {
+	folder := nightly.Images{Dir: filepath.Join(r.stateDir, name)}
+	all, err := folder.Update(ctx, r.client, rows, func(row *api.Row) string { return r.dayOf(row) + "_" })
+	if err != nil {
+		return nil, "", err
+	}
+
+	dir := folder.Dir + "-labelled"
+	unsuitable, err := folder.WriteLabelled(dir, r.Script.Format, all)
+	if err != nil {
+		return nil, "", err
+	}
+	if len(unsuitable) > 0 {
+		r.Warnf("%s do not suit the format %s, which needs %s, such as that for %s. Correct them with hone label import --overrule.",
+			humanize.Count(len(unsuitable), "answer"), r.Script.Format, labelled.Needs(r.Script.Format),
+			humanize.Printable(unsuitable[0].Example))
+	}
+
+	set, err := labelled.Read(dir, r.Reading(""))
+	if errors.Is(err, labelled.ErrNoLabels) || len(unsuitable) == len(all) {
+		return nil, "", nil
+	}
+	return set, folder.Dir, err
+}
+
+// dayOf returns the night that has imported the photograph of an answer.
+func (r *nightRun) dayOf(answer *api.Row) string {
+	example, _ := queuename.Parse(answer.Example)
+	return cmp.Or(r.nightWithPhotographs(humanize.Versioned(example.Dataset, example.Version)), &r.night).Day
+}
+
+// randomLabels returns the random labels since the photographs last changed, and a folder of their images. It returns nil
+// if there are none, or the project cannot predict.
+func (r *nightRun) randomLabels(ctx context.Context) (_ *trainer.Labelled, images string, _ error) {
+	if r.Predict == "" || r.night.Photographs == nil || r.night.Photographs.Changed {
+		return nil, "", nil
+	}
+	answers, err := r.answers(ctx)
+	if err != nil || answers.Random == "" {
+		return nil, "", err
+	}
+	rows, err := nightly.Rows(ctx, r.client, answers.Random)
+	if err != nil {
+		return nil, "", err
+	}
+
+	since := cmp.Or(r.standing.LastChange(), &api.Night{}).Day
+	rows = lists.Filter(rows, func(row api.Row) bool { return r.dayOf(&row) >= since })
+	lists.SortByDescending(rows, func(row api.Row) string { return r.dayOf(&row) })
+	set, images, err := r.writeAnswers(ctx, "random", lists.Head(rows, maxRandomLabels))
+	if err != nil || set == nil {
+		return nil, "", err
+	}
+
+	// East of Greenwich, a night's day may not have begun in UTC, and the server rejects a date in the future.
+	today := time.Now().UTC().Format(time.DateOnly)
+	dayOf := func(example string) string {
+		day, _, _ := strings.Cut(filepath.Base(example), "_")
+		if _, err := time.Parse(time.DateOnly, day); err != nil {
+			return ""
+		}
+		return min(day, today)
+	}
+	evalSet := humanize.Versioned(randomSet, r.night.Number)
+	return &trainer.Labelled{GroundTruth: set.Dir, EvalSet: evalSet, Classes: r.local.Classes, DayOf: dayOf}, images, nil
+}
+
+// noticeChange notes whether the server's alerts say that tonight's photographs are unlike the earlier ones.
+func (r *nightRun) noticeChange(ctx context.Context) error {
+	photographs := r.night.Photographs
+	if photographs == nil {
+		return nil
+	}
+	photographs.CanMeasure = r.Predict != ""
+	if photographs.Dataset == "" {
+		return nil
+	}
+	list, err := r.client.Alerts(ctx, api.AlertOptions{})
+	if err != nil {
+		return err
+	}
+
+	own := lists.Filter(list.Alerts, func(a api.Alert) bool { return a.Space == r.name && a.Rule == api.RulePhotographs })
+	open := lists.Map(own, func(a api.Alert) string { return a.ID })
+	nightsSince := math.MaxInt
+	if change := r.standing.LastChange(); change != nil {
+		nightsSince = r.night.Number - change.Number
+	}
+
+	isNew := slices.ContainsFunc(open, func(id string) bool { return !slices.Contains(r.terms.PhotographAlerts, id) })
+	hasReturned := len(open) == 0 && len(r.terms.PhotographAlerts) > 0 && nightsSince < usualAfterNights
+	photographs.Changed = photographs.Changed || hasReturned || (isNew && nightsSince > sameChangeNights)
+	r.terms.PhotographAlerts = open
+	return nil
+}
+
+// askForLabels adds tonight's request to the label queue, unless an earlier attempt has.
+func (r *nightRun) askForLabels(ctx context.Context) error {
+	photographs := r.night.Photographs
+	if photographs == nil || photographs.Dataset == "" || r.Nightly.Ask == 0 {
+		return nil
+	}
+	rows, err := nightly.Rows(ctx, r.client, photographs.Dataset)
+	if err != nil {
+		return err
+	}
+	folder := nightly.Images{Dir: filepath.Join(r.stateDir, "tonight")}
+	defer folder.Remove()
+	images, err := folder.Update(ctx, r.client, rows, func(*api.Row) string { return r.night.Day + "_" })
+	if err != nil || len(images) == 0 {
+		return err
+	}
+
+	classes := (&labelrequest.Asker{Project: r.Project}).OfferedClasses()
+	name := "night-" + r.night.Day
+	request, err := r.client.LabelRequest(ctx, r.name, name)
+	if errors.Is(err, loop.ErrNotFound) {
+		request, err = r.requestLabels(ctx, api.LabelQuestion{Name: name, Classes: classes}, folder.Dir, images)
+	}
+	if err != nil {
+		return err
+	}
+	photographs.AskedLabels = request.Total
+	if r.Script.Format != "imagefolder" { // a folder can state only a class
+		return nil
+	}
+
+	files := map[string]string{}
+	for _, item := range request.Examples {
+		example, _ := queuename.Parse(item.Example)
+		if image, found := lists.First(images, func(i nightly.Image) bool { return i.Example == example.Name }); found {
+			files[item.Example] = filepath.Join(folder.Dir, image.File)
+		}
+	}
+	return r.sorting().Offer(files, classes)
+}
+
+func (r *nightRun) requestLabels(
+	ctx context.Context, question api.LabelQuestion, dir string, images []nightly.Image,
+) (request api.LabelRequest, _ error) {
+	chosen, err := r.choosePhotographs(ctx, dir, images, question.Classes)
+	if err != nil {
+		return request, err
+	}
+	question.Dataset, question.Version, err = usage.ParseVersioned(r.night.Photographs.Dataset)
+	if err != nil {
+		return request, err
+	}
+
+	random := randomLabels
+	if r.night.Photographs.Changed && r.Predict != "" {
+		random = auditLabels
+	}
+	return r.client.RequestLabels(ctx, r.name, api.NewLabelRequest{
+		LabelQuestion: question,
+		Examples:      lists.Map(chosen, func(i nightly.Image) string { return i.Example }),
+		Random:        min(random, len(images)),
+	})
+}
+
+// choosePhotographs returns those of which the model that will be in production is least sure, or else varied ones. It
+// leaves out test images.
+func (r *nightRun) choosePhotographs(
+	ctx context.Context, dir string, images []nightly.Image, classes []string,
+) (chosen []nightly.Image, err error) {
+	count := min(r.Nightly.Ask, len(images))
+	if r.Predict != "" {
+		chosen, err = r.leastSure(ctx, dir, images, classes)
+		if err != nil {
+			return nil, err
+		}
+	}
+
+	chosen = lists.Head(chosen, count)
+	others := lists.Filter(images, func(i nightly.Image) bool {
+		return !slices.ContainsFunc(chosen, func(c nightly.Image) bool { return c.File == i.File })
+	})
+	if len(chosen) < count {
+		files := lists.Map(others, func(i nightly.Image) string { return i.File }) // their digests give a random order
+		varied, err := labelled.Choose(ctx, dir, files, count-len(chosen))
+		if err != nil {
+			return nil, err
+		}
+		chosen = append(chosen, lists.Filter(others, func(i nightly.Image) bool { return slices.Contains(varied, i.File) })...)
+	}
+
+	isHeldOut := func(some ...nightly.Image) bool {
+		paths := lists.Map(some, func(i nightly.Image) string { return filepath.Join(dir, i.File) })
+		return checks.RefuseTestImages(ctx, r.Project, r.sources.TrainingPaths(), paths, func(string) {}) == nil
+	}
+	if !isHeldOut(chosen...) {
+		chosen = lists.Filter(chosen, func(i nightly.Image) bool { return isHeldOut(i) })
+		r.Warnf("Some photographs of %s are also test images, so Hone does not train on them.", r.Nightly.Photographs)
+	}
+	return chosen, ctx.Err()
+}
+
+// leastSure orders the images by their margins. It returns none, with a warning, if the predictions have no scores.
+func (r *nightRun) leastSure(ctx context.Context, dir string, images []nightly.Image, classes []string) ([]nightly.Image, error) {
+	night := &r.night
+	if production := r.standing.Production(); night.State == api.NightRefused && r.results.Keep(production) == nil {
+		night = production
+	}
+	predictions, err := r.predict(ctx, night, dir)
+	if err != nil {
+		return nil, err
+	}
+
+	isDetector := r.Script.Format == "yolo" || r.Script.Format == "coco"
+	ordered, err := nightly.ByMargin(predictions, images, classes, isDetector)
+	if err != nil {
+		r.Warnf("predict: Hone has chosen varied photographs to label, because %v.", err)
+	}
+	return ordered, nil
+}

@@ -1,0 +1,314 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/goccy/go-yaml"
+
+	"hone/api"
+	"hone/dataio/importing"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/runner/generation/campaigns"
+	"hone/runner/generation/embedded"
+	"hone/runner/generation/request"
+	"hone/runner/nightly"
+	"hone/runner/project"
+	"hone/runner/userdata/photos"
+	"hone/spec/specfile"
+	"hone/spec/usage"
+)
+
+// This file imports a night's photographs, and generates its samples.
+
+const (
+	// photographsExpireIn leaves the alerts their history. Labelled photographs are kept for good.
+	photographsExpireIn = "30d"
+	// nightAuthor is the name under which a night changes its campaigns.
+	nightAuthor = "hone night"
+)
+
+// photographsName returns the name of the dataset that has a version for each night with photographs.
+func (r *loopRun) photographsName() string { return r.name + "-photographs" }
+
+// mayHaveObjects reports whether the folders of like and labels may have boxes or masks that steer.
+func (r *nightRun) mayHaveObjects() bool {
+	return r.AllowsObjects() && slices.Contains([]string{"yolo", "coco", "files"}, r.Script.Format)
+}
+
+// latestPhotographs returns the newest version of the camera's photographs. Its Version is 0 if there is none.
+func (r *nightRun) latestPhotographs(ctx context.Context) (api.Dataset, error) {
+	latest, err := r.client.Dataset(ctx, r.photographsName(), 0 /* the latest version */)
+	if errors.Is(err, loop.ErrNotFound) {
+		return api.Dataset{}, nil
+	}
+	return latest, err
+}
+
+// importPhotographs imports the camera's new photographs, unless an earlier attempt has steered the night by some.
+func (r *nightRun) importPhotographs(ctx context.Context) error {
+	if r.Nightly.Photographs == "" || (r.night.Round != "" && r.night.Photographs != nil) {
+		return nil
+	}
+
+	camera := nightly.Camera{Dir: r.Nightly.Photographs, StateFile: filepath.Join(r.stateDir, "camera.json")}
+	intake, err := camera.Read(ctx, r.night.Day)
+	if err != nil {
+		return r.KeyErrorf("nightly: photographs: %w", err)
+	}
+	r.notes = append(r.notes, intake.Notes...)
+	r.Keep(intake.Warnings...)
+
+	if len(intake.Examples) > 0 {
+		options := api.Import{
+			Space:     r.name,
+			Split:     loop.Evaluation.String(),
+			Origin:    string(loop.Real),
+			ExpiresIn: photographsExpireIn,
+		}
+		source := importing.SourceOf(camera.Dir, intake.Examples)
+		if _, err := importSilently(ctx, r.client, r.photographsName(), options, source); err != nil {
+			return err
+		}
+	}
+	latest, err := r.latestPhotographs(ctx)
+	if err != nil {
+		return err
+	}
+	if latest.Version == 0 && len(r.terms.Campaigns) == 0 {
+		return r.KeyErrorf("nightly: photographs: %s has no photographs up to %s.%s", camera.Dir, r.night.Day,
+			humanize.Optional(" %s", strings.Join(slices.Concat(intake.Notes, intake.Warnings), " ")))
+	}
+
+	// A killed attempt may have imported them.
+	r.night.Photographs = &api.NightPhotographs{}
+	version := humanize.Versioned(latest.Name, latest.Version)
+	if owner := r.nightWithPhotographs(version); latest.Version > 0 && (owner == nil || owner.Day == r.night.Day) {
+		r.night.Photographs.Dataset = version
+		r.night.Photographs.Imported = latest.Samples
+	}
+	return camera.MarkSeen(intake)
+}
+
+// nightWithPhotographs returns the night that has imported a dataset version, or nil.
+func (r *loopRun) nightWithPhotographs(dataset string) *api.Night {
+	night, _ := lists.First(r.standing.Nights, func(n *api.Night) bool {
+		return n.Photographs != nil && n.Photographs.Dataset == dataset
+	})
+	return night
+}
+
+// generate completes the night's round.
+func (r *nightRun) generate(ctx context.Context) error {
+	if model, err := r.sealedModel(ctx); err != nil || model != nil {
+		return err
+	}
+	if err := r.storePlainSpace(ctx); err != nil {
+		return err
+	}
+	if r.isCheck {
+		r.BaseCampaign = campaigns.CheckCampaign(r.Project)
+		r.Nightly.Samples = max(campaigns.FirstNightRounds, r.BaseCampaign.Samples)
+	}
+
+	// On the project's own server, another name keeps this worker from the campaigns of an unfinished experiment.
+	options := workerOptions{isLent: r.isEmbedded()}
+	if r.isCheck {
+		options.spoolDir = checkSpoolDir
+	} else if r.isGuest {
+		options.spoolDir = embedded.GuestDir
+	}
+	stopWorker, err := r.startWorker(ctx, options)
+	if err != nil {
+		return err
+	}
+	defer stopWorker()
+
+	name, round, err := r.planRound(ctx)
+	if err != nil {
+		return err
+	}
+	return r.awaitRound(ctx, name, round)
+}
+
+// likeness returns the parameters of that gate, or nil if no photographs steer. It imports those of the project.
+func (r *nightRun) likeness(ctx context.Context) (parameters map[string]any, reference string, _ error) {
+	if err := r.objects.Import(ctx, r.likeSession(), r.name); err != nil {
+		return nil, "", err
+	}
+
+	r.entry.Photographs = r.photographs.Dataset
+	reference = r.entry.Reference()
+	if r.Nightly.Photographs != "" {
+		reference = r.photographsName()
+	} else if reference == r.photographs.Dataset {
+		if err := r.photographs.Import(ctx, r.likeSession(), r.name); err != nil {
+			return nil, "", err
+		}
+	}
+	if reference == "" {
+		return nil, "", nil
+	}
+	return photos.GateParameters(reference, r.Terms.Objects.Dataset), reference, nil
+}
+
+// planRound chooses the night's campaign and round, records them, and makes the server generate them.
+func (r *nightRun) planRound(ctx context.Context) (name string, round int, _ error) {
+	likeness, reference, err := r.likeness(ctx)
+	if err != nil {
+		return "", 0, err
+	}
+	policy, err := r.storePolicy(ctx)
+	if err != nil {
+		return "", 0, err
+	}
+	c, err := r.chooseCampaign(ctx, policy, likeness)
+	if err != nil {
+		return "", 0, err
+	}
+
+	name = r.terms.Campaigns[len(r.terms.Campaigns)-1].Name
+	earlier, round, _ := usage.ParseVersioned(r.night.Round) // it is empty on the first attempt
+	if earlier != name {
+		hasPhotographs := r.night.Photographs == nil || r.night.Photographs.Dataset != ""
+		if !hasPhotographs {
+			reference = ""
+		}
+		if err := r.updateCamera(ctx, reference, &c); err != nil {
+			return "", 0, err
+		}
+
+		// The round of a failed night that has not been repeated is tonight's, if it is unfinished.
+		round = max(c.Rounds, campaigns.FirstNightRounds)
+		if c.Ended() {
+			round = c.Round + 1
+		}
+		r.night.Round = humanize.Versioned(name, round)
+		r.night.Generated = 0
+		r.terms.Spent = spentBy(&c)
+		if err := r.record(ctx); err != nil {
+			return "", 0, err
+		}
+	}
+
+	document, err := r.campaigns.NightDocument(name, policy, r.BaseCampaign.Seed+seedStride*uint64(r.terms.CampaignCount), likeness)
+	if err == nil {
+		err = r.campaigns.Create(ctx, name, document)
+	}
+	if err == nil && c.Ended() && c.Round < round {
+		extension := api.Extend{Samples: new(c.Samples + r.Nightly.Samples), Rounds: &round, Version: c.Version}
+		extension.Steer = api.Steer{Author: nightAuthor, Reason: "the night of " + r.night.Day}
+		_, err = r.client.ExtendCampaign(ctx, name, extension)
+	}
+	return name, round, err
+}
+
+// seedStride keeps the seeds of a loop's campaigns apart from those of its experiment.
+const seedStride = 1000
+
+// storePolicy gives the loop a copy of the project's policy, and returns its name, or "" if the project has none.
+func (r *nightRun) storePolicy(ctx context.Context) (string, error) {
+	if r.PolicyFile.Text == nil {
+		return "", nil
+	}
+	document, err := project.WithKeys(r.PolicyFile.Text, true /* replace */, yaml.MapItem{Key: "name", Value: r.name})
+	if err == nil {
+		_, err = r.client.PutPolicy(ctx, document, api.Because{Author: nightAuthor})
+	}
+	if err != nil {
+		return "", specfile.WithPath(r.Path(r.PolicyFile.Name), err)
+	}
+	return r.name, nil
+}
+
+// chooseCampaign makes the last of the terms' campaigns the one for tonight, and returns it. It is zero if it does not
+// exist yet. A campaign cannot change its generator or its documents, so an edit of those begins another.
+func (r *nightRun) chooseCampaign(ctx context.Context, policy string, likeness map[string]any) (c api.Campaign, _ error) {
+	document, err := r.campaigns.NightDocument(r.name, policy, 0, likeness)
+	if err != nil {
+		return c, err
+	}
+	design := project.DigestOfValues(document, r.Policy, r.terms.Space)
+
+	t := &r.terms
+	isUsable := false
+	if len(t.Campaigns) > 0 {
+		last := t.Campaigns[len(t.Campaigns)-1]
+		var found bool
+		c, found, err = r.campaigns.Find(ctx, last.Name)
+		if err != nil && !request.IsGone(err) {
+			return c, err
+		}
+
+		isFull := c.Ended() && c.Round >= maxLoopRounds
+		isUsable = err == nil && last.Design == design && c.State != api.CampaignClosed && !isFull
+		if found && !isUsable && !c.Ended() {
+			why := api.Steer{Author: nightAuthor, Reason: "the project was edited"}
+			if _, err := r.client.CloseCampaign(ctx, c.Name, why); err != nil {
+				return c, err
+			}
+		}
+	}
+
+	if !isUsable {
+		c = api.Campaign{}
+		t.CampaignCount++
+		t.Campaigns = append(t.Campaigns, loopCampaign{Name: fmt.Sprint(r.name, "-", t.CampaignCount), Design: design})
+	}
+	t.Campaigns[len(t.Campaigns)-1].LastNight = r.night.Number
+	t.Campaigns = lists.Filter(t.Campaigns, func(c loopCampaign) bool { return r.night.Number-c.LastNight < r.Nightly.Keep })
+	return c, nil
+}
+
+// maxLoopRounds is below the server's limit for a campaign.
+const maxLoopRounds = 9000
+
+// loopSpending is what a campaign has used so far.
+type loopSpending struct {
+	Samples        uint64
+	Seconds, Money float64
+}
+
+func spentBy(c *api.Campaign) loopSpending {
+	spent := loopSpending{Samples: c.Committed, Seconds: c.Spent}
+	if c.Cost != nil && c.Cost.Money != nil {
+		spent.Money = *c.Cost.Money
+	}
+	return spent
+}
+
+// awaitRound waits until a campaign has ended with the night's round, and notes the cost.
+func (r *nightRun) awaitRound(ctx context.Context, name string, round int) error {
+	return r.follower.Watch(ctx, name, func(c *api.Campaign) (bool, error) {
+		if c.State == api.CampaignPaused { // by a budget or a person, so the night must not resume it
+			reason := cmp.Or(c.Steered, &api.Steered{}).Reason
+			return false, loop.Conflict("", "campaign %s is paused%s", name, humanize.Optional(": %s", reason))
+		}
+		if !c.Ended() {
+			return false, nil
+		}
+		if c.Round < round {
+			return false, fmt.Errorf("campaign %s has ended before round %d: %s", name, round, strings.Join(lists.Head(c.Reasons, 3), "; "))
+		}
+
+		spent := spentBy(c)
+		r.night.Generated = spent.Samples - min(spent.Samples, r.terms.Spent.Samples)
+		r.night.Cost = api.Cost{GPUSeconds: spent.Seconds - r.terms.Spent.Seconds}
+		if spent.Money > 0 {
+			r.night.Cost.Money = new(spent.Money - r.terms.Spent.Money)
+			r.night.Cost.Currency = c.Cost.Currency
+		}
+		if r.night.Generated == 0 {
+			return false, fmt.Errorf("all samples of round %d of %s were abandoned: %s", round, name,
+				strings.Join(lists.Head(c.Reasons, 3), "; "))
+		}
+		return true, nil
+	})
+}

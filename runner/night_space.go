@@ -1,0 +1,187 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"hone/api"
+	"hone/internal/humanize"
+	"hone/internal/invalid"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/loop/arms"
+	"hone/loop/space"
+	"hone/report"
+	"hone/runner/generation/request"
+	"hone/runner/project"
+	"hone/runner/project/history"
+	"hone/spec"
+	"hone/spec/specfile"
+	"hone/spec/usage"
+	"hone/verdicts"
+)
+
+// This file keeps the loop's own space: the project's, as the experiment has fitted it, and with a current camera.
+
+const loopDescription = "The nightly loop of the project "
+
+// createSpace gives a new loop its space, and the data of its experiment's best arm.
+func (r *nightRun) createSpace(ctx context.Context) error {
+	existing, err := request.FetchSpace(ctx, r.client, r.name, 1)
+	if err == nil && !strings.HasPrefix(existing.Description, loopDescription) {
+		return loop.Conflict("", "the loop needs the space %s, but the server has another of that name: change the name in %s",
+			r.name, r.Path(r.CampaignFile.Name))
+	}
+	if err != nil && !errors.Is(err, loop.ErrNotFound) {
+		return err
+	}
+
+	arm, err := r.findLaunch(ctx)
+	if err != nil {
+		return err
+	}
+	if err := r.storePlainSpace(ctx); err != nil || arm == nil {
+		return err
+	}
+
+	// After an edit of the space, the experiment's fit is of another space.
+	isUnchanged, err := r.isSpaceOf(ctx, arm)
+	if err != nil || !isUnchanged {
+		return err
+	}
+	document, err := report.FittedSpace(ctx, r.client, arm.Name)
+	if err == nil && document == nil {
+		document, err = r.spaceDocument(ctx, arm.Space)
+	}
+	if err != nil {
+		return err
+	}
+	r.terms.NeedsCamera = false // the arm has the camera, or has won without it
+	_, err = r.putSpace(ctx, document)
+	return err
+}
+
+// findLaunch sets the datasets of the launch, and returns the campaign of the arm that has them, if there is one.
+func (r *nightRun) findLaunch(ctx context.Context) (*api.Campaign, error) {
+	list, err := r.client.Experiments(ctx, api.ListQuery{Search: r.BaseCampaign.Name})
+	if err != nil {
+		return nil, err
+	}
+	experiment, found := lists.First(list.Experiments, func(e api.ExperimentSummary) bool {
+		isOwn := !r.isEmbedded() || slices.Contains(history.Names(), e.Experiment)
+		return isOwn && e.Project == r.BaseCampaign.Name && e.Space == r.Space.Name && e.State == api.ExperimentDone
+	})
+	switch {
+	case !found && r.Before != "" && !r.isCheck:
+		return nil, loop.Conflict("", "the nights train on the data of before, which an experiment imports: run hone run first")
+	case !found && r.isCheck:
+		return nil, nil //nolint:nilnil // the temporary server has no experiment
+	case !found:
+		r.notes = append(r.notes, "The server has no finished experiment of this project, so the loop begins without samples.")
+		return nil, nil //nolint:nilnil // there is no arm
+	}
+
+	name, _, err := request.BestArm(&experiment)
+	if errors.Is(err, loop.ErrConflict) { // no arm of Hone's has won
+		name = experiment.Arms[0]
+	}
+	c, err := r.client.Campaign(ctx, arms.Campaign(experiment.Experiment, name, 0))
+	if err != nil {
+		return nil, fmt.Errorf("the loop begins with the arm %s of experiment %s: %w", name, experiment.Experiment, err)
+	}
+	models, err := r.trainer.SealedModels(ctx, c.Name)
+	if err != nil {
+		return nil, err
+	}
+
+	r.terms.Launch = []string{humanize.Versioned(c.Name, c.Round)}
+	if newest, found := lists.First(models, func(m api.Model) bool { return m.Version == fmt.Sprint(c.Round) }); found {
+		r.terms.Launch = datasetsOf(newest)
+	}
+	r.notes = append(r.notes, fmt.Sprintf("The loop begins with the data of the arm %s of experiment %s.", name, experiment.Experiment))
+	if verdicts.IsPlaceholder(c.Membership) {
+		return nil, nil //nolint:nilnil // its campaign has generated no data
+	}
+	return &c, nil
+}
+
+// isSpaceOf reports whether the project's space is still that of an arm's experiment.
+func (r *nightRun) isSpaceOf(ctx context.Context, arm *api.Campaign) (bool, error) {
+	terms, err := storedTerms(ctx, r.client, arm.Membership.Experiment)
+	if err != nil {
+		return false, err
+	}
+	stored, err := r.client.ShowSpace(ctx, r.Space.Name, terms.SpaceVersion)
+	return stored.Document == string(r.SpaceFile.Text), err
+}
+
+func (r *nightRun) spaceDocument(ctx context.Context, versioned string) ([]byte, error) {
+	name, version, err := usage.ParseVersioned(versioned)
+	if err != nil {
+		return nil, err
+	}
+	stored, err := r.client.ShowSpace(ctx, name, version)
+	return []byte(stored.Document), err
+}
+
+// putSpace stores the document of any space as the next version of the loop's.
+func (r *nightRun) putSpace(ctx context.Context, document []byte) (api.Put, error) {
+	renamed, err := spec.ExtendSpace(document, r.name, loopDescription+r.BaseCampaign.Name, nil /* factors */)
+	if err != nil {
+		return api.Put{}, err
+	}
+	return r.client.PutSpace(ctx, renamed)
+}
+
+// storePlainSpace stores the project's space as the loop's, unless it and the key camera are unchanged.
+func (r *nightRun) storePlainSpace(ctx context.Context) error {
+	digest := project.DigestOfValues(r.Space, r.Camera.Enabled, r.Camera.Values)
+	if digest == r.terms.Space {
+		return nil
+	}
+
+	put, err := r.putSpace(ctx, r.SpaceFile.Text)
+	if err != nil {
+		return specfile.WithPath(r.Path(r.SpaceFile.Name), err)
+	}
+	r.terms.Space = digest
+	r.terms.PlainVersion = put.Version
+	r.terms.NeedsCamera = r.Camera.Enabled && !space.HasCamera(&r.Space)
+	return nil
+}
+
+// updateCamera fits the camera if the space lacks it, or if the last round has found the photographs outside its ranges.
+func (r *nightRun) updateCamera(ctx context.Context, photographs string, last *api.Campaign) error {
+	if last.Round > 0 && r.Camera.Enabled {
+		round, err := r.client.Round(ctx, last.Name, last.Round, 0)
+		if err != nil {
+			return err
+		}
+		hasLeftRanges := func(p api.FollowedPhotographs) bool { return p.Advice != "" }
+		r.terms.NeedsCamera = r.terms.NeedsCamera ||
+			(round.Decision != nil && slices.ContainsFunc(round.Decision.Photographs, hasLeftRanges))
+	}
+	if !r.terms.NeedsCamera || photographs == "" {
+		return nil
+	}
+
+	campaign := r.BaseCampaign
+	campaign.Seed += uint64(r.night.Number)
+	id := project.DigestOfValues(r.night.Day, r.terms.Space, r.campaigns.PinnedGenerator)[:6]
+	if _, err := r.fitCamera(ctx, campaign, r.terms.PlainVersion, photographs, id); err != nil {
+		if _, isInvalid := invalid.As(err); !isInvalid || ctx.Err() != nil {
+			return err
+		}
+		r.Warnf("The camera could not be fitted, and the next night tries again: %v.", err)
+		return nil
+	}
+
+	r.terms.NeedsCamera = false
+	if r.night.Photographs != nil {
+		r.night.Photographs.FitsCamera = true
+	}
+	return nil
+}

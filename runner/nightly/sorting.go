@@ -1,0 +1,141 @@
+package nightly
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"hone/api"
+	"hone/internal/filetree"
+	"hone/internal/humanize"
+	"hone/runner/project"
+)
+
+const (
+	// noneFolder takes the photographs that show none of the classes.
+	noneFolder = "none of these"
+	// sortingAuthor is the author of the labels, unless a secure server records the token's name.
+	sortingAuthor = "a sorted folder"
+)
+
+// Sorting is a folder in which people label photographs by moving each into the folder of its class.
+type Sorting struct {
+	Dir string
+	// StateFile has the queue's name for each copy, by the digest of its content. People may rename the copies.
+	StateFile string
+}
+
+func (s *Sorting) readCopies() (map[string]string, error) {
+	copies := map[string]string{}
+	return copies, new(project.Project).ReadState(s.StateFile, &copies)
+}
+
+func digestOfFile(path string) (string, error) {
+	content, err := os.ReadFile(path)
+	return fmt.Sprintf("%x", sha256.Sum256(content)), err
+}
+
+// Offer copies photographs into the folder. files has their paths, by their names in the queue.
+func (s *Sorting) Offer(files map[string]string, classes []string) error {
+	copies, err := s.readCopies()
+	if err != nil {
+		return err
+	}
+	for _, class := range append(classes, noneFolder) {
+		if filepath.IsLocal(class) && filepath.Base(class) == class {
+			err = errors.Join(err, os.MkdirAll(filepath.Join(s.Dir, class), 0o777))
+		}
+	}
+
+	for example, path := range files {
+		digest, readErr := digestOfFile(path)
+		err = errors.Join(err, readErr)
+		copies[digest] = example
+	}
+	if err := errors.Join(err, project.WriteState(s.StateFile, copies)); err != nil {
+		return err
+	}
+
+	for _, path := range files {
+		if target := filepath.Join(s.Dir, filepath.Base(path)); !project.Exists(target) {
+			err = errors.Join(err, filetree.Copy(path, target))
+		}
+	}
+	return err
+}
+
+// Collect records the labels of the sorted copies, and deletes the copies that need no label any more. It never deletes
+// another file. It returns a warning about the files that it cannot use, or "".
+func (s *Sorting) Collect(ctx context.Context, client *api.Client, space, dataset string) (warning string, _ error) {
+	copies, err := s.readCopies()
+	if err != nil || len(copies) == 0 {
+		return "", err
+	}
+	queue, err := client.LabelQueue(ctx, space, dataset, false /* expired */)
+	if err != nil {
+		return "", err
+	}
+	isOpen := map[string]bool{}
+	for _, item := range queue.Examples {
+		isOpen[item.Example] = item.At == ""
+	}
+
+	var unused []string
+	remaining := map[string]string{}
+	for path, entry := range filetree.Walk(s.Dir) {
+		if !entry.Type().IsRegular() || strings.HasPrefix(entry.Name(), ".") {
+			continue
+		}
+		digest, err := digestOfFile(path)
+		if err != nil {
+			return "", err
+		}
+
+		example, isCopy := copies[digest]
+		class, _ := filepath.Rel(s.Dir, filepath.Dir(path)) // the walk began there
+		switch {
+		case !isCopy:
+			unused = append(unused, path+" is no photograph that Hone has asked for")
+			continue
+		case class == "." && isOpen[example]:
+			remaining[digest] = example
+			continue
+		case class != ".":
+			if err := record(ctx, client, space, example, class); isRefusal(err) {
+				unused = append(unused, fmt.Sprintf("%s: %v", path, err))
+				remaining[digest] = example
+				continue
+			} else if err != nil {
+				return "", err
+			}
+		}
+		if err := os.Remove(path); err != nil {
+			return "", err
+		}
+	}
+
+	if len(unused) > 0 {
+		warning = "Some sorted files give no label; move or delete them: " + strings.Join(humanize.Abbreviate(unused, 5), "; ") + "."
+	}
+	return warning, project.WriteState(s.StateFile, remaining)
+}
+
+func record(ctx context.Context, client *api.Client, space, example, class string) error {
+	label := api.Label{Example: example, Class: class}
+	if class == noneFolder {
+		label = api.Label{Example: example, None: true}
+	}
+	_, err := client.RecordLabels(ctx, space, api.Labels{Labels: []api.Label{label}, Author: sortingAuthor})
+	return err
+}
+
+// isRefusal reports whether the server has rejected a label, as for an unknown class or another person's answer.
+func isRefusal(err error) bool {
+	problem, isProblem := errors.AsType[*api.Problem](err)
+	return isProblem && problem.Status >= http.StatusBadRequest && problem.Status < http.StatusInternalServerError
+}

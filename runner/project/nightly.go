@@ -1,0 +1,78 @@
+package project
+
+import (
+	"fmt"
+	"path/filepath"
+
+	"github.com/goccy/go-yaml"
+
+	"hone/dataio/trainingdata"
+	"hone/loop/keytag"
+	"hone/program/placeholder"
+)
+
+// NightlyKey is the key nightly.
+type NightlyKey struct {
+	Photographs string `json:"photographs" example:"/srv/camera" doc:"The camera's folder. It may have a folder for each day."`
+	Samples     uint64 `json:"samples" default:"200" doc:"The new samples of each night."`
+	Ask         int    `json:"ask" default:"5" doc:"The photographs that are chosen for labelling each night, besides two random ones. 0 asks for none."`
+	Model       string `json:"model" example:"best.pt" doc:"The file or folder in {results} that production needs."`
+	Keep        int    `json:"keep" default:"90" doc:"The number of nights whose samples are trained on."`
+	Approve     bool   `json:"approve" default:"false" doc:"Promotes a model only once a person has approved it."`
+	OnPromotion string `json:"on_promotion" example:"./upload.sh {model}" doc:"A shell command that runs after each promotion and rollback."`
+}
+
+// UnmarshalYAML reads the key with its defaults.
+func (k *NightlyKey) UnmarshalYAML(text []byte) error {
+	*k = keytag.Defaults[NightlyKey]()
+	type fields NightlyKey // without this method
+	return yaml.UnmarshalWithOptions(text, (*fields)(k), yaml.Strict())
+}
+
+// NightlyExample has the lines with which a project begins its nightly loop.
+const NightlyExample = `nightly:
+  photographs: /srv/camera  # the camera's folder; omit it to steer by the model's results
+  samples: 200
+  ask: 5                    # labels a night
+  model: best.pt            # the file or folder in {results} that production needs`
+
+// LoopName returns the name of the project's nightly loop. It leaves room for the suffixes of the loop's datasets.
+func (p *Project) LoopName() string { return fmt.Sprintf("%.28s-nightly", p.BaseCampaign.Name) }
+
+func (p *Project) onPromotion() string {
+	if p.Nightly == nil {
+		return ""
+	}
+	return p.Nightly.OnPromotion
+}
+
+// CheckNightly validates the keys nightly and predict.
+func (p *Project) CheckNightly() error {
+	const maxKeptNights = 9999
+	k := p.Nightly
+	switch {
+	case k == nil:
+		return fmt.Errorf("%s has no nightly loop: add these lines, as docs/nightly.md explains:\n\n%s",
+			p.Path(p.SettingsFile.Name), NightlyExample)
+	case !p.IsScript:
+		return p.KeyErrorf("train: hone night needs a command with {data} and {results}; " +
+			"for a job that follows the rounds itself, see docs/nightly-python.md")
+	case k.Model == "" || !filepath.IsLocal(k.Model) || filepath.Clean(k.Model) == ".":
+		return p.KeyErrorf("nightly: model: name the file or folder within {results} that production needs, such as best.pt")
+	case k.Samples < 2:
+		return p.KeyErrorf("nightly: samples: write a number of at least 2")
+	case k.Ask < 0 || k.Ask > trainingdata.MaxChosen:
+		return p.KeyErrorf("nightly: ask: write a number of photographs from 0 to %d", trainingdata.MaxChosen)
+	case k.Keep < 1 || k.Keep > maxKeptNights:
+		return p.KeyErrorf("nightly: keep: write a number of nights from 1 to %d", maxKeptNights)
+	case k.Photographs != "" && p.Script.Format == "jsonl":
+		return p.KeyErrorf("nightly: photographs: the format jsonl has no images; remove this key")
+	}
+
+	for _, name := range []string{"model", "images", "results"} {
+		if p.Predict != "" && !placeholder.Parse(p.Predict).Passes(name) {
+			return p.KeyErrorf("predict: the command needs {model}, {images} and {results}, and lacks {%s}", name)
+		}
+	}
+	return nil
+}

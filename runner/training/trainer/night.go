@@ -1,0 +1,166 @@
+package trainer
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"hone/api"
+	"hone/dataio/evalfile"
+	"hone/dataio/export"
+	"hone/loop/space"
+	"hone/program/placeholder"
+	"hone/runner/project"
+)
+
+// This file has the commands of a nightly loop: the training, predict and on_promotion.
+
+// Night describes the training of one night. The model's line is the job's campaign.
+type Night struct {
+	// Dir is {results}, as an absolute path. {data} lies beside it, and lasts from night to night.
+	Dir     string
+	Number  int
+	Version string
+	// Dataset has tonight's round, and Further the other samples. Answers has the labels, for the lineage alone.
+	Dataset          string
+	Further, Answers []string
+	// SetVersion numbers the editions of the project's evaluation data.
+	SetVersion int
+	// BeforeSeal is called once the command has succeeded.
+	BeforeSeal func(data *export.Folder) error
+}
+
+// RunNight trains a night's model, posts its results, and seals it. It does not repeat a command that has succeeded.
+func (t *Runner) RunNight(ctx context.Context, j project.Job, n *Night) error {
+	folder := t.newFolder(filepath.Dir(n.Dir), j)
+	folder.Further = n.Further
+	folder.IsLasting = true
+
+	marker := filepath.Join(n.Dir, markerPrefix+j.History)
+	command, err := t.ScriptCommand(j, n.Number, folder.Dir, n.Dir)
+	if err != nil {
+		return err
+	}
+	if err := t.exportAndCall(ctx, j, n.Number, n.Dataset, folder, command, marker); err != nil {
+		return err
+	}
+	if err := n.BeforeSeal(folder); err != nil {
+		return err
+	}
+
+	outputs := scriptResults{
+		Runner:       t,
+		resultsDir:   n.Dir,
+		dataFolder:   folder,
+		modelLine:    j.Campaign,
+		modelVersion: n.Version,
+		setVersion:   n.SetVersion,
+	}
+	if err := outputs.post(ctx, n.Dataset, append(n.Further, n.Answers...)...); err != nil {
+		return err
+	}
+	return os.Remove(marker)
+}
+
+// RunCommand runs a further command of the project, with its placeholders filled in.
+func (t *Runner) RunCommand(ctx context.Context, key, command string, values map[string]string) error {
+	line, err := placeholder.Parse(command).Fill(values)
+	if err != nil {
+		return t.KeyErrorf("%s: %w", key, err)
+	}
+	return runCommand(ctx, "the command "+key, line, t.jobEnvironment(), t.Stderr)
+}
+
+// RunPredict applies a model to a folder of images, and returns the path of the predictions. It empties the folder
+// results first. All paths are absolute.
+func (t *Runner) RunPredict(ctx context.Context, model, images, results string) (string, error) {
+	if err := errors.Join(os.RemoveAll(results), os.MkdirAll(results, 0o755)); err != nil {
+		return "", err
+	}
+	values := map[string]string{"model": model, "images": images, "results": results}
+	if err := t.RunCommand(ctx, "predict", t.Predict, values); err != nil {
+		return "", err
+	}
+
+	outputs := scriptResults{resultsDir: results}
+	tables := outputs.listTables()
+	named := outputs.find("predictions.*")
+	all := outputs.find("*")
+	switch {
+	case len(named) == 1:
+		return named[0], nil
+	case len(tables) == 1:
+		return filepath.Join(results, tables[0]), nil
+	case len(tables) == 0 && len(all) == 1: // such as a folder of YOLO labels
+		return all[0], nil
+	}
+	return "", t.KeyErrorf("predict: the command has left %d tables in {results}: write one, such as predictions.csv",
+		len(tables))
+}
+
+// Labelled are real examples outside the project's evaluation data.
+type Labelled struct {
+	// GroundTruth is their folder.
+	GroundTruth string
+	EvalSet     string
+	// Classes has the classes by the numbers that the models use.
+	Classes map[int]string
+	// DayOf returns the day on which an example was captured, or "".
+	DayOf func(example string) string
+}
+
+// PostPredictions posts the result of [Runner.RunPredict] as the outcomes of a sealed model.
+func (t *Runner) PostPredictions(ctx context.Context, model, path string, on *Labelled) error {
+	outputs := scriptResults{Runner: t, modelLine: "predictions"}
+	outputs.dataFolder = &export.Folder{Format: t.Script.Format, Classes: on.Classes, ClassFactor: t.ClassFactor()}
+	defer os.Remove(outputs.rowsFile())
+
+	options := outputs.readOptions()
+	options.GroundTruth = on.GroundTruth
+	results, err := evalfile.Read(ctx, path, options)
+	if err != nil {
+		return t.KeyErrorf("predict: %w", err)
+	}
+	defer results.NDJSON.Close()
+
+	rows, err := withDays(outputs.rowsFile(), on.DayOf)
+	if err != nil {
+		return err
+	}
+	post := api.OutcomesOptions{Space: t.BaseCampaign.Space, Model: model, EvalSet: on.EvalSet}
+	if task := space.VerdictTask(&t.Space); task != nil {
+		post.Task = task.Name
+	}
+	if _, err := t.Client.PostOutcomes(ctx, post, rows); err != nil {
+		return fmt.Errorf("the predictions of %s: %w", model, err)
+	}
+	return nil
+}
+
+// withDays returns the outcomes of a file, with the column captured_at.
+func withDays(path string, dayOf func(example string) string) (io.Reader, error) {
+	content, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+
+	var dated bytes.Buffer
+	encoder := json.NewEncoder(&dated)
+	for row, err := range api.DecodeLines[map[string]any](bytes.NewReader(content)) {
+		if err != nil {
+			return nil, err
+		}
+		if example, _ := row["example"].(string); dayOf(example) != "" {
+			row["captured_at"] = dayOf(example)
+		}
+		if err := encoder.Encode(row); err != nil {
+			return nil, err
+		}
+	}
+	return bytes.NewReader(dated.Bytes()), nil
+}

@@ -1,0 +1,60 @@
+package alerts
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/internal/lists"
+	"hone/loop/monitoring"
+	"hone/server/history"
+	"hone/server/photographs"
+	"hone/verdicts/promotion"
+)
+
+// Nights returns the source of the alerts on nightly loops: api.RuleNight and api.RuleOverdue.
+func Nights() Source {
+	list := func(s *state.State, now time.Time) []Subject {
+		return lists.Map(s.Loops(), func(l state.Loop) Subject {
+			return Subject{
+				Name:     l.Name,
+				Revision: fmt.Sprint(l.Revision, now.Truncate(time.Hour).Unix()),
+				Find:     func(context.Context) ([]state.Alert, error) { return nightAlerts(&l, now), nil },
+			}
+		})
+	}
+	return Source{Name: "night", Subjects: list, IsIncremental: true}
+}
+
+func nightAlerts(l *state.Loop, now time.Time) (alerts []state.Alert) {
+	add := func(rule string, p promotion.Problem) {
+		alerts = append(alerts,
+			state.Alert{Key: p.Key, Rule: rule, Space: l.Name, Summary: p.Summary, Command: p.Command})
+	}
+	for _, problem := range promotion.Replay(history.LoopEntries(l)).Problems(l.Name) {
+		add(api.RuleNight, problem)
+	}
+
+	// A night that was killed, or that hangs, has recorded no failure.
+	var ends []int64
+	for _, e := range slices.Backward(l.Entries) {
+		if e.IsFinal {
+			ends = append(ends, e.At)
+		}
+	}
+	if len(ends) == 0 {
+		ends = []int64{l.Entries[0].At}
+	}
+	if last := time.UnixMicro(ends[0]); photographs.IsOverdue(ends, now) && now.Sub(last) < monitoring.MaxSilence {
+		add(api.RuleOverdue, promotion.Problem{
+			Key: api.RuleOverdue,
+			Summary: fmt.Sprintf("The loop %s has finished no night since %s. Check the job that starts hone night.",
+				l.Name, last.UTC().Format(time.DateOnly)),
+			Command: "hone night",
+		})
+	}
+	return alerts
+}

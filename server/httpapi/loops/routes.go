@@ -1,0 +1,140 @@
+package loops
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"strings"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"hone/api"
+	"hone/coordinator/state"
+	"hone/internal/invalid"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/server/history"
+	"hone/server/httpapi/route"
+	"hone/verdicts/promotion"
+)
+
+// routes is the receiver of the package's handlers.
+type routes struct {
+	*route.Server
+	attention func(context.Context) []api.Attention
+}
+
+// Register adds the routes for nightly loops. attention lists what needs the caller.
+func Register(to huma.API, s *route.Server, attention func(context.Context) []api.Attention) {
+	c := &routes{s, attention}
+	const tag = "Nightly loops"
+
+	route.Add(to, c, c.list, route.Get("/v1/loops", "list-loops", "Describe the nightly loops", tag, api.RoleViewer))
+
+	show := route.Get("/v1/loops/{name}", "show-loop", "Show a nightly loop with its history", tag, api.RoleViewer)
+	show.Errors = lists.AppendUnique(show.Errors, http.StatusNotFound)
+	route.Add(to, c, c.show, show)
+
+	route.Add(to, c, c.change,
+		route.Post("/v1/loops/{name}", "change-loop", "Record a night, or an action on the model in production",
+			tag, api.RoleTuner))
+}
+
+func (c *routes) list(ctx context.Context, _ *struct{}) (api.LoopList, error) {
+	var all []state.Loop
+	c.View(ctx, func(s *state.State) { all = s.Loops() })
+
+	out := api.LoopList{Loops: []api.LoopSummary{}}
+	if len(all) == 0 {
+		return out, nil
+	}
+	attention := c.attention(ctx)
+	for _, l := range all {
+		out.Loops = append(out.Loops, summarise(l.Name, history.LoopEntries(&l), attention))
+	}
+	return out, nil
+}
+
+func (c *routes) show(ctx context.Context, in *route.Named) (api.Loop, error) {
+	stored, exists := c.find(ctx, in.Name)
+	if !exists {
+		return api.Loop{}, loop.NotFound("loop", "there is no nightly loop %q", in.Name)
+	}
+	entries := history.LoopEntries(&stored)
+	return api.Loop{
+		LoopSummary: summarise(in.Name, entries, c.attention(ctx)),
+		Revision:    stored.Revision,
+		Entries:     entries,
+		Terms:       stored.Terms,
+	}, nil
+}
+
+func (c *routes) find(ctx context.Context, name string) (l state.Loop, exists bool) {
+	c.View(ctx, func(s *state.State) { l, exists = s.Loop(name) })
+	return l, exists
+}
+
+// summarise describes a loop, with the items of its space that need attention.
+func summarise(name string, entries []api.LoopEntry, attention []api.Attention) api.LoopSummary {
+	summary := promotion.Replay(entries).Summary(name)
+	for _, item := range attention {
+		if item.Space == name {
+			step := api.LoopStep{Summary: item.Summary, Command: item.Command, Alert: item.Alert, Request: item.Request}
+			summary.Steps = append(summary.Steps, step)
+		}
+	}
+	return summary
+}
+
+type changeRequest struct {
+	route.Named
+	Body api.LoopChange
+}
+
+func (c *routes) change(ctx context.Context, in *changeRequest) (api.LoopRevision, error) {
+	if err := route.AccessOf(ctx).RequireOwner(ctx, route.Space, in.Name, ""); err != nil {
+		return api.LoopRevision{}, err
+	}
+
+	// The state refuses the change if the history is no longer this one.
+	entry := in.Body.LoopEntry
+	stored, _ := c.find(ctx, in.Name)
+	if err := check(&entry, promotion.Replay(history.LoopEntries(&stored))); err != nil {
+		return api.LoopRevision{}, err
+	}
+
+	body, err := json.Marshal(api.LoopEntry{Night: entry.Night, Action: entry.Action, Model: entry.Model})
+	if err != nil {
+		return api.LoopRevision{}, err
+	}
+	command := &state.ChangeLoop{Name: in.Name, Revision: in.Body.Revision, Terms: in.Body.Terms}
+	command.Entry = state.LoopEntry{Body: string(body), Author: entry.Author, Reason: strings.TrimSpace(entry.Reason)}
+	if entry.Night != nil {
+		command.Entry.Day = entry.Night.Day
+		command.Entry.IsFinal = promotion.IsDecided(entry.Night)
+	}
+
+	_, err = c.Node.Propose(ctx, state.Command{ChangeLoop: command})
+	return api.LoopRevision{Revision: in.Body.Revision + 1}, err
+}
+
+// check rejects an entry that cannot follow a history.
+func check(e *api.LoopEntry, s *promotion.Standing) error {
+	isChoice := e.Action == api.LoopPromote || e.Action == api.LoopRollback
+	isDelivery := e.Action == api.LoopDeployed || e.Action == api.LoopDeployFailed
+	switch {
+	case (e.Night == nil) == (e.Action == ""):
+		return invalid.Errorf("night", "an entry has either a night or an action")
+	case e.Night != nil && promotion.IsDecided(e.Night) && e.Night.Model == nil:
+		return invalid.Errorf("night", "a night that is %s needs a model", e.Night.State)
+	case e.Night != nil && e.Night.State == api.NightRefused && s.Production() == nil:
+		return loop.Conflict("night", "no model can be refused while none is in production")
+	case (isChoice || e.Action == api.LoopHold) && strings.TrimSpace(e.Reason) == "":
+		return invalid.Errorf("reason", "the action %s needs a reason", e.Action)
+	case isChoice && s.NightOf(e.Model) == nil:
+		return loop.NotFound("model", "no night has decided on the model %.200q", e.Model)
+	case isDelivery && (s.Production() == nil || s.Production().Model.Name != e.Model):
+		return loop.Conflict("model", "the model %.200q is not in production", e.Model)
+	}
+	return nil
+}

@@ -1,0 +1,10 @@
+// Package promotion derives from the history of a nightly loop which model is in production, and what a person should
+// do. It is pure, so hone night, the alerts and the web UI agree.
+//
+// [Replay] reads the entries. [Standing.Decide] has the rule: a model is promoted unless it is significantly worse than
+// the model in production on any real set, or than the best earlier model on the fixed set.
+//
+// # Rules guarded here
+//
+// C51: only the history decides which model is in production.
+package promotion
