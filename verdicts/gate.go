@@ -1,6 +1,7 @@
 package verdicts
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -135,6 +136,7 @@ func decideGate(names [2]string, pairings []*pairing) *Gate {
 	}
 	out.DatasetImpact = headlineSet(out.Sets).DatasetImpact
 
+	untestable := firstUntestable(pairings)
 	switch {
 	case slices.Contains(isWorse, true):
 		out.Conclusion = Worse
@@ -143,10 +145,25 @@ func decideGate(names [2]string, pairings []*pairing) *Gate {
 	case slices.Contains(mayBeWorse, true), lacksMetric(pairings):
 		out.WhyUndecided = invalid.Errorf("eval_set", "%s may be worse: it lacks outcomes that %s has", out.B, out.A).
 			WithRemedy("report every example for both models, as a failure where a model gives no answer")
+	case untestable != "":
+		out.WhyUndecided = invalid.Errorf("eval_set", "%s may be worse: it has lost many examples in %s, but in too few groups for a test",
+			out.B, humanize.Printable(untestable)).WithRemedy("evaluate both models on more groups of that kind")
 	default:
 		out.Conclusion = NotWorse
 	}
 	return out
+}
+
+// firstUntestable names a slice for which [losses.IsUntestable] holds, or returns "".
+func firstUntestable(pairings []*pairing) string {
+	for _, p := range pairings {
+		for _, slice := range lists.SortedKeys(p.cells) {
+			if losses.IsUntestable(p.cells[slice], p.overall()) {
+				return cmp.Or(slice, "the set "+p.set.Name)
+			}
+		}
+	}
+	return ""
 }
 
 // lacksMetric reports whether the new model lacks values of a metric, on a set where no failure can stand for them.

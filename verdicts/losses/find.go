@@ -36,6 +36,25 @@ func Find(cells []Cell) []bool {
 	return isWorse
 }
 
+// A loss is untestable if fewer than ten groups differ, although they have lost both minUntestableRows, and
+// minUntestableShare of their whole set's rows.
+const (
+	untestableP        = 1. / 1000
+	minUntestableRows  = 30
+	minUntestableShare = .1
+)
+
+// IsUntestable reports whether a cell has a large loss in so few groups that a test would hardly find it. whole is the
+// cell of its set.
+func IsUntestable(c, whole *Cell) bool {
+	if c.Kind != Failures || c.Groups() == 0 {
+		return false
+	}
+	sums := c.Sums()
+	isLarge := sums.K[1]-sums.K[0] >= max(minUntestableRows, minUntestableShare*whole.Sums().N[0])
+	return isLarge && c.significance().lowestP > untestableP
+}
+
 type test struct {
 	cell int
 	significance

@@ -134,3 +134,25 @@ func TestFramesAreToldFromALostClass(t *testing.T) {
 		t.Error("independent examples in the order of their classes are taken for frames")
 	}
 }
+
+func TestALargeLossInAFewGroupsIsUntestable(t *testing.T) {
+	lost := func(groups int, rows float64) Tally {
+		return Tally{Groups: groups, Rows: [2]float64{rows, rows}, Cost: [2]float64{0, rows}}
+	}
+	for _, c := range []struct {
+		loss  Tally
+		equal int
+		want  bool
+	}{
+		{lost(3, 80), 700, true},
+		{lost(3, 80), 7000, false}, // a small part of the set
+		{lost(5, 1), 25, false},    // a few examples of a small set
+		{lost(20, 12), 700, false}, // the test decides
+	} {
+		slice := Cell{Tallies: []Tally{c.loss}}
+		whole := Cell{Tallies: []Tally{c.loss, {Groups: c.equal, Rows: [2]float64{1, 1}}}}
+		if got := IsUntestable(&slice, &whole); got != c.want {
+			t.Errorf("%+v beside %d equal examples: %t", c.loss, c.equal, got)
+		}
+	}
+}
