@@ -41,7 +41,8 @@ type ModelAlert struct {
 	Examples Examples
 
 	episode
-	series *Series
+	series     *Series
+	firstFocus Slice
 	// location has the sentences of Summary that name the slices.
 	location string
 	// mayBeTraining is false if the data show that the examples have changed, and not the model.
@@ -161,6 +162,7 @@ func (m *Model) rises(s *Series) (alerts []ModelAlert) {
 
 func (m *Model) riseAlert(s *Series, r *rise, isOfFresh bool) ModelAlert {
 	a := newModelAlert(ruleFailures, s, r.episode, r.account.slice, r.account.nights)
+	a.firstFocus = r.firstFocus
 	a.Examples.Slice = r.account.focus()
 	a.Command = m.historyCommand(s, r.account.focus())
 	a.location = locationSentences(s, &r.account)
@@ -282,6 +284,11 @@ func (a *ModelAlert) hasEventOf(later *ModelAlert) bool {
 	}
 	if later.Rule == ruleVersion { // a dated night begins before its version is posted
 		return a.Version == later.Version || a.series.Nights[a.onset].Version.Name == later.Version
+	}
+
+	// Another measure's loss in other examples is another event.
+	if len(a.firstFocus) > 0 && !slices.Equal(a.firstFocus, later.firstFocus) {
+		return false
 	}
 
 	nights := later.series.Nights

@@ -3,6 +3,7 @@ package monitoring
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -44,6 +45,10 @@ func (m *Model) Notes(s *Series) (notes []string) {
 	if s.IsDated && last.PostedAt-last.At > MaxSilence.Microseconds() {
 		add("The latest examples were captured on %s, too long before their post to raise an alert.", dateOf(last.At))
 	}
+	if twin := lists.Find(m.Series, s.mayBeSameSource); twin != nil {
+		add("The sources %q and %q are watched separately. If they are one camera or site, post the same captured_by for both.",
+			s.Source, twin.Source)
+	}
 	if m.needsDates() {
 		add("Some late results have no date, so they count in the order of their posts, and their sets' names decide "+
 			"which are compared. To watch each camera or site day by day, post captured_at and captured_by: %s.",
@@ -61,6 +66,12 @@ func (m *Model) Notes(s *Series) (notes []string) {
 		add("Space %s has no failure_limits, so a slow decline may raise no alert.", m.Space)
 	}
 	return notes
+}
+
+// mayBeSameSource reports whether another dated series has this one's source in another spelling, or either has none.
+func (s *Series) mayBeSameSource(other *Series) bool {
+	isAlike := strings.EqualFold(s.Source, other.Source) || s.Source == "" || other.Source == ""
+	return s.IsDated && other.IsDated && s.Source != other.Source && isAlike
 }
 
 // needsDates reports whether the newest version keeps getting results without dates, as a deployed model does.

@@ -50,6 +50,8 @@ type rise struct {
 	mixture *mixture
 	// account describes the last nights of an open rise, and otherwise the nights up to the alert.
 	account account
+	// firstFocus is the slice that the alert was mainly about when it was raised.
+	firstFocus Slice
 }
 
 // since returns the rise's points from a night on.
@@ -118,6 +120,7 @@ func (w *watch) raise(r *rise) {
 	}
 	r.found = w.night
 	r.account = w.explain(r)
+	r.firstFocus = r.account.focus()
 	w.reported = append(w.reported, r)
 }
 

@@ -253,3 +253,19 @@ func TestTheFallOfATotalNamesItsClass(t *testing.T) {
 	history := measured(Measure{"map", true, true}, times(10, totals(.7)), times(2, totals(.3)))
 	wantAlerts(t, alertsOf(history), "With label=rare the map is 0.3, down from 0.7.")
 }
+
+func TestTwoMetricsShareAnAlertOnlyForTheSameExamples(t *testing.T) {
+	errors := func(dark, day float64) (r Results) {
+		r.addCell(Count{200, 200 * dark, 200 * (dark*dark + 1)}, Level{"light", "dark"})
+		r.addCell(Count{200, 200 * day, 200 * (day*day + 1)}, Level{"light", "day"})
+		return r
+	}
+	alertsWith := func(second Results) int {
+		r := measured(Measure{Metric: "first"}, times(20, errors(2, 2)), times(5, errors(6, 2)))
+		r.Dated = append(r.Dated, measured(Measure{Metric: "second"}, times(21, errors(2, 2)), times(4, second)).Dated...)
+		return len(alertsOf(r))
+	}
+	if same, other := alertsWith(errors(6, 2)), alertsWith(errors(2, 6)); same != 1 || other != 2 {
+		t.Errorf("%d alerts for losses in the same examples, and %d for losses in others", same, other)
+	}
+}

@@ -49,6 +49,8 @@ func updated(a state.Alert, finding *state.Alert, now int64) state.Alert {
 		return endedAt(a, finding.Until)
 	case hasEndedBeforeUpgrade:
 		return a
+	case a.IsOpen() && a.Muting != nil && a.Muting.Until == state.MutedForever: // it keeps the text that a person has accepted
+		return a
 	}
 
 	next := *finding

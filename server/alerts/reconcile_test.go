@@ -148,3 +148,15 @@ func TestAnOlderClusterGetsOnlyTheFieldsThatItKnowsC25(t *testing.T) {
 		t.Errorf("after the upgrade: %+v, want one alert with its examples", got)
 	}
 }
+
+func TestAnAcknowledgedAlertKeepsTheTextThatWasAccepted(t *testing.T) {
+	finding := period(overallKey, 90, 0)
+	finding.Summary = "nuts fail"
+	stored := examinedOn(95, nil, []state.Alert{finding})
+	stored[0].Muting = &state.Muting{Until: state.MutedForever}
+
+	finding.Summary = "bolts fail"
+	if got := examinedOn(96, stored, []state.Alert{finding}); got[0].Summary != "nuts fail" {
+		t.Errorf("the alert says %q", got[0].Summary)
+	}
+}
