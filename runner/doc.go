@@ -7,9 +7,11 @@
 // also train on real examples (labels.go). A run begins by showing its real data (real_sets.go), and checks the data of
 // every training (training_data.go). [Check] tries all of this on a few samples (check.go).
 //
+// [PlayNight] plays one night of the project's nightly loop (night.go), and [ActOnLoop] overrules that loop (loop.go).
+//
 // [Host] and [Produce] lend a project's server and worker to hone make, and [Read] its data to commands that only read.
 //
-// Each operation has a type of its own: experimentRun, checkRun, hostRun and productionRun. All build on a session,
+// Each operation has a type of its own: experimentRun, checkRun, hostRun, productionRun and nightRun. All build on a session,
 // which is the open project with its lock, server and worker (session.go). Those that read the user's data also have
 // realData.
 //
@@ -22,6 +24,7 @@
 //   - userdata: the user's photographs, labels and earlier data
 //   - generation: the server, the workers and the campaigns that produce the samples; hone make shares it
 //   - training: the training command, and the checks of its data
+//   - nightly: the files of a nightly loop
 //   - console: what all of these print
 //
 // # State

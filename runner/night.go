@@ -147,6 +147,9 @@ func (r *nightRun) play(ctx context.Context, show func(*NightResult) error) erro
 		if err := r.begin(ctx); err != nil {
 			return err
 		}
+		if production := r.standing.Production(); production != nil {
+			_ = r.results.Publish(production) // the last command may have been killed before; deploy reports an error
+		}
 		if err := r.takeSteps(ctx); err != nil {
 			return r.recordFailure(ctx, err)
 		}
@@ -199,7 +202,10 @@ func (r *nightRun) begin(ctx context.Context) error {
 	r.entry.Name = r.name
 	r.entry.Suffix = project.DigestOfValues(r.name)[:6]
 	if r.revision == 0 { // the server keeps a history only for a space
-		if err := errors.Join(r.setUpIfEdited(ctx), r.createSpace(ctx)); err != nil {
+		if err := r.setUpIfEdited(ctx); err != nil {
+			return err
+		}
+		if err := r.createSpace(ctx); err != nil {
 			return err
 		}
 	}
@@ -327,7 +333,7 @@ func (r *nightRun) recordFailure(ctx context.Context, failure error) error {
 		r.night.Reason = "it was stopped before it could " + r.step
 	}
 	if err := r.record(ctx); err != nil {
-		return fmt.Errorf("%w\nThe server has not recorded this failure: %v", failure, err) //nolint:errorlint // the cause decides the exit code
+		return fmt.Errorf("%w\nThe server has not recorded this failure: %s", failure, err.Error())
 	}
 	_, _ = r.summarise(ctx)
 	return fmt.Errorf("%w\nProduction keeps its model. Repeating the command continues this night", failure)

@@ -59,7 +59,7 @@ func (r *nightRun) addAnswers(ctx context.Context) (datasets []string, _ error) 
 	}
 
 	answers, err := r.answers(ctx)
-	if err != nil || answers.Chosen == "" {
+	if err != nil {
 		return nil, err
 	}
 	rows, err := nightly.Rows(ctx, r.client, answers.Chosen)
@@ -96,8 +96,11 @@ func (r *nightRun) writeAnswers(ctx context.Context, name string, rows []api.Row
 			humanize.Printable(unsuitable[0].Example))
 	}
 
+	if len(unsuitable) == len(all) {
+		return nil, "", nil
+	}
 	set, err := labelled.Read(dir, r.Reading(""))
-	if errors.Is(err, labelled.ErrNoLabels) || len(unsuitable) == len(all) {
+	if errors.Is(err, labelled.ErrNoLabels) {
 		return nil, "", nil
 	}
 	return set, folder.Dir, err
@@ -116,7 +119,7 @@ func (r *nightRun) randomLabels(ctx context.Context) (_ *trainer.Labelled, image
 		return nil, "", nil
 	}
 	answers, err := r.answers(ctx)
-	if err != nil || answers.Random == "" {
+	if err != nil {
 		return nil, "", err
 	}
 	rows, err := nightly.Rows(ctx, r.client, answers.Random)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -92,6 +93,9 @@ func (r *nightRun) withOutputs(dir string, run func() error) error {
 		return err
 	}
 	if err := keepUsersFiles(); err != nil { // a killed attempt has left its mark
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
 		return err
 	}
 	if _, err := rescue.Mark(dir); err != nil {

@@ -44,6 +44,8 @@ type Result struct {
 	// ExportCommand exports the dataset in the training format, and MakeCommand generates more of the best arm.
 	ExportCommand string `json:"export_command"`
 	MakeCommand   string `json:"make_command,omitempty"`
+	// NightlyKeys has the line that hone night needs, if the project could have that line but lacks it.
+	NightlyKeys string `json:"nightly_keys,omitempty"`
 	// Tilt is set if the campaign has tilt_by, which steers it by the scores that a gate gives to training samples.
 	Tilt *report.GateTilt `json:"tilt,omitempty"`
 	// FittedSpace is the path of the space with the latest tilt, if any round is tilted.

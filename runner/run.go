@@ -156,6 +156,9 @@ func (r *experimentRun) runExperiment(ctx context.Context, show func(*Result) er
 		return err
 	}
 
+	if r.IsScript && r.Nightly == nil {
+		result.NightlyKeys = r.NightlyExample()
+	}
 	r.stopReporting()
 	if err := show(result); err != nil || !r.options.Keep {
 		return err

@@ -46,7 +46,7 @@ class Ridge:
         size = PLAIN_FEATURES + RANDOM_FEATURES
         self._projection = rng.standard_normal((PLAIN_FEATURES, RANDOM_FEATURES), np.float32) / 6
         self._one_hot = np.eye(classes, dtype=np.float32)
-        self._weights: Array = np.zeros((size, classes), np.float32)
+        self.weights: Array = np.zeros((size, classes), np.float32)
         # These are indexed by is_real. The products are those of the features with the features and the classes.
         self._products = np.zeros((2, size, size + classes), np.float32)
         self._counts = [0, 0]
@@ -60,14 +60,16 @@ class Ridge:
         self._products[int(is_real)] += features.T @ np.column_stack([features, self._one_hot[labels]])
         self._counts[int(is_real)] += len(labels)
 
-    def fit(self) -> None:
-        """Trains on the whole training set."""
+    def fit(self, real_share: float | None = None) -> None:
+        """Trains on the whole training set. real_share is the weight that repeating the photographs would give them."""
         made, real = (products / max(1, count) for products, count in zip(self._products, self._counts))
         moments = made + REAL_WEIGHT * real
+        if real_share and self._counts[True]:
+            moments = (1 - real_share) * made + real_share * real
         size = len(moments)
         covariance = moments[:, :size] + PENALTY * np.eye(size, dtype=np.float32)
-        self._weights = linalg.cho_solve(linalg.cho_factor(covariance), moments[:, size:])
+        self.weights = linalg.cho_solve(linalg.cho_factor(covariance), moments[:, size:])
 
     def probabilities(self, inputs: Array) -> Array:
         """A row for each input, and a column for each class."""
-        return np.asarray(special.softmax(10 * self._expanded(inputs) @ self._weights, axis=1))
+        return np.asarray(special.softmax(10 * self._expanded(inputs) @ self.weights, axis=1))

@@ -145,34 +145,28 @@ func describeNewModel(n *api.Night) string {
 
 // ProductionCommands returns the subcommands of `hone model` with which a person changes the model in production.
 func ProductionCommands() []*cli.Command {
-	command := func(action, arguments, summary, description string) *cli.Command {
+	command := func(action, arguments, summary, description, example string) *cli.Command {
 		return &cli.Command{
-			Name:        action,
-			Usage:       summary,
-			ArgsUsage:   arguments,
-			Description: description + "\nRun it in the project's folder. See docs/nightly.md.\n\nExample:\n   hone model " + example(action),
-			Flags:       cmdutil.WithAuditFlags(projectServerFlag(), worker.PassEnvFlag()),
-			Action:      func(c *cli.Context) error { return actOnLoop(c, action) },
+			Name:      action,
+			Usage:     summary,
+			ArgsUsage: arguments,
+			Description: fmt.Sprintf("%s\nRun it in the project's folder. See docs/nightly.md.\n\nExample:\n   hone model %s",
+				description, example),
+			Flags:  cmdutil.WithAuditFlags(projectServerFlag(), worker.PassEnvFlag()),
+			Action: func(c *cli.Context) error { return actOnLoop(c, action) },
 		}
 	}
 	return []*cli.Command{
 		command(api.LoopPromote, "DAY", "put a night's model into production",
-			"Approves a waiting model, or accepts the loss of a refused one. Later models are compared with this one."),
+			"Approves a waiting model, or accepts the loss of a refused one. Later models are compared with this one.",
+			`promote 2026-12-03 --reason "the test set has changed"`),
 		command(api.LoopRollback, "", "put the previous promoted model back into production",
-			"The next night can promote a new model again, unless production is held."),
+			"The next night can promote a new model again, unless production is held.",
+			`rollback --reason "too slow on the device"`),
 		command(api.LoopHold, "", "keep the model in production until it is released",
-			"The nights go on, but promote no model."),
-		command(api.LoopRelease, "", "let the nights promote models again", "Ends a hold."),
+			"The nights go on, but promote no model.", `hold --reason "audit week"`),
+		command(api.LoopRelease, "", "let the nights promote models again", "Ends a hold.", "release"),
 	}
-}
-
-func example(action string) string {
-	return map[string]string{
-		api.LoopPromote:  `promote 2026-12-03 --reason "the test set has changed"`,
-		api.LoopRollback: `rollback --reason "too slow on the device"`,
-		api.LoopHold:     `hold --reason "audit week"`,
-		api.LoopRelease:  "release",
-	}[action]
 }
 
 func actOnLoop(c *cli.Context, action string) error {

@@ -62,6 +62,11 @@ func writeNextStep(w io.Writer, result *runner.Result) {
 		writeCommand(result.MakeCommand)
 	}
 
+	if result.Conclusion == verdicts.Better && result.NightlyKeys != "" {
+		fmt.Fprintf(w, "To keep a better model in production, add this to hone.yaml, and run hone night every night:\n   %s\n",
+			result.NightlyKeys)
+	}
+
 	contents := "The details are"
 	if result.Advice != nil {
 		contents = "The details, and advice on your ranges, are"

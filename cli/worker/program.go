@@ -20,6 +20,7 @@ import (
 	"hone/api/code"
 	"hone/cli/flags"
 	"hone/examples/shapes"
+	"hone/internal/lists"
 	"hone/program"
 	"hone/program/placeholder"
 	"hone/runner/generation/codefetch"
@@ -29,7 +30,8 @@ import (
 // WithProjectEdits adds the edits of the project in the working directory to a command, if it is that project's generator.
 // The project's key warm applies to any command.
 func WithProjectEdits(command string, warnings io.Writer) string {
-	for _, file := range []string{"hone.yaml", "hone.yml"} {
+	for _, file := range projectFiles(command) {
+		isElsewhere := filepath.IsAbs(file)
 		var settings struct {
 			Generator string
 			Edit      map[string]any
@@ -42,17 +44,39 @@ func WithProjectEdits(command string, warnings io.Writer) string {
 
 		switch {
 		case settings.Edit == nil:
+		case isElsewhere && placeholder.Parse(command).Files["edit"] == "":
+			fmt.Fprintf(warnings, "Warning: the edits of %s are not applied, so the samples may ignore their factors. "+
+				"Start the worker in that folder, with the project's own command.\n", file)
+		case isElsewhere:
 		case strings.TrimSpace(settings.Generator) == strings.TrimSpace(command):
 			command = placeholder.WithEdits(settings.Generator, file)
 		case placeholder.Parse(command).Files["edit"] == "":
 			fmt.Fprintf(warnings, "Warning: the edits of %s are not applied, because its generator is another command. "+
 				"To apply them, add {edit=%[1]s} to this one.\n", file)
 		}
-		if settings.Warm != nil && !*settings.Warm {
+		if settings.Warm != nil && !*settings.Warm && !isElsewhere {
 			command = placeholder.WithColdCalls(command)
 		}
 	}
 	return command
+}
+
+// projectFiles returns the names that the working directory's hone.yaml may have. It adds the absolute paths of those
+// beside the scripts that a command names in other folders.
+func projectFiles(command string) []string {
+	names := []string{"hone.yaml", "hone.yml"}
+	files := slices.Clone(names)
+	here, _ := filepath.Abs(".")
+	for _, word := range strings.Fields(command) {
+		script, _ := filepath.Abs(strings.Trim(word, `"'`))
+		if info, err := os.Stat(script); err != nil || info.IsDir() || filepath.Dir(script) == here {
+			continue
+		}
+		for _, name := range names {
+			files = lists.AppendUnique(files, filepath.Join(filepath.Dir(script), name))
+		}
+	}
+	return files
 }
 
 // StartTimeoutFlag returns the flag that limits a program's load time.

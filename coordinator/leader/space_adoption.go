@@ -204,5 +204,8 @@ func SpaceOutlookOf(s *state.State, campaign *state.Campaign) SpaceOutlook {
 		adoption.Command.Reason = "follow_deployment: the space has changed"
 	}
 	sentence := fmt.Sprintf("Campaign %s uses %s from its next round on.", c.Name, newer)
+	if space.HasCamera(current) && !space.HasCamera(latest.Space) {
+		sentence += " That version has no camera."
+	}
 	return SpaceOutlook{Behind: true, Follows: true, Adoption: adoption, Sentence: sentence}
 }

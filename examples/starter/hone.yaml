@@ -10,3 +10,11 @@ camera: {noise: on} # a simulated camera makes Hone's samples as noisy as the ph
 slots: 2            # how many copies of the generator run at a time
 
 setup: python3 simulate.py # writes photos and test; remove this line when you have real images
+
+# hone night uses the lines below.
+nightly:
+  photographs: camera # the camera's folder, with a folder for each day or without
+  samples: 100        # new samples each night
+  ask: 5              # labels each night, besides two random ones
+  model: model.json   # the file or folder in {results} that production needs
+predict: python3 predict.py --model {model} --images {images} --out {results}

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import csv
+import json
 import math
 import random
 from operator import mul
@@ -46,11 +47,12 @@ def train(folder: Path, rng: random.Random) -> dict[str, list[float]]:
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--data", type=Path, required=True, help="has train/CLASS/*.png and val/CLASS/*.png")
-    parser.add_argument("--out", type=Path, required=True, help="the folder for outcomes.csv")
+    parser.add_argument("--out", type=Path, required=True, help="the folder for model.json and outcomes.csv")
     parser.add_argument("--seed", type=int, default=0)
     flags = parser.parse_args()
 
     model = train(flags.data / "train", random.Random(flags.seed))
+    (flags.out / "model.json").write_text(json.dumps(model))
     with open(flags.out / "outcomes.csv", "w", newline="") as file:
         table = csv.writer(file)
         table.writerow(["example", "label", "prediction"])

@@ -22,8 +22,11 @@ import (
 	"hone/spec/usage"
 )
 
-// Rows returns the samples of NAME@VERSION that have not been erased.
+// Rows returns the samples of NAME@VERSION that have not been erased. The dataset "" has none.
 func Rows(ctx context.Context, client *api.Client, dataset string) (rows []api.Row, _ error) {
+	if dataset == "" {
+		return nil, nil
+	}
 	name, version, err := usage.ParseVersioned(dataset)
 	if err != nil {
 		return nil, err

@@ -29,12 +29,13 @@ func (k *NightlyKey) UnmarshalYAML(text []byte) error {
 	return yaml.UnmarshalWithOptions(text, (*fields)(k), yaml.Strict())
 }
 
-// NightlyExample has the lines with which a project begins its nightly loop.
-const NightlyExample = `nightly:
-  photographs: /srv/camera  # the camera's folder; omit it to steer by the model's results
-  samples: 200
-  ask: 5                    # labels a night
-  model: best.pt            # the file or folder in {results} that production needs`
+// NightlyExample returns the line of hone.yaml with which a project begins its nightly loop.
+func (p *Project) NightlyExample() string {
+	if p.Script.Format == "jsonl" {
+		return "nightly: {samples: 200, model: MODEL_FILE}"
+	}
+	return "nightly: {photographs: CAMERA_FOLDER, samples: 200, ask: 5, model: MODEL_FILE}"
+}
 
 // LoopName returns the name of the project's nightly loop. It leaves room for the suffixes of the loop's datasets.
 func (p *Project) LoopName() string { return fmt.Sprintf("%.28s-nightly", p.BaseCampaign.Name) }
@@ -52,8 +53,8 @@ func (p *Project) CheckNightly() error {
 	k := p.Nightly
 	switch {
 	case k == nil:
-		return fmt.Errorf("%s has no nightly loop: add these lines, as docs/nightly.md explains:\n\n%s",
-			p.Path(p.SettingsFile.Name), NightlyExample)
+		return fmt.Errorf("%s has no nightly loop: add this line, as docs/nightly.md explains:\n   %s",
+			p.Path(p.SettingsFile.Name), p.NightlyExample())
 	case !p.IsScript:
 		return p.KeyErrorf("train: hone night needs a command with {data} and {results}; " +
 			"for a job that follows the rounds itself, see docs/nightly-python.md")

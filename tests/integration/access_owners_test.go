@@ -39,6 +39,7 @@ func foreignChanges(digest string) map[string][]attempt {
 
 		"POST /v1/alerts/{id}": {}, // it needs an alert, so TestOnlyItsOwnerActsOnAnAlert tries it
 
+		"POST /v1/loops/{name}":          {{name: "shapes", body: `{"revision":0,"action":"release"}`}},
 		"POST /v1/spaces":                {{body: `{"name":"shapes","factors":[{"name":"light","levels":{"low":0.5,"high":0.5}}]}`}},
 		"POST /v1/spaces/{name}/classes": {{name: "shapes", body: `{"classes":[{"name":"nut"}]}`}},
 		"POST /v1/policies":              {{body: `{"name":"flat"}`}, {body: `{"name":"new","owner":"vision"}`}, {body: `{"name":"hone"}`}},

@@ -456,6 +456,12 @@ func TestContract(t *testing.T) {
 		{"POST /v1/outcomes", "/v1/outcomes?space=shapes&model=bold@1&eval_set=exam", api.NDJSON, exam, 200},
 		{"POST /v1/models/{line}/{version}/seal", "/v1/models/bold/1/seal", jsonType, `{"rows":30}`, 200},
 		{"GET /v1/experiments/{name}/verdict", "/v1/experiments/pair/verdict", "", "", 200},
+		{"POST /v1/loops/{name}", "/v1/loops/shapes", jsonType, `{"revision":0,"night":{"day":"2025-03-01","number":1,"state":"promoted",` +
+			`"model":{"name":"m@1","path":"m","sha256":"0","trained_on":[],"samples":1,"labels":0}}}`, 200},
+		{"POST /v1/loops/{name}", "/v1/loops/shapes", jsonType, `{"revision":0,"action":"release"}`, 409},
+		{"GET /v1/loops", "/v1/loops", "", "", 200},
+		{"GET /v1/loops/{name}", "/v1/loops/shapes", "", "", 200},
+		{"GET /v1/loops/{name}", "/v1/loops/none", "", "", 404},
 		{"GET /v1/experiments/{name}/terms", "/v1/experiments/pair/terms", "", "", 200},
 		{"GET /v1/experiments/{name}/terms", "/v1/experiments/none/terms", "", "", 404},
 		{"POST /v1/repetitions", "/v1/repetitions?from=c@1", jsonType, `{"name":"again","space":"shapes@1","generator":"none","samples":8,"canaries":"none"}`, 200},

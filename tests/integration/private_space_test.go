@@ -99,7 +99,7 @@ func newTeam(g *guarded, prefix, owner, visibility string) *team {
 
 // url fills the parameters of a route or page with the team's resources.
 func (x *team) url(path string) string {
-	return x.expand(strings.NewReplacer("campaigns/{name}", "campaigns/~run", "experiments/{name}", "experiments/~run", "spaces/{name}", "spaces/~space",
+	return x.expand(strings.NewReplacer("campaigns/{name}", "campaigns/~run", "experiments/{name}", "experiments/~run", "spaces/{name}", "spaces/~space", "loops/{name}", "loops/~space",
 		"policies/{name}", "policies/~policy", "datasets/{name}", "datasets/~set", "{line}", "~net", "{model}", "~net@1", "{space}", "~space", "{digest}", x.digest,
 		"{request}", "~request", "{version}", "1", "{number}", "1", "{sample}", "r1-t0-i0-a0", "{name}", "w", "{worker}", "w", "{unit}", "x", "{id}", "x", "{token}", "x").Replace(path))
 }

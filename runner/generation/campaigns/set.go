@@ -56,7 +56,7 @@ type Set struct {
 
 // SubmitSpace stores the project's space on the server.
 func (s *Set) SubmitSpace(ctx context.Context) error {
-	put, err := s.Client.PutSpace(ctx, s.SpaceFile.Text)
+	put, err := s.Client.UpdateSpace(ctx, s.SpaceFile.Text, api.Because{})
 	if err != nil {
 		err = specfile.WithPath(s.Path(s.SpaceFile.Name), err)
 		if _, showErr := s.Client.ShowSpace(ctx, s.BaseCampaign.Space, 0); showErr == nil {
@@ -68,6 +68,12 @@ func (s *Set) SubmitSpace(ctx context.Context) error {
 	}
 	if put.Warning != "" {
 		s.Out.Warnf("%s: %s.", s.SpaceFile.Name, put.Warning)
+	}
+	if put.Created && put.Campaigns != nil {
+		for _, follower := range put.Campaigns.Following {
+			s.Out.WarnNow(fmt.Sprintf("This run has stored %s on the server. %s To undo that after the run: hone space rollback %s %d",
+				s.SpaceFile.Name, follower.Sentence, put.Name, follower.Version))
+		}
 	}
 	s.submittedSpace = put.Version
 	return nil

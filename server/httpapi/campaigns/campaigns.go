@@ -18,6 +18,7 @@ import (
 	"hone/internal/wait"
 	"hone/loop"
 	"hone/loop/decide"
+	loopspace "hone/loop/space"
 	"hone/server/httpapi/assets"
 	"hone/server/httpapi/route"
 	"hone/spec"
@@ -154,11 +155,18 @@ func (c *routes) createFrom(ctx context.Context, in *campaignDocument, from *sta
 		gates.Status(space, campaign.Gates, campaign.Gating(), true /* start loading */)
 	}
 
+	// A document may name an earlier version of the space, which a campaign that follows deployment leaves at once.
+	warning := steeringWarning(&campaign, policy.arms.Stable)
+	c.View(ctx, func(s *state.State) {
+		if latest, _ := s.Space(space.Name, 0); campaign.FollowDeployment && latest.Space != nil && latest.Space.Version != space.Version {
+			warning = followingWarning(space, latest.Space) + humanize.Optional("; %s", warning)
+		}
+	})
 	return api.Put{
 		Name:    created.Name,
 		Version: created.Version,
 		Created: created.Created,
-		Warning: steeringWarning(&campaign, policy.arms.Stable),
+		Warning: warning,
 	}, nil
 }
 
@@ -233,6 +241,15 @@ func (c *routes) proposeCampaign(
 		return nil, err
 	}
 	return c.Node.Propose(ctx, state.Command{CreateCampaign: command})
+}
+
+// followingWarning says that a new campaign will leave the version of its space that its document names.
+func followingWarning(named, latest *loop.Space) string {
+	text := fmt.Sprintf("with follow_deployment, the campaign uses the latest version of its space, %s@%d", latest.Name, latest.Version)
+	if loopspace.HasCamera(named) && !loopspace.HasCamera(latest) {
+		text += ", which has no camera"
+	}
+	return text + fmt.Sprintf("; to make version %d the latest: hone space rollback %s %[1]d", named.Version, named.Name)
 }
 
 // steeringWarning says why outcomes may not steer a new campaign, or returns "". policy may be nil.

@@ -1,0 +1,18 @@
+#!/bin/bash
+# One night of a project. To play it daily, add this line with scrontab -e:
+#
+#     0 2 * * * sbatch /path/to/night.sbatch /shared/task
+#
+# The arguments go to "hone night". A job that is requeued continues its night.
+#SBATCH --job-name=hone-night
+#SBATCH --gpus=1
+#SBATCH --cpus-per-task=8
+#SBATCH --time=20:00:00
+#SBATCH --dependency=singleton
+#SBATCH --requeue
+#SBATCH --signal=B:TERM@60
+#SBATCH --open-mode=append
+set -euo pipefail
+
+# exec: the signal is for the night itself.
+exec hone night "$@"

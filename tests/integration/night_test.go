@@ -1,0 +1,214 @@
+package integration
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"image"
+	"image/png"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"hone/api"
+	"hone/cli/cmdutil"
+	"hone/runner"
+	"hone/tests/long"
+)
+
+// nightTrainer stands in for a training, and for predict. The file plan says how it goes, and the model has that word. A
+// sound model takes an image for class b if its size is odd.
+const nightTrainer = `import sys
+from pathlib import Path
+is_training = sys.argv[1] == "train"
+data, results = Path(sys.argv[2]), Path(sys.argv[3])
+plan = Path("plan" if is_training else sys.argv[4]).read_text()
+if plan == "fails":
+    sys.exit("out of memory")
+if is_training:
+    (results / "model").write_text(plan)
+    (results / "written").write_text(str(sum(f.stat().st_mtime >= Path("plan").stat().st_mtime for f in data.glob("train/*/[rf][!e]*"))))
+rows = [f"{f},{'ab'[(f.stat().st_size + (plan == 'ruined')) % 2]},{f.stat().st_size}\n" for f in data.glob("val/*/*" if is_training else "*")]
+(results / "outcomes.csv").write_text("file,prediction,margin\n" + "".join(rows))
+`
+
+const nightGenerator = `import struct, zlib, hone
+@hone.generator(version="1", outputs=["image.png"])
+def make(draft):
+    pixels = zlib.compress(b"".join(b"\0" + draft.rng.randbytes(16) for _ in range(16)))
+    chunks = b"IHDR" + struct.pack(">IIBBBBB", 16, 16, 8, 0, 0, 0, 0), b"IDAT" + pixels, b"IEND"
+    return {"image.png": b"\x89PNG\r\n\x1a\n" + b"".join(struct.pack(">I", len(c) - 4) + c + struct.pack(">I", zlib.crc32(c)) for c in chunks)}
+hone.serve(make)
+`
+
+// nightProject is a project with a nightly loop, on its own server unless it has one.
+type nightProject struct {
+	t           *testing.T
+	dir, server string
+	random      *rand.Rand
+}
+
+func newNightProject(t *testing.T, keys string) *nightProject {
+	t.Helper()
+	p := &nightProject{t: t, random: rand.New(rand.NewPCG(1, 2))}
+	p.dir = smallProject(t, map[string]string{
+		"campaign.yaml": "{name: c, space: s, generator: g, samples: 40, quota_by: kind}",
+		"generator.py":  nightGenerator,
+		"train.py":      nightTrainer,
+		"hone.yaml": "{train: 'python3 train.py train {data} {results}', predict: 'python3 train.py predict {images} {results} {model}', " +
+			"format: imagefolder, validation: test, ignore: [plan, uploaded], nightly: {model: model, samples: 10, " + keys + "}}",
+	})
+	p.photograph("test", 60, true)
+	return p
+}
+
+// classOf returns a photograph's true class.
+func classOf(content []byte) string { return string("ab"[len(content)%2]) }
+
+func (p *nightProject) photograph(folder string, count int, inClasses bool) {
+	for n := range count {
+		picture := image.NewGray(image.Rect(0, 0, 16, 16+n%2))
+		for i := range picture.Pix {
+			picture.Pix[i] = uint8(p.random.UintN(256))
+		}
+		var content bytes.Buffer
+		noError(p.t, png.Encode(&content, picture))
+		dir := filepath.Join(p.dir, folder)
+		if inClasses {
+			dir = filepath.Join(dir, classOf(content.Bytes()))
+		}
+		noError(p.t, os.MkdirAll(dir, 0o755))
+		writeProjectFile(p.t, dir, fmt.Sprint(n, ".png"), content.String())
+	}
+}
+
+func (p *nightProject) hone(wantCode int, args ...string) (stdout, stderr string) {
+	p.t.Helper()
+	if args[0] == "night" && p.server == "" {
+		args = append(args, "--listen", "127.0.0.1:0")
+	}
+	var out, notes strings.Builder
+	cmd := exec.CommandContext(patient(p.t), honeBinary(p.t), args...)
+	cmd.Dir, cmd.Stdout, cmd.Stderr = p.dir, &out, &notes
+	cmd.Env = append(os.Environ(), "HONE_SERVER="+p.server)
+	if err := cmd.Run(); cmd.ProcessState == nil || cmd.ProcessState.ExitCode() != wantCode {
+		p.t.Fatalf("hone %v: %v, want the exit code %d\n%s%s", args, err, wantCode, out.String(), notes.String())
+	}
+	return out.String(), notes.String()
+}
+
+func dayOfNight(number int) string { return fmt.Sprintf("2025-03-%02d", number) }
+
+// play plays a night, and checks its state and the model in production.
+func (p *nightProject) play(number int, plan, wantState, wantModel string) (result runner.NightResult) {
+	p.t.Helper()
+	writeProjectFile(p.t, p.dir, "plan", plan)
+	stdout, _ := p.hone(cmdutil.ExitOK, "night", "--date", dayOfNight(number), "--output", "json")
+	noError(p.t, json.Unmarshal([]byte(stdout), &result))
+	if result.Night.State != wantState || len(result.Warnings) > 0 {
+		p.t.Fatalf("night %d is not %s, or has warnings:\n%s", number, wantState, stdout)
+	}
+	p.requireFile("hone-results/production/model", wantModel)
+	return result
+}
+
+func (p *nightProject) requireFile(name, want string) {
+	p.t.Helper()
+	if content, _ := os.ReadFile(filepath.Join(p.dir, name)); string(content) != want {
+		p.t.Errorf("%s has %q, want %q", name, content, want)
+	}
+}
+
+func (p *nightProject) sortPhotographs() {
+	files, _ := filepath.Glob(filepath.Join(p.dir, "hone-results/to-label/*.png"))
+	for _, file := range files {
+		content, _ := os.ReadFile(file)
+		noError(p.t, os.Rename(file, filepath.Join(filepath.Dir(file), classOf(content), "renamed "+filepath.Base(file))))
+	}
+}
+
+func TestNightsKeepTheBetterModelInProductionC51(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	p := newNightProject(t, "photographs: camera, ask: 3, on_promotion: 'cp {model} uploaded'")
+	p.photograph("camera/"+dayOfNight(1), 30, false)
+	first := p.play(1, "first", api.NightPromoted, "first").Night
+	p.requireFile("uploaded", "first")
+	p.sortPhotographs()
+
+	// A failed night says why, raises an alert, and is continued.
+	p.photograph("camera/"+dayOfNight(2), 30, false)
+	writeProjectFile(t, p.dir, "plan", "fails")
+	_, stderr := p.hone(cmdutil.ExitFailure, "night", "--date", dayOfNight(2))
+	requireOutput(t, stderr, "out of memory", "Production keeps its model")
+	stdout, _ := p.hone(cmdutil.ExitOK, "status")
+	requireOutput(t, stdout, "c-nightly@2025-03-01 was promoted", "Alert", "could not train the model")
+
+	second := p.play(2, "ruined", api.NightRefused, "first")
+	random := first.Photographs.AskedLabels - second.Night.Model.Labels
+	if m := second.Night.Model; m.Samples != 20 || random != 2 || second.Night.Generated != 10 {
+		t.Errorf("the second model had %+v, after %d labels and %d new samples", m, first.Photographs.AskedLabels, second.Night.Generated)
+	}
+	if text := fmt.Sprint(second.Night.Comparisons, second.Loop.Steps); !strings.Contains(text, "random-labels") || strings.Contains(text, "failed") {
+		t.Errorf("the random labels were not compared, or the alert lasts: %s", text)
+	}
+
+	// A night writes only its own samples, and a finished night does nothing again.
+	p.play(3, "third", api.NightPromoted, "third")
+	p.requireFile("hone-results/c-nightly/2025-03-03/written", "10")
+	if !p.play(2, "again", api.NightRefused, "third").IsRepeated {
+		t.Error("the night was not recognised")
+	}
+
+	p.hone(cmdutil.ExitOK, "model", "rollback", "--reason", "too slow")
+	p.requireFile("hone-results/production/model", "first")
+	p.requireFile("uploaded", "first")
+}
+
+func TestAnEditedProjectContinuesItsLoopOnASharedServer(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	p := newNightProject(t, "keep: 2, approve: true")
+	address, _ := serveForReuse(t)
+	p.server = "http://" + strings.TrimPrefix(address, "http://")
+
+	waiting := p.play(1, "first", api.NightWaiting, "")
+	requireOutput(t, fmt.Sprint(waiting.Loop.Steps), "hone model promote 2025-03-01")
+	stdout, _ := p.hone(cmdutil.ExitOK, "model", "promote", dayOfNight(1), "--reason", "looks right")
+	requireOutput(t, stdout, "(looks right)", "Nothing.")
+	p.requireFile("hone-results/production/model", "first")
+
+	writeProjectFile(t, p.dir, "generator.py", nightGenerator+"# edited\n")
+	edited := p.play(2, "second", api.NightWaiting, "first").Night
+	if edited.Edit != "generator.py" || edited.Round != "c-nightly-2@2" || edited.Model.Samples != 20 {
+		t.Errorf("after the edit: %+v, %+v", edited, edited.Model)
+	}
+
+	noError(t, os.RemoveAll(filepath.Join(p.dir, "test")))
+	p.photograph("test", 20, true)
+	replaced := p.play(3, "third", api.NightWaiting, "first").Night
+	if !strings.Contains(replaced.Reason, "cannot be compared") || len(replaced.Model.TrainedOn) != 1 {
+		t.Errorf("with another test set, and after the first campaign's window: %+v, %+v", replaced, replaced.Model)
+	}
+	p.hone(cmdutil.ExitConflict, "night", "--date", "2025-02-01")
+}
+
+func TestCheckingANightKeepsNothing(t *testing.T) {
+	long.Large(t)
+	t.Parallel()
+	p := newNightProject(t, "photographs: camera, on_promotion: 'cp {model} uploaded'")
+	p.photograph("camera", 30, false)
+	writeProjectFile(t, p.dir, "plan", "sound")
+
+	stdout, _ := p.hone(cmdutil.ExitOK, "night", "--check")
+
+	requireOutput(t, stdout, "30 new photographs", "100.0% accuracy")
+	for _, name := range []string{"hone-results", "uploaded", ".hone/server", ".hone/night", ".hone/check"} {
+		if exists(filepath.Join(p.dir, name)) {
+			t.Errorf("the check has left %s", name)
+		}
+	}
+}

@@ -1,0 +1,151 @@
+package promotion
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"hone/api"
+	"hone/internal/lists"
+)
+
+// history builds a loop's entries.
+type history []api.LoopEntry
+
+func (h history) night(state string, accuracy float64) history {
+	number := len(Replay(h).Nights) + 1
+	model := fmt.Sprint("m@", number)
+	return append(h, api.LoopEntry{Night: &api.Night{
+		Day: fmt.Sprint("day-", number), Number: number, State: state, Model: &api.NightModel{Name: model},
+		Figures: []api.ModelFigure{{Model: model, EvalSet: "test@1", Value: accuracy, Examples: 100}},
+	}})
+}
+
+func (h history) act(action, model string) history {
+	return append(h, api.LoopEntry{Action: action, Model: model})
+}
+
+func (h history) promoted(accuracies ...float64) history {
+	for _, accuracy := range accuracies {
+		h = h.night(api.NightPromoted, accuracy)
+	}
+	return h
+}
+
+func (h history) problems() []string {
+	return lists.Map(Replay(h).Problems("m"), func(p Problem) string { return p.Key })
+}
+
+func TestOnlyPromotionsAndPeopleChangeProductionC51(t *testing.T) {
+	three := func() history { return history{}.promoted(.9, .9, .9) }
+	for want, h := range map[string]history{
+		"m@3": three().night(api.NightRefused, .1).night(api.NightFailed, 0).night(api.NightWaiting, 1),
+		"m@4": three().night(api.NightRefused, .1).act(api.LoopPromote, "m@4"),
+		"m@2": three().act(api.LoopRollback, "m@2"),
+		"m@1": three().act(api.LoopRollback, "m@2").act(api.LoopRollback, "m@1"),
+	} {
+		if got := Replay(h).Production().Model.Name; got != want {
+			t.Errorf("production has %s, want %s", got, want)
+		}
+	}
+
+	promoted := Replay(three().act(api.LoopRollback, "m@2").promoted(.9)).Promoted
+	if got := lists.Map(promoted, func(n *api.Night) int { return n.Number }); !slices.Equal(got, []int{1, 2, 4}) {
+		t.Errorf("a rollback can return to the nights %v, although the third was rolled back", got)
+	}
+}
+
+func TestTheBestModelIsOneThatNoPersonHasOverruled(t *testing.T) {
+	figure := &api.ModelFigure{EvalSet: "test@1"}
+	h := history{}.promoted(.8, .95, .9).night(api.NightRefused, .7)
+	if best := Replay(h).Best(figure); best.Number != 2 {
+		t.Errorf("the best night is %d", best.Number)
+	}
+	if best := Replay(h).Best(&api.ModelFigure{EvalSet: "test@1", LowerIsBetter: true}); best.Number != 1 {
+		t.Errorf("by a loss, the best night is %d", best.Number)
+	}
+	if best := Replay(h).Best(&api.ModelFigure{EvalSet: "test@2"}); best != nil {
+		t.Errorf("night %d competes on a set that it has no figure on", best.Number)
+	}
+	if best := Replay(h.act(api.LoopPromote, "m@4")).Best(figure); best.Number != 4 {
+		t.Errorf("after a person has accepted a loss, the best night is %d", best.Number)
+	}
+}
+
+func TestDecide(t *testing.T) {
+	two := history{}.promoted(.9, .9)
+	held := slices.Clone(two).act(api.LoopHold, "")
+	loss := func(against string, worse ...string) []api.NightComparison {
+		return []api.NightComparison{{Against: "m@2"}, {Against: against, EvalSet: "test@1", Old: .9, New: .5, Worse: worse}}
+	}
+	for _, c := range []struct {
+		h             history
+		comparisons   []api.NightComparison
+		undecided     string
+		needsApproval bool
+		state, reason string
+	}{
+		{nil, nil, "", false, api.NightPromoted, "the first model"},
+		{two, loss("m@1"), "", false, api.NightPromoted, "not significantly worse than m@2"},
+		{two, loss("m@2", Everything), "", false, api.NightRefused, "worse than m@2 on the set test@1: 50.0% instead of 90.0%"},
+		{held, loss("m@1", "label=cat"), "", true, api.NightRefused, "m@1, the best earlier model, on the set test@1 in label=cat"},
+		{two, nil, "too few", false, api.NightWaiting, "too few"},
+		{held, nil, "", false, api.NightWaiting, "held"},
+		{two, nil, "", true, api.NightWaiting, "needs approval"},
+	} {
+		n := api.Night{Comparisons: c.comparisons}
+		Replay(c.h).Decide(&n, c.undecided, c.needsApproval)
+		if n.State != c.state || !strings.Contains(n.Reason, c.reason) {
+			t.Errorf("%s, because %s; want %s, because of %q", n.State, n.Reason, c.state, c.reason)
+		}
+	}
+}
+
+func TestAProblemLastsUntilItsRemedy(t *testing.T) {
+	h := history{}.promoted(.9)
+	step := func(next history, want ...string) {
+		t.Helper()
+		h = next
+		if got := h.problems(); !slices.Equal(got, want) {
+			t.Errorf("after %d entries, the problems are %v, want %v", len(h), got, want)
+		}
+	}
+	step(h.night(api.NightRefused, 0).night(api.NightRefused, 0).night(api.NightRefused, 0))
+	step(h.night(api.NightFailed, 0), "failed")
+	step(h.night(api.NightRefused, 0), "refusals")
+	step(h.night(api.NightWaiting, 1), "waiting")
+	step(h.act(api.LoopPromote, "m@7").act(api.LoopDeployFailed, "m@7"), "undelivered")
+	step(h.act(api.LoopDeployed, "m@7"))
+
+	h = h.promoted(1, 1, 1)
+	for _, e := range h[len(h)-3:] {
+		e.Night.Photographs = &api.NightPhotographs{}
+	}
+	step(h, "photographs")
+}
+
+func TestRandomLabelsGiveTheFigureUntilThePhotographsChange(t *testing.T) {
+	h := history{}.promoted(.9)
+	measure := func(examples int64, changed bool) string {
+		h = h.night(api.NightRefused, 0)
+		n := h[len(h)-1].Night
+		n.Photographs = &api.NightPhotographs{Changed: changed}
+		n.Figures = append(n.Figures, api.ModelFigure{Model: "m@1", Random: true, Value: .4, Examples: examples})
+		return Replay(h).Summary("m").Quality
+	}
+	for _, c := range []struct {
+		examples int64
+		changed  bool
+		want     string
+	}{
+		{29, false, "90.0% accuracy on the 100 examples of the fixed set."},
+		{30, false, "40.0% accuracy on 30 random recent photographs."},
+		{0, true, "90.0% accuracy on the 100 examples of the fixed set. The photographs changed around day-4, so that set may no longer resemble them."},
+		{100, false, "40.0% accuracy on 100 random recent photographs."},
+	} {
+		if got := measure(c.examples, c.changed); got != c.want {
+			t.Errorf("%q, want %q", got, c.want)
+		}
+	}
+}
