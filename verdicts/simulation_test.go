@@ -297,9 +297,9 @@ func accuracies(control, hone []float64) func(side, class int, difficulty float6
 	}
 }
 
-// losses is the value of examples with an exponential loss, of which Hone's model has a share. The models find
+// exponentialLosses is the value of examples with an exponential loss, of which Hone's model has a share. The models find
 // different examples difficult.
-func losses(share float64) func(side, class int, difficulty float64) float64 {
+func exponentialLosses(share float64) func(side, class int, difficulty float64) float64 {
 	return func(side, _ int, difficulty float64) float64 {
 		if side == 0 {
 			return -math.Log(1 - difficulty)
@@ -391,10 +391,10 @@ func TestIntervalsCoverTheGainOfEveryKindOfMetric(t *testing.T) {
 		examples
 		gain, maxBias float64
 	}{
-		{"mean, equal", examples{mean, 1, 300, losses(1)}, 0, .01},
-		{"mean, a fifth lower", examples{mean, 1, 300, losses(.8)}, .2, .01},
-		{"p90, equal", examples{tail, 1, 300, losses(1)}, 0, .03},
-		{"p90, a fifth lower", examples{tail, 1, 300, losses(.8)}, .2 * math.Ln10, .03},
+		{"mean, equal", examples{mean, 1, 300, exponentialLosses(1)}, 0, .01},
+		{"mean, a fifth lower", examples{mean, 1, 300, exponentialLosses(.8)}, .2, .01},
+		{"p90, equal", examples{tail, 1, 300, exponentialLosses(1)}, 0, .03},
+		{"p90, a fifth lower", examples{tail, 1, 300, exponentialLosses(.8)}, .2 * math.Ln10, .03},
 		{"worst of 43 x 90, even and better", examples{worst, 43, 90, accuracies(weakerClass, even)}, .15, .03},
 		{"worst of 43 x 20, even and better", examples{worst, 43, 20, accuracies(weakerClass, even)}, .15, .07},
 		{"worst of 10 x 90, even and equal", examples{worst, 10, 90, accuracies(weakClass, even)}, 0, .04},

@@ -121,8 +121,15 @@ func (r *reader) types(path, line string) string {
 
 	r.settled()
 
+	// On a page without a server, a project starts its own, at the reader's address.
+	listen := ""
+	if len(r.servers) == 0 && (line == "hone run" || strings.HasPrefix(line, "hone night")) {
+		r.env = append(r.env, "HONE_SERVER=")
+		listen = " --listen 127.0.0.1:7070"
+	}
+
 	// A pipe or a redirection is the shell's affair.
-	c := r.command(line)
+	c := r.command(line + listen)
 	var out bytes.Buffer
 	c.Stdout, c.Stderr = &out, &out
 	c.Cancel = func() error { return c.Process.Kill() }
