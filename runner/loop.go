@@ -87,6 +87,7 @@ func openLoop(ctx context.Context, options Options) (*loopRun, error) {
 // serveLoop calls action with the loop's record. It uses the project's server also while another command keeps that up,
 // as hone open does for people who label.
 func (r *loopRun) serveLoop(ctx context.Context, action func(context.Context) error) error {
+	awaitReaders(ctx)
 	if serverURL, isKept := embedded.LastingServer(); serverURL != "" && r.client == nil {
 		client, err := embedded.Connect(serverURL)
 		if err != nil {

@@ -51,6 +51,25 @@ func Read(ctx context.Context, stderr io.Writer, keep bool, action func(serverUR
 	return onStoppedServer(ctx, stderr, keep, action)
 }
 
+// awaitReaders waits a while if a short command such as hone status has the project's lock. Unlike a run, such a command
+// publishes no address.
+func awaitReaders(ctx context.Context) {
+	const patience = 30 * time.Second
+
+	lock, err := os.Open(project.StateDir)
+	if err != nil {
+		return
+	}
+	defer lock.Close()
+
+	deadline := time.Now().Add(patience)
+	for errors.Is(filelock.TryLock(lock), filelock.ErrLocked) && embedded.PublishedAddress() == "" {
+		if time.Now().After(deadline) || !wait.Sleep(ctx, pollInterval) {
+			return
+		}
+	}
+}
+
 // onStoppedServer starts the project's server for an action. The caller holds the project's lock.
 func onStoppedServer(parent context.Context, stderr io.Writer, keep bool, action func(serverURL string) error) error {
 	ctx, fail := context.WithCancelCause(parent)

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"image"
 	"image/png"
+	"io"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -194,6 +196,17 @@ func TestAnEditedProjectContinuesItsLoopOnASharedServer(t *testing.T) {
 		t.Errorf("with another test set, and after the first campaign's window: %+v, %+v", replaced, replaced.Model)
 	}
 	p.hone(cmdutil.ExitConflict, "night", "--date", "2025-02-01")
+
+	for page, texts := range map[string][]string{
+		"/":                {"c-nightly@2025-03-01 was promoted", "waits for a person"},
+		"/loops/c-nightly": {"looks right", "Edited: generator.py.", `class="fixed" d="M0,`},
+	} {
+		response, err := http.Get(p.server + page)
+		noError(t, err)
+		body, _ := io.ReadAll(response.Body)
+		noError(t, response.Body.Close())
+		requireOutput(t, string(body), texts...)
+	}
 }
 
 func TestCheckingANightKeepsNothing(t *testing.T) {
