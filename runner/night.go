@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"hone/api"
@@ -59,6 +60,8 @@ type nightRun struct {
 
 	night api.Night
 	notes []string
+	// randomCount is the number of random labels on which the models are measured.
+	randomCount int64
 	// step says what the night is doing, and so completes the reason of a failure.
 	step string
 }
@@ -336,7 +339,9 @@ func (r *nightRun) recordFailure(ctx context.Context, failure error) error {
 		return fmt.Errorf("%w\nThe server has not recorded this failure: %s", failure, err.Error())
 	}
 	_, _ = r.summarise(ctx)
-	return fmt.Errorf("%w\nProduction keeps its model. Repeating the command continues this night", failure)
+	warnings := lists.Map(r.Warnings(), func(warning string) string { return "\nWarning: " + warning })
+	return fmt.Errorf("%w%s\nProduction keeps its model. Repeating the command continues this night",
+		failure, strings.Join(warnings, ""))
 }
 
 // tidy frees the space of old nights. A project's own server never runs for long enough to do that by itself.

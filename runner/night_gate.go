@@ -27,6 +27,8 @@ const (
 	randomSet = "random-labels"
 	// maxWorseSlices bounds the slices that the record names for a comparison.
 	maxWorseSlices = 5
+	// A total has no test, and varies too much on fewer than minForTotals random labels to refuse a model.
+	minForTotals = auditLabels
 )
 
 // measure evaluates tonight's model and that in production on the recent random labels, and notes their figures.
@@ -115,7 +117,7 @@ func (r *nightRun) figuresOf(ctx context.Context, night *api.Night) (figures []a
 			i := slices.IndexFunc(wanted, func(set string) bool { return set == row.EvalSet || set == humanize.Unversioned(row.EvalSet) })
 			isPending = isPending || (i >= 0 && row.Value == nil)
 			if i >= 0 && row.Value != nil {
-				figures = append(figures, newFigure(night.Model.Name, metric, row))
+				figures = append(figures, r.newFigure(night.Model.Name, metric, row))
 				wanted = slices.Delete(wanted, i, i+1)
 			}
 		}
@@ -149,7 +151,7 @@ func (r *nightRun) headlineMetrics() []loop.Metric {
 	return metrics
 }
 
-func newFigure(model string, metric loop.Metric, row setFigure) api.ModelFigure {
+func (r *nightRun) newFigure(model string, metric loop.Metric, row setFigure) api.ModelFigure {
 	figure := api.ModelFigure{
 		Model:    model,
 		EvalSet:  row.EvalSet,
@@ -163,6 +165,9 @@ func newFigure(model string, metric loop.Metric, row setFigure) api.ModelFigure 
 	} else if examples := float64(row.Examples); examples > 0 {
 		lower, upper := statistics.Wilson(figure.Value*examples, examples)
 		figure.Interval = &[2]float64{lower, upper}
+	}
+	if figure.Random { // a total has no examples of its own
+		figure.Examples = r.randomCount
 	}
 	return figure
 }
@@ -195,8 +200,14 @@ func (r *nightRun) compare(ctx context.Context) error {
 func (r *nightRun) compareWith(ctx context.Context, earlier *api.Night, evalSet string) (undecided string, _ error) {
 	gate, err := verdicts.Versions(ctx, r.client, [2]string{earlier.Model.Name, r.modelName()}, r.name, evalSet)
 	if err == nil {
-		r.night.Comparisons = append(r.night.Comparisons, lists.Map(gate.Sets, newComparison)...)
+		r.night.Comparisons = append(r.night.Comparisons, lists.Map(gate.Sets, r.newComparison)...)
 		err = gate.WhyUndecided
+
+		// Such a total cannot pass a model either.
+		isOfFixedSet := func(set verdicts.GatedSet) bool { return humanize.Unversioned(set.EvalSet) != randomSet }
+		if err == nil && r.randomCount < minForTotals && !slices.ContainsFunc(gate.Sets, isOfFixedSet) {
+			return "the two share only a few random labels", nil
+		}
 	}
 
 	// The earlier model's results may have been erased, or the evaluation data replaced.
@@ -206,7 +217,7 @@ func (r *nightRun) compareWith(ctx context.Context, earlier *api.Night, evalSet 
 	return "", err
 }
 
-func newComparison(set verdicts.GatedSet) api.NightComparison {
+func (r *nightRun) newComparison(set verdicts.GatedSet) api.NightComparison {
 	c := api.NightComparison{
 		Against:      set.A,
 		EvalSet:      set.EvalSet,
@@ -216,6 +227,10 @@ func newComparison(set verdicts.GatedSet) api.NightComparison {
 		New:          set.Everything.B,
 		Worse:        lists.Map(lists.Head(set.Worse, maxWorseSlices), humanize.Printable),
 		PossibleLoss: set.PossibleLoss,
+	}
+	isRandomTotal := humanize.Unversioned(c.EvalSet) == randomSet && c.Examples == 0
+	if isRandomTotal && r.randomCount < minForTotals {
+		c.Worse = nil
 	}
 	if c.Metric == "" { // the gate has the failure rates
 		c.Old = 1 - c.Old

@@ -76,34 +76,51 @@ func (r *nightRun) addAnswers(ctx context.Context) (datasets []string, _ error) 
 	return []string{answers.Chosen}, nil
 }
 
-// writeAnswers writes some answers as a labelled folder, and as one that has only their images. The set is nil if no
-// answer has a label.
-func (r *nightRun) writeAnswers(ctx context.Context, name string, rows []api.Row) (_ *labelled.Set, images string, _ error) {
+// isDetector reports whether the model finds objects.
+func (r *nightRun) isDetector() bool { return r.Script.Format == "yolo" || r.Script.Format == "coco" }
+
+// writeAnswers writes the usable ones of some answers as a labelled folder, and as one that has only their images. The
+// set is nil if they name no class or text, because no reader accepts such a folder. No answer may stop the loop.
+func (r *nightRun) writeAnswers(
+	ctx context.Context, name string, rows []api.Row,
+) (_ *labelled.Set, images string, _ error) {
 	folder := nightly.Images{Dir: filepath.Join(r.stateDir, name)}
 	all, err := folder.Update(ctx, r.client, rows, func(row *api.Row) string { return r.dayOf(row) + "_" })
 	if err != nil {
 		return nil, "", err
 	}
 
-	dir := folder.Dir + "-labelled"
-	unsuitable, err := folder.WriteLabelled(dir, r.Script.Format, all)
-	if err != nil {
-		return nil, "", err
+	// To a detector, an image with none of the classes is a background.
+	var usable, unsuitable []nightly.Image
+	for _, image := range all {
+		switch {
+		case labelled.CheckAnswer(r.Script.Format, image.Answer) != nil:
+			unsuitable = append(unsuitable, image)
+		case !image.Answer.None || r.isDetector():
+			usable = append(usable, image)
+		}
 	}
 	if len(unsuitable) > 0 {
-		r.Warnf("%s do not suit the format %s, which needs %s, such as that for %s. Correct them with hone label import --overrule.",
-			humanize.Count(len(unsuitable), "answer"), r.Script.Format, labelled.Needs(r.Script.Format),
-			humanize.Printable(unsuitable[0].Example))
+		r.Warnf("Left out %s of a kind that the format %s cannot use, such as that for %s. "+
+			"To replace them: hone label import FILE --overrule", humanize.Count(len(unsuitable), "answer"),
+			r.Script.Format, humanize.Printable(unsuitable[0].Example))
 	}
 
-	if len(unsuitable) == len(all) {
-		return nil, "", nil
+	dir := folder.Dir + "-labelled"
+	images = folder.Dir + "-images"
+	if err := errors.Join(folder.Link(dir, usable), folder.Link(images, usable)); err != nil || len(usable) == 0 {
+		return nil, "", err
 	}
+	answers := lists.Map(usable, func(i nightly.Image) api.Label { return i.Answer })
+	if _, err := labelled.WriteAnswers(dir, r.Script.Format, answers); err != nil {
+		return nil, "", err
+	}
+
 	set, err := labelled.Read(dir, r.Reading(""))
-	if errors.Is(err, labelled.ErrNoLabels) {
+	if errors.Is(err, labelled.ErrNoLabels) || (err == nil && r.isDetector() && len(set.Classes) == 0) {
 		return nil, "", nil
 	}
-	return set, folder.Dir, err
+	return set, images, err
 }
 
 // dayOf returns the night that has imported the photograph of an answer.
@@ -134,6 +151,8 @@ func (r *nightRun) randomLabels(ctx context.Context) (_ *trainer.Labelled, image
 	if err != nil || set == nil {
 		return nil, "", err
 	}
+
+	r.randomCount = int64(len(set.Examples))
 
 	// East of Greenwich, a night's day may not have begun in UTC, and the server rejects a date in the future.
 	today := time.Now().UTC().Format(time.DateOnly)
@@ -174,6 +193,7 @@ func (r *nightRun) noticeChange(ctx context.Context) error {
 	hasReturned := len(open) == 0 && len(r.terms.PhotographAlerts) > 0 && nightsSince < usualAfterNights
 	photographs.Changed = photographs.Changed || hasReturned || (isNew && nightsSince > sameChangeNights)
 	r.terms.PhotographAlerts = open
+	r.terms.NeedsCamera = r.terms.NeedsCamera || (photographs.Changed && r.Camera.Enabled)
 	return nil
 }
 
@@ -204,6 +224,9 @@ func (r *nightRun) askForLabels(ctx context.Context) error {
 		return err
 	}
 	photographs.AskedLabels = request.Total
+	if r.isDetector() {
+		r.notes = append(r.notes, "To draw the boxes in Label Studio: hone label export tasks.json --tool rectangle")
+	}
 	if r.Script.Format != "imagefolder" { // a folder can state only a class
 		return nil
 	}
@@ -289,8 +312,7 @@ func (r *nightRun) leastSure(ctx context.Context, dir string, images []nightly.I
 		return nil, err
 	}
 
-	isDetector := r.Script.Format == "yolo" || r.Script.Format == "coco"
-	ordered, err := nightly.ByMargin(predictions, images, classes, isDetector)
+	ordered, err := nightly.ByMargin(predictions, images, classes, r.isDetector())
 	if err != nil {
 		r.Warnf("predict: Hone has chosen varied photographs to label, because %v.", err)
 	}

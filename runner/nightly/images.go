@@ -13,7 +13,6 @@ import (
 	"github.com/google/renameio/v2"
 
 	"hone/api"
-	"hone/dataio/labelled"
 	"hone/internal/filetree"
 	"hone/internal/lists"
 	"hone/loop"
@@ -138,30 +137,22 @@ func (m Images) removeOthers(images []Image) (err error) {
 // Remove deletes the folder and its index.
 func (m Images) Remove() error { return errors.Join(os.RemoveAll(m.Dir), os.RemoveAll(m.indexFile())) }
 
-// WriteLabelled replaces dir with a folder that has the images and their labels, as a project's own labelled data do.
-// It leaves out, and returns, the answers that do not suit the format.
-func (m Images) WriteLabelled(dir, format string, images []Image) (unsuitable []Image, _ error) {
+// Link replaces dir with a folder that has some of the images.
+func (m Images) Link(dir string, images []Image) error {
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o755)); err != nil {
-		return nil, err
+		return err
 	}
-
-	var answers []api.Label
 	for _, image := range images {
-		if labelled.CheckAnswer(format, image.Answer) != nil {
-			unsuitable = append(unsuitable, image)
-			continue
-		}
 		from := filepath.Join(m.Dir, image.File)
 		to := filepath.Join(dir, image.File)
-		if os.Link(from, to) != nil { // some file systems have no links
-			if err := filetree.Copy(from, to); err != nil {
-				return nil, err
-			}
+		if os.Link(from, to) == nil {
+			continue
 		}
-		answers = append(answers, image.Answer)
+		if err := filetree.Copy(from, to); err != nil { // some file systems have no links
+			return err
+		}
 	}
-	_, err := labelled.WriteAnswers(dir, format, answers)
-	return unsuitable, err
+	return nil
 }
 
 // stemOf returns a file's name without its folder and its extension.

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 
 	"github.com/google/renameio/v2"
 
@@ -204,11 +205,11 @@ func (r Results) Prune(s *promotion.Standing) (err error) {
 		return lists.Set(lists.Map(nights, func(n *api.Night) string { return n.Day }))
 	}
 	isOfLoop := daysOf(s.Nights)
-	isRecent := daysOf(s.Nights[max(0, len(s.Nights)-keptNights):])
+	isRecent := daysOf(lastOf(s.Nights, keptNights))
 	isKeptIn := map[string]map[string]bool{
 		r.Dir:                             isRecent,
 		filepath.Join(r.Dir, logsDir):     isRecent,
-		filepath.Join(r.Dir, promotedDir): daysOf(s.Promoted[max(0, len(s.Promoted)-keptModels):]),
+		filepath.Join(r.Dir, promotedDir): daysOf(slices.Concat(lastOf(s.Promoted, keptModels), lastOf(s.Promotions, keptModels))),
 	}
 
 	for dir, isKept := range isKeptIn {
@@ -220,3 +221,5 @@ func (r Results) Prune(s *promotion.Standing) (err error) {
 	}
 	return err
 }
+
+func lastOf(nights []*api.Night, n int) []*api.Night { return nights[max(0, len(nights)-n):] }

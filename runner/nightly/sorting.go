@@ -13,6 +13,7 @@ import (
 	"hone/api"
 	"hone/internal/filetree"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/runner/project"
 )
 
@@ -85,44 +86,76 @@ func (s *Sorting) Collect(ctx context.Context, client *api.Client, space, datase
 		isOpen[item.Example] = item.At == ""
 	}
 
+	placed, err := s.list()
+	if err != nil {
+		return "", err
+	}
 	var unused []string
 	remaining := map[string]string{}
+	for _, digest := range lists.SortedKeys(placed) {
+		paths := placed[digest]
+		example, isCopy := copies[digest]
+		classes := s.classesOf(paths)
+
+		var problem error
+		switch {
+		case !isCopy:
+			problem = errors.New("no night has asked for it")
+		case len(classes) > 1:
+			problem = errors.New("it is in the folders " + humanize.List(classes))
+		case len(classes) == 1:
+			problem = record(ctx, client, space, example, classes[0])
+			if problem != nil && !isRefusal(problem) {
+				return "", problem
+			}
+		}
+
+		if problem != nil {
+			unused = append(unused, fmt.Sprintf("%s (%v)", paths[0], problem))
+		}
+		if problem != nil || (len(classes) == 0 && isOpen[example]) {
+			if isCopy {
+				remaining[digest] = example
+			}
+			continue
+		}
+		for _, path := range paths {
+			if err := os.Remove(path); err != nil {
+				return "", err
+			}
+		}
+	}
+
+	if len(unused) > 0 {
+		warning = "Move or delete these files, which give no label: " + strings.Join(humanize.Abbreviate(unused, 3), "; ") + "."
+	}
+	return warning, project.WriteState(s.StateFile, remaining)
+}
+
+// list returns the paths of the folder's files, by the digest of their content.
+func (s *Sorting) list() (map[string][]string, error) {
+	placed := map[string][]string{}
 	for path, entry := range filetree.Walk(s.Dir) {
 		if !entry.Type().IsRegular() || strings.HasPrefix(entry.Name(), ".") {
 			continue
 		}
 		digest, err := digestOfFile(path)
 		if err != nil {
-			return "", err
+			return nil, err
 		}
+		placed[digest] = append(placed[digest], path)
+	}
+	return placed, nil
+}
 
-		example, isCopy := copies[digest]
-		class, _ := filepath.Rel(s.Dir, filepath.Dir(path)) // the walk began there
-		switch {
-		case !isCopy:
-			unused = append(unused, path+" is no photograph that Hone has asked for")
-			continue
-		case class == "." && isOpen[example]:
-			remaining[digest] = example
-			continue
-		case class != ".":
-			if err := record(ctx, client, space, example, class); isRefusal(err) {
-				unused = append(unused, fmt.Sprintf("%s: %v", path, err))
-				remaining[digest] = example
-				continue
-			} else if err != nil {
-				return "", err
-			}
-		}
-		if err := os.Remove(path); err != nil {
-			return "", err
+// classesOf returns the folders into which some files have been sorted.
+func (s *Sorting) classesOf(paths []string) (classes []string) {
+	for _, path := range paths {
+		if class, _ := filepath.Rel(s.Dir, filepath.Dir(path)); class != "." {
+			classes = lists.AppendUnique(classes, class)
 		}
 	}
-
-	if len(unused) > 0 {
-		warning = "Some sorted files give no label; move or delete them: " + strings.Join(humanize.Abbreviate(unused, 5), "; ") + "."
-	}
-	return warning, project.WriteState(s.StateFile, remaining)
+	return classes
 }
 
 func record(ctx context.Context, client *api.Client, space, example, class string) error {

@@ -209,6 +209,28 @@ func TestAnEditedProjectContinuesItsLoopOnASharedServer(t *testing.T) {
 	}
 }
 
+func TestNoAnswerStopsTheLoop(t *testing.T) {
+	long.Large(t)
+	t.Parallel()
+	p := newNightProject(t, "photographs: camera, ask: 3")
+	p.photograph("camera/"+dayOfNight(1), 30, false)
+	p.play(1, "first", api.NightPromoted, "first")
+	files, _ := filepath.Glob(filepath.Join(p.dir, "hone-results/to-label/*.png"))
+	for i, file := range files {
+		folders := []string{"none of these"}
+		if i == 0 {
+			folders = []string{"a", "b"}
+		}
+		for _, folder := range folders {
+			noError(t, os.Link(file, filepath.Join(filepath.Dir(file), folder, filepath.Base(file))))
+		}
+	}
+
+	stdout, _ := p.hone(cmdutil.ExitOK, "night", "--date", dayOfNight(2))
+
+	requireOutput(t, stdout, "is promoted", "0 real labels", "it is in the folders a, b", "examples to label: 1)")
+}
+
 func TestCheckingANightKeepsNothing(t *testing.T) {
 	long.Large(t)
 	t.Parallel()
@@ -222,6 +244,26 @@ func TestCheckingANightKeepsNothing(t *testing.T) {
 	for _, name := range []string{"hone-results", "uploaded", ".hone/server", ".hone/night", ".hone/check"} {
 		if exists(filepath.Join(p.dir, name)) {
 			t.Errorf("the check has left %s", name)
+		}
+	}
+}
+
+func TestALoopIsAsPrivateAsItsSpaceC39(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	g := newGuarded(t)
+	ann := g.token("ann", api.RoleTuner, "vision")
+	bob := g.token("bob", api.RoleTuner, "speech")
+	g.wants(200, ann, "POST /v1/spaces", `{"name":"welds","owner":"vision","visibility":"private","factors":[{"name":"a","levels":["x","y"]}]}`)
+	const hold = `{"revision":0,"action":"hold","reason":"audit","author":"somebody else"}`
+
+	g.wants(200, ann, "POST /v1/loops/welds", hold)
+
+	g.wants(200, ann, "GET /v1/loops/welds", "", `"author":"ann"`)
+	g.wants(404, bob, "GET /v1/loops/welds", "")
+	for _, request := range []string{"GET /v1/loops", "GET /"} {
+		if strings.Contains(g.wants(200, bob, request, ""), "welds") {
+			t.Errorf("%s shows another owner's loop", request)
 		}
 	}
 }

@@ -19,6 +19,8 @@ type Standing struct {
 	Nights []*api.Night
 	// Promoted has the nights of the models to which a rollback can return, and last that of the model in production.
 	Promoted []*api.Night
+	// Promotions has the night of each promotion and rollback, in order.
+	Promotions []*api.Night
 	// Hold is the action that holds the model in production, or nil.
 	Hold *api.LoopEntry
 	// Deployed is the last model for which the command on_promotion has succeeded.
@@ -70,8 +72,8 @@ func (s *Standing) addAction(e *api.LoopEntry) {
 		if night == nil {
 			return
 		}
-		if i := slices.Index(s.Promoted, night); i >= 0 && e.Action == api.LoopRollback {
-			s.Promoted = s.Promoted[:i]
+		if e.Action == api.LoopRollback && len(s.Promoted) > 0 {
+			s.Promoted = s.Promoted[:len(s.Promoted)-1]
 		}
 		s.rivals = nil
 		s.promote(night, e)
@@ -89,7 +91,10 @@ func (s *Standing) addAction(e *api.LoopEntry) {
 }
 
 func (s *Standing) promote(night *api.Night, by *api.LoopEntry) {
-	s.Promoted = append(slices.DeleteFunc(s.Promoted, func(n *api.Night) bool { return n == night }), night)
+	if night != s.Production() {
+		s.Promoted = append(s.Promoted, night)
+	}
+	s.Promotions = append(s.Promotions, night)
 	s.rivals = append(s.rivals, night)
 	s.promotion = by
 	s.refusals = 0
@@ -202,5 +207,5 @@ func Format(metric string, value float64) string {
 	if metric == "" {
 		return fmt.Sprintf("%.1f%%", 100*value)
 	}
-	return fmt.Sprintf("%.4g", value)
+	return fmt.Sprintf("%.4g", value+0) // the sum is never -0
 }

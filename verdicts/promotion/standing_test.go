@@ -50,6 +50,11 @@ func TestOnlyPromotionsAndPeopleChangeProductionC51(t *testing.T) {
 		}
 	}
 
+	returned := three().act(api.LoopPromote, "m@1").act(api.LoopRollback, "m@3").act(api.LoopRollback, "m@2")
+	if earlier := Replay(returned).Promoted; len(earlier) != 2 || earlier[0].Number != 1 {
+		t.Errorf("a second promotion of the first model has removed its first: %v", earlier)
+	}
+
 	promoted := Replay(three().act(api.LoopRollback, "m@2").promoted(.9)).Promoted
 	if got := lists.Map(promoted, func(n *api.Night) int { return n.Number }); !slices.Equal(got, []int{1, 2, 4}) {
 		t.Errorf("a rollback can return to the nights %v, although the third was rolled back", got)

@@ -25,7 +25,7 @@ func Lock(p *project.Project) (*os.File, error) {
 		return nil, err
 	}
 	if errors.Is(filelock.TryLock(f), filelock.ErrLocked) {
-		conflict := loop.Conflict("", "another hone run is using the folder %q, or a command such as hone night or hone open is: "+
+		conflict := loop.Conflict("", "another hone run is using the folder %q, or another command such as hone night is: "+
 			"wait for it, or stop it with Ctrl-C", p.Dir)
 		return nil, errors.Join(conflict, f.Close())
 	}

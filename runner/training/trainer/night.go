@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"hone/api"
 	"hone/dataio/evalfile"
@@ -61,8 +62,8 @@ func (t *Runner) RunNight(ctx context.Context, j project.Job, n *Night) error {
 		modelVersion: n.Version,
 		setVersion:   n.SetVersion,
 	}
-	if err := outputs.post(ctx, n.Dataset, append(n.Further, n.Answers...)...); err != nil {
-		return err
+	if err := outputs.post(ctx, n.Dataset, slices.Concat(n.Further, n.Answers)...); err != nil {
+		return t.unreadError(err, n.Dir)
 	}
 	return os.Remove(marker)
 }

@@ -130,7 +130,8 @@ func followersByDataset(s *state.State) map[[2]string][]string {
 	followers := map[[2]string][]string{}
 	for _, c := range s.Campaigns() {
 		spec := c.Campaign
-		isRunning := c.State != state.Closed && c.Round < spec.Rounds
+		_, isOfLoop := s.Loop(spec.Space) // the next night extends it
+		isRunning := c.State != state.Closed && (c.Round < spec.Rounds || (isOfLoop && isLatestIn(s, &c)))
 		if !isRunning || s.IsArm(spec.Name) {
 			continue
 		}
@@ -144,6 +145,13 @@ func followersByDataset(s *state.State) map[[2]string][]string {
 		}
 	}
 	return followers
+}
+
+// isLatestIn reports whether no campaign that follows deployment was created later in a campaign's space.
+func isLatestIn(s *state.State, c *state.Campaign) bool {
+	return !slices.ContainsFunc(s.Campaigns(), func(other state.Campaign) bool {
+		return other.Campaign.Space == c.Campaign.Space && other.Campaign.FollowDeployment && other.At > c.At
+	})
 }
 
 func (w *watcher) find(ctx context.Context, d *dataset) ([]state.Alert, error) {
