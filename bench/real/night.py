@@ -141,7 +141,7 @@ class Nights(Run):
             }
 
     def with_cron(self, arm: str, asked: list[int]) -> Iterator[float]:
-        """Yields each night's accuracy, with the trainer's model and Hone's share of labels. Every model is deployed."""
+        """Yields each night's accuracy, with the trainer's model and Hone's share of labels. Nothing is refused."""
         samples = self._training_set("equal")
         model = Ridge(len(self._classes), night_trainer.SEED)
         labelled: set[bytes] = set()
@@ -195,7 +195,7 @@ def report(runs: list[list[dict[str, Any]]], first_phase: int) -> None:
     print(f"refused models in a run: {sum(row['state'] == 'refused' for row in nights) / len(runs):.1f}")
     print(f"error of the figure shown: {np.mean([abs(row['shown'] - row['hone']) for row in later]):.1f} points")
     own, cron = (np.mean([row[column] for row in timed]) for column in ("seconds", "cron_seconds"))
-    print(f"CPU seconds of each phase's last night: {own:.1f}, against {cron:.1f} for the script; ratio {own / cron:.2f}")
+    print(f"CPU seconds of a phase's last night: {own:.1f}, against {cron:.1f} for the script; ratio {own / cron:.2f}")
 
 
 def main() -> None:
