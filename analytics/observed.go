@@ -61,6 +61,7 @@ var (
 			viewColumn("_from", "Internal: the start of the window."),
 			viewColumn("_until", "Internal: the end of the window."),
 			viewColumn("_day", "Internal: the last day of the window."),
+			viewColumn("_is_captured", "Internal: whether it is derived from an outcome with a date."),
 			viewColumn("_values", "Internal: each factor with its value."),
 		},
 	}
