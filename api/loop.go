@@ -48,7 +48,7 @@ type NightPhotographs struct {
 	Changed     bool   `json:"changed,omitempty" doc:"They are unlike those of the earlier nights"`
 	FitsCamera  bool   `json:"fits_camera,omitempty" doc:"The camera was fitted to them"`
 	AskedLabels int    `json:"asked_labels,omitempty"`
-	CanMeasure  bool   `json:"can_measure,omitempty" doc:"The project has the key predict, so models are measured on random labels"`
+	CanMeasure  bool   `json:"can_measure,omitempty" doc:"The project can measure its models on random labels"`
 }
 
 // NightModel is a trained model. Hone does not store its files.

@@ -73,6 +73,10 @@ type nightState struct {
 	Files map[string]string
 	// Classes are those of the last training, by their numbers.
 	Classes map[int]string
+	// NamesImages is set if that training's results name their files, and HasFurtherTests if it was given random labels.
+	NamesImages, HasFurtherTests bool
+	// IgnoresVal is set if the last training that was given such labels has reported on none.
+	IgnoresVal bool
 }
 
 // PlayNight plays one night of a project's loop, and calls show. It repeats no step that an earlier attempt has finished.
@@ -189,7 +193,7 @@ func (r *nightRun) begin(ctx context.Context) error {
 		return err
 	}
 	r.local.Runner = cmp.Or(r.local.Runner, rand.Text())
-	if err := errors.Join(r.checkTurn(), project.WriteState(r.localFile(), r.local)); err != nil {
+	if err := errors.Join(r.checkTurn(), r.saveLocal()); err != nil {
 		return err
 	}
 
@@ -216,6 +220,8 @@ func (r *nightRun) begin(ctx context.Context) error {
 }
 
 func (r *nightRun) localFile() string { return filepath.Join(r.stateDir, "state.json") }
+
+func (r *nightRun) saveLocal() error { return project.WriteState(r.localFile(), r.local) }
 
 // checkTurn returns an error if the night must not be played now.
 func (r *nightRun) checkTurn() error {
@@ -248,7 +254,7 @@ func (r *nightRun) setUpIfEdited(ctx context.Context) error {
 		}
 	}
 	r.local.Files = r.sources.Digests()
-	return project.WriteState(r.localFile(), r.local)
+	return r.saveLocal()
 }
 
 // record stores the night as it is now.

@@ -15,7 +15,6 @@ import (
 	"hone/loop/aggregate"
 	"hone/loop/space"
 	"hone/loop/statistics"
-	"hone/runner/training/trainer"
 	"hone/verdicts"
 	"hone/verdicts/promotion"
 )
@@ -23,41 +22,27 @@ import (
 // This file measures a night's model, and decides whether it is promoted.
 
 const (
-	// randomSet is the evaluation set of the random labels. Its versions are the numbers of the nights.
-	randomSet = "random-labels"
 	// maxWorseSlices bounds the slices that the record names for a comparison.
 	maxWorseSlices = 5
 	// A total has no test, and varies too much on fewer than minForTotals random labels to refuse a model.
 	minForTotals = auditLabels
 )
 
-// measure evaluates tonight's model and that in production on the recent random labels, and notes their figures.
+// measure evaluates the models on the recent random labels, and notes their figures.
 func (r *nightRun) measure(ctx context.Context) error {
 	if err := r.noticeChange(ctx); err != nil {
 		return err
 	}
-	random, images, err := r.randomLabels(ctx)
+	measured, err := r.postRandomResults(ctx)
 	if err != nil {
 		return err
 	}
-
-	// The model in production is first, so that the alerts watch its results.
-	measured := []*api.Night{&r.night}
-	if production := r.standing.Production(); production != nil && random != nil {
-		if err := r.results.Keep(production); err != nil {
-			r.Warnf("The model in production is not measured on the random labels: %v.", err)
-		} else {
-			measured = []*api.Night{production, &r.night}
-		}
+	if r.night.Photographs != nil {
+		r.night.Photographs.CanMeasure = r.Predict != "" || (r.canExtendValidation() && !r.local.IgnoresVal)
 	}
 
 	r.night.Figures = nil
 	for _, night := range measured {
-		if random != nil {
-			if err := r.postPredictions(ctx, night, images, random); err != nil {
-				return err
-			}
-		}
 		figures, err := r.figuresOf(ctx, night)
 		if err != nil {
 			return err
@@ -84,14 +69,6 @@ func (r *nightRun) predict(ctx context.Context, night *api.Night, images string)
 	return r.trainer.RunPredict(ctx, absolute(model), absolute(images), results)
 }
 
-func (r *nightRun) postPredictions(ctx context.Context, night *api.Night, images string, on *trainer.Labelled) error {
-	predictions, err := r.predict(ctx, night, images)
-	if err != nil {
-		return err
-	}
-	return r.trainer.PostPredictions(ctx, night.Model.Name, predictions, on)
-}
-
 // figuresOf returns a model's figure on tonight's random labels. For tonight's model, it adds that on the fixed set.
 func (r *nightRun) figuresOf(ctx context.Context, night *api.Night) (figures []api.ModelFigure, _ error) {
 	status, err := r.client.Status(ctx)
@@ -99,7 +76,7 @@ func (r *nightRun) figuresOf(ctx context.Context, night *api.Night) (figures []a
 		return nil, err
 	}
 
-	wanted := []string{humanize.Versioned(randomSet, r.night.Number)}
+	wanted := []string{r.randomSetVersion()}
 	if night.Day == r.night.Day {
 		wanted = append(wanted, r.fixedSet())
 	}

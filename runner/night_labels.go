@@ -4,11 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"math"
 	"path/filepath"
 	"slices"
-	"strings"
-	"time"
 
 	"hone/api"
 	"hone/api/queuename"
@@ -20,24 +17,11 @@ import (
 	"hone/runner/nightly"
 	"hone/runner/project"
 	"hone/runner/training/checks"
-	"hone/runner/training/trainer"
 	"hone/runner/userdata/labelrequest"
 	"hone/spec/usage"
 )
 
 // This file asks for a night's labels, and reads the answers to the earlier requests.
-
-const (
-	// A night asks for randomLabels, or for auditLabels if the photographs have changed.
-	randomLabels = 2
-	auditLabels  = 100
-	// The models are measured on the newest maxRandomLabels.
-	maxRandomLabels = 200
-	// An alert on the photographs within sameChangeNights of another is about the same change. One that ends within
-	// usualAfterNights says that they have changed back; later, they have merely become usual.
-	sameChangeNights = 4
-	usualAfterNights = 14
-)
 
 // answers publishes the answers so far. There are none before the first request.
 func (r *nightRun) answers(ctx context.Context) (api.Answers, error) {
@@ -85,7 +69,7 @@ func (r *nightRun) writeAnswers(
 	ctx context.Context, name string, rows []api.Row,
 ) (_ *labelled.Set, images string, _ error) {
 	folder := nightly.Images{Dir: filepath.Join(r.stateDir, name)}
-	all, err := folder.Update(ctx, r.client, rows, func(row *api.Row) string { return r.dayOf(row) + "_" })
+	all, err := folder.Update(ctx, r.client, rows, func(row *api.Row) string { return r.dayOf(row) + "_" + name + "-" })
 	if err != nil {
 		return nil, "", err
 	}
@@ -127,74 +111,6 @@ func (r *nightRun) writeAnswers(
 func (r *nightRun) dayOf(answer *api.Row) string {
 	example, _ := queuename.Parse(answer.Example)
 	return cmp.Or(r.nightWithPhotographs(humanize.Versioned(example.Dataset, example.Version)), &r.night).Day
-}
-
-// randomLabels returns the random labels since the photographs last changed, and a folder of their images. It returns nil
-// if there are none, or the project cannot predict.
-func (r *nightRun) randomLabels(ctx context.Context) (_ *trainer.Labelled, images string, _ error) {
-	if r.Predict == "" || r.night.Photographs == nil || r.night.Photographs.Changed {
-		return nil, "", nil
-	}
-	answers, err := r.answers(ctx)
-	if err != nil {
-		return nil, "", err
-	}
-	rows, err := nightly.Rows(ctx, r.client, answers.Random)
-	if err != nil {
-		return nil, "", err
-	}
-
-	since := cmp.Or(r.standing.LastChange(), &api.Night{}).Day
-	rows = lists.Filter(rows, func(row api.Row) bool { return r.dayOf(&row) >= since })
-	lists.SortByDescending(rows, func(row api.Row) string { return r.dayOf(&row) })
-	set, images, err := r.writeAnswers(ctx, "random", lists.Head(rows, maxRandomLabels))
-	if err != nil || set == nil {
-		return nil, "", err
-	}
-
-	r.randomCount = int64(len(set.Examples))
-
-	// East of Greenwich, a night's day may not have begun in UTC, and the server rejects a date in the future.
-	today := time.Now().UTC().Format(time.DateOnly)
-	dayOf := func(example string) string {
-		day, _, _ := strings.Cut(filepath.Base(example), "_")
-		if _, err := time.Parse(time.DateOnly, day); err != nil {
-			return ""
-		}
-		return min(day, today)
-	}
-	evalSet := humanize.Versioned(randomSet, r.night.Number)
-	return &trainer.Labelled{GroundTruth: set.Dir, EvalSet: evalSet, Classes: r.local.Classes, DayOf: dayOf}, images, nil
-}
-
-// noticeChange notes whether the server's alerts say that tonight's photographs are unlike the earlier ones.
-func (r *nightRun) noticeChange(ctx context.Context) error {
-	photographs := r.night.Photographs
-	if photographs == nil {
-		return nil
-	}
-	photographs.CanMeasure = r.Predict != ""
-	if photographs.Dataset == "" {
-		return nil
-	}
-	list, err := r.client.Alerts(ctx, api.AlertOptions{})
-	if err != nil {
-		return err
-	}
-
-	own := lists.Filter(list.Alerts, func(a api.Alert) bool { return a.Space == r.name && a.Rule == api.RulePhotographs })
-	open := lists.Map(own, func(a api.Alert) string { return a.ID })
-	nightsSince := math.MaxInt
-	if change := r.standing.LastChange(); change != nil {
-		nightsSince = r.night.Number - change.Number
-	}
-
-	isNew := slices.ContainsFunc(open, func(id string) bool { return !slices.Contains(r.terms.PhotographAlerts, id) })
-	hasReturned := len(open) == 0 && len(r.terms.PhotographAlerts) > 0 && nightsSince < usualAfterNights
-	photographs.Changed = photographs.Changed || hasReturned || (isNew && nightsSince > sameChangeNights)
-	r.terms.PhotographAlerts = open
-	r.terms.NeedsCamera = r.terms.NeedsCamera || (photographs.Changed && r.Camera.Enabled)
-	return nil
 }
 
 // askForLabels adds tonight's request to the label queue, unless an earlier attempt has.
@@ -254,7 +170,7 @@ func (r *nightRun) requestLabels(
 	}
 
 	random := randomLabels
-	if r.night.Photographs.Changed && r.Predict != "" {
+	if r.night.Photographs.Changed && r.night.Photographs.CanMeasure {
 		random = auditLabels
 	}
 	return r.client.RequestLabels(ctx, r.name, api.NewLabelRequest{

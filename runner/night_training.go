@@ -49,19 +49,25 @@ func (r *nightRun) train(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	tests, err := r.furtherTests(ctx)
+	if err != nil {
+		return err
+	}
 	dir, err := filepath.Abs(r.results.OfNight(r.night.Day))
 	if err != nil {
 		return err
 	}
 
 	training := &trainer.Night{
-		Dir:        dir,
-		Number:     r.night.Number,
-		Version:    r.night.Day,
-		Dataset:    r.night.Round,
-		Further:    further,
-		Answers:    answers,
-		SetVersion: r.terms.TestVersion,
+		Dir:           dir,
+		Number:        r.night.Number,
+		Version:       r.night.Day,
+		Dataset:       r.night.Round,
+		Further:       further,
+		Answers:       answers,
+		SetVersion:    r.terms.TestVersion,
+		FurtherTests:  tests,
+		IsFurtherTest: isRandomImage,
 	}
 	training.BeforeSeal = func(data *export.Folder) error { return r.describeModel(ctx, training, data) }
 	r.trainer.CheckData = func(ctx context.Context, line string, _ int, folder *export.Folder) error {
@@ -79,7 +85,11 @@ func (r *nightRun) train(ctx context.Context) error {
 		Terms:      fmt.Sprint(behaviours.Latest),
 		History:    project.DigestOfValues(r.sources.TrainingInputs(), r.night.Round)[:8],
 	}
-	return r.withOutputs(dir, func() error { return r.trainer.RunNight(ctx, job, training) })
+	if err := r.withOutputs(dir, func() error { return r.trainer.RunNight(ctx, job, training) }); err != nil {
+		return err
+	}
+	r.local.NamesImages = training.NamesImages
+	return r.saveLocal()
 }
 
 // withOutputs runs commands whose files are no edits. It keeps the user's files that they move into dir (C42).
@@ -157,5 +167,6 @@ func (r *nightRun) describeModel(ctx context.Context, training *trainer.Night, d
 	r.night.TrainingSeconds += r.trainer.Elapsed().Seconds()
 
 	r.local.Classes = data.Classes
-	return errors.Join(project.WriteState(r.localFile(), r.local), r.record(ctx))
+	r.local.HasFurtherTests = len(training.FurtherTests) > 0
+	return errors.Join(r.saveLocal(), r.record(ctx))
 }

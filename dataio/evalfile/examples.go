@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 	"unicode"
@@ -15,6 +16,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/media/imagefile"
 )
 
 // This file reads a table whose rows are examples, samples or observations.
@@ -90,6 +92,13 @@ func (r *reading) writeExamples(ctx context.Context, table *tablefile.TableFile)
 	}
 	if r.SkipsUnlabelled {
 		if err := r.skipUnlabelled(ctx, table); err != nil {
+			return err
+		}
+	}
+
+	if holdsOutcomes && r.Training != nil && r.Training.SkipsExample != nil {
+		isOwn := func(_ int64, outcome row) bool { return !r.Training.SkipsExample(outcome.text(exampleField)) }
+		if err := r.keepRows(isOwn); err != nil || r.results.Rows == 0 {
 			return err
 		}
 	}
@@ -170,8 +179,12 @@ func (r *reading) checkExamples() error {
 	seen := map[key]bool{}
 	defer func() { r.results.Distinct = int64(len(seen)) }()
 
+	r.results.NamesImages = true
 	return r.editSampleRows(func(outcome row) error {
 		dropLongAnswers(outcome)
+		if outcome[sampleField] == nil && !imagefile.HasExtension(path.Ext(outcome.text(exampleField))) {
+			r.results.NamesImages = false
+		}
 		if outcome[sampleField] != nil {
 			if err := r.nameTestedSample(outcome); err != nil {
 				return err

@@ -108,6 +108,30 @@ func (r *reading) visitRows(visit func(row) error) error {
 	return nil
 }
 
+// keepRows removes the rows from Output that keep rejects. index counts from 0. Messages keep their positions.
+func (r *reading) keepRows(keep func(index int64, outcome row) bool) error {
+	var kept []int64
+	var index int64
+	err := r.writeRows(func(write func(row) error) error {
+		return r.visitRows(func(outcome row) error {
+			index++
+			if !keep(index-1, outcome) {
+				return nil
+			}
+			kept = append(kept, index)
+			return write(outcome)
+		})
+	})
+	if err != nil {
+		return err
+	}
+
+	position := r.results.Position
+	r.results.Rows = int64(len(kept))
+	r.results.Position = func(row int64) string { return position(kept[row-1]) }
+	return nil
+}
+
 // editRows lets edit change each row of Output.
 func (r *reading) editRows(edit func(row) error) error {
 	return r.writeRows(func(write func(row) error) error {

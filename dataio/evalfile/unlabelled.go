@@ -34,31 +34,20 @@ func (r *reading) skipUnlabelled(ctx context.Context, table *tablefile.TableFile
 	if prediction != label {
 		isClass = lists.Set(lists.Map(pairs, func(pair [2]string) string { return pair[1] }))
 	}
-	var kept []int64 // the numbers of the rows in the table
-	var number int64
-	err = r.writeRows(func(write func(row) error) error {
-		return r.visitRows(func(outcome row) error {
-			text := pairs[number][0]
-			number++
-			if strings.TrimSpace(text) == "" || (outcomes.IsPendingLabel(text) && !isClass[text]) {
-				return nil
-			}
-			kept = append(kept, number)
-			return write(outcome)
-		})
+	err = r.keepRows(func(index int64, _ row) bool {
+		text := pairs[index][0]
+		return strings.TrimSpace(text) != "" && (!outcomes.IsPendingLabel(text) || isClass[text])
 	})
 	if err != nil {
 		return err
 	}
-	if kept == nil {
+	if r.results.Rows == 0 {
 		return r.errorf("no row has a label yet")
 	}
 
-	if skipped := len(pairs) - len(kept); skipped > 0 {
+	if skipped := int64(len(pairs)) - r.results.Rows; skipped > 0 {
 		r.results.Notes = append(r.results.Notes,
 			fmt.Sprintf("Skipped %s without a label.", humanize.Count(skipped, "row")))
 	}
-	r.results.Rows = int64(len(kept))
-	r.results.Position = func(row int64) string { return table.Position(kept[row-1]) }
 	return nil
 }

@@ -45,6 +45,8 @@ type Folder struct {
 	Validation string
 	// Reading says how to read them.
 	Reading realdata.Options
+	// FurtherTests has the classes of more images for val, by their absolute paths. It needs class folders in Validation.
+	FurtherTests map[string]string
 	// Mixing, if set, adds real examples to the samples.
 	Mixing *Mixing
 	// TestMasks has the paths of the masks in each folder of evaluation data.

@@ -155,8 +155,8 @@ func (m Images) Link(dir string, images []Image) error {
 	return nil
 }
 
-// stemOf returns a file's name without its folder and its extension.
-func stemOf(path string) string {
+// StemOf returns a file's name without its folder and its extension.
+func StemOf(path string) string {
 	stem, _, _ := strings.Cut(filepath.Base(strings.ReplaceAll(path, `\`, "/")), ".")
 	return stem
 }

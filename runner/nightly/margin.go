@@ -28,10 +28,10 @@ func ByMargin(table string, images []Image, classes []string, isDetector bool) (
 		return nil, err
 	}
 
-	isImage := lists.Set(lists.Map(images, func(i Image) string { return stemOf(i.File) }))
+	isImage := lists.Set(lists.Map(images, func(i Image) string { return StemOf(i.File) }))
 	margins := map[string]float64{}
 	for _, row := range rows {
-		stems := lists.Map(lists.SortedKeys(row), func(column string) string { return stemOf(row.Text(column)) })
+		stems := lists.Map(lists.SortedKeys(row), func(column string) string { return StemOf(row.Text(column)) })
 		stem, isKnown := lists.First(stems, func(stem string) bool { return isImage[stem] })
 		margin, hasScore := marginOf(row, classes)
 		if !isKnown || !hasScore || math.IsNaN(margin) {
@@ -50,10 +50,10 @@ func ByMargin(table string, images []Image, classes []string, isDetector bool) (
 	}
 
 	scored := lists.Filter(images, func(i Image) bool {
-		_, isScored := margins[stemOf(i.File)]
+		_, isScored := margins[StemOf(i.File)]
 		return isScored
 	})
-	lists.SortBy(scored, func(i Image) float64 { return margins[stemOf(i.File)] })
+	lists.SortBy(scored, func(i Image) float64 { return margins[StemOf(i.File)] })
 	return scored, nil
 }
 

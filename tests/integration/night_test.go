@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -265,5 +266,45 @@ func TestALoopIsAsPrivateAsItsSpaceC39(t *testing.T) {
 		if strings.Contains(g.wants(200, bob, request, ""), "welds") {
 			t.Errorf("%s shows another owner's loop", request)
 		}
+	}
+}
+
+func TestWithoutPredictTheTrainingIsTestedOnTheRandomLabels(t *testing.T) {
+	long.Large(t)
+	t.Parallel()
+	for name, c := range map[string]struct {
+		old, replacement string
+		wantRandom       int64
+	}{
+		"its rows name files":      {wantRandom: 4},
+		"its rows omit the folder": {`f"{f},`, `f"{f.name},`, 4},
+		"it ignores val":           {`data.glob("val/*/*"`, `Path().glob("test/*/*"`, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := newNightProject(t, "photographs: camera, ask: 3")
+			settings, err := os.ReadFile(filepath.Join(p.dir, "hone.yaml"))
+			noError(t, err)
+			writeProjectFile(t, p.dir, "hone.yaml", regexp.MustCompile(`predict: '.*?', `).ReplaceAllString(string(settings), ""))
+			writeProjectFile(t, p.dir, "train.py", strings.Replace(nightTrainer, c.old, c.replacement, 1))
+
+			var night api.Night
+			for number := 1; number <= 3; number++ {
+				p.photograph("camera/"+dayOfNight(number), 30, false)
+				night = p.play(number, "sound", api.NightPromoted, "sound").Night
+				p.sortPhotographs()
+			}
+
+			examples := map[bool]int64{}
+			for _, figure := range night.Figures {
+				examples[figure.Random] = figure.Examples
+			}
+			if examples[false] != 60 || examples[true] != c.wantRandom || night.Photographs.CanMeasure != (c.wantRandom > 0) {
+				t.Errorf("want 60 fixed and %d random examples, got %+v and %+v", c.wantRandom, night.Figures, night.Photographs)
+			}
+			if c.wantRandom > 0 && !strings.Contains(fmt.Sprint(night.Comparisons), "random-labels") {
+				t.Errorf("the random labels were not compared: %+v", night.Comparisons)
+			}
+		})
 	}
 }

@@ -1,20 +1,13 @@
 package trainer
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
 
-	"hone/api"
-	"hone/dataio/evalfile"
 	"hone/dataio/export"
-	"hone/loop/space"
 	"hone/program/placeholder"
 	"hone/runner/project"
 )
@@ -32,6 +25,12 @@ type Night struct {
 	Further, Answers []string
 	// SetVersion numbers the editions of the project's evaluation data.
 	SetVersion int
+	// FurtherTests has the classes of images to add to {data}/val, by their paths. IsFurtherTest recognises their names,
+	// whose results [Runner.PostFurtherTests] posts.
+	FurtherTests  map[string]string
+	IsFurtherTest func(name string) bool
+	// NamesImages is set by RunNight if the results name the file of each example.
+	NamesImages bool
 	// BeforeSeal is called once the command has succeeded.
 	BeforeSeal func(data *export.Folder) error
 }
@@ -40,6 +39,7 @@ type Night struct {
 func (t *Runner) RunNight(ctx context.Context, j project.Job, n *Night) error {
 	folder := t.newFolder(filepath.Dir(n.Dir), j)
 	folder.Further = n.Further
+	folder.FurtherTests = n.FurtherTests
 	folder.IsLasting = true
 
 	marker := filepath.Join(n.Dir, markerPrefix+j.History)
@@ -61,10 +61,12 @@ func (t *Runner) RunNight(ctx context.Context, j project.Job, n *Night) error {
 		modelLine:    j.Campaign,
 		modelVersion: n.Version,
 		setVersion:   n.SetVersion,
+		skipsExample: n.IsFurtherTest,
 	}
 	if err := outputs.post(ctx, n.Dataset, slices.Concat(n.Further, n.Answers)...); err != nil {
 		return t.unreadError(err, n.Dir)
 	}
+	n.NamesImages = !outputs.hasUnnamedRows
 	return os.Remove(marker)
 }
 
@@ -102,66 +104,4 @@ func (t *Runner) RunPredict(ctx context.Context, model, images, results string) 
 	}
 	return "", t.KeyErrorf("predict: the command has left %d tables in {results}: write one, such as predictions.csv",
 		len(tables))
-}
-
-// Labelled are real examples outside the project's evaluation data.
-type Labelled struct {
-	// GroundTruth is their folder.
-	GroundTruth string
-	EvalSet     string
-	// Classes has the classes by the numbers that the models use.
-	Classes map[int]string
-	// DayOf returns the day on which an example was captured, or "".
-	DayOf func(example string) string
-}
-
-// PostPredictions posts the result of [Runner.RunPredict] as the outcomes of a sealed model.
-func (t *Runner) PostPredictions(ctx context.Context, model, path string, on *Labelled) error {
-	outputs := scriptResults{Runner: t, modelLine: "predictions"}
-	outputs.dataFolder = &export.Folder{Format: t.Script.Format, Classes: on.Classes, ClassFactor: t.ClassFactor()}
-	defer os.Remove(outputs.rowsFile())
-
-	options := outputs.readOptions()
-	options.GroundTruth = on.GroundTruth
-	results, err := evalfile.Read(ctx, path, options)
-	if err != nil {
-		return t.KeyErrorf("predict: %w", err)
-	}
-	defer results.NDJSON.Close()
-
-	rows, err := withDays(outputs.rowsFile(), on.DayOf)
-	if err != nil {
-		return err
-	}
-	post := api.OutcomesOptions{Space: t.BaseCampaign.Space, Model: model, EvalSet: on.EvalSet}
-	if task := space.VerdictTask(&t.Space); task != nil {
-		post.Task = task.Name
-	}
-	if _, err := t.Client.PostOutcomes(ctx, post, rows); err != nil {
-		return fmt.Errorf("the predictions of %s: %w", model, err)
-	}
-	return nil
-}
-
-// withDays returns the outcomes of a file, with the column captured_at.
-func withDays(path string, dayOf func(example string) string) (io.Reader, error) {
-	content, err := os.ReadFile(path)
-	if err != nil {
-		return nil, err
-	}
-
-	var dated bytes.Buffer
-	encoder := json.NewEncoder(&dated)
-	for row, err := range api.DecodeLines[map[string]any](bytes.NewReader(content)) {
-		if err != nil {
-			return nil, err
-		}
-		if example, _ := row["example"].(string); dayOf(example) != "" {
-			row["captured_at"] = dayOf(example)
-		}
-		if err := encoder.Encode(row); err != nil {
-			return nil, err
-		}
-	}
-	return bytes.NewReader(dated.Bytes()), nil
 }

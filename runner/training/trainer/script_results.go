@@ -42,6 +42,10 @@ type scriptResults struct {
 	isReplaced bool
 	// setVersion, unless it is 0, is added to the names of the sets that have the project's own real data.
 	setVersion int
+	// skipsExample, if set, selects the rows that belong to none of the project's sets.
+	skipsExample func(name string) bool
+	// hasUnnamedRows is set once a set's results do not name the file of each example.
+	hasUnnamedRows bool
 	// examples counts the distinct examples and totals that were posted.
 	examples int64
 	// origins maps each [evalfile.Results].Origin to the set that was read from it.
@@ -175,6 +179,7 @@ func (s *scriptResults) postSet(ctx context.Context, set, source, dataset string
 		return err
 	}
 	s.examples += results.Distinct
+	s.hasUnnamedRows = s.hasUnnamedRows || !results.NamesImages
 	s.explainReading(set, strings.TrimPrefix(path, s.resultsDir+"/"), results)
 
 	// The campaign learns from its own samples under the name of their dataset.
@@ -280,11 +285,12 @@ func (s *scriptResults) readOptions() evalfile.Options {
 			KeepClasses:     true,
 		},
 		Training: &evalfile.Training{
-			Format:      s.dataFolder.Format,
-			Classes:     s.dataFolder.Classes,
-			ClassFactor: s.dataFolder.ClassFactor,
-			Sample:      s.dataFolder.Sample,
-			IsReal:      func(file string) bool { return s.dataFolder.IsReal(file) || s.dataFolder.IsFurther(file) }, // neither steers
+			Format:       s.dataFolder.Format,
+			Classes:      s.dataFolder.Classes,
+			ClassFactor:  s.dataFolder.ClassFactor,
+			Sample:       s.dataFolder.Sample,
+			SkipsExample: s.skipsExample,
+			IsReal:       func(file string) bool { return s.dataFolder.IsReal(file) || s.dataFolder.IsFurther(file) }, // neither steers
 		},
 	}
 }

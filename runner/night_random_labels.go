@@ -1,0 +1,189 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"hone/api"
+	"hone/dataio/labelled"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/runner/nightly"
+	"hone/runner/training/trainer"
+)
+
+// This file measures models on the random labels since the photographs last changed. The command predict does that for
+// two models. Without it, the images join {data}/val, and the training's own results measure tonight's model.
+
+const (
+	// randomSet is the evaluation set of the random labels.
+	randomSet = "random-labels"
+	// randomName is in the name of each of their files.
+	randomName = "hone-random"
+	// A night asks for randomLabels, or for auditLabels if the photographs have changed.
+	randomLabels = 2
+	auditLabels  = 100
+	// The models are measured on the newest maxRandomLabels.
+	maxRandomLabels = 200
+	// An alert on the photographs within sameChangeNights of another is about the same change. One that ends within
+	// usualAfterNights says that they have changed back; later, they have merely become usual.
+	sameChangeNights = 4
+	usualAfterNights = 14
+)
+
+// randomSetVersion returns the evaluation set of tonight's random labels.
+func (r *nightRun) randomSetVersion() string { return humanize.Versioned(randomSet, r.night.Number) }
+
+// canExtendValidation reports whether results on further images in {data}/val can be told from the project's own. A
+// total or a position could not. The last training shows that.
+func (r *nightRun) canExtendValidation() bool {
+	return r.Predict == "" && r.Script.Format == "imagefolder" && r.Script.Validation != "" && r.local.NamesImages
+}
+
+func isRandomImage(name string) bool { return strings.Contains(name, "_"+randomName+"-") }
+
+// furtherTests returns the classes of the random photographs that the training is to test, by their paths.
+func (r *nightRun) furtherTests(ctx context.Context) (map[string]string, error) {
+	if !r.canExtendValidation() || r.night.Edit != "" { // an edited script may report only a total
+		return nil, nil //nolint:nilnil // there are none
+	}
+	set, _, err := r.randomLabels(ctx)
+	if err != nil || set == nil {
+		return nil, err
+	}
+	answers, err := set.Answers()
+	if err != nil {
+		return nil, err
+	}
+
+	classes := map[string]string{}
+	for _, answer := range answers {
+		path, _ := filepath.Abs(answer.Example) // the working directory is the project's
+		classes[path] = answer.Class
+	}
+	return classes, nil
+}
+
+// randomLabels returns the random labels since the photographs last changed, or nil, and a folder of their images.
+func (r *nightRun) randomLabels(ctx context.Context) (_ *labelled.Set, images string, _ error) {
+	if r.night.Photographs == nil || r.night.Photographs.Changed {
+		return nil, "", nil
+	}
+	answers, err := r.answers(ctx)
+	if err != nil {
+		return nil, "", err
+	}
+	rows, err := nightly.Rows(ctx, r.client, answers.Random)
+	if err != nil {
+		return nil, "", err
+	}
+
+	since := cmp.Or(r.standing.LastChange(), &api.Night{}).Day
+	rows = lists.Filter(rows, func(row api.Row) bool { return r.dayOf(&row) >= since })
+	lists.SortByDescending(rows, func(row api.Row) string { return r.dayOf(&row) })
+	return r.writeAnswers(ctx, randomName, lists.Head(rows, maxRandomLabels))
+}
+
+// postRandomResults posts the results on the random labels, and returns the nights whose models need new figures.
+func (r *nightRun) postRandomResults(ctx context.Context) (measured []*api.Night, _ error) {
+	measured = []*api.Night{&r.night}
+	if r.Predict == "" && !r.canExtendValidation() {
+		return measured, nil
+	}
+	set, images, err := r.randomLabels(ctx)
+	if err != nil || set == nil {
+		return measured, err
+	}
+	random := r.asEvaluationSet(set)
+	if r.Predict == "" {
+		return measured, r.postFurtherTests(ctx, random)
+	}
+
+	// The model in production is first, so that the alerts watch its results.
+	r.randomCount = int64(len(set.Examples))
+	if production := r.standing.Production(); production != nil {
+		if err := r.results.Keep(production); err != nil {
+			r.Warnf("The model in production is not measured on the random labels: %v.", err)
+		} else {
+			measured = []*api.Night{production, &r.night}
+		}
+	}
+	for _, night := range measured {
+		predictions, err := r.predict(ctx, night, images)
+		if err != nil {
+			return nil, err
+		}
+		if err := r.trainer.PostPredictions(ctx, night.Model.Name, predictions, random); err != nil {
+			return nil, err
+		}
+	}
+	return measured, nil
+}
+
+// postFurtherTests posts the training's own results on the random labels.
+func (r *nightRun) postFurtherTests(ctx context.Context, random *trainer.Labelled) (err error) {
+	if !r.local.HasFurtherTests {
+		return nil
+	}
+	r.randomCount, err = r.trainer.PostFurtherTests(ctx, r.modelName(), r.results.OfNight(r.night.Day), random)
+	if err != nil {
+		return err
+	}
+	r.local.IgnoresVal = r.randomCount == 0
+	return r.saveLocal()
+}
+
+func (r *nightRun) asEvaluationSet(set *labelled.Set) *trainer.Labelled {
+	// East of Greenwich, a night's day may not have begun in UTC, and the server rejects a date in the future.
+	today := time.Now().UTC().Format(time.DateOnly)
+	dayOf := func(example string) string {
+		day, _, _ := strings.Cut(filepath.Base(example), "_")
+		if _, err := time.Parse(time.DateOnly, day); err != nil {
+			return ""
+		}
+		return min(day, today)
+	}
+
+	stems := lists.Set(lists.Map(set.Examples, func(e labelled.Example) string { return nightly.StemOf(e.Path) }))
+	return &trainer.Labelled{
+		GroundTruth: set.Dir,
+		EvalSet:     r.randomSetVersion(),
+		Classes:     r.local.Classes,
+		DayOf:       dayOf,
+		Has:         func(example string) bool { return stems[nightly.StemOf(example)] },
+	}
+}
+
+// noticeChange notes whether the server's alerts say that tonight's photographs are unlike the earlier ones.
+func (r *nightRun) noticeChange(ctx context.Context) error {
+	photographs := r.night.Photographs
+	if photographs == nil {
+		return nil
+	}
+	if photographs.Dataset == "" {
+		return nil
+	}
+	list, err := r.client.Alerts(ctx, api.AlertOptions{})
+	if err != nil {
+		return err
+	}
+
+	own := lists.Filter(list.Alerts, func(a api.Alert) bool { return a.Space == r.name && a.Rule == api.RulePhotographs })
+	open := lists.Map(own, func(a api.Alert) string { return a.ID })
+	nightsSince := math.MaxInt
+	if change := r.standing.LastChange(); change != nil {
+		nightsSince = r.night.Number - change.Number
+	}
+
+	isNew := slices.ContainsFunc(open, func(id string) bool { return !slices.Contains(r.terms.PhotographAlerts, id) })
+	hasReturned := len(open) == 0 && len(r.terms.PhotographAlerts) > 0 && nightsSince < usualAfterNights
+	photographs.Changed = photographs.Changed || hasReturned || (isNew && nightsSince > sameChangeNights)
+	r.terms.PhotographAlerts = open
+	r.terms.NeedsCamera = r.terms.NeedsCamera || (photographs.Changed && r.Camera.Enabled)
+	return nil
+}

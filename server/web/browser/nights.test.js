@@ -1,0 +1,53 @@
+// A nightly loop on the overview, and its own page.
+import assert from "node:assert/strict";
+import { after, before, describe, test } from "node:test";
+import { audit, launch, open } from "./browser.js";
+import { Cluster } from "./cluster.js";
+
+describe("nights", () => {
+  const loop = "lab-nightly";
+  const markup = "<img src=x> was too slow";
+  let cluster, browser;
+  let revision = 0;
+
+  async function record(entry) {
+    const body = JSON.stringify({ revision, ...entry });
+    const response = await fetch(`${cluster.url}/v1/loops/${loop}`, { method: "POST", headers: { "Content-Type": "application/json" }, body });
+    const answer = await response.json();
+    assert.ok(response.ok, JSON.stringify(answer));
+    revision = answer.revision;
+  }
+
+  function night(number, state) {
+    const day = `2025-03-0${number}`;
+    const name = `${loop}@${day}`;
+    const model = { name, path: "best.pt", sha256: "0".repeat(64), trained_on: [`${loop}-1@${number}`], samples: 200, labels: 5 };
+    const figures = [
+      { model: name, eval_set: "held-out@1", value: 0.9, examples: 500 },
+      { model: name, eval_set: `random-labels@${number}`, random: true, value: 0.7 + number / 100, examples: 100 },
+    ];
+    return { day, number, state, reason: "of its results", model, figures, photographs: { imported: 50, changed: number === 2 } };
+  }
+
+  before(async () => {
+    [cluster, browser] = await Promise.all([Cluster.start(), launch()]);
+    await cluster.put("space", { name: loop, factors: [{ name: "light", levels: ["day", "low"] }] });
+    for (const [i, state] of ["promoted", "promoted", "promoted", "refused"].entries()) await record({ night: night(i + 1, state) });
+    await record({ action: "hold", reason: markup });
+  });
+  after(() => Promise.all([browser?.close(), cluster?.stop()]));
+
+  test("the overview names the model in production, and leads to every night", async (t) => {
+    const page = await open(t, browser, cluster.url);
+    assert.match(await page.locator("main").innerText(), /@2025-03-03 was promoted.*73\.0% accuracy.*hone model release/s);
+    await audit(page);
+
+    await page.locator(`a[href$="/loops/${loop}"]`).first().click();
+    await page.getByRole("heading", { name: "Accuracy in production" }).waitFor();
+    const rows = await page.locator("table.nights tbody tr").allInnerTexts();
+    assert.equal(rows.length, 5);
+    assert.ok(rows[0].includes(markup), rows[0]);
+    assert.match(rows[1], /2025-03-04\s+refused/i);
+    await audit(page);
+  });
+});
