@@ -60,11 +60,10 @@ func CommandGroups() []CommandGroup {
 			accesscmd.OpenCommand(),
 			datacmd.DatasetCommand(),
 		}},
-		{"Analyze and tune", []*cli.Command{
+		{"Analyze", []*cli.Command{
 			campaigncmd.ExperimentCommand(),
 			analysiscmd.ReportCommand(),
 			sqlcmd.Command(),
-			campaigncmd.PolicyCommand(),
 		}},
 		{"Define", []*cli.Command{
 			assetcmd.Command(),
@@ -73,6 +72,7 @@ func CommandGroups() []CommandGroup {
 			spacecmd.SchemaCommand(),
 		}},
 		{"Steer", []*cli.Command{
+			campaigncmd.PolicyCommand(),
 			campaigncmd.RoundCommand(),
 			analysiscmd.GapsCommand(),
 			fleetcmd.WatchCommand(),

@@ -107,6 +107,7 @@ var tags = []*huma.Tag{
 		Name:        "Models",
 		Description: "Model versions that have outcomes. Sealing one advances the campaigns that learn from it.",
 	},
+	{Name: "Nightly loops", Description: "The history of hone night: its decisions, and the model in production."},
 	{Name: "Budgets", Description: "Spending limits per owner and for the installation, and cost reports."},
 	{Name: "Attention", Description: "What needs a person, and the webhooks that announce it."},
 	{Name: "Queries", Description: "Read-only SQL over samples, outcomes and campaigns."},

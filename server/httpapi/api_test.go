@@ -297,6 +297,7 @@ func TestOpenAPI(t *testing.T) {
 			"/v1/policies/{name}/history": {"get"}, "/v1/policies/{name}/diff": {"get"}, "/v1/policies/{name}/rollback": {"post"}, "/v1/policies/{name}/canary": {"get"}, "/v1/policies/{name}/promote": {"post"}, "/v1/policies/{name}/withdraw": {"post"}, "/v1/policies/{name}/pin": {"post"},
 			"/v1/policies/{name}/unpin": {"post"}, "/v1/policies/{name}/ban": {"post"}, "/v1/policies/{name}/unban": {"post"}, "/v1/campaigns/{name}/policy": {"post"},
 			"/v1/budgets": {"delete", "get", "post"}, "/v1/costs": {"get"}, "/v1/attention": {"get"},
+			"/v1/alerts": {"get"}, "/v1/alerts/{id}": {"post"}, "/v1/loops": {"get"}, "/v1/loops/{name}": {"get", "post"},
 			"/v1/webhooks": {"get"}, "/v1/webhooks/{name}": {"delete", "post"}, "/v1/webhooks/{name}/test": {"post"},
 			"/v1/campaigns": {"get", "post"}, "/v1/campaigns/{name}": {"get"},
 			"/v1/fleet": {"get"}, "/v1/workers/{name}": {"get"}, "/v1/disk": {"get"},

@@ -34,15 +34,19 @@ type service struct {
 	mux  *http.ServeMux
 	last *http.Request
 	body []byte
+	// forgetsReads keeps GET requests out of last and body.
+	forgetsReads bool
 }
 
 func newService(t *testing.T) *service {
 	t.Helper()
 	s := &service{mux: http.NewServeMux()}
 	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		s.last = r
-		s.body, _ = io.ReadAll(r.Body)
-		r.Body = io.NopCloser(bytes.NewReader(s.body))
+		if r.Method != http.MethodGet || !s.forgetsReads {
+			s.last = r
+			s.body, _ = io.ReadAll(r.Body)
+			r.Body = io.NopCloser(bytes.NewReader(s.body))
+		}
 		s.mux.ServeHTTP(w, r)
 	}))
 	t.Cleanup(s.Close)
@@ -241,7 +245,7 @@ func TestExitCodes(t *testing.T) {
 		{"round approve --server http://127.0.0.1:1", 6, "hone serve starts one"},
 		{"spcae list", 2, `there is no command "spcae". Did you mean "space"?`},
 		{"space lst", 2, `there is no command "space lst". Did you mean "list"?`},
-		{"model view", 2, `there is no command "model view" (expected one of: seal, unseal, compare, trained-on, list, show, history)`},
+		{"model view", 2, `there is no command "model view" (expected one of: seal, unseal, compare, trained-on, list, show, history, promote, rollback, hold, release)`},
 		{"slices x --order four", 2, `--order: "four" is not a whole number`},
 		{"space", 2, "needs one of the commands init, put, show, list"},
 		{"space put", 2, "hone space put needs FILE"},
@@ -296,6 +300,7 @@ func TestFlagsAnywhere(t *testing.T) {
 func TestPush(t *testing.T) {
 	s := newService(t)
 	s.answers()
+	s.forgetsReads = true
 	const table, row = "example,light,correct\na,low,yes\n", `{"example":"a","correct":true,"scenario":{"light":"low"}}`
 	file := filepath.Join(t.TempDir(), "rows.csv")
 	if err := os.WriteFile(file, []byte(table), 0o600); err != nil {

@@ -40,7 +40,7 @@ func isAlias(c *cli.Command) bool { return strings.HasPrefix(c.Usage, "alias of 
 // The help lists an alias after the commands, and shows the documented command's help for it.
 func TestAliasesInTheHelp(t *testing.T) {
 	for line, want := range map[string]string{
-		"help all":            "Aliases: observe alias of observations",
+		"help all":            "Aliases: alerts alias of alert observe alias of observations",
 		"lake --help":         "collect alias of gc",
 		"lake collect --help": "NAME: hone lake gc",
 	} {

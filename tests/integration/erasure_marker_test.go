@@ -122,6 +122,7 @@ var routesWithoutPersonalData = map[string][]string{
 	},
 	"it takes names of resources, and a reason, which must not name a person": {
 		"POST /v1/assets/withdraw", "POST /v1/samples/withdraw", "POST /v1/lake/collect",
+		"POST /v1/alerts/{id}", "POST /v1/loops/{name}",
 		"POST /v1/campaigns/{name}/close", "POST /v1/campaigns/{name}/deadline", "POST /v1/campaigns/{name}/delete",
 		"POST /v1/campaigns/{name}/extend", "POST /v1/campaigns/{name}/gates", "POST /v1/campaigns/{name}/pause",
 		"POST /v1/campaigns/{name}/policy", "POST /v1/campaigns/{name}/priority", "POST /v1/campaigns/{name}/resume",
