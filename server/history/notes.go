@@ -43,6 +43,6 @@ func (r *Reader) DriftNotes(ctx context.Context, l *Line) ([]string, error) {
 		return nil, err
 	}
 	return []string{fmt.Sprintf("Space %s has no observations, "+
-		"so a shift towards harder examples raises an alert only once it costs much accuracy. "+
+		"so a shift towards harder examples raises an alert only after a large loss of accuracy. "+
 		"To count real outcomes as observations, post them with observed_by.", l.Space.Name)}, nil
 }

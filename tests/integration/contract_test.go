@@ -685,7 +685,7 @@ func TestContract(t *testing.T) {
 	refusesNothing := []string{"GET /v1/deletions/fingerprints",
 		"GET /v1/deletions", "GET /v1/spaces", "GET /v1/policies", "GET /v1/campaigns", "GET /v1/gates", "GET /v1/datasets", "GET /v1/models", "GET /v1/status",
 		"DELETE /v1/session", "GET /v1/budgets", "DELETE /v1/budgets", "GET /v1/attention", "GET /v1/webhooks", "GET /v1/disk",
-		"GET /v1/operations", "GET /v1/node", "GET /healthz", "GET /metrics", "GET /v1/cluster", "GET /v1/cluster/snapshot", "POST /v1/cluster/verify", "POST /v1/cluster/clock"}
+		"GET /v1/loops", "GET /v1/operations", "GET /v1/node", "GET /healthz", "GET /metrics", "GET /v1/cluster", "GET /v1/cluster/snapshot", "POST /v1/cluster/verify", "POST /v1/cluster/clock"}
 	for path, methods := range held.paths {
 		for method := range methods {
 			operation := strings.ToUpper(method) + " " + path
