@@ -115,6 +115,6 @@ func TestGrowingSetsMetricsAndTotalsAreWatched(t *testing.T) {
 	onDays("2", .9, 2, 3)
 	onDays("1", .4, 1, 2)
 	onDays("3", .6, 2, 3)
-	alerts = c.awaitRules(api.RuleFailures, api.RuleFailures, api.RuleFailures, api.RuleVersion)
-	wantSummary(t, alerts[3], "than version 2: its mean dice is 0.6 instead of 0.9 on the same 40")
+	alerts = c.awaitRules(api.RuleFailures, api.RuleVersion, api.RuleFailures, api.RuleFailures) // ordered by model line
+	wantSummary(t, alerts[1], "than version 2: its mean dice is 0.6 instead of 0.9 on the same 40")
 }
