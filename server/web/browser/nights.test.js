@@ -12,7 +12,11 @@ describe("nights", () => {
 
   async function record(entry) {
     const body = JSON.stringify({ revision, ...entry });
-    const response = await fetch(`${cluster.url}/v1/loops/${loop}`, { method: "POST", headers: { "Content-Type": "application/json" }, body });
+    const response = await fetch(`${cluster.url}/v1/loops/${loop}`, {
+      method: "POST",
+      headers: { "Content-Type": "application/json" },
+      body,
+    });
     const answer = await response.json();
     assert.ok(response.ok, JSON.stringify(answer));
     revision = answer.revision;
