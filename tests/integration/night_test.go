@@ -256,7 +256,7 @@ func TestALoopIsAsPrivateAsItsSpaceC39(t *testing.T) {
 	ann := g.token("ann", api.RoleTuner, "vision")
 	bob := g.token("bob", api.RoleTuner, "speech")
 	g.wants(200, ann, "POST /v1/spaces", `{"name":"welds","owner":"vision","visibility":"private","factors":[{"name":"a","levels":["x","y"]}]}`)
-	const hold = `{"revision":0,"action":"hold","reason":"audit","author":"somebody else"}`
+	const hold = `{"revision":0,"action":"hold","reason":"audit","author":"bob"}`
 
 	g.wants(200, ann, "POST /v1/loops/welds", hold)
 
