@@ -26,6 +26,7 @@ type NewLabelRequest struct {
 	LabelQuestion
 	Examples  []string `json:"examples" nullable:"false" maxItems:"10000" doc:"May be empty only with random"`
 	Random    int      `json:"random,omitempty" minimum:"0" maximum:"10000" doc:"With version: how many examples to draw at random. The draw may pick some of examples"`
+	Take      int      `json:"take,omitempty" minimum:"0" doc:"With version: ask only for this many of examples, the first whose images are neither drawn nor in an earlier request"`
 	ExpiresIn string   `json:"expires_in,omitempty" example:"7d" doc:"With version: how long the request stays in the queue. Default: 7d"`
 }
 

@@ -49,12 +49,16 @@ type loopTerms struct {
 	// Campaigns has those whose samples are still trained on. The last one generates, and CampaignCount numbers it.
 	Campaigns     []loopCampaign `json:"campaigns,omitempty"`
 	CampaignCount int            `json:"campaign_count,omitempty"`
+	// Predecessor is the dataset version with whose distribution the last campaign begins, if their spaces allow that.
+	Predecessor string `json:"predecessor,omitempty"`
 	// Spent is what the last campaign had used before the last night's round.
 	Spent loopSpending `json:"spent"`
 
 	// Tests identifies the evaluation data, and TestVersion counts their editions.
 	Tests       string `json:"tests,omitempty"`
 	TestVersion int    `json:"test_version,omitempty"`
+	// DueRandomLabels counts those that a change of the photographs calls for, and that no night has asked for yet.
+	DueRandomLabels int `json:"due_random_labels,omitempty"`
 	// PhotographAlerts has the IDs of the alerts on the photographs that were open on the last night.
 	PhotographAlerts []string `json:"photograph_alerts,omitempty"`
 }

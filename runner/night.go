@@ -293,6 +293,7 @@ func (r *nightRun) takeSteps(ctx context.Context) error {
 func (r *nightRun) readRealData(ctx context.Context) error {
 	r.BaseCampaign.Space = r.name
 	r.tests = checks.NewTests(r.Project, r.WarnOnce)
+	r.tests.CacheFile = filepath.Join(r.stateDir, "fingerprints.cache")
 	if r.awaitsLabels() {
 		r.WarnNow("labels: the folder has no labels yet, so the night trains without them. hone run asks for them.")
 		r.Script.Labels = nil

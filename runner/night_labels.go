@@ -140,6 +140,8 @@ func (r *nightRun) askForLabels(ctx context.Context) error {
 		return err
 	}
 	photographs.AskedLabels = request.Total
+	drawn := lists.Count(request.Examples, func(item api.LabelledItem) bool { return item.Random })
+	r.terms.DueRandomLabels = max(0, r.dueRandomLabels()-drawn)
 	if r.isDetector() {
 		r.notes = append(r.notes, "To draw the boxes in Label Studio: hone label export tasks.json --tool rectangle")
 	}
@@ -169,19 +171,21 @@ func (r *nightRun) requestLabels(
 		return request, err
 	}
 
-	random := randomLabels
-	if r.night.Photographs.Changed && r.night.Photographs.CanMeasure {
-		random = auditLabels
-	}
+	// Labels help most after a change, so the random ones leave some photographs to train on.
+	random := max(randomLabels, min(r.dueRandomLabels(), len(images)-r.Nightly.Ask))
 	return r.client.RequestLabels(ctx, r.name, api.NewLabelRequest{
 		LabelQuestion: question,
 		Examples:      lists.Map(chosen, func(i nightly.Image) string { return i.Example }),
+		Take:          r.Nightly.Ask,
 		Random:        min(random, len(images)),
 	})
 }
 
-// choosePhotographs returns those of which the model that will be in production is least sure, or else varied ones. It
-// leaves out test images.
+// candidatesPerLabel allows for the photographs that the server draws at random, or has asked for on an earlier day.
+const candidatesPerLabel = 6
+
+// choosePhotographs returns the candidates for a label, the best first: those of which the model that will be in
+// production is least sure, or else varied ones. It leaves out test images.
 func (r *nightRun) choosePhotographs(
 	ctx context.Context, dir string, images []nightly.Image, classes []string,
 ) (chosen []nightly.Image, err error) {
@@ -193,7 +197,6 @@ func (r *nightRun) choosePhotographs(
 		}
 	}
 
-	chosen = lists.Head(chosen, count)
 	others := lists.Filter(images, func(i nightly.Image) bool {
 		return !slices.ContainsFunc(chosen, func(c nightly.Image) bool { return c.File == i.File })
 	})
@@ -203,8 +206,11 @@ func (r *nightRun) choosePhotographs(
 		if err != nil {
 			return nil, err
 		}
-		chosen = append(chosen, lists.Filter(others, func(i nightly.Image) bool { return slices.Contains(varied, i.File) })...)
+		isVaried := func(i nightly.Image) bool { return slices.Contains(varied, i.File) }
+		chosen = append(chosen, lists.Filter(others, isVaried)...)
+		others = slices.DeleteFunc(others, isVaried)
 	}
+	chosen = lists.Head(append(chosen, others...), candidatesPerLabel*count)
 
 	isHeldOut := func(some ...nightly.Image) bool {
 		paths := lists.Map(some, func(i nightly.Image) string { return filepath.Join(dir, i.File) })

@@ -25,7 +25,7 @@ const (
 	randomSet = "random-labels"
 	// randomName is in the name of each of their files.
 	randomName = "hone-random"
-	// A night asks for randomLabels, or for auditLabels if the photographs have changed.
+	// A night asks for randomLabels, and a change of the photographs for auditLabels.
 	randomLabels = 2
 	auditLabels  = 100
 	// The models are measured on the newest maxRandomLabels.
@@ -38,6 +38,17 @@ const (
 
 // randomSetVersion returns the evaluation set of tonight's random labels.
 func (r *nightRun) randomSetVersion() string { return humanize.Versioned(randomSet, r.night.Number) }
+
+// dueRandomLabels returns how many of the auditLabels for the last change have not been asked for.
+func (r *nightRun) dueRandomLabels() int {
+	switch {
+	case !r.night.Photographs.CanMeasure:
+		return 0
+	case r.night.Photographs.Changed:
+		return auditLabels
+	}
+	return r.terms.DueRandomLabels
+}
 
 // canExtendValidation reports whether results on further images in {data}/val can be told from the project's own. A
 // total or a position could not. The last training shows that.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -200,7 +201,7 @@ func (r *nightRun) planRound(ctx context.Context) (name string, round int, _ err
 
 	document, err := r.campaigns.NightDocument(name, policy, r.BaseCampaign.Seed+seedStride*uint64(r.terms.CampaignCount), likeness)
 	if err == nil {
-		err = r.campaigns.Create(ctx, name, document)
+		err = r.createCampaign(ctx, name, document, c.Name == "")
 	}
 	if err == nil && c.Ended() && c.Round < round {
 		extension := api.Extend{Samples: new(c.Samples + r.Nightly.Samples), Rounds: &round, Version: c.Version}
@@ -208,6 +209,21 @@ func (r *nightRun) planRound(ctx context.Context) (name string, round int, _ err
 		_, err = r.client.ExtendCampaign(ctx, name, extension)
 	}
 	return name, round, err
+}
+
+// createCampaign creates or resumes the night's campaign. A new one continues the tilt of its predecessor, if it can.
+func (r *nightRun) createCampaign(ctx context.Context, name string, document []byte, isNew bool) error {
+	if isNew && r.terms.Predecessor != "" {
+		_, err := r.client.CreateCampaignFrom(ctx, document, r.terms.Predecessor, false /* force */)
+		problem, _ := errors.AsType[*api.Problem](err)
+		isUnsuitable := problem != nil && problem.Status == http.StatusUnprocessableEntity
+		if isUnsuitable || errors.Is(err, loop.ErrNotFound) || request.IsGone(err) {
+			r.Notef("The campaign %s begins without the tilt of %s: %v.", name, r.terms.Predecessor, err)
+		} else if err != nil {
+			return err
+		}
+	}
+	return r.campaigns.Create(ctx, name, document)
 }
 
 // seedStride keeps the seeds of a loop's campaigns apart from those of its experiment.
@@ -258,6 +274,9 @@ func (r *nightRun) chooseCampaign(ctx context.Context, policy string, likeness m
 	}
 
 	if !isUsable {
+		if c.Round > 0 {
+			t.Predecessor = humanize.Versioned(c.Name, c.Round)
+		}
 		c = api.Campaign{}
 		t.CampaignCount++
 		t.Campaigns = append(t.Campaigns, loopCampaign{Name: fmt.Sprint(r.name, "-", t.CampaignCount), Design: design})

@@ -14,7 +14,6 @@ import (
 	"hone/loop"
 	"hone/loop/arms"
 	"hone/loop/space"
-	"hone/report"
 	"hone/runner/generation/request"
 	"hone/runner/project"
 	"hone/runner/project/history"
@@ -24,7 +23,7 @@ import (
 	"hone/verdicts"
 )
 
-// This file keeps the loop's own space: the project's, as the experiment has fitted it, and with a current camera.
+// This file keeps the loop's own space: the project's, with a current camera.
 
 const loopDescription = "The nightly loop of the project "
 
@@ -47,18 +46,16 @@ func (r *nightRun) createSpace(ctx context.Context) error {
 		return err
 	}
 
-	// After an edit of the space, the experiment's fit is of another space.
+	// The arm's space has its camera. The fitted space would exclude, for good, the values that the arm has not needed.
 	isUnchanged, err := r.isSpaceOf(ctx, arm)
 	if err != nil || !isUnchanged {
 		return err
 	}
-	document, err := report.FittedSpace(ctx, r.client, arm.Name)
-	if err == nil && document == nil {
-		document, err = r.spaceDocument(ctx, arm.Space)
-	}
+	document, err := r.spaceDocument(ctx, arm.Space)
 	if err != nil {
 		return err
 	}
+	r.terms.Predecessor = humanize.Versioned(arm.Name, arm.Round)
 	r.terms.NeedsCamera = false // the arm has the camera, or has won without it
 	_, err = r.putSpace(ctx, document)
 	return err

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"path/filepath"
+
 	"hone/media/description"
 	"hone/server/alerts"
 	"hone/server/alerts/images"
@@ -9,12 +11,17 @@ import (
 )
 
 // alertSources returns everything that the leader watches for alerts.
-func alertSources(s *route.Server, inspector *description.Inspector) []alerts.Source {
+func alertSources(s *route.Server, inspector *description.Inspector, o *Options) []alerts.Source {
+	// A node of a cluster keeps no file, because only the leader would update it after an erasure.
+	measuresFile := ""
+	if o.Project {
+		measuresFile = filepath.Join(o.Dir, "photographs.cache")
+	}
 	return []alerts.Source{
 		alerts.Models(s.History, s.Queries.Query),
 		alerts.Loops(),
 		alerts.Nights(),
 		spaces.DriftAlerts(s),
-		images.Source(inspector.Measure),
+		images.Source(inspector.Measure, measuresFile),
 	}
 }

@@ -424,7 +424,7 @@ func (p *process) serve(
 	monitor := alerts.New(alerts.Options{
 		Leader:  coord,
 		Log:     node,
-		Sources: alertSources(route.NewServer(routeOptions), description.InspectorOf(stage.Inspector())),
+		Sources: alertSources(route.NewServer(routeOptions), description.InspectorOf(stage.Inspector()), o),
 		Logger:  o.Logger,
 	})
 	ui := web.New(web.Options{

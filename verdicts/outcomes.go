@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"hone/api"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -103,22 +104,15 @@ func (s *Source) rebinned() string {
 	var replaced []string
 	for i := range s.Space.Factors {
 		f := &s.Space.Factors[i]
-		if f.Kind != loop.Numeric || s.Space.Version == 1 {
+		if f.Kind != loop.Numeric || len(f.Levels) == 0 || s.Space.Version == 1 {
 			continue
 		}
 
-		column := api.LevelColumn(f)
-		currentBins := api.SQLText(loop.AbsentName)
-		binByValue := ""
-		for _, l := range f.Levels {
-			currentBins += ", " + api.SQLText(l.Name)
-			binByValue += fmt.Sprintf(" WHEN %[1]s >= '%[2]v'::DOUBLE AND %[1]s < '%[3]v'::DOUBLE THEN %[4]s",
-				api.SQLName(f.Name), l.Low, l.High, api.SQLText(l.Name))
-		}
-
-		replaced = append(replaced, fmt.Sprintf(
-			"CASE WHEN %[1]s::VARCHAR IN (%[2]s) THEN %[1]s::VARCHAR%[3]s END AS %[1]s",
-			column, currentBins, binByValue))
+		bins := lists.Map(f.Levels, func(l loop.Level) string { return l.Name })
+		edges := lists.Map(f.Levels, func(l loop.Level) string { return fmt.Sprint(l.Low) })
+		edges = append(edges, fmt.Sprint(f.Levels[len(f.Levels)-1].High))
+		replaced = append(replaced,
+			queries.Text("rebinned", api.LevelColumn(f), f.Name, bins, "["+sqlList(edges)+"]", loop.AbsentName))
 	}
 
 	if replaced == nil {

@@ -75,3 +75,15 @@ LEFT JOIN (
 	UNION ALL
 	SELECT _sample, _sample, min(_place) FROM places GROUP BY _sample
 ) ON sample = _sample AND example = _name
+
+-- name: rebinned(level, value, bins, edges, absent)
+-- A numeric factor's current bin. A condition for each bin would exceed a query's memory limit in a large space.
+-- within: SELECT {} FROM s.outcomes
+-- example: level = weather
+-- example: value = loss
+-- example: bins = ['low', 'high']
+-- example: edges = '[0, 1, 2]'
+CASE
+	WHEN {level}::VARCHAR = $absent OR {level}::VARCHAR IN $bins THEN {level}::VARCHAR
+	ELSE $bins[len(list_filter($edges::DOUBLE[], lambda _edge: _edge <= "$value"))]
+END AS {level}

@@ -237,11 +237,20 @@ func (r *Request) levelNames() string {
 		if factor.Name == space.CriterionLabel || len(factor.Levels) == 0 { // the former are the classes
 			continue
 		}
-		cases := lists.Tabulate(len(factor.Levels), func(level int) string {
-			slice := loop.Slice{{Factor: f, Level: level}}
-			return " WHEN " + api.InSlice(r.Space, slice) + " THEN " + api.SQLText(r.Space.Describe(slice))
-		})
-		names = append(names, "CASE"+strings.Join(cases, "")+" END")
+
+		// DuckDB would need much longer to plan a condition for each level.
+		var stored, described []string
+		for i, level := range factor.Levels {
+			description := r.Space.Describe(loop.Slice{{Factor: f, Level: i}})
+			for _, name := range []string{level.Name, level.Was} {
+				if name != "" {
+					stored = append(stored, name)
+					described = append(described, description)
+				}
+			}
+		}
+		names = append(names, fmt.Sprintf("[%s][list_position([%s], %s::VARCHAR)]",
+			inList(described), inList(stored), api.LevelColumn(&factor)))
 	}
 	return sqlList(names)
 }

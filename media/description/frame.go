@@ -2,8 +2,9 @@ package description
 
 import (
 	"image"
-	"image/color"
 	"slices"
+
+	"hone/internal/lists"
 )
 
 // A camera that fails keeps delivering files: black ones, or the same frame again and again. This file recognises both
@@ -31,18 +32,29 @@ func frameOf(img image.Image) *frame {
 	for i := range f {
 		x := bounds.Min.X + (2*(i%frameSide)+1)*bounds.Dx()/(2*frameSide)
 		y := bounds.Min.Y + (2*(i/frameSide)+1)*bounds.Dy()/(2*frameSide)
-		f[i] = color.GrayModel.Convert(img.At(x, y)).(color.Gray).Y
+		f[i] = brightnessAt(img, x, y)
 	}
 	return f
 }
 
+// brightnessAt converts a pixel as color.GrayModel does, which would allocate twice.
+func brightnessAt(img image.Image, x, y int) uint8 {
+	var r, g, b uint32
+	if direct, ok := img.(image.RGBA64Image); ok {
+		r, g, b, _ = direct.RGBA64At(x, y).RGBA()
+	} else {
+		r, g, b, _ = img.At(x, y).RGBA()
+	}
+	return uint8((19595*r + 38470*g + 7471*b + 1<<15) >> 24)
+}
+
 // isBlank reports whether the frame has one brightness, or is dark and has nothing but noise and a printed text.
 func (f *frame) isBlank() bool {
-	levels := slices.Sorted(slices.Values(f[:]))
-	if levels[len(levels)-1]-levels[0] <= noiseLevels {
+	if slices.Max(f[:])-slices.Min(f[:]) <= noiseLevels {
 		return true
 	}
-	if levels[len(levels)*99/100] > darkLevel {
+	darkPixels := lists.Count(f[:], func(level uint8) bool { return level <= darkLevel })
+	if darkPixels <= len(f)*99/100 {
 		return false
 	}
 

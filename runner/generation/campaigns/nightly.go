@@ -9,7 +9,7 @@ import (
 	"hone/runner/project"
 )
 
-// FirstNightRounds is the number of rounds on a campaign's first night. A first round is never tilted.
+// FirstNightRounds is the number of rounds on a campaign's first night. A first round learns nothing.
 const FirstNightRounds = 2
 
 // NightDocument returns the document of a nightly loop's campaign, which each further night extends by a round.
@@ -24,6 +24,7 @@ func (d *Design) NightDocument(name, policy string, seed uint64, likeness map[st
 		{Key: "rounds", Value: FirstNightRounds},
 		{Key: "keep_rounds", Value: max(d.Nightly.Keep, FirstNightRounds)},
 		{Key: "follow_deployment", Value: true},
+		{Key: "canaries", Value: loop.CanariesNone},
 		{Key: "advance", Value: loop.AdvancePublished},
 		{Key: "learn_from", Value: d.LearnFromAs(name, d.LoopName())},
 	}

@@ -34,6 +34,8 @@ type Tests struct {
 
 	// fingerprints caches those of the samples' files for later rounds, by the samples' digests.
 	fingerprints sync.Map
+	// CacheFile, if set, keeps the fingerprints of the last CheckData for the next process.
+	CacheFile string
 	// copied has, for each campaign whose {data} was checked, the paths of the sets that it had examples of.
 	copied sync.Map
 }
@@ -111,6 +113,7 @@ func (t *Tests) CheckData(ctx context.Context, campaign string, examples iter.Se
 		}
 	}
 
+	t.loadFingerprints()
 	digests := make([]loop.Digest, len(media))
 	lists.ParallelFor(runtime.GOMAXPROCS(0))(len(media), func(i int) {
 		if ctx.Err() == nil && len(t.sizes) > 0 {
@@ -123,6 +126,7 @@ func (t *Tests) CheckData(ctx context.Context, campaign string, examples iter.Se
 	for i, digest := range digests {
 		byIsReal[media[i].IsReal][digest] = media[i].Key
 	}
+	t.saveFingerprints(media, digests)
 
 	for _, set := range t.named {
 		if description := t.describeCopies(set, byIsReal[false]); description != "" {

@@ -5,7 +5,8 @@
 //
 // # Failures
 //
-// A new leader measures the recent versions again. If one cannot be read, the dataset's alerts stay as they are.
+// A new leader measures the recent versions again, unless it has a cache file. If one cannot be read, the dataset's
+// alerts stay as they are.
 //
 // # Rules guarded here
 //

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"time"
 
@@ -33,23 +34,24 @@ type Measurer func(
 ) ([]description.Measured, error)
 
 // Source returns the source of the rule api.RulePhotographs. Its subjects are the datasets that keep getting imports.
-func Source(measure Measurer) alerts.Source {
-	w := &watcher{measure: measure, cache: map[string]map[version][]monitoring.Photograph{}}
+// cacheFile keeps the measures for the next process, unless it is "".
+func Source(measure Measurer, cacheFile string) alerts.Source {
+	w := &watcher{measure: measure, cacheFile: cacheFile, cache: loadCache(cacheFile)}
 	return alerts.Source{Name: "photographs", Subjects: w.subjects, IsIncremental: true}
 }
 
 type watcher struct {
-	measure Measurer
-	// cache has the measured images of each watched dataset.
-	cache map[string]map[version][]monitoring.Photograph
+	measure   Measurer
+	cacheFile string
+	cache     cache
 }
 
 // version identifies the measured images of a dataset version. They differ after an erasure (C35).
 type version struct {
 	loop.Reference
-	previous loop.Reference
-	erased   uint64
-	at       int64
+	Previous loop.Reference
+	Erased   uint64
+	At       int64
 }
 
 // dataset is what the rule needs of the state.
@@ -86,7 +88,7 @@ func (w *watcher) subjects(s *state.State, now time.Time) (subjects []alerts.Sub
 		}
 
 		watched[name] = true
-		erased := lists.SumOf(d.versions, func(v version) uint64 { return v.erased })
+		erased := lists.SumOf(d.versions, func(v version) uint64 { return v.Erased })
 		numbers := lists.SumOf(d.versions, func(v version) int { return v.Version })
 		subjects = append(subjects, alerts.Subject{
 			Name:     d.space.Name + "/" + name,
@@ -95,7 +97,12 @@ func (w *watcher) subjects(s *state.State, now time.Time) (subjects []alerts.Sub
 		})
 	}
 
-	maps.DeleteFunc(w.cache, func(name string, _ map[version][]monitoring.Photograph) bool { return !watched[name] })
+	for name := range w.cache {
+		if !watched[name] {
+			delete(w.cache, name)
+			_ = os.Remove(w.cacheFile) // the dataset may have been deleted
+		}
+	}
 	return subjects
 }
 
@@ -117,7 +124,7 @@ func recentVersions(s *state.State, latest *state.DatasetVersion) (versions []ve
 	for i, v := range slices.Backward(versions) {
 		images += min(v.Samples, monitoring.PhotographsPerDay)
 		isEnough := images >= monitoring.PhotographDays*monitoring.PhotographsPerDay || len(versions)-i >= maxVersions
-		if isEnough && v.Version/historyStride != v.previous.Version/historyStride {
+		if isEnough && v.Version/historyStride != v.Previous.Version/historyStride {
 			return versions[i:]
 		}
 	}
@@ -179,13 +186,14 @@ func (w *watcher) measureVersions(ctx context.Context, d *dataset) (all []monito
 	if w.cache[d.name] == nil {
 		w.cache[d.name] = map[version][]monitoring.Photograph{}
 	}
+	defer w.cache.save(w.cacheFile)
 	cache := w.cache[d.name]
 	wanted := lists.Set(d.versions)
 	maps.DeleteFunc(cache, func(v version, _ []monitoring.Photograph) bool { return !wanted[v] })
 
 	for _, v := range d.versions {
 		if _, isCached := cache[v]; !isCached {
-			images, err := w.measure(ctx, d.space, v.Reference, v.previous, imagesPerVersion)
+			images, err := w.measure(ctx, d.space, v.Reference, v.Previous, imagesPerVersion)
 			if err != nil {
 				return nil, err
 			}
@@ -193,7 +201,7 @@ func (w *watcher) measureVersions(ctx context.Context, d *dataset) (all []monito
 				return monitoring.Photograph{Digest: m.Digest, Measures: m.Measures[:]}
 			})
 		}
-		all = append(all, monitoring.PhotographVersion{Version: v.Version, At: v.at, Images: cache[v]})
+		all = append(all, monitoring.PhotographVersion{Version: v.Version, At: v.At, Images: cache[v]})
 	}
 	return all, nil
 }

@@ -20,7 +20,8 @@ func (c *routes) registerRepetitions(to huma.API) {
 		route.Post("/v1/repetitions", "repeat-dataset",
 			"Create a campaign that repeats the distribution of another's dataset", "Campaigns", api.RoleTuner),
 		"The body is the new campaign's document. Its first round has the dataset's last tilt, and gives each slice",
-		"and class its share of the dataset. The other campaign does not change.")
+		"and class its share of the dataset. Its space is the other campaign's, or a copy under another name. The other",
+		"campaign does not change.")
 	route.DescribeDocumentBody(to, "/v1/repetitions", "campaign", repetitionExample)
 }
 
@@ -48,11 +49,16 @@ func (c *routes) checkRepetition(
 	var source state.Campaign
 	var rounds leader.Repetition
 	hasOtherLevels := false
+	isCopy := false
 	c.View(ctx, func(s *state.State) {
 		source, _ = s.Campaign(from.Name)
 		rounds = leader.RepetitionOf(s, from)
 		if last, ok := s.Definition(from.Name, from.Version); ok {
 			hasOtherLevels = !s.Adoptable(&last.Space, s.CampaignSpace(&source).Space)
+
+			renamed := *space
+			renamed.Name = last.Space.Name
+			isCopy = space.Name != last.Space.Name && s.Adoptable(&last.Space, &renamed)
 		}
 	})
 	if len(rounds) == 0 {
@@ -66,7 +72,7 @@ func (c *routes) checkRepetition(
 	case hasOtherLevels:
 		return invalid.Errorf("from", "the factors or levels of %s have changed since round %d", from.Name, from.Version).
 			WithRemedy("repeat a round that it generated after the change")
-	case space.Name != original.Space || space.Version != source.SpaceVersion:
+	case !isCopy && (space.Name != original.Space || space.Version != source.SpaceVersion):
 		return invalid.Errorf("space", "%s uses %s@%d", from.Name, original.Space, source.SpaceVersion).
 			WithRemedy("name that version")
 	case campaign.QuotaBy != original.QuotaBy || !campaign.Hold.Equal(original.Hold):

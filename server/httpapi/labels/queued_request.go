@@ -30,6 +30,8 @@ func (c *routes) completeRequest(ctx context.Context, body *api.NewLabelRequest,
 	case !isQueued && (body.Random != 0 || body.ExpiresIn != ""), isQueued && body.Dataset == "":
 		return invalid.Errorf("version", "random, expires_in and version are for one version of an imported dataset").
 			WithRemedy("give both dataset and version")
+	case !isQueued && body.Take != 0:
+		return invalid.Errorf("version", "take is for one version of an imported dataset").WithRemedy("give both dataset and version")
 	case len(body.Examples)+body.Random == 0:
 		return invalid.Errorf("examples", "there are none").WithRemedy("name at least one example")
 	case !isQueued:
@@ -82,6 +84,10 @@ func (c *routes) completeRequest(ctx context.Context, body *api.NewLabelRequest,
 	})
 	rand.Shuffle(len(candidates), func(i, j int) { candidates[i], candidates[j] = candidates[j], candidates[i] })
 	command.Random = lists.Head(candidates, body.Random)
+
+	if body.Take > 0 {
+		chosen = repeats.take(body.Take, chosen, command.Random)
+	}
 
 	// An image that was drawn on an earlier day must not be trained on. If the job chose nothing else, it is asked for
 	// again as a random one, so that the job does not fail.

@@ -97,3 +97,21 @@ func (r *repeats) mayDraw(name string) bool {
 
 // wasDrawn reports whether an earlier request has drawn an example's image at random.
 func (r *repeats) wasDrawn(name string) bool { return r.earlier[r.contents[name]] }
+
+// take returns the first chosen examples whose images are neither drawn nor in an earlier request. It returns a repeated
+// one only if the request would otherwise be empty.
+func (r *repeats) take(count int, chosen, drawn []string) (taken []string) {
+	isAsked := lists.Set(lists.Map(drawn, func(name string) loop.Digest { return r.contents[name] }))
+	for _, name := range chosen {
+		content := r.contents[name]
+		if _, isEarlier := r.earlier[content]; !isEarlier && !isAsked[content] && len(taken) < count {
+			isAsked[content] = true
+			taken = append(taken, name)
+		}
+	}
+
+	if len(taken)+len(drawn) == 0 {
+		return lists.Head(chosen, 1)
+	}
+	return taken
+}
