@@ -130,7 +130,7 @@ func (r *nightRun) askForLabels(ctx context.Context) error {
 		return err
 	}
 
-	classes := (&labelrequest.Asker{Project: r.Project}).OfferedClasses()
+	classes := r.offeredClasses()
 	name := "night-" + r.night.Day
 	request, err := r.client.LabelRequest(ctx, r.name, name)
 	if errors.Is(err, loop.ErrNotFound) {
@@ -157,6 +157,17 @@ func (r *nightRun) askForLabels(ctx context.Context) error {
 		}
 	}
 	return r.sorting().Offer(files, classes)
+}
+
+// offeredClasses returns the possible answers. The evaluation data may lack a rare class that the model is trained on.
+func (r *nightRun) offeredClasses() []string {
+	offered := (&labelrequest.Asker{Project: r.Project}).OfferedClasses()
+	trained := lists.Set(lists.SortedValues(r.local.Classes))
+	hasOtherNames := slices.ContainsFunc(offered, func(class string) bool { return !trained[class] })
+	if len(offered) == 0 || len(r.Script.Classes) > 0 || hasOtherNames {
+		return offered
+	}
+	return lists.SortedKeys(trained)
 }
 
 func (r *nightRun) requestLabels(
