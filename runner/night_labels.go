@@ -6,6 +6,8 @@ import (
 	"errors"
 	"path/filepath"
 	"slices"
+	"strconv"
+	"strings"
 
 	"hone/api"
 	"hone/api/queuename"
@@ -14,11 +16,13 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/keytag"
+	"hone/loop/space"
 	"hone/runner/nightly"
 	"hone/runner/project"
 	"hone/runner/training/checks"
 	"hone/runner/userdata/labelrequest"
 	"hone/spec/usage"
+	"hone/verdicts/promotion"
 )
 
 // This file asks for a night's labels, and reads the answers to the earlier requests.
@@ -245,9 +249,34 @@ func (r *nightRun) leastSure(ctx context.Context, dir string, images []nightly.I
 		return nil, err
 	}
 
-	ordered, err := nightly.ByMargin(predictions, images, classes, r.isDetector())
+	ranking := nightly.Ranking{Classes: classes, IsDetector: r.isDetector(), Urgent: r.lostClasses()}
+	ordered, err := ranking.ByMargin(predictions, images)
 	if err != nil {
 		r.Warnf("predict: Hone has chosen varied photographs to label, because %v.", err)
 	}
 	return ordered, nil
+}
+
+// lostClasses returns the names and the numbers of the classes in which alone tonight's model is worse. Without labels
+// for them, one model that was lucky in a class can keep all better ones out of production.
+func (r *nightRun) lostClasses() (lost []string) {
+	for _, comparison := range r.night.Comparisons {
+		if slices.Contains(comparison.Worse, promotion.Everything) {
+			return nil
+		}
+		for _, slice := range comparison.Worse {
+			factor, class, _ := strings.Cut(slice, "=")
+			if factor == space.CriterionLabel || factor == r.ClassFactor() {
+				lost = append(lost, class)
+			}
+		}
+	}
+
+	names := lists.Set(lost)
+	for number, class := range r.local.Classes {
+		if names[class] {
+			lost = append(lost, strconv.Itoa(number))
+		}
+	}
+	return lost
 }

@@ -81,7 +81,8 @@ func TestTheLeastSurePhotographsComeFirst(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		writeFiles(t, dir, map[string]string{name: c.table})
-		ordered, err := nightly.ByMargin(filepath.Join(dir, name), images, []string{"cat", "dog", "fox"}, c.isDetector)
+		ranking := nightly.Ranking{Classes: []string{"cat", "dog", "fox"}, IsDetector: c.isDetector}
+		ordered, err := ranking.ByMargin(filepath.Join(dir, name), images)
 		got := strings.Join(lists.Map(ordered, func(i nightly.Image) string { return i.File[:1] }), "")
 		if got != c.want || (err != nil) != (c.want == "") {
 			t.Errorf("%s: %q, %v; want %q", name, got, err, c.want)

@@ -1,6 +1,7 @@
 package nightly
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"math"
@@ -20,9 +21,20 @@ var confidenceColumns = []string{"margin", "confidence", "conf", "score", "proba
 var errNoScores = errors.New("the predictions have no scores: add a column for each class's probability, or the " +
 	"column margin or confidence")
 
+// predictionColumns name the predicted class.
+var predictionColumns = []string{"prediction", "predicted", "pred", "class", "label", "category_id"}
+
+// Ranking orders photographs by a model's predictions.
+type Ranking struct {
+	Classes    []string
+	IsDetector bool
+	// Urgent has the names and the numbers of classes. The images that the model takes for one of them come first.
+	Urgent []string
+}
+
 // ByMargin returns the images that a table of predictions has scores for, those of which the model is least sure first.
 // For a detector, that is an image whose object has a score near one half.
-func ByMargin(table string, images []Image, classes []string, isDetector bool) ([]Image, error) {
+func (r *Ranking) ByMargin(table string, images []Image) ([]Image, error) {
 	rows, err := recordfile.Read(table)
 	if err != nil {
 		return nil, err
@@ -30,22 +42,24 @@ func ByMargin(table string, images []Image, classes []string, isDetector bool) (
 
 	isImage := lists.Set(lists.Map(images, func(i Image) string { return StemOf(i.File) }))
 	margins := map[string]float64{}
+	isUrgent := map[string]bool{}
 	for _, row := range rows {
 		stems := lists.Map(lists.SortedKeys(row), func(column string) string { return StemOf(row.Text(column)) })
 		stem, isKnown := lists.First(stems, func(stem string) bool { return isImage[stem] })
-		margin, hasScore := marginOf(row, classes)
+		margin, class, hasScore := readPrediction(row, r.Classes)
 		if !isKnown || !hasScore || math.IsNaN(margin) {
 			continue
 		}
 
-		if isDetector {
+		isUrgent[stem] = isUrgent[stem] || slices.Contains(r.Urgent, class)
+		if r.IsDetector {
 			margin = math.Abs(2*margin - 1)
 		}
 		if earlier, exists := margins[stem]; !exists || margin < earlier {
 			margins[stem] = margin
 		}
 	}
-	if len(margins) == 0 && (len(rows) > 0 || !isDetector) {
+	if len(margins) == 0 && (len(rows) > 0 || !r.IsDetector) {
 		return nil, errNoScores
 	}
 
@@ -54,38 +68,44 @@ func ByMargin(table string, images []Image, classes []string, isDetector bool) (
 		return isScored
 	})
 	lists.SortBy(scored, func(i Image) float64 { return margins[StemOf(i.File)] })
-	return scored, nil
+	urgent := lists.Filter(scored, func(i Image) bool { return isUrgent[StemOf(i.File)] })
+	return append(urgent, slices.DeleteFunc(scored, func(i Image) bool { return isUrgent[StemOf(i.File)] })...), nil
 }
 
-// marginOf returns the difference between a row's two highest scores, or else its confidence.
-func marginOf(row records.Record, classes []string) (margin float64, hasScore bool) {
+// readPrediction returns the difference between a row's two highest scores, or else its confidence. class is the name or
+// the number of the predicted class, or "".
+func readPrediction(row records.Record, classes []string) (margin float64, class string, hasScore bool) {
 	var scores []float64
-	numbers := map[string]float64{}
+	var scoredClasses []string
+	texts := map[string]string{}
 	for _, column := range lists.SortedKeys(row) {
 		var list []float64
 		isList := json.Unmarshal(row[column], &list) == nil || json.Unmarshal([]byte(row.Text(column)), &list) == nil
 		if isList && len(list) > 1 && isScoreName(column) {
-			return topDifference(list), true
+			margin, top := topDifference(list)
+			return margin, strconv.Itoa(top), true
 		}
 
-		number, err := strconv.ParseFloat(strings.Trim(string(row[column]), `"`), 64)
-		if err != nil {
-			continue
-		}
-		numbers[strings.ToLower(column)] = number
-		if isClassColumn(column, classes) {
-			scores = append(scores, number)
+		text := cmp.Or(row.Text(column), string(row[column]))
+		texts[strings.ToLower(column)] = text
+		score, err := strconv.ParseFloat(text, 64)
+		if name := classOfColumn(column, classes); name != "" && err == nil {
+			scores = append(scores, score)
+			scoredClasses = append(scoredClasses, name)
 		}
 	}
-
 	if len(scores) > 1 {
-		return topDifference(scores), true
+		margin, top := topDifference(scores)
+		return margin, scoredClasses[top], true
 	}
-	column, hasScore := lists.First(confidenceColumns, func(name string) bool {
-		_, exists := numbers[name]
-		return exists
-	})
-	return numbers[column], hasScore
+
+	class = cmp.Or(lists.Map(predictionColumns, func(column string) string { return texts[column] })...)
+	for _, column := range confidenceColumns {
+		if confidence, err := strconv.ParseFloat(texts[column], 64); err == nil {
+			return confidence, class, true
+		}
+	}
+	return 0, class, false
 }
 
 // scoreNames begin the names of the columns with scores for all classes.
@@ -95,13 +115,20 @@ func isScoreName(column string) bool {
 	return slices.ContainsFunc(scoreNames, func(name string) bool { return strings.HasPrefix(strings.ToLower(column), name) })
 }
 
-// isClassColumn reports whether a column has one class's score, as cat, p_cat and prob_0 do.
-func isClassColumn(column string, classes []string) bool {
-	prefix, _, hasPrefix := strings.Cut(column, "_")
-	return slices.Contains(classes, column) || (hasPrefix && (prefix == "p" || isScoreName(prefix)))
+// classOfColumn returns the class whose score a column such as cat, p_cat or prob_0 has, or "".
+func classOfColumn(column string, classes []string) string {
+	if slices.Contains(classes, column) {
+		return column
+	}
+	if prefix, class, _ := strings.Cut(column, "_"); prefix == "p" || isScoreName(prefix) {
+		return class
+	}
+	return ""
 }
 
-func topDifference(scores []float64) float64 {
-	slices.Sort(scores)
-	return scores[len(scores)-1] - scores[len(scores)-2]
+// topDifference returns the difference between the two highest scores, and the position of the highest.
+func topDifference(scores []float64) (margin float64, top int) {
+	sorted := slices.Sorted(slices.Values(scores))
+	highest := sorted[len(sorted)-1]
+	return highest - sorted[len(sorted)-2], max(0, slices.Index(scores, highest))
 }
