@@ -90,6 +90,24 @@ func TestTheLeastSurePhotographsComeFirst(t *testing.T) {
 	}
 }
 
+func TestPhotographsOfALostClassComeFirst(t *testing.T) {
+	images := []nightly.Image{{File: "a.png"}, {File: "b.png"}, {File: "c.png"}}
+	ranking := nightly.Ranking{Classes: []string{"cat", "dog"}, Urgent: []string{"dog", "1"}}
+	for name, table := range map[string]string{
+		"names.csv":    "file,prediction,margin\na,cat,.1\nb,dog,.9\nc,dog,.5\n",
+		"columns.csv":  "file,cat,dog\na,.55,.45\nb,.1,.9\nc,.3,.7\n",
+		"prefixes.csv": "file,p_0,p_1\na,.55,.45\nb,.1,.9\nc,.3,.7\n",
+		"list.json":    `[{"file":"a","probs":[0.55,0.45]},{"file":"b","probs":[0.1,0.9]},{"file":"c","probs":[0.3,0.7]}]`,
+	} {
+		dir := t.TempDir()
+		writeFiles(t, dir, map[string]string{name: table})
+		ordered, err := ranking.ByMargin(filepath.Join(dir, name), images)
+		if got := strings.Join(lists.Map(ordered, func(i nightly.Image) string { return i.File[:1] }), ""); got != "cba" {
+			t.Errorf("%s: %q, %v; want the dogs by their margins, and then the cat", name, got, err)
+		}
+	}
+}
+
 func TestProductionHasOnlyAWholeRecordedModelC51(t *testing.T) {
 	results := nightly.Results{Dir: filepath.Join(t.TempDir(), "hone-results", "m-nightly")}
 	var entries []api.LoopEntry

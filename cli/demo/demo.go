@@ -33,10 +33,9 @@ func Command() *cli.Command {
 model's failures (strategy hone); the other's samples uniformly (the control). Both have the same
 budget.
 
-With --nightly, both models are retrained each night, and evaluated on simulated examples from a
-deployment that drifts and gains a new condition. One campaign follows deployment; the control keeps
-the target of the launch. The demo prints the server's alerts, and leaves the web UI open until
-Ctrl-C, unless --output is json or yaml.
+With --nightly, it plays a project through hone night instead. The simulated photographs change twice,
+and one training is faulty. The demo prints the alerts, compares the model in production with that of
+the launch, and leaves the web UI open until Ctrl-C, unless --output is json or yaml.
 
 Examples:
    hone demo
@@ -44,7 +43,7 @@ Examples:
    hone demo --quick --output json
    hone demo --keep --data ./my-demo`,
 		Flags: []cli.Flag{
-			flags.Bool("nightly", "play nine weeks of a nightly loop in a simulated deployment that changes"),
+			flags.Bool("nightly", "play three weeks of a nightly loop in a simulated deployment that changes"),
 			flags.Bool("quick", "run fewer rounds with less training"),
 			&cli.Uint64Flag{Name: "seed", Value: 10, Usage: "use `N` as the random seed"},
 			flags.StringWithDefault("world", "planted",
@@ -55,6 +54,9 @@ Examples:
 			flags.Bool("verbose", "log progress as well as problems"),
 		},
 		Action: func(c *cli.Context) error {
+			if os.Getenv(scriptVariable) != "" {
+				return runScript(c.Context, c.Args().Slice())
+			}
 			if c.NArg() > 0 {
 				return usage.Errorf("demo takes no arguments, got %q", c.Args().First())
 			}

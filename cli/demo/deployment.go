@@ -1,102 +1,135 @@
 package demo
 
 import (
+	"errors"
+	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 
 	"hone/examples/shapes"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
 )
 
-// This file simulates the deployment of the nightly demo. The server sees only the examples that are drawn from it.
+// This file simulates the camera and the people of the nightly demo. Hone sees only their files.
 
-// The nightly demo's space at the launch, and the factor that is added to it later.
-const (
-	nightlySpaceName = "parts"
-
-	nightlySpace = `name: parts
-description: A simulated machine part, seen by a 16 x 16 gray camera
-factors:
-  - {name: shape, levels: [disc, ring, square, triangle, cross, bar]}
-  - {name: light, kind: ordinal, levels: {low: 0.02, dusk: 0.28, day: 0.7}}
-  - {name: background, levels: {plain: 0.4, gradient: 0.3, metal: 0.3}}
-  - {name: rotation, levels: [r0, r45]}
-  - {name: scale, levels: [medium, large]}
-  - {name: occlusion, levels: {none: 0.7, light: 0.3}}
-  - {name: blur, levels: [none, soft]}
-  - {name: contrast, levels: [full, mid]}
-`
-	lensFactor = "  - {name: lens, levels: {clean: 0.7, smudged: 0.3}, earlier: clean}\n"
+// The shares of the factor light in winter, and those of the factor lens before and after some become smudged. In low
+// light, a metal background misleads a model that has seen few such images.
+var (
+	winterLight   = []float64{.5, .3, .2}
+	cleanLenses   = []float64{1, 0}
+	smudgedLenses = []float64{.6, .4}
 )
-
-// winterLight has the shares of the factor light in winter. In low light, a metal background misleads a model that has
-// seen few such images.
-var winterLight = []float64{.5, .3, .2}
 
 // deploymentStream separates the deployment's random stream from other uses of the seed.
 const deploymentStream = 0x6465706c6f796564 // "deployed"
 
-// deployment draws each day's examples.
+// deployment draws each day's photographs.
 type deployment struct {
-	calendar calendar
-	// truth has every factor that affects an image, including those that the server's space lacks.
-	truth    loop.Space
+	calendar *calendar
+	space    loop.Space
 	renderer *shapes.Renderer
 	random   *rand.Rand
+	// classes has the true class of each file that was written, by its content.
+	classes map[string]string
 }
 
-func newDeployment(c calendar, seed uint64) (*deployment, error) {
-	truth, err := spec.ParseSpace([]byte(nightlySpace + lensFactor))
+func newDeployment(c *calendar, seed uint64) (*deployment, error) {
+	space, err := spec.ParseSpace([]byte(nightlySpace))
 	if err != nil {
 		return nil, err
 	}
 
-	d := &deployment{calendar: c, truth: truth, random: rand.New(rand.NewPCG(seed, deploymentStream))}
-	d.renderer, err = shapes.NewRenderer(&d.truth, shapes.World{})
+	d := &deployment{calendar: c, space: space, classes: map[string]string{}}
+	d.random = rand.New(rand.NewPCG(seed, deploymentStream))
+	d.renderer, err = shapes.NewRenderer(&d.space, shapes.World{})
 	return d, err
 }
 
-// examples draws the examples of the day before a night. They record the lens only after it has become a factor.
-func (d *deployment) examples(night int) (examples []shapes.FieldExample, err error) {
-	examples = make([]shapes.FieldExample, d.calendar.Examples)
-	codes := make([]loop.Code, len(d.truth.Factors))
-	for i := range examples {
-		example := &examples[i]
-		example.Scenario = map[string]any{}
-		for f := range d.truth.Factors {
-			factor := &d.truth.Factors[f]
-			level := d.drawLevel(factor, night)
-			codes[f] = loop.Code(level)
-			if factor.Name != "lens" || night >= d.calendar.NewFactor {
-				example.Scenario[factor.Name] = factor.Levels[level].Name
-			}
-		}
-
-		example.Picture, example.Class, err = d.renderer.Render(codes, d.random.Uint64())
+// draw returns photographs of the day before a night, and their classes. The night 0 is the launch.
+func (d *deployment) draw(night, count int) (pictures []shapes.Picture, classes []uint8, _ error) {
+	for range count {
+		codes := lists.Map(d.space.Factors, func(f loop.Factor) loop.Code { return d.drawLevel(&f, night) })
+		picture, class, err := d.renderer.Render(codes, d.random.Uint64())
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
+		pictures = append(pictures, picture)
+		classes = append(classes, uint8(class))
 	}
-	return examples, nil
+	return pictures, classes, nil
 }
 
-// drawLevel returns the position of a random level, by the factor's shares on that night.
-func (d *deployment) drawLevel(factor *loop.Factor, night int) int {
-	if factor.Name == "lens" && night < d.calendar.Smudges {
-		return 0 // clean
+// drawLevel returns a random level, by the factor's shares on that night.
+func (d *deployment) drawLevel(factor *loop.Factor, night int) loop.Code {
+	shares := lists.Map(factor.Levels, func(l loop.Level) float64 { return l.Target })
+	switch {
+	case factor.Name == "light" && night >= d.calendar.Winter:
+		shares = winterLight
+	case factor.Name == "lens" && night >= d.calendar.Smudges:
+		shares = smudgedLenses
+	case factor.Name == "lens":
+		shares = cleanLenses
 	}
 
 	remaining := d.random.Float64()
-	for i, level := range factor.Levels {
-		share := level.Target
-		if factor.Name == "light" && night >= d.calendar.Winter {
-			share = winterLight[i]
-		}
-
+	for level, share := range shares {
 		remaining -= share
 		if remaining < 0 {
-			return i
+			return loop.Code(level)
 		}
 	}
-	return len(factor.Levels) - 1
+	return loop.Code(len(shares) - 1)
+}
+
+// photograph writes a day's photographs into a folder, or into a subfolder for each class.
+func (d *deployment) photograph(dir string, night, count int, inClasses bool) error {
+	pictures, classes, err := d.draw(night, count)
+	if err != nil {
+		return err
+	}
+
+	for i, picture := range pictures {
+		content, err := picture.PNG()
+		if err != nil {
+			return err
+		}
+		class := shapes.Classes[classes[i]]
+		d.classes[string(content)] = class
+
+		folder := dir
+		if inClasses {
+			folder = filepath.Join(dir, class)
+		}
+		file := filepath.Join(folder, fmt.Sprint(i, ".png"))
+		if err := errors.Join(os.MkdirAll(folder, 0o755), os.WriteFile(file, content, 0o644)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// label moves each photograph of a folder into the subfolder of its class, as a person would.
+func (d *deployment) label(dir string) error {
+	entries, err := os.ReadDir(dir)
+	for _, entry := range lists.Filter(entries, func(e os.DirEntry) bool { return !e.IsDir() }) {
+		file := filepath.Join(dir, entry.Name())
+		content, readErr := os.ReadFile(file)
+		moveErr := os.Rename(file, filepath.Join(dir, d.classes[string(content)], entry.Name()))
+		err = errors.Join(err, readErr, moveErr)
+	}
+	return err
+}
+
+// accuracies measures some models on the same photographs of a night's day, which Hone never sees.
+func (d *deployment) accuracies(night int, models ...*shapes.Learner) ([]float64, error) {
+	const examples = 2000
+
+	pictures, classes, err := d.draw(night, examples)
+	return lists.Map(models, func(model *shapes.Learner) float64 {
+		correct := lists.Count(model.Evaluate(pictures, classes), func(j shapes.Judgement) bool { return j.Correct })
+		return float64(correct) / examples
+	}), err
 }

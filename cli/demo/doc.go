@@ -2,6 +2,6 @@
 // active learning with uniform sampling on the simulated world of examples/shapes. The jobs and workers use only the
 // public API.
 //
-// With --nightly, it plays a nightly loop instead (nightly.go). Only the deployment (deployment.go) and one change of
-// the space follow a script; the alerts and figures that it prints (story.go) come from the server.
+// With --nightly, it plays a project (project.go) through the command hone night instead (nightly.go). Only the
+// photographs (deployment.go) and one faulty training follow a script; the alerts and decisions (story.go) are Hone's.
 package demo

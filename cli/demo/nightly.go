@@ -1,201 +1,151 @@
 package demo
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
-	"hone/api"
 	"hone/examples/shapes"
+	"hone/runner"
 )
 
-// calendar sets the nightly demo's workload, and the nights on which its world changes.
+// calendar has the nights on which the nightly demo's world changes. They count from 1.
 type calendar struct {
-	// Nights count from 1. From Winter on, the light is lower, and from Smudges on, some lenses are smudged. On the
-	// night NewFactor, the lens is added to the space.
-	Nights, Winter, Smudges, NewFactor int
-	// The first model trains on FirstSamples for FirstSteps. Each later night adds Samples and Steps.
-	FirstSamples, FirstSteps, Samples, Steps int
-	// Examples is the number of labelled examples of each day.
-	Examples int
+	// From Winter on, the light is lower, and from Smudges on, some lenses are smudged. The training of Fault is faulty.
+	Nights, Winter, Fault, Smudges int
 }
 
 var (
-	fullCalendar = calendar{
-		Nights:       63,
-		Winter:       16,
-		Smudges:      37,
-		NewFactor:    44,
-		FirstSamples: 2000,
-		FirstSteps:   500,
-		Samples:      150,
-		Steps:        40,
-		Examples:     500,
-	}
-	quickCalendar = calendar{
-		Nights:       18,
-		Winter:       4,
-		Smudges:      10,
-		NewFactor:    13,
-		FirstSamples: 1500,
-		FirstSteps:   400,
-		Samples:      300,
-		Steps:        80,
-		Examples:     500,
-	}
+	fullCalendar  = calendar{Nights: 21, Winter: 6, Fault: 10, Smudges: 15}
+	quickCalendar = calendar{Nights: 7, Winter: 5, Fault: 2, Smudges: 8}
 )
 
-// The nightly demo's campaigns. Each has a model line of its name.
 const (
-	armNightly = "nightly"
-	armControl = "control"
+	dailyPhotographs = 120
+	testPhotographs  = 300
 )
 
-const nightlyPolicy = `name: nightly
-minimum_rows: 400
-`
+// nightlyDemo plays a project through the commands hone run and hone night, on the demo's server and workers.
+type nightlyDemo struct {
+	*demo
 
-const nightlyDocument = `# Follows deployment, and the failures of its model on real examples.
-name: nightly
-space: parts
-policy: nightly
-generator: shapes
-seed: {{.Seed}}
-first_samples: {{.FirstSamples}}
-samples_per_round: {{.Samples}}
-unit_size: 200
-learn_from: [{model_line: nightly}]
-gates: [format, blank]
-`
-
-const controlPolicy = `name: control
-strategy: target
-`
-
-const controlDocument = `# Keeps the space and the target of the launch. Its model only begins the next round.
-name: control
-space: parts@1
-policy: control
-generator: shapes
-seed: {{.Seed}}
-first_samples: {{.FirstSamples}}
-samples_per_round: {{.Samples}}
-unit_size: 200
-learn_from: [{model_line: control}]
-gates: [format, blank]
-`
+	executable, project string
+	world               *deployment
+	story               *story
+	// launched is the first model in production.
+	launched *shapes.Learner
+}
 
 // playNights runs the nightly demo, and prints its story and its result.
-func (d *demo) playNights(ctx context.Context) error {
-	world, err := newDeployment(*d.calendar, d.seed)
-	if err != nil {
+func (d *demo) playNights(ctx context.Context) (err error) {
+	n := &nightlyDemo{demo: d, project: filepath.Join(d.dir, "project")}
+	n.story = &story{out: d.screen.out, client: d.client, calendar: d.calendar}
+	n.story.result = nightlyResult{Nights: d.calendar.Nights, URL: d.url + "/loops/parts-nightly"}
+	n.story.intro(n)
+
+	if err := n.runExperiment(ctx); err != nil {
 		return err
 	}
-	if err := d.submitNightly(ctx); err != nil {
-		return err
-	}
-
-	newJob := func(arm string) *shapes.NightlyJob {
-		options := shapes.TrainerOptions{Client: d.client, Campaign: arm, ModelLine: arm, Seed: d.seed}
-		options.Learner = learner
-		options.Learner.Temper = 0 // the weights of a round would undo its boosts
-		return shapes.NewNightlyJob(nightlySpaceName, options)
-	}
-	own := newJob(armNightly)
-	control := newJob(armControl)
-
-	story := &story{out: d.screen.out, client: d.client, calendar: d.calendar}
-	story.result.Nights = d.calendar.Nights
-	story.result.URL = fmt.Sprintf("%s/models/%s?vs=%s", d.url, armNightly, armControl)
-	story.intro(d)
-
 	for night := 1; night <= d.calendar.Nights; night++ {
-		if err := story.beforeNight(ctx, night); err != nil {
-			return fmt.Errorf("night %d: %w", night, err)
-		}
-		if err := d.playNight(ctx, night, world, own, control); err != nil {
-			return fmt.Errorf("night %d: %w", night, err)
-		}
-		if err := story.afterNight(ctx, night); err != nil {
+		if err := n.playNight(ctx, night); err != nil {
 			return fmt.Errorf("night %d: %w", night, err)
 		}
 	}
 
-	story.result.Elapsed = d.elapsedSeconds()
-	fmt.Fprintf(story.out, "\nThe model's history, beside the control: %s\n", story.result.URL)
-	return d.printResult(story.result)
+	n.story.result.Elapsed = d.elapsedSeconds()
+	fmt.Fprintf(n.story.out, "\nThe model in production, and every night: %s\n", n.story.result.URL)
+	return d.printResult(n.story.result)
 }
 
-// submitNightly stores the space and the policies, and creates both campaigns.
-func (d *demo) submitNightly(ctx context.Context) error {
-	if _, err := d.client.PutSpace(ctx, []byte(nightlySpace)); err != nil {
-		return fmt.Errorf("put space: %w", err)
-	}
-	for _, policy := range []string{nightlyPolicy, controlPolicy} {
-		if _, err := d.client.PutPolicy(ctx, []byte(policy), api.Because{}); err != nil {
-			return fmt.Errorf("put policy: %w", err)
-		}
-	}
-
-	values := map[string]any{"Seed": d.seed, "FirstSamples": d.calendar.FirstSamples, "Samples": d.calendar.Samples}
-	if err := d.create(ctx, nightlyDocument, values); err != nil {
+// runExperiment writes the project, and runs it. The nights begin with its samples.
+func (n *nightlyDemo) runExperiment(ctx context.Context) (err error) {
+	n.executable, err = os.Executable()
+	if err != nil {
 		return err
 	}
-	return d.create(ctx, controlDocument, values)
-}
-
-// playNight posts the day's observations, and runs both training jobs on the same examples.
-func (d *demo) playNight(ctx context.Context, night int, world *deployment, own, control *shapes.NightlyJob) error {
-	examples, err := world.examples(night)
+	n.world, err = newDeployment(n.calendar, n.seed)
 	if err != nil {
 		return err
 	}
 
-	// The night's round is decided before its day, which must not affect it.
-	if err := own.Wait(ctx, night); err != nil {
+	if err := writeProject(n.project, n.executable, n.seed); err != nil {
 		return err
 	}
-	if night == d.calendar.NewFactor {
-		why := api.Because{Reason: "some lenses are smudged"}
-		if _, err := d.client.UpdateSpace(ctx, []byte(nightlySpace+lensFactor), why); err != nil {
-			return fmt.Errorf("add the factor lens: %w", err)
-		}
+	if err := n.world.photograph(filepath.Join(n.project, "test"), 0, testPhotographs, true /* inClasses */); err != nil {
+		return err
 	}
-
-	steps := d.calendar.Steps
-	if night == 1 {
-		steps = d.calendar.FirstSteps
+	if err := n.world.photograph(filepath.Join(n.project, "photos"), 0, dailyPhotographs, false); err != nil {
+		return err
 	}
-	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return control.Run(ctx, night, steps, examples) })
-	group.Go(func() error {
-		if err := d.observe(ctx, night, examples); err != nil {
-			return fmt.Errorf("post observations: %w", err)
-		}
-		if err := own.EvaluatePrevious(ctx, night, examples); err != nil {
-			return err
-		}
-		return own.Run(ctx, night, steps, examples)
-	})
-	return group.Wait()
+	_, err = n.hone(ctx, "run")
+	return err
 }
 
-// observe posts the examples as observations of deployment. They are dated so that the last night's are of yesterday.
-func (d *demo) observe(ctx context.Context, night int, examples []shapes.FieldExample) error {
-	var body bytes.Buffer
-	encoder := json.NewEncoder(&body)
-	for i := range examples {
-		if err := encoder.Encode(api.ObservationRow{Scenario: examples[i].Scenario}); err != nil {
+// hone runs a command on the project, and returns its JSON output.
+func (n *nightlyDemo) hone(ctx context.Context, arguments ...string) ([]byte, error) {
+	command := exec.CommandContext(ctx, n.executable, append(arguments, "--server", n.url, "--output", "json")...)
+	command.Dir = n.project
+	command.Cancel = func() error { return command.Process.Signal(os.Interrupt) } // it then ends its own children
+	var messages strings.Builder
+	command.Stderr = &messages
+
+	output, err := command.Output()
+	if err != nil {
+		return nil, fmt.Errorf("hone %s: %w\n%s", arguments[0], err, messages.String())
+	}
+	return output, nil
+}
+
+// playNight takes a day's photographs, plays its night, and answers the request for labels. The last night is yesterday's.
+func (n *nightlyDemo) playNight(ctx context.Context, night int) error {
+	n.story.beforeNight(night)
+	day := n.started.AddDate(0, 0, night-n.calendar.Nights-1).Format(time.DateOnly)
+	if err := n.world.photograph(filepath.Join(n.project, "camera", day), night, dailyPhotographs, false); err != nil {
+		return err
+	}
+	if night == n.calendar.Fault {
+		marker := filepath.Join(n.project, faultFile)
+		if err := os.WriteFile(marker, nil, 0o644); err != nil {
 			return err
 		}
+		defer os.Remove(marker)
 	}
 
-	date := d.started.UTC().AddDate(0, 0, night-d.calendar.Nights-1).Format(time.DateOnly)
-	options := api.ObservationsOptions{Space: nightlySpaceName, Source: "simulated-line", From: date, Until: date}
-	_, err := d.client.PostObservations(ctx, options, bytes.NewReader(body.Bytes()))
+	output, err := n.hone(ctx, "night", "--date", day)
+	if err != nil {
+		return err
+	}
+	var result runner.NightResult
+	if err := json.Unmarshal(output, &result); err != nil {
+		return err
+	}
+
+	labelErr := n.world.label(filepath.Join(n.project, "hone-results", "to-label"))
+	return errors.Join(labelErr, n.story.afterNight(ctx, &result.Night), n.measure(night))
+}
+
+// measure compares the model in production with that of the launch, once a week and on the last night.
+func (n *nightlyDemo) measure(night int) error {
+	production, err := shapes.LoadLearner(filepath.Join(n.project, "hone-results", "production", shapes.ModelFile))
+	if err != nil {
+		return err
+	}
+	if n.launched == nil {
+		n.launched = production
+	}
+	if night%7 != 0 && night != 1 && night != n.calendar.Nights {
+		return nil
+	}
+
+	accuracies, err := n.world.accuracies(night, production, n.launched)
+	if err == nil {
+		n.story.printFigures(night, accuracies[0], accuracies[1])
+	}
 	return err
 }

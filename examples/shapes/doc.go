@@ -7,7 +7,7 @@
 // on. A [Renderer] draws the image of a scenario, and [Generator] adapts it to the interface of Hone's workers. A
 // [Learner] is a small neural network that classifies the shape in an image. [RunTrainer] is a training job: it reads
 // dataset versions, tests each sample, trains on it and posts the outcomes, using only the public HTTP API.
-// A [NightlyJob] is evaluated on examples from deployment instead.
+// [TrainOnFolder] and [Learner.PredictFolder] are the commands of a project, and use only files.
 //
 // # The world is designed to favour the method
 //

@@ -3,108 +3,109 @@ package shapes
 import (
 	"bytes"
 	"context"
-	"encoding/json"
+	"encoding/binary"
+	"encoding/csv"
 	"fmt"
-	"strconv"
-
-	"hone/api"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
 )
 
-// FieldExample is a labelled image from deployment.
-type FieldExample struct {
-	Picture Picture
-	Class   int
-	// Scenario has the level of each factor that is recorded.
-	Scenario map[string]any
-}
+// This file has a project's commands train and predict. They read and write only files, and know nothing of Hone.
 
-// NightlyJob retrains a model once for each round of a campaign, and evaluates it on that day's examples from
-// deployment. It uses only the server's public API, and is not safe for concurrent use.
-type NightlyJob struct {
-	trainer trainer
-}
+// ModelFile is the name of a trained model.
+const ModelFile = "model.bin"
 
-// NewNightlyJob returns a job with an untrained model, which posts to a space. It ignores the options Exam, Rounds and
-// Progress.
-func NewNightlyJob(space string, o TrainerOptions) *NightlyJob {
-	j := &NightlyJob{*newTrainer(o)}
-	j.trainer.space = space
-	return j
-}
-
-// Wait waits until the round of a night is published. Nights count from 1.
-func (j *NightlyJob) Wait(ctx context.Context, night int) error {
-	_, err := j.trainer.waitPublished(ctx, j.trainer.Campaign, night)
-	return err
-}
-
-// EvaluatePrevious posts the results of the previous night's model on this night's examples. With both versions on the
-// same examples, Hone can tell a worse model from harder examples. Call it before Run.
-func (j *NightlyJob) EvaluatePrevious(ctx context.Context, night int, examples []FieldExample) error {
-	if night == 1 {
-		return nil
-	}
-	return j.postResults(ctx, night-1, night, examples)
-}
-
-// Run waits for the round of a night, and trains on all samples so far for the given number of steps. It then posts the
-// results on the examples as the set field@NIGHT, and seals the model version.
-func (j *NightlyJob) Run(ctx context.Context, night, steps int, examples []FieldExample) error {
-	t := &j.trainer
-	round, err := t.waitPublished(ctx, t.Campaign, night)
-	if err != nil {
-		return err
-	}
-	_, samples, err := t.fetch(ctx, round.Dataset)
+// TrainOnFolder trains a model on the class folders in data/train. It writes the model into results, with its
+// predictions for data/val. classes has the folders' names by their class numbers, and should be Classes.
+func TrainOnFolder(ctx context.Context, options LearnerOptions, classes []string, data, results string) error {
+	files, pictures, err := readFolder(filepath.Join(data, "train"))
 	if err != nil {
 		return err
 	}
 
-	for i := range samples {
-		t.learner.Add(&samples[i].Picture, samples[i].Class, samples[i].Weight)
+	l := NewLearner(options)
+	for i, file := range files {
+		class := slices.Index(classes, filepath.Base(filepath.Dir(file)))
+		if class < 0 {
+			return fmt.Errorf("%s is in the folder of none of the classes %v", file, classes)
+		}
+		l.Add(&pictures[i], class, 1)
 	}
-	if err := t.learner.train(ctx, steps); err != nil {
+	if err := l.Train(ctx); err != nil {
 		return err
 	}
 
-	if err := j.postResults(ctx, night, night, examples); err != nil {
+	var weights []byte
+	for _, layer := range l.predictor.layers {
+		weights, _ = binary.Append(weights, binary.LittleEndian, layer.value) // it fails only for other types
+	}
+	if err := os.WriteFile(filepath.Join(results, ModelFile), weights, 0o644); err != nil {
 		return err
 	}
-	return t.seal(ctx, strconv.Itoa(night), round.Dataset, int64(len(examples)))
+	return l.PredictFolder(filepath.Join(data, "val"), results)
 }
 
-// postResults evaluates the model on a night's examples, and posts an outcome for each under the given version.
-func (j *NightlyJob) postResults(ctx context.Context, version, night int, examples []FieldExample) error {
-	t := &j.trainer
-	pictures := make([]Picture, len(examples))
-	classes := make([]uint8, len(examples))
-	for i := range examples {
-		pictures[i] = examples[i].Picture
-		classes[i] = uint8(examples[i].Class)
+// LoadLearner reads a model that TrainOnFolder has written.
+func LoadLearner(model string) (*Learner, error) {
+	content, err := os.ReadFile(model)
+	if err != nil {
+		return nil, err
 	}
 
-	var body bytes.Buffer
-	encoder := json.NewEncoder(&body)
-	for i, judgement := range t.learner.Evaluate(pictures, classes) {
-		err := encoder.Encode(api.OutcomeRow{
-			Example:  fmt.Sprintf("night-%d/%d", night, i),
-			Scenario: examples[i].Scenario,
-			Origin:   "real",
-			Correct:  &judgement.Correct,
-		})
-		if err != nil {
-			return err
+	l := NewLearner(LearnerOptions{})
+	weights := bytes.NewReader(content)
+	for _, layer := range l.predictor.layers {
+		if err := binary.Read(weights, binary.LittleEndian, layer.value); err != nil {
+			return nil, fmt.Errorf("read %s: %w", model, err)
 		}
 	}
+	return l, nil
+}
 
-	options := api.OutcomesOptions{
-		Space:   t.space,
-		Model:   fmt.Sprintf("%s@%d", t.ModelLine, version),
-		EvalSet: fmt.Sprintf("field@%d", night),
-		Run:     t.Campaign,
+// PredictFolder writes results/predictions.csv, with a row for each image below a folder.
+func (l *Learner) PredictFolder(images, results string) error {
+	files, pictures, err := readFolder(images)
+	if err != nil {
+		return err
 	}
-	if _, err := t.Client.PostOutcomes(ctx, options, bytes.NewReader(body.Bytes())); err != nil {
-		return fmt.Errorf("post the outcomes of %s: %w", options.Model, err)
+
+	rows := [][]string{{"file", "prediction", "margin"}}
+	for i, file := range files {
+		expand(l.predictor.input(0), &pictures[i])
+		l.predictor.forward(1)
+		probabilities := l.predictor.output(0)
+		ranked := slices.Sorted(slices.Values(probabilities))
+		first := ranked[len(ranked)-1]
+		second := ranked[len(ranked)-2]
+		rows = append(rows, []string{file, Classes[slices.Index(probabilities, first)], fmt.Sprint(first - second)})
 	}
-	return nil
+
+	var table bytes.Buffer
+	if err := csv.NewWriter(&table).WriteAll(rows); err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(results, "predictions.csv"), table.Bytes(), 0o644)
+}
+
+// readFolder reads the PNG files in a folder, and in its subfolders. Each folder may be a link.
+func readFolder(dir string) (files []string, pictures []Picture, _ error) {
+	for _, pattern := range []string{"*.png", "*/*.png"} {
+		names, _ := fs.Glob(os.DirFS(dir), pattern) // the patterns are valid
+		for _, name := range names {
+			file := filepath.Join(dir, name)
+			content, err := os.ReadFile(file)
+			if err != nil {
+				return nil, nil, err
+			}
+			picture, err := ReadPNG(content)
+			if err != nil {
+				return nil, nil, fmt.Errorf("%s: %w", file, err)
+			}
+			files = append(files, file)
+			pictures = append(pictures, *picture)
+		}
+	}
+	return files, pictures, nil
 }

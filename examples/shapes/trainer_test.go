@@ -401,7 +401,7 @@ func TestTrainerKnowsNothing(t *testing.T) {
 		t.Fatal("the world has moved: name its files here")
 	}
 
-	ofJobs := []string{"trainer.go", "nightly.go", "outcomes.go", "learner.go", "network.go", "exam.go", "picture.go"}
+	ofJobs := []string{"trainer.go", "scripts.go", "outcomes.go", "learner.go", "network.go", "exam.go", "picture.go"}
 	for _, name := range ofJobs {
 		f := parse(name)
 		local := map[*ast.Ident]bool{} // fields, methods and packages' names

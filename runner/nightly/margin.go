@@ -86,7 +86,7 @@ func readPrediction(row records.Record, classes []string) (margin float64, class
 			return margin, strconv.Itoa(top), true
 		}
 
-		text := cmp.Or(row.Text(column), string(row[column]))
+		text := row.Text(column)
 		texts[strings.ToLower(column)] = text
 		score, err := strconv.ParseFloat(text, 64)
 		if name := classOfColumn(column, classes); name != "" && err == nil {

@@ -13,12 +13,12 @@ import (
 	"hone/tests/long"
 )
 
-// In the nightly demo, the server reports the model's failures. The model then recovers, and the control does not.
-func TestTheNightlyDemoAlertsAndRecovers(t *testing.T) {
+// The demo's project has no generator of its own, so this is also the test of hone night on a fleet.
+func TestTheNightlyDemoRefusesAFaultyModelAndFollowsAChange(t *testing.T) {
 	long.Medium(t)
 	t.Parallel()
 
-	dir := filepath.Join(t.TempDir(), "demo")
+	dir := filepath.Join(t.TempDir(), "the demo's folder")
 	command := exec.Command(honeBinary(t), "demo", "--nightly", "--quick", "--output", "json", "--data", dir)
 	p := launch(t, t.ArtifactDir(), "demo", command, nil)
 	if code := p.wait(patient(t), t); code != cmdutil.ExitOK {
@@ -28,6 +28,7 @@ func TestTheNightlyDemoAlertsAndRecovers(t *testing.T) {
 	var result struct {
 		Accuracy        float64
 		ControlAccuracy float64 `json:"control_accuracy"`
+		Refused         []int   `json:"refused_nights"`
 		Alerts          []api.Attention
 		URL             string
 	}
@@ -35,15 +36,16 @@ func TestTheNightlyDemoAlertsAndRecovers(t *testing.T) {
 		t.Fatalf("%v: %s", err, p.stdout.String())
 	}
 
-	if result.Accuracy < .94 || result.ControlAccuracy > .9 {
-		t.Errorf("accuracy %.3f and %.3f for the control, want at least 0.94 and at most 0.9",
-			result.Accuracy, result.ControlAccuracy)
+	if result.Accuracy < .85 || result.ControlAccuracy < .8 || result.Accuracy == result.ControlAccuracy {
+		t.Errorf("accuracy %.3f, and %.3f at the launch: want two sound models", result.Accuracy, result.ControlAccuracy)
 	}
-	reportsFailures := func(a api.Attention) bool { return a.Rule == api.RuleFailures && a.ModelLine == "nightly" }
-	if !slices.ContainsFunc(result.Alerts, reportsFailures) {
-		t.Errorf("no alert reports the model's failures: %+v", result.Alerts)
+	if !slices.Contains(result.Refused, 2) {
+		t.Errorf("the refused nights are %v, but the second training is faulty", result.Refused)
 	}
-	if !strings.HasSuffix(result.URL, "/models/nightly?vs=control") {
-		t.Errorf("the demo ends with %s, want the history beside the control", result.URL)
+	if !slices.ContainsFunc(result.Alerts, func(a api.Attention) bool { return a.Rule == api.RulePhotographs }) {
+		t.Errorf("no alert reports the darker photographs: %+v", result.Alerts)
+	}
+	if !strings.HasSuffix(result.URL, "/loops/parts-nightly") {
+		t.Errorf("the demo ends with %s, want the loop's page", result.URL)
 	}
 }

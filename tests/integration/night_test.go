@@ -189,6 +189,9 @@ func TestAnEditedProjectContinuesItsLoopOnASharedServer(t *testing.T) {
 	if edited.Edit != "generator.py" || edited.Round != "c-nightly-2@2" || edited.Model.Samples != 20 {
 		t.Errorf("after the edit: %+v, %+v", edited, edited.Model)
 	}
+	if c, err := api.New(p.server).Campaign(t.Context(), "c-nightly-2"); err != nil || c.From != "c-nightly-1@2" {
+		t.Errorf("the campaign after the edit continues the tilt of %q: %v", c.From, err)
+	}
 
 	noError(t, os.RemoveAll(filepath.Join(p.dir, "test")))
 	p.photograph("test", 20, true)
@@ -207,6 +210,49 @@ func TestAnEditedProjectContinuesItsLoopOnASharedServer(t *testing.T) {
 		body, _ := io.ReadAll(response.Body)
 		noError(t, response.Body.Close())
 		requireOutput(t, string(body), texts...)
+	}
+}
+
+// The experiment's fitted space would have narrower ranges, which later photographs may leave.
+func TestALoopBeginsWithTheExperimentsDistributionInTheWholeSpace(t *testing.T) {
+	long.Large(t)
+	t.Parallel()
+	p := newNightProject(t, "keep: 2")
+	address, _ := serveForReuse(t)
+	p.server = "http://" + strings.TrimPrefix(address, "http://")
+	writeProjectFile(t, p.dir, "plan", "sound")
+	p.hone(cmdutil.ExitOK, "run")
+
+	p.play(1, "sound", api.NightPromoted, "sound")
+
+	client := api.New(p.server)
+	c, err := client.Campaign(t.Context(), "c-nightly-1")
+	noError(t, err)
+	space, err := client.ShowSpace(t.Context(), "c-nightly", 0)
+	noError(t, err)
+	if !strings.HasPrefix(c.From, "c.") || strings.Contains(space.Document, "fitted") {
+		t.Errorf("the loop repeats %q, in the space\n%s", c.From, space.Document)
+	}
+}
+
+func TestANightAsksForAllItsLabelsAndForNoImageTwice(t *testing.T) {
+	long.Large(t)
+	t.Parallel()
+	p := newNightProject(t, "photographs: camera, ask: 3")
+	p.photograph("camera/"+dayOfNight(1), 15, false)
+
+	for number := 1; number <= 3; number++ { // the camera repeats its images
+		night := p.play(number, "sound", api.NightPromoted, "sound").Night
+		p.sortPhotographs()
+		camera := filepath.Join(p.dir, "camera")
+		noError(t, os.CopyFS(filepath.Join(camera, dayOfNight(number+1)), os.DirFS(filepath.Join(camera, dayOfNight(1)))))
+		if night.Photographs.AskedLabels != 5 {
+			t.Errorf("night %d has asked for %d labels", number, night.Photographs.AskedLabels)
+		}
+	}
+
+	if labels := p.play(4, "sound", api.NightPromoted, "sound").Night.Model.Labels; labels != 9 {
+		t.Errorf("three nights have brought %d labels to train on", labels)
 	}
 }
 

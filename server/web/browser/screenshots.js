@@ -53,8 +53,11 @@ const scenes = {
   },
   nightly: {
     start: nightly,
-    views: { history: "/models/nightly?vs=control", smudged: "/models/nightly?vs=control&where=lens=smudged", alerts: "/" },
-    pictures: { "docs/images/web-history.png": ["history", "light", 1100, historyChart] },
+    views: { loop: "/loops/parts-nightly", history: "/models/parts-nightly", overview: "/" },
+    pictures: {
+      "docs/images/web-loop.png": ["loop", "light", 1100, loopChart],
+      "docs/images/web-history.png": ["history", "light", 1100, historyChart],
+    },
   },
   starter: {
     start: starter,
@@ -142,6 +145,10 @@ async function nightly() {
   const process = cluster.spawn(["demo", "--nightly", "--data", "demo"]);
   cluster.nodes.push({ url: (await process.prints(/stays up on (\S+)/, 900_000))[1], process });
   return cluster;
+}
+
+function loopChart(page) {
+  return endBelow(page, "figure");
 }
 
 // historyChart ends the page below the chart of a model's history.
