@@ -65,7 +65,10 @@ func (d *demo) playNights(ctx context.Context) (err error) {
 
 // runExperiment writes the project, and runs it. The nights begin with its samples.
 func (n *nightlyDemo) runExperiment(ctx context.Context) (err error) {
-	n.executable, err = os.Executable()
+	n.executable, err = exec.LookPath(os.Args[0]) // the program's name may be that of a link, and matter
+	if err == nil {
+		n.executable, err = filepath.Abs(n.executable)
+	}
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/tests/long"
 )
@@ -196,4 +197,30 @@ func TestTheGateReadsClassesDetectionsMetricsAndTotals(t *testing.T) {
 	c.add(2, "segment", "test", 1, totals(.71, .1))
 	c.wants(cmdutil.ExitWorse, "by dice in label=nut")
 	c.expect("model compare totals@2 totals@1", cmdutil.ExitOK, "Totals allow no test")
+}
+
+// A later version of a space may have other bins, so the query finds the bin of each factor anew.
+func TestTheGateFitsIntoAQuerysMemoryInALargeSpace(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	c := gateCase{newTrial(t), "large"}
+	factors := "{name: light, levels: [low, high]}"
+	for i := range 24 {
+		factors += fmt.Sprintf(", {name: f%d, edges: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12]}", i)
+	}
+	update := func(factors string) {
+		_, err := c.client.UpdateSpace(c.ctx, []byte("{name: lab, tasks: [{name: count}], factors: ["+factors+"]}"), api.Because{})
+		noError(t, err)
+	}
+	update(factors)
+	failingAt := func(failures int) func(int) []string {
+		return func(i int) []string {
+			return oneRow(`"example":"e%d","scenario":{"f0":%d.5},"correct":%v`, i, i/20, i >= failures)
+		}
+	}
+	c.add(1, "count", "test", 240, failingAt(0))
+	c.add(2, "count", "test", 240, failingAt(20))
+	update(strings.Replace(factors, "[0, 1, 2,", "[0, 0.75, 2,", 1))
+
+	c.wants(cmdutil.ExitWorse, "f0=[0,0.75)")
 }
