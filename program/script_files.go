@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -285,7 +286,7 @@ func (o *scriptOutput) membersOf(dir string, row int, seed uint64, values map[st
 		return nil, err
 	}
 
-	names := lists.Map(paths, func(path string) string { return memberName(path, seed) })
+	names := lists.Map(withoutTimestamps(paths, time.Now()), func(path string) string { return memberName(path, seed) })
 
 	// The files that the command maps, and the colour image, get the standard names by which gates and exports find them.
 	for _, kind := range lists.SortedKeys(patterns) {

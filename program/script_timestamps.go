@@ -1,0 +1,47 @@
+package program
+
+import (
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"hone/internal/lists"
+)
+
+// Many generators name a file after the time of the call. The members of all samples need the same names.
+
+// timestamp matches a date with a time, such as 20261201_083015_123456 or 2026-12-01T08:30:15Z, or the seconds since
+// 1970. Both may have a fraction. Its groups are the character before, the date, the seconds, and the character after.
+var timestamp = regexp.MustCompile(`(^|\D)(?:(20\d\d[-_.]?\d\d[-_.]?\d\d)[-_.T ]?\d\d(?:[-_.:]?\d\d){1,2}|(\d{10}))` +
+	`(?:[-_.]?(?:\d{9}|\d{6})|\.?\d{3})?Z?(\D|$)`)
+
+// withoutTimestamps removes the recent timestamps from a sample's paths, unless only they tell its files apart. An older
+// timestamp belongs to an input, such as a photograph's name.
+func withoutTimestamps(paths []string, now time.Time) []string {
+	const recent = 72 * time.Hour // allows for a long call in any time zone
+
+	stripped := lists.Map(paths, func(path string) string {
+		return timestamp.ReplaceAllStringFunc(path, func(match string) string {
+			groups := timestamp.FindStringSubmatch(match)
+			at, _ := time.Parse("20060102", strings.Join(digits.FindAllString(groups[2], -1), "")) // or else it is not recent
+			if seconds, err := strconv.ParseInt(groups[3], 10, 64); err == nil {
+				at = time.Unix(seconds, 0)
+			}
+
+			before := groups[1]
+			after := groups[4]
+			switch {
+			case now.Sub(at).Abs() > recent:
+				return match
+			case before != "" && strings.Contains("_-", before) && after != "":
+				return after
+			}
+			return before + after
+		})
+	})
+	if len(lists.Set(stripped)) < len(paths) {
+		return paths
+	}
+	return stripped
+}
