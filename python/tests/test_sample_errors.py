@@ -105,3 +105,22 @@ def test_the_unit_fails(tmp_path: Path, make: str, batch: int, bad: Any, *, know
     answers, called = run(tmp_path, make, batch, bad, known=known)
     assert (answers.pop()["type"], called) == ("failed", calls)
     assert any("error" in answer for answer in answers) == (calls >= 8 and known)
+
+
+@pytest.mark.parametrize("known", [True, False])
+def test_a_batch_that_does_not_fit_is_halved_for_good(tmp_path: Path, *, known: bool) -> None:
+    make = """
+        import weakref
+        class Tensor: pass
+        tensors = weakref.WeakSet()
+        def make(ds):
+            print("called")
+            tensor = Tensor()
+            tensors.add(tensor)
+            if len(ds) > 3 or len(tensors) > 1: raise RuntimeError("CUDA out of memory")
+            return [{"a.json": d.index} for d in ds]
+    """
+    answers, calls = run(tmp_path, make, 12, [], known=known)
+    assert answers.pop()["type"] == "done"
+    assert [answer["index"] for answer in answers if "files" in answer] == list(range(20))
+    assert calls == 2 + 7  # the sizes 12 and 6, and then batches of 3

@@ -7,6 +7,7 @@ writes the files, and one more thread sends the responses in order: one for each
 
 from __future__ import annotations
 
+import gc
 import math
 import os
 import re
@@ -94,6 +95,11 @@ class _Response:
     answer: Future[list[Future[dict[str, Any]]]] | dict[str, Any] | BaseException
 
 
+def is_out_of_memory(error: Exception) -> bool:
+    """Whether an error says that the GPU or the machine has too little memory."""
+    return OUT_OF_MEMORY.search(str(error)) is not None
+
+
 def members_of(fn: Callable[[Any], Any], index: int, sample: Mapping[str, Any] | Exception) -> Members | Exception:
     """The writers of a sample's files, or its error."""
     if isinstance(sample, Exception):
@@ -156,6 +162,7 @@ class Units:
         self._fn = fn
         self._make = make
         self._batch = max(1, batch)
+        self._has_reported_memory = False
         self._send = say
         self._prefetch = eager
         self._per_sample_errors = partial
@@ -247,11 +254,13 @@ class Units:
             self._requested += more
             self._send({"type": "more", "samples": more})
 
-    def _call(self, batch: list[tuple[Unit, Any]], results: dict[Unit, SampleResults]) -> None:
+    def _call(self, batch: list[tuple[Unit, Any]], results: dict[Unit, SampleResults], *, is_half: bool = False) -> None:
         """Makes a batch, and adds the results to ``results``. If the function raises:
 
         a lasting rate limit                              every unit of the batch fails
-        out of memory in a batch, or a misshapen result   each unit is retried alone; a single one fails
+        out of memory in a batch                          it is retried in halves, and later batches are as small
+        out of memory for one sample of such a batch      its unit fails
+        a misshapen result                                each unit is retried alone; a single one fails
         any other error in a batch                        likewise, or each sample alone with ``partial``
         any other error for one sample                    it is that sample's result
         """
@@ -262,10 +271,21 @@ class Units:
                 unit.fail(error)
             return
         except Exception as error:
-            if len(batch) > 1 or isinstance(error, Misshapen):  # Misshapen: not one result for each draft
+            if len(batch) > 1 and is_out_of_memory(error):
+                samples = []
+            elif is_half and is_out_of_memory(error):
+                batch[0][0].fail(error)
+                return
+            elif len(batch) > 1 or isinstance(error, Misshapen):  # Misshapen: not one result for each draft
                 self._retry_in_parts(batch, results, error)
                 return
-            samples = [error]
+            else:
+                samples = [error]
+
+        # Only now has the exception released the failed call's tensors.
+        if not samples:
+            self._retry_in_halves(batch, results)
+            return
 
         for (unit, draft), sample in zip(batch, samples):
             if unit.error:
@@ -288,13 +308,27 @@ class Units:
             if not unit.has_success and MAX_INITIAL_FAILURES <= len(unit.failures) < unit.samples:
                 unit.fail(unit.failures[-1])
 
+    def _retry_in_halves(self, batch: list[tuple[Unit, Any]], results: dict[Unit, SampleResults]) -> None:
+        """Makes a batch that has run out of memory in smaller ones, and keeps the size that works."""
+        gc.collect()
+        too_large = self._batch
+        self._batch = (len(batch) + 1) // 2
+        remaining = batch
+        while remaining := [entry for entry in remaining if not entry[0].error]:
+            part, remaining = remaining[: self._batch], remaining[self._batch :]
+            self._call(part, results, is_half=True)
+
+        if any(unit.error for unit, _ in batch):  # the size was not the cause
+            self._batch = too_large
+        elif not self._has_reported_memory:
+            self._has_reported_memory = True
+            print(f"out of memory: this process now makes batches of {self._batch} samples", file=sys.stderr)
+
     def _retry_in_parts(
         self, batch: list[tuple[Unit, Any]], results: dict[Unit, SampleResults], error: Exception
     ) -> None:
         """Isolates the cause of a batch's exception by retrying each sample, or else each unit, separately."""
-        # Do not retry per sample after running out of memory: every batch would silently degrade to single samples.
-        is_fault_of_batch = isinstance(error, Misshapen) or OUT_OF_MEMORY.search(str(error))
-        if self._per_sample_errors and not is_fault_of_batch:
+        if self._per_sample_errors and not isinstance(error, Misshapen):
             print(
                 f"{error}; trying each alone. Return a sample's exception in its place to avoid that", file=sys.stderr
             )
