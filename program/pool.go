@@ -505,7 +505,7 @@ func (p *pool) handshake(ctx context.Context, process *process) (*description, e
 	defer slow.Stop()
 
 	timeoutErr := RuleTime.violated(fmt.Sprintf("a description within %v", p.o.StartTimeout), "none").
-		withRemedy("answer \"describe\" when everything is loaded, or allow more by --start-timeout")
+		withRemedy("answer \"describe\" when everything is loaded, or allow more by --start-timeout, or start_timeout in hone.yaml")
 	ctx, cancel := context.WithTimeoutCause(ctx, p.o.StartTimeout, timeoutErr)
 	defer cancel()
 

@@ -40,9 +40,10 @@ type Settings struct {
 	TrainOnce string                `json:"train_once" schema:"examples: [both, control, none]" example:"control" doc:"The arms that train only on their last round: both, control or none. See docs/runs.md."`
 	Arms      map[string]FurtherArm `json:"arms" example:"{gentle: {policy: gentle.yaml}, plain: {camera: false}}" doc:"The arms besides the control and Hone's, by name. See docs/projects.md#further-arms."`
 
-	// Slots and UnitTimeout are 0 for their defaults.
-	Slots       int           `json:"slots" schema:"default: 1" example:"2" doc:"The number of generator processes, up to 1024."`
-	UnitTimeout time.Duration `json:"unit_timeout" schema:"default: 30m" example:"2h" doc:"The time limit for the generator's next sample, at least 1s. See docs/public-generators.md#slow-renderers."`
+	// Slots and the timeouts are 0 for their defaults.
+	Slots        int           `json:"slots" schema:"default: 1" example:"2" doc:"The number of generator processes, up to 1024."`
+	UnitTimeout  time.Duration `json:"unit_timeout" schema:"default: 30m" example:"2h" doc:"The time limit for the generator's next sample, at least 1s. See docs/public-generators.md#slow-renderers."`
+	StartTimeout time.Duration `json:"start_timeout" schema:"default: 5m" example:"15m" doc:"The time limit for the generator to start, at least 1s."`
 
 	Warm *bool `json:"warm" schema:"default: true" example:"false" doc:"Lets the calls of a Python generator share its imports, and seeds them. See docs/public-generators.md#warm-calls."`
 
@@ -109,6 +110,9 @@ func (p *Project) readSettings() (err error) {
 	}
 	if p.UnitTimeout != 0 && p.UnitTimeout < time.Second {
 		return p.KeyErrorf("unit_timeout: write a time of at least 1s, such as 2h")
+	}
+	if p.StartTimeout != 0 && p.StartTimeout < time.Second {
+		return p.KeyErrorf("start_timeout: write a time of at least 1s, such as 15m")
 	}
 	return nil
 }

@@ -89,14 +89,15 @@ func (w *Worker) open(ctx context.Context, name, command, log string) (*Generato
 	}
 
 	generator := &Generator{options: program.Options{
-		Name:        name,
-		Command:     "exec 2>>" + log + "; " + command, // the shell redirects standard error
-		Dir:         filepath.Join(dir, "programs"),
-		Logger:      slog.New(noticeHandler{w.Logger.Handler(), w}),
-		UnitTimeout: w.unitTimeout(),
-		Credentials: (*program.Credentials)(child.ReadOnly(w.Client, w.PassEnv)),
-		StopWithin:  stopGrace,
-		Processes:   max(1, w.Slots),
+		Name:         name,
+		Command:      "exec 2>>" + log + "; " + command, // the shell redirects standard error
+		Dir:          filepath.Join(dir, "programs"),
+		Logger:       slog.New(noticeHandler{w.Logger.Handler(), w}),
+		UnitTimeout:  w.unitTimeout(),
+		StartTimeout: w.startTimeout(),
+		Credentials:  (*program.Credentials)(child.ReadOnly(w.Client, w.PassEnv)),
+		StopWithin:   stopGrace,
+		Processes:    max(1, w.Slots),
 	}}
 	if err := generator.Restart(ctx); err != nil {
 		return nil, w.withEndOfLog(err, log)

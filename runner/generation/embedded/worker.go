@@ -78,6 +78,8 @@ type Worker struct {
 // unitTimeout returns the time limit for the generator's next sample.
 func (w *Worker) unitTimeout() time.Duration { return cmp.Or(w.UnitTimeout, 30*time.Minute) }
 
+func (w *Worker) startTimeout() time.Duration { return cmp.Or(w.StartTimeout, 5*time.Minute) }
+
 // IsNeeded reports whether the run starts a worker, or leaves all samples to the fleet of a shared server.
 func (w *Worker) IsNeeded(ctx context.Context) (bool, error) {
 	if !w.IsShared { // the embedded server has no other workers
@@ -119,7 +121,7 @@ func (w *Worker) Start(ctx context.Context, generator *Generator) (stop func(), 
 		Logger:      w.Logger,
 		Generators:  []gpuworker.Generator{shapes.Generator{}},
 		Grace:       unitGrace,
-		UnitTimeout: w.unitTimeout() + 6*time.Minute, // a program has its own, shorter limits for starting and for a unit
+		UnitTimeout: w.unitTimeout() + w.startTimeout() + time.Minute, // a program has its own, shorter limits
 	}
 	if w.IsShared || w.SpoolDir == GuestDir { // the server has other workers
 		host, _ := os.Hostname()
