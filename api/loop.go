@@ -82,6 +82,7 @@ type NightComparison struct {
 	Old          float64  `json:"old"`
 	New          float64  `json:"new"`
 	Worse        []string `json:"worse,omitempty" doc:"The first slices with a significant loss"`
+	WorstSlice   string   `json:"worst_slice,omitempty" doc:"The largest of these losses, with its figures"`
 	PossibleLoss float64  `json:"possible_loss" doc:"The largest overall loss that could have gone unseen"`
 }
 

@@ -28,7 +28,8 @@ func (c *Coordinator) endNotices(ctx context.Context, line string) (notices []st
 			}
 
 			hasRoundsLeft := campaign.State != state.Closed && campaign.Round < spec.Rounds
-			if hasRoundsLeft || s.IsArm(spec.Name) {
+			_, isOfLoop := s.Loop(spec.Space) // the next night extends it
+			if hasRoundsLeft || isOfLoop || s.IsArm(spec.Name) {
 				return
 			}
 			if newest == nil || campaign.At > newest.At {

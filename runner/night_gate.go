@@ -3,6 +3,8 @@ package runner
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"math"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -195,13 +197,21 @@ func (r *nightRun) compareWith(ctx context.Context, earlier *api.Night, evalSet 
 }
 
 func (r *nightRun) newComparison(set verdicts.GatedSet) api.NightComparison {
+	// Without a metric, the gate has the failure rates. Rounding makes the accuracy equal to that of the figures.
+	figure := func(value float64) float64 {
+		if set.Metric != "" {
+			return value
+		}
+		return math.Round((1-value)*1e12) / 1e12
+	}
+
 	c := api.NightComparison{
 		Against:      set.A,
 		EvalSet:      set.EvalSet,
 		Metric:       set.Metric,
 		Examples:     set.Everything.Examples,
-		Old:          set.Everything.A,
-		New:          set.Everything.B,
+		Old:          figure(set.Everything.A),
+		New:          figure(set.Everything.B),
 		Worse:        lists.Map(lists.Head(set.Worse, maxWorseSlices), humanize.Printable),
 		PossibleLoss: set.PossibleLoss,
 	}
@@ -209,9 +219,10 @@ func (r *nightRun) newComparison(set verdicts.GatedSet) api.NightComparison {
 	if isRandomTotal && r.randomCount < minForTotals {
 		c.Worse = nil
 	}
-	if c.Metric == "" { // the gate has the failure rates
-		c.Old = 1 - c.Old
-		c.New = 1 - c.New
+	if len(c.Worse) > 0 && len(set.Slices) > 0 && slices.Contains(set.Worse, set.Slices[0].Name) {
+		worst := set.Slices[0]
+		c.WorstSlice = fmt.Sprintf("%s has %s instead of %s", humanize.Printable(worst.Name),
+			promotion.Format(c.Metric, figure(worst.B)), promotion.Format(c.Metric, figure(worst.A)))
 	}
 	return c
 }

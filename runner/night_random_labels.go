@@ -129,11 +129,25 @@ func (r *nightRun) postRandomResults(ctx context.Context) (measured []*api.Night
 		if err != nil {
 			return nil, err
 		}
-		if err := r.trainer.PostPredictions(ctx, night.Model.Name, predictions, random); err != nil {
+		if err := r.postPredictions(ctx, night.Model.Name, predictions, random); err != nil {
 			return nil, err
 		}
 	}
 	return measured, nil
+}
+
+// postPredictions also accepts a classifier's table that has only a score for each class.
+func (r *nightRun) postPredictions(ctx context.Context, model, table string, random *trainer.Labelled) error {
+	failure := r.trainer.PostPredictions(ctx, model, table, random)
+	if failure == nil || r.Script.Format != "imagefolder" {
+		return failure
+	}
+
+	topClasses, err := nightly.WriteTopClasses(table, random.Has, r.offeredClasses())
+	if err != nil || topClasses == "" || r.trainer.PostPredictions(ctx, model, topClasses, random) != nil {
+		return failure
+	}
+	return nil
 }
 
 // postFurtherTests posts the training's own results on the random labels.

@@ -22,6 +22,7 @@ import (
 	"hone/runner/generation/request"
 	"hone/runner/nightly"
 	"hone/runner/project"
+	"hone/runner/userdata/erased"
 	"hone/runner/userdata/photos"
 	"hone/spec/specfile"
 	"hone/spec/usage"
@@ -59,7 +60,11 @@ func (r *nightRun) importPhotographs(ctx context.Context) error {
 		return nil
 	}
 
-	camera := nightly.Camera{Dir: r.Nightly.Photographs, StateFile: filepath.Join(r.stateDir, "camera.json")}
+	gone, err := erased.Load(ctx, r.client)
+	if err != nil {
+		return err
+	}
+	camera := nightly.Camera{Dir: r.Nightly.Photographs, StateFile: filepath.Join(r.stateDir, "camera.json"), IsErased: gone.Has}
 	intake, err := camera.Read(ctx, r.night.Day)
 	if err != nil {
 		return r.KeyErrorf("nightly: photographs: %w", err)

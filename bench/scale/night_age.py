@@ -1,6 +1,8 @@
 """Measures the CPU time of hone night as its loop ages. The project's scripts do almost nothing. Linux only.
 
-python bench/scale/night_age.py --hone /path/to/hone --folder /path/to/new/folder --at 60 365
+A repeated command resumes.
+
+python bench/scale/night_age.py --hone /path/to/hone --folder /path/to/folder --at 60 365
 """
 
 from __future__ import annotations
@@ -90,7 +92,7 @@ def play(night: int, project: Path, options: argparse.Namespace) -> float:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--hone", default="hone", help="the binary, by its name or its absolute path")
-    parser.add_argument("--folder", type=Path, required=True, help="a new folder; it gets a copy for each measured age")
+    parser.add_argument("--folder", type=Path, required=True, help="keeps the loop, and a copy at each measured age")
     parser.add_argument("--at", type=int, nargs="+", default=[60, 365])
     parser.add_argument("--samples", type=int, default=100)
     parser.add_argument("--photographs", type=int, default=100)
@@ -98,9 +100,11 @@ def main() -> None:
     options = parser.parse_args()
 
     project = options.folder / "live" / "project"
-    write_project(project, options)
+    if not project.exists():
+        write_project(project, options)
+    begun_nights = len(list(project.parent.glob("camera/*")))
     seconds = []
-    for night in range(1, max(options.at) + 1):
+    for night in range(max(1, begun_nights), max(options.at) + 1):
         seconds.append(play(night, project, options))
         if night in options.at:
             print(f"night {night}: {statistics.mean(seconds[-RECENT_NIGHTS:]):.2f} CPU seconds", flush=True)

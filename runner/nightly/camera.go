@@ -37,6 +37,8 @@ type Camera struct {
 	Dir string
 	// StateFile lists the files that earlier nights have seen.
 	StateFile string
+	// IsErased, if set, recognises a photograph that the server has erased (C35).
+	IsErased func([]loop.Member) bool
 }
 
 // Intake has the photographs that no earlier night has seen.
@@ -116,7 +118,7 @@ func (c *Camera) Read(ctx context.Context, day string) (*Intake, error) {
 		in.state.Seen = append(in.state.Seen, file.stamp)
 	}
 
-	in.choose(c.Dir, fresh)
+	in.choose(c, fresh)
 	if len(others) > 0 {
 		in.Notes = append(in.Notes, fmt.Sprintf("Left out %s in no format for images, such as %s. %s",
 			humanize.Count(len(others), "file"), others[0].name, importing.Conversion(others[0].name)))
@@ -169,7 +171,7 @@ func (c *Camera) list(ctx context.Context, first string) (files []photograph, _ 
 }
 
 // choose takes the recent and whole ones of the new photographs.
-func (in *Intake) choose(dir string, fresh []photograph) {
+func (in *Intake) choose(c *Camera, fresh []photograph) {
 	first := firstRecentDay(in.state.Newest)
 	recent := lists.Filter(fresh, func(p photograph) bool { return p.day >= first })
 	if older := len(fresh) - len(recent); older > 0 {
@@ -177,7 +179,7 @@ func (in *Intake) choose(dir string, fresh []photograph) {
 	}
 
 	lists.SortBy(recent, func(p photograph) string { return p.stamp }) // a random order
-	var faults []string
+	var faults, erased []string
 	for _, p := range recent {
 		if len(in.Examples) == MaxPhotographs {
 			in.Notes = append(in.Notes, fmt.Sprintf("The night has taken %d of the %s new photographs, at random.",
@@ -185,13 +187,17 @@ func (in *Intake) choose(dir string, fresh []photograph) {
 			break
 		}
 
-		load := func() ([]loop.Member, error) { return p.read(dir) }
+		load := func() ([]loop.Member, error) { return p.read(c.Dir) }
 		members, err := load()
 		if err == nil {
 			err = imagefile.Verify(members[0].Bytes)
 		}
 		if err != nil {
 			faults = append(faults, fmt.Sprintf("%s (%v)", p.name, err))
+			continue
+		}
+		if c.IsErased != nil && c.IsErased(members) {
+			erased = append(erased, p.name)
 			continue
 		}
 		in.Examples = append(in.Examples, importing.Prepared{Name: p.exampleName(), Load: load})
@@ -201,7 +207,12 @@ func (in *Intake) choose(dir string, fresh []photograph) {
 	if len(faults) > 0 {
 		slices.Sort(faults)
 		in.Warnings = append(in.Warnings, fmt.Sprintf("Left out %s of %s, which a later night takes once they are whole: %s.",
-			humanize.Count(len(faults), "file"), dir, humanize.List(humanize.Abbreviate(faults, 10))))
+			humanize.Count(len(faults), "file"), c.Dir, humanize.List(humanize.Abbreviate(faults, 10))))
+	}
+	if len(erased) > 0 {
+		slices.Sort(erased)
+		in.Warnings = append(in.Warnings, fmt.Sprintf("Left out %s that the server has erased. Remove from %s: %s.",
+			humanize.Count(len(erased), "photograph"), c.Dir, humanize.List(humanize.Abbreviate(erased, 10))))
 	}
 }
 

@@ -1,10 +1,13 @@
 package nightly
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/csv"
 	"encoding/json"
 	"errors"
 	"math"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -44,8 +47,8 @@ func (r *Ranking) ByMargin(table string, images []Image) ([]Image, error) {
 	margins := map[string]float64{}
 	isUrgent := map[string]bool{}
 	for _, row := range rows {
-		stems := lists.Map(lists.SortedKeys(row), func(column string) string { return StemOf(row.Text(column)) })
-		stem, isKnown := lists.First(stems, func(stem string) bool { return isImage[stem] })
+		file, isKnown := fileOf(row, func(name string) bool { return isImage[StemOf(name)] })
+		stem := StemOf(file)
 		margin, class, hasScore := readPrediction(row, r.Classes)
 		if !isKnown || !hasScore || math.IsNaN(margin) {
 			continue
@@ -70,6 +73,34 @@ func (r *Ranking) ByMargin(table string, images []Image) ([]Image, error) {
 	lists.SortBy(scored, func(i Image) float64 { return margins[StemOf(i.File)] })
 	urgent := lists.Filter(scored, func(i Image) bool { return isUrgent[StemOf(i.File)] })
 	return append(urgent, slices.DeleteFunc(scored, func(i Image) bool { return isUrgent[StemOf(i.File)] })...), nil
+}
+
+// fileOf returns the first of a row's values that names an image.
+func fileOf(row records.Record, isImage func(name string) bool) (name string, found bool) {
+	return lists.First(lists.Map(lists.SortedKeys(row), row.Text), isImage)
+}
+
+// WriteTopClasses writes the class with the highest score for each row of a table, into a table beside it. It returns that
+// table's path, or "" unless each row has an image and a class.
+func WriteTopClasses(table string, isImage func(name string) bool, classes []string) (string, error) {
+	rows, _ := recordfile.Read(table) // the caller has the error of a more thorough reader
+	lines := [][]string{{"file", "prediction"}}
+	for _, row := range rows {
+		file, isKnown := fileOf(row, isImage)
+		_, class, _ := readPrediction(row, classes)
+		if !isKnown || class == "" {
+			return "", nil
+		}
+		lines = append(lines, []string{file, class})
+	}
+	if len(rows) == 0 {
+		return "", nil
+	}
+
+	var content bytes.Buffer
+	path := table + ".classes.csv"
+	err := csv.NewWriter(&content).WriteAll(lines)
+	return path, errors.Join(err, os.WriteFile(path, content.Bytes(), 0o644))
 }
 
 // readPrediction returns the difference between a row's two highest scores, or else its confidence. class is the name or

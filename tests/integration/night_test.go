@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -151,6 +152,7 @@ func TestNightsKeepTheBetterModelInProductionC51(t *testing.T) {
 	requireOutput(t, stdout, "c-nightly@2025-03-01 was promoted", "Alert", "could not train the model")
 
 	second := p.play(2, "ruined", api.NightRefused, "first")
+	requireOutput(t, second.Night.Reason+second.Loop.Why, "has 0.0% instead of 100.0%", "2025-03-02 was refused")
 	random := first.Photographs.AskedLabels - second.Night.Model.Labels
 	if m := second.Night.Model; m.Samples != 20 || random != 2 || second.Night.Generated != 10 {
 		t.Errorf("the second model had %+v, after %d labels and %d new samples", m, first.Photographs.AskedLabels, second.Night.Generated)
@@ -254,6 +256,42 @@ func TestANightAsksForAllItsLabelsAndForNoImageTwice(t *testing.T) {
 	if labels := p.play(4, "sound", api.NightPromoted, "sound").Night.Model.Labels; labels != 9 {
 		t.Errorf("three nights have brought %d labels to train on", labels)
 	}
+}
+
+func TestPredictMayWriteOnlyTheScoresOfTheClasses(t *testing.T) {
+	long.Large(t)
+	t.Parallel()
+	p := newNightProject(t, "photographs: camera, ask: 3")
+	writeProjectFile(t, p.dir, "train.py", nightTrainer+`if not is_training:
+    rows = [f"{f},{0.9 - f.stat().st_size % 2 * 0.8},0.5\n" for f in data.glob("*")]
+    (results / "outcomes.csv").write_text("file,a,b\n" + "".join(rows))
+`)
+	p.photograph("camera/"+dayOfNight(1), 30, false)
+	p.play(1, "sound", api.NightPromoted, "sound")
+	p.sortPhotographs()
+
+	figures := p.play(2, "sound", api.NightPromoted, "sound").Night.Figures
+
+	if !slices.ContainsFunc(figures, func(f api.ModelFigure) bool { return f.Random && f.Examples == 2 && f.Value == 1 }) {
+		t.Errorf("no figure has both random photographs right: %+v", figures)
+	}
+}
+
+func TestAnErasedPhotographDoesNotReturnFromTheCameraC35(t *testing.T) {
+	long.Large(t)
+	t.Parallel()
+	p := newNightProject(t, "photographs: camera")
+	address, _ := serveForReuse(t)
+	p.server = "http://" + strings.TrimPrefix(address, "http://")
+	camera := filepath.Join(p.dir, "camera")
+	p.photograph("camera/"+dayOfNight(1), 30, false)
+	p.play(1, "sound", api.NightPromoted, "sound")
+	p.hone(cmdutil.ExitOK, "sample", "erase", "--space", "c-nightly", "--where", "example LIKE '%/7.png'", "--reason", "asked", "--yes")
+	noError(t, os.CopyFS(filepath.Join(camera, dayOfNight(2)), os.DirFS(filepath.Join(camera, dayOfNight(1)))))
+
+	stdout, _ := p.hone(cmdutil.ExitOK, "night", "--date", dayOfNight(2))
+
+	requireOutput(t, stdout, "29 new photographs", "the server has erased", "2025-03-02/7.png")
 }
 
 func TestNoAnswerStopsTheLoop(t *testing.T) {

@@ -196,10 +196,10 @@ func (s *Standing) describeLoss(c *api.NightComparison) string {
 
 	text := fmt.Sprintf("it is worse than %s on the set %s", rival, c.EvalSet)
 	if !slices.Contains(c.Worse, Everything) {
-		return text + " in " + strings.Join(c.Worse, ", ")
+		return text + " in " + strings.Join(c.Worse, ", ") + humanize.Optional(": %s", c.WorstSlice)
 	}
-	return fmt.Sprintf("%s: %s instead of %s%s", text, Format(c.Metric, c.New), Format(c.Metric, c.Old),
-		humanize.Optional(" by %s", c.Metric))
+	return fmt.Sprintf("%s: %s instead of %s%s%s", text, Format(c.Metric, c.New), Format(c.Metric, c.Old),
+		humanize.Optional(" by %s", c.Metric), humanize.Optional(", and %s", c.WorstSlice))
 }
 
 // Format returns an accuracy, or the value of a metric, as text.

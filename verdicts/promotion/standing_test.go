@@ -154,3 +154,19 @@ func TestRandomLabelsGiveTheFigureUntilThePhotographsChange(t *testing.T) {
 		}
 	}
 }
+
+func TestARefusedModelThatIsBetterOverallIsOfferedToAPerson(t *testing.T) {
+	for accuracy, wantSteps := range map[float64]int{.86: 1, .6: 0} {
+		first := &api.Night{Day: "1", State: api.NightPromoted, Model: &api.NightModel{Name: "m@1"}}
+		second := &api.Night{Day: "2", State: api.NightRefused, Model: &api.NightModel{Name: "m@2"}}
+		second.Comparisons = []api.NightComparison{
+			{Old: .67, New: accuracy, Worse: []string{"label=nut"}, WorstSlice: "label=nut has 57.5% instead of 100.0%"},
+		}
+
+		steps := Replay([]api.LoopEntry{{Night: first}, {Night: second}}).Summary("m").Steps
+
+		if len(steps) != wantSteps || (wantSteps > 0 && !strings.HasPrefix(steps[0].Command, "hone model promote 2 ")) {
+			t.Errorf("with an accuracy of %v: %+v", accuracy, steps)
+		}
+	}
+}

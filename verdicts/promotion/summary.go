@@ -85,6 +85,9 @@ func (s *Standing) Summary(name string) api.LoopSummary {
 	out.Production = production.Model
 	out.Figure = s.figure(production)
 	out.Why = s.describePromotion()
+	if out.Last.State == api.NightRefused && out.Last != production {
+		out.Why += fmt.Sprintf(" The model of %s was refused.", out.Last.Day)
+	}
 	out.Quality = s.describeQuality(out.Figure)
 	out.Training = describeTraining(production)
 	return out
@@ -168,8 +171,12 @@ func describeCost(n *api.Night) string {
 	if n.Cost.Money != nil {
 		money = " for " + n.Cost.Text()
 	}
-	return fmt.Sprintf("The night of %s took %s: %s in %s%s, and a training of %s.", n.Day, humanize.Seconds(n.Seconds),
-		humanize.Count(n.Generated, "sample"), humanize.Seconds(n.Cost.GPUSeconds), money, humanize.Seconds(n.TrainingSeconds))
+	training := ""
+	if n.Model != nil {
+		training = ", and a training of " + humanize.Seconds(n.TrainingSeconds)
+	}
+	return fmt.Sprintf("The night of %s took %s: %s in %s%s%s.", n.Day, humanize.Seconds(n.Seconds),
+		humanize.Count(n.Generated, "sample"), humanize.Seconds(n.Cost.GPUSeconds), money, training)
 }
 
 func (s *Standing) advice() []api.LoopStep {
@@ -180,8 +187,28 @@ func (s *Standing) advice() []api.LoopStep {
 			Command: "hone model release",
 		})
 	}
+	if loss := s.lossDespiteGain(); loss != nil && s.refusals < maxRefusals { // from then on, the alert says so
+		steps = append(steps, api.LoopStep{
+			Summary: fmt.Sprintf("The refused model has %s instead of %s overall, but %s. You may accept that loss.",
+				Format("", loss.New), Format("", loss.Old), loss.WorstSlice),
+			Command: "hone model promote " + s.Last().Day + " --reason TEXT",
+		})
+	}
 	if n := s.Last(); s.LastChange() != nil && n.Photographs != nil && !n.Photographs.CanMeasure {
 		steps = append(steps, api.LoopStep{Summary: "To measure the models on today's photographs, add the key predict to hone.yaml."})
 	}
 	return steps
+}
+
+// lossDespiteGain returns the comparison for which the last model was refused, if its overall accuracy is higher there.
+func (s *Standing) lossDespiteGain() *api.NightComparison {
+	n := s.Last()
+	if n == nil || n.State != api.NightRefused || n == s.Production() {
+		return nil
+	}
+	loss := lists.Find(n.Comparisons, func(c *api.NightComparison) bool { return len(c.Worse) > 0 })
+	if loss == nil || loss.Metric != "" || loss.New <= loss.Old || loss.WorstSlice == "" {
+		return nil
+	}
+	return loss
 }
