@@ -226,6 +226,8 @@ func (p *process) runNode(ctx context.Context, o *Options, gates []gate.Gate) (e
 		DeadAfter: o.Peers.DeadAfter,
 		Logger:    o.Logger,
 		Hooks:     replica.Hooks{PeerAPI: p.secure.others()},
+
+		RestartsOften: o.Project,
 	})
 	if err != nil {
 		return err

@@ -38,6 +38,9 @@ type Options struct {
 	Cluster string
 	// Join lists URLs to send join requests to, in addition to the nodes already known.
 	Join []string
+	// RestartsOften makes the node take a snapshot after it has replayed many entries. It may never run for long enough
+	// to take a regular one.
+	RestartsOften bool
 	// Peers configures the Raft transport; nil for a standalone node.
 	Peers *Peers
 	// URL is the base of this node's HTTP API. Clients are redirected there while it is the leader.
@@ -383,6 +386,9 @@ func (n *Node) Run(ctx context.Context, lead func(ctx context.Context) error) (e
 	group.Go(func() error { return n.watchdog(ctx) })
 	group.Go(func() error { return n.transferOnClockSkew(ctx) })
 	group.Go(func() error { return n.detectSilence(ctx) })
+	if n.o.RestartsOften {
+		group.Go(func() error { return n.snapshotAfterReplay(ctx) })
+	}
 
 	err = group.Wait()
 	if fatalErr := n.machine.fatalError(); fatalErr != nil {

@@ -81,18 +81,9 @@ func (n *Node) Scrub(ctx context.Context, hasSpace func() bool) error {
 
 // compactThrough replaces the snapshots by a new one, and removes the segments that have entries up to an index.
 func (n *Node) compactThrough(ctx context.Context, index uint64) error {
-	// raft may never resolve the future if it is shut down meanwhile.
-	taken := make(chan error, 1)
-	go func() { taken <- n.raft.Snapshot().Error() }()
-	select {
-	case err := <-taken:
-		if err != nil {
-			return err
-		}
-	case <-ctx.Done():
-		return context.Cause(ctx)
+	if err := n.takeSnapshot(ctx); err != nil {
+		return err
 	}
-
 	if err := n.log.snapshots.removeOlder(); err != nil {
 		return err
 	}

@@ -68,15 +68,16 @@ type model struct {
 }
 
 func (m *model) find(ctx context.Context) ([]state.Alert, error) {
-	h, err := m.reader.History(ctx, m.Line)
+	read := m.reader.History
+	if m.isOfLoop { // its gate refuses the worse versions, and the dated results are those of the model in production
+		read = m.reader.Days
+	}
+	h, err := read(ctx, m.Line)
 	if err != nil {
 		return nil, err
 	}
 
 	all := h.Alerts(m.now.UnixMicro())
-	if m.isOfLoop { // its gate refuses the worse versions, and the dated results are those of the model in production
-		all = lists.Filter(all, func(a monitoring.ModelAlert) bool { return a.Examples.IsDated && a.Rule != api.RuleVersion })
-	}
 	if slices.ContainsFunc(all, func(a monitoring.ModelAlert) bool { return a.MayEndSoon(time.Now().UnixMicro()) }) {
 		return nil, errIncomplete
 	}

@@ -73,15 +73,27 @@ type reading struct {
 	// factors are counted by level, and conditions are SQL.
 	factors    []factor
 	conditions []string
+	// onlyDays leaves out the undated results, and the comparisons of versions.
+	onlyDays bool
 }
 
 // History returns a line's history, with the counts of all levels and of the slices of the space's failure limits.
 func (r *Reader) History(ctx context.Context, l *Line) (*History, error) {
+	return r.withLevels(ctx, l, false /* onlyDays */)
+}
+
+// Days is like History, but reads only the dated results, and compares no versions.
+func (r *Reader) Days(ctx context.Context, l *Line) (*History, error) {
+	return r.withLevels(ctx, l, true /* onlyDays */)
+}
+
+func (r *Reader) withLevels(ctx context.Context, l *Line, onlyDays bool) (*History, error) {
 	c := r.lock(l)
 	defer c.mu.Unlock()
 
 	limits := lists.Map(l.Space.FailureLimits, func(f space.FailureLimit) string { return inLimit(l.Space, &f) })
-	return r.read(ctx, &reading{Line: l, cache: c, factors: factorsOf(l.Space), conditions: limits}, &c.counts)
+	in := &reading{Line: l, cache: c, factors: factorsOf(l.Space), conditions: limits, onlyDays: onlyDays}
+	return r.read(ctx, in, &c.counts)
 }
 
 // HistoryIn returns a line's history without levels. Each night's only selection has the outcomes that meet an SQL
@@ -130,14 +142,17 @@ func (r *Reader) read(ctx context.Context, in *reading, known *counts) (*History
 	if err := refresh(ctx, &known.dated, days, in.readDated); err != nil {
 		return nil, err
 	}
-	undated := in.undatedPairs()
-	if err := refresh(ctx, &known.undated, undated, in.readUndated); err != nil {
-		return nil, err
-	}
 	dated := in.datedVersions()
-	pairs := lists.Filter(slices.Concat(undated, datedPairs(dated)), versionPair.hasOlder)
-	if err := refresh(ctx, &in.cache.pairs, pairs, in.readPairs); err != nil {
-		return nil, err
+	var undated, pairs []versionPair
+	if !in.onlyDays {
+		undated = in.undatedPairs()
+		if err := refresh(ctx, &known.undated, undated, in.readUndated); err != nil {
+			return nil, err
+		}
+		pairs = lists.Filter(slices.Concat(undated, datedPairs(dated)), versionPair.hasOlder)
+		if err := refresh(ctx, &in.cache.pairs, pairs, in.readPairs); err != nil {
+			return nil, err
+		}
 	}
 
 	h := &History{line: in.Line, schema: in.cache.schema, isDated: map[string]bool{}}
