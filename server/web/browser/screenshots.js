@@ -54,10 +54,7 @@ const scenes = {
   nightly: {
     start: nightly,
     views: { loop: "/loops/parts-nightly", history: "/models/parts-nightly", overview: "/" },
-    pictures: {
-      "docs/images/web-loop.png": ["loop", "light", 1100, loopChart],
-      "docs/images/web-history.png": ["history", "light", 1100, historyChart],
-    },
+    pictures: { "docs/images/web-loop.png": ["loop", "light", 1100, loopChart] },
   },
   starter: {
     start: starter,
@@ -148,14 +145,7 @@ async function nightly() {
 }
 
 function loopChart(page) {
-  return endBelow(page, "figure");
-}
-
-// historyChart ends the page below the chart of a model's history.
-async function historyChart(page) {
-  const { y } = await page.locator("#by-night").boundingBox();
-  await page.setViewportSize({ width: page.viewportSize().width, height: Math.floor(y) });
-  return page;
+  return endBelow(page, "#curve");
 }
 
 // project runs the project in the cluster's folder "task" until its verdict.
