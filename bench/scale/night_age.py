@@ -72,7 +72,7 @@ def write_project(project: Path, options: argparse.Namespace) -> None:
 
 
 def play(night: int, project: Path, options: argparse.Namespace) -> float:
-    """Plays a night, answers its request, and returns the CPU seconds of all its processes. The light changes monthly."""
+    """Plays a night, answers its request, and returns its CPU seconds. The light changes each month."""
     day = (date(2025, 1, 1) + timedelta(night - 1)).isoformat()
     random = Random(night)
     light = LEVELS["light"][night // 30 % len(LEVELS["light"])]

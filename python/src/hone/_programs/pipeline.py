@@ -254,7 +254,9 @@ class Units:
             self._requested += more
             self._send({"type": "more", "samples": more})
 
-    def _call(self, batch: list[tuple[Unit, Any]], results: dict[Unit, SampleResults], *, is_half: bool = False) -> None:
+    def _call(
+        self, batch: list[tuple[Unit, Any]], results: dict[Unit, SampleResults], *, is_half: bool = False
+    ) -> None:
         """Makes a batch, and adds the results to ``results``. If the function raises:
 
         a lasting rate limit                              every unit of the batch fails
@@ -283,10 +285,15 @@ class Units:
                 samples = [error]
 
         # Only now has the exception released the failed call's tensors.
-        if not samples:
+        if samples:
+            self._add_results(batch, samples, results)
+        else:
             self._retry_in_halves(batch, results)
-            return
 
+    def _add_results(
+        self, batch: list[tuple[Unit, Any]], samples: list[Any], results: dict[Unit, SampleResults]
+    ) -> None:
+        """Adds a sample or an error for each draft of a batch, and fails the units that have no prospect."""
         for (unit, draft), sample in zip(batch, samples):
             if unit.error:
                 continue
