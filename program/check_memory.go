@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 )
 
@@ -73,12 +72,12 @@ func (p *pool) peakRSS() (peak int64) {
 	defer p.mu.Unlock()
 
 	for _, process := range p.idle {
-		// Sum the peak resident set size (VmHWM, in KiB) over the members of the process's group.
+		// Sum the peak resident set size (VmHWM, in KiB) over the process and its descendants.
 		totalKiB := int64(0)
 		paths, _ := filepath.Glob("/proc/[0-9]*/status")
 		for _, path := range paths {
 			pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(path)))
-			if group, err := syscall.Getpgid(pid); err != nil || group != process.cmd.Process.Pid {
+			if !process.program.Includes(pid) {
 				continue
 			}
 			text, _ := os.ReadFile(path)

@@ -2,7 +2,7 @@
 // JSON lines on standard input and output. docs/reference/protocol.md specifies the protocol for their authors.
 //
 // The package owns the processes. Each has its own process group, which is killed when the process pool closes
-// or this process dies, even by kill -9; only descendants that leave the group escape. Program output is
+// or this process dies, even by kill -9. On Linux, so are the descendants that have left the group. Program output is
 // untrusted: line length is bounded, files are read only from the unit's directory and only after a size check,
 // and a protocol violation kills the process and fails the current unit, never the worker. Non-protocol output
 // goes to the log. A failed program is restarted with exponential backoff. Programs that share a [Room] are

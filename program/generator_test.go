@@ -188,7 +188,7 @@ func TestGPUFallsOffTheBus(t *testing.T) {
 		}
 
 		g.pool.mu.Lock()
-		pid := g.pool.slots[1][0].cmd.Process.Pid
+		pid := g.pool.slots[1][0].program.ID
 		g.pool.mu.Unlock()
 
 		if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
@@ -243,7 +243,7 @@ func TestNoProcessReplacesOneWhoseGPUIsGone(t *testing.T) {
 	onCardB := g.pool.slots[1][0]
 	g.pool.mu.Unlock()
 	loseCardB := sync.OnceFunc(func() {
-		if err := errors.Join(os.WriteFile(gone, nil, 0o600), onCardB.cmd.Process.Kill()); err != nil {
+		if err := errors.Join(os.WriteFile(gone, nil, 0o600), syscall.Kill(onCardB.program.ID, syscall.SIGKILL)); err != nil {
 			t.Error(err)
 		}
 	})

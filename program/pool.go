@@ -445,7 +445,7 @@ func (p *pool) start(ctx context.Context, slot int) (*process, error) {
 	p.loadTime = cmp.Or(p.loadTime, process.loadTime)
 	p.mu.Unlock()
 
-	p.o.Logger.Info("the program has started", "pid", process.cmd.Process.Pid,
+	p.o.Logger.Info("the program has started", "pid", process.program.ID,
 		"version", d.Version, "after", process.loadTime.Round(time.Millisecond))
 	return process, nil
 }

@@ -8,18 +8,18 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"os/exec"
 	"sync"
 	"syscall"
 	"time"
 
 	"hone/internal/activity"
+	"hone/internal/supervisor"
 	"hone/internal/wait"
 	"hone/program/child"
 )
 
-// drainTimeout is how long the pipes of an exited program may stay open: a detached child (setsid) could hold them
-// forever.
+// drainTimeout is how long the pipes of an exited program may stay open: a descendant that cannot be killed could hold
+// them forever.
 const drainTimeout = 500 * time.Millisecond
 
 // process is one run of a program: a process group of its own, and three pipes. This file starts, reads and stops it.
@@ -30,9 +30,11 @@ const drainTimeout = 500 * time.Millisecond
 //	failedWhileIdle  it exited, or sent a message, while it had no request, and has been killed
 //	stopping         stop or kill has been called, so lines has no receiver; stays open if neither is
 //	exited           the process itself has exited
-//	gone             after exited: the rest of its group has been killed, and its pipes are closed
+//	gone             after exited: its descendants have been killed, and its pipes are closed
 type process struct {
-	cmd *exec.Cmd
+	program *supervisor.Process
+	// status is valid once exited is closed.
+	status supervisor.Status
 	// grace is the delay between closing standard input and SIGTERM, and between SIGTERM and SIGKILL.
 	grace time.Duration
 	stdin *os.File
@@ -122,9 +124,8 @@ func startProcess(
 	cmd.Stdin = childEnds[0]
 	cmd.Stdout = childEnds[1]
 	cmd.Stderr = childEnds[2]
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 
-	err := cmd.Start()
+	program, err := supervisor.Start(cmd, 0 /* a new group */)
 	closeAll(childEnds)
 	if err != nil {
 		closeAll(parentEnds)
@@ -132,11 +133,11 @@ func startProcess(
 	}
 
 	p := &process{
-		cmd:             cmd,
+		program:         program,
 		grace:           grace,
 		stdin:           parentEnds[0],
 		lines:           make(chan []byte),
-		outputLog:       &outputLog{log: log.With("pid", cmd.Process.Pid)},
+		outputLog:       &outputLog{log: log.With("pid", program.ID)},
 		stopping:        make(chan struct{}),
 		exited:          make(chan struct{}),
 		gone:            make(chan struct{}),
@@ -150,21 +151,22 @@ func startProcess(
 	return p, nil
 }
 
-// supervise reads the output until the process exits. It then kills what is left of the group, lets the readers drain
+// supervise reads the output until the process exits. It then kills its descendants, lets the readers drain
 // the pipes, and closes them.
 func (p *process) supervise(stdout, stderr *os.File, groupReaper *reaper) {
 	var readers sync.WaitGroup
 	readers.Go(func() { p.read(stdout) })
 	readers.Go(func() { p.outputLog.consume(stderr) })
 
-	_ = p.cmd.Wait() // ProcessState has the result
+	p.status = p.program.Wait()
 	close(p.exited)
 	p.survivors = p.hasSurvivors()
 	if p.survivors {
-		_ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL) // a negative ID names the group
+		_ = syscall.Kill(-p.program.ID, syscall.SIGKILL) // a negative ID names the group
 	}
 
-	groupReaper.unregister(p.cmd.Process.Pid)
+	groupReaper.unregister(p.program.ID)
+	p.program.Close()
 	_ = p.stdin.Close()
 	deadline := time.Now().Add(drainTimeout)
 	_ = stdout.SetReadDeadline(deadline) // pipes have deadlines
@@ -212,7 +214,7 @@ func (p *process) read(stdout *os.File) {
 // hasSurvivors reports whether other processes of the group outlived this one. It waits briefly, since they may be
 // about to exit.
 func (p *process) hasSurvivors() bool {
-	for startedAt := time.Now(); groupAlive(p.cmd.Process.Pid); time.Sleep(20 * time.Millisecond) {
+	for startedAt := time.Now(); groupAlive(p.program.ID); time.Sleep(20 * time.Millisecond) {
 		if time.Since(startedAt) >= drainTimeout {
 			return true
 		}
@@ -223,11 +225,11 @@ func (p *process) hasSurvivors() bool {
 // isGone reports whether nothing is left of the process.
 func (p *process) isGone() bool { return wait.Closed(p.gone) }
 
-// signal sends s to the process group, which misses descendants that have left it. It does nothing after the
-// process has exited, because the group ID may have been reused.
+// signal sends s to the process group. It does nothing after the process has exited, because the group ID may have
+// been reused.
 func (p *process) signal(s syscall.Signal) {
 	if !wait.Closed(p.exited) {
-		_ = syscall.Kill(-p.cmd.Process.Pid, s)
+		_ = syscall.Kill(-p.program.ID, s)
 	}
 }
 
@@ -296,8 +298,8 @@ func (p *process) eofError(expected string) *ProtocolViolation {
 		return violation
 	}
 
-	violation.Got = "the end of the program: " + p.cmd.ProcessState.String()
-	switch p.cmd.ProcessState.ExitCode() {
+	violation.Got = "the end of the program: " + p.status.String()
+	switch p.status.ExitStatus() {
 	case 0: // the remedy above applies
 	case 126, 127: // the shell could not run the command
 		violation.Remedy = "the command is run by /bin/sh in the directory that Hone was started in; a script needs what runs it, as in python3 generator.py"

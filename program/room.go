@@ -5,7 +5,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 )
 
@@ -274,14 +273,6 @@ func (r *Room) measure(ctx context.Context, notYetLoading *resident) {
 
 	sizes := r.memory.Sizes()
 
-	// Sum the use by process group, so that a program's children count as its own.
-	useByGroup := make(map[int]int64)
-	for pid, mib := range taken.Processes {
-		if group, err := syscall.Getpgid(pid); err == nil {
-			useByGroup[group] += mib
-		}
-	}
-
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
@@ -308,7 +299,12 @@ func (r *Room) measure(ctx context.Context, notYetLoading *resident) {
 		}
 
 		res.tenant.measured = res.tenant.measured || res.hasWorked()
-		mib := useByGroup[res.process.cmd.Process.Pid]
+		var mib int64
+		for pid, used := range taken.Processes {
+			if res.process.program.Includes(pid) {
+				mib += used
+			}
+		}
 
 		// If the driver does not list the process, but it is alone on its GPU, all use above the baseline is its own.
 		gpuIndex := r.gpuOf(res.slot)

@@ -125,7 +125,7 @@ func (o *scriptOutput) runCall(ctx context.Context, x *exchange, c scriptCall, o
 	first := &o.unit.Samples[c.first]
 	start := &warm.Call{
 		Call:          call,
-		Process:       warm.Process{Group: x.process.cmd.Process.Pid, Exited: x.process.exited},
+		Process:       warm.Process{Group: x.process.program.ID, Exited: x.process.exited},
 		Seed:          first.Seed,
 		Scenario:      fmt.Sprint(first.Scenario),
 		ExecuteAgain:  executor("repetition.log", new("")),

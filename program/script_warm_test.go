@@ -94,7 +94,7 @@ func runPython(ctx context.Context, t *testing.T, command string, first, count i
 	if err != nil {
 		t.Fatal(err)
 	}
-	group := g.pool.idle[0].cmd.Process.Pid
+	group := g.pool.idle[0].program.ID
 
 	err = g.Make(ctx, seededUnit(first, count), func(_ uint64, members []loop.Member) error {
 		r.samples = append(r.samples, string(members[0].Bytes))

@@ -8,8 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 
+	"hone/internal/supervisor"
 	"hone/internal/wait"
 	"hone/program/child"
 )
@@ -26,8 +26,8 @@ type Process struct {
 type slot struct {
 	Process
 	dir    string
-	server *os.Process // nil before the first warm call
-	served *report     // has the imports of that server
+	server *supervisor.Process // nil before the first warm call
+	served *report             // has the imports of that server
 }
 
 func (s *slot) reportDir() string { return filepath.Join(s.dir, "reports") }
@@ -79,27 +79,29 @@ func (s *Starter) startServer(slot *slot, served *report) error {
 	cmd := child.Command(context.Background(), served.python, "-I", "-S", launcher, imports)
 	cmd.Dir = workDir
 	cmd.ExtraFiles = []*os.File{listener}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: slot.Group}
-	if _, err := cmd.StdinPipe(); err != nil { // open until Wait, or until this process dies
+	if _, err := cmd.StdinPipe(); err != nil { // open until the server is gone, or until this process dies
 		return err
 	}
-	if err := cmd.Start(); err != nil {
+	server, err := supervisor.Start(cmd, slot.Group)
+	if err != nil {
 		return err
 	}
 
-	slot.server = cmd.Process
+	slot.server = server
 	slot.served = served
-	s.servers.Go(func() { _ = cmd.Wait() }) // a client reports an early end
+
+	// What a call has started may serve later calls, so it outlives a server that is replaced.
+	s.servers.Go(func() { server.Wait() }) // a client reports an early end
 	go func() {
 		<-slot.Exited
-		_ = cmd.Process.Kill() // it may have ended
+		server.Close()
 	}()
 	return nil
 }
 
 func (s *slot) stopServer() {
 	if s.server != nil {
-		_ = s.server.Kill() // it may have ended
+		s.server.Kill()
 	}
 }
 
