@@ -34,6 +34,8 @@ type Worker struct {
 	Process string `json:"process,omitempty"`
 	// Slots is the number of units that the worker generates concurrently.
 	Slots int `json:"slots"`
+	// GPUsPerSlot is the number of GPUs that work on a unit; 0 stands for one or none.
+	GPUsPerSlot int `json:"gpus_per_slot,omitempty"`
 	// Type names the hardware, e.g. "H100". The leader learns rates by type.
 	Type string `json:"type,omitempty"`
 	// Memory is the memory of the worker's largest GPU, in MiB; 0 if it has no GPU or does not report one.

@@ -44,13 +44,14 @@ func Command() *cli.Command {
 		names = append(names, s.name)
 	}
 
-	names = append(names, "decision") // not a simulation, but selected like one
+	names = append(names, "split", "decision") // these have baselines of their own
 
 	var description strings.Builder
 	for _, s := range scenarios {
 		fmt.Fprintf(&description, "%s: %s.\n", s.name, s.description)
 	}
 
+	description.WriteString("split: slow starts and slow samples, beside a hand-written split into equal jobs.\n")
 	description.WriteString("decision: the latency of scheduling decisions, with 10,000 workers and 200 generators.\n")
 	return &cli.Command{
 		Name:  "schedule",
@@ -111,6 +112,13 @@ func Command() *cli.Command {
 				measures = append(measures, found...)
 			}
 
+			if slices.Contains(scenarioNames, "split") {
+				found, err := splits(measure.Seeds(c.Uint64("first"), c.Int("seeds")))
+				if err != nil {
+					return err
+				}
+				measures = append(measures, found...)
+			}
 			if slices.Contains(scenarioNames, "decision") {
 				measures = append(measures, decisions()...)
 			}

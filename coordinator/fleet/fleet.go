@@ -47,6 +47,8 @@ type Generator struct {
 	PerSample map[string]time.Duration
 	// Overhead is the fixed cost of a unit, in multiples of the time per sample.
 	Overhead float64
+	// Batch is the batch size that the generator declares. A command that starts for each unit declares 64.
+	Batch int
 	// Loading is the time to load the generator's model, and Memory the model's size in GB.
 	Loading time.Duration
 	Memory  float64

@@ -11,6 +11,7 @@ import (
 // leader would have reserved. Other schedulers are offered all work at once.
 type inFlightCounter interface {
 	InFlight(at schedule.Place) (inFlight, pending uint64)
+	GrownUnitSize(campaign string) int
 }
 
 // reservations tracks the components that are not yet fully offered to the scheduler.
@@ -19,6 +20,10 @@ type reservations struct {
 	components      []*component    // in arrival order
 	starved         map[string]bool // generators of workers that got fewer leases than they requested
 	scheduled       bool            // a call of reserve is in the event queue
+}
+
+func (r *reservations) unitSize(c *progress) uint64 {
+	return uint64(max(c.UnitSize, r.GrownUnitSize(c.Name)))
 }
 
 // blockUnits returns the size of a block, in units, for a fleet with that many slots. It follows the leader's rule:
@@ -46,7 +51,7 @@ func (sim *simulator) reserve() {
 		c := comp.campaign
 		block := comp.quota
 		if sim.reservations.inFlightCounter != nil {
-			block = uint64(c.UnitSize) * unitsPerBlock
+			block = sim.reservations.unitSize(c) * unitsPerBlock
 			_, pending := sim.reservations.InFlight(comp.at)
 			if pending >= block/2 && !sim.reservations.starved[c.Generator] {
 				return false
@@ -60,6 +65,7 @@ func (sim *simulator) reserve() {
 			Count:     n,
 			Generator: c.Generator,
 			UnitSize:  c.UnitSize,
+			Adaptive:  c.UnitSize == loop.DefaultUnitSize,
 		}, sim.now)
 
 		comp.reserved += n
@@ -92,7 +98,7 @@ func (sim *simulator) noteLeases(w *worker, free int, leases []loop.Lease) {
 		comp := sim.ledger.components[schedule.PlaceOf(leases[i].Unit)]
 		if comp.reserved < comp.quota {
 			_, pending := sim.reservations.InFlight(comp.at)
-			block := uint64(comp.campaign.UnitSize * blockUnits(len(sim.workers)))
+			block := sim.reservations.unitSize(comp.campaign) * uint64(blockUnits(len(sim.workers)))
 			low = pending < block/2
 		}
 	}

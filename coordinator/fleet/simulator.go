@@ -378,6 +378,7 @@ func (g *gates) reject(comp *component, u loop.Unit, badRate float64) (retries [
 			Count:     1,
 			Generator: comp.campaign.Generator,
 			UnitSize:  comp.campaign.UnitSize,
+			Adaptive:  comp.campaign.UnitSize == loop.DefaultUnitSize,
 		})
 	}
 

@@ -107,7 +107,7 @@ func (sim *simulator) newWorker(poolIndex int, name string, supported []loop.Gen
 		if pool.Models == 1 {
 			need = w.Memory
 		}
-		w.Needs[g.Name] = loop.Need{Memory: need}
+		w.Needs[g.Name] = loop.Need{Memory: need, Batch: sim.generators[g.Name].Batch}
 	}
 
 	// The slowdown is log-normal, with a median of 1.
@@ -271,7 +271,28 @@ func (sim *simulator) startNextUnit(w *worker) {
 		})
 	}
 
+	if time.Duration(expected) > slowUnit {
+		sim.renewWhileRunning(w, unit)
+	}
 	sim.afterInIncarnation(w, loading+time.Duration(elapsed), func() { sim.finishUnit(w, hangs) })
+}
+
+// Like a real worker, a simulated one renews its leases every renewInterval during a unit that exceeds slowUnit.
+const (
+	slowUnit      = 150 * time.Second
+	renewInterval = 20 * time.Second
+)
+
+// renewer is a scheduler whose leases expire.
+type renewer interface {
+	Renew(name string, now time.Time)
+}
+
+func (sim *simulator) renewWhileRunning(w *worker, unit *runningUnit) {
+	if scheduler, ok := sim.schedule.(renewer); ok && w.running == unit {
+		scheduler.Renew(w.Name, sim.now)
+		sim.afterInIncarnation(w, renewInterval, func() { sim.renewWhileRunning(w, unit) })
+	}
 }
 
 // load loads a generator's model if necessary, evicting the least recently used models. It returns the loading time.

@@ -49,7 +49,7 @@ func (l *Leader) nextReservation(key schedule.Place) uint64 {
 	}
 
 	blockUnits := 4 * l.slots * maxFullBlocks / max(maxFullBlocks, len(l.places))
-	block := uint64(p.run.UnitSize * max(8, blockUnits))
+	block := uint64(max(p.run.UnitSize, l.schedule.GrownUnitSize(key.Campaign)) * max(8, blockUnits))
 	_, pending := l.schedule.InFlight(key)
 	if pending >= block/2 && (!l.starvedGenerators[p.run.Generator] || l.schedule.Suspended(key.Campaign)) {
 		return 0

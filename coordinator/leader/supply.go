@@ -225,6 +225,7 @@ func (l *Leader) scanPlace(
 			Exact:     space.HasChosenScenarios(decided) || decided.AssetDraws != nil,
 			Usage:     campaign.Price.PerMillion != nil,
 			UnitSize:  wholeBlocks(campaign.UnitSize, block),
+			Adaptive:  campaign.UnitSize == loop.DefaultUnitSize,
 			Block:     block,
 		}}
 		if v, ok := s.Space(campaign.Space, decided.SpaceVersion); ok {

@@ -54,7 +54,7 @@ func (s *Schedule) pickFromLane(l *lane, w *worker) (*queue, uint64) {
 	if q == nil || !w.supports(q.track) || s.inBackoff(w, l.campaign) {
 		return nil, 0
 	}
-	return q, s.tailUnitSize(w, q, s.unitSizeFor(w, q.track))
+	return q, s.nextUnitSize(w, q)
 }
 
 // precedes orders lanes by the scheduling order of their campaigns.

@@ -90,14 +90,14 @@ func (c *campaignState) suspended() bool {
 }
 
 // reservationFor returns the milliseconds to reserve for a unit: twice its expected time, on the slowest hardware type
-// if the worker's type has no estimate. Without any estimate it returns FirstLease.
+// if the worker's type has no estimate. Without any estimate the time is FirstLease. Each GPU of the slot counts.
 func (s *Schedule) reservationFor(w *worker, t *track, count uint64) int64 {
-	perSample, ok := s.perSample(w, t.rateKey)
+	p, ok := s.paceOf(w, t.rateKey)
 	if !ok {
-		perSample, ok = s.rates.slowest(t.rateKey)
+		p.perSample, ok = s.rates.slowest(t.rateKey)
 	}
 	if !ok {
-		return s.options.FirstLease.Milliseconds()
+		return int64(w.gpusPerSlot) * s.options.FirstLease.Milliseconds()
 	}
-	return int64(math.Ceil(reservationFactor * perSample * float64(count)))
+	return int64(w.gpusPerSlot) * int64(math.Ceil(reservationFactor*p.millis(count)))
 }

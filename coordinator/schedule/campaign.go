@@ -57,6 +57,17 @@ type campaignState struct {
 	// pending counts its samples that wait for a lease, and inFlight its leased or staged ones.
 	pending, inFlight uint64
 	heapIndex         int // index in fairShare.unfinished; -1 after its virtual finish time
+	// grants counts its leases so far, and hasDelivery says whether one of them has been delivered.
+	grants      uint64
+	hasDelivery bool
+	running     leaseTotals
+	// grownSize is the latest unit size that allows for a start, and sizeLimit bounds it after a failure; 0 for none.
+	grownSize, sizeLimit uint64
+}
+
+// unleased counts the samples of its open rounds that no worker has, including those that are not reserved yet.
+func (c *campaignState) unleased() uint64 {
+	return max(c.pending, c.terms.Remaining-min(c.terms.Remaining, c.inFlight))
 }
 
 // before is the order in which campaigns are served: by priority, then urgent deadlines, earliest first, and then by

@@ -9,6 +9,8 @@ import (
 type Capacity struct {
 	// Slots is the total number of slots of the eligible workers.
 	Slots int
+	// GPUs counts their GPUs, and at least one for each slot.
+	GPUs int
 	// Rate is their throughput in samples per second if they run nothing else; 0 if unknown.
 	Rate float64
 	// Loading is the estimated mean load time per slot, in seconds. Workers that have started count as 0.
@@ -47,6 +49,7 @@ func (s *Schedule) Capacities() map[string]Capacity {
 
 			capacity := capacities[name]
 			capacity.Slots += w.slots
+			capacity.GPUs += w.slots * w.gpusPerSlot
 			perSample, ok := s.perSample(w, name)
 			if !ok {
 				perSample, ok = s.rates.mean(name)

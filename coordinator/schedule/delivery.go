@@ -33,6 +33,7 @@ func (s *Schedule) Staged(u loop.Unit, workerName string, millis int64, now time
 
 		// A delivery shows that both the worker and the generator are healthy.
 		delete(w.backoffs, u.Campaign)
+		t.campaign.hasDelivery = true
 		t.gen.delivered++
 		t.gen.poisoned = nil
 	}
@@ -113,6 +114,7 @@ func (s *Schedule) Failed(u loop.Unit, name string, now time.Time) {
 	for _, l := range leases {
 		s.release(l)
 		s.endBisection(l)
+		l.limitAfterFailure()
 
 		// The delay doubles with each failure. The shift is bounded against overflow.
 		delay := s.options.MaxDelay

@@ -54,6 +54,9 @@
 // estimates bound the duration of units on slow hardware and set lease timeouts. Rates that workers report from an
 // earlier leader's term are used until a measurement replaces or contradicts them.
 //
+// A campaign with the default unit size begins with small units, so that every slot works and the gates see a sample
+// early. If its generator pays for a slow start in each unit, the units then grow until starts take 5 % of the time.
+//
 // Once a delivery has shown the size of a campaign's samples, its units are also bounded by bytes.
 //
 // At the tail of a campaign the slowest worker would determine the finish time. So the last samples are leased in

@@ -7,8 +7,8 @@ import "hone/loop"
 type generator struct {
 	name   string
 	number int // its bit in a generatorSet
-	// eligible counts the workers that may be leased its units.
-	eligible int
+	// eligible counts the workers that may be leased its units, and eligibleSlots their slots.
+	eligible, eligibleSlots int
 	// assignments has an entry for each hardware type that has the generator.
 	assignments []*assignment
 	// backlog is its pending work; nil if there is none.

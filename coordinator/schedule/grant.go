@@ -21,6 +21,7 @@ func (s *Schedule) Join(w loop.Worker, now time.Time) {
 		name:          w.Name,
 		hwType:        w.Type,
 		slots:         max(w.Slots, 1),
+		gpusPerSlot:   max(w.GPUsPerSlot, 1),
 		needs:         w.Needs,
 		memory:        w.Memory,
 		settings:      w.Settings,
@@ -51,6 +52,7 @@ func (s *Schedule) Join(w loop.Worker, now time.Time) {
 			joined.generators = append(joined.generators, g.name)
 			joined.eligible.put(g, true)
 			g.eligible++
+			g.eligibleSlots += joined.slots
 			joined.assignment(g).eligible++
 		}
 	}
@@ -107,6 +109,7 @@ func (s *Schedule) Leave(name string, now time.Time) {
 	for _, name := range w.generators {
 		if g := s.generators[name]; w.eligible.has(g) {
 			g.eligible--
+			g.eligibleSlots -= w.slots
 			w.assignment(g).eligible--
 		}
 	}
@@ -149,6 +152,7 @@ func (s *Schedule) SetBlocked(name, generator string, blocked bool) {
 
 	w.eligible.put(g, !blocked)
 	g.eligible += delta
+	g.eligibleSlots += delta * w.slots
 	w.assignment(g).eligible += delta
 	if w.isRunning(g) {
 		w.currentEligible = !blocked
@@ -248,53 +252,6 @@ func (s *Schedule) bestQueue(w *worker) (best *queue, size uint64) {
 	return best, size
 }
 
-// SetSmallUnits sets whether a worker gets small units of a generator, so that its health is assessed sooner.
-func (s *Schedule) SetSmallUnits(name, generator string, small bool) {
-	w := s.workers[name]
-	g := s.generators[generator]
-	if w != nil && g != nil {
-		w.smallUnits.put(g, small)
-	}
-}
-
-// maxUnitBytes bounds the expected size of a unit, and with it the disk and the time that one delivery takes.
-const maxUnitBytes = 256 << 20
-
-// SetSampleBytes sets the mean size of a campaign's samples. Until then its units are not bounded by bytes.
-func (s *Schedule) SetSampleBytes(campaign string, bytes uint64) {
-	if c := s.campaigns[campaign]; c != nil {
-		c.sampleBytes = bytes
-	}
-}
-
-// untriedDivisor divides the unit size while a plan waits for the first timings.
-const untriedDivisor = 4
-
-// unitSizeFor returns the unit size for a worker and track: what the worker makes in Options.UnitTime, up to the
-// campaign's unit size and maxUnitBytes. If the generator works in batches and a batch fits the campaign's unit size,
-// the result is a whole number of batches, because a partial batch takes just as long.
-func (s *Schedule) unitSizeFor(w *worker, t *track) uint64 {
-	size := t.unitSize
-	if perSample, ok := s.perSample(w, t.rateKey); ok {
-		size = min(t.unitSize, max(1, uint64(float64(s.options.UnitTime.Milliseconds())/perSample)))
-	} else if t.campaign.planned {
-		size = max(1, size/untriedDivisor)
-	}
-
-	if sampleBytes := t.campaign.sampleBytes; size*sampleBytes > maxUnitBytes {
-		size = max(1, maxUnitBytes/sampleBytes)
-	}
-
-	// See SetSmallUnits: an eighth of the size, but at least four samples.
-	if w.smallUnits.has(t.gen) {
-		size = min(size, max(size/8, 4))
-	}
-	if batch := w.minUnitSize(t.gen); batch > 1 && batch <= t.unitSize {
-		size = max(batch, size-size%batch)
-	}
-	return size
-}
-
 // grant leases the indices in [from, to), which must not be in flight, to a worker. fails is the number of times in a
 // row that the unit has failed before.
 func (s *Schedule) grant(w *worker, t *track, from, to uint64, fails int) *lease {
@@ -308,12 +265,15 @@ func (s *Schedule) grant(w *worker, t *track, from, to uint64, fails int) *lease
 	l.workerName = w.name
 	l.worker = w
 	l.fails = fails
+	l.grantedMillis = s.now.UnixMilli()
 	l.deadline = s.now.Add(max(duration, s.options.MinLease))
 	l.reservation = s.reservationFor(w, t, to-from)
 	if t.isOffered() {
 		l.deliveredAtGrant = t.gen.delivered
 	}
 
+	t.campaign.grants++
+	t.campaign.running.add(l, 1)
 	w.addLease(l, s.now)
 	w.switchTo(t.gen)
 	t.campaign.deferredAt = time.Time{} // its samples no longer wait for a faster worker; see deferUnlessStarved
@@ -326,7 +286,7 @@ func (s *Schedule) grant(w *worker, t *track, from, to uint64, fails int) *lease
 // leaseDuration returns the time that a worker gets for count samples: a multiple of the expected duration if that is
 // known, plus time to load the model on cold slots.
 func (s *Schedule) leaseDuration(w *worker, t *track, count uint64) time.Duration {
-	perSample, ok := s.perSample(w, t.rateKey)
+	p, ok := s.paceOf(w, t.rateKey)
 	if !ok {
 		return s.options.FirstLease
 	}
@@ -335,7 +295,7 @@ func (s *Schedule) leaseDuration(w *worker, t *track, count uint64) time.Duratio
 	if t.isOffered() {
 		count = max(count, w.minUnitSize(t.gen)) // a partial batch takes as long as a whole one
 	}
-	duration := fromMillis(s.options.LeaseFactor * perSample * float64(count) * float64(turns))
+	duration := fromMillis(s.options.LeaseFactor * p.millis(count) * float64(turns))
 	if w.warmSlots[t.gen] < w.slots {
 		duration += s.options.FirstLease
 	}
@@ -383,6 +343,7 @@ func (s *Schedule) release(l *lease) {
 		return
 	}
 	s.reserve(l.track.campaign, -l.reservation)
+	l.track.campaign.running.add(l, -1)
 	l.worker.removeLease(l, s.now)
 }
 

@@ -13,6 +13,8 @@ type worker struct {
 	name   string
 	hwType string // hardware type
 	slots  int
+	// gpusPerSlot multiplies the cost of its time.
+	gpusPerSlot int
 
 	// What it announced that it can do.
 	generators []string                // sorted
@@ -85,6 +87,8 @@ type lease struct {
 	workerName string // also set once the unit is staged
 	worker     *worker
 	seq        uint64 // grant sequence number, to break ties
+	// grantedMillis is the time of the grant, in Unix milliseconds.
+	grantedMillis int64
 	// startedAt is the earliest time at which the worker can have started it; zero while it is queued.
 	startedAt time.Time
 	// backupFor names the worker whose lease this one duplicates speculatively; empty for a normal lease.

@@ -29,6 +29,7 @@ type rates struct {
 	loadTimes    map[string]*estimate            // by generator
 	// largestUnit is the largest unit size seen per rate key.
 	largestUnit map[string]int
+	starts      map[string]*startEstimate // by rate key
 }
 
 // estimate is a moving average, in milliseconds, of the time per sample or the load time.
@@ -36,6 +37,9 @@ type estimate struct {
 	millis float64 // 0 if unknown
 	// measurements counts the measured values, and reported the workers' reports from an earlier leader's term.
 	measurements, reported int
+	// recent and start are set only if the generator may pay for a start in each unit; see start.go.
+	recent recentUnits
+	start  *startEstimate
 }
 
 // addReport adds a worker's self-reported value. Reports are ignored after the first measurement.
@@ -79,6 +83,9 @@ func (r *rates) weight(key string, count int) float64 {
 // outlierFactor caps a measurement at this multiple of the estimate, so that one straggler cannot dominate it.
 const outlierFactor = 2.5
 
+// maxUnitMillis is the longest time that a unit counts as taking, whatever its worker claims.
+const maxUnitMillis = float64(24 * time.Hour / time.Millisecond)
+
 // estimate returns the estimate for a hardware type and rate key, creating it if needed.
 func (r *rates) estimate(hwType, key string) *estimate {
 	byType := r.byKey[key]
@@ -103,8 +110,7 @@ func (r *rates) observe(hwType, key string, count int, millis int64, workers int
 		return
 	}
 
-	// A unit counts as taking at most a day, whatever its worker claims.
-	measured := math.Min(float64(millis), float64((24*time.Hour).Milliseconds())) / float64(count)
+	measured := math.Min(float64(millis), maxUnitMillis) / float64(count)
 	e := r.estimate(hwType, key)
 	weight := r.weight(key, count)
 	e.measurements++
@@ -126,6 +132,10 @@ func (r *rates) observe(hwType, key string, count int, millis int64, workers int
 // record of one attempt at one component.
 func (s *Schedule) learn(w *worker, t *track, count int, millis int64) {
 	if millis <= 0 || count <= 0 {
+		return
+	}
+	if w.startsEachUnit(t) {
+		s.learnWithStart(w, t, count, millis)
 		return
 	}
 

@@ -74,6 +74,9 @@ type Run struct {
 	Usage bool
 	// UnitSize is the campaign's, 1..loop.MaxUnit.
 	UnitSize int
+	// Adaptive means that the campaign has the default unit size. Its first units are then smaller, and units that
+	// have a slow start are larger.
+	Adaptive bool
 	// Block is the number of consecutive indices that share a scenario. Above 1, units are cut only between blocks, and
 	// only workers that know blocks are leased the run.
 	Block int
@@ -156,7 +159,7 @@ func New(o Options) *Schedule {
 		timeBudgets: make(map[string]*timeBudget),
 		workers:     make(map[string]*worker),
 		staged:      make(map[loop.Unit]*lease),
-		rates:       rates{learningRate: o.Smoothing},
+		rates:       rates{learningRate: o.Smoothing, starts: make(map[string]*startEstimate)},
 	}
 }
 
@@ -191,6 +194,7 @@ func (s *Schedule) Offer(r Run, now time.Time) {
 		old.needsAssets = r.Assets
 		old.needsCamera = r.Camera
 		old.unitSize = uint64(min(max(r.UnitSize, 1), loop.MaxUnit))
+		old.adaptive = r.Adaptive
 		old.version = r.Version
 		old.needsUsage = r.Usage
 		old.shaped = r.Shaped
@@ -375,6 +379,7 @@ func (s *Schedule) track(p Place, attempt int) *track {
 		t.gen = other.gen
 		t.rateKey = other.rateKey
 		t.unitSize = other.unitSize
+		t.adaptive = other.adaptive
 		t.version = other.version
 		t.tilted = other.tilted
 		t.shaped = other.shaped

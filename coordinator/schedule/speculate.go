@@ -77,7 +77,7 @@ func (s *Schedule) speculateOn(w *worker, group *candidateGroup, rival *campaign
 		*candidates = (*candidates)[1:]
 	}
 
-	perSample, ok := s.perSample(w, group.rateKey)
+	p, ok := s.paceOf(w, group.rateKey)
 	if !ok || len(*candidates) == 0 {
 		return nil
 	}
@@ -85,16 +85,16 @@ func (s *Schedule) speculateOn(w *worker, group *candidateGroup, rival *campaign
 	// Find how many helpers share a straggler's samples, the smallest piece worth leasing, and how long w would take.
 	view := &s.fleetView
 	helpers := max(1, view.idleSlots(group.gen).slots)
-	minSamples := max(uint64(math.Ceil(minUnitMillis/perSample)), w.minUnitSize(group.gen))
+	minSamples := max(uint64(math.Ceil(minUnitMillis/p.perSample)), w.minUnitSize(group.gen))
 	if rival != nil { // the helpers have other work too
 		helpers = max(1, len(view.speeds[group.rateKey]))
-		minSamples = max(minSamples, uint64(math.Ceil(minHelpMillis/perSample)))
+		minSamples = max(minSamples, uint64(math.Ceil(minHelpMillis/p.perSample)))
 	}
 
 	startDelay := s.busyTime(w) + fromMillis(s.loadMillis(w, group.gen))
 	// finishWithMargin is how long w would take, plus the saving that makes help worthwhile: a quarter, or minSaving.
 	finishWithMargin := func(samples uint64) time.Duration {
-		duration := startDelay + fromMillis(perSample*float64(samples))
+		duration := startDelay + fromMillis(p.millis(samples))
 		return duration + max(duration/4, minSaving)
 	}
 
@@ -193,8 +193,8 @@ func (s *Schedule) maybeSpeculate(w *worker, q *queue) *lease {
 // busyTime estimates how long a worker needs to finish its leases.
 func (s *Schedule) busyTime(w *worker) (remaining time.Duration) {
 	for _, l := range w.leases {
-		if perSample, ok := s.perSample(w, l.track.rateKey); ok {
-			duration := fromMillis(perSample * float64(l.unit.Count))
+		if p, ok := s.paceOf(w, l.track.rateKey); ok {
+			duration := fromMillis(p.millis(uint64(l.unit.Count)))
 			if l.hasStarted() {
 				duration = max(0, duration-s.now.Sub(l.startedAt))
 			}

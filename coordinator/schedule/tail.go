@@ -134,12 +134,12 @@ func (s *Schedule) viewWorker(view *fleetView, w *worker, groupIndex map[string]
 	// Started leases come first, because a queued lease begins only when they end.
 	for _, started := range []bool{true, false} {
 		for _, l := range w.leases {
-			perSample, ok := s.perSample(w, l.track.rateKey)
+			p, ok := s.paceOf(w, l.track.rateKey)
 			if !ok || l.hasStarted() != started {
 				continue
 			}
 
-			duration := fromMillis(perSample * float64(l.unit.Count))
+			duration := fromMillis(p.millis(uint64(l.unit.Count)))
 			remaining := startedEnd + duration
 			if started {
 				key = l.track.rateKey
@@ -276,19 +276,34 @@ func (s *Schedule) tailUnitSize(w *worker, q *queue, size uint64) uint64 {
 		finishMillis := remaining / totalRate // if all workers finish together
 		share = uint64(finishMillis / perSample * float64(w.slots))
 	} else { // split evenly, rounding up
-		workers := uint64(t.gen.eligible)
-		share = (t.campaign.pending + t.campaign.inFlight + workers - 1) / workers
+		share = ceilDivide((t.campaign.pending+t.campaign.inFlight)*uint64(w.slots), uint64(t.gen.eligibleSlots))
 	}
 
-	// Top the worker up to its share. If that is less than a minimum unit, it gets one only if it has nothing else of
-	// the campaign to do.
+	// Top the worker up to its share. If that is less than a minimum unit, it gets one only for a slot that has
+	// nothing else of the campaign to do.
 	switch unfinished := s.unfinishedSamples(w, t); {
 	case share >= unfinished+minSamples:
 		return min(size, share-unfinished)
-	case unfinished > 0:
+	case unfinished > 0 && w.isFilledBy(t.campaign):
 		return 0
 	}
 	return min(size, minSamples)
+}
+
+// shareOfSlot reduces a unit's size so that a worker's other slots get some of a campaign's last samples too.
+func (s *Schedule) shareOfSlot(w *worker, t *track, size uint64) uint64 {
+	c := t.campaign
+	slots := uint64(t.gen.eligibleSlots)
+	if w.slots == 1 || !t.adaptive || c.unleased() >= size*slots {
+		return size
+	}
+
+	minSamples := w.minUnitSize(t.gen)
+	if perSample, ok := s.perSample(w, t.rateKey); ok {
+		minSamples = max(minSamples, uint64(math.Ceil(minUnitMillis/perSample)))
+	}
+	share := ceilDivide(c.unleased()+uint64(c.running.samples)/2, slots) // running samples count as half done
+	return min(size, max(share, minSamples))
 }
 
 // splitsTail reports whether a track's campaign is in its tail, for units of this size, and the tail is to be split.

@@ -47,6 +47,7 @@ type track struct {
 	needsCamera bool // requires a worker that applies the camera
 	needsUsage  bool // requires a worker that reports usage
 	unitSize    uint64
+	adaptive    bool // see [Run.Adaptive]
 	// block is the number of consecutive indices that one call generates; 0 counts as 1.
 	block uint64
 	// pending, paused (waiting out a retry delay) and inFlight are disjoint. Every pending index lies in a span of some
@@ -144,13 +145,15 @@ type queue struct {
 	heapIndex int // index in its group's heap; -1 if absent
 }
 
-// take cuts a unit of at most size indices, or of one block, from the queue; a requeued unit keeps its size. It does
-// not modify the track's sets. fails is the unit's number of consecutive failures, and ok is false if no index is pending.
+// take cuts a unit of at most size indices, or of one block, from the queue; a requeued unit keeps its size, unless
+// that is above the campaign's. It does not modify the track's sets. fails is the unit's number of consecutive failures,
+// and ok is false if no index is pending.
 func (q *queue) take(size uint64) (from, to uint64, fails int, ok bool) {
 	for q.spans.n > 0 {
 		s := q.spans.front()
 		limit := size
-		if s.wasUnit {
+		hasGrown := q.track.adaptive && s.to-s.from > q.track.unitSize
+		if s.wasUnit && !hasGrown {
 			limit = loop.MaxUnit
 		}
 
