@@ -34,6 +34,8 @@ type Worker struct {
 	Generators []string   `json:"generators" doc:"NAME@VERSION"`
 	Committed  uint64     `json:"committed" doc:"Samples from this worker committed since it connected"`
 	Rejected   uint64     `json:"rejected"`
+	// GPUsPerSlot is 0 unless a process has several GPUs.
+	GPUsPerSlot int `json:"gpus_per_slot,omitempty" doc:"The GPUs of each slot, if they are several. The time of each is charged"`
 	// Rate is the worker's measured throughput.
 	Rate float64 `json:"samples_per_second,omitempty"`
 	// Standing is the worker's health status. It is empty for a healthy worker.

@@ -35,6 +35,8 @@ type AgentOptions struct {
 	Name string
 	// Slots is how many units are made concurrently. Default 1, at most 1024.
 	Slots int
+	// GPUsPerSlot is how many GPUs work on a unit. The time of each is charged. Default 1.
+	GPUsPerSlot int
 	// Type names the hardware, e.g. "H100". Default "cpu".
 	Type string
 	// Memory is the memory of the worker's largest GPU, in MiB; 0 if it has none or the size is unknown.
@@ -164,6 +166,7 @@ var errDone = errors.New("the worker has stopped")
 // NewAgent checks the options; it starts nothing and touches no file.
 func NewAgent(o AgentOptions) (*Agent, error) {
 	o.Slots = cmp.Or(o.Slots, 1)
+	o.GPUsPerSlot = cmp.Or(o.GPUsPerSlot, 1)
 	o.AssetCache = cmp.Or(o.AssetCache, DefaultAssetCache)
 	o.Type = cmp.Or(o.Type, "cpu")
 	o.UnitTimeout = cmp.Or(o.UnitTimeout, 10*time.Minute)
@@ -288,6 +291,9 @@ func (a *Agent) hello(instance string) *wire.Hello {
 		ExactValues: true,
 		Usage:       true,
 		Metered:     true,
+	}
+	if a.o.GPUsPerSlot != 1 {
+		frame.GPUsPerSlot = a.o.GPUsPerSlot
 	}
 	if a.o.Pool != (loop.Pool{}) {
 		frame.Pool = new(wire.Pool(a.o.Pool))

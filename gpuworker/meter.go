@@ -42,8 +42,9 @@ func (a *Agent) addToMeter(t task) *loop.Meter {
 	m := a.meters[key]
 	if j.phase != waiting { // a unit that is still waiting has cost no time: no program has taken it
 		elapsed, loading := j.timer.end()
-		m.Millis += min(elapsed, maxUnitTime).Milliseconds() + min(loading, maxUnitTime).Milliseconds()
-		m.Loading += min(loading, maxUnitTime).Milliseconds()
+		gpus := int64(a.o.GPUsPerSlot)
+		m.Millis += gpus * (min(elapsed, maxUnitTime).Milliseconds() + min(loading, maxUnitTime).Milliseconds())
+		m.Loading += gpus * min(loading, maxUnitTime).Milliseconds()
 	}
 
 	m.Process = a.process

@@ -12,7 +12,7 @@ import (
 // Price is the user-supplied cost of generation. Hours of generator time are counted per slot, so if several
 // slots share a GPU, GPUHour is the price of one slot.
 type Price struct {
-	GPUHour float64 `json:"gpu_hour" positive:"what an hour of a generator's work costs" schema:"maximum: 1e6" doc:"The cost of running a generator in one slot for an hour. If several slots share a GPU, give the price of one slot."`
+	GPUHour float64 `json:"gpu_hour" positive:"what an hour of a generator's work costs" schema:"maximum: 1e6" doc:"The cost of running a generator in one slot for an hour. If several slots share a GPU, give the price of one slot. If a slot has several GPUs, give the price of one GPU."`
 	// Currency is the unit shown with amounts. It may be empty.
 	Currency string `json:"currency,omitempty" after:"per_million" schema:"pattern: '^[A-Za-z$€£¥]{1,8}$'" doc:"A currency code or symbol, for example EUR."`
 	// PerMillion prices the usage that generators and gates report; nil if none is priced. It is a pointer so that

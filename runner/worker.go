@@ -100,7 +100,7 @@ func (s *session) startOwnWorker(
 		stopGenerator()
 		return nil, err
 	}
-	if s.options.Slots == 0 && options.suggestsSlots {
+	if s.options.Slots == 0 && s.GPUs == 0 && options.suggestsSlots {
 		go w.SuggestSlots(ctx, s.Console)
 	}
 

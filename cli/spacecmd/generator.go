@@ -96,9 +96,11 @@ func commandToCheck(c *cli.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if p.UnitTimeout > 0 && !c.IsSet("unit-timeout") {
-		if err := c.Set("unit-timeout", p.UnitTimeout.String()); err != nil {
-			return "", err
+	for flag, limit := range map[string]time.Duration{"unit-timeout": p.UnitTimeout, "start-timeout": p.StartTimeout} {
+		if limit > 0 && !c.IsSet(flag) {
+			if err := c.Set(flag, limit.String()); err != nil {
+				return "", err
+			}
 		}
 	}
 	return p.Generator, c.Set("space", cmp.Or(c.String("space"), p.SpaceFile.Name))

@@ -48,7 +48,8 @@ Examples:
    hone work --server n1:7070,n2:7070,n3:7070
    hone work --run-code-of perception
    hone work --generator-cmd parts="python3 generator.py"
-   hone work --generator-cmd parts="python3 generator.py" --gpus all --per-gpu 2`,
+   hone work --generator-cmd parts="python3 generator.py" --gpus all --per-gpu 2
+   hone work --generator-cmd clips="sh launch.sh" --gpus all --gpus-per-process 4`,
 		Flags: slices.Concat([]cli.Flag{
 			flags.StringWithDefault("name", host, "the worker's `NAME`: stable across restarts, unique among workers"),
 			flags.Int("slots", 1, "generate `N` units at a time"),
@@ -186,6 +187,7 @@ func run(c *cli.Context) (err error) {
 		Memory:      machine.maxMemory(),
 		Pool:        pool,
 		Slots:       machine.slots,
+		GPUsPerSlot: machine.perProcess,
 		Dir:         dir,
 		Lake:        c.String("lake"),
 		Logger:      log,

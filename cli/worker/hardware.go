@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 
@@ -11,6 +12,7 @@ import (
 
 	"hone/cli/flags"
 	"hone/gpuworker/gpu"
+	"hone/gpuworker/wire"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
@@ -23,6 +25,7 @@ func gpuFlags() []cli.Flag {
 		flags.String("gpus",
 			"run each process on its own GPU: `WHICH` is all, or comma-separated indices or UUIDs; determines --slots and --type"),
 		flags.Int("per-gpu", 1, "with --gpus, run `N` processes on each GPU"),
+		flags.Int("gpus-per-process", 1, "with --gpus, give each process `N` GPUs, as for torchrun"),
 	}
 }
 
@@ -31,7 +34,10 @@ func gpuFlags() []cli.Flag {
 type hardware struct {
 	kind  string       // the worker's --type
 	slots int          // the number of units that are generated at a time
-	cards []gpu.Device // the usable GPUs
+	cards []gpu.Device // the GPUs in use, group by group
+	// Placement has the GPUs of each process, which are perProcess.
+	gpu.Placement
+	perProcess int
 	// faulty are the chosen GPUs that were unusable at the start. They have no slot, and are only
 	// reported.
 	faulty []gpu.Device
@@ -43,10 +49,12 @@ type hardware struct {
 
 // hardwareOf builds the hardware description from the flags, using the GPUs that --gpus selects.
 func hardwareOf(c *cli.Context) (*hardware, error) {
-	h := &hardware{kind: c.String("type"), slots: c.Int("slots")}
+	h := &hardware{kind: c.String("type"), slots: c.Int("slots"), perProcess: c.Int("gpus-per-process")}
 	if !c.IsSet("gpus") {
-		if c.IsSet("per-gpu") {
-			return h, usage.Errorf("--per-gpu is for --gpus, as in --gpus all --per-gpu %d", c.Int("per-gpu"))
+		for _, flag := range []string{"per-gpu", "gpus-per-process"} {
+			if c.IsSet(flag) {
+				return h, usage.Errorf("--%s is for --gpus, as in --gpus all --%[1]s %d", flag, c.Int(flag))
+			}
 		}
 		return h, nil
 	}
@@ -56,16 +64,41 @@ func hardwareOf(c *cli.Context) (*hardware, error) {
 		return h, usage.Errorf(
 			"--gpus makes a slot for each GPU, or --per-gpu N of them (1 or more): leave --slots out")
 	}
+	if h.perProcess < 1 || h.perProcess > wire.MaxGPUsPerSlot {
+		return h, usage.Errorf("--gpus-per-process is from 1 to %d", wire.MaxGPUsPerSlot)
+	}
 	if err := h.selectGPUs(c.Context, c.String("gpus"), c.App.ErrWriter); err != nil {
 		return h, err
 	}
+	if err := h.groupGPUs(c.App.ErrWriter); err != nil {
+		return h, err
+	}
 
-	h.slots = perGPU * len(h.cards)
+	h.slots = perGPU * len(h.Placement)
 	if !c.IsSet("type") {
 		h.kind = typeOf(h.cards)
 	}
 	fmt.Fprintf(c.App.ErrWriter, "GPUs: %d x %s; slots: %d\n", len(h.cards), h.kind, h.slots)
+	if h.perProcess > 1 && !c.IsSet("type") { // rates are learned per type
+		h.kind = humanize.Clip(fmt.Sprintf("%d x %s", h.perProcess, h.kind), maxTypeLength)
+	}
 	return h, nil
+}
+
+// groupGPUs divides the GPUs among the processes, and leaves out those that complete no group.
+func (h *hardware) groupGPUs(warnings io.Writer) error {
+	groups, left := gpu.Groups(h.cards, h.perProcess)
+	if len(groups) == 0 {
+		return invalid.Errorf("--gpus-per-process", "a process needs %d whole GPUs of one model, and the worker has %d x %s",
+			h.perProcess, len(h.cards), typeOf(h.cards)).WithRemedy("lower the number, or give the worker more GPUs")
+	}
+	for _, card := range left {
+		fmt.Fprintf(warnings, "warning: GPU %d (%s) is left out: it completes no group of %d\n", card.Index, card.Name, h.perProcess)
+	}
+
+	h.Placement = groups
+	h.cards = slices.Concat(groups...)
+	return nil
 }
 
 // selectGPUs finds the GPUs that --gpus names. It fails only if none of them works; other problems are
@@ -106,14 +139,15 @@ func (h *hardware) selectGPUs(ctx context.Context, selection string, warnings io
 	return nil
 }
 
+const maxTypeLength = 64
+
 // typeOf derives a worker type from the GPU model names, truncated to the length limit.
 func typeOf(cards []gpu.Device) string {
-	const maxLength = 64
 	var names []string
 	for _, card := range cards {
 		names = lists.AppendUnique(names, strings.TrimPrefix(card.Name, string(card.Vendor)+" "))
 	}
-	return humanize.Clip(strings.Join(names, " + "), maxLength)
+	return humanize.Clip(strings.Join(names, " + "), maxTypeLength)
 }
 
 // maxMemory returns the memory of the largest GPU in MiB, or 0 if there is none.
@@ -122,22 +156,6 @@ func (h *hardware) maxMemory() (mib int64) {
 		mib = max(mib, c.Memory)
 	}
 	return mib
-}
-
-// Environment assigns a process its GPU, round-robin.
-func (h *hardware) Environment(process int) []string {
-	if len(h.cards) == 0 {
-		return nil
-	}
-	return h.cards[process%len(h.cards)].Environment()
-}
-
-// Gone returns why a process's GPU is no longer usable, or nil.
-func (h *hardware) Gone(process int) error {
-	if len(h.cards) == 0 {
-		return nil
-	}
-	return gpu.CheckUsable(context.Background(), &h.cards[process%len(h.cards)])
 }
 
 // telemetryReader returns a function that reads GPU telemetry, or nil if there are no GPUs.

@@ -1,11 +1,14 @@
 package worker
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"hone/gpuworker/gpu"
 )
 
 // A worker starts on the GPUs that work, and reports the others with their faults. A broken amd-smi
@@ -25,9 +28,9 @@ esac`} {
 
 	t.Setenv("PATH", folder+":/bin:/usr/bin")
 	t.Setenv("CUDA_VISIBLE_DEVICES", "0,1")
-	var h hardware
+	h := hardware{perProcess: 1}
 	var said strings.Builder
-	if err := h.selectGPUs(t.Context(), "all", &said); err != nil {
+	if err := errors.Join(h.selectGPUs(t.Context(), "all", &said), h.groupGPUs(&said)); err != nil {
 		t.Fatal(err)
 	}
 
@@ -45,5 +48,27 @@ esac`} {
 	}
 	if err := new(hardware).selectGPUs(t.Context(), "0", &said); err == nil || !strings.Contains(err.Error(), "requires reset") {
 		t.Errorf("with only the faulty GPU: %v", err)
+	}
+}
+
+func TestAGroupOfGPUsCountsAsItsFullestOne(t *testing.T) {
+	h := hardware{perProcess: 2, externalUse: map[string]int64{"GPU-b": 30_000}}
+	for i, id := range []string{"GPU-a", "GPU-b", "GPU-c", "GPU-d", "GPU-e"} {
+		h.cards = append(h.cards, gpu.Device{Index: i, ID: id, Name: "H100", Memory: 80_000})
+	}
+	var said strings.Builder
+	if err := h.groupGPUs(&said); err != nil || !strings.Contains(said.String(), "GPU 4 (H100) is left out") {
+		t.Fatalf("%v: %s", err, &said)
+	}
+	if sizes := h.Sizes(); !slices.Equal(sizes, []int64{50_000, 80_000}) {
+		t.Errorf("sizes %v", sizes)
+	}
+	if env := h.Environment(1); !slices.Contains(env, "CUDA_VISIBLE_DEVICES=GPU-c,GPU-d") {
+		t.Errorf("the second process has %q", env)
+	}
+
+	h.perProcess = 8
+	if err := h.groupGPUs(&said); err == nil || !strings.Contains(err.Error(), "needs 8 whole GPUs") {
+		t.Errorf("with too few GPUs: %v", err)
 	}
 }

@@ -6,19 +6,18 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 
 	"hone/gpuworker/gpu"
 	"hone/internal/lists"
+	"hone/internal/supervisor"
 	"hone/program"
 	"hone/runner/generation/codefetch"
 )
 
 // Sizes returns the memory of each GPU (card) that is available to the worker's programs, in MiB: the capacity minus
 // what other processes used at the last measurement. 0 means that the capacity is unknown, so a full GPU reports 1.
+// A group of GPUs counts as its fullest one.
 func (h *hardware) Sizes() []int64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -28,7 +27,12 @@ func (h *hardware) Sizes() []int64 {
 			sizes[i] = max(1, c.Memory-h.externalUse[c.ID])
 		}
 	}
-	return sizes
+	return h.byGroup(sizes, slices.Min)
+}
+
+// byGroup reduces a value of each GPU to one for each group.
+func (h *hardware) byGroup(values []int64, reduce func([]int64) int64) []int64 {
+	return lists.Map(slices.Collect(slices.Chunk(values, max(1, h.perProcess))), reduce)
 }
 
 // warnOfOversized warns about generators that need more memory than any GPU has, since they get no work.
@@ -43,7 +47,8 @@ func (h *hardware) warnOfOversized(generators []*codefetch.Local, warnings io.Wr
 	}
 }
 
-// Taken returns the current memory use in MiB, by GPU and by process. It is -1 for a GPU without a reading.
+// Taken returns the current memory use in MiB, by GPU and by process. It is -1 for a GPU without a reading. A group has
+// the use of its fullest GPU, and a process its mean use of the group's GPUs.
 func (h *hardware) Taken(ctx context.Context) (program.Taken, error) {
 	readings, processes, err := h.poll(ctx)
 	taken := program.Taken{Cards: make([]int64, len(h.cards)), Processes: make(map[int]int64)}
@@ -56,8 +61,9 @@ func (h *hardware) Taken(ctx context.Context) (program.Taken, error) {
 		}
 	}
 
+	taken.Cards = h.byGroup(taken.Cards, slices.Max)
 	for _, p := range processes {
-		taken.Processes[p.PID] += p.Memory
+		taken.Processes[p.PID] += p.Memory / int64(max(1, h.perProcess))
 	}
 	if len(readings) > 0 && slices.Max(taken.Cards) >= 0 {
 		return taken, nil // a lost GPU does not invalidate the measurements of the others
@@ -91,20 +97,11 @@ func isExternal(pid, worker int) bool {
 			return false
 		}
 
-		text, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "stat"))
-		if err != nil {
+		parent, ok := supervisor.ParentOf(pid)
+		if !ok {
 			return pid == 1 // /proc may hide init
 		}
-
-		// The name is in parentheses and may contain any character; the state and the parent ID follow.
-		fields := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:]))
-		if len(fields) < 2 {
-			return false
-		}
-		pid, err = strconv.Atoi(fields[1])
-		if err != nil {
-			return false
-		}
+		pid = parent
 	}
 
 	return true

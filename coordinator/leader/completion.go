@@ -276,7 +276,7 @@ func (l *Leader) dominantBottleneck(s *state.State, o *outlook, name string, for
 	spent, _ := s.Spent(name)
 	capacity := o.capacity[spec.Generator]
 	onWorkers := o.demandsOf[name][0]
-	neededMillis := o.demands[onWorkers].duration * float64(capacity.Slots) * 1000 // generator time, over all slots
+	neededMillis := o.demands[onWorkers].duration * float64(capacity.GPUs) * 1000 // generator time, over all GPUs
 	switch {
 	case spec.Money > 0 && spec.Price.Known() && neededMillis > l.affordableMillis(spec, spent):
 		return ByBudget

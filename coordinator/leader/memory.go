@@ -1,6 +1,9 @@
 package leader
 
 import (
+	"cmp"
+	"slices"
+
 	"hone/coordinator/health"
 	"hone/internal/invalid"
 	"hone/loop"
@@ -10,9 +13,11 @@ import (
 func (s *session) totalMemory() int64 { return s.worker.Memory }
 
 // freeMemory returns the most memory, in MiB, that other programs leave on any GPU of the worker; 0 if unknown.
+// The GPUs of a slot are reported one after another, and count as the fullest of them.
 func (s *session) freeMemory() int64 {
 	largest := int64(0)
-	for _, c := range s.gpus {
+	for group := range slices.Chunk(s.gpus, max(s.worker.GPUsPerSlot, 1)) {
+		c := slices.MinFunc(group, func(a, b loop.Card) int { return cmp.Compare(a.Memory-a.Others, b.Memory-b.Others) })
 		if c.Memory > 0 {
 			largest = max(largest, c.Memory-c.Others, 1) // at least 1, because 0 means unknown
 		}

@@ -137,7 +137,7 @@ func (l *Leader) chargeUndelivered(s *state.State, sess *session, u loop.Unit, n
 		return // the worker announced it, so its start time is unknown
 	}
 
-	elapsed := now.Sub(since).Milliseconds()
+	elapsed := now.Sub(since).Milliseconds() * int64(max(sess.worker.GPUsPerSlot, 1))
 	if reserved := l.schedule.ReservedBy(u, sess.worker.Name); reserved > 0 {
 		elapsed = min(elapsed, reserved)
 	}

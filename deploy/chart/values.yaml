@@ -44,6 +44,8 @@ workers:
   runCodeOf: []
   # NVIDIA GPUs per worker; 0 for none.
   gpus: 1
+  # How many of them each generator process gets, as for torchrun.
+  gpusPerProcess: 1
   # The size of /dev/shm, for PyTorch's shared tensors. It counts against the memory limit.
   sharedMemory: 2Gi
   # The time for draining before a pod is killed.

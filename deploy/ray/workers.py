@@ -3,6 +3,7 @@
     export HONE_TOKEN_FILE=/etc/hone/gpus.token
     python workers.py --workers 8 --gpus 1 -- --generator-cmd 'parts=python3 generator.py'
     python workers.py --workers 8 --gpus 1 -- --run-code-of perception
+    python workers.py --workers 2 --gpus 8 -- --gpus-per-process 4 --generator-cmd 'clips=sh launch.sh'
 
 The arguments after "--" go to "hone work". Every machine needs that program and the token's file. A worker that
 exits is restarted, unless it has exited five times in a row within a minute of its start. The script runs until

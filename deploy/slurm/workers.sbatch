@@ -4,6 +4,7 @@
 #     export HONE_TOKEN_FILE=$HOME/gpus.token   # from hone token create gpus --role worker
 #     sbatch deploy/slurm/workers.sbatch --generator-cmd parts="python3 generator.py"
 #     sbatch deploy/slurm/workers.sbatch --run-code-of perception
+#     sbatch --nodes=1 --gpus=8 deploy/slurm/workers.sbatch --gpus-per-process 4 --generator-cmd clips="sh launch.sh"
 #
 # Two minutes before its time limit, a worker stops accepting units, finishes those that it can, and returns the rest.
 # Options for sbatch, such as --array=0-63, go before the script's name; arguments after it are passed to "hone work".

@@ -49,26 +49,8 @@ const (
 	AMD    Vendor = "AMD"
 )
 
-// Environment makes a GPU the only one that CUDA or HIP shows to a process. EGL and Vulkan ignore
-// those variables, so it also has the GPU's number and PCI address, for a renderer to select it by.
-func (d *Device) Environment() []string {
-	var env []string
-	if d.Vendor == AMD {
-		// ROCR_VISIBLE_DEVICES is inherited, and the number counts within it. HIP reads
-		// CUDA_VISIBLE_DEVICES as an alias, and some frameworks require the two to agree.
-		env = []string{fmt.Sprint(hipVisible, "=", d.ordinal), fmt.Sprint(cudaVisible, "=", d.ordinal)}
-	} else {
-		// A UUID names the same GPU after another one is lost; a number may not. Having CUDA number the GPUs by PCI
-		// address makes HONE_GPU_INDEX a valid substitute for programs that need a number.
-		device := d.ID
-		if !isUUID(device) {
-			device = strconv.Itoa(d.Index)
-		}
-		env = []string{cudaVisible + "=" + device, cudaOrder + "=" + byBus}
-	}
-
-	return append(env, fmt.Sprint("HONE_GPU_INDEX=", d.Index), "HONE_GPU_BUS_ID="+busAddress(d.Bus))
-}
+// Environment makes a GPU the only one that CUDA or HIP shows to a process.
+func (d *Device) Environment() []string { return Group{*d}.Environment() }
 
 // Find lists the GPUs that the scheduler's *_VISIBLE_DEVICES variables leave to this process,
 // NVIDIA's first. Those that cannot be used have a Fault. The error says what else went wrong, and

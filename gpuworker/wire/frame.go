@@ -98,6 +98,8 @@ type Hello struct {
 	Memory int64 `cbor:"10,keyasint,omitempty"`
 	// Throughput is the worker's past throughput.
 	Throughput loop.Paces `cbor:"11,keyasint,omitempty"`
+	// GPUsPerSlot is omitted if it is 1. The worker's meters count each of them.
+	GPUsPerSlot int `cbor:"19,keyasint,omitempty"`
 
 	// The rest are capabilities. An older build omits one, and would silently do what is in brackets.
 

@@ -25,12 +25,16 @@ func (g Generator) Parse() (loop.Generator, error) {
 	return out, nil
 }
 
+// MaxGPUsPerSlot limits the GPUs of one process.
+const MaxGPUsPerSlot = 64
+
 // Parse validates a hello and converts it.
 func (h *Hello) Parse() (loop.Worker, error) {
 	w := loop.Worker{
 		Name:        h.Name,
 		Process:     h.Process,
 		Slots:       h.Slots,
+		GPUsPerSlot: h.GPUsPerSlot,
 		Type:        h.Type,
 		Memory:      max(0, h.Memory), // a negative size counts as not given
 		SettingsFor: h.SettingsFor,
@@ -58,6 +62,8 @@ func (h *Hello) Parse() (loop.Worker, error) {
 		return w, invalid.Errorf("process", "%d bytes; at most 128 are allowed", len(h.Process))
 	case h.Slots < 1 || h.Slots > MaxSlots:
 		return w, invalid.Errorf("slots", "%d slots; 1 to %d are allowed", h.Slots, MaxSlots)
+	case h.GPUsPerSlot < 0 || h.GPUsPerSlot > MaxGPUsPerSlot:
+		return w, invalid.Errorf("gpus_per_slot", "%d GPUs; 1 to %d are allowed", h.GPUsPerSlot, MaxGPUsPerSlot)
 	case len(h.Type) > 64:
 		return w, invalid.Errorf("type", "%d bytes; at most 64 are allowed", len(h.Type))
 	case len(h.Generators) < 1 || len(h.Generators) > maxGenerators:

@@ -90,7 +90,7 @@ func digestOf(name string) string {
 }
 
 // slotsLine matches the keys that change no result. Setting one is no edit, so that a run resumes with it.
-var slotsLine = regexp.MustCompile(`(?m)^(slots|unit_timeout|start_timeout):.*\n?`)
+var slotsLine = regexp.MustCompile(`(?m)^(slots|gpus|unit_timeout|start_timeout):.*\n?`)
 
 // commandLines returns all of the project's commands as one text.
 func (p *Project) commandLines() string {

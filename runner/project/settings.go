@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"hone/gpuworker/wire"
 	"hone/internal/filetree"
 	"hone/spec/keyschema"
 	"hone/spec/specfile"
@@ -40,8 +41,9 @@ type Settings struct {
 	TrainOnce string                `json:"train_once" schema:"examples: [both, control, none]" example:"control" doc:"The arms that train only on their last round: both, control or none. See docs/runs.md."`
 	Arms      map[string]FurtherArm `json:"arms" example:"{gentle: {policy: gentle.yaml}, plain: {camera: false}}" doc:"The arms besides the control and Hone's, by name. See docs/projects.md#further-arms."`
 
-	// Slots and the timeouts are 0 for their defaults.
+	// Slots, GPUs and the timeouts are 0 for their defaults.
 	Slots        int           `json:"slots" schema:"default: 1" example:"2" doc:"The number of generator processes, up to 1024."`
+	GPUs         int           `json:"gpus" example:"4" doc:"The GPUs of each generator process, which no other process gets. Without it, every process sees all GPUs. See docs/gpu-generators.md."`
 	UnitTimeout  time.Duration `json:"unit_timeout" schema:"default: 30m" example:"2h" doc:"The time limit for the generator's next sample, at least 1s. See docs/public-generators.md#slow-renderers."`
 	StartTimeout time.Duration `json:"start_timeout" schema:"default: 5m" example:"15m" doc:"The time limit for the generator to start, at least 1s."`
 
@@ -107,6 +109,9 @@ func (p *Project) readSettings() (err error) {
 	}
 	if p.Slots < 0 || p.Slots > MaxSlots {
 		return p.KeyErrorf("slots: write a number of processes from 1 to %d", MaxSlots)
+	}
+	if p.GPUs < 0 || p.GPUs > wire.MaxGPUsPerSlot {
+		return p.KeyErrorf("gpus: write the number of GPUs for each process, from 1 to %d", wire.MaxGPUsPerSlot)
 	}
 	if p.UnitTimeout != 0 && p.UnitTimeout < time.Second {
 		return p.KeyErrorf("unit_timeout: write a time of at least 1s, such as 2h")

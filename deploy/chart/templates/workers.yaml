@@ -40,6 +40,13 @@ spec:
             - --grace={{ sub (int $pool.graceSeconds) 5 }}s
             {{- if $pool.gpus }}
             - --gpus=all
+            {{- $perProcess := int ($pool.gpusPerProcess | default 1) }}
+            {{- if mod (int $pool.gpus) $perProcess }}
+            {{- fail (printf "the workers %s: gpus must be a multiple of gpusPerProcess" $pool.name) }}
+            {{- end }}
+            {{- if gt $perProcess 1 }}
+            - --gpus-per-process={{ $perProcess }}
+            {{- end }}
             {{- end }}
             {{- if $pool.price }}
             - --pool={{ $pool.name }}

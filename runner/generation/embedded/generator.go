@@ -88,6 +88,11 @@ func (w *Worker) open(ctx context.Context, name, command, log string) (*Generato
 		return nil, err
 	}
 
+	placement, err := w.placeProcesses(ctx)
+	if err != nil {
+		return nil, err
+	}
+
 	generator := &Generator{options: program.Options{
 		Name:         name,
 		Command:      "exec 2>>" + log + "; " + command, // the shell redirects standard error
@@ -99,6 +104,9 @@ func (w *Worker) open(ctx context.Context, name, command, log string) (*Generato
 		StopWithin:   stopGrace,
 		Processes:    max(1, w.Slots),
 	}}
+	if placement != nil {
+		generator.options.Places = placement
+	}
 	if err := generator.Restart(ctx); err != nil {
 		return nil, w.withEndOfLog(err, log)
 	}

@@ -99,7 +99,7 @@ func Measure(
 		e.Seconds = float64(samples) / e.Rate / float64(e.Slots)
 	}
 	if pricePerHour > 0 {
-		e.Price = new(e.SlotHours * pricePerHour)
+		e.Price = new(e.SlotHours * gpusPerSlot(&status, generator) * pricePerHour)
 	}
 	return e, nil
 }
@@ -198,14 +198,19 @@ func measureLatest(
 }
 
 // slotsOf counts the connected slots that have a generator, of any version.
-func slotsOf(s *api.Status, generator string) (n int) {
+func slotsOf(s *api.Status, generator string) int {
+	return lists.SumOf(workersWith(s, generator), func(w api.Worker) int { return w.Slots })
+}
+
+// gpusPerSlot is the mean over those slots, or 1 if there are none.
+func gpusPerSlot(s *api.Status, generator string) float64 {
+	gpus := lists.SumOf(workersWith(s, generator), func(w api.Worker) int { return w.Slots * max(w.GPUsPerSlot, 1) })
+	return float64(max(gpus, 1)) / float64(max(slotsOf(s, generator), 1))
+}
+
+func workersWith(s *api.Status, generator string) []api.Worker {
 	isGenerator := func(versioned string) bool { return humanize.Unversioned(versioned) == generator }
-	for _, w := range s.Workers {
-		if slices.ContainsFunc(w.Generators, isGenerator) {
-			n += w.Slots
-		}
-	}
-	return n
+	return lists.Filter(s.Workers, func(w api.Worker) bool { return slices.ContainsFunc(w.Generators, isGenerator) })
 }
 
 // Time describes the estimated duration for the user.

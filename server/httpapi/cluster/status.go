@@ -140,6 +140,7 @@ func describeWorker(worker *leader.Worker, reasons func() []idleReason) api.Work
 		Since:     route.ToSecond(worker.HealthSince),
 		Until:     route.ToSecond(worker.Until),
 	}
+	w.GPUsPerSlot = worker.GPUsPerSlot
 	if worker.Pool != (loop.Pool{}) {
 		w.Pool = &worker.Pool
 	}
