@@ -219,7 +219,7 @@ var recordTables = []*sqlTable{&campaignsTable, &datasetsTable,
 	&contentRangesTable, &contentsView, &modelsTable, &policiesTable, &reviewsTable,
 	&experimentsTable, &experimentArmsTable, &experimentRunsTable,
 	&labelRequestsTable, &labelsTable, &auditTable, &decidedChangesTable, &changesView, &modelHistoryTable, &alertsTable,
-	&spendingView, &gatesView}
+	&spendingView, &gatesView, &sampleBlocksView}
 
 // liveTables lists the tables and views that are created per query instead of being stored, in dependency order.
 var liveTables = slices.Concat(machineTables, recordTables)
@@ -242,6 +242,8 @@ func liveViews(schemas []string) map[*sqlTable]liveView {
 		&spendingView: {&campaignsTable, queries.Text("spending", samples)},
 		&gatesView:    {&campaignsTable, queries.Text("gates", samples, verdicts)},
 		&changesView:  {&decidedChangesTable, queries.Text("changes", samples)},
+
+		&sampleBlocksView: {&campaignsTable, queries.Text("sample_blocks", samples)},
 	}
 }
 
@@ -298,8 +300,8 @@ func addRecordTables(records func() loop.Records, mentions func(...*sqlTable) bo
 		&reviewsTable:   r.Reviews,
 	}
 	for table, rows := range tables {
-		// The views spending and gates read the table campaigns.
-		if mentions(table) || (table == &campaignsTable && mentions(&spendingView, &gatesView)) {
+		// These views are created together with the table campaigns.
+		if mentions(table) || (table == &campaignsTable && mentions(&spendingView, &gatesView, &sampleBlocksView)) {
 			addTable(table, rows)
 		}
 	}

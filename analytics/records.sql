@@ -5,7 +5,7 @@
 -- What the live views read of one space's samples or verdicts. column is the one that only this table has.
 -- example: column = committed_at
 -- example: table = samples
-SELECT $schema AS space, worker, generator, campaign, round, split, component, digest, millis, {column}
+SELECT $schema AS space, worker, generator, campaign, round, split, component, "index", attempt, digest, millis, {column}
 FROM "$schema".{table}
 
 -- name: no_rows
@@ -18,6 +18,8 @@ SELECT
 	NULL::INTEGER AS round,
 	NULL::VARCHAR AS split,
 	NULL::INTEGER AS component,
+	NULL::UBIGINT AS "index",
+	NULL::INTEGER AS attempt,
 	NULL::VARCHAR AS digest,
 	NULL::DOUBLE AS millis,
 	NULL::TIMESTAMPTZ AS committed_at,

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/api/samplename"
 	"hone/internal/humanize"
 	"hone/loop"
 )
@@ -289,7 +290,7 @@ func (r *resolver) scan(rows *sql.Rows) (loop.Resolved, error) {
 	}
 
 	if block > 1 {
-		sample.Block = fmt.Sprintf("%s/%s/r%d/c%d/b%d", r.campaign, split, place.Round, place.Component, place.Index/block)
+		sample.Block = samplename.Block(r.campaign, split, place.Round, place.Component, place.Index/block)
 	}
 
 	// A factor's code comes from its value if it has one, and otherwise from its stored level. Its fraction is the

@@ -292,6 +292,9 @@ type PreviewImage struct {
 	Bits   int    `json:"bits" enum:"8,16" doc:"Bits per channel"`
 	Low    int    `json:"low,omitempty" doc:"The lowest value of a 16-bit image"`
 	High   int    `json:"high,omitempty" doc:"Its highest value"`
+	Frames int    `json:"frames,omitempty" doc:"The number of frames or slices, if the member is a clip or a volume"`
+	Window int    `json:"window,omitempty" doc:"The default window of a CT, whose values are Hounsfield units plus 1024"`
+	Level  int    `json:"level,omitempty" doc:"The centre of that window"`
 }
 
 // ObjectCount counts the objects of one class in an image.
@@ -308,6 +311,7 @@ type PreviewFile struct {
 	Text      string        `json:"text,omitempty" doc:"The contents, if they are text. The files of a sample share 16 KiB"`
 	Turns     []PreviewTurn `json:"turns,omitempty" doc:"The messages, in place of text, if the file is a conversation"`
 	Truncated bool          `json:"truncated,omitempty" doc:"Whether text or turns are only the beginning"`
+	Clip      bool          `json:"clip,omitempty" doc:"Whether the file is a clip, which GET /v1/samples/{digest}/clip serves"`
 }
 
 // PreviewTurn is one message of a conversation.
@@ -331,12 +335,13 @@ type ThumbnailOptions struct {
 	Window   int    `query:"window" minimum:"0" maximum:"65536" doc:"For a 16-bit image: the width of the range of values that is shown from black to white. Default: the image's own range"`
 	Level    int    `query:"level" minimum:"0" maximum:"65535" doc:"The centre of that range"`
 	Missed   string `query:"missed" maxLength:"4096" example:"bolt:0,nut:3" doc:"Objects to draw in red, as CLASS:N, where N is the position among the sample's objects. The others are drawn in white. Ignored unless the sample has all of them"`
+	Frame    int    `query:"frame" minimum:"0" maximum:"1000000" doc:"For a sample without an image: the frame of its clip or the slice of its volume, from 1. Default: the middle one"`
 }
 
 // Values encodes the options as the route's query.
 func (o ThumbnailOptions) Values() url.Values {
 	return withOptional(url.Values{}, "campaign", o.Campaign, "size", o.Size, "labels", o.Labels, "window", o.Window,
-		"level", o.Level, "missed", o.Missed)
+		"level", o.Level, "missed", o.Missed, "frame", o.Frame)
 }
 
 // Thumbnail returns a sample's image, scaled down and with its labels drawn, and its media type: PNG or JPEG.

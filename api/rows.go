@@ -34,6 +34,7 @@ type RowsHeader struct {
 	Levels     map[string][]string `json:"levels,omitempty" doc:"The levels of each factor and derived label, in the space's order. The levels of a numeric factor are its bins"`
 	Provenance bool                `json:"provenance,omitempty" doc:"Whether rows of generated samples include generator, settings and gates"`
 	Assets     bool                `json:"assets,omitempty" doc:"Whether samples may contain assets"`
+	Blocks     bool                `json:"blocks,omitempty" doc:"Whether rows may have block_id and block_position"`
 	QuotaBy    string              `json:"quota_by,omitempty" doc:"The campaign's quota_by, if its space has changed"`
 }
 
@@ -53,7 +54,15 @@ type Row struct {
 	Erased  bool              `json:"erased,omitempty" doc:"Whether the sample was erased: it has no bytes and no scenario"`
 	Assets  map[string]string `json:"assets,omitempty" doc:"The name of the asset that each factor drew"`
 	MadeBy
+	InBlock
 	Described
+}
+
+// InBlock places a sample among those of one call, such as the frames of a clip. It is zero for a sample that had a call
+// of its own, as the replacement of a rejected one does.
+type InBlock struct {
+	BlockID       string `json:"block_id,omitempty" example:"roads/train/r1/c0/b3" doc:"The block that the sample was made in"`
+	BlockPosition int    `json:"block_position,omitempty" doc:"The sample's position in its block, from 1"`
 }
 
 // Described is a scenario with factor and level names, as generators receive it. Absent factors are omitted.

@@ -207,7 +207,7 @@ func TestDirectUploadsShareCommits(t *testing.T) {
 	for _, c := range []struct {
 		direct, pooled    bool
 		unit, least, most int
-	}{{true, true, 10, 5, 7}, {false, true, 10, 20, 20}, {true, false, 50, 20, 20}, {true, false, 512, 5, 7}} {
+	}{{true, true, 10, 5, 7}, {false, true, 10, 20, 20}, {true, false, 40, 20, 20}, {true, false, 512, 5, 7}} {
 		gates, options := new(remoteGates), coordinator.Options{}
 		if c.pooled {
 			options.Gates = gates

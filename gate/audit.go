@@ -108,6 +108,9 @@ func (s *Stage) recordOf(ctx context.Context, sample *Sample, recordSide int) (*
 	if err := res.acquire(ctx, sample); err != nil {
 		return nil, err
 	}
+	if err := sample.addPreview(ctx); err != nil {
+		return nil, err
+	}
 	img, err := sample.mainImage()
 	if err != nil {
 		return nil, nil //nolint:nilerr,nilnil // it passed before the gate was added, and reveals nothing to this attack

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"hone/loop"
-	"hone/media/annotation"
 	"hone/media/imagefile"
 )
 
@@ -40,26 +39,28 @@ func (Blank) Judge(_ context.Context, s *Sample) (bool, string, []loop.Score, er
 		return false, err.Error(), nil, nil //nolint:nilerr // a broken image is a verdict, not a failure of the gate
 	}
 
-	// Compare 16-bit values, in which one 8-bit level is 257, or less if the image uses only the low bits.
-	level := uint32(257)
-	low, high, is16Bit := imagefile.ValueRange(decoded)
+	span, level := spanOf(decoded)
+	scores := []loop.Score{{Name: "range", Value: min(1, float64(span)/float64(255*level))}}
+	if span <= 2*level { // BlankRange, in integers
+		levels := (span + level - 1) / level // rounded up
+		return false, fmt.Sprintf("%s is blank: no channel spans more than %d of 255 levels",
+			s.shownFile().Ext, levels), scores, nil
+	}
+	return true, "", scores, nil
+}
+
+// spanOf returns the largest range of an image's channels, and the value of one 8-bit level. Both are 16-bit values,
+// in which a level is 257, or less if the image uses only the low bits.
+func spanOf(img image.Image) (span, level uint32) {
+	level = 257
+	low, high, is16Bit := imagefile.ValueRange(img)
 	if is16Bit {
 		level = uint32(imagefile.WhiteFor(high) / 255)
 	}
-
-	span := uint32(high - low)
-	if _, isGrey16 := decoded.(*image.Gray16); !isGrey16 {
-		span = rangeOf(decoded)
+	if _, isGrey16 := img.(*image.Gray16); isGrey16 {
+		return uint32(high - low), level
 	}
-
-	scores := []loop.Score{{Name: "range", Value: min(1, float64(span)/float64(255*level))}}
-	if span <= 2*level { // BlankRange, in integers
-		m, _ := annotation.MainImage(s.Members)
-		levels := (span + level - 1) / level // rounded up
-		return false, fmt.Sprintf("%s is blank: no channel spans more than %d of 255 levels",
-			m.Ext, levels), scores, nil
-	}
-	return true, "", scores, nil
+	return rangeOf(img), level
 }
 
 // rangeOf returns the largest 16-bit range of any channel. Colours are alpha-premultiplied, so invisible pixels do not

@@ -141,6 +141,8 @@ type Data struct {
 
 	references References
 	plan       *Plan
+	// needsImages lets previews stand in for missing images.
+	needsImages bool
 	// auditor is set by the Fit of the gate privacy.
 	auditor *auditor
 }
@@ -179,8 +181,11 @@ func (d *Data) forCalibration(digest loop.Digest) bool {
 // samples streams those samples of a parameter's dataset whose digest keep accepts, or nothing if it is not set.
 func (d *Data) samples(ctx context.Context, parameter string, keep func(loop.Digest) bool) iter.Seq2[*Sample, error] {
 	r, ok := d.Setup.References[parameter]
-	if ok && d.references != nil {
+	if ok && d.references != nil && !d.needsImages {
 		return d.references.Samples(ctx, r, d.Space, keep)
+	}
+	if ok && d.references != nil {
+		return withPreviews(ctx, d.references.Samples(ctx, r, d.Space, keep))
 	}
 	return func(yield func(*Sample, error) bool) {
 		if ok {

@@ -206,6 +206,9 @@ func (g *fingerprinter) fingerprint(s *Sample) (f fingerprint.Fingerprint, err e
 	// main is the index of the image that is hashed for similarity, or -1.
 	main := slices.IndexFunc(members, func(m loop.Member) bool { return m.Ext == imageMember })
 	if main < 0 {
+		main = slices.IndexFunc(members, s.hasPreview)
+	}
+	if main < 0 {
 		main = slices.IndexFunc(members, isImage)
 	}
 
@@ -249,8 +252,16 @@ func (g *fingerprinter) fingerprint(s *Sample) (f fingerprint.Fingerprint, err e
 }
 
 // digestContent digests a member. An image is digested by its pixels, so that re-encoding it changes nothing, and is
-// returned. Other files, and images that the decoder does not support, are digested by their bytes.
+// returned. Other files, and images that the decoder does not support, are digested by their bytes, unless the
+// gate media has read them.
 func (g *fingerprinter) digestContent(s *Sample, m loop.Member) ([]byte, image.Image, error) {
+	if r := s.readings[m.Ext]; r != nil {
+		if r.Problem == "" && r.Preview == nil {
+			return []byte(r.Digest), nil, nil
+		}
+		img, err := s.Picture(m.Ext)
+		return []byte(r.Digest), img, err
+	}
 	if isImage(m) {
 		img, err := s.Picture(m.Ext)
 		if err == nil {

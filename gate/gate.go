@@ -6,6 +6,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/media/mediareader"
 )
 
 // Gate is a quality check on single samples. It must be safe for concurrent use, must not modify the sample, and must
@@ -41,7 +42,7 @@ func versionsOf(gates []Gate) string {
 
 // BuiltIn returns the gates that every stage has.
 func BuiltIn() []Gate {
-	return []Gate{Format{}, Blank{}, Labels{}, Artifacts{}, Alignment{}, Privacy{}, Duplicates{}, likeness{}}
+	return []Gate{Format{}, Blank{}, Labels{}, Artifacts{}, Alignment{}, Privacy{}, Duplicates{}, likeness{}, mediaGate{}}
 }
 
 // Sample is one sample as gates see it. Its bytes have been hashed and its scenario derived from its name. Members are
@@ -56,6 +57,8 @@ type Sample struct {
 	// decoded caches the main image and mask.png, which several gates read. It needs no lock, because a sample's gates
 	// run sequentially. Other images are not cached: a sample may have 64.
 	decoded map[string]decodedImage
+	// readings has what the gate media has read through Python, by member; nil without that gate.
+	readings map[string]*mediareader.Reading
 	// fingerprint is set by the gate duplicates, and stored in the sample's row.
 	fingerprint []byte
 	// judge belongs to the sample's delivery; nil for a sample of a reference.

@@ -337,6 +337,11 @@ func (dj *deliveryJudge) callGate(
 	}
 
 	start := time.Now()
+	if res.hasSlot { // a slotted gate reads the files itself
+		if err := dj.readMedia(ctx, s); err != nil {
+			return false, "", nil, err
+		}
+	}
 	ok, reason, scores, err = safeJudge(ctx, g, s)
 	if err == nil {
 		dj.stage.latencies.observe(g.Name(), dj.definition.Generator, dj.stage.concurrency(g.Name()), time.Since(start))

@@ -15,6 +15,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/media/mediareader"
 )
 
 // Some gates must read reference datasets before they can judge; their plan says how. A calibrated gate scores samples,
@@ -113,7 +114,7 @@ func (s *Stage) findLoad(space *loop.Space, c *configuredGate, start bool) *gate
 
 		// A plan either loads a finished gate, or fits a scorer and then scores the reference, for calibration.
 		ctx := s.loads.ctx
-		data := &Data{Space: space, Setup: c.setup, references: s.references, plan: c.plan}
+		data := &Data{Space: space, Setup: c.setup, references: s.references, plan: c.plan, needsImages: comparesImages(c.gate)}
 		if c.plan.Load != nil {
 			l.gate, l.err = c.plan.Load(ctx, data)
 		} else {
@@ -142,6 +143,7 @@ func (c *configuredGate) needsReference() bool { return len(c.explicit) < len(c.
 // Forget also drops the cached descriptions of all generated samples. If dataset is "", it drops only those.
 func (s *Stage) Forget(dataset string) (err error) {
 	s.inspector.Forget()
+	mediareader.Forget()
 	if dataset == "" {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"hone/loop"
 	"hone/media/annotation"
 	"hone/media/imagefile"
+	"hone/media/mediafile"
 	"hone/media/quality/fastpng"
 )
 
@@ -29,10 +30,16 @@ var errNoImage = errors.New("there is no image.png, image.jpg, image.webp or ima
 // mainImage decodes a sample's image, whatever its format. The error is worded as a rejection reason.
 func (s *Sample) mainImage() (image.Image, error) {
 	m, ok := annotation.MainImage(s.Members)
-	if !ok {
-		return nil, errNoImage
+	if ok {
+		return s.Picture(m.Ext)
 	}
-	return s.Picture(m.Ext)
+	if m, ok := mediafile.StandIn(s.Members); ok && s.readings[m.Ext] != nil {
+		return s.Picture(m.Ext)
+	}
+	if other := mediafile.InPlaceOfImage(s.Members); other != "" {
+		return nil, fmt.Errorf("%w, and %s", errNoImage, other)
+	}
+	return nil, errNoImage
 }
 
 // scoringImages returns a Scorer of a sample's main image. It rejects a sample whose image is missing or broken.
@@ -55,7 +62,7 @@ func (s *Sample) Picture(ext string) (image.Image, error) {
 		return d.image, d.err
 	}
 
-	main, _ := annotation.MainImage(s.Members)
+	main := s.shownFile()
 	d.image, d.err = s.decode(ext)
 
 	// Only the main image and the mask are cached; decodedSize reserves memory accordingly.
@@ -72,6 +79,12 @@ func (s *Sample) decode(ext string) (image.Image, error) {
 	b, ok := s.Member(ext)
 	if !ok {
 		return nil, fmt.Errorf("there is no %s", ext)
+	}
+
+	if r := s.readings[ext]; r != nil && r.Problem != "" {
+		return nil, fmt.Errorf("%s %s", ext, r.Problem)
+	} else if r != nil && r.Preview != nil {
+		b = r.Preview
 	}
 
 	decoded, err := imagefile.Decode(b, loop.MaxPixels)

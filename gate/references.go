@@ -20,6 +20,7 @@ import (
 	"hone/loop"
 	loopspace "hone/loop/space"
 	"hone/media/annotation"
+	"hone/media/mediafile"
 	"hone/spec"
 )
 
@@ -325,6 +326,7 @@ func (s *Stage) probe(
 		}
 
 		_, hasImage := annotation.MainImage(sample.Members)
+		hasImage = hasImage || (comparesImages(c.gate) && mediafile.Shown(sample.Members) != nil)
 		missingMembers = slices.DeleteFunc(missingMembers, func(ext string) bool {
 			_, ok := sample.Member(ext)
 			return ok || (ext == anyImage && hasImage)

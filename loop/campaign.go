@@ -65,7 +65,7 @@ type Campaign struct {
 	ForbidLicenses []string `json:"forbid_licenses,omitempty" limit:"256" items:"minLength: 1" doc:"SPDX identifiers, in which * matches any text, that no asset of the campaign's samples may need. The campaign is rejected if its space has such an asset, and so is an export."`
 
 	// UnitSize is the number of samples per unit, 1..MaxUnit.
-	UnitSize int `json:"unit_size" default:"50" schema:"minimum: 1, maximum: 512" doc:"Samples per unit of work."`
+	UnitSize int `json:"unit_size" default:"50" schema:"minimum: 1, maximum: 512" doc:"The most samples per unit of work. With the default, a command that starts slowly may get more."`
 	// Block is the number of consecutive samples that share a scenario, 0 without blocks, or -1 if each round chooses.
 	Block int `json:"block,omitempty" read:"custom" schema:"type: [integer, string], minimum: 1, maximum: 512, pattern: '^auto$'" doc:"The number of consecutive samples that share a scenario, so that a command with {count} makes them in one call. auto chooses it from the size of each round. Default: auto in a project whose generator has {count}, and otherwise 1."`
 	// MaxAttempts is the number of gate rejections after which an index, one planned sample, is abandoned (C4).

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 	loopsample "hone/loop/sample"
 	spaces "hone/loop/space"
 	"hone/media/annotation"
+	"hone/media/mediafile"
 	"hone/program/decline"
 	"hone/program/placeholder"
 )
@@ -87,6 +89,8 @@ type checker struct {
 	annotationErr    error
 	// imageErr describes a sample with images of which none is known to be the colour image.
 	imageErr *loop.Error
+	// unchecked names the files that gates do not read by default, and says how to check them.
+	unchecked string
 	// names maps each rule to the name of its check. It starts as a copy of checkOf.
 	names map[Rule]string
 	// space is the name of the space that the scenarios come from.
@@ -335,6 +339,7 @@ func (x *checker) makeUnit(m Maker, u Unit) (digests, bool) {
 		defer mu.Unlock()
 
 		out[index] = digest
+		x.unchecked = cmp.Or(x.unchecked, mediafile.Unchecked(members, nil))
 		if annotation.HasImages(members) {
 			x.imageErr = cmp.Or(x.imageErr, annotation.RequireImage(members))
 		}
@@ -406,6 +411,10 @@ func (x *checker) checkGeneration(
 	x.reportAnnotations()
 	if x.imageErr != nil {
 		x.warn("has one colour image", "an image for gates, reports and exports", x.imageErr.Problem, x.imageErr.Remedy)
+	}
+	if x.unchecked != "" {
+		problem, remedy, _ := strings.Cut(x.unchecked, ". ")
+		x.warn("has files that gates read", "an image, labels and text", problem+" by default", remedy)
 	}
 	if hasAbsentFactor {
 		x.pass("takes absent factors", "samples also where a conditional factor is absent", "samples with and without")

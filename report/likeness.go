@@ -19,6 +19,7 @@ import (
 	"hone/loop/statistics"
 	"hone/media/annotation"
 	"hone/media/description"
+	"hone/media/mediafile"
 	"hone/media/quality/neighbours"
 	"hone/report/describe"
 )
@@ -194,7 +195,10 @@ func withinBudget(samples iter.Seq2[api.Sample, error]) description.Set {
 	return func(yield func(description.Sample, error) bool) {
 		budget := likenessBytes
 		for sample, err := range samples {
-			m, _ := annotation.MainImage(sample.Members)
+			m, hasImage := annotation.MainImage(sample.Members)
+			if !hasImage {
+				m, _ = mediafile.StandIn(sample.Members)
+			}
 			budget -= len(m.Bytes)
 			if !yield(description.InMemory(sample.Digest, sample.Members), err) || budget <= 0 {
 				return

@@ -2,6 +2,7 @@ package report
 
 import (
 	"bytes"
+	"image"
 	"strings"
 	"unicode/utf8"
 
@@ -10,6 +11,7 @@ import (
 	"hone/loop"
 	"hone/media/annotation"
 	"hone/media/imagefile"
+	"hone/media/mediafile"
 )
 
 // Limits of a preview.
@@ -23,15 +25,7 @@ func Preview(members []loop.Member) api.SamplePreview {
 	out := api.SamplePreview{Files: []api.PreviewFile{}}
 	img, m, err := decodeImage(members)
 	if img != nil {
-		size := uprightSize(img, m)
-		shown := &api.PreviewImage{Member: m.Ext, Width: size.X, Height: size.Y, Bits: 8}
-		if low, high, is16Bit := imagefile.ValueRange(img); is16Bit {
-			shown.Bits = 16
-			shown.Low = low
-			shown.High = high
-		}
-
-		out.Image = shown
+		out.Image = describeImage(img, m)
 		var labels *annotation.Picture
 		labels, err = readLabels(members)
 		if labels != nil {
@@ -39,6 +33,8 @@ func Preview(members []loop.Member) api.SamplePreview {
 			out.Class = labels.Class
 			out.Objects = countObjects(labels.Objects)
 		}
+	} else if err == nil {
+		out.Image, err = describeFrame(members)
 	}
 
 	if err != nil {
@@ -48,12 +44,37 @@ func Preview(members []loop.Member) api.SamplePreview {
 	texts := lists.Count(members, func(m loop.Member) bool { return isText(m.Bytes) })
 	for _, m := range members {
 		file := api.PreviewFile{Member: m.Ext, Bytes: len(m.Bytes)}
+		file.Clip = mediafile.KindOf(m) == mediafile.Clip && !imagefile.HasExtension(m.Ext)
 		if isText(m.Bytes) {
 			addText(&file, m, previewBytes/texts) // the text files share the limit equally
 		}
 		out.Files = append(out.Files, file)
 	}
 	return out
+}
+
+func describeImage(img image.Image, file loop.Member) *api.PreviewImage {
+	size := uprightSize(img, file)
+	shown := &api.PreviewImage{Member: file.Ext, Width: size.X, Height: size.Y, Bits: 8}
+	if low, high, is16Bit := imagefile.ValueRange(img); is16Bit {
+		shown.Bits = 16
+		shown.Low = low
+		shown.High = high
+	}
+	return shown
+}
+
+// describeFrame describes what stands in for a missing image, or returns nil.
+func describeFrame(members []loop.Member) (*api.PreviewImage, error) {
+	img, reading, name, err := decodeFrame(members, 0)
+	if img == nil {
+		return nil, err
+	}
+	shown := describeImage(img, loop.Member{Ext: name})
+	shown.Frames = reading.Frames
+	shown.Window = reading.Window
+	shown.Level = reading.Level
+	return shown, nil
 }
 
 func isText(content []byte) bool { return bytes.IndexByte(content, 0) < 0 && utf8.Valid(content) }

@@ -2,6 +2,7 @@ package report
 
 import (
 	"bytes"
+	"context"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -16,11 +17,13 @@ import (
 	"hone/loop"
 	"hone/media/annotation"
 	"hone/media/imagefile"
+	"hone/media/mediareader"
 )
 
 // Thumbnail returns a sample's first image member as a PNG of at most size pixels per side. A member named image takes
-// precedence over masks and depth maps, and gets the sample's boxes, keypoints and masks drawn over it. Thumbnail
-// returns nil if no member is an image, and an error if the image is corrupt or declares more than loop.MaxPixels.
+// precedence over masks and depth maps, and gets the sample's boxes, keypoints and masks drawn over it. Without an
+// image, it shows the middle of a clip or a volume. It returns nil if there is nothing to show, and an error if the file
+// is corrupt or declares more than loop.MaxPixels.
 func Thumbnail(members []loop.Member, size int) (thumbnail []byte, width, height int, err error) {
 	img, err := Draw(members, Drawing{Size: size})
 	if img == nil {
@@ -45,11 +48,16 @@ type Drawing struct {
 	// centre. If Window is 0, the range is the image's own: most sensors use only 10 to 14 of the bits, so their images
 	// would otherwise look black.
 	Window, Level int
+	// Frame is the frame or slice that stands in for a missing image, from 1; 0 for the middle one.
+	Frame int
 }
 
 // Draw is [Thumbnail] with options, and without encoding.
 func Draw(members []loop.Member, options Drawing) (image.Image, error) {
 	img, m, err := decodeImage(members)
+	if img == nil && err == nil {
+		return drawFrame(members, options)
+	}
 	if img == nil {
 		return nil, err
 	}
@@ -59,6 +67,29 @@ func Draw(members []loop.Member, options Drawing) (image.Image, error) {
 		return img, nil
 	}
 	return annotated(img, m.Ext, members, options.Missed), nil
+}
+
+// drawFrame draws a clip, a volume or an array. A CT has a window of its own.
+func drawFrame(members []loop.Member, options Drawing) (image.Image, error) {
+	img, reading, _, err := decodeFrame(members, options.Frame)
+	if img == nil {
+		return nil, err
+	}
+	if options.Window == 0 {
+		options.Window = reading.Window
+		options.Level = reading.Level
+	}
+	return displayed(img, loop.Member{}, options), nil
+}
+
+// decodeFrame returns nil if the sample has no such file.
+func decodeFrame(members []loop.Member, frame int) (_ image.Image, _ *mediareader.Reading, name string, _ error) {
+	reading, name, err := mediareader.PreviewOfSample(context.Background(), members, frame)
+	if reading == nil {
+		return nil, nil, name, err
+	}
+	img, err := imagefile.Decode(reading.Preview, loop.MaxPixels)
+	return img, reading, name, err
 }
 
 // displayed returns a file's decoded image as people see it: stretched, scaled down and upright. It may change img.

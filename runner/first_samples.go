@@ -12,9 +12,9 @@ import (
 
 func (s *session) newPreview() *console.Preview {
 	if s.Script.Format == "yolo" || s.Script.Format == "coco" { // only the objects have classes
-		return &console.Preview{Masks: s.Masks.MaskMeaning, Notef: s.Notef}
+		return &console.Preview{Masks: s.Masks.MaskMeaning, Gates: s.BaseCampaign.Gates, Notef: s.Notef}
 	}
-	return &console.Preview{ClassFactor: s.ClassFactor(), Masks: s.Masks.MaskMeaning, Notef: s.Notef}
+	return &console.Preview{ClassFactor: s.ClassFactor(), Masks: s.Masks.MaskMeaning, Gates: s.BaseCampaign.Gates, Notef: s.Notef}
 }
 
 // watchFirstSamples prints the first samples of a campaign that the built-in generator or a fleet generates. Those of

@@ -465,7 +465,8 @@ func (m *makeRun) generate(c *cli.Context, options export.Options) error {
 	return nil
 }
 
-// warnOfSamples warns of labels that the camera may have made false and, unless an export has, of defective samples.
+// warnOfSamples warns of labels that the camera may have made false, of files that no gate has read and, unless
+// an export has, of defective samples.
 func (m *makeRun) warnOfSamples(c *cli.Context, dataset api.Dataset) {
 	warn := func(warnings []string, err error) {
 		if err != nil {
@@ -477,6 +478,7 @@ func (m *makeRun) warnOfSamples(c *cli.Context, dataset api.Dataset) {
 	}
 
 	warn(photos.CameraWarnings(c.Context, m.client, dataset, m.request.Campaign.QuotaBy))
+	warn(export.UncheckedFiles(c.Context, m.client, dataset))
 	if m.out.Dir == "" {
 		warn(export.SpotCheck(c.Context, m.client, dataset))
 	}

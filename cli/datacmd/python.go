@@ -6,12 +6,12 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"time"
 
 	root "hone"
 	"hone/internal/humanize"
 	"hone/loop"
+	"hone/media/mediareader"
 	"hone/program/child"
 )
 
@@ -65,16 +65,9 @@ func (p *embeddedPython) command(ctx context.Context, servers, module string, ar
 	return program
 }
 
-// findPython finds a Python with the dependencies of hone.tag: HONE_PYTHON, the interpreter of the environment that pip
-// installed this binary into, or the first in PATH.
+// findPython finds a Python with the dependencies of hone.tag.
 func findPython(ctx context.Context, feature string) (string, error) {
-	candidates := []string{"python3", "python"}
-	if configured := os.Getenv("HONE_PYTHON"); configured != "" {
-		candidates = []string{configured}
-	} else if self, err := os.Executable(); err == nil {
-		candidates = append([]string{filepath.Join(filepath.Dir(self), "python3")}, candidates...)
-	}
-
+	candidates := mediareader.PythonCandidates()
 	for _, candidate := range candidates {
 		python, err := exec.LookPath(candidate)
 		if err == nil && child.Command(ctx, python, "-c", "import numpy, scipy, PIL").Run() == nil {

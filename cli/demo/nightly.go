@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"hone/examples/shapes"
+	"hone/program/child"
 	"hone/runner"
 )
 
@@ -92,7 +93,7 @@ func (n *nightlyDemo) runExperiment(ctx context.Context) (err error) {
 
 // hone runs a command on the project, and returns its JSON output.
 func (n *nightlyDemo) hone(ctx context.Context, arguments ...string) ([]byte, error) {
-	command := exec.CommandContext(ctx, n.executable, append(arguments, "--server", n.url, "--output", "json")...)
+	command := child.Command(ctx, n.executable, append(arguments, "--server", n.url, "--output", "json")...)
 	command.Dir = n.project
 	command.Cancel = func() error { return command.Process.Signal(os.Interrupt) } // it then ends its own children
 	var messages strings.Builder

@@ -116,6 +116,8 @@ func (l *Leader) Committed(s *state.State, d *Delivery, status loop.Standing, no
 	l.resetBreaker(s, d.Unit.Campaign)
 	l.schedule.Done(d.Unit, now)
 	if committed < d.Unit.Count { // otherwise none of its indices is open
+		l.pauseIfUnreadable(s, d)
+
 		// The same log entry may have paused the campaign. If so, suspend leasing before the indices are on offer.
 		l.updateLeasing(s, d.Unit.Campaign)
 		l.offerUnit(s, d.Unit, status, d.Worker, now)

@@ -10,6 +10,8 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/sample"
+	"hone/media/imagefile"
+	"hone/media/mediafile"
 )
 
 // This file pauses campaigns that cannot succeed until a user acts: either a cause is known that no retry fixes
@@ -65,6 +67,20 @@ func (l *Leader) pauseIfTooLarge(s *state.State, campaign, problem string) bool 
 	return l.pauseIfMarked(campaign, problem, pauseMarker{sample.TooLarge, "make the samples smaller, or split them"})
 }
 
+// pauseIfUnreadable marks a campaign without samples for [Leader.PauseCommands] if a gate cannot read their kind of file.
+func (l *Leader) pauseIfUnreadable(s *state.State, d *Delivery) {
+	info := l.campaignInfos[d.Unit.Campaign]
+	if info == nil || s.AnyAccepted(d.Unit.Campaign) {
+		return
+	}
+	for _, v := range d.Judged.Verdicts {
+		if strings.Contains(v.Reason, mediafile.CannotRead) || strings.Contains(v.Reason, imagefile.ErrVariant.Error()) {
+			info.pauseReason = fmt.Sprintf("gate %s: %s; change the gates or the files, then resume the campaign", v.Gate, v.Reason)
+			return
+		}
+	}
+}
+
 // pauseIfMarked reports whether a problem has the marker, and if so marks the campaign for [Leader.PauseCommands].
 func (l *Leader) pauseIfMarked(campaign, problem string, marker pauseMarker) bool {
 	_, detail, found := strings.Cut(problem, marker.text)
@@ -77,7 +93,7 @@ func (l *Leader) pauseIfMarked(campaign, problem string, marker pauseMarker) boo
 
 // PauseCommands returns commands that pause each campaign
 //   - whose generator or gate has exhausted a quota, or is misconfigured,
-//   - whose first samples are above the size limit,
+//   - whose first samples are above the size limit, or have files that its gates cannot read,
 //   - whose field tilt_by is invalid (see [Leader.StepFailed]), or
 //   - whose generator has failed every unit for Timeouts.FailureTimeout, or for a fifth of that if the campaign has no
 //     sample yet.

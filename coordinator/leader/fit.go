@@ -10,6 +10,8 @@ import (
 	"hone/coordinator/state"
 	"hone/internal/invalid"
 	"hone/loop"
+	"hone/media/annotation"
+	"hone/media/mediafile"
 )
 
 // This file checks whether the connected workers fit a campaign, going by what they declared when they joined. A
@@ -89,6 +91,9 @@ func (l *Leader) checkOutputs(generator string, gates []string) *loop.Error {
 	for i, gate := range gates {
 		for _, member := range l.options.Members[gate] {
 			matchesMember := func(name string) bool {
+				if member == anyImage && mediafile.NeedsImage(gate) {
+					return isReadAsImage(name, gates)
+				}
 				ok, _ := path.Match(member, name)
 				return ok
 			}
@@ -104,6 +109,12 @@ func (l *Leader) checkOutputs(generator string, gates []string) *loop.Error {
 				lacking = max(lacking, outputs)
 			}
 
+			if m, ok := mediafile.StandIn(mediafile.Named(strings.Fields(lacking))); ok && member == anyImage {
+				return invalid.Errorf(invalid.Index("gates", i),
+					"gate %q needs the member %s of every sample, and cannot read the %s of generator %q",
+					gate, member, m.Ext, generator).
+					WithRemedy("add the gate %s, which gives the other gates a preview", mediafile.Gate)
+			}
 			if lacking != "" {
 				return invalid.Errorf(invalid.Index("gates", i),
 					"gate %q needs the member %s of every sample, and generator %q makes %s", gate, member, generator,
@@ -115,6 +126,16 @@ func (l *Leader) checkOutputs(generator string, gates []string) *loop.Error {
 	}
 
 	return nil
+}
+
+// anyImage is the member by which a gate asks for an image of any format.
+const anyImage = "image.*"
+
+// isReadAsImage reports whether a campaign's built-in gates take a file for a sample's image.
+func isReadAsImage(name string, gates []string) bool {
+	file := []loop.Member{{Ext: name}}
+	_, isImage := annotation.MainImage(file)
+	return isImage || (slices.Contains(gates, mediafile.Gate) && mediafile.Shown(file) != nil)
 }
 
 // checkFit is Incompatibility for an existing campaign and the currently free memory. An error suspends leasing.

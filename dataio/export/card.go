@@ -74,6 +74,10 @@ func (e *Export) writeCard(d *Description) error {
 			escapeMarkdown(m.Generator), escapeMarkdown(m.Settings), escapeMarkdown(m.Gates))
 	}
 
+	for _, warning := range d.uncheckedFiles() {
+		fmt.Fprintf(&card, "\n%s\n", escapeMarkdown(warning))
+	}
+
 	if len(d.Lineage.GateSetups) > 0 {
 		card.WriteString("\n| gate parameters and references |\n| --- |\n")
 	}

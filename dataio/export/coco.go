@@ -25,6 +25,7 @@ type (
 		Weight  jsonFloat `json:"importance_weight"`
 		Example string    `json:"example,omitempty"`
 		api.MadeBy
+		api.InBlock
 	}
 
 	cocoAnnotation struct {
@@ -122,6 +123,7 @@ func (e *Export) writeCOCO(index *classIndex, dir string, records iter.Seq2[imag
 			Weight:  record.Weight,
 			Example: record.Example,
 			MadeBy:  record.MadeBy,
+			InBlock: record.InBlock,
 		}
 		if err := add(image); err != nil {
 			return err

@@ -124,6 +124,8 @@ type Shard struct {
 	Text []string `json:"text,omitempty"`
 	// Features maps members to their types, for formats whose readers would otherwise infer them.
 	Features map[string]*feature `json:"features,omitempty"`
+	// Blocks is set if its samples have block_id and block_position.
+	Blocks bool `json:"blocks,omitempty"`
 	// Space is the space version whose factors and levels describe the shard's samples.
 	Space string `json:"space,omitempty"`
 	// Provenance reports whether the samples record their generator, settings and gates.

@@ -407,8 +407,9 @@ func (e *Export) adoptExistingColumns(w *sharder) error {
 				e.options.Dir, shard.Space, e.header.Space)
 		}
 
-		// All shards must have the same columns, so omit those of provenance if an earlier release began without them.
+		// All shards must have the same columns, so omit those with which an earlier release did not begin.
 		e.header.Provenance = e.header.Provenance && shard.Provenance
+		e.header.Blocks = e.header.Blocks && shard.Blocks
 		for _, member := range shard.Members {
 			w.members = insertSorted(w.members, member)
 

@@ -272,6 +272,11 @@ func metadataFeature(h *api.RowsHeader) *feature {
 		fields["gates"] = text
 	}
 
+	if h.Blocks {
+		fields["block_id"] = text
+		fields["block_position"] = integer
+	}
+
 	// Factors and labels are fields of the nested objects scenario, levels and labels, as metadataEncoder writes them.
 	add := func(group, name string, f *feature) {
 		if fields[group] == nil {

@@ -42,6 +42,7 @@ func (w *filesWriter) write(group []entry, _ []string) error {
 			Sample:  item.row.Digest,
 			Weight:  jsonFloat(item.row.Weight),
 			MadeBy:  item.row.MadeBy,
+			InBlock: item.row.InBlock,
 			Example: item.row.Example,
 			Class:   w.e.classOf(item.row, annotation.StatedClass(item.sample.Members)),
 			Others:  map[string]loop.Digest{},

@@ -42,6 +42,7 @@ type imageRecord struct {
 	Weight  jsonFloat           `json:"importance_weight"`
 	Objects []annotation.Object `json:"objects"`
 	api.MadeBy
+	api.InBlock
 	// Example is the name under which the image was imported. Unlabelled is set if the image has no labels.
 	Example    string `json:"example,omitempty"`
 	Unlabelled bool   `json:"unlabelled,omitempty"`
@@ -196,6 +197,7 @@ func (w *imageWriter) addPicture(row *api.Row, annotated *annotation.Picture, im
 		Weight:     jsonFloat(row.Weight),
 		Objects:    annotated.Objects,
 		MadeBy:     row.MadeBy,
+		InBlock:    row.InBlock,
 		Example:    row.Example,
 		Unlabelled: !labelled,
 		Rotated:    annotated.Orientation != 1, // 1 is upright

@@ -40,6 +40,13 @@ func metadataEncoder(h *api.RowsHeader) func(*api.Row) []byte {
 			b = appendText(append(b, `,"gates":`...), row.Gates)
 		}
 
+		if h.Blocks && row.BlockID == "" {
+			b = append(b, `,"block_id":null,"block_position":null`...)
+		} else if h.Blocks {
+			b = appendText(append(b, `,"block_id":`...), row.BlockID)
+			b = strconv.AppendInt(append(b, `,"block_position":`...), int64(row.BlockPosition), 10)
+		}
+
 		b = appendObject(append(b, `,"scenario":`...), factors, row.Scenario)
 		if len(numeric) > 0 {
 			b = appendObject(append(b, `,"levels":`...), numeric, row.Levels)

@@ -313,6 +313,14 @@ func rowColumns(h *api.RowsHeader) []parquetColumn {
 			text(unusedName("gates"), func(r *api.Row) (string, bool) { return r.Gates, true }))
 	}
 
+	if h.Blocks {
+		columns = append(columns,
+			text(unusedName("block_id"), func(r *api.Row) (string, bool) { return r.BlockID, r.BlockID != "" }),
+			valueColumn[*array.Int32Builder](unusedName("block_position"), types.Int32, func(r *api.Row) (int32, bool) {
+				return int32(r.BlockPosition), r.BlockID != ""
+			}))
+	}
+
 	// Each factor has a text column with its level. A numeric factor has two: NAME with the value, and NAME__level.
 	for _, f := range h.Factors {
 		name := f.Name

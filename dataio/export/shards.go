@@ -207,6 +207,7 @@ func (w *sharder) end(ctx context.Context) error {
 	shard.Members = w.shardMembers
 	shard.Space = w.e.header.Space
 	shard.Provenance = w.e.header.Provenance
+	shard.Blocks = w.e.header.Blocks
 	shard.Broken = w.broken
 	shard.Set = w.set
 	if w.e.target.format.table {

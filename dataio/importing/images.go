@@ -2,10 +2,13 @@ package importing
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"image"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -25,13 +28,15 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/imagefile"
+	"hone/media/mediafile"
+	"hone/media/mediareader"
 	"hone/media/quality/neighbours"
 )
 
 // Images are the distinct JPEG, PNG, WebP, TIFF and BMP files below a folder, which serve as the reference of the
 // likeness gate: the real images that samples are compared with. They have no labels or factors, and are named by their
 // paths. If the folder has more than neighbours.MaxReal images, or more than maxStoredPixels, a fixed random subset is
-// used.
+// used. In a folder of clips, DICOM files or volumes, the images are their previews.
 type Images struct {
 	dir   string
 	paths []string
@@ -86,6 +91,10 @@ func FindImages(ctx context.Context, dir string, masks folder.MaskPatterns, clas
 		return nil, fmt.Errorf("read %s: %w", dir, err)
 	}
 
+	if len(found) < neighbours.MinReal {
+		found = append(found, images.takeMediaFiles()...)
+	}
+
 	declared, photographs, err := masks.Select(found)
 	if err != nil {
 		return nil, err
@@ -105,8 +114,10 @@ func FindImages(ctx context.Context, dir string, masks folder.MaskPatterns, clas
 			continue
 		}
 
-		content, file, err := images.read(path)
-		if err != nil {
+		content, file, err := images.read(ctx, path)
+		if _, isSetupError := errors.AsType[*loop.Error](err); isSetupError {
+			return nil, err
+		} else if err != nil {
 			images.Skipped = append(images.Skipped, fmt.Sprintf("%s: %v", path, err))
 			images.leftOut.Add("images that cannot be read", path)
 			continue
@@ -213,14 +224,53 @@ func Conversion(path string) string {
 	return ""
 }
 
-// read returns a file and its header.
-func (m *Images) read(path string) (content []byte, file *imagefile.File, err error) {
+// takeMediaFiles moves the clips, DICOM files and volumes out of Ignored and returns them, if they are enough.
+func (m *Images) takeMediaFiles() []string {
+	files := lists.Filter(m.Ignored, func(path string) bool {
+		header := make([]byte, mediafile.HeaderBytes)
+		if info, err := os.Stat(filepath.Join(m.dir, path)); err != nil || !info.Mode().IsRegular() {
+			return false
+		} else if file, err := os.Open(filepath.Join(m.dir, path)); err == nil {
+			_, _ = io.ReadFull(file, header) // a shorter file is known by its name
+			_ = file.Close()
+		}
+		isLabelOrIndex := mediafile.IsLabel(filepath.Base(path)) || filepath.Base(path) == "DICOMDIR"
+		return mediafile.KindOf(loop.Member{Ext: path, Bytes: header}) != "" && !isLabelOrIndex && !imagefile.HasExtension(path)
+	})
+	if len(files) < neighbours.MinReal {
+		return nil
+	}
+
+	isTaken := lists.Set(files)
+	m.Ignored = slices.DeleteFunc(m.Ignored, func(path string) bool { return isTaken[path] })
+	return files
+}
+
+// previewOf returns the image that stands in for such a file. A *loop.Error means that no file of its kind can be read.
+func previewOf(ctx context.Context, file loop.Member) ([]byte, error) {
+	r, err := mediareader.Preview(ctx, file, 0)
+	switch {
+	case errors.Is(err, mediareader.ErrUnsupported):
+		return nil, err
+	case err != nil:
+		return nil, &loop.Error{Problem: err.Error()}
+	case r.Preview == nil:
+		return nil, errors.New(cmp.Or(r.Problem, "has no picture"))
+	}
+	return r.Preview, nil
+}
+
+// read returns a file, or its preview, and the header of that.
+func (m *Images) read(ctx context.Context, path string) (content []byte, file *imagefile.File, err error) {
 	activity.CountFile()
 	name := filepath.Join(m.dir, filepath.FromSlash(path))
 	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
 		return nil, nil, fs.ErrInvalid
 	}
 	content, err = os.ReadFile(name)
+	if err == nil && !imagefile.HasExtension(path) {
+		content, err = previewOf(ctx, loop.Member{Ext: filepath.Base(path), Bytes: content})
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -262,7 +312,7 @@ func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err erro
 			}
 
 			var stored loop.Member
-			content, _, problem := m.read(path)
+			content, _, problem := m.read(ctx, path)
 			if problem == nil {
 				stored, usedBits[i], problem = imagefile.Reduce(content)
 			}
@@ -293,7 +343,9 @@ func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err erro
 		if boxes := m.boxes[path]; boxes != nil {
 			labels = []loop.Member{{Ext: "boxes.json", Bytes: boxes}}
 		}
-		if !api.ValidExample(path) {
+		if !imagefile.HasExtension(path) { // the path of a scan often has the patient's name
+			path = fmt.Sprintf("preview-%d", i+1)
+		} else if !api.ValidExample(path) {
 			path = strconv.QuoteToASCII(path)
 		}
 

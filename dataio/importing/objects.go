@@ -138,7 +138,7 @@ type storedBox struct {
 
 // readBoxes returns a photograph's digest, and its boxes in the pixels of its stored copy.
 func (m *Labelled) readBoxes(path string, read objectReader) (loop.Digest, []storedBox, error) {
-	content, file, err := m.read(path)
+	content, file, err := m.read(context.Background(), path) // an image waits for nothing
 	if err != nil {
 		return loop.Digest{}, nil, err
 	}

@@ -8,6 +8,8 @@ import (
 	"hone/loop"
 	"hone/media/annotation"
 	"hone/media/imagefile"
+	"hone/media/mediafile"
+	"hone/media/mediareader"
 	"hone/media/quality/neighbours"
 )
 
@@ -61,7 +63,7 @@ func Stored(samples iter.Seq2[[]byte, error]) Set {
 
 // Image decodes a sample's main image and turns it upright. It returns nil if there is no readable image.
 func Image(members []loop.Member) image.Image {
-	m, _ := annotation.MainImage(members)
+	m := imageFile(members)
 	img, err := imagefile.Decode(m.Bytes, loop.MaxPixels)
 	if err != nil {
 		return nil
@@ -69,10 +71,20 @@ func Image(members []loop.Member) image.Image {
 	return imagefile.Upright(img, m.Bytes)
 }
 
+// imageFile returns a sample's main image, or the preview that stands in for it. Without either, it has no bytes.
+func imageFile(members []loop.Member) loop.Member {
+	if m, ok := mediafile.StandIn(members); ok {
+		if r, err := mediareader.Preview(context.Background(), m, 0); err == nil { // the gates have reported any error
+			return loop.Member{Ext: m.Ext, Bytes: r.Preview}
+		}
+	}
+	m, _ := annotation.MainImage(members)
+	return m
+}
+
 // header returns the header of a sample's main image, or nil if that shows that the image is not readable.
 func header(members []loop.Member) *imagefile.File {
-	m, _ := annotation.MainImage(members)
-	file, err := imagefile.Open(m.Bytes, loop.MaxPixels)
+	file, err := imagefile.Open(imageFile(members).Bytes, loop.MaxPixels)
 	if err != nil || file.Problem != nil {
 		return nil
 	}

@@ -17,6 +17,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/annotation"
+	"hone/media/mediafile"
 )
 
 // PreviewCount is the number of samples that are shown.
@@ -69,7 +70,9 @@ func (o Object) describe() string {
 type Preview struct {
 	ClassFactor string
 	Masks       annotation.MaskMeaning
-	Notef       func(format string, args ...any)
+	// Gates are the campaign's.
+	Gates []string
+	Notef func(format string, args ...any)
 
 	mu    sync.Mutex
 	shown []Sample
@@ -112,6 +115,9 @@ func (p *Preview) Add(key string, scenario *api.Described, members []loop.Member
 
 	p.shown = append(p.shown, sample)
 	p.Notef("Sample %d: %s", len(p.shown), humanize.Printable(sample.describe()))
+	if warning := mediafile.Unchecked(members, p.Gates); warning != "" && len(p.shown) == 1 {
+		p.Notef("Warning: %s", warning)
+	}
 }
 
 func (p *Preview) objectsOf(members []loop.Member) []Object {

@@ -14,6 +14,7 @@ import (
 	"hone/loop"
 	"hone/loop/space"
 	"hone/media/annotation"
+	"hone/media/mediafile"
 	"hone/program/placeholder"
 )
 
@@ -73,7 +74,16 @@ func (p *Project) ScriptCommand(j Job, round int, data, results string) (string,
 // invalid labels.
 func (p *Project) CheckImage(members []loop.Member) error {
 	_, hasImage := annotation.MainImage(members)
-	needsImage := (p.IsScript && p.Script.Format != "jsonl" && p.Script.Format != "files") || (p.Like != "" && !hasImage)
+	trainsOnImages := p.IsScript && p.Script.Format != "jsonl" && p.Script.Format != "files"
+	if m, ok := mediafile.StandIn(members); ok && !trainsOnImages {
+		if p.Like == "" || slices.Contains(p.BaseCampaign.Gates, mediafile.Gate) {
+			return nil
+		}
+		return invalid.Errorf("", "like compares images, and the sample has %s", m.Ext).
+			WithRemedy(`add "gates: [%s]" to %s, which gives it a preview`, mediafile.Gate, p.Path(p.CampaignFile.Name))
+	}
+
+	needsImage := trainsOnImages || (p.Like != "" && !hasImage)
 	if problem := annotation.RequireImage(members); needsImage && problem != nil {
 		return problem
 	}

@@ -326,7 +326,7 @@ func TestOpenAPI(t *testing.T) {
 			"/v1/label-requests": {"get"}, "/v1/spaces/{name}/labels": {"post"}, "/v1/datasets/{name}/answers": {"post"},
 			"/v1/spaces/{name}/label-requests": {"post"}, "/v1/spaces/{name}/label-requests/{request}/examples": {"get"},
 			"/v1/campaigns/{name}/rates": {"get"}, "/v1/campaigns/{name}/pass-rates": {"get"}, "/v1/campaigns/{name}/coverage": {"get"}, "/v1/campaigns/{name}/accuracy": {"get"},
-			"/v1/campaigns/{name}/samples": {"get"}, "/v1/samples/{digest}/preview": {"get"}, "/v1/samples/{digest}/thumbnail": {"get"},
+			"/v1/campaigns/{name}/samples": {"get"}, "/v1/samples/{digest}/preview": {"get"}, "/v1/samples/{digest}/thumbnail": {"get"}, "/v1/samples/{digest}/clip": {"get"},
 			"/v1/spaces/{name}/code/{generator}": {"post"}, "/v1/spaces/{name}/code/{generator}/workers": {"get"}, "/v1/workers/{name}/code": {"post"},
 			"/v1/spaces/{name}/code/{generator}/manifest": {"get"}, "/v1/spaces/{name}/code/{generator}/files/{digest}": {"get"},
 			"/v1/staging/{worker}/{unit}/{name}/content": {"get"},

@@ -10,6 +10,7 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	spaces "hone/loop/space"
+	"hone/media/mediafile"
 	"hone/report/describe"
 	"hone/verdicts"
 )
@@ -23,9 +24,11 @@ type campaignView struct {
 	Gates      deferred[api.PassRates]
 	Coverage   deferred[coverageMap]
 	Accuracy   deferred[accuracyCharts]
-	Baselines  baselines
-	Mixture    *mixture
-	Tilt       *describe.Document
+	// Unchecked names the files that no gate reads.
+	Unchecked deferred[string]
+	Baselines baselines
+	Mixture   *mixture
+	Tilt      *describe.Document
 	// ControlOf is the campaign of "hone run" whose control this one is, if any.
 	ControlOf string
 	// Filters has the choices of each panel that has loaded. The API's response says which values are the defaults.
@@ -59,6 +62,7 @@ func loadCampaign(r *request, f *campaignFrame) (page, error) {
 	v.Gates.load(loader, func(ctx context.Context) (api.PassRates, error) {
 		return r.API.PassRates(ctx, f.Name, api.Selection{})
 	})
+	v.Unchecked.load(loader, f.uncheckedFiles)
 	v.Coverage.load(loader, f.coverage)
 	v.Accuracy.load(loader, f.accuracy)
 	v.Baselines.load(r, loader, api.CampaignSummary{Name: f.Name, Membership: f.Membership})
@@ -73,6 +77,25 @@ func loadCampaign(r *request, f *campaignFrame) (page, error) {
 		v.ControlOf = f.Membership.Counterpart
 	}
 	return f.page("Progress", page{JSON: f.Route, Command: command("campaign", "show", f.Name), Data: &v}), nil
+}
+
+// uncheckedFiles returns the warning of [mediafile.Unchecked] for the campaign's newest sample.
+func (f *campaignFrame) uncheckedFiles(ctx context.Context) (string, error) {
+	if f.Committed == 0 {
+		return "", nil
+	}
+
+	// The kinds of file rarely change, so the result is kept for a round.
+	key := []any{"unchecked", f.Name, f.Campaign.Seed, f.Campaign.Round, strings.Join(f.Campaign.Gates, ",")}
+	return cached(ctx, f.r, immutable, key, func(ctx context.Context) (string, error) {
+		list, err := f.r.API.ListSamples(ctx, f.Name, api.SampleFilter{Limit: 1})
+		if err != nil || len(list.Samples) == 0 {
+			return "", cmp.Or(err, loop.ErrUnavailable) // an error is not cached
+		}
+		preview, err := f.r.API.PreviewSample(ctx, list.Samples[0].Digest, f.Name)
+		names := lists.Map(preview.Files, func(file api.PreviewFile) string { return file.Member })
+		return mediafile.Unchecked(mediafile.Named(names), f.Campaign.Gates), err
+	})
 }
 
 // hasControl reports whether the page shows a control, or the campaign's experiment has one.

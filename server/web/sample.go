@@ -21,6 +21,8 @@ type shownSample struct {
 	Preview api.SamplePreview
 	// Picture is the URL of its image.
 	Picture string
+	// Clips has the URLs of its clips, by file.
+	Clips   map[string]string
 	Small   bool
 	Display display
 	// Facts are its scenario and derived labels, and Scored the gates' scores.
@@ -102,16 +104,34 @@ func (r *request) showSample(name string, digest loop.Digest) (*shownSample, err
 	return s, s.addImage(r, "")
 }
 
-// addImage adds the image that the sample's preview describes, if any.
+// addImage adds the image and the clips that the sample's preview describes, if any.
 func (s *shownSample) addImage(r *request, campaign string) error {
 	options, err := r.thumbnailOptions()
+	if err == nil {
+		options.Frame, err = r.intParameter("frame")
+	}
+
 	preview := &s.Preview
+	s.Clips = map[string]string{}
+	for _, file := range preview.Files {
+		if file.Clip {
+			query := url.Values{"member": {file.Member}, "campaign": {campaign}}
+			s.Clips[file.Member] = "/v1/samples/" + s.Digest.String() + "/clip?" + query.Encode()
+		}
+	}
+
+	// A clip is played, unless the user has chosen a frame.
 	if err == nil && preview.Image != nil {
+		options.Frame = min(options.Frame, preview.Image.Frames)
 		options.Size = imageSize
 		options.Campaign = campaign
 		s.Picture = thumbnailURL(s.Digest, options)
 		s.Small = isSmall(preview.Image)
 		s.Display = r.display(preview.Image, len(preview.Objects) > 0, options)
+		s.Display.addFrames(r, preview.Image.Frames, options.Frame)
+		if s.Clips[preview.Image.Member] != "" && options.Frame == 0 {
+			s.Picture = ""
+		}
 	}
 	return err
 }

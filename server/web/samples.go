@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -360,6 +361,18 @@ type display struct {
 	AutoWindowURL string
 	// Kept has the other query parameters, which the sliders' form must send again.
 	Kept map[string][]string
+	// Frames counts the frames or slices of a single sample, if it has several, and Frame is the one that is shown.
+	Frame, Frames int
+	KeptForFrame  map[string][]string
+}
+
+func (d *display) addFrames(r *request, frames, chosen int) {
+	if frames > 1 {
+		d.Frames = frames
+		d.Frame = cmp.Or(chosen, frames/2+1)
+		d.KeptForFrame = r.URL.Query()
+		delete(d.KeptForFrame, "frame")
+	}
 }
 
 func (r *request) display(image *api.PreviewImage, labelled bool, options api.ThumbnailOptions) display {
@@ -378,10 +391,10 @@ func (r *request) display(image *api.PreviewImage, labelled bool, options api.Th
 		return d
 	}
 
-	// Without a window in the URL, show the image's own range of values.
+	// Without a window in the URL, show that of a CT, or the image's own range of values.
 	if d.Window == 0 {
-		d.Window = max(1, image.High-image.Low)
-		d.Level = (image.High + image.Low) / 2
+		d.Window = cmp.Or(image.Window, max(1, image.High-image.Low))
+		d.Level = cmp.Or(image.Level, (image.High+image.Low)/2)
 	} else {
 		d.AutoWindowURL = r.with("window", "", "level", "")
 	}

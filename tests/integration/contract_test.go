@@ -504,6 +504,7 @@ func TestContract(t *testing.T) {
 		{"GET /v1/campaigns/{name}/samples", "/v1/campaigns/c/samples?after=last", "", "", 422},
 		{"GET /v1/samples/{digest}/preview", "/v1/samples/" + digest.String() + "/preview", "", "", 200},
 		{"GET /v1/samples/{digest}/preview", "/v1/samples/" + loop.Digest{}.String() + "/preview?campaign=c", "", "", 404},
+		{"GET /v1/samples/{digest}/clip", "/v1/samples/" + digest.String() + "/clip?member=video.mp4", "", "", 404},
 		{"GET /v1/samples/{digest}/thumbnail", "/v1/samples/" + digest.String() + "/thumbnail", "", "", 200},
 		{"GET /v1/samples/{digest}/thumbnail", "/v1/samples/" + loop.Digest{}.String() + "/thumbnail?campaign=c", "", "", 404},
 		{"GET /v1/samples/{digest}/why", "/v1/samples/" + digest.String() + "/why", "", "", 200},

@@ -87,7 +87,8 @@ func TestNoTestSleeps(t *testing.T) {
 func TestChildProcessesStartInOnePlaceC34(t *testing.T) {
 	t.Chdir(root)
 	exempt := []string{"program/child/", "analytics/process.go", // it builds its environment from nothing
-		"internal/supervisor/", // it passes on the environment that it was given
+		"media/mediareader/process.go", // it passes on only the variables by which Python finds its packages
+		"internal/supervisor/",         // it passes on the environment that it was given
 		"bench/", "internal/fault/faulttest/", "lake/laketest/", "tests/"}
 	starters := map[string][]string{"os/exec": {"Command", "CommandContext"}, "os": {"StartProcess"}, "syscall": {"Exec", "ForkExec", "StartProcess"}}
 	for _, files := range sources(t) {

@@ -8,15 +8,20 @@ import (
 	"image/jpeg"
 	"image/png"
 	"net/http"
+	"time"
 
 	"github.com/danielgtaylor/huma/v2"
+	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/internal/lru"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/media/mediafile"
+	"hone/media/mediareader"
 	"hone/report"
 	"hone/server/httpapi/reviews"
 	"hone/server/httpapi/route"
@@ -25,6 +30,8 @@ import (
 const (
 	pngType  = "image/png"
 	jpegType = "image/jpeg"
+	mp4Type  = "video/mp4"
+	webmType = "video/webm"
 	// maxLossy is the largest thumbnail that may be a JPEG. Reviewers look for artifacts in larger ones.
 	maxLossy = 512
 	// maxDecoding bounds the samples in memory at once, and the cores that drawing takes from the node's other work.
@@ -45,6 +52,8 @@ type renderCache struct {
 type renderKey struct {
 	digest  loop.Digest
 	drawing report.Drawing
+	// clip is the member that is played, if any.
+	clip string
 }
 
 // picture is an encoded thumbnail, or a preview, which has a sample's class and text.
@@ -112,11 +121,11 @@ func (c *routes) locate(ctx context.Context, digest loop.Digest, campaign string
 	return loop.Address{}, c.SampleNotFound(ctx, digest)
 }
 
-// renderCached returns a sample's cached picture, or else renders it from the sample's members.
+// renderCached returns a sample's cached picture, or else renders it from the sample's members. It completes
+// the key with the digest.
 func (c *routes) renderCached(
-	ctx context.Context, digest, campaign string, drawing report.Drawing, render func([]loop.Member) (*picture, error),
+	ctx context.Context, digest, campaign string, key renderKey, render func([]loop.Member) (*picture, error),
 ) (_ *picture, err error) {
-	key := renderKey{drawing: drawing}
 	key.digest, err = loop.ParseDigest(digest)
 	if err != nil {
 		return nil, err
@@ -154,7 +163,7 @@ type previewRequest struct {
 }
 
 func (c *routes) preview(ctx context.Context, in *previewRequest) (api.SamplePreview, error) {
-	found, err := c.renderCached(ctx, in.Digest, in.Campaign, report.Drawing{},
+	found, err := c.renderCached(ctx, in.Digest, in.Campaign, renderKey{},
 		func(members []loop.Member) (*picture, error) {
 			return &picture{preview: report.Preview(members)}, nil
 		})
@@ -181,8 +190,9 @@ func (c *routes) thumbnail(ctx context.Context, in *thumbnailRequest) (*huma.Str
 		Missed:   in.Missed,
 		Window:   in.Window,
 		Level:    in.Level,
+		Frame:    in.Frame,
 	}
-	found, err := c.renderCached(ctx, in.Digest, in.Campaign, drawing, func(members []loop.Member) (*picture, error) {
+	found, err := c.renderCached(ctx, in.Digest, in.Campaign, renderKey{drawing: drawing}, func(members []loop.Member) (*picture, error) {
 		drawn, err := report.Draw(members, drawing)
 		if err != nil {
 			return nil, invalid.Errorf("digest", "its image cannot be shown: %s", err)
@@ -202,6 +212,43 @@ func (c *routes) thumbnail(ctx context.Context, in *thumbnailRequest) (*huma.Str
 		response.SetHeader("X-Content-Type-Options", "nosniff")
 		response.SetHeader("Cache-Control", "private, max-age=600")
 		_, _ = response.BodyWriter().Write(found.encoded) // the client may have disconnected
+	}}, nil
+}
+
+type clipRequest struct {
+	route.DigestPath
+	Campaign string `query:"campaign" doc:"Also look among the rejected attempts that this campaign kept for review"`
+	Member   string `query:"member" required:"true" maxLength:"256" example:"video.mp4" doc:"The sample's file"`
+}
+
+func (c *routes) clip(ctx context.Context, in *clipRequest) (*huma.StreamResponse, error) {
+	found, err := c.renderCached(ctx, in.Digest, in.Campaign, renderKey{clip: in.Member},
+		func(members []loop.Member) (*picture, error) {
+			m, ok := lists.First(members, func(m loop.Member) bool { return m.Ext == in.Member })
+			if !ok || mediafile.KindOf(m) != mediafile.Clip {
+				return nil, loop.NotFound("member", "sample %s has no clip %q", in.Digest, in.Member)
+			}
+			playable, err := mediareader.Playable(ctx, m)
+			if err != nil {
+				return nil, invalid.Errorf("member", "it cannot be played: %s", err)
+			}
+			return &picture{encoded: playable}, nil
+		})
+	if err != nil {
+		return nil, c.Problem(ctx, err)
+	}
+
+	// The type is never taken from the file, which a generator has written.
+	mediaType := mp4Type
+	if http.DetectContentType(found.encoded) == webmType {
+		mediaType = webmType
+	}
+	return &huma.StreamResponse{Body: func(response huma.Context) {
+		response.SetHeader("Content-Type", mediaType)
+		response.SetHeader("X-Content-Type-Options", "nosniff")
+		response.SetHeader("Cache-Control", "private, max-age=600")
+		request, w := humago.Unwrap(response)
+		http.ServeContent(w, request, "", time.Time{}, bytes.NewReader(found.encoded)) // players seek by ranges
 	}}, nil
 }
 

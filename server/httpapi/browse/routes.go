@@ -68,6 +68,11 @@ func Register(to huma.API, s *route.Server) {
 		"A PNG, or a JPEG if the image is opaque and fills a thumbnail of at most 512 pixels")
 	o.Responses["200"].Content[jpegType] = o.Responses["200"].Content[pngType]
 	huma.Register(to, o, c.thumbnail)
+
+	o = route.Get("/v1/samples/{digest}/clip", "sample-clip", "Play a sample's clip", "Samples", api.RoleViewer)
+	o = route.Streams(o, mp4Type, "The clip, converted to H.264 unless browsers play it as it is. Ranges are supported")
+	o.Responses["200"].Content[webmType] = o.Responses["200"].Content[mp4Type]
+	huma.Register(to, o, c.clip)
 }
 
 // campaign is a campaign as the state had it when a request arrived.

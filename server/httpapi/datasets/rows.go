@@ -99,6 +99,7 @@ type expansion struct {
 	scenarios *coordinator.Scenarios
 	earlier   []*space.Translation
 	quotaBy   string
+	hasBlocks bool
 	// page is the current page of an imported version's samples, read from view.
 	view route.Samples
 	page []loop.ImportedSample
@@ -170,6 +171,7 @@ func (c *routes) newExpansion(ctx context.Context, d *state.DatasetVersion) (*ex
 			x.scenarios = c.Scenarios(ctx, d.Campaign, x.space.Version)
 			x.quotaBy = restatedQuotaBy(s, &campaign, x.space)
 			x.seed = campaign.Campaign.Seed
+			x.hasBlocks = hasBlocks(s, d)
 			ok = true
 		}
 	})
@@ -178,6 +180,21 @@ func (c *routes) newExpansion(ctx context.Context, d *state.DatasetVersion) (*ex
 		return nil, fmt.Errorf("dataset %s@%d: there is no campaign %q", d.Name, d.Version, d.Campaign)
 	}
 	return x, nil
+}
+
+// hasBlocks reports whether a round of a campaign's version has blocks.
+func hasBlocks(s *state.State, d *state.DatasetVersion) bool {
+	lastRound := 0
+	for _, selected := range d.Selection {
+		if selected.Round == lastRound {
+			continue
+		}
+		lastRound = selected.Round
+		if definition, ok := s.Definition(d.Campaign, selected.Round); ok && definition.Round.Block > 1 {
+			return true
+		}
+	}
+	return false
 }
 
 // newCampaignExpansion returns an expansion that recomputes the scenarios and assets of any sample of a campaign.
@@ -248,6 +265,7 @@ func (x *expansion) header() api.RowsHeader {
 		Space:      humanize.Versioned(x.space.Name, x.space.Version),
 		Levels:     make(map[string][]string, len(x.space.Factors)),
 		Assets:     x.drawsAssets(),
+		Blocks:     slices.ContainsFunc(x.sources(), func(s *expansion) bool { return s.hasBlocks }),
 		QuotaBy:    x.quotaBy,
 		Provenance: slices.ContainsFunc(x.sources(), func(s *expansion) bool { return s.provenanceIndex != nil }),
 	}
@@ -365,6 +383,11 @@ func (x *expansion) describe(ctx context.Context, row *api.ManifestRow) (out api
 		Key:         name.Key(),
 		Seed:        loop.SampleSeed(x.seed, name),
 		Described:   describeIn(x.scenarios.Translation, scenario),
+	}
+	round := &x.scenarios.Round.Round
+	if size := uint64(space.BlockOf(round, round.Find(name.Domain, name.Component))); size > 1 && name.Attempt == 0 {
+		out.BlockID = samplename.Block(x.version.Campaign, row.Split, name.Round, name.Component, name.Index/size)
+		out.BlockPosition = int(name.Index%size) + 1
 	}
 	if x.provenanceIndex != nil {
 		out.MadeBy, err = x.provenanceIndex.lookup(name)

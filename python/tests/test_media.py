@@ -1,0 +1,224 @@
+"""Clips, DICOM files, volumes and arrays, from a generator to the gates and the pages."""
+
+import io
+import json
+import os
+import subprocess
+import sys
+import urllib.request
+from pathlib import Path
+
+import h5py
+import media_files
+import numpy as np
+import pytest
+from PIL import Image
+
+from hone import _media
+from servers import Server
+
+SPACE = "{name: scans, factors: [{name: site, levels: [a]}]}"
+ONLY_NUMPY = "import sys; sys.modules['av'] = None; exec(sys.argv[2])"
+
+
+class MediaServer(Server):
+    def prepare(self):
+        self.start()
+        (self.directory / "space.yaml").write_text(SPACE)
+        self.hone("space", "put", str(self.directory / "space.yaml"))
+        self.work("--generator-cmd", f"files={sys.executable} {media_files.__file__} {self.directory}/plan.json")
+
+    def make(self, name, count, gates, *plan, succeeds=True):
+        """Runs hone make, and returns what it has printed."""
+        (self.directory / "plan.json").write_text(json.dumps(plan))
+        words = ["make", "--server", self.url, "--generator", "files", "--name", name, "-n", str(count), "--gates", gates]
+        ran = subprocess.run([self.binary, *words], capture_output=True, text=True, timeout=40, check=False)
+        assert (ran.returncode == 0) == succeeds, ran.stderr
+        return ran.stderr
+
+    def column(self, query):
+        return [next(iter(row.values())) for row in self.client.sql(query)]
+
+    def reasons(self, campaign):
+        return self.column(f"SELECT reason FROM scans.verdicts WHERE campaign = '{campaign}' ORDER BY \"index\"")
+
+    def first_digest(self, campaign):
+        return self.column(f"SELECT digest FROM scans.samples WHERE campaign = '{campaign}' ORDER BY \"index\"")[0]
+
+    def get(self, path, **headers):
+        with urllib.request.urlopen(urllib.request.Request(self.url + path, headers=headers)) as response:
+            return response.read()
+
+
+def start_server(binary, directory, python):
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("HONE_PYTHON", str(python))
+        patch.setenv("PYTHONPATH", str(Path(_media.__file__).parents[1]))
+        server = MediaServer(binary, directory)
+        server.prepare()
+    return server
+
+
+@pytest.fixture(scope="module")
+def scans(binary, tmp_path_factory):
+    server = start_server(binary, tmp_path_factory.mktemp("media"), sys.executable)
+    yield server
+    server.stop()
+
+
+def test_the_gate_rejects_broken_files_and_keeps_a_still_clip(scans):
+    sound = {"video.mp4": "clip(seed)", "mask.npy": "array(np.zeros((32, 32)))"}
+    said = scans.make(
+        "broken",
+        7,
+        "media,blank",
+        {"video.mp4": "clip(seed, black_from=1)"},
+        {"video.mkv": "clip(seed, container='matroska')[:-600]"},
+        sound | {"depth.npy": "array(np.full((32, 32), np.nan))"},
+        sound | {"side.png": "png(0 * scene(seed))"},
+        {"ct.nii.gz": "volume(seed, blank=[4])"},
+        {"video.mp4": "clip(seed, speed=0)"},
+        sound,
+    )
+
+    beginnings = [
+        "video.mp4 is blank in 11 of 12 frames, first in frame 2",
+        "video.mkv is cut short",
+        "depth.npy has NaN values",
+        "side.png is blank",
+        "ct.nii.gz is blank in 1 of 10 slices, first in slice 5",
+    ]
+    reasons = scans.reasons("broken")
+    assert [reason[: len(beginning)] for reason, beginning in zip(reasons, beginnings, strict=True)] == beginnings
+    motions = scans.column("SELECT scores['media.motion'] FROM scans.samples WHERE campaign = 'broken' ORDER BY 1")
+    assert motions[0] < 0.001 < 0.05 < motions[1]
+    assert "No gate" not in said
+
+
+def test_equal_pixels_under_other_uids_are_duplicates(scans, tmp_path):
+    scans.make("copies", 5, "duplicates,media", *3 * [{"image.dcm": "dicom(0)"}], {"image.dcm": "dicom(seed)"})
+    assert len(scans.reasons("copies")) == 2
+
+    scans.hone("export", "copies", "--format", "files", "--to", str(tmp_path / "files"))
+    assert len(list(tmp_path.glob("files/**/*.dcm"))) == 5
+    assert not list(tmp_path.glob("files/**/*.png")), "a preview has reached the export"
+
+
+def test_a_ct_is_shown_at_full_depth_with_its_window_and_without_the_patient(scans):
+    scans.make("ct", 1, "media", {"image.dcm": "dicom(0)"})
+    sample = "/v1/samples/" + scans.first_digest("ct")
+    preview = scans.get(sample + "/preview")
+    image = json.loads(preview)["image"]
+    assert (image["bits"], image["window"], image["level"]) == (16, 1500, 1024 - 600)
+
+    units = 8 * media_files.scene(0)[..., 0].astype(int) - 1000
+    shown = np.asarray(Image.open(io.BytesIO(scans.get(sample + "/thumbnail"))))
+    assert (shown[units >= 150] == 65535).all()
+    assert (shown[units < 150] < 65535).all()
+    assert b"Secret" not in preview + scans.get("/campaigns/ct/samples/r1-t0-i0-a0", Accept="text/html")
+
+
+def test_the_page_steps_through_a_volume_and_plays_a_clip(scans):
+    scans.make("volume", 1, "media", {"image.nii.gz": "volume(0)", "label.nii.gz": "volume(7, blank=range(10))"})
+    page = scans.get("/campaigns/volume/samples/r1-t0-i0-a0?frame=3", Accept="text/html").decode()
+    assert 'name="frame" min="1" max="10" value="3"' in page
+    thumbnail = f"/v1/samples/{scans.first_digest('volume')}/thumbnail?frame=3&window=65535&level=32767"
+    shown = np.asarray(Image.open(io.BytesIO(scans.get(thumbnail))))
+    assert (shown == media_files.scene(2)[::-1, ::-1, 0].T).all()
+
+    scans.make("avi", 1, "media", {"video.avi": "clip(0, container='avi', codec='mpeg4')"})
+    assert "<video" in scans.get("/campaigns/avi/samples/r1-t0-i0-a0", Accept="text/html").decode()
+    route = f"/v1/samples/{scans.first_digest('avi')}/clip?member=video.avi"
+    assert scans.get(route, Range="bytes=4-7") == b"ftyp"
+    assert _media.respond(_media.Request("clip", 0, check=True), scans.get(route))[0].frames == 12
+
+
+def test_files_that_no_gate_reads_are_named(scans, tmp_path):
+    files = {"image.png": "png(scene(seed))", "video.mp4": "clip(seed)", "sound.wav": "b'RIFF'"}
+    said = scans.make("silent", 2, "blank", files)
+    scans.hone("export", "silent", "--to", str(tmp_path / "shards"))
+
+    page = scans.get("/campaigns/silent?wait=1", Accept="text/html").decode()
+    for text in (said, page, (tmp_path / "shards/README.md").read_text()):
+        assert "No gate checks video.mp4" in text
+        assert "gates: [blank, media]" in text
+        assert "No gate reads sound.wav" in text
+
+
+def test_a_campaign_stops_if_its_gates_cannot_read_its_files(scans):
+    said = scans.make("unreadable", 100_000, "blank", {"image.dcm": "dicom(seed)"}, succeeds=False)
+    assert "cannot read image.dcm without the gate media" in said
+
+
+def test_the_privacy_gate_rejects_a_copy_of_a_protected_scan(scans, tmp_path):
+    for dataset, first, flags in (("patients", 0, ["--protected"]), ("others", 100, [])):
+        (tmp_path / dataset).mkdir()
+        for n in range(first, first + 30):
+            (tmp_path / dataset / f"{n}.dcm").write_bytes(media_files.dicom(n))
+        scans.hone("import", str(tmp_path / dataset), "--name", dataset, "--space", "scans", *flags)
+
+    (scans.directory / "plan.json").write_text(json.dumps([{"image.dcm": "dicom(3)"}, {"image.dcm": "dicom(seed)"}]))
+    privacy = {"protected": "patients", "holdout": "others", "thresholds": {"copy": 0.5}}
+    campaign = {"name": "private", "space": "scans", "generator": "files", "make": [{"count": 3}]}
+    (tmp_path / "c.yaml").write_text(json.dumps(campaign | {"gates": [{"privacy": privacy}, "media"]}))
+    scans.hone("campaign", "create", str(tmp_path / "c.yaml"))
+    scans.client.wait_for_round("private", 1, timeout=60)
+    assert scans.reasons("private") == ["the image is too similar to a protected record"]
+
+
+def test_like_compares_previews_and_stores_no_path(scans, tmp_path):
+    (tmp_path / "Secret Name").mkdir()
+    for n in range(40):
+        (tmp_path / "Secret Name" / f"IM{n:04}").write_bytes(media_files.dicom(n))
+    (scans.directory / "plan.json").write_text(json.dumps([{"image.dcm": "dicom(seed)"}]))
+    scans.hone("make", "--generator", "files", "--name", "alike", "-n", "60", "--gates", "media", "--like", str(tmp_path))
+
+    examples = scans.column("SELECT example FROM scans.samples WHERE campaign LIKE 'like-%'")
+    assert len(examples) == 40
+    assert not any("Secret" in example for example in examples)
+
+
+def test_a_missing_library_pauses_the_campaign_with_the_command_that_installs_it(binary, tmp_path):
+    python = tmp_path / "python"
+    python.write_text(f'#!/bin/sh\nexec {sys.executable} -c "{ONLY_NUMPY}" "$@"\n')
+    python.chmod(0o755)
+    server = start_server(binary, tmp_path, python)
+    try:
+        said = server.make("lacking", 3, "media", {"video.mp4": "clip(seed)"}, succeeds=False)
+    finally:
+        server.stop()
+    assert f"{python} -m pip install av" in said
+
+
+def check(kind, content):
+    reading, _ = _media.respond(_media.Request(kind, len(content), check=True), content)
+    return reading.problem or reading.unsupported or [(f.part, f.text) for f in reading.findings]
+
+
+def test_each_array_of_a_file_is_checked():
+    file = io.BytesIO()
+    with h5py.File(file, "w") as root:
+        root["demo/actions"] = np.zeros((100, 7))
+        root["demo/depth"] = np.where(media_files.scene(0)[..., 0] > 9, 1.0, np.inf)
+        root["demo/wrist"] = np.zeros((5, 32, 32, 3), "uint8")
+        root["version"] = "1.0"
+    assert check("array", file.getvalue()) == [("demo/depth", "has infinite values"), ("demo/wrist", "is blank")]
+
+
+def test_a_tiff_with_fractions_is_checked():
+    file = io.BytesIO()
+    Image.fromarray(np.where(media_files.scene(0)[..., 0] > 9, 1, np.nan).astype("float32")).save(file, "tiff")
+    assert check("array", file.getvalue()) == [("", "has NaN values")]
+
+
+def test_empty_slices_are_valid_around_the_content_but_not_in_place_of_it():
+    assert check("volume", media_files.volume(0, blank=[0, 1, 9])) == []
+    assert check("volume", media_files.volume(0, blank=range(5, 10))) != []
+
+
+def test_a_file_can_neither_run_code_nor_name_other_files(tmp_path):
+    assert "pickled" in check("array", media_files.array(np.array([os.getpid], object)))
+
+    (tmp_path / "other.mp4").write_bytes(media_files.clip(0))
+    playlist = f"ffconcat version 1.0\nfile {tmp_path}/other.mp4\n".encode()
+    assert check("clip", playlist).startswith("is cut short or damaged")
