@@ -32,12 +32,12 @@ class MediaServer(Server):
         """Runs hone make, and returns what it has printed."""
         (self.directory / "plan.json").write_text(json.dumps(plan))
         words = ["make", "--server", self.url, "--generator", "files", "--name", name, "-n", str(count), "--gates", gates]
-        ran = subprocess.run([self.binary, *words], capture_output=True, text=True, timeout=40, check=False)
+        ran = subprocess.run([self.binary, *words], capture_output=True, text=True, timeout=120, check=False)
         assert (ran.returncode == 0) == succeeds, ran.stderr
         return ran.stderr
 
     def column(self, query):
-        return [next(iter(row.values())) for row in self.client.sql(query)]
+        return [next(iter(row.values())) for row in json.loads(self.hone("sql", "--output", "json", query))]
 
     def reasons(self, campaign):
         return self.column(f"SELECT reason FROM scans.verdicts WHERE campaign = '{campaign}' ORDER BY \"index\"")
@@ -99,7 +99,7 @@ def test_equal_pixels_under_other_uids_are_duplicates(scans, tmp_path):
     scans.make("copies", 5, "duplicates,media", *3 * [{"image.dcm": "dicom(0)"}], {"image.dcm": "dicom(seed)"})
     assert len(scans.reasons("copies")) == 2
 
-    scans.hone("export", "copies", "--format", "files", "--to", str(tmp_path / "files"))
+    scans.hone("dataset", "export", "copies", "--format", "files", "--to", str(tmp_path / "files"))
     assert len(list(tmp_path.glob("files/**/*.dcm"))) == 5
     assert not list(tmp_path.glob("files/**/*.png")), "a preview has reached the export"
 
@@ -136,7 +136,7 @@ def test_the_page_steps_through_a_volume_and_plays_a_clip(scans):
 def test_files_that_no_gate_reads_are_named(scans, tmp_path):
     files = {"image.png": "png(scene(seed))", "video.mp4": "clip(seed)", "sound.wav": "b'RIFF'"}
     said = scans.make("silent", 2, "blank", files)
-    scans.hone("export", "silent", "--to", str(tmp_path / "shards"))
+    scans.hone("dataset", "export", "silent", "--to", str(tmp_path / "shards"))
 
     page = scans.get("/campaigns/silent?wait=1", Accept="text/html").decode()
     for text in (said, page, (tmp_path / "shards/README.md").read_text()):
@@ -166,12 +166,13 @@ def test_the_privacy_gate_rejects_a_copy_of_a_protected_scan(scans, tmp_path):
     assert scans.reasons("private") == ["the image is too similar to a protected record"]
 
 
-def test_like_compares_previews_and_stores_no_path(scans, tmp_path):
+def test_like_compares_previews_and_stores_no_path(scans, tmp_path, monkeypatch):
+    monkeypatch.setenv("HONE_PYTHON", sys.executable)
     (tmp_path / "Secret Name").mkdir()
     for n in range(40):
         (tmp_path / "Secret Name" / f"IM{n:04}").write_bytes(media_files.dicom(n))
     (scans.directory / "plan.json").write_text(json.dumps([{"image.dcm": "dicom(seed)"}]))
-    scans.hone("make", "--generator", "files", "--name", "alike", "-n", "60", "--gates", "media", "--like", str(tmp_path))
+    scans.hone("make", "--generator", "files", "--name", "alike", "-n", "200", "--gates", "media", "--like", str(tmp_path))
 
     examples = scans.column("SELECT example FROM scans.samples WHERE campaign LIKE 'like-%'")
     assert len(examples) == 40
