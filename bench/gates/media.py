@@ -192,7 +192,9 @@ def decode(kind: str, content: bytes) -> object:
     if kind == "volume":
         image: Any = nibabel.Nifti1Image.from_bytes(gzip.decompress(content))
         return np.asanyarray(image.dataobj)
-    return pydicom.dcmread(io.BytesIO(content)).pixel_array if kind == "dicom" else np.load(io.BytesIO(content))["depth"]
+    return (
+        pydicom.dcmread(io.BytesIO(content)).pixel_array if kind == "dicom" else np.load(io.BytesIO(content))["depth"]
+    )
 
 
 def least_seconds(function: Callable[..., object], *arguments: object) -> float:

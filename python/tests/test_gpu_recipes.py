@@ -35,7 +35,9 @@ def test_rank_zero_serves_for_all_ranks_of_torchrun(binary, tmp_path, monkeypatc
     (tmp_path / "my_model.py").write_text(MODEL)
 
     launcher = f"{sys.executable} -m torch.distributed.run --standalone --nproc-per-node 2 clips.py"
-    ran = subprocess.run([binary, "generator", "check", launcher], cwd=tmp_path, capture_output=True, text=True, check=False)
+    ran = subprocess.run(
+        [binary, "generator", "check", launcher], cwd=tmp_path, capture_output=True, text=True, check=False
+    )
     assert ran.returncode == 0, ran.stdout + ran.stderr
     assert "8 of 8 differ" in ran.stdout
 

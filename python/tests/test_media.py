@@ -31,7 +31,19 @@ class MediaServer(Server):
     def make(self, name, count, gates, *plan, succeeds=True):
         """Runs hone make, and returns what it has printed."""
         (self.directory / "plan.json").write_text(json.dumps(plan))
-        words = ["make", "--server", self.url, "--generator", "files", "--name", name, "-n", str(count), "--gates", gates]
+        words = [
+            "make",
+            "--server",
+            self.url,
+            "--generator",
+            "files",
+            "--name",
+            name,
+            "-n",
+            str(count),
+            "--gates",
+            gates,
+        ]
         ran = subprocess.run([self.binary, *words], capture_output=True, text=True, timeout=120, check=False)
         assert (ran.returncode == 0) == succeeds, ran.stderr
         return ran.stderr
@@ -172,7 +184,9 @@ def test_like_compares_previews_and_stores_no_path(scans, tmp_path, monkeypatch)
     for n in range(40):
         (tmp_path / "Secret Name" / f"IM{n:04}").write_bytes(media_files.dicom(n))
     (scans.directory / "plan.json").write_text(json.dumps([{"image.dcm": "dicom(seed)"}]))
-    scans.hone("make", "--generator", "files", "--name", "alike", "-n", "200", "--gates", "media", "--like", str(tmp_path))
+    scans.hone(
+        "make", "--generator", "files", "--name", "alike", "-n", "200", "--gates", "media", "--like", str(tmp_path)
+    )
 
     examples = scans.column("SELECT example FROM scans.samples WHERE campaign LIKE 'like-%'")
     assert len(examples) == 40
