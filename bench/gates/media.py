@@ -153,7 +153,8 @@ def arrays(photograph: Path, random: Random) -> Cases:
 
 
 def is_rejected(reader: subprocess.Popen[bytes], kind: str, content: bytes) -> bool:
-    assert reader.stdin and reader.stdout
+    assert reader.stdin
+    assert reader.stdout
     reader.stdin.write(json.dumps({"kind": kind, "size": len(content), "check": True}).encode() + b"\n")
     reader.stdin.write(content)
     reader.stdin.flush()

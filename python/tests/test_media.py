@@ -9,11 +9,11 @@ import urllib.request
 from pathlib import Path
 
 import h5py
-import media_files
 import numpy as np
 import pytest
 from PIL import Image
 
+import media_files
 from hone import _media
 from servers import Server
 
@@ -103,7 +103,8 @@ def test_the_gate_rejects_broken_files_and_keeps_a_still_clip(scans):
     reasons = scans.reasons("broken")
     assert [reason[: len(beginning)] for reason, beginning in zip(reasons, beginnings, strict=True)] == beginnings
     motions = scans.column("SELECT scores['media.motion'] FROM scans.samples WHERE campaign = 'broken' ORDER BY 1")
-    assert motions[0] < 0.001 < 0.05 < motions[1]
+    assert motions[0] < 0.001
+    assert motions[1] > 0.05
     assert "No gate" not in said
 
 

@@ -10,6 +10,7 @@ import contextlib
 import gzip
 import hashlib
 import io
+import itertools
 import json
 import os
 import struct
@@ -163,7 +164,7 @@ class Reader:
         if "TransferSyntaxUID" not in data.file_meta:  # old files lack the header, and have the default syntax
             data.file_meta.TransferSyntaxUID = pydicom.uid.ImplicitVRLittleEndian
         syntax = data.file_meta.TransferSyntaxUID
-        if not pydicom.pixels.get_decoder(syntax).is_available:
+        if not pydicom.pixels.decoders.base.get_decoder(syntax).is_available:
             raise ModuleNotFoundError(name="pylibjpeg[all]")
 
         pixels = data.pixel_array
@@ -459,7 +460,7 @@ def missing_slices(slices: Array, is_flat: Array) -> Array:
 
     is_missing = np.zeros_like(is_flat)
     kept = np.flatnonzero(~is_flat)
-    for before, after in zip(kept, kept[1:]):
+    for before, after in itertools.pairwise(kept):
         is_missing[before + 1 : after] = min(filled[before], filled[after]) > 0.2
 
     first, last = kept[0], kept[-1]
