@@ -164,7 +164,7 @@ class Reader:
         if "TransferSyntaxUID" not in data.file_meta:  # old files lack the header, and have the default syntax
             data.file_meta.TransferSyntaxUID = pydicom.uid.ImplicitVRLittleEndian
         syntax = data.file_meta.TransferSyntaxUID
-        if not pydicom.pixels.decoders.base.get_decoder(syntax).is_available:
+        if not pydicom.pixels.get_decoder(syntax).is_available:  # type: ignore[attr-defined]
             raise ModuleNotFoundError(name="pylibjpeg[all]")
 
         pixels = data.pixel_array
