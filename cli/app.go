@@ -46,26 +46,30 @@ func CommandGroups() []CommandGroup {
 		{"Start", []*cli.Command{
 			spacecmd.InitCommand(),
 			runcmd.Command(),
-			runcmd.NightCommand(),
-			datacmd.MakeCommand(),
-			analysiscmd.SlicesCommand(),
 			demo.Command(),
 		}},
-		{"Use a server", []*cli.Command{
-			servercmd.ServeCommand(),
-			worker.Command(),
-			spacecmd.SpaceCommand(),
-			campaigncmd.CampaignCommand(),
+		{"Every night", []*cli.Command{
+			runcmd.NightCommand(),
 			fleetcmd.StatusCommand(),
 			accesscmd.OpenCommand(),
-			datacmd.DatasetCommand(),
+			labelcmd.Command(),
+			datacmd.ModelCommand(),
 		}},
-		{"Analyze", []*cli.Command{
-			campaigncmd.ExperimentCommand(),
-			analysiscmd.ReportCommand(),
+		{"Use a fleet", []*cli.Command{
+			servercmd.ServeCommand(),
+			worker.Command(),
+			datacmd.MakeCommand(),
+			campaigncmd.CampaignCommand(),
+			datacmd.DatasetCommand(),
 			sqlcmd.Command(),
 		}},
+		{"Analyze", []*cli.Command{
+			analysiscmd.SlicesCommand(),
+			campaigncmd.ExperimentCommand(),
+			analysiscmd.ReportCommand(),
+		}},
 		{"Define", []*cli.Command{
+			spacecmd.SpaceCommand(),
 			assetcmd.Command(),
 			spacecmd.GeneratorCommand(),
 			spacecmd.GateCommand(servercmd.GateWorkCommand()),
@@ -81,10 +85,8 @@ func CommandGroups() []CommandGroup {
 		{"Data", []*cli.Command{
 			datacmd.OutcomesCommand(),
 			datacmd.ObservationsCommand(),
-			datacmd.ModelCommand(),
 			datacmd.SampleCommand(),
 			reviewcmd.Command(),
-			labelcmd.Command(),
 			datacmd.ImportCommand(),
 			datacmd.TagCommand(),
 		}},
@@ -148,12 +150,14 @@ func NewApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 	app := &cli.App{
 		Name:  "hone",
 		Usage: "generate the synthetic data that a model needs next (active learning)",
-		Description: "Start with `hone init DIR` and `hone run DIR`.\nOther commands find the server through --server or HONE_SERVER.\n" +
+		Description: "Create a project with `hone init DIR`, and get a verdict with `hone run DIR`.\n" +
+			"Then keep its model up to date with `hone night DIR`. A fleet needs `hone serve` and `hone work`.\n" +
+			"Commands find the server through --server or HONE_SERVER.\n" +
 			"In a project's folder, those that only read need no server.\n" +
 			"[CAMPAIGN] may be omitted if the server has only one. For help on a command, run: hone help COMMAND\n\n" +
 			"Results go to stdout, in the format set by --output; progress and notes go to stderr.\n" +
 			"Exit codes: 0 success, 1 failure, 2 usage error, 3 not found, 4 conflict,\n" +
-			"6 server unavailable, 130 interrupted.",
+			"6 server unavailable, 7 a compared model is worse, 130 interrupted.",
 		CustomAppHelpTemplate: groupedHelpTemplate(groups[:newcomerGroups],
 			"\n  To list all commands, run: hone help all"),
 		Flags: append(CommonFlags(), &cli.BoolFlag{

@@ -41,7 +41,7 @@ func TestHelpIsShort(t *testing.T) {
 		for _, match := range commandLine.FindAllStringSubmatch(section, -1) {
 			listed = append(listed, match[1])
 		}
-		if code != 0 || len(listed) < 2 || len(listed) > 16 {
+		if code != 0 || len(listed) < 2 || len(listed) > 15 {
 			t.Fatalf("hone %q: exit code %d, and %d commands:\n%s", args, code, len(listed), help)
 		}
 		if !slices.Equal(listed[:2], []string{"init", "run"}) {
