@@ -30,7 +30,8 @@ def signature(prefix: str, of: Callable[..., Any]) -> str:
     found = inspect.signature(of)
     parameters = [
         p.replace(
-            annotation=p.empty if p.annotation is p.empty else Source(p.annotation),
+            # Transport is the private base class of Client.
+            annotation=p.empty if p.annotation is p.empty else Source(p.annotation.replace("Transport", "Client")),
             default=Source(p.default.__name__) if inspect.isfunction(p.default) else p.default,
         )
         for p in found.parameters.values()

@@ -5,7 +5,6 @@ import graphlib
 import os
 import subprocess
 import sys
-from collections.abc import Iterator
 from importlib.util import resolve_name
 
 from servers import ROOT
@@ -13,20 +12,8 @@ from servers import ROOT
 SOURCE = ROOT / "python" / "src"
 
 
-def runtime_imports(node: ast.AST) -> Iterator[ast.Import | ast.ImportFrom]:
-    """Yields the import statements, including those in functions, but not those that only a type checker reads."""
-    if isinstance(node, ast.Import | ast.ImportFrom):
-        yield node
-
-    children = ast.iter_child_nodes(node)
-    if isinstance(node, ast.If) and ast.unparse(node.test) == "TYPE_CHECKING":
-        children = node.orelse
-    for child in children:
-        yield from runtime_imports(child)
-
-
 def import_graph() -> dict[str, set[str]]:
-    """Maps each module of the package to the modules of the package that it imports."""
+    """Maps each module of the package to those of its modules that it imports, even if only for a type checker."""
     paths = {}
     for path in SOURCE.rglob("*.py"):
         name = ".".join(path.relative_to(SOURCE).with_suffix("").parts)
@@ -36,9 +23,10 @@ def import_graph() -> dict[str, set[str]]:
     for module, path in paths.items():
         package = ".".join(path.parent.relative_to(SOURCE).parts)
         imported = set()
-        for statement in runtime_imports(ast.parse(path.read_bytes())):
+        for statement in ast.walk(ast.parse(path.read_bytes())):
             if isinstance(statement, ast.Import):
                 imported.update(alias.name for alias in statement.names)
+            if not isinstance(statement, ast.ImportFrom):
                 continue
 
             origin = resolve_name("." * statement.level + (statement.module or ""), package)

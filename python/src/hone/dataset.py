@@ -17,7 +17,7 @@ import time
 from bisect import bisect_right
 from collections.abc import Callable, Generator, Iterator, Sequence
 from itertools import accumulate, islice
-from typing import IO, TYPE_CHECKING, Any, NamedTuple, SupportsIndex, overload
+from typing import IO, Any, NamedTuple, SupportsIndex, overload
 from urllib.parse import quote
 from weakref import WeakKeyDictionary
 
@@ -33,9 +33,6 @@ from ._utils.prefetch import ahead
 from ._utils.spool import Spool
 from .collate import collate, introduce
 from .errors import HoneError, Unavailable, log
-
-if TYPE_CHECKING:
-    from ._campaigns.client import Client
 
 __all__ = ["Dataset", "Sample", "dataset", "versions_of"]
 
@@ -68,7 +65,7 @@ if hasattr(os, "register_at_fork"):
 _read_ahead: WeakKeyDictionary[Dataset, ReadAhead] = WeakKeyDictionary()
 
 
-def dataset(name: str, *, server: str | None = None, client: Client | None = None) -> Dataset:
+def dataset(name: str, *, server: str | None = None, client: Transport | None = None) -> Dataset:
     """Opens a published dataset version, ``NAME@VERSION``, or with ``NAME`` the latest.
 
     >>> for sample in hone.dataset("parts-first@1"):                            # doctest: +SKIP

@@ -27,6 +27,7 @@ from .deadlock import RESTART, require_progress
 from .importing import import_folder
 from .label_queue import answers, request_labels
 from .label_requests import ask
+from .labels import by_name
 from .submission import Sampler, Submission, awaited_scenarios, submitted_samples
 
 __all__ = ["Client", "Round"]
@@ -118,7 +119,10 @@ class Round:
         """
         number = vars(self).get("_asked", 0) + 1
         name = self.model if number == 1 else f"{self.model}.{number}"
-        labels = ask(self._client_for(None), self, name, examples, classes=classes, pool=pool)
+        client = self._client_for(None)
+        labels = {}
+        if names := by_name("examples", examples):
+            labels = ask(client, client.campaign(self.campaign), self.number, name, names, classes=classes, pool=pool)
         object.__setattr__(self, "_asked", number)  # only now, so that an interrupted call can be repeated
         return labels
 

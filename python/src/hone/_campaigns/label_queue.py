@@ -6,20 +6,18 @@ import json
 import operator
 from collections.abc import Iterable
 from datetime import timedelta
-from typing import TYPE_CHECKING, Any
+from typing import Any
 from urllib.parse import quote
 
 from .._data.sample import Sample
+from .._http.transport import Transport
 from ..dataset import Dataset
 from ..errors import HoneError
 from .labels import by_name, label_of
 
-if TYPE_CHECKING:
-    from .client import Client
-
 
 def request_labels(
-    client: Client,
+    client: Transport,
     dataset: Dataset | str,
     examples: Iterable[Any],
     *,
@@ -52,7 +50,7 @@ def request_labels(
     return request
 
 
-def answers(client: Client, dataset: str, *, random: bool) -> Dataset | None:
+def answers(client: Transport, dataset: str, *, random: bool) -> Dataset | None:
     """See :meth:`hone.Client.answers`."""
     if not isinstance(dataset, str) or "@" in dataset:
         raise ValueError(f"answers({dataset!r}): pass the dataset's name alone, since the answers are for all versions")
@@ -80,7 +78,7 @@ def answer_of(sample: Sample, classes: Iterable[Any] = ()) -> Any:
     return label_of(item, by_name("classes", classes))
 
 
-def _imported_version(client: Client, dataset: Dataset | str) -> dict[str, Any]:
+def _imported_version(client: Transport, dataset: Dataset | str) -> dict[str, Any]:
     """The server's description of a version, which must be named: the latest may be newer than the job's examples."""
     versioned = f"{dataset.name}@{dataset.version}" if isinstance(dataset, Dataset) else str(dataset)
     name, _, number = versioned.partition("@")

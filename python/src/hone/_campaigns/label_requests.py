@@ -5,33 +5,34 @@ from __future__ import annotations
 import logging
 import os
 import time
-from collections.abc import Iterable
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from .._http.retry import pauses
+from .._http.transport import Transport
 from .._utils.ranks import here
 from ..errors import log
 from .labels import by_name, label_of
 
-if TYPE_CHECKING:
-    from .client import Client, Round
-
 MAX_POLL = 2.0  # seconds between polls
 
 
-def ask(client: Client, round: Round, name: str, examples: Iterable[Any], *, classes: Any, pool: str) -> dict[str, Any]:
-    """See :meth:`hone.Round.ask`."""
-    names = by_name("examples", examples)
-    if not names:
-        return {}
-
-    campaign = client.campaign(round.campaign)
+def ask(
+    client: Transport,
+    campaign: dict[str, Any],
+    round_number: int,
+    name: str,
+    names: dict[str, Any],
+    *,
+    classes: Any,
+    pool: str,
+) -> dict[str, Any]:
+    """See :meth:`hone.Round.ask`. ``campaign`` is the server's description, and ``names`` has the examples by name."""
     space = campaign["space"].partition("@")[0]
     class_by_name = by_name("classes", campaign.get("classes", []) if classes is None else classes)
 
     # If the server already has a request of this name, it returns that request.
     path = f"/v1/spaces/{space}/label-requests"
-    body = {"name": name, "campaign": round.campaign, "round": round.number, "dataset": pool.partition("@")[0]}
+    body = {"name": name, "campaign": campaign["name"], "round": round_number, "dataset": pool.partition("@")[0]}
     request = client.post(path, body | {"examples": list(names), "classes": list(class_by_name)})
 
     if request["open"]:

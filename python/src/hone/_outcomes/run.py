@@ -13,7 +13,7 @@ from dataclasses import replace
 from datetime import date
 from functools import partial
 from types import TracebackType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 from urllib.parse import quote
 
 from .._data.provenance import TrainedOn, lessons, named, record_training_data
@@ -28,9 +28,6 @@ from .model_names import check_version
 from .process_group import Siblings
 from .rows import encode, is_frame
 from .score_rows import Scored, score_chunks, score_line
-
-if TYPE_CHECKING:
-    from .._campaigns.client import Client
 
 __all__ = ["Run"]
 
@@ -114,7 +111,7 @@ class Run(Posting):
         batch: int = 1_000,
         queue: int = 100_000,
         block: float = 5.0,
-        client: Client | None = None,
+        client: Transport | None = None,
         rank: int | None = None,
         ranks: int | None = None,
         trained_on: TrainedOn | None = None,
