@@ -20,6 +20,7 @@ import (
 	"hone/media/annotation"
 	"hone/program/decline"
 	"hone/program/isolation"
+	"hone/program/timestamps"
 )
 
 // This file finds the files that a [script] has written, and names them as the members of samples. A row is a sample's
@@ -286,7 +287,7 @@ func (o *scriptOutput) membersOf(dir string, row int, seed uint64, values map[st
 		return nil, err
 	}
 
-	names := lists.Map(withoutTimestamps(paths, time.Now()), func(path string) string { return memberName(path, seed) })
+	names := lists.Map(timestamps.Remove(paths, time.Now()), func(path string) string { return memberName(path, seed) })
 
 	// The files that the command maps, and the colour image, get the standard names by which gates and exports find them.
 	for _, kind := range lists.SortedKeys(patterns) {

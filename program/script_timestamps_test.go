@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hone/internal/lists"
+	"hone/program/timestamps"
 )
 
 func TestMembersAreNotNamedAfterTheTimeOfTheCall(t *testing.T) {
@@ -22,7 +23,7 @@ func TestMembersAreNotNamedAfterTheTimeOfTheCall(t *testing.T) {
 		"1234567890.json":                     "1234567890.json",
 		"20261201_0830.png 20261201_0831.png": "20261201_0830.png 20261201_0831.png",
 	} {
-		names := lists.Map(withoutTimestamps(strings.Fields(paths), now), func(path string) string { return memberName(path, 7) })
+		names := lists.Map(timestamps.Remove(strings.Fields(paths), now), func(path string) string { return memberName(path, 7) })
 		if got := strings.Join(names, " "); got != want {
 			t.Errorf("%s becomes %s, want %s", paths, got, want)
 		}

@@ -7,10 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"hone/api"
 	"hone/internal/activity"
+	"hone/internal/humanize"
 	"hone/internal/rescue"
 	"hone/loop/arms"
 	"hone/runner/console"
@@ -175,11 +177,30 @@ func (r *checkRun) tryGenerator(ctx context.Context) (int64, error) {
 		return 0, err
 	}
 
+	if err := r.noteRejections(ctx, name); err != nil {
+		return 0, err
+	}
+
 	dataset, err := r.client.Dataset(ctx, name, 0 /* the latest version */)
 	if err == nil {
 		r.warnOfSamples(ctx, dataset, r.IsScript)
 	}
 	return dataset.Samples, err
+}
+
+func (r *checkRun) noteRejections(ctx context.Context, campaign string) error {
+	status, err := r.client.Status(ctx)
+	if err != nil {
+		return err
+	}
+	rates, err := r.client.PassRates(ctx, campaign, api.Selection{AtLeast: status.Sequence})
+	for _, gate := range rates.Gates {
+		if gate.Rejected > 0 && slices.Contains(r.BaseCampaign.Gates, gate.Name) {
+			r.Warnf("The gate %s rejected %d of %s. The last reason: %s.", gate.Name, gate.Rejected,
+				humanize.Count(gate.Attempts, "sample"), humanize.Printable(gate.Reason))
+		}
+	}
+	return err
 }
 
 // tryTrainer trains on the check's campaign, and returns the results.

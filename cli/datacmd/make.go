@@ -145,7 +145,7 @@ Examples:
 			flags.OptionalString("block", "give `N` consecutive samples one scenario, for a command with {count}; or auto", "1"),
 			flags.OptionalInt("unit-size", "generate `N` samples per unit of work", "50"),
 			flags.OptionalFloat("price-per-hour",
-				"the price `X` of one slot per hour, for the cost estimate", "the budget's price, if any"),
+				"the hourly price `X` of one slot, or of each of its GPUs, for the cost estimate", "the budget's price, if any"),
 			flags.OptionalString("priority", "the scheduling priority: `low`, normal or high", "normal"),
 			flags.String("deadline", "`WHEN` the campaign must finish: "+campaigncmd.DeadlineUsage),
 			campaigncmd.ForceFlag(),

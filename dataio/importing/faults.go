@@ -21,6 +21,8 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/media/imagefile"
+	"hone/media/mediafile"
+	"hone/media/mediareader"
 )
 
 // This file finds the files that are damaged, empty or still being transferred. An example with such a file is left out
@@ -98,6 +100,9 @@ func (s *Source) screen(ctx context.Context, examples []folder.Example) error {
 		return ctx.Err()
 	}
 
+	for _, cause := range s.uncheckedKinds.Range {
+		s.Notes = append(s.Notes, fmt.Sprintf("Warning: some files are imported unchecked, because %v", cause))
+	}
 	s.acceptOpaqueImages(examples, faults)
 	leaveMistakesToValidation(faults)
 	for i, example := range examples {
@@ -192,6 +197,9 @@ func (s *Source) faultOf(example *folder.Example, file folder.File) error {
 	}
 
 	check := checkOf(example, file)
+	if kind := mediafile.KindOf(loop.Member{Ext: file.Ext}); check == nil && kind != "" && kind != mediafile.Array {
+		check = func(content []byte) error { return s.checkMedia(loop.Member{Ext: file.Ext, Bytes: content}) }
+	}
 	if check == nil {
 		return s.checkReadable(file.Path)
 	}
@@ -203,6 +211,24 @@ func (s *Source) faultOf(example *folder.Example, file folder.File) error {
 		return errOnlyZeros
 	}
 	return check(content)
+}
+
+// checkMedia decodes a clip, a DICOM file or a volume. Without the libraries, such files are imported unchecked.
+func (s *Source) checkMedia(file loop.Member) error {
+	kind := mediafile.KindOf(file)
+	if _, lacksLibrary := s.uncheckedKinds.Load(kind); lacksLibrary || !mediafile.HasSignature(file.Bytes) {
+		return nil
+	}
+
+	reading, err := mediareader.Check(context.Background(), file, false /* withPreview */) // it has a time limit
+	switch {
+	case errors.Is(err, mediareader.ErrUnsupported):
+	case err != nil:
+		s.uncheckedKinds.Store(kind, err)
+	case reading.Problem != "":
+		return errors.New(reading.Problem)
+	}
+	return nil
 }
 
 func (s *Source) checkReadable(name string) error {

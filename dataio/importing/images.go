@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"image"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -227,15 +226,8 @@ func Conversion(path string) string {
 // takeMediaFiles moves the clips, DICOM files and volumes out of Ignored and returns them, if they are enough.
 func (m *Images) takeMediaFiles() []string {
 	files := lists.Filter(m.Ignored, func(path string) bool {
-		header := make([]byte, mediafile.HeaderBytes)
-		if info, err := os.Stat(filepath.Join(m.dir, path)); err != nil || !info.Mode().IsRegular() {
-			return false
-		} else if file, err := os.Open(filepath.Join(m.dir, path)); err == nil {
-			_, _ = io.ReadFull(file, header) // a shorter file is known by its name
-			_ = file.Close()
-		}
-		isLabelOrIndex := mediafile.IsLabel(filepath.Base(path)) || filepath.Base(path) == "DICOMDIR"
-		return mediafile.KindOf(loop.Member{Ext: path, Bytes: header}) != "" && !isLabelOrIndex && !imagefile.HasExtension(path)
+		isMedia := mediafile.KindOf(loop.Member{Ext: path}) != "" || mediafile.IsDICOM(os.DirFS(m.dir), path)
+		return isMedia && !mediafile.IsLabel(filepath.Base(path)) && !imagefile.HasExtension(path)
 	})
 	if len(files) < neighbours.MinReal {
 		return nil

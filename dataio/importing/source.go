@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"hone/dataio/importing/folder"
 	"hone/internal/humanize"
@@ -145,6 +146,8 @@ type Source struct {
 	keepsFaulty bool
 	awaited     map[string]bool
 	screening   screening
+	// uncheckedKinds maps each kind of media file that this machine cannot read to the error that says why.
+	uncheckedKinds sync.Map
 }
 
 func (s *Source) files() rootFiles { return rootFiles{s.root} }
@@ -292,7 +295,7 @@ func (s *Source) checkedSize(name string) (int64, error) {
 		return 0, err
 	case !info.Mode().IsRegular():
 		return 0, fmt.Errorf("%q is not a regular file", name)
-	case folder.Type(name) == "":
+	case folder.Type(name) == "" && !folder.IsBareDICOM(s.files(), name):
 		return 0, fmt.Errorf("%q has no extension, which is needed as its member name", name)
 	case info.Size() > loop.MaxSampleBytes:
 		return 0, fmt.Errorf("%q has %s; a sample has at most %s",
@@ -326,6 +329,9 @@ func (s *Source) read(name string) ([]byte, error) {
 // memberFile assigns a member name to a table's file. All files of a column get the same kind of name: seg.png if all
 // of them end in .seg.png, and otherwise png.
 func (s *Source) memberFile(name string) folder.File {
+	if folder.IsBareDICOM(s.files(), name) {
+		return folder.File{Path: name, Ext: "dcm"}
+	}
 	if s.keepsNamePart {
 		return folder.File{Path: name, Ext: folder.Extension(name)}
 	}

@@ -1,6 +1,10 @@
 package mediafile
 
 import (
+	"encoding/hex"
+	"io"
+	"io/fs"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -42,14 +46,43 @@ func KindOf(m loop.Member) Kind {
 			return kind
 		}
 	}
-	if len(m.Bytes) >= HeaderBytes && string(m.Bytes[HeaderBytes-4:HeaderBytes]) == "DICM" {
+	if hasDICOMHeader(m.Bytes) {
 		return DICOM
 	}
 	return ""
 }
 
-// HeaderBytes is how much of a file [KindOf] reads.
-const HeaderBytes = 132
+const dicomHeaderBytes = 132
+
+func hasDICOMHeader(content []byte) bool {
+	return len(content) >= dicomHeaderBytes && string(content[dicomHeaderBytes-4:dicomHeaderBytes]) == "DICM"
+}
+
+// IsDICOM reports whether a file begins like a DICOM file, and is not the index of a scanner's folder.
+func IsDICOM(files fs.FS, name string) bool {
+	info, err := fs.Stat(files, name)
+	if err != nil || !info.Mode().IsRegular() || strings.EqualFold(path.Base(name), "DICOMDIR") {
+		return false
+	}
+	file, err := files.Open(name)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+
+	header := make([]byte, dicomHeaderBytes)
+	_, err = io.ReadFull(file, header)
+	return err == nil && hasDICOMHeader(header)
+}
+
+// HasSignature reports whether content begins like a clip, a DICOM file or a compressed volume. An encrypted file does
+// not.
+func HasSignature(content []byte) bool {
+	return hasDICOMHeader(content) || signature.MatchString(hex.EncodeToString(lists.Head(content, 8)))
+}
+
+// signature matches the first bytes of gzip, Matroska, AVI and MP4, in hexadecimal.
+var signature = regexp.MustCompile(`^(1f8b|1a45dfa3|52494646|.{8}66747970)`)
 
 // hasExtension also accepts a bare extension, which is the name of an imported sample's file.
 func hasExtension(name string, extensions []string) bool {

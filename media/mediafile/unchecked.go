@@ -56,7 +56,8 @@ func Unchecked(members []loop.Member, gates []string) string {
 		if hasOwnGate {
 			subject = "No built-in gate"
 		}
-		sentences = append(sentences, fmt.Sprintf(`%s checks %s. Add the gate %s to the campaign: "gates: [%s]".`,
+		sentences = append(sentences, fmt.Sprintf(
+			`%s checks %s. Add the gate %s: write "gates: [%s]" in the campaign's file, or pass --gates to hone make.`,
 			subject, humanize.List(humanize.Abbreviate(readable, maxNames)), Gate, strings.Join(append(gates, Gate), ", ")))
 	}
 	if others != nil && !hasOwnGate {

@@ -6,10 +6,12 @@ import (
 	"os"
 	"regexp"
 	"strings"
+	"time"
 
 	"hone/internal/filetree"
 	"hone/internal/lists"
 	"hone/internal/rescue"
+	"hone/program/timestamps"
 )
 
 // networkCommand matches a client that a generator's command calls itself. network.py finds those of a script.
@@ -80,8 +82,8 @@ func (s *Starter) repeat(c *Call, slot *slot, cold execution) (obstacle string, 
 
 // firstDifference names a file that two folders do not both have with the same bytes, or returns "".
 func firstDifference(oneDir, otherDir string) string {
-	one := rescue.Below(oneDir)
-	other := rescue.Below(otherDir)
+	one := filesBelow(oneDir)
+	other := filesBelow(otherDir)
 	names := maps.Clone(one)
 	maps.Copy(names, other)
 
@@ -89,4 +91,15 @@ func firstDifference(oneDir, otherDir string) string {
 		return !filetree.HaveEqualContent(one[name], other[name])
 	})
 	return name
+}
+
+// filesBelow returns the paths of a call's files, by their names without the time of the call.
+func filesBelow(dir string) map[string]string {
+	files := rescue.Below(dir)
+	names := lists.SortedKeys(files)
+	renamed := map[string]string{}
+	for i, name := range timestamps.Remove(names, time.Now()) {
+		renamed[name] = files[names[i]]
+	}
+	return renamed
 }

@@ -135,6 +135,7 @@ def test_the_page_steps_through_a_volume_and_plays_a_clip(scans):
     scans.make("volume", 1, "media", {"image.nii.gz": "volume(0)", "label.nii.gz": "volume(7, blank=range(10))"})
     page = scans.get("/campaigns/volume/samples/r1-t0-i0-a0?frame=3", Accept="text/html").decode()
     assert 'name="frame" min="1" max="10" value="3"' in page
+    assert "Not shown: label.nii.gz" in page
     thumbnail = f"/v1/samples/{scans.first_digest('volume')}/thumbnail?frame=3&window=65535&level=32767"
     shown = np.asarray(Image.open(io.BytesIO(scans.get(thumbnail))))
     assert (shown == media_files.scene(2)[::-1, ::-1, 0].T).all()
@@ -177,6 +178,17 @@ def test_the_privacy_gate_rejects_a_copy_of_a_protected_scan(scans, tmp_path):
     scans.hone("campaign", "create", str(tmp_path / "c.yaml"))
     scans.client.wait_for_round("private", 1, timeout=60)
     assert scans.reasons("private") == ["the image is too similar to a protected record"]
+
+
+def test_an_import_takes_the_files_of_a_scanner_and_leaves_out_a_truncated_one(scans, tmp_path, monkeypatch):
+    monkeypatch.setenv("HONE_PYTHON", sys.executable)
+    whole = ["1.2.840.1", "1.2.840.2", "IM0001"]
+    for n, name in enumerate([*whole, "DICOMDIR"]):
+        (tmp_path / name).write_bytes(media_files.dicom(n))
+    (tmp_path / "IM0002").write_bytes(media_files.dicom(9)[:-100])
+
+    scans.hone("import", str(tmp_path), "--name", "scanner", "--space", "scans")
+    assert scans.column("SELECT example FROM scans.samples WHERE campaign LIKE 'scanner%' ORDER BY 1") == whole
 
 
 def test_like_compares_previews_and_stores_no_path(scans, tmp_path, monkeypatch):

@@ -10,6 +10,7 @@ import (
 	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/media/mediafile"
 )
 
 // imageSize is the size in pixels that is requested for the image of a single sample.
@@ -102,6 +103,16 @@ func (r *request) showSample(name string, digest loop.Digest) (*shownSample, err
 
 	s := &shownSample{ReviewItem: api.ReviewItem{Sample: name, Digest: digest}, Preview: preview}
 	return s, s.addImage(r, "")
+}
+
+// UnshownFiles returns the clips, scans and arrays of which the page shows nothing.
+func (s *shownSample) UnshownFiles() []api.PreviewFile {
+	image := s.Preview.Image
+	return lists.Filter(s.Preview.Files, func(file api.PreviewFile) bool {
+		kind := mediafile.KindOf(loop.Member{Ext: file.Member})
+		isShown := image != nil && (file.Member == image.Member || (kind == mediafile.DICOM && image.Frames > 1))
+		return kind != "" && !file.Clip && !isShown
+	})
 }
 
 // addImage adds the image and the clips that the sample's preview describes, if any.

@@ -79,9 +79,12 @@ func Group(files fs.FS, paths, words []string, classDirs ...string) (*Folder, er
 			return nil, invalid.Errorf(file, "it describes only the files in its own folder").
 				WithRemedy("import the folder %s separately", path.Dir(file))
 		}
-		if n, ok := parseName(file, isMemberWord); ok {
+		switch n, hasExtension := parseName(file, isMemberWord); {
+		case IsBareDICOM(files, file):
+			names = append(names, parsedName{path: file, stem: file, fileType: "dcm"})
+		case hasExtension:
 			names = append(names, n)
-		} else {
+		default:
 			f.LeftOut = append(f.LeftOut, file)
 		}
 	}

@@ -1,9 +1,12 @@
 package folder
 
 import (
+	"io/fs"
 	"path"
 	"slices"
 	"strings"
+
+	"hone/media/mediafile"
 )
 
 // parsedName is a file name split into STEM.WORDS.TYPE: see the package documentation. The words may belong to either
@@ -101,4 +104,9 @@ func Type(file string) string {
 func Extension(file string) string {
 	n, _ := parseName(file, isWord) // a file without an extension has an empty name
 	return n.memberName()
+}
+
+// IsBareDICOM reports whether a file is DICOM without an extension, such as IM0001 or one that is named by its UID.
+func IsBareDICOM(files fs.FS, file string) bool {
+	return !isWord(strings.TrimPrefix(path.Ext(file), ".")) && mediafile.IsDICOM(files, file)
 }

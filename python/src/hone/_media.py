@@ -58,7 +58,7 @@ class UnsupportedError(Exception):
 
 
 @dataclass
-class Finding:
+class Defect:
     kind: str  # blank, nan or infinite
     part: str  # the name of an array within the file, if it has several
     text: str
@@ -69,7 +69,7 @@ class Reading:
     problem: str = ""
     unsupported: str = ""
     missing: str = ""
-    findings: list[Finding] = field(default_factory=list)
+    findings: list[Defect] = field(default_factory=list)
     digest: str = ""
     motion: float | None = None
     frames: int = 0
@@ -267,16 +267,16 @@ class Reader:
 
     def _check_finite(self, part: str, low: float, high: float) -> None:
         if np.isnan(low):
-            self.reading.findings.append(Finding("nan", part, "has NaN values"))
+            self.reading.findings.append(Defect("nan", part, "has NaN values"))
         elif np.isinf(low) or np.isinf(high):
-            self.reading.findings.append(Finding("infinite", part, "has infinite values"))
+            self.reading.findings.append(Defect("infinite", part, "has infinite values"))
 
     def _report_blank(self, part: str, noun: str, is_blank: Array) -> None:
         if is_blank.all():
-            self.reading.findings.append(Finding("blank", part, "is blank"))
+            self.reading.findings.append(Defect("blank", part, "is blank"))
         elif is_blank.any():
             text = f"is blank in {is_blank.sum()} of {len(is_blank)} {noun}s, first in {noun} {is_blank.argmax() + 1}"
-            self.reading.findings.append(Finding("blank", part, text))
+            self.reading.findings.append(Defect("blank", part, text))
 
 
 class FrameStatistics:

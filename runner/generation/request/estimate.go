@@ -36,6 +36,8 @@ type Estimate struct {
 	Bytes int64 `json:"bytes,omitempty"`
 	// Unknown is the error message if the throughput query failed.
 	Unknown string `json:"unknown,omitempty"`
+
+	gpusPerSlot float64
 }
 
 // Measurer is the part of [api.Client] that an estimate needs.
@@ -99,7 +101,8 @@ func Measure(
 		e.Seconds = float64(samples) / e.Rate / float64(e.Slots)
 	}
 	if pricePerHour > 0 {
-		e.Price = new(e.SlotHours * gpusPerSlot(&status, generator) * pricePerHour)
+		e.gpusPerSlot = gpusPerSlot(&status, generator)
+		e.Price = new(e.SlotHours * e.gpusPerSlot * pricePerHour)
 	}
 	return e, nil
 }
@@ -255,6 +258,8 @@ func (e *Estimate) Cost(perHour float64) string {
 		return "No price is known; set the price of a slot with --price-per-hour X."
 	case e.Price == nil:
 		return "No cost estimate either."
+	case e.gpusPerSlot > 1:
+		return fmt.Sprintf("It costs about %.2f: %.3g GPU hours at %g.", *e.Price, e.SlotHours*e.gpusPerSlot, perHour)
 	default:
 		return fmt.Sprintf("It costs about %.2f: %.3g slot hours at %g.", *e.Price, e.SlotHours, perHour)
 	}

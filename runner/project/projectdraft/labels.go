@@ -3,6 +3,7 @@ package projectdraft
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -347,7 +348,7 @@ func (s *labelSearch) objects() labelGuess {
 	search := s.search()
 	search.Images = s.mains
 	found, err := folder.ReadAnnotations(search)
-	if err != nil && strings.Contains(err.Error(), "{names=FILE}") {
+	if errors.Is(err, folder.ErrNoClassList) {
 		mapping, source := s.nameClasses()
 		return labelGuess{mapping: mapping, source: "objects in the format YOLO, " + source, format: "yolo"}
 	}

@@ -1,4 +1,6 @@
-package program
+// Package timestamps removes the time of a call from the names of its files. Many generators put it there, but the
+// members of all samples need the same names.
+package timestamps
 
 import (
 	"regexp"
@@ -9,16 +11,16 @@ import (
 	"hone/internal/lists"
 )
 
-// Many generators name a file after the time of the call. The members of all samples need the same names.
+var digits = regexp.MustCompile(`\d+`)
 
 // timestamp matches a date with a time, such as 20261201_083015_123456 or 2026-12-01T08:30:15Z, or the seconds since
 // 1970. Both may have a fraction. Its groups are the character before, the date, the seconds, and the character after.
 var timestamp = regexp.MustCompile(`(^|\D)(?:(20\d\d[-_.]?\d\d[-_.]?\d\d)[-_.T ]?\d\d(?:[-_.:]?\d\d){1,2}|(\d{10}))` +
 	`(?:[-_.]?(?:\d{9}|\d{6})|\.?\d{3})?Z?(\D|$)`)
 
-// withoutTimestamps removes the recent timestamps from a sample's paths, unless only they tell its files apart. An older
+// Remove removes the recent timestamps from a sample's paths, unless only they tell its files apart. An older
 // timestamp belongs to an input, such as a photograph's name.
-func withoutTimestamps(paths []string, now time.Time) []string {
+func Remove(paths []string, now time.Time) []string {
 	const recent = 72 * time.Hour // allows for a long call in any time zone
 
 	stripped := lists.Map(paths, func(path string) string {
