@@ -10,6 +10,7 @@ import (
 	"mime"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -119,17 +120,20 @@ func (c *contract) hold(operation string, status int, contentType string, body [
 }
 
 // photo is an import of one example, a, as it is staged.
-type photo struct{ unit, bundle, rows, request string }
+type photo struct{ unit, digest, bundle, rows, request string }
 
 func stagedPhoto(t *testing.T) photo {
 	t.Helper()
 	unit := api.ImportedUnit("photos", loop.Evaluation, 0, 1)
-	bundle, digest, err := loop.AppendSample(nil, unit.Name(0).Key(), []loop.Member{{Ext: "png", Bytes: []byte("picture")}})
+	clip, err := os.ReadFile("testdata/grey.mp4")
+	noError(t, err)
+	members := []loop.Member{{Ext: "mp4", Bytes: clip}, {Ext: "png", Bytes: []byte("picture")}}
+	bundle, digest, err := loop.AppendSample(nil, unit.Name(0).Key(), members)
 	if err != nil {
 		t.Fatal(err)
 	}
 	rows := fmt.Sprintf(`{"example":"a","scenario":{"light":"low"},"digest":%q,"bytes":%d}`, digest, len(bundle)) + "\n"
-	return photo{unit.ID(), string(bundle), rows, fmt.Sprintf(`{"space":"shapes","split":"evaluation","origin":"real","units":[{"samples":1,"rows_sha256":%q}]}`,
+	return photo{unit.ID(), digest.String(), string(bundle), rows, fmt.Sprintf(`{"space":"shapes","split":"evaluation","origin":"real","units":[{"samples":1,"rows_sha256":%q}]}`,
 		loop.Digest(sha256.Sum256([]byte(rows))))}
 }
 
@@ -504,6 +508,7 @@ func TestContract(t *testing.T) {
 		{"GET /v1/campaigns/{name}/samples", "/v1/campaigns/c/samples?after=last", "", "", 422},
 		{"GET /v1/samples/{digest}/preview", "/v1/samples/" + digest.String() + "/preview", "", "", 200},
 		{"GET /v1/samples/{digest}/preview", "/v1/samples/" + loop.Digest{}.String() + "/preview?campaign=c", "", "", 404},
+		{"GET /v1/samples/{digest}/clip", "/v1/samples/" + photo.digest + "/clip?member=mp4", "", "", 200},
 		{"GET /v1/samples/{digest}/clip", "/v1/samples/" + digest.String() + "/clip?member=video.mp4", "", "", 404},
 		{"GET /v1/samples/{digest}/thumbnail", "/v1/samples/" + digest.String() + "/thumbnail", "", "", 200},
 		{"GET /v1/samples/{digest}/thumbnail", "/v1/samples/" + loop.Digest{}.String() + "/thumbnail?campaign=c", "", "", 404},
