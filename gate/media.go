@@ -101,6 +101,9 @@ func (g mediaGate) Judge(ctx context.Context, s *Sample) (ok bool, reason string
 	return reason == "", reason, scores, nil
 }
 
+// misconfigured begins an error at which the leader pauses the campaign.
+const misconfigured = "Misconfigured:"
+
 // read fills the sample's readings, unless it has them.
 func (g mediaGate) read(ctx context.Context, s *Sample, withPreview bool) error {
 	if s.readings != nil {
@@ -119,9 +122,9 @@ func (g mediaGate) read(ctx context.Context, s *Sample, withPreview bool) error 
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case errors.Is(err, mediareader.ErrUnsupported):
-			return fmt.Errorf(`Misconfigured: %w. To skip the file, write "media: {ignore: [%s]}"`, err, m.Ext)
+			return fmt.Errorf(`%s %w. To skip the file, write "media: {ignore: [%s]}"`, misconfigured, err, m.Ext)
 		case err != nil:
-			return fmt.Errorf("Misconfigured: %w", err) // the leader pauses a campaign at this word
+			return fmt.Errorf("%s %w", misconfigured, err)
 		}
 		readings[m.Ext] = r
 	}

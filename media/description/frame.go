@@ -37,7 +37,7 @@ func frameOf(img image.Image) *frame {
 	return f
 }
 
-// brightnessAt converts a pixel as color.GrayModel does, which would allocate twice.
+// brightnessAt converts a pixel as Go's GrayModel does, which would allocate twice.
 func brightnessAt(img image.Image, x, y int) uint8 {
 	var r, g, b uint32
 	if direct, ok := img.(image.RGBA64Image); ok {

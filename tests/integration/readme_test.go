@@ -303,7 +303,7 @@ func TestOperations(t *testing.T) {
 // TestReadmeCommandsAreRun: CI runs what the README tells people to run. The tests it runs to
 // the letter, since an option more could hide that they fail.
 func TestReadmeCommandsAreRun(t *testing.T) {
-	first := readPage(t, "README.md").blocks[0].commands()
+	first := readPage(t, "README.md").blocks[1].commands() // after the project's hone.yaml
 	if len(first) != 2 || !strings.HasSuffix(first[0], "hone demo --nightly") {
 		t.Errorf("README.md must open with two commands, of which the first runs the nightly loop: %q", first)
 	}
