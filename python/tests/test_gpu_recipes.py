@@ -45,7 +45,9 @@ def test_rank_zero_serves_for_all_ranks_of_torchrun(binary, tmp_path, monkeypatc
 
 @pytest.mark.parametrize("status", ["completed", "failed"])
 def test_a_polled_job_is_deleted_whatever_its_result(status):
-    httpx = pytest.importorskip("httpx")
+    pytest.importorskip("transformers")  # whose environment has httpx
+    import httpx
+
     requests = []
 
     def respond(request):

@@ -121,7 +121,12 @@ def served(binary: str, endpoint: Endpoint, tmp_path_factory: pytest.TempPathFac
 
 
 def run_project(
-    binary: str, folder: Path, fault: Callable[[dict[str, Any]], Any] = lambda _: None, *, trains: bool = False
+    binary: str,
+    folder: Path,
+    fault: Callable[[dict[str, Any]], Any] = lambda _: None,
+    *,
+    trains: bool = False,
+    keys: str = "",
 ) -> tuple[subprocess.CompletedProcess[str], Endpoint]:
     with mock_api() as mock:
         mock.seen.update({"": 20, "judge.": 20})  # past its rate limit and its bad answers
@@ -152,7 +157,8 @@ def test_the_project_ends_with_judged_conversations_despite_server_errors(binary
         status = next(statuses, None)
         return status and (status, {"error": {"message": "The model is unreachable."}})
 
-    done, mock = run_project(binary, tmp_path, outage)
+    # The outage ends after a number of calls, which small first units would take minutes to make.
+    done, mock = run_project(binary, tmp_path, outage, keys="unit_size: 12\n")
 
     assert done.returncode == 0, done.stderr
     assert json.loads(done.stdout)["dataset"] == "chats@1"
