@@ -135,7 +135,7 @@ def run_project(
         if trains:
             project.edit("campaign.yaml", "samples: 40", "samples: 12")
         else:
-            (project.folder / "campaign.yaml").write_text(LISTED)
+            (project.folder / "campaign.yaml").write_text(keys + LISTED)
             settings = project.folder / "hone.yaml"
             settings.write_text(settings.read_text().partition("train:")[0])
         return project.run(OPENAI_BASE_URL=f"http://127.0.0.1:{mock.server_port}", OPENAI_API_KEY="none"), mock
