@@ -181,11 +181,12 @@ func (d *Data) forCalibration(digest loop.Digest) bool {
 // samples streams those samples of a parameter's dataset whose digest keep accepts, or nothing if it is not set.
 func (d *Data) samples(ctx context.Context, parameter string, keep func(loop.Digest) bool) iter.Seq2[*Sample, error] {
 	r, ok := d.Setup.References[parameter]
-	if ok && d.references != nil && !d.needsImages {
-		return d.references.Samples(ctx, r, d.Space, keep)
-	}
 	if ok && d.references != nil {
-		return withPreviews(ctx, d.references.Samples(ctx, r, d.Space, keep))
+		samples := d.references.Samples(ctx, r, d.Space, keep)
+		if d.needsImages {
+			return withPreviews(ctx, samples)
+		}
+		return samples
 	}
 	return func(yield func(*Sample, error) bool) {
 		if ok {

@@ -225,7 +225,7 @@ func (s *Source) checkMedia(file loop.Member) error {
 	case errors.Is(err, mediareader.ErrUnsupported):
 	case err != nil:
 		s.uncheckedKinds.Store(kind, err)
-	case reading.Problem != "":
+	case reading.Damaged:
 		return errors.New(reading.Problem)
 	}
 	return nil

@@ -11,7 +11,8 @@ func TestUncheckedNamesEachKindOfFileOnce(t *testing.T) {
 	for _, c := range []struct{ files, gates, want string }{
 		{"image.png mask.png boxes.json caption.txt hone-call.zip", "", ""},
 		{"image.png video.mp4", "format@2 blank@2",
-			`No gate checks video.mp4. Add the gate media: write "gates: [format, blank, media]" in the campaign's file, or pass --gates to hone make.`},
+			`No gate checks video.mp4. ` +
+				`Add the gate media: write "gates: [format, blank, media]" in the campaign's file, or pass --gates to hone make.`},
 		{"image.png video.mp4 side.png", "media@1+ab12", ""},
 		{"depth_00001.tiff depth_00002.tiff image.png", "", "No gate checks depth_*.tiff. "},
 		{"image.nii.gz", "organs", "No built-in gate checks image.nii.gz. "},

@@ -19,7 +19,9 @@ var ErrUnsupported = errors.New("cannot be read")
 // Reading is what the reader has found in a file.
 type Reading struct {
 	// Problem says why the file cannot be decoded, in words that follow its name. The other fields are then empty.
-	Problem  string
+	Problem string
+	// Damaged accompanies a Problem unless the file may be whole, as one with only sound or above a limit is.
+	Damaged  bool
 	Findings []Finding
 	// Digest identifies the pixels, whatever the file's metadata.
 	Digest string

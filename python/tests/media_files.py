@@ -29,6 +29,16 @@ def clip(seed, *, speed=3, black_from=12, container="mp4", codec="libx264"):
     return file.getvalue()
 
 
+def sound():
+    file = io.BytesIO()
+    with av.open(file, "w", format="mp4") as output:
+        stream = output.add_stream("aac", 8000, layout="mono")
+        frame = av.AudioFrame.from_ndarray(np.zeros((1, 4096), "float32"), format="fltp", layout="mono")
+        frame.sample_rate = 8000
+        output.mux(stream.encode(frame) + stream.encode())
+    return file.getvalue()
+
+
 def dicom(seed):
     """A CT from -1,000 to 1,040 Hounsfield units. Each call gives it a new UID."""
     data = pydicom.Dataset()

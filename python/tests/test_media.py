@@ -191,6 +191,15 @@ def test_an_import_takes_the_files_of_a_scanner_and_leaves_out_a_truncated_one(s
     assert scans.column("SELECT example FROM scans.samples WHERE campaign LIKE 'scanner%' ORDER BY 1") == whole
 
 
+def test_an_import_keeps_a_recording_without_video(scans, tmp_path, monkeypatch):
+    monkeypatch.setenv("HONE_PYTHON", sys.executable)
+    (tmp_path / "whole.mp4").write_bytes(media_files.sound())
+    (tmp_path / "truncated.mp4").write_bytes(media_files.sound()[:-50])
+
+    scans.hone("import", str(tmp_path), "--name", "recordings", "--space", "scans")
+    assert scans.column("SELECT example FROM scans.samples WHERE campaign LIKE 'recordings%'") == ["whole"]
+
+
 def test_like_compares_previews_and_stores_no_path(scans, tmp_path, monkeypatch):
     monkeypatch.setenv("HONE_PYTHON", sys.executable)
     (tmp_path / "Secret Name").mkdir()

@@ -23,7 +23,10 @@ type TrainingInputs struct {
 // resultKeys lists, by document, the keys that cannot affect a training on given samples.
 func (p *Project) resultKeys() map[*Document][]string {
 	return map[*Document][]string{
-		&p.SettingsFile: {"outcomes", "rename", "ground_truth", "classes", "slots", "gpus", "unit_timeout", "start_timeout", "warm", "inputs", "nightly", "predict"},
+		&p.SettingsFile: {
+			"outcomes", "rename", "ground_truth", "classes", "slots", "gpus", "unit_timeout", "start_timeout", "warm", "inputs",
+			"nightly", "predict",
+		},
 		&p.SpaceFile:    {"tasks"},
 		&p.CampaignFile: {"learn_from"},
 	}

@@ -133,8 +133,9 @@ func stagedPhoto(t *testing.T) photo {
 		t.Fatal(err)
 	}
 	rows := fmt.Sprintf(`{"example":"a","scenario":{"light":"low"},"digest":%q,"bytes":%d}`, digest, len(bundle)) + "\n"
-	return photo{unit.ID(), digest.String(), string(bundle), rows, fmt.Sprintf(`{"space":"shapes","split":"evaluation","origin":"real","units":[{"samples":1,"rows_sha256":%q}]}`,
-		loop.Digest(sha256.Sum256([]byte(rows))))}
+	request := fmt.Sprintf(`{"space":"shapes","split":"evaluation","origin":"real","units":[{"samples":1,"rows_sha256":%q}]}`,
+		loop.Digest(sha256.Sum256([]byte(rows))))
+	return photo{unit.ID(), digest.String(), string(bundle), rows, request}
 }
 
 // Every route responds as /openapi.json describes, on success and on error. The responses come from a real server with

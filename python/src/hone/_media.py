@@ -53,6 +53,10 @@ class BrokenError(Exception):
     """The file is damaged. The message follows the file's name."""
 
 
+class NoVideoError(Exception):
+    """The file is whole, but has only sound."""
+
+
 class UnsupportedError(Exception):
     """The file may be sound, but cannot be read here."""
 
@@ -66,6 +70,7 @@ class Defect:
 
 @dataclass
 class Reading:
+    damaged: bool = False
     problem: str = ""
     unsupported: str = ""
     missing: str = ""
@@ -110,7 +115,7 @@ class Reader:
         check_length(self.content)
         with av.open(io.BytesIO(self.content), "r", container_options=CONTAINERS) as container:
             if not container.streams.video:
-                raise BrokenError("has no video")
+                raise NoVideoError
             stream = container.streams.video[0]
             if self.request.play:
                 self.output = playable(container, stream)
@@ -512,7 +517,9 @@ def respond(request: Request, content: bytes) -> tuple[Reading, bytes]:
         package = (error.name or "numpy").split(".")[0]
         return Reading(missing=PACKAGES.get(package, package)), b""
     except BrokenError as error:
-        return Reading(problem=str(error)), b""
+        return Reading(problem=str(error), damaged=True), b""
+    except NoVideoError:
+        return Reading(problem="has no video"), b""
     except MemoryError:
         return Reading(problem=f"needs more than {MAX_MEMORY >> 30} GiB to be decoded"), b""
     except Exception as error:  # each library has errors of its own
@@ -521,7 +528,7 @@ def respond(request: Request, content: bytes) -> tuple[Reading, bytes]:
         is_unsupported = isinstance(error, (UnsupportedError, NotImplementedError))
         if is_unsupported or type(error).__name__ in ("PatchWelcomeError", "DecoderNotFoundError"):
             return Reading(unsupported=cause), b""
-        return Reading(problem="is cut short or damaged: " + cause.replace(": '<none>'", "")), b""
+        return Reading(problem="is cut short or damaged: " + cause.replace(": '<none>'", ""), damaged=True), b""
     return reader.reading, reader.output
 
 
