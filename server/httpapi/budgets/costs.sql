@@ -10,17 +10,21 @@ WITH attempts AS (
 	FROM "$schema".verdicts
 	WHERE judged_at >= $start::TIMESTAMPTZ AND judged_at < $stop::TIMESTAMPTZ
 ),
--- Whole microseconds make the sum independent of the order of the rows.
+-- Whole picoseconds make the sum independent of the order of the rows. Each sample has a fraction of its unit's time, so a
+-- coarser unit would leave a remainder, which the report would show as lost time.
 by_component AS (
 	SELECT
 		campaign, round, split, component, cause,
 		count(*) AS attempts,
-		coalesce(sum(round(millis * 1000)::HUGEINT), 0) AS micros
+		coalesce(sum(round(millis * 1e9)::HUGEINT), 0) AS picos
 	FROM attempts
 	WHERE campaign IN (SELECT unnest($campaigns::VARCHAR[]))
 	GROUP BY ALL
 )
-SELECT campaign, coalesce(slice, '') AS slice, cause, sum(attempts) AS attempts, sum(micros) // 1000 AS millis
+SELECT
+	campaign, coalesce(slice, '') AS slice, cause,
+	sum(attempts) AS attempts,
+	(sum(picos) + 500_000_000) // 1_000_000_000 AS millis
 FROM by_component
 LEFT JOIN main.components USING (campaign, round, split, component)
 GROUP BY ALL
