@@ -122,19 +122,13 @@ corruption:
 plants:
     HONE_PLANTS=simulation go test -tags {{tags}} -timeout 1h -run TestPlants -count 1 -v ./...
 
-# Run every fuzz target in turn. Minimisation is limited to ten tries, because Go's default of a minute per input would use all the time.
+# Run every fuzz target in turn, each for that long.
 fuzz time="60s":
-    #!/usr/bin/env bash
-    set -euo pipefail
-    ran=0
-    while IFS=: read -r file line; do
-        target=$(sed -E 's/^func (Fuzz[A-Za-z0-9_]+).*/\1/' <<<"$line")
-        printf '\n== %s %s\n' "$(dirname "$file")" "$target"
-        go test -tags {{tags}} -run '^$' -fuzz "^$target\$" -fuzztime {{time}} -fuzzminimizetime 10x "./$(dirname "$file")"
-        ran=$((ran + 1))
-    done < <(git ls-files '*_test.go' | xargs grep -HE '^func Fuzz[A-Za-z0-9_]+\(')
-    printf '\n%d fuzz targets, no crash\n' "$ran"
-    ((ran > 0))
+    .ci/fuzz {{time}}
+
+# Repeat your new and changed tests under load; or some packages' tests, e.g. `just stress --race --runs 20 ./ingest`.
+stress *args:
+    .ci/stress.py {{args}}
 
 # Run the Go benchmarks, then the decision benchmark: an hour on two cores, resumable. E.g. `just bench --part recall --seeds 2`.
 bench *args:

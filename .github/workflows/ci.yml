@@ -36,6 +36,32 @@ jobs:
         with:
           path: ~/.cache/hone-ci
           key: hone-ci-${{ runner.os }}-${{ hashFiles('.ci/**', 'go.mod', 'python/requirements-*.txt', 'bench/**/requirements.txt', 'server/web/browser/package-lock.json') }}
+      - name: Draw a new seed for the property tests
+        if: github.event_name == 'schedule'
+        run: echo "RAPID_SEED=$((SRANDOM + 1))" >>"$GITHUB_ENV"
       - run: bash .ci/run ${{ github.event_name != 'pull_request' && 'all' || '' }}
         env:
           HONE_BASE: ${{ github.event.pull_request.base.sha }}
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: logs
+          path: .ci/logs
+          include-hidden-files: true
+
+  fuzz:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+          check-latest: true
+      - run: bash .ci/fuzz 60s
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: failing-inputs
+          path: "**/testdata/fuzz"

@@ -46,13 +46,14 @@ func TestCISelectsStagesByChanges(t *testing.T) {
 	t.Chdir(root)
 	const (
 		quick = "stages: format nocgo cross lint names vulnerabilities docs tests python\n"
-		all   = " deploy tests python install clients long bench web race race-servers\n"
+		all   = " deploy tests python install clients long bench web race race-servers stress\n"
 	)
 	for name, test := range map[string]struct{ script, arguments, want string }{
 		"ordinary change":  {script: "commit loop/a.go; commit bench/REAL.md", want: quick},
 		"fresh clone":      {script: "commit deploy/a; commit loop/a.go; clone", want: "run  deploy:"},
 		"ahead of origin":  {script: "commit deploy/a; clone; commit loop/a.go", want: quick},
-		"shallow clone":    {script: "clone --depth 1", want: " deploy tests python install clients web\n"},
+		"shallow clone":    {script: "clone --depth 1", want: " deploy tests python install clients web stress\n"},
+		"changed test":     {script: "commit loop/a_test.go", want: " python stress\n"},
 		"explicit base":    {script: "commit deploy/a; export HONE_BASE=HEAD", want: quick},
 		"untracked file":   {script: "change server/web/a.js", want: " python web\n"},
 		"moved file":       {script: "git mv deploy/build build", want: "run  deploy: deploy/build has changed"},
@@ -157,10 +158,10 @@ func TestCIContinuesAfterAFailedStage(t *testing.T) {
 	output, err := inRepository(t, `
 		echo '[ "$1" = --download ]' >.ci/deploy
 		echo true >.ci/lint
-		.ci/run deploy lint`)
+		.ci/run deploy lint || { ls .ci/logs; false; }`)
 
-	if err == nil || !strings.Contains(output, "FAIL deploy") || !strings.Contains(output, "ok   lint") {
-		t.Errorf("got error %v and output\n%s\nwant a failed run in which lint passes", err, output)
+	if err == nil || !strings.Contains(output, "FAIL deploy") || !strings.Contains(output, "ok   lint") || !strings.Contains(output, "\ndeploy.log\n") {
+		t.Errorf("got error %v and output\n%s\nwant a failed run in which lint passes, and the log of deploy", err, output)
 	}
 }
 
@@ -196,5 +197,31 @@ func TestALongTestDeclaresItsSizeFirst(t *testing.T) {
 				t.Errorf("%s: move the size after %q to the first line of its test", file, line)
 			}
 		}
+	}
+}
+
+func TestCIRepeatsNewAndChangedTests(t *testing.T) {
+	long.Medium(t)
+	t.Chdir(root)
+	const script = `
+mkdir p
+echo 'module hone' >go.mod
+echo 'package p; import "testing"
+func TestOld(t *testing.T) { t.Error("unchanged") }
+func TestEdited(t *testing.T) {
+}' >p/a_test.go
+commit README.md
+export HONE_BASE=HEAD HONE_TEST_LOGS=$PWD/logs
+echo 'package p; import ("os"; "testing")
+func TestOld(t *testing.T) { t.Error("unchanged") }
+func TestEdited(t *testing.T) {
+	if os.Getenv("RAPID_SEED") == "2" { t.Error("by chance") }
+}' >p/a_test.go
+.ci/stress.py --runs 3 || grep -h 'by chance' logs/p.2.log | sed 's/.*/kept/'
+`
+	output, err := inRepository(t, script)
+	const want = "1 failed: p TestEdited\n3 runs of 1 suites, 1 failures\nkept\n"
+	if err != nil || !strings.HasSuffix(output, want) {
+		t.Errorf("got error %v and output\n%s\nwant %q", err, output, want)
 	}
 }
