@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"hone/loop"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -448,7 +449,10 @@ func TestGeneratorThatIsOdd(t *testing.T) {
 			isRight(t, g, 0)
 			if mode == "ends after the unit" {
 				// That the process is gone does not mean that the pool knows.
-				await(t, "that it is noticed", func() bool { return g.pool.idleViolation() != nil })
+				await.For(t, "that it is noticed", func() error {
+					got := g.pool.idleViolation()
+					return await.That(got != nil, got)
+				})
 			}
 			if mode != "closes stdin" { // which cannot take another request
 				isRight(t, g, 100)
@@ -538,7 +542,10 @@ func TestGeneratorThatBecomesAnother(t *testing.T) {
 		t.Fatalf("kill %s: %v", pid, err)
 	}
 
-	await(t, "that its end is noticed", func() bool { return g.pool.idleViolation() != nil })
+	await.For(t, "that its end is noticed", func() error {
+		got := g.pool.idleViolation()
+		return await.That(got != nil, got)
+	})
 	_, err := makeUnit(t.Context(), g, someUnit(0, 4))
 	if breach := breachOf(t, err); breach.Rule != RuleDescription || !strings.Contains(err.Error(), "start Hone's process again") {
 		t.Errorf("breach of %s: %v", breach.Rule, err)
@@ -674,10 +681,10 @@ func TestGiveUp(t *testing.T) {
 			_, err := makeUnit(ctx, g, someUnit(0, 4))
 			given <- err
 		}()
-		await(t, "the process to have the unit", func() bool {
+		await.For(t, "the process to have the unit", func() error {
 			g.pool.mu.Lock()
 			defer g.pool.mu.Unlock()
-			return len(g.pool.idle) == 0
+			return await.That(len(g.pool.idle) == 0, len(g.pool.idle))
 		})
 
 		cancel()
@@ -732,10 +739,16 @@ func TestNothingOutlivesUs(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	await(t, "the program and its child", func() bool { return len(p.processes()) >= 2 })
+	await.For(t, "the program and its child", func() error {
+		running := p.processes()
+		return await.That(len(running) >= 2, running)
+	})
 	if err := holder.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
 	_ = holder.Wait() // it was killed
-	await(t, "the end of the program and its child", func() bool { return len(p.processes()) == 0 })
+	await.For(t, "the end of the program and its child", func() error {
+		running := p.processes()
+		return await.That(len(running) == 0, running)
+	})
 }

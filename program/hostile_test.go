@@ -18,6 +18,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"hone/tests/await"
 )
 
 // The environment of this test binary when it is the program of a test.
@@ -426,11 +428,14 @@ func (p *program) always() *program {
 // gone fails the test if anything of the program is left.
 func (p *program) gone(t *testing.T) {
 	t.Helper()
-	await(t, "the end of the program's processes", func() bool { return len(p.processes()) == 0 })
+	await.For(t, "the end of the program's processes", func() error {
+		running := p.processes()
+		return await.That(len(running) == 0, running)
+	})
 	goroutines, files := 0, 0
-	await(t, "the end of its goroutines and files", func() bool {
+	await.For(t, "the end of its goroutines and files", func() error {
 		goroutines, files = census()
-		return goroutines <= p.goroutines && files <= p.files
+		return await.That(goroutines <= p.goroutines && files <= p.files, goroutines, files)
 	})
 	if left, err := os.ReadDir(p.options.Dir); err != nil || len(left) > 0 {
 		t.Errorf("left in the directory of units: %v, %v", left, err)
@@ -451,26 +456,6 @@ func (p *program) processes() (pids []string) {
 func census() (goroutines, files int) {
 	open, _ := os.ReadDir("/proc/self/fd")
 	return runtime.NumGoroutine(), len(open)
-}
-
-// await polls for a condition that has no notification, until the test's deadline.
-func await(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-
-	var end <-chan time.Time
-	if last, ok := t.Deadline(); ok {
-		end = time.After(time.Until(last) - 10*time.Second)
-	}
-
-	for !holds() {
-		select {
-		case <-tick.C:
-		case <-end:
-			t.Fatalf("in vain: %s", what)
-		}
-	}
 }
 
 func breachOf(t *testing.T, err error) *ProtocolViolation {

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"hone/loop"
+	"hone/tests/await"
 )
 
 // takenEnv is how much memory a program of the tests says that it takes, to whom asks the driver.
@@ -156,7 +157,10 @@ func TestLoadedWhenWorkIsNear(t *testing.T) {
 	go func() {
 		made <- middle.Make(t.Context(), someUnit(0, 2), func(uint64, []loop.Member) error { return nil })
 	}()
-	await(t, "a second model beside the one that works", func() bool { return d.there() == "takes-20000 takes-30000 " })
+	await.For(t, "a second model beside the one that works", func() error {
+		got := d.there()
+		return await.That(got == "takes-20000 takes-30000 ", got)
+	})
 	close(release)
 	if err := errors.Join(<-made, <-made); err != nil {
 		t.Fatal(err)

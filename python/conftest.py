@@ -7,7 +7,7 @@ import os
 import re
 import shutil
 import subprocess
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator, Iterator
 from typing import Any
 
 import pytest
@@ -49,6 +49,17 @@ def pytest_sessionfinish(session: pytest.Session) -> None:
         if not OPTIONAL.search(reason := report.longrepr[2]):
             reporter.write_line(f"\nunexpected skip of {report.nodeid}: {reason}")
             session.exitstatus = pytest.ExitCode.TESTS_FAILED
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    """Add the end of each of its servers' logs to the report of a failed test."""
+    report = yield
+    for name, fixture in getattr(item, "funcargs", {}).items() if report.failed else ():
+        if isinstance(fixture, Server) and (fixture.directory / "log").exists():
+            lines = (fixture.directory / "log").read_text(errors="replace").splitlines()
+            report.sections.append((f"the log of {name}", "\n".join(lines[-50:])))
+    return report
 
 
 @pytest.fixture(autouse=True)

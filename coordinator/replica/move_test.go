@@ -16,6 +16,7 @@ import (
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/loop"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -84,29 +85,10 @@ func TestAllNodesMove(t *testing.T) {
 		return nodes
 	}
 
-	await := func(what string, is func() bool) {
-		t.Helper()
-		var end <-chan time.Time // that of the tests
-		if last, ok := t.Deadline(); ok {
-			end = time.After(time.Until(last) - 10*time.Second)
-		}
-
-		tick := time.NewTicker(50 * time.Millisecond)
-		defer tick.Stop()
-
-		for !is() {
-			select {
-			case <-tick.C:
-			case <-end:
-				t.Fatal("never came: " + what)
-			}
-		}
-	}
-
 	const any = "127.0.0.1:0"
 	nodes := all("", join, any, any, any)
 	for _, name := range []string{"n2", "n3"} {
-		await(name+" to vote", func() bool { return nodes[0].Promote(t.Context(), name) == nil })
+		await.For(t, name+" to vote", func() error { return nodes[0].Promote(t.Context(), name) })
 	}
 
 	nodes[0].put(1)
@@ -126,36 +108,40 @@ func TestAllNodesMove(t *testing.T) {
 		}
 
 		nodes = all(cluster, join, at...)
-		await("a leader that all can be reached by", func() bool {
+		await.For(t, "a leader that reaches all nodes", func() error {
 			for _, n := range nodes {
 				if n.Leading() && n.Verify() == nil {
 					v, err := n.CheckConsistency(t.Context())
 					if err != nil || !v.Equal || len(v.Nodes) != 3 || slices.ContainsFunc(v.Nodes, func(d api.NodeDigest) bool { return d.Digest == "" }) {
-						return false
+						return await.That(false, v, err)
 					}
 					servers, err := n.configuration()
-					return err == nil && !slices.ContainsFunc(nodes, func(other *running) bool {
+					isStale := slices.ContainsFunc(nodes, func(other *running) bool {
 						member, _ := memberOf(servers, other.o.Name)
 						return string(member.Address) != other.address()
 					})
+					return await.That(err == nil && !isStale, servers, err)
 				}
 			}
-			return false
+			return errors.New("no node leads")
 		})
 	}
 
 	// Concurrent admissions can leave a placeholder as the leader's own address. The leader corrects it.
 	var leader *running
-	await("a placeholder as the leader's address", func() bool {
+	await.For(t, "a placeholder as the leader's address", func() error {
 		i := slices.IndexFunc(nodes, func(n *running) bool { return n.Leading() })
 		if i < 0 {
-			return false
+			return errors.New("no node leads")
 		}
 		leader = nodes[i]
-		return leader.raft.AddNonvoter(raft.ServerID(leader.o.Name), raft.ServerAddress(leader.o.Name), 0, time.Second).Error() == nil
+		return leader.raft.AddNonvoter(raft.ServerID(leader.o.Name), raft.ServerAddress(leader.o.Name), 0, time.Second).Error()
 	})
 
-	await("the leader's address in the configuration", func() bool { return !leader.configurationHasStaleAddress(leader.address()) })
+	await.For(t, "the leader's address in the configuration", func() error {
+		servers, err := leader.configuration()
+		return await.That(!leader.configurationHasStaleAddress(leader.address()), servers, err)
+	})
 	for _, n := range nodes {
 		n.stop()
 	}

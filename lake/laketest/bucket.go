@@ -3,16 +3,15 @@ package laketest
 
 import (
 	"bytes"
-	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"testing"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"hone/tests/ports"
 )
 
 // The credentials of the server's only user.
@@ -42,7 +41,7 @@ func Bucket(t testing.TB) (url, dir string) {
 		t.Skipf("no S3 server is available: %s: %v\n%s", program, err, out)
 	}
 
-	address := freeAddress(t)
+	address := ports.Reserve(t)
 	files := t.TempDir()
 	server := exec.Command(program, "versitygw", "--port", address, "--access", accessKey,
 		"--secret", secretKey, "--quiet", "posix", "--versioning-dir", t.TempDir(), files)
@@ -106,18 +105,4 @@ func script(t testing.TB) string {
 			t.Fatal(".ci/tool is not there")
 		}
 	}
-}
-
-// freeAddress returns a free loopback address with a port below the ephemeral range.
-func freeAddress(t testing.TB) string {
-	t.Helper()
-	for range 100 {
-		address := "127.0.0.1:" + strconv.Itoa(20000+rand.IntN(10000))
-		if l, err := net.Listen("tcp", address); err == nil {
-			l.Close()
-			return address
-		}
-	}
-	t.Fatal("there is no free port")
-	return ""
 }

@@ -6,7 +6,12 @@ import os
 import signal
 import socket
 import subprocess
+import sys
+import time
+import weakref
+from collections.abc import Callable
 from pathlib import Path
+from typing import Any
 
 import hone
 
@@ -26,14 +31,27 @@ gates: [format]
 """
 
 
+def wait_until(read: Callable[[], Any], holds: Callable[[Any], Any]) -> None:
+    """Polls a value until it meets a condition. After five minutes, the test fails with the last value."""
+    deadline = time.monotonic() + 300
+    while not holds(value := read()):
+        assert time.monotonic() < deadline, f"last saw {value!r}"
+        time.sleep(0.05)
+
+
 class Server:
     """A server with its data, which may be killed and started again on the same port."""
 
     def __init__(self, binary: str, directory: Path, *flags: str) -> None:
         self.binary, self.directory, self.flags = binary, directory, flags
-        with socket.socket() as free:
-            free.bind(("127.0.0.1", 0))
-            self.port: int = free.getsockname()[1]
+        # On Linux, a bound socket that does not listen keeps the port for this server, even while the server is down.
+        self._reservation = socket.socket()
+        self._reservation.bind(("127.0.0.1", 0))
+        self._reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        self.port: int = self._reservation.getsockname()[1]
+        weakref.finalize(self, self._reservation.close)
+        if sys.platform != "linux":
+            self._reservation.close()
         self.url = f"http://127.0.0.1:{self.port}"
         self.client = hone.Client(self.url)
         self._serving: subprocess.Popen[bytes] | None = None

@@ -18,7 +18,7 @@ import pytest
 import hone
 from hone.errors import problem
 from proxy import proxy
-from servers import Server
+from servers import Server, wait_until
 
 
 def test_status_campaign_and_sql(server: Server) -> None:
@@ -198,8 +198,7 @@ def test_a_closed_campaign_has_no_more_rounds(server: Server) -> None:
 def test_the_last_round_of_a_closed_campaign(server: Server) -> None:
     client = server.client
     server.campaign("ending", line="ender", samples=12_000, rounds=2)
-    while client.campaign("ending")["committed"] == 0:
-        pass
+    wait_until(lambda: client.campaign("ending"), lambda campaign: campaign["committed"] > 0)
     server.hone("campaign", "close", "ending")
     assert [round.dataset for round in client.rounds("ending")] == ["ending@1"]
 

@@ -17,7 +17,7 @@ from typing import Any
 import pytest
 
 import hone
-from servers import Server
+from servers import Server, wait_until
 
 Image = pytest.importorskip("PIL.Image")
 pyarrow = pytest.importorskip("pyarrow")
@@ -77,13 +77,6 @@ def import_table(site: Server, labels: dict[str, str]) -> str:
     file.write_text("example,label,file\n" + "".join(f"{example},{text},x\n" for example, text in labels.items()))
     command = [site.binary, "--server", site.url, "label", "import", str(file)]
     return subprocess.run(command, capture_output=True, text=True, check=True, timeout=TIMEOUT).stderr
-
-
-def wait_until(condition: Callable[[], Any]) -> None:
-    deadline = time.monotonic() + TIMEOUT
-    while not condition():
-        assert time.monotonic() < deadline, "the condition did not come true"
-        time.sleep(0.1)
 
 
 def versions(site: Server, name: str = "photos") -> list[int]:
@@ -197,7 +190,7 @@ def test_boxes_and_images_without_objects_are_exported_for_a_detector(site, tmp_
 def test_an_expired_request_leaves_the_queue_but_takes_a_late_answer(site, tmp_path):
     request = ask(site, import_day(site, 1), ["frame-0"], expires=timedelta(seconds=4))
     assert request["open"] == 1
-    wait_until(lambda: not queue_items(site))
+    wait_until(lambda: queue_items(site), lambda items: not items)
     site.hone("label", "export", str(tmp_path / "after.csv"))
     assert not (tmp_path / "after.csv").exists()
 
@@ -264,7 +257,7 @@ def test_old_days_expire_except_for_their_answered_examples(site, monkeypatch):
     site.kill()
     site.start()
 
-    wait_until(lambda: versions(site) == [2, 3])
+    wait_until(lambda: versions(site), lambda kept: kept == [2, 3])
     assert versions(site, "photos.answers") == [1], "the leader publishes the answers that no job has read"
     assert [copies_in_lake(site, picture(1, frame)) for frame in range(3)] == [1, 0, 0]
     assert answers(site) == {picture(1, 0): "bolt"}
@@ -278,7 +271,7 @@ def test_old_days_expire_except_for_their_answered_examples(site, monkeypatch):
     assert len(site.client.sql("FROM labels WHERE current")) == 2
 
     site.hone("dataset", "delete", "mixed", "--reason", "done", "--yes")
-    wait_until(lambda: versions(site) == [2])
+    wait_until(lambda: versions(site), lambda kept: kept == [2])
 
 
 @pytest.mark.parametrize("dataset", ["photos", "photos.answers"])
@@ -358,13 +351,13 @@ def test_an_image_that_recurs_is_never_in_both_datasets_of_answers(site):
 
     # The second request has expired, but its image has an answer.
     label(site, "frame-1@photos@2", **{"class": "nut"})
-    wait_until(lambda: queue_items(site)[0]["summary"].endswith("1)."))
+    wait_until(lambda: queue_items(site), lambda items: items[0]["summary"].endswith("1)."))
     assert requested(ask(site, import_growing_folder(3), [], random=3)) == {"frame-2": True}
 
 
 def test_a_late_file_is_not_taken_for_another_queues(site):
     ask(site, import_day(site, 1), ["frame-0"], expires="1s")
-    wait_until(lambda: not queue_items(site))
+    wait_until(lambda: queue_items(site), lambda items: not items)
     site.hone("import", str(write_day(site, 2)), "--space", "shapes", "--name", "others")
     ask(site, "others@1", ["frame-0"])
 

@@ -24,7 +24,7 @@ import pytest
 
 import hone
 from projects import Project
-from servers import ROOT, Server
+from servers import ROOT, Server, wait_until
 
 os.environ["HF_HUB_OFFLINE"] = os.environ["HF_DATASETS_OFFLINE"] = "1"  # before they are imported
 PYTHON = shlex.quote(sys.executable)
@@ -286,10 +286,7 @@ def test_an_exhausted_quota_pauses_the_campaign(served: Server, endpoint: Endpoi
     document.write_text(LISTED.replace("name: chats", f"name: {name}"))
     endpoint.unpaid = who
     served.hone("campaign", "create", str(document))
-    deadline = time.monotonic() + 60
-    while served.client.campaign(name)["state"] != "paused":
-        assert time.monotonic() < deadline
-        time.sleep(0.05)
+    wait_until(lambda: served.client.campaign(name), lambda campaign: campaign["state"] == "paused")
     with urllib.request.urlopen(served.url + "/v1/attention") as response:
         assert "API quota exhausted" in response.read().decode()
     endpoint.unpaid = None

@@ -12,6 +12,7 @@ import (
 	"hone/api"
 	"hone/examples/shapes"
 	"hone/loop"
+	"hone/tests/await"
 )
 
 // attempt is a request to a route. It replaces the parameters of the route's path by name, and adds a query.
@@ -115,9 +116,9 @@ func tryWithOtherOwners(t *testing.T, g *guarded, routes map[string][]api.Role) 
 	g.wants(200, ann, "POST /v1/campaigns", fmt.Sprintf(ownedCampaign, "c", "none", `,"learn_from":[{"model_line":"awaited","eval_set":"field"}]`))
 	g.wants(200, g.client.Token, "POST /v1/campaigns", fmt.Sprintf(ownedCampaign, "d", "none", `,"learn_from":[{"model_line":"ownerless"}]`))
 	for _, name := range []string{"c", "d"} {
-		g.await("round 1, after which the log rests", func() bool {
+		g.await("round 1, after which the log rests", func() error {
 			response, _ := g.send(ann, "GET /v1/campaigns/"+name+"/rounds/1", "")
-			return response.StatusCode == http.StatusOK
+			return await.That(response.StatusCode == http.StatusOK, response)
 		})
 	}
 	lastIndex := func() uint64 {

@@ -24,6 +24,7 @@ import (
 	"hone/api"
 	"hone/examples/shapes"
 	"hone/loop"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -124,9 +125,9 @@ func workerNamesAreBound(g *guarded, ann, bob string) {
 	gpus, other := g.token("gpus", api.RoleWorker), g.token("laptop", api.RoleWorker)
 	g.commands["w"] = func() *exec.Cmd { return g.command(gpus, "work", "--name", "w", "--slots", "1", "--data", g.data("w")) }
 	g.start("w")
-	g.await("the dataset", func() bool {
+	g.await("the dataset", func() error {
 		response, _ := g.send(bob, "GET /v1/datasets/c/1", "")
-		return response.StatusCode == http.StatusOK
+		return await.That(response.StatusCode == http.StatusOK, response)
 	})
 	const bound = "the name w is bound to token gpus"
 	if out, err := g.command(other, "work", "--name", "w", "--data", g.data("other")).CombinedOutput(); err == nil || !strings.Contains(string(out), bound) {
@@ -137,7 +138,10 @@ func workerNamesAreBound(g *guarded, ann, bob string) {
 		return g.command(judges, "gate", "work", "--name", "w", "--data", g.data("gates"), "--lake", g.data("server/lake"))
 	}
 	g.start("gates")
-	g.await("the gate machine's refusal", func() bool { return strings.Contains(g.logOf("gates"), bound) })
+	g.await("the gate machine's refusal", func() error {
+		log := g.logOf("gates")
+		return await.That(strings.Contains(log, bound), log)
+	})
 	g.kill("gates")
 	const file = "/c.1-t0-0-0-1/" + loop.Bundle
 	g.wants(403, other, "PUT /v1/staging/w"+file, "bytes", "bound to token gpus")
@@ -311,7 +315,10 @@ func revokingClosesConnections(g *guarded, _, bob string) {
 	if _, err := io.Copy(io.Discard, watch.Body); err == nil || g.ctx.Err() != nil {
 		g.t.Errorf("the stream of a revoked token was not cut: %v", err)
 	}
-	g.await("the worker to be disconnected", func() bool { return workers() == 0 })
+	g.await("the worker to be disconnected", func() error {
+		connected := workers()
+		return await.That(connected == 0, connected)
+	})
 	g.wants(404, g.token("laptop", api.RoleWorker), "GET /v1/staging/w/c.1-t0-0-0-1/"+loop.Bundle, "") // its name is free again
 	g.wants(200, g.client.Token, "GET /metrics", "", `hone_access_refusals_total{reason="token_in_url"} 2`)
 }

@@ -18,7 +18,9 @@ import (
 	"hone/api"
 	"hone/server"
 	"hone/server/sso/ssotest"
+	"hone/tests/await"
 	"hone/tests/long"
+	"hone/tests/ports"
 )
 
 // guarded is a server that requires tokens, whose client is the first operator.
@@ -34,13 +36,16 @@ func newGuarded(t *testing.T, flags ...string) *guarded {
 		t.Skip("starts a server")
 	}
 
-	address := freeAddress(t)
-	g := &guarded{crew: crewOf(t, patient(t), "https://"+address), flight: freeAddress(t)}
+	address := ports.Reserve(t)
+	g := &guarded{crew: crewOf(t, patient(t), "https://"+address), flight: ports.Reserve(t)}
 	g.commands["server"] = func() *exec.Cmd {
 		return exec.Command(honeBinary(t), append([]string{"serve", "--secure", "--verbose", "--data", g.data("server"), "--listen", address, "--flight", g.flight}, flags...)...)
 	}
 	g.start("server")
-	g.await("the server", func() bool { return strings.Contains(g.logOf("server"), "the operator's token is in") })
+	g.await("the server", func() error {
+		log := g.logOf("server")
+		return await.That(strings.Contains(log, "the operator's token is in"), log)
+	})
 	token, err := os.ReadFile(server.OperatorTokenPath(g.data("server")))
 	if err != nil {
 		t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -27,10 +28,10 @@ func (c *crew) raiseAlert(client *api.Client, name, visibility string) string {
 	noError(c.t, err)
 
 	var alert *api.Alert
-	c.await("the alert", func() bool {
+	c.await("the alert", func() error {
 		list, _ := client.Alerts(c.ctx, api.AlertOptions{})
 		alert = lists.Find(list.Alerts, func(a *api.Alert) bool { return a.Space == name })
-		return alert != nil
+		return await.That(alert != nil, alert)
 	})
 	return alert.ID
 }

@@ -17,6 +17,7 @@ import (
 	"hone/api"
 	"hone/cli/assetcmd"
 	"hone/loop"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -154,7 +155,7 @@ func TestAssetsC37(t *testing.T) {
 	}
 	c.start("server", "large", "small")
 	t.Cleanup(c.check)
-	c.await("the server", func() bool { _, err := c.client.Status(ctx); return err == nil })
+	c.await("the server", func() error { _, err := c.client.Status(ctx); return err })
 	r.expect("asset import "+table, 0, "imported", "0 unchanged, 0 rejected")
 	r.expect("asset import "+table, 0, "0 assets imported")
 	r.holds("count(*) = %d AND bool_and(files = 2 AND thumbnail AND attributes['triangles'] = '1') FROM assets", n)
@@ -171,7 +172,10 @@ func TestAssetsC37(t *testing.T) {
 	if _, err := c.client.CreateCampaign(ctx, fmt.Appendf(nil, campaign, 1, "'CC-BY-*'")); err == nil || !strings.Contains(err.Error(), "CC-BY-4.0 is forbidden") {
 		t.Errorf("a campaign that forbids the licence of its assets: %v", err)
 	}
-	c.await("both workers", func() bool { status, err := c.client.Status(ctx); return err == nil && len(status.Workers) == 2 })
+	c.await("both workers", func() error {
+		status, err := c.client.Status(ctx)
+		return await.That(err == nil && len(status.Workers) == 2, err, status)
+	})
 	c.put(document, nil, []string{fmt.Sprintf(campaign, max(600, n), "'CC-BY-NC*'")})
 	r.published(1)
 	r.holds("count(DISTINCT worker) = 2 FROM s.samples")
@@ -205,7 +209,7 @@ func TestAssetsC37(t *testing.T) {
 		t.Errorf("the withdrawal names %v, but the asset is in %v", named, want)
 	}
 	t.Logf("%d assets, %d of them in the training samples; %s is in exactly these %d samples: %v", n, len(trained), bad, len(named), named)
-	c.await("the revised version", func() bool { _, err := c.client.Dataset(ctx, "c.revised", 1); return err == nil })
+	c.awaitDataset("c.revised", 1)
 	if left := r.seen("c.revised")[bad]; len(left) > 0 {
 		t.Errorf("the revised version has the withdrawn asset in %v", left)
 	}
@@ -223,12 +227,12 @@ func TestAssetsC37(t *testing.T) {
 	if _, err := c.client.CreateCampaign(ctx, fmt.Appendf(nil, "{name: d, space: s, policy: p, generator: copy, samples: %d, max_attempts: 5, learn_from: [{model_line: net}]}", 3*n)); err != nil {
 		t.Fatal(err)
 	}
-	c.await("a sample in flight", func() bool { _, err := os.Stat(filepath.Join(dir, "held")); return err == nil })
+	c.await("a sample in flight", func() error { _, err := os.Stat(filepath.Join(dir, "held")); return err })
 	r.expect("asset withdraw metal/m5 --samples", 0)
 	if err := os.Remove(filepath.Join(dir, "held")); err != nil {
 		t.Fatal(err)
 	}
-	c.await("the second campaign", func() bool { _, err := c.client.Dataset(ctx, "d", 1); return err == nil })
+	c.awaitDataset("d", 1)
 	if seen := r.seen("d"); len(seen[bad])+len(seen["metal/m5"]) > 0 {
 		t.Errorf("withdrawn assets are published in %v and %v", seen[bad], seen["metal/m5"])
 	}

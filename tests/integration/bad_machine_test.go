@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -50,16 +51,20 @@ func TestBadMachine(t *testing.T) {
 		}
 		return status.Workers
 	}
-	c.await("all workers", func() bool { return len(workers()) == 4 })
-	c.put([]byte(greySpace), []string{eagerPolicy}, []string{"name: grey\nspace: parts\npolicy: eager\ngenerator: grey\nsamples: 600\ngates: [grey]\nunit_size: 20\n"})
-	c.await("that the bad one is held", func() bool {
-		return slices.ContainsFunc(workers(), func(w api.Worker) bool {
-			return w.Name == "bad" && w.Standing == "held" && w.Since != "" && w.Until > w.Since
-		})
+	c.await("all workers", func() error {
+		connected := workers()
+		return await.That(len(connected) == 4, connected)
 	})
-	c.await("the campaign's dataset", func() bool {
+	c.put([]byte(greySpace), []string{eagerPolicy}, []string{"name: grey\nspace: parts\npolicy: eager\ngenerator: grey\nsamples: 600\ngates: [grey]\nunit_size: 20\n"})
+	c.await("that the bad one is held", func() error {
+		connected := workers()
+		return await.That(slices.ContainsFunc(connected, func(w api.Worker) bool {
+			return w.Name == "bad" && w.Standing == "held" && w.Since != "" && w.Until > w.Since
+		}), connected)
+	})
+	c.await("the campaign's dataset", func() error {
 		_, err := c.client.Dataset(c.ctx, "grey", 1)
-		return err == nil
+		return err
 	})
 	if now, err := c.client.Campaign(c.ctx, "grey"); err != nil || now.State != api.CampaignDone || now.Committed != 600 || now.Abandoned != 0 || now.Rejected > 200 {
 		table, failed := c.client.SQL(c.ctx, "SELECT worker, gate, reason, count(*) FROM parts.verdicts GROUP BY ALL", 0)
@@ -67,7 +72,10 @@ func TestBadMachine(t *testing.T) {
 	}
 
 	c.kill("bad")
-	c.await("that it has gone", func() bool { return len(workers()) == 3 })
+	c.await("that it has gone", func() error {
+		connected := workers()
+		return await.That(len(connected) == 3, connected)
+	})
 	const why = "samples were rejected, a far higher rate than other workers'"
 	for _, x := range []struct{ command, want string }{
 		{"worker show bad", why},

@@ -12,10 +12,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/klauspost/compress/zstd"
 	"time"
 
+	"github.com/klauspost/compress/zstd"
+
 	"hone/examples/shapes"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -51,7 +53,7 @@ gates: [format, blank]
 `})
 	c.start("w1", "trainer")
 	course := c.courseOf("small", 1)
-	c.await("the training job", func() bool { return !c.up["trainer"].alive() })
+	c.await("the training job", func() error { return await.That(!c.up["trainer"].alive(), endOfLog(c.data("trainer.log"))) })
 	c.check()
 	c.kill("w1", "server")
 	dir, worker, receipts := c.data("server"), c.data("w1"), readLedger(t, ledger)

@@ -13,6 +13,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/examples/shapes"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -88,23 +89,23 @@ func TestSteeredWhileWorkersMakeIt(t *testing.T) {
 	watch := launch(t, c.dir, "watch", exec.Command(honeBinary(t), "campaign", "watch", "c", "--output", "json", "--server", c.server), nil)
 	c.start("w1", "w2")
 
-	c.await("some samples", func() bool { return c.look("c").Committed > 100 })
+	c.awaitCampaign("c", "some samples", func(now api.Campaign) bool { return now.Committed > 100 })
 	paused := c.now("campaign", "pause", "c", "--reason", "lunch", "--author", "ann")
 	if paused.State != api.CampaignPaused || paused.Steered.Reason != "lunch" || paused.Steered.Author != "ann" {
 		t.Fatalf("paused: %+v", paused)
 	}
-	c.await("what is in flight", func() bool { return c.look("c").InFlight == 0 })
+	c.awaitCampaign("c", "what is in flight", func(now api.Campaign) bool { return now.InFlight == 0 })
 	before := c.look("c")
 	c.kill("server")
 	c.start("server")
 	polls := 0
-	c.await("that nothing happens", func() bool {
+	c.await("that nothing happens", func() error {
 		now := c.look("c")
 		if now.Committed != before.Committed || now.InFlight != 0 || now.State != api.CampaignPaused || now.Steered.At != paused.Steered.At {
 			t.Fatalf("a paused campaign went on: %+v, before %+v", now, before)
 		}
 		polls++
-		return polls == 20
+		return await.That(polls == 20, polls)
 	})
 	if now := c.now("campaign", "resume", "c"); now.State != api.CampaignRunning {
 		t.Fatalf("resumed: %+v", now)
@@ -118,9 +119,9 @@ func TestSteeredWhileWorkersMakeIt(t *testing.T) {
 	if _, err := c.client.SealModel(c.ctx, "net", "1", 0); err != nil {
 		t.Fatal(err)
 	}
-	c.await("the second round", func() bool { return c.look("c").Committed > 2300 })
+	c.awaitCampaign("c", "the second round", func(now api.Campaign) bool { return now.Committed > 2300 })
 	c.now("campaign", "close", "c", "--reason", "good enough")
-	c.await("its end", func() bool { now := c.look("c"); return now.Ended() })
+	c.awaitCampaign("c", "its end", func(now api.Campaign) bool { return now.Ended() })
 	if code := watch.wait(c.ctx, t); code != 1 {
 		t.Errorf("watching a campaign that is closed ends with %d, want 1", code)
 	}
@@ -132,7 +133,7 @@ func TestSteeredWhileWorkersMakeIt(t *testing.T) {
 	if end.State != api.CampaignClosed || end.Requested+end.GivenUp != 6000 || end.Requested != end.Committed+end.Abandoned || end.Committed < 2300 || end.Round != 2 {
 		t.Errorf("ended with %+v", end)
 	}
-	c.await("the last version", func() bool { _, err := c.client.Dataset(c.ctx, "c", 2); return err == nil })
+	c.awaitDataset("c", 2)
 	last, err := c.client.Dataset(c.ctx, "c", 0)
 	if err != nil || last.Version != 2 || uint64(last.Samples) != end.Committed {
 		t.Errorf("%+v, %v; want %d samples", last, err, end.Committed)

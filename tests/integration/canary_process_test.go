@@ -12,6 +12,7 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -68,9 +69,9 @@ func TestCanaryByCommands(t *testing.T) {
 	)
 	published := func(n int) {
 		t.Helper()
-		c.await(fmt.Sprint("round ", n), func() bool {
+		c.await(fmt.Sprint("round ", n), func() error {
 			round, err := c.client.Round(c.ctx, "c", n, 2*time.Second)
-			return err == nil && round.State == api.RoundPublished
+			return await.That(err == nil && round.State == api.RoundPublished, err, round)
 		})
 	}
 	published(1)

@@ -19,30 +19,32 @@ import (
 	"hone/cli/datacmd"
 	"hone/examples/shapes"
 	"hone/lake/laketest"
+	"hone/tests/await"
 	"hone/tests/long"
+	"hone/tests/ports"
 )
 
 // threeServers starts n1 to n3, which all vote; n1 leads.
 func threeServers(t *testing.T, ctx context.Context, lake string) (c *crew, addresses []string) {
 	t.Helper()
 	for range 3 {
-		addresses = append(addresses, freeAddress(t))
+		addresses = append(addresses, ports.Reserve(t))
 	}
 
 	c = crewOf(t, ctx, strings.Join(addresses, ","))
 	for i, address := range addresses {
 		name := fmt.Sprintf("n%d", i+1)
 		args := []string{"serve", "--node", name, "--data", c.data(name), "--lake", lake, "--listen", address,
-			"--peer-listen", freeAddress(t), "--verbose"}
+			"--peer-listen", ports.Reserve(t), "--verbose"}
 		if i > 0 {
 			args = append(args, "--join", addresses[0])
 		}
 
 		c.commands[name] = func() *exec.Cmd { return exec.Command(honeBinary(t), args...) }
 		c.start(name)
-		c.await(name+" to vote", func() bool {
+		c.await(name+" to vote", func() error {
 			cluster, err := api.New("http://"+addresses[0]).Promote(c.ctx, name)
-			return i == 0 || err == nil && slices.ContainsFunc(cluster.Members, func(m api.Member) bool { return m.Name == name && m.Role == "voter" })
+			return await.That(i == 0 || err == nil && slices.ContainsFunc(cluster.Members, func(m api.Member) bool { return m.Name == name && m.Role == "voter" }), err, cluster)
 		})
 	}
 
@@ -80,9 +82,9 @@ func TestStoppedLeaderHandsOver(t *testing.T) {
 		if _, err := c.client.PutSpace(c.ctx, document); err != nil {
 			t.Fatal(err)
 		}
-		c.await("the space in SQL", func() bool {
+		c.await("the space in SQL", func() error {
 			answer, err := c.client.SQL(c.ctx, "SELECT count(*) FROM spaces", 0)
-			return err == nil && fmt.Sprint(answer.Rows) == fmt.Sprintf("[[%d]]", n+1)
+			return await.That(err == nil && fmt.Sprint(answer.Rows) == fmt.Sprintf("[[%d]]", n+1), err, answer)
 		})
 	}
 }
@@ -118,14 +120,14 @@ func TestClusterSharesABucket(t *testing.T) {
 	c.worker("w1", 2)
 	c.put(shapes.SpaceDocument, []string{eagerPolicy}, []string{strings.NewReplacer("unit_size: 50", "unit_size: 250").Replace(oneRoundDocument)})
 	c.start("w1")
-	c.await("some samples", func() bool {
+	c.await("some samples", func() error {
 		now, err := c.client.Campaign(c.ctx, "one")
-		return err == nil && now.Committed > 0
+		return await.That(err == nil && now.Committed > 0, err, now)
 	})
 	c.kill("n1")
-	c.await("the datasets", func() bool {
+	c.await("the datasets", func() error {
 		_, err := c.client.Dataset(c.ctx, "one", 0) // the last that is published
-		return err == nil
+		return err
 	})
 	var v datacmd.VerifyResult
 	if code, text := c.hone("dataset", "verify", "one", "--output", "json"); code != cmdutil.ExitOK || json.Unmarshal([]byte(text), &v) != nil || v.Samples != 1500 {

@@ -33,13 +33,11 @@ type teamServer struct {
 
 func newTeamServer(t *testing.T) *teamServer {
 	t.Helper()
-	s := &teamServer{t: t, address: freeAddress(t), tokens: map[string]string{}}
 	data := t.TempDir()
-	launch(t, t.TempDir(), "serve", exec.Command(honeBinary(t), "serve", "--secure", "--data", data, "--listen", s.address), nil)
-	for ctx := patient(t); s.tokens["operator"] == "" && wait.Sleep(ctx, 50*time.Millisecond); {
-		token, _ := os.ReadFile(data + "/operator.token")
-		s.tokens["operator"] = strings.TrimSpace(string(token))
-	}
+	s := &teamServer{t: t, address: startServerOn(t, data, "--secure"), tokens: map[string]string{}}
+	operator, err := os.ReadFile(data + "/operator.token")
+	foldertest.Must(t, err)
+	s.tokens["operator"] = strings.TrimSpace(string(operator))
 
 	for name, flags := range map[string]string{
 		"ann": "tuner --owner ann", "bob": "tuner --owner bob", "gpus": "worker --owner ann --owner bob",

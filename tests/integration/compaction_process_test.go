@@ -13,6 +13,7 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -72,9 +73,10 @@ func TestViewsAfterCompaction(t *testing.T) {
 	r.views() // every node has read that
 	away := r.nodes[slices.IndexFunc(r.nodes, func(n *node) bool { return n != leader })]
 	r.kill(away.name)
-	r.await("parts to be merged", func() bool {
+	r.await("parts to be merged", func() error {
 		work()
-		return samples.Load() > 0 && outcomes.Load() > 0 && scores.Load() > 0
+		got := samples.Load()
+		return await.That(got > 0 && outcomes.Load() > 0 && scores.Load() > 0, got)
 	})
 	collected, err := r.client.CollectLake(r.ctx, api.Collect{})
 	if err != nil {

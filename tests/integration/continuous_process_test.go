@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -68,9 +69,9 @@ func startNightlyLoop(t *testing.T, keys string) *nightlyLoop {
 func (n *nightlyLoop) awaitRound() {
 	n.t.Helper()
 	n.round++
-	n.await(fmt.Sprint("round ", n.round), func() bool {
+	n.await(fmt.Sprint("round ", n.round), func() error {
 		round, err := n.client.Round(n.ctx, "c", n.round, 2*time.Second)
-		return err == nil && round.State == api.RoundPublished
+		return await.That(err == nil && round.State == api.RoundPublished, err, round)
 	})
 }
 
@@ -213,7 +214,7 @@ func TestACampaignOutlivesItsSpaceC47(t *testing.T) {
 			n.expect("sample withdraw --reason blurred "+row.Digest.String(), 0)
 		}
 	}
-	n.await("the replacement", func() bool { return n.look("c").Committed == 180 })
+	n.awaitCampaign("c", "the replacement", func(now api.Campaign) bool { return now.Committed == 180 })
 	n.wantRows("SELECT round, item, lens FROM parts.samples WHERE attempt > 0", "[[1 nut clean]]")
 
 	// Retired samples leave the later versions on request, also across a crash.
@@ -275,7 +276,7 @@ func TestMoreMoneyContinuesACampaignThatItsLimitHasEnded(t *testing.T) {
 	n.expect("campaign extend c --money 0.000000001", 0)
 	n.post(`"light": "low"`, `"light": "day"`)
 	n.seal()
-	n.await("the end", func() bool { return n.look("c").State == api.CampaignDone })
+	n.awaitCampaign("c", "the end", func(now api.Campaign) bool { return now.State == api.CampaignDone })
 
 	n.expect("campaign extend c --money 1000", 0, "no last round")
 	n.awaitRound()
@@ -311,10 +312,10 @@ func TestAWaitingProposalFollowsTheSpaceAndKeepsThePolicysPins(t *testing.T) {
 	n := startNightlyLoop(t, "decide: propose")
 	n.expect("policy pin small --where light=low --share 0.2 --reason nights", 0)
 	n.expect("campaign policy c small", 0)
-	n.await("a proposal", func() bool { return n.look("c").Proposal != nil })
+	n.awaitCampaign("c", "a proposal", func(now api.Campaign) bool { return now.Proposal != nil })
 
 	n.changeSpace("{name: part, levels: [nut, bolt], retired: [bolt]}", "{name: light, levels: [{name: dark, was: low}, day]}")
-	n.await("another proposal", func() bool { return n.look("c").Proposal.Reason == "its space has changed" })
+	n.awaitCampaign("c", "another proposal", func(now api.Campaign) bool { return now.Proposal.Reason == "its space has changed" })
 	n.expect("round approve c 1", 0)
 	n.awaitRound()
 

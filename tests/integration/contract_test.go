@@ -28,6 +28,7 @@ import (
 	"hone/gpuworker"
 	"hone/loop"
 	"hone/tests/long"
+	"hone/tests/ports"
 )
 
 // contract is /openapi.json, against which answers are held.
@@ -145,7 +146,7 @@ func TestContract(t *testing.T) {
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	c.worker("w", 2)
-	peers := freeAddress(t)
+	peers := ports.Reserve(t)
 	c.commands["server"] = func() *exec.Cmd {
 		return exec.Command(honeBinary(t), "serve", "--data", c.data("server"), "--listen", strings.TrimPrefix(c.server, "http://"), "--peer-listen", peers)
 	}

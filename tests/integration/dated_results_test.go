@@ -35,7 +35,7 @@ func TestEachCameraOfAnUnsealedVersionIsWatchedDayByDay(t *testing.T) {
 	long.Medium(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
-	c.startServer()
+	c.start("server")
 	c.put(fmt.Appendf(nil, sorterSpace, ", failure_limits: [{slice: {label: k1}, at_most: 0.3}]"), nil, nil)
 
 	today := time.Now().UTC()
@@ -77,7 +77,7 @@ func TestGrowingSetsMetricsAndTotalsAreWatched(t *testing.T) {
 	long.Medium(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
-	c.startServer()
+	c.start("server")
 	c.put(fmt.Appendf(nil, sorterSpace, ", tasks: [{name: segment, verdict: dice, metrics: [{name: dice, better: higher}]}]"), nil, nil)
 	evaluate := func(line string, version int, set string, n int, row func(i int) string) {
 		c.postRows(fmt.Sprint(line, "@", version), set, n, row)

@@ -14,6 +14,7 @@ import (
 	"hone/api"
 	"hone/cli/datacmd"
 	"hone/examples/shapes"
+	"hone/tests/await"
 )
 
 // site is a machine without any way out, on which a batch system places workers of the server that
@@ -57,7 +58,7 @@ func newSite(t *testing.T, programs ...string) *site {
 	s.env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "HONE_SERVER="+s.server, "HOME="+s.dir)
 	s.commands["server"] = func() *exec.Cmd { return s.on("hone", "serve", "--data", s.data("server")) }
 	s.start("server")
-	s.await("the server", func() bool { return s.run("hone", "space", "put", s.data("space.yaml")) == nil })
+	s.await("the server", func() error { return s.run("hone", "space", "put", s.data("space.yaml")) })
 	return s
 }
 
@@ -163,9 +164,12 @@ PartitionName=all Nodes=HOST Default=YES MaxTime=INFINITE State=UP
 		t.Fatal(err)
 	}
 	for range 2 { // both have a task 0
-		s.await("Slurm to take an array", func() bool { return s.run("sbatch", "--array=0", script, "--verbose") == nil })
+		s.await("Slurm to take an array", func() error { return s.run("sbatch", "--array=0", script, "--verbose") })
 	}
-	s.await("both workers", func() bool { return len(s.workers()) == 2 })
+	s.await("both workers", func() error {
+		connected := s.workers()
+		return await.That(len(connected) == 2, connected)
+	})
 	for _, w := range s.workers() {
 		if w.Type != "L4" || w.Slots != 1 {
 			t.Errorf("%s has %d slots on a card of type %s", w.Name, w.Slots, w.Type)
@@ -175,9 +179,9 @@ PartitionName=all Nodes=HOST Default=YES MaxTime=INFINITE State=UP
 	if err := s.run("scancel", "--signal=TERM", "--batch", "--name=hone"); err != nil {
 		t.Error(err)
 	}
-	s.await("the workers to go", func() bool {
+	s.await("the workers to go", func() error {
 		jobs, err := s.on("squeue", "--noheader").Output()
-		return err == nil && len(jobs) == 0 && len(s.workers()) == 0
+		return await.That(err == nil && len(jobs) == 0 && len(s.workers()) == 0, err, jobs)
 	})
 	logs, _ := filepath.Glob(s.data("slurm-*.out"))
 	for _, path := range logs {

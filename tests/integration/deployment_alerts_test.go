@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -18,22 +19,19 @@ import (
 // order of the texts.
 func (c *crew) awaitOpenAlerts(rule string, texts ...string) (found []api.Attention) {
 	c.t.Helper()
-	var last string
-	defer func() { c.t.Log("the open alerts are", last) }()
-	c.await(fmt.Sprintf("the alerts %q", texts), func() bool {
+	c.await(fmt.Sprintf("the alerts %q", texts), func() error {
 		list, err := c.client.Attention(c.ctx)
 		if err != nil {
-			return false
+			return err
 		}
 		open := lists.Filter(list.Items, func(a api.Attention) bool { return a.Rule == rule })
-		last = fmt.Sprint(open)
 
 		found = nil
 		for _, text := range texts {
 			hasText := func(a api.Attention) bool { return strings.Contains(a.Summary, text) }
 			found = append(found, lists.Filter(open, hasText)...)
 		}
-		return len(found) == len(texts) && len(open) == len(texts)
+		return await.That(len(found) == len(texts) && len(open) == len(texts), open)
 	})
 	return found
 }

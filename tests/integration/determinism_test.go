@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -50,9 +51,9 @@ func (c *crew) courseOf(campaign string, rounds int) course {
 	c.t.Helper()
 	out := course{manifests: map[string]string{}}
 	for n := 1; n <= rounds; n++ {
-		c.await(fmt.Sprintf("round %d of %s", n, campaign), func() bool {
+		c.await(fmt.Sprintf("round %d of %s", n, campaign), func() error {
 			round, err := c.client.Round(c.ctx, campaign, n, 2*time.Second)
-			return err == nil && round.State == api.RoundPublished
+			return await.That(err == nil && round.State == api.RoundPublished, err, round)
 		})
 		canonical, err := c.client.CanonicalRound(c.ctx, campaign, n)
 		if err != nil {

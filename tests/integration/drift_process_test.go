@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -29,9 +30,9 @@ func TestNextRoundFollowsDeployment(t *testing.T) {
 			"evaluation: {target: 20}\nlearn_from: [{model_line: net}]\nfollow_target: true\n"})
 	published := func(n int) {
 		t.Helper()
-		c.await(fmt.Sprint("round ", n), func() bool {
+		c.await(fmt.Sprint("round ", n), func() error {
 			round, err := c.client.Round(c.ctx, "c", n, 2*time.Second)
-			return err == nil && round.State == api.RoundPublished
+			return await.That(err == nil && round.State == api.RoundPublished, err, round)
 		})
 	}
 	published(1)

@@ -13,6 +13,7 @@ import (
 
 	"hone/api"
 	"hone/internal/lists"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -206,10 +207,10 @@ func TestAnErasedMarkerIsInNoFileC35(t *testing.T) {
 		files := filesWith(t, marker, e.data("server"), e.data("server")+".log")
 		return append(files, filesWith(t, "clip-7", e.data("server"))...)
 	}
-	e.await("the search to find every kind of file", func() bool {
+	e.await("the search to find every kind of file", func() error {
 		found := strings.Join(search(), "\n")
 		isMissing := func(kind string) bool { return !strings.Contains(found, kind) }
-		return !slices.ContainsFunc([]string{".tar", ".parquet", ".duckdb", ".wal", ".snapshot"}, isMissing)
+		return await.That(!slices.ContainsFunc([]string{".tar", ".parquet", ".duckdb", ".wal", ".snapshot"}, isMissing), found)
 	})
 
 	erase := func(args ...string) { e.try("", 0, "", append(args, "--reason", "request 7", "--yes")...) }
@@ -220,9 +221,9 @@ func TestAnErasedMarkerIsInNoFileC35(t *testing.T) {
 
 	var left []string
 	deadline := time.Now().Add(30 * time.Second) // the gates follow the purge within a second
-	e.await("the purge", func() bool {
+	e.await("the purge", func() error {
 		left = search()
-		return len(left) == 0 || time.Now().After(deadline)
+		return await.That(len(left) == 0 || time.Now().After(deadline), left)
 	})
 	if len(left) > 0 {
 		t.Errorf("these files still have the person's data: %q", left)

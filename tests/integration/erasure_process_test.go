@@ -19,6 +19,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/gpuworker"
 	"hone/loop"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -117,9 +118,9 @@ func (e erasing) generate(name, keys string) {
 	count := map[bool]int{false: 4, true: 8}[strings.HasPrefix(name, "open")]
 	_, err := e.client.CreateCampaign(e.ctx, fmt.Appendf(nil, "{name: %s, space: people, generator: notes, unit_size: 4, make: [{where: {light: dusk}, count: %d}], %s}", name, count, keys))
 	noError(e.t, err)
-	e.await(name, func() bool {
+	e.await(name, func() error {
 		_, err := e.client.Dataset(e.ctx, name, 1)
-		return err == nil || count == 8 && e.look(name).Committed == 4
+		return await.That(err == nil || count == 8 && e.look(name).Committed == 4, err)
 	})
 }
 
@@ -172,7 +173,7 @@ var sampleStates = []struct {
 		e.generate(name, "")
 		e.try("", 0, "", "dataset", "publish", "mixture", "--from", "imported@1", "--from", name+"@1")
 		e.withdraw(name)
-		e.await("the revision", func() bool { _, err := e.client.Dataset(e.ctx, name+".revised", 1); return err == nil })
+		e.awaitDataset(name+".revised", 1)
 	}},
 	{name: "imported-withdrawn", prepare: func(e erasing, name string) {
 		e.load(name)
@@ -243,9 +244,9 @@ func TestErasureReachesEveryStateC35(t *testing.T) {
 
 			for _, state := range sampleStates {
 				var left []string
-				e.await("the purge", func() bool {
+				e.await("the purge", func() error {
 					left = files(state.name)
-					return len(left) == 0 || ctx.Err() != nil
+					return await.That(len(left) == 0 || ctx.Err() != nil, left)
 				})
 				if len(left) > 0 {
 					t.Errorf("%s: after garbage collection, these files have it: %q", state.name, left)

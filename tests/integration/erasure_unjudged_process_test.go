@@ -11,6 +11,7 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/loop"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -75,7 +76,7 @@ func TestEraseBehindASlowGateC35(t *testing.T) {
 			c.python("worker", dir, markerGenerator, "work", "--server", c.server, "--name", "w", "--generator-cmd", "notes")
 			c.start("server", "worker")
 			c.put([]byte(lightSpace), nil, []string{"{name: " + name + ", space: people, generator: notes, unit_size: 4, max_attempts: 1, gates: [slow], make: [{where: {light: low}, count: 4}]}"})
-			c.await("the gate", func() bool { _, err := os.Stat(held); return err == nil })
+			c.await("the gate", func() error { _, err := os.Stat(held); return err })
 			text := markerOf(name)
 			if name != "inline" {
 				text = fmt.Sprintf("%-100000s", text)
@@ -89,7 +90,7 @@ func TestEraseBehindASlowGateC35(t *testing.T) {
 			e.try("", 0, "in flight were not examined: 4", "sample", "erase", "--space", "people", "--where", "true", "--dry-run")
 			if name == "restarted" {
 				c.kill("worker", "server")
-				c.startServer()
+				c.start("server")
 			}
 			e.try("", 0, "samples 1", "sample", "erase", digest.String(), "--reason", "request 7", "--yes")
 			e.try("", cmdutil.ExitNotFound, "there is no sample", "sample", "erase", digest.String(), "--dry-run")
@@ -105,12 +106,12 @@ func TestEraseBehindASlowGateC35(t *testing.T) {
 				c.start("worker")
 			}
 			noError(t, os.Remove(held))
-			c.await("the dataset", func() bool { _, err := c.client.Dataset(c.ctx, name, 1); return err == nil })
+			c.awaitDataset(name, 1)
 			e.holds("count(*) = 4 AND bool_and(attempt = 1) FROM people.samples WHERE campaign = '%s'", name)
 			if served := e.routesWith(markerOf(name), name, digest.String()); len(served) > 0 {
 				t.Errorf("these routes have it: %q", served)
 			}
-			c.await("the removal of all copies", func() bool { return len(filesWith(t, markerOf(name), c.data("server"), c.data("worker"))) == 0 })
+			c.awaitNoFilesWith(markerOf(name), c.data("server"), c.data("worker"))
 			e.expect("cluster verify", 0)
 		})
 	}
@@ -135,7 +136,6 @@ func TestMachinesDropDeletedDataC35(t *testing.T) {
 	c.python("worker", dir, firstWordGenerator, "work", "--server", c.server, "--name", "w", "--generator-cmd", "notes")
 	c.python("gates", dir, quotingGate, "gate", "work", "--server", c.server, "--name", "g", "--lake", c.data("server/lake"), "--gate-cmd", "names")
 	c.start("server", "worker")
-	c.await("the server", func() bool { _, err := c.client.Status(c.ctx); return err == nil })
 	for name, text := range map[string]string{"letter.txt": markerOf("asset"), "story.txt": "a story about something else"} {
 		noError(t, os.WriteFile(filepath.Join(assets, name), []byte(text), 0o600))
 	}
@@ -143,13 +143,13 @@ func TestMachinesDropDeletedDataC35(t *testing.T) {
 	c.put([]byte(`{name: people, factors: [{name: light, levels: {low: 0.5, day: 0.5}}, {name: item, assets: {where: "kind = 'text'"}}]}`), nil, nil)
 	c.start("gates")
 	e.load("reference")
-	c.await("the gate machine", func() bool {
+	c.await("the gate machine", func() error {
 		list, err := c.client.GateList(c.ctx)
-		return err == nil && len(list.Pool.Machines) > 0
+		return await.That(err == nil && len(list.Pool.Machines) > 0, err, list)
 	})
 	_, err := c.client.CreateCampaign(c.ctx, []byte("{name: c, space: people, generator: notes, seed: 7, gates: [{names: {reference: reference}}], make: [{where: {light: low}, count: 12}]}"))
 	noError(t, err)
-	c.await("the dataset", func() bool { _, err := c.client.Dataset(c.ctx, "c", 1); return err == nil })
+	c.awaitDataset("c", 1)
 	has := func(process, text string) bool { return len(filesWith(t, text, c.data(process))) > 0 }
 	if !has("gates", markerOf("reference")) || !has("worker", markerOf("asset")) {
 		t.Fatal("the gate machine has no copy of its reference, or the worker none of the asset")
@@ -159,8 +159,8 @@ func TestMachinesDropDeletedDataC35(t *testing.T) {
 	e.try("", 0, "are deleted", "asset", "withdraw", "letter", "--delete", "--reason", "request 7")
 	_, err = c.client.CreateCampaign(c.ctx, []byte("{name: d, space: people, generator: notes, make: [{where: {light: low}, count: 4}]}"))
 	noError(t, err)
-	c.await("the worker to drop the asset", func() bool { return !has("worker", markerOf("asset")) })
-	c.await("the gate machine to drop its reference", func() bool { return !has("gates", markerOf("reference")) })
+	c.awaitNoFilesWith(markerOf("asset"), c.data("worker"))
+	c.awaitNoFilesWith(markerOf("reference"), c.data("gates"))
 	if !has("worker", "a story about") {
 		t.Error("the worker has dropped the other asset too")
 	}

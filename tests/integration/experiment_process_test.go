@@ -15,6 +15,7 @@ import (
 	"hone/examples/shapes"
 	"hone/gpuworker"
 	"hone/loop"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -135,15 +136,7 @@ func TestExperimentOnFidelity(t *testing.T) {
 	c := newCrew(t, patient(t))
 	c.start("server")
 	c.put([]byte("name: lab\nfactors:\n  - {name: light, kind: categorical, levels: {low: 0.25, high: 0.75}}\n"), []string{"name: flat\nstrategy: target\n"}, nil)
-	agent, err := gpuworker.NewAgent(gpuworker.AgentOptions{Server: c.server, Name: "w", Slots: 1, Dir: t.TempDir(), Generators: []gpuworker.Generator{noisyRenderer{}}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, stop := context.WithCancel(c.ctx)
-	done := make(chan error)
-	go func() { done <- agent.Run(ctx) }()
-	defer func() { stop(); <-done }()
-	c.await("the worker", func() bool { s, _ := c.client.Status(c.ctx); return len(s.Workers) == 1 })
+	c.runWorker(noisyRenderer{})
 
 	base := filepath.Join(t.TempDir(), "base.yaml")
 	if err := os.WriteFile(base, []byte(`{name: x, space: lab, policy: flat, generator: noisy, samples: 40, quota_by: light, evaluation: {target: 40},
@@ -205,4 +198,46 @@ func TestExperimentOnFidelity(t *testing.T) {
 	c.expect("campaign delete x.bright --reason trial --yes", cmdutil.ExitOK)
 	c.expect("budget report --period all --by campaign,cause", cmdutil.ExitOK, "x.bright deleted 170.000 170.000000 EUR", "600.000 600.000000 EUR")
 	c.check()
+}
+
+// oneSecondUnits takes a second for a unit of any size.
+type oneSecondUnits struct{ noisyRenderer }
+
+func (g oneSecondUnits) Make(ctx context.Context, w gpuworker.Work, emit func(uint64, []loop.Member) error) error {
+	defer w.Took(time.Second)
+	return g.noisyRenderer.Make(ctx, w, emit)
+}
+
+// A sample is charged a fraction of its unit's time, here a third of a second.
+func TestRoundingIsNotReportedAsLostTimeC36(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	c := newCrew(t, patient(t))
+	c.start("server")
+	c.runWorker(oneSecondUnits{})
+	c.put([]byte("{name: lab, factors: [{name: light, levels: [low, high]}]}"), nil,
+		[]string{"{name: c, space: lab, generator: noisy, unit_size: 3, make: [{where: {light: low}, count: 3}]}"})
+	c.awaitCampaign("c", "the campaign's end", func(now api.Campaign) bool { return now.Ended() })
+
+	_, report := c.hone("budget", "report", "--by", "cause")
+	if !strings.Contains(report, api.CauseTraining) || strings.Contains(report, api.CauseLost) {
+		t.Errorf("want only the time of training samples:\n%s", report)
+	}
+}
+
+// runWorker runs a worker with one generator in this process, until the test ends.
+func (c *crew) runWorker(generator gpuworker.Generator) {
+	c.t.Helper()
+	agent, err := gpuworker.NewAgent(gpuworker.AgentOptions{
+		Server: c.server, Name: "w", Slots: 1, Dir: c.t.TempDir(), Generators: []gpuworker.Generator{generator},
+	})
+	noError(c.t, err)
+
+	done := make(chan error)
+	go func() { done <- agent.Run(c.ctx) }()
+	c.t.Cleanup(func() { <-done })
+	c.await("the worker", func() error {
+		status, err := c.client.Status(c.ctx)
+		return await.That(len(status.Workers) == 1, status, err)
+	})
 }

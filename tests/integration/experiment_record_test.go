@@ -8,12 +8,11 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"hone/cli/cmdutil"
-	"hone/internal/wait"
 	"hone/loop/arms"
 	"hone/runner/project/foldertest"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -27,12 +26,9 @@ func reserveDefaultAddress(t *testing.T) {
 	syscall.CloseOnExec(socket)
 	t.Cleanup(func() { _ = syscall.Close(socket) })
 
-	ctx := patient(t)
-	for syscall.Bind(socket, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}, Port: 7070}) != nil {
-		if !wait.Sleep(ctx, time.Second) {
-			t.Fatal("another program uses the default address")
-		}
-	}
+	await.For(t, "other programs to leave the default address", func() error {
+		return syscall.Bind(socket, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}, Port: 7070})
+	})
 }
 
 // wantInProject runs a command in a project's folder, without naming a server, and checks its output.
@@ -136,7 +132,7 @@ func TestARunAfterADeletionLeavesTheVerdictOfTheOtherSeeds(t *testing.T) {
 	long.Large(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
-	c.startServer()
+	c.start("server")
 	dir := smallProject(t, map[string]string{"campaign.yaml": "{name: c, space: s, generator: g, samples: 8, rounds: 1}"})
 	verdictOf(t, dir, "--seeds", "3", "--server", c.server)
 	c.expect("campaign delete c-seed2.hone --yes --reason mistake", cmdutil.ExitOK)

@@ -21,6 +21,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/gpuworker"
 	"hone/loop"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -84,12 +85,12 @@ func newFigures(t *testing.T) figures {
 		}
 	}
 
-	c.await("the first proposal", func() bool { return c.look("tilted").Proposal != nil })
+	c.awaitCampaign("tilted", "the first proposal", func(now api.Campaign) bool { return now.Proposal != nil })
 	c.expect("round approve tilted 1", cmdutil.ExitOK)
-	c.await("the first rounds", func() bool {
+	c.await("the first rounds", func() error {
 		_, err := c.client.Dataset(c.ctx, "tilted", 1)
 		_, other := c.client.Dataset(c.ctx, "uniform", 1)
-		return err == nil && other == nil
+		return await.That(err == nil && other == nil, err, other)
 	})
 
 	scores := filepath.Join(t.TempDir(), "scores.csv")
@@ -106,14 +107,14 @@ func newFigures(t *testing.T) figures {
 		c.seal(model)
 	}
 
-	c.await("the end of the campaigns", func() bool {
+	c.await("the end of the campaigns", func() error {
 		for _, name := range []string{"uniform", "priced", "short"} {
 			if now := c.look(name); !now.Ended() {
-				return false
+				return await.That(false, now)
 			}
 		}
 		p := c.look("tilted").Proposal
-		return p != nil && p.Round == 2
+		return await.That(p != nil && p.Round == 2, p)
 	})
 	return c
 }
@@ -128,7 +129,7 @@ func visible(page string) string {
 // web returns the words of a page of the web UI, once it has all its slow parts.
 func (c figures) web(path string) (text string) {
 	c.t.Helper()
-	c.await("all of "+path, func() bool {
+	c.await("all of "+path, func() error {
 		request, _ := http.NewRequestWithContext(c.ctx, http.MethodGet, c.server+path+"?wait=1", nil)
 		response, err := http.DefaultClient.Do(request)
 		if err != nil {
@@ -137,7 +138,7 @@ func (c figures) web(path string) (text string) {
 		defer response.Body.Close()
 		body, _ := io.ReadAll(response.Body)
 		text = visible(string(body))
-		return !strings.Contains(text, "Loading…") && !strings.Contains(text, " … ")
+		return await.That(!strings.Contains(text, "Loading…") && !strings.Contains(text, " … "), text)
 	})
 	return text
 }
@@ -177,7 +178,7 @@ func TestFiguresAgreeEverywhere(t *testing.T) {
 		{"short", "done_short", "done_short", 50, "50.0 s", ""}, // its 40 committed samples took 40 s
 	} {
 		name, badge := want.name, strings.ReplaceAll(want.word, "_", " ")
-		c.await("the meters of "+name, func() bool { return c.look(name).Spent == want.seconds })
+		c.awaitCampaign(name, "the meters of "+name, func(now api.Campaign) bool { return now.Spent == want.seconds })
 		var shown api.Campaign
 		if _, text := c.hone("campaign", "show", name, "-o", "json"); json.Unmarshal([]byte(text), &shown) != nil || shown.State != want.state ||
 			(shown.Halt != "") != (want.word == "stalled") || (shown.Cost == nil) != (want.seconds == 0) || want.cost != "" && shown.Cost.Text() != want.cost {
@@ -251,7 +252,7 @@ func TestFiguresAgreeEverywhere(t *testing.T) {
 	c.states("preview", c.signals.printed("round preview tilted"), "change "+change, "of which 40.0% failed")
 	c.states("page", c.web("/campaigns/tilted/decisions"), "Change of the mixture "+change, "40.0% fail")
 	c.expect("round approve tilted 2", cmdutil.ExitOK)
-	c.await("the end of tilted", func() bool { now := c.look("tilted"); return now.Ended() })
+	c.awaitCampaign("tilted", "the end of tilted", func(now api.Campaign) bool { return now.Ended() })
 	moved, _ := strconv.ParseFloat(c.signals.query("SELECT max(s) - min(s) FROM (SELECT avg((light = 'high')::INT) s FROM lab.samples WHERE campaign = 'tilted' GROUP BY round)"), 64)
 	if moved < .05 || math.Abs(moved-*preview.Change) > .02 {
 		t.Errorf("the preview gave a change of %v, and the samples moved by %v", *preview.Change, moved)

@@ -14,6 +14,7 @@ import (
 	"hone/api"
 	"hone/dataio/export"
 	"hone/examples/shapes"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -31,9 +32,9 @@ func startNights(t *testing.T, keys string) *crew {
 
 func (c *crew) awaitNight(number int) (round api.Round) {
 	c.t.Helper()
-	c.await(fmt.Sprint("round ", number), func() bool {
+	c.await(fmt.Sprint("round ", number), func() error {
 		round, _ = c.client.Round(c.ctx, "c", number, 2*time.Second)
-		return round.State == api.RoundPublished
+		return await.That(round.State == api.RoundPublished, round)
 	})
 	return round
 }
@@ -131,9 +132,9 @@ func TestARevisionHasThePresentWeightsOfItsVersion(t *testing.T) {
 			c.expect("sample withdraw --reason blurred "+row.Digest.String(), 0)
 		}
 	}
-	c.await("the revision", func() bool {
+	c.await("the revision", func() error {
 		revision, err := c.client.Dataset(c.ctx, "c.revised", 1)
-		return err == nil && revision.PresentWeights
+		return await.That(err == nil && revision.PresentWeights, err, revision)
 	})
 
 	for _, name := range []string{"c", "c.revised"} {
@@ -156,9 +157,9 @@ func TestAnArmOfAnExperimentKeepsTheDeclaredTarget(t *testing.T) {
 		c.put(shapes.SpaceDocument, nil, []string{campaign})
 
 		var round api.Round
-		c.await("the round of "+name, func() bool {
+		c.await("the round of "+name, func() error {
 			round, _ = c.client.Round(c.ctx, name, 1, time.Second)
-			return round.Decision != nil
+			return await.That(round.Decision != nil, round)
 		})
 		if got := round.Decision.Followed != nil; got != follows {
 			t.Errorf("%s follows the observations: got %v, want %v", name, got, follows)

@@ -14,6 +14,7 @@ import (
 	"hone/examples/shapes"
 	"hone/lake/laketest"
 	"hone/loop"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -66,32 +67,47 @@ func TestGatePool(t *testing.T) {
 	}
 
 	c.start("server", "worker", "lenient")
-	c.await("a machine", func() bool { return len(machines()) == 1 })
+	c.await("a machine", func() error {
+		connected := machines()
+		return await.That(len(connected) == 1, connected)
+	})
 	c.put(shapes.SpaceDocument, []string{eagerPolicy}, []string{fmt.Sprintf(document, "first", 80)})
-	c.await("the first campaign", func() bool { _, err := c.client.Dataset(c.ctx, "first", 1); return err == nil })
+	c.awaitDataset("first", 1)
 	if roundSizes(t, c, "first") == 0 {
 		t.Fatal("the lenient machine passed no faulty sample, so there is nothing to catch")
 	}
 
 	c.start("g1", "g2")
-	c.await("three machines", func() bool { return len(machines()) == 3 })
+	c.await("three machines", func() error {
+		connected := machines()
+		return await.That(len(connected) == 3, connected)
+	})
 	c.put(shapes.SpaceDocument, nil, []string{fmt.Sprintf(document, "second", 160)})
-	c.await("the hold", func() bool { return slices.Contains(machines(), "lenient held") })
+	c.await("the hold", func() error {
+		connected := machines()
+		return await.That(slices.Contains(connected, "lenient held"), connected)
+	})
 	c.kill("g1", "g2")
 	c.put(shapes.SpaceDocument, nil, []string{fmt.Sprintf(document, "third", 240)})
-	c.await("the campaign to wait", func() bool { return strings.Contains(show("third").Waiting, `the server has no gate "odd"`) })
+	c.await("the campaign to wait", func() error {
+		campaign := show("third")
+		return await.That(strings.Contains(campaign.Waiting, `the server has no gate "odd"`), campaign)
+	})
 	if list, err := c.client.GateList(c.ctx); err != nil || list.Pool.Wanted == 0 || list.Pool.Slots != 0 {
 		t.Errorf("no machine is wanted: %+v, %v", list.Pool, err)
 	}
 	c.start("g1")
-	c.await("progress", func() bool { return show("third").Committed > 0 })
+	c.await("progress", func() error {
+		campaign := show("third")
+		return await.That(campaign.Committed > 0, campaign)
+	})
 	c.kill("server")
 	c.start("server", "g2")
 	for dataset, samples := range map[string]uint64{"first.revised": 80, "second": 160, "third": 240} {
 		name := strings.TrimSuffix(dataset, ".revised")
-		c.await(dataset, func() bool {
+		c.await(dataset, func() error {
 			_, err := c.client.Dataset(c.ctx, dataset, 0)
-			return err == nil && show(name).State == api.CampaignDone
+			return await.That(err == nil && show(name).State == api.CampaignDone, err, show(name))
 		})
 		if now := show(name); now.Committed != samples || now.Abandoned != 0 {
 			t.Errorf("%s ends with %+v", name, now.Counts)
@@ -105,11 +121,17 @@ func TestGatePool(t *testing.T) {
 		t.Errorf("rows name other judges: %v, %v", table.Rows, err)
 	}
 
-	c.await("the hold to survive the server", func() bool { return slices.Equal(machines(), []string{"g1", "g2", "lenient held"}) })
+	c.await("the hold to survive the server", func() error {
+		connected := machines()
+		return await.That(slices.Equal(connected, []string{"g1", "g2", "lenient held"}), connected)
+	})
 	if out, err := exec.Command(honeBinary(t), "worker", "release", "lenient", "--server", c.server).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	c.await("the release", func() bool { return slices.Contains(machines(), "lenient") })
+	c.await("the release", func() error {
+		connected := machines()
+		return await.That(slices.Contains(connected, "lenient"), connected)
+	})
 	if err := c.up["g1"].cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}

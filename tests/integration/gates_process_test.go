@@ -25,7 +25,7 @@ func TestGateWithReference(t *testing.T) {
 	if code, out := create("d", gate); code != 0 {
 		t.Fatal(out)
 	}
-	s.await("the dataset", func() bool { code, _ := s.hone("dataset", "show", "d@1"); return code == 0 })
+	s.awaitDataset("d", 1)
 	d := s.look("d")
 	setup := d.GateSetups[0]
 	if d.Rejected == 0 || d.GateStatus[0].Calibrated != 5 || setup.Parameters["reference"] != "c@1" {

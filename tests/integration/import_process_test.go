@@ -15,6 +15,7 @@ import (
 	"hone/api"
 	"hone/dataio/importing"
 	"hone/examples/shapes"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -55,10 +56,16 @@ func TestImportKilled(t *testing.T) {
 		return p, &sent
 	}
 	p, sent := imports("import-1")
-	c.await("that all is sent", func() bool { return sent.Load() || !p.alive() })
+	c.await("that all is sent", func() error {
+		got := sent.Load()
+		return await.That(got || !p.alive(), got)
+	})
 	p.kill()
 	p, sent = imports("import-2")
-	c.await("that all is sent again", func() bool { return sent.Load() || !p.alive() })
+	c.await("that all is sent again", func() error {
+		got := sent.Load()
+		return await.That(got || !p.alive(), got)
+	})
 	c.kill("server")
 	c.start("server")
 	if code := p.wait(c.ctx, t); code != 0 {

@@ -54,7 +54,6 @@ func TestARunningCampaignShedsItsOldRoundsC50(t *testing.T) {
 	n.night()
 	n.kill("server")
 	n.start("server")
-	n.await("the server", func() bool { _, err := n.client.Campaign(n.ctx, "c"); return err == nil })
 	n.night()
 
 	if got := n.storedRounds(); got != "[1 4 5 6]" {

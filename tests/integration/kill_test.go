@@ -15,6 +15,7 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -134,7 +135,7 @@ func killed(t *testing.T, random *rand.Rand, expected course) {
 	stop := killer.run()
 	c.start(append(slices.Clone(workers), "trainer")...)
 
-	c.await("the training job", func() bool { return killer.ended("trainer") })
+	c.await("the training job", func() error { return await.That(killer.ended("trainer"), endOfLog(c.data("trainer.log"))) })
 	one := c.courseOf("one", 1)
 	three := c.courseOf("three", rounds)
 	stop()
@@ -142,22 +143,13 @@ func killed(t *testing.T, random *rand.Rand, expected course) {
 		c.start(name)
 	}
 	for _, campaign := range []string{"one", "three"} {
-		c.await(campaign, func() bool {
+		c.await(campaign, func() error {
 			now, err := c.client.Campaign(c.ctx, campaign)
-			return err == nil && now.State == api.CampaignDone
+			return await.That(err == nil && now.State == api.CampaignDone, err, now)
 		})
 	}
 	// Every worker, even one that restarts late, gets a final response for all its units.
-	c.await("the workers to be rid of everything", func() bool {
-		for _, name := range workers {
-			for _, folder := range []string{"held", "making"} {
-				if left, err := os.ReadDir(filepath.Join(c.data(name), folder)); err != nil || len(left) > 0 {
-					return false
-				}
-			}
-		}
-		return true
-	})
+	c.awaitEmptySpools(workers)
 	c.check()
 	c.kill(append(slices.Clone(workers), "trainer", "server")...)
 	c.t.Logf("%d of %d moments came; %v", killer.came(), len(killer.plan), time.Since(began).Round(time.Second))
@@ -294,11 +286,11 @@ func (k *killer) strike(ctx context.Context, m *moment) {
 		return
 	}
 
-	k.start(victims...)
+	k.startWithoutWaiting(victims...)
 	if m.again > 0 {
 		<-time.After(m.again)
 		k.kill(victims...)
-		k.start(victims...)
+		k.startWithoutWaiting(victims...)
 	}
 }
 

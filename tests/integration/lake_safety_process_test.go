@@ -19,6 +19,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/examples/shapes"
 	"hone/lake/laketest"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -71,11 +72,11 @@ func TestCopiedDataDirectoryC18(t *testing.T) {
 			original.try("", 0, "", "lake", "gc", "--dry-run")
 			original.kill("server")
 
-			clone.startServer()
+			clone.start("server")
 			clone.try("", 4, otherCopy, "lake", "gc")
 			clone.try("", 0, otherCopy, "status")
 
-			original.startServer()
+			original.start("server")
 			original.try("", 0, "", "lake", "gc")
 			original.try("", 0, "good", "dataset", "verify", "later@1")
 		})
@@ -86,7 +87,7 @@ func TestCopiedDataDirectoryC18(t *testing.T) {
 			original.importTexts("field", "", "a")
 			clone := copyOf(original, lake)
 
-			clone.startServer()
+			clone.start("server")
 			clone.try("", 0, "", "dataset", "delete", "field", "--reason", "a rehearsal", "--yes")
 			clone.try("", 4, otherCopy, "lake", "gc")
 			original.try("", 4, otherCopy, "lake", "gc")
@@ -170,7 +171,7 @@ func TestDamagedPackIsSetAsideC35(t *testing.T) {
 
 			s.try("", 4, filepath.Base(pack), "lake", "gc")
 			s.kill("server")
-			s.startServer()
+			s.start("server")
 			s.expectPurged(false, true)
 			s.try("", 0, filepath.Base(pack), "lake", "deletions")
 			if left := packsWith(t, lake, "second"); len(left) > 0 {
@@ -336,9 +337,12 @@ func TestInterruptedErasureIsListedC35(t *testing.T) {
 		return exec.Command(honeBinary(t), append(erase, endless, "--server", s.server)...)
 	}
 	s.start("erase")
-	s.await("the erasure begins", func() bool { return unfinished() == 1 })
+	s.await("the erasure begins", func() error {
+		got := unfinished()
+		return await.That(got == 1, got)
+	})
 	s.kill("server", "erase")
-	s.startServer()
+	s.start("server")
 	s.try("", 3, "", append(erase, "example = 'misspelt'")...)
 	s.try("", 0, `"request" is unfinished`, "lake", "deletions")
 

@@ -10,6 +10,7 @@ import (
 	"hone/api"
 	"hone/examples/shapes"
 	"hone/internal/lists"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -38,9 +39,9 @@ func newLateTeam(t *testing.T, size string) lateTeam {
 }
 
 func (c lateTeam) awaitRound(number int) {
-	c.await(fmt.Sprint("round ", number), func() bool {
+	c.await(fmt.Sprint("round ", number), func() error {
 		round, err := c.client.Round(c.ctx, "late", number, 2*time.Second)
-		return err == nil && round.State == api.RoundPublished
+		return await.That(err == nil && round.State == api.RoundPublished, err, round)
 	})
 }
 

@@ -108,11 +108,10 @@ func TestCameraFactorsAreOrdinaryFactors(t *testing.T) {
 
 	// The command and the server are killed after the renders, and the repeated command goes on.
 	first := launch(t, s.dir, "make", exec.Command(honeBinary(t), append(args, "--server", s.server)...), nil)
-	s.await("the camera's space", func() bool { _, err := s.client.ShowSpace(s.ctx, "shapes_camera", 1); return err == nil })
+	s.await("the camera's space", func() error { _, err := s.client.ShowSpace(s.ctx, "shapes_camera", 1); return err })
 	first.kill()
 	s.kill("server")
 	s.start("server")
-	s.await("the server", func() bool { _, err := s.client.ShowSpace(s.ctx, "shapes_camera", 1); return err == nil })
 	code, out := s.hone(args...)
 	var made datacmd.MakeResult
 	if err := json.Unmarshal([]byte(out), &made); code != 0 || err != nil || made.Committed != 400 || made.Space != "shapes_camera@1" {

@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -30,9 +29,7 @@ func TestMakeFromWorksWhileAnotherCommandServesTheProject(t *testing.T) {
 	makeIn("kept-named", " --seed 2 --server "+server)
 	stop()
 
-	server = freeAddress(t)
-	serve := exec.Command(honeBinary(t), "serve", "--data", dir+"/.hone/server", "--listen", server)
-	launchUntil(t, serve, "hone serves")
+	server = startServerOn(t, dir+"/.hone/server")
 	makeIn("served", " --seed 3")
 	makeIn("served-named", " --seed 4 --server "+server)
 }

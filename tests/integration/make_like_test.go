@@ -49,11 +49,10 @@ func TestMakeLike(t *testing.T) {
 	args := []string{"make", "--space", "shapes", "--generator", "shapes", "--like", dir, "-n", "1000", "--quota-by", "shape", "--where", "blur=none",
 		"--gates", "format", "--seed", "1", "--name", "like", "--to", s.data("out"), "--output", "json"}
 	p := launch(t, s.dir, "make", exec.Command(honeBinary(t), append(args, "--server", s.server)...), nil)
-	s.await("two rounds", func() bool { _, err := s.client.Dataset(s.ctx, "like", 2); return err == nil })
+	s.awaitDataset("like", 2)
 	p.kill()
 	s.kill("server")
 	s.start("server")
-	s.await("the server", func() bool { _, err := s.client.Campaign(s.ctx, "like"); return err == nil })
 	code, out := s.hone(args...)
 	var made datacmd.MakeResult
 	if err := json.Unmarshal([]byte(out), &made); code != 0 || err != nil || made.Dataset != "like@8" || made.Committed != 1000 || made.Shards == 0 {

@@ -15,6 +15,7 @@ import (
 	"hone/api"
 	"hone/cli/datacmd"
 	"hone/examples/shapes"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -40,7 +41,7 @@ func TestMakeKilled(t *testing.T) {
 			waits.Store(true)
 		}
 	})
-	c.await("that it waits for a worker", waits.Load)
+	c.await("that it waits for a worker", func() error { return await.That(waits.Load(), endOfLog(p.log)) })
 	p.kill()
 	c.start("w1")
 
@@ -49,7 +50,10 @@ func TestMakeKilled(t *testing.T) {
 		return len(there)
 	}
 	p = launch(t, c.dir, "make-2", command(), nil)
-	c.await("a few shards", func() bool { return shards() >= 5 || !p.alive() })
+	c.await("a few shards", func() error {
+		got := shards()
+		return await.That(got >= 5 || !p.alive(), got)
+	})
 	p.kill()
 	killedAt := shards()
 	if killedAt == n/50 {

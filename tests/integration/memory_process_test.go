@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -59,9 +60,9 @@ func TestModelsShareAGPU(t *testing.T) {
 	}
 	done := func(generators ...string) {
 		for _, g := range generators {
-			c.await("the campaign of "+g, func() bool {
+			c.await("the campaign of "+g, func() error {
 				now, err := c.client.Campaign(c.ctx, "of-"+g)
-				return err == nil && now.State == api.CampaignDone && now.Committed == 100
+				return await.That(err == nil && now.State == api.CampaignDone && now.Committed == 100, err, now)
 			})
 		}
 	}
@@ -73,9 +74,9 @@ func TestModelsShareAGPU(t *testing.T) {
 	c.start("server")
 	c.put([]byte(greySpace), []string{eagerPolicy}, nil)
 	c.start("worker")
-	c.await("the worker", func() bool {
+	c.await("the worker", func() error {
 		s, err := c.client.Status(c.ctx)
-		return err == nil && len(s.Workers) == 1
+		return await.That(err == nil && len(s.Workers) == 1, err, s)
 	})
 	_, err := c.client.CreateCampaign(c.ctx, []byte(campaign("huge")))
 	if err == nil || !strings.Contains(err.Error(), `"huge" needs 200000 MiB of GPU memory, but no worker with this generator has more than 80000 MiB`) {

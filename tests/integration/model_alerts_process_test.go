@@ -15,6 +15,7 @@ import (
 	"hone/api"
 	"hone/examples/shapes"
 	"hone/internal/lists"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -51,10 +52,10 @@ func (c *crew) postEvaluation(e evaluation) {
 // awaitRules waits until the open alerts are those of these rules, and returns them.
 func (c *crew) awaitRules(rules ...string) (alerts []api.Attention) {
 	c.t.Helper()
-	c.await(fmt.Sprint("the alerts ", rules), func() bool {
+	c.await(fmt.Sprint("the alerts ", rules), func() error {
 		list, _ := c.client.Attention(c.ctx)
 		alerts = lists.Filter(list.Items, func(a api.Attention) bool { return a.Rule != "" })
-		return list.Items != nil && slices.Equal(lists.Map(alerts, func(a api.Attention) string { return a.Rule }), rules)
+		return await.That(list.Items != nil && slices.Equal(lists.Map(alerts, func(a api.Attention) string { return a.Rule }), rules), list, alerts)
 	})
 	return alerts
 }
@@ -90,11 +91,11 @@ func TestAWorseModelIsAnnouncedOnceAcrossAFailoverC49(t *testing.T) {
 	c.expect("webhook set team "+chat.URL, 0)
 	awaitAnnounced := func(want ...string) {
 		t.Helper()
-		c.await(fmt.Sprint("the announcements ", want), func() bool {
+		c.await(fmt.Sprint("the announcements ", want), func() error {
 			hooks, _ := c.client.Webhooks(c.ctx)
 			mu.Lock()
 			defer mu.Unlock()
-			return len(announced) >= len(want) && len(hooks.Webhooks) == 1 && hooks.Webhooks[0].Pending == 0
+			return await.That(len(announced) >= len(want) && len(hooks.Webhooks) == 1 && hooks.Webhooks[0].Pending == 0, hooks)
 		})
 		if !slices.Equal(announced, want) {
 			t.Fatalf("announced %q, want %q", announced, want)
@@ -193,9 +194,9 @@ func TestACampaignSaysWhatItCannotRepairAndWhenItHasEnded(t *testing.T) {
 		noError(t, err)
 	}
 	night := func(version int) {
-		c.await("the round's samples", func() bool {
+		c.await("the round's samples", func() error {
 			_, err := c.client.Dataset(c.ctx, "c", min(version, 5))
-			return err == nil
+			return err
 		})
 		post(version)
 		c.expect("campaign show c", 0, map[bool]string{true: fmt.Sprint("judged: net@", version), false: "done"}[version < 5])

@@ -26,6 +26,7 @@ import (
 	"hone/examples/shapes"
 	"hone/report/reporttest"
 	"hone/server"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -106,9 +107,9 @@ func TestTerm(t *testing.T) {
 		polled <- err
 	}()
 
-	c.await("samples", func() bool {
+	c.await("samples", func() error {
 		now, err := c.client.Campaign(c.ctx, "one")
-		return err == nil && now.Committed >= 200
+		return await.That(err == nil && now.Committed >= 200, err, now)
 	})
 	began := time.Now()
 	if err := c.up["server"].cmd.Process.Signal(syscall.SIGTERM); err != nil {
@@ -268,7 +269,7 @@ func TestDemoQuick(t *testing.T) {
 	c.commands["server"] = func() *exec.Cmd {
 		return exec.Command(honeBinary(t), "serve", "--data", filepath.Join(twinDir, "server"), "--listen", strings.TrimPrefix(c.server, "http://"))
 	}
-	c.startServer()
+	c.start("server")
 	for _, campaign := range []string{demo.ArmLoop, demo.ArmUniform} {
 		c.replays(campaign, tinyDemo.Rounds)
 	}

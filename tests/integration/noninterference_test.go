@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -71,8 +72,9 @@ var leaderIsBusy = regexp.MustCompile(`"waiting":"(its first round|the units in 
 // settle waits until the leader has done what the last change requires.
 func (x *installation) settle() {
 	x.t.Helper()
-	x.await("the leader's next step", func() bool {
-		return !leaderIsBusy.MatchString(x.wants(200, x.client.Token, "GET /v1/campaigns?progress=true", ""))
+	x.await("the leader's next step", func() error {
+		campaigns := x.wants(200, x.client.Token, "GET /v1/campaigns?progress=true", "")
+		return await.That(!leaderIsBusy.MatchString(campaigns), campaigns)
 	})
 }
 
@@ -372,10 +374,10 @@ func TestPrivateDataChangesNoResponseC39(t *testing.T) {
 		// Views and caches may lag, so a read is repeated for a while.
 		deadline := time.Now().Add(30 * time.Second)
 		var a, b string
-		one.await("equal responses", func() bool {
+		one.await("equal responses", func() error {
 			a = one.respond(r)
 			b = other.respond(r)
-			return a == b || !r.reads() || time.Now().After(deadline)
+			return await.That(a == b || !r.reads() || time.Now().After(deadline), a, b)
 		})
 		if a != b {
 			t.Fatalf("%s: %.200s %s\n%s", r.token, r.line, r.body, firstDifference(a, b))

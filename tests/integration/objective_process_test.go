@@ -26,7 +26,7 @@ func TestObjectivesSteerTheSecondRound(t *testing.T) {
 			s.try("", 0, "", "model", "seal", "net@1", "--rows", fmt.Sprint(strings.Count(rows, "\n")-1))
 			s.published(2)
 			s.kill("server")
-			s.startServer()
+			s.start("server")
 
 			// Low light is 13 % of the target. The objective tail leaves 44 % of a round unsteered.
 			share := map[string]string{"tail": "0.45", "reward": "0.7"}[k.objective]
@@ -60,7 +60,7 @@ func TestUnseenFailuresSteerTheSecondRound(t *testing.T) {
 			s.try("", 0, "", "model", "seal", "net@1", "--rows", fmt.Sprint(strings.Count(rows, "\n")+1))
 			s.published(2)
 			s.kill("server")
-			s.startServer()
+			s.start("server")
 
 			// Low light is 13 % of the target.
 			s.try("", 0, "true", "sql",

@@ -16,6 +16,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/server/sqlconsole"
 	"hone/tests/long"
+	"hone/tests/ports"
 )
 
 const partsSpace = `
@@ -46,7 +47,7 @@ func TestOutcomesOfTables(t *testing.T) {
 	long.Medium(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
-	serve, flight := c.commands["server"], freeAddress(t)
+	serve, flight := c.commands["server"], ports.Reserve(t)
 	c.commands["server"] = func() *exec.Cmd {
 		cmd := serve()
 		cmd.Args = append(cmd.Args, "--flight", flight)

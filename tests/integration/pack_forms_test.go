@@ -29,7 +29,7 @@ func TestAPackIsAPlainTarWithItsOwnDigestUnlessTheOperatorChoosesOtherwise(t *te
 		command.Args = append(command.Args, "--compact-packs")
 		return command
 	}
-	s.startServer()
+	s.start("server")
 	s.importTexts("two", "", "second")
 
 	plain := packsWith(t, lake, "first")[0]

@@ -169,7 +169,6 @@ func TestEachDaysPhotographsBeginAndSteerARoundC48(t *testing.T) {
 	// A new leader knows which photographs have steered.
 	y.kill("server")
 	y.start("server")
-	y.await("the server", func() bool { _, err := y.client.Campaign(y.ctx, "c"); return err == nil })
 	y.expect("campaign show c", 0, "new photographs in dataset photographs")
 	y.nextDay(160, brightDay, 0)
 	y.nextDay(160, brightDay, 0)

@@ -78,7 +78,7 @@ func TestPolicyIsTunedByCommands(t *testing.T) {
 	if code, text := c.hone("campaign", "create", campaignFile(t, c.dir, "d")); code != 0 {
 		t.Fatal(text)
 	}
-	c.await("its first round", func() bool { return c.look("d").Round == 1 })
+	c.awaitCampaign("d", "its first round", func(now api.Campaign) bool { return now.Round == 1 })
 	code, text = c.hone("round", "explain", "d", "1")
 	for _, want := range []string{"light=low ∧ scale=near: 10.0% of the mixture, 100 samples", "is pinned at 10% by ann (night), until 2099-12-31", "light=day is banned by bob (broken)"} {
 		if flat := strings.Join(strings.Fields(text), " "); code != 0 || !strings.Contains(flat, want) {

@@ -84,7 +84,7 @@ func TestPrivacyC31(t *testing.T) {
 	if code, out := s.create("d", "policy: p, samples: 600, gates: ["+fmt.Sprintf(gate, 0.12)+"]"); code != 0 {
 		t.Fatal(out)
 	}
-	s.await("the pause", func() bool { return s.look("d").State == api.CampaignPaused })
+	s.awaitCampaign("d", "the pause", func(now api.Campaign) bool { return now.State == api.CampaignPaused })
 	s.expect("campaign show d", 0, "d@1 is not published", "attack hole", "hone campaign resume d")
 	s.expect("dataset show d@1", 3)
 	if got := s.query("SELECT DISTINCT reason, scores IS NULL FROM shapes.verdicts WHERE campaign = 'd'"); got != "the image is too similar to a protected record,true" {
@@ -96,7 +96,7 @@ func TestPrivacyC31(t *testing.T) {
 		t.Fatal(out)
 	}
 	s.expect("campaign resume d", 0)
-	s.await("the dataset", func() bool { _, err := s.client.Dataset(s.ctx, "d", 1); return err == nil })
+	s.awaitDataset("d", 1)
 	const audit = "true positives at 1% false positives"
 	s.expect("dataset show d@1", 0, audit, "max_tpr 99%", "records of patients@1")
 	dir := t.TempDir()
@@ -125,7 +125,7 @@ func TestAlignmentReport(t *testing.T) {
 			t.Fatal(out)
 		}
 
-		s.await("the dataset", func() bool { _, err := s.client.Dataset(s.ctx, name, 1); return err == nil })
+		s.awaitDataset(name, 1)
 		s.holds("avg((light = 'low')::INT) > 0.5 FROM shapes.samples WHERE campaign = '%s'", name)
 		var numbers report.Numbers
 		_, out := s.hone("report", name, "--output", "json")

@@ -26,6 +26,7 @@ import (
 	"hone/api"
 	"hone/examples/shapes"
 	"hone/internal/lists"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -69,13 +70,13 @@ func newTeam(g *guarded, prefix, owner, visibility string) *team {
 	run("import " + folder + " --space ~space --name ~set --split train")
 	run("import " + folder + " --space ~space --name ~old")
 	post("/v1/datasets/~old/delete", `{"reason":"~reason"}`)
-	g.await("the campaign's deletion", func() bool {
+	g.await("the campaign's deletion", func() error {
 		response, _ := g.send(x.token, x.expand("POST /v1/campaigns/~gone/delete"), x.expand(`{"reason":"~reason"}`))
-		return response.StatusCode == http.StatusOK
+		return await.That(response.StatusCode == http.StatusOK, response)
 	})
-	g.await("the first round", func() bool {
+	g.await("the first round", func() error {
 		response, _ := g.send(x.token, x.expand("GET /v1/datasets/~run/1"), "")
-		return response.StatusCode == http.StatusOK
+		return await.That(response.StatusCode == http.StatusOK, response)
 	})
 	run("dataset publish ~mix --from ~run@1 --from ~set@1")
 	failures := lists.Tabulate(30, func(i int) string { return fmt.Sprintf(`{"example":"~%d","correct":false}`, i) })
@@ -83,8 +84,9 @@ func newTeam(g *guarded, prefix, owner, visibility string) *team {
 		`[{"example":"~example","scenario":{"light":"low"},"label":"~label","prediction":"~prediction"}]`)
 	post("/v1/outcomes?space=~space&model=~worse@1&eval_set=~field", "["+strings.Join(failures, ",")+"]")
 	post("/v1/models/~worse/1/seal", `{"rows":30}`)
-	g.await("the alert", func() bool {
-		return strings.Contains(g.wants(200, x.token, "GET /v1/attention", ""), x.expand("~worse"))
+	g.await("the alert", func() error {
+		got := g.wants(200, x.token, "GET /v1/attention", "")
+		return await.That(strings.Contains(got, x.expand("~worse")), got)
 	})
 	post("/v1/models/~net/1/trained-on", `{"datasets":["~mix@1"]}`)
 	post("/v1/spaces/~space/label-requests", `{"name":"~request","dataset":"~set","classes":["~class"],"examples":["~example","~other"]}`)

@@ -7,24 +7,23 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"math/rand/v2"
-	"net"
-	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
-	"hone/api"
 	"hone/cli"
 	"hone/cli/demo"
 	_ "hone/internal/fault/faulttest" // the processes of this binary obey HONE_FAULT
+	"hone/tests/await"
+	"hone/tests/long"
 )
 
 // TestMain lets this test binary play other roles too, so that they can be killed
@@ -99,7 +98,13 @@ type process struct {
 	done   chan struct{}
 	code   int
 	stdout bytes.Buffer
+	log    string // the file's path
+	// isReady is set when a server has announced its address.
+	isReady atomic.Bool
+	address string
 }
+
+var announcement = regexp.MustCompile(`^hone serves https?://([^,]+),`)
 
 // launch starts a child with its output in DIR/NAME.log, and ends it with the
 // test. told may be nil; it is called with every line of output.
@@ -110,8 +115,13 @@ func launch(t *testing.T, dir, name string, cmd *exec.Cmd, told func(line string
 		t.Fatal(err)
 	}
 
-	p := &process{name: name, cmd: cmd, done: make(chan struct{})}
+	p := &process{name: name, cmd: cmd, done: make(chan struct{}), log: file.Name()}
 	log := &lineWriter{to: file, told: func(line string) {
+		if match := announcement.FindStringSubmatch(line); match != nil && !p.isReady.Load() {
+			p.address = match[1]
+			p.isReady.Store(true)
+		}
+
 		// A killed process cannot report a failure by its exit code.
 		if strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ") || line == "WARNING: DATA RACE" {
 			t.Errorf("%s: %s", name, line)
@@ -132,8 +142,29 @@ func launch(t *testing.T, dir, name string, cmd *exec.Cmd, told func(line string
 		file.Close()
 		close(p.done)
 	}()
-	t.Cleanup(p.kill)
+	t.Cleanup(func() {
+		p.kill()
+		if t.Failed() {
+			keepLog(t, p.log)
+		}
+	})
 	return p
+}
+
+// keepLog copies a log into the folder that HONE_TEST_LOGS names, where it outlasts the test.
+func keepLog(t *testing.T, path string) {
+	kept := os.Getenv("HONE_TEST_LOGS")
+	if kept == "" {
+		return
+	}
+
+	// Processes of one name may have logs in several directories.
+	kept = filepath.Join(kept, t.Name(), filepath.Base(filepath.Dir(path)))
+	text, err := os.ReadFile(path)
+	err = errors.Join(err, os.MkdirAll(kept, 0o755), os.WriteFile(filepath.Join(kept, filepath.Base(path)), text, 0o644))
+	if err != nil {
+		t.Logf("keep the log: %v", err)
+	}
 }
 
 // kill is kill -9; it returns when the process is gone.
@@ -158,12 +189,53 @@ func (p *process) wait(ctx context.Context, t *testing.T) int {
 	case <-p.done:
 		return p.code
 	case <-ctx.Done():
-		// Every goroutine's stack goes to the log.
-		_ = p.cmd.Process.Signal(syscall.SIGQUIT)
-		<-p.done
-		t.Fatalf("%s did not end", p.name)
+		p.quit()
+		t.Fatalf("%s did not end: %v\n%s", p.name, ctx.Err(), endOfLog(p.log))
 		return -1
 	}
+}
+
+// quit ends the process with SIGQUIT, on which a Go program writes every goroutine's stack to its log.
+func (p *process) quit() {
+	_ = p.cmd.Process.Signal(syscall.SIGQUIT) // or it has ended already
+	select {
+	case <-p.done:
+	case <-time.After(10 * time.Second): // it is stopped, or a child keeps its output open
+	}
+}
+
+// serves returns nil once a server has announced that it is ready.
+func (p *process) serves() error {
+	if p.isReady.Load() {
+		return nil
+	}
+	return fmt.Errorf("%s has not announced its address; its log ends:\n%s", p.name, endOfLog(p.log))
+}
+
+// endOfLog returns the last lines of a log, before any stacks that [process.quit] has added.
+func endOfLog(path string) string {
+	content, err := os.ReadFile(path)
+	if err != nil {
+		return err.Error()
+	}
+	text, _, _ := strings.Cut(string(content), "SIGQUIT: quit")
+	lines := strings.Split(strings.TrimSpace(text), "\n")
+	return strings.Join(lines[max(0, len(lines)-25):], "\n")
+}
+
+// startServerOn starts `hone serve` on a port that the server chooses, and returns its address when it is ready.
+func startServerOn(t *testing.T, data string, flags ...string) (address string) {
+	t.Helper()
+	command := exec.Command(honeBinary(t), append([]string{"serve", "--data", data, "--listen", "127.0.0.1:0"}, flags...)...)
+	p := launch(t, t.ArtifactDir(), "serve", command, nil)
+
+	await.For(t, "the server to be ready", func() error {
+		if !p.alive() {
+			t.Fatalf("the server has ended:\n%s", endOfLog(p.log))
+		}
+		return p.serves()
+	})
+	return p.address
 }
 
 // lineWriter passes bytes on, and whole lines to told. It is safe for concurrent
@@ -191,215 +263,25 @@ func (w *lineWriter) Write(b []byte) (int, error) {
 	return w.to.Write(b)
 }
 
-// patient is a context within which everything must have happened. Its only bound is
-// the test binary's own deadline, which would tell nothing and leave children behind:
-// how busy the machine is says nothing about what runs on it.
+// longestTest limits a test's blocking calls, so that one that hangs fails alone, with its logs.
+const longestTest = 20 * time.Minute
+
+// patient returns the context of a test's blocking calls. It ends before the test binary's own deadline, which would
+// leave child processes behind. An exhaustive run has only that limit, because its tests are larger.
 func patient(t *testing.T) context.Context {
 	t.Helper()
-	ctx, cancel := t.Context(), context.CancelFunc(func() {})
+	ctx := t.Context()
+	limit := func(deadline time.Time) {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, deadline)
+		t.Cleanup(cancel)
+	}
+
 	if deadline, ok := t.Deadline(); ok {
-		ctx, cancel = context.WithDeadline(ctx, deadline.Add(-20*time.Second))
+		limit(deadline.Add(-20 * time.Second))
 	}
-	t.Cleanup(cancel)
+	if !long.Exhaustive() {
+		limit(time.Now().Add(longestTest))
+	}
 	return ctx
-}
-
-// crew is a server, its workers and training jobs, each a process that can be
-// killed and started again with the same directories.
-type crew struct {
-	t      *testing.T
-	ctx    context.Context
-	dir    string
-	server string // URL
-	client *api.Client
-	// told is called with every line that one of the crew writes; it may be nil.
-	told func(name, line string)
-
-	mu       sync.Mutex
-	commands map[string]func() *exec.Cmd
-	up       map[string]*process
-	mourned  map[string]bool // who may have ended
-	failure  error
-}
-
-// newCrew has a server, which is not started yet.
-func newCrew(t *testing.T, ctx context.Context) *crew {
-	t.Helper()
-	address := freeAddress(t)
-	c := crewOf(t, ctx, "http://"+address)
-	c.commands["server"] = func() *exec.Cmd {
-		return exec.Command(honeBinary(t), "serve", "--data", c.data("server"), "--listen", address, "--verbose")
-	}
-	return c
-}
-
-// crewOf returns an empty crew whose processes will use the server at that URL.
-func crewOf(t *testing.T, ctx context.Context, server string) *crew {
-	t.Helper()
-	dir := t.ArtifactDir() // kept with -artifacts
-	if entries, err := os.ReadDir(dir); err == nil && len(entries) > 0 {
-		if dir, err = os.MkdirTemp(dir, "crew-"); err != nil {
-			t.Fatal(err)
-		}
-	}
-
-	c := &crew{t: t, ctx: ctx, dir: dir, server: server, client: api.New(server),
-		commands: map[string]func() *exec.Cmd{}, up: map[string]*process{}, mourned: map[string]bool{}}
-	t.Cleanup(func() {
-		if t.Failed() {
-			c.complain()
-		}
-	})
-	return c
-}
-
-// freeAddress returns a loopback address below the ephemeral port range, and never the same one twice, so that nothing
-// else takes it while the server is down.
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	for range 100 {
-		address := "127.0.0.1:" + strconv.Itoa(20000+rand.IntN(10000))
-		if _, taken := addresses.LoadOrStore(address, true); taken {
-			continue
-		}
-		if l, err := net.Listen("tcp", address); err == nil {
-			l.Close()
-			return address
-		}
-	}
-
-	t.Fatal("there is no free port")
-	return ""
-}
-
-// freeNodeAddress returns an address whose next port, which a node takes for Raft, is free too.
-func freeNodeAddress(t *testing.T) string {
-	t.Helper()
-	for {
-		address := freeAddress(t)
-		next := fmt.Sprint("127.0.0.1:", netip.MustParseAddrPort(address).Port()+1)
-		if _, isTaken := addresses.LoadOrStore(next, true); isTaken {
-			continue
-		}
-		if listener, err := net.Listen("tcp", next); err == nil {
-			listener.Close()
-			return address
-		}
-	}
-}
-
-var addresses sync.Map
-
-func (c *crew) data(name string) string { return filepath.Join(c.dir, name) }
-
-// worker adds a worker, which is not started yet.
-func (c *crew) worker(name string, slots int) {
-	c.commands[name] = func() *exec.Cmd {
-		return exec.Command(honeBinary(c.t), "work", "--server", c.server, "--name", name,
-			"--slots", strconv.Itoa(slots), "--data", c.data(name), "--verbose")
-	}
-}
-
-func (c *crew) start(names ...string) {
-	c.t.Helper()
-	for _, name := range names {
-		c.mu.Lock()
-		command := c.commands[name]()
-		c.mourned[name] = false
-		p := launch(c.t, c.dir, name, command, func(line string) {
-			if c.told != nil {
-				c.told(name, line)
-			}
-		})
-		c.up[name] = p
-		c.mu.Unlock()
-
-		go func() {
-			<-p.done
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			if c.up[name] == p && !c.mourned[name] && p.code != 0 && c.failure == nil && c.ctx.Err() == nil {
-				c.failure = fmt.Errorf("%s ended by itself with %s", name, p.cmd.ProcessState)
-			}
-		}()
-	}
-}
-
-// startServer starts the server, and returns when it answers. A command waits only two seconds for a server.
-func (c *crew) startServer() {
-	c.t.Helper()
-	c.start("server")
-	c.await("the server", func() bool { _, err := c.client.Status(c.ctx); return err == nil })
-}
-
-// kill is kill -9 for all of them at once.
-func (c *crew) kill(names ...string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, name := range names {
-		c.mourned[name] = true
-		_ = c.up[name].cmd.Process.Kill() // or it has ended already
-	}
-	for _, name := range names {
-		<-c.up[name].done
-	}
-}
-
-// await polls until a condition holds, for events that have no notification.
-func (c *crew) await(what string, holds func() bool) {
-	c.t.Helper()
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
-
-	for !holds() {
-		c.check()
-		select {
-		case <-tick.C:
-		case <-c.ctx.Done():
-			c.t.Fatalf("in vain: %s", what)
-		}
-	}
-}
-
-// check fails the test if a process of the crew has exited unexpectedly.
-func (c *crew) check() {
-	c.t.Helper()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.failure != nil {
-		c.t.Fatal(c.failure)
-	}
-}
-
-// complain shows the ends of the logs, and where all of it is.
-func (c *crew) complain() {
-	logs, _ := filepath.Glob(filepath.Join(c.dir, "*.log"))
-	for _, path := range logs {
-		text, err := os.ReadFile(path)
-		if err != nil {
-			continue
-		}
-		lines := strings.Split(strings.TrimSpace(string(text)), "\n")
-		lines = lines[max(0, len(lines)-25):]
-		c.t.Logf("%s ends:\n%s", filepath.Base(path), strings.Join(lines, "\n"))
-	}
-	c.t.Logf("everything is in %s (kept with go test -artifacts)", c.dir)
-}
-
-// put puts documents, which may be retried while the server is on its way up.
-func (c *crew) put(space []byte, policy, campaigns []string) {
-	c.t.Helper()
-	_, err := c.client.PutSpace(c.ctx, space)
-	for _, document := range policy {
-		_, e := c.client.PutPolicy(c.ctx, []byte(document), api.Because{})
-		err = errors.Join(err, e)
-	}
-
-	for _, document := range campaigns {
-		_, e := c.client.CreateCampaign(c.ctx, []byte(document))
-		err = errors.Join(err, e)
-	}
-	if err != nil {
-		c.t.Fatal(err)
-	}
 }

@@ -16,6 +16,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/loop"
 	"hone/program"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -85,20 +86,26 @@ samples: 200
 gates: [grey, moody]
 unit_size: 20
 `})
-	c.await("the gate to have failed again and again", func() bool { return calls() >= 8 })
+	c.await("the gate to have failed again and again", func() error {
+		got := calls()
+		return await.That(got >= 8, got)
+	})
 	if now, err := c.client.Campaign(c.ctx, "grey"); err != nil || now.Committed+now.Rejected+now.Abandoned > 0 {
 		t.Errorf("something was made of samples that no gate has judged: %+v, %v", now.Counts, err)
 	}
 	c.kill("server", "worker")
-	c.await("the programs to be gone", func() bool { return marks(token) == 0 })
+	c.await("the programs to be gone", func() error {
+		got := marks(token)
+		return await.That(got == 0, got)
+	})
 
 	if err := os.WriteFile(mood, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	c.start("server", "worker")
-	c.await("the campaign's dataset", func() bool {
+	c.await("the campaign's dataset", func() error {
 		_, err := c.client.Dataset(c.ctx, "grey", 1)
-		return err == nil
+		return err
 	})
 	now, err := c.client.Campaign(c.ctx, "grey")
 	if err != nil || now.State != api.CampaignDone || now.Committed != 200 || now.Rejected != 0 || now.Abandoned != 0 {

@@ -10,19 +10,20 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/examples/shapes"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
 // proposal waits until a round of a campaign is proposed and waits for approval.
 func (c *crew) proposal(campaign string, n int) (p api.Proposal) {
 	c.t.Helper()
-	c.await(fmt.Sprintf("a proposal of round %d of %s", n, campaign), func() bool {
+	c.await(fmt.Sprintf("a proposal of round %d of %s", n, campaign), func() error {
 		list, err := c.client.Proposals(c.ctx, campaign)
 		if err != nil || len(list) == 0 {
-			return false
+			return await.That(false, list, err)
 		}
 		p = list[len(list)-1]
-		return p.Round == n && p.State == api.ProposalWaiting
+		return await.That(p.Round == n && p.State == api.ProposalWaiting, p)
 	})
 	return p
 }
@@ -96,7 +97,7 @@ func TestProposedRounds(t *testing.T) {
 		t.Fatalf("%+v", amended)
 	}
 	c.kill("server")
-	c.startServer()
+	c.start("server")
 	if code, _ := c.hone("round", "approve", "three", "2", "--digest", second.Digest.String()); code != cmdutil.ExitConflict {
 		t.Errorf("approving what was amended since: exit code %d", code)
 	}
@@ -109,7 +110,7 @@ func TestProposedRounds(t *testing.T) {
 	}
 	c.proposal("three", 3)
 	c.proposes("round", "approve", "three", "3")
-	c.await("the end", func() bool { now := c.look("three"); return now.Ended() })
+	c.awaitCampaign("three", "the end", func(now api.Campaign) bool { return now.Ended() })
 	if end := c.look("three"); end.State != api.CampaignDone || end.Committed != trained*rounds || end.Proposal != nil {
 		t.Errorf("%+v", end)
 	}

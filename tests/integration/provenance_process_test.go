@@ -30,7 +30,7 @@ func TestReplacementsAndProvenance(t *testing.T) {
 
 	bad := s.query("SELECT digest FROM shapes.samples WHERE split = 'train' ORDER BY 1 LIMIT 1")
 	s.expect("sample withdraw "+bad+" --reason mirrored", 0)
-	s.await("the revised version", func() bool { code, _ := s.hone("dataset", "show", "c.revised@1"); return code == 0 })
+	s.awaitDataset("c.revised", 1)
 	s.expect("dataset verify c.revised@1", 0, "good")
 	s.expect("dataset show c@1", 0, "c.revised@1")
 	s.expect("dataset show c.revised@1", 0, "40")
@@ -42,7 +42,7 @@ func TestReplacementsAndProvenance(t *testing.T) {
 			t.Fatal(stderr)
 		}
 	}
-	s.await("the pinned campaign", func() bool { code, _ := s.hone("dataset", "show", "same@1"); return code == 0 })
+	s.awaitDataset("same", 1)
 	if other := s.look("other"); other.Committed+other.InFlight != 0 {
 		t.Errorf("a worker of another version was leased samples: %+v", other.Counts)
 	}

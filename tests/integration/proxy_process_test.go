@@ -13,7 +13,9 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/examples/shapes"
+	"hone/tests/await"
 	"hone/tests/long"
+	"hone/tests/ports"
 )
 
 // nginx runs nginx before three servers: at the first address as the page about proxies has it, and
@@ -34,7 +36,7 @@ func (c *crew) nginx(token string, servers []string) (asPage, byDefault string) 
 		}
 	}
 
-	asPage, byDefault = freeAddress(t), freeAddress(t)
+	asPage, byDefault = ports.Reserve(t), ports.Reserve(t)
 	own := "http {\n"
 	for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
 		own += fmt.Sprintf("%s_temp_path %s;\n", kind, filepath.Join(dir, kind))
@@ -54,16 +56,16 @@ func (c *crew) nginx(token string, servers []string) (asPage, byDefault string) 
 	}
 
 	p := launch(t, dir, "nginx", exec.Command("../../.ci/tool", "nginx", "-p", dir, "-e", "stderr", "-c", file, "-g", "daemon off; master_process off; pid nginx.pid;"), nil)
-	c.await("nginx", func() bool {
+	c.await("nginx", func() error {
 		if !p.alive() {
 			t.Fatalf("nginx has ended; %s/nginx.log says why", dir)
 		}
 		answer, err := http.Get("http://" + asPage)
 		if err != nil {
-			return false
+			return err
 		}
 		defer answer.Body.Close()
-		return answer.StatusCode == http.StatusOK // as balancers ask
+		return await.That(answer.StatusCode == http.StatusOK, answer.Status) // as balancers ask
 	})
 	return "http://" + asPage, "http://" + byDefault
 }
@@ -119,14 +121,14 @@ func TestBehindNginx(t *testing.T) {
 	through.worker("w1", 1)
 	through.start("w1")
 	through.put(shapes.SpaceDocument, nil, []string{strings.NewReplacer("samples: 1500", "samples: 200").Replace(oneRoundDocument)})
-	through.await("some samples", func() bool {
+	through.await("some samples", func() error {
 		now, err := through.client.Campaign(c.ctx, "one")
-		return err == nil && now.Committed > 0
+		return await.That(err == nil && now.Committed > 0, err, now)
 	})
 	c.kill("n1")
-	through.await("the datasets", func() bool {
+	through.await("the datasets", func() error {
 		_, err := through.client.Dataset(c.ctx, "one", 0)
-		return err == nil
+		return err
 	})
 	if code, text := through.hone("dataset", "verify", "one"); code != cmdutil.ExitOK {
 		t.Errorf("verify: exit code %d: %s", code, text)

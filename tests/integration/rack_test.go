@@ -5,6 +5,7 @@ package integration
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -19,6 +20,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/tests/await"
 	"hone/tests/powerloss"
 )
 
@@ -195,26 +197,31 @@ func (r *rack) found() {
 	r.t.Helper()
 	for _, n := range r.nodes {
 		r.start(n.name)
-		r.await(n.name+" to join", func() bool {
+		r.await(n.name+" to join", func() error {
 			cluster, err := r.nodes[0].client.Cluster(r.ctx)
-			return err == nil && slices.ContainsFunc(cluster.Members, func(m api.Member) bool { return m.Name == n.name && m.Role != "forgotten" })
+			return await.That(err == nil && slices.ContainsFunc(cluster.Members, func(m api.Member) bool { return m.Name == n.name && m.Role != "forgotten" }), err, cluster)
 		})
 		if n.founder {
 			n.founder = false // from now on it finds itself among the others
 			continue
 		}
-		r.await(n.name+" to vote", func() bool { return r.votes(n) })
+		r.await(n.name+" to vote", func() error { return r.votes(n) })
 	}
 }
 
 // votes lets a node vote, if it has joined, and reports whether it does.
-func (r *rack) votes(n *node) bool {
+func (r *rack) votes(n *node) error {
+	var failures []error
 	for _, other := range r.nodes {
-		if cluster, err := other.client.Promote(r.ctx, n.name); err == nil {
-			return slices.ContainsFunc(cluster.Members, func(m api.Member) bool { return m.Name == n.name && (m.Role == "voter" || m.Role == "leader") })
+		cluster, err := other.client.Promote(r.ctx, n.name)
+		if err != nil {
+			failures = append(failures, err)
+			continue
 		}
+		isVoter := func(m api.Member) bool { return m.Name == n.name && (m.Role == "voter" || m.Role == "leader") }
+		return await.That(slices.ContainsFunc(cluster.Members, isVoter), cluster.Members)
 	}
-	return false
+	return errors.Join(failures...)
 }
 
 // leader is the node that leads now, or that was last heard to; ok is false if

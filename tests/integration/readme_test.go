@@ -13,7 +13,9 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/tests/await"
 	"hone/tests/long"
+	"hone/tests/ports"
 )
 
 // reader types the commands of pages one after the other, as they are written, in a clone
@@ -43,10 +45,10 @@ func newReader(t *testing.T) *reader {
 		t.Skip("python3 is not installed")
 	}
 
-	binary, address := honeBinary(t), freeNodeAddress(t)
+	binary, address := honeBinary(t), ports.ReserveRange(t, 2)
 	r := &reader{t: t, dir: t.TempDir(), url: "http://" + address, answers: map[string]echoed{}, servers: map[string]*process{}}
 	r.here = strings.NewReplacer("127.0.0.1:7070", address, "localhost:7070", address,
-		"127.0.0.1:7080", freeNodeAddress(t), "127.0.0.1:7090", freeNodeAddress(t))
+		"127.0.0.1:7080", ports.ReserveRange(t, 2), "127.0.0.1:7090", ports.ReserveRange(t, 2))
 	r.env = append(os.Environ(), "PATH="+filepath.Dir(binary)+string(os.PathListSeparator)+os.Getenv("PATH"),
 		"HONE_SERVER="+r.url, "HONE_LISTEN="+address, "HONE_AUTHOR=reader")
 	if err := os.CopyFS(filepath.Join(r.dir, "examples"), os.DirFS("../../examples")); err != nil {
@@ -188,28 +190,24 @@ func (r *reader) leader(voters int) string {
 	client := api.New(r.here.Replace("127.0.0.1:7070,127.0.0.1:7080,127.0.0.1:7090"))
 	client.Patience = time.Hour
 	ctx := patient(r.t)
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
 
-	for ; ctx.Err() == nil; <-tick.C {
-		cluster, err := client.Cluster(ctx)
+	var cluster api.Cluster
+	await.For(r.t, fmt.Sprint(voters, " healthy nodes"), func() (err error) {
+		cluster, err = client.Cluster(ctx)
 		if err != nil {
-			r.t.Fatal(err)
+			return err
 		}
 
-		well := 0
+		healthy := 0
 		for _, m := range cluster.Members {
 			if m.Healthy && (m.Role == "leader" || m.Role == "voter") {
-				well++
+				healthy++
 			}
 		}
-		if leader := r.servers[cluster.Leader]; well == voters && leader != nil && leader.alive() {
-			return cluster.Leader
-		}
-	}
-
-	r.t.Fatalf("in vain: %d healthy nodes", voters)
-	return ""
+		leader := r.servers[cluster.Leader]
+		return await.That(healthy == voters && leader != nil && leader.alive(), cluster)
+	})
+	return cluster.Leader
 }
 
 // shorten has fewer of the Python example's samples made: each takes a program in Python twice.

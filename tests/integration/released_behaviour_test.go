@@ -180,7 +180,7 @@ func (s *starterRun) serve(generators []recordedGenerator) {
 		return s.command("serve", "--data", "server", "--listen", strings.TrimPrefix(s.server, "http://"))
 	}
 
-	s.startServer()
+	s.start("server")
 	s.start("box")
 }
 

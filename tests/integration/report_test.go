@@ -17,6 +17,7 @@ import (
 	"hone/report"
 	"hone/report/reporttest"
 	"hone/spec"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -98,7 +99,7 @@ factors:
 	})
 	c.trainer("job", "three", rounds, false)
 	c.start("job")
-	c.await("the last model of three", func() bool {
+	c.await("the last model of three", func() error {
 		models, err := c.client.Models(c.ctx)
 		sealed := 0
 		for _, m := range models {
@@ -106,7 +107,7 @@ factors:
 				sealed++
 			}
 		}
-		return err == nil && sealed == rounds
+		return await.That(err == nil && sealed == rounds, err, sealed)
 	})
 
 	forecast, err := c.client.Forecast(c.ctx, "three", api.Ahead{})

@@ -11,7 +11,9 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/lake/laketest"
+	"hone/tests/await"
 	"hone/tests/long"
+	"hone/tests/ports"
 )
 
 const peopleSpace = "{name: people, factors: [{name: light, levels: [low, day]}]}"
@@ -25,7 +27,7 @@ func (e erasing) restoreFrom(snapshot, name, lake string) string {
 		e.t.Fatalf("the restore has failed: %s%s", stdout, stderr)
 	}
 
-	address := freeAddress(e.t)
+	address := ports.Reserve(e.t)
 	e.commands[name] = func() *exec.Cmd {
 		return exec.Command(honeBinary(e.t), "serve", "--data", e.data(name), "--lake", lake, "--listen", address)
 	}
@@ -82,7 +84,10 @@ func deleteAndRestore(e erasing, lake, lakeFiles string, nodes ...string) {
 	for i := range 15 {
 		e.postClip(2+i, "person-of-second", "another")
 	}
-	e.await("compaction", func() bool { return e.query("SELECT count(*) < 4 FROM parts WHERE kind = 'outcomes'") == "true" })
+	e.await("compaction", func() error {
+		got := e.query("SELECT count(*) < 4 FROM parts WHERE kind = 'outcomes'")
+		return await.That(got == "true", got)
+	})
 	erase("outcomes", "delete", "--space", "people", "--table", "all", "--where", `"group" = 'person-of-second'`)
 	erase("sample", "erase", digestOfMarker("field"))
 	e.load("later")
@@ -116,7 +121,7 @@ func deleteAndRestore(e erasing, lake, lakeFiles string, nodes ...string) {
 	}
 
 	e.expect("lake gc", 0, "6 deletions purged")
-	e.await("the purge", func() bool { return len(filesWith(t, marker, lakeFiles, e.data("restored"))) == 0 })
+	e.awaitNoFilesWith(marker, lakeFiles, e.data("restored"))
 
 	// A second restore repeats nothing, so it keeps a dataset that has the name of the deleted one.
 	e.importFilesInto("people", "licensed", "b.txt")
@@ -169,12 +174,12 @@ func TestARestoreWithholdsWhatItCannotEraseC35(t *testing.T) {
 	impatient := api.New(e.server)
 	impatient.Patience = 0
 	awaitRefusal := func(text string) {
-		e.await("the refusal", func() bool {
+		e.await("the refusal", func() error {
 			_, err := impatient.Dataset(e.ctx, "mixed", 1)
 			if err == nil {
 				t.Fatal("the node serves data")
 			}
-			return strings.Contains(err.Error(), text)
+			return await.That(strings.Contains(err.Error(), text), err)
 		})
 	}
 	awaitRefusal(filepath.Base(damaged))
@@ -212,9 +217,9 @@ func TestARestoreRepeatsTheDeletionOfCampaignsC35(t *testing.T) {
 	e.expect("campaign close running", 0)
 	e.expect("campaign close kept", 0)
 	for _, deleted := range [][2]string{{"dataset", "field"}, {"campaign", "running"}, {"campaign", "closed"}} {
-		e.await("the end of the campaigns", func() bool {
+		e.await("the end of the campaigns", func() error {
 			code, _ := e.hone(deleted[0], "delete", deleted[1], "--reason", "request 9", "--yes")
-			return code == 0
+			return await.That(code == 0, code)
 		})
 	}
 	e.kill("server")
@@ -223,9 +228,9 @@ func TestARestoreRepeatsTheDeletionOfCampaignsC35(t *testing.T) {
 	e.start("restored")
 	impatient := api.New(e.server)
 	impatient.Patience = 0
-	e.await("the refusal", func() bool {
+	e.await("the refusal", func() error {
 		_, err := impatient.Dataset(e.ctx, "field", 1)
-		return err != nil && strings.Contains(err.Error(), "what still uses the data")
+		return await.That(err != nil && strings.Contains(err.Error(), "what still uses the data"), err)
 	})
 
 	e.expect("campaign close kept", 0)

@@ -8,12 +8,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/examples/shapes"
+	"hone/tests/await"
 	"hone/tests/long"
+	"hone/tests/ports"
 )
 
 // After the loss of all nodes, a cluster is restored from a snapshot with the same lake, and the lost nodes do not
@@ -76,7 +77,7 @@ func TestRestore(t *testing.T) {
 	}
 
 	refused(t, 0, "created node n1", append(restore, lake)...)
-	address := freeAddress(t)
+	address := ports.Reserve(t)
 	c.commands["restored"] = func() *exec.Cmd {
 		return exec.Command(honeBinary(t), "serve", "--data", c.data("restored"), "--lake", lake, "--listen", address)
 	}
@@ -98,7 +99,7 @@ func TestRestoreLatest(t *testing.T) {
 	long.Medium(t)
 	t.Parallel()
 	c := newCrew(t, patient(t))
-	lake, address := c.data("lake"), freeAddress(t)
+	lake, address := c.data("lake"), ports.Reserve(t)
 	restore := []string{"cluster", "restore", "--latest", "--data", c.data("restored"), "--lake", lake}
 	for _, name := range []string{"first", "second", "restored"} {
 		c.commands[name] = func() *exec.Cmd {
@@ -116,15 +117,10 @@ func TestRestoreLatest(t *testing.T) {
 	refused(t, cmdutil.ExitNotFound, "--snapshot-every", restore...)
 
 	c.start("second")
-	for tick := time.Tick(50 * time.Millisecond); ; <-tick {
+	c.await("a snapshot", func() error {
 		status, err := c.client.Status(c.ctx)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if status.Disk != nil && !status.Disk.Snapshot.IsZero() {
-			break
-		}
-	}
+		return await.That(status.Disk != nil && !status.Disk.Snapshot.IsZero(), status.Disk, err)
+	})
 	refused(t, 0, "snapshots ", "status", "--server", address)
 	c.kill("second")
 	if err := os.WriteFile(filepath.Join(lake, "snapshots", "29990101T000000.000000Z.snapshot"), []byte("hone state\n\x05"), 0o600); err != nil {

@@ -19,6 +19,7 @@ import (
 	"hone/examples/shapes"
 	"hone/lake/laketest"
 	"hone/loop"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -75,7 +76,7 @@ func TestErasedPersonIsInNoFileC35(t *testing.T) {
 	t.Run("one node and a directory", func(t *testing.T) {
 		t.Parallel()
 		c := newCrew(t, patient(t))
-		c.startServer()
+		c.start("server")
 		erasePerson(signals{c}, filepath.Join(c.data("server"), "lake"), map[string]string{"server": c.server})
 	})
 
@@ -106,7 +107,10 @@ func erasePerson(s signals, lake string, nodes map[string]string) {
 	for i := range 14 { // enough parts to be compacted
 		push(fmt.Sprintf("example,group,correct\nframe-%d,%s,true\n", i, []string{person, "another"}[i%2]), "")
 	}
-	s.await("compaction", func() bool { return s.query("SELECT count(*) FROM parts WHERE kind = 'outcomes'") == "1" })
+	s.await("compaction", func() error {
+		got := s.query("SELECT count(*) FROM parts WHERE kind = 'outcomes'")
+		return await.That(got == "1", got)
+	})
 	digest := s.query("SELECT digest FROM shapes.samples WHERE campaign = 'real' AND example LIKE '%s%%'", person)
 	push("sample,worth\n"+digest+",1\n", "--score worth")
 	s.try("group,light\n"+person+",low\nanother,day\n", 0, "", "observations", "push", "-", "--format", "csv", "--space", "shapes")
@@ -150,9 +154,9 @@ func erasePerson(s signals, lake string, nodes map[string]string) {
 	s.mu.Lock()
 	s.mourned[leader], s.commands[leader] = true, serve
 	s.mu.Unlock()
-	s.await("the leader", func() bool {
+	s.await("the leader", func() error {
 		_, err := s.client.Transfer(s.ctx, map[bool]string{true: "n1", false: leader}[len(nodes) == 1])
-		return err == nil
+		return err
 	})
 	interrupted, cancel := context.WithCancel(s.ctx)
 	go func(dying *process) { <-dying.done; cancel() }(s.up[leader])
@@ -162,11 +166,11 @@ func erasePerson(s signals, lake string, nodes map[string]string) {
 	if len(nodes) == 1 {
 		s.start(leader)
 	}
-	s.await("a new leader", func() bool { _, err := s.client.CollectLake(s.ctx, api.Collect{}); return err == nil })
+	s.await("a new leader", func() error { _, err := s.client.CollectLake(s.ctx, api.Collect{}); return err })
 	if len(nodes) > 1 {
 		s.start(leader) // it has missed the purge
 	}
-	s.await("all nodes to discard their copies", func() bool { return len(filesWith(t, person, everywhere...)) == 0 })
+	s.awaitNoFilesWith(person, everywhere...)
 	if evidence, _ := filepath.Glob(filepath.Join(lake, "evidence/*/*/*.bin")); len(evidence) > 0 {
 		t.Errorf("the evidence that counted the rows is still there: %q", evidence)
 	}
@@ -217,7 +221,7 @@ func TestDeleteDatasetsAndCampaignsC35(t *testing.T) {
 		return cmd
 	}
 	s.kill("server")
-	s.startServer()
+	s.start("server")
 	remove(cmdutil.ExitConflict, "real@1 is used by the mixture both@1", "dataset", "delete", "real")
 	remove(cmdutil.ExitConflict, "c@1 is used by the running campaign c (it publishes the dataset); c@1 is used by the mixture both@1", "dataset", "delete", "c@1")
 	remove(cmdutil.ExitConflict, "close it first", "campaign", "delete", "c")
@@ -251,7 +255,7 @@ func TestDeleteDatasetsAndCampaignsC35(t *testing.T) {
 
 	// An erased sample is generated again.
 	remove(0, "erased from c@3", "sample", "erase", s.query("SELECT min(digest) FROM shapes.samples"))
-	s.await("the revision", func() bool { _, err := s.client.Dataset(s.ctx, "c.revised", 1); return err == nil })
+	s.awaitDataset("c.revised", 1)
 	s.expect("lake gc", 0)
 	s.expect("dataset verify c@3", 0, "29 of 30")
 	s.expect("dataset verify c.revised@1", 0, "30 of 30")
@@ -266,7 +270,7 @@ func TestDeleteDatasetsAndCampaignsC35(t *testing.T) {
 		}
 	}
 	s.kill("server")
-	s.startServer()
+	s.start("server")
 	s.try("", cmdutil.ExitNotFound, "was deleted by ", "campaign", "show", "c")
 	if code, out := s.create("c", "policy: p, samples: 1"); code == 0 || !strings.Contains(out, "was deleted") {
 		t.Errorf("the name of a deleted campaign is used again: %s", out)

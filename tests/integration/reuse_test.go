@@ -4,18 +4,16 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"hone/api"
 	"hone/gpuworker"
-	"hone/internal/wait"
 	"hone/loop"
 	"hone/runner/project/foldertest"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -40,24 +38,17 @@ func (g *randomGenerator) Make(_ context.Context, work gpuworker.Work, emit func
 
 func serveForReuse(t *testing.T) (address string, _ *api.Client) {
 	t.Helper()
-	address = freeAddress(t)
-	launch(t, t.TempDir(), "serve", exec.Command(honeBinary(t), "serve", "--data", t.TempDir(), "--listen", address), nil)
-	client := api.New(address)
-	client.Patience = time.Hour
-	_, err := client.Status(patient(t))
-	foldertest.Must(t, err)
-	return address, client
+	address = startServerOn(t, t.TempDir())
+	return address, api.New(address)
 }
 
 func awaitCampaignThat(t *testing.T, client *api.Client, name string, isReady func(*api.Campaign) bool) {
 	t.Helper()
-	for ctx := patient(t); ; wait.Sleep(ctx, 20*time.Millisecond) {
-		c, err := client.Campaign(ctx, name)
+	await.For(t, "campaign "+name, func() error {
+		campaign, err := client.Campaign(patient(t), name)
 		foldertest.Must(t, err)
-		if isReady(&c) {
-			return
-		}
-	}
+		return await.That(isReady(&campaign), campaign)
+	})
 }
 
 // unitWithASource creates two campaigns that share samples, and returns a unit of one.

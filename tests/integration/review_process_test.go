@@ -39,7 +39,7 @@ make: [{where: {light: low}, count: 100}, {where: {light: day}, count: 100}], ga
 		t.Fatal(stderr)
 	}
 	done := func() {
-		s.await("campaign d", func() bool { return s.look("d").State == api.CampaignDone })
+		s.awaitCampaign("d", "campaign d", func(now api.Campaign) bool { return now.State == api.CampaignDone })
 	}
 	done()
 

@@ -11,12 +11,13 @@ import (
 	"hone/internal/humanize"
 	"hone/loop"
 	"hone/tests/long"
+	"hone/tests/ports"
 )
 
 func TestACloneResumesAnExperimentWhoseTermsOthersCannotChangeC41(t *testing.T) {
 	long.Medium(t)
 	t.Parallel()
-	server := freeAddress(t)
+	server := ports.Reserve(t)
 	launch(t, t.TempDir(), "serve", exec.Command(honeBinary(t), "serve", "--data", t.TempDir(), "--listen", server), nil)
 	client := api.New(server)
 	client.Patience = time.Hour

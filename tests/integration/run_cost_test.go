@@ -9,10 +9,13 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/tests/await"
 	"hone/tests/long"
+	"hone/tests/ports"
 )
 
 // lightRenderer draws noisy grey images for the rows of a table, and logs each. With the argument photos, it draws dark
@@ -211,7 +214,7 @@ func TestRunWithACamera(t *testing.T) {
 // keepProject runs a project with --keep, and returns its server's address once the verdict is printed.
 func keepProject(t *testing.T, dir string, args ...string) (server string, stop func()) {
 	t.Helper()
-	server = freeAddress(t)
+	server = ports.Reserve(t)
 	p := launchUntil(t, runCommand(t, dir, append(args, "--keep", "--listen", server)...), "The web UI stays")
 	return server, func() {
 		_ = p.cmd.Process.Signal(syscall.SIGINT) // it fails only if the run has ended
@@ -235,7 +238,10 @@ func launchUntil(t *testing.T, command *exec.Cmd, texts ...string) *process {
 		select {
 		case <-seen:
 		case <-p.done:
-			t.Fatalf("exit code %d before %q", p.code, texts)
+			t.Fatalf("exit code %d before %q:\n%s", p.code, texts, endOfLog(p.log))
+		case <-time.After(await.Timeout):
+			p.quit()
+			t.Fatalf("waited %v for %q:\n%s", await.Timeout, texts, endOfLog(p.log))
 		}
 	}
 	return p

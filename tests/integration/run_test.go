@@ -13,11 +13,11 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/runner"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -221,15 +221,11 @@ func TestRunResumesAndRepeats(t *testing.T) {
 // awaitExit waits until a process that is not the test's child has exited.
 func awaitExit(t *testing.T, pid int) {
 	t.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for ctx := patient(t); ctx.Err() == nil; <-tick.C {
+	await.For(t, fmt.Sprint("the end of process ", pid), func() error {
 		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-		if syscall.Kill(pid, 0) != nil || strings.Contains(string(stat), ") Z ") {
-			return
-		}
-	}
-	t.Fatalf("process %d outlives the run", pid)
+		isZombie := strings.Contains(string(stat), ") Z ")
+		return await.That(syscall.Kill(pid, 0) != nil || isZombie, string(stat))
+	})
 }
 
 // TestRunOnASharedServer: two projects of the same name get their own campaigns, and one generator if their files are
@@ -237,13 +233,8 @@ func awaitExit(t *testing.T, pid int) {
 func TestRunOnASharedServer(t *testing.T) {
 	long.Large(t)
 	t.Parallel()
-	address := freeAddress(t)
-	launch(t, t.TempDir(), "serve", exec.Command(honeBinary(t), "serve", "--data", t.TempDir(), "--listen", address), nil)
+	address := startServerOn(t, t.TempDir())
 	client := api.New(address)
-	client.Patience = time.Hour
-	if _, err := client.Status(patient(t)); err != nil {
-		t.Fatal(err)
-	}
 
 	for _, want := range []string{"c.hone", "c-2.hone"} {
 		if result, _ := verdictOf(t, smallProject(t, nil), "--server", address); result.Campaign != want || result.EvalSet != "test" {

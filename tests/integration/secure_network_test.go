@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/tests/await"
 )
 
 // The guides' setup works as written on a secure cluster whose nodes, worker and user each have a network namespace,
@@ -69,9 +70,9 @@ func TestSetupOnASecureCluster(t *testing.T) {
 			default:
 				p := launch(t, c.dir, "user", on("user", user, line), nil)
 				if strings.HasPrefix(line, "python3 train.py") {
-					c.await("samples of the second round", func() bool {
+					c.await("samples of the second round", func() error {
 						now, err := c.client.Campaign(c.ctx, "parts-first")
-						return err == nil && now.Round >= 2 && now.Committed > 300 || !p.alive()
+						return await.That(err == nil && now.Round >= 2 && now.Committed > 300 || !p.alive(), err, now)
 					})
 					if killed = c.awaitVoters(); !p.alive() {
 						t.Error("the training job ended before the leader was killed")

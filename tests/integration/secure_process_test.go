@@ -21,7 +21,9 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/tests/await"
 	"hone/tests/long"
+	"hone/tests/ports"
 )
 
 // withToken returns a command whose only Hone setting is a token.
@@ -52,11 +54,11 @@ func (c *crew) printedBy(token string, args ...string) string {
 // operatorToken waits until a node's operator token lists that many nodes.
 func (c *crew) operatorToken(node string, nodes int) (text string) {
 	c.t.Helper()
-	c.await("the operator's token", func() bool {
+	c.await("the operator's token", func() error {
 		file, _ := os.ReadFile(c.data(node + "/operator.token"))
 		text = strings.TrimSpace(string(file))
 		token, err := api.ParseToken(text)
-		return err == nil && len(token.Servers) == nodes
+		return await.That(err == nil && len(token.Servers) == nodes, err, token)
 	})
 	return text
 }
@@ -64,7 +66,7 @@ func (c *crew) operatorToken(node string, nodes int) (text string) {
 // awaitVoters waits until three nodes are healthy and vote, and returns the leader's name.
 func (c *crew) awaitVoters() (leader string) {
 	c.t.Helper()
-	c.await("three voters", func() bool {
+	c.await("three voters", func() error {
 		cluster, err := c.client.Cluster(c.ctx)
 		for _, m := range cluster.Members {
 			if m.Role == "joining" {
@@ -72,7 +74,7 @@ func (c *crew) awaitVoters() (leader string) {
 			}
 		}
 		leader = cluster.Leader
-		return err == nil && len(cluster.Members) == 3 && !slices.ContainsFunc(cluster.Members, func(m api.Member) bool { return !m.Healthy || m.Role == "joining" })
+		return await.That(err == nil && len(cluster.Members) == 3 && !slices.ContainsFunc(cluster.Members, func(m api.Member) bool { return !m.Healthy || m.Role == "joining" }), err, cluster)
 	})
 	return leader
 }
@@ -89,9 +91,9 @@ func TestSecureClusterC34(t *testing.T) {
 	long.Medium(t)
 	t.Parallel()
 	c, binary := crewOf(t, patient(t), ""), honeBinary(t)
-	address := map[string]string{"n1": freeAddress(t), "n2": freeAddress(t), "n3": freeAddress(t), "n4": freeAddress(t), "flight": freeAddress(t)}
+	address := map[string]string{"n1": ports.Reserve(t), "n2": ports.Reserve(t), "n3": ports.Reserve(t), "n4": ports.Reserve(t), "flight": ports.Reserve(t)}
 	serve := func(node string, flags ...string) []string {
-		return append([]string{"serve", "--node", node, "--data", c.data(node), "--lake", c.data("lake"), "--listen", address[node], "--peer-listen", freeAddress(t)}, flags...)
+		return append([]string{"serve", "--node", node, "--data", c.data(node), "--lake", c.data("lake"), "--listen", address[node], "--peer-listen", ports.Reserve(t)}, flags...)
 	}
 	c.runAs("n1", "", serve("n1", "--secure")...)
 	c.start("n1")
@@ -171,14 +173,14 @@ func TestSecureClusterC34(t *testing.T) {
 	c.runAs("g1", create("gates", "gate"), "gate", "work", "--name", "g1", "--data", c.data("g1"), "--lake", c.data("lake"), "--slots", "1")
 	c.start("w1", "g1")
 	c.put(shapes.SpaceDocument, []string{eagerPolicy}, []string{strings.Replace(oneRoundDocument, "samples: 1500", "samples: 100", 1)})
-	c.await("some samples", func() bool {
+	c.await("some samples", func() error {
 		now, err := c.client.Campaign(c.ctx, "one")
-		return err == nil && now.Committed > 0
+		return await.That(err == nil && now.Committed > 0, err, now)
 	})
 	c.kill("n1")
-	c.await("the dataset", func() bool {
+	c.await("the dataset", func() error {
 		_, err := c.client.Dataset(c.ctx, "one", 0)
-		return err == nil
+		return err
 	})
 	c.printedBy(viewer, "dataset", "verify", "one")
 
@@ -208,7 +210,7 @@ func onlyForJustSecure(t *testing.T) {
 func TestMigrationToTLS(t *testing.T) {
 	onlyForJustSecure(t)
 	nodes := []string{"n1", "n2", "n3"}
-	listen, peer := []string{freeAddress(t), freeAddress(t), freeAddress(t)}, []string{freeAddress(t), freeAddress(t), freeAddress(t)}
+	listen, peer := []string{ports.Reserve(t), ports.Reserve(t), ports.Reserve(t)}, []string{ports.Reserve(t), ports.Reserve(t), ports.Reserve(t)}
 	c := crewOf(t, patient(t), strings.Join(listen, ","))
 	stop := func(name string) {
 		if p := c.up[name]; p != nil && p.alive() {
@@ -228,9 +230,9 @@ func TestMigrationToTLS(t *testing.T) {
 		writes++
 		name := fmt.Sprint("c", writes)
 		c.put(shapes.SpaceDocument, []string{eagerPolicy}, []string{strings.NewReplacer("name: one", "name: "+name, "samples: 1500", "samples: 20").Replace(oneRoundDocument)})
-		c.await("the dataset "+name, func() bool {
+		c.await("the dataset "+name, func() error {
 			_, err := c.client.Dataset(c.ctx, name, 0)
-			return err == nil
+			return err
 		})
 	}
 	roll := func(flags ...string) {

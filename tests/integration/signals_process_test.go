@@ -15,6 +15,7 @@ import (
 	"hone/cli"
 	"hone/cli/cmdutil"
 	"hone/examples/shapes"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -42,9 +43,9 @@ func newSignalsOn(t *testing.T, space, policy, campaign string) signals {
 
 func (s signals) published(n int) {
 	s.t.Helper()
-	s.await(fmt.Sprint("round ", n), func() bool {
+	s.await(fmt.Sprint("round ", n), func() error {
 		round, err := s.client.Round(s.ctx, "c", n, 2*time.Second)
-		return err == nil && round.State == api.RoundPublished
+		return await.That(err == nil && round.State == api.RoundPublished, err, round)
 	})
 }
 

@@ -16,6 +16,7 @@ import (
 	"hone/examples/shapes"
 	"hone/loop"
 	"hone/server"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -50,14 +51,14 @@ func (l *lockedText) take() string {
 func newDeferring(t *testing.T) *deferring {
 	t.Parallel()
 	d := &deferring{signals: signals{newCrew(t, patient(t))}}
-	d.startServer()
+	d.start("server")
 	t.Cleanup(func() { d.stopServer() })
 
 	d.worker("w1", 2)
 	d.start("w1")
 	d.put(shapes.SpaceDocument, nil, []string{`{name: c, space: shapes, generator: shapes, seed: 7, samples: 200, rounds: 1,
 max_attempts: 20, gates: [{duplicates: {near: false}}]}`})
-	d.await("the campaign's end", func() bool { return d.look("c").State == api.CampaignDone })
+	d.awaitCampaign("c", "the campaign's end", func(now api.Campaign) bool { return now.State == api.CampaignDone })
 	return d
 }
 
@@ -83,9 +84,9 @@ func (d *deferring) startServer() {
 func (d *deferring) replace(command string, version int) {
 	d.t.Helper()
 	d.expect(command, 0)
-	d.await(fmt.Sprint("revision ", version), func() bool {
+	d.await(fmt.Sprint("revision ", version), func() error {
 		original, _ := d.client.Dataset(d.ctx, "c", 1)
-		return original.Revised == fmt.Sprint("c.revised@", version)
+		return await.That(original.Revised == fmt.Sprint("c.revised@", version), original)
 	})
 }
 
@@ -174,7 +175,7 @@ func TestTheIndexOfDuplicatesIsRebuiltOnlyAfterDamageC28(t *testing.T) {
 	d := newDeferring(t)
 	d.expect("lake gc", 0)
 	d.stopServer()
-	d.startServer()
+	d.start("server")
 
 	d.reject(0, 1)
 	if log := d.log.take(); !strings.Contains(log, "index_rebuilt=false") || strings.Contains(log, "index_rebuilt=true") {

@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -184,9 +185,9 @@ func TestChangesOfACampaignAreAnnouncedAndListed(t *testing.T) {
 		"{name: nightly, samples_per_round: 10, learn_from: [{model_line: net}], " + common + "}",
 	})
 	published := func(campaign string, n int) {
-		c.await(fmt.Sprint(campaign, " round ", n), func() bool {
+		c.await(fmt.Sprint(campaign, " round ", n), func() error {
 			round, err := c.client.Round(c.ctx, campaign, n, 2*time.Second)
-			return err == nil && round.State == api.RoundPublished
+			return await.That(err == nil && round.State == api.RoundPublished, err, round)
 		})
 	}
 	published("fixed", 1)
@@ -208,9 +209,9 @@ func TestChangesOfACampaignAreAnnouncedAndListed(t *testing.T) {
 	if _, err := c.client.SealModel(c.ctx, "net", "1", 1); err != nil {
 		t.Fatal(err)
 	}
-	c.await("round 2", func() bool {
+	c.await("round 2", func() error {
 		round, err := c.client.Round(c.ctx, "nightly", 2, 0)
-		return err == nil && round.Decision != nil
+		return await.That(err == nil && round.Decision != nil, err, round)
 	})
 
 	c.expect("round explain nightly 2", 0, "The space has changed", "factor lens: a 50%, b 50%")

@@ -18,6 +18,8 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/tests/await"
+	"hone/tests/ports"
 )
 
 // keycloakSettings is the file for --sso, with the groups of testdata/keycloak-realm.json.
@@ -118,8 +120,8 @@ type keycloakCrew struct {
 
 func startWithKeycloak(t *testing.T, installation string) *keycloakCrew {
 	t.Helper()
-	keycloakAddress := freeAddress(t)
-	serverAddress := freeAddress(t)
+	keycloakAddress := ports.Reserve(t)
+	serverAddress := ports.Reserve(t)
 	k := &keycloakCrew{crew: crewOf(t, patient(t), "https://"+serverAddress), keycloak: "http://" + keycloakAddress}
 
 	// The development mode opens no port for clustering, and the database in memory leaves nothing for the next run.
@@ -134,7 +136,10 @@ func startWithKeycloak(t *testing.T, installation string) *keycloakCrew {
 		return cmd
 	}
 	k.start("keycloak")
-	k.await("Keycloak", func() bool { return k.administratorToken() != "" })
+	k.await("Keycloak", func() error {
+		got := k.administratorToken()
+		return await.That(got != "", got)
+	})
 
 	realm, err := os.ReadFile("testdata/keycloak-realm.json")
 	if err != nil {
@@ -149,7 +154,7 @@ func startWithKeycloak(t *testing.T, installation string) *keycloakCrew {
 		}
 	}
 	k.runAs("server", "", "serve", "--secure", "--data", k.data("server"), "--listen", serverAddress,
-		"--peer-listen", freeAddress(t), "--sso", k.data("sso.yaml"))
+		"--peer-listen", ports.Reserve(t), "--sso", k.data("sso.yaml"))
 	k.start("server")
 	k.client = api.NewWithToken("", k.operatorToken("server", 1))
 	k.pin = regexp.MustCompile(`pin +(\w+)`).FindStringSubmatch(k.printedBy(k.client.Token, "token", "show"))[1]

@@ -16,7 +16,9 @@ import (
 
 	"hone/api"
 	"hone/server/sso/ssotest"
+	"hone/tests/await"
 	"hone/tests/long"
+	"hone/tests/ports"
 )
 
 // ssoSettings returns the end of a file for --sso, for a web UI at these addresses.
@@ -52,12 +54,12 @@ func TestSingleSignOnC33(t *testing.T) {
 	long.Medium(t)
 	t.Parallel()
 	c, provider := crewOf(t, patient(t), ""), ssotest.New(t)
-	address := []string{freeAddress(t), freeAddress(t), freeAddress(t)}
+	address := []string{ports.Reserve(t), ports.Reserve(t), ports.Reserve(t)}
 	file := provider.File(ssoSettings("https://"+address[0], "https://"+address[1], "https://"+address[2]))
 	c.printedBy("", "cluster", "ca", "--create", c.data("ca.key"))
 	for i, at := range address {
 		node := fmt.Sprint("n", i+1)
-		flags := []string{"serve", "--node", node, "--data", c.data(node), "--lake", c.data("lake"), "--listen", at, "--peer-listen", freeAddress(t), "--ca", c.data("ca.key"), "--sso", file}
+		flags := []string{"serve", "--node", node, "--data", c.data(node), "--lake", c.data("lake"), "--listen", at, "--peer-listen", ports.Reserve(t), "--ca", c.data("ca.key"), "--sso", file}
 		if i > 0 {
 			flags = append(flags, "--join", address[0])
 		}
@@ -106,11 +108,14 @@ func TestSingleSignOnC33(t *testing.T) {
 	pin := regexp.MustCompile(`pin +(\w+)`).FindStringSubmatch(c.printedBy(c.client.Token, "token", "show"))[1]
 	back, confirm := browser.viaProvider(provider), beginLogin("--server", address[1], "--pin", pin)
 	c.kill("n1")
-	c.await("a new leader", func() bool {
-		return !slices.ContainsFunc([]*guarded{browser, other}, func(g *guarded) bool {
-			response, _ := g.send(c.client.Token, "GET /v1/spaces", "")
-			return response.StatusCode != http.StatusOK
-		})
+	c.await("a new leader", func() error {
+		for _, g := range []*guarded{browser, other} {
+			response, body := g.send(c.client.Token, "GET /v1/spaces", "")
+			if response.StatusCode != http.StatusOK {
+				return await.That(false, response, body)
+			}
+		}
+		return nil
 	})
 	confirm()
 	other.wants(401, "", back, "", "began in another browser")

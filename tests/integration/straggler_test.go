@@ -37,9 +37,9 @@ samples: 200
 unit_size: 20
 `})
 
-	c.await("a unit that comes to no end", func() bool { return c.look("grey").InFlight > 0 })
+	c.awaitCampaign("grey", "a unit that comes to no end", func(now api.Campaign) bool { return now.InFlight > 0 })
 	c.start("quick")
-	c.await("the campaign's end", func() bool { return c.look("grey").State == api.CampaignDone })
+	c.awaitCampaign("grey", "the campaign's end", func(now api.Campaign) bool { return now.State == api.CampaignDone })
 	if now := c.look("grey"); now.Committed != 200 || now.Abandoned+now.Rejected != 0 {
 		t.Errorf("the campaign ends with %+v", now.Counts)
 	}

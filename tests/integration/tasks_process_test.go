@@ -15,6 +15,7 @@ import (
 	"hone/examples/shapes"
 	"hone/loop"
 	"hone/spec"
+	"hone/tests/await"
 )
 
 // A campaign learns from two tasks by a metric of each: one with a threshold, one
@@ -53,9 +54,9 @@ learn_from:
   - {model_line: net, eval_set: two.eval, task: pose, metric: error, importance: 3}
 gates: [format, blank]
 `})
-	c.await("round 1", func() bool {
+	c.await("round 1", func() error {
 		round, err := c.client.Round(c.ctx, "two", 1, 2*time.Second)
-		return err == nil && round.State == api.RoundPublished
+		return await.That(err == nil && round.State == api.RoundPublished, err, round)
 	})
 	var rows []api.ManifestRow
 	for row, err := range c.client.Manifest(c.ctx, "two.eval", 1) {
@@ -96,9 +97,9 @@ gates: [format, blank]
 	if _, err := c.client.SealModel(c.ctx, "net", "1", 1300); err != nil {
 		t.Fatal(err)
 	}
-	c.await("round 2", func() bool {
+	c.await("round 2", func() error {
 		round, err := c.client.Round(c.ctx, "two", 2, 2*time.Second)
-		return err == nil && round.State == api.RoundPublished
+		return await.That(err == nil && round.State == api.RoundPublished, err, round)
 	})
 	c.replays("two", 2)
 

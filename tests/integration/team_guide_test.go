@@ -13,6 +13,7 @@ import (
 	"hone/lake/laketest"
 	"hone/runner/project/foldertest"
 	"hone/tests/long"
+	"hone/tests/ports"
 )
 
 // With HONE_LONG=all, the dataset has the guide's full size.
@@ -30,8 +31,8 @@ func TestTeamGuide(t *testing.T) {
 			lines = append(lines, b.lines...)
 		}
 	}
-	script := strings.NewReplacer("127.0.0.1:7070", freeNodeAddress(t), "127.0.0.1:7080", freeNodeAddress(t),
-		"127.0.0.1:7090", freeNodeAddress(t), "24000", fmt.Sprint(samples)).Replace(strings.Join(lines, "\n"))
+	script := strings.NewReplacer("127.0.0.1:7070", ports.ReserveRange(t, 2), "127.0.0.1:7080", ports.ReserveRange(t, 2),
+		"127.0.0.1:7090", ports.ReserveRange(t, 2), "24000", fmt.Sprint(samples)).Replace(strings.Join(lines, "\n"))
 
 	shell := exec.CommandContext(patient(t), "bash", "-ec", script+"\nkill $(jobs -pr); wait")
 	shell.Dir = t.TempDir()

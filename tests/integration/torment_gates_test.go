@@ -15,6 +15,7 @@ import (
 	"hone/gate/gatepool"
 	"hone/lake"
 	"hone/loop"
+	"hone/tests/await"
 )
 
 // gateMachines are those of a tortured cluster.
@@ -46,8 +47,9 @@ func (m *tormentor) misjudge() {
 		list, _ := m.client.GateList(m.ctx) // it is retried
 		return len(slices.DeleteFunc(list.Pool.Machines, func(g api.GateMachine) bool { return !is(g) }))
 	}
-	m.await("the gate machines", func() bool {
-		return count(func(g api.GateMachine) bool { return g.Standing == "" }) == len(gateMachines)
+	m.await("the gate machines", func() error {
+		got := count(func(g api.GateMachine) bool { return g.Standing == "" })
+		return await.That(got == len(gateMachines), got)
 	})
 	name := fmt.Sprint("harsh", m.random.Uint32())
 	m.mu.Lock()
@@ -59,14 +61,18 @@ func (m *tormentor) misjudge() {
 	m.mu.Unlock()
 
 	m.start(name)
-	m.await(name, func() bool { return count(func(g api.GateMachine) bool { return g.Name == name }) > 0 })
+	m.await(name, func() error {
+		got := count(func(g api.GateMachine) bool { return g.Name == name })
+		return await.That(got > 0, got)
+	})
 
 	// The other campaigns may have ended.
 	m.put(shapes.SpaceDocument, nil, []string{fmt.Sprintf("{name: %s, space: shapes, policy: eager, generator: shapes, samples: 50, gates: [format, blank]}", name)})
-	m.await(name+" to be held", func() bool {
-		return count(func(g api.GateMachine) bool { return g.Name == name && g.Standing == "held" }) > 0
+	m.await(name+" to be held", func() error {
+		got := count(func(g api.GateMachine) bool { return g.Name == name && g.Standing == "held" })
+		return await.That(got > 0, got)
 	})
-	m.await("its campaign", func() bool { _, err := m.client.Dataset(m.ctx, name, 1); return err == nil })
+	m.awaitDataset(name, 1)
 	m.kill(name)
 	m.say("%s", name)
 }

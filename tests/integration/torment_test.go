@@ -16,6 +16,7 @@ import (
 
 	"hone/api"
 	"hone/internal/fault/faulttest"
+	"hone/tests/await"
 )
 
 // tormentor disturbs a rack, in one way after another.
@@ -118,10 +119,10 @@ func (m *tormentor) say(format string, args ...any) { m.news = fmt.Sprintf(forma
 
 // theLeader waits until there is one.
 func (m *tormentor) theLeader() (leader *node) {
-	m.await("a leader", func() bool {
+	m.await("a leader", func() error {
 		var ok bool
 		leader, ok = m.leader()
-		return ok
+		return await.That(ok, ok)
 	})
 	return leader
 }
@@ -296,7 +297,7 @@ func (m *tormentor) replace() {
 	}
 
 	m.start(n.name)
-	m.await(n.name+" to vote again", func() bool { return m.votes(n) })
+	m.await(n.name+" to vote again", func() error { return m.votes(n) })
 }
 
 func (m *tormentor) collect() {
@@ -394,12 +395,12 @@ func (m *tormentor) powerLoss(nodes ...*node) {
 // to exit no longer responds, but may take a while.
 func (m *tormentor) recovers(n *node) (ended bool) {
 	m.pause(3 * time.Second) // for it to find that the disk is back, or that it was gone for too long
-	m.await(n.name+" to be well, or to end", func() bool {
+	m.await(n.name+" to be well, or to end", func() error {
 		m.mu.Lock()
 		ended = !m.up[n.name].alive()
 		m.mu.Unlock()
 		about, err := n.about(m.ctx)
-		return ended || err == nil && (about.Role == "leader" || about.Role == "follower")
+		return await.That(ended || err == nil && (about.Role == "leader" || about.Role == "follower"), ended, err, about)
 	})
 	return ended
 }

@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"sync"
@@ -19,6 +18,7 @@ import (
 	"hone/api"
 	"hone/examples/shapes"
 	"hone/loop"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -117,7 +117,7 @@ type result struct {
 // judges it.
 func tortured(t *testing.T, random *rand.Rand, length time.Duration, choose func([]torment) []torment) (out result) {
 	began := time.Now()
-	ctx, cancel := context.WithTimeout(patient(t), length+10*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), length+10*time.Minute)
 	defer cancel()
 	r := newRack(t, ctx)
 	for _, what := range r.without {
@@ -165,29 +165,20 @@ func tortured(t *testing.T, random *rand.Rand, length time.Duration, choose func
 	}
 	out.course = courses["three"]
 	for name := range w.rounds {
-		r.await(name, func() bool {
+		r.await(name, func() error {
 			now, err := r.client.Campaign(r.ctx, name)
-			return err == nil && now.State == api.CampaignDone
+			return await.That(err == nil && now.State == api.CampaignDone, err, now)
 		})
 	}
-	r.await("the workers to be rid of everything", func() bool {
-		return !slices.ContainsFunc(names, func(name string) bool {
-			for _, folder := range []string{"held", "making"} {
-				if left, err := os.ReadDir(filepath.Join(r.data(name), folder)); err != nil || len(left) > 0 {
-					return true
-				}
-			}
-			return false
-		})
-	})
+	r.awaitEmptySpools(names)
 	for _, n := range r.nodes {
-		r.await(n.name+" to vote", func() bool { return r.votes(n) })
+		r.await(n.name+" to vote", func() error { return r.votes(n) })
 	}
 	var verified api.Verification
-	r.await("the nodes to be compared", func() bool {
+	r.await("the nodes to be compared", func() error {
 		var err error
 		verified, err = r.client.Verify(r.ctx)
-		return err == nil && !slices.ContainsFunc(verified.Nodes, func(n api.NodeDigest) bool { return n.Problem != "" })
+		return await.That(err == nil && !slices.ContainsFunc(verified.Nodes, func(n api.NodeDigest) bool { return n.Problem != "" }), err, verified)
 	})
 	if !verified.Equal || len(verified.Nodes) != len(r.nodes) {
 		t.Errorf("the states differ: %+v (I6)", verified)
@@ -397,12 +388,13 @@ func (w *work) heartbeat() time.Duration {
 	first := beats()
 
 	// The next may have been on its way already.
-	w.await("the cluster to be at work again", func() bool {
+	w.await("the cluster to be at work again", func() error {
 		if time.Since(began) > stillness {
 			w.dump()
 			w.t.Fatalf("the cluster stands still for %v", time.Since(began))
 		}
-		return beats() > first+1
+		got := beats()
+		return await.That(got > first+1, got)
 	})
 	return time.Since(began)
 }

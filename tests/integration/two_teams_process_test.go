@@ -9,7 +9,9 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/tests/await"
 	"hone/tests/long"
+	"hone/tests/ports"
 )
 
 // billingGenerator reports a million tokens for each sample, and appends a byte for each to its campaign's ledger.
@@ -40,13 +42,13 @@ func TestTwoTeamsAcrossFailovers(t *testing.T) {
 	g := &guarded{crew: crewOf(t, patient(t), "")}
 	nodes, address, flight := []string{"n1", "n2", "n3"}, map[string]string{}, map[string]string{}
 	for i, node := range nodes {
-		address[node], flight[node] = freeAddress(t), freeAddress(t)
+		address[node], flight[node] = ports.Reserve(t), ports.Reserve(t)
 		token, flags := "", []string{"--secure"}
 		if i > 0 {
 			token, flags = g.printedBy(g.operatorToken("n1", i), "token", "create", node, "--role", "node"), []string{"--join", address["n1"]}
 		}
 		g.runAs(node, token, append([]string{"serve", "--node", node, "--data", g.data(node), "--lake", g.data("lake"), "--listen", address[node],
-			"--peer-listen", freeAddress(t), "--flight", flight[node]}, flags...)...)
+			"--peer-listen", ports.Reserve(t), "--flight", flight[node]}, flags...)...)
 		g.start(node)
 	}
 	g.client = api.NewWithToken("", g.operatorToken("n1", 3))
@@ -70,8 +72,9 @@ func TestTwoTeamsAcrossFailovers(t *testing.T) {
 	noError(t, os.WriteFile(folder+"/"+person+".txt", []byte("the record of "+person), 0o600))
 	g.output(private.token, "import", folder, "--space", "hushspace", "--name", "hushpeople")
 	g.wants(200, private.token, "POST /v1/outcomes?space=hushspace&model=hushnet@1&eval_set=hushpeople@1", `[{"example":"`+person+`","correct":false}]`)
-	g.await("a copy of the view with the person", func() bool {
-		return strings.Contains(g.wants(200, private.token, "GET /v1/sql?q=FROM+hushspace.outcomes", ""), person)
+	g.await("a copy of the view with the person", func() error {
+		got := g.wants(200, private.token, "GET /v1/sql?q=FROM+hushspace.outcomes", "")
+		return await.That(strings.Contains(got, person), got)
 	})
 	const samples = 600
 	for _, x := range []*team{public, private} {
@@ -87,10 +90,16 @@ func TestTwoTeamsAcrossFailovers(t *testing.T) {
 		return len(ledger)
 	}
 	for kill := 1; kill <= 4; kill++ {
-		g.await("more samples", func() bool { return made(public)+made(private) >= kill*samples/5 })
+		g.await("more samples", func() error {
+			got := made(public)
+			return await.That(got+made(private) >= kill*samples/5, got)
+		})
 		failOver()
 	}
-	g.await("a cost of the private campaign", func() bool { return strings.Contains(g.wants(200, private.token, "GET /v1/costs", ""), "hushbilled") })
+	g.await("a cost of the private campaign", func() error {
+		got := g.wants(200, private.token, "GET /v1/costs", "")
+		return await.That(strings.Contains(got, "hushbilled"), got)
+	})
 	findsNothing(g, public.token, private, public)
 
 	everywhere := []string{g.data("lake")}
@@ -105,16 +114,16 @@ func TestTwoTeamsAcrossFailovers(t *testing.T) {
 	g.printedBy(g.client.Token, "lake", "gc", "--replace-snapshots")
 	failOver()
 	findsNothing(g, public.token, private, public)
-	g.await("the purge on every node", func() bool { return len(filesWith(t, person, everywhere...)) == 0 })
+	g.awaitNoFilesWith(person, everywhere...)
 
 	for _, x := range []*team{public, private} {
 		client, billed := api.NewWithToken("", x.token), ""
-		g.await("the campaign's end, and a bill of at least the ledger", func() bool {
+		g.await("the campaign's end, and a bill of at least the ledger", func() error {
 			table, err := client.SQL(g.ctx, x.expand(fmt.Sprintf("SELECT spent::INTEGER::VARCHAR FROM campaigns WHERE campaign = '~billed' AND state = 'done' AND spent >= %d", made(x))), 0)
 			if err == nil && len(table.Rows) == 1 {
 				billed = fmt.Sprint(table.Rows[0][0])
 			}
-			return billed != ""
+			return await.That(billed != "", billed)
 		})
 
 		if t.Logf("%s: billed %s USD for %d attempts", x.owner, billed, made(x)); billed != fmt.Sprint(made(x)) || made(x) < samples {

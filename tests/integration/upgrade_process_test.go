@@ -14,7 +14,9 @@ import (
 	"hone/api"
 	"hone/gate"
 	"hone/loop"
+	"hone/tests/await"
 	"hone/tests/long"
+	"hone/tests/ports"
 )
 
 // upgrade is a crew that runs the campaign c with the faulty generator of testdata/upgrade.py.
@@ -149,9 +151,9 @@ func TestNewGateVersionKeepsCalibrationC30(t *testing.T) {
 	useVersion(3)
 	u.restart("server")
 	u.beginRound()
-	u.await("the reason to wait", func() bool {
+	u.await("the reason to wait", func() error {
 		_, status := u.hone("campaign", "show", "c")
-		return strings.Contains(status, "needs 19 valid samples")
+		return await.That(strings.Contains(status, "needs 19 valid samples"), status)
 	})
 
 	u.command("campaign", "gates", "c", "--gates", gates, "--false-rejections", "0.15", "--reason", "fewer samples")
@@ -213,18 +215,18 @@ func TestUpgradeFromEachReleaseC25(t *testing.T) {
 
 func upgradeFrom(t *testing.T, release string) {
 	nodes := []string{"n1", "n2", "n3"}
-	addresses := []string{freeAddress(t), freeAddress(t), freeAddress(t)}
+	addresses := []string{ports.Reserve(t), ports.Reserve(t), ports.Reserve(t)}
 	u := newUpgrade(crewOf(t, patient(t), strings.Join(addresses, ",")), release)
 	for i, name := range nodes {
-		args := []string{"serve", "--node", name, "--lake", u.data("lake"), "--listen", addresses[i], "--peer-listen", freeAddress(t)}
+		args := []string{"serve", "--node", name, "--lake", u.data("lake"), "--listen", addresses[i], "--peer-listen", ports.Reserve(t)}
 		if i > 0 {
 			args = append(args, "--join", addresses[0])
 		}
 		u.define(name, args...)
 		u.start(name)
-		u.await(name+" to vote", func() bool {
+		u.await(name+" to vote", func() error {
 			_, err := u.client.Promote(u.ctx, name)
-			return i == 0 || err == nil
+			return await.That(i == 0 || err == nil, err)
 		})
 	}
 	u.define("machine", "gate", "work", "--server", u.server, "--lake", u.data("lake"), "--name", "machine")
@@ -249,9 +251,9 @@ func upgradeFrom(t *testing.T, release string) {
 	for _, name := range nodes {
 		u.beginRound()
 		u.restart(name)
-		u.await(name+" to lead", func() bool {
+		u.await(name+" to lead", func() error {
 			cluster, err := u.client.Transfer(u.ctx, name)
-			return err == nil && cluster.Leader == name
+			return await.That(err == nil && cluster.Leader == name, err, cluster)
 		})
 		u.expectNoFaults(gates...)
 	}
@@ -265,9 +267,9 @@ func upgradeFrom(t *testing.T, release string) {
 		u.importReferences()
 	}
 	u.restart("worker")
-	u.await("the new gate machine", func() bool {
+	u.await("the new gate machine", func() error {
 		now, _ := u.client.GateList(u.ctx)
-		return now.Pool.Slots > 0
+		return await.That(now.Pool.Slots > 0, now)
 	})
 	u.beginRound()
 	u.expectNoFaults(gates...)

@@ -21,6 +21,7 @@ import (
 	"hone/examples/shapes"
 	"hone/lake/laketest"
 	"hone/loop"
+	"hone/tests/await"
 	"hone/tests/long"
 )
 
@@ -63,11 +64,14 @@ func TestDirectUploads(t *testing.T) {
 		c.start("server", "worker")
 		c.put(shapes.SpaceDocument, []string{eagerPolicy}, []string{"{name: one, space: shapes, policy: eager, generator: shapes, samples: 1200, gates: [format], unit_size: 100, max_attempts: 1}"})
 		var now api.Campaign
-		c.await("the campaign", func() bool { now, _ = c.client.Campaign(c.ctx, "one"); return now.Ended() })
+		c.await("the campaign", func() error { now, _ = c.client.Campaign(c.ctx, "one"); return await.That(now.Ended(), now) })
 		if now.Committed != 1200 || now.Rejected != 0 {
 			t.Errorf("%s: the campaign ends with %+v", lake.at, now.Counts)
 		}
-		c.await("the sweeps", func() bool { return len(stagedFiles(t, lake.files)) == 0 })
+		c.await("the sweeps", func() error {
+			got := stagedFiles(t, lake.files)
+			return await.That(len(got) == 0, got)
+		})
 		direct, leader := deliveredBytes(t, c, "direct"), deliveredBytes(t, c, "leader")
 		if lake.worker == "lossy" && (lost.Load() == 0 || lost.Load() > 8) || (lake.worker == "lossy") != (leader > direct) {
 			t.Errorf("%s: %g bytes came directly and %g through the leader; %d uploads were lost", lake.at, direct, leader, lost.Load())

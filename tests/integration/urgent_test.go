@@ -26,7 +26,7 @@ func TestUrgentMake(t *testing.T) {
 	}
 	c.start("server", "w1")
 	c.put([]byte(greySpace), []string{eagerPolicy}, []string{"name: large\nspace: parts\npolicy: eager\ngenerator: grey\nsamples: 3000\n"})
-	c.await("the large campaign to be under way", func() bool { return c.look("large").Committed > 0 })
+	c.awaitCampaign("large", "the large campaign to be under way", func(now api.Campaign) bool { return now.Committed > 0 })
 	p := launch(t, c.dir, "make", exec.Command(honeBinary(t), "make", "--server", c.server, "--space", "parts", "--where", "light=low",
 		"-n", "50", "--generator", "grey", "--priority", "high", "--output", "json"), nil)
 	if code := p.wait(c.ctx, t); code != 0 {

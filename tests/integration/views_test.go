@@ -79,14 +79,14 @@ func (r *rack) views() map[string]view {
 
 	out := map[string]view{}
 	for _, n := range r.nodes {
-		r.await(n.name+"'s view", func() bool {
+		r.await(n.name+"'s view", func() error {
 			samples, err := n.ask(r.ctx, samplesQuery, cluster.Sequence)
 			outcomes, err2 := n.ask(r.ctx, rowsQuery, cluster.Sequence)
 			if err = cmp.Or(err, err2); err != nil {
 				r.t.Logf("%s's view: %v", n.name, err)
 			}
 			out[n.name] = view{samples, outcomes}
-			return err == nil
+			return err
 		})
 	}
 	return out

@@ -174,7 +174,7 @@ func (c *Cluster) Leader() *Member {
 // AdvanceClock advances the bubble's fake clock.
 func AdvanceClock(d time.Duration) { time.Sleep(d) }
 
-// Await polls until condition returns true, for up to a minute of fake time.
+// Await polls until condition returns true, for up to a minute of fake time. A failure describes each node.
 func (c *Cluster) Await(what string, condition func() bool) {
 	c.T.Helper()
 	for range 60_000 / 50 {
@@ -182,6 +182,12 @@ func (c *Cluster) Await(what string, condition func() bool) {
 			return
 		}
 		time.Sleep(50 * time.Millisecond)
+	}
+
+	for name, member := range c.Members {
+		if member.Node != nil {
+			c.T.Logf("%s is %+v", name, member.Self())
+		}
 	}
 	c.T.Fatalf("waited a minute for %s", what)
 }

@@ -2,7 +2,6 @@
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
@@ -17,23 +16,16 @@ export const patience = 60_000;
 // until returns the first truthy result of check, and treats an exception as "not yet".
 export async function until(what, check, limit = patience) {
   let failure;
+  let result;
   for (const end = Date.now() + limit; Date.now() < end; await setTimeout(100)) {
     try {
-      const result = await check();
+      result = await check();
       if (result) return result;
     } catch (error) {
       failure = error;
     }
   }
-  throw new Error(`timed out waiting until ${what}`, { cause: failure });
-}
-
-async function freeAddress() {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address();
-  await promisify(server.close.bind(server))();
-  return `127.0.0.1:${port}`;
+  throw new Error(`timed out waiting until ${what}; last saw ${result}`, { cause: failure });
 }
 
 // Processes have groups of their own, so that their children can be killed. Ctrl-C therefore does not reach them.
@@ -65,8 +57,8 @@ export class Cluster {
   }
 
   async #serve(name, clustered, flags) {
-    const args = ["serve", "--data", name, "--lake", "lake", "--listen", await freeAddress(), ...flags];
-    if (clustered) args.push("--node", name, "--peer-listen", await freeAddress());
+    const args = ["serve", "--data", name, "--lake", "lake", "--listen", "127.0.0.1:0", ...flags];
+    if (clustered) args.push("--node", name, "--peer-listen", "127.0.0.1:0");
     if (this.nodes.length) args.push("--join", new URL(this.url).host);
     const process = this.spawn(args, this.environment.HONE_TOKEN ? { HONE_TOKEN: await this.token(name, "node") } : {});
     const [, url] = await process.prints(/hone serves (http[^,\s]+)/);
