@@ -94,7 +94,7 @@ type Campaign struct {
 	// A canary is a new version of a policy that is tried on a share of each round. Canaries is empty to take part, or
 	// CanariesNone to opt out, as an arm of an experiment must in order to follow one policy.
 	Canaries     string `json:"canaries,omitempty" schema:"enum: [try, none], default: try" doc:"Whether a canary of the policy gets its share of the campaign's rounds: try or none. The arms of an experiment use none."`
-	FollowTarget bool   `json:"follow_target,omitempty" default:"false" doc:"Whether each round uses the space's latest target. This applies if the latest version differs from the campaign's only in its target, as after hone space retarget."`
+	FollowTarget bool   `json:"follow_target,omitempty" default:"false" doc:"Whether each round uses the space's latest target. This applies if the latest version differs from the campaign's only in its target, as after hone space retarget. The usual way is follow_deployment, which needs no command."`
 	// Priority and Deadline affect scheduling only, never the content of the samples.
 	Priority Priority `json:"priority,omitempty" schema:"enum: [low, normal, high], default: normal" doc:"The scheduling priority: workers serve campaigns of higher priority first. hone campaign prioritize changes it."`
 	Deadline Deadline `json:"deadline,omitzero" schema:"pattern: '^([0-9]{4}-[0-9]{2}-[0-9]{2}[T ][0-9]{2}:[0-9]{2}(:[0-9]{2}([.][0-9]+)?)?(Z|[+-][0-9]{2}:[0-9]{2})|[0-9]+d([0-9.]+[hms])*|([0-9.]+[hms])+)$'" doc:"When all samples are due: a timestamp with a zone (2027-01-31T18:00Z, or +01:00 in place of Z), or a duration from the campaign's creation (2h, 1h30m, 3d). A late campaign continues. hone campaign deadline changes it."`

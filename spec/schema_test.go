@@ -399,7 +399,7 @@ func TestSchemasAgreeWithTheParser(t *testing.T) {
 
 // Every strategy that a policy may name is in the schema, and on the page about policies.
 func TestSchemaKnowsTheStrategies(t *testing.T) {
-	const page = "../docs/policies.md"
+	const page = "../docs/reference/steering.md"
 	text, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)

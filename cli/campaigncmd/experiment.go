@@ -50,7 +50,9 @@ func ExperimentCommand() *cli.Command {
 					flags.String("name", "the experiment's `NAME`, instead of the campaign name in FILE"),
 					&cli.IntFlag{Name: "seeds", Value: 1, Usage: "repeat all arms with `N` seeds; a conclusion needs 3"},
 				},
-				Description: `FILE is a campaign document. Each arm becomes the campaign NAME.ARM, with its own dataset NAME.ARM,
+				Description: `The usual way to an experiment is hone run, which also trains the models.
+
+FILE is a campaign document. Each arm becomes the campaign NAME.ARM, with its own dataset NAME.ARM,
 evaluation set NAME.ARM.eval and model lines (line L in FILE becomes L.ARM). All arms share the
 budget, rounds, seed and evaluation settings, so only the arm's change and chance set them apart. An arm
 that only --set or --hold names keeps the control's policy. No arm tries a canary. Further seeds

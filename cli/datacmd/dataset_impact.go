@@ -27,7 +27,8 @@ func datasetImpactCommand() *cli.Command {
 			allSlicesFlag(),
 		},
 		Description: `Uses the sealed models that are recorded as trained on either version. hone.Run in Python records
-that automatically; hone model trained-on does it manually.
+that automatically; hone model trained-on does it manually. To compare two model versions,
+use hone model compare.
 
 Example:
    hone dataset impact loop@3 loop@4`,

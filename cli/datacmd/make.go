@@ -66,13 +66,13 @@ target distribution.
 --from generates more of the arm that has won an experiment, with its distribution, camera, gates and
 generator. It first states the time and the disk space. The export has the format and the class numbers
 of the training and, in the project's folder, its real examples. With --like, it starts from that
-distribution, and adapts it to new photographs. See docs/campaigns.md.
+distribution, and adapts it to new photographs. See docs/make.md.
 
 --like generates in up to 8 growing rounds instead, and tilts each towards the levels whose samples
 resemble real images. It takes a dataset, or a folder with at least 20 JPEG, PNG, WebP, TIFF or BMP images,
 of which up to 3,000 are imported, with up to 1,024 pixels a side. They need no labels. Samples need an
 image. Pass the class factor as --quota-by, so that the classes keep their shares. If the folder and
-the samples have boxes or masks, their objects are compared: see docs/signals.md.
+the samples have boxes or masks, their objects are compared: see docs/make.md.
 At the end it says which ranges are too wide or too narrow, and how similar the samples look, and
 writes a report and the fitted space into hone-results/CAMPAIGN. --tilt-by does the same with the
 score of any gate in --gates.
@@ -93,7 +93,7 @@ level or an exact number per factor, and a count (default 1). Empty rows are ign
 
 A sample's importance weight is its probability under the target divided by its probability under
 the whole request. The weights therefore average to the requested share of the target. A request
-with exact numbers has no weights: see docs/samplers.md.
+with exact numbers has no weights: see docs/campaigns.md.
 
 The campaign's name is derived from the request, so repeating the command resumes the same campaign
 and its export. To generate another batch, pass a different --seed or --name.

@@ -28,18 +28,18 @@ import (
 func Command() *cli.Command {
 	return &cli.Command{
 		Name:  "demo",
-		Usage: "run a local demo that compares active learning with uniform sampling",
-		Description: `Starts a server, two workers and two training jobs on this machine. One job's campaign targets its
-model's failures (strategy hone); the other's samples uniformly (the control). Both have the same
-budget.
-
-With --nightly, it plays a project through hone night instead. The simulated photographs change twice,
+		Usage: "run a local demo; with --nightly, of three weeks of nights",
+		Description: `Start with --nightly, which plays a project through hone night. The simulated photographs change twice,
 and one training is faulty. The demo prints the alerts, compares the model in production with that of
 the launch, and leaves the web UI open until Ctrl-C, unless --output is json or yaml.
 
+Without it, the demo is of rare failures. It starts a server, two workers and two training jobs on this
+machine. One job's campaign targets its model's failures (strategy hone); the other's samples uniformly
+(the control). Both have the same budget.
+
 Examples:
-   hone demo
    hone demo --nightly
+   hone demo
    hone demo --quick --output json
    hone demo --keep --data ./my-demo`,
 		Flags: []cli.Flag{

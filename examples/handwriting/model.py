@@ -17,7 +17,7 @@ Data = tuple[Floats, Labels]
 
 BATCH = 100
 STEPS = 400
-REAL_SHARE = 0.8  # of each batch: see docs/signals.md
+REAL_SHARE = 0.8  # of each batch: see docs/labelling.md
 
 
 def read(samples: Iterable[hone.Sample]) -> Data:

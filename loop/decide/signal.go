@@ -10,7 +10,7 @@ import (
 )
 
 // A Signal is a kind of evidence, with the rule by which it changes a round. The decision, its explanations, the
-// verdict, SQL and the table in docs/policies.md all derive from [Signals].
+// verdict, SQL and the table in docs/reference/steering.md all derive from [Signals].
 type Signal struct {
 	// Name identifies the signal in rounds, JSON and SQL, so it never changes. Subject begins a sentence about it.
 	Name, Subject string
@@ -67,7 +67,7 @@ var Signals = []*Signal{
 		Subject:     "The labelled objects",
 		Needs:       "boxes or masks, under `like` or `labels`",
 		Effect:      "tilts the base towards samples whose objects resemble them",
-		Guide:       "signals.md#labelled-objects",
+		Guide:       "make.md#labelled-objects",
 		When:        whenTilting,
 		Ineffective: scoresIneffective,
 		tiltsBy:     func(source string) bool { return source == evidence.LabelledObjects },
@@ -77,7 +77,7 @@ var Signals = []*Signal{
 		Subject: "The photographs",
 		Needs:   "real images, under `like`",
 		Effect:  "tilts the base towards samples that resemble them",
-		Guide:   "signals.md#without-a-training-job",
+		Guide:   "make.md#like-your-photographs",
 		When:    whenTilting,
 		Ineffective: "no level of a factor brought the samples clearly closer to the photographs. " +
 			"Generate more samples, or let the generator vary something new.",
@@ -177,7 +177,7 @@ var Signals = []*Signal{
 		Subject: "The job's own sampler",
 		Needs:   "the scenarios that a job submits",
 		Effect:  "generates them in place of the base",
-		Guide:   "samplers.md",
+		Guide:   "campaigns.md#exact-values-and-your-own-sampler",
 		When: Condition{
 			Text:  "only with `strategy: submitted`",
 			holds: func(*Policy, *space.Budget) bool { return false },

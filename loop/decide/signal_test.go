@@ -26,12 +26,12 @@ func TestEverySignalHasItsOwnNameAndOneFunction(t *testing.T) {
 func TestTheGuideListsTheSignals(t *testing.T) {
 	table := "| signal | needs | effect | applies |\n| --- | --- | --- | --- |\n"
 	for _, s := range Signals {
-		table += fmt.Sprintf("| [`%s`](%s) | %s | %s | %s |\n", s.Name, s.Guide, s.Needs, s.Effect, s.When.Text)
+		table += fmt.Sprintf("| [`%s`](../%s) | %s | %s | %s |\n", s.Name, s.Guide, s.Needs, s.Effect, s.When.Text)
 	}
 
-	guide, err := os.ReadFile("../../docs/policies.md")
+	guide, err := os.ReadFile("../../docs/reference/steering.md")
 	if err != nil || !strings.Contains(string(guide), table+"\n") {
-		t.Errorf("docs/policies.md (%v) must have this table:\n%s", err, table)
+		t.Errorf("docs/reference/steering.md (%v) must have this table:\n%s", err, table)
 	}
 }
 

@@ -16,11 +16,11 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/internal/ports"
 	"hone/server"
 	"hone/server/sso/ssotest"
 	"hone/tests/await"
 	"hone/tests/long"
-	"hone/tests/ports"
 )
 
 // guarded is a server that requires tokens, whose client is the first operator.
@@ -137,7 +137,7 @@ func (g *guarded) wants(status int, credential, request, body string, texts ...s
 var pathParameter = regexp.MustCompile(`\{[^}]*\}`)
 
 // Every route is tried with every role and without a token. The routes that refuse are the role table of
-// docs/security.md; -update rewrites it. Bodies are malformed, so that nothing is changed. Then every changing route is
+// docs/reference/security.md; -update rewrites it. Bodies are malformed, so that nothing is changed. Then every changing route is
 // tried with another owner's token.
 func TestEveryRouteWithEveryRoleC33(t *testing.T) {
 	long.Medium(t)
@@ -209,7 +209,7 @@ func TestEveryRouteWithEveryRoleC33(t *testing.T) {
 		table += fmt.Sprintf("| %s | %s |\n", who, strings.Join(routes[who], "<br>"))
 	}
 
-	const path = "../../docs/security.md"
+	const path = "../../docs/reference/security.md"
 	page, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -219,7 +219,7 @@ func TestEveryRouteWithEveryRoleC33(t *testing.T) {
 	if *update {
 		err = os.WriteFile(path, []byte(strings.Replace(string(page), documented, table, 1)), 0o644)
 	} else if documented != table {
-		t.Errorf("the role table of docs/security.md differs from what the server does; if this is intended, run the test with -update:\n%s", table)
+		t.Errorf("the role table of docs/reference/security.md differs from what the server does; if this is intended, run the test with -update:\n%s", table)
 	}
 	if err != nil {
 		t.Fatal(err)

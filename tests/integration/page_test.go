@@ -65,7 +65,7 @@ func readPage(t *testing.T, path string) page {
 			}
 		case uncheckedComment.MatchString(line):
 			unchecked = uncheckedComment.FindStringSubmatch(line)[1]
-		case line == setupNotice:
+		case strings.Replace(line, "../", "", 1) == setupNotice: // a page of the reference is one folder down
 			p.needsSetup, answers = true, false
 		case strings.HasPrefix(line, "    ") && typed.MatchString(line[4:]):
 			t.Errorf("%s:%d: an indented command, which nobody would type here: fence it as sh", path, i+1)
