@@ -448,7 +448,7 @@ func (t *GateTilt) Sentences() (out []string) {
 
 	switch {
 	case t.Tilted == 0:
-		out = append(out, "No round was tilted.")
+		out = append(out, "No round was tilted: the scores changed the share of no level.")
 	case t.modelsCompared: // the comparison has the shares of both arms' samples
 	case len(movedLevels) == 0:
 		out = append(out, "No level's overall share changed by as much as a point.")

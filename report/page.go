@@ -122,7 +122,7 @@ func (p *page) Headline() string {
 	case p.Overall != nil && p.Overall.Now != "":
 		return ""
 	case p.GateTilt != nil && p.Exam == "":
-		return fmt.Sprintf("The scores of %s tilted %d of %s. No model version has been evaluated.",
+		return fmt.Sprintf("The scores of %s tilted %d of %s: levels that scored high got larger shares. No model version has been evaluated.",
 			p.GateTilt.By, p.GateTilt.Tilted, humanize.Count(p.Campaign.Round, "round"))
 	}
 	return "No model version has been evaluated" + humanize.Optional(" on %s", p.Exam) + " yet."

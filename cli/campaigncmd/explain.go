@@ -66,7 +66,8 @@ func explain(w io.Writer, r *api.Round) {
 	// move that it allowed. A divergence below 1e-12 is rounding error.
 	if r.Round > 1 && decision.KL > 1e-12 {
 		cmdutil.Paragraphf(w, "",
-			"The shares moved %s of the way to those that the evidence suggests (KL divergence from the previous round: %.3g nats, not counting tilt and replay).",
+			"The shares moved %s of the way to those that the evidence suggests. The size of that change, which the policy limits, is %.3g "+
+				"(the KL divergence from the previous round: 0 for equal shares; tilt and replay do not count).",
 			humanize.Percent(decision.Step), decision.KL)
 	}
 
@@ -236,7 +237,7 @@ func significance(reason *loop.Reason) string {
 		fmt.Fprintf(&b, "; the newest model's rows form %s groups", humanize.Thousands(reason.Groups))
 	}
 	if reason.Q > 0 {
-		fmt.Fprintf(&b, "; q-value %.2g", reason.Q)
+		fmt.Fprintf(&b, "; of the slices with evidence this strong, a share of at most %.2g is expected to be due to chance (the q-value)", reason.Q)
 	}
 
 	b.WriteByte('.')

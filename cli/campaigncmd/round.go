@@ -168,12 +168,12 @@ func armOf(component *api.Component) string {
 // but no rows consists of sample scores.
 func describeEvidence(r *api.Round) string {
 	if r.Decision.EvidenceRows == 0 && !r.Decision.Evidence.IsZero() {
-		return fmt.Sprintf("sample scores at sequence %d, and no outcomes", r.Sequence)
+		return fmt.Sprintf("sample scores as of the server's change number %d, and no outcomes", r.Sequence)
 	}
 	if r.Decision.EvidenceRows == 0 {
 		return "none yet"
 	}
-	return fmt.Sprintf("%d rows at sequence %d%s", r.Decision.EvidenceRows, r.Sequence, failureRateClause(r.Decision))
+	return fmt.Sprintf("%d rows as of the server's change number %d%s", r.Decision.EvidenceRows, r.Sequence, failureRateClause(r.Decision))
 }
 
 // failureRateClause returns the clause that gives the failure rate of a decision's evidence, or "" if it is not known.

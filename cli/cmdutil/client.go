@@ -34,7 +34,7 @@ func NewClient(c *cli.Context) *api.Client {
 	var once sync.Once
 	client.Labelled = func(sequence string) {
 		once.Do(func() {
-			Notef(c, "stale: read from one node's local state, up to sequence %s", sequence)
+			Notef(c, "stale: read from one node's local state, up to its change number %s", sequence)
 		})
 	}
 	client.Waiting = warnWaiting(c.App.ErrWriter)
@@ -85,4 +85,15 @@ func RetryingClient(c *cli.Context) *api.Client {
 // FetchSpace fetches a version of a space from the server; 0 is the latest.
 func FetchSpace(c *cli.Context, client *api.Client, name string, version int) (*loop.Space, error) {
 	return request.FetchSpace(c.Context, client, name, version)
+}
+
+// SequenceMeaning defines the word sequence, in output that has one.
+const SequenceMeaning = "the number of a change on the server"
+
+// Sequence formats a sequence as the value of a field.
+func Sequence(sequence uint64) string { return Digits(sequence) + " (" + SequenceMeaning + ")" }
+
+// NoteSequence explains the sequence in a line of output. It writes to stderr, because scripts read that line.
+func NoteSequence(c *cli.Context, sequence uint64) {
+	Notef(c, "A sequence is %s. To query after this one: hone sql --at-least %d", SequenceMeaning, sequence)
 }

@@ -94,7 +94,7 @@ func showDataset(c *cli.Context) error {
 			"expires", d.ExpiresAt,
 			"membership audit", d.Audit.Describe(uint64(d.Samples)),
 			"manifest", d.Manifest.String(),
-			"sequence", cmdutil.Digits(d.Sequence),
+			"sequence", cmdutil.Sequence(d.Sequence),
 			"advisory", d.Advisory,
 		)
 		cmdutil.WriteFields(w, fields...)

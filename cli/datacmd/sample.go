@@ -115,7 +115,7 @@ func writeWhy(w io.Writer, lineage *api.Why) {
 			"requested by", made.AskedFor,
 			"because", made.Sentence,
 			"evidence", describeEvidence(&made),
-			"tilted by", humanize.List(made.TiltedBy),
+			"tilted by", humanize.Optional("%s (its sample scores changed the levels' shares)", humanize.List(made.TiltedBy)),
 			"policy", made.Policy,
 			"generator", strings.TrimSuffix(made.Generator+"@"+made.GeneratorVersion, "@"),
 			"settings", made.Settings,

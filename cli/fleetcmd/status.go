@@ -52,7 +52,7 @@ func writeStatus(w io.Writer, s *api.Status, writeCampaigns func()) {
 		"leader", s.Leader,
 		"version", s.Version,
 		"up", (time.Duration(s.UptimeSeconds) * time.Second).String(),
-		"sequence", fmt.Sprintf("%d, visible to queries up to %d", s.Sequence, s.ViewSequence),
+		"sequence", fmt.Sprintf("%d, visible to queries up to %d (%s)", s.Sequence, s.ViewSequence, cmdutil.SequenceMeaning),
 	}, diskFields(s.Disk)...)...)
 
 	if len(s.Campaigns) > 0 {

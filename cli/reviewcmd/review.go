@@ -34,7 +34,7 @@ func Command() *cli.Command {
 		Usage:     "list the samples that need human review, or record judgements on them",
 		ArgsUsage: "list [CAMPAIGN] | show [CAMPAIGN] SAMPLE... | CAMPAIGN SAMPLE... --verdict VERDICT",
 		Description: `list prints the campaign's queue, and show prints the named samples with their scores.
-The queue holds a sample of each newly boosted slice and of each tilted round, samples that a gate
+The queue holds a sample of each newly boosted slice and of each round that sample scores tilted (reweighted), samples that a gate
 had no threshold for, suspected label errors, and some rejected samples.
 
 With --verdict, records the judgement on all named samples, or on none if one of them has another

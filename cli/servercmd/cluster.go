@@ -334,7 +334,7 @@ func warnOfTokens(w io.Writer, tokens []state.Token) {
 
 func showSnapshot(c *cli.Context, info api.Snapshot, message string) error {
 	return cmdutil.Show(c, info, func(w io.Writer) {
-		fmt.Fprintf(w, "%s: cluster %s, %s, sequence %d\n",
+		fmt.Fprintf(w, "%s: cluster %s, %s, up to change number %d\n",
 			message, info.Cluster, info.At.Format(time.RFC3339), info.Sequence)
 	})
 }
@@ -343,7 +343,7 @@ func writeCluster(w io.Writer, c *api.Cluster) {
 	cmdutil.WriteFields(w,
 		"cluster", c.ID,
 		"leader", c.Leader,
-		"sequence", cmdutil.Digits(c.Sequence),
+		"sequence", cmdutil.Sequence(c.Sequence),
 		"encoding", strconv.Itoa(c.Version),
 		"may fail now", strconv.Itoa(c.Tolerate),
 	)
@@ -363,7 +363,7 @@ func writeCluster(w io.Writer, c *api.Cluster) {
 }
 
 func writeVerification(w io.Writer, v *api.Verification) {
-	cmdutil.WriteFields(w, "entry", cmdutil.Digits(v.Index), "sequence", cmdutil.Digits(v.Sequence), "digest", v.Digest)
+	cmdutil.WriteFields(w, "entry", cmdutil.Digits(v.Index), "sequence", cmdutil.Sequence(v.Sequence), "digest", v.Digest)
 	fmt.Fprintln(w)
 	cmdutil.WriteList(w, []string{"NODE", "STATE"}, v.Nodes, func(n api.NodeDigest) []string {
 		verdict := "equal"

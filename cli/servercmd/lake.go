@@ -80,8 +80,8 @@ func writeCollected(w io.Writer, out *api.Collected) {
 			"the bucket is versioned: deleted objects use storage until a lifecycle rule expires them (docs/operations.md has one)")
 	}
 	if out.DryRun {
-		fmt.Fprintf(w, "nothing was deleted; as of sequence %d, lake epoch %d\n", out.Sequence, out.Epoch)
+		fmt.Fprintf(w, "nothing was deleted; as of the server's change number %d, lake epoch %d\n", out.Sequence, out.Epoch)
 		return
 	}
-	fmt.Fprintf(w, "as of sequence %d; lake epoch %d is open\n", out.Sequence, out.Epoch)
+	fmt.Fprintf(w, "as of the server's change number %d; lake epoch %d is open\n", out.Sequence, out.Epoch)
 }

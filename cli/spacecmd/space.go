@@ -64,7 +64,7 @@ func showFittedSpace(c *cli.Context) error {
 		return err
 	}
 	if document == nil {
-		return loop.NotFound("--fitted", "no round of campaign %s is tilted: see hone round explain %[1]s", campaign)
+		return loop.NotFound("--fitted", "no round of campaign %s is tilted (reweighted by sample scores): see hone round explain %[1]s", campaign)
 	}
 
 	return cmdutil.Show(c, map[string]string{"document": string(document)}, func(w io.Writer) {

@@ -29,7 +29,7 @@ func Command() *cli.Command {
 		ArgsUsage: "[QUERY|-]",
 		Flags: []cli.Flag{&cli.Uint64Flag{
 			Name:        "at-least",
-			Usage:       "wait until the query sees this `SEQUENCE`, as returned by posts and commits; 0 does not wait",
+			Usage:       "wait until the query sees this `SEQUENCE`, the number of a change that a post returns; 0 does not wait",
 			DefaultText: "the latest",
 		}},
 		Description: `Each space is a schema with tables such as outcomes and samples, which have one column per factor.
@@ -100,7 +100,7 @@ Example:
 			}
 
 			writeResult(c.App.Writer, &result)
-			cmdutil.Notef(c, "%s, as of sequence %d", cmdutil.CountNoun(len(result.Rows), "row"), result.Sequence)
+			cmdutil.Notef(c, "%s, as of the server's change number %d", cmdutil.CountNoun(len(result.Rows), "row"), result.Sequence)
 			return nil
 		},
 	}

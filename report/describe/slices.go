@@ -69,7 +69,7 @@ func Forecast(f *api.Forecast, shown []api.SliceForecast) *Document {
 		caption += " of " + shown[0].Learned()
 	}
 	table := d.AddTable(caption,
-		"slice", "samples", "more", "outlook", "fails now", "then", "gain, points", "after 1,000 targeted")
+		"slice", "samples", "more", "outlook", "failure rate", "predicted rate", "gain, points", "after 1,000 targeted")
 	for _, s := range shown {
 		name := s.Name
 		if severalModels {

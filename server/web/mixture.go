@@ -148,7 +148,7 @@ func (f *campaignFrame) explain(c *api.Component, d *api.Decision) string {
 	case c.Rows > 0:
 		return "One sample for each of " + plural(float64(c.Rows), "combination") + " of levels."
 	case len(c.Slice) == 0 && d.Tilt != nil:
-		return "The base: drawn from the whole space, and tilted by the sample scores."
+		return "The base: drawn from the whole space, and tilted by the sample scores: levels whose samples score high get larger shares."
 	case len(c.Slice) == 0:
 		return "The base: drawn from the whole space."
 	}

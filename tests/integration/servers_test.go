@@ -47,7 +47,7 @@ func TestStaleFlag(t *testing.T) {
 	})
 
 	code, out, errs := hone(t, "", "status", "--stale", "--server", s.URL)
-	if code != cmdutil.ExitOK || !strings.Contains(out, "n3 (follower)") || errs != "stale: read from one node's local state, up to sequence 41\n" {
+	if code != cmdutil.ExitOK || !strings.Contains(out, "n3 (follower)") || errs != "stale: read from one node's local state, up to its change number 41\n" {
 		t.Errorf("exit %d\n%s%s", code, out, errs)
 	}
 	if _, _, errs = hone(t, "", "--stale", "status", "--server", s.URL); !strings.HasPrefix(errs, "stale: ") {

@@ -282,9 +282,9 @@ func (r *Request) Describe() string {
 	var subject string
 	switch c := &r.Campaign; len(c.Make) {
 	case 0: // a tilted request
-		subject = fmt.Sprintf("%s, in %d rounds, tilted by %s", r.Space.Describe(c.Hold), c.Rounds, c.TiltBy)
+		subject = fmt.Sprintf("%s, in %d rounds, favouring what scores high in %s", r.Space.Describe(c.Hold), c.Rounds, c.TiltBy)
 		if c.SearchRounds > 0 {
-			subject = fmt.Sprintf("%s, tilted by %s after a search with %s more",
+			subject = fmt.Sprintf("%s, favouring what scores high in %s, after a search with %s more",
 				r.Space.Describe(c.Hold), c.TiltBy, humanize.Thousands(c.SearchSamples))
 		}
 	case 1:
@@ -294,7 +294,7 @@ func (r *Request) Describe() string {
 	}
 
 	if r.From != "" {
-		subject = "the distribution of " + r.From + humanize.Optional(", tilted further by %s", r.Campaign.TiltBy)
+		subject = "the distribution of " + r.From + humanize.Optional(", further favouring what scores high in %s", r.Campaign.TiltBy)
 	}
 
 	generator := r.Campaign.PinnedGenerator()
