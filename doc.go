@@ -5,6 +5,9 @@
 // doc.go that describes its responsibility. The domain types and all decisions are in package loop, the binary is in
 // cmd/hone, and the tests that span packages are in tests.
 //
+// Six packages keep their exported names in every later release: api, gate, gpuworker, loop, program and spec. All others,
+// including the subpackages of these six, may change at any time.
+//
 // # Libraries
 //
 //   - hashicorp/raft and raft-wal are embedded, so a cluster needs no external database. raft-autopilot promotes only

@@ -5,12 +5,10 @@ package analytics
 import (
 	"cmp"
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"log/slog"
 	"math"
-	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -19,10 +17,7 @@ import (
 	"sync"
 	"time"
 
-	"hone/api"
 	"hone/internal/cleanup"
-	"hone/internal/lists"
-	"hone/internal/sqlfile"
 	"hone/internal/wait"
 	"hone/loop"
 )
@@ -422,121 +417,6 @@ func (v *View) close() error {
 	return v.follower.close() // a refresh closes its own follower
 }
 
-// Sequence returns the last change that the view has applied, or 0 if there is none.
-func (v *View) Sequence() uint64 {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	return v.sequence
-}
-
-// highestSequence returns the view's highest sequence in this process. The catalogue is at least that far.
-func (v *View) highestSequence() uint64 {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	return v.highest
-}
-
-// Wait blocks until the view has applied the sequence. Like every read, it returns a [StalledError] if the view is
-// stalled.
-func (v *View) Wait(ctx context.Context, sequence uint64) error {
-	_, err := v.wait(ctx, sequence)
-	return err
-}
-
-// wait blocks until the view has reached both the sequence and its own high-water mark, so that a read during a rebuild
-// is never older than an earlier one. It returns the sequence reached.
-func (v *View) wait(ctx context.Context, sequence uint64) (uint64, error) {
-	select {
-	case <-v.opened:
-	case <-v.lifetime.Done():
-		return 0, ErrClosed
-	case <-ctx.Done():
-		return 0, fmt.Errorf("analytics: the view is not open yet: %w", ctx.Err())
-	}
-
-	registered := false
-	for {
-		v.mu.Lock()
-		reached := v.sequence
-		want := max(sequence, v.highest)
-		advanced := v.advanced
-		closed := v.closed
-		lastErr := v.lastErr
-		timeout := v.hungAfter
-		if lastErr != nil {
-			timeout = v.o.Queries.Hold - time.Since(v.failingSince)
-		}
-		v.mu.Unlock()
-
-		// A healthy view gets hungAfter to make progress. A failing one gets the rest of QueryLimits.Hold, and is
-		// then stalled.
-		switch {
-		case closed:
-			return 0, ErrClosed
-		case reached >= want:
-			return reached, nil
-		case lastErr != nil && timeout <= 0:
-			return 0, &StalledError{lastErr}
-		}
-
-		// A registered waiter ends the batching delay (see sleepForBatch), until wait returns.
-		if !registered {
-			registered = true
-			defer v.addWaiter()()
-		}
-
-		select {
-		case <-advanced:
-		case <-v.lifetime.Done():
-			return 0, ErrClosed
-		case <-time.After(timeout):
-			// If nothing was published meanwhile, the view hangs: record that as its failure.
-			v.mu.Lock()
-			if v.advanced == advanced && v.lastErr == nil {
-				v.lastErr = fmt.Errorf("the view has applied no change for %v: check the node's access to the lake",
-					timeout)
-				v.failingSince = time.Now()
-			}
-			v.mu.Unlock()
-		case <-ctx.Done():
-			err := fmt.Errorf("analytics: at sequence %d, waiting for %d: %w", reached, want, ctx.Err())
-			if lastErr != nil {
-				err = fmt.Errorf("%w; the view is stalled by: %w", err, lastErr)
-			}
-			return 0, err
-		}
-	}
-}
-
-// StalledError means that a read cannot be served because the view is stalled: it has failed to follow the catalogue
-// for QueryLimits.Hold, or a reader has waited a minute for its next transaction. A view that only lags makes
-// readers wait.
-type StalledError struct{ Reason error }
-
-func (e *StalledError) Error() string { return "new rows cannot be read: " + e.Reason.Error() }
-
-// Unwrap makes every route respond with the cause and status 503, so that a training job outlasts a short outage.
-func (e *StalledError) Unwrap() []error {
-	return []error{api.NewProblem(http.StatusServiceUnavailable, e.Error()), e.Reason}
-}
-
-// copyFailureTTL is how long a query's failure to get a copy is reported. Only a later query can show that the failure
-// is over, and there may be none.
-const copyFailureTTL = 2 * time.Minute
-
-// Failure says why the view or its copy for analysts cannot be updated, or returns "".
-func (v *View) Failure() string {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	switch {
-	case v.lastErr != nil && time.Since(v.failingSince) >= v.o.Queries.Hold:
-		return "the view cannot be updated: " + v.lastErr.Error()
-	case v.copyErr != nil && time.Since(v.copyFailedAt) < copyFailureTTL:
-		return "SQL queries fail: " + v.copyErr.Error()
-	}
-	return ""
-}
-
 // spareDisk returns how many bytes analysts' queries may add to the disk: half of its free space.
 func (v *View) spareDisk() int64 {
 	if v.o.DiskSpace != nil {
@@ -545,135 +425,4 @@ func (v *View) spareDisk() int64 {
 		}
 	}
 	return math.MaxInt64
-}
-
-// addWaiter registers a reader that waits for changes, until end is called.
-func (v *View) addWaiter() (end func()) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-
-	v.waiting++
-	wait.Signal(v.waiterAdded)
-
-	return func() {
-		v.mu.Lock()
-		defer v.mu.Unlock()
-		v.waiting--
-	}
-}
-
-// beginRead registers a read. The files stay open until the returned function is called, and the returned context is
-// cancelled when the view closes.
-func (v *View) beginRead(ctx context.Context) (context.Context, func(), error) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-
-	if v.closed {
-		return nil, nil, ErrClosed
-	}
-
-	v.reads.Add(1)
-	ctx, cancel := context.WithCancelCause(ctx)
-	stop := context.AfterFunc(v.lifetime, func() { cancel(ErrClosed) })
-	return ctx, func() {
-		stop()
-		cancel(nil)
-		v.reads.Done()
-	}, nil
-}
-
-// read runs f on one connection, in a snapshot that has applied atLeast, and returns the snapshot's sequence. f runs
-// at most once, because a stale snapshot is detected before it. f must not call read: a writer waiting for the lock in
-// between would cause a deadlock.
-func (v *View) read(
-	ctx context.Context, atLeast uint64, f func(context.Context, *sql.Conn, map[string]*layout) error,
-) (uint64, error) {
-	for {
-		want, err := v.wait(ctx, atLeast)
-		if err != nil {
-			return 0, err
-		}
-		sequence, err := v.snapshot(ctx, want, f)
-		if !errors.Is(err, errStaleSnapshot) {
-			return sequence, err
-		}
-	}
-}
-
-// readSpace is read for the tables of one space.
-func (v *View) readSpace(
-	ctx context.Context, space string, atLeast uint64, f func(context.Context, *sql.Conn, *layout) error,
-) (uint64, error) {
-	return v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
-		if spaces[space] == nil {
-			return loop.NotFound("space", "%q is not a space", space)
-		}
-		return f(ctx, conn, spaces[space])
-	})
-}
-
-// readEachSpace is like read, but runs f for each space in order of name, up to the first error.
-func (v *View) readEachSpace(
-	ctx context.Context, atLeast uint64, f func(context.Context, *sql.Conn, *layout) error,
-) error {
-	_, err := v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
-		for _, l := range lists.SortedValues(spaces) {
-			if err := f(ctx, conn, l); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	return err
-}
-
-// errStaleSnapshot means that the view is being rebuilt, and a snapshot would be older than an earlier one.
-var errStaleSnapshot = errors.New("the view is being rebuilt")
-
-// snapshot makes one attempt of read. It returns errStaleSnapshot if the file is missing, incomplete or behind want.
-func (v *View) snapshot(
-	ctx context.Context, want uint64, f func(context.Context, *sql.Conn, map[string]*layout) error,
-) (sequence uint64, err error) {
-	ctx, leave, err := v.beginRead(ctx)
-	if err != nil {
-		return 0, err
-	}
-	defer leave()
-
-	scope := v.scope(ctx)
-	v.follower.mu.RLock()
-	defer v.follower.mu.RUnlock()
-
-	s := v.follower.store
-	if s == nil {
-		return 0, errStaleSnapshot
-	}
-
-	err = s.transact(ctx, func(conn *sql.Conn) error {
-		var state viewState
-		if err := sqlfile.ScanRow(ctx, conn, &state, queries.Text("view_state")); err != nil {
-			return err
-		}
-		sequence = state.Sequence
-		if sequence < max(want, state.Whole) {
-			return errStaleSnapshot
-		}
-		return f(ctx, conn, scope.layouts(s.spaces))
-	})
-
-	switch {
-	case err == nil:
-		return sequence, nil
-	case errors.Is(err, errStaleSnapshot):
-		return 0, errStaleSnapshot
-	case errors.Is(context.Cause(ctx), ErrClosed):
-		return 0, ErrClosed
-	}
-
-	if isFatal(err) {
-		v.mu.Lock()
-		v.interrupt()
-		v.mu.Unlock()
-	}
-	return 0, fmt.Errorf("analytics: %w", err)
 }

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"hone/internal/errcode"
 	"hone/internal/invalid"
 	"hone/internal/outage"
 	"hone/loop"
@@ -119,10 +120,12 @@ func ProblemFrom(err error) *Problem {
 		return NewProblem(status, "the server failed; its log says why")
 	}
 
-	if !isLoopErr {
-		return NewProblem(status, err.Error())
+	p := NewProblem(status, err.Error())
+	if isLoopErr {
+		p = NewProblem(status, loopErr.Error(), MistakeFrom(loopErr))
 	}
-	return NewProblem(status, loopErr.Error(), MistakeFrom(loopErr))
+	p.Type = string(errcode.Of(err))
+	return p
 }
 
 // MistakeFrom converts a validation error to a field error.

@@ -54,7 +54,7 @@ type ArmData struct {
 
 // Steering says which rounds of an arm one signal has steered.
 type Steering struct {
-	Signal   string   `json:"signal" example:"weak_classes" doc:"The name of the signal; docs/policies.md lists them"`
+	Signal   string   `json:"signal" example:"weak_classes" doc:"The name of the signal; docs/reference/steering.md lists them"`
 	Rounds   []int    `json:"rounds" doc:"The rounds that it steered in any seed"`
 	EvalSets []string `json:"eval_sets,omitempty" doc:"The evaluation sets that it read in the first seed"`
 	Sentence string   `json:"sentence"`

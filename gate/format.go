@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"hone/loop"
-	"hone/media/quality/fastpng"
+	"hone/media/imagefile/fastpng"
 )
 
 // Format is the gate "format": the sample has an image that decodes and a label.json, every .png member is a PNG of

@@ -14,7 +14,7 @@ import (
 	"hone/media/annotation"
 	"hone/media/description"
 	"hone/media/imagefile"
-	"hone/media/quality/fastpng"
+	"hone/media/imagefile/fastpng"
 	"hone/media/quality/neighbours"
 	"hone/media/quality/objects"
 )

@@ -9,8 +9,8 @@ import (
 	"hone/loop"
 	"hone/media/annotation"
 	"hone/media/imagefile"
+	"hone/media/imagefile/fastpng"
 	"hone/media/mediafile"
-	"hone/media/quality/fastpng"
 )
 
 const (

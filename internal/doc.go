@@ -7,8 +7,11 @@
 //   - [hone/internal/datadir]: recognising the data directories of servers and workers
 //   - [hone/internal/discard]: the error of a unit that was discarded without a failure
 //   - [hone/internal/duck]: DuckDB helpers, which need cgo
+//   - [hone/internal/errcode]: the codes of the errors on which clients branch
+//   - [hone/internal/evalset]: a model version's outcomes on one evaluation set
 //   - [hone/internal/fault], [hone/internal/fault/faulttest]: fault injection, and the tests that must catch each bug
 //   - [hone/internal/filelock]: exclusive locks on files and directories
+//   - [hone/internal/filetree]: listing, comparing and copying files that other processes may change
 //   - [hone/internal/flatbuffer]: reading the metadata of Arrow messages, to validate it
 //   - [hone/internal/fsync]: making changes to a directory durable
 //   - [hone/internal/fulldisk]: recognising a full disk
@@ -17,11 +20,14 @@
 //   - [hone/internal/license]: SPDX licence expressions
 //   - [hone/internal/lists]: operations on slices that the standard library lacks
 //   - [hone/internal/lru]: a cache that is bounded in bytes
+//   - [hone/internal/ports]: the ports of the servers that tests start
+//   - [hone/internal/rescue]: keeping the files that a command has moved into a folder that Hone deletes
 //   - [hone/internal/retryafter]: the HTTP header Retry-After
 //   - [hone/internal/outage]: the error of an object store that does not respond
 //   - [hone/internal/partrow]: a row of a part, for packages that do not read Parquet
 //   - [hone/internal/spreadsheet]: escaping of formulas in CSV files
 //   - [hone/internal/sqlfile]: named queries in embedded .sql files, and rows scanned by column name
+//   - [hone/internal/supervisor]: running a program so that all its descendants end with it
 //   - [hone/internal/wait]: cancellable waits and exponential backoff
 //
 // The API of packages gate and loop names four types by paths in this folder, so their declarations stay here:

@@ -9,11 +9,11 @@
 //   - [hone/media/chat]: conversations in a sample's files
 //   - [hone/media/description]: the features by which images and their labels are compared
 //   - [hone/media/imagefile]: decoding image files: formats, limits and EXIF orientation
+//   - [hone/media/imagefile/fastjpeg]: fast decoding of common JPEG files
+//   - [hone/media/imagefile/fastpng]: PNG decoding with limits
 //   - [hone/media/mediafile]: telling clips, volumes and arrays from other files, and naming those that no gate checks
 //   - [hone/media/mediareader]: checking and showing those files, through Python
 //   - [hone/media/quality/artifacts]: scores of noise, checkerboard patterns, banding and repeated patches
-//   - [hone/media/quality/fastjpeg]: fast decoding of common JPEG files
-//   - [hone/media/quality/fastpng]: PNG decoding with limits
 //   - [hone/media/quality/fingerprint]: similarity hashes of images and text, and the index of duplicates
 //   - [hone/media/quality/membership]: the statistics of the membership audit
 //   - [hone/media/quality/neighbours]: nearest references, copy ratios, MMD and likeness of images

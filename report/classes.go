@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/api/problemcode"
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
@@ -89,7 +90,7 @@ func Classes(
 	}
 	query := queries.Text("class_values", source.Schema, models, controls, condition)
 	classes, err := verdicts.Rows[classValues](ctx, source, query)
-	if err != nil && strings.Contains(err.Error(), "class_metrics does not exist") { // the server runs an older build
+	if problemcode.LacksTable(err, "class_metrics") {
 		return table, nil
 	}
 	if err != nil || len(classes) == 0 {

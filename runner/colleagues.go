@@ -5,9 +5,10 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"hone/api"
+	"hone/api/problemcode"
+	"hone/internal/errcode"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -152,7 +153,7 @@ func (r *experimentRun) beginUnderFreeName(ctx context.Context) error {
 		if err == nil && len(refused) > 0 {
 			r.Notef("Another user or a deleted campaign has the name, so the project runs as %s.", r.entry.Name)
 		}
-		isRefused := errors.Is(err, loop.ErrConflict) && strings.Contains(err.Error(), "choose another")
+		isRefused := problemcode.Is(err, errcode.NameTaken)
 		if !isRefused || r.campaigns.HasBegun || len(refused) == maxRefusedNames {
 			return err
 		}

@@ -4,13 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"time"
 
 	"hone/api"
+	"hone/api/problemcode"
 	"hone/dataio/export"
 	"hone/internal/activity"
+	"hone/internal/errcode"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
@@ -116,14 +117,14 @@ func (s *session) validationNumbering() export.Numbering {
 // begin records that the experiment is running. It calls fail if another machine takes the experiment over.
 func (e *experimentRecord) begin(ctx context.Context, fail func(error)) error {
 	err := e.put(ctx)
-	if err != nil && strings.Contains(err.Error(), "terms") && !errors.Is(err, loop.ErrConflict) {
+	if problemcode.RefusesField(err, "terms") {
 		e.terms = nil
 		err = e.put(ctx)
 	}
 
 	lacksRoute := errors.Is(err, loop.ErrNotFound)
 	switch {
-	case e.plan.Training.Before != "" && err != nil && (lacksRoute || strings.Contains(err.Error(), "training")):
+	case e.plan.Training.Before != "" && (lacksRoute || problemcode.RefusesField(err, "training")):
 		return fmt.Errorf("the key before needs a server of this release: %w", err)
 	case lacksRoute && len(e.plan.Arms) == 2:
 		return nil
@@ -160,7 +161,8 @@ func (e *experimentRecord) sendHeartbeats(ctx context.Context, stop <-chan struc
 		}
 
 		// After any other error, the next heartbeat is the retry.
-		if err := e.put(ctx); errors.Is(err, loop.ErrConflict) && strings.Contains(err.Error(), "another") {
+		err := e.put(ctx)
+		if problemcode.Is(err, errcode.TakenOver) || problemcode.Is(err, errcode.NameTaken) {
 			fail(err)
 		}
 	}

@@ -3,16 +3,17 @@ package datacmd
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
+	"hone/api/problemcode"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/dataio/export"
+	"hone/internal/errcode"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
@@ -172,7 +173,7 @@ func (m *makeRun) noteDiskSpace(c *cli.Context, size int64) {
 
 func (m *makeRun) createFromOrigin(c *cli.Context) error {
 	_, err := m.client.CreateCampaignFrom(c.Context, m.request.Document, m.request.From, c.Bool("force"))
-	if errors.Is(err, loop.ErrNotFound) && strings.Contains(err.Error(), "/v1/repetitions") {
+	if problemcode.Is(err, errcode.NoRoute) {
 		return fmt.Errorf("--from needs a server of this release: %w", err)
 	}
 	return err

@@ -138,7 +138,7 @@ func RejectionError(r state.Refused) error {
 	case state.NotFound:
 		return fmt.Errorf("%w: %w", loop.ErrNotFound, r.Err)
 	case state.Conflict:
-		return fmt.Errorf("%w: %w", loop.ErrConflict, r.Err)
+		return fmt.Errorf("%w: %w", loop.ErrConflict, r.Cause())
 	case state.Stale:
 		return fmt.Errorf("%w: %w", ErrStale, r.Err)
 	case state.EpochClosed:

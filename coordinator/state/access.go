@@ -312,7 +312,7 @@ func (s *State) checkClaim(c *AssignOwner) *Refused {
 	}
 	if current != c.Previous || (c.New && s.nameInUse(a.Kind, a.Name)) {
 		return refused(Conflict, "name", "another request has taken %s %s in the meantime", a.Kind, a.Name).
-			remedy(anotherName)
+			nameTaken()
 	}
 	return nil
 }

@@ -70,14 +70,14 @@ func (s *State) createCampaign(c *CreateCampaign) Event {
 	old := s.campaigns[campaignName]
 	if old != nil && old.deleted {
 		return *refused(Conflict, "name", "campaign %q was deleted, and names are not used twice", campaignName).
-			remedy(anotherName)
+			nameTaken()
 	}
 	if old != nil {
 		// The command is a duplicate if it matches the original or the amended definition.
 		isSame := bytes.Equal(must(encoding.Marshal(old.original)), content) ||
 			bytes.Equal(must(encoding.Marshal(old.spec)), content)
 		if !isSame || !reflect.DeepEqual(old.from, c.From) {
-			return *refused(Conflict, "name", "there is another campaign %q", campaignName).remedy(anotherName)
+			return *refused(Conflict, "name", "there is another campaign %q", campaignName).nameTaken()
 		}
 		return CampaignCreated{
 			Name:          campaignName,
@@ -433,14 +433,14 @@ func (s *State) checkDatasetNamesFree(campaign string) *Refused {
 	for _, name := range names {
 		if other := s.reservingCampaign(name, includeRevised); other != "" {
 			return refused(Conflict, "name", "its datasets would bear the same name as those of campaign %q", other).
-				remedy(anotherName)
+				nameTaken()
 		}
 		if len(s.datasets[name]) > 0 {
-			return refused(Conflict, "name", "there is a dataset %q already", name).remedy(anotherName)
+			return refused(Conflict, "name", "there is a dataset %q already", name).nameTaken()
 		}
 		if s.LastVersion(name) > 0 {
 			return refused(Conflict, "name", "dataset %q was deleted, and version numbers are not used twice", name).
-				remedy(anotherName)
+				nameTaken()
 		}
 	}
 	return nil

@@ -43,7 +43,7 @@ func (s *State) putSpace(c *PutSpace) Event {
 		for _, name := range lists.SortedKeys(s.spaces) {
 			if strings.EqualFold(name, space.Name) {
 				return *refused(Conflict, "name", "there is a space %q, and upper and lower case are not told apart",
-					name).remedy(anotherName)
+					name).nameTaken()
 			}
 		}
 	}

@@ -3,6 +3,7 @@ package state
 import (
 	"strconv"
 
+	"hone/internal/errcode"
 	"hone/loop"
 )
 
@@ -50,7 +51,12 @@ func (r Reason) String() string {
 type Refused struct {
 	Reason Reason
 	Err    *loop.Error
+	// Code is set if clients branch on this refusal.
+	Code errcode.Code
 }
+
+// Cause returns Err with its code.
+func (r Refused) Cause() error { return errcode.With(r.Code, r.Err) }
 
 func (r Refused) Error() string { return r.Err.Error() }
 
@@ -60,7 +66,7 @@ func (r Refused) Unwrap() []error {
 	case NotFound:
 		return []error{loop.ErrNotFound, r.Err}
 	case Conflict, Stale:
-		return []error{loop.ErrConflict, r.Err}
+		return []error{loop.ErrConflict, r.Cause()}
 	case EpochClosed:
 		return []error{loop.ErrEpochClosed, r.Err}
 	default:

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 
+	"hone/internal/errcode"
 	"hone/internal/lists"
 	"hone/loop"
 	"hone/loop/arms"
@@ -180,7 +181,7 @@ func (s *State) putExperiment(c *PutExperiment) Event {
 	case isSame:
 		next = *old
 	case isStarted:
-		return *refused(Conflict, "name", "there is another experiment %q", c.Name).remedy(anotherName)
+		return *refused(Conflict, "name", "there is another experiment %q", c.Name).nameTaken()
 	}
 	if r := next.checkRunner(c.Terms, isStarted); r != nil {
 		return *r
@@ -194,7 +195,7 @@ func (s *State) putExperiment(c *PutExperiment) Event {
 
 	if isStarted && c.Training != nil && c.Training.control() != old.Training.control() {
 		return *refused(Conflict, "training", "experiment %q has the control %q", c.Name, old.Training.control()).
-			remedy(anotherName)
+			nameTaken()
 	}
 
 	next.plan(c)
@@ -228,10 +229,10 @@ func (e *Experiment) checkRunner(next *ExperimentTerms, isStarted bool) *Refused
 	case e.Terms == nil, next == nil, next.Runner == e.Terms.Runner, !isStarted && !isRunning:
 		return nil
 	case next.ID != e.Terms.ID:
-		return refused(Conflict, "name", "there is another experiment %q", e.Name).remedy(anotherName)
+		return refused(Conflict, "name", "there is another experiment %q", e.Name).nameTaken()
 	case next.Run <= e.Terms.Run:
 		return refused(Conflict, "runner", "another copy of the project has taken over experiment %q", e.Name).
-			remedy("repeat the command when that run has ended")
+			remedy("repeat the command when that run has ended").withCode(errcode.TakenOver)
 	case isRunning:
 		return refused(Conflict, "runner", "another copy of the project is running experiment %q", e.Name).
 			remedy("stop that run first; if it was killed, repeat the command in two minutes")
@@ -301,7 +302,7 @@ func (s *State) displacedBy(e *Experiment) (names []string, _ *Refused) {
 
 		isOwnSeed := other.Migrated && other.Space == e.Space && other.Owner == e.Owner
 		if s.hasCampaigns(other) && !isOwnSeed {
-			return nil, refused(Conflict, "name", "campaign %q is in another experiment", campaign).remedy(anotherName)
+			return nil, refused(Conflict, "name", "campaign %q is in another experiment", campaign).nameTaken()
 		}
 		names = append(names, other.Name)
 	}

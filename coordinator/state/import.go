@@ -113,10 +113,10 @@ func (s *State) checkImport(c *Import, versions []*DatasetVersion) *Refused {
 		return refuseName("name", c.Name)
 	case len(versions) > 0 && versions[0].Import.Space != c.Space:
 		return refused(Conflict, "space", "dataset %q is of space %q", c.Name, versions[0].Import.Space).
-			remedy(anotherName)
+			nameTaken()
 	case len(versions) > 0 && versions[0].Import.Protected != c.Protected:
 		return refused(Conflict, "protected", "either all versions of dataset %q are protected, or none", c.Name).
-			remedy(anotherName)
+			nameTaken()
 	case c.Protected && len(c.Samples) > 0:
 		return refused(Invalid, "samples", "a protected dataset has no rows")
 	case c.Domain != loop.Train && c.Domain != loop.Evaluation:

@@ -213,7 +213,7 @@ func (s *State) ruleProposal(ruling *RuleProposal) Event {
 		event.Duplicate = true // the first author and reason are kept
 		return event
 	case proposal.Ruling != nil:
-		return Refused{Stale, proposal.ResolvedError(ruling.Campaign)}
+		return Refused{Reason: Stale, Err: proposal.ResolvedError(ruling.Campaign)}
 	}
 
 	if ruling.Approve {

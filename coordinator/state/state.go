@@ -7,6 +7,7 @@ import (
 
 	"github.com/RoaringBitmap/roaring/v2"
 
+	"hone/internal/errcode"
 	"hone/loop"
 )
 
@@ -278,7 +279,7 @@ func (s *State) Time() int64 { return s.logTime }
 
 // refused returns a Refused without a remedy.
 func refused(reason Reason, field, format string, args ...any) *Refused {
-	return &Refused{reason, &loop.Error{Field: field, Problem: fmt.Sprintf(format, args...)}}
+	return &Refused{Reason: reason, Err: &loop.Error{Field: field, Problem: fmt.Sprintf(format, args...)}}
 }
 
 // notFound rejects the name of a missing resource. kind is also the name of the field.
@@ -291,10 +292,18 @@ func (r *Refused) remedy(remedy string) *Refused {
 	return r
 }
 
+func (r *Refused) withCode(code errcode.Code) *Refused {
+	r.Code = code
+	return r
+}
+
+// nameTaken marks a conflict that another name would avoid.
+func (r *Refused) nameTaken() *Refused { return r.remedy(anotherName).withCode(errcode.NameTaken) }
+
 // invalid wraps a validation error from package loop.
 func invalid(err error) *Refused {
 	if cause, ok := errors.AsType[*loop.Error](err); ok {
-		return &Refused{Invalid, cause}
+		return &Refused{Reason: Invalid, Err: cause}
 	}
 	return refused(Invalid, "", "%v", err)
 }
@@ -374,5 +383,5 @@ func (s *State) Redact(c *Command, reason Reason, now int64) Refused {
 		return *shown
 	}
 	return *refused(Conflict, "name", "a private resource has this name, or depends on this resource").
-		remedy("choose another name, or ask an operator")
+		nameTaken().remedy(anotherName + ", or ask an operator")
 }

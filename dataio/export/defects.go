@@ -17,7 +17,7 @@ import (
 	"hone/loop"
 	"hone/media/annotation"
 	"hone/media/imagefile"
-	"hone/media/quality/fastpng"
+	"hone/media/imagefile/fastpng"
 )
 
 // This file finds the defects that a campaign without gates lets through: truncated images and identical samples.

@@ -11,7 +11,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"hone/tests/ports"
+	"hone/internal/ports"
 )
 
 // The credentials of the server's only user.

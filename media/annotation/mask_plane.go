@@ -11,7 +11,7 @@ import (
 
 	"hone/internal/lists"
 	"hone/loop"
-	"hone/media/quality/fastpng"
+	"hone/media/imagefile/fastpng"
 )
 
 // MaskValue is a pixel of a mask: its index in a palette, its grey level, or else its colour. Black is 0.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"hone/loop"
-	"hone/media/quality/fastpng"
+	"hone/media/imagefile/fastpng"
 )
 
 // Validator validates the files (members) of a sample: the image and its annotations. The zero value is ready to use.

@@ -6,7 +6,7 @@ import (
 
 	"hone/loop"
 	"hone/media/imagefile"
-	"hone/media/quality/fastpng"
+	"hone/media/imagefile/fastpng"
 )
 
 // raster is an image in the type of its file.

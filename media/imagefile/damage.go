@@ -6,7 +6,7 @@ import (
 	"errors"
 	"math"
 
-	"hone/media/quality/fastpng"
+	"hone/media/imagefile/fastpng"
 )
 
 // Damage returns an error if a file ends early or is no image. It decodes no pixels, and for a complete PNG or JPEG

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/image/bmp"
 	_ "golang.org/x/image/webp" // registers the format
 
-	"hone/media/quality/fastjpeg"
-	"hone/media/quality/fastpng"
+	"hone/media/imagefile/fastjpeg"
+	"hone/media/imagefile/fastpng"
 )
 
 var (

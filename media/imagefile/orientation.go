@@ -7,7 +7,7 @@ import (
 	"image"
 	"image/draw"
 
-	"hone/media/quality/fastpng"
+	"hone/media/imagefile/fastpng"
 )
 
 // exifRange finds the EXIF data, which has the layout of a TIFF file, in a JPEG, PNG, WebP or TIFF. The range is empty

@@ -6,7 +6,6 @@ import csv
 import io
 import json
 import subprocess
-import time
 import urllib.request
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor

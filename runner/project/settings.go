@@ -33,7 +33,7 @@ type Settings struct {
 	Like   string    `json:"like" example:"photos" doc:"The folder or dataset of real images that steer Hone's arm."`
 	Camera CameraKey `json:"camera" ref:"camera" example:"true, or camera: {rotation: off, zoom: 0.9..1.2}" doc:"Fits a camera to those images. A mapping, such as {rotation: off}, also changes its parameters. See docs/camera.md."`
 
-	Objects *bool `json:"objects" schema:"default: true" example:"false" doc:"Lets the boxes or masks under like or labels steer Hone's arm. See docs/signals.md#labelled-objects."`
+	Objects *bool `json:"objects" schema:"default: true" example:"false" doc:"Lets the boxes or masks under like or labels steer Hone's arm. See docs/make.md#labelled-objects."`
 
 	// MasksKey is nil without the key.
 	MasksKey *MasksKey `json:"masks" schema:"type: [object, string, 'null']" example:"'*_gt.png'" doc:"Mask options. See docs/reference/formats.md."`

@@ -30,7 +30,7 @@ type Script struct {
 	Classes     []string          `json:"classes" example:"[cat, dog]" doc:"The classes, in the order in which the trainer numbers them."`
 
 	// Labels is nil without the key.
-	Labels *LabelsKey `json:"labels" schema:"type: [object, string, number, boolean, 'null']" example:"labelled, or labels: {folder: labelled, share: 0.4}" doc:"Labelled real examples to mix into {data}. The folder's name may replace the mapping. See docs/real-labels.md."`
+	Labels *LabelsKey `json:"labels" schema:"type: [object, string, number, boolean, 'null']" example:"labelled, or labels: {folder: labelled, share: 0.4}" doc:"Labelled real examples to mix into {data}. The folder's name may replace the mapping. See docs/labelling.md."`
 }
 
 // checkScript validates a training command with placeholders, and its keys.

@@ -65,7 +65,7 @@ func (h *history) whyUnsteered(results *earlierResults) string {
 	if len(reasons) > 0 {
 		if len(h.disabled) > 0 {
 			names := lists.Map(h.disabled, func(s *decide.Signal) string { return s.Name })
-			reasons = append(reasons, "its policy turns off "+humanize.List(names)+" (docs/policies.md).")
+			reasons = append(reasons, "its policy turns off "+humanize.List(names)+" (docs/reference/steering.md).")
 		}
 		details := fmt.Sprintf(" For details: hone round explain %s %d.", h.campaign.Name, last.Number)
 		return strings.Join(reasons, " Also, ") + details

@@ -7,12 +7,15 @@ import (
 	"net/http"
 	"reflect"
 	"sync"
+	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"hone/api"
 	"hone/coordinator/deletionlog"
+	"hone/coordinator/state"
+	"hone/internal/errcode"
 	"hone/internal/humanize"
 	"hone/server/httpapi/apidocs"
 	"hone/server/httpapi/assets"
@@ -141,8 +144,9 @@ func unmatchedHandler(mux *http.ServeMux) http.Handler {
 		}
 
 		if len(allowed) == 0 {
-			route.WriteProblem(w, api.NewProblem(http.StatusNotFound,
-				fmt.Sprintf("there is no %s (GET /docs lists the routes)", r.URL.Path)))
+			problem := api.NewProblem(http.StatusNotFound, fmt.Sprintf("there is no %s (GET /docs lists the routes)", r.URL.Path))
+			problem.Type = string(errcode.NoRoute)
+			route.WriteProblem(w, problem)
 			return
 		}
 		allow := humanize.List(allowed)
@@ -202,10 +206,10 @@ func Register(routes huma.API, o Options) {
 	cluster.Register(routes, s)
 }
 
-// ExpireVersions deletes the imported versions whose retention period has ended, while this node leads, until ctx ends.
-func ExpireVersions(ctx context.Context, o Options) error {
+// ExpireVersion deletes an imported version whose retention period has ended.
+func ExpireVersion(ctx context.Context, o Options, name state.DatasetName, now time.Time) error {
 	s := route.NewServer(o)
-	return deletions.Expire(ctx, s, func(ctx context.Context, dataset string) error {
+	return deletions.Expire(ctx, s, name, now, func(ctx context.Context, dataset string) error {
 		_, err := labels.Publish(ctx, s, dataset)
 		return err
 	})

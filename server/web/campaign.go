@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hone/api"
+	"hone/api/waitreason"
 	"hone/internal/lists"
 	"hone/loop"
 	spaces "hone/loop/space"
@@ -166,7 +167,7 @@ func (f *campaignFrame) StatusNotice() statusNotice {
 			Link: "See the fleet",
 			URL:  "/fleet",
 		}
-	case strings.Contains(f.Waiting, "sign-off"): // the API says what it waits for only in prose
+	case strings.Contains(f.Waiting, waitreason.SignOff):
 		return statusNotice{
 			Icon: "eye",
 			Tone: "info",

@@ -18,10 +18,10 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/datacmd"
 	"hone/examples/shapes"
+	"hone/internal/ports"
 	"hone/lake/laketest"
 	"hone/tests/await"
 	"hone/tests/long"
-	"hone/tests/ports"
 )
 
 // threeServers starts n1 to n3, which all vote; n1 leads.

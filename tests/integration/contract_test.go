@@ -26,9 +26,9 @@ import (
 	"hone/examples/shapes"
 	"hone/gate/gatepool"
 	"hone/gpuworker"
+	"hone/internal/ports"
 	"hone/loop"
 	"hone/tests/long"
-	"hone/tests/ports"
 )
 
 // contract is /openapi.json, against which answers are held.

@@ -15,8 +15,8 @@ import (
 
 	"hone/api"
 	_ "hone/internal/fault/faulttest" // the processes of this binary obey HONE_FAULT
+	"hone/internal/ports"
 	"hone/tests/await"
-	"hone/tests/ports"
 )
 
 // crew is a server, its workers and training jobs, each a process that can be

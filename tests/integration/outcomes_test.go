@@ -14,9 +14,9 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/internal/ports"
 	"hone/server/sqlconsole"
 	"hone/tests/long"
-	"hone/tests/ports"
 )
 
 const partsSpace = `

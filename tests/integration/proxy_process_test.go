@@ -13,9 +13,9 @@ import (
 
 	"hone/cli/cmdutil"
 	"hone/examples/shapes"
+	"hone/internal/ports"
 	"hone/tests/await"
 	"hone/tests/long"
-	"hone/tests/ports"
 )
 
 // nginx runs nginx before three servers: at the first address as the page about proxies has it, and

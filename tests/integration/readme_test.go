@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/internal/ports"
 	"hone/tests/await"
 	"hone/tests/long"
-	"hone/tests/ports"
 )
 
 // reader types the commands of pages one after the other, as they are written, in a clone

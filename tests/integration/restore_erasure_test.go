@@ -10,10 +10,10 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/internal/ports"
 	"hone/lake/laketest"
 	"hone/tests/await"
 	"hone/tests/long"
-	"hone/tests/ports"
 )
 
 const peopleSpace = "{name: people, factors: [{name: light, levels: [low, day]}]}"

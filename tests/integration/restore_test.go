@@ -12,9 +12,9 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/examples/shapes"
+	"hone/internal/ports"
 	"hone/tests/await"
 	"hone/tests/long"
-	"hone/tests/ports"
 )
 
 // After the loss of all nodes, a cluster is restored from a snapshot with the same lake, and the lost nodes do not

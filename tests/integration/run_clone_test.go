@@ -9,9 +9,9 @@ import (
 
 	"hone/api"
 	"hone/internal/humanize"
+	"hone/internal/ports"
 	"hone/loop"
 	"hone/tests/long"
-	"hone/tests/ports"
 )
 
 func TestACloneResumesAnExperimentWhoseTermsOthersCannotChangeC41(t *testing.T) {

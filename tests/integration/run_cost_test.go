@@ -13,9 +13,9 @@ import (
 
 	"hone/api"
 	"hone/cli/cmdutil"
+	"hone/internal/ports"
 	"hone/tests/await"
 	"hone/tests/long"
-	"hone/tests/ports"
 )
 
 // lightRenderer draws noisy grey images for the rows of a table, and logs each. With the argument photos, it draws dark

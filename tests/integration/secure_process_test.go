@@ -21,9 +21,9 @@ import (
 
 	"hone/api"
 	"hone/examples/shapes"
+	"hone/internal/ports"
 	"hone/tests/await"
 	"hone/tests/long"
-	"hone/tests/ports"
 )
 
 // withToken returns a command whose only Hone setting is a token.

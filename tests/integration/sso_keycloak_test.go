@@ -18,8 +18,8 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/internal/ports"
 	"hone/tests/await"
-	"hone/tests/ports"
 )
 
 // keycloakSettings is the file for --sso, with the groups of testdata/keycloak-realm.json.

@@ -15,10 +15,10 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/internal/ports"
 	"hone/server/sso/ssotest"
 	"hone/tests/await"
 	"hone/tests/long"
-	"hone/tests/ports"
 )
 
 // ssoSettings returns the end of a file for --sso, for a web UI at these addresses.

@@ -10,10 +10,10 @@ import (
 	"testing"
 
 	"hone/internal/filetree"
+	"hone/internal/ports"
 	"hone/lake/laketest"
 	"hone/runner/project/foldertest"
 	"hone/tests/long"
-	"hone/tests/ports"
 )
 
 // With HONE_LONG=all, the dataset has the guide's full size.

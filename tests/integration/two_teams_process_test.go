@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"hone/api"
+	"hone/internal/ports"
 	"hone/tests/await"
 	"hone/tests/long"
-	"hone/tests/ports"
 )
 
 // billingGenerator reports a million tokens for each sample, and appends a byte for each to its campaign's ledger.

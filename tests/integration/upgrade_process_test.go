@@ -13,10 +13,10 @@ import (
 
 	"hone/api"
 	"hone/gate"
+	"hone/internal/ports"
 	"hone/loop"
 	"hone/tests/await"
 	"hone/tests/long"
-	"hone/tests/ports"
 )
 
 // upgrade is a crew that runs the campaign c with the faulty generator of testdata/upgrade.py.

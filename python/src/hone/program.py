@@ -3,33 +3,28 @@
 from __future__ import annotations
 
 import functools
-import json
 import math
 import os
 import random
-import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Set
-from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from threading import Lock
-from typing import IO, Any, cast
+from typing import Any, cast
 
 from ._data.bundle import MAX_MEMBERS, MEMBER_NAME
 from ._data.serialize import kind, single
 from ._programs import notices
 from ._programs.asset import Asset, assets_of
-from ._programs.awaitables import Waiter
-from ._programs.concurrency import Concurrent, Request
+from ._programs.concurrency import Request
 from ._programs.normalize import checked, each
 from ._programs.notices import Send
 from ._programs.pipeline import Units, members_of, write
+from ._programs.protocol import PROTOCOL, Program, parse_request, serve_standard_streams  # noqa: F401 (it was public)
 from ._programs.ratelimit import Backoff, requested_delay
 from ._programs.requests import Questions
 from ._programs.writes import record_writes
 from ._utils.keys import Known
 from .blame import Blamed, Misshapen, blaming, explained
-from .errors import HoneError
 
 __all__ = ["Candidate", "Check", "Draft", "Gate", "Generator", "Reference", "Verdict", "gate", "generator", "serve"]
 
@@ -43,7 +38,6 @@ __all__ = ["Candidate", "Check", "Draft", "Gate", "Generator", "Reference", "Ver
 # The Waiter awaits what an async function returns, and passes other values on. requested_delay() is None unless a
 # result is a rate limit. Hone announces optional features in environment variables, such as HONE_SAMPLE_ERRORS.
 
-PROTOCOL = 1
 MAX_CONCURRENCY = 4096
 
 record_writes()  # on import, because a generator may open its log long before it calls serve()
@@ -134,7 +128,7 @@ class Reference:
     def __iter__(self) -> Iterator[Candidate]:
         with open(self.directory / "samples.ndjson", "rb") as lines:
             for line in lines:
-                yield _candidate(_parse_request(line), self.directory, {})
+                yield _candidate(parse_request(line), self.directory, {})
 
 
 @dataclass(frozen=True)
@@ -164,74 +158,7 @@ class Check:
     """If set, a sample above the threshold is accepted with this score set to 1, such as ``suspected_label``."""
 
 
-class _Program:
-    """A user function with its protocol description."""
-
-    asked: str  # the message type of its work requests
-
-    def __init__(self, fn: Callable[[Any], Any], description: dict[str, Any], concurrency: int = 0) -> None:
-        self._fn = fn
-        self._concurrency = concurrency
-        self._waiter = Waiter()
-        self.description = {"type": "description", "protocol": PROTOCOL, **description}
-        """What the program answers to ``describe``."""
-        functools.update_wrapper(cast("Callable[[Any], Any]", self), fn)
-
-    def _description_response(self) -> dict[str, Any]:
-        """The response to ``describe``, adapted to the version of Hone that started the program."""
-        return self.description
-
-    def _handle_requests(self, requests: Questions, send: Send) -> None:
-        """Handles requests in order, until the input ends."""
-        raise NotImplementedError
-
-    def _concurrent_request(self, request: dict[str, Any]) -> Request:
-        """A work request, as a concurrent program handles it."""
-        raise NotImplementedError
-
-    def _is_concurrent(self) -> bool:
-        return self._concurrency > 0 and notices.supported("concurrency")
-
-    def _serve(self, requests: Questions, send: Send) -> None:
-        """Handles requests until the input ends: concurrently if the function and Hone allow it, else in order."""
-
-        def read(line: bytes) -> Request | None:
-            """Returns a line's work request. Responds to any other line at once."""
-            request: dict[str, Any] = {}
-            try:
-                request = _parse_request(line)
-                if request.get("type") == self.asked:
-                    return self._concurrent_request(request)
-                self._describe(request, send)
-            except Exception as error:
-                send({**explained(error), "id": str(request.get("id", ""))})
-
-            return None
-
-        try:
-            with notices.sending(send):
-                if self._is_concurrent():
-                    Concurrent(self._fn, self._concurrency, send).run(requests, read)
-                else:
-                    self._handle_requests(requests, send)
-        finally:
-            self._waiter.close()
-
-    def _describe(self, request: dict[str, Any], send: Send) -> None:
-        """Responds to ``describe``. Raises HoneError for any other request."""
-        kind = request.get("type")
-        if kind != "describe":
-            raise HoneError(f"{kind!r} is not a request that a {type(self).__name__.lower()} supports")
-        if request.get("protocol") != PROTOCOL:
-            raise HoneError(f"protocol {request.get('protocol')} was requested; this package supports {PROTOCOL}")
-
-        response = self._description_response()
-        if self._is_concurrent():
-            response = {**response, "concurrency": self._concurrency}
-        send(response)
-
-
-class Generator(_Program):
+class Generator(Program):
     """A function that makes samples; see :func:`generator`. It can still be called directly."""
 
     asked = "unit"
@@ -285,7 +212,7 @@ class Generator(_Program):
                         break
 
                     try:
-                        request = _parse_request(line)
+                        request = parse_request(line)
                         if request.get("type") == self.asked:
                             pipeline.add(request["dir"], self._drafts(request))
                         else:
@@ -361,7 +288,7 @@ class Generator(_Program):
             return error
 
 
-class Gate(_Program):
+class Gate(Program):
     """A function that judges samples; see :func:`gate`. It can still be called directly."""
 
     asked = "judge"
@@ -398,7 +325,7 @@ class Gate(_Program):
     def _handle_requests(self, requests: Questions, send: Send) -> None:
         while (line := requests.line()) is not None:
             try:
-                request = _parse_request(line)
+                request = parse_request(line)
                 if request.get("type") == self.asked:
                     self._judge_unit(request, send)
                 else:
@@ -708,30 +635,12 @@ def serve(program: Generator | Gate) -> None:
     """
     if not isinstance(program, (Generator, Gate)):
         raise TypeError(f"hone.serve takes a function decorated by @hone.generator or @hone.gate, not {kind(program)}")
-
-    try:
-        with _standard_streams() as (requests, responses):
-            write_lock = Lock()
-
-            def send(message: dict[str, Any]) -> None:
-                text = json.dumps(message, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
-                with write_lock:
-                    responses.write(text.encode() + b"\n")
-                    responses.flush()
-
-            program._serve(Questions(requests, responses.fileno()), send)
-    except BrokenPipeError:
-        pass  # Hone has exited, so responses have no reader
+    serve_standard_streams(program)
 
 
 def _hone_supports_needs_and_prefetch() -> bool:
     """Whether Hone sets HONE_SLOT. Such versions also accept declared needs and pipelining; older ones do not."""
     return "HONE_SLOT" in os.environ
-
-
-def _parse_request(line: bytes) -> dict[str, Any]:
-    request = json.loads(line.decode())
-    return request if isinstance(request, dict) else {}
 
 
 def _draft(sample: dict[str, Any], unit: dict[str, Any], settings: Mapping[str, str]) -> Draft:
@@ -746,35 +655,6 @@ def _draft(sample: dict[str, Any], unit: dict[str, Any], settings: Mapping[str, 
         assets=assets_of(sample),
         _request=unit.get("id", ""),
     )
-
-
-@contextmanager
-def _standard_streams() -> Iterator[tuple[int, IO[bytes]]]:
-    """Reserves the standard streams for the protocol. Other code meanwhile reads /dev/null and prints to stderr."""
-    # Unlike file descriptors 0 and 1, the duplicates are not inherited by child processes.
-    inherited_in = os.dup(0)
-    inherited_out = os.dup(1)
-    stdin = sys.stdin
-    stdout = sys.stdout
-
-    devnull = os.open(os.devnull, os.O_RDONLY)
-    os.dup2(devnull, 0)
-    os.close(devnull)
-    os.dup2(2, 1)
-    stdout.flush()  # after the redirect, so that output buffered during import goes to stderr too
-    sys.stdin = open(os.devnull)  # noqa: SIM115
-    sys.stdout = sys.stderr
-
-    with open(inherited_out, "wb") as responses:
-        try:
-            yield inherited_in, responses
-        finally:
-            os.dup2(inherited_in, 0)
-            os.close(inherited_in)
-            os.dup2(inherited_out, 1)
-            sys.stdin.close()
-            sys.stdin = stdin
-            sys.stdout = stdout
 
 
 def _check_concurrency(concurrency: object, batch: int) -> None:

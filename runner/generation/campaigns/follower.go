@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hone/api"
+	"hone/api/waitreason"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/wait"
@@ -65,7 +66,7 @@ func (f Follower) Watch(ctx context.Context, name string, poll func(*api.Campaig
 			earlierSamples = new(c.Committed - min(c.Committed, made))
 		}
 
-		keepsFailing := c.Halt != "" && strings.HasPrefix(c.Waiting, "another try")
+		keepsFailing := c.Halt != "" && strings.HasPrefix(c.Waiting, waitreason.Retry)
 		if !keepsFailing {
 			lastUnstalled = time.Now()
 		} else if time.Since(lastUnstalled) >= maxRetrying {
@@ -132,7 +133,7 @@ func (f Follower) checkCanSubmit(c *api.Campaign) error {
 	switch {
 	case f.Train == "" || f.IsScript:
 		return fmt.Errorf("campaign %s has the strategy submitted, so train must be a Python job that calls "+
-			"hone.Client().rounds(sampler=...): see docs/samplers.md", c.Name)
+			"hone.Client().rounds(sampler=...): see docs/campaigns.md", c.Name)
 	case request.TrainsOnce(c):
 		return fmt.Errorf(`campaign %s has the strategy submitted, so its job must run in every round: `+
 			`set "train_once: control" in hone.yaml`, c.Name)

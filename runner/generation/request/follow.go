@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/api/code"
+	"hone/api/waitreason"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/wait"
@@ -104,7 +105,6 @@ func (f *Follower) ended(ctx context.Context, c *api.Campaign) (bool, error) {
 }
 
 // blocker describes why the campaign is blocked and what the user can do. It returns "" if there is nothing to report.
-// c.Waiting is the server's phrase for what the campaign waits for, and is recognised here by its wording.
 func (f *Follower) blocker(ctx context.Context, c *api.Campaign) string {
 	generator, noWorker := strings.CutPrefix(c.Waiting, api.WaitsForWorker)
 	switch {
@@ -132,13 +132,13 @@ func (f *Follower) blocker(ctx context.Context, c *api.Campaign) string {
 }
 
 // waitsForEncoder starts the server's phrase for a campaign that lacks an encoder's scores.
-const waitsForEncoder = "a sealed version of model line " + encoderLinePrefix
+const waitsForEncoder = waitreason.SealedModel + encoderLinePrefix
 
 // isOrdinaryWait reports whether the campaign waits for something that precedes or follows any round.
 func isOrdinaryWait(c *api.Campaign) bool {
-	return c.Waiting == "its first round" ||
-		c.Waiting == fmt.Sprintf("round %d to be published", max(1, c.Round)) ||
-		c.Waiting == fmt.Sprintf("the evidence of round %d", c.Round)
+	return c.Waiting == waitreason.FirstRound ||
+		c.Waiting == waitreason.Publication(max(1, c.Round)) ||
+		c.Waiting == waitreason.Evidence(c.Round)
 }
 
 // unitFailed is the prefix of a blocker that reports a failed unit.

@@ -462,7 +462,8 @@ func (d *drafter) unreadable(t *trial) error {
 	}
 
 	problem := fmt.Sprint(t.err)
-	if !strings.Contains(problem, "wrote") {
+	namesFile := slices.ContainsFunc(t.delivered, func(file string) bool { return strings.Contains(problem, filepath.Base(file)) })
+	if !namesFile {
 		problem += "; the call wrote " + humanize.List(humanize.Abbreviate(t.delivered, usualCount))
 	}
 	return fmt.Errorf("the draft makes no sample, because Hone cannot read the output: %s", humanize.Printable(problem))

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"hone/api"
+	"hone/api/waitreason"
 	"hone/coordinator"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
@@ -36,12 +36,12 @@ func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacl
 	case campaign.State == state.Paused:
 		return "a user to resume it"
 	case obstacles.StepError != "":
-		return "another try, since this failed: " + obstacles.StepError
+		return waitreason.Retry + ", since this failed: " + obstacles.StepError
 	case campaign.State == state.Closed && pending > 0:
 		return "the units in flight"
 	case campaign.State == state.Closed:
 		if round, ok := s.Round(name, number); ok && len(leader.Unpublished(s, name, &round)) > 0 {
-			return fmt.Sprintf("round %d to be published", number)
+			return waitreason.Publication(number)
 		}
 		return ""
 	case obstacles.MissingGate != "" && pending > 0:
@@ -64,7 +64,7 @@ func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacl
 	round, ok := s.Round(name, number)
 	switch {
 	case !ok:
-		return "its first round"
+		return waitreason.FirstRound
 	case pending > 0 && obstacles.Retrying:
 		return fmt.Sprintf("%s%s, since this failed: %s", api.WaitsForAnother, obstacles.Failed.ID(), obstacles.Problem)
 	case obstacles.Staging.Full() && pending > lists.Sum(obstacles.InFlight[:]):
@@ -77,7 +77,7 @@ func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacl
 	case s.Deduplication(name).Due():
 		return "the check for duplicates"
 	case !leader.Published(s, name, &round) && !leader.EndedEmpty(s, name, &round):
-		return fmt.Sprintf("round %d to be published", number)
+		return waitreason.Publication(number)
 	case number >= campaign.Campaign.Rounds:
 		return ""
 	}
@@ -101,14 +101,14 @@ func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacl
 		if signOff != "" {
 			signOff = "; and " + signOff
 		}
-		return fmt.Sprintf("a sealed version of model line %s, %s@%d", strings.Join(lines, " and one of "),
+		return fmt.Sprintf(waitreason.SealedModel+"%s, %s@%d", strings.Join(lines, " and one of "),
 			relation, number) + models.OtherCampaignHint(s, lines) + models.OlderDataHint(s, lines, number) +
 			describeUnfinished(s, lines) + signOff
 	}
 	if datasets := leader.AwaitedPhotographs(s, campaign, &round); len(datasets) > 0 {
 		return "new photographs in dataset " + strings.Join(datasets, " or ")
 	}
-	return cmp.Or(signOff, "the evidence of round "+strconv.Itoa(number))
+	return cmp.Or(signOff, waitreason.Evidence(number))
 }
 
 // waitingForApproval describes the user action that a campaign's proposal is waiting for, or returns "".
@@ -118,7 +118,7 @@ func waitingForApproval(s *state.State, name string) string {
 	case !ok:
 		return ""
 	case p.AwaitedScenarios() > 0:
-		return fmt.Sprintf("a job to submit the %d scenarios of round %d (see docs/samplers.md)",
+		return fmt.Sprintf("a job to submit the %d scenarios of round %d (see docs/campaigns.md)",
 			p.AwaitedScenarios(), p.Number)
 	case p.Ruling == nil:
 		return fmt.Sprintf("approval of round %d, proposed at %s by %s", p.Number, route.RFC3339(p.At), p.Author)

@@ -99,6 +99,8 @@ class Round:
     def ask(self, examples: Iterable[Any], *, classes: Iterable[Any] | None = None, pool: str = "") -> dict[str, Any]:
         """Asks people to label real examples, waits until all have a label, and returns the labels by name.
 
+        The usual way is :meth:`Client.request_labels`, which does not wait.
+
         >>> round.ask(["a.png", "b.png"])                                       # doctest: +SKIP
         {'a.png': 'bolt', 'b.png': None}
 
