@@ -51,7 +51,7 @@ func (l *lockedText) take() string {
 func newDeferring(t *testing.T) *deferring {
 	t.Parallel()
 	d := &deferring{signals: signals{newCrew(t, patient(t))}}
-	d.start("server")
+	d.startServer()
 	t.Cleanup(func() { d.stopServer() })
 
 	d.worker("w1", 2)
@@ -175,7 +175,7 @@ func TestTheIndexOfDuplicatesIsRebuiltOnlyAfterDamageC28(t *testing.T) {
 	d := newDeferring(t)
 	d.expect("lake gc", 0)
 	d.stopServer()
-	d.start("server")
+	d.startServer()
 
 	d.reject(0, 1)
 	if log := d.log.take(); !strings.Contains(log, "index_rebuilt=false") || strings.Contains(log, "index_rebuilt=true") {
