@@ -149,7 +149,7 @@ func NewApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 	groups := CommandGroups()
 	app := &cli.App{
 		Name:  "hone",
-		Usage: "generate the synthetic data that a model needs next (active learning)",
+		Usage: "generate the synthetic data that a model needs next, and keep the better model in production",
 		Description: "Create a project with `hone init DIR`, and get a verdict with `hone run DIR`.\n" +
 			"Then keep its model up to date with `hone night DIR`. A fleet needs `hone serve` and `hone work`.\n" +
 			"Commands find the server through --server or HONE_SERVER.\n" +

@@ -76,7 +76,7 @@ func TestSentences(t *testing.T) {
 			"the variation between 3 training seeds"},
 		{resultOf(three, .096), "undecided", "about 2 more seeds will decide: hone run --seeds 5"},
 		{resultOf(three, .2), "undecided", "needs more evaluation examples"},
-		{wholeSet, "undecided", "post an outcome for each example"},
+		{wholeSet, "undecided", "have the training report each example"},
 		{resultOf([][2]float64{{0, 0}}, 0), "undecided", "Every model scored 0"},
 		{resultOf([][2]float64{{.5, .4999}}, 0), "+0.0 points", "cannot separate the difference from chance"},
 		{loss, "Hone 0.8, control 0.7 in mean loss (lower is better): a gain of -0.1 (95 % interval -0.136 to -0.0642) on " +

@@ -20,7 +20,7 @@ import (
 func ModelCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "model",
-		Usage: "list, show, compare and seal model versions, and record their training data",
+		Usage: "promote, roll back, compare and seal model versions",
 		Subcommands: append([]*cli.Command{{
 			Name:      "seal",
 			Usage:     "mark a model version's outcomes as complete",

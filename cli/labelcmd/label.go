@@ -22,7 +22,7 @@ import (
 func Command() *cli.Command {
 	return &cli.Command{
 		Name:  "label",
-		Usage: "label the real examples that a training job asks for",
+		Usage: "label the real examples that a night or a training job asks for",
 		Subcommands: []*cli.Command{
 			{
 				Name:        "list",

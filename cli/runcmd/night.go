@@ -3,6 +3,7 @@ package runcmd
 import (
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -23,7 +24,7 @@ import (
 func NightCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "night",
-		Usage:     "generate, train and gate tonight's model, and keep the better one in production",
+		Usage:     "generate samples, train tonight's model, and promote or refuse it",
 		ArgsUsage: "[DIR]",
 		Description: `Plays one night of the project in DIR, which needs the key nightly. It imports the new photographs,
 generates samples like them, trains a model, and promotes it unless it is significantly worse. It then
@@ -99,6 +100,9 @@ func writeNight(w io.Writer, result *runner.NightResult, isCheck bool) {
 	model := "is " + n.State
 	if n.State == api.NightWaiting {
 		model = "waits"
+	}
+	if isCheck {
+		model = strings.NewReplacer("is ", "would be ", "waits", "would wait").Replace(model)
 	}
 	fields := []string{
 		"edited", n.Edit,

@@ -161,6 +161,10 @@ func (f *Folder) completeClassFolders(generated []string) error {
 		all = sortedUnion(generated, validation)
 	}
 	if warning := compareClasses(generated, validation); warning != "" && (sharesClass || len(validation) > 1) {
+		const fewSamplesPerClass = 5
+		if len(missingFrom(generated, validation)) > 0 && len(f.samples) < fewSamplesPerClass*len(all) {
+			warning += " So few samples may lack a class by chance."
+		}
 		f.Warn(warning + " Add the missing images, or remove the class: its folder is empty, " +
 			"so torchvision fails, and timm numbers the other classes wrongly.")
 	}

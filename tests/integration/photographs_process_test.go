@@ -169,6 +169,7 @@ func TestEachDaysPhotographsBeginAndSteerARoundC48(t *testing.T) {
 	// A new leader knows which photographs have steered.
 	y.kill("server")
 	y.start("server")
+	y.awaitCampaign("c", "the gate's references", func(now api.Campaign) bool { return !strings.HasPrefix(now.Waiting, "gate ") })
 	y.expect("campaign show c", 0, "new photographs in dataset photographs")
 	y.nextDay(160, brightDay, 0)
 	y.nextDay(160, brightDay, 0)

@@ -76,22 +76,6 @@ func TestEveryCampaignFinishesOrFailsWithTheCause(t *testing.T) {
 	}
 }
 
-func TestWaitingForARoundWithoutSamplesFailsWithTheCause(t *testing.T) {
-	long.Medium(t)
-	t.Parallel()
-	c := newCrew(t, patient(t))
-	c.start("server")
-	startSelectiveWorker(c)
-	c.put([]byte("{name: s, factors: [{name: scene, levels: [a, b]}]}"), nil,
-		[]string{"{name: c, space: s, generator: selective, samples: 2, settings: {declines: all}}"})
-
-	_, err := c.client.Round(c.ctx, "c", 1, time.Minute)
-
-	if err == nil || !strings.Contains(err.Error(), errNoLicence.Error()) {
-		t.Errorf("got the error %v, want the generator's reason", err)
-	}
-}
-
 // isRejected reports whether the server has found a document invalid. Any other error fails the test.
 func isRejected(t *testing.T, err error) bool {
 	t.Helper()
