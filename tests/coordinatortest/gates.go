@@ -101,7 +101,7 @@ func (g *Gates) judge(
 		name := d.Unit.Name(k)
 		verdict := loop.Verdict{Index: name.Index, Accepted: true}
 		if g.Reject != nil {
-			if gate, reason := g.Reject(d, name); gate != "" {
+			if gate, reason := g.Reject(d, name); gate != "" || reason != "" { // the generator has no gate name
 				verdict = loop.Verdict{Index: name.Index, Gate: gate, Reason: reason}
 			}
 		}
