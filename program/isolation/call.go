@@ -189,7 +189,11 @@ func (p *Project) execute(a *attempt) error {
 		rescue.Unmark(a.base)
 		return err
 	}
-	if !a.isExclusive {
+
+	// Concurrent calls would see each other's writes through hard links. So the first runs alone, and shows whether the
+	// linked files need copies.
+	isFirstWithLinks := a.copy != nil && len(a.copy.plan.linked) > 0 && !a.copy.plan.hasBegun.Swap(true)
+	if !a.isExclusive && !isFirstWithLinks {
 		p.endTurn(a)
 	}
 

@@ -39,6 +39,8 @@ type copyPlan struct {
 
 	// copiesBackedUp is set once a call has written through a hard link. The backed-up files are then copied too.
 	copiesBackedUp atomic.Bool
+	// hasBegun is set once an attempt has had a copy of this plan.
+	hasBegun atomic.Bool
 }
 
 // planCopy returns the plan, which the first attempt makes. The attempt must have the turn.
