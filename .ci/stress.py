@@ -136,9 +136,7 @@ def main() -> int:
     parser.add_argument("--run", default="", help="selects tests of those packages, as in go test")
     parser.add_argument("--race", action="store_true", help="as in the stage race: with -race and -short")
     parser.add_argument("--runs", type=int, default=10, help="repetitions (default 10)")
-    parser.add_argument(
-        "--seconds", type=float, default=float("inf"), help="after this time, no test is repeated"
-    )
+    parser.add_argument("--seconds", type=float, default=float("inf"), help="after this time, no test is repeated")
     arguments = parser.parse_args()
 
     with tempfile.TemporaryDirectory() as binaries:

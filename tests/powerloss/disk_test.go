@@ -502,8 +502,8 @@ func TestStall(t *testing.T) {
 	d.Stall(true)
 	done := make(chan error, 1)
 	go func() { done <- f.Sync() }()
-	_, err = f.WriteString("it still writes")
-	must(t, err)
+	// The kernel locks a file during its sync, so a write to the same file could wait for it.
+	must(t, os.WriteFile(at+"/other", []byte("it still writes"), 0o644))
 
 	select {
 	case err := <-done:
