@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"hone/internal/cleanup"
+	"hone/internal/filelock"
 	"hone/internal/wait"
 	"hone/loop"
 )
@@ -228,7 +229,7 @@ func (v *View) Run(ctx context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("analytics: %w", err)
 	}
-	defer func() { err = errors.Join(err, v.close(), lock.Close()) }() // close the files before the unlock
+	defer func() { err = errors.Join(err, v.close(), filelock.Close(lock)) }() // close the files before the unlock
 
 	// Remove the files of queries and of a rewrite that were killed with their server, and the two whole copies that
 	// earlier releases kept for each scope (_copy0-HASH and _copy1-HASH).

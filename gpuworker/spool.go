@@ -58,12 +58,12 @@ func openSpool(dir string) (*spool, error) {
 
 	s := &spool{dir: dir, lock: lock}
 	if err := errors.Join(s.clear(), s.loadInstanceID()); err != nil {
-		return nil, errors.Join(err, lock.Close())
+		return nil, errors.Join(err, filelock.Close(lock))
 	}
 	return s, nil
 }
 
-func (s *spool) close() { _ = s.lock.Close() }
+func (s *spool) close() { _ = filelock.Close(s.lock) }
 
 // lockDir takes the directory's lock without waiting. Closing the file releases it.
 func lockDir(dir string) (*os.File, error) {
@@ -94,7 +94,7 @@ func CheckDir(dir string) error {
 	if err != nil {
 		return fmt.Errorf("gpuworker: %s: %w", dir, err)
 	}
-	return lock.Close()
+	return filelock.Close(lock)
 }
 
 // clear removes the unfinished units of an earlier agent.

@@ -38,7 +38,7 @@ func LockDir(dir string) (unlock func(), err error) {
 	}
 
 	datadir.Mark(dir)
-	return func() { _ = file.Close() }, nil
+	return func() { _ = filelock.Close(file) }, nil
 }
 
 // restrictToOwner removes group and other permissions from an existing directory.

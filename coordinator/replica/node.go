@@ -215,7 +215,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 
 	defer func() {
 		if err != nil {
-			_ = n.lock.Close() // nothing was written to it
+			_ = filelock.Close(n.lock) // nothing was written to it
 		}
 	}()
 
@@ -412,7 +412,7 @@ func (n *Node) shutdown() error {
 		if e := n.log.Close(); e != nil {
 			err = errors.Join(err, fmt.Errorf("close log: %w", e))
 		}
-		_ = n.lock.Close() // nothing was written to it
+		_ = filelock.Close(n.lock) // nothing was written to it
 		done <- err
 	}()
 

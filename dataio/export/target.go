@@ -173,7 +173,7 @@ func (t *target) metadataPath(name string) string { return filepath.Join(t.metad
 func (t *target) close() error {
 	for _, f := range []*os.File{t.journal, t.lock} {
 		if f != nil {
-			_ = f.Close()
+			_ = filelock.Close(f)
 		}
 	}
 	if t.scratch == "" {

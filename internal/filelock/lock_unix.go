@@ -27,3 +27,10 @@ func flock(f *os.File, how int) error {
 		}
 	}
 }
+
+// Close unlocks f and closes it. After a plain close, a child process that is just starting would keep the lock until it
+// executes its program.
+func Close(f *os.File) error {
+	_ = flock(f, syscall.LOCK_UN) // it fails only if f is closed or cannot have a lock
+	return f.Close()
+}

@@ -5,6 +5,7 @@ package filelock
 import (
 	"errors"
 	"os"
+	"syscall"
 	"testing"
 )
 
@@ -38,5 +39,28 @@ func TestLockExcludesOthersUntilClosed(t *testing.T) {
 				t.Fatalf("a closed file: %v, want an error other than ErrLocked", err)
 			}
 		})
+	}
+}
+
+// A child process has a duplicate of every descriptor until it executes its program.
+func TestCloseReleasesALockWhoseDescriptorIsDuplicated(t *testing.T) {
+	dir := t.TempDir()
+	first, err := os.Open(dir)
+	if err := errors.Join(err, TryLock(first)); err != nil {
+		t.Fatal(err)
+	}
+	duplicate, err := syscall.Dup(int(first.Fd()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer syscall.Close(duplicate)
+
+	if err := Close(first); err != nil {
+		t.Fatal(err)
+	}
+
+	second, err := os.Open(dir)
+	if err := errors.Join(err, TryLock(second), second.Close()); err != nil {
+		t.Errorf("after Close: %v", err)
 	}
 }

@@ -178,9 +178,13 @@ func TestMakeLikeAvoidsFailures(t *testing.T) {
 			cmd := exec.CommandContext(patient(t), honeBinary(t), "make", "--like", "./photos", "--output", "json")
 			cmd.Dir = dir
 			cmd.Env = append(os.Environ(), "HONE_SERVER=")
+			var notes strings.Builder
+			cmd.Stderr = &notes
 			out, _ := cmd.Output() // abandoned samples make the exit code nonzero
 			var made datacmd.MakeResult
-			noError(t, json.Unmarshal(out, &made))
+			if err := json.Unmarshal(out, &made); err != nil {
+				t.Fatalf("%v\n%s", err, &notes)
+			}
 
 			// Without any tilt, 270 of the 400 samples would succeed.
 			if made.Committed < 330 {

@@ -158,7 +158,11 @@ class Check:
     """If set, a sample above the threshold is accepted with this score set to 1, such as ``suspected_label``."""
 
 
-class Generator(Program):
+class _Program(Program):
+    """The base class of generators and gates, under the name that it has had in every release."""
+
+
+class Generator(_Program):
     """A function that makes samples; see :func:`generator`. It can still be called directly."""
 
     asked = "unit"
@@ -288,7 +292,7 @@ class Generator(Program):
             return error
 
 
-class Gate(Program):
+class Gate(_Program):
     """A function that judges samples; see :func:`gate`. It can still be called directly."""
 
     asked = "judge"
