@@ -164,6 +164,24 @@ func TestMakeLikeKeepsDefects(t *testing.T) {
 	}
 }
 
+// A campaign's first units have one or two samples, so two failures are a whole unit.
+func TestFailuresOfTheFirstSamplesDoNotStopMake(t *testing.T) {
+	long.Medium(t)
+	t.Parallel()
+	dir := greyProject(t)
+	generator := strings.Replace(greyGenerator, `assert draft.scenario["side"] == "left"`,
+		`calls.append(draft); assert len(calls) > 2`, 1)
+	writeProjectFile(t, dir, "generator.py", "calls = []\n"+generator)
+
+	cmd := exec.CommandContext(patient(t), honeBinary(t), "make", "--like", "./photos")
+	cmd.Dir = dir
+	cmd.Env = append(os.Environ(), "HONE_SERVER=", "GOMAXPROCS=2") // each slot's process has failures of its own
+
+	if output, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, output)
+	}
+}
+
 // At most tones of the photographs the generator draws blank images, which a gate rejects. Later rounds avoid those.
 func TestMakeLikeAvoidsFailures(t *testing.T) {
 	long.Large(t)

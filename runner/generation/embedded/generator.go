@@ -171,10 +171,12 @@ func (g strictGenerator) generate(
 	defer g.owner.Pace.Begin()()
 
 	var failure error // of the last sample that was not declined
+	var failedSamples int
 	unit := adapter.UnitOf(work)
 	unit.Failed = func(index uint64, cause error) error {
 		if !decline.Is(cause) {
 			failure = cause
+			failedSamples++
 		}
 		return work.Fail(index, cause)
 	}
@@ -197,6 +199,7 @@ func (g strictGenerator) generate(
 	case hasDifference:
 		g.owner.OnWarmDifference(difference)
 	case ctx.Err() != nil: // the agent has given up the unit
+	case err != nil && failedSamples == work.Unit.Count && g.owner.mayBeChance(failedSamples): // the server repeats the unit
 	case err != nil:
 		g.owner.Fail(g.owner.generatorFailed(err))
 	case failure != nil && isLastAttempt && !g.owner.ToleratesFailures:
@@ -204,6 +207,16 @@ func (g strictGenerator) generate(
 			g.owner.BaseCampaign.MaxAttempts, work.Unit.Campaign, withFactors(failure))))
 	}
 	return err
+}
+
+// conclusiveFailures is the number of samples in wholly failed units that shows a broken generator.
+const conclusiveFailures = 8
+
+// mayBeChance counts a unit whose samples have all failed, and reports whether the generator may still work. A campaign's
+// first unit can be a single sample.
+func (w *Worker) mayBeChance(samples int) bool {
+	hasFurtherSamples := w.BaseCampaign.Samples >= conclusiveFailures
+	return hasFurtherSamples && w.samplesOfFailedUnits.Add(int64(samples)) < conclusiveFailures
 }
 
 // withFactors adds a sample's factors to the error with which a program has failed it.

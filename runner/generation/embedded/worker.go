@@ -70,6 +70,8 @@ type Worker struct {
 	Pace console.Pace
 
 	busyUnits atomic.Int64 // the units that the generator program has
+	// samplesOfFailedUnits counts the samples of the units in which every sample has failed.
+	samplesOfFailedUnits atomic.Int64
 	// unlabelled counts the samples without the labels that the training script needs, and hasLabelled is set by any other.
 	unlabelled  atomic.Int64
 	hasLabelled atomic.Bool
