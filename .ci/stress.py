@@ -148,9 +148,12 @@ def main() -> int:
             is_late = repetition > 1 and time.monotonic() > deadline
             return None if is_late else run_suite(suite, repetition)
 
-        jobs = [(suite, repetition) for repetition in range(1, arguments.runs + 1) for suite in suites]
+        # The first repetition ends before any other starts, so that a slow suite does not start several times.
+        results: list[list[str]] = []
         with ThreadPoolExecutor(2 * (os.cpu_count() or 1)) as pool:
-            results = [result for result in pool.map(run_unless_late, jobs) if result is not None]
+            for repetitions in ([1], range(2, arguments.runs + 1)):
+                jobs = [(suite, repetition) for repetition in repetitions for suite in suites]
+                results += [result for result in pool.map(run_unless_late, jobs) if result is not None]
 
     failures = Counter(test for result in results for test in result)
     for test, count in failures.most_common():

@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 
+	"golang.org/x/sys/unix"
+
 	"hone/cli/cmdutil"
 	"hone/loop/arms"
 	"hone/runner/project/foldertest"
@@ -16,7 +18,8 @@ import (
 	"hone/tests/long"
 )
 
-// reserveDefaultAddress keeps other tests' servers from the default address, without listening there itself.
+// reserveDefaultAddress keeps other tests' servers from the default address, without listening there itself. A
+// command in a project's folder would read such a server's data. Any number of tests can reserve the address at once.
 func reserveDefaultAddress(t *testing.T) {
 	t.Helper()
 	socket, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
@@ -25,6 +28,7 @@ func reserveDefaultAddress(t *testing.T) {
 	}
 	syscall.CloseOnExec(socket)
 	t.Cleanup(func() { _ = syscall.Close(socket) })
+	noError(t, unix.SetsockoptInt(socket, unix.SOL_SOCKET, unix.SO_REUSEPORT, 1))
 
 	await.For(t, "other programs to leave the default address", func() error {
 		return syscall.Bind(socket, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}, Port: 7070})

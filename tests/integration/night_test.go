@@ -57,6 +57,7 @@ type nightProject struct {
 
 func newNightProject(t *testing.T, keys string) *nightProject {
 	t.Helper()
+	reserveDefaultAddress(t)
 	p := &nightProject{t: t, random: rand.New(rand.NewPCG(1, 2))}
 	p.dir = smallProject(t, map[string]string{
 		"campaign.yaml": "{name: c, space: s, generator: g, samples: 40, quota_by: kind}",
