@@ -101,7 +101,8 @@ var sharedTables = append([]sqlTable{
 			},
 			bigintColumn("block", "The size of its blocks: samples with the same index // block share a scenario."),
 			varcharColumn("signal",
-				"The signal that caused it, such as weak_classes; for a tilted base, the first signal of the tilt. NULL for an untilted base, for evaluation, and for what a user asked for."),
+				"The signal that caused it, such as weak_classes; for a tilted base, the first signal of the tilt. "+
+					"NULL for an untilted base, for evaluation, and for what a user asked for."),
 			varcharColumn("weak_class", "The weak class that it adds samples of; NULL for other signals."),
 		},
 	},
@@ -122,7 +123,8 @@ var sharedTables = append([]sqlTable{
 		columns: []sqlColumn{
 			campaignColumn, roundColumn,
 			textListColumn("models",
-				"The model versions whose scores were used, as LINE@VERSION: their rows are in the table scores. Also the campaign's tilt_by, if it has one."),
+				"The model versions whose scores were used, as LINE@VERSION: their rows are in the table scores. "+
+					"Also the campaign's tilt_by, if it has one."),
 			varcharColumn("stratum",
 				"The stratum that the shares apply to: everything, or one level of the stratifying factor, such as digit=4."),
 			factorColumn,

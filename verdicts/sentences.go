@@ -158,7 +158,8 @@ func (r *Result) Outlook() string {
 	case r.MoreSeeds > 0:
 		return fmt.Sprintf("If the gain and its variation stay as they are, about %s will decide: %s.", more, command)
 	case r.wholeSet || r.Set.HasCounts:
-		return "More seeds are unlikely to decide: for a difference this small, have the training report each example, such as in a table with the columns file and prediction."
+		return "More seeds are unlikely to decide: for a difference this small, " +
+			"have the training report each example, such as in a table with the columns file and prediction."
 	case math.Abs(r.Gain) < r.exampleMargin: // the sampling of examples alone makes the interval include 0
 		return "More seeds are unlikely to decide: a difference this small needs more evaluation examples."
 	}

@@ -196,7 +196,9 @@ func (f *TableFile) noteRepeated(ctx context.Context, fields []OutputField) erro
 		return f.userError(ctx, f.Name, err)
 	}
 	if repeats > 0 {
-		f.notef("%s: %d of %d rows repeat the example of an earlier row, and each example counts once in a sealed model version. To identify examples by several columns: --example %s,OTHER.",
+		f.notef("%s: %d of %d rows repeat the example of an earlier row, "+
+			"and each example counts once in a sealed model version. "+
+			"To identify examples by several columns: --example %s,OTHER.",
 			humanize.List(columns), repeats, f.Rows, columns[0])
 	}
 	return nil

@@ -69,7 +69,8 @@ func Tilt(t *api.Tilt, o TiltOptions) *Document {
 		d.Addf(Note, "And %d more that change less; the SQL table tilts lists them all.", omitted)
 	}
 
-	d.Add(Note, "Untilted and tilted are the probabilities of drawing a level, without and with the influence of the sample scores. "+DrawingProbability)
+	d.Add(Note, "Untilted and tilted are the probabilities of drawing a level, "+
+		"without and with the influence of the sample scores. "+DrawingProbability)
 	return d
 }
 

@@ -101,7 +101,8 @@ func (g *Gates) judge(
 		name := d.Unit.Name(k)
 		verdict := loop.Verdict{Index: name.Index, Accepted: true}
 		if g.Reject != nil {
-			if gate, reason := g.Reject(d, name); gate != "" || reason != "" { // the generator has no gate name
+			gate, reason := g.Reject(d, name)
+			if gate != "" || reason != "" { // the generator has no gate name
 				verdict = loop.Verdict{Index: name.Index, Gate: gate, Reason: reason}
 			}
 		}
