@@ -27,6 +27,10 @@ LOGS = Path(os.environ.get("HONE_TEST_LOGS", ROOT / ".ci/logs"))
 
 GO_TEST = re.compile(r"^func (Test\w+)\(t \*testing\.T\) \{(?:[^\n]*\}$|.*?^\})", re.MULTILINE | re.DOTALL)
 IS_LARGE = re.compile(r"long\.(Large|OnlyExhaustive)\(t\)|pytest\.mark\.large")
+NEEDS_TRAINING_LIBRARY = re.compile(
+    r'(importorskip|find_spec)\("(diffusers|lightning|mlcroissant|timm|torch|trl|transformers)"'
+)
+NO_TESTS_COLLECTED = 5  # pytest's exit code
 FAILED_TEST = re.compile(r"^(?:--- FAIL:|FAILED) (\S+)", re.MULTILINE)
 
 
@@ -34,6 +38,7 @@ FAILED_TEST = re.compile(r"^(?:--- FAIL:|FAILED) (\S+)", re.MULTILINE)
 class Suite:
     """A command that runs some tests of one directory."""
 
+    name: str
     directory: str
     command: list[str]
 
@@ -82,7 +87,21 @@ def go_suites(directory: str, pattern: str, arguments: argparse.Namespace, binar
     output_of("go", "test", "-c", "-vet=off", "-tags=duckdb_arrow", *build_flags, f"-o={binary}", f"./{directory}")
 
     command = [str(binary), "-test.timeout=30m", f"-test.run={pattern}", f"-test.short={arguments.race}"]
-    return [Suite(directory, command)] if binary.exists() else []
+    return [Suite(directory, directory, command)] if binary.exists() else []
+
+
+def python_suites(tests: list[str]) -> list[Suite]:
+    """Runs tests, each given as FILE::NAME, in the environment of the stage python, and if needed of clients."""
+    files = sorted({test.partition("::")[0] for test in tests})
+    # pytest rejects FILE::NAME if it skips the whole file.
+    options = ["-p", "no:cacheprovider", "-k", " or ".join(test.partition("::")[2] for test in tests)]
+
+    venv = output_of(".ci/venv", "python", "-r", "python/requirements-dev.txt").strip()
+    suites = [Suite("python", "python", [f"{venv}/bin/python", "-m", "pytest", *options, *files])]
+    if any(NEEDS_TRAINING_LIBRARY.search((ROOT / "python" / file).read_text()) for file in files):
+        output_of(".ci/clients", "--download")
+        suites.append(Suite("clients", "python", [str(ROOT / ".ci/clients"), *options]))
+    return suites
 
 
 def select_suites(arguments: argparse.Namespace, binaries: Path) -> list[Suite]:
@@ -97,8 +116,7 @@ def select_suites(arguments: argparse.Namespace, binaries: Path) -> list[Suite]:
     for directory, names in sorted(changed_tests().items()):
         print(f"{directory}: {len(names)} new or changed", flush=True)
         if directory == "python":
-            venv = output_of(".ci/venv", "python", "-r", "python/requirements-dev.txt").strip()
-            suites.append(Suite(directory, [f"{venv}/bin/python", "-m", "pytest", "-p", "no:cacheprovider", *names]))
+            suites += python_suites(names)
         else:
             suites += go_suites(directory, f"^({'|'.join(names)})$", arguments, binaries)
     return suites
@@ -106,7 +124,7 @@ def select_suites(arguments: argparse.Namespace, binaries: Path) -> list[Suite]:
 
 def run_suite(suite: Suite, repetition: int) -> list[str]:
     """Runs a suite once, and returns the names of the tests that failed."""
-    name = f"{suite.directory.replace('/', '_')}.{repetition}"
+    name = f"{suite.name.replace('/', '_')}.{repetition}"
     environment = {**os.environ, "RAPID_SEED": str(repetition), "HONE_TEST_LOGS": str(LOGS / name)}
     finished = subprocess.run(
         suite.command,
@@ -117,17 +135,18 @@ def run_suite(suite: Suite, repetition: int) -> list[str]:
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
     )
-    if finished.returncode == 0:
+    has_skipped_all = suite.directory == "python" and finished.returncode == NO_TESTS_COLLECTED
+    if finished.returncode == 0 or has_skipped_all:
         return []
 
     text = finished.stdout.decode(errors="replace")
     log = LOGS / f"{name}.log"
     LOGS.mkdir(parents=True, exist_ok=True)
     log.write_text(text)
-    print(f"FAIL {suite.directory}, with RAPID_SEED={repetition}; {log} ends:\n{text[-6000:]}", flush=True)
+    print(f"FAIL {suite.name}, with RAPID_SEED={repetition}; {log} ends:\n{text[-6000:]}", flush=True)
 
     tests = FAILED_TEST.findall(text) or [f"(exit code {finished.returncode})"]
-    return [f"{suite.directory} {test}" for test in tests]
+    return [f"{suite.name} {test}" for test in tests]
 
 
 def main() -> int:
