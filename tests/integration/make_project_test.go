@@ -172,8 +172,9 @@ func TestFailuresOfTheFirstSamplesDoNotStopMake(t *testing.T) {
 	generator := strings.Replace(greyGenerator, `assert draft.scenario["side"] == "left"`,
 		`calls.append(draft); assert len(calls) > 2`, 1)
 	writeProjectFile(t, dir, "generator.py", "calls = []\n"+generator)
+	writeProjectFile(t, dir, "campaign.yaml", `{name: c, space: s, generator: g, samples: 4, quota_by: kind, gates: [blank]}`)
 
-	cmd := exec.CommandContext(patient(t), honeBinary(t), "make", "--like", "./photos")
+	cmd := exec.CommandContext(patient(t), honeBinary(t), "make", "--like", "./photos", "-n", "400")
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "HONE_SERVER=", "GOMAXPROCS=2") // each slot's process has failures of its own
 

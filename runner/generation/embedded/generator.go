@@ -215,8 +215,9 @@ const conclusiveFailures = 8
 // mayBeChance counts a unit whose samples have all failed, and reports whether the generator may still work. A campaign's
 // first unit can be a single sample.
 func (w *Worker) mayBeChance(samples int) bool {
-	hasFurtherSamples := w.BaseCampaign.Samples >= conclusiveFailures
-	return hasFurtherSamples && w.samplesOfFailedUnits.Add(int64(samples)) < conclusiveFailures
+	// hone make chooses its own number of samples.
+	isTooSmall := !w.ToleratesFailures && w.BaseCampaign.Samples < conclusiveFailures
+	return !isTooSmall && w.samplesOfFailedUnits.Add(int64(samples)) < conclusiveFailures
 }
 
 // withFactors adds a sample's factors to the error with which a program has failed it.
