@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -95,6 +96,29 @@ func TestAClassifierGetsTheClassFoldersOfTheValidationSplit(t *testing.T) {
 		images, _ := filepath.Glob(filepath.Join(f.Dir, dir, strings.Repeat("*/", strings.Count(want, "/")-1), "*.??g"))
 		if err != nil || len(images) != 1 || images[0] != filepath.Join(f.Dir, want) {
 			t.Errorf("got %v, %v; want only %s", images, err, want)
+		}
+	}
+}
+
+func TestAMissingClassIsPutDownToChanceOnlyAmongFewSamples(t *testing.T) {
+	for count, wantsChance := range map[int]bool{9: true, 10: false} {
+		var warning string
+		f := Folder{
+			Dir:        t.TempDir(),
+			Format:     imageFolder,
+			Validation: validationFolder(t, map[string]string{"nut/a.png": "", "bolt/b.png": ""}),
+			Warn:       func(text string) { warning = text },
+		}
+		line, _ := json.Marshal(imageRecord{File: "nut/sample.png"})
+		f.samples = map[string]folderSample{}
+		for i := range count {
+			f.samples[strconv.Itoa(i)] = folderSample{line: line}
+		}
+
+		err := cmp.Or(f.loadValidation(), f.completeClassFolders(f.presentClasses()))
+
+		if err != nil || !strings.Contains(warning, "bolt") || strings.Contains(warning, "by chance") != wantsChance {
+			t.Errorf("%d samples of two classes: got the warning %q and the error %v", count, warning, err)
 		}
 	}
 }
