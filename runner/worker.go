@@ -182,8 +182,8 @@ func (s *session) checkGenerator() error {
 	s.PrintWarning(warning)
 
 	if (command.Loops(&s.Space) || command.Edits != nil) && !command.Passes("seed") && s.Inputs == nil {
-		s.Notef("The generator gets no {seed}, so its samples may differ in each run. " +
-			`To reuse them after an edit all the same, add "inputs: []" to hone.yaml.`)
+		s.Notef("The generator gets no {seed}, so its samples may differ in each run: Hone seeds only Python's random and " +
+			`numpy.random. To reuse them after an edit all the same, add "inputs: []" to hone.yaml.`)
 	}
 
 	if placeholder.HidesFailures(s.Generator) || placeholder.HidesFailures(s.Train) {

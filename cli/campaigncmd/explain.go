@@ -67,7 +67,7 @@ func explain(w io.Writer, r *api.Round) {
 	if r.Round > 1 && decision.KL > 1e-12 {
 		cmdutil.Paragraphf(w, "",
 			"The shares moved %s of the way to those that the evidence suggests. The size of that change, which the policy limits, is %.3g "+
-				"(the KL divergence from the previous round: 0 for equal shares; tilt and replay do not count).",
+				"(the KL divergence from the previous round: 0 if nothing changed; tilt and replay do not count).",
 			humanize.Percent(decision.Step), decision.KL)
 	}
 

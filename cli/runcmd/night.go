@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
+	"hone/api/queuename"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
 	"hone/cli/worker"
@@ -113,6 +114,12 @@ func writeNight(w io.Writer, result *runner.NightResult, isCheck bool) {
 	if p := n.Photographs; p != nil && p.AskedLabels > 0 {
 		fields = append(fields, "labels", fmt.Sprintf("Asked for %d%s.", p.AskedLabels,
 			humanize.Optional("; to answer, sort the files in %s", result.Sorting)))
+	}
+	for i, step := range result.Loop.Steps {
+		_, isQueue := queuename.Dataset(step.Request)
+		if isQueue && result.Sorting != "" {
+			result.Loop.Steps[i].Summary += fmt.Sprintf(" Sort the files in %s, or use a label tool.", result.Sorting)
+		}
 	}
 	if isCheck {
 		result.Loop = api.LoopSummary{Training: result.Loop.Training, Cost: result.Loop.Cost}

@@ -301,6 +301,9 @@ func TestNoAnswerStopsTheLoop(t *testing.T) {
 	p := newNightProject(t, "photographs: camera, ask: 3")
 	p.photograph("camera/"+dayOfNight(1), 30, false)
 	p.play(1, "first", api.NightPromoted, "first")
+	if report, _ := p.hone(0, "night", "--date", dayOfNight(1)); !strings.Contains(report, "or use a label tool") {
+		t.Errorf("the report does not say how to answer:\n%s", report)
+	}
 	files, _ := filepath.Glob(filepath.Join(p.dir, "hone-results/to-label/*.png"))
 	for i, file := range files {
 		folders := []string{"none of these"}
