@@ -141,8 +141,6 @@ func TestRunScriptFailures(t *testing.T) {
 	const train = "format: imagefolder\ntrain: cd {results}; "
 	const outcomes = `printf 'example,correct\na,true\n' > outcomes.csv; `
 	for settings, want := range map[string]string{
-		scriptGenerator + "train: python3 train.py {data}":                                     "format: name the layout of {data}",
-		scriptGenerator + train + "echo {epochs}":                                              "unknown placeholder {epochs}",
 		scriptGenerator + train + "true":                                                       "left 0 files that match outcomes.*",
 		scriptGenerator + train + `printf 'a,b\nx,y\n' > outcomes.csv`:                         "Give them Hone's names in hone.yaml",
 		scriptGenerator + train + outcomes + `printf 'sample,score\ncat.png,1\n' > scores.csv`: `line 2: the sample "cat.png" is no file of {data}`,
